@@ -66,6 +66,12 @@ func TestTheChartRefusesValuesThatCannotWork(t *testing.T) {
 		{`mounts=[{"name": "data", "secret": {"secretName": "a"}}]`, "mounts: data: the chart has a volume of this name"},
 		{`leaves.enabled=true`, "set leaves.tokenSecret, that token in config.http.tokens, and leaves.tlsSecret"},
 		{`config.registries=[{"name": "npm", "type": "http", "listen": "127.0.0.1:8081"}]`, `mirror npm: listen: a port that other pods reach expected, as in ":8081"`},
+		{`image.tag=0.10`, "at '/image/tag': got number"},
+		{`image.tags="1"`, "additional properties 'tags' not allowed"},
+		{`service.type="Ingress"`, "value must be one of 'ClusterIP', 'NodePort', 'LoadBalancer'"},
+		{`env=[{"name": "EDGECACHE_NODE_NAME", "value": "a"}]`, "env: EDGECACHE_NODE_NAME: the chart sets this variable"},
+		{`podLabels={"app.kubernetes.io/name": "a"}`, "the chart finds its pods by this label"},
+		{`podAnnotations={"checksum/config": "a"}`, "the chart sets this annotation"},
 		{`admin=true`, "set tlsSecret and config.admin.tokens, or config.admin.insecure: true"},
 	} {
 		if _, err := render(t, "--set-json", row.value); err == nil || !strings.Contains(err.Error(), row.want) {
@@ -87,8 +93,8 @@ func valueNames(t *testing.T) (names []string) {
 		t.Fatal(err)
 	}
 	for name, value := range values {
-		inner, ok := value.(map[string]any)
-		if !ok || name == "config" || name == "pod" || name == "resources" {
+		inner, _ := value.(map[string]any)
+		if len(inner) == 0 || name == "config" || name == "resources" {
 			names = append(names, name)
 			continue
 		}

@@ -5,7 +5,8 @@
 kind: StatefulSet
 replicas: 3
 
-image: edgecache:latest
+# A name with its tag, or {repository: …, tag: …, pullPolicy: …}. The default is edgecache:latest.
+image:
 
 # The configuration of the nodes, as in edgecache.sample.yaml. The chart adds
 # addresses, the data directory and the cluster.
@@ -48,6 +49,16 @@ serviceAccount:
   annotations: {}
   role: true
 
+# The type of the Service for clients.
+service:
+  type: ClusterIP
+
+# Further environment variables of the nodes, as in a container's specification.
+env: []
+
+podAnnotations: {}
+podLabels: {}
+
 # Further fields of the pods' specification, such as tolerations.
 pod: {}
 
@@ -63,5 +74,6 @@ leaves:
   # What differs from the members.
   config: {}
   mounts: []
+  env: []
   resources: {}
   pod: {}

@@ -22,15 +22,21 @@ with values of its own, and .Parent is the name by which they find the members.
 {{- range $key, $value := $own }}{{ $_ := set (get $config $section) $key $value }}{{ end }}
 {{- else }}{{ $_ := set $config $section $own }}{{ end }}
 {{- end }}
-{{- $values := omit $root.Values "kind" "config" "mounts" "serviceAccount" }}
+{{- $values := omit $root.Values "kind" "config" "mounts" "env" "service" "serviceAccount" }}
 {{- $_ := set $values "kind" "DaemonSet" }}
 {{- $_ := set $values "config" $config }}
 {{- $_ := set $values "mounts" $leaves.mounts }}
+{{- $_ := set $values "env" $leaves.env }}
 {{- $_ := set $values "serviceAccount" dict }}
 {{- range list "resources" "pod" }}{{ if get $leaves . }}{{ $_ := set $values . (get $leaves .) }}{{ end }}{{ end }}
 ---
 {{ include $template (dict "Values" $values "Release" $root.Release "Capabilities" $root.Capabilities "Parent" (printf "%s-peers" (include "edgecache.name" $root))) }}
 {{- end }}
+{{- end }}
+
+{{/* A value as text. Helm reads a number in a file as a float, and would write 20261231 as 2.0261231e+07. */}}
+{{- define "edgecache.text" -}}
+{{- if kindIs "float64" . }}{{ int64 . }}{{ else }}{{ . }}{{ end }}
 {{- end }}
 
 {{- define "edgecache.selector" -}}
@@ -86,6 +92,19 @@ labels:
 {{- range list "automountServiceAccountToken" "containers" "enableServiceLinks" "securityContext" "serviceAccountName" "terminationGracePeriodSeconds" "volumes" }}
 {{- if hasKey $.Values.pod . }}
 {{- fail (printf "pod.%s: the chart sets this field, so leave it out" .) }}
+{{- end }}
+{{- end }}
+{{- range list "app.kubernetes.io/name" "app.kubernetes.io/instance" }}
+{{- if hasKey ($.Values.podLabels | default dict) . }}
+{{- fail (printf "podLabels: %s: the chart finds its pods by this label, so leave it out" .) }}
+{{- end }}
+{{- end }}
+{{- if hasKey (.Values.podAnnotations | default dict) "checksum/config" }}
+{{- fail "podAnnotations: checksum/config: the chart sets this annotation, so leave it out" }}
+{{- end }}
+{{- range .Values.env }}
+{{- if has .name (ternary (list "EDGECACHE_NODE_NAME" "POD_IP" "EDGECACHE_ADMIN_HOSTS") (list "EDGECACHE_NODE_NAME") (not (empty $.Values.admin))) }}
+{{- fail (printf "env: %s: the chart sets this variable, so leave it out" .name) }}
 {{- end }}
 {{- end }}
 {{- range .Values.mounts }}

@@ -4,6 +4,7 @@
 {{- $daemon := eq .Values.kind "DaemonSet" -}}
 {{- $leaves := .Values.leaves | default dict -}}
 {{- $scheme := ternary "HTTPS" "HTTP" (ne .Values.tlsSecret "") -}}
+{{- $image := ternary .Values.image dict (kindIs "map" .Values.image) -}}
 apiVersion: apps/v1
 kind: {{ .Values.kind }}
 metadata:
@@ -26,7 +27,13 @@ spec:
     metadata:
       labels:
         {{- include "edgecache.selector" . | nindent 8 }}
+        {{- range $key, $value := .Values.podLabels }}
+        {{ $key | quote }}: {{ include "edgecache.text" $value | quote }}
+        {{- end }}
       annotations:
+        {{- range $key, $value := .Values.podAnnotations }}
+        {{ $key | quote }}: {{ include "edgecache.text" $value | quote }}
+        {{- end }}
         # Another configuration restarts the nodes, one after the other.
         checksum/config: {{ include "edgecache.config" . | sha256sum }}
     spec:
@@ -58,8 +65,12 @@ spec:
       {{- end }}
       containers:
         - name: edgecache
+          {{- if kindIs "string" .Values.image }}
           image: {{ .Values.image }}
-          imagePullPolicy: IfNotPresent
+          {{- else }}
+          image: {{ $image.repository | default "edgecache" }}:{{ include "edgecache.text" ($image.tag | default "latest") }}
+          {{- end }}
+          imagePullPolicy: {{ $image.pullPolicy | default "IfNotPresent" }}
           args: [serve, --config, /etc/edgecache/config/edgecache.yaml]
           env:
             - name: EDGECACHE_NODE_NAME
@@ -69,6 +80,9 @@ spec:
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
             - name: EDGECACHE_ADMIN_HOSTS
               value: {{ concat (list "$(POD_IP)" $name (printf "%s.%s" $name .Release.Namespace) (printf "%s.%s.svc" $name .Release.Namespace)) ((.Values.config.admin | default dict).hosts | default list) | join ", " | quote }}
+            {{- end }}
+            {{- with .Values.env }}
+            {{- toYaml . | nindent 12 }}
             {{- end }}
           ports:
             - {name: http, containerPort: 7400}

@@ -4,6 +4,9 @@ kind: Service
 metadata:
   {{- include "edgecache.metadata" . | nindent 2 }}
 spec:
+  {{- with without (list (.Values.service | default dict).type) "ClusterIP" | compact }}
+  type: {{ first . }}
+  {{- end }}
   selector:
     {{- include "edgecache.selector" . | nindent 4 }}
   {{- if eq .Values.kind "DaemonSet" }}
