@@ -457,8 +457,8 @@ paths:
           description: |
             A name to follow. It may be repeated up to 1000 times, if all fit into `http.limits.header`: 8 KiB hold about
             300 short names. `POST /v1/watch` has room for 1000.
-          schema: {type: string}
-          example: web
+          schema: {type: array, items: {type: string}}
+          example: [web]
         - *prefix
         - name: registry
           in: query
@@ -531,6 +531,20 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/MediaType"}
         "429": {$ref: "#/components/responses/RateLimited"}
+  /v1/openapi.yaml:
+    get:
+      tags: [inspect]
+      operationId: openapi
+      summary: This file, as the node's own version has it
+      responses:
+        "200":
+          description: The file.
+          headers:
+            Cache-Control: {$ref: "#/components/headers/Cache-Control"}
+          content: {text/yaml: {schema: {type: string}}}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
   /healthz:
     get:
       tags: [health]
@@ -1231,7 +1245,7 @@ paths:
                 force: {type: boolean, description: Switch although a trial refuses the version.}
                 max_loss: {type: string, description: "The share of answers or instances that the version may lose in a trial, as in 10%. Without it, the limit is 25%, and a filter may drop instances."}
                 after: {type: string, description: "The id of this node's last dry run, whose trials then count."}
-                observe: {type: string, default: 1m, description: "How long the first node is observed, at most 1h. With 0s, failures undo nothing."}
+                observe: {type: string, description: "How long the first node is observed: by default 1m, at most 1h. With 0s, failures undo nothing."}
       responses:
         "202":
           description: The rollout has begun. `GET /v1/plugins/{name}/rollout` says how far it has come.
@@ -2086,8 +2100,8 @@ components:
       name: tag
       in: query
       description: Only instances with this tag. If it is repeated, only instances with all of the tags.
-      schema: {type: string}
-      example: v1
+      schema: {type: array, items: {type: string}}
+      example: [v1]
     version:
       name: version
       in: query
@@ -2284,7 +2298,7 @@ components:
         X-Content-Type-Options: {schema: {type: string}}
         X-Frame-Options: {schema: {type: string}}
         Content-Encoding: {$ref: "#/components/headers/Content-Encoding"}
-      content: {"*/*": {schema: {type: string}}}
+      content: {text/html: {schema: {type: string}}, "*/*": {schema: {type: string}}}
     DashboardUnchanged:
       description: The client has this file.
       headers:
@@ -2623,6 +2637,7 @@ components:
         Retry-After: {$ref: "#/components/headers/Retry-After"}
       content: *problem
 
+  # Fields of bodies tell their defaults in words, because openapi-typescript makes a field with `default` required.
   schemas:
     Kind: {type: string, enum: [service, agent, mcp, tools, value]}
     Health: {type: string, enum: [unknown, passing, warning, draining, critical, maintenance]}
@@ -2749,7 +2764,7 @@ components:
       additionalProperties: false
       properties:
         q: {type: string, minLength: 1, description: "A name, some words or a whole task, of at most 64 KiB."}
-        limit: {type: integer, minimum: 1, maximum: 1000, default: 10}
+        limit: {type: integer, minimum: 1, maximum: 1000, description: The default is 10.}
     FoundTools:
       type: object
       required: [tools, age_ms, stale, unknown, complete]
@@ -2823,10 +2838,9 @@ components:
         view:
           type: string
           enum: [record, document, names]
-          default: record
           description: |
             `document` is for lookups, and gives the documents instead of the services. `names` is for watches. Neither can
-            be combined with `health`, `tag`, `zone`, `port` and `filter`.
+            be combined with `health`, `tag`, `zone`, `port` and `filter`. The default is `record`.
     Notice:
       type: object
       description: |
@@ -2901,15 +2915,13 @@ components:
         mode:
           type: string
           enum: [soft, verify, hard]
-          default: verify
           description: |
             What may still be served. `soft`: the old answer, as stale, while the node fetches the new one. `verify`: the old
-            answer only if the registry cannot be reached. `hard`: never the old answer, but 502.
+            answer only if the registry cannot be reached. `hard`: never the old answer, but 502. The default is `verify`.
         wait:
           type: string
           enum: [local, quorum, all, fleet]
-          default: local
-          description: "When to answer. `local`: the invalidation is on this node's disk, if it has one. `quorum`: it is on the disks of a majority. `all`: every member has applied it. `fleet`: no leaf calls anything older fresh, which takes up to `gossip.lease`."
+          description: "When to answer. `local`, the default: the invalidation is on this node's disk, if it has one. `quorum`: it is on the disks of a majority. `all`: every member has applied it. `fleet`: no leaf calls anything older fresh, which takes up to `gossip.lease`."
     Refresh:
       type: object
       additionalProperties: false
@@ -2920,7 +2932,7 @@ components:
         urls: *urls
         registry: *registry_name
         all: *all
-        timeout: {type: string, default: 30s, description: At most 60s.}
+        timeout: {type: string, description: "By default 30s, at most 60s."}
     Confirmation:
       type: object
       required: [id, members, confirmed, fenced, pending, elapsed_ms]
@@ -3048,7 +3060,7 @@ components:
             address: {type: string}
             version: {type: string}
             chain: {type: array, items: {type: string}, description: "The nodes above this one, the member first."}
-            cluster: {type: string, description: An id that only release 019b8db8 compares. Missing until the leaf has had a parent.}
+            cluster: {type: string, description: An id that only release 0.3 compares. Missing until the leaf has had a parent.}
             token: {type: string, description: The name of the leaf's token.}
             since_ms: {type: integer, minimum: 0, description: "How long the leaf has been connected, or not."}
             round_trip_ms: {type: number, minimum: 0}

@@ -37,6 +37,7 @@ var nativeRoutes = []route{
 	{"POST", "/v1/lookup", auth.ScopeRead, classBatch, (*Server).batch},
 	{"GET", "/v1/watch", auth.ScopeRead, classWatch, (*Server).watch},
 	{"POST", "/v1/watch", auth.ScopeRead, classWatch, (*Server).watch},
+	{"GET", "/v1/openapi.yaml", auth.ScopeRead, classList, (*Server).openAPI},
 	{"GET", "/healthz", "", classHealth, (*Server).healthz},
 	{"GET", "/readyz", "", classHealth, (*Server).readyz},
 }

@@ -234,6 +234,11 @@ func toolRows(path string) []contractRow {
 }
 
 var contractFaults = []contractRow{
+	{at: "open/data", target: "/v1/openapi.yaml", status: 200, want: "Content-Type: ~text/yaml", match: "openapi: 3.1.0\noperationId: lookup"},
+	{at: "tokens/admin", target: "/v1/openapi.yaml", header: bearer + "read-secret", status: 200},
+	{at: "tokens/admin", target: "/v1/openapi.yaml", header: bearer + "ci-secret", status: 403, word: "forbidden"},
+	{at: "tokens/data", target: "/v1/openapi.yaml", status: 401, word: "unauthenticated"},
+	{at: "open/data", target: "/v1/openapi.yaml?x=1", status: 400, word: "bad-request"},
 	{at: "open/data", target: "/healthz", status: 200},
 	{at: "open/admin", target: "/healthz", status: 200},
 	{at: "tokens/admin", target: "/healthz", status: 200},

@@ -104,6 +104,8 @@ func mayImport(pkg, dep string) bool {
 		return row == "registry" && rest != ""
 	case dep == "internal/testkit": // only for packages that serve tests
 		return strings.HasSuffix(pkg, "test") || strings.HasPrefix(pkg, "internal/testkit/")
+	case dep == "docs": // the OpenAPI file
+		return pkg == "http"
 	case dep == "wasm-examples": // the files of the built-in plugins
 		return pkg == "internal/plugin/builtin"
 	case pkg == nacosFace:

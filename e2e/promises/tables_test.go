@@ -44,7 +44,7 @@ func TestEveryFaceIsRead(t *testing.T) {
 
 func TestTheBudgetIsTestedOnEveryRoute(t *testing.T) {
 	// These build nothing from records: a value is served as it came.
-	plain := regexp.MustCompile(`^/(healthz|readyz|v0.1/(health|ping|version)|v1/(values/.*|agent/.*|status/.*|catalog/datacenters))$`)
+	plain := regexp.MustCompile(`^/(healthz|readyz|v0.1/(health|ping|version)|v1/(openapi.yaml|values/.*|agent/.*|status/.*|catalog/datacenters))$`)
 	for _, face := range append([]string{""}, httpd.FaceNames...) {
 		spec, err := apitest.LoadFace("../../docs/openapi.yaml", face)
 		if err != nil {
