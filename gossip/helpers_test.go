@@ -168,7 +168,7 @@ const (
 func sealedCluster(t *testing.T, names ...string) []*member {
 	t.Helper()
 	return clusterWith(t, func(o *gossip.Options) {
-		o.Label, o.Zone, o.Version = sealed, "zone-of-"+o.Name, "1.2.3"
+		o.Label, o.Zone, o.Version = sealed, "zone-of-"+o.Name, "4cdbddc"
 		o.SecretFile = secretFile(t, firstKey)
 	}, names...)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/edgecache/edgecache/gossip/internal/keyring"
 	"github.com/edgecache/edgecache/gossip/protocol"
 	"github.com/edgecache/edgecache/internal/model/fault"
+	"github.com/edgecache/edgecache/internal/model/releases"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -30,7 +31,7 @@ func (n *Node) Members(ctx context.Context) []registry.MemberStatus {
 		for _, v := range views {
 			hello := hellos[v.ID]
 			list = append(list, registry.MemberStatus{ID: v.ID.String(), Name: v.Name, State: stateOf(v, alive[v.ID]), Address: v.Address,
-				Zone: hello.Zone, Version: hello.Version, Synced: v.Synced, Lag: v.Lag,
+				Zone: hello.Zone, Version: releases.Number(hello.Version), Synced: v.Synced, Lag: v.Lag,
 				DelayMS: float64(v.Delay) / float64(protocol.Millisecond), Problem: wrong[v.ID]})
 		}
 		slices.SortFunc(list, func(a, b registry.MemberStatus) int {

@@ -15,6 +15,7 @@ import (
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/upstream"
 	"github.com/edgecache/edgecache/internal/model/fault"
+	"github.com/edgecache/edgecache/internal/model/releases"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -113,7 +114,7 @@ func (p *patient) lookAtMirrors(_ context.Context, n *doctor.Notes) {
 func (p *patient) lookForOldMembers(n *doctor.Notes) {
 	for _, m := range p.members {
 		if m.State == "alive" && m.Duties == nil && m.Name != p.running.Node {
-			n.Doubt("upgrade it, and give it the same mirrors", "member %s (%s) is too old for mirrors, and refuses a purge that names one", m.Name, m.Version)
+			n.Doubt("upgrade it, and give it the same mirrors", "member %s (%s) is too old for mirrors, and refuses a purge that names one", m.Name, releases.Number(m.Version))
 		}
 	}
 }

@@ -101,7 +101,7 @@ func TestDoctorNamesOldMembersAndNoPassesThatRulesAskFor(t *testing.T) {
 	}
 	var notes doctor.Notes
 	p.lookAtMirrors(t.Context(), &notes)
-	if found := notes.Report().Findings; len(found) != 1 || !strings.HasPrefix(found[0].What, "member old (08b8249) is too old") {
+	if found := notes.Report().Findings; len(found) != 1 || !strings.HasPrefix(found[0].What, "member old (0.2) is too old") {
 		t.Errorf("%+v", found)
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/edgecache/edgecache/client"
 	"github.com/edgecache/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/internal/model/releases"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -39,7 +40,7 @@ func membersCommand(g *globals) *cobra.Command {
 				t := term.NewTable("NAME", "STATE", "ADDRESS", "ZONE", "VERSION", "SYNCED", "LAG", "DELAY", "ID", "PROBLEM")
 				for _, m := range members {
 					synced, lag, delay := progress(&m)
-					t.Row(m.Name, m.State, m.Address, m.Zone, m.Version, synced, lag, delay, m.ID, problemOf(&m))
+					t.Row(m.Name, m.State, m.Address, m.Zone, releases.Number(m.Version), synced, lag, delay, m.ID, problemOf(&m))
 				}
 				if err := t.Print(g.stdout); err != nil {
 					return err

@@ -13,6 +13,7 @@ import (
 
 	"github.com/edgecache/edgecache/client"
 	"github.com/edgecache/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/internal/model/releases"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -119,7 +120,7 @@ func printLeaves(w io.Writer, f *registry.Fleet, flags string) error {
 	if len(f.Leaves) > 0 {
 		t := term.NewTable("LEAF", "PARENT", "ADDRESS", "TOKEN", "VERSION", "SYNCED", "ROUND TRIP", "DELAY", "PROBLEM")
 		for _, l := range f.Leaves {
-			t.Row(l.Name, l.Parent, l.Address, l.Token, l.Version, yesNo(l.Synced),
+			t.Row(l.Name, l.Parent, l.Address, l.Token, releases.Number(l.Version), yesNo(l.Synced),
 				term.Milliseconds(l.RoundTripMS), term.Milliseconds(l.DelayMS), strings.Join(l.Problems, "; "))
 		}
 		if err := t.Print(w); err != nil {
@@ -134,7 +135,7 @@ func printLeaves(w io.Writer, f *registry.Fleet, flags string) error {
 		line += fmt.Sprintf(", %d refused", f.Totals.Refused)
 	}
 	for _, version := range slices.Sorted(maps.Keys(f.Totals.Versions)) {
-		line += fmt.Sprintf("; %d of version %s", f.Totals.Versions[version], version)
+		line += fmt.Sprintf("; %d of version %s", f.Totals.Versions[version], releases.Number(version))
 	}
 	term.WriteWrapped(w, term.Clean(line))
 	if len(f.Missing) > 0 {

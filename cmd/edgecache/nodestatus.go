@@ -14,6 +14,7 @@ import (
 	"github.com/edgecache/edgecache/client"
 	"github.com/edgecache/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/internal/model/fault"
+	"github.com/edgecache/edgecache/internal/model/releases"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -82,7 +83,7 @@ func printStatus(w io.Writer, s registry.NodeStatus) {
 	if !s.Ready {
 		state = "not ready"
 	}
-	fmt.Fprintf(w, "%s  edgecache %s, %s, up %s\n", term.Clean(s.Node), s.Version, state, term.Short(time.Duration(s.UptimeMS)*time.Millisecond))
+	fmt.Fprintf(w, "%s  edgecache %s, %s, up %s\n", term.Clean(s.Node), releases.Number(s.Version), state, term.Short(time.Duration(s.UptimeMS)*time.Millisecond))
 	printDegraded(w, s)
 	if s.Parent != nil {
 		printParent(w, s.Parent)

@@ -101,7 +101,7 @@ registries:
 	ask("POST "+s.base+"/v1/plugins/zone/reload", "root-secret", "")
 	s.end(0)
 	path := filepath.Join(filepath.Dir(config), "audit.jsonl")
-	want := `|start|node|0 ||edgecache devel
+	want := `|start|node|0 ||edgecache ` + version() + `
 ci|invalidate|admin|200 |10.0.0.9|web in files, hard, wait all
 ci|invalidate|admin|403 forbidden|10.0.0.9|prefix a/ in consul
 |invalidate|admin|401 unauthenticated|10.0.0.9|
@@ -126,6 +126,9 @@ root|plugins-reload|admin|200 |10.0.0.9|zone
 }
 
 func TestADiskThatHangsStopsNoInvalidation(t *testing.T) {
+	if info, err := os.Stat("/dev/full"); err != nil || info.Mode()&os.ModeDevice == 0 {
+		t.Skip("this system has no device that is always full")
+	}
 	testkit.WithoutRace(t)
 	pipe := filepath.Join(t.TempDir(), "pipe") // who opens it waits for a reader
 	if err := syscall.Mkfifo(pipe, 0o600); err != nil {

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"io"
+	"regexp"
 	"testing"
 )
 
@@ -14,12 +15,8 @@ func TestVersionIsACommandAndAFlag(t *testing.T) {
 	}
 }
 
-func TestTheVersionOfAModuleThatWasFetched(t *testing.T) {
-	for module, want := range map[string]string{
-		"v0.0.0-20260101000000-918ffa7aaaaa": "v0.0.0-20260101000000-918ffa7aaaaa", "v1.2.3": "v1.2.3", "(devel)": "devel", "": "devel",
-	} {
-		if got := fetched(module); got != want {
-			t.Errorf("fetched(%q) = %s, want %s", module, got, want)
-		}
+func TestTheVersionIsANumberAlsoWithoutGit(t *testing.T) {
+	if line := versionLine(); !regexp.MustCompile(`^edgecache \d+\.\d+`).MatchString(line) {
+		t.Error(line)
 	}
 }

@@ -21,7 +21,7 @@ import (
 const everywhere = "linux/amd64,linux/arm64,darwin/amd64,darwin/arm64,windows/amd64"
 
 func main() {
-	version := flag.String("version", "", "version that the program prints (default: what git describe says)")
+	version := flag.String("version", "", "version that the program prints (default: what git describe says, or the development version if there is no tag)")
 	out := flag.String("out", "../../dist", "directory to write to; what is in it is removed")
 	platforms := flag.String("platforms", everywhere, "GOOS/GOARCH, with commas between them")
 	flag.Parse()

@@ -1,9 +1,12 @@
 package main
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -25,11 +28,10 @@ type release struct {
 func newRelease(repository, work, out, version string) (*release, error) {
 	r := &release{repository: repository, work: work, out: out, version: version}
 	if r.version == "" {
-		described, err := r.output("git", "describe", "--tags", "--always", "--dirty")
-		if err != nil {
+		var err error
+		if r.version, err = r.describe(); err != nil {
 			return nil, err
 		}
-		r.version = described
 	}
 	seconds := os.Getenv("SOURCE_DATE_EPOCH")
 	if seconds == "" {
@@ -45,6 +47,23 @@ func newRelease(repository, work, out, version string) (*release, error) {
 	r.date = time.Unix(n, 0).UTC()
 	r.number, err = packageVersion(r.version, r.date)
 	return r, err
+}
+
+// describe returns what git calls the commit or, without any tag, the development version.
+func (r *release) describe() (string, error) {
+	development, err := os.ReadFile(filepath.Join(r.repository, "internal/model/releases/development.txt"))
+	if err != nil {
+		return "", err
+	}
+	version := strings.TrimSpace(string(development))
+	if _, err := os.Stat(filepath.Join(r.repository, ".git")); errors.Is(err, fs.ErrNotExist) {
+		return version, nil
+	}
+	described, err := r.output("git", "describe", "--tags", "--always", "--dirty", "--abbrev=8")
+	if hashed.MatchString(described) {
+		return version + "+" + described, err
+	}
+	return described, err
 }
 
 // output runs a command in the repository, and returns what it prints, without
@@ -64,13 +83,14 @@ func (r *release) output(command ...string) (string, error) {
 }
 
 var (
-	tagged = regexp.MustCompile(`^v?(\d+\.\d+\.\d+)(?:-([0-9A-Za-z.]+?))?(?:-(\d+)-g([0-9a-f]+))?(-dirty)?$`)
-	hashed = regexp.MustCompile(`^([0-9a-f]{7,40})(-dirty)?$`)
+	tagged    = regexp.MustCompile(`^v?(\d+\.\d+\.\d+)(?:-([0-9A-Za-z.]+?))?(?:-(\d+)-g([0-9a-f]+))?(-dirty)?$`)
+	developed = regexp.MustCompile(`^(\d+\.\d+)-dev(?:\+([0-9a-f]{7,40})(-dirty)?)?$`)
+	hashed    = regexp.MustCompile(`^([0-9a-f]{7,40})(-dirty)?$`)
 )
 
-// packageVersion returns a version that dpkg and rpm put in the right order: a
-// commit without a tag is older than any release, a release candidate is older
-// than its release, and commits after a tag are newer than the tag.
+// packageVersion returns a version that dpkg and rpm put in the right order: a bare
+// commit is older than any release, a development version and then a release candidate are older
+// than their release, and commits after a tag are newer than the tag.
 func packageVersion(described string, date time.Time) (string, error) {
 	if m := tagged.FindStringSubmatch(described); m != nil {
 		version := m[1]
@@ -81,6 +101,13 @@ func packageVersion(described string, date time.Time) (string, error) {
 			version += "+" + m[3] + "." + m[4]
 		}
 		return version + strings.Replace(m[5], "-", "+", 1), nil
+	}
+	if m := developed.FindStringSubmatch(described); m != nil {
+		version := m[1] + ".0~dev." + date.Format("20060102150405")
+		if m[2] != "" {
+			version += "." + m[2]
+		}
+		return version + strings.Replace(m[3], "-", "+", 1), nil
 	}
 	if m := hashed.FindStringSubmatch(described); m != nil {
 		return "0.0.0~" + date.Format("20060102150405") + "." + m[1] + strings.Replace(m[2], "-", "+", 1), nil

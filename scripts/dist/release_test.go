@@ -14,6 +14,9 @@ func TestVersionsOfPackagesAreInTheOrderOfTheirCommits(t *testing.T) {
 		{"0cf1b2a", "0.0.0~20261224120000.0cf1b2a"},
 		{"0cf1b2a-dirty", "0.0.0~20261224120000.0cf1b2a+dirty"},
 		{"v0.1.0", "0.1.0"},
+		{"1.0-dev", "1.0.0~dev.20261224120000"},
+		{"1.0-dev+0cf1b2a0", "1.0.0~dev.20261224120000.0cf1b2a0"},
+		{"1.0-dev+0cf1b2a0-dirty", "1.0.0~dev.20261224120000.0cf1b2a0+dirty"},
 		{"v1.0.0-rc.1", "1.0.0~rc.1"},
 		{"v1.0.0-rc.1-3-g0cf1b2a", "1.0.0~rc.1+3.0cf1b2a"},
 		{"v1.0.0-rc.2", "1.0.0~rc.2"},
@@ -39,5 +42,17 @@ func TestVersionsOfPackagesAreInTheOrderOfTheirCommits(t *testing.T) {
 		if got, err := packageVersion(wrong, noon); err == nil {
 			t.Errorf("packageVersion(%q) = %q, want an error", wrong, got)
 		}
+	}
+}
+
+func TestAReleaseWithoutAGivenVersionHasANumber(t *testing.T) {
+	t.Parallel()
+	r := &release{repository: "../.."}
+	version, err := r.describe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if number, err := packageVersion(version, noon); err != nil || number < "0.5" {
+		t.Errorf("%s is %s for packages: %v", version, number, err)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/model/releases"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -212,7 +213,7 @@ func (b *Book) behindLocked() map[string]int {
 func rowsOf(lines []*line, behind map[string]int) (rows []registry.LostLeaf) {
 	for _, l := range lines {
 		rows = append(rows, registry.LostLeaf{
-			ID: l.ID, Name: l.Name, Parent: l.Parent, Address: l.Address, Token: l.Token, Version: l.Version,
+			ID: l.ID, Name: l.Name, Parent: l.Parent, Address: l.Address, Token: l.Token, Version: releases.Number(l.Version),
 			LastSeen: l.Seen, Behind: behind[l.ID], Reason: l.Ending.reason(),
 		})
 	}

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+
+	"github.com/edgecache/edgecache/internal/model/releases"
 )
 
 // greetingTrips is how many round trips it takes until a leaf has the welcome: for TCP, TLS and the hello.
@@ -131,7 +133,7 @@ func (o *offer) greet(self Self, kept *successors) error {
 // consider returns why a welcome will not do.
 func (l *Leaf) consider(o *offer) (err error) {
 	w := &o.welcome
-	w.Name, w.Version, w.Place = plain(w.Name, maxName), plain(w.Version, maxName), w.Place.cleaned()
+	w.Name, w.Version, w.Place = plain(w.Name, maxName), releases.Number(plain(w.Version, maxName)), w.Place.cleaned()
 	if len(w.Place.Cluster) == 0 && len(w.Place.Chain) > 0 {
 		// Leaves that all wait for each other find their ring by passing this on.
 		l.mu.Lock()

@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc/peer"
 
 	"github.com/edgecache/edgecache/internal/fleet/census"
+	"github.com/edgecache/edgecache/internal/model/releases"
 	"github.com/edgecache/edgecache/internal/netio/door"
 )
 
@@ -106,7 +107,7 @@ func (p *Parent) greet(raw *socket, from netip.Addr) bool {
 	}
 	s := &session{
 		id: strings.ToLower(rand.Text()[:10]), zone: plain(h.Zone, maxName), since: time.Now(), socket: raw, opened: make(chan struct{}),
-		peer: Peer{Name: plain(h.Name, maxName), Version: plain(h.Version, maxName), Address: raw.RemoteAddr().String(), Minor: h.Minor},
+		peer: Peer{Name: plain(h.Name, maxName), Version: releases.Number(plain(h.Version, maxName)), Address: raw.RemoteAddr().String(), Minor: h.Minor},
 	}
 	s.entry = p.entryOf(s, h.Process)
 	s.leaf.process, s.scouted = cmp.Or(plain(h.Process.ID, maxName), s.id), s.since

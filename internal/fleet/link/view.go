@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/edgecache/edgecache/internal/model/releases"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -137,7 +138,7 @@ func (p *page) merge(q *registry.FleetQuery, from *page, deeper int) *registry.F
 	p.Totals.Synced += t.Synced
 	p.Totals.Problems += t.Problems
 	for _, version := range slices.Sorted(maps.Keys(from.Totals.Versions)) {
-		p.countVersion(plain(version, maxName), within(from.Totals.Versions[version], t.Leaves))
+		p.countVersion(releases.Number(plain(version, maxName)), within(from.Totals.Versions[version], t.Leaves))
 	}
 	p.mergePlugins(&from.Totals, t.Leaves)
 	for _, name := range from.Missing {
@@ -147,7 +148,7 @@ func (p *page) merge(q *registry.FleetQuery, from *page, deeper int) *registry.F
 		for _, text := range []*string{&l.ID, &l.Name, &l.Parent, &l.Address, &l.Token, &l.Zone, &l.Version} {
 			*text = plain(*text, maxName)
 		}
-		l.ID = l.ID[:min(len(l.ID), 10)]
+		l.ID, l.Version = l.ID[:min(len(l.ID), 10)], releases.Number(l.Version)
 		l.Depth, l.Problems, l.Faults = within(l.Depth, MaxDepth)+deeper, cleanProblems(l.Problems), cleanFaults(l.Faults)
 		l.ConnectedMS, l.RoundTripMS, l.DelayMS = within(l.ConnectedMS, mostMS), within(l.RoundTripMS, mostMS), within(l.DelayMS, mostMS)
 		if l.Below != nil {

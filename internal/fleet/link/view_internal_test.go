@@ -91,3 +91,15 @@ func FuzzWhatTheOtherEndSays(f *testing.F) {
 		}
 	})
 }
+
+func TestLeavesOfOneReleaseAreCountedUnderItsNumber(t *testing.T) {
+	from := page{
+		Totals: registry.FleetTotals{Leaves: 3, Versions: map[string]int{"4cdbddc": 1, "devel-4cdbddcb7b4a": 1, "0.4": 1}},
+		Leaves: []registry.LeafStatus{{Version: "4cdbddc"}},
+	}
+	var p page
+	p.merge(&registry.FleetQuery{Limit: 1}, &from, 1)
+	if p.Totals.Versions["0.4"] != 3 || p.Leaves[0].Version != "0.4" {
+		t.Errorf("%v, %+v", p.Totals.Versions, p.Leaves)
+	}
+}
