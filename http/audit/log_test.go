@@ -224,6 +224,9 @@ func TestAnotherFileIsLeftAsItIs(t *testing.T) {
 
 func TestCloseTellsWhatIsLost(t *testing.T) {
 	t.Parallel()
+	if info, err := os.Stat("/dev/full"); err != nil || info.Mode()&os.ModeDevice == 0 {
+		t.Skip("this system has no device that is always full")
+	}
 	l := open(options("/dev/full"))
 	l.Add(audit.Entry{What: "first"})
 	if err := l.Close(); err == nil || !strings.Contains(err.Error(), "could not be written: 1: write /dev/full: no space left") {
