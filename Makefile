@@ -1,4 +1,5 @@
-VERSION   := $(shell git describe --tags --always --dirty 2>/dev/null || echo devel)
+# Without a tag, the program and scripts/dist name the development version themselves.
+VERSION   := $(shell git describe --tags --dirty 2>/dev/null)
 FUZZTIME  ?= 10s
 BENCHTIME ?= 1s
 FOR       ?= 60s
@@ -8,10 +9,15 @@ LEAVES    ?= 50
 GO        := "$(CURDIR)/scripts/go"
 
 .DEFAULT_GOAL := help
-.PHONY: help build run test race integration servers tiers promises twins scorecard clients nacos fleet link lint fuzz torture endure bench compare peers wasm dist clean
+.PHONY: help build run test race integration servers tiers promises twins scorecard clients nacos fleet link lint fuzz torture endure bench compare peers wasm dist clean go-version
 
 help: ## list the targets
-	@sed -n 's/^\([a-z]*\):.*## \(.*\)/\1\t\2/p' $(MAKEFILE_LIST) | expand -t 13
+	@awk -F ':.*## ' '/^[a-z]*:.*## / { printf "%-13s%s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+
+build integration race tiers promises scorecard clients nacos fleet link lint fuzz torture endure bench wasm dist: go-version
+
+go-version:
+	@scripts/check-go
 
 build: ## build bin/edgecache
 	GOGC=400 $(GO) build -ldflags "-X main.release=$(VERSION)" -o bin/edgecache ./cmd/edgecache
@@ -62,7 +68,7 @@ link: ## measure what a leaf gets over a slow link, and what it costs; needs roo
 	scripts/install-consul
 	$(GO) test ./e2e/fleet -vet=off -count=1 -v -timeout 1h -run '^TestLeavesOnASlowLink$$' -link $(ARGS)
 
-lint: ## vet, staticcheck, gofmt, tidy go.mod, known vulnerabilities
+lint: ## vet, staticcheck, gofmt, tidy go.mod, the workflow, the compose file, known vulnerabilities
 	scripts/lint
 
 fuzz: ## run each fuzz target for FUZZTIME (10s)

@@ -1,0 +1,39 @@
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  ci:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    # The tests install servers from Debian 12, and make namespaces and mounts as root.
+    # They also wait for orphans to end, which needs an init process.
+    container:
+      image: golang:1.26-bookworm
+      options: --privileged --init
+    steps:
+      - name: Install what the installers of the tests need
+        run: |
+          apt-get -q update
+          apt-get -q install -y --no-install-recommends bzip2 default-jdk-headless iproute2 maven python3-venv unzip zstd
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # the tests build earlier releases
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 20
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: .ci/run
