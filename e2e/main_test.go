@@ -51,6 +51,10 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
+	// A nearly full disk must not fail `make test`. The tests of the reserve itself are in the other tier.
+	if !testkit.Integrating() {
+		_ = os.Setenv("EDGECACHE_STORE_MIN_FREE", "0%") // the name is valid
+	}
 	dir, err := os.MkdirTemp("", "edgecache-e2e-")
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)

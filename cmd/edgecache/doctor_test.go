@@ -21,10 +21,11 @@ import (
 )
 
 // portsFile is the configuration of a node with fixed ports, HTTP, ADMIN, PEER
-// and GOSSIP. The number of connections is one that any machine allows.
+// and GOSSIP. Any machine allows its number of connections and its free space.
 const portsFile = `node: {name: edge-1, data_dir: DIR/data}
 http: {listen: "127.0.0.1:HTTP", drain: 0s, limits: {connections: 100}}
 admin: {listen: "127.0.0.1:ADMIN"}
+store: {min_free: 0%}
 `
 
 const oneFile = "registries: [{name: files, type: file, path: DIR/web.yaml}]\n"
@@ -323,7 +324,7 @@ func TestDoctorTellsOfAnOldKeyAndOfARefusedReload(t *testing.T) {
 	config, _ := withPorts(t, portsFile+`gossip: {peer_listen: "127.0.0.1:PEER", listen: "127.0.0.1:GOSSIP", secret_file: "${env.CLUSTER_KEY}"}`+"\n"+oneFile)
 	p := startProcess(t, "--config", config)
 	expectRun(t, 0, "", "keyring", "install", testkit.Files(t, "new.key", "the-key-of-the-day-after"), "--config", config)
-	testkit.WriteFile(t, config, string(contentOf(t, config))+"store: {min_free: 1%}\n")
+	testkit.WriteFile(t, config, strings.Replace(string(contentOf(t, config)), "min_free: 0%", "min_free: 1%", 1))
 	p.request("POST", p.base+"/v1/config/reload")
 	_, found := diagnose(t, config)
 	expectFinding(t, found, "node", false, "gossip.secret_file has old keys", "put the present keys there")
@@ -342,7 +343,7 @@ func TestDoctorNoticesAnEditThatTheNodeHasNotApplied(t *testing.T) {
 		t.Errorf("after a reload: %+v", found.Checks[0])
 	}
 
-	testkit.WriteFile(t, config, string(contentOf(t, config))+"store: {min_free: 1%}\n")
+	testkit.WriteFile(t, config, strings.Replace(string(contentOf(t, config)), "min_free: 0%", "min_free: 1%", 1))
 	_, found = diagnose(t, config)
 	expectFinding(t, found, "configuration", false, "was edited", "restart the node")
 }
