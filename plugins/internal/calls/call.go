@@ -163,6 +163,7 @@ func (c *Call) abandon(i *Instance, owner any) {
 	if c.id == 0 {
 		return
 	}
+	i.bereft.Store(true)
 	const patience = 3 * time.Second
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()

@@ -34,6 +34,7 @@ type Instance struct {
 	steps   atomic.Uint64
 	busy    atomic.Int32 // calls that are in a step or wait for the lock
 	retired atomic.Bool  // it takes no further calls
+	bereft  atomic.Bool  // the host has ended a call that waited here
 	crowded atomic.Bool  // its memory is nearly full, and more than one call may have filled it
 
 	users  int       // the pool's mu protects this field and the next
@@ -126,6 +127,17 @@ type Attempts struct {
 	Alone bool // the next attempt needs a new instance to itself
 	lost  bool
 	last  bool
+}
+
+// RepeatIfBereft reports whether to repeat a call that has gone wrong after another one was ended. That may
+// have left a rejected promise in a global variable, so the instance takes no further calls.
+func (a *Attempts) RepeatIfBereft(i *Instance) bool {
+	if a.last || !i.bereft.Load() {
+		return false
+	}
+	i.retired.Store(true)
+	a.Alone, a.last = true, true
+	return true
 }
 
 // Repeat reports whether to repeat a call that has failed in an instance.

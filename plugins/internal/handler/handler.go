@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"hash/maphash"
 	"log/slog"
+	"net/http"
 	"net/url"
 	"sync/atomic"
 	"time"
@@ -124,7 +125,7 @@ func (h *Handler) serve(r *request) error {
 			return err
 		}
 		err = r.run(i)
-		again := err != nil && r.ctx.Err() == nil && attempts.Repeat(i, err)
+		again := r.ctx.Err() == nil && r.mayRepeat(&attempts, i, err)
 		if h.pool.Release(i, true); !again {
 			return err
 		}
@@ -133,6 +134,14 @@ func (h *Handler) serve(r *request) error {
 		}
 		r.Cost = false // it counts only if it happens again
 	}
+}
+
+func (r *request) mayRepeat(attempts *calls.Attempts, i *calls.Instance, err error) bool {
+	if err != nil && attempts.Repeat(i, err) {
+		return true
+	}
+	wrong := err != nil || r.result.Status == http.StatusInternalServerError // frameworks catch errors
+	return wrong && !r.Cost && !r.outage && attempts.RepeatIfBereft(i)
 }
 
 // failed counts and logs the failure of a request, unless its client has left, and returns the error for the server.

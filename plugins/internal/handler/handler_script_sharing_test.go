@@ -102,6 +102,18 @@ func TestWhatAClientLeavesBehindFetchesForNobody(t *testing.T) {
 	}
 }
 
+func TestAClientThatLeavesSpoilsNoSharedPromise(t *testing.T) {
+	for _, promise := range []string{`fetch("/first").then((s) => s.text())`, `fetch("/first").then((s) => s.text()).catch(() => "")`} {
+		h := mustScript(t, sharing(promise, `new Response("well", {status: it ? 200 : 500})`))
+		_, bob := overlap(t, h, true)
+		for _, got := range []string{bob, (&scriptClient{name: "cy:", path: "/cy"}).ask(t.Context(), h)} {
+			if !strings.HasPrefix(got, "200") {
+				t.Errorf("%s: %s", promise, got)
+			}
+		}
+	}
+}
+
 func TestHonoAndIttyRouterRunUnchanged(t *testing.T) {
 	libraries := testkit.Installed(t, "script-libraries")
 	for _, name := range []string{"hono", "itty"} {
