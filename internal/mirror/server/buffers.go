@@ -14,6 +14,9 @@ type buffers struct {
 	target       []byte // of a request that has named its mirror in the target
 	prefix       []byte // of a request from a proxy that serves the mirror below a path
 	shownToken   []byte // for the fetches of a handler
+	asker        *asker // nil until a request has had a handler
+	dateLine     []byte // of the last result without a date
+	dateSecond   int64
 }
 
 var spareBuffers = sync.Pool{New: func() any { return new(buffers) }}

@@ -50,6 +50,7 @@ func (c *conn) answerByHandler() error {
 	if err != nil {
 		return err
 	}
+	defer func() { *a = asker{} }() // idle buffers must keep no old handler in memory
 	var known recalled
 	if c.request.reads() {
 		known = c.recall(a)

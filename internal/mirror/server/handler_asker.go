@@ -37,7 +37,11 @@ type asker struct {
 func (c *conn) newAsker() (*asker, error) {
 	r := &c.request
 	r.dropHopByHop()
-	a := &asker{server: c.server, setup: c.setup, handler: c.handler, above: c.above(), guest: c.guest, token: asString(c.shownToken),
+	if c.asker == nil {
+		c.asker = new(asker)
+	}
+	a := c.asker
+	*a = asker{server: c.server, setup: c.setup, handler: c.handler, above: c.above(), guest: c.guest, token: asString(c.shownToken),
 		method: r.method, target: r.target, fields: r.fields, route: c.route, gzip: r.fields.AcceptsGzip()}
 	if a.method == http.MethodHead {
 		a.method = http.MethodGet

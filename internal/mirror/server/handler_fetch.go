@@ -27,7 +27,7 @@ import (
 // An inner is what a conn without a socket has in its place.
 type inner struct {
 	asker *asker
-	input *input
+	input input
 
 	// The other fields are set only if the answer may take time.
 	ctx    context.Context // ends when nobody wants the answer or its body any more
@@ -75,7 +75,7 @@ func (a *asker) open(o *order) (*conn, error) {
 	}
 	c := innerConns.Get().(*conn)
 	c.server, c.setup, c.guest = to, to.setup.Load(), a.guest.Fork(to.door, &c.shown)
-	c.inner, c.route = &inner{asker: a, input: &input{order: o}}, a.route
+	c.inner, c.route = &inner{asker: a, input: input{order: o}}, a.route
 	if to != a.server {
 		c.route.namespace = ""
 		if slices.ContainsFunc(a.above, func(r running) bool { return r.mirror == to.name }) {
@@ -149,7 +149,7 @@ func (k *call) carryOut(ctx context.Context, o *order, body *web.Body) (*input, 
 	}
 	if refused == nil && c.answerAtOnce() {
 		c.release()
-		return in.input, nil
+		return &in.input, nil
 	}
 	in.handed = make(chan struct{})
 	in.ctx, in.cancel = context.WithCancel(k.ctx)
@@ -163,7 +163,7 @@ func (k *call) carryOut(ctx context.Context, o *order, body *web.Body) (*input, 
 		if in.input.Body == nil {
 			return nil, errors.New("the mirror has failed; its log says why")
 		}
-		return in.input, nil
+		return &in.input, nil
 	case <-ctx.Done():
 		in.cancel()
 		return nil, context.Cause(ctx)
@@ -207,7 +207,7 @@ func (c *conn) answerInTrial(ctx context.Context, refused error) (*input, error)
 	}
 	got, ok := c.peek()
 	if ok && c.handsOverWhole(c.setup.headOf(got.Record)) && c.answer(&got.Answer, nil) == nil {
-		return c.inner.input, nil
+		return &c.inner.input, nil
 	}
 	return nil, web.ErrNotTried
 }

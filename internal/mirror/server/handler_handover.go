@@ -30,7 +30,7 @@ func (c *conn) handsOverWhole(h *head) bool {
 // handOverStored is [conn.answerWith] for a fetch that wants all of a record. It leaves the body
 // where it is, so that a result which passes it on can be sent like a hit.
 func (c *conn) handOverStored(h *head, a *registry.Answer) error {
-	in, whole, body := c.inner.input, h, web.BodyOf(a.Record.Document, h.Gzip)
+	in, whole, body := &c.inner.input, h, web.BodyOf(a.Record.Document, h.Gzip)
 	if h.Body.ID != "" {
 		file, err := c.setup.bodies.Open(a.Record.Key, h.Body.ID)
 		if err != nil {
@@ -94,7 +94,7 @@ func (l lent) Close() error {
 
 // handOver completes the input with the head that has begun.
 func (c *conn) handOver(body *web.Body) {
-	in, h := c.inner.input, headerOf(string(c.out))
+	in, h := &c.inner.input, headerOf(string(c.out))
 	if in.outcome = c.counted.Outcome; in.outcome >= traffic.Pass { // it may have begun with a record
 		in.identity = key{}
 	}

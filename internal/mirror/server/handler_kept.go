@@ -172,7 +172,7 @@ func (a *asker) look(o *order) (_ *input, fresh bool) {
 	}
 	if c.admit(c.scope()) == nil {
 		if got, ok := c.peek(); ok {
-			in := c.inner.input
+			in := &c.inner.input
 			in.conn, in.head, in.record, in.identity = c, c.setup.headOf(got.Record), got.Record, c.identify(got.Record)
 			in.standing = standingOf(in.head, &got.Answer)
 			return in, got.final

@@ -132,7 +132,10 @@ func (c *conn) fetchFarRange(k *call, resp *http.Response, from *input) bool {
 func (c *conn) describeResult(hasDate bool) {
 	s := &c.standing
 	if !hasDate {
-		c.out = append(time.Now().UTC().AppendFormat(append(c.out, "Date: "...), http.TimeFormat), "\r\n"...)
+		if now := time.Now(); now.Unix() != c.dateSecond {
+			c.dateLine, c.dateSecond = appendLine(c.dateLine[:0], "Date", now.UTC().Format(http.TimeFormat)), now.Unix()
+		}
+		c.out = append(c.out, c.dateLine...)
 	}
 	if s.age >= time.Second || s.outcome > traffic.Local && s.outcome < traffic.Pass {
 		c.number("Age", int64(s.age/time.Second))
