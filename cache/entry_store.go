@@ -271,8 +271,9 @@ func (es *entries) storeAbsenceLocked(u *upstream, key registry.Key, held *entry
 		n.index = es.clock.Next(0)
 	}
 	// An invalidated absence answers only those who waited for it. But it must end the record, which
-	// is older still, or an outage would bring that back.
-	if n.mode() < registry.ModeHard {
+	// is older still, or an outage would bring that back. Under a watch, the invalidated record is
+	// fetched again at once, and that brings an absence which leaves can keep.
+	if n.mode() == registry.ModeNone || n.mode() < registry.ModeHard && r.watch == nil {
 		es.replaceLocked(held, n)
 		out.stored = true
 	}
