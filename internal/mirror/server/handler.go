@@ -87,6 +87,7 @@ func (c *conn) runHandler(a *asker, known recalled) error {
 		return err
 	}
 	defer release()
+	c.noteUncached() // the cache may never see this path
 	k := newCall(allowed, a)
 	defer k.close()
 	if err := c.lendUpload(k); err != nil {
@@ -136,7 +137,7 @@ func (c *conn) handlerFailed(k *call, err error) *refusal {
 	name := c.handler.Name
 	switch {
 	case errors.Is(context.Cause(k.ctx), errIdle):
-		return refuse(http.StatusGatewayTimeout, "the handler %q has neither answered nor fetched for the %s of the mirror's `timeout`", name, c.setup.Timeout)
+		return refuse(http.StatusGatewayTimeout, "the handler %q has neither answered nor fetched for the %s of the mirror's `timeout`; it waits for something else, or the node is overloaded", name, c.setup.Timeout)
 	case c.server.base.Err() != nil:
 		return refuse(http.StatusServiceUnavailable, "the mirror %s has stopped before the handler %q answered", c.server.name, name)
 	case k.ctx.Err() != nil:

@@ -201,6 +201,9 @@ func (a *asker) appendFields(dst mirror.Fields, o *order) mirror.Fields {
 		}
 	}
 	dst = append(append(dst, o.set...), mirror.Field{Name: "Host", Value: a.host})
+	if i := slices.IndexFunc(dst, func(f mirror.Field) bool { return f.Name == "If-Match" }); i >= 0 {
+		dst[i].Value = withoutVia(dst[i].Value)
+	}
 	if a.gzip {
 		dst = append(dst, mirror.Field{Name: "Accept-Encoding", Value: "gzip"})
 	}

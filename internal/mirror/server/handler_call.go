@@ -16,7 +16,7 @@ import (
 // allHeaders stands for the name of a header if a handler has read all.
 const allHeaders = "*"
 
-var errIdle = fmt.Errorf("the handler waits, but not for a fetch: %w", context.DeadlineExceeded)
+var errIdle = fmt.Errorf("the handler has neither answered nor fetched in time: %w", context.DeadlineExceeded)
 
 // A call implements [web.Call].
 type call struct {

@@ -2,7 +2,7 @@ package server
 
 import (
 	"bytes"
-	"encoding/base64"
+	"cmp"
 	"errors"
 	"io"
 	"maps"
@@ -58,7 +58,7 @@ func (c *conn) sendResult(k *call, made *web.Result) error {
 	var stream io.Reader
 	if from := r.passed(inputs); from == nil || from.head == nil {
 		var err error
-		if stream, err = r.takeBody(made.Body, inputs); err != nil {
+		if stream, err = r.takeBody(made, inputs); err != nil {
 			return c.handlerFailed(k, err)
 		}
 	}
@@ -92,21 +92,27 @@ func checkResult(made *web.Result) error {
 }
 
 // takeBody makes a body in memory the result's own, unless it is a copy of a stored one. It returns any other.
-func (r *result) takeBody(body *web.Body, inputs []*input) (io.Reader, error) {
-	sent, stream, err := body.Take()
+func (r *result) takeBody(made *web.Result, inputs []*input) (io.Reader, error) {
+	sent, stream, err := made.Body.Take()
 	switch {
 	case err != nil || stream != nil:
 		return stream, err
 	case r.passes >= 0: // it keeps its validators and its coding
 		return bytes.NewReader(sent), nil
 	}
-	r.passes = slices.IndexFunc(inputs, func(in *input) bool {
-		return in.head != nil && !in.head.Gzip && len(sent) > 0 && bytes.Equal(in.record.Document, sent)
-	})
+	r.passes = slices.IndexFunc(inputs, func(in *input) bool { return in.isCopiedBy(made.Header, sent) })
 	if r.passes < 0 {
 		r.own = &registry.Record{Document: sent}
 	}
 	return nil, nil
+}
+
+// isCopiedBy reports whether a result has the stored bytes of an input, and its validators.
+func (in *input) isCopiedBy(h http.Header, body []byte) bool {
+	validator := cmp.Or(h.Get("Etag"), h.Get("Last-Modified"))
+	same := validator != "" && validator == cmp.Or(in.Header.Get("Etag"), in.Header.Get("Last-Modified"))
+	stored := in.head != nil && !in.head.Gzip
+	return same && stored && bytes.Equal(in.record.Document, body)
 }
 
 // whyNotKept returns a word for Cache-Status, or "".
@@ -145,9 +151,8 @@ func (c *conn) headerOfResult(k *call, made *web.Result, trace []read, inputs []
 		maps.Copy(h, c.setup.Rule(k.target).ReplaceHeaders(h))
 		return h
 	}
-	if r.own != nil && made.Status == http.StatusOK && h["Etag"] == nil {
-		sum := keyOf(r.own.Document)
-		h.Set("Etag", `"`+base64.RawURLEncoding.EncodeToString(sum[:15])+`"`)
+	if made.Status == http.StatusOK {
+		k.setValidators(h, r.own, r.passed(inputs))
 	}
 	limitFreshness(h, inputs, r.own != nil && made.Cacheable && !made.Volatile)
 	maps.Copy(h, c.setup.Rule(k.target).ReplaceHeaders(h))

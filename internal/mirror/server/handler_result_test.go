@@ -67,6 +67,33 @@ func TestTheOriginCutsARangeFarIntoABodyThatIsNotStored(t *testing.T) {
 	}
 }
 
+func TestValidatorsTellApartTheURLsThatAHandlerChooses(t *testing.T) {
+	const date = "Mon, 01 Jan 2024 00:00:00 GMT"
+	for _, validator := range []string{`Etag: "1"`, "Last-Modified: " + date} {
+		for _, control := range []string{forAnHour, "Cache-Control: private"} {
+			s := cacheable(func(g guest) *web.Response {
+				return g.send(web.Request{Method: g.Method(), URL: g.header("To"), Inherits: true})
+			})
+			n := start(t, func(w http.ResponseWriter, r *http.Request) { answers(r.URL.Path, validator, control)(w, r) }, s.on("api"))
+			tag := n.expect(200, "GET /x", "To: /a").Header.Get("Etag")
+			n.expect(304, "GET /x", "To: /a", "If-None-Match: "+tag)
+			for _, other := range []string{"To: /b", "To: /x"} {
+				n.expect(200, "GET /x", other, "If-None-Match: "+tag)
+				n.expect(200, "GET /x", other, "If-Range: "+tag, "Range: bytes=1-")
+			}
+			n.expect(200, "GET /x", "To: /b", "If-Modified-Since: "+date)
+			if n.expect(200, "PUT /x", "To: /a", "If-Match: "+tag); validator[0] == 'E' && n.lastCall().Header.Get("If-Match") != `"1"` {
+				t.Errorf("the origin got %v", n.lastCall().Header)
+			}
+		}
+	}
+}
+
+func TestAnEqualBodyWithOtherHeadersGetsAnETag(t *testing.T) {
+	n := start(t, answers("a", forAnHour, `Etag: "1"`), cacheable(func(g guest) *web.Response { return text(textOf(g.forward())) }).on("api"))
+	n.expect(304, "GET /x", "If-None-Match: "+n.expect(200, "GET /x").Header.Get("Etag"))
+}
+
 func TestAChangedBodyLosesWhatWasTrueOfTheOldOne(t *testing.T) {
 	s := cacheable(func(g guest) *web.Response {
 		r := *g.forward()
