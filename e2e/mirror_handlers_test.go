@@ -272,17 +272,21 @@ func (j *joining) outlastsAnOutage() {
 			j.t.Errorf("without the origin: %v", got)
 		}
 	}
+	j.reload(j.nodes[2], false)
+	j.willAnswer(j.nodes[2], "shop", "/item", http.StatusServiceUnavailable, "join")
 	for _, n := range j.nodes[3:] {
 		n.stop()
 	}
 	for _, n := range j.nodes[:3] {
 		n.kill()
 	}
-	for _, n := range j.nodes[3:] {
+	for _, n := range j.nodes[2:] {
 		n.node = n.again()
 	}
 	j.willAnswer(j.nodes[3], "shop", "/product", http.StatusOK, `{"name":"lamp","stock":2}`)
-	if got := j.read(j.nodes[4].url("shop", "/item")); got.status != http.StatusServiceUnavailable {
-		j.t.Errorf("a restarted leaf without the handler: %v", got)
+	for _, i := range []int{2, 4} {
+		if got := j.read(j.nodes[i].url("shop", "/item")); got.status != http.StatusServiceUnavailable {
+			j.t.Errorf("node %d after a restart without the handler: %v", i, got)
+		}
 	}
 }

@@ -2,11 +2,14 @@ package node
 
 import (
 	"context"
-	"maps"
+	"encoding/json"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/base/durable"
 	"github.com/edgecache/edgecache/internal/duty"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -33,43 +36,75 @@ func (n *Node) handlerFingerprints() (list []duty.Plugin) {
 	return list
 }
 
-// handlersOfMost returns, by mirror, the sorted names of the handlers that more than half of some
-// members have, without counting this node among those that do.
-func handlersOfMost(members []duty.Member) map[string][]string {
-	votes := map[string]int{}
+// lackedHandlers returns the sorted announcements of the handlers that this member lacks and needs: those of
+// more than half of the members, and those that it needed before, until another member lacks them too.
+func lackedHandlers(members []duty.Member, before []string) (needed []string) {
+	votes, own, heard := map[string]int{}, map[string]bool{}, 0
 	for _, m := range members {
-		if m.Said == nil || m.Self {
+		if m.Said == nil {
 			continue
 		}
+		if !m.Self {
+			heard++
+		}
 		for _, p := range m.Said.Plugins {
-			if text, ok := strings.CutPrefix(p.Name, announcedHandler); ok {
-				votes[text]++
+			if m.Self {
+				own[p.Name] = true
+			} else if strings.HasPrefix(p.Name, announcedHandler) {
+				votes[p.Name]++
 			}
 		}
 	}
-	common := map[string][]string{}
-	for _, text := range slices.Sorted(maps.Keys(votes)) {
-		if name, mirror, ok := strings.Cut(text, announcedMirror); ok && 2*votes[text] > len(members) {
-			common[mirror] = append(common[mirror], name)
+	for text, count := range votes {
+		if 2*count > len(members) {
+			needed = append(needed, text)
 		}
 	}
-	return common
+	for _, text := range before {
+		if votes[text] == heard {
+			needed = append(needed, text)
+		}
+	}
+	slices.Sort(needed)
+	return slices.DeleteFunc(slices.Compact(needed), func(text string) bool { return own[text] })
 }
 
-// followPeerHandlers keeps the needs of the mirrors in step with the cluster, until the node closes.
+// handlersByMirror returns the names of the handlers in some announcements.
+func handlersByMirror(announced []string) map[string][]string {
+	names := map[string][]string{}
+	for _, text := range announced {
+		if name, mirror, ok := strings.Cut(strings.TrimPrefix(text, announcedHandler), announcedMirror); ok {
+			names[mirror] = append(names[mirror], name)
+		}
+	}
+	return names
+}
+
+// followPeerHandlers keeps the needs of the mirrors in step with the cluster, until the node closes. They
+// are on disk too, or a restart would open a guarded mirror until the node hears the others.
 func (n *Node) followPeerHandlers() {
 	if n.gossip == nil {
 		return
 	}
-	var used map[string][]string
+	var saved, used []string
+	file := filepath.Join(n.options.DataDir, "needed-handlers.json")
+	if text, err := os.ReadFile(file); n.options.DataDir != "" && err == nil && json.Unmarshal(text, &saved) != nil {
+		n.log.Warn("the handlers that this member lacks cannot be read; it learns them again from the others", "file", file)
+	}
 	look := func(context.Context) {
-		common := handlersOfMost(n.gossip.Duties().Members())
-		if maps.EqualFunc(common, used, slices.Equal) {
+		needed := lackedHandlers(n.gossip.Duties().Members(), saved)
+		if !slices.Equal(needed, saved) && n.options.DataDir != "" {
+			text, _ := json.Marshal(needed) // strings cannot fail
+			if err := durable.WriteFile(file, text); err != nil {
+				n.log.Warn("the handlers that this member lacks will not survive a restart", "err", err)
+			}
+		}
+		if saved = needed; slices.Equal(needed, used) {
 			return
 		}
 		n.reloading.Lock()
 		defer n.reloading.Unlock()
-		used, n.peerHandlers = common, common
+		used, n.peerHandlers = needed, handlersByMirror(needed)
 		n.inherited.Store(n.inheritedOf(n.config))
 		n.moveMirrors()
 		n.tellLeaves()
