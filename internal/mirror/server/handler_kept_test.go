@@ -32,6 +32,9 @@ func TestAKeptResultChangesWithEachInput(t *testing.T) {
 		t.Errorf("it is not as old and as fresh as its worst inputs: %s", second)
 	}
 	n.expect(304, "GET /both", "If-None-Match: "+first.Header.Get("Etag"))
+	if r := n.expect(200, "PURGE /both", bearer("p")); !strings.Contains(r.body, "purge the URLs that it fetches") {
+		t.Error(r)
+	}
 	n.expect(200, "PURGE /b", bearer("p"))
 	if r := n.expect(200, "GET /both", "If-None-Match: "+first.Header.Get("Etag")); r.body != "1+3" || s.runs.Load() != 2 {
 		t.Errorf("%s after %d runs", r, s.runs.Load())

@@ -108,6 +108,9 @@ func (c *conn) purge() error {
 	case err != nil:
 		return err
 	}
+	if c.scratch = appendJudged(c.scratch[:0], c.request.target); c.chooseHandler(asString(c.scratch)) == nil && c.handler != nil {
+		text += "; the handler " + c.handler.Name + " answers for this path, so purge the URLs that it fetches"
+	}
 	c.audit(status)
 	c.count(traffic.Purge)
 	c.say(status, text)
