@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/model/releases"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
@@ -162,7 +163,7 @@ func chosenPrograms(t *testing.T) []program {
 	}
 	// Programs are kept by commit, so a name that moves, such as HEAD, is resolved first.
 	commit := strings.TrimSpace(git(t, "rev-parse", "--short=8", *beside))
-	release := program{commit, *released, git(t, "show", commit+":"+recipesPage)}
+	release := program{releases.Number(commit), *released, git(t, "show", commit+":"+recipesPage)}
 	path, err := exec.LookPath(nginx)
 	if err != nil {
 		t.Logf("nginx is left out; `make peers` installs it: %v", err)

@@ -11,7 +11,7 @@ import (
 )
 
 // withoutWarmRate is the release that refuses the key warm_rate, and so runs with its defaults.
-const withoutWarmRate = "4cdbddcb"
+const withoutWarmRate = "0.4"
 
 type registryType struct {
 	title     string
