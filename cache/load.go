@@ -128,7 +128,11 @@ func (l *loads) end(n *load) {
 	delete(l.queued, n.what)
 	services := len(n.report.Services)
 	l.mu.Unlock()
-	l.opts.Logger.Info("load ended", "services", services, "failed", failed)
+	if n.what != "" {
+		l.opts.Logger.Info("refresh finished", "services", services, "failed", failed)
+	} else if services > 0 { // spare copies are no part of a load, so 0 would mislead
+		l.opts.Logger.Info("warm-up finished", "services", services, "failed", failed)
+	}
 	close(n.done)
 }
 

@@ -3517,7 +3517,7 @@ components:
         open_for: {type: array, items: {type: string}, description: "The services whose breaker is not closed. Left out if `breaker` is about all services."}
         unfiltered: {type: integer, description: "Answers that went out without the filter, because it failed."}
         calls: {type: integer}
-        memoized: {type: integer, description: "Requests answered by a remembered verdict, or by a kept result of a handler."}
+        memoized: {type: integer, description: "Requests answered by a cached verdict, or by a kept result of a handler."}
         skipped: {type: integer, description: Requests while the breaker was open.}
         failures: {type: object, additionalProperties: {type: integer}, description: "By kind: fuel, trap, exit, guest, busy; of filters verdict, frame, broken; of adapters output, deadline."}
         recycled: {type: integer, description: Instances replaced because their memory grew.}

@@ -11,7 +11,7 @@ import (
 // then look as if they had failed, and forgetting them would split the cluster.
 func (n *Node) certificateFault() string {
 	if end := n.CertificateEnd(); !end.IsZero() && time.Now().After(end) {
-		return "its certificate in gossip.tls ended on " + certs.Day(end)
+		return "its certificate in gossip.tls expired on " + certs.Day(end)
 	}
 	if n.unreached.failsWith(transport.ErrCertificate) {
 		return "it and another member do not accept each other's certificates"

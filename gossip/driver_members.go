@@ -69,7 +69,7 @@ func (d *driver) saveLast() {
 
 // issueChange has the journal issue the record of a member's change.
 func (d *driver) issueChange(m protocol.Member) {
-	d.log.Info("gossip: members change", "node", m.Name, "id", m.ID.String(), "out", m.Out, "expelled", m.Expelled)
+	d.log.Info("gossip: membership changed", "node", m.Name, "id", m.ID.String(), "removed", m.Out, "expelled", m.Expelled)
 	own := []registry.Received{{Inv: &registry.Invalidation{}}}
 	d.local.Receive(own) // only for its position
 	n := d.Node

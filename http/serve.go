@@ -151,6 +151,8 @@ func (p *port) withHint(c *call, path []byte, err error) error {
 	switch {
 	case absent == nil || string(path) == "/":
 		return problem.NoSuchRoute.Because("%v; %s, and the dashboard, metrics and status are on the admin port (admin.listen, by default 7401)", face.ErrNoRoute, here)
+	case bytes.HasPrefix(path, []byte("/v1/service/")):
+		return problem.NoSuchRoute.Because("%v; did you mean /v1/services/NAME?", face.ErrNoRoute)
 	case bytes.HasPrefix(path, []byte("/v1/")): // Consul's face has hints of its own
 		return err
 	}

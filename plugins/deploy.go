@@ -43,7 +43,7 @@ func (h *Host) stage(next guest.Source, back *guest.Source, try func(*guest.Modu
 			err = fmt.Errorf("%s has changed since it was loaded", old.Path)
 		}
 		if err != nil {
-			return c, fmt.Errorf("the node could not go back to the running version: %w; mend that, and reload", err)
+			return c, fmt.Errorf("the node could not go back to the running version: %w; fix that, and reload", err)
 		}
 		keys = append(keys, old.Key())
 	}

@@ -140,6 +140,16 @@ func TestAnswerWithoutFiltersAllocatesNothing(t *testing.T) {
 	}
 }
 
+func TestALookupErrorSaysItsReasonOnce(t *testing.T) {
+	wrapped := &wrappedError{registry.ErrNotCached}
+	err := &registry.LookupError{Name: "web", Err: registry.ErrNotCached, Registries: []registry.Outcome{{Registry: "a", Err: wrapped}}}
+	if got := err.Error(); got != "web: not cached" {
+		t.Errorf("Error() = %q", got)
+	}
+}
+
+type wrappedError struct{ error }
+
 func TestErrorsTellWhatHappened(t *testing.T) {
 	down := &registry.UpstreamError{Registry: "consul", Status: 500, Err: errors.New("no leader")}
 	err := error(&registry.LookupError{

@@ -98,7 +98,7 @@ type LookupError struct {
 func (e *LookupError) Error() string {
 	s := e.Name + ": " + e.Err.Error()
 	for _, o := range e.Registries {
-		if o.Err != nil && o.Err != e.Err {
+		if o.Err != nil && o.Err.Error() != e.Err.Error() {
 			s += "; " + o.Err.Error()
 		}
 	}

@@ -32,7 +32,7 @@ func servingFigures() []figure {
 		{"zipf/tight", "the same with 6 MiB, a tenth of the documents' bytes", "", nil, zipfTight.contest()},
 		{"mirror/hit", "a mirror's hit of 1 KB against nginx's proxy_cache hit", "≥ 1.25", atLeast(1.25), hits.ofMirror().contest()},
 		{"mirror/large", "the same with 100 KB", "≥ 1.0", atLeast(1), largeHits.contest()},
-		{"mirror/no-gzip", "the same with 20 KB of JSON that the origin can pack, for a client without gzip", "≥ 1.1", atLeast(1.1), withoutGzip.contest()},
+		{"mirror/no-gzip", "the same with 20 KB of JSON that the origin can compress, for a client without gzip", "≥ 1.1", atLeast(1.1), withoutGzip.contest()},
 		{"mirror/connect", "the load of connect/nginx for a mirror", "≥ 0.7", atLeast(0.7), connects.ofMirror().contest()},
 		{"mirror/miss", "the load of miss/nginx for a mirror", "≥ 0.7", atLeast(0.7), misses.ofMirror().contest()},
 		{"mirror/zipf", "the load of zipf/nginx for a mirror", "≥ 1.0", atLeast(1), zipf.ofMirror().contest()},

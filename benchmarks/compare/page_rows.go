@@ -47,7 +47,7 @@ func pageSections(entries, clients int) []section {
 		}},
 		{"Mirrors", "A mirror, against nginx", []row{
 			{"mirror/hit", "×", "a hit of a [mirror](../connect/http.md), against nginx's `proxy_cache`", "1 KB", "hit, 1 KB"},
-			{"mirror/no-gzip", "×", "a hit for a client without gzip, against nginx", "20 KB of JSON that the origin can pack", "hit without gzip, 20 KB"},
+			{"mirror/no-gzip", "×", "a hit for a client without gzip, against nginx", "20 KB of JSON that the origin can compress", "hit without gzip, 20 KB"},
 			{"mirror/large", "×", "a larger hit from memory, against nginx", "100 KB", "hit, 100 KB"},
 			{"mirror/zipf", "×", "Zipf requests for more than memory holds, against nginx", zipfConditions, "beyond memory, 1 KB"},
 			{"mirror/disk", "×", "a hit from disk, against nginx", "2 560 names of 100 KB, 32 MiB, 8 connections", "from disk, 100 KB"},

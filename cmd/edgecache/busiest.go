@@ -56,7 +56,7 @@ func printBusiest(w io.Writer, b registry.Busiest) error {
 	row := func(n registry.ReadCounts, more ...string) []string {
 		return append([]string{strconv.FormatUint(n.Reads, 10), shareText(n.Cached, n.Reads), strconv.FormatUint(n.Errors, 10)}, more...)
 	}
-	clients := term.NewTable("READS", "CACHED", "ERRORS", "CLIENT", "WAY", "TOKEN")
+	clients := term.NewTable("READS", "CACHED", "ERRORS", "CLIENT", "VIA", "TOKEN")
 	for _, c := range b.Clients {
 		clients.Row(row(c.ReadCounts, c.Address, c.Way, c.Token)...)
 	}

@@ -21,8 +21,8 @@ func doctorCommand(g *globals) *cobra.Command {
 	var minCoverage percentage
 	c := &cobra.Command{
 		Use:   "doctor",
-		Short: "Find what keeps a node from working, and say how to mend it",
-		Long: "Find what keeps a node from working, and say how to mend it, before its first start or while it runs.\n" +
+		Short: "Find what keeps a node from working, and say how to fix it",
+		Long: "Find what keeps a node from working, and say how to fix it, before its first start or while it runs.\n" +
 			"This changes nothing, and asks only addresses that the configuration names. The exit code is 1 if something is wrong.",
 		Example: "  edgecache doctor --config edgecache.yaml",
 		Args:    term.Args(noArguments),
@@ -91,7 +91,7 @@ type findings struct {
 }
 
 // printFindings prints one line for each subject that is well, and two for each
-// finding: what it is, and how to mend it. It returns an error if something is
+// finding: what it is, and how to fix it. It returns an error if something is
 // wrong.
 func (g *globals) printFindings(reports []doctor.Report) error {
 	wrong, doubts := 0, 0
@@ -121,7 +121,7 @@ func (g *globals) printFindings(reports []doctor.Report) error {
 }
 
 func verdict(wrong, doubts int) string {
-	toMend, toThink := term.Plural(wrong, "thing")+" to mend", term.Plural(doubts, "thing")+" to think about"
+	toMend, toThink := term.Plural(wrong, "thing")+" to fix", term.Plural(doubts, "thing")+" to think about"
 	switch {
 	case wrong > 0 && doubts > 0:
 		return toMend + ", " + toThink

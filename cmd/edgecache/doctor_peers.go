@@ -47,7 +47,7 @@ func (p *patient) lookAtPeers(ctx context.Context, n *doctor.Notes) {
 		what, _, _ := strings.Cut(err.Error(), "; set gossip.join") // that is the advice
 		mend := mendPeer(err)
 		if errors.Is(err, transport.ErrCertificate) && p.hasEndedCertificate() { // an authority that has ended counts as unknown
-			mend = "mend this node's certificates that have ended first"
+			mend = "renew this node's expired certificates first"
 		}
 		n.Wrong(mend, "%s", strings.TrimPrefix(what, "peer "))
 	}
@@ -92,7 +92,7 @@ func (p *patient) lookAtMembers(n *doctor.Notes, refusedCertificate bool) {
 	for _, m := range p.members {
 		switch what, mend, _ := strings.Cut(m.Problem, ": "); {
 		case refusedCertificate && (m.State == "failed" || m.State == "suspect"):
-			n.Wrong("mend the certificates first", "member %s does not answer the running node", m.Name)
+			n.Wrong("fix the certificates first", "member %s does not answer the running node", m.Name)
 		case m.State == "failed" || m.State == "suspect":
 			n.Wrong("start it, or if it is gone for good: edgecache forget "+p.nameOrID(&m)+p.source.Flags(p.cfg.Admin.Listen), "member %s does not answer the running node", m.Name)
 		case m.Warning:
@@ -120,7 +120,7 @@ func mendWarning(problem string) string {
 			return "give all nodes the same registries, feeds, plugins and tokens, unless they differ on purpose; " + askIt
 		}
 	}
-	return askIt + ", and says how to mend it"
+	return askIt + ", and says how to fix it"
 }
 
 // nameOrID returns what names a member in a command: its id if a successor has
@@ -173,7 +173,7 @@ func mendPeer(err error) string {
 	case errors.Is(err, transport.ErrLabel):
 		return "give all nodes the same gossip.label"
 	case errors.Is(err, transport.ErrCertificate) && strings.Contains(err.Error(), "expired"): // alerts have no values to compare with
-		return "renew the certificate that has ended; `edgecache doctor` on its node says how"
+		return "renew the expired certificate; `edgecache doctor` on its node says how"
 	case errors.Is(err, transport.ErrCertificate):
 		return "give all nodes certificates of one authority, and name that in gossip.tls.ca"
 	case errors.Is(err, transport.ErrUnprotected):

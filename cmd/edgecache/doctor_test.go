@@ -149,8 +149,8 @@ func TestDoctorFindsFaults(t *testing.T) {
 		{"a registry that is dead", portsFile + "registries: [{name: dead, type: consul, address: \"http://127.0.0.1:OTHER\"}]\n", "registries", true, "dead: connection refused", "registries.dead.address"},
 		{"a registry that refuses", portsFile + "registries: [{name: strict, type: consul, address: \"" + refuses.URL + "\"}]\n", "registries", true, "Permission denied", "the rights that the manual lists for its type"},
 		{"another time", portsFile + "registries: [{name: late, type: httpjson, path: \"/{name}\", address: \"" + late.URL + "\"}]\n", "clock", true, "ahead of that of late", "timedatectl"},
-		{"a certificate that ends tomorrow", tls(tomorrow, tomorrowKey), "certificates", true, tomorrow + " (http.tls.cert) ends on", "renew it, and replace the file"},
-		{"a certificate that has ended", tls(ended, endedKey), "certificates", true, ended + " (http.tls.cert) ended on", "renew it, and replace the file"},
+		{"a certificate that ends tomorrow", tls(tomorrow, tomorrowKey), "certificates", true, tomorrow + " (http.tls.cert) expires on", "renew it, and replace the file"},
+		{"a certificate that has ended", tls(ended, endedKey), "certificates", true, ended + " (http.tls.cert) expired on", "renew it, and replace the file"},
 		{"an address of another machine", strings.Replace(portsFile, "127.0.0.1:HTTP", "192.0.2.1:HTTP", 1), "ports", true, "does not have the address 192.0.2.1", "set http.listen"},
 		{"too much memory", portsFile + "cache: {memory: 1000TiB}\n", "limits", true, "cache.memory is", "lower cache.memory"},
 		{"a directory that nobody can write", strings.Replace(portsFile, "DIR/data", "/proc/data", 1), "disk", true, "/proc/data cannot be written", "chown USER /proc"},
@@ -363,9 +363,9 @@ func TestDoctorPrintsTwoLinesForAFinding(t *testing.T) {
 		t.Errorf("exit code %d", code)
 	}
 	want := `WRONG  registries: dead: connection refused (http://127.0.0.1:` + ports["OTHER"] + `)
-       → start the registry or open the way to it, or correct registries.dead.address
+       → start the registry, let this node through its firewall, or correct registries.dead.address
 `
-	if !strings.Contains(out.String(), want) || !strings.Contains(out.String(), "\n1 thing to mend") || strings.Contains(out.String(), "\x1b") {
+	if !strings.Contains(out.String(), want) || !strings.Contains(out.String(), "\n1 thing to fix") || strings.Contains(out.String(), "\x1b") {
 		t.Errorf("doctor:\n%s\nwant\n%s", out.String(), want)
 	}
 }

@@ -72,9 +72,9 @@ func (e *endedError) Error() string {
 		return fmt.Sprintf("%s begins on %s; set this machine's clock, or wait", which, certs.Day(e.cert.NotBefore))
 	}
 	if e.isOwn {
-		return fmt.Sprintf("the authority %q in the file of --ca or cli.ca ended on %s; %s", e.cert.Subject.CommonName, certs.Day(e.cert.NotAfter), certs.Replacement(e.cert))
+		return fmt.Sprintf("the authority %q in the file of --ca or cli.ca expired on %s; %s", e.cert.Subject.CommonName, certs.Day(e.cert.NotAfter), certs.Replacement(e.cert))
 	}
-	return fmt.Sprintf("%s ended on %s; %s", which, certs.Day(e.cert.NotAfter), certs.Renewal(e.cert, ""))
+	return fmt.Sprintf("%s expired on %s; %s", which, certs.Day(e.cert.NotAfter), certs.Renewal(e.cert, ""))
 }
 
 func (g *globals) explainProblem(p *client.Problem) error {

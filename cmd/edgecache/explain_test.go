@@ -73,7 +73,7 @@ func TestACertificateThatHasEndedIsNamed(t *testing.T) {
 	cert := testkit.NewAuthority(t, "edgecache ABCDEF23").Issue(t, "localhost", func(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Minute) })
 	_, bad := cert.TLS.Leaf.Verify(x509.VerifyOptions{})
 	got := new(globals).explain("https://localhost:7401", &url.Error{Err: bad}).Error()
-	if !strings.Contains(got, "ended on") || !strings.Contains(got, "`edgecache init --renew localhost`") {
+	if !strings.Contains(got, "expired on") || !strings.Contains(got, "`edgecache init --renew localhost`") {
 		t.Error(got)
 	}
 }

@@ -45,7 +45,7 @@ func printNextSteps(w io.Writer, f *initFlags, r *setup.Result) {
 			token = "$(cat " + in(setup.OperatorFolder, setup.ClientToken) + ")"
 		}
 		fmt.Fprintf(w, "  curl --cacert %s -H \"Authorization: Bearer %s\" %s\n", in(setup.OperatorFolder, setup.CAFile), token, forShell(first.URL+"/v1/services"))
-		fmt.Fprintf(w, "\nThe certificates end on %s. Before that, run: edgecache init --renew --dir %s\n", r.End.Format(time.DateOnly), in())
+		fmt.Fprintf(w, "\nThe certificates expire on %s. Before that, run: edgecache init --renew --dir %s\n", r.End.Format(time.DateOnly), in())
 	}
 	if f.plan.Role != setup.Member {
 		fmt.Fprintln(w, "\nThe leaves' token reads, and invalidates only the mirrors of the first members, if they have any.\nFor more, change its entry in http.tokens above the leaves.")

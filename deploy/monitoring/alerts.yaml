@@ -125,7 +125,7 @@ groups:
         for: 10m
         labels: {severity: critical}
         annotations:
-          summary: "A certificate of {{ $labels.instance }} ends soon, or has ended; edgecache members names it"
+          summary: "A certificate of {{ $labels.instance }} expires soon, or has expired; edgecache members names it"
       - alert: EdgecacheTokenIssuerDown
         expr: edgecache_node_oidc_failing == 1
         for: 10m

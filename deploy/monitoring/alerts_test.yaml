@@ -192,7 +192,7 @@ tests:
         alertname: EdgecacheCertificateEnds
         exp_alerts:
           - exp_labels: {instance: edge-1, severity: critical}
-            exp_annotations: {summary: "A certificate of edge-1 ends soon, or has ended; edgecache members names it"}
+            exp_annotations: {summary: "A certificate of edge-1 expires soon, or has expired; edgecache members names it"}
   - interval: 1m
     input_series:
       - {series: 'edgecache_audit_lost_total{instance="edge-1"}', values: '0 0 0 7x9'}

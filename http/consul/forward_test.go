@@ -127,6 +127,7 @@ func TestWhatDoesNotGoThrough(t *testing.T) {
 		{open, "PUT /v1/services/web", "", 405, "PUT is not served here"},
 		{open, "PUT /v1/health/service/web", "", 405, "PUT is not served here"},
 		{open, "POST /v1/invalidate", "", 404, "are on the admin port"},
+		{off, "GET /v1/service/web", "", 404, "did you mean /v1/services/NAME?"},
 		{open, "POST /v1/nothing", "", 404, "there is nothing at this path"},
 		{off, "PUT /v1/kv/a", "", 403, "Endpoint is blocked by agent configuration: this node only reads; to let it pass this on to Consul, set consul.proxy"},
 		{off, "PUT /v1/agent/service/register", "", 403, "set consul.proxy"},

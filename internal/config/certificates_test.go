@@ -26,7 +26,7 @@ users: [{name: u, user: {client-certificate: %q, client-key: %q}}]
 		t.Fatal(err)
 	}
 	got := fmt.Sprint(new(certs.Watch).Endings(cfg.CertificateFiles(), "", time.Now()))
-	if !strings.HasPrefix(got, `[certificate "reader" in `+kubeconfig+" (registries.k.kubeconfig) ended on") {
+	if !strings.HasPrefix(got, `[certificate "reader" in `+kubeconfig+" (registries.k.kubeconfig) expired on") {
 		t.Error(got)
 	}
 }

@@ -45,7 +45,7 @@ func UnreadableFiles(cfg *config.Config) (warnings []string) {
 	for i := range cfg.Registries {
 		if r := &cfg.Registries[i]; r.Type == "file" {
 			if err := readAll(ctx, r); err != nil {
-				warnings = append(warnings, fmt.Sprintf("%v; lookups that need this fail until it is mended", err))
+				warnings = append(warnings, fmt.Sprintf("%v; lookups that need this fail until it is fixed", err))
 			}
 		}
 	}

@@ -114,12 +114,12 @@ func nodeFamilies() []family {
 			}
 		}},
 		one("edgecache_node_uptime_seconds", gauge, "Time since the start.", func(s *snapshot) float64 { return time.Since(s.node.started).Seconds() }),
-		{"edgecache_node_certificate_end_timestamp_seconds", gauge, "When the certificate of a port ends; +Inf without TLS.", []string{"port"}, func(s *snapshot, e emit) {
+		{"edgecache_node_certificate_end_timestamp_seconds", gauge, "When the certificate of a port expires; +Inf without TLS.", []string{"port"}, func(s *snapshot, e emit) {
 			for port, end := range s.certificateEnds() {
 				e(ending(end), port)
 			}
 		}},
-		one("edgecache_node_certificates_ending", gauge, "Files with a certificate that ends soon, or has ended.", func(s *snapshot) float64 {
+		one("edgecache_node_certificates_ending", gauge, "Files with a certificate that expires soon, or has expired.", func(s *snapshot) float64 {
 			return float64(len(s.node.ending.list()))
 		}),
 		one("edgecache_node_oidc_failing", gauge, "1 while the keys of the OIDC issuer cannot be renewed.", func(s *snapshot) float64 {

@@ -59,7 +59,7 @@ func registryFamilies() []family {
 				}
 			}
 		}},
-		each("edgecache_registry_up", gauge, "1 while the registry is up.", func(r *registry.RegistryStatus) (float64, bool) {
+		each("edgecache_registry_up", gauge, "1 unless the registry is down.", func(r *registry.RegistryStatus) (float64, bool) {
 			return truth(r.State == "up" || r.State == "degraded"), true
 		}),
 		each("edgecache_registry_breaker_open", gauge, "1 while the breaker is open or half-open.", func(r *registry.RegistryStatus) (float64, bool) {

@@ -86,7 +86,7 @@ func persistFamilies() []family {
 			e(float64(p.Refused), "refused")
 			e(float64(p.Skipped), "skipped")
 		}},
-		ofPersisted("edgecache_cache_unpacked_total", counter, "Evicted entries that came back from their packed form in memory, without a read.", func(p *cache.Persisted) float64 { return float64(p.Unpacked) }),
+		ofPersisted("edgecache_cache_unpacked_total", counter, "Evicted entries restored from the scratch file, without a search in the store.", func(p *cache.Persisted) float64 { return float64(p.Unpacked) }),
 		ofPersisted("edgecache_cache_disk_loaded_total", counter, "Entries loaded from disk after the start.", func(p *cache.Persisted) float64 { return float64(p.Loaded) }),
 	}
 }

@@ -20,7 +20,7 @@ func TestEachMemberSeesACertificateThatEndsUntilItsFileIsReplaced(t *testing.T) 
 	one := openFleetNode(t, "one", fmt.Sprintf("%sgossip: {peer_listen: %q, join: [%[2]q]}\n"+
 		"registries: [{name: api, type: http, address: \"https://127.0.0.1:1\", listen: \"127.0.0.1:0\", tls: {cert: %s, key: %s}}]\n",
 		openPort, address, ending.CertFile, ending.KeyFile))
-	want := "certificate " + ending.CertFile + " (registries.api.tls.cert) ends on "
+	want := "certificate " + ending.CertFile + " (registries.api.tls.cert) expires on "
 	testkit.Eventually(t, "a single member with no other fault", func() error {
 		if s := one.Status(); !s.Ready || len(s.Degraded) != 1 || !strings.HasPrefix(s.Degraded[0], want) {
 			return fmt.Errorf("ready: %v, degraded: %q", s.Ready, s.Degraded)

@@ -141,7 +141,7 @@ func (n *Node) parentOutage(s *registry.NodeStatus) registry.Outage {
 	if n.refuses(s) {
 		o.ClientsGet = "Clients get " + s.Unsynced.ClientsGet + "."
 	} else if s.Unsynced != nil && all.Records > 0 {
-		o.ClientsGet += " The lease has ended, so cached answers are marked as stale."
+		o.ClientsGet += " The lease has expired, so cached answers are marked as stale."
 	}
 	return o
 }

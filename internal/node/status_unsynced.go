@@ -6,7 +6,7 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-const parentRemedy = "Start a node of `parent.address`, repair the network to it, or mend what it refuses. `edgecache doctor` checks the connection."
+const parentRemedy = "Start a node of `parent.address`, repair the network to it, or fix the reason for its refusal. `edgecache doctor` checks the connection."
 
 // whyUnsynced explains why a member or a leaf is not synced. It returns nil if the node
 // has become synced meanwhile.

@@ -88,7 +88,7 @@ func (m Mapping) Compile() (*Mapper, error) {
 		return &p
 	}
 	if len(m.Key) == 0 {
-		errs = append(errs, errors.New("key: empty; a place expected, such as key or /id"))
+		errs = append(errs, errors.New("key: empty; a field path expected, such as key or /id"))
 	}
 	for _, text := range m.Key {
 		out.keys = append(out.keys, *read("key", text))
@@ -111,7 +111,7 @@ func (m Mapping) Compile() (*Mapper, error) {
 		}
 	}
 	if m.Action == "" && len(m.Actions) > 0 {
-		errs = append(errs, errors.New("actions: they need a place in action"))
+		errs = append(errs, errors.New("actions: they need a field path in action"))
 	}
 	for _, word := range slices.Sorted(maps.Keys(m.Actions)) {
 		if !slices.Contains(actions, m.Actions[word]) {

@@ -78,7 +78,7 @@ func (m *Mapper) selectorsOf(key string) (list []registry.Selector, err error) {
 		m.matched.Store(true)
 		part = rest
 	case isStructure(key):
-		return nil, fmt.Errorf("key: %q is JSON and no name; a place within it expected, such as key/id or /id/$oid", clipped(key))
+		return nil, fmt.Errorf("key: %q is JSON and no name; a field path within it expected, such as key/id or /id/$oid", clipped(key))
 	}
 	for _, spelling := range m.spellingsOf(part) {
 		s, bad := m.selectorOf(m.name.before + spelling + m.name.after)

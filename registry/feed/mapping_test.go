@@ -94,7 +94,7 @@ func TestMistakesInAMapping(t *testing.T) {
 	const want = `key: "id": key, key/…, header/NAME, body, or a JSON pointer into the body such as /after/id expected
 changes: "user": a name with {key} in it expected, as in user:{key}
 match: "objects/": a text with {key} in it expected, as in objects/{key}
-actions: they need a place in action
+actions: they need a field path in action
 actions.d: "remove": one of change, delete, ignore, all expected`
 	if err := m.Validate(); err == nil || err.Error() != want {
 		t.Errorf("got %v\nwant %s", err, want)

@@ -102,7 +102,7 @@ func (o *operator) certify(id identity, end time.Time) ([]byte, error) {
 		signer, chain, uses = o.members, o.files[membersCAFile], append(uses, x509.ExtKeyUsageClientAuth)
 	}
 	if end.After(signer.cert.NotAfter) {
-		return nil, fmt.Errorf("the CA ends on %s, before the certificate would; give fewer --days", signer.cert.NotAfter.Format(time.DateOnly))
+		return nil, fmt.Errorf("the CA expires on %s, before the certificate would; give fewer --days", signer.cert.NotAfter.Format(time.DateOnly))
 	}
 	cert, err := signer.sign(&x509.Certificate{
 		Subject: pkix.Name{CommonName: id.name}, DNSNames: id.names, IPAddresses: id.ips,

@@ -55,13 +55,13 @@ const (
 func (e Ending) reason() string {
 	switch e {
 	case Stopped:
-		return "it stopped in order, but its leaves have reached no other parent"
+		return "it shut down cleanly, but its leaves have reached no other parent"
 	case Silent:
-		return "it fell silent"
+		return "it stopped answering"
 	case Above:
 		return "it has not come back since its parent was away"
 	}
-	return "its connection ended without a farewell"
+	return "its connection broke, as after a crash or a network failure"
 }
 
 // Shift moves the times to another clock.

@@ -110,7 +110,7 @@ func explainCertificate(bad *tls.CertificateVerificationError, t target) error {
 	}
 	if invalid, ok := errors.AsType[x509.CertificateInvalidError](bad.Err); ok && invalid.Reason == x509.Expired {
 		if isOwn := !slices.ContainsFunc(bad.UnverifiedCertificates, invalid.Cert.Equal); isOwn && time.Now().After(invalid.Cert.NotAfter) {
-			return fmt.Errorf("the authority in this leaf's parent.ca ended on %s; %s", certs.Day(invalid.Cert.NotAfter), certs.Replacement(invalid.Cert))
+			return fmt.Errorf("the authority in this leaf's parent.ca expired on %s; %s", certs.Day(invalid.Cert.NotAfter), certs.Replacement(invalid.Cert))
 		}
 		return fmt.Errorf("a certificate of it is valid only from %s to %s; renew it, or set this machine's clock",
 			invalid.Cert.NotBefore.Format("2006-01-02 15:04"), invalid.Cert.NotAfter.Format("2006-01-02 15:04"))

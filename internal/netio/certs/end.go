@@ -74,7 +74,7 @@ func Replacement(c *x509.Certificate) string {
 	if strings.HasPrefix(c.Subject.CommonName, "edgecache members ") {
 		file = "members-ca.pem"
 	}
-	return "copy cluster/operator/" + file + " over it from where you ran init, or if that ends too, run `edgecache init --renew` there"
+	return "copy cluster/operator/" + file + " over it from where you ran init, or if that expires too, run `edgecache init --renew` there"
 }
 
 // A File has certificates that a node shows or trusts.
@@ -167,14 +167,14 @@ func (f File) ending(all []*x509.Certificate, settings, node string, now time.Ti
 	if len(ending) == 0 {
 		return Ending{}, false
 	}
-	c, which, verb := slices.MinFunc(ending, byEnd), "", "ends"
+	c, which, verb := slices.MinFunc(ending, byEnd), "", "expires"
 	if f.PEM != "" {
 		which = fmt.Sprintf("%.64q in ", c.Subject.CommonName)
 	} else if f.Key == "" || c != all[0] {
 		which = fmt.Sprintf("of the authority %.64q in ", cmp.Or(c.Subject.CommonName, c.Subject.String()))
 	}
 	if now.After(c.NotAfter) {
-		verb = "ended"
+		verb = "expired"
 	}
 	path, _ := filepath.Abs(f.Path) // the reader may be on another machine
 	what := fmt.Sprintf("certificate %s%s (%s) %s on %s", which, cmp.Or(path, f.Path), settings, verb, Day(c.NotAfter))

@@ -60,11 +60,11 @@ func TestAWatchNamesChainsAndAuthoritiesAndGoesByUsableFiles(t *testing.T) {
 			}
 		}
 	}
-	ofChain := `certificate of the authority "old" in ` + chain + " (c.cert) ends on"
+	ofChain := `certificate of the authority "old" in ` + chain + " (c.cert) expires on"
 	expect("`edgecache init --renew edge-1`", ofChain, trusted+" (d.ca)")
 	testkit.WriteFile(t, trusted, string(old.CertPEM)+string(testkit.NewAuthority(t, "old").CertPEM)+"\n\n\n\n\n\n\n\n")
 	testkit.WriteFile(t, own.CertFile, string(next.CertPEM)+"\n\n\n\n\n\n\n\n")
-	expect(own.CertFile+" (a.cert, b.cert) ends on", ofChain)
+	expect(own.CertFile+" (a.cert, b.cert) expires on", ofChain)
 	testkit.WriteFile(t, own.KeyFile, string(next.KeyPEM))
 	expect(ofChain)
 }

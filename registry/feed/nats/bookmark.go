@@ -20,7 +20,7 @@ type place struct {
 func (p place) lost(end place, first uint64) error {
 	switch {
 	case p == place{}:
-		return errors.New("nobody has remembered how far the stream was read")
+		return errors.New("no position in the stream is stored")
 	case p.Created != end.Created:
 		return errors.New("the stream was created anew")
 	case p.Sequence > end.Sequence:
