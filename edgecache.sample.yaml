@@ -220,7 +220,7 @@ feeds:
 #    group: edgecache-eu-users  # holds the offsets; each cluster needs its own
 #    registry: services  # whose entries the messages are about; "": all
 #    mode: verify        # of the invalidations
-#    key: [/id, key]     # where a message has the key; the first place that has something counts
+#    key: [/id, key]     # field paths of the key in a message; each one counts
 #    changes: "user:{key}"  # the name that has changed
 #    action: /op         # where a message says what happened; "": every message is a change
 #    actions: {d: delete, "*": change}

@@ -70,7 +70,9 @@ func TestTheManualHasTheKeysOfAllRegistriesFeedsAndFilters(t *testing.T) {
 	feed := defaultFeed("")
 	checkKeys(t, "connect/feeds.md", defaultsOf(t, feed.fields()), nil)
 	filters := filter.Defaults()
-	checkKeys(t, "extend/plugins.md", defaultsOf(t, fieldsOf(&filters)), nil)
+	ofFilters := defaultsOf(t, fieldsOf(&filters))
+	ofFilters["min_keep"] = "" // its default depends on the module's ABI
+	checkKeys(t, "extend/plugins.md", ofFilters, nil)
 }
 
 var aSection = regexp.MustCompile(`(?m)^## (.*)$`)
