@@ -64,13 +64,35 @@ func openPage(path string, entries int) (*page, error) {
 			p.runs = append(p.runs, line)
 		}
 	}
+	p.restoreCommits()
 	return p, err
 }
 
+// restoreCommits gives the rows of the last run their commit, which the page names only in the list of runs.
+func (p *page) restoreCommits() {
+	if len(p.runs) == 0 {
+		return
+	}
+	commit := runLine.FindString(p.runs[len(p.runs)-1])[len("- "):]
+	for figure, line := range p.rows {
+		if !strings.Contains(line, "| not measured |") {
+			line = methodAlone.ReplaceAllString(line, "| $1, "+commit+" $2")
+			p.rows[figure] = noMethod.ReplaceAllString(line, "| "+commit+" $1")
+		}
+	}
+}
+
+// withoutCommit takes a commit out of the rows.
+func withoutCommit(tables, commit string) string {
+	return strings.NewReplacer(", `"+commit+"` | `", " | `", "| `"+commit+"` | `", "| | `").Replace(tables)
+}
+
 var (
-	rowLine  = regexp.MustCompile("^\\|.*\\| `([^`]+)` \\|$")
-	runLine  = regexp.MustCompile("^- (`[^`]+`)")
-	cpuRatio = regexp.MustCompile(`\| \*\*([\d.]+) ×\*\*.*\| ` + byCPUTime)
+	rowLine     = regexp.MustCompile("^\\|.*\\| `([^`]+)` \\|$")
+	runLine     = regexp.MustCompile("^- (`[^`]+`)")
+	methodAlone = regexp.MustCompile("\\| (CPU time|rates) (\\| `[^`]+` \\|)$")
+	noMethod    = regexp.MustCompile("\\| (\\| `[^`]+` \\|)$")
+	cpuRatio    = regexp.MustCompile(`\| \*\*([\d.]+) ×\*\*.*\| ` + byCPUTime)
 )
 
 // names returns the page's figures in the form of -only.
@@ -99,7 +121,7 @@ func (p *page) write(run runSetting, outcomes []outcome) error {
 	}
 	var tables strings.Builder
 	for _, s := range p.sections {
-		fmt.Fprintf(&tables, "\n### %s\n\n| what is measured | result | conditions | method, commit | figure |\n|---|---|---|---|---|\n", s.title)
+		fmt.Fprintf(&tables, "\n### %s\n\n| what is measured | result | conditions | method | figure |\n|---|---|---|---|---|\n", s.title)
 		for _, r := range s.rows {
 			if o, ok := measured[r.figure]; ok {
 				p.rows[r.figure] = r.line(o, run.commit)
@@ -107,14 +129,12 @@ func (p *page) write(run runSetting, outcomes []outcome) error {
 			fmt.Fprintln(&tables, cmp.Or(p.rows[r.figure], r.unmeasured()))
 		}
 	}
-	if !slices.Contains(p.runs, run.line()) {
-		p.runs = append(p.runs, run.line())
-	}
+	p.runs = append(slices.DeleteFunc(p.runs, func(line string) bool { return line == run.line() }), run.line())
 	p.runs = slices.DeleteFunc(p.runs, func(line string) bool {
-		return !strings.Contains(tables.String(), runLine.FindStringSubmatch(line)[1])
+		return line != run.line() && !strings.Contains(tables.String(), runLine.FindStringSubmatch(line)[1])
 	})
-	text := fmt.Sprintf("%s%s\n![Bars for ratios in the tables below](%s)\n%s\n### The runs\n\n%s\n\n%s%s",
-		p.before, pageBegin, chartName, tables.String(), strings.Join(p.runs, "\n"), pageEnd, p.after)
+	text := fmt.Sprintf("%s%s\n![Bars for ratios in the tables below](%s)\n%s\n### The runs\n\nA row without a commit is from the last commit in this list.\n\n%s\n\n%s%s",
+		p.before, pageBegin, chartName, withoutCommit(tables.String(), run.commit), strings.Join(p.runs, "\n"), pageEnd, p.after)
 	errs = append(errs, os.WriteFile(p.path, []byte(text), 0o644))
 	if ratios := p.cpuRatios(); len(ratios) > 0 {
 		errs = append(errs, os.WriteFile(filepath.Join(filepath.Dir(p.path), chartName), []byte(chart(p.sections, ratios)), 0o644))

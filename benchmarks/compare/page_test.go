@@ -83,8 +83,8 @@ func TestARunReplacesItsRowsAndKeepsTheOthers(t *testing.T) {
 	text := readFile(t, p.path)
 	for _, want := range []string{"head\n" + pageBegin, pageEnd + "tail\n", byRates, byCPU,
 		"- `kept`, 2029-01-02: a machine\n- `new`, 2030-01-02: another\n",
-		"| **2 ×** (10 against 20 µs) | 1 KB; fastest: side 3 | CPU time, `new` | `hit/nginx` |",
-		"| **0.50 ×** (61 700 against 123 000) | one core; the load generator was the limit | rates, `new` | `load/wrk` |",
+		"| **2 ×** (10 against 20 µs) | 1 KB; fastest: side 3 | CPU time | `hit/nginx` |",
+		"| **0.50 ×** (61 700 against 123 000) | one core; the load generator was the limit | rates | `load/wrk` |",
 		"| **1.50 KB** (1.5 against 0.5 KB) |", "of 3 instances; 144 of 288 MiB |", "| **0.12 s** | 50 000 entries", "| not measured | 1 KB | | `mirror/hit` |"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q is missing in:\n%s", want, text)
@@ -103,6 +103,23 @@ func TestARunReplacesItsRowsAndKeepsTheOthers(t *testing.T) {
 	}
 	if r := svg.Rects; len(r) != 3 || r[1].Width != "400" || r[2].Width != "100" {
 		t.Errorf("widths %v, want the background and the bars of CPU time, of 400 and 100", r)
+	}
+}
+
+func TestRowsNameTheirCommitOnceALaterRunHasOthers(t *testing.T) {
+	const rows = "| a miss | **2 ×** | 1 KB | CPU time | `miss/nginx` |\n| a start | **1 s** | cold | | `restart` |\n"
+	p, err := newPage(t, pageBegin+rows+"- `old`, 2029-01-01: a machine\n"+pageEnd)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := p.write(runSetting{"new", "2030-01-02", "another"}, []outcome{contested(t, "hit/nginx", 10, 10, 25, 20)}); err != nil {
+		t.Fatal(err)
+	}
+	text := readFile(t, p.path)
+	for _, want := range []string{"| CPU time, `old` | `miss/nginx` |", "| cold | `old` | `restart` |", "| CPU time | `hit/nginx` |", "- `old`, "} {
+		if !strings.Contains(text, want) {
+			t.Errorf("%q is missing in:\n%s", want, text)
+		}
 	}
 }
 
