@@ -137,7 +137,7 @@ func (c *conn) handlerFailed(k *call, err error) *refusal {
 	name := c.handler.Name
 	switch {
 	case errors.Is(context.Cause(k.ctx), errIdle):
-		return refuse(http.StatusGatewayTimeout, "the handler %q has neither answered nor fetched for the %s of the mirror's `timeout`; it waits for something else, or the node is overloaded", name, c.setup.Timeout)
+		return refuse(http.StatusGatewayTimeout, "the handler %q has neither answered nor begun a fetch for the %s of the mirror's `timeout`; it may read a body that does not end, or the node is overloaded", name, c.setup.Timeout)
 	case c.server.base.Err() != nil:
 		return refuse(http.StatusServiceUnavailable, "the mirror %s has stopped before the handler %q answered", c.server.name, name)
 	case k.ctx.Err() != nil:

@@ -53,7 +53,8 @@ func (c *conn) newAsker() (*asker, error) {
 		return nil, noHost()
 	}
 	err := c.addProxyPrefix(&mirror.Rule{})
-	if a.prefix, c.route.secondHost = c.route.prefix, c.setup.hosts.Serve(r.target); c.setup.Rule(r.target).ReplaceLinks {
+	a.prefix, c.route.secondHost = c.route.prefix, c.setup.hosts.Serve(r.target)
+	if c.setup.replacesLinks { // the result may have the headers of any path
 		c.relinking.base = a.scheme + a.host + a.prefix
 	}
 	return a, err

@@ -84,6 +84,9 @@ func (a *asker) open(o *order) (*conn, error) {
 	}
 	r := &c.request
 	r.method, r.target, r.fields = o.method, o.target, a.appendFields(r.fields, o)
+	if !r.has("X-Forwarded-Prefix") { // links must still lead through the client's proxy
+		c.route.prefix = a.prefix
+	}
 	if c.setup.PreserveHost { // [request.lowerHost] writes to it
 		r.drop("Host")
 		r.fields = append(r.fields, mirror.Field{Name: "Host", Value: strings.Clone(a.host)})

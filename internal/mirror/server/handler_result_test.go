@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/plugin/web"
 )
 
@@ -191,6 +192,18 @@ func TestARedirectLeadsToTheMirrorAsTheClientKnowsIt(t *testing.T) {
 	}
 	if s.kept.Load() != 2 || n.Stats().Requests["local"] != 4 {
 		t.Errorf("%d kept results of %v", s.kept.Load(), n.Stats().Requests)
+	}
+}
+
+func TestTheLinksOfAnyFetchLeadThroughTheClientsProxy(t *testing.T) {
+	n := start(t, func(w http.ResponseWriter, r *http.Request) {
+		answers(`"http://`+r.Host+`/item"`, forAnHour, "Content-Type: application/json", "Link: <http://"+r.Host+"/next>")(w, r)
+	}, cacheable(func(g guest) *web.Response { return g.get("/links") }).on("api"), func(c *config) {
+		c.mirror.Rules, c.http.TrustedProxies = []mirror.Rule{{Path: "/links", ReplaceLinks: true}}, []string{"127.0.0.1"}
+	})
+	r := n.expect(200, "GET /x", "X-Forwarded-Prefix: /pre")
+	if r.body != `"http://localhost/pre/item"` || r.Header.Get("Link") != "<http://localhost/pre/next>" {
+		t.Error(r)
 	}
 }
 

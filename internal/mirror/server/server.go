@@ -60,27 +60,28 @@ type Setup struct {
 // A setup is a [Setup] in use. A request keeps the one with which it began.
 type setup struct {
 	mirror.Options
-	upstream     Upstream
-	shared       outbound.Shared
-	bodies       *bodies.Store
-	pending      mirror.PendingWrites
-	tls          *tls.Config
-	hosts        mirror.Hosts
-	sites        []mirror.Site
-	links        []mirror.Link
-	patterns     unmatched.Patterns[mirror.Arrival]
-	uncached     func(registry.Key)
-	handlers     func() []web.Named
-	needs        []string
-	mirror       func(name string) *Server
-	results      *Results
-	serial       uint64 // differs between any two of the process
-	leaf         bool
-	logsAccess   bool
-	own          bool           // the node logs in to the origin for all clients
-	demandsToken bool           // even if the node has no tokens
-	heads        registry.Owner // keeps a head with each record
-	rewrites     registry.Owner
+	upstream      Upstream
+	shared        outbound.Shared
+	bodies        *bodies.Store
+	pending       mirror.PendingWrites
+	tls           *tls.Config
+	hosts         mirror.Hosts
+	sites         []mirror.Site
+	links         []mirror.Link
+	patterns      unmatched.Patterns[mirror.Arrival]
+	uncached      func(registry.Key)
+	handlers      func() []web.Named
+	needs         []string
+	mirror        func(name string) *Server
+	results       *Results
+	serial        uint64 // differs between any two of the process
+	leaf          bool
+	replacesLinks bool // some rule does
+	logsAccess    bool
+	own           bool           // the node logs in to the origin for all clients
+	demandsToken  bool           // even if the node has no tokens
+	heads         registry.Owner // keeps a head with each record
+	rewrites      registry.Owner
 }
 
 var setups atomic.Uint64
@@ -137,6 +138,7 @@ func (s *Server) Move(to Setup) {
 	next.Name, next.Timeout, next.own = s.name, cmp.Or(to.Timeout, next.Timeout), next.OwnCredential()
 	next.logsAccess, next.bodies = to.LogsAccess, to.Bodies
 	next.hosts, next.links = mirror.ParseHosts(next.Hosts), next.Links()
+	next.replacesLinks = slices.ContainsFunc(next.Rules, func(r mirror.Rule) bool { return r.ReplaceLinks })
 	next.sites, next.serial = next.Sites(), setups.Add(1)
 	next.handlers, next.needs, next.mirror, next.results = to.Handlers, to.Needs, to.Mirror, to.Results
 	if next.handlers == nil {
