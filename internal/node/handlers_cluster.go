@@ -37,7 +37,7 @@ func (n *Node) handlerFingerprints() (list []duty.Plugin) {
 }
 
 // lackedHandlers returns the sorted announcements of the handlers that this member lacks and needs: those of
-// more than half of the members, and those that it needed before, until another member lacks them too.
+// more than half of the members, and those that it needed before, until it hears members of which none has them.
 func lackedHandlers(members []duty.Member, before []string) (needed []string) {
 	votes, own, heard := map[string]int{}, map[string]bool{}, 0
 	for _, m := range members {
@@ -61,7 +61,7 @@ func lackedHandlers(members []duty.Member, before []string) (needed []string) {
 		}
 	}
 	for _, text := range before {
-		if votes[text] == heard {
+		if votes[text] > 0 || heard == 0 {
 			needed = append(needed, text)
 		}
 	}

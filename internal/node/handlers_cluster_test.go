@@ -13,7 +13,7 @@ func TestOnlyTheHandlersOfMostMembersAreNeeded(t *testing.T) {
 	// After a star, the member has needed the handler before.
 	for members, needs := range map[string]bool{
 		"-hh": true, "hhh": false, "-h-": false, "hh-": false, "-h": false, "-hho": false,
-		"*": true, "*-": true, "*-h": true, "*-oo": true, "*-h-": false, "*--": false, "*hh": false,
+		"*": true, "*-": true, "*-h": true, "*-oo": true, "*-h-": true, "*--": false, "*hh": false,
 	} {
 		var list []duty.Member
 		var before []string
