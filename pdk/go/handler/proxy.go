@@ -34,8 +34,10 @@ func passRequest(p *httputil.ReverseProxy, in *http.Request) {
 		}
 		return
 	}
-	direct := p.Director                   //nolint:staticcheck // NewSingleHostReverseProxy still sets it
-	p.Director = func(out *http.Request) { //nolint:staticcheck // as above
+	//lint:ignore SA1019 NewSingleHostReverseProxy still sets it
+	director := &p.Director //nolint:staticcheck // as above
+	direct := *director
+	*director = func(out *http.Request) {
 		out.Body = in.Body
 		if direct != nil {
 			direct(out)
