@@ -11,7 +11,6 @@ import (
 
 // newHandler creates a handler in the folder shop, builds it, and runs its fixture.
 func newHandler(t *testing.T, lang string, prepare func()) {
-	testkit.Integration(t, "compilers")
 	withToolchains(t)
 	t.Chdir(t.TempDir())
 	if code, out, errs := plugin(t, "new", "--kind", "handler", "--lang", lang, "shop"); code != 0 {
@@ -33,6 +32,7 @@ func inShop(t *testing.T, program string, args ...string) (string, error) {
 }
 
 func TestANewHandlerInGoWorks(t *testing.T) {
+	testkit.Integration(t, "compilers")
 	newHandler(t, "go", func() {})
 	if said, err := inShop(t, "go", "test", "./..."); err != nil {
 		t.Errorf("%v\n%s", err, said)
@@ -41,6 +41,7 @@ func TestANewHandlerInGoWorks(t *testing.T) {
 
 // The kit's own tests run here too, because they need the crates of a plugin.
 func TestANewHandlerInRustWorks(t *testing.T) {
+	testkit.Integration(t, "compilers")
 	program := cargo.program(".")
 	newHandler(t, "rust", func() {
 		if program == "" || !cargo.able(program) {
