@@ -148,6 +148,7 @@ func (es *entries) storeRecordLocked(u *upstream, key registry.Key, held *entry,
 	case n.mode() == registry.ModeHard:
 		return outcome{result: "failed", fwdStatus: out.fwdStatus}
 	case fetchTooOld(held, asOf), r.superseded, r.forOneClient:
+		out.outrun = n.mode() == registry.ModeNone
 		n.raise(registry.ModeSoft)
 		return out
 	case r.copied && diskIsNewer:

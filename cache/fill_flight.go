@@ -98,6 +98,7 @@ type outcome struct {
 	// These are not set for a mirror, see records_overtaken.go.
 	overtaken *entry // the answer, if a hard invalidation came during the flight
 	timely    bool   // no hard invalidation from before the flight covers entry
+	outrun    bool   // no invalidation covers entry: it has a mode only because the held one stays
 }
 
 // wanted tells join which flight a caller needs.

@@ -259,6 +259,9 @@ func (l *httpLookup) serveFetched(out outcome, joined bool, f *found) bool {
 	e.touch(now)
 	f.serve(e, v)
 	f.stored, f.fwdStatus = out.stored, out.fwdStatus
+	if out.firsthand && out.outrun {
+		f.details &^= registry.DetailInvalidated
+	}
 	if out.copied {
 		f.details |= registry.DetailPeer
 	}

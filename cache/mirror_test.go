@@ -405,6 +405,27 @@ func TestAResponseWithoutATTLAnswersOneLookup(t *testing.T) {
 	})
 }
 
+func TestAnOvertakenResponseIsCalledInvalidatedOnlyAfterAnInvalidation(t *testing.T) {
+	for _, purged := range []bool{false, true} {
+		withMirror(t, 0, func(t *testing.T, c *cache.Cache, o *httpOrigin) {
+			o.needs(3 * time.Second)
+			var wg sync.WaitGroup
+			wg.Go(func() {
+				a, err := c.Lookup(t.Context(), request(page))
+				if err != nil || a.Stale || (a.Details&registry.DetailInvalidated != 0) != purged {
+					t.Errorf("purged %v: stale %v, details %b, %v", purged, a.Stale, a.Details, err)
+				}
+			})
+			time.Sleep(time.Second)
+			if o.needs(0); purged {
+				invalidate(t, c, registry.ModeVerify, registry.Selector{Key: pageURL.Key, Prefix: page})
+			}
+			mustGet(t, c, page, "one")
+			wg.Wait()
+		})
+	}
+}
+
 func TestAnEarlierFlightThatEndsLaterReplacesNothing(t *testing.T) {
 	for _, err := range []error{nil, errRefused} {
 		withMirror(t, 0, func(t *testing.T, c *cache.Cache, o *httpOrigin) {
