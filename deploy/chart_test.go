@@ -66,6 +66,8 @@ func TestTheChartRefusesValuesThatCannotWork(t *testing.T) {
 		{`mounts=[{"name": "data", "secret": {"secretName": "a"}}]`, "mounts: data: the chart has a volume of this name"},
 		{`leaves.enabled=true`, "set leaves.tokenSecret, that token in config.http.tokens, and leaves.tlsSecret"},
 		{`config.registries=[{"name": "npm", "type": "http", "listen": "127.0.0.1:8081"}]`, `mirror npm: listen: a port that other pods reach expected, as in ":8081"`},
+		{`config.registries=[{"name": "npm", "type": "http", "listen": ":7400"}]`, "mirror npm: listen: the node has the ports 7400 to 7403"},
+		{`config.cahce={}`, "cahce"},
 		{`image.tag=0.10`, "at '/image/tag': got number"},
 		{`image.tags="1"`, "additional properties 'tags' not allowed"},
 		{`service.type="Ingress"`, "value must be one of 'ClusterIP', 'NodePort', 'LoadBalancer'"},

@@ -71,6 +71,9 @@ labels:
 {{- if or $.Parent (eq .type "http") }}
 {{- if not (regexMatch `^(0\.0\.0\.0|\[::\])?:[1-9][0-9]*$` (toString .listen)) }}
 {{- fail (printf "config: mirror %s: listen: a port that other pods reach expected, as in \":8081\"" .name) }}
+{{- end }}
+{{- if has (splitList ":" .listen | last) (list "7400" "7401" "7402" "7403") }}
+{{- fail (printf "config: mirror %s: listen: the node has the ports 7400 to 7403, so choose another, as in \":8081\"" .name) }}
 {{- end }} {{ splitList ":" .listen | last }}
 {{- end }}
 {{- end }}
