@@ -57,8 +57,8 @@ func loadCommand(g *globals) *cobra.Command {
 			"URLs, paths, vegeta's targets, or an access log of edgecache or nginx.\n\n" +
 			"Several nodes of --data share the rate, and each has a row in the result. With\n" +
 			"--invalidate or --probes, the result says how long invalidations took to show on them.\n\n" +
-			"Exit code 5 says that a --fail came true, that --compare found the node worse, or\n" +
-			"that requests failed during such a check.",
+			"Exit code 5 says that a --fail came true, that --compare found the node worse,\n" +
+			"that requests failed during such a check, or that a check or a pass was interrupted.",
 		Example: "  edgecache load --data 127.0.0.1:7400 --rate 2000 --for 10s --svg load.svg\n" +
 			"  edgecache load --data 127.0.0.1:7400,127.0.0.1:7410 --rate 2000 --invalidate 10\n" +
 			"  edgecache load http://127.0.0.1:7480/users -H 'Accept: application/json' --within 10ms\n" +
@@ -68,6 +68,7 @@ func loadCommand(g *globals) *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error { return g.load(cmd, f) },
 	}
 	f.add(cmd.Flags())
+	cmd.SetFlagErrorFunc(loadFlagError)
 	return cmd
 }
 
@@ -76,10 +77,10 @@ func (f *loadFlags) add(flags *pflag.FlagSet) {
 	flags.StringVar(&f.requests, "requests", "", "file with URLs, paths, vegeta's targets, or an access log; -: standard input")
 	flags.BoolVar(&f.options.Once, "once", false, "send each name or request once, in order (default for a log)")
 	flags.Float64Var(&f.options.Speed, "speed", 0, "replay a log by its own times, so many times faster")
-	flags.BoolVar(&f.list.Writes, "writes", false, "also replay the writes in a log")
+	flags.BoolVar(&f.list.Writes, "writes", false, "also send the writes in --requests, whatever its format")
 	flags.StringVar(&f.list.Mirror, "mirror", "", "replay only the requests to this mirror in a log of edgecache")
 	flags.DurationVar(&f.within, "within", 0, "find the highest rate whose p99 is within this, and that meets no --fail")
-	flags.StringSliceVar(&f.data, "data", nil, "data ports of the nodes that share the lookups (else --address gets them); repeatable")
+	flags.StringArrayVar(&f.data, "data", nil, "data ports of the nodes that share the lookups (else --address gets them); repeatable")
 	flags.StringVar(&f.options.URL, "url", "", "look up this URL instead, of any server; "+load.Placeholder+" stands for the name")
 	flags.IntVar(&f.names, "names", 10_000, "ask for so many names of the node's list")
 	flags.StringVar(&f.from, "from", "", "file with the names, one a line, instead of the node's list")
@@ -140,6 +141,7 @@ func (g *globals) load(cmd *cobra.Command, f *loadFlags) error {
 		return err
 	}
 	o.Progress, o.Every = g.loadProgress(), max(time.Second, (o.Lasts()/30).Truncate(time.Second))
+	before := g.mirrorCounts(cmd.Context(), f)
 	var result *load.Result
 	if f.within > 0 {
 		result, err = load.FindRate(cmd.Context(), *o, limits, g.stepProgress)
@@ -149,7 +151,11 @@ func (g *globals) load(cmd *cobra.Command, f *loadFlags) error {
 	if err != nil {
 		return err
 	}
-	out := loadJSON{Result: result, Coverage: g.forecast(cmd.Context(), f, result)}
+	result.Interrupted = cmd.Context().Err() != nil
+	for _, hint := range loadHints(result, g.token != "" && o.Token == "") {
+		fmt.Fprintln(g.stderr, hint)
+	}
+	out := loadJSON{Result: result, Coverage: g.forecast(cmd.Context(), f, result, before)}
 	return errors.Join(f.save(result), g.printLoad(out, old, limits))
 }
 
@@ -160,7 +166,7 @@ func (f *loadFlags) resolve(g *globals, cmd *cobra.Command) (limits []load.Limit
 	if err = errors.Join(err, f.request.apply(&f.options), f.aim(g)); err != nil {
 		return nil, nil, term.Usage(cmd, err)
 	}
-	if err := errors.Join(writable("--save", f.saveJSON), writable("--svg", f.saveSVG)); err != nil {
+	if err := errors.Join(f.sparesInputs(), writable("--save", f.saveJSON), writable("--svg", f.saveSVG)); err != nil {
 		return nil, nil, err
 	}
 	if f.compare != "" {
@@ -193,8 +199,10 @@ func (f *loadFlags) pace(timed bool) error {
 		o.MaxConnections = usualMostConnections
 	}
 	switch {
-	case !isLog && f.list != (load.ListOptions{}):
-		return errors.New("--writes and --mirror are for an access log in --requests")
+	case o.List == nil && f.list.Writes:
+		return errors.New("--writes is for a file in --requests")
+	case !isLog && f.list.Mirror != "":
+		return errors.New("--mirror is for an access log in --requests")
 	case f.within < 0:
 		return errors.New("--within: a latency like 10ms expected")
 	case f.within > 0 && (o.Once || f.compare != ""):
@@ -206,6 +214,11 @@ func (f *loadFlags) pace(timed bool) error {
 // parse reads the rates, the shares and the limits.
 func (f *loadFlags) parse() (limits []load.Limit, err error) {
 	o := &f.options
+	if list := strings.Join(f.data, ","); list != "" { // pflag's own lists quote their text in errors, and this may be curl's body
+		f.data = strings.Split(list, ",")
+	} else {
+		f.data = nil
+	}
 	var errs [5]error
 	o.Rate, errs[0] = perSecond("--rate", f.rate)
 	o.Invalidations, errs[1] = perSecond("--invalidate", f.invalidations)
@@ -254,43 +267,4 @@ func perSecond(flag, text string) (float64, error) {
 		return 0, fmt.Errorf("%s %s: a number a second expected, like 100 or 100/s", flag, text)
 	}
 	return rate, nil
-}
-
-// save writes the files that were asked for.
-func (f *loadFlags) save(r *load.Result) error {
-	if f.saveJSON != "" {
-		text, err := json.MarshalIndent(r, "", "  ")
-		if err == nil {
-			err = os.WriteFile(f.saveJSON, append(text, '\n'), 0o644)
-		}
-		if err != nil {
-			return fmt.Errorf("--save: %w", err)
-		}
-	}
-	if f.saveSVG != "" {
-		if err := os.WriteFile(f.saveSVG, r.SVG(loadTitle(r)), 0o644); err != nil {
-			return fmt.Errorf("--svg: %w", err)
-		}
-	}
-	return nil
-}
-
-// writable returns an error if a file cannot be written. It leaves the file as it is,
-// which --compare may name too.
-func writable(flag, path string) error {
-	info, absent := os.Lstat(path)
-	if path == "" || absent == nil && info.Mode()&os.ModeNamedPipe != 0 { // its reader would take this for the end
-		return nil
-	}
-	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE, 0o644)
-	if err == nil {
-		err = file.Close()
-	}
-	if err == nil && absent != nil {
-		err = os.Remove(path)
-	}
-	if err != nil {
-		return fmt.Errorf("%s: %w", flag, err)
-	}
-	return nil
 }

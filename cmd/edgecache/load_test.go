@@ -47,7 +47,10 @@ func TestALoadTestOfEachKindAgainstARealNode(t *testing.T) {
 	}
 	code, out, errs = command(t, admin, "load", "--for", "50ms", "--compare", saved, "--fail", "p50>1ns", "--output", "json")
 	var second loadJSON
-	if err := json.Unmarshal([]byte(out), &second); err != nil || code != exitMissed || len(second.Missed) != 1 || len(second.Compared) == 0 {
+	if !strings.Contains(errs, "at least 6s") {
+		t.Errorf("no warning of a short comparison: %s", errs)
+	}
+	if err := json.Unmarshal([]byte(out), &second); err != nil || code != exitMissed || !strings.Contains(errs, "p50>1ns") || len(second.Compared) == 0 {
 		t.Errorf("load = %d %s, %v\n%s", code, errs, err, out)
 	}
 }

@@ -3,7 +3,9 @@ package main
 import (
 	"context"
 	"fmt"
+	"maps"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -15,14 +17,39 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// forecast asks the node what an outage would do to the reads of a pass. The
-// default admin port is not asked about another machine, whose node it is not.
-func (g *globals) forecast(ctx context.Context, f *loadFlags, r *load.Result) (list []registry.Coverage) {
+// mayKnow is false for the default admin port and another machine, whose node it is not.
+func (g *globals) mayKnow(f *loadFlags) bool {
+	return g.address != defaultAddress || isThisMachine(f.options.URL)
+}
+
+// mirrorCounts returns how many requests each mirror of the node has had, for a pass. An address
+// cannot tell whose mirror it is, since a proxy or a mapped port may stand between.
+func (g *globals) mirrorCounts(ctx context.Context, f *loadFlags) map[string]uint64 {
+	counts := map[string]uint64{}
+	if !f.options.Once || !g.mayKnow(f) {
+		return counts
+	}
+	_ = g.ask(func(c *client.Client) error { // forecast reports a node that does not answer
+		status, err := c.Status(ctx)
+		for _, m := range status.Mirrors {
+			counts[m.Name] = 0
+			for _, n := range m.Requests {
+				counts[m.Name] += n
+			}
+		}
+		return err
+	})
+	return counts
+}
+
+// forecast asks the node what an outage would do to the reads of a pass. It leaves out
+// the mirrors that have had no request since before.
+func (g *globals) forecast(ctx context.Context, f *loadFlags, r *load.Result, before map[string]uint64) (list []registry.Coverage) {
 	if r.Pass == nil || r.Pass.Told == 0 || ctx.Err() != nil {
 		return nil
 	}
 	err := errOtherMachine
-	if g.address != defaultAddress || isThisMachine(f.options.URL) {
+	if g.mayKnow(f) {
 		err = g.ask(func(c *client.Client) (err error) {
 			list, err = askCoverage(ctx, c)
 			return err
@@ -31,7 +58,48 @@ func (g *globals) forecast(ctx context.Context, f *loadFlags, r *load.Result) (l
 	if err != nil {
 		fmt.Fprintf(g.stderr, "no outage coverage; --address names the node's admin port: %v\n", err)
 	}
+	if len(list) == 0 {
+		return nil
+	}
+	after := g.mirrorCounts(ctx, f)
+	list = slices.DeleteFunc(list, func(c registry.Coverage) bool {
+		n, isMirror := after[c.Registry]
+		return isMirror && n == before[c.Registry]
+	})
+	if len(list) == 0 {
+		fmt.Fprintf(g.stderr, "no outage coverage: no mirror of %s got this pass; --address names the node's admin port\n", term.Clean(load.ShownURL(g.address)))
+	}
 	return list
+}
+
+// notStoredBecause explains the details of Cache-Status.
+var notStoredBecause = map[string]string{
+	"credentials": "the request has a credential; see the mirror's key `credentials`",
+	"rule":        "a rule of the mirror passes the request",
+	"request":     "only the origin can answer the request's method or one of its headers",
+	"private":     "the response is private or no-store, or sets a cookie",
+	"vary":        "the response's Vary allows no copy",
+	"status":      "the response's status allows no copy",
+	"stream":      "the response is a stream",
+	"size":        "the response is too large",
+	"failed":      "see the table of failures",
+	"unknown":     "Cache-Status gives no reason",
+}
+
+func notStoredNotes(p *load.Pass) (notes []string) {
+	var all uint64
+	for _, why := range slices.Sorted(maps.Keys(p.NotStored)) {
+		all += p.NotStored[why]
+		notes = append(notes, strings.TrimSuffix(fmt.Sprintf("  %d %s: %s", p.NotStored[why], term.Clean(why), notStoredBecause[why]), ": "))
+	}
+	return append([]string{fmt.Sprintf("not stored: %d of %s", all, term.Plural(int(p.Reads), "response"))}, notes...)
+}
+
+func speedText(speed float64) string {
+	if speed < 1 {
+		return strconv.FormatFloat(speed, 'g', 2, 64)
+	}
+	return strconv.FormatFloat(speed, 'f', 1, 64)
 }
 
 func percentText(part, all uint64) string { return fmt.Sprintf("%d %%", coverage.Percent(part, all)) }
@@ -46,17 +114,25 @@ func passNotes(r *load.Result) (notes []string) {
 	if p.Told == 0 {
 		return append(notes, "No answer had a Cache-Status, so the hit ratio is unknown.")
 	}
+	notes = append(notes, notStoredNotes(p)...)
 	say("hit ratio: %s of %s in this pass", percentText(p.Hits, p.Reads), term.Plural(int(p.Reads), "read"))
 	if r.List == nil || !r.List.Log {
 		return notes
 	}
 	hits := p.Hits
-	if p.LogHits == nil {
+	switch {
+	case r.Speed == 1:
+		say("  That is measured at the log's own pace.")
+	case p.LogHits == nil:
 		say("  That may be far too high: the log's times are missing or out of order, so nothing tells which copies would have expired.")
-	} else {
+	default:
 		hits = *p.LogHits
-		say("  about %s at the log's own pace, from an empty cache: the log covers %s, and the pass ran at %s times its speed",
-			percentText(hits, p.Reads), term.Short(time.Duration(r.List.SpanS*float64(time.Second))), strconv.FormatFloat(p.Speed, 'f', 1, 64))
+		what, span := "the log", r.List.SpanS
+		if !p.Complete {
+			what, span = "the part that was sent", p.Speed*r.Seconds
+		}
+		say("  about %s at the log's own pace, from an empty cache: %s covers %s, and the pass ran at %s times its speed",
+			percentText(hits, p.Reads), what, term.Short(time.Duration(span*float64(time.Second))), speedText(p.Speed))
 	}
 	hidden := uint64(float64(r.List.NoQuery) * shareSent(r))
 	if hidden > 0 {

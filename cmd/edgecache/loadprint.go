@@ -79,7 +79,14 @@ func (g *globals) printLoad(out loadJSON, old *load.Result, limits []load.Limit)
 	case len(limits) > 0 || old != nil:
 		out.Missed = load.Missed(r, limits)
 	}
+	isCheck := len(limits) > 0 || old != nil
+	if r.Interrupted && (isCheck || r.Pass != nil) {
+		out.Missed = append(out.Missed, "the test was interrupted")
+	}
 	if old != nil {
+		if load.TooShort(old, r) {
+			fmt.Fprintln(g.stderr, "warning: --compare needs two tests of at least 6s; with less, it finds only failures and a tenfold p50")
+		}
 		out.Compared = load.Compare(old, r)
 		for _, v := range out.Compared {
 			if v.Change == "worse" {
@@ -219,6 +226,7 @@ func (g *globals) printVerdicts(verdicts []load.Verdict, differences []string) e
 	if err := t.Print(g.stdout); err != nil {
 		return err
 	}
+	fmt.Fprintln(g.stdout, "p50, p99 and rate are medians of the progress lines after the first, so they differ from those of the whole test")
 	for _, d := range differences {
 		fmt.Fprintln(g.stdout, "not the same test:", term.Clean(d))
 	}

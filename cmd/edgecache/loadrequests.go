@@ -117,16 +117,19 @@ func (r *requestFlags) readBody(o *load.Options) (err error) {
 	return nil
 }
 
+func (f *loadFlags) requestsPath() string {
+	if f.requests == "-" {
+		return "/dev/stdin"
+	}
+	return f.requests
+}
+
 // openList reads the file of requests, if there is one, and says what it leaves out.
 func (f *loadFlags) openList(ctx context.Context, g *globals) (err error) {
 	if f.requests == "" {
 		return nil
 	}
-	path := f.requests
-	if path == "-" {
-		path = "/dev/stdin"
-	}
-	if f.options.List, err = load.OpenList(ctx, path, f.list); err != nil {
+	if f.options.List, err = load.OpenList(ctx, f.requestsPath(), f.list); err != nil {
 		return fmt.Errorf("--requests: %w", err)
 	}
 	for _, note := range f.options.List.LeftOut() {

@@ -31,11 +31,20 @@ func newLoadedServer(t *testing.T) *loadedServer {
 			io.WriteString(w, `{"coverage":[{"registry":"shop","summary":"all would be answered"}]}`)
 			return
 		}
+		if r.URL.Path == "/v1/status" {
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			fmt.Fprintf(w, `{"mirrors":[{"name":"shop","requests":{"hit":%d}}]}`, len(s.seen))
+			return
+		}
 		body, _ := io.ReadAll(r.Body)
 		text := strings.Join(strings.Fields(fmt.Sprintln(r.Method, r.RequestURI, r.Header.Get("Authorization"), r.Header.Get("Zone"), r.Header.Get("Content-Type"), string(body))), " ")
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		w.Header().Set("Cache-Status", map[bool]string{false: "edgecache; fwd=miss", true: "edgecache; hit; ttl=60"}[slices.Contains(s.seen, text)])
+		w.Header().Set("Cache-Status", map[bool]string{false: "edgecache; fwd=miss; stored", true: "edgecache; hit; ttl=60"}[slices.Contains(s.seen, text)])
+		if r.Header.Get("Authorization") != "" {
+			w.Header().Set("Cache-Status", "edgecache; fwd=bypass; detail=credentials")
+		}
 		if s.seen = append(s.seen, text); strings.HasPrefix(r.URL.Path, "/absent") {
 			w.WriteHeader(404)
 		}
@@ -79,8 +88,10 @@ func TestALoadTestSendsWhatItIsGiven(t *testing.T) {
 		{[]string{s.URL, "-m", "patch", "-D", body, "-T", "a/b", "--duration", "1h"}, "PATCH / a/b hi", ""},
 		{[]string{"--url", s.URL + "/api/", "--from", paths}, "GET /api/a; GET /api/b?x=1", ""},
 		{[]string{"--data", s.URL + "," + other.URL, "--requests", paths}, "GET /a", "GET /b?x=1"},
-		{[]string{"--targets", targets, "-H", "Zone: all"}, "PUT /a own hi", "GET /b all"},
-		{[]string{s.URL, "--requests", targets}, "GET /b; PUT /a own hi", ""},
+		{[]string{"--targets", targets, "--writes", "-H", "Zone: all"}, "PUT /a own hi", "GET /b all"},
+		{[]string{s.URL, "--requests", targets, "--writes"}, "GET /b; PUT /a own hi", ""},
+		{[]string{s.URL, "--requests", targets}, "GET /b", ""},
+		{[]string{s.URL, "--requests", paths, "-X", "POST"}, "POST /a; POST /b?x=1", ""},
 		{[]string{s.URL, "--requests", log}, "GET /a; GET /absent", ""},
 		{[]string{s.URL, "--requests", log, "--writes", "--speed", "100000"}, "DELETE /a; GET /a; GET /absent", ""},
 	} {
@@ -129,6 +140,7 @@ func TestNoReportOfALoadTestHasASecret(t *testing.T) {
 		{s.URL, "--requests", list}, {s.URL, "--requests", list, "-o", "json"}, {s.URL + "?k=" + secret, "--requests", list},
 		{withLogin}, {"--data", withLogin, "--requests", list}, {s.URL + "/%zz?k=" + secret}, {s.URL, "-H", secret}, {s.URL, "-u", secret},
 		{s.URL, "-H", "Authorization:", "Bearer", secret}, {s.URL, "--data", secret},
+		{s.URL, "--data", `{"password":"` + secret + `"}`}, {"--data", `{"password":"` + secret + `"}`},
 	} {
 		saved, drawn := loadFile(t, ""), loadFile(t, "")
 		_, out, errs := command(t, s.URL, append([]string{"load", "--once", "--save", saved, "--svg", drawn}, args...)...)
@@ -147,17 +159,22 @@ func TestMistakesInRequestsAreFoundBeforeTheFirst(t *testing.T) {
 	s := newLoadedServer(t)
 	paths := loadFile(t, "/a\n")
 	for want, args := range map[string][]string{
-		"--svg":             {s.URL, "--svg", filepath.Join(t.TempDir(), "absent", "a.svg")},
-		"--save":            {s.URL, "--save", t.TempDir()},
-		"is empty":          {s.URL, "-H", "@" + loadFile(t, "\n")},
-		"--for 10s":         {s.URL, "-d", "10s"},
-		"-d is the body":    {s.URL, "--data", "a=b"},
-		"needs a URL":       {"-X", "DELETE"},
-		"without a server":  {"--requests", paths},
-		"--requests takes":  {"paths.txt"},
-		"needs an access":   {s.URL, "--requests", paths, "--speed", "2"},
-		"for an access log": {s.URL, "--writes"},
-		"neither --once":    {s.URL, "--once", "--within", "1s"},
+		"--svg":                  {s.URL, "--svg", filepath.Join(t.TempDir(), "absent", "a.svg")},
+		"--save":                 {s.URL, "--save", t.TempDir()},
+		"is empty":               {s.URL, "-H", "@" + loadFile(t, "\n")},
+		"--for 10s":              {s.URL, "-d", "10s"},
+		"-d is the body":         {s.URL, "--data", "a=b"},
+		"needs a URL":            {"-X", "DELETE"},
+		"without a server":       {"--requests", paths},
+		"--requests takes":       {"paths.txt"},
+		"needs an access":        {s.URL, "--requests", paths, "--speed", "2"},
+		"for an access log":      {s.URL, "--mirror", "m"},
+		"for a file":             {s.URL, "--writes"},
+		"--save would overwrite": {s.URL, "--requests", paths, "--save", paths},
+		"--svg would overwrite":  {s.URL, "-d", "@" + paths, "--svg", paths},
+		"--rate and --for":       {s.URL, "-n", "5"},
+		"--ca names":             {s.URL, "-k"},
+		"neither --once":         {s.URL, "--once", "--within", "1s"},
 	} {
 		if code, _, errs := command(t, s.URL, append([]string{"load"}, args...)...); code == exitDone || !strings.Contains(errs, want) || s.take() != "" {
 			t.Errorf("load %q = %d %s", args, code, errs)

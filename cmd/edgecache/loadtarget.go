@@ -40,6 +40,9 @@ func (f *loadFlags) aim(g *globals) error {
 		if node = strings.TrimRight(strings.TrimSpace(node), "/"); node == "" {
 			return errors.New("--data has an empty address; host:port or a URL expected")
 		}
+		if strings.ContainsAny(node, `{"=&`) {
+			return errors.New("--data names nodes by host:port or a URL; -d is the body")
+		}
 		if !strings.Contains(node, "://") {
 			node = g.scheme(node) + "://" + node
 		}

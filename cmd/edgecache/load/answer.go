@@ -25,9 +25,10 @@ type answer struct {
 	detail []byte // the detail in Cache-Status; valid until reset
 	age    int64  // seconds; -1: the answer does not say
 
-	told    bool  // it has a Cache-Status
-	expired bool  // the cache asked although it had a copy
-	ttl     int64 // seconds for which it stays fresh; 0 if it does not say
+	told     bool  // it has a Cache-Status
+	expired  bool  // the cache asked although it had a copy
+	unstored bool  // the cache had no copy, and has kept none
+	ttl      int64 // seconds for which it stays fresh; 0 if it does not say
 
 	bodiless bool // it answers a HEAD
 
@@ -199,6 +200,9 @@ func (a *answer) cacheStatus(value []byte) {
 	}
 	a.asked = bytes.Contains(value, []byte("fwd="))
 	a.told, a.expired = true, a.asked && bytes.Contains(value, []byte("fwd=stale"))
+	has := func(word string) bool { return bytes.Contains(value, []byte(word)) }
+	hadNone := a.asked && !a.expired && !has("fwd=request")
+	a.unstored = hadNone && !has("stored") && !has("collapsed")
 	_, ttl, _ := bytes.Cut(value, []byte("ttl="))
 	ttl, _, _ = bytes.Cut(ttl, []byte(";"))
 	ttl, a.stale = bytes.CutPrefix(ttl, []byte("-"))

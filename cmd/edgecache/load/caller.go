@@ -185,7 +185,7 @@ func reasonOf(err error) reason {
 		return reason{text: "host name not resolved"}
 	}
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return reason{text: "certificate not trusted"}
+		return reason{text: "certificate not trusted, see --ca"}
 	}
 	if _, ok := errors.AsType[tls.RecordHeaderError](err); ok {
 		return reason{text: "no TLS there, try http://"}

@@ -24,6 +24,8 @@ const (
 	leastChange = 0.05
 	// chance is how probable a difference as great may be without a reason.
 	chance = 0.01
+	// grossFactor is a rise of the median latency that even a short test shows.
+	grossFactor = 10
 )
 
 // Compare compares the periods of two results. A figure has changed if the
@@ -44,11 +46,13 @@ func Compare(old, now *Result) []Verdict {
 	var verdicts []Verdict
 	failed := compareFailures(&old.All, &now.All)
 	for _, f := range figures {
-		a, b := values(old.Periods, f.of), values(now.Periods, f.of)
+		a, b := values(old.steady(), f.of), values(now.steady(), f.of)
 		v := Verdict{Figure: f.name, Old: middle(a), New: middle(b), Change: "same"}
 		switch {
 		case len(a) > 0 && len(b) > 0 && math.Abs(v.New-v.Old) <= leastChange*v.Old:
-		case min(len(a), len(b)) < leastPeriods || byChance(a, b) >= chance:
+		case f.name == "p50" && v.Old > 0 && v.New > grossFactor*v.Old:
+			v.Change = "worse"
+		case TooShort(old, now) || byChance(a, b) >= chance:
 			v.Change = "unclear"
 		case (v.New-v.Old)*f.sign < 0:
 			v.Change = "worse"
@@ -97,6 +101,9 @@ func Differences(old, now *Result) (found []string) {
 	note("speed", old.Speed, now.Speed)
 	note("requests in the file", old.listed(), now.listed())
 	note("zipf", old.Zipf, now.Zipf)
+	if now.Pass == nil {
+		note("seconds", math.Round(old.Seconds), math.Round(now.Seconds))
+	}
 	return found
 }
 
@@ -107,11 +114,22 @@ func (r *Result) listed() int64 {
 	return r.List.Requests
 }
 
-// values returns a figure of all periods but the first, in which connections
-// and caches are still cold. A test of one period has nothing else.
+// TooShort reports whether a result has too few periods to tell a change of latency or rate from chance.
+func TooShort(old, now *Result) bool { return min(len(old.steady()), len(now.steady())) < leastPeriods }
+
+// steady returns the periods that are compared. In the first, connections and caches are still cold,
+// but a test of one period has nothing else. Those after the end have only the slowest answers.
+func (r *Result) steady() []Period {
+	periods := r.Periods
+	if last := slices.IndexFunc(periods, func(p Period) bool { return p.At > 0 && p.At >= r.Seconds }); last >= 0 {
+		periods = periods[:last+1]
+	}
+	return periods[min(1, max(len(periods)-1, 0)):]
+}
+
 func values(periods []Period, of func(Period) float64) []float64 {
 	var list []float64
-	for _, p := range periods[min(1, max(len(periods)-1, 0)):] {
+	for _, p := range periods {
 		list = append(list, of(p))
 	}
 	return list

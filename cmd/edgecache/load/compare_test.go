@@ -64,3 +64,24 @@ func TestMoreFailuresAreWorseHoweverQuick(t *testing.T) {
 		}
 	}
 }
+
+func TestTheWaitForTheLastAnswersIsNotCompared(t *testing.T) {
+	r := &load.Result{Seconds: 6}
+	for at := 1.0; at <= 11; at++ {
+		p := load.Period{At: at, P50: 1, PerSecond: 90}
+		if at > r.Seconds {
+			p.P50, p.PerSecond = 5000, 0
+		}
+		r.Periods = append(r.Periods, p)
+	}
+	if v := load.Compare(r, r); v[0].New != 1 || v[2].New != 90 || load.TooShort(r, r) {
+		t.Errorf("%+v", v)
+	}
+}
+
+func TestAShortTestShowsAGrossSlowdown(t *testing.T) {
+	before, now := result(1, 1, 1, 1, 1), &load.Result{Periods: []load.Period{{P50: 175}, {P50: 175}}}
+	if v := load.Compare(before, now)[0]; v.Change != "worse" || !load.TooShort(before, now) {
+		t.Errorf("%+v", v)
+	}
+}

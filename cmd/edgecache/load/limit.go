@@ -25,7 +25,7 @@ const propagation = "propagation"
 
 var limitForm = regexp.MustCompile(`^(?:(` + strings.Join(KindNames[:], "|") + `|` + propagation + `)\.)?([a-z0-9.]+) *([<>]) *([^ ]+)$`)
 
-const limitHelp = "a limit like p99>5ms, lookup.p99.9>20ms, failed>0.1%, stale>0, unanswered>0, rate<49000, propagation.p99>100ms or propagation.missed>0 expected"
+const limitHelp = "a limit like p99>5ms, lookup.p99.9>20ms, failed>0.1%, stale>0, unanswered>0, rate<49000, propagation.p99>100ms or propagation.missed>0 expected; the percentiles are p50, p90, p95, p99, p99.9 and p99.99"
 
 // ParseLimit reads a limit.
 func ParseLimit(text string) (Limit, error) {
@@ -58,11 +58,11 @@ func ParseLimit(text string) (Limit, error) {
 	return l, nil
 }
 
-var latencies = []string{"mean", "p50", "p90", "p99", "p99.9", "p99.99", "max"}
+var latencies = []string{"mean", "p50", "p90", "p95", "p99", "p99.9", "p99.99", "max"}
 
 // Named returns a latency by the name that it has in JSON.
 func (l *Latency) Named(name string) float64 {
-	return []float64{l.Mean, l.P50, l.P90, l.P99, l.P999, l.P9999, l.Max}[slices.Index(latencies, name)]
+	return []float64{l.Mean, l.P50, l.P90, l.P95, l.P99, l.P999, l.P9999, l.Max}[slices.Index(latencies, name)]
 }
 
 // Missed returns what is wrong with a result by the limits of a check. Errors are

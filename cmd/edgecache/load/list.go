@@ -16,7 +16,7 @@ import (
 	"github.com/edgecache/edgecache/textfile"
 )
 
-// ListOptions say which requests of an access log are sent.
+// ListOptions say which requests of a file are sent.
 type ListOptions struct {
 	Writes bool   // also those with other methods than GET, HEAD and OPTIONS
 	Mirror string // only those to this mirror, in a log of edgecache
@@ -26,7 +26,7 @@ type ListOptions struct {
 type Survey struct {
 	Log        bool      `json:"log"`          // it is an access log
 	Requests   int64     `json:"requests"`     // that can be sent
-	Writes     int64     `json:"writes"`       // in a log, which are left out
+	Writes     int64     `json:"writes"`       // which are left out
 	NoQuery    int64     `json:"no_query"`     // left out, because edgecache's log does not keep their query
 	Others     int64     `json:"others"`       // lines of a log with other messages, or of other mirrors
 	Unreadable int64     `json:"unreadable"`   // lines
@@ -101,7 +101,10 @@ func (l *List) open() error {
 	n, _ := l.text.ReadAt(head, 0) // the survey meets the same error
 	head = head[:n]
 	l.zipped = bytes.HasPrefix(head, []byte("\x1f\x8b"))
-	if text, err := textfile.Decode(head); l.zipped || err == nil && string(text) == strings.TrimPrefix(string(head), byteOrderMark) {
+	if l.zipped || bytes.HasPrefix(head, []byte{0, 0}) { // the reader skips zeros
+		return nil
+	}
+	if text, err := textfile.Decode(head); err == nil && string(text) == strings.TrimPrefix(string(head), byteOrderMark) {
 		return nil
 	}
 	return l.hold(l.text, textfile.Decode)
@@ -130,7 +133,9 @@ func (l *List) read() *reader {
 		}
 		text = unzipped
 	}
-	return newReader(text, l.options)
+	r := newReader(text, l.options)
+	r.Log = l.Log
+	return r
 }
 
 func (l *List) survey(ctx context.Context) error {
@@ -148,6 +153,11 @@ func (l *List) survey(ctx context.Context) error {
 			l.perServer[q.server]++
 		}
 	}
+	if errors.Is(r.err, errIsLog) {
+		l.Log, l.kept, l.paths = true, nil, false
+		clear(l.perServer)
+		return l.survey(ctx)
+	}
 	if l.Survey = r.Survey; l.OutOfOrder == 0 {
 		l.SpanS = r.clock.latest.Seconds()
 	}
@@ -156,6 +166,12 @@ func (l *List) survey(ctx context.Context) error {
 		return context.Cause(ctx)
 	case r.err != nil:
 		return r.err
+	case r.logLead < 0:
+		return errors.New("URLs or targets with some lines of an access log among them; one or the other expected")
+	case l.options.Mirror != "" && len(r.mirrors) > 0 && l.Requests+l.Writes+l.NoQuery == 0:
+		return fmt.Errorf("the log has no request to the mirror %q, only to %s", l.options.Mirror, strings.Join(r.mirrors, ", "))
+	case l.Requests == 0 && l.Writes > 0:
+		return errors.New(strings.Join(append([]string{"no request to send: the writes in a file are sent only with --writes"}, l.LeftOut()...), "\n"))
 	case l.options.Mirror == "" && len(r.mirrors) > 1:
 		return fmt.Errorf("the log has the mirrors %s: --mirror chooses one", strings.Join(r.mirrors, ", "))
 	case l.Requests == 0:

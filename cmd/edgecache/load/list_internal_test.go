@@ -60,12 +60,17 @@ var listTexts = []struct{ name, text, want, leftOut string }{
 	{"nginx", nginxLine(0, `GET /a?q=\x22\xC3`) + nginxLine(1, "POST /b") + nginxLine(2, "GET http://other.test/c"), `GET /a?q="%C3; GET /c`, "1 with a write"},
 	{"nginx in JSON", `{"request":"GET /a HTTP/2.0","status":"200"}` + "\n" + `{"request_method":"GET","request_uri":"/b"}`, "GET /a; GET /b", ""},
 	{"a target in a log", nginxLine(0, "GET /a") + "DELETE http://other.test/\n", "GET /a", "line 2: not a line of an access log"},
+	{"writes among targets", "DELETE /a\nA: b\nGET /b\nX-HTTP-Method-Override: PUT\n" + `{"method":"POST","url":"/c"}` + "\n/d", "/d", "3 with a write; --writes"},
+	{"a log with vegeta's keys", `{"ts":1,"method":"GET","url":"http://a.test/a"}` + "\n" + `{"ts":2,"method":"PUT","url":"/b"}`, "GET /a", "1 with a write"},
+	{"request lines", "GET http://a.test/a HTTP/1.1\nDELETE /b HTTP/1.1", "GET /a", "1 with a write"},
+	{"a fragment before a log", "http://a.test/ref\n" + nginxLine(0, "GET /a"), "GET /a", "1 unreadable line 1: not a line of an access log"},
+	{"zeros before a log", strings.Repeat("\x00", 5000) + `{"request":"GET /a HTTP/2.0"}`, "GET /a", ""},
 	{"edgecache", ownLog, "GET /a=b; HEAD /c", "1 with a query, which edgecache's log does not keep left out: 1 with another message, or of another mirror left out: 1 unreadable line 6: the line is cut short"},
 }
 
 func TestListsAreReadInEachFormat(t *testing.T) {
 	for _, tc := range listTexts {
-		l, err := openText(t, tc.text, ListOptions{})
+		l, err := openText(t, tc.text, ListOptions{Writes: strings.HasPrefix(tc.name, "targets")})
 		if err != nil {
 			t.Errorf("%s: %v", tc.name, err)
 			continue
@@ -86,10 +91,14 @@ func TestAListThatCannotBeSentIsRefused(t *testing.T) {
 	two := ownLog + "\nlevel=INFO msg=request mirror=n method=GET path=/n status=200"
 	for text, want := range map[string]string{
 		"": "no request", "web\n": "line 1", nginxLine(0, "PUT /a"): "--writes", two: "m, n: --mirror", zipped("/a\n/b\n")[:20]: "unexpected EOF", "PK\x03\x04": "zip",
+		"PUT /a": "only with --writes", "/a\n/b\n" + nginxLine(0, "GET /c"): "one or the other",
 	} {
 		if _, err := openText(t, text, ListOptions{}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", text, err, want)
 		}
+	}
+	if _, err := openText(t, two, ListOptions{Mirror: "nope"}); err == nil || !strings.Contains(err.Error(), "only to m, n") {
+		t.Errorf("an unknown mirror: %v", err)
 	}
 	if l, err := openText(t, two, ListOptions{Mirror: "m", Writes: true}); err != nil || l.Requests != 3 {
 		t.Errorf("one mirror with its writes: %+v, %v", l, err)
@@ -149,15 +158,17 @@ func TestALongListIsNotHeldInMemory(t *testing.T) {
 func FuzzList(f *testing.F) {
 	for _, tc := range listTexts {
 		if len(tc.text) < 2000 {
-			f.Add(tc.text)
+			f.Add(tc.text, false)
+			f.Add(tc.text, true)
 		}
 	}
 	p, err := (&Options{URL: "http://127.0.0.1:1"}).plan()
 	if err != nil {
 		f.Fatal(err)
 	}
-	f.Fuzz(func(t *testing.T, text string) {
+	f.Fuzz(func(t *testing.T, text string, log bool) {
 		r := newReader(strings.NewReader(strings.ReplaceAll(text, "@", "@absent-\x00")), ListOptions{Writes: true}) // so that no file is read
+		r.Log = log
 		for q := r.next(); q != nil; q = r.next() {
 			if q.logged && q.server != "" || q.target[0] != '/' || strings.ContainsAny(q.target, " \r\n") {
 				t.Fatalf("%+v", q)

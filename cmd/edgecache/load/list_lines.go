@@ -54,8 +54,9 @@ func (c *logClock) parseLine(text string) (e entry, err error) {
 		return e, err
 	}
 	words := strings.Fields(text)
-	if len(words) == 3 && strings.HasPrefix(words[2], "HTTP/") {
-		words = words[:2]
+	if len(words) == 3 && strings.HasPrefix(words[2], "HTTP/") { // nginx's $request
+		err = e.setLogged(words[0], words[1], "")
+		return e, err
 	}
 	if len(words) != 2 || !isMethod(words[0]) {
 		return e, errLine
@@ -236,8 +237,11 @@ func (c *logClock) parseJSON(text string) (e entry, err error) {
 	case l.RequestURI != "":
 		err = e.setLogged(cmp.Or(l.RequestMethod, l.Method), l.RequestURI, l.status)
 		return e, err
-	case l.URL == "" || l.status != "": // a log of another program must not pass for targets, whose writes are sent
+	case l.URL == "":
 		return e, errJSON
+	case !isTarget(text):
+		err = e.setLogged(cmp.Or(l.RequestMethod, l.Method), l.URL, l.status)
+		return e, err
 	case !isMethod(l.Method):
 		return e, errMethod
 	}
@@ -251,4 +255,12 @@ func (c *logClock) parseJSON(text string) (e entry, err error) {
 	}
 	err = e.setURL(l.URL)
 	return e, err
+}
+
+// isTarget reports whether JSON has only the keys of vegeta. Any other key tells of a log.
+func isTarget(text string) bool {
+	var keys struct{ Method, URL, Header, Body json.RawMessage }
+	d := json.NewDecoder(strings.NewReader(text))
+	d.DisallowUnknownFields()
+	return d.Decode(&keys) == nil
 }

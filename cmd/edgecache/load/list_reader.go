@@ -45,9 +45,9 @@ const (
 )
 
 var (
-	errLong     = errors.New("longer than 1 MiB")
-	errNoLog    = errors.New("not a line of an access log, as the lines before it are")
-	errLogAmong = errors.New("a line of an access log among URLs")
+	errLong  = errors.New("longer than 1 MiB")
+	errNoLog = errors.New("not a line of an access log, as other lines are")
+	errIsLog = errors.New("a line of an access log among URLs")
 )
 
 // A reader yields the requests in a text, and counts the other lines.
@@ -64,7 +64,7 @@ type reader struct {
 	again    bool // text was looked at, and belongs to the next request
 	skipping bool // within a line that is too long
 	tooLong  bool // of the present line
-	decided  bool // whether the text is a log
+	logLead  int  // how many more lines are of a log than are URLs or targets
 }
 
 func newReader(text io.Reader, o ListOptions) *reader {
@@ -110,7 +110,7 @@ func (r *reader) scan() bool {
 	}
 	for r.err == nil && r.lines.Scan() {
 		r.number++
-		r.text = strings.TrimSpace(strings.TrimPrefix(r.lines.Text(), byteOrderMark))
+		r.text = strings.TrimSpace(strings.TrimLeft(r.lines.Text(), byteOrderMark+"\x00")) // logrotate's copytruncate leaves zeros
 		if r.tooLong || !strings.HasPrefix(r.text, "#") {
 			return true
 		}
@@ -132,7 +132,7 @@ func (r *reader) next() *request {
 			if r.Unreadable++; len(r.Examples) < mostExamples {
 				r.Examples = append(r.Examples, BadLine{e.line, err.Error()})
 			}
-		} else if !e.logged || r.wanted(&e) {
+		} else if r.wanted(&e) {
 			r.Requests++
 			return new(e.request)
 		}
@@ -140,9 +140,9 @@ func (r *reader) next() *request {
 	return nil
 }
 
-// entry reads the present line, and the lines that belong to it. The first entry
-// decides whether the text is a log. So what a client has smuggled into a log is
-// never taken for a target with a server or a file.
+// entry reads the present line, and the lines that belong to it. One line of a log,
+// anywhere, means that the text must be read as a log. So a fragment, or what a client has
+// smuggled into a log, is never taken for a target with a server or a file.
 func (r *reader) entry() (e entry, err error) {
 	if r.tooLong {
 		e.line = r.number
@@ -153,12 +153,14 @@ func (r *reader) entry() (e entry, err error) {
 	switch {
 	case err != nil:
 		return e, err
-	case !r.decided:
-		r.decided, r.Log = true, e.logged
-	case r.Log && !e.logged:
+	case r.Log && e.logged:
+		r.logLead++
+	case r.Log:
+		r.logLead--
 		return e, errNoLog
-	case !r.Log && e.logged:
-		return e, errLogAmong
+	case e.logged:
+		r.err = errIsLog
+		return e, errIsLog
 	}
 	if e.continues {
 		err = r.readRest(&e)
@@ -190,16 +192,27 @@ func (r *reader) readRest(e *entry) (err error) {
 	return err
 }
 
-// wanted reports whether a line of a log is sent, and counts it if not.
+// writes reports whether the file makes a request a write. One without a method gets
+// that of the command line.
+func (q *request) writes() bool {
+	methods := slices.Concat([]string{q.method}, q.header["X-Http-Method-Override"], q.header["X-Http-Method"], q.header["X-Method-Override"])
+	return slices.ContainsFunc(methods, func(m string) bool { return m != "" && !isRead(m) })
+}
+
+// wanted reports whether an entry is sent, and counts it if not. The format is a guess,
+// so it has no say in whether a write is sent.
 func (r *reader) wanted(e *entry) bool {
 	if e.mirror != "" && len(r.mirrors) < mostMirrors && !slices.Contains(r.mirrors, e.mirror) {
 		r.mirrors = append(r.mirrors, e.mirror)
 	}
+	otherMirror := r.options.Mirror != "" && e.mirror != r.options.Mirror
 	switch {
-	case e.method == "" || r.options.Mirror != "" && e.mirror != r.options.Mirror:
+	case e.logged && (e.method == "" || otherMirror):
 		r.Others++
-	case !isRead(e.method) && !r.options.Writes:
+	case !r.options.Writes && e.writes():
 		r.Writes++
+	case !e.logged:
+		return true
 	case e.noQuery:
 		r.NoQuery++
 	default:

@@ -19,6 +19,7 @@ package load
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"slices"
@@ -127,6 +128,9 @@ func unreached(callers []*caller, nodes int) error {
 	none := !slices.ContainsFunc(callers, func(c *caller) bool { return !invalidates(c) && !c.spare && c.unreached == nil })
 	for _, c := range callers {
 		if needed := none || nodes == 1 || invalidates(c); needed && c.unreached != nil {
+			if _, untrusted := errors.AsType[*tls.CertificateVerificationError](c.unreached); untrusted {
+				return fmt.Errorf("connect to %s: %w; --ca names the authority to trust", c.server().address, c.unreached)
+			}
 			return fmt.Errorf("connect to %s: %w", c.server().address, c.unreached)
 		}
 	}

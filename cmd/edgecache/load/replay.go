@@ -1,6 +1,7 @@
 package load
 
 import (
+	"cmp"
 	"hash/maphash"
 	"maps"
 	"sync"
@@ -15,7 +16,9 @@ type Pass struct {
 	Hits     uint64  `json:"hits"`
 	Copies   uint64  `json:"copies"`             // hits, and reads with an expired copy; of a log, not the first read of a URL
 	Speed    float64 `json:"speed,omitempty"`    // how much faster than the log the pass was
-	LogHits  *uint64 `json:"log_hits,omitempty"` // an estimate of Hits on an empty cache at the log's own pace; only if it has times
+	LogHits  *uint64 `json:"log_hits,omitempty"` // an estimate of Hits on an empty cache at the log's own pace; only if it has times, and was not sent by them
+
+	NotStored map[string]uint64 `json:"not_stored"` // reads that left no copy, by the detail of Cache-Status, or "failed"
 }
 
 // mostFollowed bounds the URLs whose copies a replay follows.
@@ -39,7 +42,7 @@ type replay struct {
 }
 
 func newReplay() *replay {
-	return &replay{seed: maphash.MakeSeed(), fetched: map[uint64]time.Duration{}}
+	return &replay{pass: Pass{NotStored: map[string]uint64{}}, seed: maphash.MakeSeed(), fetched: map[uint64]time.Duration{}}
 }
 
 // count counts a request. q is nil for a name, and a if the request failed.
@@ -50,8 +53,18 @@ func (r *replay) count(q *request, method string, a *answer) {
 		return
 	}
 	r.pass.Reads++
+	if a == nil {
+		r.pass.NotStored["failed"]++
+	}
 	if a == nil || !a.told {
 		return
+	}
+	if a.unstored {
+		why := cmp.Or(string(a.detail), "unknown")
+		if r.pass.NotStored[why] == 0 && len(r.pass.NotStored) >= maxDetails {
+			why = "unknown"
+		}
+		r.pass.NotStored[why]++
 	}
 	r.pass.Told++
 	if !a.asked {
@@ -98,7 +111,9 @@ func (r *replay) result(o *Options, seconds float64) *Pass {
 	p.Complete, p.Copies = r.sent >= all, p.Copies-min(p.Copies, r.early)
 	if o.List != nil && o.List.SpanS > 0 && p.Told > 0 {
 		p.Speed = r.reached.Seconds() / max(seconds, 1e-3)
-		p.LogHits = new(p.Hits - min(p.Hits, r.late))
+		if o.Speed != 1 {
+			p.LogHits = new(p.Hits - min(p.Hits, r.late))
+		}
 	}
 	return &p
 }

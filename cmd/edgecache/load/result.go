@@ -37,6 +37,8 @@ type Result struct {
 	List   *Survey `json:"list,omitempty"`              // only with a file of requests
 	Pass   *Pass   `json:"pass,omitempty"`              // only of one pass
 	Search *Search `json:"search,omitempty"`            // only from FindRate
+
+	Interrupted bool `json:"interrupted,omitempty"` // a signal ended the test
 }
 
 // KindFigures are the figures of the requests of one kind.
@@ -93,6 +95,7 @@ type Latency struct {
 	Mean  float64 `json:"mean"`
 	P50   float64 `json:"p50"`
 	P90   float64 `json:"p90"`
+	P95   float64 `json:"p95"`
 	P99   float64 `json:"p99"`
 	P999  float64 `json:"p99.9"`
 	P9999 float64 `json:"p99.99"`
@@ -132,7 +135,7 @@ func newLatency(h *hdrhistogram.Histogram) Latency {
 	}
 	at := func(percentile float64) float64 { return milliseconds(h.ValueAtPercentile(percentile)) }
 	return Latency{
-		Mean: milliseconds(int64(h.Mean())), P50: at(50), P90: at(90), P99: at(99), P999: at(99.9), P9999: at(99.99), Max: milliseconds(h.Max()),
+		Mean: milliseconds(int64(h.Mean())), P50: at(50), P90: at(90), P95: at(95), P99: at(99), P999: at(99.9), P9999: at(99.99), Max: milliseconds(h.Max()),
 	}
 }
 

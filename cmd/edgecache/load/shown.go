@@ -2,6 +2,7 @@ package load
 
 import (
 	"cmp"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -16,7 +17,7 @@ func ShownURL(address string) string {
 	address, query, asks := strings.Cut(address, "?")
 	_, rest, _ := strings.Cut(address, "://")
 	if _, path, found := strings.Cut(cmp.Or(rest, address), "/"); found {
-		address = strings.TrimSuffix(address, "/"+path) + (&traffic.Request{Name: path, URL: true}).Shown()
+		address = strings.TrimSuffix(address, "/"+path) + (&traffic.Request{Name: withoutPathValues(path), URL: true}).Shown()
 	}
 	if !asks {
 		return address
@@ -30,6 +31,17 @@ func ShownURL(address string) string {
 	return address + "?" + strings.Join(pairs, "&")
 }
 
+var (
+	pathValue = regexp.MustCompile(`(?i)(=|%3D)[^/?{][^/?]*|(%3F)[^?]+`)
+	webToken  = regexp.MustCompile(`eyJ[\w-]+(\.[\w-]*){2,}`)
+)
+
+// withoutPathValues hides a JWT, and what a path has in the manner of a query.
+func withoutPathValues(target string) string {
+	path, _, _ := strings.Cut(target, "?")
+	return pathValue.ReplaceAllString(webToken.ReplaceAllString(path, "***"), "$1$2***") + target[len(path):]
+}
+
 // An example is a request that failed.
 type example struct {
 	text string // a name, or the target of a request in a file
@@ -41,6 +53,6 @@ func (e example) String() string {
 	if e.line == 0 {
 		return e.text
 	}
-	private := traffic.Request{Name: e.text[1:], URL: true, Outcome: traffic.Error}
+	private := traffic.Request{Name: withoutPathValues(e.text[1:]), URL: true, Outcome: traffic.Error}
 	return "line " + strconv.Itoa(e.line) + ": " + private.Shown()
 }

@@ -1,0 +1,83 @@
+package main
+
+import (
+	"context"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/edgecache/edgecache/cmd/edgecache/load"
+	"github.com/edgecache/edgecache/internal/testkit"
+)
+
+func TestAnInterruptedCheckDoesNotPass(t *testing.T) {
+	for flag, want := range map[string]int{"--once": exitMissed, "--fail=failed>100%": exitMissed, "--for=1h": exitDone} {
+		ctx, interrupt := context.WithCancel(t.Context())
+		s := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { interrupt() }))
+		var out, errs strings.Builder
+		args := []string{"load", s.URL, "--requests", loadFile(t, strings.Repeat("/a\n", 1000)), "-q", "10", "-c", "1", flag, "--address", newLoadedServer(t).URL}
+		if code := run(ctx, args, &out, &errs); code != want {
+			t.Errorf("load %s = %d %s", flag, code, &errs)
+		}
+		s.Close()
+	}
+}
+
+func TestAPassSaysWhatItHasLeftInTheCache(t *testing.T) {
+	s, unrelated := newLoadedServer(t), newLoadedServer(t)
+	paths, log := loadFile(t, "/a\n/b\n/absent\n"), loadFile(t, strings.Replace(loggedRequest(0, "GET /a", 200), ":00 +", ":59 +", 1)+loggedRequest(1, "GET /a", 200))
+	for _, tc := range []struct {
+		node, want, not string
+		args            []string
+	}{
+		{s.URL, "not stored: 1 of 3 responses 1 failed", "credentials", []string{"--requests", paths}},
+		{s.URL, "not stored: 3 of 3 responses 2 credentials: the request has", "unknown", []string{"--requests", paths, "-u", "a:b"}},
+		{s.URL, "measured at the log's own pace", "about", []string{"--requests", log, "--speed", "1"}},
+		{unrelated.URL, "got this pass", "shop:", []string{"--requests", paths}},
+	} {
+		_, out, errs := command(t, tc.node, append([]string{"load", s.URL, "--once", "--timeout", testkit.Patience.String()}, tc.args...)...)
+		if all := strings.Join(strings.Fields(out+errs), " "); !strings.Contains(all, tc.want) || strings.Contains(all, tc.not) {
+			t.Errorf("load %q, want %q and no %q:\n%s%s", tc.args, tc.want, tc.not, out, errs)
+		}
+	}
+}
+
+// The test stops before the question, so it connects to nothing.
+func TestTheServersInAFileNeedConsent(t *testing.T) {
+	list, err := load.OpenList(t.Context(), loadFile(t, "http://127.0.0.1:1/a\nhttp://z.example/b\n"), load.ListOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer list.Close()
+	f := loadFlags{options: load.Options{List: list}}
+	if err := f.options.Check(); err != nil {
+		t.Fatal(err)
+	}
+	if err := mayLoad(f.loaded(), false, nil); err == nil || !strings.Contains(err.Error(), "z.example") {
+		t.Error(err)
+	}
+}
+
+func TestALoadTestThatOnlyFailsGetsAHint(t *testing.T) {
+	t.Setenv("EDGECACHE_TOKEN", "of-the-node")
+	refuse := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) })
+	plain, secure := httptest.NewServer(refuse), httptest.NewTLSServer(refuse)
+	defer plain.Close()
+	defer secure.Close()
+	for url, want := range map[string]string{plain.URL: "token is never sent", secure.URL: "--ca", "http://" + secure.Listener.Addr().String(): "try https://"} {
+		if _, out, errs := command(t, plain.URL, "load", url, "--once", "-c", "1", "--timeout", testkit.Patience.String()); !strings.Contains(out+errs, want) {
+			t.Errorf("load %s, without %q:\n%s%s", url, want, out, errs)
+		}
+	}
+}
+
+func TestValuesInAPathAreHidden(t *testing.T) {
+	for path, want := range map[string]string{
+		"/token=abc/x": "/token=***/x", "/cb%3Ftoken%3Dabc": "/cb%3F***", "/x/eyJhbGc.eyJzdWI.c2ln": "/x/***", "/id={name}": "/id={name}",
+	} {
+		if got := load.ShownURL("http://a.test" + path); got != "http://a.test"+want {
+			t.Errorf("%s is shown as %s", path, got)
+		}
+	}
+}
