@@ -3590,7 +3590,7 @@ components:
             properties:
               name: {type: string}
               type: {type: string}
-              kind: {type: string, enum: [service, agent, mcp, tools, value, keys], description: "`keys`: the cached keys of a Consul."}
+              kind: {type: string, enum: [service, agent, mcp, tools, value, keys, response], description: "`keys`: the cached keys of a Consul. `response`: a mirror."}
               state: {type: string, enum: [up, degraded, down, disabled], description: "degraded: the registry answers, but some of it cannot be read."}
               breaker: {type: string, enum: [closed, open, half-open]}
               watch:

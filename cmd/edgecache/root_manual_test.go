@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -21,6 +22,7 @@ import (
 	"github.com/edgecache/edgecache/http/mcp"
 	"github.com/edgecache/edgecache/http/prometheus"
 	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/registry"
 )
 
 const (
@@ -309,4 +311,16 @@ func scopesOf(spec *apitest.Spec, op map[string]any) string {
 		return "admin"
 	}
 	return strings.Join(scopes, " ")
+}
+
+// A generated client refuses an answer with a kind that the specification lacks.
+func TestTheDocumentedKindsOfRegistriesIncludeMirrors(t *testing.T) {
+	spec, err := os.ReadFile("../../docs/openapi.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	kinds := regexp.MustCompile(`enum: \[service, .*` + string(registry.KindKeys) + `.*?\]`).FindString(string(spec))
+	if !strings.Contains(kinds, string(registry.KindResponse)) {
+		t.Errorf("no %s in %q", registry.KindResponse, kinds)
+	}
 }
