@@ -111,18 +111,24 @@ func passNotes(r *load.Result) (notes []string) {
 	if !p.Complete {
 		say("The pass ended before the list did.")
 	}
-	if p.Told == 0 {
-		return append(notes, "No answer had a Cache-Status, so the hit ratio is unknown.")
+	if allFailed := p.Reads > 0 && p.NotStored["failed"] == p.Reads; p.Told == 0 && !allFailed {
+		return append(notes, "No successful read had a Cache-Status, so the hit ratio is unknown.")
 	}
 	notes = append(notes, notStoredNotes(p)...)
 	say("hit ratio: %s of %s in this pass", percentText(p.Hits, p.Reads), term.Plural(int(p.Reads), "read"))
 	if r.List == nil || !r.List.Log {
 		return notes
 	}
-	hits := p.Hits
+	hits := p.Hits - p.Passed
+	if p.Passed > 0 {
+		say("  %s without %s that passed the cache in the log, as a read with a credential does; the figures below count no such hit",
+			percentText(hits, p.Reads), term.Plural(int(p.Passed), "hit"))
+	}
 	switch {
 	case r.Speed == 1:
 		say("  That is measured at the log's own pace.")
+	case p.LogHits == nil && r.List.OutOfOrder == 0:
+		say("  All requests of the log have the same time, so it has no pace of its own.")
 	case p.LogHits == nil:
 		say("  That may be far too high: the log's times are missing or out of order, so nothing tells which copies would have expired.")
 	default:

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -34,6 +35,9 @@ func TestAPassSaysWhatItHasLeftInTheCache(t *testing.T) {
 		{s.URL, "not stored: 1 of 3 responses 1 failed", "credentials", []string{"--requests", paths}},
 		{s.URL, "not stored: 3 of 3 responses 2 credentials: the request has", "unknown", []string{"--requests", paths, "-u", "a:b"}},
 		{s.URL, "measured at the log's own pace", "about", []string{"--requests", log, "--speed", "1"}},
+		{s.URL, "0 % without 2 hits that passed", "at most 100", []string{"--requests", loadFile(t, strings.Repeat("level=INFO msg=request method=GET path=/a status=200 outcome=pass\n", 2))}},
+		{s.URL, "hit ratio: 0 %", "unknown", []string{"--requests", loadFile(t, "/absent")}},
+		{s.URL, "the same time", "out of order", []string{"--requests", loadFile(t, loggedRequest(0, "GET /a", 200))}},
 		{unrelated.URL, "got this pass", "shop:", []string{"--requests", paths}},
 	} {
 		_, out, errs := command(t, tc.node, append([]string{"load", s.URL, "--once", "--timeout", testkit.Patience.String()}, tc.args...)...)
@@ -69,6 +73,17 @@ func TestALoadTestThatOnlyFailsGetsAHint(t *testing.T) {
 		if _, out, errs := command(t, plain.URL, "load", url, "--once", "-c", "1", "--timeout", testkit.Patience.String()); !strings.Contains(out+errs, want) {
 			t.Errorf("load %s, without %q:\n%s%s", url, want, out, errs)
 		}
+	}
+}
+
+func TestAWatchOfAnUnavailableNameFailsALoadTest(t *testing.T) {
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		io.WriteString(w, "event: unavailable\ndata: {}\n\nevent: synced\ndata: {}\n\n")
+	}))
+	defer node.Close()
+	code, _, errs := command(t, node.URL, "load", "--from", loadFile(t, "web"), "--mix", "watch=1", "-q", "10", "-z", "100ms", "--fail", "stale>0", "--timeout", testkit.Patience.String())
+	if code != exitMissed || !strings.Contains(errs, "1 of 1 requests failed") {
+		t.Errorf("load = %d %s", code, errs)
 	}
 }
 

@@ -57,9 +57,10 @@ func (c *caller) expects(status int) bool {
 }
 
 var (
-	synced    = []byte("event: synced")
-	oldResult = []byte(`"stale":true`)
-	fineOne   = []byte(`{"status":200,`)
+	synced      = []byte("event: synced")
+	unavailable = []byte("event: unavailable")
+	oldResult   = []byte(`"stale":true`)
+	fineOne     = []byte(`{"status":200,`)
 )
 
 // receive reads the next piece of the answer. It reports whether the answer is
@@ -114,6 +115,9 @@ func (c *caller) finish(now time.Duration) {
 		if partly {
 			t.fail(partOfBatch, 1, c.example())
 		}
+		if c.kind == Watch && bytes.Contains(a.body, unavailable) {
+			t.fail(watchedInVain, 1, c.example())
+		}
 		t.answered(a)
 	})
 	if !fine {
@@ -162,8 +166,9 @@ func (c *caller) unanswered(k Kind, waited time.Duration, n int64) {
 }
 
 var (
-	timedOut    = reason{text: "no answer in time"}
-	partOfBatch = reason{text: "names of a batch failed"}
+	timedOut      = reason{text: "no answer in time"}
+	watchedInVain = reason{text: "the watched name is unavailable"}
+	partOfBatch   = reason{text: "names of a batch failed"}
 )
 
 // reasonOf returns the reason that an error stands for. There are only a few.

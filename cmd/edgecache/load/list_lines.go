@@ -155,7 +155,7 @@ func unescapeNginx(text string) string {
 }
 
 // ownLine has the fields of edgecache's log, in either of its formats.
-type ownLine struct{ Time, Msg, Mirror, Method, Path, status string }
+type ownLine struct{ Time, Msg, Mirror, Method, Path, Outcome, status string }
 
 func (c *logClock) own(l *ownLine) (e entry, err error) {
 	if l.Msg != "request" {
@@ -167,7 +167,7 @@ func (c *logClock) own(l *ownLine) (e entry, err error) {
 	}
 	var path string
 	path, e.noQuery = strings.CutSuffix(l.Path, "?…")
-	e.mirror, e.time = l.Mirror, c.parse(l.Time)
+	e.mirror, e.time, e.passed = l.Mirror, c.parse(l.Time), l.Outcome == "pass"
 	err = e.setLogged(l.Method, path, l.status)
 	return e, err
 }
@@ -176,7 +176,7 @@ func (c *logClock) own(l *ownLine) (e entry, err error) {
 // those of the journal, are ignored.
 func (c *logClock) parseOwn(text string) (entry, error) {
 	var l ownLine
-	for l.status == "" {
+	for l.Outcome == "" {
 		key, rest, found := strings.Cut(text, "=")
 		if !found {
 			break
@@ -199,6 +199,8 @@ func (c *logClock) parseOwn(text string) (entry, error) {
 			l.Method = value
 		case "path":
 			l.Path = value
+		case "outcome":
+			l.Outcome = value
 		case "status":
 			l.status = value
 		}

@@ -22,6 +22,7 @@ type request struct {
 
 	// Only a log has these.
 	logged bool
+	passed bool // edgecache did not use its cache for it
 	status int
 	at     time.Duration // since the first request
 }

@@ -18,6 +18,7 @@ type Pass struct {
 	Speed    float64 `json:"speed,omitempty"`    // how much faster than the log the pass was
 	LogHits  *uint64 `json:"log_hits,omitempty"` // an estimate of Hits on an empty cache at the log's own pace; only if it has times, and was not sent by them
 
+	Passed    uint64            `json:"passed"`     // hits of reads that passed the cache in the log; they are not in Copies and LogHits
 	NotStored map[string]uint64 `json:"not_stored"` // reads that left no copy, by the detail of Cache-Status, or "failed"
 }
 
@@ -70,11 +71,19 @@ func (r *replay) count(q *request, method string, a *answer) {
 	if !a.asked {
 		r.pass.Hits++
 	}
+	if q != nil && q.logged {
+		r.reached = max(r.reached, q.at)
+	}
+	if q != nil && q.passed { // the cause may be a header, which the replay lacks
+		if !a.asked {
+			r.pass.Passed++
+		}
+		return
+	}
 	if a.hadCopy() {
 		r.pass.Copies++
 	}
 	if q != nil && q.logged {
-		r.reached = max(r.reached, q.at)
 		r.followLocked(maphash.String(r.seed, q.target), q.at, a)
 	}
 }
@@ -109,10 +118,10 @@ func (r *replay) result(o *Options, seconds float64) *Pass {
 		all = o.List.Requests
 	}
 	p.Complete, p.Copies = r.sent >= all, p.Copies-min(p.Copies, r.early)
-	if o.List != nil && o.List.SpanS > 0 && p.Told > 0 {
+	if o.List != nil && o.List.SpanS > 0 {
 		p.Speed = r.reached.Seconds() / max(seconds, 1e-3)
 		if o.Speed != 1 {
-			p.LogHits = new(p.Hits - min(p.Hits, r.late))
+			p.LogHits = new(p.Hits - min(p.Hits, r.late+p.Passed))
 		}
 	}
 	return &p

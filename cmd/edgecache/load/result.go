@@ -146,7 +146,7 @@ func (t *tally) figures(seconds float64) Figures {
 	f.Count = answers
 	for r, failed := range t.failed {
 		f.Failed += failed.count
-		if r.status == 0 && r != timedOut && r != partOfBatch { // these have no latency
+		if r.status == 0 && !slices.Contains([]reason{timedOut, partOfBatch, watchedInVain}, r) { // the others have a latency
 			f.Count += failed.count
 		}
 		if r == timedOut {
