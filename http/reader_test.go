@@ -204,7 +204,8 @@ func TestNoErrorNamesWhatATokenMayNotRead(t *testing.T) {
 	data, admin := n.Routes()
 	for base, routes := range map[string][]http.Route{n.data: data, n.base: admin} {
 		for _, r := range routes {
-			if r.Method == "OPTIONS" || strings.HasPrefix(r.Pattern, "/debug/") || strings.HasPrefix(r.Pattern, "/ui") {
+			isFile := strings.HasPrefix(r.Pattern, "/ui") || r.Pattern == "/v1/openapi.yaml"
+			if r.Method == "OPTIONS" || strings.HasPrefix(r.Pattern, "/debug/") || isFile {
 				continue
 			}
 			targets, bodies := probes(r)
