@@ -129,14 +129,14 @@ func (c *conn) chooseAgain(ctx context.Context) bool {
 
 // handlerFailed does not quote err, which may have what only the operator may know.
 func (c *conn) handlerFailed(k *call, err error) *refusal {
-	if c.upload != nil {
+	name, idle := c.handler.Name, errors.Is(context.Cause(k.ctx), errIdle)
+	if c.upload != nil && !idle { // otherwise the end of the call has cut the body
 		if why := c.upload.failure.Load(); why != nil {
 			return why
 		}
 	}
-	name := c.handler.Name
 	switch {
-	case errors.Is(context.Cause(k.ctx), errIdle):
+	case idle:
 		return refuse(http.StatusGatewayTimeout, "the handler %q has neither answered nor begun a fetch for the %s of the mirror's `timeout`; it may read a body that does not end, or the node is overloaded", name, c.setup.Timeout)
 	case c.server.base.Err() != nil:
 		return refuse(http.StatusServiceUnavailable, "the mirror %s has stopped before the handler %q answered", c.server.name, name)

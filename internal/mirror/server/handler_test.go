@@ -168,6 +168,17 @@ func TestAHandlerFailsClosed(t *testing.T) {
 	}
 }
 
+func TestABodyThatAHandlerWaitsForIsNotBlamedOnTheClient(t *testing.T) {
+	s := &script{run: func(g guest) *web.Response {
+		context.AfterFunc(g.ctx, g.Body().Close)
+		return text(string(must(g.Body().Load())))
+	}}
+	n := start(t, echoesPath, s.on("api"), func(c *config) { c.mirror.Timeout = 10 * time.Millisecond })
+	if r := n.dial().send(head("PUT /x", "Content-Length: 2") + "a").reply("PUT"); r.StatusCode != 504 {
+		t.Error(r)
+	}
+}
+
 func TestAClientThatLeavesEndsTheHandlerAndItsFetch(t *testing.T) {
 	asked, ended := make(chan struct{}), make(chan struct{})
 	n := start(t, func(_ http.ResponseWriter, r *http.Request) {
