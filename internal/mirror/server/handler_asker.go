@@ -195,8 +195,9 @@ func (a *asker) appendFields(dst mirror.Fields, o *order) mirror.Fields {
 	if o.inherits {
 		reads := o.method == http.MethodGet || o.method == http.MethodHead
 		for _, f := range a.fields {
-			left := isOfTransfer(f.Name) || isOfNode(f.Name) || reads && narrows(f.Name) && !asksForItemsIn(f)
-			if !left && !slices.Contains(o.replaced, f.Name) {
+			ofResult := reads && narrows(f.Name) && !asksForItemsIn(f)
+			ofMirror := isOfTransfer(f.Name) || isOfNode(f.Name)
+			if !ofResult && !ofMirror && !slices.Contains(o.replaced, f.Name) {
 				dst = append(dst, f)
 			}
 		}

@@ -171,9 +171,10 @@ func isCopied(inputs []*input, name string, lines []string) bool {
 
 // describesBytes reports whether a header is false once the body has changed.
 func describesBytes(name string) bool {
-	return name == "Last-Modified" || name == "Docker-Content-Digest" || slices.Contains(ofPacked, name) ||
-		isChecksum(name) || slices.Contains(ofIndexBytes, name)
+	return isChecksum(name) || slices.Contains(ofBytes, name)
 }
+
+var ofBytes = slices.Concat(ofPacked, ofIndexBytes, []string{"Docker-Content-Digest", "Last-Modified"})
 
 func (r *result) makeHead(status int, header http.Header, inputs []*input) {
 	h := headOfOwn(&http.Response{StatusCode: status, Header: header})
