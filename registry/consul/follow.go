@@ -62,9 +62,13 @@ func (f *follower) run(ctx context.Context) error {
 // service is missing after a reset, that is never deliberate, because the whole
 // catalog may be lost.
 func (f *follower) list(ctx context.Context) error {
+	epoch := f.s.epoch.Load()
 	a, rec, err := f.ask(ctx, false)
 	if err != nil && !nameOnly(err) {
 		return err
+	}
+	if a.rev.Epoch != epoch { // the round ends, and the next would send the state again
+		return errReset
 	}
 	f.past = history{}
 	switch {
