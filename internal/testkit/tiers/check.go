@@ -6,8 +6,6 @@ import (
 	"io"
 	"io/fs"
 	"maps"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -26,10 +24,8 @@ func check(out io.Writer, repository fs.FS, optional string, folders []string) e
 		return err
 	}
 	r := &results{ran: map[test]timing{}, said: map[test]string{}, skipped: map[test]string{}}
-	for _, folder := range folders {
-		if err := r.read(folder); err != nil {
-			return err
-		}
+	if err := readFolders(folders, r.take); err != nil {
+		return err
 	}
 	r.printSlowest(out)
 	missing := r.missing(required)
@@ -73,22 +69,6 @@ type results struct {
 type timing struct {
 	seconds float64
 	tier    string
-}
-
-// read takes the events of all files below a folder. A file's own folder names its tier.
-func (r *results) read(folder string) error {
-	return filepath.WalkDir(folder, func(path string, _ fs.DirEntry, err error) error {
-		if err != nil || filepath.Ext(path) != ".json" {
-			return err
-		}
-		file, err := os.Open(path)
-		if err != nil {
-			return err
-		}
-		defer file.Close()
-		tier := filepath.Base(filepath.Dir(path))
-		return readEvents(file, func(e event) { r.take(e, tier) })
-	})
 }
 
 func (r *results) take(e event, tier string) {

@@ -5,6 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"strings"
 )
 
@@ -49,4 +52,26 @@ func readEvents(r io.Reader, take func(event)) error {
 			return err
 		}
 	}
+}
+
+// readFolders takes the events of all files below the folders. A file's own folder names its tier.
+func readFolders(folders []string, take func(e event, tier string)) error {
+	read := func(path string, _ fs.DirEntry, err error) error {
+		if err != nil || filepath.Ext(path) != ".json" {
+			return err
+		}
+		file, err := os.Open(path)
+		if err != nil {
+			return err
+		}
+		defer file.Close()
+		tier := filepath.Base(filepath.Dir(path))
+		return readEvents(file, func(e event) { take(e, tier) })
+	}
+	for _, folder := range folders {
+		if err := filepath.WalkDir(folder, read); err != nil {
+			return err
+		}
+	}
+	return nil
 }

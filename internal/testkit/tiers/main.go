@@ -3,6 +3,7 @@
 //
 //	tiers run FOLDER COMMAND…
 //	tiers check FOLDER…
+//	tiers failures FOLDER…
 //
 // run runs a `go test -json`, keeps its events in a new file in FOLDER, and prints what
 // `go test` would print without -json.
@@ -10,6 +11,8 @@
 // check reads the events in all files below the folders, and prints the ten slowest tests.
 // It fails if a test of the repository in the working directory ran in none of them,
 // unless optional.txt lists that test.
+//
+// failures prints again what has failed in those events.
 package main
 
 import (
@@ -30,8 +33,10 @@ func main() {
 		err = run(os.Stdout, args[1], args[2:])
 	case len(args) > 1 && args[0] == "check":
 		err = check(os.Stdout, os.DirFS("."), optionalText, args[1:])
+	case len(args) > 1 && args[0] == "failures":
+		err = failures(os.Stdout, args[1:])
 	default:
-		err = errors.New("usage: tiers run FOLDER COMMAND…, or tiers check FOLDER…")
+		err = errors.New("usage: tiers run FOLDER COMMAND…, or tiers check|failures FOLDER…")
 	}
 	if err == nil {
 		return
