@@ -20,6 +20,7 @@ func (c *Cache) Pushed(a ask.Answer) {
 	}
 	a.Confirmed = min(a.Confirmed, c.now())
 	r := c.leaf.replyOfParent(u, &a, nil)
+	r.pushed = true
 	if r.err == nil { // while pushes keep its answers fresh, the leaf may never ask again
 		u.breaker.AliveFromCopy(c.now(), a.Confirmed)
 		u.parentFails.note(nil, c.now())

@@ -46,6 +46,7 @@ type reply struct {
 	forOneClient bool // only of a response: it must not replace the copy that other clients need
 
 	parent  *ask.Answer // what the parent of this leaf has said; nil: no parent has
+	pushed  bool        // only of a parent: this leaf has not asked for it
 	awaited bool        // only of a parent: it has had its time to get a better answer
 	lapsed  bool        // only of a parent: this leaf was not synced when it came
 	tooOld  bool        // only of a parent: a caller wants a newer answer
