@@ -63,10 +63,14 @@ func (s *Server) invalidate(c *call) error {
 	c.tell().ID = inv.ID()
 	s.logInvalidation(c, inv, err)
 	if err != nil {
+		remedy := "once the disk is well"
 		if errors.Is(wait.Err(), context.DeadlineExceeded) {
 			err = fmt.Errorf("the disk did not confirm it within %s: %w", b.Timeout, err)
+			if b.Timeout < invalidateTimeout {
+				remedy = "with a longer timeout"
+			}
 		}
-		return notDurable(c, inv, err)
+		return notDurable(c, inv, err, remedy)
 	}
 	var confirmation registry.Confirmation
 	if wholeLease {
@@ -139,9 +143,9 @@ func (s *Server) logInvalidation(c *call, inv *registry.Invalidation, err error)
 
 // notDurable returns the error for an invalidation that was applied, but is not
 // on disk, or not yet.
-func notDurable(c *call, inv *registry.Invalidation, err error) error {
+func notDurable(c *call, inv *registry.Invalidation, err error, remedy string) error {
 	c.ctx.Response.Header.Set(fasthttp.HeaderLocation, "/v1/invalidations/"+inv.ID())
-	return fmt.Errorf("invalidation %s: %w; a restart may forget it: repeat it once the disk is well", inv.ID(), err)
+	return fmt.Errorf("invalidation %s: %w; a restart may forget it: repeat it %s", inv.ID(), err, remedy)
 }
 
 // invalidation answers GET /v1/invalidations/{id}. The status is 202 until all

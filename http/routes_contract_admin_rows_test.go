@@ -23,7 +23,7 @@ var contractChanges = slices.Concat(selectorRows(invalidateURL), selectorRows(re
 	{at: "open/admin", target: invalidateURL, header: jsonType, status: 503, word: "not-durable", body: `{"services":[{"name":"disk"}]}`,
 		want: "Location: ~/v1/invalidations/9f2c/14/88", match: `"detail":"invalidation 9f2c/14/88` + "\n: applied, but not on this disk: no space left; a restart may forget it"},
 	{at: "open/admin", target: invalidateURL, header: jsonType, status: 503, word: "not-durable", body: `{"services":[{"name":"stalled"}],"timeout":"10ms"}`,
-		match: "the disk did not confirm it within 10ms: applied, but not on this disk: fsync takes 12s"},
+		match: "the disk did not confirm it within 10ms: applied, but not on this disk: fsync takes 12s; a restart may forget it: repeat it with a longer timeout"},
 	{at: "open/admin", target: "/v1/invalidations/9f2c/14/8812", status: 200, match: `"pending":[]`},
 	{at: "open/admin", target: "/v1/invalidations/9f2c%2F14%2F8812", status: 200, match: `"id":"9f2c/14/8812"`},
 	{at: "open/admin", target: "/v1/invalidations/9f2c/14/8813", status: 202, match: `"pending":["edge-2"]`},
