@@ -262,6 +262,11 @@ func (j *joining) refusesWithoutTheHandler() {
 	})
 	j.reload(member, true)
 	j.willAnswer(member, "shop", "/product", http.StatusOK, `"stock":2`)
+	writeFile(j.t, member.config, strings.Replace(j.configOf(member, true), `"managed":`, `"services": ["product"], "managed":`, 1))
+	j.run(member, 0, "", "reload", "--force")
+	j.willAnswer(member, "shop", "/item", http.StatusServiceUnavailable, "join")
+	j.reload(member, true)
+	j.willAnswer(member, "shop", "/item", http.StatusOK, `"stock":2`)
 }
 
 func (j *joining) outlastsAnOutage() {

@@ -33,7 +33,7 @@ func (n *Node) pluginFingerprints() (list []duty.Plugin) {
 			list = append(list, duty.Plugin{Name: "registry " + r.Name, Fingerprint: outbound.Identity(r.Kind, r.Services, sharedShape(&r))})
 		}
 	}
-	return append(list, n.handlerFingerprints()...)
+	return append(list, handlerFingerprints(n.plugins.Handlers(), n.config.MirrorNames())...)
 }
 
 // findings returns, by the ID of a member, what it cannot reach and where it differs from the others.

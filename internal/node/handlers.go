@@ -62,7 +62,9 @@ func (laggingHandler) Kept() {}
 // A neededHandler is one without which no node may answer for a mirror. Its JSON is on the wire and on disk.
 type neededHandler struct {
 	Name     string
-	Services []string `json:",omitempty"` // the globs that it must cover; none: only other members have it
+	Services []string `json:",omitempty"` // the globs that it must cover; none: the members agree on none
+
+	byPeers bool // the other members demand more of it than this member has
 }
 
 // neededBy returns the handlers of a member's mirror, in their order. The caller holds
@@ -70,12 +72,12 @@ type neededHandler struct {
 func (n *Node) neededBy(mirror string) (needs []neededHandler) {
 	for _, h := range n.handlers(n.planned) {
 		if registry.MatchAny(h.Registries, mirror) {
-			needs = append(needs, neededHandler{h.Name, orAll(h.Services)})
+			needs = append(needs, neededHandler{Name: h.Name, Services: orAll(h.Services)})
 		}
 	}
-	for _, name := range n.peerHandlers[mirror] {
-		if !slices.ContainsFunc(needs, func(own neededHandler) bool { return own.Name == name }) {
-			needs = append(needs, neededHandler{Name: name})
+	for _, f := range n.peerHandlers {
+		if f.Mirror == mirror {
+			needs = f.addTo(needs)
 		}
 	}
 	return needs
@@ -153,7 +155,7 @@ func (n *Node) handlerFaults() (faults []fault.Fault) {
 			keys += fmt.Sprintf(`, services: ["%s"]`, strings.Join(need.Services, `", "`))
 		}
 		faults = append(faults, fault.WithRemedy(fault.MirrorUnusable, p.name,
-			fmt.Sprintf("mirror %s: the members answer through the handler %s, and this node does not, so it refuses all requests", p.name, need.Name),
+			fmt.Sprintf("mirror %s: the members answer through the handler %s, which this node lacks, or has for fewer paths or in another order, so it refuses all requests", p.name, need.Name),
 			fmt.Sprintf("give filters an entry {name: %s, plugin: …, %s}, in the same order as on the members, and reload", need.Name, keys)))
 	}
 	return faults

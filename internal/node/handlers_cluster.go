@@ -1,8 +1,10 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -11,73 +13,147 @@ import (
 
 	"github.com/edgecache/edgecache/internal/base/durable"
 	"github.com/edgecache/edgecache/internal/duty"
+	"github.com/edgecache/edgecache/internal/plugin/web"
 	"github.com/edgecache/edgecache/registry"
 )
 
-// A member refuses a mirror if most members answer it through a handler that it lacks. If one
-// member were enough, the first reload that adds a handler would take out all others.
+// A member refuses a mirror if most members answer it through a handler that it lacks, or has for
+// fewer paths or in another order. If one member were enough, the first reload that adds a handler
+// would take out all others.
 
 const (
 	peerHandlersEvery = time.Second // the time between two looks at the others' handlers
 
-	// A member announces "handler NAME of mirror NAME". A handler's name has no space.
+	// A member announces "handler NAME of mirror NAME", with the JSON of its globs as the
+	// fingerprint. A handler's name has no space.
 	announcedHandler, announcedMirror = "handler ", " of mirror "
 )
 
-// handlerFingerprints returns what this member announces of its handlers. The caller holds n.reloading.
-func (n *Node) handlerFingerprints() (list []duty.Plugin) {
-	for _, h := range n.plugins.Handlers() {
-		for _, mirror := range n.config.MirrorNames() {
+// handlerFingerprints returns what a member announces of its handlers.
+func handlerFingerprints(handlers []web.Named, mirrors []string) (list []duty.Plugin) {
+	for _, h := range handlers {
+		globs, _ := json.Marshal(slices.Sorted(slices.Values(orAll(h.Services)))) // strings cannot fail
+		for _, mirror := range mirrors {
 			if registry.MatchAny(h.Registries, mirror) {
-				list = append(list, duty.Plugin{Name: announcedHandler + h.Name + announcedMirror + mirror})
+				list = append(list, duty.Plugin{Name: announcedHandler + h.Name + announcedMirror + mirror, Fingerprint: string(globs)})
 			}
 		}
 	}
 	return list
 }
 
-// lackedHandlers returns the sorted announcements of the handlers that this member lacks and needs: those of
-// more than half of the members, and those that it needed before, until it hears members of which none has them.
-func lackedHandlers(members []duty.Member, before []string) (needed []string) {
-	votes, own, heard := map[string]int{}, map[string]bool{}, 0
-	for _, m := range members {
-		if m.Said == nil {
-			continue
+// handlerChains has a member's handlers for each mirror, in their order.
+type handlerChains map[string][]neededHandler
+
+func announcedChains(said *duty.Announcement) handlerChains {
+	chains := handlerChains{}
+	for _, p := range said.Plugins {
+		text, isHandler := strings.CutPrefix(p.Name, announcedHandler)
+		name, mirror, _ := strings.Cut(text, announcedMirror)
+		h := neededHandler{Name: name}
+		if isHandler && json.Unmarshal([]byte(p.Fingerprint), &h.Services) == nil {
+			chains[mirror] = append(chains[mirror], h)
 		}
-		if !m.Self {
-			heard++
-		}
-		for _, p := range m.Said.Plugins {
-			if m.Self {
-				own[p.Name] = true
-			} else if strings.HasPrefix(p.Name, announcedHandler) {
-				votes[p.Name]++
+	}
+	return chains
+}
+
+// facts returns all that other members may be held to.
+func (c handlerChains) facts() (list []handlerFact) {
+	for mirror, chain := range c {
+		for i, h := range chain {
+			list = append(list, handlerFact{Mirror: mirror, Handler: h.Name})
+			for _, glob := range h.Services {
+				list = append(list, handlerFact{Mirror: mirror, Handler: h.Name, Covers: glob})
+			}
+			for _, later := range chain[i+1:] {
+				list = append(list, handlerFact{Mirror: mirror, Handler: h.Name, Before: later.Name})
 			}
 		}
 	}
-	for text, count := range votes {
-		if 2*count > len(members) {
-			needed = append(needed, text)
-		}
-	}
-	for _, text := range before {
-		if votes[text] > 0 || heard == 0 {
-			needed = append(needed, text)
-		}
-	}
-	slices.Sort(needed)
-	return slices.DeleteFunc(slices.Compact(needed), func(text string) bool { return own[text] })
+	return list
 }
 
-// handlersByMirror returns the names of the handlers in some announcements.
-func handlersByMirror(announced []string) map[string][]string {
-	names := map[string][]string{}
-	for _, text := range announced {
-		if name, mirror, ok := strings.Cut(strings.TrimPrefix(text, announcedHandler), announcedMirror); ok {
-			names[mirror] = append(names[mirror], name)
+func (c handlerChains) holds(f handlerFact) bool {
+	chain := c[f.Mirror]
+	switch at := indexOfHandler(chain, f.Handler); {
+	case at < 0:
+		return false
+	case f.Covers != "":
+		return coversAll(chain[at].Services, []string{f.Covers})
+	default:
+		return f.Before == "" || at < indexOfHandler(chain, f.Before)
+	}
+}
+
+func indexOfHandler(chain []neededHandler, name string) int {
+	return slices.IndexFunc(chain, func(h neededHandler) bool { return h.Name == name })
+}
+
+// A handlerFact says that a mirror has a handler, and at most one more thing about that handler. Each fact
+// has its own majority, since members that differ elsewhere may agree on it. Its JSON is on disk.
+type handlerFact struct {
+	Mirror, Handler string
+	Covers          string `json:",omitempty"` // a glob
+	Before          string `json:",omitempty"` // another handler
+}
+
+// compare puts the facts about order last, so that [handlerFact.addTo] finds both handlers.
+func (f handlerFact) compare(g handlerFact) int {
+	return cmp.Or(cmp.Compare(f.Before, g.Before), cmp.Compare(f.Mirror, g.Mirror), cmp.Compare(f.Handler, g.Handler), cmp.Compare(f.Covers, g.Covers))
+}
+
+// addTo changes a chain so that the fact holds.
+func (f handlerFact) addTo(chain []neededHandler) []neededHandler {
+	at := indexOfHandler(chain, f.Handler)
+	if at < 0 {
+		at, chain = len(chain), append(chain, neededHandler{Name: f.Handler})
+	}
+	chain[at].byPeers = true
+	h := chain[at]
+	if f.Covers != "" {
+		chain[at].Services = append(slices.Clip(h.Services), f.Covers)
+	}
+	if later := indexOfHandler(chain[:at], f.Before); later >= 0 {
+		chain[later].byPeers = true
+		return slices.Insert(slices.Delete(chain, at, at+1), later, h)
+	}
+	return chain
+}
+
+// lackedFacts returns the sorted facts that must hold for this member and do not: those of more than half
+// of the members, and those that it lacked before, until it hears members for none of which they hold.
+func lackedFacts(members []duty.Member, before []handlerFact) []handlerFact {
+	var own handlerChains
+	var peers []handlerChains
+	for _, m := range members {
+		if m.Said != nil && m.Self {
+			own = announcedChains(m.Said)
+		} else if m.Said != nil {
+			peers = append(peers, announcedChains(m.Said))
 		}
 	}
-	return names
+	quorums := map[handlerFact]int{}
+	for _, peer := range peers {
+		for _, f := range peer.facts() {
+			quorums[f] = len(members)/2 + 1
+		}
+	}
+	for _, f := range before {
+		quorums[f] = min(len(peers), 1)
+	}
+	for _, f := range own.facts() { // equal members then compare no globs
+		delete(quorums, f)
+	}
+	maps.DeleteFunc(quorums, func(f handlerFact, quorum int) bool {
+		for _, peer := range peers {
+			if peer.holds(f) {
+				quorum--
+			}
+		}
+		return quorum > 0 || own.holds(f)
+	})
+	return slices.SortedFunc(maps.Keys(quorums), handlerFact.compare)
 }
 
 // followPeerHandlers keeps the needs of the mirrors in step with the cluster, until the node closes. They
@@ -86,13 +162,13 @@ func (n *Node) followPeerHandlers() {
 	if n.gossip == nil {
 		return
 	}
-	var saved, used []string
+	var saved, used []handlerFact
 	file := filepath.Join(n.options.DataDir, "needed-handlers.json")
 	if text, err := os.ReadFile(file); n.options.DataDir != "" && err == nil && json.Unmarshal(text, &saved) != nil {
 		n.log.Warn("the handlers that this member lacks cannot be read; it learns them again from the others", "file", file)
 	}
 	look := func(context.Context) {
-		needed := lackedHandlers(n.gossip.Duties().Members(), saved)
+		needed := lackedFacts(n.gossip.Duties().Members(), saved)
 		if !slices.Equal(needed, saved) && n.options.DataDir != "" {
 			text, _ := json.Marshal(needed) // strings cannot fail
 			if err := durable.WriteFile(file, text); err != nil {
@@ -104,7 +180,7 @@ func (n *Node) followPeerHandlers() {
 		}
 		n.reloading.Lock()
 		defer n.reloading.Unlock()
-		used, n.peerHandlers = needed, handlersByMirror(needed)
+		used, n.peerHandlers = needed, needed
 		n.inherited.Store(n.inheritedOf(n.config))
 		n.moveMirrors()
 		n.tellLeaves()

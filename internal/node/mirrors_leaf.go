@@ -85,7 +85,7 @@ func unknownMirror(name string) string {
 func (n *Node) completed(s server.Setup) server.Setup {
 	in, known := n.inheritedMirror(s.Options.Name)
 	if n.importer == nil { // A reload may end the need for one of its own handlers while a request is under way.
-		return withNeeds(s, slices.DeleteFunc(slices.Clone(in.Handlers), func(h neededHandler) bool { return len(h.Services) > 0 }))
+		return withNeeds(s, slices.DeleteFunc(slices.Clone(in.Handlers), func(h neededHandler) bool { return !h.byPeers }))
 	}
 	s = withNeeds(s, in.Handlers)
 	o := *s.Options

@@ -116,10 +116,10 @@ type Node struct {
 
 	reloading    sync.Mutex // held during a reload, so that there is one at a time; protects the fields below
 	config       *config.Config
-	sources      sources             // the cache closes those of registries, and mirrors those of a leaf
-	formerShapes bool                // see [Node.followOlderMembers]
-	planned      *handlerPlan        // of the last change
-	peerHandlers map[string][]string // see [handlersOfMost]
+	sources      sources       // the cache closes those of registries, and mirrors those of a leaf
+	formerShapes bool          // see [Node.followOlderMembers]
+	planned      *handlerPlan  // of the last change
+	peerHandlers []handlerFact // see [lackedFacts]
 }
 
 // New makes all parts of a node. Before [Node.Open] is called, only the store and
