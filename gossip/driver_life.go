@@ -83,7 +83,8 @@ func (d *driver) readMarks() ([]protocol.Mark, error) {
 func (d *driver) renew(e protocol.Renew) {
 	d.log.Error("gossip: this node rejoins the cluster", "new_id", e.Identity, "because", e.Reason.String())
 	if e.Identity {
-		if err := d.journal.SetMembers(nil); err != nil {
+		d.memberFile.set(nil)
+		if err := d.memberFile.write(d.journal.Log); err != nil {
 			d.log.Warn("gossip: the old list of members is still on disk", "err", err)
 		}
 	}

@@ -2,17 +2,40 @@ package gossip
 
 import (
 	"sync"
+	"sync/atomic"
 
 	"github.com/edgecache/edgecache/gossip/protocol"
 	"github.com/edgecache/edgecache/registry"
 )
 
-// A memberFile saves the members to disk, with one write at a time. If they
-// change during a write, only the newest list is written next.
+// A memberFile saves the members to disk, with one write at a time. Each write takes the
+// newest list, so a goroutine that comes late cannot bring an older one back.
 type memberFile struct {
-	writing bool
-	written sync.WaitGroup // waits for the write under way
-	unsaved []byte         // what to write next; nil: nothing
+	newest atomic.Pointer[[]byte]
+
+	mu    sync.Mutex // is held during a write, and protects saved
+	saved *[]byte
+
+	// Only the driver uses these.
+	writing bool // saveMembers has begun a write
+	unsaved bool // it must begin another
+}
+
+func (f *memberFile) set(data []byte) { f.newest.Store(&data) }
+
+// write returns when the list that was last set, or a newer one, is on disk.
+func (f *memberFile) write(to Log) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	data := f.newest.Load()
+	if data == f.saved {
+		return nil
+	}
+	err := to.SetMembers(*data)
+	if err == nil {
+		f.saved = data
+	}
+	return err
 }
 
 // noteMembers makes a new list of the members known to the other goroutines,
@@ -20,32 +43,30 @@ type memberFile struct {
 func (d *driver) noteMembers(members []protocol.Member) {
 	d.members.set(members)
 	d.peers.keepOnly(d.members.has)
-	d.memberFile.unsaved = protocol.AppendMembers(nil, members)
+	d.memberFile.set(protocol.AppendMembers(nil, members))
+	d.memberFile.unsaved = true
 	d.saveMembers()
 }
 
 // saveMembers begins to save the members, unless that is done or under way.
 func (d *driver) saveMembers() {
 	f := &d.memberFile
-	if f.writing || f.unsaved == nil {
+	if f.writing || !f.unsaved {
 		return
 	}
-	n, data := d.Node, f.unsaved
-	f.writing, f.unsaved = true, nil
-	f.written.Add(1)
+	n := d.Node
+	f.writing, f.unsaved = true, false
 	n.wg.Go(func() {
-		err := n.journal.SetMembers(data)
-		f.written.Done()
+		err := f.write(n.journal.Log)
 		if err != nil {
 			n.log.Warn("gossip: the new list of members is not on disk", "err", err)
 		}
 		n.onDriver(func(d *driver) {
-			f := &d.memberFile
 			f.writing = false
 			if err == nil {
 				d.saveMembers()
-			} else if f.unsaved == nil {
-				f.unsaved = data // the driver calls saveMembers again after retryEvery
+			} else {
+				f.unsaved = true // the driver calls saveMembers again after retryEvery
 			}
 		})
 	})
@@ -57,12 +78,7 @@ func (d *driver) saveLast() {
 	if d.silence.unsaved {
 		d.silenceSaver()()
 	}
-	f := &d.memberFile
-	if f.unsaved == nil {
-		return
-	}
-	f.written.Wait()
-	if err := d.journal.SetMembers(f.unsaved); err != nil {
+	if err := d.memberFile.write(d.journal.Log); err != nil {
 		d.log.Warn("gossip: the new list of members is not on disk", "err", err)
 	}
 }

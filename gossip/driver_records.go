@@ -20,16 +20,17 @@ func (d *driver) applyRecords(e protocol.Log) {
 	}
 	if len(e.Members) > 0 {
 		d.members.set(e.Members)
+		d.memberFile.set(protocol.AppendMembers(nil, e.Members))
 	}
 	log := d.local.Receive(list)
 	if f := d.opts.Follower; f != nil {
 		f.Applied(e.Records)
 	}
-	life := d.life
+	life, file := d.life, &d.memberFile
 	d.runAsync(func(n *Node) protocol.Event {
 		var unsaved error
 		if len(e.Members) > 0 {
-			unsaved = n.journal.SetMembers(protocol.AppendMembers(nil, e.Members))
+			unsaved = file.write(n.journal.Log)
 		}
 		err := log(n.ctx)
 		if err == nil && unsaved == nil {
