@@ -350,8 +350,7 @@ func (l *leaf) lacksInvalidation(key registry.Key, r *reply, asOf registry.Posit
 func (l *leaf) holdsNewer(u *upstream, key registry.Key, r *reply) bool {
 	l.order.Lock()
 	defer l.order.Unlock()
-	held := l.mem.peek(key)
-	return held.known() && l.outranksParentLocked(u, held, r)
+	return l.outranksParentLocked(u, l.mem.peek(key), r)
 }
 
 // IsLeaf reports whether the cache asks a parent instead of registries.

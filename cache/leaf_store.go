@@ -45,7 +45,7 @@ func (l *leaf) storeFromParentLocked(u *upstream, key registry.Key, held *entry,
 	if mode == registry.ModeNone && !l.formerShapeLocked(u) {
 		asOf = l.gens.Position()
 	}
-	outranked := known && l.outranksParentLocked(u, held, &r)
+	outranked := l.outranksParentLocked(u, held, &r)
 	behind := outranked || max(mode, r.mode) == registry.ModeHard || fetchTooOld(held, asOf)
 	switch {
 	case behind && !r.awaited:
@@ -74,8 +74,12 @@ func (l *leaf) storeFromParentLocked(u *upstream, key registry.Key, held *entry,
 // outranksParentLocked reports whether held is newer than a reply with other content. That
 // happens after a restart, and after a change to a parent that has kept an older answer.
 func (l *leaf) outranksParentLocked(u *upstream, held *entry, r *reply) bool {
-	sameLink := held.arrival().Connection == r.parent.Connection
-	if sameLink || u.reshaped(held) || !l.survivesOutageLocked(u, held, r.received) {
+	switch {
+	case held == nil || held.arrival().Connection == r.parent.Connection || u.reshaped(held):
+		return false
+	case held.rec == nil:
+		return held.passed == nil && held.goneSince(r)
+	case !l.survivesOutageLocked(u, held, r.received):
 		return false
 	}
 	if r.rec != nil {

@@ -1,6 +1,7 @@
 package copies_test
 
 import (
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -28,6 +29,31 @@ func TestANameThatALeafHasDeniedStaysGoneIfItsParentLacksAnInvalidation(t *testi
 		leaf.lacksFrom.Store(0)
 		leaf.connect(top)
 		pass(2 * time.Second)
+		leaf.says("b", "web")
+	})
+}
+
+func TestAParentWithAnOlderCopyBringsNoDeletedNameBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := fake("web")
+		behind, ahead := member(t, nil, polled("r", f)), member(t, nil, polled("r", f))
+		behind.says("a", "web")
+		pass(5 * time.Second)
+		f.Remove("web")
+		leaf := leafOf(ahead)
+		leaf.says(registry.ErrNotFound.Error(), "web")
+		f.SetError(errors.New("down"))
+		behind.invalidate(registry.ModeVerify, "web")
+		leaf.connect(behind)
+		for i := range 30 {
+			pass(2 * time.Second)
+			if _, err := leaf.ask("web"); err == nil {
+				t.Fatalf("the name is back at lookup %d", i)
+			}
+		}
+		f.Put("web", instance("b"))
+		f.SetError(nil)
+		pass(time.Minute)
 		leaf.says("b", "web")
 	})
 }
