@@ -39,6 +39,8 @@ func loadHints(r *load.Result, tokenWithheld bool) (hints []string) {
 			if tokenWithheld {
 				hints = append(hints, "the node's token is never sent to a URL or with --requests; -H @FILE sends a header like 'Authorization: Bearer …'")
 			}
+		case "status 502", "status 503", "status 504":
+			hints = append(hints, f.Reason+": if the server is edgecache, `edgecache status` and the body of one such answer say why")
 		case "connection closed before the answer", "status 400":
 			if strings.HasPrefix(r.URL, "http://") {
 				hints = append(hints, f.Reason+": if the port has TLS, try https://")

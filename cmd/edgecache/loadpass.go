@@ -45,7 +45,7 @@ func (g *globals) mirrorCounts(ctx context.Context, f *loadFlags) map[string]uin
 // forecast asks the node what an outage would do to the reads of a pass. It leaves out
 // the mirrors that have had no request since before.
 func (g *globals) forecast(ctx context.Context, f *loadFlags, r *load.Result, before map[string]uint64) (list []registry.Coverage) {
-	if r.Pass == nil || r.Pass.Told == 0 || ctx.Err() != nil {
+	if r.Pass == nil || !tellsOfACache(r.Pass) || ctx.Err() != nil {
 		return nil
 	}
 	err := errOtherMachine
@@ -70,6 +70,11 @@ func (g *globals) forecast(ctx context.Context, f *loadFlags, r *load.Result, be
 		fmt.Fprintf(g.stderr, "no outage coverage: no mirror of %s got this pass; --address names the node's admin port\n", term.Clean(load.ShownURL(g.address)))
 	}
 	return list
+}
+
+// tellsOfACache is false if reads have succeeded, and none had a Cache-Status.
+func tellsOfACache(p *load.Pass) bool {
+	return p.Told > 0 || p.Reads > 0 && p.NotStored["failed"] == p.Reads
 }
 
 // notStoredBecause explains the details of Cache-Status.
@@ -111,7 +116,7 @@ func passNotes(r *load.Result) (notes []string) {
 	if !p.Complete {
 		say("The pass ended before the list did.")
 	}
-	if allFailed := p.Reads > 0 && p.NotStored["failed"] == p.Reads; p.Told == 0 && !allFailed {
+	if !tellsOfACache(p) {
 		return append(notes, "No successful read had a Cache-Status, so the hit ratio is unknown.")
 	}
 	notes = append(notes, notStoredNotes(p)...)
@@ -162,6 +167,10 @@ func (g *globals) printPass(r *load.Result, forecasts []registry.Coverage) {
 	printCoverage(g.stdout, forecasts, false)
 	if len(forecasts) > 0 {
 		term.WriteWrapped(g.stdout, "That is the forecast of "+term.Clean(load.ShownURL(g.address))+" for now, when each copy is new. It holds if clients ask for nothing else.")
+	}
+	if isLog := r.List != nil && r.List.Log; !isLog && slices.ContainsFunc(forecasts, coverage.HasUnrepeatedURLs) {
+		term.WriteWrapped(g.stdout, "A list has each URL once, so the node takes them for URLs that do not repeat. If your clients do repeat them, "+
+			"ignore that group and its advice: those copies answer in an outage.")
 	}
 }
 

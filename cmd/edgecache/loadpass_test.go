@@ -38,6 +38,9 @@ func TestAPassSaysWhatItHasLeftInTheCache(t *testing.T) {
 		{s.URL, "0 % without 2 hits that passed", "at most 100", []string{"--requests", loadFile(t, strings.Repeat("level=INFO msg=request method=GET path=/a status=200 outcome=pass\n", 2))}},
 		{s.URL, "hit ratio: 0 %", "unknown", []string{"--requests", loadFile(t, "/absent")}},
 		{s.URL, "the same time", "out of order", []string{"--requests", loadFile(t, loggedRequest(0, "GET /a", 200))}},
+		{s.URL, "A list has each URL once", "pass failed", []string{"--requests", paths}},
+		{s.URL, "shop:", "A list has", []string{"--requests", log}},
+		{s.URL, "shop:", "unknown", []string{"--requests", loadFile(t, "/absent")}},
 		{unrelated.URL, "got this pass", "shop:", []string{"--requests", paths}},
 	} {
 		_, out, errs := command(t, tc.node, append([]string{"load", s.URL, "--once", "--timeout", testkit.Patience.String()}, tc.args...)...)
@@ -93,6 +96,17 @@ func TestValuesInAPathAreHidden(t *testing.T) {
 	} {
 		if got := load.ShownURL("http://a.test" + path); got != "http://a.test"+want {
 			t.Errorf("%s is shown as %s", path, got)
+		}
+	}
+}
+
+func TestALoadTestThatGetsOnlyErrorsFailsWithTheReason(t *testing.T) {
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) }))
+	defer s.Close()
+	for flag, want := range map[string]string{"--once": "all requests of the pass failed", "--fail=stale>0": "requests failed: status 502"} {
+		code, _, errs := command(t, s.URL, "load", s.URL, "--once", flag, "--timeout", testkit.Patience.String())
+		if code != exitMissed || !strings.Contains(errs, want) || !strings.Contains(errs, "`edgecache status`") {
+			t.Errorf("load %s = %d %s", flag, code, errs)
 		}
 	}
 }

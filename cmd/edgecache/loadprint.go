@@ -78,6 +78,8 @@ func (g *globals) printLoad(out loadJSON, old *load.Result, limits []load.Limit)
 		out.Missed = []string{"no rate held"}
 	case len(limits) > 0 || old != nil:
 		out.Missed = load.Missed(r, limits)
+	case r.Pass != nil && r.All.Failed > 0 && r.All.Failed == r.All.Count:
+		out.Missed = []string{"all requests of the pass failed"}
 	}
 	isCheck := len(limits) > 0 || old != nil
 	if r.Interrupted && (isCheck || r.Pass != nil) {

@@ -28,7 +28,7 @@ func newLoadedServer(t *testing.T) *loadedServer {
 	s := &loadedServer{}
 	s.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/v1/coverage" {
-			io.WriteString(w, `{"coverage":[{"registry":"shop","summary":"all would be answered"}]}`)
+			io.WriteString(w, `{"coverage":[{"registry":"shop","summary":"all would be answered","groups":[{"cause":"changing_query"}]}]}`)
 			return
 		}
 		if r.URL.Path == "/v1/status" {

@@ -3,7 +3,13 @@ package load
 import (
 	"bytes"
 	"errors"
+	"math"
+	"slices"
 	"strconv"
+	"strings"
+	"unsafe"
+
+	"github.com/edgecache/edgecache/internal/netio/headers"
 )
 
 // maxHead is how long the status line and the headers of an answer may be.
@@ -178,40 +184,32 @@ func is(text []byte, word string) bool {
 
 // old are the details of edgecache that tell of an old answer. An answer may be
 // old although its TTL has not ended, for instance after an invalidation.
-var old = [][]byte{[]byte("stale-"), []byte("verify-timeout"), []byte("invalidated"), []byte("empty-unconfirmed"), []byte("unsynced")}
+var old = []string{"stale-", "verify-timeout", "invalidated", "empty-unconfirmed", "unsynced"}
 
-// cacheStatus reads the header of RFC 9211. If several caches took part, the
-// last one counts, since it is the nearest.
+// cacheStatus reads the header of RFC 9211. If several caches took part, the last one counts, since it
+// is the nearest. A handler is none: whether it ran says nothing about calls to the origin.
 func (a *answer) cacheStatus(value []byte) {
-	detail := value
-	if i := bytes.LastIndex(value, []byte("detail=")); i >= 0 {
-		detail = value[i+len("detail="):]
-		value = value[:i]
-		if len(detail) > 0 && detail[0] == '"' {
-			detail = detail[1:]
-			if end := bytes.IndexByte(detail, '"'); end >= 0 {
-				detail = detail[:end]
-			}
+	nearest := ""
+	for member := range headers.Members(unsafe.String(unsafe.SliceData(value), len(value))) {
+		if !strings.HasPrefix(member, headers.HandlerStatus) {
+			nearest = member
 		}
-		a.detail = append(a.detail[:0], detail...)
 	}
-	if i := bytes.LastIndexByte(value, ','); i >= 0 {
-		value = value[i+1:]
-	}
-	a.asked = bytes.Contains(value, []byte("fwd="))
-	a.told, a.expired = true, a.asked && bytes.Contains(value, []byte("fwd=stale"))
-	has := func(word string) bool { return bytes.Contains(value, []byte(word)) }
+	facts, detail, _ := strings.Cut(nearest, "detail=")
+	detail, _, _ = strings.Cut(detail, ";")
+	a.detail = append(a.detail[:0], strings.Trim(detail, `"`)...)
+	has := func(word string) bool { return strings.Contains(facts, word) }
+	a.told, a.asked, a.expired = true, has("fwd="), has("fwd=stale")
 	hadNone := a.asked && !a.expired && !has("fwd=request")
 	a.unstored = hadNone && !has("stored") && !has("collapsed")
-	_, ttl, _ := bytes.Cut(value, []byte("ttl="))
-	ttl, _, _ = bytes.Cut(ttl, []byte(";"))
-	ttl, a.stale = bytes.CutPrefix(ttl, []byte("-"))
-	if a.ttl, _ = digits(ttl); a.stale {
-		a.ttl = -a.ttl
+	a.ttl = 0
+	if _, ttl, ok := strings.Cut(facts, "ttl="); ok {
+		ttl, _, _ = strings.Cut(ttl, ";")
+		a.ttl, _ = strconv.ParseInt(ttl, 10, 32) // a wrong one says nothing
+	} else if nearest == "" { // a handler has answered without a fetch
+		a.ttl = math.MaxInt32
 	}
-	for _, word := range old {
-		a.stale = a.stale || bytes.Contains(a.detail, word)
-	}
+	a.stale = has("ttl=-") || slices.ContainsFunc(old, func(word string) bool { return strings.Contains(detail, word) })
 }
 
 func (a *answer) feedBody(p []byte) (rest []byte) {

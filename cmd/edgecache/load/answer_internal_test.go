@@ -55,6 +55,13 @@ func TestFreshnessIsReadFromHeaders(t *testing.T) {
 		"edgecache; hit; ttl=5; detail=disk":                       {detail: "disk"},
 		"edgecache; fwd=miss; fwd-status=200; stored":              {asked: true},
 		"origin; fwd=miss, nginx; hit; ttl=3":                      {},
+		"origin; fwd=miss; detail=x, nginx; hit":                   {},
+
+		"edgecache-handler; fwd=bypass; detail=handler":                          {},
+		"edgecache; hit; ttl=5, edgecache-handler; fwd=bypass; detail=chance":    {},
+		"edgecache; fwd=stale; ttl=5, edgecache-handler; hit":                    {asked: true},
+		"edgecache; hit; ttl=-1, edgecache-handler; hit, edgecache-handler; hit": {stale: true},
+		"edgecache; hit; detail=unsynced, edgecache-handler; fwd=miss; stored":   {stale: true, detail: "unsynced"},
 	} {
 		var a answer
 		a.reset(false)

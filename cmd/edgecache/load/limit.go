@@ -80,7 +80,7 @@ func Missed(r *Result, limits []Limit) (missed []string) {
 			return covers && l.figure == "failed"
 		}
 		if k.Failed > 0 && !slices.ContainsFunc(limits, allowed) {
-			missed = append(missed, fmt.Sprintf("%s: %d of %d requests failed ('%s.failed>1%%' would allow some)", k.Kind, k.Failed, k.Count, k.Kind))
+			missed = append(missed, fmt.Sprintf("%s: %d of %d requests failed%s ('%s.failed>1%%' would allow some)", k.Kind, k.Failed, k.Count, k.mainReason(), k.Kind))
 		}
 	}
 	return missed

@@ -90,6 +90,17 @@ type Figures struct {
 	OldestS   int64             `json:"oldest_s"` // the greatest Age; -1: no answer had one
 }
 
+// mainReason returns the most common reason of the failures, as the end of a sentence.
+func (f *Figures) mainReason() string {
+	switch len(f.Failures) {
+	case 0:
+		return ""
+	case 1:
+		return ": " + f.Failures[0].Reason
+	}
+	return ", most often: " + f.Failures[0].Reason
+}
+
 // Latency has percentiles.
 type Latency struct {
 	Mean  float64 `json:"mean"`

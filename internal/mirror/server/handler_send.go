@@ -44,9 +44,9 @@ func worstOf(inputs []*input) (worst standing) {
 
 // These say in Cache-Status what has become of the handler.
 const (
-	handlerKept    = "edgecache-handler; hit"
-	handlerRan     = "edgecache-handler; fwd=miss; stored"
-	handlerNotKept = "edgecache-handler; fwd=bypass; detail="
+	handlerKept    = headers.HandlerStatus + "hit"
+	handlerRan     = headers.HandlerStatus + "fwd=miss; stored"
+	handlerNotKept = headers.HandlerStatus + "fwd=bypass; detail="
 )
 
 // sendKept answers with a kept result. Inputs that were only looked at are counted and released.

@@ -2,9 +2,11 @@ package coverage
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/registry"
 )
 
 // The copy of a URL with a time, a signature or a nonce answers nobody, because the next read has
@@ -20,6 +22,13 @@ var (
 	timeStamp  = regexp.MustCompile(`\b[12]\d{9}(\d{3}){0,3}\b|\b20\d\d-?\d\d-?\d\dT\d\d[\d:%A]*`)
 	timeOrUUID = regexp.MustCompile(timeStamp.String() + `|\b[[:xdigit:]]{8}(-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}\b`)
 )
+
+// HasUnrepeatedURLs reports whether a forecast counts reads as failing only because their URLs have not come again.
+func HasUnrepeatedURLs(c registry.Coverage) bool {
+	return slices.ContainsFunc(c.Groups, func(g registry.CoverageGroup) bool {
+		return Cause(g.Cause) == changingQuery || Cause(g.Cause) == changingPath
+	})
+}
 
 func markUnrepeated(keys []*Key) {
 	byPath := map[string][]*Key{}

@@ -29,6 +29,9 @@ func AcceptsGzip(accept []byte) bool {
 	return false
 }
 
+// HandlerStatus begins the member of Cache-Status that says what has become of a handler.
+const HandlerStatus = "edgecache-handler; "
+
 // AppendCacheStatus appends the value of the header Cache-Status (RFC 9211).
 func AppendCacheStatus(dst []byte, a *registry.Answer) []byte {
 	if a.Hit {
