@@ -99,3 +99,13 @@ func TestAnErrorDoesNotMakeAnAbsentNameExist(t *testing.T) {
 		}
 	}
 }
+
+func TestAnErrorOfTheOriginIsAFailureAndNoStatusThatPasses(t *testing.T) {
+	for status, want := range map[int]string{503: "failed", 302: "status"} {
+		reads := readsOf(1, func(int) string { return "a" })
+		reads[0].Reason, reads[0].Outcome = "status", traffic.OfRelayed(status, false)
+		if got := coverage.Summarize("m", coverage.Keys(reads)); got.Groups[0].Cause != want {
+			t.Errorf("%d: %+v", status, got.Groups)
+		}
+	}
+}

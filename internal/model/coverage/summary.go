@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -47,6 +48,8 @@ func Summarize(source string, keys []*Key) registry.Coverage {
 func (k *Key) group() Cause {
 	onlyOnce := k.misses < 1.5*k.reads/float64(k.samples)
 	switch {
+	case k.Cause != "" && k.HasFailed() && k.newest.Reason == string(mirror.ReasonStatus): // the origin's own error
+		return Failed
 	case k.newest.Reason != "":
 		return Cause(k.newest.Reason)
 	case k.Cause != "":
