@@ -271,6 +271,7 @@ paths:
       tags: [lookup]
       operationId: listInRegistry
       summary: List the names that one registry has
+      description: A mirror has no such names. `GET /v1/entries` lists its stored URLs.
       parameters:
         - *registry
         - *prefix
@@ -3514,6 +3515,8 @@ components:
           description: The newest first. An item stands for all failures of one kind that one version had for one service.
           items: {$ref: "#/components/schemas/PluginFailure"}
         breaker: {type: string, enum: [closed, open, half-open], description: "Of a filter, the worst of its breakers."}
+        registries: {type: array, items: {type: string}, description: "Of a handler, the globs of the mirrors that it answers. Left out for all."}
+        services: {type: array, items: {type: string}, description: "Of a handler, the globs of its paths. Left out for all."}
         open_for: {type: array, items: {type: string}, description: "The services whose breaker is not closed. Left out if `breaker` is about all services."}
         unfiltered: {type: integer, description: "Answers that went out without the filter, because it failed."}
         calls: {type: integer}

@@ -35,6 +35,10 @@ type PluginStatus struct {
 	LastFailure    string          `json:"last_failure,omitempty"`    // kind, reason, service and version of the last failed call
 	RecentFailures []PluginFailure `json:"recent_failures,omitempty"` // the newest first
 
+	// The fields below are of handlers only. They have globs, and an empty list matches all.
+	Registries []string `json:"registries,omitempty"` // the mirrors that it answers
+	Services   []string `json:"services,omitempty"`   // their paths
+
 	// The fields below are of filters only.
 	Unfiltered uint64   `json:"unfiltered,omitempty"` // answers that went out without the filter
 	OpenFor    []string `json:"open_for,omitempty"`   // the only services for which Breaker is not closed; empty: it is about all

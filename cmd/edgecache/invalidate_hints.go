@@ -80,6 +80,9 @@ func hintAtName(ctx context.Context, c *client.Client, within, name string) stri
 }
 
 func hintAtURL(ctx context.Context, c *client.Client, within, url string) string {
+	if hint := hintAtHandler(ctx, c, mirrorsOf(ctx, c, within), url); hint != "" {
+		return hint
+	}
 	if strings.Contains(url, "?") {
 		return ""
 	}

@@ -4,12 +4,15 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/edgecache/edgecache/client"
 	"github.com/edgecache/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -98,8 +101,32 @@ func (g *globals) explainURL(ctx context.Context, c *client.Client, mirrors []st
 		lines = []string{"", mirror.Shown(target) + "  not stored",
 			"Nobody has asked this node for it, it was evicted or purged with --mode hard, its body is still arriving, or its requests pass: edgecache status says why. If a rule drops or sorts parameters, write them as edgecache list does."}
 	}
+	if hint := hintAtHandler(ctx, c, mirrors, target); hint != "" {
+		lines = append(lines, "", hint)
+	}
 	for _, line := range lines[1:] {
 		fmt.Fprintln(g.stdout, term.Clean(line))
 	}
 	return nil
+}
+
+// hintAtHandler names the handlers that answer a URL on one of some mirrors, because clients then
+// may not get the entry of that URL. A token that may not list the plugins gets no hint.
+func hintAtHandler(ctx context.Context, c *client.Client, mirrors []string, target string) string {
+	parsed, err := url.ParseRequestURI(mirror.Encoded(mirror.TargetOf(target)))
+	if err != nil {
+		return ""
+	}
+	var names []string
+	plugins, _ := c.Plugins(ctx)
+	for _, p := range plugins {
+		ofMirror := slices.ContainsFunc(mirrors, func(name string) bool { return registry.MatchAny(p.Registries, name) })
+		if p.Kind == guest.KindHandler && ofMirror && registry.MatchAny(p.Services, strings.TrimLeft(parsed.Path, "/")) {
+			names = append(names, p.Name)
+		}
+	}
+	if len(names) > 0 {
+		return "a handler answers this URL (" + strings.Join(names, ", ") + "); its result depends on the URLs that it fetches, so explain or invalidate those"
+	}
+	return ""
 }

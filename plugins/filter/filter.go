@@ -240,11 +240,15 @@ func verdictFailure(err error) *guest.Failure {
 func (f *Filter) Status() registry.PluginStatus {
 	f.mu.Lock()
 	s := registry.PluginStatus{Name: f.options.Name, Kind: guest.KindFilter, Generation: f.generations, State: registry.PluginOK, Error: f.failed}
+	registries, services := f.options.Registries, f.options.Services
 	f.mu.Unlock()
 	s.Breaker = "closed"
 	f.stats.Report(&s)
 	if v := f.running(); v != nil {
 		v.describe(&s)
+	}
+	if s.Kind == guest.KindHandler {
+		s.Registries, s.Services = registries, services
 	}
 	return s
 }
