@@ -38,6 +38,7 @@ func runIn(t *testing.T, dir, program string, args ...string) {
 }
 
 func TestClientsGeneratedFromTheNodesOpenAPIFileWork(t *testing.T) {
+	testkit.WithoutRace(t)
 	t.Parallel()
 	tools := filepath.Dir(testkit.Installed(t, "openapi-clients", "installed"))
 	_, redis := startRedis(t, "127.0.0.1")

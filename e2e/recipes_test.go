@@ -145,7 +145,7 @@ func TestTheRecipesWork(t *testing.T) {
 				t.Fatal(err)
 			}
 			recipe.try(n.load(t, dir))
-			if scripts, _ := filepath.Glob(dir + "/*.js"); len(scripts) == 0 {
+			if scripts, _ := filepath.Glob(dir + "/*.js"); len(scripts) == 0 || testkit.Race { // each run compiles the engine
 				return
 			}
 			if code, out, errs := command(t, "plugin", "test", dir); code != 0 {
