@@ -53,7 +53,7 @@ func newMember(t testing.TB, name string, fake *registrytest.Fake, change func(*
 func (m *member) start() {
 	m.t.Helper()
 	so := store.Defaults()
-	so.Dir, so.MaxBytes = m.dir, 64<<20
+	so.Dir, so.MaxBytes, so.MinFree = m.dir, 64<<20, 0
 	var err error
 	if m.store, err = store.Open(so); err != nil {
 		m.t.Fatal(err)

@@ -16,7 +16,7 @@ var entries = flag.Int("entries", 100_000, "entries, and invalidations, of the d
 
 func diskOptions(tb testing.TB) Options {
 	o := Defaults()
-	o.Dir = tb.TempDir()
+	o.Dir, o.MinFree = tb.TempDir(), 0
 	return o
 }
 

@@ -72,6 +72,9 @@ func openWith(t *testing.T, disk vfs.FS, dir string, stall time.Duration) *Store
 	t.Helper()
 	o := Defaults()
 	o.Dir, o.FS, o.Stall, o.Reopen = dir, disk, stall, 20*time.Millisecond
+	if dir != testDir { // a real disk may be nearly full
+		o.MinFree = 0
+	}
 	o.Logger = slog.New(slog.NewTextHandler(testWriter{t}, nil))
 	s, err := Open(o)
 	if err != nil {

@@ -130,7 +130,7 @@ func TestEvictionTakesWhatExpiresFirstAndNoInvalidation(t *testing.T) {
 	testkit.WithoutRace(t)
 	t.Parallel()
 	o := Defaults()
-	o.Dir, o.MaxBytes = t.TempDir(), 16*mib
+	o.Dir, o.MaxBytes, o.MinFree = t.TempDir(), 16*mib, 0
 	s, err := Open(o)
 	if err != nil {
 		t.Fatal(err)
@@ -143,6 +143,7 @@ func TestEvictionTakesWhatExpiresFirstAndNoInvalidation(t *testing.T) {
 		}
 	}
 	const count = 160 // of 128 KiB each, which is 20 MiB
+	var names []string
 	written := map[string]int64{}
 	for i := range count {
 		// The order of the names differs from the order in which the entries
@@ -150,7 +151,7 @@ func TestEvictionTakesWhatExpiresFirstAndNoInvalidation(t *testing.T) {
 		e := expiring(fmt.Sprintf("entry-%03d", i*7%count), time.Hour+time.Duration(i)*time.Minute, 128<<10)
 		switch err := tryPut(t, s, e); {
 		case err == nil:
-			written[e.Name] = e.Expires
+			names, written[e.Name] = append(names, e.Name), e.Expires
 		case !errors.Is(err, errFull):
 			t.Fatal(err)
 		}
@@ -164,7 +165,8 @@ func TestEvictionTakesWhatExpiresFirstAndNoInvalidation(t *testing.T) {
 	})
 	var gone int64 // when the last of the evicted entries would have expired
 	kept := int64(math.MaxInt64)
-	for name, expires := range written {
+	for _, name := range slices.Backward(names) { // an eviction may still go on, from the other end
+		expires := written[name]
 		e, err := getName(t, s, name)
 		if err != nil {
 			t.Fatal(err)

@@ -55,7 +55,7 @@ func realNode(t *testing.T) (admin, path string) {
 func runNode(t testing.TB, text string, change func(*config.Config)) (admin string) {
 	t.Helper()
 	checkLeaks := leaks(t)
-	cfg, _, err := config.Source{}.Parse([]byte(text))
+	cfg, _, err := config.Source{Sets: []string{"store.min_free=0%"}}.Parse([]byte(text))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -42,7 +42,7 @@ func TestTheCommandsKnowTheURLsOfAMirror(t *testing.T) {
 	t.Chdir(t.TempDir())
 	var calls atomic.Int64
 	origin := testkit.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, calls.Add(1)) }))
-	testkit.WriteFile(t, "edgecache.yaml", twoPorts+`store: {min_free: 0%}
+	testkit.WriteFile(t, "edgecache.yaml", twoPorts+`
 log: {access: true}
 registries:
   - {name: tidy, type: http, address: "`+origin.URL+`", listen: "127.0.0.1:0", rules: [{path: "/*", ttl: 1h, drop_parameters: "utm_*"}]}
@@ -82,7 +82,7 @@ registries:
 func TestNoAnswerTellsWhetherAPartOfASecretIsRight(t *testing.T) {
 	t.Chdir(t.TempDir())
 	origin := testkit.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "hello") }))
-	testkit.WriteFile(t, "edgecache.yaml", twoPorts+"store: {min_free: 0%}\n")
+	testkit.WriteFile(t, "edgecache.yaml", twoPorts)
 	s := startServe(t, "--config", "edgecache.yaml", "--origin", origin.URL, "--listen", "127.0.0.1:0", "--ttl", "10m")
 	base := regexp.MustCompile(`msg=mirror registry=origin url=(\S+)`).FindStringSubmatch(s.log.String())[1]
 	for args, counted := range map[string]bool{
@@ -132,7 +132,7 @@ func TestMistakesInTheFlagsOfAMirrorNameTheFlag(t *testing.T) {
 func TestAMirrorCountsEachReadOnceAndExplainsAnOutage(t *testing.T) {
 	t.Chdir(t.TempDir())
 	origin := testkit.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "without a TTL") }))
-	testkit.WriteFile(t, "edgecache.yaml", twoPorts+"store: {min_free: 0%}\n")
+	testkit.WriteFile(t, "edgecache.yaml", twoPorts)
 	s := startServe(t, "--config", "edgecache.yaml", "--origin", origin.URL, "--listen", "127.0.0.1:0")
 	url := regexp.MustCompile(`msg=mirror registry=origin url=(\S+)`).FindStringSubmatch(s.log.String())[1] + "/a"
 	for range 3 {
@@ -161,7 +161,7 @@ func TestStatusExplainsAnOriginThatAnswersWithErrors(t *testing.T) {
 		w.WriteHeader(map[string]int{"/fails": 503, "/refuses": 401}[req.URL.Path])
 	}))
 	tokens := fmt.Sprintf("http: {tokens: [{name: app, sha256: %x, scopes: [read]}], ", sha256.Sum256([]byte("s3cret")))
-	testkit.WriteFile(t, "edgecache.yaml", strings.Replace(twoPorts, "http: {", tokens, 1)+"store: {min_free: 0%}\n"+
+	testkit.WriteFile(t, "edgecache.yaml", strings.Replace(twoPorts, "http: {", tokens, 1)+
 		"registries: [{name: api, type: http, listen: '127.0.0.1:0', address: '"+origin.URL+"', headers: {Authorization: Bearer old}}]\n")
 	s := startServe(t, "--config", "edgecache.yaml")
 	url := "http://app:s3cret@" + regexp.MustCompile(`msg=mirror registry=api url=http://(\S+)`).FindStringSubmatch(s.log.String())[1]

@@ -19,8 +19,9 @@ import (
 )
 
 const (
-	twoPorts = "node: {name: edge-1}\nhttp: {listen: \"127.0.0.1:0\", drain: 0s}\nadmin: {listen: \"127.0.0.1:0\"}\n"
-	webFile  = "services:\n  - {name: web, instances: [{id: web-1, address: 10.0.0.1, port: 80}]}\n"
+	noReserve = "store: {min_free: 0%}\n" // the disk of the tests may be nearly full
+	twoPorts  = "node: {name: edge-1}\nhttp: {listen: \"127.0.0.1:0\", drain: 0s}\nadmin: {listen: \"127.0.0.1:0\"}\n" + noReserve
+	webFile   = "services:\n  - {name: web, instances: [{id: web-1, address: 10.0.0.1, port: 80}]}\n"
 )
 
 // A served is a node that the command `serve` runs.
@@ -231,7 +232,7 @@ func TestReloadRefusesMistakesAndFixedKeys(t *testing.T) {
 	}{
 		{"cache: {tll: 1s}\nlog: {level: loud}\n", []string{"did you mean ttl?", "log.level"}},
 		{strings.ReplaceAll(twoPorts, "drain: 0s", "drain: 9s"), []string{"http.drain", "needs a restart"}},
-		{twoPorts + "store: {max_bytes: 1GiB, min_free: 1%}\n", []string{"store.max_bytes: changed from 4GiB to 1GiB; this needs a restart", "store.min_free: changed from 5%"}},
+		{strings.Replace(twoPorts, noReserve, "store: {max_bytes: 1GiB, min_free: 1%}\n", 1), []string{"store.max_bytes: changed from 4GiB to 1GiB; this needs a restart", "store.min_free: changed from 0%"}},
 	} {
 		testkit.WriteFile(t, config, c.text)
 		status, body := s.request("POST", s.base+"/v1/config/reload")

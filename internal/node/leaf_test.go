@@ -23,7 +23,7 @@ func openFleetNode(t *testing.T, name, text string) fleetNode {
 	t.Helper()
 	dir := t.TempDir()
 	f := fleetNode{file: filepath.Join(dir, "edgecache.yaml"), head: fmt.Sprintf(
-		"node: {name: %s, data_dir: %s}\nadmin: {listen: \"127.0.0.1:0\"}\naudit: {path: %s}\n", name, filepath.Join(dir, "data"), filepath.Join(dir, "audit.log"))}
+		"node: {name: %s, data_dir: %s}\nadmin: {listen: \"127.0.0.1:0\"}\naudit: {path: %s}\nstore: {min_free: 0%%}\n", name, filepath.Join(dir, "data"), filepath.Join(dir, "audit.log"))}
 	testkit.WriteFile(t, f.file, f.head+text)
 	source := config.Source{File: f.file}
 	cfg, _, err := source.Load()

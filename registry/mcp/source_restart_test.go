@@ -22,7 +22,7 @@ import (
 func nodeOnDisk(t *testing.T, url, dir string) (c *cache.Cache, stop func()) {
 	t.Helper()
 	so := store.Defaults()
-	so.Dir = filepath.Join(dir, "store")
+	so.Dir, so.MinFree = filepath.Join(dir, "store"), 0
 	disk, err := store.Open(so)
 	if err != nil {
 		t.Fatal(err)
