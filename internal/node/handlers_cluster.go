@@ -103,6 +103,15 @@ func (f handlerFact) compare(g handlerFact) int {
 	return cmp.Or(cmp.Compare(f.Before, g.Before), cmp.Compare(f.Mirror, g.Mirror), cmp.Compare(f.Handler, g.Handler), cmp.Compare(f.Covers, g.Covers))
 }
 
+func (f handlerFact) votes(members ...handlerChains) (count int) {
+	for _, m := range members {
+		if m.holds(f) {
+			count++
+		}
+	}
+	return count
+}
+
 // addTo changes a chain so that the fact holds.
 func (f handlerFact) addTo(chain []neededHandler) []neededHandler {
 	at := indexOfHandler(chain, f.Handler)
@@ -133,26 +142,23 @@ func lackedFacts(members []duty.Member, before []handlerFact) []handlerFact {
 			peers = append(peers, announcedChains(m.Said))
 		}
 	}
-	quorums := map[handlerFact]int{}
+	quorums, majority := map[handlerFact]int{}, len(members)/2+1
 	for _, peer := range peers {
 		for _, f := range peer.facts() {
-			quorums[f] = len(members)/2 + 1
+			quorums[f] = majority
 		}
 	}
 	for _, f := range before {
-		quorums[f] = min(len(peers), 1)
+		// A member tells its leaves what it needs, so it must not keep to an order that most have reversed.
+		reverse := handlerFact{Mirror: f.Mirror, Handler: f.Before, Before: f.Handler}
+		if reverse.votes(own)+reverse.votes(peers...) < max(majority, 2) {
+			quorums[f] = min(len(peers), 1)
+		}
 	}
 	for _, f := range own.facts() { // equal members then compare no globs
 		delete(quorums, f)
 	}
-	maps.DeleteFunc(quorums, func(f handlerFact, quorum int) bool {
-		for _, peer := range peers {
-			if peer.holds(f) {
-				quorum--
-			}
-		}
-		return quorum > 0 || own.holds(f)
-	})
+	maps.DeleteFunc(quorums, func(f handlerFact, quorum int) bool { return own.holds(f) || f.votes(peers...) < quorum })
 	return slices.SortedFunc(maps.Keys(quorums), handlerFact.compare)
 }
 

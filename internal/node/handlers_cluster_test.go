@@ -71,6 +71,15 @@ func TestAMemberNeedsAHandlerUntilItHearsThatNobodyHasIt(t *testing.T) {
 	}
 }
 
+func TestAMemberNeedsNoOrderThatMostHaveReversed(t *testing.T) {
+	before := lackedFacts(membersWith("a,b b,a b,a"), nil)
+	for members, needs := range map[string]bool{"a,b": true, "a,b b,a": true, "a,b a,b b,a": false} {
+		if got := lackedFacts(membersWith(members), before); len(got) > 0 != needs {
+			t.Errorf("%q: %v", members, got)
+		}
+	}
+}
+
 func TestAMemberWhoseHandlersGuardLessRefusesTheMirror(t *testing.T) {
 	t.Parallel()
 	origin, first := newStoreOrigin(t), testkit.Address(t)
