@@ -116,6 +116,9 @@ func (g *globals) get(cmd *cobra.Command, c *client.Client, name string, f *getF
 	}
 	s, err := lookup(cmd.Context(), c, name, q, f.index, f.wait)
 	if err != nil {
+		if strings.HasPrefix(name, "/") && len(mirrorsOf(cmd.Context(), c, q.Registry)) > 0 {
+			g.note("for a URL of a mirror, add --explain; only the mirror's own port gives the response")
+		}
 		return err
 	}
 	if s.Kind == registry.KindValue && g.output != "json" {

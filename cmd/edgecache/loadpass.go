@@ -166,7 +166,7 @@ func (g *globals) printPass(r *load.Result, forecasts []registry.Coverage) {
 	}
 	printCoverage(g.stdout, forecasts, false)
 	if len(forecasts) > 0 {
-		term.WriteWrapped(g.stdout, "That is the forecast of "+term.Clean(load.ShownURL(g.address))+" for now, when each copy is new. It holds if clients ask for nothing else.")
+		term.WriteWrapped(g.stdout, "That is the forecast of "+term.Clean(load.ShownURL(g.address))+" for now, just after the pass. It assumes that clients go on reading as the pass did.")
 	}
 	if isLog := r.List != nil && r.List.Log; !isLog && slices.ContainsFunc(forecasts, coverage.HasUnrepeatedURLs) {
 		term.WriteWrapped(g.stdout, "A list has each URL once, so the node takes them for URLs that do not repeat. If your clients do repeat them, "+

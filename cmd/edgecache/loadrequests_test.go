@@ -109,7 +109,7 @@ func TestAReplayTellsTheHitRatioAtThePaceOfTheLog(t *testing.T) {
 		log += loggedRequest(minute, "GET /a", 200)
 	}
 	_, out, errs := command(t, s.URL, "load", s.URL, "--requests", loadFile(t, log), "-c", "1", "--timeout", testkit.Patience.String())
-	for _, want := range []string{"75 % of 4 reads", "about 25 % at the log's own pace", "20 % if each request with a query", "at most 75 %", "line 2: ", "shop: all would be answered", "each copy is new"} {
+	for _, want := range []string{"75 % of 4 reads", "about 25 % at the log's own pace", "20 % if each request with a query", "at most 75 %", "line 2: ", "shop: all would be answered", "just after the pass"} {
 		if !strings.Contains(strings.Join(strings.Fields(out), " "), want) {
 			t.Errorf("no %q in\n%s%s", want, out, errs)
 		}

@@ -97,11 +97,10 @@ func (g *globals) explainURL(ctx context.Context, c *client.Client, mirrors []st
 			lines = append(lines, accountLines(row.Account)...)
 		}
 	}
-	if len(rows) == 0 {
-		lines = []string{"", mirror.Shown(target) + "  not stored",
-			"Nobody has asked this node for it, it was evicted or purged with --mode hard, its body is still arriving, or its requests pass: edgecache status says why. If a rule drops or sorts parameters, write them as edgecache list does."}
-	}
-	if hint := hintAtHandler(ctx, c, mirrors, target); hint != "" {
+	if hint := hintAtHandler(ctx, c, mirrors, target); len(rows) == 0 {
+		lines = []string{"", mirror.Shown(target) + "  not stored", cmp.Or(hint,
+			"Nobody has asked this node for it, it was evicted or purged with --mode hard, its body is still arriving, or its requests pass: edgecache status says why. If a rule drops or sorts parameters, write them as edgecache list does.")}
+	} else if hint != "" {
 		lines = append(lines, "", hint)
 	}
 	for _, line := range lines[1:] {
