@@ -228,7 +228,7 @@ func (x *exchange) accepts(ctx context.Context, a *ask.Answer, r *reply, asOf re
 	if outdated && wanted && retry.Sleep(ctx, x.pause) == nil {
 		return false
 	}
-	r.awaited, r.tooOld, r.spare = q.Holds || behind, tooOld, q.Spare
+	r.awaited, r.tooOld, r.spare = q.Holds || behind || x.outranked != 0, tooOld, q.Spare
 	if !unswept(q, a) {
 		x.stats.countFill(r)
 	}

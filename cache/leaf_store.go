@@ -64,7 +64,7 @@ func (l *leaf) storeFromParentLocked(u *upstream, key registry.Key, held *entry,
 	case n.rec != nil && u.passes(n.rec):
 		r.copied = false // no peer will announce that the old record is withdrawn
 		l.entries.passLocked(u, held, n, &r)
-	case n.rec != nil || n.mode() == registry.ModeNone || !r.pushed: // as in storeAbsenceLocked, with a push for the watch
+	case n.rec != nil || n.mode() == registry.ModeNone || !r.pushed: // An absence that a client gets must end the record, even if it is invalidated.
 		l.entries.replaceLocked(held, n)
 		out.stored = true
 	}

@@ -51,6 +51,15 @@ func TestAParentWithAnOlderCopyBringsNoDeletedNameBack(t *testing.T) {
 				t.Fatalf("the name is back at lookup %d", i)
 			}
 		}
+		before := leaf.frames.up.Load()
+		for range 100 {
+			if _, err := leaf.ask("web"); !errors.Is(err, registry.ErrRegistryFailed) {
+				t.Fatal(err)
+			}
+		}
+		if asked := leaf.frames.up.Load() - before; asked > 10 {
+			t.Errorf("%d questions for 100 lookups", asked)
+		}
 		f.Put("web", instance("b"))
 		f.SetError(nil)
 		pass(time.Minute)
