@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -51,7 +52,7 @@ func hintAtNoMatch(ctx context.Context, c *client.Client, sel client.Selectors) 
 	case len(sel.Services) > 0:
 		return hintAtName(ctx, c, sel.Registry, sel.Services[0].Name)
 	case len(sel.URLs) > 0:
-		return hintAtURL(ctx, c, sel.Registry, sel.URLs[0])
+		return cmp.Or(hintAtURL(ctx, c, sel.Registry, sel.URLs[0]), hintAtHandler(ctx, c, mirrorsOf(ctx, c, sel.Registry), sel.URLs[0]))
 	}
 	return ""
 }
@@ -80,9 +81,6 @@ func hintAtName(ctx context.Context, c *client.Client, within, name string) stri
 }
 
 func hintAtURL(ctx context.Context, c *client.Client, within, url string) string {
-	if hint := hintAtHandler(ctx, c, mirrorsOf(ctx, c, within), url); hint != "" {
-		return hint
-	}
 	if strings.Contains(url, "?") {
 		return ""
 	}

@@ -58,7 +58,8 @@ func loadCommand(g *globals) *cobra.Command {
 			"Several nodes of --data share the rate, and each has a row in the result. With\n" +
 			"--invalidate or --probes, the result says how long invalidations took to show on them.\n\n" +
 			"Exit code 5 says that a --fail came true, that --compare found the node worse,\n" +
-			"that requests failed during such a check, that all of a pass failed, or that a check or a pass was interrupted.",
+			"that requests failed during such a check, that all of a pass failed,\n" +
+			"or that a check or a pass was interrupted.",
 		Example: "  edgecache load --data 127.0.0.1:7400 --rate 2000 --for 10s --svg load.svg\n" +
 			"  edgecache load --data 127.0.0.1:7400,127.0.0.1:7410 --rate 2000 --invalidate 10\n" +
 			"  edgecache load http://127.0.0.1:7480/users -H 'Accept: application/json' --within 10ms\n" +
