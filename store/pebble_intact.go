@@ -19,8 +19,8 @@ import (
 // MANIFEST it does not: a single wrong bit makes it forget all tables written
 // since, and delete them with the invalidations in them. So this file checks
 // both logs before a directory is opened. It never takes for damage what a
-// crash may leave. In the WAL, it may miss damage to what was written after the
-// last sync but two.
+// crash may leave. In the WAL, it may miss damage to what the last five syncs
+// have written.
 
 // intact returns an error if the MANIFEST or the newest WAL is damaged.
 func intact(fs vfs.FS, path string) error {

@@ -187,7 +187,7 @@ func TestDamageAmongLargeEntriesInTheWALIsFound(t *testing.T) {
 	if err := tryPut(t, s, testEntry("large", 1, 200<<10)); err != nil {
 		t.Fatal(err)
 	}
-	for i := range 4 {
+	for i := range 6 { // Pebble notes a sync after it has woken the writer, so two records may show the same offset.
 		if err := invalidate(t, s, tagOf(i), registry.Position(10+i)); err != nil {
 			t.Fatal(err)
 		}
