@@ -280,14 +280,19 @@ func TestOneNodeWatchesForAll(t *testing.T) {
 			})
 		}
 	}
-	change(1) // after this change the watch has finished its first list
-	calls := fake.Calls("")
-	for v := 2; v <= 6; v++ {
-		change(v)
-	}
-	if n := fake.Calls(""); n != calls {
-		t.Errorf("%d calls for changes that a watch saw", n-calls)
-	}
+	// The name may still move to a member that has just joined, and calls are right until that one watches.
+	version := 0
+	testkit.Eventually(t, "five changes in a row cost no call", func() error {
+		before := fake.Calls("")
+		for range 5 {
+			version++
+			change(version)
+		}
+		if calls, watches := fake.Calls("")-before, fake.Watches(); calls > 0 || watches != 1 {
+			return fmt.Errorf("%d calls beside %d watches", calls, watches)
+		}
+		return nil
+	})
 }
 
 func TestSamplesVerifyWhatPeersServe(t *testing.T) {
