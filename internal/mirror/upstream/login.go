@@ -6,8 +6,8 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"net/http"
+	"net/url"
 	"regexp"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -48,6 +48,7 @@ type tokens struct {
 	kept    *otter.Cache[string, token]
 	used    atomic.Bool // spares the requests to other origins the work of a key
 	flights singleflight.Group
+	realm   atomic.Pointer[string] // see [realmPath]; nil: the origin has not said whether it has one
 }
 
 func newTokens() *tokens {
@@ -109,10 +110,18 @@ type login struct {
 // RoundTrip implements [http.RoundTripper].
 func (l login) RoundTrip(req *http.Request) (*http.Response, error) {
 	authorized := req.Header["Authorization"] != nil
-	switch hasLogin := authorized && l.ownCredential; {
-	case hasLogin && asksForToken(req): // the client would get the rights of the node
-		req = req.Clone(req.Context())
-		req.Header.Del("Authorization")
+	hasLogin := authorized && l.ownCredential
+	if hasLogin {
+		switch toRealm, err := l.mayReachRealm(req); {
+		case err != nil:
+			return nil, err
+		case toRealm: // the client would get a token with the rights of the node
+			req = req.Clone(req.Context())
+			req.Header.Del("Authorization")
+			return l.origin.RoundTrip(req)
+		}
+	}
+	switch {
 	case !hasLogin && (authorized || len(l.hosts.Hosts) == 0):
 	case (req.Method == http.MethodGet || req.Method == http.MethodHead) && req.Body == nil:
 		return l.read(req)
@@ -121,14 +130,6 @@ func (l login) RoundTrip(req *http.Request) (*http.Response, error) {
 	}
 	return l.origin.RoundTrip(req)
 }
-
-// asksForToken reports whether a request has the form of one to a realm, and names rights.
-func asksForToken(req *http.Request) bool {
-	query := req.URL.Query()
-	return query.Has("offline_token") || slices.ContainsFunc(query["scope"], registryScope.MatchString)
-}
-
-var registryScope = regexp.MustCompile(`\b(repository|registry)(\(\w*\))?:.+:`)
 
 // read sends a request with the kept token, and once more if the origin wants another.
 func (l login) read(req *http.Request) (*http.Response, error) {
@@ -198,9 +199,7 @@ func (l login) write(req *http.Request) (*http.Response, error) {
 func (l login) fetchAhead(req *http.Request, root string, scopes []string) (token, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), l.options.Timeout)
 	defer cancel()
-	u := *req.URL
-	u.Path, u.RawPath, u.RawQuery = root, "", ""
-	resp, err := l.askOrigin(outbound.WithDials(ctx), req, u)
+	resp, err := l.askOrigin(outbound.WithDials(ctx), req, url.URL{Path: root})
 	if err != nil {
 		return token{}, err
 	}

@@ -35,6 +35,9 @@ var errUnknownRealm = errors.New("the realm is not in hosts")
 func (s *Source) fetchToken(ctx context.Context, req *http.Request, challenge string) (token, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.options.Timeout)
 	defer cancel()
+	if path := realmPath(challenge); path != "" {
+		s.tokens.realm.Store(&path)
+	}
 	t := &realmTransport{source: s, challenged: req, login: req.Header.Get("Authorization"), token: token{challenge: challenge}}
 	client := auth.Client{
 		Client:               &http.Client{Transport: t},
