@@ -80,13 +80,13 @@ func (hosts Hosts) Have(u *url.URL) bool {
 // A Link is a base URL as indexes write it, and the mirror's path for it.
 type Link struct{ URL, Path string }
 
-// Links returns what a rule with ReplaceLinks replaces, or nil if there is no such rule. The origin
-// comes first, because only it gets the client's credential.
+// Links returns the base URLs for which the mirror stands. The origin comes first, because only it
+// gets the client's credential.
 func (o *Options) Links() (links []Link) {
-	if !slices.ContainsFunc(o.Rules, func(r Rule) bool { return r.ReplaceLinks }) {
-		return nil
-	}
 	links = slices.Clone(o.ParentLinks)
+	if len(links) == 0 && o.ParentAddress != "" { // a parent of 42eff92a tells them only for a rule with ReplaceLinks
+		links = append(links, Link{URL: o.ParentAddress})
+	}
 	if origin, err := url.Parse(o.Address); err == nil && o.Address != "" {
 		links = slices.Insert(links, 0, Link{URL: o.Address})
 		for _, other := range o.Servers()[1:] {

@@ -115,15 +115,17 @@ func (c *conn) askForLinks() error {
 	if !isPlainHost(host) {
 		return noHost()
 	}
-	if c.relinking.base = scheme + host + c.route.prefix; !r.reads() {
-		return nil
-	}
+	c.relinking.base = scheme + host + c.route.prefix
 	coding := "identity"
 	if r.fields.AcceptsGzip() {
 		coding = "gzip"
 	}
 	mark := fmt.Sprintf(`~links%08x"`, crc32.ChecksumIEEE(fmt.Append(nil, c.relinking.base, coding, c.setup.links)))
-	c.relinking.mark = mark
+	if c.relinking.mark = mark; !r.reads() { // its conditions are the origin's to judge
+		r.drop("Accept-Encoding")
+		r.fields = append(r.fields, mirror.Field{Name: "Accept-Encoding", Value: coding})
+		return nil
+	}
 
 	// Only an ETag with the mark shows that the client's copy has these links.
 	asked := mirror.Fields{{Name: "Accept-Encoding", Value: coding}}
@@ -134,8 +136,11 @@ func (c *conn) askForLinks() error {
 			}
 		}
 	}
-	for _, name := range []string{"Accept-Encoding", "If-Modified-Since", "If-None-Match", "If-Range", "Range"} {
+	for _, name := range []string{"Accept-Encoding", "If-Modified-Since", "If-None-Match", "If-Range"} {
 		r.drop(name)
+	}
+	if !asksForItems(r) {
+		r.drop("Range")
 	}
 	r.fields = append(r.fields, asked...)
 	return nil
@@ -143,7 +148,11 @@ func (c *conn) askForLinks() error {
 
 // relinks reports whether the body of the answer that has begun must go through [conn.relinked].
 func (c *conn) relinks() bool {
-	return c.relinking.mark != "" && (c.status == http.StatusOK || c.status == http.StatusNotModified)
+	switch c.status {
+	case http.StatusOK, http.StatusCreated, http.StatusAccepted, http.StatusNotModified:
+		return c.relinking.mark != ""
+	}
+	return false
 }
 
 // relinked returns the body for the client and its length, and makes the head that has begun true of them.
@@ -152,7 +161,7 @@ func (c *conn) relinked(body io.Reader, length int64) (_ io.Reader, _ int64, don
 	_, lines, _ := bytes.Cut(c.out, []byte("\r\n"))
 	fields, _ := textproto.NewReader(bufio.NewReader(bytes.NewReader(lines))).ReadMIMEHeader() // the head has no end yet
 	h := http.Header(fields)
-	if c.status == http.StatusOK && (length == 0 || !isIndex(c.request.target, h)) {
+	if c.status != http.StatusNotModified && (length == 0 || !isIndex(c.request.target, h)) {
 		return body, length, func() {}
 	}
 	if open, quoted := strings.CutSuffix(h.Get("Etag"), `"`); quoted {
@@ -178,8 +187,10 @@ func isIndex(target string, h http.Header) bool {
 	})
 	readable := h["Content-Encoding"] == nil || mirror.IsGzip(h)
 	archive := path.Ext(file) == ".gz" || path.Ext(file) == ".tgz"
-	forbidden := strings.Contains(strings.ToLower(strings.Join(h["Cache-Control"], ",")), "no-transform")
+	directives := strings.ToLower(strings.Join(h["Cache-Control"], ","))
+	forbidden := strings.Contains(directives, "no-transform")
+	namesBytes := hasDigest.MatchString(file) && !strings.Contains(directives, "private") // an API describes a commit under its hash
 	signed := h["Signature"] != nil || h["Docker-Content-Digest"] != nil
 	manifest := strings.Contains(mediaType, "/vnd.oci.") || strings.Contains(mediaType, "/vnd.docker.")
-	return text && readable && !archive && !forbidden && !signed && !manifest && !hasDigest.MatchString(file)
+	return text && readable && !archive && !forbidden && !signed && !manifest && !namesBytes
 }

@@ -7,12 +7,10 @@ import (
 	"github.com/edgecache/edgecache/internal/mirror"
 )
 
-// relinkHead makes Location and Link of the head that has begun lead to the mirror as this client knows it.
+// relinkHead makes the references in the head that has begun lead to the mirror as this client knows it.
+// A client that followed one to the origin would pass the cache, and take its token of the node along.
 func (c *conn) relinkHead() {
-	if c.relinking.base == "" && c.route.prefix == "" && !c.route.proxy {
-		return
-	}
-	if !bytes.Contains(c.out, []byte("\nLocation: ")) && !bytes.Contains(c.out, []byte("\nLink: ")) {
+	if !bytes.Contains(c.out, []byte("Location: ")) && !bytes.Contains(c.out, []byte("\nLink: ")) {
 		return
 	}
 	lines := string(c.out)
@@ -21,7 +19,9 @@ func (c *conn) relinkHead() {
 		switch name, value, _ := strings.Cut(strings.TrimSuffix(line, "\r\n"), ": "); {
 		case name == "Location" && mirror.IsPath(value): // the source has made it a path of the mirror
 			c.line(name, c.linkTo(value))
-		case name == "Location":
+		case name == "Location" && c.relinking.base == "": // a handler may send the client to the origin
+			c.out = append(c.out, line...)
+		case name == "Location", name == "Content-Location", name == "Operation-Location":
 			c.line(name, c.relink(value))
 		case name == "Link":
 			c.line(name, replaceTargets(value, c.relink))
@@ -34,7 +34,8 @@ func (c *conn) relinkHead() {
 	}
 }
 
-// relink returns what the client gets for a reference that the origin has written.
+// relink returns what the client gets for a reference that the origin has written. A whole URL stays
+// whole, because many clients of APIs resolve no other.
 func (c *conn) relink(ref string) string {
 	if mirror.IsPath(ref) {
 		for _, site := range c.setup.sites {
@@ -43,12 +44,24 @@ func (c *conn) relink(ref string) string {
 			}
 		}
 	}
-	link, rest, ok := mirror.CutLink(ref, c.setup.links)
-	mayUpload := link.Path != "" && !c.request.reads() // a second host takes no writes through the mirror
-	if !ok || c.relinking.base == "" || mayUpload {
+	link, rest, ok := mirror.CutLink(ref, c.replacedLinks())
+	if !ok {
 		return ref
 	}
-	return c.relinking.base + link.Path + rest
+	scheme, host := c.schemeAndHost()
+	if !isPlainHost(host) {
+		scheme, host = "http://", c.raw.LocalAddr().String()
+	}
+	return scheme + host + c.route.prefix + link.Path + rest
+}
+
+// replacedLinks returns the base URLs that lead to the mirror in the present answer. Those of second
+// hosts need a rule, and stay in the answer to a write, where they may be meant for an upload.
+func (c *conn) replacedLinks() []mirror.Link {
+	if c.relinking.base != "" && c.request.reads() {
+		return c.setup.links
+	}
+	return c.setup.originLinks
 }
 
 // linkTo returns the reference by which the client reaches a path of the mirror.

@@ -3,6 +3,7 @@ package server_test
 import (
 	"fmt"
 	"net/http"
+	"strings"
 	"testing"
 
 	"github.com/edgecache/edgecache/internal/mirror"
@@ -43,5 +44,38 @@ func TestLinksInBodiesAndHeadersLeadBackTheWayThatTheClientCame(t *testing.T) {
 	}
 	if r := linking(t, 1).expect(200, "GET /list", "X-Forwarded-Prefix: /npm"); r.body != "http://localhost/a\n" {
 		t.Errorf("from a proxy that is not trusted: %s", r)
+	}
+}
+
+func TestReferencesToTheOriginLeadToTheMirrorWithoutARule(t *testing.T) {
+	const link = `<%s/tags?page=2>; rel="next", <https://other.example/tags>; rel="help"`
+	n := start(t, func(w http.ResponseWriter, r *http.Request) {
+		base := "http://" + r.Host
+		answers(base, forAnHour, "Link: "+fmt.Sprintf(link, base), "Operation-Location: "+base+"/jobs/1")(w, r)
+	})
+	for _, request := range []string{"GET /tags", "GET /tags", "POST /tags"} {
+		r := n.expect(200, request)
+		if r.Header.Get("Link") != fmt.Sprintf(link, "http://localhost") || r.Header.Get("Operation-Location") != "http://localhost/jobs/1" || r.body != n.origin.URL {
+			t.Errorf("%s: %s", request, r)
+		}
+	}
+}
+
+func TestLinksInTheBodiesOfAnAPILeadToTheMirror(t *testing.T) {
+	n := start(t, func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		w.Header().Set("Cache-Control", "private")
+		if r.Method == http.MethodPost {
+			w.WriteHeader(http.StatusCreated)
+		}
+		fmt.Fprintf(w, `["http://%s/1", "https://files.example/2", %q]`, r.Host, r.Header.Get("Range"))
+	}, func(c *config) {
+		c.mirror.Hosts, c.mirror.Rules = []string{"https://files.example"}, []mirror.Rule{{Path: "*", ReplaceLinks: true}}
+	})
+	if r := n.expect(201, "POST /issues"); r.body != `["http://localhost/1", "https://files.example/2", ""]` {
+		t.Errorf("a write: %s", r)
+	}
+	if r := n.expect(200, "GET /commits/"+strings.Repeat("0f", 20), "Range: items=0-9"); r.body != `["http://localhost/1", "http://localhost/_hosts/files.example/2", "items=0-9"]` {
+		t.Errorf("a commit: %s", r)
 	}
 }

@@ -51,7 +51,7 @@ func (c *conn) noteRecord(rec *registry.Record) {
 
 // replaced returns an index with the client's links, and its length. The caller must call done after sending it.
 func (c *conn) replaced(body io.Reader, length int64, packed bool) (_ io.Reader, _ int64, done func()) {
-	replace := func() io.Reader { return mirror.ReplaceLinks(body, packed, c.setup.links, c.relinking.base) }
+	replace := func() io.Reader { return mirror.ReplaceLinks(body, packed, c.replacedLinks(), c.relinking.base) }
 	kept, store := c.relinking.kept.Value(), c.setup.bodies
 	if kept == nil || length > store.Cached/rewrittenPart || !rewind(body) {
 		return replace(), -1, func() {}
