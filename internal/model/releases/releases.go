@@ -15,17 +15,19 @@ import (
 //go:embed development.txt
 var development string
 
-// numbers has the releases whose programs report their commit as their version.
+// numbers has the releases whose programs report their commit, because they have no tag.
 var numbers = map[string]string{
 	"918ffa7b4574e94fc39a72204c8df2fabc0893ac": "0.1",
 	"08b824973d3a52b9ba659efa114991d538a5703b": "0.2",
 	"019b8db889d11336a1293bdeced7122d3f3586f3": "0.3",
 	"4cdbddcb7b4add122d6d567db098ebc8fa44603d": "0.4",
+	"42eff92a0ed343c1360c925286c8f5872243b307": "0.5",
 }
 
 var (
 	// reportedCommit matches what such a program reports after `make`, `go build` and `go install`.
-	reportedCommit = regexp.MustCompile(`^(?:devel-|v0\.0\.0-\d{14}-)?([0-9a-f]{7,40})$`)
+	// Since 0.5, the development version of that time comes first.
+	reportedCommit = regexp.MustCompile(`^(?:devel-|v0\.0\.0-\d{14}-|([0-9.]+)-dev\+)?([0-9a-f]{7,40})$`)
 	// pseudoVersion matches the end of the version that Go gives to a commit without a tag.
 	pseudoVersion = regexp.MustCompile(`\d{14}-([0-9a-f]{12})$`)
 )
@@ -35,7 +37,7 @@ var (
 func Number(reported string) string {
 	if found := reportedCommit.FindStringSubmatch(reported); found != nil {
 		for commit, number := range numbers {
-			if strings.HasPrefix(commit, found[1]) {
+			if strings.HasPrefix(commit, found[2]) && (found[1] == "" || found[1] == number) {
 				return number
 			}
 		}

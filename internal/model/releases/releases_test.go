@@ -11,13 +11,13 @@ import (
 func TestAReleaseHasItsNumberHoweverItWasBuilt(t *testing.T) {
 	for reported, want := range map[string]string{
 		"918ffa7": "0.1", "08b8249": "0.2", "devel-019b8db889d1": "0.3", "v0.0.0-20261228115454-019b8db889d1": "0.3",
-		"4cdbddc": "0.4", "4cdbddcb": "0.4",
+		"4cdbddc": "0.4", "4cdbddcb": "0.4", "42eff92a": "0.5", "0.5-dev+42eff92a": "0.5",
 	} {
 		if got := Number(reported); got != want {
 			t.Errorf("Number(%q) = %q, want %s", reported, got, want)
 		}
 	}
-	for _, other := range []string{"", "4", "devel", "4cdbddcb-dirty", "4cdbddc0", "0.4", "0.5-dev+4cdbddcb", "v1.2.3"} {
+	for _, other := range []string{"", "4", "devel", "4cdbddcb-dirty", "4cdbddc0", "0.4", "0.5-dev", "0.5-dev+4cdbddcb", "0.5-dev+42eff92a-dirty", "v1.2.3"} {
 		if got := Number(other); got != other {
 			t.Errorf("Number(%q) = %q", other, got)
 		}
