@@ -55,10 +55,10 @@ func TestAJoinInAFleet(t *testing.T) {
 }
 
 func TestAReleasedLeafLosesAMirrorThatGetsAHandler(t *testing.T) {
-	testkit.Integration(t, "the last release")
+	testkit.Integration(t, "the last release without handlers")
 	testkit.WithoutRace(t)
 	t.Parallel()
-	release, err := testkit.BuildRelease("4cdbddcb")
+	release, err := testkit.BuildRelease(testkit.Release04)
 	if err != nil {
 		t.Fatal(err)
 	}

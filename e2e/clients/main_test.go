@@ -51,8 +51,10 @@ func run(m *testing.M) int {
 }
 
 func runIsolated() int {
-	if _, err := testkit.BuildRelease(lastRelease); err != nil { // its modules may need the network
-		panic(err)
+	for _, release := range []string{lastRelease, testkit.Release04} {
+		if _, err := testkit.BuildRelease(release); err != nil { // its modules may need the network
+			panic(err)
+		}
 	}
 	cmd := exec.Command("unshare", append([]string{"--net", "sh", "-ec", `ip link set lo up; exec "$0" "$@"`}, os.Args...)...)
 	cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), isolatedBinary+"="+binary), os.Stdout, os.Stderr

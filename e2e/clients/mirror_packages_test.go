@@ -19,7 +19,7 @@ var (
 	onlyDownloads = flag.String("downloads", "", "make only the downloads whose names match this `expression`")
 )
 
-const lastRelease = "4cdbddcb"
+const lastRelease = testkit.LastRelease
 
 // chosen prepares the downloads whose names match usual, or with -packages those that match all.
 func chosen(t *testing.T, usual, all string) []*download {
@@ -129,23 +129,40 @@ func TestPackagesThatTheLastReleaseStored(t *testing.T) {
 	if !*allPackages {
 		t.Skip("it builds the last release, and runs with -packages")
 	}
+	list := chosen(t, "", "")
+	upgrade(t, lastRelease, list, func(*download) bool { return false })
+}
+
+func TestPackagesThatRelease04Stored(t *testing.T) {
+	if !*allPackages {
+		t.Skip("it builds a release, and runs with -packages")
+	}
 	// That release shared no port, logged in to no realm, and did not store a hub's redirect.
 	// Of an image, it stored only the URLs that the first client used. Its names have a hash of NuGet's and aria2's own headers.
 	neverStored := regexp.MustCompile(`shared|realm|hub-config|nuget|after-(skopeo|containerd|aria2)`)
 	list := slices.DeleteFunc(chosen(t, "", ""), func(d *download) bool { return neverStored.MatchString(d.name) })
-	release, err := testkit.BuildRelease(lastRelease)
+	// The headers of these differ from those of the stored request, which needs forward.
+	upgrade(t, testkit.Release04, list, func(d *download) bool {
+		return d.name == "boto3" || d.recipe == "downloads" && d.filler != &d.tool
+	})
+}
+
+// upgrade lets a release fill a disk, from which this build then serves: first with that
+// release's recipes, and then with today's.
+func upgrade(t *testing.T, commit string, list []*download, needsNewRecipe func(*download) bool) {
+	release, err := testkit.BuildRelease(commit)
 	if err != nil {
 		t.Fatal(err)
 	}
 	s := newSite(t, "edge", "", list)
-	s.startWith(release, releasedRecipes(t))
+	s.startWith(release, releasedRecipes(t, commit))
 	s.fill()
 	s.crash()
 	breakIndexes(list, dead)
-	s.startWith(binary, releasedRecipes(t))
+	s.startWith(binary, releasedRecipes(t, commit))
 	s.each("old-recipes", func(d *download) *tool {
-		if d.name == "boto3" || d.recipe == "downloads" && d.filler != &d.tool {
-			return nil // its headers differ from those of the stored request, which needs forward
+		if needsNewRecipe(d) {
+			return nil
 		}
 		return &d.tool
 	})

@@ -30,9 +30,9 @@ func currentRecipes(t *testing.T) recipes {
 	return recipes(page)
 }
 
-// releasedRecipes returns those of the last release. Where it had none, today's follows, without the keys that its recipes lacked.
-func releasedRecipes(t *testing.T) recipes {
-	page, err := exec.Command("git", "show", lastRelease+":"+recipesPage).Output()
+// releasedRecipes returns those of a release. Where it had none, today's follows, without the keys that 0.4 lacked.
+func releasedRecipes(t *testing.T, commit string) recipes {
+	page, err := exec.Command("git", "show", commit+":"+recipesPage).Output()
 	if err != nil {
 		t.Fatal(err)
 	}

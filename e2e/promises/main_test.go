@@ -38,9 +38,10 @@ var (
 
 // These are the commits of the releases that run beside the program under test.
 const (
-	lastRelease    = "4cdbddcb"
-	priorRelease   = "019b8db8"
-	earlierRelease = "08b8249" // has no mirrors, keys, built-in plugins or port for Nacos
+	lastRelease    = testkit.LastRelease
+	priorRelease   = testkit.Release04 // has no handlers
+	formerRelease  = testkit.Release03
+	earlierRelease = testkit.Release02 // has no mirrors, keys, built-in plugins or port for Nacos
 )
 
 // A lab is what all cases share.
@@ -177,7 +178,7 @@ func install(t *testing.T, cases []scenario) {
 func newLab(t *testing.T, cases []scenario) *lab {
 	dir := t.TempDir()
 	l := &lab{program: *program, resolver: filepath.Join(dir, "resolve"), seed: cmp.Or(*seed, 1), releases: map[string]func() (string, error){}}
-	for _, release := range []string{lastRelease, priorRelease, earlierRelease} {
+	for _, release := range testkit.Releases() {
 		l.releases[release] = sync.OnceValues(func() (string, error) { return buildRelease(release) })
 	}
 	if *seed == 0 && *goOnFor > 0 {

@@ -46,6 +46,8 @@ var shapes = []*shape{
 	// The plan has no case of these shapes, because CI would have to build more programs.
 	newFleet("prior-member", priorRelease, parentIsOld), newFleet("prior-leaf", priorRelease, siteIsOld),
 	{name: "prior", nodes: 3, cluster: true, equal: true, release: priorRelease, unpaired: true, vary: secondIsOld},
+	newFleet("former-member", formerRelease, parentIsOld), newFleet("former-leaf", formerRelease, siteIsOld),
+	{name: "former", nodes: 3, cluster: true, equal: true, release: formerRelease, unpaired: true, vary: secondIsOld},
 	{name: "older", nodes: 3, cluster: true, equal: true, release: earlierRelease, unpaired: true, fits: inEarlierRelease, vary: secondIsOld},
 }
 

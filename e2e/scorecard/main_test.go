@@ -23,7 +23,7 @@ var (
 	enabled   = flag.Bool("scorecard", false, "run the rows, which takes minutes")
 	quick     = flag.Bool("quick", false, "run only this build, with shorter waits; without -rows, run the selection of CI")
 	only      = flag.String("rows", "", "run only the rows whose names match this regular expression")
-	beside    = flag.String("beside", "4cdbddcb", "the commit that this build is set beside")
+	beside    = flag.String("beside", testkit.LastRelease, "the commit that this build is set beside")
 	ready     = flag.String("program", "", "take this edgecache for this build, and build none")
 	released  = flag.String("release", "", "take this edgecache for the commit of -beside, and build none")
 	writePage = flag.Bool("page", false, "also write the tables of the rows that have run into the manual")

@@ -1,0 +1,16 @@
+package testkit
+
+// These are the commits of edgecache's releases, for [BuildRelease].
+const (
+	Release01 = "918ffa7b"
+	Release02 = "08b82497"
+	Release03 = "019b8db8"
+	Release04 = "4cdbddcb"
+	Release05 = "42eff92a"
+
+	// LastRelease is the one that the tests of compatibility meet, unless they name another.
+	LastRelease = Release05
+)
+
+// Releases returns the commits of all releases, the newest first.
+func Releases() []string { return []string{Release05, Release04, Release03, Release02, Release01} }
