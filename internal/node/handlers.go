@@ -142,10 +142,15 @@ func withNeeds(s server.Setup, needs []neededHandler) server.Setup {
 	return s
 }
 
-// handlerFaults say which mirrors answer nobody for lack of a handler.
+// handlerFaults say which mirrors answer nobody because the node lacks a handler, or may lack one.
 func (n *Node) handlerFaults() (faults []fault.Fault) {
 	for _, p := range n.mirrors.list() {
 		in, _ := n.inheritedMirror(p.name)
+		if in.unheard {
+			faults = append(faults, fault.WithRemedy(fault.MirrorUnusable, p.name, unheardMirror(p.name),
+				"start the nodes of gossip.join, or repair the network to them; `edgecache status` says why this node is not synced"))
+			continue
+		}
 		need := unmet(in.Handlers, n.plugins.Handlers(), p.name)
 		if need == nil {
 			continue

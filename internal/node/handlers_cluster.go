@@ -4,14 +4,20 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
+	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
+	"github.com/edgecache/edgecache/gossip/protocol"
 	"github.com/edgecache/edgecache/internal/base/durable"
+	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/duty"
 	"github.com/edgecache/edgecache/internal/plugin/web"
 	"github.com/edgecache/edgecache/registry"
@@ -19,10 +25,17 @@ import (
 
 // A member refuses a mirror if most members answer it through a handler that it lacks, or has for
 // fewer paths or in another order. If one member were enough, the first reload that adds a handler
-// would take out all others.
+// would take out all others. A new member cannot know what it lacks, so it refuses all mirrors until
+// it has heard the cluster once. Its disk keeps what it has heard, and no later outage makes it refuse.
 
 const (
-	peerHandlersEvery = time.Second // the time between two looks at the others' handlers
+	peerHandlersEvery = time.Second           // the time between two looks at the others' handlers
+	firstLookEvery    = 20 * time.Millisecond // the same for a new member, whose clients wait
+	// joinPatience is how long a new member keeps its ports closed. That usually suffices to
+	// enter a cluster, so clients that ignore /readyz get no refusal.
+	joinPatience = 2 * time.Second
+
+	neededHandlersFile = "needed-handlers.json"
 
 	// A member announces "handler NAME of mirror NAME", with the JSON of its globs as the
 	// fingerprint. A handler's name has no space.
@@ -92,6 +105,7 @@ func indexOfHandler(chain []neededHandler, name string) int {
 
 // A handlerFact says that a mirror has a handler, and at most one more thing about that handler. Each fact
 // has its own majority, since members that differ elsewhere may agree on it. Its JSON is on disk.
+// The zero value stands for all that a new member has not heard yet. Release 0.5 finds no mirror for it.
 type handlerFact struct {
 	Mirror, Handler string
 	Covers          string `json:",omitempty"` // a glob
@@ -162,35 +176,99 @@ func lackedFacts(members []duty.Member, before []handlerFact) []handlerFact {
 	return slices.SortedFunc(maps.Keys(quorums), handlerFact.compare)
 }
 
+// isUnheard reports whether the lacked facts are those of a member that has never heard its cluster.
+func isUnheard(lacked []handlerFact) bool { return slices.Contains(lacked, handlerFact{}) }
+
+// readPeerHandlers returns the facts that a member lacked before its restart. A disk without that
+// file is new, unless it has been in a cluster of an older release, or has served a mirror alone.
+func (n *Node) readPeerHandlers(cfg *config.Config) (lacked []handlerFact) {
+	if !cfg.Clustered() || n.disk == nil {
+		return nil
+	}
+	file := cfg.InDataDir(neededHandlersFile)
+	text, err := os.ReadFile(file)
+	if err == nil {
+		if err = json.Unmarshal(text, &lacked); err == nil {
+			return lacked
+		}
+	}
+	if !errors.Is(err, fs.ErrNotExist) {
+		n.log.Warn("the handlers that this member lacks cannot be read; it learns them again from the others", "file", file, "err", err)
+	}
+	hasCopies := func(mirror string) bool {
+		name, _ := n.disk.FirstName(registry.Key{Registry: mirror}) // a disk that fails has none to serve
+		return name != ""
+	}
+	if n.disk.Members() != nil || slices.ContainsFunc(cfg.MirrorNames(), hasCopies) {
+		return nil
+	}
+	return []handlerFact{{}}
+}
+
+func (n *Node) savePeerHandlers(lacked []handlerFact) {
+	text, _ := json.Marshal(lacked) // strings cannot fail
+	if err := durable.WriteFile(filepath.Join(n.options.DataDir, neededHandlersFile), text); err != nil {
+		n.log.Warn("what this member knows of the others' handlers will not survive a restart", "err", err)
+	}
+}
+
+// hearsCluster reports whether this member is synced, and has the announcement of each member that answers.
+// Being synced is not enough, because announcements follow a moment later.
+func (n *Node) hearsCluster(ctx context.Context, heard []duty.Member) bool {
+	if !slices.ContainsFunc(heard, func(m duty.Member) bool { return m.Self && m.Synced }) {
+		return false
+	}
+	members := n.gossip.Members(ctx)
+	for _, m := range members {
+		if m.State == "alive" && !slices.ContainsFunc(heard, func(h duty.Member) bool { return protocol.NodeID(h.ID).String() == m.ID }) {
+			return false
+		}
+	}
+	return len(members) > 0
+}
+
 // followPeerHandlers keeps the needs of the mirrors in step with the cluster, until the node closes. They
 // are on disk too, or a restart would open a guarded mirror until the node hears the others.
 func (n *Node) followPeerHandlers() {
 	if n.gossip == nil {
 		return
 	}
-	var saved, used []handlerFact
-	file := filepath.Join(n.options.DataDir, "needed-handlers.json")
-	if text, err := os.ReadFile(file); n.options.DataDir != "" && err == nil && json.Unmarshal(text, &saved) != nil {
-		n.log.Warn("the handlers that this member lacks cannot be read; it learns them again from the others", "file", file)
-	}
-	look := func(context.Context) {
-		needed := lackedFacts(n.gossip.Duties().Members(), saved)
-		if !slices.Equal(needed, saved) && n.options.DataDir != "" {
-			text, _ := json.Marshal(needed) // strings cannot fail
-			if err := durable.WriteFile(file, text); err != nil {
-				n.log.Warn("the handlers that this member lacks will not survive a restart", "err", err)
-			}
-		}
-		if saved = needed; slices.Equal(needed, used) {
+	lacked := n.peerHandlers // only look changes it
+	look := func(ctx context.Context) {
+		heard := n.gossip.Duties().Members()
+		if isUnheard(lacked) && !n.hearsCluster(ctx, heard) {
 			return
 		}
+		next := lackedFacts(heard, slices.DeleteFunc(slices.Clone(lacked), func(f handlerFact) bool { return f == handlerFact{} }))
+		if slices.Equal(next, lacked) {
+			return
+		}
+		lacked = next
+		n.savePeerHandlers(lacked)
 		n.reloading.Lock()
 		defer n.reloading.Unlock()
-		used, n.peerHandlers = needed, needed
+		n.peerHandlers = lacked
 		n.inherited.Store(n.inheritedOf(n.config))
 		n.moveMirrors()
 		n.tellLeaves()
 	}
-	look(context.Background())
-	n.repeat(peerHandlersEvery, look)
+	ctx, stop := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	n.onClose(func() { stop(); running.Wait() })
+	look(ctx)
+	for began := time.Now(); n.inherited.Load().awaitsCluster() && time.Since(began) < joinPatience; look(ctx) {
+		time.Sleep(firstLookEvery)
+	}
+	running.Go(func() {
+		for isUnheard(lacked) && retry.Sleep(ctx, firstLookEvery) == nil {
+			look(ctx)
+		}
+		for retry.Sleep(ctx, peerHandlersEvery) == nil {
+			look(ctx)
+		}
+	})
+}
+
+func unheardMirror(name string) string {
+	return "mirror " + name + ": this member is new, and refuses all requests until it is synced and has learned the handlers of its cluster"
 }

@@ -43,6 +43,11 @@ func (h *inheritedConfig) hasHandlers(name string) bool {
 	return slices.ContainsFunc(h.Mirrors, func(m inheritedMirror) bool { return m.Name == name && len(m.Handlers) > 0 })
 }
 
+// awaitsCluster reports whether h is that of a new member, which refuses its mirrors.
+func (h *inheritedConfig) awaitsCluster() bool {
+	return slices.ContainsFunc(h.Mirrors, func(m inheritedMirror) bool { return m.unheard })
+}
+
 // setHandledApart changes the lists of h in place.
 func (h *inheritedConfig) setHandledApart() {
 	h.Registries, h.Handled.Registries = split(h.Registries, func(in cache.Inherited) bool { return h.hasHandlers(in.Name) })
@@ -86,7 +91,7 @@ var hiddenConsul = datacenter.Registry{Name: "?", Datacenter: "?"}
 // exportConfig returns the inherited configuration of a leaf, or nil if this node does not know it yet.
 func (n *Node) exportConfig(rights *link.Rights) []byte {
 	whole := n.inherited.Load()
-	if whole == nil || n.mayLackHandler(whole.Mirrors) {
+	if whole == nil || whole.awaitsCluster() || n.mayLackHandler(whole.Mirrors) {
 		return nil
 	}
 	h := inheritedConfig{Policy: whole.Policy, Registries: n.cache.Bequeath(rights.Reads)}

@@ -24,13 +24,19 @@ func openFleetNode(t *testing.T, name, text string) fleetNode {
 	dir := t.TempDir()
 	f := fleetNode{file: filepath.Join(dir, "edgecache.yaml"), head: fmt.Sprintf(
 		"node: {name: %s, data_dir: %s}\nadmin: {listen: \"127.0.0.1:0\"}\naudit: {path: %s}\nstore: {min_free: 0%%}\n", name, filepath.Join(dir, "data"), filepath.Join(dir, "audit.log"))}
+	return f.opened(t, text)
+}
+
+// opened returns f with a new node, whose configuration is the head and a text.
+func (f fleetNode) opened(t *testing.T, text string) fleetNode {
+	t.Helper()
 	testkit.WriteFile(t, f.file, f.head+text)
 	source := config.Source{File: f.file}
 	cfg, _, err := source.Load()
 	if err != nil {
 		t.Fatal(err)
 	}
-	f.Node = openNode(t, cfg, Options{Source: source, Version: "v-" + name})
+	f.Node = openNode(t, cfg, Options{Source: source, Version: "v-" + cfg.Node.Name})
 	return f
 }
 

@@ -53,6 +53,8 @@ type inheritedMirror struct {
 	Rules            []mirror.Rule
 	Timeout          time.Duration
 	Handlers         []neededHandler `json:",omitempty"`
+
+	unheard bool // this member is new, so Handlers may lack those of its cluster
 }
 
 func (n *Node) inheritedMirrors(c *config.Config) (list []inheritedMirror) {
@@ -60,7 +62,8 @@ func (n *Node) inheritedMirrors(c *config.Config) (list []inheritedMirror) {
 		if o := c.Registries[i].Mirror(); o != nil {
 			list = append(list, inheritedMirror{Name: o.Name, Provenance: o.Provenance, Guarded: o.OwnCredential(), Strict: o.Strict,
 				Vary: o.Vary, Forward: o.Forward, Replaced: o.Replaced, Hosts: o.Hosts, Links: o.Links(), Rules: o.Rules, Timeout: o.Timeout,
-				Address: o.Address, ServerNames: o.ServerNames, PreserveHost: o.PreserveHost, Naming: 2, Handlers: n.neededBy(o.Name)})
+				Address: o.Address, ServerNames: o.ServerNames, PreserveHost: o.PreserveHost, Naming: 2, Handlers: n.neededBy(o.Name),
+				unheard: isUnheard(n.peerHandlers)})
 		}
 	}
 	return list
@@ -84,6 +87,9 @@ func unknownMirror(name string) string {
 // [mirror.CredentialsPass], because they must not travel to the parent.
 func (n *Node) completed(s server.Setup) server.Setup {
 	in, known := n.inheritedMirror(s.Options.Name)
+	if in.unheard {
+		s.Refusal = unheardMirror(in.Name)
+	}
 	if n.importer == nil { // A reload may end the need for one of its own handlers while a request is under way.
 		return withNeeds(s, slices.DeleteFunc(slices.Clone(in.Handlers), func(h neededHandler) bool { return !h.byPeers }))
 	}

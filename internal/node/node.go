@@ -189,6 +189,7 @@ func (n *Node) newEngine(cfg *config.Config) error {
 	}
 	n.plugins.Prune()
 	n.undownloaded = n.plugins.EndStart()
+	n.peerHandlers = n.readPeerHandlers(cfg)
 	regs, inherited := n.registries(cfg, opened), n.inheritedOf(cfg)
 	n.mirrored = n.mirrorSetups(cfg, opened)
 	if n.follower = n.newFollower(cfg); n.follower != nil {
@@ -261,6 +262,9 @@ func (n *Node) onClose(f func()) {
 // Open starts the cache and then the listeners.
 func (n *Node) Open() error {
 	named := n.datacenters.follow(n.config)
+	if isUnheard(n.peerHandlers) { // before the disk gets members or copies, with which it would not count as new
+		n.savePeerHandlers(n.peerHandlers)
+	}
 	if n.copiesUp != nil {
 		n.copiesUp.Open(n.cache)
 	}

@@ -80,7 +80,7 @@ func (n *Node) ready() (ready bool, faults []fault.Fault) {
 	faults = slices.Concat(faults, n.audit.Faults(), n.ending.list(), n.reloads.faults(), n.given)
 	if n.gossip != nil {
 		faults = append(faults, n.gossip.Faults()...)
-		ready = ready && (n.policy != registry.UnsyncedRefuse || n.gossip.Synced())
+		ready = ready && (n.policy != registry.UnsyncedRefuse || n.gossip.Synced()) && !n.isJoining()
 	}
 	if n.leaf != nil {
 		wants, ofLeaf := n.leafReady()
@@ -90,6 +90,13 @@ func (n *Node) ready() (ready bool, faults []fault.Fault) {
 		faults[i].Text, faults[i].Remedy = outbound.Redact(f.Text), outbound.Redact(f.Remedy)
 	}
 	return ready && !n.draining.Load(), faults
+}
+
+// isJoining reports whether a new member keeps clients away from the mirrors that it refuses. That ends with
+// node.ready_after, because its other registries work, and the next founder may start only once this one is ready.
+func (n *Node) isJoining() bool {
+	limit := n.options.ReadyAfter
+	return n.inherited.Load().awaitsCluster() && (limit == 0 || time.Since(n.started) < limit)
 }
 
 // whyLoading describes the first load, which a registry's rate can stretch over minutes.

@@ -25,6 +25,9 @@ const switchPause = time.Millisecond
 
 // chooseHandler sets c.handler to the first one that covers a judged path, and is not yet running for the request.
 func (c *conn) chooseHandler(path string) error {
+	if c.setup.refusal != "" {
+		return refuse(http.StatusServiceUnavailable, "%s; `edgecache status` says more", c.setup.refusal)
+	}
 	all := c.setup.handlers()
 	for _, name := range c.setup.needs {
 		if web.Find(all, name) == nil {

@@ -50,6 +50,7 @@ type Setup struct {
 
 	Handlers func() []web.Named        // those of the node that run now; may be nil
 	Needs    []string                  // the names of the handlers without which the mirror answers nobody
+	Refusal  string                    // why the mirror answers nobody, whatever its handlers; "": it answers
 	Mirror   func(name string) *Server // returns another mirror of the node, or nil
 	Results  *Results                  // nil: none is kept
 
@@ -73,6 +74,7 @@ type setup struct {
 	uncached      func(registry.Key)
 	handlers      func() []web.Named
 	needs         []string
+	refusal       string
 	mirror        func(name string) *Server
 	results       *Results
 	serial        uint64 // differs between any two of the process
@@ -143,6 +145,7 @@ func (s *Server) Move(to Setup) {
 	next.replacesLinks = slices.ContainsFunc(next.Rules, func(r mirror.Rule) bool { return r.ReplaceLinks })
 	next.sites, next.serial = next.Sites(), setups.Add(1)
 	next.handlers, next.needs, next.mirror, next.results = to.Handlers, to.Needs, to.Mirror, to.Results
+	next.refusal = to.Refusal
 	if next.handlers == nil {
 		next.handlers = func() []web.Named { return nil }
 	}
