@@ -13,9 +13,9 @@ import (
 // makes the filter panic, and the error that its author must read.
 var panics = map[string]struct{ at, with, want string }{
 	"go": {"	keep := call.Keep()\n", "	keep := call.Keep()\n	if list := []string{}; tier == \"gold\" {\n		tier = list[call.Count()]\n	}\n",
-		"panic: runtime error: index out of range [3] with length 0, at doomed/doomed.go:22"},
-	"rust": {"    let mut keep = call.keep();\n", "    let mut keep = call.keep();\n    assert!(tier != b\"gold\", \"no {} today\", \"gold\");\n", "doomed.rs:26:5"},
-	"c":    {"	ec_keep_clear();\n", "	EC_ASSERT(!EC_IS(tier, \"gold\"));\n", `doomed.c:13: !EC_IS(tier, "gold")`},
+		"panic: runtime error: index out of range [3] with length 0, at doomed/doomed.go:24"},
+	"rust": {"    let mut keep = call.keep();\n", "    let mut keep = call.keep();\n    assert!(tier != b\"gold\", \"no {} today\", \"gold\");\n", "doomed.rs:28:5"},
+	"c":    {"	ec_keep_clear();\n", "	EC_ASSERT(!EC_IS(tier, \"gold\"));\n", `doomed.c:15: !EC_IS(tier, "gold")`},
 	"as":   {"  keep.clear();\n", "  if (equal(tier, call.at(0).meta(META_TIER))) throw new Error(\"no gold today\");\n", "no gold today, at "},
 }
 

@@ -9,7 +9,6 @@ cases:
     request: GET /product?id=1
     fetches: ["GET /item?id=1", "GET /stock?id=1"]
     answer: '{"id": 1, "name": "lamp", "stock": {"count": 3}}'
-    cacheable: true
   - {name: no such item, request: "GET /product?id=2", status: 404}
   - name: the stock is down
     request: GET /product?id=1

@@ -17,10 +17,12 @@ fn start() -> Started {
     Ok(())
 }
 
+// The node asks for each lookup. With Verdict::cacheable, it remembers a verdict instead.
+// That is safe only if the verdict depends neither on the time nor on earlier calls.
 fn decide(call: &Call) -> Verdict {
     let tier = match call.attribute(HEADER_TIER) {
         Some(tier) => tier,
-        None => return Verdict::PASS.cacheable(),
+        None => return Verdict::PASS,
     };
     let mut keep = call.keep();
     for (i, at) in call.instances().enumerate() {
@@ -28,7 +30,7 @@ fn decide(call: &Call) -> Verdict {
             keep.add(i);
         }
     }
-    keep.verdict().cacheable()
+    keep.verdict()
 }
 
 #[cfg(test)]

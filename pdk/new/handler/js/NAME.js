@@ -3,7 +3,9 @@ name: {{name}}
 kind: handler
 */
 
-// The node keeps each response for as long as all that it was made of stays the same.
+// The node keeps each response for as long as all that it was made of stays the same. It notices
+// each header that the script reads, and keeps nothing for which the script has used the clock or chance.
+// Remove this line if a response depends on a variable that outlasts the request.
 export const cacheable = true;
 
 /** @type {Handler} */

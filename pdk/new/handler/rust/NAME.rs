@@ -3,19 +3,23 @@
 #[path = "pdk/rust/handler.rs"]
 mod edgecache;
 
-use edgecache::{cacheable, fetch, get, Body, Error};
+use edgecache::{fetch, get, Body, Error};
 use http::{Request, Response};
 use serde_json::{Map, Value};
 
 edgecache::handler!(handle);
 
+// This runs for each request, and its fetches come from the cache. To let the node keep a
+// response, return edgecache::cacheable(response). A kept response skips all of this code, so
+// do that only if neither the route nor a check before it uses the clock, chance or a variable
+// that outlasts the request.
 fn handle(request: Request<Body>) -> Result<Response<Body>, Error> {
     let response = match request.uri().path() {
         "/old" => Response::builder().status(301).header("location", "/new").body(Body::default())?,
         "/product" => product(&request.uri().query().map_or(String::new(), |query| format!("?{}", query)))?,
         _ => fetch(request)?,
     };
-    Ok(cacheable(response)) // no response depends on the clock or chance
+    Ok(response)
 }
 
 fn product(query: &str) -> Result<Response<Body>, Error> {
