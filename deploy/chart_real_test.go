@@ -59,7 +59,7 @@ func TestARealAPIServerAcceptsWhatTheChartRenders(t *testing.T) {
 			}
 		}
 	}
-	manifests, err := render(t, slices.Concat(everything, withLeaves)...)
+	manifests, err := render(t, slices.Concat(everything, withLeaves, withMirrors)...)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -237,17 +237,39 @@ func TestTheChartShowsAndGrantsNoMoreThanItMust(t *testing.T) {
 	}
 }
 
-func TestClientsReachThePortOfAMirror(t *testing.T) {
+// withMirrors has three mirrors on members and leaves, of which the first and the last share a port.
+var withMirrors = []string{
+	"--set-json", `config.registries=[{"name": "npm", "type": "http", "address": "http://npm", "listen": ":8081"},
+		{"name": "pypi", "type": "http", "address": "http://pypi", "listen": ":8083"},
+		{"name": "apt", "type": "http", "address": "http://apt", "listen": ":8081", "server_names": ["apt.example"]}]`,
+	"--set-json", `leaves.config.mirrors=[{"name": "npm", "listen": ":8082"}, {"name": "pypi", "listen": ":8084"}, {"name": "apt", "listen": ":8082"}]`,
+}
+
+func TestEachListOfPortsHasThePortOfAMirrorOnce(t *testing.T) {
 	t.Parallel()
-	manifests, err := render(t, append([]string{"--set-json", `leaves.config.mirrors=[{"name": "npm", "listen": ":8082"}]`,
-		"--set-json", `config.registries=[{"name": "npm", "type": "http", "address": "http://npm", "listen": ":8081"}]`}, withLeaves...)...)
+	manifests, err := render(t, slices.Concat(withMirrors, withLeaves)...)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"{name: mirror-8081, port: 8081, targetPort: mirror-8081}", "{name: mirror-8081, containerPort: 8081}", "{port: mirror-8081}",
-		"{name: mirror-8082, port: 8082, targetPort: mirror-8082}", "{name: mirror-8082, containerPort: 8082}", "{port: mirror-8082}"} {
-		if strings.Count(manifests, want) != 1 {
-			t.Errorf("the manifests must have %s once", want)
+	for _, port := range []string{"8081", "8082", "8083", "8084"} {
+		for _, entry := range []string{"{name: mirror-N, port: N, targetPort: mirror-N}", "{name: mirror-N, containerPort: N}", "{port: mirror-N}"} {
+			want := strings.ReplaceAll(entry, "N", port)
+			if count := strings.Count(manifests, want); count != 1 {
+				t.Errorf("the manifests have %s %d times, want once", want, count)
+			}
+		}
+	}
+}
+
+func TestAMirrorCannotHaveAPortOfDNS(t *testing.T) {
+	t.Parallel()
+	for _, port := range []string{"53", "7453"} {
+		mirror := `config.registries=[{"name": "npm", "type": "http", "address": "http://npm", "listen": ":` + port + `"}]`
+		if _, err := render(t, "--set", "dns=true", "--set-json", mirror); err == nil || !strings.Contains(err.Error(), "DNS has the ports") {
+			t.Errorf("port %s: %v", port, err)
+		}
+		if _, err := render(t, "--set", "dns=false", "--set-json", mirror); err != nil {
+			t.Errorf("port %s without DNS: %v", port, err)
 		}
 	}
 }

@@ -65,18 +65,25 @@ labels:
 {{- end }}
 {{- end }}
 
-{{/* The ports of the mirrors, separated by spaces. */}}
+{{/* The ports of the mirrors, separated by spaces. Mirrors may share a port, which Kubernetes allows only once in a list. */}}
 {{- define "edgecache.mirrors" -}}
+{{- $ports := list }}
 {{- range ternary .Values.config.mirrors .Values.config.registries (not (empty .Parent)) }}
 {{- if or $.Parent (eq .type "http") }}
 {{- if not (regexMatch `^(0\.0\.0\.0|\[::\])?:[1-9][0-9]*$` (toString .listen)) }}
 {{- fail (printf "config: mirror %s: listen: a port that other pods reach expected, as in \":8081\"" .name) }}
 {{- end }}
-{{- if has (splitList ":" .listen | last) (list "7400" "7401" "7402" "7403") }}
+{{- $port := splitList ":" .listen | last }}
+{{- if has $port (list "7400" "7401" "7402" "7403") }}
 {{- fail (printf "config: mirror %s: listen: the node has the ports 7400 to 7403, so choose another, as in \":8081\"" .name) }}
-{{- end }} {{ splitList ":" .listen | last }}
+{{- end }}
+{{- if and $.Values.dns (has $port (list "53" "7453")) }}
+{{- fail (printf "config: mirror %s: listen: DNS has the ports 53 and 7453, so choose another, as in \":8081\"" .name) }}
+{{- end }}
+{{- $ports = append $ports $port }}
 {{- end }}
 {{- end }}
+{{- uniq $ports | join " " }}
 {{- end }}
 
 {{/* Contains "true" if the configuration has headers, a login in an address, or a key that is named like a secret. */}}
