@@ -252,9 +252,12 @@ func (fs *fills) noteReply(f *flight, r *reply) {
 	if f.needed.Load() && r.err != nil && !r.err.Harmless {
 		u.breaker.NeededFailed(name)
 	}
-	if r.spared && r.absent && r.evidence.Asked.IsZero() {
+	switch {
+	case r.spared && r.err != nil && r.err.Harmless: // the source pauses by itself
+		return
+	case r.spared && r.absent && r.evidence.Asked.IsZero():
 		u.breaker.DoneUnasked()
-	} else {
+	default:
 		u.noteCall(name, r)
 	}
 	u.mode.noteResult(f, r)

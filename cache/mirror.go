@@ -336,9 +336,9 @@ func (ms *mirrors) holdBody(ctx context.Context, u *upstream, rec *registry.Reco
 func (m *mirrorMode) callAdapter(ctx context.Context, f *flight, have *registry.Record) (*registry.Record, error) {
 	m.silence.Begin(m.now())
 	rec, err := f.up.Source.Lookup(bodies.With(ctx, m.bodies), f.up.upstreamName(f.key.Name), have)
-	if failed, ok := errors.AsType[*registry.UpstreamError](err); ok && failed.Status != 0 {
+	if failed, ok := errors.AsType[*registry.UpstreamError](err); ok && failed.Status != 0 && !failed.Harmless {
 		ofURL := *failed // some URLs that fail must not open the breaker for all others
-		ofURL.NameOnly, ofURL.Harmless = true, false
+		ofURL.NameOnly = true
 		return rec, &ofURL
 	}
 	return rec, err

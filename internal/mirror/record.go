@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -94,6 +95,13 @@ func IsNegative(rec *registry.Record) bool { return Status(rec) == 0 || refuses(
 // includes the statuses that CDNs have made up for a server behind them.
 func IsFailure(status int) bool {
 	return status == http.StatusRequestTimeout || status == http.StatusTooManyRequests || status >= 500 && status != http.StatusNotImplemented
+}
+
+// Fails reports whether a response from a source is a part of an outage, and so says nothing about its URL.
+// Besides a status of [IsFailure], that is a spent quota, or a 401 for the node's own login.
+func Fails(resp *http.Response) bool {
+	body, marked := resp.Body.(interface{ RefusesLogin() bool })
+	return IsFailure(headers.Status(resp)) || marked && body.RefusesLogin()
 }
 
 // IsGzip reports whether a response is packed with gzip, and with nothing else.

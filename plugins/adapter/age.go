@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/plugins/internal/calls"
 	"github.com/edgecache/edgecache/plugins/internal/descriptor"
@@ -30,8 +31,10 @@ func (c *call) noteRequest(sent time.Time, e *exchange, err error) {
 		return
 	}
 	var header http.Header // of an answer that a cache in between may have kept
-	c.status = e.answer.StatusCode
+	c.status = headers.Status(e.answer)
 	switch c.status {
+	case http.StatusTooManyRequests:
+		c.throttled = headers.Pause(e.answer.Header, time.Now())
 	case http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
 		c.outage = fmt.Errorf("HTTP status %d", c.status)
 		return

@@ -1,15 +1,14 @@
 package adapter
 
 import (
+	"cmp"
 	"errors"
 	"strconv"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/plugins/guest"
 )
-
-// maxPause is the longest pause that a registry can ask for.
-const maxPause = 24 * time.Hour
 
 // A pauseError is a failure after which the registry wants to be left alone.
 type pauseError struct {
@@ -25,16 +24,17 @@ func (c *call) setPause(text string) uint64 {
 	if err != nil {
 		return c.ends("output", guest.CodeInvalid, "output %d: %q: milliseconds in decimal digits expected", outputPause, text)
 	}
-	c.pause = time.Duration(min(ms, uint64(maxPause.Milliseconds()))) * time.Millisecond
+	c.pause = time.Duration(min(ms, uint64(headers.MaxPause.Milliseconds()))) * time.Millisecond
 	return guest.CodeOK
 }
 
-// paused adds the pause that the guest has asked for to the failure of a call.
+// paused adds a pause to the failure of a call: the one that the guest has asked for, or else that of a spent quota.
 func (c *call) paused(err error) error {
-	if c.pause == 0 {
+	pause := cmp.Or(c.pause, c.throttled)
+	if pause == 0 {
 		return err
 	}
-	return &pauseError{err, c.pause}
+	return &pauseError{err, pause}
 }
 
 // pauseOf returns the pause that came with a failure, or 0.

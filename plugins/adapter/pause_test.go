@@ -2,10 +2,12 @@ package adapter_test
 
 import (
 	"errors"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -33,5 +35,18 @@ func TestAFailureCarriesThePauseThatTheRegistryAskedFor(t *testing.T) {
 		if _, err := a.Lookup(t.Context(), name, nil); err == nil || !strings.Contains(err.Error(), "output 5") {
 			t.Errorf("%s: %v; want an error about output 5", name, err)
 		}
+	}
+}
+
+func TestASpentQuotaIsAnOutageWhateverTheGuestCallsIt(t *testing.T) {
+	t.Parallel()
+	a := openEcho(t, echoOptions(serve(t, func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("X-RateLimit-Remaining", "0")
+		w.Header().Set("X-RateLimit-Reset", "40")
+		w.WriteHeader(http.StatusForbidden)
+	})), plugins.HostOptions{})
+	_, err := a.Lookup(t.Context(), "web", nil)
+	if up, ok := errors.AsType[*registry.UpstreamError](err); !ok || up.RetryAfter != 40*time.Second || up.NameOnly || fault.CauseOf(err) != fault.Throttled {
+		t.Errorf("%#v, with the cause %q", err, fault.CauseOf(err))
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"mime"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -17,14 +16,14 @@ import (
 	"unicode/utf8"
 
 	"github.com/edgecache/edgecache/internal/model/fault"
+	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
 const (
-	errorBytes    = 4 << 10 // the most that is read of an error's body
-	excerptRunes  = 120
-	maxRetryAfter = 24 * time.Hour
+	errorBytes   = 4 << 10 // the most that is read of an error's body
+	excerptRunes = 120
 )
 
 // ask sends the request to one address and reads the answer.
@@ -210,8 +209,8 @@ func (c *Client) failed(err error) error {
 
 func (c *Client) status(res *http.Response, err error) error {
 	return &registry.UpstreamError{
-		Registry: c.options.Registry, Status: res.StatusCode,
-		RetryAfter: retryAfter(res.Header.Get("Retry-After"), time.Now()), Err: err,
+		Registry: c.options.Registry, Status: headers.Status(res),
+		RetryAfter: headers.Pause(res.Header, time.Now()), Err: err,
 	}
 }
 
@@ -270,19 +269,6 @@ func united(errs []error) error {
 		}
 	}
 	return &all
-}
-
-// retryAfter reads a number of seconds or an HTTP date. It returns at most a
-// day, and 0 if the value is neither.
-func retryAfter(value string, now time.Time) time.Duration {
-	value = strings.TrimSpace(value)
-	if n, err := strconv.ParseUint(value, 10, 64); err == nil {
-		return min(time.Duration(min(n, 1<<31))*time.Second, maxRetryAfter)
-	}
-	if at, err := http.ParseTime(value); err == nil {
-		return min(max(at.Sub(now), 0), maxRetryAfter)
-	}
-	return 0
 }
 
 func mediaType(value string) string {

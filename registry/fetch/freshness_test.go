@@ -68,23 +68,6 @@ func TestCacheControlBecomesFreshness(t *testing.T) {
 	}
 }
 
-func TestRetryAfterIsSecondsOrADate(t *testing.T) {
-	now := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
-	for _, row := range []struct {
-		value string
-		want  time.Duration
-	}{
-		{"", 0}, {"0", 0}, {" 5 ", 5 * time.Second}, {"-5", 0}, {"soon", 0}, {"1e3", 0},
-		{"99999999999999999999", 0}, {"18446744073709551615", 24 * time.Hour}, {"90000", 24 * time.Hour},
-		{"Fri, 02 Jan 2026 03:05:05 GMT", time.Minute}, {"Fri, 02 Jan 2026 03:03:05 GMT", 0},
-		{"Fri, 02 Jan 2099 03:03:05 GMT", 24 * time.Hour},
-	} {
-		if got := retryAfter(row.value, now); got != row.want {
-			t.Errorf("retryAfter(%q) = %s, want %s", row.value, got, row.want)
-		}
-	}
-}
-
 func FuzzCacheControl(f *testing.F) {
 	f.Add("max-age=60, s-maxage=10, no-store", "5")
 	f.Add(`private="a, b", no-cache="\"", stale-if-error=1`, "-1")

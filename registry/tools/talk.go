@@ -11,9 +11,9 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
-	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/origin"
 	"github.com/edgecache/edgecache/textfile"
@@ -225,11 +225,8 @@ func (t *talk) do(req *http.Request) (*http.Response, error) {
 		return res, nil
 	}
 	defer res.Body.Close()
-	refused := &refusal{status: res.StatusCode, said: saidBy([]byte(t.withoutEcho(string(drain(res.Body)))))}
-	if seconds, err := strconv.ParseUint(strings.TrimSpace(res.Header.Get("Retry-After")), 10, 16); err == nil {
-		refused.retryAfter = time.Duration(seconds) * time.Second
-	}
-	return nil, refused
+	said := saidBy([]byte(t.withoutEcho(string(drain(res.Body)))))
+	return nil, &refusal{status: headers.Status(res), said: said, retryAfter: headers.Pause(res.Header, time.Now())}
 }
 
 // saidBy returns what the body of an error says.

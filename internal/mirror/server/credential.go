@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/netio/headers"
 )
 
 // membersRefusalLasts is short, because a leaf does not learn that the members have another credential.
@@ -23,19 +24,24 @@ func (s *Server) Refusal() error {
 	return nil
 }
 
-// noteRefusal notes what a response from a leaf's parent says of the members' credential. No
-// credential of a client goes to the parent, so a 401 is about theirs.
+// noteRefusal notes what a response from a leaf's parent says of the members' credential.
+// Unless the client has sent one of its own, a 401 is about theirs.
 func (c *conn) noteRefusal(got *found) {
-	if !c.setup.Guarded || got.err != nil {
+	if !c.setup.Guarded || c.query.Private {
 		return
 	}
-	status := c.setup.headOf(got.Record).Status
-	if own := got.own.Response; own != nil {
-		status = own.StatusCode
+	status, at := 0, time.Now()
+	switch own := got.own.Response; {
+	case own != nil:
+		status = headers.Status(own)
+	case got.FwdStatus == http.StatusUnauthorized:
+		status = got.FwdStatus
+	case got.err == nil:
+		status, at = c.setup.headOf(got.Record).Status, at.Add(-got.Age)
 	}
 	path, _, _ := strings.Cut(c.request.target, "?")
 	forbidden := status == http.StatusForbidden && c.server.forbidden.NoteForbidden(path)
-	switch at := time.Now().Add(-got.Age); {
+	switch {
 	case status == http.StatusUnauthorized, forbidden:
 		c.server.ofMembers.Refused(at)
 	case status != 0 && status < http.StatusBadRequest:

@@ -41,7 +41,7 @@ func (c *conn) passUnlessFailing(why mirror.Reason) (*registry.Answer, error) {
 	if err == nil {
 		defer resp.Body.Close()
 	}
-	if spare == nil && (err != nil || mirror.IsFailure(resp.StatusCode)) {
+	if spare == nil && (err != nil || mirror.Fails(resp)) {
 		spare = c.spareCopy(allowed)
 	}
 	switch {
@@ -51,7 +51,7 @@ func (c *conn) passUnlessFailing(why mirror.Reason) (*registry.Answer, error) {
 		return nil, c.unanswered(err, "")
 	case resp.StatusCode == http.StatusPartialContent && why == reasonRequest:
 		c.prefetch(resp)
-	case mirror.IsRefusal(resp.StatusCode) && why == reasonRequest: // only a fetch withdraws the copies
+	case mirror.IsRefusal(resp.StatusCode) && !mirror.Fails(resp) && why == reasonRequest: // only a fetch withdraws the copies
 		c.fetchSoon()
 	}
 	c.countPass(why, resp)

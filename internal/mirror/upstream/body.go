@@ -26,7 +26,11 @@ type body struct {
 	err     error
 
 	ofSecondHost bool
+	refusesLogin bool
 }
+
+// RefusesLogin is for [mirror.Fails].
+func (b *body) RefusesLogin() bool { return b.refusesLogin }
 
 func isOfSecondHost(resp *http.Response) bool {
 	b, ok := resp.Body.(*body)

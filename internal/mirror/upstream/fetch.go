@@ -24,9 +24,6 @@ import (
 // purge of a tag that was left out would miss it.
 const maxTags = 128
 
-// maxRetryAfter bounds how long the origin can make the cache serve a copy without asking.
-const maxRetryAfter = time.Minute
-
 // A fetch is one call of [Source.Lookup].
 type fetch struct {
 	options     *mirror.Options
@@ -86,8 +83,7 @@ func (f *fetch) answer(ctx context.Context, resp *http.Response) (*registry.Reco
 	if v.why == "" {
 		v.why = f.unshared(resp.Header)
 	}
-	// An origin may want its failure to be cached, but that replaces no better copy.
-	if mirror.IsFailure(resp.StatusCode) && (v.why != "" || v.windows.TTL == 0 || f.held != nil && !mirror.IsFailure(f.heldHead.Status)) {
+	if mirror.Fails(resp) && !f.storesFailure(resp.StatusCode, v) {
 		err := f.failure(resp, "the origin fails")
 		f.give(resp)
 		return nil, err
@@ -132,6 +128,13 @@ func (f *fetch) answer(ctx context.Context, resp *http.Response) (*registry.Reco
 		return nil, registry.ErrNotModified
 	}
 	return rec, nil
+}
+
+// storesFailure reports whether the origin wants a failure to be cached. That replaces no better copy,
+// and a stored 401 or 403 would withdraw those of other nodes.
+func (f *fetch) storesFailure(status int, v verdict) bool {
+	hasBetter := f.held != nil && !mirror.IsFailure(f.heldHead.Status)
+	return mirror.IsFailure(status) && v.why == "" && v.windows.TTL > 0 && !hasBetter
 }
 
 // take is [fetch.receive], but begins no download for a body that came with its head.
@@ -235,9 +238,8 @@ func (f *fetch) variesAnew(h http.Header) bool {
 }
 
 func (f *fetch) failure(resp *http.Response, text string) error {
-	wait, _ := headers.DeltaSeconds(resp.Header.Get("Retry-After"))
-	return &registry.UpstreamError{Registry: f.options.Name, Status: resp.StatusCode, NameOnly: true, Err: errors.New(text),
-		RetryAfter: min(wait, maxRetryAfter)}
+	return &registry.UpstreamError{Registry: f.options.Name, Status: headers.Status(resp), NameOnly: true, Err: errors.New(text),
+		RetryAfter: pauseOf(resp)}
 }
 
 // repeats reports whether a record that is never fresh says nothing new. Otherwise each

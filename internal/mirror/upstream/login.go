@@ -17,6 +17,7 @@ import (
 	"oras.land/oras-go/v2/registry/remote/auth"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
 
@@ -138,7 +139,7 @@ func (l login) read(req *http.Request) (*http.Response, error) {
 		kept, _ = l.tokens.find(tokenKey(req, nil))
 	}
 	resp, err := l.origin.RoundTrip(kept.on(req))
-	if err != nil || !isRefusal(resp.StatusCode) {
+	if err != nil || !isRefusal(headers.Status(resp)) {
 		return resp, err
 	}
 	// Some registries refuse a revoked token without a challenge, and that must withdraw no copy.

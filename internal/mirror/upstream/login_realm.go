@@ -18,6 +18,7 @@ import (
 	"oras.land/oras-go/v2/registry/remote/auth"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
 
@@ -99,7 +100,7 @@ func (t *realmTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if answer, t.err = io.ReadAll(io.LimitReader(resp.Body, maxSideBody)); t.err != nil {
 		return nil, t.err
 	}
-	t.status, t.token.expires = resp.StatusCode, asked.Add(usableFor(answer))
+	t.status, t.token.expires = headers.Status(resp), asked.Add(usableFor(answer))
 	resp.Body = io.NopCloser(bytes.NewReader(answer))
 	return resp, nil
 }

@@ -26,7 +26,7 @@ func (s *Source) ask(ctx context.Context, f *fetch) (resp *http.Response, detach
 		if resp.StatusCode == http.StatusOK && f.namesHeld(resp.Header) { // not every registry heeds conditions
 			resp.StatusCode, f.conditional = http.StatusNotModified, true
 		}
-		if resp.StatusCode == http.StatusNotModified || mirror.IsFailure(resp.StatusCode) {
+		if resp.StatusCode == http.StatusNotModified || mirror.Fails(resp) {
 			resp.ContentLength = 0
 			return resp, detach, nil
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
 
@@ -31,7 +32,7 @@ type refusal struct {
 }
 
 // Refusal returns an error if the origin has refused the node's present credential, and has
-// accepted no request since. Such a response is no failure of a lookup, because it withdraws.
+// accepted no request since.
 func (s *Source) Refusal() error {
 	switch {
 	case !s.refusal.Holds(refusalLasts):
@@ -42,9 +43,9 @@ func (s *Source) Refusal() error {
 	return mirror.ErrRefused
 }
 
-// noteRefusal notes what a response says of the node's credential. A 403 for a write says
-// nothing, because the credential may be meant only for reads.
-func (s *Source) noteRefusal(req *http.Request, resp *http.Response) {
+// noteRefusal notes what a response says of the node's credential, and reports whether that is refused.
+// A 403 for a write says nothing, because the credential may be meant only for reads.
+func (s *Source) noteRefusal(req *http.Request, resp *http.Response) bool {
 	reads := req.Method == http.MethodGet || req.Method == http.MethodHead
 	switch r := s.refusal; {
 	case !s.ownCredential:
@@ -53,10 +54,12 @@ func (s *Source) noteRefusal(req *http.Request, resp *http.Response) {
 		r.Accepted(time.Now())
 		r.forbidden.NoteServed(req.URL.Path)
 	case resp.Request != nil && resp.Request.Header.Get("Authorization") != req.Header.Get("Authorization"): // a realm has accepted the login
-	case !isRefusal(resp.StatusCode) || !s.onlyOwnCredential(req.Header):
+	case !isRefusal(headers.Status(resp)) || !s.onlyOwnCredential(req.Header):
 	case resp.StatusCode == http.StatusUnauthorized, reads && r.forbidden.NoteForbidden(req.URL.Path):
 		s.beginRefusal(req.Header, resp.StatusCode)
+		return true
 	}
+	return false
 }
 
 func (s *Source) beginRefusal(sent http.Header, status int) {

@@ -84,7 +84,7 @@ func (s *Source) roundTrip(ctx context.Context, abort context.CancelFunc, transp
 	if resp, err = s.hosts.roundTrip(login{s, transport}, req, r.Target); err != nil {
 		return nil, withoutSecrets(err)
 	}
-	s.noteRefusal(req, resp)
+	refusesLogin := s.noteRefusal(req, resp) && resp.StatusCode == http.StatusUnauthorized
 	_, switched := resp.Body.(io.ReadWriteCloser)
 	switched = switched && r.WebSocket && strings.EqualFold(resp.Header.Get("Upgrade"), "websocket")
 	if resp.StatusCode < http.StatusOK && !switched {
@@ -99,10 +99,10 @@ func (s *Source) roundTrip(ctx context.Context, abort context.CancelFunc, transp
 	s.rebase(resp.Header, req.Host)
 	ofSecondHost := resp.Request != nil && resp.Request.URL.Host != s.base.Host
 	resp.Request = nil // it has the node's secrets
-	if _, arrived := outbound.Arrived(resp.Body); switched || arrived && !ofSecondHost {
+	if _, arrived := outbound.Arrived(resp.Body); switched || arrived && !ofSecondHost && !refusesLogin {
 		abort() // the transport has let go of the connection, and a WebSocket may be silent for any time
 	} else {
-		resp.Body = &body{from: resp.Body, abort: abort, ofSecondHost: ofSecondHost}
+		resp.Body = &body{from: resp.Body, abort: abort, ofSecondHost: ofSecondHost, refusesLogin: refusesLogin}
 	}
 	return resp, nil
 }

@@ -33,6 +33,7 @@ type Source struct {
 	identity              string
 	refusal               *refusal
 	tokens                *tokens
+	quotas                *quotas
 }
 
 // New returns a source, or all mistakes in the options. It makes no request.
@@ -52,7 +53,7 @@ func New(o mirror.Options) (*Source, error) {
 	if err := errors.Join(tlsErr, tokenErr, hostsErr); err != nil {
 		return nil, err
 	}
-	s := &Source{options: o, base: origin.bases[0], ownCredential: o.OwnCredential(), token: token, hosts: hosts, refusal: new(refusal), tokens: newTokens()}
+	s := &Source{options: o, base: origin.bases[0], ownCredential: o.OwnCredential(), token: token, hosts: hosts, refusal: new(refusal), tokens: newTokens(), quotas: newQuotas()}
 	transport := func() *outbound.Pool {
 		t := outbound.Transport(outbound.TransportOptions{TLS: config})
 		t.DisableCompression = true // bodies are stored as they came
@@ -120,6 +121,10 @@ func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record)
 			f.held, f.heldHead = have, head
 		}
 	}
+	if err := s.awaitsReset(f); err != nil {
+		registry.Spare(ctx)
+		return nil, err
+	}
 	resp, detach, err := s.ask(ctx, f)
 	if err != nil {
 		return nil, s.broken(ctx, err, false)
@@ -127,6 +132,7 @@ func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record)
 	defer detach()
 	s.options.Rule(f.request.Target).DropSetCookies(resp.Header)
 	f.ticket.Note(resp)
+	s.noteQuota(f, resp)
 	rec, err := f.answer(ctx, resp)
 	if _, said := errors.AsType[*registry.UpstreamError](err); err == nil || said || errors.Is(err, registry.ErrNotModified) {
 		return rec, err
