@@ -271,12 +271,13 @@ registries:
 #  - name: schemas
 #    type: http                          # a mirror of any HTTP API, see docs/connect/http.md
 #    address: https://schemas.example.com
+#    profile: api                        # sets the keys that are left out, see docs/connect/profiles.md
 #    hosts: []                           # base URLs to which the origin links or redirects
 #    listen: 127.0.0.1:8081              # clients take this as their base URL
 #    listen_tls: {cert: "", key: "", client_ca: ""}
 #    vary: [Accept]                      # request headers whose values the name of an entry shows
 #    forward: []                         # those that never change a response, such as a request id
-#    credentials: pass                   # or separate: entries for each credential
+#    credentials: pass                   # or private: entries for each credential
 #    require_token: false                # set it if the origin trusts the node's certificate or address
 #    strict: false
 #    max_body: 1GiB                      # larger responses stream through; by default the disk sets the limit

@@ -101,7 +101,7 @@ func (d *disk) needsBody(key registry.Key, id string) (needed, soonOver bool) {
 		if !refers(e, id) || d.modeOfLocked(e) == registry.ModeHard {
 			return false
 		}
-		return !u.confidential(key.Name) || !e.pastBound(d.now())
+		return !u.confidential(key.Name, e.rec) || !e.pastBound(d.now())
 	}
 	d.order.Lock()
 	queued := d.findLocked(key)

@@ -33,7 +33,7 @@ func (d *disk) mayFile(key registry.Key, rec *registry.Record) bool {
 		return false
 	}
 	u := d.ups.Load().byName[key.Registry]
-	isShared := u != nil && !u.confidential(key.Name)
+	isShared := u != nil && !u.confidential(key.Name, rec)
 	return isShared && d.bodies.Dir != "" && mirror.Status(rec) != 0
 }
 

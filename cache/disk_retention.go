@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -29,12 +30,12 @@ func (d *disk) review() {
 
 // confidential reports whether the record of a name may hold secrets, and so is erased as soon
 // as it is too old to be served.
-func (u *upstream) confidential(name string) bool {
+func (u *upstream) confidential(name string, rec *registry.Record) bool {
 	switch u.Kind {
 	case registry.KindService, registry.KindAgent, registry.KindMCP, registry.KindTools:
 		return false
 	case registry.KindResponse:
-		return u.personal(name)
+		return u.personal(name) || mirror.IsConfidential(rec)
 	}
 	return true
 }
@@ -66,7 +67,7 @@ func (d *disk) retain(s *registry.Stored) (due int64, erase bool) {
 	}
 	verified := at.ms(e.confirmedAt())
 	due = at.due(e, verified)
-	if left := verified + e.windows.Serve.Milliseconds() - at.wall; u.confidential(s.Name) && left < dueAfter.Milliseconds() {
+	if left := verified + e.windows.Serve.Milliseconds() - at.wall; u.confidential(s.Name, s.Record) && left < dueAfter.Milliseconds() {
 		due, erase = at.wall+left, left <= 0
 	}
 	deleted := due <= at.wall && u.lacks(s.Name, at.cache) // no lookup would ever replace it

@@ -92,7 +92,7 @@ func (l *httpLookup) answer(ctx context.Context, f *found) {
 			f.notCached(u, q)
 		}
 	case l.pausing(now) && l.fallBack(ctx, registry.DetailSIE, f):
-	case l.verdict.State == freshness.Stale && l.young() && !q.Private:
+	case l.verdict.State == freshness.Stale && l.young() && (!q.Private || l.held.rec.Wishes.StaleWhileRevalidate > 0):
 		l.fetchSoon(ctx)
 		l.serveHeld(now, registry.DetailSWR, f)
 	default:
@@ -286,7 +286,7 @@ func (*mirrorMode) admitLocked(ctx context.Context, f *flight, w wanted, held *e
 	u, name := f.up, f.key.Name
 	hasHeaders := w.private || mirror.HasTicket(ctx, name)
 	switch {
-	case u.personal(name) && (!w.private || u.heir != nil):
+	case u.personal(name) && !w.private && w.offer == nil, u.local(name) && u.heir != nil:
 		return errPersonal
 	case w.offer == nil && u.needsClient(name) && !hasHeaders:
 		return errNoHeaders

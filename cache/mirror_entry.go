@@ -1,8 +1,10 @@
 package cache
 
 import (
+	"context"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/fleet/ask"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -11,9 +13,22 @@ import (
 // file has what differs for their entries, and mirror.go for their lookups.
 
 // personal reports whether a name belongs to one credential. Only a lookup that has the
-// credential can fetch it, and no other node gets its record.
+// credential can fetch it.
 func (u *upstream) personal(name string) bool {
 	return u.Kind == registry.KindResponse && mirror.IsPrivate(name)
+}
+
+// local reports whether a personal name means something only on this node, so that no other gets its record.
+func (u *upstream) local(name string) bool {
+	return u.Kind == registry.KindResponse && mirror.IsLocal(name)
+}
+
+// hasCredential reports whether a leaf's question has the credential to which its name belongs.
+func (u *upstream) hasCredential(ctx context.Context, q *ask.Question) bool {
+	judge, ok := u.rules().(interface {
+		Proves(ctx context.Context, name string) bool
+	})
+	return ok && judge.Proves(mirror.WithRelayed(ctx, q.Name, q.Headers), q.Name)
 }
 
 // needsClient reports whether a name hides a part of its request, so that the node cannot
@@ -101,6 +116,19 @@ type Rules interface {
 	WishesOf(rec *registry.Record) registry.Freshness
 }
 
+// A keeper is a source that knows which of its responses a change of the configuration does not concern.
+type keeper interface {
+	Keeps(rec *registry.Record) bool
+}
+
+// rules returns those of a mirror's source, or what a leaf has learned of them, or nil.
+func (u *upstream) rules() Rules {
+	if rules, ok := u.Source.(Rules); ok {
+		return rules
+	}
+	return u.Rules
+}
+
 // applyRules gives a response from before a change of the rules the wishes that follow from
 // the present ones. Its record carries them to peers and leaves. e must be unpublished.
 func (u *upstream) applyRules(e *entry) (changed bool) {
@@ -115,13 +143,18 @@ func (u *upstream) applyRules(e *entry) (changed bool) {
 	return changed
 }
 
-// ruled returns a record with the wishes that the present rules give it. rec may be nil.
+// ruled returns a record with the provenance and the wishes that the present rules give it. rec may be nil.
 func (u *upstream) ruled(rec *registry.Record) *registry.Record {
-	rules, ok := u.Source.(Rules)
-	if !ok {
-		rules = u.Rules
-	}
+	rules := u.rules()
 	if rules == nil || rec == nil {
+		return rec
+	}
+	if heir, ok := rules.(interface {
+		Adopted(rec *registry.Record) *registry.Record
+	}); ok {
+		rec = heir.Adopted(rec)
+	}
+	if u.keeper != nil && u.keeper.Keeps(rec) {
 		return rec
 	}
 	if wishes := rules.WishesOf(rec); wishes != rec.Wishes {

@@ -1,6 +1,7 @@
 package cache
 
 import (
+	"net/http"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/fleet/ask"
@@ -18,6 +19,8 @@ type failedRequest struct {
 // noteRequest notes how a call to the origin has ended.
 func (m *mirrorMode) noteRequest(u *upstream, r *reply) {
 	switch err := r.err; {
+	case err != nil && err.Status == http.StatusUnauthorized: // the source reports that itself, see mirrorMode.refusal
+		m.failed.Store(nil)
 	case err != nil && err.Status != 0:
 		m.failed.Store(&failedRequest{status: err.Status, until: r.received + passingLasts})
 	case err != nil && err.Harmless: // the node has given up, which says nothing about the origin
@@ -37,6 +40,8 @@ func (m *mirrorMode) noteParentsRequest(a *ask.Answer, now time.Duration) {
 			m.failed.CompareAndSwap(last, nil)
 		}
 	case a.Failure.Cause != ask.Failed && a.Failure.Cause != ask.TimedOut: // the parent has not asked
+	case a.Failure.Status == http.StatusUnauthorized:
+		m.failed.Store(nil)
 	case a.Failure.Status != 0:
 		m.failed.Store(&failedRequest{status: a.Failure.Status, until: now + passingLasts})
 	default:

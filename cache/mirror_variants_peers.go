@@ -24,7 +24,7 @@ func (vs *variants) searchPeers(ctx context.Context, younger time.Duration, need
 	if vs.peers.alone {
 		return
 	}
-	if u.private() || u.personal(vs.key.Name) {
+	if u.private() || u.local(vs.key.Name) {
 		return
 	}
 	a := registry.Ask{Key: vs.key, Source: u.fingerprint, Younger: younger, Any: true, Headers: mirror.Relayed(ctx, vs.key.Name)}

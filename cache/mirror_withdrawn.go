@@ -30,12 +30,12 @@ func (ms *mirrors) heedWithdrawal(ctx context.Context, f *flight, h holding, r *
 	if bare, doubtful := mirror.WithoutHarmless(u.ctx, ctx, f.key.Name); doubtful {
 		w.doubt(bare)
 	}
-	held, personal := ms.heldRecord(ctx, f, h), u.personal(f.key.Name)
+	held, local := ms.heldRecord(ctx, f, h), u.local(f.key.Name)
 	r.forOneClient = mirror.Spares(rec, held)
 	if r.forOneClient {
 		return asOf
 	}
-	if !personal && w.says.Ends(held) {
+	if !local && w.says.Ends(held) {
 		r.forOneClient = !w.counts(held)
 		if r.forOneClient {
 			return asOf
@@ -53,7 +53,7 @@ func (ms *mirrors) heedWithdrawal(ctx context.Context, f *flight, h holding, r *
 		if w.isNews {
 			w.purgeVariants()
 		}
-		if ms.opts.Cluster != nil && !personal {
+		if ms.opts.Cluster != nil && !local {
 			w.setQuestion(u.naming().Describe(ctx, w.key.Name))
 			w.askMembers()
 		}

@@ -41,6 +41,7 @@ func newMirrors(fs *fills, invalidate invalidateFunc) *mirrors {
 func (ms *mirrors) newMode(u *upstream) *mirrorMode {
 	m := &mirrorMode{mirrors: ms, silence: silence.New(u.Timeout, u.policy.Recheck.Min)}
 	u.mode, u.mirror = m, m
+	u.keeper, _ = u.Source.(keeper)
 	if u.Overrides.RefreshAhead == nil { // an origin expects no request that no client has made
 		u.policy.RefreshAhead = 0
 	}

@@ -42,7 +42,7 @@ func (c *Cache) Prepare(ctx context.Context, q ask.Question, reads *registry.Rea
 	switch {
 	case u == nil || u.shapeForLeaves() != q.Shape:
 		return failing(q.Key, ask.Failure{Cause: ask.Overrun})
-	case q.Name == "" && !u.can.List:
+	case q.Name == "" && !u.can.List, u.personal(q.Name) && !u.hasCredential(ctx, &q):
 		return failing(q.Key, ask.Failure{Cause: ask.Overrun})
 	case c.refuses():
 		return failing(q.Key, ask.Failure{Cause: ask.Unsynced})
@@ -66,7 +66,7 @@ func (c *Cache) Prepare(ctx context.Context, q ask.Question, reads *registry.Rea
 	if !wait && (wantsFetch || !c.lasts(u, c.mem.peek(q.Key), now)) {
 		return nil
 	}
-	query := registry.Query{Registry: u.Name, Name: q.Name, Kind: u.Kind, MaxAge: -1, OnlyCached: !wait, Aside: q.Warms}
+	query := registry.Query{Registry: u.Name, Name: q.Name, Kind: u.Kind, MaxAge: -1, OnlyCached: !wait, Aside: q.Warms, Private: u.personal(q.Name)}
 	if q.Since != 0 {
 		query.MaxAge = max(now-q.Since, 0)
 	}
@@ -127,7 +127,7 @@ func (p *parent) askedFor(key registry.Key, reads *registry.Reads) (*upstream, [
 		return nil, nil
 	}
 	patterns, some := us.readablePatterns(u, reads)
-	readable := u.mayHold(key.Name) && !u.personal(key.Name) && registry.MatchAny(patterns, key.Name)
+	readable := u.mayHold(key.Name) && !u.local(key.Name) && registry.MatchAny(patterns, key.Name)
 	if !some || key.Name != "" && !readable {
 		return nil, nil
 	}
@@ -165,7 +165,7 @@ func (p *parent) awaitRenewal(ctx context.Context, u *upstream, e *entry, until 
 // it. may says that a leaf with these rules may hear of the key, and ok that there is an answer.
 func (c *Cache) Held(key registry.Key, reads *registry.Reads) (a ask.Answer, may, ok bool) {
 	u, _ := c.asParent.askedFor(key, reads)
-	if u == nil {
+	if u == nil || u.personal(key.Name) {
 		return a, false, false
 	}
 	a = c.asParent.answerLeaf(u, ask.Question{Key: key}, &found{class: classFound})

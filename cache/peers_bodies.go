@@ -44,7 +44,7 @@ func (c *Cache) OpenBody(key registry.Key, id string, offset int64) (io.ReadClos
 
 func (c *Cache) openBody(key registry.Key, id string, offset int64) (*bodies.Reader, error) {
 	u := c.ups.Load().byName[key.Registry]
-	if !u.mayHold(key.Name) || u.personal(key.Name) || offset < 0 {
+	if !u.mayHold(key.Name) || u.local(key.Name) || offset < 0 {
 		return nil, bodies.ErrMissing
 	}
 	body, err := c.mirrors.bodies.Open(key, id)

@@ -88,7 +88,7 @@ func (ps *peers) sameRegistry(a registry.Ask) *upstream {
 	if !u.mayHold(a.Name) || u.fingerprint != a.Source {
 		return nil
 	}
-	if u.private() || u.personal(a.Name) {
+	if u.private() || u.local(a.Name) {
 		return nil
 	}
 	return u

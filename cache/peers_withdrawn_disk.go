@@ -2,6 +2,7 @@ package cache
 
 import (
 	"encoding/json"
+	"slices"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/mirror"
@@ -100,7 +101,7 @@ func (ms *mirrors) withdrawingOf(q keptQuestion, m moment) *withdrawing {
 		return nil
 	}
 	names := u.naming()
-	if names == nil || names.Provenance != q.Provenance {
+	if names == nil || names.Provenance != q.Provenance && !slices.Contains(names.Earlier, q.Provenance) {
 		return nil
 	}
 	ctx, whole := names.WithTicketOfName(u.ctx, q.Name)

@@ -163,7 +163,7 @@ func (u *upstream) sameAs(o *upstream) bool {
 }
 
 // install makes the new registries the current ones, and gives them what their
-// predecessors knew. It returns those whose identity has changed. It holds the
+// predecessors knew. It returns those whose entries have all become stale. It holds the
 // order lock throughout, because the new registries would miss an invalidation
 // that came in between. From then on, fetches and events of a replaced registry
 // are ignored.
@@ -195,7 +195,9 @@ func (c *Cache) install(old, us *upstreams, use func()) (changed []*upstream) {
 		} else {
 			u.identitySince = c.gens.Next()
 			c.lists.keepFormerList(u, was)
-			changed = append(changed, u)
+			if u.keeper == nil { // otherwise each entry is judged by itself, see upstream.reshaped
+				changed = append(changed, u)
+			}
 		}
 	}
 	c.fills.voidWhereLocked(func(key registry.Key) bool { return old.byName[key.Registry] != us.byName[key.Registry] })

@@ -67,6 +67,8 @@ type upstream struct {
 	// an entry of this registry. It is written under the order lock.
 	newestWide atomicPosition
 
+	keeper keeper // nil: a change of the shape concerns all entries
+
 	// identitySince is the position at which the registry got its present
 	// identity. Revisions of older records cannot be compared with those of the
 	// registry.

@@ -55,5 +55,7 @@ func digest(parts ...string) string {
 func (u *upstream) private() bool { return u.Private || u.can.Local && !u.can.Replica }
 
 // reshaped reports whether an entry was fetched before the registry got its
-// present shape. The entry may be served as stale, but nothing can confirm it.
-func (u *upstream) reshaped(e *entry) bool { return e.asOf < u.identitySince }
+// present shape, and the change concerns it. The entry may be served as stale, but nothing can confirm it.
+func (u *upstream) reshaped(e *entry) bool {
+	return e.asOf < u.identitySince && (u.keeper == nil || e.rec == nil || !u.keeper.Keeps(e.rec))
+}

@@ -86,3 +86,7 @@ func translated(addr netip.Addr) (inner netip.Addr, ok bool) {
 // IsPublic reports whether an address belongs to no private or special network.
 // Only such addresses may be reached without a grant.
 func IsPublic(addr netip.Addr) bool { return (&Grant{}).admits(addr) }
+
+// IsPrivate reports whether an address belongs to a private network, and is none of the special
+// ones, such as the loopback or a cloud's metadata service.
+func IsPrivate(addr netip.Addr) bool { return least(addr.Unmap().WithZone("")) == 0 && !IsPublic(addr) }

@@ -20,6 +20,12 @@ type Chooser interface {
 	Choose(texts map[string]string) ([]Field, error)
 }
 
+// An Offerer is a [Chooser] that reads some keys only to say why it refuses them. The
+// message about an unknown key names only those that it offers.
+type Offerer interface {
+	Offers(key string) bool
+}
+
 // A Defaulter is a struct that has defaults of its own, wherever it occurs, for
 // example in a list.
 type Defaulter interface {
@@ -125,7 +131,7 @@ func (d *decoder) value(n *node, v reflect.Value, path string) {
 	case IsScalar(v.Type()):
 		d.scalar(n, v, path)
 	case v.Kind() == reflect.Struct:
-		d.object(n, path, Fields(v)...)
+		d.object(n, path, Fields(v), nil)
 	case v.Kind() == reflect.Slice:
 		d.list(n, v, path)
 	case v.Kind() == reflect.Map:
@@ -150,8 +156,8 @@ func (d *decoder) into(n *node, to any) error {
 }
 
 // object reads a mapping into the given fields, which may be of several
-// structs.
-func (d *decoder) object(n *node, path string, fields ...Field) {
+// structs. offerer may be nil.
+func (d *decoder) object(n *node, path string, fields []Field, offerer Offerer) {
 	if n.kind != kindMap {
 		d.mistakes.at(path, n.position, "keys and values expected, found %s", n.describe())
 		return
@@ -168,9 +174,10 @@ func (d *decoder) object(n *node, path string, fields ...Field) {
 		case path == "" && slices.Contains(d.mistakes.Later, p.key):
 			d.mistakes.at(p.key, p.position, "not in this version")
 		default:
-			known := inSections(p.key, fields)
+			offered := slices.DeleteFunc(slices.Clone(fields), func(f Field) bool { return offerer != nil && !offerer.Offers(f.Key) })
+			known := inSections(p.key, offered)
 			if known == nil {
-				for _, f := range fields {
+				for _, f := range offered {
 					known = append(known, f.Key)
 				}
 			}
@@ -207,7 +214,8 @@ func (d *decoder) choose(n *node, dst Chooser, path string) {
 		d.mistakes.Section(path, err)
 		return
 	}
-	d.object(n, path, fields...)
+	offerer, _ := dst.(Offerer)
+	d.object(n, path, fields, offerer)
 }
 
 func (d *decoder) list(n *node, v reflect.Value, path string) {

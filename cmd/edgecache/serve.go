@@ -24,7 +24,7 @@ func serveCommand(g *globals) *cobra.Command {
 			"With --origin, the node is a mirror of that HTTP API: clients change their base URL to http://" + config.OriginListen + ".\n" +
 			"Every key can be set by --set, or by the environment: http.listen is EDGECACHE_HTTP_LISTEN.",
 		Example: "  edgecache serve\n" +
-			"  edgecache serve --origin https://api.example\n" +
+			"  edgecache serve --origin https://api.example --profile api\n" +
 			"  edgecache serve --config edgecache.yaml --set node.name=edge-2",
 		Args: term.Args(noArguments),
 		RunE: func(cmd *cobra.Command, _ []string) error {

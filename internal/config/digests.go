@@ -29,6 +29,9 @@ var notInShape = append(freshnessKeys(),
 	// These concern the port of a mirror.
 	"http:listen", "http:listen_tls.cert", "http:listen_tls.key", "http:listen_tls.client_ca", "http:max_upload", "http:require_token",
 	"http:server_names",
+	// The keys that it stands for count.
+	"http:profile",
+
 	// These make another registry, or feeds.
 	"consul:kv", "redis:purges",
 	// These prove who a user or a server is.

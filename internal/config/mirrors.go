@@ -63,21 +63,19 @@ func (c *Config) isMirror(name string) bool {
 // notForMirrors has the keys of other registries that mean nothing for a mirror, and
 // says why, or what takes their place.
 var notForMirrors = map[string]string{
-	"kind":                   "it holds responses of any kind",
-	"services":               "it takes every path; to deny some, use a filter",
-	"ask":                    "put a base path into address",
-	"warm":                   "it holds only what clients have asked for",
-	"warm_rate":              "it holds only what clients have asked for",
-	"watch":                  "an origin reports no changes; use a feed, or purge",
-	"idle":                   "it watches nothing",
-	"on_down":                "no other registry answers on its port",
-	"documents":              "it always keeps the bodies",
-	"ttl":                    `use a rule, as in rules: [{path: "/*", ttl: 10s}]`,
-	"negative_ttl":           "the origin's Cache-Control says how long a 404 is fresh",
-	"stale_while_revalidate": "only the origin's Cache-Control can allow that",
-	"verify":                 "a request waits for the origin unless that allows stale-while-revalidate",
-	"jitter":                 "its TTLs are exact",
-	"empty":                  "it believes every response",
+	"kind":         "it holds responses of any kind",
+	"services":     "it takes every path; to deny some, use a filter",
+	"ask":          "put a base path into address",
+	"warm":         "it holds only what clients have asked for",
+	"warm_rate":    "it holds only what clients have asked for",
+	"watch":        "an origin reports no changes; use a feed, or purge",
+	"idle":         "it watches nothing",
+	"on_down":      "no other registry answers on its port",
+	"documents":    "it always keeps the bodies",
+	"negative_ttl": `the origin says how long a 404 is fresh, or a rule, as in rules: [{path: "/*", status_ttl: {404: 1m}}]`,
+	"verify":       "a request waits for the origin unless stale_while_revalidate or the origin allows the copy",
+	"jitter":       "its TTLs are exact",
+	"empty":        "it believes every response",
 }
 
 func (c *Config) validateMirrors(m *strictyaml.Mistakes) {
@@ -95,13 +93,7 @@ func (c *Config) validateMirrors(m *strictyaml.Mistakes) {
 		}
 		c.checkMirrorPort(m, at, o)
 		if o.OwnCredential() && !c.HTTP.Guarded() {
-			key := "headers"
-			if o.TokenFile != "" {
-				key = "token_file"
-			} else if o.RequireToken {
-				key = "require_token"
-			}
-			m.Add(at+"."+key, needsTokens)
+			m.Add(at+"."+keyOfLogin(o), needsTokens)
 		}
 	}
 	c.validateLeafMirrors(m)
@@ -123,7 +115,22 @@ func (c *Config) validateMirrorFilters(m *strictyaml.Mistakes) {
 	}
 }
 
-const needsTokens = "all clients would use the node's credential, so each needs a token of the node; set http.tokens (edgecache token new makes one)"
+const needsTokens = "all clients would use the node's credential, so each needs a token of the node; set http.tokens (edgecache token new makes one), or give --client-token-file beside --origin"
+
+// keyOfLogin returns the key that gives a mirror a credential of its own.
+func keyOfLogin(o *mirror.Options) string {
+	switch {
+	case o.Token != "":
+		return "token"
+	case o.TokenFile != "":
+		return "token_file"
+	case o.Auth != nil:
+		return "auth"
+	case o.RequireToken:
+		return "require_token"
+	}
+	return "headers"
+}
 
 func (c *Config) checkMirrorPort(m *strictyaml.Mistakes, at string, o *mirror.Options) {
 	m.Section(at+".listen_tls", validateCertificate(httpd.TLSOptions(o.ListenTLS)))

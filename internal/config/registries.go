@@ -83,12 +83,15 @@ func (r *Registry) fields() []strictyaml.Field {
 // usedFields returns the keys that have an effect for the entry's type.
 func (r *Registry) usedFields() (used []strictyaml.Field) {
 	for _, f := range r.fields() {
-		if r.Type != "http" || notForMirrors[f.Key] == "" {
+		if r.Offers(f.Key) {
 			used = append(used, f)
 		}
 	}
 	return used
 }
+
+// Offers implements [strictyaml.Offerer].
+func (r *Registry) Offers(key string) bool { return r.Type != "http" || notForMirrors[key] == "" }
 
 // Choose implements [strictyaml.Chooser]. The type of an entry decides which
 // keys it may have.
@@ -230,12 +233,12 @@ func (r *Registry) CacheOptions() cache.Registry {
 
 // Mirror returns a copy of the options of a registry of type http, or nil for any other.
 func (r *Registry) Mirror() *mirror.Options {
-	given, ok := r.Options.(*mirror.Options)
+	given, ok := r.Options.(*MirrorOptions)
 	if !ok {
 		return nil
 	}
-	o := *given
-	o.Name, o.Timeout = r.Name, r.Timeout
+	o := given.withAuth()
+	o.Name, o.Timeout, o.StaleWhileRevalidate = r.Name, r.Timeout, r.StaleWhileRevalidate
 	return new(o.WithDefaults())
 }
 
@@ -344,8 +347,11 @@ func (r *Registry) TokenFiles() (paths []string) {
 }
 
 // SettingsDigest returns a digest of all that the registry's source is opened with. That
-// leaves out the keys of freshness, which only the cache reads.
-func (r *Registry) SettingsDigest() string { return settingsOf(r.fields(), freshnessKeys()...) }
+// leaves out the keys of freshness that only the cache reads.
+func (r *Registry) SettingsDigest() string {
+	ofSource := func(key string) bool { return r.Type == "http" && key == "stale_while_revalidate" }
+	return settingsOf(r.fields(), slices.DeleteFunc(freshnessKeys(), ofSource)...)
+}
 
 // AllRegistries returns the configured registries, and after them one for the keys
 // of each Consul with the option kv. Keys have a registry of their own, so that
@@ -376,6 +382,9 @@ func (c *Config) validateRegistries(m *strictyaml.Mistakes) {
 		m.Section(at, r.Validate())
 		own := r.Overrides
 		if r.Type == "http" { // validateMirrors refuses the others, whatever their values are
+			if swr := own.StaleWhileRevalidate; swr != nil && *swr < 0 {
+				m.Add(at+".stale_while_revalidate", "%s is negative", *swr)
+			}
 			own = cache.Overrides{StaleIfError: own.StaleIfError, FallbackTTL: own.FallbackTTL, RefreshAhead: own.RefreshAhead, Recheck: own.Recheck}
 		}
 		m.Section(at, validateOverrides(c.Cache.Policy, own))

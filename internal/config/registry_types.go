@@ -77,7 +77,7 @@ func fileDefaults() *file.Options {
 
 func mirrorType() registryType {
 	return registryType{
-		options: func() any { return new(mirror.Defaults()) }, kinds: []registry.Kind{registry.KindResponse},
+		options: func() any { return &MirrorOptions{Options: mirror.Defaults()} }, kinds: []registry.Kind{registry.KindResponse},
 		adjust: func(r *Registry) {
 			// The origin gets no more calls than the clients would have made without the
 			// mirror, so a rate would only slow them down.

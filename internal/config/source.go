@@ -1,7 +1,6 @@
 package config
 
 import (
-	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -9,9 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
-	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/file"
 	"github.com/edgecache/edgecache/strictyaml"
@@ -24,9 +21,7 @@ type Source struct {
 	File    string   // "": none
 	Environ []string // NAME=value
 	Sets    []string // key=value
-	Origin  string   // the URL for a mirror beside the registries of the file; "": none
-	Listen  string   // of that mirror; "": OriginListen
-	TTL     string   // of that mirror's responses; "": as the origin says
+	Origin  Origin
 }
 
 // Load reads and checks the configuration. The caller must log the warnings.
@@ -65,9 +60,10 @@ func (s Source) decode(text []byte) (cfg *Config, warnings []string, m *strictya
 	if cfg.Node.RelativeTo != relativeToFile {
 		cfg.findBeside(s.File) // before the environment and the flags, whose paths have nothing to do with the file
 	}
-	s.addOrigin(m, cfg)
+	s.Origin.addTo(m, cfg)
 	warnings = applyEnviron(m, cfg, s.Environ)
 	applySets(m, cfg, s.Sets)
+	s.Origin.addToken(m, cfg)
 	cfg.unwrapFiles()
 	warnings = append(warnings, cfg.homeWarnings()...)
 	if cfg.Node.RelativeTo == relativeToFile {
@@ -104,34 +100,11 @@ func (s Source) Parse(text []byte) (*Config, []string, error) {
 	warnings = append(warnings, cfg.consulWarnings()...)
 	warnings = append(warnings, cfg.nacosWarnings()...)
 	warnings = append(warnings, cfg.mirrorWarnings()...)
+	warnings = append(warnings, cfg.profileWarnings()...)
 	warnings = append(warnings, cfg.rewriteWarnings()...)
 	warnings = append(warnings, cfg.writeWarnings()...)
 	warnings = append(warnings, cfg.feedWarnings()...)
 	return cfg, append(warnings, cfg.secretWarnings()...), nil
-}
-
-const (
-	// OriginListen is where the mirror of [Source.Origin] listens by default.
-	OriginListen = "127.0.0.1:7480"
-	// originName is the name of that mirror.
-	originName = "origin"
-)
-
-// addOrigin adds the mirror that the flags ask for.
-func (s Source) addOrigin(m *strictyaml.Mistakes, c *Config) {
-	if s.Origin == "" {
-		return
-	}
-	r := defaultRegistry("http", mirrorType(), "")
-	r.Name = originName
-	o, at := r.Options.(*mirror.Options), fmt.Sprintf("registries[%d]", len(c.Registries))
-	strictyaml.SetText(m, at+".address", reflect.ValueOf(&o.Addresses).Elem(), "--origin", s.Origin)
-	strictyaml.SetText(m, at+".listen", reflect.ValueOf(&o.Listen).Elem(), "--listen", cmp.Or(s.Listen, OriginListen))
-	if s.TTL != "" {
-		o.Rules = []mirror.Rule{{Path: "/*", TTL: new(time.Duration)}}
-		strictyaml.SetText(m, at+".rules[0].ttl", reflect.ValueOf(o.Rules[0].TTL).Elem(), "--ttl", s.TTL)
-	}
-	c.Registries = append(c.Registries, r)
 }
 
 // leadToTheNode are the sections in which a mistake could send a command to

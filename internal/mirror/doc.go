@@ -20,8 +20,7 @@
 //  2. It builds the name. A request that no name can stand for passes.
 //  3. It looks the name up with the kind "response", which no other port can ask for.
 //     Unless that is a fresh hit, the lookup carries a ticket. If the name has an HMAC of
-//     the client's credential, the ticket has the credential, and the name stays on this
-//     node.
+//     the client's credential, the ticket has the credential, see [IsLocal].
 //  4. Package upstream asks the origin. Its freshness.go decides whether the response may
 //     be shared, and for how long.
 //  5. The server answers conditions, ranges and HEAD from the whole record.

@@ -38,6 +38,9 @@ func (h Fields) Header() http.Header {
 	clone := h.cloner()
 	header, lines := make(http.Header, len(h)), make([]string, len(h))
 	for i, f := range h {
+		if f.IsContent() {
+			continue
+		}
 		name := clone(f.Name)
 		if lines[i] = clone(f.Value); header[name] == nil {
 			header[name] = lines[i : i+1 : i+1]
@@ -99,7 +102,7 @@ func (o *Options) RoleOf(f Field) Role {
 	switch {
 	case slices.Contains(o.Vary, name):
 		return RoleVary
-	case name == "Host" && o.PreserveHost:
+	case name == "Host" && o.PreserveHost, f.IsContent():
 		return RoleHashed
 	case IsCredential(name) && f.Value == "":
 		return RoleHandled

@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"bytes"
+	"context"
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/binary"
@@ -60,6 +61,7 @@ const (
 	headersKey    = ":headers" // no header has this name, nor the next two
 	selectionKey  = ":vary"
 	credentialKey = "@"
+	commonKey     = "@all" // of a credential's digest that is the same on all nodes
 	signatureSize = 16
 )
 
@@ -129,9 +131,16 @@ func NewSigner(key []byte) *Signer {
 	return &Signer{macs: sync.Pool{New: func() any { return &mac{Hash: hmac.New(sha256.New, key)} }}}
 }
 
+// commonSigner has no key, because nodes share no secret. So [Shown] hides its digests.
+var commonSigner = NewSigner(nil)
+
 // Append appends the HMAC of a request's credentials and hashed headers to its name. It sorts
-// h, and allocates only to grow name.
+// h, and allocates only to grow name. With [CredentialsPrivate], s may be nil.
 func (s *Signer) Append(name []byte, o *Options, h Fields) []byte {
+	key := credentialKey + "="
+	if o.Credentials == CredentialsPrivate {
+		s, key = commonSigner, commonKey+"="
+	}
 	m := s.macs.Get().(*mac)
 	defer s.macs.Put(m)
 	m.Reset()
@@ -145,7 +154,7 @@ func (s *Signer) Append(name []byte, o *Options, h Fields) []byte {
 	}
 	text = o.appendHidden(text, h)
 	m.Write(text[len(name):])
-	return hex.AppendEncode(append(appendSeparator(text[:len(name)]), credentialKey+"="...), m.Sum(m.scratch[:0])[:signatureSize])
+	return hex.AppendEncode(append(appendSeparator(text[:len(name)]), key...), m.Sum(m.scratch[:0])[:signatureSize])
 }
 
 // HasHeaders reports whether a name has a digest of headers. All nodes share its entry.
@@ -182,6 +191,30 @@ func IsPrivate(name string) bool {
 	return strings.Contains(variant, credentialKey)
 }
 
+// IsLocal reports whether a name belongs to one credential and has the HMAC of one node. No other node gets its record.
+func IsLocal(name string) bool { return IsPrivate(name) && commonDigestAt(name) < 0 }
+
+// commonDigestAt returns where the digest after commonKey begins in a name or a prefix, or -1.
+func commonDigestAt(name string) int {
+	url, variant, _ := strings.Cut(name, "#")
+	at := strings.Index(variant, commonKey+"=")
+	if at < 0 {
+		return -1
+	}
+	return len(url+"#") + at + len(commonKey+"=")
+}
+
+// Proves reports whether the ticket in ctx has the credential to which a name belongs. Only then may
+// another node have the name fetched, or a leaf get its record.
+func (o *Options) Proves(ctx context.Context, name string) bool {
+	t, at := o.TicketOf(ctx, name), commonDigestAt(name)
+	if t == nil || at < 0 || o.Credentials != CredentialsPrivate {
+		return false
+	}
+	signed := commonSigner.Append([]byte("#"), o, slices.Clone(t.fields))
+	return hmac.Equal(signed[commonDigestAt(string(signed)):], []byte(name[at:]))
+}
+
 // A Request is what a name says.
 type Request struct {
 	Target  string      // if the name is abbreviated, only the ticket has the query
@@ -213,7 +246,8 @@ func (o *Options) ParseName(name string) (Request, error) {
 		switch {
 		case !paired || err != nil || ended || string(AppendEscaped(nil, value, keptInValues)) != text:
 			return Request{}, errForeignName
-		case header == credentialKey && o.Credentials == CredentialsSeparate && len(text) == 2*signatureSize:
+		case header == credentialKey && o.Credentials == CredentialsSeparate && len(text) == 2*signatureSize,
+			header == commonKey && o.Credentials == CredentialsPrivate && len(text) == 2*signatureSize:
 			r.Private, ended = true, true
 		case header == headersKey && len(text) == 2*signatureSize:
 			ended = true

@@ -91,6 +91,8 @@ func (n *Negotiation) complete(o *Options, name []byte) string {
 	switch {
 	case !IsPrivate(n.name):
 		return string(o.AppendDigest(name, fields))
+	case !IsLocal(n.name): // a peer's ticket lacks the credential
+		return string(appendSeparator(name)) + commonKey + "=" + n.name[commonDigestAt(n.name):]
 	case o.Signer == nil:
 		return n.name
 	}

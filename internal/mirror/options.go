@@ -24,7 +24,10 @@ import (
 // These are the values of Options.Credentials.
 const (
 	CredentialsPass     = "pass"     // a request with a credential passes
-	CredentialsSeparate = "separate" // each credential has entries of its own
+	CredentialsSeparate = "separate" // each credential has entries of its own, on one node
+	// With CredentialsPrivate, a response belongs to the credential that has fetched it, which may be the
+	// node's own. So it is stored even if it is private, and each node may serve it to that credential.
+	CredentialsPrivate = "private"
 )
 
 const (
@@ -38,11 +41,15 @@ const (
 type Options struct {
 	Addresses registry.Strings  `yaml:"address"` // base URLs of the origin's equal servers
 	Headers   map[string]string `yaml:"headers,omitempty"`
+	Token     string            `yaml:"token,omitempty"`
 	TokenFile string            `yaml:"token_file,omitempty"` // read before each request, so that it can be renewed
 	TLS       outbound.TLS      `yaml:"tls,omitempty"`        // towards the origin
 	Hosts     registry.Strings  `yaml:"hosts,omitempty"`      // base URLs to which the origin links or redirects
 
 	PreserveHost bool `yaml:"preserve_host,omitempty"` // the origin gets the client's Host, which is then a hashed header
+	// ContainerRegistry has the node do what a client of the OCI distribution API would: it fetches
+	// tokens and follows redirects to any host, and believes a body that matches its digest.
+	ContainerRegistry bool `yaml:"container_registry,omitempty"`
 
 	Listen      string           `yaml:"listen"`
 	ListenTLS   door.TLS         `yaml:"listen_tls,omitempty"`
@@ -62,6 +69,8 @@ type Options struct {
 	// Provenance is a digest of whom the mirror asks, and as who. Each record has that
 	// of its fetch. WithDefaults computes it, unless a leaf has set its parent's.
 	Provenance string `yaml:"-"`
+	// Earlier has the provenances that the same origin has had with other first addresses.
+	Earlier []string `yaml:"-"`
 	// Guarded is set on a leaf whose parent has [Options.OwnCredential].
 	Guarded bool `yaml:"-"`
 	// Replaced has the canonical names in Headers. WithDefaults computes it, unless a leaf
@@ -76,6 +85,11 @@ type Options struct {
 	Former bool `yaml:"-"`
 	// Signer completes the names of requests with a credential. Only a mirror's port has one.
 	Signer *Signer `yaml:"-"`
+
+	// Auth is the section `auth`, a login.Options, or nil. Only package upstream depends on its libraries.
+	Auth interface{ Identity(of string) string } `yaml:"-"`
+	// StaleWhileRevalidate counts in place of the origin's directive. nil: that counts.
+	StaleWhileRevalidate *time.Duration `yaml:"-"`
 
 	Name    string                                   `yaml:"-"` // of the registry
 	Timeout time.Duration                            `yaml:"-"` // how long the origin may take for the head of a response
@@ -103,9 +117,7 @@ func (o Options) WithDefaults() Options {
 		o.Replaced = canonical(slices.Collect(maps.Keys(o.Headers)))
 	}
 	if o.Provenance == "" {
-		headers := http.Header{}
-		outbound.Authorize(headers, o.Headers, "")
-		o.Provenance = outbound.Identity(o.Address, headers, o.TokenFile != "", o.TLS.Cert != "")
+		o.Provenance = o.provenanceAt(o.Address)
 	}
 	return o
 }
@@ -153,7 +165,22 @@ func (o *Options) OwnCredential() bool {
 			return true
 		}
 	}
-	return o.TokenFile != "" || o.Guarded || o.RequireToken
+	return o.DemandsToken()
+}
+
+// DemandsToken reports whether clients need a token even on a node that has none.
+func (o *Options) DemandsToken() bool {
+	return o.Token != "" || o.TokenFile != "" || o.Auth != nil || o.Guarded || o.RequireToken
+}
+
+// Owns reports whether all who may get the entry of a name are one user to the origin, so that the
+// mirror is that user's private cache (RFC 9111, section 1).
+func (o *Options) Owns(name string) bool {
+	if o.Credentials == CredentialsPrivate && (IsPrivate(name) || o.OwnCredential()) {
+		return true
+	}
+	path := name[:max(strings.IndexAny(name, "?#"), 0)]
+	return !IsPrivate(name) && o.IsOfRegistry("/"+path)
 }
 
 // configured returns the value that the key `headers` gives to a header.
@@ -255,13 +282,22 @@ func (o *Options) checkCredentials() error {
 	_, authorization := o.configured("Authorization")
 	_, cookie := o.configured("Cookie")
 	switch {
-	case o.Credentials != CredentialsPass && o.Credentials != CredentialsSeparate:
+	case !slices.Contains([]string{CredentialsPass, CredentialsSeparate, CredentialsPrivate}, o.Credentials):
 		// The value is not quoted, because the key invites a password.
-		return fmt.Errorf("credentials: %s or %s expected; the node's own credential belongs in token_file or headers", CredentialsPass, CredentialsSeparate)
+		return fmt.Errorf("credentials: %s, %s or %s expected; the node's own credential belongs in token_file or headers",
+			CredentialsPass, CredentialsPrivate, CredentialsSeparate)
 	case o.Credentials == CredentialsSeparate && o.RequireToken:
 		return errors.New("credentials: separate sends each client's Authorization to the origin, and require_token takes it for the node; one of them expected")
-	case o.Credentials == CredentialsSeparate && (o.TokenFile != "" || authorization || cookie):
+	case o.Credentials == CredentialsSeparate && (o.DemandsToken() || authorization || cookie):
 		return errors.New("credentials: separate sends each client's own credential, and token_file or headers would replace it; one of them expected")
+	case o.Token != "" && authorization:
+		return errors.New("headers: Authorization is given beside token; one of them expected")
+	case o.Auth != nil && (o.Token != "" || o.TokenFile != "" || authorization):
+		return errors.New("auth: it sets Authorization, and so do token, token_file or headers; one of them expected")
+	case o.Auth != nil && o.ContainerRegistry:
+		return errors.New("auth: a container registry has a realm of its own; its login in headers or token_file expected")
+	case o.Token != "":
+		return outbound.Token("token", o.Token, o.TokenFile).Check()
 	}
 	return nil
 }
@@ -287,7 +323,7 @@ func (o *Options) checkHeader(key, name string) error {
 	case name == "" || strings.ContainsFunc(literal, func(r rune) bool { return r > 'z' || !isUnreserved(byte(r)) }):
 		return fmt.Errorf("%s: %q: the name of a header expected, like Accept-Language", key, name)
 	case IsCredential(name):
-		why = "is a credential; use `credentials: separate` to keep entries for each"
+		why = "is a credential; use `credentials: private` to keep entries for each"
 	case IsHopByHop(name):
 		why = "concerns one connection, and never reaches the origin"
 	case name == "Host":
@@ -295,9 +331,9 @@ func (o *Options) checkHeader(key, name string) error {
 	case slices.Contains(setByMirror, name):
 		why = "is handled by the mirror itself; leave it out"
 	case outbound.IsSecretName(name) && key == "vary":
-		why = "looks like a secret, and operators see the names of entries; leave it out and use `credentials: separate`, or put the node's own key into headers"
+		why = "looks like a secret, and operators see the names of entries; leave it out and use `credentials: private`, or put the node's own key into headers"
 	case outbound.IsSecretName(name):
-		why = "looks like a secret, and all clients would get the response to it; leave it out and use `credentials: separate`, or put the node's own key into headers"
+		why = "looks like a secret, and all clients would get the response to it; leave it out and use `credentials: private`, or put the node's own key into headers"
 	case configured:
 		why = "is in headers too, which replaces the client's value; one of them expected"
 	case key == "forward" && slices.Contains(o.Vary, name):

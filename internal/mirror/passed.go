@@ -22,6 +22,7 @@ type Passed struct {
 	Client string      // the address for X-Forwarded-For; "": the node itself asks
 	Body   io.Reader   // nil: none; the sender may still read it after it has returned
 	Length int64       // of Body; -1: unknown
+	Reads  bool        // it changes nothing, although its method is neither GET, HEAD nor OPTIONS
 
 	// WebSocket asks the origin to switch to that protocol. The body of a response with status
 	// 101 is then an [io.ReadWriteCloser].

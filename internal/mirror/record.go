@@ -14,12 +14,13 @@ import (
 // its lines. These further keys are no names of headers. All of that is on disk.
 const (
 	statusKey  = ":status"
-	ageKey     = ":age"  // in seconds
-	fromKey    = ":from" // Options.Provenance
-	whyKey     = ":why"  // only of a marker, and beside bodyKey or selectionKey
-	bodyKey    = ":body" // see [WithBody]
-	gzipKey    = ":gzip" // see [MarkAlwaysGzip]
-	tookKey    = ":took" // see [MarkSlow]
+	ageKey     = ":age"   // in seconds
+	fromKey    = ":from"  // Options.Provenance
+	underKey   = ":under" // see [MarkSettings]
+	whyKey     = ":why"   // only of a marker, and beside bodyKey or selectionKey
+	bodyKey    = ":body"  // see [WithBody]
+	gzipKey    = ":gzip"  // see [MarkAlwaysGzip]
+	tookKey    = ":took"  // see [MarkSlow]
 	took304Key = ":took304"
 	awayKey    = ":away" // see [MarkRedirected] and [Moved]
 )
@@ -86,6 +87,12 @@ func Status(rec *registry.Record) int {
 		return status
 	}
 	return 0
+}
+
+// IsConfidential reports whether a record has a response that the origin calls private.
+func IsConfidential(rec *registry.Record) bool {
+	directives, _ := rec.Metadata.Get("Cache-Control")
+	return headers.ParseCacheControl(strings.Split(directives, "\n")).Private
 }
 
 // IsNegative reports whether a record is a marker, or a response without content.

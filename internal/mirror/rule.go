@@ -33,6 +33,7 @@ type Rule struct {
 	SortParameters  bool                     `yaml:"sort_parameters,omitempty" json:",omitempty"`
 	ResponseHeaders map[string]string        `yaml:"response_headers,omitempty" json:",omitempty"` // "" removes one
 	ReplaceLinks    bool                     `yaml:"replace_links,omitempty" json:",omitempty"`    // see [Options.Links]
+	CachePost       bool                     `yaml:"cache_post,omitempty" json:",omitempty"`       // a POST is a read, see [Content]
 }
 
 // TTLOf returns how long a response with a status is fresh, and whether the rule says so.
@@ -50,11 +51,20 @@ func (r *Rule) TTLOf(status int) (time.Duration, bool) {
 var noRule Rule
 
 // Rule returns the first rule that matches a target, or else the zero Rule. Nobody may change it.
-func (o *Options) Rule(target string) *Rule {
-	path, _, _ := strings.Cut(target, "?")
-	path = withoutSpaces(path)
+func (o *Options) Rule(target string) *Rule { return o.RuleOfName(strings.TrimPrefix(target, "/")) }
+
+// RuleOfName is [Options.Rule] for a name, which lacks the first slash of its target.
+func (o *Options) RuleOfName(name string) *Rule {
+	if end := strings.IndexAny(name, "?#"); end >= 0 {
+		name = name[:end]
+	}
+	if IsAbbreviated(name) {
+		name = withoutSpaces("/" + name)[1:]
+	}
 	for i := range o.Rules {
-		if registry.Match(o.Rules[i].Path, path) {
+		glob := o.Rules[i].Path
+		rest, hasSlash := strings.CutPrefix(strings.TrimLeft(glob, "*"), "/") // the slash is that one, or a * stands for it
+		if hasSlash && registry.Match(rest, name) || strings.HasPrefix(glob, "*") && registry.Match(glob, name) {
 			return &o.Rules[i]
 		}
 	}
@@ -97,6 +107,9 @@ func (o *Options) checkRules() error {
 		}
 		if r.Pass && (len(r.StatusTTL) > 0 || r.IgnoreNoCache) {
 			bad("pass: nothing is stored, so status_ttl and ignore_no_cache have no effect; one of them expected")
+		}
+		if r.CachePost && r.Pass {
+			bad("pass: nothing is stored, so cache_post has no effect; for a POST that only reads, invalidate: none expected")
 		}
 		r.checkStatusTTL(bad)
 		r.checkRewrites(bad)

@@ -73,6 +73,12 @@ func CutNamespace(target string) (rest, ns string) {
 	return target, ""
 }
 
+// IsOfRegistry reports whether Options.ContainerRegistry applies to a target.
+func (o *Options) IsOfRegistry(target string) bool {
+	path, _, _ := strings.Cut(target, "?")
+	return o.ContainerRegistry && isOfContainerRegistry(path)
+}
+
 // isOfContainerRegistry reports whether a path is an endpoint of the OCI distribution specification.
 func isOfContainerRegistry(path string) bool {
 	rest, ok := strings.CutPrefix(path, "/v2/")

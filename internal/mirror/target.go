@@ -127,8 +127,11 @@ func AppendEscaped[T string | []byte](dst []byte, text T, keep string) []byte {
 const hidden = "[not shown]"
 
 // Shown returns a name, or a prefix of names, for people and logs. It hides the values of the
-// parameters that are named like secrets.
+// parameters that are named like secrets, and a digest against which one could try passwords.
 func Shown(name string) string {
+	if at := commonDigestAt(name); at >= 0 && at < len(name) {
+		name = name[:at] + hidden
+	}
 	path, rest, asks := strings.Cut(name, "?")
 	if !asks {
 		return name
@@ -148,6 +151,9 @@ func Shown(name string) string {
 // BeforeOpenSecret cuts a prefix of names that ends within a value which [Shown] hides. Whoever
 // could search by such prefixes would find the value letter by letter.
 func BeforeOpenSecret(prefix string) string {
+	if at := commonDigestAt(prefix); at >= 0 {
+		return prefix[:at]
+	}
 	if shown := Shown(prefix); shown == prefix || !strings.HasSuffix(shown, hidden) || strings.Contains(prefix, "#") {
 		return prefix
 	}

@@ -8,6 +8,8 @@ import (
 	"sync"
 
 	"golang.org/x/net/http/httpguts"
+
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
 
 // A Ticket belongs to one request of one client, and travels in the context of its
@@ -122,13 +124,13 @@ func HasTicket(ctx context.Context, name string) bool { return TicketIn(ctx, nam
 // of another node may fetch with any, but then brings its client nothing.
 //
 // Another node can send no more than a client could, and its headers must be those that
-// the name has hashed.
+// the name has hashed. For a name with a credential, see [Options.Proves].
 func (o *Options) TicketOf(ctx context.Context, name string) *Ticket {
 	t := TicketIn(ctx, name)
 	switch {
 	case t == nil || !t.relayed && t.from == o.Provenance:
 		return t
-	case !t.relayed || IsPrivate(name):
+	case !t.relayed || IsLocal(name):
 		return nil
 	case t.former:
 		o = o.formerly()
@@ -145,13 +147,31 @@ func (o *Options) TicketOf(ctx context.Context, name string) *Ticket {
 	return checked
 }
 
-// Relayed returns the headers of the ticket in ctx, for the node that fetches a name in place
-// of this one. It returns "" if there is no such ticket. A credential never leaves its node.
+// Relayed returns the headers of the ticket in ctx for another member, or "" if there is no such
+// ticket. A member never fetches with the credential of another one's client, so it gets none.
 func Relayed(ctx context.Context, name string) string {
 	t := TicketIn(ctx, name)
-	if t == nil || IsPrivate(name) {
+	if t == nil || IsLocal(name) {
 		return ""
 	}
+	if !IsPrivate(name) {
+		return t.text(t.fields)
+	}
+	return t.text(slices.DeleteFunc(slices.Clone(t.fields), func(f Field) bool {
+		return IsCredential(f.Name) || outbound.IsSecretName(f.Name)
+	}))
+}
+
+// RelayedToParent is [Relayed] with the credential, because a leaf's parent makes its fetches.
+func RelayedToParent(ctx context.Context, name string) string {
+	t := TicketIn(ctx, name)
+	if t == nil || IsLocal(name) {
+		return ""
+	}
+	return t.text(t.fields)
+}
+
+func (t *Ticket) text(fields Fields) string {
 	var text []byte
 	if !t.former {
 		text = Field{Value: namingLine}.appendLine(text)
@@ -159,9 +179,14 @@ func Relayed(ctx context.Context, name string) string {
 	if t.Target != "" {
 		text = Field{Value: t.Target}.appendLine(text)
 	}
+	for _, content := range fields.Values(contentField) {
+		text = Field{contentField, content}.appendLine(text)
+	}
 	text = Field{Value: t.from}.appendLine(text)
-	for _, f := range t.fields {
-		text = f.appendLine(text)
+	for _, f := range fields {
+		if f.Name != contentField {
+			text = f.appendLine(text)
+		}
 	}
 	return string(text)
 }
@@ -203,6 +228,8 @@ func parseRelayed(name, text string) *Ticket {
 		switch header, value, _ := strings.Cut(strings.TrimSuffix(line, "\n"), ":"); {
 		case header == "" && value == namingLine:
 			t.former = false
+		case header == "" && strings.HasPrefix(line, contentField+":"):
+			t.fields = append(t.fields, Field{contentField, value[len(contentField):]})
 		case header == "" && CheckTarget(value) == nil:
 			t.Target = value
 		case header == "":

@@ -105,7 +105,8 @@ func Withdrawn(key registry.Key) registry.Selector {
 // The text is as that of [Relayed]. An empty line stands before the harmless headers.
 func (o *Options) Describe(ctx context.Context, name string) string {
 	r, err := o.ParseName(name)
-	if err != nil || r.Private {
+	t := o.TicketOf(ctx, name)
+	if err != nil || r.Private || t.Fields().Values(contentField) != nil { // a question may wait for long
 		return ""
 	}
 	named, harmless := Field{Value: o.Provenance}.appendLine(nil), []byte("\n")
@@ -114,7 +115,7 @@ func (o *Options) Describe(ctx context.Context, name string) string {
 			named = Field{header, value}.appendLine(named)
 		}
 	}
-	if t := o.TicketOf(ctx, name); t != nil {
+	if t != nil {
 		for _, f := range t.fields {
 			switch o.RoleOf(f) {
 			case RoleHashed:

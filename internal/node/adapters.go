@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/internal/config"
-	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/upstream"
 	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/plugins/adapter"
@@ -47,6 +46,8 @@ type parts struct {
 	alone   string                 // of a feed: what follows its name where nodes remember their places; "": all nodes of the cluster share one
 	store   feed.Store             // of a feed: where it writes; nil: it does not
 
+	earlier []string // of a mirror: see mirror.Options.Earlier
+
 	pingFailed func() // see [cache.Cache.PingFailed]; nil: the source is only checked
 	connected  func() // see [cache.Cache.Connected]; nil likewise
 }
@@ -76,8 +77,9 @@ func openAdapter(r *config.Registry, p parts) (Adapter, error) {
 		o := *given
 		o.Name, o.Documents, o.Logger, o.Trace = r.Name, r.Documents, p.log, p.trace
 		return file.New(o)
-	case *mirror.Options:
+	case *config.MirrorOptions:
 		o := *r.Mirror()
+		o.Earlier = p.earlier
 		o.Logger, o.Trace, o.Inject = p.log, p.trace, p.inject
 		return upstream.New(o)
 	case *httpjson.Options:

@@ -78,7 +78,11 @@ func newSample(t *testing.T, typ, list string) sample {
 
 // text returns a configuration with one entry of this type, and more keys in it.
 func (s sample) text(address, more string) string {
-	return fmt.Sprintf("%s: [{name: it, type: %s, %s, %s}]", s.list, s.typ, strings.ReplaceAll(samples[s.typ], "ADDR", address), more)
+	text := fmt.Sprintf("%s: [{name: it, type: %s, %s, %s}]", s.list, s.typ, strings.ReplaceAll(samples[s.typ], "ADDR", address), more)
+	if s.typ == "http" { // a mirror lends its login only to clients with a token
+		text += fmt.Sprintf("\nhttp: {tokens: [{name: a, sha256: %q, scopes: [read]}]}", strings.Repeat("0f", 32))
+	}
+	return text
 }
 
 func (s sample) parse(address, more string) (*config.Config, []string, error) {

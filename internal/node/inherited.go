@@ -28,19 +28,25 @@ type inheritedConfig struct {
 	Keys       []consul.KeyStore     `json:",omitempty"`
 	Nacoses    []nacosface.Place     `json:",omitempty"` // the registries of type nacos
 	Mirrors    []inheritedMirror     `json:",omitempty"`
-	// Handled has the mirrors with handlers on the wire and on disk, where releases without handlers
-	// overlook them. In memory they are among the others.
-	Handled handledMirrors `json:",omitzero"`
+	// Handled and Profiled have some mirrors on the wire and on disk, where the releases that would serve
+	// them wrongly overlook them, see [inheritedMirror.needs]. In memory they are among the others.
+	Handled  newerMirrors `json:",omitzero"`
+	Profiled newerMirrors `json:",omitzero"`
 }
 
-type handledMirrors struct {
+type newerMirrors struct {
 	Registries []cache.Inherited
 	Mirrors    []inheritedMirror
 }
 
-// hasHandlers reports whether a registry is a mirror that needs a handler.
-func (h *inheritedConfig) hasHandlers(name string) bool {
-	return slices.ContainsFunc(h.Mirrors, func(m inheritedMirror) bool { return m.Name == name && len(m.Handlers) > 0 })
+// needs is [inheritedMirror.needs] for any registry. h may be nil.
+func (h *inheritedConfig) needs(name string) int {
+	if h != nil {
+		if i := slices.IndexFunc(h.Mirrors, func(m inheritedMirror) bool { return m.Name == name }); i >= 0 {
+			return h.Mirrors[i].needs()
+		}
+	}
+	return 0
 }
 
 // awaitsCluster reports whether h is that of a new member, which refuses its mirrors.
@@ -48,10 +54,11 @@ func (h *inheritedConfig) awaitsCluster() bool {
 	return slices.ContainsFunc(h.Mirrors, func(m inheritedMirror) bool { return m.unheard })
 }
 
-// setHandledApart changes the lists of h in place.
-func (h *inheritedConfig) setHandledApart() {
-	h.Registries, h.Handled.Registries = split(h.Registries, func(in cache.Inherited) bool { return h.hasHandlers(in.Name) })
-	h.Mirrors, h.Handled.Mirrors = split(h.Mirrors, func(m inheritedMirror) bool { return len(m.Handlers) > 0 })
+// setApart takes the mirrors that need a minor version of the link out of the lists of h, which it changes in place.
+func (h *inheritedConfig) setApart(minor int) (apart newerMirrors) {
+	h.Registries, apart.Registries = split(h.Registries, func(in cache.Inherited) bool { return h.needs(in.Name) == minor })
+	h.Mirrors, apart.Mirrors = split(h.Mirrors, func(m inheritedMirror) bool { return m.needs() == minor })
+	return apart
 }
 
 func split[T any](list []T, isApart func(T) bool) (others, apart []T) {
@@ -72,7 +79,7 @@ func (n *Node) inheritedOf(c *config.Config) *inheritedConfig {
 // newCopiesDown returns what answers the questions of this node's leaves.
 func (n *Node) newCopiesDown() *copies.Parent {
 	p := copies.NewParent(copies.ParentOptions{Cache: n.cache, Stamp: n.leaseDown().Stamp, Heritage: n.exportConfig,
-		Handled: func(name string) bool { h := n.inherited.Load(); return h != nil && h.hasHandlers(name) }})
+		Needs: func(name string) int { return n.inherited.Load().needs(name) }})
 	n.copiesDown.Store(p)
 	n.onClose(p.Close)
 	return p
@@ -116,7 +123,8 @@ func (n *Node) exportConfig(rights *link.Rights) []byte {
 	}
 	h.Nacoses = slices.DeleteFunc(slices.Clone(whole.Nacoses), func(p nacosface.Place) bool { return known[p.Registry] == nil })
 	h.Mirrors = slices.DeleteFunc(slices.Clone(whole.Mirrors), func(m inheritedMirror) bool { return known[m.Name] == nil })
-	h.setHandledApart()
+	h.Handled = h.setApart(link.MinorOfHandlers)
+	h.Profiled = h.setApart(link.MinorOfProfiles)
 	text, _ := json.Marshal(h) // it has only types that can be encoded
 	return text
 }
@@ -126,7 +134,7 @@ func (h *inheritedConfig) registries() (list []cache.Registry) {
 		r := in.Registry()
 		if i := slices.IndexFunc(h.Mirrors, func(m inheritedMirror) bool { return m.Name == in.Name }); i >= 0 {
 			m := &h.Mirrors[i]
-			r.Rules = upstream.Rules{Options: &mirror.Options{Provenance: m.Provenance, Strict: m.Strict, Rules: m.Rules}}
+			r.Rules = upstream.Rules{Options: m.applyTo(mirror.Options{})}
 		}
 		list = append(list, r)
 	}

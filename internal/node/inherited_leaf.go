@@ -67,8 +67,9 @@ func (im *importer) parse(text []byte) (*inheritedConfig, error) {
 	if err := json.Unmarshal(text, h); err != nil {
 		return nil, err
 	}
-	h.Registries, h.Mirrors = append(h.Registries, h.Handled.Registries...), append(h.Mirrors, h.Handled.Mirrors...)
-	h.Handled = handledMirrors{}
+	h.Registries = slices.Concat(h.Registries, h.Handled.Registries, h.Profiled.Registries)
+	h.Mirrors = slices.Concat(h.Mirrors, h.Handled.Mirrors, h.Profiled.Mirrors)
+	h.Handled, h.Profiled = newerMirrors{}, newerMirrors{}
 	for i, in := range h.Registries {
 		if im.cold {
 			h.Registries[i] = in.Cold()

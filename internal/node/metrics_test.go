@@ -89,7 +89,7 @@ func TestTheCertificateOfEveryPortHasAMetric(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ofClients := []string{"oidc.tls", "plugins.download.tls", "registries.m.tls"}
+	ofClients := []string{"oidc.tls", "plugins.download.tls", "registries.m.tls", "registries.m.auth.oauth2.tls"}
 	for _, key := range cfg.Keys() {
 		if section, ok := strings.CutSuffix(key, ".cert"); ok && ports[section] == "" && !slices.Contains(ofClients, section) {
 			t.Errorf("%s has no label in the metric", key)

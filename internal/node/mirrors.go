@@ -28,6 +28,7 @@ type mirrors struct {
 	ports atomic.Pointer[[]*mirrorPort] // in the order of the configuration; changes under mu
 
 	standardSockets bool
+	lineages        lineages
 	results         *server.Results // of all handlers
 
 	mu     sync.Mutex     // lets one change of the ports run at a time, and protects the fields below

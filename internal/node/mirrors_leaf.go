@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/config"
+	"github.com/edgecache/edgecache/internal/fleet/link"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/server"
 	"github.com/edgecache/edgecache/internal/mirror/upstream"
@@ -39,22 +40,50 @@ func (why nowhere) Send(context.Context, mirror.Passed) (*http.Response, error) 
 
 // An inheritedMirror is what a leaf learns of a mirror's options.
 type inheritedMirror struct {
-	Name, Provenance string
-	Guarded          bool `json:",omitempty"`
-	Strict           bool `json:",omitempty"`
-	Vary, Forward    []string
-	Naming           int           `json:",omitempty"` // 0: see [mirror.Options.Former]
-	Replaced         []string      `json:",omitempty"`
-	Hosts            []string      `json:",omitempty"`
-	Links            []mirror.Link `json:",omitempty"`
-	Address          string        `json:",omitempty"`
-	ServerNames      []string      `json:",omitempty"`
-	PreserveHost     bool          `json:",omitempty"`
-	Rules            []mirror.Rule
-	Timeout          time.Duration
-	Handlers         []neededHandler `json:",omitempty"`
+	Name, Provenance  string
+	Guarded           bool `json:",omitempty"`
+	Strict            bool `json:",omitempty"`
+	Vary, Forward     []string
+	Naming            int           `json:",omitempty"` // 0: see [mirror.Options.Former]
+	Replaced          []string      `json:",omitempty"`
+	Hosts             []string      `json:",omitempty"`
+	Links             []mirror.Link `json:",omitempty"`
+	Address           string        `json:",omitempty"`
+	ServerNames       []string      `json:",omitempty"`
+	PreserveHost      bool          `json:",omitempty"`
+	Rules             []mirror.Rule
+	Timeout           time.Duration
+	Handlers          []neededHandler `json:",omitempty"`
+	Earlier           []string        `json:",omitempty"`
+	Private           bool            `json:",omitempty"` // see [mirror.CredentialsPrivate]
+	ContainerRegistry bool            `json:",omitempty"`
 
 	unheard bool // this member is new, so Handlers may lack those of its cluster
+}
+
+// needs returns the oldest [link.Minor] of a leaf that serves the mirror as its members do.
+func (in *inheritedMirror) needs() int {
+	switch {
+	case in.Private, in.ContainerRegistry, slices.ContainsFunc(in.Rules, func(r mirror.Rule) bool { return r.CachePost }):
+		return link.MinorOfProfiles
+	case len(in.Handlers) > 0:
+		return link.MinorOfHandlers
+	}
+	return 0
+}
+
+// applyTo returns a leaf's own options with what it has learned. With `credentials: separate` on the
+// members, it passes each credential, because only one node can make sense of such a name.
+func (in *inheritedMirror) applyTo(o mirror.Options) *mirror.Options {
+	o.Provenance, o.Earlier, o.Guarded, o.Strict, o.Vary, o.Forward = in.Provenance, in.Earlier, in.Guarded, in.Strict, in.Vary, in.Forward
+	o.Replaced, o.Rules, o.Timeout, o.Former = in.Replaced, in.Rules, in.Timeout, in.Naming == 0
+	o.Hosts, o.ParentLinks = in.Hosts, in.Links
+	o.ParentAddress, o.ServerNames = in.Address, slices.Concat(o.ServerNames, in.ServerNames)
+	o.PreserveHost, o.ContainerRegistry = in.PreserveHost, in.ContainerRegistry
+	if in.Private {
+		o.Credentials = mirror.CredentialsPrivate
+	}
+	return &o
 }
 
 func (n *Node) inheritedMirrors(c *config.Config) (list []inheritedMirror) {
@@ -62,8 +91,10 @@ func (n *Node) inheritedMirrors(c *config.Config) (list []inheritedMirror) {
 		if o := c.Registries[i].Mirror(); o != nil {
 			list = append(list, inheritedMirror{Name: o.Name, Provenance: o.Provenance, Guarded: o.OwnCredential(), Strict: o.Strict,
 				Vary: o.Vary, Forward: o.Forward, Replaced: o.Replaced, Hosts: o.Hosts, Links: o.Links(), Rules: o.Rules, Timeout: o.Timeout,
-				Address: o.Address, ServerNames: o.ServerNames, PreserveHost: o.PreserveHost, Naming: 2, Handlers: n.neededBy(o.Name),
-				unheard: isUnheard(n.peerHandlers)})
+				Address: o.Address, ServerNames: o.ServerNames, PreserveHost: o.PreserveHost, Naming: 2,
+				Earlier: n.mirrors.lineages.earlier(o), Private: o.Credentials == mirror.CredentialsPrivate, ContainerRegistry: o.ContainerRegistry,
+				Handlers: n.neededBy(o.Name),
+				unheard:  isUnheard(n.peerHandlers)})
 		}
 	}
 	return list
@@ -83,8 +114,7 @@ func unknownMirror(name string) string {
 	return fmt.Sprintf("this leaf has not learned the mirror %s; its parent must have it, and the leaf's token must be allowed to read all of it", name)
 }
 
-// completed returns a setup with the needed handlers, and on a leaf with all that it has learned. Credentials stay
-// [mirror.CredentialsPass], because they must not travel to the parent.
+// completed returns a setup with the needed handlers, and on a leaf with all that it has learned.
 func (n *Node) completed(s server.Setup) server.Setup {
 	in, known := n.inheritedMirror(s.Options.Name)
 	if in.unheard {
@@ -94,20 +124,16 @@ func (n *Node) completed(s server.Setup) server.Setup {
 		return withNeeds(s, slices.DeleteFunc(slices.Clone(in.Handlers), func(h neededHandler) bool { return !h.byPeers }))
 	}
 	s = withNeeds(s, in.Handlers)
-	o := *s.Options
-	if known {
-		o.Provenance, o.Guarded, o.Strict, o.Vary, o.Forward = in.Provenance, in.Guarded, in.Strict, in.Vary, in.Forward
-		o.Replaced, o.Rules, o.Timeout, o.Former = in.Replaced, in.Rules, in.Timeout, in.Naming == 0
-		o.Hosts, o.ParentLinks = in.Hosts, in.Links
-		o.ParentAddress, o.ServerNames = in.Address, slices.Concat(o.ServerNames, in.ServerNames)
-		o.PreserveHost = in.PreserveHost
-		if origin, ok := s.Upstream.(*upstream.Source); ok {
-			s.Upstream = origin.WithHosts(in.Hosts).WithPreservedHost(in.PreserveHost)
-		}
-	} else { // without the rules, a write would not invalidate all that it changes
-		o.Rules, s.Upstream = []mirror.Rule{{Path: "*", Pass: true}}, nowhere(unknownMirror(o.Name))
+	if !known { // without the rules, a write would not invalidate all that it changes
+		o := *s.Options
+		o.Rules = []mirror.Rule{{Path: "*", Pass: true}}
+		s.Options, s.Upstream = &o, nowhere(unknownMirror(o.Name))
+		return s
 	}
-	s.Options = &o
+	s.Options = in.applyTo(*s.Options)
+	if origin, ok := s.Upstream.(*upstream.Source); ok {
+		s.Upstream = origin.WithInherited(s.Options)
+	}
 	return s
 }
 

@@ -179,6 +179,7 @@ func (n *Node) newBase(cfg *config.Config) (err error) {
 
 // newEngine makes the cache, and the parts that feed it with records and changes.
 func (n *Node) newEngine(cfg *config.Config) error {
+	n.mirrors.lineages.read(n.options.DataDir)
 	var opened sources
 	err := n.startPatiently(cfg, guest.KindAdapter, func(cfg *config.Config) (err error) {
 		opened, err = n.openSources(cfg)
@@ -312,6 +313,7 @@ func (n *Node) Open() error {
 	n.followPeerHandlers()
 	n.followFaults()
 	n.followAddresses()
+	n.mirrors.lineages.advance(n.config, n.log)
 	if err := n.serveMirrors(n.mirrored, func() error { return nil }); err != nil {
 		return err
 	}

@@ -91,6 +91,9 @@ func (n *Node) openSource(cfg *config.Config, r *config.Registry) (source, error
 	if n.options.DataDir != "" {
 		p.dir = filepath.Join(n.options.DataDir, "registries", r.Name)
 	}
+	if o := r.Mirror(); o != nil {
+		p.earlier = n.mirrors.lineages.earlier(o)
+	}
 	settings := r.SettingsDigest() // It comes first, so that the next reload notices a file that changes meanwhile.
 	a, err := openAdapter(r, p)
 	if err != nil {

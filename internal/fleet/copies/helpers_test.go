@@ -29,10 +29,10 @@ const oneWay = 10 * time.Millisecond
 // invalidation by itself.
 type node struct {
 	*cache.Cache
-	t       *testing.T
-	parent  *copies.Parent
-	policy  atomic.Pointer[cache.Policy]
-	handled atomic.Bool // all its registries count as mirrors with handlers
+	t      *testing.T
+	parent *copies.Parent
+	policy atomic.Pointer[cache.Policy]
+	needs  atomic.Int32 // the minor version of the link that all its registries need
 
 	*copies.Leaf               // nil on a member
 	lacksFrom    atomic.Uint64 // the position of the first invalidation that the parent lacks; 0: none
@@ -81,7 +81,7 @@ func (n *node) open(o cache.Options) *node {
 	}
 	n.policy.Store(&o.Policy)
 	n.parent = copies.NewParent(copies.ParentOptions{Cache: n.Cache, Stamp: func(*link.Conn) uint64 { return 0 },
-		Handled: func(string) bool { return n.handled.Load() },
+		Needs: func(string) int { return int(n.needs.Load()) },
 		Heritage: func(r *link.Rights) []byte {
 			text, _ := json.Marshal(heritage{*n.policy.Load(), n.Bequeath(r.Reads)}) // these types always can be
 			return text

@@ -96,10 +96,10 @@ func (c *child) answer(at core.Anchor, questions []question) error {
 	return nil
 }
 
-// withholds reports whether a key is of a mirror that the leaf would serve without its handlers.
+// withholds reports whether a key is of a mirror that the leaf would serve wrongly.
 func (c *child) withholds(key registry.Key) bool {
-	handled := c.parent.opts.Handled
-	return !c.conn.Peer().KnowsHandlers() && handled != nil && handled(key.Registry)
+	needs := c.parent.opts.Needs
+	return needs != nil && int(c.conn.Peer().Minor) < needs(key.Registry)
 }
 
 // withheld is the answer about a registry that a reload has removed, which is how the leaf sees it.

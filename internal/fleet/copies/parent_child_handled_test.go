@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/fleet/link"
 )
 
 func TestOnlyALeafThatKnowsHandlersGetsWhatOneGuards(t *testing.T) {
@@ -17,7 +19,7 @@ func TestOnlyALeafThatKnowsHandlersGetsWhatOneGuards(t *testing.T) {
 		released.says("a", "web")
 		current.says("a", "web")
 
-		parent.handled.Store(true)
+		parent.needs.Store(link.MinorOfHandlers)
 		f.Put("web", instance("guarded"))
 		pass(time.Second)
 		current.says("guarded", "web", onlyCached)

@@ -16,7 +16,13 @@ import (
 const Protocol = "edgecache-leaf/1"
 
 // Minor is the version of [Protocol] that this node speaks. Both ends say theirs in the greeting.
-const Minor = 2
+const Minor = MinorOfProfiles
+
+// A leaf below these versions would serve some mirrors wrongly, and so does not get them.
+const (
+	MinorOfHandlers = 2 // it would leave out their handlers
+	MinorOfProfiles = 3 // it would purge for a POST that reads, and know nothing of private copies or of container registries
+)
 
 // MaxDepth is how many leaves may be in a row below a member. Each uses up a part of
 // the lease.

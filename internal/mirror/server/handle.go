@@ -27,7 +27,7 @@ func (c *conn) handle() {
 func (c *conn) scope() string {
 	switch r := &c.request; {
 	case r.opensWebSocket(): // its messages may change anything
-	case r.reads() || r.method == http.MethodOptions:
+	case r.reads() || r.method == http.MethodOptions || c.queries():
 		return door.Read
 	case r.method == methodPurge:
 		return door.Invalidate
@@ -45,8 +45,12 @@ func (c *conn) answerAdmitted(scope string, err error) {
 		err = c.pass(reasonRequest)
 	case r.reads() && r.signsMoreThanItsURL():
 		err = c.pass(reasonCredentials)
+	case r.reads() && c.setup.ContainerRegistry && r.target == "/v2/":
+		c.answerPing()
 	case r.reads():
 		err = c.readWithinBudget()
+	case scope == door.Read && c.queries():
+		err = c.readWithContent()
 	case scope == door.Read:
 		err = c.pass(reasonRequest)
 	case scope == door.Write:

@@ -63,7 +63,7 @@ func (n *headerNotes) noteValues(o *mirror.Options, fields mirror.Fields) {
 	}
 	defer n.mu.Unlock()
 	for _, f := range fields {
-		if o.RoleOf(f) != mirror.RoleHashed || len(f.Name) > longestNoted {
+		if o.RoleOf(f) != mirror.RoleHashed || f.IsContent() || len(f.Name) > longestNoted {
 			continue
 		}
 		h, value := n.hashedLocked(f.Name), maphash.String(n.seed, f.Value)
@@ -116,6 +116,6 @@ func (n *headerNotes) forgetMended(o *mirror.Options) {
 	n.unkeyed = slices.DeleteFunc(n.unkeyed, func(name string) bool { return roleOf(name) == mirror.RoleVary || roleOf(name) == mirror.RoleHashed })
 	n.hashed = slices.DeleteFunc(n.hashed, func(h hashedHeader) bool { return roleOf(h.name) != mirror.RoleHashed })
 	n.credentials = slices.DeleteFunc(n.credentials, func(name string) bool {
-		return o.Credentials == mirror.CredentialsSeparate || roleOf(name) != mirror.RoleCredential
+		return o.Credentials != mirror.CredentialsPass || roleOf(name) != mirror.RoleCredential
 	})
 }

@@ -3,6 +3,7 @@ package server
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"fmt"
 	"hash/crc32"
 	"io"
@@ -28,6 +29,8 @@ type relinking struct {
 	told string // the proxy's prefix, if the origin gets it too
 
 	kept weak.Pointer[rewrites] // zero: the answer comes from no record
+
+	withheld mirror.Fields // the client's conditions and range, which count only for a response that keeps its bytes
 }
 
 // ofProxies are the headers with which a proxy in front says how clients reach it.
@@ -136,14 +139,45 @@ func (c *conn) askForLinks() error {
 			}
 		}
 	}
-	for _, name := range []string{"Accept-Encoding", "If-Modified-Since", "If-None-Match", "If-Range"} {
-		r.drop(name)
-	}
-	if !asksForItems(r) {
-		r.drop("Range")
-	}
+	r.fields = slices.DeleteFunc(r.fields, func(f mirror.Field) bool {
+		ofBytes := f.Name == "If-Modified-Since" || f.Name == "If-None-Match" || f.Name == "If-Range" || f.Name == "Range" && isOfBytes(f.Value)
+		if ofBytes {
+			c.relinking.withheld = append(c.relinking.withheld, f)
+		}
+		return ofBytes || f.Name == "Accept-Encoding"
+	})
 	r.fields = append(r.fields, asked...)
 	return nil
+}
+
+// keepBytes undoes askForLinks for the body, once the response is known to be no index.
+func (c *conn) keepBytes() {
+	if r := &c.request; c.relinking.mark != "" && r.reads() {
+		r.drop("If-None-Match")
+		r.fields = append(r.fields, c.relinking.withheld...)
+		c.relinking.mark, c.relinking.withheld = "", nil
+	}
+}
+
+// sendRanged passes a request with its withheld range. If that brings a part of an index, it asks for the whole.
+func (c *conn) sendRanged(ctx context.Context, whole mirror.Passed) (*http.Response, error) {
+	withheld := c.relinking.withheld
+	if withheld.Values("Range") == nil {
+		return c.setup.upstream.Send(ctx, whole)
+	}
+	ranged := whole
+	ranged.Header = whole.Header.Clone()
+	for name, lines := range withheld.Header() {
+		if name == "Range" || name == "If-Range" {
+			ranged.Header[name] = lines
+		}
+	}
+	resp, err := c.setup.upstream.Send(ctx, ranged)
+	if err != nil || resp.StatusCode != http.StatusPartialContent || !isIndex(whole.Target, resp.Header) {
+		return resp, err
+	}
+	resp.Body.Close()
+	return c.setup.upstream.Send(ctx, whole)
 }
 
 // relinks reports whether the body of the answer that has begun must go through [conn.relinked].

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/edgecache/edgecache/internal/mirror"
 )
@@ -78,4 +79,22 @@ func TestLinksInTheBodiesOfAnAPILeadToTheMirror(t *testing.T) {
 	if r := n.expect(200, "GET /commits/"+strings.Repeat("0f", 20), "Range: items=0-9"); r.body != `["http://localhost/1", "http://localhost/_hosts/files.example/2", "items=0-9"]` {
 		t.Errorf("a commit: %s", r)
 	}
+}
+
+func TestAFileKeepsItsRangesAndConditionsUnderARuleThatReplacesLinks(t *testing.T) {
+	n := start(t, func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Etag", `"1"`)
+		w.Header().Set("Cache-Control", r.URL.RawQuery)
+		http.ServeContent(w, r, r.URL.Path, time.Time{}, strings.NewReader("see http://"+r.Host+"/a"))
+	}, func(c *config) { c.mirror.Rules = []mirror.Rule{{Path: "*", ReplaceLinks: true}} })
+	for _, query := range []string{"max-age=60", "max-age=60", "no-store", "no-store"} { // a miss, a hit, its own fetch, a pass
+		if r := n.expect(206, "GET /a.txt?"+query, "Range: bytes=1-2"); r.body != "ee" {
+			t.Errorf("a file: %s", r)
+		}
+		if r := n.expect(200, "GET /a.json?"+query, "Range: bytes=1-2"); r.body != "see http://localhost/a" {
+			t.Errorf("an index: %s", r)
+		}
+	}
+	n.expect(304, "GET /a.txt?max-age=60", `If-None-Match: "1"`)
+	n.expect(200, "GET /a.json?max-age=60", `If-None-Match: "1"`)
 }

@@ -4,10 +4,23 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/registry"
 )
+
+// answerPing answers for the root of a container registry's API. The origin's challenge would make
+// clients fetch tokens of their own, and those requests would pass the cache.
+func (c *conn) answerPing() {
+	c.count(traffic.Local)
+	c.begin(http.StatusOK)
+	c.line("Date", time.Now().UTC().Format(http.TimeFormat))
+	c.line("Content-Type", "application/json")
+	c.line("Docker-Distribution-Api-Version", "registry/2.0")
+	c.finish([]byte("{}"))
+}
 
 // completePull stores what other clients of a container registry need to reach a manifest that has
 // just been fetched. Docker and containerd go on by its digest, which skopeo never asks for. Docker
@@ -25,7 +38,7 @@ func (c *conn) completePull(got *found) {
 	if target != c.request.target {
 		c.storeImplied(target, fields, manifest)
 	}
-	if ttl, _ := c.setup.Rule("/v2/").TTLOf(http.StatusOK); ttl == 0 { // a working origin must answer that itself, perhaps with a challenge
+	if ttl, _ := c.setup.Rule("/v2/").TTLOf(http.StatusOK); ttl == 0 && !c.setup.ContainerRegistry { // a working origin must answer that itself, perhaps with a challenge
 		header := http.Header{"Content-Type": {"application/json"}, "Docker-Distribution-Api-Version": {"registry/2.0"}}
 		c.storeImplied("/v2/", slices.DeleteFunc(fields, func(f mirror.Field) bool { return f.Name == "Accept" }), &mirror.Implied{Header: header, Body: []byte("{}")})
 	}

@@ -35,7 +35,7 @@ func (c *conn) nameAs(target string) bool {
 		c.scratch = o.AppendDigest(c.scratch, r.fields)
 	}
 	c.query.Name = asString(c.scratch)
-	fits := c.query.Private || r.size <= maxRelayed
+	fits := mirror.IsLocal(c.query.Name) || r.size <= maxRelayed
 	return fits && registry.CheckName(c.query.Name) == nil
 }
 

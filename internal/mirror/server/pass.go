@@ -1,8 +1,10 @@
 package server
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"io"
 	"maps"
 	"net/http"
 	"strings"
@@ -48,7 +50,7 @@ func (c *conn) beginUpload() error {
 	if r.length > most {
 		return tooLarge(most)
 	}
-	if r.length == 0 {
+	if r.length == 0 || c.upload != nil {
 		return nil
 	}
 	if c.upload = newUpload(c, most); !r.old && r.lists("Expect", "100-continue") {
@@ -65,13 +67,13 @@ func (c *conn) endUpload() {
 }
 
 func (c *conn) forward(ctx context.Context) (*http.Response, error) {
-	c.setup.shared.Pace(ctx, c.guest.ClientIP(), !c.request.reads())
+	c.setup.shared.Pace(ctx, c.guest.ClientIP(), !c.request.reads() && !c.queries())
 	return c.sendToOrigin(ctx, c.passed())
 }
 
 // sendToOrigin also reports the result, unless the client or a second host has caused it.
 func (c *conn) sendToOrigin(ctx context.Context, r mirror.Passed) (*http.Response, error) {
-	resp, err := c.setup.upstream.Send(ctx, r)
+	resp, err := c.sendRanged(ctx, r)
 	if err != nil && errors.Is(ctx.Err(), context.Canceled) {
 		return nil, errors.Join(err, context.Canceled)
 	}
@@ -90,9 +92,12 @@ func (c *conn) sendToOrigin(ctx context.Context, r mirror.Passed) (*http.Respons
 func (c *conn) passed() mirror.Passed {
 	r := &c.request
 	whole := mirror.Passed{Method: strings.Clone(r.method), Target: strings.Clone(r.target), Header: r.fields.Header(),
-		Client: c.guest.ClientIP().String(), Length: r.length, WebSocket: r.opensWebSocket()}
+		Client: c.guest.ClientIP().String(), Length: r.length, WebSocket: r.opensWebSocket(), Reads: c.queries()}
 	if c.upload != nil {
 		whole.Body = c.upload
+	}
+	if c.content != nil {
+		whole.Body = io.MultiReader(bytes.NewReader(c.content), c.upload)
 	}
 	return whole
 }

@@ -40,7 +40,7 @@ func (f *found) discard() {
 	}
 }
 
-// read answers GET and HEAD. For a hit it allocates no memory.
+// read answers from the cache. For a hit it allocates no memory.
 func (c *conn) read() error {
 	for range lookupTries {
 		if err := c.readOnce(); err != errBodyLost {
@@ -59,7 +59,7 @@ func (c *conn) nameRead() (onlyCached bool, pass mirror.Reason) {
 	switch {
 	case rule.Pass:
 		return false, reasonRule
-	case credential != "" && o.Credentials != mirror.CredentialsSeparate:
+	case credential != "" && o.Credentials == mirror.CredentialsPass:
 		c.server.headers.noteCredential(credential)
 		return false, reasonCredentials
 	case asksForItems(r) || directives.noStore && o.Strict: // only the origin can answer these
@@ -276,6 +276,9 @@ func lacksParent(err error) bool {
 // answerOwn answers with a response that was fetched for this client, and that no other may get.
 func (c *conn) answerOwn(resp *http.Response, why mirror.Reason) error {
 	defer resp.Body.Close()
+	if c.relinking.mark != "" && !isIndex(c.request.target, resp.Header) {
+		c.keepBytes()
+	}
 	if !holds(&c.request, headOfOwn(resp)) {
 		return c.pass(reasonRequest)
 	}

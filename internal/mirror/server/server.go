@@ -149,7 +149,7 @@ func (s *Server) Move(to Setup) {
 	if next.handlers == nil {
 		next.handlers = func() []web.Named { return nil }
 	}
-	next.demandsToken = next.TokenFile != "" || next.Guarded || next.RequireToken
+	next.demandsToken = next.DemandsToken()
 	next.patterns, next.uncached = next.Patterns(), to.Uncached
 	if old := s.setup.Load(); old != nil {
 		next.patterns.Inherit(old.patterns)
@@ -169,7 +169,7 @@ func cachingOf(o *mirror.Options) string {
 	for i := range rules {
 		rules[i].StaleIfError = nil // the forecast judges ages anew
 	}
-	return outbound.Identity(o.Credentials, o.Forward, o.Vary, o.MaxBody, rules)
+	return outbound.Identity(o.Credentials, o.Forward, o.Vary, o.MaxBody, o.ContainerRegistry, rules)
 }
 
 // Naming returns the options by which requests get their names now. Nobody may change them.

@@ -5,6 +5,7 @@ import (
 	"compress/gzip"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -32,6 +33,7 @@ type head struct {
 	archive      bool     // gzip seems to be a part of the resource, and not of its transfer
 	ofHandler    bool     // it is a result's, and not a record's
 	whole        bool     // no range is cut from it
+	keepsBytes   bool     // its rule replaces links, but it is no index
 }
 
 var (
@@ -54,8 +56,13 @@ func (s *setup) headOf(rec *registry.Record) *head {
 		h.spillID, h.file = bodies.NewID(), new(hotFile)
 	}
 	h.archive = h.Packed && isArchive(rec.Key.Name, h.Fields)
-	target, _, _ := strings.Cut(rec.Key.Name, "#")
-	h.writeLines(s.Rule("/" + target))
+	rule := s.RuleOfName(rec.Key.Name)
+	if target, _, _ := strings.Cut(rec.Key.Name, "#"); rule.ReplaceLinks {
+		header := h.Header()
+		maps.Copy(header, rule.ReplaceHeaders(header))
+		h.keepsBytes = !isIndex("/"+target, header)
+	}
+	h.writeLines(rule)
 	return rec.Derive(&s.heads, h).(*head)
 }
 
@@ -138,6 +145,9 @@ func (c *conn) answer(a *registry.Answer, exchange http.Header) error {
 
 // answerWith answers with a head, and the body of a record.
 func (c *conn) answerWith(h *head, a *registry.Answer) error {
+	if h.keepsBytes {
+		c.keepBytes()
+	}
 	if c.handsOverWhole(h) {
 		return c.handOverStored(h, a)
 	}

@@ -29,6 +29,8 @@ type fetch struct {
 	options     *mirror.Options
 	name        string
 	request     mirror.Request
+	settings    string           // see [mirror.MarkSettings]
+	content     *mirror.Content  // nil: the request is a GET
 	ticket      *mirror.Ticket   // nil: no client of this node has begun the fetch
 	held        *registry.Record // nil: the cache has no response of this origin
 	heldHead    *mirror.Head
@@ -53,7 +55,18 @@ func (f *fetch) header() http.Header {
 	if own := f.ticket.Fields().Values("Accept"); own != nil && mirror.SameAccept(own, h["Accept"]) {
 		h["Accept"] = []string{strings.Join(own, ", ")} // the origin may go by the client's order
 	}
+	if f.options.IsOfRegistry(f.request.Target) { // a digest is that of the plain bytes
+		h.Set("Accept-Encoding", "identity")
+	}
 	f.plain = h.Get("Accept-Encoding") != "gzip"
+	if f.content != nil { // a condition would make a POST fail
+		for name, value := range map[string]string{"Content-Type": f.content.Type, "Content-Encoding": f.content.Encoding} {
+			if delete(h, name); value != "" {
+				h.Set(name, value)
+			}
+		}
+		return h
+	}
 	if f.held == nil || f.heldHead.Status != http.StatusOK || f.plain && f.heldHead.Packed {
 		return h
 	}
@@ -79,7 +92,7 @@ func (f *fetch) answer(ctx context.Context, resp *http.Response) (*registry.Reco
 			return mirror.Marker(f.name, mirror.ReasonVary), nil
 		}
 	}
-	v := judge(f.options, f.options.Rule(f.request.Target), resp.StatusCode, resp.Header, time.Now())
+	v := judge(f.options, f.name, f.options.Rule(f.request.Target), resp.StatusCode, resp.Header, time.Now())
 	if v.why == "" {
 		v.why = f.unshared(resp.Header)
 	}
@@ -109,15 +122,14 @@ func (f *fetch) answer(ctx context.Context, resp *http.Response) (*registry.Reco
 		f.give(resp)
 		return marker, nil
 	}
-	if f.request.Private {
-		v.windows.StaleWhileRevalidate = 0 // a fetch in the background has no credential
-	}
 	if f.alwaysGzip(resp.Header, got) {
 		mirror.MarkAlwaysGzip(resp.Header)
 	}
 	if redirected {
 		mirror.MarkRedirected(resp.Header)
 	}
+	f.nameDigest(resp, got.document)
+	mirror.MarkSettings(resp.Header, f.settings)
 	mirror.MarkSlow(resp.Header, time.Since(f.began), unchanged)
 	mirror.MarkSelection(resp.Header, f.selection(resp.Header))
 	rec := f.options.NewRecord(f.name, resp.StatusCode, resp.Header, got.document, v.age)

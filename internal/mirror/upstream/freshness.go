@@ -27,7 +27,7 @@ var storedByDefault = []int{200, 203, 204, 300, 301, 308, 404, 405, 410, 414, 50
 func isKept(o *mirror.Options, status int, h http.Header) bool {
 	challenge := status == http.StatusUnauthorized && h["Www-Authenticate"] != nil
 	onward := mirror.IsRedirect(status) && leadsToMirror(h.Get("Location"))
-	return slices.Contains(storedByDefault, status) || onward || challenge && o.Credentials == mirror.CredentialsSeparate
+	return slices.Contains(storedByDefault, status) || onward || challenge && o.Credentials != mirror.CredentialsPass
 }
 
 // leadsToMirror reports whether a redirect may lead to a copy, and has no secret that was made for one client.
@@ -39,8 +39,8 @@ func leadsToMirror(location string) bool {
 // maxGuess bounds a TTL that is guessed from Last-Modified.
 const maxGuess = 24 * time.Hour
 
-// judge reads the headers of a response that has come now.
-func judge(o *mirror.Options, rule *mirror.Rule, status int, h http.Header, now time.Time) verdict {
+// judge reads the headers of a response that has come now for a name.
+func judge(o *mirror.Options, name string, rule *mirror.Rule, status int, h http.Header, now time.Time) verdict {
 	general := headers.ParseCacheControl(h["Cache-Control"])
 	cc, expires := general, h["Expires"]
 	if targeted, ok := headers.ParseCDNCacheControl(h["Cdn-Cache-Control"]); ok {
@@ -53,11 +53,11 @@ func judge(o *mirror.Options, rule *mirror.Rule, status int, h http.Header, now 
 	}
 	life, explicit := lifetimeOf(cc, expires, sent)
 	notUnderstood := cc.MustUnderstand && http.StatusText(status) == ""
-	switch {
-	case cc.Private || hasSession(h, cc, life):
-		return verdict{why: mirror.ReasonPrivate}
+	session := hasSession(h, cc, life)
 	// An origin that lets its own CDN store a private response may rely on that CDN's keys.
-	case !o.Strict && (general.Private || headers.ParseCacheControl(h["Cdn-Cache-Control"]).Private):
+	private := cc.Private || !o.Strict && (general.Private || headers.ParseCacheControl(h["Cdn-Cache-Control"]).Private)
+	switch {
+	case (private || session) && !o.Owns(name):
 		return verdict{why: mirror.ReasonPrivate}
 	case status == http.StatusPartialContent || status > 599 || notUnderstood:
 		return verdict{why: mirror.ReasonStatus}
@@ -75,7 +75,8 @@ func judge(o *mirror.Options, rule *mirror.Rule, status int, h http.Header, now 
 		}
 	}
 	left := life - v.age
-	if cc.NoCache {
+	needsCookie := session && !o.OwnCredential() // a copy lacks it, and is only for an outage
+	if cc.NoCache || needsCookie {
 		left = min(left, 0)
 	}
 	if ruled {
@@ -85,7 +86,12 @@ func judge(o *mirror.Options, rule *mirror.Rule, status int, h http.Header, now 
 	if rule.StaleIfError != nil {
 		v.windows.StaleIfError = *rule.StaleIfError
 	}
-	if ruled && left == 0 || mirror.IsFailure(status) {
+	if o.StaleWhileRevalidate != nil && status < http.StatusBadRequest {
+		v.windows.StaleWhileRevalidate = *o.StaleWhileRevalidate
+	} else if mirror.IsPrivate(name) { // a revoked credential would get its copy, unless the operator allows that
+		v.windows.StaleWhileRevalidate = 0
+	}
+	if (ruled || needsCookie) && left <= 0 || mirror.IsFailure(status) {
 		v.windows.StaleWhileRevalidate = 0
 	}
 	if mirror.IsFailure(status) {
@@ -98,8 +104,7 @@ func judge(o *mirror.Options, rule *mirror.Rule, status int, h http.Header, now 
 // outage. It returns "" for a window that the registry's settings or an earlier rule have set.
 func (s *Source) WindowSources(rec *registry.Record) (fresh, served string) {
 	const origin = "the origin's headers"
-	path, _, _ := strings.Cut(rec.Key.Name, "#")
-	rule := s.options.Rule("/" + path)
+	rule := s.options.RuleOfName(rec.Key.Name)
 	switch ttl, ruled := rule.TTLOf(mirror.Status(rec)); {
 	case !ruled && rec.Wishes.TTL <= 0:
 		fresh = origin + ", which allow no TTL; a rule can set one"

@@ -1,9 +1,9 @@
 package upstream
 
 import (
+	"context"
 	"net/http"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/mirror"
@@ -19,16 +19,16 @@ func (r Rules) WishesOf(rec *registry.Record) registry.Freshness {
 	if head.Status == 0 {
 		return rec.Wishes
 	}
-	path, _, _ := strings.Cut(rec.Key.Name, "#")
-	rule, h := r.Options.Rule("/"+path), head.Header()
+	rule, h := r.Options.RuleOfName(rec.Key.Name), head.Header()
 	h.Set("Age", strconv.Itoa(int(head.Age/time.Second)))
 	came, dated := mirror.ParseDate(h.Get("Date"))
 	if !dated {
 		came = time.Now()
 	}
-	v := judge(r.Options, rule, head.Status, h, came)
-	if v.why != "" && head.Status < http.StatusBadRequest { // only a former rule had it stored, so it has no TTL any more
-		v = judge(r.Options, &mirror.Rule{StaleIfError: rule.StaleIfError}, http.StatusOK, http.Header{}, came)
+	v := judge(r.Options, rec.Key.Name, rule, head.Status, h, came)
+	disowned := v.why == mirror.ReasonPrivate && mirror.IsConfidential(rec)
+	if v.why != "" && head.Status < http.StatusBadRequest && !disowned { // only a former rule had it stored, so it has no TTL any more
+		v = judge(r.Options, rec.Key.Name, &mirror.Rule{StaleIfError: rule.StaleIfError}, http.StatusOK, http.Header{}, came)
 	}
 	v.windows.StaleWhileRevalidate = min(v.windows.StaleWhileRevalidate, rec.Wishes.StaleWhileRevalidate)
 	return v.windows
@@ -38,3 +38,15 @@ func (r Rules) WishesOf(rec *registry.Record) registry.Freshness {
 func (s *Source) WishesOf(rec *registry.Record) registry.Freshness {
 	return Rules{&s.options}.WishesOf(rec)
 }
+
+// Proves is [mirror.Options.Proves], for the cache.
+func (r Rules) Proves(ctx context.Context, name string) bool { return r.Options.Proves(ctx, name) }
+
+// Proves is [Rules.Proves], for the cache.
+func (s *Source) Proves(ctx context.Context, name string) bool { return s.options.Proves(ctx, name) }
+
+// Adopted is [mirror.Options.Adopted], for the cache.
+func (r Rules) Adopted(rec *registry.Record) *registry.Record { return r.Options.Adopted(rec) }
+
+// Adopted is [Rules.Adopted], for the cache.
+func (s *Source) Adopted(rec *registry.Record) *registry.Record { return s.options.Adopted(rec) }

@@ -1,6 +1,7 @@
 package upstream
 
 import (
+	"cmp"
 	"fmt"
 	"hash/crc32"
 	"io"
@@ -10,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"golang.org/x/time/rate"
 
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/netio/headers"
@@ -25,46 +28,77 @@ const (
 type secondHosts struct {
 	mirror.Hosts
 	transport hostsPool // has no client certificate
+	unnamed   *unnamedHosts
 }
 
 func newSecondHosts(o *mirror.Options) (secondHosts, error) {
 	// The authority of a private origin seldom signs for its storage host too.
 	config, err := outbound.TLS{CA: o.TLS.CA, CAMode: o.TLS.CAMode}.Config(outbound.CAAdd)
-	t := outbound.Transport(outbound.TransportOptions{TLS: config})
-	t.DisableCompression, t.ResponseHeaderTimeout = true, o.Timeout
-	return secondHosts{mirror.ParseHosts(o.Hosts), hostsPool{outbound.NewPool(t), o.HostPatterns()}}, err
+	pool := func(admit func(host, address string) error) *outbound.Pool {
+		t := outbound.Transport(outbound.TransportOptions{TLS: config, Admit: admit})
+		t.DisableCompression, t.ResponseHeaderTimeout = true, o.Timeout
+		return outbound.NewPool(t)
+	}
+	named, unnamed := pool(nil), &unnamedHosts{log: o.Logger.With("registry", o.Name), warning: rate.Sometimes{Interval: logRefusalAgain}}
+	unnamed.proxied, unnamed.direct = named, pool(unnamed.admit)
+	return secondHosts{mirror.ParseHosts(o.Hosts), hostsPool{named, o.HostPatterns()}, unnamed}, err
 }
 
-// WithHosts returns a source that has the connections of s, and these second hosts. A leaf learns
-// them after it has opened s.
-func (s *Source) WithHosts(addresses []string) *Source {
+// WithInherited returns a source that has the connections of s, and the keys that a leaf learns after it has opened s.
+func (s *Source) WithInherited(o *mirror.Options) *Source {
 	next := *s
-	next.hosts.Hosts = mirror.ParseHosts(addresses)
+	next.hosts.Hosts = mirror.ParseHosts(o.Hosts)
+	next.options.PreserveHost, next.options.ContainerRegistry = o.PreserveHost, o.ContainerRegistry
 	return &next
 }
 
-// roundTrip sends a request that was made for the origin to the host that its target stands for.
-// For a read it also follows redirects that lead to a second host.
-func (s secondHosts) roundTrip(origin http.RoundTripper, req *http.Request, target string) (resp *http.Response, err error) {
-	if len(s.Hosts) == 0 || req.Method != http.MethodGet && req.Method != http.MethodHead {
-		return origin.RoundTrip(req)
+// follow sends a request that was made for the origin to the host that its target stands for. For a
+// read it also follows the redirects that lead to a second host, and all of a container registry.
+func (s *Source) follow(origin http.RoundTripper, req *http.Request, target string) (resp *http.Response, err error) {
+	anywhere, first := s.options.IsOfRegistry(target), login{s, origin}
+	if len(s.hosts.Hosts) == 0 && !anywhere || req.Method != http.MethodGet && req.Method != http.MethodHead {
+		return first.RoundTrip(req)
 	}
-	if u := s.URL(target); u != nil {
-		resp, err = s.ask(forSecondHost(req, u))
+	if u := s.hosts.URL(target); u != nil {
+		resp, err = s.hosts.ask(forSecondHost(req, u))
 	} else {
-		resp, err = origin.RoundTrip(req)
+		resp, err = first.RoundTrip(req)
 	}
 	for hops := 0; err == nil; hops++ {
 		to, invalid := resp.Location()
-		if invalid != nil || !mirror.IsRedirect(resp.StatusCode) || !s.Have(to) {
+		if invalid != nil || !mirror.IsRedirect(resp.StatusCode) || !anywhere && !s.hosts.Have(to) {
 			break
 		}
 		if discard(resp); hops == mostRedirects {
 			return nil, fmt.Errorf("%w: more than %d redirects", mirror.ErrSecondHost, mostRedirects)
 		}
-		resp, err = s.follow(req, resp.Header, to)
+		ask := s.hosts.ask
+		if anywhere && s.isOrigin(req, to) && resp.Request.URL.Host == s.base.Host {
+			ask = s.askingOrigin(origin, resp.Request)
+		} else if to.Scheme != s.base.Scheme && to.Scheme != "https" && !s.hosts.Have(to) && digestIn(target) == "" {
+			return nil, fmt.Errorf("%w: a redirect leaves TLS, and no digest would show a forged answer", mirror.ErrSecondHost)
+		}
+		resp, err = followRedirect(ask, req, resp.Header, to)
 	}
 	return resp, err
+}
+
+// isOrigin reports whether a URL that the origin has written in its answer to a request is on one of its servers.
+func (s *Source) isOrigin(answered *http.Request, u *url.URL) bool {
+	return s.reads.have(u) || mirror.ParseHosts([]string{s.base.Scheme + "://" + cmp.Or(answered.Host, s.base.Host)}).Have(u)
+}
+
+// askingOrigin returns a function that asks the origin with the credentials of an earlier request.
+func (s *Source) askingOrigin(origin http.RoundTripper, earlier *http.Request) func(*http.Request) (*http.Response, error) {
+	return func(req *http.Request) (*http.Response, error) {
+		req.URL.Scheme, req.URL.Host, req.Host = s.base.Scheme, s.base.Host, earlier.Host
+		for name, lines := range earlier.Header {
+			if name == "Authorization" || slices.Contains(s.options.Replaced, name) {
+				req.Header[name] = lines
+			}
+		}
+		return origin.RoundTrip(req)
+	}
 }
 
 // forAnyHost are the only headers that a second host gets, so that none can be a credential. A date
@@ -79,8 +113,16 @@ func forSecondHost(req *http.Request, u *url.URL) *http.Request {
 	return (&http.Request{Method: req.Method, URL: u, Header: h}).WithContext(req.Context())
 }
 
+// RoundTrip asks a host of Options.Hosts wherever it is, and any other only if its address is allowed.
+func (s secondHosts) RoundTrip(req *http.Request) (*http.Response, error) {
+	if s.Have(req.URL) {
+		return s.transport.RoundTrip(req)
+	}
+	return s.unnamed.RoundTrip(req)
+}
+
 func (s secondHosts) ask(req *http.Request) (*http.Response, error) {
-	resp, err := s.transport.RoundTrip(req)
+	resp, err := s.RoundTrip(req)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s: %w", mirror.ErrSecondHost, req.URL.Host, err)
 	}
@@ -93,8 +135,8 @@ func (s secondHosts) ask(req *http.Request) (*http.Response, error) {
 	return resp, nil
 }
 
-// follow returns the response at the end of a redirect, as one to the first request.
-func (s secondHosts) follow(first *http.Request, redirect http.Header, to *url.URL) (*http.Response, error) {
+// followRedirect returns the response at the end of a redirect, as one to the first request.
+func followRedirect(ask func(*http.Request) (*http.Response, error), first *http.Request, redirect http.Header, to *url.URL) (*http.Response, error) {
 	// The next redirect may lead to another file with an equal ETag. The query has the signature, which always changes.
 	mark := fmt.Sprintf(`@%08x"`, crc32.ChecksumIEEE([]byte(to.Host+to.EscapedPath())))
 	req := forSecondHost(first, to)
@@ -103,7 +145,7 @@ func (s secondHosts) follow(first *http.Request, redirect http.Header, to *url.U
 			req.Header[name][i] = strings.ReplaceAll(line, mark, `"`)
 		}
 	}
-	resp, err := s.ask(req)
+	resp, err := ask(req)
 	if err != nil {
 		return nil, err
 	}
@@ -147,7 +189,7 @@ func describesFile(name string) bool {
 
 // lifeLeft returns how long a response with these headers is fresh, whatever its status is.
 func lifeLeft(h http.Header) time.Duration {
-	return judge(&mirror.Options{}, &mirror.Rule{}, http.StatusOK, h, time.Now()).windows.TTL
+	return judge(&mirror.Options{}, "", &mirror.Rule{}, http.StatusOK, h, time.Now()).windows.TTL
 }
 
 // discard reads a short body to its end, so that its connection is used again.

@@ -106,7 +106,7 @@ func TestAFailureOfASecondHostIsNotTheOrigins(t *testing.T) {
 func TestALeafPassesToTheSecondHostsThatItHasLearned(t *testing.T) {
 	r, storage := newRig(t, nil), newRig(t, nil)
 	storage.answer(200, "", "file")
-	r.Source = r.WithHosts([]string{storage.options.Address})
+	r.Source = r.WithInherited(&mirror.Options{Hosts: []string{storage.options.Address}})
 	host := strings.NewReplacer("http://", "", ":", "_").Replace(storage.options.Address)
 	if _, body := r.send("GET", "/_hosts/"+host+"/a", "", ""); body != "file" || len(r.requests()) > 0 {
 		t.Errorf("%q, and the origin got %d requests", body, len(r.requests()))

@@ -123,7 +123,7 @@ func (l login) RoundTrip(req *http.Request) (*http.Response, error) {
 		}
 	}
 	switch {
-	case !hasLogin && (authorized || len(l.hosts.Hosts) == 0):
+	case !hasLogin && (authorized || len(l.hosts.Hosts) == 0 && !l.options.ContainerRegistry):
 	case (req.Method == http.MethodGet || req.Method == http.MethodHead) && req.Body == nil:
 		return l.read(req)
 	case hasLogin:

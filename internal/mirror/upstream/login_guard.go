@@ -25,12 +25,15 @@ var (
 // mayReachRealm reports whether a client's request may be one for a token of a container registry.
 // Before the first pull nobody knows the realm, so the origin is asked if the request looks like one.
 func (l login) mayReachRealm(req *http.Request) (bool, error) {
-	asked := plainPath(req.URL.Path)
-	switch {
+	asked := req.URL.Path
+	if part := repositoryPath.FindStringSubmatch(asked); part != nil { // a repository may have any name
+		asked = part[1]
+	}
+	switch asked = plainPath(asked); {
 	case asksForToken(req):
 		return true, nil
-	case repositoryPath.MatchString(req.URL.Path):
-		return false, nil
+	case l.options.ContainerRegistry: // no other path needs the login
+		return strings.TrimSuffix(asked, "/_catalog") != plainPath(l.base.Path+"/v2"), nil
 	case l.tokens.realm.Load() == nil && (likeRealm.MatchString(asked) || req.URL.Query().Has("service")):
 		if err := l.learnRealm(req); err != nil {
 			return false, err

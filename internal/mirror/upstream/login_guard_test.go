@@ -14,6 +14,7 @@ func TestNoClientTakesTheNodesLoginToTheRealm(t *testing.T) {
 	}{
 		{"/token", "/token", false},
 		{"/token", "//TOKEN;x/?service=s", false},
+		{"/token", "/token/v2/a/manifests/1", false},
 		{"/jwt/auth", "/jwt/%61uth.json", false},
 		{"/grant", "/grant?service=s", false},
 		{"/grant", "/grant", true},

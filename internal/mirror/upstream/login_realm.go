@@ -2,7 +2,6 @@ package upstream
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -13,6 +12,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"github.com/edgecache/edgecache/origin"
 
 	"golang.org/x/net/http/httpguts"
 	"oras.land/oras-go/v2/registry/remote/auth"
@@ -109,14 +110,18 @@ func (t *realmTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 // hosts from the parent, and its credential may be a token of that parent.
 func (t *realmTransport) send(req *http.Request) (*http.Response, error) {
 	s := t.source
-	switch origin := []string{s.base.Scheme + "://" + cmp.Or(t.challenged.Host, s.base.Host)}; {
-	case t.login == "" && s.hosts.Have(req.URL):
-		return s.hosts.transport.RoundTrip(req)
+	switch anyRealm := t.login == "" && s.options.ContainerRegistry; {
+	case anyRealm && s.isOrigin(t.challenged, req.URL):
+		return s.askOrigin(req.Context(), t.challenged, *req.URL)
+	case anyRealm, t.login == "" && s.hosts.Have(req.URL):
+		return s.hosts.RoundTrip(req)
 	case t.login == "" || !t.token.ofRegistry: // other APIs call any text a realm, also their own URL
-	case s.reads.have(req.URL), mirror.ParseHosts(origin).Have(req.URL):
+	case s.isOrigin(t.challenged, req.URL):
 		return s.askOrigin(req.Context(), t.challenged, *req.URL)
 	case mirror.ParseHosts(s.options.Hosts).Have(req.URL):
 		return s.hosts.transport.RoundTrip(token{authorization: t.login}.on(req))
+	default:
+		s.refusal.realm.Store(new(origin.Of(req.URL) + req.URL.EscapedPath()))
 	}
 	return nil, errUnknownRealm
 }

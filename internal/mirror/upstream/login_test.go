@@ -123,7 +123,7 @@ func TestTheLoginGoesOnlyToTheOriginAndToNamedRealms(t *testing.T) {
 	}
 
 	leaf := newTokenRegistry(t, func(o *mirror.Options) { withLogin(o); o.Hosts = nil })
-	leaf.Source = leaf.WithHosts([]string{leaf.realm.options.Address})
+	leaf.Source = leaf.WithInherited(&mirror.Options{Hosts: []string{leaf.realm.options.Address}})
 	leaf.expect("a", "", 401, 0)
 
 	forClientsThatLogIn := newTokenRegistry(t, anonymous)

@@ -19,8 +19,11 @@ func (s *Source) ask(ctx context.Context, f *fetch) (resp *http.Response, detach
 	if f.ticket != nil && f.ticket.Implied != nil {
 		return impliedResponse(f.ticket.Implied), func() bool { return false }, nil
 	}
+	if c := f.content; c != nil {
+		return s.read(ctx, mirror.Passed{Method: c.Method, Target: target, Header: h, Body: bytes.NewReader(c.Body), Length: int64(len(c.Body)), Reads: true})
+	}
 	if f.holdsManifest() {
-		if resp, detach, err = s.read(ctx, http.MethodHead, target, h.Clone()); err != nil {
+		if resp, detach, err = s.read(ctx, mirror.Passed{Method: http.MethodHead, Target: target, Header: h.Clone()}); err != nil {
 			return nil, nil, err
 		}
 		if resp.StatusCode == http.StatusOK && f.namesHeld(resp.Header) { // not every registry heeds conditions
@@ -33,7 +36,7 @@ func (s *Source) ask(ctx context.Context, f *fetch) (resp *http.Response, detach
 		detach()
 		resp.Body.Close()
 	}
-	return s.read(ctx, http.MethodGet, target, h)
+	return s.read(ctx, mirror.Passed{Method: http.MethodGet, Target: target, Header: h})
 }
 
 func impliedResponse(r *mirror.Implied) *http.Response {

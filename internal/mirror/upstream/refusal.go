@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
@@ -29,14 +30,17 @@ type refusal struct {
 
 	status    atomic.Int32 // of the last refusal
 	forbidden mirror.ForbiddenPaths
+	realm     atomic.Pointer[string] // one that the origin names, and that has not got the login; nil: none
 }
 
 // Refusal returns an error if the origin has refused the node's present credential, and has
 // accepted no request since.
 func (s *Source) Refusal() error {
-	switch {
+	switch realm := s.refusal.realm.Load(); {
 	case !s.refusal.Holds(refusalLasts):
 		return nil
+	case realm != nil:
+		return fault.Mark(fault.Credential, fmt.Errorf("the origin wants a token from %.200s, which gets this node's login only if it is in hosts", *realm))
 	case s.refusal.status.Load() == http.StatusForbidden:
 		return mirror.ErrForbidden
 	}
@@ -71,7 +75,11 @@ func (s *Source) beginRefusal(sent http.Header, status int) {
 	}
 	last := r.logged.Load()
 	if due := last == nil || now.Sub(*last) >= logRefusalAgain; due && r.logged.CompareAndSwap(last, &now) {
-		s.options.Logger.Warn("the origin refuses this node's credential: correct headers or token_file", "registry", s.options.Name, "status", status)
+		remedy := "correct headers or token_file"
+		if realm := r.realm.Load(); realm != nil {
+			remedy = fmt.Sprintf("add its realm %.200s to hosts", *realm)
+		}
+		s.options.Logger.Warn("the origin refuses this node's credential: "+remedy, "registry", s.options.Name, "status", status)
 	}
 }
 

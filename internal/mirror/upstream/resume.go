@@ -27,7 +27,7 @@ func (s *Source) Resume(ctx context.Context, rec *registry.Record, offset int64,
 		return nil, err
 	}
 	head, h := s.options.Head(rec), f.header()
-	if !head.Selected(f.ticket.Fields()) {
+	if !head.Selected(f.ticket.Fields()) || f.content != nil {
 		return nil, errNoResume
 	}
 	if !head.Gzip {
@@ -42,7 +42,7 @@ func (s *Source) Resume(ctx context.Context, rec *registry.Record, offset int64,
 	case before == nil:
 		return nil, errNoResume
 	}
-	resp, detach, err := s.read(ctx, http.MethodGet, f.request.Target, h)
+	resp, detach, err := s.read(ctx, mirror.Passed{Method: http.MethodGet, Target: f.request.Target, Header: h})
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +74,7 @@ func isRest(resp *http.Response, offset, length int64) bool {
 func (f *fetch) mayShare(resp *http.Response) bool {
 	rule := f.options.Rule(f.request.Target)
 	rule.DropSetCookies(resp.Header)
-	return judge(f.options, rule, resp.StatusCode, resp.Header, time.Now()).why == "" && !f.variesFreely(resp.Header)
+	return judge(f.options, f.name, rule, resp.StatusCode, resp.Header, time.Now()).why == "" && !f.variesFreely(resp.Header)
 }
 
 // A continued body leaves out its beginning, which must be the bytes of before.

@@ -50,7 +50,7 @@ func (s *Source) Send(ctx context.Context, r mirror.Passed) (*http.Response, err
 
 // forward turns the headers of a client into those for the origin.
 func (s *Source) forward(r *mirror.Passed) {
-	h, reads := r.Header, r.Method == http.MethodGet || r.Method == http.MethodHead || r.Method == http.MethodOptions
+	h, reads := r.Header, r.Reads || r.Method == http.MethodGet || r.Method == http.MethodHead || r.Method == http.MethodOptions
 	mirror.EndToEnd(h)
 	maps.DeleteFunc(h, func(name string, _ []string) bool {
 		isNodesToken := s.ownCredential && name == "Authorization"
@@ -81,8 +81,11 @@ func (s *Source) roundTrip(ctx context.Context, abort context.CancelFunc, transp
 	if err != nil {
 		return nil, err
 	}
-	if resp, err = s.hosts.roundTrip(login{s, transport}, req, r.Target); err != nil {
+	if resp, err = s.follow(transport, req, r.Target); err != nil {
 		return nil, withoutSecrets(err)
+	}
+	if s.options.IsOfRegistry(r.Target) { // Harbor begins a session for each request, which no client of this API needs
+		delete(resp.Header, "Set-Cookie")
 	}
 	refusesLogin := s.noteRefusal(req, resp) && resp.StatusCode == http.StatusUnauthorized
 	_, switched := resp.Body.(io.ReadWriteCloser)
@@ -129,7 +132,9 @@ func (s *Source) request(ctx context.Context, r mirror.Passed) (*http.Request, e
 	req := &http.Request{Method: r.Method, URL: u, Host: r.Header.Get("Host"), Header: r.Header}
 	req.Close = slices.ContainsFunc(r.Header["Authorization"], logsConnectionIn)
 	if r.Body != nil && r.Length != 0 {
-		req.Body, req.ContentLength = io.NopCloser(r.Body), r.Length
+		if err := s.setBody(req, r); err != nil {
+			return nil, err
+		}
 	}
 	return req.WithContext(outbound.WithDials(ctx)), nil
 }
@@ -138,13 +143,6 @@ func (s *Source) request(ctx context.Context, r mirror.Passed) (*http.Request, e
 func isRoutedByHost(u *url.URL) bool {
 	proxy, _ := http.ProxyFromEnvironment(&http.Request{URL: u}) // the transport reports the error
 	return u.Scheme == "http" && proxy != nil && !strings.HasPrefix(proxy.Scheme, "socks")
-}
-
-// WithPreservedHost is like [Source.WithHosts], for the key `preserve_host`.
-func (s *Source) WithPreservedHost(preserve bool) *Source {
-	next := *s
-	next.options.PreserveHost = preserve
-	return &next
 }
 
 // addConfigured adds the keys `headers` and `token_file`, with the secrets that their files have now.

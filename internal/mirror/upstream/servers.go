@@ -18,6 +18,7 @@ type servers struct {
 	bases      []*url.URL
 	transports []http.RoundTripper // one for each base
 	patience   time.Duration       // the silence after which a read also goes to the next address
+	repeats    bool                // each request is a read, and has GetBody if it has a body
 }
 
 func (s servers) through(patience time.Duration, transport func(base *url.URL) http.RoundTripper) *servers {
@@ -42,7 +43,7 @@ func (s *servers) RoundTrip(req *http.Request) (*http.Response, error) {
 		return s.transports[0].RoundTrip(req)
 	}
 	send := func(ctx context.Context, at int) (*http.Response, error) { return s.send(ctx, req, at) }
-	if reads && req.Body == nil && req.Header["Upgrade"] == nil {
+	if s.repeats || reads && req.Body == nil && req.Header["Upgrade"] == nil {
 		return s.list.Read(req.Context(), 0, s.patience, send)
 	}
 	return s.list.Write(req.Context(), send)
@@ -52,6 +53,9 @@ func (s *servers) send(ctx context.Context, req *http.Request, at int) (*http.Re
 	first, base := s.bases[0], s.bases[at]
 	out := req.WithContext(ctx)
 	out.URL = moved(*req.URL, first, base)
+	if req.GetBody != nil {
+		out.Body, _ = req.GetBody() // it is in memory
+	}
 	outbound.Pace(ctx)
 	resp, err := s.transports[at].RoundTrip(out)
 	if err != nil {

@@ -3,7 +3,6 @@
 package upstream
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +10,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	authentication "github.com/edgecache/edgecache/internal/netio/outbound/login"
 
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/bodies"
@@ -29,8 +30,11 @@ type Source struct {
 	ownCredential         bool
 	token                 *outbound.Renewed
 	reads, passes, writes *servers
+	queries               *servers              // for the fetches of a [mirror.Content]
+	auth                  *authentication.Login // nil: none
 	hosts                 secondHosts
 	identity              string
+	settings              map[*mirror.Rule]string // see [Source.identify]
 	refusal               *refusal
 	tokens                *tokens
 	quotas                *quotas
@@ -48,14 +52,16 @@ func New(o mirror.Options) (*Source, error) {
 		origin.bases = append(origin.bases, base)
 	}
 	config, tlsErr := o.TLS.Config(outbound.CAReplace)
-	token, tokenErr := outbound.Token("token", "", o.TokenFile).Renewed(o.Logger)
+	token, tokenErr := outbound.Token("token", o.Token, o.TokenFile).Renewed(o.Logger)
 	hosts, hostsErr := newSecondHosts(&o)
-	if err := errors.Join(tlsErr, tokenErr, hostsErr); err != nil {
+	auth, authErr := openAuth(&o, origin.bases)
+	if err := errors.Join(tlsErr, tokenErr, hostsErr, authErr); err != nil {
 		return nil, err
 	}
-	s := &Source{options: o, base: origin.bases[0], ownCredential: o.OwnCredential(), token: token, hosts: hosts, refusal: new(refusal), tokens: newTokens(), quotas: newQuotas()}
+	s := &Source{options: o, base: origin.bases[0], ownCredential: o.OwnCredential(), token: token, hosts: hosts, refusal: new(refusal), tokens: newTokens(), quotas: newQuotas(), auth: auth}
 	transport := func() *outbound.Pool {
-		t := outbound.Transport(outbound.TransportOptions{TLS: config})
+		t := outbound.Transport(outbound.TransportOptions{TLS: config, Admit: hosts.unnamed.watchOrigin(origin.bases)})
+		t.Proxy = http.ProxyFromEnvironment
 		t.DisableCompression = true // bodies are stored as they came
 		t.ResponseHeaderTimeout = o.Timeout
 		return outbound.NewPool(t)
@@ -64,26 +70,17 @@ func New(o mirror.Options) (*Source, error) {
 	writes.IdleConnTimeout = writesIdle
 	origin.list.CheckThrough(reads, origin.bases)
 	// A read that passes may be a long poll, so each server gets the whole time.
-	s.passes = origin.through(o.Timeout, func(base *url.URL) http.RoundTripper { return outbound.NewInline(reads, base) })
+	s.passes = origin.through(o.Timeout, func(base *url.URL) http.RoundTripper { return s.authorizing(outbound.NewInline(reads, base)) })
 	s.reads = s.passes.withPatience(o.Timeout / time.Duration(len(origin.bases)))
-	s.writes = origin.through(o.Timeout, func(*url.URL) http.RoundTripper { return writes })
-	maxBody := cmp.Or(o.MaxBody, bodies.Short) // the default of 019b8db8, whose entries and members must still match
-	s.identity = outbound.Identity(o.Provenance, s.Resolved(), token.Last(), o.Vary, o.Forward, o.Credentials, o.Strict, maxBody, o.Rules)
-	if len(o.Hosts) > 0 {
-		s.identity = outbound.Identity(s.identity, o.Hosts)
-	}
-	if o.PreserveHost {
-		s.identity = outbound.Identity(s.identity, "preserve_host")
-	}
+	s.writes = origin.through(o.Timeout, func(*url.URL) http.RoundTripper { return s.authorizing(writes) })
+	s.queries = s.writes.withPatience(s.reads.patience)
+	s.queries.repeats = true
+	s.identify()
 	return s, nil
 }
 
 // Can implements [registry.Source].
 func (s *Source) Can() registry.Capabilities { return registry.Capabilities{Exact: true} }
-
-// Identity identifies all that decides which record a name gets. Records from a source
-// with another identity are stale. See also [mirror.Options.Head].
-func (s *Source) Identity() string { return s.identity }
 
 // MaxBody returns the key `max_body`, which also bounds the bodies that come from other members.
 func (s *Source) MaxBody() int64 { return int64(s.options.MaxBody) }
@@ -100,6 +97,10 @@ func (s *Source) Close() error {
 	s.passes.closeIdleConnections()
 	s.writes.closeIdleConnections()
 	s.hosts.transport.CloseIdleConnections()
+	s.hosts.unnamed.direct.CloseIdleConnections()
+	if s.auth != nil {
+		s.auth.Close()
+	}
 	return nil
 }
 
@@ -143,11 +144,16 @@ func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record)
 func (s *Source) newFetch(ctx context.Context, name string) (f *fetch, err error) {
 	ticket := s.options.TicketOf(ctx, name)
 	f = &fetch{options: ticket.Naming(&s.options), name: name, ticket: ticket, bodies: bodies.In(ctx), began: time.Now()}
+	f.content = ticket.Fields().Content()
 	switch f.request, err = s.options.ParseName(name); {
 	case err != nil:
 		return nil, err
 	case mirror.NeedsTicket(name) && f.ticket == nil:
 		return nil, errors.New("only a request with its headers can fetch this name")
+	case f.request.Private && !mirror.IsLocal(name) && !s.options.Proves(ctx, name):
+		return nil, errors.New("only a request with its credential can fetch this name")
+	case f.content != nil && !s.options.Queries(f.content.Method, f.request.Target):
+		return nil, errors.New("no rule says that this request only reads")
 	case s.options.Rule(f.request.Target).Pass:
 		return nil, errors.New("a rule says that this request passes")
 	case mirror.IsAbbreviated(name) && !strings.HasPrefix("/"+name, mirror.Abbreviated(ticket.Target)+"#"):
@@ -155,15 +161,20 @@ func (s *Source) newFetch(ctx context.Context, name string) (f *fetch, err error
 	case mirror.IsAbbreviated(name):
 		f.request.Target = ticket.Target
 	}
+	f.settings = s.settings[s.options.Rule(f.request.Target)]
 	return f, nil
 }
 
 // read makes a request that ends with ctx until detach is called. The cache ends ctx when its call
 // returns, and the body lives on.
-func (s *Source) read(ctx context.Context, method, target string, h http.Header) (resp *http.Response, detach func() bool, err error) {
+func (s *Source) read(ctx context.Context, r mirror.Passed) (resp *http.Response, detach func() bool, err error) {
 	exchange, abort := context.WithCancel(context.WithoutCancel(ctx))
 	detach = context.AfterFunc(ctx, abort)
-	if resp, err = s.roundTrip(exchange, abort, s.reads, mirror.Passed{Method: method, Target: target, Header: h}); err != nil {
+	through := s.reads
+	if r.Reads {
+		through = s.queries
+	}
+	if resp, err = s.roundTrip(exchange, abort, through, r); err != nil {
 		detach()
 	}
 	return resp, detach, err

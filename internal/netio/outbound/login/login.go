@@ -104,12 +104,12 @@ func (t *transport) CloseIdleConnections() {
 var errRedirect = errors.New("auth: the registry redirects, and credentials follow no redirect; its final URL expected in the configuration")
 
 // RoundTrip implements [http.RoundTripper]. If the registry refuses the credentials, it
-// repeats the request once with new ones. A request with a body must have GetBody.
+// repeats the request once with new ones, unless it has a body without GetBody.
 func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if !origin.Covered(t.to, r.URL) {
 		return t.inner.RoundTrip(r)
 	}
-	if r.Body != nil {
+	if r.Body != nil && !streams(r) {
 		defer r.Body.Close() // each try reads a copy
 	}
 	if r.Response != nil {
@@ -124,7 +124,7 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 		return answer, err
 	}
 	next, err := t.keeper.replace(r.Context(), c)
-	if err == nil && next.same(c) {
+	if streams(r) || err == nil && next.same(c) {
 		return answer, nil
 	}
 	_ = answer.Body.Close()
@@ -134,6 +134,9 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	registry.Pace(r.Context(), 0)
 	return t.send(r, next)
 }
+
+// streams reports whether the body of a request can be read only once.
+func streams(r *http.Request) bool { return r.Body != nil && r.Body != http.NoBody && r.GetBody == nil }
 
 // send makes the request with these credentials. They get neither into r nor into the
 // answer, where the caller could show them.

@@ -18,7 +18,9 @@ func mask(answer *http.Response, secrets [][]byte) {
 			}
 		}
 	}
-	answer.Body = &maskedBody{ReadCloser: answer.Body, secrets: secrets}
+	if answer.StatusCode != http.StatusSwitchingProtocols { // that body is a connection
+		answer.Body = &maskedBody{ReadCloser: answer.Body, secrets: secrets}
+	}
 }
 
 // overwrite reports whether the text had a secret.

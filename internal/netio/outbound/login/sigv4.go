@@ -146,7 +146,7 @@ func (o SigV4) authorize(r *http.Request, c *credential) error {
 	if err != nil {
 		return err
 	}
-	s3 := slices.Contains([]string{"s3", "s3-object-lambda", "s3-outposts"}, o.Service)
+	s3 := o.isS3()
 	if s3 { // it signs the key, encoded once in its own way, whatever the request has
 		r.URL.RawPath = httpbinding.EscapePath(r.URL.Path, false)
 	}
@@ -163,11 +163,21 @@ func (c *credential) keys() aws.Credentials {
 	return aws.Credentials{AccessKeyID: c.id, SecretAccessKey: c.secret, SessionToken: c.token}
 }
 
+func (o SigV4) isS3() bool {
+	return slices.Contains([]string{"s3", "s3-object-lambda", "s3-outposts"}, o.Service)
+}
+
 const unsignedPayload = "UNSIGNED-PAYLOAD"
 
 func (o SigV4) payloadHash(r *http.Request) (string, error) {
 	if o.Service == "vpc-lattice-svcs" { // it refuses signed payloads
 		return unsignedPayload, nil
+	}
+	if streams(r) && o.isS3() {
+		return unsignedPayload, nil
+	}
+	if streams(r) {
+		return "", errors.New("the body is too long to be signed")
 	}
 	hash := sha256.New()
 	if r.GetBody != nil {

@@ -1,0 +1,144 @@
+package config
+
+import (
+	"embed"
+	"fmt"
+	"maps"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/strictyaml"
+)
+
+// A profile is a file with ordinary keys of a mirror, and nothing else knows its name. Its line
+// "# Advised for:" has globs of the paths by which `edgecache status` recognises its clients.
+//
+//go:embed profiles/*.yaml
+var profileFiles embed.FS
+
+// Profiles returns the names of all profiles, sorted.
+func Profiles() (names []string) {
+	files, _ := profileFiles.ReadDir("profiles") // the folder is embedded
+	for _, f := range files {
+		names = append(names, strings.TrimSuffix(f.Name(), ".yaml"))
+	}
+	return names
+}
+
+type profile struct {
+	Registry
+	keys       *strictyaml.Mistakes // says which are set
+	advisedFor []string
+}
+
+var advisedFor = regexp.MustCompile(`(?m)^# Advised for: (.*)$`)
+
+func readProfile(name string) (*profile, error) {
+	if !slices.Contains(Profiles(), name) {
+		return nil, fmt.Errorf("%q: one of %s expected", name, strings.Join(Profiles(), ", "))
+	}
+	text, _ := profileFiles.ReadFile("profiles/" + name + ".yaml") // it is listed
+	text = append(text, "type: http\n"...)
+	p := &profile{keys: strictyaml.NewMistakes(name, text)}
+	strictyaml.Decode(p.keys, text, &p.Registry)
+	if found := advisedFor.FindSubmatch(text); found != nil {
+		p.advisedFor = strings.Fields(string(found[1]))
+	}
+	return p, p.keys.Err()
+}
+
+// applyProfile sets the keys that the operator has left open, and adds the profile's rules to the operator's.
+func (r *Registry) applyProfile(m *strictyaml.Mistakes, at string, o *MirrorOptions) {
+	p, err := readProfile(o.Profile)
+	if err != nil {
+		m.Add(at+".profile", "%s", err)
+		return
+	}
+	fields := r.fields()
+	for i, f := range p.fields() {
+		if p.keys.IsSet(f.Key) && f.Key != "rules" && !m.IsGiven(at+"."+f.Key) {
+			fields[i].Value.Set(f.Value)
+		}
+	}
+	if !m.IsGiven(at + ".forward") { // the operator may have given one of these headers another role
+		taken := slices.Concat(o.Vary, slices.Collect(maps.Keys(o.Headers)))
+		o.Forward = slices.DeleteFunc(o.Forward, func(name string) bool {
+			return slices.ContainsFunc(taken, func(other string) bool { return strings.EqualFold(name, other) })
+		})
+	}
+	own := len(o.Rules)
+	for _, added := range p.Options.(*MirrorOptions).Rules {
+		hidden := false
+		for i := range o.Rules[:own] {
+			first := &o.Rules[i]
+			hidden = hidden || covers(first.Path, added.Path)
+			// Without it, a rule that only sets a TTL would send clients past the mirror.
+			if overlap := covers(first.Path, added.Path) || covers(added.Path, first.Path); overlap && !m.IsSet(fmt.Sprintf("%s.rules[%d].replace_links", at, i)) {
+				first.ReplaceLinks = first.ReplaceLinks || added.ReplaceLinks
+			}
+		}
+		if !hidden {
+			o.Rules = append(o.Rules, added)
+		}
+	}
+}
+
+// profileWarnings name the rules of profiles that a wider rule of the operator has taken the place of.
+func (c *Config) profileWarnings() (warnings []string) {
+	for i := range c.Registries {
+		o, ok := c.Registries[i].Options.(*MirrorOptions)
+		if !ok || o.Profile == "" {
+			continue
+		}
+		p, _ := readProfile(o.Profile) // validation has read it
+		for _, lost := range p.Options.(*MirrorOptions).Rules {
+			at := slices.IndexFunc(o.Rules, func(r mirror.Rule) bool { return covers(r.Path, lost.Path) })
+			if at >= 0 && !covers(lost.Path, o.Rules[at].Path) {
+				warnings = append(warnings, fmt.Sprintf("registry %s: the rule for %s comes first, so that of the profile for %s never counts; "+
+					"narrow it, or set the mirror's own ttl", c.Registries[i].Name, o.Rules[at].Path, lost.Path))
+			}
+		}
+	}
+	return warnings
+}
+
+// AdvisedProfile returns the profile whose clients ask for these paths, or "". A mirror gets no advice if it
+// has a profile, or has set each key that the profile would.
+func (r *Registry) AdvisedProfile(paths []string) (best string) {
+	if o, ok := r.Options.(*MirrorOptions); !ok || o.Profile != "" {
+		return ""
+	}
+	most := len(paths) / 4 // the clients of a profile also ask for paths that any origin may have
+	var chosen *profile
+	for _, name := range Profiles() {
+		p, _ := readProfile(name) // a test reads them all
+		fitting := 0
+		for _, path := range paths {
+			if len(p.advisedFor) > 0 && registry.MatchAny(p.advisedFor, path) {
+				fitting++
+			}
+		}
+		if fitting > most {
+			best, chosen, most = name, p, fitting
+		}
+	}
+	if chosen == nil || !r.lacksKeyOf(chosen) {
+		return ""
+	}
+	return best
+}
+
+func (r *Registry) lacksKeyOf(p *profile) bool {
+	usual := defaultRegistry("http", mirrorType(), "")
+	own, defaults := r.fields(), usual.fields()
+	for i, f := range p.fields() {
+		if p.keys.IsSet(f.Key) && f.Key != "type" && reflect.DeepEqual(own[i].Value.Interface(), defaults[i].Value.Interface()) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,9 @@
+# An HTTP API whose clients log in, or for which the node does.
+
+# A response belongs to the credential that has fetched it, so it is stored even if it is private.
+credentials: private
+# These tell no tenant, so the origin's Vary decides. Any header that the node does not know stays in the cache key.
+forward: [Accept-Charset, Accept-Language, Content-Language, Content-Type, Date, X-Requested-With]
+rules:
+  # Clients follow the URLs in bodies, as that of the next page, and would take their token past the mirror.
+  - {path: "*", replace_links: true}

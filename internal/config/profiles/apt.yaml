@@ -1,0 +1,11 @@
+# A repository of Debian packages.
+# Advised for: */dists/* *.deb
+
+# The packages are public, so clients share a copy although their headers differ, unless Vary names the header.
+forward: ["*"]
+# A build needs last year's lists and files as much as today's.
+stale_if_error: 8760h
+rules:
+  # A package never changes, and neither does a list under its hash. All other lists are as fresh as the origin says.
+  - {path: "*.deb", ttl: 8760h}
+  - {path: "*/by-hash/*", ttl: 8760h}

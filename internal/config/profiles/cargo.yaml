@@ -1,0 +1,13 @@
+# A sparse index of crates.
+# Advised for: *.crate */crates/*/download
+
+# The packages are public, so clients share a copy although their headers differ, unless Vary names the header.
+forward: ["*"]
+# A build needs last year's lists and files as much as today's.
+stale_if_error: 8760h
+rules:
+  # It says by a whole URL where the crates are.
+  - {path: /config.json, replace_links: true}
+  # A published crate never changes.
+  - {path: "*/download", ttl: 8760h}
+  - {path: "*.crate", ttl: 8760h}

@@ -1,0 +1,9 @@
+# A server of plain files, or a public bucket.
+
+# The packages are public, so clients share a copy although their headers differ, unless Vary names the header.
+forward: ["*"]
+# A build needs last year's lists and files as much as today's.
+stale_if_error: 8760h
+rules:
+  # A path with a version never changes. One such as /releases/latest does.
+  - {path: "/releases/v*", ttl: 8760h}

@@ -1,0 +1,11 @@
+# A proxy of Go modules.
+# Advised for: */@v/* */@latest
+
+# The packages are public, so clients share a copy although their headers differ, unless Vary names the header.
+forward: ["*"]
+# A build needs last year's lists and files as much as today's.
+stale_if_error: 8760h
+rules:
+  # A version of a module never changes.
+  - {path: "*.zip", ttl: 8760h}
+  - {path: "*.mod", ttl: 8760h}

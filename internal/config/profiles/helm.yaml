@@ -1,0 +1,12 @@
+# A repository of Helm charts.
+# Advised for: /index.yaml
+
+# The packages are public, so clients share a copy although their headers differ, unless Vary names the header.
+forward: ["*"]
+# A build needs last year's lists and files as much as today's.
+stale_if_error: 8760h
+rules:
+  # It links to the charts by whole URLs.
+  - {path: /index.yaml, replace_links: true}
+  # A version of a chart never changes.
+  - {path: "*.tgz", ttl: 8760h}

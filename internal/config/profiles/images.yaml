@@ -1,0 +1,13 @@
+# A container registry.
+# Advised for: /v2/*/manifests/* /v2/*/blobs/sha256:*
+
+# The node fetches the tokens and follows the redirects, so all clients share its copies.
+container_registry: true
+# Clients share a copy although their headers differ, unless Vary names the header.
+forward: ["*"]
+# A rollback needs last year's image as much as today's.
+stale_if_error: 8760h
+rules:
+  # A digest names its content. A tag can move, so it is revalidated.
+  - {path: "*/blobs/sha256:*", ttl: 8760h}
+  - {path: "*/manifests/sha256:*", ttl: 8760h}

@@ -1,0 +1,13 @@
+# A Maven repository.
+# Advised for: *.pom *.jar *.pom.sha1 *.jar.sha1 */maven-metadata.xml
+
+# The packages are public, so clients share a copy although their headers differ, unless Vary names the header.
+forward: ["*"]
+# A build needs last year's lists and files as much as today's.
+stale_if_error: 8760h
+rules:
+  # A snapshot changes under its name, so this rule keeps the next two from it.
+  - {path: "*-SNAPSHOT*"}
+  # A released version never changes.
+  - {path: "*.jar", ttl: 8760h}
+  - {path: "*.pom", ttl: 8760h}

@@ -1,0 +1,10 @@
+# A hub of models, for huggingface_hub.
+# Advised for: /api/resolve-cache/* */resolve/main/*
+
+# The packages are public, so clients share a copy although their headers differ, unless Vary names the header.
+forward: ["*"]
+# A build needs last year's lists and files as much as today's.
+stale_if_error: 8760h
+rules:
+  # These paths name a commit. A branch such as main can move, so its files are revalidated.
+  - {path: "/api/resolve-cache/*", ttl: 8760h}

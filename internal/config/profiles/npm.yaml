@@ -1,0 +1,12 @@
+# An npm registry.
+# Advised for: */-/*.tgz /@*%2f* /@*%2F*
+
+# The packages are public, so clients share a copy although their headers differ, unless Vary names the header.
+forward: ["*"]
+# A build needs last year's lists and files as much as today's.
+stale_if_error: 8760h
+rules:
+  # A published version never changes.
+  - {path: "*.tgz", ttl: 8760h}
+  # The list of a package's versions links to them by whole URLs.
+  - {path: "*", replace_links: true}

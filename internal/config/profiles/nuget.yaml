@@ -1,0 +1,12 @@
+# A NuGet feed.
+# Advised for: *.nupkg */v3/index.json
+
+# The packages are public, so clients share a copy although their headers differ, unless Vary names the header.
+forward: ["*"]
+# A build needs last year's lists and files as much as today's.
+stale_if_error: 8760h
+rules:
+  # A published version never changes.
+  - {path: "*.nupkg", ttl: 8760h}
+  # The documents link to each other by whole URLs.
+  - {path: "*.json", replace_links: true}

@@ -1,0 +1,14 @@
+# A Python package index, for pip and uv.
+# Advised for: /simple/* *.whl *.whl.metadata
+
+# The packages are public, so clients share a copy although their headers differ, unless Vary names the header.
+forward: ["*"]
+# A build needs last year's lists and files as much as today's.
+stale_if_error: 8760h
+rules:
+  # The index links to its files by whole URLs.
+  - {path: "/simple/*", replace_links: true}
+  # A published file never changes.
+  - {path: "*.whl", ttl: 8760h}
+  - {path: "*.metadata", ttl: 8760h}
+  - {path: "*.tar.gz", ttl: 8760h}

@@ -1,0 +1,98 @@
+package config
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"net/http"
+	"reflect"
+	"strings"
+
+	httpd "github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
+	"github.com/edgecache/edgecache/strictyaml"
+	"github.com/edgecache/edgecache/textfile"
+)
+
+const (
+	// OriginListen is where the mirror of an [Origin] listens by default.
+	OriginListen = "127.0.0.1:7480"
+	// originName is the name of that mirror, and clientsName that of its clients' token.
+	originName, clientsName = "origin", "clients"
+)
+
+// An Origin has the flags that describe a mirror beside the registries of the file. Apart from
+// the last, each sets the mirror's key of the same name, unless it is empty.
+type Origin struct {
+	Address string // "": there is no such mirror
+
+	Listen, TTL, Profile, Credentials, TokenFile string
+	Hosts                                        []string
+	Headers                                      []string // each as in Name: value
+
+	ClientTokenFile string // has the token with which clients read
+}
+
+// addTo adds the mirror, before the environment and --set change its keys.
+func (f Origin) addTo(m *strictyaml.Mistakes, c *Config) {
+	if f.Address == "" {
+		return
+	}
+	r := defaultRegistry("http", mirrorType(), "")
+	r.Name = originName
+	o, at := r.Options.(*MirrorOptions), fmt.Sprintf("registries[%d].", len(c.Registries))
+	set := func(key string, to any, flag, text string) {
+		if text != "" {
+			strictyaml.SetText(m, at+key, reflect.ValueOf(to).Elem(), flag, text)
+		}
+	}
+	set("address", &o.Addresses, "--origin", f.Address)
+	set("listen", &o.Listen, "--listen", cmp.Or(f.Listen, OriginListen))
+	set("ttl", &r.TTL, "--ttl", f.TTL)
+	set("profile", &o.Profile, "--profile", f.Profile)
+	set("credentials", &o.Credentials, "--credentials", f.Credentials)
+	set("token_file", &o.TokenFile, "--origin-token-file", f.TokenFile)
+	set("hosts", &o.Hosts, "--hosts", strings.Join(f.Hosts, ","))
+	if len(f.Headers) > 0 {
+		set("headers", &o.Headers, "--header", "{}")
+	}
+	for _, line := range f.Headers {
+		if err := addHeader(o.Headers, line); err != nil {
+			m.Add("", "--header: %s", err)
+		}
+	}
+	o.RequireToken = f.ClientTokenFile != ""
+	c.Registries = append(c.Registries, r)
+}
+
+// addHeader quotes no value, which may be a secret.
+func addHeader(to map[string]string, line string) error {
+	name, value, found := strings.Cut(line, ":")
+	name = http.CanonicalHeaderKey(strings.TrimSpace(name))
+	_, twice := to[name]
+	switch isSecret := mirror.IsCredential(name) || outbound.IsSecretName(name); {
+	case !found:
+		return errors.New("a name, a colon and a value expected, as in 'X-Api-Key: ${env.API_KEY}'")
+	case twice:
+		return fmt.Errorf("%s is given twice; one value expected", name)
+	case isSecret && !anyReference.MatchString(value):
+		return fmt.Errorf("%s: every user of this machine can read a command line; ${env.NAME} or ${file.PATH} expected in place of the secret, in single quotes", name)
+	}
+	to[name] = strings.TrimSpace(value)
+	return nil
+}
+
+// addToken adds the clients' token to those that the file, the environment and --set have given.
+func (f Origin) addToken(m *strictyaml.Mistakes, c *Config) {
+	if f.ClientTokenFile == "" {
+		return
+	}
+	secret, err := textfile.ReadSecret(f.ClientTokenFile)
+	if err != nil {
+		m.Add("", "--client-token-file: %s", err)
+	}
+	c.HTTP.Tokens = append(c.HTTP.Tokens, httpd.Token{Name: clientsName, SHA256: fmt.Sprintf("%x", sha256.Sum256([]byte(secret))),
+		Scopes: []string{"read"}, Read: []string{originName}})
+}

@@ -1,0 +1,73 @@
+package mirror
+
+import (
+	"maps"
+	"net/http"
+	"slices"
+
+	"github.com/edgecache/edgecache/internal/netio/outbound"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// A record says from which origin it has come, and under which settings. Both outlast a change of the
+// configuration that does not concern it.
+
+// provenanceAt returns the provenance that the mirror would have with a first address.
+func (o *Options) provenanceAt(address string) string {
+	headers := http.Header{}
+	outbound.Authorize(headers, o.Headers, "")
+	provenance := outbound.Identity(address, headers, o.Token != "" || o.TokenFile != "", o.TLS.Cert != "")
+	if o.Auth != nil {
+		return o.Auth.Identity(provenance)
+	}
+	return provenance
+}
+
+// mostFormer bounds the servers that a [Lineage] remembers after they have left.
+const mostFormer = 256
+
+// A Lineage has the provenance of each server that an origin has had. An origin stays the same while each
+// change of its list keeps one server. The zero value is that of a new mirror. Its JSON is on disk.
+type Lineage struct {
+	Present []string `json:"present"`
+	Former  []string `json:"former,omitempty"` // the last to leave comes last
+}
+
+// Then returns the lineage after a change to these options.
+func (l Lineage) Then(o *Options) (next Lineage) {
+	for _, server := range o.Servers() {
+		next.Present = append(next.Present, o.provenanceAt(server))
+	}
+	isPresent := func(provenance string) bool { return slices.Contains(next.Present, provenance) }
+	if slices.ContainsFunc(l.Present, isPresent) {
+		next.Former = slices.DeleteFunc(slices.Concat(l.Former, l.Present), isPresent)
+		next.Former = next.Former[max(len(next.Former)-mostFormer, 0):]
+	}
+	return next
+}
+
+// Earlier returns the value for Options.Earlier.
+func (l Lineage) Earlier() []string { return slices.Concat(l.Present[1:], l.Former) }
+
+// Adopted returns a sealed record with the present provenance, if it has an earlier one of the same origin. So
+// a node without this history can use it too. Any other record is returned as it is.
+func (o *Options) Adopted(rec *registry.Record) *registry.Record {
+	if from, _ := rec.Metadata.Get(fromKey); !slices.Contains(o.Earlier, from) {
+		return rec
+	}
+	meta := maps.Collect(rec.Metadata.All())
+	meta[fromKey] = o.Provenance
+	adopted := rewritten(rec, meta, rec.Document)
+	adopted.Seal(rec.Index)
+	return adopted
+}
+
+// MarkSettings notes in the header for [Options.NewRecord] a digest of the settings that have shaped the response.
+func MarkSettings(header http.Header, digest string) { header[underKey] = []string{digest} }
+
+// MadeUnder reports whether a record is of this origin, and has this digest from [MarkSettings]. It does not allocate.
+func (o *Options) MadeUnder(rec *registry.Record, digest string) bool {
+	from, _ := rec.Metadata.Get(fromKey)
+	under, _ := rec.Metadata.Get(underKey)
+	return from == o.Provenance && under == digest
+}
