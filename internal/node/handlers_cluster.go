@@ -157,6 +157,9 @@ func lackedFacts(members []duty.Member, before []handlerFact) []handlerFact {
 		}
 	}
 	quorums, majority := map[handlerFact]int{}, len(members)/2+1
+	if isUnheard(before) { // it has served nothing yet, so it has no vote against the members that have
+		majority = (len(members)-1)/2 + 1
+	}
 	for _, peer := range peers {
 		for _, f := range peer.facts() {
 			quorums[f] = majority

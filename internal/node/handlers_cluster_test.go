@@ -63,6 +63,14 @@ func TestAMemberNeedsTheHandlersPathsAndOrderOfMostMembers(t *testing.T) {
 	}
 }
 
+func TestANewMemberHasNoVoteAgainstTheHandlersOfTheOthers(t *testing.T) {
+	for members, needs := range map[string]bool{"- h": true, "- h h -": true, "- h -": false, "h -": false, "h h": false} {
+		if got := lackedFacts(membersWith(members), []handlerFact{{}}); len(got) > 0 != needs {
+			t.Errorf("%q: %v", members, got)
+		}
+	}
+}
+
 func TestAMemberNeedsAHandlerUntilItHearsThatNobodyHasIt(t *testing.T) {
 	before := lackedFacts(membersWith("- h h"), nil)
 	for members, needs := range map[string]bool{
