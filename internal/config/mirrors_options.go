@@ -51,7 +51,7 @@ func (r *Registry) completeMirror(m *strictyaml.Mistakes, at string) {
 
 // withTTL gives a TTL to each path for which no rule sets one.
 func withTTL(rules []mirror.Rule, ttl time.Duration) []mirror.Rule {
-	if !slices.ContainsFunc(rules, func(r mirror.Rule) bool { return covers(r.Path, "/*") }) {
+	if firstCovering(rules, "/*") < 0 {
 		rules = append(rules, mirror.Rule{Path: "/*"})
 	}
 	for i := range rules {
@@ -65,4 +65,9 @@ func withTTL(rules []mirror.Rule, ttl time.Duration) []mirror.Rule {
 // covers reports whether the glob of a rule matches all paths that another does.
 func covers(glob, other string) bool {
 	return glob == "/*" || registry.Match(glob, other)
+}
+
+// firstCovering returns the index of the first rule that [covers] a glob, or -1.
+func firstCovering(rules []mirror.Rule, glob string) int {
+	return slices.IndexFunc(rules, func(r mirror.Rule) bool { return covers(r.Path, glob) })
 }

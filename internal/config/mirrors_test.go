@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -121,5 +122,14 @@ func TestTheMirrorsOfALeafAreChecked(t *testing.T) {
 				t.Errorf("the printed configuration does not read back: %v\n%s", err, printed)
 			}
 		}
+	}
+}
+
+func TestAnUnknownKeyOfAMirrorIsOfferedOnlyKeysThatItTakes(t *testing.T) {
+	_, _, err := parseMirror("qqqqqq: 1", "")
+	_, list, _ := strings.Cut(strings.Split(fmt.Sprint(err), "\n")[1], "known here: ")
+	offered := strings.Split(list, ", ")
+	if !slices.Contains(offered, "ttl") || slices.ContainsFunc(offered, func(key string) bool { return notForMirrors[key] != "" }) {
+		t.Error(err)
 	}
 }

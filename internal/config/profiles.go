@@ -70,21 +70,26 @@ func (r *Registry) applyProfile(m *strictyaml.Mistakes, at string, o *MirrorOpti
 			return slices.ContainsFunc(taken, func(other string) bool { return strings.EqualFold(name, other) })
 		})
 	}
-	own := len(o.Rules)
-	for _, added := range p.Options.(*MirrorOptions).Rules {
-		hidden := false
-		for i := range o.Rules[:own] {
-			first := &o.Rules[i]
-			hidden = hidden || covers(first.Path, added.Path)
-			// Without it, a rule that only sets a TTL would send clients past the mirror.
-			if overlap := covers(first.Path, added.Path) || covers(added.Path, first.Path); overlap && !m.IsSet(fmt.Sprintf("%s.rules[%d].replace_links", at, i)) {
-				first.ReplaceLinks = first.ReplaceLinks || added.ReplaceLinks
-			}
-		}
-		if !hidden {
-			o.Rules = append(o.Rules, added)
+	own, added := o.Rules, p.Options.(*MirrorOptions).Rules
+	// Without replace_links, a rule that only sets a TTL would send clients past the mirror.
+	keepLinks := func(i int, replaced mirror.Rule) {
+		if replaced.ReplaceLinks && !m.IsSet(fmt.Sprintf("%s.rules[%d].replace_links", at, i)) {
+			own[i].ReplaceLinks = true
 		}
 	}
+	for i, narrow := range own {
+		if wide := firstCovering(added, narrow.Path); wide >= 0 {
+			keepLinks(i, added[wide])
+		}
+	}
+	added = slices.DeleteFunc(added, func(narrow mirror.Rule) bool {
+		wide := firstCovering(own, narrow.Path)
+		if wide >= 0 {
+			keepLinks(wide, narrow)
+		}
+		return wide >= 0
+	})
+	o.Rules = slices.Concat(own, added)
 }
 
 // profileWarnings name the rules of profiles that a wider rule of the operator has taken the place of.
@@ -96,7 +101,7 @@ func (c *Config) profileWarnings() (warnings []string) {
 		}
 		p, _ := readProfile(o.Profile) // validation has read it
 		for _, lost := range p.Options.(*MirrorOptions).Rules {
-			at := slices.IndexFunc(o.Rules, func(r mirror.Rule) bool { return covers(r.Path, lost.Path) })
+			at := firstCovering(o.Rules, lost.Path)
 			if at >= 0 && !covers(lost.Path, o.Rules[at].Path) {
 				warnings = append(warnings, fmt.Sprintf("registry %s: the rule for %s comes first, so that of the profile for %s never counts; "+
 					"narrow it, or set the mirror's own ttl", c.Registries[i].Name, o.Rules[at].Path, lost.Path))

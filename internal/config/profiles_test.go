@@ -1,0 +1,127 @@
+package config
+
+import (
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/testkit"
+)
+
+func mustParseMirror(t *testing.T, keys string) (*Registry, []string) {
+	t.Helper()
+	cfg, warnings, err := parseMirror(keys, aToken)
+	if err != nil {
+		t.Fatalf("%s: %v", keys, err)
+	}
+	return &cfg.Registries[0], warnings
+}
+
+func TestEachProfileIsValidAndPrintsAsItTakesEffect(t *testing.T) {
+	for _, name := range Profiles() {
+		for _, more := range []string{"", ", ttl: 1m", ", token: s3cret, vary: [accept-language], headers: {Date: now}"} {
+			cfg, warnings, err := parseMirror("profile: "+name+more, aToken)
+			if err != nil || len(warnings) > 0 {
+				t.Fatalf("%s%s: %v, %q", name, more, err, warnings)
+			}
+			text, _ := cfg.Effective()
+			again, warnings, err := Source{File: "printed.yaml"}.Parse([]byte(text))
+			if err != nil || len(warnings) > 0 || !reflect.DeepEqual(again.Registries[0].Mirror().Rules, cfg.Registries[0].Mirror().Rules) {
+				t.Errorf("%s%s is another configuration when it is printed: %v, %q", name, more, err, warnings)
+			}
+		}
+	}
+}
+
+func TestTheManualHasACommandForEachProfile(t *testing.T) {
+	var named []string
+	for _, row := range testkit.ManualRows(t, "connect/profiles.md", "| job | command |") {
+		_, rest, _ := strings.Cut(testkit.CodeSpans(row[1])[0], "--profile ")
+		named = append(named, strings.Fields(rest)[0])
+	}
+	testkit.SameWords(t, "the profile", Profiles(), slices.Compact(named))
+}
+
+func TestAProfileIsOnlyItsKeys(t *testing.T) {
+	profiled, _ := mustParseMirror(t, "profile: apt")
+	written, _ := mustParseMirror(t, `forward: ["*"], stale_if_error: 8760h, rules: [{path: "*.deb", ttl: 8760h}, {path: "*/by-hash/*", ttl: 8760h}]`)
+	if profiled.Shape() != written.Shape() || !reflect.DeepEqual(profiled.CacheOptions(), written.CacheOptions()) {
+		t.Errorf("the profile has %+v", profiled.Mirror())
+	}
+	short, _ := mustParseMirror(t, "ttl: 1m")
+	if written, _ = mustParseMirror(t, `rules: [{path: "/*", ttl: 1m}]`); short.Shape() != written.Shape() {
+		t.Errorf("the key ttl has %+v", short.Mirror())
+	}
+}
+
+// Whoever could read the field could ask for a name.
+func TestNoOtherCodeAsksForTheNameOfAProfile(t *testing.T) {
+	root, asks := testkit.InRepository(t), regexp.MustCompile(`MirrorOptions\)\.Profile|\.Profile *[!=]= *"[^"]|switch \w+\.Profile`)
+	for _, folder := range []string{"cache", "cmd", "http", "internal"} {
+		err := filepath.WalkDir(filepath.Join(root, folder), func(path string, _ fs.DirEntry, err error) error {
+			if !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
+				return err
+			}
+			text, err := os.ReadFile(path)
+			if found := asks.Find(text); found != nil {
+				t.Errorf("%s has %s", path, found)
+			}
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, has := reflect.TypeFor[mirror.Options]().FieldByName("Profile"); has {
+		t.Error("the name of a profile reaches the mirror")
+	}
+}
+
+func TestTheOperatorsKeysAndRulesComeFirst(t *testing.T) {
+	r, warnings := mustParseMirror(t, `profile: pip, forward: [], stale_if_error: 1h, ttl: 1m, rules: [{path: "/simple/acme-*", ttl: 10s}, {path: "*.whl"}, `+
+		`{path: "/simple/raw/*", pass: true, replace_links: false}]`)
+	o := r.Mirror()
+	if len(o.Forward) > 0 || *r.StaleIfError != time.Hour || len(warnings) > 0 {
+		t.Errorf("forward %v, stale_if_error %s, warnings %q", o.Forward, r.StaleIfError, warnings)
+	}
+	for target, want := range map[string]string{
+		"/simple/acme-a/": "10s true", "/simple/b/": "1m0s true", "/simple/raw/a": "<nil> false", "/a.whl": "1m0s false", "/a.tar.gz": "8760h0m0s false", "/other": "1m0s false",
+	} {
+		if rule := o.Rule(target); fmt.Sprint(rule.TTL, rule.ReplaceLinks) != want {
+			t.Errorf("%s: %v %v, want %s", target, rule.TTL, rule.ReplaceLinks, want)
+		}
+	}
+	if _, warnings := mustParseMirror(t, `profile: git, rules: [{path: "/*", ttl: 1m}]`); len(warnings) != 1 || !strings.Contains(warnings[0], "*/git-upload-pack never counts") {
+		t.Errorf("a rule that hides the profile's: %q", warnings)
+	}
+}
+
+func TestAProfileIsAdvisedByItsPathsUntilItsKeysAreSet(t *testing.T) {
+	pull := []string{"/v2/", "/v2/a/manifests/1", "/v2/a/blobs/sha256:0f"}
+	const recipe = `forward: ["*"], stale_if_error: 8760h, rules: [{path: "*.x", ttl: 1h}]`
+	for _, row := range []struct {
+		keys  string
+		paths []string
+		want  string
+	}{
+		{"strict: false", pull, "images"},
+		{recipe, pull, "images"},
+		{"profile: api", pull, ""},
+		{"strict: false", []string{"/simple/a/", "/simple/b/"}, "pip"},
+		{recipe, []string{"/simple/a/"}, ""},
+		{"strict: false", []string{"/a", "/b", "/c", "/d", "/e.jar"}, ""},
+		{"strict: false", nil, ""},
+	} {
+		if r, _ := mustParseMirror(t, row.keys); r.AdvisedProfile(row.paths) != row.want {
+			t.Errorf("%s, %q: %q, want %q", row.keys, row.paths, r.AdvisedProfile(row.paths), row.want)
+		}
+	}
+}
