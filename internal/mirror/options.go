@@ -25,9 +25,7 @@ import (
 const (
 	CredentialsPass     = "pass"     // a request with a credential passes
 	CredentialsSeparate = "separate" // each credential has entries of its own, on one node
-	// With CredentialsPrivate, a response belongs to the credential that has fetched it, which may be the
-	// node's own. So it is stored even if it is private, and each node may serve it to that credential.
-	CredentialsPrivate = "private"
+	CredentialsPrivate  = "private"  // each has entries of its own, which any node serves to it; it implies Options.StorePrivate
 )
 
 const (
@@ -58,6 +56,7 @@ type Options struct {
 	Vary         registry.Strings `yaml:"vary"`              // request headers whose values the name shows
 	Forward      registry.Strings `yaml:"forward,omitempty"` // globs of those that are harmless, and so are no part of the name
 	Credentials  string           `yaml:"credentials"`
+	StorePrivate bool             `yaml:"store_private,omitempty"` // a private response belongs to the credential that has fetched it
 	RequireToken bool             `yaml:"require_token,omitempty"` // clients need one of the node's tokens
 	Strict       bool             `yaml:"strict,omitempty"`        // follow RFC 9111 also during an outage
 	MaxBody      registry.Size    `yaml:"max_body,omitempty"`      // larger responses are not stored; 0: the disk sets the limit
@@ -110,6 +109,7 @@ func (o Options) WithDefaults() Options {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	o.Timeout = cmp.Or(o.Timeout, defaultTimeout)
 	o.Credentials = cmp.Or(o.Credentials, CredentialsPass)
+	o.StorePrivate = o.StorePrivate || o.Credentials == CredentialsPrivate
 	o.MaxUpload = cmp.Or(o.MaxUpload, defaultMaxUpload)
 	o.Address = o.Servers()[0]
 	o.Vary, o.Forward = canonical(o.Vary), canonical(o.Forward)
@@ -176,7 +176,7 @@ func (o *Options) DemandsToken() bool {
 // Owns reports whether all who may get the entry of a name are one user to the origin, so that the
 // mirror is that user's private cache (RFC 9111, section 1).
 func (o *Options) Owns(name string) bool {
-	if o.Credentials == CredentialsPrivate && (IsPrivate(name) || o.OwnCredential()) {
+	if o.StorePrivate && (IsPrivate(name) || o.OwnCredential()) {
 		return true
 	}
 	path := name[:max(strings.IndexAny(name, "?#"), 0)]

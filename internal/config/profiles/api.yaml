@@ -1,7 +1,10 @@
 # An HTTP API whose clients log in, or for which the node does.
 
-# A response belongs to the credential that has fetched it, so it is stored even if it is private.
+# Each credential has its own copies, on all nodes.
 credentials: private
+# A response belongs to the credential that has fetched it, so it is stored even if it is private. That
+# still holds if you choose another value of credentials.
+store_private: true
 # These tell no tenant, so the origin's Vary decides. Any header that the node does not know stays in the cache key.
 forward: [Accept-Charset, Accept-Language, Content-Language, Content-Type, Date, X-Requested-With]
 rules:

@@ -25,11 +25,15 @@ func TestAPrivateResponseIsStoredOnlyForTheCredentialThatHasFetchedIt(t *testing
 		{mirror.CredentialsPrivate, "Cache-Control: max-age=60|Set-Cookie: session=1", false, true, false, true},
 		{mirror.CredentialsPrivate, "Cache-Control: private, max-age=60", false, false, false, false},
 		{mirror.CredentialsPrivate, "Cache-Control: private, no-store", false, true, false, false},
+		{"separate, store_private", "Cache-Control: private, max-age=60", false, true, true, true},
+		{"pass, store_private", "Cache-Control: private, max-age=60", true, true, true, true},
+		{"pass, store_private", "Cache-Control: private, max-age=60", false, true, false, false},
 		{mirror.CredentialsSeparate, "Cache-Control: private, max-age=60", false, true, false, false},
 		{mirror.CredentialsPass, "Cache-Control: private, max-age=60", true, true, false, false},
 	} {
 		n := start(t, answers("mine", strings.Split(row.header, "|")...), func(c *config) {
-			if c.mirror.Credentials = row.credentials; row.nodeLogsIn {
+			c.mirror.Credentials, c.mirror.StorePrivate = strings.CutSuffix(row.credentials, ", store_private")
+			if row.nodeLogsIn {
 				c.mirror.Token, c.http.Tokens = "of-the-node", []httpd.Token{token("ann", "read")}
 			}
 		})

@@ -2,6 +2,7 @@ package upstream
 
 import (
 	"cmp"
+	"fmt"
 
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/bodies"
@@ -28,7 +29,7 @@ func (s *Source) identify() {
 		add(o.PreserveHost, "preserve_host")
 		add(o.ContainerRegistry, "container_registry")
 		add(o.StaleWhileRevalidate != nil, o.StaleWhileRevalidate)
-		add(o.Credentials == mirror.CredentialsPrivate && s.ownCredential, "shares private responses") // require_token may decide that
+		add(o.StorePrivate, fmt.Sprint("store_private, for all clients: ", s.ownCredential)) // require_token may decide that
 		return id
 	}
 	s.identity, s.settings = digest(o.Provenance, o.Rules), map[*mirror.Rule]string{}
