@@ -39,8 +39,9 @@ type entry struct {
 	heardLast  atomic.Int64   // up to when it was confirmed when memory replaced it; 0: memory has not
 	markedUpTo atomicPosition // mark considers the wide generations up to here
 	used       atomic.Int64   // cache time of the last lookup
-	hits       atomic.Uint64
-	due        atomic.Int64 // when the refresher visits the entry; 0: never
+	hits       atomic.Uint64  // lookups that it has answered without a fetch
+	misses     atomic.Uint32  // its other uses
+	due        atomic.Int64   // when the refresher visits the entry; 0: never
 
 	compared atomic.Pointer[comparison] // only of a response in an outage
 }
@@ -158,9 +159,27 @@ func (e *entry) endBackoff(m registry.Mode) {
 	}
 }
 
-// touch counts a lookup that the entry answered.
-func (e *entry) touch(now time.Duration) {
+// countHit counts a lookup that the entry has answered without a fetch.
+func (e *entry) countHit(now time.Duration) {
 	e.hits.Add(1)
+	e.touch(now)
+}
+
+// countMiss counts any other use of the entry.
+func (e *entry) countMiss(now time.Duration) {
+	e.misses.Add(1)
+	e.touch(now)
+}
+
+// clientHits leaves out the lookups that have found a marker, since their requests went to the origin.
+func (e *entry) clientHits() uint64 {
+	if isMarker(e.rec) {
+		return 0
+	}
+	return e.hits.Load()
+}
+
+func (e *entry) touch(now time.Duration) {
 	// One store a millisecond is enough to know what is in use, and keeps the
 	// cache line of a hot entry shared.
 	if last := e.used.Load(); int64(now)-last > int64(time.Millisecond) {
@@ -183,7 +202,8 @@ func (e *entry) clone() *entry {
 // takeUse copies the counters of use from the entry that e replaces.
 func (e *entry) takeUse(old *entry) {
 	e.used.Store(old.used.Load())
-	e.hits.Store(old.hits.Load())
+	e.hits.Store(old.clientHits())
+	e.misses.Store(old.misses.Load())
 	e.due.Store(old.due.Load())
 }
 

@@ -20,7 +20,7 @@ func (c *core) row(u *upstream, e *entry, now time.Duration) (registry.EntryRow,
 		v = v.Unsynced()
 	}
 	row := registry.EntryRow{Name: e.key.Name, Registry: e.key.Registry, State: "fresh", Tier: "memory",
-		AgeMS: v.Age.Milliseconds(), TTLMS: v.TTL.Milliseconds(), Index: e.index, Bytes: int(e.size), Hits: e.hits.Load()}
+		AgeMS: v.Age.Milliseconds(), TTLMS: v.TTL.Milliseconds(), Index: e.index, Bytes: int(e.size), Hits: e.clientHits()}
 	switch {
 	case e.negative():
 		row.State = "negative"

@@ -137,3 +137,37 @@ func TestAWalkIsStableWhileEntriesComeAndGo(t *testing.T) {
 		})
 	}
 }
+
+func TestAnEntryCountsOnlyTheHitsThatSparedTheSource(t *testing.T) {
+	for name, row := range map[string]struct {
+		ttl  time.Duration
+		body string
+		want uint64
+	}{
+		"fresh":       {time.Hour, "one", 4},
+		"revalidated": {0, "one", 0},
+		"passed":      {time.Hour, "", 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			o := newOrigin(row.ttl)
+			o.has(row.body)
+			c := open(t, nil, mirrorOf(o))
+			for range 5 {
+				time.Sleep(time.Second)
+				response(t.Context(), c, request(page))
+			}
+			if rows, _ := c.Entries(registry.EntriesQuery{Limit: 1}); rows[0].Hits != row.want {
+				t.Errorf("%s: %d hits, want %d", name, rows[0].Hits, row.want)
+			}
+		})
+	}
+	synctest.Test(t, func(t *testing.T) {
+		c := open(t, nil, unwatched("r", tagged()))
+		for range 3 {
+			c.Lookup(t.Context(), query("web"))
+		}
+		if rows, _ := c.Entries(registry.EntriesQuery{Limit: 1}); rows[0].Hits != 2 {
+			t.Errorf("a record has %d hits after a miss and two hits", rows[0].Hits)
+		}
+	})
+}

@@ -93,7 +93,7 @@ func (c *Cache) lookupOne(ctx context.Context, u *upstream, q *registry.Query, n
 		}
 	}
 	if v.State == freshness.Fresh && v.Within(q.MaxAge) {
-		e.touch(now)
+		e.countHit(now)
 		f.serve(e, v)
 		f.hit = true
 		if f.ttl < u.ahead(e.windows.Fresh) && e.rec != nil {

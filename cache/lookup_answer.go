@@ -154,7 +154,7 @@ func (f *found) sentinel() error {
 
 // serveStale answers from an entry without the registry's confirmation.
 func (f *found) serveStale(e *entry, v freshness.Verdict, now time.Duration, d registry.Details) {
-	e.touch(now)
+	e.countHit(now)
 	f.serve(e, v)
 	f.hit, f.stale = true, true
 	f.details |= d

@@ -137,7 +137,7 @@ func (l *httpLookup) young() bool { return l.verdict.Within(l.q.MaxAge) }
 
 func (l *httpLookup) serveHeld(now time.Duration, d registry.Details, f *found) {
 	if comesAgain := l.q.Tentative && l.verdict.State != freshness.Fresh; !comesAgain {
-		l.held.touch(now)
+		l.held.countHit(now)
 	}
 	f.serve(l.held, l.verdict)
 	f.hit, f.details = true, f.details|d
@@ -256,7 +256,7 @@ func (l *httpLookup) serveFetched(out outcome, joined bool, f *found) bool {
 		f.fail(&registry.UpstreamError{Registry: l.u.Name, Err: errOverkept}, 0)
 		return true
 	}
-	e.touch(now)
+	e.countMiss(now)
 	f.serve(e, v)
 	f.stored, f.fwdStatus = out.stored, out.fwdStatus
 	if out.firsthand && out.outrun {

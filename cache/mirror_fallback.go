@@ -84,7 +84,7 @@ func (l *httpLookup) serveFirst(ctx context.Context, ranked []variant, d registr
 		if v.entry == nil {
 			d |= registry.DetailPeer
 		}
-		e.touch(now)
+		e.countHit(now)
 		f.serve(e, verdict)
 		f.hit, f.details = true, f.details|d
 		f.stale = f.stale || e.key.Name != l.q.Name
@@ -138,7 +138,7 @@ func (l *httpLookup) serveFreshVariant(ctx context.Context, f *found) bool {
 	if v.State != freshness.Fresh || !v.Within(l.q.MaxAge) || otherCoding {
 		return false
 	}
-	e.touch(now)
+	e.countHit(now)
 	f.serve(e, v)
 	f.hit = true
 	return true

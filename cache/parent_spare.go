@@ -76,7 +76,7 @@ func (p *parent) prepareRun(ctx context.Context, u *upstream, q ask.Question, pa
 				continue
 			}
 			if u.heir == nil { // a client of the leaf reads it
-				e.touch(p.now())
+				e.countMiss(p.now())
 			}
 			a := p.answerLeaf(u, ask.Question{Key: e.key}, &found{class: classFound})
 			stale := a.Stale || a.Confirmed+a.Fresh <= p.now()

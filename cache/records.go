@@ -193,7 +193,7 @@ func (m *recordMode) answerFromFetch(u *upstream, out outcome, f *found) bool {
 		return false
 	}
 	if !f.atRest {
-		e.touch(now)
+		e.countMiss(now)
 	}
 	f.serve(e, v)
 	f.stored, f.fwdStatus = out.stored, out.fwdStatus
@@ -214,7 +214,7 @@ func (m *recordMode) answerFromDisk(ctx context.Context, u *upstream, q *registr
 	young := v.Within(q.MaxAge)
 	switch {
 	case v.State == freshness.Fresh && young:
-		e.touch(now)
+		e.countHit(now)
 		f.serve(e, v)
 		f.hit = true
 	case v.Servable() && young:

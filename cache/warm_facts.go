@@ -11,7 +11,7 @@ import (
 
 func (c *core) useOf(u *upstream, e *entry, now time.Duration) upkeep.Use {
 	return upkeep.Use{Ago: now - time.Duration(e.used.Load()), Followed: c.subs.Follows(e.key),
-		Regular: u.heir == nil && e.hits.Load() > 1 && u.spares(e.key.Name)}
+		Regular: u.heir == nil && e.hits.Load()+uint64(e.misses.Load()) > 1 && u.spares(e.key.Name)}
 }
 
 // inUse reports whether an entry is kept fresh for its clients.

@@ -109,7 +109,7 @@ type EntryRow struct {
 	TTLMS    int64  `json:"ttl_ms"`
 	Index    uint64 `json:"index"`
 	Bytes    int    `json:"bytes"`
-	Hits     uint64 `json:"hits"`
+	Hits     uint64 `json:"hits"` // lookups that it has answered without a fetch
 
 	Account *Account `json:"account,omitempty"` // only on request, and only of an entry in memory
 }
