@@ -153,3 +153,14 @@ func TestALeafThatLacksOrLagsBehindAHandlerRefusesItsMirror(t *testing.T) {
 		t.Error("a handler that lags is among the filters of lookups")
 	}
 }
+
+func TestAHandlerThatFailsIsAFault(t *testing.T) {
+	testkit.WithoutRace(t)
+	script := testkit.Files(t, "json.js", "/* edgecache {name: json, kind: handler} */\nexport default { fetch: async (request) => Response.json(await (await fetch(request)).json()) };")
+	n := openFleetNode(t, "n", openPort+fmt.Sprintf("registries: [%s]\nfilters: [{name: h, plugin: %q}]\n", mirrorEntry("api", originOf(t, "<html>"), "127.0.0.1:0"), script))
+	if faults := n.Status().Faults; len(faults) > 0 {
+		t.Errorf("before the first request: %+v", faults)
+	}
+	n.willAnswer(t, "502 has failed", "GET /a")
+	awaitMatch(t, "handler_failing h .*plugin failures h", func() string { return fmt.Sprint(n.Status().Faults) })
+}

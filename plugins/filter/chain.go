@@ -186,10 +186,15 @@ func (c *Chain) Status() (list []registry.PluginStatus) {
 // Degraded returns the texts of [Chain.Faults].
 func (c *Chain) Degraded() (lines []string) { return fault.Texts(c.Faults()) }
 
-// Faults returns one for each filter whose breaker is open.
+// Faults returns one for each filter whose breaker is open, and for each handler that fails.
 func (c *Chain) Faults() (list []registry.Fault) {
 	const mostNamed = 3
 	for _, f := range *c.runs.Load() {
+		if h, ok := f.running().(*handling); ok && h.Failing() {
+			failing := fault.New(fault.HandlerFailing, f.name, "handler %s has failed a request within the last minute", f.name)
+			failing.Remedy = "`edgecache plugin failures " + f.name + "` says why"
+			list = append(list, failing)
+		}
 		g := f.current.Load()
 		if g == nil {
 			continue

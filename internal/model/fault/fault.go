@@ -45,8 +45,9 @@ const (
 
 	ForwarderDown Kind = "forwarder_down"
 
-	FilterFailing Kind = "filter_failing"
-	PluginLagging Kind = "plugin_lagging"
+	FilterFailing  Kind = "filter_failing"
+	HandlerFailing Kind = "handler_failing"
+	PluginLagging  Kind = "plugin_lagging"
 
 	StoreDown    Kind = "store_down"
 	StoreSlow    Kind = "store_slow"
@@ -91,6 +92,7 @@ var summaries = map[Kind]string{
 	FeedDegraded:     "feed degraded",
 	ForwarderDown:    "dns degraded",
 	FilterFailing:    "filter degraded",
+	HandlerFailing:   "plugin degraded",
 	PluginLagging:    "plugin degraded",
 	StoreDown:        "store down",
 	StoreSlow:        "store slow",

@@ -215,13 +215,16 @@ func (h *Handler) CleanUp() {
 	}
 }
 
+// Failing reports whether the handler has lately failed by its own fault.
+func (h *Handler) Failing() bool { return h.failures.Failing() }
+
 // Report writes the module, the counts, the state and the instances into a status.
 func (h *Handler) Report(s *registry.PluginStatus) {
 	h.Stats.Report(s)
 	h.Module.Report(s)
 	s.Running, s.Instances = h.failures.Counts(h.requests.Load()), h.pool.Live()
 	s.Requests, s.Denied = h.Stats.Requests.Load(), h.Stats.Denied.Load()
-	if s.State, s.Breaker = registry.PluginOK, "closed"; h.failures.Failing() {
+	if s.State, s.Breaker = registry.PluginOK, "closed"; h.Failing() {
 		s.State = registry.PluginFailing
 	}
 }
