@@ -16,11 +16,12 @@ import (
 // and entries are preceded by their length.
 //
 //	ask     = number, bits (1 any), younger (ns, plus one; 0: any age), source, registry, name;
-//	          from minor 8 on: bit 2 (withdrawn), and the headers of a request to a mirror
+//	          from minor 8 on: bit 2 (withdrawn), and the headers of a request to a mirror;
+//	          after release 0.5: bit 4 (brief)
 //	filling = number
 //	none    = number
 //	copy    = number, bits (2 fresh, 4 provisional), age (ns), source, registry, name, entry;
-//	          from minor 5 on: read
+//	          from minor 5 on: read; after release 0.5: held for (ns), unless that is 0
 //	push    = as copy; number is 0
 //
 // These kinds exist from minor 5 on:
@@ -50,6 +51,7 @@ const (
 const (
 	bitAny         = 1
 	bitWithdrawn   = 2
+	bitBrief       = 4
 	bitFresh       = 2
 	bitProvisional = 4
 )
@@ -77,6 +79,9 @@ func appendAsk(dst []byte, number uint64, a registry.Ask) []byte {
 	}
 	if a.Withdrawn {
 		bits |= bitWithdrawn
+	}
+	if a.Brief {
+		bits |= bitBrief
 	}
 	dst = binary.AppendUvarint(append(dst, bits), uint64(max(a.Younger, -1)+1))
 	return wire.AppendText(appendKey(dst, a.Source, a.Key), a.Headers)
@@ -117,7 +122,10 @@ func appendCopy(dst []byte, f *copyFrame) []byte {
 		entry = registry.AppendEntry(nil, &cp.Entry)
 	}
 	dst = append(binary.AppendUvarint(dst, uint64(len(entry))), entry...)
-	return binary.AppendUvarint(dst, uint64(f.read))
+	if dst = binary.AppendUvarint(dst, uint64(f.read)); cp.HeldFor > 0 {
+		dst = binary.AppendUvarint(dst, uint64(min(cp.HeldFor, longest)))
+	}
+	return dst
 }
 
 func appendKey(dst []byte, source string, k registry.Key) []byte {
@@ -132,7 +140,7 @@ func parseCopyFrame(data []byte) (f copyFrame, err error) {
 	switch f.kind {
 	case kindAsk:
 		bits := r.Byte()
-		f.ask.Any, f.ask.Withdrawn = bits&bitAny != 0, bits&bitWithdrawn != 0
+		f.ask.Any, f.ask.Withdrawn, f.ask.Brief = bits&bitAny != 0, bits&bitWithdrawn != 0, bits&bitBrief != 0
 		f.ask.Younger = readDuration(&r) - 1
 		if f.ask.Source, f.ask.Key = readKey(&r); r.Left() > 0 {
 			f.ask.Headers = r.Text(r.Left())
@@ -147,6 +155,9 @@ func parseCopyFrame(data []byte) (f copyFrame, err error) {
 		entry := r.Next(r.Count("bytes of an entry", 1))
 		if r.Left() > 0 {
 			f.read = protocol.Time(readDuration(&r))
+		}
+		if r.Left() > 0 {
+			f.copy.HeldFor = readDuration(&r)
 		}
 		if r.Err != nil || f.kind == kindHead {
 			break

@@ -87,3 +87,17 @@ func FuzzCopyFrame(f *testing.F) {
 		}
 	})
 }
+
+func TestACopySaysLastHowLongItIsHeld(t *testing.T) {
+	k := registry.Key{Registry: "m", Name: "a#"}
+	f := copyFrame{kind: kindCopy, ask: registry.Ask{Key: k}, copy: registry.Copy{Entry: registry.Entry{Key: k}}, read: 9}
+	released := appendCopy(nil, &f)
+	f.copy.HeldFor = time.Hour
+	data := appendCopy(nil, &f)
+	if got, err := parseCopyFrame(data); err != nil || got.copy.HeldFor != time.Hour || !bytes.HasPrefix(data, released) {
+		t.Errorf("%x gives %+v, %v", data, got, err)
+	}
+	if got, err := parseCopyFrame(appendAsk(nil, 1, registry.Ask{Key: k, Any: true, Brief: true})); err != nil || !got.ask.Brief || got.ask.Withdrawn {
+		t.Errorf("a brief question gives %+v, %v", got, err)
+	}
+}

@@ -9,6 +9,8 @@ type Copy struct {
 	Entry
 	Age   time.Duration // since the registry last confirmed it
 	Fresh bool          // whether it is fresh on the sender
+	// HeldFor is for how long the sender has had a copy of the key; 0: it does not say.
+	HeldFor time.Duration
 	// Provisional says that the registry gave the same answer after an
 	// invalidation as before, so that the sender will soon ask again.
 	Provisional bool
@@ -46,6 +48,9 @@ type Ask struct {
 	// request that Headers describe. A peer answers whatever its fingerprint is, and under its
 	// own name for the request. A copy without a record stands for a fetch that is under way.
 	Withdrawn bool
+
+	// Brief, with Any, says that the copy of a response will not be served, and so needs no body.
+	Brief bool
 
 	// OwnerOnly, with Any, says that only the owner need be asked. It is not sent.
 	OwnerOnly bool
