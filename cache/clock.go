@@ -24,6 +24,12 @@ func (t *timekeeper) now() time.Duration { return time.Since(t.start) + time.Dur
 // wall returns the time of the wall clock at a cache time.
 func (t *timekeeper) wall(at time.Duration) time.Time { return time.Now().Add(at - t.now()) }
 
+// at returns the cache time at a time that this process has read. Unlike [timekeeper.wall], it
+// reads no clock, so it keeps the order of two events however close they are.
+func (t *timekeeper) at(read time.Time) time.Duration {
+	return read.Sub(t.start) + time.Duration(t.slept.Load())
+}
+
 // sleepCheck is how often follow looks for time that the machine slept. Ages
 // can be too small for so long after the machine wakes.
 const sleepCheck = time.Second

@@ -2,7 +2,7 @@ package cache
 
 import (
 	"context"
-	"slices"
+	"math"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/mirror"
@@ -14,7 +14,7 @@ import (
 // These bound the cost of a forecast. If memory lacks more keys of a registry, a sample stands for them.
 const (
 	maxDiskChecks = 256
-	maxPeerChecks = 128 // each may bring a whole record
+	maxPeerChecks = 128 // each is a question to all
 	checkTimeout  = 2 * time.Second
 )
 
@@ -35,71 +35,71 @@ type forecast struct {
 	mirrors *mirrors
 	u       *upstream
 	naming  *mirror.Options // nil: u is no mirror, or has no port here
+	moment  time.Duration   // the cache time at which the outage would have begun
 }
 
-// Coverage forecasts for each registry what its last reads would get if it failed now. reads returns
+// Coverage forecasts for each registry what its last reads would have got in an outage. sample returns
 // those, and naming the options of a mirror's port, or nil. For a merge, all parts fail.
-func (c *Cache) Coverage(ctx context.Context, reads func(source string) []traffic.Read, naming func(source string) *mirror.Options) (list []registry.Coverage) {
+func (c *Cache) Coverage(ctx context.Context, sample func(source string) traffic.Sample, naming func(source string) *mirror.Options) (list []registry.Coverage) {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
-	all := c.ups.Load().all
+	all, samples := c.ups.Load().all, map[*upstream]traffic.Sample{}
 	for _, u := range all {
-		sample := reads(u.Name)
-		for _, merge := range all {
-			if merge.has(u) {
-				sample = slices.Concat(sample, reads(merge.Name))
+		samples[u] = sample(u.Name)
+	}
+	for _, u := range all {
+		own, others := []traffic.Sample{samples[u]}, []traffic.Sample(nil)
+		for _, other := range all {
+			if other.has(u) {
+				own = append(own, samples[other])
+			} else if other != u && other.can.Exact && u.can.Exact {
+				others = append(others, samples[other])
 			}
 		}
-		f := forecast{core: &c.core, disk: c.disk, peers: c.peers, mirrors: c.mirrors, u: u, naming: naming(u.Name)}
-		keys := coverage.Keys(sample)
-		f.judgeAll(ctx, keys)
-		summary := coverage.Summarize(u.Name, keys)
+		outage := coverage.LookBack(u.Name, time.Now(), own, others)
+		outage.OfLeaf = u.heir != nil
+		f := forecast{core: &c.core, disk: c.disk, peers: c.peers, mirrors: c.mirrors, u: u, naming: naming(u.Name), moment: c.times.at(outage.Moment)}
+		f.judgeAll(ctx, outage)
+		summary := outage.Summarize()
 		summary.Names = f.heldNames(ctx)
 		list = append(list, summary)
 	}
 	return list
 }
 
-// judgeAll sets the copy of each key that has no cause yet.
-func (f forecast) judgeAll(ctx context.Context, keys []*coverage.Key) {
-	open := slices.DeleteFunc(slices.Clone(keys), func(k *coverage.Key) bool { return k.Cause != "" })
-	open = f.judgeIn(ctx, tierMemory, open)
+// judgeAll sets the copies of the keys.
+func (f forecast) judgeAll(ctx context.Context, o *coverage.Outage) {
+	o.LacksRoom = f.lacksRoom()
+	f.judgeIn(ctx, tierMemory, o.Open(math.MaxInt, func(*coverage.Key) bool { return true }))
 	if f.disk != nil {
-		open = f.judgeIn(ctx, tierDisk, coverage.Thin(open, maxDiskChecks))
+		f.judgeIn(ctx, tierDisk, o.Open(maxDiskChecks, func(k *coverage.Key) bool { return f.goesOn(tierDisk, k) }))
 	}
 	if f.opts.Cluster != nil && f.u.heir == nil { // a parent would pass a leaf's question on to the source
-		open = f.judgeIn(ctx, tierPeers, coverage.Thin(open, maxPeerChecks))
-	}
-	for _, k := range open {
-		if k.Cause == coverage.Missing {
-			k.Cause = f.whyMissing(k)
-		}
+		f.judgeIn(ctx, tierPeers, o.Open(maxPeerChecks, func(k *coverage.Key) bool { return f.goesOn(tierPeers, k) }))
 	}
 }
 
-// judgeIn returns the keys for which a lookup would go on to the next tier.
-func (f forecast) judgeIn(ctx context.Context, in tier, keys []*coverage.Key) (open []*coverage.Key) {
+// goesOn reports whether a lookup in the outage would have gone on to a tier. A record has only one
+// copy on this node, but a response may have variants.
+func (f forecast) goesOn(to tier, k *coverage.Key) bool {
+	switch k.Cause {
+	case coverage.Missing:
+		return true
+	case coverage.New:
+		return to == tierPeers || f.u.can.Exact
+	case coverage.Purged, coverage.TooOld, coverage.Forbidden:
+		return f.u.can.Exact
+	}
+	return false
+}
+
+// judgeIn keeps what an earlier tier has found, unless this one has an answer or that one had nothing.
+func (f forecast) judgeIn(ctx context.Context, in tier, keys []*coverage.Key) {
 	for _, k := range keys {
-		found := f.judge(ctx, in, k)
-		if k.Cause == "" || found.Cause != coverage.Missing {
+		if found := f.judge(ctx, in, k); in == tierMemory || found.Cause == "" || k.Cause == coverage.Missing {
 			k.Copy = found
 		}
-		outdated := k.Cause == coverage.Purged || k.Cause == coverage.TooOld || k.Cause == coverage.Forbidden
-		if k.Cause == coverage.Missing || outdated && f.u.can.Exact {
-			open = append(open, k)
-		}
 	}
-	return open
-}
-
-func (f forecast) whyMissing(k *coverage.Key) coverage.Cause {
-	switch {
-	case k.HasFailed():
-		return coverage.Failed
-	case f.lacksRoom():
-		return coverage.NoRoom
-	}
-	return coverage.Missing
 }
 
 func (f forecast) lacksRoom() bool {
@@ -109,6 +109,7 @@ func (f forecast) lacksRoom() bool {
 
 // heldNames counts the listed names of which this node has a copy for an outage.
 func (f forecast) heldNames(ctx context.Context) *registry.HeldNames {
+	f.moment = forever
 	list := f.u.list.newest.Load()
 	if list == nil || len(list.names) == 0 {
 		return nil
@@ -135,25 +136,25 @@ func (f forecast) heldNames(ctx context.Context) *registry.HeldNames {
 	}
 	n.Estimated = found > 0 && checks < len(evicted) || ctx.Err() != nil
 	if found < checks {
-		n.Remedy = f.remedyForNames()
+		n.Remedy = coverage.Remedy(f.settingsForNames())
 	}
 	return n
 }
 
-func (f forecast) remedyForNames() string {
+func (f forecast) settingsForNames() traffic.Settings {
 	u := f.u
 	copies, failed := u.warm.counts()
 	census := u.warm.census.Load()
 	sweeping := census != nil && copies >= u.WarmUpTo && copies+failed < census.names
 	switch {
 	case f.lacksRoom():
-		return coverage.NoRoom.Remedy()
+		return traffic.Memory
 	case u.heir != nil: // the cause may lie with any node above
-		return ""
+		return 0
 	case !u.keepsAll():
-		return "`warm: auto` keeps a copy of each"
+		return traffic.WarmAuto
 	case u.sparesAll() && sweeping:
-		return "a higher `warm_rate` loads the rest sooner"
+		return traffic.WarmRate
 	}
-	return ""
+	return 0
 }

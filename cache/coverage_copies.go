@@ -13,11 +13,12 @@ import (
 
 // judge returns what a read would find in one tier.
 func (f forecast) judge(ctx context.Context, in tier, k *coverage.Key) (found coverage.Copy) {
-	switch {
-	case !k.KeptUntil().IsZero():
-		found.Left = time.Until(k.KeptUntil())
-		if found.Left <= 0 {
+	switch since, until := k.Kept(); {
+	case !until.IsZero():
+		if found.Left = time.Until(until); found.Left <= 0 {
 			found.Cause = coverage.Ended
+		} else if f.times.at(since) > f.moment {
+			found.Cause = coverage.New
 		}
 	case f.refuses():
 		found.Cause = coverage.Unsynced
@@ -89,7 +90,12 @@ func (f forecast) judgeBorrowed(ctx context.Context, k *coverage.Key) coverage.C
 	if r.err != nil || f.peers.purged(key, &r, asOf) || f.mem.peek(key).goneSince(&r) {
 		return missing
 	}
-	return f.judgeFacts(r.rec, u.factsOfCopy(&r), k.MaxAge)
+	return f.judgeCopy(&r, k.MaxAge)
+}
+
+// judgeCopy takes the copy of a peer.
+func (f forecast) judgeCopy(r *reply, maxAge time.Duration) coverage.Copy {
+	return f.judgeFacts(r.rec, f.u.factsOfCopy(r), r.received-r.heldFor, false, maxAge)
 }
 
 // judgeResponse also looks at the variants that a lookup would fall back on. A client's max-age
@@ -103,7 +109,7 @@ func (f forecast) judgeResponse(ctx context.Context, in tier, name string) cover
 		ctx, _ = f.naming.WithTicketOfName(ctx, name)
 	}
 	vs := f.mirrors.variantsOf(ctx, f.u, name)
-	switch in {
+	switch vs.brief = true; in {
 	case tierMemory:
 		vs.searchMemory()
 	case tierDisk:
@@ -113,14 +119,22 @@ func (f forecast) judgeResponse(ctx context.Context, in tier, name string) cover
 	case tierPeers:
 		vs.searchPeers(ctx, -1, ctx.Done())
 	}
-	switch ranked := vs.ranked(); {
-	case len(ranked) == 0:
-		return own
-	case ranked[0].entry != nil:
-		return f.judgeEntry(ranked[0].entry, -1)
-	default:
-		return f.judgeFacts(ranked[0].rec, f.u.factsOfCopy(&ranked[0].offer.reply), -1)
+	best := own
+	for i, v := range vs.ranked() { // an older one would have answered in place of one that is too new
+		var found coverage.Copy
+		if v.entry != nil {
+			found = f.judgeEntry(v.entry, -1)
+		} else {
+			found = f.judgeCopy(&v.offer.reply, -1)
+		}
+		if found.Cause != coverage.New {
+			return found
+		}
+		if i == 0 && own.Cause == coverage.Missing {
+			best = found
+		}
 	}
+	return best
 }
 
 // judgeEntry takes an entry of this node, or nil.
@@ -134,11 +148,12 @@ func (f forecast) judgeEntry(e *entry, maxAge time.Duration) coverage.Copy {
 		return coverage.Copy{Cause: coverage.Absent}
 	}
 	f.updateMark(f.u, e)
-	return f.judgeFacts(e.rec, f.u.factsOf(e, f.now()), maxAge)
+	return f.judgeFacts(e.rec, f.u.factsOf(e, f.now()), e.since, e.flags.Load()&lapsed != 0, maxAge)
 }
 
-func (f forecast) judgeFacts(rec *registry.Record, facts freshness.Facts, maxAge time.Duration) (found coverage.Copy) {
-	isResponse := f.u.can.Exact
+// judgeFacts takes a record whose key has had a copy since a cache time. hadLapsed says that an earlier one had become too old.
+func (f forecast) judgeFacts(rec *registry.Record, facts freshness.Facts, since time.Duration, hadLapsed bool, maxAge time.Duration) (found coverage.Copy) {
+	isResponse, isNew := f.u.can.Exact, since > f.moment
 	if isResponse {
 		found.Cause = f.whyNoContent(rec)
 	}
@@ -147,11 +162,14 @@ func (f forecast) judgeFacts(rec *registry.Record, facts freshness.Facts, maxAge
 	if maxAge >= 0 {
 		servedUpTo = min(servedUpTo, maxAge)
 	}
-	switch {
+	switch servable := v.Servable() && !isNew; {
 	case found.Cause != "":
-	case v.Servable() && v.Within(maxAge):
+	case isNew && !hadLapsed:
+		found.Cause = coverage.New
+	case servable && v.Within(maxAge):
 		found.Left, found.NoTTL = max(servedUpTo-v.Age, 0), isResponse && facts.Fresh == 0
-	case v.Servable():
+		found.Expires = isResponse && f.onlyExpires(rec, &facts)
+	case servable:
 		found.Cause = coverage.MaxAge
 	case facts.Invalidated == registry.ModeHard:
 		found.Cause = coverage.Purged
@@ -165,11 +183,22 @@ func (f forecast) judgeFacts(rec *registry.Record, facts freshness.Facts, maxAge
 	return found
 }
 
+// onlyExpires is [coverage.Copy.Expires].
+func (f forecast) onlyExpires(rec *registry.Record, facts *freshness.Facts) bool {
+	f.order.Lock()
+	invalidated := f.u.invalidations.newest() > f.moment
+	f.order.Unlock()
+	waits := facts.Fresh > 0 && facts.Revalidate <= facts.Fresh
+	return waits && !invalidated && !f.u.personal(rec.Key.Name) && f.synced()
+}
+
 // whyNoContent returns "" for a response that a client can use.
 func (f forecast) whyNoContent(rec *registry.Record) coverage.Cause {
 	switch status := mirror.Status(rec); {
 	case status == http.StatusNotFound, status == http.StatusGone:
 		return coverage.Absent
+	case mirror.IsFailure(status):
+		return coverage.Failed
 	case status == 0:
 		return coverage.Cause(mirror.Why(rec))
 	case f.naming != nil:

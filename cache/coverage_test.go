@@ -14,10 +14,11 @@ import (
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
 
-// forecastOf returns the coverage of the last registry for one read.
+// forecastOf returns the coverage of the last registry, had it failed just before a burst of equal reads.
 func forecastOf(t *testing.T, c *cache.Cache, r traffic.Request) registry.Coverage {
 	r.Outcome = traffic.Hit
-	all := c.Coverage(t.Context(), func(string) []traffic.Read { return []traffic.Read{{Request: r, Weight: 1}} },
+	sample := traffic.Sample{Began: time.Now(), Reads: []traffic.Read{{Request: r, Weight: 100, At: time.Now()}, {Request: r, Weight: 100, At: time.Now()}}}
+	all := c.Coverage(t.Context(), func(string) traffic.Sample { return sample },
 		func(string) *mirror.Options { return &mirror.Options{Vary: registry.Strings{"Accept"}} })
 	return all[len(all)-1]
 }
@@ -159,7 +160,9 @@ func TestTheForecastCountsTheCopiesThatAProxyKeeps(t *testing.T) {
 		c := open(t, nil, watched("r", registrytest.NewFake("r")))
 		read := traffic.Request{Name: "config", Reason: traffic.ReasonProxy}
 		mustForecast(t, c, read, "proxy")
-		read.KeptUntil = time.Now().Add(time.Hour)
+		read.Details = &traffic.Details{KeptSince: time.Now().Add(time.Second), KeptUntil: time.Now().Add(time.Hour)}
+		mustForecast(t, c, read, "first_read")
+		read.Details.KeptSince = time.Time{}
 		mustForecast(t, c, read, "1h0m0s")
 		time.Sleep(2 * time.Hour)
 		mustForecast(t, c, read, "proxy")

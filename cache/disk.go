@@ -82,6 +82,7 @@ func newDisk(c *core, r *refresher, s Store) *disk {
 		quit: make(chan struct{}), loaded: make(chan struct{}), lacking: lacking{seed: maphash.MakeSeed()},
 		pending: map[registry.Key]*write{}, writing: map[registry.Key]*write{}, readsByKey: map[registry.Key]*diskRead{}}
 	d.responseReads, d.detours = make(chan struct{}, maxResponseReads), make(chan struct{}, maxDetours)
+	c.mem.evicted = &evictedSince{seed: maphash.MakeSeed()}
 	d.readers = workers.New(&d.running, c.ctx.Done())
 	return d
 }

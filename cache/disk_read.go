@@ -391,6 +391,7 @@ func (d *disk) entryOfStored(u *upstream, s *registry.Stored, m registry.Mode) *
 	at, rec := d.moment(), s.Record
 	rec.Key = registry.Key{Registry: u.Name, Name: s.Name} // share the strings, so that they are in memory once
 	n := &entry{staleReasons: &fromDisk, key: rec.Key, rec: rec, index: rec.Index, asOf: s.AsOf(), size: charge(rec.Key, rec), confirmed: at.at(s.Verified)}
+	n.since = d.mem.evicted.of(n)
 	n.mark.Store(uint32(m))
 	n.markedUpTo.Store(u.newestWide.Load())
 	n.used.Store(int64(at.at(s.Used)))

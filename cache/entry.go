@@ -30,6 +30,7 @@ type entry struct {
 	windows   freshness.Windows // only setWindows writes them
 	relay     *freshness.Relay  // nil: no cache in between has called the answer fresh
 	confirmed time.Duration     // when the last fetch that confirmed the entry began
+	since     time.Duration     // since when the key has had a copy, see entry_since.go
 	by        *provenance       // of that confirmation
 	watch     *watch            // confirms the entry while it is live; nil: none
 
@@ -57,6 +58,7 @@ const (
 	outlasted                // its fetch took longer than its TTL
 	erased                   // it is purged, and has left the disk for good
 	spare                    // it is a spare copy that may have missed a change, see freshness.Basis
+	lapsed                   // the copy before since had become too old for an outage
 	woken                    // it was a spare copy, and lookups now wait for its confirmation
 )
 
@@ -191,10 +193,10 @@ func (e *entry) touch(now time.Duration) {
 // place of e.
 func (e *entry) clone() *entry {
 	n := &entry{key: e.key, rec: e.rec, index: e.index, asOf: e.asOf, size: e.size, windows: e.windows, relay: e.relay,
-		confirmed: e.confirmed, by: e.by, watch: e.watch, staleReasons: e.staleReasons}
+		confirmed: e.confirmed, since: e.since, by: e.by, watch: e.watch, staleReasons: e.staleReasons}
 	n.mark.Store(e.mark.Load())
 	n.markedUpTo.Store(e.markedUpTo.Load())
-	n.flags.Store(e.flags.Load() & (unannounced | unfollowed | outlasted | erased | spare))
+	n.flags.Store(e.flags.Load() & (unannounced | unfollowed | outlasted | erased | spare | lapsed))
 	n.takeUse(e)
 	return n
 }
@@ -255,7 +257,7 @@ func (e *entry) noteReplaced() {
 }
 
 const (
-	entryOverhead   = 384 // bytes of the entry itself, its node in memory and its place in the refresher
+	entryOverhead   = 400 // bytes of the entry itself, its node in memory and its place in the refresher
 	maxEntryCharged = 1<<32 - 1
 )
 

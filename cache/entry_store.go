@@ -193,6 +193,7 @@ func (es *entries) entryOfLocked(u *upstream, key registry.Key, held *entry, r *
 		n.watch = u.confirms(key.Name, rec, r)
 	}
 	n.noteUse(u, held, r)
+	es.noteSinceLocked(u, n, held, r)
 	n.noteUnfollowed(u)
 	u.setWindows(n)
 	n.noteOutlasted(r)

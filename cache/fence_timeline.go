@@ -77,6 +77,16 @@ func (t *timeline) asOf(at time.Duration, newest registry.Position) registry.Pos
 	return newest
 }
 
+// firstAfter returns the cache time of the first stretch after a position, or 0.
+func (t *timeline) firstAfter(position registry.Position) time.Duration {
+	for _, s := range t.stretches {
+		if s.first > position {
+			return s.began
+		}
+	}
+	return 0
+}
+
 // newest returns the cache time of the newest invalidation, or 0.
 func (t *timeline) newest() time.Duration {
 	if len(t.stretches) == 0 {

@@ -1,6 +1,7 @@
 package cache
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -99,7 +100,7 @@ func (fs *fills) join(ctx context.Context, u *upstream, name string, w wanted) (
 	}
 	key.Name = strings.Clone(name)
 	f = &flight{up: u, key: key, asOf: fs.gens.Position(), started: fs.now(), done: make(chan struct{}), waiters: 1, disk: w.disk, offer: w.offer,
-		spare: w.spare, used: w.used}
+		spare: w.spare, used: w.used, before: cmp.Or(held, w.seen)}
 	err := fs.admitLocked(ctx, f, w, held)
 	if err != nil {
 		f.out.err = &registry.UpstreamError{Registry: u.Name, Err: err, Harmless: true}
@@ -189,6 +190,7 @@ func (fs *fills) readDisk(ctx context.Context, f *flight, h holding) (_ holding,
 	if got == nil {
 		f.disk = disk
 	}
+	f.before = cmp.Or(got, f.before)
 	held := fs.mem.peek(f.key)
 	mayEnd := f.anyFresh && fs.flights[f.key] == f // a voided flight has left the table
 	if mayEnd && held.known() && fs.freshLocked(f.up, held) {
@@ -217,7 +219,7 @@ func (fs *fills) storeReply(f *flight, r reply, have *registry.Record, asOf regi
 		delete(fs.flights, f.key)
 	}
 	r.awaited = r.awaited && !f.voided // the next flight must not have to back off
-	r.used = f.used
+	r.used, r.before = f.used, f.before
 	held := fs.mem.peek(f.key)
 	out := storeLocked(u, f, held, r, have, asOf)
 	if fs.disk != nil && held.record() == nil && f.disk != diskNothing {

@@ -46,6 +46,7 @@ type flight struct {
 	used    bool // a client has joined
 	voided  bool // an invalidation came, and nobody may join any more
 	out     outcome
+	before  *entry // see reply; memory may evict it meanwhile
 
 	anyFresh bool // each caller takes a fresh entry from disk in place of a fetch; the order lock protects it
 

@@ -114,6 +114,7 @@ func (l *leaf) entryOfParentLocked(u *upstream, key registry.Key, held *entry, r
 	n.flags.Store(refreshBegun) // the refresher renews it, together with others
 	n.noteOutlasted(r)
 	n.noteUse(u, held, r)
+	l.noteSinceLocked(u, n, held, r)
 	if a.Stale || a.Partial {
 		n.ownReasons()
 		n.calledStale, n.unsynced, n.partial = a.Stale, a.Unsynced, a.Partial

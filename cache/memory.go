@@ -18,6 +18,7 @@ type memory struct {
 	negatives *otter.Cache[registry.Key, *entry]
 	heads     heads         // see disk_heads.go
 	retained  retentions    // see memory_retained.go
+	evicted   *evictedSince // nil: there is no disk
 	limit     atomic.Uint64 // the whole budget
 	extras    extras        // what is kept with and beside the records
 	counts    sync.Map      // from the name of a registry to an *atomic.Int64: how many records there are
@@ -72,6 +73,9 @@ func (m *memory) noteDeleted(e otter.DeletionEvent[registry.Key, *entry]) {
 	m.extras.release(m.extras.tierOf(e.Value), e.Value.rec, e.Value.size)
 	if !e.Value.negative() && e.Cause != otter.CauseReplacement {
 		m.count(e.Key.Registry).Add(-1)
+	}
+	if m.evicted != nil && e.Value.rec != nil && e.Cause != otter.CauseReplacement {
+		m.evicted.note(e.Value, m.limit.Load())
 	}
 	if !e.WasEvicted() {
 		return

@@ -29,6 +29,7 @@ type variants struct {
 	key     registry.Key
 	found   []variant
 
+	brief    bool // see [registry.Ask]
 	cutShort bool // a peer has not answered in time
 }
 

@@ -27,7 +27,7 @@ func (vs *variants) searchPeers(ctx context.Context, younger time.Duration, need
 	if u.private() || u.local(vs.key.Name) {
 		return
 	}
-	a := registry.Ask{Key: vs.key, Source: u.fingerprint, Younger: younger, Any: true, Headers: mirror.Relayed(ctx, vs.key.Name)}
+	a := registry.Ask{Key: vs.key, Source: u.fingerprint, Younger: younger, Any: true, Brief: vs.brief, Headers: mirror.Relayed(ctx, vs.key.Name)}
 	client := ctx
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), u.Timeout+maxLookup)
 	defer cancel()
@@ -188,7 +188,7 @@ func (ms *mirrors) copyOfVariant(u *upstream, a registry.Ask) (cp registry.Copy,
 	}
 	e := u.forOtherNodes(ranked[0].entry)
 	cp.Entry, cp.Age = registry.Entry{Key: e.key, Record: e.rec, Mode: e.mode()}, ms.now()-e.confirmedAt()
-	if u.reshaped(e) || e.calledStale {
+	if cp.HeldFor = ms.now() - e.since; u.reshaped(e) || e.calledStale {
 		cp.Mode = max(cp.Mode, registry.ModeVerify)
 	}
 	return cp, a.Younger < 0 || cp.Age < a.Younger

@@ -1,6 +1,7 @@
 package cache
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/netip"
@@ -21,6 +22,13 @@ import (
 // Copy returns this node's entry of a key, for a peer. ok is false if there is
 // none that may be served.
 func (c *Cache) Copy(a registry.Ask) (cp registry.Copy, ok bool) {
+	if cp, ok = c.wholeCopy(a); ok && a.Brief && cp.Record != nil && cp.Record.Kind == registry.KindResponse {
+		cp.Record = withDocument(cp.Record, nil)
+	}
+	return cp, ok
+}
+
+func (c *Cache) wholeCopy(a registry.Ask) (cp registry.Copy, ok bool) {
 	if a.Withdrawn {
 		return c.mirrors.copyOfWithdrawn(a)
 	}
@@ -57,7 +65,7 @@ func (c *Cache) copyOf(u *upstream, e *entry) (cp registry.Copy, ok bool) {
 		return cp, false
 	}
 	cp.Entry = registry.Entry{Key: e.key, Record: e.rec, Mode: e.mode(), Empties: empties(e)}
-	cp.Age = v.Age
+	cp.Age, cp.HeldFor = v.Age, c.now()-e.since
 	cp.Fresh, cp.Provisional = v.State == freshness.Fresh || u.justSwept(e, v), e.provisional > 0
 	return cp, true
 }
@@ -254,7 +262,8 @@ func (u *upstream) factsOfCopy(r *reply) freshness.Facts {
 func (ps *peers) replyFromCopy(u *upstream, cp registry.Copy) reply {
 	now := ps.now()
 	r := reply{copied: true, rec: cp.Record, absent: cp.Record == nil, mode: cp.Mode, provisional: cp.Provisional, from: cp.From,
-		asked: now - cp.CurrentAge(), received: now, evidence: registry.Evidence{Stale: !cp.Fresh && cp.Mode == registry.ModeNone}}
+		heldFor: cmp.Or(cp.HeldFor, cp.Age),
+		asked:   now - cp.CurrentAge(), received: now, evidence: registry.Evidence{Stale: !cp.Fresh && cp.Mode == registry.ModeNone}}
 	switch {
 	case cp.Record == nil:
 	case cp.Record.Key != cp.Key || cp.Record.Kind != u.Kind:

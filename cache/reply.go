@@ -31,6 +31,9 @@ type reply struct {
 	copied     bool          // a peer gave its copy, and asked is when the registry had confirmed that
 	mode       registry.Mode // only if copied: the strictest invalidation that covers the peer's copy
 
+	heldFor time.Duration // only if copied: for how long the peer has had a copy
+	before  *entry        // what the node had of the key when the fetch began; nil: nothing
+
 	from        string // only if copied: the name of the peer
 	provisional bool   // only if copied: the entry is provisional on the peer
 	learned     bool   // a feed brought the record, and the registry has not confirmed it

@@ -3095,6 +3095,7 @@ components:
               listen: {type: string}
               requests: {type: object, additionalProperties: {type: integer, minimum: 0}, description: "By outcome, since the port was opened."}
               passed: {type: object, additionalProperties: {type: integer, minimum: 0}, description: "Those with the outcome `pass`, by reason."}
+              fetches: {type: object, additionalProperties: {type: integer, minimum: 0}, description: "Those of handlers, by outcome. They are not among `requests`."}
               missing_vary: {type: array, items: {type: string}, description: "Request headers by which responses vary, and which `vary` lacks."}
               credential_headers: {type: array, items: {type: string}, description: "Request headers for which reads have passed, because they are named like secrets."}
               changing_headers: {type: array, items: {type: string}, description: "Request headers that are part of names, and have a new value in each request."}
@@ -3551,14 +3552,16 @@ components:
       properties:
         registry: {type: string}
         summary: {type: string, description: The forecast as a sentence.}
-        reads: {type: integer, description: The last hour's reads of names that exist. With 0 there is no forecast.}
-        answered: {type: integer, description: How many of them would get a copy.}
+        reads: {type: integer, description: The reads of names that exist since the outage would have begun. With 0 there is no forecast.}
+        answered: {type: integer, description: How many of them would have got a copy.}
         absent: {type: integer, description: The reads of names that do not exist.}
         lasts_ms: {type: integer, description: The time until more than 1 % of the answered reads have lost their copy.}
+        span_ms: {type: integer, description: The time from the beginning of that outage to the last read.}
+        too_few: {type: integer, description: The reads that the groups describe if they are too few for a forecast.}
         groups:
           type: array
-          description: The reads that would fail or were no hits. The group with the most unanswered reads is first.
-          items:
+          description: The reads that would have failed or were no hits. The group with the most unanswered reads is first.
+          items: &coverageGroup
             type: object
             required: [cause, text, unanswered, misses]
             additionalProperties: false
@@ -3569,6 +3572,11 @@ components:
               misses: {type: integer}
               example: {type: string, description: The busiest name without its secrets.}
               remedy: {type: string, description: Absent if no setting is known to help.}
+        uncounted:
+          type: array
+          description: The last hour's writes and refusals, which no outage would answer.
+          items: *coverageGroup
+        requests: {type: integer, description: "Those, and the last hour's reads."}
         names:
           type: object
           description: Absent if the node has no list of the registry's names.

@@ -7,6 +7,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/edgecache/edgecache/internal/model/traffic"
+	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -81,6 +82,7 @@ func (c *call) settle() {
 		r.Note(traffic.Stale, cmp.Or(r.Source, c.lack.Source), r.Name)
 	}
 	r.Writes = r.Writes || c.class == classWrite
+	r.Warms = c.seen&seenCacheControl != 0 && strings.Contains(asString(c.ctx.Request.Header.Peek(headerCacheControl)), headers.Warming)
 	r.Settle(status)
 	if r.Source != "" {
 		return

@@ -6,6 +6,8 @@ type MirrorStatus struct {
 	Listen   string            `json:"listen"`   // with the port that the system has chosen
 	Requests map[string]uint64 `json:"requests"` // by outcome
 	Passed   map[string]uint64 `json:"passed"`   // the requests with the outcome pass, by reason
+	// Fetches has what handlers have asked of the mirror, by outcome. They are not among Requests.
+	Fetches map[string]uint64 `json:"fetches,omitempty"`
 	// MissingVary has the request headers by which responses vary, and which the key `vary` lacks.
 	MissingVary []string `json:"missing_vary,omitempty"`
 	// CredentialHeaders has the request headers for which reads have passed, because they are named like secrets.

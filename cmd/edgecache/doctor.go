@@ -40,7 +40,7 @@ func doctorCommand(g *globals) *cobra.Command {
 		},
 	}
 	configFlags(c, &source)
-	c.Flags().Var(&minCoverage, "min-coverage", "fail if less of the last hour's reads would be answered in an outage")
+	c.Flags().Var(&minCoverage, "min-coverage", "fail if less of the recent reads would have been answered in an outage")
 	c.Flags().StringVar(&g.tokenFile, "token-file", "", "file with a bearer token for the running node (else EDGECACHE_TOKEN)")
 	c.Flags().StringVar(&g.ca, "ca", "", "PEM file of the authorities that sign the running node's certificate")
 	c.Flags().StringVarP(&g.output, "output", "o", "table", "table or json")

@@ -49,7 +49,7 @@ func (p *patient) lookAtCoverage(ctx context.Context, g *globals, n *doctor.Note
 func noteCoverage(n *doctor.Notes, c *registry.Coverage, minimum percentage) {
 	switch {
 	case c.Reads == 0 && minimum > 0:
-		n.Doubt("run doctor again once clients have used it", "%s: %s", c.Registry, c.Summary)
+		n.Doubt("run doctor again once clients have read more from it", "%s is not checked against --min-coverage. %s", c.Registry, c.Summary)
 	case c.Reads == 0:
 	case 100*float64(c.Answered) < float64(minimum)*float64(c.Reads):
 		var largest registry.CoverageGroup
@@ -59,7 +59,10 @@ func noteCoverage(n *doctor.Notes, c *registry.Coverage, minimum percentage) {
 		n.Wrong(cmp.Or(largest.Remedy, "no setting is known to help; `edgecache status` shows the other groups"),
 			"%s is below %v %%. %s %s", c.Registry, float64(minimum), c.Summary, describeGroup(c, &largest))
 	default:
-		n.Saw("%s has copies for %d %% of its reads", c.Registry, coverage.Percent(c.Answered, c.Reads))
+		n.Saw("%s would have answered %d %% of its reads in an outage", c.Registry, coverage.Percent(c.Answered, c.Reads))
+	}
+	for _, g := range c.Uncounted {
+		n.Saw("%s: %s", c.Registry, describeUncounted(c, &g))
 	}
 	if c.Names != nil {
 		n.Saw("%s %s", c.Registry, describeHeld(c.Names))

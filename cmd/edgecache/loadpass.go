@@ -149,10 +149,6 @@ func passNotes(r *load.Result) (notes []string) {
 	if hidden > 0 {
 		say("  %s if each request with a query misses; the log cannot tell", percentText(hits, p.Reads+hidden))
 	}
-	say("outage coverage: at most %s, the reads for which an earlier one had left a copy", percentText(p.Copies, p.Reads))
-	if hidden > 0 {
-		say("  %s if no request with a query has a copy", percentText(p.Copies, p.Reads+hidden))
-	}
 	say("A log has no headers. Credentials, cookies and Vary may lower all these figures.")
 	return notes
 }
@@ -165,13 +161,14 @@ func (g *globals) printPass(r *load.Result, forecasts []registry.Coverage) {
 		term.WriteWrapped(g.stdout, note)
 	}
 	printCoverage(g.stdout, forecasts, false)
-	if len(forecasts) > 0 {
-		term.WriteWrapped(g.stdout, "That is the forecast of "+term.Clean(load.ShownURL(g.address))+" for now, just after the pass. It assumes that clients go on reading as the pass did.")
+	if len(forecasts) == 0 {
+		return
 	}
-	if isLog := r.List != nil && r.List.Log; !isLog && slices.ContainsFunc(forecasts, coverage.HasUnrepeatedURLs) {
-		term.WriteWrapped(g.stdout, "A list has each URL once, so the node takes them for URLs that do not repeat. If your clients do repeat them, "+
-			"ignore that group and its advice: those copies answer in an outage.")
+	about := "A warming pass counts as no read, so it describes the reads of other clients."
+	if r.List != nil && r.List.Log {
+		about = "It takes the pass for the reads of clients, and so covers an outage during the last part of the log."
 	}
+	term.WriteWrapped(g.stdout, "That is the forecast of "+term.Clean(load.ShownURL(g.address))+". "+about)
 }
 
 // stepProgress prints a line for each step of a search.

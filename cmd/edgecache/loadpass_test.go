@@ -38,7 +38,7 @@ func TestAPassSaysWhatItHasLeftInTheCache(t *testing.T) {
 		{s.URL, "0 % without 2 hits that passed", "at most 100", []string{"--requests", loadFile(t, strings.Repeat("level=INFO msg=request method=GET path=/a status=200 outcome=pass\n", 2))}},
 		{s.URL, "hit ratio: 0 %", "unknown", []string{"--requests", loadFile(t, "/absent")}},
 		{s.URL, "the same time", "out of order", []string{"--requests", loadFile(t, loggedRequest(0, "GET /a", 200))}},
-		{s.URL, "A list has each URL once", "pass failed", []string{"--requests", paths}},
+		{s.URL, "A warming pass counts as no read", "pass failed", []string{"--requests", paths}},
 		{s.URL, "shop:", "A list has", []string{"--requests", log}},
 		{s.URL, "shop:", "unknown", []string{"--requests", loadFile(t, "/absent")}},
 		{unrelated.URL, "got this pass", "shop:", []string{"--requests", paths}},

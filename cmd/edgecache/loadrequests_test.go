@@ -28,7 +28,7 @@ func newLoadedServer(t *testing.T) *loadedServer {
 	s := &loadedServer{}
 	s.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/v1/coverage" {
-			io.WriteString(w, `{"coverage":[{"registry":"shop","summary":"all would be answered","groups":[{"cause":"changing_query"}]}]}`)
+			io.WriteString(w, `{"coverage":[{"registry":"shop","summary":"all would be answered"}]}`)
 			return
 		}
 		if r.URL.Path == "/v1/status" {
@@ -109,7 +109,7 @@ func TestAReplayTellsTheHitRatioAtThePaceOfTheLog(t *testing.T) {
 		log += loggedRequest(minute, "GET /a", 200)
 	}
 	_, out, errs := command(t, s.URL, "load", s.URL, "--requests", loadFile(t, log), "-c", "1", "--timeout", testkit.Patience.String())
-	for _, want := range []string{"75 % of 4 reads", "about 25 % at the log's own pace", "20 % if each request with a query", "at most 75 %", "line 2: ", "shop: all would be answered", "just after the pass"} {
+	for _, want := range []string{"75 % of 4 reads", "about 25 % at the log's own pace", "20 % if each request with a query", "line 2: ", "shop: all would be answered", "the last part of the log"} {
 		if !strings.Contains(strings.Join(strings.Fields(out), " "), want) {
 			t.Errorf("no %q in\n%s%s", want, out, errs)
 		}
@@ -178,6 +178,26 @@ func TestMistakesInRequestsAreFoundBeforeTheFirst(t *testing.T) {
 	} {
 		if code, _, errs := command(t, s.URL, append([]string{"load"}, args...)...); code == exitDone || !strings.Contains(errs, want) || s.take() != "" {
 			t.Errorf("load %q = %d %s", args, code, errs)
+		}
+	}
+}
+
+func TestOnlyAPassOverAListSaysThatItWarms(t *testing.T) {
+	said := make(chan string, 1)
+	s := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/a" {
+			said <- r.Header.Get("Cache-Control")
+		}
+	}))
+	defer s.Close()
+	for want, args := range map[string][]string{
+		"edgecache-warm":           {loadFile(t, "/a\n")},
+		"no-cache, edgecache-warm": {loadFile(t, "/a\n"), "-H", "cache-control: no-cache"},
+		"":                         {loadFile(t, loggedRequest(0, "GET /a", 200))},
+	} {
+		command(t, s.URL, append([]string{"load", s.URL, "--once", "--timeout", testkit.Patience.String(), "--requests"}, args...)...)
+		if got := <-said; got != want {
+			t.Errorf("Cache-Control is %q, want %q", got, want)
 		}
 	}
 }

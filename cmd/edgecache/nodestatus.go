@@ -99,7 +99,7 @@ func printStatus(w io.Writer, s registry.NodeStatus) {
 			term.WriteWrapped(w, "store error: "+term.Clean(s.Store.Error))
 		}
 	}
-	printRequests(w, allRequests(&s))
+	printRequests(w, "requests", allRequests(&s))
 	if c := s.Nacos; c != nil {
 		fmt.Fprintf(w, "clients of Nacos: %s, %s, %d proxied\n", term.Plural(c.Connections, "connection"), term.Plural(c.Subscriptions, "subscription"), c.Proxied)
 	}
@@ -167,6 +167,9 @@ func printMirrors(w io.Writer, mirrors []registry.MirrorStatus) {
 			line, joint = fmt.Sprintf("%s%s %s %d", line, joint, reason, m.Passed[reason]), ","
 		}
 		term.WriteWrapped(w, term.Clean(line))
+		if m.Fetches != nil {
+			printRequests(w, "mirror "+term.Clean(m.Name)+": fetches of handlers", m.Fetches)
+		}
 		say := func(format string, headers []string) {
 			if len(headers) > 0 {
 				term.WriteWrapped(w, term.Clean(fmt.Sprintf("mirror %s: "+format, m.Name, strings.Join(headers, ", "))))

@@ -1,14 +1,15 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/edgecache/edgecache/client"
 	"github.com/edgecache/edgecache/internal/cli/term"
-	"github.com/edgecache/edgecache/internal/model/coverage"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -44,6 +45,10 @@ func printCoverage(w io.Writer, list []registry.Coverage, leaf bool) {
 			say("  %s", describeGroup(&c, &g))
 			sayRemedy(g.Remedy)
 		}
+		for _, g := range c.Uncounted {
+			say("  %s", describeUncounted(&c, &g))
+			sayRemedy(g.Remedy)
+		}
 		if c.Absent > 0 && c.Reads > 0 {
 			say("  not counted: %s of names that do not exist", term.Plural(int(c.Absent), "read"))
 		}
@@ -55,14 +60,26 @@ func printCoverage(w io.Writer, list []registry.Coverage, leaf bool) {
 }
 
 func describeGroup(c *registry.Coverage, g *registry.CoverageGroup) string {
-	text := fmt.Sprintf("%d %% missed the cache: %s", coverage.Percent(g.Misses, c.Reads), g.Text)
+	reads := cmp.Or(c.Reads, c.TooFew)
+	var shares []string
 	if g.Unanswered > 0 {
-		text = fmt.Sprintf("%d %% would fail, %s", coverage.Percent(g.Unanswered, c.Reads), text)
+		shares = append(shares, percentText(g.Unanswered, reads)+" would fail")
 	}
-	if g.Example != "" {
-		text += " (" + g.Example + ")"
+	if g.Misses > 0 {
+		shares = append(shares, percentText(g.Misses, reads)+" missed the cache")
 	}
-	return text
+	return strings.Join(shares, ", ") + ": " + withExample(g)
+}
+
+func describeUncounted(c *registry.Coverage, g *registry.CoverageGroup) string {
+	return "not counted, but " + percentText(g.Unanswered, c.Requests) + " of the last hour's requests would fail: " + withExample(g)
+}
+
+func withExample(g *registry.CoverageGroup) string {
+	if g.Example == "" {
+		return g.Text
+	}
+	return g.Text + " (" + g.Example + ")"
 }
 
 func describeHeld(n *registry.HeldNames) string {

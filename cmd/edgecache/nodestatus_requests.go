@@ -51,8 +51,8 @@ func (c requestCounts) cells() (requests, hitRatio, errors string) {
 	return strconv.FormatUint(all, 10), shareText(cached, cached+c.misses()+c["pass"]+c["error"]), strconv.FormatUint(c["error"], 10)
 }
 
-func printRequests(w io.Writer, c requestCounts) {
-	line := fmt.Sprintf("requests: %s, %d stale, %s, %d negative, %s", term.Plural(int(c["hit"]), "hit"), c["stale"],
+func printRequests(w io.Writer, title string, c requestCounts) {
+	line := fmt.Sprintf("%s: %s, %d stale, %s, %d negative, %s", title, term.Plural(int(c["hit"]), "hit"), c["stale"],
 		term.Plural(int(c.misses()), "miss"), c["negative"], term.Plural(int(c["error"]), "error"))
 	ifAny := func(n uint64, what string) {
 		if n > 0 {

@@ -16,10 +16,12 @@ func TestAScrapeShowsEveryMetric(t *testing.T) {
 		"feeds: [{name: changes, type: kafka, address: \"127.0.0.1:1\", topic: changes}]\n"+
 		"filters: ["+brokenFilter("broken", "trap-unreachable", "open")+"]\n", "web.yaml", webFile)
 	s := startServe(t, "--config", config)
-	testkit.Until(t, "a hit", func() bool {
-		_, _ = s.request("GET", s.data+"/v1/services/web")
+	testkit.Until(t, "enough reads for a forecast", func() bool {
+		for range 20 {
+			_, _ = s.request("GET", s.data+"/v1/services/web")
+		}
 		_, body := s.request("GET", s.base+"/metrics")
-		return regexp.MustCompile(`edgecache_cache_lookups_total\{outcome="hit"\} [1-9]`).MatchString(body)
+		return strings.Contains(body, "\nedgecache_registry_coverage_seconds{")
 	})
 	var status int
 	var body string

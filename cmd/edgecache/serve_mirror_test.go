@@ -129,7 +129,7 @@ func TestMistakesInTheFlagsOfAMirrorNameTheFlag(t *testing.T) {
 	}
 }
 
-func TestAMirrorCountsEachReadOnceAndExplainsAnOutage(t *testing.T) {
+func TestAMirrorCountsNoRevalidationAsAHitAndExplainsAnOutage(t *testing.T) {
 	t.Chdir(t.TempDir())
 	origin := testkit.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "without a TTL") }))
 	testkit.WriteFile(t, "edgecache.yaml", twoPorts)
@@ -138,7 +138,7 @@ func TestAMirrorCountsEachReadOnceAndExplainsAnOutage(t *testing.T) {
 	for range 3 {
 		s.request("GET", url)
 	}
-	if _, out, _ := command(t, s.base, "get", "/a", "--explain", "--json"); !strings.Contains(out, `"hits": 3`) || !strings.Contains(out, "the origin's headers") {
+	if _, out, _ := command(t, s.base, "get", "/a", "--explain", "--json"); !strings.Contains(out, `"hits": 0`) || !strings.Contains(out, "the origin's headers") {
 		t.Errorf("after three reads: %s", out)
 	}
 	origin.Close()

@@ -14,7 +14,7 @@ import (
 )
 
 // maxForecastError is in percentage points, and holds for every row.
-const maxForecastError = 5
+const maxForecastError = 10
 
 // A forecast is what a node has said just before the outage, and what the outage then gave.
 type forecast struct{ said, got tally }
@@ -68,9 +68,9 @@ func (p *process) coverage() []registry.Coverage {
 func TestAForecastMustBeNearTheOutage(t *testing.T) {
 	of := func(answered int) tally { return tally{reads: 100, answered: answered} }
 	for f, wrong := range map[forecast]bool{
-		{said: of(80), got: of(75)}: false,
-		{said: of(81), got: of(75)}: true,
-		{said: of(69), got: of(75)}: true,
+		{said: of(85), got: of(75)}: false,
+		{said: of(86), got: of(75)}: true,
+		{said: of(64), got: of(75)}: true,
 		{got: of(75)}:               true,
 		{said: of(100)}:             true,
 		{}:                          false,

@@ -9,7 +9,7 @@ export interface Feed {
 
 export interface Mirror {
   name: string; listen: string; requests: Record<string, number>; passed: Record<string, number>; missing_vary?: string[];
-  credential_headers?: string[]; changing_headers?: string[];
+  fetches?: Record<string, number>; credential_headers?: string[]; changing_headers?: string[];
 }
 
 export interface Unsynced { because: string; clients_get: string; remedy: string }
@@ -30,6 +30,7 @@ export interface CoverageGroup { cause: string; text: string; unanswered: number
 
 export interface Coverage {
   registry: string; summary: string; reads: number; answered: number; absent: number; lasts_ms: number; groups: CoverageGroup[];
+  too_few?: number; uncounted?: CoverageGroup[]; requests?: number;
   names?: { held: number; listed: number; estimated?: boolean; remedy?: string };
 }
 

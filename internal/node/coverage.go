@@ -35,7 +35,7 @@ func (n *Node) Coverage() []registry.Coverage {
 	if !f.outdated.Swap(false) && began.Before(f.until) {
 		return f.last
 	}
-	f.last = n.cache.Coverage(context.Background(), n.traffic.Reads, n.mirrors.naming)
+	f.last = n.cache.Coverage(context.Background(), n.traffic.Sample, n.mirrors.naming)
 	f.until = time.Time{}
 	if took := time.Since(began); took > cheapForecast {
 		f.until = time.Now().Add(min(forecastRest*took, maxForecastRest))

@@ -15,6 +15,13 @@ func mirrorFamilies() []family {
 				}
 			}
 		}},
+		{"edgecache_mirror_fetches_total", counter, "Fetches of handlers from a mirror, by outcome.", []string{"registry", "outcome"}, func(s *snapshot, e emit) {
+			for name, stats := range s.mirrors {
+				for outcome := range stats.Requests {
+					e(float64(stats.Fetches[outcome]), name, outcome)
+				}
+			}
+		}},
 		{"edgecache_mirror_passed_total", counter, "Reads that went to the origin past the cache, by reason.", []string{"registry", "reason"}, func(s *snapshot, e emit) {
 			for name, stats := range s.mirrors {
 				for reason, n := range stats.Passed {

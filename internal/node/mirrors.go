@@ -297,7 +297,7 @@ func (m *mirrors) status() (list []registry.MirrorStatus) {
 		s := p.server.Stats()
 		list = append(list, registry.MirrorStatus{
 			Name: p.name, Listen: p.port.Addr(), Requests: s.Requests, Passed: s.Passed, MissingVary: s.Unkeyed,
-			CredentialHeaders: s.Credentials, ChangingHeaders: s.Changing,
+			CredentialHeaders: s.Credentials, ChangingHeaders: s.Changing, Fetches: s.Fetches,
 		})
 	}
 	return list

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/netio/headers"
 )
 
 // Options say what is sent, and how often.
@@ -165,11 +167,11 @@ func (o *Options) plan() (*plan, error) {
 		p.replay = newReplay()
 	}
 	var err error
-	if p.lookup, err = parseTarget(o.URL, o.Token, o.Header); err != nil {
+	if p.lookup, err = parseTarget(o.URL, o.Token, o.header()); err != nil {
 		return nil, err
 	}
 	if o.Mix[Batch]+o.Mix[Watch] > 0 {
-		if p.node, err = parseTarget(o.Node, o.Token, o.Header); err != nil {
+		if p.node, err = parseTarget(o.Node, o.Token, o.header()); err != nil {
 			return nil, err
 		}
 		if p.node.server != p.lookup.server {
@@ -191,6 +193,19 @@ func (o *Options) plan() (*plan, error) {
 	return p, nil
 }
 
+// warms reports whether the test is one pass over a list. Unlike a log, that says nothing of what clients read.
+func (o *Options) warms() bool { return o.Once && (o.List == nil || !o.List.Log) }
+
+// header returns that of the reads, which tells a node to leave a warming pass out of its forecast.
+func (o *Options) header() http.Header {
+	if !o.warms() {
+		return o.Header
+	}
+	h := overlay(http.Header{}, o.Header)
+	h.Set("Cache-Control", strings.Trim(strings.Join(h["Cache-Control"], ", ")+", "+headers.Warming, ", "))
+	return h
+}
+
 // plans returns a plan for each node. They differ only in where the requests go.
 func (o *Options) plans() ([]*plan, error) {
 	first, err := o.plan()
@@ -200,7 +215,7 @@ func (o *Options) plans() ([]*plan, error) {
 	plans := []*plan{first}
 	for _, node := range o.Nodes[min(1, len(o.Nodes)):] {
 		p := *first
-		if p.lookup, err = parseTarget(o.lookupURL(node), o.Token, o.Header); err != nil {
+		if p.lookup, err = parseTarget(o.lookupURL(node), o.Token, o.header()); err != nil {
 			return nil, err
 		}
 		p.node = p.lookup

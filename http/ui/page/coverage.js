@@ -1,4 +1,4 @@
-// What clients would get if a source failed now, and why reads miss the cache.
+// What clients would have got if a source had failed, and why reads miss the cache.
 
 import { Asking } from "./asking.js";
 import { Empty, html, Name, Prose, Section, Table } from "./parts.js";
@@ -12,6 +12,9 @@ const maxGroups = 5;
 /** Like the node, it says 100 % only of all. @param {number} part @param {number} whole */
 const share = (part, whole) => part > 0 && `${part >= whole ? 100 : Math.min(Math.max(Math.round((100 * part) / whole), 1), 99)} %`;
 
+/** The number of the reads that the groups describe. @param {Coverage} c */
+const described = (c) => c.reads || c.too_few || 0;
+
 /** @param {{of: Coverage}} props */
 const Source = ({ of: c }) => html`<div class="coverage">
   <p><strong><${Name}>${c.registry}<//>:</strong> <${Name}>${c.summary}<//></p>
@@ -20,9 +23,11 @@ const Source = ({ of: c }) => html`<div class="coverage">
     columns=${/** @type {import("./parts.js").Column<CoverageGroup>[]} */ ([
       { title: "Cause", cell: (g) => html`<${Name}>${g.text}<//>` },
       { title: "Example", wide: true, cell: (g) => g.example && html`<code><${Name}>${g.example}<//></code>` },
-      { title: "Would fail", number: true, cell: (g) => share(g.unanswered, c.reads) },
-      { title: "Missed", number: true, cell: (g) => share(g.misses, c.reads) },
+      { title: "Would fail", number: true, cell: (g) => share(g.unanswered, described(c)) },
+      { title: "Missed", number: true, cell: (g) => share(g.misses, described(c)) },
     ])} />`}
+  ${c.uncounted?.map((g) => html`<p key=${g.cause}><small>Not counted, but ${share(g.unanswered, c.requests ?? 0)} of the last hour's requests would
+    fail: <${Name}>${g.text}<//>${g.example && html` (<code><${Name}>${g.example}<//></code>)`}${g.remedy && html` → <${Prose} text=${g.remedy} />`}.</small></p>`)}
   ${c.absent > 0 && c.reads > 0 && html`<p><small>Not counted: ${plural(c.absent, "read")} of names that do not exist.</small></p>`}
   ${c.names && html`<p><small>Holds ${c.names.estimated && "about "}${count(c.names.held)} of ${plural(c.names.listed, "name")}${c.names.remedy && html`; <${Prose} text=${c.names.remedy} />`}.</small></p>`}
 </div>`;

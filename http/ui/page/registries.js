@@ -23,8 +23,11 @@ function registryNote(r) {
 
 /** @param {Mirror} m */
 function mirrorNote(m) {
-  const why = Object.entries(m.passed).filter(([, n]) => n > 0).sort((a, b) => b[1] - a[1]).map(([reason, n]) => `${reason} ${count(n)}`);
-  return (why.length > 0 || m.changing_headers) && html`${why.length > 0 && html`<p>Passed for: <${Name}>${why.join(", ")}<//></p>`}
+  const listed = (/** @type {Record<string, number>} */ counts) =>
+    Object.entries(counts).filter(([, n]) => n > 0).sort((a, b) => b[1] - a[1]).map(([what, n]) => `${what} ${count(n)}`).join(", ");
+  const why = listed(m.passed);
+  return (why || m.fetches || m.changing_headers) && html`${why && html`<p>Passed for: <${Name}>${why}<//></p>`}
+    ${m.fetches && html`<p>Fetches of handlers: <${Name}>${listed(m.fetches)}<//></p>`}
     ${m.missing_vary && html`<p>Requests pass until <code>vary</code> has <${Name}>${m.missing_vary.join(", ")}<//>.</p>`}
     ${m.credential_headers && html`<p>Requests with <${Name}>${m.credential_headers.join(", ")}<//> pass, because that is named like a credential.</p>`}
     ${m.changing_headers && html`<p>Each request has a new <${Name}>${m.changing_headers.join(", ")}<//>, and so misses. If responses do not depend on it, add it to <code>forward</code>.</p>`}`;

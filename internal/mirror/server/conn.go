@@ -71,7 +71,8 @@ type requestState struct {
 
 	handler  *web.Named // nil: none answers the request
 	inner    *inner     // nil unless it is a handler's fetch
-	standing standing   // of the handler's result
+	inputs   []*input   // of the handler's result
+	standing standing   // likewise
 	handled  string     // what Cache-Status says of the handler
 
 	parts  [2][]byte

@@ -115,7 +115,7 @@ func TestEachPathOfAMirrorKeepsToItsCosts(t *testing.T) {
 		{"hit without gzip", on(c, "GET /packed"), cost{0, 0, 0}},
 		{"range of a file", on(c, "GET /large", "Range: bytes=-1000"), cost{30, 0, 0}},
 		{"new connection, with the client's part", on(nil, "GET /a", "Connection: close"), cost{26, 0, 0}},
-		{"pass", on(c, "GET /passed", "Authorization: a", "Accept: */*", "User-Agent: a"), cost{51, 0, 0}},
+		{"pass", on(c, "GET /passed", "Authorization: a", "Accept: */*", "User-Agent: a"), cost{52, 0, 0}},
 		{"miss", ofNextName, cost{175, 1, 1}},
 		{"disk hit", fromDisk, cost{68, 1, 0}},
 	} {

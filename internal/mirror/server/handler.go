@@ -18,6 +18,7 @@ import (
 //   - handler_call.go is its view of the request, and notes what it reads.
 //   - handler_fetch.go answers its fetches, each as a request on a connection without a socket.
 //   - handler_result.go makes a response of its result, and handler_send.go sends that.
+//   - handler_count.go gives the request its one outcome.
 //   - handler_kept.go finds the result of an earlier call that has read the same.
 
 // switchPause is how long a request waits for a new version of its handler to be listed.
@@ -132,6 +133,8 @@ func (c *conn) chooseAgain(ctx context.Context) bool {
 
 // handlerFailed does not quote err, which may have what only the operator may know.
 func (c *conn) handlerFailed(k *call, err error) *refusal {
+	c.inputs = inputsOf(k.end())
+	c.blameHandler()
 	name, idle := c.handler.Name, errors.Is(context.Cause(k.ctx), errIdle)
 	if c.upload != nil && !idle { // otherwise the end of the call has cut the body
 		if why := c.upload.failure.Load(); why != nil {
@@ -148,7 +151,9 @@ func (c *conn) handlerFailed(k *call, err error) *refusal {
 		why.outcome = traffic.Aborted
 		return why
 	case errors.Is(err, web.ErrTooSoon):
-		return refuse(http.StatusTooManyRequests, "requests from your address have just made the handler %q fail; retry later", name)
+		why := refuse(http.StatusTooManyRequests, "requests from your address have just made the handler %q fail; retry later", name)
+		why.outcome = traffic.Error
+		return why
 	case errors.Is(err, web.ErrBusy):
 		return refuse(http.StatusServiceUnavailable, "the handler %q is busy; retry, or raise its `pool`", name)
 	case errors.Is(err, web.ErrOver):

@@ -17,11 +17,12 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/plugin/web"
 	"github.com/edgecache/edgecache/registry"
 )
 
-// A fetch of a handler is a request like any other: it is admitted, named, counted and answered by a conn.
+// A fetch of a handler is a request like any other: it is admitted, named and answered by a conn.
 // That conn has no socket. Where another would send its answer, it hands that over.
 
 // An inner is what a conn without a socket has in its place.
@@ -45,6 +46,7 @@ type input struct {
 	head     *head // nil unless the body is all of the record's, as it is stored
 	record   *registry.Record
 	private  bool
+	counted  traffic.Request
 	conn     *conn // of an input that was only looked at, until it is released
 }
 

@@ -144,7 +144,7 @@ func TestASampleAsksOnlyTheCache(t *testing.T) {
 	if <-samples != nil {
 		t.Error("a write was sampled")
 	}
-	calls, counted := len(n.calls()), fmt.Sprint(n.Stats().Requests)
+	calls, counted := len(n.calls()), fmt.Sprint(n.Stats().Requests, n.Stats().Fetches)
 	again := guest{sample(t.Context()), t.Context()}
 	if got := textOf(again.forward()); got != "a" || again.header("X-Tenant") != "blue" {
 		t.Errorf("%q", got)
@@ -154,7 +154,7 @@ func TestASampleAsksOnlyTheCache(t *testing.T) {
 			t.Errorf("%s: %v", r.Method, err)
 		}
 	}
-	if len(n.calls()) != calls || fmt.Sprint(n.Stats().Requests) != counted {
+	if len(n.calls()) != calls || fmt.Sprint(n.Stats().Requests, n.Stats().Fetches) != counted {
 		t.Errorf("%d calls; counted: %v", len(n.calls())-calls, n.Stats().Requests)
 	}
 }

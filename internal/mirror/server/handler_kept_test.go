@@ -39,7 +39,7 @@ func TestAKeptResultChangesWithEachInput(t *testing.T) {
 	if r := n.expect(200, "GET /both", "If-None-Match: "+first.Header.Get("Etag")); r.body != "1+3" || s.runs.Load() != 2 {
 		t.Errorf("%s after %d runs", r, s.runs.Load())
 	}
-	if got := n.Stats().Requests; got["hit"] != 5 || got["miss"]+got["revalidated"] != 3 {
+	if got := n.Stats().Fetches; got["hit"] != 5 || got["miss"]+got["revalidated"] != 3 {
 		t.Errorf("each fetch counts once, also for a kept result: %v", got)
 	}
 }

@@ -48,12 +48,7 @@ func (c *conn) sendResult(k *call, made *web.Result) error {
 		c.server.log.Warn("a handler has returned an invalid response", "mirror", c.server.name, "handler", c.handler.Name, "err", err)
 		return c.handlerFailed(k, err)
 	}
-	var inputs []*input
-	for _, one := range trace {
-		if one.input != nil {
-			inputs = append(inputs, one.input)
-		}
-	}
+	inputs := inputsOf(trace)
 	r := &result{passes: slices.IndexFunc(inputs, func(in *input) bool { return in.Body == made.Body })}
 	var stream io.Reader
 	if from := r.passed(inputs); from == nil || from.head == nil {
@@ -72,7 +67,7 @@ func (c *conn) sendResult(k *call, made *web.Result) error {
 		addVary(header, "Accept-Encoding")
 	}
 	why := whyNotKept(k, made, trace, stream != nil)
-	if c.standing, c.handled = worstOf(inputs), handlerRan; why != "" {
+	if c.inputs, c.standing, c.handled = inputs, worstOf(inputs), handlerRan; why != "" {
 		c.handled = handlerNotKept + why
 	}
 	if stream != nil {

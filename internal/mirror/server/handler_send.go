@@ -58,7 +58,7 @@ func (c *conn) sendKept(r *result, inputs []*input, looked bool) error {
 		recalled{inputs: inputs}.release()
 	}
 	c.handler.Kept()
-	c.standing, c.handled = worstOf(inputs), handlerKept
+	c.inputs, c.standing, c.handled = inputs, worstOf(inputs), handlerKept
 	return c.sendStored(r, inputs)
 }
 
@@ -128,7 +128,7 @@ func (c *conn) fetchFarRange(k *call, resp *http.Response, from *input) bool {
 	return true
 }
 
-// describeResult ends the lines of a result. Each fetch has counted as a request, so this one counts only without any.
+// describeResult counts the request, and ends the lines of its result.
 func (c *conn) describeResult(hasDate bool) {
 	s := &c.standing
 	if !hasDate {
@@ -141,9 +141,8 @@ func (c *conn) describeResult(hasDate bool) {
 		c.number("Age", int64(s.age/time.Second))
 	}
 	c.out = append(c.out, "Cache-Status: "...)
-	switch c.counted.Outcome = s.outcome; {
+	switch c.countResult(); {
 	case s.outcome == traffic.None:
-		c.count(traffic.Local)
 	case s.status != "":
 		c.out = append(append(c.out, s.status...), ", "...)
 	case s.outcome > traffic.Denied && s.outcome < traffic.Pass:

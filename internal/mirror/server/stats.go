@@ -9,6 +9,8 @@ import (
 
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/model/traffic"
+	"github.com/edgecache/edgecache/internal/netio/headers"
+	"github.com/edgecache/edgecache/registry"
 )
 
 // These are the reasons to pass that do not lie in the response.
@@ -24,13 +26,15 @@ const (
 var Reasons = [...]string{"rule", "credentials", "request", "name", "vary", "private", "status", "stream", "size", "foreign", "parent"}
 
 type counts struct {
-	passed [len(Reasons)]atomic.Uint64
-	bytes  atomic.Uint64
+	passed  [len(Reasons)]atomic.Uint64
+	fetches traffic.Counter
+	bytes   atomic.Uint64
 }
 
 // Stats are totals since New.
 type Stats struct {
-	Requests    map[string]uint64 // by outcome
+	Requests    map[string]uint64 // of clients, by outcome
+	Fetches     map[string]uint64 // of handlers, by outcome; nil: there were none
 	Passed      map[string]uint64 // those that the origin has answered past the cache, by reason
 	Bytes       uint64            // of the bodies that were sent to clients, with the frames of chunks
 	Connections int               // that are open now
@@ -43,6 +47,9 @@ type Stats struct {
 func (s *Server) Stats() Stats {
 	n := &s.counts
 	all := Stats{Requests: s.door.Traffic().Counts(s.name).ByName(), Passed: map[string]uint64{}, Bytes: n.bytes.Load()}
+	if fetches := n.fetches.Counts(); fetches != (traffic.Counts{}) {
+		all.Fetches = fetches.ByName()
+	}
 	for i, name := range Reasons {
 		all.Passed[name] = n.passed[i].Load()
 	}
@@ -54,17 +61,44 @@ func (s *Server) Stats() Stats {
 }
 
 // count counts the present request, before its answer is sent.
-func (c *conn) count(o traffic.Outcome) {
+func (c *conn) count(o traffic.Outcome) { c.countDescribed(o, nil) }
+
+// countDescribed is count for a request of which describe, if it is not nil, can tell the forecast more.
+func (c *conn) countDescribed(o traffic.Outcome, describe func(*traffic.Details)) {
 	if c.inner != nil && c.inner.asker.trial {
 		return
 	}
 	r := &c.counted
 	r.Outcome, r.Source, r.URL = o, cmp.Or(r.Source, c.server.name), true
 	r.Name = cmp.Or(c.query.Name, strings.TrimPrefix(c.request.target, "/"))
+	if c.inner != nil {
+		c.countFetch(describe)
+		return
+	}
 	if c.guest != nil {
 		r.Client = traffic.Client{Address: c.guest.ClientIP(), Token: c.guest.ClientToken(), Way: "mirror"}
 	}
-	c.server.door.Traffic().Count(r)
+	r.Warms = strings.Contains(c.request.get("Cache-Control"), headers.Warming)
+	c.server.door.Traffic().CountDescribed(r, func() { c.setDetails(describe) })
+	c.inputs = nil // an idle connection must keep no bodies in memory
+}
+
+// setDetails allocates nothing for a hit without a handler.
+func (c *conn) setDetails(describe func(*traffic.Details)) {
+	r := &c.counted
+	if (r.Outcome == traffic.Hit || r.Outcome == traffic.Stale) && c.inputs == nil {
+		return
+	}
+	r.Details = &traffic.Details{Fetches: fetchesOf(c.inputs), Post: c.request.method == http.MethodPost}
+	if r.Details.Private = c.setup != nil && c.setup.First(mirror.RoleCredential, c.request.fields) != ""; describe != nil {
+		describe(r.Details)
+	}
+}
+
+// countStored counts an answer from a record.
+func (c *conn) countStored(h *head, a *registry.Answer) {
+	c.counted.Reason = "" // a pass may have failed before
+	c.countDescribed(outcomeOf(a), func(d *traffic.Details) { c.describeStored(d, h, a.Record) })
 }
 
 func (c *conn) countSent(bytes int) {
@@ -79,5 +113,12 @@ func (c *conn) countPass(why mirror.Reason, resp *http.Response) {
 	c.counted.Reason = string(why)
 	c.counted.Unmet = c.counted.Unmet || resp.StatusCode == http.StatusPreconditionFailed
 	c.count(traffic.OfRelayed(resp.StatusCode, false))
-	c.server.counts.passed[slices.Index(Reasons[:], string(why))].Add(1)
+	c.countReason()
+}
+
+// countReason counts why the request of a client has passed.
+func (c *conn) countReason() {
+	if at := slices.Index(Reasons[:], c.counted.Reason); at >= 0 && c.inner == nil {
+		c.server.counts.passed[at].Add(1)
+	}
 }

@@ -230,8 +230,7 @@ func (c *conn) beginStored(status int, lines string, h *head, a *registry.Answer
 		c.describeResult(h.date != "")
 		return
 	}
-	c.counted.Reason = "" // a pass may have failed before
-	c.count(outcomeOf(a))
+	c.countStored(h, a)
 	c.noteRecord(a.Record)
 	c.describeExchange(h, a)
 	c.number("Age", int64((h.Age+max(a.Age, 0))/time.Second))

@@ -1,14 +1,22 @@
 package coverage
 
+import (
+	"cmp"
+	"strings"
+
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/model/traffic"
+)
+
 // A Cause says why a read would fail in an outage, or was no hit. The reasons for which requests
 // pass the cache are causes too.
 type Cause string
 
 // The cache finds these.
 const (
-	Absent    Cause = "absent" // the name does not exist, so the read does not count
+	Absent    Cause = "absent"     // the name does not exist, so the read does not count
+	New       Cause = "first_read" // the copy is from after the moment
 	Missing   Cause = "missing"
-	NoRoom    Cause = "no_room"
 	Failed    Cause = "failed"
 	Purged    Cause = "purged"
 	TooOld    Cause = "too_old"
@@ -22,55 +30,128 @@ const (
 
 // These follow from the reads.
 const (
+	noRoom             Cause = "no_room"
 	changingQuery      Cause = "changing_query"
-	changingPath       Cause = "changing_path"
 	changingHeader     Cause = "changing_header"
 	changingCredential Cause = "changing_credential"
 
-	firstRead Cause = "first_read"
-	noTTL     Cause = "no_ttl"
-	noCache   Cause = "no_cache"
-	notFresh  Cause = "not_fresh"
+	noTTL    Cause = "no_ttl"
+	noCache  Cause = "no_cache"
+	notFresh Cause = "not_fresh"
 )
 
-// explanations have a remedy only where a setting is known to remove the cause.
-var explanations = map[Cause]struct{ text, remedy string }{
-	Missing:   {text: "no copy is left: it was purged, evicted or too old"},
-	NoRoom:    {"no copy is left, and the node is short of room", "raise `cache.memory`, or keep copies on disk with `node.data_dir` and `store.max_bytes`"},
-	Failed:    {text: "the read fails already, and there is no copy"},
-	Purged:    {text: "the copy was purged, and nobody has fetched it since"},
-	TooOld:    {"the copy is older than an outage allows", "raise `stale_if_error`"},
-	Forbidden: {"the origin or a rule limits how long the copy may be served", "set `stale_if_error` in a rule for the path"},
-	Ended:     {text: "the value has expired in its registry"},
-	NoStore:   {"the registry says no-store or private", "set the registry's `ttl`"},
-	MaxAge:    {text: "the client demands a newer answer than the copy, as with max_age"},
-	Unsynced:  {text: "the node is not synced, and is set to refuse lookups then"},
-	Unchecked: {text: "memory has no copy, and the disk or the peers were too slow to tell"},
+// These are the causes of requests that are no reads.
+const (
+	post    Cause = "post"
+	write   Cause = "write"
+	refused Cause = "refused"
+	denied  Cause = "denied"
+)
 
-	changingQuery:      {"the query does not repeat, so its copy answers nobody", "if the answer does not depend on the changing parameter, name it in a rule's `drop_parameters`"},
-	changingPath:       {text: "a time or an ID in the path does not repeat, so its copy answers nobody"},
-	changingHeader:     {"a request header does not repeat, so its copy answers nobody", "if the answer does not depend on that header, name it in `forward`"},
-	changingCredential: {text: "a credential or a header beside it does not repeat, so its copy answers nobody"},
+var texts = map[Cause]string{
+	New:       "no earlier read had left a copy",
+	Missing:   "no copy is left: it was purged, evicted or too old",
+	Failed:    "the read fails already, and there is no copy",
+	Purged:    "the copy was purged, and nobody has fetched it since",
+	TooOld:    "the copy is older than an outage allows",
+	Forbidden: "the origin or a rule limits how long the copy may be served",
+	Ended:     "the value has expired in its registry",
+	NoStore:   "the registry says no-store or private",
+	MaxAge:    "the client demands a newer answer than the copy, as with max_age",
+	Unsynced:  "the node is not synced, and is set to refuse lookups then",
+	Unchecked: "memory has no copy, and the disk or the peers were too slow to tell",
 
-	firstRead: {text: "the node had no fresh copy at the first read"},
-	noTTL:     {"the response has no TTL, so each read asks the origin", "set `ttl` in a rule for the path"},
-	noCache:   {"the client asks for a newer response, as with no-cache", "set `ignore_no_cache` in a rule for the path"},
-	notFresh:  {text: "the copy was past its TTL, invalidated or evicted"},
+	noRoom:             "no copy was left, and the node is short of room",
+	changingQuery:      "the query is new, and only other queries had a copy",
+	changingHeader:     "a request header or the body is new, and only other values had a copy",
+	changingCredential: "the credential or a header beside it is new, and only others had a copy",
 
-	"rule":        {"a rule sends the request past the cache", "remove `pass` from that rule"},
-	"credentials": {"the request has a credential", "set `credentials: separate`, unless each request is signed"},
-	"request":     {text: "only the origin can answer the request's method, range or condition"},
-	"method":      {text: "a mirror stores no response to a POST"},
-	"name":        {text: "the URL or the headers are too long for the cache"},
-	"vary":        {text: "the response's Vary allows no copy"},
-	"private":     {"the response is private, says no-store, or sets a cookie", "a rule's `ttl` overrides no-store, and its `drop_cookies` a cookie; nothing overrides private"},
-	"status":      {text: "a response with this status is not stored"},
-	"stream":      {text: "the response is a stream"},
-	"size":        {"the response is too large, or has too many tags", "for a large body, raise `max_body` and `store.max_bytes`"},
-	"foreign":     {text: "the copy is from before a change of the origin"},
-	"parent":      {text: "the leaf had neither a parent nor a copy"},
-	"proxy":       {text: "the node only forwards such requests"},
+	noTTL:    "the response has no TTL, so each read asks the origin",
+	noCache:  "the client asks for a newer response, as with no-cache",
+	notFresh: "the copy was past its TTL, invalidated or evicted",
+
+	post:    "a POST, which no rule caches",
+	write:   "a write",
+	refused: "the node refuses the request for its form, its token or a limit",
+	denied:  "a filter denies the request",
+
+	"rule":        "a rule sends the request past the cache",
+	"credentials": "the request has a credential",
+	"request":     "only the origin can answer the request's method, range or condition",
+	"method":      "the read is a POST, which no rule caches",
+	"name":        "the URL or the headers are too long for the cache",
+	"vary":        "the response's Vary allows no copy",
+	"private":     "the response is private, says no-store, or sets a cookie",
+	"status":      "a response with this status is not stored",
+	"stream":      "the response is a stream",
+	"size":        "the response is too large, or has too many tags",
+	"foreign":     "the copy is from before a change of the origin",
+	"parent":      "the leaf had neither a parent nor a copy",
+	"proxy":       "the node only forwards such requests",
+	"handler":     "the handler fails already",
 }
 
-// Remedy returns the setting that removes the cause, or "".
-func (c Cause) Remedy() string { return explanations[c].remedy }
+// text describes a cause with the details of a request that has it.
+func (c Cause) text(r *traffic.Request) string {
+	text := cmp.Or(texts[c], "the request passes the cache")
+	if names := r.Detail().Credential; names != "" && c == "credentials" {
+		text += " in " + traffic.ShownWords(names)
+	}
+	return text
+}
+
+// causeOf says why the reads of a key would have failed, or else why they were no hits.
+func (o *Outage) causeOf(k *Key) Cause {
+	reason := Cause(k.newest.Reason)
+	uncopied := k.Cause == Missing || k.Cause == New
+	switch {
+	case k.Cause != "" && k.hasFailed() && reason == Cause(mirror.ReasonStatus): // the origin's own error
+		return Failed
+	case reason != "" && k.Cause != New: // a proxy has copies of its own
+		return reason
+	case k.Cause == Missing && k.hasFailed():
+		return Failed
+	case uncopied && o.LacksRoom && o.history[traitsOf(&k.newest).same].before:
+		return noRoom
+	case k.Cause == New, k.Cause == Missing && o.LacksRoom:
+		return o.whatIsNew(k)
+	case k.Cause != "":
+		return k.Cause
+	case k.NoTTL:
+		return noTTL
+	case k.wasNew && k.misses == 1:
+		return o.whatIsNew(k)
+	case k.MaxAge >= 0 && k.newest.URL:
+		return noCache
+	case k.MaxAge >= 0:
+		return MaxAge
+	}
+	return notFresh
+}
+
+// whatIsNew names the part of a request that no read before the moment had.
+func (o *Outage) whatIsNew(k *Key) Cause {
+	t := traitsOf(&k.newest)
+	url, _, _ := strings.Cut(k.Name, "#")
+	switch knownURL := o.history[t.url].before; {
+	case knownURL && mirror.IsPrivate(k.Name):
+		return changingCredential
+	case knownURL && mirror.HasHeaders(k.Name):
+		return changingHeader
+	case !knownURL && strings.Contains(url, "?") && o.history[t.path].before:
+		return changingQuery
+	}
+	return New
+}
+
+func causeOfOther(r *traffic.Request) Cause {
+	switch {
+	case r.Outcome == traffic.Refused:
+		return refused
+	case r.Outcome == traffic.Denied:
+		return denied
+	case r.Detail().Post:
+		return post
+	}
+	return write
+}

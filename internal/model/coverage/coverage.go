@@ -1,12 +1,14 @@
-// Package coverage forecasts which of the last hour's reads would be answered if their source
-// failed now, and says why the others would not. It has no clock, lock or I/O.
+// Package coverage forecasts an outage by looking back: had the source failed a while ago, which of
+// the reads since then would have been answered? The copies of this moment alone would flatter,
+// because those very reads have made them. The package has no clock, lock or I/O.
 //
-//	keys := Keys(reads)      unites equal reads, and finds those that no copy can answer
-//	                         the cache then sets the Copy of each other key
-//	Summarize(source, keys)  adds them up
+//	o := LookBack(…)  chooses the moment, and unites the equal reads since then
+//	o.Open(…)         returns the keys, whose Copy the cache then sets
+//	o.Summarize()     adds the reads up, and says why the others would have failed
 package coverage
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -15,61 +17,192 @@ import (
 	"github.com/edgecache/edgecache/internal/model/traffic"
 )
 
+// An Outage is one that might have been.
+type Outage struct {
+	// Moment is when it would have begun. Only a copy from before then answers a read.
+	// If there are too few reads to look back, it is the present.
+	Moment time.Time
+	// OfLeaf says that the settings of a mirror are those of other nodes.
+	OfLeaf bool
+	// LacksRoom says that the node evicts copies for good.
+	LacksRoom bool
+
+	source   string
+	now      time.Time
+	span     span
+	demands  []*demand
+	history  history
+	others   []traffic.Read
+	requests uint64 // of the last hour
+}
+
+// A demand stands for equal reads of clients. They are answered if each of their keys has a copy.
+// Only the reads that a handler answers have several.
+type demand struct {
+	keys          []*Key
+	reads, misses float64
+	newest        traffic.Request
+}
+
 // A Key stands for the equal reads of one name.
 type Key struct {
 	Name   string        // in the cache; "": the list of names
 	MaxAge time.Duration // below 0: any
 	Copy
 
-	reads, misses float64
-	samples       int
-	first, last   int  // the places of its reads among all of the source
-	wasNew        bool // its first read found no copy
-	wasAbsent     bool
-	newest        traffic.Request // its last read
+	id              int
+	settled         bool // no copy could answer it
+	samples, misses int
+	wasNew          bool // its first read found no copy
+	wasAbsent       bool
+	newest          traffic.Request // its last read
+	place           uint64          // of that read, see [history]
 }
 
-// A Copy is what an outage would find of a key.
+// A Copy is what the outage would have found of a key.
 type Copy struct {
-	Cause Cause         // why the read would fail; "": it would be answered
-	Left  time.Duration // for how long
-	NoTTL bool          // the copy is never fresh
+	Cause Cause         // why the read would have failed; "": it would have been answered
+	Left  time.Duration // for how much longer
+
+	NoTTL   bool // the copy is never fresh
+	Expires bool // nothing but the end of its TTL makes a read wait, and the node could renew it alone
 }
 
-// Keys unites the equal reads of a source. A key that no copy can answer has its Cause already.
-func Keys(reads []traffic.Read) (keys []*Key) {
-	type identity struct {
-		name, reason string
-		maxAge       time.Duration
-		kept, unmet  bool
+// LookBack returns the outage of a source. own are its sample and those of the merges that it is a
+// part of. others are those of the mirrors whose handlers may fetch from it.
+func LookBack(source string, now time.Time, own, others []traffic.Sample) *Outage {
+	o := &Outage{source: source, now: now, history: history{}}
+	all := o.gather(own, others)
+	slices.SortStableFunc(all.Reads, func(a, b traffic.Read) int { return a.At.Compare(b.At) })
+	o.span = spanOf(all)
+	from := o.span.first
+	if o.Moment = o.span.moment; o.span.reads < MinReads {
+		o.Moment, from = now, 0
 	}
-	known := map[identity]*Key{}
-	inOrder := slices.SortedStableFunc(slices.Values(reads), func(a, b traffic.Read) int { return a.At.Compare(b.At) })
-	for place, r := range inOrder {
-		id := identity{name: r.Name, reason: r.Reason, maxAge: -1, kept: !r.KeptUntil.IsZero(), unmet: r.Unmet}
-		if r.HasMaxAge {
-			id.maxAge = r.MaxAge
+	u := uniter{Outage: o, keys: map[identity]*Key{}, demands: map[string]*demand{}}
+	var place uint64
+	for i, r := range all.Reads {
+		place += r.Weight
+		parts := partsOf(&r.Request)
+		for _, part := range parts {
+			o.history.note(&part, place, i < o.span.first)
 		}
-		k := known[id]
-		if k == nil {
-			k = &Key{Name: r.Name, MaxAge: id.maxAge, first: place, wasNew: r.Outcome == traffic.Miss}
-			if !id.kept && !mayHaveCopy(&r.Request) {
-				k.Cause = Cause(r.Reason)
+		if i >= from {
+			u.add(&r, parts, place)
+		}
+	}
+	o.requests += place
+	return o
+}
+
+// gather returns the reads that need the source, each with only those fetches that do.
+func (o *Outage) gather(own, others []traffic.Sample) (all traffic.Sample) {
+	for i, s := range slices.Concat(own, others) {
+		isOwn, before := i < len(own), len(all.Reads)
+		for _, r := range s.Reads {
+			if o.narrow(&r.Request, isOwn) {
+				all.Reads = append(all.Reads, r)
 			}
-			known[id], keys = k, append(keys, k)
 		}
-		k.last, k.newest = place, r.Request
-		if r.Outcome != traffic.Error {
-			k.wasAbsent = r.Outcome == traffic.Negative
+		if len(all.Reads) > before {
+			all.Earlier += s.Earlier * uint64(len(all.Reads)-before) / uint64(len(s.Reads))
+			if all.Began.IsZero() || s.Began.Before(all.Began) {
+				all.Began = s.Began
+			}
 		}
-		k.samples++
-		k.reads += float64(r.Weight)
-		if isMiss(r.Outcome) {
-			k.misses += float64(r.Weight)
+		if isOwn {
+			o.others = append(o.others, s.Others...)
 		}
 	}
-	markUnrepeated(keys)
-	return keys
+	for _, r := range o.others {
+		o.requests += r.Weight
+	}
+	return all
+}
+
+// narrow leaves out the fetches from other sources, and reports whether the read still needs this one.
+func (o *Outage) narrow(r *traffic.Request, isOwn bool) bool {
+	d := r.Detail()
+	if d.Fetches == nil || isOwn && r.Reason == traffic.ReasonHandler {
+		return isOwn
+	}
+	d.Fetches = slices.DeleteFunc(slices.Clone(d.Fetches), func(f traffic.Request) bool { return f.Source != o.source })
+	if r.Details = &d; !isOwn {
+		r.Reason = "" // the forecast of the handler's own mirror has its failures
+	}
+	return len(d.Fetches) > 0
+}
+
+// partsOf returns the requests that have looked for a copy on behalf of a read.
+func partsOf(r *traffic.Request) []traffic.Request {
+	if fetches := r.Detail().Fetches; fetches != nil && r.Reason != traffic.ReasonHandler {
+		return fetches
+	}
+	return []traffic.Request{*r}
+}
+
+// An identity is equal for the reads that fare alike.
+type identity struct {
+	name, reason string
+	maxAge       time.Duration
+	keptSince    time.Time
+	variant      uint64
+	needs        traffic.Settings
+	unmet        bool
+}
+
+type uniter struct {
+	*Outage
+	keys    map[identity]*Key
+	demands map[string]*demand
+}
+
+func (u *uniter) add(r *traffic.Read, parts []traffic.Request, place uint64) {
+	var keys []*Key
+	var id []byte
+	missed := false
+	for _, part := range parts {
+		k := u.keyOf(&part)
+		k.note(&part, place)
+		keys, id, missed = append(keys, k), fmt.Appendf(id, "%d ", k.id), missed || isMiss(part.Outcome)
+	}
+	name := string(id) + r.Name
+	d := u.demands[name]
+	if d == nil {
+		d = &demand{keys: keys}
+		u.demands[name], u.Outage.demands = d, append(u.Outage.demands, d)
+	}
+	d.newest = r.Request
+	if d.reads += float64(r.Weight); missed {
+		d.misses += float64(r.Weight)
+	}
+}
+
+func (u *uniter) keyOf(r *traffic.Request) *Key {
+	d := r.Detail()
+	id := identity{name: r.Name, reason: r.Reason, maxAge: -1, keptSince: d.KeptSince, variant: d.Variant, needs: d.Needs, unmet: r.Unmet}
+	if r.HasMaxAge {
+		id.maxAge = r.MaxAge
+	}
+	k := u.keys[id]
+	if k == nil {
+		k = &Key{Name: r.Name, MaxAge: id.maxAge, id: len(u.keys), wasNew: r.Outcome == traffic.Miss}
+		if k.settled = d.KeptUntil.IsZero() && r.Reason != "" && !mayHaveCopy(r); k.settled {
+			k.Cause = Cause(r.Reason)
+		}
+		u.keys[id] = k
+	}
+	return k
+}
+
+func (k *Key) note(r *traffic.Request, place uint64) {
+	k.newest, k.place = *r, place
+	if r.Outcome != traffic.Error {
+		k.wasAbsent = r.Outcome == traffic.Negative
+	}
+	if k.samples++; isMiss(r.Outcome) {
+		k.misses++
+	}
 }
 
 // mayHaveCopy reports whether a copy could answer a request although it has passed, as one for a
@@ -84,27 +217,43 @@ func isMiss(o traffic.Outcome) bool {
 	return o != traffic.Hit && o != traffic.Stale && o != traffic.Negative
 }
 
-// Thin returns at most n of the keys, for a check that is too costly for all. These take over the
-// reads of the others. The sample is systematic, so a key with an nth of the reads is always in it.
-func Thin(keys []*Key, n int) (kept []*Key) {
-	if len(keys) <= n {
-		return keys
+// Open returns the keys that a copy could answer, and that isOpen chooses. If a check is too costly
+// for all, it returns those of at most n kinds of reads, which take over the weight of the others.
+// That sample is systematic, so a read with an nth of the weight is always in it.
+func (o *Outage) Open(n int, isOpen func(*Key) bool) (keys []*Key) {
+	chosen := func(k *Key) bool { return !k.settled && isOpen(k) }
+	var open []*demand
+	for _, d := range o.demands {
+		if d.reads > 0 && slices.ContainsFunc(d.keys, chosen) {
+			open = append(open, d)
+		}
 	}
-	var total float64
-	for _, k := range keys {
-		total += k.reads
+	seen := map[*Key]bool{}
+	for _, d := range thin(open, n) {
+		for _, k := range d.keys {
+			if chosen(k) && !seen[k] {
+				seen[k], keys = true, append(keys, k)
+			}
+		}
 	}
-	step := total / float64(n)
+	return keys
+}
+
+func thin(all []*demand, n int) (kept []*demand) {
+	if len(all) <= n {
+		return all
+	}
+	step := total(all, readsOf) / float64(n)
 	ahead := step / 2
-	for _, k := range keys {
+	for _, d := range all {
 		var reads float64
-		for ahead -= k.reads; ahead < 0; ahead += step {
+		for ahead -= d.reads; ahead < 0; ahead += step {
 			reads += step
 		}
 		if reads > 0 {
-			kept = append(kept, k)
+			kept = append(kept, d)
 		}
-		k.misses, k.reads = k.misses*reads/k.reads, reads
+		d.misses, d.reads = d.misses*reads/d.reads, reads
 	}
 	return kept
 }
@@ -112,8 +261,10 @@ func Thin(keys []*Key, n int) (kept []*Key) {
 // WasAbsent reports whether the last answer has said that the name does not exist.
 func (k *Key) WasAbsent() bool { return k.wasAbsent }
 
-// KeptUntil returns until when a proxy has a copy of its own, or the zero time.
-func (k *Key) KeptUntil() time.Time { return k.newest.KeptUntil }
+// Kept returns from and until when a proxy has a copy of its own, or zero times.
+func (k *Key) Kept() (since, until time.Time) {
+	d := k.newest.Detail()
+	return d.KeptSince, d.KeptUntil
+}
 
-// HasFailed reports whether the last read has got an error.
-func (k *Key) HasFailed() bool { return k.newest.Outcome == traffic.Error }
+func (k *Key) hasFailed() bool { return k.newest.Outcome == traffic.Error }

@@ -7,118 +7,182 @@ import (
 	"slices"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/registry"
 )
 
-// Summarize adds up the keys of a source, whose copies have been judged.
-func Summarize(source string, keys []*Key) registry.Coverage {
-	var answered, absent, failing []*Key
-	for _, k := range keys {
+// Summarize adds up the reads, whose keys have been judged.
+func (o *Outage) Summarize() registry.Coverage {
+	var answered, absent, failing []*demand
+	for _, d := range o.demands {
 		switch {
-		case k.reads == 0: // see Thin
-		case k.Cause == Absent:
-			absent = append(absent, k)
-		case k.Cause != "":
-			failing = append(failing, k)
+		case d.reads == 0: // see thin
+		case d.fails():
+			failing = append(failing, d)
+		case !slices.ContainsFunc(d.keys, func(k *Key) bool { return k.Cause != Absent }):
+			absent = append(absent, d)
 		default:
-			answered = append(answered, k)
+			answered = append(answered, d)
 		}
 	}
-	byCause := map[Cause][]*Key{}
-	for _, k := range slices.Concat(failing, answered) {
-		if k.Cause != "" || k.misses > 0 {
-			byCause[k.group()] = append(byCause[k.group()], k)
-		}
+	c := registry.Coverage{Registry: o.source, Absent: sum(absent, readsOf), Requests: o.requests,
+		Groups: o.groupsOf(slices.Concat(failing, answered)), Uncounted: o.uncounted()}
+	reads := sum(answered, readsOf) + sum(failing, readsOf)
+	if reads < MinReads || o.span.reads < MinReads {
+		c.TooFew = reads
+		c.Summary = whyNoFigure(&c)
+		return c
 	}
-	c := registry.Coverage{Registry: source, Answered: sum(answered, readsOf), Absent: sum(absent, readsOf), Groups: []registry.CoverageGroup{}}
-	c.Reads = c.Answered + sum(failing, readsOf)
 	lasts := timeToLose(answered, 0.01)
-	c.LastsMS, c.Summary = lasts.Milliseconds(), sentence(&c, lasts, timeToLose(answered, 0.5))
-	for cause, same := range byCause {
-		c.Groups = append(c.Groups, groupOf(cause, same))
-	}
-	slices.SortFunc(c.Groups, func(a, b registry.CoverageGroup) int {
-		return cmp.Or(cmp.Compare(b.Unanswered, a.Unanswered), cmp.Compare(b.Misses, a.Misses), cmp.Compare(a.Cause, b.Cause))
-	})
+	c.Reads, c.Answered = reads, sum(answered, readsOf)
+	c.LastsMS, c.SpanMS = lasts.Milliseconds(), o.span.end.Sub(o.Moment).Milliseconds()
+	c.Summary = sentence(&c, o.now.Sub(o.Moment), lasts, timeToLose(answered, 0.5))
 	return c
 }
 
-// group says why the reads would fail, or else why they were no hits.
-func (k *Key) group() Cause {
-	onlyOnce := k.misses < 1.5*k.reads/float64(k.samples)
-	switch {
-	case k.Cause != "" && k.HasFailed() && k.newest.Reason == string(mirror.ReasonStatus): // the origin's own error
-		return Failed
-	case k.newest.Reason != "":
-		return Cause(k.newest.Reason)
-	case k.Cause != "":
-		return k.Cause
-	case k.NoTTL:
-		return noTTL
-	case k.wasNew && onlyOnce:
-		return firstRead
-	case k.MaxAge >= 0 && k.newest.URL:
-		return noCache
-	case k.MaxAge >= 0:
-		return MaxAge
+func (k *Key) fails() bool { return k.Cause != "" && k.Cause != Absent }
+
+func (d *demand) fails() bool { return slices.ContainsFunc(d.keys, (*Key).fails) }
+
+// left returns how long all copies last.
+func (d *demand) left() time.Duration {
+	left := time.Duration(math.MaxInt64)
+	for _, k := range d.keys {
+		if k.Cause == "" {
+			left = min(left, k.Left)
+		}
 	}
-	return notFresh
+	return left
 }
 
-func groupOf(cause Cause, keys []*Key) registry.CoverageGroup {
-	busiest := slices.MaxFunc(keys, func(a, b *Key) int {
-		return cmp.Or(cmp.Compare(unansweredOf(a), unansweredOf(b)), cmp.Compare(a.misses, b.misses))
+// blamed returns the keys for which the reads would have failed, or else those that have missed.
+func (d *demand) blamed() []*Key {
+	fails := d.fails()
+	return slices.DeleteFunc(slices.Clone(d.keys), func(k *Key) bool { return fails && !k.fails() || !fails && k.misses == 0 })
+}
+
+func (o *Outage) groupsOf(all []*demand) []registry.CoverageGroup {
+	byCause, groups := map[Cause][]*demand{}, []registry.CoverageGroup{}
+	for _, d := range all {
+		if d.fails() || d.misses > 0 {
+			cause := o.causeOf(d.blamed()[0])
+			byCause[cause] = append(byCause[cause], d)
+		}
+	}
+	for cause, same := range byCause {
+		busiest := slices.MaxFunc(same, func(a, b *demand) int {
+			return cmp.Or(cmp.Compare(unansweredOf(a), unansweredOf(b)), cmp.Compare(a.misses, b.misses))
+		})
+		votes := ballot{}
+		for _, d := range same {
+			if d.fails() == busiest.fails() {
+				votes[o.settingsForAll(d.blamed())] += d.reads
+			}
+		}
+		groups = append(groups, registry.CoverageGroup{Cause: string(cause), Text: cause.text(&busiest.blamed()[0].newest), Remedy: o.remedy(votes),
+			Unanswered: sum(same, unansweredOf), Misses: sum(same, missesOf), Example: busiest.newest.Shown()})
+	}
+	return ranked(groups)
+}
+
+// settingsForAll returns 0 unless each key can be helped, since a handler needs all of its fetches.
+func (o *Outage) settingsForAll(keys []*Key) (all traffic.Settings) {
+	for _, k := range keys {
+		s := o.settingsFor(k, o.causeOf(k))
+		if s == 0 {
+			return 0
+		}
+		all |= s
+	}
+	return all
+}
+
+// uncounted groups the requests that are no reads. A POST would have a copy if an equal one has come before.
+func (o *Outage) uncounted() (groups []registry.CoverageGroup) {
+	byCause := map[Cause][]traffic.Read{}
+	for _, r := range o.others {
+		cause := causeOfOther(&r.Request)
+		byCause[cause] = append(byCause[cause], r)
+	}
+	for cause, same := range byCause {
+		g := registry.CoverageGroup{Cause: string(cause), Text: texts[cause]}
+		byName, seen, votes := map[string]uint64{}, map[trait]bool{}, ballot{}
+		for _, r := range same {
+			name, t := r.Shown(), traitsOf(&r.Request).same
+			g.Unanswered += r.Weight
+			if byName[name] += r.Weight; byName[name] > byName[g.Example] || g.Example == "" {
+				g.Example = name
+			}
+			var helps traffic.Settings
+			if seen[t] {
+				helps = r.Detail().Needs
+			}
+			seen[t], votes[helps] = true, votes[helps]+float64(r.Weight)
+		}
+		g.Remedy = o.remedy(votes)
+		groups = append(groups, g)
+	}
+	return ranked(groups)
+}
+
+func ranked(groups []registry.CoverageGroup) []registry.CoverageGroup {
+	slices.SortFunc(groups, func(a, b registry.CoverageGroup) int {
+		return cmp.Or(cmp.Compare(b.Unanswered, a.Unanswered), cmp.Compare(b.Misses, a.Misses), cmp.Compare(a.Cause, b.Cause))
 	})
-	why := explanations[cause]
-	return registry.CoverageGroup{Cause: string(cause), Text: cmp.Or(why.text, "the request passes the cache"), Remedy: why.remedy,
-		Unanswered: sum(keys, unansweredOf), Misses: sum(keys, missesOf), Example: busiest.newest.Shown()}
+	return groups
 }
 
-func readsOf(k *Key) float64  { return k.reads }
-func missesOf(k *Key) float64 { return k.misses }
+func readsOf(d *demand) float64  { return d.reads }
+func missesOf(d *demand) float64 { return d.misses }
 
-func unansweredOf(k *Key) float64 {
-	if k.Cause == "" {
-		return 0
+func unansweredOf(d *demand) float64 {
+	if d.fails() {
+		return d.reads
 	}
-	return k.reads
+	return 0
 }
 
-func sum(keys []*Key, count func(*Key) float64) uint64 {
-	var total float64
-	for _, k := range keys {
-		total += count(k)
+func total(all []*demand, count func(*demand) float64) (n float64) {
+	for _, d := range all {
+		n += count(d)
 	}
-	return uint64(math.Round(total))
+	return n
 }
 
-// timeToLose returns when more than a share of the reads has lost its copy. It sorts keys.
-func timeToLose(keys []*Key, share float64) time.Duration {
-	slices.SortFunc(keys, func(a, b *Key) int { return cmp.Compare(a.Left, b.Left) })
-	allowed := share * float64(sum(keys, readsOf))
-	for _, k := range keys {
-		allowed -= k.reads
+func sum(all []*demand, count func(*demand) float64) uint64 {
+	return uint64(math.Round(total(all, count)))
+}
+
+// timeToLose returns when more than a share of the reads has lost its copy. It sorts all.
+func timeToLose(all []*demand, share float64) time.Duration {
+	slices.SortFunc(all, func(a, b *demand) int { return cmp.Compare(a.left(), b.left()) })
+	allowed := share * total(all, readsOf)
+	for _, d := range all {
+		allowed -= d.reads
 		if allowed < 0 {
-			return k.Left
+			return d.left()
 		}
 	}
 	return 0
 }
 
-func sentence(c *registry.Coverage, lasts, halfLasts time.Duration) string {
+func whyNoFigure(c *registry.Coverage) string {
 	switch {
-	case c.Reads == 0 && c.Absent > 0:
-		return "The last hour's reads were all of names that do not exist, so there is no forecast."
-	case c.Reads == 0:
-		return "This node has seen no reads in the last hour, so there is no forecast."
+	case c.TooFew > 0:
+		return "This node has seen too few reads for a forecast."
+	case c.Absent > 0:
+		return "The last reads were all of names that do not exist, so there is no forecast."
 	}
-	text := fmt.Sprintf("If it failed now, %d %% of the last hour's reads would be answered", Percent(c.Answered, c.Reads))
+	return "This node has seen no reads in the last hour, so there is no forecast."
+}
+
+func sentence(c *registry.Coverage, ago, lasts, halfLasts time.Duration) string {
+	text := fmt.Sprintf("Had it failed %s ago, %d %% of the %d reads since then would have been answered", spelled(ago, ""), Percent(c.Answered, c.Reads), c.Reads)
 	if c.Answered > 0 {
-		text += ", for " + more(lasts)
+		text += ", for " + spelled(lasts, "more ")
 	}
 	if halfLasts/2 > lasts {
-		text += ", and half of those for " + more(halfLasts)
+		text += ", and half of those for " + spelled(halfLasts, "more ")
 	}
 	return text + "."
 }
@@ -134,18 +198,18 @@ func Percent(part, whole uint64) int {
 	return min(max(int(math.Round(100*float64(part)/float64(whole))), 1), 99)
 }
 
-// more rounds down, so that it promises no time that is not left.
-func more(d time.Duration) string {
+// spelled puts a word before the unit. It rounds down, so that it promises no time that is not left.
+func spelled(d time.Duration, word string) string {
 	const day = 24 * time.Hour
 	switch {
 	case d >= 3*day:
-		return fmt.Sprintf("%d more days", d/day)
+		return fmt.Sprintf("%d %sdays", d/day, word)
 	case d >= 2*time.Hour:
-		return fmt.Sprintf("%d more hours", d/time.Hour)
+		return fmt.Sprintf("%d %shours", d/time.Hour, word)
 	case d >= 2*time.Minute:
-		return fmt.Sprintf("%d more minutes", d/time.Minute)
+		return fmt.Sprintf("%d %sminutes", d/time.Minute, word)
 	case d >= 2*time.Second:
-		return fmt.Sprintf("%d more seconds", d/time.Second)
+		return fmt.Sprintf("%d %sseconds", d/time.Second, word)
 	}
 	return "less than 2 seconds"
 }

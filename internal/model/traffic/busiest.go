@@ -14,7 +14,7 @@ func (l *Ledger) Busiest(sources []string, limit int) registry.Busiest {
 	out := registry.Busiest{Exact: true, Clients: []registry.BusyClient{}, Keys: []registry.BusyKey{}}
 	clients, keys := map[Client]registry.ReadCounts{}, map[registry.Key]registry.ReadCounts{}
 	for _, source := range sources {
-		for _, r := range l.Reads(source) {
+		for _, r := range l.Sample(source).Reads {
 			key := registry.Key{Registry: source, Name: r.Shown()}
 			clients[r.Client], keys[key] = r.addedTo(clients[r.Client]), r.addedTo(keys[key])
 			out.Reads += r.Weight

@@ -26,6 +26,20 @@ func (c *Counts) add(more Counts) {
 	}
 }
 
+// A Counter counts by outcome. It is safe for concurrent use.
+type Counter [outcomes]atomic.Uint64
+
+// Add counts one request.
+func (c *Counter) Add(o Outcome) { c[o].Add(1) }
+
+// Counts returns the totals.
+func (c *Counter) Counts() (counts Counts) {
+	for o := range counts {
+		counts[o] = c[o].Load()
+	}
+	return counts
+}
+
 // A Ledger has the requests of a node. It is safe for concurrent use.
 type Ledger struct {
 	accounts atomic.Pointer[map[string]*account] // by source; always has ""
@@ -33,15 +47,9 @@ type Ledger struct {
 }
 
 type account struct {
-	requests [outcomes]atomic.Uint64
-	sample   atomic.Pointer[sample] // nil until the first read
-}
-
-func (a *account) counts() (c Counts) {
-	for o := range c {
-		c[o] = a.requests[o].Load()
-	}
-	return c
+	requests Counter
+	reads    atomic.Pointer[sample] // nil until the first one
+	others   atomic.Pointer[sample] // of the writes and refusals, so that a flood of them displaces no read
 }
 
 // NewLedger returns a ledger for these sources.
@@ -67,22 +75,33 @@ func (l *Ledger) Add(sources ...string) {
 }
 
 // Count counts a request. It never waits, and keeps neither r.Source nor r.Name.
-func (l *Ledger) Count(r *Request) {
+func (l *Ledger) Count(r *Request) { l.CountDescribed(r, nil) }
+
+// CountDescribed is Count for a request whose details are costly. If the sample takes the request,
+// CountDescribed first calls describe, which may set r.Details.
+func (l *Ledger) CountDescribed(r *Request, describe func()) {
 	accounts := *l.accounts.Load()
 	a := accounts[r.Source]
 	if a == nil {
 		a = accounts[""]
 	}
-	a.requests[r.Outcome].Add(1)
-	if !r.isRead() {
-		return
+	a.requests.Add(r.Outcome)
+	switch {
+	case r.Warms:
+	case r.IsRead():
+		sampleIn(&a.reads, SampleSize).add(r, describe)
+	case r.isUnanswerable():
+		sampleIn(&a.others, othersSize).add(r, describe)
 	}
-	s := a.sample.Load()
+}
+
+func sampleIn(at *atomic.Pointer[sample], size int) *sample {
+	s := at.Load()
 	for s == nil {
-		a.sample.CompareAndSwap(nil, new(sample))
-		s = a.sample.Load()
+		at.CompareAndSwap(nil, newSample(size))
+		s = at.Load()
 	}
-	s.add(r)
+	return s
 }
 
 // Sources returns the sources in byte order, beginning with "".
@@ -94,42 +113,58 @@ func (l *Ledger) Counts(source string) Counts {
 	if a == nil {
 		return Counts{}
 	}
-	return a.counts()
+	return a.requests.Counts()
 }
 
 // Total returns all requests since the start.
 func (l *Ledger) Total() (total Counts) {
 	for _, a := range *l.accounts.Load() {
-		total.add(a.counts())
+		total.add(a.requests.Counts())
 	}
 	return total
 }
 
-// Reads returns the sample of a source. It has every read as long as there were at most [SampleSize].
-func (l *Ledger) Reads(source string) []Read {
+// A Sample stands for the last hour's requests for one source.
+type Sample struct {
+	Reads  []Read // all of them, as long as there were at most [SampleSize]
+	Others []Read // the writes, and what the node has refused
+
+	Began   time.Time // when the first read came, however long ago that is
+	Earlier uint64    // how many reads have left the hour since
+}
+
+// Sample returns the sample of a source.
+func (l *Ledger) Sample(source string) (out Sample) {
 	a := (*l.accounts.Load())[source]
 	if a == nil {
-		return nil
+		return out
 	}
-	s := a.sample.Load()
-	if s == nil {
-		return nil
+	if s := a.reads.Load(); s != nil {
+		out.Began = s.began
+		out.Reads, out.Earlier = s.all(source)
 	}
-	return s.reads(source)
+	if s := a.others.Load(); s != nil {
+		out.Others, _ = s.all(source)
+	}
+	return out
 }
 
 // Forget drops the sample of a source. Its counts stay.
 func (l *Ledger) Forget(source string) {
 	if a := (*l.accounts.Load())[source]; a != nil {
-		a.sample.Store(nil)
+		a.reads.Store(nil)
+		a.others.Store(nil)
 	}
 }
 
-// Expire drops the reads that are older than [Window]. The owner calls it every few seconds.
+// Expire ends the periods of the samples, and drops the requests that are older than [Window].
+// The owner calls it every few seconds.
 func (l *Ledger) Expire(now time.Time) {
 	for _, a := range *l.accounts.Load() {
-		if s := a.sample.Load(); s != nil {
-			s.expire(now)
+		for _, s := range []*sample{a.reads.Load(), a.others.Load()} {
+			if s != nil {
+				s.expire(now)
+			}
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"math"
 	"net/netip"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -18,8 +19,8 @@ func TestCountAllocatesNothing(t *testing.T) {
 func TestClientsCannotAddSources(t *testing.T) {
 	l := NewLedger("api")
 	l.Count(&Request{Source: "invented", Outcome: Refused})
-	if len(l.Sources()) != 2 || l.Counts("")[Refused] != 1 || l.Reads("") != nil {
-		t.Errorf("sources %q, counts %v, reads %v", l.Sources(), l.Counts(""), l.Reads(""))
+	if len(l.Sources()) != 2 || l.Counts("")[Refused] != 1 || l.Sample("").Reads != nil {
+		t.Errorf("sources %q, counts %v, reads %v", l.Sources(), l.Counts(""), l.Sample("").Reads)
 	}
 }
 
@@ -33,7 +34,7 @@ func TestTheSampleFindsTheBusiestAmongManyNames(t *testing.T) {
 		}
 		l.Count(&r)
 	}
-	if n := len(l.Reads("api")); n != SampleSize {
+	if n := len(l.Sample("api").Reads); n != SampleSize {
 		t.Errorf("%d reads are kept", n)
 	}
 	got := l.Busiest(l.Sources(), 3)
@@ -57,7 +58,56 @@ func TestReadsLeaveTheSampleAfterAnHour(t *testing.T) {
 		t.Errorf("within the hour: %+v", got)
 	}
 	l.Expire(time.Now().Add(Window + time.Second))
-	if l.Reads("api") != nil || l.Total()[Hit] != 1 {
-		t.Errorf("after it: reads %v, counts %v", l.Reads("api"), l.Total())
+	if l.Sample("api").Reads != nil || l.Total()[Hit] != 1 {
+		t.Errorf("after it: reads %v, counts %v", l.Sample("api").Reads, l.Total())
+	}
+}
+
+// pass lets time go by, in which the owner of the ledger calls Expire, and clients read at a rate.
+func pass(l *Ledger, d time.Duration, name string, perMinute int) {
+	for range d / time.Minute {
+		for range perMinute {
+			l.Count(&Request{Source: "api", Name: name, Outcome: Hit})
+		}
+		time.Sleep(time.Minute)
+		l.Expire(time.Now())
+	}
+}
+
+func TestABurstDoesNotDisplaceTheReadsOfQuietMinutes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := NewLedger("api")
+		pass(l, 90*time.Minute, "steady", 1000)
+		pass(l, 5*time.Minute, "burst", 200_000)
+		pass(l, Recent, "quiet", 100)
+		sample, kept, weight := l.Sample("api"), map[string]int{}, map[string]uint64{}
+		for _, r := range sample.Reads {
+			kept[r.Name]++
+			weight[r.Name] += r.Weight
+		}
+		if kept["quiet"] < SampleSize/4 || len(sample.Reads) > 2*SampleSize {
+			t.Errorf("the sample has %v", kept)
+		}
+		if weight["quiet"] != 1500 || weight["burst"] != 1_000_000 || weight["steady"]+sample.Earlier != 90_000 {
+			t.Errorf("the weights are %v, and %d are earlier", weight, sample.Earlier)
+		}
+	})
+}
+
+func TestWritesAndRefusalsHaveASampleOfTheirOwnAndWarmingHasNone(t *testing.T) {
+	l := NewLedger("api")
+	l.Count(&Request{Source: "api", Outcome: Hit})
+	for range 10 * SampleSize {
+		for _, r := range []Request{{Outcome: Refused}, {Outcome: Write, Writes: true}, {Outcome: Miss, Warms: true}, {Outcome: Local}} {
+			r.Source = "api"
+			l.Count(&r)
+		}
+	}
+	sample, others := l.Sample("api"), uint64(0)
+	for _, r := range sample.Others {
+		others += r.Weight
+	}
+	if len(sample.Reads) != 1 || others != 20*SampleSize || l.Counts("api")[Miss] != 10*SampleSize {
+		t.Errorf("%d reads, %d others, counts %v", len(sample.Reads), others, l.Counts("api"))
 	}
 }

@@ -84,6 +84,9 @@ const ReasonName = "name"
 // ReasonProxy is why a request passes that the node only forwards to Consul, Nacos or a name server.
 const ReasonProxy = "proxy"
 
+// ReasonHandler is why a read fails whose handler has failed although its fetches have not.
+const ReasonHandler = "handler"
+
 // A Client is who asks, and in which protocol. Its strings are kept, so they must not change.
 type Client struct {
 	Address netip.Addr
@@ -101,10 +104,10 @@ type Request struct {
 	URL     bool // Name is a mirror's name or a target
 	Writes  bool // it is no read, whatever its outcome
 	Outcome Outcome
-	Reason  string // why it went past the cache, even if it then failed; a constant
-	Unmet   bool   // its If-Match or If-Unmodified-Since was false of the copy, or of the source's response
-
-	KeptUntil time.Time // until when the proxy itself can answer such a read in an outage
+	Reason  string   // why it went past the cache, even if it then failed; a constant
+	Unmet   bool     // its If-Match or If-Unmodified-Since was false of the copy, or of the source's response
+	Warms   bool     // it only fills the cache, so it says nothing of what clients read
+	Details *Details // nil: there are none
 
 	MaxAge    time.Duration // the greatest age that the client takes, if HasMaxAge is set
 	HasMaxAge bool
@@ -173,11 +176,16 @@ func blamed(err error) string {
 	return failed.Registries[0].Registry
 }
 
-// isRead reports whether the client has wanted an answer from a source, and was allowed one.
-func (r *Request) isRead() bool {
+// IsRead reports whether the client has wanted an answer from a source, and was allowed one.
+func (r *Request) IsRead() bool {
 	switch r.Outcome {
 	case Local, Denied, Refused, Aborted, Purge:
 		return false
 	}
 	return !r.Writes
+}
+
+// isUnanswerable reports whether a request that is no read would get no answer in an outage either.
+func (r *Request) isUnanswerable() bool {
+	return r.Outcome != Local && r.Outcome != Aborted && r.Outcome != Purge
 }

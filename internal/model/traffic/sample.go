@@ -2,6 +2,7 @@ package traffic
 
 import (
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -10,9 +11,15 @@ import (
 const (
 	// Window is how long a read stays in the sample.
 	Window = time.Hour
-	// SampleSize is how many reads are kept for each source. A share that is
-	// estimated from them has a standard error below two points.
+	// Recent is how long before the last read the sample is dense.
+	Recent = 15 * time.Minute
+	// SampleSize is how many reads of the present period are kept for each source, and how many of
+	// all earlier ones. A share that is estimated from them has a standard error below two points.
 	SampleSize = 1024
+	othersSize = 64
+
+	period        = Recent / 3
+	recentDensity = 4 // a recent period keeps so many times more reads than an older one
 
 	usualName = 160 // bytes; a slot grows for a longer name
 	maxName   = 1024
@@ -21,16 +28,23 @@ const (
 // A Read is a request in the sample.
 type Read struct {
 	Request
-	Weight uint64 // how many reads it stands for
+	Weight uint64 // how many requests it stands for
 	At     time.Time
 }
 
-// A sample deals reads to its slots in turn. The nth read of a slot replaces the one in it with
-// the chance 1/n, and the slot weighs n. Every read so has the expected weight 1. Emptying
-// a slot whose read is too old does not change that for the others.
+// A sample is stratified by periods of time, so that a burst does not displace the reads of quiet
+// minutes. Within the present period, it deals requests to its slots in turn. The nth request of a
+// slot replaces the one in it with the chance 1/n, and the slot weighs n. Every request so has the
+// expected weight 1, and keeps that when an earlier period is thinned.
 type sample struct {
+	began time.Time
 	next  atomic.Uint64
-	slots [SampleSize]slot
+	slots []slot // a power of two
+
+	mu      sync.Mutex // protects the fields below; no request takes it
+	opened  time.Time  // the present period
+	periods [][]Read   // the earlier ones, each in the order of time; none is empty
+	expired uint64     // the weight that has left the window
 }
 
 type slot struct {
@@ -43,10 +57,20 @@ type slot struct {
 	room    [usualName]byte
 }
 
-func (s *sample) add(r *Request) {
-	to := &s.slots[s.next.Add(1)%SampleSize]
-	chosen := rand.Uint64N(to.weight.Add(1)) == 0
-	if !chosen || !to.mu.TryLock() {
+func newSample(size int) *sample {
+	now := time.Now()
+	return &sample{began: now, opened: now, slots: make([]slot, size)}
+}
+
+func (s *sample) add(r *Request, describe func()) {
+	to := &s.slots[s.next.Add(1)&uint64(len(s.slots)-1)]
+	if chosen := rand.Uint64N(to.weight.Add(1)) == 0; !chosen {
+		return
+	}
+	if describe != nil {
+		describe()
+	}
+	if !to.mu.TryLock() {
 		return
 	}
 	defer to.mu.Unlock()
@@ -58,24 +82,8 @@ func (s *sample) add(r *Request) {
 	to.request.Source, to.request.Name = "", ""
 }
 
-// expire empties the slots whose reads have left the window.
-func (s *sample) expire(now time.Time) {
-	for i := range s.slots {
-		one := &s.slots[i]
-		if one.weight.Load() == 0 {
-			continue
-		}
-		one.mu.Lock()
-		if !one.at.IsZero() && now.Sub(one.at) > Window {
-			clear(one.name[:cap(one.name)])
-			one.at = time.Time{}
-			one.weight.Store(0)
-		}
-		one.mu.Unlock()
-	}
-}
-
-func (s *sample) reads(source string) (list []Read) {
+// present returns the reads of the present period, and empties the slots if the period ends.
+func (s *sample) present(ends bool) (list []Read) {
 	for i := range s.slots {
 		one := &s.slots[i]
 		if one.weight.Load() == 0 {
@@ -83,11 +91,85 @@ func (s *sample) reads(source string) (list []Read) {
 		}
 		one.mu.Lock()
 		read := Read{Request: one.request, Weight: one.weight.Load(), At: one.at}
-		read.Source, read.Name = source, string(one.name)
+		read.Name = string(one.name)
+		if ends {
+			clear(one.name[:cap(one.name)])
+			one.request, one.at, read.Weight = Request{}, time.Time{}, one.weight.Swap(0)
+		}
 		one.mu.Unlock()
 		if !read.At.IsZero() {
 			list = append(list, read)
 		}
 	}
 	return list
+}
+
+// all returns the reads of all periods, and the weight of those that have expired.
+func (s *sample) all(source string) (list []Read, expired uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	list = append(slices.Concat(s.periods...), s.present(false)...)
+	for i := range list {
+		list[i].Source = source
+	}
+	return list, s.expired
+}
+
+func (s *sample) expire(now time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if now.Sub(s.opened) >= period {
+		s.opened = now
+		if reads := s.present(true); reads != nil {
+			slices.SortFunc(reads, func(a, b Read) int { return a.At.Compare(b.At) })
+			s.periods = append(s.periods, reads)
+			s.thinLocked()
+		}
+	}
+	for len(s.periods) > 0 && now.Sub(s.periods[0][0].At) > Window {
+		oldest := s.periods[0]
+		s.expired += oldest[0].Weight
+		if oldest[0], s.periods[0] = (Read{}), oldest[1:]; len(oldest) == 1 {
+			s.periods = slices.Delete(s.periods, 0, 1)
+		}
+	}
+}
+
+// thinLocked halves the densest of the earlier periods, until together they are no larger than the present one.
+func (s *sample) thinLocked() {
+	endOf := func(reads []Read) time.Time { return reads[len(reads)-1].At }
+	last := endOf(s.periods[len(s.periods)-1])
+	for {
+		var total, densest, most int
+		for i, reads := range s.periods {
+			density := len(reads) - 1 // one read cannot be halved
+			if last.Sub(endOf(reads)) >= Recent {
+				density *= recentDensity
+			}
+			if total += len(reads); density > most {
+				densest, most = i, density
+			}
+		}
+		if total <= len(s.slots) {
+			return
+		}
+		s.periods[densest] = halved(s.periods[densest])
+	}
+}
+
+// halved keeps one of each two neighbours, with a chance in proportion to its weight, and gives it the weight of both.
+func halved(reads []Read) []Read {
+	kept := make([]Read, 0, (len(reads)+1)/2)
+	for pair := range slices.Chunk(reads, 2) {
+		one := pair[0]
+		if len(pair) == 2 {
+			both := one.Weight + pair[1].Weight
+			if rand.Uint64N(both) >= one.Weight {
+				one = pair[1]
+			}
+			one.Weight = both
+		}
+		kept = append(kept, one)
+	}
+	return kept
 }

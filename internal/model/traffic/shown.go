@@ -2,6 +2,7 @@ package traffic
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -33,7 +34,9 @@ func (r *Request) mayBePrivate() bool {
 	case "credentials", "private", "rule", "parent":
 		return true
 	}
-	return r.Outcome == Error
+	d := r.Detail()
+	unanswered := r.Outcome >= Refused || r.Outcome == Denied
+	return unanswered || d.Private || slices.ContainsFunc(d.Fetches, func(f Request) bool { return f.mayBePrivate() })
 }
 
 func printable(r rune) rune {
@@ -83,4 +86,10 @@ func withoutToken(word string) string {
 		return outbound.Masked
 	}
 	return word
+}
+
+// ShownWords returns a text of a client without the words that look like tokens.
+func ShownWords(text string) string {
+	text = word.ReplaceAllStringFunc(text, withoutToken)
+	return strings.Map(printable, text[:min(len(text), maxShown)])
 }

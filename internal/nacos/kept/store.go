@@ -42,6 +42,7 @@ type entry struct {
 	sealed  []byte
 	asked   time.Time
 	saved   time.Time // the value of asked that the disk has or will get
+	since   time.Time // since when the key has had an answer; zero: since before the start
 }
 
 func (e *entry) size() int { return len(e.sealed) + blockSize }
@@ -50,6 +51,7 @@ func (e *entry) size() int { return len(e.sealed) + blockSize }
 type fence struct {
 	version digest
 	before  time.Time
+	since   map[digest]time.Time // of the erased answers by variant, for those that replace them
 }
 
 func (f fence) rejects(e *entry) bool { return e.version != f.version && e.asked.Before(f.before) }
@@ -137,6 +139,17 @@ func (s *Store) Get(k Key) (data []byte, age time.Duration, ok bool) {
 	return data, age, err == nil
 }
 
+// Span returns since when a key has had an answer, and until when the present one may be served.
+func (s *Store) Span(k Key) (since, until time.Time, ok bool) {
+	at := s.idOf(k)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if e := s.usableLocked(at); e != nil {
+		return e.since, e.asked.Add(s.maxAge), true
+	}
+	return since, until, false
+}
+
 func (s *Store) usableLocked(at id) *entry {
 	if e := s.entries[at]; e != nil && time.Since(e.asked) < s.maxAge {
 		return e
@@ -157,7 +170,7 @@ func (s *Store) renewalLocked() time.Duration { return min(s.maxAge/10, time.Hou
 // Put keeps an answer that was asked for at the given time, unless the store knows of something
 // newer. Answers of one version are interchangeable.
 func (s *Store) Put(k Key, version string, data []byte, asked time.Time) {
-	at, e := s.idOf(k), &entry{version: s.Digest("version", k.Subject, version), asked: asked, saved: asked}
+	at, e := s.idOf(k), &entry{version: s.Digest("version", k.Subject, version), asked: asked, saved: asked, since: time.Now()}
 	e.sealed = s.cipherOf(k).Seal(nil, nil, data, e.version[:])
 	s.change(func() {
 		switch old := s.entries[at]; {
@@ -165,6 +178,11 @@ func (s *Store) Put(k Key, version string, data []byte, asked time.Time) {
 		case old != nil && old.version == e.version:
 			s.confirmLocked(at, old, asked)
 		default:
+			if s.usableLocked(at) != nil {
+				e.since = old.since
+			} else if since, ok := s.fences[at.subject].since[at.variant]; ok {
+				e.since = since
+			}
 			s.removeLocked(at)
 			s.entries[at], s.dirty[at] = e, true
 			s.size += e.size()
@@ -196,13 +214,17 @@ func (s *Store) Delete(k Key) { s.change(func() { s.removeLocked(s.idOf(k)) }) }
 // Supersede erases the answers about a subject that have another version and were asked for before
 // the given time. That includes those that have yet to arrive.
 func (s *Store) Supersede(subject, version string, before time.Time) {
-	of, f := s.idOf(Key{Subject: subject}).subject, fence{s.Digest("version", subject, version), before}
+	of, f := s.idOf(Key{Subject: subject}).subject, fence{version: s.Digest("version", subject, version), before: before}
 	s.change(func() {
+		if f.since = s.fences[of].since; f.since == nil {
+			f.since = map[digest]time.Time{}
+		}
 		if before.After(s.fences[of].before) {
 			s.fences[of] = f
 		}
 		for at, e := range s.entries {
 			if at.subject == of && f.rejects(e) {
+				f.since[at.variant] = e.since
 				s.removeLocked(at)
 			}
 		}

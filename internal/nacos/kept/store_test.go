@@ -122,3 +122,19 @@ func FuzzADamagedFileIsNoAnswer(f *testing.F) {
 		}
 	})
 }
+
+func TestAKeyHasHadAnAnswerSinceItsFirstVersion(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, first := open(t, ""), time.Now()
+		put(s, ann, "one")
+		time.Sleep(time.Hour)
+		s.Supersede(ann.Subject, "two", time.Now())
+		put(s, ann, "two")
+		put(s, bob, "two")
+		for k, want := range map[kept.Key]time.Time{ann: first, bob: time.Now()} {
+			if since, until, ok := s.Span(k); !ok || !since.Equal(want) || time.Until(until) != 24*time.Hour {
+				t.Errorf("%v is kept from %v to %v", k, since, until)
+			}
+		}
+	})
+}

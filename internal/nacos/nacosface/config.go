@@ -77,8 +77,8 @@ func (c *call) readConfig(ctx context.Context, q configRequest, ask askNacos) (*
 
 // noteKept tells the forecast of an outage that a read has a copy.
 func (c *call) noteKept(key configKey) {
-	if _, age, ok := c.server.kept.Get(key.Key); ok {
-		c.tally.note(func(r *traffic.Request) { r.KeptUntil = time.Now().Add(c.places.Proxy.KeepFor - age) })
+	if since, until, ok := c.server.kept.Span(key.Key); ok {
+		c.tally.note(func(r *traffic.Request) { r.Details = &traffic.Details{KeptSince: since, KeptUntil: until} })
 	}
 }
 
@@ -93,9 +93,8 @@ func (c *call) copyOf(key configKey) *reply {
 		a.Header.Del("Set-Cookie")
 	}
 	c.server.counts.fallbacks.Add(1)
-	c.tally.note(func(r *traffic.Request) {
-		r.Outcome, r.KeptUntil = traffic.Stale, time.Now().Add(c.places.Proxy.KeepFor-age)
-	})
+	c.tally.note(func(r *traffic.Request) { r.Outcome = traffic.Stale })
+	c.noteKept(key)
 	return &a
 }
 

@@ -191,9 +191,9 @@ func TestTheForecastLearnsUntilWhenAConfigurationIsKept(t *testing.T) {
 	ledger.Add("r")
 	expect := func(want traffic.Outcome, kept bool) {
 		t.Helper()
-		testkit.Until(t, "the read in the sample", func() bool { return len(ledger.Reads("r")) > 0 })
-		r := ledger.Reads("r")[0]
-		left := time.Until(r.KeptUntil)
+		testkit.Until(t, "the read in the sample", func() bool { return len(ledger.Sample("r").Reads) > 0 })
+		r := ledger.Sample("r").Reads[0]
+		left := time.Until(r.Detail().KeptUntil)
 		if hasCopy := left > 0 && left <= time.Hour; r.Outcome != want || hasCopy != kept {
 			t.Errorf("%+v, want %s and kept: %t", r, want, kept)
 		}

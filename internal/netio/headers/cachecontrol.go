@@ -44,6 +44,10 @@ type CacheControl struct {
 	Public, MustUnderstand                                                   bool
 }
 
+// Warming is the directive of Cache-Control by which a request says that it only fills the cache.
+// Other caches and origins ignore it, and it changes no cache key.
+const Warming = "edgecache-warm"
+
 // A Delta is the argument of a directive that takes seconds.
 type Delta struct {
 	Value   time.Duration

@@ -1,0 +1,96 @@
+package server
+
+import (
+	"cmp"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/edgecache/edgecache/internal/model/traffic"
+)
+
+// A client's request has one outcome, however many fetches its handler makes. Those are counted apart.
+// The forecast gets them as the details of that request, which an outage answers only if it answers them all.
+
+// mostDetailed bounds the fetches that the forecast's sample keeps for one request.
+const mostDetailed = 16
+
+// countFetch counts the fetch of a handler, and keeps it in its input.
+func (c *conn) countFetch(describe func(*traffic.Details)) {
+	c.server.counts.fetches.Add(c.counted.Outcome)
+	c.setDetails(describe)
+	in := &c.inner.input
+	if in.counted = c.counted; in.record != nil && in.record.Key.Name == c.counted.Name {
+		in.counted.Name = in.record.Key.Name
+	} else {
+		in.counted.Name = strings.Clone(c.counted.Name)
+	}
+}
+
+// fetchesOf returns the fetches that have reached a cache, also those of further handlers. Of too
+// many it keeps those that have fared worst.
+func fetchesOf(inputs []*input) (all []traffic.Request) {
+	for _, in := range inputs {
+		fetch := in.counted
+		switch below := fetch.Detail().Fetches; {
+		case below != nil && fetch.Reason != traffic.ReasonHandler:
+			all = append(all, below...)
+		case fetch.Writes:
+			fetch.Reason = traffic.ReasonMethod
+			all = append(all, fetch)
+		case fetch.IsRead():
+			all = append(all, fetch)
+		}
+	}
+	if len(all) <= mostDetailed {
+		return all
+	}
+	slices.SortStableFunc(all, func(a, b traffic.Request) int { return cmp.Compare(b.Outcome, a.Outcome) })
+	return slices.Clone(all[:mostDetailed])
+}
+
+// countResult counts a request by what the client gets of its handler: the outcome of the worst
+// input, unless the status of the result says otherwise.
+func (c *conn) countResult() {
+	r, o := &c.counted, c.standing.outcome
+	r.Writes = r.Writes && slices.ContainsFunc(c.inputs, func(in *input) bool { return in.counted.Writes })
+	lacksInput := o >= traffic.Refused
+	switch {
+	case traffic.OfRelayed(c.status, false) == traffic.Error:
+		o = traffic.Error
+		c.blameHandler()
+	case c.status >= http.StatusBadRequest && o == traffic.None:
+		o = traffic.Refused
+	case c.status >= http.StatusBadRequest && (lacksInput || o == traffic.Denied):
+	case r.Writes:
+		o = traffic.Write
+	case !slices.ContainsFunc(c.inputs, (*input).needsOrigin):
+		o = traffic.Local
+	case lacksInput:
+		o = traffic.Stale
+	case o == traffic.Pass, o == traffic.Write:
+		at := slices.IndexFunc(c.inputs, func(in *input) bool { return in.outcome == o })
+		o, r.Reason = traffic.Pass, c.inputs[at].counted.Reason
+		c.countReason()
+	}
+	c.count(o)
+}
+
+func (in *input) needsOrigin() bool { return in.counted.Writes || in.counted.IsRead() }
+
+// blameHandler notes that the request fails even while its origins answer.
+func (c *conn) blameHandler() {
+	if !slices.ContainsFunc(c.inputs, func(in *input) bool { return in.outcome == traffic.Error }) {
+		c.counted.Reason = traffic.ReasonHandler
+	}
+}
+
+// inputsOf returns the answers to the fetches in a trace.
+func inputsOf(trace []read) (inputs []*input) {
+	for _, one := range trace {
+		if one.input != nil {
+			inputs = append(inputs, one.input)
+		}
+	}
+	return inputs
+}

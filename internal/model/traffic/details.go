@@ -1,0 +1,63 @@
+package traffic
+
+import "time"
+
+// Details are what only the forecast of an outage needs to know of a request. A server may leave
+// them out unless the sample takes the request, see [Ledger.CountDescribed]. Nobody changes them afterwards.
+type Details struct {
+	// Fetches are the requests that a handler has made for this one, in its place.
+	Fetches []Request
+	// A proxy has a copy of its own from KeptSince on, and would serve it in an outage until KeptUntil.
+	KeptSince, KeptUntil time.Time
+
+	Private    bool   // the request has a credential that its name does not show
+	Credential string // for people: the names of the header or the cookies for which it has passed
+	Post       bool
+
+	// Needs are the settings with which the cache would store the response. With those, the
+	// requests for a URL that have the same Variant would share a copy.
+	Needs   Settings
+	Variant uint64
+	// Content is a digest of the body that a miss has brought; 0: it is not known.
+	Content uint64
+}
+
+// Detail returns the details, or the zero value.
+func (r *Request) Detail() Details {
+	if r.Details == nil {
+		return Details{}
+	}
+	return *r.Details
+}
+
+// Settings are a set of changes to a configuration. Package coverage has their texts.
+type Settings uint32
+
+// These are the changes.
+const (
+	RemovePass Settings = 1 << iota
+	CachePost
+	ContainerRegistry
+	SeparateCredentials
+	PrivateCredentials
+	DropCookies
+	DropParameters
+	Forward
+	OverrideNoStore
+	MirrorTTL
+	IgnoreNoCache
+	StaleWhileRevalidate
+	RuleStaleIfError
+	MaxBody
+
+	RegistryTTL
+	StaleIfError
+	Memory
+	Disk
+	WarmAuto
+	WarmRate
+
+	// AllSettings has each change, and MirrorSettings those that a leaf inherits with a mirror.
+	AllSettings    Settings = 1<<iota - 1
+	MirrorSettings          = RegistryTTL - 1
+)
