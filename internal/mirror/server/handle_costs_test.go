@@ -83,7 +83,7 @@ func TestEachPathOfAMirrorKeepsToItsCosts(t *testing.T) {
 	const names, samples = 150, 40 // the names take twice the memory
 	origin := thriftyOrigin(t)
 	n := start(t, nil, withDisk, func(c *config) {
-		c.memory, c.mirror.Address, c.mirror.Rules = 1<<20, origin, []mirror.Rule{{Path: "/passed", Pass: true}}
+		c.memory, c.mirror.Address, c.mirror.Rules = 1<<20, origin, []mirror.Rule{{Path: "/passed", Pass: true}, {Path: "*.json", ReplaceLinks: true}}
 	})
 	n.expect(200, "GET /packed", "Accept-Encoding: gzip") // so other clients need a second entry
 	n.expect(200, "GET /large")
@@ -113,6 +113,7 @@ func TestEachPathOfAMirrorKeepsToItsCosts(t *testing.T) {
 	}{
 		{"hit", on(c, "GET /a"), cost{0, 0, 0}},
 		{"hit without gzip", on(c, "GET /packed"), cost{0, 0, 0}},
+		{"hit with replaced links", on(c, "GET /a.json"), cost{10, 0, 0}},
 		{"range of a file", on(c, "GET /large", "Range: bytes=-1000"), cost{30, 0, 0}},
 		{"new connection, with the client's part", on(nil, "GET /a", "Connection: close"), cost{26, 0, 0}},
 		{"pass", on(c, "GET /passed", "Authorization: a", "Accept: */*", "User-Agent: a"), cost{52, 0, 0}},

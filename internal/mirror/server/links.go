@@ -1,14 +1,11 @@
 package server
 
 import (
-	"bufio"
-	"bytes"
 	"context"
 	"fmt"
 	"hash/crc32"
 	"io"
 	"net/http"
-	"net/textproto"
 	"path"
 	"regexp"
 	"slices"
@@ -123,7 +120,8 @@ func (c *conn) askForLinks() error {
 	if r.fields.AcceptsGzip() {
 		coding = "gzip"
 	}
-	mark := fmt.Sprintf(`~links%08x"`, crc32.ChecksumIEEE(fmt.Append(nil, c.relinking.base, coding, c.setup.links)))
+	c.scratch = append(append(append(c.scratch[:0], c.relinking.base...), coding...), c.setup.linksText...)
+	mark := fmt.Sprintf(`~links%08x"`, crc32.ChecksumIEEE(c.scratch))
 	if c.relinking.mark = mark; !r.reads() { // its conditions are the origin's to judge
 		r.drop("Accept-Encoding")
 		r.fields = append(r.fields, mirror.Field{Name: "Accept-Encoding", Value: coding})
@@ -155,7 +153,14 @@ func (c *conn) keepBytes() {
 	if r := &c.request; c.relinking.mark != "" && r.reads() {
 		r.drop("If-None-Match")
 		r.fields = append(r.fields, c.relinking.withheld...)
-		c.relinking.mark, c.relinking.withheld = "", nil
+	}
+	c.relinking.mark, c.relinking.withheld = "", nil
+}
+
+// keepBytesUnlessIndex is keepBytes for a response that is not stored. A 304 confirms an ETag that had the mark.
+func (c *conn) keepBytesUnlessIndex(resp *http.Response) {
+	if c.relinking.mark != "" && resp.StatusCode != http.StatusNotModified && !isIndex(c.request.target, resp.Header) {
+		c.keepBytes()
 	}
 }
 
@@ -189,27 +194,24 @@ func (c *conn) relinks() bool {
 	return false
 }
 
-// relinked returns the body for the client and its length, and makes the head that has begun true of them.
+// relinked returns an index for the client and its length, and makes the head that has begun true of them.
 // The caller must call done after sending the body.
 func (c *conn) relinked(body io.Reader, length int64) (_ io.Reader, _ int64, done func()) {
-	_, lines, _ := bytes.Cut(c.out, []byte("\r\n"))
-	fields, _ := textproto.NewReader(bufio.NewReader(bytes.NewReader(lines))).ReadMIMEHeader() // the head has no end yet
-	h := http.Header(fields)
-	if c.status != http.StatusNotModified && (length == 0 || !isIndex(c.request.target, h)) {
+	if c.status != http.StatusNotModified && length == 0 {
 		return body, length, func() {}
 	}
-	if open, quoted := strings.CutSuffix(h.Get("Etag"), `"`); quoted {
-		h.Set("Etag", open+c.relinking.mark)
-	} else {
-		h.Del("Etag")
+	lines, packed := string(c.out), false
+	c.out = c.out[:0]
+	for line := range strings.Lines(lines) {
+		switch name, value, _ := strings.Cut(strings.TrimSuffix(line, "\r\n"), ": "); {
+		case name == "Etag" && strings.HasSuffix(value, `"`):
+			c.out = append(append(append(c.out, line[:len(line)-len("\"\r\n")]...), c.relinking.mark...), "\r\n"...)
+		case name != "Etag" && !slices.Contains(ofIndexBytes, name):
+			c.out, packed = append(c.out, line...), packed || name == "Content-Encoding" // an index has no other than gzip
+		}
 	}
-	for _, name := range ofIndexBytes {
-		delete(h, name)
-	}
-	h.Add("Vary", ofProxies)
-	c.begin(c.status)
-	_ = h.Write(c) // a head in memory does not fail
-	return c.replaced(body, length, mirror.IsGzip(h))
+	c.line("Vary", ofProxies)
+	return c.replaced(body, length, packed)
 }
 
 // isIndex reports whether a response is JSON, HTML or YAML, and nothing says that clients check its bytes.

@@ -151,6 +151,7 @@ func (c *conn) beginRelayed(resp *http.Response, cacheStatus string) {
 	rule := c.setup.Rule(c.request.target)
 	rule.DropSetCookies(resp.Header)
 	maps.Copy(resp.Header, rule.ReplaceHeaders(resp.Header))
+	c.keepBytesUnlessIndex(resp)
 	c.begin(resp.StatusCode)
 	_ = resp.Header.Write(c) // it leaves out invalid names, and a head in memory does not fail
 	c.line("Cache-Status", cacheStatus)

@@ -276,9 +276,7 @@ func lacksParent(err error) bool {
 // answerOwn answers with a response that was fetched for this client, and that no other may get.
 func (c *conn) answerOwn(resp *http.Response, why mirror.Reason) error {
 	defer resp.Body.Close()
-	if c.relinking.mark != "" && !isIndex(c.request.target, resp.Header) {
-		c.keepBytes()
-	}
+	c.keepBytesUnlessIndex(resp)
 	if !holds(&c.request, headOfOwn(resp)) {
 		return c.pass(reasonRequest)
 	}

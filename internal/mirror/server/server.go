@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"fmt"
 	"hash/maphash"
 	"log/slog"
 	"net/http"
@@ -69,6 +70,7 @@ type setup struct {
 	hosts         mirror.Hosts
 	sites         []mirror.Site
 	links         []mirror.Link
+	linksText     string        // links, for the marks of ETags
 	originLinks   []mirror.Link // those among links that are no second host's
 	patterns      unmatched.Patterns[mirror.Arrival]
 	uncached      func(registry.Key)
@@ -141,6 +143,7 @@ func (s *Server) Move(to Setup) {
 	next.Name, next.Timeout, next.own = s.name, cmp.Or(to.Timeout, next.Timeout), next.OwnCredential()
 	next.logsAccess, next.bodies = to.LogsAccess, to.Bodies
 	next.hosts, next.links = mirror.ParseHosts(next.Hosts), next.Links()
+	next.linksText = fmt.Sprint(next.links)
 	next.originLinks = slices.DeleteFunc(slices.Clone(next.links), func(l mirror.Link) bool { return l.Path != "" })
 	next.replacesLinks = slices.ContainsFunc(next.Rules, func(r mirror.Rule) bool { return r.ReplaceLinks })
 	next.sites, next.serial = next.Sites(), setups.Add(1)

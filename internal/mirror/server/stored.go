@@ -33,7 +33,7 @@ type head struct {
 	archive      bool     // gzip seems to be a part of the resource, and not of its transfer
 	ofHandler    bool     // it is a result's, and not a record's
 	whole        bool     // no range is cut from it
-	keepsBytes   bool     // its rule replaces links, but it is no index
+	index        bool     // its rule replaces links in its body
 }
 
 var (
@@ -60,7 +60,7 @@ func (s *setup) headOf(rec *registry.Record) *head {
 	if target, _, _ := strings.Cut(rec.Key.Name, "#"); rule.ReplaceLinks {
 		header := h.Header()
 		maps.Copy(header, rule.ReplaceHeaders(header))
-		h.keepsBytes = !isIndex("/"+target, header)
+		h.index = isIndex("/"+target, header)
 	}
 	h.writeLines(rule)
 	return rec.Derive(&s.heads, h).(*head)
@@ -145,7 +145,7 @@ func (c *conn) answer(a *registry.Answer, exchange http.Header) error {
 
 // answerWith answers with a head, and the body of a record.
 func (c *conn) answerWith(h *head, a *registry.Answer) error {
-	if h.keepsBytes {
+	if !h.index {
 		c.keepBytes()
 	}
 	if c.handsOverWhole(h) {
