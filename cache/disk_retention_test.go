@@ -49,7 +49,7 @@ func TestOnlyConfidentialEntriesAreErasedAndByThePresentBound(t *testing.T) {
 			values.Kind = registry.KindValue
 			return openOver(t, s, bound(d), unwatched("r", fill(registrytest.NewFake("r"))), values, mirrorOf(newOrigin(0)))
 		}
-		confidential := map[*registry.Query]bool{request(page): false, request(personal): true}
+		confidential := map[*registry.Query]bool{request(page): false, request(personal): true, request(privatePage): true}
 		for _, name := range []string{"r", "v"} {
 			q := query("web")
 			q.Registry, q.Kind = name, ""

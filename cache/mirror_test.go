@@ -36,6 +36,9 @@ type originState struct {
 
 type ticketKey struct{}
 
+// privatePage is the name whose response is private, as if to the node's own login.
+const privatePage = "me#"
+
 func newOrigin(ttl time.Duration) *httpOrigin {
 	return &httpOrigin{originState: originState{body: "one", wishes: registry.Freshness{TTL: ttl, StaleIfError: registry.Unsaid}}}
 }
@@ -62,6 +65,9 @@ func (o *httpOrigin) Lookup(ctx context.Context, name string, have *registry.Rec
 		return nil, registry.ErrNotModified
 	}
 	header := http.Header{}
+	if name == privatePage {
+		header.Set("Cache-Control", "max-age=0, private")
+	}
 	mirror.MarkSlow(header, s.takes, nil)
 	rec := new(mirror.Options).NewRecord(name, cmp.Or(s.status, http.StatusOK), header, []byte(s.body), 0)
 	rec.Wishes = s.wishes

@@ -3099,6 +3099,7 @@ components:
               missing_vary: {type: array, items: {type: string}, description: "Request headers by which responses vary, and which `vary` lacks."}
               credential_headers: {type: array, items: {type: string}, description: "Request headers for which reads have passed, because they are named like secrets."}
               changing_headers: {type: array, items: {type: string}, description: "Request headers that are part of names, and have a new value in each request."}
+              advised_profile: {type: string, description: "The profile whose clients send such requests, if the mirror lacks its settings."}
         feeds:
           type: array
           description: Missing if the node has none.

@@ -14,4 +14,6 @@ type MirrorStatus struct {
 	CredentialHeaders []string `json:"credential_headers,omitempty"`
 	// ChangingHeaders has the request headers that are part of names, and have a new value in each request.
 	ChangingHeaders []string `json:"changing_headers,omitempty"`
+	// AdvisedProfile is the profile whose clients send such requests, if the mirror lacks its settings.
+	AdvisedProfile string `json:"advised_profile,omitempty"`
 }

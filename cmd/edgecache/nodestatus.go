@@ -178,6 +178,7 @@ func printMirrors(w io.Writer, mirrors []registry.MirrorStatus) {
 		say("requests pass until vary has %s", m.MissingVary)
 		say("requests with %s pass, because that is named like a credential", m.CredentialHeaders)
 		say("each request has a new %s, and so misses; if responses do not depend on it, add it to forward", m.ChangingHeaders)
+		say("the profile %[2]s is made for such requests, and keeps more of them through an outage; set `profile: %[2]s`, or --profile %[2]s", strings.Fields(m.AdvisedProfile))
 	}
 }
 

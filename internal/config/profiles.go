@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/registry"
@@ -45,11 +46,21 @@ func readProfile(name string) (*profile, error) {
 	text = append(text, "type: http\n"...)
 	p := &profile{keys: strictyaml.NewMistakes(name, text)}
 	strictyaml.Decode(p.keys, text, &p.Registry)
+	p.Name = name
 	if found := advisedFor.FindSubmatch(text); found != nil {
 		p.advisedFor = strings.Fields(string(found[1]))
 	}
 	return p, p.keys.Err()
 }
+
+// allProfiles returns them for reading only.
+var allProfiles = sync.OnceValue(func() (all []*profile) {
+	for _, name := range Profiles() {
+		p, _ := readProfile(name) // a test reads them all
+		all = append(all, p)
+	}
+	return all
+})
 
 // applyProfile sets the keys that the operator has left open, and adds the profile's rules to the operator's.
 func (r *Registry) applyProfile(m *strictyaml.Mistakes, at string, o *MirrorOptions) {
@@ -113,14 +124,13 @@ func (c *Config) profileWarnings() (warnings []string) {
 
 // AdvisedProfile returns the profile whose clients ask for these paths, or "". A mirror gets no advice if it
 // has a profile, or has set each key that the profile would.
-func (r *Registry) AdvisedProfile(paths []string) (best string) {
+func (r *Registry) AdvisedProfile(paths []string) string {
 	if o, ok := r.Options.(*MirrorOptions); !ok || o.Profile != "" {
 		return ""
 	}
 	most := len(paths) / 4 // the clients of a profile also ask for paths that any origin may have
 	var chosen *profile
-	for _, name := range Profiles() {
-		p, _ := readProfile(name) // a test reads them all
+	for _, p := range allProfiles() {
 		fitting := 0
 		for _, path := range paths {
 			if len(p.advisedFor) > 0 && registry.MatchAny(p.advisedFor, path) {
@@ -128,13 +138,13 @@ func (r *Registry) AdvisedProfile(paths []string) (best string) {
 			}
 		}
 		if fitting > most {
-			best, chosen, most = name, p, fitting
+			chosen, most = p, fitting
 		}
 	}
 	if chosen == nil || !r.lacksKeyOf(chosen) {
 		return ""
 	}
-	return best
+	return chosen.Name
 }
 
 func (r *Registry) lacksKeyOf(p *profile) bool {

@@ -71,7 +71,7 @@ func (n *Node) apply(ctx context.Context, c change) error {
 	n.startFeeds(feeds)
 	filters.Commit()
 	n.config = c.config
-	n.mirrors.lineages.advance(c.config, n.log)
+	n.mirrors.configured(c.config, n.log)
 	n.patterns.configure(c.config)
 	n.setManaged(c.config, c.modules)
 	n.server.FiltersChanged()

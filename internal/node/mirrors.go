@@ -5,9 +5,11 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,6 +18,7 @@ import (
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/server"
 	"github.com/edgecache/edgecache/internal/mirror/upstream"
+	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/internal/netio/door"
 	"github.com/edgecache/edgecache/internal/netio/socket"
@@ -28,6 +31,7 @@ type mirrors struct {
 	ports atomic.Pointer[[]*mirrorPort] // in the order of the configuration; changes under mu
 
 	standardSockets bool
+	config          atomic.Pointer[config.Config] // that has taken effect last
 	lineages        lineages
 	results         *server.Results // of all handlers
 
@@ -292,15 +296,35 @@ func (m *mirrors) close() {
 	}
 }
 
-func (m *mirrors) status() (list []registry.MirrorStatus) {
+func (m *mirrors) status(requests *traffic.Ledger) (list []registry.MirrorStatus) {
 	for _, p := range m.list() {
 		s := p.server.Stats()
 		list = append(list, registry.MirrorStatus{
 			Name: p.name, Listen: p.port.Addr(), Requests: s.Requests, Passed: s.Passed, MissingVary: s.Unkeyed,
-			CredentialHeaders: s.Credentials, ChangingHeaders: s.Changing, Fetches: s.Fetches,
+			CredentialHeaders: s.Credentials, ChangingHeaders: s.Changing, AdvisedProfile: m.advisedProfile(p.name, requests), Fetches: s.Fetches,
 		})
 	}
 	return list
+}
+
+// advisedProfile returns the profile that fits the last reads of a mirror, or "".
+func (m *mirrors) advisedProfile(name string, requests *traffic.Ledger) string {
+	all := m.config.Load().Registries
+	at := slices.IndexFunc(all, func(r config.Registry) bool { return r.Name == name })
+	if at < 0 { // a leaf has the settings of its parent
+		return ""
+	}
+	var paths []string
+	for _, r := range requests.Sample(name).Reads {
+		paths = append(paths, "/"+r.Name[:strings.IndexAny(r.Name+"#", "?#")])
+	}
+	return all[at].AdvisedProfile(paths)
+}
+
+// configured notes that a configuration has taken effect.
+func (m *mirrors) configured(cfg *config.Config, log *slog.Logger) {
+	m.config.Store(cfg)
+	m.lineages.advance(cfg, log)
 }
 
 // certificateEnd returns when the first certificate of a mirror's port ends; zero: none has one.

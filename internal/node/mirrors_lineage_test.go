@@ -66,6 +66,9 @@ func TestCopiesOutlastTheServersAndTheRulesOfOtherPaths(t *testing.T) {
 	n.Close()
 	n = n.opened(t, with(rule, c, d))
 	expect("a restart without the first two servers", 1, 2)
+	n.Close()
+	n = n.opened(t, with("", c, d))
+	expect("a restart without the rule", 1, 3)
 
 	other.Close()
 	n.reconfigure(t, with(rule, other))

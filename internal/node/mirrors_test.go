@@ -179,3 +179,21 @@ func TestMirrorsJoinAndLeaveASharedPort(t *testing.T) {
 	expectBodyAt(t, c, red, "red")
 	expectBodyAt(t, c, blue, "blue")
 }
+
+func TestFollowingTheAdviceOfAProfileKeepsAnIndexsFiles(t *testing.T) {
+	t.Parallel()
+	origin := testkit.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "text/html")
+		fmt.Fprintf(w, "http://%s/a.whl", r.Host)
+	}))
+	with := func(profile string) string {
+		return openPort + fmt.Sprintf(`registries: [{name: api, type: http, address: %q, listen: "127.0.0.1:0", profile: %q}]`, origin.URL, profile)
+	}
+	n := openFleetNode(t, "alone", with(""))
+	n.mustAnswer(t, "200 "+origin.URL+"/a.whl", "GET /simple/a/")
+	n.reconfigure(t, with(n.Status().Mirrors[0].AdvisedProfile))
+	n.mustAnswer(t, "200 http://"+n.Status().Mirrors[0].Listen+"/a.whl", "GET /simple/a/")
+	if advised := n.Status().Mirrors[0].AdvisedProfile; advised != "" {
+		t.Errorf("the profile %s is still advised", advised)
+	}
+}

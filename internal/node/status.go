@@ -17,7 +17,7 @@ func (n *Node) Status() registry.NodeStatus {
 		Node: n.options.Name, Version: n.version, UptimeMS: time.Since(n.started).Milliseconds(),
 		Ready: ready, Degraded: append([]string{}, fault.Texts(faults)...), Faults: faults,
 		Synced: n.synced(), ConfigNeeds: n.reloads.edits.need(n.source.Needs),
-		Memory: n.cache.Memory(), Lookups: n.cache.Lookups(), Feeds: n.feeds.status(), Mirrors: n.mirrors.status(),
+		Memory: n.cache.Memory(), Lookups: n.cache.Lookups(), Feeds: n.feeds.status(), Mirrors: n.mirrors.status(n.traffic),
 		Requests: n.requests(),
 	}
 	if !s.Synced {

@@ -26,11 +26,12 @@ function mirrorNote(m) {
   const listed = (/** @type {Record<string, number>} */ counts) =>
     Object.entries(counts).filter(([, n]) => n > 0).sort((a, b) => b[1] - a[1]).map(([what, n]) => `${what} ${count(n)}`).join(", ");
   const why = listed(m.passed);
-  return (why || m.fetches || m.changing_headers) && html`${why && html`<p>Passed for: <${Name}>${why}<//></p>`}
+  return (why || m.fetches || m.changing_headers || m.advised_profile) && html`${why && html`<p>Passed for: <${Name}>${why}<//></p>`}
     ${m.fetches && html`<p>Fetches of handlers: <${Name}>${listed(m.fetches)}<//></p>`}
     ${m.missing_vary && html`<p>Requests pass until <code>vary</code> has <${Name}>${m.missing_vary.join(", ")}<//>.</p>`}
     ${m.credential_headers && html`<p>Requests with <${Name}>${m.credential_headers.join(", ")}<//> pass, because that is named like a credential.</p>`}
-    ${m.changing_headers && html`<p>Each request has a new <${Name}>${m.changing_headers.join(", ")}<//>, and so misses. If responses do not depend on it, add it to <code>forward</code>.</p>`}`;
+    ${m.changing_headers && html`<p>Each request has a new <${Name}>${m.changing_headers.join(", ")}<//>, and so misses. If responses do not depend on it, add it to <code>forward</code>.</p>`}
+    ${m.advised_profile && html`<p><code>profile: <${Name}>${m.advised_profile}<//></code> is made for such requests, and keeps more of them through an outage.</p>`}`;
 }
 
 /** @param {Registry} r */

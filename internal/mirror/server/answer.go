@@ -64,7 +64,7 @@ func (c *conn) say(status int, text string) {
 			c.line("WWW-Authenticate", `Bearer realm="edgecache"`)
 		}
 	case http.StatusMethodNotAllowed:
-		c.line("Allow", "GET, HEAD, OPTIONS, POST, PUT, PATCH, DELETE, PURGE")
+		c.line("Allow", "GET, HEAD, OPTIONS, QUERY, POST, PUT, PATCH, DELETE, PURGE")
 	case http.StatusTooManyRequests:
 		c.line("Retry-After", "1")
 	}

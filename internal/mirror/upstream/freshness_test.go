@@ -7,6 +7,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/upstream"
+	"github.com/edgecache/edgecache/registry"
 )
 
 var now = time.Date(2030, time.January, 6, 12, 0, 0, 0, time.UTC)
@@ -87,5 +88,18 @@ func TestARuleWinsOverTheOrigin(t *testing.T) {
 		if got := windows(false, c.rule, c.status, c.header); got != c.want {
 			t.Errorf("%d %s: got %q, want %q", c.status, c.header, got, c.want)
 		}
+	}
+}
+
+func TestAPrivateCopyEndsWithTheSettingThatHadItStored(t *testing.T) {
+	r := newRig(t, func(o *mirror.Options) { withLogin(o); o.StorePrivate = true })
+	r.answer(200, "Cache-Control: private, max-age=60", "mine")
+	rec := r.lookup("me#", "", nil).rec
+	if got := r.WishesOf(rec); got.TTL != time.Minute {
+		t.Errorf("with the setting: %+v", got)
+	}
+	r.options.StorePrivate = false
+	if got := (upstream.Rules{Options: &r.options}).WishesOf(rec); got != (registry.Freshness{}) {
+		t.Errorf("without it: %+v", got)
 	}
 }
