@@ -167,8 +167,9 @@ func (f forecast) judgeFacts(rec *registry.Record, facts freshness.Facts, since 
 	case isNew && !hadLapsed:
 		found.Cause = coverage.New
 	case servable && v.Within(maxAge):
-		found.Left, found.NoTTL = max(servedUpTo-v.Age, 0), isResponse && facts.Fresh == 0
-		found.Expires = isResponse && f.onlyExpires(rec, &facts)
+		if found.Left = max(servedUpTo-v.Age, 0); isResponse {
+			found.Status, found.TTL, found.Expires = mirror.Status(rec), facts.Fresh, f.onlyExpires(rec, &facts)
+		}
 	case servable:
 		found.Cause = coverage.MaxAge
 	case facts.Invalidated == registry.ModeHard:
@@ -188,7 +189,7 @@ func (f forecast) onlyExpires(rec *registry.Record, facts *freshness.Facts) bool
 	f.order.Lock()
 	invalidated := f.u.invalidations.newest() > f.moment
 	f.order.Unlock()
-	waits := facts.Fresh > 0 && facts.Revalidate <= facts.Fresh
+	waits := facts.Fresh > 0 && facts.Revalidate <= facts.Fresh && !mirror.IsNegative(rec)
 	return waits && !invalidated && !f.u.personal(rec.Key.Name) && f.synced()
 }
 

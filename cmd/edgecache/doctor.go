@@ -73,7 +73,7 @@ func examine(ctx context.Context, g *globals, source config.Source, minCoverage 
 		{Subject: "disk", Look: p.lookAtDisk},
 		{Subject: "limits", Look: p.lookAtLimits, SlowIfBusy: true},
 		{Subject: "registries", Look: p.lookAtRegistries},
-		{Subject: "mirrors", Look: p.lookAtMirrors},
+		{Subject: "mirrors", Look: func(ctx context.Context, n *doctor.Notes) { p.lookAtMirrors(ctx, g, n) }},
 		{Subject: "coverage", Look: func(ctx context.Context, n *doctor.Notes) { p.lookAtCoverage(ctx, g, n, minCoverage) }},
 		{Subject: "clock", Look: p.lookAtClock},
 		{Subject: "peers", Look: p.lookAtPeers},

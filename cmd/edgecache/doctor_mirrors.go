@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/edgecache/edgecache/client"
 	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/upstream"
@@ -79,7 +80,7 @@ func (p *patient) askOriginsOfLeaf(ctx context.Context, n *doctor.Notes) {
 const fewReads = 20
 
 // lookAtMirrors finds out whether the mirrors of the running node store what clients ask for.
-func (p *patient) lookAtMirrors(_ context.Context, n *doctor.Notes) {
+func (p *patient) lookAtMirrors(ctx context.Context, g *globals, n *doctor.Notes) {
 	if p.running == nil || len(p.running.Mirrors) == 0 {
 		return
 	}
@@ -99,10 +100,8 @@ func (p *patient) lookAtMirrors(_ context.Context, n *doctor.Notes) {
 		all, why := reads(&m), passReasons(&m)
 		why = slices.DeleteFunc(why, func(reason string) bool { return reason == "rule" }) // that is on purpose
 		if passed := m.Requests["pass"] - min(m.Passed["rule"], m.Requests["pass"]); all >= fewReads && passed > all/2 && len(why) > 0 {
-			because, mend := explainPass(why[0], key)
-			if mend = where + mend; where != "" && why[0] == "credentials" {
-				mend = "a leaf stores nothing for a credential: send these clients to a member"
-			}
+			because, mend := explainPass(why[0])
+			mend = cmp.Or(g.remedyFor(ctx, m.Name, why[0]), mend)
 			n.Doubt(mend, "%s: %d of %d reads went past the cache, and would fail in an outage; mostly because %s", m.Name, passed, all, because)
 		}
 		n.Saw("%s listens at %s", m.Name, m.Listen)
@@ -136,17 +135,34 @@ func passReasons(m *registry.MirrorStatus) (reasons []string) {
 	return reasons
 }
 
-// explainPass returns what a reason means, and what to do about it. key is that of the mirror.
-func explainPass(reason, key string) (because, mend string) {
+// explainPass returns what a reason means, and what is left to do if no setting is known to help.
+func explainPass(reason string) (because, mend string) {
+	const see = `see "Why a read passes" in docs/reference/mirrors.md`
 	switch reason {
 	case "credentials":
-		return "they have Authorization, Cookie or a header that is named like a secret", "set " + key + ".credentials to separate, or give the node a credential of its own in token_file"
+		return "they have Authorization, Cookie or a header that is named like a secret", "no credential has been seen to come again, or its responses allow no copy; " + see
 	case "vary":
 		return "the responses have Vary: *, or a parent is of an earlier release", "have the origin name the headers in Vary, or upgrade the parent"
 	case "private":
-		return "the responses have private, no-store or a session cookie", "change the origin; against no-store, a ttl in " + key + ".rules helps too"
+		return "the responses have private, no-store or a session cookie", see
 	case "size":
-		return "the responses are too large", "raise store.max_bytes or " + key + ".max_body, or give these paths a rule with pass"
+		return "the responses are too large", see
 	}
-	return "of the reason " + reason, `see "Why a read passes" in docs/reference/mirrors.md`
+	return "of the reason " + reason, see
+}
+
+// remedyFor returns what the node's forecast advises against a cause, or "". Only that knows whether a setting would help.
+func (g *globals) remedyFor(ctx context.Context, source, cause string) (remedy string) {
+	_ = g.ask(func(c *client.Client) error { // the check of the coverage reports a failure
+		list, err := c.Coverage(ctx)
+		for _, of := range list {
+			for _, group := range of.Groups {
+				if of.Registry == source && group.Cause == cause {
+					remedy = group.Remedy
+				}
+			}
+		}
+		return err
+	})
+	return remedy
 }

@@ -4,6 +4,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/node"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -100,7 +102,7 @@ func TestDoctorNamesOldMembersAndNoPassesThatRulesAskFor(t *testing.T) {
 			{Name: "dead", State: "failed"}, {Name: "old", State: "alive", Version: "08b8249"}},
 	}
 	var notes doctor.Notes
-	p.lookAtMirrors(t.Context(), &notes)
+	p.lookAtMirrors(t.Context(), nil, &notes)
 	if found := notes.Report().Findings; len(found) != 1 || !strings.HasPrefix(found[0].What, "member old (0.2) is too old") {
 		t.Errorf("%+v", found)
 	}
@@ -113,4 +115,24 @@ mirrors: [{name: api, listen: "127.0.0.1:0", address: "`+dead+`"}]
 `)
 	_, found := diagnose(t, config)
 	expectFinding(t, found, "registries", true, "api: writes and requests that pass would fail", "mirrors.api.address")
+}
+
+func TestDoctorAdvisesCopiesForCredentialsOnlyIfTheyComeAgain(t *testing.T) {
+	origin := testkit.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "hello") }))
+	for tokens, want := range map[int]string{1: "set `credentials: separate`", fewReads: "no credential has been seen to come again"} {
+		config, ports := withPorts(t, portsFile+`registries: [{name: api, type: http, address: "`+origin.URL+`", listen: "127.0.0.1:OTHER"}]`)
+		startServe(t, "--config", config)
+		for i := range fewReads {
+			req, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://127.0.0.1:"+ports["OTHER"]+"/a", nil)
+			req.SetBasicAuth("job", strconv.Itoa(i%tokens))
+			req.Close = true
+			resp, err := http.DefaultClient.Do(req)
+			if err != nil {
+				t.Fatal(err)
+			}
+			resp.Body.Close()
+		}
+		_, found := diagnose(t, config)
+		expectFinding(t, found, "mirrors", false, "api: 20 of 20 reads went past the cache", want)
+	}
 }

@@ -112,8 +112,12 @@ func (c *conn) countPass(why mirror.Reason, resp *http.Response) {
 	}
 	c.counted.Reason = string(why)
 	c.counted.Unmet = c.counted.Unmet || resp.StatusCode == http.StatusPreconditionFailed
-	c.count(traffic.OfRelayed(resp.StatusCode, false))
+	c.countDescribed(traffic.OfRelayed(resp.StatusCode, false), func(d *traffic.Details) { c.describePassed(d, resp) })
 	c.countReason()
+}
+
+func (c *conn) countWrite(resp *http.Response) {
+	c.countDescribed(traffic.OfRelayed(resp.StatusCode, true), func(d *traffic.Details) { c.describePassed(d, resp) })
 }
 
 // countReason counts why the request of a client has passed.

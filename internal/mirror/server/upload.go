@@ -2,6 +2,7 @@ package server
 
 import (
 	"errors"
+	"hash/maphash"
 	"io"
 	"net/http"
 	"net/http/httputil"
@@ -9,6 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/mirror"
 )
 
 // uploadStep is how much of a body must come within http.limits.read. Time in which the
@@ -29,10 +32,13 @@ type upload struct {
 	left   int64      // of that length, or of most
 	step   int
 	waited time.Duration // for this step
+	read   int64
+	hash   maphash.Hash // of a body that could be part of a name
 }
 
 func newUpload(c *conn, most int64) *upload {
 	u := &upload{conn: c, most: most, left: c.request.length}
+	u.hash.SetSeed(c.server.headers.seed)
 	switch {
 	case u.left >= 0:
 	case c.inner != nil: // a handler's fetch has no frames
@@ -69,6 +75,9 @@ func (u *upload) Read(b []byte) (int, error) {
 	}
 	n, err := u.readLocked(b)
 	u.waited += time.Since(began)
+	if u.read += int64(n); u.read <= mirror.MaxContent {
+		u.hash.Write(b[:n])
+	}
 	if u.step += n; u.step >= uploadStep {
 		u.step, u.waited = 0, 0
 	}
@@ -110,6 +119,16 @@ func (u *upload) readLocked(b []byte) (int, error) {
 	}
 	_, _ = u.conn.in.Discard(2) // they are in the buffer
 	return n, io.EOF
+}
+
+// digest returns false unless the body has come whole, and is short enough for a name. u may be nil.
+func (u *upload) digest() (sum uint64, ok bool) {
+	if u == nil || !u.whole.Load() {
+		return 0, u == nil
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return u.hash.Sum64(), u.read <= mirror.MaxContent
 }
 
 func unexpected(err error) error {

@@ -65,7 +65,7 @@ func (c *conn) write() error {
 	if !changed || c.invalidate(mode, resp.Header) {
 		c.audit(status)
 	}
-	c.count(traffic.OfRelayed(status, true))
+	c.countWrite(resp)
 	c.relay(resp, "edgecache; fwd=method")
 	return nil
 }

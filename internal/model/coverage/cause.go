@@ -117,13 +117,13 @@ func (o *Outage) causeOf(k *Key) Cause {
 		return o.whatIsNew(k)
 	case k.Cause != "":
 		return k.Cause
-	case k.NoTTL:
+	case k.Status != 0 && k.TTL == 0:
 		return noTTL
 	case k.wasNew && k.misses == 1:
 		return o.whatIsNew(k)
-	case k.MaxAge >= 0 && k.newest.URL:
+	case k.MaxAge >= 0 && k.MaxAge < k.TTL:
 		return noCache
-	case k.MaxAge >= 0:
+	case k.MaxAge >= 0 && !k.newest.URL:
 		return MaxAge
 	}
 	return notFresh

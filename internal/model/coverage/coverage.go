@@ -9,6 +9,7 @@ package coverage
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -56,7 +57,9 @@ type Key struct {
 	wasNew          bool // its first read found no copy
 	wasAbsent       bool
 	newest          traffic.Request // its last read
-	place           uint64          // of that read, see [history]
+	at              time.Time       // of that read
+	shortestPause   time.Duration   // between two reads
+	place           uint64          // of the last read, see [history]
 }
 
 // A Copy is what the outage would have found of a key.
@@ -64,7 +67,9 @@ type Copy struct {
 	Cause Cause         // why the read would have failed; "": it would have been answered
 	Left  time.Duration // for how much longer
 
-	NoTTL   bool // the copy is never fresh
+	// Only a response has these.
+	Status  int
+	TTL     time.Duration
 	Expires bool // nothing but the end of its TTL makes a read wait, and the node could renew it alone
 }
 
@@ -163,7 +168,7 @@ func (u *uniter) add(r *traffic.Read, parts []traffic.Request, place uint64) {
 	missed := false
 	for _, part := range parts {
 		k := u.keyOf(&part)
-		k.note(&part, place)
+		k.note(&part, r.At, place)
 		keys, id, missed = append(keys, k), fmt.Appendf(id, "%d ", k.id), missed || isMiss(part.Outcome)
 	}
 	name := string(id) + r.Name
@@ -186,7 +191,7 @@ func (u *uniter) keyOf(r *traffic.Request) *Key {
 	}
 	k := u.keys[id]
 	if k == nil {
-		k = &Key{Name: r.Name, MaxAge: id.maxAge, id: len(u.keys), wasNew: r.Outcome == traffic.Miss}
+		k = &Key{Name: r.Name, MaxAge: id.maxAge, id: len(u.keys), wasNew: r.Outcome == traffic.Miss, shortestPause: math.MaxInt64}
 		if k.settled = d.KeptUntil.IsZero() && r.Reason != "" && !mayHaveCopy(r); k.settled {
 			k.Cause = Cause(r.Reason)
 		}
@@ -195,8 +200,9 @@ func (u *uniter) keyOf(r *traffic.Request) *Key {
 	return k
 }
 
-func (k *Key) note(r *traffic.Request, place uint64) {
-	k.newest, k.place = *r, place
+func (k *Key) note(r *traffic.Request, at time.Time, place uint64) {
+	k.shortestPause = min(k.shortestPause, at.Sub(k.at))
+	k.newest, k.at, k.place = *r, at, place
 	if r.Outcome != traffic.Error {
 		k.wasAbsent = r.Outcome == traffic.Negative
 	}

@@ -147,7 +147,7 @@ func TestASummaryWeighsReadsAndLeavesOutAbsentNames(t *testing.T) {
 	reads[2].Reason, reads[3].Reason = "credentials", "unheard of"
 	o := lookBack(traffic.Sample{Reads: reads, Began: start.Add(-time.Hour), Earlier: 1e6})
 	keys := allKeys(o)
-	keys[0].Copy = coverage.Copy{Left: 23*time.Hour - time.Second, NoTTL: true}
+	keys[0].Copy = coverage.Copy{Left: 23*time.Hour - time.Second, Status: 200}
 	keys[1].Left, keys[2].Cause = time.Second, coverage.Absent
 	got := o.Summarize()
 	if want := "Had it failed 15 minutes ago, 93 % of the 1000 reads since then would have been answered, for 22 more hours."; got.Summary != want || got.Absent != 300 {
@@ -249,6 +249,14 @@ func TestAnErrorOfTheOriginIsAFailureAndNoStatusThatPasses(t *testing.T) {
 		reads[0].Reason, reads[0].Outcome = "status", traffic.OfRelayed(status, false)
 		if got := forecast(reads); got.Groups[0].Cause != want {
 			t.Errorf("%d: %+v", status, got.Groups)
+		}
+	}
+}
+
+func TestEachSettingHasARemedy(t *testing.T) {
+	for s := traffic.Settings(1); s <= traffic.AllSettings; s <<= 1 {
+		if coverage.Remedy(s) == "" {
+			t.Errorf("%b has no text", s)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package coverage
 
 import (
+	"net/http"
 	"strings"
 
 	"github.com/edgecache/edgecache/internal/model/traffic"
@@ -13,14 +14,15 @@ import (
 var remedies = map[traffic.Settings]string{
 	traffic.RemovePass:           "remove `pass` from the rule for the path",
 	traffic.CachePost:            "if the POST only reads, set `cache_post: true` in a rule for its path",
-	traffic.ContainerRegistry:    "set `container_registry: true`, as the profile `images` does",
+	traffic.ContainerRegistry:    "set `container_registry: true`, as the profile `images` does; private images also need a login of the node",
 	traffic.SeparateCredentials:  "set `credentials: separate`",
 	traffic.PrivateCredentials:   "set `credentials: private`",
+	traffic.StorePrivate:         "set `store_private: true`",
 	traffic.DropCookies:          "if the origin and its clients can do without the cookies, name them in a rule's `drop_cookies`",
 	traffic.DropParameters:       "if the answer does not depend on the changing parameter, name it in a rule's `drop_parameters`",
 	traffic.Forward:              "if the answer does not depend on that header, name it in `forward`",
 	traffic.OverrideNoStore:      "set `ttl` in a rule for the path, which overrides no-store",
-	traffic.MirrorTTL:            "set `ttl` in a rule for the path",
+	traffic.MirrorTTL:            "set `ttl` in a rule for the path, or for the whole mirror",
 	traffic.IgnoreNoCache:        "set `ignore_no_cache` in a rule for the path",
 	traffic.StaleWhileRevalidate: "set the mirror's `stale_while_revalidate`",
 	traffic.RuleStaleIfError:     "set or raise `stale_if_error` in a rule for the path",
@@ -29,7 +31,7 @@ var remedies = map[traffic.Settings]string{
 	traffic.RegistryTTL:  "set the registry's `ttl`",
 	traffic.StaleIfError: "raise `stale_if_error`",
 	traffic.Memory:       "raise `cache.memory`, or keep copies on disk with `node.data_dir` and `store.max_bytes`",
-	traffic.Disk:         "keep large bodies on disk with `node.data_dir` and `store.max_bytes`",
+	traffic.Disk:         "give large bodies room on disk, with `node.data_dir` and `store.max_bytes`",
 	traffic.WarmAuto:     "`warm: auto` keeps a copy of each",
 	traffic.WarmRate:     "a higher `warm_rate` loads the rest sooner",
 }
@@ -54,7 +56,7 @@ func (o *Outage) settingsFor(k *Key, cause Cause) traffic.Settings {
 		}
 		return 0
 	}
-	if needs := k.newest.Detail().Needs; needs != 0 && k.Cause != "" {
+	if needs := k.newest.Detail().Needs; needs != 0 {
 		return ifRecurs(t.same, needs)
 	}
 	switch cause {
@@ -71,12 +73,17 @@ func (o *Outage) settingsFor(k *Key, cause Cause) traffic.Settings {
 	case changingHeader:
 		return ifRecurs(t.contentOfURL, traffic.Forward)
 	case noTTL:
-		if k.MaxAge == 0 {
+		switch {
+		case k.Status != http.StatusOK: // ttl is only for that
+		case k.MaxAge >= 0:
 			return ifRecurs(t.same, traffic.MirrorTTL|traffic.IgnoreNoCache)
+		default:
+			return ifRecurs(t.same, traffic.MirrorTTL)
 		}
-		return ifRecurs(t.same, traffic.MirrorTTL)
 	case noCache:
-		return traffic.IgnoreNoCache
+		if k.shortestPause < k.TTL {
+			return traffic.IgnoreNoCache
+		}
 	case notFresh:
 		if k.Expires {
 			return traffic.StaleWhileRevalidate

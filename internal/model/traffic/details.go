@@ -40,6 +40,7 @@ const (
 	ContainerRegistry
 	SeparateCredentials
 	PrivateCredentials
+	StorePrivate
 	DropCookies
 	DropParameters
 	Forward
