@@ -65,7 +65,7 @@ func (s *Server) entries(c *call) error {
 		if explains == "true" {
 			rows[i].Account = s.accountOf(&rows[i], c)
 		}
-		if row := &rows[i]; strings.Contains(row.Name, "?") && s.reader.kindOf(row.Registry) == registry.KindResponse {
+		if row := &rows[i]; s.reader.kindOf(row.Registry) == registry.KindResponse {
 			row.Name = mirror.Shown(row.Name)
 		}
 	}

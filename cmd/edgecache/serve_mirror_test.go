@@ -173,3 +173,18 @@ func TestStatusExplainsAnOriginThatAnswersWithErrors(t *testing.T) {
 		})
 	}
 }
+
+func TestNoCommandShowsTheDigestOfACredential(t *testing.T) {
+	t.Chdir(t.TempDir())
+	origin := testkit.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "hello") }))
+	testkit.WriteFile(t, "edgecache.yaml", twoPorts)
+	s := startServe(t, "--config", "edgecache.yaml", "--origin", origin.URL, "--listen", "127.0.0.1:0", "--ttl", "10m", "--profile", "api")
+	base := regexp.MustCompile(`msg=mirror registry=origin url=http://(\S+)`).FindStringSubmatch(s.log.String())[1]
+	s.request("GET", "http://me:pw@"+base+"/a")
+	for _, args := range []string{"list", "list --registry origin -o json", "get /a --explain", "get /a --explain -o json", "refresh --registry origin -o json", "top --once -o json", "status -o json", "coverage -o json"} {
+		_, out, errs := command(t, s.base, strings.Fields(args)...)
+		if regexp.MustCompile(`@all=[^[]`).MatchString(out+errs) || strings.HasPrefix(args, "list") && !strings.Contains(out, "@all=[not shown]") {
+			t.Errorf("%s: %s%s", args, out, errs)
+		}
+	}
+}

@@ -122,6 +122,29 @@ func (c *Config) profileWarnings() (warnings []string) {
 	return warnings
 }
 
+// WithoutProfilePatterns drops those of a mirror's unmatched patterns that come from its profile. They are no
+// mistakes: a profile provides for more than one origin needs. A leaf does not know which profile its parent has.
+func (c *Config) WithoutProfilePatterns(name string, list []registry.Unmatched) []registry.Unmatched {
+	for _, p := range allProfiles() {
+		if c.IsLeaf() || slices.ContainsFunc(c.Registries, func(r Registry) bool {
+			o, ok := r.Options.(*MirrorOptions)
+			return ok && r.Name == name && o.Profile == p.Name
+		}) {
+			list = slices.DeleteFunc(list, p.hasPattern)
+		}
+	}
+	return list
+}
+
+// hasPattern also counts the rule for all paths, which the key ttl adds after those of a profile.
+func (p *profile) hasPattern(u registry.Unmatched) bool {
+	o := p.Options.(*MirrorOptions)
+	if strings.HasSuffix(u.Key, ".forward") {
+		return slices.ContainsFunc(o.Forward, func(glob string) bool { return strings.EqualFold(glob, u.Value) })
+	}
+	return u.Value == "/*" || slices.ContainsFunc(o.Rules, func(r mirror.Rule) bool { return r.Path == u.Value })
+}
+
 // AdvisedProfile returns the profile whose clients ask for these paths, or "". A mirror gets no advice if it
 // has a profile, or has set each key that the profile would.
 func (r *Registry) AdvisedProfile(paths []string) string {

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
@@ -195,5 +196,16 @@ func TestFollowingTheAdviceOfAProfileKeepsAnIndexsFiles(t *testing.T) {
 	n.mustAnswer(t, "200 http://"+n.Status().Mirrors[0].Listen+"/a.whl", "GET /simple/a/")
 	if advised := n.Status().Mirrors[0].AdvisedProfile; advised != "" {
 		t.Errorf("the profile %s is still advised", advised)
+	}
+}
+
+func TestOnlyTheOperatorsPatternsAreReportedAsUnmatched(t *testing.T) {
+	t.Parallel()
+	for _, profile := range config.Profiles() {
+		n := openFleetNode(t, "alone", openPort+fmt.Sprintf(`registries: [{name: api, type: http, address: "http://127.0.0.1:1",
+  listen: "127.0.0.1:0", profile: %s, ttl: 1m, rules: [{path: /mine, pass: true}]}]`, profile))
+		if got := n.unmatched(); len(got) != 1 || got[0].Value != "/mine" {
+			t.Errorf("%s: %v", profile, got)
+		}
 	}
 }

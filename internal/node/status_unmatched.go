@@ -77,7 +77,7 @@ func tryNames(patterns unmatched.Patterns[config.KnownName], c *cache.Cache) (na
 func (n *Node) unmatched() []registry.Unmatched {
 	list := slices.Concat(n.patterns.unmatched(n.cache), n.unmatchedInAdapters(), n.feeds.unmatched())
 	for _, p := range n.mirrors.list() {
-		list = append(list, p.server.Unmatched()...)
+		list = append(list, n.mirrors.config.Load().WithoutProfilePatterns(p.name, p.server.Unmatched())...)
 	}
 	list = slices.Concat(list, n.server.Unmatched(), n.waivers.Unmatched())
 	if n.dns != nil {
