@@ -51,8 +51,11 @@ func TestAReadWithABodyIsCachedByItsMethodTypeAndBody(t *testing.T) {
 		}
 	}
 	chunked := head("POST"+fresh, "Content-Type: a/b", "Transfer-Encoding: chunked") + "1\r\no\r\n2\r\nne\r\n0\r\n\r\n"
-	if c := n.dial().send(chunked + chunked); !c.reply("POST").hit() || !c.reply("POST").hit() {
-		t.Error("the same body in chunks is no hit")
+	c := n.dial().send(chunked + chunked)
+	for i := range 2 {
+		if !c.reply("POST").hit() {
+			t.Errorf("request %d with the same body in chunks is no hit", i)
+		}
 	}
 	n.submit("PUT"+fresh, "")
 	if r := n.submit("POST"+fresh, "two", "Content-Type: a/b"); r.hit() {
