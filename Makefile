@@ -50,7 +50,7 @@ twins: ## compare nodes that have the default timers with a direct connection, t
 
 scorecard: ## count what each kind of user gets in an outage, and what the source pays, beside the last release and nginx; ARGS=-rows=… picks rows
 	rm -rf bin/tiers/scorecard
-	for server in consul etcd redis; do scripts/install-$$server >/dev/null || echo "the rows of $$server cannot run"; done
+	for server in consul etcd redis nginx; do scripts/install-$$server >/dev/null || echo "the rows of $$server cannot run"; done
 	EDGECACHE_TEST_SERVERS=installed scripts/go-test scorecard . ./e2e/scorecard -count=1 -v -timeout 1h -run '^TestScorecard$$' -scorecard $(ARGS)
 
 clients: ## install packages, images and models with real clients through mirrors, in each outage; needs root; CASE=… picks downloads

@@ -164,9 +164,9 @@ func chosenPrograms(t *testing.T) []program {
 	// Programs are kept by commit, so a name that moves, such as HEAD, is resolved first.
 	commit := strings.TrimSpace(git(t, "rev-parse", "--short=8", *beside))
 	release := program{releases.Number(commit), *released, git(t, "show", commit+":"+recipesPage)}
-	path, err := exec.LookPath(nginx)
+	path, err := testkit.Find(nginx)
 	if err != nil {
-		t.Logf("nginx is left out; `make peers` installs it: %v", err)
+		t.Logf("nginx is left out; scripts/install-nginx installs it: %v", err)
 	}
 	if release.path == "" {
 		release.path, err = testkit.BuildJumpingRelease(commit)

@@ -3,11 +3,9 @@
 package scorecard_test
 
 import (
-	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -32,8 +30,7 @@ type process struct {
 func newNode(t *testing.T, path, sections string) *process {
 	n := testkit.NewNode(t, path, testkit.Address(t), testkit.Address(t))
 	n.Configure("log: {level: error}\n" + sections)
-	setClock := func(ahead time.Duration) { n.WriteFile(testkit.WallOffset, fmt.Sprint(int(ahead.Seconds()))) }
-	return &process{Process: n.Process, t: t, address: n.Data, admin: n.Admin, setClock: setClock}
+	return &process{Process: n.Process, t: t, address: n.Data, admin: n.Admin, setClock: n.SetClock}
 }
 
 // start returns what the clock of the process shows once it is ready.
@@ -47,19 +44,11 @@ func (p *process) start() time.Time {
 func (p *process) awaitReady() http.Header { return p.AwaitOK("http://" + p.address + "/readyz") }
 
 func (p *process) stop(signal os.Signal) {
-	p.memory = max(p.memory, p.count("status", "VmHWM")*kib)
-	p.written += p.count("io", "write_bytes")
+	p.memory = max(p.memory, p.Counter("status", "VmHWM")*kib)
+	p.written += p.Counter("io", "write_bytes")
 	p.Signal(signal)
 	testkit.Until(p.t, "the cache has ended", func() bool { return !p.Running() })
 	p.Kill()
-}
-
-func (p *process) count(file, field string) (n int) {
-	_, rest, _ := strings.Cut(readFile(p.t, fmt.Sprintf("/proc/%d/%s", p.Pid(), file)), "\n"+field+":")
-	if _, err := fmt.Sscan(rest, &n); err != nil {
-		p.t.Fatalf("reading %s of the cache: %v", field, err)
-	}
-	return n
 }
 
 // skipTime shuts the cache down, and starts it as if this time had passed.

@@ -266,7 +266,7 @@ func (r *trial) setLinks(state relay.State) {
 // most returns the highest count of any node.
 func (r *trial) most(file, field string) (n int) {
 	for _, node := range r.nodes {
-		n = max(n, node.count(file, field))
+		n = max(n, node.Counter(file, field))
 	}
 	return n
 }

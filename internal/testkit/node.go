@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 )
 
 // NodeConfig is the file in a node's directory that has its configuration.
@@ -48,6 +49,12 @@ func (n *Node) Configure(sections string) {
 func (n *Node) WriteFile(name, text string) {
 	n.t.Helper()
 	WriteFile(n.t, filepath.Join(n.Dir, name), text)
+}
+
+// SetClock puts the wall clock of a program from [BuildJumpingNode] forward, from the next start on.
+func (n *Node) SetClock(ahead time.Duration) {
+	n.t.Helper()
+	n.WriteFile(WallOffset, fmt.Sprint(int(ahead.Seconds())))
 }
 
 // AwaitReady waits until the node wants traffic.

@@ -2,10 +2,12 @@ package testkit
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -123,6 +125,21 @@ func (p *Process) Signal(s os.Signal) {
 
 // Pid returns the process id of the running program.
 func (p *Process) Pid() int { return p.cmd.Process.Pid }
+
+// Counter returns a number that Linux keeps for the running program, such as VmHWM of the
+// file status in /proc.
+func (p *Process) Counter(file, field string) (n int) {
+	p.t.Helper()
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", p.Pid(), file))
+	if err == nil {
+		_, rest, _ := strings.Cut(string(text), "\n"+field+":")
+		_, err = fmt.Sscan(rest, &n)
+	}
+	if err != nil {
+		p.t.Fatalf("reading %s of %s: %v", field, filepath.Base(p.path), err)
+	}
+	return n
+}
 
 // Output returns what the program has written in all its starts.
 func (p *Process) Output() string {
