@@ -1,8 +1,12 @@
 package testkit
 
 import (
+	"cmp"
 	"fmt"
+	"io"
+	"net/http"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -61,6 +65,39 @@ func (n *Node) SetClock(ahead time.Duration) {
 func (n *Node) AwaitReady() {
 	n.t.Helper()
 	n.AwaitOK("http://" + n.Data + "/readyz")
+}
+
+// Metric returns the value of a series, which is written with its labels as the node writes it.
+func (n *Node) Metric(series string) (float64, error) {
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: Patience}
+	res, err := client.Get("http://" + n.Admin + "/metrics")
+	if err != nil {
+		return 0, err
+	}
+	defer res.Body.Close()
+	text, err := io.ReadAll(res.Body)
+	if err != nil {
+		return 0, err
+	}
+	_, rest, found := strings.Cut(string(text), "\n"+series+" ")
+	if !found {
+		return 0, fmt.Errorf("the metrics lack %s", series)
+	}
+	value, _, _ := strings.Cut(rest, "\n")
+	return strconv.ParseFloat(value, 64)
+}
+
+// AwaitMetric waits until a series has this value.
+func (n *Node) AwaitMetric(series string, want float64) {
+	n.t.Helper()
+	n.Await(fmt.Sprint(series, " is ", want), func() error {
+		got, err := n.Metric(series)
+		if err == nil && got == want {
+			return nil
+		}
+		time.Sleep(250 * time.Millisecond) // each scrape costs the node some time
+		return cmp.Or(err, fmt.Errorf("it is %v", got))
+	})
 }
 
 // Restart kills the node as a crash would, and waits until it is ready again.
