@@ -9,12 +9,12 @@ LEAVES    ?= 50
 GO        := "$(CURDIR)/scripts/go"
 
 .DEFAULT_GOAL := help
-.PHONY: help build run test race integration servers tiers promises twins scorecard clients nacos fleet link lint fuzz torture endure bench compare peers wasm dist clean go-version
+.PHONY: help build run test race integration servers tiers promises twins scorecard jobs clients nacos fleet link lint fuzz torture endure bench compare peers wasm dist clean go-version
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z]*:.*## / { printf "%-13s%s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-build integration race tiers promises scorecard clients nacos fleet link lint fuzz torture endure bench wasm dist: go-version
+build integration race tiers promises scorecard jobs nacos fleet link lint fuzz torture endure bench wasm dist: go-version
 
 go-version:
 	@scripts/check-go
@@ -53,9 +53,12 @@ scorecard: ## count what each kind of user gets in an outage, and what the sourc
 	for server in consul etcd redis nginx; do scripts/install-$$server >/dev/null || echo "the rows of $$server cannot run"; done
 	EDGECACHE_TEST_SERVERS=installed scripts/go-test scorecard . ./e2e/scorecard -count=1 -v -timeout 1h -run '^TestScorecard$$' -scorecard $(ARGS)
 
-clients: ## install packages, images and models with real clients through mirrors, in each outage; needs root; CASE=… picks downloads
-	for clients in package-clients docker helm moto; do scripts/install-$$clients || exit; done
-	EDGECACHE_TEST_SERVERS=all $(GO) test -C e2e/clients -vet=off -count=1 -v -timeout 1h -parallel 1 -run '^TestPackages' -packages -isolate -downloads='$(CASE)' $(ARGS)
+jobs: ## run real clients through the manual's commands and through nginx, in each outage; needs root; CASE=… picks jobs, ARGS=-quick those of CI
+	rm -rf bin/tiers/jobs
+	for part in nginx api-clients package-clients docker docker-registry prometheus helm moto; do scripts/install-$$part >/dev/null || exit; done
+	EDGECACHE_TEST_SERVERS=all scripts/go-test jobs . ./e2e/jobs -count=1 -v -timeout 1h -run '^TestJobs$$' -jobs -job='$(value CASE)' $(ARGS)
+
+clients: jobs
 
 nacos: ## start Spring Boot and the clients for Java, Go, Python and Node.js while a real Nacos is cut off
 	for part in nacos nacos-client nacos-sdks spring; do scripts/install-$$part || exit; done
@@ -86,7 +89,7 @@ torture: ## crash, starve and damage disks under nodes, then simulated clusters 
 	EDGECACHE_TEST_SERVERS=installed $(GO) test ./e2e -count=1 -v -timeout 24h -run NoAcknowledgedWrite -writes.for=$(FOR)
 	EDGECACHE_TEST_SERVERS=installed $(GO) test ./e2e -count=1 -v -timeout 24h -run 'FromOneNode|MirrorsOfThreeNodes' -mirror.for=$(FOR) -mirror.seed=$(SEED)
 	scripts/install-verdaccio
-	EDGECACHE_TEST_SERVERS=installed $(GO) test -C e2e/clients -count=1 -v -timeout 1h -run 'NpmThrough|OwnModules' -verdaccio -packages
+	EDGECACHE_TEST_SERVERS=installed $(GO) test -C e2e/clients -count=1 -v -timeout 1h -run 'NpmThrough|OwnModules' -verdaccio -modules
 	scripts/install-kafka
 	EDGECACHE_TEST_SERVERS=installed $(GO) test ./e2e -count=10 -v -timeout 24h -run ATopicOfARealKafka
 	$(MAKE) promises FOR=0s CASE=twin/nacos/ ARGS=-twin.restart

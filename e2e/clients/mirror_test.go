@@ -62,7 +62,7 @@ func (m *mirror) outlasts(stopOrigin func(), read func() string, want ...string)
 
 // crash kills the node once its entries are on disk.
 func (m *mirror) crash() {
-	m.Await("the entries are on disk", func() error { return m.shows("edgecache_cache_disk_pending 0") })
+	m.AwaitMetric("edgecache_cache_disk_pending", 0)
 	<-time.After(2 * time.Second) // the store syncs its last writes in the background
 	m.Kill()
 }

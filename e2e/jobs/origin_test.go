@@ -1,0 +1,179 @@
+//go:build linux
+
+package jobs_test
+
+import (
+	"encoding/base64"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"net/http/httputil"
+	"net/url"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/internal/testkit/relay"
+)
+
+// A stage is a state of the origin.
+type stage string
+
+const (
+	working  stage = "working"
+	silent   stage = "silent"  // it takes connections, and never answers
+	failing  stage = "failing" // it answers 503
+	spent    stage = "quota"   // it refuses as its upstream does when the quota is spent
+	refused  stage = "refused" // it takes no connections
+	killed   stage = "kill -9" // it is silent, and the cache has crashed
+	returned stage = "returned"
+)
+
+var outages = []stage{silent, failing, spent, refused, killed}
+
+func (s stage) isSilent() bool { return s == silent || s == killed }
+
+func (s stage) link() relay.State {
+	switch {
+	case s.isSilent():
+		return relay.Hung
+	case s == refused:
+		return relay.Dead
+	}
+	return relay.Open
+}
+
+const (
+	password = "of-the-index"
+	anybody  = "anybody"
+	nodeUser = "node"
+	// probePath fits every job, because a mirror of images passes it on too.
+	probePath = "/v2/probe/manifests/"
+)
+
+var basicLogin = "Basic " + base64.StdEncoding.EncodeToString([]byte("any:"+password))
+
+// An origin is a job's upstream with a second host. Both fail together, and count their calls together.
+type origin struct {
+	index
+	t          *testing.T
+	job        job
+	url, files string
+	dir        string // for the upstream's files
+	backend    string // the URL of a real server, which no outage hides
+
+	links                  []*relay.Relay
+	stage                  atomic.Value
+	version, calls, probes atomic.Int64
+	leaked                 sync.Map // descriptions of credentials that came to the wrong host
+}
+
+func startOrigin(t *testing.T, j job) *origin {
+	first, second := testkit.Address(t), testkit.Address(t)
+	o := &origin{t: t, job: j, url: "http://" + first, files: "http://" + second, dir: t.TempDir()}
+	o.stage.Store(working)
+	var upstream http.Handler = http.HandlerFunc(o.serveIndex)
+	if j.serve != nil {
+		upstream = j.serve(o)
+	}
+	server := testkit.NewServer(t, o.front(upstream)).Listener.Addr().String()
+	o.links = []*relay.Relay{relay.Start(t, first, server), relay.Start(t, second, server)}
+	return o
+}
+
+// isSecondHost goes by Host, so a cache must name each host as its URL does.
+func (o *origin) isSecondHost(r *http.Request) bool { return "http://"+r.Host == o.files }
+
+// expand replaces the manual's placeholders.
+func (o *origin) expand(text string) string {
+	return strings.NewReplacer("https://api.example", o.url, "https://index.example", o.url, "https://files.example", o.files).Replace(text)
+}
+
+func (o *origin) front(upstream http.Handler) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		o.calls.Add(1)
+		if strings.HasPrefix(r.URL.Path, probePath) {
+			o.probes.Add(1)
+		}
+		_, secret, _ := r.BasicAuth()
+		login := r.Header.Get("Authorization")
+		if strings.Contains(login+secret, clientToken) {
+			o.leaked.Store("the upstream has got the clients' token of the node", true)
+		}
+		if login != "" && o.isSecondHost(r) && o.files+r.URL.Path != o.expand(o.job.realm) {
+			o.leaked.Store("the second host has got a credential for "+r.URL.Path, true)
+		}
+		if o.is(failing) {
+			http.Error(w, "no healthy upstream", http.StatusServiceUnavailable)
+			return
+		}
+		upstream.ServeHTTP(w, r)
+	}
+}
+
+// proxyTo returns a handler that passes each request to a real server, with its Host.
+func (o *origin) proxyTo(address string) http.Handler {
+	o.backend = "http://" + address
+	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: address})
+	proxy.Transport = &http.Transport{DisableKeepAlives: true, DisableCompression: true}
+	return proxy
+}
+
+func (o *origin) is(s stage) bool { return o.stage.Load() == s }
+
+func (o *origin) enter(s stage) {
+	o.stage.Store(s)
+	for _, link := range o.links {
+		link.Set(s.link())
+	}
+}
+
+// takeCalls returns the calls since it was last asked.
+func (o *origin) takeCalls() int { return int(o.calls.Swap(0)) }
+
+func (o *origin) leaks() (all []string) {
+	for leak := range o.leaked.Range {
+		all = append(all, leak.(string))
+	}
+	return all
+}
+
+// publish makes the next version.
+func (o *origin) publish() {
+	version := int(o.version.Add(1))
+	if o.job.publish != nil {
+		o.job.publish(o, o.job.edition(version))
+	}
+}
+
+// An edition is one version of the package demo.
+type edition struct{ version, payload string }
+
+func versionName(version int) string { return fmt.Sprint("1.0.", version) }
+
+const (
+	small = 9_000
+	large = 4_800_000  // becomes a file on a node's disk
+	huge  = 20_000_000 // has three parts for boto3
+)
+
+// payloads has each payload by its version and size, because all trials need the same few.
+var payloads sync.Map
+
+// edition has bytes that no cache can compress. Only the version of the outages has the job's size.
+func (j job) edition(version int) edition {
+	size := small
+	if version == 2 {
+		size = max(small, j.size)
+	}
+	key := [2]int{version, size}
+	payload, ok := payloads.Load(key)
+	if !ok {
+		random := make([]byte, size)
+		_, _ = rand.NewChaCha8([32]byte{byte(version)}).Read(random) // it does not fail
+		payload, _ = payloads.LoadOrStore(key, string(random))
+	}
+	return edition{versionName(version), payload.(string)}
+}

@@ -1,0 +1,126 @@
+//go:build linux
+
+package jobs_test
+
+import (
+	"fmt"
+	"math"
+	"strings"
+	"time"
+)
+
+// A tally counts the reads of one stage. A wrong answer is not among the answered.
+type tally struct{ reads, answered, current int }
+
+func (t *tally) add(other tally) {
+	t.reads += other.reads
+	t.answered += other.answered
+	t.current += other.current
+}
+
+// A score is what one cache has achieved in one job.
+type score struct {
+	fill    tally
+	outages map[stage]tally
+	wrong   []string
+	memory  int // in KiB
+
+	// upgraded says that another program has filled the cache, so that the fields below are empty.
+	upgraded           bool
+	calls, outageCalls int // while the cache fills, and in the outages in which the origin answers
+	forecast           float64
+	hasForecast        bool
+	untilCurrent       time.Duration
+	isCurrent          bool
+}
+
+// survived returns the percentage of answered reads in the outages in which the origin fails at
+// once. A long tail has other reads in each, and together they leave less to chance.
+func (s *score) survived() float64 {
+	var all tally
+	for _, at := range []stage{failing, spent, refused} {
+		all.add(s.outages[at])
+	}
+	return 100 * float64(all.answered) / float64(all.reads)
+}
+
+const (
+	maxCalls         = 1.2 // times those of nginx
+	maxForecastError = 10  // in percentage points
+)
+
+// faults names what no cache may do. In nginx, one shows a mistake in its configuration.
+func (s *score) faults() (found []string) {
+	if lost := s.fill.reads - s.fill.answered; lost > 0 {
+		found = append(found, fmt.Sprintf("%d of %d reads fail while the origin works", lost, s.fill.reads))
+	}
+	if !s.isCurrent && !s.upgraded {
+		found = append(found, "the answers do not become current after the origin's return")
+	}
+	return append(found, s.wrong[:min(len(s.wrong), 5)]...)
+}
+
+// shortfalls names each aim that a node misses. Unless the job is partial, it must answer even the reads that nginx loses.
+func (s *score) shortfalls(nginx *score, partial bool) (found []string) {
+	miss := func(format string, args ...any) { found = append(found, fmt.Sprintf(format, args...)) }
+	if nginx == nil {
+		return []string{"nginx has not come to the end of this job"}
+	}
+	for _, at := range outages {
+		got, least := s.outages[at], s.outages[at].reads
+		if partial {
+			least = nginx.outages[at].answered
+		}
+		if got.answered < least {
+			miss("%s: %d of %d reads are answered, and by nginx %d", at, got.answered, got.reads, nginx.outages[at].answered)
+		}
+	}
+	if s.upgraded {
+		return found
+	}
+	if float64(s.calls) > maxCalls*float64(nginx.calls) {
+		miss("the working origin gets %d calls, and from nginx %d", s.calls, nginx.calls)
+	} else if all, peer := s.calls+s.outageCalls, nginx.calls+nginx.outageCalls; float64(all) > maxCalls*float64(peer) {
+		miss("with the outages, the origin gets %d calls, and from nginx %d", all, peer)
+	}
+	if got := s.survived(); !s.hasForecast {
+		miss("there is no forecast")
+	} else if math.Abs(s.forecast-got) > maxForecastError {
+		miss("the forecast is %.0f %%, and the outage gives %.0f %%", s.forecast, got)
+	}
+	return found
+}
+
+const tableHead = "| job | cache | reads | silent | failing | quota | refused | kill -9 | wrong | calls | forecast, % | current, s | MiB | result |\n" +
+	"|---|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|---|\n"
+
+func table(rows []*row) string {
+	text := tableHead
+	for _, r := range rows {
+		cells := []string{r.job.name, r.shape.name}
+		if r.score != nil {
+			cells = append(cells, r.score.cells()...)
+		} else {
+			cells = append(cells, make([]string, 11)...)
+		}
+		text += "| " + strings.Join(append(cells, map[bool]string{true: "ok", false: "FAILED"}[r.passed]), " | ") + " |\n"
+	}
+	return text
+}
+
+func (s *score) cells() []string {
+	only := func(known bool, format string, args ...any) string {
+		if !known {
+			return "–"
+		}
+		return fmt.Sprintf(format, args...)
+	}
+	cells := []string{fmt.Sprint(s.outages[refused].reads)}
+	for _, at := range outages {
+		got, met := s.outages[at]
+		cells = append(cells, only(met, "%d", got.answered))
+	}
+	return append(cells, fmt.Sprint(len(s.wrong)), only(!s.upgraded, "%d + %d", s.calls, s.outageCalls),
+		only(s.hasForecast, "%.0f / %.0f", s.forecast, s.survived()),
+		only(s.isCurrent, "%.0f", s.untilCurrent.Seconds()), fmt.Sprint(s.memory/1024))
+}
