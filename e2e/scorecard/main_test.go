@@ -38,16 +38,12 @@ type row struct {
 }
 
 // A program is one of the caches that are compared.
-type program struct {
-	name, path string
-	recipes    string // the text of recipesPage in its own manual
-}
+type program struct{ name, path string }
 
 const (
-	thisBuild   = "this build"
-	nginx       = "nginx"
-	notRun      = "not run"
-	recipesPage = "docs/connect/packages.md"
+	thisBuild = "this build"
+	nginx     = "nginx"
+	notRun    = "not run"
 )
 
 // A table has the rows of one kind of source.
@@ -153,7 +149,7 @@ func chosenRows(t *testing.T, all []row) []row {
 }
 
 func chosenPrograms(t *testing.T) []program {
-	build := program{thisBuild, *ready, readFile(t, testkit.InRepository(t, recipesPage))}
+	build := program{thisBuild, *ready}
 	if build.path == "" {
 		build.path = filepath.Join(t.TempDir(), "edgecache")
 		must(t, testkit.BuildJumpingNode(build.path))
@@ -163,7 +159,7 @@ func chosenPrograms(t *testing.T) []program {
 	}
 	// Programs are kept by commit, so a name that moves, such as HEAD, is resolved first.
 	commit := strings.TrimSpace(git(t, "rev-parse", "--short=8", *beside))
-	release := program{releases.Number(commit), *released, git(t, "show", commit+":"+recipesPage)}
+	release := program{releases.Number(commit), *released}
 	path, err := testkit.Find(nginx)
 	if err != nil {
 		t.Logf("nginx is left out; scripts/install-nginx installs it: %v", err)

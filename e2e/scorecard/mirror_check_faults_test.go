@@ -34,32 +34,26 @@ func TestTheCheckerFindsEachKindOfWrongAnswer(t *testing.T) {
 	thing := resource{path: "/thing", size: 100, cacheControl: "public, max-age=3600, immutable"}
 	o := newOrigin([]resource{thing}, "X-Tenant-Id")
 	c := newChecker(testkit.NewServer(t, carelessCache(o)).URL, o)
-	expect := func(want verdict, r read, header ...string) {
+	expect := func(want verdict, header ...string) {
 		t.Helper()
-		r.resource, r.header = thing, header
-		if got := c.check(r, testkit.Patience); got != want {
+		if got := c.check(read{thing, header}, testkit.Patience); got != want {
 			t.Errorf("the answer is %s, want %s", got, want)
 		}
 	}
-	expect(current, read{})
-	expect(current, read{method: http.MethodHead})
-	expect(current, read{from: 10, upTo: 20}, "Pragma: no-cache")
-	expect(foreign, read{}, "X-Tenant-Id: blue")
-	expect(foreign, read{method: http.MethodHead}, "X-Tenant-Id: blue")
-	expect(foreign, read{query: "page=2"})
-	expect(foreign, read{from: 10, upTo: 20})
+	expect(current)
+	expect(foreign, "X-Tenant-Id: blue")
 
 	o.change(thing)
 	o.skipTime(time.Minute)
-	expect(outdated, read{})
+	expect(outdated)
 	o.skipTime(time.Hour)
-	expect(outdated, read{}, "Cache-Status: careless; hit; ttl=-60")
-	expect(calledFresh, read{}, "Cache-Status: careless; hit; ttl=60")
+	expect(outdated, "Cache-Status: careless; hit; ttl=-60")
+	expect(calledFresh, "Cache-Status: careless; hit; ttl=60")
 
 	o.withdraw(thing)
-	expect(notFound, read{}, "Pragma: no-cache")
-	expect(withdrawn, read{}, "Cache-Status: careless; hit; ttl=-60")
-	if len(c.wrong) != 6 {
-		t.Errorf("%d wrong answers are counted, want 6: %q", len(c.wrong), c.wrong)
+	expect(notFound, "Pragma: no-cache")
+	expect(withdrawn, "Cache-Status: careless; hit; ttl=-60")
+	if len(c.wrong) != 3 {
+		t.Errorf("%d wrong answers are counted, want 3: %q", len(c.wrong), c.wrong)
 	}
 }

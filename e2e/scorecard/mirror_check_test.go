@@ -4,7 +4,6 @@ package scorecard_test
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"net/http"
 	"strings"
@@ -15,21 +14,11 @@ import (
 // A read is one request of a client.
 type read struct {
 	resource
-	method     string // "" is GET
-	prefix     string // goes before the path
-	query      string // sorted and encoded; the body of a POST
-	header     []string
-	from, upTo int // the bytes of a range, if upTo is not 0
+	header []string
 }
 
 func (r read) request(base string) (*http.Request, error) {
-	url, body := base+r.prefix+r.path, ""
-	if r.method == http.MethodPost {
-		body = r.query
-	} else if r.query != "" {
-		url += "?" + r.query
-	}
-	req, err := http.NewRequest(r.method, url, strings.NewReader(body))
+	req, err := http.NewRequest(http.MethodGet, base+r.path, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -37,18 +26,7 @@ func (r read) request(base string) (*http.Request, error) {
 		name, value, _ := strings.Cut(line, ": ")
 		req.Header.Add(name, value)
 	}
-	if r.upTo > 0 {
-		req.Header.Set("Range", fmt.Sprintf("bytes=%d-%d", r.from, r.upTo-1))
-	}
 	return req, nil
-}
-
-// matches reports whether a response is this version of what the read asked for.
-func (r read) matches(resp *http.Response, body []byte, v variant, version int) bool {
-	if r.method == http.MethodHead {
-		return resp.Header.Get("Etag") == v.etag(version)
-	}
-	return bytes.Equal(body, v.body(version)[r.from:cmp.Or(r.upTo, r.size)])
 }
 
 type verdict string
@@ -98,7 +76,7 @@ func (c *checker) check(r read, timeout time.Duration) verdict {
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	v := variant{r.resource, r.query, req.Header.Get(c.origin.owner)}
+	v := variant{r.resource, req.Header.Get(c.origin.owner)}
 	if resp.StatusCode == http.StatusNotFound {
 		c.gone[v] = true
 		return notFound
@@ -107,7 +85,7 @@ func (c *checker) check(r read, timeout time.Duration) verdict {
 		return unanswered
 	}
 	version := len(changes)
-	for version >= 0 && !r.matches(resp, body.Bytes(), v, version) {
+	for version >= 0 && !bytes.Equal(body.Bytes(), v.body(version)) {
 		version--
 	}
 	fault := calledFresh

@@ -30,10 +30,10 @@ func (r resource) ttl() time.Duration {
 	return time.Duration(seconds) * time.Second
 }
 
-// A variant is a resource as one owner gets it for one query.
+// A variant is a resource as one owner gets it.
 type variant struct {
 	resource
-	query, owner string
+	owner string
 }
 
 // bodies has each body by its digest, because making large ones anew would take most of the time.
@@ -54,9 +54,6 @@ func (v variant) body(version int) []byte {
 func (v variant) etag(version int) string { return fmt.Sprintf(`"%.8x"`, v.digest(version)) }
 
 func (v variant) digest(version int) [32]byte { return sha256.Sum256(fmt.Append(nil, v, version)) }
-
-// redirecting begins the paths that redirect to the rest of the path.
-const redirecting = "/resolve"
 
 // An origin serves resources, and counts what that costs.
 type origin struct {
@@ -81,24 +78,18 @@ func (o *origin) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	o.mu.Unlock()
 	now, changes := o.history(r.URL.Path)
 	w.Header().Set("Date", now.UTC().Format(http.TimeFormat))
-	if path, ok := strings.CutPrefix(r.URL.Path, redirecting); ok {
-		http.Redirect(w, r, path, http.StatusTemporaryRedirect)
-		return
-	}
 	i := slices.IndexFunc(o.resources, func(res resource) bool { return res.path == r.URL.Path })
-	if i < 0 || gone || r.ParseForm() != nil {
+	if i < 0 || gone {
 		http.NotFound(w, r)
 		return
 	}
-	v := variant{o.resources[i], r.Form.Encode(), r.Header.Get(o.owner)}
+	v := variant{o.resources[i], r.Header.Get(o.owner)}
 	for name, value := range map[string]string{"Content-Type": v.mediaType, "Cache-Control": v.cacheControl, "Vary": v.vary} {
 		if value != "" {
 			w.Header().Set(name, value)
 		}
 	}
-	if v.query == "" { // the result of a query has no validator
-		w.Header().Set("Etag", v.etag(len(changes)))
-	}
+	w.Header().Set("Etag", v.etag(len(changes)))
 	http.ServeContent(countingWriter{w, o}, r, "", time.Time{}, bytes.NewReader(v.body(len(changes))))
 }
 

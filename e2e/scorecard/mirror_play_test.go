@@ -3,7 +3,6 @@
 package scorecard_test
 
 import (
-	"cmp"
 	"slices"
 	"sync"
 	"syscall"
@@ -14,7 +13,7 @@ import (
 	"github.com/edgecache/edgecache/internal/testkit/relay"
 )
 
-// A job is one pull, install or visit, in which a client reads each resource.
+// A job is one install or visit, in which a client reads each resource.
 const (
 	fillJobs  = 20
 	stageJobs = 4 // in each later stage; also the number of tenants, tokens and browsers
@@ -25,13 +24,10 @@ type users struct {
 	resources []resource // the first changes, and the second is withdrawn
 	owner     string     // the request header by which the origin selects a response
 	client    client
-	other     client        // makes half of the jobs in the outage; nil: there is only one kind
-	stranger  bool          // other asks for responses that nobody has read, which no forecast can know
-	timeout   time.Duration // of the clients in the outage; 0: 15 s
+	other     client // makes half of the jobs in the outage; nil: there is only one kind
+	stranger  bool   // other asks for responses that nobody has read, which no forecast can know
 
-	recipe  string // its name in the manual; "": the defaults
 	setting string // a further key of edgecache's mirror
-	nginx   string // further directives
 
 	unused   time.Duration // is skipped before the cache idles
 	diskFull uint64        // the percentage to which the disk is filled before the cache idles
@@ -139,7 +135,7 @@ func (r *replay) inOutage(resources ...resource) tally {
 	verdicts := make([]verdict, len(reads))
 	var all sync.WaitGroup
 	for i, next := range reads {
-		all.Go(func() { verdicts[i] = r.check(next, cmp.Or(r.timeout, 15*time.Second)) })
+		all.Go(func() { verdicts[i] = r.check(next, 15*time.Second) })
 	}
 	all.Wait()
 	return tallyOf(verdicts)
