@@ -9,7 +9,7 @@ import (
 )
 
 func TestTheDataOfEachReleaseIsServedInAnOutage(t *testing.T) {
-	testkit.Integration(t, "the releases")
+	testkit.FurtherVersion(t, "the releases")
 	testkit.WithoutRace(t)
 	for _, commit := range testkit.Releases() { // not parallel, since the compiler would stall other tests
 		t.Run(releases.Number(commit), func(t *testing.T) {

@@ -55,13 +55,13 @@ func TestAJoinInAFleet(t *testing.T) {
 }
 
 func TestAReleasedLeafLosesAMirrorThatGetsAHandler(t *testing.T) {
-	testkit.Integration(t, "the last release without handlers")
+	testkit.FurtherVersion(t, "the last release without handlers")
 	testkit.WithoutRace(t)
-	t.Parallel()
 	release, err := testkit.BuildRelease(testkit.Release04)
 	if err != nil {
 		t.Fatal(err)
 	}
+	t.Parallel() // only now, since the compiler would stall other tests
 	j := newJoining(t)
 	member, sitePort := j.addMember(false), testkit.Address(t)
 	site := j.addLeafOf(program, j.peers, false, object{"leaves": object{"listen": sitePort}})

@@ -16,6 +16,13 @@ const (
 	AsPresent = "installed"
 )
 
+// Versions is the environment variable that limits the [Integration] tests to one version of
+// each server, if it is OneVersion.
+const (
+	Versions   = "EDGECACHE_TEST_VERSIONS"
+	OneVersion = "one"
+)
+
 // LeftTo begins the message of a test that is skipped because another tier runs it. The
 // name of that tier follows.
 const LeftTo = "left to make "
@@ -32,6 +39,16 @@ func Integration(t testing.TB, needs string) {
 	t.Helper()
 	if !Integrating() {
 		t.Skipf(LeftTo+"integration: it needs %s, and runs with %s=%s", needs, Servers, AsPresent)
+	}
+}
+
+// FurtherVersion is [Integration] for a test of a server's second or third version, or of an
+// earlier release of edgecache. Those take long to install, so [Versions] can leave them out.
+func FurtherVersion(t testing.TB, needs string) {
+	t.Helper()
+	Integration(t, needs)
+	if os.Getenv(Versions) == OneVersion {
+		t.Skipf(LeftTo+"integration: it needs %s, and runs without %s=%s", needs, Versions, OneVersion)
 	}
 }
 

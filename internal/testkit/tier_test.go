@@ -28,3 +28,17 @@ func TestAServerThatIsInstalledIsUsedOnlyInIntegration(t *testing.T) {
 		}
 	}
 }
+
+func TestAFurtherVersionIsLeftOutOnlyOnRequest(t *testing.T) {
+	const skip = "skip: left to make integration"
+	for _, row := range []struct{ servers, versions, want string }{
+		{"", "", skip}, {testkit.All, testkit.OneVersion, skip}, {testkit.All, "", ""},
+	} {
+		t.Setenv(testkit.Servers, row.servers)
+		t.Setenv(testkit.Versions, row.versions)
+		s := observe(t, func(t testing.TB) { testkit.FurtherVersion(t, "another") })
+		if got, _, _ := strings.Cut(s.end, ": it needs another"); got != row.want {
+			t.Errorf("with %q and %q: %q, want %q", row.servers, row.versions, s.end, row.want)
+		}
+	}
+}

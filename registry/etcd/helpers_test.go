@@ -51,6 +51,7 @@ func eachVersion(t *testing.T, test func(t *testing.T, program string)) {
 		test(t, oldest(t))
 	})
 	t.Run("newest", func(t *testing.T) {
+		testkit.FurtherVersion(t, "etcd-newest")
 		t.Parallel()
 		test(t, testkit.Installed(t, "etcd-newest", "bin/etcd"))
 	})

@@ -47,6 +47,7 @@ func newSpace(t testing.TB) *realSpace {
 // manual names.
 func oldestSpace(t testing.TB) *realSpace {
 	t.Helper()
+	testkit.FurtherVersion(t, "kubernetes-oldest")
 	cluster, err := kubernetestest.Open(registrytest.Installed(t, "kubernetes-oldest"))
 	if err != nil {
 		t.Fatal(err)

@@ -44,6 +44,9 @@ func eachVersion(t *testing.T, test func(t *testing.T, start func(args ...string
 	t.Parallel()
 	for name, file := range map[string]string{"redis-oldest": "bin/redis-server", "redis": "redis-server", "redis-newest": "bin/redis-server"} {
 		t.Run(name, func(t *testing.T) {
+			if name != "redis" {
+				testkit.FurtherVersion(t, name)
+			}
 			t.Parallel()
 			test(t, func(args ...string) *server {
 				s := prepare(t, testkit.Installed(t, name, file), args...)

@@ -16,6 +16,9 @@ import (
 
 // installed returns the binary of a server for the tests that take long.
 func installed(t *testing.T, program string) string {
+	if program != "redis" {
+		testkit.FurtherVersion(t, program)
+	}
 	return filepath.Join(registrytest.Installed(t, program), program+"-server")
 }
 
