@@ -13,10 +13,10 @@ import (
 // Whatever the wall clock says after a restart, the age of an answer from disk
 // must not be lower than the node knew it to be before.
 func TestAWallClockThatJumpedAtTheRestartMakesNothingYounger(t *testing.T) {
+	binary := jumping(t)
 	t.Parallel()
 	l := newLedger(t)
 	path := configure(t, l.ledgers())
-	binary := jumping(t)
 	n := startAt(t, binary, path)
 	n.fills([]string{"l0-0", "l0-1"})
 	number := l.last()

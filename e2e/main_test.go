@@ -61,7 +61,8 @@ func TestMain(m *testing.M) {
 		os.Exit(1)
 	}
 	program = filepath.Join(dir, "edgecache")
-	if err := buildLikeTheTests(program); err != nil {
+	_, err = plain() // now, so that the compiler stalls no test
+	if err := errors.Join(err, buildLikeTheTests(program)); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}

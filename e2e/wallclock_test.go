@@ -19,7 +19,8 @@ var buildJumping = sync.OnceValues(func() (string, error) {
 	return path, testkit.BuildJumpingNode(path)
 })
 
-// jumping returns the path of a node whose wall clock can be made to jump.
+// jumping returns the path of a node whose wall clock can be made to jump. A test calls it
+// before t.Parallel, so that the compiler stalls no other test.
 func jumping(t *testing.T) string {
 	t.Helper()
 	testkit.WithoutRace(t) // this node never has the detector
@@ -34,6 +35,7 @@ func jumping(t *testing.T) string {
 }
 
 func TestJumpsOfTheWallClockChangeNoAge(t *testing.T) {
+	binary := jumping(t)
 	t.Parallel()
 	u := newUpstream(t)
 	u.set("web", "web-1")
@@ -41,7 +43,7 @@ func TestJumpsOfTheWallClockChangeNoAge(t *testing.T) {
 	writeFile(t, path, loopback+`cache: {ttl: 10m, stale_if_error: 30m, negative_ttl: 5m, refresh_ahead: 0%}
 registries: [{name: catalog, type: httpjson, address: "`+u.URL+`", path: "/s/{name}"}]
 `)
-	n := startAt(t, jumping(t), path)
+	n := startAt(t, binary, path)
 	wall := func() time.Time {
 		a := n.get("/healthz")
 		at, err := http.ParseTime(a.header.Get("Date"))
