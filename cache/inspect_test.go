@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -66,10 +66,5 @@ func TestRegistriesCountTheirRecords(t *testing.T) {
 		}
 		return nil
 	}
-	// The last evictions happen in the background.
-	for deadline := time.Now().Add(10 * time.Second); counted() != nil; time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal(counted())
-		}
-	}
+	testkit.Eventually(t, "the last evictions have happened in the background", counted)
 }

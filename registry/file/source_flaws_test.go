@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/testkit"
@@ -85,8 +86,9 @@ func TestAMissingPathCostsItsOwnServicesAlone(t *testing.T) {
 
 // The file is valid YAML after most of its lines, so a reader may take a part
 // of it for the whole.
-func TestAScriptThatWritesInPlaceTakesNothingAway(t *testing.T) {
-	t.Parallel()
+func TestAScriptThatWritesInPlaceTakesNothingAway(t *testing.T) { synctest.Test(t, writeLineByLine) }
+
+func writeLineByLine(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "services.yaml")
 	const services = 12
 	var lines []string
@@ -110,6 +112,9 @@ func TestAScriptThatWritesInPlaceTakesNothingAway(t *testing.T) {
 	}
 	for _, line := range append([]string{"services:\n"}, lines[:services-1]...) {
 		if _, err := f.WriteString(line); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.Chtimes(path, time.Time{}, time.Now()); err != nil { // the kernel does not know the simulated time
 			t.Fatal(err)
 		}
 		for end := time.Now().Add(120 * time.Millisecond); time.Now().Before(end); time.Sleep(5 * time.Millisecond) { // longer than the time for which a file must stay unchanged

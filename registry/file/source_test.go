@@ -172,6 +172,7 @@ func TestLinkToAFileElsewhere(t *testing.T) {
 }
 
 func TestBadContentEndsTheWatchAndGoodContentIsSeenAtOnce(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "services.yaml")
 	write(t, path, web(1))
@@ -207,8 +208,17 @@ func isUpstream(err error) bool {
 	return errors.As(err, &upstream) && upstream.Registry == "files" && !errors.Is(err, registry.ErrNotFound)
 }
 
+// The watch reads events of the kernel, so its time cannot be simulated. A writer that has stood
+// still may have left a file that looks complete, so it tries again.
 func TestASlowWriterIsWaitedFor(t *testing.T) {
 	t.Parallel()
+	testkit.Until(t, "a writer does not stand still", func() (steady bool) {
+		t.Run("", func(t *testing.T) { steady = writeSlowly(t) })
+		return steady || t.Failed()
+	})
+}
+
+func writeSlowly(t *testing.T) (steady bool) {
 	path := filepath.Join(t.TempDir(), "services.yaml")
 	write(t, path, web(1))
 	p := watch(t, source(t, path))
@@ -231,8 +241,8 @@ func TestASlowWriterIsWaitedFor(t *testing.T) {
 	p.until(t, "last:2 web:2")
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if slowest >= 15*time.Millisecond {
-		t.Skipf("the writer stood still for %s, so its file may have looked complete", slowest)
+	if slowest >= 50*time.Millisecond { // half the time for which a file that is written in place must rest
+		return false
 	}
 	if len(p.ends) > 0 || p.synced != 1 {
 		t.Errorf("half a file ended the watch: %v", p.ends)
@@ -241,6 +251,7 @@ func TestASlowWriterIsWaitedFor(t *testing.T) {
 	if want := []string{"web:1", "last:2", "web:2"}; !slices.Equal(p.log, want) {
 		t.Errorf("half a file was read: %q, not %q", p.log, want)
 	}
+	return true
 }
 
 func TestANameInTwoFilesIsAnErrorThatNamesBoth(t *testing.T) {
