@@ -27,6 +27,7 @@ var (
 	enabled  = flag.Bool("promises", false, "run the cases, which takes minutes")
 	installs = flag.Bool("install", false, "first install the servers that the cases need")
 	only     = flag.String("case", "", "run only these cases, with commas between them; the start of a name stands for the planned cases that begin so")
+	quick    = flag.Bool("quick", false, "run one case for each driver that needs no server")
 	goOnFor  = flag.Duration("for", 0, "go on with random cases until this time has passed")
 	seed     = flag.Uint64("seed", 0, "of the random cases and of the choices within a case; 0: fixed, or with -for a new one")
 	atOnce   = flag.Int("cases", min(8*runtime.NumCPU(), 32), "how many cases run at a time")
@@ -134,8 +135,23 @@ func planned() []scenario {
 	return slices.Insert(cases, 0, budget)
 }
 
+// quickCases returns a case for each driver that needs no server: three nodes with the driver's
+// longest TTL outlast an outage and a crash, and must then follow the registry again.
+func quickCases() (cases []scenario) {
+	for _, s := range settings() {
+		longest := s.ttl == longTTL || !s.driver.follows
+		if s.driver.installs == nil && s.shape.name == "alike" && longest {
+			cases = append(cases, s.then(faultNamed("dead")).then(faultNamed("kill")))
+		}
+	}
+	return cases
+}
+
 func chosen(t *testing.T) (cases []scenario) {
 	all := slices.Insert(planned(), 1, twinCases()...)
+	if *only == "" && *quick {
+		return quickCases()
+	}
 	if *only == "" {
 		return slices.DeleteFunc(all, func(s scenario) bool { return s.driver.costly })
 	}
@@ -195,8 +211,10 @@ func newLab(t *testing.T, cases []scenario) *lab {
 			t.Fatal(err)
 		}
 	}
-	if *only == "" {
-		_, _ = l.releases[lastRelease]() // the compiler would stall the first cases; those that need it report the error
+	for _, s := range cases {
+		if s.shape.release != "" {
+			_, _ = l.releases[s.shape.release]() // the compiler would stall other cases; those that need it report the error
+		}
 	}
 	l.machine = watchMachine(t)
 	return l

@@ -60,8 +60,7 @@ func checkLeavesInPlan(t *testing.T, all []scenario) {
 		}
 	}
 	for _, shape := range shapes {
-		planned := shape.release == "" || shape.release == lastRelease
-		if shape.leaves && planned && !slices.ContainsFunc(cases, func(s scenario) bool { return s.shape == shape }) {
+		if shape.leaves && !slices.ContainsFunc(cases, func(s scenario) bool { return s.shape == shape }) {
 			t.Errorf("no case has the shape %s; change the table in addLeaves", shape.name)
 		}
 	}

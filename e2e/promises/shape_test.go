@@ -43,7 +43,6 @@ var shapes = []*shape{
 	{name: "mixed", nodes: 3, cluster: true, equal: true, release: lastRelease, vary: secondIsOld},
 	fleet, slowFleet, proxiedFleet, balancedFleet, small,
 	newFleet("old-member", lastRelease, parentIsOld), newFleet("old-leaf", lastRelease, siteIsOld),
-	// The plan has no case of these shapes, because CI would have to build more programs.
 	newFleet("prior-member", priorRelease, parentIsOld), newFleet("prior-leaf", priorRelease, siteIsOld),
 	{name: "prior", nodes: 3, cluster: true, equal: true, release: priorRelease, unpaired: true, vary: secondIsOld},
 	newFleet("former-member", formerRelease, parentIsOld), newFleet("former-leaf", formerRelease, siteIsOld),
