@@ -14,6 +14,7 @@ import (
 
 // Nobody tells the node of the change, so only time can.
 func TestNearSeesAnUnreportedChangeWhenTheTimeIsOver(t *testing.T) {
+	t.Parallel()
 	f := registrytest.NewFake("users")
 	f.Caps = registry.Capabilities{}
 	putUser(f, "user:1", 1)

@@ -35,6 +35,7 @@ func (c *counted) Lookup(ctx context.Context, name string, have *registry.Record
 }
 
 func TestNearCallersShareOneFetch(t *testing.T) {
+	t.Parallel()
 	f := &counted{Fake: registrytest.NewFake("users")}
 	f.Caps = registry.Capabilities{}
 	putUser(f.Fake, "user:1", 1)
@@ -67,6 +68,7 @@ func TestNearCallersShareOneFetch(t *testing.T) {
 
 // A name that hangs must not delay those that are asked for with it.
 func TestNearSlowNameDelaysNoOther(t *testing.T) {
+	t.Parallel()
 	f := &counted{Fake: registrytest.NewFake("users"), hang: "user:0"}
 	f.Caps = registry.Capabilities{}
 	const names = 500
@@ -103,6 +105,7 @@ func TestNearSlowNameDelaysNoOther(t *testing.T) {
 // No reader may see a fresh value that is older than one it saw before, and in
 // the end each has the newest.
 func TestNearNeverGoesBack(t *testing.T) {
+	t.Parallel()
 	const seed = 1
 	f := registrytest.NewFake("users")
 	const names, writes, readers = 30, 1500, 4
@@ -161,6 +164,7 @@ func TestNearNeverGoesBack(t *testing.T) {
 }
 
 func TestNearMemoryIsBounded(t *testing.T) {
+	t.Parallel()
 	f := registrytest.NewFake("users")
 	const names = 400
 	for i := range names {
@@ -186,6 +190,7 @@ func TestNearMemoryIsBounded(t *testing.T) {
 
 // A registry may forbid to keep a value.
 func TestNearKeepsNothingThatMustNotBeKept(t *testing.T) {
+	t.Parallel()
 	f := registrytest.NewFake("users")
 	f.Caps = registry.Capabilities{}
 	wishes := registry.NoWishes

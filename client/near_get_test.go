@@ -10,6 +10,7 @@ import (
 )
 
 func TestNearDoesNotFallBackOnWhatTheRegistryForbids(t *testing.T) {
+	t.Parallel()
 	f, w := registrytest.NewFake("users"), registry.NoWishes
 	w.NoStore = true
 	f.PutRecord(&registry.Record{Key: registry.Key{Name: "a"}, Document: []byte(`{"Name":"a"}`), MediaType: "application/json", Wishes: w})

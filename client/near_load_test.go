@@ -12,6 +12,7 @@ import (
 )
 
 func TestNearLoadsOnceForConcurrentCallers(t *testing.T) {
+	t.Parallel()
 	n, w := openWriter(t)
 	failure := errors.New("the database is down")
 	if _, _, err := n.GetOrLoad(t.Context(), "a", 0, func(context.Context) (string, error) { return "", failure }); !errors.Is(err, failure) {
@@ -34,6 +35,7 @@ func TestNearLoadsOnceForConcurrentCallers(t *testing.T) {
 }
 
 func TestNearLoadReplacesNoLaterWrite(t *testing.T) {
+	t.Parallel()
 	n, w := openWriter(t)
 	for _, test := range []struct {
 		name, got, then string
@@ -56,6 +58,7 @@ func TestNearLoadReplacesNoLaterWrite(t *testing.T) {
 }
 
 func TestNearLoadOutlivesItsFirstCaller(t *testing.T) {
+	t.Parallel()
 	n, _ := openWriter(t)
 	for name, end := range map[string]func(context.Context) (string, error){
 		"left":     func(ctx context.Context) (string, error) { return "", ctx.Err() },
@@ -82,6 +85,7 @@ func TestNearLoadOutlivesItsFirstCaller(t *testing.T) {
 }
 
 func TestNearLoadIsNotStoredAfterADeletionInAnotherProcess(t *testing.T) {
+	t.Parallel()
 	w := registrytest.NewFakeWriter("users")
 	node := startNode(t, "127.0.0.1:0", w, patient)
 	loader, other := openNear[string](t, node.addr, client.NearOptions{}), openNear[string](t, node.addr, client.NearOptions{})
@@ -99,6 +103,7 @@ func TestNearLoadIsNotStoredAfterADeletionInAnotherProcess(t *testing.T) {
 }
 
 func TestNearLoadsInAnOutageWithinItsLimit(t *testing.T) {
+	t.Parallel()
 	w := registrytest.NewFakeWriter("users")
 	w.SetError(errors.New("connection refused"))
 	for what, address := range map[string]string{"the registry": startNode(t, "127.0.0.1:0", w, patient).addr, "the node": "127.0.0.1:0"} {

@@ -11,6 +11,7 @@ import (
 )
 
 func TestNearNotifiesOfChangesAndRefreshes(t *testing.T) {
+	t.Parallel()
 	f := registrytest.NewFake("users")
 	f.Caps = registry.Capabilities{} // only the invalidations report changes
 	putUser(f, "user:1", 1)

@@ -27,6 +27,7 @@ func gets(n *client.Near[user], name string, visit int) func() error {
 }
 
 func TestNearFollowsChanges(t *testing.T) {
+	t.Parallel()
 	f := registrytest.NewFake("users")
 	putUser(f, "user:42", 1)
 	node := startNode(t, "127.0.0.1:0", f, nil)
@@ -56,6 +57,7 @@ func TestNearFollowsChanges(t *testing.T) {
 }
 
 func TestNearFollowsInvalidations(t *testing.T) {
+	t.Parallel()
 	f := registrytest.NewFake("users")
 	f.Caps = registry.Capabilities{} // nobody but the invalidation tells of the change
 	put(f, "user:1", `{"Name":"user:1","Visit":1}`, "eu")
@@ -77,6 +79,7 @@ func TestNearFollowsInvalidations(t *testing.T) {
 }
 
 func TestNearGivesWhatTheTypeExpects(t *testing.T) {
+	t.Parallel()
 	f := registrytest.NewFake("users")
 	put(f, "text", " \"not trimmed\"\n")
 	put(f, "raw", "\x00\xff")
@@ -110,6 +113,7 @@ func TestNearGivesWhatTheTypeExpects(t *testing.T) {
 // What a caller does to a value must not change the cache, unless the caller
 // has agreed to share it.
 func TestNearValuesBelongToTheirCallers(t *testing.T) {
+	t.Parallel()
 	f := registrytest.NewFake("users")
 	put(f, "user:1", `{"Roles":["a","b"]}`)
 	node := startNode(t, "127.0.0.1:0", f, nil)
@@ -151,6 +155,7 @@ func TestNearHitAllocatesNothing(t *testing.T) {
 }
 
 func TestOpenNearSaysWhatIsWrong(t *testing.T) {
+	t.Parallel()
 	node := startNode(t, "127.0.0.1:0", registrytest.NewFake("users"), nil)
 	for _, test := range []struct {
 		addresses string

@@ -24,6 +24,7 @@ func isStale(t *testing.T, n *client.Near[user], name string, visit int) func() 
 }
 
 func TestNearOutlivesItsNodes(t *testing.T) {
+	t.Parallel()
 	f := registrytest.NewFake("users")
 	const names = 1000
 	for i := range names {
@@ -56,6 +57,7 @@ func TestNearOutlivesItsNodes(t *testing.T) {
 }
 
 func TestNearMovesToAnotherNode(t *testing.T) {
+	t.Parallel()
 	f := registrytest.NewFake("users")
 	putUser(f, "user:1", 1)
 	first, second := startNode(t, testkit.Address(t), f, nil), startNode(t, "127.0.0.1:0", f, nil)
@@ -74,6 +76,7 @@ func TestNearMovesToAnotherNode(t *testing.T) {
 }
 
 func TestNearOpensWithoutANode(t *testing.T) {
+	t.Parallel()
 	f := registrytest.NewFake("users")
 	putUser(f, "user:1", 1)
 	node := startNode(t, testkit.Address(t), f, nil)
@@ -89,6 +92,7 @@ func TestNearOpensWithoutANode(t *testing.T) {
 // While the registry is down, the node says how old its answer is, and so does
 // the cache. A hard invalidation forbids the old answer all the same.
 func TestNearOutlivesItsRegistry(t *testing.T) {
+	t.Parallel()
 	f := registrytest.NewFake("users")
 	putUser(f, "user:1", 1)
 	putUser(f, "user:2", 1)
@@ -115,6 +119,7 @@ func TestNearOutlivesItsRegistry(t *testing.T) {
 }
 
 func TestNearAgeIsBounded(t *testing.T) {
+	t.Parallel()
 	f := registrytest.NewFake("users")
 	putUser(f, "user:1", 1)
 	node := startNode(t, testkit.Address(t), f, nil)
@@ -131,6 +136,7 @@ func TestNearAgeIsBounded(t *testing.T) {
 }
 
 func TestNearAfterClose(t *testing.T) {
+	t.Parallel()
 	f := registrytest.NewFake("users")
 	putUser(f, "user:1", 1)
 	n := openNear[user](t, startNode(t, "127.0.0.1:0", f, nil).addr, client.NearOptions{})

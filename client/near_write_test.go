@@ -53,6 +53,7 @@ func must(t *testing.T, err error) {
 }
 
 func TestNearReadsItsOwnWrites(t *testing.T) {
+	t.Parallel()
 	n, w := openWriter(t)
 	var writers sync.WaitGroup
 	for i := range 4 {
@@ -84,6 +85,7 @@ func TestNearReadsItsOwnWrites(t *testing.T) {
 }
 
 func TestNearIgnoresAnAnswerThatItsWriteHasOvertaken(t *testing.T) {
+	t.Parallel()
 	w := registrytest.NewFakeWriter("users")
 	put(w.Fake, "a", "old")
 	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: startNode(t, "127.0.0.1:0", w, patient).addr})
@@ -113,6 +115,7 @@ func TestNearIgnoresAnAnswerThatItsWriteHasOvertaken(t *testing.T) {
 
 // The nodes form no cluster, so the second one calls the old values fresh.
 func TestNearReadsItsOwnWritesFromAnotherNode(t *testing.T) {
+	t.Parallel()
 	w := registrytest.NewFakeWriter("users")
 	put(w.Fake, "set", "old")
 	put(w.Fake, "deleted", "old")
@@ -134,6 +137,7 @@ func TestNearReadsItsOwnWritesFromAnotherNode(t *testing.T) {
 }
 
 func TestNearHasItsOwnWriteDuringAnOutage(t *testing.T) {
+	t.Parallel()
 	n, w := openWriter(t)
 	var reported atomic.Bool // a late report of these writes would look like that of somebody else's
 	n.Notify(func(name string) { reported.CompareAndSwap(false, name == "c") })
@@ -161,6 +165,7 @@ func TestNearHasItsOwnWriteDuringAnOutage(t *testing.T) {
 }
 
 func TestNearRepeatsAWriteOnlyIfNothingHasChanged(t *testing.T) {
+	t.Parallel()
 	w := registrytest.NewFakeWriter("users")
 	node := startNode(t, "127.0.0.1:0", w, patient)
 	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: node.addr})
@@ -193,6 +198,7 @@ func TestNearRepeatsAWriteOnlyIfNothingHasChanged(t *testing.T) {
 }
 
 func TestNearWritesNoServices(t *testing.T) {
+	t.Parallel()
 	w := registrytest.NewFakeWriter("users")
 	n := openNear[client.Service](t, startNode(t, "127.0.0.1:0", w, nil).addr, client.NearOptions{})
 	if err := n.Set(context.Background(), "web", client.Service{}, 0); err == nil {
@@ -201,6 +207,7 @@ func TestNearWritesNoServices(t *testing.T) {
 }
 
 func TestADeeplyNestedValueCanBeRead(t *testing.T) {
+	t.Parallel()
 	n, _ := openWriter(t)
 	deep := `["\"]]]]",` + strings.Repeat("[", 9998) + strings.Repeat("]", 9999)
 	if err := n.Set(t.Context(), "deep", deep, 0); err != nil {
@@ -213,6 +220,7 @@ func TestADeeplyNestedValueCanBeRead(t *testing.T) {
 }
 
 func TestTooLargeAValueIsRefusedBeforeItIsSent(t *testing.T) {
+	t.Parallel()
 	const most = 65 << 10
 	node := startNode(t, "127.0.0.1:0", registrytest.NewFakeWriter("users"), func(c *cache.Options, h *httpd.Options, a *registry.Answerer) {
 		patient(c, h, a)
@@ -233,6 +241,7 @@ func TestTooLargeAValueIsRefusedBeforeItIsSent(t *testing.T) {
 }
 
 func TestNearCanKeepStringsAsJSON(t *testing.T) {
+	t.Parallel()
 	w := registrytest.NewFakeWriter("users")
 	n := openNear[string](t, startNode(t, "127.0.0.1:0", w, patient).addr, client.NearOptions{JSON: true})
 	put(w.Fake, "old", `"Ann"`)
@@ -244,6 +253,7 @@ func TestNearCanKeepStringsAsJSON(t *testing.T) {
 }
 
 func TestNoOutageBringsBackAValueThatAnotherProcessHasDeleted(t *testing.T) {
+	t.Parallel()
 	w := registrytest.NewFakeWriter("users")
 	node := startNode(t, "127.0.0.1:0", w, patient)
 	setter, deleter := openNear[string](t, node.addr, client.NearOptions{}), openNear[string](t, node.addr, client.NearOptions{})

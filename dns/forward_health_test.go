@@ -14,6 +14,7 @@ import (
 )
 
 func TestAResolverThatDoesNotReplyIsAFaultUntilItReplies(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	var replies atomic.Bool
 	resolver := serveDNS(t, func(w miekg.ResponseWriter, q *miekg.Msg) {

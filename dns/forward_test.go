@@ -36,6 +36,7 @@ func silent(t *testing.T) (address string, asked <-chan struct{}) {
 }
 
 func TestADeadResolverHoldsUpOneQuery(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	dead, asked := silent(t)
 	refusing := start(t, nil)
@@ -83,6 +84,7 @@ func TestNonsenseOfAResolverIsNoAnswer(t *testing.T) {
 // The other forwarder changes what dnsmasq or unbound would change. It answers the
 // first query only once that has come back to the node.
 func TestALoopOfForwardersEndsAfterOneRound(t *testing.T) {
+	t.Parallel()
 	queries, release := make(chan *miekg.Msg, 2), make(chan struct{})
 	other := serveDNS(t, func(w miekg.ResponseWriter, q *miekg.Msg) {
 		queries <- q.Copy()

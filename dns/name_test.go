@@ -53,6 +53,7 @@ func TestARegistryIsNotPassedOverBecauseALaterOneIsInMemory(t *testing.T) {
 }
 
 func TestWhatOnlyConsulKnowsIsPassedOnAndNeverMissing(t *testing.T) {
+	t.Parallel()
 	alone, _ := startDatacenters(t)
 	passing, _ := startDatacenters(t, serveDNS(t, answerWith("A 192.0.2.1")))
 	for name, without := range map[string]string{

@@ -83,6 +83,7 @@ func TestAMachineWithManyAddressesIsTruncated(t *testing.T) {
 }
 
 func TestAMachineIsAsFreshAsItsService(t *testing.T) {
+	t.Parallel()
 	n := start(t, staleAtOnce)
 	n.from.Put("web", instance("a", "10.0.0.1", 80))
 	n.expect(t, "host-a.node.consul", miekg.TypeA, "10.0.0.1")

@@ -72,6 +72,7 @@ func TestAFailureSelectsNoOtherService(t *testing.T) {
 }
 
 func TestAnAnswerInDoubtHasAShortTTL(t *testing.T) {
+	t.Parallel()
 	for ttl, want := range map[time.Duration]uint32{0: 0, time.Minute: 1} {
 		n := start(t, func(o *dns.Options, c *cache.Options) {
 			staleAtOnce(o, c)
@@ -88,6 +89,7 @@ func TestAnAnswerInDoubtHasAShortTTL(t *testing.T) {
 }
 
 func TestAStaleAnswerIsNotKeptBeyondTheBound(t *testing.T) {
+	t.Parallel()
 	const bound = 25
 	n := start(t, func(o *dns.Options, c *cache.Options) {
 		staleAtOnce(o, c)

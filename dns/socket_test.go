@@ -157,6 +157,7 @@ func TestAServerOnAllAddressesAnswersOnASecondOne(t *testing.T) {
 }
 
 func TestASilentResolverHoldsUpOnlyItsOwnNames(t *testing.T) {
+	t.Parallel()
 	consul := serveDNS(t, answerWith("A 192.0.2.1"))
 	n := start(t, func(o *dns.Options, _ *cache.Options) {
 		o.Forward, o.Consul, o.Timeout = []string{consul}, []string{consul}, testkit.Patience

@@ -14,6 +14,7 @@ import (
 
 // Clients that give up on a node without a majority leave nothing behind.
 func TestWhoGaveUpIsForgotten(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	all := cluster(t, "edge-1", "edge-2")
 	m := all[0]

@@ -296,6 +296,7 @@ func TestOneNodeWatchesForAll(t *testing.T) {
 }
 
 func TestSamplesVerifyWhatPeersServe(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	all := cluster(t, "edge-1", "edge-2", "edge-3")
 	mustOwn(t, all)

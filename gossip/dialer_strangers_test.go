@@ -11,6 +11,7 @@ import (
 )
 
 func TestAStrangerAtTheAddressOfADeadMemberStaysAStranger(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	said := &logBuffer{}
 	a := clusterWith(t, func(o *gossip.Options) {

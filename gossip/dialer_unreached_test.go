@@ -48,6 +48,7 @@ func TestARefusalIsLoggedOnceThoughNobodyAnsweredBefore(t *testing.T) {
 // With expect: 1, a node that finds nobody begins a cluster. One that is refused
 // does not, and says why until it is let in.
 func TestWhoIsRefusedWaitsToBeLetIn(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	const alone = 3 * time.Second
 	first := sealedCluster(t, "edge-1")[0]

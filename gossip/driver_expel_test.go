@@ -32,6 +32,7 @@ func (m *member) expel(name string) {
 // itself. From then on it cannot change anything on the others, and learns
 // nothing from them, even after all nodes restart.
 func TestAnExpelledMemberStaysOut(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	all := sealedCluster(t, "edge-1", "edge-2", "edge-3", "edge-4")
 	a, b, away, out := all[0], all[1], all[2], all[3]
@@ -108,6 +109,7 @@ func (m *member) has(origin, epoch uint64) (start, last uint64) {
 // disk or an empty one; with the new key, if it gets to know that; and on a
 // copy of a member's disk.
 func TestNoWayBackForWhoWasExpelled(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	all := sealedCluster(t, "edge-1", "edge-2", "edge-3")
 	a, b, out := all[0], all[1], all[2]
@@ -192,6 +194,7 @@ func TestTheCertificateOfAnExpelledMemberLetsNobodyIn(t *testing.T) {
 }
 
 func TestASilentMemberIsForgottenAndThenExpelled(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	all := sealedCluster(t, "edge-1", "edge-2")
 	a, b := all[0], all[1]

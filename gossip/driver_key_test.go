@@ -95,6 +95,7 @@ func TestGroupsThatUniteAgreeOnOneKey(t *testing.T) {
 }
 
 func TestAnExpelledMemberKeepsNoGossipKeyThatWorks(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	all := clusterWith(t, certified(t), "edge-1", "edge-2", "edge-3")
 	old := agree(t, all...)

@@ -7,11 +7,13 @@ import (
 
 	"github.com/edgecache/edgecache/gossip"
 	"github.com/edgecache/edgecache/gossip/internal/keyring"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // Two live nodes with the same name can only be told apart by their ids.
 func TestTwoNodesOfOneNameAreSaidAndToldApart(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	a := sealedCluster(t, "edge-1")[0]
 	one := joiner(t, "edge-2", a, firstKey, func(*gossip.Options) {})
@@ -41,6 +43,7 @@ func TestTwoNodesOfOneNameAreSaidAndToldApart(t *testing.T) {
 // A member that was away while the key was changed is let in as long as the old
 // key is installed. It reports that, and so do the others.
 func TestAMemberOnAnOldKeyIsSaid(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	all := sealedCluster(t, "edge-1", "edge-2", "edge-3")
 	a, away := all[0], all[2]

@@ -140,6 +140,7 @@ func (b *logBuffer) String() string {
 }
 
 func TestAStepThatAMemberMissesIsNotBegunOrRepeated(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	all := sealedCluster(t, "edge-1", "edge-2", "edge-3")
 	all[0].meets(2)

@@ -14,6 +14,7 @@ import (
 )
 
 func TestGossipCarriesWhatStreamsDoNot(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	all := sealedCluster(t, "edge-1", "edge-2", "edge-3")
 	for _, m := range all {

@@ -35,6 +35,7 @@ func TestAnInvalidationReachesEveryMember(t *testing.T) {
 }
 
 func TestADeadMemberIsFencedAndCatchesUp(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	all := cluster(t, "edge-1", "edge-2", "edge-3")
 	dead := all[2]
@@ -63,6 +64,7 @@ func TestADeadMemberIsFencedAndCatchesUp(t *testing.T) {
 }
 
 func TestOfTwoTheSurvivorIsUnsyncedUntilTheOtherIsForgotten(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	all := cluster(t, "edge-1", "edge-2")
 	survivor := all[0]
@@ -107,6 +109,7 @@ func TestALeavingMemberIsNotWaitedFor(t *testing.T) {
 }
 
 func TestASilentMemberIsForgottenInTime(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	all := clusterWith(t, func(o *gossip.Options) { o.Forget = 10 * time.Second }, "edge-1", "edge-2", "edge-3")
 	all[2].stop()

@@ -13,6 +13,7 @@ import (
 )
 
 func TestClientsThatWatchTheSameShareAStream(t *testing.T) {
+	t.Parallel()
 	const clients = 30
 	e := newMemoryEngine()
 	e.set("web", "a")
@@ -76,6 +77,7 @@ func TestClientsThatWatchTheSameShareAStream(t *testing.T) {
 // A client that does not read must not hold up the others, and hears of the newest state
 // once it reads again.
 func TestOneSlowReaderDoesNotHoldUpAnAudience(t *testing.T) {
+	t.Parallel()
 	e := newMemoryEngine()
 	e.set("web", "a")
 	s := serve(t, e, nil)
@@ -105,6 +107,7 @@ func TestOneSlowReaderDoesNotHoldUpAnAudience(t *testing.T) {
 // Once a filter looks at addresses, each client must get its own events. The clients come
 // again by themselves, and resume.
 func TestAnAudienceEndsWhenAnswersBecomePersonal(t *testing.T) {
+	t.Parallel()
 	var filters atomic.Pointer[[]registry.NamedFilter]
 	filters.Store(new([]registry.NamedFilter))
 	e := newMemoryEngine()

@@ -211,6 +211,7 @@ const lastRequest = "GET /last HTTP/1.1\r\nHost: x\r\n\r\n"
 
 // conn.detach takes that Close for the sign that the connection is free.
 func TestFasthttpClosesAHijackedConnectionOnceAfterItsHandlerAndNotInServeConn(t *testing.T) {
+	t.Parallel()
 	onBothEngines(t, func(t *testing.T, e *engine) {
 		s, returned := newScript(shortRequest+lastRequest), make(chan struct{})
 		e.Handler = hijacking(func(c net.Conn) {
@@ -229,6 +230,7 @@ func TestFasthttpClosesAHijackedConnectionOnceAfterItsHandlerAndNotInServeConn(t
 
 // conn.buffered saves the requests that a client has sent behind one that waits.
 func TestFasthttpLetsAHijackerReadWhatItHasBuffered(t *testing.T) {
+	t.Parallel()
 	onBothEngines(t, func(t *testing.T, e *engine) {
 		s := newScript(lastRequest + shortRequest)
 		var buffered []byte

@@ -15,6 +15,7 @@ import (
 
 // Browsers open connections before they need them.
 func TestANewConnectionMayBeSilentAsLongAsAnIdleOne(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	ca, files := testkit.NewAuthority(t, "ca"), tlsFiles(t)
 	writeIssued(t, ca, files, "node")

@@ -32,6 +32,7 @@ func blocking(t *testing.T, s *http.Server, wait string, lines ...string) string
 }
 
 func TestClientsWithTheSameRequestWaitTogether(t *testing.T) {
+	t.Parallel()
 	const clients = 50
 	e := newMemoryEngine()
 	e.set("web", "a")
@@ -76,6 +77,7 @@ func TestClientsWithTheSameRequestWaitTogether(t *testing.T) {
 
 // The time for a request begins with its first byte, also after a wait.
 func TestAClientMayPauseAfterItHasWaited(t *testing.T) {
+	t.Parallel()
 	e := newMemoryEngine()
 	e.set("web", "a")
 	s := serve(t, e, func(o *http.Options, _ *http.Deps) { o.Limits.Read = 50 * time.Millisecond })
@@ -96,6 +98,7 @@ func TestAClientMayPauseAfterItHasWaited(t *testing.T) {
 }
 
 func TestAClientThatClosesItsOwnSideGetsAnAnswer(t *testing.T) {
+	t.Parallel()
 	e := newMemoryEngine()
 	e.set("web", "a")
 	s := serve(t, e, nil)
@@ -118,6 +121,7 @@ func TestAClientThatClosesItsOwnSideGetsAnAnswer(t *testing.T) {
 
 // A request that has waited in vain is looked up once more, but counts once.
 func TestAWaitThatEndsCountsOnce(t *testing.T) {
+	t.Parallel()
 	e := newMemoryEngine()
 	e.set("web", "a")
 	s := serve(t, e, func(o *http.Options, _ *http.Deps) { o.Limits.RequestsPerSecond = 4 })
@@ -138,6 +142,7 @@ func TestAWaitThatEndsCountsOnce(t *testing.T) {
 // Two clients may get different answers to the same request if a filter looks at their
 // addresses. The filter may also be added while they wait.
 func TestPersonalAnswersAreNotShared(t *testing.T) {
+	t.Parallel()
 	var filters atomic.Pointer[[]registry.NamedFilter]
 	filters.Store(new([]registry.NamedFilter))
 	e := newMemoryEngine()

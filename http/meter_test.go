@@ -42,6 +42,7 @@ func TestJudgingEndsWithTheTimeOfTheRequest(t *testing.T) {
 }
 
 func TestJudgingEndsWithTheClient(t *testing.T) {
+	t.Parallel()
 	e := newMemoryEngine()
 	e.set("web", longZones(10_000)...)
 	s := serve(t, e, func(o *http.Options, _ *http.Deps) { o.Timeout = time.Hour })

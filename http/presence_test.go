@@ -41,6 +41,7 @@ func requestsThatWait(t *testing.T, s *http.Server) map[string]string {
 }
 
 func TestClientsThatVanishWhileTheyWaitGiveTheirPlaceBack(t *testing.T) {
+	t.Parallel()
 	e := newMemoryEngine()
 	e.set("web", "a")
 	s := serve(t, e, nil)
@@ -70,6 +71,7 @@ func TestClientsThatVanishWhileTheyWaitGiveTheirPlaceBack(t *testing.T) {
 }
 
 func TestClientsThatVanishBehindTLSGiveTheirPlaceBack(t *testing.T) {
+	t.Parallel()
 	ca, files := testkit.NewAuthority(t, "ca"), tlsFiles(t)
 	writeIssued(t, ca, files, "node")
 	e := newMemoryEngine()
@@ -94,6 +96,7 @@ func TestClientsThatVanishBehindTLSGiveTheirPlaceBack(t *testing.T) {
 
 // A request may also wait for a registry when its client vanishes.
 func TestClientsThatVanishDuringALookupAreNotWaitedFor(t *testing.T) {
+	t.Parallel()
 	e := newMemoryEngine()
 	e.set("web", "a")
 	s := serve(t, e, func(o *http.Options, _ *http.Deps) { o.Timeout = 10 * time.Minute })
@@ -114,6 +117,7 @@ func TestClientsThatVanishDuringALookupAreNotWaitedFor(t *testing.T) {
 
 // The answer to an earlier request of the same client cannot be sent then.
 func TestWatchesOfClientsThatVanishedBeforeTheyBeganEnd(t *testing.T) {
+	t.Parallel()
 	e := newMemoryEngine()
 	e.set("web", "a")
 	s := serve(t, e, nil)

@@ -35,6 +35,7 @@ func untilReady(t testing.TB, c *cache.Cache) {
 }
 
 func TestTheRankingFollowsChangesAndOutages(t *testing.T) {
+	t.Parallel()
 	tools := registrytest.NewFake("tools")
 	putTools(tools, "maps", `[{"name":"route","description":"Finds a way that avoids rain"}]`)
 	putTools(tools, "search", `[{"name":"search","description":"Searches the web"}]`)
@@ -75,6 +76,7 @@ func TestTheRankingFollowsChangesAndOutages(t *testing.T) {
 }
 
 func TestARankingIsAsOldAsItsServers(t *testing.T) {
+	t.Parallel()
 	tools := registrytest.NewFake("tools")
 	tools.Caps = registry.Capabilities{List: true}
 	putTools(tools, "a", `[{"name":"x"}]`)
@@ -87,6 +89,7 @@ func TestARankingIsAsOldAsItsServers(t *testing.T) {
 }
 
 func TestAServerThatNeverAnsweredIsCounted(t *testing.T) {
+	t.Parallel()
 	tools := registrytest.NewFake("tools")
 	putTools(tools, "weather", `[{"name":"forecast"}]`)
 	c, s := serveTools(t, registrytest.NewFake("mcp"), listOnly{tools})
@@ -97,6 +100,7 @@ func TestAServerThatNeverAnsweredIsCounted(t *testing.T) {
 }
 
 func TestALongTaskGoesIntoTheBody(t *testing.T) {
+	t.Parallel()
 	tools := registrytest.NewFake("tools")
 	putTools(tools, "weather", `[{"name":"forecast"}]`)
 	c, s := serveTools(t, registrytest.NewFake("mcp"), tools)
@@ -120,6 +124,7 @@ func (censor) Rewrite(by registry.Attrs, _ *registry.Record, _ int, doc []byte) 
 }
 
 func TestFiltersDecideWhatEachCallerFinds(t *testing.T) {
+	t.Parallel()
 	servers, tools := registrytest.NewFake("mcp"), registrytest.NewFake("tools")
 	servers.Put("secret")
 	putTools(tools, "secret", `[{"name":"merger"}]`)

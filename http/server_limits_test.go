@@ -131,6 +131,7 @@ func TestSlowClientsLoseTheirConnection(t *testing.T) {
 }
 
 func TestIdleClientsLoseTheirConnectionQuietly(t *testing.T) {
+	t.Parallel()
 	s := serve(t, newMemoryEngine(), func(o *http.Options, _ *http.Deps) {
 		o.Limits.Read, o.Limits.Idle = time.Hour, 100*time.Millisecond
 	})
@@ -147,6 +148,7 @@ func TestIdleClientsLoseTheirConnectionQuietly(t *testing.T) {
 }
 
 func TestConnectionsAreLimited(t *testing.T) {
+	t.Parallel()
 	for name, change := range map[string]func(*http.Options, *http.Deps){
 		"in all":         func(o *http.Options, _ *http.Deps) { o.Limits.Connections = 2 },
 		"of one address": func(o *http.Options, _ *http.Deps) { o.Limits.PerIP = 2 },
@@ -177,6 +179,7 @@ func TestConnectionsAreLimited(t *testing.T) {
 }
 
 func TestRequestRateIsLimited(t *testing.T) {
+	t.Parallel()
 	e := newMemoryEngine()
 	e.set("web", "a")
 	s := serve(t, e, func(o *http.Options, _ *http.Deps) {

@@ -47,6 +47,7 @@ func TestPanicCostsOneRequest(t *testing.T) {
 }
 
 func TestDrainIsUnreadyThenCloses(t *testing.T) {
+	t.Parallel()
 	e := newMemoryEngine()
 	e.set("web", "a")
 	s := serve(t, e, func(o *http.Options, _ *http.Deps) { o.Drain = time.Minute })
@@ -83,6 +84,7 @@ func TestDrainIsUnreadyThenCloses(t *testing.T) {
 }
 
 func TestCloseLetsRequestsFinish(t *testing.T) {
+	t.Parallel()
 	e := newMemoryEngine()
 	e.set("web", "a")
 	s := serve(t, e, nil)
@@ -104,6 +106,7 @@ func TestCloseLetsRequestsFinish(t *testing.T) {
 }
 
 func TestARequestUnderWayWhenTheListenerClosesIsAnswered(t *testing.T) {
+	t.Parallel()
 	e := newMemoryEngine()
 	e.set("web", "a")
 	for try := 1; ; try++ { // a slow machine may take longer than the time that is left for the request

@@ -63,6 +63,7 @@ func found(t *testing.T, s *http.Server, query string) string {
 }
 
 func TestSearchFindsToolsByAllWords(t *testing.T) {
+	t.Parallel()
 	servers, tools := registrytest.NewFake("mcp"), registrytest.NewFake("tools")
 	putTools(tools, "io.github.x/weather", `[{"name":"forecast","description":"The weather\nof TOMORROW"},{"name":"radar","title":"Rain Radar"},{"name":"tides"}]`)
 	putTools(tools, "maps", `[{"name":"route","description":"Avoids rain"},{"name":"weather_map"}]`)
@@ -90,6 +91,7 @@ func TestSearchFindsToolsByAllWords(t *testing.T) {
 }
 
 func TestToolsAreFoundWhileTheirServersAreDown(t *testing.T) {
+	t.Parallel()
 	servers, tools := registrytest.NewFake("mcp"), registrytest.NewFake("tools")
 	putTools(tools, "weather", `[{"name":"forecast"}]`)
 	c, s := serveTools(t, servers, tools)
@@ -108,6 +110,7 @@ func TestToolsAreFoundWhileTheirServersAreDown(t *testing.T) {
 }
 
 func TestServerThatNeverAnsweredIsUnknownWithTheReason(t *testing.T) {
+	t.Parallel()
 	tools := registrytest.NewFake("tools")
 	putTools(tools, "weather", `[{"name":"forecast"}]`)
 	c, s := serveTools(t, registrytest.NewFake("mcp"), listOnly{tools})
@@ -130,6 +133,7 @@ func (listOnly) Lookup(context.Context, string, *registry.Record) (*registry.Rec
 }
 
 func TestHiddenServerHidesItsTools(t *testing.T) {
+	t.Parallel()
 	for covers, registries := range map[string][]string{"the tools": {"tools"}, "the servers": {"mcp"}, "all": nil} {
 		t.Run("a filter of "+covers, func(t *testing.T) {
 			servers, tools := registrytest.NewFake("mcp"), registrytest.NewFake("tools")

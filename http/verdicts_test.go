@@ -22,6 +22,7 @@ func openUnsteady(t *testing.T, pick func() int32) *liveNode {
 }
 
 func TestAllWhoWaitHearOfAVerdictThatChangesWithTime(t *testing.T) {
+	t.Parallel()
 	var kept, calls atomic.Int32
 	n := openUnsteady(t, func() int32 { calls.Add(1); return kept.Load() })
 	before := n.indexOf(t, "web")

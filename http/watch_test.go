@@ -130,6 +130,7 @@ func TestAWatchOfAPrefixHasAnotherSpellingOnlyIfItNamesThat(t *testing.T) {
 }
 
 func TestWatchListsAndThenFollows(t *testing.T) {
+	t.Parallel()
 	e := newMemoryEngine()
 	e.set("web", "a")
 	e.set("db", "a")
@@ -295,6 +296,7 @@ func TestWatchRefusesBadRequests(t *testing.T) {
 }
 
 func TestBlockingLookup(t *testing.T) {
+	t.Parallel()
 	e := newMemoryEngine()
 	e.set("web", "a")
 	s := serve(t, e, nil)
@@ -326,6 +328,7 @@ func TestBlockingLookup(t *testing.T) {
 }
 
 func TestBlockingList(t *testing.T) {
+	t.Parallel()
 	e := newMemoryEngine()
 	e.set("web", "a")
 	s := serve(t, e, nil)
@@ -341,6 +344,7 @@ func TestBlockingList(t *testing.T) {
 }
 
 func TestTooManyWaitersAreRefused(t *testing.T) {
+	t.Parallel()
 	e := newMemoryEngine()
 	e.set("web", "a")
 	s := serve(t, e, func(o *http.Options, _ *http.Deps) { o.Limits.Waiters = 1 })

@@ -27,6 +27,7 @@ func (fs tardyFS) Remove(name string) error {
 }
 
 func TestEvictionLeavesWhatFitsOnASlowDisk(t *testing.T) {
+	testkit.Costly(t)
 	testkit.WithoutRace(t)
 	t.Parallel()
 	const bound, size = 16 * mib, 64 << 10

@@ -187,6 +187,7 @@ func TestEvictionTakesWhatExpiresFirstAndNoInvalidation(t *testing.T) {
 }
 
 func TestTheStoreSweepsByItself(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	disk := vfs.NewMem()
 	setFree(disk, 500)

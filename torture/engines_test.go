@@ -10,6 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -19,6 +20,7 @@ import (
 // with what the registry has really said. In the end, all three nodes must
 // agree.
 func TestThreeEngines(t *testing.T) {
+	testkit.Costly(t)
 	total := map[string]int{}
 	runs(t, shareEngines, 5, func(t *testing.T, r *run) {
 		var failure error

@@ -74,6 +74,7 @@ func TestCheckWarnsOfAServicesFileThatIsMissingOrBroken(t *testing.T) {
 // TestCheckLeavesARunningNodeAlone checks the configuration of a node that is
 // running, and is in a cluster.
 func TestCheckLeavesARunningNodeAlone(t *testing.T) {
+	t.Parallel()
 	config := testkit.Files(t, "edgecache.yaml", `node: {name: edge-1, data_dir: DIR/data}
 http: {listen: "127.0.0.1:0", drain: 0s}
 admin: {listen: "127.0.0.1:0"}

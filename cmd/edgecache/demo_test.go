@@ -23,6 +23,7 @@ func wantShown(t *testing.T, tour string, texts ...string) {
 
 // Each step checks its own answers, and reports on stderr if they are wrong.
 func TestTheDemoShowsTheWholeProductInTwoScreensAndStaysUp(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
@@ -41,6 +42,7 @@ func TestTheDemoShowsTheWholeProductInTwoScreensAndStaysUp(t *testing.T) {
 }
 
 func TestTheDetailedDemoShowsWhatItClaims(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	var out, errs testkit.Buffer
 	if code := run(t.Context(), append(demoAnywhere, "--detail", "--exit"), &out, &errs); code != 0 {

@@ -17,6 +17,7 @@ import (
 )
 
 func TestOperatorsSeeWhyAMirrorStoresNothing(t *testing.T) {
+	t.Parallel()
 	origin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Vary", "*")
 		io.WriteString(w, "hello")

@@ -10,6 +10,7 @@ import (
 )
 
 func TestDoctorAdvisesNobodyToEndAFrozenNode(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	config, _ := withPorts(t, portsFile+oneFile)
 	node := startProcess(t, "--config", config)

@@ -84,6 +84,7 @@ func expectWell(t *testing.T, config string) {
 }
 
 func TestDoctorFindsNothingWrongWithAHealthyNode(t *testing.T) {
+	t.Parallel()
 	cert, key := certificateFiles(t)
 	config, _ := withPorts(t, portsFile+oneFile)
 	expectWell(t, config)
@@ -121,6 +122,7 @@ func TestDoctorCountsMistakes(t *testing.T) {
 
 // TestDoctorFindsFaults makes one fault after the other for real.
 func TestDoctorFindsFaults(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	refuses := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "Permission denied", http.StatusForbidden) }))
 	t.Cleanup(refuses.Close)
@@ -223,6 +225,7 @@ func TestDoctorNoticesANodeThatWasStartedWithAnotherName(t *testing.T) {
 }
 
 func TestDoctorNoticesARegistryThatOnlyTheRunningNodeHas(t *testing.T) {
+	t.Parallel()
 	config, _ := withPorts(t, portsFile+oneFile)
 	startProcess(t, "--config", config, "--origin", deadURL(t), "--listen", "127.0.0.1:0")
 	_, found := diagnose(t, config)
@@ -332,6 +335,7 @@ func TestDoctorTellsOfAnOldKeyAndOfARefusedReload(t *testing.T) {
 }
 
 func TestDoctorNoticesAnEditThatTheNodeHasNotApplied(t *testing.T) {
+	t.Parallel()
 	config, _ := withPorts(t, portsFile+oneFile)
 	startServe(t, "--config", config)
 	testkit.WriteFile(t, config, string(contentOf(t, config))+"cache: {ttl: 1s}\n")
@@ -349,6 +353,7 @@ func TestDoctorNoticesAnEditThatTheNodeHasNotApplied(t *testing.T) {
 }
 
 func TestDoctorAdvisesOnlyAReloadForTheNewPortOfAMirror(t *testing.T) {
+	t.Parallel()
 	config, ports := withPorts(t, portsFile+`registries: [{name: api, type: http, address: "`+deadURL(t)+`", listen: "127.0.0.1:0"}]`)
 	startServe(t, "--config", config)
 	testkit.WriteFile(t, config, strings.Replace(string(contentOf(t, config)), `"127.0.0.1:0"`, `"127.0.0.1:`+ports["OTHER"]+`"`, 1))

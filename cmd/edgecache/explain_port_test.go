@@ -38,6 +38,7 @@ func TestAnotherServerIsNotTakenForAnAdminPort(t *testing.T) {
 }
 
 func TestTheOtherPortsOfANodeAreNamed(t *testing.T) {
+	t.Parallel()
 	origin := httptest.NewServer(http.NotFoundHandler())
 	defer origin.Close()
 	config, ports := withPorts(t, portsFile+fmt.Sprintf(`gossip: {peer_listen: "127.0.0.1:PEER", listen: "127.0.0.1:GOSSIP"}

@@ -16,6 +16,7 @@ const oddServices = `services:
 `
 
 func TestWhatIsLeftOutIsSeenByOperatorsOnly(t *testing.T) {
+	t.Parallel()
 	s := startServe(t, "--config", testkit.Files(t, "edgecache.yaml", twoPorts+"registries: [{name: files, type: file, path: DIR/services.yaml, warm: all}]\n",
 		"services.yaml", oddServices))
 	testkit.Until(t, "ready", func() bool { status, _ := s.request("GET", s.data+"/readyz"); return status == 200 })
@@ -39,6 +40,7 @@ func TestWhatIsLeftOutIsSeenByOperatorsOnly(t *testing.T) {
 }
 
 func TestABrokenInstanceIsSeenThoughNothingElseChanged(t *testing.T) {
+	t.Parallel()
 	config := testkit.Files(t, "edgecache.yaml", twoPorts+"registries: [{name: files, type: file, path: DIR/services.yaml}]\n", "services.yaml", "services: []")
 	services := filepath.Join(filepath.Dir(config), "services.yaml")
 	put := func(more string) {

@@ -25,6 +25,7 @@ func signedEcho(t *testing.T, key ed25519.PrivateKey, manifest string, without .
 }
 
 func TestADeployedVersionLastsOnANodeThatIsAlone(t *testing.T) {
+	t.Parallel()
 	const anywhere = "http: [\"*\"]\n"
 	key, stranger := ed25519.NewKeyFromSeed(make([]byte, 32)), ed25519.NewKeyFromSeed([]byte(strings.Repeat("x", 32)))
 	config, module := withAdapter(t, newCountedRegistry(t).url, ", managed: true, watch: false, rate: 0, timeout: 30s")

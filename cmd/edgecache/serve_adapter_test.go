@@ -139,6 +139,7 @@ func (s *served) reload(path string) {
 // without asking by their versions. After a reload with the same module,
 // nothing may change.
 func TestReloadingAnAdapterAsksAnew(t *testing.T) {
+	t.Parallel()
 	c := newCountedRegistry(t)
 	config, module := withAdapter(t, c.url, ", watch: false, warm: watched") // warming might ask beside the first lookup
 	echoWithout(t, module)
@@ -177,6 +178,7 @@ func TestReloadingAnAdapterAsksAnew(t *testing.T) {
 // If the new module can list and poll, the node must do that after a reload. If
 // it no longer can, the node must stop.
 func TestReloadingAnAdapterSeesWhatItCanDo(t *testing.T) {
+	t.Parallel()
 	c := newCountedRegistry(t)
 	config, module := withAdapter(t, c.url, ", poll: 100ms")
 	echoWithout(t, module, "ec_list", "ec_poll")
@@ -214,6 +216,7 @@ func TestReloadingAnAdapterSeesWhatItCanDo(t *testing.T) {
 
 // If a reload does not change an adapter, the adapter must go on running.
 func TestAConfigurationReadAgainKeepsAdapters(t *testing.T) {
+	t.Parallel()
 	c := newCountedRegistry(t)
 	config, module := withAdapter(t, c.url, ", poll: 100ms, pool: 4")
 	echoWithout(t, module)

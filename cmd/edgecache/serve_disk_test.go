@@ -86,6 +86,7 @@ func outage(t *testing.T) (upstream *consultest.Server, config string) {
 }
 
 func TestAKilledNodeAnswersFromDiskWhileTheRegistryIsDown(t *testing.T) {
+	t.Parallel()
 	upstream, config := outage(t)
 	p := startProcess(t, "--config", config)
 	for _, name := range []string{"web", "api", "mail"} {
@@ -134,6 +135,7 @@ func TestAKilledNodeAnswersFromDiskWhileTheRegistryIsDown(t *testing.T) {
 }
 
 func TestADirectoryInUseIsToldApart(t *testing.T) {
+	t.Parallel()
 	_, config := outage(t)
 	startProcess(t, "--config", config)
 	var stderr bytes.Buffer
@@ -147,6 +149,7 @@ func TestADirectoryInUseIsToldApart(t *testing.T) {
 }
 
 func TestABrokenStoreDoesNotStopTheStart(t *testing.T) {
+	t.Parallel()
 	upstream, config := outage(t)
 	s := startServe(t, "--config", config, "--set", "node.data_dir="+filepath.Join(filepath.Dir(config), "data"))
 	if status, body := s.request("GET", s.data+"/v1/services/web"); status != 200 {

@@ -16,6 +16,7 @@ import (
 )
 
 func TestADownloadThatFailsAtTheStartIsRepeated(t *testing.T) {
+	t.Parallel()
 	const hostile = "../../plugins/testdata/hostile/"
 	var files ociregistry.Registry
 	var failures atomic.Int64 // how many requests still fail

@@ -76,6 +76,7 @@ func waitForWeb(t *testing.T, s *served) {
 }
 
 func TestAFilterShapesAnswersAndIsSeen(t *testing.T) {
+	t.Parallel()
 	s := startServe(t, "--config", withFilters(t, zoneFilter(true)))
 	waitForWeb(t, s)
 	status, h, body := lookupIn(t, s, "eu-1a")
@@ -99,6 +100,7 @@ func TestAFilterShapesAnswersAndIsSeen(t *testing.T) {
 }
 
 func TestAFilterThatFailsIsSkippedOrTheAnswer(t *testing.T) {
+	t.Parallel()
 	s := startServe(t, "--config", withFilters(t, brokenFilter("broken", "loop", "open"), zoneFilter(true)))
 	waitForWeb(t, s)
 	status, h, body := lookupIn(t, s, "eu-1b")
@@ -118,6 +120,7 @@ func TestAFilterThatFailsIsSkippedOrTheAnswer(t *testing.T) {
 }
 
 func TestFiltersChangeUnderLoadWithoutAFailedRequest(t *testing.T) {
+	t.Parallel()
 	config := withFilters(t, zoneFilter(true))
 	s := startServe(t, "--config", config)
 	waitForWeb(t, s)
@@ -154,6 +157,7 @@ func TestFiltersChangeUnderLoadWithoutAFailedRequest(t *testing.T) {
 }
 
 func TestAModuleThatIsReplacedByABrokenOneRunsOn(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	module := filepath.Join(dir, "zone.wasm")
 	put := func(from, to string) {
@@ -211,6 +215,7 @@ func TestMistakesInFilters(t *testing.T) {
 
 // Filters must work in the same way for lookups, batches and watches.
 func TestFiltersApplyToBatchesAndWatches(t *testing.T) {
+	t.Parallel()
 	ask := func(s *served, method, url, body string) string {
 		t.Helper()
 		ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
@@ -261,6 +266,7 @@ func TestFiltersApplyToBatchesAndWatches(t *testing.T) {
 // A filter may read a parameter of the request. The node must accept this
 // parameter, and no other unknown ones.
 func TestAFilterReadsAParameter(t *testing.T) {
+	t.Parallel()
 	const example = "../../wasm-examples/semver/"
 	config := testkit.Files(t, "edgecache.yaml", twoPorts+"registries: [{name: files, type: file, path: DIR/versions.yaml, warm: all}]\n"+
 		"filters: [{name: semver, plugin: "+example+"rust/semver.wasm, manifest: "+example+"semver.yaml, may: [drop, reorder, deny], on_failure: closed}]\n",
@@ -335,6 +341,7 @@ func TestAnAdaptersModuleIsNoFilter(t *testing.T) {
 }
 
 func TestAReloadThatChangesAFilterRaisesTheIndex(t *testing.T) {
+	t.Parallel()
 	config := withFilters(t, zoneFilter(true))
 	s := startServe(t, "--config", config)
 	waitForWeb(t, s)

@@ -23,6 +23,7 @@ func contentOf(t *testing.T, path string) []byte {
 // The configuration also changes an adapter that passes its trial, since a refusal is
 // of the whole reload.
 func TestAVersionThatFailsItsTrialTakesOverOnlyByForce(t *testing.T) {
+	t.Parallel()
 	const hostile = "../../plugins/testdata/hostile/"
 	url, dir := newCountedRegistry(t).url, t.TempDir()
 	config, adapterModule := withAdapter(t, url, ", watch: false, rate: 50")

@@ -46,6 +46,7 @@ func textOf(t *testing.T, resp *http.Response) string {
 }
 
 func TestEachProtocolTellsThatAnAnswerIsUnfiltered(t *testing.T) {
+	t.Parallel()
 	ports := strings.Replace(twoPorts, "http: {", "http: {faces: [consul, prometheus], ", 1)
 	s := startServe(t, "--config", testkit.Files(t, "edgecache.yaml", ports+"registries: [{name: files, type: file, path: DIR/zones.yaml, warm: all}]\n"+
 		"filters: ["+brokenFilter("broken", "moody", "open")+"]\n", "zones.yaml", zonesFile))
@@ -80,6 +81,7 @@ func TestEachProtocolTellsThatAnAnswerIsUnfiltered(t *testing.T) {
 }
 
 func TestWhatFiltersDropAndSayIsOnlyForThoseWithTheRight(t *testing.T) {
+	t.Parallel()
 	tokens := fmt.Sprintf("tokens: [{name: root, sha256: %x, scopes: [admin]}, {name: eye, sha256: %x, scopes: [read]}, {name: few, sha256: %x, scopes: [read], read: [files/web]}], ",
 		sha256.Sum256([]byte("root")), sha256.Sum256([]byte("eye")), sha256.Sum256([]byte("few")))
 	s := startServe(t, "--config", testkit.Files(t, "edgecache.yaml", strings.Replace(twoPorts, "admin: {", "admin: {"+tokens, 1)+"registries: [{name: files, type: file, path: DIR/zones.yaml, warm: all}]\n"+

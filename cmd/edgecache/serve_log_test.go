@@ -8,6 +8,7 @@ import (
 )
 
 func TestWhatAClientTypesDoesNotFillTheLog(t *testing.T) {
+	t.Parallel()
 	testkit.WithoutRace(t)
 	dir := t.TempDir()
 	testkit.WriteFile(t, dir+"/services.yaml", webFile)

@@ -11,6 +11,7 @@ import (
 )
 
 func TestAScrapeShowsEveryMetric(t *testing.T) {
+	t.Parallel()
 	config := testkit.Files(t, "edgecache.yaml", twoPorts+"registries: [{name: files, type: file, path: DIR/web.yaml, warm: all},\n"+
 		"  {name: api, type: http, address: \"http://127.0.0.1:1\", listen: \"127.0.0.1:0\"}]\n"+
 		"feeds: [{name: changes, type: kafka, address: \"127.0.0.1:1\", topic: changes}]\n"+

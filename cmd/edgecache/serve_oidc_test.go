@@ -22,6 +22,7 @@ func oidcNode(t *testing.T, issuer *oidctest.Issuer) string {
 }
 
 func TestTokensAreValidAfterARestartWhileTheIssuerIsDown(t *testing.T) {
+	t.Parallel()
 	issuer := oidctest.New(t)
 	config, token := oidcNode(t, issuer), testkit.Files(t, "token", issuer.Sign(t, nil))
 	ask := func(s *served, command ...string) (code int, out string) {
@@ -54,6 +55,7 @@ func TestTokensAreValidAfterARestartWhileTheIssuerIsDown(t *testing.T) {
 }
 
 func TestAReloadChangesRolesAndNotTheIssuer(t *testing.T) {
+	t.Parallel()
 	issuer := oidctest.New(t)
 	config := oidcNode(t, issuer)
 	s := startServe(t, "--config", config)
@@ -92,6 +94,7 @@ func TestAReloadChangesRolesAndNotTheIssuer(t *testing.T) {
 }
 
 func TestATokenInUseEndsWithItsKey(t *testing.T) {
+	t.Parallel()
 	issuer := oidctest.New(t)
 	s := startServe(t, "--config", oidcNode(t, issuer))
 	accepts := func(token string) bool {

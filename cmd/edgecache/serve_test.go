@@ -196,6 +196,7 @@ func TestAnAddressInUseNamesTheKey(t *testing.T) {
 }
 
 func TestReloadSwapsRegistriesAndLogLevel(t *testing.T) {
+	t.Parallel()
 	before := twoPorts + "registries: [{name: files, type: file, path: DIR/web.yaml}]\n"
 	config := testkit.Files(t, "edgecache.yaml", before, "web.yaml", webFile, "api.yaml", strings.ReplaceAll(webFile, "web", "api"))
 	dir := filepath.Dir(config)
@@ -223,6 +224,7 @@ func TestReloadSwapsRegistriesAndLogLevel(t *testing.T) {
 }
 
 func TestReloadRefusesMistakesAndFixedKeys(t *testing.T) {
+	t.Parallel()
 	before := twoPorts + "registries: [{name: files, type: file, path: DIR/web.yaml}]\n"
 	config := testkit.Files(t, "edgecache.yaml", before, "web.yaml", webFile)
 	s := startServe(t, "--config", config)

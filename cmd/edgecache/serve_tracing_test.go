@@ -46,6 +46,7 @@ func newReceiver(t *testing.T) *receiver {
 	return r
 }
 
+// The tests of this file are not parallel, because OpenTelemetry has one handler of errors for the process.
 func TestALookupIsTracedDownToTheRegistry(t *testing.T) {
 	otlp := newReceiver(t)
 	var mu sync.Mutex // protects traceparent

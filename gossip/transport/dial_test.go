@@ -15,6 +15,7 @@ import (
 )
 
 func TestDialOfStrangers(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	plain := httptest.NewServer(http.NotFoundHandler())
 	defer plain.Close()

@@ -36,6 +36,7 @@ func (c clearingConn) SetDeadline(t time.Time) error {
 // handshake leaves a deadline on an accepted connection. If it stayed, every stream
 // would end after three seconds.
 func TestGRPCClearsTheDeadlineOfAnAcceptedConnectionAfterItsGreeting(t *testing.T) {
+	t.Parallel()
 	tcp, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

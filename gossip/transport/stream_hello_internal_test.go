@@ -13,6 +13,7 @@ import (
 // A peer that was let in must say hello and open a stream. Otherwise its
 // connection is closed.
 func TestNoHello(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	server, dialer := opened(t), opened(t)
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)

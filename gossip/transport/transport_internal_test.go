@@ -32,6 +32,7 @@ func TestTooManyStreams(t *testing.T) {
 
 // Close ends dials and handshakes that are under way, and does not wait for their limit.
 func TestCloseDuringHandshakes(t *testing.T) {
+	t.Parallel()
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/gossip/transport"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 func TestCloseOfATransport(t *testing.T) {
@@ -48,6 +49,7 @@ func TestCloseOfATransport(t *testing.T) {
 // If a connection dies without being closed, the end that accepted it notices
 // within seconds.
 func TestDeadPeer(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	a, b := start(t, transport.Options{}), start(t, transport.Options{})
 	listener := listen(t)

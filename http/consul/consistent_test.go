@@ -44,6 +44,7 @@ func TestALeafPassesNothingOffAsConsistent(t *testing.T) {
 }
 
 func TestAConsistentReadOfServicesAsksTheLeader(t *testing.T) {
+	t.Parallel()
 	s := consultest.New("127.0.0.1:0")
 	if err := s.Start(); err != nil {
 		t.Fatal(err)

@@ -38,6 +38,7 @@ func realSeed() (seed []map[string]any) {
 // TestTheOfficialRegistryAnswersTheSame compares this face with the registry that
 // it mirrors.
 func TestTheOfficialRegistryAnswersTheSame(t *testing.T) {
+	t.Parallel()
 	real := mcptest.OpenReal(t, realSeed())
 	source, err := mcp.New(mcp.Options{Name: "a", Address: registry.Strings{real.URL()}, Interval: 20 * time.Millisecond})
 	if err != nil {

@@ -27,6 +27,7 @@ func catalogue(t testing.TB) *registrytest.Fake {
 }
 
 func TestAListHasWhatItsParametersSay(t *testing.T) {
+	t.Parallel()
 	n := start(t, nil, catalogue(t))
 	for query, want := range map[string]string{
 		"":                                "IO.y/Alphabet@0.1.0 io.x/alpha@1.0.0 io.x/alpha@1.10.0 io.x/alpha@1.2.0 io.x/beta@1.0.0",
@@ -52,6 +53,7 @@ func TestAListHasWhatItsParametersSay(t *testing.T) {
 
 // A mirror that asks for changes would otherwise never see those of a file.
 func TestAVersionWithoutATimeCountsAsChanged(t *testing.T) {
+	t.Parallel()
 	element, err := serverjson.Parse([]byte(`{"server":{"name":"io.x/timeless","version":"1.0.0"}}`))
 	if err != nil {
 		t.Fatal(err)
@@ -64,6 +66,7 @@ func TestAVersionWithoutATimeCountsAsChanged(t *testing.T) {
 }
 
 func TestAWrongParameterIsExplained(t *testing.T) {
+	t.Parallel()
 	n := start(t, nil, catalogue(t))
 	for query, want := range map[string]struct {
 		status int
@@ -87,6 +90,7 @@ func TestAWrongParameterIsExplained(t *testing.T) {
 }
 
 func TestPagesHaveEachRowOnce(t *testing.T) {
+	t.Parallel()
 	f := catalogue(t)
 	for i := range 150 {
 		server(t, f, fmt.Sprintf("io.z/srv-%03d", i), "1.0.0", "1.1.0")
@@ -119,6 +123,7 @@ func TestPagesHaveEachRowOnce(t *testing.T) {
 }
 
 func TestACursorOutlivesItsRow(t *testing.T) {
+	t.Parallel()
 	f := catalogue(t)
 	n := start(t, nil, f)
 	rows, next := n.rows(t, "/v0.1/servers?limit=3")
@@ -138,6 +143,7 @@ func TestACursorOutlivesItsRow(t *testing.T) {
 
 // VS Code leaves out the search when it asks for the next page.
 func TestACursorKeepsTheSearch(t *testing.T) {
+	t.Parallel()
 	n := start(t, nil, catalogue(t))
 	_, next := n.rows(t, "/v0.1/servers?limit=1&version=latest&search=alpha")
 	if rows, next := n.rows(t, "/v0.1/servers?limit=50&version=latest&cursor="+next); rows != "io.x/alpha@1.10.0" || next != "" {
@@ -146,6 +152,7 @@ func TestACursorKeepsTheSearch(t *testing.T) {
 }
 
 func TestAllRegistriesCountTogether(t *testing.T) {
+	t.Parallel()
 	first, second := registrytest.NewFake("a"), catalogue(t)
 	server(t, first, "io.x/alpha", "9.0.0")
 	server(t, first, "io.x/own", "1.0.0")
@@ -157,6 +164,7 @@ func TestAllRegistriesCountTogether(t *testing.T) {
 
 // A mirror that asks for changes takes an empty page for the end.
 func TestAListAsksForFewNamesThatTheNodeLacks(t *testing.T) {
+	t.Parallel()
 	f := registrytest.NewFake("a")
 	f.Caps.Watch, f.Caps.WatchList = false, false
 	for i := range 2500 {
@@ -181,6 +189,7 @@ func TestAListAsksForFewNamesThatTheNodeLacks(t *testing.T) {
 }
 
 func TestAFilterThatDeniesMostLeavesNoEmptyPage(t *testing.T) {
+	t.Parallel()
 	f := registrytest.NewFake("a")
 	for i := range 1500 {
 		server(t, f, fmt.Sprintf("io.z/srv-%04d", i), "1.0.0")
@@ -204,6 +213,7 @@ func TestAFilterThatDeniesMostLeavesNoEmptyPage(t *testing.T) {
 }
 
 func TestAListOfWhichNothingCanBeServedIsNotEmpty(t *testing.T) {
+	t.Parallel()
 	f := catalogue(t)
 	n := start(t, nil, unreadable{f})
 	for _, path := range []string{"/v0.1/servers", "/v0.1/servers?search=alpha"} {
@@ -214,6 +224,7 @@ func TestAListOfWhichNothingCanBeServedIsNotEmpty(t *testing.T) {
 }
 
 func TestASearchFailsOnlyForServersThatItsClientMaySee(t *testing.T) {
+	t.Parallel()
 	f := registrytest.NewFake("a")
 	server(t, f, "io.x/open", "1.0.0")
 	server(t, f, "io.x/secret", "1.0.0")
@@ -234,6 +245,7 @@ func TestASearchFailsOnlyForServersThatItsClientMaySee(t *testing.T) {
 }
 
 func TestALaterPageThatFailsIsNotEmpty(t *testing.T) {
+	t.Parallel()
 	_, next := start(t, nil, catalogue(t)).rows(t, "/v0.1/servers?limit=1")
 	if r := start(t, nil, unreadable{catalogue(t)}).get(t, "/v0.1/servers?cursor="+next); next == "" || r.status != 503 {
 		t.Errorf("after %q: %+v; want 503", next, r)

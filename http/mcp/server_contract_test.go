@@ -15,6 +15,7 @@ import (
 // TestContract checks answers against docs/openapi.yaml, and that the file
 // declares nothing else.
 func TestContract(t *testing.T) {
+	t.Parallel()
 	spec, err := apitest.LoadFace("../../docs/openapi.yaml", "mcp")
 	if err != nil {
 		t.Fatal(err)

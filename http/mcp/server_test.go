@@ -14,6 +14,7 @@ import (
 )
 
 func TestAServerIsFoundByEachSpellingOfItsPath(t *testing.T) {
+	t.Parallel()
 	f := registrytest.NewFake("a")
 	server(t, f, "io.x/srv", "1.0.0", "1.0.0+b", "1.1.0", "2.0.0/deleted")
 	server(t, f, "weather", "1.0.0")
@@ -51,6 +52,7 @@ func TestAServerIsFoundByEachSpellingOfItsPath(t *testing.T) {
 }
 
 func TestAFreshEntryIsTheRegistrysOwn(t *testing.T) {
+	t.Parallel()
 	f := registrytest.NewFake("a")
 	server(t, f, "io.x/srv", "1.0.0", "1.1.0")
 	n := start(t, nil, f)
@@ -71,6 +73,7 @@ func TestAFreshEntryIsTheRegistrysOwn(t *testing.T) {
 }
 
 func TestAnOutageLeavesStaleEntriesThatSayIt(t *testing.T) {
+	t.Parallel()
 	f := registrytest.NewFake("a")
 	f.Caps.Watch, f.Caps.WatchList = false, false
 	server(t, f, "io.x/srv", "1.0.0")
@@ -95,6 +98,7 @@ func TestAnOutageLeavesStaleEntriesThatSayIt(t *testing.T) {
 
 // A client that gets any status but 200 and 404 blocks every server.
 func TestAServerThatCannotBeHadCostsItselfAlone(t *testing.T) {
+	t.Parallel()
 	f, other := registrytest.NewFake("a"), registrytest.NewFake("b")
 	server(t, f, "io.x/srv", "1.0.0")
 	other.Caps.List, other.Caps.Watch, other.Caps.WatchList = false, false, false
@@ -110,6 +114,7 @@ func TestAServerThatCannotBeHadCostsItselfAlone(t *testing.T) {
 }
 
 func TestANodeThatHoldsNothingSaysWhenToAskAgain(t *testing.T) {
+	t.Parallel()
 	f := registrytest.NewFake("a")
 	f.SetError(errors.New("connection refused"))
 	n := start(t, func(o *cache.Options, _ *http.Options, _ *http.Deps) { o.ReadyAfter = time.Millisecond }, f)
@@ -124,6 +129,7 @@ func TestANodeThatHoldsNothingSaysWhenToAskAgain(t *testing.T) {
 }
 
 func TestAFilterHidesServers(t *testing.T) {
+	t.Parallel()
 	f := registrytest.NewFake("a")
 	for _, name := range []string{"io.x/a", "io.x/b", "io.x/c", "io.x/d"} {
 		server(t, f, name, "1.0.0")
@@ -153,6 +159,7 @@ func TestAFilterHidesServers(t *testing.T) {
 }
 
 func TestTheFaceTellsItsVersion(t *testing.T) {
+	t.Parallel()
 	n := start(t, nil, registrytest.NewFake("a"))
 	if r := n.get(t, "/v0.1/version"); !strings.HasPrefix(r.body, `{"version":"1.2.3","git_commit":`) {
 		t.Errorf("version: %s", r.body)

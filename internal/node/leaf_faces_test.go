@@ -79,6 +79,7 @@ func (f fleetNode) awaitAudit(t *testing.T, pattern string) {
 }
 
 func TestALeafIsCutOffWhenItsOIDCTokenExpiresAndComesBackWithTheNext(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	issuer, dir := oidctest.New(t), t.TempDir()
 	tokenFile, services := filepath.Join(dir, "token"), filepath.Join(dir, "services.yaml")

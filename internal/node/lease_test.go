@@ -45,6 +45,7 @@ func (f *fleetNode) restart(t *testing.T, text string) {
 }
 
 func TestTheLeaseOfAMemberThatHasLeftIsOutwaitedAlsoAfterARestart(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	first := openFleetNode(t, "first", noTokens+fmt.Sprintf("gossip: {peer_listen: %q, lease: 5m}\n", testkit.Address(t)))
 	const short = noTokens + "gossip: {peer_listen: \"127.0.0.1:0\", lease: 5s, join: [%q]}\n"
@@ -63,6 +64,7 @@ func TestTheLeaseOfAMemberThatHasLeftIsOutwaitedAlsoAfterARestart(t *testing.T) 
 }
 
 func TestALeafKeepsItsOutboxOnDiskAndIsOutwaitedWhenItIsCutOff(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	member := openFleetNode(t, "member", noTokens+"gossip: {peer_listen: \"127.0.0.1:0\", lease: 5s}\n")
 	nowhere, near := fmt.Sprintf("parent: {address: [%q]}\n", testkit.Address(t)), fmt.Sprintf("parent: {address: [%q]}\n", member.Addrs().Peer)

@@ -16,6 +16,7 @@ func (f fleetNode) awaitState(t *testing.T, want string) {
 }
 
 func TestALostConnectionShowsAnOutageOfNacosThatNobodyReads(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	nacos := startNacos(t)
 	n := openFleetNode(t, "alone", openPort+fmt.Sprintf("registries: [{name: apps, type: nacos, address: %q, watch: false, warm: none, ttl: 1h}]", nacos.Address()))

@@ -11,6 +11,7 @@ import (
 )
 
 func TestADeadFirstAddressIsAFaultUntilItAnswersAgain(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	var back atomic.Bool
 	first := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

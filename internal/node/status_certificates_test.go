@@ -11,6 +11,7 @@ import (
 )
 
 func TestEachMemberSeesACertificateThatEndsUntilItsFileIsReplaced(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	ca := testkit.NewAuthority(t, "fleet")
 	next, ending := ca.Issue(t, "client"), ca.Issue(t, "client", func(c *x509.Certificate) {

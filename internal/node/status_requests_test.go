@@ -249,6 +249,7 @@ func TestTheBusiestAreOnlyForTokensThatMayReadAll(t *testing.T) {
 }
 
 func TestPassedRequestsShowAnOutageAndHarmNobody(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	arrived := make(chan struct{})
 	origin := testkit.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

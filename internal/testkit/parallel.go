@@ -6,7 +6,7 @@ import (
 	"strconv"
 )
 
-// MostlyWaiting lets four parallel tests run for each processor instead of one. It
+// MostlyWaiting lets three parallel tests run for each processor instead of one. It
 // is for the TestMain of a package whose tests wait for real clocks most of the time.
 // The command line is parsed later, so -parallel still decides.
 func MostlyWaiting() {

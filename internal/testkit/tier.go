@@ -52,7 +52,7 @@ func FurtherVersion(t testing.TB, needs string) {
 	}
 }
 
-// Costly leaves a test that needs many seconds to `make integration`. It must be called
+// Costly leaves a test that needs more than two seconds to `make integration`. It must be called
 // in the test's own function, where scripts/integration looks for it.
 func Costly(t testing.TB) {
 	t.Helper()

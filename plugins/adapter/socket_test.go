@@ -88,6 +88,7 @@ func listen(t *testing.T, network, address string, handle func(net.Conn)) *socke
 func echoes(conn net.Conn) { _, _ = io.Copy(conn, conn) }
 
 func TestASocketOutlivesItsCallAndEndsWithTheAdapter(t *testing.T) {
+	t.Parallel()
 	for network, address := range map[string]string{"tcp": "127.0.0.1:0", "unix": filepath.Join(t.TempDir(), "s")} {
 		s := listen(t, network, address, echoes)
 		h := adapterHost(t, plugins.HostOptions{})
@@ -144,6 +145,7 @@ func TestAGuestOpensOnlyWhatIsGranted(t *testing.T) {
 }
 
 func TestAGuestThatHoardsSocketsLosesThem(t *testing.T) {
+	t.Parallel()
 	s := listen(t, "tcp", "127.0.0.1:0", echoes)
 	a := openEcho(t, wiredOptions(s.url), plugins.HostOptions{})
 	refuses(t, a, "8 sockets are open; close those", strings.Repeat("o "+s.url+"\n", 8)+"o "+s.url)
@@ -173,6 +175,7 @@ func TestALateAnswerIsNotThatOfTheNextLookup(t *testing.T) {
 }
 
 func TestAServerThatSaysNothingIsAnOutage(t *testing.T) {
+	t.Parallel()
 	closes := listen(t, "tcp", "127.0.0.1:0", func(net.Conn) {})
 	hangs := listen(t, "tcp", "127.0.0.1:0", func(conn net.Conn) { _, _ = io.Copy(io.Discard, conn) })
 	a := openEcho(t, wiredOptions(closes.url, hangs.url), plugins.HostOptions{})

@@ -22,6 +22,7 @@ export const lookup = async (name) => ({ instances: [{ id: String(await ways[nam
 `
 
 func TestAScriptsRequestsOverlapAndAbort(t *testing.T) {
+	t.Parallel()
 	testkit.WithoutRace(t) // it would slow the engine's compilation tenfold
 	g := newGated(t)
 	o := g.options()

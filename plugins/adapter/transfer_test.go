@@ -83,6 +83,7 @@ func (g *gated) expect(ctx context.Context, t *testing.T, a *adapter.Adapter, co
 }
 
 func TestStartedRequestsKeepTheRulesOfOthers(t *testing.T) {
+	t.Parallel()
 	g := newGated(t)
 	o := g.options()
 	a := openEcho(t, o, plugins.HostOptions{})
@@ -110,6 +111,7 @@ func TestStartedRequestsKeepTheRulesOfOthers(t *testing.T) {
 }
 
 func TestAHundredLookupsWaitInTwoInstancesAndOutliveATrap(t *testing.T) {
+	t.Parallel()
 	g := newGated(t)
 	a := openEcho(t, g.options(), plugins.HostOptions{})
 	var all sync.WaitGroup
@@ -127,6 +129,7 @@ func TestAHundredLookupsWaitInTwoInstancesAndOutliveATrap(t *testing.T) {
 }
 
 func TestALookupThatEndsCancelsItsRequests(t *testing.T) {
+	t.Parallel()
 	g := newGated(t)
 	a := openEcho(t, g.options(), plugins.HostOptions{})
 	ctx, cancel := context.WithCancel(t.Context())

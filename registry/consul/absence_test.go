@@ -16,6 +16,7 @@ import (
 )
 
 func TestServiceThatAPolicyHidesIsNotAbsent(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name, why string
 		policy    consultest.Policy
@@ -85,6 +86,7 @@ func TestListSaysWhetherServicesAreHiddenFromTheToken(t *testing.T) {
 }
 
 func TestServiceWithoutATagIsSeenAgainAfterItWasHidden(t *testing.T) {
+	t.Parallel()
 	s := startServer(t)
 	s.Put(web("web-1", 80))
 	o := to(s)
@@ -154,6 +156,7 @@ func TestTheLastServiceThatATokenSeesCanBeDeregistered(t *testing.T) {
 }
 
 func TestANameThatACacheListedTooLongIsGoneInTheEnd(t *testing.T) {
+	t.Parallel()
 	s := startServer(t)
 	s.Put(web("web-1", 80))
 	var lags atomic.Bool

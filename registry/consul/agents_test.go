@@ -108,6 +108,7 @@ func TestAWatchPollsWhileQueriesThatWereGivenUpHoldThePlaces(t *testing.T) {
 }
 
 func TestBlockingBoundsTheWatchesOfASource(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	s := startServer(t)
 	var l load

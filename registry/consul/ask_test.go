@@ -18,6 +18,7 @@ func plain(r *http.Request) bool {
 }
 
 func TestStreamedChangesAreTakenAsTheyAre(t *testing.T) {
+	t.Parallel()
 	s := startServer(t)
 	s.Put(web("web-1", 80), consultest.Instance{Name: "other"})
 	var plains atomic.Int64
@@ -47,6 +48,7 @@ func TestStreamedChangesAreTakenAsTheyAre(t *testing.T) {
 }
 
 func TestStreamedAnswersThatCannotSayWhatIsWrongAreAskedAgain(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		plain  consultest.Fault // applies to the plain answers, from some moment on
 		policy *consultest.Policy

@@ -69,6 +69,7 @@ func TestUnchangedRecordIsConfirmedOnlyUnderTheSameIdentity(t *testing.T) {
 }
 
 func TestTagsSelectInstancesButNotNames(t *testing.T) {
+	t.Parallel()
 	s := startServer(t)
 	blue, green := web("web-1", 80), web("web-2", 81)
 	blue.Tags, green.Tags = []string{"blue", "v1"}, []string{"green", "v1"}

@@ -19,7 +19,10 @@ import (
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testkit.MostlyWaiting()
+	goleak.VerifyTestMain(m)
+}
 
 // deadline is how long anything may take. Only a test that fails waits for it.
 const deadline = 30 * time.Second

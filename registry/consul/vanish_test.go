@@ -49,6 +49,7 @@ func TestOnlyAServiceThatLeavesANodeAloneIsDeletedDeliberately(t *testing.T) {
 }
 
 func TestAnonymousReaderCannotKnowADeregistrationWhereAllIsDenied(t *testing.T) {
+	t.Parallel()
 	for _, token := range []string{"", "secret"} {
 		s := startServer(t)
 		s.SetPolicy(&consultest.Policy{Nodes: true, Default: "deny"})
@@ -66,6 +67,7 @@ func TestAnonymousReaderCannotKnowADeregistrationWhereAllIsDenied(t *testing.T) 
 }
 
 func TestServiceThatIsRegisteredAgainAtOnceIsNotDeleted(t *testing.T) {
+	t.Parallel()
 	s := startServer(t)
 	s.Put(web("web-1", 80), consultest.Instance{Name: "other"})
 	r := watch(t, open(t, to(s)), registry.Revision{}, "web")

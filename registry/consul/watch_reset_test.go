@@ -10,10 +10,12 @@ import (
 
 // After a restore, Consul lets a query above its index block to the end.
 func TestAResetThatOneQueryShowsBeginsAllWatchesAgain(t *testing.T) {
+	t.Parallel()
 	beginsAgain(t, registry.Revision{Order: 1000})
 }
 
 func TestAResetThatAPeerHasSeenBeginsAllWatchesAgain(t *testing.T) {
+	t.Parallel()
 	beginsAgain(t, registry.Revision{Epoch: 7, Order: 1})
 }
 

@@ -100,9 +100,7 @@ func TestRateBoundsAllWatchesTogether(t *testing.T) {
 	names := []string{"a", "b", "c", "d", "e", "f", "g", "h", "i", "j", "k", "l", "m", "n", "o"}
 	r := watch(t, open(t, o), registry.Revision{}, names...)
 	r.kinds(registry.EventSynced)
-	for end := time.Now().Add(deadline); s.Waiting() < int64(len(names)) && time.Now().Before(end); {
-		time.Sleep(time.Millisecond)
-	}
+	testkit.Until(t, "each name has a query that waits", func() bool { return s.Waiting() >= int64(len(names)) })
 	r.close()
 	if most := 20 + 1 + int64(20*time.Since(began).Seconds()); s.Calls() > most {
 		t.Errorf("%d calls, at most %d expected", s.Calls(), most)
@@ -208,6 +206,7 @@ func TestLaggingServerDoesNotRewindAWatch(t *testing.T) {
 }
 
 func TestListWatchShowsNamesOnlyWhenTheyChange(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	s := startServer(t)
 	s.Put(web("web-1", 80))

@@ -129,6 +129,7 @@ func TestABodyOfExactlyTheCapIsTaken(t *testing.T) {
 }
 
 func TestASlowDripEndsAtTheTimeout(t *testing.T) {
+	t.Parallel()
 	for _, status := range []int{200, 404, 503} {
 		s := serve(t, func(w http.ResponseWriter, r *http.Request) {
 			w.WriteHeader(status)

@@ -35,6 +35,7 @@ func serveTLS(t *testing.T, ca *testkit.Certificate) *httptest.Server {
 }
 
 func TestTLSWithOwnCAAndClientCertificate(t *testing.T) {
+	t.Parallel()
 	ca := testkit.NewAuthority(t, "ca")
 	s, one := serveTLS(t, ca), ca.Issue(t, "one")
 	settings := fetch.TLS{CA: ca.CertFile, Cert: one.CertFile, Key: one.KeyFile, ServerName: "registry.test"}

@@ -15,6 +15,7 @@ import (
 )
 
 func TestOnlyTheNodesOwnLookupsUseARecentListAgain(t *testing.T) {
+	t.Parallel()
 	var calls atomic.Int32
 	slow := testkit.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		calls.Add(1)

@@ -202,6 +202,7 @@ func (g *gated) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func newGated() *gated { return &gated{held: make(chan struct{}, 100), goOn: make(chan int)} }
 
 func TestOneFetchServesAllThatBeganBeforeIt(t *testing.T) {
+	t.Parallel()
 	for _, status := range []int{200, 500} {
 		g := newGated()
 		s := handled(t, g.ServeHTTP, httpjson.Options{List: "/list"})
@@ -247,6 +248,7 @@ func TestOneFetchServesAllThatBeganBeforeIt(t *testing.T) {
 type callerKey struct{}
 
 func TestACancelledFetchHarmsNobody(t *testing.T) {
+	t.Parallel()
 	g := newGated()
 	fetching := make(chan string, 100)
 	s := handled(t, func(w http.ResponseWriter, r *http.Request) {

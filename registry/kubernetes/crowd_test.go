@@ -33,6 +33,7 @@ func TestManyLookupsShareAList(t *testing.T) {
 }
 
 func TestASharedListEndsWithAWatchThatMayHaveSeenMore(t *testing.T) {
+	t.Parallel()
 	api := start(t)
 	api.Put(kubernetestest.Slices, "shop", "web", slice("web", 80, "10.0.0.1"))
 	o := options(api)

@@ -32,6 +32,7 @@ func TestAListOfManyPagesSurvivesThatTheAPIForgetsItsPlace(t *testing.T) {
 }
 
 func TestAWatchGoesOnFromWhereItWas(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	api := start(t)
 	api.Put(kubernetestest.Slices, "shop", "a", slice("web", 80, "10.0.0.1"))

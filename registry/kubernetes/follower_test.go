@@ -45,6 +45,7 @@ func TestASelectorChoosesServicesWhateverTheLabelsOfTheirSlices(t *testing.T) {
 
 // The window of the watches is far away, so only the pings can notice the silence.
 func TestASilentServerIsReportedAndTheNextAddressTakesOver(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	first, second := start(t), start(t)
 	first.Put(kubernetestest.Slices, "shop", "a", slice("web", 80, "10.0.0.1"))
@@ -62,6 +63,7 @@ func TestASilentServerIsReportedAndTheNextAddressTakesOver(t *testing.T) {
 }
 
 func TestAWatchOutlastsAStallAndMissesNoDeletion(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	api := start(t)
 	o := options(api)
@@ -109,6 +111,7 @@ func TestTheCopyOfAFailedWatchProvesNothing(t *testing.T) {
 
 // Each change confirms the whole copy, of which the failing feed's part may be old.
 func TestNoChangeIsShownWhileAnotherFeedFails(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	api := start(t)
 	api.Put(kubernetestest.Slices, "shop", "a", slice("web", 80, "10.0.0.1"))

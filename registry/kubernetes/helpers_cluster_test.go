@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/fetch"
 	"github.com/edgecache/edgecache/registry/kubernetes"

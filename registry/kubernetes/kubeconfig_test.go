@@ -136,6 +136,7 @@ func TestAPluginBesideTheKubeconfigGetsTheExtensionOfTheCluster(t *testing.T) {
 }
 
 func TestASlowPluginOutlivesTheLookupThatStartedIt(t *testing.T) {
+	t.Parallel()
 	api := start(t)
 	api.Want("secret")
 	// A second run would fail, because the directory is there.

@@ -38,6 +38,7 @@ func secondPages(f http.HandlerFunc) mcptest.Fault {
 }
 
 func TestNamesAreServedDuringTheFirstScan(t *testing.T) {
+	t.Parallel()
 	s := start(t, many(150)...)
 	s.SetFault(secondPages(func(w http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
 	source := open(t, s.URL(), "", func(o *mcp.Options) { o.Interval = time.Hour })
@@ -213,6 +214,7 @@ func TestTheOlderAPIWillDo(t *testing.T) {
 }
 
 func TestServersThatVanishTogetherAreDoubted(t *testing.T) {
+	t.Parallel()
 	s, dir := start(t, many(150)...), t.TempDir()
 	s.Put(mcptest.Entry{Name: "a.b/stays", Version: "1.0.0"})
 	scans := func(o *mcp.Options) { o.Rescan, o.Interval = time.Hour, time.Hour }

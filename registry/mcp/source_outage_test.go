@@ -44,6 +44,7 @@ func look(t *testing.T, c *cache.Cache, name string) (registry.Answer, error) {
 
 // The node would only read its own copy again, which is older than the TTL.
 func TestAnAnswerThatAnInvalidationHasNotChangedStaysFresh(t *testing.T) {
+	t.Parallel()
 	s := start(t, "a.b/same")
 	c := node(t, open(t, s.URL(), "", func(o *mcp.Options) { o.Interval = time.Hour }))
 	watched := func() (registry.Answer, bool) {
@@ -60,6 +61,7 @@ func TestAnAnswerThatAnInvalidationHasNotChangedStaysFresh(t *testing.T) {
 }
 
 func TestANodeServesTheWholeCopyDuringAnOutage(t *testing.T) {
+	t.Parallel()
 	s, dir := start(t, many(150)...), t.TempDir()
 	source := open(t, s.URL(), dir, nil)
 	if names, err := source.List(t.Context()); len(names) != 150 || err != nil {
@@ -149,6 +151,7 @@ func TestOneQuestionServesManyLookupsThatNeedTheLatestState(t *testing.T) {
 }
 
 func TestAListIsAsNewAsItsCallerNeedsIt(t *testing.T) {
+	t.Parallel()
 	s := start(t, "a.b/x")
 	source := open(t, s.URL(), "", func(o *mcp.Options) { o.Interval = time.Hour })
 	follow(t, source).untilSynced(t)
@@ -184,6 +187,7 @@ func TestAParentIsAskedForANameThatItsPartialListLacks(t *testing.T) {
 }
 
 func TestARefreshInAnOutageFailsAlthoughTheCopyAnswers(t *testing.T) {
+	t.Parallel()
 	s := start(t, "a.b/held")
 	c := node(t, open(t, s.URL(), "", func(o *mcp.Options) { o.Interval = time.Hour }))
 	testkit.Until(t, "the watch keeps the entry fresh", func() bool {

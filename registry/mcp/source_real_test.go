@@ -13,6 +13,7 @@ import (
 )
 
 func TestTheRealRegistryIsMirrored(t *testing.T) {
+	t.Parallel()
 	var seed []map[string]any
 	for i := range 300 {
 		seed = append(seed, map[string]any{"$schema": "https://static.modelcontextprotocol.io/schemas/2025-12-11/server.schema.json",

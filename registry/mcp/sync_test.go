@@ -33,6 +33,7 @@ func refuseCursors(s *mcptest.Server) {
 }
 
 func TestAForgottenCursorDoesNotEndTheQuestionsForChanges(t *testing.T) {
+	t.Parallel()
 	s := start(t, many(150)...)
 	source := open(t, s.URL(), "", nil)
 	listAll(t, source, 150)
@@ -51,6 +52,7 @@ func TestAForgottenCursorDoesNotEndTheQuestionsForChanges(t *testing.T) {
 }
 
 func TestAForgottenCursorDoesNotHideDeletedServers(t *testing.T) {
+	t.Parallel()
 	s := start(t, many(150)...)
 	refuseCursors(s)
 	source := open(t, s.URL(), "", nil)
@@ -80,6 +82,7 @@ func TestAServerWhoseEntriesCannotBeReadIsNotMissing(t *testing.T) {
 }
 
 func TestAScanEndsAlthoughTheRegistryFailsForOneServer(t *testing.T) {
+	t.Parallel()
 	s := start(t, "a.b/broken", "a.b/good")
 	source := open(t, s.URL(), "", func(o *mcp.Options) { o.Rescan = time.Nanosecond })
 	f := follow(t, source)
@@ -101,6 +104,7 @@ func TestAScanEndsAlthoughTheRegistryFailsForOneServer(t *testing.T) {
 }
 
 func TestARegistryMayGoBackToAnOlderState(t *testing.T) {
+	t.Parallel()
 	s := start(t)
 	serve := func(updated, title string) {
 		s.SetFault(func(w http.ResponseWriter, _ *http.Request, _ http.Handler) {
@@ -119,6 +123,7 @@ func TestARegistryMayGoBackToAnOlderState(t *testing.T) {
 }
 
 func TestAllWatchesHearWhichVersionIsTheLatest(t *testing.T) {
+	t.Parallel()
 	s := start(t)
 	s.SetFault(func(w http.ResponseWriter, r *http.Request, _ http.Handler) {
 		list := !strings.HasSuffix(r.URL.Path, "/versions") // the list still has the old version as it was

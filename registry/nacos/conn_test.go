@@ -40,6 +40,7 @@ func TestBothProtocolsUseTLS(t *testing.T) {
 }
 
 func TestWhatIsNotUnderstoodIsSkipped(t *testing.T) {
+	t.Parallel()
 	server, o := start(t, nacostest.Options{Major: 3})
 	t.Cleanup(server.Close)
 	server.Put(inGroup("web"), at(80))
@@ -68,6 +69,7 @@ func TestASilentServerIsATimeout(t *testing.T) {
 }
 
 func TestAWatchEndsWhenItsServerFallsSilent(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	server, o := start(t, nacostest.Options{Major: 3})
 	t.Cleanup(server.Close)
@@ -87,6 +89,7 @@ func TestAWatchEndsWhenItsServerFallsSilent(t *testing.T) {
 }
 
 func TestAWatchReportsAStallAndOutlastsIt(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	server, o := start(t, nacostest.Options{Major: 3})
 	t.Cleanup(server.Close)

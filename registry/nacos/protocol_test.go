@@ -8,6 +8,7 @@ import (
 )
 
 func TestPollsEndWhenTheServersSpeakGRPC(t *testing.T) {
+	t.Parallel()
 	server, o := start(t, nacostest.Options{Major: 1})
 	t.Cleanup(server.Close)
 	server.Put(inGroup("web"), at(80))
@@ -29,6 +30,7 @@ func TestPollsEndWhenTheServersSpeakGRPC(t *testing.T) {
 }
 
 func TestAnOutageOfGRPCIsNoReasonToPoll(t *testing.T) {
+	t.Parallel()
 	server, o := start(t, nacostest.Options{Major: 3})
 	t.Cleanup(server.Close)
 	server.Put(inGroup("web"), at(80))

@@ -18,6 +18,7 @@ func at(port int) nacostest.Host {
 }
 
 func TestAThousandServicesShareOneConnection(t *testing.T) {
+	t.Parallel()
 	const services = 1000
 	server, o := start(t, nacostest.Options{Major: 3})
 	t.Cleanup(server.Close)
@@ -45,6 +46,7 @@ func TestAThousandServicesShareOneConnection(t *testing.T) {
 }
 
 func TestTheEndOfOneWatchDoesNotSilenceAnother(t *testing.T) {
+	t.Parallel()
 	server, o := start(t, nacostest.Options{Major: 3})
 	t.Cleanup(server.Close)
 	s := open(t, o)
@@ -62,6 +64,7 @@ func TestTheEndOfOneWatchDoesNotSilenceAnother(t *testing.T) {
 }
 
 func TestAServerSendsItsClientsToAnother(t *testing.T) {
+	t.Parallel()
 	servers := make([]*nacostest.Server, 3)
 	var all registry.Strings
 	var o nacos.Options
@@ -85,6 +88,7 @@ func TestAServerSendsItsClientsToAnother(t *testing.T) {
 }
 
 func TestWatchesMoveWhenAServerFails(t *testing.T) {
+	t.Parallel()
 	one, o := start(t, nacostest.Options{Major: 3})
 	t.Cleanup(one.Close)
 	two, second := start(t, nacostest.Options{Major: 3})

@@ -20,6 +20,7 @@ func fromNacos(name, toolSpec string, remotes ...registry.Instance) *registry.Re
 }
 
 func TestDescribedToolsComeWithoutAskingTheServer(t *testing.T) {
+	t.Parallel()
 	url := serve(t, answer(map[string]string{"server/discover": discovered, "tools/list": `{"tools":[{"name":"asked"}]}`}))
 	servers := registrytest.NewFake("mcp")
 	servers.PutRecord(fromNacos("local", `{"tools":[{"name":"a"},{"name":"off"},{},null],"toolsMeta":{"a":{},"off":{"enabled":false}}}`))
@@ -34,6 +35,7 @@ func TestDescribedToolsComeWithoutAskingTheServer(t *testing.T) {
 }
 
 func TestAChangeOfDescribedToolsIsReported(t *testing.T) {
+	t.Parallel()
 	servers := registrytest.NewFake("mcp")
 	servers.PutRecord(fromNacos("w", `{"tools":[{"name":"a"}]}`))
 	c := node(t, servers, nil)

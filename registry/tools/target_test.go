@@ -76,6 +76,7 @@ func holds(t testing.TB, c *cache.Cache, name, want string) {
 }
 
 func TestServersOfARegistryAreAskedWithoutALookup(t *testing.T) {
+	t.Parallel()
 	url := serve(t, answer(map[string]string{"server/discover": discovered, "tools/list": `{"tools":[{"name":"a"}]}`}))
 	servers := registrytest.NewFake("mcp")
 	servers.Put("io.github.x/first", remote("streamable-http", url))
@@ -119,6 +120,7 @@ func TestRegistryCannotLeadToPrivateAddresses(t *testing.T) {
 }
 
 func TestServerOfTheOperatorReplacesThatOfTheRegistry(t *testing.T) {
+	t.Parallel()
 	url := serve(t, answer(map[string]string{"server/discover": discovered, "tools/list": `{"tools":[{"name":"a"}]}`}))
 	servers := registrytest.NewFake("mcp")
 	servers.Put("w", remote("streamable-http", serve(t, http.NotFoundHandler())))
@@ -127,6 +129,7 @@ func TestServerOfTheOperatorReplacesThatOfTheRegistry(t *testing.T) {
 }
 
 func TestToolsStayWhileTheirServerIsDown(t *testing.T) {
+	t.Parallel()
 	down := false
 	good := answer(map[string]string{"server/discover": discovered, "tools/list": `{"tools":[{"name":"a"}]}`})
 	mu := make(chan struct{}, 1)
@@ -167,6 +170,7 @@ func TestListOfAnUnreadyRegistryIsIncomplete(t *testing.T) {
 }
 
 func TestAServerThatMovesIsFollowed(t *testing.T) {
+	t.Parallel()
 	same := answer(map[string]string{"server/discover": discovered, "tools/list": `{"tools":[{"name":"a"}]}`})
 	before, after := serve(t, same), serve(t, same)
 	servers := registrytest.NewFake("mcp")
@@ -187,6 +191,7 @@ func TestAServerThatMovesIsFollowed(t *testing.T) {
 }
 
 func TestAnotherAddressOfAServerIsTried(t *testing.T) {
+	t.Parallel()
 	listing := func(tool string) string {
 		return serve(t, answer(map[string]string{"server/discover": discovered, "tools/list": `{"tools":[{"name":"` + tool + `"}]}`}))
 	}

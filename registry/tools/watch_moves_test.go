@@ -13,6 +13,7 @@ import (
 )
 
 func TestAServerThatHasMovedIsAskedAtOnce(t *testing.T) {
+	t.Parallel()
 	var asked atomic.Bool
 	silent := answer(map[string]string{"server/discover": discovered, "tools/list": `{"tools":[{"name":"a"}]}`})
 	before := serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -46,6 +46,7 @@ func awaitTools(t testing.TB, events <-chan registry.Event, want string) {
 }
 
 func TestAnnouncedChangeBringsTheNewList(t *testing.T) {
+	testkit.Costly(t)
 	for way, handler := range transports {
 		t.Run(way, func(t *testing.T) {
 			weather := server(nil, "forecast")

@@ -131,6 +131,7 @@ func silenced(t *testing.T) (*leaf, *parent) {
 }
 
 func TestALeafLeavesAParentThatHasFallenSilent(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	l, b := silenced(t)
 	testkit.Until(t, "the end of the connection", func() bool { _, _, ends := l.seen(); return len(ends) > 0 })
@@ -142,6 +143,7 @@ func TestALeafLeavesAParentThatHasFallenSilent(t *testing.T) {
 }
 
 func TestALeafWithAQuestionMovesEarlierToAParentThatAnswers(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	l, b := silenced(t)
 	b.SetPolicy(policy())

@@ -186,6 +186,7 @@ func TestAListenerHasItsCopyRenewed(t *testing.T) {
 }
 
 func TestTheForecastLearnsUntilWhenAConfigurationIsKept(t *testing.T) {
+	t.Parallel()
 	k := startKeeper(t)
 	ledger := k.port.Door("nacos", "127.0.0.1:0", false).Traffic()
 	ledger.Add("r")

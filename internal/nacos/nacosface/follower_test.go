@@ -84,6 +84,7 @@ func (n *node) setFilter(name string, f filterFunc) {
 }
 
 func TestFiltersAreThoseOfNow(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	n := start(t, setup{tokens: []httpd.Token{token("app", "read")}})
 	c := n.following("app-secret")
@@ -150,6 +151,7 @@ func TestSubscriptionsAreBounded(t *testing.T) {
 }
 
 func TestAVerdictThatChangesWithTimeIsPushed(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	n := start(t, setup{})
 	var over atomic.Bool

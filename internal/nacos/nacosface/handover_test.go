@@ -11,6 +11,7 @@ import (
 )
 
 func TestTheInstanceOfAPythonClientOutlastsANodeThatStops(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	nacos := startNacos(t, withWriter)
 	n := start(t, setup{proxy: nacos, change: func(_ *httpd.Options, o *nacosface.Options) { o.Handover = time.Hour }})

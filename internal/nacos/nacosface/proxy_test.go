@@ -77,6 +77,7 @@ func TestAnInstanceEndsWithItsClient(t *testing.T) {
 }
 
 func TestAClientHasToConnectAnewWhenNacosHasForgottenIt(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	nacos := startNacos(t, withWriter)
 	n := start(t, setup{proxy: nacos})

@@ -331,6 +331,7 @@ func TestAnInlineAsksForGzipWhenNetHTTPWould(t *testing.T) {
 }
 
 func TestIdleConnectionsExpire(t *testing.T) {
+	t.Parallel()
 	withEachScheme(t, func(t *testing.T, start func(func(net.Conn)) *scripted) {
 		s := start(nil)
 		s.rest.IdleConnTimeout = time.Millisecond

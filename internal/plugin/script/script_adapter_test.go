@@ -194,6 +194,7 @@ func TestAnAdapterSaysThatRemovalsAreDeliberate(t *testing.T) {
 }
 
 func TestAnAdapterNeedsNoLimitsForTwentyMegabytes(t *testing.T) {
+	testkit.Costly(t)
 	const rows = 100_000
 	a := runAdapter(t, `export const lookup = () => null;
 export const poll = async () => Object.entries(Object.groupBy(await (await fetch(config.url)).json(), (row) => row.service))

@@ -246,6 +246,7 @@ func TestAScriptThatCannotStartSaysWhere(t *testing.T) {
 }
 
 func TestAFailingScriptSaysWhereAndHarmsNoLaterCall(t *testing.T) {
+	testkit.Costly(t)
 	failures := [][]string{
 		{"return all[9].id", "mine.js:3:", "TypeError"},
 		{`throw "no"`, `mine.js: it has thrown "no"`},

@@ -10,12 +10,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/feed/kafka"
 	"github.com/edgecache/edgecache/registry/feed/kafka/kafkatest"
 )
 
 func TestAnOpenTransactionIsReported(t *testing.T) {
+	testkit.Costly(t)
 	withBrokers(t, func(t *testing.T, b *kafkatest.Broker) {
 		name, plain := topic(t, b, 1)
 		r := begin(t, b, kafka.Options{Topic: registry.Strings{name}})
@@ -41,6 +43,7 @@ func TestAnOpenTransactionIsReported(t *testing.T) {
 }
 
 func TestAPartitionThatCannotBeReadCostsOnlyItself(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	cluster, err := kfake.NewCluster(kfake.NumBrokers(1))
 	if err != nil {

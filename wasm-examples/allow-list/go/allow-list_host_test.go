@@ -13,6 +13,7 @@ import (
 	"github.com/edgecache/edgecache/http/face"
 	"github.com/edgecache/edgecache/http/face/facetest"
 	"github.com/edgecache/edgecache/http/mcp"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/plugins/filter"
 	"github.com/edgecache/edgecache/plugins/guest"
@@ -54,6 +55,7 @@ func (client) ClientZone() string           { return "" }
 func (c client) ClientToken() string        { return string(c) }
 
 func TestANodeWithTheList(t *testing.T) {
+	testkit.Costly(t)
 	host := hosted(t, map[string]any{
 		"servers": []any{"io.github.acme/*"}, "agents": []any{"*"}, "tokens": map[string]any{"guests": map[string]any{"servers": []any{}}},
 		"rewrite": []any{map[string]any{"from": "docker.io/", "to": "registry.example/"}},
