@@ -6,6 +6,7 @@ FOR       ?= 60s
 WRITES    ?= 100000
 SEED      ?= 0
 LEAVES    ?= 50
+TIERS     ?= bin/tiers
 GO        := "$(CURDIR)/scripts/go"
 
 .DEFAULT_GOAL := help
@@ -40,7 +41,7 @@ tiers: ## name the tests that the last runs have all left out, and the ten slowe
 	$(GO) run ./internal/testkit/tiers check bin/tiers
 
 promises: ## hold every registry, protocol, shape of cluster and fault to the promises; FOR=1h goes on with random cases, SEED=… repeats them, CASE=… picks one
-	rm -rf bin/tiers/promises
+	rm -rf $(TIERS)/promises
 	EDGECACHE_TEST_SERVERS=installed scripts/go-test promises . ./e2e/promises -count=1 -v -timeout 24h -run '^TestPromises$$' -promises -install \
 		-for=$(if $(filter file,$(origin FOR)),0s,$(FOR)) -seed=$(SEED) -case=$(CASE) $(ARGS)
 
@@ -49,12 +50,12 @@ twins: ## compare nodes that have the default timers with a direct connection, t
 	EDGECACHE_TEST_SERVERS=installed $(GO) test ./e2e/promises -vet=off -count=1 -v -timeout 1h -run DeliberateBreaks -twin.breaks
 
 scorecard: ## count what each kind of user gets in an outage, and what the source pays, beside the last release and nginx; ARGS=-rows=… picks rows
-	rm -rf bin/tiers/scorecard
+	rm -rf $(TIERS)/scorecard
 	for server in consul etcd redis nginx; do scripts/install-$$server >/dev/null || echo "the rows of $$server cannot run"; done
 	EDGECACHE_TEST_SERVERS=installed scripts/go-test scorecard . ./e2e/scorecard -count=1 -v -timeout 1h -run '^TestScorecard$$' -scorecard $(ARGS)
 
 jobs: ## run real clients through the manual's commands and through nginx, in each outage; needs root; CASE=… picks jobs, ARGS=-quick those of CI
-	rm -rf bin/tiers/jobs
+	rm -rf $(TIERS)/jobs
 	for part in nginx api-clients package-clients docker docker-registry prometheus helm moto; do scripts/install-$$part >/dev/null || exit; done
 	EDGECACHE_TEST_SERVERS=all scripts/go-test jobs . ./e2e/jobs -count=1 -v -timeout 1h -run '^TestJobs$$' -jobs -job='$(value CASE)' $(ARGS)
 

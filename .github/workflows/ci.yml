@@ -13,9 +13,14 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
-  ci:
+  stage:
+    name: ${{ matrix.stage }}
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: [check, race, servers, long]
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 180
     # The tests install servers from Debian 12, and make namespaces and mounts as root.
     # They also wait for orphans to end, which needs an init process.
     container:
@@ -36,4 +41,29 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
-      - run: .ci/run
+      - run: .ci/run ${{ matrix.stage }}
+      - uses: actions/upload-artifact@v4
+        if: ${{ !cancelled() }}
+        with:
+          name: stage-${{ matrix.stage }}
+          path: bin/tiers/stage-${{ matrix.stage }}
+          if-no-files-found: error
+          retention-days: 7
+
+  tiers:
+    needs: stage
+    if: ${{ !cancelled() }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    container: golang:1.26-bookworm
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@v5
+        with:
+          pattern: stage-*
+          path: bin/tiers
+      - run: make tiers
+        env:
+          GOFLAGS: -buildvcs=false # the checkout belongs to another user
