@@ -23,7 +23,7 @@ var breaks = []struct {
 	twin, symptom                string // the case that must fail, and a pattern for what it reports
 }{
 	{"a mirror drops If-Match from writes", "internal/mirror/server/pass.go",
-		"WebSocket: r.opensWebSocket()}", `if !r.reads() { delete(whole.Header, "If-Match") }`,
+		"Reads: c.queries()}", `if !r.reads() { delete(whole.Header, "If-Match") }`,
 		"twin/http-transitions/one", `"If-Match".*\s+directly: 412 .*\s+through edge-1: 200 `},
 	{"an origin that is back waits out the back-off", "cache/internal/silence/silence.go",
 		"TakeTry(timedOutAt, now time.Duration) bool {", "return false",

@@ -76,9 +76,14 @@ func newSample(t *testing.T, typ, list string) sample {
 	return s
 }
 
-// text returns a configuration with one entry of this type, and more keys in it.
+// entry returns a list with one entry of this type, and more keys in it.
+func (s sample) entry(address, more string) string {
+	return fmt.Sprintf("%s: [{name: it, type: %s, %s, %s}]", s.list, s.typ, strings.ReplaceAll(samples[s.typ], "ADDR", address), more)
+}
+
+// text returns a whole configuration with that list.
 func (s sample) text(address, more string) string {
-	text := fmt.Sprintf("%s: [{name: it, type: %s, %s, %s}]", s.list, s.typ, strings.ReplaceAll(samples[s.typ], "ADDR", address), more)
+	text := s.entry(address, more)
 	if s.typ == "http" { // a mirror lends its login only to clients with a token
 		text += fmt.Sprintf("\nhttp: {tokens: [{name: a, sha256: %q, scopes: [read]}]}", strings.Repeat("0f", 32))
 	}

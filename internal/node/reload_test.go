@@ -132,7 +132,7 @@ func TestAReloadKeepsEveryTypeUntilItsFilesChange(t *testing.T) {
 		ca := filepath.Join(t.TempDir(), "ca.pem")
 		first := testkit.NewAuthority(t, "first")
 		testkit.CopyFile(t, first.CertFile, ca)
-		entry := s.text(strings.TrimPrefix(originOf(t, ""), "http://"), fmt.Sprintf("tls: {ca: %q}", ca))
+		entry := s.entry(strings.TrimPrefix(originOf(t, ""), "http://"), fmt.Sprintf("tls: {ca: %q}", ca))
 		n := openFleetNode(t, "edge", openPort+entry)
 		testkit.CopyFile(t, first.CertFile, ca)
 		for _, port := range []string{openPort, withToken} {
