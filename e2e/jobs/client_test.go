@@ -141,7 +141,7 @@ func libraryPath(root string) string {
 
 // processors has a slot for each program that is doing more than waiting. A cache that lacks
 // processor time would see timeouts of its own making.
-var processors = make(chan struct{}, runtime.NumCPU()+1)
+var processors = make(chan struct{}, 2*runtime.NumCPU())
 
 // awaitFreeProcessor holds back a new trial while others queue, because idle nodes cost processor time too.
 func awaitFreeProcessor() {
@@ -157,7 +157,7 @@ func withProcessor(s stage, do func()) {
 		processors <- struct{}{}
 		release, busy := sync.OnceFunc(func() { <-processors }), testkit.Patience
 		if s.isSilent() {
-			busy = 2 * time.Second
+			busy = time.Second
 		}
 		defer release()
 		defer time.AfterFunc(busy, release).Stop()

@@ -62,7 +62,8 @@ func githubJobs() []job {
 	})
 	tail.quick = true
 	return []job{own, shared, tail, own.variant("github-token-per-run", func(j *job) {
-		j.partial, j.rounds, j.clients = true, 9, []client{curl.as("run-ROUND")}
+		// The last quarter must have whole runs. An outage that begins within a run would answer its repeated reads.
+		j.partial, j.rounds, j.clients = true, 8, []client{curl.as("run-ROUND")}
 	})}
 }
 

@@ -13,9 +13,8 @@ func pipJobs() []job {
 	uv := []client{{program: "python-clients/bin/uv",
 		script: `UV_DEFAULT_INDEX=$URL/simple/ UV_HTTP_RETRIES=0 $PROGRAM pip install --no-config --no-python-downloads --python "${PROGRAM%uv}python" --target got demo`}}
 	j := job{name: "pip", profile: "pip", size: large, publish: publishSimpleHTML, clients: pip, late: uv, nginx: nginxSetup{links: true}, stored: formerReleases}
-	fromUV := j.variant("uv", func(j *job) { j.clients, j.late = uv, pip })
-	fromUV.quick = true
-	return []job{j, fromUV,
+	return []job{j,
+		j.variant("uv", func(j *job) { j.clients, j.late = uv, pip }),
 		j.variant("pip-json", func(j *job) { j.size, j.publish = small, publishSimpleJSON }),
 		j.variant("uv-shared", func(j *job) { j.size, j.clients, j.late, j.route, j.stored = small, uv, nil, byPrefix, since05 }),
 	}

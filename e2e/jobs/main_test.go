@@ -25,6 +25,9 @@ var (
 	ready      = flag.String("program", "", "test the edgecache at this absolute `path`, whose clock then does not jump")
 )
 
+// withDisks reports whether the disks of former releases are read, which takes a build of each.
+func withDisks() bool { return !*quick && !*release }
+
 func allJobs() []job {
 	return slices.Concat(imageJobs(), githubJobs(), djangoJobs(), prometheusJobs(), gitJobs(), mavenJobs(), nugetJobs(),
 		modelJobs(), pipJobs(), npmJobs(), downloadJobs(), aptJobs(), goJobs(), cargoJobs(), helmJobs())
@@ -53,6 +56,9 @@ func runIsolated() error {
 	}
 	defer os.RemoveAll(dir)
 	for _, commit := range formerReleases {
+		if !withDisks() {
+			break
+		}
 		if _, err := testkit.BuildRelease(commit); err != nil {
 			return err
 		}
@@ -141,6 +147,9 @@ func (r *row) test(t *testing.T) {
 		for _, note := range trial.notes {
 			t.Log(note)
 		}
+	}
+	if t.Failed() && r.peer != nil && r.peer.score != nil {
+		t.Logf("the origin's most frequent calls:\n%sand from nginx:\n%s", r.score.spentOn, r.peer.score.spentOn)
 	}
 }
 

@@ -64,15 +64,18 @@ type origin struct {
 	dir        string // for the upstream's files
 	backend    string // the URL of a real server, which no outage hides
 
-	links                  []*relay.Relay
-	stage                  atomic.Value
-	version, calls, probes atomic.Int64
-	leaked                 sync.Map // descriptions of credentials that came to the wrong host
+	links           []*relay.Relay
+	stage           atomic.Value
+	version, probes atomic.Int64
+	leaked          sync.Map // descriptions of credentials that came to the wrong host
+
+	mu    sync.Mutex // protects calls
+	calls calls
 }
 
 func startOrigin(t *testing.T, j job) *origin {
 	first, second := testkit.Address(t), testkit.Address(t)
-	o := &origin{t: t, job: j, url: "http://" + first, files: "http://" + second, dir: t.TempDir()}
+	o := &origin{t: t, job: j, url: "http://" + first, files: "http://" + second, dir: t.TempDir(), calls: calls{}}
 	o.stage.Store(working)
 	var upstream http.Handler = http.HandlerFunc(o.serveIndex)
 	if j.serve != nil {
@@ -93,7 +96,7 @@ func (o *origin) expand(text string) string {
 
 func (o *origin) front(upstream http.Handler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		o.calls.Add(1)
+		o.count(r)
 		if strings.HasPrefix(r.URL.Path, probePath) {
 			o.probes.Add(1)
 		}
@@ -130,8 +133,19 @@ func (o *origin) enter(s stage) {
 	}
 }
 
+func (o *origin) count(r *http.Request) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.calls[fmt.Sprintf("%s: %s %.70s", o.stage.Load(), r.Method, r.URL.Path)]++
+}
+
 // takeCalls returns the calls since it was last asked.
-func (o *origin) takeCalls() int { return int(o.calls.Swap(0)) }
+func (o *origin) takeCalls() (taken calls) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	taken, o.calls = o.calls, calls{}
+	return taken
+}
 
 func (o *origin) leaks() (all []string) {
 	for leak := range o.leaked.Range {

@@ -104,7 +104,7 @@ type trial struct {
 }
 
 func newTrial(t *testing.T, j job) *trial {
-	return &trial{t: t, job: j, origin: startOrigin(t, j), seen: map[string]int{}, score: score{outages: map[stage]tally{}}}
+	return &trial{t: t, job: j, origin: startOrigin(t, j), seen: map[string]int{}, score: score{outages: map[stage]tally{}, spentOn: calls{}}}
 }
 
 // play fills the cache, takes it through each outage, and lets the origin return.
@@ -144,7 +144,7 @@ func (r *trial) fill(c cache) {
 		}
 		r.score.fill.add(r.read(c, working, r.job.clients))
 	}
-	r.score.calls = r.origin.takeCalls()
+	r.score.calls = r.score.spentOn.add(r.origin.takeCalls())
 }
 
 // restart leaves the origin silent, which is the hardest start. Packages must outlast a week, and
@@ -164,7 +164,7 @@ func (r *trial) outage(c cache, s stage) {
 	c.enter(s)
 	r.origin.takeCalls()
 	r.score.outages[s] = r.read(c, s, slices.Concat(r.job.clients, r.job.late))
-	r.score.outageCalls += r.origin.takeCalls()
+	r.score.outageCalls += r.score.spentOn.add(r.origin.takeCalls())
 }
 
 // awaitContact restores the origin until the cache reaches it. Otherwise the circuit breaker that one

@@ -4,7 +4,9 @@ package jobs_test
 
 import (
 	"fmt"
+	"maps"
 	"math"
+	"slices"
 	"strings"
 	"time"
 )
@@ -18,6 +20,28 @@ func (t *tally) add(other tally) {
 	t.current += other.current
 }
 
+// calls counts the origin's requests by stage, method and path.
+type calls map[string]int
+
+// add returns how many it has added.
+func (c calls) add(more calls) (sum int) {
+	for request, n := range more {
+		c[request] += n
+		sum += n
+	}
+	return sum
+}
+
+// String lists the most frequent ones.
+func (c calls) String() (lines string) {
+	requests := slices.Sorted(maps.Keys(c))
+	slices.SortStableFunc(requests, func(a, b string) int { return c[b] - c[a] })
+	for _, request := range requests[:min(len(requests), 12)] {
+		lines += fmt.Sprintf("%4d %s\n", c[request], request)
+	}
+	return lines
+}
+
 // A score is what one cache has achieved in one job.
 type score struct {
 	fill    tally
@@ -27,7 +51,8 @@ type score struct {
 
 	// upgraded says that another program has filled the cache, so that the fields below are empty.
 	upgraded           bool
-	calls, outageCalls int // while the cache fills, and in the outages in which the origin answers
+	calls, outageCalls int   // while the cache fills, and in the outages in which the origin answers
+	spentOn            calls // all of those
 	forecast           float64
 	hasForecast        bool
 	untilCurrent       time.Duration

@@ -36,7 +36,7 @@ func shapes(j job, p program) []shape {
 		{"leaf", func(r *trial) { r.play(newSite(r, p, 1).withLeaf().start()) }},
 	}
 	for _, commit := range j.stored {
-		if p.commands != "" {
+		if withDisks() && p.commands != "" {
 			all = append(all, shape{"disk-" + releases.Number(commit), func(r *trial) { r.upgrade(commit, p) }})
 		}
 	}
