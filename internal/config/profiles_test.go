@@ -99,7 +99,7 @@ func TestTheOperatorsKeysAndRulesComeFirst(t *testing.T) {
 			t.Errorf("%s: %v %v, want %s", target, rule.TTL, rule.ReplaceLinks, want)
 		}
 	}
-	if _, warnings := mustParseMirror(t, `profile: git, rules: [{path: "/*", ttl: 1m}]`); len(warnings) != 1 || !strings.Contains(warnings[0], "*/git-upload-pack never counts") {
+	if _, warnings := mustParseMirror(t, `profile: git, rules: [{path: "/*", ttl: 1m}]`); len(warnings) != 3 || !strings.Contains(warnings[0], "*/git-upload-pack never counts") {
 		t.Errorf("a rule that hides the profile's: %q", warnings)
 	}
 }

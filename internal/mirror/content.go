@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/base64"
 	"net/http"
+	"slices"
 	"strings"
 )
 
@@ -12,6 +13,14 @@ const MethodQuery = "QUERY"
 
 // MaxContent bounds the body of a read that is cached.
 const MaxContent = 64 << 10
+
+// MostContent returns that bound for a request with these fields.
+func (h Fields) MostContent() int64 {
+	if slices.Contains(h.Values("Content-Type"), gitWants) {
+		return maxWants
+	}
+	return MaxContent
+}
 
 // contentField has a [Content] among the fields of a request. No header has such a name. It counts
 // as a hashed one, so the entry's name has its digest, and only a ticket can bring it to a fetch.

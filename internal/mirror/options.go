@@ -53,15 +53,16 @@ type Options struct {
 	ListenTLS   door.TLS         `yaml:"listen_tls,omitempty"`
 	ServerNames registry.Strings `yaml:"server_names,omitempty"` // further hosts by which requests choose the mirror
 
-	Vary         registry.Strings `yaml:"vary"`              // request headers whose values the name shows
-	Forward      registry.Strings `yaml:"forward,omitempty"` // globs of those that are harmless, and so are no part of the name
-	Credentials  string           `yaml:"credentials"`
-	StorePrivate bool             `yaml:"store_private,omitempty"` // a private response belongs to the credential that has fetched it
-	RequireToken bool             `yaml:"require_token,omitempty"` // clients need one of the node's tokens
-	Strict       bool             `yaml:"strict,omitempty"`        // follow RFC 9111 also during an outage
-	MaxBody      registry.Size    `yaml:"max_body,omitempty"`      // larger responses are not stored; 0: the disk sets the limit
-	MaxUpload    registry.Size    `yaml:"max_upload"`
-	Rules        []Rule           `yaml:"rules,omitempty"`
+	Vary          registry.Strings `yaml:"vary"`              // request headers whose values the name shows
+	Forward       registry.Strings `yaml:"forward,omitempty"` // globs of those that are harmless, and so are no part of the name
+	Credentials   string           `yaml:"credentials"`
+	StorePrivate  bool             `yaml:"store_private,omitempty"`  // a private response belongs to the credential that has fetched it
+	IgnorePrivate bool             `yaml:"ignore_private,omitempty"` // all clients without a credential are one user to the origin
+	RequireToken  bool             `yaml:"require_token,omitempty"`  // clients need one of the node's tokens
+	Strict        bool             `yaml:"strict,omitempty"`         // follow RFC 9111 also during an outage
+	MaxBody       registry.Size    `yaml:"max_body,omitempty"`       // larger responses are not stored; 0: the disk sets the limit
+	MaxUpload     registry.Size    `yaml:"max_upload"`
+	Rules         []Rule           `yaml:"rules,omitempty"`
 
 	// Address is the first of Addresses, and stands for the origin. WithDefaults sets it, unless they are empty.
 	Address string `yaml:"-"`
@@ -180,7 +181,7 @@ func (o *Options) Owns(name string) bool {
 		return true
 	}
 	path := name[:max(strings.IndexAny(name, "?#"), 0)]
-	return !IsPrivate(name) && o.IsOfRegistry("/"+path)
+	return !IsPrivate(name) && (o.IgnorePrivate || o.IsOfRegistry("/"+path))
 }
 
 // configured returns the value that the key `headers` gives to a header.
@@ -208,6 +209,9 @@ func (o Options) Validate() error {
 	}
 	if _, fixed := o.configured("Host"); fixed && o.PreserveHost {
 		errs = append(errs, errors.New("preserve_host: it sends the client's Host, and headers would replace that; one of them expected"))
+	}
+	if o.ContainerRegistry && slices.ContainsFunc(o.Addresses, func(a string) bool { return strings.HasSuffix(strings.TrimRight(a, "/"), "/v2") }) {
+		errs = append(errs, errors.New("address: the clients of a container registry add /v2 themselves; the URL without it expected"))
 	}
 	if o.MaxBody < 0 {
 		errs = append(errs, fmt.Errorf("max_body: %d is negative", o.MaxBody))

@@ -27,10 +27,12 @@ func (o *Options) provenanceAt(address string) string {
 const mostFormer = 256
 
 // A Lineage has the provenance of each server that an origin has had. An origin stays the same while each
-// change of its list keeps one server. The zero value is that of a new mirror. Its JSON is on disk.
+// change of its list keeps or brings back one server. The zero value is that of a new mirror. Its JSON is on disk.
 type Lineage struct {
 	Present []string `json:"present"`
 	Former  []string `json:"former,omitempty"` // the last to leave comes last
+	// Previous are the servers of the origin before this one. An operator comes back to them after a mistake.
+	Previous []string `json:"previous,omitempty"`
 }
 
 // Then returns the lineage after a change to these options.
@@ -39,11 +41,22 @@ func (l Lineage) Then(o *Options) (next Lineage) {
 		next.Present = append(next.Present, o.provenanceAt(server))
 	}
 	isPresent := func(provenance string) bool { return slices.Contains(next.Present, provenance) }
-	if slices.ContainsFunc(l.Present, isPresent) {
-		next.Former = slices.DeleteFunc(slices.Concat(l.Former, l.Present), isPresent)
-		next.Former = next.Former[max(len(next.Former)-mostFormer, 0):]
+	switch known := slices.Concat(l.Former, l.Present); {
+	case slices.ContainsFunc(known, isPresent):
+		next.Former, next.Previous = known, l.Previous
+	case slices.ContainsFunc(l.Previous, isPresent):
+		next.Former, next.Previous = slices.Clone(l.Previous), known
+	default:
+		next.Previous = known
 	}
+	next.Former = slices.DeleteFunc(next.Former, isPresent)
+	next.Former = next.Former[max(len(next.Former)-mostFormer, 0):]
 	return next
+}
+
+// Continues reports whether the origin is still the one that an earlier lineage had.
+func (l Lineage) Continues(before Lineage) bool {
+	return len(before.Present) == 0 || !slices.Contains(l.Previous, before.Present[0])
 }
 
 // Earlier returns the value for Options.Earlier.

@@ -14,7 +14,8 @@ func TestAnOriginStaysTheSameWhileEachChangeKeepsAServer(t *testing.T) {
 		return new(mirror.Options{Addresses: strings.Fields(servers)}.WithDefaults())
 	}
 	for history, same := range map[string]bool{
-		"a b|b": true, "a b|b a": true, "a b|b c|c d": true, "a|b": false, "a b|c d": false, "a b|c|b": false, "a b|b|c|b c": false,
+		"a b|b": true, "a b|b a": true, "a b|b c|c d": true, "a|b": false, "a b|c d": false,
+		"a b|c|b": true, "a b|b|c|b c": false, "a b|b|c|b": true, "a b|c|d|b": false,
 	} {
 		var l mirror.Lineage
 		var now *mirror.Options

@@ -31,6 +31,7 @@ type Reason string
 // These are the reasons.
 const (
 	ReasonPrivate Reason = "private" // private, no-store, or a cookie that may be a session
+	ReasonRequest Reason = "request" // only the origin can answer
 	ReasonVary    Reason = "vary"    // Vary has *, or has grown in a 304
 	ReasonStatus  Reason = "status"  // a status such as 401 without a TTL, or a redirect past the mirror
 	ReasonStream  Reason = "stream"  // an event stream, or a body whose end nothing marks
@@ -109,6 +110,12 @@ func IsFailure(status int) bool {
 func Fails(resp *http.Response) bool {
 	body, marked := resp.Body.(interface{ RefusesLogin() bool })
 	return IsFailure(headers.Status(resp)) || marked && body.RefusesLogin()
+}
+
+// MediaType returns the Content-Type without its parameters, in lower case.
+func MediaType(h http.Header) string {
+	name, _, _ := strings.Cut(h.Get("Content-Type"), ";")
+	return strings.ToLower(strings.TrimSpace(name))
 }
 
 // IsGzip reports whether a response is packed with gzip, and with nothing else.

@@ -17,6 +17,9 @@ import (
 // invalidateNone is the value of Rule.Invalidate for writes that change nothing.
 const invalidateNone = "none"
 
+// sibling begins a prefix in Rule.Invalidate that counts from the folder of the write's URL.
+const sibling = "./"
+
 // A Rule applies to the requests whose path it matches.
 type Rule struct {
 	Path         string           `yaml:"path"`                     // a glob for the path as the client wrote it, without the query
@@ -46,6 +49,21 @@ func (r *Rule) TTLOf(status int) (time.Duration, bool) {
 	}
 	ttl, ok := r.StatusTTL[strconv.Itoa(status)]
 	return ttl, ok
+}
+
+// InvalidatesSiblings reports whether a prefix of the rule depends on the URL of the write.
+func (r *Rule) InvalidatesSiblings() bool {
+	return slices.ContainsFunc(r.Invalidate, func(prefix string) bool { return strings.HasPrefix(prefix, sibling) })
+}
+
+// fromRoot returns a prefix of Rule.Invalidate for a write to a target.
+func fromRoot(prefix, target string) string {
+	name, relative := strings.CutPrefix(prefix, sibling)
+	if !relative {
+		return prefix
+	}
+	path, _, _ := strings.Cut(target, "?")
+	return path[:strings.LastIndexByte(path, '/')+1] + name
 }
 
 var noRule Rule
@@ -114,13 +132,13 @@ func (o *Options) checkRules() error {
 		r.checkStatusTTL(bad)
 		r.checkRewrites(bad)
 		for _, prefix := range r.Invalidate {
-			_, err := PrefixSelector(o.Name, prefix)
+			_, err := PrefixSelector(o.Name, fromRoot(prefix, "/"))
 			switch {
 			case prefix == invalidateNone && len(r.Invalidate) == 1:
 			case strings.Contains(prefix, "*"):
 				bad("invalidate: %q: a prefix without * expected, like /subjects", prefix)
 			case err != nil:
-				bad("invalidate: %q: %w; prefixes like /subjects, or only none, expected", prefix, err)
+				bad("invalidate: %q: %w; prefixes like /subjects or ./versions, or only none, expected", prefix, err)
 			}
 		}
 	}

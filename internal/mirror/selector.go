@@ -94,7 +94,7 @@ func (o *Options) Changed(target, host string, response http.Header) (list []reg
 		}
 	}
 	for _, prefix := range prefixes {
-		add(PrefixSelector(o.Name, prefix))
+		add(PrefixSelector(o.Name, fromRoot(prefix, target)))
 	}
 	return list
 }

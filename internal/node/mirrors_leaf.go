@@ -57,6 +57,7 @@ type inheritedMirror struct {
 	Earlier           []string        `json:",omitempty"`
 	Private           bool            `json:",omitempty"` // see [mirror.CredentialsPrivate]
 	StorePrivate      bool            `json:",omitempty"`
+	IgnorePrivate     bool            `json:",omitempty"`
 	ContainerRegistry bool            `json:",omitempty"`
 
 	unheard bool // this member is new, so Handlers may lack those of its cluster
@@ -65,7 +66,7 @@ type inheritedMirror struct {
 // needs returns the oldest [link.Minor] of a leaf that serves the mirror as its members do.
 func (in *inheritedMirror) needs() int {
 	switch {
-	case in.StorePrivate, in.ContainerRegistry, slices.ContainsFunc(in.Rules, func(r mirror.Rule) bool { return r.CachePost }):
+	case in.StorePrivate, in.IgnorePrivate, in.ContainerRegistry, slices.ContainsFunc(in.Rules, func(r mirror.Rule) bool { return r.CachePost || r.InvalidatesSiblings() }):
 		return link.MinorOfProfiles
 	case len(in.Handlers) > 0:
 		return link.MinorOfHandlers
@@ -80,7 +81,7 @@ func (in *inheritedMirror) applyTo(o mirror.Options) *mirror.Options {
 	o.Replaced, o.Rules, o.Timeout, o.Former = in.Replaced, in.Rules, in.Timeout, in.Naming == 0
 	o.Hosts, o.ParentLinks = in.Hosts, in.Links
 	o.ParentAddress, o.ServerNames = in.Address, slices.Concat(o.ServerNames, in.ServerNames)
-	o.PreserveHost, o.StorePrivate, o.ContainerRegistry = in.PreserveHost, in.StorePrivate, in.ContainerRegistry
+	o.PreserveHost, o.StorePrivate, o.IgnorePrivate, o.ContainerRegistry = in.PreserveHost, in.StorePrivate, in.IgnorePrivate, in.ContainerRegistry
 	if in.Private {
 		o.Credentials = mirror.CredentialsPrivate
 	}
@@ -93,7 +94,7 @@ func (n *Node) inheritedMirrors(c *config.Config) (list []inheritedMirror) {
 			list = append(list, inheritedMirror{Name: o.Name, Provenance: o.Provenance, Guarded: o.OwnCredential(), Strict: o.Strict,
 				Vary: o.Vary, Forward: o.Forward, Replaced: o.Replaced, Hosts: o.Hosts, Links: o.Links(), Rules: o.Rules, Timeout: o.Timeout,
 				Address: o.Address, ServerNames: o.ServerNames, PreserveHost: o.PreserveHost, Naming: 2,
-				Earlier: n.mirrors.lineages.earlier(o), Private: o.Credentials == mirror.CredentialsPrivate, StorePrivate: o.StorePrivate,
+				Earlier: n.mirrors.lineages.earlier(o), Private: o.Credentials == mirror.CredentialsPrivate, StorePrivate: o.StorePrivate, IgnorePrivate: o.IgnorePrivate,
 				ContainerRegistry: o.ContainerRegistry, Handlers: n.neededBy(o.Name),
 				unheard: isUnheard(n.peerHandlers)})
 		}

@@ -47,7 +47,10 @@ func (l *lineages) advance(cfg *config.Config, log *slog.Logger) {
 	next := map[string]mirror.Lineage{}
 	for i := range cfg.Registries {
 		if o := cfg.Registries[i].Mirror(); o != nil {
-			next[o.Name] = l.byMirror[o.Name].Then(o)
+			if next[o.Name] = l.byMirror[o.Name].Then(o); !next[o.Name].Continues(l.byMirror[o.Name]) {
+				log.Warn("the mirror has another origin or login than before, so its copies are not served, not even in an outage; "+
+					"if only its servers have changed, keep one of the old ones in address for one reload", "registry", o.Name)
+			}
 		}
 	}
 	same := maps.EqualFunc(next, l.byMirror, func(a, b mirror.Lineage) bool { return slices.Equal(a.Present, b.Present) })

@@ -76,6 +76,10 @@ func TestCopiesOutlastTheServersAndTheRulesOfOtherPaths(t *testing.T) {
 	n.Close()
 	n = n.opened(t, with(rule, other))
 	n.mustAnswer(t, "502 no answer", "GET /ruled")
+	n.reconfigure(t, with("", d))
+	expect("the mistake is undone", 1, 3)
+	n.reconfigure(t, with("", b))
+	expect("a server that had left is the only one", 1, 3)
 }
 
 func TestOtherNodesServeTheCopiesOfAServerThatHasLeft(t *testing.T) {

@@ -7,6 +7,8 @@ credentials: private
 store_private: true
 # These tell no tenant, so the origin's Vary decides. Any header that the node does not know stays in the cache key.
 forward: [Accept-Charset, Accept-Language, Content-Language, Content-Type, Date, X-Requested-With]
+# Uploads stream through, so the origin sets their limit.
+max_upload: 1TiB
 rules:
   # Clients follow the URLs in bodies, as that of the next page, and would take their token past the mirror.
   - {path: "*", replace_links: true}

@@ -4,6 +4,8 @@
 forward: ["*"]
 # A build needs last year's lists and files as much as today's.
 stale_if_error: 8760h
+# Uploads stream through, so the origin sets their limit.
+max_upload: 1TiB
 rules:
   # A path with a version never changes. One such as /releases/latest does.
   - {path: "/releases/v*", ttl: 8760h}

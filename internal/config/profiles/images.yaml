@@ -7,6 +7,8 @@ container_registry: true
 forward: ["*"]
 # A rollback needs last year's image as much as today's.
 stale_if_error: 8760h
+# Uploads stream through, so the origin sets their limit.
+max_upload: 1TiB
 rules:
   # A digest names its content. A tag can move, so it is revalidated.
   - {path: "*/blobs/sha256:*", ttl: 8760h}

@@ -5,8 +5,12 @@
 forward: ["*"]
 # A build needs last year's lists and files as much as today's.
 stale_if_error: 8760h
+# Uploads stream through, so the origin sets their limit.
+max_upload: 1TiB
 rules:
   # A published version never changes.
   - {path: "*.tgz", ttl: 8760h}
+  # Each install asks for advisories by POST, and would wait for a silent origin.
+  - {path: "*/-/npm/v1/security/*", cache_post: true}
   # The list of a package's versions links to them by whole URLs.
   - {path: "*", replace_links: true}

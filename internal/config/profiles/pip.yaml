@@ -5,6 +5,8 @@
 forward: ["*"]
 # A build needs last year's lists and files as much as today's.
 stale_if_error: 8760h
+# Uploads stream through, so the origin sets their limit.
+max_upload: 1TiB
 rules:
   # The index links to its files by whole URLs.
   - {path: "/simple/*", replace_links: true}

@@ -46,7 +46,9 @@ func (c *conn) explain(err error) *refusal {
 }
 
 func (c *conn) fail(why *refusal) {
-	c.count(why.outcome)
+	if why != errTLS { // that is no request
+		c.count(why.outcome)
+	}
 	c.say(why.status, why.text)
 }
 

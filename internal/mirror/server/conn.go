@@ -59,7 +59,7 @@ type requestState struct {
 	variant  variant
 	exchange http.Header // see [mirror.Own]
 	upload   *upload     // nil: nobody has begun to read a body
-	content  []byte      // what was read of that body for the request's name
+	content  []byte      // what [conn.takeContent] has read of that body
 	guarded  bool        // it needs a token
 	status   int         // of the answer
 	counted  traffic.Request

@@ -4,6 +4,7 @@ import (
 	"io"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/netio/door"
 )
 
 // queries reports whether the request is a read with a body. It judges the target as [conn.admit] will leave it.
@@ -15,23 +16,33 @@ func (c *conn) queries() bool {
 // readWithContent answers a read whose body is a part of its name. One with a longer body passes.
 func (c *conn) readWithContent() error {
 	r := &c.request
-	if r.length > mirror.MaxContent {
-		return c.pass(reasonName)
-	}
 	defer c.endUpload()
-	if err := c.beginUpload(); err != nil {
+	whole, err := c.takeContent(r.fields.MostContent())
+	if err == nil && c.guarded && mirror.AsksToUpload(r.target, c.content) {
+		_, err = c.guest.Enter(string(c.shownToken), door.Write, c.route.host)
+	}
+	if err != nil {
 		return err
 	}
-	if c.upload != nil {
-		var err error
-		if c.content, err = io.ReadAll(io.LimitReader(c.upload, mirror.MaxContent+1)); err != nil {
-			return err
-		}
-	}
-	if len(c.content) > mirror.MaxContent {
+	if !whole {
 		return c.pass(reasonName)
 	}
 	r.dropHopByHop() // before the content takes its type from the headers
-	r.fields, r.length = r.fields.WithContent(r.method, c.content), int64(len(c.content))
+	r.fields = r.fields.WithContent(r.method, c.content)
 	return c.readWithinBudget()
+}
+
+// takeContent reads the body into c.content, and reports whether that has all of it. The caller must call endUpload.
+func (c *conn) takeContent(most int64) (whole bool, err error) {
+	r := &c.request
+	if r.length > most {
+		return false, nil
+	}
+	if err = c.beginUpload(); err == nil && c.upload != nil {
+		c.content, err = io.ReadAll(io.LimitReader(c.upload, most+1))
+	}
+	if whole = err == nil && int64(len(c.content)) <= most; whole {
+		r.length = int64(len(c.content))
+	}
+	return whole, err
 }

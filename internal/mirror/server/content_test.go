@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"reflect"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	httpd "github.com/edgecache/edgecache/http"
@@ -108,5 +110,38 @@ func TestAReadWithABodyGoesOnToTheNextServer(t *testing.T) {
 	n := start(t, echoesContent, cachingPosts, func(c *config) { c.mirror.Addresses = []string{failing.URL, c.mirror.Address} })
 	if r := n.submit("POST /search", "one"); r.body != "POST  3 one" {
 		t.Error(r)
+	}
+}
+
+func TestTheBodyOfAReadIsNoPartOfTheNextRequest(t *testing.T) {
+	n := start(t, echoesContent, cachingPosts)
+	c := n.dial().send(head("POST /search", "Content-Length: 3") + "one" + head("PUT /a", "Content-Length: 3") + "two")
+	if read, write := c.reply("POST"), c.reply("PUT"); read.body != "POST  3 one" || write.body != "PUT  3 two" {
+		t.Errorf("%s\n%s", read, write)
+	}
+}
+
+func TestTheSpentQuotaOfGraphQLIsAnOutage(t *testing.T) {
+	var answer atomic.Value
+	n := start(t, func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		w.Header().Set("X-Ratelimit-Remaining", "0")
+		io.WriteString(w, answer.Load().(string))
+	}, cachingPosts)
+	const spent, partial = `{"errors":[{"type":"RATE_LIMITED"}]}`, `{"data":{"a":null},"errors":[{"type":"NOT_FOUND"}]}`
+	for _, row := range []struct{ query, origin, want string }{
+		{"a", `{"data":1}`, `{"data":1}`}, {"a", partial, partial}, {"a", spent, partial}, {"b", spent, spent},
+	} {
+		if answer.Store(row.origin); n.submit("POST /search", row.query).body != row.want {
+			t.Errorf("%+v", row)
+		}
+	}
+}
+
+func TestAClientThatTriesTLSIsToldSoAndNotCounted(t *testing.T) {
+	n := start(t, echoesContent)
+	before := n.Stats().Requests
+	if r := n.dial().send("\x16\x03\x01").reply("GET"); !strings.Contains(r.body, "listen_tls") || !reflect.DeepEqual(n.Stats().Requests, before) {
+		t.Errorf("%s, %v", r, n.Stats().Requests)
 	}
 }

@@ -224,8 +224,10 @@ func isIndex(target string, h http.Header) bool {
 	readable := h["Content-Encoding"] == nil || mirror.IsGzip(h)
 	archive := path.Ext(file) == ".gz" || path.Ext(file) == ".tgz"
 	directives := strings.ToLower(strings.Join(h["Cache-Control"], ","))
-	forbidden := strings.Contains(directives, "no-transform")
-	namesBytes := hasDigest.MatchString(file) && !strings.Contains(directives, "private") // an API describes a commit under its hash
+	// An API describes a commit under its hash, and Gitea says no-transform of all that it sends.
+	private := strings.Contains(directives, "private")
+	forbidden := strings.Contains(directives, "no-transform") && !(private && strings.HasSuffix(trim(mediaType), "json"))
+	namesBytes := hasDigest.MatchString(file) && !private
 	signed := h["Signature"] != nil || h["Docker-Content-Digest"] != nil
 	manifest := strings.Contains(mediaType, "/vnd.oci.") || strings.Contains(mediaType, "/vnd.docker.")
 	return text && readable && !archive && !forbidden && !signed && !manifest && !namesBytes

@@ -61,7 +61,7 @@ func (c *conn) beginUpload() error {
 }
 
 func (c *conn) endUpload() {
-	if c.upload != nil {
+	if c.content = nil; c.upload != nil {
 		c.upload.detach()
 	}
 }

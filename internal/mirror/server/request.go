@@ -75,11 +75,19 @@ func canonicalize(name string) string {
 	return name
 }
 
+// tlsHandshake is the first byte from a client that tries TLS, as container clients do before plain HTTP.
+const tlsHandshake = 0x16
+
+var errTLS = malformed("this port has no TLS; http:// expected, or give the mirror listen_tls")
+
 // awaitHead returns when in has a whole head. fasthttp would accept lines that end without
 // CR, and folded ones.
 func awaitHead(in *bufio.Reader, wait func()) error {
 	for start, waited := 0, false; ; waited = true {
 		b, _ := in.Peek(in.Buffered())
+		if len(b) > 0 && b[0] == tlsHandshake {
+			return errTLS
+		}
 		for end := bytes.IndexByte(b[start:], '\n'); end >= 0; end = bytes.IndexByte(b[start:], '\n') {
 			line := b[start : start+end]
 			switch {

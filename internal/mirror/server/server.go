@@ -172,7 +172,7 @@ func cachingOf(o *mirror.Options) string {
 	for i := range rules {
 		rules[i].StaleIfError = nil // the forecast judges ages anew
 	}
-	return outbound.Identity(o.Credentials, o.Forward, o.Vary, o.MaxBody, o.StorePrivate, o.ContainerRegistry, o.StaleWhileRevalidate, rules)
+	return outbound.Identity(o.Credentials, o.Forward, o.Vary, o.MaxBody, o.StorePrivate, o.IgnorePrivate, o.ContainerRegistry, o.StaleWhileRevalidate, rules)
 }
 
 // Naming returns the options by which requests get their names now. Nobody may change them.

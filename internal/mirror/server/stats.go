@@ -17,9 +17,9 @@ import (
 const (
 	reasonRule        mirror.Reason = "rule"
 	reasonCredentials mirror.Reason = "credentials"
-	reasonRequest     mirror.Reason = "request"          // its method, or a header that only the origin can answer
-	reasonName        mirror.Reason = traffic.ReasonName // no name can stand for it
-	reasonParent      mirror.Reason = "parent"           // the leaf has none
+	reasonRequest                   = mirror.ReasonRequest // its method, or a header that only the origin can answer
+	reasonName        mirror.Reason = traffic.ReasonName   // no name can stand for it
+	reasonParent      mirror.Reason = "parent"             // the leaf has none
 )
 
 // Reasons are the keys of Stats.Passed.

@@ -99,6 +99,10 @@ func (c *conn) needsOfResponse(resp *http.Response) (traffic.Settings, bool) {
 			}
 		}
 	}
+	// A private page often has a token for its forms, so it gets no such advice.
+	if kept, _ := c.try(traffic.IgnorePrivate, personal, status, resp.Header); kept && !strings.Contains(resp.Header.Get("Content-Type"), "html") {
+		return traffic.IgnorePrivate, true
+	}
 	return 0, false
 }
 
@@ -106,6 +110,7 @@ func (c *conn) needsOfResponse(resp *http.Response) (traffic.Settings, bool) {
 func (c *conn) try(changes traffic.Settings, personal bool, status int, h http.Header) (kept bool, ttl time.Duration) {
 	o, rule, name := c.setup.Options, *c.setup.Rule(c.request.target), c.request.target[1:]+"#"
 	o.StorePrivate = o.StorePrivate || changes&(traffic.StorePrivate|traffic.PrivateCredentials) != 0
+	o.IgnorePrivate = o.IgnorePrivate || changes&traffic.IgnorePrivate != 0
 	switch {
 	case changes&traffic.PrivateCredentials != 0:
 		o.Credentials = mirror.CredentialsPrivate

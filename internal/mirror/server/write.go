@@ -27,6 +27,9 @@ func (c *conn) write() error {
 	if err := c.beginUpload(); err != nil {
 		return err
 	}
+	if err := c.restoreLinks(); err != nil {
+		return err
+	}
 	expected := c.changed(nil)
 	if len(expected) == 0 { // its rule says that it only reads
 		c.counted.Writes, c.counted.Reason = false, traffic.ReasonMethod

@@ -1,6 +1,7 @@
 package upstream
 
 import (
+	"bytes"
 	"compress/gzip"
 	"context"
 	"encoding/json"
@@ -10,7 +11,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/bodies"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
 
 // maxSilence is how long one Read of a body may wait. A server notices only at its
@@ -24,6 +27,7 @@ type body struct {
 	abort   context.CancelFunc
 	silence *time.Timer
 	err     error
+	peeked  []byte // comes before the rest of from
 
 	ofSecondHost bool
 	refusesLogin bool
@@ -38,6 +42,10 @@ func isOfSecondHost(resp *http.Response) bool {
 }
 
 func (b *body) Read(p []byte) (n int, err error) {
+	if n = copy(p, b.peeked); n > 0 {
+		b.peeked = b.peeked[n:]
+		return n, nil
+	}
 	if b.err != nil {
 		return 0, b.err
 	}
@@ -68,7 +76,7 @@ func endsWithConnection(resp *http.Response) bool {
 var errCut = errors.New("the body ends in the middle")
 
 func isJSON(h http.Header) bool {
-	return h["Content-Encoding"] == nil && (mediaType(h) == "application/json" || strings.HasSuffix(mediaType(h), "+json"))
+	return h["Content-Encoding"] == nil && (mirror.MediaType(h) == "application/json" || strings.HasSuffix(mirror.MediaType(h), "+json"))
 }
 
 // provesWhole returns nil if a body of gzip or JSON shows by itself that it is whole, [errCut] if
@@ -120,7 +128,24 @@ func unpacks(body io.Reader) (bool, error) {
 	return false, err
 }
 
-func mediaType(h http.Header) string {
-	name, _, _ := strings.Cut(h.Get("Content-Type"), ";")
-	return strings.ToLower(strings.TrimSpace(name))
+// peek returns the unpacked body of a response if that has at most so many bytes. The response keeps its body.
+func peek(resp *http.Response, most int64) (plain []byte, whole bool) {
+	packed := mirror.IsGzip(resp.Header)
+	if resp.ContentLength > most || resp.StatusCode == http.StatusPartialContent || !packed && resp.Header["Content-Encoding"] != nil {
+		return nil, false
+	}
+	plain, arrived := outbound.Arrived(resp.Body)
+	var err error
+	if !arrived {
+		b := resp.Body.(*body) // see [Source.roundTrip]
+		plain, err = io.ReadAll(io.LimitReader(b, most+1))
+		b.peeked = plain
+	}
+	if err == nil && packed && int64(len(plain)) <= most {
+		var z io.Reader
+		if z, err = gzip.NewReader(bytes.NewReader(plain)); err == nil {
+			plain, err = io.ReadAll(io.LimitReader(z, most+1))
+		}
+	}
+	return plain, err == nil && int64(len(plain)) <= most
 }

@@ -37,7 +37,7 @@ func digestIn(target string) digest.Digest {
 // followed redirects to any host, and the last may have shown a login page.
 func (f *fetch) checkOfRegistry(h http.Header) func(*io.SectionReader) error {
 	want := digestIn(f.request.Target)
-	signed := strings.HasSuffix(mediaType(h), "+prettyjws") // the digest of Docker's first format leaves out the signatures
+	signed := strings.HasSuffix(mirror.MediaType(h), "+prettyjws") // the digest of Docker's first format leaves out the signatures
 	return func(body *io.SectionReader) error {
 		if want != "" && !signed {
 			if !matches(want, body) && !(mirror.IsGzip(h) && matches(want, unpacked(body))) {

@@ -15,7 +15,6 @@ import (
 
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/bodies"
-	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -36,6 +35,7 @@ type fetch struct {
 	heldHead    *mirror.Head
 	bodies      *bodies.Store // nil: the caller is no cache, and can take only a body in a record
 	began       time.Time
+	status      int  // by which a failure is judged, once the response has come
 	conditional bool // the request asks whether held is still current
 	plain       bool // the request accepts no gzip
 }
@@ -96,7 +96,7 @@ func (f *fetch) answer(ctx context.Context, resp *http.Response) (*registry.Reco
 	if v.why == "" {
 		v.why = f.unshared(resp.Header)
 	}
-	if mirror.Fails(resp) && !f.storesFailure(resp.StatusCode, v) {
+	if (mirror.Fails(resp) || f.status == http.StatusTooManyRequests) && !f.storesFailure(resp.StatusCode, v) {
 		err := f.failure(resp, "the origin fails")
 		f.give(resp)
 		return nil, err
@@ -226,8 +226,10 @@ func (f *fetch) unshared(h http.Header) mirror.Reason {
 	switch {
 	case f.variesFreely(h):
 		return mirror.ReasonVary
-	case mediaType(h) == "text/event-stream":
+	case mirror.MediaType(h) == "text/event-stream":
 		return mirror.ReasonStream
+	case mirror.BeginsPush(h):
+		return mirror.ReasonRequest
 	case len(tags) > maxTags || slices.ContainsFunc(tags, func(tag string) bool { return len(tag) > registry.MaxName }):
 		return mirror.ReasonSize
 	}
@@ -250,7 +252,7 @@ func (f *fetch) variesAnew(h http.Header) bool {
 }
 
 func (f *fetch) failure(resp *http.Response, text string) error {
-	return &registry.UpstreamError{Registry: f.options.Name, Status: headers.Status(resp), NameOnly: true, Err: errors.New(text),
+	return &registry.UpstreamError{Registry: f.options.Name, Status: f.status, NameOnly: true, Err: errors.New(text),
 		RetryAfter: pauseOf(resp)}
 }
 

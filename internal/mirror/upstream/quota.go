@@ -2,9 +2,11 @@ package upstream
 
 import (
 	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -55,9 +57,24 @@ func (s *Source) quotaOf(f *fetch, response http.Header) (_ quota, named bool) {
 	return sha256.Sum256(fmt.Appendf(nil, "%q%q", name, sender)), true
 }
 
+// statusOf is [headers.Status] for a fetch. GraphQL reports a spent quota with status 200, errors and no data.
+func (f *fetch) statusOf(resp *http.Response) int {
+	const mostErrors = 4 << 10
+	if f.content != nil && resp.StatusCode == http.StatusOK && headers.SaysWait(resp.Header) && strings.HasSuffix(mirror.MediaType(resp.Header), "json") {
+		var result struct {
+			Data   any
+			Errors []any
+		}
+		if text, whole := peek(resp, mostErrors); whole && json.Unmarshal(text, &result) == nil && result.Data == nil && len(result.Errors) > 0 {
+			return http.StatusTooManyRequests
+		}
+	}
+	return headers.Status(resp)
+}
+
 // noteQuota begins or ends the pause of a response's quota.
 func (s *Source) noteQuota(f *fetch, resp *http.Response) {
-	spent := headers.Status(resp) == http.StatusTooManyRequests
+	spent := f.status == http.StatusTooManyRequests
 	if !spent && !s.quotas.used.Load() {
 		return
 	}

@@ -107,6 +107,12 @@ func (s *Source) roundTrip(ctx context.Context, abort context.CancelFunc, transp
 	} else {
 		resp.Body = &body{from: resp.Body, abort: abort, ofSecondHost: ofSecondHost, refusesLogin: refusesLogin}
 	}
+	if r.Method != http.MethodPost || resp.StatusCode != http.StatusOK {
+		return resp, nil
+	}
+	if err := s.withoutLogin(req.Header, r.Target, resp); err != nil {
+		return nil, err
+	}
 	return resp, nil
 }
 

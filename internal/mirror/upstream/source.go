@@ -133,6 +133,7 @@ func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record)
 	defer detach()
 	s.options.Rule(f.request.Target).DropSetCookies(resp.Header)
 	f.ticket.Note(resp)
+	f.status = f.statusOf(resp)
 	s.noteQuota(f, resp)
 	rec, err := f.answer(ctx, resp)
 	if _, said := errors.AsType[*registry.UpstreamError](err); err == nil || said || errors.Is(err, registry.ErrNotModified) {

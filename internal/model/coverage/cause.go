@@ -79,7 +79,7 @@ var texts = map[Cause]string{
 	"credentials": "the request has a credential",
 	"request":     "only the origin can answer the request's method, range or condition",
 	"method":      "the read is a POST, which no rule caches",
-	"name":        "the URL or the headers are too long for the cache",
+	"name":        "the URL, the headers or the body are too long for the cache",
 	"vary":        "the response's Vary allows no copy",
 	"private":     "the response is private, says no-store, or sets a cookie",
 	"status":      "a response with this status is not stored",

@@ -18,6 +18,7 @@ var remedies = map[traffic.Settings]string{
 	traffic.SeparateCredentials:  "set `credentials: separate`",
 	traffic.PrivateCredentials:   "set `credentials: private`",
 	traffic.StorePrivate:         "set `store_private: true`",
+	traffic.IgnorePrivate:        "if the response is the same for all clients without a credential, set `ignore_private: true`",
 	traffic.DropCookies:          "if the origin and its clients can do without the cookies, name them in a rule's `drop_cookies`",
 	traffic.DropParameters:       "if the answer does not depend on the changing parameter, name it in a rule's `drop_parameters`",
 	traffic.Forward:              "if the answer does not depend on that header, name it in `forward`",

@@ -41,6 +41,7 @@ const (
 	SeparateCredentials
 	PrivateCredentials
 	StorePrivate
+	IgnorePrivate
 	DropCookies
 	DropParameters
 	Forward

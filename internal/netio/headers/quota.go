@@ -18,11 +18,14 @@ var quotaPrefixes = []string{"X-Ratelimit-", "Ratelimit-", "X-Rate-Limit-"}
 // Status returns the status by which a failure is judged. Some servers report a spent quota with
 // 403, which says nothing about the caller's rights, and counts as 429.
 func Status(resp *http.Response) int {
-	if resp.StatusCode == http.StatusForbidden && (resp.Header["Retry-After"] != nil || isSpent(resp.Header)) {
+	if resp.StatusCode == http.StatusForbidden && SaysWait(resp.Header) {
 		return http.StatusTooManyRequests
 	}
 	return resp.StatusCode
 }
+
+// SaysWait reports whether a response tells its client to wait, or that it has no requests left.
+func SaysWait(h http.Header) bool { return h["Retry-After"] != nil || isSpent(h) }
 
 // Pause returns how long a server that has refused a request asks to be left alone: as Retry-After says,
 // or else until the reset of a spent quota. It is 0 if the server says neither.
