@@ -61,6 +61,8 @@ func (fs *fills) askOwnerOrSource(ctx context.Context, f *flight, h holding) (r 
 			leaveSource()
 		}
 		<-done
+	case !copied && r.err != nil && errors.Is(r.err, errFailsOwner): // a second call would only add to the origin's trouble
+		return r, f.asOf, false
 	case !copied:
 		own, ownAsOf = fs.askSource(ctx, f, h.have) // if ctx has just ended ofOwner, it may not have ended ofSource yet
 	}

@@ -68,7 +68,7 @@ func (o *httpOrigin) Lookup(ctx context.Context, name string, have *registry.Rec
 	if name == privatePage {
 		header.Set("Cache-Control", "max-age=0, private")
 	}
-	mirror.MarkSlow(header, s.takes, nil)
+	mirror.MarkSlow(header, s.takes, nil, false)
 	rec := new(mirror.Options).NewRecord(name, cmp.Or(s.status, http.StatusOK), header, []byte(s.body), 0)
 	rec.Wishes = s.wishes
 	return rec, nil

@@ -113,35 +113,44 @@ const peerPatience = 50 * time.Millisecond
 // Fill fetches a key from the registry for a peer, unless the disk has a copy that suits the peer.
 // It returns false if the fetch fails, or if ctx ends first. Until ctx ends, the entry is not evicted.
 func (c *Cache) Fill(ctx context.Context, a registry.Ask) bool {
+	ok, _ := c.FillOrFail(ctx, a)
+	return ok
+}
+
+// FillOrFail is [Cache.Fill], and also returns how the origin of a mirror has failed, if that has answered.
+func (c *Cache) FillOrFail(ctx context.Context, a registry.Ask) (ok bool, failure registry.OriginFailure) {
 	u := c.peers.sameRegistry(a)
 	if u == nil || c.ctx.Err() != nil {
 		c.followForReleased(a)
-		return false
+		return false, failure
 	}
 	c.retain(ctx, a.Key)
 	held, disk := c.disk.lookup(ctx, u, a.Name, false, c.now()+diskPatience)
 	if cp, ok := c.copyOf(u, held); ok && cp.Fresh && cp.Suits(a) {
-		return true
+		return true, failure
 	}
 	if held != nil {
 		disk = diskUnasked // memory may lose it again
 	}
 	if u.can.Exact && !c.mirrors.knownReusable(a) {
-		return false
+		return false, failure
 	}
 	ctx = mirror.WithRelayed(ctx, a.Name, a.Headers)
 	trusted := c.peers.duties == nil // the peer will not ask for a watch
 	f, _, _ := c.fills.join(ctx, u, a.Name, wanted{disk: disk, direct: true, used: trusted, seen: c.unsuitable(a), client: anyPeer, until: c.now() + peerPatience})
 	defer c.fills.leave(f)
 	if !f.direct || f.delegated.Load() {
-		return false // that flight asks a peer in turn
+		return false, failure // that flight asks a peer in turn
 	}
 	select {
 	case <-f.done:
-		return f.out.err == nil
 	case <-ctx.Done():
-		return false
+		return false, failure
 	}
+	if err := f.out.err; err != nil && u.can.Exact && mirror.IsFailure(err.Status) {
+		failure = registry.OriginFailure{Status: err.Status, RetryAfter: err.RetryAfter}
+	}
+	return f.out.err == nil, failure
 }
 
 // followForReleased has a name watched for a node of 08b8249. Such a node gets
@@ -305,6 +314,8 @@ func (ps *peers) askOwner(ctx context.Context, f *flight, h holding) (r reply, a
 		ctx = duty.Patiently(ctx)
 	} else if h.fresh && f.since.Load() == 0 {
 		ctx = duty.AtLeisure(ctx, min(h.left/2, mostLeisure))
+	} else if f.up.can.Exact && wantsFetch { // an owner that is only busy would ask the origin as well
+		ctx = duty.AtLeisure(ctx, mostLeisure)
 	}
 	ctx, cancel := context.WithTimeout(ctx, f.up.fillBudget())
 	defer cancel()
@@ -341,6 +352,8 @@ func (u *upstream) outlived(name string, r *reply) time.Duration {
 	return 0
 }
 
+var errFailsOwner = errors.New("the origin fails for the member that owns the URL")
+
 // ownerTries is how often the owner is asked if an invalidation covers each
 // copy that it gives.
 const ownerTries = 3
@@ -375,6 +388,11 @@ func (ps *peers) askAny(ctx context.Context, f *flight) (r reply, asOf registry.
 
 func (ps *peers) askPeers(ctx context.Context, u *upstream, a registry.Ask) (r reply, asOf registry.Position, ok bool) {
 	cp, asOf, ok := ps.opts.Cluster.Fetch(ctx, a)
+	if failed := cp.Failure; !ok && u.can.Exact && mirror.IsFailure(failed.Status) {
+		now := ps.now()
+		return reply{asked: now, received: now, err: &registry.UpstreamError{Registry: u.Name, Status: failed.Status, RetryAfter: failed.RetryAfter,
+			NameOnly: true, Err: errFailsOwner}}, 0, false
+	}
 	if !ok || cp.Key != a.Key {
 		return r, 0, false
 	}

@@ -73,6 +73,8 @@ func (n *Node) fetchFrom(ctx context.Context, of protocol.NodeID, a registry.Ask
 				return cp, 0, false, q.lost
 			case answer.filling:
 				late = nil
+			case answer.copy.Failure.Status != 0:
+				return answer.copy, 0, false, false
 			default:
 				return answer.current(n.now), answer.began, true, false
 			}

@@ -19,7 +19,7 @@ import (
 //	          from minor 8 on: bit 2 (withdrawn), and the headers of a request to a mirror;
 //	          after release 0.5: bit 4 (brief)
 //	filling = number
-//	none    = number
+//	none    = number; after release 0.5: the origin's status and pause (ns), if that has failed
 //	copy    = number, bits (2 fresh, 4 provisional), age (ns), source, registry, name, entry;
 //	          from minor 5 on: read; after release 0.5: held for (ns), unless that is 0
 //	push    = as copy; number is 0
@@ -95,6 +95,11 @@ func appendNone(dst []byte, number uint64) []byte {
 	return binary.AppendUvarint(append(dst, kindNone), number)
 }
 
+func appendFailure(dst []byte, number uint64, f registry.OriginFailure) []byte {
+	dst = binary.AppendUvarint(appendNone(dst, number), uint64(f.Status))
+	return binary.AppendUvarint(dst, uint64(min(max(f.RetryAfter, 0), longest)))
+}
+
 func appendStamp(dst []byte, now protocol.Time) []byte {
 	return binary.AppendUvarint(append(dst, kindStamp), uint64(now))
 }
@@ -144,6 +149,10 @@ func parseCopyFrame(data []byte) (f copyFrame, err error) {
 		f.ask.Younger = readDuration(&r) - 1
 		if f.ask.Source, f.ask.Key = readKey(&r); r.Left() > 0 {
 			f.ask.Headers = r.Text(r.Left())
+		}
+	case kindNone:
+		if r.Left() > 0 {
+			f.copy.Failure = registry.OriginFailure{Status: int(min(r.Uvarint(), 999)), RetryAfter: readDuration(&r)}
 		}
 	case kindPiece:
 		f.piece = r.Next(r.Count("bytes of a piece", 1))

@@ -196,7 +196,14 @@ func (d *driver) answerLater(l *link, number uint64, a registry.Ask) {
 			if hasTurn || !a.Negotiates() {
 				disk.Recall(ctx, a)
 			}
-		} else if n.local.Fill(ctx, a) || a.Headers == "" {
+		} else if filled, failure := n.fill(ctx, a); failure.Status != 0 {
+			cancel()
+			n.onDriver(func(d *driver) {
+				d.questions.fills--
+				d.sendSoon(l, outgoing{frame: appendFailure(nil, number, failure)})
+			})
+			return
+		} else if filled || a.Headers == "" {
 			a.Younger = -1 // whatever the registry has just said is young enough
 		}
 		skipsDisk := a.Negotiates() && !hasTurn && ctx.Err() == nil
@@ -205,6 +212,19 @@ func (d *driver) answerLater(l *link, number uint64, a registry.Ask) {
 			d.sendSoon(l, outgoing{kind: kindCopy, number: number, ask: a, hasTurn: hasTurn, skipsDisk: skipsDisk, done: cancel})
 		})
 	})
+}
+
+// failing is a [Local] that says how an origin has failed.
+type failing interface {
+	FillOrFail(ctx context.Context, a registry.Ask) (bool, registry.OriginFailure)
+}
+
+// fill tells a failure only for the question of a mirror's client. Another one gets the old copy.
+func (n *Node) fill(ctx context.Context, a registry.Ask) (bool, registry.OriginFailure) {
+	if local, ok := n.local.(failing); ok && a.Headers != "" {
+		return local.FillOrFail(ctx, a)
+	}
+	return n.local.Fill(ctx, a), registry.OriginFailure{}
 }
 
 // push sends all peers the fresh copies of some keys. A peer that gets none has

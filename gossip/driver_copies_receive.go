@@ -47,6 +47,9 @@ func (d *driver) receiveCopyFrame(conn protocol.Conn, data []byte) {
 		d.answerPeer(l, f.number, f.ask)
 	case f.kind == kindFilling:
 		d.questions.pass(f.number, conn, copyAnswer{filling: true})
+	case f.copy.Failure.Status != 0:
+		d.questions.pass(f.number, conn, copyAnswer{copy: f.copy})
+		fallthrough
 	default:
 		d.questions.answered(f.number, conn)
 	}

@@ -11,6 +11,8 @@ type Copy struct {
 	Fresh bool          // whether it is fresh on the sender
 	// HeldFor is for how long the sender has had a copy of the key; 0: it does not say.
 	HeldFor time.Duration
+	// Failure is all that a peer tells if it has no copy, because the origin has failed.
+	Failure OriginFailure
 	// Provisional says that the registry gave the same answer after an
 	// invalidation as before, so that the sender will soon ask again.
 	Provisional bool
@@ -64,3 +66,9 @@ func (c *Copy) Suits(a Ask) bool {
 // Negotiates reports whether a asks for the newest response that fits the request in Headers,
 // whatever its name is. A node of 4cdbddcb answers only with that of the name itself.
 func (a Ask) Negotiates() bool { return a.Any && a.Headers != "" && !a.Withdrawn }
+
+// An OriginFailure is the answer of a mirror's origin that cannot serve just now. Status 0 says that there is none.
+type OriginFailure struct {
+	Status     int
+	RetryAfter time.Duration
+}

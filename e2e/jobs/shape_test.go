@@ -75,7 +75,9 @@ func (r *trial) upgrade(commit string, p program) {
 	s.restart(0)
 	r.outage(s, refused)
 	if !dumb {
-		s.program = p
+		if r.job.holder != eachClient { // `credentials: private` has other cache keys than `separate`
+			s.program = p
+		}
 		r.restart(s)
 		r.outage(s, killed)
 	}

@@ -19,12 +19,16 @@ const (
 // MarkSlow notes in the header for [Options.NewRecord] how long the origin has taken, if that matters
 // for [Patience]. In the record, the time outlasts a restart and reaches other nodes.
 //
-// confirmed is the record that a 304 has confirmed, or nil. Its own time stays, because the next
-// whole response may be as slow as the last.
-func MarkSlow(header http.Header, took time.Duration, confirmed *registry.Record) {
+// held is the former record, or nil. If a 304 has confirmed it, its own time stays, because the next
+// whole response may be as slow as the last. A fetch that has hung through an outage says nothing about
+// its URL, so the time at most doubles with each fetch.
+func MarkSlow(header http.Header, took time.Duration, held *registry.Record, confirmed bool) {
 	key := tookKey
-	if confirmed != nil {
-		if before, ok := confirmed.Metadata.Get(tookKey); ok {
+	if held != nil {
+		took = min(took, 2*max(slowest(held), time.Second))
+	}
+	if confirmed {
+		if before, ok := held.Metadata.Get(tookKey); ok {
 			header[tookKey] = []string{before}
 		}
 		key = took304Key
@@ -36,10 +40,14 @@ func MarkSlow(header http.Header, took time.Duration, confirmed *registry.Record
 
 // Patience returns how long a client waits for the origin before it gets this copy.
 func Patience(rec *registry.Record) time.Duration {
+	return max(LeastPatience, patienceFactor*slowest(rec))
+}
+
+func slowest(rec *registry.Record) time.Duration {
 	took := func(key string) time.Duration {
 		text, _ := rec.Metadata.Get(key)
 		seconds, _ := strconv.ParseUint(text, 10, 16) // 0 or the greatest value if it is invalid
 		return time.Duration(seconds) * time.Second
 	}
-	return max(LeastPatience, patienceFactor*max(took(tookKey), took(took304Key)))
+	return max(took(tookKey), took(took304Key))
 }

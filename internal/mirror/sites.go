@@ -73,6 +73,12 @@ func CutNamespace(target string) (rest, ns string) {
 	return target, ""
 }
 
+// ClientsLogIn reports whether the clients of a container registry give their passwords to the mirror, which
+// fetches their tokens. A token of their own would be a new credential for each pull.
+func (o *Options) ClientsLogIn() bool {
+	return o.ContainerRegistry && o.Credentials != CredentialsPass && !o.OwnCredential()
+}
+
 // IsOfRegistry reports whether Options.ContainerRegistry applies to a target.
 func (o *Options) IsOfRegistry(target string) bool {
 	path, _, _ := strings.Cut(target, "?")

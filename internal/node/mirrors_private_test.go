@@ -139,3 +139,28 @@ func TestAReleasedLeafOverlooksTheMirrorsThatItWouldServeWrongly(t *testing.T) {
 		t.Errorf("it learns %v, %v", released, err)
 	}
 }
+
+func TestAFailingOriginIsAskedOnceForEachReadOfAMember(t *testing.T) {
+	t.Parallel()
+	var failing atomic.Bool
+	var failed atomic.Int32
+	origin := testkit.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if w.Header().Set("Cache-Control", "max-age=3600"); failing.Load() {
+			failed.Add(1)
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+		io.WriteString(w, r.URL.Path[1:])
+	}))
+	f := openMirroredFleet(t, fmt.Sprintf("address: %q", origin.URL))
+	const urls = 24 // the other member owns about half
+	for _, down := range []bool{false, true} {
+		failing.Store(down)
+		for i := range urls {
+			f.first.mustAnswer(t, fmt.Sprint("200 ", i), fmt.Sprint("GET /", i), "Cache-Control", "no-cache")
+		}
+	}
+	if got := failed.Load(); got > urls+2 { // on a busy machine, an owner may be too late
+		t.Errorf("%d calls for %d reads", got, urls)
+	}
+	f.first.mustAnswer(t, "503 new", "GET /new")
+}

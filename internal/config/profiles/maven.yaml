@@ -8,8 +8,10 @@ stale_if_error: 8760h
 # Uploads stream through, so the origin sets their limit.
 max_upload: 1TiB
 rules:
-  # A snapshot changes under its name, so this rule keeps the next two from it.
+  # A snapshot changes under its name, so this rule keeps the others from it.
   - {path: "*-SNAPSHOT*"}
-  # A released version never changes.
-  - {path: "*.jar", ttl: 8760h}
-  - {path: "*.pom", ttl: 8760h}
+  # A released version never changes, although Maven asks for each file with no-cache. It also asks without its login first.
+  - {path: "*.jar", ttl: 8760h, ignore_no_cache: true, status_ttl: {401: 5m}}
+  - {path: "*.pom", ttl: 8760h, ignore_no_cache: true, status_ttl: {401: 5m}}
+  - {path: "*.jar.sha1", ttl: 8760h, ignore_no_cache: true}
+  - {path: "*.pom.sha1", ttl: 8760h, ignore_no_cache: true}

@@ -45,7 +45,7 @@ func (c *conn) answerAdmitted(scope string, err error) {
 		err = c.pass(reasonRequest)
 	case r.reads() && r.signsMoreThanItsURL():
 		err = c.pass(reasonCredentials)
-	case r.reads() && c.setup.ContainerRegistry && r.target == "/v2/":
+	case r.reads() && c.setup.ContainerRegistry && r.target == "/v2/" && !(c.setup.ClientsLogIn() && r.has("Authorization")):
 		c.answerPing()
 	case r.reads():
 		err = c.readWithinBudget()

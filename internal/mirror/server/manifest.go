@@ -15,7 +15,12 @@ import (
 // clients fetch tokens of their own, and those requests would pass the cache.
 func (c *conn) answerPing() {
 	c.count(traffic.Local)
-	c.begin(http.StatusOK)
+	if c.setup.ClientsLogIn() {
+		c.begin(http.StatusUnauthorized)
+		c.line("WWW-Authenticate", mirror.BasicChallenge)
+	} else {
+		c.begin(http.StatusOK)
+	}
 	c.line("Date", time.Now().UTC().Format(http.TimeFormat))
 	c.line("Content-Type", "application/json")
 	c.line("Docker-Distribution-Api-Version", "registry/2.0")

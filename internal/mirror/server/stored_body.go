@@ -5,7 +5,9 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"time"
 
+	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/mirror/bodies"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -102,7 +104,8 @@ func (c *conn) copySpan(span bodies.Span) (sent int64, err error) {
 	return sent, err
 }
 
-// hasRangeSoon reports whether the part that a request wants of a record's body is there, or nearly.
+// hasRangeSoon reports whether the part that a request wants of a record's body is there, or nearly. It waits
+// for a download that is about to get there.
 func (c *conn) hasRangeSoon(h *head, key registry.Key) bool {
 	if h.Body.ID == "" {
 		return true
@@ -112,6 +115,21 @@ func (c *conn) hasRangeSoon(h *head, key registry.Key) bool {
 		return false
 	}
 	defer body.Close()
-	length, there := body.Progress()
-	return length >= 0 && partOf(&c.request, h, length).from <= there+bodies.Short
+	length, first := body.Progress()
+	if length < 0 {
+		return false
+	}
+	// Download managers ask for several parts at once. If each passed, the origin would send the body twice.
+	const patience, glances = 2 * time.Second, 10
+	needed := partOf(&c.request, h, length).from - bodies.Short
+	for n, there := int64(1), first; there < needed; n++ {
+		c.server.batch.Yield()
+		if retry.Sleep(c.server.base, patience/glances) != nil {
+			return false
+		}
+		if _, there = body.Progress(); (there-first)*glances < (needed-first)*n { // too slow to arrive in time
+			return false
+		}
+	}
+	return true
 }

@@ -102,13 +102,12 @@ func (f *fetch) answer(ctx context.Context, resp *http.Response) (*registry.Reco
 		return nil, err
 	}
 	var got content
-	var unchanged *registry.Record
 	var err error
 	switch {
 	case confirmed && v.why != "":
 		resp.Body, err = f.openHeld()
 	case confirmed:
-		got, unchanged = content{f.held.Document, f.heldHead.Body}, f.held
+		got = content{f.held.Document, f.heldHead.Body}
 	case v.why == "":
 		got, v.why, err = f.take(ctx, resp, v.windows.TTL > 0)
 	}
@@ -130,7 +129,7 @@ func (f *fetch) answer(ctx context.Context, resp *http.Response) (*registry.Reco
 	}
 	f.nameDigest(resp, got.document)
 	mirror.MarkSettings(resp.Header, f.settings)
-	mirror.MarkSlow(resp.Header, time.Since(f.began), unchanged)
+	mirror.MarkSlow(resp.Header, time.Since(f.began), f.held, confirmed)
 	mirror.MarkSelection(resp.Header, f.selection(resp.Header))
 	rec := f.options.NewRecord(f.name, resp.StatusCode, resp.Header, got.document, v.age)
 	if got.body.ID != "" {

@@ -2,12 +2,15 @@ package upstream
 
 import (
 	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
 	"fmt"
 	"hash/crc32"
 	"io"
 	"maps"
 	"net/http"
 	"net/url"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -48,7 +51,7 @@ func newSecondHosts(o *mirror.Options) (secondHosts, error) {
 func (s *Source) WithInherited(o *mirror.Options) *Source {
 	next := *s
 	next.hosts.Hosts = mirror.ParseHosts(o.Hosts)
-	next.options.PreserveHost, next.options.ContainerRegistry = o.PreserveHost, o.ContainerRegistry
+	next.options.PreserveHost, next.options.ContainerRegistry, next.options.Credentials = o.PreserveHost, o.ContainerRegistry, o.Credentials
 	return &next
 }
 
@@ -139,6 +142,10 @@ func (s secondHosts) ask(req *http.Request) (*http.Response, error) {
 func followRedirect(ask func(*http.Request) (*http.Response, error), first *http.Request, redirect http.Header, to *url.URL) (*http.Response, error) {
 	// The next redirect may lead to another file with an equal ETag. The query has the signature, which always changes.
 	mark := fmt.Sprintf(`@%08x"`, crc32.ChecksumIEEE([]byte(to.Host+to.EscapedPath())))
+	if held := first.Header.Get("If-None-Match"); strings.HasSuffix(held, mark) && !strings.Contains(held, ",") && namesContent(redirect, to) {
+		return &http.Response{StatusCode: http.StatusNotModified, Header: joined(redirect, http.Header{"Etag": {held}}), Body: http.NoBody,
+			Request: forSecondHost(first, to)}, nil
+	}
 	req := forSecondHost(first, to)
 	for _, name := range withETags {
 		for i, line := range req.Header[name] {
@@ -154,6 +161,13 @@ func followRedirect(ask func(*http.Request) (*http.Response, error), first *http
 	}
 	resp.Header = joined(redirect, resp.Header)
 	return resp, nil
+}
+
+// namesContent reports whether a redirect leads to a path with the hash of its file, as those of a model hub
+// do. Such a file cannot have changed.
+func namesContent(redirect http.Header, to *url.URL) bool {
+	hash := path.Base(to.Path)
+	return len(hash) == hex.EncodedLen(sha256.Size) && (redirect.Get("X-Linked-Etag") == `"`+hash+`"` || redirect.Get("X-Xet-Hash") == hash)
 }
 
 // joined returns the headers of a file to which a redirect has led. The redirect says who may share

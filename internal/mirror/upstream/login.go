@@ -122,6 +122,9 @@ func (l login) RoundTrip(req *http.Request) (*http.Response, error) {
 			return l.origin.RoundTrip(req)
 		}
 	}
+	if _, _, basic := req.BasicAuth(); basic && l.options.ClientsLogIn() {
+		hasLogin = true
+	}
 	switch {
 	case !hasLogin && (authorized || len(l.hosts.Hosts) == 0 && !l.options.ContainerRegistry):
 	case (req.Method == http.MethodGet || req.Method == http.MethodHead) && req.Body == nil:
@@ -211,9 +214,9 @@ func (l login) fetchAhead(req *http.Request, root string, scopes []string) (toke
 	return token{expires: time.Now().Add(defaultTokenLife)}, nil
 }
 
-// forClient replaces a registry's challenge if clients log in to the node. They would take the node's token to the realm.
+// forClient replaces a registry's challenge if clients log in to the node. They would take their password or the node's token to the realm.
 func (l login) forClient(resp *http.Response, t token) *http.Response {
-	if l.ownCredential && t.ofRegistry && resp.StatusCode == http.StatusUnauthorized {
+	if (l.ownCredential || l.options.ClientsLogIn()) && t.ofRegistry && resp.StatusCode == http.StatusUnauthorized {
 		resp.Header.Set("Www-Authenticate", mirror.BasicChallenge)
 	}
 	return resp

@@ -121,7 +121,10 @@ func (t *realmTransport) send(req *http.Request) (*http.Response, error) {
 	case mirror.ParseHosts(s.options.Hosts).Have(req.URL):
 		return s.hosts.transport.RoundTrip(token{authorization: t.login}.on(req))
 	default:
-		s.refusal.realm.Store(new(origin.Of(req.URL) + req.URL.EscapedPath()))
+		realm := origin.Of(req.URL) + req.URL.EscapedPath()
+		if before := s.refusal.realm.Swap(&realm); before == nil && s.options.ClientsLogIn() {
+			s.options.Logger.Warn(fmt.Sprintf("clients cannot log in to the registry: add its realm %.200s to hosts", realm), "registry", s.options.Name)
+		}
 	}
 	return nil, errUnknownRealm
 }
