@@ -84,6 +84,8 @@ func (l *httpLookup) answer(ctx context.Context, f *found) {
 	case q.OnlyCached:
 		f.notCached(u, q)
 	case l.serveFreshVariant(ctx, f):
+	case purpose == mirror.ToLook:
+		f.notCached(u, q)
 	case purpose == mirror.ToPrefetch:
 		l.fetchSoon(ctx)
 		f.notCached(u, q)

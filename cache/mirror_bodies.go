@@ -102,6 +102,7 @@ func (m *mirrorMode) beginReceiving(f *flight, r reply, asOf registry.Position, 
 		r.setKey(u, f.key)
 	}
 	fits := m.hasRoomFor(r.rec)
+	m.shown.note(f.key.Name)
 	m.order.Lock()
 	defer m.order.Unlock()
 	out = m.route.previewLocked(f, m.mem.peek(f.key), &r, asOf)

@@ -124,6 +124,7 @@ func (l *httpLookup) serveFreshVariant(ctx context.Context, f *found) bool {
 	if !vs.request.MayHit() {
 		return false
 	}
+	vs.searchArriving() // first, because a download that ends meanwhile is in memory then
 	vs.searchMemory()
 	if len(vs.found) == 0 {
 		vs.searchDisk(ctx, l.now()+diskPatience)

@@ -67,6 +67,14 @@ func (vs *variants) searchMemory() {
 	}
 }
 
+// searchArriving finds the responses whose bodies are still arriving.
+func (vs *variants) searchArriving() {
+	get := func(name string) *entry { return vs.arriving(registry.Key{Registry: vs.up.Name, Name: name}) }
+	for _, shown := range vs.shown.all() {
+		vs.addSpelled(vs.request.URLs()[0]+shown, get)
+	}
+}
+
 // searchDisk also brings what it finds into memory.
 func (vs *variants) searchDisk(ctx context.Context, until time.Duration) {
 	own, _ := vs.disk.lookup(ctx, vs.up, vs.key.Name, true, until) // it may still wait to be written

@@ -81,7 +81,7 @@ func imageJobs() []job {
 			j.nginx.server += nginxChallenge
 		}),
 		harborJob.variant("images-harbor-own-login", func(j *job) {
-			j.holder, j.login, j.clients, j.late = eachClient, basicLogin, []client{docker}, []client{skopeo}
+			j.holder, j.login, j.clients, j.late = eachClient, basicLogin, []client{skopeo}, nil
 		}),
 		hub.variant("images-shared-ns", func(j *job) { j.size, j.route, j.clients, j.late = small, byOrigin, []client{containerd}, nil }),
 		hub.variant("images-shared-host", func(j *job) { j.size, j.route, j.late = small, byHost, nil }),

@@ -145,6 +145,11 @@ func (r *trial) fill(c cache) {
 		r.score.fill.add(r.read(c, working, r.job.clients))
 	}
 	r.score.calls = r.score.spentOn.add(r.origin.takeCalls())
+	if nodes, ok := c.(*site); ok && r.job.realm != "" {
+		_, realm, _ := strings.Cut(r.job.realm, ".example")
+		tokens := r.score.spentOn[fmt.Sprintf("%s: GET %s", working, realm)]
+		r.score.logins = 2 * (min(max(tokens, 1), len(nodes.nodes)) - 1) // a challenge and a token
+	}
 }
 
 // restart leaves the origin silent, which is the hardest start. Packages must outlast a week, and

@@ -52,6 +52,7 @@ type score struct {
 	// upgraded says that another program has filled the cache, so that the fields below are empty.
 	upgraded           bool
 	calls, outageCalls int   // while the cache fills, and in the outages in which the origin answers
+	logins             int   // those of calls with which further members have got their tokens, as further nginx servers would
 	spentOn            calls // all of those
 	forecast           float64
 	hasForecast        bool
@@ -103,9 +104,9 @@ func (s *score) shortfalls(nginx *score, partial bool) (found []string) {
 	if s.upgraded {
 		return found
 	}
-	if float64(s.calls) > maxCalls*float64(nginx.calls) {
+	if float64(s.calls-s.logins) > maxCalls*float64(nginx.calls) {
 		miss("the working origin gets %d calls, and from nginx %d", s.calls, nginx.calls)
-	} else if all, peer := s.calls+s.outageCalls, nginx.calls+nginx.outageCalls; float64(all) > maxCalls*float64(peer) {
+	} else if all, peer := s.calls-s.logins+s.outageCalls, nginx.calls+nginx.outageCalls; float64(all) > maxCalls*float64(peer) {
 		miss("with the outages, the origin gets %d calls, and from nginx %d", all, peer)
 	}
 	if got := s.survived(); !s.hasForecast {

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/edgecache/edgecache/registry"
@@ -47,4 +48,23 @@ func ImplyManifest(ctx context.Context, name string, o *Options, stored func(nam
 			t.Implied = manifest
 		}
 	}
+}
+
+// anyManifest is what a registry must be told before it sends a manifest of any type.
+const anyManifest = "application/vnd.oci.image.index.v1+json, application/vnd.oci.image.manifest.v1+json, " +
+	"application/vnd.docker.distribution.manifest.list.v2+json, application/vnd.docker.distribution.manifest.v2+json, */*"
+
+// WithCommonAccept gives all clients of a container registry the same request for a digest, and so one
+// entry with one owner. Each kind of client has an Accept of its own, which cannot change that content. It changes h.
+func (o *Options) WithCommonAccept(target string, h Fields) Fields {
+	path, _, _ := strings.Cut(target, "?")
+	folder := path[:strings.LastIndexByte(path, '/')+1]
+	if !o.IsOfRegistry(path) || !strings.HasPrefix(path[len(folder):], "sha256:") {
+		return h
+	}
+	h = slices.DeleteFunc(h, func(f Field) bool { return f.Name == "Accept" })
+	if strings.HasSuffix(folder, "/manifests/") {
+		h = append(h, Field{"Accept", anyManifest})
+	}
+	return h
 }

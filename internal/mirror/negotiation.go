@@ -123,9 +123,9 @@ const (
 	FitExactly      // it was made for an equal request
 )
 
-// MayHit reports whether a fresh response of another name could spare a client of this node the fetch.
+// MayHit reports whether a fresh response of another name could spare a client the fetch. A former name counts only for one of this node.
 func (n *Negotiation) MayHit() bool {
-	return n.ticket != nil && !n.ticket.checked && (n.naming[0].GoesByVary() || n.FormerName() != n.name)
+	return n.ticket != nil && (n.naming[0].GoesByVary() || !n.ticket.checked && n.FormerName() != n.name)
 }
 
 // Fit judges a record of any name.
@@ -142,7 +142,7 @@ func (n *Negotiation) Fit(rec *registry.Record) Fit {
 		return FitNone
 	case theirs.sameAccept(n.shown):
 		return FitExactly
-	case o.Strict || IsPrivate(n.name) || !n.accepts(h, theirs):
+	case o.Strict || IsLocal(n.name) || !n.accepts(h, theirs):
 		return FitNone
 	case o.GoesByVary() && !h.variesBy("Accept"):
 		return FitByVary

@@ -47,6 +47,7 @@ const (
 	ToAnswer   Purpose = iota
 	ToFallBack         // the origin has failed a request that passed, so a copy is wanted, and no further try
 	ToPrefetch         // a fetch is to begin unless one is under way, and nobody waits for it
+	ToLook             // only a fresh response of this node is wanted, under any name that fits
 )
 
 // PurposeOf returns the purpose of the ticket in ctx.

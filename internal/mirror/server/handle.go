@@ -126,7 +126,7 @@ func (c *conn) rewrite() (err error) {
 	r := &c.request
 	rule := c.setup.Rule(r.target)
 	c.setup.patterns.Try(mirror.Arrival{Target: r.target, Fields: r.fields, Rule: rule, Namespace: c.route.namespace})
-	r.target, r.fields = rule.Target(r.target), rule.Cookies(r.fields)
+	r.target, r.fields = rule.Target(r.target), c.setup.WithCommonAccept(r.target, rule.Cookies(r.fields))
 	if c.setup.hosts.Serve(r.target) {
 		err = c.admitToSecondHost()
 	}

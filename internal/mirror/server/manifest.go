@@ -41,7 +41,7 @@ func (c *conn) completePull(got *found) {
 	}
 	fields := slices.Clone(c.fieldsForOrigin())
 	if target != c.request.target {
-		c.storeImplied(target, fields, manifest)
+		c.storeImplied(target, c.setup.WithCommonAccept(target, fields), manifest)
 	}
 	if ttl, _ := c.setup.Rule("/v2/").TTLOf(http.StatusOK); ttl == 0 && !c.setup.ContainerRegistry { // a working origin must answer that itself, perhaps with a challenge
 		header := http.Header{"Content-Type": {"application/json"}, "Docker-Distribution-Api-Version": {"registry/2.0"}}

@@ -22,7 +22,9 @@ func (c *conn) passesForRange() bool {
 	maxAge := c.query.MaxAge
 	c.query.MaxAge = -1
 	held := c.glance()
-	c.query.MaxAge = maxAge
+	if c.query.MaxAge = maxAge; held.err != nil { // aria2 asks for the first part with another Accept
+		held = c.prepare(c.server.base, mirror.ToLook)()
+	}
 	if held.err != nil {
 		return true
 	}

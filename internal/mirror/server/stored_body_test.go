@@ -341,3 +341,13 @@ func TestABodyWithoutEndEndsWithItsClient(t *testing.T) {
 	c.Close()
 	<-left
 }
+
+func TestAFarRangeWithAnotherAcceptIsAHit(t *testing.T) {
+	n := start(t, answers(strings.Repeat("x", 2*bodies.Short), forAnHour), func(c *config) {
+		c.mirror.Forward, c.mirror.MaxBody = []string{"*"}, 4*bodies.Short
+	})
+	n.expect(200, "GET /file", "Accept: */*,application/metalink+xml")
+	if r := n.expect(206, "GET /file", "Accept: */*", fmt.Sprintf("Range: bytes=%d-", 2*bodies.Short-1)); !r.hit() || len(n.calls()) != 1 {
+		t.Errorf("%s after %d calls", r, len(n.calls()))
+	}
+}

@@ -110,6 +110,20 @@ func TestAClientsCredentialMeetsNoKeptToken(t *testing.T) {
 	}
 }
 
+func TestEachClientsPasswordGetsItsOwnToken(t *testing.T) {
+	g := newTokenRegistry(t, func(o *mirror.Options) { o.ContainerRegistry, o.Credentials = true, mirror.CredentialsPrivate })
+	g.expect("a", "Authorization: Basic YTph", 200, 1)
+	g.expect("a", "Authorization: Basic YTph", 200, 1)
+	if g.expect("a", "Authorization: Basic Yjpi", 200, 2); g.realm.last().Header.Get("Authorization") != "Basic Yjpi" {
+		t.Errorf("the realm got %v", g.realm.last().Header)
+	}
+	if got := g.expect("unknown", "", 401, 3).Header.Get("Www-Authenticate"); got != mirror.BasicChallenge {
+		t.Errorf("a client without a login is sent to %s", got)
+	}
+	g.realmURL.Store(g.realm.options.Address + "/unnamed")
+	g.expect("b", "Authorization: Basic YTph", 401, 3)
+}
+
 func TestTheLoginGoesOnlyToTheOriginAndToNamedRealms(t *testing.T) {
 	g := newTokenRegistry(t, withLogin)
 	g.realmURL.Store(g.realm.options.Address + "/token2")
