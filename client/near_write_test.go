@@ -14,6 +14,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/client"
@@ -128,7 +129,7 @@ func TestNearReadsItsOwnWritesFromAnotherNode(t *testing.T) {
 	n := openNear[string](t, first.addr+","+second.addr, client.NearOptions{MaxEntries: 1})
 	must(t, errors.Join(n.Set(t.Context(), "set", "new", 0), n.Delete(t.Context(), "deleted"), n.Set(t.Context(), "added", "new", 0)))
 	first.stop()
-	client.AgeWrites(n)
+	time.Sleep(client.WriteMargin) // until then, each read goes through to the registry
 	reads(t, n, "set", "new")
 	reads(t, n, "deleted", "none")
 	reads(t, n, "added", "new")
