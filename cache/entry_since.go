@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/model/coverage"
+	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -27,7 +27,7 @@ func (c *core) noteSinceLocked(u *upstream, n, held *entry, r *reply) {
 		purgedFor = r.received - max(held.confirmedAt(), time.Duration(held.used.Load()), u.invalidations.firstAfter(held.asOf))
 	}
 	// An outage would more likely have begun before a short gap than within it.
-	switch shortGap := coverage.SpanAfter(r.received) / 2; {
+	switch shortGap := traffic.RecentAfter(r.received) / 2; {
 	case purgedFor > shortGap:
 	case tooOldFor > shortGap:
 		n.flags.Or(lapsed)

@@ -9,10 +9,6 @@ import (
 // MinReads is how many reads a forecast needs.
 const MinReads = 15
 
-// SpanAfter returns how far the forecast looks back when it has observed steady traffic for a time.
-// The earlier three quarters are what has filled the cache.
-func SpanAfter(observed time.Duration) time.Duration { return min(observed/4, traffic.Recent) }
-
 // A span is the part of a sample that an outage would have met.
 type span struct {
 	moment, end time.Time
@@ -32,7 +28,7 @@ func spanOf(s traffic.Sample) span {
 		all += r.Weight
 	}
 	out := span{end: s.Reads[len(s.Reads)-1].At, first: len(s.Reads)}
-	bound, steady := out.end.Add(-traffic.Recent), out.end.Add(-SpanAfter(out.end.Sub(s.Began)))
+	bound, steady := out.end.Add(-traffic.Recent), out.end.Add(-traffic.RecentAfter(out.end.Sub(s.Began)))
 	out.moment = steady
 	for ; out.first > 0; out.first-- {
 		r := &s.Reads[out.first-1]

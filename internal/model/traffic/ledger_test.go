@@ -77,7 +77,7 @@ func pass(l *Ledger, d time.Duration, name string, perMinute int) {
 func TestABurstDoesNotDisplaceTheReadsOfQuietMinutes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := NewLedger("api")
-		pass(l, 90*time.Minute, "steady", 1000)
+		pass(l, 88*time.Minute, "steady", 1000) // a period ends then
 		pass(l, 5*time.Minute, "burst", 200_000)
 		pass(l, Recent, "quiet", 100)
 		sample, kept, weight := l.Sample("api"), map[string]int{}, map[string]uint64{}
@@ -88,8 +88,23 @@ func TestABurstDoesNotDisplaceTheReadsOfQuietMinutes(t *testing.T) {
 		if kept["quiet"] < SampleSize/4 || len(sample.Reads) > 2*SampleSize {
 			t.Errorf("the sample has %v", kept)
 		}
-		if weight["quiet"] != 1500 || weight["burst"] != 1_000_000 || weight["steady"]+sample.Earlier != 90_000 {
+		if weight["quiet"] != 1500 || weight["burst"] != 1_000_000 || weight["steady"]+sample.Earlier != 88_000 {
 			t.Errorf("the weights are %v, and %d are earlier", weight, sample.Earlier)
+		}
+	})
+}
+
+func TestAYoungSampleIsDenseInItsLastQuarter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := NewLedger("api")
+		pass(l, 3*time.Minute, "filling", 1000)
+		pass(l, time.Minute, "recent", 1000)
+		kept := map[string]int{}
+		for _, r := range l.Sample("api").Reads {
+			kept[r.Name]++
+		}
+		if kept["recent"] < 500 || kept["filling"] < 250 {
+			t.Errorf("the sample has %v", kept)
 		}
 	})
 }

@@ -11,19 +11,23 @@ import (
 const (
 	// Window is how long a read stays in the sample.
 	Window = time.Hour
-	// Recent is how long before the last read the sample is dense.
+	// Recent is the longest time before the last read in which the sample is dense.
 	Recent = 15 * time.Minute
 	// SampleSize is how many reads of the present period are kept for each source, and how many of
 	// all earlier ones. A share that is estimated from them has a standard error below two points.
 	SampleSize = 1024
 	othersSize = 64
 
-	period        = Recent / 3
+	recentPeriods = 3
 	recentDensity = 4 // a recent period keeps so many times more reads than an older one
 
 	usualName = 160 // bytes; a slot grows for a longer name
 	maxName   = 1024
 )
+
+// RecentAfter returns the time in which a sample of that age is dense, and a forecast looks back.
+// The earlier three quarters are what has filled the cache.
+func RecentAfter(age time.Duration) time.Duration { return min(age/4, Recent) }
 
 // A Read is a request in the sample.
 type Read struct {
@@ -118,7 +122,7 @@ func (s *sample) all(source string) (list []Read, expired uint64) {
 func (s *sample) expire(now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if now.Sub(s.opened) >= period {
+	if now.Sub(s.opened) >= RecentAfter(now.Sub(s.began))/recentPeriods {
 		s.opened = now
 		if reads := s.present(true); reads != nil {
 			slices.SortFunc(reads, func(a, b Read) int { return a.At.Compare(b.At) })
@@ -139,11 +143,12 @@ func (s *sample) expire(now time.Time) {
 func (s *sample) thinLocked() {
 	endOf := func(reads []Read) time.Time { return reads[len(reads)-1].At }
 	last := endOf(s.periods[len(s.periods)-1])
+	recent := RecentAfter(last.Sub(s.began))
 	for {
 		var total, densest, most int
 		for i, reads := range s.periods {
 			density := len(reads) - 1 // one read cannot be halved
-			if last.Sub(endOf(reads)) >= Recent {
+			if last.Sub(endOf(reads)) >= recent {
 				density *= recentDensity
 			}
 			if total += len(reads); density > most {
