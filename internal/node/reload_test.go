@@ -53,6 +53,7 @@ func TestLeavesFollowEachWayToANewAdapter(t *testing.T) {
 	}
 	member := openFleetNode(t, "core", fmt.Sprintf("%s%splugins: {trust: [%q]}\nregistries: [{name: shop, type: wasm, plugin: %q, managed: true}]\n",
 		openPort, asParent, guest.PublicText(key), write("shop", "first")))
+	member.rollouts.Close() // or it would undo a switch that no rollout has made
 	leaf := member.leafWith(t, "")
 	leaf.awaitAnswer(t, "/v1/services/web", `"first"`)
 	for i, way := range []struct {
