@@ -25,10 +25,10 @@ func newAnnouncements() announcements {
 // noteOwners sends this node's announcement to the peers that lack it, and makes
 // a new table if anything has changed.
 func (d *driver) noteOwners() {
-	a, own, synced := &d.announcements, d.announced(), d.core.SyncedMembers()
+	a, own, workers := &d.announcements, d.announced(), d.core.Workers()
 	member := func(id protocol.NodeID, name string, said *duty.Announcement) duty.Member {
-		_, is := slices.BinarySearch(synced, id)
-		return duty.Member{ID: uint64(id), Node: name, Self: id == d.identity.Node, Synced: is, Said: said}
+		_, works := slices.BinarySearch(workers, id)
+		return duty.Member{ID: uint64(id), Node: name, Self: id == d.identity.Node, Synced: works, Starved: d.core.IsStarved(id), Said: said}
 	}
 	members := append(make([]duty.Member, 0, 1+len(d.streams)), member(d.identity.Node, d.opts.Name, own))
 	var frame []byte

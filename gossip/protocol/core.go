@@ -6,7 +6,7 @@ const (
 	beaconEvery = Second
 	askAlong    = beaconEvery / 2    // a reply carries a beacon of its own if the last one is this old, which saves the next
 	checkEach   = Millisecond / 20   // for each stream, checkStreams waits so long before it runs again
-	silentAfter = 2500 * Millisecond // a stream on which nothing arrived is closed
+	silentAfter = 2500 * Millisecond // a stream on which nothing arrived is closed, but see silenceLimit
 	heardWithin = 3 * Second
 
 	// A node is synced for reachWindow after it sent the beacons by which it
@@ -104,6 +104,7 @@ type Core struct {
 
 	waits          waits
 	absences       absences
+	starvation     starvation
 	tally          tally
 	sent           []milestone // see noteSent
 	raisedAt       Time
@@ -157,7 +158,8 @@ func (c *Core) Step(now Time, e Event) []Effect {
 	if c.renewed {
 		return nil
 	}
-	c.now, c.effects = max(now, c.now), nil
+	c.effects = nil
+	c.advance(now)
 	switch e := e.(type) {
 	case Tick:
 		c.tick()
@@ -236,7 +238,7 @@ func (c *Core) checkStreams() {
 	c.streamsChecked = c.now
 	for _, p := range c.peersInOrder {
 		switch {
-		case c.now-p.receivedAt > silentAfter:
+		case c.now-p.receivedAt > c.silenceLimit(p):
 			c.close(p, ReasonSilent)
 		case p.accepted && c.now-p.askedAt >= beaconEvery:
 			c.sendState(p, true)

@@ -107,5 +107,6 @@
 // Events and effects are in event.go, and [Core.Step] is in core.go. The other
 // files begin with the name of their part: record (how records travel), fold, peer
 // (streams), member (entering, leaving, expelling), synced, confirm and tally
-// (who has confirmed what), fence (absent members), wire (the binary form of frames).
+// (who has confirmed what), fence (absent members), starved (nodes that lack the
+// processor), wire (the binary form of frames).
 package protocol

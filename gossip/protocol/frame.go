@@ -80,6 +80,12 @@ type Fence struct {
 	Absent []NodeID
 }
 
+// A Starved says that the sender has stood still lately, and may do so again. Release 0.5
+// and older ones skip it.
+type Starved struct {
+	For Time // how long the sender counts as starved from now on
+}
+
 // A Refused says why the sender closes the stream.
 type Refused struct{ Reason Reason }
 
@@ -90,6 +96,7 @@ func (Pulled) frame()       {}
 func (Refused) frame()      {}
 func (Introduction) frame() {}
 func (Fence) frame()        {}
+func (Starved) frame()      {}
 
 // A Reason says why a stream was refused.
 type Reason uint8

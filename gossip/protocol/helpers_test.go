@@ -32,6 +32,9 @@ type node struct {
 	until   protocol.Time // until when it is synced
 	asked   protocol.Time // when it last sent a beacon
 	effects []protocol.Effect
+
+	stopped bool // it takes no step until wake is called
+	waiting []protocol.Event
 }
 
 func newCluster(t *testing.T) *cluster { return &cluster{t: t, now: 1000 * second} }
@@ -88,7 +91,19 @@ func (c *cluster) run(span protocol.Time) {
 	}
 }
 
+func (n *node) wake() {
+	waiting := n.waiting
+	n.stopped, n.waiting = false, nil
+	for _, e := range waiting {
+		n.c.then(func() { n.step(e) })
+	}
+}
+
 func (n *node) step(e protocol.Event) {
+	if n.stopped {
+		n.waiting = append(n.waiting, e)
+		return
+	}
 	for _, e := range n.core.Step(n.c.now, e) {
 		n.effects = append(n.effects, e)
 		n.do(e)

@@ -12,6 +12,8 @@ type peer struct {
 	receivedAt Time   // when the last frame arrived
 	keys       []NodeID
 
+	starvedUntil Time // see [Starved]
+
 	askedAt Time     // when the last beacon was sent
 	beacons []beacon // the last ones sent, oldest first
 	echo    uint64   // the newest beacon received

@@ -99,6 +99,7 @@ func (c *Core) refusedByTwin(p *peer) {
 func (c *Core) accept(p *peer) {
 	p.accepted, p.receivedAt = true, c.now
 	c.streams[p.hello.Node] = p
+	c.tellStarved(p)
 	c.sendState(p, true)
 }
 

@@ -39,6 +39,8 @@ func (c *Core) receive(p *peer, f Frame) {
 		p.introduced = f.Nodes
 	case Fence:
 		c.receiveFence(p.node, f)
+	case Starved:
+		p.starvedUntil = c.now + f.For
 	case Pulled:
 		c.receivePulled(p, f)
 	}

@@ -23,6 +23,7 @@ import (
 //	refused = reason (1 byte)
 //	introduction = list of node and address
 //	fence   = origin, epoch, sequence, list of nodes
+//	starved = for, in nanoseconds
 //	mark    = origin, epoch, start, hard, list of ranges
 //	range   = from, to
 //
@@ -41,6 +42,7 @@ const (
 	kindRefused
 	kindIntroduction
 	kindFence
+	kindStarved
 )
 
 const (
@@ -136,6 +138,8 @@ func AppendFrame(dst []byte, f Frame) []byte {
 	case Fence:
 		dst = appendEpochID(append(dst, kindFence), f.Upto.EpochID)
 		return appendNodes(binary.AppendUvarint(dst, f.Upto.Seq), f.Absent)
+	case Starved:
+		return binary.AppendUvarint(append(dst, kindStarved), uint64(f.For))
 	}
 	panic(fmt.Sprintf("protocol: a frame %T has no binary form", f))
 }
@@ -162,6 +166,8 @@ func ParseFrame(data []byte) (Frame, error) {
 		f = Introduction{d.contacts()}
 	case kindFence:
 		f = Fence{RecordID{EpochID: d.epochID(), Seq: d.seq("sequence", 0)}, d.nodes()}
+	case kindStarved:
+		f = Starved{Time(min(d.Uvarint(), uint64(starvedFor)))}
 	}
 	if d.Err != nil {
 		return nil, d.Failed(fmt.Sprintf("frame of kind %d", kind))

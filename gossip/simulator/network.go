@@ -99,8 +99,12 @@ func (s *sim) send(a *stream, f protocol.Frame) {
 
 // written returns a frame as the node's program would write it. An older
 // program does not say which records may be hard, who was expelled, and whether
-// it is synced or leaving. It sends no fences: the result is nil.
+// it is synced or leaving. It sends no fences, and does not say that it is starved:
+// the result is nil.
 func (n *node) written(f protocol.Frame) protocol.Frame {
+	if _, starved := f.(protocol.Starved); starved && n.older {
+		return nil
+	}
 	if _, fence := f.(protocol.Fence); fence && (n.older || n.s.Break == BreakFenceUntold) {
 		return nil
 	}

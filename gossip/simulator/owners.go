@@ -66,11 +66,11 @@ func (n *node) tell(said *duty.Announcement) {
 // group returns the members among which a node chooses owners, and their
 // processes by id.
 func (n *node) group() (*duty.Group, map[uint64]*node) {
-	synced := n.core.SyncedMembers()
+	workers := n.core.Workers()
 	var members []duty.Member
 	nodes := map[uint64]*node{}
 	add := func(o *node, id protocol.NodeID, said *duty.Announcement) {
-		members = append(members, duty.Member{ID: uint64(id), Self: o == n, Synced: slices.Contains(synced, id), Said: said})
+		members = append(members, duty.Member{ID: uint64(id), Self: o == n, Synced: slices.Contains(workers, id), Said: said})
 		nodes[uint64(id)] = o
 	}
 	add(n, n.disk.id, n.registry.said)

@@ -152,8 +152,7 @@ func newClient(raw, conn net.Conn) (*grpc.ClientConn, error) {
 			return raw, nil
 		}),
 		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(framecodec.Codec{MaxFrames: maxQueue}), grpc.MaxCallRecvMsgSize(maxMessage)),
-		// gRPC allows no shorter time; see the package comment.
-		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 2 * time.Second}),
+		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: pingAfter, Timeout: 2 * time.Second}),
 		grpc.WithAuthority("edgecache"),
 		grpc.WithIdleTimeout(0),
 		grpc.WithDisableRetry(),

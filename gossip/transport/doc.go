@@ -34,10 +34,8 @@
 //
 // # Dead peers
 //
-// If nothing arrives for 2 s on an accepted connection, gRPC sends a ping. On a
-// dialed connection it does so after 10 s, which is the shortest time that it
-// allows there. A ping that is not answered within 2 s ends the stream. Where
-// the system has a TCP user timeout, data that is not acknowledged for 2 s ends
-// it too. A caller that needs to know earlier sends frames of its own and
-// expects answers.
+// If nothing arrives on a connection for 10 s, gRPC sends a ping. A ping that
+// is not answered within 2 s ends the stream. Where the system has a TCP user
+// timeout, data that is not acknowledged for 2 s ends it too. A caller that
+// needs to know earlier sends frames of its own and expects answers.
 package transport

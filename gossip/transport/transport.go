@@ -96,7 +96,7 @@ func (t *Transport) Open() error {
 		grpc.ConnectionTimeout(t.handshakeLimit+time.Second), // longer than the handshake's own limit, which says why it ends
 		grpc.KeepaliveParams(keepalive.ServerParameters{
 			MaxConnectionIdle: patience, // for connections without a stream
-			Time:              2 * time.Second,
+			Time:              pingAfter,
 			Timeout:           2 * time.Second,
 		}),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: time.Second, PermitWithoutStream: true}),

@@ -48,11 +48,12 @@ func (a *Announcement) Equal(b *Announcement) bool {
 
 // A Member is a node that is heard, with what it has announced.
 type Member struct {
-	ID     uint64
-	Node   string // its name
-	Self   bool
-	Synced bool          // only a synced member works for others
-	Said   *Announcement // nil: its version is too old to announce anything
+	ID      uint64
+	Node    string // its name
+	Self    bool
+	Synced  bool          // only a synced member works for others
+	Starved bool          // it has lately gone without the processor for a while, and may again
+	Said    *Announcement // nil: its version is too old to announce anything
 }
 
 // A Request asks the owner of some names to watch them. The name "" stands for

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
@@ -22,6 +24,11 @@ import (
 //
 // A reader whose server is silent keeps the feed, because a new reader may have to
 // invalidate everything. Its successor stands in only if the server answers there.
+//
+// For the same reason, a starved reader does not make the feed move with each of its
+// standstills. A successor that had to invalidate everything reads on beside it, until
+// it has recovered. And a starved node does not take the feed at once: it may be chosen
+// only because it has missed what the others said.
 
 const (
 	judgeEvery = 100 * time.Millisecond // how often to see who should read
@@ -36,6 +43,10 @@ const (
 	// the node may be the only one that is left.
 	joinFor = 10 * time.Second
 
+	// settleRounds is how many times in a row a starved node must find itself chosen before
+	// it reads. Unlike time, rounds do not pass while the node stands still.
+	settleRounds = 10
+
 	longestTrouble = 512 // bytes that the other nodes are told
 )
 
@@ -46,11 +57,12 @@ var (
 
 // A role is what this node is to do with the feed.
 type role struct {
-	chosen bool // it is the one that should read
-	spare  bool // it need not read even if it does so already
-	deputy bool // it is next in line after a reader whose server is silent
-	reader duty.Worker
-	other  duty.Worker // another node that follows the feed; the zero value: none does
+	chosen  bool // it is the one that should read
+	spare   bool // it need not read even if it does so already
+	deputy  bool // it is next in line after a reader whose server is silent
+	starved bool // see [duty.Member]
+	reader  duty.Worker
+	other   duty.Worker // another node that follows the feed; the zero value: none does
 }
 
 func isOverdue(d *duty.Duty) bool { return d.Follows && d.Trouble == stall.ErrOverdue.Error() }
@@ -70,6 +82,7 @@ func (f *Follower) role() (r role) {
 	}
 	reader, ok := g.Reader()
 	r.reader, r.chosen = reader, !ok || reader.Self
+	r.starved = slices.ContainsFunc(t.Members(), func(m duty.Member) bool { return m.Self && m.Starved })
 	for _, w := range g.All {
 		noneInTime := r.other.Member == nil || isOverdue(r.other.Duty)
 		readsInTime := w.ID == reader.ID && !isOverdue(w.Duty)
@@ -93,10 +106,14 @@ func (f *Follower) run(ctx context.Context) {
 		f.judge()
 		_ = retry.Sleep(ctx, judgeEvery)
 	}
-	for failures := 0; ctx.Err() == nil; {
+	for failures, chosenFor := 0, 0; ctx.Err() == nil; {
 		r := f.judge()
+		if chosenFor++; !r.chosen {
+			chosenFor = 0
+		}
+		due := r.chosen && (!r.starved || chosenFor > settleRounds)
 		switch wait := time.Until(next); {
-		case !r.chosen && !f.onTrial():
+		case !due && !f.onTrial():
 			if f.standBy(); !r.deputy || !f.reachesAlone(ctx) {
 				_ = retry.Sleep(ctx, judgeEvery)
 				continue
@@ -173,7 +190,11 @@ func (f *Follower) reachesAlone(ctx context.Context) (reaches bool) {
 
 // follow follows the feed until it is lost, or until another node does instead.
 func (f *Follower) follow(ctx context.Context) error {
-	ctx, end := f.until(ctx, func(r role) bool { return r.spare && !f.onTrial() })
+	var costly atomic.Bool // this call has had to invalidate everything, as another one would
+	ctx, end := f.until(ctx, func(r role) bool {
+		readsBeside := costly.Load() && r.reader.Member != nil && r.reader.Starved
+		return r.spare && !readsBeside && !f.onTrial()
+	})
 	defer end(nil)
 	err := f.o.Feed.Follow(ctx, func(b registry.Batch) (bool, error) {
 		if b.Ahead {
@@ -186,6 +207,9 @@ func (f *Follower) follow(ctx context.Context) error {
 			f.o.Logger.Info("feed is back", "feed", f.o.Name)
 			end(errDeposed)
 			return false, errDeposed
+		}
+		if b.Lost && b.First {
+			costly.Store(true)
 		}
 		remember, err := f.apply(ctx, b)
 		return remember && (f.o.Duties == nil || f.o.Duties().KeepsPlace(f.o.Name)), err

@@ -24,6 +24,7 @@ type readers struct {
 	ways      []*way
 	followers []*feed.Follower
 	trouble   error
+	first     registry.Batch // of each call of Follow
 }
 
 // A way is one node's way to the broker.
@@ -31,7 +32,10 @@ type way struct {
 	*readers
 	cut, hangs bool
 	silent     bool // a feed that has begun reports that, and a new one waits
-	applied    int  // batches
+	unheard    bool // the other nodes do not hear this one
+	starved    bool
+	calls      int // of Follow
+	applied    int // batches
 	remembers  bool
 	said       duty.Duty
 	lease      duty.Lease
@@ -45,9 +49,13 @@ func (r *readers) with(do func()) {
 
 func (w *way) Follow(ctx context.Context, apply func(registry.Batch) (bool, error)) error {
 	defer w.with(func() { w.remembers = false })
+	w.with(func() { w.calls++ })
 	for begun := false; retry.Sleep(ctx, 500*time.Millisecond) == nil; {
 		var cut, hangs, silent bool
 		var b registry.Batch
+		if !begun {
+			b = w.first
+		}
 		if w.with(func() { cut, hangs, silent, b.Trouble = w.cut, w.hangs, w.silent, w.trouble }); cut {
 			return errors.New("refused")
 		} else if hangs || silent && !begun {
@@ -65,8 +73,10 @@ func (w *way) Follow(ctx context.Context, apply func(registry.Batch) (bool, erro
 	return ctx.Err()
 }
 
-func startReaders(t *testing.T) *readers {
-	r := &readers{}
+func startReaders(t *testing.T) *readers { return startReadersOf(t, registry.Batch{}) }
+
+func startReadersOf(t *testing.T, first registry.Batch) *readers {
+	r := &readers{first: first}
 	for range 3 {
 		r.ways = append(r.ways, &way{readers: r, said: duty.Duty{Name: "f", Reaches: true}})
 	}
@@ -76,8 +86,8 @@ func startReaders(t *testing.T) *readers {
 			defer r.mu.Unlock()
 			var members []duty.Member
 			for i, w := range r.ways {
-				members = append(members, duty.Member{ID: uint64(i + 1), Node: fmt.Sprint("n", i), Self: w == self, Synced: true,
-					Said: &duty.Announcement{Feeds: []duty.Duty{w.said}}})
+				members = append(members, duty.Member{ID: uint64(i + 1), Node: fmt.Sprint("n", i), Self: w == self,
+					Synced: w == self || !w.unheard, Starved: w.starved, Said: &duty.Announcement{Feeds: []duty.Duty{w.said}}})
 			}
 			return duty.Choose(members)
 		}
