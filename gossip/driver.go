@@ -38,6 +38,7 @@ type driver struct {
 	standingMoved bool // synced has changed in this step
 	expelled      bool // it was logged that this node is expelled
 	silence       silence
+	replaced      protocol.Member // the last one that forgetReplaced forgot
 }
 
 func newDriver(n *Node) *driver {
@@ -90,6 +91,7 @@ func (d *driver) drive() {
 			d.followJournal()
 			d.tellFollower()
 			d.noteOwners()
+			d.forgetReplaced()
 			d.noteExpelled()
 			d.logSynced()
 			d.shareKey()

@@ -51,3 +51,17 @@ func (d *driver) forget(name string) error {
 	d.step(protocol.Forget{Node: v.ID})
 	return nil
 }
+
+// forgetReplaced forgets a dead member whose address a newer one has taken.
+func (d *driver) forgetReplaced() {
+	if d.opts.Forget == 0 {
+		return
+	}
+	old, ok := d.core.Replaced()
+	if !ok || old == d.replaced { // the core names it until the record is on disk
+		return
+	}
+	d.replaced = old
+	d.log.Warn("gossip: a member that does not answer is forgotten, because a newer one has its address", "member", old.Name, "id", old.ID.String(), "address", old.Address)
+	d.step(protocol.Forget{Node: old.ID})
+}

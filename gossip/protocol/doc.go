@@ -88,6 +88,9 @@
 // Nodes that wait for others to begin a cluster introduce their peers to each
 // other, so all meet even if they know only one address.
 //
+// The core forgets no member for its silence. But it names one whose address a
+// newer member has taken, see [Core.Replaced].
+//
 // A member that is out because another node said so may not know that yet, and
 // may still be synced. [LevelAll] waits for such a member until a majority
 // knows that it is out, and for fenceAfter more.

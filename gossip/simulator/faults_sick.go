@@ -8,7 +8,7 @@ const recovery = 5 * protocol.Second
 // onlySickness reports whether nothing in this run excuses a healthy member for
 // being unsynced.
 func (s *sim) onlySickness() bool {
-	oneIsAway := s.Absences || s.CutOff || s.Stranded > 0
+	oneIsAway := s.Absences || s.Replacements || s.CutOff || s.Stranded > 0
 	return s.Faults&^(SickMembers|RegistryCuts|PeerCopies|Versions) == 0 && s.Nodes >= 3 && !oneIsAway
 }
 

@@ -12,7 +12,7 @@ func (s *sim) joins(n *node) bool { return s.Expect == 0 || n.number == 0 }
 
 // toMeet reports whether a peer has introduced the other node.
 func (n *node) toMeet(other *node) bool {
-	return slices.ContainsFunc(n.core.ToMeet(), func(c protocol.Contact) bool { return c.Address == fmt.Sprint(other.number) })
+	return slices.ContainsFunc(n.core.ToMeet(), func(c protocol.Contact) bool { return c.Address == other.address })
 }
 
 // checkFounder checks that only one node begins a cluster, if the nodes expect
@@ -47,7 +47,7 @@ func (s *sim) cutOffFirst() {
 func (s *sim) addStranded() {
 	others := s.nodes
 	n := s.addNode()
-	n.disk.members = []protocol.Member{{ID: n.disk.id, Entry: 1, In: true, Name: n.name, Address: fmt.Sprint(n.number)}}
+	n.disk.members = []protocol.Member{{ID: n.disk.id, Entry: 1, In: true, Name: n.name, Address: n.address}}
 	for i := range s.Stranded {
 		n.disk.members = append(n.disk.members, protocol.Member{ID: protocol.NodeID(s.rng.Uint64()), Entry: 1, In: true, Name: fmt.Sprint("dead-", i)})
 	}

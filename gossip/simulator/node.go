@@ -10,13 +10,14 @@ import (
 
 // A node is a place for a process, which may be running or not.
 type node struct {
-	s      *sim
-	number int
-	name   string
-	disk   *disk
-	dead   bool // its disk has failed
-	fresh  bool // another directory will replace the one that failed
-	slow   protocol.Time
+	s       *sim
+	number  int
+	name    string
+	address string
+	disk    *disk
+	dead    bool // its disk has failed
+	fresh   bool // another directory will replace the one that failed
+	slow    protocol.Time
 
 	stalled protocol.Time // until then, it does not learn what is on disk
 	older   bool          // it runs an older program
@@ -58,7 +59,7 @@ type batch struct {
 }
 
 func (s *sim) addNode() *node {
-	n := &node{s: s, number: len(s.nodes), name: fmt.Sprintf("edge-%d", len(s.nodes)+1),
+	n := &node{s: s, number: len(s.nodes), name: fmt.Sprintf("edge-%d", len(s.nodes)+1), address: fmt.Sprint(len(s.nodes)),
 		rate: 1 + (s.rng.Float64()-0.5)/50, offset: s.upTo(1000 * protocol.Second)}
 	n.disk = newDisk(protocol.NodeID(s.rng.Uint64()))
 	n.older = s.Faults&Versions != 0 && s.chance(50)
@@ -72,7 +73,7 @@ func (s *sim) addNode() *node {
 func (n *node) clock() protocol.Time { return n.offset + protocol.Time(float64(n.s.now)*n.rate) }
 
 func (n *node) hello() protocol.Hello {
-	h := protocol.Hello{Major: protocol.Major, Node: n.disk.id, Epoch: n.epoch, Name: n.name, Address: fmt.Sprint(n.number)}
+	h := protocol.Hello{Major: protocol.Major, Node: n.disk.id, Epoch: n.epoch, Name: n.name, Address: n.address}
 	if !n.older {
 		h.Minor, h.Gossip, h.Zone, h.Version = protocol.Minor, h.Address, "eu-1a", "1.2.3"
 	}
@@ -121,6 +122,7 @@ func (s *sim) boot(n *node) {
 		if n.up && n.process == process {
 			n.redial()
 			n.announce()
+			n.forgetReplaced()
 			s.after(250*protocol.Millisecond, redial)
 		}
 	}
@@ -141,7 +143,7 @@ func (n *node) redial() {
 	}
 	for _, m := range n.knownMembers {
 		for _, o := range n.s.nodes {
-			if fmt.Sprint(o.number) == m.Address && !m.Out {
+			if o.address == m.Address && !m.Out {
 				to[o] = true
 			}
 		}

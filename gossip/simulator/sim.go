@@ -24,8 +24,11 @@ type Options struct {
 	Stranded int
 	// Absences takes one member after the other away for long, besides the Faults.
 	Absences bool
-	Break    Break // for testing the simulator itself
-	Trace    func(format string, args ...any)
+	// Replacements starts new nodes at the addresses of members, besides the Faults. Some
+	// of these members are not dead. No operator forgets anybody until the faults end.
+	Replacements bool
+	Break        Break // for testing the simulator itself
+	Trace        func(format string, args ...any)
 }
 
 // A Break violates the protocol on purpose, so that tests can see whether the
@@ -49,6 +52,7 @@ const (
 	BreakUnsyncedUntold         // a node does not tell its peers that it is unsynced
 	BreakFenceUntold            // a node does not tell origins which members are absent
 	BreakFenceAll               // a node calls members absent whose beacons it answers
+	BreakReplaceAll             // a node forgets all replaced members at once
 )
 
 // A Result says what happened in a run.
@@ -81,6 +85,7 @@ type sim struct {
 	sick     *node             // the member that is sick or recovers; nil: none
 	sickAt   protocol.Time     // when its sickness began
 	absence  absence           // the last one
+	replaced []*node           // the nodes of the last replacement
 	founder  *node             // the node that began the cluster, see checkFounder
 	calm     bool              // there are no more faults
 	result   Result
@@ -138,6 +143,9 @@ func Run(o Options) Result {
 	s.after(quiet, s.makeFaults)
 	if o.Absences {
 		s.after(quiet, s.makeAbsences)
+	}
+	if o.Replacements {
+		s.after(quiet, s.makeReplacements)
 	}
 	s.after(10*protocol.Second, s.audit)
 	s.after(10*protocol.Second, s.operate)
