@@ -10,11 +10,10 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
-	"github.com/edgecache/edgecache/internal/config"
 	faults "github.com/edgecache/edgecache/internal/model/fault"
-	inprocess "github.com/edgecache/edgecache/internal/node"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
@@ -82,8 +81,7 @@ func TestEachKindOfFaultReachesEachView(t *testing.T) {
 	if rows := slices.Sorted(maps.Keys(faultRows)); !slices.Equal(rows, faults.Kinds()) {
 		t.Fatalf("faultRows has %v, and there are %v", rows, faults.Kinds())
 	}
-	var log testkit.Buffer
-	file, data, admin := openWithAllFaults(t, &log)
+	node, file, data, admin := startWithAllFaults(t)
 	get := func(url string) string {
 		a, err := try(http.MethodGet, url, "")
 		if err != nil {
@@ -107,8 +105,8 @@ func TestEachKindOfFaultReachesEachView(t *testing.T) {
 	expectAllFaults(t, "/v1/status", get(admin+"/v1/status"))
 	expectAllFaults(t, "/readyz", get(admin+"/readyz"))
 	expectAllFaults(t, "status", command("status"))
-	testkit.Until(t, "all faults in the log", func() bool { return strings.Count(log.String(), "[text-") == len(faultRows) })
-	expectAllFaults(t, "the log", log.String())
+	testkit.Until(t, "all faults in the log", func() bool { return strings.Count(node.Output(), "[text-") == len(faultRows) })
+	expectAllFaults(t, "the log", node.Output())
 
 	doctor, metrics, public := command("doctor", "-o", "json"), get(admin+"/metrics"), get(data+"/readyz")
 	if strings.Contains(public, "text-") || strings.Contains(public, "subject") {
@@ -134,8 +132,14 @@ func TestEachKindOfFaultReachesEachView(t *testing.T) {
 	})
 }
 
-// openWithAllFaults runs a node in this process. Only its data port has tokens.
-func openWithAllFaults(t *testing.T, log *testkit.Buffer) (file, data, admin string) {
+// faulty builds a node that reports the faults which it is given, once, and returns its path.
+var faulty = sync.OnceValues(func() (string, error) {
+	path := program + "-faulty"
+	return path, testkit.BuildNode(path, "./internal/node/testdata/faulty")
+})
+
+// startWithAllFaults runs a node whose data port alone has tokens.
+func startWithAllFaults(t *testing.T) (p *testkit.Process, file, data, admin string) {
 	t.Helper()
 	ports := testkit.Ports(t, 2)
 	text := fmt.Sprintf(`node: {name: edge-1, data_dir: ""}
@@ -147,23 +151,19 @@ registries:
 		text += "  - {name: " + sampleFault(kind).Subject + ", type: file, path: DIR/web.yaml}\n"
 	}
 	file = testkit.Files(t, "edgecache.yaml", text, "web.yaml", "services: [{name: web, instances: [{address: 10.0.0.1, port: 80}]}]")
-	o := inprocess.Options{Source: config.Source{File: file}, Log: log}
+	args := []string{file}
 	for _, kind := range faults.Kinds() {
-		o.Faults = append(o.Faults, sampleFault(kind))
+		f := sampleFault(kind)
+		args = append(args, string(f.Kind), f.Subject, f.Text, f.Remedy)
 	}
-	cfg, _, err := o.Source.Load()
+	program, err := faulty()
 	if err != nil {
 		t.Fatal(err)
 	}
-	n, err := inprocess.New(cfg, o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { n.Close() })
-	if err := n.Open(); err != nil {
-		t.Fatal(err)
-	}
-	return file, "http://127.0.0.1:" + ports[0], "http://127.0.0.1:" + ports[1]
+	p = testkit.Start(t, program, args...)
+	data, admin = "http://127.0.0.1:"+ports[0], "http://127.0.0.1:"+ports[1]
+	p.AwaitOK(admin + "/healthz")
+	return p, file, data, admin
 }
 
 func expectAllFaults(t *testing.T, view, shown string) {

@@ -62,14 +62,14 @@ func TestMain(m *testing.M) {
 	}
 	program = filepath.Join(dir, "edgecache")
 	_, err = plain() // now, so that the compiler stalls no test
+	if err == nil && testkit.Integrating() {
+		_, err = faulty()
+	}
 	if err := errors.Join(err, buildLikeTheTests(program)); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
-	// One test runs a node in this process, and fasthttp never ends these.
-	clock := goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.updateServerDate.func1")
-	compressors := goleak.IgnoreAnyFunction("github.com/valyala/fasthttp/stackless.funcWorker")
-	goleak.VerifyTestMain(m, clock, compressors, goleak.Cleanup(func(code int) {
+	goleak.VerifyTestMain(m, goleak.Cleanup(func(code int) {
 		browser.CloseIdleConnections()
 		if err := os.RemoveAll(dir); err != nil {
 			fmt.Fprintln(os.Stderr, err)

@@ -3,6 +3,8 @@
 package promises_test
 
 import (
+	"fmt"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -10,23 +12,24 @@ import (
 
 	httpd "github.com/edgecache/edgecache/http"
 	"github.com/edgecache/edgecache/http/apitest"
-	"github.com/edgecache/edgecache/internal/config"
 )
 
-func TestEveryTypeOfRegistryHasADriver(t *testing.T) {
-	for name, kinds := range config.RegistryKinds() {
-		for _, kind := range kinds {
-			if !slices.ContainsFunc(drivers, func(d *driver) bool { return d.registry == name && d.kind == kind && d.feed == "" }) {
-				t.Errorf("the type %s with the kind %s needs a row in drivers", name, kind)
-			}
+func TestEveryTypeOfRegistryAndFeedHasADriver(t *testing.T) {
+	types, err := os.ReadFile("../../cmd/edgecache/internal/config/testdata/types.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	driven := map[string]bool{}
+	for _, d := range drivers {
+		if d.feed == "" {
+			driven[fmt.Sprintf("registry %s %s\n", d.registry, d.kind)] = true
+		} else {
+			driven[fmt.Sprintf("feed %s\n", d.feed)] = true
 		}
 	}
-}
-
-func TestEveryTypeOfFeedHasADriver(t *testing.T) {
-	for _, name := range config.FeedTypes() {
-		if !slices.ContainsFunc(drivers, func(d *driver) bool { return d.feed == name }) {
-			t.Errorf("the feed %s needs a row in drivers", name)
+	for line := range strings.Lines(string(types)) {
+		if !driven[line] {
+			t.Errorf("the %s needs a row in drivers", strings.TrimSpace(line))
 		}
 	}
 }

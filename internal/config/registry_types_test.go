@@ -1,6 +1,8 @@
 package config
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -12,4 +14,19 @@ func TestToolsNeedARegistryOfMCPServers(t *testing.T) {
 			t.Errorf("from: %s: %v, want %q", from, err, want)
 		}
 	}
+}
+
+// The tests of the promises demand a driver for each line of this file.
+func TestTheListOfTypesIsThatOfTheCode(t *testing.T) {
+	var lines []string
+	for name, kinds := range RegistryKinds() {
+		for _, kind := range kinds {
+			lines = append(lines, fmt.Sprintf("registry %s %s\n", name, kind))
+		}
+	}
+	for _, name := range FeedTypes() {
+		lines = append(lines, fmt.Sprintf("feed %s\n", name))
+	}
+	slices.Sort(lines)
+	golden(t, "testdata/types.txt", strings.Join(lines, ""))
 }

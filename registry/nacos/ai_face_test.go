@@ -12,11 +12,8 @@ import (
 	"reflect"
 	"regexp"
 	"strings"
-	"sync"
 	"testing"
 
-	"github.com/edgecache/edgecache/internal/config"
-	"github.com/edgecache/edgecache/internal/node"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/internal/testkit/nacosclient"
 )
@@ -33,30 +30,27 @@ func springBlock(t *testing.T, language string) string {
 	return block
 }
 
+type addresses struct{ HTTP, Nacos string }
+
 // springNode starts the node of that page in front of the Nacos at address. more is a further registry.
-func springNode(t *testing.T, dir, address, more string, sets ...string) (addrs node.Addrs, stop func()) {
+func springNode(t *testing.T, dir, address, more string, sets ...string) (at addresses, node *testkit.Process) {
 	t.Helper()
 	password := filepath.Join(dir, "nacos.password")
 	if err := os.WriteFile(password, []byte(readerPassword), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	text := strings.NewReplacer("127.0.0.1:8848", "127.0.0.1:0", "10.0.0.1:8848", address, "username: edgecache", "poll: 300ms, username: "+reader,
+	port, err := testkit.FreePortWith(1000)
+	if err != nil {
+		t.Fatal(err)
+	}
+	at = addresses{HTTP: testkit.Address(t), Nacos: fmt.Sprint("127.0.0.1:", port)}
+	text := strings.NewReplacer("127.0.0.1:8848", at.Nacos, "10.0.0.1:8848", address, "username: edgecache", "poll: 300ms, username: "+reader,
 		"./nacos.password", password).Replace(springBlock(t, "yaml")) + more
-	sets = append(sets, "node.data_dir="+filepath.Join(dir, "data"), "http.listen=127.0.0.1:0", "admin.listen=127.0.0.1:0", "http.drain=0s")
-	cfg, _, err := config.Source{Sets: sets}.Parse([]byte(text))
-	if err != nil {
-		t.Fatal(err)
+	var args []string
+	for _, set := range append(sets, "node.data_dir="+filepath.Join(dir, "data"), "http.listen="+at.HTTP, "admin.listen=127.0.0.1:0", "http.drain=0s") {
+		args = append(args, "--set", set)
 	}
-	n, err := node.New(cfg, node.Options{})
-	if err == nil {
-		err = n.Open()
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	stop = sync.OnceFunc(func() { _ = n.Close() })
-	t.Cleanup(stop)
-	return n.Addrs(), stop
+	return at, serve(t, text, args...)
 }
 
 func loginAt(address string) nacosclient.Properties {
@@ -162,7 +156,7 @@ func TestSpringAIAlibabaMovesInAsItsPageSays(t *testing.T) {
 	jvm := nacosclient.Start(t, nacosclient.Spring)
 	hotel := scripted(t, map[string]string{"/.well-known/agent-card.json?": modern}).Address[0]
 	more := fmt.Sprintf("  - {name: others, type: a2a, agents: [{name: hotel, url: %q}]}\n", hotel)
-	at, stop := springNode(t, dir, s.Address(), more)
+	at, node := springNode(t, dir, s.Address(), more)
 	if got := springBlock(t, "properties"); !strings.Contains(springBlock(t, "yaml"), `listen: "`+strings.TrimSpace(got[strings.Index(got, "=")+1:])) {
 		t.Errorf("the node does not listen at %s", got)
 	}
@@ -193,7 +187,7 @@ func TestSpringAIAlibabaMovesInAsItsPageSays(t *testing.T) {
 
 	t.Run("after a restart without Nacos and without the proxy", func(t *testing.T) {
 		before := map[int]any{0: said(ai, reads[0]), 1: said(ai, reads[1]), 5: said(ai, reads[5]), 6: said(ai, reads[6])}
-		stop()
+		shutDown(t, node)
 		dead, err := testkit.FreePortWith(1000)
 		if err != nil {
 			t.Fatal(err)

@@ -4,15 +4,12 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
+	"syscall"
 	"testing"
 
-	"github.com/edgecache/edgecache/internal/config"
-	"github.com/edgecache/edgecache/internal/node"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/internal/testkit/nacosclient"
 	"github.com/edgecache/edgecache/internal/testkit/relay"
@@ -22,11 +19,11 @@ import (
 // A faceLab has a node between the Java client and the real Nacos.
 type faceLab struct {
 	*realGroup
-	jvm      *nacosclient.JVM
-	listen   string
-	config   string
-	relays   []*relay.Relay
-	stopNode func()
+	jvm    *nacosclient.JVM
+	listen string
+	config string
+	relays []*relay.Relay
+	node   *testkit.Process
 }
 
 const faceToken = "token-of-the-app"
@@ -48,7 +45,7 @@ func newFaceLab(t *testing.T) *faceLab {
 node: {data_dir: %q}
 store: {min_free: 0%%}
 cache: {recheck: {min: 100ms, max: 300ms}, empty: {grace: 1s}}
-http: {listen: "127.0.0.1:0", tokens: [{name: app, sha256: "%x", scopes: [read, write]}]}
+http: {listen: "127.0.0.1:0", drain: 0s, tokens: [{name: app, sha256: "%x", scopes: [read, write]}]}
 admin: {listen: "127.0.0.1:0"}
 nacos: {listen: %q, proxy: "on", keep_configs: true}
 registries: [{name: nacos, type: nacos, address: %q, group: "*", transport: grpc, username: %s, password: %s}]`,
@@ -56,20 +53,24 @@ registries: [{name: nacos, type: nacos, address: %q, group: "*", transport: grpc
 	return l
 }
 
-func (l *faceLab) startNode() {
-	cfg, _, err := config.Source{}.Parse([]byte(l.config))
-	if err != nil {
-		l.t.Fatal(err)
+func (l *faceLab) startNode() { l.node = serve(l.t, l.config) }
+
+// serve runs the program until the test ends.
+func serve(t testing.TB, config string, args ...string) *testkit.Process {
+	t.Helper()
+	program := filepath.Join(t.TempDir(), "edgecache")
+	if err := testkit.BuildNode(program); err != nil {
+		t.Fatal(err)
 	}
-	n, err := node.New(cfg, node.Options{Log: os.Stderr})
-	if err != nil {
-		l.t.Fatal(err)
-	}
-	l.stopNode = sync.OnceFunc(func() { _ = n.Close() })
-	l.t.Cleanup(l.stopNode)
-	if err := n.Open(); err != nil {
-		l.t.Fatal(err)
-	}
+	p := testkit.Start(t, program, append([]string{"serve", "--config", testkit.Files(t, "edgecache.yaml", config)}, args...)...)
+	testkit.Until(t, "the node serves", func() bool { return strings.Contains(p.Output(), "serving") })
+	return p
+}
+
+func shutDown(t testing.TB, node *testkit.Process) {
+	t.Helper()
+	node.Signal(syscall.SIGTERM)
+	testkit.Until(t, "the node has ended", func() bool { return !node.Running() })
 }
 
 func (l *faceLab) as(user, password string) nacosclient.Properties {
@@ -162,7 +163,7 @@ func TestTheJavaClientUsesANodeInPlaceOfNacos(t *testing.T) {
 
 	t.Log("a client that starts during an outage, and after a restart of the node, logs in and reads")
 	end := l.outage()
-	l.stopNode()
+	shutDown(l.t, l.node)
 	l.startNode()
 	late := l.jvm.Naming(t, l.as(reader, readerPassword))
 	l.hasPorts("the answer from disk", func(into any) error { return late.Call(into, "getAllInstances", "orders", l.name) }, 80)

@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -16,14 +15,13 @@ import (
 	"github.com/edgecache/edgecache/internal/testkit/nacosclient"
 )
 
-var allClients = flag.Bool("all-clients", false, "also start Spring Boot and the clients for Go and Python in an outage, and kill a real node")
+var allClients = flag.Bool("all-clients", false, "also start Spring Boot and the clients for Go and Python in an outage, and kill the node")
 
 // Each subtest has processes of its own, with empty disks.
 func TestNewProcessesStartDuringAnOutage(t *testing.T) {
 	l, languages := newFaceLab(t), []string{"java", "node"}
-	start := l.startNode
 	if *allClients {
-		languages, start = nacosclient.Languages, l.nodeProcess()
+		languages = nacosclient.Languages
 	}
 	stock := url.Values{"serviceName": {"stock"}, "ip": {"127.0.0.2"}, "port": {"80"},
 		"metadata": {`{"preserved.heart.beat.timeout":"3600000","preserved.ip.delete.timeout":"3600000"}`}}
@@ -31,7 +29,7 @@ func TestNewProcessesStartDuringAnOutage(t *testing.T) {
 	t.Cleanup(func() { l.server.does(t, http.MethodDelete, "/v3/client/ns/instance", stock) })
 	l.server.does(t, http.MethodPost, "/v3/admin/cs/config", url.Values{"dataId": {"shop.properties"}, "groupName": {"DEFAULT_GROUP"}, "content": {"pool=8"}})
 
-	start()
+	l.startNode()
 	for _, language := range languages {
 		t.Run(language+" before", func(t *testing.T) { l.startsProgram(t, language) })
 	}
@@ -39,8 +37,12 @@ func TestNewProcessesStartDuringAnOutage(t *testing.T) {
 		t.Run("Spring Boot before", l.startsSpring)
 	}
 	end := l.outage()
-	l.stopNode()
-	start()
+	if *allClients {
+		l.node.Kill()
+	} else {
+		shutDown(t, l.node)
+	}
+	l.startNode()
 	for _, language := range languages {
 		t.Run(language+" in the outage", func(t *testing.T) { l.startsProgram(t, language) })
 	}
@@ -52,21 +54,6 @@ func TestNewProcessesStartDuringAnOutage(t *testing.T) {
 				return strings.Contains(string(l.server.does(t, http.MethodGet, "/v3/client/ns/instance/list", url.Values{"serviceName": {"shop"}})), "127.0.0.1")
 			})
 		})
-	}
-}
-
-// nodeProcess returns a startNode after which stopNode is kill -9.
-func (l *faceLab) nodeProcess() (start func()) {
-	dir := l.t.TempDir()
-	program, file := filepath.Join(dir, "edgecache"), filepath.Join(dir, "edgecache.yaml")
-	if err := testkit.BuildNode(program); err != nil {
-		l.t.Fatal(err)
-	}
-	testkit.WriteFile(l.t, file, l.config)
-	return func() {
-		p := testkit.Start(l.t, program, "serve", "--config", file)
-		testkit.Until(l.t, "the node serves", func() bool { return strings.Contains(p.Output(), "serving") })
-		l.stopNode = p.Kill
 	}
 }
 
