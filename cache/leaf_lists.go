@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/fleet/ask"
+	"github.com/edgecache/edgecache/internal/model/ask"
 )
 
 // loadList asks for a list until it has one from after the parent's last news, and then

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/fleet/ask"
+	"github.com/edgecache/edgecache/internal/model/ask"
 	"github.com/edgecache/edgecache/internal/model/fault"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/duty"
+	"github.com/edgecache/edgecache/internal/model/duty"
 )
 
 // A dutyCluster is a [Cluster] whose members announce what they can do. In any

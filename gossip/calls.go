@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/edgecache/edgecache/gossip/protocol"
-	"github.com/edgecache/edgecache/internal/plugin/rollout"
+	"github.com/edgecache/edgecache/internal/model/duty"
 )
 
 // The frames of calls, which exist since minor version 6. They carry the messages of
@@ -55,11 +55,11 @@ func (n *Node) Serve(answer func(ctx context.Context, from uint64, request []byt
 }
 
 // Peers returns the other members, also those that are away.
-func (n *Node) Peers() (list []rollout.Peer) {
+func (n *Node) Peers() (list []duty.Peer) {
 	self, hellos := n.self(), n.peers.allHellos()
 	for _, m := range n.members.staying() {
 		if hello, met := hellos[m.ID]; m.ID != self {
-			list = append(list, rollout.Peer{ID: uint64(m.ID), Name: m.Name, Connected: n.peers.connectedTo(m.ID),
+			list = append(list, duty.Peer{ID: uint64(m.ID), Name: m.Name, Connected: n.peers.connectedTo(m.ID),
 				TooOld: met && hello.Major == protocol.Major && hello.Minor < takesCalls})
 		}
 	}

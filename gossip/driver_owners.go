@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/edgecache/edgecache/gossip/protocol"
-	"github.com/edgecache/edgecache/internal/duty"
+	"github.com/edgecache/edgecache/internal/model/duty"
 )
 
 // announcements has what was said on each stream. An announcement is sent when

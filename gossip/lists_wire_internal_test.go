@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/gossip/protocol"
-	"github.com/edgecache/edgecache/internal/duty"
+	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/registry"
 )
 

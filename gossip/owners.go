@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/edgecache/edgecache/gossip/protocol"
-	"github.com/edgecache/edgecache/internal/duty"
+	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/edgecache/edgecache/gossip/wire"
-	"github.com/edgecache/edgecache/internal/duty"
+	"github.com/edgecache/edgecache/internal/model/duty"
 )
 
 // The binary form of the frames about duties, which exist since minor version

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/duty"
+	"github.com/edgecache/edgecache/internal/model/duty"
 )
 
 func appendDutyFrame(frame any) []byte {

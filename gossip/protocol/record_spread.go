@@ -3,7 +3,7 @@ package protocol
 import (
 	"slices"
 
-	"github.com/edgecache/edgecache/internal/duty"
+	"github.com/edgecache/edgecache/internal/model/duty"
 )
 
 // With at most directPeers streams, the origin sends its records on all of

@@ -7,7 +7,7 @@ import (
 
 	"github.com/edgecache/edgecache/gossip"
 	"github.com/edgecache/edgecache/internal/config"
-	"github.com/edgecache/edgecache/internal/duty"
+	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/registry"
 )

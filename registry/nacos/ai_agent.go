@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/model/addresses"
-	"github.com/edgecache/edgecache/internal/nacos/nacosmeta"
+	"github.com/edgecache/edgecache/internal/model/nacosmeta"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/agentcard"
 )

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/edgecache/edgecache/internal/nacos/nacosmeta"
+	"github.com/edgecache/edgecache/internal/model/nacosmeta"
 )
 
 // An agentCard is what the adapter reads of a card in Nacos.

@@ -30,10 +30,10 @@ func springBlock(t *testing.T, language string) string {
 	return block
 }
 
-type addresses struct{ HTTP, Nacos string }
+type ports struct{ HTTP, Nacos string }
 
 // springNode starts the node of that page in front of the Nacos at address. more is a further registry.
-func springNode(t *testing.T, dir, address, more string, sets ...string) (at addresses, node *testkit.Process) {
+func springNode(t *testing.T, dir, address, more string, sets ...string) (at ports, node *testkit.Process) {
 	t.Helper()
 	password := filepath.Join(dir, "nacos.password")
 	if err := os.WriteFile(password, []byte(readerPassword), 0o600); err != nil {
@@ -43,7 +43,7 @@ func springNode(t *testing.T, dir, address, more string, sets ...string) (at add
 	if err != nil {
 		t.Fatal(err)
 	}
-	at = addresses{HTTP: testkit.Address(t), Nacos: fmt.Sprint("127.0.0.1:", port)}
+	at = ports{HTTP: testkit.Address(t), Nacos: fmt.Sprint("127.0.0.1:", port)}
 	text := strings.NewReplacer("127.0.0.1:8848", at.Nacos, "10.0.0.1:8848", address, "username: edgecache", "poll: 300ms, username: "+reader,
 		"./nacos.password", password).Replace(springBlock(t, "yaml")) + more
 	var args []string

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/edgecache/edgecache/internal/nacos/nacosmeta"
+	"github.com/edgecache/edgecache/internal/model/nacosmeta"
 )
 
 // metaOf returns what an entry keeps of Nacos's description s, whose JSON is body. Nacos

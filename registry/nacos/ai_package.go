@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/edgecache/edgecache/internal/model/mcpconfig"
-	"github.com/edgecache/edgecache/internal/nacos/nacosmeta"
+	"github.com/edgecache/edgecache/internal/model/nacosmeta"
 )
 
 // A localConfig says how clients start an MCP server on their own machine, in

@@ -6,8 +6,8 @@ import (
 	"encoding/json"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/model/nacosmeta"
 	"github.com/edgecache/edgecache/internal/model/watch"
-	"github.com/edgecache/edgecache/internal/nacos/nacosmeta"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/textfile"
 )

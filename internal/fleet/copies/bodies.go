@@ -5,8 +5,8 @@ import (
 	"errors"
 	"io"
 
-	"github.com/edgecache/edgecache/internal/fleet/ask"
 	"github.com/edgecache/edgecache/internal/fleet/link"
+	"github.com/edgecache/edgecache/internal/model/ask"
 	"github.com/edgecache/edgecache/internal/netio/transfer"
 	"github.com/edgecache/edgecache/registry"
 )

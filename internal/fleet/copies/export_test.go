@@ -1,6 +1,6 @@
 package copies
 
-import "github.com/edgecache/edgecache/internal/fleet/ask"
+import "github.com/edgecache/edgecache/internal/model/ask"
 
 var ErrTooMany = errTooMany
 

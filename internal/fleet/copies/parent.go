@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/gossip/wire"
-	"github.com/edgecache/edgecache/internal/fleet/ask"
 	"github.com/edgecache/edgecache/internal/fleet/link"
+	"github.com/edgecache/edgecache/internal/model/ask"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -4,9 +4,9 @@ import (
 	"net/http"
 	"sync"
 
-	"github.com/edgecache/edgecache/internal/fleet/ask"
 	"github.com/edgecache/edgecache/internal/fleet/lease/core"
 	"github.com/edgecache/edgecache/internal/fleet/link"
+	"github.com/edgecache/edgecache/internal/model/ask"
 	"github.com/edgecache/edgecache/internal/netio/transfer"
 	"github.com/edgecache/edgecache/registry"
 )

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"testing"
 
-	"github.com/edgecache/edgecache/internal/fleet/ask"
+	"github.com/edgecache/edgecache/internal/model/ask"
 )
 
 func TestAValueSharesNoFrameWithTheNamesThatOthersAskFor(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/fleet/ask"
+	"github.com/edgecache/edgecache/internal/model/ask"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/duty"
+	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/internal/plugin/rollout"
 )
 

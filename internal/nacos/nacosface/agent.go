@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/internal/model/addresses"
-	"github.com/edgecache/edgecache/internal/nacos/nacosmeta"
+	"github.com/edgecache/edgecache/internal/model/nacosmeta"
 	"github.com/edgecache/edgecache/internal/netio/door"
 	"github.com/edgecache/edgecache/registry"
 )

@@ -10,8 +10,8 @@ import (
 
 	httpd "github.com/edgecache/edgecache/http"
 	"github.com/edgecache/edgecache/internal/model/addresses"
+	"github.com/edgecache/edgecache/internal/model/nacosmeta"
 	"github.com/edgecache/edgecache/internal/nacos/nacosface"
-	"github.com/edgecache/edgecache/internal/nacos/nacosmeta"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/agentcard"
 	"github.com/edgecache/edgecache/registry/nacos/nacostest"

@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/nacos/nacosmeta"
+	"github.com/edgecache/edgecache/internal/model/nacosmeta"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/internal/model/mcpconfig"
-	"github.com/edgecache/edgecache/internal/nacos/nacosmeta"
+	"github.com/edgecache/edgecache/internal/model/nacosmeta"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -11,16 +11,12 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // A Peer is another member of the cluster.
-type Peer struct {
-	ID        uint64
-	Name      string
-	Connected bool
-	TooOld    bool // its release takes no calls
-}
+type Peer = duty.Peer
 
 // A Cluster carries calls to other members, whose [Member.Serve] answers them.
 type Cluster interface {

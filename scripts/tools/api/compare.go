@@ -65,6 +65,8 @@ func findMoves(packages map[string]*types.Package) moves {
 var (
 	changedType = regexp.MustCompile(`: changed from (.+) to (.+)$`)
 	typeName    = regexp.MustCompile(`\w[\w./-]*`)
+	// No other program can import an internal package, so none spells its folder.
+	internalFolder = regexp.MustCompile(`/internal/.*/`)
 )
 
 // explain reports whether a message of apidiff about a package only says that
@@ -82,9 +84,9 @@ func (m moves) resolve(path, text string) string {
 			name = path + "." + name
 		}
 		if to, ok := m[name]; ok {
-			return to
+			name = to
 		}
-		return name
+		return internalFolder.ReplaceAllString(name, "/internal/")
 	})
 }
 

@@ -82,3 +82,19 @@ func TestOnlyListedFindingsAreAccepted(t *testing.T) {
 		}
 	}
 }
+
+func TestAnInternalPackageMayChangeItsFolder(t *testing.T) {
+	returning := func(folder, name string) map[string]*types.Package {
+		return loadFiles(t, map[string]string{
+			"a":    `package a; import "m.test/` + folder + `"; func New() b.` + name,
+			folder: "package b; type T int; type U int",
+		})
+	}
+	old := returning("internal/b", "T")
+	if got := breaks(old, returning("internal/model/b", "T")); got != nil {
+		t.Errorf("the same type gives %q", got)
+	}
+	if got := breaks(old, returning("internal/model/b", "U")); len(got) != 1 {
+		t.Errorf("another type gives %q", got)
+	}
+}

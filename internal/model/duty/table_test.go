@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/edgecache/edgecache/internal/duty"
+	"github.com/edgecache/edgecache/internal/model/duty"
 )
 
 var able = duty.Duty{Name: "r", Fingerprint: "f", Reaches: true, Watches: true}
