@@ -65,21 +65,28 @@ var shared = []string{"registry/agentcard", "registry/feed", "registry/fetch", "
 var floors = map[string]int{"plugins/fuel": 0, "plugins/guest": 1, "plugins/internal/calls": 2, "plugins/internal/handler": 3,
 	"plugins/filter": 4, "plugins/adapter": 4, "plugins": 5}
 
-// program are the packages below internal that make up the command. The other
-// packages there each hold one rule, which every package but registry may use.
-var program = []string{"internal/cli/demo", "internal/cli/plugincmd", "internal/cli/term", "internal/config", "internal/node"}
+// program is the folder of what only the command uses. The compiler keeps all other packages from it.
+const program = "cmd/edgecache/internal/"
 
-// nacosFace is a server like dns, which only the program imports.
-const nacosFace = "internal/nacos/nacosface"
-
-// isRule reports whether a package is the one home of a rule.
+// isRule reports whether a package is the one home of a rule, which every package but registry may use.
 func isRule(pkg string) bool {
-	return strings.HasPrefix(pkg, "internal/") && !slices.Contains(program, pkg) && pkg != nacosFace && !strings.HasPrefix(pkg, "internal/testkit")
+	return strings.HasPrefix(pkg, "internal/") && !strings.HasPrefix(pkg, "internal/testkit")
+}
+
+// isPartOfTheProgram reports whether a package is a server or a part of the fleet. Like the parts at
+// the top, these leave it to the node to connect them.
+func isPartOfTheProgram(pkg string) bool {
+	name, _, _ := strings.Cut(strings.TrimPrefix(pkg, program), "/")
+	return strings.HasPrefix(pkg, program) && slices.Contains([]string{"fleet", "mirror", "nacos", "rollout"}, name)
 }
 
 // mayImport reports whether a package may import another of ours.
 func mayImport(pkg, dep string) bool {
 	row, rest, _ := strings.Cut(pkg, "/")
+	if isPartOfTheProgram(pkg) {
+		protocols := []string{"registry", "registry/nacos/rpc", "gossip/protocol"}
+		return isRule(dep) || isPartOfTheProgram(dep) || slices.Contains(slices.Concat(protocols, shared, tools), dep)
+	}
 	switch row {
 	case "cmd":
 		return true
@@ -94,10 +101,6 @@ func mayImport(pkg, dep string) bool {
 		return row == "strictyaml" && slices.Contains([]string{"registry", "textfile", "internal/base/suggest"}, dep)
 	}
 	switch {
-	case pkg == "internal/config" && slices.Contains(program, dep): // the node and the commands build on it
-		return dep == "internal/cli/term"
-	case slices.Contains(program, pkg):
-		return !strings.HasPrefix(dep, "cmd/")
 	case isRule(dep): // what is below client are modules of their own, which must build with other versions of this one
 		return pkg != "registry" && !strings.HasPrefix(pkg, "client/")
 	case strings.HasPrefix(dep, "registry/internal/"): // what adapters and feeds share
@@ -108,12 +111,6 @@ func mayImport(pkg, dep string) bool {
 		return pkg == "http"
 	case dep == "wasm-examples": // the files of the built-in plugins
 		return pkg == "internal/plugin/builtin"
-	case pkg == nacosFace:
-		return dep == "registry" || dep == "registry/nacos/rpc" || slices.Contains(shared, dep) || slices.Contains(tools, dep)
-	case strings.HasPrefix(pkg, "internal/fleet/lease") && (dep == "gossip/protocol" || dep == "gossip/wire"): // leaves get the members' records
-		return true
-	case (pkg == "internal/fleet/copies" || pkg == "internal/netio/transfer") && dep == "gossip/wire": // their frames are made of the same elements
-		return true
 	case row == "internal":
 		return dep == "registry" || slices.Contains(tools, dep)
 	}
@@ -172,8 +169,8 @@ func TestRulesOfImports(t *testing.T) {
 		{"http/mcp", "registry/serverjson", true}, {"http/mcp", "registry/mcp", false}, {"registry/nacos", "registry/agentcard", true},
 		{"registry/mcp/mcptest", "registry/registrytest", true}, {"registry/mcp", "registry/registrytest", false},
 		{"cache", "internal/base/retry", true}, {"registry", "internal/base/retry", false}, {"internal/base/retry", "cache", false}, {"internal/model/expr", "registry", true},
-		{"internal/node", "http", true}, {"http", "internal/node", false}, {"internal/node", "cmd/edgecache/load", false}, {"cache", "internal/testkit", false},
-		{"internal/node", "internal/config", true}, {"internal/config", "cache", true}, {"internal/config", "internal/node", false}, {"cache", "internal/config", false},
+		{program + "node", "http", true}, {"http", program + "node", false}, {"cache", program + "mirror/server", false}, {"cache", "internal/testkit", false},
+		{program + "mirror/server", "internal/mirror", true}, {program + "mirror/server", "cache", false}, {program + "fleet/link", program + "config", false},
 		{"internal/plugin/builtin", "wasm-examples", true}, {"plugins/guest", "wasm-examples", false},
 		{"cache", "cache/internal/breaker", true}, {"cache/internal/breaker", "cache", false}, {"cache/internal/ratelimit", "http", false},
 		{"cache/internal/generation", "registry", true}, {"cache/internal/subscription", "cache", false},

@@ -16,9 +16,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
 	"github.com/edgecache/edgecache/http/audit"
-	"github.com/edgecache/edgecache/internal/cli/term"
-	"github.com/edgecache/edgecache/internal/config"
 )
 
 // An auditReader reads the files of an audit log, and keeps the lines that the

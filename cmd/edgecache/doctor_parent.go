@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
-	"github.com/edgecache/edgecache/internal/node"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/node"
 )
 
 // parentsLimit is enough for a greeting over a round trip of some seconds.

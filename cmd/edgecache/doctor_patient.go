@@ -12,9 +12,9 @@ import (
 
 	"github.com/edgecache/edgecache/client"
 	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
-	"github.com/edgecache/edgecache/internal/cli/term"
-	"github.com/edgecache/edgecache/internal/config"
-	"github.com/edgecache/edgecache/internal/node"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/node"
 	"github.com/edgecache/edgecache/registry"
 )
 

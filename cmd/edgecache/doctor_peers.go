@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/gossip"
 	"github.com/edgecache/edgecache/gossip/transport"
-	"github.com/edgecache/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/registry"
 )

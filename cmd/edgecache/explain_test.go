@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/config"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 

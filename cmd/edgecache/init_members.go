@@ -12,10 +12,10 @@ import (
 	"sync"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/setup"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
 	"github.com/edgecache/edgecache/gossip"
 	httpd "github.com/edgecache/edgecache/http"
-	"github.com/edgecache/edgecache/internal/cli/setup"
-	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/textfile"
 )
 

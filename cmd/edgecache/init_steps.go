@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/cli/setup"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/setup"
 )
 
 // printNextSteps says what init has written, and what to do with it.

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/base/suggest"
-	"github.com/edgecache/edgecache/internal/cli/term"
-	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/mirror"
 )
 

@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/cmd/edgecache/load"
-	"github.com/edgecache/edgecache/internal/cli/term"
 )
 
 // mostNames is the greatest number of names that a load test asks for.

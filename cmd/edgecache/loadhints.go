@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/cmd/edgecache/load"
-	"github.com/edgecache/edgecache/internal/cli/term"
 )
 
 // absentLoadFlags says what replaces the flags of curl and oha that `load` lacks.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/cmd/edgecache/load"
-	"github.com/edgecache/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/internal/model/coverage"
 	"github.com/edgecache/edgecache/registry"
 )

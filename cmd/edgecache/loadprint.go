@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/cmd/edgecache/load"
-	"github.com/edgecache/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -13,9 +13,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/plugincmd"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/cli/plugincmd"
-	"github.com/edgecache/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/internal/plugin/artifact"
 	"github.com/edgecache/edgecache/internal/plugin/loss"
 	"github.com/edgecache/edgecache/registry"

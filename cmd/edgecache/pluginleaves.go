@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/rollout"
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/cli/term"
-	"github.com/edgecache/edgecache/internal/plugin/rollout"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
 )

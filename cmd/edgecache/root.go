@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/edgecache/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 )
 
 // globals are what all commands share: where they write, and how the client

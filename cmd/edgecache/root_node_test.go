@@ -15,8 +15,8 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/edgecache/edgecache/client"
-	"github.com/edgecache/edgecache/internal/config"
-	"github.com/edgecache/edgecache/internal/node"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/node"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 

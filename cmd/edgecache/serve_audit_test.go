@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
 	"github.com/edgecache/edgecache/http/audit"
-	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 

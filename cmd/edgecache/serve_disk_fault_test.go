@@ -17,7 +17,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/edgecache/edgecache/client"
-	"github.com/edgecache/edgecache/internal/config"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 

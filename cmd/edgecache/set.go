@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/client"
-	"github.com/edgecache/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 )
 
 const writeExitCodes = "Exit code 4 says that the outcome is unknown, or that not all nodes have confirmed the write.\n" +

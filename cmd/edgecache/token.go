@@ -9,10 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/setup"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
 	httpd "github.com/edgecache/edgecache/http"
-	"github.com/edgecache/edgecache/internal/cli/setup"
-	"github.com/edgecache/edgecache/internal/cli/term"
-	"github.com/edgecache/edgecache/internal/config"
 )
 
 func tokenCommand(g *globals) *cobra.Command {

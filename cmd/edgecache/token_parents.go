@@ -11,9 +11,9 @@ import (
 	"sync"
 
 	"github.com/edgecache/edgecache/client"
-	"github.com/edgecache/edgecache/internal/cli/setup"
-	"github.com/edgecache/edgecache/internal/cli/term"
-	"github.com/edgecache/edgecache/internal/config"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/setup"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
 	"github.com/edgecache/edgecache/registry"
 )
 

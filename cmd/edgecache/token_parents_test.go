@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/edgecache/edgecache/internal/cli/setup"
-	"github.com/edgecache/edgecache/internal/config"
-	"github.com/edgecache/edgecache/internal/node"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/setup"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/node"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 

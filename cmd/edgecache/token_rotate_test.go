@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/edgecache/edgecache/internal/cli/setup"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/setup"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/client"
-	"github.com/edgecache/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/edgecache/edgecache/internal/config"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
 )
 
 func TestExplainAndInvalidateNameTheHandlerOfAURL(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 // this heading.
 func ManualRows(t testing.TB, page, heading string) (rows [][]string) {
 	t.Helper()
-	text, err := os.ReadFile("../../docs/" + page)
+	text, err := os.ReadFile(InRepository(t, "docs", page))
 	if err != nil {
 		t.Fatal(err)
 	}

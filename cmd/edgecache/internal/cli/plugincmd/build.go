@@ -1,0 +1,319 @@
+package plugincmd
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/internal/plugin/builtin"
+	"github.com/edgecache/edgecache/plugins/guest"
+	"github.com/edgecache/edgecache/textfile"
+)
+
+// A toolchain builds plugins in one language.
+type toolchain struct {
+	language string
+	source   string   // the suffix of source files
+	programs []string // one of these programs is needed
+	install  string   // how to install one
+	command  func(program string, b *pluginBuild) (args, environ []string)
+	able     func(program string) bool // whether the program can build for WebAssembly; nil: all can
+
+	take func(b *pluginBuild, said []byte) error // moves the module to its place, with the help of the program's output; nil: it is there already
+}
+
+// A pluginBuild says what to build, and from which files.
+type pluginBuild struct {
+	dir, source, module string
+	kit                 string // the directory of the plugin kits; "": not found
+	manifest            []byte // of a script that is bundled
+	note                string // what the author should know about the toolchain's command
+}
+
+var toolchains = []toolchain{
+	cargo,
+	{"Go", ".go", []string{"go"}, "https://go.dev/dl, 1.24 or later", func(program string, b *pluginBuild) ([]string, []string) {
+		return []string{program, "build", "-C", b.dir, "-buildmode=c-shared", "-trimpath", "-ldflags=-s -w", "-o", b.module, "."}, []string{"GOOS=wasip1", "GOARCH=wasm"}
+	}, nil, nil},
+	{"Rust", ".rs", []string{"rustc", "/usr/bin/rustc"}, "Debian packages rustc, libstd-rust-dev-wasm32 and lld; or rustup target add " + rustWASI, func(program string, b *pluginBuild) ([]string, []string) {
+		args := []string{program, "--edition", "2021", "--crate-type", "cdylib", "--target", b.rustTarget(program), "-C", "panic=abort",
+			"-C", "lto", "-C", "strip=symbols", "-C", "target-feature=+bulk-memory", "-C", "link-arg=-zstack-size=65536", "-o", b.module, b.source,
+			"-C", "opt-level=" + b.rustLevel()}
+		if linker := rustLinker(); linker != "" {
+			args = append(args, "-C", "linker="+linker)
+		}
+		return args, nil
+	}, hasTarget, nil},
+	{"C", ".c", []string{"clang", "clang-14"}, "Debian packages clang and lld", func(program string, b *pluginBuild) ([]string, []string) {
+		// With -O2 alone, clang runs wasm-opt if it is installed, and that
+		// would change the module.
+		return []string{program, "--target=wasm32", "-Xclang", "-O2", "-ffreestanding", "-nostdlib", "-mbulk-memory", "-Wall", "-I", filepath.Join(b.kit, "c"),
+			"-Wl,--no-entry", "-Wl,-z,stack-size=65536", "-Wl,--strip-all", "-o", b.module, b.source}, nil
+	}, nil, nil},
+	{"AssemblyScript", ".ts", []string{asc}, "npm install assemblyscript, in the plugin's folder or --global", func(program string, b *pluginBuild) ([]string, []string) {
+		return []string{program, b.source, "-o", b.module, "-Ospeed", "--noAssert", "--runtime", "stub", "--exportStart", "_initialize", "--use", "abort=" + b.abort()}, nil
+	}, nil, nil},
+}
+
+// asc is the AssemblyScript compiler. npm installs it in a project.
+const asc = "asc"
+
+func pluginBuildCommand(std streams) *cobra.Command {
+	var b pluginBuild
+	watching := false
+	c := &cobra.Command{
+		Use:   "build [DIR]",
+		Short: "Build the plugin in a directory with its language's toolchain",
+		Long: "Build the plugin in a directory, or the current one: one source file of Rust, C or AssemblyScript, or a Go package, becomes\n" +
+			"a module of the same name (of Go: of the file that has a manifest). With a Cargo.toml in it Cargo builds it, with its\n" +
+			"crates. A script that is in TypeScript or imports is bundled by esbuild, to NAME.bundle.js. The command is printed.\n" +
+			"The manifest is copied into the module, so that a node needs only that file.",
+		Example: "  edgecache plugin build mine\n" +
+			"  edgecache plugin build mine -o /tmp/mine.wasm",
+		Args: term.Args(cobra.MaximumNArgs(1)),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			b.dir = hereOr(args)
+			if watching {
+				return newPluginTest(std).watch(cmd, b)
+			}
+			return buildPlugin(cmd, std, &b)
+		},
+	}
+	c.Flags().StringVarP(&b.module, "output", "o", "", "the module (default: beside its source)")
+	c.Flags().StringVar(&b.kit, "pdk", "", "directory of the plugin kits (default: pdk in a directory above)")
+	c.Flags().BoolVar(&watching, "watch", false, "build and test again after each save, as plugin test --watch does")
+	return c
+}
+
+func buildPlugin(cmd *cobra.Command, std streams, b *pluginBuild) error {
+	t, err := b.find()
+	if errors.Is(err, errNoSource) && len(scriptsIn(b.dir)) > 0 {
+		_, err = fmt.Fprintf(std.out, "a script needs no build; next: edgecache plugin test %s\n", b.dir)
+		return err
+	}
+	if err != nil {
+		return err
+	}
+	usual := b.usualModule(t)
+	if b.module, err = filepath.Abs(cmp.Or(b.module, usual)); err != nil {
+		return err
+	}
+	var manifest []byte
+	if t != &bundler {
+		if manifest, err = readManifest(usual, b.module); err != nil {
+			return err
+		}
+	}
+	if b.kit == "" {
+		b.kit = above(b.dir, "pdk")
+	}
+	program := t.program(b.dir)
+	if program == "" {
+		return fmt.Errorf("%s is not installed here, which builds %s: %s", t.programs[0], t.language, t.install)
+	}
+	args, environ := t.command(program, b)
+	if b.note != "" {
+		fmt.Fprintln(std.err, "note:", b.note)
+	}
+	fmt.Fprintln(std.out, strings.Join(append(environ, withoutBanner(args)...), " "))
+	build := exec.CommandContext(cmd.Context(), args[0], args[1:]...)
+	build.Env = append(os.Environ(), environ...)
+	build.Stdout, build.Stderr = std.err, std.err
+	var said bytes.Buffer
+	if t.take != nil {
+		build.Stdout = &said
+	}
+	if err := build.Run(); err != nil {
+		return fmt.Errorf("%s: %w", t.language, err)
+	}
+	if t.take != nil {
+		if err := t.take(b, said.Bytes()); err != nil {
+			return err
+		}
+	}
+	size, err := putManifest(b.module, manifest)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(std.out, "%s, %d bytes; next: edgecache plugin test %s\n", b.module, size, b.module)
+	return nil
+}
+
+// usualModule returns where the module goes unless a flag says otherwise.
+func (b *pluginBuild) usualModule(t *toolchain) string {
+	if t.source == cargoFile {
+		return b.crate() + ".wasm"
+	}
+	if t == &bundler {
+		return bundleOf(b.source)
+	}
+	return strings.TrimSuffix(b.source, t.source) + ".wasm"
+}
+
+// readManifest returns the manifest of the first of these modules that has one, or what
+// is wrong with it. A plugin may have none yet, or bring its own; then the text is nil.
+func readManifest(modules ...string) ([]byte, error) {
+	for _, module := range modules {
+		path := manifestPath(module)
+		text, err := textfile.Read(path)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		if _, err := guest.ParseManifest(text); err != nil {
+			return nil, fmt.Errorf("%s: %w", path, err)
+		}
+		return text, nil
+	}
+	return nil, nil
+}
+
+// putManifest puts a manifest into the module at a path, so that the plugin is one file.
+// It returns the size of the module.
+func putManifest(path string, manifest []byte) (size int, err error) {
+	module, err := os.ReadFile(path)
+	if err != nil || manifest == nil {
+		return len(module), err
+	}
+	module = guest.WithManifest(module, manifest)
+	return len(module), os.WriteFile(path, module, 0o644)
+}
+
+// program returns the first of the toolchain's programs that can build for
+// WebAssembly. If there is none, it returns one that is installed, whose error
+// will say what is missing, or "". Of the programs that npm has installed, only
+// asc and esbuild are run, and only from the plugin's own folder: anybody might have written
+// to a folder above it.
+func (t *toolchain) program(dir string) string {
+	programs, found := t.programs, ""
+	if t.programs[0] == asc || t == &bundler {
+		programs = append([]string{filepath.Join(dir, "node_modules", ".bin", programs[0])}, programs...)
+	}
+	for _, name := range programs {
+		path, err := exec.LookPath(name)
+		switch {
+		case err != nil:
+		case t.able == nil || t.able(path):
+			return path
+		default:
+			found = cmp.Or(found, path)
+		}
+	}
+	return found
+}
+
+var kindOfEachRequest = regexp.MustCompile(`(?m)^kind: (filter|handler)`)
+
+// inEachRequest reports whether the plugin is a filter or a handler, by the manifest
+// in its directory or the one above.
+func (b *pluginBuild) inEachRequest() bool {
+	for _, pattern := range [...]string{"*.yaml", filepath.Join("..", "*.yaml")} {
+		paths, _ := filepath.Glob(filepath.Join(b.dir, pattern))
+		for _, path := range paths {
+			if text, err := os.ReadFile(path); err == nil && kindOfEachRequest.Match(text) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// abort returns the function in AssemblyScript's kit that reports why a plugin
+// aborts, in the form that asc expects. Without a kit it returns "".
+func (b *pluginBuild) abort() string {
+	if b.kit == "" {
+		return ""
+	}
+	kit, err := filepath.Abs(filepath.Join(b.kit, "as", "edgecache"))
+	if err != nil {
+		return ""
+	}
+	here, err := os.Getwd()
+	if err != nil {
+		return ""
+	}
+	if kit, err = filepath.Rel(here, kit); err != nil {
+		return ""
+	}
+	return filepath.ToSlash(kit) + "/abort"
+}
+
+// notCompiled matches the names of native tests, of the type declarations beside a script,
+// and of the hidden files of editors.
+var notCompiled = regexp.MustCompile(`[_.]test\.|\.d\.ts$|^\.`)
+
+var errNoSource = errors.New("no source of a plugin: a file .go, .rs, .c or .ts expected")
+
+// find returns the toolchain for the source files in the directory.
+func (b *pluginBuild) find() (*toolchain, error) {
+	if builtin.Is(b.dir) {
+		return nil, fmt.Errorf("%s is built already; edgecache plugin new --from %s makes a copy to change and build", b.dir, strings.TrimPrefix(b.dir, builtin.Prefix))
+	}
+	entries, err := os.ReadDir(b.dir)
+	if err != nil {
+		return nil, err
+	}
+	if found, err := b.findScript(entries); found || err != nil {
+		return &bundler, err
+	}
+	for i := range toolchains {
+		t := &toolchains[i]
+		var found []string
+		for _, e := range entries {
+			if strings.HasSuffix(e.Name(), t.source) && !notCompiled.MatchString(e.Name()) {
+				found = append(found, filepath.Join(b.dir, e.Name()))
+			}
+		}
+		switch {
+		case len(found) == 0:
+			continue
+		case len(found) > 1 && t.language != "Go":
+			return nil, fmt.Errorf("%s has %d files of %s, one expected: %s", b.dir, len(found), t.language, strings.Join(found, ", "))
+		}
+		b.source = found[max(0, slices.IndexFunc(found, hasManifest))]
+		return t, nil
+	}
+	return nil, fmt.Errorf("%s: %w", b.dir, errNoSource)
+}
+
+// hasManifest reports whether a manifest is named after a source file. Of the files of
+// a Go package, that one names the module.
+func hasManifest(source string) bool {
+	_, err := os.Stat(manifestPath(strings.TrimSuffix(source, filepath.Ext(source)) + ".wasm"))
+	return err == nil
+}
+
+// manifestPath returns where the manifest of a module is, or would be.
+func manifestPath(module string) string {
+	return cmp.Or((&pluginFiles{}).manifestOf(module), strings.TrimSuffix(module, ".wasm")+".yaml")
+}
+
+// above returns the nearest directory with this name, in dir or in the
+// directories above it, or "".
+func above(dir, name string) string {
+	at, err := filepath.Abs(dir)
+	if err != nil {
+		return ""
+	}
+	for ; ; at = filepath.Dir(at) {
+		if _, err := os.Stat(filepath.Join(at, name)); err == nil {
+			return filepath.Join(at, name)
+		}
+		if at == filepath.Dir(at) {
+			return ""
+		}
+	}
+}

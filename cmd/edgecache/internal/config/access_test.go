@@ -1,0 +1,115 @@
+package config
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+func TestMistakesInOIDCNameTheirKey(t *testing.T) {
+	for section, want := range map[string]string{
+		"{issuer: \"https://login.example.com\"}":                                                                                   "oidc.roles: empty",
+		"{roles: [{claim: sub, value: jo, scopes: [read]}]}":                                                                        "oidc.issuer: empty",
+		"{issuer: \"https://login.example.com\", ports: [data], roles: [{claim: sub, value: jo, scopes: [read]}]}":                  `oidc.ports[0]: "data": http or admin expected`,
+		"{issuer: \"https://login.example.com\", roles: [{claim: sub, value: jo, scopes: [read], registries: [consul]}]}":           `oidc.roles[0].registries: there is no registry "consul"`,
+		"{issuer: \"https://login.example.com\", algorithms: [HS256], roles: [{claim: sub, value: jo, scopes: [reed]}]}":            `oidc.algorithms[0]: "HS256": one of`,
+		"{issuer: \"https://login.example.com\", audience: \"\", ports: [], roles: [{claim: sub, value: jo, scopes: [read]}]}":      "oidc.ports: empty",
+		"{issuer: \"https://login.example.com\", roles: [{claim: sub, value: jo, scopes: [read], read: [services/web, consul/a]}]}": `oidc.roles[0].read: "consul/a": there is no such registry`,
+	} {
+		_, _, err := Source{}.Parse([]byte("oidc: " + section + "\n"))
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %q", section, err, want)
+		}
+	}
+}
+
+func TestFacesThatAnyPageMayReadAreNamed(t *testing.T) {
+	const (
+		servers = "registries: [{name: servers, type: file, path: servers.yaml, kind: mcp}]\n"
+		token   = "tokens: [{name: ci, sha256: f98103e9217f099208569d295c1b276f1821348636c268c854bb2a086e0037cd, scopes: [read]}]"
+	)
+	for text, want := range map[string]string{
+		"registries: [{name: consul, type: consul}]": "",
+		servers:                                             "catalog mcp",
+		servers + "http: {cors: [none]}":                    "",
+		servers + "http: {faces: [a2a, mcp]}":               "mcp",
+		servers + "http: {" + token + "}":                   "",
+		servers + "http: {anonymous: [mcp], " + token + "}": "mcp",
+	} {
+		cfg, _, err := Source{}.Parse([]byte(text))
+		if err != nil {
+			t.Fatalf("%s: %v", text, err)
+		}
+		if got := strings.Join(cfg.OpenToPages(), " "); got != want {
+			t.Errorf("%s: %q, want %q", text, got, want)
+		}
+	}
+}
+
+func TestWritesThatMayNotBeMeantCauseAWarning(t *testing.T) {
+	const writes = "\nregistries: [{name: one, type: consul}, {name: users, type: redis, write: true}]"
+	token := "tokens: [{name: a, scopes: [write], sha256: " + strings.Repeat("a", 64)
+	for text, want := range map[string]string{
+		`http: {listen: "127.0.0.1:7400"}` + writes:                                "",
+		`http: {listen: ":7400"}` + "\nregistries: [{name: users, type: redis}]":   "",
+		`http: {listen: ":7400"}` + writes:                                         "can set and delete its values",
+		`http: {listen: ":7400", ` + token + "}]}" + writes:                        "",
+		"consul: {proxy: on}\nhttp: {" + token + "}]}" + writes:                    "as well as to Consul",
+		"consul: {proxy: on}\nhttp: {" + token + ", registries: [one]}]}" + writes: "",
+	} {
+		_, warnings := parse(t, text, nil, nil)
+		if got := strings.Join(warnings, "\n"); (got == "") != (want == "") || !strings.Contains(got, want) {
+			t.Errorf("%s\ngot %q, want %q", text, got, want)
+		}
+	}
+}
+
+func TestDefaultsThatAreNotTheSafestAreNamed(t *testing.T) {
+	const issuer = "oidc: {issuer: \"https://login.example.com\", roles: [{claim: sub, value: jo, scopes: [read]}]"
+	token := "tokens: [{name: a, scopes: [read], sha256: " + strings.Repeat("a", 64) + "}]"
+	const filter = "filters: [{name: t, plugin: 'builtin:tenant', on_failure: closed}]\nregistries: [{name: c, type: consul"
+	for text, want := range map[string]string{
+		filter + "}]":                                   "registries.c.documents",
+		filter + ", documents: false}]":                 "",
+		"http: {" + token + "}":                         "http.without_tokens",
+		"admin: {" + token + "}":                        "admin.without_tokens",
+		"http: {without_tokens: closed, " + token + "}": "",
+		issuer + "}":                                    "oidc.end_at_expiry",
+		issuer + ", end_at_expiry: true}":               "",
+		"registries: [{name: servers, type: file, path: servers.yaml, kind: mcp}]": "http.cors",
+	} {
+		cfg, _, err := Source{}.Parse([]byte(text))
+		if err != nil {
+			t.Fatalf("%s: %v", text, err)
+		}
+		if key, _, _ := strings.Cut(strings.Join(cfg.SaferValues(), ""), ":"); key != want {
+			t.Errorf("%s: %q, want a note about %q", text, cfg.SaferValues(), want)
+		}
+	}
+}
+
+func TestTheQuickStartsSetTheSafeValues(t *testing.T) {
+	pages, _ := filepath.Glob("../../../../docs/start/*.md") // the pattern is valid
+	configuration := regexp.MustCompile("(?s)```yaml\n([^`]*registries:\n[^`]*)```")
+	found := 0
+	for _, page := range pages {
+		text, err := os.ReadFile(page)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, block := range configuration.FindAllSubmatch(text, -1) {
+			found++
+			withoutFiles := strings.ReplaceAll(string(block[1]), "password_file:", "password:")
+			if cfg, _, err := (Source{}).Parse([]byte(withoutFiles)); err != nil {
+				t.Errorf("%s: %v", page, err)
+			} else if notes := cfg.SaferValues(); len(notes) > 0 {
+				t.Errorf("%s: %s", page, notes)
+			}
+		}
+	}
+	if found == 0 {
+		t.Error("no quick start has a configuration")
+	}
+}

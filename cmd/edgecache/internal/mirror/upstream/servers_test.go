@@ -1,0 +1,67 @@
+package upstream_test
+
+import (
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/mirror/upstream"
+	"github.com/edgecache/edgecache/internal/mirror"
+)
+
+const refusing = "http://127.0.0.1:1"
+
+func TestAnotherServerTakesThePlaceOfTheFirst(t *testing.T) {
+	for _, method := range []string{"GET", "PUT"} {
+		r := newRig(t, func(o *mirror.Options) { o.Addresses = []string{refusing + "/one", o.Address + "/two/"} })
+		r.handle(func(w http.ResponseWriter, req *http.Request) {
+			body, _ := io.ReadAll(req.Body)
+			w.Header().Set("Location", "http://"+req.Host+req.RequestURI+string(body))
+		})
+		passed, want := mirror.Passed{Method: method, Target: "/a%2Fb?c="}, "/a%2Fb?c="
+		if method == "PUT" {
+			passed.Body, passed.Length, want = strings.NewReader("d"), 1, want+"d"
+		}
+		resp, err := r.Send(t.Context(), passed)
+		if err != nil {
+			t.Fatal(err)
+		}
+		resp.Body.Close()
+		if got := resp.Header.Get("Location"); got != want || r.last().URL.Path != "/two/a/b" {
+			t.Errorf("%s of %s leads to %s", method, r.last().URL, got)
+		}
+	}
+}
+
+func TestAnUnansweredWriteIsNotRepeatedAndLookupsLeaveItsServer(t *testing.T) {
+	second := newRig(t, nil)
+	r := newRig(t, func(o *mirror.Options) { o.Addresses = []string{o.Address, second.options.Address} })
+	r.answerRaw("")
+	if _, err := r.Send(t.Context(), mirror.Passed{Method: "POST", Target: "/a"}); err == nil || len(second.requests()) > 0 {
+		t.Fatalf("%v; the second server got %d requests", err, len(second.requests()))
+	}
+	if got := r.lookup("a#", "", nil); got.err != nil || len(r.requests()) != 1 {
+		t.Errorf("%v; the first server got %d requests", got.err, len(r.requests()))
+	}
+}
+
+func TestAnAddedAddressKeepsTheEntries(t *testing.T) {
+	r := newRig(t, nil)
+	o := r.options
+	o.Addresses, o.Provenance = []string{o.Address, refusing}, ""
+	both, err := upstream.New(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer both.Close()
+	if both.Identity() != r.Identity() {
+		t.Error("the identity has changed")
+	}
+}
+
+func TestTheRealmMayBeOnAnotherServerOfTheOrigin(t *testing.T) {
+	g := newTokenRegistry(t, func(o *mirror.Options) { withLogin(o); o.Addresses = []string{refusing, o.Address} })
+	g.realmURL.Store(g.options.Addresses[1] + "/token")
+	g.expect("a", "", 200, 0)
+}

@@ -1,0 +1,277 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
+	"github.com/edgecache/edgecache/gossip/protocol"
+	"github.com/edgecache/edgecache/internal/base/durable"
+	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/plugin/web"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// A member refuses a mirror if most members answer it through a handler that it lacks, or has for
+// fewer paths or in another order. If one member were enough, the first reload that adds a handler
+// would take out all others. A new member cannot know what it lacks, so it refuses all mirrors until
+// it has heard the cluster once. Its disk keeps what it has heard, and no later outage makes it refuse.
+
+const (
+	peerHandlersEvery = time.Second           // the time between two looks at the others' handlers
+	firstLookEvery    = 20 * time.Millisecond // the same for a new member, whose clients wait
+	// joinPatience is how long a new member keeps its ports closed. That usually suffices to
+	// enter a cluster, so clients that ignore /readyz get no refusal.
+	joinPatience = 2 * time.Second
+
+	neededHandlersFile = "needed-handlers.json"
+
+	// A member announces "handler NAME of mirror NAME", with the JSON of its globs as the
+	// fingerprint. A handler's name has no space.
+	announcedHandler, announcedMirror = "handler ", " of mirror "
+)
+
+// handlerFingerprints returns what a member announces of its handlers.
+func handlerFingerprints(handlers []web.Named, mirrors []string) (list []duty.Plugin) {
+	for _, h := range handlers {
+		globs, _ := json.Marshal(slices.Sorted(slices.Values(orAll(h.Services)))) // strings cannot fail
+		for _, mirror := range mirrors {
+			if registry.MatchAny(h.Registries, mirror) {
+				list = append(list, duty.Plugin{Name: announcedHandler + h.Name + announcedMirror + mirror, Fingerprint: string(globs)})
+			}
+		}
+	}
+	return list
+}
+
+// handlerChains has a member's handlers for each mirror, in their order.
+type handlerChains map[string][]neededHandler
+
+func announcedChains(said *duty.Announcement) handlerChains {
+	chains := handlerChains{}
+	for _, p := range said.Plugins {
+		text, isHandler := strings.CutPrefix(p.Name, announcedHandler)
+		name, mirror, _ := strings.Cut(text, announcedMirror)
+		h := neededHandler{Name: name}
+		if isHandler && json.Unmarshal([]byte(p.Fingerprint), &h.Services) == nil {
+			chains[mirror] = append(chains[mirror], h)
+		}
+	}
+	return chains
+}
+
+// facts returns all that other members may be held to.
+func (c handlerChains) facts() (list []handlerFact) {
+	for mirror, chain := range c {
+		for i, h := range chain {
+			list = append(list, handlerFact{Mirror: mirror, Handler: h.Name})
+			for _, glob := range h.Services {
+				list = append(list, handlerFact{Mirror: mirror, Handler: h.Name, Covers: glob})
+			}
+			for _, later := range chain[i+1:] {
+				list = append(list, handlerFact{Mirror: mirror, Handler: h.Name, Before: later.Name})
+			}
+		}
+	}
+	return list
+}
+
+func (c handlerChains) holds(f handlerFact) bool {
+	chain := c[f.Mirror]
+	switch at := indexOfHandler(chain, f.Handler); {
+	case at < 0:
+		return false
+	case f.Covers != "":
+		return coversAll(chain[at].Services, []string{f.Covers})
+	default:
+		return f.Before == "" || at < indexOfHandler(chain, f.Before)
+	}
+}
+
+func indexOfHandler(chain []neededHandler, name string) int {
+	return slices.IndexFunc(chain, func(h neededHandler) bool { return h.Name == name })
+}
+
+// A handlerFact says that a mirror has a handler, and at most one more thing about that handler. Each fact
+// has its own majority, since members that differ elsewhere may agree on it. Its JSON is on disk.
+// The zero value stands for all that a new member has not heard yet. Release 0.5 finds no mirror for it.
+type handlerFact struct {
+	Mirror, Handler string
+	Covers          string `json:",omitempty"` // a glob
+	Before          string `json:",omitempty"` // another handler
+}
+
+// compare puts the facts about order last, so that [handlerFact.addTo] finds both handlers.
+func (f handlerFact) compare(g handlerFact) int {
+	return cmp.Or(cmp.Compare(f.Before, g.Before), cmp.Compare(f.Mirror, g.Mirror), cmp.Compare(f.Handler, g.Handler), cmp.Compare(f.Covers, g.Covers))
+}
+
+func (f handlerFact) votes(members ...handlerChains) (count int) {
+	for _, m := range members {
+		if m.holds(f) {
+			count++
+		}
+	}
+	return count
+}
+
+// addTo changes a chain so that the fact holds.
+func (f handlerFact) addTo(chain []neededHandler) []neededHandler {
+	at := indexOfHandler(chain, f.Handler)
+	if at < 0 {
+		at, chain = len(chain), append(chain, neededHandler{Name: f.Handler})
+	}
+	chain[at].byPeers = true
+	h := chain[at]
+	if f.Covers != "" {
+		chain[at].Services = append(slices.Clip(h.Services), f.Covers)
+	}
+	if later := indexOfHandler(chain[:at], f.Before); later >= 0 {
+		chain[later].byPeers = true
+		return slices.Insert(slices.Delete(chain, at, at+1), later, h)
+	}
+	return chain
+}
+
+// lackedFacts returns the sorted facts that must hold for this member and do not: those of more than half
+// of the members, and those that it lacked before, until it hears members for none of which they hold.
+func lackedFacts(members []duty.Member, before []handlerFact) []handlerFact {
+	var own handlerChains
+	var peers []handlerChains
+	for _, m := range members {
+		if m.Said != nil && m.Self {
+			own = announcedChains(m.Said)
+		} else if m.Said != nil {
+			peers = append(peers, announcedChains(m.Said))
+		}
+	}
+	quorums, majority := map[handlerFact]int{}, len(members)/2+1
+	if isUnheard(before) { // it has served nothing yet, so it has no vote against the members that have
+		majority = (len(members)-1)/2 + 1
+	}
+	for _, peer := range peers {
+		for _, f := range peer.facts() {
+			quorums[f] = majority
+		}
+	}
+	for _, f := range before {
+		// A member tells its leaves what it needs, so it must not keep to an order that most have reversed.
+		reverse := handlerFact{Mirror: f.Mirror, Handler: f.Before, Before: f.Handler}
+		if reverse.votes(own)+reverse.votes(peers...) < max(majority, 2) {
+			quorums[f] = min(len(peers), 1)
+		}
+	}
+	for _, f := range own.facts() { // equal members then compare no globs
+		delete(quorums, f)
+	}
+	maps.DeleteFunc(quorums, func(f handlerFact, quorum int) bool { return own.holds(f) || f.votes(peers...) < quorum })
+	return slices.SortedFunc(maps.Keys(quorums), handlerFact.compare)
+}
+
+// isUnheard reports whether the lacked facts are those of a member that has never heard its cluster.
+func isUnheard(lacked []handlerFact) bool { return slices.Contains(lacked, handlerFact{}) }
+
+// readPeerHandlers returns the facts that a member lacked before its restart. A disk without that
+// file is new, unless it has been in a cluster of an older release, or has served a mirror alone.
+func (n *Node) readPeerHandlers(cfg *config.Config) (lacked []handlerFact) {
+	if !cfg.Clustered() || n.disk == nil {
+		return nil
+	}
+	file := cfg.InDataDir(neededHandlersFile)
+	text, err := os.ReadFile(file)
+	if err == nil {
+		if err = json.Unmarshal(text, &lacked); err == nil {
+			return lacked
+		}
+	}
+	if !errors.Is(err, fs.ErrNotExist) {
+		n.log.Warn("the handlers that this member lacks cannot be read; it learns them again from the others", "file", file, "err", err)
+	}
+	hasCopies := func(mirror string) bool {
+		name, _ := n.disk.FirstName(registry.Key{Registry: mirror}) // a disk that fails has none to serve
+		return name != ""
+	}
+	if n.disk.Members() != nil || slices.ContainsFunc(cfg.MirrorNames(), hasCopies) {
+		return nil
+	}
+	return []handlerFact{{}}
+}
+
+func (n *Node) savePeerHandlers(lacked []handlerFact) {
+	text, _ := json.Marshal(lacked) // strings cannot fail
+	if err := durable.WriteFile(filepath.Join(n.options.DataDir, neededHandlersFile), text); err != nil {
+		n.log.Warn("what this member knows of the others' handlers will not survive a restart", "err", err)
+	}
+}
+
+// hearsCluster reports whether this member is synced, and has the announcement of each member that answers.
+// Being synced is not enough, because announcements follow a moment later.
+func (n *Node) hearsCluster(ctx context.Context, heard []duty.Member) bool {
+	if !slices.ContainsFunc(heard, func(m duty.Member) bool { return m.Self && m.Synced }) {
+		return false
+	}
+	members := n.gossip.Members(ctx)
+	for _, m := range members {
+		if m.State == "alive" && !slices.ContainsFunc(heard, func(h duty.Member) bool { return protocol.NodeID(h.ID).String() == m.ID }) {
+			return false
+		}
+	}
+	return len(members) > 0
+}
+
+// followPeerHandlers keeps the needs of the mirrors in step with the cluster, until the node closes. They
+// are on disk too, or a restart would open a guarded mirror until the node hears the others.
+func (n *Node) followPeerHandlers() {
+	if n.gossip == nil {
+		return
+	}
+	lacked := n.peerHandlers // only look changes it
+	look := func(ctx context.Context) {
+		heard := n.gossip.Duties().Members()
+		if isUnheard(lacked) && !n.hearsCluster(ctx, heard) {
+			return
+		}
+		next := lackedFacts(heard, slices.DeleteFunc(slices.Clone(lacked), func(f handlerFact) bool { return f == handlerFact{} }))
+		if slices.Equal(next, lacked) {
+			return
+		}
+		lacked = next
+		n.savePeerHandlers(lacked)
+		n.reloading.Lock()
+		defer n.reloading.Unlock()
+		n.peerHandlers = lacked
+		n.inherited.Store(n.inheritedOf(n.config))
+		n.moveMirrors()
+		n.tellLeaves()
+	}
+	ctx, stop := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	n.onClose(func() { stop(); running.Wait() })
+	look(ctx)
+	for began := time.Now(); n.inherited.Load().awaitsCluster() && time.Since(began) < joinPatience; look(ctx) {
+		time.Sleep(firstLookEvery)
+	}
+	running.Go(func() {
+		for isUnheard(lacked) && retry.Sleep(ctx, firstLookEvery) == nil {
+			look(ctx)
+		}
+		for retry.Sleep(ctx, peerHandlersEvery) == nil {
+			look(ctx)
+		}
+	})
+}
+
+func unheardMirror(name string) string {
+	return "mirror " + name + ": this member is new, and refuses all requests until it is synced and has learned the handlers of its cluster"
+}

@@ -1,0 +1,173 @@
+package node
+
+import (
+	"cmp"
+	"encoding/json"
+	"slices"
+
+	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/fleet/copies"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/fleet/link"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/mirror/upstream"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/nacos/nacosface"
+	"github.com/edgecache/edgecache/http/consul"
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/model/consulkv"
+	"github.com/edgecache/edgecache/internal/model/datacenter"
+)
+
+// An inheritedConfig is what a leaf learns of its parent's configuration. Its JSON is on the wire and on
+// disk. Nobody changes one that a node has stored.
+type inheritedConfig struct {
+	Policy     cache.Policy
+	Registries []cache.Inherited
+	Datacenter string                // consul.datacenter
+	Home       string                // see Config.HomeRegistry
+	Consuls    []datacenter.Registry `json:",omitempty"`
+	Keys       []consul.KeyStore     `json:",omitempty"`
+	Nacoses    []nacosface.Place     `json:",omitempty"` // the registries of type nacos
+	Mirrors    []inheritedMirror     `json:",omitempty"`
+	// Handled and Profiled have some mirrors on the wire and on disk, where the releases that would serve
+	// them wrongly overlook them, see [inheritedMirror.needs]. In memory they are among the others.
+	Handled  newerMirrors `json:",omitzero"`
+	Profiled newerMirrors `json:",omitzero"`
+}
+
+type newerMirrors struct {
+	Registries []cache.Inherited
+	Mirrors    []inheritedMirror
+}
+
+// needs is [inheritedMirror.needs] for any registry. h may be nil.
+func (h *inheritedConfig) needs(name string) int {
+	if h != nil {
+		if i := slices.IndexFunc(h.Mirrors, func(m inheritedMirror) bool { return m.Name == name }); i >= 0 {
+			return h.Mirrors[i].needs()
+		}
+	}
+	return 0
+}
+
+// awaitsCluster reports whether h is that of a new member, which refuses its mirrors.
+func (h *inheritedConfig) awaitsCluster() bool {
+	return slices.ContainsFunc(h.Mirrors, func(m inheritedMirror) bool { return m.unheard })
+}
+
+// setApart takes the mirrors that need a minor version of the link out of the lists of h, which it changes in place.
+func (h *inheritedConfig) setApart(minor int) (apart newerMirrors) {
+	h.Registries, apart.Registries = split(h.Registries, func(in cache.Inherited) bool { return h.needs(in.Name) == minor })
+	h.Mirrors, apart.Mirrors = split(h.Mirrors, func(m inheritedMirror) bool { return m.needs() == minor })
+	return apart
+}
+
+func split[T any](list []T, isApart func(T) bool) (others, apart []T) {
+	for _, item := range list {
+		if isApart(item) {
+			apart = append(apart, item)
+		}
+	}
+	return slices.DeleteFunc(list, isApart), apart
+}
+
+// inheritedOf returns the parts that do not change between two reloads, for all leaves.
+func (n *Node) inheritedOf(c *config.Config) *inheritedConfig {
+	return &inheritedConfig{Policy: c.Cache.Policy, Keys: c.KeyStores(), Mirrors: n.inheritedMirrors(c),
+		Nacoses: slices.DeleteFunc(placesOf(c), func(p nacosface.Place) bool { return !p.Nacos })}
+}
+
+// newCopiesDown returns what answers the questions of this node's leaves.
+func (n *Node) newCopiesDown() *copies.Parent {
+	p := copies.NewParent(copies.ParentOptions{Cache: n.cache, Stamp: n.leaseDown().Stamp, Heritage: n.exportConfig,
+		Needs: func(name string) int { return n.inherited.Load().needs(name) }})
+	n.copiesDown.Store(p)
+	n.onClose(p.Close)
+	return p
+}
+
+func (n *Node) tellLeaves() {
+	if p := n.copiesDown.Load(); p != nil {
+		p.Reloaded()
+	}
+}
+
+// hiddenConsul stands for those that a leaf may not read. The leaf must not tell clients that a key
+// does not exist only because it knows of no Consul. No datacenter has such a name.
+var hiddenConsul = datacenter.Registry{Name: "?", Datacenter: "?"}
+
+// exportConfig returns the inherited configuration of a leaf, or nil if this node does not know it yet.
+func (n *Node) exportConfig(rights *link.Rights) []byte {
+	whole := n.inherited.Load()
+	if whole == nil || whole.awaitsCluster() || n.mayLackHandler(whole.Mirrors) {
+		return nil
+	}
+	h := inheritedConfig{Policy: whole.Policy, Registries: n.cache.Bequeath(rights.Reads)}
+	known := map[string]*cache.Inherited{}
+	for i := range h.Registries {
+		known[h.Registries[i].Name] = &h.Registries[i]
+	}
+	h.Datacenter, h.Home, h.Consuls = n.datacenters.known()
+	if h.Home != "" && known[h.Home] == nil {
+		h.Datacenter, h.Home = n.datacenters.current.Load().Local(), ""
+	}
+	for i, r := range h.Consuls {
+		if known[r.Name] == nil {
+			h.Consuls[i] = hiddenConsul
+		}
+	}
+	for _, keys := range whole.Keys {
+		if in := known[keys.Registry]; in != nil {
+			keys.Prefixes = slices.DeleteFunc(slices.Clone(keys.Prefixes), func(prefix string) bool { return !in.Covers(consulkv.Name(prefix)) })
+			h.Keys = append(h.Keys, keys)
+		}
+	}
+	h.Nacoses = slices.DeleteFunc(slices.Clone(whole.Nacoses), func(p nacosface.Place) bool { return known[p.Registry] == nil })
+	h.Mirrors = slices.DeleteFunc(slices.Clone(whole.Mirrors), func(m inheritedMirror) bool { return known[m.Name] == nil })
+	h.Handled = h.setApart(link.MinorOfHandlers)
+	h.Profiled = h.setApart(link.MinorOfProfiles)
+	text, _ := json.Marshal(h) // it has only types that can be encoded
+	return text
+}
+
+func (h *inheritedConfig) registries() (list []cache.Registry) {
+	for _, in := range h.Registries {
+		r := in.Registry()
+		if i := slices.IndexFunc(h.Mirrors, func(m inheritedMirror) bool { return m.Name == in.Name }); i >= 0 {
+			m := &h.Mirrors[i]
+			r.Rules = upstream.Rules{Options: m.applyTo(mirror.Options{})}
+		}
+		list = append(list, r)
+	}
+	return list
+}
+
+// places returns where clients of Nacos find the registries of a leaf.
+func (h *inheritedConfig) places(o nacosface.Options) *nacosface.Places {
+	p := &nacosface.Places{Leaf: true, Unknown: len(h.Registries) == 0}
+	for _, in := range h.Registries {
+		if in.Kind.Closed() {
+			continue
+		}
+		place := nacosface.Place{Registry: in.Name, Kind: in.Kind, Namespace: o.Namespace, Group: o.Group, FailOnDown: in.FailOnDown}
+		if i := slices.IndexFunc(h.Nacoses, func(p nacosface.Place) bool { return p.Registry == in.Name }); i >= 0 {
+			place = h.Nacoses[i]
+		}
+		p.Registries = append(p.Registries, place)
+	}
+	return p
+}
+
+// known returns what a leaf must know of the datacenters.
+func (d *datacenters) known() (configured, home string, registries []datacenter.Registry) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.configured, d.home, slices.Clone(d.registries)
+}
+
+// inherit gives a leaf the datacenters of its parent. The leaf's own consul.datacenter wins.
+func (d *datacenters) inherit(h *inheritedConfig, configured string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.configured, d.home, d.registries = cmp.Or(configured, h.Datacenter), h.Home, h.Consuls
+	d.publishLocked()
+}

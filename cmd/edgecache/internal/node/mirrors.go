@@ -1,0 +1,338 @@
+package node
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/mirror/server"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/mirror/upstream"
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/model/traffic"
+	"github.com/edgecache/edgecache/internal/netio/certs"
+	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/socket"
+	"github.com/edgecache/edgecache/internal/plugin/web"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// mirrors are the ports of the registries of type http or, on a leaf, of the list `mirrors`.
+type mirrors struct {
+	ports atomic.Pointer[[]*mirrorPort] // in the order of the configuration; changes under mu
+
+	standardSockets bool
+	config          atomic.Pointer[config.Config] // that has taken effect last
+	lineages        lineages
+	results         *server.Results // of all handlers
+
+	mu     sync.Mutex     // lets one change of the ports run at a time, and protects the fields below
+	setups []server.Setup // of ports; on a leaf, without what it inherits
+	key    []byte         // nil: no mirror has needed it yet
+	closed bool
+}
+
+// A mirrorPort is the server of one mirror. A mirror with another name or address
+// gets a new one.
+type mirrorPort struct {
+	name, listen string
+	door         door.Mirror
+	port         *server.Port // mirrors with the same listen have the same
+	server       *server.Server
+	tls          atomic.Pointer[tls.Config] // nil: none
+}
+
+// mirrorSetups returns what the port of each mirror needs, apart from its key and
+// its certificate.
+func (n *Node) mirrorSetups(cfg *config.Config, opened sources) (setups []server.Setup) {
+	plan := n.planned
+	handlers := func() []web.Named { return n.handlers(plan) }
+	for _, o := range cfg.MirrorPorts {
+		s := server.Setup{Options: o, Leaf: cfg.IsLeaf(), LogsAccess: cfg.Log.Access, Uncached: n.patterns.try, Handlers: handlers, Mirror: n.mirrors.server}
+		if origin, ok := opened[o.Name].Adapter.(*upstream.Source); ok {
+			s.Upstream, s.Shared = origin, n.shared(opened, o.Name)
+		} else {
+			s.Upstream = nowhere(fmt.Sprintf("this request must go to the origin, and this leaf has no way there; set mirrors.%s.address", o.Name))
+		}
+		setups = append(setups, s)
+	}
+	return setups
+}
+
+// serveMirrors makes the node listen for these mirrors, and for no others. It calls
+// apply once it has all new ports, and changes nothing if either fails. A mirror
+// with the same name and address as before keeps its connections.
+func (n *Node) serveMirrors(setups []server.Setup, apply func() error) error {
+	m := &n.mirrors
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.closed {
+		return errors.New("the node is stopping")
+	}
+	old := m.list()
+	var next []*mirrorPort
+	for i := range setups {
+		p, err := n.prepareMirror(&setups[i], slices.Concat(old, next))
+		if err != nil {
+			closeMirrors(next, old)
+			return err
+		}
+		next = append(next, p)
+	}
+	if err := apply(); err != nil {
+		closeMirrors(next, old)
+		return err
+	}
+	for i, p := range next {
+		p.tls.Store(setups[i].TLS)
+		p.server.Move(n.completed(setups[i])) // also a new one, because apply may have changed the handlers that it needs
+	}
+	m.ports.Store(&next)
+	m.replaceSetups(setups)
+	for port, servers := range byPort(next) {
+		port.Serve(servers...)
+	}
+	closeMirrors(old, next)
+	for i, p := range next {
+		if !slices.Contains(old, p) {
+			n.log.Info("mirror", "registry", p.name, "url", p.url(), "origin", setups[i].Options.Address)
+		}
+	}
+	return nil
+}
+
+// replaceSetups also closes the idle connections of the origins that are gone. On a leaf, no cache does that.
+func (m *mirrors) replaceSetups(by []server.Setup) {
+	for _, s := range m.setups {
+		kept := slices.ContainsFunc(by, func(next server.Setup) bool { return next.Upstream == s.Upstream })
+		if source, ok := s.Upstream.(*upstream.Source); ok && !kept {
+			_ = source.Close() // it does not fail
+		}
+	}
+	m.setups = by
+}
+
+// prepareMirror completes a setup, and returns its port, which may be an old one. old also has
+// those that were just prepared.
+func (n *Node) prepareMirror(s *server.Setup, old []*mirrorPort) (_ *mirrorPort, err error) {
+	o, at := s.Options, "registries."+s.Options.Name
+	if n.importer != nil {
+		at = "mirrors." + o.Name
+	}
+	if o.Credentials == mirror.CredentialsSeparate {
+		if n.mirrors.key == nil {
+			n.mirrors.key = mirrorKey(n.options.DataDir, n.log)
+		}
+		s.Key = n.mirrors.key
+	}
+	s.Pending, s.Bodies, s.Results = n.pendingWrites(), n.cache.Bodies(), n.mirrors.results
+	p := &mirrorPort{name: o.Name, listen: o.Listen, door: n.server.Mirror(o.Name, o.Listen)}
+	for _, was := range old {
+		if was.listen == p.listen && was.name == p.name {
+			p = was
+			break
+		}
+		if was.listen == p.listen && config.Collide(was.listen, p.listen) {
+			p.port = was.port
+		}
+	}
+	if o.ListenTLS.Cert != "" {
+		if s.TLS, err = p.door.TLS(o.ListenTLS, "http/1.1"); err != nil {
+			return nil, fmt.Errorf("%s.listen_tls: %w", at, err)
+		}
+	}
+	if p.port == nil {
+		l, err := n.listenForMirror(at, o, old)
+		if err != nil {
+			return nil, err
+		}
+		p.port = server.NewPort(l, n.server.Mirror("", o.Listen), n.log)
+	}
+	if p.server == nil {
+		p.server = server.New(o.Name, p.door, n.completed(*s), n.log)
+	}
+	return p, nil
+}
+
+func (n *Node) pendingWrites() mirror.PendingWrites {
+	if n.options.DataDir == "" {
+		return mirror.PendingWrites{}
+	}
+	return mirror.PendingWrites{Dir: filepath.Join(n.options.DataDir, "mirror.writes"), Log: n.log}
+}
+
+// recoverWrites invalidates for the writes during which the node was killed. Nobody knows
+// whether they have happened, so the copies stay for an outage.
+func (n *Node) recoverWrites() {
+	n.pendingWrites().Recover(func(changed []registry.Selector) error {
+		return n.cache.Invalidate(context.Background(), &registry.Invalidation{Mode: registry.ModeVerify, Selectors: changed, By: "a write before the restart"})
+	})
+}
+
+func (n *Node) listenForMirror(at string, o *mirror.Options, old []*mirrorPort) (net.Listener, error) {
+	if i := slices.IndexFunc(old, func(p *mirrorPort) bool { return config.Collide(p.listen, o.Listen) }); i >= 0 {
+		return nil, fmt.Errorf("%s.listen: %s overlaps with %s, where the node listens; this needs a restart", at, o.Listen, old[i].listen)
+	}
+	l, err := socket.Listen(o.Listen, n.mirrors.standardSockets)
+	if err != nil {
+		return nil, explainListen(fmt.Errorf("%s.listen: %w", at, err))
+	}
+	return l, nil
+}
+
+func (p *mirrorPort) url() string {
+	if p.tls.Load() != nil {
+		return "https://" + p.port.Addr()
+	}
+	return "http://" + p.port.Addr()
+}
+
+func byPort(mirrors []*mirrorPort) map[*server.Port][]*server.Server {
+	servers := map[*server.Port][]*server.Server{}
+	for _, p := range mirrors {
+		servers[p.port] = append(servers[p.port], p.server)
+	}
+	return servers
+}
+
+// closeMirrors closes the mirrors that are not kept, and the ports that no kept one has, all at once.
+func closeMirrors(mirrors, kept []*mirrorPort) {
+	var closing sync.WaitGroup
+	staying := byPort(kept)
+	for port, servers := range byPort(mirrors) {
+		if staying[port] == nil {
+			closing.Go(port.Close)
+			continue
+		}
+		for _, s := range servers {
+			if !slices.Contains(staying[port], s) {
+				closing.Go(s.Close)
+			}
+		}
+	}
+	closing.Wait()
+}
+
+func (m *mirrors) list() []*mirrorPort {
+	if ports := m.ports.Load(); ports != nil {
+		return *ports
+	}
+	return nil
+}
+
+// server returns nil if there is no mirror with this name.
+func (m *mirrors) server(name string) *server.Server {
+	for _, p := range m.list() {
+		if p.name == name {
+			return p.server
+		}
+	}
+	return nil
+}
+
+// refusal is [cache.Options.Refusal].
+func (m *mirrors) refusal(name string) error {
+	if s := m.server(name); s != nil {
+		return s.Refusal()
+	}
+	return nil
+}
+
+// respell is [cache.Options.Respell]. A purge names a URL as clients write it, and a rule may
+// drop or sort its parameters.
+func (m *mirrors) respell(selectors []registry.Selector) (more []registry.Selector) {
+	ports := m.list()
+	for _, s := range selectors {
+		before := len(more)
+		for _, p := range ports {
+			if stored, differs := p.server.Respelled(s); differs && !slices.Contains(more[before:], stored) {
+				more = append(more, stored)
+			}
+		}
+	}
+	return more
+}
+
+// drain asks the clients to close their connections, and goes on answering.
+func (m *mirrors) drain() {
+	for _, p := range m.list() {
+		p.port.Drain()
+	}
+}
+
+// finishTimeout is how long requests may go on after the drain. Supervisors usually kill a
+// process 30 s after SIGTERM, and the node must leave its cluster before.
+const finishTimeout = 15 * time.Second
+
+// finish refuses new connections, and lets the requests under way end.
+func (m *mirrors) finish() {
+	ctx, cancel := context.WithTimeout(context.Background(), finishTimeout)
+	defer cancel()
+	var finishing sync.WaitGroup
+	for port := range byPort(m.list()) {
+		finishing.Go(func() { port.Finish(ctx) })
+	}
+	finishing.Wait()
+}
+
+// close must come before that of the data port and the cache, because a write that
+// is under way invalidates at its end.
+func (m *mirrors) close() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !m.closed {
+		m.closed = true
+		closeMirrors(m.list(), nil)
+		m.replaceSetups(nil)
+	}
+}
+
+func (m *mirrors) status(requests *traffic.Ledger) (list []registry.MirrorStatus) {
+	for _, p := range m.list() {
+		s := p.server.Stats()
+		list = append(list, registry.MirrorStatus{
+			Name: p.name, Listen: p.port.Addr(), Requests: s.Requests, Passed: s.Passed, MissingVary: s.Unkeyed,
+			CredentialHeaders: s.Credentials, ChangingHeaders: s.Changing, AdvisedProfile: m.advisedProfile(p.name, requests), Fetches: s.Fetches,
+		})
+	}
+	return list
+}
+
+// advisedProfile returns the profile that fits the last reads of a mirror, or "".
+func (m *mirrors) advisedProfile(name string, requests *traffic.Ledger) string {
+	all := m.config.Load().Registries
+	at := slices.IndexFunc(all, func(r config.Registry) bool { return r.Name == name })
+	if at < 0 { // a leaf has the settings of its parent
+		return ""
+	}
+	var paths []string
+	for _, r := range requests.Sample(name).Reads {
+		paths = append(paths, "/"+r.Name[:strings.IndexAny(r.Name+"#", "?#")])
+	}
+	return all[at].AdvisedProfile(paths)
+}
+
+// configured notes that a configuration has taken effect.
+func (m *mirrors) configured(cfg *config.Config, log *slog.Logger) {
+	m.config.Store(cfg)
+	m.lineages.advance(cfg, log)
+}
+
+// certificateEnd returns when the first certificate of a mirror's port ends; zero: none has one.
+func (m *mirrors) certificateEnd() (first time.Time) {
+	for _, p := range m.list() {
+		if end := certs.End(p.tls.Load()); !end.IsZero() && (first.IsZero() || end.Before(first)) {
+			first = end
+		}
+	}
+	return first
+}

@@ -1,0 +1,64 @@
+package node
+
+import (
+	"encoding/json"
+	"log/slog"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
+	"github.com/edgecache/edgecache/internal/base/durable"
+	"github.com/edgecache/edgecache/internal/mirror"
+)
+
+const lineagesFile = "mirror.origins"
+
+// lineages remember which servers the origin of each mirror has had, so that its copies outlast them.
+type lineages struct {
+	path string // "": the node has no disk
+
+	mu       sync.Mutex // protects byMirror
+	byMirror map[string]mirror.Lineage
+}
+
+// read takes a damaged file for none. That costs only the copies from servers that have left.
+func (l *lineages) read(dataDir string) {
+	if dataDir != "" {
+		l.path = filepath.Join(dataDir, lineagesFile)
+		text, _ := os.ReadFile(l.path)
+		_ = json.Unmarshal(text, &l.byMirror)
+	}
+}
+
+// earlier returns Options.Earlier for a configuration that may yet be refused.
+func (l *lineages) earlier(o *mirror.Options) []string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.byMirror[o.Name].Then(o).Earlier()
+}
+
+// advance notes that a configuration has taken effect.
+func (l *lineages) advance(cfg *config.Config, log *slog.Logger) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	next := map[string]mirror.Lineage{}
+	for i := range cfg.Registries {
+		if o := cfg.Registries[i].Mirror(); o != nil {
+			if next[o.Name] = l.byMirror[o.Name].Then(o); !next[o.Name].Continues(l.byMirror[o.Name]) {
+				log.Warn("the mirror has another origin or login than before, so its copies are not served, not even in an outage; "+
+					"if only its servers have changed, keep one of the old ones in address for one reload", "registry", o.Name)
+			}
+		}
+	}
+	same := maps.EqualFunc(next, l.byMirror, func(a, b mirror.Lineage) bool { return slices.Equal(a.Present, b.Present) })
+	if l.byMirror = next; same || l.path == "" {
+		return
+	}
+	text, _ := json.Marshal(next) // it has only strings
+	if err := durable.WriteFile(l.path, text); err != nil {
+		log.Warn("after a restart, mirrors may not serve the copies from servers that have left their address", "err", err)
+	}
+}
