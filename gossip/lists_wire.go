@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/edgecache/edgecache/gossip/wire"
 	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/netio/wire"
 	"github.com/edgecache/edgecache/registry"
 )
 

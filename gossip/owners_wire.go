@@ -4,8 +4,8 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"github.com/edgecache/edgecache/gossip/wire"
 	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/netio/wire"
 )
 
 // The binary form of the frames about duties, which exist since minor version

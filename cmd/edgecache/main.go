@@ -4,8 +4,8 @@
 //
 // root.go has the commands that there are, and the flags of those that ask a
 // running node. Most commands have a file of their own, named after them. The node
-// itself is in cmd/edgecache/internal/node, its configuration in cmd/edgecache/internal/config, and the
-// commands for plugins are in cmd/edgecache/internal/cli/plugincmd.
+// itself is in internal/node, its configuration in internal/config, and the
+// commands for plugins are in internal/cli/plugincmd.
 //
 // target.go decides how a command finds its node, the CA and the token. memory.go
 // decides when Go collects garbage. Package setup makes the keys, tokens and

@@ -14,7 +14,7 @@ import (
 // With only these imports, the core cannot read a clock, wait or race. Package
 // registry has the names and modes, package wire reads bytes, and duty is pure too.
 var mayImport = []string{"bytes", "cmp", "crypto/sha256", "encoding/binary", "errors", "fmt", "maps", "slices", "strings",
-	"github.com/edgecache/edgecache/gossip/wire", "github.com/edgecache/edgecache/registry",
+	"github.com/edgecache/edgecache/internal/netio/wire", "github.com/edgecache/edgecache/registry",
 	"github.com/edgecache/edgecache/internal/model/duty"}
 
 func TestCoreIsAStepFunction(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"github.com/edgecache/edgecache/gossip/wire"
+	"github.com/edgecache/edgecache/internal/netio/wire"
 )
 
 // The binary form of what peers send each other. Ids and epochs have 8 bytes,

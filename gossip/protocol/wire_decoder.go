@@ -1,6 +1,6 @@
 package protocol
 
-import "github.com/edgecache/edgecache/gossip/wire"
+import "github.com/edgecache/edgecache/internal/netio/wire"
 
 const (
 	mostText = 1 << 10 // bytes of a string, at most

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 
-	"github.com/edgecache/edgecache/gossip/wire"
+	"github.com/edgecache/edgecache/internal/netio/wire"
 )
 
 // The binary form of records, in journals and frames, and of the members on

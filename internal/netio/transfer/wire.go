@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 
-	"github.com/edgecache/edgecache/gossip/wire"
+	"github.com/edgecache/edgecache/internal/netio/wire"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/fleet/link"
-	"github.com/edgecache/edgecache/gossip/wire"
 	"github.com/edgecache/edgecache/internal/model/ask"
 	"github.com/edgecache/edgecache/internal/netio/transfer"
+	"github.com/edgecache/edgecache/internal/netio/wire"
 	"github.com/edgecache/edgecache/registry"
 )
 

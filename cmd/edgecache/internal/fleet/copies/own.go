@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"net/http"
 
-	"github.com/edgecache/edgecache/gossip/wire"
+	"github.com/edgecache/edgecache/internal/netio/wire"
 )
 
 // A response that a mirror does not store goes to the one client whose question has fetched it,

@@ -3,7 +3,7 @@ package core
 import (
 	"encoding/binary"
 
-	"github.com/edgecache/edgecache/gossip/wire"
+	"github.com/edgecache/edgecache/internal/netio/wire"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/gossip/protocol"
-	"github.com/edgecache/edgecache/gossip/wire"
+	"github.com/edgecache/edgecache/internal/netio/wire"
 	"github.com/edgecache/edgecache/registry"
 )
 

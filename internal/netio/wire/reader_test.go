@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"testing"
 
-	"github.com/edgecache/edgecache/gossip/wire"
+	"github.com/edgecache/edgecache/internal/netio/wire"
 )
 
 func form() []byte {
