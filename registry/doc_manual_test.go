@@ -23,7 +23,7 @@ var (
 func TestDocumentsNameWhatIsThere(t *testing.T) {
 	testkit.WithoutRace(t)
 	sources, tests := sourcesAndTests(t)
-	for _, document := range []string{"ARCHITECTURE.md", "CONTRIBUTING.md", "README.md", "RATIONALE.md", "TESTING.md"} {
+	for _, document := range []string{"ARCHITECTURE.md", "CONTRIBUTING.md", "README.md", "docs/develop/RATIONALE.md", "docs/develop/TESTING.md"} {
 		b, err := os.ReadFile(filepath.Join("..", document))
 		if err != nil {
 			t.Fatal(err)

@@ -33,7 +33,7 @@ func check(out io.Writer, repository fs.FS, optional string, folders []string) e
 		fmt.Fprintln(out, "in no tier:", line)
 	}
 	if len(missing) > 0 {
-		return fmt.Errorf("%d tests ran in no tier: see \"Tiers\" in TESTING.md", len(missing))
+		return fmt.Errorf("%d tests ran in no tier: see \"Tiers\" in docs/develop/TESTING.md", len(missing))
 	}
 	fmt.Fprintf(out, "tiers: all %d tests ran, apart from %d optional ones\n", len(required), len(tests)-len(required))
 	return nil
