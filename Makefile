@@ -51,26 +51,26 @@ twins: ## compare nodes that have the default timers with a direct connection, t
 
 scorecard: ## count what each kind of user gets in an outage, and what the source pays, beside the last release and nginx; ARGS=-rows=… picks rows
 	rm -rf $(TIERS)/scorecard
-	for server in consul etcd redis nginx; do scripts/install-$$server >/dev/null || echo "the rows of $$server cannot run"; done
+	for server in consul etcd redis nginx; do scripts/install/$$server >/dev/null || echo "the rows of $$server cannot run"; done
 	EDGECACHE_TEST_SERVERS=installed scripts/go-test scorecard . ./e2e/scorecard -count=1 -v -timeout 1h -run '^TestScorecard$$' -scorecard $(ARGS)
 
 jobs: ## run real clients through the manual's commands and through nginx, in each outage; needs root; CASE=… picks jobs, ARGS=-quick those of CI
 	rm -rf $(TIERS)/jobs
 	for part in nginx api-clients docker skopeo prometheus $(if $(filter -quick,$(ARGS)),,package-clients docker-registry helm moto); do \
-		scripts/install-$$part >/dev/null || exit; done
+		scripts/install/$$part >/dev/null || exit; done
 	EDGECACHE_TEST_SERVERS=all scripts/go-test jobs . ./e2e/jobs -count=1 -v -timeout 1h -run '^TestJobs$$' -jobs -job='$(value CASE)' $(ARGS)
 
 clients: jobs
 
 nacos: ## start Spring Boot and the clients for Java, Go, Python and Node.js while a real Nacos is cut off
-	for part in nacos nacos-client nacos-sdks spring; do scripts/install-$$part || exit; done
+	for part in nacos nacos-client nacos-sdks spring; do scripts/install/$$part || exit; done
 	EDGECACHE_TEST_SERVERS=all $(GO) test ./registry/nacos -vet=off -count=1 -v -timeout 1h -run '^TestNewProcesses' -all-clients $(ARGS)
 
 fleet: ## measure three members and LEAVES (50) leaves as real processes, some behind NAT and far away; needs root
 	$(GO) test ./e2e/fleet -vet=off -count=1 -v -timeout 1h -fleet -leaves=$(LEAVES) $(ARGS)
 
 link: ## measure what a leaf gets over a slow link, and what it costs; needs root; ARGS=-program=… takes another edgecache
-	scripts/install-consul
+	scripts/install/consul
 	$(GO) test ./e2e/fleet -vet=off -count=1 -v -timeout 1h -run '^TestLeavesOnASlowLink$$' -link $(ARGS)
 
 lint: ## vet, staticcheck, gofmt, tidy go.mod, the workflow, the compose file, known vulnerabilities
@@ -86,13 +86,13 @@ torture: ## crash, starve and damage disks under nodes, then simulated clusters 
 	$(GO) test ./cache -count=1 -v -timeout 24h -run 'TestModel|NoStaleSet' -model-steps=10000 -schedules=20000 -seed=$(SEED)
 	$(GO) test ./cmd/edgecache/internal/mirror/server -count=1 -v -run ConstantMemory -body=1073741824
 	EDGECACHE_TEST_SERVERS=installed $(GO) test ./e2e -count=1 -v -timeout 24h -run 'ByFiveNodes|APartitionUnder|ARolling' -cluster.for=$(FOR) -cluster.seed=$(SEED) -cluster.apart=$(FOR)
-	scripts/install-redis
+	scripts/install/redis
 	EDGECACHE_TEST_SERVERS=installed $(GO) test ./e2e -count=1 -v -timeout 24h -run Drifts -feed.writes=$(WRITES) -cluster.seed=$(SEED)
 	EDGECACHE_TEST_SERVERS=installed $(GO) test ./e2e -count=1 -v -timeout 24h -run NoAcknowledgedWrite -writes.for=$(FOR)
 	EDGECACHE_TEST_SERVERS=installed $(GO) test ./e2e -count=1 -v -timeout 24h -run 'FromOneNode|MirrorsOfThreeNodes' -mirror.for=$(FOR) -mirror.seed=$(SEED)
-	scripts/install-verdaccio
+	scripts/install/verdaccio
 	EDGECACHE_TEST_SERVERS=installed $(GO) test -C e2e/clients -count=1 -v -timeout 1h -run 'NpmThrough|OwnModules' -verdaccio -modules
-	scripts/install-kafka
+	scripts/install/kafka
 	EDGECACHE_TEST_SERVERS=installed $(GO) test ./e2e -count=10 -v -timeout 24h -run ATopicOfARealKafka
 	$(MAKE) promises FOR=0s CASE=twin/nacos/ ARGS=-twin.restart
 
@@ -107,8 +107,8 @@ compare: build ## measure edgecache against its peers; ARGS="-only hit/redis -ro
 	cd benchmarks && $(GO) run ./compare $(ARGS)
 
 peers: ## install the peers that compare measures against (Debian packages, as root)
-	scripts/install-peers
-	scripts/install-consul
+	scripts/install/peers
+	scripts/install/consul
 
 wasm: ## build the WebAssembly modules that are committed, each with the tool that is there
 	scripts/wasm

@@ -27,7 +27,7 @@ func chromium(ctx context.Context, t *testing.T, args ...string) (cmd *exec.Cmd,
 	testkit.Integration(t, "Chromium")
 	path, err := exec.LookPath("chromium")
 	if err != nil {
-		testkit.Missing(t, "no chromium on the PATH; scripts/install-chromium installs it")
+		testkit.Missing(t, "no chromium on the PATH; scripts/install/chromium installs it")
 	}
 	profile, err := os.MkdirTemp("", "edgecache-chromium-")
 	if err != nil {

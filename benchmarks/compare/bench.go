@@ -98,7 +98,7 @@ func once[T any](b *bench, name string, start func() (T, error)) (T, error) {
 // need returns errMissing if a program is not installed.
 func (b *bench) need(program, pkg string) error {
 	if _, err := exec.LookPath(program); err != nil {
-		return missing(program, "scripts/install-peers installs "+pkg)
+		return missing(program, "scripts/install/peers installs "+pkg)
 	}
 	return nil
 }

@@ -75,7 +75,7 @@ func consulChange(ctx context.Context, b *bench) (result, error) {
 func (b *bench) startConsul(ctx context.Context) (*process, string, error) {
 	program, err := testkit.Find("consul", "usr/bin/consul")
 	if err != nil {
-		return nil, "", missing("Consul", "scripts/install-consul installs it")
+		return nil, "", missing("Consul", "scripts/install/consul installs it")
 	}
 	ports, err := registrytest.FreePorts(4)
 	if err != nil {

@@ -80,7 +80,7 @@ func etcdChange(ctx context.Context, b *bench) (result, error) {
 func (b *bench) startEtcd(ctx context.Context) (string, error) {
 	program, err := testkit.Find("etcd", "usr/bin/etcd")
 	if err != nil {
-		return "", missing("etcd", "scripts/install-etcd installs it")
+		return "", missing("etcd", "scripts/install/etcd installs it")
 	}
 	ports, err := registrytest.FreePorts(2)
 	if err != nil {

@@ -87,7 +87,7 @@ func dnsP99(ctx context.Context, b *bench) (result, error) {
 		}
 	}
 	if quickest.load == nil {
-		return result{}, missing("every other DNS server", "scripts/install-peers installs unbound and dnsmasq")
+		return result{}, missing("every other DNS server", "scripts/install/peers installs unbound and dnsmasq")
 	}
 	r, err := b.versus(ctx, ours, quickest)
 	if err == nil {
@@ -257,7 +257,7 @@ server:
 `
 
 func startUnbound(ctx context.Context, b *bench) (*process, string, error) {
-	return b.startServing(ctx, "unbound", "scripts/install-peers installs unbound", unboundConfig, func(i int) string {
+	return b.startServing(ctx, "unbound", "scripts/install/peers installs unbound", unboundConfig, func(i int) string {
 		return fmt.Sprintf("  local-data: '%[1]s. 5 IN A 10.0.0.%[2]d'\n  local-data: '%[1]s. 5 IN SRV 1 1 8080 0a00000%[2]d.addr.dc1.consul.'\n"+
 			"  local-data: '0a00000%[2]d.addr.dc1.consul. 5 IN A 10.0.0.%[2]d'\n", dnsName, i)
 	}, "-d", "-c", "FILE")
@@ -278,7 +278,7 @@ user=
 `
 
 func startDnsmasq(ctx context.Context, b *bench) (*process, string, error) {
-	return b.startServing(ctx, "dnsmasq", "scripts/install-peers installs dnsmasq-base", dnsmasqConfig, func(i int) string {
+	return b.startServing(ctx, "dnsmasq", "scripts/install/peers installs dnsmasq-base", dnsmasqConfig, func(i int) string {
 		return fmt.Sprintf("host-record=%[1]s,10.0.0.%[2]d\nsrv-host=%[1]s,0a00000%[2]d.addr.dc1.consul,8080,1,1\nhost-record=0a00000%[2]d.addr.dc1.consul,10.0.0.%[2]d\n", dnsName, i)
 	}, "-k", "-C", "FILE")
 }

@@ -127,11 +127,11 @@ func (t *told) changes() (n uint64, err error) {
 	return n, err
 }
 
-// startNATS runs a server that scripts/install-nats has installed.
+// startNATS runs a server that scripts/install/nats has installed.
 func (b *bench) startNATS(ctx context.Context, label string) (address string, err error) {
 	program, err := testkit.Find("nats", "nats-server")
 	if err != nil {
-		return "", missing("NATS", "scripts/install-nats installs it")
+		return "", missing("NATS", "scripts/install/nats installs it")
 	}
 	ports, err := registrytest.FreePorts(1)
 	if err != nil {

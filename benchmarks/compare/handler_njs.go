@@ -83,7 +83,7 @@ func (t task) nginx(setting njsSetting) starter {
 	return func(ctx context.Context, b *bench) (*entrant, error) {
 		module := cmp.Or(os.Getenv("NGINX_JS_MODULE"), njsModule)
 		if _, err := os.Stat(module); err != nil {
-			return nil, missing(filepath.Base(module), "scripts/install-peers installs libnginx-mod-http-js")
+			return nil, missing(filepath.Base(module), "scripts/install/peers installs libnginx-mod-http-js")
 		}
 		o, err := b.newQuickOrigin(`"1"`)
 		if err != nil {

@@ -37,7 +37,7 @@ const kafkaFeed = "feeds: [{name: events, type: kafka, address: %q, topic: event
 func (b *bench) startKafka(ctx context.Context, linger time.Duration) (*kgo.Client, *kafkatest.Broker, error) {
 	jars, err := testkit.Find("kafka")
 	if err != nil {
-		return nil, nil, missing("Kafka", "scripts/install-kafka installs it")
+		return nil, nil, missing("Kafka", "scripts/install/kafka installs it")
 	}
 	dir, err := os.MkdirTemp(b.dir, "kafka")
 	if err != nil {

@@ -32,7 +32,7 @@ func (b *bench) startKubernetes() (*kubernetestest.Cluster, error) {
 	return once(b, "kubernetes", func() (*kubernetestest.Cluster, error) {
 		programs, err := testkit.Find("kubernetes")
 		if err != nil {
-			return nil, missing("the API server of Kubernetes", "run scripts/install-kubernetes")
+			return nil, missing("the API server of Kubernetes", "run scripts/install/kubernetes")
 		}
 		c, err := kubernetestest.Open(programs)
 		if err == nil {

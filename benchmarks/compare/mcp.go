@@ -173,7 +173,7 @@ func (h *harness) Fatal(args ...any) { panic(halt{errors.New(fmt.Sprint(args...)
 func (h *harness) Fatalf(format string, args ...any) { panic(halt{fmt.Errorf(format, args...)}) }
 
 func (h *harness) Skip(...any) {
-	panic(halt{missing("the official MCP registry", "run scripts/install-mcp-registry")})
+	panic(halt{missing("the official MCP registry", "run scripts/install/mcp-registry")})
 }
 
 func (h *harness) Skipf(string, ...any) { h.Skip() }

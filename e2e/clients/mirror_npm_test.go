@@ -14,7 +14,7 @@ import (
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
-var verdaccio = flag.Bool("verdaccio", false, "give npm a real Verdaccio, after scripts/install-verdaccio")
+var verdaccio = flag.Bool("verdaccio", false, "give npm a real Verdaccio, after scripts/install/verdaccio")
 
 func TestNpmThroughAMirror(t *testing.T) {
 	t.Parallel()

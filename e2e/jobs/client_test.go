@@ -21,7 +21,7 @@ import (
 // A client is a real program. Each run has a new home, so it has no cache of its own, and no
 // settings that lead to other servers.
 type client struct {
-	program string // on the PATH, or with a slash below the folder of scripts/install-*
+	program string // on the PATH, or with a slash below the folder of scripts/install/*
 	script  string // gets the variables of [trial.run], and leaves each answer in the folder got
 
 	user  string                   // whose token it has, where each client has its own; ROUND stands for the round

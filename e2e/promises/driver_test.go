@@ -42,7 +42,7 @@ type driver struct {
 	only     string           // the twin's one shape; "": it has all
 	alone    bool             // no other case begins until the twin lets it
 	costly   bool             // the twin runs only if -case names it
-	installs []string         // its servers, each as the end of a command scripts/install-…
+	installs []string         // its servers, each as the end of a command scripts/install/…
 
 	defaultTimers bool // the twin's nodes back off, and doubt empty answers, for as long as users' nodes do
 

@@ -182,7 +182,7 @@ func install(t *testing.T, cases []scenario) {
 	}
 	slices.Sort(servers)
 	for _, server := range slices.Compact(servers) {
-		err := command(strings.Fields("../../scripts/install-" + server)...)
+		err := command(strings.Fields("../../scripts/install/" + server)...)
 		if err != nil && os.Getenv("CI") != "" {
 			t.Fatal(err)
 		} else if err != nil {

@@ -162,7 +162,7 @@ func chosenPrograms(t *testing.T) []program {
 	release := program{releases.Number(commit), *released}
 	path, err := testkit.Find(nginx)
 	if err != nil {
-		t.Logf("nginx is left out; scripts/install-nginx installs it: %v", err)
+		t.Logf("nginx is left out; scripts/install/nginx installs it: %v", err)
 	}
 	if release.path == "" {
 		release.path, err = testkit.BuildJumpingRelease(commit)

@@ -61,7 +61,7 @@ func TestContract(t *testing.T) {
 }
 
 // TestTheOfficialDescriptionHolds checks answers against the official description
-// of the API, which scripts/install-mcp-registry takes from the registry's module.
+// of the API, which scripts/install/mcp-registry takes from the registry's module.
 func TestTheOfficialDescriptionHolds(t *testing.T) {
 	spec, err := apitest.Load(testkit.Installed(t, "mcp-registry", "openapi.yaml"))
 	if err != nil {

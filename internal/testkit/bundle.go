@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// Bundle bundles a script with the npm packages of scripts/install-script-libraries, which are in
+// Bundle bundles a script with the npm packages of scripts/install/script-libraries, which are in
 // the directory libraries. It returns the path of the result.
 func Bundle(t testing.TB, libraries, script string) string {
 	t.Helper()

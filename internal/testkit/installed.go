@@ -29,7 +29,7 @@ func Installed(t testing.TB, name string, file ...string) string {
 	Integration(t, name)
 	path, err := Find(name, file...)
 	if err != nil {
-		Missing(t, fmt.Sprintf("%s is not installed (see scripts/install-*): %v", name, err))
+		Missing(t, fmt.Sprintf("%s is not installed (see scripts/install/*): %v", name, err))
 	}
 	return path
 }

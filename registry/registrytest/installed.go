@@ -14,7 +14,7 @@ const (
 	AsPresent = testkit.AsPresent
 )
 
-// Installed returns the directory into which scripts/install-NAME puts a real
+// Installed returns the directory into which scripts/install/NAME puts a real
 // server. The test is skipped unless [Servers] is set, as it is in `make integration`.
 func Installed(t testing.TB, name string) string {
 	t.Helper()
@@ -27,7 +27,7 @@ func Present(t testing.TB, name string) string {
 	t.Helper()
 	path, err := testkit.Find(name)
 	if err != nil {
-		testkit.Missing(t, name+" is not installed (see scripts/install-*): "+err.Error())
+		testkit.Missing(t, name+" is not installed (see scripts/install/*): "+err.Error())
 	}
 	return path
 }

@@ -19,7 +19,7 @@ import (
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
-// These are the versions that scripts/install-nacos-client installs.
+// These are the versions that scripts/install/nacos-client installs.
 const (
 	Newest = "3.2.1"
 	Spring = "3.1.0" // the one that Spring AI Alibaba depends on

@@ -42,7 +42,7 @@ type Server struct {
 }
 
 // New returns a server that does not run yet, and must be closed. jars is the folder that
-// scripts/install-nacos prints.
+// scripts/install/nacos prints.
 func New(jars string) (*Server, error) {
 	// Nacos derives further ports: gRPC for clients, gRPC for servers, and Raft.
 	port, err := testkit.FreePortWith(1000, 1001, -1000)

@@ -53,7 +53,7 @@ func New(t testing.TB, dir, directives string) *Cache {
 	root := testkit.Installed(t, "nginx")
 	libraries, _ := filepath.Glob(root + "/usr/lib/*-linux-gnu*") // an error would be one of the pattern
 	if len(libraries) == 0 {
-		t.Fatalf("%s lacks libfaketime: delete it, and run scripts/install-nginx", root)
+		t.Fatalf("%s lacks libfaketime: delete it, and run scripts/install/nginx", root)
 	}
 	c := &Cache{testkit.NewProcess(t, root+"/usr/sbin/nginx"), libraries[0] + "/faketime/libfaketime.so.1"}
 	c.Args = []string{"-p", c.Dir, "-e", "stderr", "-c", "nginx.conf"}

@@ -42,7 +42,7 @@ type Server struct {
 // Start runs a server until the test ends.
 func Start(t testing.TB) *Server {
 	t.Helper()
-	installed, err := filepath.EvalSymlinks(testkit.Installed(t, "postgres")) // see scripts/install-postgres
+	installed, err := filepath.EvalSymlinks(testkit.Installed(t, "postgres")) // see scripts/install/postgres
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -40,7 +40,7 @@ type Cluster struct {
 	etcd     *exec.Cmd // nil: it was killed
 }
 
-// Open starts the programs in a directory, which scripts/install-kubernetes
+// Open starts the programs in a directory, which scripts/install/kubernetes
 // fills. users are the names of users without rights. The token of ann is
 // ann-token.
 func Open(programs string, users ...string) (*Cluster, error) {

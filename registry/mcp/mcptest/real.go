@@ -39,7 +39,7 @@ func OpenReal(t testing.TB, seed []map[string]any) *Real {
 	programs, _ := filepath.Glob(filepath.Join(registrytest.Installed(t, "mcp-registry"), "registry-*"))
 	postgres, _ := filepath.Glob("/usr/lib/postgresql/*/bin")
 	if len(programs) == 0 || len(postgres) == 0 {
-		testkit.Missing(t, "no MCP registry with PostgreSQL: run scripts/install-mcp-registry")
+		testkit.Missing(t, "no MCP registry with PostgreSQL: run scripts/install/mcp-registry")
 	}
 	r := &Real{t: t, address: testkit.Address(t)}
 	seedFile := filepath.Join(t.TempDir(), "seed.json")

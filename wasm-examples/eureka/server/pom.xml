@@ -1,5 +1,5 @@
 <project>
-  <!-- What a Eureka server is made of, for scripts/install-eureka. -->
+  <!-- What a Eureka server is made of, for scripts/install/eureka. -->
   <modelVersion>4.0.0</modelVersion>
   <groupId>edgecache</groupId>
   <artifactId>eureka</artifactId>

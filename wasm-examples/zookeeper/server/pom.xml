@@ -1,5 +1,5 @@
 <project>
-  <!-- What a ZooKeeper server is made of, for scripts/install-zookeeper. -->
+  <!-- What a ZooKeeper server is made of, for scripts/install/zookeeper. -->
   <modelVersion>4.0.0</modelVersion>
   <groupId>edgecache</groupId>
   <artifactId>zookeeper</artifactId>

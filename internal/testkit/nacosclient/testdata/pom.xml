@@ -1,5 +1,5 @@
 <project>
-  <!-- The jars for scripts/install-nacos-client. They are named one by one, because two versions
+  <!-- The jars for scripts/install/nacos-client. They are named one by one, because two versions
        of the client are needed, and only a few classes of Spring AI Alibaba. -->
   <modelVersion>4.0.0</modelVersion>
   <groupId>edgecache</groupId>

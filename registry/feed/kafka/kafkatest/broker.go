@@ -52,7 +52,7 @@ func InMemory(dir string, options ...kfake.Opt) (*Broker, error) {
 	return b, b.Start()
 }
 
-// Real starts a real broker. jars is where scripts/install-kafka has put its
+// Real starts a real broker. jars is where scripts/install/kafka has put its
 // program, and dir is for its data. prefix may be a command that starts others,
 // such as taskset.
 func Real(jars, dir string, prefix ...string) (*Broker, error) {

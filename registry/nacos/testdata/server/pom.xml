@@ -1,5 +1,5 @@
 <project>
-  <!-- What a Nacos server is made of, for scripts/install-nacos. The Nacos project
+  <!-- What a Nacos server is made of, for scripts/install/nacos. The Nacos project
        publishes no server as artifacts; these are republished by the pig project. -->
   <modelVersion>4.0.0</modelVersion>
   <groupId>edgecache</groupId>

@@ -14,7 +14,7 @@ import (
 )
 
 // withToolchains prepares a test that builds plugins with the compilers of
-// scripts/install-compilers.
+// scripts/install/compilers.
 func withToolchains(t *testing.T) {
 	t.Helper()
 	testkit.WithoutRace(t)

@@ -1,5 +1,5 @@
 <project>
-  <!-- The jars for scripts/install-spring. Spring Cloud Alibaba chooses the version of Nacos's client. -->
+  <!-- The jars for scripts/install/spring. Spring Cloud Alibaba chooses the version of Nacos's client. -->
   <modelVersion>4.0.0</modelVersion>
   <groupId>edgecache</groupId>
   <artifactId>spring</artifactId>

@@ -1,5 +1,5 @@
 <project>
-  <!-- What a Kafka broker is made of, for scripts/install-kafka. -->
+  <!-- What a Kafka broker is made of, for scripts/install/kafka. -->
   <modelVersion>4.0.0</modelVersion>
   <groupId>edgecache</groupId>
   <artifactId>kafka</artifactId>
