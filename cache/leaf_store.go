@@ -75,11 +75,11 @@ func (l *leaf) storeFromParentLocked(u *upstream, key registry.Key, held *entry,
 // happens after a restart, and after a change to a parent that has kept an older answer.
 func (l *leaf) outranksParentLocked(u *upstream, held *entry, r *reply) bool {
 	switch {
-	case held == nil || held.arrival().Connection == r.parent.Connection || u.reshaped(held):
+	case held == nil || u.reshaped(held):
 		return false
-	case held.rec == nil:
+	case held.rec == nil: // even the same parent may have evicted its absence, and taken a peer's older copy
 		return held.passed == nil && held.goneSince(r)
-	case !l.survivesOutageLocked(u, held, r.received):
+	case held.arrival().Connection == r.parent.Connection || !l.survivesOutageLocked(u, held, r.received):
 		return false
 	}
 	if r.rec != nil {
