@@ -59,7 +59,8 @@ func (l *ledger) note(u *upstream, e *entry, now time.Duration) {
 		c.size = e.size
 	}
 	spareOnDisk := !known && e.disk && time.Duration(e.used.Load()) < -unusedSince
-	confirmed := e.staleReasons == &noReasons && e.confirmed > old.confirmed
+	list := u.list.newest.Load() // a peer's copy from before it does not show that the name exists without it
+	confirmed := e.staleReasons == &noReasons && e.confirmed > old.confirmed && (list == nil || e.confirmed >= list.confirmed)
 	switch {
 	case listed, spareOnDisk:
 		c.listedAt = now
