@@ -83,6 +83,7 @@ torture: ## crash, starve and damage disks under nodes, then simulated clusters 
 	$(GO) test ./torture -count=1 -v -timeout 24h -for=$(FOR) -seed=$(SEED)
 	$(GO) test ./gossip/simulator -count=1 -v -timeout 24h -run 'TestSeeds|Deliberate|OneAddress' -foundings=5000 -for=$(FOR) -seed=$(SEED)
 	$(GO) test ./cmd/edgecache/internal/fleet/lease/simulator -count=1 -v -timeout 24h -run 'Fleets|TenThousand' -seeds=500 -large
+	$(GO) test ./cmd/edgecache/internal/simulation -count=1 -timeout 24h -seeds=1000 -seed=$(SEED)
 	$(GO) test ./cache -count=1 -v -timeout 24h -run 'TestModel|NoStaleSet' -model-steps=10000 -schedules=20000 -seed=$(SEED)
 	$(GO) test ./cmd/edgecache/internal/mirror/server -count=1 -v -run ConstantMemory -body=1073741824
 	EDGECACHE_TEST_SERVERS=installed $(GO) test ./e2e -count=1 -v -timeout 24h -run 'ByFiveNodes|APartitionUnder|ARolling' -cluster.for=$(FOR) -cluster.seed=$(SEED) -cluster.apart=$(FOR)

@@ -1,0 +1,17 @@
+// Package simulation runs real caches together in simulated time: three members and a leaf, each
+// with a real store on a disk in memory. It serves only tests.
+//
+// A seed chooses a source, which may be polled, watched or mirrored, and a script. The script
+// changes and deletes names, invalidates them, evicts entries, kills nodes, cuts links and stops
+// the source, while clients look the names up. A judge knows what the source really had, and
+// checks each answer against the rules in judge.go.
+//
+// Package cache, package store and the link between a leaf and its parent are the production
+// code. The replication of invalidations is a model, see network.go, because gossip and the lease
+// have simulators of their own.
+//
+// A seed repeats the script. It does not repeat the order of goroutines or the jitter of pauses, so
+// a failure that depends on these may need several runs:
+//
+//	go test ./cmd/edgecache/internal/simulation -seed=17 -seeds=1 -count=20
+package simulation

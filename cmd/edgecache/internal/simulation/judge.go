@@ -1,0 +1,280 @@
+package simulation
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/edgecache/edgecache/registry"
+)
+
+// absent is the version of a name that the source does not have.
+const absent = 0
+
+// A judge knows what the source has had, and what each node has learned of that. It checks each
+// answer against these rules:
+//
+//   - The source had the answer at some time within the answer's age.
+//   - Once a node has applied an invalidation, it calls nothing fresh that the source had replaced
+//     before the invalidation. After a hard one, it does not serve that at all.
+//   - Once a node knows that a name was deleted, it serves no version from before the deletion.
+//     It knows that if it has denied the name, or if it must have heard of the deletion.
+//   - After all faults have ended, each node gives the source's answer.
+type judge struct {
+	began  time.Time
+	listed bool // a node may deny a name by its list, which leaves no entry
+
+	mu       sync.Mutex // protects the fields below
+	history  map[string][]state
+	ordered  map[string]invalidation // those of the script, by their authors and by their ids
+	knows    map[nodeName]*knowledge
+	events   []event
+	mistakes []string
+}
+
+// A state is what the source had under a name. The history of a name has them oldest first, and
+// the judge compares states by their place there.
+type state struct {
+	version int
+	since   time.Time
+}
+
+// An invalidation covers the states of a name before the place from.
+type invalidation struct {
+	name string
+	from int
+}
+
+type nodeName struct {
+	node *node
+	name string
+}
+
+// knowledge is what a node has learned of a name. Each number is a place in the name's history.
+type knowledge struct {
+	fresh  int // it calls no earlier state fresh
+	served int // it serves no earlier state, because of a hard invalidation
+	gone   int // it serves no earlier record, because the name was deleted
+
+	forgot bool // its memory may have no entry that tells of that deletion
+}
+
+// An event is a line of the story that a failure tells.
+type event struct {
+	name string // "": it concerns all names
+	node *node  // of a lookup; nil: it is none
+	text string
+}
+
+func newJudge(k Kind) *judge {
+	j := &judge{began: time.Now(), listed: k.can.List, history: map[string][]state{}, ordered: map[string]invalidation{}, knows: map[nodeName]*knowledge{}}
+	for _, name := range names {
+		j.history[name] = []state{{absent, j.began}}
+	}
+	return j
+}
+
+func (j *judge) knowledgeLocked(n *node, name string) *knowledge {
+	key := nodeName{n, name}
+	if j.knows[key] == nil {
+		j.knows[key] = &knowledge{}
+	}
+	return j.knows[key]
+}
+
+func (j *judge) noteLocked(name string, n *node, format string, args ...any) {
+	text := fmt.Sprintf("%9.3fs  ", time.Since(j.began).Seconds()) + fmt.Sprintf(format, args...)
+	j.events = append(j.events, event{name, n, text})
+}
+
+// note notes a step of the script. name is empty if the step concerns all names.
+func (j *judge) note(name, format string, args ...any) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.noteLocked(name, nil, format, args...)
+}
+
+// changed must be called before the source changes.
+func (j *judge) changed(name string, version int) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.history[name] = append(j.history[name], state{version, time.Now()})
+}
+
+// current returns the version that the source has.
+func (j *judge) current(name string) int {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.history[name][len(j.history[name])-1].version
+}
+
+// order returns an invalidation of a name, which the judge will know again by its author.
+func (j *judge) order(name string, mode registry.Mode) *registry.Invalidation {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	author := fmt.Sprint("client ", len(j.ordered))
+	j.ordered[author] = invalidation{name, len(j.history[name]) - 1}
+	return &registry.Invalidation{Mode: mode, By: author, Selectors: []registry.Selector{{Key: registry.Key{Registry: sourceName, Name: name}}}}
+}
+
+// applied notes that a node has applied an invalidation, and has it on disk.
+func (j *judge) applied(n *node, inv *registry.Invalidation) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if covered, ok := j.ordered[inv.By]; ok {
+		j.ordered[inv.ID()] = covered // a disk does not keep the author
+	}
+	covered, ok := j.ordered[inv.ID()]
+	if !ok {
+		return
+	}
+	k := j.knowledgeLocked(n, covered.name)
+	k.fresh = max(k.fresh, covered.from)
+	if inv.Mode == registry.ModeHard {
+		k.served = max(k.served, covered.from)
+	}
+}
+
+// mustKnow notes that a node has had every chance to learn that a name is deleted, as it is now.
+func (j *judge) mustKnow(n *node, name string) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	k := j.knowledgeLocked(n, name)
+	k.gone, k.forgot = len(j.history[name])-1, true
+	j.noteLocked(name, n, "%s must know that %s is deleted", n.name, name)
+}
+
+// forgot notes that a node has lost what its memory held.
+func (j *judge) forgot(n *node) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for _, name := range names {
+		j.knowledgeLocked(n, name).forgot = true
+	}
+}
+
+// crashed notes that a node may have lost its last writes.
+func (j *judge) crashed(n *node) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for _, name := range names {
+		j.knowledgeLocked(n, name).gone = 0
+	}
+}
+
+// handed notes that another node has sent a node its copy. Only memory remembers that the source
+// has denied a name, so a node that has forgotten takes the copy.
+func (j *judge) handed(n *node, name string, version int) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	k := j.knowledgeLocked(n, name)
+	if place := j.placeLocked(name, version); version != absent && k.forgot && place < k.gone {
+		k.gone = place
+	}
+}
+
+// placeLocked returns the last place of a version in the history of a name, or -1.
+func (j *judge) placeLocked(name string, version int) int {
+	for place, s := range slices.Backward(j.history[name]) {
+		if s.version == version {
+			return place
+		}
+	}
+	return -1
+}
+
+// firstSinceLocked returns the first place at which a name had a version at some time since then, or -1.
+func (j *judge) firstSinceLocked(name string, version int, then time.Time) int {
+	history := j.history[name]
+	for place, s := range history {
+		ended := place+1 < len(history) && history[place+1].since.Before(then)
+		if s.version == version && !ended {
+			return place
+		}
+	}
+	return -1
+}
+
+// ageSlack allows for a watch's sign of life and a change that come at one instant, and for the
+// whole milliseconds of the disk's clock.
+const ageSlack = 2 * time.Millisecond
+
+// asks notes that a lookup begins. It returns the function that judges the answer. If settled is
+// set, all faults have ended long ago.
+func (j *judge) asks(n *node, name string, settled bool) func(registry.Answer, error) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	began, knew := time.Now(), *j.knowledgeLocked(n, name)
+	return func(a registry.Answer, err error) {
+		j.mu.Lock()
+		defer j.mu.Unlock()
+		j.noteLocked(name, n, "%s answers %s with %s", n.name, name, describe(a, err, time.Since(began)))
+		if err != nil && !errors.Is(err, registry.ErrNotFound) {
+			if settled {
+				j.blameLocked(n, name, "it fails although all is well")
+			}
+			return
+		}
+		k, version := j.knowledgeLocked(n, name), versionOf(a.Record)
+		first, last := j.firstSinceLocked(name, version, began.Add(-a.Age-ageSlack)), j.placeLocked(name, version)
+		switch {
+		case first < 0:
+			j.blameLocked(n, name, "the source did not have that within the answer's age")
+		case last < knew.served:
+			j.blameLocked(n, name, "that is older than a hard invalidation")
+		case last < knew.fresh && !a.Stale && version != absent:
+			j.blameLocked(n, name, "that is older than an invalidation, and yet fresh")
+		case last < min(knew.gone, k.gone) && version != absent:
+			j.blameLocked(n, name, "the node knew that the name was deleted since")
+		case settled && last != len(j.history[name])-1:
+			j.blameLocked(n, name, "that differs from the source although all is well")
+		case version == absent && first > k.gone:
+			k.gone, k.forgot = first, j.listed
+		}
+	}
+}
+
+func describe(a registry.Answer, err error, took time.Duration) string {
+	what := fmt.Sprint("version ", versionOf(a.Record))
+	switch {
+	case err != nil && !errors.Is(err, registry.ErrNotFound):
+		return fmt.Sprintf("an error after %s", took)
+	case versionOf(a.Record) == absent:
+		what = "404"
+	}
+	if a.Stale {
+		what += ", stale"
+	}
+	if a.Details&registry.DetailDisk != 0 {
+		what += ", from disk"
+	}
+	return fmt.Sprintf("%s, %s old, after %s", what, a.Age.Round(time.Millisecond), took)
+}
+
+// mostEvents is how many events a failure tells.
+const mostEvents = 25
+
+// blameLocked notes that the last answer is wrong, with the last events that concern its name and its node.
+func (j *judge) blameLocked(n *node, name, why string) {
+	var story []string
+	for _, e := range j.events {
+		if (e.name == "" || e.name == name) && (e.node == nil || e.node == n) {
+			story = append(story, e.text)
+		}
+	}
+	story = story[max(len(story)-mostEvents, 0):]
+	j.mistakes = append(j.mistakes, strings.Join(story, "\n")+"\nThe last answer is wrong: "+why+".")
+}
+
+// verdict returns the story of the first mistake, or "".
+func (j *judge) verdict() string {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if len(j.mistakes) == 0 {
+		return ""
+	}
+	return j.mistakes[0]
+}

@@ -1,0 +1,154 @@
+package simulation
+
+import (
+	"context"
+	"reflect"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// A member is the cluster as the cache of a member sees it. It exchanges copies as package gossip does.
+type member struct{ *process }
+
+func (m member) Announce(change func(*duty.Announcement)) {
+	m.announcing.Lock()
+	defer m.announcing.Unlock()
+	next := *m.said
+	change(&next) // it takes locks whose holders ask for the table, so the network's lock must be free
+	if reflect.DeepEqual(&next, m.said) {
+		return
+	}
+	m.net.mu.Lock()
+	defer m.net.mu.Unlock()
+	m.said = &next
+	m.net.chooseLocked()
+}
+
+func (m member) Duties() *duty.Table {
+	m.net.mu.Lock()
+	defer m.net.mu.Unlock()
+	return m.table
+}
+
+func (m member) Owns(k registry.Key) bool {
+	owner, ok := m.Duties().Registry(k.Registry).Owner(k.Name)
+	return !ok || owner.Self
+}
+
+func (m member) AskToWatch(id uint64, r duty.Request) {
+	for _, peer := range m.net.peers(m.process) {
+		if peer.node.id == id {
+			m.send(peer, func() {
+				reply := peer.WatchFor(r)
+				peer.send(m.process, func() { m.Promised(id, reply) })
+			})
+		}
+	}
+}
+
+// A delivery is a peer's copy when it has arrived.
+type delivery struct {
+	copy registry.Copy
+	asOf registry.Position
+	ok   bool
+}
+
+// sendCopy sends a peer the copy that it asks for, or word that there is none.
+func (p *process) sendCopy(to *process, a registry.Ask, deliver func(delivery)) {
+	logged := p.logged() // before the entry is read, so that the copy considers all of it
+	cp, ok := p.Copy(a)
+	ok = ok && cp.Suits(a)
+	cp.Fresh, cp.From, cp.At = cp.Fresh && p.Synced(), p.node.name, time.Now()
+	p.send(to, func() {
+		asOf, known := to.Began(logged.upto)
+		if ok && known {
+			p.judge.handed(to.node, cp.Key.Name, versionOf(cp.Record))
+		}
+		deliver(delivery{cp, asOf, ok && known})
+	})
+}
+
+// answer answers a peer's question, after a read from disk or a fetch if memory has no suitable copy.
+func (p *process) answer(to *process, a registry.Ask, deliver func(delivery)) {
+	ctx, cancel := context.WithTimeout(p.ctx, time.Minute)
+	defer cancel()
+	switch cp, ok := p.Copy(a); {
+	case ok && cp.Suits(a):
+	case a.Any:
+		p.Recall(ctx, a)
+	case p.Synced():
+		p.Fill(ctx, a)
+		a.Younger = -1
+	}
+	p.sendCopy(to, a, deliver)
+}
+
+// ask yields the copies of the owner or of all peers as they arrive.
+func (m member) ask(ctx context.Context, a registry.Ask, yield func(delivery) bool) {
+	group := m.Duties().Registry(a.Owner.Registry)
+	owner, hasOwner := group.Owner(a.Owner.Name)
+	if hasOwner && owner.Self {
+		owner, hasOwner = group.Deputy(a.Owner.Name)
+	}
+	answers, asked := make(chan delivery, len(m.net.members)), 0
+	for _, peer := range m.net.peers(m.process) {
+		if a.Any && !a.OwnerOnly || hasOwner && peer.node.id == owner.ID {
+			asked++
+			m.send(peer, func() {
+				peer.spawn(func() { peer.answer(m.process, a, func(d delivery) { answers <- d }) })
+			})
+		}
+	}
+	for range asked {
+		select {
+		case d := <-answers:
+			if d.ok && !yield(d) {
+				return
+			}
+		case <-ctx.Done():
+			return
+		case <-m.ctx.Done():
+			return
+		}
+	}
+}
+
+func (m member) Fetch(ctx context.Context, a registry.Ask) (registry.Copy, registry.Position, bool) {
+	var first delivery
+	m.ask(ctx, a, func(d delivery) bool {
+		first = d
+		return false
+	})
+	return first.copy, first.asOf, first.ok
+}
+
+func (m member) Copies(ctx context.Context, a registry.Ask) (list []registry.PeerCopy) {
+	m.ask(ctx, a, func(d delivery) bool {
+		list = append(list, registry.PeerCopy{Name: d.copy.From, Copy: d.copy})
+		return true
+	})
+	return list
+}
+
+func (m member) Push(asks []registry.Ask) {
+	for _, peer := range m.net.peers(m.process) {
+		for _, a := range asks {
+			a.Younger = -1
+			m.sendCopy(peer, a, func(d delivery) {
+				if d.ok {
+					peer.Offer(d.copy, a.Source, d.asOf)
+				}
+			})
+		}
+	}
+}
+
+func (member) Await(context.Context, *registry.Invalidation, registry.Level) (registry.Confirmation, error) {
+	return registry.Confirmation{}, nil
+}
+
+func (member) Confirmation(*registry.Invalidation) registry.Confirmation {
+	return registry.Confirmation{}
+}

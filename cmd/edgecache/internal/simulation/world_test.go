@@ -1,0 +1,26 @@
+package simulation_test
+
+import (
+	"flag"
+	"math/rand/v2"
+	"strconv"
+	"testing"
+
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/simulation"
+	"github.com/edgecache/edgecache/internal/testkit"
+)
+
+var (
+	firstSeed = flag.Uint64("seed", 1, "the first seed; 0: a new one")
+	seeds     = flag.Int("seeds", testkit.Rounds(2*len(simulation.Kinds)), "how many seeds to run")
+)
+
+func TestNoNodeGivesAWrongAnswer(t *testing.T) {
+	first := *firstSeed
+	if first == 0 {
+		first = uint64(rand.Uint32())
+	}
+	for seed := first; seed < first+uint64(*seeds); seed++ {
+		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) { simulation.Run(t, seed) })
+	}
+}
