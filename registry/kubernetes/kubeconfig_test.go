@@ -98,6 +98,23 @@ func TestRefusedCredentialsOfAPluginAreRenewed(t *testing.T) {
 	}
 }
 
+func TestATokenThatAPluginCannotRenewIsTriedUntilItIsRefused(t *testing.T) {
+	api := start(t)
+	api.Want("secret")
+	const expired = `echo '{"kind": "ExecCredential", "status": {"token": "secret", "expirationTimestamp": "2020-01-01T00:00:00Z"}}'`
+	dir := files(t, "plugin", "#!/bin/sh\nmkdir \"$0.ran\" || exit 1\n"+expired,
+		"config", "current-context: main\n"+cluster(api.Address())+"users: [{name: me, user: {exec: {apiVersion: client.authentication.k8s.io/v1, command: ./plugin}}}]\n")
+	s := configured(t, filepath.Join(dir, "config"))
+	for range 2 {
+		if _, err := s.List(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	api.Want("another")
+	_, err := s.List(t.Context())
+	fails(t, err, "the credential plugin", "exit status 1")
+}
+
 func TestAnEditedKubeconfigIsReadAfterARefusal(t *testing.T) {
 	api, other := start(t), start(t)
 	api.Want("second")

@@ -77,7 +77,8 @@ func (p *plugin) certificate(r *tls.CertificateRequestInfo) (*tls.Certificate, e
 }
 
 // credential returns credentials that are still good, and runs the program if
-// there are none, or if they would end before it can give others.
+// there are none, or if they would end before it can give others. A token that
+// cannot be renewed is still tried, until the server refuses it.
 func (p *plugin) credential(ctx context.Context) (credential, error) {
 	p.mu.Lock()
 	given := p.given
@@ -87,7 +88,7 @@ func (p *plugin) credential(ctx context.Context) (credential, error) {
 	if !lasts(pluginEarly+p.took) && p.call == nil && !p.closed {
 		p.startLocked()
 	}
-	good, call := lasts(pluginEarly), p.call
+	good, unrefused, call := lasts(pluginEarly), p.held && given.Token != "", p.call
 	p.mu.Unlock()
 	switch {
 	case good:
@@ -98,6 +99,9 @@ func (p *plugin) credential(ctx context.Context) (credential, error) {
 	var err error
 	select {
 	case <-call.done:
+		if call.err != nil && unrefused {
+			return given, nil
+		}
 		given, err = call.given, call.err
 	case <-ctx.Done():
 		err = fmt.Errorf("it has not answered yet: %w", ctx.Err())

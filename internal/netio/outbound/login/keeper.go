@@ -2,8 +2,10 @@ package login
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"sync"
 	"time"
 
@@ -14,6 +16,7 @@ import (
 const (
 	loginTimeout = 10 * time.Second
 	refusedPause = 10 * time.Second // between two logins that the registry's refusals cause
+	neededPause  = time.Second      // between two logins that fail, while callers have no credential that works
 	leastLife    = time.Second      // so that credentials that arrive expired cause no storm
 	mostMargin   = 10 * time.Second // credentials count as expired this much before their end
 	longestUse   = time.Hour        // until credentials are renewed, however long they last
@@ -32,6 +35,10 @@ type credential struct {
 
 func (c *credential) same(d *credential) bool {
 	return c.token == d.token && c.id == d.id && c.secret == d.secret
+}
+
+func (c *credential) expired(now time.Time) bool {
+	return !c.expires.IsZero() && !now.Before(c.expires)
 }
 
 // prepare sets the times of a new credential, and has its secrets hidden. The first
@@ -69,7 +76,8 @@ type keeper struct {
 	done     chan struct{} // closed when the login under way ends; nil: there is none
 	err      error         // of the last login
 	failures int           // in a row
-	next     time.Time     // no login begins earlier
+	next     time.Time     // no renewal begins earlier
+	needed   time.Time     // the same for a login without which callers get no answer
 	refused  time.Time     // when a refusal last caused a login
 }
 
@@ -87,18 +95,33 @@ func (k *keeper) close() {
 }
 
 // get returns a credential. It waits for a login only if none is valid.
+//
+// A credential that cannot be renewed is still tried, because a registry may take it while its
+// issuer is down, as AWS does. The caller first waits half of its time for the login, unless
+// the last one has failed.
 func (k *keeper) get(ctx context.Context) (*credential, error) {
 	k.mu.Lock()
 	c, now := k.held, time.Now()
-	if c == nil || !now.Before(c.renew) {
-		k.beginLocked(now)
+	switch {
+	case c == nil:
+		k.beginLocked(now, k.needed)
+	case !now.Before(c.renew):
+		k.beginLocked(now, k.next)
 	}
-	done := k.done
+	done, failed := k.done, k.failures > 0
 	k.mu.Unlock()
-	if c != nil && (c.expires.IsZero() || now.Before(c.expires)) {
+	switch {
+	case c == nil:
+		return k.await(ctx, done)
+	case failed || !c.expired(now):
 		return c, nil
 	}
-	return k.await(ctx, done)
+	briefly, cancel := context.WithTimeout(ctx, outbound.Share(ctx, 2, loginTimeout))
+	defer cancel()
+	if renewed, err := k.await(briefly, done); err == nil {
+		return renewed, nil
+	}
+	return c, nil
 }
 
 // replace returns the credential to use after the registry has refused one. That is the
@@ -107,7 +130,11 @@ func (k *keeper) get(ctx context.Context) (*credential, error) {
 func (k *keeper) replace(ctx context.Context, refused *credential) (*credential, error) {
 	k.mu.Lock()
 	c, now := k.held, time.Now()
-	if c == refused && now.Sub(k.refused) >= refusedPause && k.beginLocked(now) {
+	switch {
+	case c != refused:
+	case c.expired(now):
+		k.beginLocked(now, k.needed)
+	case now.Sub(k.refused) >= refusedPause && k.beginLocked(now, k.next):
 		k.refused = now
 	}
 	done := k.done
@@ -136,8 +163,8 @@ func (k *keeper) await(ctx context.Context, done chan struct{}) (*credential, er
 }
 
 // beginLocked starts a login if it may, and reports whether it did.
-func (k *keeper) beginLocked(now time.Time) bool {
-	if k.done != nil || now.Before(k.next) || k.ending.Err() != nil {
+func (k *keeper) beginLocked(now, notBefore time.Time) bool {
+	if k.done != nil || now.Before(notBefore) || k.ending.Err() != nil {
 		return false
 	}
 	k.done = make(chan struct{})
@@ -163,7 +190,11 @@ func (k *keeper) logIn() {
 	}
 	k.failures++
 	k.next = time.Now().Add(retry.Backoff{Min: time.Second, Max: 30 * time.Second, Jitter: 0.2}.After(k.failures))
-	if k.failures == 1 && k.held != nil && k.ending.Err() == nil { // no caller may see this error until the credential expires
+	k.needed = time.Now().Add(neededPause)
+	if status, ok := errors.AsType[issuerStatus](err); ok && status < http.StatusInternalServerError { // it refuses or throttles the node
+		k.needed = k.next
+	}
+	if k.failures == 1 && k.held != nil && k.ending.Err() == nil { // no caller sees this error while the registry takes the credential
 		k.logger.Warn("login not renewed", "error", err)
 	}
 }

@@ -5,10 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/http"
+	"net/http/httptest"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/edgecache/edgecache/origin"
 )
 
 // An issuer numbers its tokens, which last 100 s.
@@ -16,6 +20,7 @@ type issuer struct {
 	*keeper
 	logins atomic.Int32
 	down   atomic.Bool
+	status atomic.Int32 // with which it fails; 0: none
 }
 
 func withIssuer(t *testing.T, delay time.Duration, test func(t *testing.T, i *issuer)) {
@@ -27,6 +32,9 @@ func withIssuer(t *testing.T, delay time.Duration, test func(t *testing.T, i *is
 			case <-time.After(delay):
 			case <-ctx.Done():
 				return nil, ctx.Err()
+			}
+			if status := i.status.Load(); status != 0 {
+				return nil, refused(int(status), "", "")
 			}
 			if i.down.Load() {
 				return nil, errors.New("down")
@@ -71,22 +79,84 @@ func TestASlowLoginEndsNoCallLateAndServesTheNext(t *testing.T) {
 	})
 }
 
-func TestATokenOutlastsAnOutageOfItsIssuerUntilItExpires(t *testing.T) {
+func TestATokenOutlastsAnOutageOfItsIssuerAndItsOwnEnd(t *testing.T) {
 	withIssuer(t, 0, func(t *testing.T, i *issuer) {
 		i.expect(t, 0, "1")
 		i.down.Store(true)
-		for range 899 {
+		for range 999 {
 			i.expect(t, 100*time.Millisecond, "1")
-		}
-		for range 100 {
-			i.expect(t, 100*time.Millisecond, "down")
 		}
 		if n := i.logins.Load(); n != 6 { // the first, and then after 75 s and pauses of about 1, 2, 4 and 8 s
 			t.Errorf("%d logins, want 6", n)
 		}
 		i.down.Store(false)
-		i.expect(t, 30*time.Second, "7")
+		i.expect(t, 30*time.Second, "1") // the renewal begins, and nobody waits for it
+		i.expect(t, 0, "7")
 	})
+}
+
+func TestAnExpiredTokenIsTriedWhileItsRenewalHangs(t *testing.T) {
+	withIssuer(t, 1500*time.Millisecond, func(t *testing.T, i *issuer) {
+		i.expect(t, 0, "1")
+		i.expect(t, time.Hour, "1")
+		i.expect(t, 0, "2")
+	})
+}
+
+func TestCallersWithoutATokenThatWorksTryTheIssuerOnceASecond(t *testing.T) {
+	for status, want := range map[int32]int32{503: 22, 429: 5, 401: 5} {
+		for _, hadOne := range []bool{false, true} {
+			withIssuer(t, 0, func(t *testing.T, i *issuer) {
+				if hadOne {
+					i.expect(t, 0, "1")
+					time.Sleep(time.Hour)
+				}
+				i.status.Store(status)
+				before := i.logins.Load()
+				for range 215 {
+					c, err := i.get(t.Context())
+					if err == nil {
+						_, err = i.replace(t.Context(), c)
+					}
+					if err == nil {
+						t.Fatal("the caller has got no error")
+					}
+					time.Sleep(100 * time.Millisecond)
+				}
+				if got := i.logins.Load() - before; got != want {
+					t.Errorf("status %d, with an expired token: %t: %d logins, want %d", status, hadOne, got, want)
+				}
+			})
+		}
+	}
+}
+
+func TestAnExpiredTokenProvesNoAbsence(t *testing.T) {
+	for status, want := range map[int]string{200: "200", 404: "auth: after status 404 of the registry: down", 401: "auth: after status 401 of the registry: down"} {
+		withIssuer(t, 0, func(t *testing.T, i *issuer) {
+			i.expect(t, 0, "1")
+			i.down.Store(true)
+			time.Sleep(time.Hour)
+			to, _ := origin.ParseList("to", []string{"https://registry.test"})
+			l := &Login{to: to, method: OAuth2{}, keeper: i.keeper}
+			answer, err := l.Over(answering(status)).RoundTrip(httptest.NewRequest(http.MethodGet, "https://registry.test/web", nil))
+			got := fmt.Sprint(err)
+			if err == nil {
+				got = fmt.Sprint(answer.StatusCode)
+				_ = answer.Body.Close()
+			}
+			if got != want {
+				t.Errorf("%s, want %s", got, want)
+			}
+		})
+	}
+}
+
+// answering is a transport that answers each request with this status.
+type answering int
+
+func (status answering) RoundTrip(*http.Request) (*http.Response, error) {
+	return &http.Response{StatusCode: int(status), Body: http.NoBody}, nil
 }
 
 func TestRefusalsCauseALoginOnlyNowAndThen(t *testing.T) {

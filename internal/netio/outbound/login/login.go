@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"time"
 
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/origin"
@@ -119,9 +120,15 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, fmt.Errorf("auth: %w", err)
 	}
+	expired := c.expired(time.Now())
 	answer, err := t.send(r, c)
-	if err != nil || !t.method.refuses(answer) {
-		return answer, err
+	if err != nil {
+		return nil, err
+	}
+	// A registry may treat an expired credential like none, and so hide what only the login may see.
+	mayHide := expired && (answer.StatusCode == http.StatusForbidden || answer.StatusCode == http.StatusNotFound)
+	if !mayHide && !t.method.refuses(answer) {
+		return answer, nil
 	}
 	next, err := t.keeper.replace(r.Context(), c)
 	if streams(r) || err == nil && next.same(c) {

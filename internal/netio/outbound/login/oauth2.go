@@ -109,7 +109,7 @@ func (OAuth2) refuses(answer *http.Response) bool {
 // the request.
 func refused(status int, code, reason string, sent ...string) error {
 	said := strings.TrimSpace(outbound.Redact(outbound.WithoutEcho(code+" "+reason, sent)))
-	err := fmt.Errorf("HTTP status %d", status)
+	var err error = issuerStatus(status)
 	if said != "" {
 		err = fmt.Errorf("%w: %.300q", err, said)
 	}
@@ -119,6 +119,11 @@ func refused(status int, code, reason string, sent ...string) error {
 	}
 	return fault.Mark(cause, err)
 }
+
+// An issuerStatus is the HTTP status with which an issuer has failed a login.
+type issuerStatus int
+
+func (s issuerStatus) Error() string { return fmt.Sprint("HTTP status ", int(s)) }
 
 // failedAt names the server of a login by its origin, because the rest of its URL may
 // contain a secret.
