@@ -105,7 +105,7 @@ func (c *Cache) makeParts() {
 	c.loads = &loads{core: core, disk: c.disk, fills: c.fills, lists: c.lists}
 	c.sweeper = &sweeper{core: core, disk: c.disk, fills: c.fills, lists: c.lists, watches: c.watches}
 
-	c.refresher.fetch, c.refresher.asksOwner = c.fills.fetchSoon, c.peers.asksOwner
+	c.refresher.fetch, c.refresher.asksOwner = c.fills.startFetch, c.peers.asksOwner
 	c.fills.announce = c.watches.announce
 	c.entries.tell = c.watches.withdrawLocked
 	c.peers.log, c.peers.push = c.fence.log, c.pushChanged
@@ -226,18 +226,4 @@ func closeSource(s registry.Source) error {
 		return closer.Close()
 	}
 	return nil
-}
-
-// registryChanged is called when the breaker of a registry opens or closes. If
-// several registries may know a name, its answer may change with that, so all
-// subscribers look again.
-func (c *Cache) registryChanged(u *upstream, up bool) {
-	c.watches.noteState(u)
-	if len(c.ups.Load().order) > 1 || len(u.Of) > 0 {
-		c.subs.NotifyAll()
-	}
-	if up { // clients may hold older answers, which can be confirmed now
-		u.lookSoon()
-		c.notices.add(registry.Notice{Selector: registry.Selector{Key: registry.Key{Registry: u.Name}}})
-	}
 }

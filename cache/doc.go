@@ -57,10 +57,9 @@
 //
 //   - freshness derives from an entry's facts whether it may be served, and why.
 //   - generation remembers which invalidations cover which fetches.
-//   - breaker stops calls while a registry fails.
+//   - health knows whether a source answers, and decides who may call it while it does not.
 //   - ratelimit keeps the calls to a registry within its rate.
 //   - subscription wakes the clients that follow names.
-//   - silence tells whether a mirror's origin has stopped answering.
 //   - loans keeps the bodies that leaves may yet ask for.
 //
 // # A lookup
@@ -160,20 +159,22 @@
 //
 // # A registry that fails
 //
-// A name that has failed is asked again after the pause of Policy.Recheck. A write or a hard
-// invalidation of the name ends the pause. So does verify, if the registry did not answer
-// at all. Package breaker has the counts at which the breaker opens. An open breaker allows
-// one probe for each pause.
+// Each source has one health.Monitor, which hears of every call, and says which state the source
+// is in. Start with the comment of that package. upstream_health.go carries out the monitor's plans.
 //
-// A registry with few names may never reach those counts. So while calls fail and none
+// A name that has failed backs off as Policy.Recheck says, and so does the whole source once its
+// breaker is open. While clients ask, one of them tries the source in each second, and a success
+// ends the back-offs. A write or a hard invalidation of a name also ends its pause. So does verify,
+// if the registry did not answer at all.
+//
+// A registry with few names may never open its breaker. So while calls fail and none
 // succeeds, the node probes another name or the list. If that fails too, the status and the
 // metric edgecache_registry_up say that the registry is down, until a call succeeds. They
 // also say so if an adapter has only an old copy, or reaches none of its agents or servers.
 //
 // A watch may seem connected while its registry hangs, so the node checks watched registries
-// with lookups. upstream_probe.go has the times. A watch that polls gets no checks, because it
-// fails at its next poll. The watch of a WebAssembly adapter gets them on any node, once it
-// has been silent for 2 s longer than its poll.
+// with lookups. A watch that polls gets no checks, because it fails at its next poll. The watch
+// of a WebAssembly adapter gets them on any node, once it has been silent for 2 s longer than its poll.
 //
 // A watch does not count as working while its registry is down. The list of names then proves
 // no absence until its watch gives a new sign of life. While freshness is shortened, the list
@@ -215,9 +216,9 @@
 //  4. upstream.mu protects the table of watches.
 //  5. The lock of the subscription hub protects the clients that follow names.
 //
-// The holder of any other lock of the cache takes at most that of the [registry.Clock]. The
-// breaker holds no lock when it calls back. A hit takes no lock, except that the first hit
-// of each entry after a wide invalidation takes the order lock.
+// The holder of any other lock of the cache takes at most that of the [registry.Clock]. A
+// health.Monitor calls nobody. A hit takes no lock, except that the first hit of each entry
+// after a wide invalidation takes the order lock.
 //
 // Nobody waits for the store while holding the order lock. The locks of packages http and
 // store are never held together with those of the cache.
@@ -226,7 +227,8 @@
 //
 //   - Once Invalidate has returned, no later lookup gets the result of an earlier fetch as
 //     fresh, and after a hard invalidation not at all. This also holds after kill -9.
-//   - There is one flight for each key, apart from those that an invalidation voided.
+//   - There is one flight for each key, apart from those that an invalidation voided, and a mirror's
+//     that run side by side.
 //   - A flight has its own deadline, so a cancelled caller does not end a fetch that others
 //     wait for.
 //   - A lookup reports an absence only if every registry that covers the name said so.

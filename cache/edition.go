@@ -22,7 +22,7 @@ func (c *Cache) Edition() uint64 {
 	mix(uint64(now / editionLasts))
 	flag(c.synced())
 	for _, u := range c.ups.Load().all {
-		flag(u.breaker.IsOpen())
+		flag(u.health.Open())
 		if s := u.list.newest.Load(); s != nil {
 			_, fresh := u.listAge(s, u.listTTL(), now)
 			mix(s.index)

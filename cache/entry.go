@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
-	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/model/ask"
 	"github.com/edgecache/edgecache/registry"
@@ -83,6 +83,7 @@ type staleReasons struct {
 	failure  *registry.UpstreamError // why the last fetch failed; nil: it succeeded
 	fails    int                     // how many fetches in a row failed
 	failedAt time.Duration
+	alone    bool          // see health.Backoff
 	nextTry  time.Duration // no fetch begins before this, unless the registry has come back
 }
 
@@ -152,10 +153,25 @@ func (e *entry) raise(m registry.Mode) {
 	}
 }
 
+// backoff returns the pause after the failed fetches of e, which may be nil. An answer that was old
+// when it came counts as a failure. Unless its sender called it stale, the same would come again.
+func (e *entry) backoff() health.Backoff {
+	if e == nil {
+		return health.Backoff{}
+	}
+	answered := e.failure == nil || e.failure.Err == errOldAnswer
+	return health.Backoff{Failures: e.fails, At: e.failedAt, Until: e.nextTry, Err: e.failure, Alone: e.alone, Firm: answered && !e.calledStale}
+}
+
+// setBackoff is the inverse of backoff. e must be unpublished, and own its reasons.
+func (e *entry) setBackoff(b health.Backoff) {
+	e.failure, e.fails, e.failedAt, e.nextTry, e.alone = b.Err, b.Failures, b.At, b.Until, b.Alone
+}
+
 // endBackoff allows one fetch after an invalidation of the name, because somebody has
 // probably reached the registry to change it. A registry that has refused is left alone.
 func (e *entry) endBackoff(m registry.Mode) {
-	silent := e.failure != nil && e.failure.RetryAfter == 0 && noAnswer(e.failure)
+	silent := e.failure != nil && e.failure.RetryAfter == 0 && health.NoAnswer(e.failure)
 	if m >= registry.ModeVerify && silent {
 		e.flags.Or(retryDue)
 	}
@@ -354,12 +370,11 @@ func (e *entry) paceOld(u *upstream, held *entry, r *reply) {
 		e.flags.Or(refreshBegun)
 		return
 	}
-	e.calledStale, e.fails = r.evidence.Stale, 1
-	if held != nil {
-		e.fails += held.fails
-	}
-	pauses := retry.Backoff{Min: u.policy.Recheck.Min, Max: max(u.policy.Recheck.Max, u.policy.TTL), Jitter: retryJitter}
-	e.failedAt, e.nextTry = r.received, r.received+pauses.After(e.fails)
+	e.calledStale = r.evidence.Stale
+	e.setBackoff(u.health.BackOff(r.received, held.backoff(), nil))
+	pauses := u.policy.Recheck.backoff()
+	pauses.Max = max(pauses.Max, u.policy.TTL)
+	e.nextTry = r.received + pauses.After(e.fails)
 	if e.rec != nil { // an absence with a failure would be no absence
 		e.failure = &registry.UpstreamError{Registry: u.Name, Err: errOldAnswer}
 	}
@@ -397,7 +412,7 @@ func (e *entry) takeFailure(held *entry) {
 		return
 	}
 	e.ownReasons()
-	e.failure, e.fails, e.failedAt, e.nextTry = held.failure, held.fails, held.failedAt, held.nextTry
+	e.setBackoff(held.backoff())
 	e.used.Store(max(e.used.Load(), held.used.Load()))
 	e.due.Store(held.due.Load())
 }

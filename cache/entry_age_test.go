@@ -255,7 +255,11 @@ func TestASourceWithOldAnswersIsNotAskedInALoop(t *testing.T) {
 				beginsWith(t, "r: a")(c.Lookup(t.Context(), query("web")))
 				time.Sleep(time.Second)
 			}
-			if _, calls := s.attest(t.Context()); calls > 100 {
+			most := 100
+			if what == "it is called stale" { // that is an outage, whose end the node looks for once a second
+				most += 300
+			}
+			if _, calls := s.attest(t.Context()); calls > most {
 				t.Errorf("%s: %d calls in five minutes", what, calls)
 			}
 		})

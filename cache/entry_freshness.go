@@ -100,7 +100,7 @@ func (u *upstream) readFacts(f *freshness.Facts, e *entry, now time.Duration) {
 }
 
 // failing reports whether the registry fails, for the name of e or for all.
-func (u *upstream) failing(e *entry) bool { return e.fails > 0 || u.breaker.IsOpen() }
+func (u *upstream) failing(e *entry) bool { return e.fails > 0 || u.health.Open() }
 
 // evaluate returns the verdict on an entry.
 func (c *core) evaluate(u *upstream, e *entry, now time.Duration) freshness.Verdict {
@@ -155,7 +155,7 @@ const retryJitter = 0.2
 
 func jittered(d time.Duration) time.Duration { return retry.Jitter(d, retryJitter) }
 
-// backoff returns how long to wait after this number of failures in a row.
-func backoff(r Recheck, fails int) time.Duration {
-	return retry.Backoff{Min: r.Min, Max: r.Max, Jitter: retryJitter}.After(fails)
+// backoff returns the pauses after failures in a row.
+func (r Recheck) backoff() retry.Backoff {
+	return retry.Backoff{Min: r.Min, Max: r.Max, Jitter: retryJitter}
 }

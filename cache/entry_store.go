@@ -299,9 +299,8 @@ func (es *entries) storeFailureLocked(u *upstream, key registry.Key, held *entry
 	n.noteUse(u, held, &r)
 	n.ownReasons()
 	n.searched = n.rec == nil && (n.searched || r.searched)
-	n.failure, n.failedAt, n.unsynced = r.err, r.received, false
-	n.fails++
-	n.nextTry = r.received + max(backoff(u.policy.Recheck, n.fails), r.err.RetryAfter)
+	n.unsynced = false
+	n.setBackoff(u.health.BackOff(r.received, held.backoff(), r.err))
 	es.replaceLocked(held, n)
 	out.entry, out.stored = n, true
 	return out
@@ -445,8 +444,7 @@ func (es *entries) outranksPartialLocked(u *upstream, held *entry, r *reply) boo
 func (es *entries) keepWholeLocked(u *upstream, held *entry, r *reply) outcome {
 	n := held.unconfirmed()
 	n.calledStale = true
-	n.failure, n.fails, n.failedAt = &registry.UpstreamError{Registry: u.Name, Err: errPartial}, held.fails+1, r.received
-	n.nextTry = r.received + backoff(u.policy.Recheck, n.fails)
+	n.setBackoff(u.health.BackOff(r.received, held.backoff(), &registry.UpstreamError{Registry: u.Name, Err: errPartial}))
 	u.noteAge(n, r)
 	es.replaceLocked(held, n)
 	return outcome{entry: n, err: n.failure, result: "failed", stored: true}

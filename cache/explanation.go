@@ -3,7 +3,6 @@ package cache
 import (
 	"time"
 
-	"github.com/edgecache/edgecache/cache/internal/breaker"
 	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/internal/model/ask"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
@@ -80,7 +79,7 @@ func (c *Cache) account(u *upstream, name string) registry.Account {
 	if e := c.mem.peek(registry.Key{Registry: u.Name, Name: name}); e != nil {
 		st = c.describe(&a, u, e, now)
 	}
-	switch s := u.breaker.Status(); {
+	switch r := u.health.Report(now); {
 	case st == freshness.Expired && u.lacks(name, now):
 		v := u.listedAbsence(now)
 		a = registry.Account{Registry: u.Name, State: "absent", Confirmed: c.witness(&byList, now-v.Age, now),
@@ -88,8 +87,8 @@ func (c *Cache) account(u *upstream, name string) registry.Account {
 		if u.heir == nil {
 			a.Followers = append(a.Followers, registry.Follower{Kind: "watch", Node: c.opts.Node, Self: true, Live: true})
 		}
-	case a.Error == "" && st != freshness.Fresh && s.State != breaker.Closed:
-		a.Error, a.NextTry = s.LastError, new(c.times.wall(s.NextProbe).UTC())
+	case a.Error == "" && st != freshness.Fresh && r.NextTurn >= 0:
+		a.Error, a.NextTry = r.Last.Text, new(c.times.wall(r.NextTurn).UTC())
 	}
 	a.Owner = c.peers.ownerName(u, name)
 	if a.State == "unknown" && a.Error != "" {

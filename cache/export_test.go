@@ -3,6 +3,7 @@ package cache
 import (
 	"github.com/maypok86/otter/v2"
 
+	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -68,8 +69,10 @@ func Generations(c *Cache) int {
 
 // Lose has the node take a registry for lost, as probes that hang would in a cluster.
 func Lose(c *Cache, name string) {
-	c.watches.loseRegistry(c.ups.Load().byName[name], hangsReason)
-	c.watches.wakeSettler()
+	u := c.ups.Load().byName[name]
+	for !u.health.Status(c.now()).Lost {
+		u.observe(c.now(), health.Probed{Probe: health.Probe{Kind: health.Check, Shared: true}, Err: u.unanswered()})
+	}
 }
 
 // MaxAnnounced is how many untold changes a node keeps singly.

@@ -59,7 +59,7 @@ func (c *core) purgedSinceFailure(u *upstream, name string, e *entry) bool {
 }
 
 func (c *core) purgedSinceFailureLocked(u *upstream, name string, e *entry) bool {
-	failedAt := u.breaker.Status().Streak.Last
+	failedAt := u.health.Status(c.now()).FailedAt
 	var mode registry.Mode
 	if e == nil {
 		mode = c.gens.ModeSince(registry.Key{Registry: u.Name, Name: name}, nil, 0)
@@ -70,4 +70,4 @@ func (c *core) purgedSinceFailureLocked(u *upstream, name string, e *entry) bool
 }
 
 // pauses reports whether failures may keep the registry from being asked for e, which may be nil.
-func (u *upstream) pauses(e *entry) bool { return u.breaker.IsOpen() || e != nil && e.fails > 0 }
+func (u *upstream) pauses(e *entry) bool { return u.health.Open() || e != nil && e.fails > 0 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
+	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/cache/internal/ratelimit"
 	"github.com/edgecache/edgecache/internal/base/workers"
 	"github.com/edgecache/edgecache/registry"
@@ -73,7 +74,12 @@ func (fs *fills) fetchNow(ctx context.Context, u *upstream, name string, w wante
 // under way, or if memory holds a fresh entry that is not the one that the
 // caller has seen.
 func (fs *fills) fetchSoon(u *upstream, name string, seen *entry) {
-	f, _, _ := fs.join(fs.ctx, u, name, wanted{seen: seen})
+	fs.startFetch(u, name, wanted{seen: seen})
+}
+
+// startFetch is fetchSoon for a caller that wants more.
+func (fs *fills) startFetch(u *upstream, name string, w wanted) {
+	f, _, _ := fs.join(fs.ctx, u, name, w)
 	fs.leave(f)
 }
 
@@ -89,6 +95,9 @@ func (fs *fills) join(ctx context.Context, u *upstream, name string, w wanted) (
 	defer fs.order.Unlock()
 	if f := fs.flightLocked(key); f != nil && !w.own {
 		f.addWaiterLocked(w)
+		if w.try { // another name can make better use of it
+			u.health.Observe(fs.now(), health.TryUnused{})
+		}
 		return f, true, f.fits(ctx, w)
 	}
 	held := fs.mem.peek(key)
@@ -137,19 +146,21 @@ func (fs *fills) startLocked(ctx context.Context, f *flight, w wanted, held *ent
 	f.latest, f.forPeer = registry.IsReadThrough(ctx), w.direct
 	ownerHelps := !f.alone && fs.peers.asksOwner(u, name)
 	wantsNewest := f.latest || w.notBefore > 0 && u.reaches()
-	f.direct = w.direct || wantsNewest || !ownerHelps
+	triesItself := w.try && (u.reaches() || !fs.peers.ownerReaches(u, name)) // or a try would cost the owner a call too
+	f.direct = w.direct || wantsNewest || triesItself || !ownerHelps
 	f.anyFresh = w.takesAnyFresh() && !f.latest
 	u.calls.Add(1)
 	h := fs.holdingLocked(f)
 	f.ticket = ratelimit.TicketFor(w.client)
 	f.needed.Store(w.needed)
+	f.hasTry.Store(w.try)
 	f.until.Store(int64(w.until))
 	f.since.Store(int64(w.notBefore))
 	ctx = w.explain(ctx, held)
 	flying, cancel := context.WithCancel(context.WithoutCancel(ctx)) // the flight outlives its first caller, and each of its steps has its own time limit
 	unhook := context.AfterFunc(fs.ctx, cancel)
 	f.cancel = cancel
-	if fs.flights[key] == nil {
+	if fs.flights[key] == nil && !w.hidden {
 		fs.flights[key] = f
 	}
 	fs.workers.Go(func() {

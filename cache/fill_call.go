@@ -7,7 +7,7 @@ import (
 	"runtime/debug"
 	"time"
 
-	"github.com/edgecache/edgecache/cache/internal/breaker"
+	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/cache/internal/ratelimit"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
@@ -37,8 +37,8 @@ func (fs *fills) askOwnerOrSource(ctx context.Context, f *flight, h holding) (r 
 		return r, asOf, false
 	}
 	purged := h.invalidated == registry.ModeHard // a write may show that the registry is back
-	if why := f.up.lost.Load(); why != nil && !purged && fs.peers.ownerReaches(f.up, f.key.Name) {
-		return fs.askOwnerOnly(ctx, f, h, why.Text)
+	if !purged && f.up.health.Status(fs.now()).Lost && fs.peers.ownerReaches(f.up, f.key.Name) {
+		return fs.askOwnerOnly(ctx, f, h, f.up.unreached())
 	}
 	ofOwner, leaveOwner := context.WithCancel(ctx)
 	defer leaveOwner()
@@ -88,8 +88,8 @@ func (fs *fills) askOwnerOnly(ctx context.Context, f *flight, h holding, why str
 func (fs *fills) mayFailOver(ctx context.Context, f *flight, failed *registry.UpstreamError) bool {
 	u := f.up
 	onlyHere := f.alone || u.can.Local || u.Private
-	refused := breaker.IsNameError(failed) && !noAnswer(failed)
-	if f.forPeer || onlyHere || refused {
+	refused := health.IsNameError(failed) && !health.NoAnswer(failed)
+	if f.forPeer || f.tries.Load() || onlyHere || refused {
 		return false
 	}
 	if isLate(failed) || ctx.Err() != nil {
@@ -134,7 +134,7 @@ func (fs *fills) askWithRetries(ctx context.Context, f *flight, have *registry.R
 	for try := 0; ; try++ {
 		r := fs.askOnce(ctx, f, have)
 		r.retries = try
-		final := r.err == nil || !transient(r.err) || f.retryAddsLoad(have)
+		final := r.err == nil || r.try || !transient(r.err) || f.retryAddsLoad(have, fs.now())
 		if final || try == u.Retries || ctx.Err() != nil {
 			return r
 		}
@@ -168,36 +168,39 @@ func (fs *fills) askOnce(ctx context.Context, f *flight, have *registry.Record) 
 	if r.err != nil {
 		return r
 	}
-	if f.overdue.Load() == nil && u.overdueAfter() < u.Patience { // the default for records; a mirror has no patience
+	if f.overdue.Load() == nil && u.health.OverdueAfter() < u.Patience { // the default for records; a mirror has no patience
 		return fs.callPatiently(ctx, f, have)
 	}
-	r = fs.call(ctx, f, have, u.overdueAfter())
+	r = fs.call(ctx, f, have, u.health.OverdueAfter())
 	fs.noteReply(f, &r)
 	return r
 }
 
 // awaitCallOf is awaitCall for a flight, which may pass the open breaker.
 func (fs *fills) awaitCallOf(ctx context.Context, f *flight) *registry.UpstreamError {
-	u, passes := f.up, f.insists
-	if !passes && f.needed.Load() && f.overdue.Load() == nil {
-		fs.awaitVerdict(ctx, f)
-		passes = u.breaker.RetryIn(fs.now()) > time.Millisecond && u.breaker.Admit(fs.now(), f.key.Name)
+	f.tries.Store(f.hasTry.Swap(false))
+	passes := f.insists || f.tries.Load()
+	for undecided := !passes && f.needed.Load() && f.overdue.Load() == nil; undecided; {
+		passes, undecided = f.up.health.Pass(fs.now(), f.key.Name)
+		if undecided && retry.Sleep(ctx, retryPause) != nil {
+			break
+		}
 	}
-	return fs.awaitCall(ctx, u, &f.ticket, passes, func() time.Duration { return time.Duration(f.until.Load()) - fs.now() })
+	return fs.awaitCall(ctx, f.up, &f.ticket, passes, func() time.Duration { return time.Duration(f.until.Load()) - fs.now() })
 }
 
 // callPatiently is call, but returns a timeout when the call is overdue.
 func (fs *fills) callPatiently(ctx context.Context, f *flight, have *registry.Record) reply {
 	u, c := f.up, &overdueCall{asked: fs.now(), done: make(chan struct{})}
 	call, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	if u.breaker.Status().Streak.Failures == 0 { // otherwise the only server that works may be a slow one
-		call = outbound.ExpectWithin(call, u.overdueAfter())
+	if u.health.Status(c.asked).Failures == 0 { // otherwise the only server that works may be a slow one
+		call = outbound.ExpectWithin(call, u.health.OverdueAfter())
 	}
 	fs.workers.Go(func() {
 		defer close(c.done)
 		c.reply = fs.call(call, f, have, u.Patience)
 	})
-	for due := c.asked + u.overdueAfter(); fs.now() < due; due = c.asked + u.overdueAfter() {
+	for due := c.asked + u.health.OverdueAfter(); fs.now() < due; due = c.asked + u.health.OverdueAfter() {
 		if fs.awaitDone(ctx, c.done, due) || fs.now() < due { // it has ended, or nobody waits any more
 			cancel()
 			<-c.done
@@ -211,7 +214,7 @@ func (fs *fills) callPatiently(ctx context.Context, f *flight, have *registry.Re
 // call looks the flight's name up in the source.
 func (fs *fills) call(ctx context.Context, f *flight, have *registry.Record, limit time.Duration) reply {
 	u := f.up
-	r := reply{latest: registry.IsReadThrough(ctx)}
+	r := reply{latest: registry.IsReadThrough(ctx), try: f.tries.Load()}
 	call, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	call, spared := registry.Sparing(u.pacing(call, &f.ticket))
@@ -242,37 +245,43 @@ func (fs *fills) call(ctx context.Context, f *flight, have *registry.Record, lim
 	if r.spared {
 		u.limiter.Refund()
 	}
-	if r.err == nil && !r.spared && !r.fromOwnCopy() {
-		u.latency.note(r.asked, r.received)
+	if r.try && r.err != nil && r.err.Timeout && u.health.Status(r.received).WorkedAt > r.asked {
+		r.err.Harmless = true // it was lost in an outage that has ended since
 	}
 	return r
 }
 
-// noteReply tells the breaker and operators how a call has ended.
+// noteReply tells the monitor and operators how a call has ended.
 func (fs *fills) noteReply(f *flight, r *reply) {
-	u, name := f.up, f.key.Name
-	if f.needed.Load() && r.err != nil && !r.err.Harmless {
-		u.breaker.NeededFailed(name)
-	}
 	switch {
 	case r.spared && r.err != nil && r.err.Harmless: // the source pauses by itself
 		return
 	case r.spared && r.absent && r.evidence.Asked.IsZero():
-		u.breaker.DoneUnasked()
+		f.up.observe(r.received, health.Unasked{})
 	default:
-		u.noteCall(name, r)
+		f.up.observe(r.received, f.callOf(r))
 	}
-	u.mode.noteResult(f, r)
+	f.up.mode.noteResult(f, r)
 	fs.stats.countFill(r)
+}
+
+// callOf returns the event of a call that the flight has made.
+func (f *flight) callOf(r *reply) health.Call {
+	c := callOf(f.key.Name, r)
+	c.Timed, c.Needed = !r.spared && !c.FromCopy, f.needed.Load()
+	if r.err != nil {
+		c.Overdue, c.OnlyClient = r.err.Err == errOverdue, f.up.needsClient(c.Name)
+	}
+	return c
 }
 
 // awaitCall waits for the next turn at the registry's rate, and then asks the
 // breaker. If the breaker is open, it does not wait at all, unless the caller
-// insists. It returns nil if the call may be made, and then the caller must report
-// the result to breaker.Done. An error that it returns is no failure of the registry.
+// insists. It returns nil if the call may be made, and then the monitor must
+// hear the result. An error that it returns is no failure of the registry.
 func (fs *fills) awaitCall(ctx context.Context, u *upstream, t *ratelimit.Ticket, insists bool, timeout func() time.Duration) *registry.UpstreamError {
-	if in := u.breaker.RetryIn(fs.now()); in > time.Millisecond && !insists {
-		return u.notAsked(in)
+	if !insists && u.health.TurnIn(fs.now()) > 0 {
+		return u.health.Refusal(fs.now())
 	}
 	in, ok := u.limiter.Wait(ctx, t, timeout)
 	if err := ctx.Err(); err != nil { // nobody waits any more
@@ -282,8 +291,8 @@ func (fs *fills) awaitCall(ctx context.Context, u *upstream, t *ratelimit.Ticket
 		fs.stats.late.Add(1)
 		return u.calledLate(in)
 	}
-	if ok, in := u.breaker.Allow(fs.now()); !ok && !insists {
-		return u.notAsked(in)
+	if !u.health.TakeTurn(fs.now()) && !insists {
+		return u.health.Refusal(fs.now())
 	}
 	return nil
 }

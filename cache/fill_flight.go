@@ -35,7 +35,11 @@ type flight struct {
 	forPeer   bool        // the flight must not ask another node
 	delegated atomic.Bool // it asks another node after all, see askFailoverOwner
 
-	needed   atomic.Bool                 // a client without a copy waits for it, see [breaker.Breaker.Admits]
+	hasTry   atomic.Bool // it has a try, which its next call spends; see [health.Try]
+	tries    atomic.Bool // its last call was a try
+	rejoined atomic.Bool // a client has joined since it last got a try, see fills.getsTry
+
+	needed   atomic.Bool                 // a client without a copy waits for it, see [health.Monitor.Pass]
 	overdue  atomic.Pointer[overdueCall] // nil: none of its calls has gone on after the timeout
 	answered func()                      // called when that call has its answer; may be nil
 
@@ -69,6 +73,7 @@ func (f *flight) addWaiterLocked(w wanted) {
 	f.used = f.used || w.used
 	f.anyFresh = f.anyFresh && w.takesAnyFresh()
 	f.needed.CompareAndSwap(false, w.needed)
+	f.rejoined.CompareAndSwap(false, w.used || w.try)
 	f.until.Store(max(f.until.Load(), int64(w.until)))
 	if since := f.since.Load(); w.notBefore != 0 && (since == 0 || int64(w.notBefore) > since) {
 		f.since.Store(int64(w.notBefore))
@@ -110,10 +115,12 @@ type wanted struct {
 	private   bool          // the context has the credential of a personal name
 	insists   bool          // see flight
 	needed    bool          // see flight
+	try       bool          // the caller has got a try, see [health.Try]
 	offer     *offer        // see flight
 	spare     bool          // see flight
 	used      bool          // the name is in use from now on
 	own       bool          // no flight that is under way will do, so another one runs beside it
+	hidden    bool          // only with own: nobody may join the flight, because it will probably hang
 	seen      *entry        // the entry that the caller saw in memory: a fresh one that replaced it is enough; mustFetch: none is
 	client    netip.Addr    // who asks; the zero Addr: the node itself
 	until     time.Duration // the cache time until which the caller wants the result; 0: as long as calls may take
@@ -205,6 +212,18 @@ func (fs *fills) leave(f *flight) {
 	if abandoned {
 		f.cancel()
 	}
+}
+
+// hide takes a flight off the table, so that later callers start another, and lets it go on. It
+// reports whether the flight was there.
+func (fs *fills) hide(f *flight) bool {
+	fs.order.Lock()
+	defer fs.order.Unlock()
+	if fs.flights[f.key] != f || f.receiving != nil {
+		return false
+	}
+	delete(fs.flights, f.key)
+	return true
 }
 
 // noteChangeLocked takes a position for a change of a key, and has the other

@@ -1,10 +1,8 @@
 package cache
 
 import (
-	"cmp"
 	"time"
 
-	"github.com/edgecache/edgecache/cache/internal/breaker"
 	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -36,26 +34,22 @@ func (c *Cache) Registries() []registry.RegistryStatus {
 	all := c.ups.Load().all
 	out := make([]registry.RegistryStatus, 0, len(all))
 	for _, u := range all {
-		g := u.breaker.Status()
-		s := registry.RegistryStatus{Name: u.Name, Type: u.Type, Kind: u.Kind, Breaker: string(g.State),
-			Services: int(max(c.mem.count(u.Name).Load(), 0)), Calls: g.Calls, Failures: g.Failures}
+		r := u.health.Report(now)
+		s := registry.RegistryStatus{Name: u.Name, Type: u.Type, Kind: u.Kind, Breaker: r.Breaker,
+			Services: int(max(c.mem.count(u.Name).Load(), 0)), Calls: r.Calls, Failures: r.Failures}
 		u.describeWarm(&s, now)
 		leftOut, shown := u.flaws.status()
 		s.LeftOut, s.Flaws = leftOut, registry.JoinLines(shown)
-		h := c.health(u, now)
+		h := c.judge(u, r.Source)
 		s.State, s.LastError = h.State, h.LastError
-		if h.BehindAdapter { // the breaker has only heard the adapter
-			g.LastHeard = cmp.Or(time.Duration(u.old.newest.Load()), -1)
+		if r.NextTurn >= 0 {
+			s.NextTry = new(c.times.wall(r.NextTurn).UTC())
 		}
-		failures, answered := u.passed.totals()
-		s.Failures, g.LastHeard = s.Failures+failures, max(g.LastHeard, answered)
-		if g.State != breaker.Closed {
-			next := c.times.wall(g.NextProbe).UTC()
-			s.NextTry = &next
+		if h.BehindAdapter { // calls have only heard the adapter
+			r.Heard = r.Confirmed
 		}
-		if g.LastHeard >= 0 {
-			ok := c.times.wall(g.LastHeard).UTC()
-			s.LastOK = &ok
+		if heard := max(r.Heard, r.PassedAt); heard >= 0 {
+			s.LastOK = new(c.times.wall(heard).UTC())
 		}
 		u.mu.Lock()
 		for _, w := range u.watches {

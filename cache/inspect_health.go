@@ -1,8 +1,6 @@
 package cache
 
 import (
-	"time"
-
 	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -11,29 +9,17 @@ import (
 func (c *Cache) Faults() (faults []registry.Fault) {
 	now := c.now()
 	for _, u := range c.ups.Load().all {
-		faults = append(faults, c.health(u, now).Faults...)
+		faults = append(faults, c.judge(u, u.health.Report(now).Source).Faults...)
 	}
 	return faults
 }
 
-// health collects what the node has observed of a registry, and lets package fault judge it.
-func (c *core) health(u *upstream, now time.Duration) fault.Health {
-	b, request := u.breaker.Status(), u.mirror.lastFailed(now)
-	s := fault.Source{
-		Name: u.Name, Server: fault.Server{Noun: "registry", Files: u.Type == "file"},
-		Replica: u.can.Replica, OnLeaf: u.heir != nil, Unsynced: !c.synced(),
-		Last: fault.Reason{Cause: b.LastCause, Text: b.LastError},
-		Down: b.Down(), WasUp: b.LastSuccess >= 0, DownFor: now - b.Streak.Began,
-		Unreached: u.whyUnreached(), Watch: u.watchError(),
-		Status: request.status, Unanswered: request.cause,
-		Stale: now < time.Duration(u.old.until.Load()), Relayed: u.old.relayed.Load(), ParentFails: u.parentFails.hold(now),
-		NotWarm: u.warm.faults(), Polled: u.fallbackReason(), FallbackTTL: u.fallbackTTL(),
-	}
+// judge adds to the monitor's report what else the node has observed of a registry, and lets package fault judge it.
+func (c *core) judge(u *upstream, s fault.Source) fault.Health {
+	s.Server, s.Unsynced, s.Watch = fault.Server{Noun: "registry", Files: u.Type == "file"}, !c.synced(), u.watchError()
+	s.NotWarm, s.Polled, s.FallbackTTL = u.warm.faults(), u.fallbackReason(), u.fallbackTTL()
 	if u.Kind == registry.KindResponse {
 		s.Server.Noun = "origin"
-	}
-	if b.Unheard {
-		s.Unheard = u.lastFailure(&b)
 	}
 	if list := u.list.newest.Load(); list != nil && len(list.names) > 0 {
 		s.NoServer = u.flaws.unreached(list.names)
@@ -47,6 +33,14 @@ func (c *core) health(u *upstream, now time.Duration) fault.Health {
 	if n, shown := u.flaws.status(); n > 0 {
 		s.LeftOut, s.FirstFlaw = n, shown[0]
 	}
-	s.Passed, s.PassedDown = u.passed.condition(u.heardItself(), now)
 	return s.Health()
+}
+
+// refusal returns an error while the origin of a mirror refuses the credential for all clients.
+// m may be nil.
+func (m *mirrorMode) refusal(name string) error {
+	if m == nil || m.opts.Refusal == nil {
+		return nil
+	}
+	return m.opts.Refusal(name)
 }

@@ -49,9 +49,9 @@ func (c *Cache) Reserves() map[string]*Reserve {
 	tooMany := c.mem.entries() > reserveWalk
 	all := make(map[string]*Reserve, len(us.all))
 	for _, u := range us.all {
-		last := u.mirror.lastFailed(now)
+		last := u.health.Report(now)
 		all[u.Name] = &Reserve{Uncounted: tooMany, Peer: c.peers.ownerReaches(u, allNames), Next: us.goesOnAfter(u),
-			Status: last.status, Unanswered: last.cause.Text != "", Refusal: u.mirror.refusal(u.Name)}
+			Status: last.Status, Unanswered: last.Unanswered.Text != "", Refusal: u.mirror.refusal(u.Name)}
 	}
 	for _, merge := range us.all {
 		for _, part := range merge.parts {

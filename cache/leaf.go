@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
+	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/model/ask"
@@ -117,15 +118,12 @@ func (m *leafMode) storeLocked(u *upstream, f *flight, held *entry, r reply, hav
 }
 
 // parentRoute is the mirrorRoute of a leaf.
-type parentRoute struct {
-	*leaf
-	mirror *mirrorMode
-}
+type parentRoute struct{ *leaf }
 
 func (via parentRoute) fetch(ctx context.Context, f *flight, h holding) (reply, registry.Position) {
 	x := via.newExchange(ctx, f, h)
 	for {
-		a, err := via.askParent(ctx, f.up, x.nextQuestion())
+		a, err := via.ask(ctx, f.up, x.nextQuestion())
 		r, asOf := x.replyOf(&a, err)
 		r.firsthand = r.err == nil && !a.Stale && asOf >= f.asOf
 		if x.accepts(ctx, &a, &r, asOf) {
@@ -136,18 +134,6 @@ func (via parentRoute) fetch(ctx context.Context, f *flight, h holding) (reply, 
 
 func (via parentRoute) refetch(ctx context.Context, f *flight, h holding) (reply, registry.Position) {
 	return via.fetch(ctx, f, h)
-}
-
-// askParent is leaf.ask, and notes what the answer shows of the origin.
-func (via parentRoute) askParent(ctx context.Context, u *upstream, q ask.Question) (ask.Answer, *registry.UpstreamError) {
-	a, err := via.ask(ctx, u, q)
-	if answered := err == nil || a.Failure != nil; answered {
-		via.mirror.noteParentsRequest(&a, via.now())
-	}
-	if !unswept(q, &a) {
-		via.mirror.silence.Done(q.Name, err, via.now())
-	}
-	return a, err
 }
 
 func (via parentRoute) previewLocked(f *flight, held *entry, r *reply, asOf registry.Position) outcome {
@@ -266,27 +252,23 @@ func (l *leaf) endTurn(f *flight) {
 func (l *leaf) ask(ctx context.Context, u *upstream, q ask.Question) (ask.Answer, *registry.UpstreamError) {
 	call, cancel := context.WithTimeout(ctx, keyPatience)
 	defer cancel()
-	u.breaker.CountCall()
+	u.health.Count()
 	a, err := l.parent.Ask(call, q)
-	var failed *registry.UpstreamError
+	seen := health.Parent{Name: q.Name}
 	switch {
 	case err != nil:
-		failed = u.failure(call, err)
+		seen.Err = u.failure(call, err)
 	case unswept(q, &a):
 		return a, u.failureOfParent(&a)
 	case a.Failure != nil:
-		failed = u.failureOfParent(&a)
-		u.parentFails.note(failed, l.now())
+		seen.Err, seen.Replied = u.failureOfParent(&a), true
+		seen.Called = a.Failure.Cause == ask.Failed || a.Failure.Cause == ask.TimedOut
 	default:
-		u.parentFails.note(nil, l.now())
+		a.Confirmed = min(a.Confirmed, l.now())
+		seen.Confirmed = a.Confirmed
 	}
-	if failed != nil {
-		u.breaker.CountFailure(failed) // this breaker stays closed, because the parent has its own
-		return a, failed
-	}
-	a.Confirmed = min(a.Confirmed, l.now())
-	u.breaker.AliveFromCopy(l.now(), a.Confirmed)
-	return a, nil
+	u.observe(l.now(), seen)
+	return a, seen.Err
 }
 
 // unswept reports whether the parent has no spare copy yet, which is no failure.

@@ -5,13 +5,14 @@ import (
 	"slices"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/model/ask"
 )
 
 // loadList asks for a list until it has one from after the parent's last news, and then
 // closes done.
-func (l *leaf) loadList(u *upstream, done chan struct{}, _ bool) {
+func (l *leaf) loadList(u *upstream, done chan struct{}, _ listCall) {
 	defer close(done)
 	list := &u.list
 	for {
@@ -77,7 +78,7 @@ func (l *leaf) outdateList(u *upstream) {
 	u.list.mu.Unlock()
 	inUse := u.list.newest.Load() != nil && (l.listedWithin(u, u.policy.Idle) || l.subs.FollowsLists())
 	if u.can.List && inUse || u.keepsList() {
-		l.lists.loadFromSource(u.ctx, u, 0)
+		l.lists.loadFromSource(u.ctx, u, health.Node, 0)
 	} else {
 		l.subs.NotifyList(u.Name) // leaves of this node may hold it
 	}
@@ -103,7 +104,7 @@ func (l *leaf) renewLists(ctx context.Context) {
 			forAbsences := u.needsProof(l.now()) && s.copy.hasProved() && s.copy.provesUntil < soon
 			forWatches := outdated && l.subs.FollowsLists()
 			if forLists || forAbsences || forWatches {
-				l.lists.loadFromSource(ctx, u, 0)
+				l.lists.loadFromSource(ctx, u, health.Node, 0)
 			}
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/model/ask"
 	"github.com/edgecache/edgecache/registry"
@@ -22,8 +23,7 @@ func (c *Cache) Pushed(a ask.Answer) {
 	r := c.leaf.replyOfParent(u, &a, nil)
 	r.pushed = true
 	if r.err == nil { // while pushes keep its answers fresh, the leaf may never ask again
-		u.breaker.AliveFromCopy(c.now(), a.Confirmed)
-		u.parentFails.note(nil, c.now())
+		u.observe(c.now(), health.Parent{Name: a.Name, Confirmed: a.Confirmed})
 	}
 	if refers(c.mirrors.offering(a.Key), mirror.BodyOf(r.rec).ID) { // the parent has finished the body that this leaf is reading
 		return
@@ -113,7 +113,7 @@ func (l *leaf) recheck(only *upstream) {
 			continue
 		}
 		u.movedAt.Store(int64(l.now()) + 1)
-		u.breaker.ExcuseFailures() // no client may ask again, and a leaf does not probe
+		u.observe(l.now(), health.NewParent{})
 		l.order.Lock()
 		l.voidReceiptsLocked(u)
 		l.order.Unlock()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
+	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -154,17 +155,13 @@ func (e *entry) pace(u *upstream, held *entry, r *reply) {
 		e.nextTry = r.received + u.policy.Recheck.Min
 	case stale && staysStale:
 		e.ownReasons()
-		e.fails = 1
-		if held != nil {
-			e.fails += held.fails
-		}
-		e.failedAt, e.nextTry = r.received, r.received+max(min(a.RetryIn, u.policy.Recheck.Max), u.policy.Recheck.Min)
+		e.setBackoff(u.health.BackOff(r.received, held.backoff(), nil))
+		e.nextTry = r.received + max(min(a.RetryIn, u.policy.Recheck.Max), u.policy.Recheck.Min)
 		if e.rec != nil { // an absence with a failure would be no absence
 			e.failure = &registry.UpstreamError{Registry: u.Name, Err: errParentStale}
 		}
 		if !a.Unsynced && !r.lapsed { // that is no fault of the registry, and the lease tells of it
-			u.old.relayed.Store(true)
-			u.old.until.Store(int64(e.nextTry + u.policy.Recheck.Min))
+			u.health.Observe(r.received, health.OldAnswer{Relayed: true, Until: e.nextTry + u.policy.Recheck.Min})
 		}
 	case stale:
 		e.ownReasons()
@@ -173,6 +170,19 @@ func (e *entry) pace(u *upstream, held *entry, r *reply) {
 		e.ownReasons()
 		e.nextTry = max(e.confirmed+e.windows.Fresh, r.received+u.policy.Recheck.Min)
 	default:
-		u.old.until.Store(0)
+		u.health.Observe(r.received, health.FreshAnswer{Confirmed: r.received})
+	}
+}
+
+// noteRelayed notes whether a leaf's parent has sent a response that only an outage allows it to
+// serve. That ends with a response which the origin has confirmed since.
+func (u *upstream) noteRelayed(r *reply) {
+	a := r.parent
+	inOutage := a.RetryIn > 0 || r.received-r.confirmedAt() > a.Revalidate
+	switch {
+	case !a.Stale:
+		u.health.Observe(r.received, health.FreshAnswer{Confirmed: r.confirmedAt()})
+	case inOutage && !r.lapsed:
+		u.health.Observe(r.received, health.OldAnswer{Relayed: true, Until: r.received + health.Lapse})
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
@@ -167,10 +168,10 @@ func (l *loads) load(ctx context.Context, since time.Duration, targets func(ctx 
 			ln = &lane{most: cmp.Or(t.u.can.Parallel, perRegistry)}
 			ln.foreign = func(name string) bool { return since == 0 && l.fills.peers.asksOwner(t.u, name) }
 			lanes[t.u] = ln
-			if since != 0 && t.u.breaker.IsOpen() {
+			if since != 0 && t.u.health.Pausing(l.now()) {
 				// Whoever asks for a refresh may know that the registry is back. The
 				// first name is the probe, and the others wait for its result.
-				t.u.breaker.SkipPause()
+				t.u.observe(l.now(), health.Refresh{})
 				report(l.refreshNow(ctx, t.u, t.name, since))
 				return
 			}

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -58,7 +58,7 @@ func (l *loads) firstList(ctx context.Context, of string) (all []target) {
 			return nil
 		}
 		if u.list.listed() == nil {
-			l.lists.loadList(ctx, u, l.now()+u.fillBudget())
+			l.lists.loadList(ctx, u, health.Node, l.now()+u.fillBudget())
 		}
 		if u.list.listed() != nil {
 			for _, name := range u.warmNames() {
@@ -69,7 +69,8 @@ func (l *loads) firstList(ctx context.Context, of string) (all []target) {
 		if s := u.list.newest.Load(); s != nil && s.restored && !u.reaches() {
 			return nil
 		}
-		if retry.Sleep(ctx, backoff(u.policy.Recheck, fails)) != nil {
+		l.awaitDone(ctx, u.recoveries.next(), l.now()+u.policy.Recheck.backoff().After(fails))
+		if ctx.Err() != nil || l.ctx.Err() != nil {
 			return nil
 		}
 	}
@@ -121,7 +122,7 @@ func (l *loads) refreshTargets(ctx context.Context, selectors []registry.Selecto
 		if u.merges() || !u.can.List {
 			continue
 		}
-		l.lists.loadList(ctx, u, l.now()+u.Timeout)
+		l.lists.loadList(ctx, u, health.Node, l.now()+u.Timeout)
 		if s := u.list.newest.Load(); s != nil {
 			for _, name := range s.names {
 				if covered(u, name, nil) {

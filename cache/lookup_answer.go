@@ -108,7 +108,7 @@ func (e onlyTooOld) Unwrap() []error { return []error{registry.ErrTooOld, e.erro
 // caller who will ask again gets a whole answer then, unless the registry is down.
 func (f *found) notCached(u *upstream, q *registry.Query) {
 	f.fail(registry.ErrNotCached, 0)
-	f.withheld = q.Tentative && !u.breaker.IsOpen()
+	f.withheld = q.Tentative && !u.health.Open()
 }
 
 // answer returns f as the answer to a lookup in registry u.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
-	"github.com/edgecache/edgecache/cache/internal/silence"
+	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/bodies"
 	"github.com/edgecache/edgecache/internal/model/ask"
@@ -18,9 +18,7 @@ import (
 // work only once, and a body may still be arriving when clients begin to read it.
 type mirrorMode struct {
 	*mirrors
-	route   mirrorRoute
-	silence *silence.Detector
-	failed  atomic.Pointer[failedRequest] // nil: the last request has not failed
+	route mirrorRoute
 	// grace is how much longer the lookups of a leaf wait. The parent sends its copy, which may be
 	// the newer one, only when its own timeout is over.
 	grace time.Duration
@@ -47,6 +45,7 @@ type httpLookup struct {
 	held    *entry            // nil: none
 	verdict freshness.Verdict // on held, as of the last call of reevaluate
 
+	try      bool          // it has got a try for its copy, see [health.Try]
 	flight   *flight       // the last one that it has joined; nil: none
 	compared time.Duration // for how long its own comparison holds; 0: it has made none
 }
@@ -69,7 +68,7 @@ func (m *mirrorMode) scan(_ context.Context, u *upstream, q *registry.Query, e *
 func (l *httpLookup) answer(ctx context.Context, f *found) {
 	u, q := l.u, l.q
 	if !l.held.known() {
-		detour := l.readDisk(ctx, q.OnlyCached || u.breaker.IsOpen())
+		detour := l.readDisk(ctx, q.OnlyCached || u.health.Open())
 		if detour {
 			defer l.fills.disk.endDetour()
 		}
@@ -93,7 +92,7 @@ func (l *httpLookup) answer(ctx context.Context, f *found) {
 		if !l.fallBack(ctx, registry.DetailSIE, f) {
 			f.notCached(u, q)
 		}
-	case l.pausing(now) && l.fallBack(ctx, registry.DetailSIE, f):
+	case l.serveInPause(ctx, now, f):
 	case l.verdict.State == freshness.Stale && l.young() && (!q.Private || l.held.rec.Wishes.StaleWhileRevalidate > 0):
 		l.fetchSoon(ctx)
 		l.serveHeld(now, registry.DetailSWR, f)
@@ -104,7 +103,7 @@ func (l *httpLookup) answer(ctx context.Context, f *found) {
 
 // fetchSoon begins a flight with the headers in ctx, unless one is under way.
 func (l *httpLookup) fetchSoon(ctx context.Context) {
-	renewal, _, _ := l.fills.join(ctx, l.u, l.q.Name, wanted{seen: l.held, private: l.q.Private})
+	renewal, _, _ := l.fills.join(ctx, l.u, l.q.Name, wanted{seen: l.held, private: l.q.Private, try: l.try})
 	l.fills.leave(renewal)
 }
 
@@ -151,7 +150,7 @@ func (l *httpLookup) serveHeld(now time.Duration, d registry.Details, f *found) 
 // works only once. So its result counts only if it would be a hit now. If not, the lookup
 // begins a flight of its own.
 func (l *httpLookup) answerFromFlight(ctx context.Context, now time.Duration, f *found) {
-	w := wanted{disk: l.disk, seen: l.held, client: clientOf(l.q), until: l.until, private: l.q.Private, insists: true}
+	w := wanted{disk: l.disk, seen: l.held, client: clientOf(l.q), until: l.until, private: l.q.Private, insists: true, try: l.try}
 	if l.q.MaxAge >= 0 {
 		w.notBefore = max(now-l.q.MaxAge, 1)
 	}
@@ -163,7 +162,7 @@ func (l *httpLookup) answerFromFlight(ctx context.Context, now time.Duration, f 
 	}
 	l.until += l.grace
 	// One flight is enough to find out whether a silent origin is back.
-	probes := l.verdict.Servable() && l.silence.Silent(l.held.timedOutAt())
+	probes := l.verdict.Servable() && l.originHangs()
 	w.own = (l.q.MaxAge == 0 || !l.held.reusable()) && !probes
 	for {
 		flight, joined, fits := l.fills.join(ctx, l.u, l.q.Name, w)
@@ -172,6 +171,9 @@ func (l *httpLookup) answerFromFlight(ctx context.Context, now time.Duration, f 
 		l.fills.leave(flight)
 		switch {
 		case !ended:
+			if joined {
+				l.bypass(ctx, flight)
+			}
 			return
 		case flight.out.err != nil && !l.mustInsist(flight):
 			f.fwdStatus = flight.out.err.Status
@@ -196,7 +198,7 @@ func (l *httpLookup) answerFromFlight(ctx context.Context, now time.Duration, f 
 // mustInsist reports whether the breaker has refused a failed flight, which a peer or the node
 // itself began, and there is no copy to serve instead.
 func (l *httpLookup) mustInsist(failed *flight) bool {
-	return !failed.insists && errors.Is(failed.out.err, errBreakerOpen) && !l.verdict.Servable()
+	return !failed.insists && errors.Is(failed.out.err, health.ErrPaused) && !l.verdict.Servable()
 }
 
 // await reports whether a flight has ended in time. If not, it has answered, with a copy if there
@@ -207,7 +209,7 @@ func (l *httpLookup) await(ctx context.Context, flight *flight, f *found) (ended
 	for next := flight.started + step; !l.fills.await(ctx, flight, min(next, due, l.until)); next = l.now() + step {
 		now := l.reevaluate()
 		over := ctx.Err() != nil || now >= l.until
-		hopeless := over || l.silence.Silent(l.held.timedOutAt()) || now-flight.started >= l.u.Timeout
+		hopeless := over || l.originHangs() || now-flight.started >= l.u.Timeout
 		if flight.client.Answered() {
 			due = forever
 		}
@@ -336,7 +338,6 @@ func (ms *mirrors) holdBody(ctx context.Context, u *upstream, rec *registry.Reco
 }
 
 func (m *mirrorMode) callAdapter(ctx context.Context, f *flight, have *registry.Record) (*registry.Record, error) {
-	m.silence.Begin(m.now())
 	rec, err := f.up.Source.Lookup(bodies.With(ctx, m.bodies), f.up.upstreamName(f.key.Name), have)
 	if failed, ok := errors.AsType[*registry.UpstreamError](err); ok && failed.Status != 0 && !failed.Harmless {
 		ofURL := *failed // some URLs that fail must not open the breaker for all others
@@ -347,11 +348,7 @@ func (m *mirrorMode) callAdapter(ctx context.Context, f *flight, have *registry.
 }
 
 // noteResult notes no flaw: a URL may hold a secret, and one that fails says nothing of the origin's data.
-func (m *mirrorMode) noteResult(f *flight, r *reply) {
-	m.noteRequest(f.up, r)
-	m.silence.Done(f.key.Name, r.err, r.received)
-	r.firsthand = r.err == nil
-}
+func (*mirrorMode) noteResult(_ *flight, r *reply) { r.firsthand = r.err == nil }
 
 func (m *mirrorMode) store(ctx context.Context, f *flight, h holding, r reply, asOf registry.Position) outcome {
 	asOf = m.heedWithdrawal(ctx, f, h, &r, asOf)

@@ -73,14 +73,6 @@ func (e *entry) reusable() bool {
 	return e.windows.Fresh > 0 && e.flags.Load()&outlasted == 0 && !isMarker(e.rec)
 }
 
-// timedOutAt returns when the last fetch of an entry timed out, or 0 if it did not. e may be nil.
-func (e *entry) timedOutAt() time.Duration {
-	if e == nil || e.failure == nil || !e.failure.Timeout {
-		return 0
-	}
-	return e.failedAt
-}
-
 // noteOutlasted notes whether the response in e was already stale when it came.
 func (e *entry) noteOutlasted(r *reply) {
 	if r.firsthand && r.received-e.confirmed >= e.windows.Fresh {

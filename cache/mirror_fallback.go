@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
+	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -60,7 +61,7 @@ func (l *httpLookup) comparedLately(now time.Duration) bool {
 		return false
 	}
 	last := l.held.compared.Load()
-	return last != nil && now < last.until && last.at >= l.u.breaker.Status().LastSuccess
+	return last != nil && now < last.until && last.at >= l.u.health.Status(now).WorkedAt
 }
 
 // serveFirst answers with the first variant that can be had, and reports whether there is one.
@@ -145,37 +146,66 @@ func (l *httpLookup) serveFreshVariant(ctx context.Context, f *found) bool {
 	return true
 }
 
-// pausing reports whether the origin has failed so lately that the copy is served without
-// a try. An invalidation since then may stand for a write, and so for an origin that is back.
-func (l *httpLookup) pausing(now time.Duration) bool {
-	u, e := l.u, l.held
-	if !l.verdict.Servable() { // a try costs little, unless it keeps the client waiting for another variant
-		return !e.known() && l.silence.Silent(e.timedOutAt()) && !l.silence.TakeTry(e.timedOutAt(), now)
+// serveInPause answers with a copy if the origin has failed so lately that the client is not to
+// wait for it, and reports whether it did.
+func (l *httpLookup) serveInPause(ctx context.Context, now time.Duration, f *found) bool {
+	gate := l.admit(now)
+	l.try = gate.Tries() && l.verdict.Servable()
+	waits := gate != health.Hold && gate != health.TryBehind
+	if waits || l.invalidatedSinceFailure() || !l.fallBack(ctx, registry.DetailSIE, f) {
+		return false
 	}
-	backsOff := u.backingOff(e, now)
-	if backsOff && failedAlone(e) { // tries that look for the origin's return would only add to its load
-		return !l.invalidatedSinceFailure()
+	if gate == health.TryBehind {
+		l.tryBehind(ctx)
 	}
-	stillUnanswered := backsOff && u.breaker.Status().LastSuccess <= e.failedAt // an answer for any URL ends that
-	seemsDown := stillUnanswered || !l.originReachable(now)
-	return seemsDown && !l.silence.TakeTry(e.timedOutAt(), now) && !l.invalidatedSinceFailure()
+	return true
 }
 
-// failedAlone reports whether the origin was there when the last fetch of an entry failed: it
-// sent an error status, or a part of a response.
-func failedAlone(e *entry) bool {
-	return e.failure != nil && (e.failure.Status != 0 || e.failure.NameOnly)
+// admit asks the monitor. A client without a copy always gets its call, unless that would keep it
+// waiting while another variant may be had.
+func (l *httpLookup) admit(now time.Duration) health.Gate {
+	u, name := l.u, l.q.Name
+	switch {
+	case l.verdict.Servable():
+		viaOwner := u.health.Pausing(now) && u.shareable(name, l.held) && l.peers.ownerReaches(u, name)
+		return u.health.Admit(now, health.Request{Caller: health.Client, Name: name, Backoff: u.backoffOf(l.held), ViaOwner: viaOwner})
+	case !l.held.known() && l.originHangs():
+		return u.health.TakeTry(now, l.held.backoff())
+	}
+	return health.Go
 }
 
-// originReachable reports whether this node reaches the origin, or an owner that can fetch for it does.
-func (l *httpLookup) originReachable(now time.Duration) bool {
-	u, name := l.u, l.held.key.Name
-	breakerAllows := u.breaker.RetryIn(now) <= time.Millisecond
-	return breakerAllows || u.shareable(name, l.held) && l.peers.ownerReaches(u, name)
+func (l *httpLookup) originHangs() bool { return l.u.health.Hangs(l.held.backoff()) }
+
+// tryBehind spends a try on a flight for which nobody waits.
+func (l *httpLookup) tryBehind(ctx context.Context) {
+	try, _, _ := l.fills.join(ctx, l.u, l.q.Name, wanted{private: l.q.Private, seen: mustFetch, try: true, own: true, hidden: true})
+	l.fills.leave(try)
 }
 
-// invalidatedSinceFailure reports whether an invalidation covers the copy, and may have come after its fetch failed.
+// bypass follows a lookup that has waited in vain for another's flight, and has got its copy. In an
+// outage, that flight's request may have been lost, and would hold up the URL for the whole timeout.
+// If the origin has kept answering others, the URL is only slow. So is the link of a leaf, because
+// a parent does not wait that long.
+func (l *httpLookup) bypass(ctx context.Context, overdue *flight) {
+	if ctx.Err() != nil || !l.verdict.Servable() || overdue.client.Answered() || l.u.heir != nil {
+		return
+	}
+	now := l.now()
+	switch origin := l.u.health.Status(now); {
+	case origin.ResumedAt > overdue.started && l.fills.hide(overdue):
+		l.fetchSoon(ctx)
+	case now-origin.AnsweredAt >= mirror.LeastPatience && l.u.health.TakeTry(now, l.held.backoff()).Tries():
+		l.tryBehind(ctx)
+	}
+}
+
+// invalidatedSinceFailure reports whether an invalidation covers the copy, and may have come after its fetch
+// failed. It may stand for a write, and so for an origin that is back.
 func (l *httpLookup) invalidatedSinceFailure() bool {
+	if !l.verdict.Servable() {
+		return false
+	}
 	l.order.Lock()
 	defer l.order.Unlock()
 	return l.held.mode() != registry.ModeNone && l.u.invalidations.newest() >= l.held.failedAt

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/edgecache/edgecache/cache/internal/silence"
+	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/internal/mirror/bodies"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -39,20 +39,20 @@ func newMirrors(fs *fills, invalidate invalidateFunc) *mirrors {
 
 // newMode makes u a mirror. The caller sets the route.
 func (ms *mirrors) newMode(u *upstream) *mirrorMode {
-	m := &mirrorMode{mirrors: ms, silence: silence.New(u.Timeout, u.policy.Recheck.Min)}
+	m := &mirrorMode{mirrors: ms}
 	u.mode, u.mirror = m, m
 	u.keeper, _ = u.Source.(keeper)
 	if u.Overrides.RefreshAhead == nil { // an origin expects no request that no client has made
 		u.policy.RefreshAhead = 0
 	}
 	u.refreshed = u.policy.RefreshAhead > 0
-	u.Patience = 0         // package silence takes the place of overdue calls
+	u.Patience = 0         // a lookup with a copy stops waiting by itself, see httpLookup.await
 	u.scope.anyName = true // a mirror checks its own paths
 	return m
 }
 
-// silencePatience is [silence.Patience] for the timeout of u.
-func (u *upstream) silencePatience() time.Duration { return silence.Patience(u.Timeout) }
+// silencePatience is [health.SilencePatience] for the timeout of u.
+func (u *upstream) silencePatience() time.Duration { return health.SilencePatience(u.Timeout) }
 
 // knownReusable reports whether this node or a peer has seen a TTL on a response.
 // Any other response may not reach the peer, whose own fetch would then be the second

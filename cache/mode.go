@@ -43,7 +43,7 @@ func (c *Cache) chooseMode(u *upstream) {
 	switch {
 	case u.can.Exact && fromParent:
 		m := c.mirrors.newMode(u)
-		m.route, m.grace = parentRoute{c.leaf, m}, travelPatience
+		m.route, m.grace = parentRoute{c.leaf}, travelPatience
 	case u.can.Exact:
 		m := c.mirrors.newMode(u)
 		m.route = memberRoute{c.fills}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -137,22 +138,22 @@ func (ls *lists) namesOf(ctx context.Context, u *upstream, page *registry.NamesP
 	asked, written := ls.now(), u.list.lastHard.Load()
 	s, age, fresh := u.servableList(asked)
 	if s != nil && s.reshaped && !u.seemsDown(ls.now()) {
-		ls.loadList(ctx, u, until)
+		ls.loadList(ctx, u, health.Client, until)
 		u.noteWait(asked, ls.now())
 		s, age, fresh = u.servableList(ls.now())
 	} else if s != nil && q.NoCache {
-		ls.loadList(ctx, u, min(until, ls.now()+u.waitLimit()+ls.travel()))
+		ls.loadList(ctx, u, health.Client, min(until, ls.now()+u.waitLimit(asked)+ls.travel()))
 		s, age, fresh = u.servableList(ls.now())
 	} else if s != nil && !fresh && !u.list.awaitsWrite(written) {
-		ls.loadList(ctx, u, min(until, surveyOf(ctx).until, ls.now()+ls.verifyWait(u)))
+		ls.loadList(ctx, u, health.Client, min(until, surveyOf(ctx).until, ls.now()+ls.verifyWait(u)))
 		s, age, fresh = u.servableList(ls.now())
 	}
 	if s == nil {
-		ls.loadList(ctx, u, until)
+		ls.loadList(ctx, u, health.Client, until)
 		s, age, fresh = u.servableList(ls.now())
 	}
 	if s != nil && !fresh && u.list.awaitsWrite(written) {
-		ls.awaitWrite(ctx, u, written, min(until, surveyOf(ctx).until, asked+u.waitLimit()+ls.travel()))
+		ls.awaitWrite(ctx, u, written, min(until, surveyOf(ctx).until, asked+u.waitLimit(ls.now())+ls.travel()))
 		s, age, fresh = u.servableList(ls.now())
 	}
 	unusable := s == nil || s.partial && len(s.names) == 0
@@ -186,7 +187,8 @@ func (ls *lists) awaitsDisk(s *nameSnapshot) bool {
 func (ls *lists) awaitWrite(ctx context.Context, u *upstream, written registry.Position, until time.Duration) {
 	const loads = 3
 	for range loads {
-		if ls.loadList(ctx, u, until); !u.list.awaitsWrite(written) {
+		ls.loadList(ctx, u, health.Client, until)
+		if !u.list.awaitsWrite(written) {
 			return
 		}
 	}

@@ -150,6 +150,9 @@ func (p *parent) awaitRenewal(ctx context.Context, u *upstream, e *entry, until 
 	if u.standsIn(e, p.now()) { // the leaf's clients may be waiting, since its own entry has the former shape too
 		return
 	}
+	if u.health.Hangs(e.backoff()) { // the leaf's next question brings a try, and waiting would hold that up
+		return
+	}
 	if now := p.now(); u.heir != nil && e.nextTry <= now && p.mem.peek(e.key) == e {
 		p.fetchSoon(u, e.key.Name, e)
 	}
@@ -266,7 +269,7 @@ func (p *parent) buildAnswer(u *upstream, e *entry, served bool, now time.Durati
 	}
 	pausing := u.failing(e) || e.empties > 0 || e.behindSince > 0
 	if a.Stale && (pausing || v.State == freshness.Fresh) {
-		a.RetryIn = max(e.nextTry-now, u.breaker.RetryIn(now), time.Millisecond)
+		a.RetryIn = max(e.nextTry-now, u.health.TurnIn(now), time.Millisecond)
 	}
 	return true
 }

@@ -125,7 +125,7 @@ func (t *transfer) resume(before io.Reader) (io.ReadCloser, error) {
 		return nil, err
 	}
 	// The next parent gets the body from a member or the origin when it is asked for the record.
-	a, failed := via.askParent(ctx, t.up, t.up.question(ctx, t.rec.Key))
+	a, failed := via.ask(ctx, t.up, t.up.question(ctx, t.rec.Key))
 	if failed != nil || !mirror.SameBytes(t.rec, a.Record) {
 		return nil, err
 	}

@@ -217,8 +217,8 @@ func TestAnOpenBreakerDoesNotKeepANodeFromAskingTheOwner(t *testing.T) {
 		if fresh := o.lookUp(t); fresh["new"] != 10 {
 			t.Errorf("the fresh answers are %v, want all from the owner", fresh)
 		}
-		if n := o.own.Calls("") - calls; breaker(o.Cache) != "open" || n > 6 {
-			t.Errorf("the breaker is %s after %d calls; want it open, and one probe for each pause", breaker(o.Cache), n)
+		if n := o.own.Calls("") - calls; breaker(o.Cache) != "open" || n > 6+63 {
+			t.Errorf("the breaker is %s after %d calls; want it open, a turn for each pause, and a try for each second", breaker(o.Cache), n)
 		}
 	})
 }

@@ -3,6 +3,7 @@ package cache
 import (
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -58,7 +59,7 @@ func (c *Cache) Promised(member uint64, r duty.Reply) {
 		if n == nil {
 			continue
 		}
-		n.by, n.refusal = promiser{member, r.Term}, clipped(p.Trouble)
+		n.by, n.refusal = promiser{member, r.Term}, health.Clip(p.Trouble)
 		switch {
 		case p.Trouble != "":
 			n.reply = watchFails

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
+	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -40,7 +41,7 @@ func (m *recordMode) answerMiss(ctx context.Context, u *upstream, q *registry.Qu
 	disk, patient := diskUnasked, false
 	if m.disk != nil && !e.known() && !u.lacks(q.Name, now) {
 		var got *entry
-		patient = q.OnlyCached || u.breaker.IsOpen() || u.backingOff(e, now)
+		patient = q.OnlyCached || u.health.Open() || u.backingOff(e, now)
 		got, disk = m.disk.lookupFor(ctx, u, q, patient, until)
 		if got != nil {
 			m.answerFromDisk(ctx, u, q, got, until, f)
@@ -50,7 +51,11 @@ func (m *recordMode) answerMiss(ctx context.Context, u *upstream, q *registry.Qu
 	}
 	usable := e != nil && v.Servable() // e may be served, but is older than the query allows
 	insists := !q.OnlyCached && m.purgedSinceFailure(u, q.Name, e)
-	if !insists && m.answerUnasked(u, q, e, usable, now, f) {
+	gate, answered := health.Go, !insists && m.answerUnasked(u, q, e, usable, now, f)
+	if !insists && !answered {
+		gate, answered = m.answerMissInPause(u, q, e, usable, now, f)
+	}
+	if answered {
 		if f.class == classDown && disk == diskLate && !patient { // the registry has failed meanwhile
 			m.answerFromLateDisk(ctx, u, q, until, f)
 		}
@@ -66,14 +71,19 @@ func (m *recordMode) answerMiss(ctx context.Context, u *upstream, q *registry.Qu
 	case e.record() != nil:
 		f.fwd = registry.ForwardStale
 	}
-	out, collapsed, ended := m.fetchNow(ctx, u, q.Name, wanted{disk: disk, notBefore: notBefore, needed: needed(q, usable), seen: e, used: !f.atRest, client: clientOf(q)}, until)
+	out, collapsed, ended := m.fetchNow(ctx, u, q.Name, wanted{disk: disk, notBefore: notBefore, needed: callerOf(q, usable) == health.NeedyClient, try: gate == health.Try,
+		seen: e, used: !f.atRest, client: clientOf(q)}, until)
 	failed := !ended || out.err != nil
 	purged := e != nil && e.mode() == registry.ModeHard
 	switch {
 	case failed && disk == diskLate && m.answerFromLateDisk(ctx, u, q, until, f):
 	case failed && purged && m.answerInOutage(u, q, m.mem.peek(e.key), f): // another flight has just replaced e
 	case !ended && out.err == nil:
-		f.fail(u.tooSlow(), 0)
+		err := u.tooSlow()
+		if last := e.backoff(); last.Err != nil && now < last.Until { // it says more, and is what the pause would have answered
+			err = last.Err
+		}
+		f.fail(err, 0)
 		f.tooOld(e, usable)
 	case out.err != nil:
 		f.fwdStatus = out.err.Status
@@ -91,8 +101,22 @@ func (m *recordMode) answerMiss(ctx context.Context, u *upstream, q *registry.Qu
 	}
 }
 
-// needed reports whether a client asks for this very name, and has no copy to fall back on.
-func needed(q *registry.Query, usable bool) bool { return !usable && !q.Aside }
+// callerOf returns who asks. usable says that there is a copy to fall back on.
+func callerOf(q *registry.Query, usable bool) health.Caller {
+	switch {
+	case q.Aside: // no client has asked for this very name
+		return health.Node
+	case usable:
+		return health.Client
+	}
+	return health.NeedyClient
+}
+
+// admit asks the monitor whether a lookup may fetch.
+func (m *recordMode) admit(u *upstream, q *registry.Query, usable bool, b health.Backoff, now time.Duration) health.Gate {
+	viaOwner := u.health.Pausing(now) && m.peers.ownerReaches(u, q.Name)
+	return u.health.Admit(now, health.Request{Caller: callerOf(q, usable), Name: q.Name, Backoff: b, ViaOwner: viaOwner})
+}
 
 func (*recordMode) admitLocked(context.Context, *flight, wanted, *entry) error { return nil }
 
@@ -246,8 +270,8 @@ func (m *recordMode) answerInOutage(u *upstream, q *registry.Query, e *entry, f 
 	return true
 }
 
-// answerUnasked answers a miss if the registry need not be asked, or must not
-// be. It reports whether it did.
+// answerUnasked answers a miss if the registry need not be asked, or the query
+// forbids that. It reports whether it did.
 func (m *recordMode) answerUnasked(u *upstream, q *registry.Query, e *entry, usable bool, now time.Duration, f *found) bool {
 	if v := u.listedAbsence(now); !usable && u.lacks(q.Name, now) && v.Within(q.MaxAge) {
 		f.class, f.hit, f.index, f.age, f.ttl = classAbsent, true, u.list.indexNow(), v.Age, v.TTL
@@ -265,39 +289,46 @@ func (m *recordMode) answerUnasked(u *upstream, q *registry.Query, e *entry, usa
 	case q.OnlyCached:
 		f.notCached(u, q)
 		return true
-	case u.backingOff(e, now) && m.answerBackingOff(u, q, e, usable, now, f):
-		return true
 	}
-	in := u.breaker.RetryIn(now)
-	if in <= time.Millisecond || u.excludes(q.Name) || m.peers.ownerReaches(u, q.Name) {
-		return false
-	}
-	if needed(q, usable) && (u.breaker.Admits(now, q.Name) || u.mayBeSlow(now)) {
-		return false
-	}
-	peersMayHelp := m.opts.Cluster != nil && (!e.known() || m.peers.asksOwner(u, q.Name))
-	if peersMayHelp && !usable {
-		return false
-	}
-	f.fail(u.notAsked(in), in)
-	f.tooOld(e, usable)
-	return true
+	return false
 }
 
-// answerBackingOff answers a miss during the pause before the next fetch of e, and
-// reports whether it did. If no fetch has failed, e is an absence that was old
-// when it came. The source would give the same one again, so that is the answer,
-// unless the caller or an invalidation wants a newer one.
-func (m *recordMode) answerBackingOff(u *upstream, q *registry.Query, e *entry, usable bool, now time.Duration, f *found) bool {
-	if e.failure != nil {
-		f.fail(e.failure, e.nextTry-now)
+// answerMissInPause answers a miss if the name or the registry has failed too lately for a fetch.
+// Otherwise it returns the gate for that fetch.
+func (m *recordMode) answerMissInPause(u *upstream, q *registry.Query, e *entry, usable bool, now time.Duration, f *found) (_ health.Gate, answered bool) {
+	// If no fetch has failed, e is an absence that was old when it came. The source would give the
+	// same one again, so that is the answer, unless the caller or an invalidation wants a newer one.
+	backoff, v := u.backoffOf(e), freshness.Unknown()
+	if backoff.Failures > 0 && e.failure == nil {
+		v = m.evaluate(u, e, now)
+		if e.mode() > registry.ModeNone || !v.Within(q.MaxAge) {
+			backoff = health.Backoff{}
+		}
+	}
+	backsOff := u.health.Pause(now, backoff) > 0
+	if !backsOff && u.health.Pausing(now) && u.excludes(q.Name) {
+		return health.Go, false
+	}
+	gate := m.admit(u, q, usable, backoff, now)
+	if gate != health.Hold && gate != health.TryBehind {
+		return gate, false
+	}
+	peersMayHelp := m.opts.Cluster != nil && (!e.known() || m.peers.asksOwner(u, q.Name))
+	switch {
+	case backsOff && e.failure == nil:
+		f.serveStale(e, v, now, 0)
+	case backsOff:
+		f.fail(e.failure, u.health.RetryIn(now, backoff))
 		f.tooOld(e, usable)
-		return true
+	case peersMayHelp && !usable:
+		return health.Hold, false
+	default:
+		refusal := u.health.Refusal(now)
+		f.fail(refusal, refusal.RetryAfter)
+		f.tooOld(e, usable)
 	}
-	v := m.evaluate(u, e, now)
-	if e.mode() > registry.ModeNone || !v.Within(q.MaxAge) {
-		return false
+	if gate == health.TryBehind {
+		m.startFetch(u, q.Name, wanted{seen: mustFetch, try: true})
 	}
-	f.serveStale(e, v, now, 0)
-	return true
+	return gate, true
 }

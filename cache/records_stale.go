@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
+	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -25,14 +26,9 @@ func (m *recordMode) answerStale(ctx context.Context, u *upstream, q *registry.Q
 	case e.unsynced && u.backingOff(e, now):
 		f.serveStale(e, v, now, 0)
 		return
-	case u.backingOff(e, now):
-		f.serveStale(e, v, now, registry.DetailSIE)
-		return
-	case u.breaker.IsOpen() && !m.peers.ownerReaches(u, e.key.Name):
-		if u.breaker.RetryIn(now) <= time.Millisecond || m.peers.asksOwner(u, e.key.Name) {
-			m.fetchSoon(u, e.key.Name, mustFetch) // the breaker lets one call through for each pause, to see whether the registry is back
-		}
-		f.serveStale(e, v, now, registry.DetailSIE)
+	}
+	if gate := m.admit(u, q, true, u.backoffOf(e), now); gate != health.Go {
+		m.answerStaleInPause(ctx, u, q, e, v, gate, now, until, f)
 		return
 	}
 	wait := until
@@ -63,6 +59,30 @@ func (m *recordMode) answerStale(ctx context.Context, u *upstream, q *registry.Q
 	default:
 		m.fallBack(u, e, now-v.Age, registry.DetailSIE|registry.DetailVerifyTimeout, out.err, f)
 	}
+}
+
+// answerStaleInPause answers from e while its name or its registry fails. Only a lookup that looks for
+// the registry's return waits for a fetch, and only briefly.
+func (m *recordMode) answerStaleInPause(ctx context.Context, u *upstream, q *registry.Query, e *entry, v freshness.Verdict, gate health.Gate, now, until time.Duration, f *found) {
+	w := wanted{seen: mustFetch, try: gate.Tries()}
+	switch {
+	case gate == health.Hold:
+		if !u.backingOff(e, now) && m.peers.asksOwner(u, e.key.Name) { // the owner's breaker may allow a call
+			m.startFetch(u, e.key.Name, w)
+		}
+	case gate == health.TryBehind || e.mode() == registry.ModeSoft:
+		m.startFetch(u, e.key.Name, w)
+	default:
+		w.used, w.client, w.until = !f.atRest, clientOf(q), until
+		out, collapsed, ended := m.fetchNow(ctx, u, e.key.Name, w, min(until, now+m.verifyWait(u)))
+		if ended && out.err == nil && m.answerFromFetch(u, out, f) {
+			f.collapsed, f.fwd = collapsed, registry.ForwardStale
+			return
+		}
+		m.fallBack(u, e, now-v.Age, registry.DetailSIE, out.err, f)
+		return
+	}
+	f.serveStale(e, v, now, registry.DetailSIE)
 }
 
 // fallBack answers from e after a fetch that brought nothing in time. It looks

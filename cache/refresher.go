@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/cache/internal/upkeep"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -15,8 +16,8 @@ import (
 // be confirmed.
 type refresher struct {
 	*core
-	fetch     func(u *upstream, name string, seen *entry) // starts a flight and does not wait, see fills.fetchSoon
-	asksOwner func(u *upstream, name string) bool         // see peers.asksOwner
+	fetch     func(u *upstream, name string, w wanted) // starts a flight and does not wait, see fills.startFetch
+	asksOwner func(u *upstream, name string) bool      // see peers.asksOwner
 
 	wake chan struct{} // holds one value: the earliest time changed
 
@@ -31,14 +32,14 @@ func newRefresher(c *core) *refresher {
 
 // refreshAhead fetches an entry in use that will soon be stale, once.
 func (r *refresher) refreshAhead(u *upstream, e *entry, now time.Duration) {
-	if e.flags.Load()&refreshBegun != 0 || u.breaker.IsOpen() || u.backingOff(e, now) {
+	if e.flags.Load()&refreshBegun != 0 || u.health.Open() || u.backingOff(e, now) {
 		return
 	}
 	if e.flags.Or(refreshBegun)&refreshBegun != 0 {
 		return // another lookup was first
 	}
 	r.stats.refreshes.Add(1)
-	r.fetch(u, e.key.Name, e)
+	r.fetch(u, e.key.Name, wanted{seen: e})
 }
 
 // A dueItem is a visit to the entry of a key. It is void if the entry has
@@ -154,6 +155,8 @@ func (r *refresher) makeRoomLocked() {
 // dueAt returns when the refresher should look at an entry.
 func (r *refresher) dueAt(u *upstream, e *entry) time.Duration {
 	switch {
+	case e.fails > 0 && r.subs.Follows(e.key): // a client waits for it, and may get a try
+		return min(e.nextTry, e.failedAt+u.policy.Recheck.Min)
 	case e.fails > 0, e.empties > 0, e.behindSince > 0:
 		return e.nextTry
 	case e.provisional > 0:
@@ -216,45 +219,55 @@ func (r *refresher) visit(item dueItem, now time.Duration) {
 	if e := r.mem.peek(k); e != nil {
 		r.updateMark(u, e)
 	}
-	if r.wanted(u, item, now) {
+	if gate := r.admit(u, item, now); gate != health.Hold {
 		r.stats.refreshes.Add(1)
-		r.fetch(u, k.Name, mustFetch)
+		r.fetch(u, k.Name, wanted{seen: mustFetch, try: gate.Tries()})
 	}
 }
 
-// wanted reports whether the item's entry is to be fetched now. It puts the
+// admit returns Hold unless the item's entry is to be fetched now. It puts the
 // entry back on the list if that is to be looked at later, and queues it if it
 // is only kept warm.
-func (r *refresher) wanted(u *upstream, item dueItem, now time.Duration) bool {
+func (r *refresher) admit(u *upstream, item dueItem, now time.Duration) health.Gate {
 	r.order.Lock()
 	defer r.order.Unlock()
 	e := r.mem.peek(item.key)
 	if e == nil || time.Duration(e.due.Load()) != item.at {
-		return false
+		return health.Hold
 	}
 	if at := r.dueAt(u, e); at > now {
 		r.putLocked(e, at) // a fetch or a watch has confirmed it meanwhile
-		return false
+		return health.Hold
 	}
 	step := r.describe(u, e, now).Next()
 	if step == upkeep.None || !u.shareable(item.key.Name, e) {
 		e.due.Store(0)
-		return false
+		return health.Hold
 	}
 	if step == upkeep.Wait {
 		r.putLocked(e, now+max(e.windows.Fresh, e.watch.interval()))
-		return false
+		return health.Hold
 	}
-	if in := u.breaker.RetryIn(now); in > time.Millisecond && !r.asksOwner(u, item.key.Name) {
-		r.putLocked(e, now+max(in, jittered(u.policy.Recheck.Min)))
-		return false
+	request := health.Request{Caller: health.Node, Name: item.key.Name, Backoff: u.backoffOf(e)}
+	request.ViaOwner = u.health.Pausing(now) && r.asksOwner(u, item.key.Name)
+	if step == upkeep.Fetch && r.subs.Follows(item.key) {
+		request.Caller = health.Client
 	}
-	e.due.Store(0)
-	if step == upkeep.Queue {
+	gate := u.health.Admit(now, request)
+	switch {
+	case gate == health.Hold && request.Caller == health.Client: // another name's try may end its pause
+		r.putLocked(e, now+min(u.health.RetryIn(now, request.Backoff), u.policy.Recheck.Min))
+	case gate == health.Hold:
+		r.putLocked(e, now+max(u.health.TurnIn(now), jittered(u.policy.Recheck.Min)))
+	case step == upkeep.Fetch:
+		e.due.Store(0)
+		return gate
+	default:
+		e.due.Store(0)
 		r.stats.refreshes.Add(1)
 		u.warm.urgent.add(item.key.Name)
 	}
-	return step == upkeep.Fetch
+	return health.Hold
 }
 
 func (r *refresher) describe(u *upstream, e *entry, now time.Duration) upkeep.Entry {

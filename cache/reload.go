@@ -180,15 +180,9 @@ func (c *Cache) install(old, us *upstreams, use func()) (changed []*upstream) {
 		u.invalidations = was.invalidations.clone()
 		u.lapsedFeed.Store(was.lapsedFeed.Load())
 		u.feedDown.Store(was.feedDown.Load())
-		if now := c.now(); was.seemsDown(now) {
-			u.suspect(now)
-		}
+		u.health.Inherit(was.health, was.sameAs(u), c.now())
 		if was.sameAs(u) {
 			u.identitySince = was.identitySince
-			u.breaker.Inherit(was.breaker)
-			u.passed = was.passed
-			u.prober.inherit(&was.prober)
-			u.lost.Store(was.lost.Load())
 			u.list.inherit(&was.list)
 			u.warm.inherit(&was.warm.ledger)
 			u.heir.inherit(was.heir, c.now())

@@ -3,30 +3,18 @@ package cache
 import (
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // After a reload has changed a registry's shape, clients wait for its answers, because those
-// that are held may be another registry's. But often only the adapter or a credential is new,
-// and the registry hangs as before. The new breaker would take several timeouts to learn that.
-
-// suspect notes that the registry seems to be down, until it answers.
-func (u *upstream) suspect(now time.Duration) { u.suspectedAt.Store(int64(now)) }
+// that are held may be another registry's. But if the registry seems to be down, those stand in.
 
 // noteWait notes that a client has waited in vain from one cache time to another.
 func (u *upstream) noteWait(began, now time.Duration) {
-	if now-began >= confirmWithin && u.breaker.Status().LastSuccess < began {
-		u.suspect(now)
+	if now-began >= confirmWithin {
+		u.observe(now, health.Waited{Since: began})
 	}
-}
-
-// seemsDown reports whether the registry has failed or kept a call waiting since its last answer.
-func (u *upstream) seemsDown(now time.Duration) bool {
-	s := u.breaker.Status()
-	if s.Streak.Failures > 0 || u.lost.Load() != nil {
-		return true
-	}
-	return time.Duration(u.suspectedAt.Load()) > max(s.LastSuccess, 0) || u.prober.unansweredSince(s.LastSuccess, now)
 }
 
 // standsIn reports whether an entry of a former shape is served like any stale one, after a brief wait.

@@ -25,6 +25,7 @@ type reply struct {
 	evidence   registry.Evidence
 	received   time.Duration
 	retries    int
+	try        bool          // the call was a try, see [health.Try]
 	latest     bool          // the call asked for the registry's latest state, see [registry.ReadThrough]
 	ownChange  bool          // nothing has invalidated the entry that is held but the change that this reply itself tells of
 	searched   bool          // the disk has nothing of the key

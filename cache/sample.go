@@ -35,7 +35,7 @@ func (c *Cache) Sample(n int, wanted func(registry.Key) bool) (records []*regist
 // registry's breaker is open, or the turn would not come before ctx ends.
 func (c *Cache) AwaitTurn(ctx context.Context, registryName string) (call context.Context, ok bool) {
 	u := c.ups.Load().byName[registryName]
-	if u == nil || u.breaker.IsOpen() {
+	if u == nil || u.health.Open() {
 		return ctx, false
 	}
 	deadline, bounded := ctx.Deadline()

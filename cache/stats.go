@@ -122,7 +122,7 @@ func (c *Cache) Lookups() registry.LookupStatus {
 // Calls returns how many calls the present registries have got from this node.
 func (c *Cache) Calls() (calls uint64) {
 	for _, u := range c.ups.Load().all {
-		calls += u.breaker.Status().Calls
+		calls += u.health.Report(c.now()).Calls
 	}
 	return calls
 }

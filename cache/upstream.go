@@ -12,12 +12,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/edgecache/edgecache/cache/internal/breaker"
 	"github.com/edgecache/edgecache/cache/internal/freshness"
+	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/cache/internal/ratelimit"
-	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/model/duty"
-	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -26,22 +24,17 @@ import (
 type upstream struct {
 	Registry
 	digests
-	policy      Policy
-	freshness   freshness.Policy
-	jitterSeed  uint64
-	can         registry.Capabilities
-	parts       []*upstream  // of a merge; the earlier ones win
-	self        [1]*upstream // this upstream alone, as the order for a lookup that names it
-	flaws       flaws
-	list        nameList
-	tags        listedTags
-	warm        *warmSet
-	old         oldAnswers
-	parentFails parentFailures
-	prober      prober
-	latency     latency
-	stall       stall
-	writes      writeGroups
+	policy     Policy
+	freshness  freshness.Policy
+	jitterSeed uint64
+	can        registry.Capabilities
+	parts      []*upstream  // of a merge; the earlier ones win
+	self       [1]*upstream // this upstream alone, as the order for a lookup that names it
+	flaws      flaws
+	list       nameList
+	tags       listedTags
+	warm       *warmSet
+	writes     writeGroups
 
 	// chooseMode sets these.
 	mode      sourceMode
@@ -50,14 +43,12 @@ type upstream struct {
 	refreshed bool   // entries are fetched in the background
 	slowHint  string // ends the error of a lookup that runs out of time
 
-	breaker *breaker.Breaker
-	passed  *passedCalls
 	limiter *ratelimit.Limiter // nil: the rate is not limited
 
-	lost    atomic.Pointer[fault.Reason] // why the other nodes do this one's work for the registry; nil: they do not
-	movedAt atomic.Int64                 // the cache time at which the owners of its names last changed
-
-	suspectedAt atomic.Int64 // the cache time at which it last seemed to be down, see reload_outage.go; 0: never
+	health     *health.Monitor
+	follow     func(health.Plan) // see watches.follow
+	recoveries broadcast         // back-offs have ended
+	movedAt    atomic.Int64      // the cache time at which the owners of its names last changed
 
 	lapsedFeed atomic.Pointer[duty.Lease] // a feed of the registry that nobody follows; nil: there is none
 	feedDown   atomic.Bool                // one of its feeds is not alive, if only for a moment
@@ -109,12 +100,8 @@ func (c *Cache) newUpstream(r Registry, p Policy) *upstream {
 		u.Patience = 0
 	}
 	u.list.interval = max(listInterval, 2*u.can.Interval)
-	u.limiter, u.passed = ratelimit.New(perSecond), &passedCalls{}
-	u.breaker = breaker.New(breaker.Options{
-		Backoff:   retry.Backoff{Min: u.policy.Recheck.Min, Max: u.policy.Recheck.Max, Jitter: retryJitter},
-		OnChange:  func(closed bool) { c.registryChanged(u, closed) },
-		OnFailing: c.watches.wakeSettler,
-	})
+	u.limiter = ratelimit.New(perSecond)
+	c.monitor(u)
 	u.warm = newWarmSet(&r)
 	return u
 }
@@ -234,7 +221,7 @@ func (u *upstream) localNames(asked []string) []string {
 			odd = fmt.Sprintf("%q cannot be a name: %v; the option ask may take off what it begins with", a, u.checkName(a))
 		}
 	}
-	u.flaws.note(ofNames, clipped(odd))
+	u.flaws.note(ofNames, health.Clip(odd))
 	return names
 }
 
@@ -257,7 +244,7 @@ func (u *upstream) pacingAll(ctx context.Context, t *ratelimit.Ticket) context.C
 	return registry.Pacing(ctx, func(ctx context.Context, timeout time.Duration) {
 		u.limiter.Charge(ctx, t, timeout)
 		if !errors.Is(ctx.Err(), context.Canceled) {
-			u.breaker.CountCall()
+			u.health.Count()
 		}
 	})
 }
@@ -271,18 +258,6 @@ func (c *Cache) Pacing(ctx context.Context, registryName string, client netip.Ad
 			registry.Pace(u.pacingAll(ctx, &t), timeout)
 		}
 	})
-}
-
-// errBreakerOpen is why a call was not made.
-var errBreakerOpen = errors.New("the node has paused its calls")
-
-// notAsked returns the error for a call that the open breaker forbids.
-func (u *upstream) notAsked(retryIn time.Duration) *registry.UpstreamError {
-	err := errBreakerOpen
-	if last := u.breaker.Status().LastError; last != "" {
-		err = fmt.Errorf("%s; after this and other failures, %w", strings.TrimPrefix(last, "registry "+u.Name+": "), errBreakerOpen)
-	}
-	return &registry.UpstreamError{Registry: u.Name, Err: err, RetryAfter: retryIn, Harmless: true}
 }
 
 // calledLate returns the error for a call whose turn at the registry's rate
@@ -302,14 +277,6 @@ func (u *upstream) tooSlow() *registry.UpstreamError {
 // not failed. err may be nil.
 func isLate(err *registry.UpstreamError) bool {
 	return err != nil && errors.Is(err, registry.ErrRateLimited)
-}
-
-// backingOff reports whether no fetch may begin yet for the key of e, because
-// the last one failed. If the registry has come back since that failure, the
-// owners have changed, or the name was invalidated, a fetch may begin at once.
-func (u *upstream) backingOff(e *entry, now time.Duration) bool {
-	paused := e != nil && e.fails > 0 && now < e.nextTry
-	return paused && e.flags.Load()&retryDue == 0 && e.failedAt > max(u.breaker.ClosedAt(), time.Duration(u.movedAt.Load()-1))
 }
 
 // upstreams are the registries of one configuration.
@@ -424,7 +391,7 @@ func (us *upstreams) unknown(name string, may *registry.Reads) error {
 // pauses between them. It does not include the wait for a turn at the
 // registry's rate.
 func (u *upstream) fillBudget() time.Duration {
-	return max(time.Duration(u.Retries+1)*(u.Timeout+retryPause<<u.Retries), u.overdueAfter())
+	return max(time.Duration(u.Retries+1)*(u.Timeout+retryPause<<u.Retries), u.health.OverdueAfter())
 }
 
 // check removes from a record what nobody could use. It returns an error if
@@ -439,7 +406,7 @@ func (u *upstream) check(rec *registry.Record) error {
 var errNoAnswer = errors.New("the adapter returned neither a record nor an error")
 
 // failure turns an error of an adapter into an UpstreamError, which tells the
-// breaker and the caller what kind of failure it was.
+// monitor and the caller what kind of failure it was.
 func (u *upstream) failure(call context.Context, err error) *registry.UpstreamError {
 	if err == nil {
 		err = errNoAnswer

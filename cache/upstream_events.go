@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -232,7 +233,7 @@ func (ws *watches) storeUnreadable(u *upstream, name string, err error) {
 	if up, ok := errors.AsType[*registry.UpstreamError](err); ok {
 		err = up.Err
 	}
-	u.flaws.note(name, clipped(err.Error()))
+	u.flaws.note(name, health.Clip(err.Error()))
 	ws.order.Lock()
 	defer ws.order.Unlock()
 	held := ws.mem.peek(registry.Key{Registry: u.Name, Name: name})
@@ -317,9 +318,7 @@ func (ws *watches) announce(u *upstream, key registry.Key, held *entry, out outc
 	}
 	probeMayAsk := !u.needsClient(key.Name) && !u.excludes(key.Name)
 	if out.err == nil && probeMayAsk && !isMarker(out.entry.rec) {
-		if first := u.prober.noteAnswered(out.entry.key.Name); first {
-			ws.wakeSettler() // without a name, it has planned no checks
-		}
+		u.observe(ws.now(), health.Answered{Name: out.entry.key.Name})
 	}
 	if out.entry.rec != nil {
 		ws.watchName(u, out.entry)

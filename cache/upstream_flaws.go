@@ -5,13 +5,11 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/edgecache/edgecache/cache/internal/breaker"
-	"github.com/edgecache/edgecache/internal/netio/outbound"
+	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -47,12 +45,7 @@ const (
 	maxFlaws    = 10_000 // the greatest number of names with a flaw; those of further names are not kept
 	loggedFlaws = 20     // the greatest number of names that are logged; one line stands for the others
 	shownFlaws  = 10     // the greatest number of flaws in the status
-	flawLength  = 300    // the greatest length of one flaw, in characters
 )
-
-// passingLasts is how long a passing failure of a name is reported after the last
-// lookup that met it.
-const passingLasts = 30 * time.Second
 
 // note sets what is wrong with a name now, or "" if nothing is. It logs a
 // change.
@@ -138,8 +131,8 @@ func (f *flaws) noteReply(name string, r *reply, foreign bool) {
 		f.note(name, describeFlaws(r.rec.Flaws))
 	case r.err == nil: // the name is gone, or its record was confirmed, which never happens to one with flaws: see registry.Revision.Incomplete
 		f.note(name, "")
-	case r.err != nil && breaker.IsNameError(r.err):
-		f.note(name, causeOf(r.err))
+	case r.err != nil && health.IsNameError(r.err):
+		f.note(name, health.ReasonOf(r.err).Text)
 		f.noteFailed(name, r.err, foreign)
 	}
 }
@@ -149,7 +142,7 @@ func (f *flaws) noteFailed(name string, err *registry.UpstreamError, foreign boo
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if known, ok := f.byName[name]; ok {
-		known.failed, known.unreached = true, noAnswer(err)
+		known.failed, known.unreached = true, health.NoAnswer(err)
 		known.passing = err.Harmless || foreign && !known.unreached
 		f.byName[name] = known
 	}
@@ -172,25 +165,9 @@ func describeFlaws(list []registry.Flaw) string {
 	case 0:
 		return ""
 	case 1:
-		return clipped(list[0].String())
+		return health.Clip(list[0].String())
 	}
-	return clipped(fmt.Sprintf("%s (and %d more)", list[0], len(list)-1))
-}
-
-// causeOf returns an error for a place that names the registry already.
-func causeOf(err *registry.UpstreamError) string {
-	if err.Status < 400 { // such a status explains nothing
-		return clipped(err.Err.Error())
-	}
-	return clipped(strings.TrimPrefix(err.Error(), "registry "+err.Registry+": "))
-}
-
-func clipped(text string) string {
-	text, _, _ = strings.Cut(outbound.Plain(outbound.Redact(text)), "\n") // the lines that follow are an excerpt of the source
-	if r := []rune(text); len(r) > flawLength {
-		return string(r[:flawLength]) + "…"
-	}
-	return text
+	return health.Clip(fmt.Sprintf("%s (and %d more)", list[0], len(list)-1))
 }
 
 // status returns how many names have a flaw, and the first of these flaws.
@@ -198,7 +175,7 @@ func (f *flaws) status() (names int, shown []string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	now := f.now()
-	maps.DeleteFunc(f.byName, func(_ string, old flaw) bool { return old.passing && now-old.noted > passingLasts })
+	maps.DeleteFunc(f.byName, func(_ string, old flaw) bool { return old.passing && now-old.noted > health.Lapse })
 	f.any.Store(len(f.byName) > 0)
 	for name, known := range f.byName {
 		shown = append(shown, name+": "+known.wrong)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
+	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -17,7 +18,7 @@ import (
 // A nameList is the list of names of one registry.
 type nameList struct {
 	// load gets the list from the source or the parent, and then closes done.
-	load func(u *upstream, done chan struct{}, insists bool)
+	load func(u *upstream, done chan struct{}, call listCall)
 
 	newest           atomic.Pointer[nameSnapshot]     // nil: there was no list yet
 	heardAt          atomic.Int64                     // cache time of the last sign of life of the watch that follows the list
@@ -35,16 +36,16 @@ type nameList struct {
 	took             atomic.Int64                     // the duration of the last call that brought a list
 	declined         atomic.Bool                      // the source has said that its configuration has no list
 
-	mu           sync.Mutex    // protects the fields below
-	loading      chan struct{} // closed when the load under way ends; nil: there is none
-	copying      chan struct{} // the same for the question to a peer
-	nextCopy     time.Duration // before this cache time, no peer is asked for a client
-	empties      int           // how many empty lists in a row came, against which the old one is kept
-	since        time.Duration // when the first of them came
-	nextTry      time.Duration
+	mu           sync.Mutex        // protects the fields below
+	loading      chan struct{}     // closed when the load under way ends; nil: there is none
+	copying      chan struct{}     // the same for the question to a peer
+	nextCopy     time.Duration     // before this cache time, no peer is asked for a client
+	empties      int               // how many empty lists in a row came, against which the old one is kept
+	since        time.Duration     // when the first of them came
+	nextTry      time.Duration     // after an empty or an aged list
 	askedAsOf    registry.Position // lastHard when the last load began
 	askedAt      time.Duration     // the cache time then
-	fails        int
+	backoff      health.Backoff
 	aged         bool   // the newest list was an old copy already, and the source would give the same one again
 	changedIndex uint64 // when a name last appeared or vanished, in a registry that cannot list
 }
@@ -200,7 +201,7 @@ func (u *upstream) restricted() error {
 // restriction returns that reason if it is a fault, or "".
 func (u *upstream) restriction() string {
 	if err := u.restricted(); err != nil && !errors.Is(err, registry.ErrWithheld) {
-		return clipped(err.Error())
+		return health.Clip(err.Error())
 	}
 	return ""
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/cache/internal/ratelimit"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	shared "github.com/edgecache/edgecache/internal/model/watch"
@@ -25,15 +26,8 @@ type lists struct {
 // reload replaces the registry.
 func (ls *lists) followList(u *upstream) {
 	watcher := u.Source.(registry.ListWatcher)
-	for fails := 0; u.ctx.Err() == nil; {
-		if in := u.breaker.RetryIn(ls.now()); in > 0 {
-			if retry.Sleep(u.ctx, in+jittered(u.policy.Recheck.Min)) != nil {
-				return
-			}
-		}
-		if ok, _ := u.breaker.Allow(ls.now()); !ok {
-			continue
-		}
+	var backoff health.Backoff
+	for ls.awaitWatchTurn(u.ctx, u, backoff) {
 		asOf := ls.position()
 		call, meter := registry.MeterAge(u.pacingAll(shared.WithUse(u.ctx, ls.subs.FollowsLists), &ratelimit.Ticket{}))
 		var last []string
@@ -42,8 +36,8 @@ func (ls *lists) followList(u *upstream) {
 			r := reply{asked: now, received: now}
 			r.setAge(meter.Take(), now)
 			asOf = ls.place(u, &r, asOf)
-			fails = 0
-			u.breaker.Alive(now)
+			backoff = health.Backoff{}
+			u.observe(now, health.Alive{})
 			u.list.lastError.note(nil)
 			u.list.doubted.Store(false)
 			if wasStale := u.list.calledStale.Swap(r.evidence.Stale); wasStale && !r.evidence.Stale && names == nil {
@@ -70,11 +64,9 @@ func (ls *lists) followList(u *upstream) {
 		if u.ctx.Err() != nil {
 			return
 		}
-		fails++
-		u.list.lastError.note(u.watchFailed(ls.now(), err))
-		if retry.Sleep(u.ctx, backoff(u.policy.Recheck, fails)) != nil {
-			return
-		}
+		failed := u.watchFailed(ls.now(), err)
+		u.list.lastError.note(failed)
+		backoff = u.health.BackOff(ls.now(), backoff, failed)
 	}
 }
 
@@ -93,7 +85,7 @@ func (ls *lists) noteExistence(u *upstream, name string, exists bool) {
 	}
 	u.list.missed.Store(&sighting{name: name, at: ls.now(), gone: !exists})
 	if u.watchOf(allNames) != nil || ls.subs.FollowsLists() { // without the watch, a list costs a poll
-		ls.loadFromSource(u.ctx, u, 0)
+		ls.loadFromSource(u.ctx, u, health.Node, 0)
 	}
 }
 
@@ -250,38 +242,48 @@ func (ls *lists) recheckName(u *upstream, name string, gone bool) {
 
 // loadFromSource loads the list, unless a load is under way, and waits for that
 // until the given cache time.
-func (ls *lists) loadFromSource(ctx context.Context, u *upstream, until time.Duration) {
-	l := &u.list
+func (ls *lists) loadFromSource(ctx context.Context, u *upstream, caller health.Caller, until time.Duration) {
+	l, now := &u.list, ls.now()
 	l.mu.Lock()
 	done, begins := l.loading, l.loading == nil
-	backsOff := l.fails > 0 || l.empties > 0 || l.aged
 	lastHard := l.lastHard.Load()
 	written := lastHard > l.askedAsOf // so the registry may be back
-	paused := backsOff && !written && ls.now() < l.nextTry
-	if begins && paused {
+	gate := health.Go
+	switch {
+	case !begins || written:
+	case (l.empties > 0 || l.aged) && now < l.nextTry:
+		gate = health.Hold
+	default:
+		gate = u.health.Admit(now, health.Request{Caller: caller, Backoff: l.backoff})
+	}
+	switch gate {
+	case health.Hold:
 		l.mu.Unlock()
 		return
+	case health.TryBehind:
+		until = now
 	}
 	if begins {
 		done = make(chan struct{})
-		l.loading, l.askedAsOf, l.askedAt = done, lastHard, ls.now()
+		l.loading, l.askedAsOf, l.askedAt = done, lastHard, now
 	}
 	if u.heir == nil { // a list that hangs must not hold up each caller for its whole minute
 		until = min(until, l.askedAt+u.fillBudget()+u.Timeout)
 	}
 	l.mu.Unlock()
-	if begins && !ls.spawn(func() { l.load(u, done, written) }) {
+	if begins && !ls.spawn(func() { l.load(u, done, listCall{insists: written, try: gate.Tries()}) }) {
 		return // closed
 	}
 	ls.awaitDone(ctx, done, until)
 }
 
-func (ls *lists) runListLoad(u *upstream, done chan struct{}, insists bool) {
+func (ls *lists) runListLoad(u *upstream, done chan struct{}, call listCall) {
 	l := &u.list
 	asOf := ls.position()
 	before, ttl := l.newest.Load(), u.listTTL()
 	invalidated := l.lastInvalidation.Load() > l.listedAsOf.Load()
-	r := ls.askList(u, listCall{latest: invalidated, insists: insists})
+	call.latest = invalidated
+	r := ls.askList(u, call)
 	// A cache in between that calls its list stale has tried already, and a replica
 	// keeps itself as young as it can.
 	mayHaveNewer := !invalidated && !r.evidence.Stale && !u.can.Replica
@@ -293,11 +295,10 @@ func (ls *lists) runListLoad(u *upstream, done chan struct{}, insists bool) {
 	l.mu.Lock()
 	l.loading = nil
 	if r.err != nil {
-		l.fails++
 		l.failedAsOf.Store(l.askedAsOf)
-		l.nextTry = ls.now() + max(backoff(u.policy.Recheck, l.fails), r.err.RetryAfter)
+		l.backoff = u.health.BackOff(ls.now(), l.backoff, r.err)
 	} else {
-		l.fails = 0
+		l.backoff = health.Backoff{}
 		if l.aged = r.age > ttl; l.aged {
 			l.nextTry = ls.now() + ttl
 		} else if l.aged = r.evidence.Stale; l.aged {
@@ -355,6 +356,7 @@ type listReply struct {
 type listCall struct {
 	latest  bool // a cache in between is to give what the registry has now
 	insists bool // the open breaker does not hold up the call
+	try     bool // nor does it hold up a try, see [health.Try]
 }
 
 var errListOverdue = fmt.Errorf("the list of names has not come: %w", context.DeadlineExceeded)
@@ -365,16 +367,15 @@ func (ls *lists) boundList(u *upstream) (context.Context, context.CancelFunc) {
 	if u.can.Replica { // it answers from its copy when the time is over
 		return context.WithTimeout(ls.ctx, u.Timeout)
 	}
-	overdue := shared.Overdue(u.overdueAfter(), time.Duration(u.list.took.Load()))
-	failing := func() bool { return u.breaker.Status().Streak.Failures > 0 || u.lost.Load() != nil }
-	if failing() {
+	overdue := shared.Overdue(u.health.OverdueAfter(), time.Duration(u.list.took.Load()))
+	if u.fails(ls.now()) {
 		return context.WithTimeout(ls.ctx, overdue)
 	}
 	ctx, end := context.WithCancelCause(outbound.ExpectWithin(ls.ctx, overdue))
 	ctx, cancel := context.WithTimeout(ctx, max(u.Timeout, shared.PollTime))
 	ls.spawn(func() {
 		for pause := overdue; retry.Sleep(ctx, pause) == nil; pause = u.Timeout / 4 {
-			if failing() {
+			if u.fails(ls.now()) {
 				end(errListOverdue)
 			}
 		}
@@ -384,8 +385,9 @@ func (ls *lists) boundList(u *upstream) (context.Context, context.CancelFunc) {
 
 // askList makes one call for the list, if the breaker allows it.
 func (ls *lists) askList(u *upstream, call listCall) (r listReply) {
-	r.asked = ls.now()
-	if r.err = ls.fills.awaitCall(ls.ctx, u, &ratelimit.Ticket{}, call.insists, u.fillBudget); r.err != nil {
+	r.asked, r.try = ls.now(), call.try
+	r.err = ls.fills.awaitCall(ls.ctx, u, &ratelimit.Ticket{}, call.insists || call.try, u.fillBudget)
+	if r.err != nil {
 		return r
 	}
 	ctx, cancel := ls.boundList(u)
@@ -403,18 +405,18 @@ func (ls *lists) askList(u *upstream, call listCall) (r listReply) {
 	}
 	if u.list.declined.Store(errors.Is(err, errors.ErrUnsupported)); u.list.declined.Load() {
 		r.incomplete = true
-		u.breaker.DoneUnasked()
+		u.observe(r.received, health.Unasked{})
 		return r
 	}
 	r.setAge(meter.Read(), r.received)
 	lacks := u.restriction()
 	switch r.incomplete = errors.Is(err, registry.ErrIncomplete); {
 	case r.incomplete:
-		lacks = clipped(err.Error())
+		lacks = health.Clip(err.Error())
 	case err != nil:
 		r.err = u.failure(ctx, err)
 	}
 	u.flaws.note(ofList, lacks)
-	u.noteCall("", &r.reply)
+	u.observe(r.received, callOf("", &r.reply))
 	return r
 }

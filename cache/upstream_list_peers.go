@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/registry"
@@ -56,14 +57,14 @@ func (cp *listCopy) follows(s *nameSnapshot) bool {
 
 // loadList gets the list from the registry or from a peer, and waits for that
 // until the given cache time.
-func (ls *lists) loadList(ctx context.Context, u *upstream, until time.Duration) {
+func (ls *lists) loadList(ctx context.Context, u *upstream, caller health.Caller, until time.Duration) {
 	reaches := u.reaches()
 	if !reaches && ls.awaitCopy(ctx, u, until) {
 		return
 	}
-	ls.loadFromSource(ctx, u, until)
+	ls.loadFromSource(ctx, u, caller, until)
 	u.list.mu.Lock()
-	failed := u.list.fails > 0
+	failed := u.list.backoff.Failures > 0
 	u.list.mu.Unlock()
 	if reaches && failed { // it takes some seconds until the registry counts as lost
 		ls.awaitCopy(ctx, u, until)
@@ -199,7 +200,7 @@ func (c *Cache) FillList(ctx context.Context, r duty.ListRequest) {
 			return
 		}
 	}
-	c.lists.loadFromSource(ctx, u, c.now()+u.fillBudget())
+	c.lists.loadFromSource(ctx, u, health.Node, c.now()+u.fillBudget())
 }
 
 // CopyList returns this node's list of a registry, for a peer. It does not wait.

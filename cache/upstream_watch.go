@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/cache/internal/ratelimit"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/model/fault"
@@ -26,7 +27,7 @@ type watch struct {
 	reports   reports
 	began     atomic.Int64 // the cache time at which the watch last connected
 	silent    atomic.Bool  // its sign of life is overdue
-	doubted   atomic.Bool  // the registry hangs, see judgeWatches
+	doubted   atomic.Bool  // the registry hangs, see judgeSilentWatches
 
 	usedUntil   atomic.Int64 // cache time up to which the name counts as in use, see withUse
 	calledStale atomic.Bool  // a cache in between says that what the watch last saw is not fresh
@@ -53,7 +54,7 @@ func (w *watch) interval() time.Duration {
 // live reports whether the watch is gap-free, and has given a sign of life
 // within twice its interval.
 func (w *watch) live(now time.Duration) bool {
-	trusted := !w.doubted.Load() || w.up.stall.holds.Load()
+	trusted := !w.doubted.Load() || w.up.health.Holds()
 	return w.synced.Load() > 0 && now-w.lastHeard() <= 2*w.interval() && trusted
 }
 
@@ -86,11 +87,11 @@ func (w *watch) progress(now time.Duration) (p progress, trouble string) {
 	case w.silent.Load(), syncOverdue && !w.up.declinesWatch():
 		return watchFails, "the watch gives no sign of life"
 	case w.doubted.Load():
-		return watchFails, hangsReason.Text
+		return watchFails, health.Hangs.Text
 	case synced:
 		return watchWorks, ""
 	case !w.up.reaches():
-		return watchFails, cmp.Or(w.up.unreached(), errBreakerOpen.Error())
+		return watchFails, cmp.Or(w.up.unreached(), health.ErrPaused.Error())
 	case w.name != allNames && since >= startsWithin, w.up.declinesWatch():
 		return watchWorks, ""
 	}
@@ -115,7 +116,7 @@ type watchError struct{ why atomic.Pointer[fault.Reason] }
 func (e *watchError) note(err *registry.UpstreamError) {
 	switch {
 	case err != nil:
-		e.why.Store(new(reasonOf(err)))
+		e.why.Store(new(health.ReasonOf(err)))
 	case e.why.Load() != nil:
 		e.why.Store(nil)
 	}
@@ -188,25 +189,6 @@ func (u *upstream) watchError() fault.Reason {
 	return fault.Reason{}
 }
 
-// watchesUnseen reports whether this node relies on a watch that would not notice
-// soon that the registry hangs. One that polls does, as soon as it matters.
-func (u *upstream) watchesUnseen() bool {
-	return !u.polls() && !u.can.Local && u.watchCount() > 0
-}
-
-// quietLimit returns after how long a silence of a watched registry the node checks it.
-// With peers, a watch that does not poll gets routine checks instead.
-func (u *upstream) quietLimit(shared bool) time.Duration {
-	s, pauses := u.Source.(interface{ Pause() time.Duration })
-	switch {
-	case pauses && u.watchCount() > 0 && !u.declinesWatch():
-		return max(quietFor, s.Pause()+silentAfter)
-	case u.watchesUnseen() && !shared:
-		return quietFor
-	}
-	return forever
-}
-
 // A crowdedSource may have more watches than it can run at a time. Crowded says so
 // for operators, or returns nil.
 type crowdedSource interface{ Crowded() error }
@@ -218,13 +200,13 @@ func (u *upstream) crowded() error {
 	return nil
 }
 
-// watchFailed tells the breaker that a watch has ended, and returns the reason.
+// watchFailed tells the monitor that a watch has ended, and returns the reason.
 func (u *upstream) watchFailed(now time.Duration, err error) *registry.UpstreamError {
 	if err == nil {
 		err = errors.New("the watch ended")
 	}
 	failed := u.failure(u.ctx, err)
-	u.breaker.Done(now, "", failed)
+	u.observe(now, health.Call{Err: failed})
 	return failed
 }
 
@@ -347,17 +329,8 @@ func (u *upstream) watchesWhere(match func(*watch) bool) (found []*watch) {
 // again after a pause.
 func (ws *watches) runWatch(ctx context.Context, w *watch) {
 	u := w.up
-	for fails := 0; ctx.Err() == nil; {
-		if in := u.breaker.RetryIn(ws.now()); in > 0 {
-			// While the breaker is open, a single call probes the registry. A
-			// lookup makes it, or the first watch that wakes up.
-			if retry.Sleep(ctx, in+jittered(u.policy.Recheck.Min)) != nil {
-				return
-			}
-		}
-		if ok, _ := u.breaker.Allow(ws.now()); !ok {
-			continue
-		}
+	var backoff health.Backoff
+	for ws.awaitWatchTurn(ctx, u, backoff) {
 		started := ws.now()
 		err := ws.watchOnce(ctx, w)
 		lasted := w.synced.Swap(0) > 0
@@ -365,18 +338,12 @@ func (ws *watches) runWatch(ctx context.Context, w *watch) {
 			return
 		}
 		if lasted && ws.now()-started > u.policy.Recheck.Max {
-			fails = 0
+			backoff = health.Backoff{}
 		}
-		fails++
-		w.lastError.note(u.watchFailed(ws.now(), err))
+		failed := u.watchFailed(ws.now(), err)
+		w.lastError.note(failed)
 		ws.watchChanged(w, false)
-		pause := backoff(u.policy.Recheck, fails)
-		if up, ok := errors.AsType[*registry.UpstreamError](err); ok {
-			pause = max(pause, up.RetryAfter)
-		}
-		if retry.Sleep(ctx, pause) != nil {
-			return
-		}
+		backoff = u.health.BackOff(ws.now(), backoff, failed)
 	}
 }
 
@@ -400,7 +367,7 @@ func (ws *watches) watchOnce(ctx context.Context, w *watch) error {
 	emit := func(ev registry.Event) {
 		was, _ := w.progress(ws.now())
 		if !ofAll(ev) || w.synced.Load() > 0 && !u.failure(u.ctx, ev.Err).Timeout {
-			u.breaker.Alive(ws.now())
+			u.observe(ws.now(), health.Alive{})
 		}
 		ws.applyEvent(w, ev, meter.Of(ev))
 		if w.synced.Load() > 0 {

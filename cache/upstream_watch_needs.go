@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/model/duty"
 )
@@ -203,7 +204,7 @@ type plan struct {
 const (
 	// settleEvery is the pause between two rounds in a cluster. A single node
 	// makes rounds only while something is unsettled, or a probe may be due.
-	settleEvery = 500 * time.Millisecond
+	settleEvery = health.Round
 	// settlePause is how long a round waits after a change, so that many share it.
 	settlePause = 20 * time.Millisecond
 	// maxRequested bounds the names in one request to an owner.
@@ -254,11 +255,11 @@ func (ws *watches) round() (again time.Duration) {
 			continue
 		}
 		g := table.Registry(u.Name)
-		ws.noteStall(u, g, now)
-		ws.noteState(u)
-		again = min(again, ws.probeIfDue(u, g.Shared(), now))
+		due := u.health.Next(now, u.watching(g))
+		ws.follow(u, due)
+		again = min(again, due.Again)
 		p, open := ws.planFor(u, g, now)
-		soon = soon || open || u.stall.noted.Load()
+		soon = soon || open
 		ws.carryOut(u, &p)
 		for _, name := range p.shorten {
 			if name == allNames {
@@ -332,7 +333,7 @@ func (ws *watches) settleLocked(u *upstream, g *duty.Group, name string, now tim
 			trouble = why
 		}
 		final = theirs == watchWorks
-		watchHere = !final && now-n.waiting >= promiseWithin && u.mayStandIn(now)
+		watchHere = !final && now-n.waiting >= promiseWithin && u.health.MayStandIn(now)
 		// A failing watch of all names goes on, to show when this node can own
 		// them again.
 		if final && w != nil {
@@ -346,7 +347,7 @@ func (ws *watches) settleLocked(u *upstream, g *duty.Group, name string, now tim
 		final = false
 	}
 	n.follow(best, trouble, now)
-	overdue := n.overdue(now) && (n.short || !u.stall.holds.Load())
+	overdue := n.overdue(now) && (n.short || !u.health.Holds())
 	if u.needs.setShort(n, overdue && !u.can.Local) && n.short {
 		p.shorten = append(p.shorten, name)
 	}

@@ -73,7 +73,7 @@ func (s *sweeper) members(u *upstream) int {
 // copyOf describes a name that is kept, and returns its entry in memory, if there is one.
 func (s *sweeper) copyOf(u *upstream, name string) (upkeep.Copy, *entry) {
 	c := upkeep.Copy{Name: name, Pinned: u.pins(name), Foreign: s.fills.peers.asksOwner(u, name), Tries: u.warm.triesOf(name)}
-	if c.Fetched < max(u.breaker.ClosedAt(), time.Duration(u.movedAt.Load())) {
+	if c.Fetched < max(u.health.ClosedAt(), time.Duration(u.movedAt.Load())) {
 		c.InVain = 0
 	}
 	key := registry.Key{Registry: u.Name, Name: name}

@@ -109,7 +109,7 @@ func (s *sweeper) renew(u *upstream) {
 			u.warm.waiting.wake.wait(u.ctx)
 			continue
 		}
-		paused := u.breaker.RetryIn(s.now()) > time.Millisecond && !s.fills.peers.ownerReaches(u, name)
+		paused := u.health.TurnIn(s.now()) > 0 && !s.fills.peers.ownerReaches(u, name)
 		whole, _ := u.watchOf(allNames).progress(s.now()) // its first list will bring the name
 		if paused || whole == watchStarts || s.next(u, name) != upkeep.Renew {
 			continue

@@ -3,6 +3,7 @@ package cache
 import (
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/cache/internal/upkeep"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/registry"
@@ -60,7 +61,7 @@ func (s *sweeper) look(u *upstream) {
 	for inVain := 0; u.ctx.Err() == nil; {
 		wantsList := u.warmsList() || u.sparesAll() && s.now() >= nextList
 		if wantsList && !s.listFollowed(u) {
-			s.lists.loadList(u.ctx, u, s.now()+u.fillBudget())
+			s.lists.loadList(u.ctx, u, health.Node, s.now()+u.fillBudget())
 			if list := u.list.newest.Load(); list != nil {
 				inVain, nextList = 0, s.now()+upkeep.ListPause(len(list.names))
 			} else {

@@ -89,7 +89,7 @@ func (c *Cache) writeTo(ctx context.Context, u *upstream, q *registry.WriteQuery
 	if q.IfHash != nil {
 		w.IfMatch = func(current *registry.Record) bool { return slices.Contains(q.IfHash, hash(current)) }
 	}
-	ctx, cancel := context.WithTimeout(ctx, u.waitLimit())
+	ctx, cancel := context.WithTimeout(ctx, u.waitLimit(c.now()))
 	defer cancel()
 	rec, err := u.Source.(registry.Writer).Write(ctx, u.upstreamName(q.Name), &w)
 	c.noteWrite(ctx, u, q.Name, err)

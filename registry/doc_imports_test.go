@@ -172,7 +172,7 @@ func TestRulesOfImports(t *testing.T) {
 		{program + "node", "http", true}, {"http", program + "node", false}, {"cache", program + "mirror/server", false}, {"cache", "internal/testkit", false},
 		{program + "mirror/server", "internal/mirror", true}, {program + "mirror/server", "cache", false}, {program + "fleet/link", program + "config", false},
 		{"internal/plugin/builtin", "wasm-examples", true}, {"plugins/guest", "wasm-examples", false},
-		{"cache", "cache/internal/breaker", true}, {"cache/internal/breaker", "cache", false}, {"cache/internal/ratelimit", "http", false},
+		{"cache", "cache/internal/health", true}, {"cache/internal/health", "cache", false}, {"cache/internal/ratelimit", "http", false},
 		{"cache/internal/generation", "registry", true}, {"cache/internal/subscription", "cache", false},
 		{"client", "registry", true}, {"client", "cache", false}, {"client/grpcresolver", "client", true}, {"client/grpcresolver", "internal/base/retry", false},
 	} {
