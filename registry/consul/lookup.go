@@ -34,10 +34,14 @@ func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record)
 	if err != nil {
 		return nil, err
 	}
-	if rec == nil {
-		return nil, fmt.Errorf("registry %s: service %q: %w", s.options.Name, name, registry.ErrNotFound)
+	if rec != nil {
+		return rec, nil
 	}
-	return rec, nil
+	absence := registry.ErrNotFound
+	if s.deregistered(ctx, r, a, have) {
+		absence = registry.ErrDeleted
+	}
+	return nil, fmt.Errorf("registry %s: service %q: %w", s.options.Name, name, absence)
 }
 
 // lastResort makes a record of an answer that may be old, for callers that have

@@ -3,12 +3,14 @@ package consul
 import (
 	"context"
 	"encoding/json"
+	"maps"
 	"net/url"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/registry"
 )
 
 const (
@@ -25,7 +27,7 @@ const (
 // vanished handles the first answer without a service that was there before. If
 // the service comes back within the pauses, it was never gone.
 func (f *follower) vanished(ctx context.Context, a *answer) error {
-	meant := a.rev.Order > f.known.Order && !(a.denies && f.s.token.Last() == "")
+	meant := f.s.mayBeMeant(a, f.known)
 	var before string
 	for look := 0; meant && look < 2; look++ {
 		if err := retry.Sleep(ctx, vanishPause); err != nil {
@@ -41,23 +43,63 @@ func (f *follower) vanished(ctx context.Context, a *answer) error {
 			return f.show(ctx, b, rec, err)
 		}
 		a = b
-		rest := f.s.rest(ctx, f.nodes, f.past.order())
+		rest := f.s.rest(ctx, f.nodes, true, func(_ string, modified uint64) bool { return modified <= f.past.order() })
 		meant = rest != "" && (look == 0 || rest == before)
 		before = rest
 	}
 	return f.gone(ctx, a, meant)
 }
 
+// mayBeMeant reports whether an answer without a service is from a later state of the catalog that
+// had the service, and cannot be due to lost rights.
+func (s *Source) mayBeMeant(a *answer, had registry.Revision) bool {
+	return a.rev.Epoch == had.Epoch && a.rev.Order > had.Order && !(a.denies && s.token.Last() == "")
+}
+
+// deregistered reports whether a service that a lookup has not found was removed on purpose, at any
+// time since Consul gave the record have. The catalog shows that if each node of the service still
+// has the index that it had then, and keeps its other services. A catalog that was lost and is
+// filling up again has new nodes.
+func (s *Source) deregistered(ctx context.Context, r read, a *answer, have *registry.Record) bool {
+	var entries []struct {
+		Node struct {
+			Node        string
+			ModifyIndex uint64
+		}
+	}
+	deadline, bounded := ctx.Deadline()
+	hurried := bounded && time.Until(deadline) < 2*vanishPause
+	if have == nil || hurried || !s.mayBeMeant(a, have.Revision) || json.Unmarshal(have.Document, &entries) != nil {
+		return false
+	}
+	indexes := map[string]uint64{}
+	for _, e := range entries {
+		indexes[e.Node.Node] = e.Node.ModifyIndex
+	}
+	// If the registration of a node was the last change of the service, its agent may have just lost its data.
+	intact := func(node string, modified uint64) bool {
+		return modified == indexes[node] && modified < have.Revision.Order
+	}
+	nodes := slices.Sorted(maps.Keys(indexes))
+	before := s.rest(ctx, nodes, false, intact)
+	if before == "" || retry.Sleep(ctx, vanishPause) != nil || s.rest(ctx, nodes, false, intact) != before {
+		return false
+	}
+	r.known = a.rev
+	again, err := s.ask(ctx, r)
+	return err == nil && again.rev.Epoch == a.rev.Epoch && again.rev.Token == a.rev.Token
+}
+
 // rest returns which services are left on nodes that lost one. It returns "" if
 // something speaks against a deregistration of only that service: a node is
-// gone, was registered again after the given index, or has no other services.
-func (s *Source) rest(ctx context.Context, nodes []string, after uint64) string {
+// gone, has no other services, or has an index that is not intact, because it was registered again.
+func (s *Source) rest(ctx context.Context, nodes []string, watch bool, intact func(node string, modified uint64) bool) string {
 	if len(nodes) > maxVanished {
 		return ""
 	}
 	var all []string
 	for _, name := range nodes {
-		a, err := s.ask(ctx, read{path: "/v1/catalog/node/" + url.PathEscape(name), watch: true})
+		a, err := s.ask(ctx, read{path: "/v1/catalog/node/" + url.PathEscape(name), watch: watch})
 		if err != nil {
 			return "" // nobody can tell
 		}
@@ -65,7 +107,7 @@ func (s *Source) rest(ctx context.Context, nodes []string, after uint64) string 
 			Node     struct{ ModifyIndex uint64 }
 			Services map[string]struct{ Service string }
 		}
-		if json.Unmarshal(a.body, &said) != nil || said.Node.ModifyIndex > after {
+		if json.Unmarshal(a.body, &said) != nil || !intact(name, said.Node.ModifyIndex) {
 			return ""
 		}
 		var ids []string

@@ -1,6 +1,7 @@
 package consul_test
 
 import (
+	"errors"
 	"net/http"
 	"strings"
 	"testing"
@@ -9,33 +10,70 @@ import (
 	"github.com/edgecache/edgecache/registry/consul/consultest"
 )
 
+// removals are the ways in which web leaves the node of startWithNeighbours.
+var removals = []struct {
+	name       string
+	remove     func(s *consultest.Server)
+	deliberate bool
+}{
+	{"deregistered", func(s *consultest.Server) { s.Remove("web-1") }, true},
+	{"with its sidecar", func(s *consultest.Server) { s.Remove("web-1"); s.Remove("web-proxy") }, true},
+	{"all that the node had", func(s *consultest.Server) { s.Remove("web-1"); s.Remove("web-proxy", "db-1"); s.Remove("cart-1") }, false},
+	{"first of many", func(s *consultest.Server) {
+		s.SetFault(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+			next.ServeHTTP(w, r)
+			if strings.HasPrefix(r.URL.Path, "/v1/catalog/node/") {
+				s.Remove("db-1") // after the source has looked at the node once
+			}
+		})
+		s.Remove("web-1")
+	}, false},
+	{"after its node was registered anew", func(s *consultest.Server) { s.RenewNode(consultest.LocalNode); s.Remove("web-1") }, false},
+}
+
+func startWithNeighbours(t *testing.T) *consultest.Server {
+	s := startServer(t)
+	for _, id := range []string{"web-proxy", "db-1", "cart-1"} {
+		s.Put(consultest.Instance{ID: id, Name: id})
+	}
+	s.Put(web("web-1", 80))
+	return s
+}
+
+func TestALookupKnowsADeregistrationThatNoWatchHasSeen(t *testing.T) {
+	check := func(name string, deliberate bool, remove func(*consultest.Server)) {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := startWithNeighbours(t)
+			o := to(s)
+			o.Documents = true
+			src := open(t, o)
+			have := mustLookup(t, src, "web")
+			remove(s)
+			_, err := src.Lookup(t.Context(), "web", have)
+			if !errors.Is(err, registry.ErrNotFound) || errors.Is(err, registry.ErrDeleted) != deliberate {
+				t.Errorf("%v, want deliberate: %t", err, deliberate)
+			}
+		})
+	}
+	for _, c := range removals {
+		check(c.name, c.deliberate, c.remove)
+	}
+	check("by a catalog that fills up again", false, func(s *consultest.Server) {
+		had := s.Index()
+		s.Reset("web")
+		for s.Index() <= had {
+			s.Put(consultest.Instance{ID: "job", Name: "job"})
+			s.Remove("job")
+		}
+	})
+}
+
 func TestOnlyAServiceThatLeavesANodeAloneIsDeletedDeliberately(t *testing.T) {
-	for _, c := range []struct {
-		name       string
-		remove     func(s *consultest.Server)
-		deliberate bool
-	}{
-		{"deregistered", func(s *consultest.Server) { s.Remove("web-1") }, true},
-		{"with its sidecar", func(s *consultest.Server) { s.Remove("web-1"); s.Remove("web-proxy") }, true},
-		{"all that the node had", func(s *consultest.Server) { s.Remove("web-1"); s.Remove("web-proxy", "db-1"); s.Remove("cart-1") }, false},
-		{"first of many", func(s *consultest.Server) {
-			s.SetFault(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
-				next.ServeHTTP(w, r)
-				if strings.HasPrefix(r.URL.Path, "/v1/catalog/node/") {
-					s.Remove("db-1") // after the source has looked at the node once
-				}
-			})
-			s.Remove("web-1")
-		}, false},
-		{"after its node was registered anew", func(s *consultest.Server) { s.RenewNode(consultest.LocalNode); s.Remove("web-1") }, false},
-	} {
+	for _, c := range removals {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			s := startServer(t)
-			s.Put(web("web-1", 80))
-			for _, id := range []string{"web-proxy", "db-1", "cart-1"} {
-				s.Put(consultest.Instance{ID: id, Name: id})
-			}
+			s := startWithNeighbours(t)
 			r := watch(t, open(t, to(s)), registry.Revision{}, "web")
 			defer r.close()
 			r.kinds(registry.EventUpsert, registry.EventSynced)

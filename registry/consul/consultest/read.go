@@ -212,7 +212,7 @@ func health(c *catalog, r *http.Request) (any, uint64) {
 		if passing && slices.ContainsFunc(checks, func(k wireCheck) bool { return k.Status != Passing }) {
 			continue
 		}
-		out = append(out, map[string]any{"Node": wireNode(in), "Service": wireService(in), "Checks": checks})
+		out = append(out, map[string]any{"Node": c.wireNode(in), "Service": wireService(in), "Checks": checks})
 	}
 	return out, index
 }
@@ -280,7 +280,7 @@ func dump(c *catalog, _ *http.Request) (any, uint64) {
 	out := []any{}
 	for _, name := range slices.Sorted(maps.Keys(c.nodes)) {
 		if c.policy.node() {
-			entry := wireNode(&instance{Instance: Instance{Node: name}})
+			entry := c.wireNode(&instance{Instance: Instance{Node: name}})
 			entry["Services"], entry["Checks"] = services[name], append(checks[name], wire(name, *c.nodes[name], nil))
 			out = append(out, entry)
 		}

@@ -40,11 +40,11 @@ func (c *catalog) checksOf(in *instance) []wireCheck {
 	return list
 }
 
-func wireNode(in *instance) map[string]any {
+func (c *catalog) wireNode(in *instance) map[string]any {
 	return map[string]any{
 		"ID": "", "Node": in.Node, "Address": nodeAddress, "Datacenter": Datacenter,
 		"TaggedAddresses": map[string]string{"lan": nodeAddress, "wan": nodeAddress},
-		"Meta":            map[string]string{}, "CreateIndex": 5, "ModifyIndex": 6,
+		"Meta":            map[string]string{}, "CreateIndex": 5, "ModifyIndex": c.entries[in.Node],
 	}
 }
 
