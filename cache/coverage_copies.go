@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
+	"github.com/edgecache/edgecache/cache/internal/precedence"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/model/coverage"
 	"github.com/edgecache/edgecache/registry"
@@ -87,7 +88,8 @@ func (f forecast) judgeBorrowed(ctx context.Context, k *coverage.Key) coverage.C
 		return missing
 	}
 	r := f.peers.replyFromCopy(u, cp)
-	if r.err != nil || f.peers.purged(key, &r, asOf) || f.mem.peek(key).goneSince(&r) {
+	r.via = precedence.Peer
+	if r.err != nil || !f.mayBorrow(u, key, &r, asOf) {
 		return missing
 	}
 	return f.judgeCopy(&r, k.MaxAge)

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/precedence"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -264,7 +265,7 @@ func (d *disk) announce(u *upstream, key registry.Key) {
 // the key, and sets the result of r. It returns the registry if it put s into memory.
 func (d *disk) finishReadLocked(r *diskRead, directory uint32, s *registry.Stored, err error) (brought *upstream) {
 	delete(d.readsByKey, r.key)
-	held := d.mem.peek(r.key)
+	u, held := d.ups.Load().byName[r.key.Registry], d.mem.peek(r.key)
 	known := held.known()
 	hadAbsence := (known || r.superseded) && held.record() == nil
 	if s != nil && hadAbsence {
@@ -273,9 +274,15 @@ func (d *disk) finishReadLocked(r *diskRead, directory uint32, s *registry.Store
 	if s != nil && r.withdrawn != nil && r.withdrawn.ends(max(s.Mode, d.gens.ModeSince(s.Key, s.Record.Tags, s.AsOf()))) {
 		d.enqueueLocked(r.key, nil, 0)
 	}
+	verdict, _ := precedence.Decide(d.heldAnswerLocked(u, held), precedence.Answer{State: precedence.Record, Via: precedence.Disk})
 	switch {
 	case known:
 		r.entry = held
+		return nil
+	case verdict == precedence.Keep && s != nil: // the name was denied, and a fetch has failed since
+		d.enqueueLocked(r.key, nil, 0)
+		d.noteSearchedLocked(held)
+		r.answer = diskNothing
 		return nil
 	case r.superseded, err != nil:
 		r.answer = diskLate
@@ -293,7 +300,6 @@ func (d *disk) finishReadLocked(r *diskRead, directory uint32, s *registry.Store
 		d.noteSearchedLocked(held)
 		return nil
 	}
-	u := d.ups.Load().byName[r.key.Registry]
 	if !u.mayHold(r.key.Name) { // a reload may have come during the read
 		d.stats.refused.Add(1)
 		return nil

@@ -56,6 +56,7 @@
 // The packages below internal know nothing of the cache:
 //
 //   - freshness derives from an entry's facts whether it may be served, and why.
+//   - precedence decides which of two answers about a name wins.
 //   - generation remembers which invalidations cover which fetches.
 //   - health knows whether a source answers, and decides who may call it while it does not.
 //   - ratelimit keeps the calls to a registry within its rate.
@@ -98,7 +99,7 @@
 //     and leaf_store.go stores the reply.
 //
 // A new rule for mirrors or leaves belongs in their files. If shared code must act on it, the
-// mode states a fact of the flight or the reply, such as reply.superseded.
+// mode states a fact of the flight or the reply, such as reply.forOneClient.
 //
 // # Positions and generations
 //

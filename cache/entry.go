@@ -132,12 +132,9 @@ func (e *entry) known() bool { return e.record() != nil || e.absent() }
 // answered reports whether e is known, or is left of an answer that must not be stored.
 func (e *entry) answered() bool { return e.known() || e.passed != nil }
 
-// goneSince reports whether the name was found absent after the registry confirmed a copy. A peer
-// may still keep that copy for Policy.Empty. A fetch may have failed since, and e may be nil.
-func (e *entry) goneSince(copy *reply) bool {
-	wasAbsent := e != nil && e.rec == nil && e.index != 0
-	return wasAbsent && copy.rec != nil && e.confirmed > copy.confirmedAt()
-}
+// denied reports whether the registry's last answer was an absence. A fetch may have failed since,
+// and e may be nil.
+func (e *entry) denied() bool { return e != nil && e.rec == nil && e.index != 0 && e.passed == nil }
 
 // mode returns the strictest mode of the invalidations that cover the entry, as
 // far as its mark knows them.

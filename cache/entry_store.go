@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/precedence"
 	"github.com/edgecache/edgecache/internal/model/addresses"
 	"github.com/edgecache/edgecache/internal/model/consulkv"
 	"github.com/edgecache/edgecache/registry"
@@ -38,53 +39,47 @@ func (es *entries) replaceLocked(held, e *entry) {
 	es.mem.putLocked(held, e)
 }
 
-// fetchTooOld reports whether the result of a fetch that was sent at asOf is
-// too old to be stored, because a newer answer was stored meanwhile. That came
-// from a watch, or from a fetch that began after an invalidation. Callers that
-// already waited may still have the result, as stale.
-func fetchTooOld(held *entry, asOf registry.Position) bool {
-	return held.known() && held.asOf > asOf
-}
-
 // storeLocked stores the result of a fetch that began at asOf. If r has a
 // record, that must be sealed. have is the record that the registry was
 // asked to confirm.
 func (es *entries) storeLocked(u *upstream, key registry.Key, held *entry, r reply, have *registry.Record, asOf registry.Position) outcome {
-	tooOld := fetchTooOld(held, asOf)
+	verdict, why := es.decideLocked(u, key, held, &r, have, asOf)
+	confirmsHeld := r.unchanged && held.record() != nil && held.rec.Hash() == have.Hash()
 	switch {
-	case r.err != nil && (tooOld || r.superseded):
+	case r.err != nil && (verdict != precedence.Store || r.repeatsFailureOf(held)):
 		return outcome{err: r.err, result: "failed", fwdStatus: r.err.Status}
 	case r.err != nil:
 		return es.storeFailureLocked(u, key, held, r)
+	case verdict == precedence.AskAgain && !r.firsthand:
+		return outcome{result: "failed"}
+	case why == precedence.Deleted && !held.known():
+		return outcome{err: held.failure, result: "failed"}
+	case why == precedence.Deleted, why == precedence.ConfirmedLater && r.absent:
+		return outcome{entry: held, result: "kept"}
+	case confirmsHeld:
+		return es.storeRecordLocked(u, key, held, r, held.rec, asOf, verdict, why)
+	case r.unchanged && held.known() && !r.firsthand:
+		// The entry that the registry confirmed was replaced meanwhile, and the newer one stays. If it
+		// was evicted instead, the confirmed record comes back. A firsthand one does in any case,
+		// because the other was made for another request.
+		return outcome{entry: held, result: "unchanged", fwdStatus: 304}
 	case r.unchanged:
-		if held.record() == nil || held.rec.Hash() != have.Hash() {
-			// The entry that the registry confirmed was replaced meanwhile, and
-			// the newer one stays. If it was evicted instead, the confirmed
-			// record comes back. A firsthand one does in any case, because the
-			// other was made for another request.
-			if held.known() && !r.firsthand {
-				return outcome{entry: held, result: "unchanged", fwdStatus: 304}
-			}
-			return es.storeRecordLocked(u, key, held, r, have, asOf)
-		}
-		return es.storeRecordLocked(u, key, held, r, held.rec, asOf)
+		return es.storeRecordLocked(u, key, held, r, have, asOf, verdict, why)
 	case r.absent:
-		return es.storeAbsenceLocked(u, key, held, r, asOf)
-	}
-	rec, before := r.rec, (*registry.Record)(nil)
-	if held != nil {
-		before = held.rec
-	}
-	switch {
-	case r.evidence.Partial && !tooOld && es.outranksPartialLocked(u, held, &r):
+		return es.storeAbsenceLocked(u, key, held, r, asOf, verdict)
+	case why == precedence.Incomplete:
 		return es.keepWholeLocked(u, held, &r)
-	case !tooOld && u.lostTools(before, rec) && es.inGraceLocked(u, held, r.received):
+	}
+	rec, before := r.rec, held.record()
+	switch {
+	case verdict != precedence.Store && why != precedence.LowerRevision:
+	case u.lostTools(before, rec) && es.inGraceLocked(u, held, r.received):
 		return es.keepLocked(u, held, r, asOf)
-	case tooOld || !addresses.Vanished(before, rec):
+	case !addresses.Vanished(before, rec):
 	case u.Kind == registry.KindKeys && consulkv.Lost(before, rec) && es.inGraceLocked(u, held, r.received):
 		return es.keepLocked(u, held, r, asOf)
 	case rec.Deliberate && !r.copied:
-		if held.record() == nil || len(held.rec.Instances) > 0 {
+		if verdict == precedence.Store && (before == nil || len(before.Instances) > 0) {
 			asOf = es.tell(key, rec.Tags, asOf, registry.ModeVerify)
 		}
 	case es.mustConfirmLocked(u, held, r.received):
@@ -93,8 +88,7 @@ func (es *entries) storeLocked(u *upstream, key registry.Key, held *entry, r rep
 	if !r.copied {
 		rec.Wishes = u.freshness.Settle(rec.Wishes)
 	}
-	rec = es.indexedLocked(held, r)
-	return es.storeRecordLocked(u, key, held, r, rec, asOf)
+	return es.storeRecordLocked(u, key, held, r, es.indexedLocked(held, r), asOf, verdict, why)
 }
 
 // indexedLocked returns the reply's record with the index that its content has
@@ -124,9 +118,9 @@ func (es *entries) indexedLocked(held *entry, r reply) *registry.Record {
 	return rec
 }
 
-// storeRecordLocked stores a sealed record, unless an invalidation or a newer
-// answer forbids that.
-func (es *entries) storeRecordLocked(u *upstream, key registry.Key, held *entry, r reply, rec *registry.Record, asOf registry.Position) outcome {
+// storeRecordLocked carries out the verdict on a sealed record.
+func (es *entries) storeRecordLocked(u *upstream, key registry.Key, held *entry, r reply, rec *registry.Record, asOf registry.Position,
+	verdict precedence.Verdict, why precedence.Reason) outcome {
 	if r.wishes != nil {
 		rec = u.renewed(rec, *r.wishes)
 	}
@@ -139,28 +133,26 @@ func (es *entries) storeRecordLocked(u *upstream, key registry.Key, held *entry,
 		out.result = "unchanged"
 	}
 	n.noteUnannounced(held, &r, out.result == "unchanged")
-	heldIsNewer := held.known() && held.mode() == registry.ModeNone && held.confirmedAt() >= n.confirmed
 	endsDoubt := out.result == "unchanged" && n.endsDoubtOf(held, &r)
-	diskIsNewer := es.disk != nil && !held.known() && u.warm.hasNewer(n)
 	switch {
-	case n.mode() == registry.ModeHard && r.firsthand:
+	case verdict == precedence.AskAgain: // only the lookup that has begun the flight gets it
+		n.raise(registry.ModeHard)
 		return outcome{entry: n, result: "failed", fwdStatus: out.fwdStatus}
-	case n.mode() == registry.ModeHard:
-		return outcome{result: "failed", fwdStatus: out.fwdStatus}
-	case fetchTooOld(held, asOf), r.superseded, r.forOneClient:
+	case verdict == precedence.ServeOnce, r.forOneClient:
 		out.outrun = n.mode() == registry.ModeNone
 		n.raise(registry.ModeSoft)
 		return out
-	case r.copied && diskIsNewer:
-		return out
-	case r.copied && heldIsNewer && !endsDoubt:
+	case why == precedence.ConfirmedLater && (!endsDoubt || held.asOf > asOf):
 		out.entry, out.result = held, "kept"
 		return out
-	case held.record() != nil && es.compareHeldLocked(u, n, held, &r):
+	case why == precedence.LowerRevision:
 		return es.keepNewerLocked(held, out, r.received)
 	case u.passes(rec):
 		es.passLocked(u, held, n, &r)
 		return out
+	}
+	if held.record() != nil && why != precedence.HigherRevision {
+		es.doubtRepeatedLocked(u, n, held, &r)
 	}
 	out.current = r.isCurrent(n)
 	if r.provisional {
@@ -235,16 +227,16 @@ func (u *upstream) confirms(name string, rec *registry.Record, r *reply) *watch 
 	return nil
 }
 
-// storeAbsenceLocked stores a proof of absence, unless it must be confirmed
-// first, or is too old.
-func (es *entries) storeAbsenceLocked(u *upstream, key registry.Key, held *entry, r reply, asOf registry.Position) outcome {
-	tooOld := fetchTooOld(held, asOf)
+// storeAbsenceLocked stores a proof of absence, unless it must be confirmed first. The verdict is
+// Store or ServeOnce.
+func (es *entries) storeAbsenceLocked(u *upstream, key registry.Key, held *entry, r reply, asOf registry.Position, verdict precedence.Verdict) outcome {
+	tooOld := verdict != precedence.Store
 	if !r.deliberate && !tooOld && es.mustConfirmLocked(u, held, r.received) {
 		out := es.keepLocked(u, held, r, asOf)
 		out.fwdStatus = 404
 		return out
 	}
-	if tooOld && !r.deliberate && held.empties > 0 { // or the name would be gone for these callers, and back for the next
+	if tooOld && !r.deliberate && held != nil && held.empties > 0 { // or the name would be gone for these callers, and back for the next
 		return outcome{entry: held, result: "kept", fwdStatus: 404}
 	}
 	news := !tooOld && !held.absent()
@@ -275,7 +267,7 @@ func (es *entries) storeAbsenceLocked(u *upstream, key registry.Key, held *entry
 	// An invalidated absence answers only those who waited for it. But it must end the record, which
 	// is older still, or an outage would bring that back. Under a watch, the invalidated record is
 	// fetched again at once, and that brings an absence which leaves can keep.
-	if n.mode() == registry.ModeNone || n.mode() < registry.ModeHard && r.watch == nil {
+	if n.mode() == registry.ModeNone || r.watch == nil {
 		es.replaceLocked(held, n)
 		out.stored = true
 	}
@@ -306,53 +298,22 @@ func (es *entries) storeFailureLocked(u *upstream, key registry.Key, held *entry
 	return out
 }
 
-// compareRevisions compares a revision that came with the one that is held. Each
-// source begins its own epoch when it notices a reset, and knows none when it
-// starts. So a lower epoch does not show that an answer is from before a reset,
-// and then only the registry's own order counts.
-func compareRevisions(came, held registry.Revision) (order int, ok bool) {
-	came.Epoch = max(came.Epoch, held.Epoch)
-	return came.Compare(held)
-}
-
-// compareHeldLocked compares n, which was just fetched, with held. It reports
-// whether n is older by the registry's own revision. If held was invalidated,
-// and n has the same content, it makes n provisional.
-func (es *entries) compareHeldLocked(u *upstream, n, held *entry, r *reply) (older bool) {
-	cmp, comparable := compareRevisions(n.rec.Revision, held.rec.Revision)
-	if r.copied && n.rec.Hash() != held.rec.Hash() && es.modeOfLocked(held) == registry.ModeNone {
-		cmp, comparable = n.rec.Revision.Compare(held.rec.Revision) // no change was announced, so the peer may have missed a reset
-	}
-	comparable = comparable && !u.reshaped(held) && !held.leftOver(r.received) // the registry may have been rebuilt long ago
-	// A source notices that its registry was reset by the revision that it is asked to confirm,
-	// and after a hard invalidation it gets none. But the latest state cannot lag.
-	mayBeReset := (r.latest || r.copied) && es.modeOfLocked(held) == registry.ModeHard
-	if comparable && cmp < 0 && !mayBeReset {
-		if held.behindSince > 0 && r.received-held.behindSince >= u.policy.Empty.Grace {
-			return false // the registry has been behind for so long that it must have been reset: believe it
-		}
-		return true
-	}
-	if r.copied || r.final { // the node that asked the registry has compared a copy already
-		return false
+// doubtRepeatedLocked makes n provisional if it has the content of held, although that was invalidated.
+func (es *entries) doubtRepeatedLocked(u *upstream, n, held *entry, r *reply) {
+	compared := r.copied || r.final // the node that asked the registry has compared a copy already
+	if compared || n.rec.Hash() != held.rec.Hash() || held.learned {
+		return
 	}
 	invalidated := !r.ownChange && es.modeOfLocked(held) > registry.ModeNone
-	newer := comparable && cmp > 0
-	repeated := n.rec.Hash() == held.rec.Hash() && !held.learned && !newer
-	if kept, _ := u.warm.copyOf(n.key.Name); repeated && invalidated && !kept.changed {
-		if es.isSpare(u, n, r.received) { // or one wide invalidation would cost four calls for each name
-			n.makeSpare(u)
-			return false
-		}
+	kept, _ := u.warm.copyOf(n.key.Name)
+	switch {
+	case invalidated && !kept.changed && es.isSpare(u, n, r.received): // or one wide invalidation would cost four calls for each name
+		n.makeSpare(u)
+	case invalidated:
+		n.makeProvisional(u, 0)
+	case held.provisional > 0:
+		n.makeProvisional(u, held.provisional)
 	}
-	if repeated && (invalidated || held.provisional > 0) {
-		step := held.provisional
-		if invalidated {
-			step = 0
-		}
-		n.makeProvisional(u, step)
-	}
-	return false
 }
 
 // behindPause is the time between two fetches from a registry whose answers are
@@ -429,15 +390,6 @@ func (es *entries) keepLocked(u *upstream, held *entry, r reply, asOf registry.P
 // A cache in between answers without one of its registries if that is down and it
 // holds nothing of it. What such an answer lacks is not gone.
 var errPartial = errors.New("a cache in between has only a partial answer, because one of its registries is down")
-
-// outranksPartialLocked reports whether held is a whole record that may still be
-// served, and differs from that of a partial reply.
-func (es *entries) outranksPartialLocked(u *upstream, held *entry, r *reply) bool {
-	if !held.whole() || held.rec.Hash() == r.hash || u.reshaped(held) {
-		return false
-	}
-	return es.survivesOutageLocked(u, held, r.received)
-}
 
 // keepWholeLocked keeps held as after a failed fetch. It loses its watch, whose
 // signs of life confirm only the partial answer.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
+	"github.com/edgecache/edgecache/cache/internal/precedence"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -60,6 +61,7 @@ func (fs *fills) assess(f *flight, r *reply, have *registry.Record) (v assessmen
 	if mode > registry.ModeNone && r.evidence.Relayed && confirmedSince {
 		v.asOf, mode = f.asOf, registry.ModeNone // the registry has said the same since the invalidation
 	}
+	_, why := fs.decideLocked(u, f.key, held, r, have, v.asOf)
 	fs.order.Unlock()
 	age := r.received - r.confirmedAt()
 	v.since = time.Duration(f.since.Load())
@@ -90,7 +92,7 @@ func (fs *fills) assess(f *flight, r *reply, have *registry.Record) (v assessmen
 		v.useless = errUnproven
 	case tooOld:
 		v.useless = fmt.Errorf("its answer is %s old, which is more than stale_if_error allows", age.Round(time.Second))
-	case r.undoes(held, rec):
+	case why == precedence.ConfirmedLater, why == precedence.Deleted:
 		v.again, v.useless = true, errors.New("a cache in between answers with an older state than the one that is held")
 	}
 	return v

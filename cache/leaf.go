@@ -10,6 +10,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/cache/internal/health"
+	"github.com/edgecache/edgecache/cache/internal/precedence"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/model/ask"
@@ -109,7 +110,7 @@ func (m *leafMode) storeLocked(u *upstream, f *flight, held *entry, r reply, hav
 	switch {
 	case r.err != nil && f.voided && errors.Is(r.err, errParentOverrun):
 		return outcome{result: "failed"} // the callers start another flight
-	case m.overtakenLocked(f, &r, asOf):
+	case m.purgedInFlightLocked(u, f, &r, have, asOf):
 		return m.unstoredLocked(f.key, held, &r, have, asOf)
 	}
 	out := m.leaf.storeLocked(u, f, held, r, have, asOf)
@@ -201,7 +202,7 @@ func (x *exchange) accepts(ctx context.Context, a *ask.Answer, r *reply, asOf re
 	if tooOld && (q.Since == 0 || since > q.Since) { // a caller with max_age has joined meanwhile
 		return false
 	}
-	if x.outranked == 0 && r.err == nil && x.holdsNewer(f.up, f.key, r) {
+	if x.outranked == 0 && r.err == nil && x.holdsNewer(f.up, f.key, r, asOf) {
 		x.outranked = max(x.now(), 1) // or the parent would repeat its answer until that expires
 		return false
 	}
@@ -298,7 +299,8 @@ func (u *upstream) failureOfParent(a *ask.Answer) *registry.UpstreamError {
 // replyOfParent turns an answer that is no failure into a reply. have is the record
 // that the parent was asked about.
 func (l *leaf) replyOfParent(u *upstream, a *ask.Answer, have *registry.Record) reply {
-	r := reply{copied: true, parent: a, rec: a.Record, mode: a.Mode, from: a.From, asked: a.Confirmed, received: l.now(), lapsed: !l.synced()}
+	r := reply{copied: true, parent: a, rec: a.Record, mode: a.Mode, from: a.From, asked: a.Confirmed, received: l.now(), lapsed: !l.synced(),
+		via: precedence.Parent, turn: precedence.Turn{Connection: a.Connection, Order: a.Order}}
 	if a.Settled > 0 {
 		a.Fresh = max(a.Fresh, freshness.ProvisionalAfar(l.travel(), a.Settled))
 	}
@@ -329,10 +331,11 @@ func (l *leaf) lacksInvalidation(key registry.Key, r *reply, asOf registry.Posit
 }
 
 // holdsNewer reports whether this node would keep its own entry instead of a reply.
-func (l *leaf) holdsNewer(u *upstream, key registry.Key, r *reply) bool {
+func (l *leaf) holdsNewer(u *upstream, key registry.Key, r *reply, asOf registry.Position) bool {
 	l.order.Lock()
 	defer l.order.Unlock()
-	return l.outranksParentLocked(u, l.mem.peek(key), r)
+	_, why := l.decideLocked(u, key, l.mem.peek(key), r, nil, asOf)
+	return why == precedence.ConfirmedLater || why == precedence.Deleted
 }
 
 // IsLeaf reports whether the cache asks a parent instead of registries.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/cache/internal/health"
+	"github.com/edgecache/edgecache/cache/internal/precedence"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -26,10 +27,13 @@ func (l *leaf) storeLocked(u *upstream, f *flight, held *entry, r reply, have *r
 
 // storeFromParentLocked stores a reply of the parent that is no failure.
 func (l *leaf) storeFromParentLocked(u *upstream, key registry.Key, held *entry, r reply, asOf registry.Position) outcome {
-	a, known := r.parent, held.known()
-	pushedOver := known && held.arrival().Connection == a.Connection && held.arrival().Order > a.Order
-	mode := l.gens.WorstModeSince(key, tagsOf(r.rec), asOf)
-	unkept := pushedOver || max(mode, r.mode) == registry.ModeHard || mirror.Spares(r.rec, held.record())
+	a, mode := r.parent, l.gens.WorstModeSince(key, tagsOf(r.rec), asOf)
+	if mode == registry.ModeNone && !l.formerShapeLocked(u) {
+		asOf = l.gens.Position()
+	}
+	verdict, why := l.decideLocked(u, key, held, &r, nil, asOf)
+	pushedOver := why == precedence.SentLater
+	unkept := pushedOver || why == precedence.Purged || mirror.Spares(r.rec, held.record())
 	if unkept && r.firsthand {
 		n, out := l.entryOfParentLocked(u, key, held, &r, asOf)
 		n.raise(registry.ModeHard)
@@ -43,11 +47,7 @@ func (l *leaf) storeFromParentLocked(u *upstream, key registry.Key, held *entry,
 	if pushedOver {
 		return outcome{entry: held, result: "unchanged", fwdStatus: 200}
 	}
-	if mode == registry.ModeNone && !l.formerShapeLocked(u) {
-		asOf = l.gens.Position()
-	}
-	outranked := l.outranksParentLocked(u, held, &r)
-	behind := outranked || max(mode, r.mode) == registry.ModeHard || fetchTooOld(held, asOf)
+	behind := verdict != precedence.Store
 	switch {
 	case behind && !r.awaited:
 		return outcome{result: "failed"}
@@ -70,25 +70,6 @@ func (l *leaf) storeFromParentLocked(u *upstream, key registry.Key, held *entry,
 		out.stored = true
 	}
 	return out
-}
-
-// outranksParentLocked reports whether held is newer than a reply with other content. That
-// happens after a restart, and after a change to a parent that has kept an older answer.
-func (l *leaf) outranksParentLocked(u *upstream, held *entry, r *reply) bool {
-	switch {
-	case held == nil || u.reshaped(held):
-		return false
-	case held.rec == nil: // even the same parent may have evicted its absence, and taken a peer's older copy
-		return held.passed == nil && held.goneSince(r)
-	case held.arrival().Connection == r.parent.Connection || !l.survivesOutageLocked(u, held, r.received):
-		return false
-	}
-	if r.rec != nil {
-		if order, ok := r.rec.Revision.Compare(held.rec.Revision); r.hash == held.rec.Hash() || ok && order > 0 {
-			return false
-		}
-	}
-	return held.confirmed > r.confirmedAt()
 }
 
 // entryOfParentLocked makes an entry with the parent's own windows, so that the leaf starts

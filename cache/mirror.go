@@ -8,6 +8,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/cache/internal/health"
+	"github.com/edgecache/edgecache/cache/internal/precedence"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/bodies"
 	"github.com/edgecache/edgecache/internal/model/ask"
@@ -371,7 +372,9 @@ func (m *mirrorMode) storeLocked(u *upstream, f *flight, held *entry, r reply, h
 		before := *r.err
 		before.Harmless, r.err = true, &before // a write since then may show that the origin is back
 	}
-	r.superseded = superseded(held, &r)
+	if !r.copied {
+		r.via = precedence.Origin
+	}
 	r.final = true // most writes leave most responses below their prefixes as they are
 	return m.route.storeLocked(u, f, held, r, have, asOf)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/precedence"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/model/ask"
 	"github.com/edgecache/edgecache/registry"
@@ -80,15 +81,10 @@ func (e *entry) noteOutlasted(r *reply) {
 	}
 }
 
-// superseded reports whether held makes a reply needless, because flights of one name run
-// side by side, see wanted.own. It is the response to a later request, or it has noted the
-// same outage, which must not lengthen the back-off once for each flight.
-func superseded(held *entry, r *reply) bool {
-	if r.copied || held == nil {
-		return false
-	}
-	noted := r.err != nil && held.fails > 0 && held.failedAt > r.asked
-	return noted || held.known() && held.confirmed > r.asked
+// repeatsFailureOf reports whether held has noted the outage that has failed a reply. Flights of one
+// name run side by side, see wanted.own, and must not lengthen the back-off once each.
+func (r *reply) repeatsFailureOf(held *entry) bool {
+	return r.via == precedence.Origin && held != nil && held.fails > 0 && held.failedAt > r.asked
 }
 
 // onlyConfirmsLocked reports whether the disk need not hear that e has confirmed held.

@@ -99,7 +99,7 @@ func (vs *variants) addCopy(cp registry.Copy, asOf registry.Position) bool {
 	}
 	r := vs.peers.replyFromCopy(vs.up, cp)
 	fit := vs.request.Fit(cp.Record)
-	usable := r.err == nil && vs.up.takes(&r, true) && !vs.peers.purged(cp.Key, &r, asOf)
+	usable := r.err == nil && vs.up.takes(&r, true) && vs.mayBorrow(vs.up, cp.Key, &r, asOf)
 	if !usable || fit == mirror.FitNone {
 		return false
 	}

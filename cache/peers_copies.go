@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
+	"github.com/edgecache/edgecache/cache/internal/precedence"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/registry"
@@ -233,6 +234,9 @@ func (c *Cache) Offer(cp registry.Copy, source string, asOf registry.Position) {
 		return
 	}
 	out := c.entries.storeLocked(u, cp.Key, held, r, nil, asOf)
+	if c.disk != nil && held.record() == nil {
+		c.disk.outdateUnheldLocked(u, held, &r, nil, out)
+	}
 	c.refresher.scheduleLocked(u, out)
 	c.entries.makeRoomLocked(u, held, out)
 	c.order.Unlock()
@@ -270,7 +274,7 @@ func (u *upstream) factsOfCopy(r *reply) freshness.Facts {
 // confirmed the copy.
 func (ps *peers) replyFromCopy(u *upstream, cp registry.Copy) reply {
 	now := ps.now()
-	r := reply{copied: true, rec: cp.Record, absent: cp.Record == nil, mode: cp.Mode, provisional: cp.Provisional, from: cp.From,
+	r := reply{copied: true, via: precedence.Owner, rec: cp.Record, absent: cp.Record == nil, mode: cp.Mode, provisional: cp.Provisional, from: cp.From,
 		heldFor: cmp.Or(cp.HeldFor, cp.Age),
 		asked:   now - cp.CurrentAge(), received: now, evidence: registry.Evidence{Stale: !cp.Fresh && cp.Mode == registry.ModeNone}}
 	switch {
@@ -366,13 +370,6 @@ func (ps *peers) invalidated(key registry.Key, r *reply, asOf registry.Position)
 	return max(r.mode, ps.gens.WorstModeSince(key, tagsOf(r.rec), asOf)) > registry.ModeNone
 }
 
-// purged reports whether a hard invalidation that the peer lacks covers a copy.
-func (ps *peers) purged(key registry.Key, r *reply, asOf registry.Position) bool {
-	ps.order.Lock()
-	defer ps.order.Unlock()
-	return ps.gens.WorstModeSince(key, tagsOf(r.rec), asOf) == registry.ModeHard
-}
-
 // anyCopyTimeout bounds the time for asking all peers for a record.
 const anyCopyTimeout = 300 * time.Millisecond
 
@@ -397,6 +394,9 @@ func (ps *peers) askPeers(ctx context.Context, u *upstream, a registry.Ask) (r r
 		return r, 0, false
 	}
 	r = ps.replyFromCopy(u, cp)
+	if a.Any {
+		r.via = precedence.Peer
+	}
 	ps.stats.copied.Add(1)
 	if a.Any && r.rec != nil && !u.takes(&r, true) {
 		return r, 0, false

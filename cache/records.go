@@ -152,7 +152,7 @@ func (m *recordMode) ask(ctx context.Context, f *flight, h holding) (reply, regi
 	if r.err != nil && !h.known && !isLate(r.err) {
 		askedPeers = m.opts.Cluster != nil
 		other, known, ok := m.peers.askAny(ctx, f)
-		if ok && !m.mem.peek(f.key).goneSince(&other) {
+		if ok && m.mayBorrow(f.up, f.key, &other, known) {
 			r, asOf = other, known
 		}
 	}
@@ -169,7 +169,7 @@ func (m *recordMode) failOver(ctx context.Context, f *flight, h holding) (r repl
 	}
 	// What is held must not be served, so a stale copy is better than an error.
 	r, asOf, ok = m.peers.askAny(ctx, f)
-	return r, asOf, ok && !m.peers.purged(f.key, &r, asOf)
+	return r, asOf, ok && m.mayBorrow(f.up, f.key, &r, asOf)
 }
 
 func (*recordMode) callAdapter(ctx context.Context, f *flight, have *registry.Record) (*registry.Record, error) {
@@ -185,7 +185,8 @@ func (m *recordMode) store(_ context.Context, f *flight, h holding, r reply, asO
 }
 
 func (m *recordMode) storeLocked(u *upstream, f *flight, held *entry, r reply, have *registry.Record, asOf registry.Position) outcome {
-	if m.overtakenLocked(f, &r, asOf) {
+	r.since = time.Duration(f.since.Load())
+	if m.purgedInFlightLocked(u, f, &r, have, asOf) {
 		return m.unstoredLocked(f.key, held, &r, have, asOf)
 	}
 	out := m.entries.storeLocked(u, f.key, held, r, have, asOf)

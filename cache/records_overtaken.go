@@ -1,6 +1,7 @@
 package cache
 
 import (
+	"github.com/edgecache/edgecache/cache/internal/precedence"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -11,12 +12,10 @@ import (
 //
 // A mirror must not send a request twice, so there the first flight counts: see outcome.firsthand.
 
-// overtakenLocked reports whether a hard invalidation covers a reply, and came after the flight began.
-func (m *recordMode) overtakenLocked(f *flight, r *reply, asOf registry.Position) bool {
-	if r.err != nil || asOf < f.asOf {
-		return false
-	}
-	return max(r.mode, m.gens.WorstModeSince(f.key, tagsOf(r.rec), asOf)) == registry.ModeHard
+// purgedInFlightLocked reports whether a hard invalidation covers a reply, and came after the flight began.
+func (m *recordMode) purgedInFlightLocked(u *upstream, f *flight, r *reply, have *registry.Record, asOf registry.Position) bool {
+	_, why := m.decideLocked(u, f.key, nil, r, have, asOf)
+	return why == precedence.Purged && asOf >= f.asOf
 }
 
 // unstoredLocked returns the outcome of a reply that no later lookup may get.

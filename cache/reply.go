@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
+	"github.com/edgecache/edgecache/cache/internal/precedence"
 	"github.com/edgecache/edgecache/internal/model/ask"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -43,8 +44,10 @@ type reply struct {
 	spare  bool // it is the spare copy of another node
 	spared bool // it has cost the registry no call, see [registry.Spare]
 
-	superseded bool // a flight that ran beside its own has stored a later result
-	final      bool // it is believed at once, even if it repeats a record that was invalidated
+	since time.Duration   // a caller wants an answer that the registry has confirmed since then; 0: none does
+	via   precedence.Via  // what the mode or the sender knows of its way, see reply.way
+	turn  precedence.Turn // only of a parent
+	final bool            // it is believed at once, even if it repeats a record that was invalidated
 
 	firsthand    bool // only of a response: it was current after its flight had begun, see outcome
 	forOneClient bool // only of a response: it must not replace the copy that other clients need
@@ -113,13 +116,6 @@ func (r *reply) relay() *freshness.Relay {
 		relay.Fresh = e.Until.Sub(e.Asked)
 	}
 	return relay
-}
-
-// undoes reports whether a reply from a cache in between would replace what the
-// registry has said later. Ages come in whole seconds, so it allows for that.
-func (r *reply) undoes(held *entry, rec *registry.Record) bool {
-	heldIsNewer := held.record() != nil && held.confirmedAt() >= r.confirmedAt()+2*time.Second
-	return r.evidence.Relayed && heldIsNewer && !repeats(rec, held)
 }
 
 // repeats reports whether a record has the revision of the one that is held.

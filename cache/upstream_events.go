@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/edgecache/edgecache/cache/internal/health"
+	"github.com/edgecache/edgecache/cache/internal/precedence"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -165,10 +166,10 @@ func (ws *watches) storeUpsert(u *upstream, name string, r reply, asOf registry.
 	}
 	holdsRecord := held != nil && held.rec != nil
 	changed := !holdsRecord || held.rec.Hash() != r.hash
-	regressed := holdsRecord && !u.reshaped(held) && olderThan(rec, held.rec)
+	_, why := ws.decideLocked(u, key, held, &r, nil, asOf)
 	// An older state counts if a watch reports it: the registry may have been restored,
 	// and the other nodes would not hear of that.
-	late := w == nil && regressed
+	late := w == nil && why == precedence.LowerRevision
 	if !late && (changed || ws.peers.isNewsLocked(w, held)) {
 		r.ownChange = !changed && ws.modeOfLocked(held) == registry.ModeNone
 		asOf = ws.takeChangeLocked(key, rec.Tags, rec.Revision, asOf)
@@ -247,11 +248,6 @@ func (ws *watches) storeUnreadable(u *upstream, name string, err error) {
 	}
 }
 
-func olderThan(rec, held *registry.Record) bool {
-	cmp, ok := compareRevisions(rec.Revision, held.Revision)
-	return ok && cmp < 0
-}
-
 // storeDelete handles a name that a watch no longer sees. If the deletion was
 // not deliberate, it must be confirmed like an empty answer.
 func (ws *watches) storeDelete(name string, deliberate bool, r reply, asOf registry.Position) {
@@ -286,7 +282,7 @@ func (ws *watches) storeDelete(name string, deliberate bool, r reply, asOf regis
 	asOf = ws.takeChangeLocked(key, held.rec.Tags, registry.Revision{}, asOf)
 	ws.peers.noteMeantLocked(deliberate)
 	r.absent, r.deliberate = true, deliberate
-	out := ws.entries.storeAbsenceLocked(u, key, held, r, asOf)
+	out := ws.entries.storeLocked(u, key, held, r, nil, asOf)
 	ws.refresher.scheduleLocked(u, out)
 	if !out.stored {
 		ws.contradictLocked(held, deliberate)

@@ -186,12 +186,6 @@ func (l *ledger) prune(listed func(name string) bool, failed int, now, before ti
 	return left
 }
 
-// hasNewer reports whether the disk has a record that was confirmed later than e.
-func (l *ledger) hasNewer(e *entry) bool {
-	c, _ := l.copyOf(e.key.Name)
-	return c.size > 0 && !c.unsaved && c.confirmed > e.confirmed
-}
-
 // inherit copies what a replaced registry had.
 func (l *ledger) inherit(old *ledger) {
 	old.mu.Lock()

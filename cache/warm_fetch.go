@@ -179,7 +179,7 @@ func (s *sweeper) borrow(u *upstream, name string) {
 	s.order.Lock()
 	held := s.mem.peek(a.Key)
 	inUse := held != nil && s.inUse(u, held, s.now())
-	if inUse || held.goneSince(&r) || s.retiredLocked(u) {
+	if inUse || s.retiredLocked(u) {
 		s.order.Unlock()
 		return
 	}
