@@ -12,7 +12,7 @@ func (g *globals) connect() (*client.Client, error) {
 }
 
 func (g *globals) clientOptions() client.Options {
-	return client.Options{Address: g.address, Token: g.token, CAFile: g.ca, TLS: g.tls, UserAgent: "edgecache/" + version()}
+	return client.Options{Address: g.address, Token: g.token, CAFile: g.ca, TLS: g.tls, UserAgent: "edgecache/" + g.version}
 }
 
 // ask calls f with a client. It adds advice and an exit code to the error that

@@ -89,7 +89,7 @@ func (f *initFlags) checkUsage(cmd *cobra.Command, hosts []string) error {
 }
 
 func (g *globals) initHosts(ctx context.Context, f *initFlags) (err error) {
-	f.plan.Tokens = func(c setup.Cluster) (setup.Tokens, error) { return f.presentTokens(ctx, c) }
+	f.plan.Tokens = func(c setup.Cluster) (setup.Tokens, error) { return f.presentTokens(ctx, c, g.version) }
 	f.plan.Quote = forShell
 	if f.plan.Shared, err = f.shared(); err != nil {
 		return err

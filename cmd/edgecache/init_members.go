@@ -21,7 +21,7 @@ import (
 
 // presentTokens returns the tokens that the members accept now. Operators change
 // them on the hosts, so no file in the directory of init can be relied on.
-func (f *initFlags) presentTokens(ctx context.Context, c setup.Cluster) (setup.Tokens, error) {
+func (f *initFlags) presentTokens(ctx context.Context, c setup.Cluster, version string) (setup.Tokens, error) {
 	if f.like != "" {
 		return tokensIn(f.like)
 	}
@@ -30,7 +30,7 @@ func (f *initFlags) presentTokens(ctx context.Context, c setup.Cluster) (setup.T
 	var asking sync.WaitGroup
 	for i, address := range c.Members {
 		asking.Go(func() {
-			tokens[i], errs[i] = askMember(ctx, c, address, f.plan.Role == setup.Member)
+			tokens[i], errs[i] = askMember(ctx, c, address, version, f.plan.Role == setup.Member)
 			present[i], tokens[i].Present = tokens[i].Present, setup.Present{}
 		})
 	}
@@ -61,8 +61,8 @@ type unreachedError struct{ error }
 
 // askMember returns the tokens of a member. With key, it also checks that the
 // operator has the cluster's key.
-func askMember(ctx context.Context, cluster setup.Cluster, address string, key bool) (setup.Tokens, error) {
-	c, err := client.New(client.Options{Address: address, Token: cluster.AdminToken, CAFile: cluster.CAFile, UserAgent: "edgecache/" + version()})
+func askMember(ctx context.Context, cluster setup.Cluster, address, version string, key bool) (setup.Tokens, error) {
+	c, err := client.New(client.Options{Address: address, Token: cluster.AdminToken, CAFile: cluster.CAFile, UserAgent: "edgecache/" + version})
 	if err != nil {
 		return setup.Tokens{}, err
 	}

@@ -145,7 +145,7 @@ func (g *globals) load(cmd *cobra.Command, f *loadFlags) error {
 	before := g.mirrorCounts(cmd.Context(), f)
 	var result *load.Result
 	if f.within > 0 {
-		result, err = load.FindRate(cmd.Context(), *o, limits, g.stepProgress)
+		result, err = load.FindRate(cmd.Context(), *o, limits, func(s load.Step) { g.stepProgress(s) })
 	} else {
 		result, err = load.Run(cmd.Context(), *o)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/plugins/guest"
 )
 
 // globals are what all commands share: where they write, and how the client
@@ -19,6 +20,9 @@ import (
 type globals struct {
 	stdout, stderr io.Writer // control characters are quoted here, so that no text can control the terminal
 	unquoted       io.Writer // stdout without quoting, for the program's own escape sequences, and for bytes that must not be changed
+
+	version string         // of the program
+	compile guest.Compiler // for the plugins of a node that runs in this program
 
 	address string // the URL of the admin port, without a slash at the end
 	token   string // the bearer token; "": none

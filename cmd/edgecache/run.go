@@ -39,7 +39,7 @@ func (e *exitError) Unwrap() error { return e.err }
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	out, errs := &term.QuotingWriter{W: stdout}, &term.QuotingWriter{W: stderr}
 	defer func() { _ = errors.Join(out.Flush(), errs.Flush()) }() // nobody is left who could be told of an error
-	root := rootCommand(&globals{stdout: out, stderr: errs, unquoted: stdout})
+	root := rootCommand(&globals{stdout: out, stderr: errs, unquoted: stdout, version: version(), compile: compileInChild})
 	root.SetArgs(args)
 	err := root.ExecuteContext(ctx)
 	if err == nil {

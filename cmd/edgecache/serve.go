@@ -54,5 +54,5 @@ func serve(ctx context.Context, g *globals, source config.Source) error {
 
 // nodeOptions returns the options of a node that runs in this program.
 func (g *globals) nodeOptions(source config.Source) node.Options {
-	return node.Options{Source: source, Version: version(), Log: g.stderr, Compile: compileInChild}
+	return node.Options{Source: source, Version: g.version, Log: g.stderr, Compile: g.compile}
 }
