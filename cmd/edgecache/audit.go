@@ -16,6 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
 	"github.com/edgecache/edgecache/http/audit"
@@ -36,7 +37,7 @@ type auditReader struct {
 	note   func(text string)
 }
 
-func auditCommand(g *globals) *cobra.Command {
+func auditCommand(g *cli.Globals) *cobra.Command {
 	r := &auditReader{}
 	c := &cobra.Command{
 		Use:   "audit FILE…",
@@ -46,31 +47,31 @@ func auditCommand(g *globals) *cobra.Command {
 		Example: "  edgecache audit audit.jsonl --since 1h --what invalidate\n" +
 			"  edgecache audit audit.jsonl* --verify",
 		Args: term.Args(func(_ *cobra.Command, args []string) error {
-			if len(args) == 0 && g.config == "" {
+			if len(args) == 0 && g.Config == "" {
 				return errors.New("a FILE expected, the audit.path of a node, or --config")
 			}
 			return nil
 		}),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if !slices.Contains(outputs, g.output) {
-				return term.Usage(cmd, fmt.Errorf("--output %s: table or json expected", g.output))
+			if !slices.Contains(cli.Outputs, g.Output) {
+				return term.Usage(cmd, fmt.Errorf("--output %s: table or json expected", g.Output))
 			}
 			if len(args) > 0 {
-				return g.audit(r, args)
+				return printAudit(g, r, args)
 			}
-			files, err := auditLogOf(g.config)
+			files, err := auditLogOf(g.Config)
 			if err != nil {
 				return err
 			}
-			return g.audit(r, files)
+			return printAudit(g, r, files)
 		},
 	}
-	c.Flags().StringVar(&g.config, "config", "", "the node's configuration file, instead of FILE")
+	c.Flags().StringVar(&g.Config, "config", "", "the node's configuration file, instead of FILE")
 	c.Flags().BoolVar(&r.verify, "verify", false, "only check the chain of lines")
 	c.Flags().DurationVar(&r.since, "since", 0, "lines of the last 1h, for example")
 	c.Flags().StringVar(&r.who, "who", "", "lines of the token with that name")
 	c.Flags().StringVar(&r.what, "what", "", "lines about that, such as invalidate or keyring")
-	c.PersistentFlags().StringVarP(&g.output, "output", "o", "table", "table or json")
+	c.PersistentFlags().StringVarP(&g.Output, "output", "o", "table", "table or json")
 	return c
 }
 
@@ -87,12 +88,12 @@ func auditLogOf(file string) ([]string, error) {
 	return append(full, cfg.Audit.Path), nil
 }
 
-func (g *globals) audit(r *auditReader, paths []string) error {
+func printAudit(g *cli.Globals, r *auditReader, paths []string) error {
 	t := term.NewTable("TIME", "WHO", "WHAT", "STATUS", "FROM", "VIA", "ABOUT")
-	r.note = func(text string) { fmt.Fprintln(g.stderr, term.Clean(text)) }
+	r.note = func(text string) { fmt.Fprintln(g.Stderr, term.Clean(text)) }
 	r.keep = func(line []byte, e *audit.Entry) {
-		if g.output == "json" {
-			fmt.Fprintf(g.stdout, "%s\n", line)
+		if g.Output == "json" {
+			fmt.Fprintf(g.Stdout, "%s\n", line)
 			return
 		}
 		status := ""
@@ -104,14 +105,14 @@ func (g *globals) audit(r *auditReader, paths []string) error {
 	if err := r.read(paths); err != nil {
 		return err
 	}
-	if err := t.Print(g.stdout); err != nil {
+	if err := t.Print(g.Stdout); err != nil {
 		return err
 	}
 	if len(r.broken) > 0 {
 		return fmt.Errorf("the chain of lines is broken:\n%w", errors.Join(r.broken...))
 	}
 	if r.verify {
-		return r.verdict(g.stdout)
+		return r.verdict(g.Stdout)
 	}
 	return nil
 }

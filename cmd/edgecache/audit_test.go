@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/http/audit"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
@@ -87,16 +88,16 @@ func TestTheAuditCommandSaysWhatIsWrong(t *testing.T) {
 		code int
 		want string
 	}{
-		{[]string{changed}, exitFailed, fmt.Sprintf("broken:\n%s:2: it does not have the hash of the line before", changed)},
-		{[]string{"--verify", all[0], all[1]}, exitFailed, fmt.Sprintf("%s:1: lines with the numbers 3 to 4 are missing before it", newest)},
-		{[]string{"--verify", empty}, exitFailed, "there is no line to verify"},
-		{[]string{cut}, exitDone, cut + ":3: this line was cut off"},
-		{[]string{newest + ".none"}, exitFailed, "no such file"},
-		{[]string{newest, other}, exitFailed, other + " is no audit log"},
-		{nil, exitUsage, "a FILE expected"},
-		{[]string{newest, "-o", "xml"}, exitUsage, "table or json expected"},
-		{[]string{newest, "--since", "soon"}, exitUsage, "soon"},
-		{[]string{os.TempDir()}, exitFailed, "is a directory"},
+		{[]string{changed}, cli.ExitFailed, fmt.Sprintf("broken:\n%s:2: it does not have the hash of the line before", changed)},
+		{[]string{"--verify", all[0], all[1]}, cli.ExitFailed, fmt.Sprintf("%s:1: lines with the numbers 3 to 4 are missing before it", newest)},
+		{[]string{"--verify", empty}, cli.ExitFailed, "there is no line to verify"},
+		{[]string{cut}, cli.ExitDone, cut + ":3: this line was cut off"},
+		{[]string{newest + ".none"}, cli.ExitFailed, "no such file"},
+		{[]string{newest, other}, cli.ExitFailed, other + " is no audit log"},
+		{nil, cli.ExitUsage, "a FILE expected"},
+		{[]string{newest, "-o", "xml"}, cli.ExitUsage, "table or json expected"},
+		{[]string{newest, "--since", "soon"}, cli.ExitUsage, "soon"},
+		{[]string{os.TempDir()}, cli.ExitFailed, "is a directory"},
 	} {
 		if code, _, errs := audited(t, row.args...); code != row.code || !strings.Contains(errs, row.want) {
 			t.Errorf("audit %q = %d %s; want %d %s", row.args, code, errs, row.code, row.want)

@@ -9,33 +9,34 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/registry"
 )
 
 const maxBusiest = 1000
 
-func busiestCommand(g *globals) *cobra.Command {
+func busiestCommand(g *cli.Globals) *cobra.Command {
 	var in string
 	var rows int
 	cmd := &cobra.Command{
 		Use:     "busiest",
 		Short:   "List the clients and keys with the most reads in the last hour",
 		Example: "  edgecache busiest --registry consul --rows 20",
-		Args:    noArguments,
+		Args:    cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if rows < 1 || rows > maxBusiest {
 				return term.Usage(cmd, fmt.Errorf("--rows %d: 1 to %d expected", rows, maxBusiest))
 			}
-			return g.ask(func(c *client.Client) error {
+			return g.Ask(func(c *client.Client) error {
 				busiest, err := c.Busiest(cmd.Context(), in, rows)
 				if err != nil {
 					return err
 				}
-				if g.output == "json" {
-					return g.printJSON(busiest)
+				if g.Output == "json" {
+					return g.PrintJSON(busiest)
 				}
-				return printBusiest(g.stdout, busiest)
+				return printBusiest(g.Stdout, busiest)
 			})
 		},
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/goccy/go-yaml"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
@@ -33,7 +34,7 @@ func TestCheckAcceptsTheConfigurationOfTheManifests(t *testing.T) {
 		var out, errs bytes.Buffer
 		code := run(t.Context(), []string{"check", "--config", config, "--set", "node.data_dir=" + filepath.Dir(config),
 			"--set", "registries.kubernetes.address=" + deadURL(t)}, &out, &errs)
-		if code != exitDone || errs.Len() > 0 || !strings.Contains(out.String(), "edgecache-peers:7402") {
+		if code != cli.ExitDone || errs.Len() > 0 || !strings.Contains(out.String(), "edgecache-peers:7402") {
 			t.Errorf("%s: check = %d, %s\n%s", name, code, errs.String(), out.String())
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
@@ -97,7 +98,7 @@ func TestCheckSaysOfTheDocumentsWhatServeWould(t *testing.T) {
 			if _, says, _ := strings.Cut("\n"+errs.String(), "\nedgecache: "); code != served || says != why {
 				t.Errorf("check = %d, serve = %d\ncheck: %s\nserve: %s\n%s", code, served, says, why, text)
 			}
-			if code == exitDone {
+			if code == cli.ExitDone {
 				accepted++
 				if strings.Contains(out.String(), "peer_listen: 127") {
 					clustered++

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
@@ -48,14 +49,14 @@ registries:
 func TestCheckFailsOnMistakes(t *testing.T) {
 	config := testkit.Files(t, "edgecache.yaml", "cache: {tll: 1s}\n")
 	var stderr bytes.Buffer
-	if code := run(t.Context(), []string{"check", "--config", config}, io.Discard, &stderr); code != exitFailed {
-		t.Errorf("exit %d, want %d", code, exitFailed)
+	if code := run(t.Context(), []string{"check", "--config", config}, io.Discard, &stderr); code != cli.ExitFailed {
+		t.Errorf("exit %d, want %d", code, cli.ExitFailed)
 	}
 	if !strings.Contains(stderr.String(), "edgecache.yaml:1:9: cache.tll: unknown key; did you mean ttl?") {
 		t.Errorf("stderr: %s", stderr.String())
 	}
-	if code := run(t.Context(), []string{"check", "--config", config + ".missing"}, io.Discard, io.Discard); code != exitFailed {
-		t.Errorf("a missing file: exit %d, want %d", code, exitFailed)
+	if code := run(t.Context(), []string{"check", "--config", config + ".missing"}, io.Discard, io.Discard); code != cli.ExitFailed {
+		t.Errorf("a missing file: exit %d, want %d", code, cli.ExitFailed)
 	}
 }
 
@@ -106,7 +107,7 @@ func TestCheckAndServeRefuseTheSameFilesOfACluster(t *testing.T) {
 		var errs bytes.Buffer
 		checked := run(t.Context(), []string{"check", "--config", config}, io.Discard, &errs)
 		served, why := startAndStop(t, []string{"serve", "--config", config, "--set", "node.data_dir=" + t.TempDir()})
-		if _, says, _ := strings.Cut("\n"+errs.String(), "\nedgecache: "); checked != exitFailed || served != exitFailed || says != why || !strings.Contains(says, want) {
+		if _, says, _ := strings.Cut("\n"+errs.String(), "\nedgecache: "); checked != cli.ExitFailed || served != cli.ExitFailed || says != why || !strings.Contains(says, want) {
 			t.Errorf("%s\ncheck = %d %s\nserve = %d %s\nwant %s", gossip, checked, says, served, why, want)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
 )
@@ -19,54 +20,29 @@ const (
 	completionNames = 200
 )
 
-var outputs = []string{"table", "json"}
-
-// flagValues has the flags that take one of a few words, and these words.
-var flagValues = map[string][]string{
-	"get --health":      {"passing", "warning", "any"},
-	"get --kind":        {"service", "agent", "mcp"},
-	"get --view":        {"record", "document", "addresses"},
-	"invalidate --mode": {"soft", "verify", "hard"},
-	"invalidate --wait": {"local", "quorum", "all", "fleet"},
-	"list --kind":       {"service", "agent", "mcp"},
-	"watch --health":    {"passing", "warning", "any"},
-	"watch --kind":      {"service", "agent", "mcp"},
-	"plugin new --kind": {"filter", "handler", "adapter"},
-	"plugin new --lang": {"js", "go", "rust", "as", "c"},
-}
-
-// choicesOf returns the words that a flag takes, or nil if it takes others too.
-func choicesOf(cmd *cobra.Command, flag string) []string {
-	if flag == "output" {
-		return outputs
-	}
-	_, path, _ := strings.Cut(cmd.CommandPath(), " ")
-	return flagValues[path+" --"+flag]
-}
-
 // complete lets the shell complete the values of flags, and names that it asks
 // the node for.
-func (g *globals) complete(root *cobra.Command) {
-	for flag, values := range flagValues {
+func complete(g *cli.Globals, root *cobra.Command) {
+	for flag, values := range cli.FlagValues {
 		command, name, _ := strings.Cut(flag, " --")
 		completeFlag(find(root, command), name, cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp))
 	}
 	for _, command := range []string{"watch", "invalidate", "refresh"} {
-		find(root, command).ValidArgsFunction = g.names(serviceNames)
+		find(root, command).ValidArgsFunction = names(g, serviceNames)
 	}
-	find(root, "get").ValidArgsFunction = first(g.names(serviceNames))
-	find(root, "set").ValidArgsFunction = first(g.names(serviceNames))
-	find(root, "delete").ValidArgsFunction = first(g.names(serviceNames))
-	find(root, "forget").ValidArgsFunction = g.names(memberNames)
+	find(root, "get").ValidArgsFunction = first(names(g, serviceNames))
+	find(root, "set").ValidArgsFunction = first(names(g, serviceNames))
+	find(root, "delete").ValidArgsFunction = first(names(g, serviceNames))
+	find(root, "forget").ValidArgsFunction = names(g, memberNames)
 	for _, command := range []string{"list", "members", "reload", "status", "top", "busiest", "load"} {
 		find(root, command).ValidArgsFunction = cobra.NoFileCompletions
 	}
 	for _, command := range root.Commands() {
 		if command.Flags().Lookup("registry") != nil {
-			completeFlag(command, "registry", g.names(registryNames))
+			completeFlag(command, "registry", names(g, registryNames))
 		}
 		if command.Flag("output") != nil {
-			completeFlag(command, "output", cobra.FixedCompletions(outputs, cobra.ShellCompDirectiveNoFileComp))
+			completeFlag(command, "output", cobra.FixedCompletions(cli.Outputs, cobra.ShellCompDirectiveNoFileComp))
 		}
 		if command.Flags().Lookup("set") != nil {
 			completeFlag(command, "set", settings)
@@ -101,13 +77,13 @@ func first(f cobra.CompletionFunc) cobra.CompletionFunc {
 
 // names completes with the names that ask gets from the node. After an error it
 // completes nothing, because a shell cannot show errors here.
-func (g *globals) names(ask func(context.Context, *cobra.Command, *client.Client, string) ([]string, error)) cobra.CompletionFunc {
+func names(g *cli.Globals, ask func(context.Context, *cobra.Command, *client.Client, string) ([]string, error)) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, begun string) ([]string, cobra.ShellCompDirective) {
 		const nothingElse = cobra.ShellCompDirectiveNoFileComp
-		if g.resolve(cmd) != nil || g.tellsToken(g.address) { // only a command that was entered may send the token unencrypted, after a warning
+		if g.Resolve(cmd) != nil || g.TellsToken(g.Address) { // only a command that was entered may send the token unencrypted, after a warning
 			return nil, nothingElse
 		}
-		c, err := g.connect()
+		c, err := g.Connect()
 		if err != nil {
 			return nil, nothingElse
 		}

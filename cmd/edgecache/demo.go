@@ -9,13 +9,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/demo"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
 )
 
-func demoCommand(g *globals) *cobra.Command {
-	o := demo.Options{Node: g.nodeOptions(config.Source{}), Command: run, Program: os.Args[0], Terminal: g.unquoted}
+func demoCommand(g *cli.Globals) *cobra.Command {
+	o := demo.Options{Node: g.NodeOptions(config.Source{}), Command: run, Program: os.Args[0], Terminal: g.Unquoted}
 	cmd := &cobra.Command{
 		Use:   "demo",
 		Short: "Run three nodes in front of a small made-up registry, and show what they do",
@@ -23,7 +24,7 @@ func demoCommand(g *globals) *cobra.Command {
 			"filter, an invalidation, answers from disk and a load test. Then all stay up until Ctrl-C. Nothing is left behind.",
 		Example: "  edgecache demo\n" +
 			"  edgecache demo --detail --exit",
-		Args: term.Args(noArguments),
+		Args: term.Args(cli.NoArguments),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			for flag, address := range map[string]string{"--listen": o.Listen, "--admin": o.Admin} {
 				if _, _, err := net.SplitHostPort(address); address != "" && err != nil {

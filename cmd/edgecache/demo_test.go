@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
@@ -71,7 +72,7 @@ func TestTheDemoKeepsToAPortThatItWasGiven(t *testing.T) {
 func TestTheDemoNamesTheFlagOfAWrongAddress(t *testing.T) {
 	t.Parallel()
 	var errs testkit.Buffer
-	if code := run(t.Context(), []string{"demo", "--listen", "8400"}, &errs, &errs); code != exitUsage || !strings.Contains(errs.String(), "--listen 8400: host:port expected") {
+	if code := run(t.Context(), []string{"demo", "--listen", "8400"}, &errs, &errs); code != cli.ExitUsage || !strings.Contains(errs.String(), "--listen 8400: host:port expected") {
 		t.Errorf("demo --listen 8400 = %d, %q", code, &errs)
 	}
 }

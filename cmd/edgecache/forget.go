@@ -10,12 +10,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/registry"
 )
 
-func forgetCommand(g *globals) *cobra.Command {
+func forgetCommand(g *cli.Globals) *cobra.Command {
 	var failed bool
 	cmd := &cobra.Command{
 		Use:   "forget NODE... | --failed",
@@ -33,11 +34,11 @@ func forgetCommand(g *globals) *cobra.Command {
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return g.ask(func(c *client.Client) error {
+			return g.Ask(func(c *client.Client) error {
 				if failed {
-					return g.forgetFailed(cmd.Context(), c)
+					return forgetFailed(g, cmd.Context(), c)
 				}
-				return g.forgetNamed(cmd.Context(), c, args)
+				return forgetNamed(g, cmd.Context(), c, args)
 			})
 		},
 	}
@@ -45,10 +46,10 @@ func forgetCommand(g *globals) *cobra.Command {
 	return cmd
 }
 
-func (g *globals) forgetNamed(ctx context.Context, c *client.Client, names []string) error {
+func forgetNamed(g *cli.Globals, ctx context.Context, c *client.Client, names []string) error {
 	asked, _ := c.Status(ctx) // it only chooses the words
 	done := []string{}
-	err := g.forgetEach(names, func(name string) error {
+	err := forgetEach(g, names, func(name string) error {
 		if err := c.Forget(ctx, name); err != nil {
 			return err
 		}
@@ -56,27 +57,27 @@ func (g *globals) forgetNamed(ctx context.Context, c *client.Client, names []str
 		if name == asked.Node {
 			outcome = "drains, and then leaves the cluster"
 		}
-		if done = append(done, name); g.output != "json" {
-			fmt.Fprintln(g.stdout, term.Clean(name), outcome)
+		if done = append(done, name); g.Output != "json" {
+			fmt.Fprintln(g.Stdout, term.Clean(name), outcome)
 		}
 		return nil
 	})
-	if g.output == "json" && len(done) > 0 {
-		return errors.Join(err, g.printJSON(map[string][]string{"forgotten": done}))
+	if g.Output == "json" && len(done) > 0 {
+		return errors.Join(err, g.PrintJSON(map[string][]string{"forgotten": done}))
 	}
 	return err
 }
 
 // forgetEach goes on after a member that the node refuses to forget, and ends if
 // the node does not answer. It returns the last error, and prints those before.
-func (g *globals) forgetEach(members []string, forget func(member string) error) (last error) {
+func forgetEach(g *cli.Globals, members []string, forget func(member string) error) (last error) {
 	for _, member := range members {
 		err := forget(member)
 		if err == nil {
 			continue
 		}
 		if last != nil {
-			fmt.Fprintln(g.stderr, "edgecache:", term.Clean(last.Error()))
+			fmt.Fprintln(g.Stderr, "edgecache:", term.Clean(last.Error()))
 		}
 		last = err
 		if p, ok := errors.AsType[*client.Problem](err); !ok || p.Kind() != "not-found" && p.Kind() != "bad-request" {
@@ -88,7 +89,7 @@ func (g *globals) forgetEach(members []string, forget func(member string) error)
 
 // forgetFailed forgets the failed members by their ids, since their successors
 // may have their names.
-func (g *globals) forgetFailed(ctx context.Context, c *client.Client) error {
+func forgetFailed(g *cli.Globals, ctx context.Context, c *client.Client) error {
 	s, err := c.Status(ctx)
 	if err == nil && s.Parent != nil {
 		return errors.New("this node is a leaf, and does not know which members have failed: ask a member")
@@ -96,7 +97,7 @@ func (g *globals) forgetFailed(ctx context.Context, c *client.Client) error {
 	unsynced := err == nil && !s.Synced
 	members, err := c.Members(ctx)
 	if err == nil && unsynced && slices.ContainsFunc(members, isSuspect) {
-		fmt.Fprintf(g.stderr, "waiting up to %s for the suspect members to answer or to fail\n", suspectFor)
+		fmt.Fprintf(g.Stderr, "waiting up to %s for the suspect members to answer or to fail\n", suspectFor)
 		members, err = settledMembers(ctx, c)
 	}
 	if err != nil {
@@ -109,31 +110,31 @@ func (g *globals) forgetFailed(ctx context.Context, c *client.Client) error {
 		case "failed":
 			ids, names[m.ID] = append(ids, m.ID), m.Name
 		case "suspect":
-			fmt.Fprintf(g.stderr, "%s is only suspect, and stays: it may be alive\n", term.Clean(m.Name))
+			fmt.Fprintf(g.Stderr, "%s is only suspect, and stays: it may be alive\n", term.Clean(m.Name))
 		}
 	}
 	done := []string{}
-	err = g.forgetEach(ids, func(id string) error {
+	err = forgetEach(g, ids, func(id string) error {
 		err := c.Forget(ctx, id)
 		if p, ok := errors.AsType[*client.Problem](err); err != nil && (!ok || p.Kind() != "not-found") { // else its successor was faster
 			return err
 		}
-		if done = append(done, id); g.output != "json" {
-			fmt.Fprintf(g.stdout, "%s (%s) is forgotten\n", term.Clean(names[id]), term.Clean(id))
+		if done = append(done, id); g.Output != "json" {
+			fmt.Fprintf(g.Stdout, "%s (%s) is forgotten\n", term.Clean(names[id]), term.Clean(id))
 		}
 		return nil
 	})
 	if unsynced && len(done) > 0 {
-		fmt.Fprintln(g.stderr, "invalidations that only these members had are lost: repeat them, or invalidate everything (see edgecache invalidate --help)")
+		fmt.Fprintln(g.Stderr, "invalidations that only these members had are lost: repeat them, or invalidate everything (see edgecache invalidate --help)")
 	}
 	if err == nil && unsynced && slices.ContainsFunc(members, isSuspect) {
 		err = errors.New("some members are still suspect: repair the network to them, or stop them and run this again")
 	}
-	if g.output == "json" {
-		return errors.Join(err, g.printJSON(map[string][]string{"forgotten": done}))
+	if g.Output == "json" {
+		return errors.Join(err, g.PrintJSON(map[string][]string{"forgotten": done}))
 	}
 	if len(ids) == 0 {
-		fmt.Fprintln(g.stdout, "no member has failed")
+		fmt.Fprintln(g.Stdout, "no member has failed")
 	}
 	return err
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/registry"
@@ -59,7 +60,7 @@ type getFlags struct {
 	explain, asJSON bool
 }
 
-func getCommand(g *globals) *cobra.Command {
+func getCommand(g *cli.Globals) *cobra.Command {
 	var f getFlags
 	cmd := &cobra.Command{
 		Use:   "get NAME",
@@ -71,7 +72,7 @@ func getCommand(g *globals) *cobra.Command {
 			"  edgecache get /subjects/orders --explain",
 		Args: oneName,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return g.ask(func(c *client.Client) error { return g.get(cmd, c, args[0], &f) })
+			return g.Ask(func(c *client.Client) error { return get(g, cmd, c, args[0], &f) })
 		},
 	}
 	f.add(cmd)
@@ -85,7 +86,7 @@ func getCommand(g *globals) *cobra.Command {
 	return cmd
 }
 
-func (g *globals) get(cmd *cobra.Command, c *client.Client, name string, f *getFlags) error {
+func get(g *cli.Globals, cmd *cobra.Command, c *client.Client, name string, f *getFlags) error {
 	q := f.resolve()
 	if q.Kind == "" && registry.CheckName(name) != nil { // only a key in Redis can have such a name
 		q.Kind = registry.KindValue
@@ -94,7 +95,7 @@ func (g *globals) get(cmd *cobra.Command, c *client.Client, name string, f *getF
 		q.MaxAge = -1
 	}
 	if f.asJSON {
-		g.output = "json"
+		g.Output = "json"
 	}
 	waits := cmd.Flags().Changed("index") || f.wait > 0
 	switch {
@@ -105,26 +106,26 @@ func (g *globals) get(cmd *cobra.Command, c *client.Client, name string, f *getF
 	case f.explain:
 		if target := mirror.TargetOf(name); strings.HasPrefix(target, "/") && f.kind == "" {
 			if mirrors := mirrorsOf(cmd.Context(), c, q.Registry); len(mirrors) > 0 {
-				return g.explainURL(cmd.Context(), c, mirrors, target)
+				return explainURL(g, cmd.Context(), c, mirrors, target)
 			}
 		}
-		return g.getExplanation(cmd.Context(), c, name, q)
+		return getExplanation(g, cmd.Context(), c, name, q)
 	case f.view != "record" && waits:
 		return term.Usage(cmd, errors.New("--wait and --index need --view record"))
 	case f.view != "record":
-		return g.view(cmd.Context(), c, f.view, name, q)
+		return view(g, cmd.Context(), c, f.view, name, q)
 	}
 	s, err := lookup(cmd.Context(), c, name, q, f.index, f.wait)
 	if err != nil {
 		if strings.HasPrefix(name, "/") && len(mirrorsOf(cmd.Context(), c, q.Registry)) > 0 {
-			g.note("for a URL of a mirror, add --explain; only the mirror's own port gives the response")
+			note(g, "for a URL of a mirror, add --explain; only the mirror's own port gives the response")
 		}
 		return err
 	}
-	if s.Kind == registry.KindValue && g.output != "json" {
-		return g.printValue(cmd.Context(), c, s, q)
+	if s.Kind == registry.KindValue && g.Output != "json" {
+		return printValue(g, cmd.Context(), c, s, q)
 	}
-	return g.printService(s)
+	return printService(g, s)
 }
 
 // lookup looks up a name. If wait is set, it returns when the content has
@@ -149,15 +150,15 @@ func lookup(ctx context.Context, c *client.Client, name string, q client.Query, 
 	return c.Wait(ctx, name, q, index, wait)
 }
 
-func (g *globals) view(ctx context.Context, c *client.Client, view, name string, q client.Query) error {
+func view(g *cli.Globals, ctx context.Context, c *client.Client, view, name string, q client.Query) error {
 	if view == "document" {
 		document, _, err := c.Document(ctx, name, q)
 		if err != nil {
 			return err
 		}
-		out := g.unquoted // the document must not be changed, because a signature may cover it
+		out := g.Unquoted // the document must not be changed, because a signature may cover it
 		if term.IsTerminal(out) {
-			out = g.stdout
+			out = g.Stdout
 		}
 		_, err = out.Write(document)
 		return err
@@ -166,11 +167,11 @@ func (g *globals) view(ctx context.Context, c *client.Client, view, name string,
 	if err != nil {
 		return err
 	}
-	if g.output == "json" {
-		return g.printJSON(addresses)
+	if g.Output == "json" {
+		return g.PrintJSON(addresses)
 	}
 	for _, address := range addresses {
-		fmt.Fprintln(g.stdout, term.Clean(address))
+		fmt.Fprintln(g.Stdout, term.Clean(address))
 	}
 	return nil
 }
@@ -199,25 +200,25 @@ func headline(s *client.Service, parts ...string) string {
 // mostShown is the length of the longest value that get prints without --view document.
 const mostShown = 4 << 10
 
-func (g *globals) printValue(ctx context.Context, c *client.Client, s *client.Service, q client.Query) error {
+func printValue(g *cli.Globals, ctx context.Context, c *client.Client, s *client.Service, q client.Query) error {
 	q.Registry, q.MaxAge = s.Registry, 0 // the lookup has just asked
 	value, _, err := c.Document(ctx, s.Name, q)
 	if err != nil {
 		return err
 	}
-	fmt.Fprintln(g.stdout, headline(s, term.Plural(len(value), "byte")))
+	fmt.Fprintln(g.Stdout, headline(s, term.Plural(len(value), "byte")))
 	if len(value) > mostShown || !utf8.Valid(value) {
 		value = []byte("(--view document prints the value as it is)")
 	}
-	_, err = fmt.Fprintln(g.stdout, strings.TrimSuffix(string(value), "\n"))
+	_, err = fmt.Fprintln(g.Stdout, strings.TrimSuffix(string(value), "\n"))
 	return err
 }
 
-func (g *globals) printService(s *client.Service) error {
-	if g.output == "json" {
-		return g.printJSON(newServiceJSON(s))
+func printService(g *cli.Globals, s *client.Service) error {
+	if g.Output == "json" {
+		return g.PrintJSON(newServiceJSON(s))
 	}
-	fmt.Fprintln(g.stdout, headline(s, term.Plural(len(s.Instances), "instance")))
+	fmt.Fprintln(g.Stdout, headline(s, term.Plural(len(s.Instances), "instance")))
 	t := term.NewTable("ID", "ADDRESS", "HEALTH", "REGION", "ZONE", "VERSION", "WEIGHT", "TAGS")
 	for i := range s.Instances {
 		in := &s.Instances[i]
@@ -227,14 +228,14 @@ func (g *globals) printService(s *client.Service) error {
 		}
 		t.Row(in.ID, address(in), in.Health, in.Region, in.Zone, in.Version, weight, term.Clip(strings.Join(in.Tags, ","), 40))
 	}
-	if err := t.Print(g.stdout); err != nil {
+	if err := t.Print(g.Stdout); err != nil {
 		return err
 	}
 	versions := term.NewTable("VERSION", "STATUS", "LABELS")
 	for _, v := range s.Versions {
 		versions.Row(v.Version, v.Status, strings.Join(v.Labels, ","))
 	}
-	return versions.Print(g.stdout)
+	return versions.Print(g.Stdout)
 }
 
 // address returns the address of an instance, as text.

@@ -8,18 +8,19 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // getExplanation prints why the answer for a name is fresh or stale.
-func (g *globals) getExplanation(ctx context.Context, c *client.Client, name string, q client.Query) error {
+func getExplanation(g *cli.Globals, ctx context.Context, c *client.Client, name string, q client.Query) error {
 	x, err := c.Explain(ctx, name, q)
 	if err != nil {
 		return err
 	}
-	if g.output == "json" {
-		return g.printJSON(x)
+	if g.Output == "json" {
+		return g.PrintJSON(x)
 	}
 	head := x.Name + "  " + x.Outcome
 	if x.Outcome == "fresh" || x.Outcome == "stale" {
@@ -31,7 +32,7 @@ func (g *globals) getExplanation(ctx context.Context, c *client.Client, name str
 	lines := []string{head}
 	switch {
 	case x.Error != "":
-		lines = append(lines, reason("", x.Error))
+		lines = append(lines, cli.Reason("", x.Error))
 	case len(x.Accounts) == 0:
 		lines = append(lines, "no registry is asked for this name")
 	}
@@ -45,7 +46,7 @@ func (g *globals) getExplanation(ctx context.Context, c *client.Client, name str
 		lines = append(lines, filterLine(&f))
 	}
 	for _, line := range lines {
-		fmt.Fprintln(g.stdout, term.Clean(line))
+		fmt.Fprintln(g.Stdout, term.Clean(line))
 	}
 	return nil
 }
@@ -79,7 +80,7 @@ func accountLines(a *registry.Account) []string {
 		row("invalidation", coveringText(a.Invalidation))
 	}
 	if a.Error != "" {
-		row("last fetch", reason(a.Registry, a.Error))
+		row("last fetch", cli.Reason(a.Registry, a.Error))
 	}
 	if a.NextTry != nil {
 		row("next try", "at "+clockText(*a.NextTry))

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -42,7 +43,7 @@ func (f *selectorFlags) resolve(cmd *cobra.Command, names []string) (client.Sele
 }
 
 // warnOfAll warns if --all makes other selectors pointless. advice ends the line.
-func (g *globals) warnOfAll(sel client.Selectors, advice string) {
+func warnOfAll(g *cli.Globals, sel client.Selectors, advice string) {
 	if !sel.All || len(sel.Services)+len(sel.Tags)+len(sel.Prefixes)+len(sel.URLs) == 0 {
 		return
 	}
@@ -50,10 +51,10 @@ func (g *globals) warnOfAll(sel client.Selectors, advice string) {
 	if sel.Registry != "" {
 		all += " in " + sel.Registry
 	}
-	fmt.Fprintln(g.stderr, term.Clean("warning: --all selects "+all+", whatever else is named"+advice))
+	fmt.Fprintln(g.Stderr, term.Clean("warning: --all selects "+all+", whatever else is named"+advice))
 }
 
-func invalidateCommand(g *globals) *cobra.Command {
+func invalidateCommand(g *cli.Globals) *cobra.Command {
 	var flags selectorFlags
 	var mode, wait string
 	var timeout time.Duration
@@ -77,20 +78,20 @@ func invalidateCommand(g *globals) *cobra.Command {
 			if _, err := registry.ParseMode(mode); err != nil {
 				return term.Usage(cmd, fmt.Errorf("--mode: %w", err))
 			}
-			g.warnOfAll(sel, "; to wait for all members, give --wait all")
-			return g.ask(func(c *client.Client) error {
+			warnOfAll(g, sel, "; to wait for all members, give --wait all")
+			return g.Ask(func(c *client.Client) error {
 				done, err := c.Invalidate(cmd.Context(), sel, client.InvalidateOptions{
 					Mode: mode, Wait: registry.Level(wait), Timeout: timeout, Count: true,
 				})
 				if err != nil {
-					g.note(hintAtSyntax(sel))
+					note(g, hintAtSyntax(sel))
 					return err
 				}
 				if done.Matched != nil && *done.Matched == 0 {
-					defer func() { g.note(hintAtNoMatch(cmd.Context(), c, sel)) }()
+					defer func() { note(g, hintAtNoMatch(cmd.Context(), c, sel)) }()
 				}
-				unawaited := registry.Level(wait) == registry.LevelLocal && g.output != "json" && mayHaveOtherMembers(cmd.Context(), c, done)
-				return g.printConfirmation(done, unawaited)
+				unawaited := registry.Level(wait) == registry.LevelLocal && g.Output != "json" && mayHaveOtherMembers(cmd.Context(), c, done)
+				return printConfirmation(g, done, unawaited)
 			})
 		},
 	}
@@ -131,14 +132,14 @@ func whatWouldHelp(c client.Confirmation) string {
 }
 
 // printConfirmation prints who has confirmed. unawaited says that there may be members which c does not count.
-func (g *globals) printConfirmation(c client.Confirmation, unawaited bool) error {
+func printConfirmation(g *cli.Globals, c client.Confirmation, unawaited bool) error {
 	var unconfirmed error
 	if !c.Done {
-		unconfirmed = &exitError{code: exitUnconfirmed, err: errors.New(term.Clean(fmt.Sprintf("%s: not confirmed in time by %s; the invalidation continues; %s",
+		unconfirmed = &cli.ExitError{Code: cli.ExitUnconfirmed, Err: errors.New(term.Clean(fmt.Sprintf("%s: not confirmed in time by %s; the invalidation continues; %s",
 			c.ID, cmp.Or(strings.Join(c.Pending, ", "), "the cluster"), whatWouldHelp(c))))}
 	}
-	if g.output == "json" {
-		return errors.Join(g.printJSON(c), unconfirmed)
+	if g.Output == "json" {
+		return errors.Join(g.PrintJSON(c), unconfirmed)
 	}
 	if c.Done {
 		line := fmt.Sprintf("%s confirmed by %d of %s in %s", c.ID, len(c.Confirmed), term.Plural(c.Members, "member"), term.Milliseconds(c.ElapsedMS))
@@ -156,7 +157,7 @@ func (g *globals) printConfirmation(c client.Confirmation, unawaited bool) error
 		if c.WaitedFor != "" {
 			line += "; waited for " + c.WaitedFor
 		}
-		fmt.Fprintln(g.stdout, term.Clean(line))
+		fmt.Fprintln(g.Stdout, term.Clean(line))
 	}
 	return unconfirmed
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/base/suggest"
@@ -18,9 +19,9 @@ import (
 const maxComparedNames = 1000
 
 // note prints a hint, if there is one.
-func (g *globals) note(hint string) {
+func note(g *cli.Globals, hint string) {
 	if hint != "" {
-		fmt.Fprintln(g.stderr, term.Clean("note: "+hint))
+		fmt.Fprintln(g.Stderr, term.Clean("note: "+hint))
 	}
 }
 

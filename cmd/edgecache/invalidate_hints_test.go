@@ -3,6 +3,8 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 )
 
 func TestSelectorsThatMatchNothingGetAHint(t *testing.T) {
@@ -23,7 +25,7 @@ func TestSelectorsThatMatchNothingGetAHint(t *testing.T) {
 		"team/billing":   "",
 	} {
 		code, _, errs := command(t, node.URL, strings.Fields("invalidate "+args)...)
-		if code != exitDone || !strings.Contains(errs, want) || want == "" && errs != "" {
+		if code != cli.ExitDone || !strings.Contains(errs, want) || want == "" && errs != "" {
 			t.Errorf("%s = %d, %q; want %q", args, code, errs, want)
 		}
 	}

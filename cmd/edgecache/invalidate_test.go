@@ -5,12 +5,13 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/registry"
 )
 
 func TestANodeThatIsNoMemberYetGetsNoAdviceToForget(t *testing.T) {
 	waiting := newFakeNode(t, map[string]fakeAnswer{"POST /v1/invalidate": {202, `{"id":"a-1-1","members":0,"confirmed":[],"pending":[]}`}})
-	expectRun(t, exitUnconfirmed, "by the cluster; the invalidation continues; this node is not a member yet",
+	expectRun(t, cli.ExitUnconfirmed, "by the cluster; the invalidation continues; this node is not a member yet",
 		"invalidate", "web", "--wait", "all", "--address", waiting.URL)
 }
 
@@ -35,7 +36,7 @@ func TestAllBesideAnotherSelectorGetsAWarning(t *testing.T) {
 		"invalidate --all --registry r":          "",
 	} {
 		code, _, errs := command(t, node.URL, strings.Fields(args)...)
-		if code != exitDone || !strings.HasPrefix(errs, want) || want == "" && errs != "" {
+		if code != cli.ExitDone || !strings.HasPrefix(errs, want) || want == "" && errs != "" {
 			t.Errorf("%s = %d, %q; want %q", args, code, errs, want)
 		}
 	}

@@ -11,6 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/report"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/setup"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/gossip"
@@ -18,7 +20,7 @@ import (
 	"github.com/edgecache/edgecache/textfile"
 )
 
-func keyringCommand(g *globals) *cobra.Command {
+func keyringCommand(g *cli.Globals) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "keyring",
 		Short: "Show and change the keys that vouch for the nodes of the cluster",
@@ -50,25 +52,25 @@ func noSubcommand(_ *cobra.Command, args []string) error {
 	return nil
 }
 
-func keyringListCommand(g *globals) *cobra.Command {
+func keyringListCommand(g *cli.Globals) *cobra.Command {
 	return &cobra.Command{
 		Use:     "list",
 		Short:   "List the keys of all nodes by their fingerprints",
 		Example: "  edgecache keyring list",
 		Args:    term.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return g.ask(func(c *client.Client) error {
+			return g.Ask(func(c *client.Client) error {
 				report, err := c.Keyring(cmd.Context())
 				if err != nil {
 					return err
 				}
-				return g.printKeyring(report)
+				return printKeyring(g, report)
 			})
 		},
 	}
 }
 
-func rotateCommand(g *globals, step registry.KeyringStep, short string) *cobra.Command {
+func rotateCommand(g *cli.Globals, step registry.KeyringStep, short string) *cobra.Command {
 	return &cobra.Command{
 		Use:     string(step) + " FILE",
 		Short:   short,
@@ -80,31 +82,31 @@ func rotateCommand(g *globals, step registry.KeyringStep, short string) *cobra.C
 			if err != nil {
 				return err
 			}
-			return g.ask(func(c *client.Client) error {
+			return g.Ask(func(c *client.Client) error {
 				report, err := c.Rotate(cmd.Context(), step, key)
 				if err != nil {
 					return err
 				}
-				if err := g.printKeyring(report); err != nil {
+				if err := printKeyring(g, report); err != nil {
 					return err
 				}
-				return g.followKey(step, key, report)
+				return followKey(g, step, key, report)
 			})
 		},
 	}
 }
 
 // followKey updates the folders of init, if the command runs beside them.
-func (g *globals) followKey(step registry.KeyringStep, key string, report registry.KeyringReport) error {
-	dir, err := g.initDir("")
-	if dir == "" || len(report.Members) == 0 {
+func followKey(g *cli.Globals, step registry.KeyringStep, key string, after registry.KeyringReport) error {
+	dir, err := g.InitDir("")
+	if dir == "" || len(after.Members) == 0 {
 		return err
 	}
 	files, err := setup.FollowKey(dir, step, key, func(file string) bool {
 		own, _ := gossip.KeysIn(file) // init reports a file that it cannot read
-		return slices.ContainsFunc(own, func(k string) bool { return slices.Contains(report.Members[0].Keys, k) })
+		return slices.ContainsFunc(own, func(k string) bool { return slices.Contains(after.Members[0].Keys, k) })
 	})
-	printUpdated(g.stderr, files)
+	report.PrintUpdated(g.Stderr, files)
 	return err
 }
 
@@ -135,7 +137,7 @@ func readKey(stdin io.Reader, path string) (string, error) {
 
 // printKeyring prints the keys of the members. If a member did not confirm the
 // step, it also returns an error.
-func (g *globals) printKeyring(report registry.KeyringReport) error {
+func printKeyring(g *cli.Globals, report registry.KeyringReport) error {
 	var unconfirmed error
 	if !report.Done {
 		var missing []string
@@ -144,13 +146,13 @@ func (g *globals) printKeyring(report registry.KeyringReport) error {
 				missing = append(missing, m.Name+": "+m.Error)
 			}
 		}
-		unconfirmed = &exitError{code: exitUnconfirmed, err: errors.New(term.Clean("not confirmed in time by " + strings.Join(missing, "; ") + "; you can safely run the command again"))}
+		unconfirmed = &cli.ExitError{Code: cli.ExitUnconfirmed, Err: errors.New(term.Clean("not confirmed in time by " + strings.Join(missing, "; ") + "; you can safely run the command again"))}
 	}
-	if g.output == "json" {
-		return errors.Join(g.printJSON(report), unconfirmed)
+	if g.Output == "json" {
+		return errors.Join(g.PrintJSON(report), unconfirmed)
 	}
 	if report.Key != "" {
-		fmt.Fprintf(g.stdout, "key %s\n", term.Clean(report.Key))
+		fmt.Fprintf(g.Stdout, "key %s\n", term.Clean(report.Key))
 	}
 	t := term.NewTable("NAME", "IN USE", "INSTALLED", "ERROR")
 	for _, m := range report.Members {
@@ -160,5 +162,5 @@ func (g *globals) printKeyring(report registry.KeyringReport) error {
 		}
 		t.Row(m.Name, inUse, others, m.Error)
 	}
-	return errors.Join(t.Print(g.stdout), unconfirmed)
+	return errors.Join(t.Print(g.Stdout), unconfirmed)
 }

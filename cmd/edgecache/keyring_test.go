@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
@@ -73,7 +74,7 @@ func TestKeyringCommands(t *testing.T) {
 	if err := os.MkdirAll(filepath.Join(kept, "in the way"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if code, out, errs := command(t, admin, "keyring", "install", again); code != exitUnconfirmed || !strings.Contains(errs, "not confirmed in time by test: ") {
+	if code, out, errs := command(t, admin, "keyring", "install", again); code != cli.ExitUnconfirmed || !strings.Contains(errs, "not confirmed in time by test: ") {
 		t.Errorf("no file can be written = %d\n%s%s", code, out, errs)
 	}
 	if err := os.RemoveAll(kept); err != nil {
@@ -86,7 +87,7 @@ func TestKeyringCommands(t *testing.T) {
 
 func TestKeyringOfANodeThatIsAlone(t *testing.T) {
 	admin, _ := realNode(t)
-	if code, _, errs := command(t, admin, "keyring", "list"); code != exitFailed || !strings.Contains(errs, "this node is alone") {
+	if code, _, errs := command(t, admin, "keyring", "list"); code != cli.ExitFailed || !strings.Contains(errs, "this node is alone") {
 		t.Errorf("keyring list = %d %s", code, errs)
 	}
 }

@@ -6,21 +6,22 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/registry"
 )
 
-func listCommand(g *globals) *cobra.Command {
+func listCommand(g *cli.Globals) *cobra.Command {
 	var q client.ListQuery
 	var kind string
 	cmd := &cobra.Command{
 		Use:     "list",
 		Short:   "List the names of services, or the URLs of a mirror",
 		Example: "  edgecache list --prefix team/",
-		Args:    noArguments,
+		Args:    cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			q.Kind, q.Limit = registry.Kind(kind), 1000
-			return g.ask(func(c *client.Client) error { return g.list(cmd, c, q) })
+			return g.Ask(func(c *client.Client) error { return list(g, cmd, c, q) })
 		},
 	}
 	cmd.Flags().StringVar(&q.Prefix, "prefix", "", "names that begin so")
@@ -30,13 +31,13 @@ func listCommand(g *globals) *cobra.Command {
 }
 
 // list gets all pages of names, and prints them as one list.
-func (g *globals) list(cmd *cobra.Command, c *client.Client, q client.ListQuery) error {
+func list(g *cli.Globals, cmd *cobra.Command, c *client.Client, q client.ListQuery) error {
 	var mirrors []string
 	if q.Kind == "" {
 		mirrors = mirrorsOf(cmd.Context(), c, q.Registry)
 	}
 	if q.Registry != "" && len(mirrors) > 0 {
-		return g.listURLs(cmd.Context(), c, mirrors, q.Prefix)
+		return listURLs(g, cmd.Context(), c, mirrors, q.Prefix)
 	}
 	all := client.ListPage{Services: []registry.NameRow{}}
 	for first := true; first || q.Cursor != ""; first = false {
@@ -53,17 +54,17 @@ func (g *globals) list(cmd *cobra.Command, c *client.Client, q client.ListQuery)
 		all, q.Cursor = page, page.Cursor
 		all.Services, all.Cursor = rows, ""
 	}
-	if g.output == "json" {
-		return g.printJSON(all)
+	if g.Output == "json" {
+		return g.PrintJSON(all)
 	}
 	if len(all.Services) == 0 && all.Complete && len(mirrors) > 0 {
-		return g.listURLs(cmd.Context(), c, mirrors, q.Prefix)
+		return listURLs(g, cmd.Context(), c, mirrors, q.Prefix)
 	}
 	t := term.NewTable("NAME", "REGISTRY", "KIND")
 	for _, row := range all.Services {
 		t.Row(row.Name, row.Registry, string(row.Kind))
 	}
-	if err := t.Print(g.stdout); err != nil {
+	if err := t.Print(g.Stdout); err != nil {
 		return err
 	}
 	note := term.Plural(len(all.Services), "service") + ", " + term.Freshness(all.Age(), all.Stale)
@@ -73,6 +74,6 @@ func (g *globals) list(cmd *cobra.Command, c *client.Client, q client.ListQuery)
 	if len(mirrors) > 0 {
 		note += "; for the URLs of a mirror, give --registry " + mirrors[0]
 	}
-	fmt.Fprintln(g.stderr, note)
+	fmt.Fprintln(g.Stderr, note)
 	return nil
 }

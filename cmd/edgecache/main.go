@@ -2,15 +2,9 @@
 
 // Command edgecache runs a node, and is also the client for running nodes.
 //
-// root.go has the commands that there are, and the flags of those that ask a
-// running node. Most commands have a file of their own, named after them. The node
-// itself is in internal/node, its configuration in internal/config, and the
-// commands for plugins are in internal/cli/plugincmd.
-//
-// target.go decides how a command finds its node, the CA and the token. memory.go
-// decides when Go collects garbage. Package setup makes the keys, tokens and
-// certificates of init. Package load has the load test, and package doctor the checks
-// of that command.
+// root.go has the commands that there are. A small command has a file here, and a large one a
+// package below internal/cli, which itself has what they share. The node is in internal/node, and
+// its configuration in internal/config. memory.go decides when Go collects garbage.
 package main
 
 import (

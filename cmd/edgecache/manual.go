@@ -13,6 +13,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/cobra/doc"
+
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 )
 
 // main writes the manual pages of all commands, and the completions for shells,
@@ -35,7 +37,7 @@ func writeManual(args []string) error {
 		return fmt.Errorf("SOURCE_DATE_EPOCH: %w", err)
 	}
 	date := time.Unix(seconds, 0).UTC()
-	root := rootCommand(&globals{stdout: io.Discard, stderr: io.Discard, unquoted: io.Discard})
+	root := rootCommand(&cli.Globals{Stdout: io.Discard, Stderr: io.Discard, Unquoted: io.Discard})
 	root.DisableAutoGenTag = true
 	root.InitDefaultCompletionCmd()
 	header := doc.GenManHeader{Section: "1", Source: "edgecache " + version(), Manual: "edgecache", Date: &date}

@@ -10,19 +10,20 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/internal/model/releases"
 	"github.com/edgecache/edgecache/registry"
 )
 
-func membersCommand(g *globals) *cobra.Command {
+func membersCommand(g *cli.Globals) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "members",
 		Short:   "List the members and the leaves, or expel a member",
 		Example: "  edgecache members --address 10.0.0.1:7401",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return g.ask(func(c *client.Client) error {
+			return g.Ask(func(c *client.Client) error {
 				members, err := c.Members(cmd.Context())
 				if err != nil {
 					return err
@@ -31,24 +32,24 @@ func membersCommand(g *globals) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				if g.output == "json" {
-					return g.printJSON(around.addTo(map[string]any{"members": members}))
+				if g.Output == "json" {
+					return g.PrintJSON(around.addTo(map[string]any{"members": members}))
 				}
 				if len(members) == 0 {
-					return g.printWaiting(cmd.Context(), c)
+					return printWaiting(g, cmd.Context(), c)
 				}
 				t := term.NewTable("NAME", "STATE", "ADDRESS", "ZONE", "VERSION", "SYNCED", "LAG", "DELAY", "ID", "PROBLEM")
 				for _, m := range members {
 					synced, lag, delay := progress(&m)
 					t.Row(m.Name, m.State, m.Address, m.Zone, releases.Number(m.Version), synced, lag, delay, m.ID, problemOf(&m))
 				}
-				if err := t.Print(g.stdout); err != nil {
+				if err := t.Print(g.Stdout); err != nil {
 					return err
 				}
-				if err := around.print(g.stdout, g.given); err != nil {
+				if err := around.print(g.Stdout, g.Given); err != nil {
 					return err
 				}
-				return g.printOutsider(cmd.Context(), c, members)
+				return printOutsider(g, cmd.Context(), c, members)
 			})
 		},
 	}
@@ -65,28 +66,28 @@ func problemOf(m *registry.MemberStatus) string {
 }
 
 // printWaiting says why a node knows no members, not even itself.
-func (g *globals) printWaiting(ctx context.Context, c *client.Client) error {
+func printWaiting(g *cli.Globals, ctx context.Context, c *client.Client) error {
 	s, err := c.Status(ctx)
 	if err != nil {
 		return err
 	}
 	if s.Node == "" {
-		return notAdminPort(c.Address(), "it does not answer with the status of a node")
+		return cli.NotAdminPort(c.Address(), "it does not answer with the status of a node")
 	}
-	fmt.Fprintln(g.stdout, term.Clean(s.Node)+" is not a member yet")
-	printDegraded(g.stdout, s)
+	fmt.Fprintln(g.Stdout, term.Clean(s.Node)+" is not a member yet")
+	printDegraded(g.Stdout, s)
 	return nil
 }
 
 // printOutsider says why the node is not among the members that it has listed, if it
 // is not.
-func (g *globals) printOutsider(ctx context.Context, c *client.Client, members []registry.MemberStatus) error {
+func printOutsider(g *cli.Globals, ctx context.Context, c *client.Client, members []registry.MemberStatus) error {
 	s, err := c.Status(ctx)
 	if err != nil || s.Synced || s.Unsynced == nil || slices.ContainsFunc(members, func(m registry.MemberStatus) bool { return m.Name == s.Node && m.State == "alive" }) {
 		return nil // the list was the answer
 	}
-	fmt.Fprintln(g.stdout, "\n"+term.Clean(s.Node)+" is not a member now")
-	printDegraded(g.stdout, s)
+	fmt.Fprintln(g.Stdout, "\n"+term.Clean(s.Node)+" is not a member now")
+	printDegraded(g.Stdout, s)
 	return nil
 }
 
@@ -99,7 +100,7 @@ func progress(m *registry.MemberStatus) (synced, lag, delay string) {
 	return yesNo(m.Synced), strconv.FormatUint(m.Lag, 10), term.Milliseconds(m.DelayMS)
 }
 
-func expelCommand(g *globals) *cobra.Command {
+func expelCommand(g *cli.Globals) *cobra.Command {
 	return &cobra.Command{
 		Use:   "expel NODE",
 		Short: "Throw a node out of the cluster, alive or not",
@@ -114,14 +115,14 @@ func expelCommand(g *globals) *cobra.Command {
 		Example: "  edgecache members expel edge-3",
 		Args:    term.Args(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return g.ask(func(c *client.Client) error {
+			return g.Ask(func(c *client.Client) error {
 				if err := c.Expel(cmd.Context(), args[0]); err != nil {
 					return err
 				}
-				if g.output == "json" {
-					return g.printJSON(map[string]string{"expelled": args[0]})
+				if g.Output == "json" {
+					return g.PrintJSON(map[string]string{"expelled": args[0]})
 				}
-				fmt.Fprintln(g.stdout, term.Clean(args[0])+" is expelled; if there is a gossip.secret_file, change its key: see edgecache keyring --help")
+				fmt.Fprintln(g.Stdout, term.Clean(args[0])+" is expelled; if there is a gossip.secret_file, change its key: see edgecache keyring --help")
 				return nil
 			})
 		},

@@ -1,20 +1,15 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"slices"
 	"strconv"
-	"time"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/report"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/registry"
 )
-
-func ago(t time.Time) string { return term.Short(max(time.Since(t), time.Second)) + " ago" }
-
-func refusedName(r *registry.RefusedLeaf) string { return cmp.Or(r.Name, "(no name)") }
 
 // printAbsent prints the lost, the missing and the refused leaves, and what to do about them. flags make a command reach the node.
 func printAbsent(w io.Writer, f *registry.Fleet, flags string) error {
@@ -26,7 +21,7 @@ func printAbsent(w io.Writer, f *registry.Fleet, flags string) error {
 			if i >= len(f.Lost) {
 				state = "missing"
 			}
-			t.Row(l.Name, state, l.Parent, l.Address, ago(l.LastSeen), strconv.Itoa(l.Behind), l.ID, l.Reason)
+			t.Row(l.Name, state, l.Parent, l.Address, report.Ago(l.LastSeen), strconv.Itoa(l.Behind), l.ID, l.Reason)
 		}
 		if err := t.Print(w); err != nil {
 			return err
@@ -41,7 +36,7 @@ func printAbsent(w io.Writer, f *registry.Fleet, flags string) error {
 	fmt.Fprintln(w)
 	t := term.NewTable("LEAF", "STATE", "PARENT", "ADDRESS", "SINCE", "REASON")
 	for _, r := range f.Refused {
-		t.Row(refusedName(&r), "refused", r.Parent, r.Address, ago(r.Since), r.Reason)
+		t.Row(report.RefusedName(&r), "refused", r.Parent, r.Address, report.Ago(r.Since), r.Reason)
 	}
 	if err := t.Print(w); err != nil {
 		return err
@@ -50,7 +45,7 @@ func printAbsent(w io.Writer, f *registry.Fleet, flags string) error {
 	for _, r := range f.Refused {
 		if !told[r.Remedy] {
 			told[r.Remedy] = true
-			term.WriteWrapped(w, term.Clean("to let "+refusedName(&r)+" in: "+r.Remedy))
+			term.WriteWrapped(w, term.Clean("to let "+report.RefusedName(&r)+" in: "+r.Remedy))
 		}
 	}
 	return nil

@@ -12,15 +12,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/report"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/internal/model/releases"
 	"github.com/edgecache/edgecache/registry"
 )
 
-// firstLeaves is how many leaves `members` shows.
-const firstLeaves = 20
-
-func leavesCommand(g *globals) *cobra.Command {
+func leavesCommand(g *cli.Globals) *cobra.Command {
 	q := registry.FleetQuery{Limit: registry.MostFleetRows}
 	cmd := &cobra.Command{
 		Use:   "leaves [PART]",
@@ -31,18 +30,18 @@ func leavesCommand(g *globals) *cobra.Command {
 		Args:    term.Args(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			q.Contains = strings.Join(args, "")
-			return g.ask(func(c *client.Client) error {
+			return g.Ask(func(c *client.Client) error {
 				fleet, err := allLeaves(cmd.Context(), c, q)
 				if err != nil {
 					return err
 				}
-				if g.output == "json" {
-					return g.printJSON(fleet)
+				if g.Output == "json" {
+					return g.PrintJSON(fleet)
 				}
 				if status, err := c.Status(cmd.Context()); err == nil && status.Parent != nil {
-					fmt.Fprintln(g.stderr, "note: this node is a leaf, and knows only the leaves below it; a member lists all")
+					fmt.Fprintln(g.Stderr, "note: this node is a leaf, and knows only the leaves below it; a member lists all")
 				}
-				return printLeaves(g.stdout, &fleet, g.given)
+				return printLeaves(g.Stdout, &fleet, g.Given)
 			})
 		},
 	}
@@ -74,7 +73,7 @@ func askAroundMembers(ctx context.Context, c *client.Client) (a aroundMembers, e
 	if a.parent = status.Parent; err != nil || status.Leaves == nil {
 		return a, err
 	}
-	fleet, err := c.Fleet(ctx, registry.FleetQuery{Limit: firstLeaves})
+	fleet, err := c.Fleet(ctx, registry.FleetQuery{Limit: report.FirstLeaves})
 	if t := fleet.Totals; t.Leaves+t.Lost+t.Refused+len(fleet.Awaited) > 0 {
 		a.fleet = &fleet
 	}
@@ -110,7 +109,7 @@ func (a aroundMembers) print(w io.Writer, flags string) error {
 	}
 	fmt.Fprintln(w)
 	err := printLeaves(w, a.fleet, flags)
-	if t := a.fleet.Totals; a.fleet.Next != "" || max(t.Lost, t.Refused) > firstLeaves {
+	if t := a.fleet.Totals; a.fleet.Next != "" || max(t.Lost, t.Refused) > report.FirstLeaves {
 		fmt.Fprintln(w, "to list all: edgecache members leaves"+flags)
 	}
 	return err

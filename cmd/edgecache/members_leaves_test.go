@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
@@ -41,7 +42,7 @@ func TestTheCommandsTellOfLeavesAndTheirParents(t *testing.T) {
 		t.Errorf("a leaf lists no leaves, and says %q", errs)
 	}
 	for _, args := range []string{"forget --failed", "forget edge-1", "members expel edge-1", "keyring list"} {
-		expectRun(t, exitFailed, "this node is a leaf", append(strings.Fields(args), "--address", leaf.base)...)
+		expectRun(t, cli.ExitFailed, "this node is a leaf", append(strings.Fields(args), "--address", leaf.base)...)
 	}
 	_, found := diagnose(t, leafOf(ports["ADMIN"]))
 	expectFinding(t, found, "parents", true, "127.0.0.1:"+ports["ADMIN"], "gossip.peer_listen of a member")

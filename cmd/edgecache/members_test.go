@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -15,7 +16,7 @@ func TestMembersCommands(t *testing.T) {
 	testkit.WriteFile(t, secret, "the first key of a cluster\n")
 	admin := runNode(t, fmt.Sprintf(keyringText, t.TempDir(), secret), nil)
 	eventually(t, func() string { // the node enters the cluster a moment after it begins to serve
-		if code, out, errs := command(t, admin, "members"); code != exitDone || !strings.Contains(out, "alive") {
+		if code, out, errs := command(t, admin, "members"); code != cli.ExitDone || !strings.Contains(out, "alive") {
 			return fmt.Sprintf("members ends with %d and %s%s", code, out, errs)
 		}
 		return ""
@@ -25,14 +26,14 @@ func TestMembersCommands(t *testing.T) {
 		code int
 		want string
 	}{
-		{[]string{"members", "expel", "test"}, exitFailed, "test is this node itself: ask another to expel it"},
-		{[]string{"members", "expel", "nobody"}, exitNotFound, `there is no member "nobody"`},
-		{[]string{"members", "expel"}, exitUsage, "arg"},
-		{[]string{"forget", "nobody"}, exitNotFound, `there is no member "nobody"`},
-		{[]string{"forget", "nobody", "neither"}, exitNotFound, `there is no member "neither"`},
-		{[]string{"forget", "--failed"}, exitDone, "no member has failed"},
-		{[]string{"forget", "--failed", "test"}, exitUsage, "either names of nodes or --failed"},
-		{[]string{"forget"}, exitUsage, "either names of nodes or --failed"},
+		{[]string{"members", "expel", "test"}, cli.ExitFailed, "test is this node itself: ask another to expel it"},
+		{[]string{"members", "expel", "nobody"}, cli.ExitNotFound, `there is no member "nobody"`},
+		{[]string{"members", "expel"}, cli.ExitUsage, "arg"},
+		{[]string{"forget", "nobody"}, cli.ExitNotFound, `there is no member "nobody"`},
+		{[]string{"forget", "nobody", "neither"}, cli.ExitNotFound, `there is no member "neither"`},
+		{[]string{"forget", "--failed"}, cli.ExitDone, "no member has failed"},
+		{[]string{"forget", "--failed", "test"}, cli.ExitUsage, "either names of nodes or --failed"},
+		{[]string{"forget"}, cli.ExitUsage, "either names of nodes or --failed"},
 	} {
 		code, out, errs := command(t, admin, tc.args...)
 		if code != tc.code || !strings.Contains(out+errs, tc.want) {

@@ -12,35 +12,29 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/report"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/internal/model/releases"
 	"github.com/edgecache/edgecache/registry"
 )
 
-// nodeState is the JSON output of `status`.
-type nodeState struct {
-	registry.NodeStatus
-	Registries []registry.RegistryStatus `json:"registries"`
-	Plugins    []registry.PluginStatus   `json:"plugins"`
-	Coverage   []registry.Coverage       `json:"coverage,omitempty"`
-}
-
-func statusCommand(g *globals) *cobra.Command {
+func statusCommand(g *cli.Globals) *cobra.Command {
 	return &cobra.Command{
 		Use:   "status",
 		Short: "Show the state of a node, its registries and its plugins",
 		Example: "  edgecache status\n" +
 			"  edgecache status -o json --token-file admin.token",
-		Args: noArguments,
+		Args: cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return g.ask(func(c *client.Client) error {
+			return g.Ask(func(c *client.Client) error {
 				status, err := c.Status(cmd.Context())
 				if err != nil {
 					return err
 				}
 				if status.Node == "" {
-					return notAdminPort(c.Address(), "it does not answer with the status of a node")
+					return cli.NotAdminPort(c.Address(), "it does not answer with the status of a node")
 				}
 				registries, err := c.Registries(cmd.Context())
 				if err != nil {
@@ -50,28 +44,28 @@ func statusCommand(g *globals) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				forecasts, err := askCoverage(cmd.Context(), c)
+				forecasts, err := report.AskCoverage(cmd.Context(), c)
 				if err != nil {
 					return err
 				}
-				if g.output == "json" {
-					return g.printJSON(nodeState{status, registries, plugins, forecasts})
+				if g.Output == "json" {
+					return g.PrintJSON(report.NodeState{NodeStatus: status, Registries: registries, Plugins: plugins, Coverage: forecasts})
 				}
-				printStatus(g.stdout, status)
-				if err := printRegistries(g.stdout, &status, registries); err != nil {
+				printStatus(g.Stdout, status)
+				if err := printRegistries(g.Stdout, &status, registries); err != nil {
 					return err
 				}
-				printMirrors(g.stdout, status.Mirrors)
-				printFlaws(g.stdout, registries)
-				printCoverage(g.stdout, forecasts, status.Parent != nil)
-				if err := printFeeds(g.stdout, status.Feeds); err != nil {
+				printMirrors(g.Stdout, status.Mirrors)
+				printFlaws(g.Stdout, registries)
+				report.PrintCoverage(g.Stdout, forecasts, status.Parent != nil)
+				if err := printFeeds(g.Stdout, status.Feeds); err != nil {
 					return err
 				}
-				printUnmatched(g.stdout, status.Unmatched)
+				printUnmatched(g.Stdout, status.Unmatched)
 				if len(plugins) == 0 {
 					return nil
 				}
-				return printPlugins(g.stdout, plugins)
+				return printPlugins(g.Stdout, plugins)
 			})
 		},
 	}
@@ -119,7 +113,7 @@ func printRegistries(w io.Writer, s *registry.NodeStatus, registries []registry.
 		}
 		problem := ""
 		if r.State == "down" { // an error from before the registry recovered would only confuse
-			problem = reason(r.Name, r.LastError)
+			problem = cli.Reason(r.Name, r.LastError)
 		}
 		if r.Breaker == "closed" {
 			r.Breaker = ""
@@ -163,7 +157,7 @@ func printFlaws(w io.Writer, registries []registry.RegistryStatus) {
 func printMirrors(w io.Writer, mirrors []registry.MirrorStatus) {
 	for _, m := range mirrors {
 		line, joint := fmt.Sprintf("mirror %s: listens at %s", m.Name, m.Listen), "; passed for"
-		for _, reason := range passReasons(&m) {
+		for _, reason := range report.PassReasons(&m) {
 			line, joint = fmt.Sprintf("%s%s %s %d", line, joint, reason, m.Passed[reason]), ","
 		}
 		term.WriteWrapped(w, term.Clean(line))
@@ -200,7 +194,7 @@ func printFeeds(w io.Writer, feeds []registry.FeedStatus) error {
 		if f.Reader != "" { // a zero would say that the reader has skipped nothing
 			state, count = f.State+", "+f.Reader+" reads", func(uint64) string { return "" }
 		}
-		t.Row(f.Name, state, count(f.Changes), count(f.Skipped), count(f.Lost), delay, last, f.LastName, reason(f.Name, f.LastError))
+		t.Row(f.Name, state, count(f.Changes), count(f.Skipped), count(f.Lost), delay, last, f.LastName, cli.Reason(f.Name, f.LastError))
 	}
 	return t.Print(w)
 }
@@ -210,7 +204,7 @@ func printPlugins(w io.Writer, plugins []registry.PluginStatus) error {
 	t := term.NewTable("PLUGIN", "KIND", "RUNS", "SHA256", "GENERATION", "STATE", "BREAKER", "CALLS", "KEPT", "FAILURES", "LAST ERROR")
 	for _, p := range plugins {
 		t.Row(p.Name, p.Kind, p.Plugin, p.SHA256[:min(12, len(p.SHA256))], strconv.Itoa(p.Generation), p.State, p.Breaker,
-			strconv.FormatUint(p.Calls, 10), strconv.FormatUint(p.Memoized, 10), strconv.FormatUint(failuresOf(&p), 10), reason(p.Name, p.Problem()))
+			strconv.FormatUint(p.Calls, 10), strconv.FormatUint(p.Memoized, 10), strconv.FormatUint(report.FailuresOf(&p), 10), cli.Reason(p.Name, p.Problem()))
 	}
 	return t.Print(w)
 }
@@ -240,9 +234,9 @@ func explainsUnsynced(u *registry.UnsyncedStatus, f fault.Fault) bool {
 func faultLine(f fault.Fault, outages []registry.Outage) string {
 	explains := func(o registry.Outage) bool { return slices.Contains(o.Reasons, f.Text) }
 	if f.Remedy == "" || slices.ContainsFunc(outages, explains) {
-		return reason("", f.Text)
+		return cli.Reason("", f.Text)
 	}
-	return reason("", fault.What(f)+"; "+f.Remedy)
+	return cli.Reason("", fault.What(f)+"; "+f.Remedy)
 }
 
 var utcTime = regexp.MustCompile(`\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ`)

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/report"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
@@ -41,7 +42,7 @@ func TestStatusNamesWhatHasMatchedNothing(t *testing.T) {
 	services := filepath.Join(t.TempDir(), "services.yaml")
 	testkit.WriteFile(t, services, twoServices)
 	admin := runNode(t, fmt.Sprintf(withSlips, sha256.Sum256([]byte("all")), sha256.Sum256([]byte("some")), services, origin.URL), nil)
-	status := func(token string) (s nodeState) {
+	status := func(token string) (s report.NodeState) {
 		t.Setenv("EDGECACHE_TOKEN", token)
 		_, out, errs := command(t, admin, "status", "-o", "json")
 		if err := json.Unmarshal([]byte(out), &s); err != nil {
@@ -108,7 +109,7 @@ func TestStatusNamesTheHostsOriginsAndNetworksThatNoClientHasMatched(t *testing.
 	services, port := filepath.Join(t.TempDir(), "services.yaml"), testkit.Ports(t, 1)[0]
 	testkit.WriteFile(t, services, twoServices)
 	admin := runNode(t, fmt.Sprintf(withSlipsAboutClients, port, services, origin.URL, storage.URL), nil)
-	status := func() (s nodeState) {
+	status := func() (s report.NodeState) {
 		_, out, errs := command(t, admin, "status", "-o", "json")
 		if err := json.Unmarshal([]byte(out), &s); err != nil {
 			t.Fatal(err, errs)

@@ -11,11 +11,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/registry"
 )
 
-func refreshCommand(g *globals) *cobra.Command {
+func refreshCommand(g *cli.Globals) *cobra.Command {
 	var flags selectorFlags
 	var kind string
 	var timeout time.Duration
@@ -26,21 +27,21 @@ func refreshCommand(g *globals) *cobra.Command {
 			"  edgecache refresh --registry consul",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if kind != "" {
-				return g.ask(func(c *client.Client) error {
-					return g.refreshKind(cmd, c, flags.sel, args, registry.Kind(kind), timeout)
+				return g.Ask(func(c *client.Client) error {
+					return refreshKind(g, cmd, c, flags.sel, args, registry.Kind(kind), timeout)
 				})
 			}
 			sel, err := flags.resolve(cmd, args)
 			if err != nil {
 				return err
 			}
-			g.warnOfAll(sel, "")
-			return g.ask(func(c *client.Client) error {
+			warnOfAll(g, sel, "")
+			return g.Ask(func(c *client.Client) error {
 				report, err := c.Refresh(cmd.Context(), sel, timeout)
 				if err != nil {
 					return err
 				}
-				return g.printReport(report, serviceReport)
+				return printReport(g, report, serviceReport)
 			})
 		},
 	}
@@ -53,7 +54,7 @@ func refreshCommand(g *globals) *cobra.Command {
 // refreshKind refreshes the registries of a kind, and prints one report. An MCP
 // server itself is asked only by a registry of kind tools, so these are refreshed
 // for kind mcp if there are any.
-func (g *globals) refreshKind(cmd *cobra.Command, c *client.Client, sel client.Selectors, names []string, kind registry.Kind, timeout time.Duration) error {
+func refreshKind(g *cli.Globals, cmd *cobra.Command, c *client.Client, sel client.Selectors, names []string, kind registry.Kind, timeout time.Duration) error {
 	if _, err := registry.ParseKind(string(kind)); err != nil {
 		return term.Usage(cmd, fmt.Errorf("--%w", err))
 	}
@@ -88,7 +89,7 @@ func (g *globals) refreshKind(cmd *cobra.Command, c *client.Client, sel client.S
 		report.Running = report.Running || whole.Running
 		whole = report
 	}
-	return g.printReport(whole, columns)
+	return printReport(g, whole, columns)
 }
 
 // These are the forms of a report's table: for services, and for MCP servers
@@ -100,7 +101,7 @@ var (
 
 // printReport prints a report. It returns an error if a service failed, or the
 // refresh has not ended.
-func (g *globals) printReport(r registry.Report, columns []string) error {
+func printReport(g *cli.Globals, r registry.Report, columns []string) error {
 	counts := map[string]int{}
 	for _, s := range r.Services {
 		counts[s.Result]++
@@ -108,15 +109,15 @@ func (g *globals) printReport(r registry.Report, columns []string) error {
 	var outcome error
 	switch {
 	case r.Running:
-		outcome = &exitError{code: exitUnconfirmed, err: fmt.Errorf("refresh %s is still running and continues on the node", r.ID)}
+		outcome = &cli.ExitError{Code: cli.ExitUnconfirmed, Err: fmt.Errorf("refresh %s is still running and continues on the node", r.ID)}
 	case counts["failed"] > 0:
 		outcome = fmt.Errorf("refresh: %d of %s failed; what was known of them is kept", counts["failed"], term.Plural(len(r.Services), "service"))
 	}
-	if g.output == "json" {
+	if g.Output == "json" {
 		if r.Services == nil {
 			r.Services = []registry.ReportItem{}
 		}
-		return errors.Join(g.printJSON(r), outcome)
+		return errors.Join(g.PrintJSON(r), outcome)
 	}
 	rows := slices.Clone(r.Services)
 	slices.SortStableFunc(rows, func(a, b registry.ReportItem) int {
@@ -132,9 +133,9 @@ func (g *globals) printReport(r registry.Report, columns []string) error {
 		if columns[0] == serverReport[0] {
 			cells = []string{s.Name, s.Result, s.Transport}
 		}
-		t.Row(append(cells, term.Milliseconds(s.ElapsedMS), retries, reason(s.Registry, s.Error))...)
+		t.Row(append(cells, term.Milliseconds(s.ElapsedMS), retries, cli.Reason(s.Registry, s.Error))...)
 	}
-	if err := t.Print(g.stdout); err != nil {
+	if err := t.Print(g.Stdout); err != nil {
 		return err
 	}
 	summary := term.Plural(len(rows), "service") + " in " + term.Milliseconds(r.ElapsedMS)
@@ -143,6 +144,6 @@ func (g *globals) printReport(r registry.Report, columns []string) error {
 			summary += fmt.Sprintf(", %d %s", n, result)
 		}
 	}
-	fmt.Fprintln(g.stderr, summary)
+	fmt.Fprintln(g.Stderr, summary)
 	return outcome
 }

@@ -9,13 +9,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 )
 
 // reloadLimit is longer than a node works on a reload, which may compile plugins.
 const reloadLimit = 70 * time.Second
 
-func reloadCommand(g *globals) *cobra.Command {
+func reloadCommand(g *cli.Globals) *cobra.Command {
 	force := false
 	c := &cobra.Command{
 		Use:   "reload",
@@ -23,9 +24,9 @@ func reloadCommand(g *globals) *cobra.Command {
 		Long: "Make a running node read its configuration again. It reads the file that it was started with, and applies all\n" +
 			"of it or nothing. If it refuses the file, the command prints the node's reasons and exits with 1.",
 		Example: "  edgecache reload --config /etc/edgecache/edgecache.yaml",
-		Args:    noArguments,
+		Args:    cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return g.reload("its configuration", true, func(c *client.Client) (string, error) {
+			return reload(g, "its configuration", true, func(c *client.Client) (string, error) {
 				reload := c.ReloadConfig
 				if force {
 					reload = c.ForceReloadConfig
@@ -38,7 +39,7 @@ func reloadCommand(g *globals) *cobra.Command {
 	return c
 }
 
-func pluginReloadCommand(g *globals) *cobra.Command {
+func pluginReloadCommand(g *cli.Globals) *cobra.Command {
 	force := false
 	c := &cobra.Command{
 		Use:   "reload NAME",
@@ -49,7 +50,7 @@ func pluginReloadCommand(g *globals) *cobra.Command {
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := args[0]
-			return g.reload("the module", name, func(c *client.Client) (string, error) {
+			return reload(g, "the module", name, func(c *client.Client) (string, error) {
 				reload := c.ReloadPlugin
 				if force {
 					reload = c.ForceReloadPlugin
@@ -79,8 +80,8 @@ func afterPluginReload(ctx context.Context, c *client.Client, name string) strin
 }
 
 // reload asks a node to load something again. It prints reloaded in JSON, and otherwise the text that ask returns.
-func (g *globals) reload(what string, reloaded any, ask func(*client.Client) (string, error)) error {
-	o := g.clientOptions()
+func reload(g *cli.Globals, what string, reloaded any, ask func(*client.Client) (string, error)) error {
+	o := g.ClientOptions()
 	o.Timeout = reloadLimit
 	c, err := client.New(o)
 	if err != nil {
@@ -92,11 +93,11 @@ func (g *globals) reload(what string, reloaded any, ask func(*client.Client) (st
 		return fmt.Errorf("the node refuses %s; %s", what, p.Detail)
 	}
 	if err != nil {
-		return g.explain(c.Address(), err)
+		return g.Explain(c.Address(), err)
 	}
-	if g.output == "json" {
-		return g.printJSON(map[string]any{"reloaded": reloaded})
+	if g.Output == "json" {
+		return g.PrintJSON(map[string]any{"reloaded": reloaded})
 	}
-	_, err = fmt.Fprintln(g.stdout, text)
+	_, err = fmt.Fprintln(g.Stdout, text)
 	return err
 }

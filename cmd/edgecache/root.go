@@ -1,49 +1,21 @@
 package main
 
 import (
-	"crypto/tls"
 	"errors"
-	"fmt"
-	"io"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/doctorcmd"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/initcmd"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/loadcmd"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
-	"github.com/edgecache/edgecache/plugins/guest"
 )
 
-// globals are what all commands share: where they write, and how the client
-// commands reach a node. The fields below the writers are set before a client
-// command runs.
-type globals struct {
-	stdout, stderr io.Writer // control characters are quoted here, so that no text can control the terminal
-	unquoted       io.Writer // stdout without quoting, for the program's own escape sequences, and for bytes that must not be changed
-
-	version string         // of the program
-	compile guest.Compiler // for the plugins of a node that runs in this program
-
-	address string // the URL of the admin port, without a slash at the end
-	token   string // the bearer token; "": none
-	ca      string // a PEM file with the authorities that signed the node's certificate; "": those of the system
-	output  string // table or json
-
-	tls *tls.Config // how a node is recognised that the configuration describes; nil: by ca and the host of address
-
-	tokenFrom string // where token comes from, for errors
-	tokenFile string
-	config    string // the node's configuration file; "": none
-	given     string // the flags by which the user has named the node, for a command that is advised
-}
-
-const (
-	defaultHost    = "127.0.0.1:7401"
-	defaultAddress = "http://" + defaultHost
-)
-
-func rootCommand(g *globals) *cobra.Command {
-	printVersion := false
+func rootCommand(g *cli.Globals) *cobra.Command {
+	onlyVersion := false
 	root := &cobra.Command{
 		Use:   "edgecache",
 		Short: "A WebAssembly-extensible edge cache for registry lookups",
@@ -59,10 +31,10 @@ func rootCommand(g *globals) *cobra.Command {
 			"  edgecache load --rate 2000 --for 10s        # load-test a node",
 		SilenceErrors: true,
 		SilenceUsage:  true,
-		Args:          term.Args(noCommand),
+		Args:          term.Args(cli.NoCommand),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if printVersion {
-				return g.printVersion()
+			if onlyVersion {
+				return printVersion(g)
 			}
 			if cmd.Flags().Changed("config") {
 				return term.Usage(cmd, errors.New("a command expected; did you mean serve --config?"))
@@ -72,21 +44,21 @@ func rootCommand(g *globals) *cobra.Command {
 	}
 	// Cobra's own flag needs a template. With one, the linker has to keep every
 	// exported method of all packages.
-	root.Flags().BoolVarP(&printVersion, "version", "v", false, "version for edgecache")
+	root.Flags().BoolVarP(&onlyVersion, "version", "v", false, "version for edgecache")
 	// A script may pass --config to any command. Those that use it have a flag of their own.
 	root.PersistentFlags().String("config", "", "ignored")
 	root.PersistentFlags().Lookup("config").Hidden = true
-	root.SetOut(g.stdout)
-	root.SetErr(g.stderr)
-	root.SetFlagErrorFunc(flagError)
-	root.AddCommand(initCommand(g), tokenCommand(g))
-	root.AddCommand(serveCommand(g), checkCommand(g), doctorCommand(g), pluginCommand(g), compileCommand(), versionCommand(g), auditCommand(g), demoCommand(g))
+	root.SetOut(g.Stdout)
+	root.SetErr(g.Stderr)
+	root.SetFlagErrorFunc(cli.FlagError)
+	root.AddCommand(initcmd.Command(g), initcmd.TokenCommand(g))
+	root.AddCommand(serveCommand(g), checkCommand(g), doctorcmd.Command(g), pluginCommand(g), compileCommand(), versionCommand(g), auditCommand(g), demoCommand(g))
 	for _, c := range clientCommands(g) {
-		g.clientFlags(c)
+		g.ClientFlags(c)
 		root.AddCommand(c)
 	}
 	group(root)
-	g.complete(root)
+	complete(g, root)
 	return root
 }
 
@@ -111,40 +83,11 @@ func group(root *cobra.Command) {
 	}
 }
 
-// clientFlags adds the flags of the commands that ask a running node.
-func (g *globals) clientFlags(c *cobra.Command) {
-	flags := c.PersistentFlags()
-	flags.StringVar(&g.config, "config", "", "the node's configuration file, for its address, CA and token")
-	flags.StringVar(&g.address, "address", "", "admin port of the node, a URL or host:port (EDGECACHE_ADDR, else "+defaultAddress+")")
-	flags.StringVar(&g.tokenFile, "token-file", "", "file with the bearer token (else EDGECACHE_TOKEN)")
-	flags.StringVar(&g.ca, "ca", "", "PEM file of the authorities that sign the node's certificate")
-	flags.StringVarP(&g.output, "output", "o", "table", "table or json")
-	c.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
-		g.given = givenFlags(cmd, "config", "address", "token-file", "ca")
-		if err := g.resolve(cmd); err != nil {
-			return err
-		}
-		g.warnOfToken(g.address, "admin.tls")
-		return nil
-	}
-	if c.Args != nil {
-		c.Args = term.Args(c.Args)
-	}
-}
-
-// warnOfToken warns if others could read the token on its way. key is what
-// protects it in the node's configuration.
-func (g *globals) warnOfToken(address, key string) {
-	if g.tellsToken(address) {
-		fmt.Fprintf(g.stderr, "warning: the token goes to %s unencrypted; https:// would protect it, if the node has %s\n", address, key)
-	}
-}
-
 // clientCommands returns the commands that ask a running node.
-func clientCommands(g *globals) []*cobra.Command {
+func clientCommands(g *cli.Globals) []*cobra.Command {
 	return []*cobra.Command{
 		getCommand(g), listCommand(g), toolsCommand(g), skillsCommand(g), watchCommand(g), invalidateCommand(g), refreshCommand(g),
 		setCommand(g), deleteCommand(g),
-		membersCommand(g), forgetCommand(g), keyringCommand(g), reloadCommand(g), statusCommand(g), topCommand(g), busiestCommand(g), loadCommand(g),
+		membersCommand(g), forgetCommand(g), keyringCommand(g), reloadCommand(g), statusCommand(g), topCommand(g), busiestCommand(g), loadcmd.Command(g),
 	}
 }

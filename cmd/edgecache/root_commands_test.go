@@ -11,6 +11,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
@@ -183,7 +184,7 @@ func TestGetPrintsAValueAndTellsRegionsFromZones(t *testing.T) {
 func TestAConfigurationIsNoArgument(t *testing.T) {
 	for _, command := range []string{"serve", "check"} {
 		var errs bytes.Buffer
-		if code := run(t.Context(), []string{command, "my.yaml"}, io.Discard, &errs); code != exitUsage || !strings.Contains(errs.String(), "did you mean --config my.yaml?") {
+		if code := run(t.Context(), []string{command, "my.yaml"}, io.Discard, &errs); code != cli.ExitUsage || !strings.Contains(errs.String(), "did you mean --config my.yaml?") {
 			t.Errorf("%s my.yaml = %d, %q", command, code, errs.String())
 		}
 	}

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 )
 
 func TestHelpHasGroups(t *testing.T) {
@@ -50,12 +52,12 @@ func TestEachCommandHasExamplesThatItAccepts(t *testing.T) {
 			walk(sub)
 		}
 	}
-	walk(rootCommand(&globals{}))
+	walk(rootCommand(&cli.Globals{}))
 }
 
 // accepts returns the mistake in a command line, without running it.
 func accepts(args []string) error {
-	c, args, err := rootCommand(&globals{}).Find(args)
+	c, args, err := rootCommand(&cli.Globals{}).Find(args)
 	if err != nil {
 		return err
 	}
@@ -68,15 +70,15 @@ func accepts(args []string) error {
 func TestEveryCommandAcceptsConfig(t *testing.T) {
 	var walk func(path []string, c *cobra.Command)
 	walk = func(path []string, c *cobra.Command) {
-		expectRun(t, exitDone, "", append(slices.Clone(path), "--config", "none.yaml", "--help")...)
+		expectRun(t, cli.ExitDone, "", append(slices.Clone(path), "--config", "none.yaml", "--help")...)
 		for _, sub := range c.Commands() {
 			walk(append(slices.Clone(path), sub.Name()), sub)
 		}
 	}
-	walk(nil, rootCommand(&globals{}))
-	expectRun(t, exitDone, "edgecache", "--config", "none.yaml", "version")
-	expectRun(t, exitDone, "complete", "completion", "bash", "--config", "none.yaml")
-	expectRun(t, exitUsage, "did you mean serve --config?", "--config", "none.yaml")
-	expectRun(t, exitUsage, "none.yaml is ignored", "plugin", "record", "--config", "none.yaml")
-	expectRun(t, exitFailed, "none.yaml", "members", "leaves", "--config", "none.yaml")
+	walk(nil, rootCommand(&cli.Globals{}))
+	expectRun(t, cli.ExitDone, "edgecache", "--config", "none.yaml", "version")
+	expectRun(t, cli.ExitDone, "complete", "completion", "bash", "--config", "none.yaml")
+	expectRun(t, cli.ExitUsage, "did you mean serve --config?", "--config", "none.yaml")
+	expectRun(t, cli.ExitUsage, "none.yaml is ignored", "plugin", "record", "--config", "none.yaml")
+	expectRun(t, cli.ExitFailed, "none.yaml", "members", "leaves", "--config", "none.yaml")
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
@@ -19,7 +20,7 @@ func TestAWrongCommandLineGetsItsCure(t *testing.T) {
 		"status --json":            "did you mean --output json?",
 		"stop":                     "SIGTERM",
 	} {
-		expectRun(t, exitUsage, cure, strings.Fields(typed)...)
+		expectRun(t, cli.ExitUsage, cure, strings.Fields(typed)...)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	httpd "github.com/edgecache/edgecache/http"
 	"github.com/edgecache/edgecache/http/a2a"
 	"github.com/edgecache/edgecache/http/apitest"
@@ -61,7 +62,7 @@ func TestTheManualHasEveryCommandAndFlag(t *testing.T) {
 			walk(path, sub)
 		}
 	}
-	for _, c := range rootCommand(&globals{}).Commands() {
+	for _, c := range rootCommand(&cli.Globals{}).Commands() {
 		walk("", c)
 	}
 	commands = append(commands, "completion") // cobra adds this command when the program runs
@@ -214,15 +215,15 @@ func TestTheManualHasEveryFieldAndError(t *testing.T) {
 
 func TestTheManualHasEveryExitCode(t *testing.T) {
 	meanings := map[string]string{
-		"exitDone": "done", "exitFailed": "failed", "exitUsage": "wrong usage",
-		"exitNotFound": "not found", "exitUnconfirmed": "not confirmed", "exitMissed": "missed a limit",
+		"ExitDone": "done", "ExitFailed": "failed", "ExitUsage": "wrong usage",
+		"ExitNotFound": "not found", "ExitUnconfirmed": "not confirmed", "ExitMissed": "missed a limit",
 	}
 	manual := map[string]string{}
 	var named, program []string
 	for _, row := range testkit.ManualRows(t, "reference/cli.md", "| exit code | meaning |") {
 		manual[row[0]], named = row[1], append(named, row[0])
 	}
-	for _, constant := range regexp.MustCompile(`(?m)^\t(exit\w+) += (\d+)`).FindAllStringSubmatch(string(contentOf(t, "run.go")), -1) {
+	for _, constant := range regexp.MustCompile(`(?m)^\t(Exit\w+) += (\d+)`).FindAllStringSubmatch(string(contentOf(t, "internal/cli/exit.go")), -1) {
 		name, code := constant[1], constant[2]
 		program = append(program, code)
 		if want, known := meanings[name]; !known || !strings.Contains(manual[code], want) {

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
@@ -79,7 +80,7 @@ func TestNothingThatIsShownCommandsATerminal(t *testing.T) {
 }
 
 func clientCommand(name string) bool {
-	for _, c := range clientCommands(&globals{}) {
+	for _, c := range clientCommands(&cli.Globals{}) {
 		if c.Name() == name {
 			return true
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 )
 
@@ -16,57 +17,57 @@ const (
 	mostHits    = 1000
 )
 
-func skillsCommand(g *globals) *cobra.Command {
+func skillsCommand(g *cli.Globals) *cobra.Command {
 	limit := 0
 	cmd := &cobra.Command{
 		Use:     "skills WORD…",
 		Short:   "List the best skills of agents for a name or a sentence",
 		Example: "  edgecache skills book a flight to Lisbon",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return g.rankSkills(cmd, strings.Join(args, " "), limit)
+			return rankSkills(g, cmd, strings.Join(args, " "), limit)
 		},
 	}
 	cmd.Flags().IntVar(&limit, "limit", defaultHits, "the most skills to list")
 	return cmd
 }
 
-func (g *globals) rankTools(cmd *cobra.Command, query string, limit int) error {
+func rankTools(g *cli.Globals, cmd *cobra.Command, query string, limit int) error {
 	if err := checkSearch(cmd, query, limit); err != nil {
 		return err
 	}
-	return g.ask(func(c *client.Client) error {
+	return g.Ask(func(c *client.Client) error {
 		found, err := c.SearchTools(cmd.Context(), query, limit)
 		if err != nil {
 			return err
 		}
-		if g.output == "json" {
-			return g.printJSON(found)
+		if g.Output == "json" {
+			return g.PrintJSON(found)
 		}
 		t := term.NewTable("TOOL", "SERVER", "STATE", "AGE", "DESCRIPTION")
 		for _, f := range found.Tools {
 			t.Row(f.Name, f.Server, stateOfFound(f.Standing), term.Short(f.Age()), firstLine(f.Tool))
 		}
-		return g.printFound(t, term.Plural(len(found.Tools), "tool"), "server", found.Coverage)
+		return printFound(g, t, term.Plural(len(found.Tools), "tool"), "server", found.Coverage)
 	})
 }
 
-func (g *globals) rankSkills(cmd *cobra.Command, query string, limit int) error {
+func rankSkills(g *cli.Globals, cmd *cobra.Command, query string, limit int) error {
 	if err := checkSearch(cmd, query, limit); err != nil {
 		return err
 	}
-	return g.ask(func(c *client.Client) error {
+	return g.Ask(func(c *client.Client) error {
 		found, err := c.SearchSkills(cmd.Context(), query, limit)
 		if err != nil {
 			return err
 		}
-		if g.output == "json" {
-			return g.printJSON(found)
+		if g.Output == "json" {
+			return g.PrintJSON(found)
 		}
 		t := term.NewTable("SKILL", "AGENT", "STATE", "AGE", "DESCRIPTION")
 		for _, f := range found.Skills {
 			t.Row(f.ID, f.Agent, stateOfFound(f.Standing), term.Short(f.Age()), firstLine(client.Tool{Title: f.Name, Description: f.Description}))
 		}
-		return g.printFound(t, term.Plural(len(found.Skills), "skill"), "agent", found.Coverage)
+		return printFound(g, t, term.Plural(len(found.Skills), "skill"), "agent", found.Coverage)
 	})
 }
 
@@ -88,8 +89,8 @@ func stateOfFound(s client.Standing) string {
 }
 
 // printFound prints the table, and below it the count and what the search may lack.
-func (g *globals) printFound(t *term.Table, note, owner string, of client.Coverage) error {
-	if err := t.Print(g.stdout); err != nil {
+func printFound(g *cli.Globals, t *term.Table, note, owner string, of client.Coverage) error {
+	if err := t.Print(g.Stdout); err != nil {
 		return err
 	}
 	if of.Stale {
@@ -101,6 +102,6 @@ func (g *globals) printFound(t *term.Table, note, owner string, of client.Covera
 	if !of.Complete {
 		note += fmt.Sprintf("; not complete: the node may not know all %ss yet", owner)
 	}
-	fmt.Fprintln(g.stderr, note)
+	fmt.Fprintln(g.Stderr, note)
 	return nil
 }

@@ -8,13 +8,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/node"
 	"github.com/edgecache/edgecache/plugins/guest"
 )
 
-func serveCommand(g *globals) *cobra.Command {
+func serveCommand(g *cli.Globals) *cobra.Command {
 	var source config.Source
 	c := &cobra.Command{
 		Use:        "serve",
@@ -26,7 +27,7 @@ func serveCommand(g *globals) *cobra.Command {
 		Example: "  edgecache serve\n" +
 			"  edgecache serve --origin https://api.example --profile api\n" +
 			"  edgecache serve --config edgecache.yaml --set node.name=edge-2",
-		Args: term.Args(noArguments),
+		Args: term.Args(cli.NoArguments),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			source.Environ = os.Environ()
 			entered, err := source.EnterFolder()
@@ -36,23 +37,18 @@ func serveCommand(g *globals) *cobra.Command {
 			return serve(cmd.Context(), g, entered)
 		},
 	}
-	configFlags(c, &source)
+	cli.ConfigFlags(c, &source)
 	return c
 }
 
 // serve runs a node until ctx ends.
-func serve(ctx context.Context, g *globals, source config.Source) error {
+func serve(ctx context.Context, g *cli.Globals, source config.Source) error {
 	hangups := make(chan os.Signal, 1)
 	signal.Notify(hangups, syscall.SIGHUP)
 	defer signal.Stop(hangups)
-	limit, o := heedMemoryLimit(), g.nodeOptions(source)
+	limit, o := heedMemoryLimit(), g.NodeOptions(source)
 	defer limit.stop()
 	defer guest.Pace()()
 	o.Budget = limit.setCacheMemory
 	return node.Serve(ctx, o, hangups)
-}
-
-// nodeOptions returns the options of a node that runs in this program.
-func (g *globals) nodeOptions(source config.Source) node.Options {
-	return node.Options{Source: source, Version: g.version, Log: g.stderr, Compile: g.compile}
 }

@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -256,8 +257,8 @@ func TestCheckReadsAuthoritiesOfAdapters(t *testing.T) {
 		"  - {name: b, type: wasm, plugin: x.wasm, tls: {ca: DIR/none.pem, cert: DIR/none.pem}}\n"+
 		"  - {name: c, type: wasm, plugin: x.wasm, allow: [\"https://a.test\", \"http://0x7f.1:80\"]}\n", "text.pem", "no PEM")
 	var errs bytes.Buffer
-	if code := run(t.Context(), []string{"check", "--config", config}, io.Discard, &errs); code != exitFailed {
-		t.Errorf("exit %d, want %d", code, exitFailed)
+	if code := run(t.Context(), []string{"check", "--config", config}, io.Discard, &errs); code != cli.ExitFailed {
+		t.Errorf("exit %d, want %d", code, cli.ExitFailed)
 	}
 	for _, want := range []string{
 		":2:53: registries[0].tls.ca: ", "text.pem holds no PEM certificate", ":3:53: registries[1].tls.ca: ", "no such file or directory",

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/consul/consultest"
@@ -116,7 +117,7 @@ func TestAKilledNodeAnswersFromDiskWhileTheRegistryIsDown(t *testing.T) {
 	if _, out, _ := command(t, p.base, "get", "web"); !strings.Contains(out, "disk") {
 		t.Errorf("get web does not tell that it came from disk:\n%s", out)
 	}
-	if code, out, _ := command(t, p.base, "get", "api"); code != exitFailed {
+	if code, out, _ := command(t, p.base, "get", "api"); code != cli.ExitFailed {
 		t.Errorf("get api, invalidated hard before the kill = %d\n%s", code, out)
 	}
 	if _, out, _ := command(t, p.base, "status"); !strings.Contains(out, "store: ok, ") || !strings.Contains(out, "1 invalidation in the journal") {
@@ -140,7 +141,7 @@ func TestADirectoryInUseIsToldApart(t *testing.T) {
 	startProcess(t, "--config", config)
 	var stderr bytes.Buffer
 	code := run(t.Context(), []string{"serve", "--config", config}, io.Discard, &stderr)
-	if code != exitFailed || !strings.Contains(stderr.String(), "edgecache: node.data_dir: ") || !strings.Contains(stderr.String(), "another process") {
+	if code != cli.ExitFailed || !strings.Contains(stderr.String(), "edgecache: node.data_dir: ") || !strings.Contains(stderr.String(), "another process") {
 		t.Errorf("a second node on the same directory = %d:\n%s", code, stderr.String())
 	}
 	if code := run(t.Context(), []string{"check", "--config", config}, io.Discard, &stderr); code != 0 {
@@ -209,7 +210,7 @@ func TestCheckLooksAtTheDataDirectory(t *testing.T) {
 	config := testkit.Files(t, "edgecache.yaml", "registries: []\n", "file", "")
 	dir := filepath.Dir(config)
 	for _, path := range []string{filepath.Join(dir, "file"), filepath.Join(dir, "file", "below", "it")} {
-		if code, errs := checkDataDir(t, config, path); code != exitFailed || !strings.Contains(errs, "node.data_dir: "+filepath.Join(dir, "file")+" is a file, a directory expected") {
+		if code, errs := checkDataDir(t, config, path); code != cli.ExitFailed || !strings.Contains(errs, "node.data_dir: "+filepath.Join(dir, "file")+" is a file, a directory expected") {
 			t.Errorf("check of %s = %d:\n%s", path, code, errs)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
@@ -67,12 +68,12 @@ registries:
 		"get /c?api_key=s3cret --explain":  `(?s)/c\?api_key=\[not shown\]  not stored.*purged`,
 	} {
 		code, out, errs := command(t, s.base, strings.Fields(args)...)
-		if code != exitDone || !regexp.MustCompile(want).MatchString(out+errs) || strings.Contains(out, "s3cret") {
+		if code != cli.ExitDone || !regexp.MustCompile(want).MatchString(out+errs) || strings.Contains(out, "s3cret") {
 			t.Errorf("%s: %d %s%s", args, code, out, errs)
 		}
 	}
 	read("tidy", "/b?x=1", "2")
-	if code, _, errs := command(t, s.base, "invalidate", "--url", "/b?utm_medium=web&x=1", "--mode", "hard"); code != exitDone {
+	if code, _, errs := command(t, s.base, "invalidate", "--url", "/b?utm_medium=web&x=1", "--mode", "hard"); code != cli.ExitDone {
 		t.Fatal(errs)
 	}
 	read("tidy", "/b?x=1", "3")
@@ -98,7 +99,7 @@ func TestNoAnswerTellsWhetherAPartOfASecretIsRight(t *testing.T) {
 	} {
 		s.request("GET", base+"/a?api_key=s3cret&b=1")
 		code, out, errs := command(t, s.base, strings.Fields("invalidate --mode soft "+args)...)
-		if code != exitDone || strings.Contains(out, "matched") != counted || strings.Contains(out, "matched 0") {
+		if code != cli.ExitDone || strings.Contains(out, "matched") != counted || strings.Contains(out, "matched 0") {
 			t.Errorf("invalidate %s: %d %s%s", args, code, out, errs)
 		}
 	}
@@ -123,7 +124,7 @@ func TestMistakesInTheFlagsOfAMirrorNameTheFlag(t *testing.T) {
 	} {
 		var errs bytes.Buffer
 		code := run(t.Context(), strings.Fields("check "+args), io.Discard, &errs)
-		if code == exitDone || !strings.Contains(errs.String(), want) || strings.Contains(errs.String(), "s3cret") {
+		if code == cli.ExitDone || !strings.Contains(errs.String(), want) || strings.Contains(errs.String(), "s3cret") {
 			t.Errorf("%s: %d %s", args, code, &errs)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
@@ -190,7 +191,7 @@ func TestAnAddressInUseNamesTheKey(t *testing.T) {
 	var stderr bytes.Buffer
 	code := run(t.Context(), []string{"serve", "--config", config, "--set", "node.data_dir=" + t.TempDir(),
 		"--set", "admin.listen=" + taken.Addr().String()}, io.Discard, &stderr)
-	if code != exitFailed || !strings.Contains(stderr.String(), "set admin.listen to a free one") {
+	if code != cli.ExitFailed || !strings.Contains(stderr.String(), "set admin.listen to a free one") {
 		t.Errorf("exit %d, stderr:\n%s", code, stderr.String())
 	}
 }
@@ -267,8 +268,8 @@ func TestHangupReloads(t *testing.T) {
 func TestUsageMistakesExitWithTwo(t *testing.T) {
 	for _, args := range [][]string{{"nonsense"}, {"serve", "extra"}, {"check", "--no-such-flag"}, {"serve", "--set"}, {"version", "x"}} {
 		var stderr bytes.Buffer
-		if code := run(t.Context(), args, io.Discard, &stderr); code != exitUsage {
-			t.Errorf("%q: exit %d, want %d; stderr: %s", args, code, exitUsage, stderr.String())
+		if code := run(t.Context(), args, io.Discard, &stderr); code != cli.ExitUsage {
+			t.Errorf("%q: exit %d, want %d; stderr: %s", args, code, cli.ExitUsage, stderr.String())
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 )
 
@@ -29,7 +30,7 @@ func addWriteFlags(cmd *cobra.Command, o *client.WriteOptions) {
 	}
 }
 
-func setCommand(g *globals) *cobra.Command {
+func setCommand(g *cli.Globals) *cobra.Command {
 	var o client.WriteOptions
 	cmd := &cobra.Command{
 		Use:   "set NAME VALUE",
@@ -51,7 +52,7 @@ func setCommand(g *globals) *cobra.Command {
 					return fmt.Errorf("standard input: %w", err)
 				}
 			}
-			return g.write("set", args[0], func(c *client.Client) (client.Written, error) { return c.Set(cmd.Context(), args[0], value, o) })
+			return write(g, "set", args[0], func(c *client.Client) (client.Written, error) { return c.Set(cmd.Context(), args[0], value, o) })
 		},
 	}
 	addWriteFlags(cmd, &o)
@@ -60,7 +61,7 @@ func setCommand(g *globals) *cobra.Command {
 	return cmd
 }
 
-func deleteCommand(g *globals) *cobra.Command {
+func deleteCommand(g *cli.Globals) *cobra.Command {
 	var o client.WriteOptions
 	cmd := &cobra.Command{
 		Use:   "delete NAME",
@@ -70,7 +71,7 @@ func deleteCommand(g *globals) *cobra.Command {
 		Example: "  edgecache delete user:42",
 		Args:    oneName,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return g.write("deleted", args[0], func(c *client.Client) (client.Written, error) { return c.Delete(cmd.Context(), args[0], o) })
+			return write(g, "deleted", args[0], func(c *client.Client) (client.Written, error) { return c.Delete(cmd.Context(), args[0], o) })
 		},
 	}
 	addWriteFlags(cmd, &o)
@@ -78,16 +79,16 @@ func deleteCommand(g *globals) *cobra.Command {
 }
 
 // write makes a write, and prints its result.
-func (g *globals) write(done, name string, send func(*client.Client) (client.Written, error)) error {
+func write(g *cli.Globals, done, name string, send func(*client.Client) (client.Written, error)) error {
 	var out client.Written
 	var doubt error
-	err := g.ask(func(c *client.Client) (err error) {
+	err := g.Ask(func(c *client.Client) (err error) {
 		out, err = send(c)
 		if errors.Is(err, client.ErrWriteUnknown) || errors.Is(err, client.ErrWriteUnconfirmed) {
-			if wrong := wrongPort(c.Address(), err); wrong != nil {
+			if wrong := cli.WrongPort(c.Address(), err); wrong != nil {
 				err = fmt.Errorf("%w: %w", client.ErrWriteUnknown, wrong)
 			}
-			doubt = &exitError{code: exitUnconfirmed, err: err} // advice would take the place of these words
+			doubt = &cli.ExitError{Code: cli.ExitUnconfirmed, Err: err} // advice would take the place of these words
 			return nil
 		}
 		return err
@@ -95,13 +96,13 @@ func (g *globals) write(done, name string, send func(*client.Client) (client.Wri
 	if err := cmp.Or(err, doubt); err != nil {
 		return err
 	}
-	if g.output == "json" {
-		return g.printJSON(out)
+	if g.Output == "json" {
+		return g.PrintJSON(out)
 	}
 	line := fmt.Sprintf("%s %s in %s; confirmed by %d of %s", done, name, out.Registry, len(out.Confirmed), term.Plural(out.Members, "member"))
 	if out.ETag != "" {
 		line += "; ETag " + out.ETag
 	}
-	fmt.Fprintln(g.stdout, term.Clean(line))
+	fmt.Fprintln(g.Stdout, term.Clean(line))
 	return nil
 }

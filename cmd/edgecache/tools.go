@@ -8,10 +8,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 )
 
-func toolsCommand(g *globals) *cobra.Command {
+func toolsCommand(g *cli.Globals) *cobra.Command {
 	q := client.ToolsQuery{Limit: 1000}
 	ranked, limit := false, 0
 	cmd := &cobra.Command{
@@ -22,11 +23,11 @@ func toolsCommand(g *globals) *cobra.Command {
 			q.Search = strings.Join(args, " ")
 			switch {
 			case ranked:
-				return g.rankTools(cmd, q.Search, limit)
+				return rankTools(g, cmd, q.Search, limit)
 			case cmd.Flags().Changed("limit"):
 				return term.Usage(cmd, errors.New("--limit needs --rank; without it, all tools that have the words are listed"))
 			}
-			return g.ask(func(c *client.Client) error { return g.tools(cmd, c, q) })
+			return g.Ask(func(c *client.Client) error { return tools(g, cmd, c, q) })
 		},
 	}
 	cmd.Flags().StringVar(&q.Server, "server", "", "only servers whose names match this pattern, as in 'io.github.x/*'")
@@ -37,7 +38,7 @@ func toolsCommand(g *globals) *cobra.Command {
 }
 
 // tools gets all pages of a search, and prints them as one table.
-func (g *globals) tools(cmd *cobra.Command, c *client.Client, q client.ToolsQuery) error {
+func tools(g *cli.Globals, cmd *cobra.Command, c *client.Client, q client.ToolsQuery) error {
 	all := client.ToolsPage{Servers: []client.ToolServer{}, Complete: true}
 	for first := true; first || q.Cursor != ""; first = false {
 		page, err := c.ToolsPage(cmd.Context(), q)
@@ -49,8 +50,8 @@ func (g *globals) tools(cmd *cobra.Command, c *client.Client, q client.ToolsQuer
 		all.Complete = all.Complete && page.Complete
 		q.Cursor = page.Cursor
 	}
-	if g.output == "json" {
-		return g.printJSON(all)
+	if g.Output == "json" {
+		return g.PrintJSON(all)
 	}
 	found := 0
 	t := term.NewTable("TOOL", "SERVER", "STATE", "AGE", "DESCRIPTION")
@@ -67,7 +68,7 @@ func (g *globals) tools(cmd *cobra.Command, c *client.Client, q client.ToolsQuer
 			t.Row(tool.Name, s.Name, s.State, age, firstLine(tool))
 		}
 	}
-	if err := t.Print(g.stdout); err != nil {
+	if err := t.Print(g.Stdout); err != nil {
 		return err
 	}
 	note := term.Plural(found, "tool") + " of " + term.Plural(len(all.Servers), "server")
@@ -77,7 +78,7 @@ func (g *globals) tools(cmd *cobra.Command, c *client.Client, q client.ToolsQuer
 	if !all.Complete {
 		note += "; not complete: the node may not know all servers yet"
 	}
-	fmt.Fprintln(g.stderr, note)
+	fmt.Fprintln(g.Stderr, note)
 	return nil
 }
 
@@ -87,7 +88,7 @@ func reasonForNone(s client.ToolServer) string {
 	case s.Private:
 		return "its tools are private; share_private: true shows them"
 	case s.State == "unknown":
-		return reason(s.Registry, s.Error)
+		return cli.Reason(s.Registry, s.Error)
 	}
 	return "it has no tools"
 }

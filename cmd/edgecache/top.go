@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -27,7 +28,7 @@ const (
 	asManyAsFit   = -1 // as the number of rows: as many as fit on the terminal
 )
 
-func topCommand(g *globals) *cobra.Command {
+func topCommand(g *cli.Globals) *cobra.Command {
 	var once bool
 	var interval time.Duration
 	var rows int
@@ -35,7 +36,7 @@ func topCommand(g *globals) *cobra.Command {
 		Use:     "top",
 		Short:   "Show registries, lookup rates and the busiest entries, live",
 		Example: "  edgecache top --interval 2s",
-		Args:    noArguments,
+		Args:    cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if interval < 100*time.Millisecond {
 				return term.Usage(cmd, fmt.Errorf("--interval %s: 100ms or more expected", interval))
@@ -43,11 +44,11 @@ func topCommand(g *globals) *cobra.Command {
 			if rows < 0 {
 				return term.Usage(cmd, fmt.Errorf("--rows %d: 0 or more expected", rows))
 			}
-			live := !once && g.output == "table" && term.IsTerminal(g.unquoted)
+			live := !once && g.Output == "table" && term.IsTerminal(g.Unquoted)
 			if live && !cmd.Flags().Changed("rows") {
 				rows = asManyAsFit
 			}
-			return g.ask(func(c *client.Client) error { return g.top(cmd.Context(), c, once, live, interval, rows) })
+			return g.Ask(func(c *client.Client) error { return top(g, cmd.Context(), c, once, live, interval, rows) })
 		},
 	}
 	cmd.Flags().BoolVar(&once, "once", false, "print one frame, of the first interval, and exit")
@@ -56,7 +57,7 @@ func topCommand(g *globals) *cobra.Command {
 	return cmd
 }
 
-func (g *globals) top(ctx context.Context, c *client.Client, once, live bool, interval time.Duration, rows int) error {
+func top(g *cli.Globals, ctx context.Context, c *client.Client, once, live bool, interval time.Duration, rows int) error {
 	before, err := takeSample(ctx, c)
 	if err != nil {
 		return err
@@ -74,7 +75,7 @@ func (g *globals) top(ctx context.Context, c *client.Client, once, live bool, in
 			}
 			return err
 		}
-		if err := g.printFrame(newFrame(before, now, g.entriesShown(rows)), live); err != nil || once {
+		if err := printFrame(g, newFrame(before, now, entriesShown(g, rows)), live); err != nil || once {
 			return err
 		}
 		before = now
@@ -82,11 +83,11 @@ func (g *globals) top(ctx context.Context, c *client.Client, once, live bool, in
 }
 
 // entriesShown returns the greatest number of entries in a frame.
-func (g *globals) entriesShown(rows int) int {
+func entriesShown(g *cli.Globals, rows int) int {
 	if rows != asManyAsFit {
 		return rows
 	}
-	_, height := term.Size(g.unquoted)
+	_, height := term.Size(g.Unquoted)
 	return cmp.Or(height, defaultRows)
 }
 
@@ -195,23 +196,23 @@ func newFrame(before, now sample, rows int) topFrame {
 	return f
 }
 
-func (g *globals) printFrame(f topFrame, live bool) error {
-	if g.output == "json" {
-		return json.NewEncoder(g.stdout).Encode(f)
+func printFrame(g *cli.Globals, f topFrame, live bool) error {
+	if g.Output == "json" {
+		return json.NewEncoder(g.Stdout).Encode(f)
 	}
 	b := &term.Pane{}
-	b.Columns, b.Rows = term.Size(g.unquoted)
+	b.Columns, b.Rows = term.Size(g.Unquoted)
 	if err := f.write(b); err != nil {
 		return err
 	}
 	if !live {
-		_, err := io.WriteString(g.stdout, b.String()+"\n")
+		_, err := io.WriteString(g.Stdout, b.String()+"\n")
 		return err
 	}
 	// Each line overwrites the old one. If the screen were cleared first, it
 	// would flicker.
 	text := term.Quote(b.Visible())
-	_, err := io.WriteString(g.unquoted, "\x1b[H"+strings.ReplaceAll(text, "\n", "\x1b[K\n")+"\x1b[J")
+	_, err := io.WriteString(g.Unquoted, "\x1b[H"+strings.ReplaceAll(text, "\n", "\x1b[K\n")+"\x1b[J")
 	return err
 }
 

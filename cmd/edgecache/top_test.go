@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -15,7 +16,7 @@ func TestTopFindsTheBusiestOfManyEntries(t *testing.T) {
 		"GET /v1/entries":        {200, `{"entries":[` + strings.Repeat(`{"name":"cold"},`, maxTopEntries) + `{"name":"zebra","hits":9}]}`},
 		"GET /v1/entries/search": {200, `{"entries":[{"name":"zebra","hits":9}],"complete":true}`},
 	})
-	expectRun(t, exitDone, "zebra", "top", "--once", "--interval", "100ms", "--address", node.URL)
+	expectRun(t, cli.ExitDone, "zebra", "top", "--once", "--interval", "100ms", "--address", node.URL)
 	if asked := node.requests(); !strings.Contains(asked, "/v1/entries/search?limit=1000&sort=-hits") {
 		t.Errorf("asked %s", asked)
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/plugins/guest"
@@ -49,30 +50,30 @@ func urlOf(name string) (url, variant string) {
 }
 
 // listURLs prints the responses whose URLs begin with a prefix.
-func (g *globals) listURLs(ctx context.Context, c *client.Client, mirrors []string, prefix string) error {
+func listURLs(g *cli.Globals, ctx context.Context, c *client.Client, mirrors []string, prefix string) error {
 	prefix = strings.TrimPrefix(mirror.Encoded(mirror.TargetOf(prefix)), "/")
 	rows, err := responsesOf(ctx, c, mirrors, client.EntriesQuery{Prefix: prefix, Limit: 1000})
 	if err != nil {
 		return err
 	}
-	if g.output == "json" {
-		return g.printJSON(rows)
+	if g.Output == "json" {
+		return g.PrintJSON(rows)
 	}
 	t := term.NewTable("URL", "MIRROR", "STATE", "AGE", "HITS", "VARIANT")
 	for _, row := range rows {
 		url, variant := urlOf(row.Name)
 		t.Row(url, row.Registry, row.State, spanText(row.AgeMS), strconv.FormatUint(row.Hits, 10), variant)
 	}
-	if err := t.Print(g.stdout); err != nil {
+	if err := t.Print(g.Stdout); err != nil {
 		return err
 	}
-	fmt.Fprintln(g.stderr, term.Plural(len(rows), "response"))
+	fmt.Fprintln(g.Stderr, term.Plural(len(rows), "response"))
 	return nil
 }
 
 // explainURL prints why each variant of a URL is fresh or stale. It asks no origin, because a
 // URL may work only once.
-func (g *globals) explainURL(ctx context.Context, c *client.Client, mirrors []string, target string) error {
+func explainURL(g *cli.Globals, ctx context.Context, c *client.Client, mirrors []string, target string) error {
 	of, err := mirror.URLSelector("", target)
 	if err != nil {
 		return fmt.Errorf("%s: %w", mirror.Shown(target), err)
@@ -81,8 +82,8 @@ func (g *globals) explainURL(ctx context.Context, c *client.Client, mirrors []st
 	if err != nil {
 		return err
 	}
-	if g.output == "json" {
-		return g.printJSON(rows)
+	if g.Output == "json" {
+		return g.PrintJSON(rows)
 	}
 	var lines []string
 	for _, row := range rows {
@@ -104,7 +105,7 @@ func (g *globals) explainURL(ctx context.Context, c *client.Client, mirrors []st
 		lines = append(lines, "", hint)
 	}
 	for _, line := range lines[1:] {
-		fmt.Fprintln(g.stdout, term.Clean(line))
+		fmt.Fprintln(g.Stdout, term.Clean(line))
 	}
 	return nil
 }

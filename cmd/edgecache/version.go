@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/internal/model/releases"
 )
@@ -28,17 +29,17 @@ func versionLine() string {
 	return fmt.Sprintf("edgecache %s %s %s/%s\n", version(), strings.TrimPrefix(runtime.Version(), "go"), runtime.GOOS, runtime.GOARCH)
 }
 
-func versionCommand(g *globals) *cobra.Command {
+func versionCommand(g *cli.Globals) *cobra.Command {
 	return &cobra.Command{
 		Use:     "version",
 		Short:   "Print the version",
 		Example: "  edgecache version",
-		Args:    term.Args(noArguments),
-		RunE:    func(*cobra.Command, []string) error { return g.printVersion() },
+		Args:    term.Args(cli.NoArguments),
+		RunE:    func(*cobra.Command, []string) error { return printVersion(g) },
 	}
 }
 
-func (g *globals) printVersion() error {
-	_, err := io.WriteString(g.stdout, versionLine())
+func printVersion(g *cli.Globals) error {
+	_, err := io.WriteString(g.Stdout, versionLine())
 	return err
 }

@@ -16,10 +16,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 )
 
-func watchCommand(g *globals) *cobra.Command {
+func watchCommand(g *cli.Globals) *cobra.Command {
 	var flags lookupFlags
 	var prefix string
 	cmd := &cobra.Command{
@@ -35,7 +36,7 @@ func watchCommand(g *globals) *cobra.Command {
 			if len(args) == 0 && q.Prefix == nil {
 				return term.Usage(cmd, errors.New("a NAME or --prefix expected (--prefix '' is all)"))
 			}
-			return g.watch(cmd.Context(), q)
+			return watch(g, cmd.Context(), q)
 		},
 	}
 	flags.add(cmd)
@@ -43,16 +44,16 @@ func watchCommand(g *globals) *cobra.Command {
 	return cmd
 }
 
-func (g *globals) watch(ctx context.Context, q client.WatchQuery) error {
-	o := g.clientOptions()
-	o.Logger = slog.New(slog.NewTextHandler(g.stderr, nil))
+func watch(g *cli.Globals, ctx context.Context, q client.WatchQuery) error {
+	o := g.ClientOptions()
+	o.Logger = slog.New(slog.NewTextHandler(g.Stderr, nil))
 	c, err := client.New(o)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
 	if _, err := c.Ready(ctx); err != nil { // without this, Watch would try a wrong address for ever, and print nothing
-		return g.explain(c.Address(), err)
+		return g.Explain(c.Address(), err)
 	}
 	known := map[string]*client.Service{}
 	for event, err := range c.Watch(ctx, q) {
@@ -60,9 +61,9 @@ func (g *globals) watch(ctx context.Context, q client.WatchQuery) error {
 			if ctx.Err() != nil {
 				return nil // Ctrl-C is how a watch ends
 			}
-			return g.explain(c.Address(), err)
+			return g.Explain(c.Address(), err)
 		}
-		if err := g.printEvent(event, known); err != nil {
+		if err := printEvent(g, event, known); err != nil {
 			return err
 		}
 	}
@@ -71,9 +72,9 @@ func (g *globals) watch(ctx context.Context, q client.WatchQuery) error {
 
 // printEvent prints an event on one line. known has the newest state of each
 // service, with which it finds out what has changed.
-func (g *globals) printEvent(e client.Event, known map[string]*client.Service) error {
-	if g.output == "json" {
-		return json.NewEncoder(g.stdout).Encode(newEventJSON(e))
+func printEvent(g *cli.Globals, e client.Event, known map[string]*client.Service) error {
+	if g.Output == "json" {
+		return json.NewEncoder(g.Stdout).Encode(newEventJSON(e))
 	}
 	text := ""
 	switch e.Kind {
@@ -93,7 +94,7 @@ func (g *globals) printEvent(e client.Event, known map[string]*client.Service) e
 		text = term.Plural(len(known), "service") + ", changes follow"
 	}
 	line := fmt.Sprintf("%s  %-11s  %-20s  %s", time.Now().Format("15:04:05.000"), e.Kind, e.Name, text)
-	_, err := fmt.Fprintln(g.stdout, term.Clean(strings.TrimRight(line, " ")))
+	_, err := fmt.Fprintln(g.Stdout, term.Clean(strings.TrimRight(line, " ")))
 	return err
 }
 

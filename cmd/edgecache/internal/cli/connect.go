@@ -1,0 +1,35 @@
+package cli
+
+import (
+	"encoding/json"
+
+	"github.com/edgecache/edgecache/client"
+)
+
+// Connect returns a client for the node that the flags name.
+func (g *Globals) Connect() (*client.Client, error) {
+	return client.New(g.ClientOptions())
+}
+
+func (g *Globals) ClientOptions() client.Options {
+	return client.Options{Address: g.Address, Token: g.Token, CAFile: g.CA, TLS: g.TLS, UserAgent: "edgecache/" + g.Version}
+}
+
+// Ask calls f with a client. It adds advice and an exit code to the error that
+// f returns.
+func (g *Globals) Ask(f func(*client.Client) error) error {
+	c, err := g.Connect()
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	return g.Explain(c.Address(), f(c))
+}
+
+// PrintJSON writes v as one indented JSON document.
+func (g *Globals) PrintJSON(v any) error {
+	e := json.NewEncoder(g.Stdout)
+	e.SetIndent("", "  ")
+	e.SetEscapeHTML(false)
+	return e.Encode(v)
+}

@@ -1,0 +1,237 @@
+package deploycmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// printTrials prints what each node has found out about a new version.
+func printTrials(w io.Writer, r *registry.Rollout) error {
+	if !slices.ContainsFunc(r.Nodes, func(n registry.RolloutNode) bool {
+		return n.State == registry.NodeStaged || n.State == registry.NodeAway
+	}) &&
+		!slices.ContainsFunc(r.Nodes, func(n registry.RolloutNode) bool { return n.Error != "" && !strings.Contains(r.Error, n.Error) }) {
+		return nil // the rollout's error says all
+	}
+	t := term.NewTable("NODE", "RUNS", "NEW", "TRIED ON", "RESULT")
+	for _, n := range r.Nodes {
+		t.Row(n.Name, cmp.Or(n.Running, "-"), cmp.Or(n.New, "-"), triedOn(n.Trial), trialResult(&n))
+	}
+	if err := t.Print(w); err != nil {
+		return err
+	}
+	var differences []registry.PluginDifference
+	nodes, hidden := map[registry.PluginDifference][]string{}, false
+	for _, n := range r.Nodes {
+		if n.Trial == nil {
+			continue
+		}
+		hidden = hidden || n.Trial.Differing > len(n.Trial.Differences)
+		for _, d := range n.Trial.Differences {
+			if nodes[d] == nil {
+				differences = append(differences, d)
+			}
+			if !slices.Contains(nodes[d], n.Name) {
+				nodes[d] = append(nodes[d], n.Name)
+			}
+		}
+	}
+	for len(differences) > 0 {
+		d := differences[0]
+		what := cmp.Or(d.Service, "the "+d.Request)
+		if d.Service != "" && d.Request != "" {
+			what += ", in a request with " + d.Request + ","
+		}
+		fmt.Fprintf(w, "\n%s\n  now: %s\n  new: %s\n", term.Clean(what+" "+changeWords(d.Change)+" on "+strings.Join(nodes[d], ", ")), term.Clean(d.Running), term.Clean(d.New))
+		var others []string
+		differences = slices.DeleteFunc(differences[1:], func(other registry.PluginDifference) bool {
+			if alike(d, other) && other.Service != d.Service {
+				others = append(others, other.Service)
+			}
+			return alike(d, other) && other.Service != d.Service
+		})
+		if slices.Sort(others); len(others) > 0 {
+			fmt.Fprintln(w, term.Clean("  likewise: "+strings.Join(slices.Compact(others), ", ")))
+		}
+	}
+	if hidden {
+		fmt.Fprintln(w, "\nonly the 20 worst differences of each node are shown")
+	}
+	_, err := fmt.Fprintln(w)
+	return err
+}
+
+// alike reports whether two differences have one cause. For a failure, the former answer is no part of that.
+func alike(a, b registry.PluginDifference) bool {
+	return a.Change == b.Change && a.Request == b.Request && a.New == b.New && (a.Running == b.Running || a.Change == "fails" || a.Change == "unreached")
+}
+
+func changeWords(change string) string {
+	if change == "unreached" {
+		return "gets no answer from the registry"
+	}
+	return change
+}
+
+func triedOn(t *registry.PluginTrial) string {
+	if t == nil {
+		return "-"
+	}
+	parts := []string{term.Plural(t.Names, "name")}
+	if t.Requests > 0 {
+		parts = append(parts, term.Plural(t.Requests, "request"))
+	}
+	return strings.Join(append(parts, t.Calls...), ", ")
+}
+
+func trialResult(n *registry.RolloutNode) string {
+	switch t := n.Trial; {
+	case n.State == registry.NodeAway:
+		return "away: catches up when it returns"
+	case n.State == registry.NodeUnmanaged:
+		return "not managed there: stays as it is"
+	case n.Error != "":
+		return "refused: " + n.Error
+	case t == nil:
+		return "-"
+	case t.Refusal != "":
+		return "refused, " + term.Plural(t.Differing, "difference")
+	case t.Differing > 0:
+		return term.Plural(t.Differing, "difference")
+	case t.Unanswered:
+		return "no name compared, since the running version answers for none: is the registry down?"
+	case t.Names+t.Requests+len(t.Calls) == 0:
+		return "starts; nothing to compare"
+	}
+	return "same answers"
+}
+
+// A rolloutProgress prints a line when a node reaches a new state.
+type rolloutProgress struct {
+	to   io.Writer
+	told map[string]string // the last state of each node
+}
+
+func (p *rolloutProgress) print(r *registry.Rollout) {
+	for _, n := range r.Nodes { // a node may have gone on between two reports
+		if p.told[n.Name] == "" && slices.Contains([]string{registry.NodeSwitched, registry.NodeConfirmed, registry.NodeReturned}, n.State) {
+			p.told[n.Name] = registry.NodeSwitched
+			fmt.Fprintln(p.to, term.Clean(n.Name+" switched to "+n.New))
+		}
+	}
+	for _, n := range r.Nodes {
+		text := ""
+		switch counts := fmt.Sprintf("%d of %s failed", n.Failed, term.Plural(int(n.Calls), "call")); n.State {
+		case registry.NodeConfirmed:
+			if text = "confirmed; " + counts; n.Outage {
+				text += ", because its registry was down, also for the former version"
+			} else if n.Warning != "" {
+				text = "confirmed, but it fails more than before: " + n.Warning
+			}
+		case registry.NodeReturned:
+			text = "went back to " + n.Running + "; " + counts
+		case registry.NodeLost:
+			text = "has not acknowledged the end, and follows by itself: " + n.Error
+		}
+		if text != "" && p.told[n.Name] != n.State {
+			p.told[n.Name] = n.State
+			fmt.Fprintln(p.to, term.Clean(n.Name+" "+text))
+		}
+	}
+}
+
+// printEnd prints how a rollout has ended, and returns an error if it has failed.
+func printEnd(g *cli.Globals, r *registry.Rollout) error {
+	var failure error
+	switch r.State {
+	case registry.RolloutTried:
+		return printResult(g, r, "dry run: nothing changed")
+	case registry.RolloutDone:
+		return printResult(g, r, fmt.Sprintf("%s runs %s (sequence %d)", r.Plugin, newVersions(r), r.Sequence))
+	case registry.RolloutUndone:
+		failure = errors.New(term.Clean("the rollout was undone: " + r.Error))
+	default:
+		failure = errors.New(term.Clean("nothing changed: " + r.Error))
+	}
+	if g.Output == "json" {
+		return errors.Join(g.PrintJSON(r), failure)
+	}
+	return failure
+}
+
+// newVersions names the version after a rollout. After a return to their files, nodes may have several.
+func newVersions(r *registry.Rollout) string {
+	var versions []string
+	nodes := map[string][]string{}
+	for _, n := range r.Nodes {
+		if n.New != "" && nodes[n.New] == nil {
+			versions = append(versions, n.New)
+		}
+		nodes[n.New] = append(nodes[n.New], n.Name)
+	}
+	if len(versions) > 1 {
+		for i, v := range versions {
+			versions[i] = v + " on " + strings.Join(nodes[v], ", ")
+		}
+	}
+	return strings.Join(versions, "; ")
+}
+
+func printResult(g *cli.Globals, r *registry.Rollout, text string) error {
+	if g.Output == "json" {
+		return g.PrintJSON(r)
+	}
+	_, err := fmt.Fprintln(g.Stdout, term.Clean(text))
+	return err
+}
+
+// printMemberVersions prints what each member runs, if that says more than the node's own list.
+func printMemberVersions(ctx context.Context, w io.Writer, c *client.Client) error {
+	versions, err := c.PluginVersions(ctx)
+	if p, ok := errors.AsType[*client.Problem](err); ok && p.Kind() == "no-such-route" {
+		return nil // the node is of an older release
+	} else if err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(versions, func(v registry.PluginVersion) bool {
+		return v.Node != versions[0].Node || v.Sequence > 0 || v.From == "rollout"
+	}) || !slices.ContainsFunc(versions, func(v registry.PluginVersion) bool { return v.Plugin != "" }) {
+		return nil
+	}
+	fmt.Fprintln(w)
+	return printByPlugin(w, versions)
+}
+
+// printByPlugin prints the versions of each plugin. A member that did not answer has a row under each.
+func printByPlugin(w io.Writer, versions []registry.PluginVersion) error {
+	var plugins []string
+	for _, v := range versions {
+		if v.Plugin != "" {
+			plugins = append(plugins, v.Plugin)
+		}
+	}
+	slices.Sort(plugins)
+	t := term.NewTable("PLUGIN", "NODE", "RUNS", "FROM", "SEQUENCE", "ERROR")
+	for _, plugin := range slices.Compact(plugins) {
+		for _, v := range versions {
+			switch v.Plugin {
+			case plugin:
+				t.Row(plugin, v.Node, v.Runs, v.From, strconv.FormatUint(v.Sequence, 10), v.Error)
+			case "":
+				t.Row(plugin, v.Node, "unknown", "-", "-", v.Error)
+			}
+		}
+	}
+	return t.Print(w)
+}

@@ -1,0 +1,61 @@
+package deploycmd
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/edgecache/edgecache/registry"
+)
+
+func TestATrialPrintsEachCauseOnceAndSaysWhyItComparedNothing(t *testing.T) {
+	var out strings.Builder
+	err := printTrials(&out, &registry.Rollout{Nodes: []registry.RolloutNode{
+		{Name: "a", State: registry.NodeStaged, Trial: &registry.PluginTrial{Differing: 4, Differences: []registry.PluginDifference{
+			{Service: "s1", Change: "fails", Running: "one", New: "trap"},
+			{Service: "s2", Change: "fails", Running: "two", New: "timeout"},
+			{Service: "s3", Change: "fails", Running: "three", New: "trap"},
+			{Service: "s4", Change: "fails", Running: "four", New: "trap"},
+		}}},
+		{Name: "b", State: registry.NodeStaged, Trial: &registry.PluginTrial{Unanswered: true}},
+	}})
+	want := "is the registry down?\n\ns1 fails on a\n  now: one\n  new: trap\n  likewise: s3, s4\n\ns2 fails on a\n  now: two\n  new: timeout\n\n"
+	if err != nil || !strings.HasSuffix(out.String(), want) {
+		t.Errorf("%v\n%s", err, &out)
+	}
+}
+
+func TestTheProgressHasEachSwitchAndFailuresThatRemain(t *testing.T) {
+	var out strings.Builder
+	p := rolloutProgress{to: &out, told: map[string]string{}}
+	p.print(&registry.Rollout{Nodes: []registry.RolloutNode{{Name: "a", State: registry.NodeSwitched, New: "v2"}}})
+	p.print(&registry.Rollout{Nodes: []registry.RolloutNode{
+		{Name: "a", State: registry.NodeConfirmed, New: "v2"},
+		{Name: "b", State: registry.NodeConfirmed, New: "v2", Warning: "2 of 12"},
+		{Name: "c", State: registry.NodeConfirmed, New: "v2", Calls: 2, Failed: 2, Warning: "2 of 2", Outage: true},
+	}})
+	if want := "a switched to v2\nb switched to v2\nc switched to v2\na confirmed; 0 of 0 calls failed\nb confirmed, but it fails more than before: 2 of 12\n" +
+		"c confirmed; 2 of 2 calls failed, because its registry was down, also for the former version\n"; out.String() != want {
+		t.Error(out.String())
+	}
+}
+
+func TestAMemberThatIsAwayHasARowUnderEachPlugin(t *testing.T) {
+	var out strings.Builder
+	err := printByPlugin(&out, []registry.PluginVersion{{Node: "a", Plugin: "p"}, {Node: "a", Plugin: "q"}, {Node: "b", Error: "no connection"}})
+	for _, plugin := range []string{"p", "q"} {
+		if err != nil || !strings.Contains(strings.Join(strings.Fields(out.String()), " "), plugin+" b unknown - - no connection") {
+			t.Errorf("%v\n%s", err, &out)
+		}
+	}
+}
+
+func TestTheEndNamesEachVersionThatRuns(t *testing.T) {
+	r := &registry.Rollout{Nodes: []registry.RolloutNode{{Name: "away"}, {Name: "a", New: "v1"}, {Name: "b", New: "v1"}}}
+	if got := newVersions(r); got != "v1" {
+		t.Error(got)
+	}
+	r.Nodes = append(r.Nodes, registry.RolloutNode{Name: "c", New: "v2"})
+	if got := newVersions(r); got != "v1 on a, b; v2 on c" {
+		t.Error(got)
+	}
+}

@@ -1,0 +1,133 @@
+package initcmd
+
+import (
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/goccy/go-yaml"
+
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/setup"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
+	"github.com/edgecache/edgecache/internal/plugin/script"
+	"github.com/edgecache/edgecache/textfile"
+)
+
+// shared returns what all nodes of the plan have in their folders. Later members
+// get what the first ones got, since members that differ share no records.
+func (f *initFlags) shared() (setup.Files, error) {
+	if f.file != "" {
+		return readShared(f.file, f.plan.Role)
+	}
+	if f.plan.Role != setup.Member {
+		return nil, nil
+	}
+	if _, err := os.Stat(filepath.Join(f.dir, setup.OperatorFolder)); err != nil {
+		return setup.Sample(), nil
+	}
+	return readShared(filepath.Join(f.dir, setup.OperatorFolder, setup.SharedFolder, setup.ConfigFile), f.plan.Role)
+}
+
+// readShared returns a configuration, and the files that it names by relative paths.
+func readShared(file string, role setup.Role) (setup.Files, error) {
+	text, err := textfile.Read(file)
+	if err != nil {
+		return nil, err
+	}
+	text = textfile.LineFeeds(text)
+	cfg, err := config.Decode(file, text)
+	if err != nil {
+		return nil, err
+	}
+	if text, err = sectionsOf(text, role); err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
+	}
+	files := setup.Files{}
+	for _, path := range cfg.RelativeInputs() {
+		if err := addFiles(files, filepath.Dir(file), path); err != nil {
+			return nil, fmt.Errorf("%s: %w; init copies such files from beside the configuration, and leaves absolute paths to you", file, err)
+		}
+	}
+	if _, taken := files[setup.ConfigFile]; taken {
+		return nil, fmt.Errorf("%s: it reads a file %s, which is the name of each node's configuration; rename that file", file, setup.ConfigFile)
+	}
+	files[setup.ConfigFile] = text
+	return files, nil
+}
+
+// describeShared tells a plan of the mirrors and the ports in its shared configuration.
+func describeShared(p *setup.Plan) error {
+	cfg, err := config.Decode(setup.ConfigFile, p.Shared[setup.ConfigFile])
+	if err != nil {
+		return err
+	}
+	p.Listens = []string{cfg.DNS.Listen, cfg.Nacos.Listen}
+	for _, o := range cfg.MirrorPorts {
+		p.Listens = append(p.Listens, o.Listen)
+	}
+	for i := range cfg.Registries {
+		r := &cfg.Registries[i]
+		if p.Registries = append(p.Registries, r.Name); r.Mirror() != nil {
+			p.Mirrors = append(p.Mirrors, r.Name)
+		}
+	}
+	return nil
+}
+
+// sectionsOf returns a configuration in a form that can follow the sections that init
+// writes. That is its own text, with the comments, unless it is JSON or the like.
+func sectionsOf(text []byte, role setup.Role) ([]byte, error) {
+	var sections yaml.MapSlice
+	if err := yaml.UnmarshalWithOptions(text, &sections, yaml.UseOrderedMap()); err != nil {
+		return nil, err
+	}
+	for _, s := range sections {
+		switch name := fmt.Sprint(s.Key); {
+		case slices.Contains(setup.OwnSections, name):
+			return nil, fmt.Errorf("init writes the section %s itself; take it out, and add its keys to the files that init writes", name)
+		case role != setup.Member && (name == "registries" || name == "feeds"):
+			return nil, fmt.Errorf("a leaf has no %s, it asks its parent; take the section out", name)
+		}
+	}
+	if _, err := config.Decode("", append([]byte("node:\n  name: a\n\n"), text...)); err == nil {
+		return text, nil
+	}
+	return yaml.MarshalWithOptions(sections, yaml.IndentSequence(true))
+}
+
+// addFiles adds the files that a path, a directory or a glob names in dir.
+func addFiles(files setup.Files, dir, pattern string) error {
+	if !filepath.IsLocal(pattern) {
+		return fmt.Errorf("%s is outside of its folder", pattern)
+	}
+	folder := os.DirFS(dir)
+	found, err := fs.Glob(folder, filepath.ToSlash(filepath.Clean(pattern)))
+	if err != nil || len(found) == 0 {
+		return textfile.HidePath(pattern, &fs.PathError{Op: "open", Path: pattern, Err: fs.ErrNotExist})
+	}
+	for _, path := range found {
+		if filepath.Ext(path) == ".wasm" || script.IsPath(path) { // the node looks for a manifest and a signature beside a plugin
+			beside, _ := fs.Glob(folder, strings.TrimSuffix(path, ".wasm")+".*") // a name that is no pattern has no such files
+			found = append(found, beside...)
+		}
+	}
+	for _, path := range found {
+		inside, err := fs.ReadDir(folder, path)
+		if err != nil {
+			if files[path], err = fs.ReadFile(folder, path); err != nil {
+				return err
+			}
+		}
+		for _, e := range inside {
+			if name := filepath.Join(path, e.Name()); slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(name)) { // what a file registry reads
+				if files[name], err = fs.ReadFile(folder, filepath.ToSlash(name)); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,97 @@
+package main
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
+	"github.com/edgecache/edgecache/cmd/edgecache/load"
+	"github.com/edgecache/edgecache/internal/testkit"
+)
+
+func TestAnInterruptedCheckDoesNotPass(t *testing.T) {
+	for flag, want := range map[string]int{"--once": cli.ExitMissed, "--fail=failed>100%": cli.ExitMissed, "--for=1h": cli.ExitDone} {
+		ctx, interrupt := context.WithCancel(t.Context())
+		s := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { interrupt() }))
+		var out, errs strings.Builder
+		args := []string{"load", s.URL, "--requests", loadFile(t, strings.Repeat("/a\n", 1000)), "-q", "10", "-c", "1", flag, "--address", newLoadedServer(t).URL}
+		if code := run(ctx, args, &out, &errs); code != want {
+			t.Errorf("load %s = %d %s", flag, code, &errs)
+		}
+		s.Close()
+	}
+}
+
+func TestAPassSaysWhatItHasLeftInTheCache(t *testing.T) {
+	s, unrelated := newLoadedServer(t), newLoadedServer(t)
+	paths, log := loadFile(t, "/a\n/b\n/absent\n"), loadFile(t, strings.Replace(loggedRequest(0, "GET /a", 200), ":00 +", ":59 +", 1)+loggedRequest(1, "GET /a", 200))
+	for _, tc := range []struct {
+		node, want, not string
+		args            []string
+	}{
+		{s.URL, "not stored: 1 of 3 responses 1 failed", "credentials", []string{"--requests", paths}},
+		{s.URL, "not stored: 3 of 3 responses 2 credentials: the request has", "unknown", []string{"--requests", paths, "-u", "a:b"}},
+		{s.URL, "measured at the log's own pace", "about", []string{"--requests", log, "--speed", "1"}},
+		{s.URL, "0 % without 2 hits that passed", "at most 100", []string{"--requests", loadFile(t, strings.Repeat("level=INFO msg=request method=GET path=/a status=200 outcome=pass\n", 2))}},
+		{s.URL, "hit ratio: 0 %", "unknown", []string{"--requests", loadFile(t, "/absent")}},
+		{s.URL, "the same time", "out of order", []string{"--requests", loadFile(t, loggedRequest(0, "GET /a", 200))}},
+		{s.URL, "A warming pass counts as no read", "pass failed", []string{"--requests", paths}},
+		{s.URL, "shop:", "A list has", []string{"--requests", log}},
+		{s.URL, "shop:", "unknown", []string{"--requests", loadFile(t, "/absent")}},
+		{unrelated.URL, "got this pass", "shop:", []string{"--requests", paths}},
+	} {
+		_, out, errs := command(t, tc.node, append([]string{"load", s.URL, "--once", "--timeout", testkit.Patience.String()}, tc.args...)...)
+		if all := strings.Join(strings.Fields(out+errs), " "); !strings.Contains(all, tc.want) || strings.Contains(all, tc.not) {
+			t.Errorf("load %q, want %q and no %q:\n%s%s", tc.args, tc.want, tc.not, out, errs)
+		}
+	}
+}
+
+func TestALoadTestThatOnlyFailsGetsAHint(t *testing.T) {
+	t.Setenv("EDGECACHE_TOKEN", "of-the-node")
+	refuse := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) })
+	plain, secure := httptest.NewServer(refuse), httptest.NewTLSServer(refuse)
+	defer plain.Close()
+	defer secure.Close()
+	for url, want := range map[string]string{plain.URL: "token is never sent", secure.URL: "--ca", "http://" + secure.Listener.Addr().String(): "try https://"} {
+		if _, out, errs := command(t, plain.URL, "load", url, "--once", "-c", "1", "--timeout", testkit.Patience.String()); !strings.Contains(out+errs, want) {
+			t.Errorf("load %s, without %q:\n%s%s", url, want, out, errs)
+		}
+	}
+}
+
+func TestAWatchOfAnUnavailableNameFailsALoadTest(t *testing.T) {
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		io.WriteString(w, "event: unavailable\ndata: {}\n\nevent: synced\ndata: {}\n\n")
+	}))
+	defer node.Close()
+	code, _, errs := command(t, node.URL, "load", "--from", loadFile(t, "web"), "--mix", "watch=1", "-q", "10", "-z", "100ms", "--fail", "stale>0", "--timeout", testkit.Patience.String())
+	if code != cli.ExitMissed || !strings.Contains(errs, "1 of 1 requests failed") {
+		t.Errorf("load = %d %s", code, errs)
+	}
+}
+
+func TestValuesInAPathAreHidden(t *testing.T) {
+	for path, want := range map[string]string{
+		"/token=abc/x": "/token=***/x", "/cb%3Ftoken%3Dabc": "/cb%3F***", "/x/eyJhbGc.eyJzdWI.c2ln": "/x/***", "/id={name}": "/id={name}",
+	} {
+		if got := load.ShownURL("http://a.test" + path); got != "http://a.test"+want {
+			t.Errorf("%s is shown as %s", path, got)
+		}
+	}
+}
+
+func TestALoadTestThatGetsOnlyErrorsFailsWithTheReason(t *testing.T) {
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) }))
+	defer s.Close()
+	for flag, want := range map[string]string{"--once": "all requests of the pass failed", "--fail=stale>0": "requests failed: status 502"} {
+		code, _, errs := command(t, s.URL, "load", s.URL, "--once", flag, "--timeout", testkit.Patience.String())
+		if code != cli.ExitMissed || !strings.Contains(errs, want) || !strings.Contains(errs, "`edgecache status`") {
+			t.Errorf("load %s = %d %s", flag, code, errs)
+		}
+	}
+}
