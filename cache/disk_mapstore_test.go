@@ -224,7 +224,7 @@ func (s *mapStore) Append(_ context.Context, inv *registry.Invalidation, a regis
 	err := s.do("append", k, func() {
 		s.position = max(s.position, a.PositionTaken())
 		for _, k := range a.Keys {
-			s.markLocked(k, inv.Mode, a.PositionTaken())
+			s.markLocked(k, a.KeyMode(inv.Mode), a.PositionTaken())
 		}
 		for _, w := range a.Wide {
 			gen := s.wide[w]

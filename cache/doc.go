@@ -150,8 +150,8 @@
 // registry may have been restored.
 //
 // In a cluster, only the owner of a name watches it. The owner logs the change as a soft
-// invalidation, sends that to all members, and then pushes the new record. A deliberate
-// deletion is a verify invalidation, so that the members believe it at once. If each node
+// invalidation, sends that to all members, and then pushes the new record. A deletion
+// ends the record on all nodes, see fence_deletion.go. If each node
 // has a whole copy of the registry, each owns all names. Changes that no other member would use
 // are told only when one asks for a promise, see peers_untold.go.
 //

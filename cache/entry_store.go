@@ -80,7 +80,7 @@ func (es *entries) storeLocked(u *upstream, key registry.Key, held *entry, r rep
 		return es.keepLocked(u, held, r, asOf)
 	case rec.Deliberate && !r.copied:
 		if verdict == precedence.Store && (before == nil || len(before.Instances) > 0) {
-			asOf = es.tell(key, rec.Tags, asOf, registry.ModeVerify)
+			asOf = es.tellDeletionLocked(key, &r, asOf)
 		}
 	case es.mustConfirmLocked(u, held, r.received):
 		return es.keepLocked(u, held, r, asOf)
@@ -239,9 +239,8 @@ func (es *entries) storeAbsenceLocked(u *upstream, key registry.Key, held *entry
 	if tooOld && !r.deliberate && held != nil && held.empties > 0 { // or the name would be gone for these callers, and back for the next
 		return outcome{entry: held, result: "kept", fwdStatus: 404}
 	}
-	news := !tooOld && !held.absent()
-	if news && r.deliberate && r.watch == nil { // a watch has told of it already
-		asOf = es.tell(key, nil, asOf, registry.ModeVerify)
+	if !tooOld && es.endsForAllLocked(u, held, &r) {
+		asOf = es.tellDeletionLocked(key, &r, asOf)
 	}
 	n := &entry{staleReasons: &noReasons, key: key, asOf: asOf, size: charge(key, nil), relay: r.relay(), confirmed: r.confirmedAt(), by: r.provenance()}
 	out := outcome{entry: n, result: "absent", fwdStatus: 404}
@@ -336,8 +335,12 @@ func (es *entries) keepNewerLocked(held *entry, out outcome, now time.Duration) 
 // mustConfirmLocked reports whether an empty or missing answer must be
 // repeated, as Policy.Empty says, before it replaces held.
 func (es *entries) mustConfirmLocked(u *upstream, held *entry, now time.Duration) bool {
-	hasInstances := held.record() != nil && len(held.rec.Instances) > 0
-	return hasInstances && !u.can.PushEmpty && es.inGraceLocked(u, held, now)
+	return u.doubtsEmpty(held) && es.inGraceLocked(u, held, now)
+}
+
+// doubtsEmpty reports whether Policy.Empty applies to the end of held, which may be nil.
+func (u *upstream) doubtsEmpty(held *entry) bool {
+	return held.record() != nil && len(held.rec.Instances) > 0 && !u.can.PushEmpty
 }
 
 // lostTools reports whether a server that had tools lists none, as a gateway does while it starts.
@@ -362,12 +365,17 @@ func (es *entries) inGraceLocked(u *upstream, held *entry, now time.Duration) bo
 	if !u.freshness.Evaluate(facts).Servable() || facts.Ended(facts.Age) {
 		return false
 	}
+	return !u.graceOver(held, now)
+}
+
+// graceOver reports whether one more empty answer is the last that Policy.Empty asks for.
+func (u *upstream) graceOver(held *entry, now time.Duration) bool {
 	empty := u.policy.Empty
 	var emptyFor time.Duration
 	if held.empties > 0 {
 		emptyFor = now - held.emptySince
 	}
-	return held.empties+1 < empty.Confirm || emptyFor < empty.Grace
+	return held.empties+1 >= empty.Confirm && emptyFor >= empty.Grace
 }
 
 // keepLocked keeps held, although the registry gave an empty answer, and counts

@@ -53,6 +53,7 @@ func (f *fence) apply(inv *registry.Invalidation, from origin) (a registry.Appli
 	} else if from >= originPeer {
 		f.peers.history.Add(position, inv)
 	}
+	a.Deleted = from != originHint && f.peers.tellsOfDeletions(us, inv)
 	for i, s := range inv.Selectors {
 		if from >= originPeer && f.peers.foreignChange(us.byName[s.Key.Registry], inv) {
 			continue
@@ -60,7 +61,11 @@ func (f *fence) apply(inv *registry.Invalidation, from origin) (a registry.Appli
 		if i < len(inv.Versions) && inv.Mode == registry.ModeSoft && f.confirmVersionLocked(us, s, inv.Versions[i], position) {
 			continue
 		}
-		f.raiseLocked(us, s, inv.Mode, &a)
+		if a.Deleted && s.ByKey() {
+			f.deleteLocked(us, s, inv.At, &a)
+		} else {
+			f.raiseLocked(us, s, inv.Mode, &a)
+		}
 		if f.onChangeLocked != nil && len(inv.Versions) > 0 {
 			f.onChangeLocked(s.Key)
 		}
@@ -244,7 +249,7 @@ func (f *fence) noteMarked(inv *registry.Invalidation, a registry.Applied, direc
 		return
 	}
 	f.order.Lock()
-	f.disk.marks.appendedLocked(a, inv.Mode, directory, err)
+	f.disk.marks.appendedLocked(a, a.KeyMode(inv.Mode), directory, err)
 	f.order.Unlock()
 	if err != nil {
 		f.disk.wakeWriter()

@@ -44,14 +44,6 @@ func (ps *peers) tellLocked(key registry.Key, position registry.Position, seen r
 	}
 }
 
-// noteMeantLocked notes whether the change that was queued last is a deliberate
-// deletion.
-func (ps *peers) noteMeantLocked(meant bool) {
-	if meant {
-		ps.noteModeLocked(registry.ModeVerify) // so that the other nodes believe at once that the name is gone
-	}
-}
-
 // noteModeLocked sets the mode of the change that has just taken its position,
 // if that was queued.
 func (ps *peers) noteModeLocked(m registry.Mode) {
@@ -172,8 +164,12 @@ func (ps *peers) publishBatch(list []change) {
 	}
 	// The changes were applied when they were queued, and their entries are
 	// written with the new position. So the journal has nothing to keep but the
-	// invalidation.
-	err := ps.log(ps.ctx, inv, registry.Applied{Position: uint64(list[0].position)}, 0)
+	// invalidation, unless a crash could bring a deleted record back.
+	applied := registry.Applied{Position: uint64(list[0].position)}
+	if inv.Mode == registry.ModeVerify {
+		applied.Keys, applied.Deleted = keys, true
+	}
+	err := ps.log(ps.ctx, inv, applied, 0)
 	if ps.ctx.Err() != nil {
 		return
 	}

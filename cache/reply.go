@@ -31,7 +31,7 @@ type reply struct {
 	ownChange  bool          // nothing has invalidated the entry that is held but the change that this reply itself tells of
 	searched   bool          // the disk has nothing of the key
 	copied     bool          // a peer gave its copy, and asked is when the registry had confirmed that
-	mode       registry.Mode // only if copied: the strictest invalidation that covers the peer's copy
+	mode       registry.Mode // the strictest invalidation that covers it although its position does not show that, such as one on the peer
 
 	heldFor time.Duration // only if copied: for how long the peer has had a copy
 	before  *entry        // what the node had of the key when the fetch began; nil: nothing

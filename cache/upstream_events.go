@@ -158,7 +158,9 @@ func (ws *watches) storeUpsert(u *upstream, name string, r reply, asOf registry.
 	if held == nil && watchesAll && !ws.wantedLocked(u, key) {
 		if ws.peers.isNewsLocked(w, nil) {
 			ws.takeChangeLocked(key, rec.Tags, rec.Revision, asOf)
-			ws.peers.noteMeantLocked(rec.Deliberate && len(rec.Instances) == 0)
+			if rec.Deliberate && len(rec.Instances) == 0 {
+				ws.peers.noteDeletionLocked(key)
+			}
 		}
 		ws.order.Unlock()
 		ws.noteUnheld(w, key)
@@ -264,7 +266,9 @@ func (ws *watches) storeDelete(name string, deliberate bool, r reply, asOf regis
 	if held == nil || held.rec == nil {
 		if ws.flights[key] != nil || ws.peers.isNewsLocked(w, held) {
 			ws.takeChangeLocked(key, nil, registry.Revision{}, asOf) // the flight may have read the deleted record
-			ws.peers.noteMeantLocked(deliberate)
+			if deliberate {
+				ws.peers.noteDeletionLocked(key)
+			}
 		}
 		mayBeOnDisk := held == nil || !held.known()
 		if d := ws.entries.disk; d != nil && deliberate && mayBeOnDisk {
@@ -280,7 +284,9 @@ func (ws *watches) storeDelete(name string, deliberate bool, r reply, asOf regis
 		return
 	}
 	asOf = ws.takeChangeLocked(key, held.rec.Tags, registry.Revision{}, asOf)
-	ws.peers.noteMeantLocked(deliberate)
+	if deliberate {
+		ws.peers.noteDeletionLocked(key)
+	}
 	r.absent, r.deliberate = true, deliberate
 	out := ws.entries.storeLocked(u, key, held, r, nil, asOf)
 	ws.refresher.scheduleLocked(u, out)
@@ -289,8 +295,11 @@ func (ws *watches) storeDelete(name string, deliberate bool, r reply, asOf regis
 	}
 	ws.order.Unlock()
 	ws.announce(u, key, held, out)
-	if deliberate && !out.stored {
-		ws.fills.fetchSoon(u, name, mustFetch) // the entry notes the deletion, so the next absence is believed at once
+	// The entry notes a deliberate deletion, so the next absence is believed at once. A watch that has
+	// just begun has not seen how the name went, but a lookup may find that out.
+	unseen := w.synced.Load() == 0 && out.result == "kept" && out.entry.empties == 1
+	if deliberate && !out.stored || unseen {
+		ws.fills.fetchSoon(u, name, mustFetch)
 	}
 }
 
@@ -322,12 +331,16 @@ func (ws *watches) announce(u *upstream, key registry.Key, held *entry, out outc
 }
 
 // withdrawLocked has the other nodes told that the registry has withdrawn what
-// they may hold of a key. It returns the position of the answer that said so.
+// they may hold of a key. With verify, that is a deletion. It returns the position of the answer that said so.
 func (ws *watches) withdrawLocked(key registry.Key, tags []string, asOf registry.Position, m registry.Mode) registry.Position {
 	if ws.opts.Cluster == nil {
 		return asOf
 	}
 	asOf = ws.takeChangeLocked(key, tags, registry.Revision{}, asOf)
-	ws.peers.noteModeLocked(m)
+	if m == registry.ModeVerify {
+		ws.peers.noteDeletionLocked(key)
+	} else {
+		ws.peers.noteModeLocked(m)
+	}
 	return asOf
 }

@@ -106,6 +106,16 @@ type Applied struct {
 	Position uint64
 	Keys     []Key      // single names
 	Wide     []Selector // tags, prefixes, registries, all
+	// Deleted says that the registry has deleted Keys, so their records must never be served again.
+	Deleted bool
+}
+
+// KeyMode returns the mode with which Keys are to be marked, if the invalidation has the mode m.
+func (a Applied) KeyMode(m Mode) Mode {
+	if a.Deleted {
+		return ModeHard
+	}
+	return m
 }
 
 // A Received is a record from a peer, with what it did on this node. Its

@@ -94,8 +94,8 @@ func (s *Store) logLocked(list []logEntry) (*directory, *op, error) {
 			if err := r.d.journal.add(r, e.id, e.seq, e.PositionTaken(), e.raw); err != nil {
 				return err
 			}
-			gen := generationAt(e.mode, e.PositionTaken())
-			r.mark(e.Keys, &gen)
+			ofKeys, gen := generationAt(e.KeyMode(e.mode), e.PositionTaken()), generationAt(e.mode, e.PositionTaken())
+			r.mark(e.Keys, &ofKeys)
 			r.raise(e.Wide, &gen)
 		}
 		return nil

@@ -123,6 +123,11 @@ func (t *Table) ModeSince(k registry.Key, tags []string, asOf registry.Position)
 	return m
 }
 
+// KeyModeSince is like [Table.ModeSince], but counts only the invalidations of this very name.
+func (t *Table) KeyModeSince(k registry.Key, asOf registry.Position) registry.Mode {
+	return modeSince(t.keys.get(k), asOf)
+}
+
 // modeSince is [registry.Generation.ModeSince] for a generation that may be nil.
 func modeSince(gen *registry.Generation, asOf registry.Position) registry.Mode {
 	if gen == nil {

@@ -48,6 +48,7 @@ const (
 	Feed
 	Owner  // the fresh copy of the member that has asked the registry
 	Peer   // the copy of any member, however old
+	Notice // a member's word of a deletion, dated by that member's wall clock
 	Parent // the answer of a leaf's parent
 	Disk
 )

@@ -65,8 +65,10 @@ func sameConnection(held, arriving Answer) bool {
 	return arriving.Via == Parent && held.Turn.Connection == arriving.Turn.Connection
 }
 
-// relaySlack allows for the ages of a cache in between, which come in whole seconds.
-const relaySlack = 2 * time.Second
+const (
+	relaySlack = 2 * time.Second // allows for the ages of a cache in between, which come in whole seconds
+	clockSlack = 5 * time.Second // allows for wall clocks that differ, and for a watch that lags
+)
 
 // confirmedLater reports whether the arriving answer is a copy of an older state than the held one.
 func confirmedLater(held, arriving Answer) bool {
@@ -90,6 +92,8 @@ func confirmedLater(held, arriving Answer) bool {
 		order, _ := arriving.Revision.Compare(held.Revision)
 		differs := arriving.State == Absent || arriving.Content != held.Content
 		return lead > 0 && held.Usable && differs && order <= 0 && !sameConnection(held, arriving)
+	case Notice: // the name was created again
+		return lead >= clockSlack
 	case Relay:
 		repeats := arriving.Revision == held.Revision && held.Revision != registry.Revision{}
 		return lead >= relaySlack && !repeats

@@ -60,6 +60,8 @@ func TestDecide(t *testing.T) {
 		{"any copy after an absence under other options", A{State: Absent, Confirmed: late}, A{State: Record, Via: Peer, Confirmed: early}, Store, Unopposed},
 		{"an older absence", absence, A{State: Absent, Via: Owner, Confirmed: early}, Store, Unopposed},
 		{"a copy that is older than the evicted one", A{State: Record, Via: Disk, Confirmed: late}, A{State: Record, Via: Peer, Confirmed: early}, ServeOnce, ConfirmedLater},
+		{"word of a deletion", record, A{State: Absent, Via: Notice, Confirmed: late - time.Second}, Store, Unopposed},
+		{"late word of a deletion", record, A{State: Absent, Via: Notice, Confirmed: early}, Keep, ConfirmedLater},
 
 		{"an answer that a push has overtaken", A{State: Record, Turn: Turn{1, 2}}, A{State: Record, Via: Parent, Mode: hard, Turn: Turn{1, 1}}, Keep, SentLater},
 		{"the same parent's next answer", A{State: Record, Confirmed: late, Usable: true, Turn: Turn{1, 1}}, A{State: Absent, Via: Parent, Confirmed: early, Turn: Turn{1, 2}}, Store, Unopposed},

@@ -21,7 +21,7 @@ const absent = 0
 //   - Once a node has applied an invalidation, it calls nothing fresh that the source had replaced
 //     before the invalidation. After a hard one, it does not serve that at all.
 //   - Once a node knows that a name was deleted, it serves no version from before the deletion.
-//     It knows that if it has denied the name, or if it must have heard of the deletion.
+//     It knows that if it has denied the name, if a member has told it, or if it must have noticed.
 //   - After all faults have ended, each node gives the source's answer.
 type judge struct {
 	began  time.Time
@@ -29,7 +29,7 @@ type judge struct {
 
 	mu       sync.Mutex // protects the fields below
 	history  map[string][]state
-	ordered  map[string]invalidation // those of the script, by their authors and by their ids
+	ordered  map[string]invalidation // by their ids, and those of the script also by their authors
 	knows    map[nodeName]*knowledge
 	events   []event
 	mistakes []string
@@ -58,6 +58,7 @@ type knowledge struct {
 	fresh  int // it calls no earlier state fresh
 	served int // it serves no earlier state, because of a hard invalidation
 	gone   int // it serves no earlier record, because the name was deleted
+	told   int // it serves no earlier record, whatever it has forgotten, because its journal has the deletion
 
 	forgot bool // its memory may have no entry that tells of that deletion
 }
@@ -124,6 +125,9 @@ func (j *judge) order(name string, mode registry.Mode) *registry.Invalidation {
 func (j *judge) applied(n *node, inv *registry.Invalidation) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
+	if inv.Versions != nil && inv.Mode == registry.ModeVerify {
+		j.toldLocked(n, inv)
+	}
 	if covered, ok := j.ordered[inv.By]; ok {
 		j.ordered[inv.ID()] = covered // a disk does not keep the author
 	}
@@ -135,6 +139,19 @@ func (j *judge) applied(n *node, inv *registry.Invalidation) {
 	k.fresh = max(k.fresh, covered.from)
 	if inv.Mode == registry.ModeHard {
 		k.served = max(k.served, covered.from)
+	}
+}
+
+// toldLocked notes that a node has the invalidation with which a member tells of deletions.
+func (j *judge) toldLocked(n *node, inv *registry.Invalidation) {
+	for _, s := range inv.Selectors {
+		id, name := inv.ID()+" "+s.Key.Name, s.Key.Name
+		if _, known := j.ordered[id]; !known { // the member itself is the first to have it
+			j.ordered[id] = invalidation{name, j.placeLocked(name, absent)}
+		}
+		k := j.knowledgeLocked(n, name)
+		k.told = max(k.told, j.ordered[id].from)
+		j.noteLocked(name, n, "%s has word that %s is deleted", n.name, name)
 	}
 }
 
@@ -227,7 +244,7 @@ func (j *judge) asks(n *node, name string, settled bool) func(registry.Answer, e
 			j.blameLocked(n, name, "that is older than a hard invalidation")
 		case last < knew.fresh && !a.Stale && version != absent:
 			j.blameLocked(n, name, "that is older than an invalidation, and yet fresh")
-		case last < min(knew.gone, k.gone) && version != absent:
+		case last < max(knew.told, min(knew.gone, k.gone)) && version != absent:
 			j.blameLocked(n, name, "the node knew that the name was deleted since")
 		case settled && last != len(j.history[name])-1:
 			j.blameLocked(n, name, "that differs from the source although all is well")
