@@ -187,7 +187,7 @@
 //
 // [Cache.Write] chooses the first registry that the caller's lookup would ask, whose
 // source must be a [registry.Writer]. If the registry has or may have changed, the cache
-// invalidates the name with verify, and waits for all nodes. Writes that end while an
+// invalidates the name with hard, and waits for all nodes. Writes that end while an
 // invalidation is being logged share the next one. The cache never stores a written value,
 // because only the registry knows which of two crossing writes came last.
 //

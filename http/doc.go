@@ -14,7 +14,7 @@
 //   - serve.go does what comes before each handler: it checks the form of the
 //     request, the limits and the token.
 //   - reader.go is the only way from a request to the cache, and applies what the
-//     token may read. reader_errors.go and health_faults.go decide what errors and
+//     token may read. reader_errors.go and health.go decide what errors and
 //     /readyz tell a caller with limited rights.
 //   - grant.go judges open requests again when tokens or keys change, and filters.go
 //     makes them look again when filters do.
