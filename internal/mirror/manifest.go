@@ -34,18 +34,22 @@ func (o *Options) ByDigest(rec *registry.Record) (target string, _ *Implied) {
 }
 
 // ImplyManifest spares the registry a pull if a leaf asks for the digest of a manifest that it has just got
-// by its tag. The ticket's Target has that tag. stored returns the record of a name, or nil. o may be nil.
-func ImplyManifest(ctx context.Context, name string, o *Options, stored func(name string) *registry.Record) {
+// by its tag. The ticket's Target has that tag. Its Accept is not that of the tag's client, so the tag is tried with
+// each of the shown headers; the digest proves the content. stored returns the record of a name, or nil. o may be nil.
+func ImplyManifest(ctx context.Context, name string, o *Options, shown []string, stored func(name string) *registry.Record) {
 	t := TicketIn(ctx, name)
 	if t == nil || t.Target == "" || o == nil {
 		return
 	}
-	nameOf := func(target string) string {
-		return string(o.AppendDigest(o.AppendName(nil, target, t.fields), t.fields))
-	}
-	if rec := stored(nameOf(t.Target)); rec != nil && o.Head(rec).Selected(t.fields) {
-		if target, manifest := o.ByDigest(rec); manifest != nil && nameOf(target) == name {
+	for _, headers := range shown {
+		rec := stored(string(o.AppendDigest([]byte(t.Target[1:]+"#"+headers), t.fields)))
+		if rec == nil || !o.Head(rec).Selected(t.fields) {
+			continue
+		}
+		target, manifest := o.ByDigest(rec)
+		if manifest != nil && string(o.AppendDigest(o.AppendName(nil, target, t.fields), t.fields)) == name {
 			t.Implied = manifest
+			return
 		}
 	}
 }

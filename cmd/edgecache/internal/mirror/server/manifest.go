@@ -28,11 +28,10 @@ func (c *conn) answerPing() {
 }
 
 // completePull stores what other clients of a container registry need to reach a manifest that has
-// just been fetched. Docker and containerd go on by its digest, which skopeo never asks for. Docker
+// just been fetched or confirmed. Docker and containerd go on by its digest, which skopeo never asks for. Docker
 // and skopeo begin at /v2/, which containerd never asks for.
 func (c *conn) completePull(got *found) {
-	isNew := !got.Hit && !got.Stale && got.own.Status != http.StatusNotModified
-	if !isNew || c.query.Private {
+	if got.Hit || got.Stale || c.query.Private {
 		return
 	}
 	target, manifest := c.setup.ByDigest(got.Record)

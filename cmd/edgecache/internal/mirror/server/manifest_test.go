@@ -4,9 +4,11 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"net/http"
+	"path"
 	"testing"
 
 	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/registry"
 )
 
 func TestOnePullByTagServesAllContainerClientsInAnOutage(t *testing.T) {
@@ -28,4 +30,24 @@ func TestOnePullByTagServesAllContainerClientsInAnOutage(t *testing.T) {
 	n.expect(200, "GET /v2/")
 	n.expectBody("/v2/app/manifests/1", "GET /v2/app/manifests/"+digest, accept+", */*")
 	n.expect(503, "GET /v2/forged/manifests/"+digest, accept)
+}
+
+func TestAConfirmedTagBringsBackItsManifestByDigest(t *testing.T) {
+	byDigest := fmt.Sprintf("v2/app/manifests/sha256:%x", sha256.Sum256([]byte("{}")))
+	n, _ := startFailing(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("If-None-Match") != "" {
+			w.WriteHeader(http.StatusNotModified)
+			return
+		}
+		answers("{}", `ETag: "1"`, "Docker-Content-Digest: "+path.Base(byDigest))(w, r)
+	})
+	isStored := func() bool { return n.ask("GET /"+byDigest, "Cache-Control: only-if-cached").StatusCode == 200 }
+	n.expect(200, "GET /v2/app/manifests/1")
+	testkit.Until(t, "the manifest is stored", isStored)
+	n.invalidate(registry.Selector{Prefix: byDigest})
+	if isStored() {
+		t.Fatal("the purge has left the manifest")
+	}
+	n.expect(200, "GET /v2/app/manifests/1", "Cache-Control: no-cache")
+	testkit.Until(t, "it is stored again", isStored)
 }
