@@ -401,7 +401,12 @@ func (d *disk) entryOfStored(u *upstream, s *registry.Stored, m registry.Mode) *
 	n.mark.Store(uint32(m))
 	n.markedUpTo.Store(u.newestWide.Load())
 	n.used.Store(int64(at.at(s.Used)))
-	if s.Empties > 0 || s.Flags != 0 {
+	if s.Flags&registry.EntrySpare != 0 {
+		n.flags.Or(spare | visited)
+	} else {
+		n.flags.Or(visited | revisited)
+	}
+	if s.Empties > 0 || s.Flags&^registry.EntrySpare != 0 {
 		n.ownReasons()
 		n.empties, n.emptySince = int(s.Empties), at.cache
 		n.partial, n.calledStale = s.Flags&registry.EntryPartial != 0, s.Flags&registry.EntryStale != 0

@@ -82,6 +82,9 @@ func storedFlags(e *entry) (flags registry.EntryFlags) {
 	if e.partial {
 		flags |= registry.EntryPartial
 	}
+	if e.flags.Load()&spare != 0 {
+		flags |= registry.EntrySpare
+	}
 	if e.rec.Kind != registry.KindResponse {
 		return flags
 	}

@@ -155,8 +155,9 @@
 // has a whole copy of the registry, each owns all names. Changes that no other member would use
 // are told only when one asks for a promise, see peers_untold.go.
 //
-// upstream_watch_needs.go sees to it that some node watches each name that is held, and
-// upstream_fallback.go shortens freshness while nobody follows a watch or a feed.
+// upstream_watch_needs.go sees to it that some node watches each name that clients come back for,
+// and upstream_fallback.go shortens freshness while nobody follows a watch or a feed. Where each name
+// needs its own watch, the first lookup leaves a spare copy without a TTL, see records_spare.go.
 //
 // # A registry that fails
 //

@@ -60,6 +60,8 @@ const (
 	spare                    // it is a spare copy that may have missed a change, see freshness.Basis
 	lapsed                   // the copy before since had become too old for an outage
 	woken                    // it was a spare copy, and lookups now wait for its confirmation
+	visited                  // a client has asked for the name, see countVisit
+	revisited                // one has asked again, before the name was idle
 )
 
 // staleReasons speak against an entry. Most entries have none, so these share one
@@ -220,6 +222,24 @@ func (e *entry) takeUse(old *entry) {
 	e.hits.Store(old.clientHits())
 	e.misses.Store(old.misses.Load())
 	e.due.Store(old.due.Load())
+	e.flags.Or(old.flags.Load() & (visited | revisited))
+}
+
+// countVisit counts a lookup, as far as is needed to know whether clients come back for the name.
+func (e *entry) countVisit() {
+	switch flags := e.flags.Load(); {
+	case flags&visited == 0:
+		e.flags.Or(visited)
+	case flags&revisited == 0:
+		e.flags.Or(revisited)
+	}
+}
+
+// forgetVisits lets the count begin anew if the name has been idle. It must precede the note of a use.
+func (e *entry) forgetVisits(u *upstream, now time.Duration) {
+	if now-time.Duration(e.used.Load()) >= u.policy.Idle {
+		e.flags.And(^uint32(visited | revisited))
+	}
 }
 
 // noteUse sets the counters of use of an entry that was made of r, and replaces held, which may be nil.
@@ -235,6 +255,9 @@ func (e *entry) noteUse(u *upstream, held *entry, r *reply) {
 	}
 	if kept && r.used {
 		e.used.Store(int64(r.received))
+	}
+	if r.used { // the lookup may have found no entry to count on
+		e.flags.Or(visited)
 	}
 }
 

@@ -54,6 +54,13 @@ func (u *upstream) presentBasis(e *entry) freshness.Basis {
 // setWindows must follow each change of the basis of e, which must be unpublished.
 func (u *upstream) setWindows(e *entry) { e.windows = u.freshness.Windows(u.basisOf(e)) }
 
+// ttlOf returns the TTL that e has, or would have if it were no spare copy.
+func (u *upstream) ttlOf(e *entry) time.Duration {
+	b := u.basisOf(e)
+	b.Spare = false
+	return u.freshness.Windows(b).Fresh
+}
+
 // basisOfReply returns the basis of a reply that has or confirms rec, which is nil for
 // an absence.
 func (u *upstream) basisOfReply(name string, r *reply, rec *registry.Record) freshness.Basis {

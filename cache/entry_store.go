@@ -154,7 +154,7 @@ func (es *entries) storeRecordLocked(u *upstream, key registry.Key, held *entry,
 	if held.record() != nil && why != precedence.HigherRevision {
 		es.doubtRepeatedLocked(u, n, held, &r)
 	}
-	out.current = r.isCurrent(n)
+	out.current = r.isCurrent(n, u.ttlOf(n))
 	if r.provisional {
 		n.makeProvisional(u, 0)
 	}
@@ -192,7 +192,7 @@ func (es *entries) entryOfLocked(u *upstream, key registry.Key, held *entry, r *
 	n.paceOld(u, held, r)
 	n.notePartial(held, r)
 	u.noteAge(n, r)
-	unwatched := u.watchesEach() && es.isSpare(u, n, r.received) && !u.needed(key.Name)
+	unwatched := u.watchesEach() && !es.worthWatch(u, n, r.received) && !u.needed(key.Name)
 	if unwatched || r.spare {
 		n.makeSpare(u)
 	}

@@ -67,6 +67,7 @@ func TestAnExplanationFollowsTheLifeOfAnEntry(t *testing.T) {
 func TestAnExplanationNamesTheWatchThePeerAndTheRegistrysLimits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := open(t, func(o *cache.Options) { o.TTL = time.Second }, watched("r", fill(each("r"))))
+		askedTwice(c, "web")
 		a := wantAnswer(t, c, query("web"), "a")
 		time.Sleep(time.Minute + time.Second)
 		wantAccounts(t, c, query("web"), "r fresh by watch for 19000ms by watch watch:true")

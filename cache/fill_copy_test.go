@@ -132,7 +132,7 @@ func TestAWatchMayReportWhatItReadBeforeAnInvalidation(t *testing.T) {
 		f.Put("web", instance("a"))
 		w := &reporter{Fake: f, events: make(chan registry.Event)}
 		c := open(t, func(o *cache.Options) { o.TTL = time.Hour }, cache.Registry{Name: "r", Kind: registry.KindService, Source: w, Watch: true})
-		if _, err := c.Lookup(t.Context(), query("web")); err != nil {
+		if _, err := askedTwice(c, "web"); err != nil {
 			t.Fatal(err)
 		}
 		read := time.Now()

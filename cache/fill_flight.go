@@ -155,6 +155,7 @@ type holding struct {
 	have        *registry.Record // the record that the registry may confirm; nil: none
 	invalidated registry.Mode
 	age         time.Duration
+	forClient   bool // a client waits for the flight
 	servable    bool // lookups get it meanwhile, if they wait no longer
 	fresh       bool
 	left        time.Duration // of its TTL
@@ -162,6 +163,7 @@ type holding struct {
 
 // holdingLocked returns what is held of the flight's key.
 func (fs *fills) holdingLocked(f *flight) (h holding) {
+	h.forClient = f.used
 	if e := fs.arrivingLocked(f.key); e != nil { // if the origin confirms it, this flight shares its download
 		h.have = e.rec
 	}

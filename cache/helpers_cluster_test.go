@@ -130,6 +130,13 @@ func asked(c *cache.Cache, name string) (registry.Answer, error) {
 	return c.Lookup(context.Background(), query(name))
 }
 
+// askedTwice comes back for a name, so that it is watched.
+func askedTwice(c *cache.Cache, name string) (registry.Answer, error) {
+	asked(c, name)
+	time.Sleep(time.Nanosecond)
+	return asked(c, name)
+}
+
 func (m *mate) degraded() string {
 	_, list := m.Ready()
 	return strings.Join(list, "; ")
@@ -186,7 +193,9 @@ func (m *mate) Fetch(ctx context.Context, a registry.Ask) (cp registry.Copy, asO
 			continue
 		}
 		if cp, ok = o.Copy(a); !ok || !cp.Suits(a) {
-			o.Fill(ctx, a)
+			if o.Fill(ctx, a) {
+				a.Younger = -1 // whatever the registry has just said is young enough
+			}
 			cp, ok = o.Copy(a)
 		}
 		asOf, _ = m.Began(everythingLogged)

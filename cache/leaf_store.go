@@ -147,6 +147,7 @@ func (e *entry) pace(u *upstream, held *entry, r *reply) {
 	case stale:
 		e.ownReasons()
 		e.nextTry = r.received + leastPause
+	case u.lacksTTL(e) && r.used: // if a client follows the name, the next question has it watched
 	case u.renewAt(e) <= r.received+leastPause:
 		e.ownReasons()
 		e.nextTry = max(e.confirmed+e.windows.Fresh, r.received+u.policy.Recheck.Min)

@@ -93,6 +93,8 @@ func (c *Cache) lookupOne(ctx context.Context, u *upstream, q *registry.Query, n
 		}
 	}
 	if v.State == freshness.Fresh && v.Within(q.MaxAge) {
+		e.forgetVisits(u, now)
+		e.countVisit()
 		e.countHit(now)
 		f.serve(e, v)
 		f.hit = true
@@ -101,7 +103,7 @@ func (c *Cache) lookupOne(ctx context.Context, u *upstream, q *registry.Query, n
 		}
 		return
 	}
-	c.wake(u, e, now)
+	c.wake(u, q, e, now)
 	*f = u.mode.lookup(ctx, u, q, e, v, now, until)
 }
 

@@ -275,7 +275,7 @@ func TestTheTTLOfAnAbsenceIsTheTimeUntilTheNextQuestion(t *testing.T) {
 		first, second, part := watched("followed", followed), unwatched("second", registrytest.NewFake("second")), unwatched("part", registrytest.NewFake("part"))
 		first.Overrides.NegativeTTL, second.Overrides.NegativeTTL, part.Overrides.NegativeTTL = &short, &long, &long
 		c := open(t, nil, first, second, part, cache.Registry{Name: "both", Kind: registry.KindService, Of: []string{"second", "part"}})
-		c.Lookup(t.Context(), query("web"))
+		askedTwice(c, "web")
 		synctest.Wait()
 		followed.Remove("web")
 		synctest.Wait()

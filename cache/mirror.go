@@ -405,7 +405,7 @@ func (via memberRoute) refetch(ctx context.Context, f *flight, h holding) (reply
 
 func (via memberRoute) previewLocked(f *flight, held *entry, r *reply, asOf registry.Position) outcome {
 	n := via.entries.entryOfLocked(f.up, f.key, held, r, via.entries.indexedLocked(held, *r), asOf)
-	return outcome{entry: n, result: "changed", fwdStatus: 200, current: r.isCurrent(n)}
+	return outcome{entry: n, result: "changed", fwdStatus: 200, current: r.isCurrent(n, n.windows.Fresh)}
 }
 
 func (via memberRoute) storeLocked(u *upstream, f *flight, held *entry, r reply, have *registry.Record, asOf registry.Position) outcome {

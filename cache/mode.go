@@ -35,6 +35,7 @@ type sourceMode interface {
 // chooseMode gives a new upstream its mode, and the settings that follow from that.
 func (c *Cache) chooseMode(u *upstream) {
 	u.mode, u.list.load, u.refreshed = c.records, c.lists.runListLoad, true
+	u.hasTTLs = !u.can.Exact
 	u.scope = nameScope{patterns: [][]string{u.Services}, anyName: u.can.AnyKey, aside: u.Kind.Closed()}
 	if u.heir != nil {
 		u.scope.patterns, u.scope.aside = u.heir.Within, u.scope.aside || u.heir.Aside

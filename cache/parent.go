@@ -82,6 +82,9 @@ func (c *Cache) Prepare(ctx context.Context, q ask.Question, reads *registry.Rea
 	}
 	var f found
 	c.lookupOne(ctx, u, &query, now, until, &f)
+	if q.NeedsTTL && wait && f.rec != nil && !f.stale && u.lacksTTL(f.entry) { // a second lookup has the name watched
+		c.lookupOne(ctx, u, &query, c.now(), until, &f)
+	}
 	if !wait && (f.class == classDown || f.stale) {
 		return nil // an invalidation has just come
 	}

@@ -56,7 +56,8 @@ func (p *parent) fetchesForLeaf(u *upstream, cp *upkeep.Copy, q ask.Question) bo
 // age, and would take the word "stale" for an outage.
 func (p *parent) rests(u *upstream, e *entry, v freshness.Verdict, now time.Duration) bool {
 	onlyOld := v.Reason == freshness.PastTTL || v.Reason == freshness.FromDisk
-	if !onlyOld || !u.spares(e.key.Name) || e.flags.Load()&woken != 0 {
+	isSpare := u.spares(e.key.Name) || u.lacksTTL(e)
+	if !onlyOld || !isSpare || e.flags.Load()&woken != 0 {
 		return false
 	}
 	return p.synced() && !u.failing(e) && !p.inUse(u, e, now)

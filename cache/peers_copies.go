@@ -40,7 +40,7 @@ func (c *Cache) wholeCopy(a registry.Ask) (cp registry.Copy, ok bool) {
 	if a.Negotiates() {
 		return c.mirrors.copyOfVariant(u, a)
 	}
-	if cp, ok = c.copyOf(u, c.mem.peek(a.Key)); ok && cp.Suits(a) || !u.can.Exact {
+	if cp, ok = c.copyFor(a, u, c.mem.peek(a.Key)); ok && cp.Suits(a) || !u.can.Exact {
 		return cp, ok
 	}
 	if !a.Bodies || a.Any { // two members that asked everybody could each go on with the other's download
@@ -67,12 +67,21 @@ func (c *Cache) copyOf(u *upstream, e *entry) (cp registry.Copy, ok bool) {
 	}
 	cp.Entry = registry.Entry{Key: e.key, Record: e.rec, Mode: e.mode(), Empties: empties(e)}
 	cp.Age, cp.HeldFor = v.Age, c.now()-e.since
-	cp.Fresh, cp.Provisional = v.State == freshness.Fresh || u.justSwept(e, v), e.provisional > 0
+	cp.Fresh, cp.Provisional = v.State == freshness.Fresh, e.provisional > 0
 	return cp, true
 }
 
-// justSwept reports whether this node has just got a spare copy from the registry. That is fresh for a
-// peer, which has the name watched if a client wants it.
+// copyFor is copyOf for a question. A spare copy that this node has just fetched counts as fresh, or no
+// peer would take it. But a peer that asks for an age wants no copy whose changes nobody has followed.
+func (c *Cache) copyFor(a registry.Ask, u *upstream, e *entry) (cp registry.Copy, ok bool) {
+	cp, ok = c.copyOf(u, e)
+	if ok && !cp.Fresh && a.Younger < 0 {
+		cp.Fresh = u.justSwept(e, c.evaluate(u, e, c.now()))
+	}
+	return cp, ok
+}
+
+// justSwept reports whether this node has just got a spare copy from the registry.
 func (u *upstream) justSwept(e *entry, v freshness.Verdict) bool {
 	ownCopy := e.flags.Load()&spare != 0 && e.by != nil && e.by.means != "peer"
 	return ownCopy && v.Reason == freshness.PastTTL && v.Age <= min(u.fallbackTTL(), u.policy.TTL)
@@ -127,7 +136,7 @@ func (c *Cache) FillOrFail(ctx context.Context, a registry.Ask) (ok bool, failur
 	}
 	c.retain(ctx, a.Key)
 	held, disk := c.disk.lookup(ctx, u, a.Name, false, c.now()+diskPatience)
-	if cp, ok := c.copyOf(u, held); ok && cp.Fresh && cp.Suits(a) {
+	if cp, ok := c.copyFor(a, u, held); ok && cp.Fresh && cp.Suits(a) {
 		return true, failure
 	}
 	if held != nil {
@@ -138,6 +147,9 @@ func (c *Cache) FillOrFail(ctx context.Context, a registry.Ask) (ok bool, failur
 	}
 	ctx = mirror.WithRelayed(ctx, a.Name, a.Headers)
 	trusted := c.peers.duties == nil // the peer will not ask for a watch
+	if e := c.mem.peek(a.Key); e != nil && trusted {
+		e.countVisit()
+	}
 	f, _, _ := c.fills.join(ctx, u, a.Name, wanted{disk: disk, direct: true, used: trusted, seen: c.unsuitable(a), client: anyPeer, until: c.now() + peerPatience})
 	defer c.fills.leave(f)
 	if !f.direct || f.delegated.Load() {
@@ -162,11 +174,14 @@ func (c *Cache) followForReleased(a registry.Ask) {
 	if !u.mayHold(a.Name) || u.released != a.Source || !u.watched() {
 		return
 	}
-	if e := c.mem.peek(a.Key); e != nil {
-		e.used.Store(int64(c.now()))
-	}
-	f, _, _ := c.fills.join(c.ctx, u, a.Name, wanted{used: true})
-	c.fills.leave(f)
+	c.spawn(func() {
+		out, _, _ := c.fills.fetchNow(c.ctx, u, a.Name, wanted{used: true}, c.now()+u.fillBudget())
+		if e := out.entry; e.record() != nil { // the node keeps its own answer for a TTL, so it does not come back in time
+			e.used.Store(int64(c.now()))
+			e.flags.Or(visited | revisited)
+			c.watches.watchName(u, e)
+		}
+	})
 }
 
 // unsuitable returns the value of wanted.seen with which join fetches a key
@@ -296,6 +311,7 @@ func (ps *peers) replyFromCopy(u *upstream, cp registry.Copy) reply {
 const mostLeisure = 500 * time.Millisecond
 
 // anyAge, as Ask.Younger, makes the owner fetch a response that it has never seen, see knownReusable.
+// It also makes the owner confirm a spare copy, see Cache.copyFor.
 const anyAge = 24 * time.Hour
 
 // askOwner asks the node that owns the flight's key for a copy. ok is false if
@@ -311,7 +327,8 @@ func (ps *peers) askOwner(ctx context.Context, f *flight, h holding) (r reply, a
 	}
 	needy := f.delegated.Load() || !f.up.reaches() && ps.ownerReaches(f.up, f.key.Name)
 	wantsFetch := h.known || needy
-	if f.up.can.Exact && wantsFetch && a.Younger < 0 {
+	noSpare := h.forClient && f.up.watchesEach()
+	if a.Younger < 0 && (noSpare || f.up.can.Exact && wantsFetch) {
 		a.Younger = anyAge
 	}
 	if needy {

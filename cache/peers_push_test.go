@@ -31,7 +31,7 @@ func TestAChangeAfterAnInvalidationIsPushed(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			f, cluster := fill(each("r")), &pusher{}
 			cluster.cache = open(t, func(o *cache.Options) { o.Cluster, o.RefreshAhead = cluster, 0 }, watched("r", f))
-			cluster.cache.Lookup(t.Context(), query("web"))
+			askedTwice(cluster.cache, "web")
 			synctest.Wait()
 			invalidate(t, cluster.cache, mode, registry.Selector{All: true})
 			f.Put("web", instance("changed"))

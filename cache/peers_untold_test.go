@@ -34,8 +34,8 @@ func TestANodeThatComesBackHearsWhatTheOwnerSawAlone(t *testing.T) {
 		c := newCrew(t, whole, alike, alike, withAnotherToken)
 		for i := range 2 { // one of the two owns a registry that is watched as a whole
 			away, stays, id := c.mates[i], c.mates[1-i], fmt.Sprint("without ", i)
-			away.answers(asked)
-			stays.answers(asked)
+			away.answers(askedTwice)
+			stays.answers(askedTwice)
 			time.Sleep(time.Second)
 			c.change(func() { away.heard = false })
 			time.Sleep(10 * time.Second)
@@ -69,8 +69,8 @@ func TestANodeThatGetsTheOwnersTokenHearsWhatTheOwnerSawAlone(t *testing.T) {
 		for i := range 2 {
 			c := newCrew(t, whole, withScope("0"), withScope("1"))
 			late, first := c.mates[i], c.mates[1-i]
-			late.answers(asked)
-			first.answers(asked)
+			late.answers(askedTwice)
+			first.answers(askedTwice)
 			time.Sleep(time.Second)
 			c.putLate("2", first, func() { late.takeScope(first) })
 			late.mustHave("2")
@@ -86,7 +86,7 @@ func TestChangesThatOutrunANewFingerprintAreNotLost(t *testing.T) {
 			c := newCrew(t, whole, scopes...)
 			mover, moved := c.mates[i], c.mates[(i+1)%3]
 			for _, m := range c.mates {
-				m.answers(asked)
+				m.answers(askedTwice)
 			}
 			time.Sleep(time.Second)
 			c.putLate("2", mover, func() {
@@ -108,7 +108,7 @@ func TestTooManyUntoldChangesAreToldAsOne(t *testing.T) {
 			stays = c.mates[1]
 		}
 		away := stays.others()[0]
-		away.answers(asked)
+		away.answers(askedTwice)
 		c.change(func() { away.heard = false })
 		time.Sleep(10 * time.Second)
 		for i := range cache.MaxAnnounced {
@@ -129,7 +129,7 @@ func TestWhatIsToldLateLeavesACurrentEntryFresh(t *testing.T) {
 		c := newCrew(t, whole, alike, alike, withAnotherToken)
 		for i, away := range c.mates[:2] {
 			id := fmt.Sprint("without ", i)
-			away.answers(asked)
+			away.answers(askedTwice)
 			c.change(func() { away.heard = false })
 			time.Sleep(10 * time.Second)
 			c.put(id)

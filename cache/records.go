@@ -20,10 +20,11 @@ type recordMode struct {
 func (m *recordMode) lookup(ctx context.Context, u *upstream, q *registry.Query, e *entry, v freshness.Verdict, now, until time.Duration) (f found) {
 	if v.Servable() && v.Within(q.MaxAge) {
 		m.answerStale(ctx, u, q, e, v, now, until, &f)
-		return f
+	} else {
+		m.answerMiss(ctx, u, q, e, v, now, until, &f)
 	}
-	m.answerMiss(ctx, u, q, e, v, now, until, &f)
-	if e == nil && !q.Aside && f.rec != nil {
+	mayBeginWatch := e == nil || e.watch == nil
+	if mayBeginWatch && !q.Aside && f.rec != nil {
 		u.watchOf(q.Name).noteUse(now)
 	}
 	missed := f.class == classDown && !q.Aside && !q.OnlyCached
@@ -221,6 +222,9 @@ func (m *recordMode) answerFromFetch(u *upstream, out outcome, f *found) bool {
 		e.countMiss(now)
 	}
 	f.serve(e, v)
+	if out.current && u.lacksTTL(e) && v.Reason == freshness.PastTTL { // it lacks a TTL only for later lookups
+		f.stale = false
+	}
 	f.stored, f.fwdStatus = out.stored, out.fwdStatus
 	if out.copied {
 		f.details |= registry.DetailPeer
@@ -235,7 +239,7 @@ func (m *recordMode) answerFromDisk(ctx context.Context, u *upstream, q *registr
 	if q.Aside && m.answerGlance(u, q, e, v, f) {
 		return
 	}
-	m.wake(u, e, now)
+	m.wake(u, q, e, now)
 	young := v.Within(q.MaxAge)
 	switch {
 	case v.State == freshness.Fresh && young:

@@ -12,11 +12,22 @@ import (
 // meanwhile. The copy may be minutes old, so Policy.Verify would be too short for a far registry.
 const confirmWithin = time.Second
 
+// lacksTTL reports whether e is a spare copy that has no TTL, because nobody would hear of a change.
+// A leaf sees that only by the windows that its parent gives.
+func (u *upstream) lacksTTL(e *entry) bool {
+	return u.hasTTLs && e.rec != nil && e.windows.Fresh == 0
+}
+
 // wake notes a lookup of an entry that may not be fresh. If that was a spare copy, lookups wait for
 // its confirmation from now on.
-func (c *core) wake(u *upstream, e *entry, now time.Duration) {
-	if u.sparesAll() && u.spares(e.key.Name) && !c.inUse(u, e, now) {
+func (c *core) wake(u *upstream, q *registry.Query, e *entry, now time.Duration) {
+	rested := u.sparesAll() && u.spares(e.key.Name) && !c.inUse(u, e, now)
+	if rested || u.lacksTTL(e) {
 		e.flags.Or(woken)
+	}
+	e.forgetVisits(u, now)
+	if !q.Tentative { // the same client will ask again at once
+		e.countVisit()
 	}
 	e.used.Store(int64(now))
 }
@@ -38,7 +49,8 @@ func (m *recordMode) confirmWait(u *upstream, v freshness.Verdict, now time.Dura
 // reports whether it did. One such reading must not have every name watched.
 func (c *core) answerGlance(u *upstream, q *registry.Query, e *entry, v freshness.Verdict, f *found) bool {
 	usable := v.Servable() && v.Within(q.MaxAge) && !e.windows.Ended(v.Age)
-	if !q.OnlyCached || !usable || !c.isSpare(u, e, c.now()) {
+	atRest := u.lacksTTL(e) || c.isSpare(u, e, c.now())
+	if !q.OnlyCached || !usable || !atRest {
 		return false
 	}
 	f.serve(e, v)

@@ -85,8 +85,8 @@ func (r *reply) record(have *registry.Record) *registry.Record {
 }
 
 // isCurrent reports whether a reply was fresh when it was given. e is its entry.
-func (r *reply) isCurrent(e *entry) bool {
-	return r.age <= e.windows.Fresh && (!r.copied || r.received-e.confirmed <= e.windows.Fresh)
+func (r *reply) isCurrent(e *entry, ttl time.Duration) bool {
+	return r.age <= ttl && (!r.copied || r.received-e.confirmed <= ttl)
 }
 
 // confirmedAt returns the cache time at which the registry confirmed the reply.

@@ -41,6 +41,7 @@ type upstream struct {
 	mirror    *mirrorMode // mode again, for other nodes and operators; nil: the source is no mirror
 	scope     nameScope
 	refreshed bool   // entries are fetched in the background
+	hasTTLs   bool   // each record has a TTL unless it is a spare copy, whereas an origin may give a response none
 	slowHint  string // ends the error of a lookup that runs out of time
 
 	limiter *ratelimit.Limiter // nil: the rate is not limited

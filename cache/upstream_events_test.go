@@ -73,7 +73,7 @@ func TestWatchEventDuringAFetchWins(t *testing.T) {
 				f := fill(each("r"))
 				f.Caps.Ordered, f.Early = ordered, true
 				c := open(t, nil, watched("r", f))
-				c.Lookup(t.Context(), query("web"))
+				askedTwice(c, "web")
 				synctest.Wait()
 				release := f.Hold() // the next fetch reads a, and returns late
 				refreshed := make(chan struct{})
@@ -127,7 +127,7 @@ func TestProbationIsNotHiddenByALiveWatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := fill(each("r"))
 		c := open(t, nil, watched("r", f))
-		c.Lookup(t.Context(), query("web"))
+		askedTwice(c, "web")
 		synctest.Wait()
 		if a, _ := c.Lookup(t.Context(), query("web")); a.TTL <= time.Second {
 			t.Errorf("ttl under a live watch = %s, want the watch's", a.TTL)

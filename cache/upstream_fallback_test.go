@@ -22,7 +22,7 @@ func TestIfNobodyCanWatchEveryNodeSaysSoAndPolls(t *testing.T) {
 			inBothWays(t, func(t *testing.T, whole bool) {
 				c := newCrew(t, whole, alike, alike, alike)
 				for _, m := range c.mates {
-					m.answers(asked)
+					m.answers(askedTwice)
 				}
 				var mends []func()
 				for _, m := range c.mates {
@@ -63,7 +63,7 @@ func TestAPromiseEndsWhenTheOwnerOfAQuietWatchLosesTheRegistry(t *testing.T) {
 		quiet := func(r *cache.Registry) { r.Source = quietWatches{r.Source.(*registrytest.Fake)} }
 		c := newCrew(t, false, quiet, quiet, quiet)
 		for _, m := range c.mates {
-			m.answers(asked)
+			m.answers(askedTwice)
 		}
 		time.Sleep(20 * time.Second)
 		for _, m := range c.mates {
@@ -88,7 +88,7 @@ func TestASingleNodeShortensFreshnessWhenItsWatchEnds(t *testing.T) {
 				f := fill(registrytest.NewFake("r"))
 				f.Caps.WatchAll, f.Caps.Interval, f.Alive = whole, 10*time.Second, time.Hour
 				c := open(t, hourly, watched("r", f))
-				asked(c, "web")
+				askedTwice(c, "web")
 				time.Sleep(10 * time.Second)
 				if a, err := cached(c, "web"); err != nil || a.Stale {
 					t.Fatalf("while it is watched: %s", describe(a, err))
@@ -186,7 +186,7 @@ func TestNewOwnersThatHangTooDoNotPutOffTheFallback(t *testing.T) {
 	inBothWays(t, func(t *testing.T, whole bool) {
 		c := newCrew(t, whole, alike, alike, alike, alike)
 		for _, m := range c.mates {
-			m.answers(asked)
+			m.answers(askedTwice)
 		}
 		time.Sleep(10 * time.Second)
 		for _, m := range c.mates {

@@ -442,7 +442,7 @@ func TestAFlawEndsWithANameThatVanishesBetweenTwoWatches(t *testing.T) {
 		f.Caps.List, f.Caps.WatchList, f.Caps.PushEmpty = false, false, true
 		f.Put("web", instance("a"), odd)
 		c := open(t, nil, watched("r", f))
-		c.Lookup(t.Context(), query("web"))
+		askedTwice(c, "web")
 		synctest.Wait()
 		f.DropWatches(errors.New("lost"))
 		synctest.Wait()

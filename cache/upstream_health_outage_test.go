@@ -294,7 +294,7 @@ func TestEachMemberTriesOnceASecondAndAllRecover(t *testing.T) {
 			for range d / (500 * time.Millisecond) {
 				time.Sleep(500 * time.Millisecond)
 				for _, m := range c.mates {
-					m.answers(asked)
+					m.answers(askedTwice)
 				}
 			}
 			for _, m := range c.mates {

@@ -48,7 +48,7 @@ func TestANodeThatLosesTheRegistryHandsOverAndTakesBack(t *testing.T) {
 			inBothWays(t, func(t *testing.T, whole bool) {
 				c := newCrew(t, whole, alike, alike, alike)
 				for _, m := range c.mates {
-					m.answers(asked)
+					m.answers(askedTwice)
 				}
 				time.Sleep(time.Second)
 				lost := c.anOwner()
@@ -94,7 +94,7 @@ func TestTheFirstLookupsAfterALossAreAnsweredByPeers(t *testing.T) {
 func TestALostRegistryIsReportedWithItsNewestError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		lost := newCrew(t, false, alike, alike).anOwner()
-		lost.answers(asked)
+		lost.answers(askedTwice)
 		loseRegistry(lost)
 		lost.fake.SetError(errors.New("the certificate has expired"))
 		time.Sleep(time.Minute)
@@ -141,7 +141,7 @@ func TestAfterAHardInvalidationAStaleCopyIsBetterThanAnError(t *testing.T) {
 		brief := func(r *cache.Registry) { r.Watch, r.Overrides.TTL = false, &ttl }
 		c := newCrew(t, false, brief, brief)
 		lost := c.mates[0]
-		lost.answers(asked)
+		lost.answers(askedTwice)
 		cuts["refused"](lost)
 		c.mates[1].fake.SetDelay(1200 * time.Millisecond) // so each of its answers is stale when it comes
 		for _, m := range c.mates {

@@ -82,7 +82,7 @@ func TestANodeWithoutPeersChecksAWatchedRegistryOnlyWhenItIsQuiet(t *testing.T) 
 			f := fill(registrytest.NewFake("r"))
 			f.Caps.WatchAll, f.Caps.Interval, f.Alive = whole, time.Hour, alive
 			c := open(t, hourly, watched("r", f))
-			asked(c, "web")
+			askedTwice(c, "web")
 			time.Sleep(time.Second)
 			before := f.Calls("")
 			time.Sleep(50 * time.Second)
@@ -98,7 +98,7 @@ func TestANodeWithoutPeersNoticesAWatchThatHangs(t *testing.T) {
 		f := fill(registrytest.NewFake("r"))
 		f.Caps.WatchAll, f.Alive = whole, time.Minute
 		c := open(t, hourly, watched("r", f))
-		asked(c, "web")
+		askedTwice(c, "web")
 		time.Sleep(time.Second)
 		mend := f.Hold()
 		time.Sleep(16 * time.Second)

@@ -59,7 +59,7 @@ func TestTheRequestsOfAWatchKeepToTheRate(t *testing.T) {
 		r := watched("r", s.Fake)
 		r.Source, r.Rate = s, 10
 		c := open(t, nil, r)
-		if _, err := c.Lookup(t.Context(), query("web")); err != nil {
+		if _, err := askedTwice(c, "web"); err != nil {
 			t.Fatal(err)
 		}
 		if took, calls := <-s.took, c.Registries()[0].Calls; took < 2*time.Second || calls < 30 {

@@ -48,7 +48,7 @@ func TestAStallEndsNoWatchAndFetchesNoNameAgain(t *testing.T) {
 			}
 			for range 37 {
 				for _, m := range c.mates {
-					m.answers(asked)
+					m.answers(askedTwice)
 				}
 				time.Sleep(time.Second)
 			}
@@ -119,7 +119,7 @@ func TestNoMemberStandsInForAWatchThatReportsAStall(t *testing.T) {
 		}
 		c := newCrew(t, false, reporting, reporting, reporting)
 		for _, m := range c.mates {
-			m.answers(asked)
+			m.answers(askedTwice)
 		}
 		time.Sleep(10 * time.Second)
 		watches := begun.Load()
@@ -147,7 +147,7 @@ func TestAWatchBeginsAnewOnlyIfCallsWereLost(t *testing.T) {
 		r.Source = s
 		c := open(t, hourly, r)
 		time.Sleep(time.Second) // a watch confirms only what is fetched after its first list
-		asked(c, "web")
+		askedTwice(c, "web")
 		time.Sleep(time.Second)
 		release := f.Hold()
 		time.Sleep(25 * time.Second)

@@ -225,9 +225,9 @@ type watches struct {
 }
 
 // watchName has the name of an entry watched, if the registry watches single
-// names.
+// names and this one is worth it.
 func (ws *watches) watchName(u *upstream, e *entry) {
-	if u.watchesEach() && !ws.isSpare(u, e, ws.now()) {
+	if u.watchesEach() && ws.worthWatch(u, e, ws.now()) {
 		ws.need(u, e.key.Name)
 	}
 }
@@ -446,7 +446,7 @@ func (ws *watches) forgetIdleFlaws(u *upstream, now time.Duration) {
 func (ws *watches) isIdle(u *upstream, name string, now time.Duration) bool {
 	key := registry.Key{Registry: u.Name, Name: name}
 	if e := ws.mem.peek(key); e != nil {
-		return !u.renews(e) && !ws.useOf(u, e, now).Watched(u.policy.Idle)
+		return !ws.worthWatch(u, e, now)
 	}
 	onDisk := ws.entries.disk != nil && u.pins(name) && u.warm.hasRecord(name)
 	return !onDisk && !ws.subs.Follows(key)

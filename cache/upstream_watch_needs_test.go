@@ -22,7 +22,7 @@ func TestNodesThatDifferAllFollowChanges(t *testing.T) {
 			inBothWays(t, func(t *testing.T, whole bool) {
 				c := newCrew(t, whole, alike, alike, change)
 				for _, m := range c.mates {
-					m.answers(asked)
+					m.answers(askedTwice)
 				}
 				time.Sleep(time.Second)
 				c.mustFollow("2", c.mates...)
@@ -35,7 +35,7 @@ func TestNodesWithTheirOwnTokensInvalidateNothingForEachOther(t *testing.T) {
 	inBothWays(t, func(t *testing.T, whole bool) {
 		c := newCrew(t, whole, alike, func(r *cache.Registry) { r.Identity = "another" })
 		for _, m := range c.mates {
-			m.answers(asked)
+			m.answers(askedTwice)
 		}
 		before := c.mates[0].Stats().Invalidations
 		c.mustFollow("2", c.mates...)
@@ -49,7 +49,7 @@ func TestTheOldOwnerWatchesUntilTheNewOneDoes(t *testing.T) {
 	inBothWays(t, func(t *testing.T, whole bool) {
 		c := newCrew(t, whole, alike)
 		first := c.mates[0]
-		first.answers(asked)
+		first.answers(askedTwice)
 		for i := range 5 { // one of them comes to own a registry that is watched as a whole
 			var release func()
 			c.join(func(r *cache.Registry) { release = r.Source.(interface{ Hold() func() }).Hold() })
@@ -74,7 +74,7 @@ func TestWhatChangedWhileTheOwnerWasDeadIsCaughtUpOn(t *testing.T) {
 	inBothWays(t, func(t *testing.T, whole bool) {
 		c := newCrew(t, whole, alike, alike, alike, alike)
 		holder := c.mates[0]
-		holder.answers(asked)
+		holder.answers(askedTwice)
 		for i, dead := range c.mates[1:] {
 			time.Sleep(10 * time.Second)
 			c.change(func() { dead.heard = false })
@@ -103,7 +103,7 @@ func TestANameThatVanishedBetweenTwoOwnersIsNotFresh(t *testing.T) {
 		}
 		c.change(func() { byRank[0].heard, byRank[1].heard, byRank[2].heard = true, true, true })
 		time.Sleep(5 * time.Second)
-		byRank[2].answers(asked)
+		byRank[2].answers(askedTwice)
 		time.Sleep(time.Minute)
 		c.change(func() { byRank[0].heard = false })
 		for _, m := range c.mates {
@@ -120,7 +120,7 @@ func TestAReloadEndsNoWatch(t *testing.T) {
 	inBothWays(t, func(t *testing.T, whole bool) {
 		c := newCrew(t, whole, alike, alike, alike)
 		holder := c.mates[0]
-		holder.answers(asked)
+		holder.answers(askedTwice)
 		for i, m := range c.mates {
 			o := cache.Defaults()
 			o.TTL = time.Hour
@@ -140,7 +140,7 @@ func TestTheOwnerWatchesAsLongAsAPeerUsesTheName(t *testing.T) {
 		short := func(r *cache.Registry) { r.Overrides.Idle = &idle }
 		c := newCrew(t, false, short, short)
 		for i := range 40 {
-			c.mates[0].answers(asked)
+			c.mates[0].answers(askedTwice)
 			time.Sleep(10 * time.Second)
 			c.mustFollow(fmt.Sprint(i), c.mates[0])
 		}
@@ -150,7 +150,7 @@ func TestTheOwnerWatchesAsLongAsAPeerUsesTheName(t *testing.T) {
 		}
 		c.put("later")
 		// The owner's new watch tells of the change, which may make a fetch under way stale.
-		if got, again := c.mates[0].answers(asked), c.mates[0].answersAgain(); outdated(got, "later") || again != "later" {
+		if got, again := c.mates[0].answers(askedTwice), c.mates[0].answersAgain(); outdated(got, "later") || again != "later" {
 			t.Errorf("%q and then %q after the watches have ended", got, again)
 		}
 	})
@@ -163,7 +163,7 @@ func TestANodeWatchesForItselfIfOnlyTheOwnersWatchFails(t *testing.T) {
 			changes[broken] = func(r *cache.Registry) { r.Source = refusedWatch{r.Source} }
 			c := newCrew(t, whole, changes...)
 			well := c.mates[1-broken]
-			well.answers(asked)
+			well.answers(askedTwice)
 			time.Sleep(10 * time.Second)
 			c.mustFollow("2", well)
 			if got := well.degraded(); got != "" {
@@ -185,7 +185,7 @@ func TestThePromiseOfANodeEndsWhenItGivesUpWatching(t *testing.T) {
 		c := newCrew(t, whole, alike, alike)
 		quitter := c.anOwner()
 		holder := quitter.others()[0]
-		holder.answers(asked)
+		holder.answers(askedTwice)
 		time.Sleep(time.Second)
 		cuts["refused"](holder)
 		holder.Lookup(t.Context(), now("a"))

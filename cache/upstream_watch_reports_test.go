@@ -94,7 +94,7 @@ func TestTheOthersAreToldWhenAWatchReportsAnOlderState(t *testing.T) {
 		}
 		c := newCrew(t, whole, flaps, flaps, flaps)
 		for _, m := range c.mates {
-			m.answers(asked)
+			m.answers(askedTwice)
 		}
 		time.Sleep(20 * time.Second)
 		for i, m := range c.mates {
@@ -126,7 +126,7 @@ func TestTheOthersAreToldOfANameThatVanishes(t *testing.T) {
 		wary := func(r *cache.Registry) { r.Source.(*registrytest.Fake).Caps.PushEmpty = false }
 		c := newCrew(t, whole, wary, wary, wary)
 		for _, m := range c.mates {
-			m.answers(asked)
+			m.answers(askedTwice)
 		}
 		time.Sleep(20 * time.Second)
 		for _, m := range c.mates {

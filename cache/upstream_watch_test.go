@@ -11,24 +11,25 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-func TestManyFirstLookupsStartOneWatch(t *testing.T) {
+func TestManyLookupsShareTheirCallsAndOneWatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := fill(each("r"))
-		f.SetDelay(time.Second)
+		f.SetDelay(time.Second / 2)
 		c := open(t, nil, watched("r", f))
-		var callers sync.WaitGroup
-		for range 1000 {
-			callers.Go(func() {
-				if a, err := c.Lookup(t.Context(), query("web")); err != nil || ids(a) != "a" {
-					t.Errorf("%s, %v", ids(a), err)
-				}
-			})
-		}
-		callers.Wait()
-		time.Sleep(2 * time.Second)
-		synctest.Wait()
-		if f.Calls("web") != 1 || f.Watches() != 1 {
-			t.Errorf("%d calls and %d watches, want 1 and 1", f.Calls("web"), f.Watches())
+		for round := range 2 {
+			var callers sync.WaitGroup
+			for range 1000 {
+				callers.Go(func() {
+					if a, err := c.Lookup(t.Context(), query("web")); err != nil || ids(a) != "a" || a.Stale {
+						t.Error(describe(a, err))
+					}
+				})
+			}
+			callers.Wait()
+			time.Sleep(2 * time.Second)
+			if f.Calls("web") != round+1 || f.Watches() != round {
+				t.Errorf("%d calls and %d watches, want %d and %d", f.Calls("web"), f.Watches(), round+1, round)
+			}
 		}
 	})
 }
@@ -37,7 +38,7 @@ func TestIdleWatchEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := fill(each("r"))
 		c := open(t, func(o *cache.Options) { o.Idle = 10 * time.Minute }, watched("r", f))
-		c.Lookup(t.Context(), query("web"))
+		askedTwice(c, "web")
 		time.Sleep(8 * time.Minute)
 		synctest.Wait()
 		if f.Watches() != 1 {
@@ -65,7 +66,7 @@ func TestBrokenWatchListsAnewAndFindsWhatVanished(t *testing.T) {
 		f.Put("api", instance("x"))
 		c := open(t, nil, watched("r", f))
 		for _, n := range []string{"web", "api"} {
-			if _, err := c.Lookup(t.Context(), query(n)); err != nil {
+			if _, err := askedTwice(c, n); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -91,7 +92,7 @@ func TestAFailedWatchWaitsAsLongAsTheRegistryAsks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := fill(each("r"))
 		c := open(t, func(o *cache.Options) { o.Idle = time.Hour }, watched("r", f))
-		c.Lookup(t.Context(), query("web"))
+		askedTwice(c, "web")
 		synctest.Wait()
 		f.DropWatches(&registry.UpstreamError{Registry: "r", Status: 429, RetryAfter: 10 * time.Minute, Err: errors.New("slow down")})
 		for _, want := range []int{0, 1} {

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/internal/model/watch"
@@ -44,10 +45,12 @@ func TestAListDoesNotCountAsUseOfItsNames(t *testing.T) {
 		}{{"web", true, false}, {"web", true, false}, {"web", false, true}, {"db", false, true}} {
 			q := query(step.name)
 			q.Aside = step.aside
-			if _, err := c.Lookup(t.Context(), q); err != nil {
-				t.Fatal(err)
+			for range 2 {
+				if _, err := c.Lookup(t.Context(), q); err != nil {
+					t.Fatal(err)
+				}
+				time.Sleep(time.Millisecond)
 			}
-			synctest.Wait()
 			if ctx, _ := source.watches.Load(step.name); watch.InUse(ctx.(context.Context)) != step.inUse {
 				t.Errorf("after %+v, the source is told the opposite", step)
 			}

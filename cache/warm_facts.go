@@ -10,8 +10,9 @@ import (
 // This file gathers the facts of names that are kept. Package upkeep decides what follows from them.
 
 func (c *core) useOf(u *upstream, e *entry, now time.Duration) upkeep.Use {
+	returned := e.flags.Load()&revisited != 0
 	return upkeep.Use{Ago: now - time.Duration(e.used.Load()), Followed: c.subs.Follows(e.key),
-		Regular: u.heir == nil && e.hits.Load()+uint64(e.misses.Load()) > 1 && u.spares(e.key.Name)}
+		Returned: returned, Regular: returned && u.heir == nil && u.spares(e.key.Name)}
 }
 
 // inUse reports whether an entry is kept fresh for its clients.
@@ -20,15 +21,20 @@ func (c *core) inUse(u *upstream, e *entry, now time.Duration) bool {
 	if e.rec == nil || u.policy.RefreshAhead == 0 {
 		return use.Followed
 	}
-	if e.windows.Fresh == 0 && u.spares(e.key.Name) {
-		return use.Renewed(u.policy.TTL)
+	if u.lacksTTL(e) { // its renewal must bring a watch, or the next one would be due at once
+		return use.Watched(u.policy.Idle) && use.Renewed(u.policy.TTL)
 	}
 	return use.Renewed(e.windows.Fresh)
 }
 
 // isSpare reports whether an entry is a spare copy that no client has asked for within Policy.Idle.
 func (c *core) isSpare(u *upstream, e *entry, now time.Duration) bool {
-	return u.spares(e.key.Name) && !c.useOf(u, e, now).Watched(u.policy.Idle)
+	return u.spares(e.key.Name) && !c.useOf(u, e, now).Recent(u.policy.Idle)
+}
+
+// worthWatch reports whether the name of an entry is to have a watch, if it needs one of its own.
+func (c *core) worthWatch(u *upstream, e *entry, now time.Duration) bool {
+	return u.renews(e) || c.useOf(u, e, now).Watched(u.policy.Idle)
 }
 
 // doubts reports whether more than its age speaks against a copy. On a leaf, that is also so

@@ -98,12 +98,13 @@ registries:
 	if got := crowd(t, callers, n.data+"/v1/services/web"); got[200] != callers {
 		t.Errorf("statuses %v, want %d times 200", got, callers)
 	}
-	// The second call begins the watch. While that is held, no stall makes the watch begin again.
+	// A caller that is late makes a second call. While that is held, no stall causes a third.
 	if n := g.count(g.lookups, "/v1/health/service/web"); n > 2 {
-		t.Errorf("%d calls for web, want one and that of its watch", n)
+		t.Errorf("%d calls for web, want one, and one for callers that are late", n)
 	}
 	close(g.open)
 	testkit.Eventually(t, "one watch follows web", func() error {
+		n.get("/v1/services/web") // a client comes back
 		if live := n.metric("edgecache_cache_watches"); live != 1 || g.count(g.followers, "/v1/health/service/web") == 0 {
 			return fmt.Errorf("%v watches", live)
 		}

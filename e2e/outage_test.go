@@ -48,6 +48,8 @@ func TestConsulKilledAndBackWithoutItsCatalog(t *testing.T) {
 		n.awaits(name+" is served", "/v1/services/"+name, func(a *answer) bool { return a.ids() == name+"-1" && !a.Stale })
 	}
 	testkit.Eventually(t, "both are watched", func() error {
+		n.get("/v1/services/web") // a client comes back
+		n.get("/v1/services/lost")
 		if _, _, live := n.registryState("consul"); live < 2 {
 			return fmt.Errorf("%d watches live", live)
 		}

@@ -204,6 +204,7 @@ const (
 	EntryPartial   EntryFlags = 1 << iota // a cache in between lacked one of its registries
 	EntryStale                            // a cache in between has called it stale
 	EntryShortened                        // it is fresh for less time than it asks for, because changes may have been missed
+	EntrySpare                            // it is a spare copy, which no watch has followed
 )
 
 // A Confirmed updates a stored entry whose record did not change.

@@ -4,6 +4,10 @@
 // there for an outage: a [Sweep] renews it now and then, and its first lookup confirms it.
 // So the cost to a registry follows the clients' use, and not the registry's size.
 //
+// Where each name needs a watch of its own, one lookup is not yet use. A script that reads a
+// hundred names would hold a hundred watches for an hour, which crowd out those that matter. So the
+// first lookup leaves a spare copy, and the second one confirms that and begins the watch.
+//
 // The package has no clock, lock or goroutine. Times count from any fixed moment.
 package upkeep
 
@@ -22,7 +26,8 @@ const (
 // A Use describes the lookups of a name.
 type Use struct {
 	Ago      time.Duration // since the last one
-	Regular  bool          // clients come back for it
+	Returned bool          // clients have come back for it
+	Regular  bool          // they have, and the name would otherwise rest between two polls
 	Followed bool          // a client waits for its changes
 }
 
@@ -37,8 +42,11 @@ func (u Use) Renewed(ttl time.Duration) bool {
 	return u.Followed || u.Ago <= ttl
 }
 
+// Recent reports whether any client has wanted the name lately.
+func (u Use) Recent(idle time.Duration) bool { return u.Followed || u.Ago < idle }
+
 // Watched reports whether the name is worth a watch of its own, which costs less than renewals.
-func (u Use) Watched(idle time.Duration) bool { return u.Followed || u.Ago < idle }
+func (u Use) Watched(idle time.Duration) bool { return u.Followed || u.Returned && u.Ago < idle }
 
 // A Step is the next thing to do for a name.
 type Step uint8

@@ -74,6 +74,7 @@ func (c *child) answer(at core.Anchor, questions []question) error {
 			q.Since = at.ToParent(q.Since)
 		}
 		q.Bodies = q.Bodies && !c.conn.Peer().Legacy()
+		q.NeedsTTL = c.conn.Peer().Minor < link.MinorOfSpares
 		j := job{id: q.id, key: q.Key, anchor: at, renews: q.Renews, based: q.Have != 0}
 		if c.withholds(q.Key) {
 			j.read = func() ask.Answer { return withheld(q.Key) }

@@ -16,7 +16,10 @@ import (
 const Protocol = "edgecache-leaf/1"
 
 // Minor is the version of [Protocol] that this node speaks. Both ends say theirs in the greeting.
-const Minor = MinorOfProfiles
+const Minor = MinorOfSpares
+
+// MinorOfSpares is the first version whose leaf takes an answer that nobody watches, and that has no TTL, as current.
+const MinorOfSpares = 4
 
 // A leaf below these versions would serve some mirrors wrongly, and so does not get them.
 const (
