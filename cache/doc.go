@@ -46,7 +46,8 @@
 //     what it learns of the registries. leaf_survey.go confirms many names at once, and
 //     leaf_distance.go allows for a long round trip.
 //   - refresher.go fetches entries before they go stale, and warm_sweep.go keeps names that
-//     nobody asks for. Package upkeep decides for both.
+//     nobody asks for. Package upkeep decides for both. warm_changes.go renews the names that
+//     a source lists as changed.
 //   - load.go runs the first load, and refreshes that somebody asked for.
 //   - reload.go replaces registries while the cache runs.
 //   - explanation.go says why an entry is fresh or stale, and edition.go when a body

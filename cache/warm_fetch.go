@@ -78,7 +78,7 @@ func (s *sweeper) keep(u *upstream, name string) (step upkeep.Step, out outcome)
 		return upkeep.None, out
 	}
 	if u.pins(name) {
-		return upkeep.Fetch, s.fetch(u, name)
+		return upkeep.Fetch, s.fetch(u, name, 0)
 	}
 	step = s.next(u, name)
 	if step == upkeep.Borrow {
@@ -86,7 +86,7 @@ func (s *sweeper) keep(u *upstream, name string) (step upkeep.Step, out outcome)
 		step = s.next(u, name)
 	}
 	if step == upkeep.Fetch {
-		out = s.fetch(u, name)
+		out = s.fetch(u, name, 0)
 	}
 	return step, out
 }
@@ -122,7 +122,7 @@ func (s *sweeper) renew(u *upstream) {
 		}
 		turn, refund := context.WithTimeout(u.ctx, price)
 		fetches.Go(func() {
-			out := s.fetch(u, name)
+			out := s.fetch(u, name, 0)
 			if out.spared || onLeaf && out.entry.known() {
 				refund()
 			}
@@ -139,12 +139,13 @@ func (u *upstream) sweepTime(calls int) time.Duration {
 	return time.Duration(min(seconds, longAgo.Seconds()) * float64(time.Second))
 }
 
-// fetch gets a new copy of a name, and sends a spare one to the other members.
-func (s *sweeper) fetch(u *upstream, name string) outcome {
+// fetch gets a new copy of a name, and sends a spare one to the other members. Unless notBefore
+// is 0, the registry itself is asked, and no earlier than at that cache time.
+func (s *sweeper) fetch(u *upstream, name string, notBefore time.Duration) outcome {
 	before, seen := s.copyOf(u, name)
 	began := s.now()
 	s.fills.entries.recall(u.ctx, u, name)
-	out, _, _ := s.fills.fetchNow(warming(u.ctx), u, name, wanted{seen: seen, spare: u.heir != nil}, began+keyPatience)
+	out, _, _ := s.fills.fetchNow(warming(u.ctx), u, name, wanted{seen: seen, notBefore: notBefore, spare: u.heir != nil}, began+keyPatience)
 	c, _ := s.copyOf(u, name)
 	c.Fetched, c.InVain = began, 0
 	if c.State > upkeep.Held {

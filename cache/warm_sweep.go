@@ -11,7 +11,8 @@ import (
 
 // A sweeper keeps the names that nobody asks for, on members and leaves alike. Each registry has
 // three goroutines: look goes through its names, work does what is to be done at once, and renew
-// does the rest within the budget. They end when the cache closes or a reload replaces the registry.
+// does the rest within the budget. If the source lists its changes, followChanges is a fourth. They
+// end when the cache closes or a reload replaces the registry.
 type sweeper struct {
 	*core
 	disk    *disk // nil: no store
@@ -35,6 +36,9 @@ func (s *sweeper) start(u *upstream, atStart bool) {
 		}
 		if u.sparesAll() && u.heir == nil && !u.can.Local {
 			s.awaitPeers(u)
+			if source, ok := u.Source.(registry.ChangeLister); ok {
+				s.spawn(func() { s.followChanges(u, source) })
+			}
 		}
 		s.spawn(func() { s.work(u) })
 		s.spawn(func() { s.renew(u) })

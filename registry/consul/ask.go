@@ -36,6 +36,8 @@ type read struct {
 	watch bool          // it belongs to a watch, and counts for Options.Rate
 	block bool          // wait until the index is above known.Order
 	wait  time.Duration // at most so long; 0: as long as the source allows
+
+	timeout time.Duration // of a read that does not block, if that is longer than Options.Timeout
 }
 
 // An answer is what Consul said to a read.
@@ -151,7 +153,7 @@ func (s *Source) send(ctx context.Context, r read, mode string) (*answer, error)
 	if err != nil {
 		return nil, err
 	}
-	req := fetch.Request{Path: r.path, Name: r.name, Query: s.query(r, mode), Timeout: s.options.Timeout, Exists: !s.ofKeys}
+	req := fetch.Request{Path: r.path, Name: r.name, Query: s.query(r, mode), Timeout: max(s.options.Timeout, r.timeout), Exists: !s.ofKeys}
 	if mode == modeRenewed || mode == modeConsistent { // a node of edgecache may be set to ignore the parameter
 		req.Header = http.Header{"Cache-Control": {"no-cache"}}
 	}

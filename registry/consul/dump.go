@@ -58,6 +58,8 @@ func (s *serviceState) hash(node, checks uint64) uint64 {
 
 func (c *checkState) hash() uint64 { return hashOf(c.CheckID, c.Status, c.ModifyIndex) }
 
+func (c *checkState) statusHash() uint64 { return hashOf(c.CheckID, c.Status) }
+
 // digestHealth returns the digest of a body of /v1/health/service: the sum of the hashes of
 // its instances.
 func digestHealth(body []byte) (digest uint64) {
@@ -77,10 +79,10 @@ func digestHealth(body []byte) (digest uint64) {
 	return digest
 }
 
-// digestDump returns the digest that [digestHealth] would find for each service, by its
-// name in lower case. The dump ignores the options that select instances, so they are
-// applied here.
-func (o *Options) digestDump(body []byte) (map[string]uint64, error) {
+// digestDump returns a digest of each service, by its name in lower case. With
+// checkState.hash, that is the one which [digestHealth] would find. The dump ignores the
+// options that select instances, so they are applied here.
+func (o *Options) digestDump(body []byte, hashCheck func(*checkState) uint64) (map[string]uint64, error) {
 	var nodes []struct {
 		nodeState
 		PeerName string
@@ -98,7 +100,7 @@ func (o *Options) digestDump(body []byte) (map[string]uint64, error) {
 		}
 		node, checks := n.hash(), map[string]uint64{} // by the id of their service; "": of the node
 		for k := range n.Checks {
-			checks[strings.ToLower(n.Checks[k].ServiceID)] += n.Checks[k].hash()
+			checks[strings.ToLower(n.Checks[k].ServiceID)] += hashCheck(&n.Checks[k])
 		}
 		for k := range n.Services {
 			s, hash := &n.Services[k], uint64(0)

@@ -126,7 +126,7 @@ func (s *Source) watchDump(ctx context.Context, w *dumpWatch) error {
 		}
 		came := time.Now()
 		if a.rev.Token != r.known.Token {
-			if digests, err = s.options.digestDump(a.body); err != nil {
+			if digests, err = s.options.digestDump(a.body, (*checkState).hash); err != nil {
 				return s.unreadable(err)
 			}
 		}
@@ -135,11 +135,16 @@ func (s *Source) watchDump(ctx context.Context, w *dumpWatch) error {
 		s.mu.Unlock()
 		w.publish(dump{rev: a.rev, digests: digests, evidence: a.evidence, came: came})
 		r.known, fastest = a.rev, min(fastest, came.Sub(a.sent))
-		cost := max(fastest, time.Duration(len(a.body))*time.Second/dumpBytes)
+		cost := max(fastest, sendingTime(a.body))
 		if err := retry.Sleep(ctx, time.Until(a.sent.Add(dumpShare*cost))); err != nil {
 			return err
 		}
 	}
+}
+
+// sendingTime estimates how long Consul works on a dump.
+func sendingTime(body []byte) time.Duration {
+	return time.Duration(len(body)) * time.Second / dumpBytes
 }
 
 // dumpError returns why the dump cannot be followed, or nil.

@@ -1,5 +1,7 @@
 package consul
 
+import "time"
+
 // ParseHealth is exported for fuzzing.
 var ParseHealth = parseHealth
 
@@ -13,3 +15,6 @@ func HoldPlaces(s *Source) {
 		}
 	}
 }
+
+// EndPause lets the next call of ListChanges read the dump, if it has a reason to.
+func EndPause(s *Source) { s.compared.next = time.Now() }

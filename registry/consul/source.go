@@ -8,8 +8,9 @@
 // The files are lookup.go, ask.go (requests, and which answers are believed),
 // absence.go (whether a name is gone), element.go and mapping.go (how JSON
 // becomes a record), watch.go, follow.go and vanish.go (watches), dump.go and
-// dump_watch.go (the query for all), agents.go and slots.go (how many queries may
-// run at the same time), and datacenter.go.
+// dump_watch.go (the query for all), dump_changes.go (which unwatched services have
+// changed), agents.go and slots.go (how many queries may run at the same time), and
+// datacenter.go.
 // [Keys], in keys.go, is a second adapter, for prefixes of the KV store.
 //
 // # Absence
@@ -100,6 +101,9 @@ type Source struct {
 	listing  atomic.Pointer[listing] // the last list of services; nil: none yet
 	turn     *slots                  // lets one goroutine at a time fetch that list
 
+	comparing *slots // protects compared
+	compared  comparison
+
 	watches, lookups *slots
 	watching         atomic.Int64 // how many blocking queries the watches want
 	resting          atomic.Int64 // how many followers want none at the moment
@@ -121,6 +125,7 @@ var (
 	_ registry.RestrictedLister = (*Source)(nil)
 	_ registry.Watcher          = (*Source)(nil)
 	_ registry.ListWatcher      = (*Source)(nil)
+	_ registry.ChangeLister     = (*Source)(nil)
 )
 
 // New returns a source, or an error that lists all mistakes in o. It opens no
@@ -138,7 +143,8 @@ func New(o Options) (*Source, error) {
 	s := &Source{
 		options: o, clock: registry.NewClock(nil, 0), token: token, identity: o.identity(token.Last()),
 		all: rate.NewLimiter(rate.Inf, 0), broken: map[string]registry.Revision{}, resets: make(chan struct{}),
-		turn: newSlots(1, 1), watches: newSlots(blocking, blocking), lookups: newSlots(ownLookups, ownLookups),
+		turn: newSlots(1, 1), comparing: newSlots(1, 1),
+		watches: newSlots(blocking, blocking), lookups: newSlots(ownLookups, ownLookups),
 	}
 	if o.Rate > 0 {
 		s.all = rate.NewLimiter(rate.Limit(o.Rate), max(1, int(o.Rate)))

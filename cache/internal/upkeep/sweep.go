@@ -20,6 +20,10 @@ const (
 	listPerName = 30 * time.Millisecond
 	// LongestListPause bounds the latter.
 	LongestListPause = 10 * time.Minute
+	// ChangesPause is the pause between two questions for the names that have changed.
+	ChangesPause = time.Minute
+	// ChangesSpeed is how many times as fast as a sweep those names are fetched.
+	ChangesSpeed = 5
 )
 
 // Rest returns how long a spare copy is left alone after its TTL, if it may be served up to an age.
