@@ -73,8 +73,7 @@ func (s *script) round() {
 		s.race()
 	}
 
-	s.judge.note("", "the source fails")
-	s.source.SetError(errOutage)
+	s.failSource()
 	for range 3 {
 		s.some(2, s.mishap)
 		s.askAll(false)
@@ -183,6 +182,12 @@ func (s *script) chooseParent() {
 	}
 }
 
+// failSource lets all calls fail that begin from now on.
+func (s *script) failSource() {
+	s.judge.note("", "the source fails")
+	s.source.SetError(errOutage)
+}
+
 // mend ends all faults.
 func (s *script) mend() {
 	s.judge.note("", "all faults end")
@@ -237,6 +242,9 @@ func (s *script) overtake() {
 	s.ask(s.node, s.name, 0)
 	s.pass(pick(s.rng, []time.Duration{latency, 20 * latency}))
 	s.invalidate(s.node)
+	if s.chance(60) { // so that no later fetch makes up for this one
+		s.failSource()
+	}
 }
 
 func (s *script) put(name string) {
