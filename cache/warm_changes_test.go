@@ -110,10 +110,11 @@ func TestChangedCopiesThatAnOutageHeldUpAreFetchedAfterIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, s := openChangeLister(t, 20, nil)
 		s.deploy(20, "b")
+		time.Sleep(56 * time.Second) // the first few have been fetched
 		s.SetError(errRefused)
-		time.Sleep(time.Minute)
+		time.Sleep(10 * time.Second)
 		s.SetError(nil)
-		time.Sleep(90 * time.Second)
+		time.Sleep(time.Minute)
 		if served := servedInOutage(c, s.Fake, 20, "b"); served != 20 {
 			t.Errorf("%d of 20 names are served as they last were", served)
 		}
