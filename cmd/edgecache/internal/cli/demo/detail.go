@@ -38,7 +38,7 @@ func detail() script {
 		registry: consul, fleet: newFleet(consul), config: detailConfig, about: "speaks Consul's API",
 		steps: []step{
 			{"The first lookup is a miss: the registry is asked", (*tour).miss},
-			{"From then on it is answered from memory", (*tour).hits},
+			{"The second lookup begins a watch, and from then on the answer comes from memory", (*tour).hits},
 			{"A change arrives by watch", (*tour).change},
 			{"An invalidation: the next lookup asks the registry again", (*tour).invalidation},
 			{"All three nodes have it before the answer is given", (*tour).everywhere},
@@ -66,6 +66,10 @@ func (t *tour) miss(ctx context.Context) error {
 }
 
 func (t *tour) hits(ctx context.Context) error {
+	if _, err := t.get(ctx, tourPath); err != nil {
+		return err
+	}
+	t.say("this is the third lookup")
 	a, err := t.curl(ctx, tourPath)
 	if err != nil {
 		return err
@@ -99,8 +103,10 @@ func (t *tour) change(ctx context.Context) error {
 func (t *tour) invalidation(ctx context.Context) error {
 	// This is another service than in the step before. A watch of that one may
 	// not have ended yet, and could ask the registry first.
-	if _, err := t.get(ctx, invalidatedPath); err != nil {
-		return err
+	for range 2 {
+		if _, err := t.get(ctx, invalidatedPath); err != nil {
+			return err
+		}
 	}
 	// The node begins to watch the service, and reads it again for that. Wait
 	// until this is over. Otherwise the read may come after the invalidation,
