@@ -38,6 +38,8 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 20
+      - uses: dtolnay/rust-toolchain@stable # cargo is the client of a job
+        if: matrix.stage == 'long'
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
