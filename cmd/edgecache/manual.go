@@ -24,7 +24,7 @@ import (
 func main() {
 	if err := writeManual(os.Args[1:]); err != nil {
 		fmt.Fprintln(os.Stderr, "manual:", err)
-		os.Exit(exitFailed)
+		os.Exit(cli.ExitFailed)
 	}
 }
 
