@@ -60,7 +60,7 @@ func TestATentativeLookupCountsOnlyIfItIsTheLastOne(t *testing.T) {
 func TestAWatchedEntryIsShownWithTheTTLOfItsAnswers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := open(t, func(o *cache.Options) { o.TTL = time.Second }, watched("r", fill(each("r"))))
-		wantAnswer(t, c, query("web"), "a")
+		askedTwice(c, "web")
 		time.Sleep(5*time.Minute + time.Second)
 		a := wantAnswer(t, c, query("web"), "a")
 		if rows, _ := c.Entries(registry.EntriesQuery{}); rows[0].TTLMS != a.TTL.Milliseconds() {
