@@ -105,12 +105,12 @@ var (
 	dockerHub = registry{realm: "https://files.example/token", blobs: onSecondHost, countsPulls: true}
 	// Quay's realm is generate_registry_jwt in endpoints/v2/v2auth.py of quay/quay.
 	quay = registry{realm: "https://index.example/v2/auth", needsScope: true, blobs: onSecondHost}
-	// Harbor's realm is in src/core/service/token/creator.go of goharbor/harbor. Issue 981 of
+	// Harbor's realm is in src/core/service/token/creator.go of goharbor/harbor. A report in
 	// container-registry/harbor-next shows the cookie sid that its core sets.
 	harbor = registry{realm: "https://index.example/service/token", needsScope: true, cookie: true}
-	// Issue 1061 of sonatype/nexus-public reports the relative redirects of Google's Artifact Registry.
+	// A report in sonatype/nexus-public shows the relative redirects of Google's Artifact Registry.
 	artifactRegistry = registry{realm: "https://index.example/v2/token", blobs: onOwnHost}
-	// Issue 1931 of aws/containers-roadmap reports the missing digest. A private ECR has no realm.
+	// A report in aws/containers-roadmap shows the missing digest. A private ECR has no realm.
 	publicECR = registry{realm: "https://index.example/token/", blobs: onSecondHost, digestInHead: true}
 	ecr       = registry{blobs: onSecondHost, digestInHead: true}
 )
