@@ -45,7 +45,7 @@ func (l *leaf) storeFromParentLocked(u *upstream, key registry.Key, held *entry,
 		return out
 	}
 	if pushedOver {
-		return outcome{entry: held, result: "unchanged", fwdStatus: 200}
+		return outcome{entry: held, result: "unchanged", fwdStatus: 200, current: true}
 	}
 	behind := verdict != precedence.Store
 	switch {

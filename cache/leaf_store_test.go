@@ -1,25 +1,44 @@
 package cache_test
 
 import (
+	"math"
 	"testing"
+	"time"
 
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/internal/model/ask"
 	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/registry/registrytest"
 )
+
+// pushAhead has the leaf store a push that was sent after an answer, before it stores that answer.
+func (p *nearParent) pushAhead(a *ask.Answer) {
+	leaf := p.leaf.Load()
+	push, _, _ := p.parent.Held(a.Key, nil)
+	push.AsOf, _ = leaf.Began(func(_, _ uint64) uint64 { return math.MaxUint64 })
+	push.Order = a.Order + 1
+	leaf.Pushed(push)
+}
 
 func TestAPushThatOvertakesAStaleAnswerDoesNotMakeItFresh(t *testing.T) {
 	withMirror(t, 0, func(t *testing.T, parent *cache.Cache, o *httpOrigin) {
 		o.failsWith(errRefused)
 		leaf, link := leafOf(t, parent)
-		link.onTheWay = func(a *ask.Answer) {
-			push, _, _ := parent.Held(a.Key, nil)
-			push.Order = a.Order + 1
-			leaf.Pushed(push)
-		}
+		link.onTheWay = link.pushAhead
 		a, err := leaf.Lookup(t.Context(), request(page))
 		if err != nil || !a.Stale || a.Details&registry.DetailSIE == 0 {
 			t.Errorf("stale: %t, stored: %t, details: %v, error: %v", a.Stale, a.Stored, a.Details, err)
+		}
+	})
+}
+
+func TestAPushThatOvertakesTheAnswerToAFirstLookupDoesNotMakeItStale(t *testing.T) {
+	withAndWithoutList(t, func(t *testing.T, _ *registrytest.Fake, r cache.Registry) {
+		leaf, link := leafOf(t, open(t, nil, r))
+		time.Sleep(20 * time.Minute)
+		link.onTheWay = link.pushAhead
+		if a, err := leaf.Lookup(t.Context(), query(nth(0))); err != nil || a.Stale {
+			t.Error(describe(a, err))
 		}
 	})
 }
