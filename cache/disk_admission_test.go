@@ -1,6 +1,7 @@
 package cache_test
 
 import (
+	"context"
 	"fmt"
 	"testing"
 	"testing/synctest"
@@ -16,7 +17,7 @@ func TestFullMemoryAdmitsOnlyWhatIsAskedForAgainOrMayNeedRenewal(t *testing.T) {
 		admitted      bool
 	}{
 		"a rare name":     {},
-		"a second lookup": {after: func(c *cache.Cache, q *registry.Query) { _, _ = c.Lookup(t.Context(), q) }, admitted: true},
+		"a second lookup": {after: func(c *cache.Cache, q *registry.Query) { _, _ = c.Lookup(context.Background(), q) }, admitted: true},
 		"an explanation":  {after: func(c *cache.Cache, q *registry.Query) { c.Explain(q, "") }, admitted: true},
 		"a bound on age":  {before: func(_ *cache.Cache, q *registry.Query) { q.MaxAge = time.Hour }, admitted: true},
 		"a follower":      {before: func(c *cache.Cache, q *registry.Query) { c.Subscribe(registry.Subscribe{Names: []string{q.Name}}) }, admitted: true},
