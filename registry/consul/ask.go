@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"net/http"
 	"net/url"
@@ -37,7 +38,8 @@ type read struct {
 	block bool          // wait until the index is above known.Order
 	wait  time.Duration // at most so long; 0: as long as the source allows
 
-	timeout time.Duration // of a read that does not block, if that is longer than Options.Timeout
+	timeout time.Duration   // of a read that does not block, if that is longer than Options.Timeout
+	scan    func(io.Reader) // see [fetch.Request.Scan]
 }
 
 // An answer is what Consul said to a read.
@@ -153,7 +155,7 @@ func (s *Source) send(ctx context.Context, r read, mode string) (*answer, error)
 	if err != nil {
 		return nil, err
 	}
-	req := fetch.Request{Path: r.path, Name: r.name, Query: s.query(r, mode), Timeout: max(s.options.Timeout, r.timeout), Exists: !s.ofKeys}
+	req := fetch.Request{Path: r.path, Name: r.name, Query: s.query(r, mode), Timeout: max(s.options.Timeout, r.timeout), Exists: !s.ofKeys, Scan: r.scan}
 	if mode == modeRenewed || mode == modeConsistent { // a node of edgecache may be set to ignore the parameter
 		req.Header = http.Header{"Cache-Control": {"no-cache"}}
 	}

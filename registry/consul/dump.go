@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"hash/fnv"
+	"io"
 	"slices"
 	"strings"
 )
@@ -79,38 +80,58 @@ func digestHealth(body []byte) (digest uint64) {
 	return digest
 }
 
-// digestDump returns a digest of each service, by its name in lower case. With
-// checkState.hash, that is the one which [digestHealth] would find. The dump ignores the
-// options that select instances, so they are applied here.
-func (o *Options) digestDump(body []byte, hashCheck func(*checkState) uint64) (map[string]uint64, error) {
-	var nodes []struct {
-		nodeState
-		PeerName string
-		Services []serviceState
-		Checks   []checkState
+// A dumpedNode is an element of the dump.
+type dumpedNode struct {
+	nodeState
+	PeerName string
+	Services []serviceState
+	Checks   []checkState
+}
+
+// digestDump returns a digest of each service, by its name in lower case, and the size of the dump. With
+// checkState.hash, that is the digest which [digestHealth] would find. A dump may be many times larger
+// than all that the cache holds, so only one node is in memory at a time.
+func (o *Options) digestDump(body io.Reader, hashCheck func(*checkState) uint64) (digests map[string]uint64, size int64, _ error) {
+	dec := json.NewDecoder(body)
+	digests = map[string]uint64{}
+	switch first, err := dec.Token(); {
+	case err != nil:
+		return nil, 0, fmt.Errorf("dump of nodes: %w", err)
+	case first == nil: // null: the token may read no node
+		return digests, 0, nil
+	case first != json.Delim('['):
+		return nil, 0, fmt.Errorf("dump of nodes: a JSON array expected, found %.40v", first)
 	}
-	if err := json.Unmarshal(body, &nodes); err != nil {
-		return nil, fmt.Errorf("dump of nodes: %w", err)
+	for dec.More() {
+		var n dumpedNode
+		if err := dec.Decode(&n); err != nil {
+			return nil, 0, fmt.Errorf("dump of nodes: %w", err)
+		}
+		o.digestNode(&n, hashCheck, digests)
 	}
-	digests := map[string]uint64{}
-	for i := range nodes {
-		n := &nodes[i]
-		if n.PeerName != "" || !o.selectsNode(n.Meta) {
-			continue
-		}
-		node, checks := n.hash(), map[string]uint64{} // by the id of their service; "": of the node
-		for k := range n.Checks {
-			checks[strings.ToLower(n.Checks[k].ServiceID)] += hashCheck(&n.Checks[k])
-		}
-		for k := range n.Services {
-			s, hash := &n.Services[k], uint64(0)
-			if o.selectsTags(s.Tags) {
-				hash = s.hash(node, checks[""]+checks[strings.ToLower(s.ID)])
-			}
-			digests[strings.ToLower(s.Service)] += hash
-		}
+	if _, err := dec.Token(); err != nil {
+		return nil, 0, fmt.Errorf("dump of nodes: its end is missing: %w", err)
 	}
-	return digests, nil
+	return digests, dec.InputOffset(), nil
+}
+
+// digestNode adds the instances of a node to the digests. The dump ignores the options that select
+// instances, so they are applied here.
+func (o *Options) digestNode(n *dumpedNode, hashCheck func(*checkState) uint64, digests map[string]uint64) {
+	if n.PeerName != "" || !o.selectsNode(n.Meta) {
+		return
+	}
+	node, checks := n.hash(), map[string]uint64{} // by the id of their service; "": of the node
+	for k := range n.Checks {
+		checks[strings.ToLower(n.Checks[k].ServiceID)] += hashCheck(&n.Checks[k])
+	}
+	for k := range n.Services {
+		s, hash := &n.Services[k], uint64(0)
+		if o.selectsTags(s.Tags) {
+			hash = s.hash(node, checks[""]+checks[strings.ToLower(s.ID)])
+		}
+		digests[strings.ToLower(s.Service)] += hash
+	}
 }
 
 func (o *Options) selectsNode(meta map[string]string) bool {

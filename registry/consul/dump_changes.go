@@ -3,6 +3,7 @@ package consul
 import (
 	"context"
 	"errors"
+	"io"
 	"net/http"
 	"strings"
 	"time"
@@ -62,7 +63,7 @@ func (s *Source) ListChanges(ctx context.Context) ([]string, error) {
 	}
 
 	began := time.Now()
-	a, digests, err := s.readDigests(ctx)
+	rev, digests, size, err := s.readDigests(ctx)
 	work := last.work(time.Since(began))
 	if err != nil {
 		last.next = began.Add(min(changesShare*work, longestChangesPause))
@@ -80,22 +81,23 @@ func (s *Source) ListChanges(ctx context.Context) ([]string, error) {
 			}
 		}
 	}
-	last.digests, last.rev, last.stirred = digests, a.rev, len(changed) > 0
-	last.next = began.Add(changesShare * max(work, sendingTime(a.body)))
+	last.digests, last.rev, last.stirred = digests, rev, len(changed) > 0
+	last.next = began.Add(changesShare * max(work, sendingTime(size)))
 	return changed, nil
 }
 
 // readDigests reads the dump. Its digests leave out the output of checks, which may change all the time.
-func (s *Source) readDigests(ctx context.Context) (*answer, map[string]uint64, error) {
-	a, err := s.ask(ctx, read{path: dumpPath, timeout: changesTimeout})
-	if err != nil {
-		return nil, nil, err
+func (s *Source) readDigests(ctx context.Context) (rev registry.Revision, digests map[string]uint64, size int64, _ error) {
+	var unreadable error
+	scan := func(body io.Reader) { digests, size, unreadable = s.options.digestDump(body, (*checkState).statusHash) }
+	a, err := s.ask(ctx, read{path: dumpPath, timeout: changesTimeout, scan: scan})
+	switch {
+	case err != nil:
+		return rev, nil, 0, err
+	case unreadable != nil:
+		return rev, nil, 0, s.unreadable(unreadable)
 	}
-	digests, err := s.options.digestDump(a.body, (*checkState).statusHash)
-	if err != nil {
-		return nil, nil, s.unreadable(err)
-	}
-	return a, digests, nil
+	return a.rev, digests, size, nil
 }
 
 // lasting reports whether a server has answered, and would give the same useless answer again.

@@ -1,6 +1,7 @@
 package consul_test
 
 import (
+	"io"
 	"net/http"
 	"strings"
 	"testing"
@@ -91,6 +92,20 @@ func TestTwoSlowDumpsAreFollowedByALongPause(t *testing.T) {
 			if _, requests, _ := listChanges(t, s, src); requests != want {
 				t.Errorf("call %d makes %d requests, want %d", i, requests, want)
 			}
+		}
+	}
+}
+
+func TestOnlyAWholeDumpCounts(t *testing.T) {
+	t.Parallel()
+	for dump, whole := range map[string]bool{`[]`: true, `null`: true, `[{"Node": "a"}]`: true, ``: false, `[`: false, `[{"Node": "a"}`: false, `[7]`: false, `{}`: false, `<html>`: false} {
+		s := startServer(t)
+		s.SetFault(onDump(func(w http.ResponseWriter, _ *http.Request, _ http.Handler) {
+			w.Header().Set("X-Consul-Index", "9")
+			_, _ = io.WriteString(w, dump)
+		}, consultest.Delay(0)))
+		if _, _, err := listChanges(t, s, open(t, to(s))); (err == nil) != whole {
+			t.Errorf("%q: %v", dump, err)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package consul
 
 import (
+	"bytes"
 	"context"
 	"strings"
 	"sync/atomic"
@@ -126,7 +127,7 @@ func (s *Source) watchDump(ctx context.Context, w *dumpWatch) error {
 		}
 		came := time.Now()
 		if a.rev.Token != r.known.Token {
-			if digests, err = s.options.digestDump(a.body, (*checkState).hash); err != nil {
+			if digests, _, err = s.options.digestDump(bytes.NewReader(a.body), (*checkState).hash); err != nil {
 				return s.unreadable(err)
 			}
 		}
@@ -135,7 +136,7 @@ func (s *Source) watchDump(ctx context.Context, w *dumpWatch) error {
 		s.mu.Unlock()
 		w.publish(dump{rev: a.rev, digests: digests, evidence: a.evidence, came: came})
 		r.known, fastest = a.rev, min(fastest, came.Sub(a.sent))
-		cost := max(fastest, sendingTime(a.body))
+		cost := max(fastest, sendingTime(int64(len(a.body))))
 		if err := retry.Sleep(ctx, time.Until(a.sent.Add(dumpShare*cost))); err != nil {
 			return err
 		}
@@ -143,8 +144,8 @@ func (s *Source) watchDump(ctx context.Context, w *dumpWatch) error {
 }
 
 // sendingTime estimates how long Consul works on a dump.
-func sendingTime(body []byte) time.Duration {
-	return time.Duration(len(body)) * time.Second / dumpBytes
+func sendingTime(size int64) time.Duration {
+	return time.Duration(size) * time.Second / dumpBytes
 }
 
 // dumpError returns why the dump cannot be followed, or nil.

@@ -33,7 +33,7 @@ func (c *Client) ask(ctx context.Context, r *Request, a address) (*Response, err
 		return resp, err
 	}
 	defer res.Body.Close()
-	if resp.Body, err = c.body(res); err != nil {
+	if resp.Body, err = c.body(res, r.Scan); err != nil {
 		return nil, c.failed(fmt.Errorf("%s: body: %w", resp.Address, err))
 	}
 	if r.Check != nil {
@@ -120,8 +120,8 @@ func (c *Client) reason(body []byte) string {
 	return cmp.Or(excerpt(body), "no explanation")
 }
 
-// body reads the whole body, decompressed.
-func (c *Client) body(res *http.Response) ([]byte, error) {
+// body reads the whole body, decompressed. With scan, it hands the body to that instead.
+func (c *Client) body(res *http.Response, scan func(io.Reader)) ([]byte, error) {
 	limit := c.options.MaxBytes
 	if enc := res.Header.Get("Content-Encoding"); enc != "" && enc != "identity" {
 		return nil, fmt.Errorf("content encoding %q: only gzip was asked for", excerpt([]byte(enc)))
@@ -129,10 +129,37 @@ func (c *Client) body(res *http.Response) ([]byte, error) {
 	if res.ContentLength > limit {
 		return nil, tooLarge(limit)
 	}
+	if scan != nil {
+		body := &cappedBody{from: res.Body, limit: limit}
+		scan(body)
+		return nil, body.failure
+	}
 	if data, ok := outbound.Arrived(res.Body); ok {
 		return data, nil
 	}
 	return readAll(res.Body, limit)
+}
+
+// A cappedBody fails after limit bytes.
+type cappedBody struct {
+	from        io.Reader
+	size, limit int64
+	failure     error // nil after a normal end
+}
+
+func (b *cappedBody) Read(p []byte) (int, error) {
+	if b.failure != nil {
+		return 0, b.failure
+	}
+	n, err := b.from.Read(p)
+	b.size += int64(n)
+	switch {
+	case b.size > b.limit:
+		b.failure = tooLarge(b.limit)
+	case err != nil && err != io.EOF:
+		b.failure = errUnreached{fmt.Errorf("after %d bytes: %w", b.size, err)}
+	}
+	return n, cmp.Or(b.failure, err)
 }
 
 func tooLarge(limit int64) error {
@@ -147,7 +174,7 @@ type piece [64 << 10]byte
 
 // readAll reads a body of at most limit bytes.
 func readAll(body io.Reader, limit int64) ([]byte, error) {
-	body = io.LimitReader(body, limit+1)
+	body = &cappedBody{from: body, limit: limit}
 	var read []*piece
 	defer func() {
 		for _, p := range read {
@@ -161,8 +188,6 @@ func readAll(body io.Reader, limit int64) ([]byte, error) {
 		n, err := readFull(body, p[:])
 		size += n
 		switch {
-		case int64(size) > limit:
-			return nil, tooLarge(limit)
 		case err == io.EOF:
 			data := make([]byte, 0, size)
 			for _, p := range read {
@@ -170,7 +195,7 @@ func readAll(body io.Reader, limit int64) ([]byte, error) {
 			}
 			return data, nil
 		case err != nil:
-			return nil, errUnreached{fmt.Errorf("after %d bytes: %w", size, err)}
+			return nil, err
 		}
 	}
 }

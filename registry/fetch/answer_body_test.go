@@ -102,21 +102,23 @@ func TestBadBodiesAreErrors(t *testing.T) {
 			panic(http.ErrAbortHandler)
 		}},
 	} {
-		t.Run(row.name, func(t *testing.T) {
-			s := serve(t, row.answer)
-			resp, err := get(t, client(t, fetch.Options{Address: []string{s.URL}, MaxBytes: limit}), fetch.Request{Path: "/"})
-			up := upstream(t, resp, err)
-			if !strings.Contains(err.Error(), row.want) || up.Timeout || up.Harmless {
-				t.Errorf("got %v, want %q in it", err, row.want)
-			}
-			// Another address would send as much, and in the same encoding.
-			broken := !strings.Contains(row.want, "cap of") && !strings.Contains(row.want, "encoding")
-			second := serve(t, func(http.ResponseWriter, *http.Request) {})
-			c := client(t, fetch.Options{Address: []string{s.URL, second.URL}, MaxBytes: limit})
-			if _, err := get(t, c, fetch.Request{Path: "/"}); (err == nil) != broken {
-				t.Errorf("with a second address: got %v; want its answer: %t", err, broken)
-			}
-		})
+		for how, scan := range map[string]func(io.Reader){"whole": nil, "scanned": func(body io.Reader) { _, _ = io.Copy(io.Discard, body) }} {
+			t.Run(row.name+"/"+how, func(t *testing.T) {
+				s, r := serve(t, row.answer), fetch.Request{Path: "/", Scan: scan}
+				resp, err := get(t, client(t, fetch.Options{Address: []string{s.URL}, MaxBytes: limit}), r)
+				up := upstream(t, resp, err)
+				if !strings.Contains(err.Error(), row.want) || up.Timeout || up.Harmless {
+					t.Errorf("got %v, want %q in it", err, row.want)
+				}
+				// Another address would send as much, and in the same encoding.
+				broken := !strings.Contains(row.want, "cap of") && !strings.Contains(row.want, "encoding")
+				second := serve(t, func(http.ResponseWriter, *http.Request) {})
+				c := client(t, fetch.Options{Address: []string{s.URL, second.URL}, MaxBytes: limit})
+				if _, err := get(t, c, r); (err == nil) != broken {
+					t.Errorf("with a second address: got %v; want its answer: %t", err, broken)
+				}
+			})
+		}
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net/http"
 	"net/url"
@@ -92,6 +93,9 @@ type Request struct {
 	// the error page of a proxy. Get then asks the next address. nil: all are.
 	Check func(*Response) error
 	Name  string // of the service, for traces; may be empty
+	// Scan reads the body of an answer with status 200 as it comes, so that the Response has none.
+	// It runs once for each address that is asked. Get fails if a read of Scan has failed.
+	Scan func(body io.Reader)
 }
 
 // A Response is an answer with status 200 and its whole body. A Response beside
