@@ -9,11 +9,15 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
+
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/sys/unix"
 
 	"github.com/edgecache/edgecache/internal/model/releases"
 	"github.com/edgecache/edgecache/internal/testkit"
@@ -26,6 +30,7 @@ var (
 	beside    = flag.String("beside", testkit.LastRelease, "the commit that this build is set beside")
 	ready     = flag.String("program", "", "take this edgecache for this build, and build none")
 	released  = flag.String("release", "", "take this edgecache for the commit of -beside, and build none")
+	atOnce    = flag.Int("at-once", 16*runtime.NumCPU(), "how many rows may run together, counting each program; even idle nodes need the processor")
 	writePage = flag.Bool("page", false, "also write the tables of the rows that have run into the manual")
 )
 
@@ -104,16 +109,17 @@ func TestScorecard(t *testing.T) {
 	registries.programs = slices.DeleteFunc(slices.Clone(mirrors.programs), func(p program) bool { return p.name == nginx })
 
 	var all results
-	var running sync.WaitGroup
+	var running errgroup.Group
+	running.SetLimit(max(*atOnce, 1))
 	for _, tab := range tables {
 		for _, r := range tab.rows {
 			for _, p := range tab.programs {
-				running.Go(func() { all.play(t, r, p) })
+				running.Go(func() error { all.play(t, r, p); return nil })
 				withProcessor(func() { <-time.After(300 * time.Millisecond) }) // for the start of the row
 			}
 		}
 	}
-	running.Wait()
+	must(t, running.Wait())
 	for _, tab := range tables {
 		publish(t, all.format(*tab))
 	}
@@ -168,7 +174,19 @@ func chosenPrograms(t *testing.T) []program {
 		release.path, err = testkit.BuildJumpingRelease(commit)
 		must(t, err)
 	}
+	uncache(t, build.path)
+	uncache(t, release.path)
 	return slices.DeleteFunc([]program{build, release, {name: nginx, path: path}}, func(p program) bool { return p.path == "" })
+}
+
+// uncache takes a program out of the page cache, as after a boot. Most of a small node's resident memory
+// is the program's own pages, and Linux maps up to 16 MiB more of a file that has just been written.
+func uncache(t *testing.T, program string) {
+	file, err := os.Open(program)
+	must(t, err)
+	defer file.Close()
+	must(t, file.Sync())
+	must(t, unix.Fadvise(int(file.Fd()), 0, 0, unix.FADV_DONTNEED))
 }
 
 // idle lets a cache do what it does unasked. The shorter time still covers one sweep of the disk.

@@ -3,6 +3,7 @@
 package scorecard_test
 
 import (
+	"fmt"
 	"math"
 	"slices"
 	"testing"
@@ -36,7 +37,11 @@ var aims = []aim{
 	{"MB written in an idle day", "httpjson, 300 names", 50, func(s score) float64 { return float64(s.idleUsage.written) * 24 * 60 / 1e6 }},
 }
 
-// checkAims returns the table of the aims whose rows have run.
+// mostAboveRelease is by how much a figure that misses its aim may exceed that of the release.
+const mostAboveRelease = 1.25
+
+// checkAims returns the table of the aims whose rows have run. Memory, writes and the calls of one
+// minute vary with the machine, so a missed aim fails the run only if the release does clearly better.
 func checkAims(t *testing.T, all *results, release string) string {
 	table := line("figure", "row", release, thisBuild, "aim, at most") + "|---|---|--:|--:|--:|\n"
 	for _, a := range aims {
@@ -45,13 +50,17 @@ func checkAims(t *testing.T, all *results, release string) string {
 			continue
 		}
 		rounded := func(s score) float64 { return math.Round(10*a.figure(s)) / 10 }
-		var before any = notRun
+		var before, now any = notRun, rounded(s)
+		allowed := a.limit
 		if s, ran := all.get(a.row, release); ran {
-			before = rounded(s)
+			before, allowed = rounded(s), max(a.limit, mostAboveRelease*rounded(s))
 		}
-		table += line(a.what, a.row, before, rounded(s), a.limit)
 		if rounded(s) > a.limit {
-			t.Errorf("%s: %s: %v, and the aim is %v", a.row, a.what, rounded(s), a.limit)
+			now = fmt.Sprint(now, ", missed")
+		}
+		table += line(a.what, a.row, before, now, a.limit)
+		if rounded(s) > allowed {
+			t.Errorf("%s: %s: %v; the aim is %v, and %s has %v", a.row, a.what, rounded(s), a.limit, release, before)
 		}
 	}
 	return table
