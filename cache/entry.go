@@ -391,10 +391,7 @@ func (e *entry) paceOld(u *upstream, held *entry, r *reply) {
 		return
 	}
 	e.calledStale = r.evidence.Stale
-	e.setBackoff(u.health.BackOff(r.received, held.backoff(), nil))
-	pauses := u.policy.Recheck.backoff()
-	pauses.Max = max(pauses.Max, u.policy.TTL)
-	e.nextTry = r.received + pauses.After(e.fails)
+	e.setBackoff(u.backOffOld(r.received, held.backoff()))
 	if e.rec != nil { // an absence with a failure would be no absence
 		e.failure = &registry.UpstreamError{Registry: u.Name, Err: errOldAnswer}
 	}

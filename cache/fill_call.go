@@ -10,6 +10,7 @@ import (
 	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/cache/internal/ratelimit"
 	"github.com/edgecache/edgecache/internal/base/retry"
+	shared "github.com/edgecache/edgecache/internal/model/watch"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -215,6 +216,9 @@ func (fs *fills) callPatiently(ctx context.Context, f *flight, have *registry.Re
 func (fs *fills) call(ctx context.Context, f *flight, have *registry.Record, limit time.Duration) reply {
 	u := f.up
 	r := reply{latest: registry.IsReadThrough(ctx), try: f.tries.Load()}
+	if r.try {
+		ctx = shared.Try(ctx)
+	}
 	call, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	call, spared := registry.Sparing(u.pacing(call, &f.ticket))

@@ -102,7 +102,8 @@ func (l *leaf) renewLists(ctx context.Context) {
 			soon := l.now() + max(ahead, l.travel()+every)
 			forLists := l.listedWithin(u, u.policy.TTL) && (outdated || s.copy.watchedUntil < soon)
 			forAbsences := u.needsProof(l.now()) && s.copy.hasProved() && s.copy.provesUntil < soon
-			forWatches := outdated && l.subs.FollowsLists()
+			expired := outdated || s.copy.watchedUntil < l.now() // the parent tells of no outage, and tries only while it is asked
+			forWatches := expired && l.subs.FollowsListOf(u.Name, u.Kind)
 			if forLists || forAbsences || forWatches {
 				l.lists.loadFromSource(ctx, u, health.Node, 0)
 			}

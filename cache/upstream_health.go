@@ -49,6 +49,16 @@ func (u *upstream) backoffOf(e *entry) health.Backoff {
 	if b.Failures == 0 || e.flags.Load()&retryDue != 0 || b.At < time.Duration(u.movedAt.Load()) {
 		b.Until = 0
 	}
+	b.Firm = b.Firm && !u.can.Replica // a try has it renew its copy
+	return b
+}
+
+// backOffOld returns the back-off that follows b after an answer that was old when it came.
+func (u *upstream) backOffOld(now time.Duration, b health.Backoff) health.Backoff {
+	pauses := u.policy.Recheck.backoff()
+	pauses.Max = max(pauses.Max, u.policy.TTL)
+	b = u.health.BackOff(now, b, nil)
+	b.Until = now + pauses.After(b.Failures)
 	return b
 }
 

@@ -70,6 +70,22 @@ func (ls *lists) followList(u *upstream) {
 	}
 }
 
+// tryForFollowers does for the clients that follow a failing list what their polls would do. It
+// returns how soon it has to be called again.
+func (ls *lists) tryForFollowers(u *upstream, now time.Duration) (again time.Duration) {
+	l := &u.list
+	l.mu.Lock()
+	fails, rested := l.backoff.Failures > 0 || l.lastError.String() != "", now-l.askedAt >= u.policy.Recheck.Min
+	l.mu.Unlock()
+	if !fails {
+		return forever
+	}
+	if _, _, fresh := u.servableList(now); !fresh && rested && ls.subs.FollowsListOf(u.Name, u.Kind) {
+		ls.loadList(u.ctx, u, health.Client, 0)
+	}
+	return health.Round
+}
+
 // noteExistence handles a name that has got a record, or has lost it.
 func (ls *lists) noteExistence(u *upstream, name string, exists bool) {
 	if !u.lists() {
@@ -294,10 +310,13 @@ func (ls *lists) runListLoad(u *upstream, done chan struct{}, call listCall) {
 	}
 	l.mu.Lock()
 	l.loading = nil
-	if r.err != nil {
+	switch {
+	case r.err != nil:
 		l.failedAsOf.Store(l.askedAsOf)
 		l.backoff = u.health.BackOff(ls.now(), l.backoff, r.err)
-	} else {
+	case r.fromOwnCopy() && (r.evidence.Stale || u.can.Replica && r.age > ttl): // the registry behind that copy fails
+		l.backoff, l.aged = u.backOffOld(ls.now(), l.backoff), false
+	default:
 		l.backoff = health.Backoff{}
 		if l.aged = r.age > ttl; l.aged {
 			l.nextTry = ls.now() + ttl
@@ -393,6 +412,9 @@ func (ls *lists) askList(u *upstream, call listCall) (r listReply) {
 	ctx, cancel := ls.boundList(u)
 	defer cancel()
 	ctx, meter := registry.MeterAge(u.pacing(ctx, &ratelimit.Ticket{}))
+	if call.try {
+		ctx = shared.Try(ctx)
+	}
 	if call.latest {
 		ctx = ls.readThrough(ctx, u, r.asked-u.listTTL()/2)
 	}

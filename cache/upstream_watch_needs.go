@@ -257,7 +257,7 @@ func (ws *watches) round() (again time.Duration) {
 		g := table.Registry(u.Name)
 		due := u.health.Next(now, u.watching(g))
 		ws.follow(u, due)
-		again = min(again, due.Again)
+		again = min(again, due.Again, ws.lists.tryForFollowers(u, now))
 		p, open := ws.planFor(u, g, now)
 		soon = soon || open
 		ws.carryOut(u, &p)

@@ -7,11 +7,12 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/model/watch"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // retryPause is the time after which a catalogue that failed is read again, if
-// that is sooner than usual.
+// that is sooner than usual. A try reads one such catalogue at once.
 const retryPause = 5 * time.Second
 
 // A directory knows the agents in all catalogues. One caller at a time reads the
@@ -45,8 +46,21 @@ func (l *listing) leaveOut(where place, f registry.Flaw) {
 
 // current reports whether the listing is recent enough for a caller who came at
 // a time and needs what was true since another.
-func (l *listing) current(came, since time.Time) bool {
-	return l != nil && !l.oldest.Before(since) && (len(l.missing) == 0 || came.Sub(l.began) <= retryPause)
+func (l *listing) current(came, since time.Time, try bool) bool {
+	if l == nil || l.oldest.Before(since) {
+		return false
+	}
+	return len(l.missing) == 0 || !try && came.Sub(l.began) <= retryPause
+}
+
+// longestFailed returns the failing catalogue that was asked for longest ago, or nil. It needs the turn.
+func (d *directory) longestFailed() (oldest *document) {
+	for _, doc := range d.documents {
+		if doc.mayRecover() && (oldest == nil || doc.asked.Before(oldest.asked)) {
+			oldest = doc
+		}
+	}
+	return oldest
 }
 
 func later(a, b time.Time) time.Time {
@@ -64,7 +78,7 @@ func (s *Source) listing(ctx context.Context) (*listing, error) {
 	if wanted := registry.WantedSince(ctx); !wanted.IsZero() {
 		since = later(since, wanted)
 	}
-	if l := d.newest.Load(); l.current(came, since) {
+	if l := d.newest.Load(); l.current(came, since, watch.IsTry(ctx)) {
 		return l, nil
 	}
 	select {
@@ -73,7 +87,7 @@ func (s *Source) listing(ctx context.Context) (*listing, error) {
 		return nil, s.ended(ctx)
 	}
 	defer func() { <-d.turn }()
-	if l := d.newest.Load(); l.current(came, since) {
+	if l := d.newest.Load(); l.current(came, since, watch.IsTry(ctx)) {
 		return l, nil
 	}
 	l := s.walk(ctx, since)

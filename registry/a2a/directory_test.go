@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/model/watch"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/a2a"
 	"github.com/edgecache/edgecache/registry/agentcard"
@@ -253,5 +254,26 @@ func TestLookupsDoNotReadCataloguesEachTime(t *testing.T) {
 	s.put("/c", catalogueOf())
 	if _, err := source.Lookup(registry.ReadThrough(t.Context()), "trip", nil); !errors.Is(err, registry.ErrNotFound) {
 		t.Errorf("after an invalidation: %v", err)
+	}
+}
+
+func TestATryReadsOneFailingCatalogueDespiteItsPause(t *testing.T) {
+	for status, want := range map[int]int{503: 2, 429: 0} {
+		s := newSite(t, false)
+		s.page("/a", page{status: status})
+		s.page("/b", page{status: status})
+		source := open(t, a2a.Options{Catalogs: registry.Strings{s.URL + "/a", s.URL + "/b"}, Poll: time.Hour})
+		_, _ = source.List(t.Context())
+		source.Wait(-time.Hour) // so that no pause ends by itself
+		s.requests()
+		_, _ = source.List(t.Context())
+		var asked []string
+		for range 2 {
+			_, _ = source.List(watch.Try(t.Context()))
+			asked = append(asked, s.requests()...)
+		}
+		if len(asked) != want {
+			t.Errorf("status %d: two tries have read %q, want %d requests", status, asked, want)
+		}
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/model/fault"
+	"github.com/edgecache/edgecache/internal/model/watch"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/origin"
 	"github.com/edgecache/edgecache/registry"
@@ -45,11 +47,18 @@ func (d *document) absent() bool {
 	return ok && isAbsence(up)
 }
 
+// mayRecover reports whether the newest request has failed, and the server has not asked to be left alone.
+func (d *document) mayRecover() bool {
+	up, ok := errors.AsType[*registry.UpstreamError](d.err)
+	return ok && !isAbsence(up) && !fault.Refuses(up)
+}
+
 // A walk reads all catalogues once, beginning with those of the operator.
 type walk struct {
 	*listing
 	source  *Source
 	since   time.Time                    // catalogues that were asked for since then are not asked for again
+	tried   *document                    // is asked for despite its pause; nil: none
 	reached map[string]*document         // by URL
 	behind  map[string]registry.Evidence // by URL, for catalogues that a stale one names: the evidence for that one
 	size    atomic.Int64                 // bytes of all catalogues
@@ -60,6 +69,9 @@ func (s *Source) walk(ctx context.Context, since time.Time) *listing {
 	w := walk{source: s, since: since, reached: map[string]*document{}, behind: map[string]registry.Evidence{},
 		listing: &listing{began: time.Now(), agents: map[string]*agent{}}}
 	w.oldest = w.began
+	if watch.IsTry(ctx) {
+		w.tried = s.directory.longestFailed()
+	}
 	level := s.directory.roots
 	for depth := 0; len(level) > 0; depth++ {
 		found := w.read(ctx, level)
@@ -102,7 +114,7 @@ func (w *walk) read(ctx context.Context, level [][]place) [][]*document {
 			if d.err != nil {
 				due = later(due, w.began.Add(-retryPause))
 			}
-			if !d.asked.Before(due) {
+			if !d.asked.Before(due) && d != w.tried {
 				if d.asked.Before(w.oldest) {
 					w.oldest = d.asked
 				}

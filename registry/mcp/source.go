@@ -31,6 +31,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/model/watch"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/fetch"
@@ -166,13 +167,18 @@ func (s *Source) late(ctx context.Context) bool {
 	return !since.IsZero() && (v.age > most || v.evidence.Stale)
 }
 
+// hurried ends the source's own back-off if the call is a try, and reports whether it did. A watch
+// then asks the registry, so the caller need not.
+func (s *Source) hurried(ctx context.Context) bool { return watch.IsTry(ctx) && s.state.hurry() }
+
 // current makes sure that the copy may answer for a name, and returns its state.
 // single says that the registry was just asked for this name alone. With an
 // error, the copy is as it was.
 func (s *Source) current(ctx context.Context, name string) (v view, single bool, err error) {
 	s.open()
 	late, v := s.late(ctx), s.state.view()
-	fresh := !late && (registry.IsReadThrough(ctx) || s.followers.Load() > 0 && v.age <= 2*s.o.Interval)
+	keptInStep := s.hurried(ctx) || v.age <= 2*s.o.Interval
+	fresh := !late && (registry.IsReadThrough(ctx) || s.followers.Load() > 0 && keptInStep)
 	switch {
 	case v.evidence.Stale && v.evidence.Relayed && !s.servers.has(name): // a parent node may know more of one name than its list says
 	case fresh && (v.complete || s.servers.has(name)):
@@ -239,7 +245,8 @@ func (s *Source) awaitFirstScan(ctx context.Context) (v view, followed bool) {
 // catchUp brings the copy up to date, unless a watch keeps it in step.
 func (s *Source) catchUp(ctx context.Context) error {
 	v, followed := s.awaitFirstScan(ctx)
-	if followed && (!v.complete || v.plain || v.age <= 2*s.o.Interval && !s.late(ctx)) {
+	keptInStep := s.hurried(ctx) || v.age <= 2*s.o.Interval
+	if followed && (!v.complete || v.plain || keptInStep && !s.late(ctx)) {
 		return v.err
 	}
 	if v.complete && !v.plain {

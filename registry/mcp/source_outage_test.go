@@ -22,6 +22,11 @@ func node(t *testing.T, source *mcp.Source) *cache.Cache {
 	t.Helper()
 	o := cache.Defaults()
 	o.TTL, o.Verify = 10*time.Millisecond, testkit.Patience
+	return nodeWith(t, o, source)
+}
+
+func nodeWith(t *testing.T, o cache.Options, source *mcp.Source) *cache.Cache {
+	t.Helper()
 	o.Registries = []cache.Registry{{Name: "mcp", Kind: registry.KindMCP, Source: source, Watch: true}}
 	c, err := cache.New(o)
 	if err == nil {

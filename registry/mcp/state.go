@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -115,6 +116,28 @@ func (st *state) done(which int, err error, pause time.Duration) {
 	st.announceLocked()
 }
 
+// hurry ends the pause of a task whose failure keeps the copy old, and reports whether there is one.
+// A registry that throttles the node, or does not know its credentials, gets the whole pause.
+func (st *state) hurry() bool {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	t := st.decisiveLocked()
+	if up, ok := errors.AsType[*registry.UpstreamError](t.err); t.fails == 0 || ok && fault.Refuses(up) {
+		return false
+	}
+	t.at = time.Now()
+	st.announceLocked()
+	return true
+}
+
+// decisiveLocked returns the task that shows whether the registry answers.
+func (st *state) decisiveLocked() *task {
+	if st.plain || !st.complete && st.tasks[taskChanges].fails == 0 {
+		return &st.tasks[taskScan]
+	}
+	return &st.tasks[taskChanges]
+}
+
 // announce wakes all who wait for news.
 func (st *state) announce() {
 	st.mu.Lock()
@@ -152,11 +175,7 @@ func (st *state) view() view {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	v := view{complete: st.complete, plain: st.plain, evidence: st.confirmed.Evidence, age: st.ageLocked(), contacts: st.contacts, news: st.news}
-	t := &st.tasks[taskChanges]
-	if st.plain || !st.complete && t.fails == 0 {
-		t = &st.tasks[taskScan]
-	}
-	if t.fails > 0 {
+	if t := st.decisiveLocked(); t.fails > 0 {
 		v.failed, v.err = t.failed, t.err
 	}
 	return v

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -108,7 +109,7 @@ func (m *Monitor) tryAfter(at time.Duration, err *registry.UpstreamError) time.D
 		return at + m.tryGap()
 	case err.RetryAfter > 0:
 		return at + max(err.RetryAfter, m.tryGap())
-	case refuses(err): // it has named no pause, so it gets the whole back-off
+	case fault.Refuses(err): // it has named no pause, so it gets the whole back-off
 		return forever
 	case err.Timeout: // the call began long ago
 		return at

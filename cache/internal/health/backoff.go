@@ -3,6 +3,7 @@ package health
 import (
 	"time"
 
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -29,7 +30,7 @@ func (m *Monitor) BackOff(now time.Duration, b Backoff, err *registry.UpstreamEr
 	}
 	if err != nil {
 		next.Until = max(next.Until, now+err.RetryAfter)
-		next.Alone = next.Alone || err.NameOnly && refuses(err) // each client of a mirror may have its own quota
+		next.Alone = next.Alone || err.NameOnly && fault.Refuses(err) // each client of a mirror may have its own quota
 	}
 	return next
 }

@@ -291,7 +291,7 @@ func (m *Monitor) failedLocked(now time.Duration, c Call, p *Plan) {
 		return
 	}
 	s.last, s.tryAt = now, m.tryAfter(now, err)
-	s.timedOut, s.refused = err.Timeout, s.refused || refuses(err)
+	s.timedOut, s.refused = err.Timeout, s.refused || fault.Refuses(err)
 	b.nextTurn = max(b.nextTurn, now+err.RetryAfter)
 	if repeats {
 		return

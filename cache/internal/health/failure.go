@@ -50,11 +50,6 @@ func isGatewayError(status int) bool {
 	return status >= http.StatusBadGateway && status <= http.StatusGatewayTimeout
 }
 
-// refuses reports whether the source throttles the node, or does not know its credentials.
-func refuses(err *registry.UpstreamError) bool {
-	return err.Status == http.StatusTooManyRequests || err.Status == http.StatusUnauthorized || err.RetryAfter > 0
-}
-
 // ReasonOf returns an error for a place that names the source already.
 func ReasonOf(err *registry.UpstreamError) fault.Reason {
 	text := strings.TrimPrefix(err.Error(), "registry "+err.Registry+": ")

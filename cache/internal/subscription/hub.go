@@ -240,6 +240,20 @@ func (h *Hub) FollowsLists() bool {
 	return len(h.lists)+len(h.prefixes) > 0
 }
 
+// FollowsListOf is [Hub.FollowsLists] for the names of one registry, which are of that kind.
+func (h *Hub) FollowsListOf(registryName string, kind registry.Kind) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, set := range []subscribers{h.lists, h.prefixes} {
+		for s := range set {
+			if s.inScope(registryName) && (s.spec.Kind == "" || s.spec.Kind == kind) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // Names returns the single names that subscribers follow, in no order.
 func (h *Hub) Names() []string {
 	h.mu.Lock()

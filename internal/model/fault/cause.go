@@ -94,6 +94,11 @@ func CauseOf(err error) Cause {
 	return cause
 }
 
+// Refuses reports whether a source throttles the node, or does not know its credentials.
+func Refuses(err *registry.UpstreamError) bool {
+	return err.Status == 429 || err.Status == 401 || err.RetryAfter > 0
+}
+
 // OfStatus returns why an answer with an HTTP status was of no use.
 func OfStatus(status int) Cause {
 	switch status {

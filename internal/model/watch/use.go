@@ -25,3 +25,12 @@ func Recheck(ctx context.Context) context.Context { return context.WithValue(ctx
 // IsRecheck reports whether ctx came from [Recheck]. A download for another name may then repeat the
 // absence, so that many deletions cost no more downloads than one.
 func IsRecheck(ctx context.Context) bool { return ctx.Value(recheckKey{}) != nil }
+
+type tryKey struct{}
+
+// Try returns the context for the one call in each second with which clients look for the end of an outage.
+func Try(ctx context.Context) context.Context { return context.WithValue(ctx, tryKey{}, true) }
+
+// IsTry reports whether ctx came from [Try]. A source with a back-off of its own makes one request
+// despite that, unless the registry has refused the last one.
+func IsTry(ctx context.Context) bool { return ctx.Value(tryKey{}) != nil }
