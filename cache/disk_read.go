@@ -408,7 +408,7 @@ func (d *disk) entryOfStored(u *upstream, s *registry.Stored, m registry.Mode) *
 	}
 	if s.Empties > 0 || s.Flags&^registry.EntrySpare != 0 {
 		n.ownReasons()
-		n.empties, n.emptySince = int(s.Empties), at.cache
+		n.empties, n.emptySince = int(s.Empties), d.mem.evicted.emptySince(n.key, at.cache)
 		n.partial, n.calledStale = s.Flags&registry.EntryPartial != 0, s.Flags&registry.EntryStale != 0
 	}
 	if s.Flags&registry.EntryShortened != 0 {

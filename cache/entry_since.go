@@ -41,16 +41,45 @@ func (c *core) noteSinceLocked(u *upstream, n, held *entry, r *reply) {
 // process has confirmed it, because the forecast looks back no further than the start. So the disk needs
 // no further field, and memory remembers the others when it evicts them.
 
-// evictedSince has entry.since of the keys that memory has lost last, by their hashes. A key that has
-// dropped out counts as newer than it is, so the forecast errs on the low side.
+// evictedSince has the times that the disk lacks, of the keys that memory has lost last. A key that has
+// dropped out counts as newer than it is, so the forecast errs on the low side, and a grace begins anew.
 type evictedSince struct {
 	seed maphash.Seed
 
-	mu           sync.Mutex // protects the fields below
-	newer, older map[uint64]time.Duration
+	mu     sync.Mutex                 // protects the fields below
+	since  lastEvicted[time.Duration] // see entry.since
+	graces lastEvicted[grace]
 }
 
-// Each of the two maps has a key for so many bytes of memory, and at least leastEvicted, which fill 0.5 MiB.
+// A grace says for how long the registry has given empty answers. The disk has only their number.
+type grace struct {
+	since time.Duration // see staleReasons.emptySince
+	until time.Duration // when the next fetch was due
+}
+
+// lastEvicted has a value for the hashes of the newest keys.
+type lastEvicted[V any] struct{ newer, older map[uint64]V }
+
+func (l *lastEvicted[V]) put(hash uint64, v V, memory uint64) {
+	if l.newer == nil || uint64(len(l.newer)) >= max(memory/bytesPerEvicted, leastEvicted) {
+		l.newer, l.older = map[uint64]V{}, l.newer
+	}
+	l.newer[hash] = v
+}
+
+func (l *lastEvicted[V]) get(hash uint64) (v V, ok bool) {
+	if v, ok = l.newer[hash]; !ok {
+		v, ok = l.older[hash]
+	}
+	return v, ok
+}
+
+func (l *lastEvicted[V]) delete(hash uint64) {
+	delete(l.newer, hash)
+	delete(l.older, hash)
+}
+
+// Each map has a key for so many bytes of memory, and at least leastEvicted, which fill about 0.5 MiB.
 const (
 	bytesPerEvicted = 8 << 10
 	leastEvicted    = 28_000
@@ -61,14 +90,16 @@ func (t *evictedSince) note(e *entry, memory uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if fetchedOnce := fetchTook >= 0 && fetchTook < time.Second; fetchedOnce {
-		delete(t.newer, hash)
-		delete(t.older, hash)
-		return
+		t.since.delete(hash)
+	} else {
+		t.since.put(hash, e.since, memory)
 	}
-	if t.newer == nil || uint64(len(t.newer)) >= max(memory/bytesPerEvicted, leastEvicted) {
-		t.newer, t.older = map[uint64]time.Duration{}, t.newer
+	switch {
+	case e.empties == 0:
+		t.graces.delete(hash)
+	case e.nextTry > 0: // otherwise nothing was fetched since it came from the disk
+		t.graces.put(hash, grace{e.emptySince, e.nextTry}, memory)
 	}
-	t.newer[hash] = e.since
 }
 
 // of returns since for an entry from the disk.
@@ -76,11 +107,20 @@ func (t *evictedSince) of(e *entry) time.Duration {
 	hash := maphash.Comparable(t.seed, e.key)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if since, ok := t.newer[hash]; ok {
-		return since
-	}
-	if since, ok := t.older[hash]; ok {
+	if since, ok := t.since.get(hash); ok {
 		return since
 	}
 	return e.confirmed
+}
+
+// emptySince returns that time for an entry from the disk that has had empty answers. Nobody fetches an
+// evicted entry, and the registry may have had the name again. So the time since the missed fetch does not count.
+func (t *evictedSince) emptySince(key registry.Key, now time.Duration) time.Duration {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	g, ok := t.graces.get(maphash.Comparable(t.seed, key))
+	if !ok {
+		return now
+	}
+	return min(g.since+max(now-g.until, 0), now)
 }
