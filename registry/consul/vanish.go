@@ -66,19 +66,22 @@ func (s *Source) deregistered(ctx context.Context, r read, a *answer, have *regi
 			Node        string
 			ModifyIndex uint64
 		}
+		Service struct{ CreateIndex uint64 }
 	}
 	deadline, bounded := ctx.Deadline()
 	hurried := bounded && time.Until(deadline) < 2*vanishPause
 	if have == nil || hurried || !s.mayBeMeant(a, have.Revision) || json.Unmarshal(have.Document, &entries) != nil {
 		return false
 	}
-	indexes := map[string]uint64{}
+	indexes, created := map[string]uint64{}, map[string]uint64{}
 	for _, e := range entries {
 		indexes[e.Node.Node] = e.Node.ModifyIndex
+		created[e.Node.Node] = max(created[e.Node.Node], e.Service.CreateIndex)
 	}
-	// If the registration of a node was the last change of the service, its agent may have just lost its data.
+	// If the registration of a node was the last change of the service, its agent may have just lost its
+	// data. That is not so if one request has registered both, as for the first service of an external node.
 	intact := func(node string, modified uint64) bool {
-		return modified == indexes[node] && modified < have.Revision.Order
+		return modified == indexes[node] && (modified < have.Revision.Order || modified == created[node])
 	}
 	nodes := slices.Sorted(maps.Keys(indexes))
 	before := s.rest(ctx, nodes, false, intact)

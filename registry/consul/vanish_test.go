@@ -69,6 +69,28 @@ func TestALookupKnowsADeregistrationThatNoWatchHasSeen(t *testing.T) {
 	})
 }
 
+func TestALookupTrustsANodeThatCameWithTheServiceButNotOneThatCameAfterIt(t *testing.T) {
+	t.Parallel()
+	for _, renewed := range []bool{false, true} {
+		s := startServer(t)
+		first := web("web-1", 80)
+		first.Node = "external"
+		s.Put(first)
+		s.Put(consultest.Instance{Name: "db", Node: first.Node})
+		if renewed {
+			s.RenewNode(first.Node)
+		}
+		o := to(s)
+		o.Documents = true
+		src := open(t, o)
+		have := mustLookup(t, src, "web")
+		s.Remove("web-1")
+		if _, err := src.Lookup(t.Context(), "web", have); !errors.Is(err, registry.ErrNotFound) || errors.Is(err, registry.ErrDeleted) == renewed {
+			t.Errorf("the node was registered anew: %t; %v", renewed, err)
+		}
+	}
+}
+
 func TestOnlyAServiceThatLeavesANodeAloneIsDeletedDeliberately(t *testing.T) {
 	for _, c := range removals {
 		t.Run(c.name, func(t *testing.T) {
