@@ -110,3 +110,30 @@ func TestNoMemberCallsTheCopyOfAnothersLookupFresh(t *testing.T) {
 		c.oneWatchEach()
 	})
 }
+
+func TestWhereNoLookupWaitsTheFirstOneBeginsTheWatch(t *testing.T) {
+	neverWaits := func(o *cache.Options) { o.Verify = 0 }
+	for _, onLeaf := range []bool{false, true} {
+		withAndWithoutList(t, func(t *testing.T, f *registrytest.Fake, r cache.Registry) {
+			var c *cache.Cache
+			if onLeaf {
+				p := &nearParent{parent: open(t, nil, r)}
+				c = open(t, func(o *cache.Options) { neverWaits(o); o.Cluster = p }, p.parent.Bequeath(nil)[0].Registry())
+				p.leaf.Store(c)
+			} else {
+				c = open(t, neverWaits, r)
+			}
+			time.Sleep(10 * time.Second)
+			asked(c, nth(0))
+			time.Sleep(time.Minute)
+			if !onLeaf { // its parent pushes nothing in this test
+				putNames(f, 1, "b")
+				time.Sleep(time.Second)
+				wantAnswer(t, c, query(nth(0)), "b")
+			}
+			if f.Watches() != 1 {
+				t.Errorf("%d watches, want 1", f.Watches())
+			}
+		})
+	}
+}

@@ -10,9 +10,11 @@ import (
 // This file gathers the facts of names that are kept. Package upkeep decides what follows from them.
 
 func (c *core) useOf(u *upstream, e *entry, now time.Duration) upkeep.Use {
-	returned := e.flags.Load()&revisited != 0
+	flags := e.flags.Load()
+	returned := flags&revisited != 0
+	cannotWait := u.policy.Verify == 0 && flags&visited != 0 // a second lookup would not wait for the confirmation of a spare copy
 	return upkeep.Use{Ago: now - time.Duration(e.used.Load()), Followed: c.subs.Follows(e.key),
-		Returned: returned, Regular: returned && u.heir == nil && u.spares(e.key.Name)}
+		Returned: returned || cannotWait, Regular: returned && u.heir == nil && u.spares(e.key.Name)}
 }
 
 // inUse reports whether an entry is kept fresh for its clients.

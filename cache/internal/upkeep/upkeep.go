@@ -26,8 +26,8 @@ const (
 // A Use describes the lookups of a name.
 type Use struct {
 	Ago      time.Duration // since the last one
-	Returned bool          // clients have come back for it
-	Regular  bool          // they have, and the name would otherwise rest between two polls
+	Returned bool          // clients have come back for it, or could not wait for a confirmation if they did
+	Regular  bool          // they have come back, and the name would otherwise rest between two polls
 	Followed bool          // a client waits for its changes
 }
 
