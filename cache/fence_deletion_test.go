@@ -124,3 +124,30 @@ func TestANewWatchThatMissesANameHasTheRegistryAskedWhy(t *testing.T) {
 		}
 	})
 }
+
+func TestOnlyAValueThatHadNoExpiryIsToldAsDeleted(t *testing.T) {
+	for expires, told := range map[time.Duration]int32{0: 1, time.Minute: 0} {
+		synctest.Test(t, func(t *testing.T) {
+			f, cluster := registrytest.NewFake("r"), &loneOwner{}
+			f.Caps = registry.Capabilities{}
+			wishes := registry.NoWishes
+			wishes.Expires = expires
+			f.PutRecord(&registry.Record{Key: registry.Key{Name: "flag"}, Kind: registry.KindValue, Document: []byte("on"), Wishes: wishes})
+			r := unwatched("r", f)
+			r.Kind = registry.KindValue
+			node, q := open(t, func(o *cache.Options) { o.Cluster = cluster }, r), now("flag")
+			q.Kind = registry.KindValue
+			if _, err := node.Lookup(t.Context(), q); err != nil {
+				t.Fatal(err)
+			}
+			f.Vanish("flag")
+			for range 3 {
+				time.Sleep(time.Second)
+				node.Lookup(t.Context(), q)
+			}
+			if got := cluster.deletions.Load(); got != told {
+				t.Errorf("with an expiry of %s, %d deletions were told, want %d", expires, got, told)
+			}
+		})
+	}
+}
