@@ -17,11 +17,11 @@ import (
 //
 //	ask     = number, bits (1 any), younger (ns, plus one; 0: any age), source, registry, name;
 //	          from minor 8 on: bit 2 (withdrawn), and the headers of a request to a mirror;
-//	          after release 0.5: bit 4 (brief)
+//	          from minor 9 on: bit 4 (brief)
 //	filling = number
-//	none    = number; after release 0.5: the origin's status and pause (ns), if that has failed
+//	none    = number; from minor 9 on: the origin's status and pause (ns), if that has failed
 //	copy    = number, bits (2 fresh, 4 provisional), age (ns), source, registry, name, entry;
-//	          from minor 5 on: read; after release 0.5: held for (ns), unless that is 0
+//	          from minor 5 on: read; from minor 9 on: held for (ns), unless that is 0
 //	push    = as copy; number is 0
 //
 // These kinds exist from minor 5 on:

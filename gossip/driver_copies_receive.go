@@ -126,10 +126,16 @@ func (d *driver) receivePiece(l *link, f copyFrame) error {
 	return nil
 }
 
+// knowsDeletions is the first minor version whose nodes drop a record when a member tells of its deletion.
+const knowsDeletions = 9
+
 // deliver gives a whole copy to the cache if it was pushed, and otherwise to the
 // caller that asked for it.
 func (d *driver) deliver(l *link, c *arrivingCopy) {
 	c.copy.From = d.members.nameOf(c.peer)
+	if c.copy.Mode == registry.ModeVerify && d.peers.minorOf(c.peer) < knowsDeletions {
+		c.began = 0 // what has invalidated it may be a deletion, which that peer has logged but not heeded
+	}
 	answer := copyAnswer{peer: c.peer, copy: c.copy, began: c.began, read: c.read}
 	switch {
 	case !c.wanted:

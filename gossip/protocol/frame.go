@@ -4,7 +4,7 @@ package protocol
 // other: older nodes skip what a newer minor version adds.
 const (
 	Major = 1
-	Minor = 8
+	Minor = 9
 )
 
 // A Hello is the first message on a stream, in both directions.
@@ -80,8 +80,8 @@ type Fence struct {
 	Absent []NodeID
 }
 
-// A Starved says that the sender has stood still lately, and may do so again. Release 0.5
-// and older ones skip it.
+// A Starved says that the sender has stood still lately, and may do so again. It exists
+// since minor version 9.
 type Starved struct {
 	For Time // how long the sender counts as starved from now on
 }
