@@ -167,6 +167,10 @@ func (l *httpLookup) answerFromFlight(ctx context.Context, now time.Duration, f 
 	w.own = (l.q.MaxAge == 0 || !l.held.reusable()) && !probes
 	for {
 		flight, joined, fits := l.fills.join(ctx, l.u, l.q.Name, w)
+		if joined && l.now()-flight.started >= mirror.LeastPatience && l.giveUp(flight) {
+			l.fills.leave(flight)
+			continue
+		}
 		l.flight = flight
 		ended := l.await(ctx, flight, f)
 		l.fills.leave(flight)

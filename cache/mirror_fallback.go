@@ -183,19 +183,29 @@ func (l *httpLookup) tryBehind(ctx context.Context) {
 	l.fills.leave(try)
 }
 
-// bypass follows a lookup that has waited in vain for another's flight, and has got its copy. In an
-// outage, that flight's request may have been lost, and would hold up the URL for the whole timeout.
-// If the origin has kept answering others, the URL is only slow. So is the link of a leaf, because
-// a parent does not wait that long.
+// mayBeLost reports whether another's flight has had no answer yet. In an outage, its request may
+// have been lost, and would hold up the URL for the whole timeout. On a leaf, only the link is slow,
+// because a parent does not wait that long.
+func (l *httpLookup) mayBeLost(f *flight) bool {
+	return l.verdict.Servable() && !f.client.Answered() && l.u.heir == nil
+}
+
+// giveUp makes room for a new flight if the origin has come back since f began, and reports whether it
+// did. If the origin has kept answering others, the URL is only slow.
+func (l *httpLookup) giveUp(f *flight) bool {
+	return l.mayBeLost(f) && l.u.health.Status(l.now()).ResumedAt > f.started && l.fills.hide(f)
+}
+
+// bypass follows a lookup that has waited in vain for another's flight, and has got its copy.
 func (l *httpLookup) bypass(ctx context.Context, overdue *flight) {
-	if ctx.Err() != nil || !l.verdict.Servable() || overdue.client.Answered() || l.u.heir != nil {
+	if ctx.Err() != nil || !l.mayBeLost(overdue) {
 		return
 	}
 	now := l.now()
-	switch origin := l.u.health.Status(now); {
-	case origin.ResumedAt > overdue.started && l.fills.hide(overdue):
+	switch silent := now-l.u.health.Status(now).AnsweredAt >= mirror.LeastPatience; {
+	case l.giveUp(overdue):
 		l.fetchSoon(ctx)
-	case now-origin.AnsweredAt >= mirror.LeastPatience && l.u.health.TakeTry(now, l.held.backoff()).Tries():
+	case silent && l.u.health.TakeTry(now, l.held.backoff()).Tries():
 		l.tryBehind(ctx)
 	}
 }

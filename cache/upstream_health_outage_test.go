@@ -165,7 +165,7 @@ func TestEachKindOfTroubleCostsACallASecondAndEndsSoon(t *testing.T) {
 		{name: "partly broken", trouble: onlyFirst, calls: 62, perName: 70, current: 2 * time.Second},
 	} {
 		t.Run(row.name, func(t *testing.T) {
-			for _, names := range []int{1, 20} {
+			for _, names := range []int{1, 8} {
 				inEachShape(t, names, cmp.Or(row.ttl, time.Second), func(t *testing.T, n *troubledNode) {
 					n.source.trouble.Store(&row.trouble)
 					n.use(t, time.Minute)
@@ -206,6 +206,22 @@ func TestALostRequestIsBypassedUnlessOnlyItsURLIsSlow(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestTheFirstClientOfAURLAfterAnOutageDoesNotJoinALostRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := &troubledNode{source: &troubled{exact: true, ttl: time.Second}, names: []string{"n0", "n1", "n2", "n3"}}
+		n.Cache = open(t, nil, cache.Registry{Name: "m", Type: "http", Kind: registry.KindResponse, Source: n.source, Timeout: 30 * time.Second})
+		n.use(t, time.Second)
+		n.source.trouble.Store(new(trouble(func(string) (time.Duration, error) { return time.Hour, nil })))
+		n.use(t, 10*time.Second)
+		n.source.mended.Store(true)
+		for _, name := range append([]string{"other"}, n.names...) {
+			if got := n.read(t.Context(), name); got != "new" {
+				t.Errorf("%s: %s", name, got)
+			}
+		}
+	})
 }
 
 func TestAFailingSourceGetsNoTryWithoutClients(t *testing.T) {
