@@ -84,6 +84,7 @@ func (s *Source) begin(ctx context.Context, to *target, l *line) (*talk, error) 
 	}
 	headStart := s.options.Timeout / time.Duration(len(remotes)+1)
 	t, errs := race(ctx, attempts, headStart, func(int, error) bool { return true })
+	l.noteTalk(t != nil)
 	if t == nil {
 		l.url = ""
 		return nil, errs[0]

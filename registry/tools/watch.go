@@ -58,7 +58,7 @@ func (s *Source) keepFollowing(ctx context.Context, name string, emit func(regis
 		if errors.Is(err, errSilent) || errors.Is(err, registry.ErrNotFound) {
 			wait = silentFor
 		}
-		if retry.Sleep(ctx, retry.Jitter(wait, 0.2)) != nil {
+		if s.lines.of(name).rest(ctx, retry.Jitter(wait, 0.2)) != nil {
 			return
 		}
 	}

@@ -225,3 +225,30 @@ func TestAnnouncementsAreGathered(t *testing.T) {
 	case <-time.After(time.Second): // twice the pause after a list
 	}
 }
+
+func TestALookupAfterAnOutageEndsThePauseOfTheWatch(t *testing.T) {
+	var now atomic.Pointer[http.Handler]
+	var requests atomic.Int64
+	become := func(h http.Handler) { now.Store(&h) }
+	way := transports["streamable HTTP with sessions"]
+	become(way(server(&mcp.ServerOptions{Capabilities: &mcp.ServerCapabilities{Tools: &mcp.ToolCapabilities{}}}, "forecast")))
+	s := open(t, nil, tools.Server{Name: "weather", URL: serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		(*now.Load()).ServeHTTP(w, r)
+		requests.Add(1)
+	}))})
+	events := follow(t, s, "weather") // it pauses for minutes, because the server announces nothing
+	testkit.Until(t, "the watch's first request", func() bool { return requests.Load() > 0 })
+	for _, down := range []bool{false, true} {
+		if down {
+			become(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) }))
+		}
+		if _, err := lookup(t, s, "weather"); (err != nil) != down {
+			t.Fatalf("down: %t, error: %v", down, err)
+		}
+	}
+	become(way(server(nil, "radar")))
+	if _, err := lookup(t, s, "weather"); err != nil {
+		t.Fatal(err)
+	}
+	awaitTools(t, events, "radar")
+}
