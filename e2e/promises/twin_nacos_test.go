@@ -182,7 +182,9 @@ func (h *nacosTwin) endure(fault, ports, config string, port int) {
 func (h *nacosTwin) deregisterOneOfTwo(service string) {
 	h.provide(service, 80)
 	h.writeInstance(http.MethodPost, service)
-	h.agree("a lookup before a deregistration", "[80 81]", false, func(side *node) reply { return h.lookUp(side, "/v1/ns/instance/list", service) })
+	for range 2 { // a node watches only what clients come back for, and the single one has no other way to hear of the change
+		h.agree("a lookup before a deregistration", "[80 81]", false, func(side *node) reply { return h.lookUp(side, "/v1/ns/instance/list", service) })
+	}
 	h.writeInstance(http.MethodDelete, service)
 }
 
