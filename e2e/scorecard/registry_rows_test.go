@@ -82,7 +82,7 @@ func (d deployment) budget() budget {
 		loaded = d.names
 	}
 	b := budget{unanswered: d.names - loaded, start: calls(nodes * (loaded*d.perName*3/2 + d.idleCalls)), idle: calls(minute), change: calls(minute), recovery: calls(3 * minute)}
-	if d.swept && !d.waitsForSweep() { // the names in use are still renewed in step, so the minute may catch a third round
+	if d.swept { // the minute may catch a third renewal of each name in use
 		b.idle.calls += namesInUse
 	}
 	if d.listBytes > 0 {
