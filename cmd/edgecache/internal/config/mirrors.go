@@ -158,8 +158,8 @@ func (c *Config) checkSharedPort(m *strictyaml.Mistakes, at string, o *mirror.Op
 		m.Add(at+".listen", "%s collides with %s.listen (%s); to share the port, write both alike", o.Listen, key, other.Listen)
 		return
 	}
-	if o.ListenTLS != other.ListenTLS {
-		m.Add(at+".listen_tls", "it differs from that of %s, which has the same port; the same files expected, with a certificate for all names", key)
+	if (o.ListenTLS.Cert == "") != (other.ListenTLS.Cert == "") {
+		m.Add(at+".listen_tls", "%s has the same port, and only one of the two has TLS; a certificate for both or for neither expected", key)
 	}
 	for i, site := range o.Sites() {
 		j := slices.Index(other.Sites(), site)

@@ -171,11 +171,11 @@ func TestMirrorsJoinAndLeaveASharedPort(t *testing.T) {
 	cert := ca.Issue(t, "node")
 	secure := fmt.Sprintf("type: http, listen_tls: {cert: %q, key: %q}", cert.CertFile, cert.KeyFile)
 	testkit.WriteFile(t, n.file, n.head+strings.Replace(withMirrors(a, b), "type: http", secure, 1))
-	if err := n.reload(t.Context()); err == nil || !strings.Contains(err.Error(), "the same files expected") {
+	if err := n.reload(t.Context()); err == nil || !strings.Contains(err.Error(), "only one of the two has TLS") {
 		t.Errorf("with TLS for one of two: %v", err)
 	}
 	reload(strings.ReplaceAll(withMirrors(a, b), "type: http", secure))
-	expectBodyAt(t, kept, red, "edgecache: listen_tls has changed since this connection began; connect again\n")
+	expectBodyAt(t, kept, red, otherSecurity)
 	c := tls.Client(dialMirror(t, at), &tls.Config{RootCAs: ca.Pool(), ServerName: "127.0.0.1"})
 	expectBodyAt(t, c, red, "red")
 	expectBodyAt(t, c, blue, "blue")

@@ -47,7 +47,7 @@ type conn struct {
 	endless atomic.Bool // it sends an event stream, or is a WebSocket
 
 	awaiting          bool      // it is parked, or looks for the first byte of a request
-	listenTLS         door.TLS  // with which it began
+	listenTLS         security  // with which it began
 	readSet, writeSet time.Time // the deadlines that are in force
 }
 
@@ -85,15 +85,14 @@ func newConn(p *Port, raw net.Conn) *conn {
 	if len(mirrors) > 1 {
 		s = p.unrouted
 	}
-	c := &conn{port: p, server: s, listenTLS: first.ListenTLS, raw: raw, wire: raw, limits: s.door.Limits()}
+	c := &conn{port: p, server: s, listenTLS: first.security(), raw: raw, wire: raw, limits: s.door.Limits()}
 	c.limits.Read, c.limits.Idle = cmp.Or(c.limits.Read, never), cmp.Or(c.limits.Idle, never)
 	c.source = source{raw, c}
-	secure := first.tls
-	if secure != nil {
-		c.wire = tls.Server(&c.source, secure)
+	if c.listenTLS.secure {
+		c.wire = tls.Server(&c.source, p.tls)
 	}
 	c.socket, _ = raw.(*socket.Conn)
-	c.guest = s.door.Connect(raw, secure != nil, &c.shown)
+	c.guest = s.door.Connect(raw, c.listenTLS.secure, &c.shown)
 	return c
 }
 

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"log/slog"
 	"net"
@@ -9,6 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"golang.org/x/time/rate"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/base/workers"
@@ -26,18 +29,22 @@ type Port struct {
 	unrouted *Server // has the connections of a shared port that have chosen no mirror; it only refuses
 	running  sync.WaitGroup
 	workers  *workers.Pool // serve the connections that cannot be parked
+
+	tls       *tls.Config    // has the keys of session tickets, and leaves the rest to a mirror
+	uncovered rate.Sometimes // logs the names that no certificate covers
 }
 
 // NewPort returns a port that owns a listener, and does nothing until [Port.Serve] is called. The door
 // counts the connections that have chosen no mirror.
 func NewPort(l net.Listener, d door.Mirror, log *slog.Logger) *Port {
 	p := &Port{listener: l, unrouted: New("", d, Setup{Options: &mirror.Options{}}, log)}
+	p.tls, p.uncovered.Interval = &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: p.handshakeConfig}, logUncoveredAgain
 	p.workers = workers.New(&p.running, p.unrouted.serving.Done())
 	return p
 }
 
-// Serve answers for these mirrors from now on, in the background. There must be at least one, and all must
-// have the same listen_tls. The caller closes those of an earlier call that are not among them.
+// Serve answers for these mirrors from now on, in the background. There must be at least one, and all or
+// none must have TLS. The caller closes those of an earlier call that are not among them.
 func (p *Port) Serve(mirrors ...*Server) {
 	p.unrouted.Move(Setup{Options: &mirror.Options{}, LogsAccess: mirrors[0].setup.Load().logsAccess})
 	if p.mirrors.Swap(&mirrors) == nil {

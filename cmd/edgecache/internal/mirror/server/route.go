@@ -192,8 +192,8 @@ func (c *conn) moveTo(to *Server) (why *refusal) {
 	switch {
 	case to == c.server:
 		return nil
-	case to != c.port.unrouted && to.setup.Load().ListenTLS != c.listenTLS: // it may lack a client certificate
-		why = refuse(http.StatusMisdirectedRequest, "listen_tls has changed since this connection began; connect again")
+	case to != c.port.unrouted && to.setup.Load().security() != c.listenTLS:
+		why = refuse(http.StatusMisdirectedRequest, "this connection began with another listen_tls than the mirror has; connect again, with the mirror's name")
 	case !to.add(c):
 		why = refuse(http.StatusServiceUnavailable, "the mirror %s has stopped", to.name)
 	case !c.guest.Move(to.door):

@@ -1,0 +1,77 @@
+package server
+
+import (
+	"crypto/tls"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/netio/door"
+)
+
+// logUncoveredAgain spares the log, because scanners try names all day.
+const logUncoveredAgain = time.Minute
+
+// A security says how a connection was secured. A connection reaches only the mirrors that have its
+// own, or a client could shake hands with one that demands no certificate, and then choose one that does.
+type security struct {
+	secure bool
+	files  door.TLS
+}
+
+func (s *setup) security() security { return security{s.tls != nil, s.ListenTLS} }
+
+// An offer is what one mirror would answer to a client's hello.
+type offer struct {
+	from     *Server
+	security security
+	config   *tls.Config // has a certificate
+}
+
+// handshakeConfig returns the configuration of the mirror that a client names (SNI).
+func (p *Port) handshakeConfig(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+	c, mirrors := hello.Conn.(*source).of, *p.mirrors.Load()
+	if c.server != p.unrouted { // it was alone when the connection began, and [conn.moveTo] does not check it again
+		mirrors = []*Server{c.server}
+	}
+	offers, name := offersTo(hello, mirrors), hello.ServerName
+	_, port, _ := net.SplitHostPort(p.Addr()) // a listener has one
+	meant := named(mirrors, name+":"+port, true)
+	at := slices.IndexFunc(offers, func(o offer) bool { return o.from == meant })
+	if at < 0 {
+		at = slices.IndexFunc(offers, func(o offer) bool { return o.covers(name) })
+	}
+	// A client that asks by address sends no name. And if the port has only one certificate, the client judges it.
+	onlyOne := len(offers) == len(mirrors) && !slices.ContainsFunc(offers, func(o offer) bool { return o.security != offers[0].security })
+	if at < 0 && len(offers) > 0 && (name == "" || onlyOne) {
+		at = 0
+	}
+	if at < 0 {
+		p.uncovered.Do(func() {
+			p.unrouted.log.Warn("a client asks for a name that no certificate of the port covers; its handshake fails",
+				"name", name[:min(len(name), 253)], "listen", p.Addr(), "client", c.raw.RemoteAddr().String())
+		})
+		return &tls.Config{MinVersion: tls.VersionTLS12}, nil // without a certificate, the client gets the alert unrecognized_name
+	}
+	c.listenTLS = offers[at].security
+	return offers[at].config, nil
+}
+
+func offersTo(hello *tls.ClientHelloInfo, mirrors []*Server) (offers []offer) {
+	for _, s := range mirrors {
+		now := s.setup.Load()
+		config := now.tls
+		if config != nil && config.GetConfigForClient != nil {
+			config, _ = config.GetConfigForClient(hello) // after an error, it offers nothing
+		}
+		if config != nil && len(config.Certificates) > 0 {
+			offers = append(offers, offer{s, now.security(), config})
+		}
+	}
+	return offers
+}
+
+func (o offer) covers(name string) bool {
+	leaf := o.config.Certificates[0].Leaf
+	return leaf != nil && leaf.VerifyHostname(name) == nil
+}
