@@ -40,12 +40,12 @@ type unconnectedError struct{ error }
 
 func (e unconnectedError) Unwrap() error { return e.error }
 
-func (send Send) traced(ctx context.Context, at int) (*http.Response, error) {
+func (send SendTo) traced(ctx context.Context, to *Server) (*http.Response, error) {
 	var wanted, got atomic.Bool
 	resp, err := send(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GetConn: func(string) { wanted.Store(true) },
 		GotConn: func(httptrace.GotConnInfo) { got.Store(true) },
-	}), at)
+	}), to)
 	if err != nil && wanted.Load() && !got.Load() {
 		err = unconnectedError{err}
 	}

@@ -3,22 +3,91 @@ package outbound
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
+	"net/url"
+	"sync"
 	"sync/atomic"
 	"time"
 )
 
-// Servers remembers which of a source's equal servers works. Its users have the addresses, and name
-// them by position. It is safe for concurrent use, so lookups, watches and a proxy can share it.
+// Servers remembers which of a source's equal servers work. Requests stay with one server until that
+// fails, or are balanced over all. Most users have the addresses, and name them by position.
+// It is safe for concurrent use, so lookups, watches and a proxy can share it.
 type Servers struct {
-	count int
-	first atomic.Int32
-	left  leftServers
+	count    int // 0 if balanced
+	first    atomic.Int32
+	balanced bool
+
+	mu   sync.Mutex // protects list, and the state of each server that is or was in it
+	list []*Server
 }
 
-// NewServers returns a list of count servers, at least one.
-func NewServers(count int) *Servers { return &Servers{count: count} }
+// A Server is one of [Servers].
+type Server struct {
+	Base      *url.URL // without credentials; nil: the server is never checked
+	Transport http.RoundTripper
+
+	at      int
+	absence *absence // nil: requests have not left it
+
+	// Only balanced servers have these.
+	busy     int     // the requests that wait for the head of a response
+	credit   float64 // see [Servers.pick]
+	requests uint64
+}
+
+// NewServers returns a list of count servers, at least one, whose requests stay with the one that answers.
+func NewServers(count int) *Servers {
+	s := &Servers{count: count}
+	for at := range count {
+		s.list = append(s.list, &Server{at: at})
+	}
+	return s
+}
+
+// NewBalancedServers returns an empty list for [Servers.Set] and [Servers.Balance].
+func NewBalancedServers() *Servers { return &Servers{balanced: true} }
+
+// Set replaces the servers, and returns the one for each URL. A server that stays keeps its transport
+// and its state. Only a balanced list may change its length, or change at all once it is in use.
+func (s *Servers) Set(bases []*url.URL, open func(base *url.URL) http.RoundTripper) (servers []*Server) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	before, now := map[url.URL]*Server{}, map[url.URL]*Server{}
+	for _, server := range s.list {
+		if server.Base != nil {
+			before[*server.Base] = server
+		}
+	}
+	s.list = nil
+	for at, base := range bases {
+		if now[*base] == nil {
+			if now[*base] = before[*base]; now[*base] == nil {
+				now[*base] = &Server{Base: base, Transport: open(base), at: at}
+			}
+			delete(before, *base)
+			s.list = append(s.list, now[*base])
+		}
+		servers = append(servers, now[*base])
+	}
+	for _, gone := range before {
+		gone.closeIdleConnections()
+	}
+	return servers
+}
+
+// CloseIdleConnections closes those of the transports that [Servers.Set] has opened.
+func (s *Servers) CloseIdleConnections() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, server := range s.list {
+		server.closeIdleConnections()
+	}
+}
+
+func (s *Server) closeIdleConnections() {
+	(&http.Client{Transport: s.Transport}).CloseIdleConnections()
+}
 
 // First returns the position of the server with which the next request begins.
 func (s *Servers) First() int { return int(s.first.Load()) }
@@ -92,90 +161,45 @@ func shareOf(ctx context.Context, servers int) (context.Context, context.CancelF
 // A Send sends a request with this context to the server at a position.
 type Send func(ctx context.Context, at int) (*http.Response, error)
 
-// Write sends a request that must not arrive twice. It goes on to the next server only if the
-// request was certainly not sent. See [OutcomeOf] for what its results mean.
-func (s *Servers) Write(ctx context.Context, send Send) (*http.Response, error) {
-	var failed error
-	for i, first := 0, s.First(); ; i++ {
-		at, began := (first+i)%s.count, time.Now()
-		resp, err := send.traced(ctx, at)
-		if err == nil {
-			if isUnavailable(resp) {
-				s.Leave(at)
-			}
-			return resp, nil
-		}
-		s.blame(ctx, at, time.Since(began))
-		failed = after(err, failed)
-		if OutcomeOf(nil, err) != NotSent || ctx.Err() != nil || i == s.count-1 {
-			return nil, failed
-		}
-	}
+func (send Send) toServer(ctx context.Context, to *Server) (*http.Response, error) {
+	return send(ctx, to.at)
 }
 
-// Read sends a request that may be repeated. It asks the next server after an error, after a status
-// from 502 to 504, or when a server has been silent for hold plus patience. hold is how long a server
-// may delay a long poll. The silent server can still win (a hedged request), so calls of send overlap.
-//
-// The caller must end ctx when it has read the response.
+// Write is [Route.Write] for the servers in their order.
+func (s *Servers) Write(ctx context.Context, send Send) (*http.Response, error) {
+	return s.InOrder().Write(ctx, send.toServer)
+}
+
+// Read is [Route.Read] for the servers in their order.
 func (s *Servers) Read(ctx context.Context, hold, patience time.Duration, send Send) (*http.Response, error) {
 	if s.count == 1 {
 		return send(ctx, 0)
 	}
-	first, asked := s.First(), 0
-	running := attempts{ended: make(chan attempt), cancels: map[int]context.CancelFunc{}}
-	defer running.abandon()
-	var unavailable *http.Response
-	var failed error
-	for {
-		var silence <-chan time.Time
-		if asked == 0 || asked < s.count && ctx.Err() == nil {
-			running.start(ctx, (first+asked)%s.count, send)
-			asked, silence = asked+1, time.After(hold+patience)
-		}
-		if len(running.cancels) == 0 {
-			break
-		}
-		switch a, ended := running.next(silence); {
-		case !ended:
-		case a.err != nil:
-			s.blame(ctx, a.at, a.took-hold)
-			failed = after(a.err, failed)
-		case isUnavailable(a.resp):
-			closeBody(unavailable)
-			unavailable = a.resp
-		default:
-			if closeBody(unavailable); a.at != first {
-				s.Use(a.at)
-			}
-			return a.resp, nil
-		}
-	}
-	if unavailable != nil {
-		return unavailable, nil
-	}
-	return nil, failed
+	return s.InOrder().Read(ctx, hold, patience, send.toServer)
 }
 
-// suspectAfter is the silence that counts against a server even if the client gives up first.
-// Otherwise impatient clients would never leave a server that hangs.
-const suspectAfter = 900 * time.Millisecond
+// InOrder returns the route of a request that begins with the server in use, and goes on down the list.
+func (s *Servers) InOrder() Route { return Route{&listOrder{servers: s, first: s.First()}} }
 
-// blame leaves a server that has not answered, unless the client gave it no time.
-func (s *Servers) blame(ctx context.Context, at int, silent time.Duration) {
-	if !errors.Is(context.Cause(ctx), context.Canceled) || silent >= suspectAfter {
-		s.Leave(at)
-	}
+type listOrder struct {
+	servers      *Servers
+	first, asked int
 }
 
-func isUnavailable(resp *http.Response) bool {
-	return resp.StatusCode >= http.StatusBadGateway && resp.StatusCode <= http.StatusGatewayTimeout
+func (o *listOrder) next() (*Server, error) {
+	if o.asked == o.servers.count {
+		return nil, errNoServer
+	}
+	o.asked++
+	return o.servers.list[(o.first+o.asked-1)%o.servers.count], nil
 }
 
-// after adds only the text of earlier errors, because the last one decides whether a write was sent.
-func after(last, earlier error) error {
-	if earlier == nil {
-		return last
+func (*listOrder) ended(*Server, error) {}
+
+func (o *listOrder) leave(server *Server) { o.servers.Leave(server.at) }
+
+func (o *listOrder) use(server *Server) {
+	if server.at != o.first {
+		o.servers.Use(server.at)
 	}
-	return fmt.Errorf("%w; before: %s", last, earlier.Error())
 }

@@ -8,32 +8,40 @@ import (
 
 // An attempt is what one server did with a read.
 type attempt struct {
-	at   int
-	took time.Duration
-	resp *http.Response
-	err  error
+	server *Server
+	took   time.Duration
+	resp   *http.Response
+	err    error
 }
 
 // attempts are the requests that one read has under way.
 type attempts struct {
+	order   order
 	ended   chan attempt
-	cancels map[int]context.CancelFunc // by the position of the server
+	cancels map[*Server]context.CancelFunc
 }
 
-func (as attempts) start(ctx context.Context, at int, send Send) {
-	ctx, as.cancels[at] = context.WithCancel(ctx)
+// start asks the next server, or returns why there is none.
+func (as attempts) start(ctx context.Context, send SendTo) error {
+	server, err := as.order.next()
+	if err != nil {
+		return err
+	}
+	ctx, as.cancels[server] = context.WithCancel(ctx)
 	go func() {
 		began := time.Now()
-		resp, err := send(WithDials(ctx), at)
-		as.ended <- attempt{at, time.Since(began), resp, err}
+		resp, err := send(WithDials(ctx), server)
+		as.ended <- attempt{server, time.Since(began), resp, err}
 	}()
+	return nil
 }
 
 // next waits for an attempt to end. Its context lives on, for the body of the response.
 func (as attempts) next(timeout <-chan time.Time) (a attempt, ended bool) {
 	select {
 	case a = <-as.ended:
-		delete(as.cancels, a.at)
+		delete(as.cancels, a.server)
+		as.order.ended(a.server, a.err)
 		return a, true
 	case <-timeout:
 		return a, false
@@ -44,8 +52,9 @@ func (as attempts) abandon() {
 	for _, cancel := range as.cancels {
 		cancel()
 	}
-	for range as.cancels {
-		closeBody((<-as.ended).resp)
+	for len(as.cancels) > 0 {
+		a, _ := as.next(nil)
+		closeBody(a.resp)
 	}
 }
 

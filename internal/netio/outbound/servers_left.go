@@ -11,19 +11,13 @@ import (
 	"github.com/edgecache/edgecache/internal/base/retry"
 )
 
-// Requests stay with the server that answers, so none of them shows whether an earlier one is still
+// Requests go to the servers that answer, so none of them shows whether another one is still
 // dead. The servers that were left are checked instead, until each answers again.
 
 const checkTimeout = 4 * time.Second
 
-type leftServers struct {
-	mu        sync.Mutex // protects the fields below
-	transport http.RoundTripper
-	bases     []*url.URL // nil: no server is checked
-	byPlace   map[int]*leftServer
-}
-
-type leftServer struct {
+// An absence is the time for which requests have left a server.
+type absence struct {
 	err      error // of the last check; nil: there was none
 	failures int
 	next     time.Time
@@ -37,50 +31,60 @@ type DeadServer struct {
 
 // CheckThrough says how [Servers.Check] reaches the servers. The URLs must have no credentials.
 func (s *Servers) CheckThrough(transport http.RoundTripper, bases []*url.URL) {
-	s.left.mu.Lock()
-	defer s.left.mu.Unlock()
-	s.left.transport, s.left.bases = transport, bases
-	if s.left.byPlace == nil {
-		s.left.byPlace = map[int]*leftServer{}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for at, base := range bases {
+		s.list[at].Base, s.list[at].Transport = base, transport
 	}
 }
 
 func (s *Servers) noteMove(from, to int) {
-	s.left.mu.Lock()
-	defer s.left.mu.Unlock()
-	for at := from; at != to && s.left.bases != nil; at = (at + 1) % s.count {
-		if s.left.byPlace[at] == nil {
-			s.left.byPlace[at] = &leftServer{}
-		}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for at := from; at != to; at = (at + 1) % s.count {
+		s.list[at].leaveLocked()
 	}
+}
+
+func (s *Server) leaveLocked() {
+	if s.absence == nil && s.Base != nil {
+		s.absence = &absence{}
+	}
+}
+
+// isLeftLocked is false for the server in use, because its requests say how it is.
+func (s *Servers) isLeftLocked(server *Server) bool {
+	return server.absence != nil && (s.balanced || server.at != s.First())
 }
 
 // Check asks each server that was left, unless it backs off from that one. Calls must not overlap.
 func (s *Servers) Check(ctx context.Context, now time.Time) {
 	var checks sync.WaitGroup
 	defer checks.Wait()
-	l := &s.left
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for at, server := range l.byPlace {
-		if at == s.First() || now.Before(server.next) {
-			continue
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, server := range s.list {
+		if s.isLeftLocked(server) && !now.Before(server.absence.next) {
+			transport, base := server.Transport, server.Base
+			checks.Go(func() { s.noteCheck(server, askHead(ctx, transport, base), now) })
 		}
-		transport, base := l.transport, l.bases[at]
-		checks.Go(func() { l.note(at, askHead(ctx, transport, base), now) })
 	}
 }
 
-func (l *leftServers) note(at int, err error, now time.Time) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if err == nil {
-		delete(l.byPlace, at)
+func (s *Servers) noteCheck(server *Server, err error, now time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	a := server.absence
+	if err == nil || a == nil { // a request may have got an answer meanwhile
+		server.absence = nil
 		return
 	}
-	server, pause := l.byPlace[at], retry.Backoff{Min: 4 * time.Second, Max: 30 * time.Second}
-	server.failures++
-	server.err, server.next = err, now.Add(pause.After(server.failures))
+	a.err = err
+	a.failures++
+	if !s.balanced { // otherwise the others bear its load, so it must be back soon
+		pause := retry.Backoff{Min: 4 * time.Second, Max: 30 * time.Second}
+		a.next = now.Add(pause.After(a.failures))
+	}
 }
 
 // askHead sends no credentials, so a refusal counts as an answer too.
@@ -99,14 +103,13 @@ func askHead(ctx context.Context, transport http.RoundTripper, base *url.URL) er
 	return nil
 }
 
-// Dead returns the servers that have failed their last check, in their order. The one in use is
-// not among them, because its requests say how it is.
+// Dead returns the servers that were left and have failed their last check, in their order.
 func (s *Servers) Dead() (dead []DeadServer) {
-	s.left.mu.Lock()
-	defer s.left.mu.Unlock()
-	for at, base := range s.left.bases {
-		if server := s.left.byPlace[at]; server != nil && server.err != nil && at != s.First() {
-			dead = append(dead, DeadServer{Address: base.String(), Err: server.err})
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, server := range s.list {
+		if s.isLeftLocked(server) && server.absence.err != nil {
+			dead = append(dead, DeadServer{Address: server.Base.String(), Err: server.absence.err})
 		}
 	}
 	return dead
