@@ -19,6 +19,7 @@ http:                 # the data port, which answers lookups and changes nothing
     cert: ""
     key: ""
     client_ca: ""     # if set, clients must show a certificate of one of these authorities
+  http2: false        # live; with tls, clients may choose HTTP/2
   # live; {name: ci, sha256: "…", scopes: [read], read: ["consul/team-a/*"]}
   tokens: []
   without_tokens: ""  # live; open or closed; "": open to all until the port has had a token. Set closed along with tokens

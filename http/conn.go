@@ -35,6 +35,7 @@ type conn struct {
 	client  *clientlimit.Client
 	crowd   *crowd      // for which the node asks itself; nil: the client is another
 	closing atomic.Bool // nothing is read after the server's lastRead
+	http2   atomic.Bool // it ends by GOAWAY, and not by a deadline
 	once    sync.Once
 	failed  error // of a write
 	connState
@@ -210,6 +211,9 @@ const lastReads = 100 * time.Millisecond
 // expire ends the connection once it reads after the server's lastRead: idle
 // ones then, others after the answer they are at.
 func (c *conn) expire() {
+	if c.http2.Load() {
+		return
+	}
 	c.closing.Store(true)
 	_ = c.Conn.SetReadDeadline(c.port.server.lastRead) // fails only on a closed connection
 }
@@ -242,6 +246,8 @@ func connBelow(served net.Conn) *conn {
 		return c
 	case *secureConn:
 		return c.under
+	case *streamConn:
+		return &c.under
 	}
 	return nil
 }

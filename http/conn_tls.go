@@ -3,6 +3,7 @@ package http
 import (
 	"crypto/tls"
 	"errors"
+	"net"
 
 	"github.com/edgecache/edgecache/internal/netio/socket"
 )
@@ -11,7 +12,15 @@ import (
 // of input and Close would be final.
 type secureConn struct {
 	*tls.Conn
-	under *conn
+	under   *conn
+	carrier struct{ net.Conn } // of TLS: under, or with HTTP/2 its socket
+}
+
+func newSecureConn(under *conn, config *tls.Config) *secureConn {
+	s := &secureConn{under: under}
+	s.carrier.Conn = under
+	s.Conn = tls.Server(&s.carrier, config)
+	return s
 }
 
 func (s *secureConn) Read(b []byte) (int, error) {

@@ -26,6 +26,7 @@
 //   - port.go accepts connections.
 //   - conn.go is a client's connection, and conn_state.go has the few ways to take
 //     it from fasthttp and give it back.
+//   - http2.go gives each stream of HTTP/2 to serve.go.
 //   - forward.go lets another server answer, for a face.
 //   - meter.go limits what the parameter filter may cost, on all routes.
 //   - search_survey.go finds the records that a caller may search.

@@ -17,7 +17,7 @@ import (
 // the stack of one goroutine. With TLS fasthttp keeps them, because its last act
 // would be to tell the client that the connection ends.
 func (c *call) follow(send func(io.Writer) (stays bool)) {
-	if !c.ctx.Request.Header.IsHTTP11() {
+	if _, shared := c.ctx.Conn().(*streamConn); shared || !c.ctx.Request.Header.IsHTTP11() {
 		c.stream(func(out *bufio.Writer) { _ = send(flushed{out}) })
 		return
 	}

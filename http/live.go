@@ -16,6 +16,7 @@ type live struct {
 	zones   []zoneNetwork // the smallest networks first
 	trusted []netip.Prefix
 	limits  Limits
+	http2   bool
 
 	patterns patterns
 }
@@ -27,7 +28,7 @@ type zoneNetwork struct {
 
 // newLive converts options, which must be valid.
 func newLive(o Options, p patterns) *live {
-	l := &live{cors: slices.Clone(o.CORS), corsAny: slices.Contains(o.CORS, "*"), maxAge: o.MaxAge, limits: o.Limits, patterns: p}
+	l := &live{cors: slices.Clone(o.CORS), corsAny: slices.Contains(o.CORS, "*"), maxAge: o.MaxAge, limits: o.Limits, http2: o.HTTP2, patterns: p}
 	for zone, networks := range o.Zones {
 		for _, n := range networks {
 			if p, err := parseNetwork(n); err == nil {

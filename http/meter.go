@@ -106,7 +106,7 @@ func (m *meter) check() {
 	case !now.Before(m.until):
 		m.err = expr.TooSlow(m.limit)
 	case now.Before(m.look):
-	case errors.Is(m.ctx.Err(), context.Canceled), m.conn != nil && peerGone(m.conn.Conn):
+	case errors.Is(m.ctx.Err(), context.Canceled), m.conn != nil && clientGone(m.conn.Conn):
 		m.err = context.Canceled
 	default:
 		m.look = now.Add(clientEvery)

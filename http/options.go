@@ -21,6 +21,7 @@ import (
 type Options struct {
 	Listen         string              `yaml:"listen"`
 	TLS            TLSOptions          `yaml:"tls"`
+	HTTP2          bool                `yaml:"http2"`           // with TLS, clients may choose HTTP/2
 	Tokens         []Token             `yaml:"tokens"`          // none, and no Issued: see WithoutTokens
 	WithoutTokens  string              `yaml:"without_tokens"`  // PortOpen, PortClosed, or "": open until the port has had a token
 	Issued         *Claims             `yaml:"-"`               // tokens of the issuer that Deps.Verify knows; nil: they are not valid here

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/internal/base/workers"
 	"github.com/edgecache/edgecache/internal/netio/certs"
+	"github.com/edgecache/edgecache/internal/netio/h2"
 	"github.com/edgecache/edgecache/internal/netio/socket"
 )
 
@@ -60,6 +62,7 @@ type engine struct {
 	*fasthttp.Server
 	slack   time.Duration // how much too early a deadline may fire
 	opening uint8         // how many deadlines it sets before it reads a first request
+	streams sync.Pool     // of streamBuffers
 }
 
 func newPort(s *Server, name string, routes []route, perSecond int) *port {
@@ -74,6 +77,7 @@ func (p *port) listen(address string, standard bool, o TLSOptions, l Limits) err
 		if err := p.loadCertificate(o, p.server.deps.Logger); err != nil {
 			return err
 		}
+		p.tls.GetConfigForClient = p.handshakeWithHTTP2
 	}
 	listener, err := socket.Listen(address, standard)
 	if err != nil {
@@ -137,6 +141,7 @@ func (p *port) newEngine(l Limits, sparing bool) *engine {
 		Logger:                       quiet{p.server.deps.Logger},
 		ReduceMemoryUsage:            sparing,
 	}}
+	e.NextProto(h2.Protocol, p.serveHTTP2)
 	if l.Idle == 0 {
 		e.IdleTimeout = never
 	}
@@ -202,7 +207,7 @@ func (p *port) take(raw net.Conn, pool *workers.Pool) {
 	s.remember(c)
 	var served net.Conn = c
 	if p.certs != nil {
-		served = &secureConn{tls.Server(c, p.tls), c}
+		served = newSecureConn(c, p.tls)
 	}
 	if c.socket != nil {
 		c.socket.Go(func() { c.serve(served) })

@@ -6,6 +6,8 @@ import (
 	"net"
 	"slices"
 	"sync"
+
+	"github.com/edgecache/edgecache/internal/netio/h2"
 )
 
 // A presence finds out which clients have closed their connection while their
@@ -48,6 +50,10 @@ func (p *presence) whileThere(ctx context.Context, c *conn) (_ context.Context, 
 // watch calls gone once the client has closed or reset its connection, until
 // done is called.
 func (p *presence) watch(c net.Conn, gone func()) (done func()) {
+	if stream, ok := c.(*h2.Stream); ok { // its connection is read all the time
+		stop := context.AfterFunc(stream.Context(), gone)
+		return func() { stop() }
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.came++
@@ -75,4 +81,12 @@ func (p *presence) look() {
 			l.gone() // if the request has ended meanwhile, this does nothing
 		}
 	}
+}
+
+// clientGone reports whether the client has closed or reset a connection, or a stream of HTTP/2.
+func clientGone(c net.Conn) bool {
+	if stream, ok := c.(*h2.Stream); ok {
+		return stream.Context().Err() != nil
+	}
+	return peerGone(c)
 }

@@ -22,6 +22,9 @@ type longReader struct {
 
 // WriteTo implements io.WriterTo. fasthttp passes its buffer.
 func (r *longReader) WriteTo(w io.Writer) (int64, error) {
+	if stream, ok := r.conn.(*streamConn); ok {
+		return r.size, sendPieces(stream, r.pieces)
+	}
 	out := w.(*bufio.Writer)
 	if err := out.Flush(); err != nil {
 		return 0, err

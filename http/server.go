@@ -216,7 +216,7 @@ func (s *Server) Addr() string { return s.data.addr() }
 func (s *Server) AdminAddr() string { return s.admin.addr() }
 
 // SetLive applies a new configuration after a reload. It changes tokens, cors,
-// zones, trusted_proxies, limits and max_age of `http`, and tokens and hosts of
+// zones, trusted_proxies, limits, http2 and max_age of `http`, and tokens and hosts of
 // `admin`. It also reads the certificates again. If it returns an error,
 // nothing has changed. New limits for sizes and times only apply to new
 // connections. Open requests end if their token no longer allows the same. A port
@@ -236,7 +236,7 @@ func (s *Server) SetLive(o Options, a AdminOptions) error {
 	}
 	old := s.options.Limits
 	s.options.Tokens, s.options.Issued, s.options.CORS, s.options.Zones = o.Tokens, o.Issued, o.CORS, o.Zones
-	s.options.Limits, s.options.MaxAge, s.options.TrustedProxies = o.Limits, o.MaxAge, o.TrustedProxies
+	s.options.Limits, s.options.MaxAge, s.options.TrustedProxies, s.options.HTTP2 = o.Limits, o.MaxAge, o.TrustedProxies, o.HTTP2
 	s.admins.Tokens, s.admins.Issued, s.admins.Hosts = a.Tokens, a.Issued, a.Hosts
 	s.options.WithoutTokens, s.admins.WithoutTokens = o.WithoutTokens, a.WithoutTokens
 	was := s.live.Load()

@@ -23,6 +23,7 @@ func (c *Config) idleRules() []idleKeys {
 	rules := []idleKeys{
 		{"node.region", true, "nothing uses it; node.zone is the zone of clients"},
 		{"http.zones", len(c.Filters) == 0, "only filters use the zone of a client; add one, such as builtin:zone-affinity"},
+		{"http.http2", c.HTTP.TLS.Cert == "", "clients choose HTTP/2 in the handshake of TLS; set http.tls, or for a mirror its own key http2"},
 		{"oidc.audience oidc.jwks oidc.ca_file oidc.algorithms oidc.ports oidc.name_claim", c.OIDC.Issuer == "", "set oidc.issuer"},
 		{"consul.allow_stale", !slices.Contains(c.HTTP.Faces, "consul"), "add consul to http.faces"},
 		{"dns", c.DNS.Listen == "", "set dns.listen"},
