@@ -77,7 +77,7 @@ func isRule(pkg string) bool {
 // the top, these leave it to the node to connect them.
 func isPartOfTheProgram(pkg string) bool {
 	name, _, _ := strings.Cut(strings.TrimPrefix(pkg, program), "/")
-	return strings.HasPrefix(pkg, program) && slices.Contains([]string{"fleet", "mirror", "nacos", "rollout"}, name)
+	return strings.HasPrefix(pkg, program) && slices.Contains([]string{"acme", "fleet", "mirror", "nacos", "rollout"}, name)
 }
 
 // mayImport reports whether a package may import another of ours.

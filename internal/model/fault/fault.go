@@ -65,53 +65,55 @@ const (
 	KeysOutdated    Kind = "keys_outdated"
 	ClusterDegraded Kind = "cluster_degraded"
 
-	ReloadRefused   Kind = "reload_refused"
-	CertificateEnds Kind = "certificate_ends"
-	OIDCFailing     Kind = "oidc_failing"
-	AuditFailing    Kind = "audit_failing"
+	ReloadRefused      Kind = "reload_refused"
+	CertificateEnds    Kind = "certificate_ends"
+	CertificateMissing Kind = "certificate_missing"
+	OIDCFailing        Kind = "oidc_failing"
+	AuditFailing       Kind = "audit_failing"
 
 	Other Kind = "other"
 )
 
 // summaries has what anybody may know of each kind.
 var summaries = map[Kind]string{
-	Draining:         "draining",
-	Loading:          "loading",
-	Unsynced:         "unsynced",
-	RegistryDown:     "registry down",
-	RegistryRefuses:  "registry degraded",
-	RegistryDegraded: "registry degraded",
-	RegistryPolled:   "registry degraded",
-	OriginFailing:    "registry degraded",
-	AddressDown:      "registry degraded",
-	LeftOut:          "registry degraded",
-	NotAllWarm:       "registry degraded",
-	MirrorUnusable:   "registry degraded",
-	FeedDown:         "feed down",
-	FeedRefuses:      "feed degraded",
-	FeedDegraded:     "feed degraded",
-	ForwarderDown:    "dns degraded",
-	FilterFailing:    "filter degraded",
-	HandlerFailing:   "plugin degraded",
-	PluginLagging:    "plugin degraded",
-	StoreDown:        "store down",
-	StoreSlow:        "store slow",
-	StoreFull:        "store full",
-	StoreWasFull:     "store full",
-	NoParent:         "no parent",
-	ParentDegraded:   "parent degraded",
-	NotPassedOn:      "parent degraded",
-	Expelled:         "expelled",
-	Alone:            "cluster degraded",
-	MemberDown:       "cluster degraded",
-	MemberDegraded:   "cluster degraded",
-	KeysOutdated:     "cluster degraded",
-	ClusterDegraded:  "cluster degraded",
-	ReloadRefused:    "reload refused",
-	CertificateEnds:  "certificate ends",
-	OIDCFailing:      "oidc degraded",
-	AuditFailing:     "audit log degraded",
-	Other:            "other",
+	Draining:           "draining",
+	Loading:            "loading",
+	Unsynced:           "unsynced",
+	RegistryDown:       "registry down",
+	RegistryRefuses:    "registry degraded",
+	RegistryDegraded:   "registry degraded",
+	RegistryPolled:     "registry degraded",
+	OriginFailing:      "registry degraded",
+	AddressDown:        "registry degraded",
+	LeftOut:            "registry degraded",
+	NotAllWarm:         "registry degraded",
+	MirrorUnusable:     "registry degraded",
+	FeedDown:           "feed down",
+	FeedRefuses:        "feed degraded",
+	FeedDegraded:       "feed degraded",
+	ForwarderDown:      "dns degraded",
+	FilterFailing:      "filter degraded",
+	HandlerFailing:     "plugin degraded",
+	PluginLagging:      "plugin degraded",
+	StoreDown:          "store down",
+	StoreSlow:          "store slow",
+	StoreFull:          "store full",
+	StoreWasFull:       "store full",
+	NoParent:           "no parent",
+	ParentDegraded:     "parent degraded",
+	NotPassedOn:        "parent degraded",
+	Expelled:           "expelled",
+	Alone:              "cluster degraded",
+	MemberDown:         "cluster degraded",
+	MemberDegraded:     "cluster degraded",
+	KeysOutdated:       "cluster degraded",
+	ClusterDegraded:    "cluster degraded",
+	ReloadRefused:      "reload refused",
+	CertificateEnds:    "certificate ends",
+	CertificateMissing: "certificate missing",
+	OIDCFailing:        "oidc degraded",
+	AuditFailing:       "audit log degraded",
+	Other:              "other",
 }
 
 // These are the kinds that [Source.Health] and [OfFeed] report.

@@ -4,6 +4,7 @@ package callkind
 
 // The calls of package rollout begin with a brace. A node of 019b8db8 knows those, ClusterIDs and View.
 const (
+	Challenge  = 'A'
 	Census     = 'C'
 	Ledger     = 'H'
 	ClusterIDs = 'L'

@@ -1,0 +1,153 @@
+package acme
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/model/fault"
+)
+
+// A Setup is what a keeper needs.
+type Setup struct {
+	Options         // valid ones
+	Dir     string  // has the certificates and the account; it is made with the first order
+	Cluster Cluster // nil: the node is alone
+	Logger  *slog.Logger
+}
+
+// A Domain is a name for which the node needs a certificate.
+type Domain struct {
+	Name   string // in lower case
+	Listen string // the address at which the node answers the challenges, with [Keeper.Response]
+}
+
+// A Keeper has the certificates of a node's domains, and renews them.
+type Keeper struct {
+	setup      Setup
+	open       func() issuer
+	challenges *challenges
+	turn       chan struct{}                      // is full during an order
+	domains    atomic.Pointer[map[string]*domain] // changes under mu
+	running    sync.WaitGroup
+
+	mu     sync.Mutex // lets one change of the domains run at a time, and protects the field below
+	issuer issuer     // nil until the first domain comes, and constant from then on
+}
+
+// New returns a keeper without domains. The caller must close it.
+func New(s Setup) (*Keeper, error) {
+	roots, err := s.roots()
+	if err != nil {
+		return nil, fmt.Errorf("acme.%w", err)
+	}
+	k := &Keeper{setup: s, turn: make(chan struct{}, 1), open: func() issuer { return openAuthority(s.Options, roots, s.Dir) }}
+	k.challenges = &challenges{cluster: s.Cluster, started: time.Now(), members: map[uint64]challenge{}}
+	k.domains.Store(&map[string]*domain{})
+	return k, nil
+}
+
+// Keep makes these the node's domains. It returns when their stored certificates are in use, and orders
+// the others in the background. A domain whose last order has failed is tried again now, if the limits allow.
+// The files of other domains stay, so a domain that returns needs no order.
+func (k *Keeper) Keep(domains []Domain) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	before, next := *k.domains.Load(), map[string]*domain{}
+	for _, wanted := range domains {
+		d := before[wanted.Name]
+		if d == nil {
+			next[wanted.Name] = k.startLocked(wanted)
+			continue
+		}
+		next[wanted.Name] = d
+		d.listen.Store(&wanted.Listen)
+		select {
+		case d.wake <- struct{}{}:
+		default:
+		}
+	}
+	k.domains.Store(&next)
+	for name, d := range before {
+		if next[name] == nil {
+			d.stop()
+		}
+	}
+}
+
+func (k *Keeper) startLocked(wanted Domain) *domain {
+	if k.issuer == nil {
+		k.issuer = k.open()
+	}
+	ctx, stop := context.WithCancel(context.Background())
+	d := &domain{keeper: k, name: wanted.Name, stop: stop, wake: make(chan struct{}, 1)}
+	d.listen.Store(&wanted.Listen)
+	d.read()
+	k.running.Go(func() { d.run(ctx) })
+	return d
+}
+
+// Close ends the orders under way. Keep must not be called afterwards.
+func (k *Keeper) Close() {
+	k.Keep(nil)
+	k.running.Wait()
+	if k.issuer != nil {
+		k.issuer.close()
+	}
+}
+
+// Certificate returns that of a domain, or nil. Nobody may change it.
+func (k *Keeper) Certificate(name string) *tls.Certificate {
+	if d := (*k.domains.Load())[name]; d != nil {
+		if c := d.shown.Load(); c != nil {
+			return &c.Certificate
+		}
+	}
+	return nil
+}
+
+// Response returns what the authority must get for the token of a challenge, or "" if no member has that
+// challenge. A member that has just started waits a few seconds to be told.
+func (k *Keeper) Response(ctx context.Context, token string) string {
+	return k.challenges.await(ctx, token)
+}
+
+// Answer serves the call of another member. It returns nil if the call is of another kind.
+func (k *Keeper) Answer(from uint64, request []byte) []byte {
+	var c call
+	if !decode(request, &c) {
+		return nil
+	}
+	if c.Challenge.Token != "" {
+		k.challenges.note(from, c.Challenge)
+	}
+	return encode(reply{HasCertificate: k.Certificate(c.Domain) != nil})
+}
+
+// IsBehind reports whether this member lacks a certificate that another one may have, so that clients fare better there.
+// Members that all lack it are not behind, or no load balancer would bring them the authority's challenge.
+func (k *Keeper) IsBehind() bool {
+	for _, d := range *k.domains.Load() {
+		if k.setup.Cluster != nil && d.shown.Load() == nil && !d.isFirst.Load() {
+			return true
+		}
+	}
+	return false
+}
+
+// Faults returns one for each domain whose certificate is missing or ends soon.
+func (k *Keeper) Faults(now time.Time) (faults []fault.Fault) {
+	domains := *k.domains.Load()
+	for _, name := range slices.Sorted(maps.Keys(domains)) {
+		if f, ok := domains[name].fault(now); ok {
+			faults = append(faults, f)
+		}
+	}
+	return faults
+}
