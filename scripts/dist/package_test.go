@@ -125,6 +125,18 @@ func TestTheServiceMayDoLittle(t *testing.T) {
 	}
 }
 
+func TestTheServiceMayListenOnThePortsOfASite(t *testing.T) {
+	unit, err := os.ReadFile("files/edgecache.service")
+	if err != nil {
+		t.Fatal(err)
+	}
+	// In a namespace of its own, the capability does not count for the ports of the machine.
+	got := regexp.MustCompile(`(?m)^(\w*Capabilit\w+|PrivateUsers|PrivateNetwork)=.*`).FindAllString(string(unit), -1)
+	if want := "AmbientCapabilities=CAP_NET_BIND_SERVICE CapabilityBoundingSet=CAP_NET_BIND_SERVICE"; strings.Join(got, " ") != want {
+		t.Errorf("got %q, want %s", got, want)
+	}
+}
+
 // A minimal Debian has no /bin/kill, and systemctl reload then fails.
 func TestTheServiceRunsOnlyWhatEachSystemHas(t *testing.T) {
 	unit, err := os.ReadFile("files/edgecache.service")
