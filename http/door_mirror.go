@@ -117,19 +117,19 @@ func (g *mirrorGuest) ClientToken() string {
 	return g.token.Name
 }
 
-func (g *mirrorGuest) Enter(token, scope string, host door.HostMatch) (own bool, err error) {
+func (g *mirrorGuest) Enter(token, scope string, host door.HostMatch, anyPage bool) (own bool, err error) {
 	s := g.door.server
 	g.port, g.scope, g.access, g.token, g.told = s.data, scope, s.data.tokens.Current(), nil, nil
 	if err := g.arrive(); err != nil {
 		return false, err
 	}
 	if scope != "" {
-		return true, cmp.Or(g.authorize(token), g.checkSender(host))
+		return true, cmp.Or(g.authorize(token), g.checkSender(host, false))
 	}
 	if g.token = auth.Anyone; token != "" {
 		own = g.access.Has(asBytes(token)) || s.admin.tokens.Current().Has(asBytes(token))
 	}
-	return own, g.checkSender(host)
+	return own, g.checkSender(host, anyPage && host != door.HostShared)
 }
 
 // arrive finds the client of a request, and counts that against its rate.
@@ -188,15 +188,16 @@ func (g *mirrorGuest) check(token string) error {
 
 // checkSender refuses the web pages that are neither the mirror's own nor allowed by http.cors. After
 // DNS rebinding a foreign page looks like an own one, so its Host must be known. As on the data port, a
-// token or a certificate shows that no page has made up Host, unless http.hosts is set.
-func (g *mirrorGuest) checkSender(match door.HostMatch) error {
+// token or a certificate shows that no page has made up Host, unless http.hosts is set. With anyPage, a
+// page counts as any other client.
+func (g *mirrorGuest) checkSender(match door.HostMatch, anyPage bool) error {
 	if g.raw == nil {
 		return nil
 	}
 	origin, _ := g.Header(fasthttp.HeaderOrigin)
 	host, _ := g.Header(fasthttp.HeaderHost)
 	gate := g.door.gate
-	if site, _ := g.Header("Sec-Fetch-Site"); headers.FromPage(origin, site) && !g.pageMay(origin, site) {
+	if site, _ := g.Header("Sec-Fetch-Site"); !anyPage && headers.FromPage(origin, site) && !g.pageMay(origin, site) {
 		if match == door.HostShared || !isSameOrigin(origin, site, host, g.secure) {
 			return problem.Forbidden.Because("a web page sent this request: if it may, add its origin to http.cors, where * allows only reads")
 		}

@@ -48,6 +48,12 @@ type Options struct {
 	// ContainerRegistry has the node do what a client of the OCI distribution API would: it fetches
 	// tokens and follows redirects to any host, and believes a body that matches its digest.
 	ContainerRegistry bool `yaml:"container_registry,omitempty"`
+	// Website has the node do what applications expect of the reverse proxy between them and browsers.
+	Website bool `yaml:"website,omitempty"`
+
+	// A read goes to the origin without its cookies if none of them counts, see [Options.IgnoresCookies].
+	IgnoreCookies  registry.Strings `yaml:"ignore_cookies,omitempty"`  // globs of the names that do not count
+	SessionCookies registry.Strings `yaml:"session_cookies,omitempty"` // globs of the only ones that do; empty: all others
 
 	Listen      string           `yaml:"listen"`
 	ListenTLS   door.TLS         `yaml:"listen_tls,omitempty"`
@@ -73,6 +79,8 @@ type Options struct {
 	Earlier []string `yaml:"-"`
 	// Guarded is set on a leaf whose parent has [Options.OwnCredential].
 	Guarded bool `yaml:"-"`
+	// ParentLends is, on a leaf, [Options.Lends] of its parent.
+	ParentLends bool `yaml:"-"`
 	// Replaced has the canonical names in Headers. WithDefaults computes it, unless a leaf
 	// has set its parent's.
 	Replaced []string `yaml:"-"`
@@ -157,16 +165,17 @@ func (o *Options) Outbound() outbound.Credentials {
 // RequireToken says of a login by certificate or address.
 // A client's Authorization is then meant for the node, and never reaches the origin.
 func (o *Options) OwnCredential() bool {
-	if o.Credentials == CredentialsSeparate {
-		return false
-	}
+	return o.Credentials != CredentialsSeparate && (o.hasSecretHeader() || o.DemandsToken())
+}
+
+func (o *Options) hasSecretHeader() bool {
 	for name, value := range o.Headers {
 		name = http.CanonicalHeaderKey(name)
 		if IsCredential(name) || outbound.IsSecretName(name) || name != "Host" && strings.Contains(value, "${") {
 			return true
 		}
 	}
-	return o.DemandsToken()
+	return false
 }
 
 // DemandsToken reports whether clients need a token even on a node that has none.
@@ -199,7 +208,7 @@ func (o *Options) configured(header string) (string, bool) {
 func (o Options) Validate() error {
 	o = o.WithDefaults()
 	_, tlsErr := o.TLS.Config(outbound.CAReplace)
-	errs := []error{checkAddresses(o.Servers()), o.checkHosts(), o.checkListener(), o.checkServerNames(), tlsErr, o.checkCredentials(), o.checkRules()}
+	errs := []error{checkAddresses(o.Servers()), o.checkHosts(), o.checkListener(), o.checkServerNames(), tlsErr, o.checkCredentials(), o.checkCookies(), o.checkRules()}
 	errs = append(errs, o.Outbound().Mistakes(slices.Concat(outbound.HopByHop(), setByMirror)...)...)
 	for _, name := range o.Vary {
 		errs = append(errs, o.checkHeader("vary", name))

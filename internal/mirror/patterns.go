@@ -33,6 +33,9 @@ func (o *Options) Patterns() (patterns unmatched.Patterns[Arrival]) {
 	for _, glob := range o.Forward {
 		patterns.Add(at+"forward", glob, func(a Arrival) bool { return a.hasHeader(glob) })
 	}
+	for _, glob := range o.SessionCookies {
+		patterns.Add(at+"session_cookies", glob, func(a Arrival) bool { return a.hasCookie(glob) })
+	}
 	for _, name := range o.ServerNames {
 		host := WithoutUsualPort(name)
 		escaped := url.QueryEscape(host)

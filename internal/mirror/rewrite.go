@@ -124,6 +124,12 @@ func drops(globs []string, pair string) bool {
 	return len(globs) > 0 && registry.MatchAny(globs, keyOf(pair))
 }
 
+// isGlobOfNames reports whether a glob can match the name of a cookie or a parameter.
+func isGlobOfNames(glob string) bool {
+	isSwitch := glob == "true" || glob == "false"
+	return glob != "" && !isSwitch && !strings.ContainsAny(glob, "=&;, ")
+}
+
 func keyOf(pair string) string {
 	key, _, _ := strings.Cut(pair, "=")
 	return key
@@ -135,8 +141,7 @@ var ofMirror = []string{"Age", "Cache-Status", "Content-Encoding", "Content-Leng
 func (r *Rule) checkRewrites(bad func(format string, args ...any)) {
 	checkGlobs := func(key string, globs []string) {
 		for _, glob := range globs {
-			isSwitch := glob == "true" || glob == "false"
-			if glob == "" || isSwitch || strings.ContainsAny(glob, "=&;, ") {
+			if !isGlobOfNames(glob) {
 				bad(`%s: %q: globs of names expected, like [utm_*, gclid], or "*" for all`, key, glob)
 			}
 		}

@@ -47,8 +47,9 @@ type Guest interface {
 	Move(to Mirror) bool
 	// Enter begins a request, and counts it against its client's rate. With a scope,
 	// token must be one of the data port that has it, even if that port is open to
-	// all. Without one, own says whether token is one of the node's.
-	Enter(token, scope string, host HostMatch) (own bool, err error)
+	// all. Without one, own says whether token is one of the node's. With anyPage, the
+	// pages of other sites may send a request that needs no scope.
+	Enter(token, scope string, host HostMatch, anyPage bool) (own bool, err error)
 	// Fork returns a guest for a request that a handler makes to a mirror on behalf of the present one.
 	// It has the same client, needs no Close, and may outlast the connection. Its requests count
 	// against no rate, and no web page has sent them. Fork may be called concurrently.

@@ -69,13 +69,22 @@ func TestADialThatHangsEndsWithItsCaller(t *testing.T) {
 	}
 }
 
-func TestConnectionsHaveAUserTimeout(t *testing.T) {
+// The kernel counts a peer that takes nothing of an upload as one that acknowledges nothing.
+func TestConnectionsHaveAUserTimeoutThatAllowsTheirPause(t *testing.T) {
+	for pause, want := range map[time.Duration]int{0: 30_000, time.Second: 30_000, 2 * time.Minute: 120_000} {
+		if got := userTimeoutWith(t, pause); got != want {
+			t.Errorf("a pause of %s: got a user timeout of %d ms, want %d", pause, got, want)
+		}
+	}
+}
+
+func userTimeoutWith(t *testing.T, pause time.Duration) int {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	conn, err := outbound.Transport(outbound.TransportOptions{}).DialContext(t.Context(), "tcp", l.Addr().String())
+	conn, err := outbound.Transport(outbound.TransportOptions{Pause: pause}).DialContext(t.Context(), "tcp", l.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -90,7 +99,5 @@ func TestConnectionsHaveAUserTimeout(t *testing.T) {
 	}); ctlErr != nil || err != nil {
 		t.Skipf("this kernel does not tell the user timeout: %v %v", ctlErr, err)
 	}
-	if want := 30_000; got != want {
-		t.Errorf("got a user timeout of %d ms, want %d", got, want)
-	}
+	return got
 }

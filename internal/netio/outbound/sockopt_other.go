@@ -2,8 +2,11 @@
 
 package outbound
 
-import "syscall"
+import (
+	"syscall"
+	"time"
+)
 
 // setUserTimeout does nothing, because other systems lack the option.
 // Keepalives end a dead connection there.
-func setUserTimeout(_ syscall.RawConn) error { return nil }
+func setUserTimeout(syscall.RawConn, time.Duration) error { return nil }

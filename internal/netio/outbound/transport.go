@@ -29,6 +29,7 @@ type TransportOptions struct {
 	Conns    int           // the most connections to one host, whether in use or idle; 0: unlimited
 	Idle     int           // the most idle connections to all hosts together; 0: unlimited
 	Resolver *net.Resolver // nil: the system's
+	Pause    time.Duration // how long a peer may take nothing of a request, if that is more than usual
 
 	// Admit is called right before each connection, which is made only if it
 	// returns nil. So a name that resolves to another address the next time cannot
@@ -97,7 +98,7 @@ func (o TransportOptions) dial(ctx context.Context, network, host string) (net.C
 					return err
 				}
 			}
-			return setUserTimeout(conn)
+			return setUserTimeout(conn, max(userTimeout, o.Pause))
 		},
 	}
 	if proxy != nil {

@@ -215,7 +215,7 @@ func (c *Config) mirrorWarnings() (warnings []string) {
 		guarded := o.OwnCredential() || o.ListenTLS.ClientCA != ""
 		// With tokens on the data port, the operator does not trust all who reach the loopback.
 		exposed := offLoopback(o.Listen) || o.TLS.Cert != "" && len(c.HTTP.Tokens) > 0
-		if o.Address == "" || guarded || !exposed {
+		if o.Address == "" || guarded || !exposed || o.AdmitsAnyPage() {
 			continue
 		}
 		how, mend := "from this node's address", "listen on the loopback, or set require_token or listen_tls.client_ca"

@@ -69,7 +69,7 @@ func TestAMirrorRefusesWhatCannotWork(t *testing.T) {
 
 func TestAMirrorThatAllCanReachIsAWarning(t *testing.T) {
 	for keys, want := range map[string]bool{``: false, `listen: ":8081"`: true, `listen: ":8081", require_token: true`: false,
-		`listen: ":8081", headers: {X-Api-Key: s3cret-of-the-node}`: false} {
+		`listen: ":8081", headers: {X-Api-Key: s3cret-of-the-node}`: false, `listen: ":8081", profile: site`: false} {
 		_, warnings, err := parseMirror(keys, aToken)
 		if got := strings.Contains(fmt.Sprint(warnings), "registry m: whoever reaches :8081"); err != nil || got != want {
 			t.Errorf("%s: %q, %v", keys, warnings, err)

@@ -118,6 +118,7 @@ func TestAProfileIsAdvisedByItsPathsUntilItsKeysAreSet(t *testing.T) {
 		{"strict: false", []string{"/simple/a/", "/simple/b/"}, "pip"},
 		{recipe, []string{"/simple/a/"}, ""},
 		{"strict: false", []string{"/a", "/b", "/c", "/d", "/e.jar"}, ""},
+		{"preserve_host: true", []string{"/", "/about/", "/theme/style.css", "/logo.svg"}, "site"},
 		{"strict: false", nil, ""},
 	} {
 		if r, _ := mustParseMirror(t, row.keys); r.AdvisedProfile(row.paths) != row.want {

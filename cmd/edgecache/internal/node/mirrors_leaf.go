@@ -59,6 +59,10 @@ type inheritedMirror struct {
 	StorePrivate      bool            `json:",omitempty"`
 	IgnorePrivate     bool            `json:",omitempty"`
 	ContainerRegistry bool            `json:",omitempty"`
+	Website           bool            `json:",omitempty"`
+	Lends             bool            `json:",omitempty"` // only of a web site
+	IgnoreCookies     []string        `json:",omitempty"`
+	SessionCookies    []string        `json:",omitempty"`
 
 	unheard bool // this member is new, so Handlers may lack those of its cluster
 }
@@ -66,7 +70,7 @@ type inheritedMirror struct {
 // needs returns the oldest [link.Minor] of a leaf that serves the mirror as its members do.
 func (in *inheritedMirror) needs() int {
 	switch {
-	case in.StorePrivate, in.IgnorePrivate, in.ContainerRegistry, slices.ContainsFunc(in.Rules, func(r mirror.Rule) bool { return r.CachePost || r.InvalidatesSiblings() }):
+	case in.StorePrivate, in.IgnorePrivate, in.ContainerRegistry, in.Website, slices.ContainsFunc(in.Rules, func(r mirror.Rule) bool { return r.CachePost || r.InvalidatesSiblings() }):
 		return link.MinorOfProfiles
 	case len(in.Handlers) > 0:
 		return link.MinorOfHandlers
@@ -82,6 +86,7 @@ func (in *inheritedMirror) applyTo(o mirror.Options) *mirror.Options {
 	o.Hosts, o.ParentLinks = in.Hosts, in.Links
 	o.ParentAddress, o.ServerNames = in.Address, slices.Concat(o.ServerNames, in.ServerNames)
 	o.PreserveHost, o.StorePrivate, o.IgnorePrivate, o.ContainerRegistry = in.PreserveHost, in.StorePrivate, in.IgnorePrivate, in.ContainerRegistry
+	o.Website, o.ParentLends, o.IgnoreCookies, o.SessionCookies = in.Website, in.Lends, in.IgnoreCookies, in.SessionCookies
 	if in.Private {
 		o.Credentials = mirror.CredentialsPrivate
 	}
@@ -96,6 +101,7 @@ func (n *Node) inheritedMirrors(c *config.Config) (list []inheritedMirror) {
 				Address: o.Address, ServerNames: o.ServerNames, PreserveHost: o.PreserveHost, Naming: 2,
 				Earlier: n.mirrors.lineages.earlier(o), Private: o.Credentials == mirror.CredentialsPrivate, StorePrivate: o.StorePrivate, IgnorePrivate: o.IgnorePrivate,
 				ContainerRegistry: o.ContainerRegistry, Handlers: n.neededBy(o.Name),
+				Website: o.Website, Lends: o.Website && o.Lends(), IgnoreCookies: o.IgnoreCookies, SessionCookies: o.SessionCookies,
 				unheard: isUnheard(n.peerHandlers)})
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/fleet/link"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
@@ -266,4 +267,36 @@ mirrors: [{name: app, listen: %q, address: "http://%s/_mirrors/app", server_name
 	if n := leaf.Status().Mirrors[0].Requests; n["miss"] != 2 || n["pass"] != 1 {
 		t.Errorf("the leaf counts %v", n)
 	}
+}
+
+func TestALeafServesAWebsiteAsItsParentDoes(t *testing.T) {
+	t.Parallel()
+	origin := testkit.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "text/html")
+		fmt.Fprint(w, r.Header.Get("X-Forwarded-Proto"), " ", r.Header.Get("X-Forwarded-For"), " ", r.Header.Get("Cookie"))
+	}))
+	ca, token := testkit.NewAuthority(t, "fleet"), filepath.Join(t.TempDir(), "token")
+	cert := ca.Issue(t, "node")
+	testkit.WriteFile(t, token, "the-token-of-leaves")
+	hub := openFleetNode(t, "hub", fmt.Sprintf(`http: {listen: "127.0.0.1:0", drain: 0s, tokens: [{name: leaves, sha256: %x, scopes: [read]}]}
+gossip: {peer_listen: %q, tls: {cert: %s, key: %s, ca: %s}}
+registries:
+  - {name: open, type: http, address: %q, listen: "127.0.0.1:0", profile: site}
+  - {name: lent, type: http, address: %[6]q, listen: "127.0.0.1:0", profile: site, tls: {cert: %[3]s, key: %[4]s}}
+`, sha256.Sum256([]byte("the-token-of-leaves")), testkit.Address(t), cert.CertFile, cert.KeyFile, ca.CertFile, origin.URL))
+	leafOf := func(mirror string) fleetNode {
+		leaf := openFleetNode(t, mirror, fmt.Sprintf(`http: {listen: "127.0.0.1:0", drain: 0s}
+parent: {address: [%q], token_file: %s, ca: %s}
+mirrors: [{name: %s, listen: "127.0.0.1:0"}]
+`, hub.Addrs().Peer, token, ca.CertFile, mirror))
+		leaf.willAnswer(t, "200 http 127.0.0.1", "GET /a")
+		return leaf
+	}
+	if inherited := hub.inherited.Load(); inherited.needs("open") != link.MinorOfProfiles {
+		t.Error("a released leaf would get the site, and leave its forwarded headers to clients")
+	}
+	open := leafOf("open")
+	open.mustAnswer(t, "200 http 127.0.0.1", "GET /a", "Sec-Fetch-Site", "cross-site", "Cookie", "_ga=1", "X-Forwarded-Proto", "https")
+	open.mustAnswer(t, "502 mirrors.open.address", "GET /a", "Cookie", "user=ann")
+	leafOf("lent").mustAnswer(t, "403 http.cors", "GET /a", "Sec-Fetch-Site", "cross-site")
 }

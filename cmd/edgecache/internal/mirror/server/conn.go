@@ -235,10 +235,17 @@ func (c *conn) send(body []byte) {
 
 // allowStep gives the client its time for the next writeStep bytes.
 func (c *conn) allowStep() {
-	if until := time.Now().Add(writeTimeout); until.Sub(c.writeSet) > time.Second {
+	if until := time.Now().Add(c.writePatience()); until.Sub(c.writeSet) > time.Second {
 		c.writeSet = until
 		_ = c.raw.SetWriteDeadline(until) // the write fails, too
 	}
+}
+
+func (c *conn) writePatience() time.Duration {
+	if c.setup == nil { // the connection is turned away
+		return writeTimeout
+	}
+	return max(writeTimeout, c.setup.visitorsPause)
 }
 
 // resetAtClose decides whether the client sees an error when the socket is closed, even if

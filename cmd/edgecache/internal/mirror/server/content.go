@@ -19,7 +19,7 @@ func (c *conn) readWithContent() error {
 	defer c.endUpload()
 	whole, err := c.takeContent(r.fields.MostContent())
 	if err == nil && c.guarded && mirror.AsksToUpload(r.target, c.content) {
-		_, err = c.guest.Enter(string(c.shownToken), door.Write, c.route.host)
+		_, err = c.guest.Enter(string(c.shownToken), door.Write, c.route.host, c.setup.anyPage)
 	}
 	if err != nil {
 		return err

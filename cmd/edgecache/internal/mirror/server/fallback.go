@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"time"
 
@@ -15,7 +16,15 @@ func (c *conn) passOrFallBack(why mirror.Reason) error {
 	if why != reasonRequest && why != mirror.ReasonSize && why != mirror.ReasonForeign { // no node stores such a response
 		return c.pass(why)
 	}
-	spare, err := c.passUnlessFailing(why)
+	spare, err := c.passUnlessFailing(why, func(resp *http.Response) {
+		switch {
+		case why != reasonRequest:
+		case resp.StatusCode == http.StatusPartialContent:
+			c.prefetch(resp)
+		case mirror.IsRefusal(resp.StatusCode) && !mirror.Fails(resp): // only a fetch withdraws the copies
+			c.fetchSoon()
+		}
+	})
 	if spare == nil {
 		return err
 	}
@@ -23,8 +32,9 @@ func (c *conn) passOrFallBack(why mirror.Reason) error {
 	return c.answer(spare, nil)
 }
 
-// passUnlessFailing returns the copy with which the request must be answered, or nil.
-func (c *conn) passUnlessFailing(why mirror.Reason) (*registry.Answer, error) {
+// passUnlessFailing returns the copy with which the request must be answered, or nil. If it relays
+// a response, it shows that to note first.
+func (c *conn) passUnlessFailing(why mirror.Reason, note func(*http.Response)) (*registry.Answer, error) {
 	c.counted.Reason = string(why)
 	allowed, release, err := c.hold()
 	if err != nil {
@@ -35,37 +45,40 @@ func (c *conn) passUnlessFailing(why mirror.Reason) (*registry.Answer, error) {
 	defer abort()
 	c.setup.shared.Pace(exchange, c.guest.ClientIP(), false)
 	request := c.passed() // from here on, only the timer reads the request
-	stop := c.watchSilence(allowed, abort)
+	stop := c.watchSilence(allowed, why, abort)
 	resp, err := c.sendToOrigin(exchange, request)
 	spare := stop()
 	if err == nil {
 		defer resp.Body.Close()
 	}
-	if spare == nil && (err != nil || mirror.Fails(resp)) {
-		spare = c.spareCopy(allowed)
+	_, notSent := errors.AsType[mirror.NotSentError](err)
+	mayWork := notSent && why == reasonCredentials // a leaf that has no way to the origin must not hide that from a user
+	if spare == nil && !mayWork && (err != nil || mirror.Fails(resp)) {
+		spare = c.spareCopy(allowed, why)
 	}
 	switch {
 	case spare != nil:
 		return spare, nil
 	case err != nil:
 		return nil, c.unanswered(err, "")
-	case resp.StatusCode == http.StatusPartialContent && why == reasonRequest:
-		c.prefetch(resp)
-	case mirror.IsRefusal(resp.StatusCode) && !mirror.Fails(resp) && why == reasonRequest: // only a fetch withdraws the copies
-		c.fetchSoon()
 	}
+	note(resp)
 	c.countPass(why, resp)
 	c.relay(resp, bypassed(why))
 	return nil, nil
 }
 
 // watchSilence calls abort once the patience for a copy is over. stop then returns that copy.
-func (c *conn) watchSilence(ctx context.Context, abort func()) (stop func() *registry.Answer) {
+func (c *conn) watchSilence(ctx context.Context, why mirror.Reason, abort func()) (stop func() *registry.Answer) {
 	ctx, cancel := context.WithCancel(ctx)
 	result := make(chan *registry.Answer, 1)
 	timer := time.AfterFunc(mirror.LeastPatience, func() {
 		defer close(result)
-		if spare := c.spareCopy(ctx); spare != nil && retry.Sleep(ctx, mirror.Patience(spare.Record)-mirror.LeastPatience) == nil {
+		spare := c.spareCopy(ctx, why)
+		if spare == nil || retry.Sleep(ctx, mirror.Patience(spare.Record)-mirror.LeastPatience) != nil {
+			return
+		}
+		if why != reasonCredentials || c.originIsSilent(ctx) {
 			abort()
 			result <- spare
 		}
@@ -79,10 +92,13 @@ func (c *conn) watchSilence(ctx context.Context, abort func()) (stop func() *reg
 }
 
 // spareCopy returns the copy for a request that the origin does not answer, or nil.
-func (c *conn) spareCopy(ctx context.Context) *registry.Answer {
+func (c *conn) spareCopy(ctx context.Context, why mirror.Reason) *registry.Answer {
 	c.query.MaxAge = 0 // what is fresh has made the request pass
 	got := c.prepare(ctx, mirror.ToFallBack)()
 	if got.discard(); got.err != nil || c.unfit(got.Record) != "" {
+		return nil
+	}
+	if why == reasonCredentials && !c.setup.headOf(got.Record).ofPage {
 		return nil
 	}
 	return &got.Answer

@@ -89,7 +89,7 @@ func (c *conn) admit(scope string) error {
 		token = c.inner.asker.token
 	}
 	c.shownToken = append(c.shownToken[:0], token...)
-	own, err := c.guest.Enter(token, needed, c.route.host)
+	own, err := c.guest.Enter(token, needed, c.route.host, c.setup.anyPage)
 	switch {
 	case err != nil:
 		return err
@@ -103,6 +103,11 @@ func (c *conn) admit(scope string) error {
 		return c.route.refusal
 	case c.setup.PreserveHost && r.has("Host") && !isPlainHost(r.get("Host")):
 		return noHost()
+	}
+	if c.setup.Website {
+		if err := c.vouch(); err != nil {
+			return err
+		}
 	}
 	r.target = mirror.WithoutSingleDots(r.target)
 	if err := mirror.CheckTarget(r.target); err != nil {

@@ -55,15 +55,25 @@ func (c *conn) nameRead() (onlyCached bool, pass mirror.Reason) {
 	r, o := &c.request, c.setup
 	r.dropHopByHop()
 	rule := o.Rule(r.target)
-	directives, credential := directivesOf(r, rule), o.First(mirror.RoleCredential, r.fields)
-	switch {
-	case rule.Pass:
+	if rule.Pass {
 		return false, reasonRule
-	case credential != "" && o.Credentials == mirror.CredentialsPass:
+	}
+	if o.IgnoresCookies(r.fields) { // also if the read passes later, so that a visitor always gets the same page
+		r.drop("Cookie")
+	}
+	directives, credential := directivesOf(r, rule), o.First(mirror.RoleCredential, r.fields)
+	if credential != "" && o.Credentials == mirror.CredentialsPass {
 		c.server.headers.noteCredential(credential)
 		return false, reasonCredentials
-	case asksForItems(r) || directives.noStore && o.Strict: // only the origin can answer these
-		return false, reasonRequest
+	}
+	return directives.onlyCached, c.nameQuery(directives, credential != "")
+}
+
+// nameQuery is [conn.nameRead] once it is known whether the name belongs to the request's credential.
+func (c *conn) nameQuery(directives requestDirectives, private bool) (pass mirror.Reason) {
+	r, o := &c.request, c.setup
+	if asksForItems(r) || directives.noStore && o.Strict { // only the origin can answer these
+		return reasonRequest
 	}
 	if r.has("X-Forwarded-Host") { // origins prefer that, and each replica of a proxy names itself in the other
 		r.drop("X-Forwarded-Server")
@@ -71,19 +81,21 @@ func (c *conn) nameRead() (onlyCached bool, pass mirror.Reason) {
 	if o.PreserveHost {
 		r.lowerHost()
 	}
-	c.query = registry.Query{MaxAge: directives.maxAge, Private: credential != ""}
+	c.query = registry.Query{MaxAge: directives.maxAge, Private: private}
 	c.counted.MaxAge, c.counted.HasMaxAge = directives.maxAge, directives.maxAge >= 0
 	if c.variant = (variant{}); !c.setName() {
-		return false, reasonName
+		return reasonName
 	}
 	if mirror.NeedsTicket(c.query.Name) {
 		c.server.headers.noteValues(&o.Options, r.fields)
 	}
-	return directives.onlyCached, ""
+	return ""
 }
 
 func (c *conn) readOnce() error {
 	switch onlyCached, why := c.nameRead(); {
+	case why == reasonCredentials && c.namePublicCopy():
+		return c.readWithCookie()
 	case why != "":
 		return c.pass(why)
 	case onlyCached:
@@ -188,17 +200,6 @@ func (c *conn) prepare(ctx context.Context, purpose mirror.Purpose) (lookUp func
 		got.own, got.final = ticket.TakeAll(), true
 		return got
 	}
-}
-
-// fieldsForOrigin returns the headers of the request. As in a request that passes, the client
-// cannot make up its address.
-func (c *conn) fieldsForOrigin() mirror.Fields {
-	const name = "X-Forwarded-For"
-	if !c.request.has(name) || slices.Contains(c.setup.Forward, name) {
-		return c.request.fields
-	}
-	others := slices.DeleteFunc(slices.Clone(c.request.fields), func(f mirror.Field) bool { return f.Name == name })
-	return append(others, mirror.Field{Name: name, Value: c.guest.ClientIP().String()})
 }
 
 // needsPlain reports whether the origin has packed a response for another client, and this one

@@ -85,6 +85,8 @@ type setup struct {
 	logsAccess    bool
 	own           bool           // the node logs in to the origin for all clients
 	demandsToken  bool           // even if the node has no tokens
+	anyPage       bool           // see [mirror.Options.AdmitsAnyPage]
+	visitorsPause time.Duration  // how long a client may stall an upload or a download, if that is more than usual
 	heads         registry.Owner // keeps a head with each record
 	rewrites      registry.Owner
 }
@@ -152,7 +154,10 @@ func (s *Server) Move(to Setup) {
 	if next.handlers == nil {
 		next.handlers = func() []web.Named { return nil }
 	}
-	next.demandsToken = next.DemandsToken()
+	next.demandsToken, next.anyPage = next.DemandsToken(), next.AdmitsAnyPage()
+	if next.Website {
+		next.visitorsPause = next.Timeout
+	}
 	next.patterns, next.uncached = next.Patterns(), to.Uncached
 	if old := s.setup.Load(); old != nil {
 		next.patterns.Inherit(old.patterns)
@@ -172,7 +177,8 @@ func cachingOf(o *mirror.Options) string {
 	for i := range rules {
 		rules[i].StaleIfError = nil // the forecast judges ages anew
 	}
-	return outbound.Identity(o.Credentials, o.Forward, o.Vary, o.MaxBody, o.StorePrivate, o.IgnorePrivate, o.ContainerRegistry, o.StaleWhileRevalidate, rules)
+	return outbound.Identity(o.Credentials, o.Forward, o.Vary, o.MaxBody, o.StorePrivate, o.IgnorePrivate, o.ContainerRegistry, o.StaleWhileRevalidate, rules,
+		o.Website, o.IgnoreCookies, o.SessionCookies)
 }
 
 // Naming returns the options by which requests get their names now. Nobody may change them.

@@ -34,6 +34,8 @@ type head struct {
 	ofHandler    bool     // it is a result's, and not a record's
 	whole        bool     // no range is cut from it
 	index        bool     // its rule replaces links in its body
+
+	forAllVisitors, ofPage bool // only of a web site, see [mirror.IsForAllVisitors] and [mirror.IsOfPage]
 }
 
 var (
@@ -56,6 +58,10 @@ func (s *setup) headOf(rec *registry.Record) *head {
 		h.spillID, h.file = bodies.NewID(), new(hotFile)
 	}
 	h.archive = h.Packed && isArchive(rec.Key.Name, h.Fields)
+	if s.Website {
+		header := h.Header()
+		h.forAllVisitors, h.ofPage = mirror.IsForAllVisitors(h.Status, header), mirror.IsOfPage(h.Status, header)
+	}
 	rule := s.RuleOfName(rec.Key.Name)
 	if target, _, _ := strings.Cut(rec.Key.Name, "#"); rule.ReplaceLinks {
 		header := h.Header()

@@ -14,7 +14,7 @@ import (
 	"github.com/edgecache/edgecache/internal/mirror"
 )
 
-// uploadStep is how much of a body must come within http.limits.read. Time in which the
+// uploadStep is how much of a body must come within [upload.patience]. Time in which the
 // origin takes nothing does not count.
 const uploadStep = 64 << 10
 
@@ -23,6 +23,8 @@ const uploadStep = 64 << 10
 type upload struct {
 	conn     *conn
 	most     int64
+	patience time.Duration
+	limit    string      // the key that sets patience
 	whole    atomic.Bool // it was read to its end, so what follows is the next request
 	detached atomic.Bool
 	failure  atomic.Pointer[refusal]
@@ -37,7 +39,10 @@ type upload struct {
 }
 
 func newUpload(c *conn, most int64) *upload {
-	u := &upload{conn: c, most: most, left: c.request.length}
+	u := &upload{conn: c, most: most, left: c.request.length, patience: c.limits.Read, limit: "http.limits.read"}
+	if c.setup.visitorsPause > u.patience {
+		u.patience, u.limit = c.setup.visitorsPause, "the mirror's timeout"
+	}
 	u.hash.SetSeed(c.server.headers.seed)
 	switch {
 	case u.left >= 0:
@@ -69,7 +74,7 @@ func (u *upload) Read(b []byte) (int, error) {
 		return 0, errDetached
 	}
 	began := time.Now()
-	u.conn.readUntil(began.Add(u.conn.limits.Read - u.waited))
+	u.conn.readUntil(began.Add(u.patience - u.waited))
 	if u.detached.Load() { // the line above may have undone the deadline of detach
 		return 0, errDetached
 	}
@@ -87,7 +92,7 @@ func (u *upload) Read(b []byte) (int, error) {
 	}
 	failure, ok := errors.AsType[*refusal](err)
 	if errors.Is(err, os.ErrDeadlineExceeded) {
-		failure = refuse(http.StatusRequestTimeout, "less than 64KiB of the body came within the %s of http.limits.read", u.conn.limits.Read)
+		failure = refuse(http.StatusRequestTimeout, "less than 64KiB of the body came within the %s of %s", u.patience, u.limit)
 	} else if !ok {
 		failure = malformed("the body ends too early, or its chunks are not HTTP/1.1")
 	}

@@ -52,3 +52,14 @@ func TestTheRestOfABodyIsNoRequestAfterAnEarlyAnswer(t *testing.T) {
 		t.Errorf("%s, and %d calls", r, len(n.calls()))
 	}
 }
+
+func TestAVisitorMayPauseAnUploadForTheTimeoutOfAWebsite(t *testing.T) {
+	n := start(t, func(_ http.ResponseWriter, r *http.Request) { _, _ = io.ReadAll(r.Body) }, website, func(c *config) {
+		c.http.Limits.Read, c.mirror.Timeout = 20*time.Millisecond, time.Hour
+	})
+	c := n.dial().send(head("PUT /a", "Content-Length: 4") + "abc")
+	<-time.After(100 * time.Millisecond)
+	if r := c.send("d").reply("PUT"); r.StatusCode != http.StatusOK {
+		t.Error(r)
+	}
+}

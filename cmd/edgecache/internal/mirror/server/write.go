@@ -53,14 +53,7 @@ func (c *conn) write() error {
 	}
 	defer resp.Body.Close()
 	defer context.AfterFunc(allowed, cancel)()
-	// A gateway in front of the origin says with 502 and 504 that it does not know either.
-	// The copy may then still be right, and is kept for an outage.
-	status, mode := resp.StatusCode, registry.ModeNone
-	if status < http.StatusBadRequest {
-		mode = registry.ModeHard
-	} else if status == http.StatusBadGateway || status == http.StatusGatewayTimeout {
-		mode = registry.ModeVerify
-	}
+	status, mode := resp.StatusCode, c.modeAfter(resp.StatusCode)
 	changed := mode != registry.ModeNone
 	if changed && c.unread() { // the origin answers while it still takes the body, so it may apply that later
 		defer c.invalidate(mode, resp.Header)
@@ -71,6 +64,20 @@ func (c *conn) write() error {
 	c.countWrite(resp)
 	c.relay(resp, "edgecache; fwd=method")
 	return nil
+}
+
+// modeAfter returns how a write with this result invalidates. With verify, the copy may still be right, and
+// is kept for an outage.
+func (c *conn) modeAfter(status int) registry.Mode {
+	switch {
+	case status == http.StatusBadGateway, status == http.StatusGatewayTimeout: // a gateway in front of the origin does not know either
+		return registry.ModeVerify
+	case status >= http.StatusBadRequest:
+		return registry.ModeNone
+	case c.setup.Website && c.request.method == http.MethodPost: // any visitor may send a form to a page
+		return registry.ModeVerify
+	}
+	return registry.ModeHard
 }
 
 // changed returns what a write changes. response is nil if the origin has not answered.

@@ -47,6 +47,9 @@ func judge(o *mirror.Options, name string, rule *mirror.Rule, status int, h http
 		cc, expires = targeted, nil
 	}
 	ttl, ruled := rule.TTLOf(status)
+	if o.Website && (cc.NoStore || cc.NoCache) { // one TTL covers a whole site, and so also its personal pages
+		ttl, ruled = 0, false
+	}
 	sent, dated := mirror.ParseDate(h.Get("Date"))
 	if !dated {
 		sent = now

@@ -52,6 +52,7 @@ func (s *Source) WithInherited(o *mirror.Options) *Source {
 	next := *s
 	next.hosts.Hosts = mirror.ParseHosts(o.Hosts)
 	next.options.PreserveHost, next.options.ContainerRegistry, next.options.Credentials = o.PreserveHost, o.ContainerRegistry, o.Credentials
+	next.options.Website = o.Website
 	return &next
 }
 

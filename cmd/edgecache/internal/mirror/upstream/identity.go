@@ -28,6 +28,7 @@ func (s *Source) identify() {
 		add(len(o.Hosts) > 0, o.Hosts)
 		add(o.PreserveHost, "preserve_host")
 		add(o.ContainerRegistry, "container_registry")
+		add(o.Website, "website")
 		add(o.IgnorePrivate, "ignore_private")
 		add(o.StaleWhileRevalidate != nil, o.StaleWhileRevalidate)
 		add(o.StorePrivate, fmt.Sprint("store_private, for all clients: ", s.ownCredential)) // require_token may decide that

@@ -99,7 +99,7 @@ func (s *Source) roundTrip(ctx context.Context, abort context.CancelFunc, transp
 	if resp.Header["Date"] == nil {
 		resp.Header["Date"] = []string{time.Now().UTC().Format(http.TimeFormat)}
 	}
-	s.rebase(resp.Header, req.Host)
+	s.rebase(resp.Header, req)
 	ofSecondHost := resp.Request != nil && resp.Request.URL.Host != s.base.Host
 	resp.Request = nil // it has the node's secrets
 	if _, arrived := outbound.Arrived(resp.Body); switched || arrived && !ofSecondHost && !refusesLogin {
@@ -172,16 +172,17 @@ func logsConnectionIn(authorization string) bool {
 }
 
 // rebase takes the address off a redirect. With its host, clients would go past the mirror,
-// and with its path they would ask for that path twice. host is that of the request, if it differs.
-func (s *Source) rebase(h http.Header, host string) {
+// and with its path they would ask for that path twice.
+func (s *Source) rebase(h http.Header, req *http.Request) {
 	location := h.Get("Location")
 	if location == "" {
 		return
 	}
 	scheme, path := s.base.Scheme+"://", s.base.EscapedPath()
 	links := []mirror.Link{{URL: scheme + s.base.Host + path}, {URL: path}}
-	if s.options.PreserveHost && host != "" {
-		links = append(links, mirror.Link{URL: scheme + host + path})
+	toTLS := s.options.Website && s.base.Scheme == "https" && req.Header.Get("X-Forwarded-Proto") == "http" // a path would make a loop
+	if s.options.PreserveHost && req.Host != "" && !toTLS {
+		links = append(links, mirror.Link{URL: scheme + req.Host + path})
 	}
 	if _, below, ok := mirror.CutLink(location, links); ok && mirror.IsPath(below) {
 		h.Set("Location", below)

@@ -2,9 +2,11 @@ package upstream_test
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"reflect"
 	"strings"
 	"testing"
@@ -109,6 +111,27 @@ func TestRedirectsAreHandedOnAndStayBelowTheMirror(t *testing.T) {
 		r.answer(302, "Location: "+location, "")
 		if resp, _ := r.send("GET", "/a", "", ""); resp.StatusCode != 302 || resp.Header.Get("Location") != want {
 			t.Errorf("%s became %d %s, want %s", location, resp.StatusCode, resp.Header.Get("Location"), want)
+		}
+	}
+}
+
+func TestAWebsiteCanSendItsVisitorsToTLS(t *testing.T) {
+	ca := testkit.NewAuthority(t, "origin")
+	issued := ca.Issue(t, "origin")
+	pair, err := tls.LoadX509KeyPair(issued.CertFile, issued.KeyFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	origin := httptest.NewUnstartedServer(http.RedirectHandler("https://shop.example/a", http.StatusMovedPermanently))
+	origin.TLS = &tls.Config{Certificates: []tls.Certificate{pair}}
+	origin.StartTLS()
+	defer origin.Close()
+	r := newRig(t, func(o *mirror.Options) {
+		o.Address, o.TLS.CA, o.Website, o.PreserveHost = origin.URL, ca.CertFile, true, true
+	})
+	for scheme, want := range map[string]string{"http": "https://shop.example/a", "https": "/a"} {
+		if resp, _ := r.send("GET", "/a", "Host: shop.example|X-Forwarded-Proto: "+scheme, ""); resp.Header.Get("Location") != want {
+			t.Errorf("a visitor with %s is sent to %s, want %s", scheme, resp.Header.Get("Location"), want)
 		}
 	}
 }

@@ -60,7 +60,7 @@ func New(o mirror.Options) (*Source, error) {
 	}
 	s := &Source{options: o, base: origin.bases[0], ownCredential: o.OwnCredential(), token: token, hosts: hosts, refusal: new(refusal), tokens: newTokens(), quotas: newQuotas(), auth: auth}
 	transport := func() *outbound.Pool {
-		t := outbound.Transport(outbound.TransportOptions{TLS: config, Admit: hosts.unnamed.watchOrigin(origin.bases)})
+		t := outbound.Transport(outbound.TransportOptions{TLS: config, Admit: hosts.unnamed.watchOrigin(origin.bases), Pause: o.Timeout})
 		t.Proxy = http.ProxyFromEnvironment
 		t.DisableCompression = true // bodies are stored as they came
 		t.ResponseHeaderTimeout = o.Timeout

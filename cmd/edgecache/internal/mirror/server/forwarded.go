@@ -1,0 +1,40 @@
+package server
+
+import (
+	"slices"
+
+	"github.com/edgecache/edgecache/internal/mirror"
+)
+
+const headerProto = "X-Forwarded-Proto"
+
+// vouch leaves in a request to a web site only those forwarded headers that the origin may believe, and
+// adds the scheme. It runs before filters and handlers, which believe them too. The client's address is
+// added only on the way to the origin, so that a hit allocates nothing.
+func (c *conn) vouch() error {
+	r := &c.request
+	if r.lists("Connection", headerProto) {
+		return malformed("Connection names " + headerProto + ", which the origin needs; leave it out")
+	}
+	vouched := c.inner != nil && c.inner.asker.setup.Website // a handler of a site has only seen true ones
+	trusted := vouched || c.guest.FromTrustedProxy()
+	r.fields = slices.DeleteFunc(r.fields, func(f mirror.Field) bool {
+		return mirror.IsAmbiguous(f.Name) && !vouched || mirror.IsForwarded(f.Name) && !trusted
+	})
+	scheme, _ := c.schemeAndHost()
+	r.drop(headerProto)
+	r.fields = append(r.fields, mirror.Field{Name: headerProto, Value: scheme[:len(scheme)-len("://")]})
+	return nil
+}
+
+// fieldsForOrigin returns the headers of the request. As in a request that passes, the client
+// cannot make up its address.
+func (c *conn) fieldsForOrigin() mirror.Fields {
+	const name = "X-Forwarded-For"
+	keeps := !c.request.has(name) || slices.Contains(c.setup.Forward, name)
+	if keeps && !c.setup.Website {
+		return c.request.fields
+	}
+	others := slices.DeleteFunc(slices.Clone(c.request.fields), func(f mirror.Field) bool { return f.Name == name })
+	return append(others, mirror.Field{Name: name, Value: c.guest.ClientIP().String()})
+}

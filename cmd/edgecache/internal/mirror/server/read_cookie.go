@@ -1,0 +1,76 @@
+package server
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// A visitor of a web site who has a cookie that counts may get the public copy of a URL: at any time if the
+// origin has meant that for all visitors, and otherwise in place of an error. Such a read has the name of
+// one without cookies. The ticket of that name brings no cookie, so what is made for one is never stored.
+
+// namePublicCopy prepares c.query for a read that has a credential, and reports whether the public copy may answer it.
+func (c *conn) namePublicCopy() bool {
+	r := &c.request
+	if !c.setup.Website || !r.reads() || !c.hasOnlyCookies() {
+		return false
+	}
+	if c.nameQuery(directivesOf(r, c.setup.Rule(r.target)), false) != "" {
+		c.query.Name = ""
+	}
+	return c.query.Name != ""
+}
+
+// readWithCookie answers a read that [conn.namePublicCopy] has named. For a hit it allocates no memory.
+func (c *conn) readWithCookie() error {
+	got := c.glance()
+	if c.isForAllVisitors(&got) && !got.final {
+		got = c.fetch()
+		got.discard()
+	}
+	if c.isForAllVisitors(&got) {
+		return c.answer(&got.Answer, nil) // the cookies of that exchange would replace the visitor's
+	}
+	if c.request.get("Sec-Fetch-Dest") == "empty" { // a script asks
+		c.query.Name = ""
+		return c.pass(reasonCredentials)
+	}
+	spare, err := c.passUnlessFailing(reasonCredentials, func(resp *http.Response) { c.notePersonal(resp, got.err != nil) })
+	if spare == nil {
+		return err
+	}
+	spare.Stale, spare.TTL, spare.Details = true, min(spare.TTL, 0), spare.Details|registry.DetailSIE
+	unkept := *c.setup.headOf(spare.Record) // the browser must ask again for its user's own page
+	for _, lines := range []*string{&unkept.lines, &unkept.unpacked, &unkept.partial, &unkept.unchanged} {
+		*lines += "Cache-Control: no-store\r\n"
+	}
+	c.exchange = nil
+	return c.answerWith(&unkept, spare)
+}
+
+func (c *conn) isForAllVisitors(got *found) bool {
+	return got.err == nil && c.setup.headOf(got.Record).forAllVisitors && c.unfit(got.Record) == "" && !c.needsPlain(got)
+}
+
+// notePersonal takes the response to a cookie. uncopied says that the node has no public copy of its URL.
+func (c *conn) notePersonal(resp *http.Response, uncopied bool) {
+	switch {
+	case mirror.IsForAllVisitors(resp.StatusCode, resp.Header):
+		if uncopied { // all visitors may have a cookie
+			c.query.MaxAge = -1
+			c.fetchSoon()
+		}
+	case resp.StatusCode != http.StatusNotModified && !mirror.IsOfPage(resp.StatusCode, resp.Header):
+		c.query.Name = "" // the forecast must not count on a copy
+	}
+}
+
+// originIsSilent asks without the cookie. If the origin answers that, only the visitor's own page is slow.
+func (c *conn) originIsSilent(ctx context.Context) bool {
+	got := c.prepare(ctx, mirror.ToAnswer)()
+	got.discard()
+	return ctx.Err() == nil && got.err == nil && got.Details&registry.DetailSIE != 0
+}

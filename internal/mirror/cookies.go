@@ -1,0 +1,49 @@
+package mirror
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/edgecache/edgecache/registry"
+)
+
+// IgnoresCookies reports whether none of a request's cookies counts, so that the origin can answer
+// it as if it had none. It does not allocate.
+func (o *Options) IgnoresCookies(h Fields) bool {
+	if len(o.IgnoreCookies) == 0 && len(o.SessionCookies) == 0 {
+		return false
+	}
+	return !slices.ContainsFunc(h, func(f Field) bool { return f.Name == "Cookie" && o.hasCountingCookie(f.Value) })
+}
+
+func (o *Options) hasCountingCookie(line string) bool {
+	for pair := range strings.SplitSeq(line, ";") {
+		name := strings.TrimSpace(keyOf(pair))
+		switch {
+		case strings.TrimSpace(pair) == "":
+		case len(o.SessionCookies) > 0:
+			if registry.MatchAny(o.SessionCookies, name) {
+				return true
+			}
+		case !registry.MatchAny(o.IgnoreCookies, name):
+			return true
+		}
+	}
+	return false
+}
+
+func (o *Options) checkCookies() error {
+	var errs []error
+	check := func(key string, globs []string, example string) {
+		for _, glob := range globs {
+			if !isGlobOfNames(glob) {
+				errs = append(errs, fmt.Errorf("%s: %q: globs of names expected, like %s", key, glob, example))
+			}
+		}
+	}
+	check("ignore_cookies", o.IgnoreCookies, "[_ga, _ga_*]")
+	check("session_cookies", o.SessionCookies, "[sessionid, wordpress_logged_in_*]")
+	return errors.Join(errs...)
+}

@@ -1,0 +1,84 @@
+package mirror
+
+import (
+	"net/http"
+	"strings"
+
+	"golang.org/x/net/http/httpguts"
+
+	"github.com/edgecache/edgecache/internal/netio/headers"
+)
+
+// A mirror's defaults guard a private API against web pages. With Options.Website, its clients are the
+// browsers of strangers, and the origin is an application that expects a reverse proxy in front of it.
+
+// Lends reports whether the origin trusts the node, by a secret or a certificate.
+func (o *Options) Lends() bool {
+	return o.OwnCredential() || o.hasSecretHeader() || o.TLS.Cert != "" || o.ParentLends
+}
+
+// AdmitsAnyPage reports whether the origin judges the links and forms of other sites. It cannot do that
+// if their requests get a right at the node, of which it does not know.
+func (o *Options) AdmitsAnyPage() bool {
+	return o.Website && !o.Lends() && o.ListenTLS.ClientCA == ""
+}
+
+var (
+	// ofProxies are the headers, besides those with Forwarded or one of proxiesLastWords, that only a proxy may set.
+	ofProxies = setOf(
+		"X-Host X-Original-Host X-Original-Uri X-Original-For X-Script-Name X-Client-Port Cf-Visitor Cloudfront-Viewer-Address",
+		"X-Envoy-External-Address X-Envoy-Internal X-Envoy-Original-Path X-Proxyuser-Ip Remote-Addr X-Remote-Addr",
+		"Proxy", // CGI makes HTTP_PROXY of it
+	)
+	// proxiesLastWords end the names of headers with a client's address or scheme, as in X-Real-Ip and Front-End-Https.
+	proxiesLastWords = setOf("Ip Ipv4 Ipv6 Clientip Socketip Proto Scheme Ssl Https")
+)
+
+// IsForwarded reports whether applications take the header with this canonical name for their proxy's word
+// on a client's address, host or scheme.
+func IsForwarded(name string) bool {
+	return strings.Contains(name, "Forwarded") || proxiesLastWords[name[strings.LastIndexByte(name, '-')+1:]] || ofProxies[name]
+}
+
+// IsAmbiguous reports whether an application could take a header for another. To CGI, PHP and WSGI,
+// X_Real_Ip is the same as X-Real-Ip.
+func IsAmbiguous(name string) bool {
+	return strings.ContainsFunc(name, func(r rune) bool {
+		isLetter, isDigit := 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z', '0' <= r && r <= '9'
+		return !isLetter && !isDigit && r != '-'
+	})
+}
+
+// IsForAllVisitors reports whether the origin has meant a response for shared caches, whatever cookies their clients
+// have. Neither public nor max-age says that, because applications put those on personal pages too.
+func IsForAllVisitors(status int, h http.Header) bool {
+	if status != http.StatusOK || httpguts.HeaderValuesContainsToken(h["Vary"], "Cookie") {
+		return false
+	}
+	general := headers.ParseCacheControl(h["Cache-Control"])
+	cc, forCDNs := headers.ParseCDNCacheControl(h["Cdn-Cache-Control"])
+	if !forCDNs {
+		cc = general
+	}
+	switch {
+	case general.Private, cc.Private, cc.NoStore, cc.NoCache:
+		return false
+	case cc.SMaxAge.Present:
+		return cc.SMaxAge.Value > 0
+	}
+	return cc.MaxAge.Value > 0 && (forCDNs || httpguts.HeaderValuesContainsToken(h["Cache-Control"], "immutable"))
+}
+
+// IsOfPage reports whether a response is a page, or a file that a page shows. Data for a script is not,
+// because the script would take an empty cart for that of its user.
+func IsOfPage(status int, h http.Header) bool {
+	if status != http.StatusOK {
+		return false
+	}
+	switch kind, subtype, _ := strings.Cut(MediaType(h), "/"); kind {
+	case "image", "font", "audio", "video":
+		return true
+	default:
+		return subtype == "html" || subtype == "xhtml+xml" || subtype == "css" || strings.HasSuffix(subtype, "javascript")
+	}
+}
