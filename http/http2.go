@@ -29,7 +29,7 @@ func (p *port) serveHTTP2(served net.Conn) error {
 	c.http2.Store(true)
 	secure.carrier.Conn = c.Conn // the state of c is not made for a reader beside a writer
 	limits := h2.Limits{Header: e.ReadBufferSize, Read: e.ReadTimeout, Write: writeTimeout, Idle: e.IdleTimeout}
-	h2.Serve(secure.Conn, limits, p.server.drained, func(s *h2.Stream) {
+	h2.Serve(p.server.serving, secure.Conn, limits, p.server.streamWorkers, func(s *h2.Stream) {
 		stream := &streamConn{Stream: s, secure: secure.Conn, under: conn{Conn: s, port: p, addr: c.addr, client: c.client}}
 		stream.serve(e)
 	})
@@ -51,6 +51,7 @@ func (s *streamConn) ConnectionState() tls.ConnectionState { return s.secure.Con
 type streamBuffers struct {
 	ctx fasthttp.RequestCtx
 	in  *bufio.Reader
+	out []byte
 }
 
 // serve does for the stream what fasthttp does for a request of HTTP/1.1.
@@ -73,7 +74,7 @@ func (s *streamConn) serve(e *engine) {
 	if p.server.draining.Load() || !p.offersHTTP2() {
 		s.GoAway()
 	}
-	if s.writeResponse(&ctx.Response, ctx.IsHead()) != nil {
+	if s.writeResponse(b) != nil {
 		_ = s.Close() // it does not fail
 	}
 	ctx.Request.Reset()
@@ -89,11 +90,21 @@ func (s *streamConn) readRequest(b *streamBuffers, e *engine) error {
 	return b.ctx.Request.ContinueReadBody(b.in, e.MaxRequestBodySize, false)
 }
 
-func (s *streamConn) writeResponse(r *fasthttp.Response, headOnly bool) error {
-	if !r.IsBodyStream() && (!headOnly || len(r.Body()) > 0) {
-		r.Header.SetContentLength(len(r.Body()))
+func (s *streamConn) writeResponse(b *streamBuffers) error {
+	r, headOnly := &b.ctx.Response, b.ctx.IsHead()
+	var body []byte
+	if !r.IsBodyStream() {
+		body = r.Body()
+		if !headOnly || len(body) > 0 {
+			r.Header.SetContentLength(len(body))
+		}
 	}
-	if _, err := s.Write(r.Header.Header()); err != nil || headOnly {
+	b.out = append(b.out[:0], r.Header.Header()...)
+	together := !r.IsBodyStream() && len(body) <= shortBody // a head alone would be sent at once
+	if together {
+		b.out = append(b.out, body...)
+	}
+	if _, err := s.Write(b.out); err != nil || together || headOnly {
 		return err
 	}
 	return r.BodyWriteTo(s.Stream)

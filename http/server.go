@@ -17,6 +17,7 @@ import (
 	"github.com/edgecache/edgecache/http/internal/readers"
 	"github.com/edgecache/edgecache/http/internal/toolsearch"
 	"github.com/edgecache/edgecache/internal/base/lowprio"
+	"github.com/edgecache/edgecache/internal/base/workers"
 	"github.com/edgecache/edgecache/internal/model/expr"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -61,7 +62,11 @@ type Server struct {
 	profiling sync.Mutex     // held while a profile is taken, so that there is one at a time
 	clock     atomic.Int64   // the time in Unix ns, updated each second, for write deadlines
 	draining  atomic.Bool
-	drained   chan struct{} // closed when Close begins: requests that wait, and watches, end then
+	drained   <-chan struct{} // closed when Close begins: requests that wait, and watches, end then
+	serving   context.Context // ends at the same time
+	quit      context.CancelFunc
+
+	streamWorkers *workers.Pool // answer the streams of HTTP/2
 
 	unconfirmed atomic.Bool // not all nodes have confirmed the last write or purge
 
@@ -89,8 +94,8 @@ func New(o Options, a AdminOptions, d Deps) (*Server, error) {
 	d.Answerer = nil
 	s := &Server{
 		deps: d, reader: read, options: o, admins: a, timeout: o.Timeout, public: strings.TrimRight(o.PublicURL, "/"),
-		shards: make([]shard, max(4, runtime.GOMAXPROCS(0))), drained: make(chan struct{}),
-		conns: map[*conn]struct{}{}, tick: time.Second,
+		shards: make([]shard, max(4, runtime.GOMAXPROCS(0))),
+		conns:  map[*conn]struct{}{}, tick: time.Second,
 		turns: newTurns(), buffers: newBuffers(), searching: make(chan struct{}, 1), cursors: newEntryCursors(),
 	}
 	s.crowds.byQuestion, s.audiences.byQuestion = map[question]*crowd{}, map[question]*audience{}
@@ -104,6 +109,9 @@ func New(o Options, a AdminOptions, d Deps) (*Server, error) {
 		return &call{shard: &s.shards[int(s.turn.Add(1))%len(s.shards)], tick: rand.Uint32()}
 	}
 	s.base, s.stop = context.WithCancel(context.Background())
+	s.serving, s.quit = context.WithCancel(context.Background())
+	s.drained = s.serving.Done()
+	s.streamWorkers = workers.New(&s.wg, s.drained)
 	s.live.Store(newLive(o, newPatterns(o, a, patterns{})))
 	s.data = newPort(s, "data", append(slices.Clone(nativeRoutes), faceRoutes(d.Faces, &o)...), o.Limits.RequestsPerSecond)
 	s.admin = newPort(s, "admin", append(slices.Clone(nativeRoutes), adminRoutes...), o.Limits.RequestsPerSecond)
@@ -290,7 +298,7 @@ func (s *Server) Close() error {
 	s.closed = true
 	s.lastRead = time.Now().Add(lastReads)
 	s.draining.Store(true)
-	close(s.drained)
+	s.quit()
 	err := errors.Join(s.data.close(), s.admin.close())
 	for c := range s.conns {
 		c.expire()

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"golang.org/x/time/rate"
+
+	"github.com/edgecache/edgecache/internal/base/workers"
 )
 
 // Protocol is the name of HTTP/2 in ALPN.
@@ -53,7 +55,7 @@ func Offer(c *tls.Config) *tls.Config {
 type Limits struct {
 	Header int           // the bytes of a head that the port takes
 	Read   time.Duration // until the client's preface
-	Write  time.Duration // in which the client must take some bytes
+	Write  time.Duration // in which the client must take a frame of a stream, and a batch of the wire
 	Idle   time.Duration // without a stream
 }
 
@@ -62,6 +64,7 @@ type conn struct {
 	wire   *wire
 	server http.Server
 	limits Limits
+	pool   *workers.Pool
 	answer func(*Stream)
 	resets *rate.Limiter
 
@@ -70,10 +73,11 @@ type conn struct {
 	streams sync.WaitGroup
 }
 
-// Serve serves a connection whose handshake has chosen [Protocol], and calls answer concurrently for its streams.
-// Once stop is closed, it takes no further ones. It returns when secure is closed, and all calls have returned.
-func Serve(secure net.Conn, l Limits, stop <-chan struct{}, answer func(*Stream)) {
-	c := &conn{wire: newWire(secure, l.Write), limits: l, answer: answer, resets: rate.NewLimiter(resetsPerSecond, resetBurst)}
+// Serve serves a connection whose handshake has chosen [Protocol], and lets the pool call answer for each stream.
+// answer must not panic. Once serving has ended, Serve takes no further streams. It returns when secure is closed,
+// and all calls have returned.
+func Serve(serving context.Context, secure net.Conn, l Limits, pool *workers.Pool, answer func(*Stream)) {
+	c := &conn{wire: newWire(secure, l.Write), limits: l, pool: pool, answer: answer, resets: rate.NewLimiter(resetsPerSecond, resetBurst)}
 	c.server = http.Server{
 		Handler: c, Protocols: new(http.Protocols), DisableGeneralOptionsHandler: true,
 		MaxHeaderBytes: l.Header + headerSlack, ReadHeaderTimeout: l.Read, IdleTimeout: l.Idle,
@@ -85,12 +89,8 @@ func Serve(secure net.Conn, l Limits, stop <-chan struct{}, answer func(*Stream)
 	}
 	c.server.Protocols.SetUnencryptedHTTP2(true)                          // TLS lies below the wire
 	_ = c.server.Serve(&listener{next: c.wire, addr: secure.LocalAddr()}) // it returns at the second Accept, and the connection goes on
-	select {
-	case <-stop:
-		c.goAway()
-		<-c.wire.closed
-	case <-c.wire.closed:
-	}
+	defer context.AfterFunc(serving, c.goAway)()
+	c.wire.send()
 	c.mu.Lock()
 	c.ended = true
 	c.mu.Unlock()
@@ -119,14 +119,19 @@ func (c *conn) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	panic(http.ErrAbortHandler)
 }
 
-func (c *conn) answerWhole(s *Stream) (whole bool) {
+func (c *conn) answerWhole(s *Stream) bool {
 	if !c.begin() {
 		return false
 	}
 	defer c.streams.Done()
-	defer func() { whole = s.end() }()
-	c.answer(s)
-	return
+	var answering sync.WaitGroup
+	answering.Add(1)
+	c.pool.Go(func() { // the goroutine of net/http is new, and would have to grow its stack
+		defer answering.Done()
+		c.answer(s)
+	})
+	answering.Wait()
+	return s.end()
 }
 
 func (c *conn) begin() bool {

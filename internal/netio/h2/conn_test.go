@@ -3,12 +3,14 @@ package h2_test
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"crypto/tls"
 	"io"
 	"net"
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -18,6 +20,7 @@ import (
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 
+	"github.com/edgecache/edgecache/internal/base/workers"
 	"github.com/edgecache/edgecache/internal/netio/h2"
 )
 
@@ -29,7 +32,7 @@ var limits = h2.Limits{Header: 8 << 10, Read: 5 * time.Second, Write: 30 * time.
 type client struct {
 	*http2.Framer
 	conn    net.Conn
-	stop    chan struct{}
+	stop    context.CancelFunc
 	served  atomic.Bool // Serve has returned
 	deaf    atomic.Bool // it reads no further frame
 	last    uint32
@@ -47,12 +50,15 @@ type reply struct {
 	end, reset bool
 }
 
+func poolOf(t *testing.T) *workers.Pool { return workers.New(new(sync.WaitGroup), t.Context().Done()) }
+
 func connect(t *testing.T, answer func(*h2.Stream), settings ...http2.Setting) *client {
 	near, far := net.Pipe()
-	c := &client{Framer: http2.NewFramer(near, near), conn: near, stop: make(chan struct{}), replies: map[uint32]*reply{}}
+	serving, stop := context.WithCancel(context.Background())
+	c := &client{Framer: http2.NewFramer(near, near), conn: near, stop: stop, replies: map[uint32]*reply{}}
 	c.encoder, c.ReadMetaHeaders = hpack.NewEncoder(&c.block), hpack.NewDecoder(4096, nil)
 	go func() {
-		h2.Serve(far, limits, c.stop, answer)
+		h2.Serve(serving, far, limits, poolOf(t), answer)
 		c.served.Store(true)
 	}()
 	go c.listen()
@@ -190,7 +196,7 @@ func TestAStopLetsTheStreamsUnderWayEnd(t *testing.T) {
 			says(ok)(s)
 		})
 		r := c.get()
-		close(c.stop)
+		c.stop()
 		if synctest.Wait(); !c.away || c.served.Load() {
 			t.Errorf("GOAWAY has come: %v; Serve has returned: %v", c.away, c.served.Load())
 		}
@@ -206,7 +212,7 @@ func TestSilentConnectionsEnd(t *testing.T) {
 		near, far := net.Pipe()
 		defer near.Close()
 		began := time.Now()
-		if h2.Serve(far, limits, nil, says(ok)); time.Since(began) != limits.Read {
+		if h2.Serve(t.Context(), far, limits, poolOf(t), says(ok)); time.Since(began) != limits.Read {
 			t.Errorf("a connection without a preface has lasted %s", time.Since(began))
 		}
 		c := connect(t, says(ok))

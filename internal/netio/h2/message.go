@@ -3,6 +3,7 @@ package h2
 import (
 	"bytes"
 	"net/http"
+	"net/textproto"
 	"slices"
 	"strconv"
 	"strings"
@@ -58,11 +59,18 @@ func writeHead(w http.ResponseWriter, answer []byte, method string) (rest []byte
 	head, rest, _ := bytes.Cut(answer, []byte("\r\n\r\n"))
 	first, lines, _ := strings.Cut(string(head), "\r\n")
 	h := w.Header()
-	h["Content-Type"] = nil // or net/http would guess one
-	for line := range strings.SplitSeq(lines, "\r\n") {
+	h["Content-Type"] = nil                                   // or net/http would guess one
+	values := make([]string, 0, strings.Count(lines, "\n")+1) // one allocation for all names that come once
+	for line := range strings.Lines(lines) {
 		name, value, _ := strings.Cut(line, ":")
-		if name = http.CanonicalHeaderKey(name); !isOfConnection(name) {
-			h[name] = append(h[name], strings.Trim(value, " \t"))
+		name, value = http.CanonicalHeaderKey(name), textproto.TrimString(value)
+		switch earlier := h[name]; {
+		case isOfConnection(name):
+		case earlier != nil:
+			h[name] = append(earlier, value)
+		default:
+			values = append(values, value)
+			h[name] = slices.Clip(values[len(values)-1:])
 		}
 	}
 	code, _, _ := strings.Cut(strings.TrimPrefix(first, "HTTP/1.1 "), " ")

@@ -27,6 +27,7 @@ type Stream struct {
 	asked   bool   // the head was made
 	chunked bool   // further chunks follow
 	unread  []byte // of the head or a chunk
+	chunk   []byte // the memory of the last one
 
 	// These belong to the writer.
 	answered bool          // the head was written
@@ -89,11 +90,11 @@ func (s *Stream) readChunk(buffer []byte) ([]byte, error) {
 	if err != nil && err != io.EOF {
 		return nil, err
 	}
-	chunk := appendChunk(nil, buffer[:n])
+	s.chunk = appendChunk(s.chunk[:0], buffer[:n])
 	if err == io.EOF {
-		s.chunked, chunk = false, appendLastChunk(chunk, s.r.Trailer)
+		s.chunked, s.chunk = false, appendLastChunk(s.chunk, s.r.Trailer)
 	}
-	return chunk, nil
+	return s.chunk, nil
 }
 
 func (s *Stream) readBody(b []byte) (int, error) {
