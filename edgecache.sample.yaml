@@ -271,7 +271,8 @@ registries:
 #    headers: {X-Team: platform}
 #  - name: schemas
 #    type: http                          # a mirror of any HTTP API, see docs/connect/http.md
-#    address: https://schemas.example.com
+#    address: https://schemas.example.com  # or a list, or service://NAME, see docs/connect/balancing.md
+#    balance: false                      # spread requests over a list in address
 #    profile: api                        # sets the keys that are left out, see docs/connect/profiles.md
 #    hosts: []                           # base URLs to which the origin links or redirects
 #    listen: 127.0.0.1:8081              # clients take this as their base URL

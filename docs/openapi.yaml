@@ -3100,6 +3100,20 @@ components:
               credential_headers: {type: array, items: {type: string}, description: "Request headers for which reads have passed, because they are named like secrets."}
               changing_headers: {type: array, items: {type: string}, description: "Request headers that are part of names, and have a new value in each request."}
               advised_profile: {type: string, description: "The profile whose clients send such requests, if the mirror lacks its settings."}
+              service: {type: string, description: "The name of the service that is the origin, if it is one."}
+              servers:
+                type: array
+                description: Those of an origin that is balanced. A service has one for each healthy instance.
+                items:
+                  type: object
+                  required: [address, state, busy, requests]
+                  additionalProperties: false
+                  properties:
+                    address: {type: string}
+                    state: {type: string, enum: [up, left_out]}
+                    busy: {type: integer, minimum: 0, description: The requests that wait for the head of its response.}
+                    requests: {type: integer, minimum: 0, description: Since it has become a server of the origin.}
+                    last_error: {type: string, description: "Of the last check, if it is left out."}
         feeds:
           type: array
           description: Missing if the node has none.

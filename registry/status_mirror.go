@@ -16,4 +16,23 @@ type MirrorStatus struct {
 	ChangingHeaders []string `json:"changing_headers,omitempty"`
 	// AdvisedProfile is the profile whose clients send such requests, if the mirror lacks its settings.
 	AdvisedProfile string `json:"advised_profile,omitempty"`
+	// Service is the name of the service that is the origin, if it is one.
+	Service string `json:"service,omitempty"`
+	// Servers are those of an origin that is balanced. A service has one for each healthy instance.
+	Servers []ServerStatus `json:"servers,omitempty"`
+}
+
+// These are the values of ServerStatus.State.
+const (
+	ServerUp      = "up"
+	ServerLeftOut = "left_out" // it has failed, and has not answered since
+)
+
+// A ServerStatus tells of one server of a mirror's origin.
+type ServerStatus struct {
+	Address   string `json:"address"`
+	State     string `json:"state"`
+	Busy      int    `json:"busy"`     // the requests that wait for the head of its response
+	Requests  uint64 `json:"requests"` // since it has become a server of the origin
+	LastError string `json:"last_error,omitempty"`
 }

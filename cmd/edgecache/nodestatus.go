@@ -161,6 +161,7 @@ func printMirrors(w io.Writer, mirrors []registry.MirrorStatus) {
 			line, joint = fmt.Sprintf("%s%s %s %d", line, joint, reason, m.Passed[reason]), ","
 		}
 		term.WriteWrapped(w, term.Clean(line))
+		printServers(w, &m)
 		if m.Fetches != nil {
 			printRequests(w, "mirror "+term.Clean(m.Name)+": fetches of handlers", m.Fetches)
 		}
@@ -173,6 +174,31 @@ func printMirrors(w io.Writer, mirrors []registry.MirrorStatus) {
 		say("requests with %s pass, because that is named like a credential", m.CredentialHeaders)
 		say("each request has a new %s, and so misses; if responses do not depend on it, add it to forward", m.ChangingHeaders)
 		say("the profile %[2]s is made for such requests, and keeps more of them through an outage; set `profile: %[2]s`, or --profile %[2]s", strings.Fields(m.AdvisedProfile))
+	}
+}
+
+// mostServers bounds the lines for one origin. The output in JSON has all servers.
+const mostServers = 10
+
+// printServers begins with those that are left out.
+func printServers(w io.Writer, m *registry.MirrorStatus) {
+	switch {
+	case m.Service != "":
+		fmt.Fprintln(w, term.Clean(fmt.Sprintf("mirror %s: the service %s has %s", m.Name, m.Service, term.Plural(len(m.Servers), "healthy instance"))))
+	case m.Servers != nil:
+		fmt.Fprintln(w, term.Clean(fmt.Sprintf("mirror %s: balances %s", m.Name, term.Plural(len(m.Servers), "server"))))
+	}
+	servers := slices.Clone(m.Servers)
+	slices.SortStableFunc(servers, func(a, b registry.ServerStatus) int { return strings.Compare(a.State, b.State) })
+	for _, s := range servers[:min(len(servers), mostServers)] {
+		line := fmt.Sprintf("%s %s, requests %d, busy %d", s.Address, strings.ReplaceAll(s.State, "_", " "), s.Requests, s.Busy)
+		if s.LastError != "" {
+			line += ": " + cli.Reason(m.Name, s.LastError)
+		}
+		fmt.Fprintln(w, "  "+term.Clean(line))
+	}
+	if more := len(servers) - mostServers; more > 0 {
+		fmt.Fprintf(w, "  and %d more\n", more)
 	}
 }
 

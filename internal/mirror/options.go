@@ -37,7 +37,8 @@ const (
 // configuration, and the program sets the others. The methods with a pointer as
 // receiver need valid options that have been through [Options.WithDefaults].
 type Options struct {
-	Addresses registry.Strings  `yaml:"address"` // base URLs of the origin's equal servers
+	Addresses registry.Strings  `yaml:"address"`           // base URLs of the origin's equal servers, or a [Service]
+	Balance   bool              `yaml:"balance,omitempty"` // requests go to all of Addresses, as they always do to the instances of a service
 	Headers   map[string]string `yaml:"headers,omitempty"`
 	Token     string            `yaml:"token,omitempty"`
 	TokenFile string            `yaml:"token_file,omitempty"` // read before each request, so that it can be renewed
@@ -72,6 +73,10 @@ type Options struct {
 
 	// Address is the first of Addresses, and stands for the origin. WithDefaults sets it, unless they are empty.
 	Address string `yaml:"-"`
+	// Service is what Addresses names, or nil. WithDefaults sets it, and Address is then its Base.
+	Service *Service `yaml:"-"`
+	// Directory is needed to ask a Service.
+	Directory *Directory `yaml:"-"`
 	// Provenance is a digest of whom the mirror asks, and as who. Each record has that
 	// of its fetch. WithDefaults computes it, unless a leaf has set its parent's.
 	Provenance string `yaml:"-"`
@@ -120,6 +125,9 @@ func (o Options) WithDefaults() Options {
 	o.Credentials = cmp.Or(o.Credentials, CredentialsPass)
 	o.StorePrivate = o.StorePrivate || o.Credentials == CredentialsPrivate
 	o.MaxUpload = cmp.Or(o.MaxUpload, defaultMaxUpload)
+	if o.Service = nil; len(o.Addresses) == 1 && IsService(o.Addresses[0]) {
+		o.Service, _ = ParseService(o.Addresses[0]) // Validate reports the error
+	}
 	o.Address = o.Servers()[0]
 	o.Vary, o.Forward = canonical(o.Vary), canonical(o.Forward)
 	if len(o.Headers) > 0 {
@@ -133,6 +141,9 @@ func (o Options) WithDefaults() Options {
 
 // Servers returns Address and then the origin's other base URLs, without a slash at their ends.
 func (o *Options) Servers() []string {
+	if o.Service != nil {
+		return []string{o.Service.Base}
+	}
 	servers := slices.Clone(o.Addresses)
 	if len(servers) == 0 {
 		servers = []string{o.Address}
@@ -141,6 +152,14 @@ func (o *Options) Servers() []string {
 		servers[i] = strings.TrimRight(servers[i], "/")
 	}
 	return servers
+}
+
+// Origin returns the origin as the operator has named it.
+func (o *Options) Origin() string {
+	if o.Service != nil {
+		return o.Addresses[0]
+	}
+	return o.Address
 }
 
 func (o Options) formerly() *Options {
@@ -208,7 +227,7 @@ func (o *Options) configured(header string) (string, bool) {
 func (o Options) Validate() error {
 	o = o.WithDefaults()
 	_, tlsErr := o.TLS.Config(outbound.CAReplace)
-	errs := []error{checkAddresses(o.Servers()), o.checkHosts(), o.checkListener(), o.checkServerNames(), tlsErr, o.checkCredentials(), o.checkCookies(), o.checkRules()}
+	errs := []error{o.checkAddresses(), o.checkHosts(), o.checkListener(), o.checkServerNames(), tlsErr, o.checkCredentials(), o.checkCookies(), o.checkRules()}
 	errs = append(errs, o.Outbound().Mistakes(slices.Concat(outbound.HopByHop(), setByMirror)...)...)
 	for _, name := range o.Vary {
 		errs = append(errs, o.checkHeader("vary", name))
@@ -234,8 +253,14 @@ func (o Options) Validate() error {
 	return errors.Join(errs...)
 }
 
-func checkAddresses(addresses []string) error {
+func (o *Options) checkAddresses() error {
+	if len(o.Addresses) == 1 && IsService(o.Addresses[0]) {
+		if _, err := ParseService(o.Addresses[0]); err != nil {
+			return fmt.Errorf("address: %w", err)
+		}
+	}
 	var errs []error
+	addresses := o.Servers()
 	for i, address := range addresses {
 		key := "address"
 		if len(addresses) > 1 {
@@ -244,6 +269,8 @@ func checkAddresses(addresses []string) error {
 		switch {
 		case address == "":
 			errs = append(errs, fmt.Errorf("%s: missing; the origin's base URL expected, like https://api.example", key))
+		case IsService(address):
+			errs = append(errs, fmt.Errorf("%s: a service stands alone; either one service or a list of URLs expected", key))
 		case slices.Contains(addresses[:i], address):
 			errs = append(errs, fmt.Errorf("%s: it is in the list already; another server of the origin expected", key))
 		default:
@@ -260,7 +287,8 @@ func checkBaseURL(key, address string) error {
 	case err != nil: // it quotes the URL, which may contain a password
 		return fmt.Errorf("%s: not a URL; one like https://api.example expected", key)
 	case u.Scheme != "http" && u.Scheme != "https":
-		return fmt.Errorf("%s: %q: scheme http:// or https:// expected", key, shown)
+		other := map[string]string{"address": ", or service://NAME for a service of a registry"}[key]
+		return fmt.Errorf("%s: %q: scheme http:// or https:// expected%s", key, shown, other)
 	case u.Hostname() == "":
 		return fmt.Errorf("%s: %q has no host", key, shown)
 	case u.User != nil:

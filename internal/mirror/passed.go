@@ -20,6 +20,7 @@ type Passed struct {
 	Target string      // the path and the query as the client wrote them
 	Header http.Header // as the client wrote it, with canonical names; the sender changes it
 	Client string      // the address for X-Forwarded-For; "": the node itself asks
+	Token  string      // the name of the client's token of this node; "": it needs none
 	Body   io.Reader   // nil: none; the sender may still read it after it has returned
 	Length int64       // of Body; -1: unknown
 	Reads  bool        // it changes nothing, although its method is neither GET, HEAD nor OPTIONS

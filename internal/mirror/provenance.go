@@ -17,6 +17,9 @@ func (o *Options) provenanceAt(address string) string {
 	headers := http.Header{}
 	outbound.Authorize(headers, o.Headers, "")
 	provenance := outbound.Identity(address, headers, o.Token != "" || o.TokenFile != "", o.TLS.Cert != "")
+	if s := o.Service; s != nil { // its tags, version and zone only choose among equal instances
+		provenance = outbound.Identity(provenance, s.Registry, s.Name, s.Select.Port)
+	}
 	if o.Auth != nil {
 		return o.Auth.Identity(provenance)
 	}

@@ -26,7 +26,10 @@ function mirrorNote(m) {
   const listed = (/** @type {Record<string, number>} */ counts) =>
     Object.entries(counts).filter(([, n]) => n > 0).sort((a, b) => b[1] - a[1]).map(([what, n]) => `${what} ${count(n)}`).join(", ");
   const why = listed(m.passed);
-  return (why || m.fetches || m.changing_headers || m.advised_profile) && html`${why && html`<p>Passed for: <${Name}>${why}<//></p>`}
+  const servers = m.servers ?? [], leftOut = servers.filter((s) => s.state !== "up").length;
+  return (why || m.fetches || m.changing_headers || m.advised_profile || m.servers) && html`${why && html`<p>Passed for: <${Name}>${why}<//></p>`}
+    ${m.servers && html`<details><summary>${m.service ? html`Instances of <${Name}>${m.service}<//>` : "Servers"}: ${count(servers.length - leftOut)} up, ${count(leftOut)} left out</summary>
+      <ul>${servers.map((s) => html`<li key=${s.address}><${Name}>${s.address}<//>: ${s.state === "up" ? "up" : "left out"}, requests ${count(s.requests)}</li>`)}</ul></details>`}
     ${m.fetches && html`<p>Fetches of handlers: <${Name}>${listed(m.fetches)}<//></p>`}
     ${m.missing_vary && html`<p>Requests pass until <code>vary</code> has <${Name}>${m.missing_vary.join(", ")}<//>.</p>`}
     ${m.credential_headers && html`<p>Requests with <${Name}>${m.credential_headers.join(", ")}<//> pass, because that is named like a credential.</p>`}

@@ -87,6 +87,7 @@ var texts = map[Cause]string{
 	"size":        "the response is too large, or has too many tags",
 	"foreign":     "the copy is from before a change of the origin",
 	"parent":      "the leaf had neither a parent nor a copy",
+	"filter":      "a filter sends the client to other instances than those that the copies are from",
 	"proxy":       "the node only forwards such requests",
 	"handler":     "the handler fails already",
 }

@@ -48,6 +48,9 @@ func NewServers(count int) *Servers {
 // NewBalancedServers returns an empty list for [Servers.Set] and [Servers.Balance].
 func NewBalancedServers() *Servers { return &Servers{balanced: true} }
 
+// Balanced reports whether the list is from [NewBalancedServers].
+func (s *Servers) Balanced() bool { return s.balanced }
+
 // Set replaces the servers, and returns the one for each URL. A server that stays keeps its transport
 // and its state. Only a balanced list may change its length, or change at all once it is in use.
 func (s *Servers) Set(bases []*url.URL, open func(base *url.URL) http.RoundTripper) (servers []*Server) {

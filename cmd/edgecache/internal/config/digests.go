@@ -23,7 +23,7 @@ import (
 var notInShape = append(freshnessKeys(),
 	// These decide when and how a registry is asked, and not what it answers.
 	"warm", "warm_rate", "watch", "timeout", "retries", "rate", "on_down", "max_bytes",
-	"a2a:poll", "consul:blocking", "file:poll", "httpjson:poll", "mcp:interval", "mcp:rescan", "mcp:page_timeout",
+	"a2a:poll", "consul:blocking", "file:poll", "http:balance", "httpjson:poll", "mcp:interval", "mcp:rescan", "mcp:page_timeout",
 	"nacos:poll", "nacos:transport", "nacos:grpc_port", "redis:list", "redis:write", "tools:connections", "tools:streams",
 	"wasm:poll", "wasm:pool",
 	// These concern the port of a mirror.

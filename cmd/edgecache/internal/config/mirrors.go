@@ -22,6 +22,7 @@ type LeafMirror struct {
 	Listen    string           `yaml:"listen"`
 	ListenTLS door.TLS         `yaml:"listen_tls,omitempty"`
 	Address   registry.Strings `yaml:"address,omitempty"` // of the origin, or of a member's mirror; empty: no request passes
+	Balance   bool             `yaml:"balance,omitempty"`
 	TokenFile string           `yaml:"token_file,omitempty"`
 	TLS       outbound.TLS     `yaml:"tls,omitempty"`
 	MaxUpload registry.Size    `yaml:"max_upload,omitempty"`
@@ -32,7 +33,7 @@ type LeafMirror struct {
 
 // Options returns those of the mirror, without what the leaf learns from its parent.
 func (l *LeafMirror) Options() mirror.Options {
-	return mirror.Options{Name: l.Name, Listen: l.Listen, ListenTLS: l.ListenTLS, Addresses: l.Address, TokenFile: l.TokenFile,
+	return mirror.Options{Name: l.Name, Listen: l.Listen, ListenTLS: l.ListenTLS, Addresses: l.Address, Balance: l.Balance, TokenFile: l.TokenFile,
 		TLS: l.TLS, MaxUpload: l.MaxUpload, RequireToken: l.RequireToken, ServerNames: l.ServerNames}.WithDefaults()
 }
 
@@ -92,6 +93,9 @@ func (c *Config) validateMirrors(m *strictyaml.Mistakes) {
 			}
 		}
 		c.checkMirrorPort(m, at, o)
+		if o.Service != nil {
+			c.checkService(m, at+".address", o.Service)
+		}
 		if o.OwnCredential() && !c.HTTP.Guarded() {
 			m.Add(at+"."+keyOfLogin(o), needsTokens)
 		}

@@ -60,9 +60,10 @@ func (s Source) decode(text []byte) (cfg *Config, warnings []string, m *strictya
 	if cfg.Node.RelativeTo != relativeToFile {
 		cfg.findBeside(s.File) // before the environment and the flags, whose paths have nothing to do with the file
 	}
+	environ, sets := s.Origin.setRegistries(m, cfg, s.Environ, s.Sets)
 	s.Origin.addTo(m, cfg)
-	warnings = applyEnviron(m, cfg, s.Environ)
-	applySets(m, cfg, s.Sets)
+	warnings = applyEnviron(m, cfg, environ)
+	applySets(m, cfg, sets)
 	s.Origin.addToken(m, cfg)
 	cfg.unwrapFiles()
 	warnings = append(warnings, cfg.homeWarnings()...)

@@ -32,7 +32,29 @@ type Origin struct {
 	Hosts                                        []string
 	Headers                                      []string // each as in Name: value
 
+	Balance bool
+
 	ClientTokenFile string // has the token with which clients read
+}
+
+// setRegistries applies the settings that replace the whole list `registries`, which would later take
+// the mirror with it. It returns the other settings.
+func (f Origin) setRegistries(m *strictyaml.Mistakes, c *Config, environ, sets []string) (otherEnviron, otherSets []string) {
+	split := func(settings []string, name string) (lists, others []string) {
+		for _, setting := range settings {
+			if f.Address != "" && strings.HasPrefix(setting, name+"=") {
+				lists = append(lists, setting)
+			} else {
+				others = append(others, setting)
+			}
+		}
+		return lists, others
+	}
+	environ, otherEnviron = split(environ, variable("registries"))
+	sets, otherSets = split(sets, "registries")
+	applyEnviron(m, c, environ) // it warns only of unknown names
+	applySets(m, c, sets)
+	return otherEnviron, otherSets
 }
 
 // addTo adds the mirror, before the environment and --set change its keys.
@@ -54,6 +76,9 @@ func (f Origin) addTo(m *strictyaml.Mistakes, c *Config) {
 	set("profile", &o.Profile, "--profile", f.Profile)
 	set("credentials", &o.Credentials, "--credentials", f.Credentials)
 	set("token_file", &o.TokenFile, "--origin-token-file", f.TokenFile)
+	if f.Balance {
+		set("balance", &o.Balance, "--balance", "true")
+	}
 	set("hosts", &o.Hosts, "--hosts", strings.Join(f.Hosts, ","))
 	if len(f.Headers) > 0 {
 		set("headers", &o.Headers, "--header", "{}")

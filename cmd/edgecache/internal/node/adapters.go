@@ -10,6 +10,7 @@ import (
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/mirror/upstream"
+	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/plugins/adapter"
 	"github.com/edgecache/edgecache/registry"
@@ -46,7 +47,8 @@ type parts struct {
 	alone   string                 // of a feed: what follows its name where nodes remember their places; "": all nodes of the cluster share one
 	store   feed.Store             // of a feed: where it writes; nil: it does not
 
-	earlier []string // of a mirror: see mirror.Options.Earlier
+	earlier   []string          // of a mirror: see mirror.Options.Earlier
+	directory *mirror.Directory // of a mirror
 
 	pingFailed func() // see [cache.Cache.PingFailed]; nil: the source is only checked
 	connected  func() // see [cache.Cache.Connected]; nil likewise
@@ -79,7 +81,7 @@ func openAdapter(r *config.Registry, p parts) (Adapter, error) {
 		return file.New(o)
 	case *config.MirrorOptions:
 		o := *r.Mirror()
-		o.Earlier = p.earlier
+		o.Earlier, o.Directory = p.earlier, p.directory
 		o.Logger, o.Trace, o.Inject = p.log, p.trace, p.inject
 		return upstream.New(o)
 	case *httpjson.Options:

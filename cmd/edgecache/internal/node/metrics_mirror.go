@@ -4,6 +4,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/edgecache/edgecache/internal/mirror/bodies"
+	"github.com/edgecache/edgecache/registry"
 )
 
 func mirrorFamilies() []family {
@@ -37,6 +38,20 @@ func mirrorFamilies() []family {
 		{"edgecache_mirror_connections", gauge, "Open connections of a mirror's clients.", []string{"registry"}, func(s *snapshot, e emit) {
 			for name, stats := range s.mirrors {
 				e(float64(stats.Connections), name)
+			}
+		}},
+		{"edgecache_mirror_servers", gauge, "Servers of an origin that is balanced, by state.", []string{"registry", "state"}, func(s *snapshot, e emit) {
+			for name, list := range s.node.serverLists() {
+				if !list.Balanced() {
+					continue
+				}
+				counts := map[string]float64{registry.ServerUp: 0, registry.ServerLeftOut: 0}
+				for _, server := range statusOfServers(list) {
+					counts[server.State]++
+				}
+				for state, n := range counts {
+					e(n, name, state)
+				}
 			}
 		}},
 		ofBodies("edgecache_mirror_files", gauge, "Files of large bodies.", func(s bodies.Stats) int64 { return int64(s.Files) }),

@@ -104,7 +104,7 @@ func (n *Node) serveMirrors(setups []server.Setup, apply func() error) error {
 	closeMirrors(old, next)
 	for i, p := range next {
 		if !slices.Contains(old, p) {
-			n.log.Info("mirror", "registry", p.name, "url", p.url(), "origin", setups[i].Options.Address)
+			n.log.Info("mirror", "registry", p.name, "url", p.url(), "origin", setups[i].Options.Origin())
 		}
 	}
 	return nil

@@ -23,7 +23,7 @@ import (
 func (n *Node) openOrigin(m *config.LeafMirror) (source, error) {
 	settings := m.SettingsDigest()
 	o := m.Options()
-	o.Logger = n.log
+	o.Logger, o.Directory = n.log, n.directory()
 	origin, err := upstream.New(o)
 	if err != nil {
 		return source{}, fmt.Errorf("mirrors.%s: %w", o.Name, err)

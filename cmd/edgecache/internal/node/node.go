@@ -313,6 +313,7 @@ func (n *Node) Open() error {
 	n.followPeerHandlers()
 	n.followFaults()
 	n.followAddresses()
+	n.followServices()
 	n.mirrors.configured(n.config, n.log)
 	if err := n.serveMirrors(n.mirrored, func() error { return nil }); err != nil {
 		return err

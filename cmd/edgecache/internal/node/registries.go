@@ -92,7 +92,7 @@ func (n *Node) openSource(cfg *config.Config, r *config.Registry) (source, error
 		p.dir = filepath.Join(n.options.DataDir, "registries", r.Name)
 	}
 	if o := r.Mirror(); o != nil {
-		p.earlier = n.mirrors.lineages.earlier(o)
+		p.earlier, p.directory = n.mirrors.lineages.earlier(o), n.directory()
 	}
 	settings := r.SettingsDigest() // It comes first, so that the next reload notices a file that changes meanwhile.
 	a, err := openAdapter(r, p)

@@ -17,7 +17,7 @@ func (n *Node) Status() registry.NodeStatus {
 		Node: n.options.Name, Version: n.version, UptimeMS: time.Since(n.started).Milliseconds(),
 		Ready: ready, Degraded: append([]string{}, fault.Texts(faults)...), Faults: faults,
 		Synced: n.synced(), ConfigNeeds: n.reloads.edits.need(n.source.Needs),
-		Memory: n.cache.Memory(), Lookups: n.cache.Lookups(), Feeds: n.feeds.status(), Mirrors: n.mirrors.status(n.traffic),
+		Memory: n.cache.Memory(), Lookups: n.cache.Lookups(), Feeds: n.feeds.status(), Mirrors: n.withServers(n.mirrors.status(n.traffic)),
 		Requests: n.requests(),
 	}
 	if !s.Synced {
@@ -65,7 +65,7 @@ func (n *Node) ready() (ready bool, faults []fault.Fault) {
 		faults = append(faults, fault.Fault{Kind: fault.Loading, Text: n.whyLoading()})
 	}
 	ready = ready && len(n.rollouts.Lags()) == 0
-	faults = slices.Concat(faults, n.addressFaults(faults), n.feeds.faults(), n.mirrorFaults(), n.handlerFaults(), n.plugins.Faults(), n.rollouts.Faults())
+	faults = slices.Concat(faults, n.addressFaults(faults), n.feeds.faults(), n.mirrorFaults(), n.serviceFaults(), n.handlerFaults(), n.plugins.Faults(), n.rollouts.Faults())
 	if n.dns != nil {
 		faults = append(faults, n.dns.Faults()...)
 	}

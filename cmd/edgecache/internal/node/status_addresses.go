@@ -3,11 +3,13 @@ package node
 import (
 	"context"
 	"iter"
+	"maps"
 	"sync"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
+	"github.com/edgecache/edgecache/registry"
 )
 
 const checkAddressesEvery = 2 * time.Second
@@ -39,6 +41,35 @@ func (n *Node) followAddresses() {
 		}
 		checks.Wait()
 	})
+}
+
+// withServers adds the servers of the origins that are balanced.
+func (n *Node) withServers(mirrors []registry.MirrorStatus) []registry.MirrorStatus {
+	lists, services := maps.Collect(n.serverLists()), maps.Collect(n.serviceOrigins())
+	for i := range mirrors {
+		m := &mirrors[i]
+		if origin := services[m.Name]; origin != nil {
+			m.Service = origin.Naming().Service.Name
+		}
+		if list := lists[m.Name]; list != nil {
+			m.Servers = statusOfServers(list)
+		}
+	}
+	return mirrors
+}
+
+func statusOfServers(list *outbound.Servers) (servers []registry.ServerStatus) {
+	for _, load := range list.Loads() {
+		s := registry.ServerStatus{Address: load.Address, State: registry.ServerUp, Busy: load.Busy, Requests: load.Requests}
+		if load.Left {
+			s.State = registry.ServerLeftOut
+		}
+		if load.Err != nil {
+			s.LastError = outbound.Redact(load.Err.Error())
+		}
+		servers = append(servers, s)
+	}
+	return servers
 }
 
 // addressFaults leaves out the registries that are down as a whole.

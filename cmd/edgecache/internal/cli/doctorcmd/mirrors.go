@@ -59,7 +59,7 @@ func (p *patient) askOriginsOfLeaf(ctx context.Context, n *doctor.Notes) {
 	var asking sync.WaitGroup
 	defer asking.Wait()
 	for key, o := range p.cfg.MirrorPorts {
-		if o.Address == "" {
+		if o.Address == "" || o.Service != nil { // only the running leaf knows instances, and it reports their faults
 			continue
 		}
 		asking.Go(func() {

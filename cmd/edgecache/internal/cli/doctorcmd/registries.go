@@ -221,7 +221,10 @@ func mendRegistry(r *config.Registry, err error) string {
 		return "name longer prefixes in " + section + ".kv"
 	}
 	server := fault.Server{Noun: "registry", Address: r.AddressKey(), Section: section, Files: r.Type == "file"}
-	if r.Mirror() != nil {
+	if o := r.Mirror(); o != nil {
+		if _, unsent := errors.AsType[mirror.NotSentError](err); unsent && o.Service != nil {
+			return "see that a registry answers, and lists a healthy instance of the service in " + server.Address
+		}
 		server.Noun = "origin"
 	}
 	return mendServer(server, err, false)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
@@ -13,7 +14,7 @@ import (
 
 // passOrFallBack passes a read that has a name. If the origin fails or is silent, the client gets a copy.
 func (c *conn) passOrFallBack(why mirror.Reason) error {
-	if why != reasonRequest && why != mirror.ReasonSize && why != mirror.ReasonForeign { // no node stores such a response
+	if !slices.Contains([]mirror.Reason{reasonRequest, reasonFilter, mirror.ReasonSize, mirror.ReasonForeign}, why) { // no node stores such a response
 		return c.pass(why)
 	}
 	spare, err := c.passUnlessFailing(why, func(resp *http.Response) {
@@ -52,7 +53,7 @@ func (c *conn) passUnlessFailing(why mirror.Reason, note func(*http.Response)) (
 		defer resp.Body.Close()
 	}
 	_, notSent := errors.AsType[mirror.NotSentError](err)
-	mayWork := notSent && why == reasonCredentials // a leaf that has no way to the origin must not hide that from a user
+	mayWork := notSent && why == reasonCredentials && c.setup.Service == nil // a leaf that has no way to the origin must not hide that from a user
 	if spare == nil && !mayWork && (err != nil || mirror.Fails(resp)) {
 		spare = c.spareCopy(allowed, why)
 	}

@@ -119,6 +119,9 @@ func (c *conn) peek() (got found, ok bool) {
 	if _, why := c.nameRead(); why != "" {
 		return got, false
 	}
+	if steered, err := c.isSteered(); steered || err != nil {
+		return got, false
+	}
 	if got = c.glance(); c.needsPlain(&got) {
 		if !c.rename(variant{true, c.variant.selects, c.variant.selection}) {
 			return got, false

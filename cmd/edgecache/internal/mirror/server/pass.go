@@ -92,7 +92,7 @@ func (c *conn) sendToOrigin(ctx context.Context, r mirror.Passed) (*http.Respons
 func (c *conn) passed() mirror.Passed {
 	r := &c.request
 	whole := mirror.Passed{Method: strings.Clone(r.method), Target: strings.Clone(r.target), Header: r.fields.Header(),
-		Client: c.guest.ClientIP().String(), Length: r.length, WebSocket: r.opensWebSocket(), Reads: c.queries()}
+		Client: c.guest.ClientIP().String(), Token: c.guest.ClientToken(), Length: r.length, WebSocket: r.opensWebSocket(), Reads: c.queries()}
 	if c.upload != nil {
 		whole.Body = c.upload
 	}
@@ -113,7 +113,12 @@ func (c *conn) unanswered(err error, more string) *refusal {
 	if c.server.base.Err() != nil {
 		return refuse(http.StatusServiceUnavailable, "the mirror %s has stopped before its origin answered%s", c.server.name, more)
 	}
-	if why, ok := errors.AsType[mirror.NotSentError](err); ok {
+	if deny, ok := errors.AsType[*registry.Deny](err); ok {
+		why := c.explain(deny)
+		why.outcome = traffic.Denied
+		return why
+	}
+	if why := whyNotSent(err); why != "" {
 		return refuse(http.StatusBadGateway, "%s", why)
 	}
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, registry.ErrRegistryTimeout) {
@@ -125,6 +130,15 @@ func (c *conn) unanswered(err error, more string) *refusal {
 		return why
 	}
 	return refuse(http.StatusBadGateway, "mirror %q got no answer from its origin%s; `edgecache doctor` checks the origin", c.server.name, more)
+}
+
+// whyNotSent returns the [mirror.NotSentError] of a request or of a lookup's fetch, or "".
+func whyNotSent(err error) mirror.NotSentError {
+	why, found := errors.AsType[mirror.NotSentError](err)
+	if failed, ok := errors.AsType[*registry.LookupError](err); !found && ok && len(failed.Registries) > 0 {
+		why, _ = errors.AsType[mirror.NotSentError](failed.Registries[0].Err)
+	}
+	return why
 }
 
 // relay answers as the origin did.

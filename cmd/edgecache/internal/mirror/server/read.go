@@ -93,9 +93,15 @@ func (c *conn) nameQuery(directives requestDirectives, private bool) (pass mirro
 }
 
 func (c *conn) readOnce() error {
-	switch onlyCached, why := c.nameRead(); {
+	onlyCached, why := c.nameRead()
+	steered, err := c.isSteered()
+	switch {
+	case err != nil:
+		return err
+	case steered && why == "" && !onlyCached:
+		return c.passOrFallBack(reasonFilter)
 	case why == reasonCredentials && c.namePublicCopy():
-		return c.readWithCookie()
+		return c.readWithCookie(steered)
 	case why != "":
 		return c.pass(why)
 	case onlyCached:

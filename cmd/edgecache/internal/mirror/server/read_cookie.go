@@ -25,13 +25,13 @@ func (c *conn) namePublicCopy() bool {
 }
 
 // readWithCookie answers a read that [conn.namePublicCopy] has named. For a hit it allocates no memory.
-func (c *conn) readWithCookie() error {
+func (c *conn) readWithCookie(steered bool) error {
 	got := c.glance()
-	if c.isForAllVisitors(&got) && !got.final {
+	if !steered && c.isForAllVisitors(&got) && !got.final {
 		got = c.fetch()
 		got.discard()
 	}
-	if c.isForAllVisitors(&got) {
+	if !steered && c.isForAllVisitors(&got) {
 		return c.answer(&got.Answer, nil) // the cookies of that exchange would replace the visitor's
 	}
 	if c.request.get("Sec-Fetch-Dest") == "empty" { // a script asks

@@ -20,10 +20,11 @@ const (
 	reasonRequest                   = mirror.ReasonRequest // its method, or a header that only the origin can answer
 	reasonName        mirror.Reason = traffic.ReasonName   // no name can stand for it
 	reasonParent      mirror.Reason = "parent"             // the leaf has none
+	reasonFilter      mirror.Reason = "filter"             // it chooses other instances for this client than for the copy
 )
 
 // Reasons are the keys of Stats.Passed.
-var Reasons = [...]string{"rule", "credentials", "request", "name", "vary", "private", "status", "stream", "size", "foreign", "parent"}
+var Reasons = [...]string{"rule", "credentials", "request", "name", "vary", "private", "status", "stream", "size", "foreign", "parent", "filter"}
 
 type counts struct {
 	passed  [len(Reasons)]atomic.Uint64

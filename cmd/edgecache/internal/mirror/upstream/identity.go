@@ -26,6 +26,10 @@ func (s *Source) identify() {
 			}
 		}
 		add(len(o.Hosts) > 0, o.Hosts)
+		if o.Service != nil {
+			selected := o.Service.Select
+			add(true, []any{selected.Tags, selected.Version, selected.Zone})
+		}
 		add(o.PreserveHost, "preserve_host")
 		add(o.ContainerRegistry, "container_registry")
 		add(o.Website, "website")

@@ -40,12 +40,9 @@ func (s *Source) Send(ctx context.Context, r mirror.Passed) (*http.Response, err
 	if r.Header == nil {
 		r.Header = http.Header{}
 	}
+	ctx, abort := context.WithCancel(s.withSender(ctx, &r, false))
 	s.forward(&r)
-	ctx, abort := context.WithCancel(ctx)
-	if r.Method == http.MethodGet || r.Method == http.MethodHead {
-		return s.roundTrip(ctx, abort, s.passes, r)
-	}
-	return s.roundTrip(ctx, abort, s.writes, r)
+	return s.roundTrip(ctx, abort, s.passes, r)
 }
 
 // forward turns the headers of a client into those for the origin.
@@ -126,7 +123,7 @@ func (s *Source) request(ctx context.Context, r mirror.Passed) (*http.Request, e
 
 	if !s.options.PreserveHost {
 		delete(r.Header, "Host")
-	} else if slices.ContainsFunc(s.reads.bases, isRoutedByHost) {
+	} else if s.options.Service == nil && slices.ContainsFunc(s.reads.bases, isRoutedByHost) {
 		return nil, mirror.NotSentError("preserve_host cannot go through HTTP_PROXY; add the origin to NO_PROXY, or give it an address with https://")
 	}
 	if err := s.addConfigured(r.Header); err != nil {

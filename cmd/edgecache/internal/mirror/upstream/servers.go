@@ -1,7 +1,10 @@
 package upstream
 
 import (
+	"cmp"
 	"context"
+	"crypto/tls"
+	"net"
 	"net/http"
 	"net/url"
 	"strings"
@@ -11,69 +14,125 @@ import (
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
 
-// servers is a transport to whichever address of the origin works. Requests are made for the first
-// address, and responses seem to come from it, so no entry depends on the server that answered.
+// servers is a transport to whichever server of the origin works. Requests are made for the first
+// base, and responses seem to come from it, so no entry depends on the server that answered.
 type servers struct {
-	list       *outbound.Servers
-	bases      []*url.URL
-	transports []http.RoundTripper // one for each base
-	patience   time.Duration       // the silence after which a read also goes to the next address
-	repeats    bool                // each request is a read, and has GetBody if it has a body
+	list      *outbound.Servers
+	bases     []*url.URL           // of the key `address`; a service has one, which no instance need have
+	equals    []outbound.Candidate // the server of each base; nil for a service
+	service   *service             // nil: the origin is none
+	authorize func(inner http.RoundTripper) http.RoundTripper
+	patience  time.Duration // the silence after which a read also goes to the next server
+	repeats   bool          // each request is a read, and has GetBody if it has a body
 }
 
-func (s servers) through(patience time.Duration, transport func(base *url.URL) http.RoundTripper) *servers {
-	s.patience = patience
-	for _, base := range s.bases {
-		s.transports = append(s.transports, transport(base))
+// openServers returns the transport for the requests that pass. A read among them may be
+// a long poll, so each server gets the whole time.
+func (s *Source) openServers(bases []*url.URL, config *tls.Config) *servers {
+	o := &s.options
+	origin := &servers{list: outbound.NewServers(len(bases)), bases: bases, authorize: s.authorizing, patience: o.Timeout}
+	if o.Service != nil || o.Balance && len(bases) > 1 {
+		origin.list = outbound.NewBalancedServers()
 	}
-	return &s
+	open := func(base *url.URL) http.RoundTripper { return s.connect(base, config) }
+	if o.Service != nil {
+		config.ServerName = cmp.Or(config.ServerName, s.base.Hostname())
+		origin.service = &service{Service: o.Service, directory: o.Directory, timeout: o.Timeout, log: o.Logger.With("registry", o.Name), list: origin.list, open: open}
+		return origin
+	}
+	for _, server := range origin.list.Set(bases, open) {
+		origin.equals = append(origin.equals, outbound.Candidate{Server: server, Weight: 1})
+	}
+	return origin
 }
 
-// withPatience returns a transport that has the connections of s.
-func (s servers) withPatience(patience time.Duration) *servers {
-	s.patience = patience
+// forFetches returns a transport with the connections of s, whose servers share the time of a read.
+func (s servers) forFetches(repeats bool) *servers {
+	sharing := len(s.bases)
+	if s.service != nil || s.list.Balanced() && sharing > outbound.MostReached {
+		sharing = outbound.MostReached
+	}
+	s.patience, s.repeats = s.patience/time.Duration(sharing), repeats
 	return &s
 }
 
 // RoundTrip implements [http.RoundTripper].
 func (s *servers) RoundTrip(req *http.Request) (*http.Response, error) {
-	reads := req.Method == http.MethodGet || req.Method == http.MethodHead
-	if reads && len(s.bases) == 1 {
-		outbound.Pace(req.Context())
-		return s.transports[0].RoundTrip(req)
+	ctx := req.Context()
+	if onlyReads(req) && len(s.equals) == 1 {
+		outbound.Pace(ctx)
+		return s.authorize(s.equals[0].Transport).RoundTrip(req)
 	}
-	send := func(ctx context.Context, at int) (*http.Response, error) { return s.send(ctx, req, at) }
-	if s.repeats || reads && req.Body == nil && req.Header["Upgrade"] == nil {
-		return s.list.Read(req.Context(), 0, s.patience, send)
+	send := func(ctx context.Context, to *outbound.Server) (*http.Response, error) { return s.send(ctx, req, to) }
+	if s.repeats || onlyReads(req) && req.Body == nil && req.Header["Upgrade"] == nil {
+		return s.route(ctx).Read(ctx, 0, s.patience, send)
 	}
-	return s.list.Write(req.Context(), send)
+	return s.route(ctx).Write(ctx, send)
 }
 
-func (s *servers) send(ctx context.Context, req *http.Request, at int) (*http.Response, error) {
-	first, base := s.bases[0], s.bases[at]
+func onlyReads(req *http.Request) bool {
+	return req.Method == http.MethodGet || req.Method == http.MethodHead
+}
+
+func (s *servers) route(ctx context.Context) outbound.Route {
+	switch {
+	case s.service != nil:
+		return s.list.Balance(s.service.choice(ctx, s.service.senderIn(ctx)))
+	case s.list.Balanced():
+		return s.list.Balance(s.usableEquals)
+	}
+	return s.list.InOrder()
+}
+
+func (s *servers) usableEquals(usable func(*outbound.Server) bool) (found []outbound.Candidate, _ error) {
+	for _, c := range s.equals {
+		if usable(c.Server) {
+			found = append(found, c)
+		}
+	}
+	return found, nil
+}
+
+func (s *servers) send(ctx context.Context, req *http.Request, to *outbound.Server) (*http.Response, error) {
 	out := req.WithContext(ctx)
-	out.URL = moved(*req.URL, first, base)
+	if s.service == nil { // an instance gets the service's name, and a login signs that
+		out.URL = moved(*req.URL, s.bases[0], to.Base)
+	}
 	if req.GetBody != nil {
 		out.Body, _ = req.GetBody() // it is in memory
 	}
 	outbound.Pace(ctx)
-	resp, err := s.transports[at].RoundTrip(out)
+	resp, err := s.authorize(to.Transport).RoundTrip(out)
 	if err != nil {
 		return nil, withoutSecrets(err) // later, only its text is left
 	}
-	if resp.Request = req; at == 0 {
-		return resp, nil
-	}
-	links := []mirror.Link{{URL: base.String(), Path: first.String()}, {URL: base.EscapedPath(), Path: first.EscapedPath()}}
-	if req.Host != "" {
-		links = append(links, mirror.Link{URL: base.Scheme + "://" + req.Host + base.EscapedPath(), Path: first.Scheme + "://" + req.Host + first.EscapedPath()})
-	}
+	resp.Request = req
 	for _, name := range []string{"Location", "Content-Location"} {
-		if link, below, ok := mirror.CutLink(resp.Header.Get(name), links); ok && mirror.IsPath(below) {
+		if resp.Header[name] == nil || to.Base == s.bases[0] {
+			continue
+		}
+		if link, below, ok := mirror.CutLink(resp.Header.Get(name), s.linksOf(to.Base, req.Host)); ok && mirror.IsPath(below) {
 			resp.Header.Set(name, link.Path+below)
 		}
 	}
 	return resp, nil
+}
+
+// linksOf returns how a server may spell its own base URL, each with what the first base has in its
+// place. host is that of the request, or "".
+func (s *servers) linksOf(base *url.URL, host string) []mirror.Link {
+	first, path := s.bases[0], base.EscapedPath()
+	links := []mirror.Link{{URL: base.String(), Path: first.String()}, {URL: path, Path: first.EscapedPath()}}
+	switch {
+	case s.service != nil: // nginx and Apache add their own port to the name in Host
+		named := url.URL{Host: cmp.Or(host, first.Host)}
+		for _, own := range []string{first.Host, net.JoinHostPort(named.Hostname(), base.Port())} {
+			links = append(links, mirror.Link{URL: base.Scheme + "://" + own + path, Path: first.String()})
+		}
+	case host != "":
+		links = append(links, mirror.Link{URL: base.Scheme + "://" + host + path, Path: first.Scheme + "://" + host + first.EscapedPath()})
+	}
+	return links
 }
 
 // moved returns the URL that stands for u at another address.
@@ -95,11 +154,5 @@ func (s *servers) have(u *url.URL) bool {
 	return mirror.ParseHosts(origins).Have(u)
 }
 
-func (s *servers) closeIdleConnections() {
-	for _, t := range s.transports {
-		(&http.Client{Transport: t}).CloseIdleConnections()
-	}
-}
-
-// Servers returns what chooses among the origin's addresses.
+// Servers returns what chooses among the origin's servers.
 func (s *Source) Servers() *outbound.Servers { return s.reads.list }

@@ -65,3 +65,18 @@ func TestTheRealmMayBeOnAnotherServerOfTheOrigin(t *testing.T) {
 	g.realmURL.Store(g.options.Addresses[1] + "/token")
 	g.expect("a", "", 200, 0)
 }
+
+func TestAListOfAddressesIsBalancedOnRequest(t *testing.T) {
+	for balance, want := range map[bool][2]int{false: {6, 0}, true: {3, 3}} {
+		second := newRig(t, nil)
+		r := newRig(t, func(o *mirror.Options) { o.Addresses, o.Balance = []string{o.Address, second.options.Address}, balance })
+		for range 6 {
+			if got := r.lookup("a#", "", nil); got.err != nil {
+				t.Fatal(got.err)
+			}
+		}
+		if got := [2]int{len(r.requests()), len(second.requests())}; got != want {
+			t.Errorf("balance: %t: requests %v, want %v", balance, got, want)
+		}
+	}
+}

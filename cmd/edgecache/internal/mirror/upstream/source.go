@@ -19,25 +19,21 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// writesIdle is how long a connection for writes may be idle. Many servers close one after
-// 2 to 5 s. A request that is sent at that moment fails, and only a read can be repeated.
-const writesIdle = time.Second
-
 // A Source is the origin of one mirror. It is safe for concurrent use.
 type Source struct {
-	options               mirror.Options
-	base                  *url.URL
-	ownCredential         bool
-	token                 *outbound.Renewed
-	reads, passes, writes *servers
-	queries               *servers              // for the fetches of a [mirror.Content]
-	auth                  *authentication.Login // nil: none
-	hosts                 secondHosts
-	identity              string
-	settings              map[*mirror.Rule]string // see [Source.identify]
-	refusal               *refusal
-	tokens                *tokens
-	quotas                *quotas
+	options       mirror.Options
+	base          *url.URL
+	ownCredential bool
+	token         *outbound.Renewed
+	reads, passes *servers
+	queries       *servers              // for the fetches of a [mirror.Content]
+	auth          *authentication.Login // nil: none
+	hosts         secondHosts
+	identity      string
+	settings      map[*mirror.Rule]string // see [Source.identify]
+	refusal       *refusal
+	tokens        *tokens
+	quotas        *quotas
 }
 
 // New returns a source, or all mistakes in the options. It makes no request.
@@ -46,35 +42,21 @@ func New(o mirror.Options) (*Source, error) {
 	if err := o.Validate(); err != nil {
 		return nil, err
 	}
-	origin := servers{list: outbound.NewServers(len(o.Servers()))}
+	var bases []*url.URL
 	for _, address := range o.Servers() {
 		base, _ := url.Parse(address) // it is valid
-		origin.bases = append(origin.bases, base)
+		bases = append(bases, base)
 	}
 	config, tlsErr := o.TLS.Config(outbound.CAReplace)
 	token, tokenErr := outbound.Token("token", o.Token, o.TokenFile).Renewed(o.Logger)
 	hosts, hostsErr := newSecondHosts(&o)
-	auth, authErr := openAuth(&o, origin.bases)
+	auth, authErr := openAuth(&o, bases)
 	if err := errors.Join(tlsErr, tokenErr, hostsErr, authErr); err != nil {
 		return nil, err
 	}
-	s := &Source{options: o, base: origin.bases[0], ownCredential: o.OwnCredential(), token: token, hosts: hosts, refusal: new(refusal), tokens: newTokens(), quotas: newQuotas(), auth: auth}
-	transport := func() *outbound.Pool {
-		t := outbound.Transport(outbound.TransportOptions{TLS: config, Admit: hosts.unnamed.watchOrigin(origin.bases), Pause: o.Timeout})
-		t.Proxy = http.ProxyFromEnvironment
-		t.DisableCompression = true // bodies are stored as they came
-		t.ResponseHeaderTimeout = o.Timeout
-		return outbound.NewPool(t)
-	}
-	reads, writes := transport(), transport()
-	writes.IdleConnTimeout = writesIdle
-	origin.list.CheckThrough(reads, origin.bases)
-	// A read that passes may be a long poll, so each server gets the whole time.
-	s.passes = origin.through(o.Timeout, func(base *url.URL) http.RoundTripper { return s.authorizing(outbound.NewInline(reads, base)) })
-	s.reads = s.passes.withPatience(o.Timeout / time.Duration(len(origin.bases)))
-	s.writes = origin.through(o.Timeout, func(*url.URL) http.RoundTripper { return s.authorizing(writes) })
-	s.queries = s.writes.withPatience(s.reads.patience)
-	s.queries.repeats = true
+	s := &Source{options: o, base: bases[0], ownCredential: o.OwnCredential(), token: token, hosts: hosts, refusal: new(refusal), tokens: newTokens(), quotas: newQuotas(), auth: auth}
+	s.passes = s.openServers(bases, config)
+	s.reads, s.queries = s.passes.forFetches(false), s.passes.forFetches(true)
 	s.identify()
 	return s, nil
 }
@@ -94,8 +76,7 @@ func (s *Source) Naming() *mirror.Options { return &s.options }
 // Close closes idle connections. Running requests end with their contexts and bodies.
 func (s *Source) Close() error {
 	s.refusal.Accepted(time.Now()) // so that followCredential ends
-	s.passes.closeIdleConnections()
-	s.writes.closeIdleConnections()
+	s.passes.list.CloseIdleConnections()
 	s.hosts.transport.CloseIdleConnections()
 	s.hosts.unnamed.direct.CloseIdleConnections()
 	if s.auth != nil {
@@ -169,7 +150,7 @@ func (s *Source) newFetch(ctx context.Context, name string) (f *fetch, err error
 // read makes a request that ends with ctx until detach is called. The cache ends ctx when its call
 // returns, and the body lives on.
 func (s *Source) read(ctx context.Context, r mirror.Passed) (resp *http.Response, detach func() bool, err error) {
-	exchange, abort := context.WithCancel(context.WithoutCancel(ctx))
+	exchange, abort := context.WithCancel(s.withSender(context.WithoutCancel(ctx), &r, true))
 	detach = context.AfterFunc(ctx, abort)
 	through := s.reads
 	if r.Reads {
@@ -184,7 +165,7 @@ func (s *Source) read(ctx context.Context, r mirror.Passed) (resp *http.Response
 // broken returns the error of an exchange that ended early. If the origin had begun to
 // answer, it is not down, and other names must not suffer.
 func (s *Source) broken(ctx context.Context, err error, answered bool) error {
-	answered = answered || errors.Is(err, mirror.ErrSecondHost)
+	answered = answered || errors.Is(err, mirror.ErrSecondHost) || errors.Is(err, errOfRequest)
 	if ctx.Err() != nil {
 		err = fmt.Errorf("no whole response in time: %w", ctx.Err())
 	}

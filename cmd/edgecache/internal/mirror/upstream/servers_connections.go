@@ -1,0 +1,70 @@
+package upstream
+
+import (
+	"cmp"
+	"crypto/tls"
+	"fmt"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/netio/outbound"
+)
+
+// writesIdle is how long a connection for writes may be idle. Many servers close one after
+// 2 to 5 s. A request that is sent at that moment fails, and only a read can be repeated.
+const writesIdle = time.Second
+
+// connections are the transport to one server of the origin.
+type connections struct {
+	base    *url.URL
+	service string // the host that stands for the service of which the server is an instance; "": it is none
+	reads   *outbound.Inline
+	writes  *outbound.Pool
+}
+
+func (s *Source) connect(base *url.URL, config *tls.Config) *connections {
+	c, admit, proxy := &connections{base: base}, s.hosts.unnamed.watchOrigin([]*url.URL{base}), http.ProxyFromEnvironment
+	if s.options.Service != nil { // a proxy would connect to the name in Host
+		c.service, admit, proxy = s.base.Host, unlessLinkLocal(admit), nil
+	}
+	pool := func() *outbound.Pool {
+		t := outbound.Transport(outbound.TransportOptions{TLS: config, Admit: admit, Pause: s.options.Timeout})
+		t.Proxy = proxy
+		t.DisableCompression = true // bodies are stored as they came
+		t.ResponseHeaderTimeout = s.options.Timeout
+		return outbound.NewPool(t)
+	}
+	c.reads, c.writes = outbound.NewInline(pool(), base), pool()
+	c.writes.IdleConnTimeout = writesIdle
+	return c
+}
+
+// unlessLinkLocal keeps whoever can register an instance from publishing a cloud's metadata service.
+func unlessLinkLocal(admit func(host, address string) error) func(host, address string) error {
+	return func(host, address string) error {
+		if to, err := netip.ParseAddrPort(address); err == nil && to.Addr().IsLinkLocalUnicast() {
+			return fmt.Errorf("%s is a link-local address, which no instance may have", to.Addr())
+		}
+		return admit(host, address)
+	}
+}
+
+// RoundTrip implements [http.RoundTripper].
+func (c *connections) RoundTrip(req *http.Request) (*http.Response, error) {
+	if c.service != "" {
+		req = new(*req)
+		req.URL, req.Host = moved(*req.URL, c.base, c.base), cmp.Or(req.Host, c.service)
+	}
+	if onlyReads(req) {
+		return c.reads.RoundTrip(req)
+	}
+	return c.writes.RoundTrip(req)
+}
+
+// CloseIdleConnections closes those that are not in use.
+func (c *connections) CloseIdleConnections() {
+	c.reads.CloseIdleConnections()
+	c.writes.CloseIdleConnections()
+}
