@@ -100,6 +100,11 @@ nacos:                # for clients of Nacos
   keep_configs: false # keep each client's last configurations for an outage
   handover: 27s       # how long after SIGTERM the clients' instances may stay in Nacos
 
+acme:                 # the authority that issues the certificates for the domains of mirrors
+  directory: https://acme-v02.api.letsencrypt.org/directory
+  email: ""           # of the account
+  ca: ""              # authorities that sign the certificate of directory; "": the system's
+
 cache:                # live; each registry may set these keys for itself, except memory and negative_share
   memory: 256MiB              # for entries; the process needs more
   negative_share: 10%         # the most of memory for names that do not exist

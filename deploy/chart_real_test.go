@@ -68,4 +68,12 @@ func TestARealAPIServerAcceptsWhatTheChartRenders(t *testing.T) {
 			t.Errorf("with leaves: %s %s: %v", o.Kind, o.Metadata.Name, err)
 		}
 	}
+	if manifests, err = render(t, withSites...); err != nil {
+		t.Fatal(err)
+	}
+	for _, o := range objects(t, manifests) {
+		if _, err := cluster.Do(http.MethodPost, collections[o.Kind]+"?dryRun=All&fieldValidation=Strict", o.JSON); err != nil {
+			t.Errorf("with sites: %s %s: %v", o.Kind, o.Metadata.Name, err)
+		}
+	}
 }

@@ -261,6 +261,39 @@ func TestEachListOfPortsHasThePortOfAMirrorOnce(t *testing.T) {
 	}
 }
 
+// withSites has two sites on the usual ports, and a mirror that is no site.
+var withSites = []string{
+	"--set-json", `config.registries=[{"name": "shop", "type": "http", "address": "http://shop", "domains": ["shop.example"]},
+		{"name": "blog", "type": "http", "address": "http://blog", "domains": ["blog.example"]},
+		{"name": "npm", "type": "http", "address": "http://npm", "listen": ":8081"}]`,
+	"--set", "config.acme.directory=https://127.0.0.1:1/dir",
+}
+
+func TestOnlyThePortsOfSitesAreOpenToAll(t *testing.T) {
+	t.Parallel()
+	manifests, err := render(t, append([]string{"--set", "networkPolicy.clients[0].ipBlock.cidr=10.0.0.0/8"}, withSites...)...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, service, _ := strings.Cut(manifests, "name: edgecache-sites\n")
+	service, _, _ = strings.Cut(service, "---")
+	const ports = "  ports:\n    - {name: mirror-443, port: 443, targetPort: mirror-443}\n    - {name: mirror-80, port: 80, targetPort: mirror-80}"
+	if !strings.Contains(service, "type: LoadBalancer") || !strings.HasSuffix(strings.TrimSpace(service), ports) || strings.Count(manifests, "LoadBalancer") != 1 {
+		t.Errorf("the Service of the sites is:\n%s", service)
+	}
+	for _, want := range []string{
+		`sysctls: [{name: net.ipv4.ip_unprivileged_port_start, value: "80"}]`,
+		"    - ports:\n        - {port: mirror-443}\n        - {port: mirror-80}\n    - ports:",
+	} {
+		if !strings.Contains(manifests, want) {
+			t.Errorf("the manifests lack %q", want)
+		}
+	}
+	if _, err := render(t, append([]string{"--set", "kind=DaemonSet"}, withSites...)...); err == nil || !strings.Contains(err.Error(), "set listen_tls") {
+		t.Errorf("in a DaemonSet: %v", err)
+	}
+}
+
 func TestAMirrorCannotHaveAPortOfDNS(t *testing.T) {
 	t.Parallel()
 	for _, port := range []string{"53", "7453"} {

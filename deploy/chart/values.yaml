@@ -49,9 +49,10 @@ serviceAccount:
   annotations: {}
   role: true
 
-# The type of the Service for clients.
+# The types of the Service for clients, and of that for the mirrors that have domains.
 service:
   type: ClusterIP
+  sitesType: LoadBalancer
 
 # Further environment variables of the nodes, as in a container's specification.
 env: []

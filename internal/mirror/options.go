@@ -60,6 +60,10 @@ type Options struct {
 	ListenTLS   door.TLS         `yaml:"listen_tls,omitempty"`
 	ServerNames registry.Strings `yaml:"server_names,omitempty"` // further hosts by which requests choose the mirror
 
+	// Domains are served with HTTPS. Their certificates are that of ListenTLS, or else come by ACME.
+	Domains        registry.Strings `yaml:"domains,omitempty"`
+	ListenRedirect string           `yaml:"listen_redirect,omitempty"` // where their clients of HTTP are sent to HTTPS
+
 	Vary          registry.Strings `yaml:"vary"`              // request headers whose values the name shows
 	Forward       registry.Strings `yaml:"forward,omitempty"` // globs of those that are harmless, and so are no part of the name
 	Credentials   string           `yaml:"credentials"`
@@ -129,6 +133,7 @@ func (o Options) WithDefaults() Options {
 		o.Service, _ = ParseService(o.Addresses[0]) // Validate reports the error
 	}
 	o.Address = o.Servers()[0]
+	o.completeDomains()
 	o.Vary, o.Forward = canonical(o.Vary), canonical(o.Forward)
 	if len(o.Headers) > 0 {
 		o.Replaced = canonical(slices.Collect(maps.Keys(o.Headers)))
@@ -227,7 +232,7 @@ func (o *Options) configured(header string) (string, bool) {
 func (o Options) Validate() error {
 	o = o.WithDefaults()
 	_, tlsErr := o.TLS.Config(outbound.CAReplace)
-	errs := []error{o.checkAddresses(), o.checkHosts(), o.checkListener(), o.checkServerNames(), tlsErr, o.checkCredentials(), o.checkCookies(), o.checkRules()}
+	errs := []error{o.checkAddresses(), o.checkHosts(), o.checkListener(), o.checkServerNames(), o.checkDomains(), tlsErr, o.checkCredentials(), o.checkCookies(), o.checkRules()}
 	errs = append(errs, o.Outbound().Mistakes(slices.Concat(outbound.HopByHop(), setByMirror)...)...)
 	for _, name := range o.Vary {
 		errs = append(errs, o.checkHeader("vary", name))
@@ -301,18 +306,22 @@ func checkBaseURL(key, address string) error {
 	return nil
 }
 
-func (o *Options) checkListener() error {
-	var errs []error
-	_, port, err := net.SplitHostPort(o.Listen)
+func checkListenAddress(key, address, example string) error {
+	_, port, err := net.SplitHostPort(address)
 	if err == nil {
 		_, err = strconv.ParseUint(port, 10, 16)
 	}
 	switch {
-	case o.Listen == "":
-		errs = append(errs, errors.New("listen: missing; a mirror needs a port, like 127.0.0.1:8081"))
+	case address == "":
+		return fmt.Errorf("%s: missing; a mirror needs a port, like %s", key, example)
 	case err != nil:
-		errs = append(errs, fmt.Errorf("listen: %q: host:port expected, like 127.0.0.1:8081", o.Listen))
+		return fmt.Errorf("%s: %q: host:port expected, like %s", key, address, example)
 	}
+	return nil
+}
+
+func (o *Options) checkListener() error {
+	errs := []error{checkListenAddress("listen", o.Listen, "127.0.0.1:8081")}
 	if t := o.ListenTLS; t != (door.TLS{}) && (t.Cert == "" || t.Key == "") {
 		errs = append(errs, errors.New("listen_tls: both cert and key expected"))
 	}

@@ -26,7 +26,7 @@ func (o *Options) Sites() (sites []Site) {
 		}
 	}
 	if origin, err := url.Parse(cmp.Or(o.ParentAddress, o.Address)); err == nil {
-		for _, host := range append([]string{origin.Host}, o.ServerNames...) {
+		for _, host := range append([]string{origin.Host}, o.Names()...) {
 			add(host, origin.EscapedPath(), "")
 		}
 	}

@@ -65,22 +65,36 @@ labels:
 {{- end }}
 {{- end }}
 
+{{/* The ports of the mirrors that have domains, separated by spaces. */}}
+{{- define "edgecache.sites" -}}
+{{- include "edgecache.mirrors" (dict "Values" .Values "Parent" .Parent "OnlySites" true) }}
+{{- end }}
+
 {{/* The ports of the mirrors, separated by spaces. Mirrors may share a port, which Kubernetes allows only once in a list. */}}
 {{- define "edgecache.mirrors" -}}
 {{- $ports := list }}
-{{- range ternary .Values.config.mirrors .Values.config.registries (not (empty .Parent)) }}
-{{- if or $.Parent (eq .type "http") }}
-{{- if not (regexMatch `^(0\.0\.0\.0|\[::\])?:[1-9][0-9]*$` (toString .listen)) }}
-{{- fail (printf "config: mirror %s: listen: a port that other pods reach expected, as in \":8081\"" .name) }}
+{{- range $mirror := ternary .Values.config.mirrors .Values.config.registries (not (empty .Parent)) }}
+{{- if and (or $.Parent (eq .type "http")) (or .domains (not $.OnlySites)) }}
+{{- $addresses := dict "listen" .listen }}
+{{- if .domains }}
+{{- $addresses = dict "listen" (.listen | default ":443") "listen_redirect" (.listen_redirect | default ":80") }}
+{{- if and (eq $.Values.kind "DaemonSet") (not .listen_tls) }}
+{{- fail (printf "config: mirror %s: domains: each new pod of a DaemonSet would order certificates, until the authority refuses; set listen_tls, or use the StatefulSet" .name) }}
 {{- end }}
-{{- $port := splitList ":" .listen | last }}
+{{- end }}
+{{- range $key, $address := $addresses }}
+{{- if not (regexMatch `^(0\.0\.0\.0|\[::\])?:[1-9][0-9]*$` (toString $address)) }}
+{{- fail (printf "config: mirror %s: %s: a port that other pods reach expected, as in \":8081\"" $mirror.name $key) }}
+{{- end }}
+{{- $port := splitList ":" $address | last }}
 {{- if has $port (list "7400" "7401" "7402" "7403") }}
-{{- fail (printf "config: mirror %s: listen: the node has the ports 7400 to 7403, so choose another, as in \":8081\"" .name) }}
+{{- fail (printf "config: mirror %s: %s: the node has the ports 7400 to 7403, so choose another, as in \":8081\"" $mirror.name $key) }}
 {{- end }}
 {{- if and $.Values.dns (has $port (list "53" "7453")) }}
-{{- fail (printf "config: mirror %s: listen: DNS has the ports 53 and 7453, so choose another, as in \":8081\"" .name) }}
+{{- fail (printf "config: mirror %s: %s: DNS has the ports 53 and 7453, so choose another, as in \":8081\"" $mirror.name $key) }}
 {{- end }}
 {{- $ports = append $ports $port }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- uniq $ports | join " " }}

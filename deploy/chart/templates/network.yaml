@@ -23,6 +23,13 @@ spec:
       from:
         {{- toYaml . | nindent 8 }}
       {{- end }}
+    {{- with include "edgecache.sites" . | splitList " " | compact }}
+    # Visitors and the certificate authority come from anywhere.
+    - ports:
+        {{- range . }}
+        - {port: mirror-{{ . }}}
+        {{- end }}
+    {{- end }}
     {{- if .Values.admin }}
     - ports:
         - {port: admin}

@@ -49,6 +49,12 @@ spec:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
+        {{- $lowest := 1024 }}
+        {{- range include "edgecache.mirrors" . | splitList " " | compact }}{{ $lowest = min $lowest . }}{{ end }}
+        {{- if and (lt (int $lowest) 1024) (not .Values.pod.hostNetwork) }}
+        # A user other than root gets no capability, but may listen on these ports of the pod's own network.
+        sysctls: [{name: net.ipv4.ip_unprivileged_port_start, value: "{{ $lowest }}"}]
+        {{- end }}
       {{- if not (or $daemon (hasKey .Values.pod "topologySpreadConstraints")) }}
       topologySpreadConstraints:
         {{- range list "kubernetes.io/hostname" "topology.kubernetes.io/zone" }}

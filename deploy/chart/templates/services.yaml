@@ -31,6 +31,30 @@ spec:
     - {name: mirror-{{ . }}, port: {{ . }}, targetPort: mirror-{{ . }}}
     {{- end }}
 {{- if not .Parent }}
+{{- with include "edgecache.sites" . | splitList " " | compact }}
+{{- $type := ($.Values.service | default dict).sitesType | default "LoadBalancer" }}
+---
+# Sites have a Service of their own, so that the data port stays within the cluster.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "edgecache.name" $ }}-sites
+  namespace: {{ $.Release.Namespace }}
+  labels:
+    {{- include "edgecache.selector" $ | nindent 4 }}
+spec:
+  type: {{ $type }}
+  {{- if ne $type "ClusterIP" }}
+  # The nodes see the addresses of visitors, and limit each by itself.
+  externalTrafficPolicy: Local
+  {{- end }}
+  selector:
+    {{- include "edgecache.selector" $ | nindent 4 }}
+  ports:
+    {{- range . }}
+    - {name: mirror-{{ . }}, port: {{ . }}, targetPort: mirror-{{ . }}}
+    {{- end }}
+{{- end }}
 ---
 # The nodes find each other by this name, also before they are ready.
 apiVersion: v1

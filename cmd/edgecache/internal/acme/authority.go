@@ -11,7 +11,9 @@ import (
 	"net/url"
 	"path"
 	"strconv"
+	"strings"
 	"time"
+	"unicode"
 
 	"github.com/caddyserver/certmagic"
 	protocol "github.com/mholt/acmez/v3/acme"
@@ -96,7 +98,10 @@ func explain(err error, name string, challenged bool) *failure {
 }
 
 // quoted makes another server's text fit for a line of the status.
-func quoted(text string) string { return fmt.Sprintf("%.400q", text) }
+func quoted(text string) string {
+	visible := strings.FieldsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) })
+	return fmt.Sprintf("%.400s", strings.Join(visible, " "))
+}
 
 func (a *authority) wantsRenewal(ctx context.Context, leaf *x509.Certificate) bool {
 	info, err := a.client.GetRenewalInfo(ctx, certmagic.Certificate{Certificate: tls.Certificate{Leaf: leaf}})

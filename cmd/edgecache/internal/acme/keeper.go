@@ -112,6 +112,16 @@ func (k *Keeper) Certificate(name string) *tls.Certificate {
 	return nil
 }
 
+// FirstEnd returns when the first of the certificates ends; zero: there is none.
+func (k *Keeper) FirstEnd() (first time.Time) {
+	for _, d := range *k.domains.Load() {
+		if c := d.shown.Load(); c != nil && (first.IsZero() || c.Leaf.NotAfter.Before(first)) {
+			first = c.Leaf.NotAfter
+		}
+	}
+	return first
+}
+
 // Response returns what the authority must get for the token of a challenge, or "" if no member has that
 // challenge. A member that has just started waits a few seconds to be told.
 func (k *Keeper) Response(ctx context.Context, token string) string {

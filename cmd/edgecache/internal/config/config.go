@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/acme"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/fleet/link"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/nacos/nacosface"
 	"github.com/edgecache/edgecache/dns"
@@ -41,6 +42,7 @@ type Config struct {
 	Consul     face.Options       `yaml:"consul"`
 	DNS        dns.Options        `yaml:"dns"`
 	Nacos      nacosface.Options  `yaml:"nacos"`
+	ACME       acme.Options       `yaml:"acme"`
 	Gossip     gossip.Options     `yaml:"gossip"`
 	Parent     link.ParentOptions `yaml:"parent"`
 	Leaves     link.LeavesOptions `yaml:"leaves"`
@@ -94,6 +96,7 @@ func Defaults() *Config {
 		Consul:  face.Options{Proxy: face.ProxyOff}, // without a datacenter, which Consul then names
 		DNS:     dns.Defaults(),
 		Nacos:   nacosface.Defaults(),
+		ACME:    acme.Defaults(),
 		Gossip:  gossip.Defaults(),
 		Parent:  link.ParentDefaults(),
 		Leaves:  link.LeavesDefaults(),
@@ -158,6 +161,7 @@ func (c *Config) validate(m *strictyaml.Mistakes) {
 		}
 	}
 	m.Section("dns", c.DNS.Validate())
+	m.Section("acme", c.ACME.Validate())
 	c.validateFleet(m)
 	if c.Clustered() && !c.IsLeaf() {
 		m.Section("gossip", c.Gossip.Validate())

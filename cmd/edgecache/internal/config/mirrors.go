@@ -29,12 +29,16 @@ type LeafMirror struct {
 
 	RequireToken bool             `yaml:"require_token,omitempty"`
 	ServerNames  registry.Strings `yaml:"server_names,omitempty"` // besides those of the parent
+
+	Domains        registry.Strings `yaml:"domains,omitempty"`
+	ListenRedirect string           `yaml:"listen_redirect,omitempty"`
 }
 
 // Options returns those of the mirror, without what the leaf learns from its parent.
 func (l *LeafMirror) Options() mirror.Options {
 	return mirror.Options{Name: l.Name, Listen: l.Listen, ListenTLS: l.ListenTLS, Addresses: l.Address, Balance: l.Balance, TokenFile: l.TokenFile,
-		TLS: l.TLS, MaxUpload: l.MaxUpload, RequireToken: l.RequireToken, ServerNames: l.ServerNames}.WithDefaults()
+		TLS: l.TLS, MaxUpload: l.MaxUpload, RequireToken: l.RequireToken, ServerNames: l.ServerNames,
+		Domains: l.Domains, ListenRedirect: l.ListenRedirect}.WithDefaults()
 }
 
 // SettingsDigest returns a digest of all that the way to the origin is opened with.
@@ -138,6 +142,7 @@ func keyOfLogin(o *mirror.Options) string {
 
 func (c *Config) checkMirrorPort(m *strictyaml.Mistakes, at string, o *mirror.Options) {
 	m.Section(at+".listen_tls", validateCertificate(httpd.TLSOptions(o.ListenTLS)))
+	c.checkDomains(m, at, o)
 	for _, l := range c.listeners() {
 		if Collide(l.address, o.Listen) {
 			m.Add(at+".listen", "%s collides with %s (%s); a mirror can share its port only with other mirrors", o.Listen, l.key, l.address)
@@ -162,14 +167,14 @@ func (c *Config) checkSharedPort(m *strictyaml.Mistakes, at string, o *mirror.Op
 		m.Add(at+".listen", "%s collides with %s.listen (%s); to share the port, write both alike", o.Listen, key, other.Listen)
 		return
 	}
-	if (o.ListenTLS.Cert == "") != (other.ListenTLS.Cert == "") {
-		m.Add(at+".listen_tls", "%s has the same port, and only one of the two has TLS; a certificate for both or for neither expected", key)
+	if o.HasTLS() != other.HasTLS() {
+		m.Add(at+".listen_tls", "%s has the same port, and only one of the two has TLS; domains or listen_tls for both or for neither expected", key)
 	}
 	for i, site := range o.Sites() {
 		j := slices.Index(other.Sites(), site)
 		// Two mirrors may have one address if each has other names, which a leaf learns later.
 		ofAddresses := i+j == 0 && o.Address != "" && other.Address != ""
-		otherNames := c.IsLeaf() || len(o.ServerNames) > 0 && len(other.ServerNames) > 0
+		otherNames := c.IsLeaf() || len(o.Names()) > 0 && len(other.Names()) > 0
 		if j < 0 || site.Root != "" || ofAddresses && otherNames {
 			continue
 		}

@@ -101,6 +101,7 @@ func (s Source) Parse(text []byte) (*Config, []string, error) {
 	warnings = append(warnings, cfg.consulWarnings()...)
 	warnings = append(warnings, cfg.nacosWarnings()...)
 	warnings = append(warnings, cfg.mirrorWarnings()...)
+	warnings = append(warnings, cfg.domainWarnings()...)
 	warnings = append(warnings, cfg.profileWarnings()...)
 	warnings = append(warnings, cfg.rewriteWarnings()...)
 	warnings = append(warnings, cfg.writeWarnings()...)

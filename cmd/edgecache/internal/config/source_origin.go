@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"reflect"
+	"slices"
 	"strings"
 
 	httpd "github.com/edgecache/edgecache/http"
@@ -17,7 +18,7 @@ import (
 )
 
 const (
-	// OriginListen is where the mirror of an [Origin] listens by default.
+	// OriginListen is where the mirror of an [Origin] listens by default, unless it has domains.
 	OriginListen = "127.0.0.1:7480"
 	// originName is the name of that mirror, and clientsName that of its clients' token.
 	originName, clientsName = "origin", "clients"
@@ -29,7 +30,7 @@ type Origin struct {
 	Address string // "": there is no such mirror
 
 	Listen, TTL, Profile, Credentials, TokenFile string
-	Hosts                                        []string
+	Hosts, Domains                               []string
 	Headers                                      []string // each as in Name: value
 
 	Balance bool
@@ -71,7 +72,14 @@ func (f Origin) addTo(m *strictyaml.Mistakes, c *Config) {
 		}
 	}
 	set("address", &o.Addresses, "--origin", f.Address)
-	set("listen", &o.Listen, "--listen", cmp.Or(f.Listen, OriginListen))
+	if slices.Contains(f.Domains, "") {
+		m.Add("", "--domain is empty; a name expected, like shop.example")
+	}
+	if cmp.Or(f.Domains...) == "" {
+		f.Listen = cmp.Or(f.Listen, OriginListen)
+	}
+	set("listen", &o.Listen, "--listen", f.Listen)
+	set("domains", &o.Domains, "--domain", strings.Join(f.Domains, ","))
 	set("ttl", &r.TTL, "--ttl", f.TTL)
 	set("profile", &o.Profile, "--profile", f.Profile)
 	set("credentials", &o.Credentials, "--credentials", f.Credentials)

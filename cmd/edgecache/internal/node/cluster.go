@@ -41,7 +41,7 @@ func (n *Node) Members() []registry.MemberStatus {
 	if n.gossip == nil {
 		return []registry.MemberStatus{{
 			Name: n.options.Name, State: "alive", Address: n.server.Addr(), Zone: n.options.Zone, Version: n.version, Synced: n.synced(),
-			Certificates: registry.JoinLines(fault.Texts(n.ending.list())),
+			Certificates: registry.JoinLines(fault.Texts(n.certificateFaults())),
 		}}
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), membersLimit)

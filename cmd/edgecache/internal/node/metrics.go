@@ -19,6 +19,7 @@ import (
 	"github.com/edgecache/edgecache/dns"
 	"github.com/edgecache/edgecache/gossip"
 	httpd "github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -119,8 +120,8 @@ func nodeFamilies() []family {
 				e(ending(end), port)
 			}
 		}},
-		one("edgecache_node_certificates_ending", gauge, "Files with a certificate that expires soon, or has expired.", func(s *snapshot) float64 {
-			return float64(len(s.node.ending.list()))
+		one("edgecache_node_certificates_ending", gauge, "Files and domains with a certificate that expires soon, or has expired.", func(s *snapshot) float64 {
+			return float64(len(fault.Select(s.node.certificateFaults(), "", fault.CertificateEnds)))
 		}),
 		one("edgecache_node_oidc_failing", gauge, "1 while the keys of the OIDC issuer cannot be renewed.", func(s *snapshot) float64 {
 			return truth(s.node.verifier != nil && s.node.verifier.Fault() != "")

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"path/filepath"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/acme"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/mirror/server"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/mirror/upstream"
@@ -34,10 +36,12 @@ type mirrors struct {
 	config          atomic.Pointer[config.Config] // that has taken effect last
 	lineages        lineages
 	results         *server.Results // of all handlers
+	keeper          *acme.Keeper    // has the certificates of domains
 
 	mu     sync.Mutex     // lets one change of the ports run at a time, and protects the fields below
 	setups []server.Setup // of ports; on a leaf, without what it inherits
-	key    []byte         // nil: no mirror has needed it yet
+	plain  redirects
+	key    []byte // nil: no mirror has needed it yet
 	closed bool
 }
 
@@ -48,7 +52,7 @@ type mirrorPort struct {
 	door         door.Mirror
 	port         *server.Port // mirrors with the same listen have the same
 	server       *server.Server
-	tls          atomic.Pointer[tls.Config] // nil: none
+	tls          atomic.Pointer[tls.Config] // that of listen_tls; nil: none
 }
 
 // mirrorSetups returns what the port of each mirror needs, apart from its key and
@@ -88,12 +92,23 @@ func (n *Node) serveMirrors(setups []server.Setup, apply func() error) error {
 		}
 		next = append(next, p)
 	}
-	if err := apply(); err != nil {
+	plain, err := n.prepareRedirects(setups, slices.Concat(old, next))
+	if err == nil {
+		err = apply()
+	}
+	if err != nil {
+		plain.closeExcept(m.plain)
 		closeMirrors(next, old)
 		return err
 	}
+	n.serveDomains(setups, next, plain)
+	m.plain.closeExcept(plain)
+	m.plain = plain
 	for i, p := range next {
-		p.tls.Store(setups[i].TLS)
+		p.tls.Store(nil)
+		if !setups[i].Options.OrdersCertificates() {
+			p.tls.Store(setups[i].TLS)
+		}
 		p.server.Move(n.completed(setups[i])) // also a new one, because apply may have changed the handlers that it needs
 	}
 	m.ports.Store(&next)
@@ -124,10 +139,7 @@ func (m *mirrors) replaceSetups(by []server.Setup) {
 // prepareMirror completes a setup, and returns its port, which may be an old one. old also has
 // those that were just prepared.
 func (n *Node) prepareMirror(s *server.Setup, old []*mirrorPort) (_ *mirrorPort, err error) {
-	o, at := s.Options, "registries."+s.Options.Name
-	if n.importer != nil {
-		at = "mirrors." + o.Name
-	}
+	o, at := s.Options, n.keyOfMirror(s.Options)
 	if o.Credentials == mirror.CredentialsSeparate {
 		if n.mirrors.key == nil {
 			n.mirrors.key = mirrorKey(n.options.DataDir, n.log)
@@ -145,13 +157,15 @@ func (n *Node) prepareMirror(s *server.Setup, old []*mirrorPort) (_ *mirrorPort,
 			p.port = was.port
 		}
 	}
-	if o.ListenTLS.Cert != "" {
+	if o.OrdersCertificates() {
+		s.TLS = n.orderedTLS(o)
+	} else if o.HasTLS() {
 		if s.TLS, err = p.door.TLS(o.ListenTLS, "http/1.1"); err != nil {
 			return nil, fmt.Errorf("%s.listen_tls: %w", at, err)
 		}
 	}
 	if p.port == nil {
-		l, err := n.listenForMirror(at, o, old)
+		l, err := n.listenForMirror(o, "listen", o.Listen, old)
 		if err != nil {
 			return nil, err
 		}
@@ -178,19 +192,36 @@ func (n *Node) recoverWrites() {
 	})
 }
 
-func (n *Node) listenForMirror(at string, o *mirror.Options, old []*mirrorPort) (net.Listener, error) {
-	if i := slices.IndexFunc(old, func(p *mirrorPort) bool { return config.Collide(p.listen, o.Listen) }); i >= 0 {
-		return nil, fmt.Errorf("%s.listen: %s overlaps with %s, where the node listens; this needs a restart", at, o.Listen, old[i].listen)
+func (n *Node) keyOfMirror(o *mirror.Options) string {
+	if n.importer != nil {
+		return "mirrors." + o.Name
 	}
-	l, err := socket.Listen(o.Listen, n.mirrors.standardSockets)
-	if err != nil {
-		return nil, explainListen(fmt.Errorf("%s.listen: %w", at, err))
+	return "registries." + o.Name
+}
+
+// listenForMirror opens the address in one of a mirror's keys.
+func (n *Node) listenForMirror(o *mirror.Options, key, address string, old []*mirrorPort) (net.Listener, error) {
+	key = n.keyOfMirror(o) + "." + key
+	taken := slices.Collect(maps.Keys(n.mirrors.plain))
+	for _, p := range old {
+		taken = append(taken, p.listen)
 	}
-	return l, nil
+	if i := slices.IndexFunc(taken, func(other string) bool { return config.Collide(other, address) }); i >= 0 {
+		return nil, fmt.Errorf("%s: %s overlaps with %s, where the node listens; this needs a restart", key, address, taken[i])
+	}
+	l, err := socket.Listen(address, n.mirrors.standardSockets || address == o.ListenRedirect)
+	if err == nil {
+		return l, nil
+	}
+	err = explainListen(fmt.Errorf("%s: %w", key, err))
+	if len(o.Domains) > 0 {
+		return nil, fmt.Errorf("%w; browsers and the authority dial the ports 443 and 80, so these must be forwarded to any other", err)
+	}
+	return nil, err
 }
 
 func (p *mirrorPort) url() string {
-	if p.tls.Load() != nil {
+	if p.server.Naming().HasTLS() {
 		return "https://" + p.port.Addr()
 	}
 	return "http://" + p.port.Addr()
@@ -291,6 +322,7 @@ func (m *mirrors) close() {
 	defer m.mu.Unlock()
 	if !m.closed {
 		m.closed = true
+		m.plain.closeExcept(nil)
 		closeMirrors(m.list(), nil)
 		m.replaceSetups(nil)
 	}
@@ -328,7 +360,8 @@ func (m *mirrors) configured(cfg *config.Config, log *slog.Logger) {
 }
 
 // certificateEnd returns when the first certificate of a mirror's port ends; zero: none has one.
-func (m *mirrors) certificateEnd() (first time.Time) {
+func (m *mirrors) certificateEnd() time.Time {
+	first := m.keeper.FirstEnd()
 	for _, p := range m.list() {
 		if end := certs.End(p.tls.Load()); !end.IsZero() && (first.IsZero() || end.Before(first)) {
 			first = end

@@ -98,7 +98,7 @@ func (n *Node) inheritedMirrors(c *config.Config) (list []inheritedMirror) {
 		if o := c.Registries[i].Mirror(); o != nil {
 			list = append(list, inheritedMirror{Name: o.Name, Provenance: o.Provenance, Guarded: o.OwnCredential(), Strict: o.Strict,
 				Vary: o.Vary, Forward: o.Forward, Replaced: o.Replaced, Hosts: o.Hosts, Links: o.Links(), Rules: o.Rules, Timeout: o.Timeout,
-				Address: o.Address, ServerNames: o.ServerNames, PreserveHost: o.PreserveHost, Naming: 2,
+				Address: o.Address, ServerNames: o.Names(), PreserveHost: o.PreserveHost, Naming: 2,
 				Earlier: n.mirrors.lineages.earlier(o), Private: o.Credentials == mirror.CredentialsPrivate, StorePrivate: o.StorePrivate, IgnorePrivate: o.IgnorePrivate,
 				ContainerRegistry: o.ContainerRegistry, Handlers: n.neededBy(o.Name),
 				Website: o.Website, Lends: o.Website && o.Lends(), IgnoreCookies: o.IgnoreCookies, SessionCookies: o.SessionCookies,

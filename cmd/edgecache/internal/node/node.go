@@ -132,7 +132,7 @@ func New(cfg *config.Config, o Options) (*Node, error) {
 	}
 	n.tellBudget(cfg)
 	n.audit = newAudit(cfg, n.log)
-	for _, step := range []func(*config.Config) error{n.newBase, n.newEngine, n.newLeaf, n.loadRotations, n.newServers} {
+	for _, step := range []func(*config.Config) error{n.newBase, n.newEngine, n.newLeaf, n.loadRotations, n.newKeeper, n.newServers} {
 		if err := step(cfg); err != nil {
 			return nil, errors.Join(err, n.Close())
 		}

@@ -114,7 +114,7 @@ func explainListen(err error) error {
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
 		return fmt.Errorf("%w; this host does not have it: change %s", err, key)
 	case errors.Is(err, fs.ErrPermission):
-		return fmt.Errorf("%w; set %s to a port above 1023", err, key)
+		return fmt.Errorf("%w; give the program CAP_NET_BIND_SERVICE, as with `sudo setcap cap_net_bind_service=+ep PROGRAM`, or set %s to a port above 1023", err, key)
 	}
 	return err
 }

@@ -77,10 +77,10 @@ func (n *Node) ready() (ready bool, faults []fault.Fault) {
 	if n.disk != nil {
 		faults = append(faults, n.disk.Faults()...)
 	}
-	faults = slices.Concat(faults, n.audit.Faults(), n.ending.list(), n.reloads.faults(), n.given)
+	faults = slices.Concat(faults, n.audit.Faults(), n.certificateFaults(), n.reloads.faults(), n.given)
 	if n.gossip != nil {
 		faults = append(faults, n.gossip.Faults()...)
-		ready = ready && (n.policy != registry.UnsyncedRefuse || n.gossip.Synced()) && !n.isJoining()
+		ready = ready && (n.policy != registry.UnsyncedRefuse || n.gossip.Synced()) && !n.isJoining() && !n.awaitsCertificate()
 	}
 	if n.leaf != nil {
 		wants, ofLeaf := n.leafReady()

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -29,6 +30,11 @@ func (e *endingCertificates) list() []fault.Fault {
 	return nil
 }
 
+// certificateFaults returns those of the files and of the domains.
+func (n *Node) certificateFaults() []fault.Fault {
+	return slices.Concat(n.ending.list(), n.mirrors.keeper.Faults(time.Now()))
+}
+
 // followCertificates looks at the certificates now, and then until the node closes.
 func (n *Node) followCertificates() {
 	n.lookAtCertificates(time.Now())
@@ -51,5 +57,5 @@ func (n *Node) lookAtCertificates(now time.Time) {
 	}
 	e.logged = logged
 	e.faults.Store(&faults)
-	n.announce(func(a *duty.Announcement) { a.Certificates = fault.Texts(faults) })
+	n.announce(func(a *duty.Announcement) { a.Certificates = fault.Texts(n.certificateFaults()) })
 }

@@ -131,6 +131,13 @@ func (p *patient) lookAtCertificates(_ context.Context, n *doctor.Notes) {
 	for _, e := range new(certs.Watch).Endings(p.cfg.CertificateFiles(), p.cfg.Node.Name, now) {
 		n.Wrong(e.Remedy, "%s", e.What)
 	}
+	for _, o := range p.cfg.MirrorPorts {
+		for i := 0; p.running != nil && i < len(o.Domains); i++ { // only the node knows why it cannot renew one
+			for _, f := range fault.Select(p.running.Faults, o.Domains[i], fault.CertificateEnds) {
+				n.Wrong(f.Remedy, "%s", fault.What(f))
+			}
+		}
+	}
 	for _, m := range p.members {
 		for _, f := range fault.Parse(m.Certificates.List(), false) {
 			if m.Name != p.cfg.Node.Name {
@@ -170,6 +177,9 @@ func portsOf(c *config.Config) []doctor.Port {
 	}
 	for key, o := range c.MirrorPorts {
 		ports = append(ports, doctor.Port{Key: key + ".listen", Address: o.Listen, TCP: true})
+		if o.ListenRedirect != "" {
+			ports = append(ports, doctor.Port{Key: key + ".listen_redirect", Address: o.ListenRedirect, TCP: true})
+		}
 	}
 	if c.Leaves.Listen != "" {
 		ports = append(ports, doctor.Port{Key: "leaves.listen", Address: c.Leaves.Listen, TCP: true})

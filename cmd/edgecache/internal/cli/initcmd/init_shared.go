@@ -66,7 +66,7 @@ func describeShared(p *setup.Plan) error {
 	}
 	p.Listens = []string{cfg.DNS.Listen, cfg.Nacos.Listen}
 	for _, o := range cfg.MirrorPorts {
-		p.Listens = append(p.Listens, o.Listen)
+		p.Listens = append(p.Listens, o.Listen, o.ListenRedirect)
 	}
 	for i := range cfg.Registries {
 		r := &cfg.Registries[i]
