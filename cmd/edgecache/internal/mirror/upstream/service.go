@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -38,6 +39,8 @@ type service struct {
 	log       *slog.Logger
 	list      *outbound.Servers
 	open      func(base *url.URL) http.RoundTripper
+
+	replacing sync.Mutex                // makes list and last change together
 	last      atomic.Pointer[instances] // nil: there was no lookup
 }
 
@@ -149,6 +152,8 @@ func (s *service) replace(next *instances, bases map[int32]*url.URL) *instances 
 	for _, at := range positions {
 		urls = append(urls, bases[at])
 	}
+	s.replacing.Lock()
+	defer s.replacing.Unlock()
 	for i, server := range s.list.Set(urls, s.open) {
 		next.servers[positions[i]] = server
 	}
