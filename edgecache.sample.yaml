@@ -282,6 +282,7 @@ registries:
 #    hosts: []                           # base URLs to which the origin links or redirects
 #    listen: 127.0.0.1:8081              # clients take this as their base URL
 #    listen_tls: {cert: "", key: "", client_ca: ""}
+#    http2: false    # with TLS, clients may choose HTTP/2
 #    vary: [Accept]                      # request headers whose values the name of an entry shows
 #    forward: []                         # those that never change a response, such as a request id
 #    credentials: pass                   # or private: entries for each credential

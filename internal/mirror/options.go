@@ -58,6 +58,7 @@ type Options struct {
 
 	Listen      string           `yaml:"listen"`
 	ListenTLS   door.TLS         `yaml:"listen_tls,omitempty"`
+	HTTP2       bool             `yaml:"http2,omitempty"`        // with TLS, clients may choose HTTP/2
 	ServerNames registry.Strings `yaml:"server_names,omitempty"` // further hosts by which requests choose the mirror
 
 	// Domains are served with HTTPS. Their certificates are that of ListenTLS, or else come by ACME.

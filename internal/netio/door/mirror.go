@@ -54,6 +54,9 @@ type Guest interface {
 	// It has the same client, needs no Close, and may outlast the connection. Its requests count
 	// against no rate, and no web page has sent them. Fork may be called concurrently.
 	Fork(to Mirror, head Head) Guest
+	// Stream returns a guest for one stream of a connection with HTTP/2. Its request counts as any other, but
+	// it is no connection, and needs no Close. Stream may be called concurrently.
+	Stream(raw net.Conn, head Head) Guest
 	// FromTrustedProxy reports whether the connection is from one of http.trusted_proxies.
 	FromTrustedProxy() bool
 	// Reaches reports whether a token of the data port may read anything of a mirror.

@@ -21,6 +21,7 @@ type LeafMirror struct {
 	Name      string           `yaml:"name"` // of the parent's registry
 	Listen    string           `yaml:"listen"`
 	ListenTLS door.TLS         `yaml:"listen_tls,omitempty"`
+	HTTP2     bool             `yaml:"http2,omitempty"`
 	Address   registry.Strings `yaml:"address,omitempty"` // of the origin, or of a member's mirror; empty: no request passes
 	Balance   bool             `yaml:"balance,omitempty"`
 	TokenFile string           `yaml:"token_file,omitempty"`
@@ -37,7 +38,7 @@ type LeafMirror struct {
 // Options returns those of the mirror, without what the leaf learns from its parent.
 func (l *LeafMirror) Options() mirror.Options {
 	return mirror.Options{Name: l.Name, Listen: l.Listen, ListenTLS: l.ListenTLS, Addresses: l.Address, Balance: l.Balance, TokenFile: l.TokenFile,
-		TLS: l.TLS, MaxUpload: l.MaxUpload, RequireToken: l.RequireToken, ServerNames: l.ServerNames,
+		TLS: l.TLS, MaxUpload: l.MaxUpload, RequireToken: l.RequireToken, ServerNames: l.ServerNames, HTTP2: l.HTTP2,
 		Domains: l.Domains, ListenRedirect: l.ListenRedirect}.WithDefaults()
 }
 

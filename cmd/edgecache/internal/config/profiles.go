@@ -174,7 +174,7 @@ func (r *Registry) lacksKeyOf(p *profile) bool {
 	usual := defaultRegistry("http", mirrorType(), "")
 	own, defaults := r.fields(), usual.fields()
 	for i, f := range p.fields() {
-		if keepsCopies := f.Key != "type" && f.Key != "max_upload"; keepsCopies && p.keys.IsSet(f.Key) && reflect.DeepEqual(own[i].Value.Interface(), defaults[i].Value.Interface()) {
+		if keepsCopies := !slices.Contains([]string{"type", "max_upload", "http2"}, f.Key); keepsCopies && p.keys.IsSet(f.Key) && reflect.DeepEqual(own[i].Value.Interface(), defaults[i].Value.Interface()) {
 			return true
 		}
 	}

@@ -8,6 +8,8 @@ website: true
 preserve_host: true
 # Visitors share a copy although their languages differ, unless Vary names the header.
 forward: ["*"]
+# With TLS, a browser needs one connection, and event streams do not use up its six.
+http2: true
 # nginx waits as long, for the origin and for a visitor on a bad network.
 timeout: 60s
 # Uploads stream through, so the origin sets their limit.

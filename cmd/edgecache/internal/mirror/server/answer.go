@@ -169,7 +169,7 @@ func (c *conn) stream(body io.Reader, length int64) {
 		c.send(nil)
 		return
 	}
-	chunked, unframed := length < 0 && !c.request.old, length < 0 && c.request.old
+	chunked, unframed := length < 0 && !c.request.old && !c.isStream, length < 0 && c.request.old
 	if unframed {
 		c.resetAtClose(true)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/h2"
 	"github.com/edgecache/edgecache/internal/netio/socket"
 	"github.com/edgecache/edgecache/internal/plugin/web"
 	"github.com/edgecache/edgecache/registry"
@@ -46,6 +47,7 @@ type conn struct {
 	idle    atomic.Bool // it waits for a request
 	endless atomic.Bool // it sends an event stream, or is a WebSocket
 
+	isStream          bool      // it is one stream of a connection with HTTP/2
 	awaiting          bool      // it is parked, or looks for the first byte of a request
 	listenTLS         security  // with which it began
 	readSet, writeSet time.Time // the deadlines that are in force
@@ -135,28 +137,40 @@ func (c *conn) serve() (quiet bool) {
 		if c.raw.SetDeadline(time.Now().Add(c.limits.Read)) != nil || secure.HandshakeContext(c.server.base) != nil {
 			return false
 		}
+		if secure.ConnectionState().NegotiatedProtocol == h2.Protocol {
+			c.serveHTTP2(secure)
+			return false
+		}
 	}
 	c.attach()
 	for !c.closing && !c.broken {
 		if err := c.await(); err != nil {
 			return errors.Is(err, socket.ErrWouldBlock)
 		}
-		c.upload, c.guarded, c.route, c.relinking, c.setup = nil, false, route{}, relinking{}, c.server.setup.Load()
-		c.counted, c.query.Name = traffic.Request{}, ""
-		err := c.request.read(c.in, func() { c.readUntil(time.Now().Add(c.limits.Read)) })
-		if errors.Is(err, os.ErrDeadlineExceeded) {
-			err = refuse(http.StatusRequestTimeout, "the request was not complete after the %s of http.limits.read", c.limits.Read)
-		}
-		if err == nil {
-			c.answerRequest()
-		} else if why, ok := errors.AsType[*refusal](err); ok {
-			c.closing, c.request.length = true, -1 // anything may follow
-			c.fail(why)
-		} else {
+		if !c.serveRequest() {
 			return false
 		}
 	}
 	return false
+}
+
+// serveRequest reads a request and answers it. It returns false if the client has gone before.
+func (c *conn) serveRequest() bool {
+	c.upload, c.guarded, c.route, c.relinking, c.setup = nil, false, route{}, relinking{}, c.server.setup.Load()
+	c.counted, c.query.Name = traffic.Request{}, ""
+	err := c.request.read(c.in, func() { c.readUntil(time.Now().Add(c.limits.Read)) })
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		err = refuse(http.StatusRequestTimeout, "the request was not complete after the %s of http.limits.read", c.limits.Read)
+	}
+	if err == nil {
+		c.answerRequest()
+	} else if why, ok := errors.AsType[*refusal](err); ok {
+		c.closing, c.request.length = true, -1 // anything may follow
+		c.fail(why)
+	} else {
+		return false
+	}
+	return true
 }
 
 func (c *conn) answerRequest() {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/h2"
 )
 
 // logUncoveredAgain spares the log, because scanners try names all day.
@@ -35,8 +36,7 @@ func (p *Port) handshakeConfig(hello *tls.ClientHelloInfo) (*tls.Config, error) 
 		mirrors = []*Server{c.server}
 	}
 	offers, name := offersTo(hello, mirrors), hello.ServerName
-	_, port, _ := net.SplitHostPort(p.Addr()) // a listener has one
-	meant := named(mirrors, name+":"+port, true)
+	meant := named(mirrors, p.hostOf(name), true)
 	at := slices.IndexFunc(offers, func(o offer) bool { return o.from == meant })
 	if at < 0 {
 		at = slices.IndexFunc(offers, func(o offer) bool { return o.covers(name) })
@@ -54,7 +54,16 @@ func (p *Port) handshakeConfig(hello *tls.ClientHelloInfo) (*tls.Config, error) 
 		return &tls.Config{MinVersion: tls.VersionTLS12}, nil // without a certificate, the client gets the alert unrecognized_name
 	}
 	c.listenTLS = offers[at].security
+	if offersHTTP2(mirrors, p.hostOf(name)) {
+		return h2.Offer(offers[at].config), nil
+	}
 	return offers[at].config, nil
+}
+
+// hostOf returns the Host that a client means by a name in its handshake.
+func (p *Port) hostOf(name string) string {
+	_, port, _ := net.SplitHostPort(p.Addr()) // a listener has one
+	return name + ":" + port
 }
 
 func offersTo(hello *tls.ClientHelloInfo, mirrors []*Server) (offers []offer) {

@@ -194,6 +194,8 @@ func (c *conn) moveTo(to *Server) (why *refusal) {
 		return nil
 	case to != c.port.unrouted && to.setup.Load().security() != c.listenTLS:
 		why = refuse(http.StatusMisdirectedRequest, "this connection began with another listen_tls than the mirror has; connect again, with the mirror's name")
+	case c.needsHTTP1(to):
+		why = refuse(http.StatusMisdirectedRequest, "this connection has HTTP/2, and the mirror lacks http2; connect again, with the mirror's name")
 	case !to.add(c):
 		why = refuse(http.StatusServiceUnavailable, "the mirror %s has stopped", to.name)
 	case !c.guest.Move(to.door):

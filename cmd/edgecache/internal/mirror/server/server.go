@@ -122,14 +122,15 @@ type Server struct {
 	running sync.WaitGroup // counts conns and workers
 	workers *workers.Pool
 
-	mu     sync.Mutex // protects the fields below
-	conns  map[*conn]struct{}
-	closed bool
+	mu      sync.Mutex // protects the fields below
+	conns   map[*conn]struct{}
+	streams map[*conn]struct{} // of HTTP/2; their connections may be those of another server
+	closed  bool
 }
 
 // New returns the server for the registry with this name.
 func New(name string, d door.Mirror, to Setup, log *slog.Logger) *Server {
-	s := &Server{name: name, path: mirrorsPath + name, door: d, log: log, conns: map[*conn]struct{}{}}
+	s := &Server{name: name, path: mirrorsPath + name, door: d, log: log, conns: map[*conn]struct{}{}, streams: map[*conn]struct{}{}}
 	s.headers.seed = maphash.MakeSeed()
 	s.base, s.stop = context.WithCancel(context.Background())
 	s.serving, s.quit = context.WithCancel(s.base)
@@ -204,10 +205,28 @@ func (s *Server) add(c *conn) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.closed {
-		s.conns[c] = struct{}{}
+		s.setOf(c)[c] = struct{}{}
 		s.running.Add(1)
 	}
 	return !s.closed
+}
+
+func (s *Server) setOf(c *conn) map[*conn]struct{} {
+	if c.isStream {
+		return s.streams
+	}
+	return s.conns
+}
+
+// allLocked yields the connections and the streams.
+func (s *Server) allLocked(yield func(*conn) bool) {
+	for _, set := range [...]map[*conn]struct{}{s.conns, s.streams} {
+		for c := range set {
+			if !yield(c) {
+				return
+			}
+		}
+	}
 }
 
 // start runs a handler's fetch in the background, unless the server is closed.
@@ -228,14 +247,14 @@ func (s *Server) start(fetch func()) bool {
 func (s *Server) remove(c *conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.conns, c)
+	delete(s.setOf(c), c)
 	s.running.Done()
 }
 
 func (s *Server) busy() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for c := range s.conns {
+	for c := range s.allLocked {
 		if !c.idle.Load() && !c.endless.Load() {
 			return true
 		}
@@ -269,7 +288,7 @@ func (s *Server) Close() {
 func (s *Server) closeConns(busyToo bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for c := range s.conns {
+	for c := range s.allLocked {
 		if busyToo || c.idle.Load() {
 			_ = c.raw.Close() // its goroutine notices that
 		}
