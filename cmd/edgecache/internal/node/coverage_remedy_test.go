@@ -133,6 +133,7 @@ func advices() map[string]advice {
 		"private without a token":       {want: traffic.IgnorePrivate, origin: responds("one", cc, "private"), read: plain, follows: []string{"ignore_private: true"}},
 		"a private page":                {origin: responds("one", cc, "private", "Content-Type", "text/html"), read: plain},
 		"a session":                     {want: traffic.SeparateCredentials, origin: responds("one"), read: reads("GET /{url}", "Cookie", "session=ann"), follows: []string{separate}},
+		"a session of a site":           {origin: responds("one"), read: reads("GET /{url}", "Cookie", "session=ann"), keys: "profile: site"},
 		"a cookie of analytics":         {want: traffic.DropCookies, origin: public, read: reads("GET /{url}", "Cookie", "_ga={new}"), follows: []string{rule("drop_cookies: [_ga]")}},
 		"a response with a cookie":      {want: traffic.DropCookies, origin: responds("one", "Set-Cookie", "visit=1"), read: plain, follows: []string{rule("drop_cookies: [visit]")}},
 		"no-store":                      {want: traffic.OverrideNoStore, origin: responds("one", cc, "no-store"), read: plain, follows: []string{rule("ttl: 0s")}},

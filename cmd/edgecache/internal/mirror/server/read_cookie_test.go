@@ -87,6 +87,16 @@ func TestATTLSharesNoPageThatAWebsiteForbids(t *testing.T) {
 	}
 }
 
+func TestAPageThatBeginsASessionIsSharedOnlyIfItIsMeantForAllVisitors(t *testing.T) {
+	for headers, shared := range map[string]bool{forAllVisitors: true, forAllVisitors + "|Vary: Cookie": false, "Cache-Control: public, max-age=3600": false} {
+		n := start(t, answers("page", strings.Split(headers+"|Set-Cookie: csrftoken=1", "|")...), website, withTTL(time.Hour))
+		n.expect(200, "GET /a")
+		if r := n.expect(200, "GET /a"); r.hit() != shared || (r.Header["Set-Cookie"] == nil) != shared {
+			t.Errorf("%s: the second visitor gets %s", headers, r)
+		}
+	}
+}
+
 func TestAUserRenewsASharedPageWithoutGivingOrGettingACookie(t *testing.T) {
 	var says atomic.Value
 	says.Store(forAllVisitors)

@@ -91,6 +91,9 @@ func (c *conn) needsOfResponse(resp *http.Response) (traffic.Settings, bool) {
 			return traffic.DropCookies, true
 		}
 	}
+	if c.setup.Website && c.hasOnlyCookies() { // with copies for each cookie, its users would lose the public ones
+		return 0, false
+	}
 	personal := c.setup.First(mirror.RoleCredential, c.request.fields) != ""
 	for _, ofRule := range []traffic.Settings{0, traffic.OverrideNoStore, traffic.DropCookies, traffic.OverrideNoStore | traffic.DropCookies} {
 		for _, ofMirror := range []traffic.Settings{0, traffic.StorePrivate, traffic.SeparateCredentials, traffic.PrivateCredentials} {

@@ -56,7 +56,11 @@ func judge(o *mirror.Options, name string, rule *mirror.Rule, status int, h http
 	}
 	life, explicit := lifetimeOf(cc, expires, sent)
 	notUnderstood := cc.MustUnderstand && http.StatusText(status) == ""
-	session := hasSession(h, cc, life)
+	forAll := (cc.Public || cc.SMaxAge.Present) && life > 0 && !cc.NoCache
+	if o.Website { // a page that is public may still have a token for the cookie that it sets
+		forAll = mirror.IsForAllVisitors(status, h)
+	}
+	session := !forAll && hasSession(h)
 	// An origin that lets its own CDN store a private response may rely on that CDN's keys.
 	private := cc.Private || !o.Strict && (general.Private || headers.ParseCacheControl(h["Cdn-Cache-Control"]).Private)
 	switch {
@@ -131,9 +135,8 @@ var cdnCookies = []string{"__cf_bm=", "__cflb=", "__cfruid=", "_cfuvid=", "AWSAL
 
 // hasSession reports whether a response sets a cookie that each client may need, or for which
 // the body may have been made. Any other response is stored without its cookies.
-func hasSession(h http.Header, cc headers.CacheControl, life time.Duration) bool {
-	forAll := (cc.Public || cc.SMaxAge.Present) && life > 0 && !cc.NoCache
-	return !forAll && slices.ContainsFunc(h["Set-Cookie"], func(cookie string) bool {
+func hasSession(h http.Header) bool {
+	return slices.ContainsFunc(h["Set-Cookie"], func(cookie string) bool {
 		return !slices.ContainsFunc(cdnCookies, func(prefix string) bool { return strings.HasPrefix(cookie, prefix) })
 	})
 }
