@@ -51,6 +51,7 @@ func IsAmbiguous(name string) bool {
 
 // IsForAllVisitors reports whether the origin has meant a response for shared caches, whatever cookies their clients
 // have. Neither public nor max-age says that, because applications put those on personal pages too.
+// A style, a script or a font with Last-Modified is a file, which a browser also goes on using after a login.
 func IsForAllVisitors(status int, h http.Header) bool {
 	if status != http.StatusOK || httpguts.HeaderValuesContainsToken(h["Vary"], "Cookie") {
 		return false
@@ -65,6 +66,8 @@ func IsForAllVisitors(status int, h http.Header) bool {
 		return false
 	case cc.SMaxAge.Present:
 		return cc.SMaxAge.Value > 0
+	case isCodeOrFont(h) && h["Last-Modified"] != nil:
+		return !cc.MaxAge.Present || cc.MaxAge.Value > 0
 	}
 	return cc.MaxAge.Value > 0 && (forCDNs || httpguts.HeaderValuesContainsToken(h["Cache-Control"], "immutable"))
 }
@@ -72,13 +75,12 @@ func IsForAllVisitors(status int, h http.Header) bool {
 // IsOfPage reports whether a response is a page, or a file that a page shows. Data for a script is not,
 // because the script would take an empty cart for that of its user.
 func IsOfPage(status int, h http.Header) bool {
-	if status != http.StatusOK {
-		return false
-	}
-	switch kind, subtype, _ := strings.Cut(MediaType(h), "/"); kind {
-	case "image", "font", "audio", "video":
-		return true
-	default:
-		return subtype == "html" || subtype == "xhtml+xml" || subtype == "css" || strings.HasSuffix(subtype, "javascript")
-	}
+	kind, subtype, _ := strings.Cut(MediaType(h), "/")
+	isMedium, isPage := kind == "image" || kind == "audio" || kind == "video", subtype == "html" || subtype == "xhtml+xml"
+	return status == http.StatusOK && (isPage || isMedium || isCodeOrFont(h))
+}
+
+func isCodeOrFont(h http.Header) bool {
+	mediaType := MediaType(h)
+	return mediaType == "text/css" || strings.HasSuffix(mediaType, "javascript") || strings.HasPrefix(mediaType, "font/")
 }

@@ -26,15 +26,17 @@ func (c *conn) namePublicCopy() bool {
 
 // readWithCookie answers a read that [conn.namePublicCopy] has named. For a hit it allocates no memory.
 func (c *conn) readWithCookie(steered bool) error {
-	got := c.glance()
-	if !steered && c.isForAllVisitors(&got) && !got.final {
+	got, destination := c.glance(), c.request.get("Sec-Fetch-Dest")
+	seemsAFile := got.err != nil && (destination == "style" || destination == "script" || destination == "font")
+	isStale := c.isForAllVisitors(&got) && !got.final
+	if !steered && (seemsAFile || isStale) {
 		got = c.fetch()
 		got.discard()
 	}
 	if !steered && c.isForAllVisitors(&got) {
 		return c.answer(&got.Answer, nil) // the cookies of that exchange would replace the visitor's
 	}
-	if c.request.get("Sec-Fetch-Dest") == "empty" { // a script asks
+	if destination == "empty" { // a script asks
 		c.query.Name = ""
 		return c.pass(reasonCredentials)
 	}

@@ -16,6 +16,7 @@ import (
 const (
 	aPage          = "Content-Type: text/html"
 	forAllVisitors = "Cache-Control: s-maxage=3600"
+	ofFile         = "Last-Modified: Mon, 01 Jan 2024 00:00:00 GMT"
 	ann            = "Cookie: _ga=1; user=ann"
 )
 
@@ -59,6 +60,8 @@ func TestAUserSharesOnlyWhatIsMeantForAllVisitors(t *testing.T) {
 		"Cache-Control: public, max-age=3600": false, "Cache-Control: s-maxage=0": false, "X-Says: nothing": false,
 		forAllVisitors + "|Vary: Accept, cookie": false, forAllVisitors + ", no-cache": false, forAllVisitors + "|Cdn-Cache-Control: max-age=0": false,
 		"Cdn-Cache-Control: max-age=3600|Cache-Control: private": false,
+		"Content-Type: text/css|" + ofFile:                       true, "Content-Type: text/javascript": false, aPage + "|" + ofFile: false, "Content-Type: image/png|" + ofFile: false,
+		"Content-Type: text/css|Cache-Control: max-age=0|" + ofFile: false,
 	} {
 		n := start(t, personal(strings.Split(headers, "|")...), website, withTTL(time.Hour))
 		n.expectBody("for _ga=1; user=ann", "GET /a", ann)
@@ -70,6 +73,25 @@ func TestAUserSharesOnlyWhatIsMeantForAllVisitors(t *testing.T) {
 			t.Errorf("%s: bob gets %s", headers, r)
 		}
 		n.expectBody("for ", "GET /a", "Cookie: _ga=2")
+	}
+}
+
+func TestAUserFetchesAStyleOnceForAllUnlessItNeedsTheLogin(t *testing.T) {
+	n := start(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/guarded.css" && r.Header["Cookie"] == nil {
+			w.WriteHeader(http.StatusForbidden)
+		}
+		personal("Content-Type: text/css", ofFile)(w, r)
+	}, website, withTTL(time.Hour))
+	for range 2 {
+		n.expectBody("for ", "GET /a.css", ann, "Sec-Fetch-Dest: style")
+	}
+	if calls := len(n.calls()); calls != 1 {
+		t.Errorf("%d calls, want 1", calls)
+	}
+	for range 2 {
+		n.expectBody("for _ga=1; user=ann", "GET /guarded.css", ann, "Sec-Fetch-Dest: style")
+		n.expect(403, "GET /guarded.css")
 	}
 }
 
