@@ -114,8 +114,10 @@ func TestAnAnswerThatIsNotWholeResetsItsStream(t *testing.T) {
 
 func TestEventsArriveAtOnceAndMayBeRare(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
+		seen := make(chan struct{})
 		c := connect(t, func(s *h2.Stream) {
 			says("HTTP/1.1 200 OK\r\n\r\none")(s)
+			<-seen
 			time.Sleep(10 * limits.Write)
 			says("two")(s)
 		})
@@ -123,6 +125,7 @@ func TestEventsArriveAtOnceAndMayBeRare(t *testing.T) {
 		if string(r.body) != "one" {
 			t.Errorf("at first: %+v", r)
 		}
+		close(seen)
 		time.Sleep(11 * limits.Write)
 		if synctest.Wait(); string(r.body) != "onetwo" || !r.end {
 			t.Errorf("in the end: %+v", r)
