@@ -13,7 +13,7 @@ import (
 func TestAScrapeShowsEveryMetric(t *testing.T) {
 	t.Parallel()
 	config := testkit.Files(t, "edgecache.yaml", twoPorts+"registries: [{name: files, type: file, path: DIR/web.yaml, warm: all},\n"+
-		"  {name: api, type: http, address: \"http://127.0.0.1:1\", listen: \"127.0.0.1:0\"}]\n"+
+		"  {name: api, type: http, address: [\"http://127.0.0.1:1\", \"http://127.0.0.1:2\"], balance: true, listen: \"127.0.0.1:0\"}]\n"+
 		"feeds: [{name: changes, type: kafka, address: \"127.0.0.1:1\", topic: changes}]\n"+
 		"filters: ["+brokenFilter("broken", "trap-unreachable", "open")+"]\n", "web.yaml", webFile)
 	s := startServe(t, "--config", config)
