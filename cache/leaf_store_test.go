@@ -24,7 +24,7 @@ func TestAPushThatOvertakesAStaleAnswerDoesNotMakeItFresh(t *testing.T) {
 	withMirror(t, 0, func(t *testing.T, parent *cache.Cache, o *httpOrigin) {
 		o.failsWith(errRefused)
 		leaf, link := leafOf(t, parent)
-		link.onTheWay = link.pushAhead
+		link.onTheWay.Store(new(link.pushAhead))
 		a, err := leaf.Lookup(t.Context(), request(page))
 		if err != nil || !a.Stale || a.Details&registry.DetailSIE == 0 {
 			t.Errorf("stale: %t, stored: %t, details: %v, error: %v", a.Stale, a.Stored, a.Details, err)
@@ -36,7 +36,7 @@ func TestAPushThatOvertakesTheAnswerToAFirstLookupDoesNotMakeItStale(t *testing.
 	withAndWithoutList(t, func(t *testing.T, _ *registrytest.Fake, r cache.Registry) {
 		leaf, link := leafOf(t, open(t, nil, r))
 		time.Sleep(20 * time.Minute)
-		link.onTheWay = link.pushAhead
+		link.onTheWay.Store(new(link.pushAhead))
 		if a, err := leaf.Lookup(t.Context(), query(nth(0))); err != nil || a.Stale {
 			t.Error(describe(a, err))
 		}

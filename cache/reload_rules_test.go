@@ -68,10 +68,10 @@ func TestAFetchThatOutlastsAReloadKeepsNoFormerBound(t *testing.T) {
 func TestAParentsAnswerThatOutlastsAReloadKeepsNoFormerBound(t *testing.T) {
 	withMirror(t, 0, func(t *testing.T, parent *cache.Cache, o *httpOrigin) {
 		leaf, link := leafOf(t, parent)
-		link.onTheWay = func(*ask.Answer) {
+		link.onTheWay.Store(new(func(*ask.Answer) {
 			link.cutOff.Store(true)
 			beginReload(t, leaf, withLowBound(parent.Bequeath(nil)[0].Registry()))
-		}
+		}))
 		response(t.Context(), leaf, request(page))
 		time.Sleep(time.Minute)
 		mustGet(t, leaf, page, "error after 1ms")

@@ -25,7 +25,7 @@ type nearParent struct {
 	cutOff  atomic.Bool
 	records atomic.Int64 // how many were sent
 
-	onTheWay func(*ask.Answer) // nil: nothing happens while an answer travels
+	onTheWay atomic.Pointer[func(*ask.Answer)] // nil: nothing happens while an answer travels
 }
 
 func leafOf(t *testing.T, parent *cache.Cache) (*cache.Cache, *nearParent) {
@@ -43,8 +43,8 @@ func (p *nearParent) Ask(ctx context.Context, q ask.Question) (ask.Answer, error
 		return ask.Answer{}, ask.ErrNoParent
 	}
 	a := p.parent.Prepare(ctx, q, nil, true)()
-	if p.onTheWay != nil {
-		p.onTheWay(&a)
+	if change := p.onTheWay.Load(); change != nil {
+		(*change)(&a)
 	}
 	a.AsOf, _ = p.leaf.Load().Began(func(_, _ uint64) uint64 { return math.MaxUint64 })
 	if a.Record != nil {
