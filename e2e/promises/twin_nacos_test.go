@@ -182,10 +182,18 @@ func (h *nacosTwin) endure(fault, ports, config string, port int) {
 func (h *nacosTwin) deregisterOneOfTwo(service string) {
 	h.provide(service, 80)
 	h.writeInstance(http.MethodPost, service)
-	for range 2 { // a node watches only what clients come back for, and the single one has no other way to hear of the change
+	for range 2 { // a node watches only what clients come back for
 		h.agree("a lookup before a deregistration", "[80 81]", false, func(side *node) reply { return h.lookUp(side, "/v1/ns/instance/list", service) })
 	}
 	h.writeInstance(http.MethodDelete, service)
+	if single := h.sides[0]; len(h.writers()) > 1 { // the write has not gone through it, so only Nacos's push tells it
+		h.await(recovers, "the single node hears of the deregistration", func() error {
+			if got := h.lookUp(single, "/v1/ns/instance/list", service); got.String() != said("[80]").String() {
+				return fmt.Errorf("it says %s", got)
+			}
+			return nil
+		})
+	}
 }
 
 // writeInstance registers or deregisters the port 81 through a node.
