@@ -221,19 +221,23 @@ func (l *httpLookup) await(ctx context.Context, flight *flight, f *found) (ended
 		if !hopeless && now < due {
 			continue
 		}
-		copies := l.copies(ctx)
+		copies, cutShort := l.copies(ctx)
 		if flight.ended() {
 			break
 		}
-		due = forever
-		if len(copies) > 0 {
+		switch {
+		case len(copies) > 0:
 			due = since + mirror.Patience(copies[0].rec)
+		case !cutShort: // otherwise the search is repeated
+			due = forever
 		}
 		if hopeless || now >= due {
 			if l.serveFirst(ctx, copies, registry.DetailSIE|registry.DetailVerifyTimeout, f) {
 				return false
 			}
-			due = forever
+			if len(copies) > 0 { // none of them could be had
+				due = forever
+			}
 		}
 		if over {
 			f.fail(l.u.tooSlow(), 0)

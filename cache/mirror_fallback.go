@@ -15,12 +15,14 @@ import (
 
 // fallBack answers with a copy, and reports whether there is one.
 func (l *httpLookup) fallBack(ctx context.Context, d registry.Details, f *found) bool {
-	return l.serveFirst(ctx, l.copies(ctx), d, f)
+	copies, _ := l.copies(ctx)
+	return l.serveFirst(ctx, copies, d, f)
 }
 
 // copies returns what may be served in an outage, the best first. A search of the disk and the peers
 // leaves its result in memory, so it is repeated only after a further failure, or a while.
-func (l *httpLookup) copies(ctx context.Context) []variant {
+// cutShort says that it has run out of time, so another search may find more.
+func (l *httpLookup) copies(ctx context.Context) (ranked []variant, cutShort bool) {
 	if l.disk == diskLate {
 		l.readDisk(ctx, true)
 		l.disk = diskUnasked
@@ -32,7 +34,7 @@ func (l *httpLookup) copies(ctx context.Context) []variant {
 	diskTime := l.u.silencePatience()
 	if len(vs.found) > 0 {
 		if l.comparedLately(now) {
-			return vs.ranked()
+			return vs.ranked(), false
 		}
 		diskTime = betterCopyWithin
 	}
@@ -50,7 +52,7 @@ func (l *httpLookup) copies(ctx context.Context) []variant {
 	if vs.cutShort {
 		l.compared = l.u.policy.Recheck.Min
 	}
-	return vs.ranked()
+	return vs.ranked(), vs.cutShort
 }
 
 // A comparison is a search of the disk and the peers for a newer variant, whose result holds for a time.

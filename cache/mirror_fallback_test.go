@@ -16,9 +16,14 @@ type lendingCluster struct {
 	recordingCluster
 	self, peer *cache.Cache
 	way        time.Duration // which it adds to the age of a copy
+	deafUntil  time.Time     // what it is asked before then gets no answer
 }
 
-func (l *lendingCluster) Fetch(_ context.Context, a registry.Ask) (registry.Copy, registry.Position, bool) {
+func (l *lendingCluster) Fetch(ctx context.Context, a registry.Ask) (registry.Copy, registry.Position, bool) {
+	if a.Any && time.Now().Before(l.deafUntil) {
+		<-ctx.Done()
+		return registry.Copy{}, 0, false
+	}
 	cp, ok := l.peer.Copy(a)
 	cp.Age += l.way
 	asOf, _ := l.self.Began(func(_, _ uint64) uint64 { return math.MaxUint64 })
@@ -45,6 +50,15 @@ func TestAPeersCopyIsServedOnlyIfTheOriginIsSilent(t *testing.T) {
 			mustGet(t, borrowerOf(t, peer, o), page, want)
 		})
 	}
+}
+
+func TestASearchForACopyThatRanOutOfTimeIsRepeatedWhileTheOriginIsSilent(t *testing.T) {
+	withMirror(t, 0, func(t *testing.T, peer *cache.Cache, o *httpOrigin) {
+		o.needs(time.Hour)
+		cluster := &lendingCluster{recordingCluster: recordingCluster{synced: true}, peer: peer, deafUntil: time.Now().Add(6 * time.Second)}
+		cluster.self = open(t, func(o *cache.Options) { o.Cluster = cluster }, mirrorOf(o))
+		mustGet(t, cluster.self, page, "one stale after 15s")
+	})
 }
 
 func TestAfterAWriteOnlyANewerCopyIsBorrowed(t *testing.T) {

@@ -30,7 +30,7 @@ type variants struct {
 	found   []variant
 
 	brief    bool // see [registry.Ask]
-	cutShort bool // a peer has not answered in time
+	cutShort bool // the disk or a peer has not answered in time
 }
 
 // variantsOf returns an empty collection for the request whose ticket is in ctx.
@@ -92,6 +92,7 @@ func (vs *variants) searchDisk(ctx context.Context, until time.Duration) {
 			vs.addSpelled(spelling, get)
 		}
 	}
+	vs.cutShort = vs.cutShort || vs.now() >= until
 }
 
 // ranked returns the variants that may be served, the best first. That is the newest, unless the

@@ -63,7 +63,7 @@ func (vs *variants) searchPeers(ctx context.Context, younger time.Duration, need
 		a.Name, a.Headers = former, ""
 		ask()
 	}
-	vs.cutShort = ctx.Err() != nil
+	vs.cutShort = vs.cutShort || ctx.Err() != nil
 }
 
 // mostBorrowing bounds the requests without a copy that ask the peers at once. In a burst, all their
