@@ -235,5 +235,8 @@ func (u *upstream) ownList(r duty.ListRequest, now time.Duration) (list duty.Lis
 		list.Names, list.Tags = s.names, tags
 	}
 	list.Age, list.Fresh = u.listAge(s, u.listTTL(), now)
-	return list, u.list.newest.Load() == s // otherwise the age may be that of a newer list
+	if u.list.newest.Load() != s { // the age may be that of the newer list
+		return u.ownList(r, now)
+	}
+	return list, true
 }

@@ -59,7 +59,7 @@ func TestANodeWithoutItsRegistryFollowsThePeersList(t *testing.T) {
 		cut.mustList("new", "has it")
 		cut.mustList("a", "lacks it")
 
-		time.Sleep(time.Minute)        // the changes may cause one more load, some seconds later
+		time.Sleep(time.Second)
 		peer.mustList("new", "has it") // loads the list once, if the invalidations of the changes came after it
 		loads := peer.fake.Lists()
 		time.Sleep(20 * time.Second)
