@@ -13,16 +13,19 @@ import (
 //
 // That client overlooks a failure in the usual type of answer: it returns no instances
 // and no error, and does not use its copy of a configuration. So it gets an ErrorResponse.
-// After that it checks the connection's health, and repeats all its registrations and
-// subscriptions. If those got an ErrorResponse too, it would go round without a pause, and
+// After [goTries] of them it checks the connection's health, and repeats all its registrations
+// and subscriptions. If those got an ErrorResponse too, it would go round without a pause, and
 // refuse the lookups of its program meanwhile. So each round fails in the usual type. The
 // node makes up for that with a push, or with a new connection.
 type goSDK struct {
-	mu      sync.Mutex         // protects the fields below
-	alarmed bool               // it got an ErrorResponse since its last health check
-	rounds  int                // how often it has begun to repeat everything
-	done    map[repeatable]int // how many of these rounds have reached a request
+	mu     sync.Mutex         // protects the fields below
+	errors int                // how often it got an ErrorResponse since the last round began
+	rounds int                // how often it has begun to repeat everything
+	done   map[repeatable]int // how many of these rounds have reached a request
 }
+
+// goTries is how often the Go client sends a request that fails.
+const goTries = 3
 
 // A repeatable is a request that the Go client repeats in each round.
 type repeatable struct {
@@ -35,11 +38,13 @@ func (cl *client) isGo() bool {
 	return bytes.Contains(cl.setup.Load().Body, []byte(`"Nacos-Go-Client:`))
 }
 
+// checksHealth notes a health check. The client also sends one every 5 s, and that may come
+// between the tries of a request.
 func (g *goSDK) checksHealth() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.alarmed {
-		g.alarmed = false
+	if g.errors >= goTries {
+		g.errors = 0
 		g.rounds++
 	}
 }
@@ -78,6 +83,6 @@ func (g *goSDK) needsError(kind string, code int, repeated bool) bool {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.alarmed = true
+	g.errors++
 	return true
 }

@@ -38,6 +38,19 @@ func TestTheGoClientSeesAnOutageAndDoesNotGoRound(t *testing.T) {
 	start(t, setup{}).dialGo("").gets("ConfigQueryRequest", object{}, "ConfigQueryResponse 403")
 }
 
+func TestTheGoClientSeesAnErrorIfAHealthCheckComesBetweenItsTries(t *testing.T) {
+	t.Parallel()
+	nacos := startNacos(t, withWriter)
+	n := start(t, setup{proxy: nacos})
+	must(t, nacos.Break(nacostest.Refuse))
+	c := n.dialGo("")
+	for range 3 {
+		c.gets("InstanceRequest", registration, "ErrorResponse 503")
+		c.gets("HealthCheckRequest", object{}, "")
+	}
+	c.gets("InstanceRequest", registration, "InstanceResponse 503")
+}
+
 func TestTheGoClientRegistersAgainIfItsLoginFellIntoTheOutage(t *testing.T) {
 	t.Parallel()
 	nacos := startNacos(t, withWriter)
