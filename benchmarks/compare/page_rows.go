@@ -47,6 +47,7 @@ func pageSections(entries, clients int) []section {
 		}},
 		{"Mirrors", "A mirror, against nginx", []row{
 			{"mirror/hit", "×", "a hit of a [mirror](../connect/http.md), against nginx's `proxy_cache`", "1 KB", "hit, 1 KB"},
+			{"mirror/http2", "×", "the same over HTTP/2 and TLS, against nginx", "1 KB, 8 streams on each of 8 connections", ""},
 			{"mirror/no-gzip", "×", "a hit for a client without gzip, against nginx", "20 KB of JSON that the origin can compress", "hit without gzip, 20 KB"},
 			{"mirror/large", "×", "a larger hit from memory, against nginx", "100 KB", "hit, 100 KB"},
 			{"mirror/zipf", "×", "Zipf requests for more than memory holds, against nginx", zipfConditions, "beyond memory, 1 KB"},
