@@ -96,6 +96,15 @@ func (c *Cache) PingFailed(registryName string) { c.observe(registryName, health
 // it without the usual pause. It does so once per outage, because connections may work while lookups fail.
 func (c *Cache) Connected(registryName string) { c.observe(registryName, health.Connected{}) }
 
+// Recovered returns a channel that is closed when a success next ends the back-offs of a registry.
+// It is nil for an unknown registry.
+func (c *Cache) Recovered(registryName string) <-chan struct{} {
+	if u := c.ups.Load().byName[registryName]; u != nil {
+		return u.recoveries.next()
+	}
+	return nil
+}
+
 // Passed notes how a request to a registry has ended that went past the cache. status is 0 with an error.
 func (c *Cache) Passed(registryName, path string, status int, err error) {
 	c.observe(registryName, health.Passed{Path: path, Status: status, Err: err})

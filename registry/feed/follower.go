@@ -54,6 +54,9 @@ type Options struct {
 	// reports whether it has. Otherwise a change could be lost with the disk of
 	// this node. nil: there are no other nodes.
 	Spread func(ctx context.Context, id string) bool
+	// Recovered returns a channel that is closed when a registry is next found to be back. That ends
+	// the pause after a lost feed, which mostly comes from the same server. nil: each pause runs out.
+	Recovered func(registryName string) <-chan struct{}
 
 	Logger *slog.Logger // nil: discard
 }

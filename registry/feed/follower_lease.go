@@ -101,7 +101,8 @@ func (f *Follower) role() (r role) {
 
 func (f *Follower) run(ctx context.Context) {
 	backoff := retry.Backoff{Min: firstPause, Max: lastPause, Jitter: 0.5}
-	var next time.Time // no try begins before this
+	var next time.Time            // no try begins before this
+	var recovered <-chan struct{} // unless this is closed
 	for began := time.Now(); f.o.Writes && !f.o.Synced() && time.Since(began) < joinFor && ctx.Err() == nil; {
 		f.judge()
 		_ = retry.Sleep(ctx, judgeEvery)
@@ -119,8 +120,16 @@ func (f *Follower) run(ctx context.Context) {
 				continue
 			}
 		case wait > 0:
-			_ = retry.Sleep(ctx, min(wait, judgeEvery))
+			select {
+			case <-recovered:
+				next = time.Time{}
+			case <-time.After(min(wait, judgeEvery)):
+			case <-ctx.Done():
+			}
 			continue
+		}
+		if f.o.Recovered != nil {
+			recovered = f.o.Recovered(f.o.Registry)
 		}
 		f.note(func() { f.leading, f.renewed = true, time.Now() })
 		before := f.batches.Load()

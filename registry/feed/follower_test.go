@@ -212,6 +212,25 @@ func TestALostFeedIsFollowedAgain(t *testing.T) {
 	})
 }
 
+func TestAFeedIsFollowedAsSoonAsItsRegistryIsBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		from, back := &topic{broken: errors.New("no server")}, make(chan struct{})
+		f := feed.Start(feed.Options{Name: "users", Registry: "r", Mode: registry.ModeVerify, Feed: from, Cache: &learner{}, Leads: yes, Synced: yes,
+			Recovered: func(string) <-chan struct{} { return back }})
+		defer f.Close()
+		time.Sleep(time.Minute)
+		from.mu.Lock()
+		from.broken = nil
+		from.mu.Unlock()
+		from.say(registry.Batch{})
+		close(back)
+		synctest.Wait()
+		if s := f.Status(); s.State != "following" {
+			t.Errorf("got %+v", s)
+		}
+	})
+}
+
 func TestAFeedThatWritesWaitsAWhileForItsNodeToBeSynced(t *testing.T) {
 	for _, syncs := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {

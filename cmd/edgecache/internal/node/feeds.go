@@ -217,7 +217,7 @@ func (n *Node) alone() string {
 
 // feed completes the options of a feed with what all of them share.
 func (n *Node) feed(o feed.Options) feed.Options {
-	o.Node, o.Cache, o.Synced, o.Logger = n.options.Name, n.cache, n.synced, n.log
+	o.Node, o.Cache, o.Synced, o.Recovered, o.Logger = n.options.Name, n.cache, n.synced, n.cache.Recovered, n.log
 	if n.audit != nil {
 		o.Cache = heardFeed{n.cache, o.Name, n}
 	}
