@@ -50,6 +50,11 @@ func (c *conn) find(mirrors []*Server) (*Server, *refusal) {
 	}
 	host, lone := r.get("Host"), len(mirrors) == 1
 	ofHost := named(mirrors, host, true)
+	if ofHost != nil && ofHost.setup.Load().Website { // no link may take the site's cookies to another origin
+		c.cutName([]*Server{ofHost})
+		c.route.host = door.HostConfigured
+		return ofHost, nil
+	}
 	to := c.cutName(mirrors)
 	if rest, ns := mirror.CutNamespace(r.target); ns != "" {
 		c.scratch = appendUnescaped(c.scratch[:0], ns)

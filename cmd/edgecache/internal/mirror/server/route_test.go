@@ -77,6 +77,19 @@ func TestEachRequestOfAConnectionChoosesItsMirror(t *testing.T) {
 	}
 }
 
+func TestNoLinkLeadsFromASitesHostToAnotherMirror(t *testing.T) {
+	c := start(t, echoTarget, sharing, website).dial()
+	for target, want := range map[string]string{
+		"/_mirrors/b/x":                    "/_mirrors/b/x",
+		"/v2/app/manifests/1?ns=b.example": "/v2/app/manifests/1?ns=b.example",
+		"/_mirrors/api/x":                  "/x",
+	} {
+		if r := c.get("api.example", target, "Cookie: session=1"); r.body != want {
+			t.Errorf("%s: %s", target, r)
+		}
+	}
+}
+
 func TestALoneMirrorTakesOffOnlyWhatNamesIt(t *testing.T) {
 	n := start(t, echoTarget, func(c *config) { c.mirror.ServerNames = []string{"api.example"} })
 	for target, want := range map[string]string{
