@@ -184,7 +184,7 @@ const mostServers = 10
 func printServers(w io.Writer, m *registry.MirrorStatus) {
 	switch {
 	case m.Service != "":
-		fmt.Fprintln(w, term.Clean(fmt.Sprintf("mirror %s: the service %s has %s", m.Name, m.Service, term.Plural(len(m.Servers), "healthy instance"))))
+		fmt.Fprintln(w, term.Clean(fmt.Sprintf("mirror %s: the service %s has %s", m.Name, m.Service, term.Plural(len(m.Servers), "usable instance"))))
 	case m.Servers != nil:
 		fmt.Fprintln(w, term.Clean(fmt.Sprintf("mirror %s: balances %s", m.Name, term.Plural(len(m.Servers), "server"))))
 	}

@@ -28,12 +28,14 @@ type Server struct {
 	Transport http.RoundTripper
 
 	at      int
-	absence *absence // nil: requests have not left it
+	absence *absence               // nil: requests have not left it
+	host    atomic.Pointer[string] // see [Server.NoteHost]
 
 	// Only balanced servers have these.
-	busy     int     // the requests that wait for the head of a response
-	credit   float64 // see [Servers.pick]
-	requests uint64
+	busy        int       // the requests that wait for the head of a response
+	silentSince time.Time // since when some have waited, and none was answered
+	credit      float64   // see [Servers.pick]
+	requests    uint64
 }
 
 // NewServers returns a list of count servers, at least one, whose requests stay with the one that answers.

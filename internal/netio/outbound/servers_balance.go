@@ -4,10 +4,11 @@ import (
 	"cmp"
 	"math"
 	"slices"
+	"time"
 )
 
 // MostReached is how many balanced servers one read may reach, so that a request which fails
-// everywhere does not go to hundreds. Those that take no connection do not count.
+// everywhere does not go to hundreds. Those that take no connection count only if they were left before.
 const MostReached = 3
 
 // A Candidate is a server that may get a request. Its weight is above 0.
@@ -27,10 +28,11 @@ func (s *Servers) Balance(choose Choice) Route {
 }
 
 type balancedOrder struct {
-	servers *Servers
-	choose  Choice
-	asked   []*Server
-	reached int // counts those among asked that may have got the request
+	servers    *Servers
+	choose     Choice
+	asked      []*Server
+	reached    int  // counts those among asked that may have got the request
+	lastResort bool // it has come to the servers that were left
 }
 
 func (o *balancedOrder) next() (*Server, error) {
@@ -40,6 +42,7 @@ func (o *balancedOrder) next() (*Server, error) {
 	isNew := func(server *Server) bool { return !slices.Contains(o.asked, server) }
 	candidates, err := o.choose(func(server *Server) bool { return isNew(server) && !o.servers.isLeft(server) })
 	if len(candidates) == 0 {
+		o.lastResort = true
 		candidates, err = o.choose(isNew)
 	}
 	if len(candidates) == 0 {
@@ -52,12 +55,15 @@ func (o *balancedOrder) next() (*Server, error) {
 }
 
 func (o *balancedOrder) ended(server *Server, err error) {
-	if err != nil && OutcomeOf(nil, err) == NotSent {
-		o.reached--
-	}
 	o.servers.mu.Lock()
 	defer o.servers.mu.Unlock()
 	server.busy--
+	switch {
+	case err == nil:
+		server.silentSince = time.Now()
+	case OutcomeOf(nil, err) == NotSent && !o.lastResort:
+		o.reached--
+	}
 }
 
 func (o *balancedOrder) leave(server *Server) {
@@ -85,8 +91,8 @@ func (s *Servers) isLeft(server *Server) bool {
 
 // pick chooses by smooth weighted round robin: each candidate earns its share of one credit, and the
 // richest pays a whole one. Each request that a server has under way beyond its share of all cuts
-// what it earns to a quarter. So equally fast servers get requests by their weights, and one that hangs
-// soon gets none.
+// what it earns to a quarter. So equally fast servers get requests by their weights, and a slow one
+// gets few.
 func (s *Servers) pick(candidates []Candidate) *Server {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -106,6 +112,9 @@ func (s *Servers) pick(candidates []Candidate) *Server {
 		if c.credit += earns(c) / earned; c.credit > richest.credit {
 			richest = c.Server
 		}
+	}
+	if richest.busy == 0 {
+		richest.silentSince = time.Now()
 	}
 	richest.credit--
 	richest.busy++

@@ -202,3 +202,38 @@ func TestAReadThatFailsEverywhereReachesThreeServersAndLeavesNone(t *testing.T) 
 		}
 	})
 }
+
+func TestAReadTriesOnlyThreeOfTheServersThatWereLeft(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFarm(1, 1, 1, 1, 1, 1, 1)
+		for _, name := range "abcdefg" {
+			f.does[string(name)] = "refuses"
+		}
+		for _, want := range []int{7, 3} {
+			clear(f.asked)
+			if f.ask("GET", 1); len(f.asked) != want {
+				t.Errorf("requests %v, want %d", f.asked, want)
+			}
+		}
+	})
+}
+
+func TestAServerThatKeepsARequestWaitingIsLeftIfItFailsACheckToo(t *testing.T) {
+	for checked, wantLeft := range map[string]bool{"hangs": true, "": false} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFarm(1, 1)
+			f.does["a"] = "hangs"
+			var waiting sync.WaitGroup
+			defer waiting.Wait()
+			waiting.Go(func() { f.ask("POST", 1) })
+			time.Sleep(time.Second)
+			f.mu.Lock()
+			f.does["a"] = checked
+			f.mu.Unlock()
+			f.Check(t.Context(), time.Now())
+			if a := f.Loads()[0]; a.Left != wantLeft || a.Busy != 1 {
+				t.Errorf("the check %q: %+v", checked, a)
+			}
+		})
+	}
+}

@@ -1,10 +1,12 @@
 package outbound
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
 	"net/url"
+	"strings"
 	"sync"
 	"time"
 
@@ -12,7 +14,8 @@ import (
 )
 
 // Requests go to the servers that answer, so none of them shows whether another one is still
-// dead. The servers that were left are checked instead, until each answers again.
+// dead. The servers that were left are checked instead, until each answers again. So is a balanced
+// server that keeps its requests waiting: it may hang, or they may be long polls.
 
 const checkTimeout = 4 * time.Second
 
@@ -57,16 +60,29 @@ func (s *Servers) isLeftLocked(server *Server) bool {
 	return server.absence != nil && (s.balanced || server.at != s.First())
 }
 
-// Check asks each server that was left, unless it backs off from that one. Calls must not overlap.
+// NoteHost says which Host a request has. Checks send the last one, because a server may answer
+// for its other virtual hosts while that one fails.
+func (s *Server) NoteHost(host string) {
+	if last := s.host.Load(); last == nil || *last != host {
+		s.host.Store(new(strings.Clone(host)))
+	}
+}
+
+func (s *Server) isSilentLocked(now time.Time) bool {
+	return s.busy > 0 && now.Sub(s.silentSince) >= suspectAfter
+}
+
+// Check asks each server that is silent or was left, unless it backs off from that one. Calls must not overlap.
 func (s *Servers) Check(ctx context.Context, now time.Time) {
 	var checks sync.WaitGroup
 	defer checks.Wait()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, server := range s.list {
-		if s.isLeftLocked(server) && !now.Before(server.absence.next) {
-			transport, base := server.Transport, server.Base
-			checks.Go(func() { s.noteCheck(server, askHead(ctx, transport, base), now) })
+		due := s.isLeftLocked(server) && !now.Before(server.absence.next)
+		if due || server.isSilentLocked(now) {
+			transport, base, host := server.Transport, server.Base, cmp.Or(server.host.Load(), new(""))
+			checks.Go(func() { s.noteCheck(server, askHead(ctx, transport, base, *host), now) })
 		}
 	}
 }
@@ -74,6 +90,9 @@ func (s *Servers) Check(ctx context.Context, now time.Time) {
 func (s *Servers) noteCheck(server *Server, err error, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if err != nil && server.isSilentLocked(now) {
+		server.leaveLocked()
+	}
 	a := server.absence
 	if err == nil || a == nil { // a request may have got an answer meanwhile
 		server.absence = nil
@@ -88,10 +107,10 @@ func (s *Servers) noteCheck(server *Server, err error, now time.Time) {
 }
 
 // askHead sends no credentials, so a refusal counts as an answer too.
-func askHead(ctx context.Context, transport http.RoundTripper, base *url.URL) error {
+func askHead(ctx context.Context, transport http.RoundTripper, base *url.URL, host string) error {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
-	req := &http.Request{Method: http.MethodHead, URL: base, Header: http.Header{}, Close: true}
+	req := &http.Request{Method: http.MethodHead, URL: base, Host: host, Header: http.Header{}, Close: true}
 	resp, err := transport.RoundTrip(req.WithContext(WithDials(ctx)))
 	if err != nil {
 		return err

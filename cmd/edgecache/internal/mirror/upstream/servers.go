@@ -101,6 +101,7 @@ func (s *servers) send(ctx context.Context, req *http.Request, to *outbound.Serv
 	if req.GetBody != nil {
 		out.Body, _ = req.GetBody() // it is in memory
 	}
+	to.NoteHost(req.Host)
 	outbound.Pace(ctx)
 	resp, err := s.authorize(to.Transport).RoundTrip(out)
 	if err != nil {

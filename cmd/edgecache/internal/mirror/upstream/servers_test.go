@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/mirror/upstream"
 	"github.com/edgecache/edgecache/internal/mirror"
@@ -78,5 +79,26 @@ func TestAListOfAddressesIsBalancedOnRequest(t *testing.T) {
 		if got := [2]int{len(r.requests()), len(second.requests())}; got != want {
 			t.Errorf("balance: %t: requests %v, want %v", balance, got, want)
 		}
+	}
+}
+
+func TestAServerIsCheckedWithTheHostThatHasFailed(t *testing.T) {
+	second := newRig(t, nil)
+	r := newRig(t, func(o *mirror.Options) {
+		o.Addresses, o.Balance, o.PreserveHost = []string{o.Address, second.options.Address}, true, true
+	})
+	r.handle(func(w http.ResponseWriter, req *http.Request) {
+		if req.Host == "shop.example" {
+			w.WriteHeader(http.StatusBadGateway)
+		}
+	})
+	resp, err := r.Send(t.Context(), mirror.Passed{Method: "POST", Target: "/a", Header: http.Header{"Host": {"shop.example"}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	resp.Body.Close()
+	r.Servers().Check(t.Context(), time.Now())
+	if dead := r.Servers().Dead(); len(dead) != 1 {
+		t.Errorf("after a check with the host %q, these are dead: %v", r.last().Host, dead)
 	}
 }
