@@ -189,7 +189,7 @@ func (d *domain) tellOfPause(until time.Time) {
 	if d.orders.Failure != nil {
 		why = *d.orders.Failure
 	}
-	why.What += ", and the next order is at " + certs.Day(until)
+	why.What += ", and the next order is at " + until.UTC().Format(time.DateTime) + " UTC"
 	d.trouble.Store(&why)
 }
 

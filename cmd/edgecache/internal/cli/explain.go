@@ -116,7 +116,7 @@ var (
 	ExcerptLine = regexp.MustCompile(`\n\s+(\d+ \||\^)[^\n]*`)
 	// This is a URL in an error, perhaps with a method, the words that Go adds
 	// to a rare failure of a dial, the cause, and its detail.
-	addressFirst = regexp.MustCompile(`((?:\b[A-Z]+ )?https?://[^\s]+): (?:dial tcp \S+: connect: )?([^;]+?)(?: \(([^;()]+)\))?(;|$)`)
+	addressFirst = regexp.MustCompile(`((?:\b[A-Z]+ )?https?://[^\s"]+): (?:dial tcp \S+: connect: )?([^;]+?)(?: \(([^;()]+)\))?(;|$)`)
 )
 
 // Reason shortens the error of a registry for a place where the registry is

@@ -12,6 +12,7 @@ import (
 
 func TestAReasonBeginsWithItsCause(t *testing.T) {
 	for text, want := range map[string]string{
+		`it says: Get "http://b.example/x": no answer, and so on`:                                                                 `it says: Get "http://b.example/x": no answer, and so on`,
 		"registry a: http://10.0.0.1:80: dial tcp 10.0.0.1:80: connect: connection refused":                                       "connection refused (http://10.0.0.1:80)",
 		"registry a: https://a.test: tls: failed to verify certificate: x509: certificate signed by unknown authority":            "its certificate is from an authority that this node does not trust (https://a.test: x509: certificate signed by unknown authority)",
 		"registry a: not asked: it failed too often lately; the last error: registry a: http://b.test:80: status 500: {\"e\": 1}": "not asked: it failed too often lately; the last error: status 500: {\"e\": 1} (http://b.test:80)",

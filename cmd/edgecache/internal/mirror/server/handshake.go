@@ -10,8 +10,11 @@ import (
 	"github.com/edgecache/edgecache/internal/netio/h2"
 )
 
-// logUncoveredAgain spares the log, because scanners try names all day.
-const logUncoveredAgain = time.Minute
+// The log has some uncovered names at once, and then one a minute, because scanners try names all day.
+const (
+	logUncoveredAtOnce = 20
+	logUncoveredAgain  = time.Minute
+)
 
 // A security says how a connection was secured. A connection reaches only the mirrors that have its
 // own, or a client could shake hands with one that demands no certificate, and then choose one that does.
@@ -47,10 +50,10 @@ func (p *Port) handshakeConfig(hello *tls.ClientHelloInfo) (*tls.Config, error) 
 		at = 0
 	}
 	if at < 0 {
-		p.uncovered.Do(func() {
+		if p.uncovered.Allow() {
 			p.unrouted.log.Warn("a client asks for a name that no certificate of the port covers; its handshake fails",
 				"name", name[:min(len(name), 253)], "listen", p.Addr(), "client", c.raw.RemoteAddr().String())
-		})
+		}
 		return &tls.Config{MinVersion: tls.VersionTLS12}, nil // without a certificate, the client gets the alert unrecognized_name
 	}
 	c.listenTLS = offers[at].security

@@ -30,15 +30,16 @@ type Port struct {
 	running  sync.WaitGroup
 	workers  *workers.Pool // serve the connections that cannot be parked
 
-	tls       *tls.Config    // has the keys of session tickets, and leaves the rest to a mirror
-	uncovered rate.Sometimes // logs the names that no certificate covers
+	tls       *tls.Config   // has the keys of session tickets, and leaves the rest to a mirror
+	uncovered *rate.Limiter // of the log of the names that no certificate covers
 }
 
 // NewPort returns a port that owns a listener, and does nothing until [Port.Serve] is called. The door
 // counts the connections that have chosen no mirror.
 func NewPort(l net.Listener, d door.Mirror, log *slog.Logger) *Port {
 	p := &Port{listener: l, unrouted: New("", d, Setup{Options: &mirror.Options{}}, log)}
-	p.tls, p.uncovered.Interval = &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: p.handshakeConfig}, logUncoveredAgain
+	p.tls = &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: p.handshakeConfig}
+	p.uncovered = rate.NewLimiter(rate.Every(logUncoveredAgain), logUncoveredAtOnce)
 	p.workers = workers.New(&p.running, p.unrouted.serving.Done())
 	return p
 }
