@@ -125,6 +125,13 @@ func TestListsThatCannotBeUsed(t *testing.T) {
 	}
 }
 
+func TestAPluginWhoseConfigurationHasNoListDoesNotFail(t *testing.T) {
+	a := openEcho(t, builtin("json-over-http", map[string]any{"url": httpServer, "lookup": "{url}/{name}"}), plugins.HostOptions{})
+	if _, err := a.List(t.Context()); !errors.Is(err, errors.ErrUnsupported) || len(a.Status().Failures) > 0 {
+		t.Errorf("%v; status %+v", err, a.Status())
+	}
+}
+
 func TestDocumentsAreKeptIfTheyAreWanted(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = io.WriteString(w, `{"name":"web","document":{"a":1},"versions":[{"version":"1","document":{"b":2}}]}`)
