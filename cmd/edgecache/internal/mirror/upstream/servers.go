@@ -3,6 +3,7 @@ package upstream
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"crypto/tls"
 	"net"
 	"net/http"
@@ -37,7 +38,8 @@ func (s *Source) openServers(bases []*url.URL, config *tls.Config) *servers {
 	open := func(base *url.URL) http.RoundTripper { return s.connect(base, config) }
 	if o.Service != nil {
 		config.ServerName = cmp.Or(config.ServerName, s.base.Hostname())
-		origin.service = &service{Service: o.Service, directory: o.Directory, timeout: o.Timeout, log: o.Logger.With("registry", o.Name), list: origin.list, open: open}
+		origin.service = &service{Service: o.Service, directory: o.Directory, mark: "edgecache; id=" + rand.Text(),
+			timeout: o.Timeout, log: o.Logger.With("registry", o.Name), list: origin.list, open: open}
 		return origin
 	}
 	for _, server := range origin.list.Set(bases, open) {
@@ -59,6 +61,11 @@ func (s servers) forFetches(repeats bool) *servers {
 // RoundTrip implements [http.RoundTripper].
 func (s *servers) RoundTrip(req *http.Request) (*http.Response, error) {
 	ctx := req.Context()
+	if s.service != nil {
+		if err := s.service.refuseLoop(req.Header); err != nil {
+			return nil, err
+		}
+	}
 	if onlyReads(req) && len(s.equals) == 1 {
 		outbound.Pace(ctx)
 		return s.authorize(s.equals[0].Transport).RoundTrip(req)

@@ -20,6 +20,7 @@ const writesIdle = time.Second
 type connections struct {
 	base    *url.URL
 	service string // the host that stands for the service of which the server is an instance; "": it is none
+	mark    string // see [loopHeader]
 	reads   *outbound.Inline
 	writes  *outbound.Pool
 }
@@ -27,7 +28,7 @@ type connections struct {
 func (s *Source) connect(base *url.URL, config *tls.Config) *connections {
 	c, admit, proxy := &connections{base: base}, s.hosts.unnamed.watchOrigin([]*url.URL{base}), http.ProxyFromEnvironment
 	if s.options.Service != nil { // a proxy would connect to the name in Host
-		c.service, admit, proxy = s.base.Host, unlessLinkLocal(admit), nil
+		c.service, c.mark, admit, proxy = s.base.Host, s.reads.service.mark, unlessLinkLocal(admit), nil
 	}
 	pool := func() *outbound.Pool {
 		t := outbound.Transport(outbound.TransportOptions{TLS: config, Admit: admit, Pause: s.options.Timeout})
@@ -54,7 +55,8 @@ func unlessLinkLocal(admit func(host, address string) error) func(host, address 
 // RoundTrip implements [http.RoundTripper].
 func (c *connections) RoundTrip(req *http.Request) (*http.Response, error) {
 	if c.service != "" {
-		req = new(*req)
+		req = req.Clone(req.Context())
+		req.Header.Add(loopHeader, c.mark)
 		req.URL, req.Host = moved(*req.URL, c.base, c.base), cmp.Or(req.Host, c.service)
 	}
 	if onlyReads(req) {

@@ -30,11 +30,16 @@ const recheckAge = time.Second
 // errOfRequest marks the errors that say nothing of the origin's health.
 var errOfRequest = errors.New("other requests may succeed")
 
+// loopHeader has a mark of each service that a request was sent to (RFC 8586). A registry may list the
+// mirror itself, or other members, and the request would go round until the node runs out of sockets.
+const loopHeader = "Cdn-Loop"
+
 // A service keeps the origin's list of servers equal to the instances of a [mirror.Service]. It stores
 // nothing itself: the cache watches the name, and has its copy when the registry or the node has died.
 type service struct {
 	*mirror.Service
 	directory *mirror.Directory
+	mark      string // in [loopHeader]; no other has it
 	timeout   time.Duration
 	log       *slog.Logger
 	list      *outbound.Servers
@@ -106,6 +111,14 @@ func (s *service) explain(err error) error {
 
 func (s *service) notSent(predicate string) error {
 	return mirror.NotSentError("the service " + s.Name + " " + predicate)
+}
+
+// refuseLoop returns an error for a request that this service has sent before.
+func (s *service) refuseLoop(h http.Header) error {
+	if !slices.ContainsFunc(h[loopHeader], func(marks string) bool { return strings.Contains(marks, s.mark) }) {
+		return nil
+	}
+	return fmt.Errorf("%w: %w", s.notSent("has an instance that leads back to this mirror; register only the application's servers"), errOfRequest)
 }
 
 // note returns the instances of a record, and makes them the origin's servers.

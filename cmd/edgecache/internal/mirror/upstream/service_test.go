@@ -278,3 +278,24 @@ func TestOnlyTheCacheKeySteersAFetch(t *testing.T) {
 		}
 	}
 }
+
+func TestAnInstanceThatLeadsBackToTheMirrorMakesNoLoop(t *testing.T) {
+	r := newServiceRig(t, "service://web", nil)
+	var rounds atomic.Int32
+	mirrorsPort := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		if rounds.Add(1) > 10 {
+			return
+		}
+		resp, err := r.Send(req.Context(), mirror.Passed{Method: req.Method, Target: req.RequestURI, Header: req.Header})
+		if err != nil {
+			io.WriteString(w, err.Error())
+			return
+		}
+		resp.Body.Close()
+	}))
+	defer mirrorsPort.Close()
+	r.cached.Store(recordOf(instanceAt("itself", mirrorsPort.Listener.Addr().String())))
+	if got := r.answers("POST", 1); !strings.Contains(got, "leads back to this mirror") || rounds.Load() != 1 {
+		t.Errorf("after %d rounds: %q", rounds.Load(), got)
+	}
+}
