@@ -93,7 +93,7 @@ func (r *trial) run(c client, s stage, host string) result {
 		passes = "1 2"
 	}
 	env = append(env, "HOME="+home, "PATH="+os.Getenv("PATH"), "HOST="+host, "URL=http://"+host,
-		"ORIGIN="+strings.TrimPrefix(r.origin.url, "http://"), "PASSWORD="+secret, "PASSES="+passes,
+		"ORIGIN="+strings.TrimPrefix(r.origin.url, "http://"), "PASSWORD="+secret, "PASSES="+passes, "STAGE="+string(s), "KEPT="+r.origin.dir,
 		"VERSION="+versionName(int(r.origin.version.Load())), "READS="+strings.Join(res.reads, " "))
 	withProcessor(s, func() { res.output = runScript(r.t.Context(), c.script, home, env) })
 	for _, read := range res.reads {

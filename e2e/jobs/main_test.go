@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"sync"
 	"testing"
@@ -30,7 +31,7 @@ func withDisks() bool { return !*quick && !*release }
 
 func allJobs() []job {
 	return slices.Concat(imageJobs(), githubJobs(), djangoJobs(), prometheusJobs(), gitJobs(), mavenJobs(), nugetJobs(),
-		modelJobs(), pipJobs(), npmJobs(), downloadJobs(), aptJobs(), goJobs(), cargoJobs(), helmJobs())
+		modelJobs(), pipJobs(), npmJobs(), downloadJobs(), aptJobs(), goJobs(), cargoJobs(), helmJobs(), siteJobs())
 }
 
 // tested is the environment variable that names the program for the tests inside the namespace.
@@ -97,6 +98,9 @@ func TestJobs(t *testing.T) {
 		}
 		peer := &row{job: j, shape: nginxShape, done: make(chan struct{})}
 		rows = append(rows, peer)
+		if j.varnish != "" && shapeNames.MatchString(varnishShape.name) {
+			rows = append(rows, &row{job: j, shape: varnishShape, done: make(chan struct{})})
+		}
 		for _, s := range shapes(j, p) {
 			if shapeNames.MatchString(s.name) {
 				rows = append(rows, &row{job: j, shape: s, peer: peer, done: make(chan struct{})})
@@ -107,8 +111,12 @@ func TestJobs(t *testing.T) {
 		t.Fatalf("no job matches %q; docs/reference/jobs.md has their names", *onlyJobs)
 	}
 	var running sync.WaitGroup
-	places := make(chan struct{}, atOnce)
+	light, heavy := make(chan struct{}, atOnce), make(chan struct{}, 2*runtime.NumCPU())
 	for _, r := range rows {
+		places := light
+		if r.job.heavy {
+			places = heavy
+		}
 		places <- struct{}{}
 		awaitFreeProcessor()
 		running.Go(func() {
@@ -125,7 +133,7 @@ func TestJobs(t *testing.T) {
 type row struct {
 	job    job
 	shape  shape
-	peer   *row          // the same job on nginx; nil in nginx's own row
+	peer   *row          // the same job on nginx; nil in the rows of nginx and Varnish
 	done   chan struct{} // is closed once the fields below are final
 	score  *score        // nil: the job has not come to its end
 	passed bool

@@ -17,6 +17,7 @@ type nginxSetup struct {
 	key          string // further variables of the cache key
 	links        bool   // text has links to the origin or to the second host, which must lead to nginx
 	http, server string // further directives in these blocks
+	whole        string // directives in place of nginxConfig
 }
 
 // nginxConfig sets the TTL itself, whatever the origin's headers say. It follows a redirect, and
@@ -59,7 +60,7 @@ var nginxShape = shape{"nginx", func(r *trial) {
 	case eachClient:
 		key += "|$http_authorization"
 	}
-	config := strings.NewReplacer("HTTP_BLOCK", j.nginx.http, "SERVER_BLOCK", j.nginx.server, "LINKS", links).Replace(nginxConfig)
+	config := strings.NewReplacer("HTTP_BLOCK", j.nginx.http, "SERVER_BLOCK", j.nginx.server, "LINKS", links).Replace(cmp.Or(j.nginx.whole, nginxConfig))
 	config = strings.NewReplacer("CACHE_KEY", key, "TTL", ttl.String(), "LISTEN", listen, "ADMIN", admin, "LOGIN", login, "IMMUTABLE", cmp.Or(j.nginx.immutable, "^$"),
 		"ORIGIN", r.origin.url, "FILES", r.origin.files, "REALM", r.origin.expand(j.realm)).Replace(config)
 	c := &nginxCache{nginx.New(r.t, r.t.TempDir(), config), r, listen, admin}

@@ -91,7 +91,7 @@ func (o *origin) isSecondHost(r *http.Request) bool { return "http://"+r.Host ==
 
 // expand replaces the manual's placeholders.
 func (o *origin) expand(text string) string {
-	return strings.NewReplacer("https://api.example", o.url, "https://index.example", o.url, "https://files.example", o.files).Replace(text)
+	return strings.NewReplacer("https://api.example", o.url, "https://index.example", o.url, "http://127.0.0.1:8000", o.url, "https://files.example", o.files).Replace(text)
 }
 
 func (o *origin) front(upstream http.Handler) http.HandlerFunc {

@@ -19,11 +19,19 @@ import (
 type job struct {
 	name, profile string
 	quick         bool // CI runs it
+	heavy         bool // its clients keep a processor busy, so few of its rows run at once
 
 	serve   func(*origin) http.Handler // nil: the origin serves what publish has put there
 	publish func(*origin, edition)     // nil: the upstream goes by the origin's version
 	size    int                        // of the payload that the outages are about; 0: small
 	quota   bool                       // the upstream has one
+	saysTTL bool                       // its headers have the TTL of the jobs, so the node gets none
+
+	// shows reports whether a text is right for a read. nil: it must have [job.answer].
+	shows func(text, read string, version int, at stage) bool
+	// edits plays the shape in which people change the upstream through the cache. nil: there is none.
+	edits func(*trial, program)
+	flags []string // of the node, besides the manual's
 
 	clients []client // read in each round, and in each outage
 	late    []client // read only in the outages, so they live on the copies of the others
@@ -37,6 +45,7 @@ type job struct {
 	direct bool // a leaf needs its own way to the origin, for requests that may pass
 
 	nginx    nginxSetup
+	varnish  string   // further VCL; "": the job does not run on Varnish
 	settings string   // the best keys for a release that has neither a profile nor a recipe for the job
 	stored   []string // the releases whose disks must go on answering the job
 }
@@ -76,7 +85,7 @@ const (
 	week          = 7 * 24 * time.Hour
 )
 
-// A cache is nginx, or the nodes of one shape.
+// A cache is nginx, Varnish, or the nodes of one shape.
 type cache interface {
 	// address returns where clients read in a stage.
 	address(stage) string
@@ -130,8 +139,10 @@ func (j job) outages() []stage {
 	return slices.DeleteFunc(slices.Clone(outages), func(s stage) bool { return s == spent && !j.quota })
 }
 
-// expire outwaits the TTL, which nginx counts in whole seconds.
-func expire() { <-time.After(ttl + time.Second) }
+// expiry outlasts the TTL, which nginx counts in whole seconds.
+const expiry = ttl + time.Second
+
+func expire() { <-time.After(expiry) }
 
 // fill runs steady rounds. The upstream changes after the first, so an outage must give the second version.
 func (r *trial) fill(c cache) {
@@ -153,7 +164,7 @@ func (r *trial) fill(c cache) {
 }
 
 // restart leaves the origin silent, which is the hardest start. Packages must outlast a week, and
-// the answers of an API an hour.
+// the answers of an API or a site an hour.
 func (r *trial) restart(c cache) {
 	r.origin.enter(killed)
 	c.enter(killed)
@@ -210,7 +221,8 @@ func (r *trial) awaitCurrent(c cache) {
 	r.origin.publish()
 	r.origin.enter(returned)
 	c.enter(returned)
-	for began := time.Now(); time.Since(began) < testkit.Patience; <-time.After(time.Second) {
+	const leastRuns = 4 // a browser on a busy machine needs much of the time for one
+	for began, first := time.Now(), r.round; time.Since(began) < testkit.Patience || r.round < first+leastRuns; <-time.After(time.Second) {
 		waited := time.Since(began)
 		if got := r.read(c, returned, r.job.clients[:1]); got.current == got.reads {
 			r.score.untilCurrent, r.score.isCurrent = waited, true
@@ -261,7 +273,7 @@ func (r *trial) judge(run result, s stage, newest map[string]int) (got tally) {
 		}
 		current := int(r.origin.version.Load())
 		version, key := current, run.owner+" "+read
-		for version > 0 && !strings.Contains(text, r.job.answer(run.owner, read, version)) {
+		for version > 0 && !r.job.isRight(text, run.owner, read, version, s) {
 			version--
 		}
 		if version == 0 || version < r.seen[key] {
@@ -274,6 +286,13 @@ func (r *trial) judge(run result, s stage, newest map[string]int) (got tally) {
 		}
 	}
 	return got
+}
+
+func (j job) isRight(text, owner, read string, version int, at stage) bool {
+	if j.shows != nil {
+		return j.shows(text, read, version, at)
+	}
+	return strings.Contains(text, j.answer(owner, read, version))
 }
 
 // answer returns what a right answer contains.

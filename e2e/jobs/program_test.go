@@ -60,7 +60,10 @@ func (p program) setup(r *trial, listen, nowhere string) (s setup) {
 	case p.recipes != "":
 		s = setup{registries: p.recipe(r, listen), guarded: r.job.holder == theNode}
 	case r.job.route == byPort:
-		s.flags = append(p.command(r), "--listen", listen, "--ttl", ttl.String())
+		s.flags = slices.Concat(p.command(r), r.job.flags, []string{"--listen", listen})
+		if !r.job.saysTTL {
+			s.flags = append(s.flags, "--ttl", ttl.String())
+		}
 	default:
 		s.registries = fmt.Sprintf("- name: origin\n  type: http\n  listen: %s\n  ttl: %s\n", listen, ttl)
 		for pair := range slices.Chunk(p.command(r), 2) {

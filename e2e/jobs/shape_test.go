@@ -35,6 +35,9 @@ func shapes(j job, p program) []shape {
 		{"member", func(r *trial) { r.play(newSite(r, p, j.members()).start()) }},
 		{"leaf", func(r *trial) { r.play(newSite(r, p, 1).withLeaf().start()) }},
 	}
+	if j.edits != nil && p.commands != "" {
+		all = append(all, shape{"edits", func(r *trial) { j.edits(r, p) }})
+	}
 	for _, commit := range j.stored {
 		if withDisks() && p.commands != "" {
 			all = append(all, shape{"disk-" + releases.Number(commit), func(r *trial) { r.upgrade(commit, p) }})
