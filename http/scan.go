@@ -15,11 +15,12 @@ const (
 	seenIfNoneMatch
 	seenContentLength
 	seenTransferEncoding
+	seenConnection
 )
 
 // scanHeaders looks at the beginning of each header line. For the first three
 // headers it is not exact: another header may begin with the same letters. For
-// the last two it is exact.
+// the others it is exact.
 func scanHeaders(raw []byte) (seen headerSet) {
 	for len(raw) > 2 {
 		switch second := raw[1] | 0x20; raw[0] | 0x20 {
@@ -32,6 +33,8 @@ func scanHeaders(raw []byte) (seen headerSet) {
 				seen |= seenCacheControl
 			} else if named(raw, "content-length") {
 				seen |= seenContentLength
+			} else if named(raw, "connection") {
+				seen |= seenConnection
 			}
 		case 'i':
 			seen |= seenIfNoneMatch

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net"
 	"runtime/debug"
+	"strings"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -14,6 +15,7 @@ import (
 	"github.com/edgecache/edgecache/http/internal/clientlimit"
 	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/internal/model/traffic"
+	"github.com/edgecache/edgecache/internal/netio/headers"
 )
 
 // serve answers one request.
@@ -57,7 +59,7 @@ func (s *Server) finish(c *call) {
 	if s.deps.Audit != nil && (c.told != nil || !ctx.IsGet() && !ctx.IsHead()) {
 		s.audit(c)
 	}
-	if s.draining.Load() {
+	if s.draining.Load() || ctx.Request.Header.ConnectionClose() {
 		ctx.Response.SetConnectionClose()
 	}
 	if cause == nil { // after a panic, another goroutine may still use the call
@@ -100,9 +102,22 @@ func pathOf(ctx *fasthttp.RequestCtx) string {
 	return string(path)
 }
 
+// respellClose tells fasthttp of a wish to close that it has missed, because it knows only one spelling.
+// WordPress sends "Connection: Close", and reads until the connection ends.
+func respellClose(h *fasthttp.RequestHeader) {
+	for option, rest := "", asString(h.Peek("Connection")); rest != ""; {
+		if option, rest = headers.CutMember(rest); strings.EqualFold(option, "close") {
+			h.SetConnectionClose()
+		}
+	}
+}
+
 // handle checks a request, finds its route and calls the handler.
 func (p *port) handle(c *call) error {
 	c.seen = scanHeaders(c.ctx.Request.Header.RawHeaders())
+	if c.seen&seenConnection != 0 {
+		respellClose(&c.ctx.Request.Header)
+	}
 	if err := p.checkShape(c); err != nil {
 		return err
 	}
