@@ -201,8 +201,8 @@ func TestAUserWaitsForASlowPageButNotForASilentOrigin(t *testing.T) {
 	}
 }
 
-func TestAFormLeavesItsPageForAnOutage(t *testing.T) {
-	for method, want := range map[string]int{"POST": 200, "PUT": 503, "PATCH": 503, "DELETE": 503} {
+func TestAWriteLeavesItsPageForAnOutage(t *testing.T) {
+	for _, method := range []string{"POST", "PUT", "PATCH", "DELETE", "PROPPATCH"} {
 		var writes atomic.Int32
 		n, down := startFailing(t, func(w http.ResponseWriter, r *http.Request) {
 			if r.Method != http.MethodGet {
@@ -215,7 +215,33 @@ func TestAFormLeavesItsPageForAnOutage(t *testing.T) {
 		n.expectBody("comment", "GET /a")
 		n.expect(200, method+" /a")
 		down.Store(true)
-		n.expect(want, "GET /a")
+		n.expectBody("comment", "GET /a")
+	}
+}
+
+func TestAPageThatTheOriginCallsGoneIsNotServedInAnOutage(t *testing.T) {
+	for _, c := range []struct{ ofDelete, ofRead int }{{204, 0}, {200, 404}, {200, 410}} {
+		var deleted atomic.Bool
+		n, down := startFailing(t, func(w http.ResponseWriter, r *http.Request) {
+			switch {
+			case r.Method == http.MethodDelete:
+				deleted.Store(true)
+				w.WriteHeader(c.ofDelete)
+			case deleted.Load():
+				w.Header().Set("Cache-Control", "no-store")
+				w.WriteHeader(c.ofRead)
+			default:
+				answers("page", aPage, forAllVisitors)(w, r)
+			}
+		}, website)
+		n.expect(200, "GET /a")
+		n.expect(c.ofDelete, "DELETE /a")
+		if c.ofRead != 0 {
+			n.expect(c.ofRead, "GET /a")
+		}
+		down.Store(true)
+		n.expect(503, "GET /a")
+		n.expect(503, "GET /a", ann)
 	}
 }
 

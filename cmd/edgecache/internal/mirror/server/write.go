@@ -74,7 +74,9 @@ func (c *conn) modeAfter(status int) registry.Mode {
 		return registry.ModeVerify
 	case status >= http.StatusBadRequest:
 		return registry.ModeNone
-	case c.setup.Website && c.request.method == http.MethodPost: // any visitor may send a form to a page
+	case c.request.method == http.MethodDelete && status == http.StatusNoContent: // the origin says that it is gone
+		return registry.ModeHard
+	case c.setup.Website: // any visitor may send any method to a page, and PHP answers them all as it does a GET
 		return registry.ModeVerify
 	}
 	return registry.ModeHard
