@@ -361,6 +361,7 @@ func (*mirrorMode) noteResult(_ *flight, r *reply) { r.firsthand = r.err == nil 
 
 func (m *mirrorMode) store(ctx context.Context, f *flight, h holding, r reply, asOf registry.Position) outcome {
 	asOf = m.heedWithdrawal(ctx, f, h, &r, asOf)
+	m.moveAside(ctx, f, r.rec)
 	if f.download != nil {
 		return m.followBody(ctx, f, h, r, asOf, f.download)
 	}

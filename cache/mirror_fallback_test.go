@@ -3,6 +3,7 @@ package cache_test
 import (
 	"context"
 	"math"
+	"net/http"
 	"testing"
 	"time"
 
@@ -58,6 +59,27 @@ func TestASearchForACopyThatRanOutOfTimeIsRepeatedWhileTheOriginIsSilent(t *test
 		cluster := &lendingCluster{recordingCluster: recordingCluster{synced: true}, peer: peer, deafUntil: time.Now().Add(6 * time.Second)}
 		cluster.self = open(t, func(o *cache.Options) { o.Cluster = cluster }, mirrorOf(o))
 		mustGet(t, cluster.self, page, "one stale after 15s")
+	})
+}
+
+func TestAnOfferInAnotherLanguageLeavesTheCopy(t *testing.T) {
+	withMirror(t, 0, func(t *testing.T, c *cache.Cache, o *httpOrigin) {
+		offer := func(language, body string) {
+			time.Sleep(time.Second)
+			header := http.Header{"Vary": {"Accept-Language"}}
+			mirror.MarkSelection(header, mirror.SelectionOf(header["Vary"], mirror.Fields{{Name: "Accept-Language", Value: language}}))
+			rec := new(mirror.Options).NewRecord(page, http.StatusOK, header, []byte(body), 0)
+			rec.Key.Registry, rec.Kind, rec.Wishes = "m", registry.KindResponse, o.wishes
+			rec.Seal(c.NextIndex())
+			asOf, _ := c.Began(everythingLogged)
+			c.Offer(registry.Copy{Entry: registry.Entry{Key: rec.Key, Record: rec}, Fresh: true}, c.Fingerprint("m"), asOf)
+		}
+		offer("fr", "un")
+		offer("fr", "deux")
+		offer("de", "drei")
+		if cp, _ := c.Copy(registry.Ask{Key: registry.Key{Registry: "m", Name: page}, Source: c.Fingerprint("m"), Younger: -1}); string(cp.Record.Document) != "deux" {
+			t.Errorf("the node holds %q", cp.Record.Document)
+		}
 	})
 }
 

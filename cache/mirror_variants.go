@@ -114,6 +114,29 @@ func (vs *variants) ranked() []variant {
 	return list
 }
 
+// moveAside keeps the variant that a flight's response displaces, under the name of its own selection. Otherwise a peer
+// that knows no response of a URL, and asks in another language, would cost this node a copy. A large body belongs
+// to its name, and cannot move.
+func (ms *mirrors) moveAside(ctx context.Context, f *flight, arriving *registry.Record) {
+	u, held := f.up, ms.mem.peek(f.key)
+	if f.alone || u.naming() == nil || !mirror.Displaces(arriving, held.record()) {
+		return
+	}
+	name := mirror.Negotiate(ctx, f.key.Name, u.naming()).SelectedName(held.rec)
+	cp, servable := ms.copyOf(u, held)
+	if !servable || registry.CheckName(name) != nil || mirror.BodyOf(held.rec).ID != "" {
+		return
+	}
+	cp.Key.Name, cp.Record = name, mirror.WithDocument(held.rec, held.rec.Document)
+	cp.Record.Key = cp.Key
+	cp.Record.Seal(held.rec.Index)
+	r := ms.peers.replyFromCopy(u, cp)
+	r.evidence.Stale = false // as in addCopy
+	if r.err == nil {
+		ms.takeOffer(u, name, &offer{u, r, held.asOf})
+	}
+}
+
 // mostShown bounds the list in shownHeaders, which clients can fill.
 const mostShown = 64
 

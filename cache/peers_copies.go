@@ -56,7 +56,7 @@ func (c *Cache) wholeCopy(a registry.Ask) (cp registry.Copy, ok bool) {
 func (c *Cache) MostSending() int { return int(c.mem.limit.Load() / 2) }
 
 // copyOf returns the copy of an entry, which may be nil.
-func (c *Cache) copyOf(u *upstream, e *entry) (cp registry.Copy, ok bool) {
+func (c *core) copyOf(u *upstream, e *entry) (cp registry.Copy, ok bool) {
 	if !e.known() || u.reshaped(e) || e.partial { // a copy cannot say that it is partial
 		return cp, false
 	}
@@ -227,6 +227,9 @@ func (c *Cache) Offer(cp registry.Copy, source string, asOf registry.Position) {
 	}
 	r := c.peers.replyFromCopy(u, cp)
 	if r.err != nil {
+		return
+	}
+	if u.can.Exact && mirror.Displaces(r.rec, c.mem.peek(cp.Key).record()) { // without a request, neither has another name
 		return
 	}
 	owned := u.can.Exact && c.peers.owns(u, cp.Key.Name)

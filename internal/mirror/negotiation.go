@@ -99,6 +99,16 @@ func (n *Negotiation) complete(o *Options, name []byte) string {
 	return string(o.Signer.Append(name, o, fields))
 }
 
+// SelectedName returns the name under which its own requests look for a record that has had the name of this request,
+// or "" if that is unknown.
+func (n *Negotiation) SelectedName(rec *registry.Record) string {
+	if n.ticket == nil || n.naming[0].Former {
+		return ""
+	}
+	o := n.naming[0]
+	return n.complete(o, AppendSelection([]byte(Spelling(n.name)), o.Head(rec).Selection))
+}
+
 // FormerName returns the name that 4cdbddcb has for the request.
 func (n *Negotiation) FormerName() string {
 	if n.ticket == nil {

@@ -46,6 +46,21 @@ func MarkSelection(header http.Header, s Selection) {
 	}
 }
 
+// Displaces reports whether a response is only another variant than held, and says nothing against that. Both may
+// be nil. They get the same name if each is the first of its URL that some node or request knows of.
+func Displaces(rec, held *registry.Record) bool {
+	if rec == nil || held == nil {
+		return false
+	}
+	same := func(key string) bool {
+		ours, _ := rec.Metadata.Get(key)
+		theirs, _ := held.Metadata.Get(key)
+		return ours == theirs
+	}
+	areResponses := Status(rec) != 0 && Status(held) != 0
+	return !same(selectionKey) && same("Vary") && same(fromKey) && areResponses && !Withdraws(rec)
+}
+
 // selectionIn is the reverse of [MarkSelection]. It returns false if these options cannot use the record.
 func (o *Options) selectionIn(rec *registry.Record) (Selection, bool) {
 	digest, marked := rec.Metadata.Get(selectionKey)

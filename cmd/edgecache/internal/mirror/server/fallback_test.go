@@ -23,6 +23,32 @@ func startFailing(t *testing.T, origin http.HandlerFunc, changes ...func(*config
 	}, changes...), down
 }
 
+func TestTwoFirstResponsesInDifferentLanguagesBothStayForAnOutage(t *testing.T) {
+	turns := map[string]chan struct{}{"de": make(chan struct{}), "fr": make(chan struct{})}
+	n, down := startFailing(t, func(w http.ResponseWriter, r *http.Request) {
+		language := r.Header.Get("Accept-Language")
+		select {
+		case <-turns[language]:
+		case <-t.Context().Done():
+		}
+		answers(language, "Vary: Accept-Language", "Cache-Control: max-age=0")(w, r)
+	}, website)
+	languages := []string{"de", "fr"}
+	var clients []*client
+	for i, language := range languages {
+		clients = append(clients, n.dial().send(head("GET /a", "Accept-Language: "+language, "Cache-Control: no-cache")))
+		testkit.Until(t, "its call", func() bool { return len(n.calls()) > i })
+	}
+	for i, language := range languages {
+		close(turns[language])
+		clients[i].begin("GET").Body.Close()
+	}
+	down.Store(true)
+	for _, language := range languages {
+		testkit.Until(t, "the copy in "+language, func() bool { return n.ask("GET /a", "Accept-Language: "+language).body == language })
+	}
+}
+
 func TestInAnOutageAnotherAcceptGetsTheNewestCopyOfItsTenant(t *testing.T) {
 	var version atomic.Value
 	n, down := startFailing(t, func(w http.ResponseWriter, r *http.Request) {
