@@ -75,7 +75,10 @@ func (l *httpLookup) answer(ctx context.Context, f *found) {
 		}
 	}
 	now, purpose := l.reevaluate(), mirror.PurposeOf(ctx, q.Name)
+	wantsCopy := purpose == mirror.ToFallBack || purpose == mirror.ToFallBackIfDown
 	switch {
+	case purpose == mirror.ToFallBackIfDown && (u.heir != nil || !u.seemsDown(now)): // a leaf may only lack its parent
+		f.notCached(u, q)
 	case l.verdict.State == freshness.Fresh && l.young():
 		l.serveHeld(now, 0, f)
 	case l.serveArriving(now, f):
@@ -89,7 +92,7 @@ func (l *httpLookup) answer(ctx context.Context, f *found) {
 	case purpose == mirror.ToPrefetch:
 		l.fetchSoon(ctx)
 		f.notCached(u, q)
-	case purpose == mirror.ToFallBack && u.heir == nil: // a leaf gets the members' copies only by a fetch
+	case wantsCopy && u.heir == nil: // a leaf gets the members' copies only by a fetch
 		if !l.fallBack(ctx, registry.DetailSIE, f) {
 			f.notCached(u, q)
 		}
@@ -233,6 +236,9 @@ func (l *httpLookup) await(ctx context.Context, flight *flight, f *found) (ended
 		}
 		if hopeless || now >= due {
 			if l.serveFirst(ctx, copies, registry.DetailSIE|registry.DetailVerifyTimeout, f) {
+				if !flight.client.Answered() {
+					l.u.noteWait(flight.started, now)
+				}
 				return false
 			}
 			if len(copies) > 0 { // none of them could be had

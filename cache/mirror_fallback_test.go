@@ -62,6 +62,28 @@ func TestASearchForACopyThatRanOutOfTimeIsRepeatedWhileTheOriginIsSilent(t *test
 	})
 }
 
+func TestAnOriginSeemsDownFromAVainWaitUntilItsNextAnswer(t *testing.T) {
+	withMirror(t, 0, func(t *testing.T, c *cache.Cache, o *httpOrigin) {
+		ifDown := func(want string) {
+			t.Helper()
+			time.Sleep(time.Millisecond)
+			ctx, ticket := new(mirror.Options).NewTicket(t.Context(), page, nil)
+			ticket.Purpose = mirror.ToFallBackIfDown
+			if got := response(ctx, c, request(page)); got != want {
+				t.Errorf("got %q, want %q", got, want)
+			}
+		}
+		ifDown("error")
+		mustBeAsked(t, o)
+		o.needs(time.Hour)
+		mustGet(t, c, page, "one stale after 5s")
+		ifDown("one stale")
+		o.needs(0)
+		mustGet(t, c, page, "one")
+		ifDown("error")
+	})
+}
+
 func TestAnOfferInAnotherLanguageLeavesTheCopy(t *testing.T) {
 	withMirror(t, 0, func(t *testing.T, c *cache.Cache, o *httpOrigin) {
 		offer := func(language, body string) {

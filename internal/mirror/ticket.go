@@ -44,10 +44,11 @@ type Purpose uint8
 
 // These are the purposes.
 const (
-	ToAnswer   Purpose = iota
-	ToFallBack         // the origin has failed a request that passed, so a copy is wanted, and no further try
-	ToPrefetch         // a fetch is to begin unless one is under way, and nobody waits for it
-	ToLook             // only a fresh response of this node is wanted, under any name that fits
+	ToAnswer         Purpose = iota
+	ToFallBack               // the origin has failed a request that passed, so a copy is wanted, and no further try
+	ToFallBackIfDown         // as ToFallBack, but nothing is wanted unless the origin has failed or kept a client waiting since its last answer
+	ToPrefetch               // a fetch is to begin unless one is under way, and nobody waits for it
+	ToLook                   // only a fresh response of this node is wanted, under any name that fits
 )
 
 // PurposeOf returns the purpose of the ticket in ctx.

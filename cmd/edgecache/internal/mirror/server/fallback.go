@@ -55,7 +55,7 @@ func (c *conn) passUnlessFailing(why mirror.Reason, note func(*http.Response)) (
 	_, notSent := errors.AsType[mirror.NotSentError](err)
 	mayWork := notSent && why == reasonCredentials && c.setup.Service == nil // a leaf that has no way to the origin must not hide that from a user
 	if spare == nil && !mayWork && (err != nil || mirror.Fails(resp)) {
-		spare = c.spareCopy(allowed, why)
+		spare = c.spareCopy(allowed, why, mirror.ToFallBack)
 	}
 	switch {
 	case spare != nil:
@@ -73,13 +73,13 @@ func (c *conn) passUnlessFailing(why mirror.Reason, note func(*http.Response)) (
 func (c *conn) watchSilence(ctx context.Context, why mirror.Reason, abort func()) (stop func() *registry.Answer) {
 	ctx, cancel := context.WithCancel(ctx)
 	result := make(chan *registry.Answer, 1)
-	timer := time.AfterFunc(mirror.LeastPatience, func() {
+	first, await := mirror.LeastPatience, c.awaitCopy
+	if why == reasonCredentials {
+		first, await = headStart, c.awaitPublicCopy
+	}
+	timer := time.AfterFunc(first, func() {
 		defer close(result)
-		spare := c.spareCopy(ctx, why)
-		if spare == nil || retry.Sleep(ctx, mirror.Patience(spare.Record)-mirror.LeastPatience) != nil {
-			return
-		}
-		if why != reasonCredentials || c.originIsSilent(ctx) {
+		if spare := await(ctx, why); spare != nil {
 			abort()
 			result <- spare
 		}
@@ -92,10 +92,19 @@ func (c *conn) watchSilence(ctx context.Context, why mirror.Reason, abort func()
 	}
 }
 
+// awaitCopy follows a silence of [mirror.LeastPatience]. It returns the copy once the patience for that is over, or nil.
+func (c *conn) awaitCopy(ctx context.Context, why mirror.Reason) *registry.Answer {
+	spare := c.spareCopy(ctx, why, mirror.ToFallBack)
+	if spare == nil || retry.Sleep(ctx, mirror.Patience(spare.Record)-mirror.LeastPatience) != nil {
+		return nil
+	}
+	return spare
+}
+
 // spareCopy returns the copy for a request that the origin does not answer, or nil.
-func (c *conn) spareCopy(ctx context.Context, why mirror.Reason) *registry.Answer {
+func (c *conn) spareCopy(ctx context.Context, why mirror.Reason, purpose mirror.Purpose) *registry.Answer {
 	c.query.MaxAge = 0 // what is fresh has made the request pass
-	got := c.prepare(ctx, mirror.ToFallBack)()
+	got := c.prepare(ctx, purpose)()
 	if got.discard(); got.err != nil || c.unfit(got.Record) != "" {
 		return nil
 	}

@@ -3,7 +3,9 @@ package server
 import (
 	"context"
 	"net/http"
+	"time"
 
+	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -70,8 +72,27 @@ func (c *conn) notePersonal(resp *http.Response, uncopied bool) {
 	}
 }
 
+// headStart is how long a user waits for their own page although the origin seems to be down. It may have just come back.
+const headStart = time.Second
+
+// awaitPublicCopy follows a silence of headStart. It returns the public copy once a visitor would get that too, or nil.
+// Unless the origin seems to be down, the user's own page first has all the usual patience.
+func (c *conn) awaitPublicCopy(ctx context.Context, why mirror.Reason) *registry.Answer {
+	spare := c.spareCopy(ctx, why, mirror.ToFallBackIfDown)
+	if spare == nil && retry.Sleep(ctx, mirror.LeastPatience-headStart) == nil {
+		spare = c.awaitCopy(ctx, why)
+	}
+	if spare == nil || !c.originIsSilent(ctx, spare) {
+		return nil
+	}
+	return spare
+}
+
 // originIsSilent asks without the cookie. If the origin answers that, only the visitor's own page is slow.
-func (c *conn) originIsSilent(ctx context.Context) bool {
+func (c *conn) originIsSilent(ctx context.Context, spare *registry.Answer) bool {
+	if c.setup.leaf { // it has asked to get the copy
+		return spare.Details&registry.DetailSIE != 0
+	}
 	got := c.prepare(ctx, mirror.ToAnswer)()
 	got.discard()
 	return ctx.Err() == nil && got.err == nil && got.Details&registry.DetailSIE != 0

@@ -201,6 +201,31 @@ func TestAUserWaitsForASlowPageButNotForASilentOrigin(t *testing.T) {
 	}
 }
 
+func TestAUserDoesNotWaitLongForAnOriginThatIsKnownToBeDown(t *testing.T) {
+	testkit.Costly(t)
+	t.Parallel()
+	var down atomic.Bool
+	n := start(t, func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case r.Header["Cookie"] != nil:
+			select {
+			case <-r.Context().Done():
+			case <-time.After(mirror.LeastPatience / 2):
+			}
+		case down.Load():
+			panic(http.ErrAbortHandler)
+		}
+		personal(aPage)(w, r)
+	}, website)
+	n.expect(200, "GET /a")
+	n.expectBody("for _ga=1; user=ann", "GET /a", ann)
+	down.Store(true)
+	n.expectBody("for ", "GET /a")
+	testkit.Until(t, "the public page overtakes the user's", func() bool { return n.ask("GET /a", ann).body == "for " })
+	down.Store(false)
+	testkit.Until(t, "the user's page, although no visitor has come", func() bool { return n.ask("GET /a", ann).body != "for " })
+}
+
 func TestAWriteLeavesItsPageForAnOutage(t *testing.T) {
 	for _, method := range []string{"POST", "PUT", "PATCH", "DELETE", "PROPPATCH"} {
 		var writes atomic.Int32
