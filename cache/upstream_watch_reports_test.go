@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
@@ -53,12 +54,14 @@ func TestAWatchConfirmsNoStateThatCameAndWentBetweenItsRounds(t *testing.T) {
 						t.Fatalf("%s, want %q", describe(a, err), want)
 					}
 				}
+				askedTwice(c, "web")
 				gives("a")
 				time.Sleep(time.Second)
 				if row.lasting == "" {
 					f.Remove("web")
 					time.Sleep(time.Second)
 				}
+				synctest.Wait() // the watch has a round at this very time
 				f.flap.Store(new(serving(row.brief, 0)))
 				c.Lookup(t.Context(), now("web"))
 				gives(row.brief)
