@@ -51,7 +51,8 @@ func TestMirrorsThatShareAPortWithHTTP2(t *testing.T) {
 	expect(shop, "blog.example/a", "HTTP/2.0 200 blog")
 	expect(shop, "staff.example/a", "HTTP/2.0 421 edgecache")
 	expect(shop, "old.example/a", "HTTP/2.0 421 edgecache")
-	expect(shop, "shop.example/_mirrors/old/a", "HTTP/2.0 200 old")
+	expect(shop, "blog.example/_mirrors/old/a", "HTTP/2.0 200 old")
+	expect(shop, "shop.example/_mirrors/old/a", "HTTP/2.0 200 shop")
 	expect(connect("old.example"), "old.example/a", "HTTP/1.1 200 old")
 	expect(connect("127.0.0.1"), "old.example/a", "HTTP/1.1 200 old")
 
