@@ -123,4 +123,8 @@ type Result struct {
 
 	Cacheable bool // the guest promises the same result for the same reads
 	Volatile  bool // but this time it has asked the clock or chance
+
+	// Done is nil unless the guest goes on after its answer. It may then use the [Call] until Done
+	// is closed, which is soon after the context of [Handler.Handle] has ended at the latest.
+	Done <-chan struct{}
 }

@@ -26,6 +26,7 @@ type Call struct {
 	Alarms int  // how often wake_after has resumed it
 	Ended  bool // the host has ended the call, and the guest is only to forget it
 	Cost   bool // a step has broken its instance, or filled its memory
+	Pause  bool // if the present step ends in a wait, [Call.Run] returns; see [Call.Paused]
 
 	id    int32
 	grown uint32        // bytes that its steps have added to the memory
@@ -44,12 +45,25 @@ func (c *Call) Run(ctx context.Context, i *Instance, f api.Function, owner any) 
 	c.Used, c.Said, c.Trouble = guest.Usage{Bounded: c.Used.Bounded}, "", nil
 	c.Ended, c.id, c.grown = false, 0, 0
 	c.ignoreAll()
-	for {
+	return c.steps(ctx, i, f, owner)
+}
+
+// Paused reports whether [Call.Run] has returned although the guest still waits. The owner must
+// then call [Call.Resume] or [Call.Abandon], which another goroutine may do.
+func (c *Call) Paused() bool { return c.Pause && c.id != 0 }
+
+// Resume goes on with a paused call at once, and returns like [Call.Run].
+func (c *Call) Resume(ctx context.Context, i *Instance, owner any) (code int32, err error) {
+	return c.steps(ctx, i, i.resume, owner)
+}
+
+func (c *Call) steps(ctx context.Context, i *Instance, f api.Function, owner any) (code int32, err error) {
+	for c.Pause = false; ; {
 		if err = i.enter(ctx); err != nil {
 			break
 		}
 		code, err = c.step(ctx, i, f, owner)
-		if i.leave(); c.id == 0 {
+		if i.leave(); c.id == 0 || c.Pause {
 			return code, err
 		}
 		if err = c.Used.Exhausted(i.Program.Module); err == nil {
@@ -62,7 +76,7 @@ func (c *Call) Run(ctx context.Context, i *Instance, f api.Function, owner any) 
 	if errors.Is(err, ErrLost) {
 		return 0, err
 	}
-	if c.abandon(i, owner); ctx.Err() != nil {
+	if c.Abandon(i, owner); ctx.Err() != nil {
 		return 0, ErrEnded
 	}
 	return 0, err
@@ -157,9 +171,9 @@ func (c *Call) sleep(ctx context.Context, i *Instance) error {
 	}
 }
 
-// abandon makes the guest forget a call that waits. If the instance is too busy for that,
+// Abandon makes the guest forget a call that waits. If the instance is too busy for that,
 // it would keep the call's memory for good, so it retires.
-func (c *Call) abandon(i *Instance, owner any) {
+func (c *Call) Abandon(i *Instance, owner any) {
 	if c.id == 0 {
 		return
 	}

@@ -209,6 +209,10 @@ func (t *fixtureRun) call(c *Case) (got *outcome, fault error) {
 		got.cacheable = result.Cacheable && !result.Volatile && call.Method() == "GET"
 		got.body, err = result.Body.Load()
 	}
+	if result != nil && result.Done != nil { // its later fetches count too
+		got.cacheable = false
+		<-result.Done
+	}
 	got.fetches, fault = call.end()
 	got.err = err
 	return got, fault

@@ -1,6 +1,7 @@
 // Package handler runs the plugins that answer the requests of a mirror. Its instances are
 // those of package calls. fetch.go keeps a request that runs again from repeating its fetches,
-// and offenders.go keeps a client from costing instances again and again.
+// offenders.go keeps a client from costing instances again and again, and background.go runs a
+// guest that goes on after its response.
 package handler
 
 import (
@@ -100,7 +101,12 @@ func (h *Handler) Handle(ctx context.Context, c web.Call) (*web.Result, error) {
 	}
 	began := time.Now()
 	err := h.serve(r)
-	if r.finish(err); errors.Is(err, web.ErrTooSoon) {
+	if err == nil && r.Paused() {
+		defer h.goOn(r) // last, since it takes the request along
+	} else {
+		r.finish(err)
+	}
+	if errors.Is(err, web.ErrTooSoon) {
 		h.Stats.Broken.Add(1)
 		return nil, err
 	}
@@ -124,7 +130,9 @@ func (h *Handler) serve(r *request) error {
 		if err != nil {
 			return err
 		}
-		err = r.run(i)
+		if err = r.run(i); err == nil && r.Paused() { // the guest keeps its instance
+			return nil
+		}
 		again := r.ctx.Err() == nil && r.mayRepeat(&attempts, i, err)
 		if h.pool.Release(i, true); !again {
 			return err

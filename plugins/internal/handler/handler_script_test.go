@@ -168,12 +168,7 @@ func askEach(t *testing.T, body string, cases [][2]string) {
 			client.body = web.StreamOf(io.NopCloser(strings.NewReader(body)), -1, false)
 		}
 		want := strings.NewReplacer("/N", client.path, "LINE", fmt.Sprint("mine.js:", n+3, ":")).Replace(c[1])
-		got := client.ask(t.Context(), h)
-		for part := range strings.SplitSeq(want, "…") {
-			if !strings.Contains(got, part) {
-				t.Errorf("%s\ngives %s\nwant  %s", c[0], got, want)
-			}
-		}
+		expectParts(t, c[0], client.ask(t.Context(), h), want)
 	}
 }
 
@@ -236,7 +231,6 @@ func TestAScriptsMistakeFailsItsRequestAndIsExplained(t *testing.T) {
 		{`fetch("http://other/a?secret")`, "LINE…GET http://other/a: …allow does not name it"},
 		{`fetch("nowhere")`, "LINE…TypeError"},
 		{`new Response("", {headers: {a: "b\r\nc: d"}})`, "LINE…line break"},
-		{`ctx.waitUntil(fetch("/"))`, "LINE…await the promise"},
 		{`({status: 200})`, "a Response expected"},
 		{`Response.error()`, "Response.error()"},
 		{`new Response(new Uint8Array(5 << 20))`, "at most 4 MiB"},

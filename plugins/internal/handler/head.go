@@ -142,6 +142,7 @@ func (r *request) fetchOf(h *head) (*fetch, error) {
 const (
 	flagCacheable = 1
 	flagVolatile  = 2
+	flagGoesOn    = 4
 )
 
 // resultOf returns the result that a head describes.
@@ -151,8 +152,8 @@ func (r *request) resultOf(h *head, flags uint32) (*web.Result, error) {
 	if len(h.first) != len("200") || status < least || status > most {
 		return nil, invalid("%.100q: a status from %d to %d expected", h.first, least, most)
 	}
-	if flags&^(flagCacheable|flagVolatile) != 0 {
-		return nil, invalid("flags %d: 0 to 3 expected", flags)
+	if flags&^(flagCacheable|flagVolatile|flagGoesOn) != 0 {
+		return nil, invalid("flags %d: 0 to 7 expected", flags)
 	}
 	var base http.Header
 	if h.headers == clientHandle {

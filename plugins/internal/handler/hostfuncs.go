@@ -87,14 +87,17 @@ func (r *request) sendHTTP(stack []uint64, blocks bool) (int64, error) {
 }
 
 func (r *request) respondHTTP(stack []uint64) (int64, error) {
-	r.result = nil
+	if r.answered {
+		return 0, invalid("the client has its response already")
+	}
+	r.result, r.Pause = nil, false
 	h, err := r.readHead(stack)
 	if err == nil {
 		r.result, err = r.resultOf(&h, uint32(stack[4]))
 	}
 	if err == nil { // another run makes it anew, so only the last one stays
 		r.quota.Return(r.responded)
-		r.responded = weight(h.made)
+		r.responded, r.Pause = weight(h.made), uint32(stack[4])&flagGoesOn != 0
 	}
 	return guest.CodeOK, err
 }

@@ -32,6 +32,7 @@ type request struct {
 	fetches   []*fetch // of all runs
 	handles   []*fetch // of this run; nil: closed
 	result    *web.Result
+	answered  bool  // the server has the result, and the guest goes on
 	responded int   // bytes of the last response that count against the quota
 	fault     error // the run fails with this, whatever the guest returns
 	outage    bool  // a fetch has failed, so the guest may not be to blame
@@ -64,6 +65,17 @@ func (r *request) run(i *calls.Instance) error {
 		f.claimed, f.at = false, 0
 	}
 	code, err := r.Run(r.ctx, i, i.Base.(api.Function), r)
+	if !r.Paused() {
+		return r.verdict(code, err)
+	}
+	if err = r.verdict(guest.CodeOK, nil); err != nil {
+		r.Abandon(i, r)
+	}
+	return err
+}
+
+// verdict returns why a run has failed, or nil.
+func (r *request) verdict(code int32, err error) error {
 	switch {
 	case err != nil:
 		return err

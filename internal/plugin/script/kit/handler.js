@@ -1,26 +1,37 @@
-// Calls a handler's fetch for a client's request, sends its requests to the mirrors, and gives the host its response.
+// Calls a handler's fetch for a client's request, and gives the host its response.
 import "./web.js";
 import { Body } from "./body.js";
-import { callerOf, Exchange, nameOf, Remote, thrownAt } from "./exchange.js";
+import { Remote } from "./exchange.js";
 import { Headers, headersOf, linesOf } from "./headers.js";
-import { Code, host } from "./host.js";
-import { begin, Call, current, refuse } from "./loop.js";
-import { applyOptions, defaults, kind, messageIn, messageOf, requestOf } from "./request.js";
-import { hasNoBody, isRedirect, replyIn, responseOf } from "./response.js";
-import { brief, load, report } from "./script.js";
+import { about, Code, host } from "./host.js";
+import { begin, Call, current } from "./loop.js";
+import { clientOptions, fetch } from "./mirror.js";
+import { kind, requestOf } from "./request.js";
+import { replyIn } from "./response.js";
+import { brief, load, report, show } from "./script.js";
 
 export { resume } from "./loop.js";
 
 const Input = { REQUEST: 0, HAS_BODY: 5 };
 const CLIENT = 1;
-const CACHEABLE = 1, VOLATILE = 2;
+const CACHEABLE = 1, VOLATILE = 2, GOES_ON = 4;
+const ERROR = 4;
 
-const clientOptions = { ...defaults, redirect: "manual" };
+/** @type {(what: string, error: unknown) => void} */
+const logError = (what, error) => host.log(ERROR, `${what}: ${show(error)}`);
 
-const context = Object.freeze({
-  waitUntil() { throw new TypeError("ctx.waitUntil is not supported: nothing runs after the response, so await the promise"); },
-  passThroughOnException() { throw new TypeError("ctx.passThroughOnException is not supported: catch the error, and return fetch(request)"); },
-});
+/** The third argument of a script's fetch. Its methods concern the call whose code is running. */
+class ExecutionContext {
+  /** @param {unknown} promise */
+  waitUntil(promise) {
+    const watched = Promise.resolve(promise).catch((error) => logError("waitUntil", error));
+    if (current instanceof ClientCall) current.hold(watched);
+  }
+
+  passThroughOnException() {
+    if (current instanceof ClientCall) current.passesThrough = true;
+  }
+}
 
 /** @type {{fetch: (request: unknown, env: unknown, context: unknown) => unknown}} */
 let app;
@@ -43,27 +54,75 @@ export function handle() {
 
 class ClientCall extends Call {
   url = "";
+  method = "";
+  client = new Remote(this, CLIENT);
   /** @type {import("./events.js").AbortController | undefined} */
   controller;
+  flags = flags;
+  passesThrough = false;
+  /** How many promises keep the call alive after its response. */
+  held = 0;
+  /** @type {(() => void) | undefined} ends the call when nothing holds it any more */
+  onReleased;
+  answered = false;
 
   get isPrivate() { return true; }
   get origin() { return /^[^/]*\/\/[^/?]*/.exec(this.url)?.[0]; }
   get signal() { return (this.controller ??= new (host.require("kit/events.js").AbortController)())?.signal; }
 
   start() {
-    const line = host.input(Input.REQUEST) ?? "", space = line.indexOf(" "), method = line.slice(0, space);
-    const url = (this.url = line.slice(space + 1)), client = new Remote(this, CLIENT);
+    const line = host.input(Input.REQUEST) ?? "", space = line.indexOf(" ");
+    this.method = line.slice(0, space);
+    this.url = line.slice(space + 1);
+    try {
+      this.expect(app.fetch(this.request(), env, new ExecutionContext()));
+    } catch (error) {
+      this.settle("thrown", error);
+    }
+  }
+
+  /** Returns the request as the client has sent it. */
+  request() {
+    const { method, url, client } = this;
     const body = method === "GET" || host.input(Input.HAS_BODY) === undefined ? null : new Body(client, "");
-    const request = requestOf({ method, url, headers: headersOf(client), body, signal: undefined, options: clientOptions, call: this });
-    this.expect(app.fetch(request, env, context));
+    return requestOf({ method, url, headers: headersOf(client), body, signal: undefined, options: clientOptions, call: this });
+  }
+
+  /**
+   * Keeps the call alive until a promise has settled. Returns a promise of the same.
+   * @param {Promise<unknown>} promise
+   */
+  hold(promise) {
+    this.held++;
+    return promise.finally(() => --this.held === 0 && this.onReleased?.());
   }
 
   /** @type {Call["settle"]} */
   settle(state, result) {
-    if (state === "thrown" || current !== this) return super.settle(state, result);
+    if (current !== this) return super.settle(state, result);
+    if (state === "thrown") return this.recover(result);
     try {
       this.prepare(result);
     } catch (error) {
+      this.recover(error);
+    }
+  }
+
+  /**
+   * Passes the request on if the script has asked for that. Otherwise the call fails, but only after
+   * the work that holds it, which is often the report of this very error.
+   * @param {unknown} error
+   */
+  recover(error) {
+    if (this.passesThrough) {
+      logError("the request passes to the origin", error);
+      this.passesThrough = false;
+      this.flags = 0;
+      this.unhandled?.clear();
+      this.expect(fetch(this.request()));
+    } else if (this.held > 0) {
+      this.onReleased = () => super.settle("thrown", error);
+    } else {
       super.settle("thrown", error);
     }
   }
@@ -78,19 +137,44 @@ class ClientCall extends Call {
     if (reply.status === 0) throw new TypeError("fetch returned Response.error()");
     const { status, headers } = reply, source = reply.body?.take();
     const lines = headers instanceof Headers ? linesOf(headers) : typeof headers === "string" ? headers : `:headers: ${headers.handle}\n`;
-    if (source instanceof Remote) super.settle("returned", [`${status}\n:body: ${source.handle}\n${lines}`]);
-    else if (source instanceof Promise) source.then((bytes) => super.settle("returned", [`${status}\n${lines}`, bytes]), (error) => super.settle("thrown", error));
-    else super.settle("returned", [`${status}\n${lines}`, source]);
+    if (source instanceof Remote) {
+      const pass = () => super.settle("returned", [`${status}\n:body: ${source.handle}\n${lines}`]);
+      // Work after the response may read a clone, and the host can hand out only a loaded body twice.
+      if (source.shared && this.held > 0) source.load().then(pass, pass);
+      else pass();
+    } else if (source instanceof Promise) {
+      source.then((bytes) => super.settle("returned", [`${status}\n${lines}`, bytes]), (error) => this.recover(error));
+    } else {
+      super.settle("returned", [`${status}\n${lines}`, source]);
+    }
   }
 
   /** @param {[string, import("./host.js").Payload]} result */
   succeed(result) {
-    if (this.unsent.length > 0 && this.unsent.some(({ method }) => method !== "GET" && method !== "HEAD")) {
-      throw new Error("it has returned before a write was sent: await fetch(…) expected");
+    const goesOn = this.held > 0;
+    if (!this.answered) this.respond(result[0], result[1], goesOn);
+    if (!goesOn) return Code.OK;
+    this.answered = this.woken = true; // the host resumes it at once
+    this.state = "";
+    this.result = undefined;
+    this.onReleased = () => super.settle("returned", undefined);
+    return Code.WAITS;
+  }
+
+  /** @type {(head: string, body: import("./host.js").Payload, goesOn: boolean) => void} */
+  respond(head, body, goesOn) {
+    if (!goesOn && this.unsent.length > 0 && this.unsent.some(({ method }) => method !== "GET" && method !== "HEAD")) {
+      throw new Error("it has returned before a write was sent: await fetch(…) or ctx.waitUntil(fetch(…)) expected");
     }
-    const code = host.respond(result[0], result[1], this.volatile ? flags | VOLATILE : flags);
+    const code = host.respond(head, body, this.flags | (this.volatile ? VOLATILE : 0) | (goesOn ? GOES_ON : 0));
     if (code < 0) throw new TypeError(`the response cannot be sent: ${host.lastError() || `code ${code}`}`);
-    return Code.OK;
+  }
+
+  /** @type {Call["overlook"]} */
+  overlook(reasons) {
+    if (!about.worker) super.overlook(reasons);
+    reasons.forEach((reason) => logError("a promise was rejected, and nothing awaits it", reason));
+    reasons.clear();
   }
 
   /** @param {unknown} error */
@@ -103,51 +187,3 @@ class ClientCall extends Call {
   borrow() { this.volatile = true; }
   cancel() { this.controller?.abort(); }
 }
-
-class MirrorExchange extends Exchange {
-  /** @param {number} status */
-  answered(status) {
-    const { call, message } = this;
-    if (message.options.redirect === "error" && isRedirect(status)) return this.refuse("unexpected redirect");
-    const remote = new Remote(call, this.handle, message.signal);
-    const body = hasNoBody(status) || message.method === "HEAD" ? null : new Body(remote, "");
-    this.finish();
-    this.resolve(responseOf({ status, statusText: undefined, headers: remote, body, call, url: message.url }));
-  }
-
-  /** @param {number} code */
-  failed(code) { this.refuse(host.lastError() || `code ${code}`); }
-  /** @param {string} why */
-  refuse(why) { this.reject(thrownAt(new TypeError(`${nameOf(this.message)}: ${why}`), this.caller)); }
-}
-
-/** @type {(exchange: Exchange, lines: string, source: ReturnType<Body["take"]>) => void} */
-function submitWithBody(exchange, lines, source) {
-  const fail = (/** @type {unknown} */ error) => exchange.reject(error);
-  if (source instanceof Promise) source.then((bytes) => exchange.submit(lines, bytes), fail);
-  else if (!(source instanceof Remote)) exchange.submit(lines, source);
-  else if (source.shared) source.load().then(() => exchange.submit(`:body: ${source.handle}\n${lines}`, undefined), fail);
-  else exchange.submit(`:body: ${source.handle}\n${lines}`, undefined);
-}
-
-/** @type {(input: unknown, init?: unknown) => Promise<unknown>} */
-function fetch(input, init) {
-  if (!current) return refuse();
-  const { promise, resolve, reject } = Promise.withResolvers();
-  try {
-    // To pass the client's request on needs no copy, and cannot be a mistake whose line is worth the cost of a stack.
-    const given = init === undefined ? messageIn(input) : undefined, forwards = given?.options === clientOptions;
-    const message = forwards ? given : messageOf(input, init);
-    if (!forwards && message.options !== defaults) applyOptions(message);
-    message.signal?.throwIfAborted();
-    const lines = linesOf(message.headers), source = message.body?.take();
-    const exchange = new MirrorExchange(current, message, resolve, reject, forwards && message.url === message.call.url ? undefined : callerOf(fetch));
-    if (source === undefined) exchange.submit(lines, undefined);
-    else submitWithBody(exchange, lines, source);
-  } catch (error) {
-    reject(error);
-  }
-  return promise;
-}
-
-Object.assign(globalThis, { fetch });

@@ -66,6 +66,8 @@ export class Call {
   fail(_error) { return Code.INTERNAL; }
   /** @type {(lender: any) => void} another call has settled a promise that this one awaits */
   borrow(_lender) {}
+  /** @type {(reasons: Map<unknown, unknown>) => void} a check that was not awaited must not pass for one that has succeeded */
+  overlook(reasons) { throw new Error("a promise was rejected, and nothing awaits it", { cause: reasons.values().next().value }); }
   /** The host has ended the call. */
   cancel() {}
 
@@ -242,8 +244,7 @@ function noteRejections(call) {
 function conclude(call) {
   if (call.state === "thrown") throw call.result;
   if (call.state === "") return wait(call);
-  // A check that was not awaited must not pass for one that has succeeded.
-  if (call.unhandled?.size) throw new Error("a promise was rejected, and nothing awaits it", { cause: call.unhandled.values().next().value });
+  if (call.unhandled?.size) call.overlook(call.unhandled);
   return call.succeed(call.result);
 }
 

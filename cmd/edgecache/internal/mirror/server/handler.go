@@ -18,6 +18,7 @@ import (
 //   - handler_call.go is its view of the request, and notes what it reads.
 //   - handler_fetch.go answers its fetches, each as a request on a connection without a socket.
 //   - handler_result.go makes a response of its result, and handler_send.go sends that.
+//   - handler_background.go bounds what it does after its response.
 //   - handler_count.go gives the request its one outcome.
 //   - handler_kept.go finds the result of an earlier call that has read the same.
 
@@ -92,7 +93,9 @@ func (c *conn) runHandler(a *asker, known recalled) error {
 	}
 	defer release()
 	c.noteUncached() // the cache may never see this path
-	k := newCall(allowed, a)
+	k := newCall(context.Background(), a)
+	unbind := context.AfterFunc(allowed, func() { k.cancel(context.Cause(allowed)) })
+	defer unbind()
 	defer k.close()
 	if err := c.lendUpload(k); err != nil {
 		return err
@@ -107,6 +110,11 @@ func (c *conn) runHandler(a *asker, known recalled) error {
 	}
 	if err != nil {
 		return c.handlerFailed(k, err)
+	}
+	if result.Done != nil { // a client that leaves now ends only its own download
+		k.background = result.Done
+		unbind()
+		context.AfterFunc(allowed, result.Body.Close)
 	}
 	return c.sendResult(k, result)
 }

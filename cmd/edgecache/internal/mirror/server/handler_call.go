@@ -26,6 +26,8 @@ type call struct {
 	cancel context.CancelCauseFunc
 	body   *web.Body
 
+	background <-chan struct{} // see [web.Result.Done]
+
 	mu      sync.Mutex // protects the fields below
 	trace   []read     // in the order in which they began
 	ready   []*input   // what [call.confirm] has fetched, and the handler has not asked for yet
@@ -62,7 +64,12 @@ func (k *call) end() []read {
 
 func (k *call) close() {
 	k.end()
-	if k.cancel(nil); k.body != nil {
+	if k.background != nil {
+		k.server.linger(k.background, k.cancel)
+	} else {
+		k.cancel(nil)
+	}
+	if k.body != nil {
 		k.body.Close()
 	}
 }

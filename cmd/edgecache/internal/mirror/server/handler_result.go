@@ -117,6 +117,8 @@ func whyNotKept(k *call, made *web.Result, trace []read, streams bool) string {
 		return "handler"
 	case k.method != http.MethodGet:
 		return "method"
+	case made.Done != nil: // a kept result would skip that work
+		return "background"
 	case made.Volatile:
 		return "chance"
 	case made.Header["Set-Cookie"] != nil:

@@ -111,6 +111,8 @@ type Server struct {
 	batch    workers.Batch
 	draining atomic.Bool
 
+	lingering atomic.Int32 // handlers' calls that go on after their responses
+
 	ofMembers mirror.Refusal        // only on a leaf
 	forbidden mirror.ForbiddenPaths // likewise
 	rewriting sync.Mutex            // lets one rewritten body be read into memory at a time
@@ -259,7 +261,7 @@ func (s *Server) busy() bool {
 			return true
 		}
 	}
-	return false
+	return s.lingering.Load() > 0
 }
 
 // stopServing closes the idle connections, and the others after their answers.
