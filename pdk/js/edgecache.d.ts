@@ -342,7 +342,7 @@ declare class ReadableStream<T = Uint8Array> {
   readonly locked: boolean;
   cancel(reason?: unknown): Promise<void>;
   getReader(): { read(): Promise<{ done: false; value: T } | { done: true; value: undefined }>; cancel(reason?: unknown): Promise<void>; releaseLock(): void };
-  pipeThrough<U>(pair: TransformStream<T, U>): ReadableStream<U>;
+  pipeThrough<U>(pair: { readable: ReadableStream<U>; writable: WritableStream<T> }): ReadableStream<U>;
   pipeTo(target: WritableStream<T>): Promise<void>;
   tee(): [ReadableStream<T>, ReadableStream<T>];
   [Symbol.asyncIterator](): AsyncIterableIterator<T>;
@@ -357,4 +357,24 @@ declare class TransformStream<T = Uint8Array, U = T> {
   constructor(transformer?: object);
   readonly readable: ReadableStream<U>;
   readonly writable: WritableStream<T>;
+}
+
+declare class TextDecoderStream extends TransformStream<Uint8Array, string> {
+  constructor(label?: "utf-8", options?: { fatal?: boolean; ignoreBOM?: boolean });
+}
+
+declare class TextEncoderStream extends TransformStream<string, Uint8Array> {}
+
+/** Only handlers have it. */
+declare class CompressionStream extends TransformStream {
+  constructor(format: "gzip" | "deflate" | "deflate-raw");
+}
+
+/** Only handlers have it. */
+declare class DecompressionStream extends CompressionStream {}
+
+declare class IdentityTransformStream extends TransformStream<Uint8Array | string, Uint8Array> {}
+
+declare class FixedLengthStream extends IdentityTransformStream {
+  constructor(length: number | bigint);
 }

@@ -42,6 +42,9 @@ const (
 	// registry, or in a stopped process. That is no work of the guest.
 	slowestUnit = 10 * time.Nanosecond
 
+	// workShown is the precision with which errors name a limit of work.
+	workShown = 100 * time.Millisecond
+
 	// maxStack bounds the bytes of a call's stack. wazero's own bound is 100 MB.
 	maxStack = 16 << 20
 )
@@ -192,7 +195,7 @@ func (i *Instance) overrun(err error) *Failure {
 	case errors.Is(err, errNoFuel):
 		return Fail("fuel", withWords(fmt.Errorf("out of fuel: %d used of %d; without limits of fuel in its manifest, time would bound it instead", i.Spent(), b.total), i.lastWords()))
 	case errors.Is(err, errTooSlow):
-		return Fail("deadline", withWords(fmt.Errorf("it has not ended after %s of work: look for an endless loop, or do less in one call", b.work), i.lastWords()))
+		return Fail("deadline", withWords(fmt.Errorf("it has not ended after %s of work: look for an endless loop, or do less in one call", b.work.Round(workShown)), i.lastWords()))
 	case errors.Is(err, errOutOfTime):
 		return Fail("deadline", errors.Join(fmt.Errorf("its time is over: %w", context.Cause(b.ctx)), i.lastWords()))
 	}

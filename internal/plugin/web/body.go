@@ -9,19 +9,25 @@ import (
 	"sync"
 )
 
-// MostBytes bounds a body that a guest reads or makes. One that it only passes on has no bound.
+// MostBytes is the size of a whole body that any handler may read or make. One with much memory may have larger ones.
 const MostBytes = 4 << 20
 
 // These are the errors of a [Body], besides those of its stream.
 var (
-	ErrTooLarge = fmt.Errorf("a handler reads or makes a body of at most %d MiB; pass a larger one on without reading it", MostBytes>>20)
+	ErrTooLarge = errors.New("the body is too large")
 	ErrUsed     = errors.New("the body was passed on or closed; read it first if it is needed twice")
 )
+
+// TooLarge returns [ErrTooLarge] for a limit.
+func TooLarge(most int) error {
+	return fmt.Errorf("%w: this handler reads or makes a whole body of at most %d MiB; raise limits.memory_pages of its manifest, or let the body flow", ErrTooLarge, most>>20)
+}
 
 // A Body stays outside the guest until that reads it. It is safe for concurrent use.
 type Body struct {
 	Length int64 // as it is sent; -1: unknown
 	Gzip   bool  // it is sent packed
+	Flows  bool  // the guest makes it while it is sent
 
 	stream io.ReadCloser // nil: it was in memory from the start
 
@@ -44,31 +50,33 @@ func StreamOf(stream io.ReadCloser, length int64, packed bool) *Body {
 // Ready reports whether [Body.Load] returns without waiting.
 func (b *Body) Ready() bool { return b.stream == nil }
 
-// Load returns the whole body, unpacked. Afterwards it can be passed on any number of times.
-func (b *Body) Load() ([]byte, error) { return b.LoadCounted(func(int) error { return nil }) }
+// Load returns the whole body, unpacked, if it has at most [MostBytes]. Afterwards it can be passed on any number of times.
+func (b *Body) Load() ([]byte, error) { return b.LoadUpTo(MostBytes, nil) }
 
-// LoadCounted is [Body.Load], and tells count of the bytes that it brings into memory, as they come. An error of count ends it.
-func (b *Body) LoadCounted(count func(n int) error) ([]byte, error) {
-	sent, err := b.loadSent(count)
-	if err != nil || !b.Gzip || len(sent) == 0 {
-		return bounded(sent, err)
-	}
-	plain, err := gzip.NewReader(bytes.NewReader(sent))
-	if err != nil {
+// LoadUpTo is [Body.Load] with another limit. It tells count, which may be nil, of the bytes that it
+// brings into memory, as they come. An error of count ends it.
+func (b *Body) LoadUpTo(most int, count func(n int) error) ([]byte, error) {
+	sent, err := b.loadSent(most, count)
+	switch {
+	case err != nil:
 		return nil, err
+	case b.Gzip:
+		return readUpTo(most, counted{&unpacker{packed: bytes.NewReader(sent)}, count})
+	case len(sent) > most:
+		return nil, TooLarge(most)
 	}
-	return readBounded(counted{plain, count})
+	return sent, nil
 }
 
-func (b *Body) loadSent(count func(int) error) ([]byte, error) {
+func (b *Body) loadSent(most int, count func(int) error) ([]byte, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	switch {
 	case b.whole || b.err != nil:
-	case b.Length > MostBytes:
-		return nil, ErrTooLarge
+	case b.Length > int64(most):
+		return nil, TooLarge(most)
 	default:
-		b.sent, b.err = readBounded(counted{b.stream, count})
+		b.sent, b.err = readUpTo(most, counted{b.stream, count})
 		b.whole = b.err == nil
 		b.Close()
 	}
@@ -82,24 +90,51 @@ type counted struct {
 
 func (c counted) Read(to []byte) (int, error) {
 	n, err := c.Reader.Read(to)
+	if c.count == nil {
+		return n, err
+	}
 	if refused := c.count(n); refused != nil {
 		return 0, refused
 	}
 	return n, err
 }
 
-func readBounded(r io.Reader) ([]byte, error) {
-	return bounded(io.ReadAll(io.LimitReader(r, MostBytes+1)))
-}
-
-func bounded(all []byte, err error) ([]byte, error) {
-	switch {
+func readUpTo(most int, r io.Reader) ([]byte, error) {
+	switch all, err := io.ReadAll(io.LimitReader(r, int64(most)+1)); {
 	case err != nil:
 		return nil, err
-	case len(all) > MostBytes:
-		return nil, ErrTooLarge
+	case len(all) > most:
+		return nil, TooLarge(most)
+	default:
+		return all, nil
 	}
-	return all, nil
+}
+
+// Open is [Body.Take] for a reader of the unpacked body. waits says that it is not in memory.
+func (b *Body) Open() (r io.Reader, waits bool, err error) {
+	sent, r, err := b.Take()
+	if waits = r != nil; !waits {
+		r = bytes.NewReader(sent)
+	}
+	if b.Gzip {
+		r = &unpacker{packed: r}
+	}
+	return r, waits, err
+}
+
+// An unpacker reads gzip. Unlike [gzip.NewReader], it waits for nothing until it is read. No bytes are an empty body.
+type unpacker struct {
+	packed io.Reader
+	plain  *gzip.Reader
+}
+
+func (u *unpacker) Read(to []byte) (n int, err error) {
+	if u.plain == nil {
+		if u.plain, err = gzip.NewReader(u.packed); err != nil {
+			return 0, err
+		}
+	}
+	return u.plain.Read(to)
 }
 
 // Take returns the body as it is sent: its bytes if they are in memory, and otherwise, only once, its stream.

@@ -37,7 +37,7 @@ var (
 var (
 	ErrOver    = errors.New("over")    // another version has taken over, and this one has done nothing
 	ErrBusy    = errors.New("busy")    // 503: no instance is free
-	ErrTooSoon = errors.New("refused") // 429: this client's requests have just made the handler fail
+	ErrTooSoon = errors.New("refused") // 503: this request of this client has just made the handler fail
 )
 
 // A Handler is one version of a plugin, with its configuration. It is safe for concurrent use.

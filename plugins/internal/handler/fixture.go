@@ -207,7 +207,7 @@ func (t *fixtureRun) call(c *Case) (got *outcome, fault error) {
 	if err == nil {
 		got.status, got.header = result.Status, result.Header
 		got.cacheable = result.Cacheable && !result.Volatile && call.Method() == "GET"
-		got.body, err = result.Body.Load()
+		got.body, err = result.Body.LoadUpTo(t.handler.limits.body, nil)
 	}
 	if result != nil && result.Done != nil { // its later fetches count too
 		got.cacheable = false

@@ -1,7 +1,7 @@
 // Package handler runs the plugins that answer the requests of a mirror. Its instances are
 // those of package calls. fetch.go keeps a request that runs again from repeating its fetches,
-// offenders.go keeps a client from costing instances again and again, and background.go runs a
-// guest that goes on after its response.
+// offenders.go keeps a request from costing instances again and again, background.go runs a
+// guest that goes on after its response, and flow.go gives it bodies piece by piece.
 package handler
 
 import (
@@ -24,9 +24,8 @@ import (
 )
 
 const (
-	usualPool = 256               // a module that blocks needs an instance for each request that waits for its origin
-	patience  = time.Second       // for an instance
-	mostHeld  = 8 * web.MostBytes // of all bodies that one request reads or makes
+	usualPool = 256         // a module that blocks needs an instance for each request that waits for its origin
+	patience  = time.Second // for an instance
 )
 
 // Options say how to run a module.
@@ -45,6 +44,7 @@ type Handler struct {
 	*guest.Program
 
 	pool      *calls.Pool
+	limits    limits
 	secrets   *outbound.Redactor
 	held      atomic.Int64 // bytes of the bodies that all requests have read or made
 	offenders offenders
@@ -65,7 +65,7 @@ func New(m *guest.Module, o Options) (h *Handler, err error) {
 	for _, secret := range outbound.SecretsOfConfig(o.Config) {
 		secrets.Remember("config "+secret, secret)
 	}
-	h = &Handler{done: make(chan struct{}), offenders: offenders{seed: maphash.MakeSeed()}}
+	h = &Handler{done: make(chan struct{}), limits: limitsOf(m), offenders: offenders{seed: maphash.MakeSeed()}}
 	run := guest.ProgramOptions{Name: o.Name, Config: o.Config, Interpreted: o.Interpreted, Calls: hostCalls, Logger: o.Logger, Stats: o.Stats, Secrets: secrets}
 	if h.Program, err = guest.NewProgram(m, run); err != nil {
 		return nil, err
@@ -133,7 +133,7 @@ func (h *Handler) serve(r *request) error {
 		if err = r.run(i); err == nil && r.Paused() { // the guest keeps its instance
 			return nil
 		}
-		again := r.ctx.Err() == nil && r.mayRepeat(&attempts, i, err)
+		again := r.ctx.Err() == nil && !r.flows.spent && r.mayRepeat(&attempts, i, err)
 		if h.pool.Release(i, true); !again {
 			return err
 		}

@@ -233,7 +233,7 @@ func TestAScriptsMistakeFailsItsRequestAndIsExplained(t *testing.T) {
 		{`new Response("", {headers: {a: "b\r\nc: d"}})`, "LINE…line break"},
 		{`({status: 200})`, "a Response expected"},
 		{`Response.error()`, "Response.error()"},
-		{`new Response(new Uint8Array(5 << 20))`, "at most 4 MiB"},
+		{`new Response(new Uint8Array(33 << 20))`, "at most 32 MiB"},
 		{`new Promise(() => {})`, "a promise never settles"},
 		{`(Promise.reject(new Error("lost")), fetch("/"))`, "nothing awaits it: lost"},
 		{`Response.redirect("//x", 301)`, "301 Location=/.//x"},

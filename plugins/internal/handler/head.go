@@ -34,8 +34,8 @@ func (r *request) readHead(stack []uint64) (h head, err error) {
 	switch size := uint32(stack[3]); {
 	case uint32(stack[1]) > calls.MaxHead:
 		return h, errLongHead
-	case size > web.MostBytes:
-		return h, web.ErrTooLarge
+	case int64(size) > int64(r.handler.limits.body):
+		return h, web.TooLarge(r.handler.limits.body)
 	}
 	var lines []string
 	h.first, lines = calls.SplitHead(string(r.instance.Bytes(stack[0], stack[1])))
@@ -94,6 +94,10 @@ func (r *request) direct(h *head, line string) error {
 	handle, err := strconv.ParseInt(value, 10, 64)
 	if err != nil || key != "headers" && key != "body" {
 		return invalid("%.100q: :headers: or :body: and a handle expected, or :drop: and a name", line)
+	}
+	if p := r.flows.pipes[handle]; p != nil && key == "body" {
+		h.body = p.body
+		return nil
 	}
 	m, _, err := r.message(handle)
 	switch {
@@ -154,6 +158,9 @@ func (r *request) resultOf(h *head, flags uint32) (*web.Result, error) {
 	}
 	if flags&^(flagCacheable|flagVolatile|flagGoesOn) != 0 {
 		return nil, invalid("flags %d: 0 to 7 expected", flags)
+	}
+	if h.body != nil && h.body.Flows && flags&flagGoesOn == 0 {
+		return nil, invalid("a pipe needs the flag %d, since the call must go on to fill it", flagGoesOn)
 	}
 	var base http.Header
 	if h.headers == clientHandle {

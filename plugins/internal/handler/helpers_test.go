@@ -103,7 +103,7 @@ func (v *visit) Fetch(ctx context.Context, r *web.Request) (*web.Response, error
 	case "/large":
 		body = web.BodyOf(fourMiB, false)
 	case "/huge":
-		body = web.StreamOf(io.NopCloser(strings.NewReader(string(fourMiB)+"x")), -1, false)
+		body = web.StreamOf(io.NopCloser(strings.NewReader(string(fourMiB)+string(fourMiB)+"x")), -1, false)
 	case "/stalls":
 		stream, _ := io.Pipe()
 		body = web.StreamOf(stream, -1, false)

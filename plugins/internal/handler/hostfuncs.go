@@ -23,7 +23,7 @@ const (
 var hostCalls = calls.Imports(map[string]guest.HostCall{
 	"input_get":    inRequest((*request).getInput),
 	"http_send":    inRequest(func(r *request, stack []uint64) (int64, error) { return r.sendHTTP(stack, true) }),
-	"http_start":   inRequest(func(r *request, stack []uint64) (int64, error) { return r.sendHTTP(stack, false) }),
+	"http_start":   inRequest((*request).startHTTP),
 	"http_status":  inRequest((*request).statusHTTP),
 	"http_header":  inRequest((*request).headerHTTP),
 	"http_load":    inRequest((*request).loadHTTP),
@@ -72,6 +72,13 @@ func (r *request) deadline([]uint64) (int64, error) {
 		return 0, nil
 	}
 	return max(0, left.Milliseconds()), nil
+}
+
+func (r *request) startHTTP(stack []uint64) (int64, error) {
+	if r.isOrder(stack) {
+		return r.obey(stack)
+	}
+	return r.sendHTTP(stack, false)
 }
 
 func (r *request) sendHTTP(stack []uint64, blocks bool) (int64, error) {
@@ -193,18 +200,23 @@ func (r *request) loadHTTP(stack []uint64) (int64, error) {
 }
 
 func (r *request) readHTTP(stack []uint64) (int64, error) {
+	if s := r.flows.sources[int64(stack[0])]; s != nil {
+		return r.readPiece(s, stack[1], stack[2])
+	}
 	m, err := r.loaded(int64(stack[0]), true)
 	if err != nil {
 		return 0, err
 	}
-	n := copy(r.instance.Buffer(stack[1], stack[2]), m.bytes[m.at:])
-	r.instance.Charge(n)
+	n := r.give(m.bytes[m.at:], stack[1], stack[2])
 	m.at += n
 	return int64(n), nil
 }
 
 func (r *request) closeHTTP(stack []uint64) (int64, error) {
 	handle := int64(stack[0])
+	if handle >= firstOwned {
+		return r.closeOwned(handle), nil
+	}
 	m, f, err := r.message(handle)
 	if f == nil && errors.Is(err, errNoHandle) {
 		return guest.CodeClosed, nil

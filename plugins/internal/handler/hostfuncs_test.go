@@ -21,7 +21,7 @@ func TestTheImportsDoWhatTheABISays(t *testing.T) {
 		"qGET /stalls|t2|l2|r200":       "2 ",
 		"aGET /slow|w1|c2|r200":         "2 0",
 		"sGET /x|R200~:body: 2|c2":      "of /x",
-		"sGET /huge|l2|e|r200":          "2 -6 a handler reads or makes a body of at most 4 MiB",
+		"sGET /huge|l2|e|r200":          "2 -6 the body is too large: this handler reads or makes a whole body of at most 8 MiB",
 		"kGET /x|e|r200":                "-6 too many: a request may make 100 fetches",
 		"sGET /x~A: 1\r~B: 2|e|r200":    "-5 invalid: header A: a value without line breaks",
 		"r200~A: 1\rSet-Cookie: a":      "error: it has set no response: invalid: header A: a value without line breaks",

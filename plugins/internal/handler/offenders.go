@@ -4,7 +4,6 @@ import (
 	"hash/maphash"
 	"maps"
 	"net/netip"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -13,50 +12,42 @@ import (
 	"github.com/edgecache/edgecache/plugins/internal/calls"
 )
 
-// An offence is a request that has cost all its work, or an instance. Many clients may share an
-// address, so the refusals widen only as far as the offences do:
-//
-//  1. From the second offence on, the address must pause with requests like those that offended.
-//  2. Once three different requests have offended, it must also pause with all URLs
-//     that the handler has not lately answered.
-//  3. If it offends with one of the others during a pause, it must pause with all.
+// An offence is a request that has failed at the cost of all its work, or of an instance. From the second
+// one on, that same request must pause. No other request does, because the cause may be a page of the
+// origin, and many clients may share an address. Other addresses do not either, because the cause may
+// be the request's body or its credential.
 
 const (
 	mostOffenders = 4096
-	mostOffences  = 8 // that are remembered of one address
-	variedAt      = 3
 	forgetAfter   = 10 * time.Minute
-	answeredSlots = 4096
 )
 
 var pauses = retry.Backoff{Min: 2 * time.Second, Max: time.Minute}
 
-// offenders are the addresses whose requests have lately been costly.
+// offenders are the requests that have lately been offences.
 type offenders struct {
-	seed     maphash.Seed
-	answered [answeredSlots]atomic.Uint64 // hashes of methods and URLs
-	any      atomic.Bool
+	seed maphash.Seed
+	any  atomic.Bool
 
 	mu  sync.Mutex // protects the field below
-	all map[netip.Addr]offender
+	all map[target]offender
 }
 
+type target struct {
+	client netip.Addr
+	hash   uint64 // of the method and the URL
+}
+
+// An offender is the last offence with a target.
 type offender struct {
-	count    int
-	offences []offence // different ones; the list never changes
-	until    time.Time
-	barred   bool // the pause holds for all requests
-}
-
-// An offence describes a request by what the guest has read of it, apart from the body.
-type offence struct {
-	target  uint64
 	read    []string // as in request
-	headers uint64
+	headers uint64   // the hash of their values
+	count   int      // of the offences with that target
+	until   time.Time
 }
 
-func (o *offenders) target(r *request) uint64 {
-	return maphash.Comparable(o.seed, [2]string{r.call.Method(), r.call.URL()})
+func (o *offenders) target(r *request) target {
+	return target{r.call.Client(), maphash.Comparable(o.seed, [2]string{r.call.Method(), r.call.URL()})}
 }
 
 func (o *offenders) headers(r *request, names []string) uint64 {
@@ -74,79 +65,51 @@ func (o *offenders) headers(r *request, names []string) uint64 {
 	return h.Sum64()
 }
 
-// resembles reports whether a request is like one of the offences. It reads headers only for their URLs.
-func (o *offenders) resembles(r *request, target uint64, offences []offence) bool {
-	return slices.ContainsFunc(offences, func(f offence) bool { return f.target == target && f.headers == o.headers(r, f.read) })
-}
-
-// admit reports whether the guest may run for a request.
+// admit reports whether the guest may run for a request. It reads headers only during a pause.
 func (o *offenders) admit(r *request) bool {
 	if !o.any.Load() {
 		return true
 	}
+	at := o.target(r)
 	o.mu.Lock()
-	of := o.all[r.call.Client()]
+	last := o.all[at]
 	o.mu.Unlock()
-	if of.count == 0 || !time.Now().Before(of.until) {
-		return true
-	}
-	target := o.target(r)
-	if of.barred || o.resembles(r, target, of.offences) {
-		return false
-	}
-	if len(of.offences) < variedAt {
-		return true
-	}
-	r.excused = o.answered[target%answeredSlots].Load() == target
-	return r.excused
+	return !time.Now().Before(last.until) || last.headers != o.headers(r, last.read)
 }
 
 // note learns from a request that has ended with err, which may be nil.
 func (o *offenders) note(r *request, err error) {
-	target := o.target(r)
-	if !r.Cost && r.Used.Exhausted(r.handler.Module) == nil {
-		if slot := &o.answered[target%answeredSlots]; err == nil && slot.Load() != target {
-			slot.Store(target)
-		}
+	offends := err != nil && (r.Cost || r.Used.Exhausted(r.handler.Module) != nil)
+	if !offends || !r.call.Client().IsValid() { // a fixture or a sample has no client
 		return
 	}
-	client, now := r.call.Client(), time.Now()
-	if !client.IsValid() { // it is a fixture or a sample
-		return
-	}
-	this := offence{target, r.read, o.headers(r, r.read)}
+	at, this := o.target(r), offender{read: r.read, headers: o.headers(r, r.read), until: time.Now()}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	of := o.all[client]
-	if of.count == 0 {
+	if this.count = o.all[at].count + 1; this.count > 1 {
+		this.until = this.until.Add(pauses.After(this.count - 1))
+	} else {
 		o.makeRoomLocked()
 	}
-	if !slices.ContainsFunc(of.offences, func(f offence) bool { return f.target == target && f.headers == this.headers }) {
-		of.offences = append([]offence{this}, of.offences[:min(len(of.offences), mostOffences-1)]...)
-	}
-	of.barred = r.excused || of.barred && now.Before(of.until)
-	if of.count, of.until = of.count+1, now; of.count > 1 {
-		of.until = now.Add(pauses.After(of.count - 1))
-	}
-	o.all[client] = of
+	o.all[at] = this
 	o.any.Store(true)
 }
 
 func (o *offenders) makeRoomLocked() {
 	if o.all == nil {
-		o.all = map[netip.Addr]offender{}
+		o.all = map[target]offender{}
 	}
-	for client := range o.all {
+	for at := range o.all {
 		if len(o.all) < mostOffenders {
 			return
 		}
-		delete(o.all, client)
+		delete(o.all, at)
 	}
 }
 
 func (o *offenders) forget(now time.Time) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	maps.DeleteFunc(o.all, func(_ netip.Addr, of offender) bool { return now.Sub(of.until) > forgetAfter })
+	maps.DeleteFunc(o.all, func(_ target, of offender) bool { return now.Sub(of.until) > forgetAfter })
 	o.any.Store(len(o.all) > 0)
 }

@@ -37,8 +37,8 @@ type request struct {
 	fault     error // the run fails with this, whatever the guest returns
 	outage    bool  // a fetch has failed, so the guest may not be to blame
 
-	read    []string // the client's headers that the guest has read; "" stands for all
-	excused bool     // see offenders
+	flows flows
+	read  []string // the client's headers that the guest has read; "" stands for all
 }
 
 // A message is the client's request or the response to a fetch, as far as its body goes.
@@ -54,12 +54,13 @@ type message struct {
 
 func newRequest(ctx context.Context, h *Handler, c web.Call) *request {
 	r := &request{ctx: ctx, handler: h, call: c, client: message{body: c.Body()}}
-	r.Used.Bounded, r.quota.Most, r.quota.All = true, mostHeld, &h.held
+	r.Used.Bounded, r.quota.Most, r.quota.All = true, h.limits.held, &h.held
 	return r
 }
 
 // run makes the guest answer the request.
 func (r *request) run(i *calls.Instance) error {
+	r.closeFlows()
 	r.instance, r.handles, r.result, r.fault, r.client.at = i, nil, nil, nil, 0
 	for _, f := range r.fetches {
 		f.claimed, f.at = false, 0
@@ -117,6 +118,7 @@ func (r *request) finish(err error) {
 			r.unload(&f.message, sent)
 		}
 	}
+	r.closeFlows()
 	r.unload(&r.client, sent)
 	r.Finish()
 	r.quota.Close()
@@ -139,7 +141,7 @@ func (r *request) load(m *message) {
 		return
 	}
 	work := func() {
-		if m.bytes, m.err = m.body.LoadCounted(r.quota.Take); m.err == nil && m.body.Ready() && !m.body.Gzip {
+		if m.bytes, m.err = m.body.LoadUpTo(r.handler.limits.body, r.quota.Take); m.err == nil && m.body.Ready() && !m.body.Gzip {
 			m.err = r.quota.Take(len(m.bytes)) // the cache may drop its copy meanwhile, and the guest makes another
 		}
 	}

@@ -10,6 +10,18 @@ export const ENCODE = Symbol("encode");
 
 const streams = () => host.require("kit/streams.js"), forms = () => host.require("kit/forms.js");
 
+/** @type {() => typeof import("./flow.js")} only for handlers */
+export const flow = () => host.require("kit/flow.js");
+
+/** @param {string | null | undefined} type a Content-Type */
+export const isOfEvents = (type) => /^(text\/event-stream|application\/x-ndjson)\b/i.test(type ?? "");
+
+/**
+ * Reports whether a fetched body may never end, so that nobody must wait for all of it.
+ * @param {Remote} remote
+ */
+export const hasEvents = ({ handle }) => handle > 1 && isOfEvents(host.httpHeader(handle, "content-type"));
+
 /** @param {Uint8Array[]} chunks */
 export function concat(chunks) {
   const all = new Uint8Array(chunks.reduce((length, chunk) => length + chunk.length, 0));
@@ -69,6 +81,7 @@ export class Body {
 
   /** The library has no public word for a stream that was read from. */
   get used() { return this.taken || this.cancelled || this.stream?._disturbed === true; }
+  get isStream() { return this.source === undefined; }
   get visible() { return this.source === undefined ? this.stream : (this.standIn ??= new BodyStream(this)); }
 
   check() {
@@ -87,16 +100,24 @@ export class Body {
     return this.source ?? /** @type {Promise<Uint8Array>} */ (streams().collect(reader));
   }
 
+  /**
+   * Is take for a body that is the script's stream.
+   * @returns {import("./streams.js").Reader}
+   */
+  takeReader() {
+    this.check();
+    this.taken = true;
+    return this.stream.getReader();
+  }
+
   open() {
     checkOwner(this.call);
     if (this.stream) return this.stream;
     const { source, fetched, call } = this;
-    this.stream = streams().streamOf(async () => {
+    this.stream = source instanceof Remote ? flow().streamOfRemote(source) : streams().streamOf(async () => {
       checkOwner(call);
       fetched?.read();
-      if (!(source instanceof Remote)) return typeof source === "string" ? host.encode(source) : source?.slice();
-      source.signal?.throwIfAborted();
-      return source.read(await source.load(), false);
+      return typeof source === "string" ? host.encode(source) : source?.slice();
     });
     if (this.cancelled) this.stream.cancel();
     if (this.taken) this.stream.getReader();
@@ -112,6 +133,10 @@ export class Body {
 
   clone() {
     this.check();
+    if (this.source instanceof Remote && hasEvents(this.source)) {
+      this.open();
+      this.source = undefined;
+    }
     const { source } = this, twin = new Body(source instanceof Uint8Array ? source.slice() : source, "");
     twin.fetched = this.fetched;
     if (source instanceof Remote) source.shared = true;

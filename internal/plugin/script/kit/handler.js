@@ -1,6 +1,6 @@
 // Calls a handler's fetch for a client's request, and gives the host its response.
-import "./web.js";
-import { Body } from "./body.js";
+import { defineRare } from "./web.js";
+import { Body, flow, isOfEvents } from "./body.js";
 import { Remote } from "./exchange.js";
 import { Headers, headersOf, linesOf } from "./headers.js";
 import { about, Code, host } from "./host.js";
@@ -39,6 +39,7 @@ let flags = 0;
 const env = config;
 
 kind.hasPaths = true;
+defineRare("kit/compression.js", ["CompressionStream", "DecompressionStream"]);
 
 export function start() {
   return load((exports) => {
@@ -65,6 +66,8 @@ class ClientCall extends Call {
   /** @type {(() => void) | undefined} ends the call when nothing holds it any more */
   onReleased;
   answered = false;
+  /** @type {import("./flow.js").Pipe | undefined} the body of the response, if that flows */
+  pipe;
 
   get isPrivate() { return true; }
   get origin() { return /^[^/]*\/\/[^/?]*/.exec(this.url)?.[0]; }
@@ -128,25 +131,42 @@ class ClientCall extends Call {
   }
 
   /**
-   * Settles the call with the head and the body for the host. A stream of the script is read to its end first.
+   * Settles the call with the head and the body for the host.
    * @param {unknown} response
    */
   prepare(response) {
     const reply = replyIn(response);
     if (!reply) throw new TypeError(`fetch returned ${brief(response)}; a Response expected`);
     if (reply.status === 0) throw new TypeError("fetch returned Response.error()");
-    const { status, headers } = reply, source = reply.body?.take();
+    const { status, headers } = reply;
     const lines = headers instanceof Headers ? linesOf(headers) : typeof headers === "string" ? headers : `:headers: ${headers.handle}\n`;
+    if (reply.body?.isStream) {
+      const type = headers instanceof Headers ? headers.get("content-type") : undefined;
+      return void this.prepareStream(status, lines, reply.body.takeReader(), isOfEvents(type)).catch((error) => this.recover(error));
+    }
+    const source = reply.body?.take();
     if (source instanceof Remote) {
       const pass = () => super.settle("returned", [`${status}\n:body: ${source.handle}\n${lines}`]);
       // Work after the response may read a clone, and the host can hand out only a loaded body twice.
       if (source.shared && this.held > 0) source.load().then(pass, pass);
       else pass();
-    } else if (source instanceof Promise) {
-      source.then((bytes) => super.settle("returned", [`${status}\n${lines}`, bytes]), (error) => this.recover(error));
     } else {
       super.settle("returned", [`${status}\n${lines}`, source]);
     }
+  }
+
+  /**
+   * Is prepare for a stream of the script. A script with a manifest waits for its end, as does one whose result may be kept.
+   * @type {(status: number, lines: string, reader: import("./streams.js").Reader, hasEvents: boolean) => Promise<void>}
+   */
+  async prepareStream(status, lines, reader, hasEvents) {
+    const mayBeKept = (this.flags & CACHEABLE) !== 0 && this.method === "GET";
+    const body = await flow().gather(reader, this, !hasEvents && (!about.worker || mayBeKept));
+    if (body instanceof Uint8Array) return super.settle("returned", [`${status}\n${lines}`, body]);
+    this.pipe = body;
+    this.passesThrough = false;
+    this.hold(body.fill().then(() => body.deserted && this.cancel(), (error) => this.recover(error)));
+    super.settle("returned", [`${status}\n:body: ${body.handle}\n${lines}`]);
   }
 
   /** @param {[string, import("./host.js").Payload]} result */
@@ -172,6 +192,7 @@ class ClientCall extends Call {
 
   /** @type {Call["overlook"]} */
   overlook(reasons) {
+    if (this.pipe?.deserted) return reasons.clear(); // whatever fed the stream has failed since the client has left
     if (!about.worker) super.overlook(reasons);
     reasons.forEach((reason) => logError("a promise was rejected, and nothing awaits it", reason));
     reasons.clear();

@@ -52,6 +52,8 @@ export class Call {
   woken = false;
   /** @type {(() => void)[] | undefined} */
   cleanUps;
+  /** @type {Set<() => boolean> | undefined} they run when the call has nothing to do but wait, and say whether they have changed that */
+  beforeWait;
 
   /** How many requests may be under way. */
   get mostAtOnce() { return Infinity; }
@@ -176,8 +178,11 @@ function advance(call) {
   do {
     while (host.runJobs() && serveOthers(call));
     if (host.rejections.length > 0) noteRejections(call);
-  } while (!call.state && send(call));
+  } while (!call.state && (send(call) || (call.beforeWait && hasLastWord(call, call.beforeWait))));
 }
+
+/** @type {(call: Call, hooks: Set<() => boolean>) => boolean} */
+const hasLastWord = (call, hooks) => Boolean(call.waits.size || call.timers?.size) && hooks.values().some((hook) => hook());
 
 /**
  * Returns whether a request has failed at once, so that there is more code to run.

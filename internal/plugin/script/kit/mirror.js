@@ -1,8 +1,8 @@
 // A handler's fetch, which goes to the mirrors.
-import { Body } from "./body.js";
+import { Body, flow } from "./body.js";
 import { callerOf, Exchange, nameOf, Remote, thrownAt } from "./exchange.js";
 import { linesOf } from "./headers.js";
-import { host } from "./host.js";
+import { about, host } from "./host.js";
 import { current, refuse } from "./loop.js";
 import { applyOptions, defaults, messageIn, messageOf } from "./request.js";
 import { hasNoBody, isRedirect, responseOf } from "./response.js";
@@ -29,11 +29,17 @@ class MirrorExchange extends Exchange {
 
 /** @type {(exchange: Exchange, lines: string, source: ReturnType<Body["take"]>) => void} */
 function submitWithBody(exchange, lines, source) {
-  const fail = (/** @type {unknown} */ error) => exchange.reject(error);
-  if (source instanceof Promise) source.then((bytes) => exchange.submit(lines, bytes), fail);
-  else if (!(source instanceof Remote)) exchange.submit(lines, source);
-  else if (source.shared) source.load().then(() => exchange.submit(`:body: ${source.handle}\n${lines}`, undefined), fail);
+  if (!(source instanceof Remote)) exchange.submit(lines, /** @type {import("./host.js").Payload} */ (source));
+  else if (source.shared) source.load().then(() => exchange.submit(`:body: ${source.handle}\n${lines}`, undefined), (error) => exchange.reject(error));
   else exchange.submit(`:body: ${source.handle}\n${lines}`, undefined);
+}
+
+/** @type {(exchange: Exchange, lines: string, reader: import("./streams.js").Reader) => Promise<void>} */
+async function submitWithStream(exchange, lines, reader) {
+  const body = await flow().gather(reader, exchange.call, !about.worker);
+  if (body instanceof Uint8Array) return exchange.submit(lines, body);
+  exchange.submit(`:body: ${body.handle}\n${lines}`, undefined);
+  return body.fill();
 }
 
 /** @type {(input: unknown, init?: unknown) => Promise<unknown>} */
@@ -46,9 +52,10 @@ export function fetch(input, init) {
     const message = forwards ? given : messageOf(input, init);
     if (!forwards && message.options !== defaults) applyOptions(message);
     message.signal?.throwIfAborted();
-    const lines = linesOf(message.headers), source = message.body?.take();
+    const lines = linesOf(message.headers), reader = message.body?.isStream && message.body.takeReader(), source = reader ? undefined : message.body?.take();
     const exchange = new MirrorExchange(current, message, resolve, reject, forwards && message.url === message.call.url ? undefined : callerOf(fetch));
-    if (source === undefined) exchange.submit(lines, undefined);
+    if (reader) submitWithStream(exchange, lines, reader).catch((error) => exchange.over || exchange.reject(error));
+    else if (source === undefined) exchange.submit(lines, undefined);
     else submitWithBody(exchange, lines, source);
   } catch (error) {
     reject(error);

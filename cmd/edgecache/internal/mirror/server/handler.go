@@ -159,9 +159,7 @@ func (c *conn) handlerFailed(k *call, err error) *refusal {
 		why.outcome = traffic.Aborted
 		return why
 	case errors.Is(err, web.ErrTooSoon):
-		why := refuse(http.StatusTooManyRequests, "requests from your address have just made the handler %q fail; retry later", name)
-		why.outcome = traffic.Error
-		return why
+		return refuse(http.StatusServiceUnavailable, "the handler %q has just failed on this same request; `edgecache plugin logs %s` says why", name, name)
 	case errors.Is(err, web.ErrBusy):
 		return refuse(http.StatusServiceUnavailable, "the handler %q is busy; retry, or raise its `pool`", name)
 	case errors.Is(err, web.ErrOver):

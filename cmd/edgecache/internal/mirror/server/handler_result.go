@@ -43,6 +43,9 @@ func (r *result) passed(inputs []*input) *input {
 
 // sendResult answers with what a handler has returned, and keeps that if it may.
 func (c *conn) sendResult(k *call, made *web.Result) error {
+	if made.Body.Flows { // the handler may yet read who the client is, so no shared cache must keep this
+		k.noteHeader(web.HeaderClient)
+	}
 	trace := k.end()
 	if err := checkResult(made); err != nil {
 		c.server.log.Warn("a handler has returned an invalid response", "mirror", c.server.name, "handler", c.handler.Name, "err", err)
@@ -57,9 +60,11 @@ func (c *conn) sendResult(k *call, made *web.Result) error {
 			return c.handlerFailed(k, err)
 		}
 	}
-	packs := r.own != nil && k.gzip && worthPacking(r.own.Document, made.Header, inputs)
-	if packs {
+	packs := k.gzip && worthPacking(made, r.own, inputs)
+	if packs && r.own != nil {
 		r.own.Document = pack(r.own.Document)
+	} else if packs {
+		stream = packFlow(stream)
 	}
 	header := c.headerOfResult(k, made, trace, inputs, r)
 	if packs {
@@ -117,7 +122,7 @@ func whyNotKept(k *call, made *web.Result, trace []read, streams bool) string {
 		return "handler"
 	case k.method != http.MethodGet:
 		return "method"
-	case made.Done != nil: // a kept result would skip that work
+	case made.Done != nil && !made.Body.Flows: // a kept result would skip that work
 		return "background"
 	case made.Volatile:
 		return "chance"
@@ -136,7 +141,7 @@ func (c *conn) headerOfResult(k *call, made *web.Result, trace []read, inputs []
 	h := make(http.Header, len(made.Header)+2)
 	maps.Copy(h, made.Header)
 	maps.DeleteFunc(h, func(name string, lines []string) bool {
-		ofInput := r.own != nil && describesBytes(name) && isCopied(inputs, name, lines)
+		ofInput := (r.own != nil || made.Body.Flows) && describesBytes(name) && isCopied(inputs, name, lines)
 		return ofInput || len(lines) == 0 || isOfFraming(name)
 	})
 	mirror.EndToEnd(h)

@@ -141,7 +141,7 @@ func TestAHandlerFailsClosed(t *testing.T) {
 	}{
 		"an error":  {502, func(guest) *web.Response { panic(errors.New("a secret")) }},
 		"busy":      {503, func(guest) *web.Response { panic(web.ErrBusy) }},
-		"too soon":  {429, func(guest) *web.Response { panic(web.ErrTooSoon) }},
+		"too soon":  {503, func(guest) *web.Response { panic(web.ErrTooSoon) }},
 		"a status":  {502, func(guest) *web.Response { return &web.Response{Status: 101, Body: text("").Body} }},
 		"no mirror": {502, func(g guest) *web.Response { return g.get("http://127.0.0.1:1/secret") }},
 		"a purge":   {502, func(g guest) *web.Response { return g.send(web.Request{Method: "PURGE", URL: "/x"}) }},
