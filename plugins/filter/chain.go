@@ -91,7 +91,7 @@ func (c *Changes) Commit() {
 	c.chain.publish()
 	for _, f := range old {
 		if !slices.Contains(c.chain.filters, f) {
-			f.Close()
+			f.remove()
 		}
 	}
 }

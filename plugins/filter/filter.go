@@ -161,6 +161,21 @@ func (f *Filter) build(o Options, load func() (*guest.Module, error)) (version, 
 
 // Close waits for the calls under way, and closes the filter.
 func (f *Filter) Close() {
+	if v := f.detach(); v != nil {
+		<-v.done()
+	}
+}
+
+// remove is Close for a node that goes on. It does not wait for a handler, whose responses may flow for hours.
+func (f *Filter) remove() {
+	v := f.detach()
+	if _, handles := v.(*handling); v != nil && !handles {
+		<-v.done()
+	}
+}
+
+// detach refuses further calls, and returns the version that has run, or nil.
+func (f *Filter) detach() version {
 	f.mu.Lock()
 	v := f.running()
 	f.current.Store(nil)
@@ -168,8 +183,8 @@ func (f *Filter) Close() {
 	f.mu.Unlock()
 	if v != nil {
 		v.close()
-		<-v.done()
 	}
+	return v
 }
 
 var errClosed = guest.Fail("broken", errors.New("the filter was closed"))
