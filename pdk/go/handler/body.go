@@ -1,15 +1,9 @@
 package handler
 
 import (
-	"errors"
 	"io"
 	"net/http"
 )
-
-// maxBody is the host's limit for a body that a module reads or makes.
-const maxBody = 4 << 20
-
-var errTooLarge = errors.New("a handler makes a body of at most 4 MiB; pass a larger one on without reading it")
 
 // A body is one that the host holds.
 type body struct {
@@ -53,12 +47,4 @@ func (b *body) Close() error {
 	}
 	b.closed = true
 	return nil
-}
-
-func readAll(r io.Reader) ([]byte, error) {
-	all, err := io.ReadAll(io.LimitReader(r, maxBody+1))
-	if len(all) > maxBody {
-		return nil, errTooLarge
-	}
-	return all, err
 }

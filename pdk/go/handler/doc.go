@@ -27,7 +27,8 @@
 //
 // A body stays outside the module until it is read, and may have any size then.
 // That holds for the client's body in a fetch, for io.Copy(w, response.Body), and
-// for [Proxy]. A body that the handler reads or writes has at most 4 MiB.
+// for [Proxy]. A body that the handler reads or writes may take an eighth of the
+// module's memory, which by default is 32 MiB.
 //
 // On all other platforms the same code compiles without a host, so that go test
 // can test it: see [Host].

@@ -63,7 +63,7 @@ func TestAForwardedRequestKeepsTheHeadersThatWereNotShown(t *testing.T) {
 }
 
 func TestUnreadBodiesStayOutsideTheModule(t *testing.T) {
-	large := strings.Repeat("x", 5<<20)
+	large := strings.Repeat("x", 33<<20)
 	next := &url.URL{Scheme: "http", Host: "next"}
 	for name, h := range map[string]http.Handler{
 		"io.Copy":  forward(unchanged, ""),
@@ -108,7 +108,7 @@ func TestProxySendsTheBodyThatModifyResponseHasMade(t *testing.T) {
 }
 
 func TestWhatCannotBeSentWholeFailsTheRequest(t *testing.T) {
-	large := strings.Repeat("x", 5<<20)
+	large := strings.Repeat("x", 33<<20)
 	fetchLarge := func(r *http.Request) { r.Body = io.NopCloser(strings.NewReader(large)) }
 	for want, h := range map[string]http.HandlerFunc{
 		"panic: oops":          func(http.ResponseWriter, *http.Request) { panic("oops") },

@@ -132,7 +132,16 @@ func hostInput(slot int32, buffer []byte) int {
 	return -1
 }
 
+// maxBody is a node's limit for a body that a module with the default memory reads or makes.
+const (
+	maxBody   = 32 << 20
+	bodyLimit = " at most 32 MiB; pass a larger one on without reading it"
+)
+
 func hostSend(head string, made []byte, _ int32) int64 {
+	if len(made) > maxBody {
+		return int64(native.refuse("a handler makes a body of" + bodyLimit))
+	}
 	first, m := native.parse(head, made)
 	if m == nil || native.Origin == nil {
 		return int64(native.refuse("the body is closed, or the Host has no Origin"))
@@ -153,6 +162,9 @@ func hostSend(head string, made []byte, _ int32) int64 {
 }
 
 func hostRespond(head string, made []byte, flags int32) int {
+	if len(made) > maxBody {
+		return native.refuse("a handler makes a body of" + bodyLimit)
+	}
 	first, m := native.parse(head, made)
 	status, _ := strconv.Atoi(first) // the kit has written it
 	if m == nil || status < 200 || status > 599 {
@@ -181,7 +193,7 @@ func hostHeaders(handle int64, buffer []byte) int {
 func hostRead(handle int64, buffer []byte) int {
 	m := native.messages[handle]
 	if len(m.body) > maxBody {
-		return native.refuse("a handler reads a body of at most 4 MiB")
+		return native.refuse("a handler reads a body of" + bodyLimit)
 	}
 	n := copy(buffer, m.body[m.read:])
 	m.read += n

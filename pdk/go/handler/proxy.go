@@ -7,7 +7,7 @@ import (
 
 // Proxy returns a handler that works like p, but leaves both bodies outside the module
 // unless p's functions read or replace them. A ReverseProxy by itself copies each body
-// through the module, and so fails beyond 4 MiB.
+// through the module, and so fails beyond the limit for a whole body.
 //
 // If p is nil, or has no Rewrite and no Director, the request goes to the handler's own mirror as it is.
 // Behind middleware that wraps the ResponseWriter, the response's body enters the module.

@@ -3,6 +3,7 @@ package handler
 import (
 	"cmp"
 	"errors"
+	"io"
 	"math"
 	"net/http"
 	"slices"
@@ -37,7 +38,7 @@ func (Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 		h.passed.passed = true
 	} else if r.Body != nil {
 		var err error
-		if made, err = readAll(r.Body); err != nil {
+		if made, err = io.ReadAll(r.Body); err != nil {
 			return nil, err
 		}
 	}

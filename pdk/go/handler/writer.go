@@ -27,11 +27,8 @@ func (w *writer) WriteHeader(status int) {
 func (w *writer) Write(p []byte) (int, error) {
 	w.WriteHeader(http.StatusOK)
 	if w.passed != nil && len(p) > 0 {
-		w.made, w.err = readAll(&body{handle: w.passed.handle})
+		w.made, w.err = io.ReadAll(&body{handle: w.passed.handle})
 		w.passed = nil
-	}
-	if w.err == nil && len(w.made)+len(p) > maxBody {
-		w.err = errTooLarge
 	}
 	if w.err != nil {
 		return 0, w.err
@@ -46,7 +43,7 @@ func (w *writer) ReadFrom(r io.Reader) (int64, error) {
 	if w.pass(r) {
 		return 0, nil
 	}
-	all, err := readAll(r)
+	all, err := io.ReadAll(r)
 	if err != nil {
 		w.err = err
 		return 0, err

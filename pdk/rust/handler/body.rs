@@ -3,7 +3,8 @@
 use super::{host, Error};
 
 /// The body of a request or response. One that the handler only passes on never enters the module,
-/// and may have any size. One that it reads or makes has at most 4 MiB. The default is empty.
+/// and may have any size. One that it reads or makes may take an eighth of the module's memory,
+/// usually 32 MiB. The default is empty.
 #[derive(Debug, Default)]
 pub struct Body {
     handle: Option<i64>,

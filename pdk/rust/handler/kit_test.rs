@@ -42,13 +42,13 @@ fn a_forwarded_request_keeps_the_headers_that_were_not_shown() {
 
 #[test]
 fn unread_bodies_stay_outside_the_module() {
-    let large = "x".repeat(5 << 20);
+    let large = "x".repeat(33 << 20);
     let answer = serve(&large, fetch).unwrap();
     assert!(answer.passed && !answer.cacheable && answer.body == large.as_bytes());
     assert_eq!(answer.headers["asked"], "POST http://shop/a%2Fb?c=d");
     assert_eq!(answer.headers.get_all("set-cookie").iter().count(), 2);
     let error = serve(&large, |request| Ok(Response::new(request.into_body().bytes()?.into()))).unwrap_err();
-    assert!(error.to_string().contains("at most 4 MiB"));
+    assert!(error.to_string().contains("at most 32 MiB"));
 }
 
 #[test]

@@ -5,7 +5,7 @@ use http::{HeaderMap, HeaderName, HeaderValue, Request, Response};
 use std::cell::RefCell;
 use std::rc::Rc;
 
-const MAX_BODY: usize = 4 << 20;
+const MAX_BODY: usize = 32 << 20;
 
 type Origin = dyn Fn(Request<Vec<u8>>) -> Response<Vec<u8>>;
 
@@ -126,7 +126,7 @@ pub(super) mod imports {
     pub fn error_set(_: &str) {}
 
     pub fn error_get(buffer: &mut [u8]) -> i32 {
-        give(b"a handler reads or makes a body of at most 4 MiB", buffer)
+        give(b"a handler reads or makes a body of at most 32 MiB", buffer)
     }
 
     pub fn config_get(key: &str, buffer: &mut [u8]) -> i32 {
