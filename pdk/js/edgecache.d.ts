@@ -128,7 +128,14 @@ type Poll = (cursor: string | undefined) => Awaitable<Many<NamedRecord> | Change
 /** The default export of a handler. A Hono app or an itty-router is one too. */
 interface Handler {
   /** `env` is `config`. */
-  fetch(request: Request, env: Record<string, any>): Awaitable<Response>;
+  fetch(request: Request, env: Record<string, any>, ctx: ExecutionContext): Awaitable<Response>;
+}
+
+interface ExecutionContext {
+  /** Lets work go on for 30 s after the response. */
+  waitUntil(promise: Promise<unknown>): void;
+  /** After an exception, the client's request goes to the origin. */
+  passThroughOnException(): void;
 }
 
 // The parts of the web's platform that scripts have
@@ -155,18 +162,29 @@ declare class TextDecoder {
 
 type Bytes = ArrayBuffer | ArrayBufferView;
 type Hash = "SHA-1" | "SHA-256" | "SHA-384" | "SHA-512";
-type AlgorithmName = "HMAC" | "RSASSA-PKCS1-v1_5" | "RSA-PSS" | "ECDSA" | "Ed25519";
-type Algorithm = AlgorithmName | { name: AlgorithmName; hash?: Hash | { name: Hash }; namedCurve?: string; saltLength?: number };
+type AlgorithmName = "HMAC" | "RSASSA-PKCS1-v1_5" | "RSA-PSS" | "RSA-OAEP" | "ECDSA" | "ECDH" | "Ed25519" | "AES-GCM" | "AES-CBC" | "AES-CTR" | "PBKDF2" | "HKDF";
+type Algorithm = AlgorithmName | { name: AlgorithmName; hash?: Hash | { name: Hash }; [parameter: string]: unknown };
 
 interface CryptoKey {
-  readonly type: "public" | "secret";
+  readonly type: "public" | "private" | "secret";
 }
+
+type KeyFormat = "jwk" | "spki" | "pkcs8" | "raw";
+type KeyUsage = "sign" | "verify" | "encrypt" | "decrypt" | "deriveBits" | "deriveKey" | "wrapKey" | "unwrapKey";
 
 interface SubtleCrypto {
   digest(hash: Hash, data: Bytes): Promise<ArrayBuffer>;
-  /** Imports a public key as jwk or spki, or the secret of an HMAC as jwk or raw. */
-  importKey(format: "jwk" | "spki" | "raw", key: object, algorithm: Algorithm, extractable: boolean, usages: ("sign" | "verify")[]): Promise<CryptoKey>;
-  /** Signs only with HMAC. */
+  importKey(format: KeyFormat, key: object, algorithm: Algorithm, extractable: boolean, usages: KeyUsage[]): Promise<CryptoKey>;
+  exportKey(format: KeyFormat, key: CryptoKey): Promise<any>;
+  /** Gives a key of AES or HMAC, or a publicKey and a privateKey of ECDSA, ECDH or Ed25519. */
+  generateKey(algorithm: Algorithm, extractable: boolean, usages: KeyUsage[]): Promise<any>;
+  deriveBits(algorithm: Algorithm, key: CryptoKey, length?: number): Promise<ArrayBuffer>;
+  deriveKey(algorithm: Algorithm, key: CryptoKey, wanted: Algorithm, extractable: boolean, usages: KeyUsage[]): Promise<CryptoKey>;
+  encrypt(algorithm: Algorithm, key: CryptoKey, data: Bytes): Promise<ArrayBuffer>;
+  decrypt(algorithm: Algorithm, key: CryptoKey, data: Bytes): Promise<ArrayBuffer>;
+  wrapKey(format: KeyFormat, key: CryptoKey, wrapper: CryptoKey, algorithm: Algorithm): Promise<ArrayBuffer>;
+  unwrapKey(format: KeyFormat, data: Bytes, wrapper: CryptoKey, algorithm: Algorithm, wanted: Algorithm, extractable: boolean, usages: KeyUsage[]): Promise<CryptoKey>;
+  timingSafeEqual(a: Bytes, b: Bytes): boolean;
   sign(algorithm: Algorithm, key: CryptoKey, data: Bytes): Promise<ArrayBuffer>;
   verify(algorithm: Algorithm, key: CryptoKey, signature: Bytes, data: Bytes): Promise<boolean>;
 }
