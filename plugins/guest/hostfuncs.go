@@ -170,8 +170,16 @@ func (i *Instance) say(level slog.Level, line []byte) {
 		i.Program.Stats.logDropped.Add(1)
 		return
 	}
-	i.Program.Tell(registry.PluginLine{Kind: strings.ToLower(level.String()), Text: string(line[:min(len(line), maxLogLine+maxErrorText)])})
-	i.Program.Logger.Log(context.Background(), level, "plugin: "+Printable(i.redacted(line, maxLogLine)))
+	line = i.Program.Module.script.located(i.redacted(line, maxErrorText))
+	told, attrs := registry.PluginLine{Kind: strings.ToLower(level.String()), Text: string(line)}, []any(nil)
+	if level >= slog.LevelWarn && i.Subject != nil {
+		told.Service = i.Subject()
+	}
+	if told.Service != "" {
+		attrs = []any{"path", i.Program.safe(told.Service)}
+	}
+	i.Program.Tell(told)
+	i.Program.Logger.Log(context.Background(), level, "plugin: "+Printable(line[:min(len(line), maxLogLine)]), attrs...)
 }
 
 // getConfig copies the configuration, or the part that a JSON pointer names,

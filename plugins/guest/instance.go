@@ -27,6 +27,7 @@ type Instance struct {
 	Descriptors descriptor.Table // the sockets that an adapter has open
 	Random      io.Reader        // only for recordings and fixtures; nil: random_get is unpredictable
 	Roots       func() []byte    // returns the file rootsPath; nil: there is none
+	Subject     func() string    // returns what the present call is about, for its warnings and errors; may be nil
 
 	ctx     context.Context // an instanceContext, used for all calls
 	fuel    api.MutableGlobal

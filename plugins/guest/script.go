@@ -23,7 +23,9 @@ import (
 
 // A scriptFile is the script of a module.
 type scriptFile struct {
-	text   []byte
+	file   string // as errors name it
+	text   []byte // as an ES module
+	worker bool   // see [script.IsWorker]
 	about  []byte // JSON for the kit
 	engine string // the engine's SHA-256 hash, in hex
 
@@ -39,12 +41,16 @@ const bytecodePrefix = "bytecode/"
 // IsScript reports whether the plugin is written in JavaScript.
 func (m *Module) IsScript() bool { return m.script != nil }
 
+// IsWorker reports whether the plugin is a script without a manifest, which has the defaults of Cloudflare Workers.
+func (m *Module) IsWorker() bool { return m.script != nil && m.script.worker }
+
 // whyNoScript explains a file that is named like a script, and has no manifest.
 func whyNoScript(file []byte) error {
 	if bytes.IndexByte(file, 0) >= 0 {
 		return errors.New("it has zero bytes, as UTF-16 does: a text in UTF-8 expected")
 	}
-	return errors.New("no manifest: a script begins with a comment such as /* edgecache {name: mine, kind: filter} */")
+	return errors.New("no manifest: a script begins with a comment such as /* edgecache {name: mine, kind: filter} */, " +
+		`unless it is a Worker, with export default or addEventListener("fetch", …)`)
 }
 
 // parseManifestOf is [ParseManifest] with the defaults for this file of a plugin.
@@ -77,21 +83,26 @@ func newScriptFile(m *Module, text, engine []byte) *scriptFile {
 	if script.IsPath(m.Path) {
 		file = filepath.Base(m.Path)
 	}
+	module, worker := text, script.IsWorker(text)
+	classic := worker && script.IsClassic(text)
+	if classic {
+		module = script.AsModule(text)
+	}
 	needs := &m.Manifest.Needs
 	list := func(names []string) []string { return append([]string{}, names...) } // never null
 	about, _ := json.Marshal(map[string]any{                                      // strings cannot fail
-		"file": file, "rewrites": slices.Contains(m.Manifest.May, MayRewrite),
+		"file": file, "worker": worker, "classic": classic, "rewrites": slices.Contains(m.Manifest.May, MayRewrite),
 		"headers": list(needs.Headers), "query": list(needs.Query), "attrs": list(needs.Attrs), "record": list(needs.Record),
 	})
 	return &scriptFile{
-		text: text, about: about, engine: fmt.Sprintf("%x", sha256.Sum256(engine)),
+		file: file, text: module, worker: worker, about: about, engine: fmt.Sprintf("%x", sha256.Sum256(engine)),
 		sourceMap: sync.OnceValue(func() *script.SourceMap { return script.ReadSourceMap(file, text) }),
 	}
 }
 
 // located returns a guest's error with the places of a bundle's sources.
 func (s *scriptFile) located(said []byte) []byte {
-	if s == nil {
+	if s == nil || !bytes.Contains(said, []byte(s.file+":")) {
 		return said
 	}
 	said = []byte(s.sourceMap().Translate(string(said)))

@@ -49,12 +49,20 @@ var (
 	comment = regexp.MustCompile(`(?s)/\*!? *edgecache(\s.*?)\*/`)
 )
 
-// Is reports whether a plugin's file is a script, which is a text with a manifest.
+// Is reports whether a plugin's file is a script, which is a text with a manifest, or a Worker.
 func Is(file []byte) bool { return Manifest(file) != nil }
 
-// Manifest returns the YAML in a script's comment `/* edgecache … */`, or nil. Empty lines
-// come before it, so that errors name the lines of the script.
+// Manifest returns the manifest that a script has or implies, or nil.
 func Manifest(file []byte) []byte {
+	if IsWorker(file) {
+		return []byte(workerManifest)
+	}
+	return Comment(file)
+}
+
+// Comment returns the YAML in a script's comment `/* edgecache … */`, or nil. Empty lines
+// come before it, so that errors name the lines of the script.
+func Comment(file []byte) []byte {
 	if bytes.HasPrefix(file, []byte("\x00asm")) {
 		return nil
 	}

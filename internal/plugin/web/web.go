@@ -115,6 +115,10 @@ type Response struct {
 	Status int
 	Header http.Header // with canonical names
 	Body   *Body       // never nil
+
+	// Location is where a redirect leads, as a [Request] names it. The header has a path of the
+	// mirror, which may not be that of its origin. "": the header is right.
+	Location string
 }
 
 // A Result is a handler's answer. Its body is one that the call has provided, or the guest's own.

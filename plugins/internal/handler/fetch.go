@@ -137,6 +137,14 @@ func (r *request) settle(f *fetch) {
 	}
 }
 
+// location returns where the response redirects to, or nil.
+func (f *fetch) location() []string {
+	if f.response.Location != "" {
+		return []string{f.response.Location}
+	}
+	return f.response.Header["Location"]
+}
+
 // limit makes the timeout of a fetch hold for a body that the guest loads.
 func (f *fetch) limit() {
 	if !f.expires.IsZero() && f.expiry == nil && f.loading.Pending() {

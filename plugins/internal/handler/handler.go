@@ -12,7 +12,6 @@ import (
 	"hash/maphash"
 	"log/slog"
 	"net/http"
-	"net/url"
 	"sync/atomic"
 	"time"
 
@@ -81,6 +80,12 @@ func New(m *guest.Module, o Options) (h *Handler, err error) {
 }
 
 func (h *Handler) start(i *calls.Instance) error {
+	i.Subject = func() string {
+		if r, ok := calls.Owner(&i.Instance).(*request); ok {
+			return r.path()
+		}
+		return ""
+	}
 	if err := h.Start(&i.Instance); err != nil {
 		return err
 	}
@@ -166,10 +171,7 @@ func (h *Handler) failed(r *request, err error) error {
 		f = guest.Fail("busy", r.Trouble)
 	}
 	f = guest.Fail(f.Kind, errors.New(h.secrets.Redact(f.Error())))
-	var key registry.Key
-	if u, err := url.Parse(r.call.URL()); err == nil {
-		key.Name = u.EscapedPath() // a query may have secrets under any name
-	}
+	key := registry.Key{Name: r.path()}
 	if h.failures.Note(h.Program, f, key, f.Kind != "busy" && (r.Cost || !r.outage)) {
 		h.Logger.Warn("plugins: a handler failed", "path", key.Name, "version", h.Module.Version(), "kind", f.Kind, "err", f.Reason())
 	}

@@ -157,6 +157,8 @@ func (r *request) headerHTTP(stack []uint64) (int64, error) {
 		lines = []string{calls.Lines(r.neededHeaders())}
 	case name == "":
 		lines = []string{calls.Lines(f.response.Header)}
+	case f != nil && name == ":location":
+		lines = f.location()
 	case f != nil:
 		lines = f.response.Header[name]
 	case httpguts.ValidHeaderFieldName(name): // the name goes into Vary

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
+	"net/url"
 	"strings"
 
 	"github.com/tetratelabs/wazero/api"
@@ -56,6 +58,15 @@ func newRequest(ctx context.Context, h *Handler, c web.Call) *request {
 	r := &request{ctx: ctx, handler: h, call: c, client: message{body: c.Body()}}
 	r.Used.Bounded, r.quota.Most, r.quota.All = true, h.limits.held, &h.held
 	return r
+}
+
+// path returns the client's URL for logs. A query may have secrets under any name.
+func (r *request) path() string {
+	u, err := url.Parse(r.call.URL())
+	if err != nil {
+		return ""
+	}
+	return u.EscapedPath()
 }
 
 // run makes the guest answer the request.
@@ -155,6 +166,11 @@ func (r *request) load(m *message) {
 // header returns the lines of one of the client's headers.
 func (r *request) header(name string) []string {
 	const mostNoted = 32
+	if r.handler.Module.IsWorker() {
+		if name = forWorker(name); name == "" {
+			return nil
+		}
+	}
 	if len(r.read) < mostNoted {
 		r.read = append(r.read, name)
 	}
@@ -163,7 +179,12 @@ func (r *request) header(name string) []string {
 
 func (r *request) headers() http.Header {
 	r.read = append(r.read[:0], "")
-	return r.call.Headers()
+	all := r.call.Headers()
+	if r.handler.Module.IsWorker() {
+		all = maps.Clone(all)
+		maps.DeleteFunc(all, func(name string, _ []string) bool { return forWorker(name) != name })
+	}
+	return all
 }
 
 // neededHeaders returns the client's headers that the manifest names, or else all.

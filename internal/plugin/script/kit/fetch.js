@@ -5,16 +5,12 @@ import { callerOf, Exchange, nameOf, thrownAt } from "./exchange.js";
 import { linesOf } from "./headers.js";
 import { Code, host } from "./host.js";
 import { Call, current, refuse } from "./loop.js";
+import { follow } from "./redirect.js";
 import { applyOptions, messageOf } from "./request.js";
 import { hasNoBody, isRedirect, responseOf } from "./response.js";
-import { URL } from "./url.js";
-
-const MAX_REDIRECTS = 20;
 
 /** The host sets these itself. As in a browser, a script's values are ignored. */
 const hostsOwn = ["accept-encoding", "connection", "content-length", "keep-alive", "transfer-encoding"];
-const ofOneOrigin = ["authorization", "cookie"];
-const ofBody = ["content-encoding", "content-language", "content-location", "content-type"];
 
 /** @type {Record<number, string>} */
 const troubles = {
@@ -118,20 +114,13 @@ class RegistryExchange extends Exchange {
 
   /** @param {string} location */
   follow(location) {
-    const { message, status } = this, { headers } = message, url = URL.canParse(location, message.url) && new URL(location, message.url);
+    const { message, status } = this;
     if (message.options.redirect === "error") return this.refuse("unexpected redirect");
-    if (++this.redirects > MAX_REDIRECTS) return this.refuse("too many redirects");
-    if (!url) return this.refuse("it redirects to something that is no URL");
-    if (url.origin !== new URL(message.url).origin) ofOneOrigin.forEach((name) => headers.delete(name));
-    const becomesGet = status === 303 ? message.method !== "HEAD" : status < 303 && message.method === "POST";
-    if (becomesGet) {
-      message.method = "GET";
-      ofBody.forEach((name) => headers.delete(name));
-    }
-    message.url = url.href;
+    const refusal = follow(message, { status, location, from: message.url, count: ++this.redirects });
+    if (refusal) return this.refuse(refusal);
     this.status = 0;
     this.close();
-    this.compose(linesOf(headers), becomesGet ? undefined : this.payload);
+    this.compose(linesOf(message.headers), message.body ? this.payload : undefined);
     this.send();
   }
 

@@ -15,7 +15,7 @@ export { resume } from "./loop.js";
 const Input = { REQUEST: 0, HAS_BODY: 5 };
 const CLIENT = 1;
 const CACHEABLE = 1, VOLATILE = 2, GOES_ON = 4;
-const ERROR = 4;
+const WARN = 3, ERROR = 4;
 
 /** @type {(what: string, error: unknown) => void} */
 const logError = (what, error) => host.log(ERROR, `${what}: ${show(error)}`);
@@ -33,7 +33,7 @@ class ExecutionContext {
   }
 }
 
-/** @type {{fetch: (request: unknown, env: unknown, context: unknown) => unknown}} */
+/** @type {{fetch: (request: unknown, env: unknown, context: ExecutionContext) => unknown}} */
 let app;
 let flags = 0;
 const env = config;
@@ -41,10 +41,31 @@ const env = config;
 kind.hasPaths = true;
 defineRare("kit/compression.js", ["CompressionStream", "DecompressionStream"]);
 
+const fetchEvents = () => host.require("kit/fetchevent.js");
+
+/** The node has no other events. */
+Object.assign(globalThis, {
+  /** @type {(type: string, listener: unknown) => void} */
+  addEventListener(type, listener) {
+    if (type === "scheduled") warnOfSchedule();
+    if (type !== "fetch") return;
+    fetchEvents().listeners.add(listener);
+    app ??= fetchEvents().app;
+  },
+  /** @type {(type: string, listener: unknown) => void} */
+  removeEventListener: (type, listener) => void (type === "fetch" && fetchEvents().listeners.delete(listener)),
+});
+
+const warnOfSchedule = () => host.log(WARN, "the node only answers requests, and never runs `scheduled`");
+
 export function start() {
+  if (about.worker) host.require("kit/worker.js");
+  // A classic script has no argument for its bindings.
+  if (about.classic) Object.assign(globalThis, env);
   return load((exports) => {
-    if (typeof exports.default?.fetch !== "function") throw new TypeError("export default { fetch(request) { … } } expected");
-    app = exports.default;
+    if (typeof exports.default?.fetch === "function") app = exports.default;
+    if (!app) throw new TypeError('export default { fetch(request) { … } } or addEventListener("fetch", …) expected');
+    if (exports.default?.scheduled) warnOfSchedule();
     flags = exports.cacheable === true ? CACHEABLE : 0;
   });
 }

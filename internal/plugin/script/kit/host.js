@@ -63,8 +63,8 @@ export const host = Reflect.get(globalThis, "edgecacheHost");
 Reflect.deleteProperty(globalThis, "edgecacheHost");
 
 /**
- * The name of the script's file, and what its manifest says.
- * @type {{file: string, headers: string[], query: string[], attrs: string[], record: string[], rewrites: boolean}}
+ * The name of the script's file, whether it is a Worker and a classic script (see worker.go), and what its manifest says.
+ * @type {{file: string, worker: boolean, classic: boolean, headers: string[], query: string[], attrs: string[], record: string[], rewrites: boolean}}
  */
 export const about = JSON.parse(host.about());
 

@@ -10,15 +10,40 @@ import { hasNoBody, isRedirect, responseOf } from "./response.js";
 /** The options of the client's own request. */
 export const clientOptions = { ...defaults, redirect: "manual" };
 
+/** @param {import("./request.js").Message} message */
+const follows = ({ options }) => options.redirect === "follow" && (about.worker || options.asksToFollow);
+
 class MirrorExchange extends Exchange {
+  redirects = 0;
+  /** @type {ReturnType<Body["take"]> | undefined} the body, for the request after a redirect */
+  source;
+
   /** @param {number} status */
   answered(status) {
     const { call, message } = this;
-    if (message.options.redirect === "error" && isRedirect(status)) return this.refuse("unexpected redirect");
+    if (isRedirect(status)) {
+      if (message.options.redirect === "error") return this.refuse("unexpected redirect");
+      const location = follows(message) && host.httpHeader(this.handle, ":location");
+      if (location) return this.follow(status, location);
+    }
     const remote = new Remote(call, this.handle, message.signal);
     const body = hasNoBody(status) || message.method === "HEAD" ? null : new Body(remote, "");
     this.finish();
-    this.resolve(responseOf({ status, statusText: undefined, headers: remote, body, call, url: message.url }));
+    this.resolve(responseOf({ status, statusText: undefined, headers: remote, body, call, url: message.url, redirected: this.redirects > 0 }));
+  }
+
+  /**
+   * Each step is a fetch of its own, so the host checks that the handler may reach it.
+   * @type {(status: number, location: string) => void}
+   */
+  follow(status, location) {
+    const { message } = this, from = message.url[0] === "/" ? message.call.origin + message.url : message.url;
+    const refusal = host.require("kit/redirect.js").follow(message, { status, location, from, count: ++this.redirects });
+    if (refusal) return this.refuse(refusal);
+    if (message.body && this.source === undefined) return this.refuse("the redirect needs the body again, and that was a stream");
+    this.close();
+    if (message.body) submitWithBody(this, linesOf(message.headers), this.source);
+    else this.submit(linesOf(message.headers), undefined);
   }
 
   /** @param {number} code */
@@ -27,7 +52,7 @@ class MirrorExchange extends Exchange {
   refuse(why) { this.reject(thrownAt(new TypeError(`${nameOf(this.message)}: ${why}`), this.caller)); }
 }
 
-/** @type {(exchange: Exchange, lines: string, source: ReturnType<Body["take"]>) => void} */
+/** @type {(exchange: Exchange, lines: string, source: MirrorExchange["source"]) => void} */
 function submitWithBody(exchange, lines, source) {
   if (!(source instanceof Remote)) exchange.submit(lines, /** @type {import("./host.js").Payload} */ (source));
   else if (source.shared) source.load().then(() => exchange.submit(`:body: ${source.handle}\n${lines}`, undefined), (error) => exchange.reject(error));
@@ -56,7 +81,9 @@ export function fetch(input, init) {
     const exchange = new MirrorExchange(current, message, resolve, reject, forwards && message.url === message.call.url ? undefined : callerOf(fetch));
     if (reader) submitWithStream(exchange, lines, reader).catch((error) => exchange.over || exchange.reject(error));
     else if (source === undefined) exchange.submit(lines, undefined);
-    else submitWithBody(exchange, lines, source);
+    else submitWithBody(exchange, lines, (exchange.source = source));
+    // A Worker need not await a write.
+    if (about.worker && message.method !== "GET" && message.method !== "HEAD") return message.call.hold(promise);
   } catch (error) {
     reject(error);
   }

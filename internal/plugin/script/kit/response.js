@@ -1,7 +1,7 @@
 // Response.
 import { Body, BODY, bodyOf, WithBody } from "./body.js";
 import { Headers, headersOf } from "./headers.js";
-import { host } from "./host.js";
+import { about, host } from "./host.js";
 import { checkOwner, privateCall } from "./loop.js";
 import { kind } from "./request.js";
 import { URL } from "./url.js";
@@ -50,6 +50,7 @@ function replyOf(body, init) {
   const like = replyIn(init), model = like?.status ? like : undefined;
   model?.onStatus?.();
   const { status, statusText, headers } = model ?? (init === undefined || init === null ? plain : checkedInit(init));
+  if (about.worker && body?.source === "" && hasNoBody(status)) body = null; // Cloudflare tolerates that
   if (body && hasNoBody(status)) throw new TypeError(`a response with the status ${status} cannot have a body`);
   return { status, statusText, headers: withType(model ? headersIn(model) : headers, body?.type), body, call: privateCall() };
 }

@@ -77,29 +77,33 @@ export function report(thrown) {
     host.error(`${about.file}: it has thrown ${brief(thrown)}; only an Error tells its line`);
     return;
   }
-  const { cause, message } = thrown;
-  const place = placeOf(thrown) ?? (cause instanceof Error ? placeOf(cause) : undefined);
-  const because = cause === undefined ? "" : `: ${cause instanceof Error ? cause.message : brief(cause)}`;
-  host.error(`${place ?? about.file}: ${thrown}${because}${hintFor(message)}`);
+  host.error(describe(thrown));
 }
 
-/** @param {string} message */
-function hintFor(message) {
-  if (/^(module|exports|require) is not defined/.test(message)) return "; a script is an ES module, with `export function`";
-  if (message === "secret is not defined") return "; write ${secret.NAME} in plain quotes, not in backticks";
-  return "";
+const MOST_CALLERS = 8;
+
+/**
+ * Returns an error in one line: its place, its message, its cause, and the calls that have led there.
+ * @param {Error} error
+ */
+function describe(error) {
+  const { cause, message } = error, own = framesOf(error);
+  const [first, ...callers] = own.length === 0 && cause instanceof Error ? framesOf(cause) : own;
+  const because = cause === undefined ? "" : `: ${cause instanceof Error ? cause.message : brief(cause)}`;
+  const stack = callers.slice(0, MOST_CALLERS).map(({ name, place }) => `; from ${name ? `${name} (${place})` : place}`).join("");
+  return `${first?.place ?? about.file}: ${error}${because}${host.require("kit/hints.js").hintFor(`${message}`)}${stack}`;
 }
 
 /**
- * Returns the innermost place of a stack that is in the script, as file:line:column.
+ * Returns the frames of a stack that are in the script, the innermost first. A place is file:line:column.
  * @param {Error} error
  */
-function placeOf({ stack }) {
-  for (const frame of String(stack).split("\n")) {
-    const [, file, position] = /^ +at (?:.*? \()?(.*)(:\d+:\d+)\)?$/.exec(frame) ?? [];
-    if (file === about.file) return file + position;
-  }
-  return undefined;
+function framesOf({ stack }) {
+  return String(stack).split("\n").flatMap((frame) => {
+    const [, name, file, position] = /^ +at (?:(.*?) \()?(.*)(:\d+:\d+)\)?$/.exec(frame) ?? [];
+    const isOwn = file === (about.classic ? "<input>" : about.file);
+    return isOwn ? [{ name: name?.startsWith("<") ? undefined : name, place: about.file + position }] : [];
+  });
 }
 
 /**
@@ -108,7 +112,7 @@ function placeOf({ stack }) {
  * @returns {string}
  */
 export function show(value) {
-  if (value instanceof Error) return `${placeOf(value) ?? about.file}: ${value}`;
+  if (value instanceof Error) return describe(value);
   if (typeof value !== "object" || value === null) return String(value);
   if (value instanceof RegExp) return String(value);
   if (value instanceof Promise) return "a Promise";

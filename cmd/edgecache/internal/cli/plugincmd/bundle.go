@@ -25,8 +25,12 @@ var bundler = toolchain{
 	programs: []string{"esbuild"},
 	install:  "npm install esbuild, in the plugin's folder or --global",
 	command: func(program string, b *pluginBuild) ([]string, []string) {
-		return []string{program, b.source, "--bundle", "--format=esm", "--target=es2022", "--sourcemap=inline", "--sources-content=false",
-			"--log-level=warning", "--outfile=" + b.module, fmt.Sprintf("%s/* edgecache\n%s\n*/", bannerFlag, b.manifest)}, nil
+		args := []string{program, b.source, "--bundle", "--format=esm", "--target=es2022", "--sourcemap=inline", "--sources-content=false",
+			"--log-level=warning", "--outfile=" + b.module}
+		if b.manifest == nil { // a Worker gets the code that packages have for Cloudflare
+			return append(args, "--conditions=workerd,worker"), nil
+		}
+		return append(args, fmt.Sprintf("%s/* edgecache\n%s\n*/", bannerFlag, b.manifest)), nil
 	},
 }
 
@@ -46,7 +50,7 @@ func (b *pluginBuild) findScript(entries []fs.DirEntry) (found bool, err error) 
 			continue
 		}
 		text, _ := os.ReadFile(path) // a file that cannot be read has no manifest
-		manifests[path] = script.Manifest(text)
+		manifests[path] = script.Comment(text)
 		switch {
 		case manifests[path] == nil || strings.HasSuffix(path, bundleSuffix):
 		case isTyped:
@@ -60,12 +64,26 @@ func (b *pluginBuild) findScript(entries []fs.DirEntry) (found bool, err error) 
 	}
 	switch len(typed) {
 	case 0:
-		return false, nil
+		b.source = workerIn(b.dir)
+		return b.source != "", nil
 	case 1:
 		b.source, b.manifest = typed[0], bytes.Trim(manifests[typed[0]], "\r\n")
 		return true, nil
 	}
 	return false, fmt.Errorf("%s has %d scripts to bundle, one expected: %s", b.dir, len(typed), strings.Join(typed, ", "))
+}
+
+var mainOfWorker = regexp.MustCompile(`(?m)(?:^|[{,])\s*"?main"?\s*[=:]\s*["']([^"']+)["']`)
+
+// workerIn returns the entry that Wrangler's configuration in a folder names, or "".
+func workerIn(dir string) string {
+	for _, name := range []string{"wrangler.jsonc", "wrangler.json", "wrangler.toml"} {
+		text, _ := os.ReadFile(filepath.Join(dir, name)) // a missing file names none
+		if found := mainOfWorker.FindSubmatch(text); found != nil {
+			return filepath.Join(dir, string(found[1]))
+		}
+	}
+	return ""
 }
 
 func bundleOf(source string) string {

@@ -27,6 +27,8 @@ func TestWhichScriptsAreBundled(t *testing.T) {
 		{map[string]string{"f.js": scriptHead + "important();"}, "no source"},
 		{map[string]string{"f.js": imports, "g.js": imports}, "2 scripts to bundle"},
 		{map[string]string{"f.ts": `import { a } from "./a";`}, "AssemblyScript"},
+		{map[string]string{"f.ts": "", "wrangler.toml": "name = 'a'\nmain = 'f.ts'"}, "f.ts"},
+		{map[string]string{"f.js": "", "wrangler.jsonc": `{"domain": "a", "main": "f.js"}`}, "f.js"},
 	} {
 		b := pluginBuild{dir: t.TempDir()}
 		for name, text := range c.files {

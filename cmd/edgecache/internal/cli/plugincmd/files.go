@@ -86,7 +86,7 @@ func scriptsIn(dir string) (scripts []string) {
 		if !script.IsPath(path) {
 			continue
 		}
-		if text, err := artifact.ReadModule(path); err == nil && script.Is(text) {
+		if text, err := artifact.ReadModule(path); err == nil && script.Comment(text) != nil {
 			scripts = append(scripts, path)
 		} else {
 			others = append(others, path)

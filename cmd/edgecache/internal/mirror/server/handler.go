@@ -17,6 +17,7 @@ import (
 //
 //   - handler_call.go is its view of the request, and notes what it reads.
 //   - handler_fetch.go answers its fetches, each as a request on a connection without a socket.
+//   - handler_hosts.go finds the mirror for a URL of an origin.
 //   - handler_result.go makes a response of its result, and handler_send.go sends that.
 //   - handler_background.go bounds what it does after its response.
 //   - handler_count.go gives the request its one outcome.

@@ -74,9 +74,9 @@ func (a *asker) detached(c *conn) *asker {
 }
 
 // shownHost returns the host of the URL that the handler gets. Clients choose Host, so that must
-// not pass for the name of another mirror.
+// not pass for the name of another mirror, or for its origin.
 func (a *asker) shownHost() string {
-	if name, _, _ := strings.Cut(a.host, ":"); a.granted(name) != "" {
+	if name, _, _ := strings.Cut(a.host, ":"); a.granted(name) != "" || a.posesAsGranted() {
 		return a.server.name
 	}
 	return a.host
@@ -159,10 +159,13 @@ func (a *asker) resolve(url string) (name, target string, err error) {
 	if name := a.granted(host); name != "" {
 		return name, target, nil
 	}
-	if sameName(host, a.server.name) || sameName(host, mirror.WithoutUsualPort(a.host)) {
+	if a.isOwn(host) {
 		return a.server.name, target, nil
 	}
-	return "", "", fmt.Errorf("%w: a handler reaches only mirrors, and %.100q is neither its own nor in its `allow`", web.ErrDenied, host)
+	if name, path := a.byOrigin(host, target); name != "" {
+		return name, path, nil
+	}
+	return "", "", fmt.Errorf("%w: a handler reaches only mirrors, and %.100q is neither its own, nor one in its `allow`, nor the origin of these", web.ErrDenied, host)
 }
 
 func checkHeader(h http.Header) error {

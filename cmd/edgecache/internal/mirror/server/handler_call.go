@@ -133,6 +133,7 @@ func (k *call) Fetch(ctx context.Context, r *web.Request) (*web.Response, error)
 	if k.endFetch(at, in); err != nil {
 		return nil, err
 	}
+	in.Location = k.locationOf(in, r.URL)
 	return &in.Response, nil
 }
 

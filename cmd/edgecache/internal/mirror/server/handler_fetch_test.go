@@ -45,7 +45,7 @@ func TestAHandlerReachesOnlyTheMirrorsThatItWasGranted(t *testing.T) {
 	for to, want := range map[string]string{
 		"/a": "/a", "//idp/a": "//idp/a", "http://localhost/a": "/a", "http://api/a#b": "/a", "https://IDP:443/a": "/idp/a", "http://idp?a": "/idp/",
 		"http://other/a": "refused", "http://gone/a": "refused", "http://x@idp/a": "refused", "file:///a": "refused", "a": "refused",
-		n.origin.URL: "refused", "/_mirrors/other/a": "/_mirrors/other/a",
+		"http://127.0.0.1:1": "refused", n.origin.URL + "/a": "/a", "/_mirrors/other/a": "/_mirrors/other/a",
 	} {
 		if r := n.ask("GET "+api+"/x", "To: "+to); r.body != want {
 			t.Errorf("%s: %s", to, r)

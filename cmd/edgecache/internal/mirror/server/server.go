@@ -70,6 +70,7 @@ type setup struct {
 	hosts         mirror.Hosts
 	sites         []mirror.Site
 	links         []mirror.Link
+	bases         []base
 	linksText     string        // links, for the marks of ETags
 	originLinks   []mirror.Link // those among links that are no second host's
 	patterns      unmatched.Patterns[mirror.Arrival]
@@ -148,7 +149,7 @@ func (s *Server) Move(to Setup) {
 	next.Name, next.Timeout, next.own = s.name, cmp.Or(to.Timeout, next.Timeout), next.OwnCredential()
 	next.logsAccess, next.bodies = to.LogsAccess, to.Bodies
 	next.hosts, next.links = mirror.ParseHosts(next.Hosts), next.Links()
-	next.linksText = fmt.Sprint(next.links)
+	next.linksText, next.bases = fmt.Sprint(next.links), basesOf(next.links)
 	next.originLinks = slices.DeleteFunc(slices.Clone(next.links), func(l mirror.Link) bool { return l.Path != "" })
 	next.replacesLinks = slices.ContainsFunc(next.Rules, func(r mirror.Rule) bool { return r.ReplaceLinks })
 	next.sites, next.serial = next.Sites(), setups.Add(1)

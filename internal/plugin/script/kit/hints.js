@@ -1,0 +1,20 @@
+// What to do about the errors of scripts that were written for other platforms.
+
+/** @type {[RegExp, string][]} */
+const hints = [
+  [/^(module|exports|require) is not defined/, "a script is an ES module, with `export function`"],
+  [/^secret is not defined/, "write ${secret.NAME} in plain quotes, not in backticks"],
+  [/^HTMLRewriter is not defined/, "edgecache has no HTMLRewriter: edit the text, or bundle a parser of HTML"],
+  [/^WebSocket(Pair)? is not defined/, "a script cannot use WebSockets: leave their paths out of the handler's `paths`"],
+  [/^(Intl|URLPattern|WebAssembly|Buffer|process) is not defined/, "edgecache does not have it: bundle a library in its place"],
+  [/^cannot import 'node:/, "edgecache has no modules of Node.js, so bundle a library in its place"],
+  [/^cannot import 'cloudflare:/, "edgecache has none of these modules, and so no Durable Objects, sockets or e-mail"],
+  [/^cannot read property '(prepare|batch|head|put|idFromName|getByName|newUniqueId|limit|writeDataPoint)' of undefined/,
+    "if that is a binding, edgecache has no databases, Durable Objects or shared counters: fetch from a mirror in `allow`"],
+];
+
+/** @param {string} message */
+export function hintFor(message) {
+  const hint = hints.find(([pattern]) => pattern.test(message));
+  return hint ? `; ${hint[1]}` : "";
+}

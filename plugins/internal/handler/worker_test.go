@@ -1,0 +1,105 @@
+package handler_test
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/edgecache/edgecache/internal/plugin/web"
+	"github.com/edgecache/edgecache/plugins/internal/handler"
+)
+
+// startWorker starts a script as it is, which needs no manifest.
+func startWorker(t *testing.T, code string) *handler.Handler {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "mine.js")
+	if err := os.WriteFile(path, []byte(code), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	h, err := newScriptAt(t, path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return h
+}
+
+// redirects answers a fetch that has the parameter to.
+func redirects(_ context.Context, r *web.Request) *web.Response {
+	u, _ := url.Parse(r.URL)
+	status, _ := strconv.Atoi(u.Query().Get("status"))
+	if to := u.Query().Get("to"); to != "" {
+		return &web.Response{Status: cmp.Or(status, http.StatusFound), Header: http.Header{"Location": {"/mirror" + to}}, Location: to, Body: web.BodyOf(nil, false)}
+	}
+	return nil
+}
+
+func TestOnlyAScriptWithoutAManifestHasTheDefaultsOfWorkers(t *testing.T) {
+	cases := [][3]string{ // an expression, what a Worker gives, and what a script with a manifest does
+		{`fetch("/a?to=/b")`, "GET http://mirror.test/b", "302 Location=/mirror/b"},
+		{`fetch("/a?to=/b", {redirect: "follow"})`, "GET http://mirror.test/b", "GET http://mirror.test/b"},
+		{`fetch("/a?to=/b", r)`, "302", "302"},
+		{`fetch("/a?to=http://other/b")`, "allow does not name it", "302"},
+		{`fetch("/a?to=http://granted/b", {headers: {authorization: "a", cookie: "b", c: "d"}})`, "GET http://granted/b inherits=false C=d ", "302"},
+		{`fetch("/a?status=307&to=/b", {method: "PUT", body: "a"})`, "PUT http://mirror.test/b…UTF-8 a>", "307"},
+		{`fetch("/a?status=307&to=/b", {method: "PUT", body: new Blob(["a"]).stream()})`, "that was a stream", "307"},
+		{`(Promise.reject(new Error("lost")), new Response("fine"))`, "<fine>", "nothing awaits it"},
+		{`(fetch("/", {method: "POST"}), new Response("fine"))`, "<fine>", "before a write was sent"},
+		{`new Response([typeof self, typeof navigator])`, "<object,object>", "<undefined,undefined>"},
+		{`new Response([r.headers.get("cf-connecting-ip"), r.headers.get("cf-ipcountry"), ...r.headers.keys()])`, "<192.0.2.1,,edgecache-client>", "<forged,XX,cf-"},
+	}
+	code := `export default {fetch: (r) => all[r.url.split("/").pop().length](r)}; const all = [`
+	for _, c := range cases {
+		code += "(r) => " + c[0] + ",\n"
+	}
+	header := http.Header{"Cf-Connecting-Ip": {"forged"}, "Cf-Ipcountry": {"XX"}, web.HeaderClient: {"192.0.2.1"}}
+	for i, h := range []*handler.Handler{startWorker(t, code+"]"), mustScript(t, code+"]")} {
+		for n, c := range cases {
+			client := &scriptClient{path: "/" + strings.Repeat("x", n), header: header, answer: redirects}
+			expectParts(t, c[0], client.ask(t.Context(), h), c[1+i])
+		}
+	}
+}
+
+func TestAListenerForFetchEventsAnswers(t *testing.T) {
+	h := startWorker(t, `addEventListener("fetch", async (event) => {
+		undeclared = event.request.url;
+		await fetch("/check");
+		if (undeclared.endsWith("/late")) event.respondWith(new Response(shop));
+		if (undeclared.endsWith("/refused")) throw new Error("no");
+	});
+	addEventListener("fetch", (event) => undeclared.endsWith("/second") && event.respondWith(new Response("second")));`)
+	for path, want := range map[string]string{
+		"/late": "<ours>", "/second": "<second>", "/refused": "error: …mine.js:5:…Error: no", "/other": "<~GET http://mirror.test/other inherits=true",
+	} {
+		expectParts(t, path, (&scriptClient{path: path}).ask(t.Context(), h), want)
+	}
+}
+
+func TestALoggedErrorHasItsSourceItsStackAndItsPath(t *testing.T) {
+	const nextLines = "eyJzb3VyY2VzIjpbImFwcC50cyJdLCJtYXBwaW5ncyI6IkFBQ0E7QUFDQTtBQUNBIn0=" // line N of the script is line N+1 of app.ts
+	h := startWorker(t, `function price(item) { return item.offer.price }
+function total(item) { return 2 * price(item) }
+export default {fetch() { try { total({}) } catch (error) { console.error("failed:", error) } return new Response() }}
+//# sourceMappingURL=data:application/json;base64,`+nextLines)
+	(&scriptClient{path: "/cart?key=secret"}).ask(t.Context(), h)
+	expectParts(t, "the log", logOf(h), "/cart failed: app.ts:2:1: TypeError…; from total (app.ts:3:1); from fetch (app.ts:4:1)\n")
+}
+
+func TestWhatOnlyCloudflareHasGivesAnErrorThatSaysSo(t *testing.T) {
+	askEach(t, "", [][2]string{
+		{`new HTMLRewriter()`, "LINE…edgecache has no HTMLRewriter"},
+		{`env.DB.prepare("")`, "LINE…has no databases"},
+		{`env.COUNTER.idFromName("")`, "LINE…shared counters"},
+		{`new WebSocketPair()`, "LINE…cannot use WebSockets"},
+	})
+	_, err := newScript(t, `import { DurableObject } from "cloudflare:workers"`)
+	if err == nil || !strings.Contains(err.Error(), "no Durable Objects") {
+		t.Error(err)
+	}
+}
