@@ -26,6 +26,8 @@ func TestThePageOfScriptsPrintsWhatItSays(t *testing.T) { followFile(t, "docs/ex
 
 func TestThePageOfHandlersPrintsWhatItSays(t *testing.T) { followFile(t, "docs/extend/handlers.md") }
 
+func TestThePageOfWorkersPrintsWhatItSays(t *testing.T) { followFile(t, "docs/extend/workers.md") }
+
 func TestThePluginsTutorialsCommandsPrintWhatItSays(t *testing.T) {
 	followFile(t, "docs/extend/plugins-tutorial.md")
 }

@@ -28,6 +28,8 @@ type Options struct {
 	OnFailure  string           `yaml:"on_failure"` // open: answer unfiltered; closed: answer 503; "": see failsClosed; a filter that may deny must set it
 	Pool       int              `yaml:"pool"`       // the greatest number of instances; 0: four for each CPU
 
+	OnlyHandler bool `yaml:"-"` // the entry is one of a mirror's `handlers`
+
 	keepUnset   bool // the configuration has no min_keep, see Options.least
 	interpreted bool // run on wazero's interpreter, see Trial
 }
@@ -123,6 +125,9 @@ func (o *Options) suitHandler() error {
 func (o *Options) grant(m *guest.Manifest) error {
 	if m.Kind == guest.KindHandler {
 		return o.suitHandler()
+	}
+	if o.OnlyHandler {
+		return errors.New("a mirror's `handlers` has it, and its manifest says kind: " + m.Kind + "; kind: handler expected")
 	}
 	var errs []error
 	if len(o.Allow) > 0 {

@@ -40,3 +40,11 @@ func TestOnlyAnEarlyFilterThatFailsOpenFallsBackUnasked(t *testing.T) {
 		t.Error("a filter that begins to fail closed keeps its generation, and so its fallback")
 	}
 }
+
+func TestAMirrorsHandlersTakeNoFilter(t *testing.T) {
+	o := Defaults()
+	o.OnlyHandler = true
+	if o.grant(&guest.Manifest{Kind: guest.KindFilter}) == nil || o.grant(&guest.Manifest{Kind: guest.KindHandler}) != nil {
+		t.Error("the kind does not decide")
+	}
+}

@@ -57,6 +57,8 @@ type Config struct {
 	Filters    []filter.Options   `yaml:"filters"`
 	Plugins    guest.Options      `yaml:"plugins"`
 	CLI        CLIOptions         `yaml:"cli"`
+
+	handlerKeys []string // see [Config.filterKey]
 }
 
 // NodeOptions are the section `node` of the configuration.

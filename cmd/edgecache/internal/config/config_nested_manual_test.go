@@ -85,6 +85,8 @@ func TestTheManualHasTheKeysWithinSections(t *testing.T) {
 }
 
 func TestTheManualHasTheKeysOfALeafsMirrors(t *testing.T) {
-	testkit.SameWords(t, "the key of mirrors", keysBelow("", fieldsOf(&LeafMirror{})),
+	keys := slices.DeleteFunc(keysBelow("", fieldsOf(&LeafMirror{})), func(key string) bool { return strings.HasPrefix(key, "handlers.") })
+	keys = append(keys, "handlers") // its keys are those of a member's
+	testkit.SameWords(t, "the key of mirrors", keys,
 		keysInTable(t, "reference/mirrors.md", "| key of `mirrors` | meaning |", ""))
 }

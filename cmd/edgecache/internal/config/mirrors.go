@@ -33,6 +33,8 @@ type LeafMirror struct {
 
 	Domains        registry.Strings `yaml:"domains,omitempty"`
 	ListenRedirect string           `yaml:"listen_redirect,omitempty"`
+
+	Handlers []MirrorHandler `yaml:"handlers,omitempty"`
 }
 
 // Options returns those of the mirror, without what the leaf learns from its parent.

@@ -15,7 +15,8 @@ import (
 type MirrorOptions struct {
 	Profile        string `yaml:"profile,omitempty"`
 	mirror.Options `yaml:",inline"`
-	Auth           login.Options `yaml:"auth,omitempty"`
+	Auth           login.Options   `yaml:"auth,omitempty"`
+	Handlers       []MirrorHandler `yaml:"handlers,omitempty"`
 }
 
 func (o *MirrorOptions) withAuth() mirror.Options {

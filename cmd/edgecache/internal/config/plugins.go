@@ -21,9 +21,9 @@ func (c *Config) validateFilters(m *strictyaml.Mistakes) {
 	names := map[string]bool{}
 	for i := range c.Filters {
 		f := &c.Filters[i]
-		at := fmt.Sprintf("filters[%d]", i)
+		at := c.filterKey(i)
 		if names[f.Name] {
-			m.Add(at+".name", "%q is taken by an earlier filter", f.Name)
+			m.Add(at+".name", "%q is taken by an earlier filter or handler", f.Name)
 		}
 		names[f.Name] = true
 		m.Section(at, f.Validate())
@@ -144,8 +144,8 @@ func (c *Config) ManagedSources() map[string]guest.Source {
 }
 
 func (c *Config) validateManaged(m *strictyaml.Mistakes) {
-	check := func(list string, i int) string {
-		at := fmt.Sprintf("%s[%d].managed", list, i)
+	check := func(entry string) string {
+		at := entry + ".managed"
 		if c.Node.DataDir == "" {
 			m.Add(at, "deployed versions are kept on the disk: node.data_dir expected")
 		}
@@ -156,12 +156,12 @@ func (c *Config) validateManaged(m *strictyaml.Mistakes) {
 	}
 	for i, f := range c.Filters {
 		if f.Managed {
-			check("filters", i)
+			check(c.filterKey(i))
 		}
 	}
 	for i, r := range c.Registries {
 		if o, ok := r.Options.(*adapter.Options); ok && o.Managed {
-			at := check("registries", i)
+			at := check(fmt.Sprintf("registries[%d]", i))
 			if f, _ := c.ManagedPlugin(r.Name); f != nil {
 				m.Add(at, "a managed filter has the name %q too, so a deploy could mean both: another name expected", r.Name)
 			}

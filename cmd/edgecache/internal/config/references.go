@@ -54,7 +54,7 @@ func (s Source) resolveReferences(c *Config) []string {
 		r.inFields(fmt.Sprintf("feeds[%d]", i), c.Feeds[i].fields(), false)
 	}
 	for i := range c.Filters {
-		c.Filters[i].Config = r.inSettings(fmt.Sprintf("filters[%d].config", i), c.Filters[i].Config)
+		c.Filters[i].Config = r.inSettings(c.filterKey(i)+".config", c.Filters[i].Config)
 	}
 	r.inAddresses("parent.proxy", reflect.ValueOf(&c.Parent.Proxy).Elem())
 	r.warnOfOthers(c)

@@ -82,6 +82,7 @@ func (s Source) Parse(text []byte) (*Config, []string, error) {
 	if s.File == "" && len(cfg.Registries) == 0 && !cfg.IsLeaf() {
 		cfg.Registries = []Registry{servicesRegistry()}
 	}
+	cfg.spellOutHandlers(m)
 	warnings = append(warnings, s.resolveReferences(cfg)...)
 	cfg.complete(m)
 	m.Validate(func() { cfg.validate(m) })

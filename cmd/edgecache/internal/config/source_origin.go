@@ -32,6 +32,7 @@ type Origin struct {
 	Listen, TTL, Profile, Credentials, TokenFile string
 	Hosts, Domains                               []string
 	Headers                                      []string // each as in Name: value
+	Handlers                                     []string // each a plugin
 
 	Balance bool
 
@@ -95,6 +96,12 @@ func (f Origin) addTo(m *strictyaml.Mistakes, c *Config) {
 		if err := addHeader(o.Headers, line); err != nil {
 			m.Add("", "--header: %s", err)
 		}
+	}
+	if len(f.Handlers) > 0 {
+		set("handlers", &o.Handlers, "--handler", "[]")
+	}
+	for _, plugin := range f.Handlers {
+		o.Handlers = append(o.Handlers, MirrorHandler{Plugin: plugin})
 	}
 	o.RequireToken = f.ClientTokenFile != ""
 	c.Registries = append(c.Registries, r)
