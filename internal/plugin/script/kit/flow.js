@@ -27,9 +27,12 @@ const relays = new WeakSet();
  */
 export function order(verb, argument, piece) {
   const result = host.httpStart(`:${verb}: ${argument}`, piece, 0);
-  if (result < 0 && result !== Code.WAITS) throw new TypeError(`the stream has failed: ${host.lastError() || `code ${result}`}`);
+  if (result < 0 && result !== Code.WAITS) throw failure(result);
   return result;
 }
+
+/** @param {number} code */
+const failure = (code) => new TypeError(`the stream has failed: ${host.lastError() || `code ${code}`}`);
 
 /** @type {(handle: number, length: number) => Uint8Array | undefined} length is the result of the order next */
 export const pieceOf = (handle, length) => (length > 0 ? /** @type {Uint8Array} */ (host.httpBytes(handle, length)) : undefined);
@@ -168,17 +171,21 @@ export class Pipe {
   /** @param {Uint8Array} bytes */
   async #write(bytes) {
     for (const piece of piecesOf(bytes)) {
-      if (this.deserted) return;
-      order("write", this.handle, piece);
-      await new Promise((resolve) => (this.#onGone = resolve));
+      if (!this.deserted && this.#offer(piece) === Code.WAITS) await new Promise((resolve) => (this.#onGone = resolve));
     }
   }
 
   onEvent() {
-    const code = host.httpStart(`:write: ${this.handle}`, undefined, 0);
-    if (code < 0 && code !== Code.WAITS) return this.reject(new DOMException("nobody reads the body any more", "AbortError"));
     this.call.waits.set(this.handle, this);
-    if (code === Code.OK) this.#onGone?.();
+    if (this.#offer(undefined) === Code.OK) this.#onGone?.();
+  }
+
+  /** @param {Uint8Array | undefined} piece without one, the host only says whether the last has gone */
+  #offer(piece) {
+    const code = host.httpStart(`:write: ${this.handle}`, piece, 0);
+    if (code === Code.UNAVAILABLE) this.reject(new DOMException("nobody reads the body any more", "AbortError"));
+    else if (code < 0 && code !== Code.WAITS) throw failure(code);
+    return code;
   }
 
   /** @param {unknown} reason */
