@@ -21,7 +21,8 @@ import (
 
 const (
 	withManifest = "/* edgecache {name: mine, kind: handler} */ "
-	asCacheable  = withManifest + "export const cacheable = true; "
+	asWorker     = ""
+	asCacheable  = "export const cacheable = true; "
 
 	eventsType = "text/event-stream"
 )
@@ -88,11 +89,12 @@ func expectPiece(t *testing.T, from io.Reader, want string) {
 
 func TestEachPieceArrivesBeforeTheNextIsSent(t *testing.T) {
 	for _, c := range [][3]string{
+		{asWorker, "text/plain", editsResponse},
 		{withManifest, eventsType, editsResponse},
 		{asCacheable, "application/x-ndjson", editsResponse},
 		{withManifest, eventsType, `return new Response(edit((await fetch("/in")).body));`},
-		{withManifest, eventsType, `const {readable, writable} = new TransformStream(); edit((await fetch("/in")).body).pipeTo(writable); return new Response(readable);`},
-		{withManifest, eventsType, `const s = await fetch("/in"); ctx.waitUntil(s.clone().text()); return new Response(edit(s.body), s);`},
+		{asWorker, "text/plain", `const {readable, writable} = new TransformStream(); edit((await fetch("/in")).body).pipeTo(writable); return new Response(readable);`},
+		{asWorker, eventsType, `const s = await fetch("/in"); ctx.waitUntil(s.clone().text()); return new Response(edit(s.body), s);`},
 	} {
 		flowing(t, c[0], c[2], func(t *testing.T, h *handler.Handler) {
 			body, origin := dripping()
@@ -122,8 +124,8 @@ func TestAStreamThatEndsInTimeIsSentWhole(t *testing.T) {
 	}{
 		{withManifest, slowly(long), "<[" + strings.ToUpper(long) + "]> reads=[] kept=false"}, // in one chunk
 		{asCacheable, slowly("a"), "<[A]> reads=[] kept=true"},
-		{withManifest, web.BodyOf(packed("a"), true), "<[A]>"},
-		{withManifest, web.BodyOf(nil, true), "<>"},
+		{asWorker, web.BodyOf(packed("a"), true), "<[A]>"},
+		{asWorker, web.BodyOf(nil, true), "<>"},
 	} {
 		flowing(t, c.kind, editsResponse, func(t *testing.T, h *handler.Handler) {
 			if got := clientOf("text/html", c.body).ask(t.Context(), h); !strings.Contains(got, c.want) {
@@ -158,7 +160,7 @@ func (e *endless) Close() error {
 }
 
 func TestASlowClientSlowsTheOriginDown(t *testing.T) {
-	for kind, ahead := range map[string]int64{withManifest: 5 << 20} {
+	for kind, ahead := range map[string]int64{asWorker: 256 << 10, withManifest: 5 << 20} {
 		flowing(t, kind, `return new Response((await fetch("/in")).body.pipeThrough(new TransformStream()));`, func(t *testing.T, h *handler.Handler) {
 			origin := &endless{}
 			result, stream := mustFlow(t, h, clientOf("video/mp4", web.StreamOf(origin, -1, false)))
@@ -179,7 +181,7 @@ func TestASlowClientSlowsTheOriginDown(t *testing.T) {
 func TestAClientThatLeavesEndsAnIdleStream(t *testing.T) {
 	const pipes = `const {readable, writable} = new TransformStream(), s = await fetch("/in");
 		r.signal.onabort = () => console.log("aborted"); s.body.pipeTo(writable); return new Response(readable, s);`
-	for _, kind := range []string{withManifest} {
+	for _, kind := range []string{asWorker, withManifest} {
 		flowing(t, kind, pipes, func(t *testing.T, h *handler.Handler) {
 			body, origin := dripping()
 			result, _ := mustFlow(t, h, clientOf(eventsType, body))
@@ -191,6 +193,40 @@ func TestAClientThatLeavesEndsAnIdleStream(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAClientThatWantsOnlyTheHeadIsNoFailure(t *testing.T) {
+	flowing(t, asWorker, editsResponse, func(t *testing.T, h *handler.Handler) {
+		for range 20 { // the script may hear of the next piece first, or that the client has left
+			result, _ := mustFlow(t, h, clientOf(eventsType, web.StreamOf(io.NopCloser(strings.NewReader("a")), -1, false)))
+			result.Body.Close()
+			if <-result.Done; logOf(h) != "" {
+				t.Fatal(logOf(h))
+			}
+		}
+	})
+}
+
+func TestAStreamOfManySmallChunksFlowsThoughItNeverWaits(t *testing.T) {
+	flowing(t, asWorker, `return new Response(new ReadableStream({pull: (c) => c.enqueue(Uint8Array.of(97))}));`, func(t *testing.T, h *handler.Handler) {
+		result, stream := mustFlow(t, h, &scriptClient{path: "/"})
+		expectPiece(t, stream, strings.Repeat("a", 300))
+		result.Body.Close()
+		<-result.Done
+	})
+}
+
+func TestTheStreamsOfWorkersPassBytes(t *testing.T) {
+	through := func(stream string) string {
+		return `new Response(ReadableStream.from(["ü", new Uint8Array([97]).buffer]).pipeThrough(new ` + stream + `))`
+	}
+	askEach(t, "", [][2]string{
+		{through("IdentityTransformStream()"), "<üa>"},
+		{through("FixedLengthStream(3n)"), "<üa>"},
+		{through("FixedLengthStream(2)"), "more than its 2 bytes"},
+		{through("FixedLengthStream(4)"), "fewer than its 4 bytes"},
+		{through("FixedLengthStream()"), "LINE…a number of bytes expected"},
+	})
 }
 
 func TestABodyThatFailsHasNoEnd(t *testing.T) {
@@ -223,12 +259,9 @@ func TestABodyThatFailsHasNoEnd(t *testing.T) {
 }
 
 func TestAnUploadFlowsToTheOrigin(t *testing.T) {
-	flowing(t, withManifest, `return fetch("/out", {method: "PUT", body: edit((await fetch("/in")).body)});`, func(t *testing.T, h *handler.Handler) {
+	flowing(t, asWorker, `return fetch("/out", {method: "PUT", body: edit(r.body)});`, func(t *testing.T, h *handler.Handler) {
 		body, client := dripping()
-		c := &scriptClient{path: "/", answer: func(ctx context.Context, r *web.Request) *web.Response {
-			if r.URL == "/in" {
-				return clientOf(eventsType, body).answer(ctx, r)
-			}
+		c := &scriptClient{path: "/", body: body, answer: func(_ context.Context, r *web.Request) *web.Response {
 			_, stream, _ := r.Body.Take()
 			io.WriteString(client, "first")
 			first := make([]byte, len("[FIRST]"))
@@ -258,7 +291,7 @@ func TestAScriptSendsEventsOfItsOwn(t *testing.T) {
 func TestARequestThatHasReadFromAStreamDoesNotRunAgain(t *testing.T) {
 	const reads = `if (r.url.endsWith("/breaks")) new ArrayBuffer(1 << 30);
 		try { for await (const _ of (await fetch("/in")).body); } catch {} return new Response("read");`
-	flowing(t, withManifest, reads, func(t *testing.T, h *handler.Handler) {
+	flowing(t, asWorker, reads, func(t *testing.T, h *handler.Handler) {
 		body, origin := dripping()
 		go func() {
 			io.WriteString(origin, "first")
