@@ -66,6 +66,24 @@ var recipes = []struct {
 		})
 	}},
 	{"basic-login", tryBasicLogin},
+	{"graphql", func(r *recipeRun) {
+		const product, viewer = "{ product(name: \"mutation\") { name } }", "{ viewer { name } }"
+		for _, step := range []struct {
+			query string
+			calls int64
+		}{
+			{product, 1}, {viewer, 2}, {product, 2}, {"mutation { a: renameProduct(to: {b: c}) { name } }", 3}, {viewer, 3}, {product, 4},
+			{"mutation { renameProduct ...more } fragment more on Mutation { other }", 5}, {viewer, 6},
+		} {
+			r.has(r.web.send(r.t.Context(), http.MethodPost, "http://"+r.mirror+"/graphql", headerOf(), text(object{"query": step.query})).body, `"who":"main"`)
+			r.called(step.calls)
+		}
+	}},
+	{"flag-and-price", func(r *recipeRun) { // `make jobs` runs it with a real Consul
+		r.lacks(r.ask(502, "GET /product?id=1").body, "cost")
+		r.has(r.ask(200, "GET /_mirrors/api/a").body, `"who":"main"`)
+		r.lacks(r.try("GET /_mirrors/prices/prices").body, `"who":"second"`)
+	}},
 	{"jwt", tryJWT},
 	{"block", tryBlock},
 	{"signed-url", trySignedURL},

@@ -156,7 +156,7 @@ func printFlaws(w io.Writer, registries []registry.RegistryStatus) {
 
 func printMirrors(w io.Writer, mirrors []registry.MirrorStatus) {
 	for _, m := range mirrors {
-		line, joint := fmt.Sprintf("mirror %s: listens at %s", m.Name, m.Listen), "; passed for"
+		line, joint := fmt.Sprintf("mirror %s: %s", m.Name, report.Reach(&m)), "; passed for"
 		for _, reason := range report.PassReasons(&m) {
 			line, joint = fmt.Sprintf("%s%s %s %d", line, joint, reason, m.Passed[reason]), ","
 		}

@@ -41,6 +41,7 @@ func (o *Options) Queries(method, target string) bool {
 // WithContent returns the fields of a request with its method and its body.
 func (h Fields) WithContent(method string, body []byte) Fields {
 	head := []string{method, strings.Join(h.Values("Content-Type"), ", "), strings.Join(h.Values("Content-Encoding"), ", "), ""}
+	h = slices.DeleteFunc(h, func(f Field) bool { return f.Name == contentField })
 	return append(h, Field{contentField, base64.StdEncoding.EncodeToString(append([]byte(strings.Join(head, "\n")), body...))})
 }
 
@@ -59,5 +60,5 @@ func (h Fields) Content() *Content {
 	return &Content{Method: string(parts[0]), Type: string(parts[1]), Encoding: string(parts[2]), Body: parts[3]}
 }
 
-// IsContent reports whether a field is no header, but what [Fields.WithContent] has added.
-func (f Field) IsContent() bool { return f.Name == contentField }
+// IsHeader is false for the fields of a [Content] and of a [Wish].
+func (f Field) IsHeader() bool { return !strings.HasPrefix(f.Name, ":") }

@@ -38,7 +38,7 @@ func (h Fields) Header() http.Header {
 	clone := h.cloner()
 	header, lines := make(http.Header, len(h)), make([]string, len(h))
 	for i, f := range h {
-		if f.IsContent() {
+		if !f.IsHeader() {
 			continue
 		}
 		name := clone(f.Name)
@@ -102,8 +102,10 @@ func (o *Options) RoleOf(f Field) Role {
 	switch {
 	case slices.Contains(o.Vary, name):
 		return RoleVary
-	case name == "Host" && o.PreserveHost, f.IsContent():
+	case name == "Host" && o.PreserveHost, name == contentField, name == wishField:
 		return RoleHashed
+	case name == ttlField:
+		return RoleHarmless
 	case IsCredential(name) && f.Value == "":
 		return RoleHandled
 	case IsCredential(name):

@@ -92,6 +92,8 @@ func (o *Options) appendHidden(dst []byte, h Fields) []byte {
 	h.Sort()
 	for _, f := range h {
 		switch role := o.RoleOf(f); {
+		case f.Name == contentField && h.hasKey():
+			dst = Field{Name: contentField}.appendLine(dst)
 		case role == RoleHashed && f.Name == "Forwarded" && !o.Former:
 			dst = append(appendWithoutAddresses(append(dst, "Forwarded:"...), f.Value), '\n')
 		case role == RoleHashed, role == RoleCredential && !IsCredential(f.Name):

@@ -321,8 +321,16 @@ func checkListenAddress(key, address, example string) error {
 	return nil
 }
 
+// IsBackend reports whether the mirror has no port. Only the handlers that were granted it reach it then.
+func (o *Options) IsBackend() bool {
+	return o.Listen == "" && o.ListenTLS == door.TLS{} && len(o.ServerNames) == 0 && !o.HTTP2
+}
+
 func (o *Options) checkListener() error {
-	errs := []error{checkListenAddress("listen", o.Listen, "127.0.0.1:8081")}
+	var errs []error
+	if !o.IsBackend() {
+		errs = append(errs, checkListenAddress("listen", o.Listen, "127.0.0.1:8081"))
+	}
 	if t := o.ListenTLS; t != (door.TLS{}) && (t.Cert == "" || t.Key == "") {
 		errs = append(errs, errors.New("listen_tls: both cert and key expected"))
 	}

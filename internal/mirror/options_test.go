@@ -29,7 +29,7 @@ func TestMistakesSayWhatWouldBeRight(t *testing.T) {
 		`address: "https://o.example/?key=hunter2"`:                    "without query",
 		`address: "https://me:hunter2@o.example:x"`:                    "not a URL",
 		`address: https://o.example/a/../b`:                            "without . and ..",
-		`listen: ""`:                                                   "listen: missing",
+		`{listen: "", http2: true}`:                                    "listen: missing",
 		`listen: "8081"`:                                               "host:port expected",
 		`listen_tls: {cert: a.pem}`:                                    "both cert and key",
 		`credentials: hunter2`:                                         "pass, private or separate expected",

@@ -181,12 +181,14 @@ func (t *Ticket) text(fields Fields) string {
 	if t.Target != "" {
 		text = Field{Value: t.Target}.appendLine(text)
 	}
-	for _, content := range fields.Values(contentField) {
-		text = Field{contentField, content}.appendLine(text)
+	for _, f := range fields {
+		if !f.IsHeader() {
+			text = f.appendLine(text)
+		}
 	}
 	text = Field{Value: t.from}.appendLine(text)
 	for _, f := range fields {
-		if f.Name != contentField {
+		if f.IsHeader() {
 			text = f.appendLine(text)
 		}
 	}
@@ -227,11 +229,12 @@ func parseRelayed(name, text string) *Ticket {
 	}
 	t := &Ticket{name: name, relayed: true, former: true}
 	for line := range strings.Lines(text) {
-		switch header, value, _ := strings.Cut(strings.TrimSuffix(line, "\n"), ":"); {
+		header, value, _ := strings.Cut(strings.TrimSuffix(line, "\n"), ":")
+		switch other, text, _ := strings.Cut(value, ":"); {
 		case header == "" && value == namingLine:
 			t.former = false
-		case header == "" && strings.HasPrefix(line, contentField+":"):
-			t.fields = append(t.fields, Field{contentField, value[len(contentField):]})
+		case header == "" && slices.Contains([]string{contentField, wishField, ttlField}, ":"+other):
+			t.fields = append(t.fields, Field{":" + other, text})
 		case header == "" && CheckTarget(value) == nil:
 			t.Target = value
 		case header == "":

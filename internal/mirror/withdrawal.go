@@ -106,7 +106,7 @@ func Withdrawn(key registry.Key) registry.Selector {
 func (o *Options) Describe(ctx context.Context, name string) string {
 	r, err := o.ParseName(name)
 	t := o.TicketOf(ctx, name)
-	if err != nil || r.Private || t.Fields().Values(contentField) != nil { // a question may wait for long
+	if err != nil || r.Private || slices.ContainsFunc(t.Fields(), func(f Field) bool { return !f.IsHeader() }) { // a question may wait for long
 		return ""
 	}
 	named, harmless := Field{Value: o.Provenance}.appendLine(nil), []byte("\n")

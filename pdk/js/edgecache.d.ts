@@ -251,6 +251,42 @@ interface RequestInit {
   cache?: "default" | "no-store" | "reload" | "no-cache";
   signal?: AbortSignal | null;
   duplex?: "half";
+  /** Only in a handler: how the node caches the response. */
+  cf?: Caching;
+}
+
+interface Caching {
+  /** In seconds, for the statuses from 200 to 299. */
+  cacheTtl?: number;
+  /** As in {"200-299": 300, 404: 10}. */
+  cacheTtlByStatus?: Record<string, number>;
+  /** Stands for the query and the body. */
+  cacheKey?: string;
+  cacheTags?: string[];
+  /** A POST only reads. */
+  cachePost?: boolean;
+  /** What a write invalidates, in place of its URL. */
+  purgeTags?: string[];
+}
+
+interface Cache {
+  match(key: string | URL | Request): Promise<Response | undefined>;
+  put(key: string | URL | Request, response: Response): Promise<void>;
+  delete(key: string | URL | Request): Promise<boolean>;
+}
+
+/** Only handlers have it. */
+declare const caches: { default: Cache; open(name: string): Promise<Cache> };
+
+/** What `bindings` of the configuration puts into a handler's env. */
+interface Binding {
+  get(key?: string, type?: "text"): Promise<string | null>;
+  get(key: string, type: "json" | "arrayBuffer" | "stream"): Promise<any>;
+  getWithMetadata(key?: string, type?: "text" | "json" | "arrayBuffer" | "stream"): Promise<{ value: any; metadata: null; stale: boolean }>;
+  /** The healthy instances of a service. */
+  instances(service?: string): Promise<Record<string, any>[]>;
+  /** Fetches from a mirror. */
+  fetch(input: string | URL | Request, init?: RequestInit): Promise<Response>;
 }
 
 interface ResponseInit {

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
 	"math/rand/v2"
+	"slices"
 
 	"github.com/edgecache/edgecache/internal/plugin/web"
 	"github.com/edgecache/edgecache/plugins/guest"
@@ -16,20 +18,28 @@ import (
 // which other versions are tried.
 type handling struct {
 	*handler.Handler
-	id     uint64 // see web.Named.Version
-	config map[string]any
-	allow  []string
-	reads  *reads // of its entry
-	doubts doubts[web.Sample]
+	id       uint64 // see web.Named.Version
+	config   map[string]any
+	allow    []string // also the registries of bindings, since those may be mirrors
+	bindings map[string]web.Binding
+	reads    *reads // of its entry
+	doubts   doubts[web.Sample]
 }
 
 func newHandling(o *Options, m *guest.Module, logger *slog.Logger, s *guest.Stats, r *reads) (*handling, error) {
-	h, err := handler.New(m, handler.Options{Name: o.Name, Config: o.Config, Pool: o.Pool, Interpreted: o.interpreted, Logger: logger, Stats: s})
+	h, err := handler.New(m, handler.Options{Name: o.Name, Config: o.Config, Bindings: o.bindingNames(), Pool: o.Pool, Interpreted: o.interpreted, Logger: logger, Stats: s})
 	if err != nil {
 		return nil, err
 	}
-	return &handling{Handler: h, id: rand.Uint64() | 1, config: o.Config, allow: o.Allow, reads: r}, nil
+	made := &handling{Handler: h, id: rand.Uint64() | 1, config: o.Config, allow: slices.Clone(o.Allow), bindings: map[string]web.Binding{}, reads: r}
+	for name, grant := range o.Bindings {
+		made.bindings[name], _ = web.ParseBinding(name, grant) // the options are valid
+		made.allow = append(made.allow, made.bindings[name].Registry)
+	}
+	return made, nil
 }
+
+func (o *Options) bindingNames() []string { return slices.Sorted(maps.Keys(o.Bindings)) }
 
 // Handle implements [web.Handler].
 func (h *handling) Handle(ctx context.Context, c web.Call) (*web.Result, error) {
@@ -49,7 +59,7 @@ func (h *handling) Handle(ctx context.Context, c web.Call) (*web.Result, error) 
 }
 
 func (h *handling) named(o *Options) web.Named {
-	return web.Named{Handler: h, Name: o.Name, Version: h.id, Registries: o.Registries, Services: o.Services, Allow: o.Allow}
+	return web.Named{Handler: h, Name: o.Name, Version: h.id, Registries: o.Registries, Services: o.Services, Allow: h.allow, Bindings: h.bindings}
 }
 
 func (h *handling) module() *guest.Module { return h.Module }

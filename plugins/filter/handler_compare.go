@@ -28,17 +28,18 @@ func compareHandlers(ctx context.Context, o *Options, running, next *handling) g
 		return t.Comparison
 	}
 	var err error
-	if t.old, err = newHandlerProbe(running.Module, running.config); err != nil {
+	if t.old, err = newHandlerProbe(running.Module, running.config, running.bindings); err != nil {
 		return t.Comparison
 	}
 	defer t.old.close()
-	if t.next, err = newHandlerProbe(next.Module, next.config); err != nil {
+	if t.next, err = newHandlerProbe(next.Module, next.config, next.bindings); err != nil {
 		t.Requests++
 		t.Differences = []guest.Difference{{Request: "the start", Change: guest.ChangeFails, New: err.Error()}}
 		return t.Comparison
 	}
 	defer t.next.close()
-	t.next.widened = slices.ContainsFunc(next.allow, func(name string) bool { return !slices.Contains(running.allow, name) })
+	t.next.widened = !maps.Equal(next.bindings, running.bindings) ||
+		slices.ContainsFunc(next.allow, func(name string) bool { return !slices.Contains(running.allow, name) })
 	for _, r := range list {
 		if ctx.Err() == nil && !t.overran {
 			t.compare(ctx, r)

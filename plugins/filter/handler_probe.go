@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net/http"
 	"net/netip"
+	"slices"
 	"sync/atomic"
 
 	"github.com/edgecache/edgecache/internal/plugin/web"
@@ -23,8 +25,8 @@ type handlerProbe struct {
 	widened bool
 }
 
-func newHandlerProbe(m *guest.Module, config map[string]any) (*handlerProbe, error) {
-	h, err := handler.New(m, handler.Options{Name: m.Manifest.Name, Config: config, Pool: 1, Logger: slog.New(slog.DiscardHandler), Stats: &guest.Stats{}})
+func newHandlerProbe(m *guest.Module, config map[string]any, bindings map[string]web.Binding) (*handlerProbe, error) {
+	h, err := handler.New(m, handler.Options{Name: m.Manifest.Name, Config: config, Bindings: slices.Sorted(maps.Keys(bindings)), Pool: 1, Logger: slog.New(slog.DiscardHandler), Stats: &guest.Stats{}})
 	return &handlerProbe{Handler: h}, err
 }
 
@@ -98,7 +100,7 @@ func (r *response) String() string {
 
 // recheck is [Chain.Recheck] for a handler.
 func (h *handling) recheck(ctx context.Context, o *Options, m *guest.Module) (uint64, error) {
-	former, err := newHandlerProbe(m, o.Config)
+	former, err := newHandlerProbe(m, o.Config, h.bindings)
 	if err != nil {
 		return 0, err
 	}

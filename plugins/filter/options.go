@@ -3,10 +3,12 @@ package filter
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"reflect"
 	"runtime"
 	"slices"
 
+	"github.com/edgecache/edgecache/internal/plugin/web"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/strictyaml"
@@ -14,19 +16,20 @@ import (
 
 // Options are one entry of the list `filters` in the configuration.
 type Options struct {
-	Name       string           `yaml:"name"`
-	Plugin     string           `yaml:"plugin"`     // path of the module, or builtin:NAME
-	Manifest   string           `yaml:"manifest"`   // path of its manifest; "": the file beside the module, or a section in it
-	SHA256     string           `yaml:"sha256"`     // the hash that the module must have; "": any
-	Managed    bool             `yaml:"managed"`    // it follows edgecache plugin deploy
-	Registries registry.Strings `yaml:"registries"` // patterns of the registries whose answers it filters
-	Services   registry.Strings `yaml:"services"`   // patterns of the services whose answers it filters
-	Config     map[string]any   `yaml:"config"`     // the plugin's own configuration
-	Allow      registry.Strings `yaml:"allow"`      // of a handler: the names of further mirrors that it may fetch from
-	May        []guest.May      `yaml:"may"`        // what the filter is allowed to do
-	MinKeep    int              `yaml:"min_keep"`   // if a verdict leaves fewer instances, the answer has all
-	OnFailure  string           `yaml:"on_failure"` // open: answer unfiltered; closed: answer 503; "": see failsClosed; a filter that may deny must set it
-	Pool       int              `yaml:"pool"`       // the greatest number of instances; 0: four for each CPU
+	Name       string            `yaml:"name"`
+	Plugin     string            `yaml:"plugin"`             // path of the module, or builtin:NAME
+	Manifest   string            `yaml:"manifest"`           // path of its manifest; "": the file beside the module, or a section in it
+	SHA256     string            `yaml:"sha256"`             // the hash that the module must have; "": any
+	Managed    bool              `yaml:"managed"`            // it follows edgecache plugin deploy
+	Registries registry.Strings  `yaml:"registries"`         // patterns of the registries whose answers it filters
+	Services   registry.Strings  `yaml:"services"`           // patterns of the services whose answers it filters
+	Config     map[string]any    `yaml:"config"`             // the plugin's own configuration
+	Allow      registry.Strings  `yaml:"allow"`              // of a handler: the names of further mirrors that it may fetch from
+	Bindings   map[string]string `yaml:"bindings,omitempty"` // of a handler: the registries that it may read, by the names that it knows them by
+	May        []guest.May       `yaml:"may"`                // what the filter is allowed to do
+	MinKeep    int               `yaml:"min_keep"`           // if a verdict leaves fewer instances, the answer has all
+	OnFailure  string            `yaml:"on_failure"`         // open: answer unfiltered; closed: answer 503; "": see failsClosed; a filter that may deny must set it
+	Pool       int               `yaml:"pool"`               // the greatest number of instances; 0: four for each CPU
 
 	OnlyHandler bool `yaml:"-"` // the entry is one of a mirror's `handlers`
 
@@ -102,6 +105,14 @@ func (o *Options) Validate() error {
 	if o.Pool < 0 || o.Pool > guest.MaxPool {
 		add("pool: %d: 1 to %d expected, or 0 for four for each CPU", o.Pool, guest.MaxPool)
 	}
+	for _, name := range slices.Sorted(maps.Keys(o.Bindings)) {
+		_, err := web.ParseBinding(name, o.Bindings[name])
+		if _, taken := o.Config[name]; taken {
+			add("bindings: %s is a key of config too, and a script has both in env; another name expected", name)
+		} else if err != nil {
+			add("bindings: %w", err)
+		}
+	}
 	return errors.Join(append(errs, guest.CheckConfig(o.Config))...)
 }
 
@@ -132,6 +143,9 @@ func (o *Options) grant(m *guest.Manifest) error {
 	var errs []error
 	if len(o.Allow) > 0 {
 		errs = append(errs, errors.New("allow: only a handler fetches from mirrors, and the manifest says kind: "+m.Kind+"; leave the key out"))
+	}
+	if len(o.Bindings) > 0 {
+		errs = append(errs, errors.New("bindings: only a handler reads registries, and the manifest says kind: "+m.Kind+"; leave the key out"))
 	}
 	for _, may := range m.May {
 		if !slices.Contains(o.May, may) {

@@ -65,7 +65,7 @@ const ifAny = (title, outcomes) => ({ title, number: true, minor: true, only: (r
 
 /** @type {Column<Registry>[]} */
 const columns = [
-  { title: "Registry", cell: (r) => html`<${Name}>${r.name}<//> <small><${Name}>${mirrorOf(r)?.listen ?? (r.type === r.name ? "" : r.type)}<//></small>` },
+  { title: "Registry", cell: (r) => html`<${Name}>${r.name}<//> <small><${Name}>${mirrorOf(r)?.listen || (r.type === r.name ? "" : r.type)}<//></small>` },
   { title: "State", cell: (r) => html`<${State} mood=${registryMoods[r.state] ?? "warn"}>${r.state}<//>` },
   { title: "Requests", number: true, cell: (r) => count(requests(r)) },
   { title: "Hit ratio", number: true, cell: hitRatio },

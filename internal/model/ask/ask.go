@@ -30,6 +30,7 @@ type Question struct {
 	AnyKey   bool          // the leaf can read the names of any keys; one of 019b8db8 would hang up on them
 	Bodies   bool          // the leaf can read bodies from this node; one of 019b8db8 cannot
 	NeedsTTL bool          // the leaf would call an answer without a TTL stale, as one of 0.5 does; it is not sent
+	Writes   bool          // the leaf may write to the registry; it is not sent
 	Proof    bool          // lookups on the leaf rely on the list to prove absences
 	Since    time.Duration // the registry must have confirmed the answer since then; 0: any will do
 	Patience time.Duration // how long the parent may take

@@ -59,6 +59,7 @@ type Named struct {
 	Registries []string // globs of the mirrors whose requests it answers
 	Services   []string // globs of their paths, as filters see them
 	Allow      []string // the further mirrors that it may fetch from
+	Bindings   map[string]Binding
 }
 
 // Covers reports whether the handler answers for a path of a mirror.
@@ -107,6 +108,7 @@ type Request struct {
 	Inherits bool        // it has the client's headers that Header does not name
 	Header   http.Header // with canonical names; a name without lines is not inherited
 	Body     *Body       // nil: none
+	Caching  *Caching    // nil: it is a plain request
 }
 
 // A Response has neither this node's Age and Cache-Status, nor a word about gzip. The server ignores
@@ -115,6 +117,8 @@ type Response struct {
 	Status int
 	Header http.Header // with canonical names
 	Body   *Body       // never nil
+
+	Staleness Staleness // nil: it is never stale
 
 	// Location is where a redirect leads, as a [Request] names it. The header has a path of the
 	// mirror, which may not be that of its origin. "": the header is right.
@@ -126,7 +130,7 @@ type Result struct {
 	Response
 
 	Cacheable bool // the guest promises the same result for the same reads
-	Volatile  bool // but this time it has asked the clock or chance
+	Volatile  bool // but this time it has asked the clock or chance, so the result holds only for its s-maxage
 
 	// Done is nil unless the guest goes on after its answer. It may then use the [Call] until Done
 	// is closed, which is soon after the context of [Handler.Handle] has ended at the latest.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"reflect"
 	"slices"
 	"time"
 
@@ -42,7 +43,7 @@ func (f *fetch) writes() bool {
 }
 
 func (f *fetch) sameTarget(g *fetch) bool {
-	return f.request.Method == g.request.Method && f.request.URL == g.request.URL
+	return f.request.Method == g.request.Method && f.request.URL == g.request.URL && reflect.DeepEqual(f.request.Caching, g.request.Caching)
 }
 
 func (f *fetch) same(g *fetch) bool {

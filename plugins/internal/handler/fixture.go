@@ -6,10 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net/netip"
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,12 +26,13 @@ const (
 
 // A Fixture is a test of a handler. Its cases run one after the other, in the same instance.
 type Fixture struct {
-	Path      string         `yaml:"-"`
-	Config    map[string]any `yaml:"config,omitempty"`
-	Allow     []string       `yaml:"allow,omitempty"` // as in the configuration
-	Init      string         `yaml:"init,omitempty"`  // the configuration must be refused with an error that contains this
-	Exchanges []Exchange     `yaml:"exchanges,omitempty"`
-	Cases     []Case         `yaml:"cases,omitempty"`
+	Path      string                       `yaml:"-"`
+	Config    map[string]any               `yaml:"config,omitempty"`
+	Allow     []string                     `yaml:"allow,omitempty"`    // as in the configuration
+	Bindings  map[string]map[string]string `yaml:"bindings,omitempty"` // the values of each, by their keys
+	Init      string                       `yaml:"init,omitempty"`     // the configuration must be refused with an error that contains this
+	Exchanges []Exchange                   `yaml:"exchanges,omitempty"`
+	Cases     []Case                       `yaml:"cases,omitempty"`
 }
 
 // An Exchange is a fetch, and what the mirror answers. Within a case, exchanges with the same
@@ -187,7 +190,7 @@ type fixtureRun struct {
 }
 
 func (f *Fixture) start(m *guest.Module, logger *slog.Logger) (*fixtureRun, error) {
-	h, err := New(m, Options{Name: m.Manifest.Name, Config: f.Config, Pool: 1, Logger: logger, Stats: &guest.Stats{}})
+	h, err := New(m, Options{Name: m.Manifest.Name, Config: f.Config, Bindings: slices.Sorted(maps.Keys(f.Bindings)), Pool: 1, Logger: logger, Stats: &guest.Stats{}})
 	return &fixtureRun{h, f}, err
 }
 

@@ -71,6 +71,14 @@ func (c *fixtureCall) Sample() web.Sample   { return nil }
 
 func (c *fixtureCall) Fetch(_ context.Context, r *web.Request) (*web.Response, error) {
 	target, err := c.target(r.URL)
+	switch said := r.Caching; {
+	case said == nil:
+	case said.Cache != "", said.Binding != "" && strings.HasPrefix(r.URL, "/?"):
+		return c.withoutMirror(r)
+	case said.Binding != "":
+		u, _ := url.Parse(r.URL) // the kit has made it
+		target, err = "http://"+said.Binding+cmp.Or(u, &url.URL{}).RequestURI(), nil
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -91,6 +99,23 @@ func (c *fixtureCall) Fetch(_ context.Context, r *web.Request) (*web.Response, e
 		c.faults = append(c.faults, fmt.Errorf("%s: %w", line, err))
 	}
 	return &web.Response{Status: cmp.Or(e.Status, http.StatusOK), Header: headerOfFixture(e.AnswerHeaders), Body: web.BodyOf([]byte(e.Answer), false)}, nil
+}
+
+// withoutMirror plays the bindings, and a cache that drops all that is put into it.
+func (c *fixtureCall) withoutMirror(r *web.Request) (*web.Response, error) {
+	values, bound := c.fixture.Bindings[r.Caching.Binding]
+	key, _ := url.PathUnescape(strings.TrimPrefix(r.URL, "/?")) // no value has a wrong one
+	value, found := values[key]
+	status := http.StatusOK
+	switch {
+	case r.Caching.Cache != "":
+		status = web.StatusNoEntry
+	case !bound:
+		return nil, fmt.Errorf("%w: the fixture has no binding %s", web.ErrDenied, r.Caching.Binding)
+	case !found:
+		status = http.StatusNotFound
+	}
+	return &web.Response{Status: status, Header: http.Header{}, Body: web.BodyOf([]byte(value), false)}, nil
 }
 
 // target returns a URL as exchanges name it: a path for the handler's own mirror.

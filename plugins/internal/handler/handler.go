@@ -31,7 +31,8 @@ const (
 type Options struct {
 	Name        string // the plugin's name in the configuration
 	Config      map[string]any
-	Pool        int // the greatest number of instances; 0: the default
+	Bindings    []string // their names
+	Pool        int      // the greatest number of instances; 0: the default
 	Interpreted bool
 	Logger      *slog.Logger
 	Stats       *guest.Stats
@@ -42,6 +43,7 @@ type Options struct {
 type Handler struct {
 	*guest.Program
 
+	bindings  []string
 	pool      *calls.Pool
 	limits    limits
 	secrets   *outbound.Redactor
@@ -64,7 +66,7 @@ func New(m *guest.Module, o Options) (h *Handler, err error) {
 	for _, secret := range outbound.SecretsOfConfig(o.Config) {
 		secrets.Remember("config "+secret, secret)
 	}
-	h = &Handler{done: make(chan struct{}), limits: limitsOf(m), offenders: offenders{seed: maphash.MakeSeed()}}
+	h = &Handler{bindings: o.Bindings, done: make(chan struct{}), limits: limitsOf(m), offenders: offenders{seed: maphash.MakeSeed()}}
 	run := guest.ProgramOptions{Name: o.Name, Config: o.Config, Interpreted: o.Interpreted, Calls: hostCalls, Logger: o.Logger, Stats: o.Stats, Secrets: secrets}
 	if h.Program, err = guest.NewProgram(m, run); err != nil {
 		return nil, err

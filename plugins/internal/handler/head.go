@@ -19,10 +19,11 @@ var errLongHead = errors.New("a head of at most 64 KiB expected")
 // A head is what the guest says of a fetch or of its response.
 type head struct {
 	first   string
-	headers int64       // the handle whose headers it begins with; 0: none
-	own     http.Header // a name without lines is dropped
-	body    *web.Body   // nil: none
-	made    []byte      // the body, if the guest has made it
+	headers int64        // the handle whose headers it begins with; 0: none
+	own     http.Header  // a name without lines is dropped
+	body    *web.Body    // nil: none
+	made    []byte       // the body, if the guest has made it
+	caching *web.Caching // nil: it has no such line
 }
 
 func invalid(format string, args ...any) error {
@@ -91,6 +92,9 @@ func (r *request) direct(h *head, line string) error {
 		h.set(name, nil)
 		return nil
 	}
+	if known, err := h.directCaching(key, value); known {
+		return err
+	}
 	handle, err := strconv.ParseInt(value, 10, 64)
 	if err != nil || key != "headers" && key != "body" {
 		return invalid("%.100q: :headers: or :body: and a handle expected, or :drop: and a name", line)
@@ -134,7 +138,7 @@ func (r *request) fetchOf(h *head) (*fetch, error) {
 	if err != nil {
 		return nil, invalid("%w", err)
 	}
-	f := &fetch{made: h.made, request: web.Request{Method: method, URL: target, Inherits: h.headers == clientHandle, Header: h.own, Body: h.body}}
+	f := &fetch{made: h.made, request: web.Request{Method: method, URL: target, Inherits: h.headers == clientHandle, Header: h.own, Body: h.body, Caching: h.caching}}
 	if h.headers > clientHandle {
 		f.request.Header = h.over(r.handle(h.headers).response.Header).Clone()
 		maps.DeleteFunc(f.request.Header, func(name string, _ []string) bool { return calls.IsHosts(name) })
@@ -155,6 +159,9 @@ func (r *request) resultOf(h *head, flags uint32) (*web.Result, error) {
 	status, _ := strconv.Atoi(h.first)
 	if len(h.first) != len("200") || status < least || status > most {
 		return nil, invalid("%.100q: a status from %d to %d expected", h.first, least, most)
+	}
+	if h.caching != nil {
+		return nil, invalid("only a fetch has the lines about caching")
 	}
 	if flags&^(flagCacheable|flagVolatile|flagGoesOn) != 0 {
 		return nil, invalid("flags %d: 0 to 7 expected", flags)

@@ -15,8 +15,9 @@ import (
 
 // These are the slots of input_get.
 const (
-	inputRequest = 0
-	inputHasBody = 5
+	inputRequest  = 0
+	inputHasBody  = 5
+	inputBindings = 6
 )
 
 // hostCalls has the functions that handlers may import. Their types are in package guest.
@@ -59,6 +60,8 @@ func (r *request) getInput(stack []uint64) (int64, error) {
 		return r.instance.Give(r.call.Method()+" "+r.call.URL(), stack[1], stack[2]), nil
 	case slot == inputHasBody && r.client.body != nil:
 		return 0, nil
+	case slot == inputBindings && len(r.handler.bindings) > 0:
+		return r.instance.Give(strings.Join(r.handler.bindings, "\n"), stack[1], stack[2]), nil
 	}
 	return guest.CodeNotFound, nil
 }
@@ -155,12 +158,10 @@ func (r *request) headerHTTP(stack []uint64) (int64, error) {
 	switch name := http.CanonicalHeaderKey(string(r.instance.Bytes(stack[1], stack[2]))); {
 	case name == "" && f == nil:
 		lines = []string{calls.Lines(r.neededHeaders())}
-	case name == "":
-		lines = []string{calls.Lines(f.response.Header)}
 	case f != nil && name == ":location":
 		lines = f.location()
 	case f != nil:
-		lines = f.response.Header[name]
+		lines = f.responseHeader(name)
 	case httpguts.ValidHeaderFieldName(name): // the name goes into Vary
 		lines = r.header(name)
 	}

@@ -15,15 +15,16 @@ import (
 // A MirrorHandler is one entry of a mirror's `handlers`. It stands for an entry of `filters`, whose
 // keys it has apart from Paths.
 type MirrorHandler struct {
-	Name     string           `yaml:"name"` // "": that of the file
-	Plugin   string           `yaml:"plugin"`
-	Paths    registry.Strings `yaml:"paths"` // globs that begin with /; none: all
-	Config   map[string]any   `yaml:"config"`
-	Allow    registry.Strings `yaml:"allow"`
-	Manifest string           `yaml:"manifest"`
-	SHA256   string           `yaml:"sha256"`
-	Managed  bool             `yaml:"managed"`
-	Pool     int              `yaml:"pool"`
+	Name     string            `yaml:"name"` // "": that of the file
+	Plugin   string            `yaml:"plugin"`
+	Paths    registry.Strings  `yaml:"paths"` // globs that begin with /; none: all
+	Config   map[string]any    `yaml:"config"`
+	Allow    registry.Strings  `yaml:"allow"`
+	Bindings map[string]string `yaml:"bindings"`
+	Manifest string            `yaml:"manifest"`
+	SHA256   string            `yaml:"sha256"`
+	Managed  bool              `yaml:"managed"`
+	Pool     int               `yaml:"pool"`
 }
 
 // spellOutHandlers moves the handlers of all mirrors to the end of `filters`. Reloads, peers and
@@ -50,7 +51,7 @@ func (h *MirrorHandler) entry(m *strictyaml.Mistakes, key, mirror string) filter
 	f := filter.Defaults()
 	f.Name, f.Registries, f.OnlyHandler = cmp.Or(h.Name, nameOfFile(h.Plugin)), registry.Strings{mirror}, true
 	f.Plugin, f.Manifest, f.SHA256, f.Managed = h.Plugin, h.Manifest, h.SHA256, h.Managed
-	f.Config, f.Allow, f.Pool = h.Config, h.Allow, h.Pool
+	f.Config, f.Allow, f.Bindings, f.Pool = h.Config, h.Allow, h.Bindings, h.Pool
 	if len(h.Paths) > 0 {
 		f.Services = nil
 	}

@@ -103,7 +103,7 @@ func (c *Config) validateMirrors(m *strictyaml.Mistakes) {
 		if o.Service != nil {
 			c.checkService(m, at+".address", o.Service)
 		}
-		if o.OwnCredential() && !c.HTTP.Guarded() {
+		if o.OwnCredential() && !c.HTTP.Guarded() && !o.IsBackend() {
 			m.Add(at+"."+keyOfLogin(o), needsTokens)
 		}
 	}
@@ -144,6 +144,12 @@ func keyOfLogin(o *mirror.Options) string {
 }
 
 func (c *Config) checkMirrorPort(m *strictyaml.Mistakes, at string, o *mirror.Options) {
+	if o.IsBackend() && !c.grants(o.Name) {
+		m.Add(at+".listen", "missing; a mirror needs a port, like 127.0.0.1:8081, unless a handler has it in allow or bindings")
+	}
+	if o.IsBackend() && o.RequireToken {
+		m.Add(at+".require_token", "a mirror without a port has no clients; give the key to the mirror of its handler")
+	}
 	m.Section(at+".listen_tls", validateCertificate(httpd.TLSOptions(o.ListenTLS)))
 	c.checkDomains(m, at, o)
 	for _, l := range c.listeners() {
@@ -227,7 +233,7 @@ func (c *Config) mirrorWarnings() (warnings []string) {
 		guarded := o.OwnCredential() || o.ListenTLS.ClientCA != ""
 		// With tokens on the data port, the operator does not trust all who reach the loopback.
 		exposed := offLoopback(o.Listen) || o.TLS.Cert != "" && len(c.HTTP.Tokens) > 0
-		if o.Address == "" || guarded || !exposed || o.AdmitsAnyPage() {
+		if o.Address == "" || o.IsBackend() || guarded || !exposed || o.AdmitsAnyPage() {
 			continue
 		}
 		how, mend := "from this node's address", "listen on the loopback, or set require_token or listen_tls.client_ca"
@@ -256,6 +262,7 @@ func (c *Config) validateLeafMirrors(m *strictyaml.Mistakes) {
 		switch {
 		case o.Address == "" && (o.TokenFile != "" || o.TLS != outbound.TLS{}):
 			m.Add(at+".address", "missing; token_file and tls are for the requests that pass to it")
+		case o.IsBackend():
 		case o.TokenFile != "" && !c.HTTP.Guarded():
 			m.Add(at+".token_file", needsTokens)
 		case o.RequireToken && len(c.HTTP.Tokens) == 0 && c.HTTP.Issued == nil:

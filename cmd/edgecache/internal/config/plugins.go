@@ -32,6 +32,7 @@ func (c *Config) validateFilters(m *strictyaml.Mistakes) {
 				m.Add(at+".allow", "%q is no mirror of this node; some of [%s] expected", name, strings.Join(mirrors, ", "))
 			}
 		}
+		c.checkBindings(m, at+".bindings", f.Bindings)
 	}
 }
 

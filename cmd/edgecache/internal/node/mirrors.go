@@ -50,7 +50,7 @@ type mirrors struct {
 type mirrorPort struct {
 	name, listen string
 	door         door.Mirror
-	port         *server.Port // mirrors with the same listen have the same
+	port         *server.Port // mirrors with the same listen have the same; nil: it is a backend
 	server       *server.Server
 	tls          atomic.Pointer[tls.Config] // that of listen_tls; nil: none
 }
@@ -61,7 +61,8 @@ func (n *Node) mirrorSetups(cfg *config.Config, opened sources) (setups []server
 	plan := n.planned
 	handlers := func() []web.Named { return n.handlers(plan) }
 	for _, o := range cfg.MirrorPorts {
-		s := server.Setup{Options: o, Leaf: cfg.IsLeaf(), LogsAccess: cfg.Log.Access, Uncached: n.patterns.try, Handlers: handlers, Mirror: n.mirrors.server}
+		s := server.Setup{Options: o, Leaf: cfg.IsLeaf(), LogsAccess: cfg.Log.Access, Uncached: n.patterns.try, Handlers: handlers, Mirror: n.mirrors.server,
+			Backend: o.IsBackend(), Prefixes: n.prefixesOf}
 		if origin, ok := opened[o.Name].Adapter.(*upstream.Source); ok {
 			s.Upstream, s.Shared = origin, n.shared(opened, o.Name)
 		} else {
@@ -70,6 +71,18 @@ func (n *Node) mirrorSetups(cfg *config.Config, opened sources) (setups []server
 		setups = append(setups, s)
 	}
 	return setups
+}
+
+// prefixesOf is [server.Setup.Prefixes].
+func (n *Node) prefixesOf(name string) []string {
+	if h := n.inherited.Load(); h != nil {
+		for _, keys := range h.Keys {
+			if keys.Registry == name {
+				return keys.Prefixes
+			}
+		}
+	}
+	return nil
 }
 
 // serveMirrors makes the node listen for these mirrors, and for no others. It calls
@@ -114,7 +127,9 @@ func (n *Node) serveMirrors(setups []server.Setup, apply func() error) error {
 	m.ports.Store(&next)
 	m.replaceSetups(setups)
 	for port, servers := range byPort(next) {
-		port.Serve(servers...)
+		if port != nil {
+			port.Serve(servers...)
+		}
 	}
 	closeMirrors(old, next)
 	for i, p := range next {
@@ -146,7 +161,7 @@ func (n *Node) prepareMirror(s *server.Setup, old []*mirrorPort) (_ *mirrorPort,
 		}
 		s.Key = n.mirrors.key
 	}
-	s.Pending, s.Bodies, s.Results = n.pendingWrites(), n.cache.Bodies(), n.mirrors.results
+	s.Pending, s.Bodies, s.Results, s.Cache = n.pendingWrites(), n.cache.Bodies(), n.mirrors.results, n.cache
 	p := &mirrorPort{name: o.Name, listen: o.Listen, door: n.server.Mirror(o.Name, o.Listen)}
 	for _, was := range old {
 		if was.listen == p.listen && was.name == p.name {
@@ -164,7 +179,7 @@ func (n *Node) prepareMirror(s *server.Setup, old []*mirrorPort) (_ *mirrorPort,
 			return nil, fmt.Errorf("%s.listen_tls: %w", at, err)
 		}
 	}
-	if p.port == nil {
+	if p.port == nil && !s.Backend {
 		l, err := n.listenForMirror(o, "listen", o.Listen, old)
 		if err != nil {
 			return nil, err
@@ -220,13 +235,25 @@ func (n *Node) listenForMirror(o *mirror.Options, key, address string, old []*mi
 	return nil, err
 }
 
-func (p *mirrorPort) url() string {
-	if p.server.Naming().HasTLS() {
-		return "https://" + p.port.Addr()
+// addr returns "" for a backend, and so does url.
+func (p *mirrorPort) addr() string {
+	if p.port == nil {
+		return ""
 	}
-	return "http://" + p.port.Addr()
+	return p.port.Addr()
 }
 
+func (p *mirrorPort) url() string {
+	switch {
+	case p.port == nil:
+		return ""
+	case p.server.Naming().HasTLS():
+		return "https://" + p.addr()
+	}
+	return "http://" + p.addr()
+}
+
+// byPort has the backends under nil.
 func byPort(mirrors []*mirrorPort) map[*server.Port][]*server.Server {
 	servers := map[*server.Port][]*server.Server{}
 	for _, p := range mirrors {
@@ -240,7 +267,7 @@ func closeMirrors(mirrors, kept []*mirrorPort) {
 	var closing sync.WaitGroup
 	staying := byPort(kept)
 	for port, servers := range byPort(mirrors) {
-		if staying[port] == nil {
+		if port != nil && staying[port] == nil {
 			closing.Go(port.Close)
 			continue
 		}
@@ -296,7 +323,9 @@ func (m *mirrors) respell(selectors []registry.Selector) (more []registry.Select
 // drain asks the clients to close their connections, and goes on answering.
 func (m *mirrors) drain() {
 	for _, p := range m.list() {
-		p.port.Drain()
+		if p.port != nil {
+			p.port.Drain()
+		}
 	}
 }
 
@@ -310,7 +339,9 @@ func (m *mirrors) finish() {
 	defer cancel()
 	var finishing sync.WaitGroup
 	for port := range byPort(m.list()) {
-		finishing.Go(func() { port.Finish(ctx) })
+		if port != nil {
+			finishing.Go(func() { port.Finish(ctx) })
+		}
 	}
 	finishing.Wait()
 }
@@ -332,7 +363,7 @@ func (m *mirrors) status(requests *traffic.Ledger) (list []registry.MirrorStatus
 	for _, p := range m.list() {
 		s := p.server.Stats()
 		list = append(list, registry.MirrorStatus{
-			Name: p.name, Listen: p.port.Addr(), Requests: s.Requests, Passed: s.Passed, MissingVary: s.Unkeyed,
+			Name: p.name, Listen: p.addr(), Requests: s.Requests, Passed: s.Passed, MissingVary: s.Unkeyed,
 			CredentialHeaders: s.Credentials, ChangingHeaders: s.Changing, AdvisedProfile: m.advisedProfile(p.name, requests), Fetches: s.Fetches,
 		})
 	}

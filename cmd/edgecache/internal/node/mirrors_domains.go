@@ -80,7 +80,7 @@ func (n *Node) serveDomains(setups []server.Setup, ports []*mirrorPort, plain re
 		if from != nil && sites[from] == nil {
 			sites[from] = map[string]redirect.Site{}
 		}
-		_, port, _ := net.SplitHostPort(ports[i].port.Addr()) // a listener has one
+		_, port, _ := net.SplitHostPort(ports[i].addr()) // a mirror with domains has one
 		for _, name := range o.Domains {
 			sites[from][name] = redirect.Site{Port: port, HasCertificate: func() bool { return !o.OrdersCertificates() || n.mirrors.keeper.Certificate(name) != nil }}
 			if o.OrdersCertificates() {

@@ -12,7 +12,7 @@ import { brief, load, report, show } from "./script.js";
 
 export { resume } from "./loop.js";
 
-const Input = { REQUEST: 0, HAS_BODY: 5 };
+const Input = { REQUEST: 0, HAS_BODY: 5, BINDINGS: 6 };
 const CLIENT = 1;
 const CACHEABLE = 1, VOLATILE = 2, GOES_ON = 4;
 const WARN = 3, ERROR = 4;
@@ -40,6 +40,18 @@ const env = config;
 
 kind.hasPaths = true;
 defineRare("kit/compression.js", ["CompressionStream", "DecompressionStream"]);
+defineRare("kit/caches.js", ["caches", "Cache", "CacheStorage"]);
+
+let bound = false;
+
+/** Puts the bindings into env. The host names them only during a request. */
+function bind() {
+  bound = true;
+  for (const name of host.input(Input.BINDINGS)?.split("\n") ?? []) {
+    env[name] = new (host.require("kit/bindings.js").Binding)(name);
+    if (about.classic) Reflect.set(globalThis, name, env[name]);
+  }
+}
 
 const fetchEvents = () => host.require("kit/fetchevent.js");
 
@@ -95,6 +107,7 @@ class ClientCall extends Call {
   get signal() { return (this.controller ??= new (host.require("kit/events.js").AbortController)())?.signal; }
 
   start() {
+    if (!bound) bind();
     const line = host.input(Input.REQUEST) ?? "", space = line.indexOf(" ");
     this.method = line.slice(0, space);
     this.url = line.slice(space + 1);

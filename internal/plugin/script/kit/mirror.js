@@ -18,6 +18,12 @@ class MirrorExchange extends Exchange {
   /** @type {ReturnType<Body["take"]> | undefined} the body, for the request after a redirect */
   source;
 
+  /** @type {Exchange["compose"]} */
+  compose(lines, payload) {
+    const { cf } = this.message.options;
+    super.compose(cf ? host.require("kit/caching.js").linesOfCF(cf, this.redirects > 0) + lines : lines, payload);
+  }
+
   /** @param {number} status */
   answered(status) {
     const { call, message } = this;
@@ -76,6 +82,7 @@ export function fetch(input, init) {
     const given = init === undefined ? messageIn(input) : undefined, forwards = given?.options === clientOptions;
     const message = forwards ? given : messageOf(input, init);
     if (!forwards && message.options !== defaults) applyOptions(message);
+    if (message.options.cf) host.require("kit/caching.js").linesOfCF(message.options.cf, false); // a mistake must throw now, and not once a body is there
     message.signal?.throwIfAborted();
     const lines = linesOf(message.headers), reader = message.body?.isStream && message.body.takeReader(), source = reader ? undefined : message.body?.take();
     const exchange = new MirrorExchange(current, message, resolve, reject, forwards && message.url === message.call.url ? undefined : callerOf(fetch));

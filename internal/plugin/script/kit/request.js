@@ -56,6 +56,7 @@ function withOptions(options, init) {
   if (init.dispatcher) throw new TypeError("dispatcher is not supported: the node makes the connections");
   if ((init.duplex ?? "half") !== "half") throw new TypeError('duplex: "half" expected');
   if (init.redirect === "follow") options = { ...options, asksToFollow: true }; // a handler with a manifest has no such default
+  if (init.cf) options = { ...options, cf: init.cf };
   for (let i = 0; i < optionNames.length; i++) {
     const name = optionNames[i], value = init[name];
     if (value === undefined) continue;

@@ -1,6 +1,6 @@
 // What only a Worker finds, because libraries choose their code by these names.
 import { Headers } from "./headers.js";
-import { Request } from "./request.js";
+import { messageIn, Request } from "./request.js";
 
 Object.assign(globalThis, {
   self: globalThis,
@@ -12,7 +12,7 @@ for (const name of ["assert", "clear", "count", "countReset", "group", "groupCol
 
 /** The node knows neither the client's country nor anything else that Cloudflare puts here. */
 const cf = Object.freeze({});
-if (!("cf" in Request.prototype)) Object.defineProperty(Request.prototype, "cf", { get: () => cf, configurable: true });
+Object.defineProperty(Request.prototype, "cf", { get() { return messageIn(this)?.options.cf ?? cf; }, configurable: true });
 
 Object.assign(Headers.prototype, {
   /** @this {Headers} @param {string} name */

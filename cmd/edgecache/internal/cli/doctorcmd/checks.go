@@ -176,7 +176,9 @@ func portsOf(c *config.Config) []doctor.Port {
 		ports = append(ports, doctor.Port{Key: "nacos.listen", Address: address, TCP: true})
 	}
 	for key, o := range c.MirrorPorts {
-		ports = append(ports, doctor.Port{Key: key + ".listen", Address: o.Listen, TCP: true})
+		if !o.IsBackend() {
+			ports = append(ports, doctor.Port{Key: key + ".listen", Address: o.Listen, TCP: true})
+		}
 		if o.ListenRedirect != "" {
 			ports = append(ports, doctor.Port{Key: key + ".listen_redirect", Address: o.ListenRedirect, TCP: true})
 		}

@@ -106,7 +106,7 @@ func (p *patient) lookAtMirrors(ctx context.Context, g *cli.Globals, n *doctor.N
 			mend = cmp.Or(remedyFor(g, ctx, m.Name, why[0]), mend)
 			n.Doubt(mend, "%s: %d of %d reads went past the cache, and would fail in an outage; mostly because %s", m.Name, passed, all, because)
 		}
-		n.Saw("%s listens at %s", m.Name, m.Listen)
+		n.Saw("%s %s", m.Name, report.Reach(&m))
 	}
 	p.lookForOldMembers(n)
 }

@@ -12,6 +12,14 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
+// Reach says how requests come to a mirror.
+func Reach(m *registry.MirrorStatus) string {
+	if m.Listen == "" {
+		return "has no port, and answers only handlers"
+	}
+	return "listens at " + m.Listen
+}
+
 // PassReasons returns why requests have passed, beginning with the most frequent reason.
 func PassReasons(m *registry.MirrorStatus) (reasons []string) {
 	for reason, count := range m.Passed {

@@ -75,6 +75,7 @@ func (c *child) answer(at core.Anchor, questions []question) error {
 		}
 		q.Bodies = q.Bodies && !c.conn.Peer().Legacy()
 		q.NeedsTTL = c.conn.Peer().Minor < link.MinorOfSpares
+		q.Writes = rights.Write && rights.Reaches(q.Registry)
 		j := job{id: q.id, key: q.Key, anchor: at, renews: q.Renews, based: q.Have != 0}
 		if c.withholds(q.Key) {
 			j.read = func() ask.Answer { return withheld(q.Key) }

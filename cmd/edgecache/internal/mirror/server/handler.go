@@ -18,10 +18,11 @@ import (
 //   - handler_call.go is its view of the request, and notes what it reads.
 //   - handler_fetch.go answers its fetches, each as a request on a connection without a socket.
 //   - handler_hosts.go finds the mirror for a URL of an origin.
+//   - handler_wish.go, handler_caches.go and handler_binding.go have the fetches that say more than HTTP does.
 //   - handler_result.go makes a response of its result, and handler_send.go sends that.
 //   - handler_background.go bounds what it does after its response.
 //   - handler_count.go gives the request its one outcome.
-//   - handler_kept.go finds the result of an earlier call that has read the same.
+//   - handler_kept.go finds the result of an earlier call that has read the same, and handler_lifetime.go says whether it still holds.
 
 // switchPause is how long a request waits for a new version of its handler to be listed.
 const switchPause = time.Millisecond
@@ -39,7 +40,8 @@ func (c *conn) chooseHandler(path string) error {
 	}
 	for i := range all {
 		h := &all[i]
-		if h.Covers(c.server.name, path) && !slices.Contains(c.above(), running{c.server.name, h.Name}) {
+		meant := !c.setup.backend || slices.Contains(h.Registries, c.server.name) // a glob means the mirrors that clients reach
+		if meant && h.Covers(c.server.name, path) && !slices.Contains(c.above(), running{c.server.name, h.Name}) {
 			c.handler = h
 			break
 		}

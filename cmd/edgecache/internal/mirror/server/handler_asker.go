@@ -27,8 +27,9 @@ type asker struct {
 	method, target string
 	fields         mirror.Fields
 	scheme, host   string
-	route          route  // as the port has chosen it
-	prefix         string // that of route, after a proxy's
+	route          route    // as the port has chosen it
+	prefix         string   // that of route, after a proxy's
+	purges         []string // the tags that a handler above has given to this request, if it is a write
 	gzip           bool
 	trial          bool // see [web.Sample]
 }
@@ -47,7 +48,7 @@ func (c *conn) newAsker() (*asker, error) {
 		a.method = http.MethodGet
 	}
 	if c.inner != nil {
-		a.token, a.fetches = c.inner.asker.token, c.inner.asker.fetches
+		a.token, a.fetches, a.purges = c.inner.asker.token, c.inner.asker.fetches, c.wished().purges
 	}
 	if a.scheme, a.host = c.schemeAndHost(); !isPlainHost(a.host) {
 		return nil, noHost()
@@ -115,6 +116,10 @@ type order struct {
 	set      mirror.Fields // sorted
 	replaced []string      // the names that are not inherited, sorted
 	id       key
+
+	wished
+	bound  *bound  // nil unless it reads a registry that is no mirror
+	cached *cached // nil unless it uses the Cache API
 }
 
 // orderOf checks a fetch.
@@ -123,10 +128,30 @@ func (a *asker) orderOf(r *web.Request) (o *order, err error) {
 		return nil, fmt.Errorf("%w: method %.40q: one such as GET or POST expected", web.ErrInvalid, r.Method)
 	}
 	o = &order{method: r.Method, inherits: r.Inherits}
-	if o.mirror, o.target, err = a.resolve(r.URL); err != nil {
+	switch said := r.Caching; {
+	case said != nil && said.Cache != "":
+		o.mirror = a.server.name
+		o.cached, o.target, err = a.cachedOf(r)
+	case said != nil && said.Binding != "":
+		b, granted := a.handler.Bindings[said.Binding]
+		if !granted {
+			return nil, fmt.Errorf("%w: the handler has no binding %.80q", web.ErrDenied, said.Binding)
+		}
+		if a.setup.mirror(b.Registry) == nil {
+			return a.bindingOrderOf(r, b)
+		}
+		o.mirror = b.Registry
+		_, o.target, err = splitURL(r.URL)
+	default:
+		o.mirror, o.target, err = a.resolve(r.URL)
+	}
+	if err != nil {
 		return nil, err
 	}
-	if err := checkHeader(r.Header); err != nil {
+	if o.wished, err = a.wishedOf(r); err == nil {
+		err = checkHeader(r.Header)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("%w: %w", web.ErrInvalid, err)
 	}
 	for name, lines := range r.Header {
@@ -143,10 +168,10 @@ func (a *asker) orderOf(r *web.Request) (o *order, err error) {
 	return o, nil
 }
 
-// resolve returns the mirror and the target of a URL.
-func (a *asker) resolve(url string) (name, target string, err error) {
+// splitURL returns the host "" for a path.
+func splitURL(url string) (host, target string, err error) {
 	if url, _, _ = strings.Cut(url, "#"); strings.HasPrefix(url, "/") {
-		return a.server.name, url, nil
+		return "", url, nil
 	}
 	scheme, host, _ := strings.Cut(url, "://")
 	if end := strings.IndexAny(host, "/?"); end >= 0 {
@@ -155,7 +180,15 @@ func (a *asker) resolve(url string) (name, target string, err error) {
 	if !sameName(scheme, "http") && !sameName(scheme, "https") || !isPlainHost(host) {
 		return "", "", fmt.Errorf("%w: a path expected, or a URL with http:// and without a user", web.ErrInvalid)
 	}
-	host, target = mirror.WithoutUsualPort(host), "/"+strings.TrimPrefix(target, "/")
+	return mirror.WithoutUsualPort(host), "/" + strings.TrimPrefix(target, "/"), nil
+}
+
+// resolve returns the mirror and the target of a URL.
+func (a *asker) resolve(url string) (name, target string, err error) {
+	host, target, err := splitURL(url)
+	if err != nil || host == "" {
+		return a.server.name, target, err
+	}
 	if name := a.granted(host); name != "" {
 		return name, target, nil
 	}
@@ -196,7 +229,7 @@ func narrows(name string) bool { return name == "Range" || strings.HasPrefix(nam
 // the handler's result, so no read inherits them.
 func (a *asker) appendFields(dst mirror.Fields, o *order) mirror.Fields {
 	if o.inherits {
-		reads := o.method == http.MethodGet || o.method == http.MethodHead
+		reads := o.method == http.MethodGet || o.method == http.MethodHead || o.posts || o.cached != nil
 		for _, f := range a.fields {
 			ofResult := reads && narrows(f.Name) && !asksForItemsIn(f)
 			ofMirror := isOfTransfer(f.Name) || isOfNode(f.Name)

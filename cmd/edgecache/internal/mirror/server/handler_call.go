@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/plugin/web"
+	"github.com/edgecache/edgecache/registry"
 )
 
 // allHeaders stands for the name of a header if a handler has read all.
@@ -25,6 +26,7 @@ type call struct {
 	ctx    context.Context // ends the fetches, and their bodies
 	cancel context.CancelCauseFunc
 	body   *web.Body
+	began  time.Time
 
 	background <-chan struct{} // see [web.Result.Done]
 
@@ -34,6 +36,8 @@ type call struct {
 	waiting int        // fetches without a head
 	idle    *time.Timer
 	over    bool // the handler has answered
+
+	position *registry.Position // see [call.firstPosition]
 }
 
 // A read is something that a handler has asked for: a header, or a fetch.
@@ -47,7 +51,7 @@ type read struct {
 func (r read) isUnique() bool { return r.header == "" && (r.input == nil || r.input.identity == key{}) }
 
 func newCall(ctx context.Context, a *asker) *call {
-	k := &call{asker: a}
+	k := &call{asker: a, began: time.Now()}
 	k.ctx, k.cancel = context.WithCancelCause(ctx)
 	k.idle = time.AfterFunc(a.setup.Timeout, func() { k.cancel(errIdle) })
 	return k
@@ -181,7 +185,7 @@ func (k *call) confirm(known recalled) bool {
 	}
 	fetching.Wait()
 	same := slices.EqualFunc(k.ready, known.inputs, func(now, old *input) bool { return now != nil && now.identity == old.identity })
-	if same && (known.result.own != nil || k.ready[known.result.passes].head != nil) {
+	if same && known.result.holdFor(k.ready) && (known.result.own != nil || k.ready[known.result.passes].head != nil) {
 		return true
 	}
 	k.idle.Reset(k.setup.Timeout)

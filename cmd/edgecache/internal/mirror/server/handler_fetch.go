@@ -47,7 +47,9 @@ type input struct {
 	record   *registry.Record
 	private  bool
 	counted  traffic.Request
-	conn     *conn // of an input that was only looked at, until it is released
+	conn     *conn // of a fetch that was only looked at, until it is released
+
+	askedStale atomic.Bool // the handler has
 }
 
 // noSocket lets an upload set its deadlines, which are those of the client's connection.
@@ -108,7 +110,8 @@ func (c *conn) release() {
 
 // wantsAll reports whether a fetch asks for a whole response.
 func (c *conn) wantsAll() bool {
-	return c.request.method == http.MethodGet && !slices.ContainsFunc(c.request.fields, func(f mirror.Field) bool { return narrows(f.Name) })
+	named := c.request.method == http.MethodGet || c.wished().content != nil
+	return named && !slices.ContainsFunc(c.request.fields, func(f mirror.Field) bool { return narrows(f.Name) })
 }
 
 // peek returns the copy with which an admitted fetch would be answered, if that is still fresh or the origin confirms it.
@@ -141,6 +144,14 @@ func (c *conn) identify(rec *registry.Record) key {
 
 // carryOut returns when the head of the answer is there, or ctx has ended.
 func (k *call) carryOut(ctx context.Context, o *order, body *web.Body) (*input, error) {
+	switch {
+	case o.bound != nil:
+		return k.readBound(ctx, o)
+	case o.cached != nil:
+		return k.useCache(ctx, o, body)
+	case o.content != nil: // so that the order can be carried out again
+		body = web.BodyOf(o.content, false)
+	}
 	c, err := k.open(o)
 	if err != nil {
 		return nil, err
@@ -150,7 +161,7 @@ func (k *call) carryOut(ctx context.Context, o *order, body *web.Body) (*input, 
 		return nil, fmt.Errorf("%w: %w", web.ErrInvalid, err)
 	}
 	in, scope := c.inner, c.scope()
-	refused := c.admit(scope)
+	refused := c.admitFetch(scope)
 	if k.trial {
 		defer c.release()
 		return c.answerInTrial(k.ctx, refused)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/maypok86/otter/v2"
 
+	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -32,8 +33,16 @@ func (o *order) digest() key {
 	for _, name := range o.replaced {
 		text = appendText(text, name)
 	}
-	for _, f := range o.set {
-		text = appendText(appendText(text, f.Name), f.Value)
+	for _, fields := range [...]mirror.Fields{o.set, o.fields} {
+		for _, f := range fields {
+			text = appendText(appendText(text, f.Name), f.Value)
+		}
+	}
+	if o.content != nil {
+		text = appendText(appendText(text, ":content"), asString(o.content))
+	}
+	if o.cached != nil {
+		text = appendText(appendText(text, putKey), o.cached.prefix)
 	}
 	return keyOf(text)
 }
@@ -55,6 +64,10 @@ func (s step) size() int {
 		for _, f := range o.set {
 			size += len(f.Value)
 		}
+		for _, f := range o.fields {
+			size += 2 * len(f.Value) // the wish has them too
+		}
+		size += len(o.content)
 	}
 	if s.result != nil {
 		size += s.result.size()
@@ -148,8 +161,12 @@ func (c *conn) recall(a *asker) (known recalled) {
 	known.fresh = true
 	for at := c.root(a); ; {
 		switch s, ok := c.setup.results.steps.GetIfPresent(at); {
-		case !ok || s.result != nil:
-			known.result = s.result
+		case !ok:
+			return known
+		case s.result != nil:
+			if outdated := s.result.expired() || known.fresh && !s.result.holdFor(known.inputs); !outdated {
+				known.result = s.result
+			}
 			return known
 		case s.order == nil:
 			at = c.afterHeader(at, a, s.header)
@@ -166,11 +183,18 @@ func (c *conn) recall(a *asker) (known recalled) {
 
 // look returns the input that the cache has for an order, without its response, or nil.
 func (a *asker) look(o *order) (_ *input, fresh bool) {
+	switch {
+	case o.bound != nil:
+		in, err := a.lookUpBound(a.server.base, o, true)
+		return in, err == nil && !in.answer.Stale
+	case o.cached != nil:
+		return a.lookUpCached(a.server.base, o), true
+	}
 	c, err := a.open(o)
 	if err != nil {
 		return nil, false
 	}
-	if c.admit(c.scope()) == nil {
+	if c.admitFetch(c.scope()) == nil {
 		if got, ok := c.peek(); ok {
 			in := &c.inner.input
 			in.conn, in.head, in.record, in.identity = c, c.setup.headOf(got.Record), got.Record, c.identify(got.Record)
@@ -184,7 +208,9 @@ func (a *asker) look(o *order) (_ *input, fresh bool) {
 
 func (r recalled) release() {
 	for _, in := range r.inputs {
-		in.conn.release()
-		in.conn = nil
+		if in.conn != nil {
+			in.conn.release()
+			in.conn = nil
+		}
 	}
 }

@@ -22,6 +22,7 @@ type result struct {
 	head   *head
 	own    *registry.Record // has only the body; nil: that is the one of an input
 	passes int              // which input, among the fetches
+	terms
 }
 
 func (r *result) size() int {
@@ -53,6 +54,7 @@ func (c *conn) sendResult(k *call, made *web.Result) error {
 	}
 	inputs := inputsOf(trace)
 	r := &result{passes: slices.IndexFunc(inputs, func(in *input) bool { return in.Body == made.Body })}
+	r.terms = k.termsOf(made, inputs)
 	var stream io.Reader
 	if from := r.passed(inputs); from == nil || from.head == nil {
 		var err error
@@ -71,7 +73,7 @@ func (c *conn) sendResult(k *call, made *web.Result) error {
 		header.Set("Content-Encoding", "gzip")
 		addVary(header, "Accept-Encoding")
 	}
-	why := whyNotKept(k, made, trace, stream != nil)
+	why := whyNotKept(k, made, &r.terms, trace, stream != nil)
 	if c.inputs, c.standing, c.handled = inputs, worstOf(inputs), handlerRan; why != "" {
 		c.handled = handlerNotKept + why
 	}
@@ -116,7 +118,7 @@ func (in *input) isCopiedBy(h http.Header, body []byte) bool {
 }
 
 // whyNotKept returns a word for Cache-Status, or "".
-func whyNotKept(k *call, made *web.Result, trace []read, streams bool) string {
+func whyNotKept(k *call, made *web.Result, t *terms, trace []read, streams bool) string {
 	switch {
 	case !made.Cacheable || k.setup.results == nil:
 		return "handler"
@@ -124,7 +126,7 @@ func whyNotKept(k *call, made *web.Result, trace []read, streams bool) string {
 		return "method"
 	case made.Done != nil && !made.Body.Flows: // a kept result would skip that work
 		return "background"
-	case made.Volatile:
+	case made.Volatile && t.lifetime == 0:
 		return "chance"
 	case made.Header["Set-Cookie"] != nil:
 		return "cookie"
@@ -162,7 +164,10 @@ func (c *conn) headerOfResult(k *call, made *web.Result, trace []read, inputs []
 	return h
 }
 
-func isOfFraming(name string) bool { return name == "Content-Length" || name == "Age" }
+// isOfFraming reports whether a header says how a handler has got a response, and not what it has got.
+func isOfFraming(name string) bool {
+	return name == "Content-Length" || name == "Age" || name == web.HeaderStale
+}
 
 // isCopied reports whether a header of a result is that of an input.
 func isCopied(inputs []*input, name string, lines []string) bool {

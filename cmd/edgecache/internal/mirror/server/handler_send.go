@@ -53,12 +53,15 @@ const (
 func (c *conn) sendKept(r *result, inputs []*input, looked bool) error {
 	if looked {
 		for _, in := range inputs {
-			in.conn.count(in.outcome)
+			if in.conn != nil {
+				in.conn.count(in.outcome)
+			}
 		}
 		recalled{inputs: inputs}.release()
 	}
 	c.handler.Kept()
 	c.inputs, c.standing, c.handled = inputs, worstOf(inputs), handlerKept
+	c.standing.age = max(c.standing.age, r.age())
 	return c.sendStored(r, inputs)
 }
 

@@ -24,6 +24,9 @@ type script struct {
 	runs, kept atomic.Int64
 }
 
+// headerVolatile marks the response of a script that has read the clock.
+const headerVolatile = "X-Volatile"
+
 // A guest panics with an error where a script would throw.
 type guest struct {
 	web.Call
@@ -37,7 +40,8 @@ func (s *script) Handle(ctx context.Context, c web.Call) (_ *web.Result, err err
 			err = thrown.(error)
 		}
 	}()
-	return &web.Result{Response: *s.run(guest{c, ctx}), Cacheable: s.cacheable}, nil
+	r := s.run(guest{c, ctx})
+	return &web.Result{Response: *r, Cacheable: s.cacheable, Volatile: r.Header[headerVolatile] != nil}, nil
 }
 
 func (s *script) Kept() { s.kept.Add(1) }

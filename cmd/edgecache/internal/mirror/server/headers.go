@@ -63,7 +63,7 @@ func (n *headerNotes) noteValues(o *mirror.Options, fields mirror.Fields) {
 	}
 	defer n.mu.Unlock()
 	for _, f := range fields {
-		if o.RoleOf(f) != mirror.RoleHashed || f.IsContent() || len(f.Name) > longestNoted {
+		if o.RoleOf(f) != mirror.RoleHashed || !f.IsHeader() || len(f.Name) > longestNoted {
 			continue
 		}
 		h, value := n.hashedLocked(f.Name), maphash.String(n.seed, f.Value)

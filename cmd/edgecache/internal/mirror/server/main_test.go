@@ -39,16 +39,18 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // A config is what a test may change of its node.
 type config struct {
-	mirror   mirror.Options
-	http     httpd.Options
-	admin    []httpd.Token
-	tls      *tls.Config
-	memory   registry.Size    // 0: the default
-	disk     registry.Size    // max_bytes; 0: the node has no disk
-	others   []mirror.Options // further mirrors on the port; their addresses are paths of the origin
-	filters  []registry.NamedFilter
-	handlers []web.Named
-	await    func(ctx context.Context) (registry.Confirmation, error) // stands for the other nodes; nil: there are none
+	mirror     mirror.Options
+	http       httpd.Options
+	admin      []httpd.Token
+	tls        *tls.Config
+	memory     registry.Size    // 0: the default
+	disk       registry.Size    // max_bytes; 0: the node has no disk
+	others     []mirror.Options // further mirrors on the port; their addresses are paths of the origin
+	filters    []registry.NamedFilter
+	handlers   []web.Named
+	backends   []string                                                 // those of others that have no port
+	registries []cache.Registry                                         // that are no mirrors
+	await      func(ctx context.Context) (registry.Confirmation, error) // stands for the other nodes; nil: there are none
 }
 
 // A node has the mirror api, with a real cache and the door of a real data port.
@@ -108,8 +110,9 @@ func start(t testing.TB, origin http.HandlerFunc, changes ...func(*config)) *nod
 		source, r := must(upstream.New(o)), options.Registries[0]
 		t.Cleanup(func() { source.Close() })
 		r.Name, r.Source = o.Name, source
-		options.Registries, others = append(options.Registries, r), append(others, server.Setup{Options: &o, Upstream: source})
+		options.Registries, others = append(options.Registries, r), append(others, server.Setup{Options: &o, Upstream: source, Backend: slices.Contains(c.backends, o.Name)})
 	}
+	options.Registries = append(options.Registries, c.registries...)
 	options.Memory = cmp.Or(c.memory, options.Memory)
 	if c.disk > 0 {
 		dir := t.TempDir()
@@ -131,7 +134,7 @@ func start(t testing.TB, origin http.HandlerFunc, changes ...func(*config)) *nod
 	if err := n.ports.Open(); err != nil {
 		t.Fatal(err)
 	}
-	n.setup = server.Setup{Options: &c.mirror, Key: []byte("key"), Upstream: source, Bodies: engine.Bodies(), TLS: c.tls}
+	n.setup = server.Setup{Options: &c.mirror, Key: []byte("key"), Upstream: source, Bodies: engine.Bodies(), TLS: c.tls, Cache: engine}
 	n.setup.Handlers, n.setup.Results = func() []web.Named { return c.handlers }, server.NewResults(engine, options.Memory)
 	n.setup.Mirror = func(name string) *server.Server {
 		all := append([]*server.Server{n.Server}, n.others...)

@@ -17,7 +17,7 @@ type variant struct {
 // setName names the request in c.query. It reports whether a lookup can stand for the request.
 // The name aliases c.scratch.
 func (c *conn) setName() bool {
-	target := c.request.target
+	target := c.namedTarget()
 	return c.nameAs(target) || !c.setup.Former && c.nameAs(mirror.Abbreviated(target))
 }
 

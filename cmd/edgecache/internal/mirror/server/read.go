@@ -175,7 +175,7 @@ func (c *conn) glance() (got found) {
 		return c.glance()
 	}
 	// A response that has no name of its own would only displace the copy of the others.
-	got.final = got.err == nil && (!got.Stale || c.isForOthers(got.Record))
+	got.final = got.err == nil && (!got.Stale || c.isForOthers(got.Record)) && !c.outlastsWish(&got)
 	return got
 }
 
@@ -196,7 +196,7 @@ func (c *conn) prepare(ctx context.Context, purpose mirror.Purpose) (lookUp func
 		Timeout: c.setup.Timeout, Aside: purpose != mirror.ToAnswer}
 	ctx, ticket := c.setup.NewTicket(ctx, q.Name, c.fieldsForOrigin())
 	ticket.Purpose = purpose
-	if mirror.IsAbbreviated(q.Name) {
+	if mirror.IsAbbreviated(q.Name) || c.isKeyed() {
 		ticket.Target = strings.Clone(c.request.target)
 	} else if ns := c.route.namespace; ns != "" {
 		ticket.Target = c.request.target + "?ns=" + ns
@@ -267,6 +267,8 @@ func (c *conn) deliver(got *found) error {
 		return c.pass(reasonParent)
 	case o.leaf && o.Address != "" && mirror.HasHeaders(c.query.Name): // a parent of an earlier release takes no headers
 		return c.pass(reasonName)
+	case o.leaf && (c.isKeyed() || c.wished().posts):
+		return refuse(http.StatusBadGateway, "mirror %q got no answer by way of a parent, which fetches with a key or a POST only if the leaf's token has the scope write; `edgecache status` says more", c.server.name)
 	case o.leaf:
 		return refuse(http.StatusBadGateway, "mirror %q got no answer from its origin by way of a parent, and no cached response may be served; `edgecache status` says why", c.server.name)
 	}

@@ -24,4 +24,6 @@ func (c *conn) unknownMirror() *refusal {
 }
 
 // guards reports whether reads need a token.
-func (s *Server) guards(o *setup) bool { return o.demandsToken || o.own && s.door.Guarded() }
+func (s *Server) guards(o *setup) bool {
+	return !o.backend && (o.demandsToken || o.own && s.door.Guarded())
+}

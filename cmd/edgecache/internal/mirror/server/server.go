@@ -46,6 +46,7 @@ type Setup struct {
 	TLS      *tls.Config   // for new connections; nil: none
 	Timeout  time.Duration // of a lookup; 0: that of Options
 	Leaf     bool          // the cache asks a parent, and not the origin
+	Backend  bool          // the mirror has no port, so only the handlers that were granted it reach it, and need no token
 
 	LogsAccess bool // the log gets a line for each request
 
@@ -54,6 +55,8 @@ type Setup struct {
 	Refusal  string                    // why the mirror answers nobody, whatever its handlers; "": it answers
 	Mirror   func(name string) *Server // returns another mirror of the node, or nil
 	Results  *Results                  // nil: none is kept
+	Cache    Cache                     // may be nil without handlers
+	Prefixes func(in string) []string  // those of a registry with the keys of Consul, or nil; it may be nil too
 
 	// Uncached is told the path, as filters see it, of each request that passes or that one denies. It may be nil.
 	Uncached func(registry.Key)
@@ -80,8 +83,11 @@ type setup struct {
 	refusal       string
 	mirror        func(name string) *Server
 	results       *Results
+	cache         Cache
+	prefixes      func(in string) []string
 	serial        uint64 // differs between any two of the process
 	leaf          bool
+	backend       bool
 	replacesLinks bool // some rule does
 	logsAccess    bool
 	own           bool           // the node logs in to the origin for all clients
@@ -90,6 +96,7 @@ type setup struct {
 	visitorsPause time.Duration  // how long a client may stall an upload or a download, if that is more than usual
 	heads         registry.Owner // keeps a head with each record
 	rewrites      registry.Owner
+	snapshots     registry.Owner // keeps the parsed keys with each record of Consul's
 }
 
 var setups atomic.Uint64
@@ -97,6 +104,7 @@ var setups atomic.Uint64
 func (s *setup) retire() {
 	s.heads.Retire()
 	s.rewrites.Retire()
+	s.snapshots.Retire()
 }
 
 // A Server answers the requests of one mirror, which a [Port] brings.
@@ -154,7 +162,10 @@ func (s *Server) Move(to Setup) {
 	next.replacesLinks = slices.ContainsFunc(next.Rules, func(r mirror.Rule) bool { return r.ReplaceLinks })
 	next.sites, next.serial = next.Sites(), setups.Add(1)
 	next.handlers, next.needs, next.mirror, next.results = to.Handlers, to.Needs, to.Mirror, to.Results
-	next.refusal = to.Refusal
+	next.refusal, next.backend, next.cache, next.prefixes = to.Refusal, to.Backend, to.Cache, to.Prefixes
+	if next.prefixes == nil {
+		next.prefixes = func(string) []string { return nil }
+	}
 	if next.handlers == nil {
 		next.handlers = func() []web.Named { return nil }
 	}

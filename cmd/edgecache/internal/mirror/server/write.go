@@ -84,7 +84,7 @@ func (c *conn) modeAfter(status int) registry.Mode {
 
 // changed returns what a write changes. response is nil if the origin has not answered.
 func (c *conn) changed(response http.Header) []registry.Selector {
-	return slices.DeleteFunc(c.setup.Changed(strings.Clone(c.request.target), c.request.get("Host"), response), coversNothing)
+	return c.withPurgedTags(slices.DeleteFunc(c.setup.Changed(strings.Clone(c.request.target), c.request.get("Host"), response), coversNothing))
 }
 
 // invalidate invalidates what a write has changed, and reports whether there is any.
@@ -98,9 +98,6 @@ func (c *conn) invalidate(mode registry.Mode, response http.Header) bool {
 }
 
 func coversNothing(s registry.Selector) bool { return !utf8.ValidString(s.Prefix) }
-
-// mostTags is how many surrogate keys one purge may name.
-const mostTags = 128
 
 // purge answers PURGE.
 func (c *conn) purge() error {
@@ -135,7 +132,7 @@ func (c *conn) purged() (selectors []registry.Selector, err error) {
 	name, target := c.server.name, strings.Clone(c.request.target)
 	header := c.request.fields.Header()
 	tags, byTags := mirror.Tags(header), header["Surrogate-Key"] != nil || header["Xkey"] != nil || header["Cache-Groups"] != nil
-	if byTags && (len(tags) == 0 || len(tags) > mostTags) {
+	if byTags && (len(tags) == 0 || len(tags) > mirror.MostTags) {
 		return nil, errors.New("1 to 128 surrogate keys expected")
 	}
 	for _, tag := range tags {

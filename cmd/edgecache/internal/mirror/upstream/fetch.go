@@ -19,10 +19,6 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// maxTags bounds the tags of a record. A response with more is not stored, because a
-// purge of a tag that was left out would miss it.
-const maxTags = 128
-
 // A fetch is one call of [Source.Lookup].
 type fetch struct {
 	options     *mirror.Options
@@ -30,6 +26,7 @@ type fetch struct {
 	request     mirror.Request
 	settings    string           // see [mirror.MarkSettings]
 	content     *mirror.Content  // nil: the request is a GET
+	wish        *mirror.Wish     // nil: no handler has said how to cache the response
 	ticket      *mirror.Ticket   // nil: no client of this node has begun the fetch
 	held        *registry.Record // nil: the cache has no response of this origin
 	heldHead    *mirror.Head
@@ -38,6 +35,33 @@ type fetch struct {
 	status      int  // by which a failure is judged, once the response has come
 	conditional bool // the request asks whether held is still current
 	plain       bool // the request accepts no gzip
+}
+
+// onlyReads reports whether a rule or a handler says that of a request with a content.
+func (f *fetch) onlyReads() bool {
+	return f.options.Queries(f.content.Method, f.request.Target) || f.wish != nil && f.content.Method == http.MethodPost
+}
+
+// judge gives a handler's TTL the place of the rule's.
+func (f *fetch) judge(resp *http.Response) verdict {
+	rule, status := f.options.Rule(f.request.Target), resp.StatusCode
+	if f.wish != nil {
+		switch ttl, said := f.wish.TTLs.Of(status); {
+		case said && ttl < 0:
+			return verdict{why: mirror.ReasonStatus}
+		case said:
+			rule = rule.WithTTL(status, ttl)
+		}
+	}
+	return judge(f.options, f.name, rule, status, resp.Header, time.Now())
+}
+
+// tags returns those of the record for a response.
+func (f *fetch) tags(h http.Header) []string {
+	if f.wish == nil {
+		return mirror.Tags(h)
+	}
+	return withTags(mirror.Tags(h), f.wish.Tags)
 }
 
 // header returns the headers of the request.
@@ -92,7 +116,7 @@ func (f *fetch) answer(ctx context.Context, resp *http.Response) (*registry.Reco
 			return mirror.Marker(f.name, mirror.ReasonVary), nil
 		}
 	}
-	v := judge(f.options, f.name, f.options.Rule(f.request.Target), resp.StatusCode, resp.Header, time.Now())
+	v := f.judge(resp)
 	if v.why == "" {
 		v.why = f.unshared(resp.Header)
 	}
@@ -132,6 +156,9 @@ func (f *fetch) answer(ctx context.Context, resp *http.Response) (*registry.Reco
 	mirror.MarkSlow(resp.Header, time.Since(f.began), f.held, confirmed)
 	mirror.MarkSelection(resp.Header, f.selection(resp.Header))
 	rec := f.options.NewRecord(f.name, resp.StatusCode, resp.Header, got.document, v.age)
+	if f.wish != nil {
+		rec.Tags = f.tags(resp.Header)
+	}
 	if got.body.ID != "" {
 		rec = mirror.WithBody(rec, got.body)
 	}
@@ -221,7 +248,6 @@ func (f *fetch) key() registry.Key { return registry.Key{Registry: f.options.Nam
 
 // unshared returns why a response that a cache may store is not stored here, or "".
 func (f *fetch) unshared(h http.Header) mirror.Reason {
-	tags := mirror.Tags(h)
 	switch {
 	case f.variesFreely(h):
 		return mirror.ReasonVary
@@ -229,7 +255,7 @@ func (f *fetch) unshared(h http.Header) mirror.Reason {
 		return mirror.ReasonStream
 	case mirror.BeginsPush(h):
 		return mirror.ReasonRequest
-	case len(tags) > maxTags || slices.ContainsFunc(tags, func(tag string) bool { return len(tag) > registry.MaxName }):
+	case !tagsFit(f.tags(h)):
 		return mirror.ReasonSize
 	}
 	return ""

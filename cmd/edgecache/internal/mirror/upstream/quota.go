@@ -50,7 +50,7 @@ func (s *Source) quotaOf(f *fetch, response http.Header) (_ quota, named bool) {
 		return quota{}, false
 	}
 	for _, field := range f.ticket.Fields() {
-		if role := f.options.RoleOf(field); role == mirror.RoleCredential || role == mirror.RoleHashed && !field.IsContent() { // any of these may name a tenant
+		if role := f.options.RoleOf(field); role == mirror.RoleCredential || role == mirror.RoleHashed && field.IsHeader() { // any of these may name a tenant
 			sender.Add(field.Name, field.Value)
 		}
 	}

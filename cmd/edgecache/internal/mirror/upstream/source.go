@@ -126,7 +126,7 @@ func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record)
 func (s *Source) newFetch(ctx context.Context, name string) (f *fetch, err error) {
 	ticket := s.options.TicketOf(ctx, name)
 	f = &fetch{options: ticket.Naming(&s.options), name: name, ticket: ticket, bodies: bodies.In(ctx), began: time.Now()}
-	f.content = ticket.Fields().Content()
+	f.content, f.wish = ticket.Fields().Content(), ticket.Fields().Wish()
 	switch f.request, err = s.options.ParseName(name); {
 	case err != nil:
 		return nil, err
@@ -134,10 +134,15 @@ func (s *Source) newFetch(ctx context.Context, name string) (f *fetch, err error
 		return nil, errors.New("only a request with its headers can fetch this name")
 	case f.request.Private && !mirror.IsLocal(name) && !s.options.Proves(ctx, name):
 		return nil, errors.New("only a request with its credential can fetch this name")
-	case f.content != nil && !s.options.Queries(f.content.Method, f.request.Target):
+	case f.content != nil && !f.onlyReads():
 		return nil, errors.New("no rule says that this request only reads")
 	case s.options.Rule(f.request.Target).Pass:
 		return nil, errors.New("a rule says that this request passes")
+	case f.wish != nil && f.wish.Key != "":
+		if keyed := mirror.KeyedTarget(ticket.Target, f.wish.Key); !strings.HasPrefix("/"+name, keyed+"#") && !strings.HasPrefix("/"+name, mirror.Abbreviated(keyed)+"#") {
+			return nil, errors.New("only a request for its path can fetch this key")
+		}
+		f.request.Target = ticket.Target
 	case mirror.IsAbbreviated(name) && !strings.HasPrefix("/"+name, mirror.Abbreviated(ticket.Target)+"#"):
 		return nil, errors.New("only a request with its whole URL can fetch this name")
 	case mirror.IsAbbreviated(name):

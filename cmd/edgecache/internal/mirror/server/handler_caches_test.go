@@ -1,0 +1,123 @@
+package server_test
+
+import (
+	"cmp"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/plugin/web"
+)
+
+func (g guest) inCache(method string) *web.Response {
+	return g.send(web.Request{Method: method, URL: g.URL(), Inherits: true, Caching: &web.Caching{Cache: "default"}})
+}
+
+func (g guest) put(body string, h http.Header) {
+	g.send(web.Request{Method: http.MethodPut, URL: g.URL(), Inherits: true, Body: web.BodyOf([]byte(body), false), Caching: &web.Caching{Cache: "default", Status: 200, Header: h}})
+}
+
+// remembers answers with the first X-Text of each URL, for as long as its cache has that.
+func remembers(headers ...string) *script {
+	h := http.Header{}
+	for _, line := range headers {
+		name, value, _ := strings.Cut(line, ": ")
+		h.Add(name, value)
+	}
+	return cacheable(func(g guest) *web.Response {
+		if g.Method() == http.MethodDelete {
+			return text(http.StatusText(g.inCache(http.MethodDelete).Status))
+		}
+		if known := g.inCache(http.MethodGet); known.Status != web.StatusNoEntry {
+			return known
+		}
+		g.put(g.header("X-Text"), h)
+		return text(g.header("X-Text"))
+	})
+}
+
+func TestWhatAHandlerPutsIsPurgedLikeAnyEntry(t *testing.T) {
+	n := start(t, echoesPath, remembers(forAnHour, "Cache-Tag: x, y").on("api"), withPurger)
+	for i, purge := range [][]string{{"PURGE /a?b"}, {"PURGE /*"}, {"PURGE /", "Surrogate-Key: y"}, {"DELETE /a?b"}} {
+		first := strings.Repeat("a", i+1)
+		n.expectText(first, "GET /a?b", "X-Text: "+first)
+		n.expectText(first, "GET /a?b", "X-Text: later")
+		if r := n.expectText(first, "GET /a?b", "X-Text: later"); !r.kept() || !r.hit() {
+			t.Error(r)
+		}
+		n.expect(200, purge[0], append(purge[1:], bearer("p"))...)
+	}
+	n.expectText("Gateway Timeout", "DELETE /a?b")
+	if len(n.calls()) > 0 {
+		t.Error("the origin was asked")
+	}
+}
+
+func TestWhatAHandlerPutsReachesNoOtherReader(t *testing.T) {
+	n := start(t, echoesPath)
+	first := remembers(forAnHour).named("first")
+	n.run(first)
+	n.expectText("1", "GET /a", "X-Text: 1")
+	n.run(remembers(forAnHour).named("second"))
+	n.expectText("2", "GET /a", "X-Text: 2")
+	n.expectText("No Content", "DELETE /a")
+	n.run()
+	n.expectText("/a", "GET /a")
+	n.run(first)
+	n.expectText("1", "GET /a", "X-Text: 3")
+}
+
+func TestTheKeyOfAPutHasTheCredentialTheTokenAndTheHeadersInVary(t *testing.T) {
+	for name, c := range map[string]struct {
+		ann, bob, again string
+		change          func(*config)
+	}{
+		"pass":     {"Cookie: ann", "Cookie: bob", "4", func(*config) {}},
+		"separate": {"Cookie: ann", "Cookie: bob", "", func(c *config) { c.mirror.Credentials = mirror.CredentialsSeparate }},
+		"private":  {"X-Api-Key: ann", "X-Api-Key: bob", "", func(c *config) { c.mirror.Credentials = mirror.CredentialsPrivate }},
+		"vary":     {"Accept-Language: a", "Accept-Language: b", "4", func(*config) {}},
+		"tokens": {bearer("ann"), bearer("bob"), "", func(c *config) {
+			c.mirror.RequireToken, c.http.Tokens = true, append(c.http.Tokens, token("ann", "read"), token("bob", "read"))
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := start(t, echoesPath, remembers(forAnHour, "Vary: accept-language").on("api"), c.change)
+			n.expectText("1", "GET /a", c.ann, "X-Text: 1")
+			n.expectText("2", "GET /a", c.bob, "X-Text: 2")
+			if name != "tokens" {
+				n.expectText("3", "GET /a", "X-Text: 3")
+			}
+			n.expectText(cmp.Or(c.again, "1"), "GET /a", c.ann, "X-Text: 4")
+		})
+	}
+}
+
+func TestAPutStoresOnlyWhatAllMayGetForSomeTime(t *testing.T) {
+	for _, headers := range [][]string{nil, {"Cache-Control: private, max-age=60"}, {"Cache-Control: no-store"}, {"Cache-Control: public, max-age=60", "Set-Cookie: a=b"}, {forAnHour, "Vary: *"}} {
+		n := start(t, echoesPath, remembers(headers...).on("api"), func(c *config) { c.mirror.IgnorePrivate = true })
+		n.expectText("1", "GET /a", "X-Text: 1")
+		n.expectText("2", "GET /a", "X-Text: 2")
+	}
+}
+
+func TestAPurgeBeforeAPutDropsIt(t *testing.T) {
+	for _, purged := range []string{"/a", "/input"} {
+		var n *node
+		s := &script{run: func(g guest) *web.Response {
+			if g.inCache(http.MethodGet).Status == http.StatusOK {
+				return text("stored")
+			}
+			old := textOf(g.get("/input"))
+			if g.header("X-Race") != "" {
+				n.expect(200, "PURGE "+purged, bearer("p"))
+			}
+			g.put(old, http.Header{"Cache-Control": {"max-age=3600"}})
+			return text("made")
+		}}
+		n = start(t, echoesPath, s.on("api"), withPurger)
+		n.expectText("made", "GET /a", "X-Race: 1")
+		n.expectText("made", "GET /a")
+		n.expectText("stored", "GET /a")
+	}
+}

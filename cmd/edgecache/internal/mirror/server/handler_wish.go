@@ -1,0 +1,146 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"unicode/utf8"
+
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/plugin/web"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// A handler may give a fetch a TTL, a key and tags. The fetch then is a read like any other, under a name that
+// has the [mirror.Wish]. So its entry is on disk, shared, purged and served in an outage.
+
+// A wished is the part of an order that says how it is cached.
+type wished struct {
+	wish    *mirror.Wish  // nil: as the mirror says
+	fields  mirror.Fields // those of wish
+	posts   bool          // it is a POST that only reads
+	content []byte        // the body of that; nil: it is too long for a name
+	purges  []string      // the tags that a write changes
+}
+
+// wishedOf checks what a handler says about the caching of a fetch.
+func (a *asker) wishedOf(r *web.Request) (w wished, err error) {
+	said := r.Caching
+	if w.purges = a.purges; said == nil {
+		return w, nil
+	}
+	ttls, err := mirror.ParseTTLs(said.TTLs)
+	if err != nil {
+		return w, err
+	}
+	w.purges = slices.Concat(a.purges, said.Purge)
+	if !areTags(said.Tags) || !areTags(w.purges) {
+		return w, fmt.Errorf("at most %d tags of 1 to %d bytes of UTF-8 expected", mirror.MostTags, registry.MaxName)
+	}
+	// Workers give one TTL to the requests of all methods, and rely on it to count only for GET. So the
+	// POST of a client stays a write, unless the handler says otherwise.
+	ttl, _ := ttls.Of(http.StatusOK)
+	w.posts = r.Method == http.MethodPost && (said.Post || ttl > 0 && a.method == http.MethodGet && said.Purge == nil)
+	if w.posts && said.Purge != nil {
+		return w, errors.New("a POST either reads or purges tags; one of them expected")
+	}
+	reads := r.Method == http.MethodGet || r.Method == http.MethodHead || r.Method == mirror.MethodQuery
+	if reads && said.Purge != nil {
+		return w, fmt.Errorf("only a write purges tags, and %s is a read", r.Method)
+	}
+	saysMore := ttls != nil || said.Key != "" || said.Tags != nil
+	if w.posts || reads && saysMore {
+		w.wish = &mirror.Wish{Handler: a.handler.Name, Key: said.Key, Tags: said.Tags, TTLs: ttls}
+		w.fields = w.wish.Fields()
+	}
+	if w.posts {
+		w.content, err = contentOf(r.Body)
+	}
+	return w, err
+}
+
+func areTags(tags []string) bool {
+	isWrong := func(tag string) bool { return tag == "" || len(tag) > registry.MaxName || !utf8.ValidString(tag) }
+	return len(tags) <= mirror.MostTags && !slices.ContainsFunc(tags, isWrong)
+}
+
+// contentOf returns a body that can be a part of a name, or nil. The body can still be sent.
+func contentOf(body *web.Body) ([]byte, error) {
+	if body == nil {
+		return []byte{}, nil
+	}
+	if body.Length > mirror.MaxContent || body.Gzip {
+		return nil, nil
+	}
+	content, err := body.Load()
+	if err != nil || len(content) > mirror.MaxContent {
+		return nil, err
+	}
+	return append([]byte{}, content...), nil
+}
+
+// wished returns the zero value unless the request is a fetch.
+func (c *conn) wished() *wished {
+	if c.inner == nil {
+		return &noWish
+	}
+	return &c.inner.input.order.wished
+}
+
+var noWish wished
+
+// admitFetch is [conn.admit] for a fetch. A further handler does not learn of a wish, since its answer is no entry.
+func (c *conn) admitFetch(scope string) error {
+	err := c.admit(scope)
+	r, w := &c.request, c.wished()
+	if err != nil || c.handler != nil {
+		return err
+	}
+	if r.fields = append(r.fields, w.fields...); w.content != nil {
+		r.fields = r.fields.WithContent(r.method, w.content)
+	}
+	return nil
+}
+
+// namedTarget returns the target that the name of the request has.
+func (c *conn) namedTarget() string {
+	if c.isKeyed() {
+		return mirror.KeyedTarget(c.request.target, c.wished().wish.Key)
+	}
+	return c.request.target
+}
+
+func (c *conn) isKeyed() bool {
+	wish := c.wished().wish
+	return wish != nil && wish.Key != ""
+}
+
+// outlastsWish reports whether a fresh copy is older than the TTL of this fetch, because an earlier one had a longer
+// TTL. The request then asks for a newer response.
+func (c *conn) outlastsWish(got *found) bool {
+	wish := c.wished().wish
+	if wish == nil || got.Stale {
+		return false
+	}
+	ttl, said := wish.TTLs.Of(c.setup.headOf(got.Record).Status)
+	if !said || got.Age <= ttl || mirror.Status(got.Record) == 0 {
+		return false
+	}
+	c.query.MaxAge = max(ttl, 0)
+	return true
+}
+
+// withPurgedTags replaces the URL of a write, among what that changes, by the tags that its handler has named.
+func (c *conn) withPurgedTags(changed []registry.Selector) []registry.Selector {
+	tags := c.wished().purges
+	if tags == nil {
+		return changed
+	}
+	own, _ := mirror.URLSelector(c.server.name, c.request.target) // changed has none either if that fails
+	changed = slices.DeleteFunc(changed, func(s registry.Selector) bool { return s == own })
+	for _, tag := range tags {
+		changed = append(changed, registry.Selector{Key: registry.Key{Registry: c.server.name}, Tag: tag})
+	}
+	return changed
+}

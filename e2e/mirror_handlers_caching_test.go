@@ -1,0 +1,67 @@
+package e2e_test
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/edgecache/edgecache/internal/testkit"
+)
+
+const cachingWorker = `export default { async fetch(request, env) {
+  switch (new URL(request.url).pathname) {
+    case "/ttl": return env.VENDOR.fetch("/ttl", { cf: { cacheTtl: 3600 } });
+    case "/key": return env.VENDOR.fetch("/key", { cf: { cacheTtl: 3600, cacheKey: "k" } });
+    case "/post": return env.VENDOR.fetch("/post", { method: "POST", body: "query", cf: { cacheTtl: 3600 } });
+    case "/instances": return Response.json((await env.WEB.instances()).map((one) => one.address));
+  }
+  const known = await caches.default.match(request);
+  if (known) return known;
+  await caches.default.put(request, new Response(request.headers.get("x-text"), { headers: { "cache-control": "max-age=3600" } }));
+  return new Response("put");
+} };`
+
+func TestALeafThatMayOnlyReadCachesForItsHandlerButCannotMakeItsParentPost(t *testing.T) {
+	testkit.WithoutRace(t) // each node compiles the engine
+	t.Parallel()
+	var calls atomic.Int64
+	origin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprint(w, calls.Add(1), " ", r.Method, " ", r.Header.Get("Authorization") == "Bearer "+originsToken)
+	}))
+	t.Cleanup(origin.Close)
+	web := &mirrored{t: t, client: &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 2 * deadline}}
+	peers, atMember, atLeaf := testkit.Address(t), testkit.Address(t), testkit.Address(t)
+	handlers := []object{{"plugin": testkit.Files(t, "worker.js", cachingWorker), "bindings": object{"VENDOR": "vendor", "WEB": "services/web"}}}
+	startWith := func(name string, config object, tokens ...object) *node {
+		config["node"], config["store"], config["admin"] = object{"name": name}, object{"min_free": "0%"}, object{"listen": testkit.Address(t)}
+		config["http"] = object{"listen": testkit.Address(t), "drain": "0s", "tokens": append([]object{}, tokens...)}
+		return start(t, text(config))
+	}
+	startWith("member", object{"gossip": object{"peer_listen": peers, "listen": testkit.Address(t)}, "leaves": object{"tokens": []string{"leaf"}}, "registries": []object{
+		{"name": "shop", "type": "http", "address": origin.URL, "listen": atMember, "handlers": handlers},
+		{"name": "vendor", "type": "http", "address": origin.URL, "token": originsToken},
+		{"name": "services", "type": "file", "path": testkit.Files(t, "services.yaml", "services: [{name: web, instances: [{address: 10.0.0.1, port: 80}]}]")},
+	}}, object{"name": "leaf", "sha256": fmt.Sprintf("%x", sha256.Sum256([]byte(operatorsToken))), "scopes": []string{"read"}})
+	startWith("leaf", object{"parent": object{"address": []string{peers}, "token_file": testkit.Files(t, "token", operatorsToken)},
+		"mirrors": []object{{"name": "shop", "listen": atLeaf, "handlers": handlers}, {"name": "vendor"}}})
+
+	testkit.Until(t, "the leaf reads its binding", func() bool { return web.read("http://"+atLeaf+"/instances").body == `["10.0.0.1"]` })
+	for _, step := range [][3]string{
+		{atLeaf, "/ttl", "1 GET true"}, {atMember, "/ttl", "1 GET true"},
+		{atLeaf, "/post", "the scope write"}, {atLeaf, "/key", "the scope write"},
+		{atMember, "/post", "2 POST true"}, {atMember, "/post", "2 POST true"},
+	} {
+		if got := web.read("http://" + step[0] + step[1]); !strings.Contains(got.body, step[2]) {
+			t.Errorf("%v: %v", step, got)
+		}
+	}
+	for _, at := range []string{atMember, atLeaf} {
+		testkit.Until(t, "the Cache API has the response", func() bool {
+			return web.send(t.Context(), http.MethodGet, "http://"+at+"/made", headerOf("X-Text", at), "").body == at
+		})
+	}
+}

@@ -1,0 +1,46 @@
+// The option `cf` of a handler's fetch, as lines for the host.
+
+/** Under this key of `cf`, the kit's own requests have their lines. */
+export const LINES = Symbol("lines");
+
+/** To ignore these would give another response than Workers do. All others only tune Cloudflare's network. */
+const unsupported = ["image", "resolveOverride"];
+
+/** @type {(name: string, text: unknown) => string} */
+export const line = (name, text) => `:${name}: ${encodeURIComponent(`${text}`)}\n`;
+
+/** @type {(option: string, value: unknown) => number} */
+function seconds(option, value) {
+  const number = typeof value === "string" && value !== "" ? Number(value) : value;
+  if (typeof number !== "number" || Number.isNaN(number)) throw new TypeError(`cf.${option}: a number of seconds expected`);
+  return Math.floor(Math.min(Math.max(number, -1), 2 ** 31 - 1));
+}
+
+/** @type {(option: string, name: string, tags: unknown) => string} */
+function tagLines(option, name, tags) {
+  if (tags === undefined || tags === null) return "";
+  if (!Array.isArray(tags) || tags.some((tag) => typeof tag !== "string" || tag === "")) throw new TypeError(`cf.${option}: a list of strings that are not empty expected`);
+  return tags.map((tag) => line(name, tag)).join("");
+}
+
+/** @param {any} cf */
+function ttlLine({ cacheTtl, cacheTtlByStatus }) {
+  const ttls = Object.entries(cacheTtlByStatus ?? {}).map(([statuses, ttl]) => {
+    if (!/^\d{3}(-\d{3})?$/.test(statuses)) throw new TypeError(`cf.cacheTtlByStatus: ${JSON.stringify(statuses)}: statuses such as "200-299" or "404" expected`);
+    return `${statuses}=${seconds("cacheTtlByStatus", ttl)}`;
+  });
+  if (cacheTtl !== undefined && cacheTtl !== null) ttls.push(`200-299=${seconds("cacheTtl", cacheTtl)}`);
+  return ttls.length > 0 ? `:ttl: ${ttls.join(" ")}\n` : "";
+}
+
+/**
+ * @param {any} cf
+ * @param {boolean} redirected the request is another one than the script has meant, so only its TTL and its tags still fit
+ */
+export function linesOfCF(cf, redirected) {
+  const refused = unsupported.find((name) => cf[name] !== undefined);
+  if (refused) throw new TypeError(`cf.${refused} is not supported`);
+  const lasting = (cf[LINES] ?? "") + ttlLine(cf) + tagLines("cacheTags", "tag", cf.cacheTags);
+  const key = cf.cacheKey ? line("key", cf.cacheKey.url ?? cf.cacheKey) : "", post = cf.cachePost ? ":post: read\n" : "";
+  return redirected ? lasting : lasting + key + post + tagLines("purgeTags", "purge", cf.purgeTags);
+}
