@@ -21,6 +21,8 @@
 
 #[path = "handler/body.rs"]
 mod body;
+#[path = "handler/caching.rs"]
+mod caching;
 #[path = "handler/head.rs"]
 mod head;
 #[path = "handler/host.rs"]
@@ -35,6 +37,7 @@ pub mod serve;
 pub mod testing;
 
 pub use body::Body;
+pub use caching::{value, Caching};
 use http::{HeaderMap, Request, Response, StatusCode};
 
 /// Any error, so that `?` works on all.
@@ -44,8 +47,9 @@ pub type Error = Box<dyn std::error::Error>;
 #[derive(Clone)]
 struct Shown(HeaderMap);
 
+/// Has the flags of http_respond.
 #[derive(Clone)]
-struct Cacheable;
+struct Cacheable(i32);
 
 /// Fetches through the cache, on behalf of the present client, and waits for the head of the
 /// response. The URI is a path of the handler's own mirror, or has the name of another mirror as
@@ -74,7 +78,14 @@ pub fn get(uri: &str) -> Result<Response<Body>, Error> {
 /// if the response depends on nothing but the request, the fetches and the configuration. The kit
 /// cannot tell whether the handler has used the clock, chance or an earlier request.
 pub fn cacheable(mut response: Response<Body>) -> Response<Body> {
-    response.extensions_mut().insert(Cacheable);
+    response.extensions_mut().insert(Cacheable(host::CACHEABLE));
+    response
+}
+
+/// Is `cacheable` for a response that also depends on the clock. The node keeps it for no longer
+/// than the s-maxage that the handler has put into its Cache-Control.
+pub fn expiring(mut response: Response<Body>) -> Response<Body> {
+    response.extensions_mut().insert(Cacheable(host::CACHEABLE | host::VOLATILE));
     response
 }
 

@@ -21,8 +21,8 @@ var (
 var present *call
 
 type call struct {
-	shown     http.Header // the client's headers, as the handler got them
-	cacheable bool
+	shown http.Header // the client's headers, as the handler got them
+	flags int32       // of http_respond
 }
 
 // These numbers are those of the ABI.
@@ -31,6 +31,7 @@ const (
 	slotRequest   = 0
 	slotHasBody   = 5
 	flagCacheable = 1
+	flagVolatile  = 2
 	codeInvalid   = -5
 	codeInternal  = -7
 )
@@ -52,7 +53,7 @@ func Handle(start func() error, h http.Handler) {
 // the handler has used the clock, chance or an earlier request.
 func Cacheable() {
 	if present != nil {
-		present.cacheable = true
+		present.flags |= flagCacheable
 	}
 }
 
@@ -99,7 +100,7 @@ func serve() (err error) {
 	} else {
 		http.Error(w, "invalid URL", http.StatusBadRequest)
 	}
-	return w.respond(c.cacheable)
+	return w.respond(c.flags)
 }
 
 func (c *call) request() (r *http.Request, ok bool) {

@@ -50,6 +50,7 @@ func edits(shown, header http.Header) http.Header {
 // A head is the text for http_send or http_respond.
 type head struct {
 	first    string
+	caching  string // lines
 	inherits bool
 	header   http.Header
 	passed   *body // nil: the body comes from the module
@@ -81,5 +82,5 @@ func (h head) text() (string, error) {
 			fields.WriteString(name + ": " + value + "\n")
 		}
 	}
-	return h.first + "\n" + controls.String() + fields.String(), nil
+	return h.first + "\n" + h.caching + controls.String() + fields.String(), nil
 }

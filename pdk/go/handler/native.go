@@ -11,6 +11,7 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,7 +22,9 @@ import (
 type Host struct {
 	Config  map[string]string // by JSON pointer, such as "/greeting"
 	Headers []string          // needs.headers of the manifest; nil: the handler is shown all
-	Origin  http.Handler      // answers the fetches, for all mirrors; nil: each fetch fails
+	Origin  http.Handler      // answers the fetches, for all mirrors; nil: each fetch fails; it gets a [Caching] as headers such as :ttl
+
+	Bindings map[string]map[string]string // the values of each, by their keys
 }
 
 // An Answer is the response of a handler.
@@ -31,6 +34,7 @@ type Answer struct {
 	Body      string
 	Passed    bool // the body did not come from the module
 	Cacheable bool
+	Expiring  bool
 }
 
 // Serve starts the registered handler, and gives it a request, such as one of
@@ -104,6 +108,20 @@ func (c *nativeCall) parse(text string, made []byte) (first string, m *message) 
 	return first, m
 }
 
+// value returns the handle of the answer to [Value].
+func (c *nativeCall) value(binding, escaped string) int64 {
+	if c.Bindings[binding] == nil {
+		return int64(c.refuse("the Host has no binding " + binding))
+	}
+	key, _ := url.PathUnescape(escaped) // the kit has written it
+	m := &message{status: http.StatusNotFound}
+	if value, found := c.Bindings[binding][key]; found {
+		m = &message{status: http.StatusOK, body: []byte(value)}
+	}
+	c.messages = append(c.messages, m)
+	return int64(len(c.messages) - 1)
+}
+
 func give(text string, buffer []byte) int {
 	copy(buffer, text)
 	return len(text)
@@ -143,6 +161,9 @@ func hostSend(head string, made []byte, _ int32) int64 {
 		return int64(native.refuse("a handler makes a body of" + bodyLimit))
 	}
 	first, m := native.parse(head, made)
+	if m != nil && m.header[":binding"] != nil {
+		return native.value(m.header.Get(":binding"), strings.TrimPrefix(first, "GET /?"))
+	}
 	if m == nil || native.Origin == nil {
 		return int64(native.refuse("the body is closed, or the Host has no Origin"))
 	}
@@ -170,7 +191,7 @@ func hostRespond(head string, made []byte, flags int32) int {
 	if m == nil || status < 200 || status > 599 {
 		return native.refuse("a status from 200 to 599 and an open body expected")
 	}
-	native.answer = &Answer{status, m.header, string(m.body), m.passed, flags&flagCacheable != 0}
+	native.answer = &Answer{status, m.header, string(m.body), m.passed, flags&flagCacheable != 0, flags&flagVolatile != 0}
 	return 0
 }
 

@@ -65,7 +65,7 @@ func (w *writer) pass(r io.Reader) bool {
 // Flush only ends the head.
 func (w *writer) Flush() { w.WriteHeader(http.StatusOK) }
 
-func (w *writer) respond(cacheable bool) error {
+func (w *writer) respond(flags int32) error {
 	if w.WriteHeader(http.StatusOK); w.err != nil {
 		return w.err
 	}
@@ -75,10 +75,6 @@ func (w *writer) respond(cacheable bool) error {
 	text, err := head{first: strconv.Itoa(w.status), header: w.sent, passed: w.passed}.text()
 	if err != nil {
 		return err
-	}
-	var flags int32
-	if cacheable {
-		flags = flagCacheable
 	}
 	if code := hostRespond(text, w.made, flags); code < 0 {
 		return refusal(code)

@@ -1,6 +1,6 @@
 //! Heads in the form of the ABI. The types of `http` admit no line break, so nothing here checks for one.
 
-use super::{host, Error, Shown};
+use super::{caching, host, Error, Shown};
 use http::{request, response, HeaderMap, HeaderName, HeaderValue};
 
 /// Returns the headers of a handle.
@@ -32,6 +32,7 @@ pub fn of_request(parts: &request::Parts, passed: Option<i64>) -> Vec<u8> {
         put(&mut head, &["?", query]);
     }
     end_first_line(&mut head, passed);
+    put(&mut head, &[&caching::lines(&parts.extensions)]);
     let shown = parts.extensions.get::<Shown>().map(|shown| &shown.0);
     if let Some(shown) = shown {
         put(&mut head, &[":headers: 1\n"]);

@@ -9,6 +9,7 @@ pub const REQUEST: i32 = 0;
 pub const HAS_BODY: i32 = 5;
 
 pub const CACHEABLE: i32 = 1; // a flag of http_respond
+pub const VOLATILE: i32 = 2; // another
 
 // Codes.
 pub const INVALID: i32 = -5;

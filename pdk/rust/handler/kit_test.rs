@@ -64,6 +64,23 @@ fn a_body_can_be_read_and_replaced() {
 }
 
 #[test]
+fn a_fetch_says_how_it_is_cached() {
+    let caching = edgecache::Caching { ttl: Some(60), status_ttl: vec![(404, -1)], key: Some("a\nb".into()), tags: vec!["x".into()], post: true, ..Default::default() };
+    let answer = serve("", |_| fetch(Request::get("/").extension(caching).body(Body::default())?).map(edgecache::expiring)).unwrap();
+    assert_eq!(answer.headers["got"], "caching-key=a%0Ab caching-post=read caching-tag=x caching-ttl=404=-1 200-299=60");
+    assert!(answer.cacheable && answer.expiring);
+}
+
+#[test]
+fn a_binding_has_values() {
+    let answer = Host::new(echo).value("MY_FLAGS", "a b", "on").serve(Request::new(""), |_| {
+        assert_eq!(edgecache::value("MY_FLAGS", "other")?, None);
+        Ok(Response::new(edgecache::value("MY_FLAGS", "a b")?.unwrap().into()))
+    });
+    assert_eq!(answer.unwrap().body, b"on");
+}
+
+#[test]
 fn a_uri_is_a_path_or_names_a_mirror() {
     for (uri, want) in [("/a?b", "GET /a?b"), ("http://next", "GET http://next/"), ("http://next?a", "GET http://next/?a")] {
         assert_eq!(serve("", |_| get(uri)).unwrap().headers["asked"], want);

@@ -40,7 +40,7 @@ pub(super) fn answer(handle: impl FnOnce(Request<Body>) -> Result<Response<Body>
         Err(error) => Response::builder().status(StatusCode::BAD_REQUEST).body(error.to_string().into())?,
     };
     let (parts, body) = response.into_parts();
-    let flags = parts.extensions.get::<Cacheable>().map_or(0, |_| host::CACHEABLE);
+    let flags = parts.extensions.get::<Cacheable>().map_or(0, |cacheable| cacheable.0);
     match body.send(|passed, made| host::respond(&head::of_response(&parts, passed), made, flags)) {
         0 => Ok(()),
         code => Err(host::refusal(code.into())),

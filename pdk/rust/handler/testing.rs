@@ -1,6 +1,6 @@
 //! A stand-in for the node under `cargo test`. It has no cache.
 
-use super::{head, host, serve, Body, Error};
+use super::{caching, head, host, serve, Body, Error};
 use http::{HeaderMap, HeaderName, HeaderValue, Request, Response};
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -14,6 +14,7 @@ pub struct Host {
     origin: Rc<Origin>,
     config: Vec<(String, String)>,
     needs: Option<Vec<String>>,
+    values: Vec<(String, String)>, // by the beginning of the head that reads them
 }
 
 /// The response of a handler.
@@ -25,17 +26,24 @@ pub struct Answer {
     /// The body did not come from the module.
     pub passed: bool,
     pub cacheable: bool,
+    pub expiring: bool,
 }
 
 impl Host {
-    /// `origin` answers the fetches, for all mirrors.
+    /// `origin` answers the fetches, for all mirrors. It gets a `Caching` as headers such as caching-ttl.
     pub fn new(origin: impl Fn(Request<Vec<u8>>) -> Response<Vec<u8>> + 'static) -> Host {
-        Host { origin: Rc::new(origin), config: Vec::new(), needs: None }
+        Host { origin: Rc::new(origin), config: Vec::new(), needs: None, values: Vec::new() }
     }
 
     /// Sets the configuration at a JSON pointer.
     pub fn config(mut self, pointer: &str, value: &str) -> Host {
         self.config.push((pointer.into(), value.into()));
+        self
+    }
+
+    /// Gives a binding a value. Any other key has none.
+    pub fn value(mut self, binding: &str, key: &str, value: &str) -> Host {
+        self.values.push((format!("GET /?{}\n:binding: {}\n", caching::escaped(key), caching::escaped(binding)), value.into()));
         self
     }
 
@@ -99,6 +107,7 @@ impl Call {
                     message.body = self.message(String::from_utf8_lossy(value).parse().unwrap()).body.clone();
                     message.passed = true;
                 }
+                [b':', about @ ..] => drop(own.append(HeaderName::from_bytes(&[b"caching-", about].concat()).unwrap(), HeaderValue::from_bytes(value).unwrap())),
                 _ => drop(own.append(HeaderName::from_bytes(name).unwrap(), HeaderValue::from_bytes(value).unwrap())),
             }
         }
@@ -151,6 +160,12 @@ pub(super) mod imports {
         }
         with(|call| {
             let (first, message) = call.parse(text, made);
+            if message.headers.contains_key("caching-binding") {
+                let found = call.host.values.iter().find(|(head, _)| text.starts_with(head.as_bytes()));
+                let (status, body) = found.map_or((404, Vec::new()), |(_, value)| (200, value.clone().into()));
+                call.messages.push(Some(Message { status, body, ..Message::default() }));
+                return call.messages.len() as i64 - 1;
+            }
             let (method, uri) = first.split_once(' ').unwrap();
             let mut request = Request::builder().method(method).uri(uri).body(message.body).unwrap();
             *request.headers_mut() = message.headers;
@@ -166,7 +181,7 @@ pub(super) mod imports {
         }
         with(|call| {
             let (first, Message { headers, body, passed, .. }) = call.parse(text, made);
-            call.answer = Some(Answer { status: first.parse().unwrap(), headers, body, passed, cacheable: flags & host::CACHEABLE != 0 });
+            call.answer = Some(Answer { status: first.parse().unwrap(), headers, body, passed, cacheable: flags & host::CACHEABLE != 0, expiring: flags & host::VOLATILE != 0 });
             0
         })
     }
