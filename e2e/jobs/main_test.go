@@ -107,7 +107,8 @@ func TestJobs(t *testing.T) {
 			}
 		}
 	}
-	if len(rows) == 0 {
+	recipes := slices.DeleteFunc(recipeJobs(), func(j recipeJob) bool { return *quick || *release || !jobNames.MatchString(j.name) })
+	if len(rows)+len(recipes) == 0 {
 		t.Fatalf("no job matches %q; docs/reference/jobs.md has their names", *onlyJobs)
 	}
 	var running sync.WaitGroup
@@ -126,6 +127,9 @@ func TestJobs(t *testing.T) {
 		})
 	}
 	running.Wait()
+	for _, j := range recipes {
+		t.Run(j.name, func(t *testing.T) { j.play(t, p.path) })
+	}
 	fmt.Print("\n", table(rows), "\n")
 }
 
