@@ -106,6 +106,9 @@ func (r *recipeRun) originOf(who string) http.HandlerFunc {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		case path == "/check" && !admitted:
 			w.WriteHeader(http.StatusUnauthorized)
+		case path == "/package":
+			w.Header().Set("Content-Type", "application/json")
+			fmt.Fprint(w, `{"dist-tags": {"latest": "1.1.0"}, "versions": {"1.0.0": {}, "1.1.0": {}}, "time": {"1.0.0": "2020-01-01", "1.1.0": "2999-01-01"}}`)
 		case path == "/missing":
 			w.WriteHeader(http.StatusNotFound)
 		default:

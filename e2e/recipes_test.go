@@ -145,6 +145,11 @@ var recipes = []struct {
 		r.called(3)
 	}},
 	{"authoriser", tryAuthoriser},
+	{"npm-min-age", func(r *recipeRun) {
+		list := r.kept(200, "GET /package").body
+		r.has(list, `"latest":"1.0.0"`)
+		r.lacks(list, "1.1.0")
+	}},
 }
 
 func TestTheRecipesWork(t *testing.T) {

@@ -7,6 +7,8 @@ import (
 	"encoding/base64"
 	"fmt"
 	"net/http"
+	"strings"
+	"time"
 )
 
 const npmScript = `echo {} >package.json; [ -z "$PASSWORD" ] || echo "//$HOST/:_authToken=$PASSWORD" >.npmrc
@@ -15,13 +17,20 @@ npm install --registry $URL --globalconfig /dev/null --no-audit --no-update-noti
 func npmJobs() []job {
 	j := job{name: "npm", profile: "npm", size: large, publish: publishNpm, clients: []client{{program: "npm", script: npmScript}},
 		nginx: nginxSetup{immutable: `\.tgz$`, links: true}, stored: formerReleases}
-	return []job{j,
+	jobs := []job{j,
 		j.variant("npm-node-login", func(j *job) { j.size, j.holder, j.login = small, theNode, "Bearer "+password }),
 		j.variant("npm-own-login", func(j *job) {
 			j.size, j.holder, j.login, j.direct, j.stored = small, eachClient, "Bearer "+password, true, since05
 		}),
 		j.variant("npm-shared-cookie", func(j *job) { j.size, j.route, j.serve, j.stored = small, byPrefix, behindCDN, since05 }),
 	}
+	if *release { // it cannot read so large a list
+		return jobs
+	}
+	return append(jobs, j.variant("npm-min-age", func(j *job) {
+		j.size, j.handler, j.publish, j.stored = small, "npm-min-age", publishYoungNpm, nil
+		j.nginx.server = "rewrite ^/demo$ /aged last;" // nginx cannot edit JSON, so its origin does
+	}))
 }
 
 // behindCDN sets the cookie of Cloudflare's bot management in each response.
@@ -41,4 +50,39 @@ func publishNpm(o *origin, e edition) {
 	o.put(o.url+"/demo", "application/json", fmt.Sprintf(`{"name": "demo", "readme": "%s", "dist-tags": {"latest": %[2]q},
 		"versions": {%[2]q: {"name": "demo", "version": %[2]q, "dist": {"tarball": %q, "integrity": "sha512-%s"}}}}`,
 		base64.StdEncoding.EncodeToString([]byte(e.payload)), e.version, url, base64.StdEncoding.EncodeToString(sum[:])))
+}
+
+// publishYoungNpm follows each version with a hijacked one, which stays young after the clocks have jumped.
+// The list of the outages has 15 MB, in the shape of a package with nightly builds.
+func publishYoungNpm(o *origin, e edition) {
+	var versions, dates []string
+	add := func(version, payload string, date time.Time, more string) (size int) {
+		url := o.url + "/demo/-/demo-" + version + ".tgz"
+		sum := sha512.Sum512([]byte(url))
+		if payload != "" {
+			archive := tarball("package/package.json", fmt.Sprintf(`{"name": "demo", "version": %q}`, version), "package/payload", payload)
+			sum = sha512.Sum512([]byte(archive))
+			o.put(url, "", archive)
+		}
+		text := fmt.Sprintf(`%q:{"name":"demo","version":%[1]q,"dist":{"tarball":%q,"integrity":"sha512-%s"}%s}`, version, url, base64.StdEncoding.EncodeToString(sum[:]), more)
+		versions, dates = append(versions, text), append(dates, fmt.Sprintf("%q:%q", version, date.UTC().Format(time.RFC3339)))
+		return len(text)
+	}
+	put := func(path, latest string) {
+		o.put(o.url+path, "application/json", fmt.Sprintf(`{"name":"demo","dist-tags":{"latest":%q},"versions":{%s},"time":{%s}}`,
+			latest, strings.Join(versions, ","), strings.Join(dates, ",")))
+	}
+	var tools []string
+	for n := range 60 {
+		tools = append(tools, fmt.Sprintf(`"@tools/build-step-%d":"^%d.0.0"`, n, n))
+	}
+	nightly := fmt.Sprintf(`,"description":%q,"devDependencies":{%s}`, strings.Repeat("A demo. ", 150), strings.Join(tools, ","))
+	old := time.Now().Add(-2 * week)
+	for size := 0; size < 15e6 && e.version == versionName(2); {
+		size += add(fmt.Sprint("0.1.0-dev.", len(versions)), "", old, nightly)
+	}
+	add(e.version, e.payload, old, "")
+	put("/aged", e.version)
+	add("1.1.0", "hijacked", time.Now().Add(week), "")
+	put("/demo", "1.1.0")
 }

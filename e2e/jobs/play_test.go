@@ -44,6 +44,8 @@ type job struct {
 	route  route
 	direct bool // a leaf needs its own way to the origin, for requests that may pass
 
+	handler string // the recipe whose script runs on each node
+
 	nginx    nginxSetup
 	varnish  string   // further VCL; "": the job does not run on Varnish
 	settings string   // the best keys for a release that has neither a profile nor a recipe for the job

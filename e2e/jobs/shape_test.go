@@ -239,6 +239,10 @@ func (s *site) configure(n *node, number int) {
 			allow("leaf", leafToken)
 		}
 	}
+	if j.handler != "" {
+		script := testkit.InRepository(s.trial.t, filepath.Join("wasm-examples/recipes", j.handler, j.handler+".js"))
+		config += fmt.Sprintf("filters: [{name: %s, plugin: %q}]\n", j.handler, script)
+	}
 	if mirror.guarded {
 		allow("ci", clientToken)
 	}
