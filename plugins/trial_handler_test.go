@@ -60,6 +60,29 @@ func hostOf(t *testing.T, o filter.Options) *plugins.Host {
 	return h
 }
 
+// endless answers with events that never end.
+const endless = `return new Response(new ReadableStream({start: () => setInterval(() => {}, 1e6)}), {headers: {"content-type": "text/event-stream"}});`
+
+func TestAReloadRemovesAHandlerWhoseResponseStillFlows(t *testing.T) {
+	h := hostOf(t, handlerEntry(t, endless))
+	result, err := h.Handlers()[0].Handle(t.Context(), &clientCall{method: "GET", path: "/a"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	plan, err := h.Prepare(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	plan.Commit()
+	select {
+	case <-result.Done:
+		t.Error("the reload has cut the response")
+	default:
+	}
+	result.Body.Close()
+	<-result.Done
+}
+
 func TestAHandlersNewVersionIsComparedOnSampledReads(t *testing.T) {
 	const prelude = `const tenant = request.headers.get("x-tenant"); `
 	const passes = `return fetch(path);`
@@ -86,6 +109,7 @@ func TestAHandlersNewVersionIsComparedOnSampledReads(t *testing.T) {
 		{"an exception", `if (tenant) throw new Error(tenant + request.url);`, 2, 1, "guest", "fails for 1 of 2 requests"},
 		{"a router's exception", `if (tenant) return new Response(tenant, {status: 500});`, 2, 1, "status 500", "fails for 1 of 2 requests"},
 		{"the clock", `return new Response(String(Date.now()));`, 0, 0, "", ""},
+		{"an endless stream", endless, 0, 0, "", ""},
 		{"an input that is not cached", `return fetch("/uncached").catch(() => new Response(null, {status: 500}));`, 0, 0, "", ""},
 		{"a write", `if (request.method !== "GET") throw new Error("repeated");`, 2, 0, "", ""},
 	} {

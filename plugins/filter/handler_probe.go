@@ -61,6 +61,10 @@ func (p *handlerProbe) answer(ctx context.Context, again web.Sample) (out respon
 	}
 	out = response{status: result.Status, header: result.Header, length: result.Body.Length, volatile: result.Volatile}
 	defer result.Body.Close()
+	if result.Body.Flows { // it may never end, and another run may send it whole
+		out.volatile = true
+		return out
+	}
 	if body, err := result.Body.Load(); err == nil {
 		out.length, out.body = int64(len(body)), sha256.Sum256(body)
 	} else if !errors.Is(err, web.ErrTooLarge) {
