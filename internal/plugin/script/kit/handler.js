@@ -53,7 +53,7 @@ function bind() {
   }
 }
 
-const fetchEvents = () => host.require("kit/fetchevent.js");
+const fetchEvents = () => host.require("kit/fetchevent.js"), worker = () => host.require("kit/worker.js");
 
 /** The node has no other events. */
 Object.assign(globalThis, {
@@ -71,7 +71,7 @@ Object.assign(globalThis, {
 const warnOfSchedule = () => host.log(WARN, "the node only answers requests, and never runs `scheduled`");
 
 export function start() {
-  if (about.worker) host.require("kit/worker.js");
+  if (about.worker) worker();
   // A classic script has no argument for its bindings.
   if (about.classic) Object.assign(globalThis, env);
   return load((exports) => {
@@ -99,6 +99,8 @@ class ClientCall extends Call {
   /** @type {(() => void) | undefined} ends the call when nothing holds it any more */
   onReleased;
   answered = false;
+  /** The response of a Worker has a Content-Encoding that its body may lack. */
+  doubtsCoding = false;
   /** @type {import("./flow.js").Pipe | undefined} the body of the response, if that flows */
   pipe;
 
@@ -174,6 +176,7 @@ class ClientCall extends Call {
     if (reply.status === 0) throw new TypeError("fetch returned Response.error()");
     const { status, headers } = reply;
     const lines = headers instanceof Headers ? linesOf(headers) : typeof headers === "string" ? headers : `:headers: ${headers.handle}\n`;
+    this.doubtsCoding = about.worker && !reply.encoded && worker().namesCoding(lines);
     if (reply.body?.isStream) {
       const type = headers instanceof Headers ? headers.get("content-type") : undefined;
       return void this.prepareStream(status, lines, reply.body.takeReader(), isOfEvents(type)).catch((error) => this.recover(error));
@@ -195,7 +198,7 @@ class ClientCall extends Call {
    */
   async prepareStream(status, lines, reader, hasEvents) {
     const mayBeKept = (this.flags & CACHEABLE) !== 0 && this.method === "GET";
-    const body = await flow().gather(reader, this, !hasEvents && (!about.worker || mayBeKept));
+    const body = await flow().gather(reader, this, !hasEvents && (!about.worker || mayBeKept || this.doubtsCoding));
     if (body instanceof Uint8Array) return super.settle("returned", [`${status}\n${lines}`, body]);
     this.pipe = body;
     this.passesThrough = false;
@@ -220,6 +223,7 @@ class ClientCall extends Call {
     if (!goesOn && this.unsent.length > 0 && this.unsent.some(({ method }) => method !== "GET" && method !== "HEAD")) {
       throw new Error("it has returned before a write was sent: await fetch(…) or ctx.waitUntil(fetch(…)) expected");
     }
+    if (this.doubtsCoding && !this.pipe) head = worker().withTrueCoding(head, body);
     const code = host.respond(head, body, this.flags | (this.volatile ? VOLATILE : 0) | (goesOn ? GOES_ON : 0));
     if (code < 0) throw new TypeError(`the response cannot be sent: ${host.lastError() || `code ${code}`}`);
   }

@@ -1,4 +1,5 @@
 // How fetch follows a redirect.
+import { about } from "./host.js";
 import { URL } from "./url.js";
 
 const MOST_REDIRECTS = 20;
@@ -19,7 +20,7 @@ export function follow(message, { status, location, from, count }) {
   if (status === 303 ? message.method !== "HEAD" : status < 303 && message.method === "POST") {
     message.method = "GET";
     message.body = null;
-    ofBody.forEach((name) => message.headers.delete(name));
+    if (!about.worker) ofBody.forEach((name) => message.headers.delete(name)); // Cloudflare keeps them
   }
   message.url = url.href;
   return undefined;

@@ -1,7 +1,7 @@
 // Request, and the message in it that fetch sends.
 import { BODY, bodyOf, WithBody } from "./body.js";
 import { Headers, TOKEN } from "./headers.js";
-import { host } from "./host.js";
+import { about, host } from "./host.js";
 import { checkOwner, current, privateCall } from "./loop.js";
 import { URL } from "./url.js";
 
@@ -48,7 +48,7 @@ function checkedMethod(method) {
   const text = `${method}`, upper = text.toUpperCase();
   if (["GET", "POST", "PUT", "DELETE", "HEAD", "OPTIONS"].includes(upper)) return upper;
   if (!TOKEN.test(text) || ["CONNECT", "TRACE", "TRACK"].includes(upper)) throw new TypeError(`${JSON.stringify(text)} is not a method that fetch supports`);
-  return text;
+  return about.worker ? upper : text;
 }
 
 /** @type {(options: Record<string, any>, init: any) => Record<string, any>} */

@@ -15,6 +15,7 @@ import { URL } from "./url.js";
  * @property {any} call the handler's call to which it is bound
  * @property {string} [url] only if it was fetched; in a handler, it may be a path
  * @property {boolean} [redirected]
+ * @property {boolean} [encoded] a Worker says that the body has the Content-Encoding already
  * @property {() => void} [onStatus] is told that the script has looked at the status
  */
 
@@ -52,7 +53,7 @@ function replyOf(body, init) {
   const { status, statusText, headers } = model ?? (init === undefined || init === null ? plain : checkedInit(init));
   if (about.worker && body?.source === "" && hasNoBody(status)) body = null; // Cloudflare tolerates that
   if (body && hasNoBody(status)) throw new TypeError(`a response with the status ${status} cannot have a body`);
-  return { status, statusText, headers: withType(model ? headersIn(model) : headers, body?.type), body, call: privateCall() };
+  return { status, statusText, headers: withType(model ? headersIn(model) : headers, body?.type), body, call: privateCall(), encoded: model?.encoded || init?.encodeBody === "manual" };
 }
 
 /** @type {(given: unknown, type: string | undefined) => Headers | string} */

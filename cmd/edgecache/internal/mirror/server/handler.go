@@ -52,7 +52,7 @@ func (c *conn) chooseHandler(path string) error {
 // answerByHandler answers with a kept result, or else runs the handler.
 func (c *conn) answerByHandler() error {
 	if c.request.opensWebSocket() { // its messages would get past the handler
-		return refuse(http.StatusNotImplemented, "the handler %q cannot take a WebSocket; leave this path out of its `services`", c.handler.Name)
+		return refuse(http.StatusNotImplemented, "the handler %q cannot take a WebSocket; leave this path out of its `paths` or `services`", c.handler.Name)
 	}
 	a, err := c.newAsker()
 	if err != nil {
