@@ -99,6 +99,7 @@ func TestWhatOnlyCloudflareHasGivesAnErrorThatSaysSo(t *testing.T) {
 		{`new HTMLRewriter()`, "LINE…edgecache has no HTMLRewriter"},
 		{`env.DB.prepare("")`, "LINE…has no databases"},
 		{`env.COUNTER.idFromName("")`, "LINE…shared counters"},
+		{`env.BUCKET.get("a")`, "LINE…edgecache has no R2"},
 		{`new WebSocketPair()`, "LINE…cannot use WebSockets"},
 	})
 	_, err := newScript(t, `import { DurableObject } from "cloudflare:workers"`)
