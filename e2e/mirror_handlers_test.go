@@ -82,6 +82,18 @@ func TestAReleasedLeafLosesAMirrorThatGetsAHandler(t *testing.T) {
 	j.willAnswer(site, "shop", "/item", http.StatusBadGateway, "has not learned the mirror shop")
 }
 
+func TestAWorkerFollowsRedirectsOnlyToWhatItWasGrantedAlsoOnALeaf(t *testing.T) {
+	testkit.WithoutRace(t)
+	t.Parallel()
+	j := newJoining(t)
+	j.script = j.signedScript(`export default { fetch: (request) => fetch("/moved" + new URL(request.url).search) };`)
+	j.origin.HandleFunc("/moved", func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, r.URL.RawQuery, http.StatusFound) })
+	for _, n := range []*mirrorNode{j.addMember(true), j.addLeafOf(program, j.peers, true, nil)} {
+		j.willAnswer(n, "shop", "/?http://stock/item", http.StatusOK, "lamp")
+		j.willAnswer(n, "shop", "/?http://"+j.nodes[0].mirrors["stock"]+"/item", http.StatusBadGateway, "has failed") // its port is no grant
+	}
+}
+
 func newJoining(t *testing.T) *joining {
 	j := &joining{mirrored: startMirrors(t, 0, nil), key: ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)), configs: map[*mirrorNode]object{}}
 	j.script = j.signedScript(fmt.Sprintf(joinScript, "stock"))
