@@ -242,6 +242,9 @@ func (s *site) configure(n *node, number int) {
 	if j.handler != "" {
 		script := testkit.InRepository(s.trial.t, filepath.Join("wasm-examples/recipes", j.handler, j.handler+".js"))
 		config += fmt.Sprintf("filters: [{name: %s, plugin: %q}]\n", j.handler, script)
+		if s.leaf != nil && n != s.leaf {
+			config += "leaves: {tokens: [leaf]}\n" // a leaf can read what the handler hides
+		}
 	}
 	if mirror.guarded {
 		allow("ci", clientToken)
