@@ -53,6 +53,7 @@ func TestAValueIsAnInputOfTheKeptResult(t *testing.T) {
 		if value, exists := strings.CutPrefix(want, "200 "); exists {
 			putValue(values, "flags/a", value)
 			n.invalidateName(registry.ModeHard, "values", "flags/a")
+			must(n.cache.Lookup(t.Context(), &registry.Query{Registry: "values", Name: "flags/a", MaxAge: -1})) // as a watch would
 		}
 		if first, second := n.expectText(want, "GET /", "X-Key: a"), n.expectText(want, "GET /", "X-Key: a"); first.kept() || !second.kept() {
 			t.Errorf("%s\n%s", first, second)

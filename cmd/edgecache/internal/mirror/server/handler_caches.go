@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/binary"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -139,9 +140,12 @@ func (k *call) useCache(ctx context.Context, o *order, body *web.Body) (in *inpu
 	switch o.method {
 	case http.MethodGet:
 		if in = k.lookUpCached(ctx, o); in != nil {
-			in.respond(in.head.Status, in.record.Document)
-			in.Header = k.setup.Head(in.record).Header()
-			in.Header.Set("Content-Length", strconv.Itoa(len(in.record.Document)))
+			in.Response = web.Response{Status: in.head.Status, Header: k.setup.Head(in.record).Header(), Body: web.BodyOf(in.record.Document, in.head.Gzip)}
+			if in.head.Gzip {
+				delete(in.Header, "Content-Encoding")
+			} else {
+				in.Header.Set("Content-Length", strconv.Itoa(len(in.record.Document)))
+			}
 			return in, nil
 		}
 	case http.MethodPut:
@@ -170,34 +174,37 @@ func (k *call) firstPosition() registry.Position {
 // put stores a response, unless it may have been made of something that was purged meanwhile. As in Workers, the handler
 // does not learn whether it was stored.
 func (k *call) put(o *order, body *web.Body, asOf registry.Position) error {
-	var document []byte
-	e := k.entryKeyOf(o)
-	if e.name == "" || o.cached.status == web.StatusNoEntry || body != nil && body.Length > bodies.Short {
+	e, body := k.entryKeyOf(o), cmp.Or(body, web.BodyOf(nil, false))
+	if e.name == "" || o.cached.status == web.StatusNoEntry {
 		return nil
 	}
-	if body != nil {
-		var err error
-		if document, err = body.Load(); err != nil || len(document) > bodies.Short {
-			return err
-		}
+	document, err := body.LoadUpTo(bodies.Short, nil)
+	if errors.Is(err, web.ErrTooLarge) {
+		return nil
 	}
-	h := http.Header{}
+	if err != nil {
+		return err
+	}
+	k.mu.Lock()
+	inputs, h := inputsOf(k.trace), http.Header{}
+	k.mu.Unlock()
 	maps.Copy(h, o.cached.header)
 	maps.DeleteFunc(h, func(name string, _ []string) bool { return isOfFraming(name) })
 	mirror.EndToEnd(h)
+	originPacks := body.Gzip || slices.ContainsFunc(inputs, func(in *input) bool { return in.Body.Gzip })
+	if originPacks && h["Content-Encoding"] == nil && len(document) >= leastPacked { // see [worthPacking]
+		document, h["Content-Encoding"] = pack(document), []string{"gzip"}
+	}
 	h[variedKey] = []string{e.varied(h["Vary"])}
 	rec := upstream.RecordOfPut(&k.setup.Options, e.name, o.cached.status, h, document)
-	if rec != nil && !slices.Contains(k.setup.Unkeyed(h), "*") && k.inputsStillHold() {
+	if rec != nil && !slices.Contains(k.setup.Unkeyed(h), "*") && k.stillHas(inputs) {
 		k.setup.cache.Put(rec, asOf)
 	}
 	return nil
 }
 
-// inputsStillHold reports whether no purge has ended a fresh response or value that the call has read.
-func (k *call) inputsStillHold() bool {
-	k.mu.Lock()
-	inputs := inputsOf(k.trace)
-	k.mu.Unlock()
+// stillHas reports whether no purge or change has ended a stored response or value among the inputs.
+func (k *call) stillHas(inputs []*input) bool {
 	for _, was := range inputs {
 		if was.identity == (key{}) || was.order.cached != nil { // a handler may replace or delete what it has matched
 			continue

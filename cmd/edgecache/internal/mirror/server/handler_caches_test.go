@@ -1,7 +1,10 @@
 package server_test
 
 import (
+	"bytes"
 	"cmp"
+	"compress/gzip"
+	"io"
 	"net/http"
 	"strings"
 	"testing"
@@ -99,6 +102,35 @@ func TestAPutStoresOnlyWhatAllMayGetForSomeTime(t *testing.T) {
 		n.expectText("1", "GET /a", "X-Text: 1")
 		n.expectText("2", "GET /a", "X-Text: 2")
 	}
+}
+
+func TestWhatIsPutIsPackedIfItsInputWas(t *testing.T) {
+	page := strings.Repeat("page", 1000)
+	var packed bytes.Buffer
+	w := gzip.NewWriter(&packed)
+	must(io.WriteString(w, page))
+	w.Close()
+	s := cacheable(func(g guest) *web.Response {
+		if known := g.inCache(http.MethodGet); known.Status == http.StatusOK {
+			return known
+		}
+		g.put(textOf(g.forward()), http.Header{"Cache-Control": {"max-age=3600"}})
+		return text("put")
+	})
+	n := start(t, answers(packed.String(), "Content-Encoding: gzip"), s.on("api"))
+	n.expectText("put", "GET /a", "Accept-Encoding: gzip")
+	n.expectText(page, "GET /a")
+	if r := n.expect(200, "GET /a", "Accept-Encoding: gzip"); r.Header.Get("Content-Encoding") != "gzip" || string(must(io.ReadAll(must(gzip.NewReader(strings.NewReader(r.body)))))) != page {
+		t.Error(r)
+	}
+}
+
+func TestAPutOfALargeBodySucceedsAndStoresNothing(t *testing.T) {
+	s := &script{run: func(g guest) *web.Response {
+		g.put(strings.Repeat("x", 2<<20+1), http.Header{"Cache-Control": {"max-age=3600"}})
+		return text(http.StatusText(g.inCache(http.MethodGet).Status))
+	}}
+	start(t, echoesPath, s.on("api")).expectText("Gateway Timeout", "GET /a")
 }
 
 func TestAPurgeBeforeAPutDropsIt(t *testing.T) {
