@@ -41,7 +41,7 @@ func TestGoVerifiesWhatAScriptSigns(t *testing.T) {
 		signed := fmt.Sprintf(`base64(bytes('{"alg": "%s"}')) + ".e30"`, alg)
 		token := evaluate(t, fmt.Sprintf(`%s + "." + base64(await subtle.sign(%s, await subtle.importKey("jwk", %s, %[2]s, false, ["sign"]), bytes(%[1]s)))`,
 			signed, c.algorithm, must(jose.JSONWebKey{Key: c.private}.MarshalJSON())))
-		if _, err := must(jose.ParseSigned(token, []jose.SignatureAlgorithm{alg})).Verify(c.public); err != nil {
+		if _, err := must(jose.ParseSignedCompact(token, []jose.SignatureAlgorithm{alg})).Verify(c.public); err != nil {
 			t.Errorf("%s: %v", alg, err)
 		}
 	}
