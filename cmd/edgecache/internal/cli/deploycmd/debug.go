@@ -50,7 +50,7 @@ func pluginLogs(g *cli.Globals, ctx context.Context, c *client.Client, name stri
 		case log.Lost > 0:
 			fmt.Fprintf(g.Stderr, "%s came before these, and the node no longer has them\n", term.Plural(int(log.Lost), "line"))
 		case len(log.Lines) == 0 && !follow:
-			fmt.Fprintln(g.Stderr, "the plugin has logged nothing, and made no request")
+			fmt.Fprintln(g.Stderr, "the plugin's log is empty")
 		}
 		for _, line := range log.Lines {
 			if err := printPluginLine(g, line, module); err != nil {
