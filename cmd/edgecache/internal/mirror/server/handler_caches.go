@@ -28,12 +28,13 @@ import (
 //	/a?b=1  →  a?b=1#:put=5c1d…
 const putKey = ":put="
 
-// variedKey has, in a record's metadata, a digest of the headers in its Vary as the key had them.
+// variedKey has, in a record's metadata, a digest of the key's headers that Vary or the mirror's cache key has.
 const variedKey = ":varied"
 
 // A cached is the part of an order that uses the Cache API.
 type cached struct {
-	prefix string      // of the names for all credentials; "": the key is too long for one
+	prefix string // of the names for all hosts and credentials; "": the key is too long for one
+	host   string
 	status int         // of the response to put
 	header http.Header // likewise
 }
@@ -54,8 +55,8 @@ func (a *asker) cachedOf(r *web.Request) (_ *cached, target string, err error) {
 		return nil, "", fmt.Errorf("%w: a status from 200 to 599 expected for a cache, not %d", web.ErrInvalid, status)
 	}
 	target, host = mirror.Encoded(target), strings.ToLower(cmp.Or(host, mirror.WithoutUsualPort(a.shownHost())))
-	owner := keyOf(appendText(appendText(appendText(appendText(nil, a.handler.Name), r.Caching.Cache), host), target))
-	c := &cached{status: r.Caching.Status, header: r.Caching.Header}
+	owner := keyOf(appendText(appendText(appendText(nil, a.handler.Name), r.Caching.Cache), target))
+	c := &cached{host: host, status: r.Caching.Status, header: r.Caching.Header}
 	for _, form := range []string{mirror.Abbreviated(target), target} {
 		if prefix := form[1:] + "#" + putKey + hex.EncodeToString(owner[:16]); registry.CheckName(prefix) == nil {
 			c.prefix = prefix
@@ -68,6 +69,7 @@ func (a *asker) cachedOf(r *web.Request) (_ *cached, target string, err error) {
 type entryKey struct {
 	name    string // "": nothing is stored for it
 	fields  mirror.Fields
+	keyed   []string // the names of those among fields that the mirror has in the key of any read, sorted
 	private bool
 }
 
@@ -78,11 +80,19 @@ func (a *asker) entryKeyOf(o *order) (e entryKey) {
 	if e.fields = s.Rule(o.target).Cookies(a.appendFields(nil, o)); s.IgnoresCookies(e.fields) {
 		e.fields = slices.DeleteFunc(e.fields, func(f mirror.Field) bool { return f.Name == "Cookie" })
 	}
+	for _, f := range e.fields {
+		// Browsers differ in Accept, and would displace each other's variant. Where that counts, Vary says so.
+		if role := s.RoleOf(f); role == mirror.RoleHashed || role == mirror.RoleVary && f.Name != "Accept" {
+			e.keyed = append(e.keyed, f.Name)
+		}
+	}
+	slices.Sort(e.keyed)
 	credentials := slices.DeleteFunc(slices.Clone(e.fields), func(f mirror.Field) bool { return s.RoleOf(f) != mirror.RoleCredential })
 	if o.cached.prefix == "" || len(credentials) > 0 && s.Credentials == mirror.CredentialsPass {
 		return e
 	}
-	name := []byte(o.cached.prefix)
+	host := keyOf([]byte(o.cached.host))
+	name := hex.AppendEncode([]byte(o.cached.prefix), host[:16])
 	if token := a.guest.ClientToken(); token != "" {
 		digest := keyOf([]byte(token))
 		name, e.private = hex.AppendEncode(name, digest[:16]), true
@@ -98,7 +108,7 @@ func (a *asker) entryKeyOf(o *order) (e entryKey) {
 
 // varied returns the value for variedKey.
 func (e *entryKey) varied(vary []string) string {
-	var names []string
+	names := slices.Clone(e.keyed)
 	for name := range headers.Members(vary...) {
 		if name = http.CanonicalHeaderKey(name); name != "Accept-Encoding" { // the node packs bodies itself
 			names = append(names, name)
@@ -197,10 +207,23 @@ func (k *call) put(o *order, body *web.Body, asOf registry.Position) error {
 	}
 	h[variedKey] = []string{e.varied(h["Vary"])}
 	rec := upstream.RecordOfPut(&k.setup.Options, e.name, o.cached.status, h, document)
-	if rec != nil && !slices.Contains(k.setup.Unkeyed(h), "*") && k.stillHas(inputs) {
+	leaks := slices.ContainsFunc(inputs, func(in *input) bool { return k.isForClientAlone(in, e.fields) })
+	if rec != nil && !leaks && !slices.Contains(k.setup.Unkeyed(h), "*") && k.stillHas(inputs) {
 		k.setup.cache.Put(rec, asOf)
 	}
 	return nil
+}
+
+// isForClientAlone reports whether an input was fetched with a credential of the client that a key lacks, and
+// its origin has not allowed to share it (RFC 9111, section 3.5).
+func (k *call) isForClientAlone(in *input, ofKey mirror.Fields) bool {
+	if said := headers.ParseCacheControl(in.Header["Cache-Control"]); !in.private || in.order.cached != nil || said.Public || said.SMaxAge.Present {
+		return false
+	}
+	return slices.ContainsFunc(k.appendFields(nil, in.order), func(f mirror.Field) bool {
+		isInKey := slices.ContainsFunc(ofKey, func(own mirror.Field) bool { return own.Name == f.Name })
+		return k.setup.RoleOf(f) == mirror.RoleCredential && slices.Contains(k.fields, f) && !isInKey
+	})
 }
 
 // stillHas reports whether no purge or change has ended a stored response or value among the inputs.
@@ -221,7 +244,7 @@ func (k *call) stillHas(inputs []*input) bool {
 	return true
 }
 
-// deleteCached purges a key on all nodes, for all credentials.
+// deleteCached purges a key on all nodes, for all hosts and credentials.
 func (k *call) deleteCached(o *order) error {
 	if o.cached.prefix == "" {
 		return nil

@@ -13,12 +13,15 @@ import (
 	"github.com/edgecache/edgecache/internal/plugin/web"
 )
 
+// withoutText keeps the header by which tests tell their requests apart out of the key.
+var withoutText = http.Header{"X-Text": nil}
+
 func (g guest) inCache(method string) *web.Response {
-	return g.send(web.Request{Method: method, URL: g.URL(), Inherits: true, Caching: &web.Caching{Cache: "default"}})
+	return g.send(web.Request{Method: method, URL: g.URL(), Inherits: true, Header: withoutText, Caching: &web.Caching{Cache: "default"}})
 }
 
 func (g guest) put(body string, h http.Header) {
-	g.send(web.Request{Method: http.MethodPut, URL: g.URL(), Inherits: true, Body: web.BodyOf([]byte(body), false), Caching: &web.Caching{Cache: "default", Status: 200, Header: h}})
+	g.send(web.Request{Method: http.MethodPut, URL: g.URL(), Inherits: true, Header: withoutText, Body: web.BodyOf([]byte(body), false), Caching: &web.Caching{Cache: "default", Status: 200, Header: h}})
 }
 
 // remembers answers with the first X-Text of each URL, for as long as its cache has that.
@@ -79,6 +82,7 @@ func TestTheKeyOfAPutHasTheCredentialTheTokenAndTheHeadersInVary(t *testing.T) {
 		"pass":     {"Cookie: ann", "Cookie: bob", "4", func(*config) {}},
 		"separate": {"Cookie: ann", "Cookie: bob", "", func(c *config) { c.mirror.Credentials = mirror.CredentialsSeparate }},
 		"private":  {"X-Api-Key: ann", "X-Api-Key: bob", "", func(c *config) { c.mirror.Credentials = mirror.CredentialsPrivate }},
+		"tenant":   {"X-Tenant: a", "X-Tenant: b", "4", func(*config) {}},
 		"vary":     {"Accept-Language: a", "Accept-Language: b", "4", func(*config) {}},
 		"tokens": {bearer("ann"), bearer("bob"), "", func(c *config) {
 			c.mirror.RequireToken, c.http.Tokens = true, append(c.http.Tokens, token("ann", "read"), token("bob", "read"))
@@ -151,5 +155,37 @@ func TestAPurgeBeforeAPutDropsIt(t *testing.T) {
 		n.expectText("made", "GET /a", "X-Race: 1")
 		n.expectText("made", "GET /a")
 		n.expectText("stored", "GET /a")
+	}
+}
+
+func TestAPutUnderABareURLSharesNothingThatWasFetchedWithTheClientsCredential(t *testing.T) {
+	for cacheControl, bobGets := range map[string]string{"max-age=600": "bob", "public, max-age=600": "ann"} {
+		origin := func(w http.ResponseWriter, r *http.Request) {
+			answers(r.Header.Get("Authorization"), "Cache-Control: "+cacheControl)(w, r)
+		}
+		s := &script{run: func(g guest) *web.Response {
+			if known := g.send(web.Request{Method: http.MethodGet, URL: g.URL(), Caching: &web.Caching{Cache: "default"}}); known.Status == http.StatusOK {
+				return known
+			}
+			page := textOf(g.forward())
+			g.send(web.Request{Method: http.MethodPut, URL: g.URL(), Body: web.BodyOf([]byte(page), false),
+				Caching: &web.Caching{Cache: "default", Status: 200, Header: http.Header{"Cache-Control": {"max-age=600"}}}})
+			return text(page)
+		}}
+		n := start(t, origin, s.on("api"))
+		n.expectText("ann", "GET /a", "Authorization: ann")
+		n.expectText(bobGets, "GET /a", "Authorization: bob")
+	}
+}
+
+func TestEachHostHasItsOwnPutAndADeleteEndsAll(t *testing.T) {
+	c := start(t, echoesPath, remembers(forAnHour).on("api")).dial()
+	for _, want := range []string{"1", "2"} {
+		for _, host := range []string{"127.0.0.1:1", "127.0.0.1:2"} {
+			if r := c.get(host, "/a", "X-Text: "+want+host); r.body != want+host {
+				t.Errorf("%s: %s", host, r)
+			}
+		}
+		c.send(headFor("127.0.0.1:1", "DELETE /a")).reply("DELETE")
 	}
 }

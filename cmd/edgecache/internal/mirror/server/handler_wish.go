@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/edgecache/edgecache/internal/mirror"
@@ -22,6 +23,7 @@ type wished struct {
 	posts   bool          // it is a POST that only reads
 	content []byte        // the body of that; nil: it is too long for a name
 	purges  []string      // the tags that a write changes
+	key     string        // that of a write, which changes the entries with this key too
 }
 
 // wishedOf checks what a handler says about the caching of a fetch.
@@ -53,6 +55,8 @@ func (a *asker) wishedOf(r *web.Request) (w wished, err error) {
 	if w.posts || reads && saysMore {
 		w.wish = &mirror.Wish{Handler: a.handler.Name, Key: said.Key, Tags: said.Tags, TTLs: ttls}
 		w.fields = w.wish.Fields()
+	} else {
+		w.key = said.Key
 	}
 	if w.posts {
 		w.content, err = contentOf(r.Body)
@@ -131,16 +135,28 @@ func (c *conn) outlastsWish(got *found) bool {
 	return true
 }
 
-// withPurgedTags replaces the URL of a write, among what that changes, by the tags that its handler has named.
-func (c *conn) withPurgedTags(changed []registry.Selector) []registry.Selector {
-	tags := c.wished().purges
-	if tags == nil {
+// withWishes adds to what a write changes the entries with its key. If its handler has named tags, they replace its
+// URL. They also count at the mirrors of the handlers above, which have what those have put.
+func (c *conn) withWishes(changed []registry.Selector) []registry.Selector {
+	w := c.wished()
+	own, _ := mirror.URLSelector(c.server.name, c.request.target) // changed has none either if that fails
+	if w.key != "" && slices.Contains(changed, own) {
+		if keyed, err := mirror.URLSelector(c.server.name, mirror.KeyedTarget(strings.Clone(c.request.target), w.key)); err == nil {
+			changed = append(changed, keyed)
+		}
+	}
+	if w.purges == nil {
 		return changed
 	}
-	own, _ := mirror.URLSelector(c.server.name, c.request.target) // changed has none either if that fails
+	mirrors := []string{c.server.name}
+	for _, h := range c.above() {
+		mirrors = append(mirrors, h.mirror)
+	}
 	changed = slices.DeleteFunc(changed, func(s registry.Selector) bool { return s == own })
-	for _, tag := range tags {
-		changed = append(changed, registry.Selector{Key: registry.Key{Registry: c.server.name}, Tag: tag})
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(mirrors))) {
+		for _, tag := range w.purges {
+			changed = append(changed, registry.Selector{Key: registry.Key{Registry: name}, Tag: tag})
+		}
 	}
 	return changed
 }

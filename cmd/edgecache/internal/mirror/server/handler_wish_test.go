@@ -207,3 +207,26 @@ func TestAWishThatMakesNoSenseFailsTheFetch(t *testing.T) {
 		}
 	}
 }
+
+func TestAWriteWithAKeyPurgesTheEntryOfThatKey(t *testing.T) {
+	var origin counter
+	n := start(t, origin.serve, cacheable(forwardsWith(web.Caching{TTLs: anHour, Key: "/s?q=a"})).on("api"))
+	n.expectText("1 /s?q=a&t=1", "GET /s?q=a&t=1")
+	n.postText("/s?q=a&t=2", "")
+	n.expectText("3 /s?q=a&t=3", "GET /s?q=a&t=3")
+}
+
+func TestTheTagsOfAWriteToAnotherMirrorPurgeWhatItsHandlerHasPut(t *testing.T) {
+	puts := remembers(forAnHour, "Cache-Tag: a").run
+	s := cacheable(func(g guest) *web.Response {
+		if g.Method() == http.MethodPost {
+			return g.post("http://vendor/price", "", web.Caching{Purge: []string{"a"}})
+		}
+		return puts(g)
+	})
+	n := start(t, echoesPath, s.on("api", "vendor"), withMirror("vendor", func(*mirror.Options) {}))
+	n.expectText("1", "GET "+api+"/a", "X-Text: 1")
+	n.expectText("1", "GET "+api+"/a", "X-Text: 2")
+	n.postText(api+"/write", "")
+	n.expectText("3", "GET "+api+"/a", "X-Text: 3")
+}

@@ -84,7 +84,7 @@ func (c *conn) modeAfter(status int) registry.Mode {
 
 // changed returns what a write changes. response is nil if the origin has not answered.
 func (c *conn) changed(response http.Header) []registry.Selector {
-	return c.withPurgedTags(slices.DeleteFunc(c.setup.Changed(strings.Clone(c.request.target), c.request.get("Host"), response), coversNothing))
+	return c.withWishes(slices.DeleteFunc(c.setup.Changed(strings.Clone(c.request.target), c.request.get("Host"), response), coversNothing))
 }
 
 // invalidate invalidates what a write has changed, and reports whether there is any.
