@@ -283,9 +283,14 @@ func TestACancelledFetchHarmsNobody(t *testing.T) {
 	}
 	delete(errs, leader)
 	<-fetching
-	g.goOn <- 200
-	for caller, err := range errs {
-		if err := <-err; err != nil {
+	for caller, ended := range errs {
+		for len(ended) == 0 { // the server may still hold the cancelled request, which then takes a turn
+			select {
+			case g.goOn <- 200:
+			case <-time.After(time.Millisecond):
+			}
+		}
+		if err := <-ended; err != nil {
 			t.Errorf("%s: %v", caller, err)
 		}
 		cancels[caller]()
