@@ -33,6 +33,9 @@ class ExecutionContext {
   }
 }
 
+/** Only a Worker gets one of its own, to which it may add. */
+const sharedContext = Object.freeze(new ExecutionContext());
+
 /** @type {{fetch: (request: unknown, env: unknown, context: ExecutionContext) => unknown}} */
 let app;
 let flags = 0;
@@ -86,23 +89,21 @@ export function handle() {
   return begin(new ClientCall());
 }
 
+/**
+ * Each field costs every request, so these exist only once they are set:
+ * - passesThrough: the script has called passThroughOnException; passed: the origin answers for that reason
+ * - answered: the client has the response; onReleased ends the call when nothing holds it any more
+ * - pipe: the body of the response, if that flows
+ * - doubtsCoding: the response of a Worker has a Content-Encoding that its body may lack
+ */
 class ClientCall extends Call {
   url = "";
   method = "";
   client = new Remote(this, CLIENT);
   /** @type {import("./events.js").AbortController | undefined} */
   controller;
-  flags = flags;
-  passesThrough = false;
   /** How many promises keep the call alive after its response. */
   held = 0;
-  /** @type {(() => void) | undefined} ends the call when nothing holds it any more */
-  onReleased;
-  answered = false;
-  /** The response of a Worker has a Content-Encoding that its body may lack. */
-  doubtsCoding = false;
-  /** @type {import("./flow.js").Pipe | undefined} the body of the response, if that flows */
-  pipe;
 
   get isPrivate() { return true; }
   get origin() { return /^[^/]*\/\/[^/?]*/.exec(this.url)?.[0]; }
@@ -114,7 +115,7 @@ class ClientCall extends Call {
     this.method = line.slice(0, space);
     this.url = line.slice(space + 1);
     try {
-      this.expect(app.fetch(this.request(), env, new ExecutionContext()));
+      this.expect(app.fetch(this.request(), env, about.worker ? new ExecutionContext() : sharedContext));
     } catch (error) {
       this.settle("thrown", error);
     }
@@ -156,7 +157,7 @@ class ClientCall extends Call {
     if (this.passesThrough) {
       logError("the request passes to the origin", error);
       this.passesThrough = false;
-      this.flags = 0;
+      this.passed = true;
       this.unhandled?.clear();
       this.expect(fetch(this.request()));
     } else if (this.held > 0) {
@@ -176,7 +177,7 @@ class ClientCall extends Call {
     if (reply.status === 0) throw new TypeError("fetch returned Response.error()");
     const { status, headers } = reply;
     const lines = headers instanceof Headers ? linesOf(headers) : typeof headers === "string" ? headers : `:headers: ${headers.handle}\n`;
-    this.doubtsCoding = about.worker && !reply.encoded && worker().namesCoding(lines);
+    if (about.worker) this.doubtsCoding = !reply.encoded && worker().namesCoding(lines);
     if (reply.body?.isStream) {
       const type = headers instanceof Headers ? headers.get("content-type") : undefined;
       return void this.prepareStream(status, lines, reply.body.takeReader(), isOfEvents(type)).catch((error) => this.recover(error));
@@ -197,7 +198,7 @@ class ClientCall extends Call {
    * @type {(status: number, lines: string, reader: import("./streams.js").Reader, hasEvents: boolean) => Promise<void>}
    */
   async prepareStream(status, lines, reader, hasEvents) {
-    const mayBeKept = (this.flags & CACHEABLE) !== 0 && this.method === "GET";
+    const mayBeKept = flags === CACHEABLE && this.method === "GET";
     const body = await flow().gather(reader, this, !hasEvents && (!about.worker || mayBeKept || this.doubtsCoding));
     if (body instanceof Uint8Array) return super.settle("returned", [`${status}\n${lines}`, body]);
     this.pipe = body;
@@ -224,7 +225,7 @@ class ClientCall extends Call {
       throw new Error("it has returned before a write was sent: await fetch(…) or ctx.waitUntil(fetch(…)) expected");
     }
     if (this.doubtsCoding && !this.pipe) head = worker().withTrueCoding(head, body);
-    const code = host.respond(head, body, this.flags | (this.volatile ? VOLATILE : 0) | (goesOn ? GOES_ON : 0));
+    const code = host.respond(head, body, (this.passed ? 0 : flags) | (this.volatile ? VOLATILE : 0) | (goesOn ? GOES_ON : 0));
     if (code < 0) throw new TypeError(`the response cannot be sent: ${host.lastError() || `code ${code}`}`);
   }
 
