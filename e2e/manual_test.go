@@ -26,6 +26,10 @@ func TestThePageOfScriptsPrintsWhatItSays(t *testing.T) { followFile(t, "docs/ex
 
 func TestThePageOfHandlersPrintsWhatItSays(t *testing.T) { followFile(t, "docs/extend/handlers.md") }
 
+func TestThePageOfCachingPrintsWhatItSays(t *testing.T) {
+	followFile(t, "docs/extend/handler-caching.md")
+}
+
 func TestThePageOfWorkersPrintsWhatItSays(t *testing.T) { followFile(t, "docs/extend/workers.md") }
 
 func TestThePluginsTutorialsCommandsPrintWhatItSays(t *testing.T) {
