@@ -15,6 +15,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/origin"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/plugins/internal/calls"
@@ -66,6 +67,7 @@ func parseHead(head string, body []byte) (*http.Request, error) {
 		return invalid("%.100q: http or https, a host and a path expected", target)
 	}
 	u.Fragment, u.RawFragment = "", ""
+	outbound.KeepEscapes(u)
 	if len(lines) > maxHeaders {
 		return nil, &httpError{guest.CodeTooLarge, fmt.Errorf("%d headers, at most %d expected", len(lines), maxHeaders)}
 	}

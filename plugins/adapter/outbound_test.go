@@ -71,6 +71,18 @@ func TestAClientCannotPutAPlaceholderIntoARequest(t *testing.T) {
 	}
 }
 
+func TestAnEncodedSlashReachesTheRegistryBesideAByteThatNoPathMayHave(t *testing.T) {
+	asked := make(chan string, 1)
+	server := serve(t, func(_ http.ResponseWriter, r *http.Request) { asked <- r.RequestURI })
+	_, err := openEcho(t, echoOptions(server), plugins.HostOptions{}).Lookup(t.Context(), "x-head:GET "+server+"/a%2Fb/c|d", nil)
+	if len(asked) == 0 {
+		t.Fatal(err)
+	}
+	if got := <-asked; got != "/a%2Fb/c%7Cd" {
+		t.Error(got)
+	}
+}
+
 func TestTheGuestDoesNotSeeASecret(t *testing.T) {
 	const text = "hunter2-hunter2"
 	o := echoOptions("http://127.0.0.1:1")

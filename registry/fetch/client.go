@@ -203,6 +203,7 @@ func (c *Client) request(ctx context.Context, r *Request, a address) (*http.Requ
 		return nil, fmt.Errorf("path %q: %w", excerpt([]byte(r.Path)), errors.Unwrap(err))
 	}
 	u.User, u.Fragment = nil, ""
+	outbound.KeepEscapes(u)
 	if len(r.Query) > 0 {
 		u.RawQuery = strings.TrimPrefix(u.RawQuery+"&"+r.Query.Encode(), "&")
 	}
