@@ -94,6 +94,14 @@ export default {fetch() { try { total({}) } catch (error) { console.error("faile
 	expectParts(t, "the log", logOf(h), "/cart failed: app.ts:2:1: TypeError…; from total (app.ts:3:1); from fetch (app.ts:4:1)\n")
 }
 
+func TestAWorkerThatAsksForTheCountryIsWarnedOnce(t *testing.T) {
+	h := startWorker(t, `export default {fetch: (request) => new Response(request.cf.country + " " + request.cf.country)}`)
+	expectParts(t, "the answer", (&scriptClient{path: "/"}).ask(t.Context(), h), "<undefined undefined>")
+	if log := logOf(h); strings.Count(log, "request.cf.country is undefined") != 1 {
+		t.Errorf("the log has %q", log)
+	}
+}
+
 func TestWhatOnlyCloudflareHasGivesAnErrorThatSaysSo(t *testing.T) {
 	askEach(t, "", [][2]string{
 		{`new HTMLRewriter()`, "LINE…edgecache has no HTMLRewriter"},

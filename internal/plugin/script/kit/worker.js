@@ -10,8 +10,18 @@ Object.assign(globalThis, {
 
 for (const name of ["assert", "clear", "count", "countReset", "group", "groupCollapsed", "groupEnd"]) Reflect.set(console, name, () => {});
 
-/** The node knows neither the client's country nor anything else that Cloudflare puts here. */
-const cf = Object.freeze({});
+/**
+ * The node knows neither the client's country nor anything else that Cloudflare puts here. An error would break
+ * the many Workers that only log these. But one that blocks countries then blocks nobody, so its operator must hear of that.
+ */
+const cf = Object.freeze(Object.defineProperty({}, "country", { get: warnOfCountry }));
+let warned = false;
+
+function warnOfCountry() {
+  if (!warned) console.warn("request.cf.country is undefined, since the node does not know a client's country");
+  warned = true;
+}
+
 Object.defineProperty(Request.prototype, "cf", { get() { return messageIn(this)?.options.cf ?? cf; }, configurable: true });
 
 // QuickJS lacks these, and undefined would pass for a group that has not matched.
