@@ -1,9 +1,11 @@
 package cache_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -192,16 +194,34 @@ func TestAnyNumberOfEvictedEntriesComesBackFresh(t *testing.T) {
 	})
 }
 
+// A changingSource is a madeSource that may change while the cache fetches in the background.
+type changingSource struct {
+	mu sync.Mutex // protects madeSource
+	madeSource
+}
+
+func (s *changingSource) put(rec *registry.Record) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.madeSource[rec.Key.Name] = rec
+}
+
+func (s *changingSource) Lookup(ctx context.Context, name string, have *registry.Record) (*registry.Record, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.madeSource.Lookup(ctx, name, have)
+}
+
 func TestOlderCopyIsNotFreshOnceItsReceiptHasFoundNoRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := newMapStore()
-		source := madeSource{}
+		source := &changingSource{madeSource: madeSource{}}
 		c := openOver(t, store, func(o *cache.Options) { o.Memory, o.TTL = tightMemory, time.Hour }, unwatched("r", source))
 		defer closeCache(t, c)
 		fetchAll := func(id string) { // an upsert would invalidate the older copy
 			for i := range tightNames {
 				name := fmt.Sprint("n", i)
-				source[name] = &registry.Record{Key: registry.Key{Registry: "r", Name: name}, Instances: []registry.Instance{instance(id)}, Wishes: registry.NoWishes}
+				source.put(&registry.Record{Key: registry.Key{Registry: "r", Name: name}, Instances: []registry.Instance{instance(id)}, Wishes: registry.NoWishes})
 				time.Sleep(time.Millisecond)
 				_, _ = c.Lookup(t.Context(), now(name))
 			}
