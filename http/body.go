@@ -13,6 +13,7 @@ import (
 
 	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/internal/base/suggest"
+	"github.com/edgecache/edgecache/internal/base/units"
 )
 
 // A bodyError says what is wrong with the JSON in a request, and in which
@@ -138,7 +139,7 @@ func decodeDuration(into *time.Duration, limit time.Duration) fieldDecoder {
 		if err := decodeString(&text)(raw, path); err != nil {
 			return errors.New(`a duration in a string expected, as in "2s"`)
 		}
-		d, err := time.ParseDuration(text)
+		d, err := units.ParseDuration(text)
 		if err != nil || d <= 0 || d > limit {
 			return fmt.Errorf(`%q: a duration above 0 and at most %s expected, as in "2s"`, text, limit)
 		}

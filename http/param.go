@@ -10,6 +10,7 @@ import (
 
 	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/internal/base/suggest"
+	"github.com/edgecache/edgecache/internal/base/units"
 	"github.com/edgecache/edgecache/internal/model/expr"
 	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/registry"
@@ -233,7 +234,7 @@ var ofInstances = []string{"health", "tag", "zone", "port", "filter"}
 const defaultWait = 30 * time.Second
 
 func (c *call) parseWait(value string) (time.Duration, error) {
-	d, err := time.ParseDuration(value)
+	d, err := units.ParseDuration(value)
 	most := c.live.limits.Wait
 	if err != nil || d < 0 || most > 0 && d > most {
 		if most > 0 {
@@ -273,7 +274,7 @@ func parseView(value string, has ...view) (view, error) {
 }
 
 func parseAge(value string) (time.Duration, error) {
-	d, err := time.ParseDuration(value)
+	d, err := units.ParseDuration(value)
 	if err != nil || d < 0 {
 		return 0, fmt.Errorf("%q: a duration of 0s or more expected, as in 10s", value)
 	}

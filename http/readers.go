@@ -13,6 +13,7 @@ import (
 
 	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/http/internal/readers"
+	"github.com/edgecache/edgecache/internal/base/units"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -108,7 +109,7 @@ func (s *Server) readersQuery(c *call) (q readers.Query, wait time.Duration, err
 			}
 			q.Address = q.Address.Unmap()
 		case "for":
-			if wait, err = time.ParseDuration(value); err != nil || wait < minSample || wait > maxSample {
+			if wait, err = units.ParseDuration(value); err != nil || wait < minSample || wait > maxSample {
 				err = fmt.Errorf("%q: a duration from %s to %s expected, as in 2s", value, minSample, maxSample)
 			}
 		}

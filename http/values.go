@@ -11,6 +11,7 @@ import (
 
 	"github.com/edgecache/edgecache/http/audit"
 	"github.com/edgecache/edgecache/http/internal/problem"
+	"github.com/edgecache/edgecache/internal/base/units"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -35,7 +36,7 @@ func (s *Server) setValue(c *call) error {
 		return err
 	}
 	if text, ok := c.Query("ttl"); ok {
-		if q.TTL, err = time.ParseDuration(text); err != nil || q.TTL < time.Millisecond {
+		if q.TTL, err = units.ParseDuration(text); err != nil || q.TTL < time.Millisecond {
 			return problem.BadRequest("ttl", "ttl: %q: a duration of at least 1ms expected, as in 10m; without ttl, the value stays", text)
 		}
 	}

@@ -98,7 +98,7 @@ func mayImport(pkg, dep string) bool {
 		return !strings.HasPrefix(dep, "cmd/")
 	}
 	if slices.Contains(tools, row) {
-		return row == "strictyaml" && slices.Contains([]string{"registry", "textfile", "internal/base/suggest"}, dep)
+		return row == "strictyaml" && slices.Contains([]string{"registry", "textfile", "internal/base/suggest", "internal/base/units"}, dep)
 	}
 	switch {
 	case isRule(dep): // what is below client are modules of their own, which must build with other versions of this one

@@ -18,8 +18,12 @@ var sizeUnits = []struct {
 // UnmarshalText reads a number with one of the units KiB, MiB, GiB, TiB, B.
 func (s *Size) UnmarshalText(text []byte) error {
 	t := strings.TrimSpace(string(text))
+	spelled := t
+	if strings.HasSuffix(t, "i") { // as Kubernetes writes it
+		spelled += "B"
+	}
 	for _, u := range sizeUnits {
-		if number, ok := strings.CutSuffix(t, u.name); ok {
+		if number, ok := strings.CutSuffix(spelled, u.name); ok {
 			n, err := strconv.ParseFloat(strings.TrimSpace(number), 64)
 			if err != nil || !(n >= 0 && n*u.bytes <= math.MaxInt64/2) {
 				break

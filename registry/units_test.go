@@ -9,7 +9,7 @@ import (
 
 func TestSizes(t *testing.T) {
 	for text, want := range map[string]string{
-		"256MiB": "256MiB", "1024KiB": "1MiB", "1.5 GiB": "1536MiB", "0": "0", "0B": "0", "1000B": "1000B", "2TiB": "2TiB",
+		"256MiB": "256MiB", "1024KiB": "1MiB", "1.5 GiB": "1536MiB", "0": "0", "0B": "0", "1000B": "1000B", "2TiB": "2TiB", "4Gi": "4GiB",
 	} {
 		var size registry.Size
 		if err := size.UnmarshalText([]byte(text)); err != nil || size.String() != want {

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/base/units"
 )
 
 // scalar reads a value that is a single word of YAML. The characters that were
@@ -98,7 +100,7 @@ func setScalar(v reflect.Value, text string) error {
 	switch {
 	case v.Type() == reflect.TypeFor[time.Duration]():
 		var d time.Duration
-		if d, err = time.ParseDuration(text); err == nil {
+		if d, err = units.ParseDuration(text); err == nil {
 			v.SetInt(int64(d))
 		}
 	case v.Kind() == reflect.String:

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/base/units"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -129,7 +130,7 @@ func (w *Writer) ttlOf(msg *Message) (time.Duration, error) {
 		} else if err != nil {
 			return 0, err
 		}
-		ttl, err := time.ParseDuration(text)
+		ttl, err := units.ParseDuration(text)
 		if n, bad := strconv.ParseFloat(text, 64); bad == nil && !math.IsNaN(n) {
 			ttl, err = time.Duration(math.Ceil(max(0, min(n*float64(w.writing.TTLUnit), 1<<62)))), nil
 		}

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/base/units"
 )
 
 // A Limit is what a result must keep to, like p99>5ms, which means that a
@@ -39,7 +41,7 @@ func ParseLimit(text string) (Limit, error) {
 	switch {
 	case slices.Contains(latencies, l.figure):
 		var d time.Duration
-		d, err = time.ParseDuration(m[4])
+		d, err = units.ParseDuration(m[4])
 		l.value = float64(d) / float64(time.Millisecond)
 	case (l.kind == propagation) != (l.figure == "missed"):
 		return Limit{}, wrong

@@ -19,7 +19,7 @@ func ConfigFlags(c *cobra.Command, s *config.Source) {
 	c.Flags().StringVar(&s.File, "config", "", "configuration file (default: none, serve ./services.yaml)")
 	c.Flags().StringArrayVar(&s.Sets, "set", nil, "key=value, over environment and file; repeatable")
 	o, ofOrigin := &s.Origin, pflag.NewFlagSet("", pflag.ContinueOnError)
-	c.Flags().StringVar(&o.Address, "origin", "", "base URL of an HTTP API or a site to mirror, or service://NAME; the mirror is the registry origin")
+	c.Flags().StringVar(&o.Address, "origin", "", "base URL or host:port of an HTTP API or a site to mirror, or service://NAME; the mirror is the registry origin")
 	ofOrigin.StringVar(&o.Profile, "profile", "", "settings for a kind of origin: "+strings.Join(config.Profiles(), ", "))
 	ofOrigin.StringVar(&o.Listen, "listen", "", "address of the mirror of --origin (default: "+config.OriginListen+", or :443 with --domain)")
 	ofOrigin.StringArrayVar(&o.Domains, "domain", nil, "name to serve with HTTPS, with a certificate from Let's Encrypt, whose terms you accept; repeatable")

@@ -83,7 +83,7 @@ func (m meanings) value(key string, v reflect.Value) object {
 	case t.Kind() == reflect.Pointer:
 		return element()
 	case t == reflect.TypeFor[time.Duration]():
-		return object{"type": []string{"string", "integer"}, "pattern": `^(0|-?([0-9.]+(ns|us|µs|ms|s|m|h))+)$`}
+		return object{"type": []string{"string", "integer"}, "pattern": `^(0|-?([0-9.]+(ns|us|µs|ms|s|m|h|d|w|y))+)$`}
 	case t == reflect.TypeFor[registry.Strings]():
 		return object{"type": []string{"string", "array"}, "items": element()}
 	case t == reflect.TypeFor[a2a.Agent]():

@@ -44,10 +44,10 @@ func (l *LeafMirror) Options() mirror.Options {
 		Domains: l.Domains, ListenRedirect: l.ListenRedirect}.WithDefaults()
 }
 
+func (l *LeafMirror) fields() []strictyaml.Field { return strictyaml.Fields(reflect.ValueOf(l).Elem()) }
+
 // SettingsDigest returns a digest of all that the way to the origin is opened with.
-func (l *LeafMirror) SettingsDigest() string {
-	return settingsOf(strictyaml.Fields(reflect.ValueOf(l).Elem()))
-}
+func (l *LeafMirror) SettingsDigest() string { return settingsOf(l.fields()) }
 
 // MirrorPorts returns the options of each mirror that the node listens for, by the key of
 // its entry. Those of a leaf lack what it learns from its parent.

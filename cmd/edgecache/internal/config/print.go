@@ -6,11 +6,13 @@ import (
 	"math"
 	"reflect"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/goccy/go-yaml"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/internal/base/units"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry/tools"
 	"github.com/edgecache/edgecache/strictyaml"
@@ -35,6 +37,9 @@ func plain(v reflect.Value) any {
 	}
 	if n, ok := v.Interface().(strictyaml.Number); ok {
 		return n
+	}
+	if rate, ok := v.Interface().(units.Rate); ok && !strings.Contains(rate.String(), "/") {
+		return plain(reflect.ValueOf(new(float64(rate))))
 	}
 	if server, ok := v.Interface().(tools.Server); ok {
 		server.URL = outbound.RedactKnown(server.Redacted())

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/base/units"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/model/consulkv"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
@@ -31,11 +32,11 @@ type Registry struct {
 	Services        registry.Strings `yaml:"services"`  // patterns of the names that the registry has
 	Ask             string           `yaml:"ask"`       // the name to ask the registry for
 	Warm            registry.Strings `yaml:"warm"`      // auto, all, watched, or a list of names
-	WarmRate        float64          `yaml:"warm_rate"` // calls a second for spare copies, of all members together
+	WarmRate        units.Rate       `yaml:"warm_rate"` // calls a second for spare copies, of all members together
 	Watch           bool             `yaml:"watch"`
 	Timeout         time.Duration    `yaml:"timeout"`
 	Retries         int              `yaml:"retries"`
-	Rate            float64          `yaml:"rate"` // calls a second; 0: unlimited
+	Rate            units.Rate       `yaml:"rate"` // calls a second; 0: unlimited
 	OnDown          string           `yaml:"on_down"`
 	Documents       bool             `yaml:"documents"` // keep the documents as the registry sent them
 	cache.Overrides `yaml:",inline"`
@@ -205,7 +206,7 @@ const autoWarmNames = 1000
 func (r *Registry) CacheOptions() cache.Registry {
 	reg := cache.Registry{
 		Name: r.Name, Type: r.Type, Kind: r.Kind, Services: r.Services, Ask: r.Ask, Shape: r.Shape(), FormerShape: r.FormerShape(),
-		Watch: r.Watch, Timeout: r.Timeout, Patience: r.Patience, Retries: r.Retries, Rate: r.Rate, WarmRate: r.WarmRate,
+		Watch: r.Watch, Timeout: r.Timeout, Patience: r.Patience, Retries: r.Retries, Rate: float64(r.Rate), WarmRate: float64(r.WarmRate),
 		FailOnDown: r.OnDown == "fail", Overrides: r.Overrides,
 	}
 	switch r.warmMode() {

@@ -84,6 +84,7 @@ func (s Source) Parse(text []byte) (*Config, []string, error) {
 	}
 	cfg.spellOutHandlers(m)
 	warnings = append(warnings, s.resolveReferences(cfg)...)
+	cfg.spellOutAddresses(m)
 	cfg.complete(m)
 	m.Validate(func() { cfg.validate(m) })
 	if err := m.Err(); err != nil {

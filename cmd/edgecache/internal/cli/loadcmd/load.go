@@ -17,6 +17,7 @@ import (
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/cmd/edgecache/load"
+	"github.com/edgecache/edgecache/internal/base/units"
 )
 
 // mostNames is the greatest number of names that a load test asks for.
@@ -265,9 +266,9 @@ func readResult(path string) (*load.Result, error) {
 
 // perSecond reads a rate, such as 100 or 100/s.
 func perSecond(flag, text string) (float64, error) {
-	rate, err := strconv.ParseFloat(strings.TrimSuffix(text, "/s"), 64)
-	if err != nil || !(rate >= 0) {
-		return 0, fmt.Errorf("%s %s: a number a second expected, like 100 or 100/s", flag, text)
+	var rate units.Rate
+	if err := rate.UnmarshalText([]byte(text)); err != nil || !(rate >= 0) {
+		return 0, fmt.Errorf("%s %s: a number a second expected, like 100, or a rate like 5000/h", flag, text)
 	}
-	return rate, nil
+	return float64(rate), nil
 }

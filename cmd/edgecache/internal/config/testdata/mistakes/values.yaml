@@ -17,7 +17,7 @@ cache:
 store: {max_bytes: 1MiB, min_free: 60%}
 log: {level: loud, format: xml}
 tracing:
-  endpoint: 127.0.0.1:4318
+  endpoint: 127.0.0.1
 registries:
   - name: consul
     type: consul
