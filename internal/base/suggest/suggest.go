@@ -49,6 +49,8 @@ var synonyms = []string{
 	"username user",
 	"path file location",
 	"join peers seeds retry_join",
+	"registries upstreams backends origins sources",
+	"gossip cluster",
 }
 
 // Setting is [Nearest] for a key or a flag. It also knows what other programs call it, because

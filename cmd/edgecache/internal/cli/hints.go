@@ -66,6 +66,7 @@ func FlagError(cmd *cobra.Command, err error) error {
 // shortFlags has what a letter means in other programs, such as wrk and oha.
 var shortFlags = map[string][]string{
 	"c": {"connections", "config"}, "f": {"from", "config"}, "d": {"for"}, "z": {"for"}, "t": {"threads"}, "R": {"rate"}, "q": {"rate"},
+	"H": {"header"},
 }
 
 func meantFlag(cmd *cobra.Command, typed string) string {

@@ -79,11 +79,18 @@ func (c *Config) settings() []setting {
 	return out
 }
 
-// Keys returns all keys that --set accepts, in order.
+// Keys returns all keys that --set accepts, in order. It leaves out those that a type of registry
+// reads only to say why it refuses them.
 func (c *Config) Keys() []string {
 	var keys []string
 	for _, l := range c.settings() {
-		keys = append(keys, l.path)
+		refuses := func(r Registry) bool {
+			key, ok := strings.CutPrefix(l.path, "registries."+r.Name+".")
+			return ok && !r.Offers(key)
+		}
+		if !slices.ContainsFunc(c.Registries, refuses) {
+			keys = append(keys, l.path)
+		}
 	}
 	return keys
 }
@@ -174,6 +181,17 @@ func applySets(m *strictyaml.Mistakes, c *Config, sets []string) {
 func unknownSetting(path string, known []string) string {
 	if section, _, _ := strings.Cut(path, "."); slices.Contains(laterSections, section) {
 		return section + " is not in this version"
+	}
+	section := path[:strings.LastIndexByte(path, '.')+1]
+	var beside []string
+	for _, key := range known {
+		if rest, ok := strings.CutPrefix(key, section); ok {
+			beside = append(beside, rest)
+		}
+	}
+	isList := section == "registries." || section == "feeds."
+	if section != "" && !isList && beside != nil { // in whole paths, any two keys of a section look alike
+		return strings.NewReplacer("mean ", "mean "+section, " or ", " or "+section).Replace(strictyaml.UnknownKey(path[len(section):], beside))
 	}
 	if strings.HasPrefix(path, "registries.") {
 		return "no registry has this key; registries.NAME.key expected"
