@@ -58,6 +58,7 @@ func rootCommand(g *cli.Globals) *cobra.Command {
 		root.AddCommand(c)
 	}
 	group(root)
+	cli.WidenDurations(root)
 	complete(g, root)
 	return root
 }

@@ -15,6 +15,9 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	out, errs := &term.QuotingWriter{W: stdout}, &term.QuotingWriter{W: stderr}
 	defer func() { _ = errors.Join(out.Flush(), errs.Flush()) }() // nobody is left who could be told of an error
 	root := rootCommand(&cli.Globals{Stdout: out, Stderr: errs, Unquoted: stdout, Version: version(), Compile: compileInChild})
+	for _, w := range cli.DroppedValues(root, args) {
+		fmt.Fprintln(errs, "warning:", w)
+	}
 	root.SetArgs(args)
 	err := root.ExecuteContext(ctx)
 	if err == nil {
