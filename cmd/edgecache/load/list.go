@@ -50,8 +50,8 @@ const (
 	mostExamples = 5
 )
 
-// A List is a file of requests: URLs, paths, vegeta's targets, or an access log
-// of edgecache or nginx. It may be compressed with gzip.
+// A List is a file of requests: URLs, paths, vegeta's targets, or an access log.
+// It may be compressed with gzip.
 type List struct {
 	Survey
 	options   ListOptions
@@ -175,7 +175,7 @@ func (l *List) survey(ctx context.Context) error {
 	case l.options.Mirror == "" && len(r.mirrors) > 1:
 		return fmt.Errorf("the log has the mirrors %s: --mirror chooses one", strings.Join(r.mirrors, ", "))
 	case l.Requests == 0:
-		return errors.New(strings.Join(append([]string{"no request to send; URLs, paths, vegeta's targets, or an access log of edgecache or nginx expected"}, l.LeftOut()...), "\n"))
+		return errors.New(strings.Join(append([]string{"no request to send; URLs, paths, vegeta's targets, or an access log expected"}, l.LeftOut()...), "\n"))
 	}
 	return nil
 }

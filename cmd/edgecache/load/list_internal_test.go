@@ -91,7 +91,7 @@ func TestAListThatCannotBeSentIsRefused(t *testing.T) {
 	two := ownLog + "\nlevel=INFO msg=request mirror=n method=GET path=/n status=200"
 	for text, want := range map[string]string{
 		"": "no request", "web\n": "line 1", nginxLine(0, "PUT /a"): "--writes", two: "m, n: --mirror", zipped("/a\n/b\n")[:20]: "unexpected EOF", "PK\x03\x04": "zip",
-		"PUT /a": "only with --writes", "/a\n/b\n" + nginxLine(0, "GET /c"): "one or the other",
+		`[{"url":"/a"}]`: "one object a line", "PUT /a": "only with --writes", "/a\n/b\n" + nginxLine(0, "GET /c"): "one or the other",
 	} {
 		if _, err := openText(t, text, ListOptions{}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", text, err, want)
@@ -161,6 +161,10 @@ func FuzzList(f *testing.F) {
 			f.Add(tc.text, false)
 			f.Add(tc.text, true)
 		}
+	}
+	for _, line := range logLines {
+		f.Add(line, true)
+		f.Add(wrappers["Docker"](line), true)
 	}
 	p, err := (&Options{URL: "http://127.0.0.1:1"}).plan()
 	if err != nil {

@@ -1,0 +1,175 @@
+package load
+
+import (
+	"cmp"
+	"encoding/json"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// fields are the values of a line in JSON, logfmt or LTSV, by their keys in lower case. The keys
+// of an inner object follow its own, as in request.uri.
+type fields map[string]string
+
+// These are the keys that edgecache, nginx, Caddy, Traefik, HAProxy and AWS give to the parts of a request, or that
+// their operators usually do. The first that a line has counts.
+var (
+	lineKeys   = []string{"request", "req", "request_line", "http_request"}
+	methodKeys = []string{"request_method", "method", "requestmethod", "request.method", "http_method", "httprequest.requestmethod"}
+	targetKeys = []string{"request_uri", "requestpath", "request.uri", "httprequest.requesturl", "url", "uri", "http_uri", "path", "request_path", "request"}
+	queryKeys  = []string{"args", "query_string", "request_query", "query"}
+	statusKeys = []string{"status", "downstreamstatus", "status_code", "elb_status_code", "response_code", "response_status", "httprequest.status"}
+	timeKeys   = []string{"msec", "time_iso8601", "time_local", "time", "ts", "timestamp", "@timestamp", "startutc", "request_date"}
+	// innerKeys have a whole line of another log, as Docker's log and the journal's MESSAGE do.
+	innerKeys = []string{"log", "message"}
+)
+
+// first takes a dash for no value, as access logs do.
+func (f fields) first(keys []string) string {
+	for _, key := range keys {
+		if value := f[key]; value != "" && value != "-" {
+			return value
+		}
+	}
+	return ""
+}
+
+func otherMessage() entry { return entry{request: request{logged: true}} }
+
+// isOtherMessage reports whether a line is one of a server's own messages. Those of Caddy
+// and edgecache may describe a request, which also has its line in the access log.
+func (f fields) isOtherMessage() bool {
+	if logger := f["logger"]; strings.HasPrefix(logger, "http.") {
+		return !strings.HasPrefix(logger, "http.log.access")
+	}
+	return !slices.Contains([]string{"", "request", "handled request"}, f["msg"])
+}
+
+func (c *logClock) parseFields(f fields) (e entry, err error) {
+	if f.isOtherMessage() {
+		return otherMessage(), nil
+	}
+	status, line, target := f.first(statusKeys), f.first(lineKeys), f.first(targetKeys)
+	e.time = c.parse(strings.Trim(f.first(timeKeys), "[]"))
+	switch {
+	case f["msg"] == "request" && status == "":
+		err = errCut
+	case f["msg"] == "request" && f["path"] != "": // edgecache's own
+		target, e.noQuery = strings.CutSuffix(f["path"], "?…")
+		e.mirror, e.passed = f["mirror"], f["outcome"] == "pass"
+		err = e.setLogged(f["method"], target, status)
+	case strings.Contains(line, " HTTP/"):
+		err = e.setRequestLine(line, status)
+	case target != "":
+		if query := strings.TrimPrefix(f.first(queryKeys), "?"); query != "" && !strings.Contains(target, "?") {
+			target += "?" + query
+		}
+		err = e.setLogged(f.first(methodKeys), strings.ReplaceAll(target, " ", "%20"), status) // nginx's $uri is decoded
+	case f.first(innerKeys) != "":
+		inner := c.parseInner(f.first(innerKeys))
+		inner.time = cmp.Or(e.time, inner.time) // Docker's is more exact
+		return inner, nil
+	default:
+		err = errJSON
+	}
+	return e, err
+}
+
+// parseInner reads a line that a container has printed. Whatever is no request is another
+// message there, and never a target of vegeta.
+func (c *logClock) parseInner(text string) entry {
+	if text = strings.TrimSpace(text); text != "" {
+		if e, err := c.parseLog(text); err == nil && e.logged {
+			return e
+		}
+	}
+	return otherMessage()
+}
+
+// parseJSON reads a target of vegeta, or a line of a log. prefix is what stands before the
+// object: the name of a container, or the time and the logger in Caddy's format console.
+func (c *logClock) parseJSON(prefix, text string) (e entry, err error) {
+	f := fields{}
+	if !f.addObject("", []byte(text)) {
+		return e, errJSON
+	}
+	if prefix == "" && f["url"] != "" {
+		if isTarget, err := e.setTarget(text); isTarget {
+			return e, err
+		}
+	}
+	words := wordsOf(prefix)
+	if i := slices.IndexFunc(words, func(word string) bool { return strings.HasPrefix(word, "http.") }); i >= 0 {
+		f["logger"] = words[i]
+	}
+	if e, err = c.parseFields(f); e.time.IsZero() {
+		e.time = c.find(words)
+	}
+	return e, err
+}
+
+// addObject adds the texts and numbers of a JSON object, and of the objects directly in it.
+func (f fields) addObject(outer string, text []byte) (valid bool) {
+	var object map[string]json.RawMessage
+	if json.Unmarshal(text, &object) != nil {
+		return false
+	}
+	for key, raw := range object {
+		key = outer + strings.ToLower(key)
+		switch raw[0] {
+		case '"':
+			var value string
+			_ = json.Unmarshal(raw, &value) // it is part of valid JSON
+			f[key] = value
+		case '{':
+			if key == "request" || key == "httprequest" {
+				f.addObject(key+".", raw)
+			}
+		case '[', 'n':
+		default:
+			f[key] = string(raw)
+		}
+	}
+	return true
+}
+
+// logfmtFields reads pairs like path=/a and path="/a=b". Words before them, such as
+// those of the journal, are ignored.
+func logfmtFields(text string) fields {
+	f := fields{}
+	for f["outcome"] == "" { // the last of edgecache's keys that a replay needs
+		key, rest, found := strings.Cut(text, "=")
+		if !found {
+			break
+		}
+		var value string
+		if quoted, err := strconv.QuotedPrefix(rest); err == nil && rest[0] == '"' {
+			value, _ = strconv.Unquote(quoted) // QuotedPrefix has checked it
+			text = rest[len(quoted):]
+		} else {
+			value, text, _ = strings.Cut(rest, " ")
+		}
+		f[key[strings.LastIndexByte(key, ' ')+1:]] = value
+	}
+	return f
+}
+
+// isLTSV reports whether a line has labelled values between tabs, with a status among them.
+func isLTSV(text string) bool {
+	return strings.Contains(text, "\tstatus:") || strings.HasPrefix(text, "status:") && strings.Contains(text, "\t")
+}
+
+// ltsvPair skips what a container's log has put before the first label.
+var ltsvPair = regexp.MustCompile(`(?:^| )([A-Za-z_][\w.-]*):(.*)`)
+
+func ltsvFields(text string) fields {
+	f := fields{}
+	for pair := range strings.SplitSeq(text, "\t") {
+		if found := ltsvPair.FindStringSubmatch(pair); found != nil {
+			f[strings.ToLower(found[1])] = unescape(found[2], `\x`)
+		}
+	}
+	return f
+}
