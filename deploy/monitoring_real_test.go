@@ -4,11 +4,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"net/url"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"testing"
 
 	"github.com/edgecache/edgecache/internal/testkit"
@@ -93,6 +96,32 @@ scrape_configs: [{job_name: edgecache, static_configs: [{targets: [%q]}]}]
 	until("1", "")
 	running.Kill()
 	until("", "EdgecacheDown")
+}
+
+func TestPrometheusScrapesWithTheFolderOfInit(t *testing.T) {
+	t.Parallel()
+	prometheus := filepath.Join(registrytest.Installed(t, "prometheus"), "usr/bin/prometheus")
+	dir, at := t.TempDir(), addresses(t, 5)
+	node := filepath.Join(dir, "edgecache")
+	if err := testkit.BuildNode(node); err != nil {
+		t.Fatal(err)
+	}
+	_, admin, _ := net.SplitHostPort(at[0])
+	port, _ := strconv.Atoi(admin)
+	if out, err := exec.Command(node, "init", "127.0.0.1", "--dir", filepath.Join(dir, "cluster"), "--port", strconv.Itoa(port-1)).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	// Only the admin port stays as init has written it, since the ports beside it may be taken.
+	testkit.Start(t, node, "serve", "--config", filepath.Join(dir, "cluster/127.0.0.1/edgecache.yaml"), "--set", "http.listen="+at[1],
+		"--set", "gossip.peer_listen="+at[2], "--set", "gossip.advertise="+at[2], "--set", "gossip.join="+at[2], "--set", "gossip.listen="+at[3])
+	job, err := os.ReadFile(filepath.Join(dir, "cluster/operator/prometheus/scrape.yaml"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	testkit.Start(t, prometheus, "--storage.tsdb.path", filepath.Join(dir, "tsdb"), "--web.listen-address", at[4],
+		"--config.file", write(t, filepath.Join(dir, "cluster/operator/prometheus/whole.yaml"), "global: {scrape_interval: 1s}\n"+string(job)))
+	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+	testkit.Eventually(t, "Prometheus has the node's metrics", func() error { return sees(client, at[4], "1") })
 }
 
 func ask(client *http.Client, address, path string, data any) error {

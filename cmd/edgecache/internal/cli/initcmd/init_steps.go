@@ -44,6 +44,7 @@ func printNextSteps(w io.Writer, f *initFlags, r *setup.Result) {
 			token = "$(cat " + in(setup.OperatorFolder, setup.ClientToken) + ")"
 		}
 		fmt.Fprintf(w, "  curl --cacert %s -H \"Authorization: Bearer %s\" %s\n", in(setup.OperatorFolder, setup.CAFile), token, cli.ForShell(first.URL+"/v1/services"))
+		printScrapeSteps(w, r, in(setup.OperatorFolder, setup.PrometheusFolder))
 		fmt.Fprintf(w, "\nThe certificates expire on %s. Before that, run: edgecache init --renew --dir %s\n", r.End.Format(time.DateOnly), in())
 	}
 	if f.plan.Role != setup.Member {
@@ -51,6 +52,20 @@ func printNextSteps(w io.Writer, f *initFlags, r *setup.Result) {
 	}
 	if f.plan.Role != setup.Member && f.file == "" {
 		fmt.Fprintln(w, "\nThe filters of the members do not apply to leaves; --shared gives leaves their own.")
+	}
+}
+
+func printScrapeSteps(w io.Writer, r *setup.Result, folder string) {
+	switch {
+	case r.Founded:
+		fmt.Fprintf(w, `
+For Prometheus, copy its token and scrape job to its host:
+  sudo cp -rT %s /etc/prometheus/edgecache && sudo chown -R prometheus /etc/prometheus/edgecache
+and add this to prometheus.yml:
+  scrape_config_files: [edgecache/%s]
+`, folder, setup.ScrapeFile)
+	case r.NewTargets:
+		fmt.Fprintf(w, "\nCopy %s in %s to Prometheus again. It has the new members.\n", setup.TargetsFile, folder)
 	}
 }
 

@@ -64,14 +64,16 @@ type Result struct {
 	ClientToken bool
 	// OwnAddresses says that the Listens of the plan have got the address of each node.
 	OwnAddresses bool
-	Warnings     []string
+	// NewTargets says that later members were added to the targets of Prometheus.
+	NewTargets bool
+	Warnings   []string
 
 	NewAuthorities bool // a renewal has written those too
 }
 
 // Write writes a folder for each host into dir. The first members found the
 // cluster, and also get the operator's folder. Write changes no file that exists but
-// the list of the members, and leaves nothing behind if it fails.
+// the lists of the members, and leaves nothing behind if it fails.
 func (p Plan) Write(dir string) (*Result, error) {
 	hosts, err := parseHosts(p.Hosts, p.Port)
 	parents, badParents := parseParents(p.Parents)
@@ -88,7 +90,7 @@ func (p Plan) Write(dir string) (*Result, error) {
 	}
 	var s secrets
 	if r.Founded {
-		folders[OperatorFolder], s = o.files, p.firstSecrets(o)
+		folders[OperatorFolder], s = o.files, p.firstSecrets(o, hosts)
 	} else if s, err = p.laterSecrets(o, dir, parents, r); err != nil {
 		return nil, err
 	}
@@ -122,7 +124,10 @@ func (p Plan) Write(dir string) (*Result, error) {
 	if err := writeFolders(dir, folders); err != nil {
 		return nil, err
 	}
-	return r, o.saveJoin(dir)
+	if p.Role == Member && !r.Founded {
+		r.NewTargets, err = addTargets(dir, hosts)
+	}
+	return r, errors.Join(err, o.saveJoin(dir))
 }
 
 // Check returns the mistakes of a plan that do not depend on any file.

@@ -23,12 +23,13 @@ type secrets struct {
 	below   string // with which their own leaves dial them
 }
 
-func (p Plan) firstSecrets(o *operator) (s secrets) {
+func (p Plan) firstSecrets(o *operator, hosts []host) (s secrets) {
 	s.members = ownTokens(o.tokens[leafToken], o.tokens[adminToken])
 	if leaf := &s.members.HTTP[0]; len(p.Mirrors) > 0 {
 		leaf.Scopes, leaf.Registries = append(leaf.Scopes, "invalidate"), p.Mirrors
 	}
 	s.members.HTTP = slices.Insert(s.members.HTTP, 0, hashed("client", o.tokens[ClientToken], "read"))
+	s.members.Admin = append(s.members.Admin, o.addScrapeJob(hosts))
 	return s
 }
 

@@ -87,10 +87,14 @@ func (o *operator) renewAuthorities(dir string) (Files, error) {
 	}
 	renewed := Files{}
 	entries, err := os.ReadDir(dir)
+	folders := []string{filepath.Join(OperatorFolder, PrometheusFolder)}
 	for _, e := range entries {
+		folders = append(folders, e.Name())
+	}
+	for _, folder := range folders {
 		for _, file := range []string{CAFile, membersCAFile} {
-			if _, err := os.Stat(filepath.Join(dir, e.Name(), file)); err == nil {
-				renewed[filepath.Join(e.Name(), file)] = o.files[file]
+			if _, err := os.Stat(filepath.Join(dir, folder, file)); err == nil {
+				renewed[filepath.Join(folder, file)] = o.files[file]
 			}
 		}
 	}
