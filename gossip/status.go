@@ -102,7 +102,9 @@ func (n *Node) Faults() (list []registry.Fault) {
 	defer cancel()
 	for _, m := range n.Members(ctx) {
 		if m.State == "failed" || m.State == "suspect" {
-			list = append(list, fault.New(fault.MemberDown, m.Name, "member %s does not answer", m.Name))
+			down := fault.New(fault.MemberDown, m.Name, "member %s does not answer", m.Name)
+			down.Remedy = "start it, or repair the network to it; if it is gone for good, run `edgecache forget " + m.Name + "`"
+			list = append(list, down)
 		}
 		if m.Problem != "" {
 			list = append(list, fault.New(fault.MemberDegraded, m.Name, "member %s, %s: %s", m.Name, m.ID, m.Problem))
