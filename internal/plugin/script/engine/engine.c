@@ -25,6 +25,7 @@ static JSValue kit, required;
 static unsigned asks;
 
 static const char *script_name;
+static JSAtom frames_file; /* what the frames of the script's functions have as their file */
 
 void give_up(const char *why) {
 	host_error(why, strlen(why));
@@ -167,6 +168,7 @@ static JSValue start(JSValue module, JSValue *done) {
 
 NATIVE(load_script) {
 	script_name = text_of(argv[0]).bytes;
+	frames_file = JS_ValueToAtom(js, argv[1]);
 	JSValue parts[2];
 	parts[0] = start(compile("script", script_name), &parts[1]);
 	return JS_IsException(parts[0]) ? JS_EXCEPTION : JS_NewArrayFrom(js, 2, parts);
@@ -217,6 +219,14 @@ NATIVE(run_jobs) {
 	while (js_select_job(runtime))
 		if (JS_ExecutePendingJob(runtime, &(JSContext *){NULL}) < 0) return JS_EXCEPTION;
 	return JS_NewBool(js, JS_IsJobPending(runtime));
+}
+
+NATIVE(watch) { return js_watch(js, argv[0], argv + 1); }
+NATIVE(read_callers) { return js_callers(js, frames_file); }
+
+NATIVE(read_position) {
+	int column, line = js_line_of(js, argv[0], number_of(argv[1]), &column);
+	return JS_NewArrayFrom(js, 2, (JSValue[]){JS_NewInt32(js, line), JS_NewInt32(js, column)});
 }
 
 NATIVE(count_asked) { return JS_NewUint32(js, js_asked); }
@@ -307,7 +317,7 @@ EXPORT("ec_init") int32_t init(void) {
 	required = JS_NewObjectProto(engine, JS_NULL);
 
 	JSValue host = JS_NewObject(engine), global = JS_GetGlobalObject(engine);
-	add_native(host, "load", load_script, 1);
+	add_native(host, "load", load_script, 2);
 	add_native(host, "require", require_once, 1);
 	add_native(host, "config", read_config, 0);
 	add_native(host, "about", read_about, 0);
@@ -316,6 +326,9 @@ EXPORT("ec_init") int32_t init(void) {
 	add_native(host, "runJobs", run_jobs, 0);
 	add_native(host, "enter", enter, 1);
 	add_native(host, "readyOwners", ready_owners, 0);
+	add_native(host, "watch", watch, 3);
+	add_native(host, "callers", read_callers, 0);
+	add_native(host, "position", read_position, 2);
 	add_native(host, "asked", count_asked, 0);
 	add_native(host, "now", read_clock, 0);
 	add_native(host, "random", fill_randomly, 1);

@@ -24,6 +24,11 @@ extern uint32_t js_asked;               /* counts the uses of the clock, of chan
 bool js_select_job(JSRuntime *runtime); /* puts the next job of js_owner first, if there is one */
 JSValue js_job_owners(JSContext *js);
 
+/* inside.inc adds these. */
+JSValue js_callers(JSContext *js, JSAtom file); /* lists the two innermost calls in a file, each as a function and an offset */
+int js_line_of(JSContext *js, JSValueConst function, uint32_t offset, int *column);
+JSValue js_watch(JSContext *js, JSValueConst value, JSValueConst handlers[2]); /* is Promise.resolve(value).then without a new promise */
+
 /* Each kind of plugin names its module of the kit, and adds its own functions to the kit's `host`. */
 extern const char kit_module[];
 void add_natives(JSValueConst host);

@@ -74,7 +74,33 @@ NATIVE(decode) {
 	return decoded(bytes, length);
 }
 
+static bool is_word(uint8_t c) { return (uint8_t)((c | 0x20) - 'a') < 26 || (uint8_t)(c - '0') < 10 || c == '-' || c == '_'; }
+static bool is_delimiter(char c) { return c == '/' || c == '?' || c == '=' || c == '&'; }
+
+/* A dot after a slash may begin a segment that a URL resolves. */
+NATIVE(is_plain_path) {
+	text t = text_of(argv[0]);
+	const char *at = t.bytes;
+	if (*at == '/')
+		while (is_word(*at) || is_delimiter(*at) || (*at == '.' && at[-1] != '/')) at++;
+	bool plain = t.length > 0 && at == t.bytes + t.length;
+	free_text(t);
+	return JS_NewBool(js, plain);
+}
+
+NATIVE(is_plain_value) {
+	if (!JS_IsString(argv[0])) return JS_FALSE;
+	text t = text_of(argv[0]);
+	const char *at = t.bytes, *end = at + t.length;
+	while ((uint8_t)*at >= ' ') at++;
+	bool plain = at == end && (t.length == 0 || (t.bytes[0] != ' ' && end[-1] != ' '));
+	free_text(t);
+	return JS_NewBool(js, plain);
+}
+
 void add_text_natives(JSValueConst host) {
+	add_native(host, "isPlainPath", is_plain_path, 1);
+	add_native(host, "isPlainValue", is_plain_value, 1);
 	add_native(host, "encode", encode, 1);
 	add_native(host, "decode", decode, 2);
 }
