@@ -249,10 +249,38 @@ func TestAScriptsMistakeFailsItsRequestAndIsExplained(t *testing.T) {
 	}
 }
 
+func TestAFailedFetchNamesTheCallsThatHaveLedToIt(t *testing.T) {
+	h := mustScript(t, `async function load(url) { return await fetch(url) }
+async function route() { return await load("http://other/") }
+export default {fetch: route}`)
+	expectParts(t, "the error", (&scriptClient{path: "/"}).ask(t.Context(), h), "mine.js:2:…allow does not name it; from route (mine.js:3:")
+}
+
+func TestPlainPathsAndValuesAreTreatedLikeOthers(t *testing.T) {
+	const paths = `["/a.b/c-d_e?f=g&h", "//a/?", "/a/./b", "/a/..", "/a/%2e", "/a\\b", "/a b", "/a?b c", "/é", "/a\0", "/a\tb", "/a#b"]`
+	const values = `["a b", "", " a", "a ", "\ta", "a\tb", "a\r\n", "é", "\xa0", 1]`
+	askEach(t, "", [][2]string{
+		{`say(` + paths + `.filter((path) => new Request(path).url !== new URL("http://mirror.test" + path).href))`, "200 <>"},
+		{`say(JSON.stringify(` + values + `.map((a) => new Headers({a}).get("a"))))`, `<["a b","","a","a","a","a\tb","a","é","` + "\u00a0" + `","1"]>`},
+		{`new Response("", {headers: {a: "b\0c"}})`, "LINE…a zero"},
+	})
+}
+
+// The engine keeps the layouts of dead objects for the next request, and a layout holds a prototype.
+func TestAScriptsMemoryDoesNotFillWithPrototypes(t *testing.T) {
+	h := mustScript(t, `let count = 0; export default {fetch: () => (Object.create({held: new ArrayBuffer(4 << 20)}), new Response(++count))}`)
+	for n := 1; n <= 100; n++ {
+		if got := (&scriptClient{path: "/"}).ask(t.Context(), h); !strings.Contains(got, fmt.Sprintf("<%d>", n)) {
+			t.Fatalf("request %d gets %s, and not its number from the first instance", n, got)
+		}
+	}
+}
+
 func BenchmarkScript(b *testing.B) {
 	page := []byte(`{"text": "` + strings.Repeat("a", 1000) + `"}`)
 	for _, c := range [][2]string{
 		{"answer", `new Response("a")`},
+		{"redirect", `new Response(null, {status: 301, headers: {location: "/new" + new URL(r.url).search}})`},
 		{"forward", `fetch(r)`},
 		{"header", `fetch(r).then((s) => (s.headers.set("a", "b"), s))`},
 		{"edit", `fetch("/item").then((s) => s.json()).then((item) => Response.json(item))`},

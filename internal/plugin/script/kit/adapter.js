@@ -43,7 +43,7 @@ class AdapterCall extends RegistryCall {
 
   /** @param {unknown} result */
   succeed(result) {
-    if (this.unsent.length > 0) throw new Error("it has returned before a request was sent: await fetch(…) expected, in for…of and not in forEach");
+    if (this.unsent?.length) throw new Error("it has returned before a request was sent: await fetch(…) expected, in for…of and not in forEach");
     this.checkStatuses();
     if (script.deliberate === true) host.output(Output.DELIBERATE, "");
     return this.use(result);

@@ -1,6 +1,6 @@
 // The body of a request or a response. It becomes a real stream only if the script reads it as one.
 import { bytesOf, textOf } from "./bytes.js";
-import { callerOf, Remote, thrownAt } from "./exchange.js";
+import { Remote, thrownAt } from "./exchange.js";
 import { host } from "./host.js";
 import { checkOwner, privateCall } from "./loop.js";
 import { URLSearchParams } from "./url.js";
@@ -60,21 +60,28 @@ export class BodyStream {
 }
 
 export class Body {
-  call = privateCall();
-  taken = false;
-  cancelled = false;
-  /** @type {any} the real ReadableStream */
-  stream;
-  /** @type {BodyStream | undefined} */
-  standIn;
-  /** @type {{name: () => string, read: () => unknown} | undefined} only for an adapter's response, which may be read again */
-  fetched;
+  static { this.prototype.setDefaults(); }
+
+  /** Runs once, for the prototype; see Call. */
+  setDefaults() {
+    /** @type {boolean} */
+    this.taken = false;
+    /** @type {boolean} */
+    this.cancelled = false;
+    /** @type {any} the real ReadableStream */
+    this.stream = undefined;
+    /** @type {BodyStream | undefined} */
+    this.standIn = undefined;
+    /** @type {{name: () => string, read: () => unknown} | undefined} only for an adapter's response, which may be read again */
+    this.fetched = undefined;
+  }
 
   /**
    * @param {string | Uint8Array | Remote | undefined} source undefined if the body is the script's stream
    * @param {string} type the Content-Type that it implies
    */
   constructor(source, type) {
+    this.call = privateCall();
     this.source = source;
     this.type = type;
   }
@@ -176,17 +183,12 @@ export function bodyOf(value) {
   return bodyOf(`${value}`);
 }
 
-/** @type {(body: Body | null, asText: boolean, caller: import("./exchange.js").Caller) => Promise<any>} */
-async function read(body, asText, caller) {
+/** @type {(body: Body | null, asText: boolean) => any} returns a promise only if it must wait */
+function read(body, asText) {
   const source = body ? body.take() : "";
+  if (source instanceof Remote) return source.get(asText);
   if (typeof source === "string") return asText ? source.toWellFormed().replace(/^\ufeff/, "") : host.encode(source);
-  try {
-    if (source instanceof Remote) return source.read(await source.load(), asText);
-    const bytes = await source;
-    return asText ? textOf(bytes) : bytes;
-  } catch (error) {
-    throw source instanceof Remote && error instanceof TypeError ? thrownAt(error, caller) : error;
-  }
+  return Promise.resolve(source).then((bytes) => (asText ? textOf(bytes) : bytes));
 }
 
 /** The getter of a request's or a response's Body. */
@@ -202,19 +204,20 @@ export class WithBody {
   get body() { return this[BODY]?.visible ?? null; }
   get bodyUsed() { return this[BODY]?.used ?? false; }
   /** @returns {Promise<string>} */
-  text() { return read(this[BODY], true, callerOf(this.text)); }
+  async text() { return read(this[BODY], true); }
   /** @returns {Promise<Uint8Array>} */
-  bytes() { return read(this[BODY], false, callerOf(this.bytes)); }
-  async arrayBuffer() { return (await read(this[BODY], false, callerOf(this.arrayBuffer))).buffer; }
+  async bytes() { return read(this[BODY], false); }
+  async arrayBuffer() { return (await read(this[BODY], false)).buffer; }
   async blob() { return new (forms().Blob)([await this.bytes()], { type: this.headers.get("content-type")?.replace(/; +/g, ";") ?? "" }); }
-  async formData() { return forms().parseForm(await read(this[BODY], false, callerOf(this.formData)), this.headers.get("content-type") ?? ""); }
+  async formData() { return forms().parseForm(await read(this[BODY], false), this.headers.get("content-type") ?? ""); }
 
   async json() {
-    const caller = callerOf(this.json), body = this[BODY], text = await read(body, true, caller);
+    const body = this[BODY], whole = read(body, true), waits = typeof whole !== "string";
+    const caller = waits ? host.callers() : undefined, text = waits ? await whole : whole;
     try {
       return JSON.parse(text);
     } catch (cause) {
-      throw thrownAt(new SyntaxError(body?.fetched ? `${body.fetched.name()}, and the body is no JSON` : "the body is no JSON", { cause }), caller);
+      throw thrownAt(new SyntaxError(body?.fetched ? `${body.fetched.name()}, and the body is no JSON` : "the body is no JSON", { cause }), caller ?? host.callers());
     }
   }
 }

@@ -2,6 +2,7 @@
 import { textOf } from "./bytes.js";
 import { Code, host } from "./host.js";
 import { checkOwner, current, ended } from "./loop.js";
+import { FRAMES_FILE } from "./script.js";
 
 /**
  * @typedef {import("./loop.js").Call} Call
@@ -15,30 +16,33 @@ import { checkOwner, current, ended } from "./loop.js";
  */
 export const nameOf = ({ method, url }) => `${method} ${url.replace(/[?#].*/, "").replace(/^(\w+:\/\/)[^/]*@/, "$1")}`;
 
-/** @typedef {{stack?: string}} Caller */
-
-/**
- * Returns who has called a function of the kit. When a request fails, the script is no longer on the stack.
- * @param {Function} callee
- * @returns {Caller}
- */
-export function callerOf(callee) {
-  const errors = /** @type {any} */ (Error), usual = errors.stackTraceLimit, caller = {};
-  errors.stackTraceLimit = 2; // each frame costs microseconds; the first may be that of a function such as map
-  errors.captureStackTrace(caller, callee);
-  errors.stackTraceLimit = usual;
-  return caller;
-}
+/** @typedef {ReturnType<typeof host.callers>} Caller It is noted early: when a request fails, the script is no longer on the stack. */
 
 /** @type {(error: Error, caller: Caller | undefined) => Error} */
-export const thrownAt = (error, caller) => (caller ? Object.assign(error, { stack: caller.stack }) : error);
+export function thrownAt(error, caller) {
+  if (!caller) return error;
+  error.stack = "";
+  for (let i = 0; i < caller.length; i += 2) error.stack += `    at ${caller[i].name || "<anonymous>"} (${FRAMES_FILE}:${host.position(caller[i], caller[i + 1]).join(":")})\n`;
+  return error;
+}
 
 /** Adapters and handlers each say what follows from an answer and from a failure. */
 export class Exchange {
-  handle = 0;
-  over = false;
-  /** @type {(() => void) | undefined} */
-  onAbort;
+  static { this.prototype.setDefaults(); }
+
+  /** Runs once, for the prototype; see Call. */
+  setDefaults() {
+    /** @type {string} */
+    this.head = "";
+    /** @type {import("./host.js").Payload} */
+    this.payload = undefined;
+    /** @type {number} */
+    this.handle = 0;
+    /** @type {boolean} */
+    this.over = false;
+    /** @type {(() => void) | undefined} */
+    this.onAbort = undefined;
+  }
 
   /**
    * @param {Call} call
@@ -50,16 +54,14 @@ export class Exchange {
   constructor(call, message, resolve, reject, caller) {
     this.call = call;
     this.message = message;
-    this.method = message.method;
     this.resolve = resolve;
     this.rejectPromise = reject;
     this.caller = caller;
-    this.head = "";
-    /** @type {import("./host.js").Payload} */
-    this.payload = undefined;
     const { signal } = message;
     signal?.addEventListener("abort", (this.onAbort = () => this.abort(signal.reason)));
   }
+
+  get method() { return this.message.method; }
 
   /** @type {(status: number) => void} */
   answered(_status) {}
@@ -70,7 +72,7 @@ export class Exchange {
   compose(lines, payload) {
     const { method, url } = this.message, hash = url.indexOf("#");
     this.head = `${method} ${hash < 0 ? url : url.slice(0, hash)}\n${lines}`;
-    this.payload = payload;
+    if (payload !== this.payload) this.payload = payload;
   }
 
   /**
@@ -80,15 +82,18 @@ export class Exchange {
   submit(lines, payload) {
     this.compose(lines, payload);
     if (current !== this.call) this.abort(ended());
-    else if (!this.over) this.call.unsent.push(this);
+    else if (!this.over) (this.call.unsent ??= []).push(this);
   }
 
   send() {
     if (this.over) return;
     const handle = host.httpStart(this.head, this.payload, 0);
-    if (handle <= 0) this.failed(handle);
-    else this.call.waits.set((this.handle = handle), this);
+    if (handle <= 0) return this.failed(handle);
+    this.handle = handle;
+    this.started();
   }
+
+  started() { this.call.waits.set(this.handle, this); }
 
   onEvent() {
     const status = host.httpStatus(this.handle);
@@ -105,7 +110,7 @@ export class Exchange {
 
   /** @param {unknown} reason */
   abort(reason) {
-    this.call.unsent = this.call.unsent.filter((other) => other !== this);
+    this.call.unsent = this.call.unsent?.filter((other) => other !== this);
     this.reject(reason);
   }
 
@@ -124,18 +129,35 @@ export class Exchange {
 
 /** The headers and the body of a handler's client or response. */
 export class Remote {
-  /** Several bodies are clones of it. The host can pass it on only once, unless it is loaded. */
-  shared = false;
-  /** @type {Promise<number> | undefined} */
-  loading;
-  /** @type {Uint8Array | undefined} */
-  bytes;
+  static { this.prototype.setDefaults(); }
+
+  /** Runs once, for the prototype; see Call. */
+  setDefaults() {
+    /** @type {boolean} several bodies are clones of it. The host can pass it on only once, unless it is loaded */
+    this.shared = false;
+    /** @type {Promise<number> | undefined} */
+    this.loading = undefined;
+    /** @type {Uint8Array | undefined} */
+    this.bytes = undefined;
+  }
 
   /** @param {Call} call @param {number} handle @param {Signal} [signal] */
   constructor(call, handle, signal) {
     this.call = call;
     this.handle = handle;
-    this.signal = signal;
+    if (signal) this.signal = signal;
+  }
+
+  /**
+   * Returns the whole body, or a promise of it if the host has yet to receive it.
+   * @param {boolean} asText
+   */
+  get(asText) {
+    checkOwner(this.call);
+    const length = this.loading ? Code.WAITS : host.httpLoad(this.handle);
+    if (length >= 0) return this.read(length, asText);
+    const caller = host.callers();
+    return this.load().then((length) => this.read(length, asText)).catch((error) => { throw error instanceof TypeError ? thrownAt(error, caller) : error; });
   }
 
   /** Has the host receive the whole body, and returns its length. */

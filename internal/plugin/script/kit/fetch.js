@@ -1,7 +1,7 @@
 // An adapter's fetch. It follows redirects, notes how the registry is doing, and receives each body whole,
 // so that a response needs no handle and may serve several calls.
 import { Body } from "./body.js";
-import { callerOf, Exchange, nameOf, thrownAt } from "./exchange.js";
+import { Exchange, nameOf, thrownAt } from "./exchange.js";
 import { linesOf } from "./headers.js";
 import { Code, host } from "./host.js";
 import { Call, current, refuse } from "./loop.js";
@@ -147,7 +147,7 @@ class RegistryExchange extends Exchange {
 
 /** @type {(input: unknown, init?: unknown) => Promise<unknown>} */
 function fetch(input, init) {
-  const call = current, caller = callerOf(fetch);
+  const call = current, caller = host.callers();
   if (!call) return refuse();
   return new Promise((resolve, reject) => {
     const message = messageOf(input, init, true);

@@ -2,11 +2,11 @@
 import { defineRare } from "./web.js";
 import { Body, flow, isOfEvents } from "./body.js";
 import { Remote } from "./exchange.js";
-import { Headers, headersOf, linesOf } from "./headers.js";
+import { Headers, linesOf } from "./headers.js";
 import { about, Code, host } from "./host.js";
 import { begin, Call, current } from "./loop.js";
 import { clientOptions, fetch } from "./mirror.js";
-import { kind, requestOf } from "./request.js";
+import { BareMessage, kind, requestOf } from "./request.js";
 import { replyIn } from "./response.js";
 import { brief, load, report, show } from "./script.js";
 
@@ -97,13 +97,24 @@ export function handle() {
  * - doubtsCoding: the response of a Worker has a Content-Encoding that its body may lack
  */
 class ClientCall extends Call {
-  url = "";
-  method = "";
-  client = new Remote(this, CLIENT);
-  /** @type {import("./events.js").AbortController | undefined} */
-  controller;
-  /** How many promises keep the call alive after its response. */
-  held = 0;
+  static { this.prototype.setDefaults(); }
+
+  /** Runs once, for the prototype; see Call. */
+  setDefaults() {
+    /** @type {Remote | undefined} the body of the client's request */
+    this.client = undefined;
+    /** @type {import("./events.js").AbortController | undefined} */
+    this.controller = undefined;
+    /** @type {number} how many promises keep the call alive after its response */
+    this.held = 0;
+  }
+
+  constructor() {
+    super();
+    const line = host.input(Input.REQUEST) ?? "", space = line.indexOf(" ");
+    this.method = line.slice(0, space);
+    this.url = line.slice(space + 1);
+  }
 
   get isPrivate() { return true; }
   get origin() { return /^[^/]*\/\/[^/?]*/.exec(this.url)?.[0]; }
@@ -111,9 +122,6 @@ class ClientCall extends Call {
 
   start() {
     if (!bound) bind();
-    const line = host.input(Input.REQUEST) ?? "", space = line.indexOf(" ");
-    this.method = line.slice(0, space);
-    this.url = line.slice(space + 1);
     try {
       this.expect(app.fetch(this.request(), env, about.worker ? new ExecutionContext() : sharedContext));
     } catch (error) {
@@ -123,9 +131,9 @@ class ClientCall extends Call {
 
   /** Returns the request as the client has sent it. */
   request() {
-    const { method, url, client } = this;
-    const body = method === "GET" || host.input(Input.HAS_BODY) === undefined ? null : new Body(client, "");
-    return requestOf({ method, url, headers: headersOf(client), body, signal: undefined, options: clientOptions, call: this });
+    const message = new BareMessage(this, this.method, this.url, clientOptions, CLIENT);
+    if (this.method !== "GET" && host.input(Input.HAS_BODY) !== undefined) message.body = new Body((this.client ??= new Remote(this, CLIENT)), "");
+    return requestOf(message);
   }
 
   /**
@@ -139,7 +147,6 @@ class ClientCall extends Call {
 
   /** @type {Call["settle"]} */
   settle(state, result) {
-    if (current !== this) return super.settle(state, result);
     if (state === "thrown") return this.recover(result);
     try {
       this.prepare(result);
@@ -221,7 +228,7 @@ class ClientCall extends Call {
 
   /** @type {(head: string, body: import("./host.js").Payload, goesOn: boolean) => void} */
   respond(head, body, goesOn) {
-    if (!goesOn && this.unsent.length > 0 && this.unsent.some(({ method }) => method !== "GET" && method !== "HEAD")) {
+    if (!goesOn && this.unsent?.some(({ method }) => method !== "GET" && method !== "HEAD")) {
       throw new Error("it has returned before a write was sent: await fetch(…) or ctx.waitUntil(fetch(…)) expected");
     }
     if (this.doubtsCoding && !this.pipe) head = worker().withTrueCoding(head, body);

@@ -23,6 +23,7 @@ function checkedName(name) {
 
 /** @type {(name: string, value: unknown) => string} */
 function checkedValue(name, value) {
+  if (host.isPlainValue(value)) return value;
   let text = `${value}`;
   if (text.trim() !== text) text = text.replace(/^[ \t\r\n]+|[ \t\r\n]+$/g, "");
   if (text.includes("\n") || text.includes("\r") || text.includes("\0")) throw new TypeError(`the value of the header ${name} has a line break or a zero`);
@@ -32,13 +33,19 @@ function checkedValue(name, value) {
 /** @type {(name: string, lines: string[]) => string} */
 const joined = (name, lines) => (lines.length === 1 ? lines[0] : lines.join(name === "cookie" ? "; " : ", "));
 
+/** @this {Map<string, string[]>} @param {string[]} lines @param {string} name */
+function copyLines(lines, name) { this.set(name, lines); }
+
 /** @param {string} text lines `Name: value` */
 function parse(text) {
   /** @type {Map<string, string[]>} */
   const all = new Map();
-  for (const line of text.split("\n")) {
-    const colon = line.indexOf(":"), name = line.slice(0, colon).toLowerCase();
-    if (colon > 0) all.set(name, [...(all.get(name) ?? []), line.slice(colon + 2)]);
+  for (let lines = text.split("\n"), i = 0; i < lines.length; i++) {
+    const line = lines[i], colon = line.indexOf(":");
+    if (colon <= 0) continue;
+    const name = line.slice(0, colon).toLowerCase(), value = line.slice(colon + 2);
+    if (all.has(name)) all.get(name)?.push(value);
+    else all.set(name, [value]);
   }
   return all;
 }
@@ -82,9 +89,9 @@ export class Headers {
     if (Object(source) !== source) throw new TypeError("headers: an object, or a list of names and values, expected");
     if (#own in source) {
       this.#base = source.#base;
-      this.#own = source.#own && new Map(source.#own);
+      source.#own?.forEach(copyLines, (this.#own = new Map()));
     } else if (source[Symbol.iterator] === undefined) {
-      for (const name of Object.keys(source)) this.append(name, source[name]);
+      for (let names = Object.keys(source), i = 0; i < names.length; i++) this.append(names[i], source[names[i]]);
     } else {
       for (const pair of source) {
         const parts = typeof pair === "object" ? [...pair] : [];
@@ -110,19 +117,25 @@ export class Headers {
 
   /** @returns {[string, string][]} */
   #pairs() {
-    const all = parse((this.#base && host.httpHeader(this.#base.handle, "")) ?? "");
-    this.#own?.forEach((lines, name) => all.set(name, lines));
-    return [...all.keys()].sort().flatMap((name) => {
-      const lines = all.get(name) ?? [];
-      return (name === "set-cookie" || lines.length === 0 ? lines : [joined(name, lines)]).map((value) => /** @type {[string, string]} */ ([name, value]));
-    });
+    const all = this.#base ? parse(host.httpHeader(this.#base.handle, "") ?? "") : this.#own;
+    if (!all) return [];
+    if (this.#base) this.#own?.forEach(copyLines, all);
+    /** @type {[string, string][]} */
+    const pairs = [];
+    for (let names = [...all.keys()].sort(), i = 0; i < names.length; i++) {
+      const name = names[i], lines = /** @type {string[]} */ (all.get(name));
+      if (name === "set-cookie") for (const line of lines) pairs.push([name, line]);
+      else if (lines.length > 0) pairs.push([name, joined(name, lines)]);
+    }
+    return pairs;
   }
 
   /** @type {(name: string, value: unknown) => void} */
   append(name, value) {
     if (arguments.length < 2) throw new TypeError("append needs a name and a value");
     const key = checkedName(name), text = checkedValue(key, value), lines = this.#lines(key);
-    this.#put(key, key === "set-cookie" || lines.length === 0 ? [...lines, text] : [joined(key, [...lines, text])]);
+    if (lines.length === 0) this.#put(key, [text]);
+    else this.#put(key, key === "set-cookie" ? [...lines, text] : [joined(key, [...lines, text])]);
   }
 
   /** @type {(name: string, value: unknown) => void} */
@@ -146,7 +159,7 @@ export class Headers {
   /** As in the standard, it sees changes that are made meanwhile. */
   *entries() {
     checkOwner(this.#base?.call);
-    for (let i = 0; i < (this.#sorted ??= this.#pairs()).length; i++) yield [...this.#sorted[i]];
+    for (let i = 0; i < (this.#sorted ??= this.#pairs()).length; i++) yield [this.#sorted[i][0], this.#sorted[i][1]];
   }
 
   /** @param {string} name */

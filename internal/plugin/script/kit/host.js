@@ -2,7 +2,7 @@
 
 /**
  * @typedef {object} Common
- * @property {(file: string) => [Record<string, any>, Promise<void>]} load runs the script; returns its exports and its end
+ * @property {(file: string, framesFile: string) => [Record<string, any>, Promise<void>]} load runs the script; returns its exports and its end
  * @property {(name: string) => any} require runs a module such as kit/url.js unless it has run, and returns its named exports
  * @property {() => string} config
  * @property {() => string} about
@@ -11,10 +11,15 @@
  * @property {(owner: number) => void} enter each `await` and `then` from now on belongs to this owner, and so does what follows from it; at first 0
  * @property {() => boolean} runJobs runs what promises have made ready for the present owner; returns whether other owners have something ready
  * @property {() => number[]} readyOwners the owner of each job that is ready
+ * @property {(value: unknown, onResult: (result: unknown) => void, onError: (error: unknown) => void) => void} watch is Promise.resolve(value).then without a new promise
+ * @property {() => any[]} callers the two innermost calls in the script, each as its function and then an offset in that
+ * @property {(callee: Function, offset: number) => [number, number]} position the line and the column
  * @property {() => number} asked counts how often anybody has asked the clock (Date, performance) or chance (Math.random, random), or got what another owner but 0 has settled
  * @property {() => number} now milliseconds of a clock that never goes back; `asked` does not count it
  * @property {(text: string) => Uint8Array} encode a lone surrogate becomes U+FFFD
  * @property {(bytes: Uint8Array, fatal?: boolean) => string} decode what is not UTF-8 becomes U+FFFD, or with fatal a TypeError
+ * @property {(text: string) => boolean} isPlainPath if so, it is a path with a query that a URL leaves as it is
+ * @property {(value: unknown) => value is string} isPlainValue if so, Headers take it as it is
  * @property {(bytes: Uint8Array) => void} random
  * @property {(request: string, data: Uint8Array) => Uint8Array} crypto see crypto.go; it throws the host's error
  * @property {(value: unknown) => unknown} clone

@@ -23,38 +23,47 @@ const MOST_REFUSALS = 16;
  */
 export let current;
 
-/** @type {Map<number, Call>} */
+/** @type {Map<number, Call>} the calls that other code may meet, which are those that have waited or have let it run */
 export const calls = new Map();
 let lastOwner = 0, refusals = 0;
 
 export class Call {
-  id = host.callID();
-  owner = (lastOwner = (lastOwner % 0x7fffffff) + 1);
-  /** @type {Map<number, Wait>} */
-  waits = new Map();
-  /**
-   * Requests are sent once the script waits, so those that it has not awaited are still here at its end.
-   * @type {Unsent[]}
-   */
-  unsent = [];
-  /** @type {Unsent[] | undefined} requests that wait for others to end */
-  queue;
-  /** @type {Map<number, Timer> | undefined} */
-  timers;
-  /** @type {Map<unknown, unknown> | undefined} rejected promises that nothing awaits, with their reasons */
-  unhandled;
-  /** @type {"" | "returned" | "thrown"} */
-  state = "";
-  /** @type {any} */
-  result;
-  /** The result depends on more than the call's request and responses. */
-  volatile = false;
-  woken = false;
-  /** @type {(() => void)[] | undefined} */
-  cleanUps;
-  /** @type {Set<() => boolean> | undefined} they run when the call has nothing to do but wait, and say whether they have changed that */
-  beforeWait;
+  static { this.prototype.setDefaults(); }
 
+  /** Runs once, for the prototype. A field would cost each object as much as a function call, and most calls need none of these. */
+  setDefaults() {
+    /** @type {number} the host's, once the call is in `calls` */
+    this.id = 0;
+    /** @type {"" | "returned" | "thrown"} */
+    this.state = "";
+    /** @type {any} */
+    this.result = undefined;
+    /** @type {Map<number, Wait> | undefined} `waits`, once that has been used */
+    this.waiting = undefined;
+    /** @type {Unsent[] | undefined} requests are sent once the script waits, so those that it has not awaited are still here at its end */
+    this.unsent = undefined;
+    /** @type {Unsent[] | undefined} requests that wait for others to end */
+    this.queue = undefined;
+    /** @type {Map<number, Timer> | undefined} */
+    this.timers = undefined;
+    /** @type {Map<unknown, unknown> | undefined} rejected promises that nothing awaits, with their reasons */
+    this.unhandled = undefined;
+    /** @type {boolean} the result depends on more than the call's request and responses */
+    this.volatile = false;
+    /** @type {boolean} */
+    this.woken = false;
+    /** @type {(() => void)[] | undefined} */
+    this.cleanUps = undefined;
+    /** @type {Set<() => boolean> | undefined} they run when the call has nothing to do but wait, and say whether they have changed that */
+    this.beforeWait = undefined;
+  }
+
+  constructor() {
+    this.owner = lastOwner = (lastOwner % 0x7fffffff) + 1;
+  }
+
+  /** @returns {Map<number, Wait>} by handle */
+  get waits() { return (this.waiting ??= new Map()); }
   /** How many requests may be under way. */
   get mostAtOnce() { return Infinity; }
   /** Whether its requests, responses and bodies are useless to other calls. */
@@ -77,9 +86,7 @@ export class Call {
   atEnd(cleanUp) { (this.cleanUps ??= []).push(cleanUp); }
 
   /** @param {unknown} value the result, or a promise of it */
-  expect(value) {
-    Promise.resolve(value).then((result) => this.settle("returned", result), (error) => this.settle("thrown", error));
-  }
+  expect(value) { host.watch(value, onReturned, onThrown); }
 
   /** @type {(state: "returned" | "thrown", result: unknown) => void} */
   settle(state, result) {
@@ -87,6 +94,10 @@ export class Call {
     this.result = result;
   }
 }
+
+// These run in the turn of the call that expects the result, or after its end, when there is no current call.
+const onReturned = (/** @type {unknown} */ result) => current?.settle("returned", result);
+const onThrown = (/** @type {unknown} */ error) => current?.settle("thrown", error);
 
 /** Returns the call to which a new request, response or body is bound, if any. */
 export const privateCall = () => (current?.isPrivate ? current : undefined);
@@ -109,9 +120,11 @@ export const ended = () => new DOMException("the call that has made this request
  * Starts a call. Returns its code, which may say that it waits.
  * @param {Call} call
  */
-export function begin(call) {
-  calls.set(call.id, call);
-  return turn(call, true);
+export const begin = (call) => turn(call, true);
+
+/** @param {Call} call */
+function register(call) {
+  if (call.id === 0) calls.set((call.id = host.callID()), call);
 }
 
 export function resume() {
@@ -124,7 +137,7 @@ function turn(call, first) {
   const asked = host.asked();
   let code;
   current = call;
-  call.woken = false;
+  if (!first) call.woken = false;
   host.enter(call.owner);
   try {
     if (first) call.start();
@@ -136,7 +149,8 @@ function turn(call, first) {
     code = call.fail(error);
   }
   current = undefined;
-  if (code !== Code.WAITS) end(call, code);
+  if (code === Code.WAITS) register(call);
+  else end(call, code);
   return code;
 }
 
@@ -185,18 +199,18 @@ function advance(call) {
 const hasLastWord = (call, hooks) => Boolean(call.waits.size || call.timers?.size) && hooks.values().some((hook) => hook());
 
 /**
- * Returns whether a request has failed at once, so that there is more code to run.
+ * Returns whether a request has ended at once, so that there is more code to run.
  * @param {Call} call
  */
 function send(call) {
-  const { waits, unsent, queue } = call;
-  if (unsent.length === 0 && !queue) return false;
-  const all = queue ? queue.concat(unsent) : unsent, most = call.mostAtOnce, before = waits.size;
+  const { unsent, queue } = call, all = queue && unsent ? queue.concat(unsent) : (queue ?? unsent);
+  if (!all) return false;
+  const most = call.mostAtOnce, before = call.waiting?.size ?? 0;
   let sent = 0;
-  call.unsent = [];
-  while (sent < all.length && waits.size < most) all[sent++].send();
-  call.queue = sent < all.length ? all.slice(sent) : undefined;
-  return waits.size - before < sent;
+  call.unsent = undefined;
+  while (sent < all.length && (call.waiting?.size ?? 0) < most) all[sent++].send();
+  if (queue || sent < all.length) call.queue = sent < all.length ? all.slice(sent) : undefined;
+  return (call.waiting?.size ?? 0) - before < sent;
 }
 
 /**
@@ -213,6 +227,7 @@ function serveOthers(call) {
     host.wake(other.id);
   }
   if (owners.size === 0) return false;
+  if (was) register(was);
   noteRejections(was);
   current = undefined;
   for (const owner of owners) {
@@ -271,11 +286,11 @@ function wait(call) {
  * @type {(call: Call, code: number) => void}
  */
 function end(call, code) {
-  calls.delete(call.id);
-  const isTidy = call.waits.size + call.unsent.length === 0 && !call.queue;
+  if (call.id !== 0) calls.delete(call.id);
+  const isTidy = !call.waiting?.size && !call.unsent?.length && !call.queue;
   if (code === Code.CLOSED) call.cancel();
   call.cleanUps?.forEach((cleanUp) => cleanUp());
   if (isTidy && code >= 0) return;
-  for (const left of [...call.waits.values(), ...call.unsent, ...(call.queue ?? [])]) left.reject(ended());
+  for (const left of [...call.waits.values(), ...(call.unsent ?? []), ...(call.queue ?? [])]) left.reject(ended());
   while (runLeftovers() && serveOthers(call));
 }

@@ -1,10 +1,10 @@
 // A handler's fetch, which goes to the mirrors.
 import { Body, flow } from "./body.js";
-import { callerOf, Exchange, nameOf, Remote, thrownAt } from "./exchange.js";
+import { Exchange, nameOf, Remote, thrownAt } from "./exchange.js";
 import { linesOf } from "./headers.js";
 import { about, host } from "./host.js";
 import { current, refuse } from "./loop.js";
-import { applyOptions, defaults, messageIn, messageOf } from "./request.js";
+import { applyOptions, BareMessage, checkedURL, defaults, linesIn, messageIn, messageOf } from "./request.js";
 import { hasNoBody, isRedirect, responseOf } from "./response.js";
 
 /** The options of the client's own request. */
@@ -14,14 +14,27 @@ export const clientOptions = { ...defaults, redirect: "manual" };
 const follows = ({ options }) => options.redirect === "follow" && (about.worker || options.asksToFollow);
 
 class MirrorExchange extends Exchange {
-  redirects = 0;
-  /** @type {ReturnType<Body["take"]> | undefined} the body, for the request after a redirect */
-  source;
+  static { this.prototype.setDefaults(); }
+
+  /** Runs once, for the prototype; see Call. */
+  setDefaults() {
+    /** @type {number} */
+    this.redirects = 0;
+    /** @type {ReturnType<Body["take"]> | undefined} the body, for the request after a redirect */
+    this.source = undefined;
+  }
 
   /** @type {Exchange["compose"]} */
   compose(lines, payload) {
     const { cf } = this.message.options;
     super.compose(cf ? host.require("kit/caching.js").linesOfCF(cf, this.redirects > 0) + lines : lines, payload);
+  }
+
+  /** The host has the response to a hit at once. Its event still comes, and finds nobody waiting. */
+  started() {
+    const status = host.httpStatus(this.handle);
+    if (status > 0) this.answered(status);
+    else super.started();
   }
 
   /** @param {number} status */
@@ -73,19 +86,28 @@ async function submitWithStream(exchange, lines, reader) {
   return body.fill();
 }
 
+/** @type {(call: import("./loop.js").Call, input: unknown, init: unknown) => import("./request.js").Message} */
+function messageFor(call, input, init) {
+  if (init === undefined) {
+    if (typeof input === "string") return new BareMessage(call, "GET", checkedURL(input), defaults, 0);
+    const given = messageIn(input);
+    if (given?.options === clientOptions) return given; // to pass the client's request on needs no copy
+  }
+  const message = messageOf(input, init);
+  if (message.options !== defaults) applyOptions(message);
+  return message;
+}
+
 /** @type {(input: unknown, init?: unknown) => Promise<unknown>} */
 export function fetch(input, init) {
   if (!current) return refuse();
   const { promise, resolve, reject } = Promise.withResolvers();
   try {
-    // To pass the client's request on needs no copy, and cannot be a mistake whose line is worth the cost of a stack.
-    const given = init === undefined ? messageIn(input) : undefined, forwards = given?.options === clientOptions;
-    const message = forwards ? given : messageOf(input, init);
-    if (!forwards && message.options !== defaults) applyOptions(message);
+    const message = messageFor(current, input, init);
     if (message.options.cf) host.require("kit/caching.js").linesOfCF(message.options.cf, false); // a mistake must throw now, and not once a body is there
     message.signal?.throwIfAborted();
-    const lines = linesOf(message.headers), reader = message.body?.isStream && message.body.takeReader(), source = reader ? undefined : message.body?.take();
-    const exchange = new MirrorExchange(current, message, resolve, reject, forwards && message.url === message.call.url ? undefined : callerOf(fetch));
+    const lines = linesIn(message), reader = message.body?.isStream && message.body.takeReader(), source = reader ? undefined : message.body?.take();
+    const exchange = new MirrorExchange(current, message, resolve, reject, host.callers());
     if (reader) submitWithStream(exchange, lines, reader).catch((error) => exchange.over || exchange.reject(error));
     else if (source === undefined) exchange.submit(lines, undefined);
     else submitWithBody(exchange, lines, (exchange.source = source));

@@ -1,6 +1,6 @@
 // Request, and the message in it that fetch sends.
 import { BODY, bodyOf, WithBody } from "./body.js";
-import { Headers, TOKEN } from "./headers.js";
+import { Headers, headersOf, linesOf, TOKEN } from "./headers.js";
 import { about, host } from "./host.js";
 import { checkOwner, current, privateCall } from "./loop.js";
 import { URL } from "./url.js";
@@ -34,10 +34,10 @@ export const kind = { hasPaths: false };
 const MESSAGE = Symbol("message");
 
 /** @param {unknown} address */
-function checkedURL(address) {
+export function checkedURL(address) {
   const text = `${address}`;
   if (text === /** @type {any} */ (current)?.url) return text;
-  if (kind.hasPaths && text[0] === "/") return new URL(`http://h${text}`).href.slice("http://h".length);
+  if (kind.hasPaths && text[0] === "/") return host.isPlainPath(text) ? text : new URL(`http://h${text}`).href.slice("http://h".length);
   const url = new URL(text);
   if (url.username || url.password) throw new TypeError("a request's URL cannot have a user or a password; use the header Authorization");
   return url.href;
@@ -70,6 +70,48 @@ function withOptions(options, init) {
 function checkedSignal(signal) {
   if (signal !== null && typeof signal.addEventListener !== "function") throw new TypeError("signal: an AbortSignal expected");
   return signal ?? undefined;
+}
+
+/** A handler's message whose headers are made when somebody asks for them, which is seldom. */
+export class BareMessage {
+  static { this.prototype.setDefaults(); }
+
+  /** Runs once, for the prototype; see Call. */
+  setDefaults() {
+    /** @type {Headers | undefined} */
+    this.made = undefined;
+    /** @type {Message["body"]} */
+    this.body = null;
+    /** @type {Message["signal"]} */
+    this.signal = undefined;
+  }
+
+  /**
+   * @param {import("./loop.js").Call} call
+   * @param {string} method
+   * @param {string} url
+   * @param {Record<string, any>} options
+   * @param {number} base the handle of the message in the host that has its headers, or 0
+   */
+  constructor(call, method, url, options, base) {
+    this.call = call;
+    this.method = method;
+    this.url = url;
+    this.options = options;
+    this.base = base;
+  }
+
+  /** @returns {Headers} */
+  get headers() { return (this.made ??= this.base ? headersOf({ call: this.call, handle: this.base }) : new Headers()); }
+}
+
+/**
+ * Returns the headers of a message as lines for a head of the ABI.
+ * @param {Message} message
+ */
+export function linesIn(message) {
+  if (!(message instanceof BareMessage) || message.made) return linesOf(message.headers);
+  return message.base ? `:headers: ${message.base}\n` : "";
 }
 
 /**
@@ -157,8 +199,8 @@ export class Request extends WithBody {
   }
 
   clone() {
-    const message = this[MESSAGE];
-    return requestOf({ ...message, headers: new Headers(message.headers), body: message.body?.clone() ?? null, call: privateCall() });
+    const { method, url, headers, body, signal, options } = this[MESSAGE];
+    return requestOf({ method, url, headers: new Headers(headers), body: body?.clone() ?? null, signal, options, call: privateCall() });
   }
 
   get [BODY]() { return this.#message.body; }

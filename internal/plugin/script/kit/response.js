@@ -48,7 +48,7 @@ const plain = { status: 200, statusText: "", headers: undefined };
 
 /** @type {(body: Body | null, init: any) => Reply} */
 function replyOf(body, init) {
-  const like = replyIn(init), model = like?.status ? like : undefined;
+  const like = init && replyIn(init), model = like?.status ? like : undefined;
   model?.onStatus?.();
   const { status, statusText, headers } = model ?? (init === undefined || init === null ? plain : checkedInit(init));
   if (about.worker && body?.source === "" && hasNoBody(status)) body = null; // Cloudflare tolerates that
@@ -69,7 +69,7 @@ export class Response extends WithBody {
   #reply;
 
   static {
-    replyIn = (value) => (Object(value) === value && #reply in value ? value.#own : undefined);
+    replyIn = (value) => (typeof value === "object" && value !== null && #reply in value ? value.#own : undefined);
   }
 
   /** @param {any} [body] @param {any} [init] */

@@ -1,6 +1,9 @@
 // Runs the script's code, and puts what it throws into words.
 import { about, Code, host } from "./host.js";
 
+/** The file in the frames of the script's functions. A classic script runs in an eval. */
+export const FRAMES_FILE = about.classic ? "<input>" : about.file;
+
 /**
  * Returns what a promise gives, and any other value as it is. Nothing runs between calls,
  * so a promise that waits for nothing within this call would wait for ever.
@@ -45,7 +48,7 @@ function throwUnhandled() {
  */
 export function load(accept) {
   try {
-    const [exports, done] = host.load(about.file);
+    const [exports, done] = host.load(about.file, FRAMES_FILE);
     settle(done);
     accept(exports);
     return Code.OK;
@@ -101,8 +104,7 @@ function describe(error) {
 function framesOf({ stack }) {
   return String(stack).split("\n").flatMap((frame) => {
     const [, name, file, position] = /^ +at (?:(.*?) \()?(.*)(:\d+:\d+)\)?$/.exec(frame) ?? [];
-    const isOwn = file === (about.classic ? "<input>" : about.file);
-    return isOwn ? [{ name: name?.startsWith("<") ? undefined : name, place: about.file + position }] : [];
+    return file === FRAMES_FILE ? [{ name: name?.startsWith("<") ? undefined : name, place: about.file + position }] : [];
   });
 }
 
