@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"time"
 
 	"github.com/edgecache/edgecache/registry"
@@ -112,13 +113,25 @@ func (s *Store) IsReady(id string) bool {
 	}
 	trusted := isOpen && now.Sub(b.cached) < cachedFor
 	s.mu.Unlock()
-	if trusted || !isOpen || !isCached(b.file, b.length) {
+	if trusted || !isOpen {
 		return trusted
+	}
+	if cached, _ := isCached(b.file, b.length); !cached { // CheckReady tells operators of an error
+		return false
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	b.cached = now
 	return true
+}
+
+// CheckReady returns why no file beside this one can ever be ready, or nil. The file must not be empty.
+func CheckReady(file *os.File) error {
+	if err := prepare(file); err != nil {
+		return err
+	}
+	_, err := isCached(file, 1)
+	return err
 }
 
 // Warm begins to make a file ready, unless that is under way for another one.

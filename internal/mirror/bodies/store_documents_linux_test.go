@@ -32,3 +32,17 @@ func TestAFileIsReadyOnlyWhileItIsOpenAndInThePageCache(t *testing.T) {
 		testkit.Until(t, "a file is warm", func() bool { s.Warm(key, id); return s.IsReady(id) })
 	}
 }
+
+func TestAFileOnTmpfsIsReady(t *testing.T) {
+	var system unix.Statfs_t
+	if unix.Statfs("/dev/shm", &system) != nil || system.Type != unix.TMPFS_MAGIC || unix.Access("/dev/shm", unix.W_OK) != nil {
+		t.Skip("/dev/shm is no tmpfs that may be written")
+	}
+	dir := must(os.MkdirTemp("/dev/shm", "edgecache-"))
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	s, id := open(t, bodies.Options{Dir: dir}), bodies.NewID()
+	s.Put(key, id, noise(100<<10)).Release()
+	if !s.IsReady(id) {
+		t.Error("the file is not ready")
+	}
+}

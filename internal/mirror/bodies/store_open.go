@@ -63,7 +63,7 @@ func (s *Store) openFile(id string) (*body, error) {
 	if err != nil {
 		return nil, err
 	}
-	local := prepare(file)
+	local := prepare(file) == nil
 	info, err := file.Stat()
 	var t trailer
 	if err == nil {

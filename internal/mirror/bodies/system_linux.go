@@ -1,6 +1,8 @@
 package bodies
 
 import (
+	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"slices"
@@ -21,36 +23,53 @@ func isUnlinked(_ *os.File, info fs.FileInfo) bool { return info.Sys().(*syscall
 
 func changeTime(info fs.FileInfo) int64 { return info.Sys().(*syscall.Stat_t).Ctim.Nano() }
 
-// prepare reports whether the cached pages of a file can be read without any I/O. For that, a read must not
+// prepare returns nil if the cached pages of a file can be read without any I/O. For that, a read must not
 // change the access time, and the file system must not have to ask a server. Those that do reject RWF_NOWAIT.
-func prepare(file *os.File) (local bool) {
-	control(file, func(fd int) {
-		if _, err := unix.FcntlInt(uintptr(fd), unix.F_SETFL, unix.O_NOATIME); err == nil {
-			_, err = unix.Preadv2(fd, [][]byte{make([]byte, 1)}, 0, unix.RWF_NOWAIT)
-			local = err == nil || err == unix.EAGAIN
+func prepare(file *os.File) error {
+	return control(file, func(fd int) error {
+		if _, err := unix.FcntlInt(uintptr(fd), unix.F_SETFL, unix.O_NOATIME); err != nil {
+			return fmt.Errorf("O_NOATIME is refused: %w", err)
 		}
+		_, err := unix.Preadv2(fd, [][]byte{make([]byte, 1)}, 0, unix.RWF_NOWAIT)
+		if err == nil || err == unix.EAGAIN || isOfContainer(fd) {
+			return nil
+		}
+		return fmt.Errorf("preadv2 with RWF_NOWAIT is refused: %w", err)
 	})
-	return local
+}
+
+// isOfContainer reports whether a file is on tmpfs or overlayfs, which reject RWF_NOWAIT although they ask no server.
+// An overlay has the node's files in its upper layer, which cannot be on NFS.
+func isOfContainer(fd int) bool {
+	var s unix.Statfs_t
+	return unix.Fstatfs(fd, &s) == nil && (s.Type == unix.TMPFS_MAGIC || s.Type == unix.OVERLAYFS_SUPER_MAGIC)
 }
 
 // isCached reports whether the page cache has the first bytes of a file. The mapping is never read.
-func isCached(file *os.File, length int64) (cached bool) {
-	control(file, func(fd int) {
+func isCached(file *os.File, length int64) (cached bool, err error) {
+	err = control(file, func(fd int) error {
 		mapped, err := unix.Mmap(fd, 0, int(length), unix.PROT_NONE, unix.MAP_SHARED)
 		if err != nil {
-			return
+			return fmt.Errorf("mmap is refused: %w", err)
 		}
 		defer unix.Munmap(mapped)
 		pages := make([]byte, (len(mapped)-1)/os.Getpagesize()+1)
 		_, _, errno := unix.Syscall(unix.SYS_MINCORE, uintptr(unsafe.Pointer(&mapped[0])), uintptr(length), uintptr(unsafe.Pointer(&pages[0])))
-		cached = errno == 0 && !slices.ContainsFunc(pages, func(page byte) bool { return page&1 == 0 })
+		if errno != 0 {
+			return fmt.Errorf("mincore is refused: %w", errno)
+		}
+		cached = !slices.ContainsFunc(pages, func(page byte) bool { return page&1 == 0 })
+		return nil
 	})
-	return cached
+	return cached, err
 }
 
 // control does not call f if the file is closed.
-func control(file *os.File, f func(fd int)) {
-	if raw, err := file.SyscallConn(); err == nil {
-		_ = raw.Control(func(fd uintptr) { f(int(fd)) })
+func control(file *os.File, f func(fd int) error) error {
+	raw, err := file.SyscallConn()
+	if err != nil {
+		return err
 	}
+	closed := raw.Control(func(fd uintptr) { err = f(int(fd)) })
+	return errors.Join(closed, err)
 }

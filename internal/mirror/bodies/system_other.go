@@ -18,6 +18,6 @@ func isUnlinked(file *os.File, _ fs.FileInfo) bool {
 
 func changeTime(fs.FileInfo) int64 { return 0 }
 
-func prepare(*os.File) (local bool) { return false }
+func prepare(*os.File) error { return errors.ErrUnsupported }
 
-func isCached(*os.File, int64) bool { return false }
+func isCached(*os.File, int64) (bool, error) { return false, errors.ErrUnsupported }

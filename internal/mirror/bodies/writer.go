@@ -172,7 +172,7 @@ func (w *writer) create() error {
 	if err != nil {
 		return err
 	}
-	local := prepare(file)
+	local := prepare(file) == nil
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.file, w.local, w.onDisk = file, local, 0
