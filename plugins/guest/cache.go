@@ -17,6 +17,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/edgecache/edgecache/plugins/fuel"
 )
@@ -205,7 +206,7 @@ func (c *Cache) fill(m *Module, binary []byte, entry string) error {
 	if err := os.WriteFile(path, m.binary, 0o600); err != nil {
 		return err
 	}
-	if err := c.compile(path, code, m.Manifest.Limits.MemoryPages); err != nil {
+	if err := c.compileAndLog(m, path, code); err != nil {
 		return fmt.Errorf("compilation: %w", err)
 	}
 	if m.binary, err = fuel.Hollow(m.binary); err != nil {
@@ -234,6 +235,24 @@ func (c *Cache) fill(m *Module, binary []byte, entry string) error {
 		return err
 	}
 	return os.Rename(work, entry)
+}
+
+// compileAndLog explains the seconds for which a start or a reload seems to hang.
+func (c *Cache) compileAndLog(m *Module, path, code string) error {
+	what, again := "a module", "the result is kept for later starts"
+	if m.IsScript() {
+		what = "the engine for a script"
+	}
+	if !c.keeps {
+		again = "without node.data_dir, each start does so"
+	}
+	c.logger.Info("plugins: compiling "+what+", which can take some seconds; "+again, "module", m.Path)
+	began := time.Now()
+	err := c.compile(path, code, m.Manifest.Limits.MemoryPages)
+	if err == nil {
+		c.logger.Info("plugins: compiled", "module", m.Path, "took", time.Since(began).Round(time.Millisecond))
+	}
+	return err
 }
 
 // check returns an error if the files of an entry have changed since they were

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/plugins/filter"
 	"github.com/edgecache/edgecache/plugins/guest"
@@ -66,6 +67,32 @@ func TestAModuleIsCompiledOnce(t *testing.T) {
 	}
 	if c.n != 1 {
 		t.Errorf("compiled %d times", c.n)
+	}
+}
+
+func TestTheLogSaysThatAScriptIsCompiledBeforeThatBegins(t *testing.T) {
+	path := testkit.Files(t, "mine.js", "export default {};")
+	load := func(dir string) (before, all string) {
+		var log bytes.Buffer
+		c := guest.NewCache(dir, func(_, code string, _ uint32) error {
+			before = log.String()
+			return os.WriteFile(code, nil, 0o600)
+		}, guest.Defaults(), slog.New(slog.NewTextHandler(&log, nil)))
+		defer c.Close()
+		if _, err := c.Load(path, "", ""); err != nil {
+			t.Fatal(err)
+		}
+		return before, log.String()
+	}
+	kept := filepath.Join(t.TempDir(), "plugins")
+	for dir, want := range map[string]string{kept: "kept for later starts", "": "each start does so"} {
+		before, all := load(dir)
+		if !strings.Contains(before, "compiling the engine for a script") || !strings.Contains(before, want) || !strings.Contains(all, "took=") {
+			t.Errorf("in %q, the log has %q before and %q after", dir, before, all)
+		}
+	}
+	if _, all := load(kept); all != "" {
+		t.Errorf("nothing is compiled, and the log has %q", all)
 	}
 }
 
