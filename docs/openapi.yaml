@@ -2993,6 +2993,14 @@ components:
             required: [key, value]
             additionalProperties: false
             properties: {key: {type: string}, value: {type: string}, hint: {type: string}}
+        fast_paths:
+          type: array
+          description: The faster ways of serving that a node on Linux has tried at its start. `off` says why one is not in use.
+          items:
+            type: object
+            required: [name]
+            additionalProperties: false
+            properties: {name: {type: string}, "off": {type: string}, remedy: {type: string}}
         unsynced:
           type: object
           description: Texts for people, while the node is not synced.

@@ -380,7 +380,8 @@ func (n *contractNode) deps() http.Deps {
 		RegistryNames: func() []string { return []string{"consul", "file"} },
 		Status: func() registry.NodeStatus {
 			return registry.NodeStatus{Node: "edge-1", Version: "1.0.0", UptimeMS: 5, Ready: true, Synced: true,
-				Store: &registry.StoreStatus{State: "full", Bytes: 1, Limit: 4, Entries: 2, Journal: 3, Error: "2% of the file system is free"}}
+				FastPaths: []registry.FastPath{{Name: "sendfile", Off: "mincore is refused", Remedy: "allow it"}},
+				Store:     &registry.StoreStatus{State: "full", Bytes: 1, Limit: 4, Entries: 2, Journal: 3, Error: "2% of the file system is free"}}
 		},
 		Members: func() []registry.MemberStatus {
 			return []registry.MemberStatus{{Name: "edge-1", State: "alive", Address: "127.0.0.1:7402", Synced: true}}

@@ -29,6 +29,15 @@ type NodeStatus struct {
 	ConfigNeeds string `json:"config_needs,omitempty"` // what applies the edits of its configuration file; "": there are none
 
 	Unmatched []Unmatched `json:"unmatched,omitempty"`
+
+	FastPaths []FastPath `json:"fast_paths,omitempty"` // nil from older nodes, and from other systems than Linux
+}
+
+// A FastPath is a way of serving that the system may refuse. The node then gives the same answers, at a higher cost.
+type FastPath struct {
+	Name   string `json:"name"`
+	Off    string `json:"off,omitempty"` // why, and what that costs; "": it is on
+	Remedy string `json:"remedy,omitempty"`
 }
 
 // These are the values of [NodeStatus.ConfigNeeds].

@@ -21,6 +21,19 @@ func systemFS(processors int) vfs.FS {
 	return syncFS{vfs.Default}
 }
 
+// CheckSync returns why an fsync holds up the lookups of this process, or nil.
+func CheckSync() error {
+	if _, needed := systemFS(runtime.GOMAXPROCS(0)).(syncFS); !needed {
+		return nil
+	}
+	a := contexts.take()
+	if a == nil {
+		return errors.New("io_setup is refused")
+	}
+	contexts.give(a)
+	return nil
+}
+
 // A syncFS has an fsync that does not hold up the Go scheduler. A goroutine in
 // a system call keeps its processor until the runtime notices, which can take
 // 10 ms. If there is no other processor, all lookups wait for that. So the fsync

@@ -47,6 +47,15 @@ func (s *Store) ReadScratch(b []byte, at int64) bool {
 	return f != nil && readCached(f, b, at) == nil
 }
 
+// CheckScratch returns why a store in this directory can have no scratch file, or nil.
+func CheckScratch(dir string) error {
+	f, err := openScratch(dir)
+	if err != nil {
+		return err
+	}
+	return f.Close()
+}
+
 func (s *Store) makeScratch() *os.File {
 	x := &s.scratch
 	if f := x.file.Load(); f != nil || !x.making.TryLock() {

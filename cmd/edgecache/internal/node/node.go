@@ -79,6 +79,7 @@ type Node struct {
 	mirrored []server.Setup // the mirrors to serve once the node is open
 
 	forecasts forecasts
+	fastPaths []registry.FastPath
 
 	metrics  *metrics
 	audit    *audit.Log // nil: it is off
@@ -160,6 +161,7 @@ func (n *Node) newBase(cfg *config.Config) (err error) {
 	if n.disk != nil {
 		n.closers = append(n.closers, n.disk.Close)
 	}
+	n.fastPaths = TryFastPaths(cfg, n.soundDir(cfg))
 	if err := n.loadRollouts(cfg); err != nil {
 		return err
 	}

@@ -73,6 +73,7 @@ func examine(ctx context.Context, g *cli.Globals, source config.Source, minCover
 		{Subject: "certificates", Look: p.lookAtCertificates},
 		{Subject: "ports", Look: p.lookAtPorts, SlowIfBusy: true},
 		{Subject: "disk", Look: p.lookAtDisk},
+		{Subject: "fast paths", Look: p.lookAtFastPaths},
 		{Subject: "limits", Look: p.lookAtLimits, SlowIfBusy: true},
 		{Subject: "registries", Look: p.lookAtRegistries},
 		{Subject: "mirrors", Look: func(ctx context.Context, n *doctor.Notes) { p.lookAtMirrors(ctx, g, n) }},
