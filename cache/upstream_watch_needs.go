@@ -328,7 +328,7 @@ func (ws *watches) settleLocked(u *upstream, g *duty.Group, name string, now tim
 		n.waiting = 0
 	} else {
 		u.needs.revoke(n, now)
-		theirs, why := ws.awaitOwner(n, g, name, now, p)
+		theirs, why := ws.awaitOwner(u, n, g, name, now, p)
 		if best = max(own, theirs); trouble == "" {
 			trouble = why
 		}
@@ -357,7 +357,7 @@ func (ws *watches) settleLocked(u *upstream, g *duty.Group, name string, now tim
 
 // awaitOwner returns how far the owner's watch of a name is, and plans to ask
 // for it unless it works.
-func (ws *watches) awaitOwner(n *need, g *duty.Group, name string, now time.Duration, p *plan) (progress, string) {
+func (ws *watches) awaitOwner(u *upstream, n *need, g *duty.Group, name string, now time.Duration, p *plan) (progress, string) {
 	owner, ok := g.Owner(name)
 	theirs, why := watchFails, ""
 	switch {
@@ -374,7 +374,10 @@ func (ws *watches) awaitOwner(n *need, g *duty.Group, name string, now time.Dura
 		n.waiting = now
 	}
 	if canWatch := ok && owner.Reaches && owner.Watches; canWatch && now >= n.nextAsk {
-		n.nextAsk = now + min(max((now-n.waiting)/2, askSoonest), askLatest)
+		n.nextAsk = now + askSoonest
+		if !u.health.Holds() { // after a stall, the owner may say that it is back a round before it trusts its watches
+			n.nextAsk = max(n.nextAsk, now+min((now-n.waiting)/2, askLatest))
+		}
 		if p.ask == nil {
 			p.ask = map[uint64][]string{}
 		}
