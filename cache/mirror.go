@@ -231,8 +231,8 @@ func (l *httpLookup) await(ctx context.Context, flight *flight, f *found) (ended
 		switch {
 		case len(copies) > 0:
 			due = since + mirror.Patience(copies[0].rec)
-		case !cutShort: // another client may yet bring a variant into memory
-			due = l.now() + step
+		case !cutShort: // otherwise the search is repeated
+			due = forever
 		}
 		if hopeless || now >= due {
 			if l.serveFirst(ctx, copies, registry.DetailSIE|registry.DetailVerifyTimeout, f) {

@@ -63,7 +63,8 @@ func githubJobs() []job {
 	tail.quick = true
 	return []job{own, shared, tail, own.variant("github-token-per-run", func(j *job) {
 		// The last quarter must have whole runs. An outage that begins within a run would answer its repeated reads.
-		j.partial, j.rounds, j.clients = true, 8, []client{curl.as("run-ROUND")}
+		// With 10 rounds, it begins in a pause even if the first runs are 13 s late.
+		j.partial, j.rounds, j.clients = true, 10, []client{curl.as("run-ROUND")}
 	})}
 }
 

@@ -14,6 +14,8 @@ const (
 	LeastPatience = 5 * time.Second
 	// patienceFactor is how many times slower than before a URL may be.
 	patienceFactor = 4
+	// firstAtMost bounds the time of a first fetch, so that its copy comes within those 15 s.
+	firstAtMost = 3 * time.Second
 )
 
 // MarkSlow notes in the header for [Options.NewRecord] how long the origin has taken, if that matters
@@ -21,10 +23,12 @@ const (
 //
 // held is the former record, or nil. If a 304 has confirmed it, its own time stays, because the next
 // whole response may be as slow as the last. A fetch that has hung through an outage says nothing about
-// its URL, so the time at most doubles with each fetch.
+// its URL, so the time begins low, and at most doubles with each fetch.
 func MarkSlow(header http.Header, took time.Duration, held *registry.Record, confirmed bool) {
 	key := tookKey
-	if held != nil {
+	if held == nil {
+		took = min(took, firstAtMost)
+	} else {
 		took = min(took, 2*max(slowest(held), time.Second))
 	}
 	if confirmed {
