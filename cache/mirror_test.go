@@ -68,7 +68,7 @@ func (o *httpOrigin) Lookup(ctx context.Context, name string, have *registry.Rec
 	if name == privatePage {
 		header.Set("Cache-Control", "max-age=0, private")
 	}
-	mirror.MarkSlow(header, s.takes, nil, false)
+	mirror.MarkSlow(header, s.takes, have, false)
 	rec := new(mirror.Options).NewRecord(name, cmp.Or(s.status, http.StatusOK), header, []byte(s.body), 0)
 	rec.Wishes = s.wishes
 	return rec, nil
@@ -222,9 +222,11 @@ func TestAnOriginCanForbidTheCopyAndAllowStaleResponses(t *testing.T) {
 func TestASlowOriginIsWaitedFor(t *testing.T) {
 	withMirror(t, 0, func(t *testing.T, c *cache.Cache, o *httpOrigin) {
 		o.needs(25 * time.Second)
-		o.has("late")
-		mustGet(t, c, page, "one stale after 5s")
-		time.Sleep(time.Minute) // the fetch goes on, and tells how long this URL takes
+		for _, step := range [][2]string{{"a", "one stale after 5s"}, {"b", "a stale after 8s"}, {"c", "b stale after 16s"}} {
+			o.has(step[0])
+			mustGet(t, c, page, step[1])
+			time.Sleep(time.Minute) // the fetch goes on, and tells how long this URL takes
+		}
 		for _, body := range []string{"two", "three"} {
 			o.has(body)
 			mustGet(t, c, page, body+" after 25s")
