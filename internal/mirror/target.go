@@ -69,18 +69,12 @@ func WithoutSingleDots(target string) string {
 	return target
 }
 
-// keptInPaths are the bytes besides the unreserved ones that net/url sends as they are.
-// With any other byte in a path, it would decode all escapes, also %2F.
-const keptInPaths = "/%!$&'()*+,;=:@[]"
-
 // Encoded returns a target as the origin gets it: bytes that no path may have are
 // percent-encoded. It allocates only if there are any.
 func Encoded(target string) string {
 	path, _, _ := strings.Cut(target, "?")
-	for i := range len(path) {
-		if !isUnreserved(path[i]) && strings.IndexByte(keptInPaths, path[i]) < 0 {
-			return string(AppendEscaped(nil, path, keptInPaths)) + target[len(path):]
-		}
+	if encoded := outbound.EncodedPath(path); len(encoded) > len(path) {
+		return encoded + target[len(path):]
 	}
 	return target
 }
