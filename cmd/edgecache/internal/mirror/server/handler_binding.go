@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"time"
 
 	"github.com/edgecache/edgecache/internal/model/consulkv"
 	"github.com/edgecache/edgecache/internal/model/traffic"
@@ -24,6 +25,8 @@ type Cache interface {
 	Lookup(ctx context.Context, q *registry.Query) (registry.Answer, error)
 	// CheckName returns an error if a registry cannot have a name.
 	CheckName(key registry.Key) error
+	// LastAbsence reports whether a registry that fails has last said that it lacks a name.
+	LastAbsence(key registry.Key) (age time.Duration, known bool)
 	// Position returns that of the newest invalidation.
 	Position() registry.Position
 	// Put stores a response, unless an invalidation after asOf covers it.
@@ -78,7 +81,11 @@ func (a *asker) lookUpBound(ctx context.Context, o *order, onlyCached bool) (*in
 	got, err := a.setup.cache.Lookup(ctx, &q)
 	absent := errors.Is(err, registry.ErrNotFound) && !got.Kind.Closed() // a prefix without keys has a record too
 	if err != nil && !absent {
-		return nil, err
+		age, known := a.setup.cache.LastAbsence(o.bound.record)
+		if onlyCached || !known || o.bound.kind.Closed() {
+			return nil, err
+		}
+		got, absent = registry.Answer{Hit: true, Stale: true, Age: age, Details: registry.DetailSIE}, true
 	}
 	in := &input{order: o, record: got.Record, standing: standingOf(&head{}, &got), counted: traffic.Request{Outcome: traffic.Local}}
 	if in.identity = keyOf(nil); !absent {

@@ -137,3 +137,19 @@ func TestOnlyAMirrorWithoutAPortLendsTheNodesCredential(t *testing.T) {
 		}
 	}
 }
+
+func TestAKeyThatWasAbsentStaysSoInAnOutage(t *testing.T) {
+	values := registrytest.NewFake("values")
+	values.Caps.List = false
+	n := start(t, echoesPath, cacheable(readsBinding).on("api"), bindsTo(values, registry.KindValue, "values"))
+	n.expectText("404 ", "GET /", "X-Key: optional")
+	values.SetError(errors.New("down"))
+	n.invalidateName(registry.ModeVerify, "values", "optional")
+	for range 3 {
+		n.expectText("404 ", "GET /", "X-Key: optional")
+	}
+	n.invalidateName(registry.ModeHard, "values", "optional")
+	if r := n.expect(200, "GET /", "X-Key: optional"); !strings.HasPrefix(r.body, "502 ") {
+		t.Errorf("after a purge: %s", r)
+	}
+}
