@@ -57,7 +57,11 @@ func (c *Chain) Prepare(list []Options) (*Changes, error) {
 		}
 		change, err := f.prepare(o)
 		if err != nil {
-			errs = append(errs, fmt.Errorf("filter %s: %w", o.Name, err))
+			kind := "filter"
+			if o.OnlyHandler {
+				kind = "handler"
+			}
+			errs = append(errs, fmt.Errorf("%s %s: %w", kind, o.Name, err))
 			continue
 		}
 		next.list = append(next.list, change)
