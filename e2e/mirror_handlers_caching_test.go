@@ -16,7 +16,7 @@ const cachingWorker = `export default { async fetch(request, env) {
   switch (new URL(request.url).pathname) {
     case "/ttl": return env.VENDOR.fetch("/ttl", { cf: { cacheTtl: 3600 } });
     case "/key": return env.VENDOR.fetch("/key", { cf: { cacheTtl: 3600, cacheKey: "k" } });
-    case "/post": return env.VENDOR.fetch("/post", { method: "POST", body: "query", cf: { cacheTtl: 3600 } });
+    case "/post": return env.VENDOR.fetch("/post", { method: "POST", body: "query", cf: { cacheTtl: 3600, cachePost: true } });
     case "/instances": return Response.json((await env.WEB.instances()).map((one) => one.address));
   }
   const known = await caches.default.match(request);

@@ -77,7 +77,6 @@ func TestWhatTheNodeCannotCacheThrows(t *testing.T) {
 		`fetch("/", {cf: {cacheTtl: "soon"}})`:                                     "cf.cacheTtl: a number",
 		`fetch("/", {cf: {cacheTtlByStatus: {"200\n:post": 1}}})`:                  "statuses such as",
 		`fetch("/", {cf: {cacheTags: "a"}})`:                                       "cf.cacheTags: a list",
-		`fetch("/", {cf: {image: {width: 1}}})`:                                    "cf.image is not supported",
 		`caches.default.put(new Request("/", {method: "POST"}), Response.json(1))`: "non-GET",
 		`env.B.put("a", "b")`:                                                      "B.put is not supported",
 	} {

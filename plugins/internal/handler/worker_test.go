@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -95,14 +96,30 @@ export default {fetch() { try { total({}) } catch (error) { console.error("faile
 }
 
 func TestAWorkerThatAsksForTheCountryIsWarnedOnce(t *testing.T) {
-	h := startWorker(t, `export default {fetch: (request) => new Response(request.cf.country + " " + request.cf.country)}`)
-	expectParts(t, "the answer", (&scriptClient{path: "/"}).ask(t.Context(), h), "<undefined undefined>")
-	if log := logOf(h); strings.Count(log, "request.cf.country is undefined") != 1 {
+	h := startWorker(t, `export default {fetch: (request) => new Response(request.cf.country + " " + request.cf.country + request.cf.asn)}`)
+	expectParts(t, "the answer", (&scriptClient{path: "/"}).ask(t.Context(), h), "<undefined undefinedundefined>")
+	if log := logOf(h); strings.Count(log, "request.cf.country is undefined") != 1 || !strings.Contains(log, "request.cf.asn") {
 		t.Errorf("the log has %q", log)
 	}
 }
 
+func TestTheTTLOfAWorkersPostCountsOnlyIfItIsMeantToRead(t *testing.T) {
+	h := startWorker(t, `export default {async fetch() {
+		for (const more of [{}, {}, {cachePost: true}, {cacheKey: "k"}]) await fetch("/a", {method: "POST", cf: {cacheTtl: 9, ...more}});
+		return new Response("") }}`)
+	var timed []bool
+	(&scriptClient{path: "/", answer: func(_ context.Context, r *web.Request) *web.Response {
+		timed = append(timed, r.Caching != nil && r.Caching.TTLs != "")
+		return nil
+	}}).ask(t.Context(), h)
+	if log := logOf(h); !slices.Equal(timed, []bool{false, false, true, true}) || strings.Count(log, "add cachePost") != 1 {
+		t.Errorf("the fetches have TTLs: %v, and the log has %q", timed, log)
+	}
+}
+
 func TestWhatOnlyCloudflareHasGivesAnErrorThatSaysSo(t *testing.T) {
+	resizer := startWorker(t, `export default {fetch: () => fetch("/", {cf: {image: {width: 1}}}).catch((error) => new Response(error.message))}`)
+	expectParts(t, "the answer", (&scriptClient{path: "/"}).ask(t.Context(), resizer), "cf.image is not supported")
 	askEach(t, "", [][2]string{
 		{`new HTMLRewriter()`, "LINE…edgecache has no HTMLRewriter"},
 		{`env.DB.prepare("")`, "LINE…has no databases"},

@@ -1,4 +1,5 @@
 // The option `cf` of a handler's fetch, as lines for the host.
+import { about } from "./host.js";
 
 /** Under this key of `cf`, the kit's own requests have their lines. */
 export const LINES = Symbol("lines");
@@ -33,14 +34,28 @@ function ttlLine({ cacheTtl, cacheTtlByStatus }) {
   return ttls.length > 0 ? `:ttl: ${ttls.join(" ")}\n` : "";
 }
 
+let warned = false;
+
 /**
- * @param {any} cf
+ * Cloudflare ignores the TTL of a POST, so a Worker may give one to a POST that writes. Only a key shows that it means to read.
+ * @type {(cf: any, method: string) => string}
+ */
+function meantTTL(cf, method) {
+  const ttl = ttlLine(cf);
+  if (!about.worker || method !== "POST" || cf.cachePost || cf.cacheKey) return ttl;
+  if (ttl && !warned) console.warn("the TTL of a POST is ignored, as on Cloudflare; if the POST only reads, add cachePost: true to cf");
+  warned ||= ttl !== "";
+  return "";
+}
+
+/**
+ * @param {import("./request.js").Message} message
  * @param {boolean} redirected the request is another one than the script has meant, so only its TTL and its tags still fit
  */
-export function linesOfCF(cf, redirected) {
-  const refused = unsupported.find((name) => cf[name] !== undefined);
+export function linesOfCF({ method, options: { cf } }, redirected) {
+  const refused = about.worker && unsupported.find((name) => cf[name] !== undefined);
   if (refused) throw new TypeError(`cf.${refused} is not supported`);
-  const lasting = (cf[LINES] ?? "") + ttlLine(cf) + tagLines("cacheTags", "tag", cf.cacheTags);
+  const lasting = (cf[LINES] ?? "") + meantTTL(cf, method) + tagLines("cacheTags", "tag", cf.cacheTags);
   const key = cf.cacheKey ? line("key", cf.cacheKey.url ?? cf.cacheKey) : "", post = cf.cachePost ? ":post: read\n" : "";
   return redirected ? lasting : lasting + key + post + tagLines("purgeTags", "purge", cf.purgeTags);
 }

@@ -27,7 +27,7 @@ class MirrorExchange extends Exchange {
   /** @type {Exchange["compose"]} */
   compose(lines, payload) {
     const { cf } = this.message.options;
-    super.compose(cf ? host.require("kit/caching.js").linesOfCF(cf, this.redirects > 0) + lines : lines, payload);
+    super.compose(cf ? host.require("kit/caching.js").linesOfCF(this.message, this.redirects > 0) + lines : lines, payload);
   }
 
   /** The host has the response to a hit at once. Its event still comes, and finds nobody waiting. */
@@ -104,7 +104,7 @@ export function fetch(input, init) {
   const { promise, resolve, reject } = Promise.withResolvers();
   try {
     const message = messageFor(current, input, init);
-    if (message.options.cf) host.require("kit/caching.js").linesOfCF(message.options.cf, false); // a mistake must throw now, and not once a body is there
+    if (message.options.cf) host.require("kit/caching.js").linesOfCF(message, false); // a mistake must throw now, and not once a body is there
     message.signal?.throwIfAborted();
     const lines = linesIn(message), reader = message.body?.isStream && message.body.takeReader(), source = reader ? undefined : message.body?.take();
     const exchange = new MirrorExchange(current, message, resolve, reject, host.callers());

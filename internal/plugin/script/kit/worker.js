@@ -11,16 +11,18 @@ Object.assign(globalThis, {
 for (const name of ["assert", "clear", "count", "countReset", "group", "groupCollapsed", "groupEnd"]) Reflect.set(console, name, () => {});
 
 /**
- * The node knows neither the client's country nor anything else that Cloudflare puts here. An error would break
- * the many Workers that only log these. But one that blocks countries then blocks nobody, so its operator must hear of that.
+ * The node knows nothing of what Cloudflare puts here. An error would break the many Workers that only log
+ * these. But one that decides by them then blocks nobody, so its operator must hear of that.
  */
-const cf = Object.freeze(Object.defineProperty({}, "country", { get: warnOfCountry }));
-let warned = false;
+const unknown = new Set(["asn", "asOrganization", "botManagement", "city", "clientTrustScore", "colo", "continent", "country", "httpProtocol", "isEUCountry", "latitude",
+  "longitude", "metroCode", "postalCode", "region", "regionCode", "timezone", "tlsCipher", "tlsClientAuth", "tlsVersion", "verifiedBotCategory"]);
 
-function warnOfCountry() {
-  if (!warned) console.warn("request.cf.country is undefined, since the node does not know a client's country");
-  warned = true;
-}
+const cf = new Proxy(Object.freeze({}), {
+  get(empty, name) {
+    if (typeof name === "string" && unknown.delete(name)) console.warn(`request.cf.${name} is undefined, since the node does not know that of a client`);
+    return Reflect.get(empty, name);
+  },
+});
 
 Object.defineProperty(Request.prototype, "cf", { get() { return messageIn(this)?.options.cf ?? cf; }, configurable: true });
 
