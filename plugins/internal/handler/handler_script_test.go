@@ -266,6 +266,18 @@ func TestPlainPathsAndValuesAreTreatedLikeOthers(t *testing.T) {
 	})
 }
 
+func TestAResponsesHeadersAreAlikeHoweverTheyAreGiven(t *testing.T) {
+	askEach(t, "", [][2]string{
+		{`new Response("", {headers: {A: "1", "Content-TYPE": "a/b"}})`, "200 A=1 Content-Type=a/b <>"},
+		{`new Response("", {headers: {"x-content-type": "a/b"}})`, "200 Content-Type=text/plain;charset=UTF-8 X-Content-Type=a/b <>"},
+		{`new Response(null, {headers: {a: "1", A: "2", b: 3}})`, "200 A=1, 2 B=3 <>"},
+		{`say(JSON.stringify(new Response(null, {headers: {B: "", a: "b: c"}}).headers))`, `<{"a":"b: c","b":""}>`},
+		{`new Response(null, {headers: {"a b": "1"}})`, "LINE…not the name of a header"},
+		{`(s => (new Response(null, s).headers.set("a", "2"), s))(new Response(null, {headers: {a: "1"}}))`, "200 A=1 <>"},
+		{`fetch("/").then((s, copy = new Response(null, s)) => (s.headers.delete("set-cookie"), copy))`, "200 Set-Cookie=a|b <>"},
+	})
+}
+
 // The engine keeps the layouts of dead objects for the next request, and a layout holds a prototype.
 func TestAScriptsMemoryDoesNotFillWithPrototypes(t *testing.T) {
 	h := mustScript(t, `let count = 0; export default {fetch: () => (Object.create({held: new ArrayBuffer(4 << 20)}), new Response(++count))}`)

@@ -38,9 +38,8 @@ export class RegistryCall extends Call {
   trouble;
   /** @type {Trouble[]} errors whose bodies the script has read */
   read = [];
-
   /** The host has 1024 handles for a call, and sends a few requests at a time. */
-  get mostAtOnce() { return 256; }
+  mostAtOnce = 256;
 
   /**
    * A download that two calls share is as good or bad for both.

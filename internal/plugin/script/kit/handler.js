@@ -7,7 +7,7 @@ import { about, Code, host } from "./host.js";
 import { begin, Call, current } from "./loop.js";
 import { clientOptions, fetch } from "./mirror.js";
 import { BareMessage, kind, requestOf } from "./request.js";
-import { replyIn } from "./response.js";
+import { headersIn, replyIn } from "./response.js";
 import { brief, load, report, show } from "./script.js";
 
 export { resume } from "./loop.js";
@@ -107,6 +107,7 @@ class ClientCall extends Call {
     this.controller = undefined;
     /** @type {number} how many promises keep the call alive after its response */
     this.held = 0;
+    this.isPrivate = true;
   }
 
   constructor() {
@@ -116,7 +117,6 @@ class ClientCall extends Call {
     this.url = line.slice(space + 1);
   }
 
-  get isPrivate() { return true; }
   get origin() { return /^[^/]*\/\/[^/?]*/.exec(this.url)?.[0]; }
   get signal() { return (this.controller ??= new (host.require("kit/events.js").AbortController)())?.signal; }
 
@@ -183,10 +183,10 @@ class ClientCall extends Call {
     if (!reply) throw new TypeError(`fetch returned ${brief(response)}; a Response expected`);
     if (reply.status === 0) throw new TypeError("fetch returned Response.error()");
     const { status, headers } = reply;
-    const lines = headers instanceof Headers ? linesOf(headers) : typeof headers === "string" ? headers : `:headers: ${headers.handle}\n`;
-    if (about.worker) this.doubtsCoding = !reply.encoded && worker().namesCoding(lines);
+    const lines = typeof headers === "string" ? headers : headers instanceof Headers ? linesOf(headers) : `:headers: ${headers.handle}\n`;
+    if (about.worker) this.doubtsCoding = !reply.encoded && lines.includes("content-encoding") && worker().namesCoding(lines);
     if (reply.body?.isStream) {
-      const type = headers instanceof Headers ? headers.get("content-type") : undefined;
+      const type = headersIn(reply).get("content-type");
       return void this.prepareStream(status, lines, reply.body.takeReader(), isOfEvents(type)).catch((error) => this.recover(error));
     }
     const source = reply.body?.take();

@@ -50,6 +50,23 @@ function parse(text) {
   return all;
 }
 
+/**
+ * Returns what `linesOf(new Headers(record))` would, with a Content-Type unless it has one.
+ * Returns undefined if that needs the care of Headers.
+ * @type {(record: any, type: string | undefined) => string | undefined}
+ */
+export function linesOfRecord(record, type) {
+  if (record?.constructor !== Object || record[Symbol.iterator]) return undefined;
+  let lines = "";
+  for (let names = Object.keys(record), i = 0; i < names.length; i++) {
+    const start = checkedName(names[i]) + ": ", value = record[names[i]], mayRepeat = i > 0 && lines.includes(start);
+    if (mayRepeat || !host.isPlainValue(value)) return undefined;
+    if (start === "content-type: ") type = undefined;
+    lines += start + value + "\n";
+  }
+  return type ? `${lines}content-type: ${type}\n` : lines;
+}
+
 /** @type {(source: Base | string) => Headers} returns the headers of a message in the host, or of lines `Name: value` */
 export let headersOf;
 

@@ -56,6 +56,10 @@ export class Call {
     this.cleanUps = undefined;
     /** @type {Set<() => boolean> | undefined} they run when the call has nothing to do but wait, and say whether they have changed that */
     this.beforeWait = undefined;
+    /** @type {number} how many requests may be under way */
+    this.mostAtOnce = Infinity;
+    /** @type {boolean} its requests, responses and bodies are useless to other calls */
+    this.isPrivate = false;
   }
 
   constructor() {
@@ -64,10 +68,6 @@ export class Call {
 
   /** @returns {Map<number, Wait>} by handle */
   get waits() { return (this.waiting ??= new Map()); }
-  /** How many requests may be under way. */
-  get mostAtOnce() { return Infinity; }
-  /** Whether its requests, responses and bodies are useless to other calls. */
-  get isPrivate() { return false; }
 
   /** Calls the script, and passes what it returns to `expect`. */
   start() {}

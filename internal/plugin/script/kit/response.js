@@ -1,6 +1,6 @@
 // Response.
 import { Body, BODY, bodyOf, WithBody } from "./body.js";
-import { Headers, headersOf } from "./headers.js";
+import { Headers, headersOf, linesOfRecord } from "./headers.js";
 import { about, host } from "./host.js";
 import { checkOwner, privateCall } from "./loop.js";
 import { kind } from "./request.js";
@@ -33,11 +33,11 @@ export const responseOf = (reply) => new Response(INTERNAL, reply);
 export let replyIn;
 
 /** @param {Reply} reply */
-const headersIn = (reply) => (reply.headers instanceof Headers ? reply.headers : (reply.headers = headersOf(reply.headers)));
+export const headersIn = (reply) => (reply.headers instanceof Headers ? reply.headers : (reply.headers = headersOf(reply.headers)));
 
 /** @param {any} init */
 function checkedInit(init) {
-  if (Object(init) !== init) throw new TypeError("an object such as {status: 404} expected");
+  if (typeof init !== "object" && typeof init !== "function") throw new TypeError("an object such as {status: 404} expected");
   const { status = 200, statusText = "", headers } = init, code = Math.trunc(Number(status));
   if (!(code >= 200 && code <= 599)) throw new RangeError(`the status is ${status}; one from 200 to 599 expected`);
   if (statusText !== "" && /[^\t -~\x80-\xff]/.test(statusText)) throw new TypeError("the statusText has a character that HTTP does not allow");
@@ -53,12 +53,17 @@ function replyOf(body, init) {
   const { status, statusText, headers } = model ?? (init === undefined || init === null ? plain : checkedInit(init));
   if (about.worker && body?.source === "" && hasNoBody(status)) body = null; // Cloudflare tolerates that
   if (body && hasNoBody(status)) throw new TypeError(`a response with the status ${status} cannot have a body`);
-  return { status, statusText, headers: withType(model ? headersIn(model) : headers, body?.type), body, call: privateCall(), encoded: model?.encoded || init?.encodeBody === "manual" };
+  return { status, statusText, headers: model ? copyOf(model, body?.type) : withType(headers, body?.type), body, call: privateCall(), encoded: model?.encoded || init?.encodeBody === "manual" };
 }
+
+/** @type {(model: Reply, type: string | undefined) => Reply["headers"]} only Headers can change, so replies share anything else */
+const copyOf = (model, type) => (type || model.headers instanceof Headers ? withType(headersIn(model), type) : model.headers);
 
 /** @type {(given: unknown, type: string | undefined) => Headers | string} */
 function withType(given, type) {
   if (given === undefined) return type ? `content-type: ${type}\n` : "";
+  const lines = linesOfRecord(given, type);
+  if (lines !== undefined) return lines;
   const headers = new Headers(given);
   if (type && !headers.has("content-type")) headers.set("content-type", type);
   return headers;
