@@ -7,6 +7,7 @@ replace github.com/edgecache/edgecache => ../
 require (
 	github.com/cockroachdb/pebble/v2 v2.1.7
 	github.com/edgecache/edgecache v0.0.0-00010101000000-000000000000
+	github.com/elastic/go-seccomp-bpf v1.6.0
 	github.com/extism/go-sdk v1.7.1
 	github.com/hashicorp/memberlist v0.7.0
 	github.com/nats-io/nats.go v1.56.0

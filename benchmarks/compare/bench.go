@@ -22,7 +22,8 @@ type bench struct {
 	shared map[string]any
 	stops  []func() error // run in reverse by close
 
-	twoCores bool // see contest
+	twoCores bool     // see contest
+	launcher []string // a command that starts nodes, see surroundings; nil: they start by themselves
 }
 
 func newBench(o options) (*bench, error) {

@@ -235,7 +235,7 @@ func TestBareHandlerRepeatsAnAnswer(t *testing.T) {
 
 func TestReportHoldsEveryOutcome(t *testing.T) {
 	b := &bench{options: options{rounds: 9, duration: time.Second, results: t.TempDir()}}
-	fast := result{value: 1.5, quartile: [2]float64{1.4, 1.6}, sides: []side{{"edgecache", []sample{{rate: 1000, p99: time.Millisecond, server: 1}}}}}
+	fast := result{value: 1.5, quartile: [2]float64{1.4, 1.6}, sides: []side{{name: "edgecache", samples: []sample{{rate: 1000, p99: time.Millisecond, server: 1}}}}}
 	path, err := writeReport(b, []outcome{
 		{figure: figure{name: "a", goal: "≥ 1", reached: atLeast(1)}, result: fast},
 		{figure: figure{name: "b", goal: "≥ 2", reached: atLeast(2)}, result: fast},

@@ -29,6 +29,8 @@ type contest struct {
 	twoCores bool // the servers may also use the load's core
 
 	longest time.Duration // bounds -duration; 0: nothing does
+
+	memory bool // the result also has the peak memory of the servers, which must be lasting
 }
 
 func (c contest) onTwoCores() contest {
@@ -91,6 +93,9 @@ func (c contest) measure(ctx context.Context, b *bench) (r result, err error) {
 		if round >= b.cpuRounds && r.controlApart() <= mostApart {
 			break
 		}
+	}
+	if c.memory {
+		r.noteMemory(entrants)
 	}
 	err = r.judge()
 	b.progress("  %s", r.costs())
@@ -239,8 +244,25 @@ func (r *result) judge() error {
 	return nil
 }
 
+// noteMemory sets the peak resident memory of the node beside that of the fastest peer. Of several
+// processes the largest counts, because they share most of their pages.
+func (r *result) noteMemory(entrants []*entrant) {
+	for i, processes := range readClocks(entrants) {
+		for pid := range processes {
+			peak, _ := mebibytesOf(pid, "VmHWM") // a process that has ended takes nothing
+			r.sides[i].memory = max(r.sides[i].memory, peak)
+		}
+	}
+	r.beside = fmt.Sprintf("%.0f against %.0f MiB", (r.sides[ourSide].memory+r.sides[controlSide].memory)/2, r.fastestPeer().memory)
+}
+
 // costs sums a contest up.
 func (r *result) costs() string {
 	peer := r.fastestPeer()
-	return fmt.Sprintf("edgecache %s µs, %s %s µs; the control is %.1f %% apart", number(r.ourCost()), peer.name, number(peer.cost()), 100*r.controlApart())
+	text := fmt.Sprintf("edgecache %s µs, %s %s µs, so edgecache takes %s times as much; the control is %.1f %% apart",
+		number(r.ourCost()), peer.name, number(peer.cost()), number(r.ourCost()/peer.cost()), 100*r.controlApart())
+	if r.beside != "" {
+		text += "; " + r.beside
+	}
+	return text
 }

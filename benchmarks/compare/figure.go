@@ -46,6 +46,7 @@ type result struct {
 type side struct {
 	name    string
 	samples []sample
+	memory  float64 // MiB at its peak; only some contests have it
 }
 
 // errMissing means that a figure needs a program that is not installed.

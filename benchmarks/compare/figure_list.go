@@ -10,6 +10,7 @@ func figures() []figure {
 		protocolFigures(),
 		pluginFigures(),
 		handlerFigures(),
+		shippedFigures(),
 		strainFigures(),
 		changeFigures(),
 		diskFigures(),

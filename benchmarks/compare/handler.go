@@ -6,20 +6,24 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os/exec"
+	"path/filepath"
 	"strings"
-	"time"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 //go:embed testdata/forward/forward.wasm
 var forwardInRust string
 
-// A task is what a handler and njs do for a request, in front of equal origins.
+// A task is what a handler, njs and workerd do for a request, in front of equal origins.
 type task struct {
 	path   string
-	script string // the body of the handler's fetch(request)
+	script string // a module, without its manifest; "": the recipe jwt
 	status int
-	want   string // the body, or for a redirect the end of Location
-	conns  int    // 0: the usual number of connections
+	want   string  // the body, or for a redirect the end of Location
+	conns  int     // 0: the usual number of connections
+	tokens *tokens // nil: requests have none
 }
 
 // slow returns the task with so few connections that a script answers all requests of a turn within that turn.
@@ -28,101 +32,172 @@ func (t task) slow() task {
 	return t
 }
 
+func fetchOf(body string) string { return "export default { async fetch(request) { " + body + " } };" }
+
 // The tasks. njsScript has the same for nginx.
 var (
-	forwarding  = task{originPath + name, `return fetch(request);`, http.StatusOK, document, 0}
-	redirecting = task{"/old?id=1", `return new Response(null, { status: 301, headers: { location: "/new" + new URL(request.url).search } });`,
-		http.StatusMovedPermanently, "/new?id=1", 0}
-	editing = task{"/edited", `const response = await fetch("/services/web");
+	forwarding  = task{path: originPath + name, status: http.StatusOK, want: document, script: fetchOf(`return fetch(request);`)}
+	redirecting = task{path: "/old?id=1", status: http.StatusMovedPermanently, want: "/new?id=1",
+		script: fetchOf(`return new Response(null, { status: 301, headers: { location: "/new" + new URL(request.url).search } });`)}
+	editing = task{path: "/edited", status: http.StatusOK, want: string(originBody(originPath, "edited")),
+		script: fetchOf(`const response = await fetch("/services/web");
 		if (!response.ok) return response;
 		const service = await response.json();
 		service.name = "edited";
-		return Response.json(service);`, http.StatusOK, string(originBody(originPath, "edited")), 0}
-	joining = task{"/joined", `const parts = await Promise.all([fetch("/services/web"), fetch("/services/db")]);
+		return Response.json(service);`)}
+	joining = task{path: "/joined", status: http.StatusOK, want: `{"web":` + document + `,"db":` + string(originBody(originPath, "db")) + `}`,
+		script: fetchOf(`const parts = await Promise.all([fetch("/services/web"), fetch("/services/db")]);
 		const failed = parts.find((part) => !part.ok);
 		if (failed) return failed;
 		const [web, db] = await Promise.all(parts.map((part) => part.json()));
-		return Response.json({ web, db });`, http.StatusOK, `{"web":` + document + `,"db":` + string(originBody(originPath, "db")) + `}`, 0}
+		return Response.json({ web, db });`)}
+	routing = task{path: "/edited/web", status: http.StatusOK, want: editing.want,
+		script: `import { Hono } from "hono";
+		import { cors } from "hono/cors";
+		export default new Hono().use("*", cors({ origin: ["https://shop.example"] }))
+			.get("/old", (c) => c.redirect("/new", 301))
+			.get("/users/:id", (c) => c.text(c.req.param("id")))
+			.post("/form", (c) => c.text("ok"))
+			.get("/edited/:name", async (c) => c.json({ ...await (await fetch("/services/" + c.req.param("name"))).json(), name: "edited" }));`}
 )
 
-const handlerScript = `/* edgecache {name: task, kind: handler} */
-export const cacheable = %t;
-export default { async fetch(request) { %s } };
-`
-
-func handlerFigures() []figure {
-	// Short rounds on servers that stay keep these nine figures within four minutes.
-	against := func(ours starter, peers ...starter) contest {
-		return contest{ours: ours, peers: peers, lasting: true, longest: time.Second}
+// module returns the file that a node and workerd both run.
+func (t task) module(ctx context.Context, cacheable bool) (string, error) {
+	if t.script == "" {
+		return readGuard()
 	}
-	redirect, edit, join, forward := redirecting.slow(), editing.slow(), joining.slow(), forwarding.slow()
-	return []figure{
-		{"handler/redirect", "a kept redirect of a script against nginx with njs, also with proxy_cache before njs", "", nil,
-			against(redirecting.kept(), redirecting.nginx(njsContent), redirecting.nginx(njsCached))},
-		{"handler/edit", "a kept result that changes 1 KB of JSON against nginx with proxy_cache before njs", "", nil, against(editing.kept(), editing.nginx(njsCached))},
-		{"handler/join", "the same for a join of two such responses", "", nil, against(joining.kept(), joining.nginx(njsCached))},
-		{"handler/redirect-run", "a redirect for which the script runs against njs", "", nil, against(redirect.run(), redirect.nginx(njsContent))},
-		{"handler/edit-run", "the same for the changed JSON, which is a hit on both sides", "", nil, against(edit.run(), edit.nginx(njsContent), edit.nginx(njsFilter))},
-		{"handler/join-run", "the same for the join", "", nil, against(join.run(), join.nginx(njsContent))},
-		{"handler/hit", "a kept result of 1 KB against a mirror's hit without a handler", "≥ 0.83", atLeast(1 / 1.2), against(forwarding.kept(), forwarding.plain())},
-		{"handler/forward", "a script that runs to pass a hit of 1 KB on against that hit; the aim is 150 µs", "", nil, against(forward.run(), forward.plain())},
-		{"handler/rust", "the same with a handler in Rust; the aim is 20 µs", "", nil, against(forward.node("edgecache", "forward.wasm", forwardInRust, handlerRan), forward.plain())},
+	const manifest = "/* edgecache {name: task, kind: handler} */\n"
+	text := fmt.Sprintf("%s\nexport const cacheable = %t;\n", t.script, cacheable)
+	if !strings.HasPrefix(text, "import ") {
+		return manifest + text, nil
 	}
+	text, err := bundle(ctx, text)
+	return manifest + text, err
 }
 
-const handlerRan = "edgecache-handler; fwd=" // in Cache-Status
-
-func (t task) plain() starter { return t.node("a plain hit", "", "", "edgecache; hit") }
-
-func (t task) kept() starter {
-	return t.node("edgecache", "task.js", fmt.Sprintf(handlerScript, true, t.script), "edgecache-handler; hit")
+// bundle resolves the imports of a script, with the options of `edgecache plugin build`.
+func bundle(ctx context.Context, script string) (string, error) {
+	libraries, err := testkit.Find("script-libraries", "node_modules")
+	if err != nil {
+		return "", missing("Hono", "scripts/install/script-libraries installs it")
+	}
+	cmd := exec.CommandContext(ctx, filepath.Join(libraries, ".bin/esbuild"), "--bundle", "--format=esm", "--target=es2022", "--conditions=workerd,worker")
+	var said strings.Builder
+	cmd.Dir, cmd.Stdin, cmd.Stderr = filepath.Dir(libraries), strings.NewReader(script), &said
+	bundled, err := cmd.Output()
+	if err != nil {
+		return "", fmt.Errorf("esbuild: %w: %s", err, said.String())
+	}
+	return string(bundled), nil
 }
 
-func (t task) run() starter {
-	return t.node("edgecache", "task.js", fmt.Sprintf(handlerScript, false, t.script), handlerRan)
-}
+// These texts in Cache-Status show that a node does the work that its figure is about.
+const (
+	plainHit    = "edgecache; hit"
+	handlerKept = "edgecache-handler; hit"
+	handlerRan  = "edgecache-handler; fwd="
+)
 
-// node starts a mirror whose answers have a text in Cache-Status. Without a file it has no handler.
-func (t task) node(side, file, plugin, cacheStatus string) starter {
+func (t task) plain() starter {
 	return func(ctx context.Context, b *bench) (*entrant, error) {
-		o, err := b.newQuickOrigin(`"1"`)
-		if err != nil {
-			return nil, err
-		}
-		var filters string
-		if file != "" {
-			path, err := b.write(file, plugin)
-			if err != nil {
-				return nil, err
-			}
-			filters = fmt.Sprintf("filters: [{name: task, plugin: %q}]", path)
-		}
-		n, base, err := b.startMirror(ctx, o.address, filters)
-		if err != nil {
-			return nil, err
-		}
-		return t.checked(wrkLoad{url: base + t.path, connections: t.conns}.ofNode(b, side, n), o, base+t.path, cacheStatus)
+		return t.startNode(ctx, b, "a plain hit", "", plainHit)
 	}
 }
 
-// checked fills a server's cache. Each of its rounds then fails if it asks the origin, or is followed by a wrong answer.
-func (t task) checked(e *entrant, o *quickOrigin, url, cacheStatus string) (*entrant, error) {
+func (t task) kept() starter { return t.scripted(true, "{}", handlerKept) }
+
+func (t task) run() starter { return t.scripted(false, "{}", handlerRan) }
+
+func (t task) scripted(cacheable bool, config, cacheStatus string) starter {
+	return func(ctx context.Context, b *bench) (*entrant, error) {
+		module, err := t.module(ctx, cacheable)
+		if err != nil {
+			return nil, err
+		}
+		path, err := b.write("task.js", module)
+		if err != nil {
+			return nil, err
+		}
+		return t.startNode(ctx, b, "edgecache", fmt.Sprintf(handlerSection, path, config), cacheStatus)
+	}
+}
+
+func (t task) rust() starter {
+	return func(ctx context.Context, b *bench) (*entrant, error) {
+		path, err := b.write("forward.wasm", forwardInRust)
+		if err != nil {
+			return nil, err
+		}
+		return t.startNode(ctx, b, "edgecache", fmt.Sprintf(handlerSection, path, "{}"), handlerRan)
+	}
+}
+
+const handlerSection = "filters: [{name: task, plugin: %q, config: %s}]"
+
+// startNode starts a mirror whose answers have a text in Cache-Status.
+func (t task) startNode(ctx context.Context, b *bench, side, filters, cacheStatus string) (*entrant, error) {
+	o, err := b.newQuickOrigin(`"1"`)
+	if err != nil {
+		return nil, err
+	}
+	n, base, err := b.startMirror(ctx, o.address, filters)
+	if err != nil {
+		return nil, err
+	}
+	return t.checked(t.load(b, base).ofNode(b, side, n), base, cacheStatus, o)
+}
+
+func (t task) load(b *bench, base string) wrkLoad {
+	l := wrkLoad{url: base + t.path, connections: t.conns}
+	if t.tokens != nil {
+		l.path, l.tokens, l.once = t.path, func(round int) []string { return t.tokens.of(round, b.duration) }, !t.tokens.known
+	}
+	return l
+}
+
+// checked fills a server's cache. Each of its rounds then fails if it is followed by a wrong answer, or
+// if it asks the origin. A server without a cache has a nil origin.
+func (t task) checked(e *entrant, base, cacheStatus string, o *quickOrigin) (*entrant, error) {
 	e.watch = func() (verdict, error) {
-		stored := workload{}.watchOrigin(o)
+		stored := func(float64) (string, error) { return "", nil }
+		if o != nil {
+			stored = workload{}.watchOrigin(o)
+		}
 		return func(answers float64) (string, error) {
-			if err := t.check(url, cacheStatus); err != nil {
+			if err := t.check(base, cacheStatus); err != nil {
 				return "", err
 			}
 			return stored(answers)
 		}, nil
 	}
-	return e, t.check(url, "")
+	return e, t.check(base, "")
 }
 
-func (t task) check(url, cacheStatus string) error {
+// check compares a server's answers with the right ones.
+func (t task) check(base, cacheStatus string) error {
+	if t.tokens == nil {
+		return t.checkAnswer(base, "", cacheStatus)
+	}
+	for _, token := range t.tokens.toCheck() {
+		if err := t.checkAnswer(base, token, cacheStatus); err != nil {
+			return err
+		}
+	}
+	refusal := task{path: t.path, status: http.StatusUnauthorized}
+	return refusal.checkAnswer(base, forgedToken(), "")
+}
+
+func (t task) checkAnswer(base, token, cacheStatus string) error {
+	req, err := http.NewRequest(http.MethodGet, base+t.path, nil)
+	if err != nil {
+		return err
+	}
+	if token != "" {
+		req.Header.Set("Authorization", "Bearer "+token)
+	}
 	client := *local
 	client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	resp, err := client.Get(url)
+	resp, err := client.Do(req)
 	if err != nil {
 		return err
 	}
@@ -132,12 +207,15 @@ func (t task) check(url, cacheStatus string) error {
 		return err
 	}
 	right := string(body) == t.want
-	if t.status == http.StatusMovedPermanently {
+	switch t.status {
+	case http.StatusMovedPermanently:
 		right = strings.HasSuffix(resp.Header.Get("Location"), t.want)
+	case http.StatusUnauthorized:
+		right = string(body) != document
 	}
 	right = right && strings.Contains(strings.Join(resp.Header.Values("Cache-Status"), ", "), cacheStatus)
 	if resp.StatusCode != t.status || !right {
-		return fmt.Errorf("%s: %d %v %.200q; %d, %q in Cache-Status and %.200q expected", url, resp.StatusCode, resp.Header, body, t.status, cacheStatus, t.want)
+		return fmt.Errorf("%s: %d %v %.200q; %d, %q in Cache-Status and %.200q expected", req.URL, resp.StatusCode, resp.Header, body, t.status, cacheStatus, t.want)
 	}
 	return nil
 }

@@ -13,7 +13,8 @@ import (
 // njsModule is where Debian has the module. NGINX_JS_MODULE names another file.
 const njsModule = "/usr/lib/nginx/modules/ngx_http_js_module.so"
 
-// njsScript does the tasks with the nginx module's own means, subrequests and a body filter.
+// njsScript does the tasks with the nginx module's own means, subrequests and a body filter. njs keeps
+// nothing between requests, so it imports the key for each.
 const njsScript = `
 function redirect(r) { r.return(301, "/new" + r.variables.is_args + r.variables.args); }
 function send(r, value) {
@@ -40,11 +41,28 @@ function filterBody(r, data, flags) {
 	if (flags.last) r.sendBuffer(JSON.stringify(edited(body)), flags);
 }
 function filterHead(r) { delete r.headersOut["Content-Length"]; }
-export default { redirect, edit, join, filterBody, filterHead };
+function forward(r) { r.internalRedirect("@cached"); }
+async function valid(authorization) {
+	const parts = authorization.slice("Bearer ".length).split(".");
+	const algorithm = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
+	const key = await crypto.subtle.importKey("spki", Buffer.from(%q, "base64"), algorithm, false, ["verify"]);
+	const signed = await crypto.subtle.verify(algorithm, key, Buffer.from(parts[2], "base64url"), parts[0] + "." + parts[1]);
+	const claims = signed && JSON.parse(Buffer.from(parts[1], "base64url").toString());
+	return signed && Date.now() / 1000 < claims.exp && claims.iss === %q && claims.aud === %q;
+}
+async function guard(r) {
+	const allowed = await valid(r.headersIn.Authorization);
+	if (allowed) forward(r); else r.return(401);
+}
+async function verdict(r) {
+	const allowed = await valid(r.headersIn.Authorization);
+	r.return(allowed ? 200 : 401, "");
+}
+export default { redirect, edit, join, filterBody, filterHead, forward, guard, verdict };
 `
 
 // njsServers join the block http of nginxConfig. The key has $uri, because the $request_uri of a subrequest is that
-// of its parent. The last server keeps what the first one answers.
+// of its parent. The third server keeps what the first one answers, and the last one keeps its verdicts on tokens.
 const njsServers = `js_import task from %[1]s;
 	proxy_http_version 1.1;
 	proxy_set_header Connection "";
@@ -53,7 +71,8 @@ const njsServers = `js_import task from %[1]s;
 	server {
 		listen 127.0.0.1:%[2]s;
 		location = /old { js_content task.redirect; }
-		location = /edited { js_content task.edit; }
+		location /edited { js_content task.edit; }
+		location = /verdict { js_content task.verdict; }
 		location = /joined { js_content task.join; }
 		location /services/ { internal; proxy_pass http://origin; proxy_cache edge; }
 	}
@@ -65,6 +84,21 @@ const njsServers = `js_import task from %[1]s;
 		listen 127.0.0.1:%[4]s;
 		location / { proxy_pass http://127.0.0.1:%[2]s; proxy_cache edge; }
 	}
+	server {
+		listen 127.0.0.1:%[5]s;
+		location / { js_content task.forward; }
+		location @cached { proxy_pass http://origin; proxy_cache edge; }
+	}
+	server {
+		listen 127.0.0.1:%[6]s;
+		location / { js_content task.guard; }
+		location @cached { proxy_pass http://origin; proxy_cache edge; }
+	}
+	server {
+		listen 127.0.0.1:%[7]s;
+		location / { auth_request /verdict; proxy_pass http://origin; proxy_cache edge; }
+		location = /verdict { internal; proxy_pass http://127.0.0.1:%[2]s; proxy_cache edge; proxy_cache_key $http_authorization; }
+	}
 `
 
 // An njsSetting is one of njsServers.
@@ -74,9 +108,12 @@ type njsSetting struct {
 }
 
 var (
-	njsContent = njsSetting{"njs", 0}
-	njsFilter  = njsSetting{"njs, body filter", 1}
-	njsCached  = njsSetting{"proxy_cache before njs", 2}
+	njsContent     = njsSetting{"njs", 0}
+	njsFilter      = njsSetting{"njs, body filter", 1}
+	njsCached      = njsSetting{"proxy_cache before njs", 2}
+	njsForward     = njsSetting{"njs", 3}
+	njsGuard       = njsSetting{"njs", 4}
+	njsGuardCached = njsSetting{"auth_request and proxy_cache before njs", 5}
 )
 
 func (t task) nginx(setting njsSetting) starter {
@@ -89,20 +126,20 @@ func (t task) nginx(setting njsSetting) starter {
 		if err != nil {
 			return nil, err
 		}
-		script, err := b.write("task.js", njsScript)
+		script, err := b.write("task.js", fmt.Sprintf(njsScript, issuerSPKI(), issuer, audience))
 		if err != nil {
 			return nil, err
 		}
-		ports, err := registrytest.FreePorts(3)
+		ports, err := registrytest.FreePorts(6)
 		if err != nil {
 			return nil, err
 		}
-		servers := fmt.Sprintf(njsServers, script, ports[0], ports[1], ports[2])
+		servers := fmt.Sprintf(njsServers, script, ports[0], ports[1], ports[2], ports[3], ports[4], ports[5])
 		server, _, err := b.startNginx(ctx, o.address, "", nginxPlain.directives+servers, "load_module "+module+";")
 		if err != nil {
 			return nil, err
 		}
-		url := "http://127.0.0.1:" + ports[setting.server] + t.path
-		return t.checked(wrkLoad{url: url, connections: t.conns}.entrant(b, setting.name, server), o, url, "")
+		base := "http://127.0.0.1:" + ports[setting.server]
+		return t.checked(t.load(b, base).entrant(b, setting.name, server), base, "", o)
 	}
 }

@@ -104,7 +104,7 @@ func children() map[string]func(context.Context, []string) error {
 		"bare": serveBare, "node": serveBuilt, "footprint": printFootprint, "wake": printWakes,
 		"invalidations": printInvalidations, "tag-effect": printTagEffects,
 		"reach": printReach, "gossip": printStock, "heal": printHeals, "missed": printMissed, "quorum": printQuorum,
-		"paced": printPaced, "near": printNear, "near-change": printNearChange,
+		"paced": printPaced, "near": printNear, "near-change": printNearChange, "filtered": execFiltered,
 	}
 }
 

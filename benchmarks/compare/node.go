@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -30,9 +31,12 @@ func (b *bench) startNode(ctx context.Context, label, registries string, section
 	if err != nil {
 		return nil, err
 	}
-	n.process, err = b.start(ctx, n.ready, b.program, "serve", "--config", config)
+	command := slices.Concat(b.launcher, []string{b.program, "serve", "--config", config})
+	n.process, err = b.start(ctx, n.ready, command[0], command[1:]...)
 	return n, err
 }
+
+func (b *bench) dataDir(label string) string { return filepath.Join(b.dir, label+"-data") }
 
 func (n *node) ready() error {
 	_, _, err := get(n.data + "/readyz")
@@ -47,7 +51,7 @@ func (b *bench) configureNode(label, registries string, sections ...string) (n *
 	}
 	data, admin := "127.0.0.1:"+ports[0], "127.0.0.1:"+ports[1]
 	config, err = b.write(label+".yaml", fmt.Sprintf("node: {name: %s, data_dir: %q}\nhttp: {listen: %q, drain: 0s}\nadmin: {listen: %q}\nlog: {level: warn}\n%s\nregistries:\n%s",
-		label, filepath.Join(b.dir, label+"-data"), data, admin, strings.Join(sections, "\n"), registries))
+		label, b.dataDir(label), data, admin, strings.Join(sections, "\n"), registries))
 	return &node{data: "http://" + data, admin: "http://" + admin}, config, err
 }
 
@@ -91,8 +95,10 @@ func (n *node) growth(counter string) (func() (float64, error), error) {
 }
 
 // mebibytes returns the node's resident memory (VmRSS), or the peak of that (VmHWM).
-func (n *node) mebibytes(field string) (float64, error) {
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", n.cmd.Process.Pid))
+func (n *node) mebibytes(field string) (float64, error) { return mebibytesOf(n.cmd.Process.Pid, field) }
+
+func mebibytesOf(pid int, field string) (float64, error) {
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {
 		return 0, err
 	}

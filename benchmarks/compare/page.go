@@ -163,7 +163,11 @@ func (r row) line(o outcome, commit string) string {
 	switch {
 	case o.byCPU():
 		peer := o.fastestPeer()
-		value += fmt.Sprintf(" (%s against %s µs)", rounded(o.ourCost()), rounded(peer.cost()))
+		costs := fmt.Sprintf("%s against %s µs", rounded(o.ourCost()), rounded(peer.cost()))
+		if o.beside != "" {
+			costs += "; " + o.beside
+		}
+		value += " (" + costs + ")"
 		method = byCPUTime
 		if o.note != "" {
 			conditions += "; " + o.note

@@ -53,6 +53,9 @@ func pageSections(entries, clients int) []section {
 			{"mirror/zipf", "×", "Zipf requests for more than memory holds, against nginx", zipfConditions, "beyond memory, 1 KB"},
 			{"mirror/disk", "×", "a hit from disk, against nginx", "2 560 names of 100 KB, 32 MiB, 8 connections", "from disk, 100 KB"},
 			{"mirror/file", "×", "a hit of a large body from disk, against nginx", "100 MB, 4 connections", "from disk, 100 MB"},
+			{"shipped/unit", "×", "a hit from disk under the systemd unit's filter of system calls, against the bare program", "as `mirror/disk`", ""},
+			{"shipped/overlay", "×", "the same with the data on a container's overlayfs", "as `mirror/disk`", ""},
+			{"shipped/tmpfs", "×", "the same with the data on tmpfs", "as `mirror/disk`", ""},
 			{"mirror/miss", "×", "a miss, against nginx", "1 KB", "miss"},
 			{"mirror/pass", "×", "a request that passes, against nginx's `proxy_pass`", "1 KB", "pass"},
 		}},
@@ -75,13 +78,19 @@ func pageSections(entries, clients int) []section {
 			{"handler/redirect", "×", "a kept redirect of a [handler](../extend/handlers.md), against nginx with njs", "a script", ""},
 			{"handler/edit", "×", "a kept result that changes a body, against nginx's `proxy_cache` before njs", "1 KB of JSON", ""},
 			{"handler/join", "×", "a kept join, against the same", "two responses of 1 KB", ""},
+			{"handler/forward-run", "×", "a script that passes a hit on and is not kept, against njs", "1 KB; 16 connections", ""},
 			{"handler/redirect-run", "×", "a redirect that is not kept, against njs", "both scripts run for each request; 16 connections", ""},
 			{"handler/edit-run", "×", "a changed body that is not kept, against njs", "1 KB of JSON, which is a hit on both sides; 16 connections", ""},
 			{"handler/join-run", "×", "a join that is not kept, against njs", "two hits of 1 KB; 16 connections", ""},
+			{"handler/hono-run", "×", "the changed body behind Hono with CORS, not kept, against njs without a library", "1 KB of JSON; 16 connections", ""},
+			{"handler/jwt-known", "×", "a hit behind the recipe `jwt`, against nginx's `auth_request` with cached verdicts", "ES256, 200 known tokens", ""},
+			{"handler/jwt-new", "×", "the same with a new token in each request, against njs", "ES256; 16 connections", ""},
+			{"handler/jwt", "×", "a hit behind the recipe `jwt`, against a hit without a handler", "ES256, 200 known tokens", ""},
 			{"handler/hit", "×", "a kept result, against a hit without a handler", "1 KB", ""},
 			{"handler/forward", "×", "a script that passes a hit on and is not kept, against no handler", "1 KB; 16 connections", ""},
 			{"handler/rust", "×", "the same in Rust", "1 KB; 16 connections", ""},
 		}},
+		{"Scripts, against workerd", "", workerdRows()},
 		{"Changes", "", []row{
 			{"consul-change", "ms", "from a write to Consul to the event at a client", "99th percentile, the write included", ""},
 			{"etcd-change", "ms", "from a write to etcd to the events at clients of three nodes", "99th percentile, the write included", ""},
@@ -98,4 +107,15 @@ func pageSections(entries, clients int) []section {
 			{"disk-fill/hit", "×", "hits a second while 1 000 new names a second are fetched and written to disk, against hits alone", "all on one core", ""},
 		}},
 	}
+}
+
+func workerdRows() (rows []row) {
+	for _, s := range workerdTasks {
+		rows = append(rows,
+			row{"workerd/" + s.name, "×", s.what + ", kept", "workerd has its results in a `Map`", ""},
+			row{"workerd/" + s.name + "-run", "×", "the same, not kept", "both scripts run", ""})
+	}
+	return append(rows,
+		row{"workerd/jwt", "×", "a hit behind the recipe `jwt`", "ES256, 200 known tokens; workerd has its results in a `Map`", ""},
+		row{"workerd/jwt-new", "×", "the same with a new token in each request", "ES256", ""})
 }

@@ -53,7 +53,7 @@ func contested(t *testing.T, name string, costs ...float64) outcome {
 	t.Helper()
 	o := outcome{figure: figure{name: name, method: contest{}}}
 	for i, cost := range costs {
-		o.sides = append(o.sides, side{fmt.Sprint("side ", i), []sample{{cpu: cost}}})
+		o.sides = append(o.sides, side{name: fmt.Sprint("side ", i), samples: []sample{{cpu: cost}}})
 	}
 	o.err = o.judge()
 	return o
@@ -69,10 +69,13 @@ func TestARunReplacesItsRowsAndKeepsTheOthers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	withMemory := contested(t, "workerd/edit", 10, 10, 30)
+	withMemory.beside = "60 against 90 MiB"
 	err = p.write(runSetting{"new", "2030-01-02", "another"}, []outcome{
+		withMemory,
 		contested(t, "hit/nginx", 10, 10, 25, 20),
 		contested(t, "hit/varnish", 10, 11, 30),
-		{figure: figure{name: "load/wrk"}, result: result{value: 0.5, sides: []side{{"ours", []sample{{rate: 61_728, server: 0.5}}}, {"theirs", []sample{{rate: 123_456, server: 1}}}}}},
+		{figure: figure{name: "load/wrk"}, result: result{value: 0.5, sides: []side{{name: "ours", samples: []sample{{rate: 61_728, server: 0.5}}}, {name: "theirs", samples: []sample{{rate: 123_456, server: 1}}}}}},
 		{figure: figure{name: "resident/file"}, result: result{value: 0.5, note: "144 of 288 MiB"}},
 		{figure: figure{name: "idle/data"}, result: result{value: 1.5, beside: "1.5 against 0.5 KB"}},
 		{figure: figure{name: "restart"}, result: result{value: 0.123}},
@@ -84,6 +87,7 @@ func TestARunReplacesItsRowsAndKeepsTheOthers(t *testing.T) {
 	for _, want := range []string{"head\n" + pageBegin, pageEnd + "tail\n", byRates, byCPU,
 		"- `kept`, 2029-01-02: a machine\n- `new`, 2030-01-02: another\n",
 		"| **2 ×** (10 against 20 µs) | 1 KB; fastest: side 3 | CPU time | `hit/nginx` |",
+		"| **3 ×** (10 against 30 µs; 60 against 90 MiB) |",
 		"| **0.50 ×** (61 700 against 123 000) | one core; the load generator was the limit | rates | `load/wrk` |",
 		"| **1.50 KB** (1.5 against 0.5 KB) |", "of 3 instances; 144 of 288 MiB |", "| **0.12 s** | 50 000 entries", "| not measured | 1 KB | | `mirror/hit` |"} {
 		if !strings.Contains(text, want) {

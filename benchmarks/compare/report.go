@@ -92,17 +92,18 @@ func describeRun(b *bench) runSetting {
 			processor(), runtime.NumCPU(), memory(), versionNumber.Find(kernel), goVersion, b.duration, b.cpuRounds, b.rounds, peerVersions(ctx))}
 }
 
-var versionNumber = regexp.MustCompile(`\d+(\.\d+)+`)
+var versionNumber = regexp.MustCompile(`\d+(\.\d+)+|\d{4}-\d\d-\d\d`)
 
 // peerVersions lists the peers and load generators that are installed.
 func peerVersions(ctx context.Context) string {
 	var peers []string
 	consul, _ := testkit.Find("consul", "usr/bin/consul") // a peer that is missing prints no version
 	etcd, _ := testkit.Find("etcd", "usr/bin/etcd")
+	workerd, _ := findWorkerd()
 	for _, p := range [][3]string{
 		{"nginx", "nginx", "-v"}, {"Varnish", "varnishd", "-V"}, {"Redis", "redis-server", "--version"},
 		{"Consul", consul, "version"}, {"etcd", etcd, "--version"},
-		{"unbound", "unbound", "-V"}, {"dnsmasq", "dnsmasq", "--version"}, {"CoreDNS", "coredns", "-version"}, {"wrk", "wrk", "-v"},
+		{"unbound", "unbound", "-V"}, {"dnsmasq", "dnsmasq", "--version"}, {"CoreDNS", "coredns", "-version"}, {"workerd", workerd, "--version"}, {"wrk", "wrk", "-v"},
 	} {
 		if version := versionNumber.FindString(firstLine(ctx, p[1], p[2])); version != "" {
 			peers = append(peers, p[0]+" "+version)

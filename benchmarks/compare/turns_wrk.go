@@ -15,9 +15,11 @@ var wrkScript string
 // A wrkLoad describes the requests of wrk in a contest.
 type wrkLoad struct {
 	url         string
-	header      string                // "": none
-	connections int                   // 0: the usual number
-	names       func(round int) []int // for the verb in path; nil: all requests go to url
+	header      string                   // "": none
+	connections int                      // 0: the usual number
+	names       func(round int) []int    // for the verb in path; nil: all requests go to url
+	tokens      func(round int) []string // bearer tokens of equal length; nil: requests have none
+	once        bool                     // no token may be sent twice
 	path        string
 	long        int // the size of answers that outlast a turn, whose parts count; 0: whole answers count
 }
@@ -43,19 +45,44 @@ func (w wrkLoad) generator(b *bench, round int) (generator, error) {
 	if w.header != "" {
 		args = append(args, "-H", w.header)
 	}
-	args = append(args, w.url)
-	if w.names != nil {
-		var names []byte
+	var values []byte
+	var width int
+	answers := w.answers
+	switch {
+	case w.names != nil:
 		for _, n := range w.names(round) {
-			names = fmt.Appendf(names, "%07d", n)
+			values = fmt.Appendf(values, nameVerb, n)
 		}
-		file, err := b.write("names", string(names))
+		width = len(fmt.Sprintf(nameVerb, 0))
+	case w.tokens != nil:
+		tokens := w.tokens(round)
+		values, width = []byte(strings.Join(tokens, "")), len(tokens[0])
+		args = append(args, "-H", "Authorization: Bearer {}")
+		if w.once {
+			answers = func(output string) (float64, error) { return w.answersOnce(output, len(tokens)) }
+		}
+	}
+	args = append(args, w.url)
+	if width > 0 {
+		file, err := b.write("values", string(values))
 		if err != nil {
 			return generator{}, err
 		}
-		args = append(args, file, w.path)
+		args = append(args, file, strconv.Itoa(width), strings.Replace(w.path, nameVerb, "{}", 1))
 	}
-	return generator{"wrk", "wrk", args, w.answers}, nil
+	return generator{"wrk", "wrk", args, answers}, nil
+}
+
+// nameVerb stands for the number of a name in a path.
+const nameVerb = "%07d"
+
+// answersOnce fails if there are more answers than tokens.
+func (w wrkLoad) answersOnce(output string, tokens int) (float64, error) {
+	answers, err := w.answers(output)
+	if err == nil && answers > float64(tokens) {
+		err = fmt.Errorf("%.0f answers for %d tokens, so some came twice; raise mostChecks", answers, tokens)
+	}
+	return answers, err
 }
 
 // answers reads what the script prints.

@@ -1,17 +1,17 @@
--- The optional arguments are a file of names, and a path with %07d. wrk then asks for the names in their order.
--- All names have the same length, so the load's core does no more than cut them out.
-local width = 7
+-- The optional arguments are a file of values, their length, and a path. wrk then puts one value after the
+-- other in the place of {}, which is in the path or in a header. All values have the same length, so the
+-- load's core does no more than cut them out.
 
 function init(args)
   if not args[1] then
     return
   end
-  local names, at = assert(io.open(args[1])):read("*a"), 0
-  local before, after = wrk.format("GET", args[2]):match("^(.-)%%07d(.*)$")
+  local values, width, at = assert(io.open(args[1])):read("*a"), tonumber(args[2]), 0
+  local before, after = wrk.format("GET", args[3]):match("^(.-){}(.*)$")
   request = function()
-    local name = names:sub(at + 1, at + width)
-    at = (at + width) % #names
-    return before .. name .. after
+    local value = values:sub(at + 1, at + width)
+    at = (at + width) % #values
+    return before .. value .. after
   end
 end
 

@@ -99,6 +99,8 @@ func (w workload) nodeFront(ctx context.Context, b *bench) (*node, front, error)
 	return n, front{n.data, "/v1/services/" + crawlFormat + "?view=document", o}, nil
 }
 
+const mirrorLabel = "mirror"
+
 // startMirror runs a node with a mirror of an origin, and returns the mirror's base URL.
 func (b *bench) startMirror(ctx context.Context, origin string, sections ...string) (*node, string, error) {
 	ports, err := registrytest.FreePorts(1)
@@ -106,7 +108,7 @@ func (b *bench) startMirror(ctx context.Context, origin string, sections ...stri
 		return nil, "", err
 	}
 	address := "127.0.0.1:" + ports[0]
-	n, err := b.startNode(ctx, "mirror", fmt.Sprintf(mirrorRegistry, origin, address), sections...)
+	n, err := b.startNode(ctx, mirrorLabel, fmt.Sprintf(mirrorRegistry, origin, address), sections...)
 	return n, "http://" + address, err
 }
 
