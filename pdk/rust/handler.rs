@@ -16,6 +16,10 @@
 //! The request has an absolute URI, and the headers that needs.headers of the manifest lists, or
 //! all if there is no such list. The response depends on each of them, so list few.
 //!
+//! A handler that only decides who may ask returns `admit(verdict)`. With `guard!` in place of `handler!`, it gets
+//! a HeaderMap in place of the request. It does not see the URL unless it calls `request()`, so the
+//! node keeps its verdict for all URLs.
+//!
 //! Elsewhere the kit compiles as it is, for `cargo test`: see `testing`.
 #![allow(dead_code, unused_imports, unused_macros)]
 
@@ -35,10 +39,14 @@ pub mod serve;
 #[cfg(not(target_arch = "wasm32"))]
 #[path = "handler/testing.rs"]
 pub mod testing;
+#[path = "handler/verdict.rs"]
+mod verdict;
 
 pub use body::Body;
 pub use caching::{value, Caching};
 use http::{HeaderMap, Request, Response, StatusCode};
+pub use serve::request;
+pub use verdict::{admit, Verdict};
 
 /// Any error, so that `?` works on all.
 pub type Error = Box<dyn std::error::Error>;
@@ -89,6 +97,11 @@ pub fn expiring(mut response: Response<Body>) -> Response<Body> {
     response
 }
 
+/// Returns the milliseconds since 1970.
+pub fn now_ms() -> i64 {
+    host::now_ms()
+}
+
 /// The level of a line in the host's log, lowest first.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Level {
@@ -116,6 +129,24 @@ macro_rules! handler {
         $crate::edgecache::handler!(|| Ok(()), |_: &mut (), request| $handle(request));
     };
     ($start:expr, $handle:expr) => {
+        $crate::edgecache::exports!($crate::edgecache::serve::init($start, $handle));
+    };
+}
+pub(crate) use handler;
+
+/// Exports a handler that gets only the request's headers.
+macro_rules! guard {
+    ($check:expr) => {
+        $crate::edgecache::guard!(|| Ok(()), |_: &mut (), headers| $check(headers));
+    };
+    ($start:expr, $check:expr) => {
+        $crate::edgecache::exports!($crate::edgecache::serve::init_guard($start, $check));
+    };
+}
+pub(crate) use guard;
+
+macro_rules! exports {
+    ($init:expr) => {
         #[no_mangle]
         pub extern "C" fn edgecache_abi_v1() {}
 
@@ -126,7 +157,7 @@ macro_rules! handler {
 
         #[no_mangle]
         pub extern "C" fn ec_init() -> i32 {
-            $crate::edgecache::serve::init($start, $handle)
+            $init
         }
 
         #[no_mangle]
@@ -135,4 +166,4 @@ macro_rules! handler {
         }
     };
 }
-pub(crate) use handler;
+pub(crate) use exports;

@@ -37,7 +37,7 @@ func (p *handlerProbe) close() {
 
 // A response is what a handler makes of a read.
 type response struct {
-	status   int
+	status   int // 0: it admits the request, and header has the changes to that
 	header   http.Header
 	length   int64
 	body     [sha256.Size]byte // zero: it is too large to be read
@@ -93,6 +93,9 @@ func (c *probeCall) Fetch(ctx context.Context, r *web.Request) (*web.Response, e
 
 // String has only the kind of a failure, because its text may quote the request.
 func (r *response) String() string {
+	if r.err == nil && r.status == 0 {
+		return "admitted"
+	}
 	if r.err == nil {
 		return fmt.Sprintf("status %d, %d bytes", r.status, r.length)
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"sync/atomic"
 )
 
 // MostBytes is the size of a whole body that any handler may read or make. One with much memory may have larger ones.
@@ -29,7 +30,8 @@ type Body struct {
 	Gzip   bool  // it is sent packed
 	Flows  bool  // the guest makes it while it is sent
 
-	stream io.ReadCloser // nil: it was in memory from the start
+	stream  io.ReadCloser // nil: it was in memory from the start
+	touched atomic.Bool
 
 	mu    sync.Mutex // protects the fields below
 	sent  []byte     // as it is sent, if whole
@@ -50,6 +52,9 @@ func StreamOf(stream io.ReadCloser, length int64, packed bool) *Body {
 // Ready reports whether [Body.Load] returns without waiting.
 func (b *Body) Ready() bool { return b.stream == nil }
 
+// Touched reports whether anybody has tried to load or take the body. A refusal, too, tells something of it.
+func (b *Body) Touched() bool { return b.touched.Load() }
+
 // Load returns the whole body, unpacked, if it has at most [MostBytes]. Afterwards it can be passed on any number of times.
 func (b *Body) Load() ([]byte, error) { return b.LoadUpTo(MostBytes, nil) }
 
@@ -69,6 +74,7 @@ func (b *Body) LoadUpTo(most int, count func(n int) error) ([]byte, error) {
 }
 
 func (b *Body) loadSent(most int, count func(int) error) ([]byte, error) {
+	b.touched.Store(true)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	switch {
@@ -139,6 +145,7 @@ func (u *unpacker) Read(to []byte) (n int, err error) {
 
 // Take returns the body as it is sent: its bytes if they are in memory, and otherwise, only once, its stream.
 func (b *Body) Take() (sent []byte, stream io.Reader, err error) {
+	b.touched.Store(true)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.whole || b.err != nil {

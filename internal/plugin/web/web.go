@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"net/netip"
 	"slices"
+	"time"
 
 	"github.com/edgecache/edgecache/registry"
 )
@@ -46,7 +47,7 @@ type Handler interface {
 	// and counts a failure, whose text no client gets. It closes no body that it has fetched,
 	// unless the guest asks for that: the caller does so when it has sent the result.
 	Handle(ctx context.Context, c Call) (*Result, error)
-	// Kept counts a request that a kept result has answered.
+	// Kept counts a request for which a kept result or verdict has stood in.
 	Kept()
 }
 
@@ -132,7 +133,17 @@ type Result struct {
 	Cacheable bool // the guest promises the same result for the same reads
 	Volatile  bool // but this time it has asked the clock or chance, so the result holds only for its s-maxage
 
+	// Verdict is nil unless the guest admits the request instead of answering it. Header then has the changes to
+	// that request, as in a [Request]. Status is 0, Body is empty, and Volatile does not count the clock.
+	Verdict *Verdict
+
 	// Done is nil unless the guest goes on after its answer. It may then use the [Call] until Done
 	// is closed, which is soon after the context of [Handler.Handle] has ended at the latest.
 	Done <-chan struct{}
+}
+
+// A Verdict lets a request go on, with its body, as if its handler were not there.
+type Verdict struct {
+	Until   time.Time // before which the guest would admit any request with the same reads; zero: it promises nothing
+	AllURLs bool      // the guest has seen neither the path nor the query
 }

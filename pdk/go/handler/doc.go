@@ -13,6 +13,8 @@
 // name of another mirror as its host. All goroutines stand still during a fetch,
 // and none may outlast its request.
 //
+// A handler that only decides who may ask calls [Admit]: see [Guard].
+//
 // # Headers
 //
 // The request has the headers that needs.headers of the manifest lists, or all

@@ -14,15 +14,18 @@ import (
 // What the handler has registered.
 var (
 	starts  func() error
-	handles http.Handler
+	handles func(*call, *writer)
 )
 
 // present is the request under way, or nil. A module instance has one at a time.
 var present *call
 
 type call struct {
-	shown http.Header // the client's headers, as the handler got them
-	flags int32       // of http_respond
+	ctx     context.Context
+	shown   http.Header // the client's headers, as the handler got them
+	sawURL  bool
+	flags   int32    // of http_respond
+	verdict *Verdict // nil: the handler has not called Admit
 }
 
 // These numbers are those of the ABI.
@@ -43,7 +46,17 @@ const (
 // As in a server, the URL of a request has only a path and a query. RequestURI is
 // empty, so that [Client] can send the request on. If h panics, the client gets 502.
 func Handle(start func() error, h http.Handler) {
-	starts, handles = start, h
+	register(start, func(c *call, w *writer) {
+		if r, ok := c.request(); ok {
+			h.ServeHTTP(w, r)
+		} else {
+			http.Error(w, "invalid URL", http.StatusBadRequest)
+		}
+	})
+}
+
+func register(start func() error, handle func(*call, *writer)) {
+	starts, handles = start, handle
 	http.DefaultTransport = Transport{}
 }
 
@@ -83,10 +96,10 @@ func doHandle() int32 {
 }
 
 func serve() (err error) {
-	c := &call{shown: headersOf(clientHandle)}
-	present = c
 	// Without a server in the context, a ReverseProxy would end a broken body as if it were whole.
 	ctx, cancel := context.WithCancel(context.WithValue(context.Background(), http.ServerContextKey, new(http.Server)))
+	c := &call{ctx: ctx, shown: headersOf(clientHandle)}
+	present = c
 	defer func() {
 		cancel()
 		present = nil
@@ -95,15 +108,14 @@ func serve() (err error) {
 		}
 	}()
 	w := &writer{header: http.Header{}}
-	if r, ok := c.request(); ok {
-		handles.ServeHTTP(w, r.WithContext(ctx))
-	} else {
-		http.Error(w, "invalid URL", http.StatusBadRequest)
+	if handles(c, w); c.verdict != nil && w.status == 0 {
+		return c.admit()
 	}
 	return w.respond(c.flags)
 }
 
 func (c *call) request() (r *http.Request, ok bool) {
+	c.sawURL = true
 	line, _ := read(func(buffer []byte) int { return hostInput(slotRequest, buffer) })
 	method, target, _ := strings.Cut(line, " ")
 	u, err := url.ParseRequestURI(target)
@@ -119,5 +131,5 @@ func (c *call) request() (r *http.Request, ok bool) {
 	if hostInput(slotHasBody, nil) >= 0 {
 		r.Body, r.ContentLength = &body{handle: clientHandle}, -1
 	}
-	return r, true
+	return r.WithContext(c.ctx), true
 }

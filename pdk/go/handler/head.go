@@ -49,11 +49,12 @@ func edits(shown, header http.Header) http.Header {
 
 // A head is the text for http_send or http_respond.
 type head struct {
-	first    string
-	caching  string // lines
-	inherits bool
-	header   http.Header
-	passed   *body // nil: the body comes from the module
+	first      string
+	directives string // lines that begin with a colon
+	inherits   bool
+	drops      bool // a name without values removes a header of the client
+	header     http.Header
+	passed     *body // nil: the body comes from the module
 }
 
 // text refuses what would become a further line, because the host would obey that line.
@@ -72,7 +73,7 @@ func (h head) text() (string, error) {
 		if name == "" || strings.ContainsAny(name, ": \r\n") {
 			return "", fmt.Errorf("%q is not the name of a header", name)
 		}
-		if h.inherits && len(h.header[name]) == 0 {
+		if h.drops && len(h.header[name]) == 0 {
 			controls.WriteString(":drop: " + name + "\n")
 		}
 		for _, value := range h.header[name] {
@@ -82,5 +83,5 @@ func (h head) text() (string, error) {
 			fields.WriteString(name + ": " + value + "\n")
 		}
 	}
-	return h.first + "\n" + h.caching + controls.String() + fields.String(), nil
+	return h.first + "\n" + h.directives + controls.String() + fields.String(), nil
 }

@@ -16,6 +16,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 )
 
 // A Host stands in for the node under go test. It has no cache.
@@ -35,6 +36,10 @@ type Answer struct {
 	Passed    bool // the body did not come from the module
 	Cacheable bool
 	Expiring  bool
+
+	Admitted bool      // the request goes on with Header, and there is no response
+	Until    time.Time // of the [Verdict]
+	AllURLs  bool      // the guard has not seen the URL
 }
 
 // Serve starts the registered handler, and gives it a request, such as one of
@@ -122,6 +127,16 @@ func (c *nativeCall) value(binding, escaped string) int64 {
 	return int64(len(c.messages) - 1)
 }
 
+func (c *nativeCall) admit(lines string) {
+	_, m := c.parse("admit\n:headers: 1\n"+lines, nil)
+	c.answer = &Answer{Admitted: true, Header: m.header, AllURLs: m.header[":urls"] != nil}
+	if until, err := strconv.ParseInt(m.header.Get(":until"), 10, 64); err == nil {
+		c.answer.Until = time.UnixMilli(until)
+	}
+	delete(m.header, ":urls")
+	delete(m.header, ":until")
+}
+
 func give(text string, buffer []byte) int {
 	copy(buffer, text)
 	return len(text)
@@ -186,12 +201,16 @@ func hostRespond(head string, made []byte, flags int32) int {
 	if len(made) > maxBody {
 		return native.refuse("a handler makes a body of" + bodyLimit)
 	}
+	if lines, admits := strings.CutPrefix(head, "admit\n"); admits {
+		native.admit(lines)
+		return 0
+	}
 	first, m := native.parse(head, made)
 	status, _ := strconv.Atoi(first) // the kit has written it
 	if m == nil || status < 200 || status > 599 {
 		return native.refuse("a status from 200 to 599 and an open body expected")
 	}
-	native.answer = &Answer{status, m.header, string(m.body), m.passed, flags&flagCacheable != 0, flags&flagVolatile != 0}
+	native.answer = &Answer{Status: status, Header: m.header, Body: string(m.body), Passed: m.passed, Cacheable: flags&flagCacheable != 0, Expiring: flags&flagVolatile != 0}
 	return 0
 }
 

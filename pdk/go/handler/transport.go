@@ -60,13 +60,13 @@ func (Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 func (c *call) headOf(r *http.Request) head {
 	target := *r.URL
 	target.User, target.Fragment = nil, "" // the client has made a header of the user
-	h := head{first: cmp.Or(r.Method, http.MethodGet) + " " + target.String(), header: canonical(r.Header), caching: cachingLines(r)}
+	h := head{first: cmp.Or(r.Method, http.MethodGet) + " " + target.String(), header: canonical(r.Header), directives: cachingLines(r)}
 	// A ReverseProxy sets this only to keep net/http from adding its own name.
 	if slices.Equal(h.header["User-Agent"], []string{""}) {
 		delete(h.header, "User-Agent")
 	}
 	if _, h.inherits = r.Header[Inherited]; h.inherits {
-		h.header = edits(c.shown, h.header)
+		h.header, h.drops = edits(c.shown, h.header), true
 	}
 	return h
 }

@@ -72,11 +72,15 @@ func (w *writer) respond(flags int32) error {
 	if _, typed := w.sent["Content-Type"]; !typed && len(w.made) > 0 {
 		w.sent.Set("Content-Type", http.DetectContentType(w.made))
 	}
-	text, err := head{first: strconv.Itoa(w.status), header: w.sent, passed: w.passed}.text()
+	return respond(head{first: strconv.Itoa(w.status), header: w.sent, passed: w.passed}, w.made, flags)
+}
+
+func respond(h head, made []byte, flags int32) error {
+	text, err := h.text()
 	if err != nil {
 		return err
 	}
-	if code := hostRespond(text, w.made, flags); code < 0 {
+	if code := hostRespond(text, made, flags); code < 0 {
 		return refusal(code)
 	}
 	return nil

@@ -48,6 +48,7 @@ mod imports {
             pub fn error_get(buffer: *mut u8, capacity: usize) -> i32;
             pub fn config_get(key: *const u8, key_length: usize, buffer: *mut u8, capacity: usize) -> i32;
             pub fn fuel_left() -> i32;
+            pub fn now_ms() -> i64;
             pub fn input_get(slot: i32, buffer: *mut u8, capacity: usize) -> i32;
             pub fn http_send(head: *const u8, head_length: usize, body: *const u8, body_length: usize, timeout: u32) -> i64;
             pub fn http_respond(head: *const u8, head_length: usize, body: *const u8, body_length: usize, flags: i32) -> i32;
@@ -76,6 +77,10 @@ mod imports {
 
     pub fn fuel_left() -> i32 {
         unsafe { raw::fuel_left() }
+    }
+
+    pub fn now_ms() -> i64 {
+        unsafe { raw::now_ms() }
     }
 
     pub fn input_get(slot: i32, buffer: &mut [u8]) -> i32 {

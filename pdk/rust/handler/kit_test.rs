@@ -92,3 +92,22 @@ fn a_query_that_a_uri_cannot_hold_is_escaped() {
     let uri = edgecache::serve::uri("http://shop/a?q=\"<ä>\"&b=%20".as_bytes()).unwrap();
     assert_eq!(uri, "http://shop/a?q=%22%3C%C3%A4%3E%22&b=%20");
 }
+
+#[test]
+fn a_verdict_holds_for_all_urls_only_if_the_guard_has_not_seen_one() {
+    use edgecache::{admit, Verdict};
+    let verdict = || Verdict { until: Some(7), set: [("two".parse().unwrap(), "x".parse().unwrap())].into_iter().collect(), remove: vec!["one".parse().unwrap()] };
+    let request = || Request::get("/a").header("one", "1").header("two", "2").header("three", "3").body("").unwrap();
+    let host = Host::new(echo);
+    assert!(!host.serve(request(), |_| Ok(admit(verdict()))).unwrap().all_urls);
+    let answer = host.guard(request(), |_| Ok(admit(verdict()))).unwrap();
+    assert!(answer.admitted && answer.all_urls && answer.until == Some(7));
+    assert!(answer.headers.len() == 2 && answer.headers["two"] == "x" && answer.headers["three"] == "3");
+    assert!(!host.guard(request(), |_| edgecache::request().map(|_| admit(verdict()))).unwrap().all_urls);
+    let refused = host.guard(request(), |_| {
+        let mut response = admit(verdict());
+        *response.status_mut() = http::StatusCode::FORBIDDEN;
+        Ok(response)
+    });
+    assert_eq!(refused.unwrap().status, 403);
+}

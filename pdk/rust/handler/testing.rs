@@ -18,7 +18,7 @@ pub struct Host {
 }
 
 /// The response of a handler.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Answer {
     pub status: u16,
     pub headers: HeaderMap,
@@ -27,6 +27,11 @@ pub struct Answer {
     pub passed: bool,
     pub cacheable: bool,
     pub expiring: bool,
+    /// The request goes on with `headers`, and there is no response.
+    pub admitted: bool,
+    pub until: Option<i64>,
+    /// The guard has not seen the URL.
+    pub all_urls: bool,
 }
 
 impl Host {
@@ -56,12 +61,21 @@ impl Host {
     /// Gives a request to a handler. It returns an error where a node would answer 502.
     /// For a handler with a state, pass `|request| handle(&mut start()?, request)`.
     pub fn serve(&self, request: Request<impl Into<Vec<u8>>>, handle: impl FnOnce(Request<Body>) -> Result<Response<Body>, Error>) -> Result<Answer, Error> {
+        self.run(request, || serve::answer(serve::request, handle))
+    }
+
+    /// Is `serve` for the function of `guard!`.
+    pub fn guard(&self, request: Request<impl Into<Vec<u8>>>, check: impl FnOnce(HeaderMap) -> Result<Response<Body>, Error>) -> Result<Answer, Error> {
+        self.run(request, || serve::answer(serve::headers, check))
+    }
+
+    fn run(&self, request: Request<impl Into<Vec<u8>>>, answer: impl FnOnce() -> Result<(), Error>) -> Result<Answer, Error> {
         let (parts, body) = request.into_parts();
         let base = if parts.uri.host().is_none() { "http://mirror" } else { "" };
         let client = Message { headers: parts.headers, body: body.into(), ..Message::default() };
         let line = format!("{} {}{}", parts.method, base, parts.uri);
         CALL.with(|call| *call.borrow_mut() = Some(Call { host: self.clone(), line, messages: vec![None, Some(client)], answer: None }));
-        serve::answer(handle)?;
+        answer()?;
         Ok(with(|call| call.answer.take()).ok_or("no response")?)
     }
 }
@@ -114,6 +128,13 @@ impl Call {
         message.headers.extend(own);
         (String::from_utf8_lossy(first).into(), message)
     }
+
+    fn admitted(&mut self, lines: &[u8]) -> Answer {
+        let mut headers = self.parse(&[b"admit\n:headers: 1\n", lines].concat(), &[]).1.headers;
+        let until = headers.remove("caching-until").and_then(|ms| ms.to_str().ok()?.parse().ok());
+        let all_urls = headers.remove("caching-urls").is_some();
+        Answer { admitted: true, headers, until, all_urls, ..Answer::default() }
+    }
 }
 
 pub(super) mod imports {
@@ -144,6 +165,10 @@ pub(super) mod imports {
 
     pub fn fuel_left() -> i32 {
         i32::MAX
+    }
+
+    pub fn now_ms() -> i64 {
+        std::time::UNIX_EPOCH.elapsed().map_or(0, |since| since.as_millis() as i64)
     }
 
     pub fn input_get(slot: i32, buffer: &mut [u8]) -> i32 {
@@ -180,8 +205,13 @@ pub(super) mod imports {
             return TOO_LARGE;
         }
         with(|call| {
+            if let Some(lines) = text.strip_prefix(b"admit\n") {
+                call.answer = Some(call.admitted(lines));
+                return 0;
+            }
             let (first, Message { headers, body, passed, .. }) = call.parse(text, made);
-            call.answer = Some(Answer { status: first.parse().unwrap(), headers, body, passed, cacheable: flags & host::CACHEABLE != 0, expiring: flags & host::VOLATILE != 0 });
+            let (cacheable, expiring) = (flags & host::CACHEABLE != 0, flags & host::VOLATILE != 0);
+            call.answer = Some(Answer { status: first.parse().unwrap(), headers, body, passed, cacheable, expiring, ..Answer::default() });
             0
         })
     }

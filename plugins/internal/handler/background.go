@@ -18,7 +18,7 @@ func (h *Handler) goOn(r *request) {
 		defer close(done)
 		defer h.leave()
 		r.Cost = false // the offenders know of that
-		err := r.verdict(r.Resume(r.ctx, r.instance, r))
+		err := r.check(r.Resume(r.ctx, r.instance, r))
 		h.pool.Release(r.instance, true)
 		r.finish(nil)
 		if f, ok := err.(*guest.Failure); ok { //nolint:errorlint // nothing has wrapped it

@@ -67,12 +67,23 @@ type Case struct {
 	Contains      string            `yaml:"contains,omitempty"`
 	Cacheable     *bool             `yaml:"cacheable,omitempty"` // the handler lets the node keep it; nil: either
 
+	Admits *Admission `yaml:"admits,omitempty"` // the request must go on; nil: it must be answered
+
 	Succeeds bool   `yaml:"succeeds,omitempty"` // any response will do, but no failure
 	Error    string `yaml:"error,omitempty"`    // the call must fail with an error that contains this
 
 	method string
 	url    *url.URL
 	now    int64 // Now in Unix ms; 0: not set
+}
+
+// An Admission is the expected verdict of a guard.
+type Admission struct {
+	Until   string            `yaml:"until,omitempty"`    // RFC 3339; "": any
+	AllURLs *bool             `yaml:"all_urls,omitempty"` // it has not seen the URL; nil: either
+	Headers map[string]string `yaml:"headers,omitempty"`  // with which the request goes on; it may have more; "": it must lack that one
+
+	until int64 // in Unix ms
 }
 
 // ReadFixture reads a fixture from a YAML file.
@@ -121,6 +132,14 @@ func (c *Case) read() (err error) {
 	}
 	if _, err := netip.ParseAddr(c.IP); c.IP != "" && err != nil {
 		return fmt.Errorf("ip: %q: an IP address expected", c.IP)
+	}
+	if c.Admits != nil {
+		if c.Admits.until, err = guest.ParseNow(c.Admits.Until); err != nil {
+			return fmt.Errorf("admits.until: %q: a time such as 2027-01-01T00:00:00Z expected", c.Admits.Until)
+		}
+		if c.Status != 0 || c.AnswerHeaders != nil || c.Answer != nil || c.Contains != "" {
+			return errors.New("admits: an admitted request has no answer yet; either admits or the keys of an answer expected")
+		}
 	}
 	c.method, c.url, err = parseRequest(c.Request)
 	return err
@@ -211,6 +230,9 @@ func (t *fixtureRun) call(c *Case) (got *outcome, fault error) {
 		got.status, got.header = result.Status, result.Header
 		got.cacheable = result.Cacheable && !result.Volatile && call.Method() == "GET"
 		got.body, err = result.Body.LoadUpTo(t.handler.limits.body, nil)
+	}
+	if err == nil && result.Verdict != nil {
+		got = call.admitted(result)
 	}
 	if result != nil && result.Done != nil { // its later fetches count too
 		got.cacheable = false

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/edgecache/edgecache/internal/plugin/web"
 )
@@ -164,6 +165,17 @@ func (c *fixtureCall) sent(r *web.Request) http.Header {
 	}
 	maps.Copy(h, r.Header)
 	return h
+}
+
+// admitted returns what a node makes of a verdict.
+func (c *fixtureCall) admitted(r *web.Result) *outcome {
+	promised, now := !r.Verdict.Until.IsZero(), cmp.Or(c.of.now, time.Now().UnixMilli())
+	if promised && r.Verdict.Until.UnixMilli() <= now {
+		return &outcome{status: http.StatusForbidden}
+	}
+	sawBody := c.body != nil && c.body.Touched()
+	header := c.sent(&web.Request{Inherits: true, Header: r.Header})
+	return &outcome{verdict: r.Verdict, header: header, cacheable: promised && !r.Volatile && !sawBody}
 }
 
 func (e *Exchange) check(header http.Header, body *web.Body) (err error) {

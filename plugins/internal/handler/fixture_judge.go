@@ -11,7 +11,9 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 
+	"github.com/edgecache/edgecache/internal/plugin/web"
 	"github.com/edgecache/edgecache/plugins/guest"
 )
 
@@ -22,7 +24,8 @@ type outcome struct {
 	header    http.Header
 	body      []byte
 	cacheable bool
-	err       error // the handler has failed, so there is no response
+	verdict   *web.Verdict // nil unless the request goes on, with header
+	err       error        // the handler has failed, so there is no response
 }
 
 // shown returns the outcome with the keys of a case. A body in JSON is a value, so that a
@@ -31,16 +34,22 @@ func (o *outcome) shown() map[string]any {
 	if o.err != nil {
 		return map[string]any{"error": o.err.Error()}
 	}
-	all := map[string]any{"status": o.status, "cacheable": o.cacheable, "answer": strings.ToValidUTF8(string(o.body), "\uFFFD")}
-	if value := any(nil); json.Unmarshal(o.body, &value) == nil && value != nil {
-		all["answer"] = value
-	}
+	all, headers := map[string]any{"cacheable": o.cacheable}, map[string]string{}
 	if len(o.fetches) > 0 {
 		all["fetches"] = o.fetches
 	}
-	headers := map[string]string{}
 	for name, lines := range o.header {
 		headers[strings.ToLower(name)] = strings.Join(lines, ", ")
+	}
+	if o.verdict != nil { // its time may differ in each run
+		all["admits"] = map[string]any{"all_urls": o.verdict.AllURLs, "headers": headers}
+		return all
+	}
+	all["status"], all["answer"] = o.status, strings.ToValidUTF8(string(o.body), "\uFFFD")
+	if value := any(nil); json.Unmarshal(o.body, &value) == nil && value != nil {
+		all["answer"] = value
+	}
+	if len(headers) > 0 {
 		all["answer_headers"] = headers
 	}
 	return all
@@ -59,10 +68,39 @@ func (c *Case) judge(got *outcome) error {
 		}
 	case got.err != nil || c.Succeeds:
 		errs = append(errs, got.err)
+	case c.Admits != nil:
+		errs = append(errs, c.Admits.judge(got), c.judgeKeeping(got))
+	case got.verdict != nil:
+		errs = append(errs, errors.New("it admits the request, want an answer; if that is right, give the case `admits: {}`"))
 	default:
-		errs = append(errs, c.judgeResponse(got))
+		errs = append(errs, c.judgeResponse(got), c.judgeKeeping(got))
 	}
 	return errors.Join(errs...)
+}
+
+func (a *Admission) judge(got *outcome) error {
+	v := got.verdict
+	if v == nil {
+		return fmt.Errorf("its status is %d, want that it admits the request", got.status)
+	}
+	errs := []error{judgeHeaders(got.header, a.Headers)}
+	if a.Until != "" && v.Until.UnixMilli() != a.until {
+		errs = append(errs, fmt.Errorf("it admits until %s, want %s", v.Until.UTC().Format(time.RFC3339Nano), a.Until))
+	}
+	if a.AllURLs != nil && v.AllURLs != *a.AllURLs {
+		errs = append(errs, fmt.Errorf("all_urls is %t, want %t; that needs a guard that does not look at the URL", v.AllURLs, *a.AllURLs))
+	}
+	return errors.Join(errs...)
+}
+
+func (c *Case) judgeKeeping(got *outcome) error {
+	switch {
+	case c.Cacheable == nil || got.cacheable == *c.Cacheable:
+		return nil
+	case got.verdict != nil:
+		return fmt.Errorf("cacheable is %t, want %t; that needs a verdict with a time, and no look at the body or chance", got.cacheable, *c.Cacheable)
+	}
+	return fmt.Errorf("cacheable is %t, want %t; that needs a read, a handler that says so, and no look at the clock or chance", got.cacheable, *c.Cacheable)
 }
 
 func (c *Case) judgeResponse(got *outcome) error {
@@ -76,9 +114,6 @@ func (c *Case) judgeResponse(got *outcome) error {
 	}
 	if !bytes.Contains(got.body, []byte(c.Contains)) {
 		errs = append(errs, fmt.Errorf("its body is %.200q, want one that contains %q", got.body, c.Contains))
-	}
-	if c.Cacheable != nil && got.cacheable != *c.Cacheable {
-		errs = append(errs, fmt.Errorf("cacheable is %t, want %t; that needs a read, a handler that says so, and no look at the clock or chance", got.cacheable, *c.Cacheable))
 	}
 	return errors.Join(errs...)
 }

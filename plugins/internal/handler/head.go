@@ -24,6 +24,7 @@ type head struct {
 	body    *web.Body    // nil: none
 	made    []byte       // the body, if the guest has made it
 	caching *web.Caching // nil: it has no such line
+	verdict web.Verdict
 }
 
 func invalid(format string, args ...any) error {
@@ -95,6 +96,9 @@ func (r *request) direct(h *head, line string) error {
 	if known, err := h.directCaching(key, value); known {
 		return err
 	}
+	if known, err := h.directVerdict(key, value); known {
+		return err
+	}
 	handle, err := strconv.ParseInt(value, 10, 64)
 	if err != nil || key != "headers" && key != "body" {
 		return invalid("%.100q: :headers: or :body: and a handle expected, or :drop: and a name", line)
@@ -138,6 +142,9 @@ func (r *request) fetchOf(h *head) (*fetch, error) {
 	if err != nil {
 		return nil, invalid("%w", err)
 	}
+	if h.verdict != (web.Verdict{}) {
+		return nil, errNoVerdict
+	}
 	f := &fetch{made: h.made, request: web.Request{Method: method, URL: target, Inherits: h.headers == clientHandle, Header: h.own, Body: h.body, Caching: h.caching}}
 	if h.headers > clientHandle {
 		f.request.Header = h.over(r.handle(h.headers).response.Header).Clone()
@@ -155,16 +162,22 @@ const (
 
 // resultOf returns the result that a head describes.
 func (r *request) resultOf(h *head, flags uint32) (*web.Result, error) {
-	const least, most = 200, 599
-	status, _ := strconv.Atoi(h.first)
-	if len(h.first) != len("200") || status < least || status > most {
-		return nil, invalid("%.100q: a status from %d to %d expected", h.first, least, most)
-	}
 	if h.caching != nil {
 		return nil, invalid("only a fetch has the lines about caching")
 	}
 	if flags&^(flagCacheable|flagVolatile|flagGoesOn) != 0 {
 		return nil, invalid("flags %d: 0 to 7 expected", flags)
+	}
+	if h.first == admit {
+		return r.verdictOf(h, flags)
+	}
+	const least, most = 200, 599
+	status, _ := strconv.Atoi(h.first)
+	if len(h.first) != len("200") || status < least || status > most {
+		return nil, invalid("%.100q: a status from %d to %d expected", h.first, least, most)
+	}
+	if h.verdict != (web.Verdict{}) {
+		return nil, errNoVerdict
 	}
 	if h.body != nil && h.body.Flows && flags&flagGoesOn == 0 {
 		return nil, invalid("a pipe needs the flag %d, since the call must go on to fill it", flagGoesOn)

@@ -78,16 +78,16 @@ func (r *request) run(i *calls.Instance) error {
 	}
 	code, err := r.Run(r.ctx, i, i.Base.(api.Function), r)
 	if !r.Paused() {
-		return r.verdict(code, err)
+		return r.check(code, err)
 	}
-	if err = r.verdict(guest.CodeOK, nil); err != nil {
+	if err = r.check(guest.CodeOK, nil); err != nil {
 		r.Abandon(i, r)
 	}
 	return err
 }
 
-// verdict returns why a run has failed, or nil.
-func (r *request) verdict(code int32, err error) error {
+// check returns why a run has failed, or nil.
+func (r *request) check(code int32, err error) error {
 	switch {
 	case err != nil:
 		return err
@@ -124,6 +124,9 @@ func (r *request) finish(err error) {
 	if err == nil {
 		sent = r.result.Body
 	}
+	if err == nil && r.result.Verdict != nil {
+		sent = r.client.body
+	}
 	for _, f := range r.fetches {
 		if f.abort(); !f.started.Pending() {
 			r.unload(&f.message, sent)
@@ -135,7 +138,7 @@ func (r *request) finish(err error) {
 	r.quota.Close()
 }
 
-// unload ends the loading of a body, unless the client is to get it.
+// unload ends the loading of a body, unless it is still to be sent.
 func (r *request) unload(m *message, sent *web.Body) {
 	switch {
 	case !m.loading.Pending():

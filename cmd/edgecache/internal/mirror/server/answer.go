@@ -115,7 +115,11 @@ func (c *conn) endHead(length int64) (withBody bool) {
 	case withBody:
 		c.line("Transfer-Encoding", "chunked")
 	}
-	if c.guarded { // the origin cannot know that caches in front of this port must not share its response
+	admitted := len(c.admissions) > 0
+	if admitted {
+		c.describeAdmissions()
+	}
+	if c.guarded || admitted { // the origin cannot know that caches in front of this port must not share its response
 		c.line("Cache-Control", "private")
 	}
 	if c.closing = c.closing || c.unread() || c.server.draining.Load(); c.closing {

@@ -11,11 +11,12 @@ type buffers struct {
 	in           *bufio.Reader // nil: no connection has read with them yet
 	request      request
 	scratch, out []byte
-	target       []byte // of a request that has named its mirror in the target
-	prefix       []byte // of a request from a proxy that serves the mirror below a path
-	shownToken   []byte // for the fetches of a handler
-	asker        *asker // nil until a request has had a handler
-	dateLine     []byte // of the last result without a date
+	target       []byte      // of a request that has named its mirror in the target
+	prefix       []byte      // of a request from a proxy that serves the mirror below a path
+	shownToken   []byte      // for the fetches of a handler
+	asker        *asker      // nil until a request has had a handler
+	admissions   []admission // of the present request
+	dateLine     []byte      // of the last result without a date
 	dateSecond   int64
 }
 
@@ -24,6 +25,11 @@ var spareBuffers = sync.Pool{New: func() any { return new(buffers) }}
 func (c *conn) takeBuffers() {
 	c.buffers = spareBuffers.Get().(*buffers)
 	c.shown.request = &c.request
+}
+
+func (b *buffers) forgetAdmissions() {
+	clear(b.admissions)
+	b.admissions = b.admissions[:0]
 }
 
 // attach makes c.in read from the connection.
@@ -47,6 +53,7 @@ func (c *conn) recycle() {
 		b.in.Reset(nil)
 	}
 	b.request.reset()
+	b.forgetAdmissions()
 	b.scratch, b.out = b.scratch[:0], b.out[:0]
 	spareBuffers.Put(b)
 }

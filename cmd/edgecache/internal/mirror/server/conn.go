@@ -158,6 +158,7 @@ func (c *conn) serve() (quiet bool) {
 func (c *conn) serveRequest() bool {
 	c.upload, c.guarded, c.route, c.relinking, c.setup = nil, false, route{}, relinking{}, c.server.setup.Load()
 	c.counted, c.query.Name = traffic.Request{}, ""
+	c.forgetAdmissions()
 	err := c.request.read(c.in, func() { c.readUntil(time.Now().Add(c.limits.Read)) })
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		err = refuse(http.StatusRequestTimeout, "the request was not complete after the %s of http.limits.read", c.limits.Read)

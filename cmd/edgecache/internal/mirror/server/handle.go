@@ -37,10 +37,11 @@ func (c *conn) scope() string {
 
 // answerAdmitted answers a request for which [conn.admit] has returned err.
 func (c *conn) answerAdmitted(scope string, err error) {
+	if err == nil && c.handler != nil {
+		err = c.meetHandlers()
+	}
 	switch r := &c.request; {
-	case err != nil:
-	case c.handler != nil:
-		err = c.answerByHandler()
+	case err != nil, c.handler != nil:
 	case scope == door.Write && r.opensWebSocket():
 		err = c.pass(reasonRequest)
 	case r.reads() && r.signsMoreThanItsURL():

@@ -20,6 +20,7 @@ import (
 //   - handler_hosts.go finds the mirror for a URL of an origin.
 //   - handler_wish.go, handler_caches.go and handler_binding.go have the fetches that say more than HTTP does.
 //   - handler_result.go makes a response of its result, and handler_send.go sends that.
+//   - handler_verdict.go lets the request go on if the handler has only admitted it.
 //   - handler_background.go bounds what it does after its response.
 //   - handler_count.go gives the request its one outcome.
 //   - handler_kept.go finds the result of an earlier call that has read the same, and handler_lifetime.go says whether it still holds.
@@ -41,7 +42,7 @@ func (c *conn) chooseHandler(path string) error {
 	for i := range all {
 		h := &all[i]
 		meant := !c.setup.backend || slices.Contains(h.Registries, c.server.name) // a glob means the mirrors that clients reach
-		if meant && h.Covers(c.server.name, path) && !slices.Contains(c.above(), running{c.server.name, h.Name}) {
+		if meant && h.Covers(c.server.name, path) && !c.hasMet(running{c.server.name, h.Name}) {
 			c.handler = h
 			break
 		}
@@ -49,7 +50,23 @@ func (c *conn) chooseHandler(path string) error {
 	return nil
 }
 
-// answerByHandler answers with a kept result, or else runs the handler.
+// meetHandlers gives the request to one handler after the other while they admit it. If the last one
+// does so too, c.handler is nil afterwards, and the request is still to be answered.
+func (c *conn) meetHandlers() error {
+	for c.handler != nil {
+		route := c.route
+		if err := c.answerByHandler(); err != nil || c.handler != nil {
+			return err
+		}
+		c.route, c.relinking = route, relinking{} // [conn.newAsker] has prepared them for a result
+		if err := c.goOn(c.admissions[len(c.admissions)-1].verdict); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// answerByHandler uses a kept result, or else runs the handler.
 func (c *conn) answerByHandler() error {
 	if c.request.opensWebSocket() { // its messages would get past the handler
 		return refuse(http.StatusNotImplemented, "the handler %q cannot take a WebSocket; leave this path out of its `paths` or `services`", c.handler.Name)
@@ -59,10 +76,7 @@ func (c *conn) answerByHandler() error {
 		return err
 	}
 	defer func() { *a = asker{} }() // idle buffers must keep no old handler in memory
-	var known recalled
-	if c.request.reads() {
-		known = c.recall(a)
-	}
+	known := c.recall(a)
 	if known.result != nil && known.fresh {
 		err = c.sendKept(known.result, known.inputs, true)
 		if err != errBodyLost {
@@ -100,11 +114,11 @@ func (c *conn) runHandler(a *asker, known recalled) error {
 	unbind := context.AfterFunc(allowed, func() { k.cancel(context.Cause(allowed)) })
 	defer unbind()
 	defer k.close()
-	if err := c.lendUpload(k); err != nil {
-		return err
-	}
 	if known.result != nil && k.confirm(known) {
 		return c.sendKept(known.result, k.ready, false)
+	}
+	if err := c.lendUpload(k); err != nil {
+		return err
 	}
 	result, err := c.handler.Handle(k.ctx, k)
 	for errors.Is(err, web.ErrOver) && c.chooseAgain(k.ctx) {
@@ -119,6 +133,9 @@ func (c *conn) runHandler(a *asker, known recalled) error {
 		unbind()
 		context.AfterFunc(allowed, result.Body.Close)
 	}
+	if result.Verdict != nil {
+		return c.takeVerdict(k, result)
+	}
 	return c.sendResult(k, result)
 }
 
@@ -127,7 +144,8 @@ func (c *conn) lendUpload(k *call) error {
 	if err := c.beginUpload(); err != nil || c.upload == nil {
 		return err
 	}
-	k.body = web.StreamOf(c.upload.lend(), c.request.length, false)
+	k.loan = &loan{upload: c.upload}
+	k.body = web.StreamOf(k.loan, c.request.length, false)
 	return nil
 }
 
@@ -174,13 +192,26 @@ func (c *conn) handlerFailed(k *call, err error) *refusal {
 // A running is a handler that answers a request to a mirror.
 type running struct{ mirror, handler string }
 
-// above returns the handlers whose fetches have led to the request.
-func (c *conn) above() []running {
-	if c.inner == nil {
-		return nil
+// above returns the handlers whose fetches have led to the request, and the guards that have admitted it.
+func (c *conn) above() (all []running) {
+	if c.inner != nil {
+		all = append(slices.Clip(c.inner.asker.above), c.inner.asker.running())
 	}
-	return append(slices.Clip(c.inner.asker.above), running{c.inner.asker.server.name, c.inner.asker.handler.Name})
+	for _, a := range c.admissions {
+		all = append(all, a.guard)
+	}
+	return all
 }
+
+// hasMet reports whether a handler is among those of [conn.above], and allocates nothing.
+func (c *conn) hasMet(h running) bool {
+	if c.inner != nil && (c.inner.asker.running() == h || slices.Contains(c.inner.asker.above, h)) {
+		return true
+	}
+	return slices.ContainsFunc(c.admissions, func(a admission) bool { return a.guard == h })
+}
+
+func (a *asker) running() running { return running{a.server.name, a.handler.Name} }
 
 // localLocation turns a link to the URL that the handler has seen into a path, so that it gets the client's prefix.
 func (a *asker) localLocation(h http.Header) {

@@ -30,7 +30,7 @@ type asker struct {
 	route          route    // as the port has chosen it
 	prefix         string   // that of route, after a proxy's
 	purges         []string // the tags that a handler above has given to this request, if it is a write
-	gzip           bool
+	gzip, hasBody  bool
 	trial          bool // see [web.Sample]
 }
 
@@ -43,7 +43,7 @@ func (c *conn) newAsker() (*asker, error) {
 	}
 	a := c.asker
 	*a = asker{server: c.server, setup: c.setup, handler: c.handler, above: c.above(), guest: c.guest, token: asString(c.shownToken),
-		method: r.method, target: r.target, fields: r.fields, route: c.route, gzip: r.fields.AcceptsGzip()}
+		method: r.method, target: r.target, fields: r.fields, route: c.route, gzip: r.fields.AcceptsGzip(), hasBody: r.length != 0}
 	if a.method == http.MethodHead {
 		a.method = http.MethodGet
 	}
@@ -113,13 +113,40 @@ type order struct {
 	mirror, method, target string
 
 	inherits bool
-	set      mirror.Fields // sorted
-	replaced []string      // the names that are not inherited, sorted
-	id       key
+	edits
+	id key
 
 	wished
 	bound  *bound  // nil unless it reads a registry that is no mirror
 	cached *cached // nil unless it uses the Cache API
+}
+
+// edits are a handler's changes to the client's headers.
+type edits struct {
+	set      mirror.Fields // sorted
+	replaced []string      // the names that are not inherited, sorted
+}
+
+func editsOf(h http.Header) (e edits) {
+	for name, lines := range h {
+		e.replaced = append(e.replaced, name)
+		for _, line := range lines {
+			if !isOfTransfer(name) {
+				e.set = append(e.set, mirror.Field{Name: name, Value: trim(line)})
+			}
+		}
+	}
+	e.set.Sort()
+	slices.Sort(e.replaced)
+	return e
+}
+
+func (e *edits) size() int {
+	size := len(e.replaced) * stepSize
+	for _, f := range e.set {
+		size += len(f.Value)
+	}
+	return size
 }
 
 // orderOf checks a fetch.
@@ -154,16 +181,7 @@ func (a *asker) orderOf(r *web.Request) (o *order, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", web.ErrInvalid, err)
 	}
-	for name, lines := range r.Header {
-		o.replaced = append(o.replaced, name)
-		for _, line := range lines {
-			if !isOfTransfer(name) {
-				o.set = append(o.set, mirror.Field{Name: name, Value: trim(line)})
-			}
-		}
-	}
-	o.set.Sort()
-	slices.Sort(o.replaced)
+	o.edits = editsOf(r.Header)
 	o.id = o.digest()
 	return o, nil
 }

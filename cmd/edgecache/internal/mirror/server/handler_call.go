@@ -25,7 +25,8 @@ type call struct {
 
 	ctx    context.Context // ends the fetches, and their bodies
 	cancel context.CancelCauseFunc
-	body   *web.Body
+	body   *web.Body // reads from loan
+	loan   *loan
 	began  time.Time
 
 	background <-chan struct{} // see [web.Result.Done]
@@ -185,7 +186,7 @@ func (k *call) confirm(known recalled) bool {
 	}
 	fetching.Wait()
 	same := slices.EqualFunc(k.ready, known.inputs, func(now, old *input) bool { return now != nil && now.identity == old.identity })
-	if same && known.result.holdFor(k.ready) && (known.result.own != nil || k.ready[known.result.passes].head != nil) {
+	if r := known.result; same && !r.expired() && r.holdFor(k.ready) && r.hasBodyIn(k.ready) {
 		return true
 	}
 	k.idle.Reset(k.setup.Timeout)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/edgecache/edgecache/internal/plugin/web"
 )
@@ -17,6 +18,7 @@ func BenchmarkHandler(b *testing.B) {
 	}{
 		{"none", nil},
 		{"kept", []func(*config){cacheable(edits).on("api")}},
+		{"admitted", []func(*config){(&script{run: func(g guest) *web.Response { g.header("User-Agent"); return admit(time.Hour) }}).on("api")}},
 		{"forward", []func(*config){(&script{run: guest.forward}).on("api")}},
 	} {
 		b.Run(c.name, func(b *testing.B) {

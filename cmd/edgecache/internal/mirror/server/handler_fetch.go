@@ -104,6 +104,7 @@ func (a *asker) open(o *order) (*conn, error) {
 func (c *conn) release() {
 	clear(c.request.fields[:cap(c.request.fields)])
 	c.request.reset()
+	c.forgetAdmissions()
 	c.requestState, c.in, c.server, c.guest = requestState{}, nil, nil, nil
 	innerConns.Put(c)
 }

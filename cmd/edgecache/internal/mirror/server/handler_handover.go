@@ -94,8 +94,12 @@ func (l lent) Close() error {
 
 // handOver completes the input with the head that has begun.
 func (c *conn) handOver(body *web.Body) {
+	admitted := len(c.admissions) > 0
+	if admitted {
+		c.describeAdmissions()
+	}
 	in, h := &c.inner.input, headerOf(string(c.out))
-	if in.outcome = c.counted.Outcome; in.outcome >= traffic.Pass { // it may have begun with a record
+	if in.outcome = c.counted.Outcome; in.outcome >= traffic.Pass || admitted { // it may have begun with a record
 		in.identity = key{}
 	}
 	in.age, _ = headers.DeltaSeconds(h.Get("Age"))
@@ -111,7 +115,7 @@ func (c *conn) handOver(body *web.Body) {
 		h["Content-Length"] = []string{strconv.FormatInt(body.Length, 10)}
 	}
 	hasCredential := c.setup.First(mirror.RoleCredential, c.request.fields) != ""
-	in.private = c.guarded || hasCredential && c.handler == nil // a handler's Cache-Control says whether it has used it
+	in.private = c.guarded || admitted || hasCredential && c.handler == nil // a handler's Cache-Control says whether it has used it
 	in.Response = web.Response{Status: c.status, Header: h, Body: body, Staleness: in}
 	if c.inner.handed != nil {
 		close(c.inner.handed)

@@ -3,19 +3,22 @@ package server
 import (
 	"crypto/sha256"
 	"encoding/binary"
+	"net/http"
+	"slices"
 	"strconv"
 	"unsafe"
 
-	"github.com/maypok86/otter/v2"
-
 	"github.com/edgecache/edgecache/internal/mirror"
-	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/internal/plugin/web"
 )
 
 // A cacheable handler always does the same after the same reads. So its calls for one URL form a
 // tree: each step says what the handler reads next, and each value of that leads to another step, and
 // at last to a result. A request walks the tree with its own headers and its own fetches. It gets a
 // result only if a new call would read the same values, and nothing is ever purged here.
+//
+// This file is the one home of that rule, for responses and verdicts. Whatever a handler can learn is in the
+// root of the tree, or is a step, or is a case of [whyNotKept].
 
 // A key is a digest of a request's URL, and of all that was read since. Clients choose much of that,
 // so the hash must be one without known collisions.
@@ -60,10 +63,7 @@ const stepSize = 160
 func (s step) size() int {
 	size := stepSize + len(s.header)
 	if o := s.order; o != nil {
-		size += int(unsafe.Sizeof(*o)) + len(o.target) + len(o.replaced)*stepSize
-		for _, f := range o.set {
-			size += len(f.Value)
-		}
+		size += int(unsafe.Sizeof(*o)) + len(o.target) + o.edits.size()
 		for _, f := range o.fields {
 			size += 2 * len(f.Value) // the wish has them too
 		}
@@ -75,40 +75,46 @@ func (s step) size() int {
 	return size
 }
 
-// resultsPart is the part of cache.memory that kept results may take. Unlike a record, a result can
-// be made again in an outage.
-const resultsPart = 8
-
-// Results are the kept results of all handlers of a node.
-type Results struct {
-	steps  *otter.Cache[key, step]
-	memory registry.Charger
+// whyNotKept returns a word for Cache-Status, or "". unseen says that a body has passed which no step stands for:
+// a response's that streams, or the request's that a guard has looked at.
+func whyNotKept(k *call, made *web.Result, t *terms, trace []read, unseen bool) string {
+	admits := made.Verdict != nil
+	promised := made.Cacheable && !admits || admits && !made.Verdict.Until.IsZero()
+	switch {
+	case !promised || k.setup.results == nil:
+		return "handler"
+	case k.method != http.MethodGet && !admits:
+		return "method"
+	case made.Done != nil && !made.Body.Flows: // a kept result would skip that work
+		return "background"
+	case made.Volatile && (admits || t.lifetime == 0):
+		return "chance"
+	case made.Header["Set-Cookie"] != nil:
+		return "cookie"
+	case slices.ContainsFunc(trace, read.isUnique):
+		return "input"
+	case unseen && admits:
+		return "body"
+	case unseen:
+		return "stream"
+	}
+	return ""
 }
 
-// NewResults returns results that count towards a cache's memory, which has this many bytes.
-func NewResults(memory registry.Charger, bytes registry.Size) *Results {
-	return &Results{memory: memory, steps: otter.Must(&otter.Options[key, step]{
-		MaximumWeight:    max(uint64(bytes)/resultsPart, 1),
-		Weigher:          func(_ key, s step) uint32 { return uint32(s.size()) },
-		OnAtomicDeletion: func(e otter.DeletionEvent[key, step]) { memory.Charge(-e.Value.size()) },
-		Executor:         func(work func()) { work() },
-	})}
-}
-
-// Resize follows a change of the cache's memory.
-func (r *Results) Resize(bytes registry.Size) { r.steps.SetMaximum(max(uint64(bytes)/resultsPart, 1)) }
-
-func (r *Results) set(at key, s step) {
-	r.memory.Charge(s.size())
-	r.steps.Set(at, s)
-}
-
-// root returns the key of a request's first step. It overwrites c.scratch, as do the next two.
-func (c *conn) root(a *asker) key {
+// root returns the key of a request's first step. It has all that a handler can learn without a further step. The target
+// is "" for the tree of the verdicts that hold for all URLs. It overwrites c.scratch, as do the next two.
+func (c *conn) root(a *asker, target string) key {
 	c.scratch = binary.AppendUvarint(binary.AppendUvarint(c.scratch[:0], a.handler.Version), a.setup.serial)
-	c.scratch = appendText(appendText(appendText(appendText(c.scratch, a.scheme), a.host), a.prefix), a.target)
-	c.scratch = strconv.AppendBool(c.scratch, a.gzip)
+	c.scratch = appendText(appendText(appendText(appendText(c.scratch, a.scheme), a.host), a.prefix), target)
+	c.scratch = append(appendText(c.scratch, a.method), byteOf(a.gzip), byteOf(a.hasBody))
 	return keyOf(c.scratch)
+}
+
+func byteOf(b bool) byte {
+	if b {
+		return 1
+	}
+	return 0
 }
 
 func (c *conn) afterHeader(at key, a *asker, name string) key {
@@ -134,16 +140,20 @@ func (c *conn) afterFetch(at key, in *input) key {
 
 // keep stores the steps of a call, whose fetches all have an identity.
 func (c *conn) keep(a *asker, trace []read, r *result) {
-	at, results := c.root(a), c.setup.results
+	target := a.target
+	if r.verdict != nil && r.verdict.allURLs {
+		target = ""
+	}
+	at, table := c.root(a, target), c.setup.results.tableFor(r)
 	for _, one := range trace {
-		results.set(at, step{header: one.header, order: one.order})
+		table.set(at, step{header: one.header, order: one.order})
 		if one.order != nil {
 			at = c.afterFetch(at, one.input)
 		} else {
 			at = c.afterHeader(at, a, one.header)
 		}
 	}
-	results.set(at, step{result: r})
+	table.set(at, step{result: r})
 }
 
 // recalled is where a walk has ended.
@@ -153,18 +163,25 @@ type recalled struct {
 	fresh  bool // all inputs are; otherwise the result holds only if fetches bring the same
 }
 
-// recall walks the tree. It begins no fetch. The caller must release what it returns.
+// recall walks the tree of the request's URL, and then that for all URLs. It begins no fetch. The caller must release what it returns.
 func (c *conn) recall(a *asker) (known recalled) {
 	if c.setup.results == nil {
 		return known
 	}
-	known.fresh = true
-	for at := c.root(a); ; {
-		switch s, ok := c.setup.results.steps.GetIfPresent(at); {
+	if known = c.walk(a, c.root(a, a.target)); known.result != nil {
+		return known
+	}
+	known.release()
+	return c.walk(a, c.root(a, ""))
+}
+
+func (c *conn) walk(a *asker, at key) (known recalled) {
+	for known.fresh = true; ; {
+		switch s, ok := c.setup.results.get(at); {
 		case !ok:
 			return known
 		case s.result != nil:
-			if outdated := s.result.expired() || known.fresh && !s.result.holdFor(known.inputs); !outdated {
+			if outdated := known.fresh && !s.result.holdFor(known.inputs); !outdated {
 				known.result = s.result
 			}
 			return known

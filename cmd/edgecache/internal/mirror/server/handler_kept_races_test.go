@@ -42,6 +42,7 @@ func readings(seed uint64, url string, read func(what int) int64) (seen []string
 type world struct {
 	*node
 	seed            uint64
+	guards          bool // the program admits the request, and the origin answers with what it has read
 	began           time.Time
 	values          *registrytest.Fake
 	present, purged [theClock]atomic.Int64
@@ -51,6 +52,10 @@ type world struct {
 func lifetimeOf(path string) int { return int(path[len(path)-1]) % 2 }
 
 func (w *world) serve(rw http.ResponseWriter, r *http.Request) {
+	if seen := r.Header.Get("X-Seen"); seen != "" { // a guard has admitted the request
+		answers(seen, "Cache-Control: no-store")(rw, r)
+		return
+	}
 	what := must(strconv.Atoi(r.URL.Path[1:]))
 	if rw.Header().Set("Cache-Control", "no-store"); what == aPlainPage {
 		rw.Header().Set("Cache-Control", "s-maxage=3600")
@@ -62,10 +67,22 @@ func (w *world) handle(g guest) *web.Response {
 	path := g.URL()[strings.LastIndexByte(g.URL(), '/'):]
 	r := text(strings.Join(readings(w.seed, path, func(what int) int64 { return must(strconv.ParseInt(w.readFor(g, what), 10, 64)) }), " "))
 	r.Header.Set("Cache-Control", fmt.Sprint("s-maxage=", lifetimeOf(path)))
-	if strings.Contains(textOf(r), fmt.Sprint(theClock, "=")) {
+	_, clock, timed := strings.Cut(textOf(r), fmt.Sprint(theClock, "="))
+	if timed {
 		r.Header.Set(headerVolatile, "1")
 	}
-	return r
+	if !w.guards {
+		return r
+	}
+	verdict := admit(time.Hour)
+	if timed && lifetimeOf(path) == 0 {
+		verdict = admit(0)
+	} else if timed {
+		first, _, _ := strings.Cut(clock, " ")
+		verdict.Header.Set(headerUntil, fmt.Sprint(w.began.UnixNano()+must(strconv.ParseInt(first, 10, 64))+int64(time.Second)))
+	}
+	verdict.Header.Set("X-Seen", textOf(r))
+	return verdict
 }
 
 func (w *world) readFor(g guest, what int) string {
@@ -112,6 +129,9 @@ func (w *world) check(c *client, path string, agent int) {
 	}
 	least[theClock] = int64(time.Since(w.began) - time.Duration(lifetimeOf(path))*time.Second)
 	r := c.send(head("GET "+path, fmt.Sprint("User-Agent: ", agent))).reply("GET")
+	if w.guards && r.StatusCode == http.StatusForbidden { // the machine has stalled for longer than the verdict lasts
+		return
+	}
 	shown := strings.Fields(r.body)
 	again := readings(w.seed, path, func(what int) (value int64) {
 		if len(shown) > 0 {
@@ -133,8 +153,8 @@ func TestAKeptResultEqualsANewRunWhilePurgesRaceWithReads(t *testing.T) {
 	const clients, paths = 3, 6
 	var worlds []*world
 	var kept, runs int64
-	for seed := range uint64(6) {
-		w := &world{seed: seed, began: time.Now(), values: registrytest.NewFake("values")}
+	for seed := range uint64(10) {
+		w := &world{seed: seed, guards: seed >= 6, began: time.Now(), values: registrytest.NewFake("values")}
 		putValue(w.values, "v", "0")
 		s := cacheable(w.handle)
 		w.node = start(t, w.serve, s.on("api"), bindsTo(w.values, registry.KindValue, "values"), withPurger)

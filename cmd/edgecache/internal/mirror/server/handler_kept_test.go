@@ -116,37 +116,60 @@ func TestKeptResultsCountTowardsTheMemoryAndAreBounded(t *testing.T) {
 	}
 }
 
-// A program reads a request in ways that its seed and all earlier values decide, and answers with all that it has read.
+// A program answers with all that it has read.
 func program(seed uint64) func(g guest) *web.Response {
-	return func(g guest) *web.Response {
-		var seen []string
-		for range 4 {
-			var sofar uint64
-			for _, b := range []byte(g.URL() + strings.Join(seen, "")) {
-				sofar = 31*sofar + uint64(b)
-			}
-			switch choose := rand.New(rand.NewPCG(seed, sofar)); choose.IntN(7) {
-			case 0, 1:
-				seen = append(seen, fmt.Sprintf("%q", g.Header([]string{"User-Agent", "X-Tenant", "Authorization", "Cookie"}[choose.IntN(4)])))
-			case 2:
-				seen = append(seen, fmt.Sprint(g.Headers()))
-			case 3:
-				seen = append(seen, textOf(g.get("/shared")))
-			case 4:
-				seen = append(seen, textOf(g.send(web.Request{URL: "/shared", Header: http.Header{"X-Tenant": g.Header("User-Agent")}})))
-			default:
-				seen = append(seen, textOf(g.send(web.Request{URL: []string{"/shared", "/private", "/agent"}[choose.IntN(3)], Inherits: true})))
-			}
-		}
-		return text(strings.Join(seen, "|"))
-	}
+	return func(g guest) *web.Response { return text(readAtRandom(seed, g, g.URL(), 4)) }
 }
 
-func TestAKeptResultAlwaysEqualsANewRun(t *testing.T) {
+// readAtRandom reads a request in ways that a seed and all that is known decide, and returns all that it has read.
+func readAtRandom(seed uint64, g guest, known string, reads int) string {
+	var seen []string
+	for range reads {
+		switch choose := rand.New(rand.NewPCG(seed, digestOf(known+strings.Join(seen, "|")))); choose.IntN(9) {
+		case 0, 1:
+			seen = append(seen, fmt.Sprintf("%q", g.Header([]string{"User-Agent", "X-Tenant", "Authorization", "Cookie"}[choose.IntN(4)])))
+		case 2:
+			seen = append(seen, fmt.Sprint(g.Headers()))
+		case 3:
+			seen = append(seen, textOf(g.get("/shared")))
+		case 4:
+			seen = append(seen, textOf(g.send(web.Request{URL: "/shared", Header: http.Header{"X-Tenant": g.Header("User-Agent")}})))
+		case 5:
+			seen = append(seen, g.URL())
+		case 6:
+			seen = append(seen, g.Method())
+		default:
+			seen = append(seen, textOf(g.send(web.Request{URL: []string{"/shared", "/private", "/agent"}[choose.IntN(3)], Inherits: true})))
+		}
+	}
+	return strings.Join(seen, "|")
+}
+
+func digestOf(text string) (sum uint64) {
+	for _, b := range []byte(text) {
+		sum = 31*sum + uint64(b)
+	}
+	return sum
+}
+
+func TestAKeptResultAlwaysEqualsANewRun(t *testing.T) { compareWithNewRuns(t, 12, program) }
+
+func TestAKeptVerdictAlwaysEqualsANewRun(t *testing.T) { compareWithNewRuns(t, 24, guardOf) }
+
+// neverKept takes the time from each verdict of a program.
+func neverKept(run func(guest) *web.Response) *script {
+	return &script{run: func(g guest) *web.Response {
+		r := run(g)
+		r.Header.Del(headerUntil)
+		return r
+	}}
+}
+
+func compareWithNewRuns(t *testing.T, seeds uint64, programOf func(seed uint64) func(guest) *web.Response) {
 	var kept, asked atomic.Int64
-	for seed := range uint64(12) {
+	for seed := range seeds {
 		var version atomic.Int64
-		keeps, runs := cacheable(program(seed)), &script{run: program(seed)}
+		keeps, runs := cacheable(programOf(seed)), neverKept(programOf(seed))
 		var now atomic.Pointer[[]web.Named]
 		n := start(t, func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Cache-Control", "max-age=3600")
@@ -176,7 +199,7 @@ func TestAKeptResultAlwaysEqualsANewRun(t *testing.T) {
 				if got[i].body != want.body || got[i].Header.Get("Vary") != want.Header.Get("Vary") {
 					t.Fatalf("seed %d, round %d: %q got\n%s\nand a new run gives\n%s", seed, round, requests[i], got[i], want)
 				}
-				if strings.Contains(want.body, "user") && !strings.Contains(got[i].Header.Get("Cache-Control"), "private") {
+				if strings.HasPrefix(requests[i], "GET") && strings.Contains(want.body, "user") && !strings.Contains(got[i].Header.Get("Cache-Control"), "private") {
 					t.Fatalf("seed %d: %s is not private", seed, got[i])
 				}
 			}
@@ -200,7 +223,7 @@ func randomRequests(choose *rand.Rand, count int) (requests []string) {
 		} {
 			headers = append(headers, some[choose.IntN(len(some))])
 		}
-		requests = append(requests, head(fmt.Sprint("GET /", choose.IntN(3)), slices.DeleteFunc(headers, func(h string) bool { return h == "" })...))
+		requests = append(requests, head(fmt.Sprint([]string{"GET /", "OPTIONS /"}[choose.IntN(8)/7], choose.IntN(3)), slices.DeleteFunc(headers, func(h string) bool { return h == "" })...))
 	}
 	return slices.Repeat(requests, 3)
 }

@@ -12,6 +12,10 @@ import (
 // Two things that a handler may read change with time alone: the clock, and whether an input is stale. Neither
 // is a step in the tree of kept results. The result at the end of a walk says whether it still holds.
 
+// longestVerdict bounds the harm of a wrong unit in a guard's time, and of what it has read where the node
+// cannot see, such as keys in a global variable.
+const longestVerdict = 5 * time.Minute
+
 // terms say for how long a kept result holds while its reads are the same.
 type terms struct {
 	began    time.Time     // its call
@@ -30,7 +34,9 @@ func (in *input) isStale() bool { return in.outcome == traffic.Stale }
 // termsOf returns those of a call's result.
 func (k *call) termsOf(made *web.Result, inputs []*input) terms {
 	t := terms{began: k.began}
-	if made.Volatile {
+	if made.Verdict != nil {
+		t.lifetime = longestVerdict
+	} else if made.Volatile {
 		t.lifetime = k.statedLifetime(made, inputs)
 	}
 	for i, in := range inputs {
@@ -66,7 +72,13 @@ func (t *terms) age() time.Duration {
 	return time.Since(t.began)
 }
 
-func (t *terms) expired() bool { return t.lifetime > 0 && t.age() >= t.lifetime }
+func (r *result) expired() bool {
+	if r.lifetime == 0 {
+		return false
+	}
+	now := time.Now()
+	return now.Sub(r.began) >= r.lifetime || r.verdict != nil && r.verdict.endedAt(now)
+}
 
 // holdFor reports whether the inputs are as stale or fresh as the handler has seen them.
 func (t *terms) holdFor(inputs []*input) bool {

@@ -17,15 +17,20 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// A result is a handler's response, in the form in which hits are sent. Nobody changes it.
+// A result is a handler's response, in the form in which hits are sent, or else its verdict. Nobody changes it.
 type result struct {
 	head   *head
 	own    *registry.Record // has only the body; nil: that is the one of an input
 	passes int              // which input, among the fetches
 	terms
+
+	verdict *verdict // if it is set, the result has no head and no body
 }
 
 func (r *result) size() int {
+	if r.verdict != nil {
+		return int(unsafe.Sizeof(*r)) + r.verdict.size()
+	}
 	h := r.head
 	size := int(unsafe.Sizeof(*h)) + len(h.lines) + len(h.exchange) + len(h.unpacked) + len(h.partial) + len(h.unchanged)
 	if r.own != nil {
@@ -40,6 +45,11 @@ func (r *result) passed(inputs []*input) *input {
 		return nil
 	}
 	return inputs[r.passes]
+}
+
+// hasBodyIn reports whether the result needs no body of these inputs, or finds it whole.
+func (r *result) hasBodyIn(inputs []*input) bool {
+	return r.verdict != nil || r.own != nil || inputs[r.passes].head != nil
 }
 
 // sendResult answers with what a handler has returned, and keeps that if it may.
@@ -74,9 +84,7 @@ func (c *conn) sendResult(k *call, made *web.Result) error {
 		addVary(header, "Accept-Encoding")
 	}
 	why := whyNotKept(k, made, &r.terms, trace, stream != nil)
-	if c.inputs, c.standing, c.handled = inputs, worstOf(inputs), handlerRan; why != "" {
-		c.handled = handlerNotKept + why
-	}
+	c.inputs, c.standing, c.handled = inputs, worstOf(inputs), handledBecause(why)
 	if stream != nil {
 		return c.sendStreamed(k, &http.Response{StatusCode: made.Status, Header: header, ContentLength: made.Body.Length, Body: io.NopCloser(stream)}, r.passed(inputs))
 	}
@@ -115,27 +123,6 @@ func (in *input) isCopiedBy(h http.Header, body []byte) bool {
 	same := validator != "" && validator == cmp.Or(in.Header.Get("Etag"), in.Header.Get("Last-Modified"))
 	stored := in.head != nil && !in.head.Gzip
 	return same && stored && bytes.Equal(in.record.Document, body)
-}
-
-// whyNotKept returns a word for Cache-Status, or "".
-func whyNotKept(k *call, made *web.Result, t *terms, trace []read, streams bool) string {
-	switch {
-	case !made.Cacheable || k.setup.results == nil:
-		return "handler"
-	case k.method != http.MethodGet:
-		return "method"
-	case made.Done != nil && !made.Body.Flows: // a kept result would skip that work
-		return "background"
-	case made.Volatile && t.lifetime == 0:
-		return "chance"
-	case made.Header["Set-Cookie"] != nil:
-		return "cookie"
-	case slices.ContainsFunc(trace, read.isUnique):
-		return "input"
-	case streams:
-		return "stream"
-	}
-	return ""
 }
 
 // headerOfResult returns the handler's headers, made true of the body and of what the result depends on.

@@ -49,7 +49,15 @@ const (
 	handlerNotKept = headers.HandlerStatus + "fwd=bypass; detail="
 )
 
-// sendKept answers with a kept result. Inputs that were only looked at are counted and released.
+// handledBecause takes the result of [whyNotKept].
+func handledBecause(why string) string {
+	if why == "" {
+		return handlerRan
+	}
+	return handlerNotKept + why
+}
+
+// sendKept answers with a kept result, or admits the request by it. Inputs that were only looked at are counted and released.
 func (c *conn) sendKept(r *result, inputs []*input, looked bool) error {
 	if looked {
 		for _, in := range inputs {
@@ -59,7 +67,10 @@ func (c *conn) sendKept(r *result, inputs []*input, looked bool) error {
 		}
 		recalled{inputs: inputs}.release()
 	}
-	c.handler.Kept()
+	if c.handler.Kept(); r.verdict != nil {
+		c.admitBy(r.verdict, handlerKept)
+		return nil
+	}
 	c.inputs, c.standing, c.handled = inputs, worstOf(inputs), handlerKept
 	c.standing.age = max(c.standing.age, r.age())
 	return c.sendStored(r, inputs)

@@ -40,7 +40,11 @@ func (s *script) Handle(ctx context.Context, c web.Call) (_ *web.Result, err err
 			err = thrown.(error)
 		}
 	}()
-	r := s.run(guest{c, ctx})
+	watched := &urlWatcher{Call: c}
+	r := s.run(guest{watched, ctx})
+	if r.Status == 0 {
+		return verdictOf(r, watched.saw), nil
+	}
 	return &web.Result{Response: *r, Cacheable: s.cacheable, Volatile: r.Header[headerVolatile] != nil}, nil
 }
 

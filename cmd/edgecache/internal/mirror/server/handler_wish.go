@@ -97,14 +97,18 @@ var noWish wished
 // admitFetch is [conn.admit] for a fetch. A further handler does not learn of a wish, since its answer is no entry.
 func (c *conn) admitFetch(scope string) error {
 	err := c.admit(scope)
-	r, w := &c.request, c.wished()
-	if err != nil || c.handler != nil {
-		return err
+	if err == nil && c.handler == nil {
+		c.addWish()
 	}
+	return err
+}
+
+// addWish puts the wish of a fetch among its headers.
+func (c *conn) addWish() {
+	r, w := &c.request, c.wished()
 	if r.fields = append(r.fields, w.fields...); w.content != nil {
 		r.fields = r.fields.WithContent(r.method, w.content)
 	}
-	return nil
 }
 
 // namedTarget returns the target that the name of the request has.

@@ -30,6 +30,7 @@ type upload struct {
 	failure  atomic.Pointer[refusal]
 
 	mu     sync.Mutex // protects the fields below, and the connection's reader
+	again  []byte     // the whole body, after a guard has read it
 	chunks io.Reader  // nil: the body has a length
 	left   int64      // of that length, or of most
 	step   int
@@ -66,6 +67,11 @@ func (u *upload) Read(b []byte) (int, error) {
 	defer u.mu.Unlock()
 	if failure := u.failure.Load(); failure != nil {
 		return 0, failure
+	}
+	if len(u.again) > 0 {
+		n := copy(b, u.again)
+		u.again = u.again[n:]
+		return n, nil
 	}
 	if u.whole.Load() {
 		return 0, io.EOF
@@ -143,8 +149,12 @@ func unexpected(err error) error {
 	return err
 }
 
-// lend returns the body for a handler. Any goroutine may close it, also after the request.
-func (u *upload) lend() io.ReadCloser { return lent{u, sync.OnceFunc(u.detach)} }
+// putBack makes a body that was read to its end readable once more.
+func (u *upload) putBack(whole []byte) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.again = whole
+}
 
 // detach returns when the transport no longer reads from the connection, and never will.
 func (u *upload) detach() {
@@ -155,4 +165,21 @@ func (u *upload) detach() {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.conn.readSet = time.Time{}
+}
+
+// A loan is an upload in the hands of a handler. Any goroutine may close it, also after the request.
+type loan struct {
+	*upload
+	over sync.Once
+}
+
+func (l *loan) Close() error {
+	l.over.Do(l.detach)
+	return nil
+}
+
+// end takes the upload back, so that Close does nothing. It returns false if that comes too late.
+func (l *loan) end() (open bool) {
+	l.over.Do(func() { open = true })
+	return open
 }

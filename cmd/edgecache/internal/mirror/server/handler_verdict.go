@@ -1,0 +1,136 @@
+package server
+
+import (
+	"bytes"
+	"errors"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/plugin/web"
+)
+
+// A guard is a handler that admits a request instead of answering it. The request then goes on to the next handler,
+// or as a plain one. Its verdict is a result without a response, and handler_kept.go keeps it by the same rule.
+
+// A verdict says how an admitted request goes on. Nobody changes it.
+type verdict struct {
+	edits
+	until   time.Time // zero: it holds only for the request that has got it
+	allURLs bool      // the guard has not seen the path or the query
+	vary    string    // the lines that name what the guard has read
+}
+
+func (v *verdict) size() int { return stepSize + v.edits.size() + len(v.vary) }
+
+// endedAt compares with the clock of the calendar, as the guard has done.
+func (v *verdict) endedAt(now time.Time) bool { return !v.until.IsZero() && !now.Before(v.until) }
+
+// An admission is a verdict that a request has got.
+type admission struct {
+	*verdict
+	guard   running
+	handled string // for Cache-Status
+}
+
+// takeVerdict admits the request as a guard has said, and keeps the verdict if it may.
+func (c *conn) takeVerdict(k *call, made *web.Result) error {
+	trace := k.end()
+	sawBody, err := c.takeUploadBack(k)
+	if err = errors.Join(err, checkHeader(made.Header)); err != nil {
+		c.server.log.Warn("a handler has returned an invalid verdict", "mirror", c.server.name, "handler", c.handler.Name, "err", err)
+		return c.handlerFailed(k, err)
+	}
+	v := &verdict{edits: editsOf(made.Header), until: made.Verdict.Until.Round(0), allURLs: made.Verdict.AllURLs}
+	if v.endedAt(time.Now()) { // a guard may have left the check of a token's end to the node
+		return refuse(http.StatusForbidden, "the handler %q has admitted this request only until %s", c.handler.Name, v.until.UTC().Format(time.RFC3339))
+	}
+	read := http.Header{}
+	k.limitSharing(read, trace)
+	for _, line := range read["Vary"] {
+		v.vary = string(appendLine([]byte(v.vary), "Vary", line))
+	}
+	r := &result{verdict: v, terms: k.termsOf(made, inputsOf(trace))}
+	why := whyNotKept(k, made, &r.terms, trace, sawBody)
+	if why == "" {
+		c.keep(k.asker, trace, r)
+	}
+	c.admitBy(v, handledBecause(why))
+	return nil
+}
+
+var errBodySpent = errors.New("it has passed the request's body on, or read only a part, so the request cannot go on; let it read the whole body or none")
+
+// takeUploadBack undoes [conn.lendUpload], and reports whether the handler has looked at the body.
+func (c *conn) takeUploadBack(k *call) (seen bool, err error) {
+	if k.body == nil {
+		return false, nil
+	}
+	seen = k.body.Touched()
+	switch sent, stream, err := k.body.Take(); {
+	case err != nil, stream != nil && !k.loan.end():
+		return seen, errBodySpent
+	case stream == nil:
+		c.upload.putBack(sent)
+	}
+	return seen, nil
+}
+
+// admitBy ends the turn of the present handler without an answer.
+func (c *conn) admitBy(v *verdict, handled string) {
+	c.admissions = append(c.admissions, admission{v, running{c.server.name, c.handler.Name}, handled})
+	c.handler = nil
+}
+
+// goOn changes an admitted request as its verdict says, and does the rest of [conn.admit] once more.
+func (c *conn) goOn(v *verdict) error {
+	r := &c.request
+	r.fields = slices.DeleteFunc(r.fields, func(f mirror.Field) bool {
+		// What Connection names is gone already. If it stayed, a client could remove a header that the guard sets.
+		return f.Name == "Connection" || !isOfTransfer(f.Name) && slices.Contains(v.replaced, f.Name)
+	})
+	for _, f := range v.set {
+		r.fields, r.size = append(r.fields, f), r.size+len(f.Name)+len(f.Value)
+	}
+	if c.setup.own {
+		r.drop("Authorization")
+	}
+	c.scratch = appendJudged(c.scratch[:0], r.target)
+	if err := c.chooseHandler(asString(c.scratch)); err != nil || c.handler != nil {
+		return err
+	}
+	err := c.rewrite()
+	c.addWish()
+	return err
+}
+
+// describeAdmissions completes the head of an answer. A shared cache in front of the mirror would answer past the guards,
+// so it must store nothing.
+func (c *conn) describeAdmissions() {
+	for _, name := range ofSharedCaches {
+		for from, to := lastLine(c.out, name); from > 0; from, to = lastLine(c.out, name) {
+			c.out = slices.Delete(c.out, from, to+len("\r\n"))
+		}
+	}
+	for _, a := range slices.Backward(c.admissions) {
+		if _, end := lastLine(c.out, "Cache-Status"); end > 0 {
+			c.out = slices.Insert(slices.Insert(c.out, end, asBytes(a.handled)...), end, ',', ' ')
+		}
+		c.out = append(c.out, a.vary...)
+	}
+}
+
+// lastLine returns where the last line of a header lies in a head, without its CR LF, or zeros.
+func lastLine(head []byte, name string) (from, to int) {
+	for at := 0; ; {
+		length := bytes.IndexByte(head[at:], '\n') + 1
+		if length == 0 {
+			return from, to
+		}
+		if length > len(name) && head[at+len(name)] == ':' && sameName(asString(head[at:at+len(name)]), name) {
+			from, to = at, at+length-len("\r\n")
+		}
+		at += length
+	}
+}
