@@ -68,7 +68,7 @@ func (m *mirrorMode) scan(_ context.Context, u *upstream, q *registry.Query, e *
 // keeps it from asking, so that a client is never worse off than without the cache.
 func (l *httpLookup) answer(ctx context.Context, f *found) {
 	u, q := l.u, l.q
-	if !l.held.known() {
+	if !l.held.known() && !q.OnlyMemory {
 		detour := l.readDisk(ctx, q.OnlyCached || u.health.Open())
 		if detour {
 			defer l.fills.disk.endDetour()

@@ -16,6 +16,7 @@ type Query struct {
 	Kind       Kind          // "": any
 	MaxAge     time.Duration // the greatest age of an answer; < 0: any age
 	OnlyCached bool          // return ErrNotCached instead of asking a registry
+	OnlyMemory bool          // with OnlyCached: a mirror does not wait for its disk either
 	Private    bool          // the name stands for a credential that the context carries; no other lookup fetches such a name, and no other node gets its record
 	Aside      bool          // the lookup is one of many for one request, and is not counted
 	Tentative  bool          // the caller will look up again unless the answer is fresh or an absence, and only such an answer is counted

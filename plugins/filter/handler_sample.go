@@ -37,6 +37,8 @@ func (c *seenCall) Header(name string) []string {
 	return lines
 }
 
+func (c *seenCall) Begin(r *web.Request) (*web.Response, web.Rest) { return web.Begin(c.Call, r) }
+
 func (c *seenCall) variant() key { return key{}.mix(c.headers.Load()) }
 
 // offer keeps a request if it is a read, and finds a place.

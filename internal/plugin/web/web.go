@@ -98,6 +98,23 @@ type Call interface {
 	Sample() Sample
 }
 
+// A Beginner is a [Call] that answers a hit in memory at once, so that the guest needs no goroutine to wait for it.
+type Beginner interface {
+	// Begin is the part of [Call.Fetch] that waits for nobody. It returns the response, or else the rest, which the caller must call.
+	Begin(r *Request) (*Response, Rest)
+}
+
+// A Rest is the part of a fetch that may wait.
+type Rest func(ctx context.Context) (*Response, error)
+
+// Begin begins a fetch of any call. Even the name of a request with a body may have to wait for that body.
+func Begin(c Call, r *Request) (*Response, Rest) {
+	if b, ok := c.(Beginner); ok && r.Body == nil {
+		return b.Begin(r)
+	}
+	return nil, func(ctx context.Context) (*Response, error) { return c.Fetch(ctx, r) }
+}
+
 // A Sample makes a read once more, to try another version of a handler. Its fetches get only what the
 // cache holds, and count nowhere. Any other, and so each write, fails with [ErrNotTried]. The call ends with ctx.
 type Sample func(ctx context.Context) Call

@@ -25,7 +25,7 @@ type fetch struct {
 	made    []byte // the body of the request, if the guest has made it
 	claimed bool   // by this run
 
-	started  *calls.Task // owns response and failed while it is pending; nil: the guest has blocked
+	started  *calls.Task // owns response and failed while it is pending; nil: it was a hit, or the guest has blocked
 	response *web.Response
 	failed   error
 	cancel   context.CancelFunc // nil: only the client's request ends it
@@ -103,6 +103,12 @@ func (r *request) fetch(f *fetch, timeout time.Duration, blocks bool) (handle in
 }
 
 func (r *request) send(f *fetch, timeout time.Duration, blocks bool) {
+	hit, rest := web.Begin(r.call, &f.request)
+	if hit != nil {
+		f.response = hit
+		r.settle(f)
+		return
+	}
 	ctx := r.ctx
 	if timeout > 0 {
 		f.expires = time.Now().Add(timeout)
@@ -111,15 +117,15 @@ func (r *request) send(f *fetch, timeout time.Duration, blocks bool) {
 		ctx, f.cancel = context.WithCancel(ctx)
 	}
 	if !blocks {
-		f.started = r.Go(func() { f.get(ctx, r.call) }, func() { r.settle(f) })
+		f.started = r.Go(func() { f.get(ctx, rest) }, func() { r.settle(f) })
 		return
 	}
-	f.get(ctx, r.call)
+	f.get(ctx, rest)
 	r.settle(f)
 }
 
-func (f *fetch) get(ctx context.Context, c web.Call) {
-	if f.response, f.failed = c.Fetch(ctx, &f.request); f.failed != nil && ctx.Err() != nil && !errors.Is(f.failed, ctx.Err()) {
+func (f *fetch) get(ctx context.Context, rest web.Rest) {
+	if f.response, f.failed = rest(ctx); f.failed != nil && ctx.Err() != nil && !errors.Is(f.failed, ctx.Err()) {
 		f.failed = fmt.Errorf("%w: %w", ctx.Err(), f.failed)
 	}
 }

@@ -124,22 +124,43 @@ func (k *call) Sample() web.Sample {
 }
 
 func (k *call) Fetch(ctx context.Context, r *web.Request) (*web.Response, error) {
+	hit, rest := k.Begin(r)
+	if hit != nil {
+		return hit, nil
+	}
+	return rest(ctx)
+}
+
+// Begin implements [web.Beginner].
+func (k *call) Begin(r *web.Request) (*web.Response, web.Rest) {
 	o, err := k.orderOf(r)
 	if k.fetches.Add(1) > web.MostFetches {
 		err = fmt.Errorf("%w: at most %d fetches for one request", web.ErrTooMany, web.MostFetches)
 	}
 	at, in := k.beginFetch(o, err)
 	if err != nil {
-		return nil, err
+		return nil, func(context.Context) (*web.Response, error) { return nil, err }
 	}
+	var rest pending
 	if in == nil {
-		in, err = k.carryOut(ctx, o, r.Body)
+		in, rest = k.place(o, r.Body)
 	}
-	if k.endFetch(at, in); err != nil {
-		return nil, err
+	if in != nil {
+		k.endFetch(at, in)
+		return k.responseOf(in, r), nil
 	}
-	in.Location = k.locationOf(in, r.URL)
-	return &in.Response, nil
+	return nil, func(ctx context.Context) (*web.Response, error) {
+		in, err := rest(ctx)
+		if k.endFetch(at, in); err != nil {
+			return nil, err
+		}
+		return k.responseOf(in, r), nil
+	}
+}
+
+func (k *call) responseOf(in *input, to *web.Request) *web.Response {
+	in.Location = k.locationOf(in, to.URL)
+	return &in.Response
 }
 
 // beginFetch notes a fetch, and returns its response if that is there already. Of all that are

@@ -116,7 +116,7 @@ func (c *conn) wantsAll() bool {
 }
 
 // peek returns the copy with which an admitted fetch would be answered, if that is still fresh or the origin confirms it.
-func (c *conn) peek() (got found, ok bool) {
+func (c *conn) peek(onlyMemory bool) (got found, ok bool) {
 	if c.handler != nil || !c.wantsAll() || c.request.signsMoreThanItsURL() {
 		return got, false
 	}
@@ -126,6 +126,7 @@ func (c *conn) peek() (got found, ok bool) {
 	if steered, err := c.isSteered(); steered || err != nil {
 		return got, false
 	}
+	c.query.OnlyMemory = onlyMemory
 	if got = c.glance(); c.needsPlain(&got) {
 		if !c.rename(variant{true, c.variant.selects, c.variant.selection}) {
 			return got, false
@@ -143,40 +144,62 @@ func (c *conn) identify(rec *registry.Record) key {
 	return keyOf(c.out)
 }
 
-// carryOut returns when the head of the answer is there, or ctx has ended.
+// A pending is the part of an order that may wait. It returns when the head of the answer is there, or ctx has ended.
+type pending func(ctx context.Context) (*input, error)
+
+func failing(err error) pending {
+	return func(context.Context) (*input, error) { return nil, err }
+}
+
+// carryOut does both parts of an order.
 func (k *call) carryOut(ctx context.Context, o *order, body *web.Body) (*input, error) {
+	hit, rest := k.place(o, body)
+	if hit != nil {
+		return hit, nil
+	}
+	return rest(ctx)
+}
+
+// place answers an order if that is a hit in memory. Otherwise it returns the rest, which the caller must call.
+func (k *call) place(o *order, body *web.Body) (hit *input, rest pending) {
 	switch {
 	case o.bound != nil:
-		return k.readBound(ctx, o)
+		return nil, func(ctx context.Context) (*input, error) { return k.readBound(ctx, o) }
 	case o.cached != nil:
-		return k.useCache(ctx, o, body)
+		return nil, func(ctx context.Context) (*input, error) { return k.useCache(ctx, o, body) }
 	case o.content != nil: // so that the order can be carried out again
 		body = web.BodyOf(o.content, false)
 	}
 	c, err := k.open(o)
 	if err != nil {
-		return nil, err
+		return nil, failing(err)
 	}
 	if err := c.takeBody(body); err != nil {
 		c.release()
-		return nil, fmt.Errorf("%w: %w", web.ErrInvalid, err)
+		return nil, failing(fmt.Errorf("%w: %w", web.ErrInvalid, err))
 	}
 	in, scope := c.inner, c.scope()
 	refused := c.admitFetch(scope)
+	if refused == nil && !k.trial && c.answerAtOnce() {
+		c.release()
+		return &in.input, nil
+	}
+	return nil, func(ctx context.Context) (*input, error) { return k.await(ctx, c, scope, refused) }
+}
+
+// await answers a fetch for which [conn.admitFetch] has returned refused, and releases its conn.
+func (k *call) await(ctx context.Context, c *conn, scope string, refused error) (*input, error) {
 	if k.trial {
 		defer c.release()
 		return c.answerInTrial(k.ctx, refused)
 	}
-	if refused == nil && c.answerAtOnce() {
-		c.release()
-		return &in.input, nil
-	}
+	in := c.inner
 	in.handed = make(chan struct{})
 	in.ctx, in.cancel = context.WithCancel(k.ctx)
 	if !c.server.start(func() { c.answerInner(scope, refused) }) {
 		in.cancel()
 		c.release()
-		return nil, fmt.Errorf("the mirror %s has stopped", o.mirror)
+		return nil, fmt.Errorf("the mirror %s has stopped", in.input.order.mirror)
 	}
 	select {
 	case <-in.handed:
@@ -210,9 +233,11 @@ func (c *conn) takeBody(body *web.Body) error {
 	return err
 }
 
-// answerAtOnce answers a hit whose body is in memory, which needs no goroutine.
+// answerAtOnce answers a hit whose body is in memory, which needs no goroutine. It does not wait for the
+// disk, because the guest's instance may be locked meanwhile.
 func (c *conn) answerAtOnce() bool {
-	got, ok := c.peek()
+	got, ok := c.peek(true)
+	c.query.OnlyMemory = false
 	if !ok || !got.final {
 		return false
 	}
@@ -225,7 +250,7 @@ func (c *conn) answerInTrial(ctx context.Context, refused error) (*input, error)
 	if refused != nil {
 		return nil, web.ErrNotTried
 	}
-	got, ok := c.peek()
+	got, ok := c.peek(false)
 	if ok && c.handsOverWhole(c.setup.headOf(got.Record)) && c.answer(&got.Answer, nil) == nil {
 		return &c.inner.input, nil
 	}

@@ -158,3 +158,20 @@ func TestASampleAsksOnlyTheCache(t *testing.T) {
 		t.Errorf("%d calls; counted: %v", len(n.calls())-calls, n.Stats().Requests)
 	}
 }
+
+func TestAHitInMemoryIsAnsweredAtOnceAndIsAnInput(t *testing.T) {
+	s := cacheable(func(g guest) *web.Response {
+		hit, rest := web.Begin(g.Call.(*urlWatcher).Call, &web.Request{Method: http.MethodGet, URL: "/a"})
+		if hit != nil {
+			return text("at once " + textOf(hit))
+		}
+		return text("later " + textOf(must(rest(g.ctx))))
+	})
+	n := start(t, echoesPath, s.on("api"), withPurger)
+	n.expectBody("later /a", "GET /1")
+	n.expectBody("at once /a", "GET /2")
+	n.expect(200, "PURGE /a", bearer("p"))
+	if r := n.expect(200, "GET /2"); r.body != "later /a" || n.Stats().Fetches["hit"] != 1 {
+		t.Errorf("%s after the fetches %v", r, n.Stats().Fetches)
+	}
+}
