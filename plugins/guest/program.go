@@ -11,6 +11,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/edgecache/edgecache/internal/netio/outbound"
+	"github.com/edgecache/edgecache/internal/plugin/script"
 )
 
 // A Program is a module with its configuration, compiled, so that instances can
@@ -29,6 +30,8 @@ type Program struct {
 	leave    *func()      // leaves the engine; a pointer, so that a Program stays comparable
 	memories memories     // of its instances
 	stands   atomic.Int64 // the time that guests get, in Unix ms; 0: that of the machine
+
+	signatures *script.Signatures
 }
 
 // ProgramOptions say how to run a module.
@@ -44,7 +47,7 @@ type ProgramOptions struct {
 
 // NewProgram compiles a module, or takes its machine code from the cache.
 func NewProgram(m *Module, o ProgramOptions) (p *Program, err error) {
-	p = &Program{Name: o.Name, Module: m, Logger: o.Logger.With(m.Manifest.Kind, o.Name), Stats: o.Stats, secrets: o.Secrets, lines: rate.NewLimiter(logRate, logRate)}
+	p = &Program{signatures: new(script.Signatures), Name: o.Name, Module: m, Logger: o.Logger.With(m.Manifest.Kind, o.Name), Stats: o.Stats, secrets: o.Secrets, lines: rate.NewLimiter(logRate, logRate)}
 	p.failures = rate.NewLimiter(failureRate, failureRate)
 	text, err := configJSON(o.Config)
 	if err == nil {

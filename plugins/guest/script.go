@@ -152,7 +152,7 @@ func (i *Instance) keepScript(stack []uint64) {
 // length of an error's text; either is cut to the buffer.
 func (i *Instance) scriptCrypto(stack []uint64) {
 	i.Charge(sliceFuel) // so that the host adds up the time after each operation
-	result, err := script.Crypto(i.Bytes(stack[0], stack[1]), i.Bytes(stack[2], stack[3]))
+	result, err := script.Crypto(i.Bytes(stack[0], stack[1]), i.Bytes(stack[2], stack[3]), i.Program.signatures)
 	sign := int32(1)
 	if err != nil {
 		result, sign = []byte(err.Error()), -1

@@ -58,7 +58,7 @@ const (
 // Crypto runs an operation of a script's crypto.subtle, so that no cryptography is written in
 // JavaScript. The engine has room for a short result only. So if the request asks for that, the
 // result is written over the data, and its length is returned in digits.
-func Crypto(request, data []byte) ([]byte, error) {
+func Crypto(request, data []byte, known *Signatures) ([]byte, error) {
 	if len(request) > maxRequest {
 		return nil, fmt.Errorf("the key and the parameters take %d bytes, at most %d expected", len(request), maxRequest)
 	}
@@ -67,19 +67,20 @@ func Crypto(request, data []byte) ([]byte, error) {
 		return nil, err
 	}
 	if r.Input == nil {
-		return r.run(data)
+		return r.run(request, data, known)
 	}
 	if *r.Input < 0 || *r.Input > len(data) {
 		return nil, errors.New("the input is beyond the data")
 	}
-	result, err := r.run(data[:*r.Input])
+	result, err := r.run(request, data[:*r.Input], known)
 	if err == nil && copy(data, result) < len(result) {
 		err = errors.New("the result is longer than its room")
 	}
 	return strconv.AppendInt(nil, int64(len(result)), 10), err
 }
 
-func (r *cryptoRequest) run(data []byte) ([]byte, error) {
+// run takes the text that r was read from.
+func (r *cryptoRequest) run(text, data []byte, known *Signatures) ([]byte, error) {
 	if r.Op == "digest" && r.Hash == "MD5" { // for checksums, as in Cloudflare Workers
 		return digest(crypto.MD5, data), nil
 	}
@@ -95,7 +96,10 @@ func (r *cryptoRequest) run(data []byte) ([]byte, error) {
 	case "sign":
 		return r.sign(hash, data)
 	case "verify":
-		valid, err := r.verify(hash, data)
+		if r.Name == "HMAC" { // it costs no more than to look it up
+			return strconv.AppendBool(nil, hmac.Equal(r.mac(hash, data), r.Signature)), nil
+		}
+		valid, err := known.check(text, data, func() (bool, error) { return r.verify(hash, data) })
 		return strconv.AppendBool(nil, valid), err
 	case "encrypt", "decrypt":
 		return r.crypt(hash, data)
@@ -153,9 +157,6 @@ func (r *cryptoRequest) sign(hash crypto.Hash, data []byte) ([]byte, error) {
 func coordinateSize(key *ecdsa.PublicKey) int { return (key.Params().BitSize + 7) / 8 }
 
 func (r *cryptoRequest) verify(hash crypto.Hash, data []byte) (bool, error) {
-	if r.Name == "HMAC" {
-		return hmac.Equal(r.mac(hash, data), r.Signature), nil
-	}
 	key, err := r.key()
 	switch key := key.(type) {
 	case *rsa.PublicKey:

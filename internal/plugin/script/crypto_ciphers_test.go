@@ -66,7 +66,7 @@ func TestNoOperationOfCryptoTakesLong(t *testing.T) {
 		`{"op": "import", "private": true, "key": "` + strings.Repeat("A", 8000) + `"}`:             "at most 5000 expected",
 		`{"op": "encrypt", "name": "AES-GCM", "key": "AAAAAAAAAAAAAAAAAAAAAA==", "input": 1000000}`: "beyond the data",
 	} {
-		if _, err := script.Crypto([]byte(request), nil); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := script.Crypto([]byte(request), nil, new(script.Signatures)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%.80s gives %v, want %s", request, err, want)
 		}
 	}
@@ -78,5 +78,5 @@ func FuzzCrypto(f *testing.F) {
 			f.Add(fmt.Appendf(nil, `{"op": %q, "name": %q, "key": %[3]q, "iv": %[3]q, "length": 8, "input": 16}`, op, name, "AAAAAAAAAAAAAAAAAAAAAA=="), make([]byte, 64))
 		}
 	}
-	f.Fuzz(func(_ *testing.T, request, data []byte) { _, _ = script.Crypto(request, data) })
+	f.Fuzz(func(_ *testing.T, request, data []byte) { _, _ = script.Crypto(request, data, new(script.Signatures)) })
 }
