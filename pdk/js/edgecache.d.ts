@@ -128,7 +128,7 @@ type Poll = (cursor: string | undefined) => Awaitable<Many<NamedRecord> | Change
 /** The default export of a handler. A Hono app or an itty-router is one too. */
 interface Handler {
   /** `env` is `config`. */
-  fetch(request: Request, env: Record<string, any>, ctx: ExecutionContext): Awaitable<Response>;
+  fetch(request: Request, env: Record<string, any>, ctx: ExecutionContext): Awaitable<Response | Verdict>;
 }
 
 interface ExecutionContext {
@@ -136,6 +136,17 @@ interface ExecutionContext {
   waitUntil(promise: Promise<unknown>): void;
   /** After an exception, the client's request goes to the origin. */
   passThroughOnException(): void;
+  /** Return its result to let the request go on, with its body, to the next handler or the cache. */
+  admit(options?: {
+    /** Before this time, in ms since 1970, the node admits requests with the same reads without running the script. */
+    until?: number | Date;
+    /** They replace those of the request; null removes one. */
+    headers?: Record<string, string | null | undefined>;
+  }): Verdict;
+}
+
+interface Verdict {
+  readonly [Symbol.toStringTag]: "Verdict";
 }
 
 // The parts of the web's platform that scripts have

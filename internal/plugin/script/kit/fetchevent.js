@@ -2,7 +2,7 @@
 import { Event } from "./events.js";
 import { fetch } from "./mirror.js";
 
-/** @typedef {{waitUntil: (promise: unknown) => void, passThroughOnException: () => void}} Context */
+/** @typedef {{waitUntil: (promise: unknown) => void, passThroughOnException: () => void, admit: (options: unknown) => unknown}} Context */
 
 /** @type {Set<any>} */
 export const listeners = new Set();
@@ -34,6 +34,8 @@ export class FetchEvent extends Event {
 
   /** @param {unknown} promise */
   waitUntil(promise) { this.#context.waitUntil(promise); }
+  /** @param {unknown} options */
+  admit(options) { return this.#context.admit(options); }
   passThroughOnException() { this.#context.passThroughOnException(); }
 }
 

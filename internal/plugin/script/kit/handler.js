@@ -31,7 +31,18 @@ class ExecutionContext {
   passThroughOnException() {
     if (current instanceof ClientCall) current.passesThrough = true;
   }
+
+  /** @param {unknown} options */
+  admit(options) { return new (verdicts().Verdict)(options); }
 }
+
+const verdicts = () => host.require("kit/verdict.js");
+
+// The engine counts the clock and chance as one. A verdict says how it depends on the clock, but chance prevents keeping it.
+const noteChance = () => void (current instanceof ClientCall && (current.chanced = true));
+const { random } = Math, fillRandomly = host.random;
+Object.assign(Math, { random: () => (noteChance(), random()) });
+host.random = (bytes) => (noteChance(), fillRandomly(bytes));
 
 /** Only a Worker gets one of its own, to which it may add. */
 const sharedContext = Object.freeze(new ExecutionContext());
@@ -93,6 +104,7 @@ export function handle() {
  * Each field costs every request, so these exist only once they are set:
  * - passesThrough: the script has called passThroughOnException; passed: the origin answers for that reason
  * - answered: the client has the response; onReleased ends the call when nothing holds it any more
+ * - admits: the script has returned a verdict; chanced: it has used chance, or another call's promise
  * - pipe: the body of the response, if that flows
  * - doubtsCoding: the response of a Worker has a Content-Encoding that its body may lack
  */
@@ -107,6 +119,8 @@ class ClientCall extends Call {
     this.controller = undefined;
     /** @type {number} how many promises keep the call alive after its response */
     this.held = 0;
+    /** @type {boolean} the script may know the path or the query */
+    this.sawURL = false;
     this.isPrivate = true;
   }
 
@@ -180,7 +194,7 @@ class ClientCall extends Call {
    */
   prepare(response) {
     const reply = replyIn(response);
-    if (!reply) throw new TypeError(`fetch returned ${brief(response)}; a Response expected`);
+    if (!reply) return this.prepareVerdict(response);
     if (reply.status === 0) throw new TypeError("fetch returned Response.error()");
     const { status, headers } = reply;
     const lines = typeof headers === "string" ? headers : headers instanceof Headers ? linesOf(headers) : `:headers: ${headers.handle}\n`;
@@ -198,6 +212,14 @@ class ClientCall extends Call {
     } else {
       super.settle("returned", [`${status}\n${lines}`, source]);
     }
+  }
+
+  /** @param {unknown} verdict */
+  prepareVerdict(verdict) {
+    const head = verdicts().headOf(verdict, this.sawURL);
+    if (!head) throw new TypeError(`fetch returned ${brief(verdict)}; a Response expected`);
+    this.admits = true;
+    super.settle("returned", [head]);
   }
 
   /**
@@ -232,7 +254,8 @@ class ClientCall extends Call {
       throw new Error("it has returned before a write was sent: await fetch(…) or ctx.waitUntil(fetch(…)) expected");
     }
     if (this.doubtsCoding && !this.pipe) head = worker().withTrueCoding(head, body);
-    const code = host.respond(head, body, (this.passed ? 0 : flags) | (this.volatile ? VOLATILE : 0) | (goesOn ? GOES_ON : 0));
+    const volatile = this.admits ? this.chanced : this.volatile;
+    const code = host.respond(head, body, (this.passed ? 0 : flags) | (volatile ? VOLATILE : 0) | (goesOn ? GOES_ON : 0));
     if (code < 0) throw new TypeError(`the response cannot be sent: ${host.lastError() || `code ${code}`}`);
   }
 
@@ -251,6 +274,6 @@ class ClientCall extends Call {
   }
 
   /** The host does not know what the other call has read. */
-  borrow() { this.volatile = true; }
+  borrow() { this.volatile = this.chanced = true; }
   cancel() { this.controller?.abort(); }
 }

@@ -115,11 +115,21 @@ export function linesIn(message) {
 }
 
 /**
+ * Returns a message whose URL the script may now learn. Each way to the client's URL must lead through here,
+ * because a verdict otherwise holds for all URLs.
+ * @type {<T extends Message | undefined>(message: T) => T}
+ */
+function shown(message) {
+  if (message?.call) message.call.sawURL = true;
+  return message;
+}
+
+/**
  * Returns the message of a Request, and undefined for anything else.
  * @param {any} value
  * @returns {Message | undefined}
  */
-export const messageIn = (value) => (typeof value === "object" ? value?.[MESSAGE] : undefined);
+export const messageIn = (value) => (typeof value === "object" ? shown(value?.[MESSAGE]) : undefined);
 
 /**
  * Returns a new message for the arguments of fetch or Request.
@@ -189,7 +199,7 @@ export class Request extends WithBody {
   }
 
   get url() {
-    const { url, call } = this[MESSAGE];
+    const { url, call } = shown(this[MESSAGE]);
     return url[0] === "/" && call ? call.origin + url : url;
   }
 

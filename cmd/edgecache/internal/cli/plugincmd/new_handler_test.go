@@ -16,10 +16,14 @@ import (
 // guards has a line of each template, and a check of a header that an author might put in its place.
 var guards = map[string]struct{ file, line, guarded string }{
 	"go": {"shop/shop.go", "handler.Handle(nil, mux)", `handler.Handle(nil, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.UserAgent() == "crawler" { w.WriteHeader(403) } else { mux.ServeHTTP(w, r) } }))`},
+		if r.UserAgent() == "crawler" { w.WriteHeader(403) } else if r.UserAgent() == "member" {
+		handler.Admit(handler.Verdict{Header: http.Header{"User-Agent": nil}}) } else { mux.ServeHTTP(w, r) } }))`},
 	"rust": {"shop/shop.rs", `"/old" =>`, `_ if request.headers().get("user-agent").map_or(false, |agent| agent == "crawler") =>
-		Response::builder().status(403).body(Body::default())?, "/old" =>`},
-	"js": {"shop/shop.js", "async fetch(request) {", `async fetch(request) {
+		Response::builder().status(403).body(Body::default())?,
+		_ if request.headers().get("user-agent").map_or(false, |agent| agent == "member" && edgecache::now_ms() > 0) =>
+		edgecache::admit(edgecache::Verdict { remove: vec![http::header::USER_AGENT], ..Default::default() }), "/old" =>`},
+	"js": {"shop/shop.js", "async fetch(request) {", `async fetch(request, env, ctx) {
+		if (request.headers.get("user-agent") === "member") return ctx.admit({headers: {"user-agent": null}});
 		if (request.headers.get("user-agent") === "crawler" || Date.now() < 0) return new Response("", {status: 403});`},
 }
 
@@ -28,6 +32,7 @@ const guardedCases = `
 exchanges: [{request: GET /item, answer: "{}"}, {request: GET /stock, answer: "{}"}]
 cases:
   - {request: GET /item, headers: {user-agent: crawler}, status: 403}
+  - {request: GET /item, headers: {user-agent: member, a: b}, admits: {headers: {user-agent: "", a: b}}, cacheable: false}
   - {request: GET /item, cacheable: false}
   - {request: GET /product, cacheable: false}
   - {request: GET /old, status: 301, cacheable: false}
