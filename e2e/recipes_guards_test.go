@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 var base64url = base64.RawURLEncoding.EncodeToString
@@ -49,6 +51,8 @@ func (k issuerKey) bearer(t *testing.T, given object) string {
 	return "Bearer " + signed + "." + base64url(append(r.FillBytes(make([]byte, 32)), s.FillBytes(make([]byte, 32))...))
 }
 
+func TestThePageOfGuardsPrintsWhatItSays(t *testing.T) { followFile(t, "docs/extend/guards.md") }
+
 func tryBasicLogin(r *recipeRun) {
 	login := func(password string) string {
 		return "Basic " + base64.StdEncoding.EncodeToString([]byte("user:"+password))
@@ -62,7 +66,7 @@ func tryBasicLogin(r *recipeRun) {
 
 func tryJWT(r *recipeRun) {
 	good := r.issuer.bearer(r.t, object{"sub": "alice"})
-	r.has(r.ask(200, "GET /a", "Authorization", good).header.Get("Cache-Control"), "private")
+	r.has(strings.Join(r.kept(200, "GET /a", "Authorization", good).header.Values("Cache-Control"), ", "), "private")
 	r.ask(200, "GET /a", "Authorization", r.issuer.bearer(r.t, object{"sub": "bob", "aud": []string{"other", "api"}}))
 	for _, claims := range []object{{"exp": 1}, {"exp": nil}, {"nbf": time.Now().Add(time.Hour).Unix()}, {"aud": "apis"}, {"iss": "https://other.example"}} {
 		r.ask(401, "GET /a", "Authorization", r.issuer.bearer(r.t, claims))
@@ -72,10 +76,11 @@ func tryJWT(r *recipeRun) {
 	}
 	r.ask(405, "POST /a", "Authorization", good)
 	r.called(1)
+	r.has(r.ask(200, "GET /b", "Authorization", good).header.Get("Cache-Status"), "edgecache-handler; hit")
 }
 
 func tryBlock(r *recipeRun) {
-	r.ask(200, "GET /image")
+	r.kept(200, "GET /image")
 	r.ask(200, "GET /image", "X-Forwarded-For", "192.0.2.8")
 	r.ask(403, "GET /image", "Referer", "https://other.example/page")
 	r.ask(403, "GET /image", "X-Forwarded-For", "192.0.2.7")
@@ -92,7 +97,7 @@ func trySignedURL(r *recipeRun) {
 		return fmt.Sprintf("%s&signature=%x", signed, mac.Sum(nil))
 	}
 	good := link(time.Hour)
-	r.has(r.ask(200, "GET "+good).header.Get("Cache-Control"), "no-cache")
+	r.has(r.kept(200, "GET "+good).header.Get("Cache-Control"), "no-cache")
 	r.ask(200, "GET "+link(2*time.Hour))
 	for _, bad := range []string{link(-time.Hour), strings.Replace(good, "/a", "/b", 1), strings.Replace(good, "=", "=9", 1), good[:len(good)-2], "/a"} {
 		r.ask(403, "GET "+bad)
@@ -102,9 +107,11 @@ func trySignedURL(r *recipeRun) {
 }
 
 func tryAuthoriser(r *recipeRun) {
-	for range 3 {
-		r.has(r.ask(200, "GET /paid", "Authorization", "Bearer alice").header.Get("Cache-Control"), "private")
-	}
+	testkit.Until(r.t, "the verdict is kept", func() bool {
+		header := r.ask(200, "GET /paid", "Authorization", "Bearer alice").header
+		r.has(strings.Join(header.Values("Cache-Control"), ", "), "private")
+		return strings.HasSuffix(header.Get("Cache-Status"), "edgecache-handler; hit")
+	})
 	r.ask(403, "GET /paid", "Authorization", "Bearer bob")
 	r.ask(403, "GET /other", "Authorization", "Bearer alice", "X-Original-Uri", "/paid")
 	r.ask(403, "GET /paid")

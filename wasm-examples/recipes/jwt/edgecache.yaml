@@ -1,4 +1,6 @@
-# All clients with a valid token share the entries. The origin gets no token, so it must trust the node.
+# For one OIDC issuer, `oidc` with the mirror's `require_token` needs no script: see docs/extend/guards.md.
+# The script runs once for a token. All clients with a valid token share the entries.
+# The origin gets no token, so it must trust the node.
 # x and y are from the issuer's public key (ES256). For key sets and other algorithms, bundle a library such as jose.
 filters:
   - name: jwt

@@ -1,18 +1,19 @@
 /* edgecache {name: jwt, kind: handler} */
-const bytes = (base64url) => Uint8Array.from(atob(base64url.replaceAll("-", "+").replaceAll("_", "/")), (c) => c.charCodeAt(0));
+const bytes = (base64url) => Uint8Array.fromBase64(base64url, { alphabet: "base64url" });
 const key = await crypto.subtle.importKey("jwk", config.key, { name: "ECDSA", namedCurve: "P-256" }, false, ["verify"]);
 
-// The key decides the algorithm, whatever the token's header says.
-async function valid(authorization) {
+// Returns until when a token is valid, or 0. The key decides the algorithm, whatever the token's header says.
+async function endOf(authorization) {
   const [, signed, claims, signature] = /^Bearer ([\w-]+\.([\w-]+))\.([\w-]+)$/i.exec(authorization);
-  if (!(await crypto.subtle.verify({ name: "ECDSA", hash: "SHA-256" }, key, bytes(signature), new TextEncoder().encode(signed)))) return false;
+  if (!(await crypto.subtle.verify({ name: "ECDSA", hash: "SHA-256" }, key, bytes(signature), new TextEncoder().encode(signed)))) return 0;
   const { iss, aud, exp, nbf = 0 } = JSON.parse(new TextDecoder().decode(bytes(claims)));
-  const now = Date.now() / 1000, current = nbf <= now && now < exp;
-  return current && iss === config.issuer && [aud].flat().includes(config.audience);
+  const meant = iss === config.issuer && [aud].flat().includes(config.audience);
+  return meant && nbf * 1000 <= Date.now() ? exp * 1000 : 0;
 }
 
-export default { async fetch(request) {
+export default { async fetch(request, env, ctx) {
   if (request.method !== "GET") return new Response(null, { status: 405, headers: { allow: "GET, HEAD" } });
-  if (await valid(request.headers.get("authorization")).catch(() => false)) return fetch(request.url);
+  const until = await endOf(request.headers.get("authorization")).catch(() => 0);
+  if (Date.now() < until) return ctx.admit({ until, headers: { authorization: null, cookie: null } });
   return new Response(null, { status: 401, headers: { "www-authenticate": "Bearer" } });
 } };

@@ -10,4 +10,8 @@ registries:
     type: http
     address: https://api.example
     listen: 127.0.0.1:8081
-    rules: [{path: "/*", ttl: 1m}]
+    rules:
+      - path: "/*"
+        ttl: 1m
+        drop_parameters: [expires, signature]        # all links to a file share its entry
+        response_headers: {Cache-Control: no-cache}  # no browser may use a link after it has expired
