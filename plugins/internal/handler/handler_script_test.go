@@ -270,7 +270,8 @@ func TestAResponsesHeadersAreAlikeHoweverTheyAreGiven(t *testing.T) {
 	askEach(t, "", [][2]string{
 		{`new Response("", {headers: {A: "1", "Content-TYPE": "a/b"}})`, "200 A=1 Content-Type=a/b <>"},
 		{`new Response("", {headers: {"x-content-type": "a/b"}})`, "200 Content-Type=text/plain;charset=UTF-8 X-Content-Type=a/b <>"},
-		{`new Response(null, {headers: {a: "1", A: "2", b: 3}})`, "200 A=1, 2 B=3 <>"},
+		{`new Response(null, {headers: {a: "1", A: "2"}})`, "200 A=1, 2 <>"},
+		{`new Response(null, {headers: {a: " 1", b: 2}})`, "200 A=1 B=2 <>"},
 		{`say(JSON.stringify(new Response(null, {headers: {B: "", a: "b: c"}}).headers))`, `<{"a":"b: c","b":""}>`},
 		{`new Response(null, {headers: {"a b": "1"}})`, "LINE…not the name of a header"},
 		{`(s => (new Response(null, s).headers.set("a", "2"), s))(new Response(null, {headers: {a: "1"}}))`, "200 A=1 <>"},
