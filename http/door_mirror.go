@@ -91,8 +91,13 @@ func (g *mirrorGuest) Move(to door.Mirror) bool {
 	return true
 }
 
-func (g *mirrorGuest) Fork(to door.Mirror, head door.Head) door.Guest {
-	return &mirrorGuest{Head: head, door: to.(*mirrorDoor), peer: g.peer, client: g.client, token: g.token}
+func (g *mirrorGuest) Fork(to door.Mirror, head door.Head, spare door.Guest) door.Guest {
+	fork, ok := spare.(*mirrorGuest)
+	if !ok {
+		fork = new(mirrorGuest)
+	}
+	*fork = mirrorGuest{Head: head, door: to.(*mirrorDoor), peer: g.peer, client: g.client, token: g.token}
+	return fork
 }
 
 func (g *mirrorGuest) ClientIP() netip.Addr { return g.client }

@@ -53,7 +53,8 @@ type Guest interface {
 	// Fork returns a guest for a request that a handler makes to a mirror on behalf of the present one.
 	// It has the same client, needs no Close, and may outlast the connection. Its requests count
 	// against no rate, and no web page has sent them. Fork may be called concurrently.
-	Fork(to Mirror, head Head) Guest
+	// spare is nil, or an earlier fork that nobody uses any more, whose memory the new one takes.
+	Fork(to Mirror, head Head, spare Guest) Guest
 	// Stream returns a guest for one stream of a connection with HTTP/2. Its request counts as any other, but
 	// it is no connection, and needs no Close. Stream may be called concurrently.
 	Stream(raw net.Conn, head Head) Guest

@@ -3,6 +3,8 @@ package server
 import (
 	"bufio"
 	"sync"
+
+	"github.com/edgecache/edgecache/internal/model/traffic"
 )
 
 // buffers go from a connection that has ended or is parked to the next one that has a request.
@@ -11,12 +13,13 @@ type buffers struct {
 	in           *bufio.Reader // nil: no connection has read with them yet
 	request      request
 	scratch, out []byte
-	target       []byte      // of a request that has named its mirror in the target
-	prefix       []byte      // of a request from a proxy that serves the mirror below a path
-	shownToken   []byte      // for the fetches of a handler
-	asker        *asker      // nil until a request has had a handler
-	admissions   []admission // of the present request
-	dateLine     []byte      // of the last result without a date
+	target       []byte            // of a request that has named its mirror in the target
+	prefix       []byte            // of a request from a proxy that serves the mirror below a path
+	shownToken   []byte            // for the fetches of a handler
+	room         *room             // nil until a request has had a handler
+	admissions   []admission       // of the present request
+	guardFetches []traffic.Request // what the guards among those have fetched
+	dateLine     []byte            // of the last result without a date
 	dateSecond   int64
 }
 
@@ -29,7 +32,8 @@ func (c *conn) takeBuffers() {
 
 func (b *buffers) forgetAdmissions() {
 	clear(b.admissions)
-	b.admissions = b.admissions[:0]
+	clear(b.guardFetches)
+	b.admissions, b.guardFetches = b.admissions[:0], b.guardFetches[:0]
 }
 
 // attach makes c.in read from the connection.

@@ -75,14 +75,15 @@ func (c *conn) answerByHandler() error {
 	if err != nil {
 		return err
 	}
-	defer func() { *a = asker{} }() // idle buffers must keep no old handler in memory
+	defer c.room.empty()
 	known := c.recall(a)
 	if known.result != nil && known.fresh {
 		err = c.sendKept(known.result, known.inputs, true)
 		if err != errBodyLost {
-			return c.finishResult(err)
+			err, c.inputs = c.finishResult(err), nil // they lie in the room
+			return err
 		}
-		known = recalled{}
+		known, c.inputs = recalled{}, nil
 	}
 	known.release()
 	return c.finishResult(c.runHandler(a.detached(c), known))

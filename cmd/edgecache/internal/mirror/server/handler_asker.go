@@ -38,10 +38,10 @@ type asker struct {
 func (c *conn) newAsker() (*asker, error) {
 	r := &c.request
 	r.dropHopByHop()
-	if c.asker == nil {
-		c.asker = new(asker)
+	if c.room == nil {
+		c.room = new(room)
 	}
-	a := c.asker
+	a := &c.room.asker
 	*a = asker{server: c.server, setup: c.setup, handler: c.handler, above: c.above(), guest: c.guest, token: asString(c.shownToken),
 		method: r.method, target: r.target, fields: r.fields, route: c.route, gzip: r.fields.AcceptsGzip(), hasBody: r.length != 0}
 	if a.method == http.MethodHead {
@@ -67,7 +67,7 @@ func (a *asker) detached(c *conn) *asker {
 	for _, s := range []*string{&d.token, &d.method, &d.target, &d.host, &d.prefix, &d.route.namespace} {
 		*s = strings.Clone(*s)
 	}
-	d.guest, d.fields = c.guest.Fork(c.server.door, nil), a.fields.Clone()
+	d.guest, d.fields = c.guest.Fork(c.server.door, nil, nil), a.fields.Clone()
 	if d.fetches == nil {
 		d.fetches = new(atomic.Int32)
 	}

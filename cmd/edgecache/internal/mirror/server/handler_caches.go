@@ -232,7 +232,7 @@ func (k *call) stillHas(inputs []*input) bool {
 		if was.identity == (key{}) || was.order.cached != nil { // a handler may replace or delete what it has matched
 			continue
 		}
-		now, _ := k.look(was.order)
+		now, _ := k.look(was.order, new(inner))
 		if now == nil {
 			return false
 		}
@@ -249,7 +249,7 @@ func (k *call) deleteCached(o *order) error {
 	if o.cached.prefix == "" {
 		return nil
 	}
-	err := k.guest.Fork(k.server.door, nil).Invalidate(registry.ModeHard, []registry.Selector{{Key: registry.Key{Registry: k.server.name}, Prefix: o.cached.prefix}})
+	err := k.guest.Fork(k.server.door, nil, nil).Invalidate(registry.ModeHard, []registry.Selector{{Key: registry.Key{Registry: k.server.name}, Prefix: o.cached.prefix}})
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.position = new(k.setup.cache.Position())

@@ -6,8 +6,33 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/plugin/web"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
+
+func TestAKeptResultOrVerdictAllocatesNothing(t *testing.T) {
+	testkit.WithoutRace(t)
+	for name, run := range map[string]func(guest) *web.Response{
+		"verdict":              checksLogin,
+		"verdict with a fetch": func(g guest) *web.Response { g.get("/keys"); return checksLogin(g) },
+		"passed on":            func(g guest) *web.Response { return g.get("/a") },
+		"joined":               joins,
+	} {
+		n := start(t, answers("a$", forAnHour), cacheable(run).on("api"))
+		c, request, answer := n.dial(), []byte(head("GET /a", asAnn)), make([]byte, 4096)
+		ask := func() {
+			for must(c.Write(request)); answer[must(c.Read(answer))-1] != '$'; {
+			}
+		}
+		for range 8 * traffic.SampleSize { // the forecast's sample takes ever fewer
+			ask()
+		}
+		if allocs := testing.AllocsPerRun(1000, ask); allocs > 0 {
+			t.Errorf("%s: %v allocations", name, allocs)
+		}
+	}
+}
 
 // BenchmarkHandler has the server's part of a request, without any guest.
 func BenchmarkHandler(b *testing.B) {

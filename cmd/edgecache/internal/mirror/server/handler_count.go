@@ -27,9 +27,23 @@ func (c *conn) countFetch(describe func(*traffic.Details)) {
 	}
 }
 
-// fetchesOf returns the fetches that have reached a cache, also those of further handlers. Of too
-// many it keeps those that have fared worst.
-func fetchesOf(inputs []*input) (all []traffic.Request) {
+// detailedFetches returns the fetches that stand for the request in the forecast, or nil if it stands for itself. An admitted
+// request needs those of its guards besides its own copy. Of too many it keeps those that have fared worst.
+func (c *conn) detailedFetches() []traffic.Request {
+	all := appendFetches(append([]traffic.Request(nil), c.guardFetches...), c.inputs)
+	if own := c.counted; all != nil && c.handler == nil {
+		own.Name, own.Details = strings.Clone(own.Name), new(*own.Details)
+		all = appendFetches(all, []*input{{counted: own}})
+	}
+	if len(all) <= mostDetailed {
+		return all
+	}
+	slices.SortStableFunc(all, func(a, b traffic.Request) int { return cmp.Compare(b.Outcome, a.Outcome) })
+	return slices.Clone(all[:mostDetailed])
+}
+
+// appendFetches appends the fetches that have reached a cache, also those of further handlers.
+func appendFetches(all []traffic.Request, inputs []*input) []traffic.Request {
 	for _, in := range inputs {
 		fetch := in.counted
 		switch below := fetch.Detail().Fetches; {
@@ -42,11 +56,7 @@ func fetchesOf(inputs []*input) (all []traffic.Request) {
 			all = append(all, fetch)
 		}
 	}
-	if len(all) <= mostDetailed {
-		return all
-	}
-	slices.SortStableFunc(all, func(a, b traffic.Request) int { return cmp.Compare(b.Outcome, a.Outcome) })
-	return slices.Clone(all[:mostDetailed])
+	return all
 }
 
 // countResult counts a request by what the client gets of its handler: the outcome of the worst

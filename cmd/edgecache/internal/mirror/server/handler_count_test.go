@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/edgecache/edgecache/internal/plugin/web"
 )
@@ -64,6 +65,32 @@ func TestARequestHasOneOutcomeAndTheFetchesOfItsHandlerAreApart(t *testing.T) {
 			if shown(got.Requests) != row.requests || shown(got.Fetches) != row.fetches || shown(got.Passed) != row.passed {
 				t.Errorf("%s, cacheable: %t: requests %v, fetches %v, passed %v", name, s.cacheable, got.Requests, got.Fetches, got.Passed)
 			}
+		}
+	}
+}
+
+func TestTheForecastLearnsOfAGuardsFetchesAndOfTheRequestItself(t *testing.T) {
+	asks := &script{run: func(g guest) *web.Response { g.get("/check"); return admit(time.Hour) }}
+	for want, handlers := range map[string][]func(*config){
+		"check page": {asks.on("api")},
+		"check a b":  {asks.on("api"), cacheable(joins).on("api"), func(c *config) { c.handlers[1].Services = []string{"page"} }},
+	} {
+		n := start(t, echoesPath, handlers...)
+		n.expect(200, "GET /page")
+		n.expect(200, "GET /page")
+		reads := n.ports.Mirror("api", n.config.mirror.Listen).Traffic().Sample("api").Reads
+		for _, read := range reads {
+			var paths []string
+			for _, fetch := range read.Detail().Fetches {
+				path, _, _ := strings.Cut(fetch.Name, "#")
+				paths = append(paths, path)
+			}
+			if strings.Join(paths, " ") != want {
+				t.Errorf("a %s has the parts %q, want %s", read.Outcome, paths, want)
+			}
+		}
+		if len(reads) != 2 {
+			t.Errorf("%d reads", len(reads))
 		}
 	}
 }

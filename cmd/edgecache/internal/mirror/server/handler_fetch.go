@@ -18,6 +18,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/model/traffic"
+	"github.com/edgecache/edgecache/internal/netio/door"
 	"github.com/edgecache/edgecache/internal/plugin/web"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -29,6 +30,7 @@ import (
 type inner struct {
 	asker *asker
 	input input
+	guest door.Guest // that of the conn
 
 	// The other fields are set only if the answer may take time.
 	ctx    context.Context // ends when nobody wants the answer or its body any more
@@ -69,8 +71,8 @@ func (a asker) again() *asker {
 	return &a
 }
 
-// open returns a conn that has a fetch as its request. The caller must release it.
-func (a *asker) open(o *order) (*conn, error) {
+// open returns a conn that has a fetch as its request. The caller must release it. in is empty, apart from a spare guest.
+func (a *asker) open(o *order, in *inner) (*conn, error) {
 	to := a.server
 	if o.mirror != to.name {
 		if to = a.setup.mirror(a.granted(o.mirror)); to == nil {
@@ -78,8 +80,8 @@ func (a *asker) open(o *order) (*conn, error) {
 		}
 	}
 	c := innerConns.Get().(*conn)
-	c.server, c.setup, c.guest = to, to.setup.Load(), a.guest.Fork(to.door, &c.shown)
-	c.inner, c.route = &inner{asker: a, input: input{order: o}}, a.route
+	in.asker, in.input.order, in.guest = a, o, a.guest.Fork(to.door, &c.shown, in.guest)
+	c.server, c.setup, c.guest, c.inner, c.route = to, to.setup.Load(), in.guest, in, a.route
 	if to != a.server {
 		c.route.namespace = ""
 		if slices.ContainsFunc(a.above, func(r running) bool { return r.mirror == to.name }) {
@@ -170,7 +172,7 @@ func (k *call) place(o *order, body *web.Body) (hit *input, rest pending) {
 	case o.content != nil: // so that the order can be carried out again
 		body = web.BodyOf(o.content, false)
 	}
-	c, err := k.open(o)
+	c, err := k.open(o, new(inner))
 	if err != nil {
 		return nil, failing(err)
 	}

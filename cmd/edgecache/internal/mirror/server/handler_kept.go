@@ -176,7 +176,7 @@ func (c *conn) recall(a *asker) (known recalled) {
 }
 
 func (c *conn) walk(a *asker, at key) (known recalled) {
-	for known.fresh = true; ; {
+	for known.fresh, known.inputs = true, c.room.inputs[:0]; ; {
 		switch s, ok := c.setup.results.get(at); {
 		case !ok:
 			return known
@@ -188,7 +188,7 @@ func (c *conn) walk(a *asker, at key) (known recalled) {
 		case s.order == nil:
 			at = c.afterHeader(at, a, s.header)
 		default:
-			in, fresh := a.look(s.order)
+			in, fresh := a.look(s.order, c.room.nextInner())
 			if in == nil {
 				return known
 			}
@@ -198,8 +198,8 @@ func (c *conn) walk(a *asker, at key) (known recalled) {
 	}
 }
 
-// look returns the input that the cache has for an order, without its response, or nil.
-func (a *asker) look(o *order) (_ *input, fresh bool) {
+// look returns the input that the cache has for an order, without its response, or nil. room is as for [asker.open].
+func (a *asker) look(o *order, room *inner) (_ *input, fresh bool) {
 	switch {
 	case o.bound != nil:
 		in, err := a.lookUpBound(a.server.base, o, true)
@@ -207,7 +207,7 @@ func (a *asker) look(o *order) (_ *input, fresh bool) {
 	case o.cached != nil:
 		return a.lookUpCached(a.server.base, o), true
 	}
-	c, err := a.open(o)
+	c, err := a.open(o, room)
 	if err != nil {
 		return nil, false
 	}

@@ -68,7 +68,7 @@ func (c *conn) sendKept(r *result, inputs []*input, looked bool) error {
 		recalled{inputs: inputs}.release()
 	}
 	if c.handler.Kept(); r.verdict != nil {
-		c.admitBy(r.verdict, handlerKept)
+		c.admitBy(r.verdict, inputs, handlerKept)
 		return nil
 	}
 	c.inputs, c.standing, c.handled = inputs, worstOf(inputs), handlerKept
@@ -83,9 +83,13 @@ func (c *conn) sendStored(r *result, inputs []*input) error {
 		return failedCondition()
 	}
 	if r.own == nil {
-		from, passed := inputs[r.passes], *h
+		from, passed := inputs[r.passes], &c.room.passed
+		if c.inner != nil { // the handler above keeps it
+			passed = new(head)
+		}
+		*passed = *h
 		passed.Body, passed.spillID, passed.file = from.head.Body, from.head.spillID, from.head.file
-		h, a.Record = &passed, from.record
+		h, a.Record = passed, from.record
 	}
 	return c.answerWith(h, &a)
 }

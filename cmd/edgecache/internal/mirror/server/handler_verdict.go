@@ -51,12 +51,13 @@ func (c *conn) takeVerdict(k *call, made *web.Result) error {
 	for _, line := range read["Vary"] {
 		v.vary = string(appendLine([]byte(v.vary), "Vary", line))
 	}
-	r := &result{verdict: v, terms: k.termsOf(made, inputsOf(trace))}
+	inputs := inputsOf(trace)
+	r := &result{verdict: v, terms: k.termsOf(made, inputs)}
 	why := whyNotKept(k, made, &r.terms, trace, sawBody)
 	if why == "" {
 		c.keep(k.asker, trace, r)
 	}
-	c.admitBy(v, handledBecause(why))
+	c.admitBy(v, inputs, handledBecause(why))
 	return nil
 }
 
@@ -78,9 +79,9 @@ func (c *conn) takeUploadBack(k *call) (seen bool, err error) {
 }
 
 // admitBy ends the turn of the present handler without an answer.
-func (c *conn) admitBy(v *verdict, handled string) {
+func (c *conn) admitBy(v *verdict, inputs []*input, handled string) {
 	c.admissions = append(c.admissions, admission{v, running{c.server.name, c.handler.Name}, handled})
-	c.handler = nil
+	c.guardFetches, c.handler = appendFetches(c.guardFetches, inputs), nil
 }
 
 // goOn changes an admitted request as its verdict says, and does the rest of [conn.admit] once more.

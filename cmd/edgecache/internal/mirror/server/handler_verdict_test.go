@@ -94,20 +94,6 @@ func TestAGuardRunsOnceForATokenAndItsClientsShareTheEntries(t *testing.T) {
 	}
 }
 
-func TestAKeptVerdictAllocatesNothing(t *testing.T) {
-	testkit.WithoutRace(t)
-	n := start(t, answers("a$", forAnHour), (&script{run: checksLogin}).on("api"))
-	n.expect(200, "GET /a", asAnn)
-	c, request, answer := n.dial(), []byte(head("GET /a", asAnn)), make([]byte, 4096)
-	ask := func() {
-		for must(c.Write(request)); answer[must(c.Read(answer))-1] != '$'; {
-		}
-	}
-	if allocs := testing.AllocsPerRun(1000, ask); allocs > 0 {
-		t.Errorf("%v allocations", allocs)
-	}
-}
-
 func TestAVerdictHoldsOnlyForWhatTheGuardCouldHaveRead(t *testing.T) {
 	for what, c := range map[string]struct {
 		admits        func(g guest) bool

@@ -189,7 +189,13 @@ const alphanumeric = "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUV
 
 // isPlainHost reports whether a host needs no escapes in JSON, HTML and YAML.
 func isPlainHost(host string) bool {
-	return host != "" && strings.TrimLeft(host, alphanumeric+"_-.:[]") == ""
+	for _, b := range []byte(host) {
+		isLetter, isDigit := 'a' <= b|0x20 && b|0x20 <= 'z', '0' <= b && b <= '9'
+		if !isLetter && !isDigit && strings.IndexByte("_-.:[]", b) < 0 {
+			return false
+		}
+	}
+	return host != ""
 }
 
 // moveTo makes the connection one of another server. If that fails, it ends after the answer.

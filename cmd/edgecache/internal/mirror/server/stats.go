@@ -87,13 +87,14 @@ func (c *conn) countDescribed(o traffic.Outcome, describe func(*traffic.Details)
 // setDetails allocates nothing for a hit without a handler.
 func (c *conn) setDetails(describe func(*traffic.Details)) {
 	r := &c.counted
-	if (r.Outcome == traffic.Hit || r.Outcome == traffic.Stale) && c.inputs == nil {
+	if (r.Outcome == traffic.Hit || r.Outcome == traffic.Stale) && len(c.inputs)+len(c.guardFetches) == 0 {
 		return
 	}
-	r.Details = &traffic.Details{Fetches: fetchesOf(c.inputs), Post: c.request.method == http.MethodPost}
+	r.Details = &traffic.Details{Post: c.request.method == http.MethodPost}
 	if r.Details.Private = c.setup != nil && c.setup.First(mirror.RoleCredential, c.request.fields) != ""; describe != nil {
 		describe(r.Details)
 	}
+	r.Details.Fetches = c.detailedFetches()
 }
 
 // countStored counts an answer from a record.
