@@ -182,23 +182,28 @@ func (m *mate) Owns(k registry.Key) bool {
 
 func everythingLogged(_, _ uint64) uint64 { return math.MaxUint64 / 2 }
 
+// copyFor reads the position first, because the copy does not know of an invalidation that comes after it.
+func (m *mate) copyFor(to *mate, a registry.Ask) (cp registry.Copy, asOf registry.Position, ok bool) {
+	asOf, _ = to.Began(everythingLogged)
+	cp, ok = m.Copy(a)
+	return cp, asOf, ok
+}
+
 func (m *mate) Fetch(ctx context.Context, a registry.Ask) (cp registry.Copy, asOf registry.Position, ok bool) {
 	w, able := m.Duties().Registry(a.Owner.Registry).Deputy(a.Owner.Name)
 	for _, o := range m.others() {
-		if cp, ok := o.Copy(a); ok && a.Any && (!a.OwnerOnly || able && o.id == w.ID) {
-			asOf, _ = m.Began(everythingLogged)
+		if cp, asOf, ok := o.copyFor(m, a); ok && a.Any && (!a.OwnerOnly || able && o.id == w.ID) {
 			return cp, asOf, true
 		}
 		if a.Any || !able || o.id != w.ID {
 			continue
 		}
-		if cp, ok = o.Copy(a); !ok || !cp.Suits(a) {
+		if cp, asOf, ok = o.copyFor(m, a); !ok || !cp.Suits(a) {
 			if o.Fill(ctx, a) {
 				a.Younger = -1 // whatever the registry has just said is young enough
 			}
-			cp, ok = o.Copy(a)
+			cp, asOf, ok = o.copyFor(m, a)
 		}
-		asOf, _ = m.Began(everythingLogged)
 	}
 	return cp, asOf, ok && cp.Fresh
 }
@@ -231,8 +236,7 @@ func (m *mate) Publish(inv *registry.Invalidation, _ bool) {
 func (m *mate) Push(of []registry.Ask) {
 	for _, o := range m.others() {
 		for _, a := range of {
-			if cp, ok := m.Copy(a); ok && cp.Fresh {
-				asOf, _ := o.Began(everythingLogged)
+			if cp, asOf, ok := m.copyFor(o, a); ok && cp.Fresh {
 				o.Offer(cp, a.Source, asOf)
 			}
 		}
