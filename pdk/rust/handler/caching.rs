@@ -37,7 +37,10 @@ pub fn value(binding: &str, key: &str) -> Result<Option<Vec<u8>>, Error> {
 pub(super) fn lines(of: &http::Extensions) -> String {
     let line = |name: &str, text: &String| format!(":{}: {}\n", name, escaped(text));
     let mut lines: String = of.get::<Binding>().iter().map(|binding| line("binding", &binding.0)).collect();
-    let Some(c) = of.get::<Caching>() else { return lines };
+    let c = match of.get::<Caching>() {
+        Some(c) => c,
+        None => return lines,
+    };
     let mut ttls: Vec<_> = c.status_ttl.iter().map(|(status, ttl)| format!("{}={}", status, ttl)).collect();
     ttls.extend(c.ttl.map(|ttl| format!("200-299={}", ttl)));
     if !ttls.is_empty() {
