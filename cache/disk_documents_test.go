@@ -155,3 +155,17 @@ func TestADocumentInUseGetsItsFileBack(t *testing.T) {
 		}
 	})
 }
+
+func TestALookupOfOnlyMemoryLeavesTheDiskAlone(t *testing.T) {
+	withFiles(t, func(t *testing.T, c *filingCache) {
+		c.get(page)
+		cache.Squeeze(c.Cache)
+		for _, onlyMemory := range []bool{true, false} {
+			q := request(page)
+			q.OnlyCached, q.OnlyMemory = true, onlyMemory
+			if _, err := c.Lookup(t.Context(), q); (err != nil) != onlyMemory {
+				t.Errorf("only memory: %t: %v", onlyMemory, err)
+			}
+		}
+	})
+}
