@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -115,12 +116,9 @@ func (c *conn) endHead(length int64) (withBody bool) {
 	case withBody:
 		c.line("Transfer-Encoding", "chunked")
 	}
-	admitted := len(c.admissions) > 0
-	if admitted {
+	if c.guarded || len(c.admissions) > 0 {
 		c.describeAdmissions()
-	}
-	if c.guarded || admitted { // the origin cannot know that caches in front of this port must not share its response
-		c.line("Cache-Control", "private")
+		c.forbidSharing()
 	}
 	if c.closing = c.closing || c.unread() || c.server.draining.Load(); c.closing {
 		c.line("Connection", "close")
@@ -198,5 +196,29 @@ func (c *conn) stream(body io.Reader, length int64) {
 	}
 	if c.broken = c.broken || err != io.EOF || length > 0; unframed && !c.broken {
 		c.resetAtClose(false)
+	}
+}
+
+// forbidSharing keeps a shared cache in front of this port from answering past a token or a guard, of which the origin cannot know.
+func (c *conn) forbidSharing() {
+	for _, name := range ofSharedCaches {
+		for from, to := lastLine(c.out, name); from > 0; from, to = lastLine(c.out, name) {
+			c.out = slices.Delete(c.out, from, to+len("\r\n"))
+		}
+	}
+	c.line("Cache-Control", "private")
+}
+
+// lastLine returns where the last line of a header lies in a head, without its CR LF, or zeros.
+func lastLine(head []byte, name string) (from, to int) {
+	for at := 0; ; {
+		length := bytes.IndexByte(head[at:], '\n') + 1
+		if length == 0 {
+			return from, to
+		}
+		if length > len(name) && head[at+len(name)] == ':' && sameName(asString(head[at:at+len(name)]), name) {
+			from, to = at, at+length-len("\r\n")
+		}
+		at += length
 	}
 }

@@ -219,8 +219,10 @@ func TestTheRateIsThatOfTheClientBehindATrustedProxy(t *testing.T) {
 }
 
 func TestRequireTokenGuardsAMirrorWithoutASecret(t *testing.T) {
-	n := start(t, answers("hello", forAnHour), withTokens, func(c *config) { c.mirror.RequireToken = true })
-	n.expect(200, "GET /a", bearer("reader"))
+	n := start(t, answers("hello", forAnHour, "CDN-Cache-Control: max-age=3600"), withTokens, func(c *config) { c.mirror.RequireToken = true })
+	if r := n.expect(200, "GET /a", bearer("reader")); r.Header["Cdn-Cache-Control"] != nil {
+		t.Errorf("a CDN may share %s", r)
+	}
 	n.expect(401, "GET /a")
 	n.expect(403, "POST /a", bearer("reader"))
 	if calls := n.calls(); len(calls) != 1 || calls[0].Header["Authorization"] != nil {

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"bytes"
 	"errors"
 	"net/http"
 	"slices"
@@ -106,32 +105,12 @@ func (c *conn) goOn(v *verdict) error {
 	return err
 }
 
-// describeAdmissions completes the head of an answer. A shared cache in front of the mirror would answer past the guards,
-// so it must store nothing.
+// describeAdmissions tells in the head of an answer what has become of each guard.
 func (c *conn) describeAdmissions() {
-	for _, name := range ofSharedCaches {
-		for from, to := lastLine(c.out, name); from > 0; from, to = lastLine(c.out, name) {
-			c.out = slices.Delete(c.out, from, to+len("\r\n"))
-		}
-	}
 	for _, a := range slices.Backward(c.admissions) {
 		if _, end := lastLine(c.out, "Cache-Status"); end > 0 {
 			c.out = slices.Insert(slices.Insert(c.out, end, asBytes(a.handled)...), end, ',', ' ')
 		}
 		c.out = append(c.out, a.vary...)
-	}
-}
-
-// lastLine returns where the last line of a header lies in a head, without its CR LF, or zeros.
-func lastLine(head []byte, name string) (from, to int) {
-	for at := 0; ; {
-		length := bytes.IndexByte(head[at:], '\n') + 1
-		if length == 0 {
-			return from, to
-		}
-		if length > len(name) && head[at+len(name)] == ':' && sameName(asString(head[at:at+len(name)]), name) {
-			from, to = at, at+length-len("\r\n")
-		}
-		at += length
 	}
 }
