@@ -68,7 +68,7 @@ func (m *mirrorMode) scan(_ context.Context, u *upstream, q *registry.Query, e *
 // keeps it from asking, so that a client is never worse off than without the cache.
 func (l *httpLookup) answer(ctx context.Context, f *found) {
 	u, q := l.u, l.q
-	if !l.held.known() {
+	if !l.held.known() && !q.OnlyMemory {
 		detour := l.readDisk(ctx, q.OnlyCached || u.health.Open())
 		if detour {
 			defer l.fills.disk.endDetour()
@@ -231,8 +231,8 @@ func (l *httpLookup) await(ctx context.Context, flight *flight, f *found) (ended
 		switch {
 		case len(copies) > 0:
 			due = since + mirror.Patience(copies[0].rec)
-		case !cutShort: // another client may yet bring a variant into memory
-			due = l.now() + step
+		case !cutShort: // otherwise the search is repeated
+			due = forever
 		}
 		if hopeless || now >= due {
 			if l.serveFirst(ctx, copies, registry.DetailSIE|registry.DetailVerifyTimeout, f) {

@@ -2,12 +2,12 @@
 import { defineRare } from "./web.js";
 import { Body, flow, isOfEvents } from "./body.js";
 import { Remote } from "./exchange.js";
-import { Headers, headersOf, linesOf } from "./headers.js";
+import { Headers, linesOf } from "./headers.js";
 import { about, Code, host } from "./host.js";
 import { begin, Call, current } from "./loop.js";
 import { clientOptions, fetch } from "./mirror.js";
-import { kind, requestOf } from "./request.js";
-import { replyIn } from "./response.js";
+import { BareMessage, kind, requestOf } from "./request.js";
+import { headersIn, replyIn } from "./response.js";
 import { brief, load, report, show } from "./script.js";
 
 export { resume } from "./loop.js";
@@ -31,7 +31,18 @@ class ExecutionContext {
   passThroughOnException() {
     if (current instanceof ClientCall) current.passesThrough = true;
   }
+
+  /** @param {unknown} options */
+  admit(options) { return new (verdicts().Verdict)(options); }
 }
+
+const verdicts = () => host.require("kit/verdict.js");
+
+// The engine counts the clock and chance as one. A verdict says how it depends on the clock, but chance prevents keeping it.
+const noteChance = () => void (current instanceof ClientCall && (current.chanced = true));
+const { random } = Math, fillRandomly = host.random;
+Object.assign(Math, { random: () => (noteChance(), random()) });
+host.random = (bytes) => (noteChance(), fillRandomly(bytes));
 
 /** Only a Worker gets one of its own, to which it may add. */
 const sharedContext = Object.freeze(new ExecutionContext());
@@ -93,27 +104,38 @@ export function handle() {
  * Each field costs every request, so these exist only once they are set:
  * - passesThrough: the script has called passThroughOnException; passed: the origin answers for that reason
  * - answered: the client has the response; onReleased ends the call when nothing holds it any more
+ * - admits: the script has returned a verdict; chanced: it has used chance, or another call's promise
  * - pipe: the body of the response, if that flows
  * - doubtsCoding: the response of a Worker has a Content-Encoding that its body may lack
  */
 class ClientCall extends Call {
-  url = "";
-  method = "";
-  client = new Remote(this, CLIENT);
-  /** @type {import("./events.js").AbortController | undefined} */
-  controller;
-  /** How many promises keep the call alive after its response. */
-  held = 0;
+  static { this.prototype.setDefaults(); }
 
-  get isPrivate() { return true; }
+  /** Runs once, for the prototype; see Call. */
+  setDefaults() {
+    /** @type {Remote | undefined} the body of the client's request */
+    this.client = undefined;
+    /** @type {import("./events.js").AbortController | undefined} */
+    this.controller = undefined;
+    /** @type {number} how many promises keep the call alive after its response */
+    this.held = 0;
+    /** @type {boolean} the script may know the path or the query */
+    this.sawURL = false;
+    this.isPrivate = true;
+  }
+
+  constructor() {
+    super();
+    const line = host.input(Input.REQUEST) ?? "", space = line.indexOf(" ");
+    this.method = line.slice(0, space);
+    this.url = line.slice(space + 1);
+  }
+
   get origin() { return /^[^/]*\/\/[^/?]*/.exec(this.url)?.[0]; }
   get signal() { return (this.controller ??= new (host.require("kit/events.js").AbortController)())?.signal; }
 
   start() {
     if (!bound) bind();
-    const line = host.input(Input.REQUEST) ?? "", space = line.indexOf(" ");
-    this.method = line.slice(0, space);
-    this.url = line.slice(space + 1);
     try {
       this.expect(app.fetch(this.request(), env, about.worker ? new ExecutionContext() : sharedContext));
     } catch (error) {
@@ -123,9 +145,9 @@ class ClientCall extends Call {
 
   /** Returns the request as the client has sent it. */
   request() {
-    const { method, url, client } = this;
-    const body = method === "GET" || host.input(Input.HAS_BODY) === undefined ? null : new Body(client, "");
-    return requestOf({ method, url, headers: headersOf(client), body, signal: undefined, options: clientOptions, call: this });
+    const message = new BareMessage(this, this.method, this.url, clientOptions, CLIENT);
+    if (this.method !== "GET" && host.input(Input.HAS_BODY) !== undefined) message.body = new Body((this.client ??= new Remote(this, CLIENT)), "");
+    return requestOf(message);
   }
 
   /**
@@ -139,7 +161,6 @@ class ClientCall extends Call {
 
   /** @type {Call["settle"]} */
   settle(state, result) {
-    if (current !== this) return super.settle(state, result);
     if (state === "thrown") return this.recover(result);
     try {
       this.prepare(result);
@@ -173,13 +194,13 @@ class ClientCall extends Call {
    */
   prepare(response) {
     const reply = replyIn(response);
-    if (!reply) throw new TypeError(`fetch returned ${brief(response)}; a Response expected`);
+    if (!reply) return this.prepareVerdict(response);
     if (reply.status === 0) throw new TypeError("fetch returned Response.error()");
     const { status, headers } = reply;
-    const lines = headers instanceof Headers ? linesOf(headers) : typeof headers === "string" ? headers : `:headers: ${headers.handle}\n`;
-    if (about.worker) this.doubtsCoding = !reply.encoded && worker().namesCoding(lines);
+    const lines = typeof headers === "string" ? headers : headers instanceof Headers ? linesOf(headers) : `:headers: ${headers.handle}\n`;
+    if (about.worker) this.doubtsCoding = !reply.encoded && lines.includes("content-encoding") && worker().namesCoding(lines);
     if (reply.body?.isStream) {
-      const type = headers instanceof Headers ? headers.get("content-type") : undefined;
+      const type = headersIn(reply).get("content-type");
       return void this.prepareStream(status, lines, reply.body.takeReader(), isOfEvents(type)).catch((error) => this.recover(error));
     }
     const source = reply.body?.take();
@@ -191,6 +212,14 @@ class ClientCall extends Call {
     } else {
       super.settle("returned", [`${status}\n${lines}`, source]);
     }
+  }
+
+  /** @param {unknown} verdict */
+  prepareVerdict(verdict) {
+    const head = verdicts().headOf(verdict, this.sawURL);
+    if (!head) throw new TypeError(`fetch returned ${brief(verdict)}; a Response expected`);
+    this.admits = true;
+    super.settle("returned", [head]);
   }
 
   /**
@@ -221,11 +250,12 @@ class ClientCall extends Call {
 
   /** @type {(head: string, body: import("./host.js").Payload, goesOn: boolean) => void} */
   respond(head, body, goesOn) {
-    if (!goesOn && this.unsent.length > 0 && this.unsent.some(({ method }) => method !== "GET" && method !== "HEAD")) {
+    if (!goesOn && this.unsent?.some(({ method }) => method !== "GET" && method !== "HEAD")) {
       throw new Error("it has returned before a write was sent: await fetch(…) or ctx.waitUntil(fetch(…)) expected");
     }
     if (this.doubtsCoding && !this.pipe) head = worker().withTrueCoding(head, body);
-    const code = host.respond(head, body, (this.passed ? 0 : flags) | (this.volatile ? VOLATILE : 0) | (goesOn ? GOES_ON : 0));
+    const volatile = this.admits ? this.chanced : this.volatile;
+    const code = host.respond(head, body, (this.passed ? 0 : flags) | (volatile ? VOLATILE : 0) | (goesOn ? GOES_ON : 0));
     if (code < 0) throw new TypeError(`the response cannot be sent: ${host.lastError() || `code ${code}`}`);
   }
 
@@ -244,6 +274,6 @@ class ClientCall extends Call {
   }
 
   /** The host does not know what the other call has read. */
-  borrow() { this.volatile = true; }
+  borrow() { this.volatile = this.chanced = true; }
   cancel() { this.controller?.abort(); }
 }
