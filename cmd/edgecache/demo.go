@@ -19,9 +19,10 @@ func demoCommand(g *cli.Globals) *cobra.Command {
 	o := demo.Options{Node: g.NodeOptions(config.Source{}), Command: run, Program: os.Args[0], Terminal: g.Unquoted}
 	cmd := &cobra.Command{
 		Use:   "demo",
-		Short: "Run three nodes in front of a small made-up registry, and show what they do",
-		Long: "Run a cluster of three nodes in front of a small made-up registry. A short tour shows gossip, a WASM adapter and\n" +
-			"filter, an invalidation, answers from disk and a load test. Then all stay up until Ctrl-C. Nothing is left behind.",
+		Short: "Run three nodes in front of a made-up API and registry, and show what they do",
+		Long: "Run a cluster of three nodes in front of a made-up API and registry. A short tour shows a mirror, a handler,\n" +
+			"an invalidation, an adapter, a filter, answers from disk and a load test. Then all stay up until Ctrl-C.\n" +
+			"Nothing is left behind.",
 		Example: "  edgecache demo\n" +
 			"  edgecache demo --detail --exit",
 		Args: term.Args(cli.NoArguments),

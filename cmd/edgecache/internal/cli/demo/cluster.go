@@ -17,7 +17,7 @@ const anyPort = "127.0.0.1:0"
 var nodeNames = []string{"demo-1", "demo-2", "demo-3"}
 
 // ownConfig is the part of the configuration in which the nodes differ.
-const ownConfig = `node: {name: %s, data_dir: %q}
+const ownConfig = `node: {name: %s, data_dir: %q, relative_to: file}
 store: {min_free: 0%%}
 http: {listen: %q}
 admin: {listen: %q}

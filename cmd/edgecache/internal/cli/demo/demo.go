@@ -1,4 +1,4 @@
-// Package demo runs three nodes in front of a made-up registry, and gives a tour
+// Package demo runs three nodes in front of a made-up API and registry, and gives a tour
 // of what they do. overview.go is the tour of `make run`, and detail.go the longer
 // one.
 package demo
@@ -10,6 +10,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"path/filepath"
 	"sync"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
@@ -51,6 +52,11 @@ func Run(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(t.dir)) }()
+	for name, text := range t.files {
+		if err := os.WriteFile(filepath.Join(t.dir, name), []byte(text), 0o600); err != nil {
+			return err
+		}
+	}
 	if err := t.registry.Start(); err != nil {
 		return err
 	}

@@ -6,15 +6,17 @@ import (
 	"net/http"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/edgecache/edgecache/registry/consul/consultest"
 )
 
 // An inventory is a registry with a JSON format of its own, as companies build
-// them. It announces no changes.
+// them. It announces no changes. Below /shop, it is also the API behind the mirror.
 type inventory struct {
 	fleet   *fleet
+	stock   atomic.Int64
 	address string
 	server  *http.Server // nil: it is stopped
 	serving sync.WaitGroup
@@ -36,6 +38,8 @@ func (in *inventory) Start() error {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /apps", in.list)
 	mux.HandleFunc("GET /apps/{name}", in.app)
+	mux.HandleFunc("GET /shop/item", func(w http.ResponseWriter, _ *http.Request) { writeJSON(w, map[string]string{"name": "lamp"}) })
+	mux.HandleFunc("GET /shop/stock", func(w http.ResponseWriter, _ *http.Request) { writeJSON(w, in.stock.Load()) })
 	server := &http.Server{Handler: mux, ReadHeaderTimeout: time.Minute}
 	in.address, in.server = l.Addr().String(), server
 	in.serving.Go(func() { _ = server.Serve(l) }) // it returns when Stop closes it

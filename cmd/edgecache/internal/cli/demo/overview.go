@@ -3,14 +3,22 @@ package demo
 import (
 	"context"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/node"
 )
 
 const overviewConfig = `registries:
+  - name: shop
+    type: http
+    address: %[1]s/shop
+    listen: "127.0.0.1:0"
+    ttl: 1h
+    handlers: [{plugin: ./join.js, paths: [/product]}]
   - name: inventory
     type: wasm
     plugin: builtin:json-over-http
@@ -23,7 +31,15 @@ const overviewConfig = `registries:
       fields: {host_port: /addr, zone: /az, health: /up}
       health_values: {"true": passing, "false": critical}
 filters:
-  - {name: zone, plugin: builtin:zone-affinity, config: {strict: true}}
+  - {name: zone, plugin: builtin:zone-affinity, registries: [inventory], config: {strict: true}}
+`
+
+const joinScript = `/* edgecache {name: join, kind: handler} */
+export const cacheable = true;
+export default { async fetch() {
+  const [item, stock] = await Promise.all([fetch("/item"), fetch("/stock")]);
+  return Response.json({ ...(await item.json()), stock: await stock.json() });
+} };
 `
 
 const addressesPath = tourPath + "?view=addresses"
@@ -31,26 +47,98 @@ const addressesPath = tourPath + "?view=addresses"
 // overview returns the tour that shows each main part once, in about two screens.
 func overview() script {
 	fleet := newFleet(nil)
+	upstream := &inventory{fleet: fleet, address: anyPort}
+	upstream.stock.Store(12)
 	return script{
-		registry: &inventory{fleet: fleet, address: anyPort}, fleet: fleet, config: overviewConfig, about: "has a JSON format of its own",
+		registry: upstream, fleet: fleet, stock: &upstream.stock, config: overviewConfig, files: map[string]string{"join.js": joinScript},
+		about: "has a JSON format of its own. It also plays a shop's API",
 		steps: []step{
-			{"The nodes form a cluster and gossip (memberlist)", (*tour).members},
-			{"A WASM adapter reads the registry (wazero), and lookups come from memory (fasthttp)", (*tour).adapter},
-			{"A WASM filter gives each client the instances of its own zone", (*tour).filter},
-			{"An invalidation reaches all nodes", (*tour).invalidate},
-			{"The registry dies, and the nodes restart: they answer from disk (Pebble)", (*tour).restart},
-			{"The registry is back: a load test", (*tour).load},
+			{"A mirror caches the shop's API, and answers from memory (fasthttp)", (*tour).mirror},
+			{"A handler in JavaScript joins two responses, inside a WebAssembly sandbox (wazero)", (*tour).handler},
+			{"The nodes form a cluster (memberlist), so an invalidation reaches all of them", (*tour).invalidate},
+			{"A WASM adapter reads the registry, and a WASM filter gives each client its own zone", (*tour).adapter},
+			{"Both upstreams die, and the nodes restart: they answer from disk (Pebble)", (*tour).restart},
+			{"The upstreams are back: a load test", (*tour).load},
 		},
 		suggest: []string{
-			"curl -i {data}/v1/services/payments",
-			"edgecache top --address {admin}",
+			"edgecache status --address {admin}",
 			"edgecache demo --detail    # watches, a network partition, Consul's API and DNS",
-			"edgecache serve --origin URL --listen 127.0.0.1:7480    # after Ctrl-C: a mirror caches any HTTP API",
+			"edgecache serve --origin URL    # after Ctrl-C: cache your own API",
 		},
 	}
 }
 
-func (t *tour) members(ctx context.Context) error { return t.edgecache(ctx, "members") }
+func mirrorURL(n *node.Node) string { return "http://" + n.Status().Mirrors[0].Listen }
+
+// read shows the answer of a node's mirror, with the named headers.
+func (t *tour) read(ctx context.Context, n *node.Node, path string, shown ...string) (reply, error) {
+	url, flags := mirrorURL(n)+path, ""
+	if len(shown) > 0 {
+		flags = "-i "
+	}
+	fmt.Fprintf(t.out, "  $ curl %s%s\n", flags, url)
+	a, err := t.fetch(ctx, url)
+	if err != nil {
+		return a, err
+	}
+	for _, name := range shown {
+		fmt.Fprintf(t.out, "  %s: %s\n", name, a.header.Get(name))
+	}
+	fmt.Fprint(t.out, indent(a.body))
+	return a, nil
+}
+
+func (t *tour) mirror(ctx context.Context) error {
+	if err := t.awaitReady(ctx); err != nil {
+		return err
+	}
+	if _, err := t.read(ctx, t.nodes[0], "/item"); err != nil {
+		return err
+	}
+	a, err := t.read(ctx, t.nodes[0], "/item", "Cache-Status")
+	if err != nil {
+		return err
+	}
+	return expect(a.has("hit"), a, "a hit")
+}
+
+// awaitReady waits until each node has read all names, and has learned that the others have its handler.
+func (t *tour) awaitReady(ctx context.Context) error {
+	return t.poll(ctx, func() (bool, error) {
+		return !slices.ContainsFunc(t.nodes, func(n *node.Node) bool { return !n.Status().Ready }), nil
+	})
+}
+
+// product shows a node's answer for /product, which must have the present stock.
+func (t *tour) product(ctx context.Context, n *node.Node, shown ...string) error {
+	a, err := t.read(ctx, n, "/product", shown...)
+	if err != nil {
+		return err
+	}
+	want := fmt.Sprintf(`{"name":"lamp","stock":%d}`, t.stock.Load())
+	return expect(a.body == want, a, want)
+}
+
+func (t *tour) handler(ctx context.Context) error {
+	fmt.Fprintf(t.out, "  $ cat %s\n%s", filepath.Join(t.dir, "join.js"), indent(joinScript))
+	return t.product(ctx, t.nodes[0])
+}
+
+func (t *tour) invalidate(ctx context.Context) error {
+	if err := t.edgecache(ctx, "members"); err != nil {
+		return err
+	}
+	last := t.nodes[len(t.nodes)-1]
+	if _, err := t.fetch(ctx, mirrorURL(last)+"/product"); err != nil { // so that it has a result to forget
+		return err
+	}
+	t.stock.Add(-1)
+	t.say("a lamp is sold: %s takes the invalidation, and %s has the new stock", nodeNames[0], last.Status().Node)
+	if err := t.edgecache(ctx, "invalidate", "--url", "/stock", "--mode", "hard", "--wait", "all", "--timeout", "50s"); err != nil {
+		return err
+	}
+	return t.product(ctx, last)
+}
 
 func (t *tour) adapter(ctx context.Context) error {
 	url := t.registry.URL() + "/apps/" + tourService
@@ -60,58 +148,20 @@ func (t *tour) adapter(ctx context.Context) error {
 		return err
 	}
 	fmt.Fprint(t.out, indent(term.Clip(a.body, 96)))
-	// The nodes read all names at their start. A lookup must not get ahead of that.
-	err = t.poll(ctx, func() (bool, error) { return t.nodes[0].Status().Ready, nil })
-	if err != nil {
-		return err
-	}
-	a, err = t.addresses(ctx, t.data(), "", "Cache-Status", "Edgecache-Registry")
-	if err != nil {
-		return err
-	}
-	return expect(a.has("hit"), a, "a hit")
-}
-
-func (t *tour) filter(ctx context.Context) error {
 	for _, zone := range fleetZones[:2] {
-		if _, err := t.addresses(ctx, t.data(), zone); err != nil {
+		if _, err := t.addresses(ctx, zone); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (t *tour) invalidate(ctx context.Context) error {
-	for _, n := range t.nodes { // so that each has something to forget
-		if _, err := t.fetch(ctx, dataURL(n)+addressesPath); err != nil {
-			return err
-		}
-	}
-	t.fleet.add(tourService)
-	all := t.fleet.service(tourService)
-	t.say("%s is registered, but this registry announces no changes", addressOf(all[len(all)-1]))
-	if err := t.edgecache(ctx, "invalidate", tourService, "--wait", "all", "--timeout", "50s"); err != nil {
-		return err
-	}
-	// A node whose fetch takes long gives its old answer as stale meanwhile.
-	for _, n := range t.nodes {
-		err := t.poll(ctx, func() (bool, error) {
-			a, err := t.fetch(ctx, dataURL(n)+tourPath)
-			return strings.Contains(a.body, `"stale":false`), err
-		})
-		if err != nil {
-			return err
-		}
-	}
-	last := t.nodes[len(t.nodes)-1]
-	t.say("%s has the new instance too:", last.Status().Node)
-	_, err := t.addresses(ctx, dataURL(last), "")
-	return err
-}
-
 // restart restarts all nodes, because one alone could get the answer from the
 // memory of another.
 func (t *tour) restart(ctx context.Context) error {
+	if _, err := t.fetch(ctx, mirrorURL(t.nodes[0])+"/product"); err != nil { // the invalidation has erased this node's stock
+		return err
+	}
 	t.registry.Stop()
 	t.http.CloseIdleConnections()
 	if err := t.stop(); err != nil {
@@ -123,7 +173,10 @@ func (t *tour) restart(ctx context.Context) error {
 	if err := t.gather(ctx); err != nil {
 		return err
 	}
-	a, err := t.addresses(ctx, t.data(), "", "Cache-Status", "Age")
+	if err := t.product(ctx, t.nodes[0], "Age"); err != nil {
+		return err
+	}
+	a, err := t.addresses(ctx, fleetZones[0], "Cache-Status")
 	if err != nil {
 		return err
 	}
@@ -139,7 +192,7 @@ func (t *tour) load(ctx context.Context) error {
 	back := time.Now()
 	err := t.poll(ctx, func() (bool, error) {
 		a, err := t.get(ctx, tourPath)
-		settled := t.nodes[0].Registries()[0].State == "up" || time.Since(back) > 5*time.Second
+		settled := t.nodes[0].Registries()[1].State == "up" || time.Since(back) > 5*time.Second
 		return strings.Contains(a.body, `"stale":false`) && settled, err
 	})
 	if err != nil {
@@ -148,20 +201,15 @@ func (t *tour) load(ctx context.Context) error {
 	return t.edgecache(ctx, "load", "--rate", "2000", "--for", "4s", "--data", t.nodes[0].Addrs().HTTP)
 }
 
-// addresses shows what a client in a zone gets from the node at base, with the
-// named headers. The zone may be "". It returns an error unless the answer has
-// just the registry's instances in that zone.
-func (t *tour) addresses(ctx context.Context, base, zone string, shown ...string) (reply, error) {
-	flags, headers := "", []string(nil)
+// addresses shows what a client in a zone gets, with the named headers. It returns an
+// error unless the answer has just the registry's instances in that zone.
+func (t *tour) addresses(ctx context.Context, zone string, shown ...string) (reply, error) {
+	url, header, flags := t.data()+addressesPath, "Edgecache-Zone: "+zone, ""
 	if len(shown) > 0 {
 		flags = "-i "
 	}
-	if zone != "" {
-		headers = []string{"Edgecache-Zone: " + zone}
-		flags += "-H '" + headers[0] + "' "
-	}
-	fmt.Fprintf(t.out, "  $ curl %s'%s'\n", flags, base+addressesPath)
-	a, err := t.fetch(ctx, base+addressesPath, headers...)
+	fmt.Fprintf(t.out, "  $ curl %s-H '%s' '%s'\n", flags, header, url)
+	a, err := t.fetch(ctx, url, header)
 	if err != nil {
 		return a, err
 	}
@@ -172,7 +220,7 @@ func (t *tour) addresses(ctx context.Context, base, zone string, shown ...string
 	fmt.Fprint(t.out, indent(strings.Join(got, "\n")))
 	var want []string
 	for _, in := range t.fleet.service(tourService) {
-		if zone == "" || in.Meta["zone"] == zone {
+		if in.Meta["zone"] == zone {
 			want = append(want, addressOf(in))
 		}
 	}

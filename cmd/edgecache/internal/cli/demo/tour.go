@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"time"
 )
 
@@ -24,9 +25,11 @@ type script struct {
 		Stop()
 		URL() string
 	}
-	fleet   *fleet // what the registry has
-	about   string // completes "a registry, which …"
-	config  string // the sections of the configuration that are shown; %s is the registry's URL
+	fleet   *fleet            // what the registry has
+	stock   *atomic.Int64     // what the shop's API has; nil: there is no shop
+	files   map[string]string // what the configuration names, by name
+	about   string            // completes "a registry, which …"
+	config  string            // the sections of the configuration that are shown; %s is the registry's URL
 	steps   []step
 	suggest []string // commands to try afterwards, with {data} and {admin} for the ports
 }
