@@ -120,20 +120,61 @@ func TestScorecard(t *testing.T) {
 		}
 	}
 	must(t, running.Wait())
+	release := ""
+	if !*quick {
+		release = registries.programs[1].name
+	}
 	for _, tab := range tables {
-		publish(t, all.format(*tab))
+		publish(t, all.format(*tab), release)
 	}
 	if len(registries.rows) > 0 && !*quick {
-		publish(t, checkAims(t, &all, registries.programs[1].name))
+		publish(t, checkAims(t, &all, release), release)
+	}
+}
+
+// withoutRelease returns a table without the rows and the column of a release, because the manual
+// describes only this build. If no other program is left, the column of programs goes too.
+func withoutRelease(table, release string) string {
+	var rows [][]string
+	for line := range strings.Lines(table) {
+		if cells := strings.Split(line, "|"); strings.TrimSpace(cells[2]) != release {
+			rows = append(rows, cells)
+		}
+	}
+	needless := slices.Index(rows[0], " "+release+" ")
+	if !strings.Contains(table, "| "+nginx+" |") && rows[0][2] == " program " {
+		needless = 2
+	}
+	text := ""
+	for _, cells := range rows {
+		if needless >= 0 {
+			cells = slices.Delete(cells, needless, needless+1)
+		}
+		text += strings.Join(cells, "|")
+	}
+	return text
+}
+
+func TestThePageHasNoFigureOfTheRelease(t *testing.T) {
+	const head = "| user | program | reads |\n|---|---|--:|\n| pip | this build | 1 |\n"
+	for table, want := range map[string]string{
+		head + "| pip | 0.5 | 2 |\n":                                                          "| user | reads |\n|---|--:|\n| pip | 1 |\n",
+		head + "| pip | 0.5 | 2 |\n| pip | nginx | 3 |\n":                                     head + "| pip | nginx | 3 |\n",
+		"| figure | row | 0.5 | this build |\n|---|---|--:|--:|\n| calls | pip | 2 | 0.5 |\n": "| figure | row | this build |\n|---|---|--:|\n| calls | pip | 0.5 |\n",
+	} {
+		if got := withoutRelease(table, "0.5"); got != want {
+			t.Errorf("got\n%s\nwant\n%s", got, want)
+		}
 	}
 }
 
 // publish prints a table. With -page, it replaces the manual's table that begins with the same cell.
-func publish(t *testing.T, table string) {
+func publish(t *testing.T, table, release string) {
 	fmt.Print("\n", table, "\n")
 	if !*writePage {
 		return
 	}
+	table = withoutRelease(table, release)
 	path := testkit.InRepository(t, "docs/reference/scorecard.md")
 	firstCell, _, _ := strings.Cut(table, " | ")
 	page, old := readFile(t, path), regexp.MustCompile(`\n\n`+regexp.QuoteMeta(firstCell)+` (\|.*\n)+`)
