@@ -33,25 +33,27 @@ var alertName = regexp.MustCompile(`(?m)^ +- alert: (\w+)$`)
 
 func TestEachAlertIsTestedAndInTheManual(t *testing.T) {
 	t.Parallel()
+	const page = "../docs/guide/09-monitoring.md"
 	text := map[string]string{}
-	for _, path := range []string{"monitoring/alerts.yaml", "monitoring/alerts_test.yaml", "../docs/reference/metrics.md"} {
+	for _, path := range []string{"monitoring/alerts.yaml", "monitoring/alerts_test.yaml", page} {
 		data, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)
 		}
 		text[path] = string(data)
 	}
+	rows := strings.ReplaceAll(text[page], "**", "") // critical alerts are bold
 	alerts := alertName.FindAllStringSubmatch(text["monitoring/alerts.yaml"], -1)
 	for _, alert := range alerts {
 		if !strings.Contains(text["monitoring/alerts_test.yaml"], "alertname: "+alert[1]+"\n        exp_alerts:") {
 			t.Errorf("alerts_test.yaml does not let %s fire", alert[1])
 		}
-		if !strings.Contains(text["../docs/reference/metrics.md"], "\n| `"+alert[1]+"` |") {
-			t.Errorf("docs/reference/metrics.md does not say what to do about %s", alert[1])
+		if !strings.Contains(rows, "\n| `"+alert[1]+"` |") {
+			t.Errorf("%s does not say what to do about %s", page, alert[1])
 		}
 	}
-	if rows := strings.Count(text["../docs/reference/metrics.md"], "\n| `Edgecache"); rows != len(alerts) {
-		t.Errorf("docs/reference/metrics.md has %d alerts, there are %d", rows, len(alerts))
+	if count := strings.Count(rows, "\n| `Edgecache"); count != len(alerts) {
+		t.Errorf("%s has %d alerts, there are %d", page, count, len(alerts))
 	}
 }
 

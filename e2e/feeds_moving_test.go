@@ -185,11 +185,11 @@ func valueIn(t *testing.T, redis rueidis.Client, key string) string {
 	return value
 }
 
-// moveFromRedisAndKafka follows docs/start/from-redis-kafka.md.
+// moveFromRedisAndKafka follows docs/connect/from-redis-kafka.md.
 func moveFromRedisAndKafka(t *testing.T, jars, broker string) {
 	redis, address := startRedis(t, "127.0.0.1")
 	way := newBrokerLink(t, "127.0.0.1", address)
-	page, err := os.ReadFile("../docs/start/from-redis-kafka.md")
+	page, err := os.ReadFile("../docs/connect/from-redis-kafka.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,7 +11,9 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -36,6 +38,10 @@ type reader struct {
 	// Other tests may use the ports that are on the page. So ports maps each
 	// port of the page to a free one, and pages maps it back.
 	ports, pages map[string]string
+	// A cluster from init has the default ports, at addresses such as 127.0.0.2. For such a
+	// page, network is what stands for their "127.0.0.", and no other reader has the same.
+	network string
+	hasTLS  bool // the page makes a certificate for its node
 }
 
 // followPage does what a page says, and fails the test at the first step that
@@ -64,7 +70,7 @@ func followPage(t *testing.T, page, text string) {
 }
 
 func newReader(t *testing.T, steps []step) *reader {
-	r := &reader{t: t, folder: t.TempDir(), logs: t.TempDir(), tries: int(longestWait / betweenTries)}
+	r := &reader{t: t, folder: t.TempDir(), logs: t.TempDir(), hasTLS: types(steps, "openssl"), tries: int(longestWait / betweenTries)}
 	r.choosePorts(steps)
 	r.openShell(steps)
 	return r
@@ -89,6 +95,13 @@ var (
 
 func (r *reader) choosePorts(steps []step) {
 	used := []string{"7400", "7401"} // the default ports of a node
+	if types(steps, "edgecache init") {
+		if runtime.GOOS != "linux" {
+			r.t.Skip("only Linux has all of 127.0.0.0/8 on its loopback")
+		}
+		unique, _ := strconv.Atoi(testkit.Ports(r.t, 1)[0]) // a port is a number
+		used, r.network = nil, fmt.Sprintf("127.%d.%d.", unique/256, unique%256)
+	}
 	for _, s := range steps {
 		for _, found := range onLoopback.FindAllStringSubmatch(s.command+s.text, -1) {
 			used = append(used, found[1])
@@ -102,6 +115,29 @@ func (r *reader) choosePorts(steps []step) {
 	}
 }
 
+// types reports whether a command of the steps begins with these words.
+func types(steps []step, words string) bool {
+	return slices.ContainsFunc(steps, func(s step) bool { return strings.HasPrefix(s.command, words+" ") })
+}
+
+var furtherAddress = regexp.MustCompile(`\b127\.0\.0\.([2-9])\b`)
+
+// here returns a text of the page with the ports and addresses of this reader.
+func (r *reader) here(text string) string {
+	if r.network != "" {
+		text = furtherAddress.ReplaceAllString(text, r.network+"$1")
+	}
+	return withPorts(text, r.ports)
+}
+
+// onPage undoes here.
+func (r *reader) onPage(text string) string {
+	if r.network != "" {
+		text = strings.ReplaceAll(text, r.network, "127.0.0.")
+	}
+	return withPorts(text, r.pages)
+}
+
 // withPorts replaces each port in a text for which ports has another one.
 func withPorts(text string, ports map[string]string) string {
 	return aPort.ReplaceAllStringFunc(text, func(port string) string {
@@ -113,24 +149,17 @@ func withPorts(text string, ports map[string]string) string {
 }
 
 func (r *reader) openShell(steps []step) {
-	uses := func(program string) bool {
-		return slices.ContainsFunc(steps, func(s step) bool { return strings.HasPrefix(s.command, program+" ") })
-	}
-	tools := []string{"bash", "curl"}
-	if uses("python3") {
-		tools = append(tools, "python3")
-	}
-	for _, tool := range tools {
-		if _, err := exec.LookPath(tool); err != nil {
+	for _, tool := range []string{"bash", "curl", "python3", "openssl"} {
+		if _, err := exec.LookPath(tool); err != nil && (tool == "bash" || types(steps, tool)) {
 			testkit.Missing(r.t, "a reader of the manual needs "+tool)
 		}
 	}
 	bin := r.t.TempDir()
 	programs := map[string]string{"edgecache": shipped(r.t)}
-	if uses("consul") {
+	if types(steps, "consul") {
 		programs["consul"] = testkit.Installed(r.t, "consul", "usr/bin/consul")
 	}
-	if uses("redis-server") {
+	if types(steps, "redis-server") {
 		for _, name := range []string{"redis-server", "redis-cli"} {
 			programs[name] = testkit.Installed(r.t, "redis-newest", "bin", name)
 		}
@@ -156,9 +185,7 @@ func (r *reader) openShell(steps []step) {
 	shell := exec.Command("bash")
 	shell.Dir, shell.Stdout, shell.Stderr, shell.ExtraFiles = r.folder, prints, prints, []*os.File{alive}
 	shell.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	shell.Env = append(os.Environ(), "PATH="+bin+string(filepath.ListSeparator)+os.Getenv("PATH"), "CURL_HOME="+bin,
-		"EDGECACHE_HTTP_LISTEN=127.0.0.1:"+r.ports["7400"],
-		"EDGECACHE_ADMIN_LISTEN=127.0.0.1:"+r.ports["7401"], "EDGECACHE_ADDR=http://127.0.0.1:"+r.ports["7401"])
+	shell.Env = r.environment(bin)
 	typed, err := shell.StdinPipe()
 	if err == nil {
 		err = shell.Start()
@@ -177,6 +204,19 @@ func (r *reader) openShell(steps []step) {
 	}
 }
 
+// environment returns the variables of a shell that finds its programs in bin.
+func (r *reader) environment(bin string) []string {
+	// pip must ask no index but that of the page, and a proxy cannot reach this machine's loopback.
+	env := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "PIP_") })
+	env = append(env, "PIP_CONFIG_FILE="+os.DevNull, "PIP_DISABLE_PIP_VERSION_CHECK=1", "no_proxy=127.0.0.0/8,"+os.Getenv("no_proxy"),
+		"PATH="+bin+string(filepath.ListSeparator)+os.Getenv("PATH"), "CURL_HOME="+bin, "EDGECACHE_HTTP_DRAIN=0s")
+	if r.network != "" {
+		return env
+	}
+	return append(env, "EDGECACHE_HTTP_LISTEN=127.0.0.1:"+r.ports["7400"],
+		"EDGECACHE_ADMIN_LISTEN=127.0.0.1:"+r.ports["7401"], "EDGECACHE_ADDR=http://127.0.0.1:"+r.ports["7401"])
+}
+
 // take does one step of the page.
 func (r *reader) take(s step) error {
 	switch {
@@ -190,7 +230,7 @@ func (r *reader) take(s step) error {
 	return r.try(s)
 }
 
-func (r *reader) try(s step) error { return r.compare(s, r.run(withPorts(s.command, r.ports)), false) }
+func (r *reader) try(s step) error { return r.compare(s, r.run(r.here(s.command)), false) }
 
 // later matches the comments by which a page tells its reader to wait before a command.
 var later = regexp.MustCompile(`\s# (a moment|a few seconds) later$`)
@@ -232,12 +272,12 @@ func (r *reader) awaitDisk() error {
 // has printed what the page shows.
 func (r *reader) start(s step) error {
 	log := filepath.Join(r.logs, fmt.Sprint(s.line))
-	r.run(withPorts(strings.TrimSuffix(s.command, " &"), r.ports) + " >" + log + " 2>&1 &")
+	r.run(r.here(strings.TrimSuffix(s.command, " &")) + " >" + log + " 2>&1 &")
 	end := time.Now().Add(5 * deadline) // a node compiles its plugins before it serves
 	for {
 		late, exited := time.Now().After(end), r.run("kill -0 $!") != ""
 		text, err := os.ReadFile(log)
-		if err = errors.Join(err, r.isUp(s.command), r.compare(s, string(text), true)); err == nil {
+		if err = errors.Join(err, r.isUp(s.command, string(text)), r.compare(s, string(text), true)); err == nil {
 			return nil
 		}
 		if late || exited {
@@ -249,19 +289,31 @@ func (r *reader) start(s step) error {
 
 var adminPort = regexp.MustCompile(`admin\.listen=\S*:(\d+)`)
 
+// isReady returns nil if the node of a command is ready. With TLS or in a cluster, it is enough
+// that the node listens: the first member is not ready before the page has started the others.
+func (r *reader) isReady(command, log string) error {
+	if r.network != "" || r.hasTLS {
+		if !strings.Contains(log, "msg=serving ") {
+			return errors.New("the node does not listen")
+		}
+		return nil
+	}
+	port := "7401"
+	if set := adminPort.FindStringSubmatch(command); set != nil {
+		port = set[1]
+	}
+	a, err := try(http.MethodGet, "http://127.0.0.1:"+r.ports[port]+"/readyz", "")
+	if err == nil && a.status != http.StatusOK {
+		err = fmt.Errorf("the node is not ready: %s", a.body)
+	}
+	return err
+}
+
 // isUp returns nil if the node of a command is ready, or if another program
 // listens on the ports that its command names.
-func (r *reader) isUp(command string) error {
+func (r *reader) isUp(command, log string) error {
 	if strings.HasPrefix(command, "edgecache serve") {
-		port := "7401"
-		if set := adminPort.FindStringSubmatch(command); set != nil {
-			port = set[1]
-		}
-		a, err := try(http.MethodGet, "http://127.0.0.1:"+r.ports[port]+"/readyz", "")
-		if err == nil && a.status != http.StatusOK {
-			err = fmt.Errorf("the node is not ready: %s", a.body)
-		}
-		return err
+		return r.isReady(command, log)
 	}
 	for _, port := range aPort.FindAllString(command, -1) {
 		if free, ok := r.ports[port]; ok {
@@ -279,7 +331,7 @@ func (r *reader) compare(s step, printed string, background bool) error {
 	if host, err := os.Hostname(); err == nil { // on the page, the machine is called vm
 		printed = regexp.MustCompile(`\b`+regexp.QuoteMeta(host)+`\b`).ReplaceAllString(printed, "vm")
 	}
-	if printed = withPorts(printed, r.pages); !isShown(s.prints, printed, background) {
+	if printed = r.onPage(printed); !isShown(s.prints, printed, background) {
 		return fmt.Errorf("\n$ %s\nprints\n%s\nand the page shows\n%s", s.command, printed, s.prints)
 	}
 	return nil
@@ -287,7 +339,7 @@ func (r *reader) compare(s step, printed string, background bool) error {
 
 // write writes the file of a step, in the way that the page says.
 func (r *reader) write(s step) error {
-	path, text := filepath.Join(r.folder, s.file), withPorts(s.text, r.ports)
+	path, text := filepath.Join(r.folder, s.file), r.here(s.text)
 	before, err := os.ReadFile(path)
 	switch {
 	case s.verb == "save":

@@ -3,6 +3,7 @@ package e2e_test
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,12 +16,33 @@ import (
 
 func TestReadmesCommandsPrintWhatItSays(t *testing.T) { followFile(t, "README.md") }
 
-func TestTheQuickStartsPrintWhatTheySay(t *testing.T) {
+// notRun matches a block with commands that followFile would leave out.
+var notRun = regexp.MustCompile("(?m)^```(sh|bash|shell)\n|^```(text)?\n(\\$ |edgecache |curl )")
+
+// buildCommands are the only commands of the guide that no reader runs. CI begins with them.
+const buildCommands = "```sh\nmake build\nexport PATH=$PWD/bin:$PATH\n```"
+
+func TestEachCommandOfTheGuidePrintsWhatItSays(t *testing.T) {
 	t.Parallel()
-	for _, page := range []string{"consul", "http", "mcp", "redis"} {
-		t.Run(page, func(t *testing.T) { followFile(t, "docs/start/"+page+".md") })
+	pages, err := fs.Glob(os.DirFS(".."), "docs/guide/*.md")
+	if err != nil || len(pages) == 0 {
+		t.Fatalf("the guide has no pages: %v", err)
+	}
+	for _, page := range pages {
+		text, err := os.ReadFile(filepath.Join("..", page))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if block := notRun.FindString(strings.Replace(string(text), buildCommands, "", 1)); block != "" {
+			t.Errorf("%s has commands that no test runs; ```console expected in place of %q", page, block)
+		}
+		if strings.Contains(string(text), "```console") {
+			t.Run(filepath.Base(page), func(t *testing.T) { followFile(t, page) })
+		}
 	}
 }
+
+func TestThePageOfMCPPrintsWhatItSays(t *testing.T) { followFile(t, "docs/connect/mcp.md") }
 
 func TestThePageOfScriptsPrintsWhatItSays(t *testing.T) { followFile(t, "docs/extend/scripts.md") }
 
@@ -213,7 +235,7 @@ var (
 	aBlock = regexp.MustCompile("(?ms)^```([^\n]*)\n(.*?)^```$")
 	// toWrite matches the end of a sentence which says that the next block is a
 	// file.
-	toWrite = regexp.MustCompile("(?i)\\b(save|replace|add|change)\\b[^`:]*`([^`]+)`[^`:]*:\n\n$")
+	toWrite = regexp.MustCompile("(?i)\\b(save|replace|add|change)\\b[^`:.]*`([^`]+)`[^`:]*:\n\n$")
 	// aPrompt matches the start of a command.
 	aPrompt = regexp.MustCompile(`(?m)^\$ `)
 )

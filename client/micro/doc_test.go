@@ -17,7 +17,7 @@ func (e *etcdServer) NewRegistry() registry.Registry { return e }
 
 func TestTheExampleOfTheManual(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../docs/start/from-go-micro.md")
+	page, err := os.ReadFile("../../docs/connect/from-go-micro.md")
 	must(t, err)
 	source, err := os.ReadFile("doc_test.go")
 	must(t, err)

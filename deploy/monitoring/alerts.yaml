@@ -1,4 +1,4 @@
-# Alerts for Prometheus. The manual says what to do about each: docs/reference/metrics.md
+# Alerts for Prometheus. The manual says what to do about each: docs/guide/09-monitoring.md
 groups:
   - name: edgecache
     rules:

@@ -21,7 +21,7 @@ import (
 // springBlock returns the block of code in a language on the page for users of Spring AI Alibaba.
 func springBlock(t *testing.T, language string) string {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/start/from-spring-ai-alibaba.md")
+	page, err := os.ReadFile("../../docs/connect/from-spring-ai-alibaba.md")
 	_, block, found := strings.Cut(string(page), "```"+language+"\n")
 	if !found {
 		t.Fatalf("the page has no block of %s: %v", language, err)

@@ -90,11 +90,12 @@ func TestDefaultsThatAreNotTheSafestAreNamed(t *testing.T) {
 	}
 }
 
-func TestTheQuickStartsSetTheSafeValues(t *testing.T) {
-	pages, _ := filepath.Glob("../../../../docs/start/*.md") // the pattern is valid
+// The guide runs `check` on its own configurations.
+func TestTheExamplesForNewcomersSetTheSafeValues(t *testing.T) {
+	pages, _ := filepath.Glob("../../../../docs/connect/from-*.md") // the pattern is valid
 	configuration := regexp.MustCompile("(?s)```yaml\n([^`]*registries:\n[^`]*)```")
 	found := 0
-	for _, page := range pages {
+	for _, page := range append(pages, "../../../../docs/connect/mcp.md") {
 		text, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)
@@ -110,6 +111,6 @@ func TestTheQuickStartsSetTheSafeValues(t *testing.T) {
 		}
 	}
 	if found == 0 {
-		t.Error("no quick start has a configuration")
+		t.Error("no page has a configuration")
 	}
 }
