@@ -1,10 +1,13 @@
 package main
 
 import (
+	"cmp"
+	"flag"
 	"fmt"
 	"maps"
 	"net/http"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -26,89 +29,112 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-const (
-	commandTable = "| command | meaning |"
-	flagTable    = "| flag | commands | meaning |"
-	allClients   = "all that ask a node"
-)
+var update = flag.Bool("update", false, "write the manual's page of commands")
+
+const flagTable = "\n| flag | default | meaning |\n|---|---|---|\n"
+
+func TestTheManualHasEveryCommandAndFlag(t *testing.T) {
+	root, asking := rootCommand(&cli.Globals{}), &cobra.Command{}
+	(&cli.Globals{}).ClientFlags(asking)
+	index, sections := "\n## Commands\n\n| command | meaning |\n|---|---|\n", ""
+	for _, group := range append(root.Groups(), &cobra.Group{}) { // the last is for commands without a group
+		for _, top := range root.Commands() {
+			if top.GroupID != group.ID {
+				continue
+			}
+			for _, c := range withSubcommands(top) {
+				name := strings.TrimPrefix(c.CommandPath(), "edgecache ")
+				index += fmt.Sprintf("| [`%s`](#%s) | %s |\n", name, strings.ReplaceAll(name, " ", "-"), testkit.Prose(c.Short))
+				sections += "\n### " + name + "\n" + describe(c, asking.PersistentFlags())
+			}
+		}
+	}
+	shared := "\n## Flags for asking a node\n" + flagTable
+	asking.PersistentFlags().VisitAll(func(f *pflag.Flag) { shared += flagRow(f) })
+	testkit.Generated(t, "reference/cli.md", "go test ./cmd/edgecache -run EveryCommand -update", index+shared+"\n## Each command\n"+sections, *update)
+}
 
 // groups are commands that only print their help, and have subcommands.
 var groups = []string{"keyring", "plugin", "token"}
 
-// TestTheManualHasEveryCommandAndFlag compares the tables of the manual with
-// the commands, and their flags with the defaults. It ignores the flags and commands that
-// cobra adds for help.
-func TestTheManualHasEveryCommandAndFlag(t *testing.T) {
-	var commands, clients []string
-	flags := map[string]*pflag.Flag{}
-	var walk func(path string, c *cobra.Command)
-	walk = func(path string, c *cobra.Command) {
-		if c.Hidden {
-			return
-		}
-		path = strings.TrimSpace(path + " " + c.Name())
-		if !slices.Contains(groups, path) {
-			commands = append(commands, path)
-		}
-		c.LocalFlags().VisitAll(func(f *pflag.Flag) {
-			if f.Name != "help" && c.Parent() != nil {
-				flags[path+" --"+f.Name] = f
-			}
-			if f.Name == "address" {
-				clients = append(clients, path)
-			}
-		})
-		for _, sub := range c.Commands() {
-			walk(path, sub)
-		}
+func withSubcommands(c *cobra.Command) (all []*cobra.Command) {
+	if c.Hidden {
+		return nil
 	}
-	for _, c := range rootCommand(&cli.Globals{}).Commands() {
-		walk("", c)
+	if !slices.Contains(groups, c.Name()) {
+		all = append(all, c)
 	}
-	commands = append(commands, "completion") // cobra adds this command when the program runs
-
-	var namedCommands, namedFlags []string
-	const page = "reference/cli.md"
-	for _, row := range testkit.ManualRows(t, page, commandTable) {
-		for _, span := range testkit.CodeSpans(row[0]) {
-			namedCommands = append(namedCommands, withoutArguments(span))
-		}
+	for _, sub := range c.Commands() {
+		all = append(all, withSubcommands(sub)...)
 	}
-	for _, row := range testkit.ManualRows(t, page, flagTable) {
-		of := testkit.CodeSpans(row[1])
-		if row[1] == allClients {
-			of = clients
-		}
-		for _, flag := range testkit.CodeSpans(row[0]) {
-			for _, command := range of {
-				name := command + " " + flag
-				namedFlags = append(namedFlags, name)
-				if value := defaultOf(flags[name]); value != "" && !slices.Contains(testkit.CodeSpans(row[2]), value) {
-					t.Errorf("docs/%s does not give %s the default `%s`", page, name, value)
-				}
-			}
-		}
-	}
-	testkit.SameWords(t, "the command", commands, namedCommands)
-	testkit.SameWords(t, "the flag", slices.Collect(maps.Keys(flags)), namedFlags)
+	return all
 }
 
-// defaultOf returns the default of a flag as the manual writes it, or "" if it has none.
-func defaultOf(f *pflag.Flag) string {
-	if f == nil || slices.Contains([]string{"false", "0", "0s"}, f.DefValue) {
-		return ""
+// describe returns what --help says of a command. It links to the shared flags if the command has them.
+func describe(c *cobra.Command, shared *pflag.FlagSet) string {
+	rows, asks := "", c.Flag("address") != nil
+	c.LocalFlags().VisitAll(func(f *pflag.Flag) {
+		same := shared.Lookup(f.Name)
+		if isShared := asks && same != nil && same.Usage == f.Usage; !isShared && !f.Hidden {
+			rows += flagRow(f)
+		}
+	})
+	text := "\n`" + strings.TrimSuffix(c.UseLine(), " [flags]") + "`"
+	if asks {
+		text += " [asks a node](#flags-for-asking-a-node)."
 	}
-	return strings.Replace(strings.Trim(f.DefValue, "[]{}"), "m0s", "m", 1)
+	text += "\n\n" + testkit.Prose(cmp.Or(c.Long, c.Short+".")) + "\n"
+	if rows != "" {
+		text += flagTable + rows
+	}
+	return text
 }
 
-// withoutArguments returns the name of a command. Its arguments are in capitals
-// or brackets.
-func withoutArguments(usage string) string {
-	words := strings.Fields(usage)
-	if i := slices.IndexFunc(words, func(w string) bool { return w[0] == '[' || w[0] == '-' || strings.ToLower(w) != w }); i >= 0 {
-		words = words[:i]
+func flagRow(f *pflag.Flag) string {
+	names, value := "`--"+f.Name+"`", ""
+	if f.Shorthand != "" {
+		names += " `-" + f.Shorthand + "`"
 	}
-	return strings.Join(words, " ")
+	if !slices.Contains([]string{"", "[]", "{}", "false", "0", "0s"}, f.DefValue) {
+		value = "`" + strings.Replace(strings.Trim(f.DefValue, "[]"), "m0s", "m", 1) + "` "
+	}
+	return fmt.Sprintf("| %s | %s| %s |\n", names, value, testkit.Prose(f.Usage))
+}
+
+// namedCommand matches a command in a sentence or a table. Those in blocks are run by e2e/manual_test.go.
+var namedCommand = regexp.MustCompile("`edgecache ([a-z][^`]*)`")
+
+func TestTheGuideNamesOnlyCommandsAndFlagsThatExist(t *testing.T) {
+	pages, _ := filepath.Glob("../../docs/guide/*.md") // the pattern is valid
+	named := 0
+	for _, page := range append(pages, "../../README.md") {
+		for _, found := range namedCommand.FindAllStringSubmatch(string(contentOf(t, page)), -1) {
+			named++
+			c, args, err := rootCommand(&cli.Globals{}).Find(strings.Fields(found[1]))
+			if err == nil {
+				err = c.ParseFlags(args)
+			}
+			if err != nil || c.Parent() == nil || slices.Contains(groups, c.Name()) {
+				t.Errorf("%s has %s, which is no command: %v", page, found[0], err)
+			}
+		}
+	}
+	if named < 20 {
+		t.Errorf("only %d commands were found", named)
+	}
+}
+
+// `make jobs` runs the commands of the page of profiles with real clients.
+func TestTheReadmesCommandsForMirrorsAreThoseOfTheJobs(t *testing.T) {
+	commands := regexp.MustCompile("`edgecache serve --origin [^`]*`").FindAllString(string(contentOf(t, "../../README.md")), -1)
+	for _, command := range commands {
+		if !strings.Contains(string(contentOf(t, "../../docs/connect/profiles.md")), command) {
+			t.Errorf("no job runs %s", command)
+		}
+	}
+	if len(commands) == 0 {
+		t.Error("the README has no table of jobs")
+	}
 }
 
 // TestTheManualHasEveryRoute compares the tables of both ports with

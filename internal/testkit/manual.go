@@ -65,3 +65,34 @@ func SameWords(t testing.TB, what string, program, manual []string) {
 		}
 	}
 }
+
+// Generated compares the end of a page of the manual with a text that a test has made from the
+// code. With update, it writes the text there. The page's mark names the command that does so.
+func Generated(t testing.TB, page, command, text string, update bool) {
+	t.Helper()
+	path, mark := InRepository(t, "docs", page), "<!-- `"+command+"` writes the rest of this page -->\n"
+	whole, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	written, generated, found := strings.Cut(string(whole), mark)
+	switch {
+	case !found:
+		t.Fatalf("docs/%s lacks the line %s", page, mark)
+	case update:
+		WriteFile(t, path, written+mark+text)
+	case generated != text:
+		t.Errorf("docs/%s is outdated; run %s", page, command)
+	}
+}
+
+// Prose returns a text of the program as Markdown that fits into a cell. Its code spans stay as they are.
+func Prose(text string) string {
+	parts := strings.Split(strings.ReplaceAll(text, "|", `\|`), "`")
+	for i := 0; i < len(parts); i += 2 {
+		parts[i] = markup.Replace(parts[i])
+	}
+	return strings.Join(parts, "`")
+}
+
+var markup = strings.NewReplacer("*", `\*`, "<", `\<`, "$", `\$`, "[", `\[`)

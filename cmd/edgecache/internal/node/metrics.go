@@ -24,7 +24,7 @@ import (
 )
 
 // A family is one metric, with the function that reads its values from a
-// snapshot.
+// snapshot. The manual's tables are written from these.
 type family struct {
 	name   string
 	kind   prometheus.ValueType
@@ -60,11 +60,15 @@ const (
 	gauge   = prometheus.GaugeValue
 )
 
-// These are the names of the histograms.
+// These are the names and the help texts of the histograms.
 const (
 	requestSeconds = "edgecache_http_request_duration_seconds"
 	sampleSeconds  = "edgecache_http_request_seconds"
 	delaySeconds   = "edgecache_gossip_delay_seconds"
+
+	requestHelp = "Time of requests to the data and admin ports, waiting included; estimated from a sample."
+	sampleHelp  = "Time of one request in 64, so not for rates."
+	delayHelp   = "Time until a member confirmed an invalidation; a sample under load."
 )
 
 // families returns all metrics, except for the histograms and those of the Go
@@ -75,16 +79,16 @@ func families() []family {
 
 func httpFamilies() []family {
 	return []family{
-		{"edgecache_http_requests_total", counter, "Requests by route and class of status.", []string{"route", "status"}, func(s *snapshot, e emit) {
+		{"edgecache_http_requests_total", counter, "Requests by class of status, and by route: `lookup`, `list`, `batch`, `watch`, `health`, `face` (other protocols), `admin`, `write`, `other`.", []string{"route", "status"}, func(s *snapshot, e emit) {
 			for _, r := range s.http.Requests {
 				e(float64(r.Count), r.Route, strconv.Itoa(r.Status)+"xx")
 			}
 		}},
-		one("edgecache_http_malformed_total", counter, "Requests that could not be read; each ended its connection.", func(s *snapshot) float64 { return float64(s.http.Malformed) }),
+		one("edgecache_http_malformed_total", counter, "Requests that could not be read.", func(s *snapshot) float64 { return float64(s.http.Malformed) }),
 		one("edgecache_http_limited_total", counter, "Requests answered 429.", func(s *snapshot) float64 { return float64(s.http.Limited) }),
-		one("edgecache_http_refused_total", counter, "Connections refused for their number.", func(s *snapshot) float64 { return float64(s.http.Refused) }),
-		one("edgecache_http_panics_total", counter, "Handlers that panicked.", func(s *snapshot) float64 { return float64(s.http.Panics) }),
-		one("edgecache_http_connections", gauge, "Open connections, both ports.", func(s *snapshot) float64 { return float64(s.http.Connections) }),
+		one("edgecache_http_refused_total", counter, "Connections refused by a limit.", func(s *snapshot) float64 { return float64(s.http.Refused) }),
+		one("edgecache_http_panics_total", counter, "Requests that hit a defect.", func(s *snapshot) float64 { return float64(s.http.Panics) }),
+		one("edgecache_http_connections", gauge, "Open connections of both ports.", func(s *snapshot) float64 { return float64(s.http.Connections) }),
 		one("edgecache_http_waiters", gauge, "Blocking lookups and watches.", func(s *snapshot) float64 { return float64(s.http.Waiters) }),
 		one("edgecache_http_watches", gauge, "Watches of clients.", func(s *snapshot) float64 { return float64(s.http.Watches) }),
 	}
@@ -93,29 +97,29 @@ func httpFamilies() []family {
 func dnsFamilies() []family {
 	return []family{
 		{"edgecache_dns_queries_total", counter, "DNS queries.", nil, func(s *snapshot, e emit) { e(float64(s.dns.Queries)) }},
-		{"edgecache_dns_failed_total", counter, "DNS queries answered with SERVFAIL.", nil, func(s *snapshot, e emit) { e(float64(s.dns.Failed)) }},
-		{"edgecache_dns_refused_total", counter, "DNS queries and connections dropped, because too many waited.", nil, func(s *snapshot, e emit) { e(float64(s.dns.Refused)) }},
+		{"edgecache_dns_failed_total", counter, "Queries answered with SERVFAIL.", nil, func(s *snapshot, e emit) { e(float64(s.dns.Failed)) }},
+		{"edgecache_dns_refused_total", counter, "Queries and connections dropped because too many waited.", nil, func(s *snapshot, e emit) { e(float64(s.dns.Refused)) }},
 	}
 }
 
 func auditFamilies() []family {
 	return []family{
 		one("edgecache_audit_lines_total", counter, "Lines written to the audit log.", func(s *snapshot) float64 { return float64(s.node.audit.Stats().Written) }),
-		one("edgecache_audit_lost_total", counter, "Lines lost, because the disk was full, broken or too slow.", func(s *snapshot) float64 { return float64(s.node.audit.Stats().Lost) }),
+		one("edgecache_audit_lost_total", counter, "Lines lost to a full, broken or slow disk.", func(s *snapshot) float64 { return float64(s.node.audit.Stats().Lost) }),
 	}
 }
 
 func nodeFamilies() []family {
 	return []family{
-		{"edgecache_node_info", gauge, "Always 1.", []string{"node", "version"}, func(s *snapshot, e emit) { e(1, s.node.options.Name, s.node.version) }},
-		one("edgecache_node_ready", gauge, "1 while the node is ready.", func(s *snapshot) float64 { return truth(s.ready) }),
-		{"edgecache_node_fault", gauge, "1 for each present fault of the node.", []string{"kind", "subject"}, func(s *snapshot, e emit) {
+		{"edgecache_node_info", gauge, "Always 1, with the name and the version of the node.", []string{"node", "version"}, func(s *snapshot, e emit) { e(1, s.node.options.Name, s.node.version) }},
+		one("edgecache_node_ready", gauge, "1 while `/readyz` answers 200.", func(s *snapshot) float64 { return truth(s.ready) }),
+		{"edgecache_node_fault", gauge, "1 for each present fault.", []string{"kind", "subject"}, func(s *snapshot, e emit) {
 			for id := range byID(s.faults) {
 				e(1, string(id.kind), id.subject)
 			}
 		}},
 		one("edgecache_node_uptime_seconds", gauge, "Time since the start.", func(s *snapshot) float64 { return time.Since(s.node.started).Seconds() }),
-		{"edgecache_node_certificate_end_timestamp_seconds", gauge, "When the certificate of a port expires; +Inf without TLS.", []string{"port"}, func(s *snapshot, e emit) {
+		{"edgecache_node_certificate_end_timestamp_seconds", gauge, "When a port's certificate expires, or `+Inf`: `data`, `admin`, `peers`, `leaves`, `nacos`, `mirrors` (the earliest).", []string{"port"}, func(s *snapshot, e emit) {
 			for port, end := range s.certificateEnds() {
 				e(ending(end), port)
 			}
@@ -123,10 +127,10 @@ func nodeFamilies() []family {
 		one("edgecache_node_certificates_ending", gauge, "Files and domains with a certificate that expires soon, or has expired.", func(s *snapshot) float64 {
 			return float64(len(fault.Select(s.node.certificateFaults(), "", fault.CertificateEnds)))
 		}),
-		one("edgecache_node_oidc_failing", gauge, "1 while the keys of the OIDC issuer cannot be renewed.", func(s *snapshot) float64 {
+		one("edgecache_node_oidc_failing", gauge, "1 while the OIDC issuer's keys cannot be renewed.", func(s *snapshot) float64 {
 			return truth(s.node.verifier != nil && s.node.verifier.Fault() != "")
 		}),
-		{"edgecache_node_reloads_total", counter, "Reloads of the configuration by result.", []string{"result"}, func(s *snapshot, e emit) {
+		{"edgecache_node_reloads_total", counter, "Reloads of the configuration: `done`, `refused`.", []string{"result"}, func(s *snapshot, e emit) {
 			e(float64(s.node.reloads.done.Load()), "done")
 			e(float64(s.node.reloads.refused.Load()), "refused")
 		}},
@@ -202,9 +206,9 @@ func newMetrics(n *Node) *metrics {
 	for _, f := range m.families {
 		m.descs = append(m.descs, prometheus.NewDesc(f.name, f.help, f.labels, nil))
 	}
-	m.latency = prometheus.NewDesc(requestSeconds, "Time of handlers, waiting included, estimated from a sample of the requests.", nil, nil)
-	m.sample = prometheus.NewDesc(sampleSeconds, "Time of handlers, waiting included, of one request in 64.", nil, nil)
-	m.delay = prometheus.NewDesc(delaySeconds, "Time until a member had logged a record of this node and said so.", nil, nil)
+	m.latency = prometheus.NewDesc(requestSeconds, requestHelp, nil, nil)
+	m.sample = prometheus.NewDesc(sampleSeconds, sampleHelp, nil, nil)
+	m.delay = prometheus.NewDesc(delaySeconds, delayHelp, nil, nil)
 	m.gatherer.MustRegister(m, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return m
 }

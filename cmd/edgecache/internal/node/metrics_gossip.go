@@ -7,10 +7,10 @@ var memberStates = []string{"alive", "suspect", "failed", "left", "expelled"}
 // reports itself as the only member.
 func gossipFamilies() []family {
 	return []family{
-		{"edgecache_gossip_synced", gauge, "1 if the node is sure to have all invalidations.", nil, func(s *snapshot, e emit) {
+		{"edgecache_gossip_synced", gauge, "1 while the node is synced, or is a single node.", nil, func(s *snapshot, e emit) {
 			e(truth(s.node.synced()))
 		}},
-		{"edgecache_gossip_members", gauge, "Members by what this node knows of them.", []string{"state"}, func(s *snapshot, e emit) {
+		{"edgecache_gossip_members", gauge, "Members: `alive`, `suspect` (only memberlist hears it), `failed`, `left`, `expelled`.", []string{"state"}, func(s *snapshot, e emit) {
 			for _, state := range memberStates {
 				n := 0
 				for _, m := range s.members {
@@ -21,7 +21,7 @@ func gossipFamilies() []family {
 				e(float64(n), state)
 			}
 		}},
-		{"edgecache_gossip_lag_records", gauge, "The most records that an alive member has not logged of those here.", nil, func(s *snapshot, e emit) {
+		{"edgecache_gossip_lag_records", gauge, "Invalidations that the slowest live member lacks.", nil, func(s *snapshot, e emit) {
 			most := uint64(0)
 			for _, m := range s.members {
 				if m.State == "alive" {
@@ -30,7 +30,7 @@ func gossipFamilies() []family {
 			}
 			e(float64(most))
 		}},
-		{"edgecache_gossip_messages_total", counter, "Messages of memberlist gossip, by what became of them.", []string{"outcome"}, func(s *snapshot, e emit) {
+		{"edgecache_gossip_messages_total", counter, "memberlist messages: `received`, `bad` (unreadable or forged), `dropped` (queue full), `refused` (another key or label).", []string{"outcome"}, func(s *snapshot, e emit) {
 			m := s.mesh
 			e(float64(m.Received-m.Bad), "received")
 			e(float64(m.Bad), "bad")

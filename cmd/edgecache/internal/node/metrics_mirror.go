@@ -9,38 +9,38 @@ import (
 
 func mirrorFamilies() []family {
 	return []family{
-		{"edgecache_mirror_requests_total", counter, "Requests to a mirror, by outcome.", []string{"registry", "outcome"}, func(s *snapshot, e emit) {
+		{"edgecache_mirror_requests_total", counter, "The mirrors' part of all requests.", []string{"registry", "outcome"}, func(s *snapshot, e emit) {
 			for name, stats := range s.mirrors {
 				for outcome, n := range stats.Requests {
 					e(float64(n), name, outcome)
 				}
 			}
 		}},
-		{"edgecache_mirror_fetches_total", counter, "Fetches of handlers from a mirror, by outcome.", []string{"registry", "outcome"}, func(s *snapshot, e emit) {
+		{"edgecache_mirror_fetches_total", counter, "Fetches of handlers, which are not among the requests.", []string{"registry", "outcome"}, func(s *snapshot, e emit) {
 			for name, stats := range s.mirrors {
 				for outcome := range stats.Requests {
 					e(float64(stats.Fetches[outcome]), name, outcome)
 				}
 			}
 		}},
-		{"edgecache_mirror_passed_total", counter, "Reads that went to the origin past the cache, by reason.", []string{"registry", "reason"}, func(s *snapshot, e emit) {
+		{"edgecache_mirror_passed_total", counter, "Reads that bypassed the cache, by reason.", []string{"registry", "reason"}, func(s *snapshot, e emit) {
 			for name, stats := range s.mirrors {
 				for reason, n := range stats.Passed {
 					e(float64(n), name, reason)
 				}
 			}
 		}},
-		{"edgecache_mirror_sent_bytes_total", counter, "Bytes of the bodies that a mirror has sent to clients.", []string{"registry"}, func(s *snapshot, e emit) {
+		{"edgecache_mirror_sent_bytes_total", counter, "Bytes of the bodies sent to clients.", []string{"registry"}, func(s *snapshot, e emit) {
 			for name, stats := range s.mirrors {
 				e(float64(stats.Bytes), name)
 			}
 		}},
-		{"edgecache_mirror_connections", gauge, "Open connections of a mirror's clients.", []string{"registry"}, func(s *snapshot, e emit) {
+		{"edgecache_mirror_connections", gauge, "Open connections of clients.", []string{"registry"}, func(s *snapshot, e emit) {
 			for name, stats := range s.mirrors {
 				e(float64(stats.Connections), name)
 			}
 		}},
-		{"edgecache_mirror_servers", gauge, "Servers of an origin that is balanced, by state.", []string{"registry", "state"}, func(s *snapshot, e emit) {
+		{"edgecache_mirror_servers", gauge, "Servers of a balanced origin that are `up` or `left_out`.", []string{"registry", "state"}, func(s *snapshot, e emit) {
 			for name, list := range s.node.serverLists() {
 				if !list.Balanced() {
 					continue
@@ -54,9 +54,9 @@ func mirrorFamilies() []family {
 				}
 			}
 		}},
-		ofBodies("edgecache_mirror_files", gauge, "Files of large bodies.", func(s bodies.Stats) int64 { return int64(s.Files) }),
-		ofBodies("edgecache_mirror_file_bytes", gauge, "Bytes of these files, and of those that are being written.", func(s bodies.Stats) int64 { return s.Bytes }),
-		ofBodies("edgecache_mirror_files_evicted_total", counter, "Files that have made room for others.", func(s bodies.Stats) int64 { return s.Evicted }),
+		ofBodies("edgecache_mirror_files", gauge, "Files of bodies from 32 KiB on.", func(s bodies.Stats) int64 { return int64(s.Files) }),
+		ofBodies("edgecache_mirror_file_bytes", gauge, "Size of the files of bodies; a part of `edgecache_store_bytes`.", func(s bodies.Stats) int64 { return s.Bytes }),
+		ofBodies("edgecache_mirror_files_evicted_total", counter, "Files evicted to keep to `store.max_bytes`.", func(s bodies.Stats) int64 { return s.Evicted }),
 		ofBodies("edgecache_mirror_files_damaged_total", counter, "Files that were cut, damaged or deleted.", func(s bodies.Stats) int64 { return s.Damaged }),
 	}
 }

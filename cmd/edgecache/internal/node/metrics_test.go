@@ -2,6 +2,7 @@ package node
 
 import (
 	"crypto/x509"
+	"flag"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,26 +13,46 @@ import (
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
-func TestEveryMetricIsDocumentedAndEveryDocumentedOneExists(t *testing.T) {
-	want := map[string]string{requestSeconds: "histogram ", sampleSeconds: "histogram ", delaySeconds: "histogram "}
+var update = flag.Bool("update", false, "write the manual's tables of metrics")
+
+func TestTheManualHasEveryMetric(t *testing.T) {
+	rows := []string{metricRow(requestSeconds, "histogram", nil, requestHelp), metricRow(sampleSeconds, "histogram", nil, sampleHelp), metricRow(delaySeconds, "histogram", nil, delayHelp)}
 	for _, f := range families() {
 		kind := "gauge"
 		if f.kind == counter {
 			kind = "counter"
 		}
-		want[f.name] = kind + " " + strings.Join(f.labels, " ")
+		rows = append(rows, metricRow(f.name, kind, f.labels, f.help))
 	}
-	got := documented(t)
-	for name, is := range want {
-		if got[name] != is {
-			t.Errorf("docs/reference/metrics.md says %q of %s, want %q", got[name], name, is)
+	slices.Sort(rows)
+	text := ""
+	for _, section := range []struct{ title, parts string }{
+		{"Registries and feeds", "registry feed"}, {"Mirrors", "mirror"}, {"Cache", "cache"}, {"HTTP and DNS", "http dns"}, {"Clients of Nacos", "nacos"},
+		{"Cluster and leaves", "gossip leaves parent"}, {"Disk", "store"}, {"Plugins", "plugins"}, {"Node", "node audit"},
+	} {
+		text += "\n## " + section.title + "\n\n| name | type | labels | meaning |\n|---|---|---|---|\n"
+		for part := range strings.FieldsSeq(section.parts) {
+			for _, row := range rows {
+				if strings.HasPrefix(row, "| `edgecache_"+part+"_") {
+					text += row
+				}
+			}
 		}
 	}
-	for name := range got {
-		if want[name] == "" {
-			t.Errorf("docs/reference/metrics.md lists %s, which does not exist", name)
+	for _, row := range rows {
+		if !strings.Contains(text, row) {
+			t.Errorf("no section takes %s", row)
 		}
 	}
+	testkit.Generated(t, "reference/metrics.md", "go test ./cmd/edgecache/internal/node -run Manual -update", text, *update)
+}
+
+func metricRow(name, kind string, labels []string, help string) string {
+	spans := ""
+	for _, label := range labels {
+		spans += "`" + label + "` "
+	}
+	return fmt.Sprintf("| `%s` | %s | %s| %s |\n", name, kind, spans, testkit.Prose(help))
 }
 
 func TestMetricNamesFollowTheRule(t *testing.T) {
@@ -101,19 +122,4 @@ func TestTheCertificateOfEveryPortHasAMetric(t *testing.T) {
 			t.Errorf("the metrics lack %s", line)
 		}
 	}
-}
-
-// documented returns the metrics in docs/reference/metrics.md, with their types and
-// labels.
-func documented(t *testing.T) map[string]string {
-	t.Helper()
-	out := map[string]string{}
-	for _, row := range testkit.ManualRows(t, "reference/metrics.md", "| name | type | labels | meaning |") {
-		name := strings.Trim(row[0], "`")
-		if out[name] != "" {
-			t.Errorf("docs/reference/metrics.md has %s twice", name)
-		}
-		out[name] = row[1] + " " + strings.Join(testkit.CodeSpans(row[2]), " ")
-	}
-	return out
 }
