@@ -37,7 +37,7 @@ func (p *patient) lookAtPeers(ctx context.Context, n *doctor.Notes) {
 	for i, err := range errs {
 		if err == nil {
 			n.Saw("%s lets this node in", others[i])
-			lookAtMesh(ctx, n, o, others[i])
+			p.lookAtMesh(ctx, n, o, others[i])
 			continue
 		}
 		if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" {
@@ -67,13 +67,16 @@ func (p *patient) hasEndedCertificate() bool {
 // lookAtMesh finds out whether UDP reaches the gossip port of a peer. Nodes usually
 // have the same port in gossip.listen, and if TCP reaches nobody there, this one
 // does not.
-func lookAtMesh(ctx context.Context, n *doctor.Notes, o gossip.Options, peer string) {
+func (p *patient) lookAtMesh(ctx context.Context, n *doctor.Notes, o gossip.Options, peer string) {
 	host, _, err := net.SplitHostPort(peer)
 	_, port, listenErr := net.SplitHostPort(o.Listen)
 	if err != nil || listenErr != nil || port == "0" {
 		return
 	}
 	address := net.JoinHostPort(host, port)
+	if address == o.Listen && p.running != nil { // the nodes share a machine, and this one would answer
+		return
+	}
 	switch tcp, udp, err := o.ProbeMesh(ctx, address); {
 	case err != nil || !tcp:
 	case udp:
