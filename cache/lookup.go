@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
+	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -26,6 +27,20 @@ func (c *Cache) Lookup(ctx context.Context, q *registry.Query) (a registry.Answe
 
 // synced reports whether this node has all invalidations that it should have.
 func (c *core) synced() bool { return c.opts.Cluster == nil || c.opts.Cluster.Synced() }
+
+// firstSyncWithin is how long after its start a member may need to catch up with peers that answer.
+const firstSyncWithin = 3 * time.Second
+
+// AwaitFirstSync waits while a member that has just started catches up, and reports whether it is synced.
+// Until then, its disk may have what was purged while it was away.
+func (c *Cache) AwaitFirstSync(ctx context.Context) bool {
+	for !c.synced() {
+		if c.now() >= firstSyncWithin || retry.Sleep(ctx, settlePause) != nil {
+			return false
+		}
+	}
+	return true
+}
 
 // refuses reports whether this node answers nothing, because it is not synced.
 func (c *core) refuses() bool { return c.opts.Unsynced == registry.UnsyncedRefuse && !c.synced() }

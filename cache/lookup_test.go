@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
@@ -64,4 +65,16 @@ func TestStaleHitAllocatesNothing(t *testing.T) {
 	if n != 0 {
 		t.Errorf("a stale hit makes %v allocations, want 0", n)
 	}
+}
+
+func TestOnlyAMemberThatHasJustStartedIsWaitedFor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := open(t, func(o *cache.Options) { o.Cluster = &cutOff{} })
+		for _, want := range []time.Duration{3 * time.Second, 0} {
+			began := time.Now()
+			if synced := c.AwaitFirstSync(t.Context()); synced || time.Since(began) != want {
+				t.Errorf("%t after %s, want false after %s", synced, time.Since(began), want)
+			}
+		}
+	})
 }

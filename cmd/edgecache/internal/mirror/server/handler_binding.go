@@ -25,6 +25,8 @@ type Cache interface {
 	Lookup(ctx context.Context, q *registry.Query) (registry.Answer, error)
 	// CheckName returns an error if a registry cannot have a name.
 	CheckName(key registry.Key) error
+	// AwaitFirstSync waits briefly for a member that has just started, and reports whether it is synced.
+	AwaitFirstSync(ctx context.Context) bool
 	// LastAbsence reports whether a registry that fails has last said that it lacks a name.
 	LastAbsence(key registry.Key) (age time.Duration, known bool)
 	// Position returns that of the newest invalidation.
@@ -79,6 +81,10 @@ func (a *asker) lookUpBound(ctx context.Context, o *order, onlyCached bool) (*in
 		q.OnlyCached, q.Tentative, q.Aside, q.Timeout = true, true, a.trial, glanceTimeout
 	}
 	got, err := a.setup.cache.Lookup(ctx, &q)
+	// A guard would not notice the stale mark of a token that was revoked while this member was away.
+	if mayBePurged := got.Details&registry.DetailUnsynced != 0; mayBePurged && !onlyCached && a.setup.cache.AwaitFirstSync(ctx) {
+		got, err = a.setup.cache.Lookup(ctx, &q)
+	}
 	absent := errors.Is(err, registry.ErrNotFound) && !got.Kind.Closed() // a prefix without keys has a record too
 	if err != nil && !absent {
 		age, known := a.setup.cache.LastAbsence(o.bound.record)

@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"context"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -8,9 +9,11 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/mirror/server"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/model/consulkv"
 	"github.com/edgecache/edgecache/internal/plugin/web"
@@ -151,5 +154,39 @@ func TestAKeyThatWasAbsentStaysSoInAnOutage(t *testing.T) {
 	n.invalidateName(registry.ModeHard, "values", "optional")
 	if r := n.expect(200, "GET /", "X-Key: optional"); !strings.HasPrefix(r.body, "502 ") {
 		t.Errorf("after a purge: %s", r)
+	}
+}
+
+// A catchingUp is the cache of a member that gets a purge with its first sync.
+type catchingUp struct {
+	server.Cache
+	sync   func()
+	synced atomic.Bool
+}
+
+func (c *catchingUp) Lookup(ctx context.Context, q *registry.Query) (registry.Answer, error) {
+	a, err := c.Cache.Lookup(ctx, q)
+	if !c.synced.Load() {
+		a.Stale, a.Details = true, a.Details|registry.DetailUnsynced
+	}
+	return a, err
+}
+
+func (c *catchingUp) AwaitFirstSync(context.Context) bool {
+	c.sync()
+	c.synced.Store(true)
+	return true
+}
+
+func TestABindingWaitsForThePurgesThatAMemberHasMissed(t *testing.T) {
+	values := registrytest.NewFake("values")
+	putValue(values, "token", "valid")
+	n := start(t, echoesPath, cacheable(readsBinding).on("api"), bindsTo(values, registry.KindValue, "values"))
+	n.expectText("200 valid", "GET /", "X-Key: token")
+	values.SetError(errors.New("down"))
+	n.setup.Cache = &catchingUp{Cache: n.cache, sync: func() { n.invalidateName(registry.ModeHard, "values", "token") }}
+	n.Server.Move(n.setup)
+	if r := n.expect(200, "GET /", "X-Key: token"); !strings.HasPrefix(r.body, "502 ") {
+		t.Error(r)
 	}
 }
