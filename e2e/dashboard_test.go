@@ -26,7 +26,8 @@ func TestTheDashboardOfACluster(t *testing.T) {
 
 	// The test has no mouse, so each thing that it does can be done by keyboard.
 	b := openTab(t, nodes[0].admin+"/")
-	b.shows("3 of 3 nodes in sync", "edge-1 this node", "edge-3", "services file", "Hit ratio", "Calls spared", "Registries and mirrors", "api 127.0.0.1:")
+	b.shows("3 of 3 nodes in sync", "edge-1 this node", "edge-3", "services file", "Hit ratio", "Upstream calls", "Registries and mirrors", "api 127.0.0.1:",
+		"Outage coverage", "Would be answered in an outage")
 
 	b.reach("Entries")
 	b.enter()
@@ -96,4 +97,19 @@ func TestTheDashboardOfACluster(t *testing.T) {
 	if title := b.reads("document.title"); title != "Invalidate · edge-1" {
 		t.Errorf("the page has the title %q", title)
 	}
+
+	origin.Close()
+	b.reach("Overview")
+	b.enter()
+	var status struct{ Mirrors []struct{ Listen string } }
+	if err := json.Unmarshal(nodes[0].ask(http.MethodGet, "/v1/status", "").body, &status); err != nil {
+		t.Fatal(err)
+	}
+	testkit.Until(t, "the overview counts the requests that fail", func() bool {
+		if res, err := browser.Get("http://" + status.Mirrors[0].Listen + "/uncached"); err == nil {
+			res.Body.Close()
+		}
+		return strings.Contains(b.reads(`document.querySelector(".source.down")?.innerText ?? ""`), "\n0 % of the requests")
+	})
+	b.shows("What clients get now")
 }

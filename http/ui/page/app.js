@@ -44,7 +44,7 @@ function unlock(event) {
 
 function lock() {
   keepToken("");
-  update({ locked: "", status: undefined, members: undefined, registries: undefined, busiest: undefined, plugins: undefined, history: undefined, changes: [] });
+  update({ locked: "", status: undefined, members: undefined, registries: undefined, busiest: undefined, plugins: undefined, history: undefined, samples: [], changes: [] });
 }
 
 const Locked = () => html`<form class="alone" onSubmit=${unlock}>
@@ -76,7 +76,7 @@ function Head() {
     ${status && html`<p><${State} mood=${nodeState(status)[0]}>${nodeState(status)[1]}<//> ${" "}
       <small>up ${duration(status.uptime_ms)}, <${Name}>${status.version}<//></small></p>`}
     <nav aria-label="Views">${views.map(([path, title]) => html`<a href=${link(path)} aria-current=${(partOf[place.pathname] ?? place.pathname) === path ? "page" : undefined}>${title}</a>`)}
-      ${hasToken() && html`<button class="plain" onClick=${lock}>Forget token</button>`}</nav>
+      ${hasToken() && html`<button class="leave" onClick=${lock}>Sign out</button>`}</nav>
   </header>`;
 }
 

@@ -1,8 +1,6 @@
-// What clients would have got if a source had failed, and why reads miss the cache.
+// Why reads would fail in an outage, or miss the cache, and the settings that help.
 
-import { Asking } from "./asking.js";
-import { Empty, html, Name, Prose, Section, Table } from "./parts.js";
-import { state } from "./state.js";
+import { html, Name, Prose, Section, Table } from "./parts.js";
 import { count, plural } from "./text.js";
 
 /** @import { Coverage, CoverageGroup } from "../types" */
@@ -10,14 +8,14 @@ import { count, plural } from "./text.js";
 const maxGroups = 5;
 
 /** Like the node, it says 100 % only of all. @param {number} part @param {number} whole */
-const share = (part, whole) => part > 0 && `${part >= whole ? 100 : Math.min(Math.max(Math.round((100 * part) / whole), 1), 99)} %`;
+export const share = (part, whole) => part > 0 && `${part >= whole ? 100 : Math.min(Math.max(Math.round((100 * part) / whole), 1), 99)} %`;
 
 /** The number of the reads that the groups describe. @param {Coverage} c */
 const described = (c) => c.reads || c.too_few || 0;
 
 /** @param {{of: Coverage}} props */
 const Source = ({ of: c }) => html`<div class="coverage">
-  <p><strong><${Name}>${c.registry}<//>:</strong> <${Name}>${c.summary}<//></p>
+  <h3><${Name}>${c.registry}<//></h3>
   ${c.groups.length > 0 && html`<${Table} label="Reads that would fail or have missed" rows=${c.groups.slice(0, maxGroups)} id=${(/** @type {CoverageGroup} */ g) => g.cause}
     note=${(/** @type {CoverageGroup} */ g) => g.remedy && html`→ <${Prose} text=${g.remedy} />`}
     columns=${/** @type {import("./parts.js").Column<CoverageGroup>[]} */ ([
@@ -32,9 +30,10 @@ const Source = ({ of: c }) => html`<div class="coverage">
   ${c.names && html`<p><small>Holds ${c.names.estimated && "about "}${count(c.names.held)} of ${plural(c.names.listed, "name")}${c.names.remedy && html`; <${Prose} text=${c.names.remedy} />`}.</small></p>`}
 </div>`;
 
-/** @param {{coverage: Coverage[]} | undefined} answer @param {string} [problem] */
-const draw = (answer, problem) => !!answer?.coverage.length && html`<${Section} title="Outage coverage" hint=${state.status?.parent && "From this leaf's own copies."}>
-  ${problem ? html`<${Empty}>There is no forecast just now.<//>` : answer.coverage.map((c) => html`<${Source} key=${c.registry} of=${c} />`)}
-<//>`;
+/** @param {Coverage} c */
+const hasCauses = (c) => c.groups.length > 0 || !!c.uncounted || !!c.names || (c.absent > 0 && c.reads > 0);
 
-export const OutageCoverage = () => html`<${Asking} path="v1/coverage" every=${5000} draw=${draw} />`;
+/** @param {{coverage: Coverage[]}} props */
+export const Causes = ({ coverage }) => coverage.some(hasCauses) && html`<${Section} title="Why reads would fail, or miss the cache">
+  ${coverage.filter(hasCauses).map((c) => html`<${Source} key=${c.registry} of=${c} />`)}
+<//>`;

@@ -10,8 +10,8 @@ import { bytes, count, duration, plural } from "./text.js";
 /** @import { Entry, FoundEntries, Summary } from "../types" */
 /** @import { Column, Mood } from "./parts.js" */
 
-/** @type {Record<string, [Mood, string]>} */
-const states = { fresh: ["good", "fresh"], stale: ["warn", "stale"], negative: ["idle", "no such name"] };
+/** An entry that nobody has read since its TTL is stale, which is no fault. @type {Record<string, [Mood, string]>} */
+const states = { fresh: ["good", "fresh"], stale: ["idle", "stale"], negative: ["idle", "no such name"] };
 
 /** @type {Record<string, [Mood, string]>} */
 const healths = {

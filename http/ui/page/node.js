@@ -90,12 +90,19 @@ async function poll() {
       else if (error.status !== 401) Object.assign(news, { silent: state.silent ?? Date.now(), trouble: error.status ? error.message : "" });
     }
   }));
+  if (news.status) news.samples = withSample(news.status);
   update({ ...news, now: Date.now() });
   if (first && news.status) {
     follow();
     return poll();
   }
   if (timer === undefined) timer = setTimeout(poll, tick);
+}
+
+/** Drops the samples that are over a minute old, or from before a restart. @param {import("../types").Status} status */
+function withSample({ uptime_ms: uptime, requests = {} }) {
+  const restarted = uptime < (state.samples.at(-1)?.uptime ?? 0);
+  return [...state.samples.filter((s) => !restarted && uptime - s.uptime < 61000), { uptime, requests }];
 }
 
 const keptChanges = 500;

@@ -11,8 +11,15 @@ export const Outage = ({ outage: o }) => html`<div class="alert explained" role=
   ${o.reasons.length > 0 && html`<details><summary>Details</summary><ul>${o.reasons.map((why) => html`<li><${Prose} text=${why} /></li>`)}</ul></details>`}
 </div>`;
 
-/** @param {import("../types").Fault} f */
-const withRemedy = (f) => (f.remedy && !f.text.endsWith(f.remedy) ? `${f.text}; ${f.remedy}` : f.text);
+/** A key or a name at the beginning keeps its spelling. @param {string} text */
+const sentence = (text) => text.replace(/^[a-z](?=[a-z]* )/, (first) => first.toUpperCase()).replace(/[^.?!]$/, "$&.");
+
+/** @param {{fault: import("../types").Fault}} props */
+function Fault({ fault: { text, remedy } }) {
+  const what = remedy && text.endsWith(`; ${remedy}`) ? text.slice(0, -`; ${remedy}`.length) : text;
+  return html`<li><p><${Prose} text=${sentence(what)} /></p>
+    ${remedy && !what.endsWith(remedy) && html`<dl><dt>What to do</dt><dd><${Prose} text=${sentence(remedy)} /></dd></dl>`}</li>`;
+}
 
 /**
  * The faults that no banner explains.
@@ -22,5 +29,5 @@ export function Faults({ status }) {
   const explained = new Set((status.outages ?? []).flatMap((o) => o.reasons));
   const faults = (status.faults ?? []).filter((f) => !explained.has(f.text) && !(f.kind === "unsynced" && status.unsynced));
   if (faults.length === 0) return null;
-  return html`<ul class="degraded" aria-label="What is wrong">${faults.map((f) => html`<li key=${f.text}><${Prose} text=${withRemedy(f)} /></li>`)}</ul>`;
+  return html`<ul class="degraded explained" aria-label="What is wrong">${faults.map((f) => html`<${Fault} key=${f.text} fault=${f} />`)}</ul>`;
 }

@@ -1,18 +1,20 @@
-// The first view: how the node, its cluster and its registries are.
+// The first view: what clients get, and then how the node, its cluster and its registries are.
 
 import { AbsentNotice } from "./absent.js";
-import { OutageCoverage } from "./coverage.js";
+import { Asking } from "./asking.js";
 import { Busiest } from "./busiest.js";
+import { Clients } from "./clients.js";
+import { Causes } from "./coverage.js";
 import { ParentSection } from "./leaves.js";
 import { isMember, isWell, Members } from "./members.js";
 import { Faults, Outage } from "./outages.js";
 import { html, Name, Section, State, Table } from "./parts.js";
 import { Registries } from "./registries.js";
 import { link, state } from "./state.js";
-import { ago, bytes, count, duration, plural } from "./text.js";
+import { ago, bytes, count, duration, micros, plural } from "./text.js";
 import { Traffic } from "./traffic.js";
 
-/** @import { Feed, Member, Plugin, Status } from "../types" */
+/** @import { Coverage, Feed, Member, Plugin, Status } from "../types" */
 /** @import { Mood } from "./parts.js" */
 
 /** @param {{members: Member[]}} props */
@@ -37,7 +39,7 @@ const Feeds = ({ feeds }) => html`<${Section} title="Feeds">
       { title: "Unreadable", number: true, cell: (f) => count(f.skipped) },
       { title: "Gaps", number: true, cell: (f) => count(f.lost) },
       { title: "Delay", number: true, cell: (f) => f.changes > 0 && duration(f.delay_ms) },
-      { title: "Last sign", number: true, cell: (f) => f.last_ok && ago(f.last_ok, state.now) },
+      { title: "Last contact", number: true, cell: (f) => f.last_ok && ago(f.last_ok, state.now) },
     ])} />
 <//>`;
 
@@ -57,11 +59,11 @@ const Plugins = ({ plugins }) => html`<${Section} title="Plugins">
       { title: "Plugin", cell: (p) => html`<${Name}>${p.name}<//> <small>${p.kind}</small>` },
       { title: "State", cell: (p) => html`<${State} mood=${p.breaker === "open" ? "bad" : p.state === "ok" && !p.error ? "good" : "warn"}>${p.breaker === "open" ? "switched off" : p.state}<//>` },
       { title: "Calls", number: true, cell: (p) => count(p.calls) },
-      { title: "Remembered", number: true, cell: (p) => count(p.memoized) },
-      { title: "Time of a call", number: true, cell: (p) => p.latency_us > 0 && `${+p.latency_us.toPrecision(2)} µs` },
-      { title: "Out of fuel", number: true, cell: (p) => count(p.failures.fuel ?? 0) },
+      { title: "Cached results", number: true, cell: (p) => count(p.memoized) },
+      { title: "Time of a call", number: true, cell: (p) => p.latency_us > 0 && micros(p.latency_us) },
+      { title: "Over the CPU limit", number: true, only: (p) => p.failures.fuel, cell: (p) => count(p.failures.fuel ?? 0) },
       { title: "Failures", number: true, cell: (p) => count(failures(p)) },
-      { title: "Runs", minor: true, cell: (p) => html`<code><${Name}>${p.plugin}<//></code>` },
+      { title: "Module", minor: true, cell: (p) => html`<code><${Name}>${p.plugin}<//></code>` },
     ])} />
 <//>`;
 
@@ -78,19 +80,26 @@ const Room = ({ status: { memory, store } }) => html`<div class="room">
     : html`<div class="use"><span>Disk</span> none<small>Nothing outlasts a restart.</small></div>`}
 </div>`;
 
-export function Overview() {
+export const Overview = () => html`<${Asking} path="v1/coverage" every=${5000} draw=${draw} />`;
+
+/** @param {{coverage: Coverage[]} | undefined} answer @param {string} [problem] */
+function draw(answer, problem) {
+  const coverage = (!problem && answer?.coverage) || [];
   const { status, members, registries, plugins, history } = state;
   if (!status) return null;
   const outages = status.outages ?? [];
-  // Each view begins with the outage of a parent.
+  // The figures of an outage come before its banners, which fill a phone's screen. Each view begins with the banner about a parent.
+  const clients = html`<${Clients} coverage=${coverage} />`, inOutage = outages.some((o) => o.of !== "feed");
   return html`
+    ${inOutage && clients}
     ${outages.filter((o) => o.of !== "parent").map((o) => html`<${Outage} key="${o.of} ${o.name}" outage=${o} />`)}
     <${Faults} status=${status} />
     ${status.leaves && html`<${AbsentNotice} />`}
+    ${!inOutage && clients}
     ${history && html`<${Traffic} history=${history} />`}
-    ${status.parent ? html`<${ParentSection} parent=${status.parent} />` : members && html`<${Cluster} members=${members} />`}
+    <${Causes} coverage=${coverage} />
     ${registries && html`<${Registries} registries=${registries} />`}
-    <${OutageCoverage} />
+    ${status.parent ? html`<${ParentSection} parent=${status.parent} />` : members && html`<${Cluster} members=${members} />`}
     ${status.feeds && html`<${Feeds} feeds=${status.feeds} />`}
     ${plugins && plugins.length > 0 && html`<${Plugins} plugins=${plugins} />`}
     ${!!state.busiest?.reads && html`<${Busiest} busiest=${state.busiest} />`}

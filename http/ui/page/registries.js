@@ -27,12 +27,12 @@ function mirrorNote(m) {
     Object.entries(counts).filter(([, n]) => n > 0).sort((a, b) => b[1] - a[1]).map(([what, n]) => `${what} ${count(n)}`).join(", ");
   const why = listed(m.passed);
   const servers = m.servers ?? [], leftOut = servers.filter((s) => s.state !== "up").length;
-  return (why || m.fetches || m.changing_headers || m.advised_profile || m.servers) && html`${why && html`<p>Passed for: <${Name}>${why}<//></p>`}
+  return (why || m.fetches || m.changing_headers || m.advised_profile || m.servers) && html`${why && html`<p>Bypassed the cache, by cause: <${Name}>${why}<//></p>`}
     ${m.servers && html`<details><summary>${m.service ? html`Instances of <${Name}>${m.service}<//>` : "Servers"}: ${count(servers.length - leftOut)} up, ${count(leftOut)} left out</summary>
       <ul>${servers.map((s) => html`<li key=${s.address}><${Name}>${s.address}<//>: ${s.state === "up" ? "up" : "left out"}, requests ${count(s.requests)}</li>`)}</ul></details>`}
     ${m.fetches && html`<p>Fetches of handlers: <${Name}>${listed(m.fetches)}<//></p>`}
-    ${m.missing_vary && html`<p>Requests pass until <code>vary</code> has <${Name}>${m.missing_vary.join(", ")}<//>.</p>`}
-    ${m.credential_headers && html`<p>Requests with <${Name}>${m.credential_headers.join(", ")}<//> pass, because that is named like a credential.</p>`}
+    ${m.missing_vary && html`<p>Requests bypass the cache until <code>vary</code> has <${Name}>${m.missing_vary.join(", ")}<//>.</p>`}
+    ${m.credential_headers && html`<p>Requests with <${Name}>${m.credential_headers.join(", ")}<//> bypass the cache, because that is named like a credential.</p>`}
     ${m.changing_headers && html`<p>Each request has a new <${Name}>${m.changing_headers.join(", ")}<//>, and so misses. If responses do not depend on it, add it to <code>forward</code>.</p>`}
     ${m.advised_profile && html`<p><code>profile: <${Name}>${m.advised_profile}<//></code> is made for such requests, and keeps more of them through an outage.</p>`}`;
 }
@@ -70,12 +70,12 @@ const columns = [
   { title: "Requests", number: true, cell: (r) => count(requests(r)) },
   { title: "Hit ratio", number: true, cell: hitRatio },
   ifAny("Stale", ["stale"]),
-  ifAny("Passed", ["pass"]),
+  ifAny("Bypassed", ["pass"]),
   ifAny("Refused", ["refused", "denied"]),
   { title: "Errors", number: true, cell: (r) => count(requests(r, ["error"])) },
   { title: "Entries", number: true, cell: (r) => html`<a href=${link("/entries", { registry: r.name })} aria-label="${count(r.services)} entries">${count(r.services)}</a>` },
   { title: "Watches", number: true, minor: true, cell: (r) => count(r.watch.live) },
-  { title: "Calls", number: true, cell: (r) => count(r.calls) },
+  { title: "Upstream calls", number: true, cell: (r) => count(r.calls) },
   { title: "Failed calls", number: true, cell: (r) => count(r.failures) },
   { title: "Last answer", number: true, cell: (r) => r.last_ok && ago(r.last_ok, state.now) },
 ];

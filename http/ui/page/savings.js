@@ -1,7 +1,7 @@
 // What the cache has achieved in the time that the charts show.
 
 import { html } from "./parts.js";
-import { count, duration, percent, plural } from "./text.js";
+import { count, micros, percent, plural } from "./text.js";
 
 /** @param {number[]} counts */
 const sum = (counts) => counts.reduce((all, n) => all + n, 0);
@@ -13,8 +13,8 @@ const sum = (counts) => counts.reduce((all, n) => all + n, 0);
 function within(buckets, share) {
   let left = share * sum(buckets);
   const bucket = buckets.findIndex((n) => (left -= n) <= 0);
-  if (bucket === buckets.length - 1) return `over ${duration(2 ** (bucket - 1) / 1000)}`;
-  return `under ${2 ** bucket < 1000 ? `${2 ** bucket} µs` : duration(2 ** bucket / 1000)}`;
+  if (bucket === buckets.length - 1) return `over ${micros(2 ** (bucket - 1))}`;
+  return `under ${micros(2 ** bucket)}`;
 }
 
 /** @param {{title: string, value: string | false, children?: any}} props */
@@ -29,7 +29,7 @@ export function Savings({ history: h }) {
   const timed = sum(latency) > 0;
   return html`<dl class="totals savings">
     <${Figure} title="Hit ratio" value=${named > 0 && percent(cached, named)}>${named > 0 ? `${count(cached)} from the cache, fresh or stale` : "no requests"}<//>
-    <${Figure} title="Median latency" value=${timed && within(latency, 0.5)}>${timed ? `99 % ${within(latency, 0.99)}, inside the node` : "too few lookups on the data port"}<//>
-    <${Figure} title="Calls spared" value=${answered > 0 && count(Math.max(answered - calls, 0))}>${plural(answered, "answer")} took ${plural(calls, "call")} from this node<//>
+    <${Figure} title="Upstream calls" value=${count(calls)}>for ${plural(answered, "answer")} to clients<//>
+    ${timed && html`<${Figure} title="Median lookup, without mirrors" value=${within(latency, 0.5)}>99 % ${within(latency, 0.99)}, inside the node<//>`}
   </dl>`;
 }

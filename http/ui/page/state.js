@@ -14,6 +14,7 @@
  * @property {import("../types").BusiestReads} [busiest]
  * @property {Plugin[]} [plugins]
  * @property {History} [history]
+ * @property {Sample[]} samples those of the last minute, the oldest first
  * @property {string} [refused] what the token may not read
  * @property {boolean} live whether changes are coming in
  * @property {boolean} paused whether the list of changes stands still
@@ -24,11 +25,13 @@
  * @property {URL} place the fragment of the address, as a URL
  */
 
+/** @typedef {{uptime: number, requests: NonNullable<Status["requests"]>}} Sample the counts of requests at one moment */
+
 /** @returns {URL} */
 const place = () => new URL(location.hash.slice(1) || "/", "http://page");
 
 /** @type {State} */
-export const state = { now: Date.now(), live: false, paused: false, changes: [], minute: 0, branch: [], place: place() };
+export const state = { now: Date.now(), live: false, paused: false, samples: [], changes: [], minute: 0, branch: [], place: place() };
 
 /** @type {() => void} */
 let draw = () => {};

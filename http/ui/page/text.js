@@ -37,15 +37,21 @@ export function duration(ms) {
   return `${sign}${Math.floor(ms / 864e5)} days`;
 }
 
+/** @param {number} us */
+export const micros = (us) => (us < 1000 ? `${us < 10 ? +us.toFixed(1) : Math.round(us)} µs` : duration(us / 1000));
+
 /** @param {number | string} at milliseconds, or as the API writes times */
 export const clock = (at) => clockTime.format(new Date(at));
+
+/** @param {number | string} at */
+export const minute = (at) => new Date(at).toLocaleTimeString("en-GB", { hour: "2-digit", minute: "2-digit" });
 
 /** Returns "15:35", "15:35 tomorrow" or "15:35 on 3 Jan". @param {string} at @param {number} now */
 export function moment(at, now) {
   const time = new Date(at);
   const days = Math.round((new Date(at).setHours(0, 0, 0, 0) - new Date(now).setHours(0, 0, 0, 0)) / 864e5);
   const day = ["", " tomorrow"][days] ?? ` on ${time.toLocaleDateString("en-GB", { day: "numeric", month: "short", year: days > 300 ? "numeric" : undefined })}`;
-  return time.toLocaleTimeString("en-GB", { hour: "2-digit", minute: "2-digit" }) + day;
+  return minute(at) + day;
 }
 
 /** @param {string} text with times as the API writes them @param {number} now */
