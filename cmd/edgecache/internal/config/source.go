@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -51,11 +52,7 @@ func (s Source) decode(text []byte) (cfg *Config, warnings []string, m *strictya
 	m = strictyaml.NewMistakes(s.File, text)
 	m.Later = laterSections
 	cfg = Defaults()
-	for _, e := range s.Environ {
-		if listen, ok := strings.CutPrefix(e, defaultListen+"="); ok && listen != "" {
-			cfg.HTTP.Listen = WithoutCR(listen)
-		}
-	}
+	cfg.HTTP.Listen = cmp.Or(s.imageListen(), cfg.HTTP.Listen)
 	strictyaml.Decode(m, text, cfg)
 	if cfg.Node.RelativeTo != relativeToFile {
 		cfg.findBeside(s.File) // before the environment and the flags, whose paths have nothing to do with the file
@@ -103,6 +100,7 @@ func (s Source) Parse(text []byte) (*Config, []string, error) {
 	warnings = append(warnings, cfg.consulWarnings()...)
 	warnings = append(warnings, cfg.nacosWarnings()...)
 	warnings = append(warnings, cfg.mirrorWarnings()...)
+	warnings = append(warnings, s.containerWarnings(cfg)...)
 	warnings = append(warnings, cfg.domainWarnings()...)
 	warnings = append(warnings, cfg.profileWarnings()...)
 	warnings = append(warnings, cfg.rewriteWarnings()...)
