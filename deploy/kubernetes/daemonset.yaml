@@ -210,9 +210,13 @@ spec:
             capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /var/lib/edgecache}
+            # `edgecache doctor` and `check` compile plugins there.
+            - {name: edgecache-tmp, mountPath: /tmp}
             - {name: config, mountPath: /etc/edgecache/config, readOnly: true}
             - {name: gossip, mountPath: /etc/edgecache/gossip, readOnly: true}
       volumes:
+        - name: edgecache-tmp
+          emptyDir: {}
         - name: config
           configMap: {name: edgecache}
         - name: gossip

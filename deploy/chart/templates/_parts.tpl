@@ -132,7 +132,7 @@ labels:
 {{- end }}
 {{- end }}
 {{- range .Values.mounts }}
-{{- if has .name (concat (list "config" "data" "gossip" "tls") (ternary (list "leaves-token" "leaves-tls") (list) (not (empty ($.Values.leaves | default dict).enabled)))) }}
+{{- if has .name (concat (list "config" "data" "edgecache-tmp" "gossip" "tls") (ternary (list "leaves-token" "leaves-tls") (list) (not (empty ($.Values.leaves | default dict).enabled)))) }}
 {{- fail (printf "mounts: %s: the chart has a volume of this name: choose another" .name) }}
 {{- end }}
 {{- end }}

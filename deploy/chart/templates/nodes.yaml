@@ -132,6 +132,8 @@ spec:
             capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /var/lib/edgecache}
+            # `edgecache doctor` and `check` compile plugins there.
+            - {name: edgecache-tmp, mountPath: /tmp}
             - {name: config, mountPath: /etc/edgecache/config, readOnly: true}
             {{- if not .Parent }}
             - {name: gossip, mountPath: /etc/edgecache/gossip, readOnly: true}
@@ -148,6 +150,8 @@ spec:
             - {name: {{ .name }}, mountPath: /etc/edgecache/{{ .name }}, readOnly: true}
             {{- end }}
       volumes:
+        - name: edgecache-tmp
+          emptyDir: {}
         - name: config
           {{- if include "edgecache.confidential" . }}
           secret: {secretName: {{ $name }}, defaultMode: 0440}
