@@ -10,12 +10,12 @@ TIERS     ?= bin/tiers
 GO        := "$(CURDIR)/scripts/go"
 
 .DEFAULT_GOAL := help
-.PHONY: help build run test race integration servers tiers promises twins scorecard jobs clients nacos fleet link lint fuzz torture endure bench compare peers wasm dist clean go-version
+.PHONY: help build run test race integration servers tiers promises twins scorecard jobs clients shipped nacos fleet link lint fuzz torture endure bench compare peers wasm dist clean go-version
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z]*:.*## / { printf "%-13s%s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-build integration race tiers promises scorecard jobs nacos fleet link lint fuzz torture endure bench wasm dist: go-version
+build integration race tiers promises scorecard jobs shipped nacos fleet link lint fuzz torture endure bench wasm dist: go-version
 
 go-version:
 	@scripts/check-go
@@ -61,6 +61,12 @@ jobs: ## run real clients through the manual's commands and through nginx, in ea
 	EDGECACHE_TEST_SERVERS=all scripts/go-test jobs . ./e2e/jobs -count=1 -v -timeout 1h -run '^TestJobs$$' -jobs -job='$(value CASE)' $(ARGS)
 
 clients: jobs
+
+shipped: ## run a job through the Debian package under systemd, the image and the chart's pods, with the manual's commands; needs root
+	rm -rf $(TIERS)/shipped
+	for part in docker helm systemd; do scripts/install/$$part >/dev/null || exit; done
+	cd scripts/dist && $(GO) run . -out ../../bin/shipped -platforms linux/$$(go env GOARCH)
+	EDGECACHE_TEST_SERVERS=all scripts/go-test shipped . ./e2e/shipped -count=1 -dist=$(CURDIR)/bin/shipped $(ARGS)
 
 nacos: ## start Spring Boot and the clients for Java, Go, Python and Node.js while a real Nacos is cut off
 	for part in nacos nacos-client nacos-sdks spring; do scripts/install/$$part || exit; done

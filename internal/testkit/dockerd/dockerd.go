@@ -100,6 +100,9 @@ func (e *Engine) Reset() {
 	e.process.Await("dockerd has an image", func() error { return e.send("POST /images/create?fromSrc=-&repo=empty", emptyArchive, nil) })
 }
 
+// Network returns the path of the engine's network namespace, in which it publishes ports.
+func (e *Engine) Network() string { return fmt.Sprintf("/proc/%d/ns/net", e.process.Pid()) }
+
 // Run starts a container that sleeps. config has keys of POST /containers/create.
 func (e *Engine) Run(name string, config Object) error {
 	host := Object{"Binds": []string{e.busybox + ":/busybox:ro"}}
