@@ -1,5 +1,5 @@
 # Every key of edgecache with its default, or a safer value where a comment says so. Unknown keys and wrong values are errors.
-# docs/reference/configuration.md explains the keys, and docs/start/freshness.md how the times work together.
+# docs/reference/configuration.md explains the keys, and docs/reference/freshness.md how the times work together.
 #
 # The environment overrides this file (EDGECACHE_HTTP_LISTEN sets http.listen), and `--set http.listen=…` overrides both.
 # `edgecache check --config FILE` validates a file and prints what takes effect.

@@ -2239,7 +2239,7 @@ components:
         cached or a "no such service" had expired, `stale` if the cached answer was not fresh, `request` if it was older than the
         request allows. After `fwd=miss`, the answer and its `Age` may be the cached ones of a later registry. `fwd-status` is what
         the registry said, such as 200, 304 (unchanged) or 404. `stored`: the answer is kept for the next lookup. `collapsed`:
-        several lookups shared one call. `ttl`: seconds until the answer is stale. docs/start/freshness.md lists the values of
+        several lookups shared one call. `ttl`: seconds until the answer is stale. docs/reference/freshness.md lists the values of
         `detail`.
       schema: {type: string}
       example: edgecache; hit; ttl=-40; detail=stale-if-error

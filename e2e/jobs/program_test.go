@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -17,10 +18,10 @@ import (
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
-const (
-	commandsPage = "docs/connect/profiles.md"
-	recipesPage  = "docs/connect/packages.md" // of a release without profiles
-)
+const commandsPage = "docs/connect/profiles.md"
+
+// recipesPage is in the manual of a release without profiles, and not in this one.
+var recipesPage = path.Join("docs", "connect", "packages.md")
 
 // A program is an edgecache with the page of its manual that says how to start a mirror.
 type program struct {

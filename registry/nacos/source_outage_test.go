@@ -78,11 +78,12 @@ func (l *faceLab) startsProgram(t *testing.T, language string) {
 
 // startsSpring uses the properties that the manual shows.
 func (l *faceLab) startsSpring(t *testing.T) {
-	page, err := os.ReadFile("../../docs/connect/nacos-configs.md")
+	page, err := os.ReadFile("../../docs/connect/nacos-clients.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, block, _ := strings.Cut(string(page), "```properties\n")
+	_, section, _ := strings.Cut(string(page), "## Start applications while Nacos is down\n")
+	_, block, _ := strings.Cut(section, "```properties\n")
 	block, _, _ = strings.Cut(block, "```")
 	login := fmt.Sprintf("spring.cloud.nacos.username=%s\nspring.cloud.nacos.password=%s:%s\n", administrator, faceToken, administratorPassword)
 	if got := nacosclient.StartSpring(t, strings.ReplaceAll(block, "127.0.0.1:8848", l.listen)+login); got != "pool=8 [80]" {

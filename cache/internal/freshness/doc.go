@@ -11,6 +11,6 @@
 // reload, on the disk, for a peer or a leaf, and in an explanation. A new rule
 // adds a fact to [Basis] or [Facts], and a row to the table in the test.
 //
-// docs/start/freshness.md and docs/reference/freshness.md have the same rules for
+// docs/reference/freshness.md has the same rules for
 // users. Lists of names and the clients' near caches have their own.
 package freshness

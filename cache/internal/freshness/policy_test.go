@@ -80,7 +80,7 @@ func mirror(e *example)         { e.HTTP = true }
 func reconfigured(e *example)   { e.Reconfigured = true }
 func mustRevalidate(e *example) { e.Directives.StaleIfError, e.MustRevalidate = 0, true }
 
-// The sections are those of docs/start/freshness.md and docs/reference/freshness.md.
+// The sections are those of docs/reference/freshness.md.
 func TestTheManual(t *testing.T) {
 	type row struct {
 		rule   string

@@ -88,5 +88,5 @@ func TestTheManualHasTheKeysOfALeafsMirrors(t *testing.T) {
 	keys := slices.DeleteFunc(keysBelow("", fieldsOf(&LeafMirror{})), func(key string) bool { return strings.HasPrefix(key, "handlers.") })
 	keys = append(keys, "handlers") // its keys are those of a member's
 	testkit.SameWords(t, "the key of mirrors", keys,
-		keysInTable(t, "reference/mirrors.md", "| key of `mirrors` | meaning |", ""))
+		keysInTable(t, "connect/http.md", "| key of `mirrors` | meaning |", ""))
 }

@@ -128,7 +128,7 @@ func reads(m *registry.MirrorStatus) uint64 {
 
 // explainPass returns what a reason means, and what is left to do if no setting is known to help.
 func explainPass(reason string) (because, mend string) {
-	const see = `see "Why a read passes" in docs/reference/mirrors.md`
+	const see = `see "Why a read bypasses the cache" in docs/connect/http.md`
 	switch reason {
 	case "credentials":
 		return "they have Authorization, Cookie or a header that is named like a secret", "no credential has been seen to come again, or its responses allow no copy; " + see
