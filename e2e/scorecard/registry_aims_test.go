@@ -30,7 +30,7 @@ var aims = []aim{
 	{"KiB for a change of an unused service", "Consul, 1000 names", 24, func(s score) float64 { return float64(s.change.bytes) / kib }},
 	{"calls with a stall, as a multiple of those without", "Consul, 300 names, 3 members, a stall", 1.2, stallFactor},
 	{"calls with a stall, as a multiple of those without", "Nacos, 300 names, 3 members, a stall", 1.2, stallFactor},
-	{"names unanswered in an outage, after one sweep", "httpjson, 10000 names, warm_rate 100", 0, func(s score) float64 {
+	{"names unanswered in an outage, after one prefetch", "httpjson, 10000 names, warm_rate 100", 0, func(s score) float64 {
 		return float64(s.dead.reads - min(s.dead.answered, s.restarted.answered))
 	}},
 	{"MiB of resident memory while idle", "Consul, 1000 names", 80, func(s score) float64 { return float64(s.idleUsage.memory) / mib }},
