@@ -42,7 +42,7 @@ func servingFigures() []figure {
 		{"mirror/disk", "a mirror's hits among 2 560 bodies of 100 KB with 32 MiB of memory against nginx's proxy_cache", "≥ 0.7", atLeast(0.7), largeOnDisk.contest()},
 		{"mirror/file", "a mirror's hits of 100 MB against nginx's proxy_cache", "≥ 0.95", atLeast(0.95), hugeOnDisk.contest()},
 		{"mirror/pass", "requests for 1 KB that a mirror passes against nginx's proxy_pass", "≥ 0.7", atLeast(0.7), passes.contest()},
-		{"tail/nginx", "99th percentile of 7 000 hits a second beside 1 000 misses, with the default memory full, over nginx's", "≤ 2", atMost(2), by(tailP99)},
+		{"tail/nginx", "99th percentile of 7 000 hits a second beside 1 000 misses, with the default memory full, against nginx", "≥ 0.5", atLeast(0.5), by(tailP99)},
 		{"idle/data", "KB of resident memory for each of 10 000 idle connections to the data port that have made one request", "≤ 2 KB", atMost(2), by(hits.idleMemory)},
 		{"idle/mirror", "the same at a mirror", "≤ 2 KB", atMost(2), by(hits.ofMirror().idleMemory)},
 		{"memory/cold", "KB of cache.memory for each service of 1 KB that was looked up once", "≤ 1.5 KB", atMost(1.5), by(coldMemory)},

@@ -32,7 +32,15 @@ const (
 )
 
 // byCPUTime begins the cell that says how a contest's row was measured.
-const byCPUTime = "CPU time, "
+const byCPUTime = "CPU time"
+
+// The page is meant to have the figures of one run. Until a whole run has replaced
+// them, rows of other runs have a mark, which a note explains.
+const (
+	earlier     = "†"
+	earlierNote = earlier + " This figure is left from an earlier run, on: "
+	orMachine   = "; or "
+)
 
 // A page is the manual's page.
 type page struct {
@@ -40,7 +48,9 @@ type page struct {
 	before, after string
 	sections      []section
 	rows          map[string]string // the lines of the tables, by figure
-	runs          []string          // the lines of the list of runs
+
+	run             string   // the line that describes the run
+	earlierMachines []string // of the marked rows
 }
 
 // openPage is called before the run, so that a page without markers does not
@@ -61,39 +71,32 @@ func openPage(path string, entries int) (*page, error) {
 		if m := rowLine.FindStringSubmatch(line); m != nil {
 			p.rows[m[1]] = line
 		} else if runLine.MatchString(line) {
-			p.runs = append(p.runs, line)
+			p.run = line
+		} else if machines, ok := strings.CutPrefix(line, earlierNote); ok {
+			p.earlierMachines = strings.Split(machines, orMachine)
 		}
 	}
-	p.restoreCommits()
 	return p, err
 }
 
-// restoreCommits gives the rows of the last run their commit, which the page names only in the list of runs.
-func (p *page) restoreCommits() {
-	if len(p.runs) == 0 {
-		return
-	}
-	commit := runLine.FindString(p.runs[len(p.runs)-1])[len("- "):]
+var (
+	rowLine  = regexp.MustCompile("^\\|.*\\| `([^`]+)` \\|$")
+	rowEnd   = regexp.MustCompile("( " + earlier + ")? (\\| `[^`]+` \\|)$")
+	runLine  = regexp.MustCompile("^Measured with `[^`]+`: ([^;]+)")
+	cpuRatio = regexp.MustCompile(`\| \*\*([\d.]+) ×\*\*.*\| ` + byCPUTime)
+)
+
+// leaveBehind marks all rows as those of an earlier run, and keeps the name of its machine.
+func (p *page) leaveBehind() {
 	for figure, line := range p.rows {
 		if !strings.Contains(line, "| not measured |") {
-			line = methodAlone.ReplaceAllString(line, "| $1, "+commit+" $2")
-			p.rows[figure] = noMethod.ReplaceAllString(line, "| "+commit+" $1")
+			p.rows[figure] = rowEnd.ReplaceAllString(line, " "+earlier+" $2")
 		}
 	}
+	if run := runLine.FindStringSubmatch(p.run); run != nil && !slices.Contains(p.earlierMachines, run[1]) {
+		p.earlierMachines = append(p.earlierMachines, run[1])
+	}
 }
-
-// withoutCommit takes a commit out of the rows.
-func withoutCommit(tables, commit string) string {
-	return strings.NewReplacer(", `"+commit+"` | `", " | `", "| `"+commit+"` | `", "| | `").Replace(tables)
-}
-
-var (
-	rowLine     = regexp.MustCompile("^\\|.*\\| `([^`]+)` \\|$")
-	runLine     = regexp.MustCompile("^- (`[^`]+`)")
-	methodAlone = regexp.MustCompile("\\| (CPU time|rates) (\\| `[^`]+` \\|)$")
-	noMethod    = regexp.MustCompile("\\| (\\| `[^`]+` \\|)$")
-	cpuRatio    = regexp.MustCompile(`\| \*\*([\d.]+) ×\*\*.*\| ` + byCPUTime)
-)
 
 // names returns the page's figures in the form of -only.
 func (p *page) names() string {
@@ -107,7 +110,7 @@ func (p *page) names() string {
 }
 
 // write replaces the rows that were measured, and draws the chart anew. The other
-// rows stay as they are, with their method and commit. The error names the
+// rows stay, and are marked unless this run has the same build and settings. The error names the
 // figures that could not be measured.
 func (p *page) write(run runSetting, outcomes []outcome) error {
 	var errs []error
@@ -119,22 +122,25 @@ func (p *page) write(run runSetting, outcomes []outcome) error {
 		}
 		measured[o.name] = o
 	}
+	if p.run != run.line() {
+		p.leaveBehind()
+	}
 	var tables strings.Builder
 	for _, s := range p.sections {
 		fmt.Fprintf(&tables, "\n### %s\n\n| what is measured | result | conditions | method | figure |\n|---|---|---|---|---|\n", s.title)
 		for _, r := range s.rows {
 			if o, ok := measured[r.figure]; ok {
-				p.rows[r.figure] = r.line(o, run.commit)
+				p.rows[r.figure] = r.line(o)
 			}
 			fmt.Fprintln(&tables, cmp.Or(p.rows[r.figure], r.unmeasured()))
 		}
 	}
-	p.runs = append(slices.DeleteFunc(p.runs, func(line string) bool { return line == run.line() }), run.line())
-	p.runs = slices.DeleteFunc(p.runs, func(line string) bool {
-		return line != run.line() && !strings.Contains(tables.String(), runLine.FindStringSubmatch(line)[1])
-	})
-	text := fmt.Sprintf("%s%s\n![Bars for ratios in the tables below](%s)\n%s\n### The runs\n\nA row without a commit is from the last commit in this list.\n\n%s\n\n%s%s",
-		p.before, pageBegin, chartName, withoutCommit(tables.String(), run.commit), strings.Join(p.runs, "\n"), pageEnd, p.after)
+	about := run.line() + "\n"
+	if strings.Contains(tables.String(), earlier) {
+		about += "\n" + earlierNote + strings.Join(p.earlierMachines, orMachine) + "\n"
+	}
+	text := fmt.Sprintf("%s%s\n![Bars for ratios in the tables below](%s)\n%s\n### The run\n\n%s\n%s%s",
+		p.before, pageBegin, chartName, &tables, about, pageEnd, p.after)
 	errs = append(errs, os.WriteFile(p.path, []byte(text), 0o644))
 	if ratios := p.cpuRatios(); len(ratios) > 0 {
 		errs = append(errs, os.WriteFile(filepath.Join(filepath.Dir(p.path), chartName), []byte(chart(p.sections, ratios)), 0o644))
@@ -158,7 +164,7 @@ func (r row) unmeasured() string {
 }
 
 // line returns the row with its value, and with what stands behind a ratio.
-func (r row) line(o outcome, commit string) string {
+func (r row) line(o outcome) string {
 	value, conditions, method := fmt.Sprintf("**%s %s**", rounded(o.value), r.unit), r.conditions, ""
 	switch {
 	case o.byCPU():
@@ -168,7 +174,7 @@ func (r row) line(o outcome, commit string) string {
 			costs += "; " + o.beside
 		}
 		value += " (" + costs + ")"
-		method = byCPUTime
+		method = byCPUTime + " "
 		if o.note != "" {
 			conditions += "; " + o.note
 		}
@@ -180,12 +186,12 @@ func (r row) line(o outcome, commit string) string {
 	case len(o.sides) == 2:
 		rate := func(s side) string { return rounded(median(all(s.samples, func(s sample) float64 { return s.rate }))) }
 		value += fmt.Sprintf(" (%s against %s)", rate(o.sides[0]), rate(o.sides[1]))
-		method = "rates, "
+		method = "rates "
 		conditions += limit(o.result)
 	case r.unit == ofTheRule:
 		conditions += "; " + o.note
 	}
-	return fmt.Sprintf("| %s | %s | %s | %s`%s` | `%s` |", r.what, value, conditions, method, commit, r.figure)
+	return fmt.Sprintf("| %s | %s | %s | %s| `%s` |", r.what, value, conditions, method, r.figure)
 }
 
 // limit returns a further condition if a server had time to spare.

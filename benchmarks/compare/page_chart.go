@@ -67,7 +67,7 @@ func chart(sections []section, results map[string]float64) string {
 	y += 16
 	text(barsLeft+int(even), ` class="note" text-anchor="middle"`, "1 ×: equally fast")
 	y += 22
-	text(chartMargin, ` class="note"`, "Their CPU time for an answer over ours, so longer is faster. The tables have the conditions and commits.")
+	text(chartMargin, ` class="note"`, "Their CPU time for an answer over ours, so longer is faster. The tables have the conditions.")
 	return fmt.Sprintf(chartHead, chartWidth, y+16) + out.String() + "</svg>\n"
 }
 

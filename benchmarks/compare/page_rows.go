@@ -35,7 +35,7 @@ func pageSections(entries, clients int) []section {
 			{"zipf/nginx", "×", "Zipf lookups of more than memory holds, against nginx", zipfConditions, "beyond memory, nginx"},
 			{"zipf/tight", "×", "the same with a tenth of the documents' bytes as memory", "64 000 names of 1 KB, 6 MiB", ""},
 			{"miss/nginx", "×", "a miss, against nginx", "1 KB", "miss, nginx"},
-			{"tail/nginx", "times nginx's", "99th percentile of hits beside misses, with garbage collections", "7 000 hits and 1 000 misses a second, 1 KB, the default memory is full", ""},
+			{"tail/nginx", "×", "99th percentile of hits beside misses, with garbage collections, against nginx", "7 000 hits and 1 000 misses a second, 1 KB, the default memory is full", ""},
 			{"dns/unbound", "×", "a DNS answer, against the faster of unbound and dnsmasq", "A and SRV over UDP, 5 instances", "DNS, unbound or dnsmasq"},
 			{"consul-face/consul", "×", "an answer of Consul's health API, against Consul", "20 instances, no gzip", ""},
 			{"consul-face/gzip", "×", "the same with gzip, which Consul's Go client asks for", "20 instances", ""},
@@ -57,7 +57,7 @@ func pageSections(entries, clients int) []section {
 			{"shipped/overlay", "×", "the same with the data on a container's overlayfs", "as `mirror/disk`", ""},
 			{"shipped/tmpfs", "×", "the same with the data on tmpfs", "as `mirror/disk`", ""},
 			{"mirror/miss", "×", "a miss, against nginx", "1 KB", "miss"},
-			{"mirror/pass", "×", "a request that passes, against nginx's `proxy_pass`", "1 KB", "pass"},
+			{"mirror/pass", "×", "a request that bypasses the cache, against nginx's `proxy_pass`", "1 KB", "pass"},
 		}},
 		{"Memory", "", []row{
 			{"memory/cold", "KB", "`cache.memory` for each service that was looked up once", "1 KB, 6 instances; 16 000 names, 16 MiB", ""},
@@ -75,19 +75,19 @@ func pageSections(entries, clients int) []section {
 			{"adapter-go/over", "µs", "time that an adapter in Go adds to a fetch", "8 instances, one HTTP request", ""},
 		}},
 		{"Handlers", "", []row{
-			{"handler/redirect", "×", "a kept redirect of a [handler](../extend/handlers.md), against nginx with njs", "a script", ""},
-			{"handler/edit", "×", "a kept result that changes a body, against nginx's `proxy_cache` before njs", "1 KB of JSON", ""},
-			{"handler/join", "×", "a kept join, against the same", "two responses of 1 KB", ""},
-			{"handler/forward-run", "×", "a script that passes a hit on and is not kept, against njs", "1 KB; 16 connections", ""},
-			{"handler/redirect-run", "×", "a redirect that is not kept, against njs", "both scripts run for each request; 16 connections", ""},
-			{"handler/edit-run", "×", "a changed body that is not kept, against njs", "1 KB of JSON, which is a hit on both sides; 16 connections", ""},
-			{"handler/join-run", "×", "a join that is not kept, against njs", "two hits of 1 KB; 16 connections", ""},
-			{"handler/hono-run", "×", "the changed body behind Hono with CORS, not kept, against njs without a library", "1 KB of JSON; 16 connections", ""},
+			{"handler/redirect", "×", "a cached redirect of a [handler](../extend/handlers.md), against nginx with njs", "a script", ""},
+			{"handler/edit", "×", "a cached result that changes a body, against nginx's `proxy_cache` before njs", "1 KB of JSON", ""},
+			{"handler/join", "×", "a cached join, against the same", "two responses of 1 KB", ""},
+			{"handler/forward-run", "×", "a script that passes a hit on and is not cached, against njs", "1 KB; 16 connections", ""},
+			{"handler/redirect-run", "×", "a redirect that is not cached, against njs", "both scripts run for each request; 16 connections", ""},
+			{"handler/edit-run", "×", "a changed body that is not cached, against njs", "1 KB of JSON, which is a hit on both sides; 16 connections", ""},
+			{"handler/join-run", "×", "a join that is not cached, against njs", "two hits of 1 KB; 16 connections", ""},
+			{"handler/hono-run", "×", "the changed body behind Hono with CORS, not cached, against njs without a library", "1 KB of JSON; 16 connections", ""},
 			{"handler/jwt-known", "×", "a hit behind the recipe `jwt`, against nginx's `auth_request` with cached verdicts", "ES256, 200 known tokens", ""},
 			{"handler/jwt-new", "×", "the same with a new token in each request, against njs", "ES256; 16 connections", ""},
 			{"handler/jwt", "×", "a hit behind the recipe `jwt`, against a hit without a handler", "ES256, 200 known tokens", ""},
-			{"handler/hit", "×", "a kept result, against a hit without a handler", "1 KB", ""},
-			{"handler/forward", "×", "a script that passes a hit on and is not kept, against no handler", "1 KB; 16 connections", ""},
+			{"handler/hit", "×", "a cached result, against a hit without a handler", "1 KB", ""},
+			{"handler/forward", "×", "a script that passes a hit on and is not cached, against no handler", "1 KB; 16 connections", ""},
 			{"handler/rust", "×", "the same in Rust", "1 KB; 16 connections", ""},
 		}},
 		{"Scripts, against workerd", "", workerdRows()},
@@ -112,8 +112,8 @@ func pageSections(entries, clients int) []section {
 func workerdRows() (rows []row) {
 	for _, s := range workerdTasks {
 		rows = append(rows,
-			row{"workerd/" + s.name, "×", s.what + ", kept", "workerd has its results in a `Map`", ""},
-			row{"workerd/" + s.name + "-run", "×", "the same, not kept", "both scripts run", ""})
+			row{"workerd/" + s.name, "×", s.what + ", cached", "workerd has its results in a `Map`", ""},
+			row{"workerd/" + s.name + "-run", "×", "the same, not cached", "both scripts run", ""})
 	}
 	return append(rows,
 		row{"workerd/jwt", "×", "a hit behind the recipe `jwt`", "ES256, 200 known tokens; workerd has its results in a `Map`", ""},

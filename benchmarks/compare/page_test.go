@@ -61,11 +61,11 @@ func contested(t *testing.T, name string, costs ...float64) outcome {
 
 func TestARunReplacesItsRowsAndKeepsTheOthers(t *testing.T) {
 	const (
-		byRates = "| old words | **1.78 ×** | old conditions | rates, `kept` | `hit/varnish` |\n"
-		byCPU   = "| a miss | **0.50 ×** (2 against 1 µs) | 1 KB | CPU time, `kept` | `miss/nginx` |\n"
-		gone    = "| a hit | **9 ×** | 1 KB | rates, `gone` | `hit/nginx` |\n- `gone`, 2029-01-01: a machine\n"
+		byRates = "| old words | **1.78 ×** | old conditions | rates † | `hit/varnish` |\n"
+		byCPU   = "| a miss | **0.50 ×** (2 against 1 µs) | 1 KB | CPU time † | `miss/nginx` |\n"
+		gone    = "| a hit | **9 ×** | 1 KB | rates | `hit/nginx` |\n"
 	)
-	p, err := newPage(t, "head\n"+pageBegin+byRates+byCPU+gone+"- `kept`, 2029-01-02: a machine\n"+pageEnd+"tail\n")
+	p, err := newPage(t, "head\n"+pageBegin+byRates+byCPU+gone+"Measured with `gone`: a machine; its settings\n"+pageEnd+"tail\n")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -85,7 +85,7 @@ func TestARunReplacesItsRowsAndKeepsTheOthers(t *testing.T) {
 	}
 	text := readFile(t, p.path)
 	for _, want := range []string{"head\n" + pageBegin, pageEnd + "tail\n", byRates, byCPU,
-		"- `kept`, 2029-01-02: a machine\n- `new`, 2030-01-02: another\n",
+		"Measured with `new`: another\n\n" + earlierNote + "a machine\n",
 		"| **2 ×** (10 against 20 µs) | 1 KB; fastest: side 3 | CPU time | `hit/nginx` |",
 		"| **3 ×** (10 against 30 µs; 60 against 90 MiB) |",
 		"| **0.50 ×** (61 700 against 123 000) | one core; the load generator was the limit | rates | `load/wrk` |",
@@ -95,7 +95,7 @@ func TestARunReplacesItsRowsAndKeepsTheOthers(t *testing.T) {
 		}
 	}
 	if strings.Contains(text, "`gone`") {
-		t.Errorf("the page names a run of which no row is left:\n%s", text)
+		t.Errorf("the page names an earlier build:\n%s", text)
 	}
 	var svg struct {
 		Rects []struct {
@@ -110,20 +110,31 @@ func TestARunReplacesItsRowsAndKeepsTheOthers(t *testing.T) {
 	}
 }
 
-func TestRowsNameTheirCommitOnceALaterRunHasOthers(t *testing.T) {
+func TestRowsOfAnotherRunAreMarkedUntilTheyAreMeasuredAgain(t *testing.T) {
 	const rows = "| a miss | **2 ×** | 1 KB | CPU time | `miss/nginx` |\n| a start | **1 s** | cold | | `restart` |\n"
-	p, err := newPage(t, pageBegin+rows+"- `old`, 2029-01-01: a machine\n"+pageEnd)
+	p, err := newPage(t, pageBegin+rows+"Measured with `old`: a machine\n"+pageEnd)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := p.write(runSetting{"new", "2030-01-02", "another"}, []outcome{contested(t, "hit/nginx", 10, 10, 25, 20)}); err != nil {
-		t.Fatal(err)
+	measure := func(outcomes ...outcome) string {
+		t.Helper()
+		if p, err = openPage(p.path, 50_000); err == nil {
+			err = p.write(runSetting{"new", "2030-01-02", "another"}, outcomes)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		return readFile(t, p.path)
 	}
-	text := readFile(t, p.path)
-	for _, want := range []string{"| CPU time, `old` | `miss/nginx` |", "| cold | `old` | `restart` |", "| CPU time | `hit/nginx` |", "- `old`, "} {
+	text := measure(contested(t, "hit/nginx", 10, 10, 25, 20))
+	for _, want := range []string{"| CPU time † | `miss/nginx` |", "| cold | † | `restart` |", "| CPU time | `hit/nginx` |", earlierNote + "a machine\n"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q is missing in:\n%s", want, text)
 		}
+	}
+	text = measure(contested(t, "miss/nginx", 10, 10, 20), outcome{figure: figure{name: "restart"}, result: result{value: 0.123}})
+	if strings.Contains(text, earlier) || strings.Contains(text, "a machine") {
+		t.Errorf("all rows are from one build, and the page tells of another:\n%s", text)
 	}
 }
 

@@ -81,7 +81,7 @@ type runSetting struct {
 	details      string
 }
 
-func (r runSetting) line() string { return fmt.Sprintf("- `%s`, %s: %s", r.commit, r.date, r.details) }
+func (r runSetting) line() string { return fmt.Sprintf("Measured with `%s`: %s", r.commit, r.details) }
 
 func describeRun(b *bench) runSetting {
 	ctx := context.Background()

@@ -20,8 +20,8 @@ const (
 
 var fullMemory = workload{folder: originPath, names: tailNames, nginx: forMany}
 
-// tailP99 returns the 99th percentile of hits beside misses, of a node whose
-// memory is full over that of the quickest setting of nginx.
+// tailP99 returns the 99th percentile of hits beside misses, of the quickest setting
+// of nginx over that of a node whose memory is full.
 func tailP99(ctx context.Context, b *bench) (r result, err error) {
 	field, err := b.apart()
 	if err != nil {
@@ -54,9 +54,10 @@ func tailP99(ctx context.Context, b *bench) (r result, err error) {
 	}
 	var ratios []float64
 	for round, ours := range p99s[0] {
-		ratios = append(ratios, ours/p99s[quickest][round])
+		ratios = append(ratios, p99s[quickest][round]/ours)
 	}
 	r.summarise(ratios)
+	r.value = median(p99s[quickest]) / median(p99s[0]) // so that it is the ratio of the two times beside it
 	r.beside = fmt.Sprintf("%s against %s µs", rounded(median(p99s[0])), rounded(median(p99s[quickest])))
 	r.note = "against " + sides[quickest].name
 	return r, nil
