@@ -18,9 +18,9 @@ func rootCommand(g *cli.Globals) *cobra.Command {
 	onlyVersion := false
 	root := &cobra.Command{
 		Use:   "edgecache",
-		Short: "A WebAssembly-extensible edge cache for registry lookups",
-		Long: "edgecache caches lookups of services, MCP servers and agents, and HTTP APIs. It answers while their source is down.\n" +
-			"Its nodes form a gossip cluster, keep their entries on disk, and run WASM plugins as adapters and filters.",
+		Short: "A cache that keeps answering when its upstream is down",
+		Long: "edgecache is a cache that keeps answering when its upstream is down: an API, a web site, a package index or a\n" +
+			"service registry. You program it with handlers, filters and adapters, in JavaScript or WebAssembly.",
 		Example: "  edgecache demo                              # a tour with three nodes\n" +
 			"  edgecache serve --config edgecache.yaml     # run a node\n" +
 			"  edgecache serve --origin http://api:8080    # cache an HTTP API\n" +
