@@ -1,4 +1,4 @@
-# Three members with TLS, tokens and a cluster key of their own. docs/start/install.md explains them.
+# Three members with TLS, tokens and a cluster key of their own. docs/operate/install.md explains them.
 #
 #   mkdir -m 700 cluster && echo "EDGECACHE_USER=$(id -u):$(id -g)" >>.env
 #   docker compose run --rm --build init

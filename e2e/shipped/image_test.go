@@ -44,7 +44,7 @@ func (m *machine) runContainer(command string) (id string) {
 func TestTheImageMirrorsWithOneCommand(t *testing.T) {
 	m := withImage(t)
 	o := startOrigin(m)
-	command := strings.NewReplacer("https://pypi.org", m.address+":9000", "--profile pip", "--profile downloads").Replace(manual(t, "--profile pip --listen :7480"))
+	command := strings.NewReplacer("https://index.example", m.address+":9000", "--profile pip", "--profile downloads").Replace(manual(t, "--profile pip --listen :7480"))
 	if !strings.Contains(command, m.address) {
 		t.Fatalf("%s has another origin", command)
 	}
