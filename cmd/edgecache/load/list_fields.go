@@ -120,9 +120,7 @@ func (f fields) addObject(outer string, text []byte) (valid bool) {
 		key = outer + strings.ToLower(key)
 		switch raw[0] {
 		case '"':
-			var value string
-			_ = json.Unmarshal(raw, &value) // it is part of valid JSON
-			f[key] = value
+			f[key] = unquote(raw)
 		case '{':
 			if key == "request" || key == "httprequest" {
 				f.addObject(key+".", raw)
@@ -133,6 +131,16 @@ func (f fields) addObject(outer string, text []byte) (valid bool) {
 		}
 	}
 	return true
+}
+
+// unquote reads a string of valid JSON. Most have no escape, and need no second pass of the decoder.
+func unquote(raw []byte) string {
+	if !slices.Contains(raw, '\\') {
+		return string(raw[1 : len(raw)-1])
+	}
+	var text string
+	_ = json.Unmarshal(raw, &text) // it is valid
+	return text
 }
 
 // logfmtFields reads pairs like path=/a and path="/a=b". Words before them, such as

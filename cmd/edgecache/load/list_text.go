@@ -24,14 +24,14 @@ func (c *logClock) parseText(text string) (e entry, err error) {
 	case strings.HasSuffix(before, `, request: "`): // nginx's error log, whose requests are in the access log too
 		return otherMessage(), nil
 	}
-	left, right := wordsOf(before), wordsOf(after)
-	status, took, escape := statusAround(left, right), traefikDuration(right), `\x`
+	left := wordsOf(before)
+	status, took, escape := statusAround(left, firstWord(after)), traefikDuration(after), `\x`
 	if i := haproxyTimers(left); i >= 0 {
 		status, escape = left[i+1], "#"
 		took, _ = time.ParseDuration(left[i][strings.LastIndexByte(left[i], '/')+1:] + "ms") // haproxyTimers has checked it
 	}
 	if e.time = c.find(left); e.time.IsZero() {
-		e.time = c.find(right)
+		e.time = c.find(wordsOf(after))
 	}
 	// HAProxy and Traefik give the start of a request, but write their lines in the order of the ends.
 	if !e.time.IsZero() {
@@ -41,25 +41,32 @@ func (c *logClock) parseText(text string) (e entry, err error) {
 	return e, err
 }
 
-func wordsOf(text string) []string {
-	return strings.FieldsFunc(text, func(r rune) bool { return r <= ' ' || strings.ContainsRune(`"[]|,;`, r) })
+func endsWord(r rune) bool {
+	switch r {
+	case '"', '[', ']', '|', ',', ';':
+		return true
+	}
+	return r <= ' '
 }
 
-// statusAround returns the status among the words before and after a request, or "".
-func statusAround(left, right []string) string {
+func wordsOf(text string) []string { return strings.FieldsFunc(text, endsWord) }
+
+// firstWord does not look at the rest, where the user agent is longer than all else.
+func firstWord(text string) string {
+	for word := range strings.FieldsFuncSeq(text, endsWord) {
+		return word
+	}
+	return ""
+}
+
+// statusAround returns the status among the words before a request and the one after it.
+func statusAround(left []string, next string) string {
 	// AWS's load balancers have three times, their own status, the target's, and two sizes.
 	if n := len(left); n >= 9 && strings.ContainsAny(left[n-5], ".-") && strings.ContainsAny(left[n-6], ".-") && len(left[n-4]) == 3 && isNumber(left[n-1]) {
 		return left[n-4]
 	}
-	var next, previous string
-	if len(right) > 0 {
-		next = right[0]
-	}
-	if len(left) > 0 {
-		previous = left[len(left)-1]
-	}
-	if isKnownStatus(previous) && !isKnownStatus(next) {
-		return previous
+	if n := len(left); n > 0 && isKnownStatus(left[n-1]) && !isKnownStatus(next) {
+		return left[n-1]
 	}
 	return next
 }
@@ -87,11 +94,11 @@ func haproxyTimers(words []string) int {
 }
 
 // traefikDuration reads the last word of a line, if that is like 12ms.
-func traefikDuration(words []string) time.Duration {
-	if len(words) == 0 || !strings.HasSuffix(words[len(words)-1], "ms") {
+func traefikDuration(line string) time.Duration {
+	if !strings.HasSuffix(line, "ms") {
 		return 0
 	}
-	took, _ := time.ParseDuration(words[len(words)-1]) // any other word adds nothing
+	took, _ := time.ParseDuration(line[strings.LastIndexByte(line, ' ')+1:]) // any other word adds nothing
 	return took
 }
 
