@@ -175,13 +175,14 @@ func portsOf(c *config.Config) []doctor.Port {
 	for _, address := range c.Nacos.Addresses() {
 		ports = append(ports, doctor.Port{Key: "nacos.listen", Address: address, TCP: true})
 	}
+	ofMirror := func(key, address string) { // mirrors may share a port, and a backend has none
+		if address != "" && !slices.ContainsFunc(ports, func(p doctor.Port) bool { return p.Address == address }) {
+			ports = append(ports, doctor.Port{Key: key, Address: address, TCP: true})
+		}
+	}
 	for key, o := range c.MirrorPorts {
-		if !o.IsBackend() {
-			ports = append(ports, doctor.Port{Key: key + ".listen", Address: o.Listen, TCP: true})
-		}
-		if o.ListenRedirect != "" {
-			ports = append(ports, doctor.Port{Key: key + ".listen_redirect", Address: o.ListenRedirect, TCP: true})
-		}
+		ofMirror(key+".listen", o.Listen)
+		ofMirror(key+".listen_redirect", o.ListenRedirect)
 	}
 	if c.Leaves.Listen != "" {
 		ports = append(ports, doctor.Port{Key: "leaves.listen", Address: c.Leaves.Listen, TCP: true})
