@@ -403,8 +403,8 @@ func TestALookupDoesNotGetWhatAnEarlierFlightHasReadBeforeAWrite(t *testing.T) {
 
 func TestAResponseWithoutATTLAnswersOneLookup(t *testing.T) {
 	withMirror(t, 0, func(t *testing.T, c *cache.Cache, o *httpOrigin) {
-		o.needs(20 * time.Second)
-		for _, want := range [][]string{{"one after 20s", "one after 40s", "one after 40s"}, slices.Repeat([]string{"one after 20s"}, 3)} {
+		o.needs(10 * time.Second)
+		for _, want := range [][]string{{"one after 10s", "one after 20s", "one after 20s"}, slices.Repeat([]string{"one after 10s"}, 3)} {
 			got, calls := together(t, c, "other#", " of A", " of B", " of C")(), o.asked()
 			if slices.Sort(calls); !slices.Equal(got, want) || strings.Join(calls, ",") != "other# of A,other# of B,other# of C" {
 				t.Errorf("got %q after the calls %q, want %q and a call for each", got, calls, want)
