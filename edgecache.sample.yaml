@@ -112,7 +112,7 @@ cache:                # live; each registry may set these keys for itself, excep
   jitter: 10%                 # each TTL is shortened by a share up to this
   stale_while_revalidate: 5m  # after the TTL, the old answer may be served for this long while a new one is fetched
   stale_if_error: 24h         # greatest age of any answer; 0s: its TTL
-  negative_ttl: 5s            # how long the node remembers that a name does not exist
+  negative_ttl: 5s            # how long the node caches that a name does not exist
   fallback_ttl: 5s            # replaces a longer TTL while nobody follows a watch or a feed
   verify: 50ms                # a lookup of a stale answer waits this long for the new one
   refresh_ahead: 10%          # an answer in use is fetched again when this share of its TTL is left
@@ -260,8 +260,8 @@ registries:
 #    address: ["http://127.0.0.1:8500"]  # one or several, tried in order
 #    token_file: ""                      # or token
 #    tls: {ca: "", cert: "", key: ""}
-#    warm: auto                          # load unasked: auto (spare copies), all, watched (in use before the restart), or names
-#    warm_rate: 0.9                      # calls a second for spare copies, of all members together
+#    warm: auto                          # load unasked: auto (prefetch for an outage), all, watched (in use before the restart), or names
+#    warm_rate: 0.9                      # calls a second for prefetching, of all members together
 #    kv: [config/]                       # prefixes of the keys to cache
 #    ttl: 60s                            # any key of cache
 #  - name: kubernetes
@@ -303,7 +303,7 @@ registries:
 #    poll: 10s
 #    pool: 16
 #  - name: mcp-registry
-#    type: mcp                           # a copy of a registry of MCP servers, see docs/connect/mcp.md
+#    type: mcp                           # a replica of a registry of MCP servers, see docs/connect/mcp.md
 #    address: https://registry.modelcontextprotocol.io
 #  - name: trip-agents
 #    type: a2a                           # cards of A2A agents, see docs/connect/a2a.md

@@ -98,9 +98,9 @@ type passed struct {
 // errNotStored takes the place of the failure in an entry whose last answer the
 // registry forbade to keep. Like a failure, such an entry is never served, and
 // goes neither to the disk nor to peers. No fetch has failed, so none is held up.
-var errNotStored = &registry.UpstreamError{Err: errors.New("the registry allows no cache to keep its answer"), Harmless: true}
+var errNotStored = &registry.UpstreamError{Err: errors.New("the registry allows no cache to store its answer"), Harmless: true}
 
-var errOldAnswer = errors.New("its answer is not fresh: it comes from an old copy, or from a cache in between")
+var errOldAnswer = errors.New("its answer is not fresh: it comes from an old replica, or from a cache in between")
 
 // Entries without any share noReasons, and those that came from disk share
 // fromDisk. Nobody changes these.

@@ -111,7 +111,7 @@ func (c *Cache) describe(a *registry.Account, u *upstream, e *entry, now time.Du
 	}
 	if !e.known() {
 		if e.passed != nil && e.fails == 0 {
-			a.State, a.Because = "not-stored", "the registry allows no cache to keep its answer"
+			a.State, a.Because = "not-stored", "the registry allows no cache to store its answer"
 			a.Confirmed = c.witness(e.by, e.confirmed, now)
 		}
 		return v.State

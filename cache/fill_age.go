@@ -101,7 +101,7 @@ func (fs *fills) assess(f *flight, r *reply, have *registry.Record) (v assessmen
 // errUnproven takes the place of an absence that rests on something stale. A
 // parent node leaves out of its lists what it cannot get, and a copy lacks what
 // was added during an outage.
-var errUnproven = errors.New("the name is missing from an old copy, or from a stale or partial answer of a cache in between, so it may exist")
+var errUnproven = errors.New("the name is missing from an old replica, or from a stale or partial answer of a cache in between, so it may exist")
 
 // proves reports whether an absence of this age and TTL counts. The copy of a
 // replica proves one for as long as a list of names would, also after a restart.

@@ -184,7 +184,7 @@ func (w *withdrawing) purge(s registry.Selector) registry.Position {
 	w.purged = append(w.purged, s)
 	position, err := w.invalidate(w.ctx, &registry.Invalidation{Mode: registry.ModeHard, Selectors: []registry.Selector{s}, By: "a withdrawal by the origin"})
 	if err != nil {
-		w.opts.Logger.Warn("a withdrawn response may come back after a restart", "registry", w.key.Registry, "err", err)
+		w.opts.Logger.Warn("a response that the origin has deleted may come back after a restart", "registry", w.key.Registry, "err", err)
 	}
 	return position
 }

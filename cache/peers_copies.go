@@ -273,7 +273,7 @@ func (c *core) awaitsLocked(key registry.Key, held *entry) bool {
 
 var errForeign = errors.New("a peer sent a record of another registry or kind")
 
-var errOverkept = errors.New("only the peer's own settings have let it keep its copy")
+var errOverkept = errors.New("only the peer's own settings have let it cache the response")
 
 // takes reports whether this node's own settings would let it serve the record of a
 // copy. Each node may set other windows on a registry. failing says that the registry fails.

@@ -141,7 +141,7 @@ func (all *unanswered) add(member uint64, w *withdrawing) (first bool) {
 		}
 	case !b.overflowed:
 		b.overflowed = true
-		w.opts.Logger.Warn("a member has been away for so long that it may keep withdrawn responses; purge the mirror if that matters", "registry", w.key.Registry)
+		w.opts.Logger.Warn("a member has been away for so long that it may still have responses that the origin has deleted; invalidate the mirror if that matters", "registry", w.key.Registry)
 	}
 	return first
 }

@@ -47,7 +47,7 @@ func (ms *mirrors) keepUnanswered() {
 		kept = text
 		err := d.store.SetIdentity(unansweredKey, text)
 		if err != nil {
-			d.warn("withdrawals for absent members not written to disk", err)
+			d.warn("deletions for absent members not written to disk", err)
 		}
 		_ = retry.Sleep(d.ctx, unansweredPause) // each write has all questions, so a burst shares one
 	}
@@ -82,7 +82,7 @@ func (ms *mirrors) restoreUnanswered(text string) bool {
 	var list []keptQuestion
 	err := json.Unmarshal([]byte(text), &list)
 	if err != nil {
-		ms.disk.warn("withdrawals for absent members not read from disk", err)
+		ms.disk.warn("deletions for absent members not read from disk", err)
 	}
 	m := ms.disk.moment()
 	for _, q := range list {

@@ -24,7 +24,7 @@ func (s *sweeper) followChanges(u *upstream, source registry.ChangeLister) {
 			next = s.now() + upkeep.ChangesPause
 			err := s.listChanges(u, source, outdated)
 			if err != nil && !failed && u.ctx.Err() == nil {
-				s.opts.Logger.Info("the registry does not say which names have changed, so only the sweep renews spare copies", "registry", u.Name, "err", err)
+				s.opts.Logger.Info("the registry does not say which names have changed, so only the sweep renews prefetched entries", "registry", u.Name, "err", err)
 			}
 			failed = failed || err != nil
 			s.renewChanged(u, outdated)

@@ -70,12 +70,12 @@ func (n *census) report() {
 	life := u.policy.StaleIfError
 	tooSlow := life > 0 && u.sweepTime(n.spare) > life && n.now()-n.oldest > life
 	if tooSlow && u.heir == nil {
-		fault("some of its %d spare copies are older than stale_if_error, because a sweep takes %s: raise warm_rate", n.spare, u.sweepTime(n.spare).Round(time.Second))
+		fault("some of its %d prefetched entries are older than stale_if_error, because a sweep takes %s: raise warm_rate", n.spare, u.sweepTime(n.spare).Round(time.Second))
 	}
 	known := len(u.warm.faults())
 	u.warm.census.Store(n)
 	if len(n.faults) > known {
-		n.opts.Logger.Warn("not all names are kept at hand for an outage", "registry", u.Name, "reason", n.faults[len(n.faults)-1])
+		n.opts.Logger.Warn("not all names are cached for an outage", "registry", u.Name, "reason", n.faults[len(n.faults)-1])
 	}
 }
 

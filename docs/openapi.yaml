@@ -440,7 +440,7 @@ paths:
         `{"name","registry","index"}`; the service is gone, or no instance of it is selected), `unavailable` (data: a Problem; the service could not be loaded yet) and `synced`
         (data: `{"index"}`; the state is complete). A watch begins with `reset`, then come upserts and `synced`. Every 15 s
         the node sends the comment `: ping`. `synced` and later events have an `id`. A client that sends the last `id` as
-        `Last-Event-ID` to the same node resumes after that event, as long as the node remembers the event. The request
+        `Last-Event-ID` to the same node resumes after that event, as long as the node still has the event. The request
         needs `service` or `prefix`; an empty `prefix` selects all names.
 
         A client that resumes gets `reset` if it has missed more than 65 536 changes, if filters or the token's rules have
@@ -1041,7 +1041,7 @@ paths:
     get:
       tags: [inspect]
       operationId: coverage
-      summary: What this node's clients would get if a source failed now
+      summary: What this node's clients would get if an upstream failed now
       security: *read_security
       responses:
         "200":
@@ -2238,7 +2238,7 @@ components:
         How the answer came about (RFC 9211). `hit`: it was cached. `fwd` says why a registry was asked: `miss` if nothing was
         cached or a "no such service" had expired, `stale` if the cached answer was not fresh, `request` if it was older than the
         request allows. After `fwd=miss`, the answer and its `Age` may be the cached ones of a later registry. `fwd-status` is what
-        the registry said, such as 200, 304 (unchanged) or 404. `stored`: the answer is kept for the next lookup. `collapsed`:
+        the registry said, such as 200, 304 (unchanged) or 404. `stored`: the answer is cached for the next lookup. `collapsed`:
         several lookups shared one call. `ttl`: seconds until the answer is stale. docs/reference/freshness.md lists the values of
         `detail`.
       schema: {type: string}
@@ -3105,7 +3105,7 @@ components:
               passed: {type: object, additionalProperties: {type: integer, minimum: 0}, description: "Those with the outcome `pass`, by reason."}
               fetches: {type: object, additionalProperties: {type: integer, minimum: 0}, description: "Those of handlers, by outcome. They are not among `requests`."}
               missing_vary: {type: array, items: {type: string}, description: "Request headers by which responses vary, and which `vary` lacks."}
-              credential_headers: {type: array, items: {type: string}, description: "Request headers for which reads have passed, because they are named like secrets."}
+              credential_headers: {type: array, items: {type: string}, description: "Request headers for which reads have bypassed the cache, because they are named like secrets."}
               changing_headers: {type: array, items: {type: string}, description: "Request headers that are part of names, and have a new value in each request."}
               advised_profile: {type: string, description: "The profile whose clients send such requests, if the mirror lacks its settings."}
               service: {type: string, description: "The name of the service that is the origin, if it is one."}
@@ -3182,7 +3182,7 @@ components:
               token: {type: string, description: The name of the client's token.}
               way: {type: string, description: The protocol or the kind of route.}
               reads: {type: integer, minimum: 1}
-              cached: {type: integer, minimum: 0, description: The reads that got a fresh or stale copy.}
+              cached: {type: integer, minimum: 0, description: The reads that got a fresh or stale entry.}
               errors: {type: integer, minimum: 0}
         keys:
           type: array
@@ -3194,7 +3194,7 @@ components:
               registry: {type: string, description: Empty if no single one has answered.}
               name: {type: string, description: "A name, or a URL with `***` for what may be secret. Empty for lists."}
               reads: {type: integer, minimum: 1}
-              cached: {type: integer, minimum: 0, description: The reads that got a fresh or stale copy.}
+              cached: {type: integer, minimum: 0, description: The reads that got a fresh or stale entry.}
               errors: {type: integer, minimum: 0}
     Readers:
       type: object
@@ -3544,7 +3544,7 @@ components:
         open_for: {type: array, items: {type: string}, description: "The services whose breaker is not closed. Left out if `breaker` is about all services."}
         unfiltered: {type: integer, description: "Answers that went out without the filter, because it failed."}
         calls: {type: integer}
-        memoized: {type: integer, description: "Requests answered by a cached verdict, or by a kept result of a handler."}
+        memoized: {type: integer, description: "Requests answered by a cached verdict, or by a handler's cached result."}
         skipped: {type: integer, description: Requests while the breaker was open.}
         failures: {type: object, additionalProperties: {type: integer}, description: "By kind: fuel, trap, exit, guest, busy; of filters verdict, frame, broken; of adapters output, deadline."}
         recycled: {type: integer, description: Instances replaced because their memory grew.}
@@ -3576,9 +3576,9 @@ components:
         registry: {type: string}
         summary: {type: string, description: The forecast as a sentence.}
         reads: {type: integer, description: The reads of names that exist since the outage would have begun. With 0 there is no forecast.}
-        answered: {type: integer, description: How many of them would have got a copy.}
+        answered: {type: integer, description: How many of them would have got an entry.}
         absent: {type: integer, description: The reads of names that do not exist.}
-        lasts_ms: {type: integer, description: The time until more than 1 % of the answered reads have lost their copy.}
+        lasts_ms: {type: integer, description: The time until more than 1 % of the answered reads have lost their entry.}
         span_ms: {type: integer, description: The time from the beginning of that outage to the last read.}
         too_few: {type: integer, description: The reads that the groups describe if they are too few for a forecast.}
         groups:
@@ -3608,7 +3608,7 @@ components:
           properties:
             held: {type: integer}
             listed: {type: integer}
-            estimated: {type: boolean, description: Only a sample of the copies on disk was read.}
+            estimated: {type: boolean, description: Only a sample of the entries on disk was read.}
             remedy: {type: string}
     Registries:
       type: object
@@ -3646,7 +3646,7 @@ components:
                 properties: {done: {type: integer, minimum: 0}, names: {type: integer, minimum: 1}}
               spare:
                 type: object
-                description: The copies that the node keeps only for an outage, and the age of the oldest.
+                description: The entries that the node has prefetched for an outage, and the age of the oldest.
                 required: [copies, oldest_ms]
                 additionalProperties: false
                 properties: {copies: {type: integer, minimum: 1}, oldest_ms: {type: integer, minimum: 0}}
@@ -3762,7 +3762,7 @@ components:
             at: {type: string, format: date-time}
             age_ms: {type: integer, minimum: 0}
             means: {type: string, enum: [fetch, not-modified, watch, list, exclusion, adapter-copy, relay, feed, peer, disk]}
-            peer: {type: string, description: The node that gave its copy.}
+            peer: {type: string, description: The node that gave its entry.}
         fresh: {$ref: "#/components/schemas/Bound"}
         served: {$ref: "#/components/schemas/Bound"}
         followers:

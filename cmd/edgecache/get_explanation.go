@@ -94,11 +94,11 @@ func meansText(w *registry.Witness) string {
 		"not-modified": "by the registry, as unchanged",
 		"watch":        "by the registry, through a watch",
 		"list":         "by the registry, whose list of names lacks it",
-		"adapter-copy": "by the registry, for the adapter's copy",
+		"adapter-copy": "by the registry, for the adapter's replica",
 		"exclusion":    "by the node, because the registry cannot have such a name",
 		"relay":        "through a cache or replica in between",
 		"feed":         "only by the message of a feed",
-		"peer":         "by the registry, for the copy of " + cmp.Or(w.Peer, "a peer"),
+		"peer":         "by the registry, for the entry of " + cmp.Or(w.Peer, "a peer"),
 		"disk":         "by the registry, for the entry on disk",
 	}[w.Means], w.Means)
 }

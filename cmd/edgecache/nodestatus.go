@@ -131,7 +131,7 @@ func printRegistries(w io.Writer, s *registry.NodeStatus, registries []registry.
 		}
 		if r.Spare != nil {
 			oldest := time.Duration(r.Spare.OldestMS) * time.Millisecond
-			fmt.Fprintf(w, "registry %s: spare copies: %d, up to %s old\n", term.Clean(r.Name), r.Spare.Copies, oldest.Round(time.Second))
+			fmt.Fprintf(w, "registry %s: prefetched entries: %d, up to %s old\n", term.Clean(r.Name), r.Spare.Copies, oldest.Round(time.Second))
 		}
 	}
 	return nil
@@ -156,7 +156,7 @@ func printFlaws(w io.Writer, registries []registry.RegistryStatus) {
 
 func printMirrors(w io.Writer, mirrors []registry.MirrorStatus) {
 	for _, m := range mirrors {
-		line, joint := fmt.Sprintf("mirror %s: %s", m.Name, report.Reach(&m)), "; passed for"
+		line, joint := fmt.Sprintf("mirror %s: %s", m.Name, report.Reach(&m)), "; bypassed for"
 		for _, reason := range report.PassReasons(&m) {
 			line, joint = fmt.Sprintf("%s%s %s %d", line, joint, reason, m.Passed[reason]), ","
 		}
@@ -170,8 +170,8 @@ func printMirrors(w io.Writer, mirrors []registry.MirrorStatus) {
 				term.WriteWrapped(w, term.Clean(fmt.Sprintf("mirror %s: "+format, m.Name, strings.Join(headers, ", "))))
 			}
 		}
-		say("requests pass until vary has %s", m.MissingVary)
-		say("requests with %s pass, because that is named like a credential", m.CredentialHeaders)
+		say("requests bypass the cache until vary has %s", m.MissingVary)
+		say("requests with %s bypass the cache, because that is named like a credential", m.CredentialHeaders)
 		say("each request has a new %s, and so misses; if responses do not depend on it, add it to forward", m.ChangingHeaders)
 		say("the profile %[2]s is made for such requests, and keeps more of them through an outage; set `profile: %[2]s`, or --profile %[2]s", strings.Fields(m.AdvisedProfile))
 	}
@@ -227,7 +227,7 @@ func printFeeds(w io.Writer, feeds []registry.FeedStatus) error {
 
 func printPlugins(w io.Writer, plugins []registry.PluginStatus) error {
 	fmt.Fprintln(w)
-	t := term.NewTable("PLUGIN", "KIND", "RUNS", "SHA256", "GENERATION", "STATE", "BREAKER", "CALLS", "KEPT", "FAILURES", "LAST ERROR")
+	t := term.NewTable("PLUGIN", "KIND", "RUNS", "SHA256", "GENERATION", "STATE", "BREAKER", "CALLS", "CACHED", "FAILURES", "LAST ERROR")
 	for _, p := range plugins {
 		t.Row(p.Name, p.Kind, p.Plugin, p.SHA256[:min(12, len(p.SHA256))], strconv.Itoa(p.Generation), p.State, p.Breaker,
 			strconv.FormatUint(p.Calls, 10), strconv.FormatUint(p.Memoized, 10), strconv.FormatUint(report.FailuresOf(&p), 10), cli.Reason(p.Name, p.Problem()))

@@ -59,7 +59,7 @@ func printRequests(w io.Writer, title string, c requestCounts) {
 			line += fmt.Sprintf(", %d %s", n, what)
 		}
 	}
-	ifAny(c["pass"], "passed")
+	ifAny(c["pass"], "bypassed")
 	ifAny(c["write"], "written")
 	ifAny(c["refused"]+c["denied"], "refused")
 	ifAny(c["local"]+c["purge"]+c["aborted"], "other")

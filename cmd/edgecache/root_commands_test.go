@@ -265,7 +265,7 @@ func TestTopShowsOneFrame(t *testing.T) {
 degraded: registry consul down 12m
 memory: 2 entries, 3.4KiB of 256MiB
 requests: 10 hits, 0 stale, 0 misses, 0 negative, 0 errors
-per second: 0 hits, 0 stale, 0 misses, 0 negative, 0 errors, 0 passed
+per second: 0 hits, 0 stale, 0 misses, 0 negative, 0 errors, 0 bypassed
 
 REGISTRY  TYPE    KIND     STATE  BREAKER  ENTRIES  WATCHES  CALLS  FAILURES  LAST ERROR
 consul    consul  service  down   open     2        0        7      5         connection refused

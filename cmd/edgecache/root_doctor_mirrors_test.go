@@ -31,7 +31,7 @@ func TestOperatorsSeeWhyAMirrorStoresNothing(t *testing.T) {
 	}
 	_, found := diagnose(t, config)
 	expectFinding(t, found, "registries", true, "gone: ", "correct registries.gone.address")
-	expectFinding(t, found, "mirrors", false, "api: 20 of 20 reads went past the cache", "name the headers in Vary")
+	expectFinding(t, found, "mirrors", false, "api: 20 of 20 reads bypassed the cache", "name the headers in Vary")
 
 	_, status, _ := command(t, s.base, "status")
 	_, metrics := s.request("GET", s.base+"/metrics")
@@ -49,7 +49,7 @@ func TestDoctorAsksWhereALeafSendsWhatPasses(t *testing.T) {
 mirrors: [{name: api, listen: "127.0.0.1:0", address: "`+dead+`"}]
 `)
 	_, found := diagnose(t, config)
-	expectFinding(t, found, "registries", true, "api: writes and requests that pass would fail", "mirrors.api.address")
+	expectFinding(t, found, "registries", true, "api: writes and requests that bypass the cache would fail", "mirrors.api.address")
 }
 
 func TestDoctorAdvisesCopiesForCredentialsOnlyIfTheyComeAgain(t *testing.T) {
@@ -68,6 +68,6 @@ func TestDoctorAdvisesCopiesForCredentialsOnlyIfTheyComeAgain(t *testing.T) {
 			resp.Body.Close()
 		}
 		_, found := diagnose(t, config)
-		expectFinding(t, found, "mirrors", false, "api: 20 of 20 reads went past the cache", want)
+		expectFinding(t, found, "mirrors", false, "api: 20 of 20 reads bypassed the cache", want)
 	}
 }

@@ -36,7 +36,7 @@ func TestAPassSaysWhatItHasLeftInTheCache(t *testing.T) {
 		{s.URL, "not stored: 1 of 3 responses 1 failed", "credentials", []string{"--requests", paths}},
 		{s.URL, "not stored: 3 of 3 responses 2 credentials: the request has", "unknown", []string{"--requests", paths, "-u", "a:b"}},
 		{s.URL, "measured at the log's own pace", "about", []string{"--requests", log, "--speed", "1"}},
-		{s.URL, "0 % without 2 hits that passed", "at most 100", []string{"--requests", loadFile(t, strings.Repeat("level=INFO msg=request method=GET path=/a status=200 outcome=pass\n", 2))}},
+		{s.URL, "0 % without 2 hits that bypassed", "at most 100", []string{"--requests", loadFile(t, strings.Repeat("level=INFO msg=request method=GET path=/a status=200 outcome=pass\n", 2))}},
 		{s.URL, "hit ratio: 0 %", "unknown", []string{"--requests", loadFile(t, "/absent")}},
 		{s.URL, "the same time", "out of order", []string{"--requests", loadFile(t, loggedRequest(0, "GET /a", 200))}},
 		{s.URL, "A warming pass counts as no read", "pass failed", []string{"--requests", paths}},

@@ -65,7 +65,7 @@ registries:
 		"list --prefix /a?api_key=guess":   `(?s)/a\?api_key=\[not shown\] +origin +fresh.*1 response`,
 		"get /a?api_key=s3cret --explain":  `(?s)/a\?api_key=\[not shown\]  fresh.*origin: fresh.*confirmed.*set by the rule for /?\*`,
 		"get http://mirror/c --explain":    `/c  not stored`,
-		"get /c?api_key=s3cret --explain":  `(?s)/c\?api_key=\[not shown\]  not stored.*purged`,
+		"get /c?api_key=s3cret --explain":  `(?s)/c\?api_key=\[not shown\]  not stored.*invalidated`,
 	} {
 		code, out, errs := command(t, s.base, strings.Fields(args)...)
 		if code != cli.ExitDone || !regexp.MustCompile(want).MatchString(out+errs) || strings.Contains(out, "s3cret") {

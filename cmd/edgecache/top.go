@@ -218,7 +218,7 @@ func printFrame(g *cli.Globals, f topFrame, live bool) error {
 
 func (f *topFrame) write(w io.Writer) error {
 	printStatus(w, f.Status)
-	fmt.Fprintf(w, "per second: %s hits, %s stale, %s misses, %s negative, %s errors, %s passed\n\n", rateText(f.Rates.Hits),
+	fmt.Fprintf(w, "per second: %s hits, %s stale, %s misses, %s negative, %s errors, %s bypassed\n\n", rateText(f.Rates.Hits),
 		rateText(f.Rates.Stale), rateText(f.Rates.Misses), rateText(f.Rates.Negative), rateText(f.Rates.Errors), rateText(f.Rates.Passed))
 	if err := printRegistries(w, &f.Status, f.Registries); err != nil {
 		return err

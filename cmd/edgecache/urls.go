@@ -100,7 +100,7 @@ func explainURL(g *cli.Globals, ctx context.Context, c *client.Client, mirrors [
 	}
 	if hint := hintAtHandler(ctx, c, mirrors, target); len(rows) == 0 {
 		lines = []string{"", mirror.Shown(target) + "  not stored", cmp.Or(hint,
-			"Nobody has asked this node for it, it was evicted or purged with --mode hard, its body is still arriving, or its requests pass: edgecache status says why. If a rule drops or sorts parameters, write them as edgecache list does.")}
+			"Nobody has asked this node for it, it was evicted or invalidated with --mode hard, its body is still arriving, or its requests bypass the cache: edgecache status says why. If a rule drops or sorts parameters, write them as edgecache list does.")}
 	} else if hint != "" {
 		lines = append(lines, "", hint)
 	}

@@ -45,7 +45,7 @@ func (p PendingWrites) Recover(invalidate func(changed []registry.Selector) erro
 			err = invalidate(changed)
 		}
 		if err = errors.Join(err, os.Remove(path)); err != nil {
-			p.Log.Warn("a write from before the restart may have left an old response; purge its URL", "err", err)
+			p.Log.Warn("a write from before the restart may have left an old response; invalidate its URL", "err", err)
 		}
 	}
 }

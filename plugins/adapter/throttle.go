@@ -41,7 +41,7 @@ func (a *Adapter) Throttle() time.Duration {
 	pause := t.pause()
 	if pause > 0 {
 		t.warned.Do(func() {
-			a.logger.Warn("plugins: the adapter parses the whole list for each name, so spare copies load slowly; "+
+			a.logger.Warn("plugins: the adapter parses the whole list for each name, so prefetching is slow; "+
 				"give it a poll, or set poll_ms for json-over-http", "registry", a.options.Name)
 		})
 	}

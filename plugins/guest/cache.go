@@ -239,7 +239,7 @@ func (c *Cache) fill(m *Module, binary []byte, entry string) error {
 
 // compileAndLog explains the seconds for which a start or a reload seems to hang.
 func (c *Cache) compileAndLog(m *Module, path, code string) error {
-	what, again := "a module", "the result is kept for later starts"
+	what, again := "a module", "the result is cached for later starts"
 	if m.IsScript() {
 		what = "the engine for a script"
 	}

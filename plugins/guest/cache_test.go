@@ -85,7 +85,7 @@ func TestTheLogSaysThatAScriptIsCompiledBeforeThatBegins(t *testing.T) {
 		return before, log.String()
 	}
 	kept := filepath.Join(t.TempDir(), "plugins")
-	for dir, want := range map[string]string{kept: "kept for later starts", "": "each start does so"} {
+	for dir, want := range map[string]string{kept: "cached for later starts", "": "each start does so"} {
 		before, all := load(dir)
 		if !strings.Contains(before, "compiling the engine for a script") || !strings.Contains(before, want) || !strings.Contains(all, "took=") {
 			t.Errorf("in %q, the log has %q before and %q after", dir, before, all)

@@ -120,7 +120,7 @@ func (c *Cache) keepDownload(d artifact.Download) {
 		err = artifact.Store(DownloadsIn(c.dir)).Keep(d)
 	}
 	if err != nil {
-		c.logger.Warn("plugins: a download is not kept, so a restart will need its server", "plugin", artifact.Shown(d.Source), "err", err)
+		c.logger.Warn("plugins: a download is not cached, so a restart will need its server", "plugin", artifact.Shown(d.Source), "err", err)
 		return
 	}
 	c.logger.Info("plugins: downloaded", "plugin", artifact.Shown(d.Source), "bytes", len(d.Module))

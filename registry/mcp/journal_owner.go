@@ -14,7 +14,7 @@ import (
 const ownerFile = "owner"
 
 // errReplaced means that another journal has taken over the directory.
-var errReplaced = errors.New("another source has taken over the copy on disk")
+var errReplaced = errors.New("another source has taken over the replica on disk")
 
 // claim makes this the journal that may write, and calls read before anybody
 // writes again.

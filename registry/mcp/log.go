@@ -24,7 +24,7 @@ func (s *Source) log(task int, err error) {
 	s.told.mu.Unlock()
 	switch {
 	case err != nil && !was:
-		s.o.Logger.Warn("MCP registry fails; the copy of it goes stale", "registry", s.o.Name, "error", cause(err))
+		s.o.Logger.Warn("MCP registry fails; its replica goes stale", "registry", s.o.Name, "error", cause(err))
 	case err == nil && was:
 		s.o.Logger.Info("MCP registry answers again", "registry", s.o.Name)
 	}
@@ -48,7 +48,7 @@ func (s *Source) logDisk(err error) {
 	s.told.disk = true
 	s.told.mu.Unlock()
 	if !was {
-		s.o.Logger.Warn("copy of the MCP registry not kept on disk; a restart begins with what was kept before", "registry", s.o.Name, "error", err)
+		s.o.Logger.Warn("replica of the MCP registry not written to disk; a restart begins with the last one that was", "registry", s.o.Name, "error", err)
 	}
 }
 

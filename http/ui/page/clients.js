@@ -60,7 +60,7 @@ export function Clients({ coverage }) {
   // Some sources never have a forecast. While there is none at all, each keeps its place.
   const up = (coverage.length > 0 ? coverage.map((c) => c.registry) : all).filter((name) => !isDown(name));
   if (down.length + up.length === 0) return null;
-  return html`<${Section} title=${down.length > 0 ? "What clients get now" : "Outage coverage"} hint=${state.status?.parent ? "from this leaf's own copies" : "at this node"}>
+  return html`<${Section} title=${down.length > 0 ? "What clients get now" : "Outage coverage"} hint=${state.status?.parent ? "from this leaf's own entries" : "at this node"}>
     <div class="sources">
       ${down.map((name) => html`<${DuringOutage} key=${name} name=${name} />`)}
       ${up.map((name) => html`<${Forecast} key=${name} name=${name} of=${coverage.find((c) => c.registry === name)} />`)}

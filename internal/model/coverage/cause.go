@@ -49,52 +49,52 @@ const (
 )
 
 var texts = map[Cause]string{
-	New:       "no earlier read had left a copy",
-	Missing:   "no copy is left: it was purged, evicted or too old",
-	Failed:    "the read fails already, and there is no copy",
-	Purged:    "the copy was purged, and nobody has fetched it since",
-	TooOld:    "the copy is older than an outage allows",
-	Forbidden: "the origin or a rule limits how long the copy may be served",
+	New:       "no earlier read had cached the answer",
+	Missing:   "no entry is left: it was invalidated, evicted or too old",
+	Failed:    "the read fails already, and nothing is cached",
+	Purged:    "the entry was invalidated, and nobody has fetched it since",
+	TooOld:    "the entry is older than an outage allows",
+	Forbidden: "the origin or a rule limits how long the entry may be served",
 	Ended:     "the value has expired in its registry",
 	NoStore:   "the registry says no-store or private",
-	MaxAge:    "the client demands a newer answer than the copy, as with max_age",
+	MaxAge:    "the client demands a newer answer than the entry, as with max_age",
 	Unsynced:  "the node is not synced, and is set to refuse lookups then",
-	Unchecked: "memory has no copy, and the disk or the peers were too slow to tell",
+	Unchecked: "memory has no entry, and the disk or the peers were too slow to tell",
 
-	noRoom:             "no copy was left, and the node is short of room",
-	changingQuery:      "the query is new, and only other queries had a copy",
-	changingHeader:     "a request header or the body is new, and only other values had a copy",
-	changingCredential: "the credential or a header beside it is new, and only others had a copy",
+	noRoom:             "no entry was left, and the node is short of room",
+	changingQuery:      "the query is new, and only other queries were cached",
+	changingHeader:     "a request header or the body is new, and only other values were cached",
+	changingCredential: "the credential or a header beside it is new, and only others had an entry",
 
 	noTTL:    "the response has no TTL, so each read asks the origin",
 	noCache:  "the client asks for a newer response, as with no-cache",
-	notFresh: "the copy was past its TTL, invalidated or evicted",
+	notFresh: "the entry was past its TTL, invalidated or evicted",
 
 	post:    "a POST, which no rule caches",
 	write:   "a write",
 	refused: "the node refuses the request for its form, its token or a limit",
 	denied:  "a filter denies the request",
 
-	"rule":        "a rule sends the request past the cache",
+	"rule":        "a rule lets the request bypass the cache",
 	"credentials": "the request has a credential",
 	"request":     "only the origin can answer the request's method, range or condition",
 	"method":      "the read is a POST, which no rule caches",
 	"name":        "the URL, the headers or the body are too long for the cache",
-	"vary":        "the response's Vary allows no copy",
+	"vary":        "the response's Vary forbids caching",
 	"private":     "the response is private, says no-store, or sets a cookie",
 	"status":      "a response with this status is not stored",
 	"stream":      "the response is a stream",
 	"size":        "the response is too large, or has too many tags",
-	"foreign":     "the copy is from before a change of the origin",
-	"parent":      "the leaf had neither a parent nor a copy",
-	"filter":      "a filter sends the client to other instances than those that the copies are from",
+	"foreign":     "the entry is from before a change of the origin",
+	"parent":      "the leaf had neither a parent nor an entry",
+	"filter":      "a filter sends the client to other instances than those that the entries are from",
 	"proxy":       "the node only forwards such requests",
 	"handler":     "the handler fails already",
 }
 
 // text describes a cause with the details of a request that has it.
 func (c Cause) text(r *traffic.Request) string {
-	text := cmp.Or(texts[c], "the request passes the cache")
+	text := cmp.Or(texts[c], "the request bypasses the cache")
 	if names := r.Detail().Credential; names != "" && c == "credentials" {
 		text += " in " + traffic.ShownWords(names)
 	}

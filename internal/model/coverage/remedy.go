@@ -31,9 +31,9 @@ var remedies = map[traffic.Settings]string{
 
 	traffic.RegistryTTL:  "set the registry's `ttl`",
 	traffic.StaleIfError: "raise `stale_if_error`",
-	traffic.Memory:       "raise `cache.memory`, or keep copies on disk with `node.data_dir` and `store.max_bytes`",
+	traffic.Memory:       "raise `cache.memory`, or store entries on disk with `node.data_dir` and `store.max_bytes`",
 	traffic.Disk:         "give large bodies room on disk, with `node.data_dir` and `store.max_bytes`",
-	traffic.WarmAuto:     "`warm: auto` keeps a copy of each",
+	traffic.WarmAuto:     "`warm: auto` prefetches each",
 	traffic.WarmRate:     "a higher `warm_rate` loads the rest sooner",
 }
 

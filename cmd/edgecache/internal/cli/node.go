@@ -26,7 +26,7 @@ func ConfigFlags(c *cobra.Command, s *config.Source) {
 	ofOrigin.StringVar(&o.TTL, "ttl", "", "how long the responses of --origin are fresh, like 10m (default: as the origin says)")
 	ofOrigin.BoolVar(&o.Balance, "balance", false, "spread requests over the URLs in --origin, which commas separate (default: stay with one that answers)")
 	ofOrigin.StringArrayVar(&o.Hosts, "hosts", nil, "base URL of a further host that has the origin's files or tokens; repeatable")
-	ofOrigin.StringVar(&o.Credentials, "credentials", "", "private keeps copies for each client's own login (default: as the profile says, or pass)")
+	ofOrigin.StringVar(&o.Credentials, "credentials", "", "private caches responses for each client's own login (default: as the profile says, or pass)")
 	ofOrigin.StringVar(&o.TokenFile, "origin-token-file", "", "file with the bearer token with which the node logs in to the origin, or '${env.NAME}'")
 	ofOrigin.StringArrayVar(&o.Headers, "header", nil, "header for the origin, like 'X-Api-Key: ${env.API_KEY}'; repeatable")
 	ofOrigin.StringArrayVar(&o.Handlers, "handler", nil, "script or module that answers the mirror's requests, such as a Cloudflare Worker; repeatable")

@@ -76,12 +76,12 @@ var notForMirrors = map[string]string{
 	"ask":          "put a base path into address",
 	"warm":         "it holds only what clients have asked for",
 	"warm_rate":    "it holds only what clients have asked for",
-	"watch":        "an origin reports no changes; use a feed, or purge",
+	"watch":        "an origin reports no changes; use a feed, or edgecache invalidate",
 	"idle":         "it watches nothing",
 	"on_down":      "no other registry answers on its port",
 	"documents":    "it always keeps the bodies",
 	"negative_ttl": `the origin says how long a 404 is fresh, or a rule, as in rules: [{path: "/*", status_ttl: {404: 1m}}]`,
-	"verify":       "a request waits for the origin unless stale_while_revalidate or the origin allows the copy",
+	"verify":       "a request waits for the origin unless stale_while_revalidate or the origin allows a stale response",
 	"jitter":       "its TTLs are exact",
 	"empty":        "it believes every response",
 }
@@ -261,7 +261,7 @@ func (c *Config) validateLeafMirrors(m *strictyaml.Mistakes) {
 		c.checkMirrorPort(m, at, &o)
 		switch {
 		case o.Address == "" && (o.TokenFile != "" || o.TLS != outbound.TLS{}):
-			m.Add(at+".address", "missing; token_file and tls are for the requests that pass to it")
+			m.Add(at+".address", "missing; token_file and tls are for the requests that bypass the cache")
 		case o.IsBackend():
 		case o.TokenFile != "" && !c.HTTP.Guarded():
 			m.Add(at+".token_file", needsTokens)

@@ -141,7 +141,7 @@ func (r *Registry) Validate() error {
 		}
 	}
 	if !(r.WarmRate > 0) {
-		bad("warm_rate: %v: calls a second expected, more than 0; to keep no spare copies, set warm: watched", r.WarmRate)
+		bad("warm_rate: %v: calls a second expected, more than 0; to prefetch nothing, set warm: watched", r.WarmRate)
 	}
 	if r.Timeout <= 0 {
 		bad("timeout: %s: more than 0 expected", r.Timeout)

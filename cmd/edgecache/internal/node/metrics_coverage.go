@@ -16,7 +16,7 @@ func coverageFamilies() []family {
 				}
 			}
 		}},
-		{"edgecache_registry_coverage_names_ratio", gauge, "Share of the listed names that have a copy for an outage.", []string{"registry"}, func(s *snapshot, e emit) {
+		{"edgecache_registry_coverage_names_ratio", gauge, "Share of the listed names that are cached for an outage.", []string{"registry"}, func(s *snapshot, e emit) {
 			for _, c := range s.coverage {
 				if c.Names != nil {
 					e(float64(c.Names.Held)/float64(c.Names.Listed), c.Registry)

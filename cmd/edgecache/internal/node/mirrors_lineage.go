@@ -48,7 +48,7 @@ func (l *lineages) advance(cfg *config.Config, log *slog.Logger) {
 	for i := range cfg.Registries {
 		if o := cfg.Registries[i].Mirror(); o != nil {
 			if next[o.Name] = l.byMirror[o.Name].Then(o); !next[o.Name].Continues(l.byMirror[o.Name]) {
-				log.Warn("the mirror has another origin or login than before, so its copies are not served, not even in an outage; "+
+				log.Warn("the mirror has another origin or login than before, so its entries are not served, not even in an outage; "+
 					"if only its servers have changed, keep one of the old ones in address for one reload", "registry", o.Name)
 			}
 		}
@@ -59,6 +59,6 @@ func (l *lineages) advance(cfg *config.Config, log *slog.Logger) {
 	}
 	text, _ := json.Marshal(next) // it has only strings
 	if err := durable.WriteFile(l.path, text); err != nil {
-		log.Warn("after a restart, mirrors may not serve the copies from servers that have left their address", "err", err)
+		log.Warn("after a restart, mirrors may not serve the entries from servers that have left their address", "err", err)
 	}
 }

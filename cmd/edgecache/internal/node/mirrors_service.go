@@ -43,7 +43,7 @@ func (n *Node) followServices() {
 func (n *Node) serviceFaults() (faults []fault.Fault) {
 	for name, origin := range n.serviceOrigins() {
 		if err := origin.NoInstance(); err != nil {
-			faults = append(faults, fault.WithRemedy(fault.MirrorUnusable, name, "mirror "+name+" can serve only its copies: "+err.Error(),
+			faults = append(faults, fault.WithRemedy(fault.MirrorUnusable, name, "mirror "+name+" can serve only from its cache: "+err.Error(),
 				"register a healthy instance, or correct the mirror's address; `edgecache list` shows the services"))
 		}
 	}

@@ -65,7 +65,7 @@ func TestCopiesOutlastTheInstancesOfAServiceAndAReload(t *testing.T) {
 	n.willAnswer(t, "200 next", "GET /page")
 	reload("service://wbe")
 	n.mustAnswer(t, "502 the service wbe is in no registry", "GET /page")
-	n.awaitProblem(t, "mirror site can serve only its copies: the service wbe is in no registry")
+	n.awaitProblem(t, "mirror site can serve only from its cache: the service wbe is in no registry")
 }
 
 func TestACanarySteersItsClientsAndMakesNoCopyForOthers(t *testing.T) {

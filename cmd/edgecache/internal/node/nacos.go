@@ -20,7 +20,7 @@ func (n *Node) newNacos(cfg *config.Config) error {
 	o, dir := cfg.Nacos, cfg.InDataDir(keptFolder)
 	if !o.KeepConfigs {
 		if err := os.RemoveAll(dir); err != nil {
-			n.log.Warn("nacos.keep_configs is off, but its copies cannot be erased", "err", err)
+			n.log.Warn("nacos.keep_configs is off, but the cached configurations cannot be erased", "err", err)
 		}
 	}
 	if o.Listen == "" {

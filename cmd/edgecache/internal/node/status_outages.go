@@ -54,7 +54,7 @@ func (n *Node) registryOutage(s *registry.NodeStatus, r *registry.RegistryStatus
 	o := registry.Outage{Of: "registry", Name: r.Name, Reasons: fault.Texts(faults), Remedy: outageRemedy(f, s.Parent != nil)}
 	uncached, otherRequests := "Names that are not cached", "Writes and all other requests fail."
 	if n.gossip != nil { // members lend each other their copies
-		uncached, otherRequests = "Names that no member has cached", "Writes fail, and so do other requests unless another member has a copy."
+		uncached, otherRequests = "Names that no member has cached", "Writes fail, and so do other requests unless another member has cached the response."
 	}
 	subject, others := "registry "+r.Name, uncached+" fail."
 	switch {
@@ -71,10 +71,10 @@ func (n *Node) registryOutage(s *registry.NodeStatus, r *registry.RegistryStatus
 	switch {
 	case f.Kind == fault.OriginFailing && reserve.Status != 0: // that may concern one URL, or all
 		o.What = fmt.Sprintf("The %s fails requests with status %d.", subject, reserve.Status)
-		o.ClientsGet = "Where it fails, " + lowerFirst(cached) + " Without a copy, they get the origin's error."
+		o.ClientsGet = "Where it fails, " + lowerFirst(cached) + " Without an entry, they get the origin's error."
 	case f.Kind == fault.OriginFailing: // so may that
 		o.What = "The " + subject + " has not answered the last request."
-		o.ClientsGet = "Where it does not answer, " + lowerFirst(cached) + " Without a copy, they get 502 or 504."
+		o.ClientsGet = "Where it does not answer, " + lowerFirst(cached) + " Without an entry, they get 502 or 504."
 		if reserve.Peer {
 			o.ClientsGet += " Another member may still reach it, and fetch what can be cached."
 		}
@@ -82,7 +82,7 @@ func (n *Node) registryOutage(s *registry.NodeStatus, r *registry.RegistryStatus
 		o.What, o.ClientsGet = "The "+subject+" refuses the members' credential.", refusedText
 	case f.Kind == fault.RegistryRefuses && s.Parent != nil:
 		o.What = "The " + subject + " refuses this node's credential."
-		o.ClientsGet = "Clients get its 401 or 403 for writes, and for reads that pass."
+		o.ClientsGet = "Clients get its 401 or 403 for writes, and for reads that bypass the cache."
 	case f.Kind == fault.RegistryRefuses:
 		o.What = "The " + subject + " refuses this node's credential."
 		o.ClientsGet = refusedText
@@ -101,7 +101,7 @@ func (n *Node) registryOutage(s *registry.NodeStatus, r *registry.RegistryStatus
 	return o
 }
 
-const refusedText = "Clients get its 401 or 403 for what is not fresh in the cache, and each refusal withdraws the copy."
+const refusedText = "Clients get its 401 or 403 for what is not fresh in the cache, and each refusal deletes the entry."
 
 func lowerFirst(text string) string { return strings.ToLower(text[:1]) + text[1:] }
 

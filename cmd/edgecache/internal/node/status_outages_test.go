@@ -38,7 +38,7 @@ func TestAnOutageSaysWhatClientsGet(t *testing.T) {
 func TestAMembersOutageAllowsForTheCopiesOfOthers(t *testing.T) {
 	t.Parallel()
 	member := &Node{gossip: new(gossip.Node)}
-	for kind, want := range map[registry.Kind]string{registry.KindService: "Names that no member has cached fail.", registry.KindResponse: "unless another member has a copy."} {
+	for kind, want := range map[registry.Kind]string{registry.KindService: "Names that no member has cached fail.", registry.KindResponse: "unless another member has cached the response."} {
 		if o := member.registryOutage(&registry.NodeStatus{}, &registry.RegistryStatus{Kind: kind}, registryDown, &cache.Reserve{}); !strings.HasSuffix(o.ClientsGet, want) {
 			t.Errorf("%q, want %q", o.ClientsGet, want)
 		}

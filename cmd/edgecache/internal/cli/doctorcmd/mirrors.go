@@ -72,7 +72,7 @@ func (p *patient) askOriginsOfLeaf(ctx context.Context, n *doctor.Notes) {
 				noteBaseRefused(n, o.Name)
 			} else if err != nil {
 				mend := mendServer(fault.Server{Noun: "origin", Address: key + ".address", Section: key}, err, true)
-				n.Wrong(mend, "%s: writes and requests that pass would fail: %s", o.Name, cli.Reason(o.Name, err.Error()))
+				n.Wrong(mend, "%s: writes and requests that bypass the cache would fail: %s", o.Name, cli.Reason(o.Name, err.Error()))
 			}
 		})
 	}
@@ -97,14 +97,14 @@ func (p *patient) lookAtMirrors(ctx context.Context, g *cli.Globals, n *doctor.N
 		}
 		if changing := strings.Join(m.ChangingHeaders, ", "); changing != "" {
 			n.Doubt(fmt.Sprintf("if responses do not depend on it, %sadd %s to %s.forward", where, changing, key),
-				"%s: each request has a new %s, so no copy ever answers one", m.Name, changing)
+				"%s: each request has a new %s, so none is ever a hit", m.Name, changing)
 		}
 		all, why := reads(&m), report.PassReasons(&m)
 		why = slices.DeleteFunc(why, func(reason string) bool { return reason == "rule" }) // that is on purpose
 		if passed := m.Requests["pass"] - min(m.Passed["rule"], m.Requests["pass"]); all >= FewReads && passed > all/2 && len(why) > 0 {
 			because, mend := explainPass(why[0])
 			mend = cmp.Or(remedyFor(g, ctx, m.Name, why[0]), mend)
-			n.Doubt(mend, "%s: %d of %d reads went past the cache, and would fail in an outage; mostly because %s", m.Name, passed, all, because)
+			n.Doubt(mend, "%s: %d of %d reads bypassed the cache, and would fail in an outage; mostly because %s", m.Name, passed, all, because)
 		}
 		n.Saw("%s %s", m.Name, report.Reach(&m))
 	}
@@ -115,7 +115,7 @@ func (p *patient) lookAtMirrors(ctx context.Context, g *cli.Globals, n *doctor.N
 func (p *patient) lookForOldMembers(n *doctor.Notes) {
 	for _, m := range p.members {
 		if m.State == "alive" && m.Duties == nil && m.Name != p.running.Node {
-			n.Doubt("upgrade it, and give it the same mirrors", "member %s (%s) is too old for mirrors, and refuses a purge that names one", m.Name, releases.Number(m.Version))
+			n.Doubt("upgrade it, and give it the same mirrors", "member %s (%s) is too old for mirrors, and refuses an invalidation that names one", m.Name, releases.Number(m.Version))
 		}
 	}
 }
@@ -131,7 +131,7 @@ func explainPass(reason string) (because, mend string) {
 	const see = `see "Why a read bypasses the cache" in docs/connect/http.md`
 	switch reason {
 	case "credentials":
-		return "they have Authorization, Cookie or a header that is named like a secret", "no credential has been seen to come again, or its responses allow no copy; " + see
+		return "they have Authorization, Cookie or a header that is named like a secret", "no credential has been seen to come again, or its responses may not be cached; " + see
 	case "vary":
 		return "the responses have Vary: *, or a parent is of an earlier release", "have the origin name the headers in Vary, or upgrade the parent"
 	case "private":

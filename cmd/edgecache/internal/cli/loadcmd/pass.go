@@ -81,11 +81,11 @@ func tellsOfACache(p *load.Pass) bool {
 // notStoredBecause explains the details of Cache-Status.
 var notStoredBecause = map[string]string{
 	"credentials": "the request has a credential; see the mirror's key `credentials`",
-	"rule":        "a rule of the mirror passes the request",
+	"rule":        "a rule of the mirror lets the request bypass the cache",
 	"request":     "only the origin can answer the request's method or one of its headers",
 	"private":     "the response is private or no-store, or sets a cookie",
-	"vary":        "the response's Vary allows no copy",
-	"status":      "the response's status allows no copy",
+	"vary":        "the response's Vary forbids caching",
+	"status":      "a response with this status is not stored",
 	"stream":      "the response is a stream",
 	"size":        "the response is too large",
 	"failed":      "see the table of failures",
@@ -125,7 +125,7 @@ func passNotes(r *load.Result) (notes []string) {
 	}
 	hits := p.Hits - p.Passed
 	if p.Passed > 0 {
-		say("  %s without %s that passed the cache in the log, as a read with a credential does; the figures below count no such hit",
+		say("  %s without %s that bypassed the cache in the log, as a read with a credential does; the figures below count no such hit",
 			report.PercentText(hits, p.Reads), term.Plural(int(p.Passed), "hit"))
 	}
 	switch {
@@ -134,7 +134,7 @@ func passNotes(r *load.Result) (notes []string) {
 	case p.LogHits == nil && r.List.OutOfOrder == 0:
 		say("  All requests of the log have the same time, so it has no pace of its own.")
 	case p.LogHits == nil:
-		say("  That may be far too high: the log's times are missing or out of order, so nothing tells which copies would have expired.")
+		say("  That may be far too high: the log's times are missing or out of order, so nothing tells which entries would have expired.")
 	default:
 		hits = *p.LogHits
 		what, span := "the log", r.List.SpanS

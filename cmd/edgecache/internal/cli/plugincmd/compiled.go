@@ -58,7 +58,7 @@ func (p *pluginFiles) through(load func(*guest.Cache) (*guest.Module, error)) (*
 	}
 	m, err := load(&guest.Cache{})
 	if err == nil {
-		fmt.Fprintf(c.notes, "warning: compiled code is not kept: %v\n", unusable)
+		fmt.Fprintf(c.notes, "warning: compiled code is not cached: %v\n", unusable)
 	}
 	return m, err
 }

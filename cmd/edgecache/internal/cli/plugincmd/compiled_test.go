@@ -67,7 +67,7 @@ func TestAPluginIsTestedWithoutADirectoryForCode(t *testing.T) {
 	t.Setenv("HOME", "")
 	for dir, warns := range map[string]bool{"": false, testkit.Files(t, "a-file", ""): true} {
 		t.Setenv(cacheVariable, dir)
-		if code, out, errs := plugin(t, "test", zoneModule); code != 0 || strings.Contains(errs, "warning: compiled code is not kept: ") != warns {
+		if code, out, errs := plugin(t, "test", zoneModule); code != 0 || strings.Contains(errs, "warning: compiled code is not cached: ") != warns {
 			t.Errorf("%q: %d %s%s", dir, code, out, errs)
 		}
 	}

@@ -35,7 +35,7 @@ func PrintCoverage(w io.Writer, list []registry.Coverage, leaf bool) {
 	switch {
 	case len(list) == 0:
 	case leaf:
-		fmt.Fprintln(w, "\noutage coverage, from this leaf's own copies:")
+		fmt.Fprintln(w, "\noutage coverage, from this leaf's own entries:")
 	default:
 		fmt.Fprintln(w, "\noutage coverage:")
 	}

@@ -1,6 +1,6 @@
 # An HTTP API whose clients log in, or for which the node does.
 
-# Each credential has its own copies, on all nodes.
+# Each credential has its own entries, on all nodes.
 credentials: private
 # A response belongs to the credential that has fetched it, so it is stored even if it is private. That
 # still holds if you choose another value of credentials.

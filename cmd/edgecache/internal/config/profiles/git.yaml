@@ -1,7 +1,7 @@
 # A git server with the smart protocol.
 # Advised for: */info/refs */git-upload-pack
 
-# A private repository has copies for each login.
+# A private repository has entries for each login.
 credentials: private
 # Gitea calls all responses private, and begins a session with each. git needs neither.
 ignore_private: true

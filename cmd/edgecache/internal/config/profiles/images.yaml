@@ -1,9 +1,9 @@
 # A container registry.
 # Advised for: /v2/*/manifests/* /v2/*/blobs/sha256:*
 
-# The node fetches the tokens and follows the redirects, so all clients share its copies.
+# The node fetches the tokens and follows the redirects, so all clients share its entries.
 container_registry: true
-# Clients share a copy although their headers differ, unless Vary names the header.
+# Clients share an entry although their headers differ, unless Vary names the header.
 forward: ["*"]
 # A rollback needs last year's image as much as today's.
 stale_if_error: 8760h

@@ -1,7 +1,7 @@
 # A NuGet feed.
 # Advised for: *.nupkg */v3/index.json
 
-# The packages are public, so clients share a copy although their headers differ, unless Vary names the header.
+# The packages are public, so clients share an entry although their headers differ, unless Vary names the header.
 forward: ["*"]
 # A build needs last year's lists and files as much as today's.
 stale_if_error: 8760h

@@ -1,7 +1,7 @@
 # The query API of Prometheus, and of servers that imitate it.
 # Advised for: */api/v1/query */api/v1/query_range */api/v1/labels */api/v1/series
 
-# Each login has its own copies.
+# Each login has its own entries.
 credentials: private
 # These tell no tenant, so the origin's Vary decides. Any header that the node does not know stays in the cache key.
 forward: [Accept-Charset, Accept-Language, Content-Language, Content-Type, Date, X-Requested-With]

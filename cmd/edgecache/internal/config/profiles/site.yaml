@@ -2,11 +2,11 @@
 # Advised for: *.css *.js *.html *.php *.woff2 *.ico *.png *.jpg *.svg *.webp
 
 # The origin gets the visitor's scheme and address, and judges links and forms from other sites. A form leaves
-# the copy of its page for an outage, in which visitors who are logged in get that copy too.
+# the entry of its page for an outage, in which visitors who are logged in get that entry too.
 website: true
 # Applications write the host into their links, and compare it with the Origin of a form.
 preserve_host: true
-# Visitors share a copy although their languages differ, unless Vary names the header.
+# Visitors share an entry although their languages differ, unless Vary names the header.
 forward: ["*"]
 # With TLS, a browser needs one connection, and event streams do not use up its six.
 http2: true

@@ -113,7 +113,7 @@ func (k *call) readBound(ctx context.Context, o *order) (*input, error) {
 		return nil, web.ErrNotTried
 	case err != nil: // its text may have an address or a part of a value, and handlers pass such texts on
 		in = &input{order: o, standing: standing{outcome: traffic.Error}, counted: traffic.Request{Outcome: traffic.Local}}
-		in.respond(http.StatusBadGateway, []byte("the registry "+o.mirror+" gave no answer, and the node has no copy; `edgecache status` says why"))
+		in.respond(http.StatusBadGateway, []byte("the registry "+o.mirror+" gave no answer, and the node has nothing cached; `edgecache status` says why"))
 	case found:
 		in.respond(http.StatusOK, value)
 	default:

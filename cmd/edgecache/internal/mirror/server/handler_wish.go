@@ -45,11 +45,11 @@ func (a *asker) wishedOf(r *web.Request) (w wished, err error) {
 	ttl, _ := ttls.Of(http.StatusOK)
 	w.posts = r.Method == http.MethodPost && (said.Post || ttl > 0 && a.method == http.MethodGet && said.Purge == nil)
 	if w.posts && said.Purge != nil {
-		return w, errors.New("a POST either reads or purges tags; one of them expected")
+		return w, errors.New("a POST either reads or invalidates tags; one of them expected")
 	}
 	reads := r.Method == http.MethodGet || r.Method == http.MethodHead || r.Method == mirror.MethodQuery
 	if reads && said.Purge != nil {
-		return w, fmt.Errorf("only a write purges tags, and %s is a read", r.Method)
+		return w, fmt.Errorf("only a write invalidates tags, and %s is a read", r.Method)
 	}
 	saysMore := ttls != nil || said.Key != "" || said.Tags != nil
 	if w.posts || reads && saysMore {

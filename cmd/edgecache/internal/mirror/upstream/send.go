@@ -35,7 +35,7 @@ func (s *Source) Send(ctx context.Context, r mirror.Passed) (*http.Response, err
 	}
 	// TRACE would show the node's credential to the client.
 	if strings.EqualFold(r.Method, http.MethodTrace) || strings.EqualFold(r.Method, http.MethodConnect) {
-		return nil, fmt.Errorf("a mirror does not pass the method %s", r.Method)
+		return nil, fmt.Errorf("a mirror does not forward the method %s", r.Method)
 	}
 	if r.Header == nil {
 		r.Header = http.Header{}

@@ -171,7 +171,7 @@ func (s *service) replace(next *instances, bases map[int32]*url.URL) *instances 
 		next.servers[positions[i]] = server
 	}
 	if last := s.last.Swap(next); next.problem != nil && (last == nil || last.problem == nil) {
-		s.log.Warn("the mirror can serve only its copies", "err", outbound.Redact(next.problem.Error()))
+		s.log.Warn("the mirror can serve only from its cache", "err", outbound.Redact(next.problem.Error()))
 	}
 	return next
 }

@@ -137,7 +137,7 @@ func (s *Source) newFetch(ctx context.Context, name string) (f *fetch, err error
 	case f.content != nil && !f.onlyReads():
 		return nil, errors.New("no rule says that this request only reads")
 	case s.options.Rule(f.request.Target).Pass:
-		return nil, errors.New("a rule says that this request passes")
+		return nil, errors.New("a rule says that this request bypasses the cache")
 	case f.wish != nil && f.wish.Key != "":
 		if keyed := mirror.KeyedTarget(ticket.Target, f.wish.Key); !strings.HasPrefix("/"+name, keyed+"#") && !strings.HasPrefix("/"+name, mirror.Abbreviated(keyed)+"#") {
 			return nil, errors.New("only a request for its path can fetch this key")

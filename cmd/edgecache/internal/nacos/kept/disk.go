@@ -25,7 +25,7 @@ const (
 	headSize = sha256.Size + 8
 )
 
-const unsaved = "kept configurations of Nacos may be missing or outdated after a restart"
+const unsaved = "cached configurations of Nacos may be missing or outdated after a restart"
 
 // change runs edit under the lock, and waits a while for the disk to get what edit has changed.
 func (s *Store) change(edit func()) {

@@ -80,7 +80,7 @@ func Open(dir string, secret []byte, maxAge time.Duration, log *slog.Logger) *St
 	s := &Store{dir: dir, secret: secret, log: log, maxAge: maxAge, wake: make(chan struct{}, 1), closed: make(chan struct{}),
 		entries: map[id]*entry{}, fences: map[digest]fence{}, dirty: map[id]bool{}, flushed: make(chan struct{})}
 	if err := s.load(); err != nil {
-		log.Warn("some kept configurations of Nacos cannot be read", "err", err)
+		log.Warn("some cached configurations of Nacos cannot be read", "err", err)
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	s.stop = stop
