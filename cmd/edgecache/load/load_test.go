@@ -173,10 +173,15 @@ func TestFailuresHaveReasonsAndNames(t *testing.T) {
 	})
 }
 
+// The run ends with its last name and not by the clock, so a slow machine only makes it longer.
+// The second name is sent only if giving up the first has freed the connection.
 func TestAnswersThatNeverComeAreGivenUp(t *testing.T) {
 	serve(t, func(w http.ResponseWriter, r *http.Request) { <-r.Context().Done() }, func(t *testing.T, o load.Options) {
-		o.Timeout = 50 * time.Millisecond
+		o.Once, o.Connections, o.For, o.Timeout = true, 1, testkit.Patience, 50*time.Millisecond
 		r := run(t, t.Context(), o)
+		if r.All.Failed != 2 || r.Unanswered != 0 {
+			t.Errorf("%d requests were given up, and %d were left unanswered; want 2 and 0", r.All.Failed, r.Unanswered)
+		}
 		if len(r.All.Failures) != 1 || r.All.Failures[0].Reason != "no answer in time" || r.All.Latency.P50 < 50 || r.All.PerSecond != 0 {
 			t.Errorf("%+v", r.All)
 		}
