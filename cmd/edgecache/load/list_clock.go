@@ -10,9 +10,6 @@ import (
 
 // A logClock turns the times in a log into times since its first request.
 type logClock struct {
-	text   string // the last time that was parsed, since most lines repeat it
-	parsed time.Time
-
 	first, second time.Time
 	inSecond      int // requests so far in second
 	inBefore      int // requests in the second before
@@ -25,14 +22,7 @@ var timeLayouts = []string{
 	time.DateTime, "2006-01-02 15:04:05Z07:00", "2006-01-02 15:04:05 -0700", "2006/01/02 15:04:05", "02/Jan/2006 15:04:05",
 }
 
-// parse returns the zero time for a text that is none. A line without a time is counted later.
-func (c *logClock) parse(text string) time.Time {
-	if text != c.text {
-		c.text, c.parsed = text, parseTime(text)
-	}
-	return c.parsed
-}
-
+// parseTime returns the zero time for a text that is none. A line without a time is counted later.
 func parseTime(text string) time.Time {
 	if n, err := strconv.ParseFloat(text, 64); err == nil {
 		for _, perSecond := range []float64{1, 1e3, 1e6, 1e9} {
@@ -49,8 +39,8 @@ func parseTime(text string) time.Time {
 	return time.Time{}
 }
 
-// find returns the last time among some words. Earlier ones are those of syslog or Docker.
-func (c *logClock) find(words []string) time.Time {
+// lastTime returns the last time among some words. Earlier ones are those of syslog or Docker.
+func lastTime(words []string) time.Time {
 	for i, word := range slices.Backward(words) {
 		beginsWithDate := len(word) >= len(time.DateOnly) && isNumber(word[:2]) && (word[2] == '/' || word[4] == '-' || word[4] == '/')
 		if !beginsWithDate {
@@ -59,7 +49,7 @@ func (c *logClock) find(words []string) time.Time {
 		if i+1 < len(words) && (!strings.Contains(word, ":") || isZone(words[i+1])) {
 			word += " " + words[i+1]
 		}
-		if t := c.parse(word); !t.IsZero() {
+		if t := parseTime(word); !t.IsZero() {
 			return t
 		}
 	}

@@ -47,12 +47,12 @@ func (f fields) isOtherMessage() bool {
 	return !slices.Contains([]string{"", "request", "handled request"}, f["msg"])
 }
 
-func (c *logClock) parseFields(f fields) (e entry, err error) {
+func parseFields(f fields) (e entry, err error) {
 	if f.isOtherMessage() {
 		return otherMessage(), nil
 	}
 	status, line, target := f.first(statusKeys), f.first(lineKeys), f.first(targetKeys)
-	e.time = c.parse(strings.Trim(f.first(timeKeys), "[]"))
+	e.time = parseTime(strings.Trim(f.first(timeKeys), "[]"))
 	switch {
 	case f["msg"] == "request" && status == "":
 		err = errCut
@@ -68,7 +68,7 @@ func (c *logClock) parseFields(f fields) (e entry, err error) {
 		}
 		err = e.setLogged(f.first(methodKeys), strings.ReplaceAll(target, " ", "%20"), status) // nginx's $uri is decoded
 	case f.first(innerKeys) != "":
-		inner := c.parseInner(f.first(innerKeys))
+		inner := parseInner(f.first(innerKeys))
 		inner.time = cmp.Or(e.time, inner.time) // Docker's is more exact
 		return inner, nil
 	default:
@@ -79,9 +79,9 @@ func (c *logClock) parseFields(f fields) (e entry, err error) {
 
 // parseInner reads a line that a container has printed. Whatever is no request is another
 // message there, and never a target of vegeta.
-func (c *logClock) parseInner(text string) entry {
+func parseInner(text string) entry {
 	if text = strings.TrimSpace(text); text != "" {
-		if e, err := c.parseLog(text); err == nil && e.logged {
+		if e, err := parseLog(text); err == nil && e.logged {
 			return e
 		}
 	}
@@ -90,7 +90,7 @@ func (c *logClock) parseInner(text string) entry {
 
 // parseJSON reads a target of vegeta, or a line of a log. prefix is what stands before the
 // object: the name of a container, or the time and the logger in Caddy's format console.
-func (c *logClock) parseJSON(prefix, text string) (e entry, err error) {
+func parseJSON(prefix, text string) (e entry, err error) {
 	f := fields{}
 	if !f.addObject("", []byte(text)) {
 		return e, errJSON
@@ -104,8 +104,8 @@ func (c *logClock) parseJSON(prefix, text string) (e entry, err error) {
 	if i := slices.IndexFunc(words, func(word string) bool { return strings.HasPrefix(word, "http.") }); i >= 0 {
 		f["logger"] = words[i]
 	}
-	if e, err = c.parseFields(f); e.time.IsZero() {
-		e.time = c.find(words)
+	if e, err = parseFields(f); e.time.IsZero() {
+		e.time = lastTime(words)
 	}
 	return e, err
 }

@@ -35,8 +35,8 @@ var (
 
 // parseLine reads a line that is not blank. In a log, an entry without a method
 // is another message.
-func (c *logClock) parseLine(text string) (e entry, err error) {
-	if e, err = c.parseLog(text); !errors.Is(err, errLine) {
+func parseLine(text string) (e entry, err error) {
+	if e, err = parseLog(text); !errors.Is(err, errLine) {
 		return e, err
 	}
 	if len(text) > 2 && text[0] == '"' && text[len(text)-1] == '"' { // as spreadsheets save it
@@ -57,26 +57,26 @@ func (c *logClock) parseLine(text string) (e entry, err error) {
 
 // parseLog chooses the format by what comes first in a line, since a client may have written
 // the rest. It returns errLine for a line that is neither JSON nor of a log.
-func (c *logClock) parseLog(text string) (entry, error) {
+func parseLog(text string) (entry, error) {
 	if text[0] == '{' {
-		return c.parseJSON("", text)
+		return parseJSON("", text)
 	}
 	if text == "[" || strings.HasPrefix(text, `[{"`) {
 		return entry{}, errArray
 	}
 	if isLTSV(text) {
-		return c.parseFields(ltsvFields(text))
+		return parseFields(ltsvFields(text))
 	}
 	head, _, hasRequest := strings.Cut(text, " HTTP/")
 	head, _, hasQuotes := strings.Cut(head, `] "`)
 	object := strings.Index(head, `{"`)
 	switch {
 	case object > 0 && (head[object-1] == ' ' || head[object-1] == '\t'):
-		return c.parseJSON(text[:object], text[object:])
+		return parseJSON(text[:object], text[object:])
 	case strings.Contains(head, " msg="):
-		return c.parseFields(logfmtFields(text))
+		return parseFields(logfmtFields(text))
 	case hasRequest:
-		return c.parseText(text)
+		return parseText(text)
 	case hasQuotes && strings.Count(text, `"`) == 1:
 		return entry{}, errCut
 	case hasQuotes:

@@ -54,7 +54,7 @@ func TestTheLogsOfUsualServersAreReadAlsoFromContainers(t *testing.T) {
 	ended := time.Date(2026, 10, 10, 13, 55, 30, 0, time.UTC)
 	for server, line := range logLines {
 		for wrapper, wrap := range wrappers {
-			e, err := new(logClock).parseLine(wrap(line))
+			e, err := parseLine(wrap(line))
 			if err != nil || !e.logged || e.server+e.method+e.target != "GET/a?x=1" || e.status != 404 || !e.time.Equal(ended) {
 				t.Errorf("%s in %s: %+v at %s, %v", server, wrapper, e.request, e.time, err)
 			}

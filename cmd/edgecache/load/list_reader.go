@@ -149,7 +149,7 @@ func (r *reader) entry() (e entry, err error) {
 		e.line = r.number
 		return e, errLong
 	}
-	e, err = r.clock.parseLine(r.text)
+	e, err = parseLine(r.text)
 	e.line = r.number
 	switch {
 	case err != nil:

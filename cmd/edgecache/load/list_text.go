@@ -10,7 +10,7 @@ import (
 
 // parseText reads a line that has a request like GET /path HTTP/1.1 somewhere. Servers and their
 // operators put the status and the time in different places around it, so those are found by their form.
-func (c *logClock) parseText(text string) (e entry, err error) {
+func parseText(text string) (e entry, err error) {
 	head, after, _ := strings.Cut(text, " HTTP/")
 	space := strings.LastIndexByte(head, ' ')
 	before := strings.TrimRight(head[:max(space, 0)], methodLetters)
@@ -30,8 +30,8 @@ func (c *logClock) parseText(text string) (e entry, err error) {
 		status, escape = left[i+1], "#"
 		took, _ = time.ParseDuration(left[i][strings.LastIndexByte(left[i], '/')+1:] + "ms") // haproxyTimers has checked it
 	}
-	if e.time = c.find(left); e.time.IsZero() {
-		e.time = c.find(wordsOf(after))
+	if e.time = lastTime(left); e.time.IsZero() {
+		e.time = lastTime(wordsOf(after))
 	}
 	// HAProxy and Traefik give the start of a request, but write their lines in the order of the ends.
 	if !e.time.IsZero() {
