@@ -11,8 +11,9 @@ import (
 // A logClock turns the times in a log into times since its first request.
 type logClock struct {
 	first, second time.Time
-	inSecond      int // requests so far in second
-	inBefore      int // requests in the second before
+	exact         bool // the log has fractions of a second
+	inSecond      int  // requests so far in second
+	inBefore      int  // requests in the second before
 	latest        time.Duration
 }
 
@@ -68,11 +69,12 @@ func (c *logClock) since(t time.Time) (at time.Duration, inOrder bool) {
 	if c.first.IsZero() {
 		c.first = t
 	}
-	if !t.Equal(c.second) {
+	if t.After(c.second) { // a late line counts in the present second
 		c.second, c.inBefore, c.inSecond = t, c.inSecond, 0
 	}
 	at = t.Sub(c.first)
-	if t.Nanosecond() == 0 && c.inBefore > 0 {
+	c.exact = c.exact || t.Nanosecond() != 0
+	if !c.exact && c.inBefore > 0 {
 		at += time.Second * time.Duration(min(c.inSecond, c.inBefore)) / time.Duration(c.inBefore)
 	}
 	c.inSecond++

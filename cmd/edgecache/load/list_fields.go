@@ -3,6 +3,8 @@ package load
 import (
 	"cmp"
 	"encoding/json"
+	"maps"
+	"net/url"
 	"regexp"
 	"slices"
 	"strconv"
@@ -14,14 +16,17 @@ import (
 type fields map[string]string
 
 // These are the keys that edgecache, nginx, Caddy, Traefik, HAProxy and AWS give to the parts of a request, or that
-// their operators usually do. The first that a line has counts.
+// their operators usually do. The first that a line has counts. Traefik's keys lead, because it may
+// log a client's header Uri as request_Uri.
 var (
 	lineKeys   = []string{"request", "req", "request_line", "http_request"}
-	methodKeys = []string{"request_method", "method", "requestmethod", "request.method", "http_method", "httprequest.requestmethod"}
-	targetKeys = []string{"request_uri", "requestpath", "request.uri", "httprequest.requesturl", "url", "uri", "http_uri", "path", "request_path", "request"}
+	methodKeys = []string{"requestmethod", "request_method", "method", "request.method", "http_method", "httprequest.requestmethod"}
+	targetKeys = []string{"requestpath", "request_uri", "request.uri", "httprequest.requesturl", "url"}
 	queryKeys  = []string{"args", "query_string", "request_query", "query"}
 	statusKeys = []string{"status", "downstreamstatus", "status_code", "elb_status_code", "response_code", "response_status", "httprequest.status"}
 	timeKeys   = []string{"msec", "time_iso8601", "time_local", "time", "ts", "timestamp", "@timestamp", "startutc", "request_date"}
+	// pathKeys count after targetKeys, and may have a decoded path, such as nginx's $uri.
+	pathKeys = []string{"uri", "http_uri", "path", "request_path", "request"}
 	// innerKeys have a whole line of another log, as Docker's log and the journal's MESSAGE do.
 	innerKeys = []string{"log", "message"}
 )
@@ -34,6 +39,25 @@ func (f fields) first(keys []string) string {
 		}
 	}
 	return ""
+}
+
+// target returns the path with the query, which some logs keep apart.
+func (f fields) target() string {
+	target := cmp.Or(f.first(targetKeys), escapeDecoded(f.first(pathKeys)))
+	query := strings.TrimPrefix(f.first(queryKeys), "?")
+	if target != "" && query != "" && !strings.Contains(target, "?") {
+		target += "?" + query
+	}
+	return strings.ReplaceAll(target, " ", "%20")
+}
+
+// escapeDecoded escapes what only a decoded path can have: a # and a % that begins no escape.
+func escapeDecoded(target string) string {
+	path, _, _ := strings.Cut(target, "?")
+	if _, err := url.PathUnescape(path); err != nil {
+		target = strings.ReplaceAll(path, "%", "%25") + target[len(path):]
+	}
+	return strings.ReplaceAll(target, "#", "%23")
 }
 
 func otherMessage() entry { return entry{request: request{logged: true}} }
@@ -51,7 +75,7 @@ func parseFields(f fields) (e entry, err error) {
 	if f.isOtherMessage() {
 		return otherMessage(), nil
 	}
-	status, line, target := f.first(statusKeys), f.first(lineKeys), f.first(targetKeys)
+	status, line, target := f.first(statusKeys), f.first(lineKeys), f.target()
 	e.time = parseTime(strings.Trim(f.first(timeKeys), "[]"))
 	switch {
 	case f["msg"] == "request" && status == "":
@@ -63,10 +87,7 @@ func parseFields(f fields) (e entry, err error) {
 	case strings.Contains(line, " HTTP/"):
 		err = e.setRequestLine(line, status)
 	case target != "":
-		if query := strings.TrimPrefix(f.first(queryKeys), "?"); query != "" && !strings.Contains(target, "?") {
-			target += "?" + query
-		}
-		err = e.setLogged(f.first(methodKeys), strings.ReplaceAll(target, " ", "%20"), status) // nginx's $uri is decoded
+		err = e.setLogged(f.first(methodKeys), target, status)
 	case f.first(innerKeys) != "":
 		inner := parseInner(f.first(innerKeys))
 		inner.time = cmp.Or(e.time, inner.time) // Docker's is more exact
@@ -91,13 +112,16 @@ func parseInner(text string) entry {
 // parseJSON reads a target of vegeta, or a line of a log. prefix is what stands before the
 // object: the name of a container, or the time and the logger in Caddy's format console.
 func parseJSON(prefix, text string) (e entry, err error) {
-	f := fields{}
-	if !f.addObject("", []byte(text)) {
+	f, valid := jsonFields(text)
+	if !valid {
 		return e, errJSON
 	}
 	if prefix == "" && f["url"] != "" {
 		if isTarget, err := e.setTarget(text); isTarget {
 			return e, err
+		}
+		if f.first(statusKeys) == "" && f.first(timeKeys) == "" && hasHeaderOrBody(text) {
+			return e, errTarget
 		}
 	}
 	words := wordsOf(prefix)
@@ -110,14 +134,27 @@ func parseJSON(prefix, text string) (e entry, err error) {
 	return e, err
 }
 
+// jsonFields also takes escapes like \x22, which are no JSON. nginx writes them unless its format has escape=json.
+func jsonFields(text string) (f fields, valid bool) {
+	f = fields{}
+	if f.addObject("", []byte(text)) {
+		return f, true
+	}
+	valid = f.addObject("", []byte(strings.ReplaceAll(text, `\x`, `\\x`)))
+	for key, value := range f {
+		f[key] = unescape(value, `\x`)
+	}
+	return f, valid
+}
+
 // addObject adds the texts and numbers of a JSON object, and of the objects directly in it.
 func (f fields) addObject(outer string, text []byte) (valid bool) {
 	var object map[string]json.RawMessage
 	if json.Unmarshal(text, &object) != nil {
 		return false
 	}
-	for key, raw := range object {
-		key = outer + strings.ToLower(key)
+	for _, name := range slices.Sorted(maps.Keys(object)) { // so that each reading takes the same of URL and url
+		key, raw := outer+strings.ToLower(name), object[name]
 		switch raw[0] {
 		case '"':
 			f[key] = unquote(raw)

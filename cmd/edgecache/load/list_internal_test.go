@@ -124,6 +124,34 @@ func TestALogIsDueByItsOwnTimes(t *testing.T) {
 	}
 }
 
+func TestOnlyWholeSecondsAreSpread(t *testing.T) {
+	for _, tc := range []struct {
+		format string
+		times  []string
+		want   string
+	}{
+		{`[10/Oct/2026:13:55:%s +0000] "GET / HTTP/1.1" 200 5 3ms`, []string{"00", "00", "01", "01"}, "[0s 0s 1s 1.5s]"},
+		{`[10/Oct/2026:13:55:%s +0000] "GET / HTTP/1.1" 200 5`, []string{"00", "00", "00", "00", "01", "00", "01"}, "[0s 0s 0s 0s 1s 1s 1.5s]"},
+		{`[10/Oct/2026:13:55:%s] "GET / HTTP/1.1" 200 5`, []string{"00.900", "01.000", "01.000", "01.100"}, "[0s 100ms 100ms 200ms]"},
+	} {
+		var log string
+		for _, at := range tc.times {
+			log += fmt.Sprintf(tc.format+"\n", at)
+		}
+		l, err := openText(t, log, ListOptions{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		var due []time.Duration
+		for _, q := range l.kept {
+			due = append(due, q.at)
+		}
+		if got := fmt.Sprint(due); got != tc.want {
+			t.Errorf("%s are due at %s, want %s", log, got, tc.want)
+		}
+	}
+}
+
 func heapBytes() int64 {
 	var m runtime.MemStats
 	runtime.GC()

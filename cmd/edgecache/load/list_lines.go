@@ -27,7 +27,8 @@ var (
 	errLogin    = errors.New("a login in a URL; --user takes it")
 	errMethod   = errors.New("a method like GET expected")
 	errJSON     = errors.New("JSON of a target of vegeta, or of an access log expected")
-	errArray    = errors.New(`an array in JSON; one object a line expected, as jq -c '.[]' writes them`)
+	errNotLines = errors.New(`an array, or JSON over several lines; one object a line expected, as jq -c '.[]' or jq -c . writes them`)
+	errTarget   = errors.New(`a target with only "method", "url", "header" like {"Name":["value"]}, and "body" in base64 expected`)
 	errRequest  = errors.New(`a request like "GET /path HTTP/1.1" expected`)
 	errCut      = errors.New("the line is cut short")
 	errBodyFile = errors.New("the file with the body cannot be read")
@@ -58,17 +59,17 @@ func parseLine(text string) (e entry, err error) {
 // parseLog chooses the format by what comes first in a line, since a client may have written
 // the rest. It returns errLine for a line that is neither JSON nor of a log.
 func parseLog(text string) (entry, error) {
-	if text[0] == '{' {
+	switch {
+	case text == "{" || text == "[" || strings.HasPrefix(text, `[{"`):
+		return entry{}, errNotLines
+	case text[0] == '{':
 		return parseJSON("", text)
-	}
-	if text == "[" || strings.HasPrefix(text, `[{"`) {
-		return entry{}, errArray
-	}
-	if isLTSV(text) {
+	case isLTSV(text):
 		return parseFields(ltsvFields(text))
 	}
+	text = withoutCaptures(text)
 	head, _, hasRequest := strings.Cut(text, " HTTP/")
-	head, _, hasQuotes := strings.Cut(head, `] "`)
+	head, _, quoteAfterTime := strings.Cut(head, `] "`)
 	object := strings.Index(head, `{"`)
 	switch {
 	case object > 0 && (head[object-1] == ' ' || head[object-1] == '\t'):
@@ -77,12 +78,16 @@ func parseLog(text string) (entry, error) {
 		return parseFields(logfmtFields(text))
 	case hasRequest:
 		return parseText(text)
-	case hasQuotes && strings.Count(text, `"`) == 1:
+	case !strings.Contains(text, " "): // a URL or a path, which needs no further search
+		return entry{}, errLine
+	case serverMessage.MatchString(head):
+		return otherMessage(), nil
+	case !quoteAfterTime && haproxyTimers(wordsOf(head)) < 0:
+		return entry{}, errLine
+	case strings.Count(text, `"`) == 1:
 		return entry{}, errCut
-	case hasQuotes:
-		return entry{}, errRequest
 	}
-	return entry{}, errLine
+	return entry{}, errRequest
 }
 
 func isURL(text string) bool {
@@ -130,7 +135,7 @@ func (e *entry) setLogged(method, target, status string) error {
 	}
 	err := e.setURL(target)
 	e.logged, e.method, e.server = true, strings.Clone(method), ""
-	e.status, _ = strconv.Atoi(status) // without one, only 2xx is expected
+	e.status, _ = strconv.Atoi(strings.TrimSuffix(status, ".0")) // without one, only 2xx is expected
 	return err
 }
 
@@ -141,6 +146,12 @@ func (e *entry) setRequestLine(line, status string) error {
 		return errRequest
 	}
 	return e.setLogged(method, target, status)
+}
+
+// hasHeaderOrBody reports whether a JSON object has a part of a target that a line of a log would lose.
+func hasHeaderOrBody(text string) bool {
+	var t struct{ Header, Body any }
+	return json.Unmarshal([]byte(text), &t) == nil && (t.Header != nil || t.Body != nil)
 }
 
 // setTarget reads a target of vegeta in JSON. It reports false if the text has a further key, which tells of a log.

@@ -11,24 +11,22 @@ import (
 // parseText reads a line that has a request like GET /path HTTP/1.1 somewhere. Servers and their
 // operators put the status and the time in different places around it, so those are found by their form.
 func parseText(text string) (e entry, err error) {
-	head, after, _ := strings.Cut(text, " HTTP/")
-	space := strings.LastIndexByte(head, ' ')
-	before := strings.TrimRight(head[:max(space, 0)], methodLetters)
-	method, target := head[len(before):max(space, 0)], head[space+1:]
-	after = strings.TrimLeft(after, "0123456789.")
+	before, method, target, after := cutRequest(text)
 	switch {
+	case strings.Contains(before, `, request: "`): // nginx's error log, whose requests are in the access log too
+		return otherMessage(), nil
 	case method == "":
 		return e, errRequest
 	case strings.HasSuffix(before, `"`) && !strings.HasPrefix(after, `"`):
 		return e, errCut
-	case strings.HasSuffix(before, `, request: "`): // nginx's error log, whose requests are in the access log too
-		return otherMessage(), nil
 	}
 	left := wordsOf(before)
-	status, took, escape := statusAround(left, firstWord(after)), traefikDuration(after), `\x`
+	var status string
+	var took time.Duration
 	if i := haproxyTimers(left); i >= 0 {
-		status, escape = left[i+1], "#"
-		took, _ = time.ParseDuration(left[i][strings.LastIndexByte(left[i], '/')+1:] + "ms") // haproxyTimers has checked it
+		target, status, took = unescape(target, "#"), left[i+1], haproxyDuration(left[i])
+	} else {
+		target, status, took = unescapeQuoted(target), statusAround(left, firstWord(after)), traefikDuration(after)
 	}
 	if e.time = lastTime(left); e.time.IsZero() {
 		e.time = lastTime(wordsOf(after))
@@ -37,9 +35,34 @@ func parseText(text string) (e entry, err error) {
 	if !e.time.IsZero() {
 		e.time = e.time.Add(took)
 	}
-	err = e.setLogged(method, unescape(target, escape), status)
+	err = e.setLogged(method, target, status)
 	return e, err
 }
+
+// cutRequest splits a line at its first request. The method is empty if none stands before the target.
+func cutRequest(text string) (before, method, target, after string) {
+	head, after, _ := strings.Cut(text, " HTTP/")
+	space := strings.LastIndexByte(head, ' ')
+	if space < 0 {
+		return "", "", head, after
+	}
+	before = strings.TrimRight(head[:space], methodLetters)
+	return before, head[len(before):space], head[space+1:], strings.TrimLeft(after, "0123456789.")
+}
+
+// withoutCaptures drops the headers that HAProxy logs in braces before the request, where
+// a client's text could be taken for the request. HAProxy escapes each quote in them.
+func withoutCaptures(text string) string {
+	head, rest, quoted := strings.Cut(text, `"`)
+	if !quoted || !strings.HasSuffix(head, "} ") {
+		return text
+	}
+	head, _, _ = strings.Cut(head, "{")
+	return head + `"` + rest
+}
+
+// serverMessage matches the end of a time and the level in a message of nginx, or of Traefik with or without colours.
+var serverMessage = regexp.MustCompile(`:\d\d\S* (\[[a-z]+\] \d+#\d+: |(\x1b\[\d+m)?(DBG|INF|WRN|ERR)\b)`)
 
 func endsWord(r rune) bool {
 	switch r {
@@ -61,14 +84,28 @@ func firstWord(text string) string {
 
 // statusAround returns the status among the words before a request and the one after it.
 func statusAround(left []string, next string) string {
-	// AWS's load balancers have three times, their own status, the target's, and two sizes.
-	if n := len(left); n >= 9 && strings.ContainsAny(left[n-5], ".-") && strings.ContainsAny(left[n-6], ".-") && len(left[n-4]) == 3 && isNumber(left[n-1]) {
+	switch n := len(left); {
+	case endsLikeAWS(left):
 		return left[n-4]
-	}
-	if n := len(left); n > 0 && isKnownStatus(left[n-1]) && !isKnownStatus(next) {
+	case n > 0 && isKnownStatus(left[n-1]) && !isKnownStatus(next):
 		return left[n-1]
 	}
 	return next
+}
+
+// endsLikeAWS reports whether the words before a request end as those of AWS's load balancers do: with
+// three durations like 0.001 or -1, the balancer's status, the target's status, and two sizes.
+func endsLikeAWS(words []string) bool {
+	if len(words) < 7 {
+		return false
+	}
+	last := words[len(words)-7:]
+	for _, duration := range last[:3] {
+		if whole, fraction, _ := strings.Cut(duration, "."); duration != "-1" && (!isNumber(whole) || !isNumber(fraction)) {
+			return false
+		}
+	}
+	return isNumber(last[3]) && isNumber(last[6])
 }
 
 func isNumber(word string) bool { return word != "" && strings.Trim(word, "0123456789") == "" }
@@ -93,13 +130,30 @@ func haproxyTimers(words []string) int {
 	return -1
 }
 
-// traefikDuration reads the last word of a line, if that is like 12ms.
+// haproxyDuration reads the last of the five timers, which is the total.
+func haproxyDuration(timers string) time.Duration {
+	took, _ := time.ParseDuration(timers[strings.LastIndexByte(timers, '/')+1:] + "ms") // a number too large adds nothing
+	return took
+}
+
+// traefikDuration reads the last word of a line, if that is like 12ms. It keeps whole seconds,
+// like the time of the line, so that the [logClock] spreads the requests of each second.
 func traefikDuration(line string) time.Duration {
 	if !strings.HasSuffix(line, "ms") {
 		return 0
 	}
 	took, _ := time.ParseDuration(line[strings.LastIndexByte(line, ' ')+1:]) // any other word adds nothing
-	return took
+	return took.Truncate(time.Second)
+}
+
+// apacheEscapes turns the two escapes that only Apache has into those of nginx.
+var apacheEscapes = strings.NewReplacer(`\"`, `\x22`, `\\`, `\x5C`)
+
+func unescapeQuoted(text string) string {
+	if !strings.Contains(text, `\`) {
+		return text
+	}
+	return unescape(apacheEscapes.Replace(text), `\x`)
 }
 
 // unescape turns nginx's \x22 or HAProxy's #22 into the byte that the client sent.
