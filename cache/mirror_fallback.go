@@ -229,6 +229,9 @@ func (c *Cache) revalidateHTTP(ctx context.Context, q *registry.Query) (registry
 	now := *q
 	now.MaxAge = 0
 	a, err := c.lookup(ctx, c.ups.Load(), &now)
+	if err == nil && a.Hit && c.AwaitFirstSync(ctx) { // the copy may be purged by now
+		return c.lookup(ctx, c.ups.Load(), q)
+	}
 	a.Details |= registry.DetailUnsynced
 	if err == nil && a.Hit {
 		a.Stale, a.TTL = true, min(a.TTL, 0)

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -593,8 +594,39 @@ func TestAnUnsyncedNodeRevalidatesResponses(t *testing.T) {
 		o.has("two")
 		mustGet(t, c, page, "two")
 		o.failsWith(errRefused)
+		mustGet(t, c, page, "two stale after 3s") // it has just started, and might have caught up
 		mustGet(t, c, page, "two stale")
 	})
+}
+
+// A catchingUp is the cluster of a member that has just started.
+type catchingUp struct {
+	recordingCluster
+	caughtUp atomic.Bool
+}
+
+func (c *catchingUp) Synced() bool { return c.caughtUp.Load() }
+
+func (*catchingUp) Publish(*registry.Invalidation, bool) {}
+
+func TestAStartingMemberServesNoResponseThatWasPurgedWhileItWasAway(t *testing.T) {
+	for _, purged := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			o, cluster := newOrigin(time.Hour), &catchingUp{recordingCluster: recordingCluster{asks: make(chan string, 100)}}
+			c := open(t, func(o *cache.Options) { o.Cluster = cluster }, mirrorOf(o))
+			mustGet(t, c, page, "one")
+			o.failsWith(errRefused)
+			time.AfterFunc(time.Second, func() {
+				if purged {
+					invalidate(t, c, registry.ModeHard, pageURL)
+				}
+				cluster.caughtUp.Store(true)
+			})
+			if a, err := c.Lookup(t.Context(), request(page)); (err != nil) != purged || a.Details&registry.DetailUnsynced != 0 {
+				t.Errorf("purged %t: %+v, %v", purged, a, err)
+			}
+		})
+	}
 }
 
 func TestAHitOfAResponseAllocatesNothing(t *testing.T) {
