@@ -41,6 +41,11 @@ func TestAnAbandonedPlanChangesNothing(t *testing.T) {
 		}
 		return sel.Len(rec)
 	}
+	exposed := lax
+	exposed.Config = map[string]any{"keys": []any{"${env.UNSET}"}}
+	if _, err := h.Prepare([]filter.Options{exposed}); err == nil || !strings.Contains(err.Error(), "config.keys: the plugin would get the text ${env.UNSET}") {
+		t.Errorf("with a reference in place of a secret: %v", err)
+	}
 	if _, err := h.Prepare([]filter.Options{lax, broken}); err == nil || !strings.Contains(err.Error(), "filter broken: ") {
 		t.Errorf("%v", err)
 	}

@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"maps"
 	"reflect"
+	"regexp"
 	"runtime"
 	"slices"
 
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/internal/plugin/web"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
@@ -179,4 +181,21 @@ func (o *Options) pool() int {
 		return o.Pool
 	}
 	return 4 * runtime.GOMAXPROCS(0)
+}
+
+var wholeReference = regexp.MustCompile(`^\$\{(env|file)\.[^}]+\}$`)
+
+// checkReferences refuses a setting whose reference to a secret has not been replaced. A plugin
+// that compares it with what clients send would admit anybody who has read the configuration.
+func (o *Options) checkReferences() error {
+	var errs []error
+	for _, name := range slices.Sorted(maps.Keys(o.Config)) {
+		outbound.ReplaceTexts(o.Config[name], func(text string) string {
+			if wholeReference.MatchString(text) {
+				errs = append(errs, fmt.Errorf("config.%s: the plugin would get the text %s; the secret must exist, and the setting's name must be `key`, or end in token, secret, password or api_key", name, text))
+			}
+			return text
+		})
+	}
+	return errors.Join(errs...)
 }

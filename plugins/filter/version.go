@@ -30,6 +30,9 @@ func (f *Filter) running() version {
 
 // start compiles a module, and starts its first instances.
 func (f *Filter) start(o *Options, m *guest.Module) (version, error) {
+	if err := o.checkReferences(); err != nil {
+		return nil, err
+	}
 	if m.Manifest.Kind == guest.KindHandler {
 		h, err := newHandling(o, m, f.logger, &f.stats, &f.reads)
 		if err != nil {

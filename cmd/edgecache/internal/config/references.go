@@ -91,7 +91,10 @@ func (r *references) warnOfOthers(c *Config) {
 	for i := range c.Feeds {
 		look(fmt.Sprintf("feeds[%d].", i), c.Feeds[i].fields(), false)
 	}
-	look("", c.sections(), false)
+	for i := range c.Filters {
+		look(c.filterKey(i)+".", strictyaml.Fields(reflect.ValueOf(&c.Filters[i]).Elem()), false)
+	}
+	look("", slices.DeleteFunc(c.sections(), func(f strictyaml.Field) bool { return f.Key == "filters" }), false)
 }
 
 // warnOf quotes nothing of the value, which may be a secret.
@@ -108,8 +111,11 @@ func (r *references) warnOf(key string, o option) {
 		return
 	}
 	rule := "work only in secrets"
-	if namesSecretFile(o.key) {
+	switch {
+	case namesSecretFile(o.key):
 		rule = "work here only as the whole value"
+	case o.key == "config":
+		rule = "work only in settings that are named like secrets, such as key, api_key or shop_token"
 	}
 	r.warnings = append(r.warnings, key+": ${env.NAME} and ${file.PATH} "+rule+", so the text is used as it is written")
 }

@@ -97,8 +97,9 @@ registries:
 
 func TestAReferenceThatNobodyReplacesIsAWarning(t *testing.T) {
 	for text, want := range map[string]string{
-		`registries: [{name: a, type: redis, address: "127.0.0.1:1", username: "${env.KEY}", password: p}]`: "registries[0].username: ${env.NAME} and ${file.PATH} work only in secrets",
-		`filters: [{name: f, plugin: "builtin:zone-affinity", config: {label: "${file./a}"}}]`:              "filters[0].config: ${env.NAME} and",
+		`registries: [{name: a, type: redis, address: "127.0.0.1:1", username: "${env.KEY}", password: p}]`:                                       "registries[0].username: ${env.NAME} and ${file.PATH} work only in secrets",
+		`filters: [{name: f, plugin: "builtin:zone-affinity", config: {label: "${file./a}"}}]`:                                                    "filters[0].config: ${env.NAME} and",
+		`registries: [{name: a, type: http, address: "http://a.test", listen: ":1", handlers: [{plugin: a.js, config: {hr_key: "${env.KEY}"}}]}]`: "registries[0].handlers[0].config: ${env.NAME} and ${file.PATH} work only in settings that are named like",
 		`node: {data_dir: "${env.KEY}"}`:     "node.data_dir: ${env.NAME} and",
 		`cli: {token_file: "${env.KEY}/a"}`:  "cli.token_file: ${env.NAME} and ${file.PATH} work here only as the whole value",
 		`cli: {token_file: "${env.A_PATH}"}`: "cli.token_file: the variable A_PATH has the path of a file",
