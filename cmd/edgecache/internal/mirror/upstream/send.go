@@ -179,7 +179,7 @@ func (s *Source) rebase(h http.Header, req *http.Request) {
 	links := []mirror.Link{{URL: scheme + s.base.Host + path}, {URL: path}}
 	toTLS := s.options.Website && s.base.Scheme == "https" && req.Header.Get("X-Forwarded-Proto") == "http" // a path would make a loop
 	if s.options.PreserveHost && req.Host != "" && !toTLS {
-		links = append(links, mirror.Link{URL: scheme + req.Host + path})
+		links = append(links, mirror.Link{URL: scheme + req.Host + path}, mirror.Link{URL: scheme + withPortOf(s.base, req.Host) + path})
 	}
 	if _, below, ok := mirror.CutLink(location, links); ok && mirror.IsPath(below) {
 		h.Set("Location", below)

@@ -132,15 +132,22 @@ func (s *servers) linksOf(base *url.URL, host string) []mirror.Link {
 	first, path := s.bases[0], base.EscapedPath()
 	links := []mirror.Link{{URL: base.String(), Path: first.String()}, {URL: path, Path: first.EscapedPath()}}
 	switch {
-	case s.service != nil: // nginx and Apache add their own port to the name in Host
-		named := url.URL{Host: cmp.Or(host, first.Host)}
-		for _, own := range []string{first.Host, net.JoinHostPort(named.Hostname(), base.Port())} {
+	case s.service != nil:
+		for _, own := range []string{first.Host, withPortOf(base, cmp.Or(host, first.Host))} {
 			links = append(links, mirror.Link{URL: base.Scheme + "://" + own + path, Path: first.String()})
 		}
 	case host != "":
-		links = append(links, mirror.Link{URL: base.Scheme + "://" + host + path, Path: first.Scheme + "://" + host + first.EscapedPath()})
+		for _, own := range []string{host, withPortOf(base, host)} {
+			links = append(links, mirror.Link{URL: base.Scheme + "://" + own + path, Path: first.Scheme + "://" + host + first.EscapedPath()})
+		}
 	}
 	return links
+}
+
+// withPortOf returns how nginx and Apache name themselves in a redirect: by the name in Host, and their own port.
+func withPortOf(server *url.URL, host string) string {
+	named := url.URL{Host: host}
+	return strings.TrimSuffix(net.JoinHostPort(named.Hostname(), server.Port()), ":")
 }
 
 // moved returns the URL that stands for u at another address.

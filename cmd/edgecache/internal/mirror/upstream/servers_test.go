@@ -102,3 +102,24 @@ func TestAServerIsCheckedWithTheHostThatHasFailed(t *testing.T) {
 		t.Errorf("after a check with the host %q, these are dead: %v", r.last().Host, dead)
 	}
 }
+
+func TestARedirectToAServersOwnPortLeadsToTheMirror(t *testing.T) {
+	second := newRig(t, nil)
+	r := newRig(t, func(o *mirror.Options) {
+		o.Addresses, o.Balance, o.PreserveHost = []string{o.Address, second.options.Address}, true, true
+	})
+	for _, server := range []*rig{r, second} {
+		port := server.options.Address[strings.LastIndexByte(server.options.Address, ':'):]
+		server.handle(func(w http.ResponseWriter, req *http.Request) {
+			http.Redirect(w, req, "http://shop.example"+port+"/docs/", http.StatusMovedPermanently)
+		})
+	}
+	for range 20 {
+		if resp, _ := r.send("GET", "/docs", "Host: shop.example:7480", ""); resp.Header.Get("Location") != "/docs/" {
+			t.Fatalf("the visitor is sent to %s", resp.Header.Get("Location"))
+		}
+	}
+	if len(r.requests()) == 0 || len(second.requests()) == 0 {
+		t.Errorf("the servers got %d and %d requests", len(r.requests()), len(second.requests()))
+	}
+}
