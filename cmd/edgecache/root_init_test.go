@@ -79,6 +79,19 @@ registries: [{name: api, type: http, address: 'http://127.0.0.1:1', listen: '127
 	}
 }
 
+func TestASharedMirrorCanHaveTheCertificateOfEachNode(t *testing.T) {
+	const port = "{name: api, address: 'http://127.0.0.1:1', listen: ':8081', listen_tls: {cert: ./node.pem, key: node.key}"
+	config := testkit.Files(t, "registries.yaml", "registries: ["+port+", type: http}]", "leaf.yaml", "mirrors: ["+port+"}]")
+	t.Chdir(t.TempDir())
+	const like = "--like=cluster/edge-1.example/edgecache.yaml"
+	expectRun(t, 0, "wrote", "init", "edge-1.example", "--shared", config)
+	expectRun(t, 0, "wrote", "init", "edge-2.example", like)
+	for _, host := range []string{"edge-1.example", "edge-2.example"} {
+		expectRun(t, 0, "listen_tls", "check", "--config", filepath.Join("cluster", host, "edgecache.yaml"))
+	}
+	expectRun(t, 1, "get no certificate", "init", "--role", "leaf", "shops", like, "--shared", filepath.Join(filepath.Dir(config), "leaf.yaml"))
+}
+
 func TestInitAndCheckSayThatNoTokenMayWrite(t *testing.T) {
 	config := testkit.Files(t, "registries.yaml", "consul: {proxy: on}\nregistries: [{name: c, type: consul}, {name: users, type: redis, write: true}, {name: pages, type: redis}]")
 	t.Chdir(t.TempDir())

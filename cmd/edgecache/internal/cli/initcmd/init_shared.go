@@ -1,6 +1,7 @@
 package initcmd
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -32,6 +33,7 @@ func (f *initFlags) shared() (setup.Files, error) {
 }
 
 // readShared returns a configuration, and the files that it names by relative paths.
+// It may also name the certificate and the key that init makes for each node.
 func readShared(file string, role setup.Role) (setup.Files, error) {
 	text, err := textfile.Read(file)
 	if err != nil {
@@ -47,7 +49,12 @@ func readShared(file string, role setup.Role) (setup.Files, error) {
 	}
 	files := setup.Files{}
 	for _, path := range cfg.RelativeInputs() {
-		if err := addFiles(files, filepath.Dir(file), path); err != nil {
+		err := addFiles(files, filepath.Dir(file), path)
+		nodesOwn := errors.Is(err, fs.ErrNotExist) && slices.Contains([]string{setup.CertFile, setup.KeyFile}, filepath.Clean(path))
+		switch {
+		case nodesOwn && role == setup.Leaf:
+			return nil, fmt.Errorf("%s: it names %s, but leaves share one folder and get no certificate; put your own beside the configuration", file, path)
+		case err != nil && !nodesOwn:
 			return nil, fmt.Errorf("%s: %w; init copies such files from beside the configuration, and leaves absolute paths to you", file, err)
 		}
 	}

@@ -21,12 +21,12 @@ const (
 	ConfigFile     = "edgecache.yaml"
 	CAFile         = "ca.pem"
 	CertFile       = "node.pem"
+	KeyFile        = "node.key"
 	ClientToken    = "client.token"
 
 	caKeyFile        = "ca.key"
 	membersCAFile    = "members-ca.pem"
 	membersCAKeyFile = "members-ca.key"
-	keyFile          = "node.key"
 	clusterKeyFile   = "cluster.key"
 	adminToken       = "admin.token"
 	leafToken        = "leaf.token"

@@ -203,7 +203,7 @@ func (p Plan) filesOf(o *operator, h host, all []string, s secrets, r *Result) (
 	if err != nil {
 		return nil, err
 	}
-	f[keyFile] = keyPEM
+	f[KeyFile] = keyPEM
 	id := identityOf(h, key.Public(), p.Role == Member)
 	id.names = append(id.names, common)
 	f[CertFile], err = o.certify(id, r.End)
