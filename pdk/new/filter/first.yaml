@@ -1,4 +1,3 @@
-min_keep: 0 # as in the configuration: an answer may be left without instances
 service:
   name: web
   instances:
