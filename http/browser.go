@@ -79,7 +79,7 @@ func (g *browserGate) check(ctx *fasthttp.RequestCtx) error {
 	return nil
 }
 
-const unknownHost = "Host %.100q is not known to be this node's, and a web page may have made it up: if it is, add it to http.hosts"
+const unknownHost = "Host %.100q is not known to be this node's, and a web page may have made it up; to serve it, add it to http.hosts"
 
 // refuse returns why a request is refused, or "" if it is not.
 func (g *browserGate) refuse(ctx *fasthttp.RequestCtx) string {

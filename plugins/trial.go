@@ -58,7 +58,7 @@ func (p *Plan) Try(ctx context.Context, adapters []adapter.Options, held guest.H
 			c.Log(p.host.logger)
 		case c.Kind == guest.KindFilter:
 			p.filters.Refuse(c.Name, err)
-			errs = append(errs, fmt.Errorf("filter %s: %w", c.Name, err))
+			errs = append(errs, fmt.Errorf("%s %s: %w", c.Candidate.Module.Manifest.Kind, c.Name, err))
 		default:
 			p.host.adapters.Refuse(c.Name, err)
 			errs = append(errs, fmt.Errorf("registry %s: %w", c.Name, err))

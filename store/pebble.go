@@ -294,7 +294,8 @@ func listener(log engineLogger, h hooks, guard *guardFS) *pebble.EventListener {
 		FlushEnd: func(pebble.FlushInfo) { guard.armed.Store(true) },
 		DiskSlow: func(i pebble.DiskSlowInfo) { h.slow(i.Duration, i.OpType.String()) },
 		LowDiskSpace: func(i pebble.LowDiskSpaceInfo) {
-			log.log.Warn("store: low disk space", "free", i.AvailBytes, "percent", i.PercentThreshold)
+			// Pebble's thresholds are percentages, which a large disk passes with much room left. min_free decides when to warn.
+			log.log.Debug("store: low disk space", "free", i.AvailBytes, "percent", i.PercentThreshold)
 		},
 		WriteStallBegin: func(i pebble.WriteStallBeginInfo) {
 			count(&h.counters.stalls)

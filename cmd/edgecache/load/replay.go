@@ -50,6 +50,9 @@ func newReplay() *replay {
 func (r *replay) count(q *request, method string, a *answer) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if q != nil && q.logged {
+		r.reached = max(r.reached, q.at)
+	}
 	if r.sent++; !isRead(method) {
 		return
 	}
@@ -70,9 +73,6 @@ func (r *replay) count(q *request, method string, a *answer) {
 	r.pass.Told++
 	if !a.asked {
 		r.pass.Hits++
-	}
-	if q != nil && q.logged {
-		r.reached = max(r.reached, q.at)
 	}
 	if q != nil && q.passed { // the cause may be a header, which the replay lacks
 		if !a.asked {
