@@ -33,14 +33,15 @@ func (f *fence) refetchWarmLocked(us *upstreams, u *upstream, s registry.Selecto
 }
 
 // wantsCopy reports whether an entry's record is worth replacing before a lookup asks for it.
-// Values are many and are written often, so only one that may have had the change already is.
+// Values are many and are written often, so only one that is to be always fresh is, or one that
+// may have had the change already.
 func (u *upstream) wantsCopy(e *entry, now time.Duration) bool {
 	unused := now - time.Duration(e.used.Load())
 	switch {
 	case e.rec == nil || u.can.Exact:
 		return false
 	case u.Kind == registry.KindValue:
-		return unused < justRead
+		return u.pins(e.key.Name) || unused < justRead
 	}
 	return u.keeps(e.key.Name) || u.watched() && unused < u.policy.Idle
 }

@@ -55,3 +55,25 @@ func TestAnOutageAfterAHardInvalidationFindsTheNewRecord(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyAWarmValueIsFetchedAgainAfterItsChange(t *testing.T) {
+	for _, warm := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			w := registrytest.NewFakeWriter("users")
+			r := values("users", w)
+			if warm {
+				r.Warm = []string{"a"}
+			}
+			c := open(t, nil, r)
+			_, _ = c.Write(t.Context(), setTo("a", "new"))
+			_, _ = c.Lookup(t.Context(), query("a"))
+			time.Sleep(2 * time.Second)
+			invalidate(t, c, registry.ModeHard, registry.Selector{Key: registry.Key{Name: "a"}})
+			time.Sleep(100 * time.Millisecond)
+			w.SetError(io.EOF)
+			if a, err := c.Lookup(t.Context(), query("a")); (err == nil) != warm {
+				t.Errorf("warm %t, in the outage: %s", warm, describe(a, err))
+			}
+		})
+	}
+}
