@@ -84,19 +84,12 @@ var rowOfKey = regexp.MustCompile("(?m)^\\| `([a-z0-9_.\\[\\]]+)` \\|[^|\n]*\\|(
 // withKeys gives a page's tables the keys and the defaults of the code. The meanings stay, because
 // the page is their source. A new key gets a row without one, after the key before it in the code.
 func withKeys(page string, keys []string, defaults map[string]string) string {
-	row := func(key, meaning string) string {
-		value := ""
-		if defaults[key] != "" {
-			value = "`" + defaults[key] + "` "
-		}
-		return "| `" + key + "` | " + value + "|" + meaning + "|\n"
-	}
 	added, last := map[string]string{}, ""
 	for _, key := range keys {
 		if strings.Contains(page, "\n| `"+key+"` |") {
 			last = key
 		} else {
-			added[last] += row(key, " ")
+			added[last] += rowOf(key, defaults[key], " ")
 		}
 	}
 	return rowOfKey.ReplaceAllStringFunc(page, func(line string) string {
@@ -104,8 +97,15 @@ func withKeys(page string, keys []string, defaults map[string]string) string {
 		if _, exists := defaults[cells[1]]; !exists {
 			return ""
 		}
-		return row(cells[1], cells[2]) + added[cells[1]]
+		return rowOf(cells[1], defaults[cells[1]], cells[2]) + added[cells[1]]
 	})
+}
+
+func rowOf(key, value, meaning string) string {
+	if value != "" {
+		value = "`" + value + "` "
+	}
+	return "| `" + key + "` | " + value + "|" + meaning + "|\n"
 }
 
 func TestAnUpdateTakesKeysAndDefaultsFromTheCode(t *testing.T) {

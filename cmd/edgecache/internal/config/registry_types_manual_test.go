@@ -113,10 +113,21 @@ func checkForm(t *testing.T, kind, mapping string) {
 func checkKeys(t *testing.T, page string, defaults map[string]string, elsewhere []string) {
 	t.Helper()
 	maps.DeleteFunc(defaults, func(key, _ string) bool { return slices.Contains(elsewhere, key) })
+	if *update {
+		path := testkit.InRepository(t, "docs", page)
+		text, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		testkit.WriteFile(t, path, withOwnKeys(string(text), defaults))
+	}
 	manual := map[string]bool{}
 	for _, row := range testkit.ManualRows(t, page, "| key | default | meaning |") {
+		if row[2] == "" {
+			t.Errorf("%s does not say what %s means", page, row[0])
+		}
 		for _, path := range testkit.CodeSpans(row[0]) {
-			key, _, _ := strings.Cut(strings.ReplaceAll(path, "[]", ""), ".")
+			key := topKey(path)
 			manual[key] = true
 			if want := defaults[key]; want != "" && row[1] != "`"+want+"`" {
 				t.Errorf("%s gives %s the default %s, it is `%s`", page, key, row[1], want)
@@ -124,6 +135,50 @@ func checkKeys(t *testing.T, page string, defaults map[string]string, elsewhere 
 		}
 	}
 	testkit.SameWords(t, "in "+page+" the key", slices.Collect(maps.Keys(defaults)), slices.Collect(maps.Keys(manual)))
+}
+
+func topKey(path string) string {
+	key, _, _ := strings.Cut(strings.ReplaceAll(path, "[]", ""), ".")
+	return key
+}
+
+var tableOfKeys = regexp.MustCompile(`(?m)^\| key \| default \| meaning \|\n.*\n(\|.*\n)*`)
+
+// withOwnKeys is withKeys for the page of a type, whose rows may have several keys, or words for
+// an empty default. A new key gets a row at the end of the first table.
+func withOwnKeys(page string, defaults map[string]string) string {
+	missing := maps.Clone(defaults)
+	page = tableOfKeys.ReplaceAllStringFunc(page, func(table string) (updated string) {
+		for row := range strings.Lines(table) {
+			cells := strings.SplitN(row, "|", 4)
+			paths := testkit.CodeSpans(cells[1])
+			for _, path := range paths {
+				delete(missing, topKey(path))
+				if value := defaults[topKey(path)]; value != "" {
+					cells[2] = " `" + value + "` "
+				}
+			}
+			exists := func(path string) bool { _, ok := defaults[topKey(path)]; return ok }
+			if len(paths) == 0 || slices.ContainsFunc(paths, exists) {
+				updated += strings.Join(cells, "|")
+			}
+		}
+		return updated
+	})
+	added := ""
+	for _, key := range slices.Sorted(maps.Keys(missing)) {
+		added += rowOf(key, missing[key], " ")
+	}
+	end := tableOfKeys.FindStringIndex(page)[1]
+	return page[:end] + added + page[end:]
+}
+
+func TestAnUpdateTakesTheKeysOfATypeFromTheCode(t *testing.T) {
+	const head, other = "| key | default | meaning |\n|---|---|---|\n", "\n| `x` | y | another table |\n"
+	got := withOwnKeys(head+"| `a` | `1` | first |\n| `gone` | | old |\n| `c.d` `c.e` | detected | third |\n"+other, map[string]string{"a": "10", "b": "2", "c": ""})
+	if want := head + "| `a` | `10` | first |\n| `c.d` `c.e` | detected | third |\n| `b` | `2` | |\n" + other; got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
 }
 
 func fieldsOf(options any) []strictyaml.Field {
