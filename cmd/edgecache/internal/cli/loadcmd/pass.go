@@ -131,6 +131,8 @@ func passNotes(r *load.Result) (notes []string) {
 	switch {
 	case r.Speed == 1:
 		say("  That is measured at the log's own pace.")
+	case 2*r.All.Stale > p.Hits:
+		say("  Most of these hits were stale, as in an outage, so they tell nothing about the hit ratio at the log's own pace.")
 	case p.LogHits == nil && r.List.OutOfOrder == 0:
 		say("  All requests of the log have the same time, so it has no pace of its own.")
 	case p.LogHits == nil:
@@ -165,7 +167,7 @@ func printPass(g *cli.Globals, r *load.Result, forecasts []registry.Coverage) {
 	}
 	about := "A warming pass counts as no read, so it describes the reads of other clients."
 	if r.List != nil && r.List.Log {
-		about = "It takes the pass for the reads of clients, and so covers an outage during the last part of the log."
+		about = "It treats the replay as real traffic, and describes an outage during the last part of the log."
 	}
 	term.WriteWrapped(g.Stdout, "That is the forecast of "+term.Clean(load.ShownURL(g.Address))+". "+about)
 }

@@ -23,3 +23,13 @@ func TestTheServersInAFileNeedConsent(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestAPassInAnOutageEstimatesNoHitRatio(t *testing.T) {
+	for stale, want := range map[uint64]string{0: "about 10 % at the log's own pace", 90: "Most of these hits were stale"} {
+		r := &load.Result{List: &load.Survey{Log: true, Requests: 100, SpanS: 60}, Pass: &load.Pass{Complete: true, Reads: 100, Told: 100, Hits: 100, LogHits: new(uint64(10))}}
+		r.All.Stale = stale
+		if notes := strings.Join(passNotes(r), "\n"); !strings.Contains(notes, want) {
+			t.Errorf("with %d stale answers: %s", stale, notes)
+		}
+	}
+}
