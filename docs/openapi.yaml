@@ -3918,7 +3918,7 @@ components:
               error: {type: string}
       example:
         type: urn:edgecache:not-found
-        title: No such service
+        title: No such name
         status: 404
-        detail: no registry has a service named "wbe"
+        detail: no registry has the name "wbe"
         name: wbe

@@ -33,7 +33,7 @@ var (
 	RateLimited      = Kind{nil, fasthttp.StatusTooManyRequests, "rate-limited", "Too many requests"}
 	SlowClient       = Kind{nil, fasthttp.StatusRequestTimeout, "bad-request", "Request took too long"}
 	Internal         = Kind{nil, fasthttp.StatusInternalServerError, "internal", "Internal error"}
-	NotFound         = Kind{registry.ErrNotFound, fasthttp.StatusNotFound, "not-found", "No such service"}
+	NotFound         = Kind{registry.ErrNotFound, fasthttp.StatusNotFound, "not-found", "No such name"}
 	NoSuchMember     = Kind{nil, fasthttp.StatusNotFound, "not-found", "No such member"}
 	NoSuchPlugin     = Kind{nil, fasthttp.StatusNotFound, "not-found", "No such plugin"}
 	NoSuchRegistry   = Kind{registry.ErrNoRegistry, fasthttp.StatusNotFound, "no-such-registry", "No such registry"}
@@ -129,7 +129,7 @@ func detailOf(err error) string {
 	}
 	if errors.Is(err, registry.ErrNotFound) {
 		if l, ok := errors.AsType[*registry.LookupError](err); ok {
-			return fmt.Sprintf("no registry has a service named %q", l.Name)
+			return fmt.Sprintf("no registry has the name %q", l.Name)
 		}
 	}
 	return err.Error()
