@@ -85,7 +85,7 @@ func TestASharedMirrorCanHaveTheCertificateOfEachNode(t *testing.T) {
 	t.Chdir(t.TempDir())
 	const like = "--like=cluster/edge-1.example/edgecache.yaml"
 	expectRun(t, 0, "wrote", "init", "edge-1.example", "--shared", config)
-	expectRun(t, 0, "wrote", "init", "edge-2.example", like)
+	expectRun(t, 0, "those in cluster/operator/shared", "init", "edge-2.example", like)
 	for _, host := range []string{"edge-1.example", "edge-2.example"} {
 		expectRun(t, 0, "listen_tls", "check", "--config", filepath.Join("cluster", host, "edgecache.yaml"))
 	}

@@ -21,6 +21,9 @@ func printNextSteps(w io.Writer, f *initFlags, r *setup.Result) {
 	if r.Founded {
 		fmt.Fprintln(w, "wrote", in(setup.OperatorFolder)+", with the CA's key: keep it private and back it up, and copy it to no host")
 	}
+	if !r.Founded && f.plan.Role == setup.Member && f.file == "" {
+		fmt.Fprintf(w, "The registries and their secrets are those in %s. If the members' have changed since, make the same changes in the new folders.\n", in(setup.OperatorFolder, setup.SharedFolder))
+	}
 	if !r.Founded && f.plan.Role == setup.Member && f.like != "" {
 		fmt.Fprintln(w, "No member was asked. If the cluster's key has changed, the folder needs the new one as cluster.key.")
 	}
