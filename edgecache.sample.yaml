@@ -185,7 +185,7 @@ tracing:
 plugins:              # which modules may run
   trust: []           # ed25519 public keys in base64; the signature of x.wasm is in x.wasm.sig
   require: none       # none; digest: a sha256 in this file, or a signature; signature
-  download:           # of modules at oci://… and https://…; see docs/extend/shipping.md
+  download:           # of modules at oci://… and https://…; see docs/extend/rollout.md
     credentials_file: ""  # logins, as in Docker's config.json
     plain_http: []    # hosts that are reached without TLS, such as registry.internal:5000
     timeout: 1m       # for one plugin

@@ -185,16 +185,17 @@ func valueIn(t *testing.T, redis rueidis.Client, key string) string {
 	return value
 }
 
-// moveFromRedisAndKafka follows docs/connect/from-redis-kafka.md.
+// moveFromRedisAndKafka follows the last section of docs/connect/feed-writes.md.
 func moveFromRedisAndKafka(t *testing.T, jars, broker string) {
 	redis, address := startRedis(t, "127.0.0.1")
 	way := newBrokerLink(t, "127.0.0.1", address)
-	page, err := os.ReadFile("../docs/connect/from-redis-kafka.md")
+	page, err := os.ReadFile("../docs/connect/feed-writes.md")
 	if err != nil {
 		t.Fatal(err)
 	}
+	_, section, _ := strings.Cut(string(page), "## Coming from a Redis and Kafka cache\n")
 	blocks := map[string]string{}
-	for _, found := range aBlock.FindAllStringSubmatch(string(page), -1) {
+	for _, found := range aBlock.FindAllStringSubmatch(section, -1) {
 		blocks[found[1]] = strings.NewReplacer("127.0.0.1:9092", broker, "127.0.0.1:6379", way.address).Replace(found[2])
 	}
 	old := startOldCache(t, broker)

@@ -18,11 +18,12 @@ import (
 	"github.com/edgecache/edgecache/internal/testkit/nacosclient"
 )
 
-// springBlock returns the block of code in a language on the page for users of Spring AI Alibaba.
+// springBlock returns the block of code in a language in the manual's section for users of Spring AI Alibaba.
 func springBlock(t *testing.T, language string) string {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/connect/from-spring-ai-alibaba.md")
-	_, block, found := strings.Cut(string(page), "```"+language+"\n")
+	page, err := os.ReadFile("../../docs/connect/nacos-clients.md")
+	_, section, _ := strings.Cut(string(page), "### Spring AI Alibaba\n")
+	_, block, found := strings.Cut(section, "```"+language+"\n")
 	if !found {
 		t.Fatalf("the page has no block of %s: %v", language, err)
 	}

@@ -17,7 +17,7 @@ import (
 	"github.com/edgecache/edgecache/registry/feed/nats/natstest"
 )
 
-// What a user needs who reads the stream USERS, as docs/connect/nats.md has it, and what
+// What a user needs who reads the stream USERS, as docs/connect/feeds.md has it, and what
 // it needs to create the bucket.
 const (
 	rights = `"$JS.API.STREAM.INFO.USERS", "$JS.API.CONSUMER.*.USERS.>", "$JS.API.CONSUMER.MSG.NEXT.USERS.>",

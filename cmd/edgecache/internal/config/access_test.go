@@ -1,8 +1,6 @@
 package config
 
 import (
-	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -92,17 +90,12 @@ func TestDefaultsThatAreNotTheSafestAreNamed(t *testing.T) {
 
 // The guide runs `check` on its own configurations.
 func TestTheExamplesForNewcomersSetTheSafeValues(t *testing.T) {
-	pages, _ := filepath.Glob("../../../../docs/connect/from-*.md") // the pattern is valid
 	configuration := regexp.MustCompile("(?s)```yaml\n([^`]*registries:\n[^`]*)```")
 	found := 0
-	for _, page := range append(pages, "../../../../docs/connect/mcp.md") {
-		text, err := os.ReadFile(page)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, block := range configuration.FindAllSubmatch(text, -1) {
+	for _, page := range []string{"connect/from-go-micro", "connect/feed-writes", "connect/nacos-clients#Spring AI Alibaba", "connect/mcp"} {
+		for _, block := range configuration.FindAllStringSubmatch(manualText(t, page), -1) {
 			found++
-			withoutFiles := strings.ReplaceAll(string(block[1]), "password_file:", "password:")
+			withoutFiles := strings.ReplaceAll(block[1], "password_file:", "password:")
 			if cfg, _, err := (Source{}).Parse([]byte(withoutFiles)); err != nil {
 				t.Errorf("%s: %v", page, err)
 			} else if notes := cfg.SaferValues(); len(notes) > 0 {

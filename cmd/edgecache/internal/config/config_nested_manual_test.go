@@ -55,12 +55,15 @@ func TestTheManualHasTheKeysWithinSections(t *testing.T) {
 	}
 	auth := map[string]bool{}
 	for name, o := range options {
-		page := "connect/" + name + ".md"
+		page, table := "connect/"+name+".md", usualTable
+		if _, isFeed := feedTypes()[name]; isFeed {
+			page, table = "connect/feeds.md", tableOfFeed(name)
+		}
 		text, err := os.ReadFile("../../../../docs/" + page)
 		if err != nil {
 			t.Fatal(err)
 		}
-		manual := keysInTable(t, page, "| key | default | meaning |", "")
+		manual := keysInTable(t, page, table, "")
 		program := keysBelow("", fieldsOf(o))
 		for _, key := range program {
 			last := key[strings.LastIndex(key, ".")+1:]

@@ -15,6 +15,7 @@ import (
 	"github.com/goccy/go-yaml"
 	"github.com/google/jsonschema-go/jsonschema"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/a2a"
 	"github.com/edgecache/edgecache/strictyaml"
@@ -32,15 +33,27 @@ var (
 	markdownLink = regexp.MustCompile(`\[([^]]*)\]\([^)]*\)`)
 )
 
+// manualText returns a page of the manual. After a # the name may have the start of a heading,
+// in any case, and the text then begins there.
+func manualText(t *testing.T, name string) string {
+	t.Helper()
+	page, heading, _ := strings.Cut(name, "#")
+	text, err := os.ReadFile(testkit.InRepository(t, "docs", page+".md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	start := regexp.MustCompile(`(?im)^#+ ` + regexp.QuoteMeta(heading)).FindIndex(text)
+	if start == nil {
+		t.Fatalf("docs/%s.md has no heading %q", page, heading)
+	}
+	return string(text[start[0]:])
+}
+
 // meaningsOn reads pages of the manual. The first that has a key counts.
 func meaningsOn(t *testing.T, pages ...string) meanings {
 	all := meanings{}
 	for _, page := range slices.Backward(pages) {
-		text, err := os.ReadFile("../../../../docs/" + page + ".md")
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, row := range slices.Backward(keyRow.FindAllStringSubmatch(string(text), -1)) {
+		for _, row := range slices.Backward(keyRow.FindAllStringSubmatch(manualText(t, page), -1)) {
 			for key := range strings.FieldsFuncSeq(row[1], func(r rune) bool { return strings.ContainsRune("`, ", r) }) {
 				all[strings.ReplaceAll(key, "[]", "")] = markdownLink.ReplaceAllString(row[2], "$1")
 			}
@@ -137,7 +150,7 @@ func schema(t *testing.T) object {
 	sections["feeds"] = entries(FeedTypes(), func(name string) object {
 		f := defaultFeed(name)
 		f.Options = feedTypes()[name].options()
-		return meaningsOn(t, "connect/"+name, "connect/feeds", "connect/feed-writes", "connect/registries").section("", f.fields())
+		return meaningsOn(t, "connect/feeds#"+name, "connect/feeds", "connect/registries").section("", f.fields())
 	})
 	sections["filters"] = meaningsOn(t, "extend/plugins").value("", reflect.ValueOf(&Defaults().Filters).Elem())
 	return root

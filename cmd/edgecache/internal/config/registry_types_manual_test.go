@@ -17,6 +17,11 @@ import (
 // accessKeys stand in the table of registries.md for every type that has them.
 var accessKeys = []string{"token", "token_file", "username", "password", "password_file", "tls"}
 
+// usualTable is the heading of a table of keys. The types of feeds share a page, so theirs name the type.
+const usualTable = "| key | default | meaning |"
+
+func tableOfFeed(kind string) string { return "| key of `" + kind + "` | default | meaning |" }
+
 func TestThePageOfEachTypeOfRegistryHasTheFormAndTheKeys(t *testing.T) {
 	usual := defaultRegistry("", registryType{options: func() any { return nil }}, "")
 	usualDefaults := defaultsOf(t, usual.fields())
@@ -34,13 +39,13 @@ func TestThePageOfEachTypeOfRegistryHasTheFormAndTheKeys(t *testing.T) {
 			r := defaultRegistry(name, kind, "")
 			text := checkTop(t, name)
 			if r.Mirror() == nil { // a mirror maps no records, and no changes arrive
-				checkForm(t, name, "How records are mapped")
+				checkForm(t, name)
 			}
 			elsewhere := accessKeys
 			if name == "wasm" { // the table of filters has the keys that name a module
 				elsewhere = slices.Concat(accessKeys, []string{"plugin", "manifest", "sha256", "managed", "config"})
 			}
-			checkKeys(t, "connect/"+name+".md", defaultsOf(t, fieldsOf(r.Options)), elsewhere)
+			checkKeys(t, "connect/"+name+".md", usualTable, defaultsOf(t, fieldsOf(r.Options)), elsewhere)
 			all := defaultsOf(t, r.usedFields())
 			for key, value := range usualDefaults {
 				if own := "`" + key + ": " + all[key] + "`"; all[key] != value && all[key] != "" && key != "type" && key != "kind" && !strings.Contains(text, own) {
@@ -51,11 +56,13 @@ func TestThePageOfEachTypeOfRegistryHasTheFormAndTheKeys(t *testing.T) {
 	}
 }
 
-func TestThePageOfEachTypeOfFeedHasTheFormAndTheKeys(t *testing.T) {
+func TestThePageOfFeedsHasAnExampleAndTheKeysOfEachType(t *testing.T) {
 	for name, kind := range feedTypes() {
 		t.Run(name, func(t *testing.T) {
-			checkForm(t, name, "How messages are mapped")
-			checkKeys(t, "connect/"+name+".md", defaultsOf(t, fieldsOf(kind.options())), accessKeys)
+			if !strings.Contains(manualText(t, "connect/feeds"), "type: "+name) {
+				t.Errorf("the page needs a configuration with type: %s", name)
+			}
+			checkKeys(t, "connect/feeds.md", tableOfFeed(name), defaultsOf(t, fieldsOf(kind.options())), accessKeys)
 		})
 	}
 }
@@ -66,13 +73,13 @@ func TestTheManualHasTheKeysOfAllRegistriesFeedsAndFilters(t *testing.T) {
 	for _, key := range accessKeys {
 		shared[key] = ""
 	}
-	checkKeys(t, "connect/registries.md", shared, nil)
+	checkKeys(t, "connect/registries.md", usualTable, shared, nil)
 	feed := defaultFeed("")
-	checkKeys(t, "connect/feeds.md", defaultsOf(t, feed.fields()), nil)
+	checkKeys(t, "connect/feeds.md", usualTable, defaultsOf(t, feed.fields()), nil)
 	filters := filter.Defaults()
 	ofFilters := defaultsOf(t, fieldsOf(&filters))
 	ofFilters["min_keep"] = "" // its default depends on the module's ABI
-	checkKeys(t, "extend/plugins.md", ofFilters, nil)
+	checkKeys(t, "extend/plugins.md", usualTable, ofFilters, nil)
 }
 
 var aSection = regexp.MustCompile(`(?m)^## (.*)$`)
@@ -93,9 +100,9 @@ func checkTop(t *testing.T, kind string) string {
 
 // checkForm checks that those of the usual sections which the page of a type has
 // stand in the usual order. A page may leave sections out, and add its own.
-func checkForm(t *testing.T, kind, mapping string) {
+func checkForm(t *testing.T, kind string) {
 	t.Helper()
-	usual := []string{"Settings", mapping, "How changes arrive", "Access and TLS", "When it fails", "Limits"}
+	usual := []string{"Settings", "How records are mapped", "How changes arrive", "Access and TLS", "When it fails", "Limits"}
 	var places []int
 	for _, found := range aSection.FindAllStringSubmatch(checkTop(t, kind), -1) {
 		if place := slices.Index(usual, found[1]); place >= 0 {
@@ -110,7 +117,7 @@ func checkForm(t *testing.T, kind, mapping string) {
 // checkKeys compares the table of keys on a page with the program's defaults.
 // The keys in elsewhere belong on another page. Where the default is empty, the
 // page says in words what happens.
-func checkKeys(t *testing.T, page string, defaults map[string]string, elsewhere []string) {
+func checkKeys(t *testing.T, page, table string, defaults map[string]string, elsewhere []string) {
 	t.Helper()
 	maps.DeleteFunc(defaults, func(key, _ string) bool { return slices.Contains(elsewhere, key) })
 	if *update {
@@ -119,10 +126,10 @@ func checkKeys(t *testing.T, page string, defaults map[string]string, elsewhere 
 		if err != nil {
 			t.Fatal(err)
 		}
-		testkit.WriteFile(t, path, withOwnKeys(string(text), defaults))
+		testkit.WriteFile(t, path, withOwnKeys(string(text), table, defaults))
 	}
 	manual := map[string]bool{}
-	for _, row := range testkit.ManualRows(t, page, "| key | default | meaning |") {
+	for _, row := range testkit.ManualRows(t, page, table) {
 		if row[2] == "" {
 			t.Errorf("%s does not say what %s means", page, row[0])
 		}
@@ -142,14 +149,17 @@ func topKey(path string) string {
 	return key
 }
 
-var tableOfKeys = regexp.MustCompile(`(?m)^\| key \| default \| meaning \|\n.*\n(\|.*\n)*`)
-
 // withOwnKeys is withKeys for the page of a type, whose rows may have several keys, or words for
-// an empty default. A new key gets a row at the end of the first table.
-func withOwnKeys(page string, defaults map[string]string) string {
+// an empty default. A new key gets a row at the end of the first table with that heading.
+func withOwnKeys(page, heading string, defaults map[string]string) string {
+	tableOfKeys := regexp.MustCompile(`(?m)^` + regexp.QuoteMeta(heading) + `\n.*\n(\|.*\n)*`)
 	missing := maps.Clone(defaults)
 	page = tableOfKeys.ReplaceAllStringFunc(page, func(table string) (updated string) {
 		for row := range strings.Lines(table) {
+			if strings.HasPrefix(row, heading) { // it may name a type, which is no key
+				updated += row
+				continue
+			}
 			cells := strings.SplitN(row, "|", 4)
 			paths := testkit.CodeSpans(cells[1])
 			for _, path := range paths {
@@ -175,7 +185,7 @@ func withOwnKeys(page string, defaults map[string]string) string {
 
 func TestAnUpdateTakesTheKeysOfATypeFromTheCode(t *testing.T) {
 	const head, other = "| key | default | meaning |\n|---|---|---|\n", "\n| `x` | y | another table |\n"
-	got := withOwnKeys(head+"| `a` | `1` | first |\n| `gone` | | old |\n| `c.d` `c.e` | detected | third |\n"+other, map[string]string{"a": "10", "b": "2", "c": ""})
+	got := withOwnKeys(head+"| `a` | `1` | first |\n| `gone` | | old |\n| `c.d` `c.e` | detected | third |\n"+other, usualTable, map[string]string{"a": "10", "b": "2", "c": ""})
 	if want := head + "| `a` | `10` | first |\n| `c.d` `c.e` | detected | third |\n| `b` | `2` | |\n" + other; got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
