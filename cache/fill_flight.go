@@ -159,6 +159,9 @@ type holding struct {
 	servable    bool // lookups get it meanwhile, if they wait no longer
 	fresh       bool
 	left        time.Duration // of its TTL
+	// mayLackChange says that it is invalidated, and that no fetch has failed since the newest
+	// invalidation. A peer may have got the change before the registry failed.
+	mayLackChange bool
 }
 
 // holdingLocked returns what is held of the flight's key.
@@ -173,6 +176,7 @@ func (fs *fills) holdingLocked(f *flight) (h holding) {
 	}
 	v := fs.evaluateLocked(f.up, held, fs.now())
 	h.known, h.invalidated, h.age, h.left = held.known(), fs.modeOfLocked(held), v.Age, v.TTL
+	h.mayLackChange = h.invalidated != registry.ModeNone && f.up.invalidations.newest() >= held.failedAt
 	h.servable = held.rec != nil && v.Servable()
 	h.fresh = h.servable && v.State == freshness.Fresh
 	h.known = h.known && !held.leftOver(fs.now()) // a peer may have a younger copy

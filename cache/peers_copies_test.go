@@ -284,3 +284,40 @@ func TestACopyAgesWhileItWaitsForTheCache(t *testing.T) {
 		beginsWith(t, "r: a age=2s")(cached(c, "web"))
 	})
 }
+
+// A lender is a cluster whose only peer has an old record, and owns nothing.
+type lender struct {
+	recordingCluster
+	record *registry.Record
+	asOf   registry.Position // up to which the peer has all invalidations
+}
+
+func (l *lender) Fetch(_ context.Context, a registry.Ask) (registry.Copy, registry.Position, bool) {
+	return registry.Copy{Entry: registry.Entry{Key: a.Key, Record: l.record}, Age: time.Minute}, l.asOf, a.Any && l.record != nil
+}
+
+func TestAMemberThatMissedAChangeBorrowsItInAnOutage(t *testing.T) {
+	for peerHasIt, want := range map[bool]string{true: "new", false: "old"} {
+		synctest.Test(t, func(t *testing.T) {
+			own, others, peer := registrytest.NewFake("r"), registrytest.NewFake("r"), &lender{recordingCluster: recordingCluster{synced: true}}
+			own.Put("web", instance("old"))
+			c := open(t, func(o *cache.Options) { o.Cluster = peer }, unwatched("r", own))
+			_, _ = c.Lookup(t.Context(), query("web"))
+			time.Sleep(2 * time.Minute)
+			own.SetError(failWith(503))
+			others.Put("web", instance("old"))
+			others.Put("web", instance("new"))
+			changed, _ := open(t, nil, unwatched("r", others)).Lookup(t.Context(), query("web"))
+			peer.record = changed.Record
+			applied := c.Apply(&registry.Invalidation{Mode: registry.ModeSoft, Selectors: []registry.Selector{web}})
+			if peerHasIt {
+				peer.asOf = applied.PositionTaken()
+			}
+			_, _ = c.Lookup(t.Context(), query("web"))
+			time.Sleep(time.Second)
+			if a, err := c.Lookup(t.Context(), query("web")); err != nil || ids(a) != want || !a.Stale {
+				t.Errorf("the peer has the change: %t; got %s, want %s as stale", peerHasIt, describe(a, err), want)
+			}
+		})
+	}
+}

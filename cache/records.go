@@ -150,10 +150,11 @@ func (m *recordMode) ask(ctx context.Context, f *flight, h holding) (reply, regi
 		f.up.flaws.forget(f.key.Name) // the owner reports the flaws of this name
 	}
 	askedPeers := !f.direct
-	if r.err != nil && !h.known && !isLate(r.err) {
+	if r.err != nil && (!h.known || h.mayLackChange) && !isLate(r.err) {
 		askedPeers = m.opts.Cluster != nil
 		other, known, ok := m.peers.askAny(ctx, f)
-		if ok && m.mayBorrow(f.up, f.key, &other, known) {
+		noBetter := ok && h.known && m.peers.invalidated(f.key, &other, known)
+		if ok && !noBetter && m.mayBorrow(f.up, f.key, &other, known) {
 			r, asOf = other, known
 		}
 	}
