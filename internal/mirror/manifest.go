@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/edgecache/edgecache/registry"
 )
@@ -31,6 +32,22 @@ func (o *Options) ByDigest(rec *registry.Record) (target string, _ *Implied) {
 		return "", nil
 	}
 	return "/" + folder + digest, &Implied{h.Header(), rec.Document}
+}
+
+// ManifestTag returns the surrogate key that all entries of one manifest in one repository have, whether they
+// were fetched by a tag or by the digest, or "" for another target. It is the manifest's path by its digest.
+// A DELETE of that path removes the manifest's tags too.
+func (o *Options) ManifestTag(target, digest string) string {
+	path, _, _ := strings.Cut(target, "?")
+	folder := path[:strings.LastIndexByte(path, '/')+1]
+	isDigest := strings.HasPrefix(digest, "sha256:") && len(digest) == len("sha256:")+2*sha256.Size
+	if !isDigest || !o.IsOfRegistry(path) || !strings.HasSuffix(folder, "/manifests/") {
+		return ""
+	}
+	if tag := folder + digest; len(tag) <= registry.MaxName && utf8.ValidString(tag) {
+		return tag
+	}
+	return ""
 }
 
 // ImplyManifest spares the registry a pull if a leaf asks for the digest of a manifest that it has just got

@@ -51,3 +51,24 @@ func TestAConfirmedTagBringsBackItsManifestByDigest(t *testing.T) {
 	n.expect(200, "GET /v2/app/manifests/1", "Cache-Control: no-cache")
 	testkit.Until(t, "it is stored again", isStored)
 }
+
+func TestAManifestThatIsDeletedByItsDigestIsGoneUnderItsTags(t *testing.T) {
+	digestOf := func(body string) string { return fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(body))) }
+	n, down := startFailing(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.Method != http.MethodGet {
+			w.WriteHeader(http.StatusAccepted)
+			return
+		}
+		body := `"` + path.Base(r.URL.Path) + `"`
+		answers(body, "Docker-Content-Digest: "+digestOf(body))(w, r)
+	}, func(c *config) { c.mirror.ContainerRegistry = true })
+	for _, image := range []string{"app/manifests/1", "app/manifests/2", "other/manifests/1"} {
+		n.expect(200, "GET /v2/"+image)
+	}
+	n.expect(202, "DELETE /v2/app/manifests/"+digestOf(`"1"`))
+	n.expect(202, "PUT /v2/app/manifests/"+digestOf(`"2"`))
+	down.Store(true)
+	n.expect(503, "GET /v2/app/manifests/1")
+	n.expect(200, "GET /v2/app/manifests/2")
+	n.expect(200, "GET /v2/other/manifests/1")
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -84,7 +85,15 @@ func (c *conn) modeAfter(status int) registry.Mode {
 
 // changed returns what a write changes. response is nil if the origin has not answered.
 func (c *conn) changed(response http.Header) []registry.Selector {
-	return c.withWishes(slices.DeleteFunc(c.setup.Changed(strings.Clone(c.request.target), c.request.get("Host"), response), coversNothing))
+	target := strings.Clone(c.request.target)
+	changed := slices.DeleteFunc(c.setup.Changed(target, c.request.get("Host"), response), coversNothing)
+	if c.request.method == http.MethodDelete && len(changed) > 0 {
+		resource, _, _ := strings.Cut(target, "?")
+		if tag := c.setup.ManifestTag(target, path.Base(resource)); tag != "" {
+			changed = append(changed, registry.Selector{Key: registry.Key{Registry: c.server.name}, Tag: tag})
+		}
+	}
+	return c.withWishes(changed)
 }
 
 // invalidate invalidates what a write has changed, and reports whether there is any.

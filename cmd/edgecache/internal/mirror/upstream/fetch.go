@@ -58,10 +58,14 @@ func (f *fetch) judge(resp *http.Response) verdict {
 
 // tags returns those of the record for a response.
 func (f *fetch) tags(h http.Header) []string {
-	if f.wish == nil {
-		return mirror.Tags(h)
+	tags := mirror.Tags(h)
+	if tag := f.options.ManifestTag(f.request.Target, h.Get(digestHeader)); tag != "" {
+		tags = withTags(tags, []string{tag})
 	}
-	return withTags(mirror.Tags(h), f.wish.Tags)
+	if f.wish != nil {
+		tags = withTags(tags, f.wish.Tags)
+	}
+	return tags
 }
 
 // header returns the headers of the request.
@@ -156,7 +160,7 @@ func (f *fetch) answer(ctx context.Context, resp *http.Response) (*registry.Reco
 	mirror.MarkSlow(resp.Header, time.Since(f.began), f.held, confirmed)
 	mirror.MarkSelection(resp.Header, f.selection(resp.Header))
 	rec := f.options.NewRecord(f.name, resp.StatusCode, resp.Header, got.document, v.age)
-	if f.wish != nil {
+	if f.wish != nil || f.options.ContainerRegistry { // these add tags to those of the response
 		rec.Tags = f.tags(resp.Header)
 	}
 	if got.body.ID != "" {
