@@ -65,9 +65,10 @@ func TestOnlyAWarmValueIsFetchedAgainAfterItsChange(t *testing.T) {
 				r.Warm = []string{"a"}
 			}
 			c := open(t, nil, r)
+			synctest.Wait() // for the first load
 			_, _ = c.Write(t.Context(), setTo("a", "new"))
 			_, _ = c.Lookup(t.Context(), query("a"))
-			time.Sleep(2 * time.Second)
+			time.Sleep(10 * time.Second) // until the entry is no longer provisional
 			invalidate(t, c, registry.ModeHard, registry.Selector{Key: registry.Key{Name: "a"}})
 			time.Sleep(100 * time.Millisecond)
 			w.SetError(io.EOF)
