@@ -2,6 +2,7 @@ package cache
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
@@ -150,7 +151,8 @@ func (m *recordMode) ask(ctx context.Context, f *flight, h holding) (reply, regi
 		f.up.flaws.forget(f.key.Name) // the owner reports the flaws of this name
 	}
 	askedPeers := !f.direct
-	if r.err != nil && (!h.known || h.mayLackChange) && !isLate(r.err) {
+	givenUp := errors.Is(ctx.Err(), context.Canceled)
+	if r.err != nil && (!h.known || h.mayLackChange && !givenUp) && !isLate(r.err) {
 		askedPeers = m.opts.Cluster != nil
 		other, known, ok := m.peers.askAny(ctx, f)
 		noBetter := ok && h.known && m.peers.invalidated(f.key, &other, known)
