@@ -158,7 +158,7 @@ func lackedFacts(members []duty.Member, before []handlerFact) []handlerFact {
 	}
 	quorums, majority := map[handlerFact]int{}, len(members)/2+1
 	if isUnheard(before) { // it has served nothing yet, so it has no vote against the members that have
-		majority = (len(members)-1)/2 + 1
+		majority, before = (len(members)-1)/2+1, nil
 	}
 	for _, peer := range peers {
 		for _, f := range peer.facts() {
@@ -230,30 +230,35 @@ func (n *Node) hearsCluster(ctx context.Context, heard []duty.Member) bool {
 	return len(members) > 0
 }
 
-// followPeerHandlers keeps the needs of the mirrors in step with the cluster, until the node closes. They
-// are on disk too, or a restart would open a guarded mirror until the node hears the others.
+// compareHandlers brings the needs of the mirrors in step with what the members have announced. The needs
+// go to the disk first, or a restart would open a guarded mirror until the node hears the others.
+func (n *Node) compareHandlers(heard []duty.Member) (lacked []handlerFact) {
+	n.reloading.Lock()
+	defer n.reloading.Unlock()
+	// The member's own announcement follows a reload a moment later, so it may still name a handler that has gone.
+	own := duty.Member{Self: true, Said: &duty.Announcement{Plugins: handlerFingerprints(n.plugins.Handlers(), n.config.MirrorNames())}}
+	members := append(slices.DeleteFunc(slices.Clone(heard), func(m duty.Member) bool { return m.Self }), own)
+	if lacked = lackedFacts(members, n.peerHandlers); slices.Equal(lacked, n.peerHandlers) {
+		return lacked
+	}
+	n.savePeerHandlers(lacked)
+	n.peerHandlers = lacked
+	n.inherited.Store(n.inheritedOf(n.config))
+	n.moveMirrors()
+	n.tellLeaves()
+	return lacked
+}
+
+// followPeerHandlers compares the handlers of the members again and again, until the node closes.
 func (n *Node) followPeerHandlers() {
 	if n.gossip == nil {
 		return
 	}
 	lacked := n.peerHandlers // only look changes it
 	look := func(ctx context.Context) {
-		heard := n.gossip.Duties().Members()
-		if isUnheard(lacked) && !n.hearsCluster(ctx, heard) {
-			return
+		if heard := n.gossip.Duties().Members(); !isUnheard(lacked) || n.hearsCluster(ctx, heard) {
+			lacked = n.compareHandlers(heard)
 		}
-		next := lackedFacts(heard, slices.DeleteFunc(slices.Clone(lacked), func(f handlerFact) bool { return f == handlerFact{} }))
-		if slices.Equal(next, lacked) {
-			return
-		}
-		lacked = next
-		n.savePeerHandlers(lacked)
-		n.reloading.Lock()
-		defer n.reloading.Unlock()
-		n.peerHandlers = lacked
-		n.inherited.Store(n.inheritedOf(n.config))
-		n.moveMirrors()
-		n.tellLeaves()
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	var running sync.WaitGroup

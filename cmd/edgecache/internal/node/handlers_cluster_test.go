@@ -64,7 +64,7 @@ func TestAMemberNeedsTheHandlersPathsAndOrderOfMostMembers(t *testing.T) {
 }
 
 func TestANewMemberHasNoVoteAgainstTheHandlersOfTheOthers(t *testing.T) {
-	for members, needs := range map[string]bool{"- h": true, "- h h -": true, "- h -": false, "h -": false, "h h": false} {
+	for members, needs := range map[string]bool{"- h": true, "- h h -": true, "- h -": false, "h -": false, "h h": false, "-": false} {
 		if got := lackedFacts(membersWith(members), []handlerFact{{}}); len(got) > 0 != needs {
 			t.Errorf("%q: %v", members, got)
 		}
@@ -106,6 +106,8 @@ func TestAMemberWhoseHandlersGuardLessRefusesTheMirror(t *testing.T) {
 	for _, entries := range [][]string{{b}, {a + ", services: [x]", b}, {b, a}} {
 		odd.reloadWith(t, member(first, entries...))
 		odd.willAnswer(t, "503 handler", read)
+		odd.compareHandlers(membersWith("a,b a,b a,b")) // its own announcement is still that from before the reload
+		odd.mustAnswer(t, "503 handler", read)
 		third.willAnswer(t, "200 a b one", read)
 		odd.reloadWith(t, member(first, a, b))
 		odd.willAnswer(t, "200 a b one", read)
@@ -123,9 +125,6 @@ func TestANewMemberServesNoMirrorBeforeItKnowsTheHandlersOfItsCluster(t *testing
 	origin, first, later := newStoreOrigin(t), testkit.Address(t), testkit.Address(t)
 	guard := fmt.Sprintf("filters: [{name: guard, plugin: %q}]\n", handlerFile(t, "guarded"))
 	const read, anyPort = "GET /a?max-age=60", "127.0.0.1:0"
-	openFleetNode(t, "first", memberOf(origin.URL, first, first)+guard)
-	openFleetNode(t, "second", memberOf(origin.URL, anyPort, first)+guard).willAnswer(t, "200 guarded one", read)
-	openFleetNode(t, "third", memberOf(origin.URL, anyPort, first)+guard).willAnswer(t, "200 guarded one", read)
 	refusesUntilItLacksTheGuard := func(n fleetNode) {
 		t.Helper()
 		testkit.Until(t, "the need for the handler", func() bool {
@@ -136,8 +135,11 @@ func TestANewMemberServesNoMirrorBeforeItKnowsTheHandlersOfItsCluster(t *testing
 			return strings.Contains(got, `the handler "guard"`)
 		})
 	}
-	near := openFleetNode(t, "near", memberOf(origin.URL, anyPort, first))
+	openFleetNode(t, "first", memberOf(origin.URL, first, first)+guard).willAnswer(t, "200 guarded one", read)
+	near := openFleetNode(t, "near", memberOf(origin.URL, anyPort, first)) // one against one
 	refusesUntilItLacksTheGuard(near)
+	openFleetNode(t, "second", memberOf(origin.URL, anyPort, first)+guard).willAnswer(t, "200 guarded one", read)
+	openFleetNode(t, "third", memberOf(origin.URL, anyPort, first)+guard).willAnswer(t, "200 guarded one", read)
 	near.Close()
 
 	far := openFleetNode(t, "far", memberOf(origin.URL, anyPort, later))
