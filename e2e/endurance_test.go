@@ -1,12 +1,14 @@
 package e2e_test
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
 	"io"
 	"math/rand/v2"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -157,7 +159,7 @@ func TestAClusterEnduresLoadAndChange(t *testing.T) {
 		for {
 			select {
 			case <-sample.C:
-				if g, err := f.measure(0); err == nil {
+				if g, err := f.measureLive(0); err == nil {
 					gauges = append(gauges, g)
 				}
 			case <-ctx.Done():
@@ -172,19 +174,36 @@ func TestAClusterEnduresLoadAndChange(t *testing.T) {
 	if list := b.failures(); len(list) > 0 {
 		t.Errorf("%d requests failed; the first: %s", len(list), strings.Join(list[:min(5, len(list))], "\n"))
 	}
-	early, late := highest(gauges[:len(gauges)/2]), highest(gauges[len(gauges)/2:])
-	if late.resident > 1.1*early.resident+(8<<20) || late.heap > 1.25*early.heap+(8<<20) ||
+	early, late := median(gauges[:len(gauges)/2]), median(gauges[len(gauges)/2:])
+	const filling = 6 << 20 // Pebble's tables in memory and other bounded buffers; the process takes five times as much
+	if late.resident > 1.1*early.resident+5*filling || late.heap > 1.1*early.heap+filling ||
 		late.goroutines > 1.2*early.goroutines+50 || late.descriptors > 1.2*early.descriptors+20 {
-		t.Errorf("edge-1 took at most %v in the first half, and %v in the second", early, late)
+		t.Errorf("edge-1 took %v in the first half, and %v in the second", early, late)
 	}
 	f.sameInTheEnd([]string{"s-0"})
-	t.Logf("%d lookups at %.0f %% of %.0f a second, %d other requests, %d restarts; edge-1 took at most %v, and then %v",
+	t.Logf("%d lookups at %.0f %% of %.0f a second, %d other requests, %d restarts; edge-1 took %v, and then %v",
 		<-asked, 100**endureLoad, most, b.lookups.Load()+b.invalidations.Load(), restarts, early, late)
 }
 
-func highest(all []gauge) (most gauge) {
-	for _, g := range all {
-		most = most.most(g)
+// measureLive lets a node collect its garbage first. A small heap may have four times as much garbage
+// as live data, so its size otherwise tells more about the last collection than about a leak.
+func (f *fleet) measureLive(i int) (gauge, error) {
+	if _, err := f.send(deadline, http.MethodGet, f.sites[i].admin+"/debug/pprof/heap?gc=1", nil); err != nil {
+		return gauge{}, err
 	}
-	return most
+	return f.measure(i)
+}
+
+// median takes each figure by itself. A leak moves it, and a burst of work does not.
+func median(all []gauge) gauge {
+	of := func(figure func(gauge) float64) float64 {
+		sorted := slices.SortedFunc(slices.Values(all), func(a, b gauge) int { return cmp.Compare(figure(a), figure(b)) })
+		return figure(sorted[len(sorted)/2])
+	}
+	return gauge{
+		goroutines:  of(func(g gauge) float64 { return g.goroutines }),
+		resident:    of(func(g gauge) float64 { return g.resident }),
+		heap:        of(func(g gauge) float64 { return g.heap }),
+		descriptors: of(func(g gauge) float64 { return g.descriptors }),
+	}
 }
