@@ -56,6 +56,29 @@ func TestAnOutageAfterAHardInvalidationFindsTheNewRecord(t *testing.T) {
 	}
 }
 
+func TestWarmNamesOfTheListAreFetchedAgainAfterAWideInvalidation(t *testing.T) {
+	for name, warm := range map[string]func(*cache.Registry){
+		"all":       func(r *cache.Registry) { r.WarmAll = true },
+		"a pattern": func(r *cache.Registry) { r.Warm = []string{"w*"} },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			f := fill(each("r"))
+			f.Caps = onlyLists
+			r := unwatched("r", f)
+			warm(&r)
+			c := open(t, nil, r)
+			time.Sleep(2*time.Minute + time.Second)
+			f.Put("web", instance("b"))
+			invalidate(t, c, registry.ModeHard, registry.Selector{Prefix: "w"})
+			time.Sleep(time.Second)
+			f.SetError(io.EOF)
+			if a, err := c.Lookup(t.Context(), query("web")); err != nil || ids(a) != "b" {
+				t.Errorf("%s: %s", name, describe(a, err))
+			}
+		})
+	}
+}
+
 func TestOnlyAWarmValueIsFetchedAgainAfterItsChange(t *testing.T) {
 	for _, warm := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
