@@ -119,9 +119,13 @@ func TestPrometheusScrapesWithTheFolderOfInit(t *testing.T) {
 		t.Fatal(err)
 	}
 	testkit.Start(t, prometheus, "--storage.tsdb.path", filepath.Join(dir, "tsdb"), "--web.listen-address", at[4],
-		"--config.file", write(t, filepath.Join(dir, "cluster/operator/prometheus/whole.yaml"), "global: {scrape_interval: 1s}\n"+string(job)))
+		"--config.file", write(t, filepath.Join(dir, "cluster/operator/prometheus/whole.yaml"), "global: {scrape_interval: 1s}\nrule_files: [alerts.yaml]\n"+string(job)))
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	testkit.Eventually(t, "Prometheus has the node's metrics", func() error { return sees(client, at[4], "1") })
+	var rules struct{ Groups []struct{ Name string } }
+	if err := ask(client, at[4], "rules", &rules); err != nil || len(rules.Groups) == 0 {
+		t.Errorf("Prometheus has the rules %v: %v", rules, err)
+	}
 }
 
 func ask(client *http.Client, address, path string, data any) error {

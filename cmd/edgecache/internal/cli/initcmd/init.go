@@ -33,7 +33,7 @@ func Command(g *cli.Globals) *cobra.Command {
 		Short: "Write the configuration, key, certificates and tokens of a secure cluster",
 		Long: "Write a folder for each host, with its configuration, the cluster key, certificates and tokens. Copy each folder\n" +
 			"to its host, and start the node. A HOST is the name or the IP address by which others reach the machine.\n" +
-			"The folder " + setup.OperatorFolder + " has the CA's key, and stays with you. In it, " + setup.PrometheusFolder + " has a token and a scrape job for Prometheus.\n" +
+			"The folder " + setup.OperatorFolder + " has the CA's key, and stays with you. In it, " + setup.PrometheusFolder + " has a token, a scrape job and alerts for Prometheus.\n" +
 			"Run init again to add hosts; it never overwrites a folder.\n" +
 			"Later nodes get the tokens and the addresses that the members have by then, so init asks them.",
 		Example: "  edgecache init edge-1.example.com edge-2.example.com edge-3.example.com --shared registries.yaml\n" +

@@ -62,11 +62,12 @@ func printScrapeSteps(w io.Writer, r *setup.Result, folder string) {
 	switch {
 	case r.Founded:
 		fmt.Fprintf(w, `
-For Prometheus, copy its token and scrape job to its host:
+For Prometheus, copy its token, scrape job and alerts to its host:
   sudo cp -rT %s /etc/prometheus/edgecache && sudo chown -R prometheus /etc/prometheus/edgecache
 and add this to prometheus.yml:
   scrape_config_files: [edgecache/%s]
-`, folder, setup.ScrapeFile)
+  rule_files: [edgecache/%s]
+`, folder, setup.ScrapeFile, setup.AlertsFile)
 	case r.NewTargets:
 		fmt.Fprintf(w, "\nCopy %s in %s to Prometheus again. It has the new members.\n", setup.TargetsFile, folder)
 	}

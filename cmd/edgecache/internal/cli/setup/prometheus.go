@@ -9,14 +9,16 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/edgecache/edgecache/deploy/monitoring"
 	"github.com/edgecache/edgecache/internal/base/durable"
 )
 
-// These are the names of what Prometheus needs to scrape the members.
+// These are the names of what Prometheus needs to watch the members.
 const (
 	PrometheusFolder = "prometheus" // in OperatorFolder
 	ScrapeFile       = "scrape.yaml"
 	TargetsFile      = "targets.yaml"
+	AlertsFile       = "alerts.yaml"
 
 	metricsToken = "metrics.token"
 )
@@ -38,6 +40,7 @@ func (o *operator) addScrapeJob(members []host) Token {
 	for name, content := range (Files{
 		ScrapeFile:   []byte(scrapeJob),
 		TargetsFile:  withTargets([]byte("# The admin ports of the members. init adds new ones; take out those that you forget.\n"), members),
+		AlertsFile:   []byte(monitoring.Alerts),
 		CAFile:       o.files[CAFile],
 		metricsToken: []byte(token + "\n"),
 	}) {
