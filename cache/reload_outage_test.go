@@ -49,6 +49,30 @@ func TestTheListOfAFormerShapeIsServedOnlyUntilTheRegistryAnswers(t *testing.T) 
 	})
 }
 
+func TestAfterAChangeOfShapeTheNodeFindsOutByItselfWhetherTheOutageGoesOn(t *testing.T) {
+	for _, goesOn := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			was, next := fill(registrytest.NewFake("r")), fill(registrytest.NewFake("r"))
+			c := open(t, nil, unwatched("r", was))
+			_, _ = c.Lookup(t.Context(), query("web"))
+			time.Sleep(time.Hour)
+			was.SetError(errors.New("down"))
+			_, _ = c.Lookup(t.Context(), query("web"))
+			time.Sleep(time.Minute)
+			if goesOn {
+				next.SetError(errors.New("down"))
+			}
+			reshape(t, c, next, "second")
+			for _, pause := range []time.Duration{time.Second, time.Hour} {
+				time.Sleep(pause)
+				if got := c.Registries()[0]; (got.State == "down") != goesOn {
+					t.Errorf("%s later, in an outage (%t): %+v", pause, goesOn, got)
+				}
+			}
+		})
+	}
+}
+
 func TestAChangeOfShapeDoesNotForgetThatTheRegistryHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		was, hangs, back := registrytest.NewFake("r"), registrytest.NewFake("r"), registrytest.NewFake("r")

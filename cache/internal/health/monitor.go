@@ -83,14 +83,19 @@ func New(o Options) *Monitor {
 
 // Inherit copies what was known before a reload. m must not be in use yet. Unless same is set, the
 // reload has changed the source's shape. Often only the adapter or a credential is new then, and the
-// source hangs as before. m would take several timeouts to learn that, so it begins as Suspect.
+// source hangs as before. m would take several timeouts to learn that, so it begins as Suspect, and
+// with a check: the reload may as well have ended the outage, and no client may come to show which it is.
 func (m *Monitor) Inherit(old *Monitor, same bool, now time.Duration) {
 	old.mu.Lock()
 	defer old.mu.Unlock()
-	if old.stateLocked(now) > Up {
+	suspect := old.stateLocked(now) > Up
+	if suspect {
 		m.suspectedAt = now
 	}
 	if !same {
+		if suspect && m.opts.Can.Exact == old.opts.Can.Exact {
+			m.probes = probes{names: slices.Clone(old.probes.names), last: now - checkEvery, pingFailed: true}
+		}
 		return
 	}
 	m.open.Store(old.open.Load())
