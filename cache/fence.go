@@ -124,12 +124,15 @@ func (f *fence) raiseKeyLocked(us *upstreams, s registry.Selector, m registry.Mo
 		f.gens.RaiseKey(key, m, a.PositionTaken())
 		f.fills.voidLocked(key)
 		u.warm.noteChanged(key.Name)
-		if e := f.mem.peek(key); e != nil {
+		e := f.mem.peek(key)
+		if e != nil {
 			e.raise(m)
 			e.endBackoff(m)
-			if m == registry.ModeHard {
-				f.refetchLocked(u, e)
-			}
+		}
+		if e.record() == nil && u.awaitsNewName(key.Name) {
+			u.warm.urgent.add(key.Name)
+		} else if m == registry.ModeHard {
+			f.refetchLocked(u, e)
 		}
 		if f.disk != nil {
 			f.disk.raiseLocked(key, m)

@@ -32,6 +32,12 @@ func (f *fence) refetchWarmLocked(us *upstreams, u *upstream, s registry.Selecto
 	}
 }
 
+// awaitsNewName reports whether a name without a record is to be fetched at the word of its change. It
+// may have been created, and without a watch the node would learn that only from the next list.
+func (u *upstream) awaitsNewName(name string) bool {
+	return u.warmsList() && !u.can.Watch && u.pins(name) && u.covers(u.Kind, name)
+}
+
 // wantsCopy reports whether an entry's record is worth replacing before a lookup asks for it.
 // Values are many and are written often, so only one that is to be always fresh is, or one that
 // may have had the change already.

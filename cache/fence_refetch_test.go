@@ -79,6 +79,35 @@ func TestWarmNamesOfTheListAreFetchedAgainAfterAWideInvalidation(t *testing.T) {
 	}
 }
 
+func TestANewWarmNameIsFetchedAtTheWordOfItsChange(t *testing.T) {
+	for _, wasAbsent := range []bool{false, true} {
+		for _, mode := range []registry.Mode{registry.ModeVerify, registry.ModeHard} {
+			synctest.Test(t, func(t *testing.T) {
+				f := fill(each("r"))
+				f.Caps = onlyLists
+				r := unwatched("r", f)
+				r.Warm = []string{"n*"}
+				c := open(t, nil, r)
+				time.Sleep(2*time.Minute + time.Second)
+				for _, name := range []string{"new", "other"} {
+					if wasAbsent {
+						_, _ = c.Lookup(t.Context(), query(name))
+					}
+					f.Put(name, instance("b"))
+					invalidate(t, c, mode, registry.Selector{Key: registry.Key{Name: name}})
+				}
+				time.Sleep(100 * time.Millisecond)
+				f.SetError(io.EOF)
+				for name, warm := range map[string]bool{"new": true, "other": false} {
+					if a, err := c.Lookup(t.Context(), query(name)); (err == nil && ids(a) == "b") != warm {
+						t.Errorf("%s, absent before (%t), %s: %s", name, wasAbsent, mode, describe(a, err))
+					}
+				}
+			})
+		}
+	}
+}
+
 func TestOnlyAWarmValueIsFetchedAgainAfterItsChange(t *testing.T) {
 	for _, warm := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
