@@ -61,13 +61,17 @@ func list(g *cli.Globals, cmd *cobra.Command, c *client.Client, q client.ListQue
 		return listURLs(g, cmd.Context(), c, mirrors, q.Prefix)
 	}
 	t := term.NewTable("NAME", "REGISTRY", "KIND")
+	noun := "service"
 	for _, row := range all.Services {
 		t.Row(row.Name, row.Registry, string(row.Kind))
+		if row.Kind != registry.KindService {
+			noun = "name"
+		}
 	}
 	if err := t.Print(g.Stdout); err != nil {
 		return err
 	}
-	note := term.Plural(len(all.Services), "service") + ", " + term.Freshness(all.Age(), all.Stale)
+	note := term.Plural(len(all.Services), noun) + ", " + term.Freshness(all.Age(), all.Stale)
 	if !all.Complete {
 		note += "; not complete: a registry cannot list its names, or has not yet"
 	}
