@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -14,6 +15,7 @@ const reserveWalk = 20_000
 type Reserve struct {
 	Records     int       // in memory, that may still be served
 	First, Last time.Time // when the first and the last of them expires
+	TooOld      int       // in memory, that only their age keeps from being served
 	Uncounted   bool      // memory has too many entries, so the fields above say nothing
 
 	Peer  bool   // another member fetches for this node, and has reported no failure; it may not have tried yet
@@ -31,6 +33,7 @@ func (r *Reserve) OriginFails() bool { return r.Status != 0 || r.Unanswered || r
 // Add counts the records of another registry too.
 func (r *Reserve) Add(other Reserve) {
 	r.Uncounted = r.Uncounted || other.Uncounted
+	r.TooOld += other.TooOld
 	if other.Records == 0 {
 		return
 	}
@@ -67,10 +70,15 @@ func (c *Cache) Reserves() map[string]*Reserve {
 			continue
 		}
 		c.updateMark(u, e)
-		if v := u.freshness.Evaluate(u.factsOf(e, now).InOutage()); v.Servable() && !u.lacksBody(e.rec) {
+		facts := u.factsOf(e, now)
+		switch v := u.freshness.Evaluate(facts.InOutage()); {
+		case u.lacksBody(e.rec):
+		case v.Servable():
 			age, _ := u.freshness.ServedUpTo(e.windows)
 			end := c.times.wall(now - v.Age + age).UTC()
 			all[u.Name].Add(Reserve{Records: 1, First: end, Last: end})
+		case facts.Invalidated != registry.ModeHard && (!u.can.Exact || !mirror.IsNegative(e.rec)):
+			all[u.Name].TooOld++
 		}
 	}
 	return all

@@ -30,7 +30,7 @@ func TestAReserveEndsWhenLookupsBeginToFail(t *testing.T) {
 		f.SetError(errors.New("refused"))
 		invalidate(t, c, registry.ModeHard, registry.Selector{Key: registry.Key{Name: "purged"}})
 		got := c.Reserves()["r"]
-		if got.Records != 2 || got.First.Sub(began) != 2*time.Hour || got.Last.Sub(got.First) != 10*time.Minute {
+		if got.Records != 2 || got.TooOld != 0 || got.First.Sub(began) != 2*time.Hour || got.Last.Sub(got.First) != 10*time.Minute {
 			t.Fatalf("%+v, after a first fetch at %s", got, began)
 		}
 		time.Sleep(time.Until(got.First) - time.Second)
@@ -38,7 +38,7 @@ func TestAReserveEndsWhenLookupsBeginToFail(t *testing.T) {
 			t.Errorf("just before the end: %v", err)
 		}
 		time.Sleep(2 * time.Second)
-		if _, err := asked(c, "web"); err == nil || c.Reserves()["r"].Records != 1 {
+		if _, err := asked(c, "web"); err == nil || c.Reserves()["r"].Records != 1 || c.Reserves()["r"].TooOld != 1 {
 			t.Errorf("just after the end: %v, %+v", err, c.Reserves()["r"])
 		}
 	})

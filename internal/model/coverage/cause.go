@@ -72,7 +72,7 @@ var texts = map[Cause]string{
 
 	post:    "a POST, which no rule caches",
 	write:   "a write",
-	refused: "the node refuses the request for its form, its token or a limit",
+	refused: "the node or a guard refuses the request, for its form, its token or a limit",
 	denied:  "a filter denies the request",
 
 	"rule":        "a rule lets the request bypass the cache",

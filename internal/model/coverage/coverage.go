@@ -27,6 +27,8 @@ type Outage struct {
 	OfLeaf bool
 	// LacksRoom says that the node evicts copies for good.
 	LacksRoom bool
+	// Real says that the source is down now.
+	Real bool
 
 	source   string
 	now      time.Time

@@ -153,6 +153,10 @@ func TestASummaryWeighsReadsAndLeavesOutAbsentNames(t *testing.T) {
 	if want := "Had it failed 15 minutes ago, 93 % of the 1000 reads since then would have been answered, for 22 more hours."; got.Summary != want || got.Absent != 300 {
 		t.Errorf("got %+v, want %q", got, want)
 	}
+	o.Real = true
+	if got, want := o.Summarize().Summary, "It is down. What was cached 15 minutes ago still answers 93 % of the 1000 reads since then, for 22 more hours."; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
 	groups := ""
 	for _, g := range got.Groups {
 		groups += fmt.Sprintln(g.Cause, g.Unanswered, g.Misses)

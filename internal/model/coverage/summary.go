@@ -36,7 +36,7 @@ func (o *Outage) Summarize() registry.Coverage {
 	lasts := timeToLose(answered, 0.01)
 	c.Reads, c.Answered = reads, sum(answered, readsOf)
 	c.LastsMS, c.SpanMS = lasts.Milliseconds(), o.span.end.Sub(o.Moment).Milliseconds()
-	c.Summary = sentence(&c, o.now.Sub(o.Moment), lasts, timeToLose(answered, 0.5))
+	c.Summary = o.sentence(&c, lasts, timeToLose(answered, 0.5))
 	return c
 }
 
@@ -176,8 +176,12 @@ func whyNoFigure(c *registry.Coverage) string {
 	return "This node has seen no reads in the last hour, so there is no forecast."
 }
 
-func sentence(c *registry.Coverage, ago, lasts, halfLasts time.Duration) string {
-	text := fmt.Sprintf("Had it failed %s ago, %d %% of the %d reads since then would have been answered", spelled(ago, ""), Percent(c.Answered, c.Reads), c.Reads)
+func (o *Outage) sentence(c *registry.Coverage, lasts, halfLasts time.Duration) string {
+	format := "Had it failed %s ago, %d %% of the %d reads since then would have been answered"
+	if o.Real {
+		format = "It is down. What was cached %s ago still answers %d %% of the %d reads since then"
+	}
+	text := fmt.Sprintf(format, spelled(o.now.Sub(o.Moment), ""), Percent(c.Answered, c.Reads), c.Reads)
 	if c.Answered > 0 {
 		text += ", for " + spelled(lasts, "more ")
 	}

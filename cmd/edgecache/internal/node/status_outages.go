@@ -169,11 +169,24 @@ func (n *Node) feedOutage(s *registry.NodeStatus, f fault.Fault) registry.Outage
 // recordNouns has what people call one record of a kind.
 var recordNouns = map[registry.Kind]string{registry.KindService: "service", registry.KindResponse: "response", registry.KindValue: "value"}
 
-// cachedText returns a sentence about what clients get from the cache, and for how long.
-// Of entries that are not counted, it promises none.
+// cachedText says what clients get from the cache, and what they no longer get.
 func cachedText(s *registry.NodeStatus, r *cache.Reserve, kind registry.Kind) string {
-	const ifServable = " only if `stale_if_error` allows it and no hard invalidation covers it."
+	const remedy = "too old to be served; if `stale_if_error` sets that limit, raise it and reload."
 	noun := cmp.Or(recordNouns[kind], "record")
+	switch text := servableText(s, r, noun); r.TooOld {
+	case 0:
+		return text
+	case 1:
+		return fmt.Sprintf("%s One %s is %s", text, noun, remedy)
+	default:
+		return fmt.Sprintf("%s %d %ss are %s", text, r.TooOld, noun, remedy)
+	}
+}
+
+// servableText returns a sentence about the entries that clients get, and for how long.
+// Of entries that are not counted, it promises none.
+func servableText(s *registry.NodeStatus, r *cache.Reserve, noun string) string {
+	const ifServable = " only if `stale_if_error` allows it and no hard invalidation covers it."
 	moreOnDisk := s.Store != nil && s.Store.Entries > uint64(s.Memory.Entries)
 	switch {
 	case r.Uncounted:

@@ -55,6 +55,16 @@ func TestAnOutagePromisesNothingOfTheDisk(t *testing.T) {
 	}
 }
 
+func TestAnOutageCountsTheEntriesThatAreTooOld(t *testing.T) {
+	t.Parallel()
+	for tooOld, want := range map[int]string{0: "Z.", 1: "One value is too old to be served", 240: "240 values are too old to be served"} {
+		text := cachedText(&registry.NodeStatus{}, &cache.Reserve{Records: 2, TooOld: tooOld}, registry.KindValue)
+		if !strings.Contains(text, want) || strings.Contains(text, "stale_if_error") != (tooOld > 0) {
+			t.Errorf("%q, want %q", text, want)
+		}
+	}
+}
+
 func TestAnOutageOfUnknownCauseOnlyPointsToDoctor(t *testing.T) {
 	t.Parallel()
 	if got, want := outageRemedy(registryDown[0], false), "`edgecache doctor` checks the connection."; got != want {
