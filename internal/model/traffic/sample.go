@@ -44,6 +44,8 @@ type sample struct {
 	began time.Time
 	next  atomic.Uint64
 	slots []slot // a power of two
+	// weights has those of the slots. Most requests touch nothing else, and so few bytes stay in the processor's cache.
+	weights []atomic.Uint64
 
 	mu      sync.Mutex // protects the fields below; no request takes it
 	opened  time.Time  // the present period
@@ -52,8 +54,6 @@ type sample struct {
 }
 
 type slot struct {
-	weight atomic.Uint64
-
 	mu      sync.Mutex // protects the fields below; no request waits for it
 	request Request    // without Source and Name, which may lie in a server's buffer
 	at      time.Time  // zero: the slot is empty
@@ -63,14 +63,15 @@ type slot struct {
 
 func newSample(size int) *sample {
 	now := time.Now()
-	return &sample{began: now, opened: now, slots: make([]slot, size)}
+	return &sample{began: now, opened: now, slots: make([]slot, size), weights: make([]atomic.Uint64, size)}
 }
 
 func (s *sample) add(r *Request, describe func()) {
-	to := &s.slots[s.next.Add(1)&uint64(len(s.slots)-1)]
-	if chosen := rand.Uint64N(to.weight.Add(1)) == 0; !chosen {
+	i := s.next.Add(1) & uint64(len(s.slots)-1)
+	if chosen := rand.Uint64N(s.weights[i].Add(1)) == 0; !chosen {
 		return
 	}
+	to := &s.slots[i]
 	if describe != nil {
 		describe()
 	}
@@ -89,16 +90,16 @@ func (s *sample) add(r *Request, describe func()) {
 // present returns the reads of the present period, and empties the slots if the period ends.
 func (s *sample) present(ends bool) (list []Read) {
 	for i := range s.slots {
-		one := &s.slots[i]
-		if one.weight.Load() == 0 {
+		one, weight := &s.slots[i], &s.weights[i]
+		if weight.Load() == 0 {
 			continue
 		}
 		one.mu.Lock()
-		read := Read{Request: one.request, Weight: one.weight.Load(), At: one.at}
+		read := Read{Request: one.request, Weight: weight.Load(), At: one.at}
 		read.Name = string(one.name)
 		if ends {
 			clear(one.name[:cap(one.name)])
-			one.request, one.at, read.Weight = Request{}, time.Time{}, one.weight.Swap(0)
+			one.request, one.at, read.Weight = Request{}, time.Time{}, weight.Swap(0)
 		}
 		one.mu.Unlock()
 		if !read.At.IsZero() {
