@@ -35,6 +35,7 @@ func (s *Source) Follow(ctx context.Context, apply func(registry.Batch) (remembe
 	f := &follower{source: s, client: client, in: newInbox(), checked: make(chan struct{}, 1), end: end}
 	defer f.close()
 	if err := f.open(ctx); err != nil {
+		err = causeOf(ctx, err)
 		s.reportFailure(err)
 		return explain(s.check(client, err))
 	}
@@ -50,12 +51,21 @@ func (s *Source) Follow(ctx context.Context, apply func(registry.Batch) (remembe
 		if b, err = f.next(ctx); err == nil {
 			continue
 		}
+		err = causeOf(ctx, err)
 		s.reportFailure(err)
 		if len(b.Changes) > 0 { // the server's last reports may be of deletions
 			_, _ = apply(registry.Batch{Changes: b.Changes, Trouble: err})
 		}
 		return explain(err)
 	}
+}
+
+// causeOf returns why a command has failed. A connection that ends cancels the commands under way.
+func causeOf(ctx context.Context, err error) error {
+	if errors.Is(err, context.Canceled) && ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return err
 }
 
 func (s *Source) reportFailure(err error) {

@@ -204,6 +204,18 @@ func TestChangesThatComeTogetherAreOneBatch(t *testing.T) {
 }
 
 // The timeout of lookups is far away, so only the pings can end the feed.
+func TestTheFeedOfADeadServerSaysWhyItFails(t *testing.T) {
+	s := start(t)
+	src := s.open(nil)
+	_, _ = lookup(t, src, "user:1", nil) // the source has a client from now on
+	s.kill()
+	for range 500 {
+		if err := src.Follow(t.Context(), new(recorder).apply); err == nil || errors.Is(err, context.Canceled) {
+			t.Fatalf("the feed ends with %v", err)
+		}
+	}
+}
+
 func TestAFeedEndsIfItsServerFallsSilent(t *testing.T) {
 	t.Parallel()
 	s := start(t)
