@@ -56,7 +56,7 @@ var faultRows = map[faults.Kind]struct {
 	faults.MemberDegraded:     {summary: "cluster degraded", alert: "Fault", probed: true},
 	faults.KeysOutdated:       {summary: "cluster degraded", alert: "Fault"},
 	faults.ClusterDegraded:    {summary: "cluster degraded", alert: "Fault"},
-	faults.ReloadRefused:      {summary: "reload refused", alert: "Fault"},
+	faults.ReloadRefused:      {summary: "reload refused", alert: "ReloadRefused"},
 	faults.CertificateEnds:    {summary: "certificate ends", alert: "CertificateEnds", series: "edgecache_node_certificates_ending 1", probed: true},
 	faults.CertificateMissing: {summary: "certificate missing", alert: "Fault"},
 	faults.OIDCFailing:        {summary: "oidc degraded", alert: "TokenIssuerDown", series: "edgecache_node_oidc_failing 1"},

@@ -11,9 +11,11 @@ groups:
       - alert: EdgecacheRegistryDown
         # A node that is asked for very few names does not take the registry for down.
         # One failure can stand for several calls, as with a list of addresses.
+        # A rate outlasts its node, so this rule and others leave out a node that is down.
         expr: >-
-          edgecache_registry_up == 0 or increase(edgecache_registry_failures_total[2m]) > 0.9 * increase(edgecache_registry_calls_total[2m])
-          or increase(edgecache_registry_failures_total[2m]) > 0 and time() - edgecache_registry_last_ok_timestamp_seconds > 120
+          (edgecache_registry_up == 0 or increase(edgecache_registry_failures_total[2m]) > 0.9 * increase(edgecache_registry_calls_total[2m])
+          or increase(edgecache_registry_failures_total[2m]) > 0 and time() - edgecache_registry_last_ok_timestamp_seconds > 120)
+          unless on (job, instance) up == 0
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -29,11 +31,12 @@ groups:
         for: 10m
         labels: {severity: info}
         annotations:
-          summary: "{{ $value }} services of the registry {{ $labels.registry }} have a part that cannot be read"
+          summary: "{{ $value }} names of the registry {{ $labels.registry }} cannot be read, wholly or in part"
       - alert: EdgecacheRequestsFail
         expr: >-
           sum without (outcome) (rate(edgecache_registry_requests_total{outcome="error"}[5m]))
           > 0.05 * sum without (outcome) (rate(edgecache_registry_requests_total[5m]))
+          unless on (job, instance) up == 0
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -63,7 +66,7 @@ groups:
         annotations:
           summary: "{{ $value }} leaves or sites are connected nowhere, says {{ $labels.instance }}"
       - alert: EdgecacheLeavesRefused
-        expr: increase(edgecache_leaves_refused_total[5m]) > 0
+        expr: increase(edgecache_leaves_refused_total[5m]) > 0 unless on (job, instance) up == 0
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -133,7 +136,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot renew the keys of the issuer of tokens, and uses the last ones"
       - alert: EdgecacheReloadRefused
-        expr: increase(edgecache_node_reloads_total{result="refused"}[10m]) > 0
+        expr: edgecache_node_fault{kind="reload_refused"}
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} refused a new configuration, and runs with the old one"
@@ -141,7 +144,7 @@ groups:
         # This leaves out the kinds that have a rule above, and the other faults of a registry that is down.
         expr: >-
           edgecache_node_fault{kind!~"(registry|feed)_(down|refuses)|left_out|store_(down|slow|full)",
-          kind!~"unsynced|no_parent|member_down|filter_failing|certificate_ends|oidc_failing"}
+          kind!~"unsynced|no_parent|member_down|filter_failing|certificate_ends|oidc_failing|reload_refused"}
           unless ignoring (kind) edgecache_node_fault{kind="registry_down"}
         for: 15m
         labels: {severity: warning}

@@ -87,7 +87,7 @@ tests:
         alertname: EdgecacheServicesLeftOut
         exp_alerts:
           - exp_labels: {instance: edge-1, registry: consul, severity: info}
-            exp_annotations: {summary: "2 services of the registry consul have a part that cannot be read"}
+            exp_annotations: {summary: "2 names of the registry consul cannot be read, wholly or in part"}
   - interval: 1m
     input_series:
       - {series: 'edgecache_gossip_synced{instance="edge-1"}', values: '1 0x9'}
@@ -215,14 +215,25 @@ tests:
             exp_annotations: {summary: "edge-1 cannot renew the keys of the issuer of tokens, and uses the last ones"}
   - interval: 1m
     input_series:
-      - {series: 'edgecache_node_reloads_total{instance="edge-1",result="refused"}', values: '0 0 0 1x9'}
+      - {series: 'edgecache_node_fault{instance="edge-1",kind="reload_refused"}', values: '_ _ _ 1 1 stale'}
     alert_rule_test:
       - {eval_time: 2m30s, alertname: EdgecacheReloadRefused}
       - eval_time: 4m
         alertname: EdgecacheReloadRefused
         exp_alerts:
-          - exp_labels: {instance: edge-1, result: refused, severity: warning}
+          - exp_labels: {instance: edge-1, kind: reload_refused, severity: warning}
             exp_annotations: {summary: "edge-1 refused a new configuration, and runs with the old one"}
+      - {eval_time: 6m, alertname: EdgecacheReloadRefused}
+  - interval: 15s # a node dies during an outage
+    input_series:
+      - {series: 'up{job="edgecache",instance="edge-1"}', values: '1x5 0x20'}
+      - {series: 'edgecache_registry_up{job="edgecache",instance="edge-1",registry="api"}', values: '0x5 stale'}
+      - {series: 'edgecache_registry_calls_total{job="edgecache",instance="edge-1",registry="api"}', values: '0+4x5 stale'}
+      - {series: 'edgecache_registry_failures_total{job="edgecache",instance="edge-1",registry="api"}', values: '0+4x5 stale'}
+      - {series: 'edgecache_registry_requests_total{job="edgecache",instance="edge-1",registry="api",outcome="error"}', values: '0+4x5 stale'}
+    alert_rule_test:
+      - {eval_time: 2m15s, alertname: EdgecacheRegistryDown}
+      - {eval_time: 5m30s, alertname: EdgecacheRequestsFail}
   - interval: 1m
     input_series:
       - {series: 'edgecache_cache_samples_total{instance="edge-1",result="violated"}', values: '0 0 0 1x9'}
