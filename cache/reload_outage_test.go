@@ -73,6 +73,21 @@ func TestAfterAChangeOfShapeTheNodeFindsOutByItselfWhetherTheOutageGoesOn(t *tes
 	}
 }
 
+func TestTheTimeOfTheLastAnswerOutlastsAChangeOfShapeButNotOfIdentity(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := open(t, nil, unwatched("r", fill(registrytest.NewFake("r"))))
+		_, _ = c.Lookup(t.Context(), query("web"))
+		r := unwatched("r", registrytest.NewFake("r"))
+		r.Shape = "another rule"
+		if err := c.Reload([]cache.Registry{r}, cache.Defaults()); err != nil || c.Registries()[0].LastOK == nil {
+			t.Errorf("%v, %+v", err, c.Registries()[0])
+		}
+		if reshape(t, c, registrytest.NewFake("r"), "another address"); c.Registries()[0].LastOK != nil {
+			t.Errorf("%+v", c.Registries()[0])
+		}
+	})
+}
+
 func TestAChangeOfShapeDoesNotForgetThatTheRegistryHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		was, hangs, back := registrytest.NewFake("r"), registrytest.NewFake("r"), registrytest.NewFake("r")

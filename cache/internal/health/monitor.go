@@ -112,6 +112,13 @@ func (m *Monitor) Inherit(old *Monitor, same bool, now time.Duration) {
 	m.notes.passed.paths = slices.Clone(old.notes.passed.paths)
 }
 
+// InheritLastWord is for a reload that has changed the shape, but not which source is asked. m must not be in use yet.
+func (m *Monitor) InheritLastWord(old *Monitor) {
+	old.mu.Lock()
+	defer old.mu.Unlock()
+	m.notes.heard, m.notes.passedAt = old.notes.heard, old.notes.passedAt
+}
+
 // A Plan is what the cache has to do. The zero value is nothing.
 type Plan struct {
 	Wake      bool // call [Monitor.Next] soon
