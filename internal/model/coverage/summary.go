@@ -173,7 +173,7 @@ func whyNoFigure(c *registry.Coverage) string {
 	case c.Absent > 0:
 		return "The last reads were all of names that do not exist, so there is no forecast."
 	}
-	return "This node has seen no reads in the last hour, so there is no forecast."
+	return "This node has seen no reads in the last hour with its present settings, so there is no forecast."
 }
 
 func (o *Outage) sentence(c *registry.Coverage, lasts, halfLasts time.Duration) string {

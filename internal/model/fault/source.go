@@ -144,7 +144,7 @@ func (s *Source) faults(kind Kind, why Reason) (list []Fault) {
 	case s.LeftOut == 1:
 		add(LeftOut, "what cannot be read is left out: "+s.FirstFlaw)
 	case s.LeftOut > 1:
-		add(LeftOut, fmt.Sprintf("something of %d services cannot be read; the first: %s", s.LeftOut, s.FirstFlaw))
+		add(LeftOut, fmt.Sprintf("%d names cannot be read, wholly or in part; the first: %s", s.LeftOut, s.FirstFlaw))
 	}
 	return list
 }

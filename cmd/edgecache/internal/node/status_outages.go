@@ -204,7 +204,7 @@ func servableText(s *registry.NodeStatus, r *cache.Reserve, noun string) string 
 		until += ", and some of them until " + r.Last.Format(time.RFC3339)
 	}
 	if moreOnDisk {
-		return "Clients get " + what + " " + until + ". They get another one from the disk" + ifServable
+		return "Clients get " + what + " " + until + ". That counts only memory, and the disk has more entries. Clients get one from the disk" + ifServable
 	}
 	return "Clients get " + what + " " + until + "."
 }
