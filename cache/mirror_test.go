@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
@@ -52,10 +53,8 @@ func (o *httpOrigin) Lookup(ctx context.Context, name string, have *registry.Rec
 	s := o.originState
 	o.calls = append(o.calls, name+ticket)
 	o.mu.Unlock()
-	select {
-	case <-time.After(s.takes):
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	if err := retry.Sleep(ctx, s.takes); err != nil {
+		return nil, err
 	}
 	switch {
 	case s.err != nil:

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
@@ -40,10 +41,8 @@ func (s *troubled) Lookup(ctx context.Context, name string, _ *registry.Record) 
 		version = "new"
 	} else if t := s.trouble.Load(); t != nil {
 		takes, err := (*t)(name)
-		select {
-		case <-time.After(takes):
-		case <-ctx.Done():
-			return nil, ctx.Err()
+		if err := retry.Sleep(ctx, takes); err != nil {
+			return nil, err
 		}
 		if err != nil {
 			return nil, err

@@ -10,6 +10,9 @@ import (
 
 // Sleep waits for d. If ctx ends before, Sleep returns its error.
 func Sleep(ctx context.Context, d time.Duration) error {
+	if d <= 0 {
+		return ctx.Err()
+	}
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {

@@ -25,6 +25,16 @@ func TestSleepEndsWithItsTimeOrItsContext(t *testing.T) {
 	})
 }
 
+func TestNoPauseStillReportsAnEndedContext(t *testing.T) {
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	for range 100 {
+		if going, over := retry.Sleep(t.Context(), 0), retry.Sleep(ended, 0); going != nil || over == nil {
+			t.Fatalf("%v before the end, and %v after it", going, over)
+		}
+	}
+}
+
 func TestAPauseDoublesUpToItsLimit(t *testing.T) {
 	b := retry.Backoff{Min: time.Second, Max: 5 * time.Second}
 	for failures, want := range map[int]time.Duration{0: 1, 1: 1, 2: 2, 3: 4, 4: 5, 35: 5, 65: 5, math.MaxInt: 5} {

@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
 
@@ -24,10 +25,8 @@ type pair struct {
 
 func (p *pair) send(ctx context.Context, at int) (*http.Response, error) {
 	p.asked[at].Add(1)
-	select {
-	case <-time.After(map[string]time.Duration{"hangs": time.Hour, "is slow": 8 * time.Second, "is off": 5 * time.Second}[p.does[at]]):
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	if err := retry.Sleep(ctx, map[string]time.Duration{"hangs": time.Hour, "is slow": 8 * time.Second, "is off": 5 * time.Second}[p.does[at]]); err != nil {
+		return nil, err
 	}
 	switch p.does[at] {
 	case "refuses", "is off":

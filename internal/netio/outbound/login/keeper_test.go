@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/origin"
 )
 
@@ -28,10 +29,8 @@ func withIssuer(t *testing.T, delay time.Duration, test func(t *testing.T, i *is
 		i := &issuer{}
 		i.keeper = newKeeper(slog.New(slog.DiscardHandler), func(ctx context.Context) (*credential, error) {
 			n := i.logins.Add(1)
-			select {
-			case <-time.After(delay):
-			case <-ctx.Done():
-				return nil, ctx.Err()
+			if err := retry.Sleep(ctx, delay); err != nil {
+				return nil, err
 			}
 			if status := i.status.Load(); status != 0 {
 				return nil, refused(int(status), "", "")
