@@ -3,7 +3,9 @@ package traffic
 import (
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"net/netip"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -105,6 +107,41 @@ func TestAYoungSampleIsDenseInItsLastQuarter(t *testing.T) {
 		}
 		if kept["recent"] < 500 || kept["filling"] < 250 {
 			t.Errorf("the sample has %v", kept)
+		}
+	})
+}
+
+func TestThinningKeepsTheShareOfMisses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, random := NewLedger("api"), rand.New(rand.NewPCG(1, 1))
+		const periods = 8
+		var misses [periods]int
+		for period := range periods {
+			for range SampleSize {
+				outcome := Hit
+				if random.IntN(3) == 0 {
+					outcome = Miss
+					misses[period]++
+				}
+				l.Count(&Request{Source: "api", Name: fmt.Sprint(period), Outcome: outcome})
+				time.Sleep(time.Millisecond)
+			}
+			l.Expire(time.Now())
+		}
+		reads := l.Sample("api").Reads
+		if len(reads) > SampleSize || !slices.IsSortedFunc(reads, byTime) {
+			t.Errorf("the sample has %d reads, or they are out of order", len(reads))
+		}
+		for period, want := range misses {
+			var got, heaviest int
+			for _, r := range reads {
+				if r.Name == fmt.Sprint(period) && r.Outcome == Miss {
+					got, heaviest = got+int(r.Weight), max(heaviest, int(r.Weight))
+				}
+			}
+			if got <= want-heaviest || got >= want+heaviest {
+				t.Errorf("period %d had %d misses, and has %d in reads of the weight %d", period, want, got, heaviest)
+			}
 		}
 	})
 }

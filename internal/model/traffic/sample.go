@@ -1,6 +1,7 @@
 package traffic
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -126,7 +127,7 @@ func (s *sample) expire(now time.Time) {
 	if now.Sub(s.opened) >= RecentAfter(now.Sub(s.began))/recentPeriods {
 		s.opened = now
 		if reads := s.present(true); reads != nil {
-			slices.SortFunc(reads, func(a, b Read) int { return a.At.Compare(b.At) })
+			slices.SortFunc(reads, byTime)
 			s.periods = append(s.periods, reads)
 			s.thinLocked()
 		}
@@ -164,7 +165,9 @@ func (s *sample) thinLocked() {
 }
 
 // halved keeps one of each two neighbours, with a chance in proportion to its weight, and gives it the weight of both.
+// Neighbours have the same outcome where they can, so the share of misses is not left to chance.
 func halved(reads []Read) []Read {
+	slices.SortStableFunc(reads, func(a, b Read) int { return cmp.Compare(a.Outcome, b.Outcome) })
 	kept := make([]Read, 0, (len(reads)+1)/2)
 	for pair := range slices.Chunk(reads, 2) {
 		one := pair[0]
@@ -177,5 +180,8 @@ func halved(reads []Read) []Read {
 		}
 		kept = append(kept, one)
 	}
+	slices.SortFunc(kept, byTime)
 	return kept
 }
+
+func byTime(a, b Read) int { return a.At.Compare(b.At) }
