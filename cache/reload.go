@@ -188,9 +188,6 @@ func (c *Cache) install(old, us *upstreams, use func()) (changed []*upstream) {
 			u.heir.inherit(was.heir, c.now())
 		} else {
 			u.identitySince = c.gens.Next()
-			if was.Identity == u.Identity {
-				u.health.InheritLastWord(was.health)
-			}
 			c.lists.keepFormerList(u, was)
 			if u.keeper == nil { // otherwise each entry is judged by itself, see upstream.reshaped
 				changed = append(changed, u)

@@ -2,6 +2,8 @@ package cache_test
 
 import (
 	"errors"
+	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -73,18 +75,41 @@ func TestAfterAChangeOfShapeTheNodeFindsOutByItselfWhetherTheOutageGoesOn(t *tes
 	}
 }
 
-func TestTheTimeOfTheLastAnswerOutlastsAChangeOfShapeButNotOfIdentity(t *testing.T) {
+func TestTheLastAnswerAndTheBeginningOfAnOutageOutlastReloads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := open(t, nil, unwatched("r", fill(registrytest.NewFake("r"))))
-		_, _ = c.Lookup(t.Context(), query("web"))
-		r := unwatched("r", registrytest.NewFake("r"))
-		r.Shape = "another rule"
-		if err := c.Reload([]cache.Registry{r}, cache.Defaults()); err != nil || c.Registries()[0].LastOK == nil {
-			t.Errorf("%v, %+v", err, c.Registries()[0])
+		was := fill(registrytest.NewFake("r"))
+		c := open(t, nil, unwatched("r", was))
+		failFor := func(f *registrytest.Fake, d time.Duration) {
+			f.SetError(errRefused)
+			for range d / time.Second {
+				_, _ = c.Lookup(t.Context(), now("web"))
+				time.Sleep(time.Second)
+			}
 		}
-		if reshape(t, c, registrytest.NewFake("r"), "another address"); c.Registries()[0].LastOK != nil {
-			t.Errorf("%+v", c.Registries()[0])
+		expectDown := func(duration string) {
+			t.Helper()
+			if _, got := c.Ready(); !strings.Contains(strings.Join(got, "; "), "registry r down "+duration) {
+				t.Errorf("%q, want an outage of %s", got, duration)
+			}
 		}
+		wantAnswer(t, c, query("web"), "a")
+		answered := time.Now()
+		failFor(was, time.Minute)
+		for i, identity := range []string{"second", "third"} {
+			was = fill(registrytest.NewFake("r"))
+			was.SetError(errRefused)
+			reshape(t, c, was, identity)
+			failFor(was, time.Minute)
+			if got := c.Registries()[0].LastOK; got == nil || !got.Equal(answered) {
+				t.Errorf("the last answer was at %v, want %v", got, answered)
+			}
+			expectDown(fmt.Sprint(i+2, "m"))
+		}
+		was.SetError(nil)
+		time.Sleep(2 * time.Minute)
+		wantAnswer(t, c, now("web"), "a")
+		failFor(was, time.Minute)
+		expectDown("1m")
 	})
 }
 

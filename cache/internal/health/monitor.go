@@ -77,7 +77,7 @@ func New(o Options) *Monitor {
 	m := &Monitor{opts: o, answeredAt: -1, triedAt: -forever / 2}
 	m.worked.Store(-1)
 	m.closedAt.Store(-1)
-	m.notes.heard, m.notes.confirmed, m.notes.passedAt = -1, -1, -1
+	m.notes.heard, m.notes.confirmed, m.notes.passedAt, m.notes.downSince = -1, -1, -1, -1
 	return m
 }
 
@@ -93,6 +93,7 @@ func (m *Monitor) Inherit(old *Monitor, same bool, now time.Duration) {
 		m.suspectedAt = now
 	}
 	if !same {
+		m.inheritTimes(old)
 		if suspect && m.opts.Can.Exact == old.opts.Can.Exact {
 			m.probes = probes{names: slices.Clone(old.probes.names), last: now - checkEvery, pingFailed: true}
 		}
@@ -110,13 +111,6 @@ func (m *Monitor) Inherit(old *Monitor, same bool, now time.Duration) {
 	m.probes = probes{names: slices.Clone(p.names), took: p.took, fails: p.fails, newFailure: p.newFailure, peerReached: p.peerReached}
 	m.notes = old.notes
 	m.notes.passed.paths = slices.Clone(old.notes.passed.paths)
-}
-
-// InheritLastWord is for a reload that has changed the shape, but not which source is asked. m must not be in use yet.
-func (m *Monitor) InheritLastWord(old *Monitor) {
-	old.mu.Lock()
-	defer old.mu.Unlock()
-	m.notes.heard, m.notes.passedAt = old.notes.heard, old.notes.passedAt
 }
 
 // A Plan is what the cache has to do. The zero value is nothing.

@@ -26,6 +26,7 @@ type notes struct {
 	confirmed time.Duration // the newest [Confirmation]; -1: there is none
 	old       OldAnswer
 	oldAt     time.Duration
+	downSince time.Duration // when the outage began that a reload has met; -1: it has met none
 
 	request run // of the requests to a mirror's origin; one URL may fail alone, so they are no outage
 	parent  run // of a leaf's questions; once its copies have expired, no stale answer shows an outage
@@ -137,6 +138,24 @@ func (m *Monitor) heardSinceLocked(at time.Duration) bool {
 	return !m.opts.OnLeaf && m.notes.heard > at
 }
 
+// inheritTimes is for a reload that changes the source's shape. Operators and alerts know a source by its
+// name, so the reload neither forgets its last answer nor begins its outage anew. The caller has locked old.
+func (m *Monitor) inheritTimes(old *Monitor) {
+	n := &m.notes
+	n.heard, n.confirmed, n.passedAt = old.notes.heard, old.notes.confirmed, old.notes.passedAt
+	if old.answeredAt < 0 || old.streak.failures > 0 {
+		n.downSince = old.downSinceLocked()
+	}
+}
+
+// downSinceLocked returns when the calls began to fail, if they do. It returns -1 if none has ever been answered.
+func (m *Monitor) downSinceLocked() time.Duration {
+	if m.answeredAt < 0 {
+		return m.notes.downSince
+	}
+	return m.streak.began
+}
+
 // A Report is what operators are told of a source.
 type Report struct {
 	fault.Source // only the fields that follow from events are set
@@ -155,11 +174,11 @@ type Report struct {
 func (m *Monitor) Report(now time.Duration) Report {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	n := &m.notes
+	n, downSince := &m.notes, m.downSinceLocked()
 	r := Report{Breaker: "closed", NextTurn: -1, Calls: m.calls.Load(), Failures: n.failures + n.passedFailures,
 		Heard: n.heard, Confirmed: n.confirmed, PassedAt: n.passedAt}
 	r.Source = fault.Source{Name: m.opts.Name, Replica: m.opts.Can.Replica, OnLeaf: m.opts.OnLeaf,
-		Last: n.lastError, Down: m.callsFailLocked(), WasUp: m.answeredAt >= 0, DownFor: now - m.streak.began, Unreached: m.unreachedLocked(),
+		Last: n.lastError, Down: m.callsFailLocked(), WasUp: downSince >= 0, DownFor: now - downSince, Unreached: m.unreachedLocked(),
 		Stale: now < n.old.Until, Relayed: n.old.Relayed, ParentFails: n.parent.has(fault.PassedFailures, now)}
 	if m.open.Load() {
 		r.Breaker, r.NextTurn = "open", max(m.breaker.nextTurn, m.throttle.Load())
