@@ -111,7 +111,7 @@ func printReport(g *cli.Globals, r registry.Report, columns []string) error {
 	case r.Running:
 		outcome = &cli.ExitError{Code: cli.ExitUnconfirmed, Err: fmt.Errorf("refresh %s is still running and continues on the node", r.ID)}
 	case counts["failed"] > 0:
-		outcome = fmt.Errorf("refresh: %d of %s failed; what was known of them is kept", counts["failed"], term.Plural(len(r.Services), "service"))
+		outcome = fmt.Errorf("refresh: %d of %s failed; what was known of them is kept", counts["failed"], term.Plural(len(r.Services), "name"))
 	}
 	if g.Output == "json" {
 		if r.Services == nil {
@@ -138,7 +138,7 @@ func printReport(g *cli.Globals, r registry.Report, columns []string) error {
 	if err := t.Print(g.Stdout); err != nil {
 		return err
 	}
-	summary := term.Plural(len(rows), "service") + " in " + term.Milliseconds(r.ElapsedMS)
+	summary := term.Plural(len(rows), "name") + " in " + term.Milliseconds(r.ElapsedMS)
 	for _, result := range []string{"changed", "unchanged", "absent", "kept", "failed"} {
 		if n := counts[result]; n > 0 {
 			summary += fmt.Sprintf(", %d %s", n, result)

@@ -145,7 +145,7 @@ func TestExitCodesAndHints(t *testing.T) {
 		{[]string{"invalidate"}, 2, "--all"},
 		{[]string{"invalidate", "web", "--mode", "harsh"}, 2, "soft, verify or hard"},
 		{[]string{"invalidate", "web", "--wait", "all"}, 4, "not confirmed in time by edge-2"},
-		{[]string{"refresh", "web"}, 1, "1 of 1 service failed"},
+		{[]string{"refresh", "web"}, 1, "1 of 1 name failed"},
 		{[]string{"top", "--interval", "1ms"}, 2, "100ms"},
 	} {
 		code, _, errs := command(t, node.URL, tc.args...)
@@ -213,7 +213,7 @@ func TestWatchPrintsChangesUntilInterrupted(t *testing.T) {
 		output string
 		want   []string
 	}{
-		{"table", []string{"upsert       web", "2 instances, stale, age 3m", "1 service, changes follow", "+web-3, ~web-long-2 passing, -web-1", "delete       web"}},
+		{"table", []string{"upsert       web", "2 instances, stale, age 3m", "1 name, changes follow", "+web-3, ~web-long-2 passing, -web-1", "delete       web"}},
 		{"json", []string{`{"event":"reset"}`, `"service":{"age_ms":180500,"stale":true,"name":"web"`, `{"event":"delete","id":"3","name":"web","registry":"consul","index":43}`}},
 	} {
 		ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)

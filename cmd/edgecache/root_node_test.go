@@ -126,7 +126,7 @@ func TestCommandsAgainstARealNode(t *testing.T) {
 		{[]string{"invalidate", "/things"}, 1, []string{"--url /things"}},
 		{[]string{"invalidate", "--tag", "frontend", "--mode", "soft", "-o", "json"}, 0, []string{`"confirmed": [`, `"done": true`}},
 		{[]string{"invalidate", "--all", "--registry", "none"}, 1, []string{"400 bad-request", "none"}},
-		{[]string{"refresh", "--all"}, 0, []string{"web", "unchanged", "services in "}},
+		{[]string{"refresh", "--all"}, 0, []string{"web", "unchanged", "names in "}},
 		{[]string{"refresh", "web", "-o", "json"}, 0, []string{`"result": "unchanged"`}},
 		{[]string{"members"}, 0, []string{"test  alive"}},
 		{[]string{"status"}, 0, []string{"test  edgecache ", "ready, up ", "files", "REQUESTS"}},
@@ -163,7 +163,7 @@ func TestWatchSeesAFileChange(t *testing.T) {
 	default:
 		t.Error("the list was never complete")
 	}
-	for _, want := range []string{"reset", "upsert       team/api", "upsert       web", "2 services, changes follow", "+web-3, -web-1"} {
+	for _, want := range []string{"reset", "upsert       team/api", "upsert       web", "2 names, changes follow", "+web-3, -web-1"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("watch does not say %q:\n%s", want, out.String())
 		}

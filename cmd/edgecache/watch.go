@@ -91,7 +91,7 @@ func printEvent(g *cli.Globals, e client.Event, known map[string]*client.Service
 	case client.Unavailable:
 		text = e.Problem.Error()
 	case client.Synced:
-		text = term.Plural(len(known), "service") + ", changes follow"
+		text = term.Plural(len(known), "name") + ", changes follow"
 	}
 	line := fmt.Sprintf("%s  %-11s  %-20s  %s", time.Now().Format("15:04:05.000"), e.Kind, e.Name, text)
 	_, err := fmt.Fprintln(g.Stdout, term.Clean(strings.TrimRight(line, " ")))
