@@ -118,11 +118,17 @@ func (f forecast) heldNames(ctx context.Context) *registry.HeldNames {
 	var evicted []string
 	for _, name := range list.names {
 		e := f.find(ctx, tierMemory, name)
-		if !e.known() {
+		switch cause := f.judgeEntry(e, -1).Cause; {
+		case cause == coverage.Absent: // it was deleted after the list came
+			n.Listed--
+		case !e.known():
 			evicted = append(evicted, name)
-		} else if f.judgeEntry(e, -1).Cause == "" {
+		case cause == "":
 			n.Held++
 		}
+	}
+	if n.Listed == 0 {
+		return nil
 	}
 	checks, found := min(len(evicted), maxDiskChecks), 0
 	for i := range checks {

@@ -152,6 +152,12 @@ func TestTheForecastCountsTheNamesThatAreHeld(t *testing.T) {
 		if n := forecastOf(t, c, traffic.Request{}).Names; *n != (registry.HeldNames{Held: 30, Listed: 30}) {
 			t.Errorf("after the sweep: %+v", n)
 		}
+		f.Remove("s0")
+		invalidate(t, c, registry.ModeHard, registry.Selector{Key: registry.Key{Name: "s0"}})
+		_, _ = c.Lookup(t.Context(), now("s0"))
+		if n := forecastOf(t, c, traffic.Request{}).Names; *n != (registry.HeldNames{Held: 29, Listed: 29}) {
+			t.Errorf("after a deletion that the list lacks: %+v", n)
+		}
 	})
 }
 

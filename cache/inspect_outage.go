@@ -71,13 +71,14 @@ func (c *Cache) Reserves() map[string]*Reserve {
 		}
 		c.updateMark(u, e)
 		facts := u.factsOf(e, now)
+		age, by := u.freshness.ServedUpTo(e.windows)
 		switch v := u.freshness.Evaluate(facts.InOutage()); {
 		case u.lacksBody(e.rec):
 		case v.Servable():
-			age, _ := u.freshness.ServedUpTo(e.windows)
 			end := c.times.wall(now - v.Age + age).UTC()
 			all[u.Name].Add(Reserve{Records: 1, First: end, Last: end})
-		case facts.Invalidated != registry.ModeHard && (!u.can.Exact || !mirror.IsNegative(e.rec)):
+		case by == "expiry", facts.Invalidated == registry.ModeHard: // no setting brings it back
+		case !u.can.Exact || !mirror.IsNegative(e.rec):
 			all[u.Name].TooOld++
 		}
 	}

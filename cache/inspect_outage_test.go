@@ -44,6 +44,21 @@ func TestAReserveEndsWhenLookupsBeginToFail(t *testing.T) {
 	})
 }
 
+func TestAValueThatHasExpiredAtItsRegistryIsNotTooOld(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		wishes := registry.NoWishes
+		wishes.Expires = 10 * time.Second
+		s := new(scripted).gives("a", wishes)
+		c := open(t, nil, unwatched("r", s))
+		wantAnswer(t, c, query("web"), "a")
+		s.errs(errRefused)
+		time.Sleep(11 * time.Second)
+		if got := c.Reserves()["r"]; got.Records != 0 || got.TooOld != 0 {
+			t.Errorf("%+v", got)
+		}
+	})
+}
+
 func TestAReserveKnowsWhetherLookupsGoOn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var list []cache.Registry

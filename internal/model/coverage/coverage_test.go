@@ -154,7 +154,7 @@ func TestASummaryWeighsReadsAndLeavesOutAbsentNames(t *testing.T) {
 		t.Errorf("got %+v, want %q", got, want)
 	}
 	o.Real = true
-	if got, want := o.Summarize().Summary, "It is down. What was cached 15 minutes ago still answers 93 % of the 1000 reads since then, for 22 more hours."; got != want {
+	if got, want := o.Summarize().Summary, "It is down. Judging by the last 1000 reads, the cache answers 93 %, for 22 more hours."; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	groups := ""

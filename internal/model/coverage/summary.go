@@ -177,11 +177,11 @@ func whyNoFigure(c *registry.Coverage) string {
 }
 
 func (o *Outage) sentence(c *registry.Coverage, lasts, halfLasts time.Duration) string {
-	format := "Had it failed %s ago, %d %% of the %d reads since then would have been answered"
-	if o.Real {
-		format = "It is down. What was cached %s ago still answers %d %% of the %d reads since then"
+	percent := Percent(c.Answered, c.Reads)
+	text := fmt.Sprintf("Had it failed %s ago, %d %% of the %d reads since then would have been answered", spelled(o.now.Sub(o.Moment), ""), percent, c.Reads)
+	if o.Real { // the moment is not when this outage began
+		text = fmt.Sprintf("It is down. Judging by the last %d reads, the cache answers %d %%", c.Reads, percent)
 	}
-	text := fmt.Sprintf(format, spelled(o.now.Sub(o.Moment), ""), Percent(c.Answered, c.Reads), c.Reads)
 	if c.Answered > 0 {
 		text += ", for " + spelled(lasts, "more ")
 	}

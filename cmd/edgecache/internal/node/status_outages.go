@@ -196,15 +196,15 @@ func servableText(s *registry.NodeStatus, r *cache.Reserve, noun string) string 
 	case r.Records == 0:
 		return "No " + noun + " in this node's cache may be served."
 	}
-	what, until := "the cached "+noun, "until "+r.First.Format(time.RFC3339)
+	what, until := "the cached "+noun, " until "+r.First.Format(time.RFC3339)
 	if r.Records > 1 {
 		what = fmt.Sprintf("the %d cached %ss", r.Records, noun)
 	}
 	if r.Last.Sub(r.First) > time.Minute {
-		until += ", and some of them until " + r.Last.Format(time.RFC3339)
+		until = ", the first" + until + " and the last until " + r.Last.Format(time.RFC3339)
 	}
 	if moreOnDisk {
-		return "Clients get " + what + " " + until + ". That counts only memory, and the disk has more entries. Clients get one from the disk" + ifServable
+		return "Clients get " + what + until + ". That counts only memory, and the disk has more entries. Clients get one from the disk" + ifServable
 	}
-	return "Clients get " + what + " " + until + "."
+	return "Clients get " + what + until + "."
 }

@@ -21,7 +21,7 @@ func TestAnOutageSaysWhatClientsGet(t *testing.T) {
 	for want, reserve := range map[string]cache.Reserve{
 		"The registry r is down. Clients get the 3 cached services until 2030-01-02T15:35:00Z. Names that are not cached fail.": {Records: 3, First: end, Last: end},
 
-		"and some of them until 2030-01-02T16:35:00Z.":                 {Records: 2, First: end, Last: end.Add(time.Hour)},
+		"15:35:00Z and the last until 2030-01-02T16:35:00Z.":           {Records: 2, First: end, Last: end.Add(time.Hour)},
 		"No service in this node's cache may be served.":               {},
 		"a cached service only if":                                     {Uncounted: true},
 		"fail, unless a later registry has them.":                      {Next: true},
