@@ -237,7 +237,7 @@ func (l *httpLookup) await(ctx context.Context, flight *flight, f *found) (ended
 		if hopeless || now >= due {
 			if l.serveFirst(ctx, copies, registry.DetailSIE|registry.DetailVerifyTimeout, f) {
 				if !flight.client.Answered() {
-					l.u.noteWait(flight.started, now)
+					l.u.noteWait(health.Waited{Since: flight.started, Direct: flight.direct && l.u.heir == nil}, now)
 				}
 				return false
 			}

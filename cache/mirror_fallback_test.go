@@ -84,6 +84,28 @@ func TestAnOriginSeemsDownFromAVainWaitUntilItsNextAnswer(t *testing.T) {
 	})
 }
 
+func TestASilentOriginIsReportedBeforeItsCallTimesOut(t *testing.T) {
+	withMirror(t, 0, func(t *testing.T, c *cache.Cache, o *httpOrigin) {
+		expectState := func(want string) {
+			t.Helper()
+			if got := c.Registries()[0]; got.State != want || got.Failures != 0 {
+				t.Errorf("%+v, want the state %s", got, want)
+			}
+		}
+		time.Sleep(time.Millisecond)
+		o.needs(time.Hour)
+		impatient, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		defer cancel()
+		response(impatient, c, request(page))
+		expectState("up")
+		mustGet(t, c, page, "one stale after 5s")
+		expectState("degraded")
+		o.needs(0)
+		mustGet(t, c, page, "one")
+		expectState("up")
+	})
+}
+
 func TestAnOfferInAnotherLanguageLeavesTheCopy(t *testing.T) {
 	withMirror(t, 0, func(t *testing.T, c *cache.Cache, o *httpOrigin) {
 		offer := func(language, body string) {

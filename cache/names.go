@@ -139,7 +139,7 @@ func (ls *lists) namesOf(ctx context.Context, u *upstream, page *registry.NamesP
 	s, age, fresh := u.servableList(asked)
 	if s != nil && s.reshaped && !u.seemsDown(ls.now()) {
 		ls.loadList(ctx, u, health.Client, until)
-		u.noteWait(asked, ls.now())
+		u.noteWait(health.Waited{Since: asked}, ls.now())
 		s, age, fresh = u.servableList(ls.now())
 	} else if s != nil && q.NoCache {
 		ls.loadList(ctx, u, health.Client, min(until, ls.now()+u.waitLimit(asked)+ls.travel()))

@@ -46,7 +46,7 @@ func (m *recordMode) answerStale(ctx context.Context, u *upstream, q *registry.Q
 	}
 	out, collapsed, ended := m.fetchNow(ctx, u, e.key.Name, wanted{seen: e, used: !f.atRest, client: clientOf(q), until: until}, wait)
 	if !ended && out.err == nil {
-		u.noteWait(now, m.now())
+		u.noteWait(health.Waited{Since: now}, m.now())
 	}
 	late := !ended || isLate(out.err)
 	switch {

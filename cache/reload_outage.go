@@ -10,10 +10,10 @@ import (
 // After a reload has changed a registry's shape, clients wait for its answers, because those
 // that are held may be another registry's. But if the registry seems to be down, those stand in.
 
-// noteWait notes that a client has waited in vain from one cache time to another.
-func (u *upstream) noteWait(began, now time.Duration) {
-	if now-began >= confirmWithin {
-		u.observe(now, health.Waited{Since: began})
+// noteWait notes that a client has waited in vain until now.
+func (u *upstream) noteWait(w health.Waited, now time.Duration) {
+	if now-w.Since >= confirmWithin {
+		u.observe(now, w)
 	}
 }
 

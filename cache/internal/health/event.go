@@ -45,7 +45,10 @@ type (
 	// NewParent says that the failures of a leaf so far may have been those of another parent.
 	NewParent struct{}
 	// Waited says that a client has waited in vain since the given time.
-	Waited struct{ Since time.Duration }
+	Waited struct {
+		Since  time.Duration
+		Direct bool // for a call of this node to a mirror's origin, and not for a peer or the parent
+	}
 	// Refresh says that an operator asks for a refresh, and so may know that the source is back.
 	Refresh struct{}
 
@@ -125,6 +128,7 @@ func (m *Monitor) Observe(now time.Duration, e Event) (p Plan) {
 	case Waited:
 		if m.answeredAt < e.Since {
 			m.suspectedAt = now
+			m.noteWaitLocked(now, e)
 		}
 	case Refresh:
 		m.breaker.nextTurn = 0
