@@ -21,7 +21,7 @@ go-version:
 	@scripts/check-go
 
 build: ## build bin/edgecache
-	GOGC=400 $(GO) build -ldflags "-X main.release=$(VERSION)" -o bin/edgecache ./cmd/edgecache
+	GOGC=400 $(GO) build -ldflags "-w -X main.release=$(VERSION)" -o bin/edgecache ./cmd/edgecache
 
 run: build ## build and run the demo; Ctrl-C ends it; ARGS=--detail gives a longer tour
 	bin/edgecache demo $(ARGS)
