@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/maypok86/otter/v2"
+
+	"github.com/edgecache/edgecache/internal/base/bounded"
 )
 
 // verifyFor is how long a caller waits for a new value if there is an old one.
@@ -33,7 +35,7 @@ type near struct {
 	nodes  []*Client
 	o      NearOptions
 	kind   valueKind
-	values *otter.Cache[string, *held]
+	values bounded.Table[string, *held]
 	live   atomic.Uint64 // the epoch, while a node reports all changes; 0: none does
 	quiet  atomic.Int64  // no node could be reached; until this near time, values are not renewed
 	counts struct{ hits, misses, stale, errors counter }
@@ -131,7 +133,7 @@ func (n *near) close() {
 // takes no lock and allocates nothing.
 func (n *near) get(ctx context.Context, name string) (h *held, age time.Duration, stale bool, err error) {
 	now := n.recently()
-	h, _ = n.values.GetIfPresent(name)
+	h, _ = bounded.Direct(n.values).GetIfPresent(name)
 	if h == nil || h.epoch != n.live.Load() || now >= h.until || h.changed.Load() {
 		h, stale, err = n.getLate(ctx, name, h, now)
 		if h == nil {
