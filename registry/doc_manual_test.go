@@ -42,6 +42,28 @@ func TestDocumentsNameWhatIsThere(t *testing.T) {
 	}
 }
 
+// earlierRelease matches the ways in which a sentence names a release of edgecache by its number.
+var earlierRelease = regexp.MustCompile(`(?i)\b(releases?|(nodes?|members?|leaf|leaves|peers?) (of|(that )?runs?))( up to| before| since)? 0\.\d+\b` +
+	`|\b0\.\d+ or (older|earlier)\b|\b(since|until|before) 0\.\d+[,.]\s`)
+
+// The manual describes the present program. Whoever upgrades finds all differences in two pages.
+func TestOnlyThePagesOnUpgradesSayWhatEarlierReleasesDo(t *testing.T) {
+	testkit.WithoutRace(t)
+	homes := []string{"docs/operate/upgrade.md", "docs/reference/versions.md"}
+	method := []string{"CONTRIBUTING.md", "docs/develop/TESTING.md"} // they say which releases the tests run
+	for name, text := range textFiles(t) {
+		if filepath.Ext(name) != ".md" || slices.Contains(method, name) {
+			continue
+		}
+		found := earlierRelease.FindAllString(strings.Join(strings.Fields(text), " "), -1)
+		if !slices.Contains(homes, name) && found != nil {
+			t.Errorf("%s speaks of %q; move that to %s", name, found, strings.Join(homes, " or "))
+		} else if name == homes[0] && found == nil {
+			t.Errorf("%s names no release, so the pattern is outdated", name)
+		}
+	}
+}
+
 func sourcesAndTests(t *testing.T) (sources, tests []string) {
 	t.Helper()
 	err := filepath.WalkDir("..", func(path string, entry fs.DirEntry, err error) error {
