@@ -14,7 +14,25 @@ import (
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
-func TestReadmesCommandsPrintWhatItSays(t *testing.T) { followFile(t, "README.md") }
+// endOfExample ends a block of the README after which no process runs.
+const endOfExample = "; wait\n```\n"
+
+// Visitors try one example of the README and skip the others, so each has a reader of its own.
+func TestReadmesCommandsPrintWhatItSays(t *testing.T) {
+	testkit.WithoutRace(t)
+	t.Parallel()
+	text, err := os.ReadFile("../README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	above := "" // empty lines, which keep the numbers of the example's lines
+	for example := range strings.SplitAfterSeq(string(text), endOfExample) {
+		if above == "" || strings.Contains(example, "```console") {
+			t.Run("", func(t *testing.T) { followPage(t, "README.md", above+example) })
+		}
+		above += strings.Repeat("\n", strings.Count(example, "\n"))
+	}
+}
 
 // notRun matches a block with commands that followFile would leave out.
 var notRun = regexp.MustCompile("(?m)^```(sh|bash|shell)\n|^```(text)?\n(\\$ |edgecache |curl )")
