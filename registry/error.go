@@ -67,12 +67,13 @@ type UpstreamError struct {
 	Timeout    bool
 	Harmless   bool // the error says nothing about the registry's condition, so the breaker does not count it
 	NameOnly   bool // the registry answered, and only its answer for this name cannot be read
+	NotHTTP    bool // Status only stands for an error of another protocol, so the text leaves it out
 	Err        error
 }
 
 func (e *UpstreamError) Error() string {
 	cause := fmt.Sprint(e.Err)
-	if status := fmt.Sprint("HTTP status ", e.Status); e.Status != 0 && !strings.Contains(cause, status) {
+	if status := fmt.Sprint("HTTP status ", e.Status); e.Status != 0 && !e.NotHTTP && !strings.Contains(cause, status) {
 		cause = status + ": " + cause
 	}
 	return "registry " + e.Registry + ": " + cause

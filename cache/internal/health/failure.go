@@ -20,9 +20,7 @@ var ErrPaused = errors.New("the node has paused its calls")
 var Hangs = fault.Reason{Cause: fault.Timeout, Text: "it does not answer"}
 
 // IsNameError reports whether a failure concerns one name alone, because the
-// source itself answered. Some statuses concern the whole source: those with
-// which gateways report that it cannot be reached, refused credentials, and too
-// many requests.
+// source itself answered.
 func IsNameError(err *registry.UpstreamError) bool {
 	if err.NameOnly {
 		return true
@@ -30,11 +28,7 @@ func IsNameError(err *registry.UpstreamError) bool {
 	if err.Harmless || err.Timeout || err.Status == 0 {
 		return false
 	}
-	switch err.Status {
-	case http.StatusUnauthorized, http.StatusForbidden, http.StatusTooManyRequests:
-		return false
-	}
-	return !isGatewayError(err.Status)
+	return fault.IsNameStatus(err.Status)
 }
 
 // NoAnswer reports whether an error says that a server was not reached, or that

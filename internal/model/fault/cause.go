@@ -99,6 +99,12 @@ func Refuses(err *registry.UpstreamError) bool {
 	return err.Status == 429 || err.Status == 401 || err.RetryAfter > 0
 }
 
+// IsNameStatus reports whether an HTTP status may concern one name alone. Some concern the whole
+// source: refused credentials, too many requests, and those with which gateways report that it cannot be reached.
+func IsNameStatus(status int) bool {
+	return !slices.Contains([]int{401, 403, 429, 502, 503, 504}, status)
+}
+
 // OfStatus returns why an answer with an HTTP status was of no use.
 func OfStatus(status int) Cause {
 	switch status {
