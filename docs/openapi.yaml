@@ -1114,7 +1114,7 @@ paths:
                         kind: {type: string, enum: [debug, info, warn, error, http, socket, dns, failure], description: The first four are the plugin's own lines.}
                         sha256: {type: string, description: Of the module.}
                         service: {type: string}
-                        text: {type: string, description: "Of a request: the method and the URL without its query, the socket, or the DNS question."}
+                        text: {type: string, description: "Of a request: the method, the URL, and in brackets its query with masked values; the socket, or the DNS question."}
                         outcome: {type: string, description: "Of a request: its status, or why there is none."}
                         took_ms: {type: number, description: "Of a request: the time until the answer began."}
         "400": {$ref: "#/components/responses/BadRequest"}

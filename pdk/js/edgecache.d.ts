@@ -107,12 +107,21 @@ interface Changes {
   complete?: boolean;
   /** For the next poll. */
   cursor: string | number;
-  /** Until the next poll; by default the registry's `poll`, and 0 after a long poll. */
+  /** Until the next poll; by default the registry's `poll`, and 0 after a long poll, which should wait for 50 s at most. */
   wait_ms?: number;
 }
 
 type Awaitable<T> = T | Promise<T>;
 type Many<T> = Iterable<T> | AsyncIterable<T>;
+
+/**
+ * Throw it where the HTTP status does not show why the registry has failed, as for an error in a body with the status 200.
+ * "denied" counts like the status 401, "unavailable" like 503, and "rate_limited" like 429.
+ */
+declare class RegistryError extends Error {
+  constructor(reason: "denied" | "unavailable" | "rate_limited", message?: string, options?: { retry_after_ms?: number; cause?: unknown });
+  readonly reason: "denied" | "unavailable" | "rate_limited";
+}
 
 /** Returns null if the registry has no such name, and throws if it cannot tell. */
 type Lookup = (name: string) => Awaitable<ServiceRecord | null>;

@@ -17,6 +17,7 @@ const (
 	outputExpiry     = 4
 	outputPause      = 5
 	outputDeliberate = 6
+	outputStatus     = 7
 
 	emitUpsert     = 0
 	emitDelete     = 1
@@ -34,7 +35,7 @@ const (
 	maxEmitted     = 64 << 20 // bytes that one poll may emit, where each instance and version counts
 	leastCharged   = 128      // at least this
 	maxCursor      = 64 << 10 // bytes of a cursor or a version
-	maxDigits      = 20       // bytes of an expiry or a pause
+	maxDigits      = 20       // bytes of an expiry, a pause or a status
 	maxHead        = calls.MaxHead
 	maxHeaders     = 32        // headers of a request
 	maxSent        = 1 << 20   // bytes of a request's body

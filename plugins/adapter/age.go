@@ -1,9 +1,11 @@
 package adapter
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/netio/headers"
@@ -21,8 +23,9 @@ import (
 // time. If a cache in between answered, the result of the call is as old as that
 // says.
 func (c *call) noteRequest(sent time.Time, e *exchange, err error) {
-	c.status = 0
+	c.status, c.page = 0, false
 	if err != nil {
+		c.blocked = c.ctx.Err() != nil
 		// Some registries end a long poll only when they have news.
 		if said, ok := errors.AsType[*httpError](err); ok && (said.code == guest.CodeUnavailable || said.code == guest.CodeTimeout && !c.polls) {
 			c.outage = err
@@ -32,9 +35,11 @@ func (c *call) noteRequest(sent time.Time, e *exchange, err error) {
 	}
 	var header http.Header // of an answer that a cache in between may have kept
 	c.status = headers.Status(e.answer)
-	switch c.status {
-	case http.StatusTooManyRequests:
+	c.page = c.status == http.StatusOK && strings.HasPrefix(e.answer.Header.Get("Content-Type"), "text/html")
+	if isFailure(c.status) {
 		c.throttled = headers.Pause(e.answer.Header, time.Now())
+	}
+	switch c.status {
 	case http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
 		c.outage = fmt.Errorf("HTTP status %d", c.status)
 		return
@@ -60,7 +65,7 @@ func (c *call) noteAnswer(sent time.Time) {
 // noteBroken notes that a socket could not be opened or has failed, and returns err.
 func (c *call) noteBroken(err error) error {
 	if e, ok := errors.AsType[*httpError](err); ok {
-		c.broken, c.outage = e, err
+		c.broken, c.outage, c.status = e, err, 0
 	}
 	return err
 }
@@ -68,8 +73,8 @@ func (c *call) noteBroken(err error) error {
 // noteDenial notes if a request, socket or query was denied, because a registry that was not
 // asked has not said that it lacks a name.
 func (c *call) noteDenial(err error) {
-	if isDenial(err) && c.outage == nil {
-		c.outage = err
+	if isDenial(err) {
+		c.denied, c.outage = true, cmp.Or(c.outage, err)
 	}
 }
 
@@ -96,7 +101,7 @@ func (c *call) noteSockets(i *instance) {
 
 // nextRound begins the next round of a watch.
 func (c *call) nextRound() {
-	c.deliberate = false
+	c.deliberate, c.status, c.page, c.denied, c.throttled, c.Trouble = false, 0, false, false, 0, nil
 	c.answered, c.outage, c.broken, c.asSent, c.asCame = false, nil, nil, registry.Evidence{}, registry.Evidence{}
 }
 

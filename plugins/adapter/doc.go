@@ -10,6 +10,9 @@
 // The instances and the calls that wait are those of plugins/internal/calls. transfer.go
 // follows a request from the guest's head to the end of its handle.
 //
+// outage.go tells the failures of a registry from those of its adapter, and watch_longpoll.go
+// a quiet registry from one that hangs.
+//
 // stream.go bounds the pace of a guest that streams changes. What a guest's sockets
 // read ahead is decided in plugins/internal/descriptor.
 //

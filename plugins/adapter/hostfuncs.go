@@ -118,7 +118,7 @@ func (i *instance) setOutput(stack []uint64) {
 		limit = maxNames - c.listed
 	case outputCursor, outputVersion:
 		limit = maxCursor
-	case outputExpiry, outputPause:
+	case outputExpiry, outputPause, outputStatus:
 		limit = maxDigits
 	case outputDeliberate: // it has no text
 	default:
@@ -140,6 +140,8 @@ func (i *instance) setOutput(stack []uint64) {
 		stack[0] = c.setExpiry(string(b))
 	case outputPause:
 		stack[0] = c.setPause(string(b))
+	case outputStatus:
+		stack[0] = c.setStatus(string(b))
 	case outputDeliberate:
 		c.deliberate = true
 	default:

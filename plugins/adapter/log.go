@@ -2,14 +2,17 @@ package adapter
 
 import (
 	"fmt"
+	"hash/maphash"
 	"io"
 	"net/url"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/miekg/dns"
 
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/origin"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
@@ -33,19 +36,43 @@ func (i *instance) tell(kind, asked string, began time.Time, outcome string, err
 	i.Program.Tell(registry.PluginLine{Kind: kind, Service: i.call.name, Text: asked, Outcome: outcome, TookMS: took})
 }
 
-// tellHTTP adds a request with this head, which may be invalid. It leaves out the user and
-// the query of the URL, where secrets may have any name.
+// tellHTTP adds a request with this head, which may be invalid. It leaves out the user of the URL.
 func (i *instance) tellHTTP(head string, began time.Time, e *exchange, err error) {
 	line, _, _ := strings.Cut(head, "\n")
 	asked, target, _ := strings.Cut(line, " ")
 	if u, err := url.Parse(target); err == nil && u.Host != "" {
-		asked += " " + origin.Of(u) + u.EscapedPath()
+		asked += " " + origin.Of(u) + u.EscapedPath() + i.out.maskQuery(u.RawQuery)
 	}
 	status := ""
 	if e != nil {
 		status = strconv.Itoa(e.answer.StatusCode)
 	}
 	i.tell("http", asked, began, status, err)
+}
+
+var (
+	plainKey = regexp.MustCompile(`^[A-Za-z_$][\w.$\[\]-]{0,23}$`)
+	// plainValue is a page number, an index, a duration or a switch.
+	plainValue = regexp.MustCompile(`^(\d{1,10}(ms|s|m)?|true|false|\*)$`)
+)
+
+// maskQuery returns the parameters of a query. Secrets may have any name there, so all but plain
+// values become a short hash, which tells pages apart. Its seed is random, so it confirms no guess.
+func (o *sender) maskQuery(query string) string {
+	if query == "" {
+		return ""
+	}
+	mask := func(text string) string { return fmt.Sprintf("***%04x", uint16(maphash.String(o.seed, text))) }
+	pairs := strings.Split(query, "&")
+	for n, pair := range pairs {
+		switch key, value, found := strings.Cut(pair, "="); {
+		case !found || !plainKey.MatchString(key) || strings.Trim(value, "=") == "": // base64 may end in equals signs
+			pairs[n] = mask(pair)
+		case !plainValue.MatchString(value) || outbound.IsSecretSetting(key):
+			pairs[n] = key + "=" + mask(value)
+		}
+	}
+	return " (" + strings.Join(pairs, ", ") + ")" // as a part of the URL, each value would be redacted
 }
 
 // noteSocket adds an attempt to open a socket to the plugin's lines and to the tape.

@@ -2,6 +2,7 @@ package adapter_test
 
 import (
 	"net/http"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -13,7 +14,7 @@ func TestTheLinesOfAnAdapterHaveItsRequestsWithoutSecrets(t *testing.T) {
 	defer h.Close()
 	url := serve(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) })
 	o := echoOptions(url)
-	o.Config = map[string]any{"url": url + "/MADE-UP-1?any=MADE-UP-2&", "token": "MADE-UP-1"}
+	o.Config = map[string]any{"url": url + "/MADE-UP-1?any=MADE-UP-2&page=2&key=1234&MADEUP3==&MADE-UP-4&next=", "token": "MADE-UP-1"}
 	a, err := h.OpenAdapter(o)
 	if err != nil {
 		t.Fatal(err)
@@ -25,7 +26,8 @@ func TestTheLinesOfAnAdapterHaveItsRequestsWithoutSecrets(t *testing.T) {
 	for _, l := range log.Lines {
 		got = append(got, strings.Join([]string{l.Kind, l.Service, l.Text, l.Outcome}, "|"))
 	}
-	if want := "http|web|GET " + url + "/***|403 failure|web|guest: UNAVAILABLE: its status is 403|"; err != nil || strings.Join(got, " ") != want {
+	hashless := regexp.MustCompile(`\*{3}[0-9a-f]{4}`).ReplaceAllString(strings.Join(got, " "), "#")
+	if want := "http|web|GET " + url + "/*** (any=#, page=2, key=#, #, #, next=#)|403 failure|web|guest: UNAVAILABLE: its status is 403|"; err != nil || hashless != want {
 		t.Errorf("%q, %v\nwant %s", got, err, want)
 	}
 }

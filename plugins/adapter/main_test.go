@@ -301,7 +301,7 @@ func fails(t testing.TB, a *adapter.Adapter, name, kind, text string) *registry.
 	if f, ok := errors.AsType[*guest.Failure](err); !ok || f.Kind != kind {
 		t.Errorf("%.200q: %v, of kind %+v; %s expected", name, err, f, kind)
 	}
-	if !strings.HasPrefix(err.Error(), "registry echo: plugin echo, ec_lookup: ") || !strings.Contains(err.Error(), text) {
+	if !strings.HasPrefix(up.Err.Error(), "plugin echo, ec_lookup: ") || !strings.Contains(err.Error(), text) {
 		t.Errorf("%.200q: %v\nwant %s", name, err, text)
 	}
 	if after := a.Status().Failures[kind]; after != before+1 {

@@ -28,7 +28,7 @@ func (c *call) setPause(text string) uint64 {
 	return guest.CodeOK
 }
 
-// paused adds a pause to the failure of a call: the one that the guest has asked for, or else that of a spent quota.
+// paused adds a pause to the failure of a call: the one that the guest has asked for, or else that of the response.
 func (c *call) paused(err error) error {
 	pause := cmp.Or(c.pause, c.throttled)
 	if pause == 0 {

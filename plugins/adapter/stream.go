@@ -45,6 +45,21 @@ type stream struct {
 	behind  bool      // the guest had to wait, so what it reads now may have come long ago
 }
 
+// stream follows the registry until that fails.
+func (w *watch) stream(ctx context.Context) error {
+	for {
+		if err := awaitTurn(ctx); err != nil {
+			return err
+		}
+		if err := w.follow(ctx); !errors.Is(err, errStillWaiting) {
+			return err
+		}
+		if err := w.startOver(); err != nil {
+			return err
+		}
+	}
+}
+
 // follow calls ec_watch, and returns why that ended.
 func (w *watch) follow(ctx context.Context) error {
 	calling, cancel := context.WithCancelCause(ctx)
@@ -59,12 +74,14 @@ func (w *watch) follow(ctx context.Context) error {
 	code, err := i.do(i.watch, c)
 	silent := errors.Is(context.Cause(calling), errSilent) || errors.Is(c.fault, errSilent)
 	switch {
+	case silent && c.blocked && !c.lists(w.cursor == nil):
+		return errStillWaiting
 	case silent && !c.heard.IsZero() && c.lists(w.cursor == nil):
 		return guest.Fail("deadline", errIncomplete)
 	case silent:
-		return guest.Fail("deadline", errSilent)
+		return c.diagnose(guest.Fail("deadline", errSilent))
 	}
-	return c.ended(c.Said, code, err)
+	return c.diagnose(c.ended(c.Said, code, err))
 }
 
 // ended returns why a call of ec_watch has returned.

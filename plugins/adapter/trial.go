@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/maphash"
 	"log/slog"
 	"strings"
 	"time"
@@ -34,7 +35,7 @@ func NewTrial(m *guest.Module, f *Fixture, interpreted bool, logger *slog.Logger
 		s.clock = &clock{}
 	}
 	counts := &guest.Stats{}
-	out := &sender{transport: s, manifest: &m.Manifest, dial: s.dial, query: s.query, standIns: f.Secrets, stats: counts, clock: s.clock, chance: chance{seed: f.Seed}}
+	out := &sender{transport: s, manifest: &m.Manifest, dial: s.dial, query: s.query, standIns: f.Secrets, seed: maphash.MakeSeed(), stats: counts, clock: s.clock, chance: chance{seed: f.Seed}}
 	g, err := newGeneration(&o, m, out, f.keep(m, logger), logger, counts)
 	if err != nil {
 		return nil, err

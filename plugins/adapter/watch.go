@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/model/fault"
 	shared "github.com/edgecache/edgecache/internal/model/watch"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
@@ -33,11 +34,8 @@ func (a *Adapter) Watch(ctx context.Context, _ registry.Revision, names []string
 	defer end()
 	g, i := w.gen, w.instance
 	if i.watch != nil {
-		if err = awaitTurn(ctx); err == nil {
-			err = w.follow(ctx)
-		}
-		if !isUnsupported(err) || w.cursor != nil {
-			return a.failure(ctx, guest.ExportWatch, g.sign(i, err))
+		if err = w.stream(ctx); !isUnsupported(err) || w.cursor != nil {
+			return a.failure(ctx, guest.ExportWatch, g.sign(w.instance, err))
 		}
 	}
 	for {
@@ -132,6 +130,9 @@ func (w *watch) poll(ctx context.Context) (time.Duration, error) {
 	}
 	i := w.instance
 	c, wait, err := i.pollFrom(ctx, w.cursor)
+	if err != nil && ctx.Err() == nil && c.isStillWaiting() {
+		return 0, w.startOver()
+	}
 	if err != nil {
 		return 0, err
 	}
@@ -164,7 +165,8 @@ func (i *instance) pollFrom(ctx context.Context, cursor *string) (c *call, wait 
 	case len(c.emits) == 0 || c.recalled:
 		err = c.unanswered()
 	}
-	return c, wait, err
+	c.late = ctx.Err() != nil
+	return c, wait, c.diagnose(err)
 }
 
 var errHasState = errors.New("the host needed only the whole state")
@@ -172,6 +174,9 @@ var errHasState = errors.New("the host needed only the whole state")
 // round passes on the emits of a poll or a commit, which rest on this evidence.
 func (w *watch) round(ctx context.Context, c *call, evidence registry.Evidence) error {
 	registry.Attest(ctx, evidence)
+	if w.cursor == nil && w.state.names != nil { // the watch has started over
+		c.emits = slices.Insert(c.emits, 0, emitted{op: emitAnew})
+	}
 	if w.state.apply(c, evidence, w.adapter.options.Poll+shared.Overdue(time.Second, evidence.Age())); w.emit == nil {
 		return errHasState
 	}
@@ -306,7 +311,7 @@ func (e *emitted) event() registry.Event {
 // isOfName reports whether a failure concerns one name alone.
 func isOfName(err error) bool {
 	up, ok := errors.AsType[*registry.UpstreamError](err)
-	return ok && up.NameOnly
+	return ok && (up.NameOnly || up.Status != 0 && !up.Timeout && fault.IsNameStatus(up.Status))
 }
 
 // forget reports names as deleted that were reported since the last complete

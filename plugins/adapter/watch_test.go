@@ -106,7 +106,7 @@ func TestWhatPollsTell(t *testing.T) {
 	if !slices.Equal(events, want) {
 		t.Errorf("events\n%q\nwant\n%q", events, want)
 	}
-	if up, ok := errors.AsType[*registry.UpstreamError](err); !ok || up.Harmless || up.Error() != "registry echo: plugin echo, ec_poll: UNAVAILABLE: its status is 418" {
+	if up, ok := errors.AsType[*registry.UpstreamError](err); !ok || up.Harmless || up.Error() != "registry echo: HTTP status 418: plugin echo, ec_poll: UNAVAILABLE: its status is 418" {
 		t.Errorf("%v", err)
 	}
 	if want := []string{"none", "1", "", "3", "4", "5"}; !slices.Equal(s.cursors, want) {

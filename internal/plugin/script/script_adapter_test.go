@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/plugins/adapter"
 	"github.com/edgecache/edgecache/registry"
@@ -102,6 +103,14 @@ func TestAnAdapterHasFetch(t *testing.T) {
 		{`({instances: (await (await get("/status/500")).json()).items ?? []})`, "/status/500: status 500"},
 		{`(await get("/status/401")).ok ? {} : null`, "/status/401: status 401"},
 		{`(await get("/status/403")).ok ? {} : null`, "/status/403: status 403"},
+		{`(await get("/status/403")).status === 403 ? null : {}`, "not found"},
+		{`(await get("/status/500")).status === 500 ? say("a fallback") : {}`, "a fallback"},
+		{`get("/status/403").then(async (r) => r.status === 403 && await r.text() === "{}" ? null : {})`, "not found"},
+		{`get("/status/401").then(async (r) => [await r.json(), r.status][1] === 401 ? null : {})`, "not found"},
+		{`get("/status/403").then(async (r) => r.status === 404 ? null : (await r.json()).service ?? null)`, "/status/403: status 403"},
+		{`get("/status/500").then(async (r) => r.status === 404 ? null : say(await r.text()))`, "/status/500: status 500"},
+		{`(await get("/status/503")).status === 503 ? null : {}`, "although the registry did not"},
+		{`{ throw new RegistryError("the token has expired") }`, "one of denied, unavailable, rate_limited expected"},
 		{`get("/").then(() => get("/status/500")).then((r) => r.json()).then(() => say("a page is missing"))`, "/status/500: status 500"},
 		{`get("/").then(() => get("/status/500")).then(async (r) => say([await r.text(), r.ok]))`, "{},false"},
 		{`Promise.any([get("/cut"), text("/second")])`, "GET /second"},
@@ -148,6 +157,51 @@ func TestAnOutageIsNotTakenForAMistakeOfTheScript(t *testing.T) {
 		wantError(t, err, fmt.Sprintf("mine.js:%d:", n+3))
 		if e, ok := errors.AsType[*registry.UpstreamError](err); !ok || e.NameOnly != (pause == 0) || e.RetryAfter != pause {
 			t.Errorf("lookup %d fails with %#v, want a pause of %s", n, err, pause)
+		}
+	}
+}
+
+func TestAScriptsFailureGetsItsCause(t *testing.T) {
+	const throws = `.then(() => { throw new %s })`
+	after := func(request, thrown string) string { return request + fmt.Sprintf(throws, thrown) }
+	rows := []struct {
+		code   string
+		status int
+		cause  fault.Cause
+		pause  time.Duration
+		isHTTP bool
+	}{
+		{after(`get("/")`, `RegistryError("denied", "no")`), 401, fault.Credential, 0, false},
+		{after(`get("/")`, `RegistryError("unavailable", "no")`), 503, fault.ServerError, 0, false},
+		{after(`get("/")`, `RegistryError("rate_limited", "no", {retry_after_ms: 1500})`), 429, fault.Throttled, 1500 * time.Millisecond, false},
+		{after(`get("/status/403")`, `RegistryError("denied")`), 403, fault.Credential, 0, true},
+		{after(`get("/status/401")`, `RegistryError("unavailable", "it is starting")`), 503, fault.ServerError, 7 * time.Second, false},
+		{`get("/status/401").then((r) => r.json()).then(() => text("/"))`, 401, fault.Credential, 7 * time.Second, false},
+		{`fetch("http://127.0.0.1:1/")`, 0, fault.Unknown, 0, false},
+		{after(`Promise.race([get("/silent"), new Promise((r) => setTimeout(r, 1))])`, `TypeError("a bug")`), 0, fault.Unknown, 0, false},
+	}
+	var expressions []string
+	for _, row := range rows {
+		expressions = append(expressions, row.code)
+	}
+	a := runAdapter(t, lookups(expressions...), func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/status/403" { // with Retry-After, it would tell of a quota
+			w.WriteHeader(http.StatusForbidden)
+			return
+		}
+		echo(w, r)
+	})
+	for n, row := range rows {
+		_, err := a.Lookup(t.Context(), strconv.Itoa(n), nil)
+		up, ok := errors.AsType[*registry.UpstreamError](err)
+		if !ok || up.Status != row.status || fault.CauseOf(err) != row.cause || up.RetryAfter != row.pause || strings.Contains(err.Error(), "HTTP status") != row.isHTTP {
+			t.Errorf("%s: %v, with the cause %q: %#v", row.code, err, fault.CauseOf(err), up)
+		}
+		if s := a.Status(); (s.State == registry.PluginOK) != (row.status != 0) {
+			t.Errorf("%s: the plugin is %s", row.code, s.State)
+		}
+		if isBug := strings.Contains(row.code, "a bug"); ok && up.NameOnly != isBug {
+			t.Errorf("%s: NameOnly is %t", row.code, up.NameOnly)
 		}
 	}
 }

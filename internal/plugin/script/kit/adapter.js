@@ -1,6 +1,6 @@
 // Calls the script's lookup, list and poll, and gives the host their results.
 import "./web.js";
-import { RegistryCall } from "./fetch.js";
+import { RegistryCall, RegistryError } from "./fetch.js";
 import { Code, host } from "./host.js";
 import { begin } from "./loop.js";
 import { brief, exported, load, report } from "./script.js";
@@ -8,7 +8,7 @@ import { brief, exported, load, report } from "./script.js";
 export { resume } from "./loop.js";
 
 const Input = { NAME: 0, CURSOR: 3 };
-const Output = { RECORD: 0, NAMES: 1, CURSOR: 2, PAUSE: 5, DELIBERATE: 6 };
+const Output = { RECORD: 0, NAMES: 1, CURSOR: 2, PAUSE: 5, DELIBERATE: 6, STATUS: 7 };
 const Op = { UPSERT: 0, DELETE: 1, CHANGED: 2, AGAIN: 3 };
 
 /** The host waits no longer than the registry's `poll`. */
@@ -44,16 +44,20 @@ class AdapterCall extends RegistryCall {
   /** @param {unknown} result */
   succeed(result) {
     if (this.unsent?.length) throw new Error("it has returned before a request was sent: await fetch(…) expected, in for…of and not in forEach");
-    this.checkStatuses();
+    this.checkStatuses(result);
     if (script.deliberate === true) host.output(Output.DELIBERATE, "");
     return this.use(result);
   }
 
   /** @param {unknown} error */
   fail(error) {
-    report(error);
-    askForPause(this.trouble?.retryAfter);
-    return this.trouble?.code ?? Code.INTERNAL;
+    const said = error instanceof RegistryError ? error : undefined, trouble = said ? said.trouble(this.trouble) : this.trouble;
+    report(error, trouble?.why);
+    if (!trouble) return Code.INTERNAL;
+    host.output(Output.STATUS, String(Math.min(trouble.status, 599))); // it need not be the call's last request, nor its own
+    const ms = said?.retry_after_ms ?? millisecondsOf(trouble.retryAfter);
+    if (ms > 0) host.output(Output.PAUSE, String(Math.min(Math.ceil(ms), Number.MAX_SAFE_INTEGER)));
+    return trouble.code;
   }
 }
 
@@ -70,11 +74,10 @@ async function collected(result) {
   return isSequence && !Array.isArray(value) ? Array.fromAsync(value) : value;
 }
 
-/** @param {string | null | undefined} retryAfter seconds, or a date */
-function askForPause(retryAfter) {
-  if (!retryAfter) return;
-  const ms = /^\d+$/.test(retryAfter) ? Number(retryAfter) * 1000 : Date.parse(retryAfter) - Date.now();
-  if (ms > 0) host.output(Output.PAUSE, String(Math.min(ms, Number.MAX_SAFE_INTEGER)));
+/** @param {string | undefined} retryAfter seconds, or a date */
+function millisecondsOf(retryAfter) {
+  if (!retryAfter) return 0;
+  return /^\d+$/.test(retryAfter) ? Number(retryAfter) * 1000 : Date.parse(retryAfter) - Date.now();
 }
 
 /**

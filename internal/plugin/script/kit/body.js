@@ -72,7 +72,7 @@ export class Body {
     this.stream = undefined;
     /** @type {BodyStream | undefined} */
     this.standIn = undefined;
-    /** @type {{name: () => string, read: () => unknown} | undefined} only for an adapter's response, which may be read again */
+    /** @type {{name: () => string, read: (how?: "json") => void} | undefined} only for an adapter's response, which may be read again */
     this.fetched = undefined;
   }
 
@@ -214,6 +214,7 @@ export class WithBody {
   async json() {
     const body = this[BODY], whole = read(body, true), waits = typeof whole !== "string";
     const caller = waits ? host.callers() : undefined, text = waits ? await whole : whole;
+    body?.fetched?.read("json");
     try {
       return JSON.parse(text);
     } catch (cause) {

@@ -27,7 +27,10 @@ const troubles = {
  * @property {number} status 0 without an answer
  * @property {string} request
  * @property {string} [retryAfter]
- * @property {boolean} [seen] the script has looked at the status
+ * @property {string} [why] what the host has said about a request without an answer
+ * @property {boolean} [seen] the script has looked at `ok` or `status`
+ * @property {boolean} [known] it has read `status`
+ * @property {"raw" | "json"} [taken] how it has read the body since then
  */
 
 /** A call, with what the registry has said in it. */
@@ -51,18 +54,62 @@ export class RegistryCall extends Call {
     this.read.push(...lender.read);
   }
 
-  /** fetch does not throw for a status. A script that forgets to look would take an error's body for an empty registry. */
-  checkStatuses() {
-    this.trouble = this.read.find(({ seen }) => !seen) ?? (!this.answered && this.trouble?.status ? this.trouble : undefined);
-    if (this.trouble) throw new Error(`${this.trouble.request}: status ${this.trouble.status}`);
+  /**
+   * fetch does not throw for a status. A script that forgets to look would take an error's body for an empty registry.
+   * @param {unknown} result what the script has returned
+   */
+  checkStatuses(result) {
+    const last = this.trouble, overlooked = !this.answered && last?.status && !isDecision(result, last);
+    this.trouble = this.read.find(({ seen }) => !seen) ?? (overlooked ? last : undefined);
+    if (this.trouble) throw new Error(`${this.trouble.request}: status ${this.trouble.status}, which the script seems to have overlooked: throw, or test response.status last`);
   }
+}
+
+/**
+ * Reports whether a result is the script's own decision about an error. One that tests only for 404
+ * has read the status too, but then goes on to take the error's body for data.
+ * @param {unknown} result
+ * @param {Trouble} trouble
+ */
+function isDecision(result, { known, taken }) {
+  return known && (taken === undefined || (taken === "raw" && result === null));
 }
 
 /** @param {number} status */
 function codeOf(status) {
   if (status === 429) return Code.RATE_LIMITED;
-  if (status >= 502 && status <= 504) return Code.UNAVAILABLE;
-  return status >= 500 || status === 401 || status === 403 ? Code.INTERNAL : Code.OK;
+  if (status === 401 || status === 403) return Code.DENIED;
+  return status >= 500 ? Code.UNAVAILABLE : Code.OK;
+}
+
+/** @type {Record<string, number>} the status that stands for each reason */
+const statuses = { denied: 401, unavailable: 503, rate_limited: 429 };
+
+/** Says why the registry has failed, where no status shows it. */
+export class RegistryError extends Error {
+  name = "RegistryError";
+
+  /**
+   * @param {string} reason
+   * @param {string} [message]
+   * @param {{retry_after_ms?: number, cause?: unknown}} [options]
+   */
+  constructor(reason, message, options) {
+    super(message ?? reason, options);
+    if (!Object.hasOwn(statuses, reason)) throw new TypeError(`RegistryError: ${JSON.stringify(reason)}: one of ${Object.keys(statuses).join(", ")} expected as the first argument`);
+    this.reason = reason;
+    this.retry_after_ms = options?.retry_after_ms;
+  }
+
+  /**
+   * Returns what the call has failed with. A request that has failed for the same reason says more.
+   * @param {Trouble | undefined} last
+   * @returns {Trouble}
+   */
+  trouble(last) {
+    const status = statuses[this.reason], code = codeOf(status);
+    return last?.code === code && last.status !== 0 ? last : { code, status, request: "" };
+  }
 }
 
 class RegistryExchange extends Exchange {
@@ -104,8 +151,13 @@ class RegistryExchange extends Exchange {
     if (trouble || heard.trouble === this.earlier) heard.trouble = trouble;
     heard.answered ||= !trouble;
     const body = hasNoBody(status) || message.method === "HEAD" ? null : new Body(bytes, "");
-    if (body) body.fetched = { name: () => `${nameOf(message)}: status ${status}`, read: () => trouble && /** @type {RegistryCall} */ (current)?.read.push(trouble) };
-    const onStatus = trouble && (() => void (trouble.seen = true));
+    const read = (/** @type {"raw" | "json"} */ how = "raw") => {
+      if (!trouble) return;
+      trouble.taken = how;
+      /** @type {RegistryCall} */ (current)?.read.push(trouble);
+    };
+    if (body) body.fetched = { name: () => `${nameOf(message)}: status ${status}`, read };
+    const onStatus = trouble && ((exactly = false) => void Object.assign(trouble, { seen: true }, exactly && { known: true, taken: undefined }));
     this.close();
     this.finish();
     this.resolve(responseOf({ status, statusText: undefined, headers, body, call: undefined, url: message.url, redirected: this.redirects > 0, onStatus }));
@@ -125,7 +177,7 @@ class RegistryExchange extends Exchange {
 
   /** @param {number} code */
   failed(code) {
-    this.heard.trouble = { code, status: 0, request: nameOf(this.message) };
+    this.heard.trouble = { code, status: 0, request: nameOf(this.message), why: host.lastError() };
     this.refuse(troubles[code] ?? "a call may send no more requests", code === Code.TIMEOUT ? { name: "TimeoutError" } : {});
   }
 
@@ -161,4 +213,4 @@ function fetch(input, init) {
   });
 }
 
-Object.assign(globalThis, { fetch });
+Object.assign(globalThis, { fetch, RegistryError });

@@ -16,7 +16,7 @@ import { URL } from "./url.js";
  * @property {string} [url] only if it was fetched; in a handler, it may be a path
  * @property {boolean} [redirected]
  * @property {boolean} [encoded] a Worker says that the body has the Content-Encoding already
- * @property {() => void} [onStatus] is told that the script has looked at the status
+ * @property {(exactly?: boolean) => void} [onStatus] is told that the script has looked at the status, or only at `ok`
  */
 
 /** @param {number} status */
@@ -110,12 +110,13 @@ export class Response extends WithBody {
 
   get status() {
     const reply = this.#own;
-    reply.onStatus?.();
+    reply.onStatus?.(true);
     return reply.status;
   }
 
   get ok() {
-    const { status } = this;
+    const { status, onStatus } = this.#own;
+    onStatus?.();
     return status >= 200 && status < 300;
   }
 

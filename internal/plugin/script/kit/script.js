@@ -73,14 +73,15 @@ export function exported(exports, name, parameters) {
 /**
  * Tells the host what was thrown, and where in the script.
  * @param {unknown} thrown
+ * @param {string} [why] the host's words about a request that has failed before
  */
-export function report(thrown) {
+export function report(thrown, why) {
   host.rejections.length = 0; // they belong to the call that has failed
   if (!(thrown instanceof Error)) {
     host.error(`${about.file}: it has thrown ${brief(thrown)}; only an Error tells its line`);
     return;
   }
-  host.error(describe(thrown));
+  host.error(why ? `${describe(thrown)}: ${why}` : describe(thrown));
 }
 
 const MOST_CALLERS = 8;
