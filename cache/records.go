@@ -73,8 +73,12 @@ func (m *recordMode) answerMiss(ctx context.Context, u *upstream, q *registry.Qu
 	case e.record() != nil:
 		f.fwd = registry.ForwardStale
 	}
+	wait := m.missUntil(ctx, u, q, e, now, until)
 	out, collapsed, ended := m.fetchNow(ctx, u, q.Name, wanted{disk: disk, notBefore: notBefore, needed: callerOf(q, usable) == health.NeedyClient, try: gate == health.Try,
-		seen: e, used: !f.atRest, client: clientOf(q)}, until)
+		seen: e, used: !f.atRest, client: clientOf(q), until: until}, wait)
+	if passedOver := !ended && out.err == nil && wait < until; passedOver {
+		u.noteWait(health.Waited{Since: now}, m.now())
+	}
 	failed := !ended || out.err != nil
 	purged := e != nil && e.mode() == registry.ModeHard
 	switch {
