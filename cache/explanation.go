@@ -81,7 +81,7 @@ func (c *Cache) account(u *upstream, name string) registry.Account {
 	}
 	switch r := u.health.Report(now); {
 	case st == freshness.Expired && u.lacks(name, now):
-		v := u.listedAbsence(now)
+		_, v := u.provenAbsence(now)
 		a = registry.Account{Registry: u.Name, State: "absent", Confirmed: c.witness(&byList, now-v.Age, now),
 			Fresh: c.bound(now+v.TTL, now, "watch"), Followers: []registry.Follower{}}
 		if u.heir == nil {

@@ -19,9 +19,9 @@ func (c *Cache) Absence(q *registry.Query) (registry.Answer, error) {
 			continue
 		}
 		outcomes = append(outcomes, f.outcome(u.Name))
-		if f.ttl = u.policy.NegativeTTL; u.list.indexNow() != 0 {
-			v := u.listedAbsence(c.now())
-			f.index, f.age, f.ttl = max(f.index, u.list.indexNow()), v.Age, v.TTL
+		f.ttl = u.policy.NegativeTTL
+		if index, v := u.provenAbsence(c.now()); index != 0 {
+			f.index, f.age, f.ttl = max(f.index, index), v.Age, v.TTL
 		}
 	}
 	return c.answerAbsent(nil, q, f, outcomes)

@@ -189,8 +189,8 @@ func (p *parent) answerLeaf(u *upstream, q ask.Question, f *found) ask.Answer {
 		a.Failure = failureOf(f)
 		return a
 	}
-	if v := u.listedAbsence(now); f.class == classAbsent && e == nil && u.lacks(q.Name, now) {
-		if s := u.list.newest.Load(); s.copy != nil {
+	if _, v := u.provenAbsence(now); f.class == classAbsent && e == nil && u.lacks(q.Name, now) {
+		if s := u.list.newest.Load(); s != nil && s.copy != nil {
 			a.Carried = s.copy.carried
 		}
 		a.Confirmed = now - v.Age

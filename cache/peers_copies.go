@@ -78,6 +78,9 @@ func (c *Cache) copyFor(a registry.Ask, u *upstream, e *entry) (cp registry.Copy
 	if ok && !cp.Fresh && a.Younger < 0 {
 		cp.Fresh = u.justSwept(e, c.evaluate(u, e, c.now()))
 	}
+	if !ok && !a.Any && e.record() == nil {
+		return u.absenceForPeer(a.Key, c.now())
+	}
 	return cp, ok
 }
 
@@ -297,6 +300,9 @@ func (ps *peers) replyFromCopy(u *upstream, cp registry.Copy) reply {
 		asked:   now - cp.CurrentAge(), received: now, evidence: registry.Evidence{Stale: !cp.Fresh && cp.Mode == registry.ModeNone}}
 	switch {
 	case cp.Record == nil:
+		if cp.Fresh && cp.Proved {
+			r.proved = u.ownersAbsence(now - r.asked)
+		}
 	case cp.Record.Key != cp.Key || cp.Record.Kind != u.Kind:
 		r.err = &registry.UpstreamError{Registry: u.Name, Err: errForeign, Harmless: true}
 	case !u.takes(&r, false):
@@ -322,7 +328,8 @@ const anyAge = 24 * time.Hour
 func (ps *peers) askOwner(ctx context.Context, f *flight, h holding) (r reply, asOf registry.Position, ok bool) {
 	a := registry.Ask{Key: f.key, Owner: ps.ownedKey(f.up, f.key.Name), Source: f.up.fingerprint, Younger: -1,
 		Headers: mirror.Relayed(ctx, f.key.Name)}
-	if h.known && h.invalidated == registry.ModeNone {
+	takesProof := h.have == nil && f.up.provesByWatch() // which is as old as the owner's last poll
+	if h.known && h.invalidated == registry.ModeNone && !takesProof {
 		a.Younger = h.age / 2
 	}
 	if since := time.Duration(f.since.Load()); since > 0 && (a.Younger < 0 || ps.now()-since < a.Younger) {

@@ -285,8 +285,8 @@ func (m *recordMode) answerInOutage(u *upstream, q *registry.Query, e *entry, f 
 // answerUnasked answers a miss if the registry need not be asked, or the query
 // forbids that. It reports whether it did.
 func (m *recordMode) answerUnasked(u *upstream, q *registry.Query, e *entry, usable bool, now time.Duration, f *found) bool {
-	if v := u.listedAbsence(now); !usable && u.lacks(q.Name, now) && v.Within(q.MaxAge) {
-		f.class, f.hit, f.index, f.age, f.ttl = classAbsent, true, u.list.indexNow(), v.Age, v.TTL
+	if index, v := u.provenAbsence(now); !usable && u.lacks(q.Name, now) && v.Within(q.MaxAge) {
+		f.class, f.hit, f.index, f.age, f.ttl = classAbsent, true, index, v.Age, v.TTL
 		if e != nil {
 			f.index = max(f.index, e.index)
 		}

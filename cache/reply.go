@@ -40,6 +40,8 @@ type reply struct {
 	provisional bool   // only if copied: the entry is provisional on the peer
 	learned     bool   // a feed brought the record, and the registry has not confirmed it
 
+	proved *freshness.Relay // only if copied: the windows of an absence that the owner's watch proves; nil: it is none
+
 	used   bool // a client has waited for it
 	spare  bool // it is the spare copy of another node
 	spared bool // it has cost the registry no call, see [registry.Spare]
@@ -105,11 +107,11 @@ func (r *reply) setAge(e registry.Evidence, now time.Duration) {
 	}
 }
 
-// relay returns what a cache in between has said of an old reply that it calls fresh, or nil.
+// relay returns what a cache in between, or the owner, has said of an old reply that it calls fresh, or nil.
 func (r *reply) relay() *freshness.Relay {
 	e := &r.evidence
 	if r.age == 0 || !e.Relayed || e.Stale {
-		return nil
+		return r.proved
 	}
 	relay := &freshness.Relay{Age: r.received - r.confirmedAt()}
 	if !e.Until.IsZero() {

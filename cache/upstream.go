@@ -32,6 +32,7 @@ type upstream struct {
 	self       [1]*upstream // this upstream alone, as the order for a lookup that names it
 	flaws      flaws
 	list       nameList
+	whole      atomic.Pointer[watch] // the last watch that has reported all names, if it provesByWatch
 	tags       listedTags
 	warm       *warmSet
 	writes     writeGroups

@@ -23,7 +23,7 @@ func (ws *watches) applyEvent(w *watch, ev registry.Event, e registry.Evidence) 
 	asOf := w.asOf
 	endsRound := ev.Kind == registry.EventSynced || ev.Kind == registry.EventAlive
 	if endsRound {
-		ws.place(w.up, &r, asOf) // notes how far the source's copy has come
+		w.roundAsOf = min(w.roundAsOf, ws.place(w.up, &r, asOf)) // also notes how far the source's copy has come
 	}
 	if e.Stale {
 		w.calledStale.Store(true)
@@ -48,6 +48,10 @@ func (ws *watches) applyEvent(w *watch, ev registry.Event, e registry.Evidence) 
 		w.calledStale.Store(e.Stale)
 	}
 	w.asOf = ws.position()
+	if endsRound && w.synced.Load() > 0 {
+		w.reports.confirm(w.roundAsOf)
+		w.roundAsOf = w.asOf
+	}
 }
 
 // applyToName applies an event about one name, and reports whether the watch
@@ -64,7 +68,7 @@ func (ws *watches) applyToName(w *watch, ev registry.Event, r reply, asOf regist
 		cancel()
 	}
 	if ev.Kind == registry.EventDelete {
-		w.reports.noteGone(name)
+		w.reports.noteGone(name, ws.clock)
 		ws.storeDelete(name, ev.Deliberate, r, asOf)
 		return true
 	}
@@ -114,7 +118,7 @@ func ofAll(ev registry.Event) bool { return ev.Kind == registry.EventUnreadable 
 // handles the others as deleted. From now on, the watch is gap-free.
 func (ws *watches) endList(w *watch, r reply, asOf registry.Position, deliberate bool) {
 	u := w.up
-	seen := w.reports.endList()
+	seen := w.reports.endList(ws.clock)
 	deliberate = (deliberate || u.can.PushEmpty) && !r.evidence.Stale
 	switch {
 	case w.name != allNames:
@@ -130,6 +134,9 @@ func (ws *watches) endList(w *watch, r reply, asOf registry.Position, deliberate
 	}
 	w.heardAt.Store(int64(r.confirmedAt()))
 	w.synced.Store(int64(max(r.received, 1)))
+	if u.provesByWatch() {
+		u.whole.Store(w)
+	}
 }
 
 // storeUpsert stores a record that a watch saw, unless it is older than held. A

@@ -227,11 +227,7 @@ func (u *upstream) listLeft(now time.Duration) time.Duration {
 	if !l.live.Load() || l.doubted.Load() {
 		return -1
 	}
-	lasts := u.freshness.Bounded(l.interval)
-	if u.fellBack.Load() {
-		lasts = min(lasts, u.fallbackTTL())
-	}
-	return time.Duration(l.heardAt.Load()) + lasts - now
+	return time.Duration(l.heardAt.Load()) + u.proofLasts(l.interval) - now
 }
 
 // provingList returns the list if it is complete and a watch confirms it, be it that of a leaf's
@@ -253,12 +249,6 @@ func (u *upstream) provingList(now time.Duration) *nameSnapshot {
 func (u *upstream) listLacks(name string, now time.Duration) bool {
 	s := u.provingList(now)
 	return s != nil && !s.has(name)
-}
-
-// lacks reports whether the list proves that a name does not exist. A list that
-// may hide names from this node's credentials proves nothing.
-func (u *upstream) lacks(name string, now time.Duration) bool {
-	return u.listLacks(name, now) && u.restricted() == nil
 }
 
 // listedAbsence returns the verdict on an absence that the list proves.
@@ -307,9 +297,12 @@ func (u *upstream) listTTL() time.Duration {
 	return u.freshness.Bounded(u.policy.TTL)
 }
 
-// doubtList is called while a registry is down. The watch of its list counts
-// again with its next sign of life.
+// doubtList is called while a registry is down. The watch of its list, or of all
+// names, proves absences again with its next sign of life.
 func (c *core) doubtList(u *upstream) {
+	if w := u.whole.Load(); w != nil {
+		w.reports.doubt()
+	}
 	if !u.can.Local && u.list.live.Load() && !u.list.doubted.Swap(true) {
 		c.recallAbsences(u)
 	}

@@ -35,6 +35,7 @@ type watch struct {
 	// Only the goroutine that runs the watch uses these.
 	asOf      registry.Position // what the watch reports next may be older than an invalidation above this position
 	beganAsOf registry.Position // the same for the first list, which the source may have read at once
+	roundAsOf registry.Position // the same for all events up to the next sign of life
 	failed    bool              // it has reported a failure, and no sign of life since
 	announced int               // how many unchanged names the other nodes were told of, before the first complete list
 }
@@ -356,7 +357,7 @@ func (ws *watches) watchOnce(ctx context.Context, w *watch) error {
 	}
 	w.reports.clear()
 	w.asOf, w.announced = ws.position(), 0
-	w.beganAsOf = w.asOf
+	w.beganAsOf, w.roundAsOf = w.asOf, w.asOf
 	w.began.Store(int64(ws.now()))
 	silence := time.AfterFunc(forever, func() {
 		w.silent.Store(true)

@@ -1,7 +1,9 @@
 package cache
 
 import (
+	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/edgecache/edgecache/registry"
 )
@@ -10,9 +12,14 @@ import (
 // states and no others: a fetch may find one that comes and goes between two polls, and
 // the watch would never report its end.
 type reports struct {
-	mu     sync.Mutex
-	listed map[string]report // up to the last complete list
-	since  map[string]report // after that list
+	index atomic.Uint64 // of the absences that they prove; it rises when a name vanishes
+
+	mu        sync.RWMutex      // protects the fields below
+	listed    map[string]report // up to the last complete list
+	since     map[string]report // after that list
+	capitals  map[string]int    // for each name in lower case, how many other spellings were reported
+	confirmed bool              // they are complete, and the registry has not been found down since the last sign of life
+	asOf      registry.Position // the position before that sign of life was asked for
 }
 
 // A report identifies one state of a name. The zero value is that of an unreadable one.
@@ -24,14 +31,41 @@ func (rs *reports) note(name string, r report) {
 	if rs.since == nil {
 		rs.since = map[string]report{}
 	}
+	if !rs.hasLocked(name) {
+		rs.countLocked(name, 1)
+	}
 	rs.since[name] = r
 }
 
-func (rs *reports) noteGone(name string) {
+func (rs *reports) noteGone(name string, clock *registry.Clock) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
+	if rs.hasLocked(name) {
+		rs.countLocked(name, -1)
+		rs.index.Store(clock.Next(0))
+	}
 	delete(rs.listed, name)
 	delete(rs.since, name)
+}
+
+func (rs *reports) hasLocked(name string) bool {
+	_, listed := rs.listed[name]
+	_, since := rs.since[name]
+	return listed || since
+}
+
+// countLocked counts a name that comes or goes, if it has capitals.
+func (rs *reports) countLocked(name string, by int) {
+	lower := strings.ToLower(name)
+	if lower == name {
+		return
+	}
+	if rs.capitals == nil {
+		rs.capitals = map[string]int{}
+	}
+	if rs.capitals[lower] += by; rs.capitals[lower] == 0 {
+		delete(rs.capitals, lower)
+	}
 }
 
 // repeats reports whether a name was reported after the last complete list.
@@ -44,9 +78,19 @@ func (rs *reports) repeats(name string) bool {
 
 // endList makes the reports since the last complete list the new list, and returns it.
 // Only the watch's goroutine may read the result.
-func (rs *reports) endList() map[string]report {
+func (rs *reports) endList(clock *registry.Clock) map[string]report {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
+	vanished := !rs.confirmed // any name may have, while the watch did not work
+	for name := range rs.listed {
+		if _, stays := rs.since[name]; !stays {
+			rs.countLocked(name, -1)
+			vanished = true
+		}
+	}
+	if vanished {
+		rs.index.Store(clock.Next(0))
+	}
 	rs.listed, rs.since = rs.since, nil
 	return rs.listed
 }
@@ -54,7 +98,31 @@ func (rs *reports) endList() map[string]report {
 func (rs *reports) clear() {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	rs.listed, rs.since = nil, nil
+	rs.listed, rs.since, rs.capitals, rs.confirmed = nil, nil, nil, false
+}
+
+// confirm notes a sign of life that was asked for at a position.
+func (rs *reports) confirm(asOf registry.Position) {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	rs.confirmed, rs.asOf = true, asOf
+}
+
+// doubt notes that the registry is down.
+func (rs *reports) doubt() {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	rs.confirmed = false
+}
+
+// lack reports whether the registry had no such name after the invalidation at a position. A plugin's
+// lookup may ignore case although its watch has one spelling, so no spelling of the name must be known.
+func (rs *reports) lack(name string, invalidated registry.Position) bool {
+	lower := strings.ToLower(name)
+	rs.mu.RLock()
+	defer rs.mu.RUnlock()
+	known := rs.hasLocked(lower) || rs.capitals[lower] > 0
+	return rs.confirmed && invalidated <= rs.asOf && !known
 }
 
 // match reports whether a sealed record, or nil for an absence, is the last reported state.

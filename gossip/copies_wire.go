@@ -21,7 +21,8 @@ import (
 //	filling = number
 //	none    = number; from minor 9 on: the origin's status and pause (ns), if that has failed
 //	copy    = number, bits (2 fresh, 4 provisional), age (ns), source, registry, name, entry;
-//	          from minor 5 on: read; from minor 9 on: held for (ns), unless that is 0
+//	          from minor 5 on: read; from minor 9 on: held for (ns), unless that is 0;
+//	          from minor 10 on: bit 8 (proved)
 //	push    = as copy; number is 0
 //
 // These kinds exist from minor 5 on:
@@ -54,6 +55,7 @@ const (
 	bitBrief       = 4
 	bitFresh       = 2
 	bitProvisional = 4
+	bitProved      = 8
 )
 
 // aboutCopies reports whether a frame is of one of the kinds above.
@@ -120,6 +122,9 @@ func appendCopy(dst []byte, f *copyFrame) []byte {
 	if cp.Provisional {
 		bits |= bitProvisional
 	}
+	if cp.Proved {
+		bits |= bitProved
+	}
 	dst = binary.AppendUvarint(append(dst, bits), uint64(max(cp.Age, 0)))
 	dst = appendKey(dst, f.ask.Source, f.ask.Key)
 	var entry []byte
@@ -158,7 +163,7 @@ func parseCopyFrame(data []byte) (f copyFrame, err error) {
 		f.piece = r.Next(r.Count("bytes of a piece", 1))
 	case kindCopy, kindPush, kindHead:
 		bits := r.Byte()
-		f.copy.Fresh, f.copy.Provisional = bits&bitFresh != 0, bits&bitProvisional != 0
+		f.copy.Fresh, f.copy.Provisional, f.copy.Proved = bits&bitFresh != 0, bits&bitProvisional != 0, bits&bitProved != 0
 		f.copy.Age = readDuration(&r)
 		f.ask.Source, f.ask.Key = readKey(&r)
 		entry := r.Next(r.Count("bytes of an entry", 1))

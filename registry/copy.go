@@ -16,7 +16,10 @@ type Copy struct {
 	// Provisional says that the registry gave the same answer after an
 	// invalidation as before, so that the sender will soon ask again.
 	Provisional bool
-	From        string // the name of the node that sent it; the receiver sets it
+	// Proved says that the copy is an absence which the sender's watch of all names proves.
+	// Age is then that of the watch's last sign of life.
+	Proved bool
+	From   string // the name of the node that sent it; the receiver sets it
 	// At is a time of this process, at or before which Age was measured. It is not
 	// sent. The zero time stands for the present.
 	At time.Time
