@@ -254,9 +254,9 @@ func TestThreeMembersBehindOneNameGetCertificatesAlthoughOneIsDownAtFirst(t *tes
 	}
 }
 
-func TestAMemberOfTheLastReleaseIgnoresChallenges(t *testing.T) {
-	testkit.FurtherVersion(t, "the last release")
-	release, err := testkit.BuildRelease(testkit.LastRelease) // not parallel, since the compiler would stall other tests
+func TestAMemberOfAReleaseWithoutDomainsIgnoresChallenges(t *testing.T) {
+	testkit.FurtherVersion(t, "the last release without domains")
+	release, err := testkit.BuildRelease(testkit.Release05) // not parallel, since the compiler would stall other tests
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,20 +17,17 @@ npm install --registry $URL --globalconfig /dev/null --no-audit --no-update-noti
 func npmJobs() []job {
 	j := job{name: "npm", profile: "npm", size: large, publish: publishNpm, clients: []client{{program: "npm", script: npmScript}},
 		nginx: nginxSetup{immutable: `\.tgz$`, links: true}, stored: formerReleases}
-	jobs := []job{j,
+	return []job{j,
 		j.variant("npm-node-login", func(j *job) { j.size, j.holder, j.login = small, theNode, "Bearer "+password }),
 		j.variant("npm-own-login", func(j *job) {
 			j.size, j.holder, j.login, j.direct, j.stored = small, eachClient, "Bearer "+password, true, since05
 		}),
 		j.variant("npm-shared-cookie", func(j *job) { j.size, j.route, j.serve, j.stored = small, byPrefix, behindCDN, since05 }),
+		j.variant("npm-min-age", func(j *job) {
+			j.size, j.handler, j.publish, j.stored = small, "npm-min-age", publishYoungNpm, nil
+			j.nginx.server = "rewrite ^/demo$ /aged last;" // nginx cannot edit JSON, so its origin does
+		}),
 	}
-	if *release { // it cannot read so large a list
-		return jobs
-	}
-	return append(jobs, j.variant("npm-min-age", func(j *job) {
-		j.size, j.handler, j.publish, j.stored = small, "npm-min-age", publishYoungNpm, nil
-		j.nginx.server = "rewrite ^/demo$ /aged last;" // nginx cannot edit JSON, so its origin does
-	}))
 }
 
 // behindCDN sets the cookie of Cloudflare's bot management in each response.

@@ -22,7 +22,7 @@ var (
 	quick      = flag.Bool("quick", false, "run only the selection of CI")
 	onlyJobs   = flag.String("job", "", "run only the jobs whose names match this regular `expression`")
 	onlyShapes = flag.String("shape", "", "run only nginx and the shapes whose names match this regular `expression`")
-	release    = flag.Bool("release", false, "test the last release, with its recipes, in place of this build")
+	release    = flag.Bool("release", false, "test the last release, with its manual's commands, in place of this build")
 	ready      = flag.String("program", "", "test the edgecache at this absolute `path`, whose clock then does not jump")
 )
 

@@ -30,22 +30,36 @@ type program struct {
 	plain             bool   // its recipes stay as they are printed, without the TTL of the jobs
 }
 
-// findProgram gives a program without profiles the recipes of the last release.
+// findProgram gives a program without profiles the recipes of the last release that had none.
 func findProgram(t *testing.T, path string) program {
-	help, err := exec.Command(path, "serve", "--help").Output()
-	must(t, err)
-	if !strings.Contains(string(help), "--profile") {
-		return program{path: path, recipes: releasedPage(t, testkit.LastRelease)}
+	switch {
+	case *release:
+		return releasedProgram(t, path, testkit.LastRelease)
+	case !hasProfiles(t, path):
+		return releasedProgram(t, path, testkit.Release05)
 	}
 	page, err := os.ReadFile(testkit.InRepository(t, commandsPage))
 	must(t, err)
 	return program{path: path, commands: string(page)}
 }
 
-func releasedPage(t *testing.T, commit string) string {
-	page, err := exec.Command("git", "show", commit+":"+recipesPage).Output()
+// releasedProgram gives a program the page of a release's manual.
+func releasedProgram(t *testing.T, path, commit string) program {
+	read := func(page string) string {
+		text, err := exec.Command("git", "show", commit+":"+page).Output()
+		must(t, err)
+		return string(text)
+	}
+	if hasProfiles(t, path) {
+		return program{path: path, commands: read(commandsPage)}
+	}
+	return program{path: path, recipes: read(recipesPage)}
+}
+
+func hasProfiles(t *testing.T, path string) bool {
+	help, err := exec.Command(path, "serve", "--help").Output()
 	must(t, err)
-	return string(page)
+	return strings.Contains(string(help), "--profile")
 }
 
 // A setup says how a node gets the mirror origin.

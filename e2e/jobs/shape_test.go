@@ -25,8 +25,8 @@ type shape struct {
 
 // These are the releases whose disks a job reads. 0.4 had fewer recipes, shared no port, and stored less.
 var (
-	formerReleases = []string{testkit.Release05, testkit.Release04}
-	since05        = []string{testkit.Release05}
+	formerReleases = []string{testkit.Release06, testkit.Release05, testkit.Release04}
+	since05        = []string{testkit.Release06, testkit.Release05}
 )
 
 func shapes(j job, p program) []shape {
@@ -55,14 +55,15 @@ func (j job) members() int {
 	return 3
 }
 
-// upgrade lets a release fill a disk by its own recipe. This program then serves from that disk:
-// first by the same recipe, and a week later by the manual's command.
+// upgrade lets a release fill a disk as its own manual says. This program then serves from that disk:
+// first with the same settings, and a week later by today's command.
 func (r *trial) upgrade(commit string, p program) {
 	path, err := testkit.BuildRelease(commit)
 	must(r.t, err)
-	former := program{path: path, recipes: releasedPage(r.t, commit), plain: true}
+	former := releasedProgram(r.t, path, commit)
+	former.plain = true
 	// The recipe for git chose the dumb protocol, which has no shallow clones, and whose copies do not fit the smart one.
-	dumb := r.job.profile == "git"
+	dumb := r.job.profile == "git" && former.recipes != ""
 	if dumb {
 		r.job.clients = r.job.clients[:1]
 	}
@@ -78,7 +79,7 @@ func (r *trial) upgrade(commit string, p program) {
 	s.restart(0)
 	r.outage(s, refused)
 	if !dumb {
-		if r.job.holder != eachClient { // `credentials: private` has other cache keys than `separate`
+		if r.job.holder != eachClient || former.recipes == "" { // `credentials: private` has other cache keys than `separate`
 			s.program = p
 		}
 		r.restart(s)

@@ -37,14 +37,6 @@ var (
 	keep     = flag.String("keep", "", "a directory for the logs and the whole history of each failed case")
 )
 
-// These are the commits of the releases that run beside the program under test.
-const (
-	lastRelease    = testkit.LastRelease
-	priorRelease   = testkit.Release04 // has no handlers
-	formerRelease  = testkit.Release03
-	earlierRelease = testkit.Release02 // has no mirrors, keys, built-in plugins or port for Nacos
-)
-
 // A lab is what all cases share.
 type lab struct {
 	program, resolver string

@@ -143,7 +143,7 @@ func (n *node) configure() {
 			"empty": object{"confirm": 2, "grace": "1s"}},
 		"registries": n.registries(),
 	}
-	if !n.old || r.shape.release != earlierRelease {
+	if !n.old || r.shape.release != testkit.Release02 {
 		config["nacos"] = object{"listen": n.nacos}
 	}
 	if r.shape == small {

@@ -5,7 +5,11 @@ package promises_test
 import (
 	"fmt"
 	"net/url"
+	"slices"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/model/releases"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // mostNodes is how many nodes a case has after one has joined.
@@ -24,7 +28,7 @@ type shape struct {
 	vary     func(n *node, i int) // sets what differs in a node
 }
 
-var shapes = []*shape{
+var shapes = append([]*shape{
 	{name: "one", nodes: 1},
 	{name: "alike", nodes: 3, cluster: true, equal: true},
 	{name: "credentials", nodes: 3, cluster: true, fits: remote, vary: func(n *node, i int) { n.way = i }},
@@ -40,14 +44,31 @@ var shapes = []*shape{
 			n.parent, n.ttl = n.run.nodes[0], shortTTL
 		}
 	}},
-	{name: "mixed", nodes: 3, cluster: true, equal: true, release: lastRelease, vary: secondIsOld},
+	{name: "mixed", nodes: 3, cluster: true, equal: true, release: testkit.LastRelease, vary: secondIsOld},
 	fleet, slowFleet, proxiedFleet, balancedFleet, small,
-	newFleet("old-member", lastRelease, parentIsOld), newFleet("old-leaf", lastRelease, siteIsOld),
-	newFleet("prior-member", priorRelease, parentIsOld), newFleet("prior-leaf", priorRelease, siteIsOld),
-	{name: "prior", nodes: 3, cluster: true, equal: true, release: priorRelease, unpaired: true, vary: secondIsOld},
-	newFleet("former-member", formerRelease, parentIsOld), newFleet("former-leaf", formerRelease, siteIsOld),
-	{name: "former", nodes: 3, cluster: true, equal: true, release: formerRelease, unpaired: true, vary: secondIsOld},
-	{name: "older", nodes: 3, cluster: true, equal: true, release: earlierRelease, unpaired: true, fits: inEarlierRelease, vary: secondIsOld},
+	newFleet("old-member", testkit.LastRelease, parentIsOld), newFleet("old-leaf", testkit.LastRelease, siteIsOld),
+}, earlierShapes()...)
+
+// earlierShapes returns the shapes with the releases before the last one. Their names end in the release's number.
+func earlierShapes() (all []*shape) {
+	for _, commit := range testkit.Releases() {
+		number := "-" + releases.Number(commit)
+		mixed := &shape{name: "mixed" + number, nodes: 3, cluster: true, equal: true, release: commit, unpaired: true, vary: secondIsOld}
+		switch commit {
+		case testkit.LastRelease, testkit.Release01:
+		case testkit.Release02: // it has no leaves
+			mixed.fits = inRelease02
+			all = append(all, mixed)
+		default:
+			all = append(all, mixed, newFleet("old-member"+number, commit, parentIsOld), newFleet("old-leaf"+number, commit, siteIsOld))
+		}
+	}
+	return all
+}
+
+// hasHandlers reports whether all nodes of the shape can run handlers.
+func (s *shape) hasHandlers() bool {
+	return !slices.Contains([]string{testkit.Release04, testkit.Release03, testkit.Release02}, s.release)
 }
 
 // small is one node whose memory holds about half of the names. So it reads them from
@@ -74,7 +95,8 @@ func remote(d *driver) bool { return !d.local }
 
 func secondIsOld(n *node, i int) { n.old = i == 1 }
 
-func inEarlierRelease(d *driver) bool { return d.kind != keys && d.kind != mirrored && !d.newPlugin }
+// inRelease02 leaves out what that release lacks: keys, mirrors and built-in plugins.
+func inRelease02(d *driver) bool { return d.kind != keys && d.kind != mirrored && !d.newPlugin }
 
 // colours returns the prefixes under which the registry has each name.
 func (r *run) colours() []string {

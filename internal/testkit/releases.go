@@ -7,10 +7,13 @@ const (
 	Release03 = "019b8db8"
 	Release04 = "4cdbddcb"
 	Release05 = "42eff92a"
+	Release06 = "d343d4fe"
 
 	// LastRelease is the one that the tests of compatibility meet, unless they name another.
-	LastRelease = Release05
+	LastRelease = Release06
 )
 
 // Releases returns the commits of all releases, the newest first.
-func Releases() []string { return []string{Release05, Release04, Release03, Release02, Release01} }
+func Releases() []string {
+	return []string{Release06, Release05, Release04, Release03, Release02, Release01}
+}
