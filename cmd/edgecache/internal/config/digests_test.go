@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/strictyaml"
 )
 
@@ -21,36 +22,6 @@ func eachKey(prefix string, fields []strictyaml.Field, visit func(key string, v 
 	}
 }
 
-// alter gives v another value.
-func alter(v reflect.Value) {
-	switch v.Kind() {
-	case reflect.String:
-		v.SetString(v.String() + "x")
-	case reflect.Bool:
-		v.SetBool(!v.Bool())
-	case reflect.Pointer:
-		v.Set(reflect.New(v.Type().Elem()))
-	case reflect.Interface:
-		v.Set(reflect.ValueOf("x"))
-	case reflect.Struct:
-		for i := range v.NumField() {
-			if v.Field(i).CanSet() {
-				alter(v.Field(i))
-			}
-		}
-	case reflect.Slice, reflect.Map:
-		element := reflect.New(v.Type().Elem()).Elem()
-		if alter(element); v.Kind() == reflect.Slice {
-			v.Set(reflect.Append(v, element))
-			return
-		}
-		v.Set(reflect.MakeMap(v.Type()))
-		v.SetMapIndex(reflect.ValueOf("x").Convert(v.Type().Key()), element)
-	default:
-		v.Set(reflect.ValueOf(77).Convert(v.Type()))
-	}
-}
-
 func TestEveryKeyShapesRecordsUnlessItIsListed(t *testing.T) {
 	unused := slices.Clone(notInShape)
 	for typ, kind := range registryTypes() {
@@ -59,7 +30,7 @@ func TestEveryKeyShapesRecordsUnlessItIsListed(t *testing.T) {
 			names := func(listed string) bool { return listed == key || listed == typ+":"+key }
 			unused = slices.DeleteFunc(unused, names)
 			before := r.Shape()
-			alter(v)
+			testkit.Alter(v)
 			r.Type = typ
 			if changed, listed := r.Shape() != before, slices.ContainsFunc(notInShape, names); changed == listed {
 				t.Errorf("%s, %s: listed: %t, changes the shape: %t", typ, key, listed, changed)
@@ -102,7 +73,7 @@ func TestEveryKeyOfEveryTypeCountsAmongItsSettings(t *testing.T) {
 	check := func(typ string, fields []strictyaml.Field) {
 		eachKey("", fields, func(key string, v reflect.Value) {
 			before := settingsOf(fields)
-			if alter(v); settingsOf(fields) == before {
+			if testkit.Alter(v); settingsOf(fields) == before {
 				t.Errorf("%s: a reload would overlook a change of %s", typ, key)
 			}
 		})

@@ -13,6 +13,7 @@ import (
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/mirror/upstream"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/model/fault"
+	"github.com/edgecache/edgecache/registry"
 )
 
 // A leaf gets the shared responses of a mirror from its parent, like any record. Its own
@@ -63,6 +64,7 @@ type inheritedMirror struct {
 	Lends             bool            `json:",omitempty"` // only of a web site
 	IgnoreCookies     []string        `json:",omitempty"`
 	SessionCookies    []string        `json:",omitempty"`
+	MaxBody           int64           `json:",omitempty"`
 
 	unheard bool // this member is new, so Handlers may lack those of its cluster
 }
@@ -83,7 +85,7 @@ func (in *inheritedMirror) needs() int {
 func (in *inheritedMirror) applyTo(o mirror.Options) *mirror.Options {
 	o.Provenance, o.Earlier, o.Guarded, o.Strict, o.Vary, o.Forward = in.Provenance, in.Earlier, in.Guarded, in.Strict, in.Vary, in.Forward
 	o.Replaced, o.Rules, o.Timeout, o.Former = in.Replaced, in.Rules, in.Timeout, in.Naming == 0
-	o.Hosts, o.ParentLinks = in.Hosts, in.Links
+	o.Hosts, o.ParentLinks, o.MaxBody = in.Hosts, in.Links, registry.Size(in.MaxBody)
 	o.ParentAddress, o.ServerNames = in.Address, slices.Concat(o.ServerNames, in.ServerNames)
 	o.PreserveHost, o.StorePrivate, o.IgnorePrivate, o.ContainerRegistry = in.PreserveHost, in.StorePrivate, in.IgnorePrivate, in.ContainerRegistry
 	o.Website, o.ParentLends, o.IgnoreCookies, o.SessionCookies = in.Website, in.Lends, in.IgnoreCookies, in.SessionCookies
@@ -93,16 +95,22 @@ func (in *inheritedMirror) applyTo(o mirror.Options) *mirror.Options {
 	return &o
 }
 
+// inheritedFrom returns what a leaf learns of a member's options. It is the reverse of applyTo.
+func inheritedFrom(o *mirror.Options) inheritedMirror {
+	return inheritedMirror{Name: o.Name, Provenance: o.Provenance, Guarded: o.OwnCredential(), Strict: o.Strict,
+		Vary: o.Vary, Forward: o.Forward, Replaced: o.Replaced, Hosts: o.Hosts, Links: o.Links(), Rules: o.Rules, Timeout: o.Timeout,
+		Address: o.Address, ServerNames: o.Names(), PreserveHost: o.PreserveHost, Naming: 2,
+		Private: o.Credentials == mirror.CredentialsPrivate, StorePrivate: o.StorePrivate, IgnorePrivate: o.IgnorePrivate,
+		ContainerRegistry: o.ContainerRegistry, MaxBody: int64(o.MaxBody),
+		Website: o.Website, Lends: o.Website && o.Lends(), IgnoreCookies: o.IgnoreCookies, SessionCookies: o.SessionCookies}
+}
+
 func (n *Node) inheritedMirrors(c *config.Config) (list []inheritedMirror) {
 	for i := range c.Registries {
 		if o := c.Registries[i].Mirror(); o != nil {
-			list = append(list, inheritedMirror{Name: o.Name, Provenance: o.Provenance, Guarded: o.OwnCredential(), Strict: o.Strict,
-				Vary: o.Vary, Forward: o.Forward, Replaced: o.Replaced, Hosts: o.Hosts, Links: o.Links(), Rules: o.Rules, Timeout: o.Timeout,
-				Address: o.Address, ServerNames: o.Names(), PreserveHost: o.PreserveHost, Naming: 2,
-				Earlier: n.mirrors.lineages.earlier(o), Private: o.Credentials == mirror.CredentialsPrivate, StorePrivate: o.StorePrivate, IgnorePrivate: o.IgnorePrivate,
-				ContainerRegistry: o.ContainerRegistry, Handlers: n.neededBy(o.Name),
-				Website: o.Website, Lends: o.Website && o.Lends(), IgnoreCookies: o.IgnoreCookies, SessionCookies: o.SessionCookies,
-				unheard: isUnheard(n.peerHandlers)})
+			in := inheritedFrom(o)
+			in.Earlier, in.Handlers, in.unheard = n.mirrors.lineages.earlier(o), n.neededBy(o.Name), isUnheard(n.peerHandlers)
+			list = append(list, in)
 		}
 	}
 	return list
