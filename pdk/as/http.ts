@@ -18,17 +18,17 @@ declare function hostClose(handle: i64): i32;
 export enum Code {
   Ok = 0,
   NotFound = -1,
-  /** Connection refused or broken, a DNS failure. */
+  /** Connection refused or broken, a DNS failure, or the registry fails, as with the HTTP status 503. */
   Unavailable = -2,
   /** The deadline or timeout is over. */
   Timeout = -3,
-  /** The operator did not allow it. */
+  /** The registry refuses the credential, as with 401, or the operator did not allow it. */
   Denied = -4,
   Invalid = -5,
   TooLarge = -6,
   Internal = -7,
   Unsupported = -8,
-  RateLimited = -9,
+  RateLimited = -9, // the registry throttles the node, as with 429; see retryAfter
   Closed = -10,
 }
 

@@ -32,14 +32,14 @@ enum {
 	EC_OK = 0,
 	EC_NOT_MODIFIED = 1,   /* of lookup: the version that was held is still right */
 	EC_NOT_FOUND = -1,     /* of lookup: the registry answered that there is no such name */
-	EC_UNAVAILABLE = -2,   /* connection refused or broken, a DNS failure, a registry that is in trouble */
+	EC_UNAVAILABLE = -2,   /* connection refused or broken, a DNS failure, or the registry fails, as with the HTTP status 503 */
 	EC_TIMEOUT = -3,
-	EC_DENIED = -4,        /* by the operator, or by the registry */
+	EC_DENIED = -4,        /* the registry refuses the credential, as with 401, or the operator has not allowed it */
 	EC_INVALID = -5,       /* what was given, and what the registry answered */
 	EC_TOO_LARGE = -6,     /* or too many */
 	EC_INTERNAL = -7,
 	EC_UNSUPPORTED = -8,
-	EC_RATE_LIMITED = -9,
+	EC_RATE_LIMITED = -9,  /* the registry throttles the node, as with 429; see ec_retry_after */
 	EC_CLOSED = -10,       /* no such response */
 };
 

@@ -53,8 +53,8 @@ func (c *Call) Now() int64 { return int64(c.now) }
 // Name returns the service's name.
 func (c *Call) Name() string { return recordText(c.name, c.nameLength) }
 
-// TooLong reports whether an attribute is missing because it was longer than 4
-// KiB.
+// TooLong reports whether an attribute is missing because it was longer than
+// 16 KiB, or did not fit.
 func (c *Call) TooLong() bool { return c.flags&(1<<4) != 0 }
 
 // Attribute returns an attribute of the request. i is its place in the

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/http"
 	"net/url"
 	"path/filepath"
 	"slices"
@@ -207,7 +208,7 @@ func (l *lab) closed(t *testing.T) {
 		o.Secrets = map[string]adapter.Secret{"password": {File: file, Reveal: true}}
 	})
 	_, err := a.Lookup(t.Context(), "web", nil)
-	if up, ok := errors.AsType[*registry.UpstreamError](err); !ok || up.NameOnly || !strings.Contains(err.Error(), "NoAuth") {
+	if up, ok := errors.AsType[*registry.UpstreamError](err); !ok || up.Status != http.StatusUnauthorized || !strings.Contains(err.Error(), "NoAuth") {
 		t.Errorf("with a wrong password: %v, want NoAuth for the whole registry", err)
 	}
 	testkit.WriteFile(t, file, "open-sesame")

@@ -9,16 +9,16 @@ import (
 // ErrTimeout).
 type Code int32
 
-// The codes of failures.
+// The codes of failures. In any protocol, ErrDenied counts like the HTTP status 401, ErrUnavailable like 503, and ErrRateLimited like 429.
 const (
 	ErrUnavailable Code = -2  // the connection was refused or broke, DNS failed, or the registry is out of order
 	ErrTimeout     Code = -3  // the deadline or the timeout is over
-	ErrDenied      Code = -4  // the operator has not allowed this host or address
+	ErrDenied      Code = -4  // the registry refuses the credential, or the operator has not allowed this host or address
 	ErrInvalid     Code = -5  // an argument of the call is not valid
 	ErrTooLarge    Code = -6  // something is too large, or there are too many
 	ErrInternal    Code = -7  // something that should not happen, such as an answer that makes no sense
 	ErrUnsupported Code = -8  // this host or this registry cannot do it
-	ErrRateLimited Code = -9  // it was called too often
+	ErrRateLimited Code = -9  // the registry throttles the node, see [RetryAfter], or a call has made too many requests
 	ErrClosed      Code = -10 // there is no such handle
 
 	errNotFound Code = -1

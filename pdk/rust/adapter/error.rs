@@ -6,14 +6,14 @@ use std::fmt;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(i32)]
 pub enum Code {
-    Unavailable = -2, // refused, broken, or a DNS failure
+    Unavailable = -2, // no connection, or the registry fails; it counts like the HTTP status 503
     Timeout = -3,
-    Denied = -4,  // the operator did not allow it
+    Denied = -4,  // the registry refuses the credential, like 401, or the operator did not allow it
     Invalid = -5, // what it was given
     TooLarge = -6,
     Internal = -7,
     Unsupported = -8,
-    RateLimited = -9,
+    RateLimited = -9, // the registry throttles the node, like 429; see retry_after
     Closed = -10, // no such handle
 }
 

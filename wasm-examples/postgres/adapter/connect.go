@@ -85,6 +85,14 @@ func outage(err error) error {
 		return nil
 	}
 	code := edgecache.ErrUnavailable
+	if said, ok := errors.AsType[*pgconn.PgError](err); ok {
+		switch said.Code {
+		case "28000", "28P01", "42501": // no such role, a wrong password, a missing privilege
+			code = edgecache.ErrDenied
+		case "53300": // too many connections
+			code = edgecache.ErrRateLimited
+		}
+	}
 	errors.As(err, &code)
 	return edgecache.Failed(code, "PostgreSQL at %s: %v", config.address, err)
 }

@@ -6,7 +6,7 @@
 //! read: a service with only such instances would look empty.
 
 use crate::dubbo::PROVIDERS;
-use crate::edgecache::{log, Error, Level};
+use crate::edgecache::{log, Code, Error, Level};
 use crate::options::{Layout, Options};
 use crate::service::{self, Instance, Service};
 use crate::session::{Read, Reply, Session};
@@ -82,7 +82,7 @@ impl<'a> Tree<'a> {
         }
         for (read, path) in asked {
             let understood = match (session.reply()?, read) {
-                (Reply::NoAuth, _) if path.is_empty() => return Err(session.failure(NO_AUTH).of(&self.options.base)),
+                (Reply::NoAuth, _) if path.is_empty() => return Err(Error { code: Code::Denied, ..session.failure(NO_AUTH) }.of(&self.options.base)),
                 (Reply::NoAuth, _) => Some(self.deny(read, path)),
                 (Reply::NoNode, Read::Exists) => Some(()),
                 (Reply::NoNode, _) => Some(self.lose(&path)),
