@@ -259,19 +259,16 @@ func (g *mirrorGuest) Judge(name string) error {
 		return problem.Forbidden.Because("the rules of token %s do not allow %s/%.200s", g.token.Name, in, name)
 	}
 	s.readers.Note(readers.Client{Address: g.client, Token: g.ClientToken(), Way: viaMirror}, registry.Key{Registry: in, Name: name})
-	filters := s.reader.filters()
-	for i := range filters {
-		if registry.MatchAny(filters[i].Registries, in) && registry.MatchAny(filters[i].Services, name) {
-			judge := registry.Answerer{Engine: &g.door.names, Filters: s.reader.answerer.Filters}
-			j := judgedNames.Get().(*judgedName)
-			j.query = registry.Query{Registry: in, Name: name}
-			err := judge.Answer(s.base, &j.query, g, &j.verdict)
-			j.query = registry.Query{} // its name lies in the connection's buffer
-			judgedNames.Put(j)
-			return err
-		}
+	if registry.Deniers(s.reader.filters(), registry.Key{Registry: in, Name: name}) == nil {
+		return nil
 	}
-	return nil
+	judge := registry.Answerer{Engine: &g.door.names, Filters: s.reader.answerer.Filters}
+	j := judgedNames.Get().(*judgedName)
+	j.query = registry.Query{Registry: in, Name: name}
+	err := judge.Answer(s.base, &j.query, g, &j.verdict)
+	j.query = registry.Query{} // its name lies in the connection's buffer
+	judgedNames.Put(j)
+	return err
 }
 
 // bareNames answers each lookup with a record that has only the name. It keeps recent ones,

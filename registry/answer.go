@@ -232,10 +232,19 @@ func Deniers(filters []NamedFilter, key Key) []NamedFilter {
 	return nil
 }
 
+// filter runs the filters that cover the record.
+//
+// A filter that never denies has nothing to decide if no instance is selected, as for a value
+// or the request to a mirror. It is then asked only if its final verdict would spare the request
+// a later filter's denial. If it fails there, that filter decides, so nothing gets past it.
 func (r *Result) filter(filters []NamedFilter, attrs Attrs) error {
 	for i := range filters {
 		f := &filters[i]
 		if !f.covers(r.Record.Key) {
+			continue
+		}
+		idle := f.NeverDenies && r.Selection.Len(r.Record) == 0
+		if idle && (f.NeverFinal || Deniers(filters[i+1:], r.Record.Key) == nil) {
 			continue
 		}
 		if f.Varies != "" {
@@ -259,6 +268,8 @@ func (r *Result) filter(filters []NamedFilter, attrs Attrs) error {
 			}
 		case errors.Is(err, ErrDenied):
 			return err
+		case idle && !isHurried(attrs):
+			r.Filters = append(r.Filters, FilterOutcome{f.Name, "skipped"})
 		case f.FailClosed, errors.Is(err, ErrFilterFailed):
 			return &LookupError{Name: r.Record.Key.Name, Err: errors.Join(ErrFilterFailed, err)}
 		default:

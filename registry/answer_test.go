@@ -113,6 +113,44 @@ func TestFilterThatFailsClosedIsTheAnswer(t *testing.T) {
 	}
 }
 
+type hurried struct{ attrs }
+
+func (hurried) Hurried() bool { return true }
+
+func TestWithoutInstancesOnlyFiltersThatMayDenyDecide(t *testing.T) {
+	pick := registry.NamedFilter{Name: "pick", Filter: registry.FilterFunc(fails), NeverDenies: true, FailClosed: true, Varies: "X-User"}
+	gate := registry.NamedFilter{Name: "gate", Filter: registry.FilterFunc(denies)}
+	script, bypass, broken, elsewhere := pick, pick, gate, gate
+	script.NeverFinal = true
+	bypass.Filter = registry.FilterFunc(func(registry.Attrs, *registry.Record, *registry.Selection) error { return registry.ErrFinal })
+	broken.Filter, broken.FailClosed = registry.FilterFunc(fails), true
+	elsewhere.Services = []string{"api"}
+	for _, test := range []struct {
+		name    string
+		filters []registry.NamedFilter
+		attrs   registry.Attrs
+		want    error
+		asked   bool
+	}{
+		{name: "alone", filters: []registry.NamedFilter{pick}},
+		{name: "before a gate for other names", filters: []registry.NamedFilter{pick, elsewhere}},
+		{name: "before a gate", filters: []registry.NamedFilter{pick, gate}, want: registry.ErrDenied, asked: true},
+		{name: "in a hurry", filters: []registry.NamedFilter{pick, gate}, attrs: hurried{}, want: registry.ErrFilterFailed, asked: true},
+		{name: "never final", filters: []registry.NamedFilter{script, gate}, want: registry.ErrDenied},
+		{name: "final", filters: []registry.NamedFilter{bypass, gate}, asked: true},
+		{name: "before a gate that fails", filters: []registry.NamedFilter{script, broken}, want: registry.ErrFilterFailed},
+	} {
+		value := sealed(&registry.Record{Key: registry.Key{Name: "web"}, Kind: registry.KindValue}, 7)
+		for _, rec := range []*registry.Record{value, sealed(full(), 7)} {
+			var out registry.Result
+			err := registry.Judge(test.filters, test.attrs, rec, &registry.Select{Zone: "nowhere"}, &out)
+			if !errors.Is(err, test.want) || (out.Vary != "") != test.asked {
+				t.Errorf("%s, %d instances: %v and Vary %q, want %v", test.name, len(rec.Instances), err, out.Vary, test.want)
+			}
+		}
+	}
+}
+
 func TestFailedLookupHasAnIndex(t *testing.T) {
 	absent := &registry.LookupError{Name: "web", Err: registry.ErrNotFound}
 	a := registry.Answerer{Engine: engine{err: absent}, Filters: func() []registry.NamedFilter { t.Error("filters of no record"); return nil }}

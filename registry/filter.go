@@ -104,9 +104,15 @@ type NamedFilter struct {
 	Parameters []string // request parameters it reads
 	Private    bool     // reads the client's address
 
-	NeverDenies bool // so lists and writes need not ask it
+	NeverDenies bool // so lists and writes need not ask it, nor do answers without instances
 	NeverDrops  bool
+	NeverFinal  bool // it never returns ErrFinal or ErrMinKeepFinal
 	FallsBack   bool // a verdict that leaves no instance is ignored, so clients can get past it
+}
+
+func isHurried(attrs Attrs) bool {
+	a, ok := attrs.(HurriedAttrs)
+	return ok && a.Hurried()
 }
 
 // covers reports whether the filter applies to the record.

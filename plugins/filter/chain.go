@@ -156,7 +156,7 @@ func (c *Chain) publish() {
 		g := f.current.Load()
 		n.FailClosed = !g.failsOpen.Load()
 		n.NeverDenies, n.NeverDrops = !slices.Contains(g.may, guest.MayDeny), !slices.Contains(g.may, guest.MayDrop)
-		n.FallsBack = g.least > 0
+		n.NeverFinal, n.FallsBack = g.Module.IsScript(), g.least > 0 // the kit of scripts has no final verdict
 		needs := &g.Module.Manifest.Needs
 		n.Varies, n.Private = variesBy(needs)
 		n.Parameters = needs.Query

@@ -194,6 +194,10 @@ type probe struct {
 
 func (p *probe) answer(rec *registry.Record, attrs registry.Attrs) (out probed) {
 	err := p.call(func(i *instance) (err error) {
+		if len(rec.Instances) == 0 && !slices.Contains(p.gen.may, guest.MayDeny) { // nothing that it says would reach a client
+			out = probed{text: "instances []"}
+			return nil
+		}
 		out, err = i.probe(rec, registry.Selection{All: true}, attrs)
 		return err
 	})

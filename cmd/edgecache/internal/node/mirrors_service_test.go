@@ -110,3 +110,18 @@ func TestALeafSendsWritesToTheInstancesWhileItIsCutOff(t *testing.T) {
 	leaf.mustAnswer(t, "200 one", "POST /form")
 	leaf.mustAnswer(t, "200 one", "GET /page/2")
 }
+
+func TestAFilterOfInstancesChoosesTheServersAndLeavesTheRequestsAlone(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "services.yaml")
+	_, first := startInstance(t, "first", "id: a")
+	_, second := startInstance(t, "second", "id: b")
+	writeInstances(t, path, first, second)
+	module := testkit.Files(t, "m.wasm", filterModule(2), "m.yaml", filterManifest)
+	broken := "{name: broken, services: [page, form], on_failure: closed, plugin: ../../../../plugins/testdata/hostile/trap-unreachable.wasm, manifest: " +
+		strings.TrimSuffix(module, "wasm") + "yaml}"
+	n := openFleetNode(t, "edge", openPort+withServiceOrigin(path, "service://web", "")+
+		fmt.Sprintf("filters: [%s, {name: lane, plugin: %q}]\n", broken, module))
+	n.mustAnswer(t, "200 second", "GET /page")
+	n.mustAnswer(t, "200 second", "POST /form")
+}

@@ -23,6 +23,7 @@ type managedPlugin struct {
 	kind   string
 	module string               // the path of the deployed module that runs; "": that of the file runs
 	covers registry.NamedFilter // of a filter: only its name, registries and services
+	may    []guest.May          // of a filter: what the configuration grants, so that no version can do more
 }
 
 // setManaged notes which plugins a configuration manages, and which deployed modules they
@@ -33,6 +34,7 @@ func (n *Node) setManaged(cfg *config.Config, modules map[string]string) {
 		p := managedPlugin{kind: s.Kind, module: modules[name]}
 		if f, _ := cfg.ManagedPlugin(name); f != nil {
 			p.covers = registry.NamedFilter{Name: name, Registries: f.Registries, Services: f.Services}
+			p.may = f.May
 		}
 		all[name] = p
 	}

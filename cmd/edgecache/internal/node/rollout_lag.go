@@ -21,12 +21,12 @@ func (n *Node) filters() []registry.NamedFilter {
 		switch i := slices.IndexFunc(filters, func(f registry.NamedFilter) bool { return f.Name == lag.Plugin }); {
 		case managed.kind != guest.KindFilter:
 		case web.Find(n.plugins.Handlers(), lag.Plugin) != nil: // see [Node.handlers]
-		case i < 0:
+		case i < 0: // It may turn out to be a handler, which needs no grant to guard a mirror.
 			filters = slices.Concat([]registry.NamedFilter{refusing(managed.covers, lag)}, filters)
 		case lag.Failed && !filters[i].FailClosed: // With on_failure: open, an answer matters more than its filter.
 		default:
 			filters = slices.Clone(filters)
-			filters[i] = refusing(filters[i], lag)
+			filters[i] = withinGrant(refusing(filters[i], lag), managed.may)
 		}
 	}
 	return filters
@@ -36,6 +36,15 @@ func refusing(f registry.NamedFilter, lag rollout.Lag) registry.NamedFilter {
 	r := refusal{fmt.Errorf("%w: filter %s: %s", registry.ErrUnsynced, lag.Plugin, lag.Reason)}
 	f.Filter, f.Rewriter, f.FailClosed = r, r, true
 	f.NeverDenies, f.NeverDrops, f.FallsBack = false, false, false // The newer version may do more.
+	return f
+}
+
+// withinGrant lets a filter that lags refuse only what its newer version could change.
+func withinGrant(f registry.NamedFilter, may []guest.May) registry.NamedFilter {
+	f.NeverDenies = !slices.Contains(may, guest.MayDeny)
+	if !slices.Contains(may, guest.MayRewrite) {
+		f.Rewriter = nil
+	}
 	return f
 }
 

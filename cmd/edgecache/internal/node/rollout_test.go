@@ -121,10 +121,12 @@ func TestLeavesFollowAFilterThatTheyTrust(t *testing.T) {
 	t.Parallel()
 	ours, theirs := newWorkshop(t, 1), newWorkshop(t, 2)
 	memberKeys, below := fleetKeys(t)
+	origin := originOf(t, "page")
+	memberKeys = strings.Replace(memberKeys, "registries: [", "registries: ["+mirrorEntry("api", origin, "127.0.0.1:0")+", ", 1)
 	member := openFleetNode(t, "core", memberKeys+ours.lane("closed"))
 	site := openFleetNode(t, "site", below(member)+"leaves: {listen: \"127.0.0.1:0\"}\n")
 	shop := openFleetNode(t, "shop", fmt.Sprintf("%sparent: {address: [%q]}\n", openPort, site.Addrs().Peer)+ours.lane("closed"))
-	closed := openFleetNode(t, "closed", below(member)+theirs.lane("closed"))
+	closed := openFleetNode(t, "closed", below(member)+theirs.lane("closed")+fmt.Sprintf("mirrors: [{name: api, listen: \"127.0.0.1:0\", address: %q}]\n", origin))
 	open := openFleetNode(t, "open", below(member)+theirs.lane("open"))
 	for _, leaf := range []fleetNode{shop, closed, open} {
 		leaf.awaitAnswer(t, "/v1/services/web", showsBoth)
@@ -134,9 +136,11 @@ func TestLeavesFollowAFilterThatTheyTrust(t *testing.T) {
 	member.awaitLeaves(t, "[closed open] refuses file 1 true\n[shop] follows deploy 1 false\n")
 	shop.awaitAnswer(t, "/v1/services/web", hidesOne)
 	open.awaitAnswer(t, "/v1/services/web", showsBoth)
-	for _, path := range []string{"/v1/services/web", "/v1/health/service/web", "/v1/catalog/services", "/v1/services"} {
+	for _, path := range []string{"/v1/services/web", "/v1/health/service/web", "/v1/catalog/services"} {
 		closed.awaitAnswer(t, path, `^50[03] `)
 	}
+	closed.awaitAnswer(t, "/v1/services", `^200 .*"web"`) // no version of it may deny
+	closed.willAnswer(t, "200 page", "GET /a")
 	for _, leaf := range []fleetNode{closed, open} {
 		leaf.awaitProblem(t, "plugin lane: this node cannot run the deployed version")
 		testkit.Until(t, "a leaf that is not ready", func() bool { return !leaf.Status().Ready })
