@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -26,10 +27,17 @@ type fixedAttrs struct {
 // fix copies the attributes of the call that filters may read.
 func (c *call) fix() *fixedAttrs {
 	a := &fixedAttrs{addr: c.ClientIP(), zone: strings.Clone(c.ClientZone()), network: c.NetworkZone(), token: c.ClientToken(), may: c.reads(), headers: map[string]string{}}
-	for key, value := range c.ctx.Request.Header.All() {
+	all := map[string][]string{}
+	for key, line := range c.ctx.Request.Header.All() {
 		name := strings.ToLower(string(key))
-		if _, ok := a.headers[name]; !ok {
-			a.headers[name] = string(value)
+		all[name] = append(all[name], string(line))
+	}
+	for name, lines := range all {
+		a.headers[name] = headers.Join(name, lines)
+	}
+	for _, name := range parsedHeaders {
+		if value, ok := c.Header(name); ok {
+			a.headers[name] = strings.Clone(value)
 		}
 	}
 	for _, p := range c.params {
@@ -46,7 +54,7 @@ func (a *fixedAttrs) rezoned(s *Server) *fixedAttrs {
 	return &now
 }
 
-// Header returns the first header with this name.
+// Header returns all lines of a header as one value.
 func (a *fixedAttrs) Header(name string) (string, bool) {
 	v, ok := a.headers[strings.ToLower(name)]
 	return v, ok

@@ -77,6 +77,33 @@ func TestFiltersSeeTheClient(t *testing.T) {
 	}
 }
 
+func TestFiltersSeeEachLineOfAHeader(t *testing.T) {
+	e := newMemoryEngine()
+	e.set("web", "a")
+	echo := func(attrs registry.Attrs, _ *registry.Record, _ *registry.Selection) error {
+		attrs.(registry.ListedAttrs).HeaderNames() // fasthttp rewrites the cookies when it lists them
+		reason := attrs.ClientZone()
+		for _, name := range []string{"x-lane", "cookie", "user-agent", "x-empty", "content-type", "trailer"} {
+			if value, ok := attrs.Header(name); ok {
+				reason += "|" + value
+			}
+		}
+		return &registry.Deny{Status: 451, Reason: reason}
+	}
+	s := serve(t, e, func(_ *http.Options, d *http.Deps) {
+		d.Answerer.Filters = func() []registry.NamedFilter { return []registry.NamedFilter{{Filter: registry.FilterFunc(echo)}} }
+	})
+	const want = "y, z|a, b, c|k=1;l=2; m=3|one, two|"
+	lines := []string{"X-Lane: a", "Cookie: k=1;l=2", "user-agent: one", "x-lane: b, c", "cookie:m=3 ", "User-Agent: two", "X-Empty:", "Edgecache-Zone: y", "Edgecache-Zone: z"}
+	if r := get(t, s.Addr(), "/v1/services/web", lines...); r.json(t)["detail"] != want {
+		t.Errorf("lookup: %s, want %s", r.body, want)
+	}
+	r := ask(t, s.Addr(), "POST", "/v1/lookup", `{"services":[{"name":"web"}]}`, append(lines, "Content-Type: application/json")...)
+	if !strings.Contains(r.body, `"`+want+`|application/json"`) {
+		t.Errorf("batch: %s, want %s", r.body, want)
+	}
+}
+
 func TestHowOldAnAnswerMayBe(t *testing.T) {
 	e := newMemoryEngine()
 	e.set("web", "a")

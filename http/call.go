@@ -13,6 +13,7 @@ import (
 	"github.com/edgecache/edgecache/http/audit"
 	"github.com/edgecache/edgecache/http/internal/auth"
 	"github.com/edgecache/edgecache/internal/model/traffic"
+	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -117,10 +118,32 @@ func asBytes(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)
 // With the following five methods, a call implements [registry.TokenAttrs]:
 // these are the attributes that filters can read.
 
-// Header returns the first header with this name.
+// Header returns all lines of a header as one value. It allocates only if there are several.
 func (c *call) Header(name string) (string, bool) {
-	v := c.ctx.Request.Header.Peek(name)
-	return asString(v), v != nil
+	var few [1][]byte
+	lines := c.headerLines(few[:0], name)
+	if len(lines) == 1 {
+		return asString(lines[0]), true
+	}
+	return headers.Join(name, lines), len(lines) > 0
+}
+
+// parsedHeaders are those of which fasthttp keeps only one line, or what it has made of them.
+var parsedHeaders = [...]string{"connection", "content-length", "content-type", "cookie", "trailer", "user-agent"}
+
+// headerLines returns the lines of a header as the client has sent them. It may append them to buf.
+func (c *call) headerLines(buf [][]byte, name string) [][]byte {
+	h := &c.ctx.Request.Header
+	isName := func(other string) bool { return len(other) == len(name) && strings.EqualFold(other, name) }
+	if !slices.ContainsFunc(parsedHeaders[:], isName) {
+		return h.PeekAll(name)
+	}
+	for line := range bytes.Lines(h.RawHeaders()) {
+		if key, value, _ := bytes.Cut(line, []byte(":")); isName(asString(key)) {
+			buf = append(buf, bytes.Trim(value, " \t\r\n"))
+		}
+	}
+	return buf
 }
 
 // HeaderNames implements [registry.ListedAttrs].
@@ -210,8 +233,8 @@ func (c *call) ClientToken() string {
 }
 
 func (c *call) findZone() string {
-	if zone := c.ctx.Request.Header.Peek("Edgecache-Zone"); len(zone) > 0 {
-		return asString(zone)
+	if zone, _ := c.Header("Edgecache-Zone"); zone != "" {
+		return zone
 	}
 	return c.NetworkZone()
 }

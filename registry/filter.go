@@ -34,6 +34,7 @@ type Rewriter interface {
 // alias the request's buffers, so a filter must copy what it keeps. An
 // attribute that the protocol does not have is absent.
 type Attrs interface {
+	// Header returns all lines of a header, joined by ", " or, for Cookie, by "; ".
 	Header(name string) (string, bool)
 	Query(name string) (string, bool)
 	ClientIP() netip.Addr

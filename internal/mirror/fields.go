@@ -32,6 +32,19 @@ func (h Fields) Values(name string) (lines []string) {
 	return lines
 }
 
+// Joined returns the lines of one header as one value, and whether it has any. is selects them.
+// Joined allocates only if there are several.
+func (h Fields) Joined(is func(Field) bool) (string, bool) {
+	var few [1]string
+	name, lines := "", few[:0]
+	for _, f := range h {
+		if is(f) {
+			name, lines = f.Name, append(lines, f.Value)
+		}
+	}
+	return headers.Join(name, lines), len(lines) > 0
+}
+
 // Header returns a copy that shares no memory with h, which may alias the buffer of a connection.
 // It takes a few allocations, however many the fields are.
 func (h Fields) Header() http.Header {

@@ -24,7 +24,7 @@ func unchanged(r *request, h *mirror.Head) bool {
 			}
 		}
 	}
-	text, ok := r.Header("If-Modified-Since")
+	text, ok := r.first("If-Modified-Since")
 	if !ok || len(lines) > 0 || h.Modified.IsZero() {
 		return false
 	}
@@ -47,7 +47,7 @@ func holds(r *request, h *head) bool {
 			}
 		}
 	}
-	text, said := r.Header("If-Unmodified-Since")
+	text, said := r.first("If-Unmodified-Since")
 	if len(lines) > 0 || !said {
 		return len(lines) == 0
 	}
@@ -57,7 +57,7 @@ func holds(r *request, h *head) bool {
 
 // asksForItems reports whether a request has a range of something else than bytes, with which some APIs page.
 func asksForItems(r *request) bool {
-	text, ranged := r.Header("Range")
+	text, ranged := r.first("Range")
 	return ranged && !isOfBytes(text)
 }
 
@@ -76,7 +76,7 @@ func rangeOf(r *request, h *head, size int64) (from, to int64, ok bool) {
 		return 0, 0, false
 	}
 	// A part of other bytes than those that the client has would corrupt its file.
-	if same, said := r.Header("If-Range"); said && (same == "" || same != opaque(same) || same != h.ETag && same != h.lastModified) {
+	if same, said := r.first("If-Range"); said && (same == "" || same != opaque(same) || same != h.ETag && same != h.lastModified) {
 		return 0, 0, false
 	}
 	return parseRange(asString(lines[0]), size)
@@ -84,7 +84,7 @@ func rangeOf(r *request, h *head, size int64) (from, to int64, ok bool) {
 
 // asksFar reports whether a request has a range that need not begin within the first bytes of a body.
 func asksFar(r *request, first int64) bool {
-	text, ranged := r.Header("Range")
+	text, ranged := r.first("Range")
 	if !ranged || r.method != http.MethodGet {
 		return false
 	}

@@ -177,7 +177,7 @@ func TestFiltersJudgeEachRequestBeforeAnythingElse(t *testing.T) {
 		method, _ := attrs.Header("edgecache-method")
 		role, _ := attrs.Header("x-role")
 		debug, _ := attrs.Query("debug")
-		if rec.Key.Name == "a/secret" || method == http.MethodDelete || role == "guest" || debug == "a b" {
+		if rec.Key.Name == "a/secret" || method == http.MethodDelete || role == "guest" || role == "a, b" || debug == "a b" {
 			return &registry.Deny{Status: http.StatusNotFound, Reason: "not on the list"}
 		}
 		return nil
@@ -193,7 +193,7 @@ func TestFiltersJudgeEachRequestBeforeAnythingElse(t *testing.T) {
 	n.expect(200, "GET /a")
 	rows := [][2]string{
 		{"GET /a/secret", "A: b"}, {"GET /a/secret?b", "Cookie: a"}, {"GET //a//%73ecret", "A: b"}, {"PUT /a%2Fsecret", "A: b"},
-		{"DELETE /a", "Edgecache-Method: GET"}, {"GET /a", "X-Role: guest"}, {"GET /a?debug=a%20b", "A: b"},
+		{"DELETE /a", "Edgecache-Method: GET"}, {"GET /a", "X-Role: guest"}, {"GET /a", "X-Role: a\r\nx-role: b"}, {"GET /a?debug=a%20b", "A: b"},
 	}
 	for _, row := range rows {
 		if r := n.expect(404, row[0], row[1]); r.body != "edgecache: not on the list\n" {

@@ -115,7 +115,7 @@ func awaitHead(in *bufio.Reader, wait func()) error {
 
 func (r *request) checkFraming() error {
 	r.length = int64(max(r.parsed.ContentLength(), 0))
-	if coding, ok := r.Header("Transfer-Encoding"); ok {
+	if coding, ok := r.first("Transfer-Encoding"); ok {
 		switch {
 		case r.has("Content-Length"):
 			return malformed("Content-Length together with Transfer-Encoding")
@@ -147,11 +147,16 @@ func (r *request) last() bool {
 	return r.lists("Connection", "close") || r.old && !r.lists("Connection", "keep-alive")
 }
 
-// Header returns the first header with this name.
+// Header returns all lines of a header as one value. It allocates only if there are several.
 func (r *request) Header(name string) (string, bool) {
 	if sameName(name, headerMethod) {
 		return r.method, true
 	}
+	return r.fields.Joined(func(f mirror.Field) bool { return sameName(f.Name, name) })
+}
+
+// first returns the first line of a header.
+func (r *request) first(name string) (string, bool) {
 	for i := range r.fields {
 		if sameName(r.fields[i].Name, name) {
 			return r.fields[i].Value, true
@@ -191,12 +196,12 @@ func (r *request) Query(name string) (string, bool) {
 }
 
 func (r *request) has(name string) bool {
-	_, ok := r.Header(name)
+	_, ok := r.first(name)
 	return ok
 }
 
 func (r *request) get(name string) string {
-	value, _ := r.Header(name)
+	value, _ := r.first(name)
 	return value
 }
 

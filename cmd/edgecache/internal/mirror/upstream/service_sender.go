@@ -24,12 +24,7 @@ type sender struct {
 }
 
 func (s *sender) Header(name string) (string, bool) {
-	for _, f := range s.Fields {
-		if strings.EqualFold(f.Name, name) && s.shows(f) {
-			return f.Value, true
-		}
-	}
-	return "", false
+	return s.Fields.Joined(func(f mirror.Field) bool { return strings.EqualFold(f.Name, name) && s.shows(f) })
 }
 
 func (s *sender) shows(f mirror.Field) bool {

@@ -243,6 +243,23 @@ func TestAZoneFilterTurnsToAnotherZoneWhenItsOwnFails(t *testing.T) {
 	r.expect("the near one is dead", "ffff")
 }
 
+func TestEachLineOfAHeaderChoosesAnInstance(t *testing.T) {
+	r := newServiceRig(t, "service://web", nil)
+	r.filters = keepZone(func(attrs registry.Attrs) string {
+		cookies, _ := attrs.Header("cookie")
+		return cookies
+	})
+	r.cached.Store(recordOf(r.instance("first", inZone("a=1")), r.instance("both", inZone("a=1; b=2"))))
+	resp, err := r.Send(t.Context(), mirror.Passed{Method: "POST", Target: "/a", Header: http.Header{"Cookie": {"a=1", "b=2"}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	if body, _ := io.ReadAll(resp.Body); string(body) != "both" {
+		t.Errorf("the instance %s has answered", body)
+	}
+}
+
 func TestOnlyTheCacheKeySteersAFetch(t *testing.T) {
 	r := newServiceRig(t, "service://web", func(o *mirror.Options) { o.Vary, o.Forward = []string{"X-Keyed"}, []string{"X-Unkeyed"} })
 	r.filters = keepZone(func(attrs registry.Attrs) string {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/headers"
 )
 
 // contextPath is the beginning of all paths.
@@ -98,7 +99,7 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) (err error) {
 func asked(r *http.Request, scope string) door.Request {
 	asks := door.Request{From: addrOf(r.RemoteAddr), Scope: scope, Host: r.Host, Headers: map[string]string{}}
 	for name, values := range r.Header {
-		forFilters(asks.Headers, name, values[0])
+		forFilters(asks.Headers, name, headers.Join(name, values))
 	}
 	return asks
 }
