@@ -3536,7 +3536,7 @@ components:
         recent_failures:
           type: array
           maxItems: 20
-          description: The newest first. An item stands for all failures of one kind that one version had for one service.
+          description: The newest first. An item stands for all failures of one kind and cause that one version had for one service.
           items: {$ref: "#/components/schemas/PluginFailure"}
         breaker: {type: string, enum: [closed, open, half-open], description: "Of a filter, the worst of its breakers."}
         registries: {type: array, items: {type: string}, description: "Of a handler, the globs of the mirrors that it answers. Left out for all."}

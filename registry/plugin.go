@@ -65,7 +65,7 @@ type PluginCounts struct {
 	Pending    uint64 `json:"pending,omitempty"`    // calls of a filter that are slow or have failed, and are not counted yet
 }
 
-// A PluginFailure stands for the failures of one kind that one version of a plugin
+// A PluginFailure stands for the failures of one kind and cause that one version of a plugin
 // has had for one service.
 type PluginFailure struct {
 	At       time.Time `json:"at"` // of the last one

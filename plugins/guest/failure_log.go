@@ -2,6 +2,7 @@ package guest
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -14,16 +15,28 @@ import (
 
 const (
 	mostIncidents = 20               // in the status of a plugin
+	mostAlike     = 5                // of these for one kind, service and version, so that texts which always differ do not displace all others
 	mostLogged    = 20               // services that the log names within logSpan
 	logSpan       = 10 * time.Minute // after this time, the log repeats a failure that goes on
 	failingFor    = time.Minute      // a plugin counts as failing for so long after a failure of its own
 	mostTold      = 1 << 10          // the greatest length of a failure's text in the status, in bytes
 )
 
-// An incident is all failures of one kind that a version has had for one service.
+// An incident is all failures of one kind and gist that a version has had for one service.
 type incident struct {
 	registry.PluginFailure
+	gist string   // see [Failure.gist]
 	last *Failure // its text is made only when somebody asks, because a failure may recur in each request
+}
+
+// incidental matches the numbers that change while the cause stays, such as ports, addresses and
+// times. Short ones, such as a status or a line, tell causes apart.
+var incidental = regexp.MustCompile(`0x[0-9a-f]+|\d+\.\d+|\d{4,}`)
+
+// gist returns what two failures with the same cause have in common. It may have secrets.
+func (f *Failure) gist() string {
+	text := f.Error()
+	return incidental.ReplaceAllLiteralString(text[:min(len(text), mostTold)], "#")
 }
 
 // A FailureLog has what one version of a plugin has reported of its failures. The
@@ -102,11 +115,13 @@ func versionOf(plugin, sha256 string) string { return fmt.Sprintf("%s, sha256 %.
 
 // remember makes a failure the newest incident.
 func (h *History) remember(m *Module, f *Failure, key registry.Key, now time.Time) {
+	gist := f.gist()
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	at := slices.IndexFunc(h.incidents, func(i incident) bool {
+	isAlike := func(i incident) bool {
 		return i.Kind == f.Kind && i.Service == key.Name && i.Registry == key.Registry && i.SHA256 == m.SHA256
-	})
+	}
+	at := slices.IndexFunc(h.incidents, func(i incident) bool { return isAlike(i) && i.gist == gist })
 	var i incident
 	if at >= 0 {
 		i = h.incidents[at]
@@ -115,11 +130,19 @@ func (h *History) remember(m *Module, f *Failure, key registry.Key, now time.Tim
 			f = f.With(r) // an earlier call that has failed alike is better than none
 		}
 	} else {
+		alike := 1
+		h.incidents = slices.DeleteFunc(h.incidents, func(i incident) bool {
+			if !isAlike(i) {
+				return false
+			}
+			alike++
+			return alike > mostAlike
+		})
 		var version registry.PluginStatus
 		m.Report(&version)
 		i.PluginFailure = registry.PluginFailure{Kind: f.Kind, Registry: key.Registry, Service: key.Name, Plugin: version.Plugin, SHA256: m.SHA256}
 	}
-	i.At, i.Count, i.last = now, i.Count+1, f
+	i.At, i.Count, i.gist, i.last = now, i.Count+1, gist, f
 	h.incidents = slices.Insert(h.incidents[:min(len(h.incidents), mostIncidents-1)], 0, i)
 	h.trimReplaysLocked()
 }

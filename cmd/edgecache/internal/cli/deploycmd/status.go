@@ -77,7 +77,7 @@ func FailuresCommand(g *cli.Globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "failures NAME [--fixture [FILE]]",
 		Short: "Show the last 20 failures of a plugin in a node, or save one as a fixture",
-		Long: "Show the last 20 failures of a plugin in a node. A row stands for all of one kind, service and version.\n" +
+		Long: "Show the last 20 failures of a plugin in a node. A row stands for all of one kind, cause, service and version.\n" +
 			"--fixture saves the newest as a fixture with which `plugin test` repeats the call. That needs the scope admin.\n" +
 			"A node keeps no random numbers. If an adapter's requests depend on them, use `plugin record`.",
 		Example: "  edgecache plugin failures zone\n  edgecache plugin failures zone --service billing --fixture zone/tests/billing.yaml",
