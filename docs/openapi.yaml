@@ -3731,7 +3731,7 @@ components:
         registries: {type: array, items: {$ref: "#/components/schemas/Account"}}
         filters:
           type: array
-          description: What each filter did. `dropped`, `reordered` and `error` need the admin port and the scope `admin`.
+          description: What each filter did. `dropped`, `reordered`, `reweighted` and `error` need the admin port and the scope `admin`.
           items:
             type: object
             required: [filter, outcome]
@@ -3741,6 +3741,7 @@ components:
               outcome: {type: string, enum: [applied, min_keep, skipped, failed]}
               dropped: {type: array, items: {type: string}, description: IDs of instances.}
               reordered: {type: boolean}
+              reweighted: {type: array, items: {type: string}, description: IDs of instances that got another weight or priority.}
               error: {type: string}
     Account:
       type: object

@@ -16,7 +16,9 @@ func (r reader) observed(steps *[]registry.FilterStep) reader {
 		filters[i].Filter = registry.FilterFunc(func(attrs registry.Attrs, rec *registry.Record, sel *registry.Selection) error {
 			before := picksOf(rec, sel)
 			err := f.Filter.Filter(attrs, rec, sel)
-			*steps = append(*steps, stepOf(&f, err, rec, before, picksOf(rec, sel)))
+			step := stepOf(&f, err, rec, before, picksOf(rec, sel))
+			step.Reweighted = reweightedBy(rec, sel)
+			*steps = append(*steps, step)
 			return err
 		})
 	}
@@ -29,6 +31,19 @@ func picksOf(rec *registry.Record, sel *registry.Selection) []int32 {
 	own := registry.Selection{All: sel.All, Picks: slices.Clone(sel.Picks)}
 	own.Expand(rec)
 	return own.Picks
+}
+
+// reweightedBy returns the IDs of the selected instances whose weight or priority a filter has just changed.
+func reweightedBy(rec *registry.Record, sel *registry.Selection) (ids []string) {
+	if sel.Reweighted == nil {
+		return nil
+	}
+	for _, pick := range picksOf(rec, sel) {
+		if in := &rec.Instances[pick]; in.Weighting() != sel.Reweighted.Instances[pick].Weighting() {
+			ids = append(ids, in.ID)
+		}
+	}
+	return ids
 }
 
 func stepOf(f *registry.NamedFilter, err error, rec *registry.Record, before, after []int32) registry.FilterStep {

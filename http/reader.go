@@ -49,7 +49,7 @@ func (r reader) answer(ctx context.Context, q *registry.Query, by caller, out *r
 	if err == nil || !r.denies(q.Registry) {
 		return err
 	}
-	if r.keepsSecret(err, by, out.Record) {
+	if r.keepsSecret(err, by, out.Original()) {
 		err = r.absence(q, out)
 	}
 	if errors.Is(err, registry.ErrNotFound) { // a change of the filters may have hidden it, and all absences must look alike

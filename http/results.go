@@ -126,7 +126,7 @@ func (r *results) lookOne(ctx context.Context, query *registry.Query, one *item)
 	}
 	if len(one.result.Filters) > 0 && !one.result.Selection.All {
 		var before registry.Selection
-		query.Select.Apply(one.result.Record, &before)
+		query.Select.Apply(one.result.Original(), &before)
 		one.narrowed = len(one.result.Selection.Picks) < before.Len(one.result.Record)
 	}
 	var version int

@@ -21,7 +21,7 @@ const (
 	chanceLasts = time.Minute
 
 	mostVerdicts = 1024 // of one record, in each of its two tables
-	verdictBytes = 96
+	verdictBytes = 128
 )
 
 // askingPause returns the pause after unsteady verdicts were asked for since began.
@@ -29,14 +29,15 @@ func (s *Server) askingPause(began time.Time) time.Duration {
 	return max(cmp.Or(time.Duration(s.askEvery.Load()), retryEvery), askingShare*time.Since(began))
 }
 
-// A verdict has hashes of the instances that the filters have left.
-type verdict struct{ set, order uint64 }
+// A verdict has hashes of the instances that the filters have left, and of the weights
+// and priorities that they have given.
+type verdict struct{ set, order, weights uint64 }
 
 func verdictOf(out *registry.Result, err error) (v verdict) {
 	if err != nil {
 		return v
 	}
-	v.set, v.order = 1, 1
+	v.set, v.order, v.weights = 1, 1, out.Record.Hash()
 	for at := range out.Selection.Len(out.Record) {
 		if !out.Selection.All {
 			at = int(out.Selection.Picks[at])
@@ -52,13 +53,16 @@ var verdictSeed = maphash.MakeSeed()
 // A lastVerdict is what equal requests for one record have got.
 type lastVerdict struct {
 	verdict
-	index                  uint64    // under which they get it; 0: that of the record
-	randomSet, randomOrder time.Time // until when these count as picked by chance
+	index                                 uint64    // under which they get it; 0: that of the record
+	randomSet, randomOrder, randomWeights time.Time // until when these count as picked by chance
 }
 
 func (l *lastVerdict) differs(v verdict) bool {
 	if v.set != l.set {
 		return time.Now().After(l.randomSet)
+	}
+	if v.weights != l.weights && time.Now().After(l.randomWeights) {
+		return true
 	}
 	return v.order != l.order && time.Now().After(l.randomOrder)
 }
@@ -86,7 +90,7 @@ func (r reader) noteVerdict(fs *filterSet, q *registry.Query, by caller, out *re
 	if errors.Is(err, registry.ErrFilterFailed) {
 		return
 	}
-	rec, filters := out.Record, r.filters()
+	rec, filters := out.Original(), r.filters()
 	kept, ok := rec.Derived(&fs.verdicts).(*recordVerdicts)
 	if !ok {
 		kept = rec.Derive(&fs.verdicts, &recordVerdicts{verdictTable: &verdictTable{}}).(*recordVerdicts)
@@ -105,7 +109,7 @@ func (r reader) noteVerdict(fs *filterSet, q *registry.Query, by caller, out *re
 		}
 	}
 	if last.index > out.Index {
-		out.Index, out.Record = last.index, kept.copyOf(rec, last.index)
+		out.Index, out.Record = last.index, kept.copyOf(out.Record, last.index)
 	}
 }
 
@@ -118,12 +122,16 @@ func askAgain(filters []registry.NamedFilter, by caller, rec *registry.Record, s
 	}
 	first, until := ask(), time.Now().Add(chanceLasts)
 	for range chanceAsks - 1 {
-		switch v := ask(); {
-		case v.set != first.set:
-			last.randomSet, last.randomOrder = until, until
+		v := ask()
+		if v.set != first.set {
+			last.randomSet, last.randomOrder, last.randomWeights = until, until, until
 			return last
-		case v.order != first.order:
+		}
+		if v.order != first.order {
 			last.randomOrder = until
+		}
+		if v.weights != first.weights {
+			last.randomWeights = until
 		}
 	}
 	if last.differs(first) {

@@ -53,6 +53,52 @@ func TestAllWhoWaitHearOfAVerdictThatChangesWithTime(t *testing.T) {
 	}
 }
 
+// openReweighting returns a node whose filter gives the first instance of web the weight that weight says.
+func openReweighting(t *testing.T, weight func() uint32) *liveNode {
+	n, _ := openFiltered(t, registry.NamedFilter{Name: "f", Services: []string{"web"}, NeverDenies: true,
+		Filter: registry.FilterFunc(func(_ registry.Attrs, rec *registry.Record, sel *registry.Selection) error {
+			sel.Reweighted, sel.Unsteady = rec.Reweighted([]registry.Weighting{{Weight: weight()}, {Weight: 100}}), true
+			return nil
+		})})
+	n.SetAskEvery(5 * time.Millisecond)
+	return n
+}
+
+func TestAllWhoWaitHearOfAWeightThatChangesWithTime(t *testing.T) {
+	t.Parallel()
+	var weight atomic.Uint32
+	weight.Store(300)
+	n := openReweighting(t, weight.Load)
+	before, tag := n.indexOf(t, "web"), get(t, n.Addr(), "/v1/services/web").header["etag"]
+	watch := follow(t, n.Addr(), "/v1/watch?service=web")
+	watch.expect("reset", "upsert web", "synced")
+	blocked := map[string]*wire{`"weight":7`: n.block(t, "/v1/services/web"), `"Passing":7`: n.block(t, "/v1/health/service/web")}
+	n.awaitWaiters(t, 1+len(blocked))
+	weight.Store(700)
+	if e := watch.expect("upsert web"); !strings.Contains(e.data, `"weight":7`) {
+		t.Errorf("a watch hears %s", e.data)
+	}
+	for want, w := range blocked {
+		if r, err := w.read(); err != nil || !strings.Contains(r.body, want) {
+			t.Errorf("a blocking request: %s %v, want %s", r.body, err, want)
+		}
+	}
+	if r := get(t, n.Addr(), "/v1/services/web", "If-None-Match: "+tag); r.status != 200 || n.indexOf(t, "web") <= before {
+		t.Errorf("status %d for the former ETag, and the index %s after %d", r.status, r.header["edgecache-index"], before)
+	}
+}
+
+func TestAWeightByChanceMovesNoIndex(t *testing.T) {
+	var calls atomic.Uint32
+	n := openReweighting(t, func() uint32 { return calls.Add(1) })
+	first := n.indexOf(t, "web")
+	for range 5 {
+		if index := n.indexOf(t, "web"); index != first {
+			t.Fatalf("the index went from %d to %d", first, index)
+		}
+	}
+}
+
 func TestAVerdictByChanceMovesNoIndex(t *testing.T) {
 	var calls atomic.Int32
 	n := openUnsteady(t, func() int32 { return calls.Add(1) % 2 })

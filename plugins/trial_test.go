@@ -28,9 +28,9 @@ type held struct {
 
 func (*held) Sample(_ int, wanted func(registry.Key) bool) (records []*registry.Record) {
 	for n := range 10 {
-		rec := &registry.Record{Key: registry.Key{Registry: "echo", Name: fmt.Sprint("s", n)}, Instances: []registry.Instance{{ID: "a"}, {ID: "b"}}}
+		rec := &registry.Record{Key: registry.Key{Registry: "echo", Name: fmt.Sprint("s", n)}, Instances: []registry.Instance{{ID: "a", Weight: 100}, {ID: "b", Weight: 100}}}
 		if n == 3 {
-			rec.Instances = append(rec.Instances, registry.Instance{ID: "c"})
+			rec.Instances = append(rec.Instances, registry.Instance{ID: "c", Weight: 100})
 		}
 		if rec.Seal(1); wanted(rec.Key) {
 			records = append(records, rec)
@@ -102,6 +102,29 @@ func TestWhichVersionsOfAFilterAreRefused(t *testing.T) {
 				t.Errorf("status after the trial: %+v", s)
 			}
 		})
+	}
+}
+
+func TestTheTrialOfAFilterComparesWeights(t *testing.T) {
+	testkit.WithoutRace(t) // it compiles the engine of scripts
+	script := func(changes string) []filter.Options {
+		o := filter.Defaults()
+		o.Name, o.MinKeep = "f", 0
+		o.Plugin = testkit.Files(t, "f.js", "/* edgecache {name: f, kind: filter, abi: '1.7'} */\n"+
+			"export const filter = (all) => all.map((one) => ({...one, "+changes+"}));")
+		return []filter.Options{o}
+	}
+	h, err := plugins.NewHost(script("weight: 1"), plugins.HostOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer h.Close()
+	if got := try(t, h, script("weight: 2, priority: 1"), nil, 0); got != "" {
+		t.Errorf("other weights are refused: %s", got)
+	}
+	const want = "loses 10 of 10 names that the running one answers: s0 (instances [a(weight 0)(priority 1) b(weight 0)(priority 1)])"
+	if got := try(t, h, script("weight: 0, priority: 1"), nil, 0); !strings.Contains(got, want) {
+		t.Errorf("refusal %q, want %q", got, want)
 	}
 }
 

@@ -43,6 +43,8 @@ type Answer struct {
 	// Bound is the age up to which the engine serves the answer as a stale one.
 	// 0: the engine does not say.
 	Bound time.Duration
+
+	original *Record // see Result.Original; nil: no filter has replaced Record
 }
 
 // Forward says why a registry was asked, in the words of RFC 9211.
@@ -162,6 +164,14 @@ type Result struct {
 	Private   bool
 }
 
+// Original returns the record without the weights and priorities that filters have given it.
+func (r *Result) Original() *Record {
+	if r.original != nil {
+		return r.original
+	}
+	return r.Record
+}
+
 // Unfiltered returns the filters that have failed, so that the answer goes out
 // without them. It allocates nothing if there are none.
 func (r *Result) Unfiltered() (filters []string) {
@@ -255,6 +265,9 @@ func (r *Result) filter(filters []NamedFilter, attrs Attrs) error {
 		}
 		r.Private = r.Private || f.Private
 		err := f.Filter.Filter(attrs, r.Record, &r.Selection)
+		if next := r.Selection.Reweighted; next != nil {
+			r.original, r.Record, r.Selection.Reweighted = r.Original(), next, nil
+		}
 		switch {
 		case err == nil:
 			r.Filters = append(r.Filters, FilterOutcome{f.Name, "applied"})

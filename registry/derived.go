@@ -53,10 +53,14 @@ func (r *Record) Derived(o *Owner) any {
 	if d == nil {
 		return nil
 	}
+	d.markUsed()
+	return d.value
+}
+
+func (d *derived) markUsed() {
 	if !d.used.Load() { // a store for each read would make processors fight for the cache line
 		d.used.Store(true)
 	}
-	return d.value
 }
 
 // Derive keeps a value with the record and returns it. If the owner keeps a

@@ -22,9 +22,10 @@ type FilterStep struct {
 	Outcome string `json:"outcome"` // as in [FilterOutcome], or failed if the lookup fails with the filter
 
 	// The fields below are only for callers with the scope admin.
-	Dropped   []string `json:"dropped,omitempty"` // IDs of instances
-	Reordered bool     `json:"reordered,omitempty"`
-	Error     string   `json:"error,omitempty"`
+	Dropped    []string `json:"dropped,omitempty"` // IDs of instances
+	Reordered  bool     `json:"reordered,omitempty"`
+	Reweighted []string `json:"reweighted,omitempty"` // IDs of instances that got another weight or priority
+	Error      string   `json:"error,omitempty"`
 }
 
 // An Account says what a node holds of a name from one registry.

@@ -7,7 +7,7 @@ import (
 )
 
 // A Filter decides for each request which of the selected instances an answer
-// holds. It may drop and reorder instances or deny the request, but must not
+// holds. It may drop, reorder and reweight instances or deny the request, but must not
 // change the record. If it returns an error other than [ErrFinal], it leaves
 // sel as it was. It must be safe for concurrent use.
 type Filter interface {

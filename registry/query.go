@@ -72,12 +72,17 @@ type Selection struct {
 	// Unsteady is set by a filter whose verdict may change although the record and the
 	// request do not. Those who wait for a change ask such a filter again.
 	Unsteady bool
+
+	// Reweighted is set by a filter that gives instances other weights or priorities, to the
+	// result of [Record.Reweighted]. That copy then takes the record's place in the [Result],
+	// for later filters and for the answer, and the field is nil again.
+	Reweighted *Record
 }
 
 // Apply fills sel with the instances of rec that s keeps. It allocates only to
 // grow Picks.
 func (s *Select) Apply(rec *Record, sel *Selection) {
-	sel.Picks, sel.Port, sel.All, sel.Unsteady = sel.Picks[:0], s.Port, false, false
+	sel.Picks, sel.Port, sel.All, sel.Unsteady, sel.Reweighted = sel.Picks[:0], s.Port, false, false, nil
 	if s.plain() && (rec.servable || s.Health > HealthWarning) {
 		sel.All = true
 		return

@@ -27,13 +27,14 @@ type Record struct {
 	// or turned them off. The engine believes that at once, see [ErrDeleted].
 	Deliberate bool
 
-	servable  bool   // whether the default selection keeps every instance
-	ranked    bool   // whether the instances differ in priority
-	holders   uint16 // see Budget.Hold; the budget's mutex protects it
-	size      uint32 // see Size
-	hash      uint64 // content hash
-	fragments atomic.Pointer[Fragments]
-	derived   atomic.Pointer[derivedSet]
+	servable   bool   // whether the default selection keeps every instance
+	ranked     bool   // whether the instances differ in priority
+	reweighted bool   // see Reweighted
+	holders    uint16 // see Budget.Hold; the budget's mutex protects it
+	size       uint32 // see Size
+	hash       uint64 // content hash
+	fragments  atomic.Pointer[Fragments]
+	derived    atomic.Pointer[derivedSet]
 }
 
 // A Revision identifies one state of a record in its registry. Revisions can be
@@ -173,7 +174,7 @@ func (r *Record) WithIndex(index uint64) *Record {
 	return &Record{
 		Key: r.Key, Kind: r.Kind, Revision: r.Revision, Index: index, Instances: r.Instances, Versions: r.Versions,
 		Metadata: r.Metadata, Document: r.Document, MediaType: r.MediaType, Tags: r.Tags, Wishes: r.Wishes,
-		hash: r.hash, size: r.size, servable: r.servable, ranked: r.ranked,
+		hash: r.hash, size: r.size, servable: r.servable, ranked: r.ranked, reweighted: r.reweighted,
 	}
 }
 

@@ -147,15 +147,19 @@ func (s *scale) walkFields(v reflect.Value) {
 	}
 }
 
-// addRecord counts a record. A copy under another index has only its own JSON.
+// addRecord counts a record. A copy under another index has only its own JSON, and one with
+// other weights also its list of instances.
 func (s *scale) addRecord(r *Record) {
 	if r == s.of {
 		return
 	}
 	s.records = append(s.records, r)
-	if s.of != nil && r.hash == s.of.hash && unsafe.SliceData(r.Instances) == unsafe.SliceData(s.of.Instances) {
+	switch {
+	case s.of != nil && r.hash == s.of.hash && unsafe.SliceData(r.Instances) == unsafe.SliceData(s.of.Instances):
 		s.bytes += r.sizeOwn()
-	} else {
+	case s.of != nil && r.reweighted && r.Key == s.of.Key:
+		s.bytes += r.sizeOwn() + allocated(len(r.Instances)*int(unsafe.Sizeof(Instance{})))
+	default:
 		s.bytes += r.Size()
 	}
 }

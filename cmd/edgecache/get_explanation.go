@@ -179,6 +179,9 @@ func filterLine(f *registry.FilterStep) string {
 	if f.Reordered {
 		line += ", changed the order"
 	}
+	if len(f.Reweighted) > 0 {
+		line += ", changed the weight or priority of " + strings.Join(f.Reweighted, " ")
+	}
 	if f.Error != "" {
 		line += ": " + f.Error
 	}

@@ -105,9 +105,11 @@ func registrationHash(rec *registry.Record) uint64 {
 		}
 		// Consul writes the checks last. What comes before them has more than the fields,
 		// and has the weights as they were registered, which no check changes.
-		if checks := bytes.LastIndex(raw, []byte(`"Checks":`)); checks >= 0 {
+		checks := bytes.LastIndex(raw, []byte(`"Checks":`))
+		if checks >= 0 {
 			hashWithoutIndexes(h, raw[:checks])
-		} else {
+		}
+		if checks < 0 || rec.IsReweighted() {
 			fields = binary.AppendUvarint(fields, uint64(in.Weight))
 		}
 		_, _ = h.Write(fields)

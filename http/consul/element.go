@@ -174,6 +174,13 @@ func (a *api) elements(rec *registry.Record) *elements {
 		e.bare = e.bare || known.IsConsul(rec.Key.Registry) || merged && known.IsConsul(part)
 		e.list[i], original = encode(m.describe(rec, in, scale)), false
 	}
+	if rec.IsReweighted() {
+		for i := range e.list {
+			in := &rec.Instances[i]
+			e.list[i] = withWeight(e.list[i], in.Health, int(scale.Whole(in.Weight)))
+		}
+		original = false
+	}
 	if original {
 		e.body = face.NewBody(rec.Document)
 	} else {
@@ -185,6 +192,28 @@ func (a *api) elements(rec *registry.Record) *elements {
 	}
 	e.body.Gzip = new(face.Gzip)
 	return rec.Derive(&m.Owner, e).(*elements)
+}
+
+// withWeight returns an element with the weight that a filter has given to its instance. Of Consul's
+// two weights, that is the one which counts for the instance's health.
+func withWeight(raw []byte, health registry.Health, weight int) []byte {
+	var e, s map[string]json.RawMessage
+	if json.Unmarshal(raw, &e) != nil || json.Unmarshal(e["Service"], &s) != nil || s == nil {
+		return raw
+	}
+	both := serviceWeights{1, 1}
+	_ = json.Unmarshal(s["Weights"], &both) // those that it lacks have Consul's default
+	counts := &both.Passing
+	if health == registry.HealthWarning {
+		counts = &both.Warning
+	}
+	if *counts == weight {
+		return raw
+	}
+	*counts = weight
+	s["Weights"] = encode(both)
+	e["Service"] = encode(s)
+	return encode(e)
 }
 
 // rawOf returns what the registry wrote of an instance, or nothing.

@@ -288,7 +288,7 @@ func (w *walk) take(found []Found, outage bool) error {
 		out := &f.Result
 		w.bytes += out.Record.Size()
 		w.note(f.Key, out.Index)
-		w.records.add(out.Record.Hash())
+		w.records.add(out.Original().Hash())
 		w.selected.add(out.Selection.Tag(out.Record))
 		w.include(out.Age, out.Stale)
 		if out.Bound > 0 && out.Age <= out.Bound { // a watch may keep a service fresh beyond that

@@ -1,4 +1,4 @@
-import { CACHEABLE, Verdict, call, fail, filter, is, keep, length, toString } from "./edgecache";
+import { CACHEABLE, Verdict, call, fail, filter, is, keep, length, setPriority, setWeight, toString } from "./edgecache";
 import { document, ec_rewrite, rewriter, utf8 } from "./document";
 import { Request, Sample, equal } from "./testing";
 
@@ -26,6 +26,10 @@ function decide(): Verdict {
   for (let i: u32 = 0; i < call.count; i++) {
     const at = call.at(i);
     if (at.registered == 7 && is(at.region, "eu") && is(at.node, "n1") && at.hasTag("stable")) keep.add(i);
+    if (at.priority > 0) {
+      setWeight(i, at.weight / 2);
+      setPriority(i, at.priority + 1);
+    }
   }
   return keep.verdict();
 }
@@ -43,6 +47,17 @@ export function testWhatIsKnownOfAnInstance(): void {
   equal("without needs.instance", new Request("web", [new Sample("plain")]).decide(), "");
   const all = [sample("eu", ["v1", "stable"]), sample("eu", ["v1"]), sample("us", ["stable"])];
   equal("with it", new Request("web", all).decide(), "0");
+}
+
+export function testWeightsAndPrioritiesAreSet(): void {
+  const standby = new Sample("b");
+  standby.weight = 100;
+  standby.priority = 7;
+  const r = new Request("web", [new Sample("a"), standby]);
+  for (let round = 0; round < 2; round++) {
+    r.decide();
+    equal("what it has set", r.changes, "weight 1 50\npriority 1 8\n");
+  }
 }
 
 export function testAnAttributeOutlivesItsCall(): void {

@@ -1,4 +1,4 @@
-// The plugin kit for AssemblyScript, of ABI 1.2 (docs/extend/plugin-abi.md). It is one long
+// The plugin kit for AssemblyScript, of ABI 1.7 (docs/extend/plugin-abi.md). It is one long
 // file, for authors who copy it.
 //
 // A filter registers itself, has the exports, and is built with
@@ -20,6 +20,10 @@ declare function hostLog(level: i32, text: usize, length: u32): void;
 declare function hostError(text: usize, length: u32): void;
 @external("edgecache_v1", "config_get")
 declare function hostConfig(key: usize, keyLength: u32, buffer: usize, capacity: u32): i32;
+@external("edgecache_v1", "weight_set")
+declare function hostWeight(position: u32, hundredths: u32): void;
+@external("edgecache_v1", "priority_set")
+declare function hostPriority(position: u32, priority: u32): void;
 
 const IN: u32 = 64 << 10; // what the host writes
 const OUT: u32 = 20 << 10; // what a verdict may take: an order of 10 000
@@ -88,7 +92,7 @@ export class Instance {
   idHash: u64;
   /** FNV-1a, of 32 bits, of the zone. Two zones may share it. */
   zoneHash: u32;
-  /** The share of load it wants, relative to others. */
+  /** The share of load it wants, relative to others, in hundredths. */
   weight: u32;
   private addressOff: u32;
   private addressLength: u16;
@@ -147,6 +151,11 @@ export class Instance {
    *  theirs. */
   get registered(): u64 {
     return load<u64>(this.more);
+  }
+
+  /** Its priority. It needs priority in the manifest's needs.instance. */
+  get priority(): u16 {
+    return call.step <= 80 ? 0 : load<u16>(changetype<usize>(this), 80);
   }
 
   /** Its region. */
@@ -384,6 +393,21 @@ export namespace order {
   export function verdict(): Verdict {
     return 3 | ((<u64>listed) << 32);
   }
+}
+
+/** Gives an instance another weight, in hundredths: 100 is normal, and 0 takes no traffic.
+ *  It counts with the verdict. The manifest's may must have reorder, and for 0 also drop. A
+ *  filter that sets a weight or a priority needs ABI 1.7. */
+export function setWeight(i: u32, hundredths: u32): void {
+  if (i >= call.count) throw new Error("no such instance");
+  hostWeight(i, hundredths);
+}
+
+/** Gives an instance another priority, of at most 65535, as setWeight does for the weight.
+ *  Clients use the lowest first, and the others as standbys. */
+export function setPriority(i: u32, priority: u32): void {
+  if (i >= call.count) throw new Error("no such instance");
+  hostPriority(i, priority);
 }
 
 /** Refuses the request, with an HTTP status from 400 to 599 and a reason of 1 KiB

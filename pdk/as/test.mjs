@@ -11,6 +11,7 @@ const HOSTS = /^(host|connection|content-length|transfer-encoding|upgrade|te|tra
 
 // A Host is what a module imports, and what its test says of the world.
 class Host {
+  changes = ""; // the weights and priorities that a filter has set
   memory;
   config = new Map();
   kv = new Map();
@@ -124,6 +125,8 @@ class Host {
         return 0;
       },
       kv_del: (key, length) => (this.kv.delete(this.text(key, length)), 0),
+      weight_set: (at, hundredths) => void (this.changes += `weight ${at} ${hundredths >>> 0}\n`),
+      priority_set: (at, priority) => void (this.changes += `priority ${at} ${priority}\n`),
       now_ms: () => this.now,
       deadline_ms: () => 10_000,
     };
@@ -142,6 +145,11 @@ class Host {
       chunk: (bytes) => void (this.pieces = bytes),
       clock: (ms) => void (this.now = ms),
       begin: (name, held, cursor) => this.begin(this.string(name), this.string(held), this.string(cursor)),
+      take_set: (buffer, capacity) => {
+        const length = this.give(this.changes, buffer, capacity);
+        if (length <= capacity) this.changes = "";
+        return length;
+      },
       take: (what, buffer, capacity) => this.give(this.taken(this.string(what)), buffer, capacity),
     };
   }

@@ -1,4 +1,4 @@
-// Calls that tests of filters make up, of ABI 1.2. A test imports its filter and
+// Calls that tests of filters make up, of ABI 1.7. A test imports its filter and
 // this, is built as a filter is, and is run by
 //
 //   node pdk/as/test.mjs x.wasm
@@ -8,6 +8,8 @@ import { call, ec_arena, ec_filter, ec_init } from "./edgecache";
 
 @external("edgecache_test", "config")
 declare function hostConfig(pointer: string | null, json: string | null): void;
+@external("edgecache_test", "take_set")
+declare function hostTakeSet(buffer: usize, capacity: u32): i32;
 
 const ROWS: u32 = 64 + 32 * 8; // where instances begin
 const OUT: u32 = 64 << 10;
@@ -21,6 +23,8 @@ export class Sample {
   region: string = "";
   node: string = "";
   tags: string[] = [];
+  weight: u32 = 0; // in hundredths
+  priority: u16 = 0;
 
   constructor(
     public id: string,
@@ -29,7 +33,7 @@ export class Sample {
 
   /** Whether it has something of needs.instance. */
   hasMore(): bool {
-    return this.registered != 0 || this.region != "" || this.node != "" || this.tags.length > 0;
+    return this.registered != 0 || this.region != "" || this.node != "" || this.tags.length > 0 || this.priority != 0;
   }
 }
 
@@ -50,6 +54,8 @@ export function zoneHash(zone: string): u32 {
 
 /** A call in a test. */
 export class Request {
+  /** What the filter has set in decide: "weight 1 50" or "priority 1 2", a line each. */
+  changes: string = "";
   private base: usize = ec_arena(80 << 10);
   private end: u32 = ROWS;
   private strings: u32 = ROWS;
@@ -58,7 +64,7 @@ export class Request {
 
   constructor(name: string, instances: Sample[]) {
     memory.fill(this.base, 0, 80 << 10);
-    for (let i = 0; i < instances.length; i++) if (instances[i].hasMore()) this.row = 80;
+    for (let i = 0; i < instances.length; i++) if (instances[i].hasMore()) this.row = 88;
     this.end = this.strings = ROWS + instances.length * this.row;
     this.header(name, instances.length);
     for (let i = 0; i < instances.length; i++) this.instance(this.base + ROWS + i * this.row, instances[i]);
@@ -83,6 +89,9 @@ export class Request {
    *  403 reason", or "fail 1". */
   decide(): string {
     const verdict = ec_filter(this.end);
+    const lines = new ArrayBuffer(hostTakeSet(0, 0));
+    hostTakeSet(changetype<usize>(lines), lines.byteLength);
+    this.changes = String.UTF8.decode(lines);
     const action = <u32>(verdict & 0xff);
     const code = (<u32>(verdict >> 16)) & 0xffff;
     const arg = <u32>(verdict >> 32);
@@ -131,6 +140,7 @@ export class Request {
 
   private instance(row: usize, s: Sample): void {
     store<u32>(row, zoneHash(s.zone), 8);
+    store<u32>(row, s.weight, 12);
     store<u32>(row, this.text(s.address), 16);
     store<u16>(row, <u16>String.UTF8.byteLength(s.address), 20);
     store<u16>(row, <u16>String.UTF8.byteLength(s.version), 26);
@@ -139,7 +149,7 @@ export class Request {
     store<u16>(row, <u16>String.UTF8.byteLength(s.id), 38);
     store<u32>(row, this.text(s.id), 40);
     store<u32>(row, this.text(s.version), 44);
-    if (this.row == 80) this.more(row, s);
+    if (this.row > 48) this.more(row, s);
     if (s.meta.length == 0) return;
     const table = (this.end + 3) & ~3;
     this.end = table + 8 * s.meta.length;
@@ -149,6 +159,7 @@ export class Request {
 
   private more(row: usize, s: Sample): void {
     store<u64>(row, s.registered, 48);
+    store<u16>(row, s.priority, 80);
     store<u32>(row, this.text(s.region), 56);
     store<u32>(row, this.text(s.node), 60);
     store<u16>(row, <u16>String.UTF8.byteLength(s.region), 64);

@@ -1,4 +1,4 @@
-/* edgecache.h: the plugin kit for C, of ABI 1.2 (docs/extend/plugin-abi.md). What it has
+/* edgecache.h: the plugin kit for C, of ABI 1.7 (docs/extend/plugin-abi.md). What it has
  * for filters ends where EC_ADAPTER is defined: edgecache_adapter.h does that.
  *
  * A filter includes it, defines ec_start and ec_decide, and is built with
@@ -131,6 +131,11 @@ static inline ec_string ec_tag(const ec_instance *in, uint32_t i) {
 	const uint32_t *slot = (const uint32_t *)(ec_memory + ec_more_of(in).tags_off) + 2 * i;
 	return ec_text(slot[0], slot[1]);
 }
+/* Its priority, which follows ec_more if needs.instance has priority. */
+static inline uint16_t ec_priority(const ec_instance *in) {
+	if (ec_call()->stride <= sizeof(ec_instance) + sizeof(ec_more)) return 0;
+	return *(const uint16_t *)((const ec_more *)(in + 1) + 1);
+}
 static inline int ec_has_tag(const ec_instance *in, const char *tag, uint32_t length) {
 	for (uint32_t i = 0; i < ec_tags(in); i++)
 		if (ec_equal(ec_tag(in, i), tag, length)) return 1;
@@ -224,6 +229,12 @@ static inline uint64_t ec_keep_verdict(void) {
 }
 /* Has those of the set first and the others behind them; none is dropped. */
 static inline uint64_t ec_keep_first(void) { return ec_keep_verdict() | 4 << 8; }
+/* These give instance i another weight or priority, which counts with the verdict. A weight
+ * is in hundredths: 100 is normal, and 0 takes no traffic. A priority is at most 65535, and
+ * clients use the lowest first. The manifest's may must have reorder, and for a weight of 0
+ * also drop. A filter that calls them needs ABI 1.7. */
+EC_IMPORT("weight_set") void ec_set_weight(uint32_t i, uint32_t hundredths);
+EC_IMPORT("priority_set") void ec_set_priority(uint32_t i, uint32_t priority);
 /* Refuses the request, with an HTTP status from 400 to 599 and a reason of 1 KiB at
  * most. */
 static inline uint64_t ec_deny(uint16_t status, const char *reason, uint32_t length) {

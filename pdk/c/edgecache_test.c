@@ -9,6 +9,7 @@ static uint64_t ec_decide(void) {
 	for (uint32_t i = 0; i < ec_count(); i++) {
 		const ec_instance *in = ec_at(i);
 		if (ec_registered(in) == 7 && EC_IS(ec_region(in), "eu") && EC_IS(ec_node(in), "n1") && EC_HAS_TAG(in, "stable")) ec_keep_add(i);
+		if (ec_priority(in) > 0) ec_set_weight(i, in->weight / 2), ec_set_priority(i, ec_priority(in) + 1u);
 	}
 	return ec_keep_verdict();
 }
@@ -33,9 +34,11 @@ int main(void) {
 	ec_test_more(7, "eu", "n1", (const char *[]){"v1", "stable", 0});
 	ec_test_instance("b", "", 0, 0);
 	ec_test_more(7, "eu", "n1", (const char *[]){"v1", 0});
+	ec_test_weighting(100, 7);
 	ec_test_instance("c", "", 0, 0);
 	ec_test_more(7, "us", "n1", (const char *[]){"stable", 0});
 	ec_test_equal("with it", ec_test_decide(), "0");
+	ec_test_equal("what it has set", ec_test_set, "weight 1 50\npriority 1 8\n");
 	ec_test_begin("x", 0);
 	ec_test_attribute("mcp");
 	ec_test_equal("a document", ec_test_rewrite("{\"here\":\"here\"}"), "{\"there\":\"there\"}");

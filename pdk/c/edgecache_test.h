@@ -1,4 +1,4 @@
-/* edgecache_test.h: calls that tests of filters make up, of ABI 1.2. A test
+/* edgecache_test.h: calls that tests of filters make up, of ABI 1.7. A test
  * includes its filter's source and then this, and is built for the machine it runs
  * on. Tests of adapters have edgecache_adapter_test.h. */
 #ifndef EDGECACHE_TEST_H
@@ -104,11 +104,19 @@ static void ec_test_instance(const char *id, const char *zone, uint32_t keys, co
 
 /* Has the calls that begin from here on say more of instances, as if the manifest had
  * needs.instance. */
-static void ec_test_needs_more(void) { ec_test_row = sizeof(ec_instance) + sizeof(ec_more); }
+static void ec_test_needs_more(void) { ec_test_row = sizeof(ec_instance) + sizeof(ec_more) + 8; }
+
+static ec_instance *ec_test_last(void) { return (ec_instance *)(ec_memory + EC_TEST_ROWS + ec_test_row * (ec_count() - 1)); }
+
+/* Sets the weight of the last instance and, after ec_test_needs_more, its priority. */
+static void ec_test_weighting(uint32_t hundredths, uint16_t priority) {
+	ec_test_last()->weight = hundredths;
+	if (ec_test_row > sizeof(ec_instance)) *(uint16_t *)((ec_more *)(ec_test_last() + 1) + 1) = priority;
+}
 
 /* Says more of the last instance; tags end with a null. */
 static void ec_test_more(uint64_t registered, const char *region, const char *node, const char **tags) {
-	ec_more *more = (ec_more *)(ec_memory + EC_TEST_ROWS + ec_test_row * ec_count() - sizeof(ec_more));
+	ec_more *more = (ec_more *)(ec_test_last() + 1);
 	more->registered = registered;
 	more->region_off = ec_test_add(region, more->region_len = (uint16_t)strlen(region));
 	more->node_off = ec_test_add(node, more->node_len = (uint16_t)strlen(node));
@@ -118,10 +126,21 @@ static void ec_test_more(uint64_t registered, const char *region, const char *no
 	for (uint32_t k = 0; k < more->tags; k++) ec_test_slot(more->tags_off + 8 * k, tags[k]);
 }
 
+/* What the filter has set in its last decision: "weight 1 50" or "priority 1 2", a line each. */
+static char ec_test_set[4096];
+
+static void ec_test_note(const char *what, uint32_t i, uint32_t value) {
+	size_t end = strlen(ec_test_set);
+	snprintf(ec_test_set + end, sizeof ec_test_set - end, "%s %u %u\n", what, i, value);
+}
+void ec_set_weight(uint32_t i, uint32_t hundredths) { ec_test_note("weight", i, hundredths); }
+void ec_set_priority(uint32_t i, uint32_t priority) { ec_test_note("priority", i, priority); }
+
 /* What the filter decides about the call: "0 2 1" for instances that are kept, in
  * order, "deny 403 reason", or "fail 1 text". */
 static const char *ec_test_decide(void) {
 	static char text[16 << 10];
+	ec_test_set[0] = 0;
 	uint64_t verdict = ec_decide();
 	uint32_t n = ec_count(), arg = (uint32_t)(verdict >> 32), action = verdict & 0xff, code = verdict >> 16 & 0xffff;
 	size_t end = 0;

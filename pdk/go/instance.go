@@ -52,7 +52,8 @@ func (in *Instance) IDHash() uint64 { return in.idHash }
 // same hash.
 func (in *Instance) ZoneHash() uint32 { return in.zoneHash }
 
-// Weight returns the instance's share of the load, relative to the others.
+// Weight returns the instance's share of the load, relative to the others, in
+// hundredths.
 func (in *Instance) Weight() uint32 { return in.weight }
 
 // Port returns the port of the main endpoint.

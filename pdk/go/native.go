@@ -24,12 +24,13 @@ type Sample struct {
 	Registered   int64 // milliseconds since 1970 UTC
 	Region, Node string
 	Tags         []string
+	Priority     uint16
 }
 
 // hasMore reports whether a field is set that the manifest has to name in
 // needs.instance.
 func (s Sample) hasMore() bool {
-	return s.Registered != 0 || s.Region+s.Node != "" || len(s.Tags) > 0
+	return s.Registered != 0 || s.Region+s.Node != "" || len(s.Tags) > 0 || s.Priority != 0
 }
 
 // A Request is a call in a test. There is only one arena, so tests must not use
@@ -49,12 +50,19 @@ type Decision struct {
 	Status  int   // of a denial; 0: the request was not denied
 	Reason  string
 	Failure string // the text that Fail was given
+
+	// What the filter has set, by the numbers of the instances; nil: nothing.
+	Weights    map[int]uint32
+	Priorities map[int]uint16
 }
 
 var native struct {
 	config map[string]string
 	said   string
 	log    []string
+
+	weights    map[int]uint32
+	priorities map[int]uint16
 }
 
 // Start runs the filter's start. config has the values that Config returns, by
@@ -85,8 +93,9 @@ func (r *Request) Decide() Decision {
 	if end > inSize {
 		panic("edgecache: the request does not fit into a frame")
 	}
+	native.weights, native.priorities = nil, nil
 	v := decides(c.begin(uint32(end)))
-	d := Decision{Verdict: v}
+	d := Decision{Verdict: v, Weights: native.weights, Priorities: native.priorities}
 	out := func(off int) []byte { return memoryAt(int(c.out)+off, outSize-off) }
 	n, arg := len(r.Instances), uint32(v>>32)
 	switch byte(v) {
@@ -156,7 +165,7 @@ func (r *Request) write(c *Call) int {
 	const header, slotSize = 64, 8
 	stride, asked := int(unsafe.Sizeof(Instance{})), slices.ContainsFunc(r.Instances, Sample.hasMore)
 	if asked {
-		stride += int(unsafe.Sizeof(more{}))
+		stride = int(priorityOff) + 8
 	}
 	const rows = header + maxSlots*slotSize
 	w := writer{c: c, b: memoryAt(0, inSize), strings: rows + len(r.Instances)*stride}
@@ -176,6 +185,7 @@ func (r *Request) write(c *Call) int {
 		w.instance(c.At(i), &r.Instances[i])
 		if asked {
 			w.more(c.At(i).more(), &r.Instances[i])
+			*(*uint16)(unsafe.Add(unsafe.Pointer(c.At(i)), priorityOff)) = r.Instances[i].Priority
 		}
 	}
 	return w.end
@@ -250,6 +260,20 @@ func (w *writer) more(m *more, s *Sample) {
 }
 
 func hostLog(_ Level, text string) { native.log = append(native.log, text) }
+
+func hostWeight(i int, hundredths uint32) {
+	if native.weights == nil {
+		native.weights = map[int]uint32{}
+	}
+	native.weights[i] = hundredths
+}
+
+func hostPriority(i int, priority uint16) {
+	if native.priorities == nil {
+		native.priorities = map[int]uint16{}
+	}
+	native.priorities[i] = priority
+}
 
 func hostError(text string) { native.said = text }
 

@@ -16,6 +16,16 @@ func importErrorSet(text unsafe.Pointer, length uint32)
 //go:wasmimport edgecache_v1 config_get
 func importConfigGet(key unsafe.Pointer, keyLength uint32, buffer unsafe.Pointer, capacity uint32) int32
 
+//go:wasmimport edgecache_v1 weight_set
+func importWeightSet(position, hundredths uint32)
+
+//go:wasmimport edgecache_v1 priority_set
+func importPrioritySet(position, priority uint32)
+
+func hostWeight(i int, hundredths uint32) { importWeightSet(uint32(i), hundredths) }
+
+func hostPriority(i int, priority uint16) { importPrioritySet(uint32(i), uint32(priority)) }
+
 func pointer(s string) unsafe.Pointer { return unsafe.Pointer(unsafe.StringData(s)) }
 
 func hostLog(level Level, text string) { importLog(int32(level), pointer(text), uint32(len(text))) }

@@ -5,7 +5,7 @@ declare const config: Record<string, any>;
 
 // Filters
 
-/** An instance as a filter sees it. It cannot be changed. A text that it lacks is "". */
+/** An instance as a filter sees it. It cannot be changed, but a copy of it can have another weight or priority. A text that it lacks is "". */
 interface Instance {
   readonly id: string;
   readonly address: string;
@@ -13,7 +13,10 @@ interface Instance {
   readonly port: number;
   readonly tls: boolean;
   readonly health: Health;
+  /** Its share of the traffic, to a hundredth: 1 is normal, 0 is none. */
   readonly weight: number;
+  /** From 0 to 65535; clients use the lowest first. Reading or changing it needs `abi: "1.7"` in the manifest. */
+  readonly priority: number;
   readonly zone: string;
   readonly region: string;
   readonly node: string;
@@ -49,7 +52,7 @@ interface Denial {
   reason?: string;
 }
 
-/** Returns the instances that the answer contains, in their order. */
+/** Returns the instances that the answer contains, in their order. One may be a copy such as `{...instance, weight: 0.1}`. */
 type Filter = (instances: Instance[], request: FilterRequest, service: FilterService) => Awaitable<Instance[] | Denial>;
 
 /** Returns the text of a document, changed or not. It needs `may: [rewrite]`. */

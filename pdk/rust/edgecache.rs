@@ -1,4 +1,4 @@
-//! The plugin kit for Rust, of ABI 1.2 (docs/extend/plugin-abi.md), without dependencies.
+//! The plugin kit for Rust, of ABI 1.7 (docs/extend/plugin-abi.md), without dependencies.
 //! A filter may use std if it is built for wasm32-wasip1, and must be no_std otherwise.
 //!
 //! A filter includes it, names its two functions, and is built with
@@ -230,6 +230,21 @@ impl Call {
         Order { instances: self.count(), n: 0 }
     }
 
+    /// Gives an instance another weight, in hundredths: 100 is normal, and 0 takes no
+    /// traffic. It counts with the verdict. The manifest's may must have reorder, and for 0
+    /// also drop. A filter that sets a weight or a priority needs ABI 1.7.
+    pub fn set_weight(&self, i: usize, hundredths: u32) {
+        assert!(i < self.count(), "no such instance");
+        host::weight(i, hundredths)
+    }
+
+    /// Gives an instance another priority, as set_weight does for the weight. Clients use
+    /// the lowest first, and the others as standbys.
+    pub fn set_priority(&self, i: usize, priority: u16) {
+        assert!(i < self.count(), "no such instance");
+        host::priority(i, priority)
+    }
+
     /// Refuses the request, with an HTTP status from 400 to 599 and a reason of 1
     /// KiB at most.
     pub fn deny(&self, status: u16, reason: &str) -> Verdict {
@@ -347,7 +362,17 @@ pub mod host {
             pub fn log(level: i32, text: *const u8, length: usize);
             pub fn error_set(text: *const u8, length: usize);
             pub fn config_get(key: *const u8, key_length: usize, buffer: *mut u8, capacity: usize) -> i32;
+            pub fn weight_set(position: usize, hundredths: u32);
+            pub fn priority_set(position: usize, priority: u32);
         }
+    }
+
+    pub fn weight(i: usize, hundredths: u32) {
+        unsafe { import::weight_set(i, hundredths) }
+    }
+
+    pub fn priority(i: usize, priority: u16) {
+        unsafe { import::priority_set(i, priority as u32) }
     }
 
     pub fn log(level: i32, text: &str) {
@@ -413,6 +438,8 @@ pub mod testing;
 
 #[cfg(not(target_arch = "wasm32"))]
 pub mod host {
+    pub(super) use super::testing::{priority, weight};
+
     pub fn log(_: i32, text: &str) {
         println!("{}", text)
     }

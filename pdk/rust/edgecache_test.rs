@@ -114,3 +114,18 @@ fn documents_are_rewritten() {
     assert_eq!(host.rewrite(&r, "{}", elsewhere), Ok("{}".into()));
     assert_eq!(host.rewrite(&Request::default(), "{}", elsewhere), Err("not a server".into()));
 }
+
+#[test]
+fn weights_and_priorities() {
+    fn demote(call: &Call) -> Verdict {
+        call.set_weight(1, call.at(1).weight() / 2);
+        call.set_priority(1, call.at(1).priority() + 1);
+        Verdict::PASS
+    }
+    let host = Host::start(&[], well).unwrap();
+    for priority in [0, 7] {
+        let r = Request { instances: vec![Sample { id: "a", weight: 100, priority, ..Sample::default() }; 2], ..Request::default() };
+        assert_eq!(host.decide(&r, demote), Decision::Kept(vec![0, 1]));
+        assert_eq!((host.weights(), host.priorities()), (vec![(1, 50)], vec![(1, priority + 1)]));
+    }
+}

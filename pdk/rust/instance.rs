@@ -47,6 +47,9 @@ pub(super) struct More {
     pub none: u32,
 }
 
+/// Where an instance has its priority, if the manifest asks for that.
+pub(super) const PRIORITY_AT: usize = core::mem::size_of::<Row>() + core::mem::size_of::<More>();
+
 /// One of the instances that the answer would hold. Strings that it does not have
 /// are empty.
 #[derive(Clone, Copy)]
@@ -77,7 +80,7 @@ impl<'a> Instance<'a> {
         self.row.zone_hash
     }
 
-    /// The share of load it wants, relative to others.
+    /// The share of load it wants, relative to others, in hundredths.
     pub fn weight(&self) -> u32 {
         self.row.weight
     }
@@ -143,6 +146,14 @@ impl<'a> Instance<'a> {
     /// theirs.
     pub fn registered(&self) -> u64 {
         self.more().registered
+    }
+
+    /// Its priority. It needs priority in the manifest's needs.instance.
+    pub fn priority(&self) -> u16 {
+        if self.call.frame().stride as usize <= PRIORITY_AT {
+            return 0;
+        }
+        unsafe { *((self.row as *const Row as *const u8).add(PRIORITY_AT) as *const u16) }
     }
 
     /// Its region.

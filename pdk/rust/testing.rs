@@ -1,12 +1,15 @@
-//! What stands for the host in tests, and makes up calls, of ABI 1.2.
+//! What stands for the host in tests, and makes up calls, of ABI 1.7.
 
 use super::document::Edit;
+use super::instance::PRIORITY_AT;
 use super::{arena, Call, Document, Frame, More, Row, Slot, Verdict, ABSENT, IN, NUMERIC, OUT};
 use std::sync::{Mutex, MutexGuard};
 
 static ONE: Mutex<()> = Mutex::new(()); // there is one arena
 static CONFIG: Mutex<Vec<(String, String)>> = Mutex::new(Vec::new());
 static SAID: Mutex<String> = Mutex::new(String::new());
+static WEIGHTS: Mutex<Vec<(usize, u32)>> = Mutex::new(Vec::new());
+static PRIORITIES: Mutex<Vec<(usize, u16)>> = Mutex::new(Vec::new());
 
 /// An attribute, or a value of metadata.
 #[derive(Clone)]
@@ -31,6 +34,7 @@ pub struct Sample {
     pub region: &'static str,
     pub node: &'static str,
     pub tags: Vec<&'static str>,
+    pub priority: u16,
 }
 
 /// A call in a test, with attributes in the order of the manifest's needs.
@@ -64,6 +68,8 @@ impl Host {
     /// Asks a filter about a request.
     pub fn decide(&self, r: &Request, decide: fn(&Call) -> Verdict) -> Decision {
         unsafe { write(r) }
+        WEIGHTS.lock().unwrap().clear();
+        PRIORITIES.lock().unwrap().clear();
         let v = decide(&unsafe { Call::new() }).0;
         let out = unsafe { std::slice::from_raw_parts(arena().add(IN), OUT) };
         let (arg, code) = ((v >> 32) as usize, (v >> 16) as u16);
@@ -78,6 +84,16 @@ impl Host {
             super::verdict::FAIL => Decision::Failed(code, SAID.lock().unwrap().clone()),
             _ => Decision::Kept(all.collect()),
         }
+    }
+
+    /// The weights that the filter has set in its last decision, each after its instance.
+    pub fn weights(&self) -> Vec<(usize, u32)> {
+        WEIGHTS.lock().unwrap().clone()
+    }
+
+    /// The same for the priorities.
+    pub fn priorities(&self) -> Vec<(usize, u16)> {
+        PRIORITIES.lock().unwrap().clone()
     }
 }
 
@@ -125,8 +141,8 @@ pub fn zone_hash(zone: &str) -> u32 {
 unsafe fn write(r: &Request) {
     const HEADER: usize = 64;
     const ROWS: usize = HEADER + 32 * 8;
-    let more = r.instances.iter().any(|s| s.registered != 0 || !s.region.is_empty() || !s.node.is_empty() || !s.tags.is_empty());
-    let stride = std::mem::size_of::<Row>() + if more { std::mem::size_of::<More>() } else { 0 };
+    let more = r.instances.iter().any(|s| s.registered != 0 || !s.region.is_empty() || !s.node.is_empty() || !s.tags.is_empty() || s.priority != 0);
+    let stride = if more { PRIORITY_AT + 8 } else { std::mem::size_of::<Row>() };
     let at = arena();
     let mut end = ROWS + r.instances.len() * stride;
     let strings = end;
@@ -195,6 +211,7 @@ unsafe fn write(r: &Request) {
             none: 0,
         };
         *(at.add(ROWS + i * stride + std::mem::size_of::<Row>()) as *mut More) = follows;
+        *(at.add(ROWS + i * stride + PRIORITY_AT) as *mut u16) = s.priority;
     }
     *(at as *mut Frame) = Frame {
         magic: 0x31464345,
@@ -225,6 +242,14 @@ pub(super) fn config(key: &str, buffer: &mut [u8]) -> i32 {
             value.len() as i32
         }
     }
+}
+
+pub(super) fn weight(i: usize, hundredths: u32) {
+    WEIGHTS.lock().unwrap().push((i, hundredths));
+}
+
+pub(super) fn priority(i: usize, priority: u16) {
+    PRIORITIES.lock().unwrap().push((i, priority));
 }
 
 pub(super) fn error(text: &str) {

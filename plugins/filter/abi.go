@@ -11,6 +11,7 @@ const (
 	entryOff       = headerSize + guest.MaxSlots*slotSize
 	instanceStride = 48
 	widerStride    = 80 // with the fields that ABI 1.1 added
+	widestStride   = 88 // with the priority
 
 	flagUnchanged = 1 << 0 // the instances and strings are those that this guest got last
 	flagTooLong   = 1 << 4 // an attribute was too long, and is absent

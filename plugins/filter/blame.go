@@ -145,7 +145,7 @@ func (g *generation) askAboutAll(q *question) error {
 	all.All, all.Picks = true, nil
 	p := g.plainQuestion(q.entry, q.rec, q.attrs, &all)
 	err := g.recall(&p)
-	if !all.All {
+	if q.sel.Reweighted = all.Reweighted; !all.All {
 		selected := make([]bool, len(q.rec.Instances))
 		for _, at := range q.sel.Picks {
 			selected[at] = true

@@ -2,6 +2,7 @@ package filter
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -177,7 +178,7 @@ func recordsOf(requests []*sample, held guest.Held) map[registry.Key]*registry.R
 // A probed is what a filter makes of a record.
 type probed struct {
 	text      string
-	instances int  // how many the client gets
+	instances int  // how many the client gets, apart from those whose weight the filter has set to 0
 	hidden    bool // the client is denied, or gets none of the instances
 	emptied   bool // the verdict leaves no instance, though min_keep may give the client all
 	failed    bool
@@ -270,18 +271,33 @@ func (i *instance) probe(rec *registry.Record, sel registry.Selection, attrs reg
 	if d.deny != nil {
 		return probed{text: fmt.Sprintf("denied with %d", d.deny.Status), hidden: true}, nil
 	}
-	emptied := !d.pass && len(d.picks) == 0 && len(rec.Instances) > 0
-	_ = d.apply(rec, &sel, i.gen.least) // only a denial would be an error that matters here
-	sel.Expand(rec)
-	ids := make([]string, len(sel.Picks))
-	for at, pick := range sel.Picks {
-		ids[at] = rec.Instances[pick].ID
+	left := d.left(rec, &sel)
+	emptied := left == 0 && len(rec.Instances) > 0
+	if left < min(i.gen.least, n) { // min_keep overrules the verdict
+		left = n
 	}
-	out = probed{text: "instances [" + strings.Join(ids, " ") + "]", instances: len(ids), hidden: emptied && len(ids) == 0, emptied: emptied}
+	_ = d.apply(rec, &sel, i.gen.least) // only a denial would be an error that matters here
+	out = probed{text: describe(rec, &sel), instances: left, hidden: emptied && left == 0, emptied: emptied}
 	if emptied && !out.hidden {
 		out.text = "no instance, so min_keep leaves all"
 	}
 	return out, nil
+}
+
+// describe lists the selected instances, with the weights and priorities that a filter has changed.
+func describe(rec *registry.Record, sel *registry.Selection) string {
+	sel.Expand(rec)
+	texts := make([]string, len(sel.Picks))
+	for at, pick := range sel.Picks {
+		was, is := &rec.Instances[pick], &cmp.Or(sel.Reweighted, rec).Instances[pick]
+		if texts[at] = was.ID; is.Weight != was.Weight {
+			texts[at] += fmt.Sprintf("(weight %v)", weightOf(is))
+		}
+		if is.Priority != was.Priority {
+			texts[at] += fmt.Sprintf("(priority %d)", is.Priority)
+		}
+	}
+	return "instances [" + strings.Join(texts, " ") + "]"
 }
 
 // probeRewrite returns a document of a record as the guest rewrites it.

@@ -1,5 +1,5 @@
-// Package filter runs the plugins that filter answers. Such a plugin drops or
-// reorders the instances that a request selected, or denies the request.
+// Package filter runs the plugins that filter answers. Such a plugin drops, reorders or
+// reweights the instances that a request selected, or denies the request.
 //
 // A [Filter] runs one module after another, for example after a reload. Each of
 // them, with its configuration, is a generation. A new generation is built

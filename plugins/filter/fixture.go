@@ -1,6 +1,7 @@
 package filter
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"log/slog"
@@ -40,6 +41,10 @@ type Case struct {
 	Keep  []string `yaml:"keep,omitempty"`  // the ids of the instances that are left, in order; []: none
 	Deny  *Denial  `yaml:"deny,omitempty"`  // instead of keep
 	Error string   `yaml:"error,omitempty"` // instead of keep: the call must fail with an error that contains this
+
+	// With keep: the weights and priorities by id. Instances that such a map lacks must keep theirs.
+	Weights    map[string]float64 `yaml:"weights,omitempty"`
+	Priorities map[string]float64 `yaml:"priorities,omitempty"`
 
 	Succeeds bool `yaml:"succeeds,omitempty"` // instead of keep: any verdict will do, and any rewrite of the record's document
 
@@ -187,6 +192,7 @@ func (f *Fixture) Unseen(n *guest.Needs, all bool) []string {
 		note("instance", n.Instance, guest.FieldRegion, in.Region != "")
 		note("instance", n.Instance, guest.FieldRegistered, in.Registered != 0)
 		note("instance", n.Instance, guest.FieldTags, len(in.Tags) > 0)
+		note("instance", n.Instance, guest.FieldPriority, in.Priority != 0)
 	}
 	var list []string
 	for _, needs := range [...]string{"headers", "query", "attrs", "meta", "instance"} {
@@ -240,7 +246,13 @@ func (f *Fixture) result(t *Trial, c *Case) guest.Result {
 	case out.Denied != nil:
 		answer["deny"] = Denial{out.Denied.Status, out.Denied.Reason}
 	default:
-		answer["keep"] = f.kept(c, out)
+		kept := f.kept(c, out)
+		answer["keep"] = idsOf(kept)
+		for _, n := range c.numbers() {
+			if changed := n.changed(kept); len(changed) > 0 {
+				answer[n.key] = changed
+			}
+		}
 	}
 	rewrites := t.gen.rewrites != nil && f.record.Document != nil
 	if !rewrites && c.Document == nil {
@@ -283,23 +295,39 @@ func (f *Fixture) judge(c *Case, out Outcome, err error) error {
 		}
 		return nil
 	}
-	if ids := f.kept(c, out); !slices.Equal(ids, c.Keep) {
+	kept := f.kept(c, out)
+	if ids := idsOf(kept); !slices.Equal(ids, c.Keep) {
 		return fmt.Errorf("it keeps %q, want %q", ids, c.Keep)
+	}
+	for _, n := range c.numbers() {
+		if err := n.judge(kept); err != nil {
+			return err
+		}
 	}
 	return nil
 }
 
-// kept returns the ids of the instances that a node would answer with.
-func (f *Fixture) kept(c *Case, out Outcome) (ids []string) {
-	ofVerdict := f.MinKeep == nil && len(c.Keep) == 0 // see Note
-	if all := len(f.record.Instances); !ofVerdict && len(out.Kept) < min(f.least, all) {
+// A keptInstance is an instance as the fixture has it, and as the filter has left it.
+type keptInstance struct{ was, is *registry.Instance }
+
+// kept returns the instances that a node would answer with.
+func (f *Fixture) kept(c *Case, out Outcome) (kept []keptInstance) {
+	all, ofVerdict := f.record.Instances, f.MinKeep == nil && len(c.Keep) == 0 // see Note
+	if !ofVerdict && out.left < min(f.least, len(all)) {
 		for i := range all {
-			ids = append(ids, f.record.Instances[i].ID)
+			kept = append(kept, keptInstance{&all[i], &all[i]})
 		}
-		return ids
+		return kept
 	}
 	for _, at := range out.Kept {
-		ids = append(ids, f.record.Instances[at].ID)
+		kept = append(kept, keptInstance{&all[at], &cmp.Or(out.Reweighted, f.record).Instances[at]})
+	}
+	return kept
+}
+
+func idsOf(kept []keptInstance) (ids []string) {
+	for _, k := range kept {
+		ids = append(ids, k.is.ID)
 	}
 	return ids
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/fnv"
+	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -61,6 +62,9 @@ func newFrame(rec *registry.Record, needs *guest.Needs, rooms bool) *entryFrame 
 	}
 	if len(needs.Instance) > 0 {
 		e.stride = widerStride
+	}
+	if slices.Contains(needs.Instance, guest.FieldPriority) {
+		e.stride = widestStride
 	}
 	w := frameWriter{part: make([]byte, e.n*e.stride), stride: e.stride, seen: map[string]uint32{}, lists: map[string]uint32{}, needs: needs, notes: rooms}
 	e.name, e.nameSize = w.string(rec.Key.Name)
@@ -184,6 +188,8 @@ func (w *frameWriter) instance(i int, in *registry.Instance) {
 			w.tags(row, in.Tags)
 		case guest.FieldMetadata:
 			w.metadata(row, in.Metadata)
+		case guest.FieldPriority:
+			binary.LittleEndian.PutUint16(w.part[row+80:], in.Priority)
 		}
 	}
 	id := fnv.New64a()

@@ -63,7 +63,7 @@ func newGeneration(o *Options, m *guest.Module, logger *slog.Logger, s *guest.St
 	for _, secret := range outbound.SecretsOfConfig(o.Config) {
 		secrets.Remember(secret, secret)
 	}
-	p, err := guest.NewProgram(m, guest.ProgramOptions{Name: o.Name, Config: o.Config, Interpreted: o.interpreted, Logger: logger, Stats: s, Secrets: secrets})
+	p, err := guest.NewProgram(m, guest.ProgramOptions{Name: o.Name, Config: o.Config, Interpreted: o.interpreted, Logger: logger, Stats: s, Secrets: secrets, Calls: hostCalls()})
 	if err != nil {
 		return nil, err
 	}

@@ -15,20 +15,21 @@ import (
 // guest's memory where the frames are.
 type instance struct {
 	guest.Instance
-	gen    *generation
-	filter api.Function
-	memory api.Memory
-	arena  uint32
-	began  uint32           // the size of the memory before the first call
-	size   uint32           // the size of the memory when view was taken
-	view   []byte           // the arena
-	head   [headerSize]byte // the part of the header that all frames of last share
-	last   *entryFrame      // the record that is in the arena or room
-	whole  bool             // all instances of last are there, in order
-	room   room             // for records that do not fit into the arena
-	picks  []int32
-	recent recent
-	dying  bool // calls get the greatest amount of fuel, see lastWords
+	gen     *generation
+	filter  api.Function
+	memory  api.Memory
+	arena   uint32
+	began   uint32           // the size of the memory before the first call
+	size    uint32           // the size of the memory when view was taken
+	view    []byte           // the arena
+	head    [headerSize]byte // the part of the header that all frames of last share
+	last    *entryFrame      // the record that is in the arena or room
+	whole   bool             // all instances of last are there, in order
+	room    room             // for records that do not fit into the arena
+	picks   []int32
+	weights weights
+	recent  recent
+	dying   bool // calls get the greatest amount of fuel, see lastWords
 
 	asker registry.Attrs // of the request that it works for; nil: none
 	slow  bool           // it has one of the places for slow calls, see queue
@@ -42,6 +43,7 @@ type instance struct {
 func (g *generation) instantiate() (*instance, error) {
 	began := time.Now()
 	i := &instance{gen: g, picks: make([]int32, 0, maxInstances)}
+	i.Outer = i
 	if err := g.Start(&i.Instance); err != nil {
 		return nil, err
 	}
@@ -102,7 +104,9 @@ func (i *instance) ask(e *entryFrame, rec *registry.Record, sel *registry.Select
 	if i.dying {
 		fuel = guest.MostFuel + int32(n)*guest.InstanceFuel
 	}
-	if verdict, err = i.Call(i.filter, uint64(size), fuel); err != nil {
+	i.weights.begin(rec, sel)
+	verdict, err = i.Call(i.filter, uint64(size), fuel)
+	if i.weights.end(); err != nil {
 		return 0, n, err
 	}
 	if i.memory.Size() != i.size {

@@ -36,7 +36,7 @@ func (m *memo) get(k key) *decision {
 }
 
 func (m *memo) put(k key, d decision) {
-	d.picks = slices.Clone(d.picks)
+	d.picks, d.weights = slices.Clone(d.picks), append([]registry.Weighting(nil), d.weights...)
 	next := &memoized{k, d}
 	old := m.ways[m.next.Add(1)%memoWays].Swap(next)
 	m.growth.Add(next.size() - old.size())
@@ -46,7 +46,7 @@ func (m *memoized) size() int {
 	if m == nil {
 		return 0
 	}
-	size := int(unsafe.Sizeof(*m)) + 4*cap(m.decision.picks)
+	size := int(unsafe.Sizeof(*m)) + 4*cap(m.decision.picks) + int(unsafe.Sizeof(registry.Weighting{}))*cap(m.decision.weights)
 	if m.decision.deny != nil {
 		size += registry.SizeOf(m.decision.deny)
 	}

@@ -121,7 +121,7 @@ func (g *generation) answer(i *instance, q *question) error {
 	}
 	g.noteAnswer(q)
 	err = d.apply(q.rec, q.sel, g.least)
-	g.release(i) // after apply, because the decision uses the instance's picks
+	g.release(i) // after apply, because the decision uses the instance's picks and weights
 	return err
 }
 

@@ -26,6 +26,10 @@ type Outcome struct {
 	Cacheable bool           // the verdict may be kept
 	Fuel      int32          // how much the call used
 	Memory    uint32         // bytes of the instance afterwards
+
+	Reweighted *registry.Record // the record with the weights and priorities that the filter has set; nil: it has changed none
+
+	left int // how many instances count for min_keep
 }
 
 // NewTrial compiles a module for one of wazero's engines. The filter may do
@@ -82,7 +86,9 @@ func (t *Trial) Call(rec *registry.Record, attrs registry.Attrs) (Outcome, error
 	}
 	out.Denied, out.Final, out.Cacheable = d.deny, d.final, byte(verdict>>8)&verdictCacheable != 0
 	if d.deny == nil {
+		out.left = d.left(rec, &sel)
 		_ = d.apply(rec, &sel, 0) // only denials and the end of the chain are errors, and neither matters here
+		out.Reweighted = sel.Reweighted
 		sel.Expand(rec)
 		for _, p := range sel.Picks {
 			out.Kept = append(out.Kept, int(p))

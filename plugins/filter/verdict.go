@@ -12,10 +12,12 @@ import (
 
 // A decision is a verdict after its check: what happens to the selection.
 type decision struct {
-	pass  bool           // the selection stays as it is
+	pass  bool           // the selection keeps its instances and their order
 	final bool           // no further filter is asked
 	picks []int32        // indexes in the selection, in their new order
 	deny  *registry.Deny // the request is denied
+
+	weights []registry.Weighting // one for each instance of the record; empty: they stay as they are
 
 	unsteady bool // the guest has not promised the same verdict for the same call
 }
@@ -56,6 +58,9 @@ func (i *instance) decide(d *decision, verdict uint64, n int, picks []int32) err
 		return bad("flags %#x are not known of action %d", flags&^known, action)
 	}
 	d.final, d.unsteady = flags&verdictFinal != 0, flags&verdictCacheable == 0
+	if d.weights = i.weights.list; i.weights.err != nil && action != actError {
+		return i.weights.err
+	}
 	switch action {
 	case actPass:
 		d.pass = true
@@ -254,14 +259,18 @@ func (d *decision) apply(rec *registry.Record, sel *registry.Selection, least in
 	switch {
 	case d.deny != nil:
 		return d.deny
-	case d.pass:
-	case len(d.picks) < min(least, sel.Len(rec)):
+	case least > 0 && d.left(rec, sel) < min(least, sel.Len(rec)):
 		if d.final {
 			return registry.ErrMinKeepFinal
 		}
 		return registry.ErrMinKeep
-	default:
+	case !d.pass:
 		d.pick(sel)
+	}
+	if len(d.weights) > 0 {
+		if next := rec.Reweighted(d.weights); next != rec {
+			sel.Reweighted = next
+		}
 	}
 	if d.final {
 		return registry.ErrFinal

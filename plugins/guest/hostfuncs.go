@@ -62,6 +62,11 @@ var callFuncs = map[string]hostFunc{
 	"error_get":   {types(i32, i32), types(i32), nil},
 }
 
+var filterFuncs = map[string]hostFunc{
+	"weight_set":   {types(i32, i32), nil, nil},
+	"priority_set": {types(i32, i32), nil, nil},
+}
+
 var handlerFuncs = map[string]hostFunc{
 	"http_respond": {types(i32, i32, i32, i32, i32), types(i32), nil},
 }
@@ -83,12 +88,17 @@ var adapterFuncs = map[string]hostFunc{
 	"kv_del":     {types(i32, i32), types(i32), nil},
 }
 
-var allAdapterFuncs, allHandlerFuncs = withCallFuncs(adapterFuncs), withCallFuncs(handlerFuncs)
+var (
+	allFilterFuncs  = withHostFuncs(filterFuncs)
+	allAdapterFuncs = withHostFuncs(callFuncs, adapterFuncs)
+	allHandlerFuncs = withHostFuncs(callFuncs, handlerFuncs)
+)
 
-func withCallFuncs(own map[string]hostFunc) map[string]hostFunc {
+func withHostFuncs(own ...map[string]hostFunc) map[string]hostFunc {
 	all := maps.Clone(hostFuncs)
-	maps.Copy(all, callFuncs)
-	maps.Copy(all, own)
+	for _, funcs := range own {
+		maps.Copy(all, funcs)
+	}
 	return all
 }
 
@@ -100,7 +110,7 @@ func hostFuncsOf(kind string) map[string]hostFunc {
 	case KindHandler:
 		return allHandlerFuncs
 	}
-	return hostFuncs
+	return allFilterFuncs
 }
 
 // instanceKey is the key under which the context of a call has the instance.

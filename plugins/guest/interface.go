@@ -36,7 +36,7 @@ func checkImport(f api.FunctionDefinition, kind string) error {
 		if known, ok = hostFuncsOf(kind)[name]; ok {
 			break
 		}
-		for _, other := range []string{KindAdapter, KindHandler} {
+		for _, other := range []string{KindAdapter, KindHandler, KindFilter} {
 			if _, has := hostFuncsOf(other)[name]; has {
 				return fmt.Errorf("it is for %ss, and the manifest says kind: %s", other, kind)
 			}

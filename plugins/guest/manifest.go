@@ -69,7 +69,7 @@ type May string
 // What filters do to answers.
 const (
 	MayDrop    May = "drop"
-	MayReorder May = "reorder"
+	MayReorder May = "reorder" // change the order of instances and, since ABI 1.7, their weights and priorities
 	MayDeny    May = "deny"
 	MayRewrite May = "rewrite" // change documents; since ABI 1.2
 )
@@ -100,9 +100,10 @@ const (
 	FieldRegistered = "registered"
 	FieldTags       = "tags"
 	FieldMetadata   = "metadata" // all keys and values; since ABI 1.4
+	FieldPriority   = "priority" // since ABI 1.7
 )
 
-var fields = []string{FieldNode, FieldRegion, FieldRegistered, FieldTags, FieldMetadata}
+var fields = []string{FieldNode, FieldRegion, FieldRegistered, FieldTags, FieldMetadata, FieldPriority}
 
 const (
 	maxManifest = artifact.MaxManifest
@@ -178,6 +179,12 @@ func (m *Manifest) validate() error {
 	return errors.Join(append(errs, m.since(minor))...)
 }
 
+// minor returns the second number of a valid manifest's ABI.
+func (m *Manifest) minor() (minor int) {
+	_, _ = fmt.Sscanf(m.ABI, "%d.%d", new(int), &minor) // validate has checked it
+	return minor
+}
+
 // since returns an error if the manifest has something that its ABI does not.
 func (m *Manifest) since(minor int) error {
 	var errs []error
@@ -194,6 +201,7 @@ func (m *Manifest) since(minor int) error {
 		{"dns", m.DNS, 3},
 		{"needs.instance: " + FieldMetadata, slices.Contains(m.Needs.Instance, FieldMetadata), 4},
 		{"kind: " + KindHandler, m.Kind == KindHandler, 5},
+		{"needs.instance: " + FieldPriority, slices.Contains(m.Needs.Instance, FieldPriority), 7},
 	} {
 		if has.uses && minor < has.since {
 			errs = append(errs, fmt.Errorf("%s: ABI %d.%d does not have it; abi: \"%d.%d\" expected", has.what, abiMajor, minor, abiMajor, has.since))

@@ -69,7 +69,10 @@ func parseManifestOf(file, text []byte) (*Manifest, error) {
 	case m.Kind == KindAdapter && m.HTTP == nil:
 		m.HTTP = []string{origin.Any}
 	case m.Kind == KindFilter:
-		m.Needs.Meta, m.Needs.Instance = nil, fields // a script gets whole instances
+		m.Needs.Meta, m.Needs.Instance = nil, slices.Clone(fields) // a script gets whole instances
+		if m.minor() < 7 {                                         // such a script may use the name for a number of its own, as a key for sorting
+			m.Needs.Instance = slices.DeleteFunc(m.Needs.Instance, func(field string) bool { return field == FieldPriority })
+		}
 		if m.May == nil {
 			m.May = []May{MayDrop, MayReorder}
 		}
@@ -93,6 +96,7 @@ func newScriptFile(m *Module, text, engine []byte) *scriptFile {
 	about, _ := json.Marshal(map[string]any{                                      // strings cannot fail
 		"file": file, "worker": worker, "classic": classic, "rewrites": slices.Contains(m.Manifest.May, MayRewrite),
 		"headers": list(needs.Headers), "query": list(needs.Query), "attrs": list(needs.Attrs), "record": list(needs.Record),
+		"priorities": slices.Contains(needs.Instance, FieldPriority),
 	})
 	return &scriptFile{
 		file: file, text: module, worker: worker, about: about, engine: fmt.Sprintf("%x", sha256.Sum256(engine)),

@@ -2,6 +2,7 @@ package script_test
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -162,6 +163,47 @@ func TestWhatAFilterReturnsIsTheAnswer(t *testing.T) {
 		if !strings.Contains(got, c[1]) || out.Cacheable {
 			t.Errorf("%s gives %s, cacheable: %t; want %s, not cacheable", c[0], got, out.Cacheable, c[1])
 		}
+	}
+}
+
+func TestACopyOfAnInstanceHasItsWeightAndPriority(t *testing.T) {
+	const code = "export const filter = (all, request) => eval(request.query.e);"
+	var logged bytes.Buffer
+	former, err := startFilter(t, "needs: {query: [e]}", code, slog.New(slog.NewTextHandler(&logged, nil)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	present, rec := runFilter(t, `abi: "1.7", needs: {query: [e]}`, code), record(t, strings.Replace(web, `"weight": 3`, `"weight": 3, "priority": 7`, 1))
+	for _, c := range []struct {
+		trial            *filter.Trial
+		expression, want string
+	}{
+		{present, "all.map((one) => ({...one, weight: one.weight / 10, priority: one.priority + 1})).reverse()", "c 30/8, b 10/1, a 25/1"},
+		{present, "[{id: 'c', weight: 0.001}, {...all[0], weight: 0}, {...all[1], weight: 42949672}]", "c 1/7, a 0/0, b 4294967200/0"},
+		{present, "all.map((one) => ({...one}))", "a 250/0, b 100/0, c 300/7"},
+		{present, "[{...all[0], weight: -1}]", "the instance a the weight -1; a number from 0 to 42949672 expected"},
+		{present, "[{...all[0], weight: NaN}]", "the weight NaN"},
+		{present, "[{...all[0], weight: '2'}]", `the weight "2"`},
+		{present, "[{...all[0], weight: undefined}]", "the weight undefined"},
+		{present, "[{...all[0], priority: 0.5}]", "the priority 0.5; a whole number from 0 to 65535 expected"},
+		{present, "[{...all[0], priority: 65536}]", "the priority 65536"},
+		{present, "all[0].weight = 2", "return a copy of the instance"},
+		{former, "[{...all[2], weight: 2}]", "c 200/7"},
+		{former, "[{...all[2], priority: -0.5}]", "c 300/7"},
+		{former, "all[0].priority = 2", `abi: "1.7" in the script's manifest expected`},
+	} {
+		out, err := c.trial.Call(rec, &filter.Case{Params: map[string]string{"e": c.expression}})
+		var kept []string
+		for _, at := range out.Kept {
+			in := cmp.Or(out.Reweighted, rec).Instances[at]
+			kept = append(kept, fmt.Sprintf("%s %d/%d", in.ID, in.Weight, in.Priority))
+		}
+		if got := strings.Join(kept, ", "); got != c.want && !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("%s gives %s and %v, want %s", c.expression, got, err, c.want)
+		}
+	}
+	if !strings.Contains(logged.String(), "a priority, which clients do not get") {
+		t.Errorf("the log has no warning: %s", &logged)
 	}
 }
 

@@ -32,7 +32,11 @@ typedef struct {
 	uint32_t region_at, node_at;
 	uint16_t region_length, node_length;
 	uint32_t tags_at, tags, metadata_at;
+	uint16_t priority; /* the frames of scripts for an ABI before 1.7 end their instances before it */
 } instance;
+
+IMPORT("weight_set") void host_weight(uint32_t position, uint32_t hundredths);
+IMPORT("priority_set") void host_priority(uint32_t position, uint32_t priority);
 
 static _Alignas(16) unsigned char arena[IN + OUT];
 static const frame *const head = (const frame *)arena;
@@ -44,7 +48,7 @@ static const char *const field_names[] = {"id", "address", "port", "tls", "healt
 static const char *const health_names[] = {"unknown", "passing", "warning", "draining", "critical", "maintenance"};
 enum { FIELDS = sizeof field_names / sizeof *field_names, HEALTHS = sizeof health_names / sizeof *health_names };
 
-static JSAtom fields[FIELDS];
+static JSAtom fields[FIELDS], priority_field;
 static JSValue healths[HEALTHS], no_tags, no_metadata, instance_prototype;
 
 static JSValue string_at(uint32_t at, uint32_t length) { return at == ABSENT ? JS_UNDEFINED : JS_NewStringLen(engine, in_frame(at), length); }
@@ -92,6 +96,7 @@ static JSValue object_of(const instance *in, JSValue tags) {
 	};
 	JSValue object = JS_NewObjectProto(engine, instance_prototype);
 	for (int i = 0; i < FIELDS; i++) define(object, fields[i], values[i]);
+	if (head->stride >= sizeof *in) define(object, priority_field, JS_NewInt32(engine, in->priority));
 	JS_PreventExtensions(engine, object);
 	return object;
 }
@@ -121,6 +126,9 @@ NATIVE(read_slot) {
 NATIVE(read_name) { return (void)js, string_of(head->name); }
 NATIVE(read_document) { return (void)js, string_of(head->document); }
 
+NATIVE(set_weight) { return (void)js, host_weight(number_of(argv[0]), long_of(argv[1])), JS_UNDEFINED; }
+NATIVE(set_priority) { return (void)js, host_priority(number_of(argv[0]), number_of(argv[1])), JS_UNDEFINED; }
+
 /* The host reads the new text after the call, so it stays until the next one is set. */
 NATIVE(replace_document) {
 	static text next;
@@ -135,6 +143,7 @@ const char kit_module[] = "kit/filter.js";
 
 void add_natives(JSValueConst host) {
 	for (int i = 0; i < FIELDS; i++) fields[i] = JS_NewAtom(engine, field_names[i]);
+	priority_field = JS_NewAtom(engine, "priority");
 	for (int i = 0; i < HEALTHS; i++) healths[i] = JS_NewString(engine, health_names[i]);
 	JS_FreezeObject(engine, no_tags = JS_NewArray(engine));
 	JS_FreezeObject(engine, no_metadata = JS_NewObject(engine));
@@ -142,6 +151,8 @@ void add_natives(JSValueConst host) {
 	add_native(host, "slot", read_slot, 1);
 	add_native(host, "name", read_name, 0);
 	add_native(host, "document", read_document, 0);
+	add_native(host, "setWeight", set_weight, 2);
+	add_native(host, "setPriority", set_priority, 2);
 	add_native(host, "replace", replace_document, 1);
 	JS_SetPropertyStr(engine, host, "instancePrototype", JS_DupValue(engine, instance_prototype = JS_NewObject(engine)));
 	JS_SetPropertyStr(engine, host, "out", JS_NewArrayBuffer(engine, arena + IN, OUT, 0, NULL, NULL, false));

@@ -6,7 +6,8 @@ import { brief, exported, load, report, settle } from "./script.js";
 const PASS = 0, MASK = 2, ORDER = 3, EDIT = 4, DENY = 5, ERROR = 255;
 const CACHEABLE = 1 << 8;
 const UNCHANGED = 1, TOO_LONG = 16;
-const MAX_REASON = 1024;
+const MAX_REASON = 1024, MAX_WEIGHT = 42949672, MAX_PRIORITY = 65535;
+const WARN = 3;
 
 const outBytes = new Uint8Array(host.out), outPositions = new Uint16Array(host.out);
 
@@ -103,11 +104,16 @@ const ofRequest = refusing((name) =>
 const ofService = refusing((name) => undeclared(`service.${name}`, `record: [${name}]`));
 
 // The API shows these fields of an instance, and a frame lacks them. They must not look as if no instance had them.
-for (const field of ["protocol", "priority", "url", "endpoints"]) {
+for (const field of ["protocol", "url", "endpoints"]) {
   Object.defineProperty(host.instancePrototype, field, {
     get() { throw new ReferenceError(`instance.${field} is not passed to filters; choose by port, tls, tags or metadata`); },
   });
 }
+
+// Instances have a priority of their own if the manifest has the ABI for it. An earlier release would ignore a new one.
+const ABI_OF_PRIORITIES = `abi: "1.7" in the script's manifest expected`;
+const refusePriority = () => { throw new ReferenceError(`instance.priority is not passed: ${ABI_OF_PRIORITIES}`); };
+Object.defineProperty(host.instancePrototype, "priority", { get: refusePriority, set: refusePriority });
 
 /**
  * Returns an object with the texts of some slots.
@@ -156,7 +162,7 @@ function positionsOf(chosen) {
 }
 
 /**
- * Finds instances in any order, and copies of them, such as {...instance, score}.
+ * Finds instances in any order, and copies of them, such as {...instance, weight}.
  * @param {any[]} chosen
  */
 function positionsByID(chosen) {
@@ -166,18 +172,51 @@ function positionsByID(chosen) {
     const at = byID.get(one?.id);
     if (at === undefined) throw new TypeError(`filter returned ${brief(one)} at index ${index}; each of the given instances is expected at most once`);
     byID.delete(one.id);
-    if (one !== instances[at]) refuseChanges(instances[at], one);
+    if (one !== instances[at]) takeChanges(at, one);
     return at;
   });
 }
 
-/** @type {(instance: Instance, copy: any) => void} */
-function refuseChanges(instance, copy) {
+let warnedOfPriorities = false;
+
+/**
+ * Passes on the weight and the priority of a copy, and refuses any other change.
+ * @param {number} at where its instance stands in the frame
+ * @param {any} copy
+ */
+function takeChanges(at, copy) {
+  const instance = instances[at];
   for (const [field, value] of Object.entries(instance)) {
-    if (field in copy && copy[field] !== value && JSON.stringify(copy[field]) !== JSON.stringify(value)) {
-      throw new TypeError(`filter changed the ${field} of the instance ${instance.id}; a filter only chooses instances and their order`);
+    if (!(field in copy) || copy[field] === value) continue;
+    if (field === "weight") host.setWeight(at, hundredthsOf(copy));
+    else if (field === "priority") host.setPriority(at, priorityOf(copy));
+    else if (JSON.stringify(copy[field]) !== JSON.stringify(value)) {
+      throw new TypeError(`filter changed the ${field} of the instance ${instance.id}; only weight and priority can be changed`);
     }
   }
+  if (!about.priorities && !warnedOfPriorities && Object.hasOwn(copy, "priority")) {
+    warnedOfPriorities = true;
+    host.log(WARN, `filter returned an instance with a priority, which clients do not get: ${ABI_OF_PRIORITIES} for that`);
+  }
+}
+
+/**
+ * Rounds as for the records of registries, so that a small weight still takes traffic.
+ * @param {Instance} instance
+ */
+function hundredthsOf({ id, weight }) {
+  if (typeof weight !== "number" || !(weight >= 0 && weight <= MAX_WEIGHT)) {
+    throw new RangeError(`filter gave the instance ${id} the weight ${brief(weight)}; a number from 0 to ${MAX_WEIGHT} expected`);
+  }
+  return weight > 0 ? Math.max(Math.round(weight * 100), 1) : 0;
+}
+
+/** @param {Instance} instance */
+function priorityOf({ id, priority }) {
+  if (!Number.isInteger(priority) || priority < 0 || priority > MAX_PRIORITY) {
+    throw new RangeError(`filter gave the instance ${id} the priority ${brief(priority)}; a whole number from 0 to ${MAX_PRIORITY} expected`);
+  }
+  return priority;
 }
 
 /** @param {{positions: number[], sorted: boolean}} choice */

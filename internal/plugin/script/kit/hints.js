@@ -3,6 +3,7 @@
 /** @type {[RegExp, string][]} */
 const hints = [
   [/^(module|exports|require) is not defined/, "a script is an ES module, with `export function`"],
+  [/^'(weight|priority)' is read-only/, "return a copy of the instance, such as {...instance, weight: 2}"],
   [/^secret is not defined/, "write ${secret.NAME} in plain quotes, not in backticks"],
   [/^HTMLRewriter is not defined/, "edgecache has no HTMLRewriter: edit the text, or bundle a parser of HTML"],
   [/^WebSocket(Pair)? is not defined/, "a script cannot use WebSockets: leave their paths out of the handler's `paths`"],

@@ -34,6 +34,8 @@
  * @property {(index: number) => string | undefined} slot
  * @property {() => string} name
  * @property {() => string} document
+ * @property {(position: number, hundredths: number) => void} setWeight
+ * @property {(position: number, priority: number) => void} setPriority
  * @property {(document: string) => void} replace
  * @property {ArrayBuffer} out
  * @property {object} instancePrototype
@@ -69,7 +71,7 @@ Reflect.deleteProperty(globalThis, "edgecacheHost");
 
 /**
  * The name of the script's file, whether it is a Worker and a classic script (see worker.go), and what its manifest says.
- * @type {{file: string, worker: boolean, classic: boolean, headers: string[], query: string[], attrs: string[], record: string[], rewrites: boolean}}
+ * @type {{file: string, worker: boolean, classic: boolean, headers: string[], query: string[], attrs: string[], record: string[], rewrites: boolean, priorities: boolean}}
  */
 export const about = JSON.parse(host.about());
 

@@ -1,6 +1,7 @@
 /* edgecache
 name: {{name}}
 kind: filter
+abi: "1.7"
 needs: {headers: [x-tier]}
 */
 

@@ -224,7 +224,7 @@ func (s *service) candidates(among *instances, from *sender, usable func(*outbou
 		return nil, fmt.Errorf("%w: %w: %w", s.notSent("has a filter that refuses this request"), errOfRequest, err)
 	}
 	for _, at := range f.Selection.Picks {
-		found = append(found, outbound.Candidate{Server: among.servers[at], Weight: float64(among.record.Instances[at].Weight)})
+		found = append(found, outbound.Candidate{Server: among.servers[at], Weight: float64(f.Record.Instances[at].Weight)})
 	}
 	if found == nil {
 		return nil, fmt.Errorf("%w: %w", s.notSent("has no instance that its filters allow for this request"), errOfRequest)
@@ -249,7 +249,7 @@ func (f *filtering) Match(_ *registry.Record, at int) bool {
 // Text implements [registry.Expr].
 func (*filtering) Text() string { return "" }
 
-// filter puts the instances for a sender into f.Selection.Picks. Those that warn count only if none passes.
+// filter puts the instances for a sender into f.Selection.Picks, and their weights into f.Record. Those that warn count only if none passes.
 func (s *service) filter(f *filtering, from *sender) error {
 	f.query = s.Select
 	f.query.Expr = f
@@ -259,8 +259,9 @@ func (s *service) filter(f *filtering, from *sender) error {
 	if err := registry.Judge(s.directory.Filters(), from, f.record, &f.query, &f.Result); err != nil {
 		return err
 	}
-	f.Selection.DropStandbys(f.record)
-	f.Selection.Expand(f.record)
+	f.Selection.DropStandbys(f.Record)
+	f.Selection.Expand(f.Record)
+	f.Selection.Picks = slices.DeleteFunc(f.Selection.Picks, func(at int32) bool { return f.Record.Instances[at].Weight == 0 })
 	return nil
 }
 

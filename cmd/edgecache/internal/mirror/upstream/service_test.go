@@ -243,6 +243,22 @@ func TestAZoneFilterTurnsToAnotherZoneWhenItsOwnFails(t *testing.T) {
 	r.expect("the near one is dead", "ffff")
 }
 
+func TestTheWeightsAndPrioritiesOfAFilterBalanceRequests(t *testing.T) {
+	for want, weights := range map[string][]registry.Weighting{
+		"aaab": {{Weight: 300}, {Weight: 100}},
+		"aaaa": {{Weight: 100}, {Weight: 100, Priority: 1}},
+		"bbbb": {{Weight: 0}, {Weight: 100, Priority: 1}},
+	} {
+		r := newServiceRig(t, "service://web", nil)
+		r.filters = []registry.NamedFilter{{Filter: registry.FilterFunc(func(_ registry.Attrs, rec *registry.Record, sel *registry.Selection) error {
+			sel.Reweighted = rec.Reweighted(weights)
+			return nil
+		})}}
+		r.cached.Store(recordOf(r.instance("a"), r.instance("b")))
+		r.expect(fmt.Sprint(weights), want)
+	}
+}
+
 func TestEachLineOfAHeaderChoosesAnInstance(t *testing.T) {
 	r := newServiceRig(t, "service://web", nil)
 	r.filters = keepZone(func(attrs registry.Attrs) string {

@@ -121,7 +121,7 @@ func (c *call) hosts(s service, healthyOnly bool) (_ json.RawMessage, by judged,
 		in := &rec.Instances[i]
 		h := hostOf(in, s)
 		if own {
-			h.fromNacos(in, rec.Document)
+			h.fromNacos(in, rec)
 		} else {
 			h.describe(in)
 		}
@@ -153,8 +153,8 @@ func hostOf(in *registry.Instance, s service) host {
 	return h
 }
 
-// fromNacos adds what only Nacos says of an instance. document may be nil.
-func (h *host) fromNacos(in *registry.Instance, document []byte) {
+// fromNacos adds what only Nacos says of an instance. The record may have no document.
+func (h *host) fromNacos(in *registry.Instance, rec *registry.Record) {
 	if cluster, ok := strings.CutPrefix(in.ID, net.JoinHostPort(h.IP, strconv.Itoa(int(h.Port)))+"@"); ok {
 		h.ClusterName = cluster
 	}
@@ -163,11 +163,11 @@ func (h *host) fromNacos(in *registry.Instance, document []byte) {
 		Weight     float64
 		Ephemeral  bool
 	}{fmt.Sprintf("%s#%d#%s#%s", h.IP, h.Port, h.ClusterName, h.ServiceName), h.Weight, true}
-	if at := in.Raw; at.Len > 0 && int(at.Off+at.Len) <= len(document) {
-		_ = json.Unmarshal(document[at.Off:at.Off+at.Len], &own) // what cannot be read stays as it is
+	if at := in.Raw; at.Len > 0 && int(at.Off+at.Len) <= len(rec.Document) {
+		_ = json.Unmarshal(rec.Document[at.Off:at.Off+at.Len], &own) // what cannot be read stays as it is
 	}
 	h.InstanceID, h.Ephemeral = own.InstanceID, own.Ephemeral
-	if own.Weight >= 0 {
+	if own.Weight >= 0 && !rec.IsReweighted() {
 		h.Weight = own.Weight
 	}
 }

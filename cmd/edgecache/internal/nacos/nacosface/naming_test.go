@@ -40,11 +40,21 @@ func TestInstancesOfANacosStayAsTheyWereRegistered(t *testing.T) {
 	must(t, err)
 	p := place("r", "", nacosface.AllGroups)
 	p.Nacos = true
-	c := start(t, setup{places: []nacosface.Place{p}, sources: map[string]registry.Source{"r": source}}).dial("")
+	n := start(t, setup{places: []nacosface.Place{p}, sources: map[string]registry.Source{"r": source}})
+	c := n.dial("")
 	if got := c.hosts(object{"groupName": "SHOP", "serviceName": "web"}); !reflect.DeepEqual(got, want) {
 		t.Errorf("%+v, want %+v", got, want)
 	}
 	c.gets("ServiceQueryRequest", object{"groupName": "SHOP", "serviceName": "web", "cluster": "west,DEFAULT"}, "web 2")
+
+	n.setFilter("weights", func(_ registry.Attrs, rec *registry.Record, sel *registry.Selection) error {
+		sel.Reweighted = rec.Reweighted([]registry.Weighting{{Weight: 50}, {Weight: 300}})
+		return nil
+	})
+	want[0].Weight = 0.5
+	if got := c.hosts(object{"groupName": "SHOP", "serviceName": "web"}); !reflect.DeepEqual(got, want) {
+		t.Errorf("with a filter's weights: %+v, want %+v", got, want)
+	}
 }
 
 func TestInstancesOfOtherRegistriesGetTheWordsOfNacos(t *testing.T) {

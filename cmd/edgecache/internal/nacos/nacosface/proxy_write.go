@@ -195,7 +195,7 @@ func (w *write) outdates(rec *registry.Record) bool {
 	}
 	return slices.ContainsFunc(rec.Instances, func(in registry.Instance) bool {
 		at, held := addresses.FromURL(in.Main()), hostOf(&in, service{})
-		held.fromNacos(&in, rec.Document)
+		held.fromNacos(&in, rec)
 		gone := slices.Contains(w.removed, hostPort{at.Address, at.Port})
 		return in.Health != registry.HealthMaintenance && (gone || w.replaces(held))
 	})
