@@ -10,7 +10,7 @@ TIERS     ?= bin/tiers
 GO        := "$(CURDIR)/scripts/go"
 
 .DEFAULT_GOAL := help
-.PHONY: help build run test race integration servers tiers promises twins scorecard jobs clients shipped nacos fleet link lint fuzz torture endure bench compare peers wasm dist clean go-version
+.PHONY: help build run test stress race integration servers tiers promises twins scorecard jobs clients shipped nacos fleet link lint fuzz torture endure bench compare peers wasm dist clean go-version
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z]*:.*## / { printf "%-13s%s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -28,6 +28,9 @@ run: build ## build and run the demo; Ctrl-C ends it; ARGS=--detail gives a long
 
 test: build ## run the tests that need only Go
 	EDGECACHE_TEST_NODE="$(CURDIR)/bin/edgecache" scripts/test $(ARGS)
+
+stress: build ## repeat the tests that are new or changed, also with the race detector; BASE=… names the commit to compare with, BUDGET (2m) the time
+	EDGECACHE_TEST_NODE="$(CURDIR)/bin/edgecache" scripts/stress
 
 integration: ## run the other tests, after installing their servers, browser and compilers
 	scripts/integration $(ARGS)

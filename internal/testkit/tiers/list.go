@@ -53,6 +53,10 @@ func isIgnored(folder string) bool {
 	return folder == "testdata" || folder == "node_modules" || strings.HasPrefix(folder, ".")
 }
 
+func isTest(f *ast.FuncDecl) bool {
+	return f.Recv == nil && testName.MatchString(f.Name.Name) && f.Name.Name != "TestMain"
+}
+
 func testsInFile(repository fs.FS, name string) (names []string, err error) {
 	text, err := fs.ReadFile(repository, name)
 	if err != nil {
@@ -63,12 +67,8 @@ func testsInFile(repository fs.FS, name string) (names []string, err error) {
 		return nil, err
 	}
 	for _, decl := range file.Decls {
-		f, ok := decl.(*ast.FuncDecl)
-		if !ok || f.Recv != nil {
-			continue
-		}
-		if name := f.Name.Name; testName.MatchString(name) && name != "TestMain" {
-			names = append(names, name)
+		if f, ok := decl.(*ast.FuncDecl); ok && isTest(f) {
+			names = append(names, f.Name.Name)
 		}
 	}
 	for _, example := range doc.Examples(file) {

@@ -4,6 +4,7 @@
 //	tiers run FOLDER COMMAND…
 //	tiers check FOLDER…
 //	tiers failures FOLDER…
+//	tiers stress FLAG…
 //
 // run runs a `go test -json`, keeps its events in a new file in FOLDER, and prints what
 // `go test` would print without -json.
@@ -13,6 +14,8 @@
 // unless optional.txt lists that test.
 //
 // failures prints again what has failed in those events.
+//
+// stress repeats the tests that are new or changed, for scripts/stress.
 package main
 
 import (
@@ -35,12 +38,15 @@ func main() {
 		err = check(os.Stdout, os.DirFS("."), optionalText, args[1:])
 	case len(args) > 1 && args[0] == "failures":
 		err = failures(os.Stdout, args[1:])
+	case len(args) > 0 && args[0] == "stress":
+		err = runStress(os.Stdout, args[1:])
 	default:
-		err = errors.New("usage: tiers run FOLDER COMMAND…, or tiers check|failures FOLDER…")
+		err = errors.New("usage: tiers run FOLDER COMMAND…, tiers check|failures FOLDER…, or tiers stress FLAG…")
 	}
 	if err == nil {
 		return
 	}
+	// A command has printed its own errors. If its output was captured, the error must not wrap its exit.
 	if _, told := errors.AsType[*exec.ExitError](err); !told {
 		fmt.Fprintln(os.Stderr, "tiers:", err)
 	}
