@@ -181,7 +181,7 @@ func (c *Client) Expel(ctx context.Context, member string) error {
 }
 
 func (c *Client) removeMember(ctx context.Context, member, how, done string) error {
-	return c.change(ctx, "/v1/members/"+url.PathEscape(member)+"/"+how, nil, done)
+	return c.change(ctx, call{path: "/v1/members/" + url.PathEscape(member) + "/" + how}, done)
 }
 
 // Registries returns the registries as the node sees them.
@@ -210,37 +210,10 @@ func (c *Client) Plugins(ctx context.Context) ([]registry.PluginStatus, error) {
 	return out.Plugins, err
 }
 
-// ReloadPlugin makes the node load a plugin again from its path. A *Problem of
-// kind "not-found" says that there is no filter with this name. One of kind
-// "bad-config" says why the old plugin stays in use.
-func (c *Client) ReloadPlugin(ctx context.Context, name string) error {
-	return c.reload(ctx, pluginPath(name, "reload"), nil)
-}
-
-// ForceReloadPlugin is [Client.ReloadPlugin] without a trial of the new version.
-func (c *Client) ForceReloadPlugin(ctx context.Context, name string) error {
-	return c.reload(ctx, pluginPath(name, "reload"), url.Values{"force": {"true"}})
-}
-
-// ReloadConfig makes the node read its configuration again. A *Problem of kind
-// "bad-config" lists the mistakes in it, and then nothing has changed.
-func (c *Client) ReloadConfig(ctx context.Context) error {
-	return c.reload(ctx, "/v1/config/reload", nil)
-}
-
-// ForceReloadConfig is [Client.ReloadConfig] without a trial of new versions of plugins.
-func (c *Client) ForceReloadConfig(ctx context.Context) error {
-	return c.reload(ctx, "/v1/config/reload", url.Values{"force": {"true"}})
-}
-
-func (c *Client) reload(ctx context.Context, path string, query url.Values) error {
-	return c.change(ctx, path, query, "reloaded")
-}
-
 // change asks for a change that the node confirms with the field done. The status alone
 // proves nothing, because some servers answer 200 to every request.
-func (c *Client) change(ctx context.Context, path string, query url.Values, done string) error {
-	k := call{method: http.MethodPost, path: path, query: query, body: struct{}{}}
+func (c *Client) change(ctx context.Context, k call, done string) error {
+	k.method, k.body = http.MethodPost, struct{}{}
 	var fields map[string]any
 	a, err := c.call(ctx, k, &fields)
 	if err == nil && fields[done] == nil {

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/base/watchdog"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/textfile"
 )
@@ -118,6 +119,16 @@ type call struct {
 	body   any           // sent as JSON; nil: none
 	raw    []byte        // sent as it is instead
 	wait   time.Duration // how long the node is asked to wait
+
+	busy func(context.Context) bool // asks whether the node has a reason to take longer; nil: it never has
+}
+
+// limit returns a context that ends when the call has taken too long.
+func (k *call) limit(ctx context.Context, timeout time.Duration) (context.Context, func()) {
+	if k.busy != nil {
+		return watchdog.WithTimeout(ctx, timeout+k.wait, k.busy)
+	}
+	return context.WithTimeout(ctx, timeout+k.wait)
 }
 
 // An answer is a node's whole response.
@@ -166,7 +177,7 @@ func (c *Client) request(ctx context.Context, k call) (*http.Request, error) {
 // do sends a call and reads the answer. A status from 300 on is returned as a
 // *Problem, except 304 and those in ok.
 func (c *Client) do(ctx context.Context, k call, ok ...int) (answer, error) {
-	ctx, cancel := context.WithTimeout(ctx, c.timeout+k.wait)
+	ctx, cancel := k.limit(ctx, c.timeout)
 	defer cancel()
 	req, err := c.request(ctx, k)
 	if err != nil {

@@ -714,7 +714,7 @@ paths:
       tags: [change]
       operationId: reload
       summary: Read the configuration again
-      description: The node takes over the new configuration as a whole, or refuses it and changes nothing.
+      description: The node takes over the new configuration as a whole, or refuses it and changes nothing. The answer waits for the compilation of plugins, which `compiling` in the status shows meanwhile.
       security: [{}, {token: [admin]}]
       parameters:
         - &force {name: force, in: query, description: New versions of plugins take over without a trial., schema: {type: boolean, default: false}}
@@ -2985,6 +2985,14 @@ components:
         faults: {$ref: "#/components/schemas/Faults"}
         synced: {type: boolean}
         config_needs: {type: string, enum: [reload, restart], description: "What applies the edits of the node's configuration file, while there are any."}
+        compiling:
+          type: object
+          description: The plugin that the node is compiling. Reloads and rollouts wait for that, up to five minutes for each module.
+          required: [plugin, for_ms]
+          additionalProperties: false
+          properties:
+            plugin: {type: string, description: The name in the module's manifest.}
+            for_ms: {type: integer, description: The time since the compilation began.}
         unmatched:
           type: array
           description: The rules, patterns and names of the configuration that have matched nothing.
@@ -3468,6 +3476,7 @@ components:
               failed: {type: integer}
               warning: {type: string, description: Says that the share of failed calls is higher than before.}
               outage: {type: boolean, description: "The former version fails these calls too, so the registry is to blame."}
+              compiling: {type: string, description: The plugin that the member is compiling.}
               trial: {$ref: "#/components/schemas/PluginTrial"}
     PluginTrial:
       type: object

@@ -327,7 +327,11 @@ func (r *reader) isUp(command, log string) error {
 	return nil
 }
 
+// waitsForCompiler matches the line that a command prints only on a slow machine.
+var waitsForCompiler = regexp.MustCompile(`(?m)^waiting: .* is compiling the plugin .*\n?`)
+
 func (r *reader) compare(s step, printed string, background bool) error {
+	printed = waitsForCompiler.ReplaceAllString(printed, "")
 	if host, err := os.Hostname(); err == nil { // on the page, the machine is called vm
 		printed = regexp.MustCompile(`\b`+regexp.QuoteMeta(host)+`\b`).ReplaceAllString(printed, "vm")
 	}

@@ -1,19 +1,15 @@
 package http
 
 import (
-	"context"
 	"errors"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/valyala/fasthttp"
 
 	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/registry"
 )
-
-const reloadTimeout = time.Minute
 
 var reloadParameters = parameterSet{once: []string{"force"}}
 
@@ -30,7 +26,8 @@ func (c *call) readReload() (force bool, err error) {
 	return value == "true", emptyBody(c)
 }
 
-// reload answers POST /v1/config/reload. The body is empty or {}.
+// reload answers POST /v1/config/reload. The body is empty or {}. The request has no time limit,
+// because each download, compilation and trial has its own.
 func (s *Server) reload(c *call) error {
 	force, err := c.readReload()
 	if err != nil {
@@ -40,9 +37,7 @@ func (s *Server) reload(c *call) error {
 	if force && s.deps.ForceReload != nil {
 		reload = s.deps.ForceReload
 	}
-	work, cancel := context.WithTimeout(s.base, reloadTimeout)
-	defer cancel()
-	if err := reload(work); err != nil {
+	if err := reload(s.base); err != nil {
 		s.logChange(c, "configuration reload refused", "error", err)
 		return problem.BadConfig.Because("nothing changed: %v", err)
 	}

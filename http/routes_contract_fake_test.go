@@ -437,7 +437,10 @@ func (n *contractNode) deps() http.Deps {
 			}
 			return false, []string{"loading"}
 		},
-		Reload: func(context.Context) error {
+		Reload: func(ctx context.Context) error {
+			if _, limited := ctx.Deadline(); limited {
+				return errors.New("the request has a time limit, which compilations may exceed")
+			}
 			if err := n.reload.Load(); err != nil {
 				return *err
 			}

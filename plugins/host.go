@@ -22,6 +22,8 @@ type HostOptions struct {
 	Values  string         // the directory for the values that adapters keep; "": they stay in memory
 	Compile guest.Compiler // nil: [guest.Compile]
 	Logger  *slog.Logger   // nil: discard
+
+	OnCompile func(plugin string) (done func()) // see [guest.Cache]
 }
 
 // A Host runs the plugins of a configuration. It has its filters from the
@@ -51,6 +53,7 @@ func NewHost(list []filter.Options, o HostOptions) (*Host, error) {
 		o.Compile = guest.Compile
 	}
 	c := guest.NewCache(o.Dir, o.Compile, o.Options, o.Logger)
+	c.OnCompile = o.OnCompile
 	h := &Host{
 		cache: c, filters: filter.NewChain(c, o.Logger), adapters: adapter.NewSet(c, o.Values, o.Logger),
 		logger: o.Logger, staged: map[string][]string{}, ended: make(chan struct{}), idled: make(chan struct{}),

@@ -58,6 +58,8 @@ type RolloutNode struct {
 	Failed  uint64       `json:"failed"`            // of these
 	Warning string       `json:"warning,omitempty"` // says that their share is higher than before
 	Outage  bool         `json:"outage,omitempty"`  // the former version fails these calls too, so the registry is to blame
+
+	Compiling string `json:"compiling,omitempty"` // the plugin that the member is compiling, which may be another one
 }
 
 // The states of a member in a rollout.

@@ -28,6 +28,8 @@ type NodeStatus struct {
 
 	ConfigNeeds string `json:"config_needs,omitempty"` // what applies the edits of its configuration file; "": there are none
 
+	Compiling *Compilation `json:"compiling,omitempty"` // nil: it compiles nothing, or is an older node
+
 	Unmatched []Unmatched `json:"unmatched,omitempty"`
 
 	FastPaths []FastPath `json:"fast_paths,omitempty"` // nil from older nodes, and from other systems than Linux

@@ -46,7 +46,7 @@ func check(g *cli.Globals, source config.Source) error {
 	for _, note := range append(cfg.SaferValues(), cfg.MissingWriter()...) {
 		fmt.Fprintln(g.Stderr, "note:", note)
 	}
-	if err := node.Check(cfg, g.NodeOptions(source)); err != nil {
+	if err := node.Check(cfg, g.TrialOptions(source)); err != nil {
 		return err
 	}
 	for _, w := range node.UnreadableFiles(cfg) {

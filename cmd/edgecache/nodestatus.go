@@ -79,6 +79,9 @@ func printStatus(w io.Writer, s registry.NodeStatus) {
 	}
 	fmt.Fprintf(w, "%s  edgecache %s, %s, up %s\n", term.Clean(s.Node), releases.Number(s.Version), state, term.Short(time.Duration(s.UptimeMS)*time.Millisecond))
 	printDegraded(w, s)
+	if c := s.Compiling; c != nil {
+		fmt.Fprintf(w, "compiling: plugin %s, for %s\n", term.Clean(c.Plugin), term.Short(time.Duration(c.ForMS)*time.Millisecond))
+	}
 	if s.Parent != nil {
 		printParent(w, s.Parent)
 	}

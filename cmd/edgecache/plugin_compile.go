@@ -14,15 +14,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/plugins/guest"
+	"github.com/edgecache/edgecache/registry"
 )
 
-// These limit the child process that compiles a module. No check can foresee
-// how much a module needs. If it is too much, the child process ends, and not
-// the node.
+// These and [registry.CompileTime] limit the child process that compiles a
+// module. No check can foresee how much a module needs. If it is too much, the
+// child process ends, and not the node.
 const (
-	compileCPU    = time.Minute     // only Linux limits this
-	compileTime   = 5 * time.Minute // by the clock, which leaves room for a busy or throttled machine
-	compileMemory = 4 << 30         // bytes of address space
+	compileCPU    = time.Minute // only Linux limits this
+	compileMemory = 4 << 30     // bytes of address space
 )
 
 // compileCommandName is the name of the command that the node runs as a child
@@ -36,14 +36,14 @@ func compileInChild(module, cacheDir string, pages uint32) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), compileTime)
+	ctx, cancel := context.WithTimeout(context.Background(), registry.CompileTime)
 	defer cancel()
 	child := exec.CommandContext(ctx, self, compileCommandName, module, cacheDir, strconv.FormatUint(uint64(pages), 10))
 	var said bytes.Buffer
 	child.Stderr = &said
 	switch err := child.Run(); {
 	case ctx.Err() != nil:
-		return fmt.Errorf("it did not end within %s", compileTime)
+		return fmt.Errorf("it did not end within %s", registry.CompileTime)
 	case err != nil && usedUp(child.ProcessState):
 		return fmt.Errorf("it needed more than %s of processor time", compileCPU)
 	case err != nil:

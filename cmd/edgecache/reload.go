@@ -4,17 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
+	"net"
 
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/client"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/registry"
 )
-
-// reloadLimit is longer than a node works on a reload, which may compile plugins.
-const reloadLimit = 70 * time.Second
 
 func reloadCommand(g *cli.Globals) *cobra.Command {
 	force := false
@@ -22,16 +20,17 @@ func reloadCommand(g *cli.Globals) *cobra.Command {
 		Use:   "reload",
 		Short: "Make a running node read its configuration again",
 		Long: "Make a running node read its configuration again. It reads the file that it was started with, and applies all\n" +
-			"of it or nothing. If it refuses the file, the command prints the node's reasons and exits with 1.",
+			"of it or nothing. If it refuses the file, the command prints the node's reasons and exits with 1.\n" +
+			"The command waits while the node compiles plugins.",
 		Example: "  edgecache reload --config /etc/edgecache/edgecache.yaml",
 		Args:    cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return reload(g, "its configuration", true, func(c *client.Client) (string, error) {
+			return reload(cmd.Context(), g, "its configuration", true, func(ctx context.Context, c *client.Client) (string, error) {
 				reload := c.ReloadConfig
 				if force {
 					reload = c.ForceReloadConfig
 				}
-				return "configuration reloaded", reload(cmd.Context())
+				return "configuration reloaded", reload(ctx)
 			})
 		},
 	}
@@ -50,15 +49,15 @@ func pluginReloadCommand(g *cli.Globals) *cobra.Command {
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := args[0]
-			return reload(g, "the module", name, func(c *client.Client) (string, error) {
+			return reload(cmd.Context(), g, "the module", name, func(ctx context.Context, c *client.Client) (string, error) {
 				reload := c.ReloadPlugin
 				if force {
 					reload = c.ForceReloadPlugin
 				}
-				if err := reload(cmd.Context(), name); err != nil {
+				if err := reload(ctx, name); err != nil {
 					return "", err
 				}
-				return afterPluginReload(cmd.Context(), c, name), nil
+				return afterPluginReload(ctx, c, name), nil
 			})
 		},
 	}
@@ -80,17 +79,20 @@ func afterPluginReload(ctx context.Context, c *client.Client, name string) strin
 }
 
 // reload asks a node to load something again. It prints reloaded in JSON, and otherwise the text that ask returns.
-func reload(g *cli.Globals, what string, reloaded any, ask func(*client.Client) (string, error)) error {
-	o := g.ClientOptions()
-	o.Timeout = reloadLimit
-	c, err := client.New(o)
+func reload(ctx context.Context, g *cli.Globals, what string, reloaded any, ask func(context.Context, *client.Client) (string, error)) error {
+	c, err := g.Connect()
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	text, err := ask(c)
+	notes := g.CompileNotes()
+	text, err := ask(client.OnCompile(ctx, func(now registry.Compilation) { notes.Tell("the node", now.Plugin) }), c)
 	if p, ok := errors.AsType[*client.Problem](err); ok && p.Kind() == "bad-config" {
 		return fmt.Errorf("the node refuses %s; %s", what, p.Detail)
+	}
+	if unanswered(err) {
+		return fmt.Errorf("%s has not finished the reload in time, and does not say that it is compiling. The reload may still take effect: "+
+			"the node's log tells, and edgecache status shows whether the node answers", c.Address())
 	}
 	if err != nil {
 		return g.Explain(c.Address(), err)
@@ -100,4 +102,10 @@ func reload(g *cli.Globals, what string, reloaded any, ask func(*client.Client) 
 	}
 	_, err = fmt.Fprintln(g.Stdout, text)
 	return err
+}
+
+// unanswered reports whether the time for a request has run out after a connection was made.
+func unanswered(err error) bool {
+	op, ok := errors.AsType[*net.OpError](err)
+	return errors.Is(err, context.DeadlineExceeded) && (!ok || op.Op != "dial")
 }

@@ -37,6 +37,10 @@ type Compiler func(module, cacheDir string, pages uint32) error
 // must belong to this process's user alone. Damaged files could crash the
 // process, so their checksums are compared before wazero reads them.
 type Cache struct {
+	// OnCompile is called before each compilation with the name in the module's manifest, and
+	// done after it. It may be nil, and must be set before the first use of the cache.
+	OnCompile func(plugin string) (done func())
+
 	dir     string   // "": a temporary one, which Close removes
 	compile Compiler // nil: the cache keeps nothing, and programs compile what they run
 	logger  *slog.Logger
@@ -194,6 +198,9 @@ func (c *Cache) renew(m *Module, entry string, reread func() ([]byte, error)) er
 
 // fill compiles a module in a new directory, and then renames that to entry.
 func (c *Cache) fill(m *Module, binary []byte, entry string) error {
+	if c.OnCompile != nil {
+		defer c.OnCompile(m.Manifest.Name)()
+	}
 	if err := m.take(binary); err != nil {
 		return err
 	}

@@ -41,6 +41,8 @@ type Options struct {
 	Version string
 	Log     io.Writer      // nil: the log is discarded
 	Compile guest.Compiler // compiles plugins in another process; nil: they are compiled in this one
+	// OnCompile is called before each compilation, and done after it; nil: nobody is told.
+	OnCompile func(plugin string) (done func())
 	// Budget is told cache.memory at the start and after each reload; nil: nobody is.
 	Budget func(cacheMemory uint64)
 	// Faults are reported beside those of the parts, so that a test can follow each kind through the views.
@@ -78,6 +80,7 @@ type Node struct {
 	mirrors  mirrors
 	mirrored []server.Setup // the mirrors to serve once the node is open
 
+	compiling compilations
 	forecasts forecasts
 	fastPaths []registry.FastPath
 
@@ -131,6 +134,7 @@ func New(cfg *config.Config, o Options) (*Node, error) {
 		source: o.Source, version: o.Version, compile: o.Compile, budget: o.Budget, given: o.Faults, pause: o.pause, handler: handler, log: slog.New(shortHandler{handler}),
 		started: time.Now(), options: cfg.Node, config: cfg, policy: cfg.Gossip.Unsynced, traffic: traffic.NewLedger(), planned: &handlerPlan{},
 	}
+	n.compiling.tell = o.OnCompile
 	n.tellBudget(cfg)
 	n.audit = newAudit(cfg, n.log)
 	for _, step := range []func(*config.Config) error{n.newBase, n.newEngine, n.newLeaf, n.loadRotations, n.newKeeper, n.newServers} {

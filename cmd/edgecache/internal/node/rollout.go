@@ -74,7 +74,7 @@ func (n *Node) spareFileModules(cfg *config.Config) {
 
 // loadRollouts reads which versions were deployed.
 func (n *Node) loadRollouts(cfg *config.Config) (err error) {
-	o := rollout.Options{Node: cfg.Node.Name, Logger: n.log, Ended: n.tellRollout, Changed: n.followRollouts,
+	o := rollout.Options{Node: cfg.Node.Name, Logger: n.log, Ended: n.tellRollout, Changed: n.followRollouts, Compiling: n.compiling.status,
 		ReadyAfter: cfg.Node.ReadyAfter, RefusesUnsynced: cfg.Gossip.Unsynced == registry.UnsyncedRefuse}
 	if cfg.IsLeaf() {
 		n.deployedUp = deployed.NewLeaf(func(versions []byte, pushed bool) error { return n.rollouts.Inherit(versions, pushed) })

@@ -138,7 +138,7 @@ func (n *Node) consulFace() consul.Options {
 // pluginOptions returns the options of the plugin host. If the node has a data
 // directory, compiled modules and the values of plugins are kept there.
 func (n *Node) pluginOptions(cfg *config.Config) plugins.HostOptions {
-	o := plugins.HostOptions{Options: cfg.Plugins, Logger: n.log, Compile: n.compile}
+	o := plugins.HostOptions{Options: cfg.Plugins, Logger: n.log, Compile: n.compile, OnCompile: n.compiling.begin}
 	if cfg.Node.DataDir != "" {
 		o.Dir, o.Values = cfg.PluginDir(), filepath.Join(cfg.Node.DataDir, "plugin-values")
 	}

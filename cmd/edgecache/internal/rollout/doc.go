@@ -8,6 +8,7 @@
 //  3. switch makes one member after the other run the version.
 //  4. renew, each second, keeps the hold, and asks whether failures have risen. If so,
 //     recheck asks whether the former version fails too, as in an outage of the registry.
+//     The answer also says whether the member is compiling, which extends the other steps' time.
 //  5. end gives the hold back. It carries the new wanted version if all went well.
 //
 // # The trial

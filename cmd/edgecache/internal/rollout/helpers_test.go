@@ -44,6 +44,8 @@ type node struct {
 	scriptless                  bool   // its release runs no scripts
 	adapter                     bool
 	compiles                    time.Duration // how long Run takes
+	stages                      time.Duration // how long Stage takes, also within Run
+	compiling                   *registry.Compilation
 	module                      string
 	counts                      registry.PluginCounts
 	found                       rollout.Recheck
@@ -86,6 +88,10 @@ func (n *node) start() {
 	var m *rollout.Member
 	m, err := rollout.Load(rollout.Options{Node: n.name, Dir: n.dir, Logger: slog.New(slog.DiscardHandler), Ended: func(registry.Rollout) {},
 		ReadyAfter: readyAfter, RefusesUnsynced: n.strict,
+		Compiling: func() (c *registry.Compilation) {
+			n.set(func() { c = n.compiling })
+			return c
+		},
 		Changed: func() {
 			if len(m.Lags()) > 0 {
 				n.set(func() { n.lagged = append(n.lagged, n.name) })
@@ -161,7 +167,10 @@ func (n *node) Plugins() []rollout.Plugin {
 	return []rollout.Plugin{{Name: "p", Filter: !n.adapter, Managed: !n.unmanaged, Module: n.module, Version: wordOf(n.module), Counts: n.counts, Failure: "trap"}}
 }
 
-func (n *node) Stage(_ context.Context, _, module string, try bool) (rollout.Staged, error) {
+func (n *node) Stage(ctx context.Context, _, module string, try bool) (rollout.Staged, error) {
+	var takes time.Duration
+	n.set(func() { takes = n.stages })
+	_ = retry.Sleep(ctx, takes) // the result is not used if ctx has ended
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	s := rollout.Staged{Version: wordOf(module)}

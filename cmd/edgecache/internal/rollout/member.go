@@ -68,6 +68,8 @@ type Options struct {
 	Parent     Parent                 // nil: the node is no leaf
 	ReadyAfter time.Duration          // how long a new member may need to enter a cluster
 
+	Compiling func() *registry.Compilation // returns what the node is compiling, or nil; nil: it never is
+
 	RefusesUnsynced bool // a member refuses lookups while it is not synced
 }
 
@@ -117,6 +119,9 @@ func Load(o Options) (*Member, error) {
 	m.standing.Store(&standing{})
 	if o.Changed == nil {
 		m.options.Changed = func() {}
+	}
+	if o.Compiling == nil {
+		m.options.Compiling = func() *registry.Compilation { return nil }
 	}
 	if o.Dir != "" {
 		var err error

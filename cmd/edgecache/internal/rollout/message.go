@@ -27,11 +27,11 @@ const (
 	stepVersions = "versions" // what runs
 )
 
-// The time limits of calls.
+// The time limits of calls. For [run.await], they begin anew while the member compiles.
 const (
 	briefLimit  = 3 * time.Second // the member only reads its memory or a file
 	changeLimit = time.Minute     // it starts a compiled module, perhaps after a reload
-	stageLimit  = 5 * time.Minute // it fetches, compiles and tries a module
+	stageLimit  = 5 * time.Minute // it fetches and tries a module
 )
 
 type request struct {
@@ -59,6 +59,8 @@ type answer struct {
 	Piece    []byte                   `json:"piece,omitempty"`
 	Versions []registry.PluginVersion `json:"versions,omitempty"`
 	Rollout  *registry.Rollout        `json:"rollout,omitempty"`
+
+	Compiling *registry.Compilation `json:"compiling,omitempty"` // of renew
 }
 
 // A refusal is the error of a member that has answered.
@@ -74,10 +76,15 @@ func isRefusal(err error) bool {
 // self is the id by which a member calls itself. No node has it.
 const self = 0
 
-// call asks a member for a step.
-func (m *Member) call(ctx context.Context, to uint64, limit time.Duration, r request) (a answer, err error) {
+// call asks a member for a step, within a time limit.
+func (m *Member) call(ctx context.Context, to uint64, limit time.Duration, r request) (answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
+	return m.ask(ctx, to, r)
+}
+
+// ask asks a member for a step, until ctx ends.
+func (m *Member) ask(ctx context.Context, to uint64, r request) (a answer, err error) {
 	if to == self {
 		a = m.answer(ctx, self, &r)
 	} else {
@@ -129,7 +136,8 @@ func (m *Member) step(ctx context.Context, from uint64, r *request) (a answer, e
 	case stepSwitch:
 		err = m.switchTo(r)
 	case stepRenew:
-		return m.renew(r)
+		a, err = m.renew(r)
+		a.Compiling = m.options.Compiling()
 	case stepRecheck:
 		a.Recheck, err = m.recheck(r)
 	case stepEnd:

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/base/watchdog"
 	"github.com/edgecache/edgecache/internal/plugin/loss"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -89,6 +90,22 @@ func (r *run) holders() []*part {
 func (r *run) call(ctx context.Context, p *part, limit time.Duration, q request) (answer, error) {
 	q.Plugin, q.Rollout = r.asked.Plugin, r.report.ID
 	return r.member.call(ctx, p.ID, limit, q)
+}
+
+// await is call for a step that waits for the member's compiler, which may also be working for a
+// reload. The renewals of the hold say whether the member compiles.
+func (r *run) await(ctx context.Context, p *part, limit time.Duration, q request) (answer, error) {
+	limited, stop := watchdog.WithTimeout(ctx, limit, func(context.Context) (compiles bool) {
+		r.update(func() { compiles = p.report.Compiling != "" })
+		return compiles
+	})
+	defer stop()
+	q.Plugin, q.Rollout = r.asked.Plugin, r.report.ID
+	a, err := r.member.ask(limited, p.ID, q)
+	if err != nil && !isRefusal(err) && errors.Is(context.Cause(limited), context.DeadlineExceeded) {
+		err = fmt.Errorf("no answer within %s", limit)
+	}
+	return a, err
 }
 
 // fail makes the rollout fail because of a member, unless it has failed before.
@@ -194,7 +211,7 @@ func (r *run) stage() error {
 	each(parts, func(i int, p *part) {
 		trial := r.tried.trialOf(p)
 		try := trial == nil && (r.asked.DryRun || r.files != nil)
-		a, err := r.call(r.ctx, p, stageLimit, request{Step: stepStage, Version: r.version, Try: try})
+		a, err := r.await(r.ctx, p, stageLimit, request{Step: stepStage, Version: r.version, Try: try})
 		if r.ctx.Err() != nil {
 			return
 		}

@@ -34,7 +34,7 @@ func (r *run) judgeLocked(ctx context.Context, p *part) {
 	if r.asked.Observe == 0 || !rose(without(now, p.excused), p.usual) {
 		return
 	}
-	a, err := r.call(ctx, p, changeLimit, request{Step: stepRecheck}) // an earlier release refuses the step
+	a, err := r.await(ctx, p, changeLimit, request{Step: stepRecheck}) // an earlier release refuses the step
 	if ctx.Err() != nil {
 		return
 	}
@@ -76,7 +76,7 @@ func (r *run) noteOutage(p *part) {
 	suspect, outage := false, false
 	r.update(func() { suspect, outage = p.report.Warning != "" && p.counts.Own < p.counts.Failed, p.report.Outage })
 	if suspect && !outage && r.ctx.Err() == nil {
-		a, err := r.call(r.ctx, p, changeLimit, request{Step: stepRecheck})
+		a, err := r.await(r.ctx, p, changeLimit, request{Step: stepRecheck})
 		outage = err == nil && a.Recheck.Shared
 	}
 	r.update(func() { p.report.Outage = suspect && outage })

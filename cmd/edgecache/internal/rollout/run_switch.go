@@ -32,7 +32,7 @@ func (r *run) switchAll() error {
 		if r.ctx.Err() != nil {
 			break
 		}
-		_, err := r.call(r.ctx, p, changeLimit, request{Step: stepSwitch})
+		_, err := r.await(r.ctx, p, changeLimit, request{Step: stepSwitch})
 		if !isRefusal(err) { // without an answer, it may have switched
 			r.update(func() { p.report.State = registry.NodeSwitched })
 		}
@@ -104,6 +104,11 @@ func (r *run) renew(ctx context.Context, p *part) {
 	for err != nil && !isRefusal(err) && time.Since(began) < lostAfter && retry.Sleep(ctx, renewEvery) == nil {
 		a, err = r.call(ctx, p, briefLimit, request{Step: stepRenew})
 	}
+	r.update(func() {
+		if p.report.Compiling = ""; a.Compiling.InTime() {
+			p.report.Compiling = a.Compiling.Plugin
+		}
+	})
 	switch now := a.Counts; {
 	case ctx.Err() != nil:
 	case err != nil:
@@ -159,6 +164,9 @@ func (r *run) finish(failure error) {
 		m.uploads.drop(func(u *upload) bool { return u.sha256 == r.asked.SHA256 })
 	}
 	r.update(func() {
+		for _, p := range r.parts {
+			p.report.Compiling = ""
+		}
 		if r.files, r.tried, r.report.State = nil, nil, state; failure != nil {
 			r.report.Error = failure.Error()
 		} else if state == registry.RolloutDone {

@@ -217,3 +217,32 @@ func TestTheRefusalOfAScriptNamesAReleaseWithoutScripts(t *testing.T) {
 		a.roll("module", ask{}, "refused: d: not granted")
 	})
 }
+
+func TestARolloutWaitsForAMemberThatCompiles(t *testing.T) {
+	inCluster(t, func(c *cluster, a, b, _ *node) {
+		const takes = 7 * time.Minute // a reload's module, and then that of the rollout
+		c.set(func() { b.stages, b.compiling = takes, &registry.Compilation{Plugin: "other"} })
+		a.mustBegin("v2", registry.RolloutRequest{})
+		c.pass(time.Minute)
+		if r := a.reports("staging"); r.Nodes[0].Compiling != "" || r.Nodes[1].Compiling != "other" {
+			t.Errorf("the report has %+v, want that only b compiles", r.Nodes)
+		}
+		c.pass(2 * takes)
+		if r := a.reports("done"); r.Nodes[1].Compiling != "" {
+			t.Errorf("the last report has %+v", r.Nodes[1])
+		}
+		c.run("v2 v2 v2")
+	})
+}
+
+func TestARolloutGivesUpAMemberThatHangs(t *testing.T) {
+	for _, says := range []*registry.Compilation{nil, {Plugin: "p", ForMS: registry.CompileTime.Milliseconds() + 1}} {
+		inCluster(t, func(c *cluster, a, b, _ *node) {
+			c.set(func() { b.stages, b.compiling = 6*time.Minute, says })
+			a.mustBegin("v2", registry.RolloutRequest{})
+			c.pass(7 * time.Minute)
+			a.reports("refused: b: no answer within 5m0s")
+			c.run("file file file")
+		})
+	}
+}

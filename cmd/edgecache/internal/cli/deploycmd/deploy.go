@@ -167,8 +167,14 @@ func followRollout(g *cli.Globals, ctx context.Context, c *client.Client, r regi
 	if g.Output == "json" {
 		progress.to = io.Discard
 	}
+	notes := g.CompileNotes()
 	for polls, failures := 1, 0; !report.Ended(); polls++ {
 		progress.print(&report)
+		for _, n := range report.Nodes {
+			if n.Compiling != "" {
+				notes.Tell(n.Name, n.Compiling)
+			}
+		}
 		if retry.Sleep(ctx, retry.Backoff{Min: 20 * time.Millisecond, Max: 500 * time.Millisecond}.After(polls)) != nil {
 			return report, &cli.ExitError{Code: cli.ExitUnconfirmed, Err: fmt.Errorf("the rollout goes on without this command: edgecache plugin rollback %s undoes it", r.Plugin)}
 		}

@@ -56,7 +56,7 @@ const lookLimit = 5 * time.Second
 // else to look at.
 func examine(ctx context.Context, g *cli.Globals, source config.Source, minCoverage percentage) []doctor.Report {
 	notes := &doctor.Notes{}
-	p := newPatient(notes, g.NodeOptions(source))
+	p := newPatient(notes, g.TrialOptions(source))
 	if p != nil {
 		defer p.close()
 		p.askNode(ctx, g)

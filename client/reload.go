@@ -1,0 +1,63 @@
+package client
+
+import (
+	"context"
+	"net/url"
+	"time"
+
+	"github.com/edgecache/edgecache/registry"
+)
+
+// reloadWait is the time for what a reload does beside compiling, such as downloads and trials.
+const reloadWait = time.Minute
+
+// ReloadPlugin makes the node load a plugin again from its path. A *Problem of
+// kind "not-found" says that there is no filter with this name. One of kind
+// "bad-config" says why the old plugin stays in use. It waits as [Client.ReloadConfig] does.
+func (c *Client) ReloadPlugin(ctx context.Context, name string) error {
+	return c.reload(ctx, pluginPath(name, "reload"), nil)
+}
+
+// ForceReloadPlugin is [Client.ReloadPlugin] without a trial of the new version.
+func (c *Client) ForceReloadPlugin(ctx context.Context, name string) error {
+	return c.reload(ctx, pluginPath(name, "reload"), url.Values{"force": {"true"}})
+}
+
+// ReloadConfig makes the node read its configuration again. A *Problem of kind
+// "bad-config" lists the mistakes in it, and then nothing has changed.
+//
+// It waits for a minute more than [Options].Timeout, and that time begins anew
+// while the node compiles a plugin. After a timeout, the reload may still take effect.
+func (c *Client) ReloadConfig(ctx context.Context) error {
+	return c.reload(ctx, "/v1/config/reload", nil)
+}
+
+// ForceReloadConfig is [Client.ReloadConfig] without a trial of new versions of plugins.
+func (c *Client) ForceReloadConfig(ctx context.Context) error {
+	return c.reload(ctx, "/v1/config/reload", url.Values{"force": {"true"}})
+}
+
+type onCompileKey struct{}
+
+// OnCompile returns a context for a reload. While the reload waits for the node's compiler, it
+// calls tell each second. The last call ends before the reload returns.
+func OnCompile(ctx context.Context, tell func(registry.Compilation)) context.Context {
+	return context.WithValue(ctx, onCompileKey{}, tell)
+}
+
+func (c *Client) reload(ctx context.Context, path string, query url.Values) error {
+	return c.change(ctx, call{path: path, query: query, wait: reloadWait, busy: c.isCompiling}, "reloaded")
+}
+
+// isCompiling reports whether the node says that it compiles. A token that may reload may also
+// read the status.
+func (c *Client) isCompiling(ctx context.Context) bool {
+	s, err := c.Status(ctx)
+	if err != nil || !s.Compiling.InTime() {
+		return false
+	}
+	if tell, ok := ctx.Value(onCompileKey{}).(func(registry.Compilation)); ok {
+		tell(*s.Compiling)
+	}
+	return true
+}
