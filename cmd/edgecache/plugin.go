@@ -10,7 +10,7 @@ import (
 
 // pluginCommand returns the command `plugin`, with the subcommands that ask a node.
 func pluginCommand(g *cli.Globals) *cobra.Command {
-	plugin := plugincmd.Command(g.Stdout, g.Stderr)
+	plugin := plugincmd.Command(g.Stdout, g.Stderr, g.Version)
 	for _, c := range []*cobra.Command{deploycmd.ListCommand(g), deploycmd.LogsCommand(g), deploycmd.FailuresCommand(g), pluginReloadCommand(g)} {
 		g.ClientFlags(c)
 		c.ValidArgsFunction = cobra.NoFileCompletions

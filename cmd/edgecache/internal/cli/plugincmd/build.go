@@ -69,7 +69,7 @@ var toolchains = []toolchain{
 // asc is the AssemblyScript compiler. npm installs it in a project.
 const asc = "asc"
 
-func pluginBuildCommand(std streams) *cobra.Command {
+func pluginBuildCommand(std streams, version string) *cobra.Command {
 	var b pluginBuild
 	watching := false
 	c := &cobra.Command{
@@ -84,6 +84,9 @@ func pluginBuildCommand(std streams) *cobra.Command {
 		Args: term.Args(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			b.dir = hereOr(args)
+			if note := kitNote(b.dir, version); note != "" {
+				fmt.Fprintln(std.err, "note:", note)
+			}
 			if watching {
 				return newPluginTest(std).watch(cmd, b)
 			}

@@ -11,6 +11,8 @@ import (
 )
 
 const (
+	testVersion = "v0.8.0"
+
 	zoneModule   = "../../../../../wasm-examples/zone-affinity/c/zone.wasm"
 	zoneManifest = "../../../../../wasm-examples/zone-affinity/zone.yaml"
 )
@@ -25,7 +27,7 @@ func TestMain(m *testing.M) {
 func plugin(t *testing.T, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	var out, errs bytes.Buffer
-	cmd := Command(&out, &errs)
+	cmd := Command(&out, &errs, testVersion)
 	cmd.SilenceErrors, cmd.SilenceUsage = true, true
 	cmd.SetArgs(args)
 	if err := cmd.ExecuteContext(t.Context()); err != nil {

@@ -23,6 +23,7 @@ import (
 type pluginPlan struct {
 	name, lang, kind string
 	dir              string
+	version          string          // of this program
 	original         *builtin.Plugin // what it is a copy of; nil: it begins as a template
 }
 
@@ -46,8 +47,8 @@ var languages = map[string]language{
 // Rust file.
 var newPluginName = regexp.MustCompile(`^[a-z][a-z0-9-]{0,62}$`)
 
-func pluginNewCommand(std streams) *cobra.Command {
-	var p pluginPlan
+func pluginNewCommand(std streams, version string) *cobra.Command {
+	p := pluginPlan{version: version}
 	from := ""
 	c := &cobra.Command{
 		Use:   "new [NAME]",
@@ -150,7 +151,21 @@ func (p *pluginPlan) write() error {
 			return err
 		}
 	}
-	return p.copyTree(p.lang, path.Join("pdk", p.lang))
+	return p.writeKit()
+}
+
+// writeKit writes the files of the kit that the plugin needs, with their licence and their mark.
+func (p *pluginPlan) writeKit() error {
+	files, err := kitOf(p.lang, p.kind, p.name, func(string) bool { return false })
+	if err != nil {
+		return err
+	}
+	for name, text := range files {
+		if err := p.create(name, string(text)); err != nil {
+			return err
+		}
+	}
+	return p.create(markFile, string(markOf(files, p.lang, p.kind, p.version)))
 }
 
 // writeScript writes a script, which has its manifest in it, with its test and the types for editors.
@@ -160,7 +175,7 @@ func (p *pluginPlan) writeScript() error {
 	if p.kind == "adapter" {
 		test = path.Join(kind, "js", "first.yaml")
 	}
-	return errors.Join(p.copy(path.Join(kind, "js", "NAME.js"), p.source()), p.copy(test, "tests/first.yaml"), p.copyTree("js", ""))
+	return errors.Join(p.copy(path.Join(kind, "js", "NAME.js"), p.source()), p.copy(test, "tests/first.yaml"), p.copy("js/jsconfig.json", "jsconfig.json"), p.writeKit())
 }
 
 func (p *pluginPlan) writeTemplate() error {
@@ -170,21 +185,16 @@ func (p *pluginPlan) writeTemplate() error {
 			return err
 		}
 	}
-	return p.copyTree(path.Join(kind, p.lang), "")
+	return p.copyTree(path.Join(kind, p.lang))
 }
 
-// copyTree copies a directory of the kits. Of the kit itself it copies only the
-// files that the plugin needs, and not the kit's own tests.
-func (p *pluginPlan) copyTree(from, to string) error {
+// copyTree copies a directory of templates.
+func (p *pluginPlan) copyTree(from string) error {
 	return fs.WalkDir(pdk.Files, from, func(name string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err
 		}
-		rel := strings.TrimPrefix(name, from+"/")
-		if to != "" && (p.kitTest(path.Base(name)) || !p.needs(rel)) {
-			return nil
-		}
-		return p.copy(name, path.Join(to, strings.ReplaceAll(rel, "NAME", p.name)))
+		return p.copy(name, strings.ReplaceAll(strings.TrimPrefix(name, from+"/"), "NAME", p.name))
 	})
 }
 
@@ -218,14 +228,11 @@ func (p *pluginPlan) kitTest(base string) bool {
 	return slices.Contains([]string{"edgecache_test.rs", "adapter_test.rs", "stream_test.rs", "kit_test.rs"}, base) || strings.HasSuffix(base, "_test.c") || strings.HasSuffix(base, "_test.go") || strings.HasSuffix(base, ".test.ts")
 }
 
-// copy copies a file of the kit as it is, or fills in a template.
+// copy fills in a template.
 func (p *pluginPlan) copy(from, to string) error {
 	text, err := fs.ReadFile(pdk.Files, from)
 	if err != nil {
 		return err
-	}
-	if strings.HasPrefix(to, "pdk/") {
-		return p.create(to, strings.ReplaceAll(string(text), ourImports+"pdk/", `"`+p.name+"/pdk/"))
 	}
 	return p.create(strings.TrimSuffix(to, ".tmpl"), p.fill(string(text)))
 }

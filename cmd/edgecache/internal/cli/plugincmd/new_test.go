@@ -58,7 +58,7 @@ func TestANewScriptPassesItsTestAndIsShipped(t *testing.T) {
 			t.Fatalf("%q: %d %s%s", args, code, out, errs)
 		}
 	}
-	want := []string{"pulled/tier.js", "pulled/tier.js.sig", "tier/edgecache.d.ts", "tier/jsconfig.json", "tier/tests", "tier/tier.js", "tier/tier.js.sig"}
+	want := []string{"pulled/tier.js", "pulled/tier.js.sig", "tier/edgecache.d.ts", "tier/jsconfig.json", "tier/pdk", "tier/tests", "tier/tier.js", "tier/tier.js.sig"}
 	if files, _ := filepath.Glob("*/*"); !slices.Equal(files, want) {
 		t.Errorf("the files are %q, want %q", files, want)
 	}

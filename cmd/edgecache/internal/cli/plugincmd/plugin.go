@@ -10,14 +10,19 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/edgecache/edgecache/internal/model/releases"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
 
 // streams are where the commands write.
 type streams struct{ out, err io.Writer }
 
-// Command returns the command `plugin` with the subcommands that need no node.
-func Command(stdout, stderr io.Writer) *cobra.Command {
+// Command returns the command `plugin` with the subcommands that need no node. version is
+// that of the program.
+func Command(stdout, stderr io.Writer, version string) *cobra.Command {
+	if !releases.IsOrdered(version) { // whoever builds the program may call it anything
+		version = releases.OfBuild(nil)
+	}
 	std := streams{stdout, stderr}
 	cmd := &cobra.Command{
 		Use:   "plugin",
@@ -29,14 +34,15 @@ func Command(stdout, stderr io.Writer) *cobra.Command {
 		Args: noPluginCommand,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(pluginNewCommand(std), pluginBuildCommand(std), pluginTestCommand(std), pluginRecordCommand(std), pluginBenchCommand(std), pluginInspectCommand(std),
+	cmd.AddCommand(pluginNewCommand(std, version), pluginUpdateCommand(std, version), pluginBuildCommand(std, version),
+		pluginTestCommand(std), pluginRecordCommand(std), pluginBenchCommand(std), pluginInspectCommand(std),
 		pluginSignCommand(std), pluginKeygenCommand(std), pluginPushCommand(std), pluginPullCommand(std))
 	return cmd
 }
 
 func noPluginCommand(_ *cobra.Command, args []string) error {
 	if len(args) > 0 {
-		return fmt.Errorf("%q: list, logs, failures, new, build, test, record, bench, inspect, push, pull, sign or keygen expected", args[0])
+		return fmt.Errorf("%q: list, logs, failures, new, update, build, test, record, bench, inspect, push, pull, sign or keygen expected", args[0])
 	}
 	return nil
 }

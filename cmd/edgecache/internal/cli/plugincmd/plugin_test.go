@@ -169,7 +169,7 @@ func TestMistakesOfPluginCommands(t *testing.T) {
 		args []string
 		want string
 	}{
-		{[]string{"fly"}, `"fly": list, logs, failures, new, build, test, record, bench, inspect, push, pull, sign or keygen expected`},
+		{[]string{"fly"}, `"fly": list, logs, failures, new, update, build, test, record, bench, inspect, push, pull, sign or keygen expected`},
 		{[]string{"inspect", "builtin:zone"}, "(did you mean zone-affinity?); the built-in plugins are allow-list, "},
 		{[]string{"build", "builtin:tenant"}, "edgecache plugin new --from tenant makes a copy"},
 		{[]string{"inspect", "zone-affinity"}, "(did you mean builtin:zone-affinity?)"},

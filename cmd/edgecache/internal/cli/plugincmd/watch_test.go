@@ -69,7 +69,7 @@ func (s *screen) shows(t *testing.T, want ...string) (round string) {
 // watching runs a command until the test ends, and expects no error then.
 func watching(t *testing.T, args ...string) *screen {
 	s, done := &screen{}, make(chan error)
-	cmd := Command(s, s)
+	cmd := Command(s, s, testVersion)
 	cmd.SetArgs(args)
 	ctx, interrupt := context.WithCancel(context.Background())
 	go func() { done <- cmd.ExecuteContext(ctx) }()
