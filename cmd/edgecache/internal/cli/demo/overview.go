@@ -198,7 +198,8 @@ func (t *tour) load(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return t.edgecache(ctx, "load", "--rate", "2000", "--for", "4s", "--data", t.nodes[0].Addrs().HTTP)
+	// With the usual timeout, the late answers of a busy machine would count as failures.
+	return t.edgecache(ctx, "load", "--rate", "2000", "--for", "4s", "--timeout", "1m", "--fail", "failed>1%", "--data", t.nodes[0].Addrs().HTTP)
 }
 
 // addresses shows what a client in a zone gets, with the named headers. It returns an

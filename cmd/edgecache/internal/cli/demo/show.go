@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 )
 
@@ -65,7 +66,11 @@ func (t *tour) edgecache(ctx context.Context, args ...string) error {
 // prompt prints a command line, and returns it with the node's address added.
 func (t *tour) prompt(args []string) []string {
 	args = append(args, "--address", t.admin())
-	fmt.Fprintf(t.out, "  $ %s %s\n", t.program, strings.Join(args, " "))
+	line := t.program
+	for _, arg := range args {
+		line += " " + cli.ForShell(arg)
+	}
+	fmt.Fprintf(t.out, "  $ %s\n", line)
 	return args
 }
 

@@ -15,7 +15,7 @@ const (
 	tourService = "checkout"
 	tourPath    = "/v1/services/" + tourService
 
-	stepLimit = time.Minute // a step fails if it takes longer; on a busy machine some take ten seconds
+	stepLimit = 2 * time.Minute // a step fails if it takes longer; on a busy machine, the load test may take one
 )
 
 // A script is what a tour shows, and the registry that it needs for that.
