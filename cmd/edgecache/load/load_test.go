@@ -257,6 +257,40 @@ func TestASlowAnswerDelaysNoOtherRequest(t *testing.T) {
 	}
 }
 
+// The first connection is busy until the added ones are in their handshakes. Those hang until it
+// has answered all other requests.
+func TestOnlySomeHandshakesAreUnderWay(t *testing.T) {
+	const requests, bound = 100, 8
+	var handshakes, answers atomic.Int64
+	full, fill := context.WithTimeout(t.Context(), testkit.Patience)
+	defer fill()
+	hanging, release := context.WithTimeout(t.Context(), testkit.Patience)
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+		if <-full.Done(); answers.Add(1) == requests-bound {
+			release()
+		}
+	}))
+	server.Config.ErrorLog = log.New(io.Discard, "", 0)
+	server.TLS = &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
+		n := handshakes.Add(1)
+		if n > bound {
+			fill()
+		}
+		if n > 1 {
+			<-hanging.Done()
+		}
+		return nil, nil //nolint:nilnil // the server's own configuration
+	}}
+	server.StartTLS()
+	defer server.Close()
+	defer release()
+	r := run(t, t.Context(), load.Options{URL: server.URL, Rate: 10 * requests, For: 100 * time.Millisecond, Connections: 1, MaxConnections: requests,
+		Timeout: testkit.Patience, TLS: &tls.Config{InsecureSkipVerify: true}})
+	if r.Added != bound || r.All.Count != requests || r.All.Failed != 0 {
+		t.Errorf("%d requests on %d more connections, failed: %v", r.All.Count, r.Added, r.All.Failures)
+	}
+}
+
 func TestOnePassSendsEachNameOnce(t *testing.T) {
 	var asked sync.Map
 	serve(t, func(w http.ResponseWriter, r *http.Request) {

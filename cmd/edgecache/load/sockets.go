@@ -26,6 +26,68 @@ type socket struct {
 	*caller
 	conn   net.Conn // nil: closed
 	buffer []byte
+	dialed func() // ends its turn among the handshakes, and may be called again; nil: it has never had one
+}
+
+// maxHandshakes bounds the TLS handshakes of a pool's spare sockets. A handshake costs a server
+// as much as many requests, so an overloaded one would never catch up if each late request began one.
+const maxHandshakes = 8
+
+// A pool has those sockets of a schedule that have no request.
+type pool struct {
+	free    chan *socket
+	spare   chan *socket  // without a connection
+	dialing chan struct{} // has an element for each spare socket that is connecting
+}
+
+func newPool(lane []*socket, to server) *pool {
+	dials := len(lane)
+	if to.tls {
+		dials = maxHandshakes
+	}
+	p := &pool{make(chan *socket, len(lane)), make(chan *socket, len(lane)), make(chan struct{}, dials)}
+	for _, k := range lane {
+		p.put(k)
+	}
+	return p
+}
+
+// get waits for a free socket, or for a spare one that may connect now. It needs no context,
+// because each request and each dial ends with that of the test.
+func (p *pool) get() *socket {
+	if len(p.free) > 0 {
+		return <-p.free
+	}
+	select {
+	case k := <-p.free:
+		return k
+	case k := <-p.spare:
+		select {
+		case p.dialing <- struct{}{}:
+			k.dialed = sync.OnceFunc(func() { <-p.dialing })
+			return k
+		case other := <-p.free:
+			p.spare <- k
+			return other
+		}
+	}
+}
+
+func (p *pool) put(k *socket) {
+	if k.endTurn(); k.needsTurn() {
+		p.spare <- k
+	} else {
+		p.free <- k
+	}
+}
+
+// needsTurn reports whether the socket must wait for a turn to connect before its next request.
+func (k *socket) needsTurn() bool { return k.spare && k.conn == nil }
+
+func (k *socket) endTurn() {
+	if k.dialed != nil {
+		k.dialed()
+	}
 }
 
 // openSockets connects all callers that it can. Close must be called if there is
@@ -98,38 +160,27 @@ func (s *sockets) run(ctx context.Context, start time.Time, end time.Duration) e
 func (s *sockets) dispatch(ctx context.Context, schedule *schedule, lane []*socket, alarm *alarm) {
 	var all sync.WaitGroup
 	defer all.Wait()
-	free, spare := make(chan *socket, len(lane)), make(chan *socket, len(lane))
-	for _, k := range lane {
-		if k.spare {
-			spare <- k
-		} else {
-			free <- k
-		}
-	}
+	idle := newPool(lane, schedule.server)
 	for next := schedule.next(s.now()); next != never && ctx.Err() == nil; next = schedule.next(s.now()) {
 		if wait := next - s.now(); wait > 0 {
 			alarm.wait(wait)
 			continue
 		}
-		from := free
-		if len(free) == 0 && len(spare) > 0 {
-			from = spare
-		}
-		k := <-from // each request ends with ctx
+		k := idle.get()
 		if ctx.Err() != nil || !schedule.take(k.caller, s.now()) {
-			from <- k
+			idle.put(k)
 			continue
 		}
 		all.Go(func() {
 			s.work(ctx, k)
-			free <- k
+			idle.put(k)
 		})
 	}
 }
 
 // work makes the request that a socket has taken, and all that are due after it.
 func (s *sockets) work(ctx context.Context, k *socket) {
-	for more := true; more; more = ctx.Err() == nil && k.schedule.take(k.caller, s.now()) {
+	for more := true; more; more = ctx.Err() == nil && !k.needsTurn() && k.schedule.take(k.caller, s.now()) {
 		idle := k.conn != nil && k.sent-k.free > time.Second
 		err := s.ask(ctx, k)
 		if idle && errors.Is(err, errUnheard) && isRead(k.schedule.plan.methodOf(k.item)) {
@@ -153,7 +204,7 @@ var errUnheard = errors.New("no byte of an answer")
 func (s *sockets) ask(ctx context.Context, k *socket) error {
 	if k.conn == nil {
 		conn, err := s.dial(ctx, k.server())
-		if err != nil {
+		if k.endTurn(); err != nil {
 			return err
 		}
 		k.conn = conn
