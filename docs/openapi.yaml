@@ -600,7 +600,7 @@ paths:
     post:
       tags: [change]
       operationId: invalidate
-      summary: Invalidate services on all nodes
+      summary: Invalidate cached URLs, services or values on all nodes
       description: |
         A service is invalidated if any of `services`, `tags`, `prefixes`, `urls` and `all` selects it. `registry` limits them
         to one registry; alone, it selects everything in that registry. The invalidation also covers lists of names, and the

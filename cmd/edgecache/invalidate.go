@@ -61,10 +61,11 @@ func invalidateCommand(g *cli.Globals) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:        "invalidate [NAME…]",
 		SuggestFor: []string{"purge", "evict", "flush", "ban"},
-		Short:      "Invalidate services on all nodes",
-		Long: "Invalidate services on all nodes. --mode says what may still be served of them:\n" +
+		Short:      "Invalidate cached URLs, services or values on all nodes",
+		Long: "Invalidate cached entries on all nodes. NAME is a service, or any other name in a registry; --url selects the\n" +
+			"responses of a mirror. --mode says what may still be served of them:\n" +
 			"  soft    the old answer, stale, while it is fetched\n" +
-			"  verify  the old answer only if the registry cannot be reached\n" +
+			"  verify  the old answer only if the registry or origin cannot be reached\n" +
 			"  hard    nothing old\n\n" +
 			"Exit code 4 says that it was not confirmed in time; it goes on all the same.",
 		Example: "  edgecache invalidate web --wait all\n" +

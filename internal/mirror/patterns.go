@@ -53,12 +53,14 @@ func (o *Options) HostPatterns() (patterns unmatched.Patterns[*url.URL]) {
 }
 
 func (r *Rule) patterns(at string) (patterns unmatched.Patterns[Arrival]) {
-	path := patterns.Add(at+"path", r.Path, func(a Arrival) bool { return a.Rule == r })
-	switch {
-	case strings.Contains(r.Path, "/:"):
-		path.Hint = "a glob has no placeholders; * stands for any characters"
-	case !strings.Contains(r.Path, "*"):
-		path.Hint = fmt.Sprintf("it is one path; %s/* matches those below it", strings.TrimSuffix(r.Path, "/"))
+	if r.Path != "/*" { // a rule for all paths, such as the one that the key ttl adds, cannot be misspelled
+		path := patterns.Add(at+"path", r.Path, func(a Arrival) bool { return a.Rule == r })
+		switch {
+		case strings.Contains(r.Path, "/:"):
+			path.Hint = "a glob has no placeholders; * stands for any characters"
+		case !strings.Contains(r.Path, "*"):
+			path.Hint = fmt.Sprintf("it is one path; %s/* matches those below it", strings.TrimSuffix(r.Path, "/"))
+		}
 	}
 	for _, glob := range r.DropParameters {
 		patterns.Add(at+"drop_parameters", glob, func(a Arrival) bool { return a.Rule == r && a.hasParameter(glob) })

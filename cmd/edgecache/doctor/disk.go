@@ -49,7 +49,7 @@ func (d Disk) Look(n *Notes) {
 	case took > slowSync:
 		n.Doubt("use a faster disk, or find out what else keeps it busy", "%s: a write takes %s until it is on disk, and each invalidation waits for one", d.Dir, took.Round(time.Millisecond))
 	default:
-		n.Saw("on disk in %s", took.Round(10*time.Microsecond))
+		n.Saw("a write with fsync takes %s", took.Round(10*time.Microsecond))
 	}
 }
 

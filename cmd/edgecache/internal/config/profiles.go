@@ -136,13 +136,12 @@ func (c *Config) WithoutProfilePatterns(name string, list []registry.Unmatched) 
 	return list
 }
 
-// hasPattern also counts the rule for all paths, which the key ttl adds after those of a profile.
 func (p *profile) hasPattern(u registry.Unmatched) bool {
 	o := p.Options.(*MirrorOptions)
 	if strings.HasSuffix(u.Key, ".forward") {
 		return slices.ContainsFunc(o.Forward, func(glob string) bool { return strings.EqualFold(glob, u.Value) })
 	}
-	return u.Value == "/*" || slices.ContainsFunc(o.Rules, func(r mirror.Rule) bool { return r.Path == u.Value })
+	return slices.ContainsFunc(o.Rules, func(r mirror.Rule) bool { return r.Path == u.Value })
 }
 
 // AdvisedProfile returns the profile whose clients ask for these paths, or "". A mirror gets no advice if it

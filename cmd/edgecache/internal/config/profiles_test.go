@@ -126,3 +126,11 @@ func TestAProfileIsAdvisedByItsPathsUntilItsKeysAreSet(t *testing.T) {
 		}
 	}
 }
+
+func TestTheRuleThatTTLAddsIsNeverReportedAsUnmatched(t *testing.T) {
+	r, _ := mustParseMirror(t, `ttl: 1m, rules: [{path: /a}]`)
+	o := r.Mirror()
+	if list := o.Patterns().Unmatched(); len(o.Rules) != 2 || len(list) != 1 || list[0].Value != "/a" {
+		t.Errorf("of the rules %+v, these are unmatched: %+v", o.Rules, list)
+	}
+}

@@ -124,14 +124,14 @@ func printFindings(g *cli.Globals, reports []doctor.Report) error {
 }
 
 func verdict(wrong, doubts int) string {
-	toMend, toThink := term.Plural(wrong, "thing")+" to fix", term.Plural(doubts, "thing")+" to think about"
+	toMend, warnings := term.Plural(wrong, "thing")+" to fix", term.Plural(doubts, "warning")
 	switch {
 	case wrong > 0 && doubts > 0:
-		return toMend + ", " + toThink
+		return toMend + ", " + warnings
 	case wrong > 0:
 		return toMend
 	case doubts > 0:
-		return toThink
+		return warnings
 	}
 	return "nothing is wrong"
 }
@@ -141,7 +141,7 @@ func printReport(w io.Writer, r doctor.Report) {
 		printMarked(w, "ok", r.Subject+": "+r.Seen)
 	}
 	for i, f := range r.Findings {
-		mark := "maybe"
+		mark := "WARN"
 		if f.Wrong {
 			mark = "WRONG"
 		}

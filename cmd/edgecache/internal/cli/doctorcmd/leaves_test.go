@@ -39,7 +39,7 @@ func TestDoctorFailsIfAllLeavesAreRefusedAndIsNotSureWithDoubts(t *testing.T) {
 	if findings := n.Report().Findings; len(findings) != 1 || !findings[0].Wrong {
 		t.Errorf("%+v", findings)
 	}
-	if got := verdict(0, 2); got != "2 things to think about" {
+	if got := verdict(0, 2); got != "2 warnings" {
 		t.Error(got)
 	}
 }

@@ -36,7 +36,7 @@ func (p *patient) lookAtPeers(ctx context.Context, n *doctor.Notes) {
 	}
 	for i, err := range errs {
 		if err == nil {
-			n.Saw("%s lets this node in", others[i])
+			n.Saw("%s accepts this node as a member", others[i])
 			p.lookAtMesh(ctx, n, o, others[i])
 			continue
 		}
