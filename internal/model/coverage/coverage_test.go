@@ -88,7 +88,7 @@ func TestTheSpanIsAQuarterOfTheTimeWithinBounds(t *testing.T) {
 func TestAPauseAfterABurstLeavesTheFigure(t *testing.T) {
 	sample := traffic.Sample{Began: start, Reads: readsOf(100, func(int) string { return "a#" })}
 	got := coverage.LookBack("m", start.Add(50*time.Minute), []traffic.Sample{sample}, nil).Summarize()
-	if want := "Had it failed 48 minutes ago, 100 % of the 25 reads since then"; !strings.HasPrefix(got.Summary, want) {
+	if want := "based on 25 reads in 48 minutes."; !strings.HasSuffix(got.Summary, want) || got.Answered != 25 {
 		t.Errorf("got %q, want %q", got.Summary, want)
 	}
 }
@@ -150,7 +150,7 @@ func TestASummaryWeighsReadsAndLeavesOutAbsentNames(t *testing.T) {
 	keys[0].Copy = coverage.Copy{Left: 23*time.Hour - time.Second, Status: 200}
 	keys[1].Left, keys[2].Cause = time.Second, coverage.Absent
 	got := o.Summarize()
-	if want := "Had it failed 15 minutes ago, 93 % of the 1000 reads since then would have been answered, for 22 more hours."; got.Summary != want || got.Absent != 300 {
+	if want := "In an outage, the cache would answer 93 % of the reads, for 22 more hours. That is based on 1000 reads in 15 minutes."; got.Summary != want || got.Absent != 300 {
 		t.Errorf("got %+v, want %q", got, want)
 	}
 	o.Real = true

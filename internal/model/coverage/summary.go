@@ -178,9 +178,10 @@ func whyNoFigure(c *registry.Coverage) string {
 
 func (o *Outage) sentence(c *registry.Coverage, lasts, halfLasts time.Duration) string {
 	percent := Percent(c.Answered, c.Reads)
-	text := fmt.Sprintf("Had it failed %s ago, %d %% of the %d reads since then would have been answered", spelled(o.now.Sub(o.Moment), ""), percent, c.Reads)
+	text := fmt.Sprintf("In an outage, the cache would answer %d %% of the reads", percent)
+	basis := fmt.Sprintf(" That is based on %d reads in %s.", c.Reads, spelled(o.now.Sub(o.Moment), ""))
 	if o.Real { // the moment is not when this outage began
-		text = fmt.Sprintf("It is down. Judging by the last %d reads, the cache answers %d %%", c.Reads, percent)
+		text, basis = fmt.Sprintf("It is down. Judging by the last %d reads, the cache answers %d %%", c.Reads, percent), ""
 	}
 	if c.Answered > 0 {
 		text += ", for " + spelled(lasts, "more ")
@@ -188,7 +189,7 @@ func (o *Outage) sentence(c *registry.Coverage, lasts, halfLasts time.Duration) 
 	if halfLasts/2 > lasts {
 		text += ", and half of those for " + spelled(halfLasts, "more ")
 	}
-	return text + "."
+	return text + "." + basis
 }
 
 // Percent rounds a share, but returns 0 only for none, and 100 only for all.

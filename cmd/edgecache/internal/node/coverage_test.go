@@ -78,7 +78,7 @@ func TestAForecastDoesNotAdviseWhatAReloadHasSet(t *testing.T) {
 	}
 
 	n.reloadWith(t, fmt.Sprintf(config, origin, "ttl: 1h, stale_if_error: 240h"))
-	awaitMatch(t, "100 % of the .* answered, for 10 more days", shown)
+	awaitMatch(t, "100 % of the reads, for 10 more days", shown)
 }
 
 func TestAReadThatNoCopyFitsCountsAsFailing(t *testing.T) {
