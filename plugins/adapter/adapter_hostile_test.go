@@ -204,7 +204,7 @@ func TestCallsEndWithTheirTime(t *testing.T) {
 		{"web", "guest", "TIMEOUT: GET http://127.0.0.1:"},
 		{"x-fetch:/web", "guest", "TIMEOUT: GET http://127.0.0.1:"},
 		{"x-slow:/web", "guest", "TIMEOUT: GET http://127.0.0.1:"},
-		{"x-spin", "deadline", "its time is over: context deadline exceeded; the registry's setting is timeout: 50ms, and the call had made 0 requests"},
+		{"x-spin", "deadline", "its time is over: context deadline exceeded; the call had made 0 requests, and the registry's timeout sets its limit"},
 		{"web", "guest", "timeout: 50ms, and the call had made 1 request"},
 		{"x-spin-slow", "deadline", "its time is over: context deadline exceeded"},
 	} {
