@@ -41,7 +41,9 @@ func (m *recordMode) lookup(ctx context.Context, u *upstream, q *registry.Query,
 // registry fails.
 func (m *recordMode) answerMiss(ctx context.Context, u *upstream, q *registry.Query, e *entry, v freshness.Verdict, now, until time.Duration, f *found) {
 	disk, patient := diskUnasked, false
-	if m.disk != nil && !e.known() && !u.lacks(q.Name, now) {
+	// A watch that has just begun reports no deletions, and ends only the records in memory. So one on
+	// disk must be found and ended by a fetch, or it would come back in the next outage.
+	if m.disk != nil && !e.known() && (u.provesByWatch() || !u.lacks(q.Name, now)) {
 		var got *entry
 		patient = q.OnlyCached || u.health.Open() || u.backingOff(e, now)
 		got, disk = m.disk.lookupFor(ctx, u, q, patient, until)

@@ -61,6 +61,23 @@ func TestAWatchOfAllNamesProvesAnAbsence(t *testing.T) {
 	})
 }
 
+func TestARecordThatWasDeletedBeforeTheWatchBeganLeavesTheDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := polled("r")
+		s, _ := onDisk(t, f, nil)
+		f.Remove("web")
+		c := openOver(t, s, nil, watched("r", f))
+		for range 60 { // an empty answer must be repeated before it is believed
+			time.Sleep(time.Second)
+			asked(c, "web")
+		}
+		if mustLack(t, c, "web"); s.names() != "" {
+			t.Errorf("the disk still has %q", s.names())
+		}
+		closeCache(t, c)
+	})
+}
+
 func TestAWatchProvesNoAbsenceOfAnotherSpelling(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := polled("r")
