@@ -50,7 +50,7 @@ func (c *core) heldAnswerLocked(u *upstream, e *entry) (a precedence.Answer) {
 func (c *core) arrivingAnswerLocked(key registry.Key, r *reply, have *registry.Record, asOf registry.Position) precedence.Answer {
 	rec := r.record(have)
 	a := precedence.Answer{Via: r.way(), Turn: r.turn, AsOf: asOf, Confirmed: r.confirmedAt(), Partial: r.evidence.Partial, Since: r.since,
-		Mode: max(r.mode, c.gens.WorstModeSince(key, tagsOf(rec), asOf))}
+		Firsthand: r.firsthand, Mode: max(r.mode, c.gens.WorstModeSince(key, tagsOf(rec), asOf))}
 	switch {
 	case r.err != nil:
 	case rec == nil:

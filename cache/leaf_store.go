@@ -33,7 +33,7 @@ func (l *leaf) storeFromParentLocked(u *upstream, key registry.Key, held *entry,
 	}
 	verdict, why := l.decideLocked(u, key, held, &r, nil, asOf)
 	pushedOver := why == precedence.SentLater
-	unkept := pushedOver || why == precedence.Purged || mirror.Spares(r.rec, held.record())
+	unkept := pushedOver || why == precedence.Purged || verdict == precedence.ServeOnce || mirror.Spares(r.rec, held.record())
 	if unkept && r.firsthand {
 		n, out := l.entryOfParentLocked(u, key, held, &r, asOf)
 		n.raise(registry.ModeHard)

@@ -2,6 +2,7 @@ package cache_test
 
 import (
 	"math"
+	"strings"
 	"testing"
 	"time"
 
@@ -39,6 +40,25 @@ func TestAPushThatOvertakesTheAnswerToAFirstLookupDoesNotMakeItStale(t *testing.
 		link.onTheWay.Store(new(link.pushAhead))
 		if a, err := leaf.Lookup(t.Context(), query(nth(0))); err != nil || a.Stale {
 			t.Error(describe(a, err))
+		}
+	})
+}
+
+func TestAnEarlierResponseThatEndsLaterReplacesNothingOnALeaf(t *testing.T) {
+	withMirror(t, 0, func(t *testing.T, parent *cache.Cache, o *httpOrigin) {
+		leaf, link := leafOf(t, parent)
+		mustGet(t, leaf, page, "one after 1ms")
+		o.needs(3 * time.Second)
+		before := together(t, leaf, page, "")
+		time.Sleep(2 * time.Second) // the parent's clock is one second ahead, and nearParent does not convert times
+		o.set(func(s *originState) { s.body, s.takes = "two", 0 })
+		mustGet(t, leaf, page, "two after 1ms")
+		if got := before()[0]; got != "one after 3.001s" {
+			t.Errorf("the earlier lookup got %q", got)
+		}
+		link.cutOff.Store(true)
+		if got := response(t.Context(), leaf, request(page)); !strings.HasPrefix(got, "two stale") {
+			t.Errorf("without its parent, the leaf serves %q", got)
 		}
 	})
 }

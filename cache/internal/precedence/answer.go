@@ -25,6 +25,9 @@ type Answer struct {
 	// Since is only of the arriving answer. A caller waits for one that the registry has confirmed
 	// since then; 0: none does.
 	Since time.Duration
+	// Firsthand is only of the arriving answer. It says that a mirror's origin has made the response
+	// for this very request, so a parent sends it even if it holds a later one.
+	Firsthand bool
 }
 
 // A State says what an answer is.

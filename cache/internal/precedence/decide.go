@@ -34,8 +34,7 @@ func Decide(held, arriving Answer) (Verdict, Reason) {
 		return Keep, reason
 	}
 
-	laterRequest := arriving.Via == Origin && held.State == Record && held.Confirmed > arriving.Confirmed
-	if held.AsOf > arriving.AsOf || laterRequest {
+	if held.AsOf > arriving.AsOf || requestedLater(held, arriving) {
 		switch {
 		case failed:
 			return Keep, AskedLater
@@ -63,6 +62,14 @@ func Decide(held, arriving Answer) (Verdict, Reason) {
 
 func sameConnection(held, arriving Answer) bool {
 	return arriving.Via == Parent && held.Turn.Connection == arriving.Turn.Connection
+}
+
+// requestedLater reports whether a mirror holds the response to a later request than the arriving
+// one. The time of a parent's response includes the origin's Age, so it does not prove that alone.
+// But the parent gives a mode to each response that it has only served once.
+func requestedLater(held, arriving Answer) bool {
+	passedOn := arriving.Via == Parent && arriving.Firsthand && arriving.Mode > registry.ModeNone
+	return (arriving.Via == Origin || passedOn) && held.State == Record && held.Confirmed > arriving.Confirmed
 }
 
 const (

@@ -49,6 +49,8 @@ func TestDecide(t *testing.T) {
 		{"the response to an earlier request", record, A{State: Record, Via: Origin, Confirmed: early}, ServeOnce, AskedLater},
 		{"the failure of an earlier request", record, A{Via: Origin, Confirmed: early}, Keep, AskedLater},
 		{"the response to a later request", record, A{State: Record, Via: Origin, Confirmed: late}, Store, Unopposed},
+		{"a parent's response to an earlier request", record, A{State: Record, Via: Parent, Firsthand: true, Mode: soft, Confirmed: early}, ServeOnce, AskedLater},
+		{"a parent's response with a greater age", record, A{State: Record, Via: Parent, Firsthand: true, Confirmed: early}, Store, Unopposed},
 
 		{"the owner's newer copy", record, A{State: Record, Via: Owner, Confirmed: late + 1}, Store, Unopposed},
 		{"the owner's same copy", record, A{State: Record, Via: Owner, Confirmed: late, Content: 1}, Keep, ConfirmedLater},
