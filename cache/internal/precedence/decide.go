@@ -7,15 +7,19 @@ import (
 )
 
 // Decide says what becomes of an arriving answer. The first rule that applies wins.
+//
+// The simulation of whole caches finds the removal of a rule, unless the rule's comment names
+// TestDecide. The simulation has no source that needs such a rule, or other code makes up for the
+// rule there. TestPlantedFaultsAreFound removes each rule, and demands that its test fails.
 func Decide(held, arriving Answer) (Verdict, Reason) {
 	failed := arriving.State == Unknown
 	switch {
 	case !failed && sameConnection(held, arriving) && held.Turn.Order > arriving.Turn.Order:
-		return Keep, SentLater
+		return Keep, SentLater // TestDecide guards this
 	case !failed && arriving.Mode == registry.ModeHard:
-		return AskAgain, Purged
+		return AskAgain, Purged // TestDecide guards this
 	case held.State == Unknown:
-		return Store, Unopposed
+		return Store, Unopposed // TestDecide guards this
 	case arriving.Via == Disk: // the disk only gets what memory has had
 		return Keep, AskedLater
 	}
@@ -29,12 +33,12 @@ func Decide(held, arriving Answer) (Verdict, Reason) {
 		case arriving.Via == Parent || arriving.Via == Relay: // it would repeat its answer, unless it is asked for a newer one
 			return AskAgain, reason
 		case held.Via == Disk:
-			return ServeOnce, reason
+			return ServeOnce, reason // TestDecide guards this
 		}
 		return Keep, reason
 	}
 
-	if held.AsOf > arriving.AsOf || requestedLater(held, arriving) {
+	if held.AsOf > arriving.AsOf || requestedLater(held, arriving) { // TestDecide guards the order of positions
 		switch {
 		case failed:
 			return Keep, AskedLater
@@ -49,9 +53,9 @@ func Decide(held, arriving Answer) (Verdict, Reason) {
 		return Store, Unopposed
 	}
 	if arriving.Partial && !held.Partial && held.Usable && arriving.Content != held.Content {
-		return Keep, Incomplete
+		return Keep, Incomplete // TestDecide guards this
 	}
-	switch order := compareRevisions(held, arriving); {
+	switch order := compareRevisions(held, arriving); { // TestDecide guards both cases
 	case order > 0:
 		return Store, HigherRevision
 	case order < 0 && !mayBeRestored(held, arriving):
@@ -88,6 +92,7 @@ func confirmedLater(held, arriving Answer) bool {
 	case Owner, Peer:
 		// After an invalidation, a copy that considers it is better than an answer that does not. But
 		// in an outage nobody can confirm the copy, and a name that was denied must stay gone.
+		// The simulation finds a copy that undoes a deletion, and TestDecide guards the rest.
 		if deleted && arriving.Via == Peer && lead > 0 {
 			return true
 		}
@@ -100,10 +105,10 @@ func confirmedLater(held, arriving Answer) bool {
 		differs := arriving.State == Absent || arriving.Content != held.Content
 		return lead > 0 && held.Usable && differs && order <= 0 && !sameConnection(held, arriving)
 	case Notice: // the name was created again
-		return lead >= clockSlack
+		return lead >= clockSlack // TestDecide guards this
 	case Relay:
 		repeats := arriving.Revision == held.Revision && held.Revision != registry.Revision{}
-		return lead >= relaySlack && !repeats
+		return lead >= relaySlack && !repeats // TestDecide guards this
 	}
 	return false
 }

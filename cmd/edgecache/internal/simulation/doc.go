@@ -2,9 +2,10 @@
 // with a real store on a disk in memory. It serves only tests.
 //
 // A seed chooses a source, which may be polled, watched or mirrored, and a script. The script
-// changes and deletes names, invalidates them, evicts entries, kills nodes, cuts links and stops
-// the source, while clients look the names up. A judge knows what the source really had, and
-// checks each answer against the rules in judge.go.
+// changes and deletes names, invalidates them, evicts entries, slows disks, kills nodes, cuts
+// links and stops the source, while clients look the names up. A judge knows what the source really
+// had, and checks each answer against the rules in judge.go. The faults in judge_faults_test.go show
+// that it finds wrong ones.
 //
 // Package cache, package store and the link between a leaf and its parent are the production
 // code. The replication of invalidations is a model, see network.go, because gossip and the lease

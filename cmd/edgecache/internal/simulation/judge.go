@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -22,6 +23,10 @@ const absent = 0
 //     before the invalidation. After a hard one, it does not serve that at all.
 //   - Once a node knows that a name was deleted, it serves no version from before the deletion.
 //     It knows that if it has denied the name, if a member has told it, or if it must have noticed.
+//   - A node that has served a record holds it, in memory or on disk. It fails no lookup that takes
+//     an answer of any age. That ends when the name is deleted, when a purge or word of a deletion
+//     reaches the node, or when the node is killed. It begins again with the next record that it serves.
+//   - While its memory holds that record, the node does not go back to an earlier state.
 //   - After all faults have ended, each node gives the source's answer.
 type judge struct {
 	began  time.Time
@@ -59,9 +64,17 @@ type knowledge struct {
 	served int // it serves no earlier state, because of a hard invalidation
 	gone   int // it serves no earlier record, because the name was deleted
 	told   int // it serves no earlier record, whatever it has forgotten, because its journal has the deletion
+	latest int // it serves no earlier state, because its memory has this record
 
+	unsaved int // its disk was slow during this deletion, and may have kept the record
+
+	holds  bool // it has a record, in memory or on disk
+	losses int  // counts the events that may have taken its record away
 	forgot bool // its memory may have no entry that tells of that deletion
 }
+
+// lose notes that the node may no longer have a record.
+func (k *knowledge) lose() { k.holds, k.latest, k.losses = false, 0, k.losses+1 }
 
 // An event is a line of the story that a failure tells.
 type event struct {
@@ -103,6 +116,11 @@ func (j *judge) changed(name string, version int) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.history[name] = append(j.history[name], state{version, time.Now()})
+	for key, k := range j.knows {
+		if version == absent && key.name == name {
+			k.lose()
+		}
+	}
 }
 
 // current returns the version that the source has.
@@ -113,19 +131,45 @@ func (j *judge) current(name string) int {
 }
 
 // order returns an invalidation of a name, which the judge will know again by its author.
-func (j *judge) order(name string, mode registry.Mode) *registry.Invalidation {
+// The disk notes an invalidation of a key in the entry, but one by prefix only in the journal.
+func (j *judge) order(name string, mode registry.Mode, byPrefix bool) *registry.Invalidation {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	author := fmt.Sprint("client ", len(j.ordered))
 	j.ordered[author] = invalidation{name, len(j.history[name]) - 1}
-	return &registry.Invalidation{Mode: mode, By: author, Selectors: []registry.Selector{{Key: registry.Key{Registry: sourceName, Name: name}}}}
+	s := registry.Selector{Key: registry.Key{Registry: sourceName, Name: name}}
+	if byPrefix {
+		s.Key.Name, s.Prefix = "", name
+	}
+	return &registry.Invalidation{Mode: mode, By: author, Selectors: []registry.Selector{s}}
+}
+
+// arrives notes that a node is about to apply an invalidation.
+func (j *judge) arrives(n *node, inv *registry.Invalidation) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.loseLocked(n, inv)
+}
+
+// loseLocked ends what a node holds of the names that inv purges or calls deleted.
+func (j *judge) loseLocked(n *node, inv *registry.Invalidation) {
+	if inv.Mode == registry.ModeHard || tellsOfDeletions(inv) {
+		for _, s := range inv.Selectors {
+			j.knowledgeLocked(n, cmp.Or(s.Key.Name, s.Prefix)).lose()
+		}
+	}
+}
+
+func tellsOfDeletions(inv *registry.Invalidation) bool {
+	return inv.Versions != nil && inv.Mode == registry.ModeVerify
 }
 
 // applied notes that a node has applied an invalidation, and has it on disk.
 func (j *judge) applied(n *node, inv *registry.Invalidation) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if inv.Versions != nil && inv.Mode == registry.ModeVerify {
+	j.loseLocked(n, inv) // again, since a lookup may have got the record after the call of arrives
+	if tellsOfDeletions(inv) {
 		j.toldLocked(n, inv)
 	}
 	if covered, ok := j.ordered[inv.By]; ok {
@@ -169,7 +213,21 @@ func (j *judge) forgot(n *node) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	for _, name := range names {
-		j.knowledgeLocked(n, name).forgot = true
+		k := j.knowledgeLocked(n, name)
+		k.forgot, k.latest = true, 0 // a slow disk may lose the race against the older copy of another node
+		if k.gone == k.unsaved {
+			k.gone = 0
+		}
+	}
+}
+
+// slowed notes that a node may deny the names that are absent now before it has read its disk. One
+// empty answer does not erase a record there, so only memory knows of such a deletion.
+func (j *judge) slowed(n *node) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for _, name := range names {
+		j.knowledgeLocked(n, name).unsaved = j.placeLocked(name, absent)
 	}
 }
 
@@ -178,7 +236,9 @@ func (j *judge) crashed(n *node) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	for _, name := range names {
-		j.knowledgeLocked(n, name).gone = 0
+		k := j.knowledgeLocked(n, name)
+		k.gone = 0
+		k.lose()
 	}
 }
 
@@ -221,7 +281,7 @@ const ageSlack = 2 * time.Millisecond
 
 // asks notes that a lookup begins. It returns the function that judges the answer. If settled is
 // set, all faults have ended long ago.
-func (j *judge) asks(n *node, name string, settled bool) func(registry.Answer, error) {
+func (j *judge) asks(n *node, name string, maxAge time.Duration, settled bool) func(registry.Answer, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	began, knew := time.Now(), *j.knowledgeLocked(n, name)
@@ -229,13 +289,17 @@ func (j *judge) asks(n *node, name string, settled bool) func(registry.Answer, e
 		j.mu.Lock()
 		defer j.mu.Unlock()
 		j.noteLocked(name, n, "%s answers %s with %s", n.name, name, describe(a, err, time.Since(began)))
+		k, version := j.knowledgeLocked(n, name), versionOf(a.Record)
+		undisturbed := k.losses == knew.losses
 		if err != nil && !errors.Is(err, registry.ErrNotFound) {
-			if settled {
+			switch {
+			case settled:
 				j.blameLocked(n, name, "it fails although all is well")
+			case undisturbed && knew.holds && maxAge < 0:
+				j.blameLocked(n, name, "it fails although the node holds a record")
 			}
 			return
 		}
-		k, version := j.knowledgeLocked(n, name), versionOf(a.Record)
 		first, last := j.firstSinceLocked(name, version, began.Add(-a.Age-ageSlack)), j.placeLocked(name, version)
 		switch {
 		case first < 0:
@@ -246,10 +310,14 @@ func (j *judge) asks(n *node, name string, settled bool) func(registry.Answer, e
 			j.blameLocked(n, name, "that is older than an invalidation, and yet fresh")
 		case last < max(knew.told, min(knew.gone, k.gone)) && version != absent:
 			j.blameLocked(n, name, "the node knew that the name was deleted since")
+		case last < min(knew.latest, k.latest):
+			j.blameLocked(n, name, "the node holds a later record")
 		case settled && last != len(j.history[name])-1:
 			j.blameLocked(n, name, "that differs from the source although all is well")
 		case version == absent && first > k.gone:
 			k.gone, k.forgot = first, j.listed
+		case undisturbed && last > j.placeLocked(name, absent):
+			k.holds, k.latest = true, max(k.latest, last)
 		}
 	}
 }

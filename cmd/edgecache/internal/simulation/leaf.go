@@ -42,17 +42,22 @@ func (p *process) position(stamp uint64) (registry.Position, bool) {
 }
 
 func (p *process) inherit(heritage []byte) error {
+	p.heritage.Store(&heritage)
+	list := p.inherited()
+	p.registries.Store(&list)
+	return p.Reload(list, cache.Defaults())
+}
+
+// inherited returns the registries of which the leaf has last learned. A real leaf has them on disk.
+func (w *world) inherited() (list []cache.Registry) {
 	var inherited []cache.Inherited
-	if err := json.Unmarshal(heritage, &inherited); err != nil {
-		return err
+	if heritage := w.heritage.Load(); heritage != nil {
+		w.must(json.Unmarshal(*heritage, &inherited))
 	}
-	var list []cache.Registry
 	for _, r := range inherited {
 		list = append(list, r.Registry())
 	}
-	p.registries.Store(&list)
-	p.heritage.Store(&heritage)
-	return p.Reload(list, cache.Defaults())
+	return list
 }
 
 type leafCluster struct {

@@ -161,6 +161,7 @@ func (p *process) catchUp(from *process, theirs log) {
 	own := p.logged()
 	for _, inv := range theirs {
 		if !own.has(inv.Origin, inv.Epoch, inv.Seq) {
+			p.judge.arrives(p.node, inv)
 			lacking = append(lacking, registry.Received{Inv: inv, Raw: registry.AppendInvalidation(nil, inv)})
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing/synctest"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -21,6 +22,7 @@ type node struct {
 	name string
 	id   uint64 // 0: it is the leaf
 	disk *vfs.MemFS
+	slow atomic.Bool // each read of an entry takes slowRead
 
 	// The network's lock protects changes of these.
 	running *process // nil: the node is down
@@ -28,6 +30,22 @@ type node struct {
 }
 
 func (n *node) isLeaf() bool { return n.id == 0 }
+
+// slowRead is longer than a lookup waits for the disk before it asks the source.
+const slowRead = 200 * time.Millisecond
+
+// A slowStore delays the reads of entries while the disk of its node is slow.
+type slowStore struct {
+	*store.Store
+	node *node
+}
+
+func (s slowStore) Get(key registry.Key) (*registry.Stored, error) {
+	if s.node.slow.Load() {
+		defer time.Sleep(slowRead)
+	}
+	return s.Store.Get(key)
+}
 
 // A process is one run of a node, from its start to its stop.
 type process struct {
@@ -64,9 +82,9 @@ func (w *world) start(n *node) {
 	w.must(err)
 
 	o := cache.Defaults()
-	o.Node, o.Store, o.Journal, o.Clock = n.name, p.store, p.store, p.store.Clock()
+	o.Node, o.Store, o.Journal, o.Clock = n.name, slowStore{p.store, n}, p.store, p.store.Clock()
 	if n.isLeaf() {
-		o.Cluster = p.newLeaf()
+		o.Cluster, o.Registries = p.newLeaf(), p.inherited()
 	} else {
 		o.Cluster, o.Registries = member{p}, []cache.Registry{w.source.configured()}
 	}
@@ -80,9 +98,6 @@ func (w *world) start(n *node) {
 		p.parent = p.newParent()
 	}
 	w.must(p.Open())
-	if heritage := w.heritage.Load(); n.isLeaf() && heritage != nil {
-		w.must(p.inherit(*heritage)) // a real leaf has it on disk
-	}
 	p.spawn(p.receive)
 	w.net.change(func() { n.running = p })
 }

@@ -63,8 +63,14 @@ func (s *script) round() {
 
 	s.some(2, s.mishap)
 	switch {
-	case s.chance(35):
+	case s.chance(25):
 		s.deleteCalmly()
+	case s.chance(20):
+		s.vanishBehindSlowDisk()
+	case s.chance(25):
+		s.changeDuringFetch()
+	case s.chance(15):
+		s.purgeOnDisk()
 	case s.chance(20):
 		s.put(s.name)
 		s.race()
@@ -74,6 +80,9 @@ func (s *script) round() {
 	}
 
 	s.failSource()
+	if s.chance(20) {
+		s.slowDown(s.someNode())
+	}
 	for range 3 {
 		s.some(2, s.mishap)
 		s.askAll(false)
@@ -143,6 +152,12 @@ func (s *script) evictSome() {
 	}
 }
 
+func (s *script) slowDown(n *node) {
+	s.judge.note("", "the disk of %s is slow", n.name)
+	s.judge.slowed(n)
+	n.slow.Store(true)
+}
+
 func (s *script) halt(n *node) {
 	if s.chance(70) {
 		s.judge.note("", "%s stops", n.name)
@@ -173,8 +188,15 @@ func (s *script) setCut(n *node, cut bool) {
 	s.net.change(func() { n.cut = cut })
 }
 
-func (s *script) chooseParent() {
-	parent := pick(s.rng, s.net.members)
+func (s *script) chooseParent() { s.connectTo(pick(s.rng, s.net.members)) }
+
+// changeParent moves the leaf from its parent to another member.
+func (s *script) changeParent() {
+	others := slices.DeleteFunc(slices.Clone(s.net.members), func(n *node) bool { return n.running == s.net.parent })
+	s.connectTo(pick(s.rng, others))
+}
+
+func (s *script) connectTo(parent *node) {
 	if parent.running != nil && s.net.leaf.running != nil {
 		s.judge.note("", "the leaf connects to %s", parent.name)
 		s.connect(parent.running)
@@ -194,6 +216,7 @@ func (s *script) mend() {
 	s.source.SetError(nil)
 	s.source.SetDelay(0)
 	for _, n := range s.nodes() {
+		n.slow.Store(false)
 		if n.running == nil {
 			s.restart(n)
 		}
@@ -288,6 +311,65 @@ func (s *script) deleteCalmly() {
 	}
 }
 
+// vanishBehindSlowDisk lets one node deny a name just before an outage, while its own disk and its
+// peers still have the record. When the absence has expired, it must take the record from neither.
+// The leaf hears of the absence from such a parent, and then moves to a member that has the record.
+func (s *script) vanishBehindSlowDisk() {
+	s.mend()
+	slow := s.node
+	if slow.isLeaf() {
+		slow = s.net.parent.node
+	}
+	s.evict(slow)
+	s.delete(false)
+	s.slowDown(slow)
+	s.ask(s.node, s.name, 0)
+	s.pass(2 * slowRead)
+	s.failSource()
+	s.changeParent()
+	for range 3 {
+		s.pass(10 * time.Second)
+		s.ask(s.node, s.name, -1)
+	}
+	s.pass(time.Second)
+}
+
+// changeDuringFetch lets the new version of a name overtake a fetch of the old one. The source fails
+// before all nodes have the new one, and the leaf moves to a parent that may lack it.
+func (s *script) changeDuringFetch() {
+	s.mend()
+	s.source.SetDelay(300 * time.Millisecond)
+	s.ask(s.someNode(), s.name, 0)
+	s.pass(10 * latency)
+	s.put(s.name)
+	s.source.SetDelay(0)
+	s.pass(10 * latency)
+	for _, n := range s.nodes() {
+		if n.isLeaf() || s.chance(30) {
+			s.ask(n, s.name, 0)
+		} else {
+			s.ask(n, s.name, -1)
+		}
+	}
+	s.pass(20 * latency)
+	s.failSource()
+	s.pass(time.Second)
+	s.askAll(false)
+	s.changeParent()
+	s.pass(10 * time.Second)
+	s.askAll(false)
+}
+
+// purgeOnDisk purges a changed name in an outage, while a node has it only on disk.
+func (s *script) purgeOnDisk() {
+	s.mend()
+	s.evict(s.node)
+	s.failSource()
+	s.put(s.name)
+	s.invalidateWith(s.someNode(), registry.ModeHard, s.chance(70))
+	s.pass(time.Second)
+}
+
 // ownerWatches reports whether the member that watches all names holds that of the round.
 func (s *script) ownerWatches() bool {
 	key := registry.Key{Registry: sourceName, Name: s.name}
@@ -297,10 +379,15 @@ func (s *script) ownerWatches() bool {
 }
 
 func (s *script) invalidate(n *node) {
-	mode := pick(s.rng, []registry.Mode{registry.ModeSoft, registry.ModeVerify, registry.ModeVerify, registry.ModeHard})
+	s.invalidateWith(n, pick(s.rng, []registry.Mode{registry.ModeSoft, registry.ModeVerify, registry.ModeVerify, registry.ModeHard}), false)
+}
+
+func (s *script) invalidateWith(n *node, mode registry.Mode, byPrefix bool) {
 	if p := n.running; p != nil {
 		s.judge.note(s.name, "%s invalidates %s with %s", n.name, s.name, mode)
-		s.must(p.Invalidate(p.ctx, s.judge.order(s.name, mode)))
+		inv := s.judge.order(s.name, mode, byPrefix)
+		s.judge.arrives(n, inv)
+		s.must(p.Invalidate(p.ctx, inv))
 	}
 }
 
@@ -312,7 +399,7 @@ func (s *script) lookup(n *node, name string, maxAge time.Duration, settled bool
 	if p == nil {
 		return
 	}
-	answered := s.judge.asks(n, name, settled)
+	answered := s.judge.asks(n, name, maxAge, settled)
 	p.spawn(func() {
 		a, err := p.Lookup(p.ctx, s.source.query(name, maxAge))
 		if p.ctx.Err() == nil {
