@@ -171,3 +171,21 @@ func TestTheOwnersWatchProvesAnAbsenceToOtherMembers(t *testing.T) {
 		}
 	})
 }
+
+func TestWithoutAWatchNoAbsenceOutlastsItsTTL(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := fill(registrytest.NewFake("r"))
+		c := open(t, nil, unwatched("r", f))
+		if page, err := c.Names(t.Context(), &registry.NamesQuery{Limit: 10}); err != nil || !page.Complete {
+			t.Fatalf("the list: %+v, %v", page, err)
+		}
+		mustLack(t, c, "asked")
+		f.SetError(errors.New("down"))
+		time.Sleep(cache.Defaults().NegativeTTL + time.Nanosecond)
+		for _, name := range []string{"asked", "new"} {
+			if a, err := asked(c, name); !errors.Is(err, registry.ErrRegistryFailed) {
+				t.Errorf("%s: %s, want a failure", name, describe(a, err))
+			}
+		}
+	})
+}
