@@ -55,6 +55,9 @@ type answer struct {
 	asked    time.Time         // the server measured lag no earlier
 	sent     time.Time         // when the request left
 	streamed bool              // the agent answered from a stream of changes, see readHeader
+
+	translated bool   // the agent gives the WAN addresses of instances in other datacenters
+	downloaded uint64 // the index of the [download] that it was made of; 0: Consul gave it
 }
 
 // doubtful returns why the answer may be older than what is known, or "" if it
@@ -221,13 +224,17 @@ func (s *Source) answer(r read, resp *fetch.Response, err error, epoch uint64, s
 	if !a.streamed && a.leader && a.lag <= maxLag && !a.evidence.Stale {
 		s.led.Store(time.Now().UnixNano())
 	}
-	// The token also depends on the identity. Under another identity the same
-	// body makes another record, which must not pass for unchanged.
+	a.body, a.rev.Epoch, a.rev.Token = resp.Body, epoch, s.tokenOf(resp.Body)
+	return a, nil
+}
+
+// tokenOf returns the token of a body's revision. It also depends on the identity. Under another
+// identity the same body makes another record, which must not pass for unchanged.
+func (s *Source) tokenOf(body []byte) string {
 	sum := sha256.New()
 	sum.Write([]byte(s.identity))
-	sum.Write(resp.Body)
-	a.body, a.rev.Epoch, a.rev.Token = resp.Body, epoch, base64.RawURLEncoding.EncodeToString(sum.Sum(nil)[:12])
-	return a, nil
+	sum.Write(body)
+	return base64.RawURLEncoding.EncodeToString(sum.Sum(nil)[:12])
 }
 
 // failedBeyond reports whether a node of edgecache says that its own registry
@@ -273,6 +280,8 @@ func readHeader(h http.Header) (*answer, error) {
 		leader:   streamed || h.Get("X-Consul-KnownLeader") != "false",
 		denies:   h.Get("X-Consul-Default-ACL-Policy") == "deny",
 		filtered: h.Get("X-Consul-Results-Filtered-By-ACLs") == "true",
+
+		translated: h.Get("X-Consul-Translate-Addresses") == "true",
 	}
 	if v := h.Get("X-Consul-LastContact"); v != "" {
 		ms, err := strconv.ParseUint(v, 10, 63)

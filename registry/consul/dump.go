@@ -7,17 +7,21 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 )
 
 // dumpPath is Consul's dump of all nodes with their services and checks. Every agent has
-// it, with or without the web interface, but it is not documented. So no record is made
-// of it: it only says which services to read again, and a follower that finds it wrong
-// goes back to a query of its own.
+// it, with or without the web interface, but it is not documented. So it is not believed
+// unchecked. A follower only learns from it when to read its service again, and goes back to a
+// query of its own if the dump was wrong. A [download] is compared with a documented answer.
 //
 // No documented query can do that. The index of /v1/health/state does not move with a
 // port, a tag or an instance without checks. That of /v1/catalog/services does, but its
 // answer does not say for which service.
 const dumpPath = "/v1/internal/ui/nodes"
+
+// dumpTimeout is the least time that a dump gets, since it is the longest of all answers.
+const dumpTimeout = 30 * time.Second
 
 // These types have the fields by which a change shows, both in the dump and in
 // /v1/health/service. The dump has no index of a node.
@@ -89,30 +93,36 @@ type dumpedNode struct {
 }
 
 // digestDump returns a digest of each service, by its name in lower case, and the size of the dump. With
-// checkState.hash, that is the digest which [digestHealth] would find. A dump may be many times larger
-// than all that the cache holds, so only one node is in memory at a time.
+// checkState.hash, that is the digest which [digestHealth] would find.
 func (o *Options) digestDump(body io.Reader, hashCheck func(*checkState) uint64) (digests map[string]uint64, size int64, _ error) {
-	dec := json.NewDecoder(body)
 	digests = map[string]uint64{}
+	size, err := eachNode(body, func(n *dumpedNode) { o.digestNode(n, hashCheck, digests) })
+	return digests, size, err
+}
+
+// eachNode reads the nodes of a dump, and returns its size. A dump may be many times larger than all
+// that the cache holds, so only one node is in memory at a time.
+func eachNode[T any](body io.Reader, take func(*T)) (size int64, _ error) {
+	dec := json.NewDecoder(body)
 	switch first, err := dec.Token(); {
 	case err != nil:
-		return nil, 0, fmt.Errorf("dump of nodes: %w", err)
+		return 0, fmt.Errorf("dump of nodes: %w", err)
 	case first == nil: // null: the token may read no node
-		return digests, 0, nil
+		return 0, nil
 	case first != json.Delim('['):
-		return nil, 0, fmt.Errorf("dump of nodes: a JSON array expected, found %.40v", first)
+		return 0, fmt.Errorf("dump of nodes: a JSON array expected, found %.40v", first)
 	}
 	for dec.More() {
-		var n dumpedNode
+		var n T
 		if err := dec.Decode(&n); err != nil {
-			return nil, 0, fmt.Errorf("dump of nodes: %w", err)
+			return 0, fmt.Errorf("dump of nodes: %w", err)
 		}
-		o.digestNode(&n, hashCheck, digests)
+		take(&n)
 	}
 	if _, err := dec.Token(); err != nil {
-		return nil, 0, fmt.Errorf("dump of nodes: its end is missing: %w", err)
+		return 0, fmt.Errorf("dump of nodes: its end is missing: %w", err)
 	}
-	return digests, dec.InputOffset(), nil
+	return dec.InputOffset(), nil
 }
 
 // digestNode adds the instances of a node to the digests. The dump ignores the options that select

@@ -16,8 +16,6 @@ const (
 	// Consul may spend one part in changesShare of its time on the dumps of ListChanges. That
 	// leaves as much for the reads of the services that they name, within one percent.
 	changesShare = 200
-	// changesTimeout is the least time that such a dump gets, since it is the longest of all answers.
-	changesTimeout = 30 * time.Second
 	// longestChangesPause bounds the pause after a failure, whose time may have been an outage and no work.
 	longestChangesPause = 15 * time.Minute
 )
@@ -90,7 +88,7 @@ func (s *Source) ListChanges(ctx context.Context) ([]string, error) {
 func (s *Source) readDigests(ctx context.Context) (rev registry.Revision, digests map[string]uint64, size int64, _ error) {
 	var unreadable error
 	scan := func(body io.Reader) { digests, size, unreadable = s.options.digestDump(body, (*checkState).statusHash) }
-	a, err := s.ask(ctx, read{path: dumpPath, timeout: changesTimeout, scan: scan})
+	a, err := s.ask(ctx, read{path: dumpPath, timeout: dumpTimeout, scan: scan})
 	switch {
 	case err != nil:
 		return rev, nil, 0, err

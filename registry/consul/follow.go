@@ -1,6 +1,7 @@
 package consul
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -32,6 +33,7 @@ type follower struct {
 	s       *Source
 	name    string
 	known   registry.Revision // of the last answer
+	order   uint64            // known.Order or, if a download gave that answer, its index
 	present bool              // the receiver was last told that the service exists
 	err     error             // why the last answer cannot be read
 	nodes   []string          // the nodes of the last instances
@@ -63,7 +65,7 @@ func (f *follower) run(ctx context.Context) error {
 // catalog may be lost.
 func (f *follower) list(ctx context.Context) error {
 	epoch := f.s.epoch.Load()
-	a, rec, err := f.ask(ctx, false)
+	a, rec, err := f.first(ctx)
 	if err != nil && !nameOnly(err) {
 		return err
 	}
@@ -148,12 +150,12 @@ func (f *follower) awaitDump(ctx context.Context) (*dump, error) {
 		switch {
 		case d.failed, !f.s.outnumbered():
 			return d, nil
-		case d.digests == nil || d.rev.Epoch != f.known.Epoch || d.rev.Order < f.known.Order:
+		case d.digests == nil || d.rev.Epoch != f.known.Epoch || d.rev.Order < f.order:
 		case !d.agrees(f.name, f.present, f.digest):
 			return d, nil
 		case d.came.Sub(f.heard) >= wait/4:
 			f.heard, f.rests = d.came, d.evidence
-			f.past.add(f.known.Order, d.came)
+			f.past.add(f.order, d.came)
 			silence.Reset(wait)
 			if err := f.send(ctx, registry.Event{Kind: registry.EventAlive, Name: f.name}); err != nil {
 				return nil, err
@@ -219,7 +221,8 @@ func (f *follower) gone(ctx context.Context, a *answer, meant bool) error {
 func (f *follower) take(a *answer, err error) {
 	f.known, f.err, f.rests, f.cached = a.rev, err, a.evidence, a.cached || a.evidence.Relayed
 	f.digest, f.heard = digestHealth(a.body), time.Now()
-	f.past.add(a.rev.Order, f.heard)
+	f.order = cmp.Or(a.rev.Order, a.downloaded)
+	f.past.add(f.order, f.heard)
 }
 
 // ask returns the next answer with its record, which is nil if there is no such

@@ -9,8 +9,8 @@
 // absence.go (whether a name is gone), element.go and mapping.go (how JSON
 // becomes a record), watch.go, follow.go and vanish.go (watches), dump.go and
 // dump_watch.go (the query for all), dump_changes.go (which unwatched services have
-// changed), agents.go and slots.go (how many queries may run at the same time), and
-// datacenter.go.
+// changed), download.go and catalog.go (all services at once, for many lookups),
+// agents.go and slots.go (how many queries may run at the same time), and datacenter.go.
 // [Keys], in keys.go, is a second adapter, for prefixes of the KV store.
 //
 // # Absence
@@ -104,6 +104,9 @@ type Source struct {
 	comparing *slots // protects compared
 	compared  comparison
 
+	noDownloadUntil atomic.Int64 // in Unix ns
+	noDownloadSaid  sync.Once    // so that the log has the reason only once
+
 	watches, lookups *slots
 	watching         atomic.Int64 // how many blocking queries the watches want
 	resting          atomic.Int64 // how many followers want none at the moment
@@ -118,6 +121,7 @@ type Source struct {
 
 	dump        *dumpWatch // the one that followers join; nil: none runs
 	dumpFailure dumpFailure
+	opening     *opening // nil: no follower is beginning
 }
 
 var (

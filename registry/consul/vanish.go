@@ -1,6 +1,7 @@
 package consul
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"maps"
@@ -27,7 +28,7 @@ const (
 // vanished handles the first answer without a service that was there before. If
 // the service comes back within the pauses, it was never gone.
 func (f *follower) vanished(ctx context.Context, a *answer) error {
-	meant := f.s.mayBeMeant(a, f.known)
+	meant := f.s.mayBeMeant(a, registry.Revision{Epoch: f.known.Epoch, Order: f.order})
 	var before string
 	for look := 0; meant && look < 2; look++ {
 		if err := retry.Sleep(ctx, vanishPause); err != nil {
@@ -66,22 +67,33 @@ func (s *Source) deregistered(ctx context.Context, r read, a *answer, have *regi
 			Node        string
 			ModifyIndex uint64
 		}
-		Service struct{ CreateIndex uint64 }
+		Service struct{ CreateIndex, ModifyIndex uint64 }
+		Checks  []struct{ ModifyIndex uint64 }
 	}
 	deadline, bounded := ctx.Deadline()
 	hurried := bounded && time.Until(deadline) < 2*vanishPause
-	if have == nil || hurried || !s.mayBeMeant(a, have.Revision) || json.Unmarshal(have.Document, &entries) != nil {
+	if have == nil || hurried || json.Unmarshal(have.Document, &entries) != nil {
 		return false
 	}
 	indexes, created := map[string]uint64{}, map[string]uint64{}
+	var changed uint64 // the last change that the record shows
 	for _, e := range entries {
+		changed = max(changed, e.Node.ModifyIndex, e.Service.ModifyIndex)
+		for _, k := range e.Checks {
+			changed = max(changed, k.ModifyIndex)
+		}
 		indexes[e.Node.Node] = e.Node.ModifyIndex
 		created[e.Node.Node] = max(created[e.Node.Node], e.Service.CreateIndex)
+	}
+	had := have.Revision
+	had.Order = cmp.Or(had.Order, changed) // a record of a download has none
+	if !s.mayBeMeant(a, had) {
+		return false
 	}
 	// If the registration of a node was the last change of the service, its agent may have just lost its
 	// data. That is not so if one request has registered both, as for the first service of an external node.
 	intact := func(node string, modified uint64) bool {
-		return modified == indexes[node] && (modified < have.Revision.Order || modified == created[node])
+		return modified == indexes[node] && (modified < had.Order || modified == created[node])
 	}
 	nodes := slices.Sorted(maps.Keys(indexes))
 	before := s.rest(ctx, nodes, false, intact)

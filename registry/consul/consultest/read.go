@@ -137,6 +137,7 @@ func answer(w http.ResponseWriter, r *http.Request, body any) {
 func (s *Server) routes() {
 	s.mux.HandleFunc("/v1/catalog/services", s.read(services))
 	s.mux.HandleFunc("/v1/catalog/service/", s.read(rows))
+	s.mux.HandleFunc("/v1/catalog/nodes", s.read(nodes))
 	s.mux.HandleFunc("/v1/catalog/node/", s.read(node))
 	s.mux.HandleFunc("/v1/health/service/", s.read(health))
 	s.mux.HandleFunc("/v1/health/state/", s.read(state))
@@ -212,7 +213,7 @@ func health(c *catalog, r *http.Request) (any, uint64) {
 		if passing && slices.ContainsFunc(checks, func(k wireCheck) bool { return k.Status != Passing }) {
 			continue
 		}
-		out = append(out, map[string]any{"Node": c.wireNode(in), "Service": wireService(in), "Checks": checks})
+		out = append(out, struct{ Node, Service, Checks any }{c.wireNode(in), wireService(in), checks})
 	}
 	return out, index
 }
@@ -229,6 +230,17 @@ func rows(c *catalog, r *http.Request) (any, uint64) {
 		})
 	}
 	return out, index
+}
+
+// nodes is /v1/catalog/nodes.
+func nodes(c *catalog, r *http.Request) (any, uint64) {
+	out := []any{}
+	for _, name := range slices.Sorted(maps.Keys(c.nodes)) {
+		if onNode(r.URL.Query()) && c.policy.node() {
+			out = append(out, c.wireNode(&instance{Instance: Instance{Node: name}}))
+		}
+	}
+	return out, c.names
 }
 
 // node is /v1/catalog/node/{node}. It answers null if there is no such node.
