@@ -26,7 +26,8 @@ type List struct {
 //
 // It fails while the node is still loading names from a working registry, because
 // clients delete what a list lacks, and the whole list is only seconds away. outage
-// says that the list of names is stale. Timeouts then mean that the registry hangs.
+// says that the list of names is stale. Timeouts then mean that the registry hangs,
+// unless it has just answered for other names.
 func NewList(results []Found, outage bool) (List, error) {
 	l, err := gapsIn(results, outage)
 	if err == nil {
@@ -38,7 +39,7 @@ func NewList(results []Found, outage bool) (List, error) {
 // gapsIn returns the list without Found, and leaves the results as they are.
 func gapsIn(results []Found, outage bool) (List, error) {
 	var l List
-	late := 0
+	late, answering := 0, answeringIn(results)
 	for i := range results {
 		f := &results[i]
 		if f.Err == nil || errors.Is(f.Err, registry.ErrNotFound) || errors.Is(f.Err, registry.ErrDenied) {
@@ -58,15 +59,39 @@ func gapsIn(results []Found, outage bool) (List, error) {
 		case errors.Is(f.Err, registry.ErrFilterFailed):
 			continue
 		case errors.Is(f.Err, registry.ErrRegistryTimeout):
-			if late++; late > 1 && !outage {
+			if late++; late > 1 && (!outage || answering[f.Key.Registry]) {
 				return List{}, l.Lack
 			}
 		case errors.Is(f.Err, registry.ErrRateLimited), !errors.Is(f.Err, registry.ErrRegistryFailed):
+			return List{}, l.Lack
+		case unasked(f.Err) && answering[f.Key.Registry]: // the calls of a starved node time out, and open the circuit breaker
 			return List{}, l.Lack
 		}
 		l.Unknown = append(l.Unknown, f.Key.Name)
 	}
 	return l, nil
+}
+
+// answeringIn returns the registries that have given this node one of the results just now.
+func answeringIn(results []Found) map[string]bool {
+	answering := map[string]bool{}
+	for i := range results {
+		f := &results[i]
+		secondhand := f.Result.Details&(registry.DetailPeer|registry.DetailPartial) != 0
+		if fetched := f.Err == nil && f.Result.Stored; fetched && !f.Result.Stale && !secondhand {
+			answering[f.Key.Registry] = true
+		}
+	}
+	return answering
+}
+
+// unasked reports whether a lookup has failed because this node did not make the call.
+func unasked(err error) bool {
+	lookup, ok := errors.AsType[*registry.LookupError](err)
+	return ok && slices.ContainsFunc(lookup.Registries, func(o registry.Outcome) bool {
+		up, ok := errors.AsType[*registry.UpstreamError](o.Err)
+		return ok && up.Harmless
+	})
 }
 
 // Empty returns why the list has no record although there may be some, or nil. Such

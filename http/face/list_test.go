@@ -51,3 +51,30 @@ func TestOneNameCostsOnlyItself(t *testing.T) {
 		}
 	}
 }
+
+func TestAListIsNotPartialWhileItsRegistryAnswers(t *testing.T) {
+	missing := func(sentinel error, cause *registry.UpstreamError) face.Found {
+		return face.Found{Key: registry.Key{Registry: "r"}, Err: &registry.LookupError{Err: sentinel, Registries: []registry.Outcome{{Err: cause}}}}
+	}
+	for why, lack := range map[string]face.Found{
+		"timeouts":        missing(registry.ErrRegistryTimeout, &registry.UpstreamError{Timeout: true}),
+		"an open breaker": missing(registry.ErrRegistryFailed, &registry.UpstreamError{Harmless: true}),
+	} {
+		for _, row := range []struct {
+			what, from string
+			answer     registry.Answer
+			partial    bool
+		}{
+			{"a fetch", "r", registry.Answer{Stored: true}, false},
+			{"a hit", "r", registry.Answer{Hit: true}, true},
+			{"a peer's copy", "r", registry.Answer{Stored: true, Details: registry.DetailPeer}, true},
+			{"a stale answer", "r", registry.Answer{Stored: true, Stale: true}, true},
+			{"a fetch from another registry", "other", registry.Answer{Stored: true}, true},
+		} {
+			found := face.Found{Key: registry.Key{Registry: row.from}, Result: registry.Result{Answer: row.answer}}
+			if _, err := face.NewList([]face.Found{lack, lack, found}, true); (err == nil) != row.partial {
+				t.Errorf("%s beside %s: %v, want a partial list: %t", why, row.what, err, row.partial)
+			}
+		}
+	}
+}
