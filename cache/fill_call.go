@@ -27,12 +27,17 @@ func (fs *fills) sinceInvalidation(ctx context.Context, f *flight, h holding) co
 }
 
 // askOwnerOrSource asks the owner of the flight's key, and the registry if the
-// owner gives no copy. copied says that the reply is the owner's.
+// owner gives no copy. The download of a batch comes before both. copied says
+// that the reply is the owner's.
 //
 // An owner may hang, so the registry is also asked when half of the callers'
 // time is over. The owner's answer still counts if it comes first, because it
 // may be the registry that is slow.
 func (fs *fills) askOwnerOrSource(ctx context.Context, f *flight, h holding) (r reply, asOf registry.Position, copied bool) {
+	if downloaded, ok := fs.askDownload(ctx, f, h.have); ok {
+		r, asOf = fs.renewIfOld(ctx, f, h.have, downloaded)
+		return r, asOf, false
+	}
 	if f.direct {
 		r, asOf = fs.askSource(ctx, f, h.have)
 		return r, asOf, false
@@ -125,6 +130,7 @@ func (fs *fills) backOffFromPeers(ctx context.Context, r *reply) {
 // answer is from a copy that is older than an invalidation, than a caller
 // accepts, or than its TTL, the source is asked once more, for a newer one.
 func (fs *fills) askSource(ctx context.Context, f *flight, have *registry.Record) (reply, registry.Position) {
+	fs.countBatchCall(ctx, f)
 	return fs.renewIfOld(ctx, f, have, fs.askWithRetries(ctx, f, have))
 }
 

@@ -161,6 +161,7 @@ type exchange struct {
 func (l *leaf) newExchange(ctx context.Context, f *flight, h holding) exchange {
 	q := f.up.question(ctx, f.key)
 	q.Warms, q.Spare = isWarming(ctx), f.spare
+	q.Batch, _ = batchOf(ctx)
 	q.Holds, q.Renews = h.servable, h.fresh || q.Warms
 	return exchange{leaf: l, flight: f, q: q, have: h.have}
 }

@@ -46,7 +46,7 @@ func (l *leaf) askAhead(order []*upstream, q *registry.Query, left time.Duration
 		}
 		found := false
 		for _, part := range u.listers() {
-			l.fetchUnlessFresh(part, q.Name)
+			l.fetchUnlessFresh(l.ctx, part, q.Name)
 			found = found || l.mem.peek(registry.Key{Registry: part.Name, Name: q.Name}).record() != nil
 		}
 		if found {
@@ -60,7 +60,9 @@ const mostPrefetched = 1024
 
 // Prefetch has a leaf ask its parent at once for keys that a request is about to look up, a few
 // at a time. Each of these rounds would take a round trip.
-func (c *Cache) Prefetch(keys []registry.Key) {
+func (c *Cache) Prefetch(keys []registry.Key) { c.prefetch(c.ctx, keys) }
+
+func (c *Cache) prefetch(ctx context.Context, keys []registry.Key) {
 	if c.travel() == 0 {
 		return
 	}
@@ -71,7 +73,7 @@ func (c *Cache) Prefetch(keys []registry.Key) {
 			continue
 		}
 		for _, part := range u.listers() {
-			if c.leaf.fetchUnlessFresh(part, key.Name) {
+			if c.leaf.fetchUnlessFresh(ctx, part, key.Name) {
 				begun++
 			}
 		}
@@ -79,7 +81,7 @@ func (c *Cache) Prefetch(keys []registry.Key) {
 }
 
 // fetchUnlessFresh begins the fetch that a lookup would begin, and reports whether there is one.
-func (l *leaf) fetchUnlessFresh(u *upstream, name string) bool {
+func (l *leaf) fetchUnlessFresh(ctx context.Context, u *upstream, name string) bool {
 	if u.can.Exact || !u.mayHold(name) {
 		return false
 	}
@@ -87,7 +89,8 @@ func (l *leaf) fetchUnlessFresh(u *upstream, name string) bool {
 	if e != nil && l.evaluate(u, e, now).State == freshness.Fresh || u.backingOff(e, now) {
 		return false
 	}
-	l.fetchSoon(u, name, e)
+	f, _, _ := l.join(ctx, u, name, wanted{seen: e})
+	l.leave(f)
 	return true
 }
 

@@ -31,13 +31,18 @@ type survey struct {
 
 type surveyKey struct{}
 
-// Survey prepares a leaf for a page of the keys that a request looks up, and returns the context for
-// these lookups and for its lists. All its pages together wait for renewals no longer than patience.
+// Survey prepares for a page of the keys that a request looks up, and returns the context for these
+// lookups and for its lists. All its pages are one batch. On a leaf, they together wait for renewals
+// no longer than patience.
 func (c *Cache) Survey(ctx context.Context, keys []registry.Key, began time.Time, patience time.Duration) context.Context {
+	elapsed := time.Since(began)
+	start := c.now() - elapsed // rather too late than too early
+	if len(keys) >= leastSurvey {
+		ctx = inBatch(ctx, start)
+	}
 	if !c.IsLeaf() {
 		return ctx
 	}
-	start := c.now() - time.Since(began)
 	s := survey{until: start + patience, many: len(keys) >= leastSurvey}
 	us, rounds := c.ups.Load(), map[*upstream]chan struct{}{}
 	var single, inRuns []registry.Key
@@ -56,13 +61,13 @@ func (c *Cache) Survey(ctx context.Context, keys []registry.Key, began time.Time
 			}
 		}
 	}
-	c.Prefetch(single)
+	c.prefetch(ctx, single)
 	for u, done := range rounds {
 		if c.leaf.awaitsRuns(u, s) {
 			c.awaitDone(ctx, done, s.until)
 		}
 	}
-	c.Prefetch(slices.DeleteFunc(inRuns, func(key registry.Key) bool { return !c.leaf.awaitsRuns(us.byName[key.Registry], s) }))
+	c.prefetch(ctx, slices.DeleteFunc(inRuns, func(key registry.Key) bool { return !c.leaf.awaitsRuns(us.byName[key.Registry], s) }))
 	return context.WithValue(ctx, surveyKey{}, s)
 }
 

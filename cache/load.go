@@ -85,7 +85,7 @@ func (l *loads) run(what string, targets func(ctx context.Context, yield func(ta
 		l.current = n
 		n.report.Started = time.Now().UTC()
 		l.mu.Unlock()
-		ctx, since := warming(l.ctx), time.Duration(0) // at the start, a copy that a source has will do
+		ctx, since := inBatch(warming(l.ctx), l.now()), time.Duration(0) // at the start, a copy that a source has will do
 		if what != "" {
 			ctx, since = l.ctx, l.now()
 		}

@@ -55,6 +55,9 @@ func (c *Cache) Prepare(ctx context.Context, q ask.Question, reads *registry.Rea
 	}
 	now := c.now()
 	until := now + min(q.Patience, mostPatience)
+	if q.Batch != 0 {
+		ctx = inBatch(ctx, q.Batch)
+	}
 	revalidate := u.can.Exact && !c.synced() // see revalidateHTTP
 	wantsFetch := q.Since != 0 || revalidate
 	if q.Warms && !wantsFetch {

@@ -36,6 +36,7 @@ type upstream struct {
 	tags       listedTags
 	warm       *warmSet
 	writes     writeGroups
+	downloads  downloads
 
 	// chooseMode sets these.
 	mode      sourceMode

@@ -55,7 +55,7 @@ func (s *sweeper) renewChanged(u *upstream, outdated map[string]bool) {
 			continue
 		}
 		began := s.now()
-		out := s.fetch(u, name, began) // the owner's copy is as old as this one
+		out := s.fetch(u.ctx, u, name, began) // the owner's copy is as old as this one
 		if out.err != nil && !out.err.NameOnly {
 			return
 		}

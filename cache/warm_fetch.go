@@ -16,6 +16,9 @@ import (
 // passingPart is the part of the memory that copies from disk may take while they are renewed.
 const passingPart = 32
 
+// leastWarmBatch is how many urgent names make a batch.
+const leastWarmBatch = 64
+
 // work takes the urgent names, a few at a time. So however many there are, they take no more of
 // the registry's rate than is left, and none is refused a turn.
 func (s *sweeper) work(u *upstream) {
@@ -23,13 +26,19 @@ func (s *sweeper) work(u *upstream) {
 	defer fetches.Wait()
 	mostBytes := int64(s.mem.limit.Load() / passingPart)
 	slots, bytes := newWarmSlots(u), semaphore.NewWeighted(mostBytes)
+	batch := u.ctx // of the names that are missing, until none waits any more
 	for u.ctx.Err() == nil {
 		name, ok := u.warm.urgent.take(func(name string) bool { return s.fills.peers.asksOwner(u, name) })
 		if !ok {
 			slots.reset()
+			batch = u.ctx
 			u.warm.urgent.wake.wait(u.ctx)
 			continue
 		}
+		if batch == u.ctx && u.warm.urgent.len() >= leastWarmBatch {
+			batch = inBatch(u.ctx, s.now())
+		}
+		ctx := batch
 		var size int64
 		evicted := s.mem.peek(registry.Key{Registry: u.Name, Name: name}) == nil
 		if kept, _ := u.warm.copyOf(name); evicted {
@@ -42,7 +51,7 @@ func (s *sweeper) work(u *upstream) {
 		u.awaitThrottle(name, slots)
 		fetches.Go(func() {
 			began := s.now()
-			left, out := s.keep(u, name)
+			left, out := s.keep(ctx, u, name)
 			if out.spared && u.spares(name) {
 				slots.narrow()
 			}
@@ -73,12 +82,12 @@ func (u *upstream) awaitThrottle(name string, slots *warmSlots) {
 
 // keep does what a name needs at once, and returns its last step. A name may have waited for long,
 // so the step is chosen anew.
-func (s *sweeper) keep(u *upstream, name string) (step upkeep.Step, out outcome) {
+func (s *sweeper) keep(ctx context.Context, u *upstream, name string) (step upkeep.Step, out outcome) {
 	if s.broughtByWatch(u.ctx, u, name) {
 		return upkeep.None, out
 	}
 	if u.pins(name) {
-		return upkeep.Fetch, s.fetch(u, name, 0)
+		return upkeep.Fetch, s.fetch(ctx, u, name, 0)
 	}
 	step = s.next(u, name)
 	if step == upkeep.Borrow {
@@ -86,7 +95,7 @@ func (s *sweeper) keep(u *upstream, name string) (step upkeep.Step, out outcome)
 		step = s.next(u, name)
 	}
 	if step == upkeep.Fetch {
-		out = s.fetch(u, name, 0)
+		out = s.fetch(ctx, u, name, 0)
 	}
 	return step, out
 }
@@ -122,7 +131,7 @@ func (s *sweeper) renew(u *upstream) {
 		}
 		turn, refund := context.WithTimeout(u.ctx, price)
 		fetches.Go(func() {
-			out := s.fetch(u, name, 0)
+			out := s.fetch(u.ctx, u, name, 0)
 			if out.spared || onLeaf && out.entry.known() {
 				refund()
 			}
@@ -141,11 +150,14 @@ func (u *upstream) sweepTime(calls int) time.Duration {
 
 // fetch gets a new copy of a name, and sends a spare one to the other members. Unless notBefore
 // is 0, the registry itself is asked, and no earlier than at that cache time.
-func (s *sweeper) fetch(u *upstream, name string, notBefore time.Duration) outcome {
+func (s *sweeper) fetch(ctx context.Context, u *upstream, name string, notBefore time.Duration) outcome {
 	before, seen := s.copyOf(u, name)
+	if before.State != upkeep.Missing { // it may have changed since the download of a batch
+		ctx = u.ctx
+	}
 	began := s.now()
-	s.fills.entries.recall(u.ctx, u, name)
-	out, _, _ := s.fills.fetchNow(warming(u.ctx), u, name, wanted{seen: seen, notBefore: notBefore, spare: u.heir != nil}, began+keyPatience)
+	s.fills.entries.recall(ctx, u, name)
+	out, _, _ := s.fills.fetchNow(warming(ctx), u, name, wanted{seen: seen, notBefore: notBefore, spare: u.heir != nil}, began+keyPatience)
 	c, _ := s.copyOf(u, name)
 	c.Fetched, c.InVain = began, 0
 	if c.State > upkeep.Held {

@@ -79,6 +79,12 @@ func (q *urgentNames) take(foreign func(name string) bool) (name string, ok bool
 	return q.queue.pop(foreign)
 }
 
+func (q *urgentNames) len() int {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return len(q.queued)
+}
+
 func (q *urgentNames) done(name string) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

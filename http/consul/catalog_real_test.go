@@ -52,11 +52,7 @@ func TestIndexesOfListsMoveWhenThoseOfARealConsulDo(t *testing.T) {
 	put(t, real, object{"Node": "one", "Address": "10.0.0.1", "NodeMeta": object{"rack": "1"}, "Service": object{"Service": "db"}})
 	register(object{"ID": "a", "Port": 1, "Weights": object{"Passing": 9, "Warning": 1}}, nil)()
 	check("passing", "")()
-	// A young agent completes its own entry in the catalog, which moves indexes too.
-	testkit.Until(t, "the agent has registered itself", func() bool {
-		_, _, nodes := get(t, real+"/v1/catalog/nodes?filter="+url.QueryEscape(`"lan" in TaggedAddresses`))
-		return len(nodes.([]any)) > 0
-	})
+	awaitOwnEntry(t, real)
 	n := before(t, real)
 	// apply makes a change, and returns the routes whose index moves only on the node.
 	apply := func(what string, change func()) (needless []string) {
@@ -98,4 +94,27 @@ func TestIndexesOfListsMoveWhenThoseOfARealConsulDo(t *testing.T) {
 	} {
 		apply(change.what, change.make)
 	}
+}
+
+func TestANewNodeListsAllServicesOfARealConsulWithFewCalls(t *testing.T) {
+	t.Parallel()
+	type object = map[string]any
+	real := testkit.StartConsul(t).URL()
+	for i := range manyServices {
+		name := "s" + strconv.Itoa(i)
+		put(t, real, object{"Node": []string{"one", "two"}[i%2], "Address": "10.0.0.1", "NodeMeta": object{"rack": strconv.Itoa(i % 2)},
+			"Service": object{"Service": name, "Port": 80, "Tags": []string{"v" + strconv.Itoa(i%5)}},
+			"Check":   object{"CheckID": name, "Name": "alive", "ServiceID": name, "Status": []string{"passing", "passing", "critical"}[i%3]}})
+	}
+	awaitOwnEntry(t, real)
+	answersWithFewCalls(t, real, append(listRoutes, "/v1/health/state/any?filter="+url.QueryEscape(`"v1" in ServiceTags`))...)
+}
+
+// awaitOwnEntry waits until a young agent has completed its own entry in the catalog, which moves indexes too.
+func awaitOwnEntry(t *testing.T, real string) {
+	t.Helper()
+	testkit.Until(t, "the agent has registered itself", func() bool {
+		_, _, nodes := get(t, real+"/v1/catalog/nodes?filter="+url.QueryEscape(`"lan" in TaggedAddresses`))
+		return len(nodes.([]any)) > 0
+	})
 }

@@ -36,6 +36,10 @@ type Question struct {
 	Patience time.Duration // how long the parent may take
 	Headers  string        // those of the request to a mirror that the name lacks; "": none
 
+	// Batch is when the leaf began to want many names, of which this is one. The parent may then answer
+	// from a download of all names that is no older. It is 0 for a single name, and counts only without Since.
+	Batch time.Duration
+
 	// Through is the last name of a run of warm names that begins with the key, and Have is a digest of
 	// all their records then. The answer is Same, with times that hold for each of them, or a failure.
 	Through string

@@ -42,6 +42,7 @@ type node struct {
 	line         *link.Line
 	frames       frameCount
 	rate, minor  int                  // of the next connection
+	parentMinor  int                  // likewise
 	delay        time.Duration        // of its next link; 0: oneWay
 	roundTrip    atomic.Int64         // to the member
 	own          func(*cache.Options) // what a leaf sets itself; may be nil
@@ -120,7 +121,7 @@ func (leafCluster) Await(context.Context, *registry.Invalidation, registry.Level
 func orphan(t *testing.T) *node { return (&node{t: t}).asLeaf() }
 
 func (n *node) asLeaf() *node {
-	n.minor = link.Minor
+	n.minor, n.parentMinor = link.Minor, link.Minor
 	n.Leaf = copies.NewLeaf(copies.LeafOptions{Inherit: n.inherit, Position: func(uint64) (registry.Position, bool) {
 		if first := n.lacksFrom.Load(); first != 0 {
 			return registry.Position(first - 1), true
@@ -171,7 +172,7 @@ func (n *node) dial(parent *node, rules ...string) {
 		n.line.Close()
 	}
 	n.line = link.Pipe(link.PipeOptions{Parent: counting{parent.parent, &n.frames}, Leaf: recording{n.Leaf, &n.frames}, Delay: cmp.Or(n.delay, oneWay),
-		Rate: n.rate, ParentPeer: link.Peer{Name: "above", Minor: link.Minor}, LeafPeer: link.Peer{Minor: n.minor},
+		Rate: n.rate, ParentPeer: link.Peer{Name: "above", Minor: n.parentMinor}, LeafPeer: link.Peer{Minor: n.minor},
 		Rights: link.Rights{Reads: reads}})
 	n.t.Cleanup(n.line.Close)
 	n.roundTrip.Store(int64(2*n.delay) + parent.roundTrip.Load())

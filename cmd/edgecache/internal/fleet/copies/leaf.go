@@ -110,6 +110,9 @@ func (l *Leaf) Ask(ctx context.Context, q ask.Question) (ask.Answer, error) {
 		if q.Through != "" && s.conn.Peer().Legacy() {
 			return ask.Answer{}, errors.ErrUnsupported
 		}
+		if s.conn.Peer().Minor < link.MinorOfBatches {
+			q.Batch = 0
+		}
 		if a, err := l.askOn(ctx, s, q); err != errEnded {
 			return a, err
 		}

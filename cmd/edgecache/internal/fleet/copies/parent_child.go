@@ -73,6 +73,9 @@ func (c *child) answer(at core.Anchor, questions []question) error {
 		if q.Since != 0 {
 			q.Since = at.ToParent(q.Since)
 		}
+		if q.Batch != 0 {
+			q.Batch = at.ToParent(q.Batch)
+		}
 		q.Bodies = q.Bodies && !c.conn.Peer().Legacy()
 		q.NeedsTTL = c.conn.Peer().Minor < link.MinorOfSpares
 		q.Writes = rights.Write && rights.Reaches(q.Registry)

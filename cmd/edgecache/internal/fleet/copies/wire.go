@@ -1,6 +1,7 @@
 package copies
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -46,7 +47,7 @@ type item struct {
 const (
 	flagHolds = 1 << iota
 	flagRenews
-	flagSince
+	flagSince // without it, the question's time is Batch
 	flagAnyKey
 	flagBodies
 	flagWarms
@@ -96,7 +97,7 @@ func appendQuestion(b []byte, q *question) []byte {
 	if q.Through != "" {
 		b = wire.AppendText(b, q.Through)
 	}
-	return appendTimes(binary.AppendUvarint(b, q.Have), q.Since, q.Patience)
+	return appendTimes(binary.AppendUvarint(b, q.Have), cmp.Or(q.Since, q.Batch), q.Patience)
 }
 
 // longestLabel bounds the name of a registry and a shape.
@@ -118,6 +119,9 @@ func parseQuestions(body []byte) (sent time.Duration, list []question, err error
 			q.Through = r.Text(registry.MaxKeyName)
 		}
 		q.Have, q.Since, q.Patience = r.Uvarint(), readTime(&r), readTime(&r)
+		if flags&flagSince == 0 {
+			q.Since, q.Batch = 0, q.Since
+		}
 		if q.id == 0 || flags&flagSince != 0 != (q.Since != 0) {
 			r.Fail("a question without a number, or with wrong flags")
 		}

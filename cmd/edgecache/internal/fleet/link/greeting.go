@@ -16,7 +16,10 @@ import (
 const Protocol = "edgecache-leaf/1"
 
 // Minor is the version of [Protocol] that this node speaks. Both ends say theirs in the greeting.
-const Minor = MinorOfSpares
+const Minor = MinorOfBatches
+
+// MinorOfBatches is the first version whose parent can be told that a question is one of many.
+const MinorOfBatches = 5
 
 // MinorOfSpares is the first version whose leaf takes an answer that nobody watches, and that has no TTL, as current.
 const MinorOfSpares = 4
