@@ -101,7 +101,7 @@
 // and has the mode fetch and store. Three more files have the rest:
 //
 //   - For records, records.go has the mode, fill_call.go asks the owner or the source, and
-//     entry_store.go stores the reply.
+//     entry_store.go stores the reply. For the lookups of a list, fill_batch.go may have a download.
 //   - For responses, mirror.go takes the place of records.go.
 //   - On a leaf, records.go or mirror.go still answers the lookup. leaf.go asks the parent,
 //     and leaf_store.go stores the reply.
