@@ -95,6 +95,7 @@ func (fs *fills) join(ctx context.Context, u *upstream, name string, w wanted) (
 	defer fs.order.Unlock()
 	if f := fs.flightLocked(key); f != nil && !w.own {
 		f.addWaiterLocked(w)
+		f.noteCallerLocked(ctx)
 		if w.try { // another name can make better use of it
 			u.health.Observe(fs.now(), health.TryUnused{})
 		}
@@ -156,6 +157,9 @@ func (fs *fills) startLocked(ctx context.Context, f *flight, w wanted, held *ent
 	f.hasTry.Store(w.try)
 	f.until.Store(int64(w.until))
 	f.since.Store(int64(w.notBefore))
+	if _, ok := batchOf(ctx); ok {
+		f.singled = make(chan struct{})
+	}
 	ctx = w.explain(ctx, held)
 	flying, cancel := context.WithCancel(context.WithoutCancel(ctx)) // the flight outlives its first caller, and each of its steps has its own time limit
 	unhook := context.AfterFunc(fs.ctx, cancel)

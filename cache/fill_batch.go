@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/ratelimit"
@@ -27,21 +28,27 @@ type downloader interface {
 	Download(ctx context.Context) (registry.SourceFunc, error)
 }
 
-// downloadKept is how long memory holds a download for the rest of its batch.
-const downloadKept = 10 * time.Second
+const (
+	// downloadKept is how long memory holds a download for the rest of its batch.
+	downloadKept = 10 * time.Second
+	// mostDownloads may run at a time, because a list cannot use that of a warm-up which began before it.
+	mostDownloads = 2
+)
 
 // A download is one call of [downloader.Download].
 type download struct {
 	asked  time.Duration
 	done   chan struct{}
 	source registry.SourceFunc // set before done is closed; nil: it has failed
+
+	triedAt atomic.Int64 // the cache time of the last call that would show a hang of the registry
 }
 
 // downloads are what the batches of one registry share.
 type downloads struct {
 	mu       sync.Mutex // protects the fields below
 	newest   *download  // nil: none is kept
-	running  bool
+	running  int
 	calls    int           // how many calls for single names batches have made in a row
 	calledAt time.Duration // when they made the last one
 }
@@ -51,6 +58,12 @@ type batchKey struct{}
 // inBatch returns the context for the lookups of a batch that began at a cache time.
 func inBatch(ctx context.Context, began time.Duration) context.Context {
 	return context.WithValue(ctx, batchKey{}, began)
+}
+
+// A batchFlight is the part of a flight that concerns its batch.
+type batchFlight struct {
+	singled   chan struct{} // closed when a caller outside of a batch joins; nil: the flight is in none
+	isSingled bool          // the order lock protects it
 }
 
 // batchOf returns when the batch of a context began, if there is one.
@@ -90,10 +103,12 @@ func (ds *downloads) count(began, now time.Duration, breakEven int) *download {
 	if ds.calledAt < began {
 		ds.calls = 0
 	}
-	if ds.calls, ds.calledAt = ds.calls+1, now; ds.calls < breakEven || ds.running {
+	if ds.calls, ds.calledAt = ds.calls+1, now; ds.calls < breakEven || ds.running == mostDownloads {
 		return nil
 	}
-	ds.calls, ds.running, ds.newest = 0, true, &download{asked: now, done: make(chan struct{})}
+	ds.running++
+	ds.calls, ds.newest = 0, &download{asked: now, done: make(chan struct{})}
+	ds.newest.triedAt.Store(int64(now))
 	return ds.newest
 }
 
@@ -105,7 +120,7 @@ func (fs *fills) runDownload(u *upstream, source downloader, d *download) {
 	d.source, _ = callSource(fs.core, u, func() (registry.SourceFunc, error) { return source.Download(ctx) }) // the source logs why
 	ds := &u.downloads
 	ds.mu.Lock()
-	ds.running = false
+	ds.running--
 	ds.mu.Unlock()
 	close(d.done)
 
@@ -117,31 +132,59 @@ func (fs *fills) runDownload(u *upstream, source downloader, d *download) {
 	}
 }
 
-// awaitDownload returns a download that began within the flight's batch, or nil. It may hang, so
-// it gets the time of one call, and leaves the callers half of theirs.
+// awaitDownload returns a download that began within the flight's batch, or nil. The flight waits
+// even if its callers do not, or a slow download would be in vain, and their next try no better.
+// But the registry may hang, so once in each timeout one flight asks it instead.
 func (fs *fills) awaitDownload(ctx context.Context, f *flight) *download {
 	began, ok := f.batch(ctx)
 	if !ok {
 		return nil
 	}
-	ds := &f.up.downloads
+	u := f.up
+	d := u.downloads.since(began)
+	if d == nil {
+		return nil
+	}
+	for {
+		select {
+		case <-d.done:
+			return d
+		case <-f.singled:
+			return nil
+		case <-ctx.Done():
+			return nil
+		case <-time.After(u.Timeout / 2):
+		}
+		now, tried := fs.now(), d.triedAt.Load()
+		triesNext := now-time.Duration(tried) >= u.Timeout && d.triedAt.CompareAndSwap(tried, int64(now))
+		if triesNext || u.fails(now) {
+			return nil
+		}
+	}
+}
+
+// since returns the download that began at a cache time or later, or nil.
+func (ds *downloads) since(began time.Duration) *download {
 	ds.mu.Lock()
-	d := ds.newest
-	ds.mu.Unlock()
-	if d == nil || d.asked < began {
+	defer ds.mu.Unlock()
+	if ds.newest == nil || ds.newest.asked < began {
 		return nil
 	}
-	until := min(d.asked+f.up.Timeout, (fs.now()+time.Duration(f.until.Load()))/2)
-	if !fs.awaitDone(ctx, d.done, until) || d.source == nil {
-		return nil
+	return ds.newest
+}
+
+// noteCallerLocked ends the wait for a download if a caller joins who wants only this name.
+func (f *flight) noteCallerLocked(ctx context.Context) {
+	if _, ok := batchOf(ctx); !ok && f.singled != nil && !f.isSingled {
+		f.isSingled = true
+		close(f.singled)
 	}
-	return d
 }
 
 // askDownload answers a flight from the download of its batch, if it can. The reply is as old as the download.
 func (fs *fills) askDownload(ctx context.Context, f *flight, have *registry.Record) (r reply, ok bool) {
 	u, d := f.up, fs.awaitDownload(ctx, f)
-	if d == nil {
+	if d == nil || d.source == nil {
 		return r, false
 	}
 	if held := fs.mem.peek(f.key); held.known() && held.confirmedAt() > d.asked { // or an answer would go back

@@ -132,23 +132,63 @@ func TestADownloadAnswersOnlyThoseWhoAskedBeforeIt(t *testing.T) {
 	})
 }
 
-func TestABatchGoesOnWithoutItsDownload(t *testing.T) {
-	for what, before := range map[string]func(context.Context) error{
-		"fails": func(context.Context) error { return errors.New("blocked") },
-		"hangs": func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() },
-	} {
-		t.Run(what, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				d, began := newDownloadable(), time.Now()
-				d.before = before
-				d.batch(t, resting(t, d))(d.keys, "a")
-				d.cost(t, int64(len(d.keys)), 1)
-				if took := time.Since(began); took > 5*time.Second {
-					t.Errorf("more than one lookup has waited for the download: %s", took)
-				}
-			})
-		})
+func TestABatchGoesOnIfItsDownloadFails(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDownloadable()
+		d.before = func(context.Context) error { return errors.New("blocked") }
+		d.batch(t, resting(t, d))(d.keys, "a")
+		d.cost(t, int64(len(d.keys)), 1)
+	})
+}
+
+// awaitingDownload returns a cache whose lookups of all names have given up on a download, and the function that ends it.
+func awaitingDownload(t *testing.T) (*downloadable, *cache.Cache, func()) {
+	d, slow := newDownloadable(), make(chan struct{})
+	d.before = func(ctx context.Context) error {
+		select {
+		case <-slow:
+		case <-ctx.Done():
+		}
+		return ctx.Err()
 	}
+	c := resting(t, d)
+	ctx := c.Survey(t.Context(), d.keys, time.Now(), time.Minute)
+	for _, key := range d.keys {
+		_, _ = c.Lookup(ctx, &registry.Query{Registry: "r", Name: key.Name, MaxAge: -1, Aside: true, Timeout: 2 * time.Millisecond}) // most time out
+	}
+	d.cost(t, breakEven, 1)
+	return d, c, func() { close(slow); synctest.Wait() }
+}
+
+func TestASlowDownloadIsNotInVainAndHoldsUpNoSingleLookup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, c, end := awaitingDownload(t)
+		if _, err := c.Lookup(t.Context(), query("s100")); err != nil {
+			t.Fatal(err)
+		}
+		d.cost(t, 1, 0)
+		time.Sleep(10 * time.Second)
+		end()
+		if l := d.lookups.Load(); l > 10 {
+			t.Errorf("%d lookups beside the download", l)
+		}
+		for _, key := range d.keys {
+			if _, err := cached(c, key.Name); err != nil {
+				t.Fatal(err)
+			}
+		}
+	})
+}
+
+func TestADownloadThatHangsHidesNoOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, c, _ := awaitingDownload(t)
+		d.SetError(errors.New("down"))
+		time.Sleep(10 * time.Second)
+		if len(c.Faults()) == 0 {
+			t.Error("no fault is reported")
+		}
+	})
 }
 
 func TestAWarmUpIsABatch(t *testing.T) {

@@ -57,6 +57,7 @@ type flight struct {
 	receiving *receiving // the order lock protects it; nil: no body is arriving
 
 	mirrorFlight
+	batchFlight
 }
 
 func (f *flight) ended() bool {

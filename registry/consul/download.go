@@ -23,10 +23,10 @@ const (
 	sampleTries = 3
 
 	// After a failure there is no download for the short pause, or for the long one if it would fail again.
-	shortDownloadPause, longDownloadPause = 10 * time.Second, 15 * time.Minute
+	shortDownloadPause, longDownloadPause = time.Minute, 15 * time.Minute
 
-	// Followers that begin together wait gatherPause for each other, and then up to openingTimeout for their download.
-	gatherPause, openingTimeout = 500 * time.Millisecond, 5 * time.Second
+	// gatherPause is how long followers that begin together wait for each other.
+	gatherPause = 500 * time.Millisecond
 )
 
 var (
@@ -205,8 +205,6 @@ func (f *follower) first(ctx context.Context) (*answer, *registry.Record, error)
 		return f.ask(ctx, false)
 	}
 	call, _ := registry.MeterAge(ctx) // the answer has its own evidence
-	call, cancel := context.WithTimeout(call, max(openingTimeout, s.options.Timeout))
-	defer cancel()
 	if d, err := o.downloads.Get(call, watch.Need[download]{Since: began}, s.downloadUnlessPaused); err == nil {
 		if a := s.answerFrom(d, f.name, f.known); a != nil {
 			rec, err := s.parse(a, f.name)
