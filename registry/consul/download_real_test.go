@@ -30,7 +30,7 @@ func TestADownloadOfARealConsulHasItsOwnAnswers(t *testing.T) {
 				put(fields{"Service": "Web", "ID": "W-2", "Port": 80, "Tags": []string{"v2", "x"}}, check("z", "W-2"), check("B", "W-2"), check("a", "W-2"))
 				put(fields{"Service": "web", "ID": "w-1", "Port": 81, "Meta": fields{"Tags": "null"}, "Weights": fields{"Passing": 3}}, check("own", "w-1"))
 				put(fields{"Service": "proxy", "Kind": "connect-proxy", "Port": 82, "Tags": []string{"x"},
-					"Proxy": fields{"DestinationServiceName": "web", "Config": fields{"Tags": nil}}})
+					"Proxy": fields{"DestinationServiceName": "web", "Config": fields{"Tags": "a"}}})
 				if i > 0 {
 					put(nil, check("disk", ""), check("Load", ""))
 				}
