@@ -135,7 +135,8 @@ func TestAnAdapterIsTriedOnWholeRecordsItsListAndItsWatch(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		version, path, _ := strings.Cut(r.URL.Path[1:], "/")
 		port := map[bool]int{false: 80, true: 81}[version == "port" && path == "s/s1"]
-		record := fmt.Sprintf(`{"instances":[{"id":"a","address":"127.0.0.1","port":%d}]}`, port)
+		metadata := map[bool]string{true: `,"metadata":{"v":"2"}`}[version == "metadata" && path == "s/s1"]
+		record := fmt.Sprintf(`{"instances":[{"id":"a","address":"127.0.0.1","port":%d%s}]}`, port, metadata)
 		switch {
 		case down.Load():
 			w.WriteHeader(http.StatusInternalServerError)
@@ -173,6 +174,7 @@ func TestAnAdapterIsTriedOnWholeRecordsItsListAndItsWatch(t *testing.T) {
 	for version, want := range map[string]string{
 		"same":       `{"names":10,"requests":0,"calls":["list","watch"],"differing":0,"losses"`,
 		"port":       `"running":"a has endpoints [127.0.0.1:80]","new":"a has endpoints [127.0.0.1:81]"}],"losses"`,
+		"metadata":   `"running":"a has metadata []","new":"a has metadata [v=\"2\"]"`,
 		"short-list": `"running":"2 names, with s1","new":"1 name"}],"refusal":"in its trial`,
 		"bare-watch": `loses 1 of 1 names of the watch that the running one answers: s0 (0 of 1 instances)`,
 		"no-watch":   `fails for 1 of 2 further calls that the running one answers: watch (`,

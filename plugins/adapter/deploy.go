@@ -224,6 +224,10 @@ func shown(v any) string {
 			}
 			parts = append(parts, strings.Join(strings.Fields(text), " "))
 		}
+	case registry.Metadata:
+		for key, value := range v.All() {
+			parts = append(parts, fmt.Sprintf("%s=%q", key, value))
+		}
 	case []registry.Version:
 		return fmt.Sprintf("%d, crc %08x", len(v), crc32.ChecksumIEEE(fmt.Append(nil, v)))
 	default:
