@@ -185,7 +185,7 @@ func (r *run) begin() error {
 	case 2*there <= len(r.parts):
 		return fmt.Errorf("%d of %d members answer, and a rollout needs a majority: edgecache forget removes a member that is gone for good", there, len(r.parts))
 	case len(r.in(registry.NodeWaiting)) == 0:
-		return fmt.Errorf("no member has a plugin %q with managed: true in its configuration", r.asked.Plugin)
+		return fmt.Errorf("no member has a plugin %q with managed: true in its configuration: the name of the registry or filter there expected, not that of the module", r.asked.Plugin)
 	case r.tried != nil && r.tried.base.Rollout != r.base.Rollout:
 		return errors.New("another rollout has changed the plugin since the trial: try the version again")
 	case r.files != nil:
