@@ -205,7 +205,7 @@ func TestCallsEndWithTheirTime(t *testing.T) {
 		{"x-fetch:/web", "guest", "TIMEOUT: GET http://127.0.0.1:"},
 		{"x-slow:/web", "guest", "TIMEOUT: GET http://127.0.0.1:"},
 		{"x-spin", "deadline", "its time is over: context deadline exceeded; the call had made 0 requests, and the registry's timeout sets its limit"},
-		{"web", "guest", "timeout: 50ms, and the call had made 1 request"},
+		{"web", "guest", "the call had made 1 request, and the registry's timeout sets its limit"},
 		{"x-spin-slow", "deadline", "its time is over: context deadline exceeded"},
 	} {
 		timesOut(t, a, row.name, row.kind, row.text)
