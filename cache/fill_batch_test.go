@@ -57,7 +57,7 @@ func (d *downloadable) Download(ctx context.Context) (registry.SourceFunc, error
 	}
 	return func(_ context.Context, name string, _ *registry.Record) (*registry.Record, error) {
 		if rec := records[name]; rec != nil {
-			return new(*rec), nil
+			return rec.WithIndex(rec.Index), nil
 		}
 		return nil, registry.ErrNotFound
 	}, nil
