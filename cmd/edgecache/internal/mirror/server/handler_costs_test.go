@@ -28,7 +28,13 @@ func TestAKeptResultOrVerdictAllocatesNothing(t *testing.T) {
 		for range 8 * traffic.SampleSize { // the forecast's sample takes ever fewer
 			ask()
 		}
-		if allocs := testing.AllocsPerRun(1000, ask); allocs > 0 {
+		// The count is that of the whole process, so it includes any background work that falls into
+		// a measurement. An allocation of the request shows in all of them.
+		allocs := testing.AllocsPerRun(1000, ask)
+		for range 4 {
+			allocs = min(allocs, testing.AllocsPerRun(1000, ask))
+		}
+		if allocs > 0 {
 			t.Errorf("%s: %v allocations", name, allocs)
 		}
 	}
