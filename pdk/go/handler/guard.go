@@ -3,6 +3,7 @@ package handler
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"time"
 )
@@ -16,8 +17,8 @@ type Verdict struct {
 	Header http.Header
 }
 
-// Admit lets the present request go on, with its body, to the next handler or the cache. It has no effect if
-// the handler also writes a status or a body. It needs ABI 1.6.
+// Admit lets the present request go on, with its body, to the next handler or the cache. Changes to the header that the
+// handler was given go on too, but not those to a clone. Admit has no effect if the handler also writes a status or a body. It needs ABI 1.6.
 func Admit(v Verdict) {
 	if present != nil {
 		present.verdict = &v
@@ -28,7 +29,7 @@ func Admit(v Verdict) {
 // calls [Request], so the node keeps its verdict for all URLs. If check neither calls [Admit] nor writes, the client gets 403.
 func Guard(start func() error, check func(w http.ResponseWriter, header http.Header)) {
 	register(start, func(c *call, w *writer) {
-		if check(w, c.shown.Clone()); c.verdict == nil {
+		if check(w, c.lendHeader()); c.verdict == nil {
 			w.WriteHeader(http.StatusForbidden)
 		}
 	})
@@ -46,8 +47,32 @@ func Request() (*http.Request, error) {
 	return r, nil
 }
 
+// A lentHeader is a copy of the client's headers that the handler may change.
+type lentHeader struct{ now, before http.Header } // they share the values that nobody has set
+
+func (c *call) lendHeader() http.Header {
+	h := c.shown.Clone()
+	c.lent = append(c.lent, lentHeader{h, maps.Clone(h)})
+	return h
+}
+
+// edits also has a header that was set to what the client has sent, since only then is it sure to be in the cache key.
+func (l lentHeader) edits(shown http.Header) http.Header {
+	edited := edits(shown, canonical(l.now))
+	for name, before := range l.before {
+		if now := l.now[name]; len(now) > 0 && &now[0] != &before[0] {
+			edited[name] = now
+		}
+	}
+	return edited
+}
+
 func (c *call) admit() error {
-	h := head{first: "admit", header: canonical(c.verdict.Header), drops: true}
+	h := head{first: "admit", header: http.Header{}, drops: true}
+	for _, l := range c.lent {
+		maps.Copy(h.header, l.edits(c.shown))
+	}
+	maps.Copy(h.header, canonical(c.verdict.Header))
 	if !c.verdict.Until.IsZero() {
 		h.directives = fmt.Sprintf(":until: %d\n", c.verdict.Until.UnixMilli())
 	}

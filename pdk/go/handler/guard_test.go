@@ -55,3 +55,16 @@ func TestAGuardThatIsUnclearAdmitsNobody(t *testing.T) {
 		t.Errorf("with both: %+v", a)
 	}
 }
+
+func TestAGuardsEditsOfTheRequestGoOn(t *testing.T) {
+	a := guard(t, func(http.ResponseWriter) {
+		r, _ := handler.Request()
+		r.Header.Del("Three")
+		r.Header.Set("Two", "loses to the verdict")
+		r.Header.Set("User", "ann")
+		handler.Admit(verdict)
+	})
+	if fmt.Sprint(a.Header) != "map[Two:[x] User:[ann]]" {
+		t.Errorf("%+v", a)
+	}
+}

@@ -23,6 +23,7 @@ var present *call
 type call struct {
 	ctx     context.Context
 	shown   http.Header // the client's headers, as the handler got them
+	lent    []lentHeader
 	sawURL  bool
 	flags   int32    // of http_respond
 	verdict *Verdict // nil: the handler has not called Admit
@@ -122,7 +123,7 @@ func (c *call) request() (r *http.Request, ok bool) {
 	if err != nil {
 		return nil, false
 	}
-	r = &http.Request{Method: method, URL: u, Host: u.Host, Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1, Header: c.shown.Clone(), Body: http.NoBody}
+	r = &http.Request{Method: method, URL: u, Host: u.Host, Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1, Header: c.lendHeader(), Body: http.NoBody}
 	u.Scheme, u.Host = "", ""
 	r.Header[Inherited] = nil
 	if address := c.shown.Get("Edgecache-Client"); address != "" {
