@@ -115,6 +115,8 @@ func (o *Options) RoleOf(f Field) Role {
 	switch {
 	case slices.Contains(o.Vary, name):
 		return RoleVary
+	case name == wishField && strings.HasPrefix(f.Value, string(MarkMoved)):
+		return RoleCredential
 	case name == "Host" && o.PreserveHost, name == contentField, name == wishField:
 		return RoleHashed
 	case name == ttlField:

@@ -137,10 +137,10 @@ func NewSigner(key []byte) *Signer {
 var commonSigner = NewSigner(nil)
 
 // Append appends the HMAC of a request's credentials and hashed headers to its name. It sorts
-// h, and allocates only to grow name. With [CredentialsPrivate], s may be nil.
+// h, and allocates only to grow name. Without [CredentialsSeparate], s may be nil.
 func (s *Signer) Append(name []byte, o *Options, h Fields) []byte {
 	key := credentialKey + "="
-	if o.Credentials == CredentialsPrivate {
+	if o.Credentials != CredentialsSeparate {
 		s, key = commonSigner, commonKey+"="
 	}
 	m := s.macs.Get().(*mac)
@@ -150,6 +150,9 @@ func (s *Signer) Append(name []byte, o *Options, h Fields) []byte {
 	for i, header := range credentialHeaders {
 		for _, f := range h {
 			if f.Name == header && f.Value != "" {
+				if id := SigningKey(f.Value); id != "" && h.Marked(MarkLogin, header) { // the mark stands for the secret
+					f.Value = id
+				}
 				text = append(binary.BigEndian.AppendUint64(append(text, byte(i)), uint64(len(f.Value))), f.Value...)
 			}
 		}
@@ -210,7 +213,10 @@ func commonDigestAt(name string) int {
 // another node have the name fetched, or a leaf get its record.
 func (o *Options) Proves(ctx context.Context, name string) bool {
 	t, at := o.TicketOf(ctx, name), commonDigestAt(name)
-	if t == nil || at < 0 || o.Credentials != CredentialsPrivate {
+	if t == nil || at < 0 || o.Credentials == CredentialsSeparate {
+		return false
+	}
+	if o.Credentials != CredentialsPrivate && o.ClientCredential(t.fields) != "" {
 		return false
 	}
 	signed := commonSigner.Append([]byte("#"), o, slices.Clone(t.fields))
@@ -249,7 +255,7 @@ func (o *Options) ParseName(name string) (Request, error) {
 		case !paired || err != nil || ended || string(AppendEscaped(nil, value, keptInValues)) != text:
 			return Request{}, errForeignName
 		case header == credentialKey && o.Credentials == CredentialsSeparate && len(text) == 2*signatureSize,
-			header == commonKey && o.Credentials == CredentialsPrivate && len(text) == 2*signatureSize:
+			header == commonKey && o.Credentials != CredentialsSeparate && len(text) == 2*signatureSize:
 			r.Private, ended = true, true
 		case header == headersKey && len(text) == 2*signatureSize:
 			ended = true

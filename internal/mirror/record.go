@@ -22,6 +22,7 @@ const (
 	gzipKey    = ":gzip"  // see [MarkAlwaysGzip]
 	tookKey    = ":took"  // see [MarkSlow]
 	took304Key = ":took304"
+	soleKey    = ":sole" // see [MarkSoleUser]
 	awayKey    = ":away" // see [MarkRedirected] and [Moved]
 )
 

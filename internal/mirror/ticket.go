@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"context"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -160,7 +161,8 @@ func Relayed(ctx context.Context, name string) string {
 		return t.text(t.fields)
 	}
 	return t.text(slices.DeleteFunc(slices.Clone(t.fields), func(f Field) bool {
-		return IsCredential(f.Name) || outbound.IsSecretName(f.Name)
+		_, f = f.Mark()
+		return IsCredential(f.Name) || outbound.IsSecretName(f.Name) || t.fields.Marked(MarkMoved, f.Name)
 	}))
 }
 
@@ -298,6 +300,7 @@ func (t *Ticket) Header() http.Header {
 		return nil
 	}
 	h := t.fields.Header()
+	maps.Copy(h, t.options.markedHeader(t.fields))
 	for _, name := range t.options.Vary {
 		delete(h, name)
 	}

@@ -39,17 +39,20 @@ func (w *Wish) Fields() Fields {
 
 // Wish is the reverse of [Wish.Fields]. It returns nil for a request without a wish.
 func (h Fields) Wish() *Wish {
-	values := h.Values(wishField)
-	if values == nil {
+	at := slices.IndexFunc(h, Field.isWish)
+	if at < 0 {
 		return nil
 	}
-	named, _ := url.ParseQuery(values[0]) // a wrong one has a name of its own, which no handler asks for
+	named, _ := url.ParseQuery(h[at].Value) // a wrong one has a name of its own, which no handler asks for
 	ttls, _ := ParseTTLs(strings.Join(h.Values(ttlField), " "))
 	return &Wish{Handler: named.Get("handler"), Key: named.Get("key"), Tags: named["tag"], TTLs: ttls}
 }
 
+// isWish is false for a [Mark].
+func (f Field) isWish() bool { return f.Name == wishField && strings.HasPrefix(f.Value, "handler=") }
+
 func (h Fields) hasKey() bool {
-	return slices.ContainsFunc(h, func(f Field) bool { return f.Name == wishField && strings.Contains(f.Value, "&key=") })
+	return slices.ContainsFunc(h, func(f Field) bool { return f.isWish() && strings.Contains(f.Value, "&key=") })
 }
 
 // KeyedTarget returns the target under which the response for a key is stored. It keeps the path, so that

@@ -59,7 +59,8 @@ func (h *handling) Handle(ctx context.Context, c web.Call) (*web.Result, error) 
 }
 
 func (h *handling) named(o *Options) web.Named {
-	return web.Named{Handler: h, Name: o.Name, Version: h.id, Registries: o.Registries, Services: o.Services, Allow: h.allow, Bindings: h.bindings}
+	return web.Named{Handler: h, Name: o.Name, Version: h.id, Registries: o.Registries, Services: o.Services, Allow: h.allow, Bindings: h.bindings,
+		Settings: web.SettingsOf(h.config), Worker: h.Module.IsWorker()}
 }
 
 func (h *handling) module() *guest.Module { return h.Module }

@@ -18,10 +18,21 @@ type Staleness interface {
 	Stale() bool
 }
 
+// A Mode says whether a stored response may answer a fetch. A greater one is stricter.
+type Mode uint8
+
+// These are the modes, as the standard of fetch has them.
+const (
+	ModeDefault Mode = iota
+	ModeNoCache      // only once the origin has confirmed it, and so never in an outage
+	ModeNoStore      // never, and the response is not stored
+)
+
 // Caching is what a handler says of a fetch beyond HTTP. Nobody changes it.
 type Caching struct {
+	Mode  Mode
 	TTLs  string   // as in "200-299=300 404=10"; "": as the mirror says
-	Key   string   // stands for the query and the body
+	Key   string   // stands for the query and the body, and with Cache for the whole URL
 	Tags  []string // of the entry
 	Post  bool     // a POST only reads
 	Purge []string // the tags that a write invalidates, in place of its URL

@@ -61,6 +61,8 @@ type Named struct {
 	Services   []string // globs of their paths, as filters see them
 	Allow      []string // the further mirrors that it may fetch from
 	Bindings   map[string]Binding
+	Settings   Settings
+	Worker     bool // see [ForWorker]
 }
 
 // Covers reports whether the handler answers for a path of a mirror.
@@ -137,6 +139,9 @@ type Response struct {
 	Body   *Body       // never nil
 
 	Staleness Staleness // nil: it is never stale
+
+	// Warning says what the mirror has not done of what the request has asked for. It is one of a few fixed texts, or "".
+	Warning string
 
 	// Location is where a redirect leads, as a [Request] names it. The header has a path of the
 	// mirror, which may not be that of its origin. "": the header is right.

@@ -134,6 +134,9 @@ func (r *request) settle(f *fetch) {
 	r.handler.Stats.Requests.Add(1)
 	if f.failed == nil {
 		f.body, r.outage = f.response.Body, r.outage || f.response.Status >= http.StatusInternalServerError
+		if f.response.Warning != "" {
+			r.handler.warnOnce(f.response.Warning, r)
+		}
 		return
 	}
 	switch codeOf(f.failed) {

@@ -12,6 +12,7 @@ import (
 	"hash/maphash"
 	"log/slog"
 	"net/http"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -51,6 +52,7 @@ type Handler struct {
 	offenders offenders
 	failures  guest.FailureLog
 	requests  atomic.Uint64
+	warnings  sync.Map // its keys are those that were logged
 
 	users  atomic.Int64 // requests under way, and one until Close; it never rises from 0
 	closed atomic.Bool
@@ -181,6 +183,14 @@ func (h *Handler) failed(r *request, err error) error {
 		return fmt.Errorf("%w: %w", web.ErrBusy, f)
 	}
 	return f
+}
+
+// warnOnce logs a [web.Response.Warning], unless this version of the handler has had it before.
+func (h *Handler) warnOnce(text string, r *request) {
+	if _, logged := h.warnings.LoadOrStore(text, nil); !logged {
+		h.Tell(registry.PluginLine{Kind: "warn", Service: r.path(), Text: text})
+		h.Logger.Warn("plugin: " + text)
+	}
 }
 
 // Kept implements [web.Handler].

@@ -9,6 +9,8 @@ import (
 	"github.com/edgecache/edgecache/plugins/internal/calls"
 )
 
+var modes = map[string]web.Mode{"no-cache": web.ModeNoCache, "no-store": web.ModeNoStore}
+
 // directCaching reads a line that says how a fetch is cached, and reports whether it is one. The mirror checks the values.
 func (h *head) directCaching(key, value string) (known bool, err error) {
 	var c web.Caching
@@ -19,6 +21,10 @@ func (h *head) directCaching(key, value string) (known bool, err error) {
 	switch key {
 	case "ttl":
 		c.TTLs = value
+	case "mode":
+		if c.Mode = modes[value]; c.Mode == web.ModeDefault {
+			return true, invalid(":mode: %.100q: no-cache or no-store expected", value)
+		}
 	case "post":
 		c.Post = true
 	case "key":

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"net/url"
 	"strings"
@@ -168,12 +167,14 @@ func (r *request) load(m *message) {
 
 // header returns the lines of one of the client's headers.
 func (r *request) header(name string) []string {
-	const mostNoted = 32
 	if r.handler.Module.IsWorker() {
-		if name = forWorker(name); name == "" {
-			return nil
-		}
+		return r.workerHeader(name)
 	}
+	return r.sentHeader(name)
+}
+
+func (r *request) sentHeader(name string) []string {
+	const mostNoted = 32
 	if len(r.read) < mostNoted {
 		r.read = append(r.read, name)
 	}
@@ -184,8 +185,7 @@ func (r *request) headers() http.Header {
 	r.read = append(r.read[:0], "")
 	all := r.call.Headers()
 	if r.handler.Module.IsWorker() {
-		all = maps.Clone(all)
-		maps.DeleteFunc(all, func(name string, _ []string) bool { return forWorker(name) != name })
+		return r.workerHeaders(all)
 	}
 	return all
 }

@@ -1,22 +1,39 @@
 package handler
 
 import (
+	"maps"
+	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/edgecache/edgecache/internal/plugin/web"
 )
 
-// forWorker returns the header that a Worker gets when it asks for one, or "". It trusts some
-// because Cloudflare sets them, so it must not read what a client has sent under these names.
-func forWorker(name string) string {
-	switch name {
-	case "Cf-Connecting-Ip", "True-Client-Ip", "X-Real-Ip":
-		return web.HeaderClient
-	case "Cf-Access-Jwt-Assertion", "Cf-Access-Client-Id", "Cf-Access-Client-Secret": // credentials, which it checks
-		return name
+const headerProto = "X-Forwarded-Proto"
+
+// workerHeader is [request.header] for a Worker, which gets the node's word where it expects Cloudflare's.
+func (r *request) workerHeader(name string) []string {
+	switch name = web.ForWorker(name); name {
+	case "":
+		return nil
+	case headerProto:
+		scheme, _, _ := strings.Cut(r.call.URL(), ":")
+		return []string{scheme}
 	}
-	if strings.HasPrefix(name, "Cf-") {
-		return ""
+	return r.sentHeader(name)
+}
+
+// workerHeaders returns what a Worker's loop finds among the client's headers.
+func (r *request) workerHeaders(sent http.Header) http.Header {
+	all := http.Header{}
+	for _, name := range append(slices.Collect(maps.Keys(sent)), web.AddressHeaders[:]...) {
+		lines := sent[name]
+		if web.ForWorker(name) != name || name == headerProto {
+			lines = r.workerHeader(name)
+		}
+		if lines != nil {
+			all[name] = lines
+		}
 	}
-	return name
+	return all
 }

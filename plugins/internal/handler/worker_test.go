@@ -55,13 +55,14 @@ func TestOnlyAScriptWithoutAManifestHasTheDefaultsOfWorkers(t *testing.T) {
 		{`(Promise.reject(new Error("lost")), new Response("fine"))`, "<fine>", "nothing awaits it"},
 		{`(fetch("/", {method: "POST"}), new Response("fine"))`, "<fine>", "before a write was sent"},
 		{`new Response([typeof self, typeof navigator])`, "<object,object>", "<undefined,undefined>"},
-		{`new Response([r.headers.get("cf-connecting-ip"), r.headers.get("cf-ipcountry"), ...r.headers.keys()])`, "<192.0.2.1,,edgecache-client>", "<forged,XX,cf-"},
+		{`new Response([r.headers.get("cf-connecting-ip"), r.headers.get("cf-ipcountry"), ...r.headers.keys()])`, "<192.0.2.1,,cf-connecting-ip,edgecache-client,x-forwarded-proto,x-real-ip>", "<forged,XX,cf-"},
+		{`new Response([Object.fromEntries(r.headers)["cf-connecting-ip"], r.headers.get("x-forwarded-for"), r.headers.get("x-forwarded-proto")])`, "<192.0.2.1,192.0.2.1,http>", "<forged,,https>"},
 	}
 	code := `export default {fetch: (r) => all[r.url.split("/").pop().length](r)}; const all = [`
 	for _, c := range cases {
 		code += "(r) => " + c[0] + ",\n"
 	}
-	header := http.Header{"Cf-Connecting-Ip": {"forged"}, "Cf-Ipcountry": {"XX"}, web.HeaderClient: {"192.0.2.1"}}
+	header := http.Header{"Cf-Connecting-Ip": {"forged"}, "Cf-Ipcountry": {"XX"}, "X-Forwarded-Proto": {"https"}, web.HeaderClient: {"192.0.2.1"}}
 	for i, h := range []*handler.Handler{startWorker(t, code+"]"), mustScript(t, code+"]")} {
 		for n, c := range cases {
 			client := &scriptClient{path: "/" + strings.Repeat("x", n), header: header, answer: redirects}

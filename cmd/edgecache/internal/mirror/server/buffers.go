@@ -19,6 +19,8 @@ type buffers struct {
 	room         *room             // nil until a request has had a handler
 	admissions   []admission       // of the present request
 	guardFetches []traffic.Request // what the guards among those have fetched
+	set          []setField        // see [conn.appendSet]
+	address      []byte            // the client's, for the headers of a Worker
 	dateLine     []byte            // of the last result without a date
 	dateSecond   int64
 }
@@ -33,6 +35,7 @@ func (c *conn) takeBuffers() {
 func (b *buffers) forgetAdmissions() {
 	clear(b.admissions)
 	clear(b.guardFetches)
+	clear(b.set)
 	b.admissions, b.guardFetches = b.admissions[:0], b.guardFetches[:0]
 }
 

@@ -9,12 +9,14 @@ import (
 
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/plugin/web"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // passOrFallBack passes a read that has a name. If the origin fails or is silent, the client gets a copy.
 func (c *conn) passOrFallBack(why mirror.Reason) error {
-	if !slices.Contains([]mirror.Reason{reasonRequest, reasonFilter, mirror.ReasonSize, mirror.ReasonForeign}, why) { // no node stores such a response
+	mayBeStored := slices.Contains([]mirror.Reason{reasonRequest, reasonFilter, mirror.ReasonSize, mirror.ReasonForeign}, why)
+	if !mayBeStored || c.mode() != web.ModeDefault {
 		return c.pass(why)
 	}
 	spare, err := c.passUnlessFailing(why, func(resp *http.Response) {

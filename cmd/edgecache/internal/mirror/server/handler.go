@@ -17,6 +17,7 @@ import (
 //
 //   - handler_call.go is its view of the request, and notes what it reads.
 //   - handler_fetch.go answers its fetches, each as a request on a connection without a socket.
+//   - handler_edits.go tells the headers that it has set from those of the client, and handler_worker.go has those of a Worker.
 //   - handler_hosts.go finds the mirror for a URL of an origin.
 //   - handler_wish.go, handler_caches.go and handler_binding.go have the fetches that say more than HTTP does.
 //   - handler_result.go makes a response of its result, and handler_send.go sends that.

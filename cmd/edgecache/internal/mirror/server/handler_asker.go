@@ -26,6 +26,8 @@ type asker struct {
 	token          string // the one that the client has shown to the node
 	method, target string
 	fields         mirror.Fields
+	set            []setField // by the handlers above
+	mode           web.Mode   // that they have given to this request
 	scheme, host   string
 	route          route    // as the port has chosen it
 	prefix         string   // that of route, after a proxy's
@@ -41,9 +43,12 @@ func (c *conn) newAsker() (*asker, error) {
 	if c.room == nil {
 		c.room = new(room)
 	}
+	if c.set = c.appendSet(c.set[:0]); c.handler.Worker {
+		c.vouchForWorker()
+	}
 	a := &c.room.asker
 	*a = asker{server: c.server, setup: c.setup, handler: c.handler, above: c.above(), guest: c.guest, token: asString(c.shownToken),
-		method: r.method, target: r.target, fields: r.fields, route: c.route, gzip: r.fields.AcceptsGzip(), hasBody: r.length != 0}
+		method: r.method, target: r.target, fields: r.fields, set: c.set, mode: c.mode(), route: c.route, gzip: r.fields.AcceptsGzip(), hasBody: r.length != 0}
 	if a.method == http.MethodHead {
 		a.method = http.MethodGet
 	}
@@ -67,7 +72,7 @@ func (a *asker) detached(c *conn) *asker {
 	for _, s := range []*string{&d.token, &d.method, &d.target, &d.host, &d.prefix, &d.route.namespace} {
 		*s = strings.Clone(*s)
 	}
-	d.guest, d.fields = c.guest.Fork(c.server.door, nil, nil), a.fields.Clone()
+	d.guest, d.fields, d.set = c.guest.Fork(c.server.door, nil, nil), a.fields.Clone(), slices.Clone(a.set)
 	if d.fetches == nil {
 		d.fetches = new(atomic.Int32)
 	}
@@ -121,40 +126,12 @@ type order struct {
 	cached *cached // nil unless it uses the Cache API
 }
 
-// edits are a handler's changes to the client's headers.
-type edits struct {
-	set      mirror.Fields // sorted
-	replaced []string      // the names that are not inherited, sorted
-}
-
-func editsOf(h http.Header) (e edits) {
-	for name, lines := range h {
-		e.replaced = append(e.replaced, name)
-		for _, line := range lines {
-			if !isOfTransfer(name) {
-				e.set = append(e.set, mirror.Field{Name: name, Value: trim(line)})
-			}
-		}
-	}
-	e.set.Sort()
-	slices.Sort(e.replaced)
-	return e
-}
-
-func (e *edits) size() int {
-	size := len(e.replaced) * stepSize
-	for _, f := range e.set {
-		size += len(f.Value)
-	}
-	return size
-}
-
-// orderOf checks a fetch.
-func (a *asker) orderOf(r *web.Request) (o *order, err error) {
+// orderOf checks a fetch, whose headers make these edits.
+func (a *asker) orderOf(r *web.Request, e edits) (o *order, err error) {
 	if !httpguts.ValidHeaderFieldName(r.Method) || r.Method == methodPurge {
 		return nil, fmt.Errorf("%w: method %.40q: one such as GET or POST expected", web.ErrInvalid, r.Method)
 	}
-	o = &order{method: r.Method, inherits: r.Inherits}
+	o = &order{method: r.Method, inherits: r.Inherits, edits: e}
 	switch said := r.Caching; {
 	case said != nil && said.Cache != "":
 		o.mirror = a.server.name
@@ -181,7 +158,6 @@ func (a *asker) orderOf(r *web.Request) (o *order, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", web.ErrInvalid, err)
 	}
-	o.edits = editsOf(r.Header)
 	o.id = o.digest()
 	return o, nil
 }
@@ -256,7 +232,10 @@ func (a *asker) appendFields(dst mirror.Fields, o *order) mirror.Fields {
 			}
 		}
 	}
-	dst = append(append(dst, o.set...), mirror.Field{Name: "Host", Value: a.host})
+	for i := range o.set {
+		dst = append(dst, o.set[i].Field)
+	}
+	dst = append(dst, mirror.Field{Name: "Host", Value: a.host})
 	if i := slices.IndexFunc(dst, func(f mirror.Field) bool { return f.Name == "If-Match" }); i >= 0 {
 		dst[i].Value = withoutVia(dst[i].Value)
 	}

@@ -5,17 +5,13 @@ import (
 	"context"
 	"encoding/binary"
 	"encoding/hex"
-	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/mirror/upstream"
 	"github.com/edgecache/edgecache/internal/mirror"
-	"github.com/edgecache/edgecache/internal/mirror/bodies"
 	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/internal/plugin/web"
@@ -31,21 +27,24 @@ const putKey = ":put="
 // variedKey has, in a record's metadata, a digest of the key's headers that Vary or the mirror's cache key has.
 const variedKey = ":varied"
 
+// longestVariant is what the digests of a host, a token and a credential add to the prefix of a name.
+const longestVariant = 3*32 + len("&@all=")
+
 // A cached is the part of an order that uses the Cache API.
 type cached struct {
 	prefix string // of the names for all hosts and credentials; "": the key is too long for one
 	host   string
 	status int         // of the response to put
 	header http.Header // likewise
+	tags   []string    // likewise
 }
 
 // cachedOf checks an operation of the Cache API, and returns the target of its key. The host is only a part of the key, so it may be any.
 func (a *asker) cachedOf(r *web.Request) (_ *cached, target string, err error) {
-	host, target, err := splitURL(r.URL)
+	host, target, rest, err := urlOfKey(r)
 	if err != nil {
 		return nil, "", err
 	}
-	target = mirror.WithoutSingleDots(target)
 	switch status, wrong := r.Caching.Status, cmp.Or(mirror.CheckTarget(target), checkHeader(r.Caching.Header)); {
 	case wrong != nil:
 		return nil, "", fmt.Errorf("%w: %w", web.ErrInvalid, wrong)
@@ -55,55 +54,91 @@ func (a *asker) cachedOf(r *web.Request) (_ *cached, target string, err error) {
 		return nil, "", fmt.Errorf("%w: a status from 200 to 599 expected for a cache, not %d", web.ErrInvalid, status)
 	}
 	target, host = mirror.Encoded(target), strings.ToLower(cmp.Or(host, mirror.WithoutUsualPort(a.shownHost())))
-	owner := keyOf(appendText(appendText(appendText(nil, a.handler.Name), r.Caching.Cache), target))
-	c := &cached{host: host, status: r.Caching.Status, header: r.Caching.Header}
+	owner := keyOf(append(appendText(appendText(appendText(nil, a.handler.Name), r.Caching.Cache), target), rest...))
+	c := &cached{host: host, status: r.Caching.Status, header: r.Caching.Header, tags: r.Caching.Tags}
 	for _, form := range []string{mirror.Abbreviated(target), target} {
-		if prefix := form[1:] + "#" + putKey + hex.EncodeToString(owner[:16]); registry.CheckName(prefix) == nil {
+		prefix := form[1:] + "#" + putKey + hex.EncodeToString(owner[:16])
+		if leavesRoom := len(prefix)+longestVariant <= registry.MaxName; registry.CheckName(prefix) == nil && (leavesRoom || c.prefix == "") {
 			c.prefix = prefix
 		}
 	}
 	return c, target, nil
 }
 
-// An entryKey is a key of the Cache API, as the present client has it.
-type entryKey struct {
-	name    string // "": nothing is stored for it
-	fields  mirror.Fields
-	keyed   []string // the names of those among fields that the mirror has in the key of any read, sorted
-	private bool
+// urlOfKey returns the URL under which an operation finds its entry. A key of its own takes the place of
+// the request's URL. rest is that key, unless the URL says all of it.
+func urlOfKey(r *web.Request) (host, target, rest string, err error) {
+	key := r.Caching.Key
+	if key == "" {
+		host, target, err = splitURL(r.URL)
+		return host, mirror.WithoutSingleDots(target), "", err
+	}
+	switch host, target, err = splitURL(key); {
+	case err != nil || mirror.CheckTarget(target) != nil:
+		return "", "/", key, nil
+	case strings.Contains(key, "#") || mirror.Encoded(target) != target:
+		return host, target, key, nil
+	}
+	return host, target, "", nil
 }
 
-// entryKeyOf keeps the key's credentials in its name, as the mirror does for a read. If clients need a token, that is in the
+// An entryKey is a key of the Cache API, as the present client has it.
+type entryKey struct {
+	name        string
+	whyNot      string // says why nothing is stored for it, or is ""
+	fields      mirror.Fields
+	keyed       []string      // the names of those among fields that the mirror has in the key of any read, sorted
+	credentials mirror.Fields // those that the name has
+	private     bool
+	onlyPublic  bool // it has a cookie that the name lacks
+}
+
+// entryKeyOf keeps the key's headers and credentials in its name, as the mirror does for a read. If clients need a token, that is in the
 // name too, because a response may have been made of what other tokens cannot read.
 func (a *asker) entryKeyOf(o *order) (e entryKey) {
-	s := a.setup
+	s, isCookie := a.setup, func(f mirror.Field) bool { return f.Name == "Cookie" }
 	if e.fields = s.Rule(o.target).Cookies(a.appendFields(nil, o)); s.IgnoresCookies(e.fields) {
-		e.fields = slices.DeleteFunc(e.fields, func(f mirror.Field) bool { return f.Name == "Cookie" })
+		e.fields = slices.DeleteFunc(e.fields, isCookie)
 	}
+	e.fields = s.withMarks(s.withMarks(e.fields, a.set), o.set)
+	passes := s.Credentials == mirror.CredentialsPass
 	for _, f := range e.fields {
-		// Browsers differ in Accept, and would displace each other's variant. Where that counts, Vary says so.
-		if role := s.RoleOf(f); role == mirror.RoleHashed || role == mirror.RoleVary && f.Name != "Accept" {
+		switch role := s.RoleOf(f); {
+		case role == mirror.RoleHashed, role == mirror.RoleVary && f.Name != "Accept": // browsers differ in that; where it counts, Vary says so
 			e.keyed = append(e.keyed, f.Name)
+		case role != mirror.RoleCredential:
+		case !passes || e.fields.Marked(mirror.MarkLogin, f.Name):
+			e.credentials = append(e.credentials, f)
+		case isCookie(f):
+			e.onlyPublic = true
+		default:
+			e.whyNot = "the key is a request with a credential; use its URL as the key, or give the mirror `credentials: private`"
+			return e
 		}
 	}
 	slices.Sort(e.keyed)
-	credentials := slices.DeleteFunc(slices.Clone(e.fields), func(f mirror.Field) bool { return s.RoleOf(f) != mirror.RoleCredential })
-	if o.cached.prefix == "" || len(credentials) > 0 && s.Credentials == mirror.CredentialsPass {
-		return e
+	variant := []byte(o.cached.host)
+	if len(e.keyed) > 0 {
+		variant = append(append(variant, ' '), e.varied(nil)...)
 	}
-	host := keyOf([]byte(o.cached.host))
-	name := hex.AppendEncode([]byte(o.cached.prefix), host[:16])
+	digest := keyOf(variant)
+	name := hex.AppendEncode([]byte(o.cached.prefix), digest[:16])
 	if token := a.guest.ClientToken(); token != "" {
-		digest := keyOf([]byte(token))
+		digest = keyOf([]byte(token))
 		name, e.private = hex.AppendEncode(name, digest[:16]), true
 	}
-	if len(credentials) > 0 {
-		name, e.private = s.Signer.Append(name, &s.Options, credentials), true
+	if len(e.credentials) > 0 {
+		name, e.private = s.Signer.Append(name, &s.Options, e.credentials), true
 	}
-	if registry.CheckName(string(name)) == nil {
-		e.name = string(name)
+	if e.name = string(name); o.cached.prefix == "" || registry.CheckName(e.name) != nil {
+		e.whyNot = "the key's URL is too long; use a digest of it"
 	}
 	return e
+}
+
+// takes reports whether the key may store and get a response with these lines of Cache-Control.
+func (e *entryKey) takes(cacheControl []string) bool {
+	return !e.onlyPublic || headers.ParseCacheControl(cacheControl).Public
 }
 
 // varied returns the value for variedKey.
@@ -121,7 +156,7 @@ func (e *entryKey) varied(vary []string) string {
 // lookUpCached returns the fresh entry for a key, without its response, or nil.
 func (a *asker) lookUpCached(ctx context.Context, o *order) *input {
 	e := a.entryKeyOf(o)
-	if e.name == "" {
+	if e.whyNot != "" {
 		return nil
 	}
 	q := registry.Query{Registry: a.server.name, Name: e.name, Kind: registry.KindResponse, MaxAge: -1,
@@ -133,7 +168,8 @@ func (a *asker) lookUpCached(ctx context.Context, o *order) *input {
 	h := a.setup.headOf(got.Record)
 	vary, _ := got.Record.Metadata.Get("Vary")
 	varied, _ := got.Record.Metadata.Get(variedKey)
-	if h.Status == 0 || varied != e.varied(strings.Split(vary, "\n")) {
+	cacheControl, _ := got.Record.Metadata.Get("Cache-Control")
+	if h.Status == 0 || varied != e.varied(strings.Split(vary, "\n")) || !e.takes(strings.Split(cacheControl, "\n")) {
 		return nil
 	}
 	in := &input{order: o, head: h, record: got.Record, private: e.private, standing: standingOf(h, &got), counted: traffic.Request{Outcome: traffic.Local}}
@@ -146,7 +182,7 @@ func (k *call) useCache(ctx context.Context, o *order, body *web.Body) (in *inpu
 	if k.trial && o.method != http.MethodGet {
 		return nil, web.ErrNotTried
 	}
-	asOf, status := k.firstPosition(), web.StatusNoEntry
+	asOf, status, whyNot := k.firstPosition(), web.StatusNoEntry, ""
 	switch o.method {
 	case http.MethodGet:
 		if in = k.lookUpCached(ctx, o); in != nil {
@@ -159,7 +195,8 @@ func (k *call) useCache(ctx context.Context, o *order, body *web.Body) (in *inpu
 			return in, nil
 		}
 	case http.MethodPut:
-		status, err = http.StatusNoContent, k.put(o, body, asOf)
+		status = http.StatusNoContent
+		whyNot, err = k.put(o, body, asOf)
 	case http.MethodDelete:
 		if k.lookUpCached(ctx, o) != nil {
 			status = http.StatusNoContent
@@ -167,7 +204,9 @@ func (k *call) useCache(ctx context.Context, o *order, body *web.Body) (in *inpu
 		err = k.deleteCached(o)
 	}
 	in = &input{order: o, counted: traffic.Request{Outcome: traffic.Local}}
-	in.respond(status, nil)
+	if in.respond(status, nil); whyNot != "" {
+		in.Warning = "cache.put has stored nothing: " + whyNot
+	}
 	return in, err
 }
 
@@ -179,69 +218,6 @@ func (k *call) firstPosition() registry.Position {
 		k.position = new(k.setup.cache.Position())
 	}
 	return *k.position
-}
-
-// put stores a response, unless it may have been made of something that was purged meanwhile. As in Workers, the handler
-// does not learn whether it was stored.
-func (k *call) put(o *order, body *web.Body, asOf registry.Position) error {
-	e, body := k.entryKeyOf(o), cmp.Or(body, web.BodyOf(nil, false))
-	if e.name == "" || o.cached.status == web.StatusNoEntry {
-		return nil
-	}
-	document, err := body.LoadUpTo(bodies.Short, nil)
-	if errors.Is(err, web.ErrTooLarge) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	k.mu.Lock()
-	inputs, h := inputsOf(k.trace), http.Header{}
-	k.mu.Unlock()
-	maps.Copy(h, o.cached.header)
-	maps.DeleteFunc(h, func(name string, _ []string) bool { return isOfFraming(name) })
-	mirror.EndToEnd(h)
-	originPacks := body.Gzip || slices.ContainsFunc(inputs, func(in *input) bool { return in.Body.Gzip })
-	if originPacks && h["Content-Encoding"] == nil && len(document) >= leastPacked { // see [worthPacking]
-		document, h["Content-Encoding"] = pack(document), []string{"gzip"}
-	}
-	h[variedKey] = []string{e.varied(h["Vary"])}
-	rec := upstream.RecordOfPut(&k.setup.Options, e.name, o.cached.status, h, document)
-	leaks := slices.ContainsFunc(inputs, func(in *input) bool { return k.isForClientAlone(in, e.fields) })
-	if rec != nil && !leaks && !slices.Contains(k.setup.Unkeyed(h), "*") && k.stillHas(inputs) {
-		k.setup.cache.Put(rec, asOf)
-	}
-	return nil
-}
-
-// isForClientAlone reports whether an input was fetched with a credential of the client that a key lacks, and
-// its origin has not allowed to share it (RFC 9111, section 3.5).
-func (k *call) isForClientAlone(in *input, ofKey mirror.Fields) bool {
-	if said := headers.ParseCacheControl(in.Header["Cache-Control"]); !in.private || in.order.cached != nil || said.Public || said.SMaxAge.Present {
-		return false
-	}
-	return slices.ContainsFunc(k.appendFields(nil, in.order), func(f mirror.Field) bool {
-		isInKey := slices.ContainsFunc(ofKey, func(own mirror.Field) bool { return own.Name == f.Name })
-		return k.setup.RoleOf(f) == mirror.RoleCredential && slices.Contains(k.fields, f) && !isInKey
-	})
-}
-
-// stillHas reports whether no purge or change has ended a stored response or value among the inputs.
-func (k *call) stillHas(inputs []*input) bool {
-	for _, was := range inputs {
-		if was.identity == (key{}) || was.order.cached != nil { // a handler may replace or delete what it has matched
-			continue
-		}
-		now, _ := k.look(was.order, new(inner))
-		if now == nil {
-			return false
-		}
-		same := now.identity == was.identity
-		if (recalled{inputs: []*input{now}}).release(); !same {
-			return false
-		}
-	}
-	return true
 }
 
 // deleteCached purges a key on all nodes, for all hosts and credentials.

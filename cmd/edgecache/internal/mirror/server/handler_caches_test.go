@@ -82,8 +82,8 @@ func TestTheKeyOfAPutHasTheCredentialTheTokenAndTheHeadersInVary(t *testing.T) {
 		"pass":     {"Cookie: ann", "Cookie: bob", "4", func(*config) {}},
 		"separate": {"Cookie: ann", "Cookie: bob", "", func(c *config) { c.mirror.Credentials = mirror.CredentialsSeparate }},
 		"private":  {"X-Api-Key: ann", "X-Api-Key: bob", "", func(c *config) { c.mirror.Credentials = mirror.CredentialsPrivate }},
-		"tenant":   {"X-Tenant: a", "X-Tenant: b", "4", func(*config) {}},
-		"vary":     {"Accept-Language: a", "Accept-Language: b", "4", func(*config) {}},
+		"tenant":   {"X-Tenant: a", "X-Tenant: b", "", func(*config) {}},
+		"vary":     {"Accept-Language: a", "Accept-Language: b", "", func(*config) {}},
 		"tokens": {bearer("ann"), bearer("bob"), "", func(c *config) {
 			c.mirror.RequireToken, c.http.Tokens = true, append(c.http.Tokens, token("ann", "read"), token("bob", "read"))
 		}},
@@ -187,5 +187,61 @@ func TestEachHostHasItsOwnPutAndADeleteEndsAll(t *testing.T) {
 			}
 		}
 		c.send(headFor("127.0.0.1:1", "DELETE /a")).reply("DELETE")
+	}
+}
+
+func TestACookieSharesOnlyWhatIsPublic(t *testing.T) {
+	for want, headers := range map[string][]string{
+		"1 1 1": {"Cache-Control: public, max-age=60"},
+		"1 2 3": {forAnHour},
+		"1 2 2": {"Cache-Control: public, max-age=60", "Vary: Cookie"},
+	} {
+		n := start(t, echoesPath, remembers(headers...).on("api"))
+		got := n.ask("GET /a", "X-Text: 1").body + " " + n.ask("GET /a", "X-Text: 2", "Cookie: a").body + " " + n.ask("GET /a", "X-Text: 3", "Cookie: a").body
+		if got != want {
+			t.Errorf("%q: %s, want %s", headers, got, want)
+		}
+	}
+}
+
+func TestAKeyOfItsOwnTakesThePlaceOfTheURL(t *testing.T) {
+	s := cacheable(func(g guest) *web.Response {
+		said := web.Caching{Cache: "default", Key: g.header("X-Under")}
+		if known := g.send(web.Request{URL: g.URL(), Caching: &said}); known.Status == http.StatusOK {
+			return known
+		}
+		said.Status, said.Header, said.Tags = 200, http.Header{"Cache-Control": {"max-age=3600"}}, []string{"pages"}
+		g.send(web.Request{Method: http.MethodPut, URL: g.URL(), Body: text(g.header("X-Text")).Body, Caching: &said})
+		return text(g.header("X-Text"))
+	})
+	n := start(t, echoesPath, s.on("api"), withPurger)
+	for _, form := range []string{"", "http://h/a?user=", "http://h/a#", "http://h/../", "http://h/a?" + strings.Repeat("x", 600)} {
+		for _, user := range []string{"ann", "bob"} {
+			n.expectText(user, "GET /a", "X-Under: "+form+user, "X-Text: "+user)
+			n.expectText(user, "GET /b", "X-Under: "+form+user, "X-Text: later")
+		}
+	}
+	n.expect(200, "PURGE /a?user=ann", bearer("p"))
+	n.expectText("new", "GET /a", "X-Under: http://h/a?user=ann", "X-Text: new")
+	n.expect(200, "PURGE /", "Surrogate-Key: pages", bearer("p"))
+	n.expectText("new", "GET /a", "X-Under: bob", "X-Text: new")
+}
+
+func TestAPutThatStoresNothingSaysWhy(t *testing.T) {
+	s := &script{run: func(g guest) *web.Response {
+		said := &web.Caching{Cache: "default", Status: 200, Header: http.Header{"Cache-Control": g.Header("X-Control")}}
+		return text("<" + g.send(web.Request{Method: http.MethodPut, URL: g.URL(), Inherits: true, Caching: said}).Warning + ">")
+	}}
+	n := start(t, echoesPath, s.on("api"))
+	for want, headers := range map[string][]string{
+		"<>":           {"X-Control: public, max-age=5", "Cookie: a"},
+		"a cookie":     {"X-Control: max-age=5", "Cookie: a"},
+		"a credential": {"X-Control: public, max-age=5", asAnn},
+		"private":      {"X-Control: private, max-age=5"},
+		"no TTL":       {"X-Control: public"},
+	} {
+		if got := n.ask("GET /a", headers...).body; !strings.Contains(got, want) {
+			t.Errorf("%q: %s, want %s", headers, got, want)
+		}
 	}
 }

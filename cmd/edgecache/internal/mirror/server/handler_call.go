@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/plugin/web"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -110,6 +111,21 @@ func (k *call) noteHeader(name string) {
 	}
 }
 
+// seenFields returns the client's headers that the handler may know.
+func (k *call) seenFields() (seen mirror.Fields) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.over || slices.Contains(k.trace, read{header: allHeaders}) {
+		return k.fields
+	}
+	for _, f := range k.fields {
+		if slices.Contains(k.trace, read{header: f.Name}) {
+			seen = append(seen, f)
+		}
+	}
+	return seen
+}
+
 func (k *call) Sample() web.Sample {
 	if k.method != http.MethodGet {
 		return nil
@@ -133,7 +149,7 @@ func (k *call) Fetch(ctx context.Context, r *web.Request) (*web.Response, error)
 
 // Begin implements [web.Beginner].
 func (k *call) Begin(r *web.Request) (*web.Response, web.Rest) {
-	o, err := k.orderOf(r)
+	o, err := k.orderOf(r, k.editsOf(r.Header))
 	if k.fetches.Add(1) > web.MostFetches {
 		err = fmt.Errorf("%w: at most %d fetches for one request", web.ErrTooMany, web.MostFetches)
 	}

@@ -16,6 +16,7 @@ func TestAKeptResultOrVerdictAllocatesNothing(t *testing.T) {
 	for name, run := range map[string]func(guest) *web.Response{
 		"verdict":              checksLogin,
 		"verdict with a fetch": func(g guest) *web.Response { g.get("/keys"); return checksLogin(g) },
+		"verdict with a mark":  func(guest) *web.Response { return admit(time.Hour, "Authorization:", "From: ann") },
 		"passed on":            func(g guest) *web.Response { return g.get("/a") },
 		"joined":               joins,
 	} {

@@ -122,7 +122,7 @@ func (c *conn) peek(onlyMemory bool) (got found, ok bool) {
 	if c.handler != nil || !c.wantsAll() || c.request.signsMoreThanItsURL() {
 		return got, false
 	}
-	if _, why := c.nameRead(); why != "" {
+	if _, why := c.nameRead(); why != "" || c.mode() != web.ModeDefault {
 		return got, false
 	}
 	if steered, err := c.isSteered(); steered || err != nil {

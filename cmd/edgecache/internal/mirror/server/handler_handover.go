@@ -99,7 +99,7 @@ func (c *conn) handOver(body *web.Body) {
 		c.describeAdmissions()
 	}
 	in, h := &c.inner.input, headerOf(string(c.out))
-	if in.outcome = c.counted.Outcome; in.outcome >= traffic.Pass || admitted { // it may have begun with a record
+	if in.outcome = c.counted.Outcome; in.outcome >= traffic.Pass || admitted || c.mode() != web.ModeDefault { // it may have begun with a record
 		in.identity = key{}
 	}
 	in.age, _ = headers.DeltaSeconds(h.Get("Age"))
@@ -117,6 +117,9 @@ func (c *conn) handOver(body *web.Body) {
 	hasCredential := c.setup.First(mirror.RoleCredential, c.request.fields) != ""
 	in.private = c.guarded || admitted || hasCredential && c.handler == nil // a handler's Cache-Control says whether it has used it
 	in.Response = web.Response{Status: c.status, Header: h, Body: body, Staleness: in}
+	if c.handler != nil && in.order.wish != nil {
+		in.Warning = wishMetHandler
+	}
 	if c.inner.handed != nil {
 		close(c.inner.handed)
 	}

@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"unsafe"
 
-	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/plugin/web"
 )
 
@@ -32,14 +31,15 @@ func appendText(dst []byte, text string) []byte {
 
 func (o *order) digest() key {
 	text := strconv.AppendBool(appendText(appendText(appendText(make([]byte, 0, 256), o.mirror), o.method), o.target), o.inherits)
-	text = binary.AppendUvarint(text, uint64(len(o.replaced)))
+	text = binary.AppendUvarint(append(text, byte(o.mode)), uint64(len(o.replaced)))
 	for _, name := range o.replaced {
 		text = appendText(text, name)
 	}
-	for _, fields := range [...]mirror.Fields{o.set, o.fields} {
-		for _, f := range fields {
-			text = appendText(appendText(text, f.Name), f.Value)
-		}
+	for _, f := range o.set {
+		text = appendText(appendText(text, f.Name), f.Value)
+	}
+	for _, f := range o.fields {
+		text = appendText(appendText(text, f.Name), f.Value)
 	}
 	if o.content != nil {
 		text = appendText(appendText(text, ":content"), asString(o.content))

@@ -127,7 +127,7 @@ func (c *conn) fetchFarRange(k *call, resp *http.Response, from *input) bool {
 	}
 	version := headOfOwn(&http.Response{Header: from.Header})
 	o, span := *from.order, fmt.Sprintf("%d-%d", first, end-1)
-	o.set = append(slices.Clip(o.set), mirror.Field{Name: "Range", Value: "bytes=" + span})
+	o.set = append(slices.Clip(o.set), setField{Field: mirror.Field{Name: "Range", Value: "bytes=" + span}})
 	part, err := k.carryOut(k.ctx, &o, nil)
 	if err != nil {
 		return false

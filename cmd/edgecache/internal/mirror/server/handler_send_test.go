@@ -61,3 +61,15 @@ func TestAClientSeesThatAFlowingBodyHasFailed(t *testing.T) {
 		t.Errorf("%q, %v", got, err)
 	}
 }
+
+func TestTheNodesOwn304HasTheHeadersOfTheHandler(t *testing.T) {
+	n := start(t, echoesPath, cacheable(func(guest) *web.Response {
+		r := text("a")
+		r.Header = http.Header{"Access-Control-Allow-Origin": {"*"}, "Content-Security-Policy": {"sandbox"}, "Content-Type": {"a/b"}}
+		return r
+	}).on("api"))
+	h := n.expect(304, "GET /a", "If-None-Match: "+n.ask("GET /a").Header.Get("Etag")).Header
+	if h["Access-Control-Allow-Origin"] == nil || h["Content-Security-Policy"] == nil || h["Content-Type"] != nil {
+		t.Error(h)
+	}
+}

@@ -35,13 +35,14 @@ type admission struct {
 
 // takeVerdict admits the request as a guard has said, and keeps the verdict if it may.
 func (c *conn) takeVerdict(k *call, made *web.Result) error {
+	changes := k.editsOf(made.Header)
 	trace := k.end()
 	sawBody, err := c.takeUploadBack(k)
 	if err = errors.Join(err, checkHeader(made.Header)); err != nil {
 		c.server.log.Warn("a handler has returned an invalid verdict", "mirror", c.server.name, "handler", c.handler.Name, "err", err)
 		return c.handlerFailed(k, err)
 	}
-	v := &verdict{edits: editsOf(made.Header), until: made.Verdict.Until.Round(0), allURLs: made.Verdict.AllURLs}
+	v := &verdict{edits: changes, until: made.Verdict.Until.Round(0), allURLs: made.Verdict.AllURLs}
 	if v.endedAt(time.Now()) { // a guard may have left the check of a token's end to the node
 		return refuse(http.StatusForbidden, "the handler %q has admitted this request only until %s", c.handler.Name, v.until.UTC().Format(time.RFC3339))
 	}
@@ -91,7 +92,7 @@ func (c *conn) goOn(v *verdict) error {
 		return f.Name == "Connection" || !isOfTransfer(f.Name) && slices.Contains(v.replaced, f.Name)
 	})
 	for _, f := range v.set {
-		r.fields, r.size = append(r.fields, f), r.size+len(f.Name)+len(f.Value)
+		r.fields, r.size = append(r.fields, f.Field), r.size+len(f.Name)+len(f.Value)
 	}
 	if c.setup.own {
 		r.drop("Authorization")

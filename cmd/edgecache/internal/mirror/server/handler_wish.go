@@ -9,6 +9,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/model/traffic"
+	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/internal/plugin/web"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -18,6 +20,7 @@ import (
 
 // A wished is the part of an order that says how it is cached.
 type wished struct {
+	mode    web.Mode
 	wish    *mirror.Wish  // nil: as the mirror says
 	fields  mirror.Fields // those of wish
 	posts   bool          // it is a POST that only reads
@@ -29,6 +32,9 @@ type wished struct {
 // wishedOf checks what a handler says about the caching of a fetch.
 func (a *asker) wishedOf(r *web.Request) (w wished, err error) {
 	said := r.Caching
+	if headers.ParseCacheControl(r.Header["Cache-Control"]).NoStore { // from a client, that is only a request to revalidate
+		w.mode = web.ModeNoStore
+	}
 	if w.purges = a.purges; said == nil {
 		return w, nil
 	}
@@ -36,7 +42,7 @@ func (a *asker) wishedOf(r *web.Request) (w wished, err error) {
 	if err != nil {
 		return w, err
 	}
-	w.purges = slices.Concat(a.purges, said.Purge)
+	w.mode, w.purges = max(w.mode, said.Mode), slices.Concat(a.purges, said.Purge)
 	if !areTags(said.Tags) || !areTags(w.purges) {
 		return w, fmt.Errorf("at most %d tags of 1 to %d bytes of UTF-8 expected", mirror.MostTags, registry.MaxName)
 	}
@@ -94,6 +100,21 @@ func (c *conn) wished() *wished {
 
 var noWish wished
 
+// mode returns the strictest that a fetch has been given on its way through handlers.
+func (c *conn) mode() web.Mode {
+	if c.inner == nil {
+		return web.ModeDefault
+	}
+	return max(c.wished().mode, c.inner.asker.mode)
+}
+
+// lacksConfirmation reports whether a lookup has fallen back on a copy that the fetch does not take.
+func (c *conn) lacksConfirmation(a *registry.Answer) bool {
+	return c.mode() != web.ModeDefault && (a.Hit || outcomeOf(a) == traffic.Stale)
+}
+
+const wishMetHandler = "the TTL, the key and the tags of a fetch do not count, because a further handler answers it; give them to the fetch of that handler"
+
 // admitFetch is [conn.admit] for a fetch. A further handler does not learn of a wish, since its answer is no entry.
 func (c *conn) admitFetch(scope string) error {
 	err := c.admit(scope)
@@ -103,8 +124,9 @@ func (c *conn) admitFetch(scope string) error {
 	return err
 }
 
-// addWish puts the wish of a fetch among its headers.
+// addWish puts among the headers of a request what its handlers have said of it.
 func (c *conn) addWish() {
+	c.addMarks()
 	r, w := &c.request, c.wished()
 	if r.fields = append(r.fields, w.fields...); w.content != nil {
 		r.fields = r.fields.WithContent(r.method, w.content)

@@ -230,3 +230,37 @@ func TestTheTagsOfAWriteToAnotherMirrorPurgeWhatItsHandlerHasPut(t *testing.T) {
 	n.postText(api+"/write", "")
 	n.expectText("3", "GET "+api+"/a", "X-Text: 3")
 }
+
+func TestAFetchThatWantsNoCopyGetsNoneInAnOutage(t *testing.T) {
+	for name, c := range map[string]struct {
+		fetch  web.Request
+		stores bool
+	}{
+		"no-store": {web.Request{Caching: &web.Caching{Mode: web.ModeNoStore}}, false},
+		"header":   {web.Request{Header: http.Header{"Cache-Control": {"no-store"}}}, false},
+		"no-cache": {web.Request{Caching: &web.Caching{Mode: web.ModeNoCache}}, true},
+	} {
+		for _, further := range [][]web.Named{nil, {cacheable(guest.forward).named("further")}} {
+			t.Run(fmt.Sprint(name, len(further)), func(t *testing.T) {
+				origin := &headerEcho{cacheControl: "max-age=3600"}
+				n := start(t, origin.serve)
+				n.expect(200, "GET /known")
+				asks := cacheable(func(g guest) *web.Response { r := c.fetch; r.URL = g.URL(); return g.send(r) })
+				n.run(append([]web.Named{asks.named("asks")}, further...)...)
+				for _, path := range []string{"/known", "/known", "/new"} {
+					n.expect(200, "GET "+path)
+				}
+				if calls := len(n.calls()); calls != 4 {
+					t.Errorf("%d calls", calls)
+				}
+				origin.down.Store(true)
+				n.expect(503, "GET /known")
+				n.run()
+				n.expect(200, "GET /known")
+				if r := n.ask("GET /new"); r.hit() != c.stores {
+					t.Error(r)
+				}
+			})
+		}
+	}
+}

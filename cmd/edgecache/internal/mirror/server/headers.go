@@ -62,8 +62,9 @@ func (n *headerNotes) noteValues(o *mirror.Options, fields mirror.Fields) {
 		return
 	}
 	defer n.mu.Unlock()
-	for _, f := range fields {
-		if o.RoleOf(f) != mirror.RoleHashed || !f.IsHeader() || len(f.Name) > longestNoted {
+	for _, field := range fields {
+		_, f := field.Mark()
+		if o.RoleOf(field) != mirror.RoleHashed || !f.IsHeader() || len(f.Name) > longestNoted {
 			continue
 		}
 		h, value := n.hashedLocked(f.Name), maphash.String(n.seed, f.Value)

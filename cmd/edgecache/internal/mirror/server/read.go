@@ -12,6 +12,7 @@ import (
 	"github.com/edgecache/edgecache/internal/model/ask"
 	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/netio/headers"
+	"github.com/edgecache/edgecache/internal/plugin/web"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -61,12 +62,20 @@ func (c *conn) nameRead() (onlyCached bool, pass mirror.Reason) {
 	if o.IgnoresCookies(r.fields) { // also if the read passes later, so that a visitor always gets the same page
 		r.drop("Cookie")
 	}
-	directives, credential := directivesOf(r, rule), o.First(mirror.RoleCredential, r.fields)
-	if credential != "" && o.Credentials == mirror.CredentialsPass {
-		c.server.headers.noteCredential(credential)
-		return false, reasonCredentials
+	directives, private := directivesOf(r, rule), o.First(mirror.RoleCredential, r.fields) != ""
+	if private && o.Credentials == mirror.CredentialsPass {
+		if credential := o.ClientCredential(r.fields); credential != "" {
+			c.server.headers.noteCredential(credential)
+			return false, reasonCredentials
+		}
 	}
-	return directives.onlyCached, c.nameQuery(directives, credential != "")
+	switch c.mode() {
+	case web.ModeNoStore:
+		return false, reasonRequest
+	case web.ModeNoCache:
+		directives.maxAge, directives.onlyCached = 0, false
+	}
+	return directives.onlyCached, c.nameQuery(directives, private)
 }
 
 // nameQuery is [conn.nameRead] once it is known whether the name belongs to the request's credential.
@@ -249,6 +258,8 @@ func (c *conn) deliver(got *found) error {
 		got.own.Exchange = nil
 	}
 	switch {
+	case err == nil && c.lacksConfirmation(a):
+		return c.pass(reasonRequest)
 	case err == nil:
 		if why := c.unfit(a.Record); why != "" {
 			c.counted.Unmet = why == reasonRequest
@@ -265,7 +276,7 @@ func (c *conn) deliver(got *found) error {
 		return refuse(http.StatusServiceUnavailable, "this node is not synced with its cluster; ask another one")
 	case o.Address != "" && lacksParent(err):
 		return c.pass(reasonParent)
-	case o.leaf && o.Address != "" && mirror.HasHeaders(c.query.Name): // a parent of an earlier release takes no headers
+	case o.leaf && o.Address != "" && c.mayBeNewToParent():
 		return c.pass(reasonName)
 	case o.leaf && (c.isKeyed() || c.wished().posts):
 		return refuse(http.StatusBadGateway, "mirror %q got no answer by way of a parent, which fetches with a key or a POST only if the leaf's token has the scope write; `edgecache status` says more", c.server.name)
@@ -273,6 +284,11 @@ func (c *conn) deliver(got *found) error {
 		return refuse(http.StatusBadGateway, "mirror %q got no answer from its origin by way of a parent, and no cached response may be served; `edgecache status` says why", c.server.name)
 	}
 	return c.unanswered(err, ", and no cached response may be served")
+}
+
+// mayBeNewToParent reports whether the name has headers or a handler's login, which a parent of an earlier release does not take.
+func (c *conn) mayBeNewToParent() bool {
+	return mirror.HasHeaders(c.query.Name) || c.query.Private && c.setup.ClientCredential(c.request.fields) == ""
 }
 
 // lacksParent reports whether a leaf's lookup has failed for want of a parent. After any other

@@ -7,6 +7,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/plugin/web"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -17,7 +18,8 @@ import (
 // namePublicCopy prepares c.query for a read that has a credential, and reports whether the public copy may answer it.
 func (c *conn) namePublicCopy() bool {
 	r := &c.request
-	if !c.setup.Website || !r.reads() || !c.hasOnlyCookies() {
+	takesCopy := r.reads() && c.mode() == web.ModeDefault
+	if !c.setup.Website || !takesCopy || !c.hasOnlyCookies() {
 		return false
 	}
 	if c.nameQuery(directivesOf(r, c.setup.Rule(r.target)), false) != "" {

@@ -4,14 +4,17 @@ import (
 	"bytes"
 	"net/http"
 	"strings"
+
+	"github.com/edgecache/edgecache/internal/mirror"
 )
 
 // signsMoreThanItsURL reports whether a read has a signature of S3 or Cloud Storage that would not fit a
 // fetch, which is a GET without the client's ranges, conditions and codings.
 func (r *request) signsMoreThanItsURL() bool {
-	scheme, _, _ := strings.Cut(r.get("Authorization"), " ")
+	scheme, parameters, _ := strings.Cut(r.get("Authorization"), " ")
 	if scheme == "AWS" || strings.HasPrefix(scheme, "AWS4-") || strings.HasPrefix(scheme, "GOOG4-") {
-		return true // it covers the time too, so no later request would find the entry
+		// It covers the time too, so only a handler's own requests can find their entry again.
+		return !r.fields.Marked(mirror.MarkLogin, "Authorization") || r.signsMoreThanAFetch(parameters)
 	}
 	_, query, _ := strings.Cut(r.target, "?")
 	for pair := range strings.SplitSeq(query, "&") {
@@ -19,11 +22,15 @@ func (r *request) signsMoreThanItsURL() bool {
 		case "AWSAccessKeyId", "GoogleAccessId":
 			return r.method == http.MethodHead
 		case "X-Amz-SignedHeaders", "X-Goog-SignedHeaders":
-			changed := strings.Contains(value, "range") || strings.Contains(value, "if-") || strings.Contains(value, "accept-encoding")
-			return r.method == http.MethodHead || changed
+			return r.signsMoreThanAFetch(value)
 		}
 	}
 	return false
+}
+
+func (r *request) signsMoreThanAFetch(signedHeaders string) bool {
+	changed := strings.Contains(signedHeaders, "range") || strings.Contains(signedHeaders, "if-") || strings.Contains(signedHeaders, "accept-encoding")
+	return r.method == http.MethodHead || changed
 }
 
 // lowerMetadata restores the lower case in which S3 names an object's metadata in a head. net/http has

@@ -169,7 +169,8 @@ func (c *conn) variantWith(needs traffic.Settings) uint64 {
 func (c *conn) otherCredential() string {
 	for _, f := range c.request.fields {
 		if f.Name != "Cookie" && c.setup.RoleOf(f) == mirror.RoleCredential {
-			return f.Name
+			_, header := f.Mark()
+			return header.Name
 		}
 	}
 	return ""

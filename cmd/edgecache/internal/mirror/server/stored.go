@@ -95,7 +95,14 @@ func (h *head) writeLines(rule *mirror.Rule) {
 	if h.partial = h.lines; slices.ContainsFunc(fields, func(f mirror.Field) bool { return isChecksum(f.Name) }) {
 		h.partial = linesOf(set, fields, func(name string) bool { return !isChecksum(name) })
 	}
-	h.unchanged = linesOf(set, fields, func(name string) bool { return slices.Contains(ofUnchanged, name) })
+	h.unchanged = linesOf(set, fields, h.isOfUnchanged)
+}
+
+// isOfUnchanged reports whether status 304 has a header. A browser refuses that status to a page of another origin without
+// those of CORS. A handler may change any header while its ETag stays, so only those about the body are left out.
+func (h *head) isOfUnchanged(name string) bool {
+	ofBody := describesBytes(name) || slices.Contains([]string{"Content-Language", "Content-Range", "Content-Type"}, name)
+	return slices.Contains(ofUnchanged, name) || strings.HasPrefix(name, "Access-Control-") || h.ofHandler && !ofBody
 }
 
 // isChecksum reports whether clients compare a header with the bytes that they get, even if those are a range.

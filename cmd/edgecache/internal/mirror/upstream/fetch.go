@@ -53,7 +53,15 @@ func (f *fetch) judge(resp *http.Response) verdict {
 			rule = rule.WithTTL(status, ttl)
 		}
 	}
-	return judge(f.options, f.name, rule, status, resp.Header, time.Now())
+	o := f.options
+	if f.hasSoleUser() {
+		o = o.ForSoleUser()
+	}
+	return judge(o, f.name, rule, status, resp.Header, time.Now())
+}
+
+func (f *fetch) hasSoleUser() bool {
+	return f.request.Private && f.ticket.Fields().Marked(mirror.MarkSole, "")
 }
 
 // tags returns those of the record for a response.
@@ -154,6 +162,9 @@ func (f *fetch) answer(ctx context.Context, resp *http.Response) (*registry.Reco
 	}
 	if redirected {
 		mirror.MarkRedirected(resp.Header)
+	}
+	if f.hasSoleUser() {
+		mirror.MarkSoleUser(resp.Header)
 	}
 	f.nameDigest(resp, got.document)
 	mirror.MarkSettings(resp.Header, f.settings)

@@ -19,6 +19,9 @@ func (r Rules) WishesOf(rec *registry.Record) registry.Freshness {
 	if head.Status == 0 {
 		return rec.Wishes
 	}
+	if mirror.HasSoleUser(rec) {
+		r.Options = r.Options.ForSoleUser()
+	}
 	rule, h := r.Options.RuleOfName(rec.Key.Name), head.Header()
 	h.Set("Age", strconv.Itoa(int(head.Age/time.Second)))
 	came, dated := mirror.ParseDate(h.Get("Date"))

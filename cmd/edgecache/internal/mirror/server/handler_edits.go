@@ -1,0 +1,186 @@
+package server
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
+	"github.com/edgecache/edgecache/internal/plugin/web"
+)
+
+// A mirror judges a client's header by its name. For one that a handler has set, it also counts where the value is
+// from. That is found out once, and stays with the header through all further handlers. The mirror that answers
+// in the end turns it into a [mirror.Mark].
+
+// edits are a handler's changes to the client's headers.
+type edits struct {
+	set      []setField // sorted
+	replaced []string   // the names that are not inherited, sorted
+}
+
+// A setField is a line of a header that a handler has set.
+type setField struct {
+	mirror.Field
+	copied bool // the client has sent the same line
+	moved  bool // it has a credential of the client
+
+	mark  mirror.Field // made in advance, so that a kept verdict allocates nothing
+	login mirror.Field // zero unless the value is made of the handler's settings
+}
+
+func (e *edits) size() int {
+	size := len(e.replaced) * stepSize
+	for _, f := range e.set {
+		size += stepSize + len(f.Value) + len(f.mark.Value)
+	}
+	return size
+}
+
+// editsOf compares the values only with what the handler has read, because the edits
+// are used again for any client for whom that is the same.
+func (k *call) editsOf(h http.Header) (e edits) {
+	if len(h) == 0 {
+		return e
+	}
+	seen := k.seenFields()
+	secrets := k.secretsIn(seen)
+	for name := range h {
+		e.replaced = append(e.replaced, name)
+	}
+	slices.Sort(e.replaced)
+	for _, name := range e.replaced {
+		if isOfTransfer(name) {
+			continue
+		}
+		for _, line := range h[name] {
+			f := setField{Field: mirror.Field{Name: name, Value: trim(line)}}
+			f.copied = slices.Contains(seen, f.Field)
+			f.moved = slices.ContainsFunc(secrets, func(secret string) bool { return hasSecret(f.Value, secret) })
+			if f.moved {
+				f.mark = mirror.MarkMoved.On(f.Field)
+			} else if f.mark = mirror.MarkSet.On(f.Field); !f.copied && len(h[name]) == 1 {
+				f.login = loginOf(f.Field, &k.handler.Settings)
+			}
+			e.set = append(e.set, f)
+		}
+	}
+	return e
+}
+
+// loginOf returns the mark of a header that is made of settings, or the zero value. The name of an entry cannot have
+// a signature, which is new in each request. The digest of the settings then stands for the secret.
+func loginOf(f mirror.Field, s *web.Settings) mirror.Field {
+	switch {
+	case s.Make(f.Value):
+		return mirror.MarkLogin.On(mirror.Field{Name: f.Name})
+	case s.Have(mirror.SigningKey(f.Value)):
+		return mirror.MarkLogin.On(mirror.Field{Name: f.Name, Value: s.Digest()})
+	}
+	return mirror.Field{}
+}
+
+const (
+	// leastSession is the length from which a cookie is taken for a session, and not for a choice such as a language.
+	leastSession = 16
+	// leastEmbedded is the length from which a secret is not found within another text by chance.
+	leastEmbedded = 8
+)
+
+// secretsIn returns the client's tokens, passwords and sessions in some of the request's headers.
+func (a *asker) secretsIn(fields mirror.Fields) (secrets []string) {
+	for _, f := range fields {
+		if !a.isClientCredential(f, a.set) {
+			continue
+		}
+		secrets = append(secrets, f.Value)
+		for _, part := range outbound.HeaderParts(f.Name, f.Value) {
+			if f.Name != "Cookie" || len(part) >= leastSession {
+				secrets = append(secrets, part)
+			}
+		}
+	}
+	return secrets
+}
+
+func hasSecret(value, secret string) bool {
+	if len(secret) >= leastEmbedded {
+		return strings.Contains(value, secret)
+	}
+	return secret != "" && (value == secret || strings.HasSuffix(value, " "+secret))
+}
+
+// isClientCredential reports whether a line has a credential that the request has come with, under any name.
+func (a *asker) isClientCredential(f mirror.Field, set []setField) bool {
+	if i := slices.IndexFunc(set, func(s setField) bool { return s.Field == f && (s.moved || s.login.Name != "") }); i >= 0 {
+		return set[i].moved
+	}
+	return a.setup.RoleOf(f) == mirror.RoleCredential && slices.Contains(a.fields, f)
+}
+
+// appendSet appends the lines that handlers have set on the way of the request. A later handler may have removed some.
+func (c *conn) appendSet(dst []setField) []setField {
+	if c.inner != nil {
+		dst = append(append(dst, c.inner.asker.set...), c.inner.input.order.set...)
+	}
+	for _, a := range c.admissions {
+		dst = append(dst, a.set...)
+	}
+	return dst
+}
+
+// markOf returns the mark without which this mirror would misjudge a line, or the zero value.
+func (s *setup) markOf(f *setField) mirror.Field {
+	switch role := s.RoleOf(f.Field); {
+	case role == mirror.RoleHandled, slices.Contains(s.Forward, f.Name):
+	case role == mirror.RoleCredential:
+		if s.Credentials == mirror.CredentialsPass || mirror.SigningKey(f.Value) != "" { // any other has entries already
+			return f.login
+		}
+	case f.moved, s.NeedsMarkSet(f.Field, f.copied):
+		return f.mark
+	}
+	return mirror.Field{}
+}
+
+// withMarks appends to a request's headers the marks of those that are among set.
+func (s *setup) withMarks(fields mirror.Fields, set []setField) mirror.Fields {
+	for i := range set {
+		if mark := s.markOf(&set[i]); mark.Name != "" && slices.Contains(fields, set[i].Field) && !slices.Contains(fields, mark) {
+			fields = append(fields, mark)
+		}
+	}
+	return fields
+}
+
+var soleMark = mirror.MarkSole.On(mirror.Field{})
+
+// addMarks marks the headers of a request that meets no further handler.
+func (c *conn) addMarks() {
+	r := &c.request
+	if c.set = c.appendSet(c.set[:0]); len(c.set) == 0 || c.route.secondHost { // that gets none of them
+		return
+	}
+	if r.fields = c.setup.withMarks(r.fields, c.set); c.hasSoleUser() {
+		r.fields = append(r.fields, soleMark)
+	}
+}
+
+// hasSoleUser reports whether a fetch has a handler's login, and nothing by which the origin could tell the clients
+// of one entry apart. A handler that passes a client's request on is a proxy, and must not share what is private.
+func (c *conn) hasSoleUser() (logsIn bool) {
+	if c.inner == nil || c.inner.input.order.inherits || c.setup.Website {
+		return false
+	}
+	fields := c.request.fields
+	for _, f := range fields {
+		switch role := c.setup.RoleOf(f); {
+		case role == mirror.RoleCredential && fields.Marked(mirror.MarkLogin, f.Name):
+			logsIn = true
+		case role == mirror.RoleCredential, role == mirror.RoleHarmless && !fields.Marked(mirror.MarkSet, f.Name):
+			return false
+		}
+	}
+	return logsIn
+}

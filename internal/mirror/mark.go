@@ -1,0 +1,117 @@
+package mirror
+
+import (
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"golang.org/x/net/http/httpguts"
+
+	"github.com/edgecache/edgecache/registry"
+)
+
+// A Mark says of a header what its name does not: that a handler has set it, and from what. It travels beside
+// that header as a further line of wishField, which d343d4fe hashes and relays too:
+//
+//	X-Team: red
+//	:wish: set=X-Team:red
+type Mark string
+
+// These are the marks.
+const (
+	MarkSet   Mark = "set"   // the header is part of the name, although a client's would be harmless
+	MarkMoved Mark = "moved" // it has a credential of the client, whatever it is called
+	MarkLogin Mark = "login" // it has a credential of the handler, and not of the client
+	MarkSole  Mark = "sole"  // the request says nothing of a client, so the handler is the origin's only user; it has no header
+)
+
+// On returns the field that marks a header.
+func (m Mark) On(f Field) Field {
+	return Field{wishField, string(m) + "=" + f.Name + ":" + url.QueryEscape(f.Value)}
+}
+
+// Mark is the reverse of [Mark.On], but leaves the value escaped. For any other field, it returns "" and the field itself.
+func (f Field) Mark() (Mark, Field) {
+	if f.Name != wishField || f.isWish() {
+		return "", f
+	}
+	mark, rest, _ := strings.Cut(f.Value, "=")
+	name, value, _ := strings.Cut(rest, ":")
+	return Mark(mark), Field{name, value}
+}
+
+// Marked reports whether a header has a mark.
+func (h Fields) Marked(m Mark, name string) bool {
+	return slices.ContainsFunc(h, func(f Field) bool {
+		mark, of := f.Mark()
+		return mark == m && of.Name == name
+	})
+}
+
+// NeedsMarkSet reports whether a name would lack a header by which a handler may choose the response. Ids of
+// requests and addresses choose nothing, and would make each request a miss. So would the User-Agent and
+// the Referer of each client, if the handler has only copied them.
+func (o *Options) NeedsMarkSet(f Field, copied bool) bool {
+	if o.RoleOf(f) != RoleHarmless || slices.Contains(o.Forward, f.Name) {
+		return false
+	}
+	chosen := !copied && (f.Name == "User-Agent" || f.Name == "Referer")
+	return !o.isHarmless(f) || f.Name == "From" || chosen
+}
+
+// ClientCredential returns the name of the first header with a credential that is no handler's login, or "".
+func (o *Options) ClientCredential(h Fields) string {
+	for _, f := range h {
+		if o.RoleOf(f) == RoleCredential && !h.Marked(MarkLogin, f.Name) {
+			_, header := f.Mark()
+			return header.Name
+		}
+	}
+	return ""
+}
+
+// markedHeader returns the harmless headers that the name has by their marks. The origin must get
+// just these values, also from a fetch that leaves out harmless headers, or for a node that sends others.
+func (o *Options) markedHeader(h Fields) (marked http.Header) {
+	for _, f := range h {
+		mark, of := f.Mark()
+		if mark != MarkSet && mark != MarkMoved {
+			continue
+		}
+		of.Name = http.CanonicalHeaderKey(of.Name)
+		of.Value, _ = url.QueryUnescape(of.Value) // a wrong one has a name of its own, which no handler asks for
+		if httpguts.ValidHeaderFieldName(of.Name) && httpguts.ValidHeaderFieldValue(of.Value) && o.RoleOf(of) == RoleHarmless {
+			if marked == nil {
+				marked = http.Header{}
+			}
+			marked.Add(of.Name, of.Value)
+		}
+	}
+	return marked
+}
+
+// SigningKey returns the id of the key in an Authorization with Signature Version 4, or "".
+func SigningKey(authorization string) string {
+	scheme, rest, _ := strings.Cut(authorization, " Credential=")
+	if id, _, scoped := strings.Cut(rest, "/"); scoped && (strings.HasPrefix(scheme, "AWS4-") || strings.HasPrefix(scheme, "GOOG4-")) {
+		return id
+	}
+	return ""
+}
+
+// ForSoleUser returns the options for the response to a request with [MarkSole].
+func (o *Options) ForSoleUser() *Options {
+	private := *o
+	private.StorePrivate = true
+	return &private
+}
+
+// MarkSoleUser notes in the header for [Options.NewRecord] that its request had [MarkSole].
+func MarkSoleUser(header http.Header) { header[soleKey] = []string{"handler"} }
+
+// HasSoleUser is the reverse of [MarkSoleUser].
+func HasSoleUser(rec *registry.Record) bool {
+	_, sole := rec.Metadata.Get(soleKey)
+	return sole
+}
