@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"sync"
@@ -73,6 +74,8 @@ func workersOrigin() http.HandlerFunc {
 		case "/moved":
 			w.Header().Set("Location", cmp.Or(r.URL.Query().Get("to"), r.URL.RequestURI()))
 			w.WriteHeader(cmp.Or(status, http.StatusFound))
+		case "/directives":
+			fmt.Fprintf(w, "cache-control=%s pragma=%s", r.Header.Get("Cache-Control"), r.Header.Get("Pragma"))
 		case "/note":
 			note(r) <- said
 		case "/noted":
@@ -146,6 +149,21 @@ func TestAWorkerGivesTheAnswersOfWorkerd(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestTheManualNamesEachOptionOfAFetch(t *testing.T) {
+	_, _, code := readWorkers(t)
+	manual, err := os.ReadFile("../../docs/extend/handler-caching.md")
+	ok(t, err)
+	options := regexp.MustCompile(`tried\(\{(?:cf: \{)?(\w+)`).FindAllStringSubmatch(code, -1)
+	if len(options) == 0 {
+		t.Fatal("no case tries an option")
+	}
+	for _, option := range options {
+		if !strings.Contains(string(manual), "`"+option[1]+"`") {
+			t.Errorf("the manual does not say what %s does", option[1])
+		}
 	}
 }
 

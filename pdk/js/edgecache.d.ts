@@ -290,6 +290,8 @@ interface Caching {
   cachePost?: boolean;
   /** What a write invalidates, in place of its URL. */
   purgeTags?: string[];
+  stripEtags?: boolean;
+  stripLastModified?: boolean;
 }
 
 interface Cache {

@@ -10,6 +10,7 @@ const stream = (...texts) => new ReadableStream({ start: (c) => (texts.forEach((
 const packed = (text) => stream(text).pipeThrough(new CompressionStream("gzip"));
 
 const get = (path, init) => fetch("http://shop.example" + path, init);
+const tried = (init) => get("/directives", init).then((response) => response.text());
 const moved = (to, status, init) => get(`/moved?${new URLSearchParams({ to, status })}`, init);
 const seen = async (response) => [response.status, response.redirected, new URL(response.url).pathname, await response.text()];
 

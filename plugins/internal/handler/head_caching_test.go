@@ -58,6 +58,12 @@ func TestAScriptSaysWhatToCacheAsAWorkerDoes(t *testing.T) {
 		{`caches.default.match("https://a.test/b")`, web.StatusNoEntry, "null", "https://a.test/b", &web.Caching{Cache: "default"}},
 		{`caches.open("default").then(c => c.match(request)).then(r => r.json())`, 200, "[1]", "http://mirror.test/", &web.Caching{Cache: "named default"}},
 		{`caches.default.put("/a", new Response(null, {status: 404, headers: {b: "c: d"}}))`, 204, "null", "/a", &web.Caching{Cache: "default", Status: 404, Header: http.Header{"B": {"c: d"}}}},
+		{`caches.default.match(new Request("/a", {cf: {cacheKey: "ann"}}))`, web.StatusNoEntry, "null", "/a", &web.Caching{Cache: "default", Key: "ann"}},
+		{`fetch(new Request("/a", {cache: "no-store"})).then(r => r.status)`, 200, "200", "/a", &web.Caching{Mode: web.ModeNoStore}},
+		{`fetch(request, {cache: "reload"}).then(r => r.status)`, 200, "200", "http://mirror.test/", &web.Caching{Mode: web.ModeNoCache}},
+		{`env.B.fetch("/a", {cache: "no-cache"}).then(r => r.status)`, 200, "200", "/a", &web.Caching{Binding: "B", Mode: web.ModeNoCache}},
+		{`env.B.fetch("/a", {redirect: "error"}).catch(e => e.name)`, 302, `"TypeError"`, "/a", &web.Caching{Binding: "B"}},
+		{`env.B.getWithMetadata(["a"], {type: "json", cacheTtl: 60}).then(all => all.get("a").value)`, 200, "[1]", "/?a", &web.Caching{Binding: "B"}},
 		{`caches.default.delete("/a")`, 204, "true", "/a", &web.Caching{Cache: "default"}},
 		{`env.B.get("..")`, 200, `"[1]"`, "/?..", &web.Caching{Binding: "B"}},
 		{`env.B.get("a/#", {type: "json"})`, 404, "null", "/?a%2F%23", &web.Caching{Binding: "B"}},
@@ -78,6 +84,9 @@ func TestWhatTheNodeCannotCacheThrows(t *testing.T) {
 		`fetch("/", {cf: {cacheTtlByStatus: {"200\n:post": 1}}})`:                  "statuses such as",
 		`fetch("/", {cf: {cacheTags: "a"}})`:                                       "cf.cacheTags: a list",
 		`caches.default.put(new Request("/", {method: "POST"}), Response.json(1))`: "non-GET",
+		`fetch("/", {cf: {cacheKey: Promise.resolve("ann")}})`:                     "cf.cacheKey: a string",
+		`fetch("/", {cf: {image: {}}})`:                                            "cf.image is not supported",
+		`fetch("/", {fetcher: env.B})`:                                             "fetcher is not supported",
 		`env.B.put("a", "b")`:                                                      "B.put is not supported",
 	} {
 		if got, r, _ := evaluate(t, expression, 200); !strings.Contains(got, want) || r != nil {
@@ -94,6 +103,29 @@ func TestAScriptSeesThatAnInputIsStale(t *testing.T) {
 	} {
 		if got, _, asked := evaluate(t, expression, 200); got != want || asked == 0 {
 			t.Errorf("%s: %s", expression, got)
+		}
+	}
+}
+
+func TestWhatHasNoEffectIsLoggedOnce(t *testing.T) {
+	const code = `export default {fetch: () => fetch("/", {cf: {cacheTTL: 5, polish: "off", stripEtags: true}})}`
+	var log strings.Builder
+	h, err := handler.New(loadScript(t, testkit.Files(t, "mine.js", code)), handler.Options{Name: "mine", Pool: 1, Logger: slog.New(slog.NewTextHandler(&log, nil)), Stats: new(guest.Stats)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { h.Close(); <-h.Done() }()
+	for range 3 {
+		result, err := h.Handle(t.Context(), &scriptClient{path: "/", answer: func(context.Context, *web.Request) *web.Response {
+			return &web.Response{Status: 200, Header: http.Header{"Etag": {`"1"`}}, Body: web.BodyOf(nil, false), Warning: "of the mirror"}
+		}})
+		if err != nil || result.Header["Etag"] != nil {
+			t.Fatal(result, err)
+		}
+	}
+	for words, times := range map[string]int{"of the mirror": 1, "cf.cacheTTL is unknown": 1, "polish": 0} {
+		if strings.Count(log.String(), words) != times {
+			t.Errorf("%q expected %d times in %s", words, times, &log)
 		}
 	}
 }

@@ -81,6 +81,20 @@ func TestAdmitChecksItsOptions(t *testing.T) {
 	})
 }
 
+func TestEditsOfTheRequestGoOnOrThrow(t *testing.T) {
+	const lost = "x-user was changed only in a copy"
+	admitEach(t, [][2]string{
+		{`r.headers.delete("x-user"); r.headers.set("x-team", "red")`, "until=7 X-Team=red X-User= all=true chance=false body=false reads=[N]"},
+		{`r.headers.set("a", "1"); r.headers.set("b", "1"); v = ctx.admit({headers: {A: null}})`, "until=-1 A= B=1 all"},
+		{`r.headers.set("a", "1"); r.clone()`, "until=7 A=1 all"},
+		{`r.clone().headers.delete("x-user")`, lost},
+		{`const h = new Headers(r.headers); h.set("x-user", "ann"); r = new Request(r, {headers: h})`, lost},
+		{`const h = new Headers(r.headers); h.set("x-user", "ann"); await fetch("/check", {headers: h})`, "until=7 all"},
+		{`r.clone().headers.delete("x-user"); v = ctx.admit({headers: {"x-user": null}})`, "X-User= all"},
+		{`v = ctx.admit({headers: {host: "a"}})`, "cannot change host"},
+	})
+}
+
 func TestAFixtureJudgesAVerdict(t *testing.T) {
 	m := loadScript(t, testkit.Files(t, "mine.js", `/* edgecache {name: mine, kind: handler} */
 	  export default {fetch: (r, env, ctx) => r.method === "GET" ? ctx.admit({until: 1800000000000, headers: {a: null}}) : new Response()};`))

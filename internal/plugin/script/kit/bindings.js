@@ -6,6 +6,9 @@ import { messageIn, Request } from "./request.js";
 /** @type {Record<string, ((response: any) => unknown) | undefined>} */
 const readers = { text: (r) => r.text(), json: (r) => r.json(), arrayBuffer: (r) => r.arrayBuffer(), stream: (r) => r.body };
 
+/** @type {(key: unknown, read: (key: unknown) => Promise<unknown>) => Promise<unknown>} a list of keys gives a Map */
+const oneOrEach = (key, read) => (Array.isArray(key) ? Promise.all(key.map(read)).then((values) => new Map(values.map((value, i) => [key[i], value]))) : read(key));
+
 export class Binding {
   #name;
   #line;
@@ -18,15 +21,19 @@ export class Binding {
 
   /** @type {(key?: any, options?: any) => Promise<any>} */
   async get(key, options) {
-    if (!Array.isArray(key)) return (await this.getWithMetadata(key, options)).value;
-    return new Map(await Promise.all(key.map(async (one) => /** @type {[any, any]} */ ([one, await this.get(one, options)]))));
+    return oneOrEach(key, async (one) => (await this.#read(one, options)).value);
+  }
+
+  /** @type {(key?: any, options?: any) => Promise<any>} */
+  async getWithMetadata(key, options) {
+    return oneOrEach(key, (one) => this.#read(one, options));
   }
 
   /**
    * `stale` is a getter, since a result depends on it only if the script looks.
    * @type {(key?: unknown, options?: any) => Promise<{value: unknown, metadata: null, stale: boolean}>}
    */
-  async getWithMetadata(key = "", options = undefined) {
+  async #read(key = "", options = undefined) {
     const type = (typeof options === "string" ? options : options?.type) ?? "text", read = Object.hasOwn(readers, type) && readers[type];
     if (!read) throw new TypeError(`${this.#name}.get: the type ${Object.keys(readers).join(", ")} expected`);
     // A URL would lose the key "..", even with escapes, so the key stands for the query.
@@ -41,8 +48,9 @@ export class Binding {
 
   /** @type {(input: unknown, init?: any) => Promise<unknown>} */
   async fetch(input, init) {
-    const request = new Request(input, init);
-    return fetch(request, { redirect: "manual", cf: { ...messageIn(request)?.options.cf, [LINES]: this.#line } });
+    const request = new Request(input, init), { redirect, asksToFollow, cf } = messageIn(request)?.options ?? {};
+    // The binding would get the next request too, whatever its host is. So only a script that asks for that follows.
+    return fetch(request, { redirect: redirect === "follow" && !asksToFollow ? "manual" : redirect, cf: { ...cf, [LINES]: this.#line } });
   }
 
   put() { return this.#refuse("put"); }

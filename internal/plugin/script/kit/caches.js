@@ -21,13 +21,13 @@ export class Cache {
 
   /** @type {(method: string, key: any, lines?: string, body?: unknown) => Promise<any>} */
   #send(method, key, lines = "", body = undefined) {
-    const request = messageIn(key);
-    return fetch(request?.url ?? `${key}`, { method, headers: request?.headers, body, redirect: "manual", cf: { [LINES]: this.#line + lines } });
+    const request = messageIn(key), { cacheKey, cacheTags } = request?.options.cf ?? {};
+    return fetch(request?.url ?? `${key}`, { method, headers: request?.headers, body, redirect: "manual", cf: { cacheKey, cacheTags, [LINES]: this.#line + lines } });
   }
 
   /** @type {(key: unknown, options?: {ignoreMethod?: boolean}) => Promise<unknown>} */
   async match(key, options) {
-    if (!isGet(key) && !options?.ignoreMethod) return undefined;
+    if (!mayMatch(key, options)) return undefined;
     const response = await this.#send("GET", key);
     return response.status === NO_ENTRY ? undefined : response;
   }
@@ -38,7 +38,6 @@ export class Cache {
     if (!isGet(key)) throw new TypeError("Cannot cache response to non-GET request.");
     if (response.status === 206) throw new TypeError("Cannot cache response to a range request (206 Partial Content).");
     if (response.headers.get("vary")?.includes("*")) throw new TypeError("Cannot cache response with 'Vary: *' header.");
-    if (response.status === 304) return;
     let lines = `:status: ${response.status}\n`;
     for (const [name, value] of response.headers) lines += `:stored: ${name}: ${value}\n`;
     await this.#send("PUT", key, lines, response.body);
@@ -46,7 +45,7 @@ export class Cache {
 
   /** @type {(key: unknown, options?: {ignoreMethod?: boolean}) => Promise<boolean>} */
   async delete(key, options) {
-    if (!isGet(key) && !options?.ignoreMethod) return false;
+    if (!mayMatch(key, options)) return false;
     return (await this.#send("DELETE", key)).status !== NO_ENTRY;
   }
 
@@ -59,6 +58,13 @@ export class Cache {
 
 /** @param {unknown} key */
 const isGet = (key) => (messageIn(key)?.method ?? "GET") === "GET";
+
+/** @type {(key: unknown, options?: Record<string, unknown>) => boolean} */
+function mayMatch(key, options) {
+  const refused = ["cacheName", "ignoreSearch", "ignoreVary"].find((name) => options?.[name]);
+  if (refused) throw new Error(`the option ${refused} is not supported, as in Workers`);
+  return isGet(key) || Boolean(options?.ignoreMethod);
+}
 
 export class CacheStorage {
   default = new Cache(INTERNAL, "default");

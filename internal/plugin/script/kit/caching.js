@@ -4,8 +4,36 @@ import { about } from "./host.js";
 /** Under this key of `cf`, the kit's own requests have their lines. */
 export const LINES = Symbol("lines");
 
-/** To ignore these would give another response than Workers do. All others only tune Cloudflare's network. */
-const unsupported = ["image", "resolveOverride"];
+const honoured = ["cacheKey", "cachePost", "cacheTags", "cacheTtl", "cacheTtlByStatus", "purgeTags", "stripEtags", "stripLastModified"];
+
+/** These tune Cloudflare's network, or ask for what a mirror does anyway. */
+const harmless = ["apps", "cacheEverything", "cacheReserveEligible", "cacheReserveMinimumFileSize", "minify", "mirage", "originRangeRequests", "polish", "r2",
+  "respectStrongEtag", "scrapeShield", "vary"];
+
+/** To ignore these would give another response than Workers do. Each has what to do instead. */
+const unsupported = new Map([
+  ["cacheControl", "use cacheTtl, and set Cache-Control on the response"],
+  ["cacheDeceptionArmor", "give cacheTtl only to paths that have no personal pages"],
+  ["grpcWeb", "fetch from a mirror of a proxy that converts it"],
+  ["image", "fetch from a mirror of a service that resizes images"],
+  ["resolveOverride", "fetch from a mirror of that host"],
+]);
+
+/** Unknown options join it once they are logged. Cloudflare takes any, so they are no error. */
+const quiet = new Set([...honoured, ...harmless]);
+const MOST_QUIET = 100;
+
+/** @param {Record<string, unknown>} cf */
+function checkOptions(cf) {
+  for (const name of Object.keys(cf)) {
+    const isOff = (cf[name] ?? false) === false || (name === "grpcWeb" && cf[name] === "passthrough");
+    if (isOff || quiet.has(name)) continue;
+    if (unsupported.has(name)) throw new TypeError(`cf.${name} is not supported; ${unsupported.get(name)}`);
+    if (quiet.size === MOST_QUIET) continue;
+    quiet.add(name);
+    console.warn(`cf.${name} is unknown, and has no effect`);
+  }
+}
 
 /** @type {(name: string, text: unknown) => string} */
 export const line = (name, text) => `:${name}: ${encodeURIComponent(`${text}`)}\n`;
@@ -34,6 +62,13 @@ function ttlLine({ cacheTtl, cacheTtlByStatus }) {
   return ttls.length > 0 ? `:ttl: ${ttls.join(" ")}\n` : "";
 }
 
+/** @param {any} key the text of a promise or of a plain object would be one key for all */
+function keyLine(key) {
+  const text = `${key?.url ?? key ?? ""}`;
+  if (typeof key === "object" && text.startsWith("[object ")) throw new TypeError(`cf.cacheKey: a string expected, not ${text}`);
+  return text && key !== false ? line("key", text) : "";
+}
+
 let warned = false;
 
 /**
@@ -53,9 +88,14 @@ function meantTTL(cf, method) {
  * @param {boolean} redirected the request is another one than the script has meant, so only its TTL and its tags still fit
  */
 export function linesOfCF({ method, options: { cf } }, redirected) {
-  const refused = about.worker && unsupported.find((name) => cf[name] !== undefined);
-  if (refused) throw new TypeError(`cf.${refused} is not supported`);
+  checkOptions(cf);
   const lasting = (cf[LINES] ?? "") + meantTTL(cf, method) + tagLines("cacheTags", "tag", cf.cacheTags);
-  const key = cf.cacheKey ? line("key", cf.cacheKey.url ?? cf.cacheKey) : "", post = cf.cachePost ? ":post: read\n" : "";
+  const key = keyLine(cf.cacheKey), post = cf.cachePost ? ":post: read\n" : "";
   return redirected ? lasting : lasting + key + post + tagLines("purgeTags", "purge", cf.purgeTags);
+}
+
+/** @type {(response: import("./response.js").Response, cf: Record<string, unknown>) => void} */
+export function strip(response, { stripEtags, stripLastModified }) {
+  if (stripEtags) response.headers.delete("etag");
+  if (stripLastModified) response.headers.delete("last-modified");
 }

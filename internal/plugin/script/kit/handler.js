@@ -2,7 +2,7 @@
 import { defineRare } from "./web.js";
 import { Body, flow, isOfEvents } from "./body.js";
 import { Remote } from "./exchange.js";
-import { Headers, linesOf } from "./headers.js";
+import { CLIENT, Headers, linesOf } from "./headers.js";
 import { about, Code, host } from "./host.js";
 import { begin, Call, current } from "./loop.js";
 import { clientOptions, fetch } from "./mirror.js";
@@ -13,7 +13,6 @@ import { brief, load, report, show } from "./script.js";
 export { resume } from "./loop.js";
 
 const Input = { REQUEST: 0, HAS_BODY: 5, BINDINGS: 6 };
-const CLIENT = 1;
 const CACHEABLE = 1, VOLATILE = 2, GOES_ON = 4;
 const WARN = 3, ERROR = 4;
 
@@ -115,6 +114,8 @@ class ClientCall extends Call {
   setDefaults() {
     /** @type {Remote | undefined} the body of the client's request */
     this.client = undefined;
+    /** @type {BareMessage | undefined} the client's request */
+    this.message = undefined;
     /** @type {import("./events.js").AbortController | undefined} */
     this.controller = undefined;
     /** @type {number} how many promises keep the call alive after its response */
@@ -145,7 +146,7 @@ class ClientCall extends Call {
 
   /** Returns the request as the client has sent it. */
   request() {
-    const message = new BareMessage(this, this.method, this.url, clientOptions, CLIENT);
+    const message = (this.message = new BareMessage(this, this.method, this.url, clientOptions, CLIENT));
     if (this.method !== "GET" && host.input(Input.HAS_BODY) !== undefined) message.body = new Body((this.client ??= new Remote(this, CLIENT)), "");
     return requestOf(message);
   }
@@ -216,7 +217,7 @@ class ClientCall extends Call {
 
   /** @param {unknown} verdict */
   prepareVerdict(verdict) {
-    const head = verdicts().headOf(verdict, this.sawURL);
+    const head = verdicts().headOf(verdict, this.sawURL, this.message?.made);
     if (!head) throw new TypeError(`fetch returned ${brief(verdict)}; a Response expected`);
     this.admits = true;
     super.settle("returned", [head]);

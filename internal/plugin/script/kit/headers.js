@@ -2,7 +2,13 @@
 import { host } from "./host.js";
 import { checkOwner } from "./loop.js";
 
-/** @typedef {{call: import("./loop.js").Call, handle: number}} Base a message in the host */
+/**
+ * @typedef {object} Base a message in the host
+ * @property {import("./loop.js").Call} call
+ * @property {number} handle
+ * @property {Headers} [original] only of the client's request: the headers of which all others are copies
+ * @property {Headers} [unsent] the copy of those that was changed last, until the script sends or lists it
+ */
 
 export const TOKEN = /^[\w!#$%&'*+.^`|~-]+$/;
 
@@ -73,6 +79,15 @@ export let headersOf;
 /** @type {(headers: Headers) => string} returns the lines for a head of the ABI, and reads nothing */
 export let linesOf;
 
+/**
+ * Returns the changes to the client's headers, and those to a copy that has gone nowhere. It reads nothing.
+ * @type {(headers: Headers) => {made: Map<string, string[]>, lost: Map<string, string[]>}}
+ */
+export let editsIn;
+
+/** The handle of a handler's client. */
+export const CLIENT = 1;
+
 export class Headers {
   /** @type {Base | undefined} */
   #base;
@@ -86,11 +101,14 @@ export class Headers {
       const headers = new Headers();
       if (typeof source === "string") headers.#own = parse(source);
       else headers.#base = source;
+      if (headers.#base?.handle === CLIENT) headers.#base.original = headers;
       return headers;
     };
+    editsIn = (headers) => ({ made: new Map(headers.#own), lost: new Map(headers.#base?.unsent && headers.#base.unsent.#own) });
     linesOf = (headers) => {
       const base = headers.#base;
       checkOwner(base?.call);
+      if (base?.unsent === headers) base.unsent = undefined;
       let first = base ? `:headers: ${base.handle}\n` : "", rest = "";
       headers.#own?.forEach((lines, name) => {
         if (base && lines.length === 0) first += `:drop: ${name}\n`;
@@ -106,6 +124,7 @@ export class Headers {
     if (Object(source) !== source) throw new TypeError("headers: an object, or a list of names and values, expected");
     if (#own in source) {
       this.#base = source.#base;
+      if (this.#base && this.#base.unsent === source) this.#base.unsent = this;
       source.#own?.forEach(copyLines, (this.#own = new Map()));
     } else if (source[Symbol.iterator] === undefined) {
       for (let names = Object.keys(source), i = 0; i < names.length; i++) this.append(names[i], source[names[i]]);
@@ -130,12 +149,14 @@ export class Headers {
   #put(name, lines) {
     (this.#own ??= new Map()).set(name, lines);
     this.#sorted = undefined;
+    if (this.#base?.original && this.#base.original !== this) this.#base.unsent = this;
   }
 
   /** @returns {[string, string][]} */
   #pairs() {
     const all = this.#base ? parse(host.httpHeader(this.#base.handle, "") ?? "") : this.#own;
     if (!all) return [];
+    if (this.#base?.unsent === this) this.#base.unsent = undefined;
     if (this.#base) this.#own?.forEach(copyLines, all);
     /** @type {[string, string][]} */
     const pairs = [];

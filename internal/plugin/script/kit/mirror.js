@@ -13,6 +13,9 @@ export const clientOptions = { ...defaults, redirect: "manual" };
 /** @param {import("./request.js").Message} message */
 const follows = ({ options }) => options.redirect === "follow" && (about.worker || options.asksToFollow);
 
+/** @type {Record<string, string | undefined>} a header would not do, since a client's Cache-Control still gets a copy in an outage */
+const modeLines = { "no-store": ":mode: no-store\n", "no-cache": ":mode: no-cache\n", reload: ":mode: no-cache\n" };
+
 class MirrorExchange extends Exchange {
   static { this.prototype.setDefaults(); }
 
@@ -26,7 +29,8 @@ class MirrorExchange extends Exchange {
 
   /** @type {Exchange["compose"]} */
   compose(lines, payload) {
-    const { cf } = this.message.options;
+    const { cf, cache } = this.message.options;
+    if (cache !== "default") lines = (modeLines[cache] ?? "") + lines;
     super.compose(cf ? host.require("kit/caching.js").linesOfCF(this.message, this.redirects > 0) + lines : lines, payload);
   }
 
@@ -47,8 +51,10 @@ class MirrorExchange extends Exchange {
     }
     const remote = new Remote(call, this.handle, message.signal);
     const body = hasNoBody(status) || message.method === "HEAD" ? null : new Body(remote, "");
+    const response = responseOf({ status, statusText: undefined, headers: remote, body, call, url: message.url, redirected: this.redirects > 0 });
+    if (message.options.cf) host.require("kit/caching.js").strip(response, message.options.cf);
     this.finish();
-    this.resolve(responseOf({ status, statusText: undefined, headers: remote, body, call, url: message.url, redirected: this.redirects > 0 }));
+    this.resolve(response);
   }
 
   /**

@@ -54,6 +54,8 @@ function checkedMethod(method) {
 /** @type {(options: Record<string, any>, init: any) => Record<string, any>} */
 function withOptions(options, init) {
   if (init.dispatcher) throw new TypeError("dispatcher is not supported: the node makes the connections");
+  if (init.fetcher && kind.hasPaths && typeof init.fetcher.fetch === "function") throw new TypeError("fetcher is not supported; call the fetch of that binding");
+  if ((init.encodeResponseBody ?? "automatic") !== "automatic") throw new TypeError('encodeResponseBody: "automatic" expected, since the node always decodes gzip');
   if ((init.duplex ?? "half") !== "half") throw new TypeError('duplex: "half" expected');
   if (init.redirect === "follow") options = { ...options, asksToFollow: true }; // a handler with a manifest has no such default
   if (init.cf) options = { ...options, cf: init.cf };
@@ -170,8 +172,9 @@ export function applyOptions({ options: { cache, integrity, referrer }, headers 
   const add = (name, value) => headers.has(name) || headers.set(name, value);
   if (integrity) throw new TypeError("integrity is not supported; compare crypto.subtle.digest of the body");
   if (referrer && referrer !== defaults.referrer) add("referer", referrer);
-  if (cache === "no-cache") add("cache-control", "max-age=0");
-  if (cache !== "no-store" && cache !== "reload") return;
+  if (cache === "no-cache" && !about.worker) return void add("cache-control", "max-age=0");
+  if (cache === "only-if-cached") headers.append("cache-control", cache);
+  if (!["no-cache", "no-store", "reload"].includes(cache)) return;
   add("cache-control", "no-cache");
   add("pragma", "no-cache");
 }
