@@ -17,6 +17,8 @@ const cachingWorker = `export default { async fetch(request, env) {
     case "/ttl": return env.VENDOR.fetch("/ttl", { cf: { cacheTtl: 3600 } });
     case "/key": return env.VENDOR.fetch("/key", { cf: { cacheTtl: 3600, cacheKey: "k" } });
     case "/post": return env.VENDOR.fetch("/post", { method: "POST", body: "query", cf: { cacheTtl: 3600, cachePost: true } });
+    case "/login": return fetch("/own", { headers: { authorization: "Bearer " + env.KEY } });
+    case "/team": return fetch("/own", { headers: { "x-team": new URL(request.url).search } });
     case "/instances": return Response.json((await env.WEB.instances()).map((one) => one.address));
   }
   const known = await caches.default.match(request);
@@ -30,19 +32,22 @@ func TestALeafThatMayOnlyReadCachesForItsHandlerButCannotMakeItsParentPost(t *te
 	t.Parallel()
 	var calls atomic.Int64
 	origin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		fmt.Fprint(w, calls.Add(1), " ", r.Method, " ", r.Header.Get("Authorization") == "Bearer "+originsToken)
+		if r.URL.Path == "/own" {
+			w.Header().Set("Cache-Control", "max-age=3600")
+		}
+		fmt.Fprint(w, calls.Add(1), " ", r.Method, " ", r.Header.Get("Authorization") == "Bearer "+originsToken, r.Header.Get("X-Team"))
 	}))
 	t.Cleanup(origin.Close)
 	web := &mirrored{t: t, client: &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 2 * deadline}}
 	peers, atMember, atLeaf := testkit.Address(t), testkit.Address(t), testkit.Address(t)
-	handlers := []object{{"plugin": testkit.Files(t, "worker.js", cachingWorker), "bindings": object{"VENDOR": "vendor", "WEB": "services/web"}}}
+	handlers := []object{{"plugin": testkit.Files(t, "worker.js", cachingWorker), "config": object{"KEY": originsToken}, "bindings": object{"VENDOR": "vendor", "WEB": "services/web"}}}
 	startWith := func(name string, config object, tokens ...object) *node {
 		config["node"], config["store"], config["admin"] = object{"name": name}, object{"min_free": "0%"}, object{"listen": testkit.Address(t)}
 		config["http"] = object{"listen": testkit.Address(t), "drain": "0s", "tokens": append([]object{}, tokens...)}
 		return start(t, text(config))
 	}
 	startWith("member", object{"gossip": object{"peer_listen": peers, "listen": testkit.Address(t)}, "leaves": object{"tokens": []string{"leaf"}}, "registries": []object{
-		{"name": "shop", "type": "http", "address": origin.URL, "listen": atMember, "handlers": handlers},
+		{"name": "shop", "type": "http", "address": origin.URL, "listen": atMember, "forward": []string{"*"}, "handlers": handlers},
 		{"name": "vendor", "type": "http", "address": origin.URL, "token": originsToken},
 		{"name": "services", "type": "file", "path": testkit.Files(t, "services.yaml", "services: [{name: web, instances: [{address: 10.0.0.1, port: 80}]}]")},
 	}}, object{"name": "leaf", "sha256": fmt.Sprintf("%x", sha256.Sum256([]byte(operatorsToken))), "scopes": []string{"read"}})
@@ -54,6 +59,8 @@ func TestALeafThatMayOnlyReadCachesForItsHandlerButCannotMakeItsParentPost(t *te
 		{atLeaf, "/ttl", "1 GET true"}, {atMember, "/ttl", "1 GET true"},
 		{atLeaf, "/post", "the scope write"}, {atLeaf, "/key", "the scope write"},
 		{atMember, "/post", "2 POST true"}, {atMember, "/post", "2 POST true"},
+		{atLeaf, "/login", "3 GET true"}, {atLeaf, "/login", "3 GET true"}, {atMember, "/login", "3 GET true"},
+		{atLeaf, "/team?red", "4 GET false?red"}, {atLeaf, "/team?blue", "5 GET false?blue"}, {atMember, "/team?red", "4 GET false?red"},
 	} {
 		if got := web.read("http://" + step[0] + step[1]); !strings.Contains(got.body, step[2]) {
 			t.Errorf("%v: %v", step, got)
