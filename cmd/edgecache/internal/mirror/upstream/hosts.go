@@ -34,26 +34,19 @@ type secondHosts struct {
 	unnamed   *unnamedHosts
 }
 
-func newSecondHosts(o *mirror.Options) (secondHosts, error) {
+func newSecondHosts(o *mirror.Options, timeout *headTimeout) (secondHosts, error) {
 	// The authority of a private origin seldom signs for its storage host too.
 	config, err := outbound.TLS{CA: o.TLS.CA, CAMode: o.TLS.CAMode}.Config(outbound.CAAdd)
-	pool := func(admit func(host, address string) error) *outbound.Pool {
-		t := outbound.Transport(outbound.TransportOptions{TLS: config, Admit: admit})
-		t.DisableCompression, t.ResponseHeaderTimeout = true, o.Timeout
-		return outbound.NewPool(t)
+	pool := func(admit func(host, address string) error) *timedPool {
+		return timeout.pool(func(timeout time.Duration) idleCloser {
+			t := outbound.Transport(outbound.TransportOptions{TLS: config, Admit: admit})
+			t.DisableCompression, t.ResponseHeaderTimeout = true, timeout
+			return outbound.NewPool(t)
+		})
 	}
 	named, unnamed := pool(nil), &unnamedHosts{log: o.Logger.With("registry", o.Name), warning: rate.Sometimes{Interval: logRefusalAgain}}
 	unnamed.proxied, unnamed.direct = named, pool(unnamed.admit)
 	return secondHosts{mirror.ParseHosts(o.Hosts), hostsPool{named, o.HostPatterns()}, unnamed}, err
-}
-
-// WithInherited returns a source that has the connections of s, and the keys that a leaf learns after it has opened s.
-func (s *Source) WithInherited(o *mirror.Options) *Source {
-	next := *s
-	next.hosts.Hosts = mirror.ParseHosts(o.Hosts)
-	next.options.PreserveHost, next.options.ContainerRegistry, next.options.Credentials = o.PreserveHost, o.ContainerRegistry, o.Credentials
-	next.options.Website = o.Website
-	return &next
 }
 
 // follow sends a request that was made for the origin to the host that its target stands for. For a

@@ -14,15 +14,14 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/origin"
 )
 
 // unnamedHosts asks the hosts to which a container registry sends the node, and which the operator has
 // not named. An origin may lead only as far into the node's surroundings as it is itself.
 type unnamedHosts struct {
-	direct  *outbound.Pool // checks the address of each connection
-	proxied *outbound.Pool
+	direct  *timedPool // checks the address of each connection
+	proxied *timedPool
 	log     *slog.Logger
 	warning rate.Sometimes
 	// farthest is the greatest distance at which the node has dialed the origin. 0: it has not, as behind a proxy.

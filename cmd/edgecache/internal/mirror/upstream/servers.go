@@ -27,15 +27,16 @@ type servers struct {
 	repeats   bool          // each request is a read, and has GetBody if it has a body
 }
 
-// openServers returns the transport for the requests that pass. A read among them may be
-// a long poll, so each server gets the whole time.
+// openServers returns the transport to the origin, for useServers.
 func (s *Source) openServers(bases []*url.URL, config *tls.Config) *servers {
 	o := &s.options
-	origin := &servers{list: outbound.NewServers(len(bases)), bases: bases, authorize: s.authorizing, patience: o.Timeout}
+	origin := &servers{list: outbound.NewServers(len(bases)), bases: bases, authorize: s.authorizing}
 	if o.Service != nil || o.Balance && len(bases) > 1 {
 		origin.list = outbound.NewBalancedServers()
 	}
-	open := func(base *url.URL) http.RoundTripper { return s.connect(base, config) }
+	open := func(base *url.URL) http.RoundTripper {
+		return s.timeout.pool(func(timeout time.Duration) idleCloser { return s.connect(base, config, timeout) })
+	}
 	if o.Service != nil {
 		config.ServerName = cmp.Or(config.ServerName, s.base.Hostname())
 		origin.service = &service{Service: o.Service, directory: o.Directory, mark: "edgecache; id=" + rand.Text(),
@@ -46,6 +47,12 @@ func (s *Source) openServers(bases []*url.URL, config *tls.Config) *servers {
 		origin.equals = append(origin.equals, outbound.Candidate{Server: server, Weight: 1})
 	}
 	return origin
+}
+
+// useServers sets the transports of s. A read that passes may be a long poll, so each server gets the whole time.
+func (s *Source) useServers(origin servers) {
+	origin.patience = s.options.Timeout
+	s.passes, s.reads, s.queries = &origin, origin.forFetches(false), origin.forFetches(true)
 }
 
 // forFetches returns a transport with the connections of s, whose servers share the time of a read.

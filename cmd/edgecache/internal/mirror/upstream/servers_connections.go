@@ -25,16 +25,16 @@ type connections struct {
 	writes  *outbound.Pool
 }
 
-func (s *Source) connect(base *url.URL, config *tls.Config) *connections {
+func (s *Source) connect(base *url.URL, config *tls.Config, timeout time.Duration) *connections {
 	c, admit, proxy := &connections{base: base}, s.hosts.unnamed.watchOrigin([]*url.URL{base}), http.ProxyFromEnvironment
 	if s.options.Service != nil { // a proxy would connect to the name in Host
 		c.service, c.mark, admit, proxy = s.base.Host, s.reads.service.mark, unlessLinkLocal(admit), nil
 	}
 	pool := func() *outbound.Pool {
-		t := outbound.Transport(outbound.TransportOptions{TLS: config, Admit: admit, Pause: s.options.Timeout})
+		t := outbound.Transport(outbound.TransportOptions{TLS: config, Admit: admit, Pause: timeout})
 		t.Proxy = proxy
 		t.DisableCompression = true // bodies are stored as they came
-		t.ResponseHeaderTimeout = s.options.Timeout
+		t.ResponseHeaderTimeout = timeout
 		return outbound.NewPool(t)
 	}
 	c.reads, c.writes = outbound.NewInline(pool(), base), pool()

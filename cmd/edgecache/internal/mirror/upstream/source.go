@@ -3,6 +3,7 @@
 package upstream
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,6 +30,7 @@ type Source struct {
 	queries       *servers              // for the fetches of a [mirror.Content]
 	auth          *authentication.Login // nil: none
 	hosts         secondHosts
+	timeout       *headTimeout
 	identity      string
 	settings      map[*mirror.Rule]string // see [Source.identify]
 	refusal       *refusal
@@ -49,16 +51,29 @@ func New(o mirror.Options) (*Source, error) {
 	}
 	config, tlsErr := o.TLS.Config(outbound.CAReplace)
 	token, tokenErr := outbound.Token("token", o.Token, o.TokenFile).Renewed(o.Logger)
-	hosts, hostsErr := newSecondHosts(&o)
+	timeout := new(headTimeout)
+	timeout.set(o.Timeout)
+	hosts, hostsErr := newSecondHosts(&o, timeout)
 	auth, authErr := openAuth(&o, bases)
 	if err := errors.Join(tlsErr, tokenErr, hostsErr, authErr); err != nil {
 		return nil, err
 	}
-	s := &Source{options: o, base: bases[0], ownCredential: o.OwnCredential(), token: token, hosts: hosts, refusal: new(refusal), tokens: newTokens(), quotas: newQuotas(), auth: auth}
-	s.passes = s.openServers(bases, config)
-	s.reads, s.queries = s.passes.forFetches(false), s.passes.forFetches(true)
+	s := &Source{options: o, base: bases[0], ownCredential: o.OwnCredential(), token: token, hosts: hosts, timeout: timeout, refusal: new(refusal), tokens: newTokens(), quotas: newQuotas(), auth: auth}
+	s.useServers(*s.openServers(bases, config))
 	s.identify()
 	return s, nil
+}
+
+// WithInherited returns a source that has the connections of s, and the keys that a leaf learns after it has opened s.
+// The timeout belongs to the connections, so it changes for s too.
+func (s *Source) WithInherited(o *mirror.Options) *Source {
+	next := *s
+	next.hosts.Hosts = mirror.ParseHosts(o.Hosts)
+	next.options.PreserveHost, next.options.ContainerRegistry, next.options.Credentials = o.PreserveHost, o.ContainerRegistry, o.Credentials
+	next.options.Website, next.options.Timeout = o.Website, cmp.Or(o.Timeout, s.options.Timeout)
+	next.timeout.set(next.options.Timeout)
+	next.useServers(*s.passes)
+	return &next
 }
 
 // Can implements [registry.Source].
