@@ -8,3 +8,6 @@ import "time"
 // the time that the machine slept, and a node that wakes up may report itself
 // as synced for some seconds.
 func Now() (t time.Duration, ok bool) { return 0, false }
+
+// Slept returns false, for the same reason.
+func Slept() (t time.Duration, ok bool) { return 0, false }

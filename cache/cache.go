@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/edgecache/edgecache/boottime"
 	"github.com/edgecache/edgecache/cache/internal/generation"
 	"github.com/edgecache/edgecache/cache/internal/subscription"
 	"github.com/edgecache/edgecache/internal/base/workers"
@@ -129,7 +130,7 @@ func (c *Cache) Open() error {
 	if err := c.fence.journal.Generations(c.fence.restore); err != nil {
 		return fmt.Errorf("journal: %w", err)
 	}
-	c.wg.Go(func() { c.times.follow(c.ctx) })
+	c.wg.Go(func() { c.times.follow(c.ctx, boottime.Slept) })
 	c.wg.Go(c.refresher.run)
 	c.wg.Go(c.watches.endIdleWatches)
 	c.wg.Go(c.watches.settle)

@@ -4,8 +4,6 @@ import (
 	"context"
 	"sync/atomic"
 	"time"
-
-	"github.com/edgecache/edgecache/boottime"
 )
 
 // A timekeeper tells cache time: the time since the cache was made. All ages
@@ -34,13 +32,12 @@ func (t *timekeeper) at(read time.Time) time.Duration {
 // can be too small for so long after the machine wakes.
 const sleepCheck = time.Second
 
-// follow adds the time that the machine sleeps to slept, until ctx ends.
-func (t *timekeeper) follow(ctx context.Context) {
-	boot, ok := boottime.Now()
+// follow adds the time that the machine sleeps to slept, until ctx ends. asleep is [boottime.Slept].
+func (t *timekeeper) follow(ctx context.Context, asleep func() (time.Duration, bool)) {
+	counted, ok := asleep()
 	if !ok {
 		return
 	}
-	awake := time.Since(t.start)
 	tick := time.NewTicker(sleepCheck)
 	defer tick.Stop()
 	for {
@@ -49,11 +46,9 @@ func (t *timekeeper) follow(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
-		nowBoot, _ := boottime.Now()
-		nowAwake := time.Since(t.start)
-		if gap := (nowBoot - boot) - (nowAwake - awake); gap > sleepCheck {
-			t.slept.Add(int64(gap))
-			boot, awake = nowBoot, nowAwake
+		if total, _ := asleep(); total-counted > sleepCheck {
+			t.slept.Add(int64(total - counted))
+			counted = total
 		}
 	}
 }
