@@ -66,6 +66,8 @@ type disk struct {
 	lacking    lacking
 	kept       *scratch.Ring // see disk_kept.go; nil: no read is kept
 	doorkeeper doorkeeper
+
+	unlisted map[registry.Key]time.Duration // since when a list lacks each key, see disk_unlisted.go
 }
 
 // A write is the newest change of a key that is not on disk yet.
@@ -79,7 +81,7 @@ type write struct {
 
 func newDisk(c *core, r *refresher, s Store) *disk {
 	d := &disk{core: c, refresher: r, store: s, wake: make(chan struct{}, 1), drained: make(chan struct{}, 1),
-		quit: make(chan struct{}), loaded: make(chan struct{}), lacking: lacking{seed: maphash.MakeSeed()},
+		quit: make(chan struct{}), loaded: make(chan struct{}), lacking: lacking{seed: maphash.MakeSeed()}, unlisted: map[registry.Key]time.Duration{},
 		pending: map[registry.Key]*write{}, writing: map[registry.Key]*write{}, readsByKey: map[registry.Key]*diskRead{}}
 	d.responseReads, d.detours = make(chan struct{}, maxResponseReads), make(chan struct{}, maxDetours)
 	c.mem.evicted = &evictedSince{seed: maphash.MakeSeed()}

@@ -27,6 +27,7 @@ func (d *disk) start() {
 	go d.runWriter()
 	d.spawnLocked(d.load)
 	d.spawnLocked(d.keepLists)
+	d.spawnLocked(d.followLists)
 	d.spawnLocked(d.keepUses)
 	d.spawnLocked(d.deleteGoneRegistries)
 	d.order.Unlock()

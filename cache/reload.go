@@ -289,6 +289,7 @@ func (l *nameList) inherit(old *nameList) {
 	l.lastConfirmed.Store(old.lastConfirmed.Load())
 	l.lastInvalidation.Store(old.lastInvalidation.Load())
 	l.lastHard.Store(old.lastHard.Load())
+	l.compared.Store(old.compared.Load())
 	l.listedAsOf.Store(old.listedAsOf.Load())
 	old.mu.Lock()
 	l.changedIndex = old.changedIndex

@@ -35,6 +35,7 @@ type nameList struct {
 	missed           atomic.Pointer[sighting]         // the last record that came of a name which the list lacked; nil: none
 	took             atomic.Int64                     // the duration of the last call that brought a list
 	declined         atomic.Bool                      // the source has said that its configuration has no list
+	compared         atomic.Bool                      // the disk has been searched for names that the list lacks, or is being searched
 
 	mu           sync.Mutex        // protects the fields below
 	loading      chan struct{}     // closed when the load under way ends; nil: there is none

@@ -227,6 +227,9 @@ func (ls *lists) recheckName(u *upstream, name string, gone bool) {
 	if held == nil {
 		ls.receipts.doubtLocked(key)
 	}
+	if gone {
+		ls.fills.disk.noteUnlistedLocked(u, name)
+	}
 	contradicted := held != nil && (held.rec != nil) == gone
 	if contradicted || ls.flights[key] != nil {
 		ls.fills.noteChangeLocked(key, registry.Revision{})
