@@ -60,16 +60,19 @@ func (n *Node) apply(ctx context.Context, c change) error {
 		filters.Abandon()
 		return err
 	}
+	remembered := n.reloads.former.handlerMemory // the mirrors and the leaves get their needs from the new memory
+	n.reloads.former.handlerMemory = remembered.after(chainsOf(filters.Handlers(), next), n.handlerVote)
 	feeds, err := n.reopenFeeds(&c, opened)
 	if err == nil {
 		err = n.takeOver(ctx, &c, opened)
 	}
 	if err != nil {
+		n.reloads.former.handlerMemory = remembered
 		filters.Abandon()
 		return errors.Join(err, opened.close(n.sources))
 	}
 	n.startFeeds(feeds)
-	filters.Commit()
+	n.commitHandlers(remembered, filters.Commit)
 	n.config = c.config
 	n.mirrors.configured(c.config, n.log)
 	n.patterns.configure(c.config)

@@ -32,8 +32,13 @@ func checkHandlers(cfg *config.Config, handlers []web.Named) error {
 	return errors.Join(errs...)
 }
 
-// handlers returns the handlers of a plan. One that lags refuses the requests that it covers, as in [Node.filters].
+// handlers returns the handlers that requests meet.
 func (n *Node) handlers(plan *handlerPlan) []web.Named {
+	return n.reloads.former.withRefusal(n.plannedHandlers(plan))
+}
+
+// plannedHandlers returns the handlers of a plan. One that lags refuses the requests that it covers, as in [Node.filters].
+func (n *Node) plannedHandlers(plan *handlerPlan) []web.Named {
 	lags := n.rollouts.Lags() // first, because a lag ends after the new version has taken over
 	planned := plan.Load()    // likewise
 	list := n.plugins.Handlers()
@@ -44,38 +49,40 @@ func (n *Node) handlers(plan *handlerPlan) []web.Named {
 		if web.Find(list, lag.Plugin) != nil && (*n.managed.Load())[lag.Plugin].kind == guest.KindFilter {
 			list = slices.Clone(list)
 			h := web.Find(list, lag.Plugin)
-			h.Handler, h.Version = laggingHandler(lag.Reason), 0
+			h.Handler, h.Version = refusingHandler(lag.Reason), 0
 		}
 	}
 	return list
 }
 
-// A laggingHandler has the reason why it answers nobody.
-type laggingHandler string
+// A refusingHandler has the reason why it answers nobody.
+type refusingHandler string
 
-func (why laggingHandler) Handle(context.Context, web.Call) (*web.Result, error) {
+func (why refusingHandler) Handle(context.Context, web.Call) (*web.Result, error) {
 	return nil, fmt.Errorf("%w: %s", web.ErrBusy, why)
 }
 
-func (laggingHandler) Kept() {}
+func (refusingHandler) Kept() {}
 
 // A neededHandler is one without which no node may answer for a mirror. Its JSON is on the wire and on disk.
 type neededHandler struct {
 	Name     string
 	Services []string `json:",omitempty"` // the globs that it must cover; none: the members agree on none
 
-	byPeers bool // the other members demand more of it than this member has
+	byPeers bool // the other members demand, or may demand, more of it than this member has
 }
 
 // neededBy returns the handlers of a member's mirror, in their order. The caller holds
 // n.reloading, or the node does not run yet.
 func (n *Node) neededBy(mirror string) (needs []neededHandler) {
-	for _, h := range n.handlers(n.planned) {
+	for _, h := range n.plannedHandlers(n.planned) {
 		if registry.MatchAny(h.Registries, mirror) {
 			needs = append(needs, neededHandler{Name: h.Name, Services: orAll(h.Services)})
 		}
 	}
-	for _, f := range n.peerHandlers {
+	lacked := slices.Concat(n.peerHandlers, n.reloads.former.dropped)
+	slices.SortFunc(lacked, handlerFact.compare)
+	for _, f := range slices.Compact(lacked) {
 		if f.Mirror == mirror {
 			needs = f.addTo(needs)
 		}
@@ -159,9 +166,13 @@ func (n *Node) handlerFaults() (faults []fault.Fault) {
 		if len(need.Services) > 0 {
 			keys += fmt.Sprintf(`, services: ["%s"]`, strings.Join(need.Services, `", "`))
 		}
+		who := "the members answer"
+		remedy := fmt.Sprintf("give filters an entry {name: %s, plugin: …, %s}, in the same order as on the members, and reload", need.Name, keys)
+		if n.reloads.former.refuses(p.name) {
+			who, remedy = "it has answered", remedy+"; if the change is meant, make it on the other members too, and let this one reach them"
+		}
 		faults = append(faults, fault.WithRemedy(fault.MirrorUnusable, p.name,
-			fmt.Sprintf("mirror %s: the members answer through the handler %s, which this node lacks, or has for fewer paths or in another order, so it refuses all requests", p.name, need.Name),
-			fmt.Sprintf("give filters an entry {name: %s, plugin: …, %s}, in the same order as on the members, and reload", need.Name, keys)))
+			fmt.Sprintf("mirror %s: %s through the handler %s, which this node lacks, or has for fewer paths or in another order, so it refuses all requests", p.name, who, need.Name), remedy))
 	}
 	return faults
 }

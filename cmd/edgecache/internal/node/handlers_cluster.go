@@ -27,12 +27,13 @@ import (
 // fewer paths or in another order. If one member were enough, the first reload that adds a handler
 // would take out all others. A new member cannot know what it lacks, so it refuses all mirrors until
 // it has heard the cluster once. Its disk keeps what it has heard, and no later outage makes it refuse.
+// handlers_former.go covers the handlers that the member has had itself.
 
 const (
 	peerHandlersEvery = time.Second           // the time between two looks at the others' handlers
 	firstLookEvery    = 20 * time.Millisecond // the same for a new member, whose clients wait
-	// joinPatience is how long a new member keeps its ports closed. That usually suffices to
-	// enter a cluster, so clients that ignore /readyz get no refusal.
+	// joinPatience is how long a member that is new, or has dropped a handler, keeps its ports closed.
+	// That usually suffices to enter a cluster, so clients that ignore /readyz get no refusal.
 	joinPatience = 2 * time.Second
 
 	neededHandlersFile = "needed-handlers.json"
@@ -69,6 +70,11 @@ func announcedChains(said *duty.Announcement) handlerChains {
 		}
 	}
 	return chains
+}
+
+// chainsOf returns the chains of this node, as the other members will see them.
+func chainsOf(handlers []web.Named, cfg *config.Config) handlerChains {
+	return announcedChains(&duty.Announcement{Plugins: handlerFingerprints(handlers, cfg.MirrorNames())})
 }
 
 // facts returns all that other members may be held to.
@@ -182,9 +188,23 @@ func lackedFacts(members []duty.Member, before []handlerFact) []handlerFact {
 // isUnheard reports whether the lacked facts are those of a member that has never heard its cluster.
 func isUnheard(lacked []handlerFact) bool { return slices.Contains(lacked, handlerFact{}) }
 
-// readPeerHandlers returns the facts that a member lacked before its restart. A disk without that
+// readPeerHandlers loads the node's memory of its own handlers, and returns the facts that it lacks of
+// the others. A member whose memory is damaged does not know what it has dropped, so it counts as new.
+func (n *Node) readPeerHandlers(cfg *config.Config) []handlerFact {
+	former := &n.reloads.former
+	err := former.read(cfg.InDataDir(formerHandlersFile))
+	former.handlerMemory = former.after(chainsOf(n.plugins.Handlers(), cfg), n.handlerVote)
+	former.refuse(former.dropped)
+	if err != nil && cfg.Clustered() {
+		n.log.Warn("the handlers that this member had cannot be read; it refuses its mirrors until it has heard the others", "file", former.file, "err", err)
+		return []handlerFact{{}}
+	}
+	return n.readLackedFacts(cfg)
+}
+
+// readLackedFacts returns the facts that a member lacked before its restart. A disk without that
 // file is new, unless it has been in a cluster of an older release, or has served a mirror alone.
-func (n *Node) readPeerHandlers(cfg *config.Config) (lacked []handlerFact) {
+func (n *Node) readLackedFacts(cfg *config.Config) (lacked []handlerFact) {
 	if !cfg.Clustered() || n.disk == nil {
 		return nil
 	}
@@ -223,11 +243,15 @@ func (n *Node) hearsCluster(ctx context.Context, heard []duty.Member) bool {
 	}
 	members := n.gossip.Members(ctx)
 	for _, m := range members {
-		if m.State == "alive" && !slices.ContainsFunc(heard, func(h duty.Member) bool { return protocol.NodeID(h.ID).String() == m.ID }) {
+		if m.State == "alive" && indexOfMember(heard, m.ID) < 0 {
 			return false
 		}
 	}
 	return len(members) > 0
+}
+
+func indexOfMember(heard []duty.Member, id string) int {
+	return slices.IndexFunc(heard, func(m duty.Member) bool { return protocol.NodeID(m.ID).String() == id })
 }
 
 // compareHandlers brings the needs of the mirrors in step with what the members have announced. The needs
@@ -238,19 +262,28 @@ func (n *Node) compareHandlers(heard []duty.Member) (lacked []handlerFact) {
 	// The member's own announcement follows a reload a moment later, so it may still name a handler that has gone.
 	own := duty.Member{Self: true, Said: &duty.Announcement{Plugins: handlerFingerprints(n.plugins.Handlers(), n.config.MirrorNames())}}
 	members := append(slices.DeleteFunc(slices.Clone(heard), func(m duty.Member) bool { return m.Self }), own)
-	if lacked = lackedFacts(members, n.peerHandlers); slices.Equal(lacked, n.peerHandlers) {
+	former := &n.reloads.former
+	dropped := former.dropped
+	former.handlerMemory = former.after(announcedChains(own.Said), n.handlerVote)
+	former.save(n.log)
+	if lacked = lackedFacts(members, n.peerHandlers); slices.Equal(lacked, n.peerHandlers) && slices.Equal(dropped, former.dropped) {
 		return lacked
 	}
 	n.savePeerHandlers(lacked)
 	n.peerHandlers = lacked
 	n.inherited.Store(n.inheritedOf(n.config))
 	n.moveMirrors()
+	former.refuse(former.dropped)
 	n.tellLeaves()
 	return lacked
 }
 
-// followPeerHandlers compares the handlers of the members again and again, until the node closes.
+// followPeerHandlers stores the handlers of the start, and compares those of the members again and again, until the node closes.
 func (n *Node) followPeerHandlers() {
+	n.reloading.Lock()
+	n.reloads.former.save(n.log)
+	mirrors := n.config.MirrorNames()
+	n.reloading.Unlock()
 	if n.gossip == nil {
 		return
 	}
@@ -263,8 +296,11 @@ func (n *Node) followPeerHandlers() {
 	ctx, stop := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	n.onClose(func() { stop(); running.Wait() })
+	awaitsOthers := func() bool {
+		return n.inherited.Load().awaitsCluster() || slices.ContainsFunc(mirrors, n.reloads.former.refuses)
+	}
 	look(ctx)
-	for began := time.Now(); n.inherited.Load().awaitsCluster() && time.Since(began) < joinPatience; look(ctx) {
+	for began := time.Now(); awaitsOthers() && time.Since(began) < joinPatience; look(ctx) {
 		time.Sleep(firstLookEvery)
 	}
 	running.Go(func() {

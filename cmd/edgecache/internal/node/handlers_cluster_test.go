@@ -25,7 +25,7 @@ func membersWith(words string) (members []duty.Member) {
 		}
 		m := duty.Member{Self: i == 0}
 		if word != "old" {
-			m.Said = &duty.Announcement{Plugins: append(handlerFingerprints(handlers, []string{"api"}), duty.Plugin{Name: "plugin zone"})}
+			m.Said = &duty.Announcement{Registries: []duty.Duty{{Name: "api"}}, Plugins: append(handlerFingerprints(handlers, []string{"api"}), duty.Plugin{Name: "plugin zone"})}
 		}
 		members = append(members, m)
 	}

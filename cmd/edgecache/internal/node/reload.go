@@ -18,6 +18,7 @@ type reloads struct {
 	done, refused atomic.Uint64
 	lastRefused   atomic.Bool
 	edits         edits
+	former        formerHandlers // those that a reload may not simply drop
 }
 
 // load is [config.Source.Load], and also returns the text of the file.
