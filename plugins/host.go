@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/internal/plugin/web"
 	"github.com/edgecache/edgecache/plugins/adapter"
 	"github.com/edgecache/edgecache/plugins/filter"
@@ -181,12 +182,20 @@ func (h *Host) Status() []registry.PluginStatus {
 	return append(append(list, h.filters.Status()...), h.adapters.Status()...)
 }
 
-// Degraded returns a line for each filter whose breaker is open. Adapters have the
-// breakers of their registries.
-func (h *Host) Degraded() []string { return h.filters.Degraded() }
+// Degraded returns the texts of [Host.Faults].
+func (h *Host) Degraded() []string { return fault.Texts(h.Faults()) }
 
-// Faults is [Host.Degraded] as values.
-func (h *Host) Faults() []registry.Fault { return h.filters.Faults() }
+// Faults returns one for each filter or handler that fails, and for each plugin that runs an
+// older version than that of its file. The failures of adapters are those of their registries.
+func (h *Host) Faults() []registry.Fault {
+	faults := h.filters.Faults()
+	for _, s := range h.adapters.Status() {
+		if s.Error != "" {
+			faults = append(faults, fault.OfOutdatedPlugin(s.Name))
+		}
+	}
+	return faults
+}
 
 // Close waits for the calls under way, and closes all filters. The adapters
 // must be closed before.

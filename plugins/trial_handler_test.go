@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgecache/edgecache/internal/plugin/loss"
 	"github.com/edgecache/edgecache/internal/plugin/web"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/plugins"
@@ -18,7 +19,7 @@ import (
 func handlerEntry(t *testing.T, body string) filter.Options {
 	o := filter.Defaults()
 	o.Name, o.Plugin = "h", filepath.Join(t.TempDir(), "h.js")
-	testkit.WriteFile(t, o.Plugin, "/* edgecache\nname: h\nkind: handler\n*/\nexport default { async fetch(request) { const path = new URL(request.url).pathname; "+body+" } };")
+	testkit.WriteFile(t, o.Plugin, "/* edgecache\nname: h\nkind: handler\n*/\nexport default { async fetch(request, env, ctx) { const path = new URL(request.url).pathname; "+body+" } };")
 	return o
 }
 
@@ -105,7 +106,8 @@ func TestAHandlersNewVersionIsComparedOnSampledReads(t *testing.T) {
 		{"the same", "", 2, 0, "", ""},
 		{"a header", `return new Response(path, {headers: {"x-for": tenant || "-"}});`, 2, 2, "X-For", ""},
 		{"a body for one tenant", `if (tenant) return fetch("/" + tenant);`, 2, 1, "another body", ""},
-		{"a denial", `if (tenant) return new Response(null, {status: 403});`, 2, 1, "status 403", "1 of 2 requests"},
+		{"a refusal", `if (tenant) return new Response(null, {status: 403});`, 2, 1, "status 403", ""},
+		{"a lost route", `if (tenant) return new Response(null, {status: 404});`, 2, 1, "status 404", "1 of 2 requests"},
 		{"an exception", `if (tenant) throw new Error(tenant + request.url);`, 2, 1, "guest", "fails for 1 of 2 requests"},
 		{"a router's exception", `if (tenant) return new Response(tenant, {status: 500});`, 2, 1, "status 500", "fails for 1 of 2 requests"},
 		{"the clock", `return new Response(String(Date.now()));`, 0, 0, "", ""},
@@ -148,5 +150,49 @@ func TestOnlyTheFailuresThatAHandlersFormerVersionLacksAreNew(t *testing.T) {
 	}
 	if fresh, err := h.RecheckFilter(t.Context(), former); fresh != 1 || err != nil {
 		t.Errorf("%d new failures, want 1: %v", fresh, err)
+	}
+}
+
+func TestAGuardsTrialCountsRefusalsAndAdmissionsApartFromFailures(t *testing.T) {
+	const admits, passes = `return ctx.admit();`, `return fetch(path);`
+	status := func(code string) string { return `return new Response(null, {status: ` + code + `});` }
+	h := hostOf(t, handlerEntry(t, admits))
+	if _, err := h.Handlers()[0].Handle(t.Context(), &clientCall{method: "GET", path: "/a"}); err != nil {
+		t.Fatal(err)
+	}
+	strict, _ := loss.Parse("0%")
+	for _, row := range []struct{ was, is, change string }{
+		{admits, status("403"), "refuses"},
+		{admits, status("404"), "refuses"},
+		{admits, status("302"), "refuses"},
+		{admits, `return ctx.admit({until: 1000});`, "refuses"},
+		{passes, status("401"), "refuses"},
+		{passes, "Date.now(); " + status("403"), "refuses"},
+		{admits, status("503"), "vanishes"},
+		{admits, `throw new Error("no");`, "fails"},
+		{status("302"), admits, "admits"},
+		{"Date.now(); " + status("403"), admits, "admits"},
+		{status("401"), passes, "admits"},
+		{status("401"), status("302"), "differs"},
+		{status("404"), passes, "differs"},
+	} {
+		if err := h.Switch(handlerEntry(t, row.was)); err != nil {
+			t.Fatal(err)
+		}
+		c, err := h.StageFilter(t.Context(), handlerEntry(t, row.is), nil, &held{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		r := c.Report()
+		refused, warned := row.change == "vanishes" || row.change == "fails", row.change == "refuses" || row.change == "admits"
+		if len(r.Differences) != 1 || r.Differences[0].Change != row.change || (r.Refusal != "") != refused {
+			t.Errorf("%v: %+v", row, r)
+		}
+		if strings.Contains(c.Warning(), row.change+" 1 of 1") != warned {
+			t.Errorf("%v: the warning is %q", row, c.Warning())
+		}
+		if row.change == "refuses" && strict.Refusal(c.New, r.Losses) == "" {
+			t.Errorf("%v passes a limit of 0%%", row)
+		}
 	}
 }

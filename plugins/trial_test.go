@@ -230,6 +230,9 @@ func TestARefusedVersionDoesNotRunAfterARestart(t *testing.T) {
 		if s := h.Status()[0]; s.SHA256 != hashOf(runs) || (s.Error == "") != (why == "") || !strings.Contains(s.Error, why) {
 			t.Fatalf("%+v, want %q", s, why)
 		}
+		if degraded := h.Degraded(); (degraded == nil) != (why == "") {
+			t.Errorf("degraded: %q, after %q", degraded, why)
+		}
 		return h
 	}
 	refuse := func() {
@@ -280,6 +283,9 @@ func TestARefusedAdapterDoesNotRunAfterARestart(t *testing.T) {
 		}
 		if _, err := a.Lookup(t.Context(), "s0", nil); err != nil || !strings.Contains(a.Status().Error, why) {
 			t.Errorf("%v, %+v; want %q", err, a.Status(), why)
+		}
+		if degraded := h.Degraded(); (degraded == nil) != (why == "") {
+			t.Errorf("degraded: %q, after %q", degraded, why)
 		}
 		testkit.WriteFile(t, o.Plugin, strings.ReplaceAll(string(module), "/s/", "/x/"))
 		try(t, h, nil, []adapter.Options{o}, 100)

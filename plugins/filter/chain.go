@@ -190,10 +190,14 @@ func (c *Chain) Status() (list []registry.PluginStatus) {
 // Degraded returns the texts of [Chain.Faults].
 func (c *Chain) Degraded() (lines []string) { return fault.Texts(c.Faults()) }
 
-// Faults returns one for each filter whose breaker is open, and for each handler that fails.
+// Faults returns one for each filter whose breaker is open, for each handler that fails, and for each
+// of either that runs an older version than that of its file.
 func (c *Chain) Faults() (list []registry.Fault) {
 	const mostNamed = 3
 	for _, f := range *c.runs.Load() {
+		if f.isOutdated() {
+			list = append(list, fault.OfOutdatedPlugin(f.name))
+		}
 		if h, ok := f.running().(*handling); ok && h.Failing() {
 			failing := fault.New(fault.HandlerFailing, f.name, "handler %s has failed a request within the last minute", f.name)
 			failing.Remedy = "`edgecache plugin failures " + f.name + "` says why"

@@ -114,6 +114,9 @@ func (c *change) commit() (old version) {
 		old = f.running()
 		f.generations++
 	}
+	if old != nil { // a deploy ends an earlier refusal too
+		f.failed = ""
+	}
 	switch v := c.after().(type) {
 	case *generation:
 		v.failsOpen.Store(!c.options.failsClosed(&v.Module.Manifest))
@@ -249,6 +252,14 @@ func verdictFailure(err error) *guest.Failure {
 		return guest.Fail("guest", err)
 	}
 	return guest.Fail("verdict", err)
+}
+
+// isOutdated reports whether the configuration names another version than the one that runs.
+func (f *Filter) isOutdated() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	h := f.handler.Load()
+	return f.failed != "" || h != nil && h.file.replaced.Load()
 }
 
 // Status describes the filter.

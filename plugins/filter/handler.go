@@ -24,6 +24,7 @@ type handling struct {
 	bindings map[string]web.Binding
 	reads    *reads // of its entry
 	doubts   doubts[web.Sample]
+	file     handlerFile
 }
 
 func newHandling(o *Options, m *guest.Module, logger *slog.Logger, s *guest.Stats, r *reads) (*handling, error) {
@@ -71,6 +72,7 @@ func (h *handling) describe(s *registry.PluginStatus) {
 }
 
 func (h *handling) idle() {
+	h.file.look(h.Module)
 	h.doubts.forget()
 	reopen(h.reads[:])
 	h.CleanUp()

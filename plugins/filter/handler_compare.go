@@ -59,9 +59,17 @@ func (t *handlerTrial) compare(ctx context.Context, r *read) {
 	}
 	t.overran = isOverrun(is.err) || ctx.Err() != nil
 	d := guest.Difference{Key: registry.Key{Name: "/" + r.path}, Request: "the method GET", Running: was.String(), New: is.String()}
+	if !is.failed() {
+		d.Change = t.accessChange(ctx, r, &was, &is)
+	}
+	measures := was.served() && !is.failed() && !t.meant
+	if measures {
+		t.measureRefusal(d)
+	}
 	switch how := is.differs(&was); {
 	case is.failed():
 		d.Change = guest.ChangeFails
+	case d.Change != "":
 	case how == "":
 	case was.volatile || is.volatile || !t.steady(ctx, r, &was):
 		return
@@ -71,12 +79,39 @@ func (t *handlerTrial) compare(ctx context.Context, r *read) {
 		d.Change, d.New = guest.ChangeDiffers, d.New+how
 	}
 	t.Requests++
-	if was.served() && !is.failed() && !t.meant {
+	if measures {
 		t.MeasureOne("requests", d.Change == guest.ChangeVanishes, d)
 	}
 	if d.Change != "" {
 		t.Differences = append(t.Differences, d)
 	}
+}
+
+// accessChange says whether the new version refuses or admits a request unlike the running one, or is "".
+// That counts for volatile responses too, because most guards read the clock.
+func (t *handlerTrial) accessChange(ctx context.Context, r *read, was, is *response) (change guest.Change) {
+	switch {
+	case is.refusesUnlike(was):
+		change = guest.ChangeRefuses
+	case was.refusesUnlike(is) && is.status < http.StatusMultipleChoices: // a redirect may lead to a login
+		change = guest.ChangeAdmits
+	default:
+		return ""
+	}
+	if again := t.old.answer(ctx, r.again); again.err != nil || again.status != was.status { // see steady
+		return ""
+	}
+	return change
+}
+
+// measureRefusal counts refusals as a usual loss. They are a guard's job, and a revoked key may be in
+// every sampled request, so they stop a version only if the operator has set a limit.
+func (t *handlerTrial) measureRefusal(d guest.Difference) {
+	l := registry.PluginLoss{What: "admitted requests", Of: 1, Usual: true}
+	if d.Change == guest.ChangeRefuses {
+		l.Lost = 1
+	}
+	t.Measure(l, d)
 }
 
 // steady reports whether the running version gives the same response once more. Otherwise
@@ -90,6 +125,15 @@ func (t *handlerTrial) steady(ctx context.Context, r *read, was *response) bool 
 func (r *response) failed() bool { return r.err != nil || r.status == http.StatusInternalServerError }
 
 func (r *response) served() bool { return r.status < http.StatusBadRequest }
+
+// refusesUnlike reports whether r turns away a request that the other response lets in. A handler that gives
+// verdicts may refuse with any redirect or client error. For the others, only 401 and 403 are no mistake.
+func (r *response) refusesUnlike(other *response) bool {
+	if other.status == 0 {
+		return r.status >= http.StatusMultipleChoices && r.status < http.StatusInternalServerError
+	}
+	return other.served() && (r.status == http.StatusUnauthorized || r.status == http.StatusForbidden)
+}
 
 // differs says in what two responses differ, or is "". Values and bodies may be secret.
 func (r *response) differs(from *response) (how string) {

@@ -11,6 +11,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/edgecache/edgecache/internal/plugin/web"
 	"github.com/edgecache/edgecache/plugins/guest"
@@ -61,6 +62,9 @@ func (p *handlerProbe) answer(ctx context.Context, again web.Sample) (out respon
 	}
 	out = response{status: result.Status, header: result.Header, length: result.Body.Length, volatile: result.Volatile}
 	defer result.Body.Close()
+	if v := result.Verdict; v != nil && !v.Until.IsZero() && v.Until.Before(time.Now()) { // as the mirror would answer
+		return response{status: http.StatusForbidden}
+	}
 	if result.Body.Flows { // it may never end, and another run may send it whole
 		out.volatile = true
 		return out

@@ -77,6 +77,8 @@ const (
 	ChangeFails     Change = "fails"     // by its own fault
 	ChangeUnreached Change = "unreached" // it gets no answer from the registry
 	ChangeVanishes  Change = "vanishes"  // it does not find the name, denies it, or leaves no instance
+	ChangeAdmits    Change = "admits"    // a handler lets in a request that the running version refuses
+	ChangeRefuses   Change = "refuses"   // the reverse
 	ChangeDiffers   Change = "differs"
 )
 
@@ -121,6 +123,8 @@ func (c *Comparison) Refusal() error {
 	hint := ""
 	if c.running != nil && c.running.Same(c.Candidate.Module) { // see [Cache.KeepRefusal]
 		hint = ", and otherwise take the new settings out of the file, because a restart applies them"
+	} else if c.Candidate.isHandler() {
+		hint = ", and otherwise put the former version back, because a restart takes the file"
 	}
 	return fmt.Errorf("%s; if that is meant, reload with --force (?force=true)%s", why, hint)
 }
@@ -170,7 +174,21 @@ func examples(list []Difference) string {
 	return strings.Join(texts, ", ")
 }
 
-// Log writes a line that sums the comparison up.
+// Warning says whom the new version of a handler admits or refuses unlike the running one, or is "".
+func (c *Comparison) Warning() string {
+	var parts []string
+	for _, is := range [][2]Change{{ChangeAdmits, ChangeRefuses}, {ChangeRefuses, ChangeAdmits}} {
+		if list := slices.DeleteFunc(slices.Clone(c.Differences), func(d Difference) bool { return d.Change != is[0] }); len(list) > 0 {
+			parts = append(parts, fmt.Sprintf("the new version %s %d of %d sampled requests, which the former one %s: %s", is[0], len(list), c.Requests, is[1], examples(list)))
+		}
+	}
+	return outbound.Redact(strings.Join(parts, "; "))
+}
+
+// Log writes a line that sums the comparison up, and one for its warning.
 func (c *Comparison) Log(to *slog.Logger) {
 	to.Info("plugins: a new version was tried", c.Kind, c.Name, "version", c.New, "names", c.Compared, "differences", len(c.Differences), "examples", examples(c.Differences))
+	if warning := c.Warning(); warning != "" {
+		to.Warn("plugins: a new version changes who is admitted", KindHandler, c.Name, "version", c.New, "change", warning)
+	}
 }

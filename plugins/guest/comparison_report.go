@@ -15,7 +15,7 @@ func (c *Comparison) Report() *registry.PluginTrial {
 	shown := func(text string) string { return fmt.Sprintf("%.*s", longest, outbound.Redact(text)) }
 	t := &registry.PluginTrial{Names: c.Compared, Requests: c.Requests, Calls: c.Calls, Unanswered: c.Unanswered,
 		Differing: len(c.Differences), Refusal: outbound.Redact(c.objection()), Fault: outbound.Redact(c.fault()), Losses: c.lossList()}
-	order := []Change{ChangeFails, ChangeUnreached, ChangeVanishes, ChangeDiffers}
+	order := []Change{ChangeAdmits, ChangeFails, ChangeUnreached, ChangeVanishes, ChangeRefuses, ChangeDiffers}
 	list := slices.SortedStableFunc(slices.Values(c.Differences), func(a, b Difference) int {
 		return cmp.Compare(slices.Index(order, a.Change), slices.Index(order, b.Change))
 	})

@@ -16,6 +16,10 @@ type Candidate struct {
 	Settings string // identifies what the configuration tells the module
 }
 
+// isHandler reports whether the candidate may be a guard. A start takes such a version even if
+// a trial has refused it, because the one that ran last may admit whom this one keeps out.
+func (v Candidate) isHandler() bool { return v.Module != nil && v.Module.Manifest.Kind == KindHandler }
+
 // A refusal says that a trial has refused a candidate. A start has nothing to try a version
 // on, so the refusal is kept beside the module that ran last, and goes when that is replaced.
 type refusal struct {
@@ -34,7 +38,7 @@ func (c *Cache) refusalPath(v Candidate) string {
 // KeepRefusal makes [Cache.Refusal] return why the new version of a comparison was refused.
 // A refusal of settings alone is not kept, since the module that ran last would get them too.
 func (c *Cache) KeepRefusal(of *Comparison, why error) {
-	if !c.keeps || of.running.Same(of.Candidate.Module) {
+	if !c.keeps || of.Candidate.isHandler() || of.running.Same(of.Candidate.Module) {
 		return
 	}
 	text, _ := json.Marshal(refusal{Why: why.Error(), Running: of.running.SHA256}) // strings cannot fail
@@ -46,8 +50,9 @@ func (c *Cache) KeepRefusal(of *Comparison, why error) {
 }
 
 // Refusal returns an error if a trial has refused a candidate since the plugin's module last changed.
+// It returns nil for a handler, also if an older release has kept a refusal.
 func (c *Cache) Refusal(v Candidate) error {
-	if !c.keeps {
+	if !c.keeps || v.isHandler() {
 		return nil
 	}
 	c.mu.Lock()

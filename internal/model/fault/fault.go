@@ -48,6 +48,7 @@ const (
 	FilterFailing  Kind = "filter_failing"
 	HandlerFailing Kind = "handler_failing"
 	PluginLagging  Kind = "plugin_lagging"
+	PluginOutdated Kind = "plugin_outdated"
 
 	StoreDown    Kind = "store_down"
 	StoreSlow    Kind = "store_slow"
@@ -95,6 +96,7 @@ var summaries = map[Kind]string{
 	FilterFailing:      "filter degraded",
 	HandlerFailing:     "plugin degraded",
 	PluginLagging:      "plugin degraded",
+	PluginOutdated:     "plugin degraded",
 	StoreDown:          "store down",
 	StoreSlow:          "store slow",
 	StoreFull:          "store full",
@@ -133,6 +135,13 @@ func New(kind Kind, subject, format string, args ...any) Fault {
 // WithRemedy returns a fault whose text ends with its remedy.
 func WithRemedy(kind Kind, subject, what, remedy string) Fault {
 	return Fault{Kind: kind, Subject: subject, Text: what + "; " + remedy, Remedy: remedy}
+}
+
+// OfOutdatedPlugin returns the fault of a plugin that does not run what the configuration names. It does not
+// quote the reason, which may have settings or the paths of requests.
+func OfOutdatedPlugin(name string) Fault {
+	return WithRemedy(PluginOutdated, name, "plugin "+name+": the node runs an older version than that of its file",
+		"run edgecache reload, which loads the file or says why not")
 }
 
 // What returns the text of a fault for a view that shows the remedy beside it.
