@@ -50,6 +50,7 @@ func TestAMemberGivesUpAHandlerOnlyWithMostMembers(t *testing.T) {
 }
 
 func TestNoMemberOrLeafServesWithoutItsGuardUntilMostMembersHaveRemovedIt(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	const read, refused, guarded = "GET /a?max-age=3600", `503 the handler "guard"`, "200 guarded one"
 	origin, guard := newStoreOrigin(t), fmt.Sprintf("filters: [{name: guard, plugin: %q}]\n", handlerFile(t, "guarded"))
@@ -137,6 +138,7 @@ func TestARequestThatBeganBeforeAReloadDoesNotPassTheDroppedGuard(t *testing.T) 
 }
 
 func TestANodeWithoutOtherMembersDropsAHandlerAsItsFileSays(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	origin, peer := originOf(t, "one"), testkit.Address(t)
 	guard := fmt.Sprintf("filters: [{name: guard, plugin: %q}]\n", handlerFile(t, "guarded"))
