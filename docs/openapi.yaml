@@ -3514,7 +3514,7 @@ components:
               registry: {type: string}
               service: {type: string}
               request: {type: string, description: "The names of the request's attributes, or list or watch."}
-              change: {type: string, enum: [fails, unreached, vanishes, differs]}
+              change: {type: string, enum: [admits, fails, unreached, vanishes, refuses, differs]}
               running: {type: string}
               new: {type: string}
     Plugin:
@@ -3553,6 +3553,7 @@ components:
         open_for: {type: array, items: {type: string}, description: "The services whose breaker is not closed. Left out if `breaker` is about all services."}
         unfiltered: {type: integer, description: "Answers that went out without the filter, because it failed."}
         calls: {type: integer}
+        warning: {type: string, description: "Whom a handler newly admits or refuses, by the trial of the last reload."}
         memoized: {type: integer, description: "Requests answered by a cached verdict, or by a handler's cached result."}
         skipped: {type: integer, description: Requests while the breaker was open.}
         failures: {type: object, additionalProperties: {type: integer}, description: "By kind: fuel, trap, exit, guest, busy; of filters verdict, frame, broken; of adapters output, deadline."}

@@ -103,7 +103,7 @@ type PluginDifference struct {
 	Registry string `json:"registry"`
 	Service  string `json:"service,omitempty"`
 	Request  string `json:"request,omitempty"` // which attributes the request had, never their values; or list, watch
-	Change   string `json:"change"`            // fails, unreached, vanishes, differs
+	Change   string `json:"change"`            // admits, fails, unreached, vanishes, refuses, differs
 	Running  string `json:"running"`
 	New      string `json:"new"`
 }

@@ -97,6 +97,12 @@ func reload(ctx context.Context, g *cli.Globals, what string, reloaded any, ask 
 	if err != nil {
 		return g.Explain(c.Address(), err)
 	}
+	plugins, _ := c.Plugins(ctx) // the reload has succeeded, and the node's log has the warnings too
+	for _, p := range plugins {
+		if p.Warning != "" {
+			fmt.Fprintln(g.Stderr, term.Clean("warning: "+p.Kind+" "+p.Name+": "+p.Warning))
+		}
+	}
 	if g.Output == "json" {
 		return g.PrintJSON(map[string]any{"reloaded": reloaded})
 	}

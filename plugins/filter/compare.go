@@ -16,12 +16,13 @@ import (
 )
 
 // Compare tries each filter that would replace a running one on records that the
-// node holds, and on sampled requests. It changes nothing.
+// node holds, and on sampled requests. It changes nothing that runs.
 func (c *Changes) Compare(ctx context.Context, held guest.Held) (list []guest.Comparison) {
 	for _, change := range c.list {
 		if change.filter.running() != nil && change.next != nil {
 			ctx, cancel := context.WithTimeout(ctx, guest.TrialTime)
-			list = append(list, change.compare(ctx, held))
+			found := change.compare(ctx, held)
+			list, change.warning = append(list, found), found.Warning()
 			cancel()
 		}
 	}

@@ -21,7 +21,7 @@ func (c *Chain) PrepareAs(o Options, m *guest.Module) (*Changes, error) {
 		return nil, err
 	}
 	next := c.Unchanged()
-	next.list[slices.Index(c.filters, f)] = &change{f, o, g}
+	next.list[slices.Index(c.filters, f)] = &change{filter: f, options: o, next: g}
 	return next, nil
 }
 

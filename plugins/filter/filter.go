@@ -28,6 +28,7 @@ type Filter struct {
 	mu          sync.Mutex // protects the fields below, and options
 	generations int
 	failed      string // why the last change was refused; "": it was not
+	warning     string // of the last change
 }
 
 // New loads a filter's module and runs it. The caller closes the filter.
@@ -58,6 +59,7 @@ type change struct {
 	filter  *Filter
 	options Options
 	next    version // nil: the one that runs stays
+	warning string  // of its trial
 }
 
 // after returns the version that runs once the change is committed.
@@ -98,7 +100,7 @@ func (f *Filter) prepare(o Options) (*change, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &change{f, o, g}, nil
+	return &change{filter: f, options: o, next: g}, nil
 }
 
 // commit makes the change take effect. The caller closes the version that was replaced, if any.
@@ -109,7 +111,7 @@ func (c *change) commit() (old version) {
 	f := c.filter
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.options = c.options
+	f.options, f.warning = c.options, c.warning
 	if c.next != nil {
 		old = f.running()
 		f.generations++
@@ -265,7 +267,7 @@ func (f *Filter) isOutdated() bool {
 // Status describes the filter.
 func (f *Filter) Status() registry.PluginStatus {
 	f.mu.Lock()
-	s := registry.PluginStatus{Name: f.options.Name, Kind: guest.KindFilter, Generation: f.generations, State: registry.PluginOK, Error: f.failed}
+	s := registry.PluginStatus{Name: f.options.Name, Kind: guest.KindFilter, Generation: f.generations, State: registry.PluginOK, Error: f.failed, Warning: f.warning}
 	registries, services := f.options.Registries, f.options.Services
 	f.mu.Unlock()
 	s.Breaker = "closed"

@@ -33,6 +33,9 @@ func TestATightenedGuardRunsOrTheNodeIsDegraded(t *testing.T) {
 		t.Fatal(err)
 	}
 	expect("403 revoked", false)
+	if got := n.Plugins()[0].Warning; !strings.Contains(got, "refuses 1 of 1") {
+		t.Errorf("the warning is %q", got)
+	}
 
 	if err := load(`throw new Error("revoked")`); err == nil || !strings.Contains(err.Error(), "a restart takes the file") {
 		t.Fatalf("a version that fails: %v", err)

@@ -78,8 +78,13 @@ func alike(a, b registry.PluginDifference) bool {
 }
 
 func changeWords(change string) string {
-	if change == "unreached" {
+	switch change {
+	case "unreached":
 		return "gets no answer from the registry"
+	case "admits":
+		return "is newly admitted"
+	case "refuses":
+		return "is newly refused"
 	}
 	return change
 }
@@ -107,6 +112,8 @@ func trialResult(n *registry.RolloutNode) string {
 		return "-"
 	case t.Refusal != "":
 		return "refused, " + term.Plural(t.Differing, "difference")
+	case slices.ContainsFunc(t.Differences, func(d registry.PluginDifference) bool { return d.Change == "admits" }):
+		return term.Plural(t.Differing, "difference") + "; warning: it admits requests that are refused now"
 	case t.Differing > 0:
 		return term.Plural(t.Differing, "difference")
 	case t.Unanswered:
