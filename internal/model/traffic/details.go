@@ -12,6 +12,7 @@ type Details struct {
 
 	Private    bool   // the request has a credential that its name does not show
 	Credential string // for people: the names of the header or the cookies for which it has passed
+	ShownAs    string // for people, in place of a name that may be a secret
 	Post       bool
 
 	// Needs are the settings with which the cache would store the response. With those, the

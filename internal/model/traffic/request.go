@@ -91,7 +91,7 @@ const ReasonHandler = "handler"
 type Client struct {
 	Address netip.Addr
 	Token   string // its name
-	Way     string // lookup, blocking, batch, list, watch, dns, nacos, mirror, or the name of a face
+	Way     string // lookup, blocking, batch, list, watch, dns, nacos, mirror, binding, or the name of a face
 }
 
 // A Request is what one client has asked for, and what it got.

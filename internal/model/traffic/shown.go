@@ -1,6 +1,7 @@
 package traffic
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -22,7 +23,7 @@ func (r *Request) Shown() string {
 		private := strings.Contains(variant, "@") || r.mayBePrivate()
 		name = "/" + word.ReplaceAllStringFunc(outbound.Redact(withoutValues(target, private)), withoutToken)
 	}
-	if len(name) > maxShown {
+	if name = cmp.Or(r.Detail().ShownAs, name); len(name) > maxShown {
 		name = name[:maxShown] + "…"
 	}
 	return strings.Map(printable, name)
