@@ -168,6 +168,9 @@ func (f *fence) raiseWideLocked(us *upstreams, s registry.Selector, m registry.M
 		if s.Key.Registry == "" || s.Key.Registry == u.Name {
 			f.raiseRespelledLocked(u, s, m, a)
 			u.newestWide.Store(max(u.newestWide.Load(), a.PositionTaken()))
+			if s.Tag == "" && s.Prefix == "" {
+				u.newestWhole.Store(max(u.newestWhole.Load(), a.PositionTaken()))
+			}
 			if m == registry.ModeHard {
 				u.invalidations.needed = true
 				f.refetchWarmLocked(us, u, s)

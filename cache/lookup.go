@@ -28,6 +28,9 @@ func (c *Cache) Lookup(ctx context.Context, q *registry.Query) (a registry.Answe
 // synced reports whether this node has all invalidations that it should have.
 func (c *core) synced() bool { return c.opts.Cluster == nil || c.opts.Cluster.Synced() }
 
+// MayLackInvalidations reports whether this node is not synced. It takes no lock.
+func (c *Cache) MayLackInvalidations() bool { return !c.synced() }
+
 // firstSyncWithin is how long after its start a member may need to catch up with peers that answer.
 const firstSyncWithin = 3 * time.Second
 

@@ -12,6 +12,16 @@ func (c *Cache) Position() registry.Position {
 	return c.gens.Position()
 }
 
+// PurgedAt returns the position of the newest invalidation of a whole registry or of everything, in any mode, or 0.
+// It takes no lock.
+func (c *Cache) PurgedAt(registryName string) registry.Position {
+	u := c.ups.Load().byName[registryName]
+	if u == nil {
+		return 0
+	}
+	return u.newestWhole.Load()
+}
+
 // Put stores a response that a handler has made, and that no fetch could bring. The handler has begun to read at asOf.
 // So an invalidation since then which covers the record drops it, as it would void a fetch.
 func (c *Cache) Put(rec *registry.Record, asOf registry.Position) {

@@ -177,6 +177,7 @@ func (c *Cache) install(old, us *upstreams, use func()) (changed []*upstream) {
 		}
 		c.voidReceiptsLocked(u)
 		u.newestWide.Store(was.newestWide.Load())
+		u.newestWhole.Store(was.newestWhole.Load())
 		u.invalidations = was.invalidations.clone()
 		u.lapsedFeed.Store(was.lapsedFeed.Load())
 		u.feedDown.Store(was.feedDown.Load())

@@ -60,6 +60,8 @@ type upstream struct {
 	// newestWide is the position of the newest wide invalidation that may cover
 	// an entry of this registry. It is written under the order lock.
 	newestWide atomicPosition
+	// newestWhole is the same for the invalidations that cover all of its names.
+	newestWhole atomicPosition
 
 	keeper keeper // nil: a change of the shape concerns all entries
 

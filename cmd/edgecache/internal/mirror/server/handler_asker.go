@@ -12,6 +12,7 @@ import (
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/netio/door"
 	"github.com/edgecache/edgecache/internal/plugin/web"
+	"github.com/edgecache/edgecache/registry"
 )
 
 // An asker is a request for which a handler fetches. Unless it is detached, its strings alias a connection's buffers.
@@ -34,6 +35,8 @@ type asker struct {
 	purges         []string // the tags that a handler above has given to this request, if it is a write
 	gzip, hasBody  bool
 	trial          bool // see [web.Sample]
+
+	purgedAt registry.Position // of the mirror, as [conn.recall] has found it; so a call that a purge overtakes leaves no result
 }
 
 // newAsker also prepares the links in the head of the answer.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/model/consulkv"
 	"github.com/edgecache/edgecache/internal/model/traffic"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/internal/plugin/web"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -25,12 +26,16 @@ type Cache interface {
 	Lookup(ctx context.Context, q *registry.Query) (registry.Answer, error)
 	// CheckName returns an error if a registry cannot have a name.
 	CheckName(key registry.Key) error
+	// MayLackInvalidations reports whether the node is not synced.
+	MayLackInvalidations() bool
 	// AwaitFirstSync waits briefly for a member that has just started, and reports whether it is synced.
 	AwaitFirstSync(ctx context.Context) bool
 	// LastAbsence reports whether a registry that fails has last said that it lacks a name.
 	LastAbsence(key registry.Key) (age time.Duration, known bool)
 	// Position returns that of the newest invalidation.
 	Position() registry.Position
+	// PurgedAt returns the position of the newest invalidation of a whole mirror, or of everything.
+	PurgedAt(mirror string) registry.Position
 	// Put stores a response, unless an invalidation after asOf covers it.
 	Put(rec *registry.Record, asOf registry.Position)
 }
@@ -40,6 +45,8 @@ type bound struct {
 	record registry.Key
 	kind   registry.Kind // that of Consul's keys, or else ""
 	key    string        // of Consul, within the record
+
+	details traffic.Details // of each read
 }
 
 // bindingOrderOf checks the read of a binding, whose key is the query of the URL.
@@ -59,6 +66,9 @@ func (a *asker) bindingOrderOf(r *web.Request, b web.Binding) (*order, error) {
 		}
 	} else if err := a.setup.cache.CheckName(read.record); err != nil {
 		return nil, fmt.Errorf("%w: %w", web.ErrInvalid, err)
+	}
+	if !b.Exact && read.kind == "" { // the key may be a client's session
+		read.details.ShownAs = b.Prefix + outbound.Masked
 	}
 	id := keyOf(appendText(appendText(appendText([]byte("binding"), b.Registry), read.record.Name), read.key))
 	return &order{mirror: b.Registry, method: r.Method, target: "/" + b.Prefix + key, bound: read, id: id}, nil
@@ -80,29 +90,45 @@ func (a *asker) lookUpBound(ctx context.Context, o *order, onlyCached bool) (*in
 	if onlyCached {
 		q.OnlyCached, q.Tentative, q.Aside, q.Timeout = true, true, a.trial, glanceTimeout
 	}
-	got, err := a.setup.cache.Lookup(ctx, &q)
-	// A guard would not notice the stale mark of a token that was revoked while this member was away.
-	if mayBePurged := got.Details&registry.DetailUnsynced != 0; mayBePurged && !onlyCached && a.setup.cache.AwaitFirstSync(ctx) {
-		got, err = a.setup.cache.Lookup(ctx, &q)
-	}
+	got, err := a.setup.lookUpConfirmed(ctx, &q)
 	absent := errors.Is(err, registry.ErrNotFound) && !got.Kind.Closed() // a prefix without keys has a record too
 	if err != nil && !absent {
 		age, known := a.setup.cache.LastAbsence(o.bound.record)
-		if onlyCached || !known || o.bound.kind.Closed() {
+		refused := errors.Is(err, registry.ErrUnsynced)
+		if mayStandIn := known && !refused && !o.bound.kind.Closed(); onlyCached || !mayStandIn {
 			return nil, err
 		}
-		got, absent = registry.Answer{Hit: true, Stale: true, Age: age, Details: registry.DetailSIE}, true
+		got, absent = registry.Answer{Hit: true, Stale: true, Age: age, Details: registry.DetailSIE | got.Details&registry.DetailUnsynced}, true
 	}
-	in := &input{order: o, record: got.Record, standing: standingOf(&head{}, &got), counted: traffic.Request{Outcome: traffic.Local}}
+	in := &input{order: o, record: got.Record, standing: standingOf(&head{}, &got), unsynced: isUnsyncedCopy(&got), counted: traffic.Request{Outcome: traffic.Local}}
 	if in.identity = keyOf(nil); !absent {
 		in.identity = keyOf(binary.BigEndian.AppendUint64(nil, got.Record.Hash()))
 	}
 	return in, nil
 }
 
+// lookUpConfirmed asks the registry first while the node is not synced, as a mirror asks its origin. A handler would
+// not notice the stale mark of a token that was revoked meanwhile.
+func (s *setup) lookUpConfirmed(ctx context.Context, q *registry.Query) (registry.Answer, error) {
+	if !q.OnlyCached && s.cache.MayLackInvalidations() {
+		now := *q
+		now.MaxAge = 0
+		if got, err := s.cache.Lookup(ctx, &now); err == nil || errors.Is(err, registry.ErrNotFound) {
+			got.Stale = false
+			return got, err
+		}
+		s.cache.AwaitFirstSync(ctx)
+	}
+	got, err := s.cache.Lookup(ctx, q)
+	// The cache marks no absence as stale for this reason, but one in a block list is a permission too.
+	got.Stale = got.Stale || got.Details&registry.DetailUnsynced != 0
+	return got, err
+}
+
 // readBound answers with the value, with 404 if there is none, or with 502 if the node cannot know.
 func (k *call) readBound(ctx context.Context, o *order) (*input, error) {
 	in, err := k.lookUpBound(ctx, o, k.trial)
+	k.countBound(o, in, err)
 	var value []byte
 	found := false
 	if err == nil && in.record != nil {

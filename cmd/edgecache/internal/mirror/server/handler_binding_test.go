@@ -172,6 +172,8 @@ func (c *catchingUp) Lookup(ctx context.Context, q *registry.Query) (registry.An
 	return a, err
 }
 
+func (c *catchingUp) MayLackInvalidations() bool { return !c.synced.Load() }
+
 func (c *catchingUp) AwaitFirstSync(context.Context) bool {
 	c.sync()
 	c.synced.Store(true)

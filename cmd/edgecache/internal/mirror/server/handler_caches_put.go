@@ -51,6 +51,8 @@ func (k *call) put(o *order, body *web.Body, asOf registry.Position) (whyNot str
 		return whyNot, nil
 	case slices.ContainsFunc(inputs, func(in *input) bool { return k.isForClientAlone(in, &e) }):
 		return "the handler has fetched with the client's credential, and the origin has not called that response public", nil
+	case anyUnsynced(inputs):
+		return "this node is not synced, and no upstream has confirmed what the handler has read", nil
 	case !k.stillHas(inputs):
 		return "a response that the handler has fetched has changed or been invalidated meanwhile", nil
 	}

@@ -6,11 +6,15 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/model/traffic"
+	"github.com/edgecache/edgecache/internal/netio/headers"
+	"github.com/edgecache/edgecache/registry"
 )
 
 // A client's request has one outcome, however many fetches its handler makes. Those are counted apart.
 // The forecast gets them as the details of that request, which an outage answers only if it answers them all.
+// The read of a binding is a request to its registry, as if the client had looked the name up itself.
 
 // mostDetailed bounds the fetches that the forecast's sample keeps for one request.
 const mostDetailed = 16
@@ -25,6 +29,27 @@ func (c *conn) countFetch(describe func(*traffic.Details)) {
 	} else {
 		in.counted.Name = strings.Clone(c.counted.Name)
 	}
+}
+
+// countBound counts the read of a binding. in and err are those of [asker.lookUpBound].
+func (a *asker) countBound(o *order, in *input, err error) {
+	if a.trial {
+		return
+	}
+	r := traffic.Request{Source: o.bound.record.Registry, Name: o.bound.record.Name, Details: &o.bound.details,
+		Client: traffic.Client{Address: a.guest.ClientIP(), Token: a.guest.ClientToken(), Way: "binding"}}
+	switch {
+	case err != nil:
+		r.Outcome = traffic.OfLookup(&registry.Answer{}, err)
+	case in.record == nil:
+		r.Outcome = traffic.Negative
+	default:
+		r.Outcome = traffic.OfLookup(&in.answer, nil)
+	}
+	r.Warms = slices.ContainsFunc(a.fields, func(f mirror.Field) bool {
+		return f.Name == "Cache-Control" && strings.Contains(f.Value, headers.Warming)
+	})
+	a.server.door.Traffic().Count(&r)
 }
 
 // detailedFetches returns the fetches that stand for the request in the forecast, or nil if it stands for itself. An admitted

@@ -10,7 +10,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/plugin/web"
+	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/registry/registrytest"
 )
 
 func TestARequestHasOneOutcomeAndTheFetchesOfItsHandlerAreApart(t *testing.T) {
@@ -91,6 +95,38 @@ func TestTheForecastLearnsOfAGuardsFetchesAndOfTheRequestItself(t *testing.T) {
 		}
 		if len(reads) != 2 {
 			t.Errorf("%d reads", len(reads))
+		}
+	}
+}
+
+func TestTheReadOfABindingCountsForItsRegistryAndShowsNoKey(t *testing.T) {
+	for name, s := range map[string]*script{
+		"no kept result": {run: readsBinding},
+		"a kept result":  cacheable(readsBinding),
+		"a kept verdict": {run: func(g guest) *web.Response { readsBinding(g); return admit(time.Hour) }},
+	} {
+		values := registrytest.NewFake("values")
+		values.Caps = registry.Capabilities{}
+		lasting := registry.NoWishes
+		lasting.TTL = time.Hour
+		values.PutRecord(&registry.Record{Key: registry.Key{Name: "s:secret"}, Document: []byte("ann"), Wishes: lasting})
+		n := start(t, echoesPath, s.on("api"), bindsTo(values, registry.KindValue, "values/s:*"))
+		ledger := n.ports.Mirror("api", n.config.mirror.Listen).Traffic()
+		ledger.Add("values")
+		for _, key := range []string{"secret", "secret", "secret", "absent", "absent"} {
+			n.expect(200, "GET /", "X-Key: "+key)
+		}
+		values.SetError(errors.New("down"))
+		n.invalidateName(registry.ModeVerify, "values", "s:secret")
+		n.expect(200, "GET /", "X-Key: secret")
+		n.expect(200, "GET /", "X-Key: new-secret")
+		if got := ledger.Counts("values"); got != (traffic.Counts{traffic.Miss: 1, traffic.Hit: 2, traffic.Negative: 2, traffic.Stale: 1, traffic.Error: 1}) {
+			t.Errorf("%s: %v", name, got.ByName())
+		}
+		forecast := n.cache.Coverage(t.Context(), ledger.Sample, func(string) *mirror.Options { return nil })[1]
+		shown := fmt.Sprintf("%+v %+v", forecast, ledger.Busiest([]string{"values"}, 10))
+		if forecast.Requests != 7 || strings.Contains(shown, "secret") || !strings.Contains(shown, "Example:s:***") {
+			t.Errorf("%s: %s", name, shown)
 		}
 	}
 }

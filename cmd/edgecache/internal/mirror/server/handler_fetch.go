@@ -48,6 +48,7 @@ type input struct {
 	head     *head // nil unless the body is all of the record's, as it is stored
 	record   *registry.Record
 	private  bool
+	unsynced bool // see [isUnsyncedCopy]
 	counted  traffic.Request
 	conn     *conn // of a fetch that was only looked at, until it is released
 

@@ -102,6 +102,7 @@ func (c *conn) handOver(body *web.Body) {
 	if in.outcome = c.counted.Outcome; in.outcome >= traffic.Pass || admitted || c.mode() != web.ModeDefault { // it may have begun with a record
 		in.identity = key{}
 	}
+	in.unsynced = in.unsynced || anyUnsynced(c.inputs) // those of a further handler
 	in.age, _ = headers.DeltaSeconds(h.Get("Age"))
 	if lines := h["Cache-Status"]; len(lines) > 0 { // the earlier ones are the origin's
 		if in.status, h["Cache-Status"] = lines[len(lines)-1], lines[:len(lines)-1]; len(lines) == 1 {

@@ -14,7 +14,8 @@ import (
 // A cacheable handler always does the same after the same reads. So its calls for one URL form a
 // tree: each step says what the handler reads next, and each value of that leads to another step, and
 // at last to a result. A request walks the tree with its own headers and its own fetches. It gets a
-// result only if a new call would read the same values, and nothing is ever purged here.
+// result only if a new call would read the same values, and nothing is ever deleted here. A handler may
+// also read what the node cannot see, such as a global variable. So a purge of the whole mirror begins new trees.
 //
 // This file is the one home of that rule, for responses and verdicts. Whatever a handler can learn is in the
 // root of the tree, or is a step, or is a case of [whyNotKept].
@@ -105,6 +106,7 @@ func whyNotKept(k *call, made *web.Result, t *terms, trace []read, unseen bool) 
 // is "" for the tree of the verdicts that hold for all URLs. It overwrites c.scratch, as do the next two.
 func (c *conn) root(a *asker, target string) key {
 	c.scratch = binary.AppendUvarint(binary.AppendUvarint(c.scratch[:0], a.handler.Version), a.setup.serial)
+	c.scratch = binary.AppendUvarint(c.scratch, uint64(a.purgedAt))
 	c.scratch = appendText(appendText(appendText(appendText(c.scratch, a.scheme), a.host), a.prefix), target)
 	c.scratch = append(appendText(c.scratch, a.method), byteOf(a.gzip), byteOf(a.hasBody))
 	return keyOf(c.scratch)
@@ -168,11 +170,17 @@ func (c *conn) recall(a *asker) (known recalled) {
 	if c.setup.results == nil {
 		return known
 	}
-	if known = c.walk(a, c.root(a, a.target)); known.result != nil {
-		return known
+	// In this order, a member that becomes synced meanwhile cannot walk a tree from before a purge that it had missed.
+	mayLackPurge := c.setup.guardsNeedSync() && c.setup.cache.MayLackInvalidations()
+	a.purgedAt = c.setup.cache.PurgedAt(a.server.name)
+	if known = c.walk(a, c.root(a, a.target)); known.result == nil {
+		known.release()
+		known = c.walk(a, c.root(a, ""))
 	}
-	known.release()
-	return c.walk(a, c.root(a, ""))
+	if mayLackPurge && known.result != nil && known.result.verdict != nil {
+		known.result = nil
+	}
+	return known
 }
 
 func (c *conn) walk(a *asker, at key) (known recalled) {

@@ -63,6 +63,8 @@ func (c *conn) sendKept(r *result, inputs []*input, looked bool) error {
 		for _, in := range inputs {
 			if in.conn != nil {
 				in.conn.count(in.outcome)
+			} else if in.order.bound != nil {
+				c.room.asker.countBound(in.order, in, nil)
 			}
 		}
 		recalled{inputs: inputs}.release()

@@ -52,6 +52,9 @@ func (c *conn) takeVerdict(k *call, made *web.Result) error {
 		v.vary = string(appendLine([]byte(v.vary), "Vary", line))
 	}
 	inputs := inputsOf(trace)
+	if err := c.checkSynced(inputs); err != nil {
+		return err
+	}
 	r := &result{verdict: v, terms: k.termsOf(made, inputs)}
 	why := whyNotKept(k, made, &r.terms, trace, sawBody)
 	if why == "" {

@@ -48,6 +48,7 @@ type config struct {
 	others     []mirror.Options // further mirrors on the port; their addresses are paths of the origin
 	filters    []registry.NamedFilter
 	handlers   []web.Named
+	cluster    cache.Cluster
 	backends   []string                                                 // those of others that have no port
 	registries []cache.Registry                                         // that are no mirrors
 	await      func(ctx context.Context) (registry.Confirmation, error) // stands for the other nodes; nil: there are none
@@ -113,7 +114,7 @@ func start(t testing.TB, origin http.HandlerFunc, changes ...func(*config)) *nod
 		options.Registries, others = append(options.Registries, r), append(others, server.Setup{Options: &o, Upstream: source, Backend: slices.Contains(c.backends, o.Name)})
 	}
 	options.Registries = append(options.Registries, c.registries...)
-	options.Memory = cmp.Or(c.memory, options.Memory)
+	options.Memory, options.Cluster = cmp.Or(c.memory, options.Memory), c.cluster
 	if c.disk > 0 {
 		dir := t.TempDir()
 		disk := must(store.Open(store.Options{Dir: dir, MaxBytes: c.disk, Patient: true, Stall: testkit.Patience}))
@@ -146,7 +147,7 @@ func start(t testing.TB, origin http.HandlerFunc, changes ...func(*config)) *nod
 	n.Server = server.New("api", n.ports.Mirror("api", c.mirror.Listen), n.setup, slog.New(slog.NewTextHandler(n, nil)))
 	n.Port = server.NewPort(must(socket.Listen(c.mirror.Listen, c.http.StandardSockets)), n.ports.Mirror("", c.mirror.Listen), slog.New(slog.NewTextHandler(n, nil)))
 	for _, s := range others {
-		s.Bodies, s.Handlers, s.Results, s.Mirror = engine.Bodies(), n.setup.Handlers, n.setup.Results, n.setup.Mirror
+		s.Bodies, s.Handlers, s.Results, s.Mirror, s.Cache = engine.Bodies(), n.setup.Handlers, n.setup.Results, n.setup.Mirror, engine
 		n.others = append(n.others, server.New(s.Options.Name, n.ports.Mirror(s.Options.Name, c.mirror.Listen), s, slog.New(slog.DiscardHandler)))
 	}
 	n.Serve(append([]*server.Server{n.Server}, n.others...)...)

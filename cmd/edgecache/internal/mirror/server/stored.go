@@ -150,6 +150,9 @@ func lists(fields []mirror.Field, name, word string) bool {
 // answer answers from a record that is not [conn.unfit]. exchange is
 // [mirror.Own.Exchange].
 func (c *conn) answer(a *registry.Answer, exchange http.Header) error {
+	if c.inner != nil {
+		c.inner.input.unsynced = isUnsyncedCopy(a)
+	}
 	if c.exchange = exchange; c.inner != nil && exchange["Set-Cookie"] == nil {
 		c.exchange, c.inner.input.identity = nil, c.identify(a.Record)
 	}
