@@ -23,5 +23,6 @@
 // node and the cost of filters.
 //
 // Twin runs (twin_test.go) need no history. They send generated operations to a source
-// directly and through nodes, and twin_promise_test.go compares the two answers.
+// directly and through nodes, and twin_promise_test.go compares the two answers. guard_test.go
+// uses their nodes for guards, bindings and the keys that scripts choose.
 package promises

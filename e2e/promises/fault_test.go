@@ -274,21 +274,30 @@ func (r *run) kill() {
 func (r *run) noStreams() {
 	n := r.worker()
 	r.allow("", handover)
+	r.cutStreams(n)
+	r.handOver(r.judged(n))
+	r.serve(names, n)
+	r.complain(false, n)
+	r.connectMembers(relay.Open)
+	r.note("%s has its streams again", n.name)
+}
+
+func (r *run) cutStreams(n *node) {
 	r.note("%s loses its streams", n.name)
-	for _, other := range r.nodes {
+	for _, other := range r.members() {
 		if other == n {
 			other.front.Set(relay.Hung)
 		} else {
 			other.front.Set(relay.Hung, n.process.Pid())
 		}
 	}
-	r.handOver(r.judged(n))
-	r.serve(names, n)
-	r.complain(false, n)
-	for _, other := range r.nodes {
-		other.front.Set(relay.Open)
+}
+
+// connectMembers sets the state of all streams between members.
+func (r *run) connectMembers(state relay.State) {
+	for _, n := range r.members() {
+		n.front.Set(state)
 	}
-	r.note("%s has its streams again", n.name)
 }
 
 // invalidate sends an invalidation to the cluster, or to a parent and then to its

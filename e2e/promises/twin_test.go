@@ -36,6 +36,10 @@ var twins = []*driver{
 	{name: "twin/consul-transitions", twin: playConsulTransitions, defaultTimers: true, only: "cluster", costly: true, installs: []string{"consul"}},
 	{name: "twin/consul-addresses", twin: playConsulAddresses, defaultTimers: true, only: "one", costly: true, installs: []string{"consul"}},
 	{name: "twin/redis-shards", twin: playRedisClusterTwin, defaultTimers: true, costly: true, installs: []string{"redis", "redis newest"}},
+
+	// These have the nodes of a twin run, and compare with what the test knows of each user.
+	{name: "guard/sound", kind: mirrored, twin: playGuards, compiles: true},
+	{name: "guard/planted", kind: mirrored, twin: playPlantedGuards, compiles: true, only: "one"},
 }
 
 var twinShapes = []*shape{
