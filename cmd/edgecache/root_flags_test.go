@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"io"
 	"strings"
 	"testing"
@@ -28,7 +29,15 @@ func eachFlag(c *cobra.Command, visit func(command []string, f *pflag.Flag)) {
 func TestEachFlagAddsItsValuesUpOrWarnsOfTheDroppedOne(t *testing.T) {
 	root := quietRoot()
 	eachFlag(root, func(command []string, f *pflag.Flag) {
-		_, addsUp := f.Value.(pflag.SliceValue)
+		list, addsUp := f.Value.(pflag.SliceValue)
+		if addsUp {
+			err := errors.Join(f.Value.Set("1"), f.Value.Set("2"))
+			if got := strings.Join(list.GetSlice(), " "); err != nil || !strings.HasSuffix(got, "1 2") {
+				t.Errorf("%s --%s has kept %q of 1 and 2, %v", command, f.Name, got, err)
+			}
+		} else if strings.Contains(f.Usage, "repeatable") && f.Value.Type() != "stringToString" {
+			t.Errorf("%s --%s is called repeatable, and takes one value", command, f.Name)
+		}
 		want := 1
 		if addsUp && f.Name != "set" {
 			want = 0
@@ -40,6 +49,28 @@ func TestEachFlagAddsItsValuesUpOrWarnsOfTheDroppedOne(t *testing.T) {
 	})
 }
 
+func TestNoFlagReplacesTheValueOfAnotherInSilence(t *testing.T) {
+	root := quietRoot()
+	eachFlag(root, func(command []string, later *pflag.Flag) {
+		c, _, _ := root.Find(command)
+		c.Flags().VisitAll(func(earlier *pflag.Flag) {
+			_, addsUp := earlier.Value.(pflag.SliceValue)
+			for _, values := range [][2]string{{"1", "0"}, {"1s", "2s"}} {
+				if addsUp || earlier == later || earlier.Value.Set(values[0]) != nil {
+					continue
+				}
+				if was := earlier.Value.String(); later.Value.Set(values[1]) != nil || earlier.Value.String() == was {
+					continue
+				}
+				args := append(command, "--"+earlier.Name+"="+values[0], "--"+later.Name+"="+values[1])
+				if len(cli.DroppedValues(root, args)) == 0 { // The command itself must warn.
+					expectRun(t, cli.ExitUsage, "the last one counts", args...)
+				}
+			}
+		})
+	})
+}
+
 func TestADroppedValueIsNamedUnlessItMayBeASecret(t *testing.T) {
 	for typed, want := range map[string]string{
 		"serve --profile npm --profile pip":                       `--profile is given again, and the last one counts, so "npm" is ignored; a mirror has one profile`,
@@ -48,7 +79,7 @@ func TestADroppedValueIsNamedUnlessItMayBeASecret(t *testing.T) {
 		"load -X PUT -m POST":                                     `--request is given again, and the last one counts, so "PUT" is ignored`,
 		"load --duration 1s -z 2s":                                `"1s" is ignored`,
 		"load -u me:hidden -a me:other":                           "the earlier value is ignored",
-		"load -d hidden -d other":                                 "the earlier value is ignored",
+		"load -d hidden -d other":                                 "",
 		"serve --set a.token=hidden --set b=1 --set a.token=next": "--set a.token is given again",
 		"serve --set a=1 --set b=2 --ttl 1h --ttl 1h":             "",
 		"set key -- --ttl=1h --ttl=2h":                            "",

@@ -85,6 +85,7 @@ func TestALoadTestSendsWhatItIsGiven(t *testing.T) {
 	}{
 		{[]string{s.URL + "/a?x=1", "-H", "zone: a", "-u", "a:b", "-c", "2"}, "GET /a?x=1 Basic YTpi a", ""},
 		{[]string{s.Listener.Addr().String(), "-d", "a=b"}, "POST / application/x-www-form-urlencoded a=b", ""},
+		{[]string{s.URL, "-d", "a=1", "--data-binary", "@" + body, "-d", "b=2,3"}, "POST / application/x-www-form-urlencoded a=1&hi&b=2,3", ""},
 		{[]string{s.URL, "-X", "PUT", "--data-binary", "@" + body, "-H", "@" + loadFile(t, "Content-Type: a/b\r\n")}, "PUT / a/b hi", ""},
 		{[]string{s.URL, "-m", "patch", "-D", body, "-T", "a/b", "--duration", "1h"}, "PATCH / a/b hi", ""},
 		{[]string{"--url", s.URL + "/api/", "--from", paths}, "GET /api/a; GET /api/b?x=1", ""},

@@ -104,7 +104,7 @@ func (v givenValue) replaces(earlier givenValue) bool {
 }
 
 // mayHaveSecret has the flags whose values no warning quotes.
-var mayHaveSecret = []string{"auth", "basic-auth", "body", "settings", "user"}
+var mayHaveSecret = []string{"auth", "basic-auth", "settings", "user"}
 
 // waysToSeveral says how to get what somebody who repeats a flag probably wants.
 var waysToSeveral = map[string]string{

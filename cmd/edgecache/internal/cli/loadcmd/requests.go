@@ -21,8 +21,8 @@ import (
 // requestFlags say what a load test sends. They have the names and letters of curl
 // and of oha.
 type requestFlags struct {
-	headers                           []string
-	body, bodyFile, contentType, user string
+	headers, body               []string
+	bodyFile, contentType, user string
 }
 
 // loadAliases are what curl, oha and vegeta call flags of `load`.
@@ -34,7 +34,7 @@ func (r *requestFlags) add(flags *pflag.FlagSet, o *load.Options) {
 	flags.StringArrayVarP(&r.headers, "header", "H", nil, "a header like 'Name: value', or @FILE with one a line; repeatable")
 	flags.StringVarP(&o.Method, "method", "m", "", "the method (default GET, or POST with a body)")
 	flags.StringVarP(&o.Method, "request", "X", "", "the same as --method")
-	flags.StringVarP(&r.body, "body", "d", "", "the body, or @FILE")
+	flags.StringArrayVarP(&r.body, "body", "d", nil, "the body, or @FILE; repeatable, and joined with & as in curl")
 	flags.StringVarP(&r.bodyFile, "body-file", "D", "", "file with the body")
 	flags.StringVarP(&r.contentType, "content-type", "T", "", "the header Content-Type (default with a body: that of a form)")
 	flags.StringVarP(&r.user, "user", "u", "", "user:password for Basic authentication")
@@ -98,22 +98,28 @@ func (r *requestFlags) readHeaders(h http.Header) error {
 }
 
 func (r *requestFlags) readBody(o *load.Options) (err error) {
-	path, inFile := strings.CutPrefix(r.body, "@")
-	if d, err := time.ParseDuration(r.body); err == nil && d > 0 { // a user of wrk must not send writes by mistake
-		return fmt.Errorf("-d is the body, as in curl; did you mean --for %s?", r.body)
+	given := r.body
+	if r.bodyFile != "" {
+		if cmp.Or(given...) != "" {
+			return errors.New("either --body or --body-file expected")
+		}
+		given = []string{"@" + r.bodyFile}
 	}
-	switch {
-	case r.body != "" && r.bodyFile != "":
-		return errors.New("either --body or --body-file expected")
-	case r.bodyFile != "":
-		o.Body, err = load.ReadBody(r.bodyFile)
-	case inFile:
-		o.Body, err = load.ReadBody(path)
-	case r.body != "":
-		o.Body = []byte(r.body)
-	}
-	if err != nil {
-		return fmt.Errorf("--body: %w", err)
+	for _, text := range given {
+		if d, err := time.ParseDuration(text); err == nil && d > 0 { // a user of wrk must not send writes by mistake
+			return fmt.Errorf("-d is the body, as in curl; did you mean --for %s?", text)
+		}
+		part := []byte(text)
+		if path, inFile := strings.CutPrefix(text, "@"); inFile {
+			if part, err = load.ReadBody(path); err != nil {
+				return fmt.Errorf("--body: %w", err)
+			}
+		}
+		if len(o.Body) > 0 {
+			o.Body = append(append(o.Body, '&'), part...)
+		} else if text != "" {
+			o.Body = part
+		}
 	}
 	return nil
 }

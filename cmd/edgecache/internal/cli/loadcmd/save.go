@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/load"
@@ -52,7 +53,7 @@ func writable(flag, path string) error {
 // Only --save may replace the file of --compare.
 func (f *loadFlags) sparesInputs() error {
 	inputs := []string{f.requestsPath(), f.from, f.request.bodyFile}
-	for _, value := range append([]string{f.request.body}, f.request.headers...) {
+	for _, value := range slices.Concat(f.request.body, f.request.headers) {
 		if path, inFile := strings.CutPrefix(value, "@"); inFile {
 			inputs = append(inputs, path)
 		}

@@ -22,6 +22,7 @@ import (
 type recorder struct {
 	files     pluginFiles
 	config    string
+	byAlias   bool // --config has set config
 	allow     []string
 	secrets   map[string]string
 	reveal    map[string]string
@@ -44,6 +45,9 @@ func pluginRecordCommand(std streams) *cobra.Command {
 		Example: "  edgecache plugin record shop --settings '{\"url\": \"http://127.0.0.1:8080\"}' --allow http://127.0.0.1:8080 --lookup web",
 		Args:    term.Args(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if r.byAlias && cmd.Flags().Changed("settings") {
+				fmt.Fprintln(std.err, "warning: --config is another name of --settings, and the last one counts, so the earlier value is ignored")
+			}
 			cases := r.cases()
 			if len(cases) == 0 {
 				return term.Usage(cmd, errors.New("what to record? --lookup NAME, --list, --poll or --watch DURATION expected"))
@@ -58,7 +62,7 @@ func pluginRecordCommand(std streams) *cobra.Command {
 		if ext := filepath.Ext(text); ext == ".yaml" || ext == ".yml" { // scripts pass a node's file to all commands
 			fmt.Fprintf(std.err, "warning: --config %s is ignored; give the plugin's settings with --settings, as JSON\n", text)
 		} else {
-			r.config = text
+			r.config, r.byAlias = text, true
 		}
 		return nil
 	})
