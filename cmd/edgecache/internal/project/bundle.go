@@ -1,0 +1,146 @@
+package project
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/bmatcuk/doublestar/v4"
+	"github.com/evanw/esbuild/pkg/api"
+
+	"github.com/edgecache/edgecache/internal/plugin/script"
+)
+
+// A Bundle is a project as one script. The same sources give the same bytes in any folder, so
+// that the members of a cluster agree on its hash.
+type Bundle struct {
+	Script   []byte
+	Reads    Reads // of the project's own files, without its libraries
+	Warnings []string
+}
+
+// Bundle joins the entry and its imports, and writes no file.
+func (p *Project) Bundle() (*Bundle, error) {
+	text, err := os.ReadFile(p.Entry)
+	if err != nil && p.Command != "" {
+		return nil, fmt.Errorf("%w; run build.command of %s first", err, p.File)
+	} else if err != nil {
+		return nil, err
+	}
+	dir, errDir := realPath(p.Dir)
+	entry, errEntry := realPath(p.Entry)
+	if err := errors.Join(errDir, errEntry); err != nil {
+		return nil, err
+	}
+	files := &loader{dir: dir, rules: p.bundling.Rules, anyFile: p.ByAuthor, reads: Reads{}}
+	o := api.BuildOptions{
+		AbsWorkingDir: dir, EntryPoints: []string{entry}, Outfile: "script" + BundleSuffix, Bundle: true,
+		Format: api.FormatESModule, Target: api.ES2022, Sourcemap: api.SourceMapInline, SourcesContent: api.SourcesContentExclude,
+		Alias: p.bundling.Alias, Tsconfig: p.bundling.Tsconfig, JSXFactory: p.bundling.JSXFactory, JSXFragment: p.bundling.JSXFragment,
+		Define:  map[string]string{},
+		Plugins: []api.Plugin{{Name: "files", Setup: func(b api.PluginBuild) { b.OnLoad(api.OnLoadOptions{Filter: ".", Namespace: "file"}, files.load) }}},
+	}
+	if manifest := script.Comment(text); manifest != nil { // The first one counts, and a library might have another.
+		o.Banner = map[string]string{"js": fmt.Sprintf("/* edgecache\n%s\n*/", bytes.Trim(manifest, "\r\n"))}
+	} else { // A Worker gets the code that it would get on Cloudflare.
+		o.Conditions, o.Define["process.env.NODE_ENV"] = []string{"workerd", "worker"}, `"production"`
+	}
+	if p.ByAuthor {
+		o.NodePaths = filepath.SplitList(os.Getenv("NODE_PATH"))
+	}
+	maps.Copy(o.Define, p.bundling.Define)
+	built := api.Build(o)
+	if len(built.Errors) > 0 {
+		return nil, errors.New(strings.Join(p.describe(built.Errors), "\n"))
+	}
+	b := &Bundle{Script: built.OutputFiles[0].Contents, Reads: files.reads, Warnings: p.describe(built.Warnings)}
+	if !script.Is(b.Script) {
+		return nil, fmt.Errorf(`%s: export default, addEventListener("fetch", …) or a comment /* edgecache … */ expected`, p.Entry)
+	}
+	return b, nil
+}
+
+func realPath(path string) (string, error) {
+	path, err := filepath.Abs(path)
+	if err != nil {
+		return "", err
+	}
+	return filepath.EvalSymlinks(path)
+}
+
+const mostMessages = 10
+
+var (
+	lacksPlatform = regexp.MustCompile(`^Could not resolve "(node|cloudflare):`)
+	lacksPackage  = regexp.MustCompile(`^Could not resolve "[^./]`)
+)
+
+// describe quotes no line of a source, which may have a secret.
+func (p *Project) describe(messages []api.Message) (lines []string) {
+	for _, m := range messages[:min(len(messages), mostMessages)] {
+		line := m.Text
+		if lacksPlatform.MatchString(line) {
+			line += "; edgecache has no modules of Node.js or Cloudflare, so a library expected"
+		} else if lacksPackage.MatchString(line) {
+			line += "; if it is a package, run npm install"
+		}
+		if at := m.Location; at != nil {
+			line = fmt.Sprintf("%s:%d:%d: %s", p.path(at.File), at.Line, at.Column+1, line)
+		}
+		lines = append(lines, line)
+	}
+	return lines
+}
+
+// A loader sees each file that a project imports. The node bundles with its own permissions, so an
+// import must not carry a token or a key into the sandbox. Code may lie anywhere, as in a monorepo. Data
+// must lie in the project or in a package, and be JSON or one of the texts that Wrangler would take.
+type loader struct {
+	dir     string
+	rules   []rule
+	anyFile bool
+
+	mu    sync.Mutex // protects reads
+	reads Reads
+}
+
+var codeName = regexp.MustCompile(`\.([cm]?[jt]s|[jt]sx)$`)
+
+// load returns no contents for a file that it leaves to esbuild.
+func (l *loader) load(file api.OnLoadArgs) (result api.OnLoadResult, err error) {
+	name, _ := filepath.Rel(l.dir, file.Path) // "" is not local
+	inPackage := slices.Contains(strings.Split(filepath.ToSlash(name), "/"), "node_modules")
+	switch isCode := codeName.MatchString(file.Path); {
+	case isCode && !inPackage:
+		return result, l.noteReads(file.Path)
+	case isCode:
+	case !l.anyFile && !inPackage && !filepath.IsLocal(name):
+		return result, fmt.Errorf("%s is data outside of the project's folder; a copy within it expected", name)
+	case l.isText(filepath.ToSlash(name)):
+		text, err := os.ReadFile(file.Path)
+		return api.OnLoadResult{Contents: new(string(text)), Loader: api.LoaderText}, err
+	case !l.anyFile && filepath.Ext(name) != ".json":
+		return result, fmt.Errorf("%s cannot be imported; code, .json, .txt, .html, .sql or a rule of type Text expected", name)
+	}
+	return result, nil
+}
+
+func (l *loader) isText(name string) bool {
+	matches := func(glob string) bool { return doublestar.MatchUnvalidated("**/"+strings.TrimPrefix(glob, "./"), name) }
+	return matches("*.{txt,html,sql}") || slices.ContainsFunc(l.rules, func(r rule) bool { return r.Type == "Text" && slices.ContainsFunc(r.Globs, matches) })
+}
+
+func (l *loader) noteReads(path string) error {
+	text, err := os.ReadFile(path)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.reads.Add(path, text)
+	return err
+}
