@@ -70,6 +70,8 @@ func TestThePageOfCachingPrintsWhatItSays(t *testing.T) {
 	followFile(t, "docs/extend/handler-caching.md")
 }
 
+func TestThePageOfProjectsPrintsWhatItSays(t *testing.T) { followFile(t, "docs/extend/projects.md") }
+
 func TestThePageOfWorkersPrintsWhatItSays(t *testing.T) { followFile(t, "docs/extend/workers.md") }
 
 func TestThePluginsTutorialsCommandsPrintWhatItSays(t *testing.T) {

@@ -2,6 +2,7 @@ package plugins
 
 import (
 	"log/slog"
+	"maps"
 
 	"github.com/edgecache/edgecache/plugins/adapter"
 	"github.com/edgecache/edgecache/plugins/filter"
@@ -16,6 +17,15 @@ type Test interface {
 	Run(m *guest.Module, logger *slog.Logger) []error
 	Place() string // the path of the fixture's file
 	Len() int      // the number of cases
+}
+
+// AddSettings gives the fixture of a handler those of the settings that it does not have itself.
+func AddSettings(t Test, settings map[string]any) {
+	if f, ok := t.(*handler.Fixture); ok && len(settings) > 0 {
+		all := maps.Clone(settings)
+		maps.Copy(all, f.Config)
+		f.Config = all
+	}
 }
 
 // ReadTest reads a fixture for a module.

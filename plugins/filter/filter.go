@@ -71,7 +71,7 @@ func (f *Filter) prepare(o Options) (*change, error) {
 	starts := f.running() == nil
 	var configured *guest.Module
 	g, refused := f.build(o, func() (*guest.Module, error) {
-		m, err := f.cache.Load(o.Plugin, o.Manifest, o.SHA256)
+		m, err := o.load(f.cache)
 		if configured = m; err == nil && starts {
 			err = f.cache.Refusal(o.candidate(m))
 		}

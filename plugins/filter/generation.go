@@ -18,6 +18,7 @@ import (
 // that run it. The configuration of a generation never changes.
 type generation struct {
 	*guest.Program
+	secrets   []string // see [Options.Secrets]
 	config    map[string]any
 	may       []guest.May
 	reorders  bool // may has MayReorder
@@ -69,7 +70,7 @@ func newGeneration(o *Options, m *guest.Module, logger *slog.Logger, s *guest.St
 	}
 	said := &m.Manifest
 	g = &generation{
-		Program: p, config: o.Config, may: said.May, reorders: slices.Contains(said.May, guest.MayReorder), slots: slotsOf(&said.Needs), keySlots: keySlotsOf(&said.Needs),
+		Program: p, config: o.Config, secrets: o.Secrets, may: said.May, reorders: slices.Contains(said.May, guest.MayReorder), slots: slotsOf(&said.Needs), keySlots: keySlotsOf(&said.Needs),
 		least: o.least(said), owner: &registry.Owner{}, over: make(chan struct{}), began: time.Now(),
 	}
 	g.rooms = g.Exports(guest.ExportRoom)

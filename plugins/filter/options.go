@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/edgecache/edgecache/internal/netio/outbound"
+	"github.com/edgecache/edgecache/internal/plugin/artifact"
 	"github.com/edgecache/edgecache/internal/plugin/web"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
@@ -33,7 +34,9 @@ type Options struct {
 	OnFailure  string            `yaml:"on_failure"`         // open: answer unfiltered; closed: answer 503; "": see failsClosed; a filter that may deny must set it
 	Pool       int               `yaml:"pool"`               // the greatest number of instances; 0: four for each CPU
 
-	OnlyHandler bool `yaml:"-"` // the entry is one of a mirror's `handlers`
+	OnlyHandler bool                   `yaml:"-"` // the entry is one of a mirror's `handlers`
+	Secrets     []string               `yaml:"-"` // the texts in Config that are secrets, whatever their names
+	Bundle      func() ([]byte, error) `yaml:"-"` // makes a script of the sources at Plugin; nil: Plugin is the module
 
 	keepUnset   bool // the configuration has no min_keep, see Options.least
 	interpreted bool // run on wazero's interpreter, see Trial
@@ -163,6 +166,7 @@ func (o *Options) grant(m *guest.Manifest) error {
 func (o *Options) same(p *Options) bool {
 	a, b := *o, *p
 	a.Registries, a.Services, a.OnFailure = b.Registries, b.Services, b.OnFailure
+	a.Bundle, b.Bundle, a.Secrets = nil, nil, b.Secrets // the module and Config stand for these
 	return reflect.DeepEqual(a, b) && o.sameSettings(p)
 }
 
@@ -174,6 +178,17 @@ func (o *Options) sameSettings(p *Options) bool {
 
 func (o *Options) source() guest.Source {
 	return guest.Source{Kind: guest.KindFilter, Name: o.Name, Plugin: o.Plugin, Manifest: o.Manifest, SHA256: o.SHA256}
+}
+
+func (o *Options) load(c *guest.Cache) (*guest.Module, error) {
+	if o.Bundle == nil {
+		return c.Load(o.Plugin, o.Manifest, o.SHA256)
+	}
+	script, err := o.Bundle()
+	if err != nil {
+		return nil, err
+	}
+	return c.LoadBundle(o.Plugin, artifact.Bundle{Module: script}, o.SHA256)
 }
 
 func (o *Options) pool() int {
@@ -192,7 +207,7 @@ func (o *Options) checkReferences() error {
 	for _, name := range slices.Sorted(maps.Keys(o.Config)) {
 		outbound.ReplaceTexts(o.Config[name], func(text string) string {
 			if wholeReference.MatchString(text) {
-				errs = append(errs, fmt.Errorf("config.%s: the plugin would get the text %s; the secret must exist, and the setting's name must be `key`, or end in token, secret, password or api_key", name, text))
+				errs = append(errs, fmt.Errorf("config.%s: the plugin would get the text %s; the secret must exist", name, text))
 			}
 			return text
 		})

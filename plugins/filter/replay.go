@@ -18,6 +18,7 @@ import (
 // A failedCall is what the guest saw in a call that failed.
 type failedCall struct {
 	config   map[string]any
+	secrets  []string
 	request  Case
 	rec      *registry.Record
 	sel      registry.Selection
@@ -31,7 +32,7 @@ func (g *generation) replayable(f *guest.Failure, attrs registry.Attrs, rec *reg
 }
 
 func (g *generation) failedCall(attrs registry.Attrs, rec *registry.Record, sel *registry.Selection, document []byte) *failedCall {
-	c := &failedCall{config: g.config, request: g.caseOf(attrs), rec: rec, sel: registry.Selection{All: sel.All}, document: document}
+	c := &failedCall{config: g.config, secrets: g.secrets, request: g.caseOf(attrs), rec: rec, sel: registry.Selection{All: sel.All}, document: document}
 	if !sel.All {
 		c.sel.Picks = slices.Clone(sel.Picks)
 	}
@@ -82,14 +83,20 @@ func (c *failedCall) fixture() (any, error) {
 		return nil, fmt.Errorf("service: %w", err)
 	}
 	r := c.request
-	secrets := slices.Concat(recording.SecretsOfConfig(c.config), outbound.SecretsOfBody(string(text)), r.secrets())
+	secrets := slices.Concat(c.secrets, recording.SecretsOfConfig(c.config), outbound.SecretsOfBody(string(text)), r.secrets())
 	p := recording.NewPlaceholders(secrets, false)
 	r.Name, r.Now, r.Succeeds = "the request that failed", time.UnixMilli(r.now).UTC().Format(time.RFC3339Nano), true
 	r.Headers, r.Params = without(p, r.Headers), without(p, r.Params)
 	if r.addr.IsValid() {
 		r.IP = r.addr.String()
 	}
-	return &Fixture{Config: p.InConfig(c.config), Service: p.InForm(service), Cases: []Case{r}}, nil
+	config := outbound.ReplaceTexts(c.config, func(text string) string {
+		if slices.Contains(c.secrets, text) {
+			return p.InValue(text)
+		}
+		return text
+	})
+	return &Fixture{Config: p.InConfig(config.(map[string]any)), Service: p.InForm(service), Cases: []Case{r}}, nil
 }
 
 // secrets returns the values of the headers and parameters that are named like secrets.

@@ -161,7 +161,10 @@ func (c *Cache) take(m *Module, binary []byte, reread func() ([]byte, error)) er
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if err := c.open(); err != nil {
+	if err := c.open(); err != nil && c.dir == "" { // A container with a read-only root has no temporary folder.
+		c.logger.Warn("plugins: a module is compiled in this process, without limits on time and memory; set TMPDIR or node.data_dir", "module", m.Path, "err", err)
+		return m.take(binary)
+	} else if err != nil {
 		return err
 	}
 	entry := filepath.Join(c.dir, m.entry())

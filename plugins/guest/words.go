@@ -10,6 +10,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
 
 // Printable returns a guest's text in a form that is safe to show: on one line,
@@ -37,7 +39,7 @@ func Printable(b []byte) string {
 // little beyond the limit, so that it recognizes a secret that the limit would cut.
 func (i *Instance) redacted(text []byte, limit int) []byte {
 	if secrets := i.Program.secrets; secrets != nil {
-		text = []byte(secrets.Redact(string(text[:min(len(text), limit+maxErrorText)])))
+		text = []byte(outbound.RedactKnown(secrets.Redact(string(text[:min(len(text), limit+maxErrorText)]))))
 	}
 	return text[:min(len(text), limit)]
 }

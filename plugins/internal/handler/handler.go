@@ -174,7 +174,7 @@ func (h *Handler) failed(r *request, err error) error {
 	case errors.Is(r.Trouble, calls.ErrShared):
 		f = guest.Fail("busy", r.Trouble)
 	}
-	f = guest.Fail(f.Kind, errors.New(h.secrets.Redact(f.Error())))
+	f = guest.Fail(f.Kind, errors.New(outbound.RedactKnown(h.secrets.Redact(f.Error()))))
 	key := registry.Key{Name: r.path()}
 	if h.failures.Note(h.Program, f, key, f.Kind != "busy" && (r.Cost || !r.outage)) {
 		h.Logger.Warn("plugins: a handler failed", "path", key.Name, "version", h.Module.Version(), "kind", f.Kind, "err", f.Reason())

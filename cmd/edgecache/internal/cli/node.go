@@ -29,7 +29,7 @@ func ConfigFlags(c *cobra.Command, s *config.Source) {
 	ofOrigin.StringVar(&o.Credentials, "credentials", "", "private caches responses for each client's own login (default: as the profile says, or pass)")
 	ofOrigin.StringVar(&o.TokenFile, "origin-token-file", "", "file with the bearer token with which the node logs in to the origin, or '${env.NAME}'")
 	ofOrigin.StringArrayVar(&o.Headers, "header", nil, "header for the origin, like 'X-Api-Key: ${env.API_KEY}'; repeatable")
-	ofOrigin.StringArrayVar(&o.Handlers, "handler", nil, "script or module that answers the mirror's requests, such as a Cloudflare Worker; repeatable")
+	ofOrigin.StringArrayVar(&o.Handlers, "handler", nil, "script, module or folder of a Cloudflare Worker that answers the mirror's requests; repeatable")
 	ofOrigin.StringVar(&o.ClientTokenFile, "client-token-file", "", "file with a token that clients need to read through the mirror, or '${env.NAME}'")
 	c.Flags().AddFlagSet(ofOrigin)
 	_ = c.RegisterFlagCompletionFunc("profile", cobra.FixedCompletions(config.Profiles(), cobra.ShellCompDirectiveNoFileComp)) // the flag exists

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/project"
 	"github.com/edgecache/edgecache/plugins/filter"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/strictyaml"
@@ -15,7 +16,7 @@ import (
 // A MirrorHandler is one entry of a mirror's `handlers`. It stands for an entry of `filters`, whose
 // keys it has apart from Paths.
 type MirrorHandler struct {
-	Name     string            `yaml:"name"` // "": that of the file
+	Name     string            `yaml:"name"` // "": that of the project or the file
 	Plugin   string            `yaml:"plugin"`
 	Paths    registry.Strings  `yaml:"paths"` // globs that begin with /; none: all
 	Config   map[string]any    `yaml:"config"`
@@ -49,7 +50,7 @@ func (c *Config) spellOutHandlers(m *strictyaml.Mistakes) {
 
 func (h *MirrorHandler) entry(m *strictyaml.Mistakes, key, mirror string) filter.Options {
 	f := filter.Defaults()
-	f.Name, f.Registries, f.OnlyHandler = cmp.Or(h.Name, nameOfFile(h.Plugin)), registry.Strings{mirror}, true
+	f.Name, f.Registries, f.OnlyHandler = cmp.Or(h.Name, nameOfProject(h.Plugin), nameOfFile(h.Plugin)), registry.Strings{mirror}, true
 	f.Plugin, f.Manifest, f.SHA256, f.Managed = h.Plugin, h.Manifest, h.SHA256, h.Managed
 	f.Config, f.Allow, f.Bindings, f.Pool = h.Config, h.Allow, h.Bindings, h.Pool
 	if len(h.Paths) > 0 {
@@ -62,6 +63,19 @@ func (h *MirrorHandler) entry(m *strictyaml.Mistakes, key, mirror string) filter
 		f.Services = append(f.Services, strings.TrimLeft(glob, "/"))
 	}
 	return f
+}
+
+// nameOfProject returns the name in Wrangler's file, or "" if there is no such file. The name of
+// the folder may differ between members.
+func nameOfProject(plugin string) string {
+	if !project.Is(plugin) {
+		return ""
+	}
+	p, err := project.Read(plugin, "")
+	if err != nil || p.File == "" { // resolveProjects reports the error
+		return ""
+	}
+	return labelOf(cmp.Or(p.Name, "worker"))
 }
 
 // nameOfFile returns "shop" for ./dist/Shop.bundle.js.

@@ -25,7 +25,20 @@ const masked = outbound.Masked
 // Effective returns the configuration as YAML. If a node reads that, it gets
 // the same configuration, apart from the secrets, which are masked.
 func (c *Config) Effective() (string, error) {
-	text, err := yaml.MarshalWithOptions(plain(reflect.ValueOf(c).Elem()), yaml.IndentSequence(true))
+	shown := *c
+	shown.Filters = slices.Clone(c.Filters)
+	for i, f := range c.Filters {
+		shown.Filters[i].Config = outbound.ReplaceTexts(f.Config, func(text string) string {
+			if slices.Contains(f.Secrets, text) {
+				return masked
+			}
+			return text
+		}).(map[string]any)
+		for _, name := range c.undefined[f.Name] {
+			shown.Filters[i].Config[name] = nil
+		}
+	}
+	text, err := yaml.MarshalWithOptions(plain(reflect.ValueOf(&shown).Elem()), yaml.IndentSequence(true))
 	return string(text), err
 }
 

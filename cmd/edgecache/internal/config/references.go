@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/internal/netio/outbound"
+	"github.com/edgecache/edgecache/plugins/filter"
 	"github.com/edgecache/edgecache/registry/tools"
 	"github.com/edgecache/edgecache/strictyaml"
 	"github.com/edgecache/edgecache/textfile"
@@ -54,7 +55,7 @@ func (s Source) resolveReferences(c *Config) []string {
 		r.inFields(fmt.Sprintf("feeds[%d]", i), c.Feeds[i].fields(), false)
 	}
 	for i := range c.Filters {
-		c.Filters[i].Config = r.inSettings(c.filterKey(i)+".config", c.Filters[i].Config)
+		r.inFilter(c.filterKey(i)+".config", &c.Filters[i])
 	}
 	r.inAddresses("parent.proxy", reflect.ValueOf(&c.Parent.Proxy).Elem())
 	r.warnOfOthers(c)
@@ -115,7 +116,7 @@ func (r *references) warnOf(key string, o option) {
 	case namesSecretFile(o.key):
 		rule = "work here only as the whole value"
 	case o.key == "config":
-		rule = "work only in settings that are named like secrets, such as key, api_key or shop_token"
+		rule = "work only in settings that are named like secrets, such as key, api_key or shop_token, or as a whole setting of a filter or handler"
 	}
 	r.warnings = append(r.warnings, key+": ${env.NAME} and ${file.PATH} "+rule+", so the text is used as it is written")
 }
@@ -198,6 +199,19 @@ func (r *references) inSettings(key string, settings map[string]any) map[string]
 		return settings // ReplaceSecrets would make texts of numbers
 	}
 	return outbound.ReplaceSecrets(settings, func(text string) string { return r.fill(key, text, nil) })
+}
+
+// inFilter also replaces a reference that is a whole setting of any other name, because the code of
+// a Worker fixes the names of its secrets.
+func (r *references) inFilter(key string, f *filter.Options) {
+	f.Config = outbound.ReplaceTexts(r.inSettings(key, f.Config), func(text string) string {
+		if text == "" || anyReference.FindString(text) != text || slices.Contains(r.failed, text) {
+			return text
+		}
+		secret := r.fill(key, text, nil)
+		f.Secrets = append(f.Secrets, secret)
+		return secret
+	}).(map[string]any)
 }
 
 // fill returns a text with its references replaced. escape may be nil.

@@ -24,7 +24,7 @@ registries:
 feeds:
   - {name: e, type: nats, stream: s, token: "${env.KEY}"}
 filters:
-  - {name: f, plugin: "builtin:zone-affinity", config: {api_key: "${env.KEY}", label: "${env.KEY}"}}
+  - {name: f, plugin: "builtin:zone-affinity", config: {api_key: "${env.KEY}", label: "a ${env.KEY}", DATABASE_URL: "${env.KEY}", more: ["${file.FILE}"]}}
 `, "FILE", file), []string{"KEY=made/up@1"}, nil)
 	b, c, d := cfg.Registries[1].Options.(*consul.Options), cfg.Registries[2].Options.(*httpjson.Options), cfg.Registries[3].Options.(*redis.Options)
 	for i, pair := range [][2]any{
@@ -36,7 +36,9 @@ filters:
 		{d.Sentinel.Password, "made/up@1"},
 		{cfg.Feeds[0].Options.(*nats.Options).Token, "made/up@1"},
 		{cfg.Filters[0].Config["api_key"], "made/up@1"},
-		{cfg.Filters[0].Config["label"], "${env.KEY}"},
+		{cfg.Filters[0].Config["label"], "a ${env.KEY}"},
+		{cfg.Filters[0].Config["DATABASE_URL"], "made/up@1"},
+		{cfg.Filters[0].Config["more"].([]any)[0], "made-up-in-a-file"},
 	} {
 		if pair[0] != pair[1] {
 			t.Errorf("%d: %q, want %q", i, pair[0], pair[1])
@@ -98,8 +100,8 @@ registries:
 func TestAReferenceThatNobodyReplacesIsAWarning(t *testing.T) {
 	for text, want := range map[string]string{
 		`registries: [{name: a, type: redis, address: "127.0.0.1:1", username: "${env.KEY}", password: p}]`:                                       "registries[0].username: ${env.NAME} and ${file.PATH} work only in secrets",
-		`filters: [{name: f, plugin: "builtin:zone-affinity", config: {label: "${file./a}"}}]`:                                                    "filters[0].config: ${env.NAME} and",
-		`registries: [{name: a, type: http, address: "http://a.test", listen: ":1", handlers: [{plugin: a.js, config: {hr_key: "${env.KEY}"}}]}]`: "registries[0].handlers[0].config: ${env.NAME} and ${file.PATH} work only in settings that are named like",
+		`filters: [{name: f, plugin: "builtin:zone-affinity", config: {label: "a ${file./a}"}}]`:                                                  "filters[0].config: ${env.NAME} and",
+		`registries: [{name: a, type: http, address: "http://a.test", listen: ":1", handlers: [{plugin: a.js, config: {hr: "key ${env.KEY}"}}]}]`: "registries[0].handlers[0].config: ${env.NAME} and ${file.PATH} work only in settings that are named like",
 		`node: {data_dir: "${env.KEY}"}`:     "node.data_dir: ${env.NAME} and",
 		`cli: {token_file: "${env.KEY}/a"}`:  "cli.token_file: ${env.NAME} and ${file.PATH} work here only as the whole value",
 		`cli: {token_file: "${env.A_PATH}"}`: "cli.token_file: the variable A_PATH has the path of a file",

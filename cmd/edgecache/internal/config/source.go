@@ -81,6 +81,7 @@ func (s Source) Parse(text []byte) (*Config, []string, error) {
 	}
 	cfg.spellOutHandlers(m)
 	warnings = append(warnings, s.resolveReferences(cfg)...)
+	warnings = append(warnings, s.resolveProjects(m, cfg)...)
 	cfg.spellOutAddresses(m)
 	cfg.complete(m)
 	m.Validate(func() { cfg.validate(m) })

@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"sync"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/scratch"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/node"
 )
@@ -48,7 +49,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	if t.first, err = firstAddrs(t.out, o); err != nil {
 		return err
 	}
-	if t.dir, err = os.MkdirTemp("", "edgecache-demo-"); err != nil {
+	if t.dir, err = scratch.Dir("edgecache-demo-"); err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(t.dir)) }()

@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/project"
 	"github.com/edgecache/edgecache/internal/plugin/builtin"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/textfile"
@@ -36,9 +37,9 @@ type toolchain struct {
 // A pluginBuild says what to build, and from which files.
 type pluginBuild struct {
 	dir, source, module string
-	kit                 string // the directory of the plugin kits; "": not found
-	manifest            []byte // of a script that is bundled
-	note                string // what the author should know about the toolchain's command
+	kit                 string           // the directory of the plugin kits; "": not found
+	project             *project.Project // of a script that is bundled
+	note                string           // what the author should know about the toolchain's command
 }
 
 var toolchains = []toolchain{
@@ -77,7 +78,7 @@ func pluginBuildCommand(std streams, version string) *cobra.Command {
 		Short: "Build the plugin in a directory with its language's toolchain",
 		Long: "Build the plugin in a directory, or the current one: one source file of Rust, C or AssemblyScript, or a Go package, becomes\n" +
 			"a module of the same name (of Go: of the file that has a manifest). With a Cargo.toml in it Cargo builds it, with its\n" +
-			"crates. A script that is in TypeScript or imports is bundled by esbuild, to NAME.bundle.js. The command is printed.\n" +
+			"crates. The command is printed. A Worker's project, or a script that is in TypeScript or imports, is bundled to NAME.bundle.js.\n" +
 			"The manifest is copied into the module, so that a node needs only that file.",
 		Example: "  edgecache plugin build mine\n" +
 			"  edgecache plugin build mine -o /tmp/mine.wasm",
@@ -112,11 +113,12 @@ func buildPlugin(cmd *cobra.Command, std streams, b *pluginBuild) error {
 	if b.module, err = filepath.Abs(cmp.Or(b.module, usual)); err != nil {
 		return err
 	}
-	var manifest []byte
-	if t != &bundler {
-		if manifest, err = readManifest(usual, b.module); err != nil {
-			return err
-		}
+	if t == &bundler {
+		return b.writeBundle(std)
+	}
+	manifest, err := readManifest(usual, b.module)
+	if err != nil {
+		return err
 	}
 	if b.kit == "" {
 		b.kit = above(b.dir, "pdk")
@@ -129,7 +131,7 @@ func buildPlugin(cmd *cobra.Command, std streams, b *pluginBuild) error {
 	if b.note != "" {
 		fmt.Fprintln(std.err, "note:", b.note)
 	}
-	fmt.Fprintln(std.out, strings.Join(append(environ, withoutBanner(args)...), " "))
+	fmt.Fprintln(std.out, strings.Join(append(environ, args...), " "))
 	build := exec.CommandContext(cmd.Context(), args[0], args[1:]...)
 	build.Env = append(os.Environ(), environ...)
 	build.Stdout, build.Stderr = std.err, std.err
@@ -149,8 +151,12 @@ func buildPlugin(cmd *cobra.Command, std streams, b *pluginBuild) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(std.out, "%s, %d bytes; next: edgecache plugin test %s\n", b.module, size, b.module)
+	b.tellNext(std, size)
 	return nil
+}
+
+func (b *pluginBuild) tellNext(std streams, size int) {
+	fmt.Fprintf(std.out, "%s, %d bytes; next: edgecache plugin test %s\n", b.module, size, b.module)
 }
 
 // usualModule returns where the module goes unless a flag says otherwise.
@@ -159,7 +165,7 @@ func (b *pluginBuild) usualModule(t *toolchain) string {
 		return b.crate() + ".wasm"
 	}
 	if t == &bundler {
-		return bundleOf(b.source)
+		return project.BundleOf(b.source)
 	}
 	return strings.TrimSuffix(b.source, t.source) + ".wasm"
 }
@@ -198,11 +204,11 @@ func putManifest(path string, manifest []byte) (size int, err error) {
 // program returns the first of the toolchain's programs that can build for
 // WebAssembly. If there is none, it returns one that is installed, whose error
 // will say what is missing, or "". Of the programs that npm has installed, only
-// asc and esbuild are run, and only from the plugin's own folder: anybody might have written
+// asc is run, and only from the plugin's own folder: anybody might have written
 // to a folder above it.
 func (t *toolchain) program(dir string) string {
 	programs, found := t.programs, ""
-	if t.programs[0] == asc || t == &bundler {
+	if t.programs[0] == asc {
 		programs = append([]string{filepath.Join(dir, "node_modules", ".bin", programs[0])}, programs...)
 	}
 	for _, name := range programs {

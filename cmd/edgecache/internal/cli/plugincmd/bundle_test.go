@@ -2,7 +2,6 @@ package plugincmd
 
 import (
 	"maps"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -28,6 +27,8 @@ func TestWhichScriptsAreBundled(t *testing.T) {
 		{map[string]string{"f.js": imports, "g.js": imports}, "2 scripts to bundle"},
 		{map[string]string{"f.ts": `import { a } from "./a";`}, "AssemblyScript"},
 		{map[string]string{"f.ts": "", "wrangler.toml": "name = 'a'\nmain = 'f.ts'"}, "f.ts"},
+		{map[string]string{"f.ts": scriptHead, "wrangler.toml": ""}, "f.ts"},
+		{map[string]string{"f.go": "", "wrangler.toml": ""}, "Go"},
 		{map[string]string{"f.js": "", "wrangler.jsonc": `{"domain": "a", "main": "f.js"}`}, "f.js"},
 	} {
 		b := pluginBuild{dir: t.TempDir()}
@@ -49,13 +50,34 @@ func TestWhichScriptsAreBundled(t *testing.T) {
 	}
 }
 
-func TestAMissingBundlerIsNamed(t *testing.T) {
+func TestTheCommandsFindWhatABuildHasMadeOfAWorker(t *testing.T) {
 	t.Setenv("PATH", "")
 	t.Chdir(t.TempDir())
-	save(t, "f.ts", scriptHead)
-	if code, _, errs := plugin(t, "build"); code == 0 || !strings.Contains(errs, "npm install esbuild") {
-		t.Errorf("build: %d %s", code, errs)
+	save(t, "wrangler.toml", "main = 'src/index.ts'")
+	save(t, "eslint.config.js", "export default [];")
+	save(t, "../beyond.json", "{}")
+	save(t, "src/index.ts", "import '../../beyond.json'; export default { fetch: (): Response => new Response() };")
+	if code, _, errs := plugin(t, "build", "."); code != 0 {
+		t.Fatal(errs)
 	}
+	if got, err := moduleAt("."); filepath.ToSlash(got) != "src/index.bundle.js" {
+		t.Errorf("the module is %q, %v", got, err)
+	}
+}
+
+func TestAWorkersFixturesHaveItsVariables(t *testing.T) {
+	testkit.Costly(t)
+	t.Setenv(cacheVariable, t.TempDir())
+	t.Chdir(t.TempDir())
+	save(t, "wrangler.toml", "main = 'src/a/index.ts'\nvars = {A = 'a', B = 'b'}")
+	save(t, "src/a/index.ts", "export default { fetch: (_: Request, env: Env) => new Response(env.A + env.B) };")
+	save(t, "tests/f.yaml", "{config: {B: own}, cases: [{request: GET /, answer: aown}]}")
+	for _, line := range []string{"test .", "build .", "test .", "test src/a/index.ts", "test src/a/index.bundle.js"} {
+		if code, out, errs := plugin(t, strings.Fields(line)...); code != 0 {
+			t.Errorf("%s: %s%s", line, out, errs)
+		}
+	}
+	watching(t, "test", "--watch").shows(t, "1 fixture, 1 case")
 }
 
 func TestAWatchLooksAtWhatAScriptMayImport(t *testing.T) {
@@ -74,11 +96,7 @@ func TestAWatchLooksAtWhatAScriptMayImport(t *testing.T) {
 }
 
 func TestTypeScriptIsBundledAndErrorsNameItsLines(t *testing.T) {
-	testkit.Integration(t, "compilers")
-	withToolchains(t)
-	if _, err := exec.LookPath("esbuild"); err != nil {
-		t.Skip(err)
-	}
+	testkit.Costly(t)
 	t.Setenv(cacheVariable, t.TempDir())
 	t.Chdir(t.TempDir())
 	const library = "/*! edgecache {name: other, kind: adapter} */\ninterface Unused {}\n\nexport function choose<T>(all: T[]): T[] {\n"

@@ -10,6 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/scratch"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/project"
 	"github.com/edgecache/edgecache/internal/plugin/artifact"
 	"github.com/edgecache/edgecache/internal/plugin/builtin"
 	"github.com/edgecache/edgecache/internal/plugin/script"
@@ -62,9 +64,15 @@ func moduleAt(path string) (string, error) {
 	if info, err := os.Stat(path); err != nil || !info.IsDir() || builtin.Is(path) {
 		return path, nil // the caller will find out what is wrong
 	}
-	modules, _ := filepath.Glob(filepath.Join(path, "*.wasm")) // if path contains special characters of a pattern, nothing is found
-	if len(modules) == 0 {
-		modules = scriptsIn(path)
+	modules := modulesIn(path)
+	switch worker, err := workerAt(path); {
+	case err != nil:
+		return "", err
+	case worker == nil:
+	case hasBundle(worker.Entry):
+		return project.BundleOf(worker.Entry), nil
+	case !slices.Contains(modules, worker.Entry):
+		modules = nil
 	}
 	switch len(modules) {
 	case 1:
@@ -74,6 +82,14 @@ func moduleAt(path string) (string, error) {
 	default:
 		return "", fmt.Errorf("%d modules in %s, one expected: name it, %s for example", len(modules), path, modules[0])
 	}
+}
+
+func modulesIn(dir string) []string {
+	modules, _ := filepath.Glob(filepath.Join(dir, "*.wasm")) // if dir contains special characters of a pattern, nothing is found
+	if len(modules) == 0 {
+		return scriptsIn(dir)
+	}
+	return modules
 }
 
 // scriptsIn returns the plugins in JavaScript that a directory has. Another script, such as
@@ -130,9 +146,27 @@ func (p *pluginFiles) manifestOf(module string) string {
 	return ""
 }
 
+// loadToRun is load, but takes a project from its sources, as a node does.
+func (p *pluginFiles) loadToRun(path string) (*guest.Module, error) {
+	worker, err := workerAt(path)
+	if err != nil {
+		return nil, err
+	}
+	if worker == nil || p.manifest != "" {
+		return p.load(path)
+	}
+	bundle, err := worker.Bundle()
+	if err != nil {
+		return nil, err
+	}
+	return p.through(func(c *guest.Cache) (*guest.Module, error) {
+		return c.LoadBundle(path, artifact.Bundle{Module: bundle.Script}, "")
+	})
+}
+
 // read reads a module and its fixtures.
 func (p *pluginFiles) read(path string) (*guest.Module, []plugins.Test, error) {
-	m, err := p.load(path)
+	m, err := p.loadToRun(path)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -148,8 +182,13 @@ func (p *pluginFiles) tests(m *guest.Module) ([]plugins.Test, error) {
 	if len(places) == 0 && artifact.IsRemote(m.Path) {
 		return nil, errors.New("no fixtures: they are not shipped with a plugin, so --fixtures expected")
 	}
+	dirs, where := []string{filepath.Dir(m.Path), aboveIt(m.Path)}, "beside "+m.Path+" or in the directory above"
+	var vars map[string]any
+	if worker, err := readProject(m.Path); err == nil && worker.File != "" { // a finished module needs no project
+		dirs, where, vars = []string{filepath.Dir(worker.Entry), worker.Dir, aboveIt(worker.Entry)}, "beside "+worker.File, worker.Vars
+	}
 	if len(places) == 0 {
-		for _, dir := range [...]string{filepath.Dir(m.Path), aboveIt(m.Path)} {
+		for _, dir := range dirs {
 			if info, err := os.Stat(filepath.Join(dir, "tests")); err == nil && info.IsDir() {
 				places = []string{filepath.Join(dir, "tests")}
 				break
@@ -167,11 +206,12 @@ func (p *pluginFiles) tests(m *guest.Module) ([]plugins.Test, error) {
 			if err != nil {
 				return nil, err
 			}
+			plugins.AddSettings(f, vars)
 			list = append(list, f)
 		}
 	}
 	if len(list) == 0 {
-		return nil, fmt.Errorf("no fixtures: tests/*.yaml beside %s or in the directory above, or --fixtures, expected", m.Path)
+		return nil, fmt.Errorf("no fixtures: tests/*.yaml %s, or --fixtures, expected", where)
 	}
 	return list, nil
 }
@@ -187,7 +227,7 @@ func builtinTests(m *guest.Module) ([]plugins.Test, error) {
 	if err != nil {
 		return nil, err
 	}
-	dir, err := os.MkdirTemp("", "edgecache-fixtures-")
+	dir, err := scratch.Dir("edgecache-fixtures-")
 	if err != nil {
 		return nil, err
 	}

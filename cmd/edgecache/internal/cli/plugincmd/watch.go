@@ -82,7 +82,7 @@ func (w *watch) round(ctx context.Context, files pluginStamps) error {
 			}
 			w.built, w.module = files.sources, b.module
 			if w.build.module == "" {
-				w.module = filepath.Join(b.dir, filepath.Base(b.module))
+				w.module = filepath.Join(filepath.Dir(b.source), filepath.Base(b.module))
 			}
 		}
 		path = w.module

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/project"
 	"github.com/edgecache/edgecache/internal/plugin/script"
 )
 
@@ -49,7 +50,7 @@ func awaitSave(ctx context.Context, tested pluginStamps, look func() pluginStamp
 var (
 	sourceName = regexp.MustCompile(`\.(go|mod|sum|rs|toml|c|h|ts|yaml)$`)
 	// bundledName matches what a script may import, and the files that choose its libraries.
-	bundledName = regexp.MustCompile(`\.([cm]?[jt]sx?|json)$`)
+	bundledName = regexp.MustCompile(`\.([cm]?[jt]sx?|jsonc?|toml|txt|html|sql)$`)
 	// ignoredName matches the files of editors, and the directories that builds write to.
 	ignoredName = regexp.MustCompile(`^[.#]|~$|^(target|node_modules)$`)
 )
@@ -100,7 +101,7 @@ func (w *watch) look() pluginStamps {
 
 // writes reports whether a file is a result of the build, which must not start another one.
 func (w *watch) writes(path string) bool {
-	return strings.HasSuffix(path, bundleSuffix) || filepath.Base(path) == filepath.Base(w.build.module)
+	return strings.HasSuffix(path, project.BundleSuffix) || filepath.Base(path) == filepath.Base(w.build.module)
 }
 
 // add notes those of the paths that are files, or links to files.
