@@ -24,7 +24,7 @@ type handling struct {
 	bindings map[string]web.Binding
 	reads    *reads // of its entry
 	doubts   doubts[web.Sample]
-	file     handlerFile
+	file     *handlerFile
 }
 
 func newHandling(o *Options, m *guest.Module, logger *slog.Logger, s *guest.Stats, r *reads) (*handling, error) {
@@ -32,7 +32,7 @@ func newHandling(o *Options, m *guest.Module, logger *slog.Logger, s *guest.Stat
 	if err != nil {
 		return nil, err
 	}
-	made := &handling{Handler: h, id: rand.Uint64() | 1, config: o.Config, allow: slices.Clone(o.Allow), bindings: map[string]web.Binding{}, reads: r}
+	made := &handling{Handler: h, id: rand.Uint64() | 1, config: o.Config, allow: slices.Clone(o.Allow), bindings: map[string]web.Binding{}, reads: r, file: newHandlerFile(o, m)}
 	for name, grant := range o.Bindings {
 		made.bindings[name], _ = web.ParseBinding(name, grant) // the options are valid
 		made.allow = append(made.allow, made.bindings[name].Registry)
@@ -72,7 +72,7 @@ func (h *handling) describe(s *registry.PluginStatus) {
 }
 
 func (h *handling) idle() {
-	h.file.look(h.Module)
+	h.file.look()
 	h.doubts.forget()
 	reopen(h.reads[:])
 	h.CleanUp()

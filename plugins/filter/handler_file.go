@@ -2,38 +2,57 @@ package filter
 
 import (
 	"os"
+	"slices"
 	"sync/atomic"
 
 	"github.com/edgecache/edgecache/internal/plugin/artifact"
 	"github.com/edgecache/edgecache/plugins/guest"
 )
 
-// A handlerFile notices that the file of a running handler has another version by now. Without a
-// reload, a guard that was tightened there would stay loose, and nothing would show that.
+// A handlerFile notices that the file or the sources of a running handler have another version by now.
+// Without a reload, a guard that was tightened there would stay loose, and nothing would show that.
 type handlerFile struct {
+	paths   []string
+	differs func() bool // reads them
+
 	replaced atomic.Bool
-	looking  atomic.Bool // protects seen
-	seen     os.FileInfo // of the file when it was last read
+	looking  atomic.Bool   // protects seen
+	seen     []os.FileInfo // of those paths that existed when they were last read
 }
 
-// look compares the file with the module in the background, because its mount may hang.
-func (f *handlerFile) look(m *guest.Module) {
+func newHandlerFile(o *Options, m *guest.Module) *handlerFile {
+	if bundle := o.Bundle; bundle != nil {
+		return &handlerFile{paths: o.Sources, differs: func() bool {
+			script, err := bundle()
+			return err != nil || artifact.CheckHash(script, m.SHA256) != nil
+		}}
+	}
+	return &handlerFile{paths: []string{m.Path}, differs: func() bool {
+		module, err := artifact.ReadModule(m.Path)
+		return err == nil && artifact.CheckHash(module, m.SHA256) != nil
+	}}
+}
+
+// look compares the files with the module in the background, because their mount may hang.
+func (f *handlerFile) look() {
 	if f.looking.Swap(true) {
 		return
 	}
 	go func() {
 		defer f.looking.Store(false)
-		now, err := os.Stat(m.Path)
-		if err != nil || f.hasSeen(now) { // a download has no file
-			return
+		var now []os.FileInfo
+		for _, path := range f.paths {
+			if info, err := os.Stat(path); err == nil { // a download has no file
+				now = append(now, info)
+			}
 		}
-		if module, err := artifact.ReadModule(m.Path); err == nil {
+		if now != nil && !slices.EqualFunc(f.seen, now, isUnchanged) {
 			f.seen = now
-			f.replaced.Store(artifact.CheckHash(module, m.SHA256) != nil)
+			f.replaced.Store(f.differs())
 		}
 	}()
 }
 
-func (f *handlerFile) hasSeen(now os.FileInfo) bool {
-	return os.SameFile(f.seen, now) && f.seen.Size() == now.Size() && f.seen.ModTime().Equal(now.ModTime())
+func isUnchanged(was, now os.FileInfo) bool {
+	return os.SameFile(was, now) && was.Size() == now.Size() && was.ModTime().Equal(now.ModTime())
 }

@@ -2,6 +2,7 @@ package filter_test
 
 import (
 	"log/slog"
+	"os"
 	"testing"
 
 	"github.com/edgecache/edgecache/internal/model/fault"
@@ -12,9 +13,19 @@ import (
 
 func TestAHandlerWhoseFileHasChangedIsOutdatedUntilItsReload(t *testing.T) {
 	testkit.WithoutRace(t) // one goroutine compiles the engine, ten times as slowly
-	const script = "export default { fetch: (request) => fetch(request) };\n"
-	o, logger := filter.Defaults(), slog.New(slog.DiscardHandler)
-	o.Name, o.Plugin = "h", testkit.Files(t, "h.js", script)
+	o := filter.Defaults()
+	o.Name, o.Plugin = "h", testkit.Files(t, "h.js", forwardingScript)
+	t.Run("file", func(t *testing.T) { followEdits(t, o, o.Plugin) })
+
+	source := testkit.Files(t, "source.js", forwardingScript)
+	o.Plugin, o.Sources, o.Bundle = testkit.Files(t, "wrangler.toml", ""), []string{source}, func() ([]byte, error) { return os.ReadFile(source) }
+	t.Run("project", func(t *testing.T) { followEdits(t, o, source) })
+}
+
+const forwardingScript = "export default { fetch: (request) => fetch(request) };\n"
+
+func followEdits(t *testing.T, o filter.Options, file string) {
+	logger := slog.New(slog.DiscardHandler)
 	cache := guest.NewCache("", guest.Compile, guest.Defaults(), logger)
 	defer cache.Close()
 	chain := filter.NewChain(cache, logger)
@@ -29,7 +40,7 @@ func TestAHandlerWhoseFileHasChangedIsOutdatedUntilItsReload(t *testing.T) {
 		return fault.Select(chain.Faults(), "h", fault.PluginOutdated) != nil
 	}
 	for _, edit := range []string{"// edited", "", "// edited again"} {
-		testkit.WriteFile(t, o.Plugin, script+edit)
+		testkit.WriteFile(t, file, forwardingScript+edit)
 		testkit.Until(t, "the fault follows the file", func() bool { return outdated() == (edit != "") })
 	}
 	if err := chain.Reload("h"); err != nil || outdated() {

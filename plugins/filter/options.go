@@ -37,6 +37,7 @@ type Options struct {
 	OnlyHandler bool                   `yaml:"-"` // the entry is one of a mirror's `handlers`
 	Secrets     []string               `yaml:"-"` // the texts in Config that are secrets, whatever their names
 	Bundle      func() ([]byte, error) `yaml:"-"` // makes a script of the sources at Plugin; nil: Plugin is the module
+	Sources     []string               `yaml:"-"` // the files that Bundle reads, apart from libraries
 
 	keepUnset   bool // the configuration has no min_keep, see Options.least
 	interpreted bool // run on wazero's interpreter, see Trial
@@ -166,7 +167,7 @@ func (o *Options) grant(m *guest.Manifest) error {
 func (o *Options) same(p *Options) bool {
 	a, b := *o, *p
 	a.Registries, a.Services, a.OnFailure = b.Registries, b.Services, b.OnFailure
-	a.Bundle, b.Bundle, a.Secrets = nil, nil, b.Secrets // the module and Config stand for these
+	a.Bundle, b.Bundle, a.Secrets, a.Sources = nil, nil, b.Secrets, b.Sources // the module and Config stand for these
 	return reflect.DeepEqual(a, b) && o.sameSettings(p)
 }
 

@@ -108,7 +108,7 @@ func TestAScriptSeesThatAnInputIsStale(t *testing.T) {
 }
 
 func TestWhatHasNoEffectIsLoggedOnce(t *testing.T) {
-	const code = `export default {fetch: () => fetch("/", {cf: {cacheTTL: 5, polish: "off", stripEtags: true}})}`
+	const code = `export default {fetch: (r, env) => fetch("/", {cf: {cacheTTL: env["T" + "TL"] ?? 5, polish: "off", stripEtags: true}})}`
 	var log strings.Builder
 	h, err := handler.New(loadScript(t, testkit.Files(t, "mine.js", code)), handler.Options{Name: "mine", Pool: 1, Logger: slog.New(slog.NewTextHandler(&log, nil)), Stats: new(guest.Stats)})
 	if err != nil {
@@ -123,7 +123,7 @@ func TestWhatHasNoEffectIsLoggedOnce(t *testing.T) {
 			t.Fatal(result, err)
 		}
 	}
-	for words, times := range map[string]int{"of the mirror": 1, "cf.cacheTTL is unknown": 1, "polish": 0} {
+	for words, times := range map[string]int{"of the mirror": 1, "cf.cacheTTL is unknown": 1, "env.TTL is undefined": 1, "polish": 0} {
 		if strings.Count(log.String(), words) != times {
 			t.Errorf("%q expected %d times in %s", words, times, &log)
 		}

@@ -75,7 +75,7 @@ func (e *projectEntry) resolve() (err error) {
 		return fmt.Errorf("plugin: %w", err)
 	}
 	written := e.Config
-	e.Config, e.Secrets = map[string]any{}, slices.Clone(e.Secrets)
+	e.Config, e.Secrets, e.Sources = map[string]any{}, slices.Clone(e.Secrets), e.bundle.Sources
 	maps.Copy(e.Config, written)
 	e.addVars()
 	err = errors.Join(e.checkBindings(), e.addSecrets())

@@ -22,7 +22,8 @@ import (
 // that the members of a cluster agree on its hash.
 type Bundle struct {
 	Script   []byte
-	Reads    Reads // of the project's own files, without its libraries
+	Sources  []string // the project's own files, without its libraries
+	Reads    Reads    // of those
 	Warnings []string
 }
 
@@ -61,6 +62,10 @@ func (p *Project) Bundle() (*Bundle, error) {
 		return nil, errors.New(strings.Join(p.describe(built.Errors), "\n"))
 	}
 	b := &Bundle{Script: built.OutputFiles[0].Contents, Reads: files.reads, Warnings: p.describe(built.Warnings)}
+	// The path of the entry may lead through a link that a release replaces.
+	if b.Sources = append(files.sources, p.Entry); p.File != "" {
+		b.Sources = append(b.Sources, p.File)
+	}
 	if !script.Is(b.Script) {
 		return nil, fmt.Errorf(`%s: export default, addEventListener("fetch", …) or a comment /* edgecache … */ expected`, p.Entry)
 	}
@@ -107,8 +112,9 @@ type loader struct {
 	rules   []rule
 	anyFile bool
 
-	mu    sync.Mutex // protects reads
-	reads Reads
+	mu      sync.Mutex // protects the fields below
+	sources []string
+	reads   Reads
 }
 
 var codeName = regexp.MustCompile(`\.([cm]?[jt]s|[jt]sx)$`)
@@ -117,6 +123,11 @@ var codeName = regexp.MustCompile(`\.([cm]?[jt]s|[jt]sx)$`)
 func (l *loader) load(file api.OnLoadArgs) (result api.OnLoadResult, err error) {
 	name, _ := filepath.Rel(l.dir, file.Path) // "" is not local
 	inPackage := slices.Contains(strings.Split(filepath.ToSlash(name), "/"), "node_modules")
+	if !inPackage {
+		l.mu.Lock()
+		l.sources = append(l.sources, file.Path)
+		l.mu.Unlock()
+	}
 	switch isCode := codeName.MatchString(file.Path); {
 	case isCode && !inPackage:
 		return result, l.noteReads(file.Path)

@@ -11,8 +11,8 @@ import (
 // Reads has the names that code reads from `env`. The value is true if the code needs the name, and false
 // if each read has a constant as its default. Most projects name their secrets nowhere else.
 //
-// It knows the usual spellings, in which the object is called env. It cannot follow the object to another
-// name, or know a name that is computed.
+// It knows the usual spellings, in which the object is called env or is the second parameter of fetch. It cannot
+// follow the object further, or know a name that is computed.
 type Reads map[string]bool
 
 // mark is put before each name of a property, and tells it from the same letters in a string.
@@ -26,6 +26,8 @@ var (
 	readByPattern = regexp.MustCompile(`\{([^{}]*)\} = (?:(\w+)\.ᐅ)?env\d*(?:\(\w+\))?[;,]| ᐅfetch\(\w+, \{([^{}]*)\}[\w, ]*\) \{`)
 	inPattern     = regexp.MustCompile(`(?:^|,)\s*ᐅ([\w$]+): [\w$]+( = )?`)
 
+	secondParameter = regexp.MustCompile(` ᐅfetch(?:: (?:async )?(?:function)?)?\([\w$]+, ([\w$]+)[\w, ]*\) (?:\{|=>)`)
+
 	// ofRuntime matches the owners of another env.
 	ofRuntime = regexp.MustCompile(`\b(process|meta|Deno|Bun)\b`)
 )
@@ -33,6 +35,9 @@ var (
 // Add adds the reads of a file. It adds none of a file with wrong syntax, which cannot run either.
 func (r Reads) Add(path string, text []byte) {
 	code := marked(path, string(text))
+	if m := secondParameter.FindStringSubmatch(code); m != nil { // Other things may have that name too, but seldom a property in capitals.
+		code = regexp.MustCompile(`([^\w$ᐅ])`+regexp.QuoteMeta(m[1])+`(\??\.ᐅ[A-Z][A-Z\d_]*\b)`).ReplaceAllString(code, "${1}env$2")
+	}
 	assigned := map[string]bool{}
 	for _, m := range readByDot.FindAllStringSubmatch(code, -1) {
 		isTested, isOthers, name, next := m[1] != "", ofRuntime.MatchString(m[2]), m[3], m[4]

@@ -13,6 +13,7 @@ func TestWhatCodeReadsFromEnv(t *testing.T) {
 		"f(k == c.env.A || 1 < n, !env.B || 'a' in o, env.C || env.D, env.E ?? null)":                                                    {"A": true, "B": true, "C": true, "D": true, "E": true},
 		"const {A, B: b,\nC = 1, ...rest} = c.env":                                                                                       {"A": true, "B": true, "C": false},
 		"export default { async fetch(request, {A}: Env, ctx) { f(A) } }":                                                                {"A": true},
+		"export default { fetch: async (r, e) => f(e.API_KEY, r.e.B).catch((e) => e.message) }":                                          {"API_KEY": true},
 		"env.KV.get(1); env.own = 1; f(env.own, env.trim(), env.length)":                                                                 {"KV": true},
 		"f('set env.A', /env.B/, myenv.C, /* env.D */ process.env.E, import.meta.env.F); const {G} = process.env; fetch(u, {method: m})": {},
 	} {
