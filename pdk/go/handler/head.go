@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"unsafe"
 )
 
 // Inherited is the key in a request's Header that stands for the client's headers which
@@ -38,13 +39,19 @@ func canonical(header http.Header) http.Header {
 func edits(shown, header http.Header) http.Header {
 	edited := maps.Clone(header)
 	for name, values := range shown {
-		if slices.Equal(header[name], values) {
+		if slices.EqualFunc(header[name], values, isSameString) {
 			delete(edited, name)
 		} else {
 			edited[name] = header[name]
 		}
 	}
 	return edited
+}
+
+// isSameString is false for an equal text that the handler has made itself. The host must learn of that
+// one, or a client could keep it out of the cache key by sending it too.
+func isSameString(a, b string) bool {
+	return a == b && (a == "" || unsafe.StringData(a) == unsafe.StringData(b))
 }
 
 // A head is the text for http_send or http_respond.

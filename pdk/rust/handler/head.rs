@@ -41,11 +41,26 @@ pub fn of_request(parts: &request::Parts, passed: Option<i64>) -> Vec<u8> {
         }
     }
     for (name, value) in &parts.headers {
-        if shown.map_or(true, |shown| shown.get_all(name) != parts.headers.get_all(name)) {
+        if shown.map_or(true, |shown| !places(shown, name).eq(places(&parts.headers, name))) {
             put_field(&mut head, name, value);
         }
     }
     head
+}
+
+/// Returns where the values of a header lie. A clone shares them, and an equal value of the handler's own does not.
+/// The host must learn of that one, or a client could keep it out of the cache key by sending it too.
+fn places<'a>(headers: &'a HeaderMap, name: &HeaderName) -> impl Iterator<Item = *const [u8]> + 'a {
+    headers.get_all(name).into_iter().map(|value| value.as_bytes() as *const [u8])
+}
+
+#[test]
+fn only_a_header_that_the_handler_has_set_is_in_the_head() {
+    let red = || HeaderValue::from_bytes(b"red").unwrap();
+    let (mut parts, ()) = http::Request::get("/").header("team", red()).header("other", red()).body(()).unwrap().into_parts();
+    parts.extensions.insert(Shown(parts.headers.clone()));
+    parts.headers.insert("team", red());
+    assert_eq!(of_request(&parts, None), b"GET /\n:headers: 1\nteam: red\n");
 }
 
 pub fn of_response(parts: &response::Parts, passed: Option<i64>) -> Vec<u8> {
