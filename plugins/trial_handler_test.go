@@ -196,3 +196,17 @@ func TestAGuardsTrialCountsRefusalsAndAdmissionsApartFromFailures(t *testing.T) 
 		}
 	}
 }
+
+func TestATrialWarnsOfTheRequestsThatItCannotTry(t *testing.T) {
+	h := hostOf(t, handlerEntry(t, `return fetch(path);`))
+	if _, err := h.Handlers()[0].Handle(t.Context(), &clientCall{method: "GET", path: "/uncached"}); err != nil {
+		t.Fatal(err)
+	}
+	c, err := h.StageFilter(t.Context(), handlerEntry(t, `return (await fetch(path)).jsn();`), nil, &held{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !strings.Contains(c.Warning(), "1 of 1 sampled requests were not tried") {
+		t.Errorf("the warning is %q", c.Warning())
+	}
+}

@@ -50,11 +50,15 @@ func compareHandlers(ctx context.Context, o *Options, running, next *handling) g
 
 func (t *handlerTrial) compare(ctx context.Context, r *read) {
 	was := t.old.answer(ctx, r.again)
+	if errors.Is(was.err, errUnknown) {
+		t.Skipped++
+	}
 	if was.failed() {
 		return
 	}
 	is := t.next.answer(ctx, r.again)
 	if errors.Is(is.err, errUnknown) {
+		t.Skipped++
 		return
 	}
 	t.overran = isOverrun(is.err) || ctx.Err() != nil

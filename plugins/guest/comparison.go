@@ -37,6 +37,7 @@ type Comparison struct {
 	Running, New string   // as [Module.Version] returns them
 	Compared     int      // names for which the running version has an answer
 	Requests     int      // sampled requests for which it has one
+	Skipped      int      // sampled requests of a handler that need more than the cache holds
 	Calls        []string // other calls of an adapter that were compared: list, watch
 	Differences  []Difference
 	Unanswered   bool // names are held, but the running version has an answer for none
@@ -126,7 +127,7 @@ func (c *Comparison) Refusal() error {
 	} else if c.Candidate.isHandler() {
 		hint = ", and otherwise put the former version back, because a restart takes the file"
 	}
-	return fmt.Errorf("%s; if that is meant, reload with --force (?force=true)%s", why, hint)
+	return fmt.Errorf("%s; if that is meant, reload with --force (force=true in the API)%s", why, hint)
 }
 
 func (c *Comparison) objection() string {
@@ -174,13 +175,16 @@ func examples(list []Difference) string {
 	return strings.Join(texts, ", ")
 }
 
-// Warning says whom the new version of a handler admits or refuses unlike the running one, or is "".
+// Warning says whom the new version of a handler admits or refuses unlike the running one, and what the trial cannot know, or is "".
 func (c *Comparison) Warning() string {
 	var parts []string
 	for _, is := range [][2]Change{{ChangeAdmits, ChangeRefuses}, {ChangeRefuses, ChangeAdmits}} {
 		if list := slices.DeleteFunc(slices.Clone(c.Differences), func(d Difference) bool { return d.Change != is[0] }); len(list) > 0 {
 			parts = append(parts, fmt.Sprintf("the new version %s %d of %d sampled requests, which the former one %s: %s", is[0], len(list), c.Requests, is[1], examples(list)))
 		}
+	}
+	if c.Skipped > 0 {
+		parts = append(parts, fmt.Sprintf("%d of %d sampled requests were not tried, because they need a fetch that the cache cannot answer; check the new version yourself", c.Skipped, c.Skipped+c.Requests))
 	}
 	return outbound.Redact(strings.Join(parts, "; "))
 }
@@ -189,6 +193,6 @@ func (c *Comparison) Warning() string {
 func (c *Comparison) Log(to *slog.Logger) {
 	to.Info("plugins: a new version was tried", c.Kind, c.Name, "version", c.New, "names", c.Compared, "differences", len(c.Differences), "examples", examples(c.Differences))
 	if warning := c.Warning(); warning != "" {
-		to.Warn("plugins: a new version changes who is admitted", KindHandler, c.Name, "version", c.New, "change", warning)
+		to.Warn("plugins: a new version may change who is admitted", KindHandler, c.Name, "version", c.New, "change", warning)
 	}
 }
