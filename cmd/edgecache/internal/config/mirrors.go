@@ -145,7 +145,7 @@ func keyOfLogin(o *mirror.Options) string {
 
 func (c *Config) checkMirrorPort(m *strictyaml.Mistakes, at string, o *mirror.Options) {
 	if o.IsBackend() && !c.grants(o.Name) {
-		m.Add(at+".listen", "missing; a mirror needs a port, like 127.0.0.1:8081, unless a handler has it in allow or bindings")
+		m.Add(at+".listen", "missing; a mirror needs a port, like 127.0.0.1:8081, unless a handler has it in allow or bindings; delete the mirror if nothing uses it")
 	}
 	if o.IsBackend() && o.RequireToken {
 		m.Add(at+".require_token", "a mirror without a port has no clients; give the key to the mirror of its handler")

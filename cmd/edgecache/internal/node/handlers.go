@@ -167,7 +167,7 @@ func (n *Node) handlerFaults() (faults []fault.Fault) {
 			keys += fmt.Sprintf(`, services: ["%s"]`, strings.Join(need.Services, `", "`))
 		}
 		who := "the members answer"
-		remedy := fmt.Sprintf("give filters an entry {name: %s, plugin: …, %s}, in the same order as on the members, and reload", need.Name, keys)
+		remedy := fmt.Sprintf("add it to the mirror's handlers, or give filters an entry {name: %s, plugin: …, %s}, in the same order as on the members, and reload", need.Name, keys)
 		if n.reloads.former.refuses(p.name) {
 			who, remedy = "it has answered", remedy+"; if the change is meant, make it on the other members too, and let this one reach them"
 		}
