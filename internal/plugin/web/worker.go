@@ -16,7 +16,7 @@ func ForWorker(name string) string {
 	case "Cf-Access-Jwt-Assertion", "Cf-Access-Client-Id", "Cf-Access-Client-Secret": // credentials, which it checks
 		return name
 	}
-	if strings.HasPrefix(name, "Cf-") || strings.HasPrefix(name, "Cf_") { // to CGI, both are the same
+	if strings.HasPrefix(name, "Cf-") {
 		return ""
 	}
 	return name

@@ -230,7 +230,7 @@ func (a *asker) appendFields(dst mirror.Fields, o *order) mirror.Fields {
 		for _, f := range a.fields {
 			ofResult := reads && narrows(f.Name) && !asksForItemsIn(f)
 			ofMirror := isOfTransfer(f.Name) || isOfNode(f.Name)
-			if !ofResult && !ofMirror && !slices.Contains(o.replaced, f.Name) {
+			if !ofResult && !ofMirror && !o.replaces(f.Name) {
 				dst = append(dst, f)
 			}
 		}

@@ -34,6 +34,7 @@ const longestVariant = 3*32 + len("&@all=")
 type cached struct {
 	prefix string // of the names for all hosts and credentials; "": the key is too long for one
 	host   string
+	chosen bool        // the handler has given a key of its own
 	status int         // of the response to put
 	header http.Header // likewise
 	tags   []string    // likewise
@@ -55,7 +56,7 @@ func (a *asker) cachedOf(r *web.Request) (_ *cached, target string, err error) {
 	}
 	target, host = mirror.Encoded(target), strings.ToLower(cmp.Or(host, mirror.WithoutUsualPort(a.shownHost())))
 	owner := keyOf(append(appendText(appendText(appendText(nil, a.handler.Name), r.Caching.Cache), target), rest...))
-	c := &cached{host: host, status: r.Caching.Status, header: r.Caching.Header, tags: r.Caching.Tags}
+	c := &cached{host: host, chosen: r.Caching.Key != "", status: r.Caching.Status, header: r.Caching.Header, tags: r.Caching.Tags}
 	for _, form := range []string{mirror.Abbreviated(target), target} {
 		prefix := form[1:] + "#" + putKey + hex.EncodeToString(owner[:16])
 		if leavesRoom := len(prefix)+longestVariant <= registry.MaxName; registry.CheckName(prefix) == nil && (leavesRoom || c.prefix == "") {

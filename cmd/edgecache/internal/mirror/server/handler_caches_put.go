@@ -49,8 +49,9 @@ func (k *call) put(o *order, body *web.Body, asOf registry.Position) (whyNot str
 	switch {
 	case rec == nil:
 		return whyNot, nil
-	case slices.ContainsFunc(inputs, func(in *input) bool { return k.isForClientAlone(in, &e) }):
-		return "the handler has fetched with the client's credential, and the origin has not called that response public", nil
+	case slices.ContainsFunc(inputs, func(in *input) bool { return !isCheck(in, o) && k.isForClientAlone(in, &e) }):
+		return "the handler has fetched with the client's credential, and that response is not public; " +
+			`if that fetch only checks the client, give it cache: "no-store", and put the user into the key's cf.cacheKey`, nil
 	case anyUnsynced(inputs):
 		return "this node is not synced, and no upstream has confirmed what the handler has read", nil
 	case !k.stillHas(inputs):
@@ -58,6 +59,11 @@ func (k *call) put(o *order, body *web.Body, asOf registry.Position) (whyNot str
 	}
 	k.setup.cache.Put(rec, asOf)
 	return "", nil
+}
+
+// isCheck reports whether an input seems to have only told who the client is, and the handler has made the key of a put from that.
+func isCheck(in *input, put *order) bool {
+	return put.cached.chosen && in.order.mode == web.ModeNoStore && !in.order.inherits
 }
 
 // isForClientAlone reports whether an input was fetched with a credential of the client that a key lacks, and

@@ -245,3 +245,21 @@ func TestAPutThatStoresNothingSaysWhy(t *testing.T) {
 		}
 	}
 }
+
+func TestACheckOfTheTokenLetsAPutUnderTheUsersKeyBeStored(t *testing.T) {
+	for _, c := range []struct {
+		key    string
+		mode   web.Mode
+		stored bool
+	}{{"ann", web.ModeNoStore, true}, {"", web.ModeNoStore, false}, {"ann", web.ModeDefault, false}} {
+		s := &script{run: func(g guest) *web.Response {
+			g.send(web.Request{URL: "/check", Header: http.Header{"X-Ticket": g.Header("Authorization")}, Caching: &web.Caching{Mode: c.mode}})
+			said := &web.Caching{Cache: "default", Key: c.key, Status: 200, Header: http.Header{"Cache-Control": {"max-age=3600"}}}
+			g.send(web.Request{Method: http.MethodPut, URL: g.URL(), Caching: said})
+			return g.send(web.Request{URL: g.URL(), Caching: said})
+		}}
+		if r := start(t, echoesPath, s.on("api")).ask("GET /a", asAnn); (r.StatusCode == http.StatusOK) != c.stored {
+			t.Errorf("%+v: %s", c, r)
+		}
+	}
+}

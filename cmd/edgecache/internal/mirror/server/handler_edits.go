@@ -30,6 +30,19 @@ type setField struct {
 	login mirror.Field // zero unless the value is made of the handler's settings
 }
 
+// replaces also covers X_User for X-User, which are the same to CGI, PHP and WSGI.
+func (e *edits) replaces(name string) bool {
+	return slices.Contains(e.replaced, name) || slices.Contains(e.replaced, withDashes(name))
+}
+
+// withDashes allocates only for a name with an underscore.
+func withDashes(name string) string {
+	if !strings.Contains(name, "_") {
+		return name
+	}
+	return http.CanonicalHeaderKey(strings.ReplaceAll(name, "_", "-"))
+}
+
 func (e *edits) size() int {
 	size := len(e.replaced) * stepSize
 	for _, f := range e.set {

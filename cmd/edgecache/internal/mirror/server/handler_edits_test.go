@@ -150,3 +150,11 @@ func TestAMovedCredentialStaysTheClients(t *testing.T) {
 		}
 	}
 }
+
+func TestAHeaderThatAHandlerSetsReplacesItsSpellingWithUnderscores(t *testing.T) {
+	for _, handlers := range setters("X-User", userOf) {
+		n := start(t, (&headerEcho{header: "X_User"}).serve)
+		n.run(handlers...)
+		n.expectText("", "GET /a", asAnn, "X_User: bob")
+	}
+}

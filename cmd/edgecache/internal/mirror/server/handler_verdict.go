@@ -92,7 +92,7 @@ func (c *conn) goOn(v *verdict) error {
 	r := &c.request
 	r.fields = slices.DeleteFunc(r.fields, func(f mirror.Field) bool {
 		// What Connection names is gone already. If it stayed, a client could remove a header that the guard sets.
-		return f.Name == "Connection" || !isOfTransfer(f.Name) && slices.Contains(v.replaced, f.Name)
+		return f.Name == "Connection" || !isOfTransfer(f.Name) && v.replaces(f.Name)
 	})
 	for _, f := range v.set {
 		r.fields, r.size = append(r.fields, f.Field), r.size+len(f.Name)+len(f.Value)

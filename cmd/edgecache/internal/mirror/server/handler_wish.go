@@ -113,7 +113,19 @@ func (c *conn) lacksConfirmation(a *registry.Answer) bool {
 	return c.mode() != web.ModeDefault && (a.Hit || outcomeOf(a) == traffic.Stale)
 }
 
-const wishMetHandler = "the TTL, the key and the tags of a fetch do not count, because a further handler answers it; give them to the fetch of that handler"
+// needsParentsTrust reports whether this is a leaf's fetch that its parent may refuse, see [mirror.TakesTrust].
+func (c *conn) needsParentsTrust() bool { return c.setup.leaf && (c.isKeyed() || c.wished().posts) }
+
+// whyWishUnmet returns the [web.Response.Warning] of a fetch that has been answered.
+func (c *conn) whyWishUnmet() string {
+	switch {
+	case c.wished().wish != nil && c.handler != nil:
+		return "the TTL, the key and the tags of a fetch do not count, because a further handler answers it; give them to the fetch of that handler"
+	case c.needsParentsTrust() && c.counted.Reason == string(reasonParent):
+		return "a fetch with a key or a POST is not cached, because no parent has answered it; a parent does so only if the leaf's token has the scope write"
+	}
+	return ""
+}
 
 // admitFetch is [conn.admit] for a fetch. A further handler does not learn of a wish, since its answer is no entry.
 func (c *conn) admitFetch(scope string) error {

@@ -14,10 +14,11 @@ func (c *conn) vouchForWorker() {
 	c.address = c.guest.ClientIP().AppendTo(c.address[:0])
 	kept := r.fields[:0]
 	for _, f := range r.fields {
-		switch shown := web.ForWorker(f.Name); {
-		case shown == f.Name, slices.ContainsFunc(c.set, func(s setField) bool { return s.Field == f && !s.copied }):
+		name := withDashes(f.Name)
+		switch shown := web.ForWorker(name); {
+		case shown == name, slices.ContainsFunc(c.set, func(s setField) bool { return s.Field == f && !s.copied }):
 			kept = append(kept, f)
-		case shown == web.HeaderClient:
+		case shown == web.HeaderClient && name == f.Name:
 			kept = append(kept, mirror.Field{Name: f.Name, Value: asString(c.address)})
 		}
 	}

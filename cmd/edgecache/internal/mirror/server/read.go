@@ -274,11 +274,11 @@ func (c *conn) deliver(got *found) error {
 		return refuse(http.StatusServiceUnavailable, "more requests wait for the origin than the `rate` of the mirror %s allows", c.server.name)
 	case errors.Is(err, registry.ErrUnsynced):
 		return refuse(http.StatusServiceUnavailable, "this node is not synced with its cluster; ask another one")
-	case o.Address != "" && lacksParent(err):
+	case o.Address != "" && (lacksParent(err) || c.needsParentsTrust()):
 		return c.pass(reasonParent)
 	case o.leaf && o.Address != "" && c.mayBeNewToParent():
 		return c.pass(reasonName)
-	case o.leaf && (c.isKeyed() || c.wished().posts):
+	case c.needsParentsTrust():
 		return refuse(http.StatusBadGateway, "mirror %q got no answer by way of a parent, which fetches with a key or a POST only if the leaf's token has the scope write; `edgecache status` says more", c.server.name)
 	case o.leaf:
 		return refuse(http.StatusBadGateway, "mirror %q got no answer from its origin by way of a parent, and no cached response may be served; `edgecache status` says why", c.server.name)
