@@ -37,7 +37,7 @@ func TestAVersionThatFailsItsTrialTakesOverOnlyByForce(t *testing.T) {
 	s.web()
 	refused := func(path, want string) {
 		t.Helper()
-		if status, body := s.request("POST", s.base+path); status != 422 || !strings.Contains(body, want) || !strings.Contains(body, "?force=true") {
+		if status, body := s.request("POST", s.base+path); status != 422 || !strings.Contains(body, want) || !strings.Contains(body, "force=true") {
 			t.Errorf("%s: %d %s\nwant %s", path, status, body, want)
 		}
 		s.web()
