@@ -2,8 +2,10 @@ package dns_test
 
 import (
 	"encoding/binary"
+	"errors"
 	"io"
 	"net"
+	"syscall"
 	"testing"
 	"time"
 
@@ -81,7 +83,8 @@ func TestASlowClientIsLetGo(t *testing.T) {
 	if _, err := c.Write([]byte{0}); err != nil { // half of the length, and nothing more
 		t.Fatal(err)
 	}
-	if _, err := c.Read(make([]byte, 1)); err != io.EOF {
+	// On a busy machine, the time is up before the server has read the byte. Its close then resets the connection.
+	if _, err := c.Read(make([]byte, 1)); err != io.EOF && !errors.Is(err, syscall.ECONNRESET) {
 		t.Errorf("got %v, want the end of the connection", err)
 	}
 }
