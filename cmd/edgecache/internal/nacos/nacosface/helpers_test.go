@@ -41,8 +41,8 @@ type object = map[string]any
 type setup struct {
 	places  []nacosface.Place          // nil: the registry r, with the services of public and DEFAULT_GROUP
 	sources map[string]registry.Source // by registry; a missing one is a fake
-	// fill puts services into the fakes before the node starts. Without it they have no
-	// list of names, which would prove a name absent until the node hears that it was put.
+	// fill puts services into the fakes before the node starts. Without it they have neither a list
+	// nor a watch of all names, which would prove a name absent until the node hears that it was put.
 	fill   func(fakes map[string]*registrytest.Fake)
 	proxy  *nacostest.Server
 	kept   *kept.Store
@@ -138,7 +138,7 @@ func (n *node) openCache(s setup) {
 		if source == nil {
 			n.fakes[p.Registry] = registrytest.NewFake(p.Registry)
 			if caps := &n.fakes[p.Registry].Caps; s.fill == nil {
-				caps.List, caps.WatchList = false, false
+				caps.List, caps.WatchList, caps.WatchAll = false, false, false
 			}
 			source = n.fakes[p.Registry]
 		}
