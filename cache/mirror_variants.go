@@ -3,6 +3,7 @@ package cache
 import (
 	"cmp"
 	"context"
+	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -46,6 +47,17 @@ func (vs *variants) add(e *entry) {
 	if fit := vs.request.Fit(e.rec); fit > mirror.FitNone && vs.evaluate(vs.up, e, vs.now()).Servable() {
 		vs.found = append(vs.found, variant{rec: e.rec, confirmed: e.confirmedAt(), fit: fit, entry: e})
 	}
+}
+
+// mayHaveAppeared reports whether this node has a 404 from before a purge of tags. It lacks the tags of a page
+// that has been published since, and the purge may have erased the only copies of that page.
+func (vs *variants) mayHaveAppeared(v variant) bool {
+	if v.entry == nil || mirror.Status(v.rec) != http.StatusNotFound {
+		return false
+	}
+	vs.order.Lock()
+	defer vs.order.Unlock()
+	return vs.gens.AnyTagModeSince(vs.up.Name, v.entry.asOf) == registry.ModeHard
 }
 
 // addSpelled adds the entries that get finds for the request with one spelling.
@@ -107,6 +119,7 @@ func (vs *variants) ranked() []variant {
 			list = slices.DeleteFunc(list, func(v variant) bool { return v.fit < mirror.FitExactly && !mirror.SameType(v.rec, chosen) })
 		}
 	}
+	list = slices.DeleteFunc(list, vs.mayHaveAppeared)
 	own := slices.IndexFunc(list, func(v variant) bool { return v.entry != nil && v.entry.key == vs.key })
 	if own > 0 && mirror.SameVersion(list[own].rec, list[0].rec) {
 		return list[own:]

@@ -46,7 +46,8 @@ type Table struct {
 
 	keys                  keyGenerations
 	tags, prefixes, whole map[scope]*registry.Generation
-	prefixLengths         map[int]int // how many prefixes there are of each length
+	prefixLengths         map[int]int                    // how many prefixes there are of each length
+	anyTag                map[string]registry.Generation // of all tags together, by registry
 
 	foldsCase        func(registryName string) bool
 	maxKeys, maxWide int
@@ -60,7 +61,7 @@ func NewTable(position registry.Position, foldsCase func(registryName string) bo
 		position: position, foldsCase: foldsCase, maxKeys: maxKeyGenerations, maxWide: maxWideGenerations,
 		keys: newKeyGenerations(),
 		tags: map[scope]*registry.Generation{}, prefixes: map[scope]*registry.Generation{}, whole: map[scope]*registry.Generation{},
-		prefixLengths: map[int]int{},
+		prefixLengths: map[int]int{}, anyTag: map[string]registry.Generation{},
 	}
 }
 
@@ -93,6 +94,9 @@ func (t *Table) RaiseWide(s registry.Selector, m registry.Mode, position registr
 	switch {
 	case s.Tag != "":
 		table, at.text = t.tags, s.Tag
+		all := t.anyTag[at.registry]
+		all.Raise(m, position)
+		t.anyTag[at.registry] = all
 	case s.Prefix != "":
 		table, at.text = t.prefixes, s.Prefix
 		if t.prefixes[at] == nil {
@@ -126,6 +130,12 @@ func (t *Table) ModeSince(k registry.Key, tags []string, asOf registry.Position)
 // KeyModeSince is like [Table.ModeSince], but counts only the invalidations of this very name.
 func (t *Table) KeyModeSince(k registry.Key, asOf registry.Position) registry.Mode {
 	return modeSince(t.keys.get(k), asOf)
+}
+
+// AnyTagModeSince returns the strictest mode of the invalidations above asOf that select a tag in a registry.
+func (t *Table) AnyTagModeSince(registryName string, asOf registry.Position) registry.Mode {
+	inAll, inOne := t.anyTag[""], t.anyTag[registryName]
+	return max(inAll.ModeSince(asOf), inOne.ModeSince(asOf))
 }
 
 // modeSince is [registry.Generation.ModeSince] for a generation that may be nil.
