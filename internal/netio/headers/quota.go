@@ -59,12 +59,22 @@ func quotaField(h http.Header, end string, parameters ...string) string {
 			return strings.TrimSpace(value)
 		}
 	}
-	for _, pair := range strings.FieldsFunc(h.Get("Ratelimit"), func(r rune) bool { return r == ',' || r == ';' }) {
+	for _, pair := range strings.FieldsFunc(tightest(h["Ratelimit"]), func(r rune) bool { return r == ',' || r == ';' }) {
 		if key, value, _ := strings.Cut(strings.TrimSpace(pair), "="); slices.Contains(parameters, key) {
 			return value
 		}
 	}
 	return ""
+}
+
+// tightest returns the policy in RateLimit that is spent, or else all of them.
+func tightest(lines []string) string {
+	for policy := range Members(lines...) {
+		if slices.Contains(strings.Split(strings.ReplaceAll(policy, " ", ""), ";")[1:], "r=0") {
+			return policy
+		}
+	}
+	return strings.Join(lines, ",")
 }
 
 // untilReset reads a number of seconds, or a Unix time in seconds or milliseconds. Servers use all three.
