@@ -20,10 +20,10 @@ import (
 // reply's position.
 func (ms *mirrors) heedWithdrawal(ctx context.Context, f *flight, h holding, r *reply, asOf registry.Position) registry.Position {
 	u, rec := f.up, r.record(h.have)
-	if r.copied || rec == nil {
-		return asOf
+	if rec != nil && mirror.Why(rec) == mirror.ReasonDoubt {
+		r.forOneClient = mirror.Spares(rec, ms.heldRecord(ctx, f, h))
 	}
-	if !mirror.Withdraws(rec) {
+	if r.copied || rec == nil || !mirror.Withdraws(rec) {
 		return asOf
 	}
 	w := ms.newWithdrawing(ctx, u, f.key, r.asked, mirror.WithdrawalOf(rec))

@@ -139,3 +139,18 @@ func setOf(lines ...string) map[string]bool {
 	}
 	return set
 }
+
+// Unknown returns the names of those headers that only a glob in Options.Forward keeps out of a request's name.
+// An origin that calls its response private may have told by one of them who asks.
+func (o *Options) Unknown(request Fields) (names []string) {
+	for _, f := range request {
+		known := o.isHarmless(f) || slices.Contains(o.Forward, f.Name) || registry.MatchAny(namingNobody, f.Name)
+		if f.IsHeader() && !known && o.RoleOf(f) == RoleHarmless {
+			names = append(names, f.Name)
+		}
+	}
+	return names
+}
+
+// namingNobody are the headers of package managers that may choose a format, but not a user.
+var namingNobody = strings.Fields("Accept* Content-* Date Git-Protocol Npm-* X-Nuget-Client-Version X-Nuget-Protocol-Version X-Fetch-Attempts X-Amz-Checksum-Mode")

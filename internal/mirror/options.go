@@ -76,6 +76,8 @@ type Options struct {
 	MaxUpload     registry.Size    `yaml:"max_upload"`
 	Rules         []Rule           `yaml:"rules,omitempty"`
 
+	// Contents have the key `content` of Rules. WithDefaults moves it here.
+	Contents []ContentRule `yaml:"-"`
 	// Address is the first of Addresses, and stands for the origin. WithDefaults sets it, unless they are empty.
 	Address string `yaml:"-"`
 	// Service is what Addresses names, or nil. WithDefaults sets it, and Address is then its Base.
@@ -135,6 +137,9 @@ func (o Options) WithDefaults() Options {
 	}
 	o.Address = o.Servers()[0]
 	o.completeDomains()
+	if rules, contents := SplitRules(o.Rules); contents != nil {
+		o.Rules, o.Contents = rules, contents
+	}
 	o.Vary, o.Forward = canonical(o.Vary), canonical(o.Forward)
 	if len(o.Headers) > 0 {
 		o.Replaced = canonical(slices.Collect(maps.Keys(o.Headers)))
@@ -231,9 +236,10 @@ func (o *Options) configured(header string) (string, bool) {
 // Validate returns all mistakes at once. Each begins with its configuration key.
 // Validate also reads the files that the options name for the origin.
 func (o Options) Validate() error {
+	rules := o.Rules // with the numbers that they have in the file
 	o = o.WithDefaults()
 	_, tlsErr := o.TLS.Config(outbound.CAReplace)
-	errs := []error{o.checkAddresses(), o.checkHosts(), o.checkListener(), o.checkServerNames(), o.checkDomains(), tlsErr, o.checkCredentials(), o.checkCookies(), o.checkRules()}
+	errs := []error{o.checkAddresses(), o.checkHosts(), o.checkListener(), o.checkServerNames(), o.checkDomains(), tlsErr, o.checkCredentials(), o.checkCookies(), o.checkRules(rules)}
 	errs = append(errs, o.Outbound().Mistakes(slices.Concat(outbound.HopByHop(), setByMirror)...)...)
 	for _, name := range o.Vary {
 		errs = append(errs, o.checkHeader("vary", name))

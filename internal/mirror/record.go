@@ -23,6 +23,7 @@ const (
 	tookKey    = ":took"  // see [MarkSlow]
 	took304Key = ":took304"
 	soleKey    = ":sole" // see [MarkSoleUser]
+	lastKey    = ":last" // see [MarkLastCopy]
 	awayKey    = ":away" // see [MarkRedirected] and [Moved]
 )
 
@@ -37,6 +38,7 @@ const (
 	ReasonStatus  Reason = "status"  // a status such as 401 without a TTL, or a redirect past the mirror
 	ReasonStream  Reason = "stream"  // an event stream, or a body whose end nothing marks
 	ReasonSize    Reason = "size"    // above Options.MaxBody or the room on the disk, or too many tags
+	ReasonDoubt   Reason = "doubt"   // it is not the content that its path holds, and says nothing against a copy
 	ReasonForeign Reason = "foreign" // the record is of another origin or credential, or is no response
 )
 
@@ -63,6 +65,15 @@ func (o *Options) NewRecord(name string, status int, header http.Header, body []
 // MarkAlwaysGzip notes in the header for [Options.NewRecord] that the origin sends these packed
 // bytes also to clients without gzip, as object stores do.
 func MarkAlwaysGzip(header http.Header) { header[gzipKey] = []string{"always"} }
+
+// MarkLastCopy notes in the header for [Options.NewRecord] that only the rule's key `content` has the response stored.
+func MarkLastCopy(header http.Header) { header[lastKey] = []string{"content"} }
+
+// IsLastCopy reports whether a record has the mark of [MarkLastCopy].
+func IsLastCopy(rec *registry.Record) bool {
+	_, marked := rec.Metadata.Get(lastKey)
+	return marked
+}
 
 // Marker returns the record which says that requests of a name must pass.
 func Marker(name string, why Reason) *registry.Record {
@@ -109,8 +120,8 @@ func IsFailure(status int) bool {
 // Fails reports whether a response from a source is a part of an outage, and so says nothing about its URL.
 // Besides a status of [IsFailure], that is a spent quota, or a 401 for the node's own login.
 func Fails(resp *http.Response) bool {
-	body, marked := resp.Body.(interface{ RefusesLogin() bool })
-	return IsFailure(headers.Status(resp)) || marked && body.RefusesLogin()
+	body, marked := resp.Body.(interface{ TellsOfOutage() bool })
+	return IsFailure(headers.Status(resp)) || marked && body.TellsOfOutage()
 }
 
 // MediaType returns the Content-Type without its parameters, in lower case.

@@ -37,6 +37,8 @@ type Rule struct {
 	ResponseHeaders map[string]string        `yaml:"response_headers,omitempty" json:",omitempty"` // "" removes one
 	ReplaceLinks    bool                     `yaml:"replace_links,omitempty" json:",omitempty"`    // see [Options.Links]
 	CachePost       bool                     `yaml:"cache_post,omitempty" json:",omitempty"`       // a POST is a read, see [Content]
+
+	Content ContentKind `yaml:"content,omitempty" json:"-"` // [Options.WithDefaults] moves it to Options.Contents
 }
 
 // TTLOf returns how long a response with a status is fresh, and whether the rule says so.
@@ -73,33 +75,51 @@ func (o *Options) Rule(target string) *Rule { return o.RuleOfName(strings.TrimPr
 
 // RuleOfName is [Options.Rule] for a name, which lacks the first slash of its target.
 func (o *Options) RuleOfName(name string) *Rule {
-	if end := strings.IndexAny(name, "?#"); end >= 0 {
-		name = name[:end]
-	}
-	if IsAbbreviated(name) {
-		name = withoutSpaces("/" + name)[1:]
-	}
+	path := pathOfName(name)
 	for i := range o.Rules {
-		glob := o.Rules[i].Path
-		rest, hasSlash := strings.CutPrefix(strings.TrimLeft(glob, "*"), "/") // the slash is that one, or a * stands for it
-		if hasSlash && registry.Match(rest, name) || strings.HasPrefix(glob, "*") && registry.Match(glob, name) {
+		if matchesPath(o.Rules[i].Path, path) {
 			return &o.Rules[i]
 		}
 	}
 	return &noRule
 }
 
+// pathOfName returns what rules see of a name.
+func pathOfName(name string) string {
+	if end := strings.IndexAny(name, "?#"); end >= 0 {
+		name = name[:end]
+	}
+	if IsAbbreviated(name) {
+		name = withoutSpaces("/" + name)[1:]
+	}
+	return name
+}
+
+// matchesPath reports whether a rule's glob matches a path that lacks its first slash.
+func matchesPath(glob, path string) bool {
+	rest, hasSlash := strings.CutPrefix(strings.TrimLeft(glob, "*"), "/") // the slash is that one, or a * stands for it
+	return hasSlash && registry.Match(rest, path) || strings.HasPrefix(glob, "*") && registry.Match(glob, path)
+}
+
+// ComesInPlaceOf reports whether a later rule has no effect on the paths that both match.
+func (r Rule) ComesInPlaceOf(later Rule) bool {
+	if later.SaysOnlyContent() {
+		return r.Content != ""
+	}
+	return !r.SaysOnlyContent()
+}
+
 // placeholder matches a parameter of a route, as OpenAPI and Flask write it.
 var placeholder = regexp.MustCompile(`\{[\w.:+*-]*\}|<[\w:]+>`)
 
-func (o *Options) checkRules() error {
+func (o *Options) checkRules(rules []Rule) error {
 	var errs []error
-	for i, r := range o.Rules {
+	for i, r := range rules {
 		bad := func(format string, args ...any) {
 			errs = append(errs, fmt.Errorf("rules[%d].%w", i, fmt.Errorf(format, args...)))
 		}
 		// A glob that matches the text of another one matches all that the other does.
-		earlier := slices.IndexFunc(o.Rules[:i], func(e Rule) bool { return registry.Match(e.Path, r.Path) })
+		earlier := slices.IndexFunc(rules[:i], func(e Rule) bool { return registry.Match(e.Path, r.Path) && e.ComesInPlaceOf(r) })
 		switch {
 		case r.Path == "" || r.Path[0] != '/' && r.Path[0] != '*':
 			bad("path: %q: a glob that begins with / expected, like /schemas/*", r.Path)
@@ -112,7 +132,7 @@ func (o *Options) checkRules() error {
 		case Encoded(r.Path) != r.Path:
 			bad("path: %q: %s expected, because rules see the path percent-encoded", r.Path, Encoded(r.Path))
 		case earlier >= 0:
-			bad("path: %q never counts, because %q comes first and matches the same paths; put the narrower rule first", r.Path, o.Rules[earlier].Path)
+			bad("path: %q never counts, because %q comes first and matches the same paths; put the narrower rule first", r.Path, rules[earlier].Path)
 		}
 		if r.TTL != nil && *r.TTL < 0 {
 			bad("ttl: %s is negative", *r.TTL)
@@ -128,6 +148,12 @@ func (o *Options) checkRules() error {
 		}
 		if r.CachePost && r.Pass {
 			bad("pass: nothing is stored, so cache_post has no effect; for a POST that only reads, invalidate: none expected")
+		}
+		switch {
+		case r.Content != "" && !slices.Contains(contentKinds, r.Content):
+			bad("content: %q: file, index, history or none expected", r.Content)
+		case r.Content != "" && r.Pass:
+			bad("pass: nothing is stored, so content has no effect; one of them expected")
 		}
 		r.checkStatusTTL(bad)
 		r.checkRewrites(bad)

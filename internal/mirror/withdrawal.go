@@ -56,10 +56,13 @@ func Moved(name string, why Reason, sameFile bool) *registry.Record {
 	return marker
 }
 
-// Spares reports whether a record only says that a further storage host has the response of
-// held, which then stays. Any other redirect may lead to a login page. Both may be nil.
+// Spares reports whether held stays, because a record is in doubt, or only says that a further storage
+// host has the response. Any other redirect may lead to a login page. Both may be nil.
 func Spares(rec, held *registry.Record) bool {
-	return rec != nil && held != nil && WithdrawalOf(rec).spares(held)
+	if rec == nil || held == nil {
+		return false
+	}
+	return Why(rec) == ReasonDoubt && Status(held) != 0 || WithdrawalOf(rec).spares(held)
 }
 
 func refuses(rec *registry.Record) bool {

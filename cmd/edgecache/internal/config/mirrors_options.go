@@ -52,11 +52,11 @@ func (r *Registry) completeMirror(m *strictyaml.Mistakes, at string) {
 
 // withTTL gives a TTL to each path for which no rule sets one.
 func withTTL(rules []mirror.Rule, ttl time.Duration) []mirror.Rule {
-	if firstCovering(rules, "/*") < 0 {
-		rules = append(rules, mirror.Rule{Path: "/*"})
+	if all := (mirror.Rule{Path: "/*"}); firstCovering(rules, all) < 0 {
+		rules = append(rules, all)
 	}
 	for i := range rules {
-		if rules[i].TTL == nil && !rules[i].Pass {
+		if rules[i].TTL == nil && !rules[i].Pass && !rules[i].SaysOnlyContent() {
 			rules[i].TTL = &ttl
 		}
 	}
@@ -68,7 +68,18 @@ func covers(glob, other string) bool {
 	return glob == "/*" || registry.Match(glob, other)
 }
 
-// firstCovering returns the index of the first rule that [covers] a glob, or -1.
-func firstCovering(rules []mirror.Rule, glob string) int {
-	return slices.IndexFunc(rules, func(r mirror.Rule) bool { return covers(r.Path, glob) })
+// firstCovering returns the index of the first rule that would leave another without effect, or -1.
+func firstCovering(rules []mirror.Rule, other mirror.Rule) int {
+	return slices.IndexFunc(rules, func(r mirror.Rule) bool { return covers(r.Path, other.Path) && r.ComesInPlaceOf(other) })
+}
+
+// shapingOptions returns the options without the key `content` of rules. That changes no response that is
+// stored without it, so nodes that differ in it go on sharing those.
+func (r Registry) shapingOptions() []option {
+	if o, ok := r.Options.(*MirrorOptions); ok {
+		bare := *o
+		bare.Rules, _ = mirror.SplitRules(o.Rules)
+		r.Options = &bare
+	}
+	return optionsOf(r.fields())
 }

@@ -89,12 +89,18 @@ func (r *Registry) applyProfile(m *strictyaml.Mistakes, at string, o *MirrorOpti
 		}
 	}
 	for i, narrow := range own {
-		if wide := firstCovering(added, narrow.Path); wide >= 0 {
+		// The links of an index would be replaced all the same.
+		unlinked := mirror.Rule{Path: narrow.Path, Content: mirror.ContentNone}
+		declines := !narrow.ReplaceLinks && m.IsSet(fmt.Sprintf("%s.rules[%d].replace_links", at, i))
+		if declines && firstCovering(own, unlinked) < 0 {
+			own = append(own, unlinked)
+		}
+		if wide := firstCovering(added, narrow); wide >= 0 {
 			keepLinks(i, added[wide])
 		}
 	}
 	added = slices.DeleteFunc(added, func(narrow mirror.Rule) bool {
-		wide := firstCovering(own, narrow.Path)
+		wide := firstCovering(own, narrow)
 		if wide >= 0 {
 			keepLinks(wide, narrow)
 		}
@@ -112,8 +118,8 @@ func (c *Config) profileWarnings() (warnings []string) {
 		}
 		p, _ := readProfile(o.Profile) // validation has read it
 		for _, lost := range p.Options.(*MirrorOptions).Rules {
-			at := firstCovering(o.Rules, lost.Path)
-			if at >= 0 && !covers(lost.Path, o.Rules[at].Path) {
+			at := firstCovering(o.Rules, lost)
+			if at >= 0 && !lost.SaysOnlyContent() && !covers(lost.Path, o.Rules[at].Path) {
 				warnings = append(warnings, fmt.Sprintf("registry %s: the rule for %s comes first, so that of the profile for %s never counts; "+
 					"narrow it, or set the mirror's own ttl", c.Registries[i].Name, o.Rules[at].Path, lost.Path))
 			}

@@ -278,12 +278,12 @@ func (r *Registry) keys() (Registry, bool) {
 }
 
 // Shape returns the value of cache.Registry.Shape.
-func (r *Registry) Shape() string { return digestOf(r.Type, optionsOf(r.fields()), notInShape) }
+func (r *Registry) Shape() string { return digestOf(r.Type, r.shapingOptions(), notInShape) }
 
 // FormerShape returns the shape as 019b8db8 has it, on disk and in fingerprints.
 func (r *Registry) FormerShape() string {
 	except := slices.DeleteFunc(slices.Clone(notInShape), func(key string) bool { return key == "fallback_ttl" })
-	return digestOf(r.Type, optionsOf(r.fields()), except)
+	return digestOf(r.Type, r.shapingOptions(), except)
 }
 
 // Scope returns the value of cache.Registry.Scope: a digest of what equal

@@ -53,6 +53,7 @@ type inheritedMirror struct {
 	ServerNames       []string      `json:",omitempty"`
 	PreserveHost      bool          `json:",omitempty"`
 	Rules             []mirror.Rule
+	Contents          []mirror.ContentRule `json:",omitempty"`
 	Timeout           time.Duration
 	Handlers          []neededHandler `json:",omitempty"`
 	Earlier           []string        `json:",omitempty"`
@@ -85,7 +86,7 @@ func (in *inheritedMirror) needs() int {
 func (in *inheritedMirror) applyTo(o mirror.Options) *mirror.Options {
 	o.Provenance, o.Earlier, o.Guarded, o.Strict, o.Vary, o.Forward = in.Provenance, in.Earlier, in.Guarded, in.Strict, in.Vary, in.Forward
 	o.Replaced, o.Rules, o.Timeout, o.Former = in.Replaced, in.Rules, in.Timeout, in.Naming == 0
-	o.Hosts, o.ParentLinks, o.MaxBody = in.Hosts, in.Links, registry.Size(in.MaxBody)
+	o.Contents, o.Hosts, o.ParentLinks, o.MaxBody = in.Contents, in.Hosts, in.Links, registry.Size(in.MaxBody)
 	o.ParentAddress, o.ServerNames = in.Address, slices.Concat(o.ServerNames, in.ServerNames)
 	o.PreserveHost, o.StorePrivate, o.IgnorePrivate, o.ContainerRegistry = in.PreserveHost, in.StorePrivate, in.IgnorePrivate, in.ContainerRegistry
 	o.Website, o.ParentLends, o.IgnoreCookies, o.SessionCookies = in.Website, in.Lends, in.IgnoreCookies, in.SessionCookies
@@ -101,7 +102,7 @@ func inheritedFrom(o *mirror.Options) inheritedMirror {
 		Vary: o.Vary, Forward: o.Forward, Replaced: o.Replaced, Hosts: o.Hosts, Links: o.Links(), Rules: o.Rules, Timeout: o.Timeout,
 		Address: o.Address, ServerNames: o.Names(), PreserveHost: o.PreserveHost, Naming: 2,
 		Private: o.Credentials == mirror.CredentialsPrivate, StorePrivate: o.StorePrivate, IgnorePrivate: o.IgnorePrivate,
-		ContainerRegistry: o.ContainerRegistry, MaxBody: int64(o.MaxBody),
+		ContainerRegistry: o.ContainerRegistry, MaxBody: int64(o.MaxBody), Contents: o.Contents,
 		Website: o.Website, Lends: o.Website && o.Lends(), IgnoreCookies: o.IgnoreCookies, SessionCookies: o.SessionCookies}
 }
 

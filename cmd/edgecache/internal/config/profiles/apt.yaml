@@ -9,3 +9,10 @@ rules:
   # A package never changes, and neither does a list under its hash. All other lists are as fresh as the origin says.
   - {path: "*.deb", ttl: 8760h}
   - {path: "*/by-hash/*", ttl: 8760h}
+  # These outlast an outage, even if the origin calls them private.
+  - {path: "*/dists/*", content: file}
+  - {path: "*/pool/*", content: file}
+  - {path: "*.deb", content: file}
+  - {path: "*Release", content: file}
+  - {path: "*/Release.gpg", content: file}
+  - {path: "*/Packages*", content: file}

@@ -13,3 +13,8 @@ rules:
   # A published crate never changes.
   - {path: "*/download", ttl: 8760h}
   - {path: "*.crate", ttl: 8760h}
+  # These outlast an outage, even if the origin calls them private.
+  - {path: "*/config.json", content: index}
+  - {path: "*/download", content: file}
+  - {path: "*.crate", content: file}
+  - {path: "*/*/*", content: file}

@@ -9,3 +9,5 @@ max_upload: 1TiB
 rules:
   # A path with a version never changes. One such as /releases/latest does.
   - {path: "/releases/v*", ttl: 8760h}
+  # These outlast an outage, even if the origin calls them private.
+  - {path: "*", content: file}

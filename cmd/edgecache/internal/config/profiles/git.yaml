@@ -18,3 +18,11 @@ rules:
   - {path: "*/git-receive-pack", invalidate: [./info/refs, ./git-upload-pack]}
   # Git LFS asks by POST for the links to its files.
   - {path: "*/info/lfs/objects/batch", cache_post: true, replace_links: true}
+  # The state before a push is served in an outage, until a client has read the new one.
+  - {path: "*/git-receive-pack", content: history}
+  # Its links may be signed.
+  - {path: "*/info/lfs/objects/batch", content: none}
+  # These outlast an outage, even if the origin says no-store.
+  - {path: "*/info/refs", content: file}
+  - {path: "*/git-upload-pack", content: file}
+  - {path: "*/info/lfs/objects/*", content: file}

@@ -9,3 +9,7 @@ rules:
   # A version of a module never changes.
   - {path: "*.zip", ttl: 8760h}
   - {path: "*.mod", ttl: 8760h}
+  # These outlast an outage, even if the origin calls them private.
+  - {path: "*/@v/*", content: file}
+  - {path: "*/@latest", content: file}
+  - {path: "*/sumdb/*", content: file}

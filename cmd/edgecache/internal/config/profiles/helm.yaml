@@ -12,3 +12,7 @@ rules:
   - {path: /index.yaml, replace_links: true}
   # A version of a chart never changes.
   - {path: "*.tgz", ttl: 8760h}
+  # These outlast an outage, even if the origin calls them private.
+  - {path: "*/index.yaml", content: index}
+  - {path: "*.tgz", content: file}
+  - {path: "*.prov", content: file}

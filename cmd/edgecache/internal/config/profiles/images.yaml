@@ -13,3 +13,8 @@ rules:
   # A digest names its content. A tag can move, so it is revalidated.
   - {path: "*/blobs/sha256:*", ttl: 8760h}
   - {path: "*/manifests/sha256:*", ttl: 8760h}
+  # These outlast an outage, even if the origin says no-store.
+  - {path: "*/manifests/*", content: file}
+  - {path: "*/blobs/sha256:*", content: file}
+  - {path: "*/referrers/*", content: file}
+  - {path: "*/tags/list", content: file}

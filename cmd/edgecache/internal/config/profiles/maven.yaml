@@ -15,3 +15,6 @@ rules:
   - {path: "*.pom", ttl: 8760h, ignore_no_cache: true, status_ttl: {401: 5m}}
   - {path: "*.jar.sha1", ttl: 8760h, ignore_no_cache: true}
   - {path: "*.pom.sha1", ttl: 8760h, ignore_no_cache: true}
+  # These outlast an outage, even if the origin calls them private.
+  - {path: "*/maven-metadata.xml*", content: file}
+  - {path: "*/*/*/*.*", content: file}

@@ -10,3 +10,11 @@ max_upload: 1TiB
 rules:
   # These paths name a commit. A branch such as main can move, so its files are revalidated.
   - {path: "/api/resolve-cache/*", ttl: 8760h}
+  # The hub hands out tokens here.
+  - {path: "*/xet-*-token/*", content: none}
+  - {path: "*/jwt", content: none}
+  # These outlast an outage, even if the origin says no-store.
+  - {path: "*/resolve/*", content: file}
+  - {path: "*/api/resolve-cache/*", content: file}
+  - {path: "*/api/models/*", content: file}
+  - {path: "*/api/datasets/*", content: file}

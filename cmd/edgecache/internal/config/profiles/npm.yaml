@@ -14,3 +14,6 @@ rules:
   - {path: "*/-/npm/v1/security/*", cache_post: true}
   # The list of a package's versions links to them by whole URLs.
   - {path: "*", replace_links: true}
+  # These outlast an outage, even if the origin calls them private.
+  - {path: "*.tgz", content: file}
+  - {path: "*", content: index}

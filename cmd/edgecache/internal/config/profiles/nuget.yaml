@@ -12,3 +12,7 @@ rules:
   - {path: "*.nupkg", ttl: 8760h}
   # The documents link to each other by whole URLs.
   - {path: "*.json", replace_links: true}
+  # These outlast an outage, even if the origin calls them private.
+  - {path: "*.nupkg", content: file}
+  - {path: "*.nuspec", content: file}
+  - {path: "*.json", content: index}

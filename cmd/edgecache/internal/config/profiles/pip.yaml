@@ -14,3 +14,13 @@ rules:
   - {path: "*.whl", ttl: 8760h}
   - {path: "*.metadata", ttl: 8760h}
   - {path: "*.tar.gz", ttl: 8760h}
+  # These outlast an outage, even if the origin calls them private.
+  - {path: "*.whl", content: file}
+  - {path: "*.metadata", content: file}
+  - {path: "*.tar.gz", content: file}
+  - {path: "*.tar.bz2", content: file}
+  - {path: "*.zip", content: file}
+  # An index may lie at any path, and pip ends that of a project with a slash.
+  - {path: "*simple/*", content: index}
+  - {path: "*/", content: index}
+  - {path: "*.html", content: index}

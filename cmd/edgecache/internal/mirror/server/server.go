@@ -193,7 +193,7 @@ func cachingOf(o *mirror.Options) string {
 		rules[i].StaleIfError = nil // the forecast judges ages anew
 	}
 	return outbound.Identity(o.Credentials, o.Forward, o.Vary, o.MaxBody, o.StorePrivate, o.IgnorePrivate, o.ContainerRegistry, o.StaleWhileRevalidate, rules,
-		o.Website, o.IgnoreCookies, o.SessionCookies)
+		o.Website, o.IgnoreCookies, o.SessionCookies, o.Contents)
 }
 
 // Naming returns the options by which requests get their names now. Nobody may change them.

@@ -24,7 +24,7 @@ const (
 )
 
 // Reasons are the keys of Stats.Passed.
-var Reasons = [...]string{"rule", "credentials", "request", "name", "vary", "private", "status", "stream", "size", "foreign", "parent", "filter"}
+var Reasons = [...]string{"rule", "credentials", "request", "name", "vary", "private", "status", "stream", "size", "foreign", "parent", "filter", "doubt"}
 
 type counts struct {
 	passed  [len(Reasons)]atomic.Uint64

@@ -33,8 +33,8 @@ type body struct {
 	refusesLogin bool
 }
 
-// RefusesLogin is for [mirror.Fails].
-func (b *body) RefusesLogin() bool { return b.refusesLogin }
+// TellsOfOutage is for [mirror.Fails].
+func (b *body) TellsOfOutage() bool { return b.refusesLogin }
 
 func isOfSecondHost(resp *http.Response) bool {
 	b, ok := resp.Body.(*body)
