@@ -31,7 +31,7 @@ type Head struct {
 //
 // After a change of the configuration the cache still serves older records while the
 // origin fails. One that was fetched elsewhere, or with another credential of the
-// node, counts as a marker. So does one that no response could have made.
+// node, counts as a marker. So does one that no response could have made, and a last copy whose rule has gone.
 func (o *Options) Head(rec *registry.Record) *Head {
 	h := &Head{Status: Status(rec), Body: BodyOf(rec)}
 	if why, marker := rec.Metadata.Get(whyKey); marker && h.Status == 0 {
@@ -39,7 +39,8 @@ func (o *Options) Head(rec *registry.Record) *Head {
 	}
 	from, _ := rec.Metadata.Get(fromKey)
 	selection, usable := o.selectionIn(rec)
-	if h.Status == 0 || from != o.Provenance || !usable {
+	unruled := IsLastCopy(rec) && o.ContentOfName(rec.Key.Name) == ContentNone
+	if h.Status == 0 || from != o.Provenance || !usable || unruled {
 		return &Head{Why: ReasonForeign}
 	}
 	h.Selection, h.Fields = selection, make([]Field, 0, len(rec.Metadata))

@@ -213,16 +213,6 @@ func (o *Options) DemandsToken() bool {
 	return o.Token != "" || o.TokenFile != "" || o.Auth != nil || o.Guarded || o.RequireToken
 }
 
-// Owns reports whether all who may get the entry of a name are one user to the origin, so that the
-// mirror is that user's private cache (RFC 9111, section 1).
-func (o *Options) Owns(name string) bool {
-	if o.StorePrivate && (IsPrivate(name) || o.OwnCredential()) {
-		return true
-	}
-	path := name[:max(strings.IndexAny(name, "?#"), 0)]
-	return !IsPrivate(name) && (o.IgnorePrivate || o.IsOfRegistry("/"+path))
-}
-
 // configured returns the value that the key `headers` gives to a header.
 func (o *Options) configured(header string) (string, bool) {
 	for name, value := range o.Headers {

@@ -77,8 +77,11 @@ func IsLastCopy(rec *registry.Record) bool {
 
 // Marker returns the record which says that requests of a name must pass.
 func Marker(name string, why Reason) *registry.Record {
-	return &registry.Record{Key: registry.Key{Name: name}, Metadata: registry.Metadata{{Key: whyKey, Value: string(why)}},
-		Wishes: registry.Freshness{TTL: markerTTL}}
+	marker := &registry.Record{Key: registry.Key{Name: name}, Metadata: registry.Metadata{{Key: whyKey, Value: string(why)}}}
+	if why != ReasonDoubt { // the very next response may be the content
+		marker.Wishes.TTL = markerTTL
+	}
+	return marker
 }
 
 // Why returns the reason of a marker.

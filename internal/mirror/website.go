@@ -3,10 +3,6 @@ package mirror
 import (
 	"net/http"
 	"strings"
-
-	"golang.org/x/net/http/httpguts"
-
-	"github.com/edgecache/edgecache/internal/netio/headers"
 )
 
 // A mirror's defaults guard a private API against web pages. With Options.Website, its clients are the
@@ -49,27 +45,9 @@ func IsAmbiguous(name string) bool {
 	})
 }
 
-// IsForAllVisitors reports whether the origin has meant a response for shared caches, whatever cookies their clients
-// have. Neither public nor max-age says that, because applications put those on personal pages too.
-// A style, a script or a font with Last-Modified is a file, which a browser also goes on using after a login.
+// IsForAllVisitors is [Directives.AreForAllVisitors] for those who need no other directive.
 func IsForAllVisitors(status int, h http.Header) bool {
-	if status != http.StatusOK || httpguts.HeaderValuesContainsToken(h["Vary"], "Cookie") {
-		return false
-	}
-	general := headers.ParseCacheControl(h["Cache-Control"])
-	cc, forCDNs := headers.ParseCDNCacheControl(h["Cdn-Cache-Control"])
-	if !forCDNs {
-		cc = general
-	}
-	switch {
-	case general.Private, cc.Private, cc.NoStore, cc.NoCache:
-		return false
-	case cc.SMaxAge.Present:
-		return cc.SMaxAge.Value > 0
-	case isCodeOrFont(h) && h["Last-Modified"] != nil:
-		return !cc.MaxAge.Present || cc.MaxAge.Value > 0
-	}
-	return cc.MaxAge.Value > 0 && (forCDNs || httpguts.HeaderValuesContainsToken(h["Cache-Control"], "immutable"))
+	return DirectivesOf(h).AreForAllVisitors(status, h)
 }
 
 // IsOfPage reports whether a response is a page, or a file that a page shows. Data for a script is not,

@@ -33,6 +33,7 @@ func TestASpentQuotaIsToldFromARefusalAndHasItsPause(t *testing.T) {
 		{"RateLimit-Remaining: 0;w=21600", 429, 0},
 		{"RateLimit-Remaining: 0|RateLimit-Reset: 1.5", 429, 1500 * time.Millisecond},
 		{`RateLimit: "default";r=0;t=30`, 429, 30 * time.Second},
+		{`RateLimit: "minute";r=7;t=5, "day";r=0;t=40`, 429, 40 * time.Second},
 		{"RateLimit: limit=100, remaining=0, reset=9", 429, 9 * time.Second},
 	} {
 		h := http.Header{}

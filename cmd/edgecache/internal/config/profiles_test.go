@@ -34,7 +34,7 @@ func TestEachProfileIsValidAndPrintsAsItTakesEffect(t *testing.T) {
 			}
 			text, _ := cfg.Effective()
 			again, warnings, err := Source{File: "printed.yaml"}.Parse([]byte(text))
-			if err != nil || len(warnings) > 0 || !reflect.DeepEqual(again.Registries[0].Mirror().Rules, cfg.Registries[0].Mirror().Rules) {
+			if err != nil || len(warnings) > 0 || !reflect.DeepEqual(again.Registries[0].Options.(*MirrorOptions).Rules, cfg.Registries[0].Options.(*MirrorOptions).Rules) {
 				t.Errorf("%s%s is another configuration when it is printed: %v, %q", name, more, err, warnings)
 			}
 		}
@@ -95,8 +95,8 @@ func TestTheOperatorsKeysAndRulesComeFirst(t *testing.T) {
 	for target, want := range map[string]string{
 		"/simple/acme-a/": "10s true", "/simple/b/": "1m0s true", "/simple/raw/a": "<nil> false", "/a.whl": "1m0s false", "/a.tar.gz": "8760h0m0s false", "/other": "1m0s false",
 	} {
-		if rule := o.Rule(target); fmt.Sprint(rule.TTL, rule.ReplaceLinks) != want {
-			t.Errorf("%s: %v %v, want %s", target, rule.TTL, rule.ReplaceLinks, want)
+		if rule := o.Rule(target); fmt.Sprint(rule.TTL, o.ReplacesLinks(target)) != want {
+			t.Errorf("%s: %v %v, want %s", target, rule.TTL, o.ReplacesLinks(target), want)
 		}
 	}
 	if _, warnings := mustParseMirror(t, `profile: git, rules: [{path: "/*", ttl: 1m}]`); len(warnings) != 3 || !strings.Contains(warnings[0], "*/git-upload-pack never counts") {
@@ -132,5 +132,35 @@ func TestTheRuleThatTTLAddsIsNeverReportedAsUnmatched(t *testing.T) {
 	o := r.Mirror()
 	if list := o.Patterns().Unmatched(); len(o.Rules) != 2 || len(list) != 1 || list[0].Value != "/a" {
 		t.Errorf("of the rules %+v, these are unmatched: %+v", o.Rules, list)
+	}
+}
+
+func TestProfilesSayWhatPathsHoldAtAnyDepth(t *testing.T) {
+	for keys, rows := range map[string]string{
+		"npm, ttl: 1m": "/a=index /x/npm/@a%2fauth=index /token/-/token-1.tgz=file /-/whoami=none /-/npm/v1/tokens=none /v2/token=none",
+		"pip":          "/x/pypi/simple/oauth2/=index /a/=index /x/a.whl=file /account/login/=none /_/oidc/mint-token=none",
+		"go":           "/x/oauth2/@v/list=file /login=none",
+		"cargo":        "/x/config.json=index /au/th/author=file /api/v1/me/tokens=none",
+		"maven":        "/org/auth/a/1/a-1.jar=file /org/auth/a/maven-metadata.xml=file /org/a/1-SNAPSHOT/a.jar=file",
+		"models":       "/a/b/resolve/main/c=file /api/models/a/b/xet-read-token/main=none",
+		"git":          "/a/info/refs=file /a/git-receive-pack=history /a/info/lfs/objects/batch=none",
+		"images":       "/v2/a/manifests/1=file /v2/token=none",
+		"api":          "/a.tgz=none",
+
+		"npm, strict: true":                                 "/a=none",
+		`npm, rules: [{path: "/a*", pass: true}]`:           "/a=none /b=index",
+		`npm, rules: [{path: "/a*", ttl: 1s}]`:              "/a=index",
+		`npm, rules: [{path: "/a*", content: none}]`:        "/a.tgz=none /b=index",
+		`npm, rules: [{path: "/a*", replace_links: false}]`: "/a=none /b=index",
+	} {
+		r, _ := mustParseMirror(t, "profile: "+keys)
+		for row := range strings.FieldsSeq(rows) {
+			if target, want, _ := strings.Cut(row, "="); string(r.Mirror().ContentOf(target)) != want {
+				t.Errorf("%s: %s holds %s, want %s", keys, target, r.Mirror().ContentOf(target), want)
+			}
+		}
+	}
+	if _, _, err := parseMirror("rules: [{path: /a, content: all}]", aToken); err == nil || !strings.Contains(err.Error(), "file, index, history or none") {
+		t.Errorf("an unknown kind: %v", err)
 	}
 }

@@ -86,6 +86,9 @@ func TestEveryKeyOfAMirrorReachesLeavesUnlessItIsListed(t *testing.T) {
 		}
 		o := cfg.Registries[0].Mirror()
 		member, leaf := valuesByKey(o)[key], valuesByKey(learnedFrom(t, o))[key]
+		if key == "rules.content" { // WithDefaults has moved it
+			member, leaf = reflect.ValueOf(o.Contents), reflect.ValueOf(learnedFrom(t, o).Contents)
+		}
 		reaches := leaf.IsValid() && reflect.DeepEqual(leaf.Interface(), member.Interface())
 		section, _, _ := strings.Cut(key, ".")
 		delete(unused, section)

@@ -15,7 +15,7 @@ import (
 
 // passOrFallBack passes a read that has a name. If the origin fails or is silent, the client gets a copy.
 func (c *conn) passOrFallBack(why mirror.Reason) error {
-	mayBeStored := slices.Contains([]mirror.Reason{reasonRequest, reasonFilter, mirror.ReasonSize, mirror.ReasonForeign}, why)
+	mayBeStored := slices.Contains([]mirror.Reason{reasonRequest, reasonFilter, mirror.ReasonSize, mirror.ReasonForeign, mirror.ReasonDoubt}, why)
 	if !mayBeStored || c.mode() != web.ModeDefault {
 		return c.pass(why)
 	}

@@ -249,6 +249,9 @@ func (c *conn) beginStored(status int, lines string, h *head, a *registry.Answer
 	c.countStored(h, a)
 	c.noteRecord(a.Record)
 	c.describeExchange(h, a)
+	if a.Stale && mirror.IsLastCopy(a.Record) {
+		c.line("Cache-Control", "no-store")
+	}
 	c.number("Age", int64((h.Age+max(a.Age, 0))/time.Second))
 	c.out = append(headers.AppendCacheStatus(append(c.out, "Cache-Status: "...), a), "\r\n"...)
 }

@@ -79,6 +79,8 @@ func (c *conn) modeAfter(status int) registry.Mode {
 		return registry.ModeHard
 	case c.setup.Website: // any visitor may send any method to a page, and PHP answers them all as it does a GET
 		return registry.ModeVerify
+	case c.setup.ContentOf(c.request.target) == mirror.ContentHistory:
+		return registry.ModeVerify
 	}
 	return registry.ModeHard
 }

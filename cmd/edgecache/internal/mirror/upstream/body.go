@@ -8,6 +8,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -31,10 +32,11 @@ type body struct {
 
 	ofSecondHost bool
 	refusesLogin bool
+	spendsQuota  bool // see [tellsOfQuota]
 }
 
 // TellsOfOutage is for [mirror.Fails].
-func (b *body) TellsOfOutage() bool { return b.refusesLogin }
+func (b *body) TellsOfOutage() bool { return b.refusesLogin || b.spendsQuota }
 
 func isOfSecondHost(resp *http.Response) bool {
 	b, ok := resp.Body.(*body)
@@ -130,22 +132,30 @@ func unpacks(body io.Reader) (bool, error) {
 
 // peek returns the unpacked body of a response if that has at most so many bytes. The response keeps its body.
 func peek(resp *http.Response, most int64) (plain []byte, whole bool) {
-	packed := mirror.IsGzip(resp.Header)
-	if resp.ContentLength > most || resp.StatusCode == http.StatusPartialContent || !packed && resp.Header["Content-Encoding"] != nil {
+	if resp.ContentLength > most {
 		return nil, false
 	}
-	plain, arrived := outbound.Arrived(resp.Body)
+	return peekStart(resp, most)
+}
+
+// peekStart is like [peek], but returns the beginning of a longer body.
+func peekStart(resp *http.Response, most int64) (plain []byte, whole bool) {
+	packed := mirror.IsGzip(resp.Header)
+	if resp.StatusCode == http.StatusPartialContent || !packed && resp.Header["Content-Encoding"] != nil {
+		return nil, false
+	}
+	plain, whole = outbound.Arrived(resp.Body)
 	var err error
-	if !arrived {
-		b := resp.Body.(*body) // see [Source.roundTrip]
+	if b, ok := resp.Body.(*body); ok { // see [Source.roundTrip]
 		plain, err = io.ReadAll(io.LimitReader(b, most+1))
-		b.peeked = plain
+		b.peeked, whole = slices.Concat(plain, b.peeked), err == nil && int64(len(plain)) <= most
 	}
-	if err == nil && packed && int64(len(plain)) <= most {
+	if packed {
 		var z io.Reader
-		if z, err = gzip.NewReader(bytes.NewReader(plain)); err == nil {
-			plain, err = io.ReadAll(io.LimitReader(z, most+1))
+		if z, err = gzip.NewReader(bytes.NewReader(plain)); err != nil {
+			return nil, false
 		}
+		plain, err = io.ReadAll(io.LimitReader(z, most+1))
 	}
-	return plain, err == nil && int64(len(plain)) <= most
+	return plain[:min(int64(len(plain)), most)], whole && err == nil && int64(len(plain)) <= most
 }

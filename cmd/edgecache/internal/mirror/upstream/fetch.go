@@ -48,7 +48,7 @@ func (f *fetch) judge(resp *http.Response) verdict {
 	if f.wish != nil {
 		switch ttl, said := f.wish.TTLs.Of(status); {
 		case said && ttl < 0:
-			return verdict{why: mirror.ReasonStatus}
+			return verdict{decision: decision{why: mirror.ReasonStatus}}
 		case said:
 			rule = rule.WithTTL(status, ttl)
 		}
@@ -128,17 +128,12 @@ func (f *fetch) answer(ctx context.Context, resp *http.Response) (*registry.Reco
 			return mirror.Marker(f.name, mirror.ReasonVary), nil
 		}
 	}
-	v := f.judge(resp)
-	if v.why == "" {
-		v.why = f.unshared(resp.Header)
-	}
-	if (mirror.Fails(resp) || f.status == http.StatusTooManyRequests) && !f.storesFailure(resp.StatusCode, v) {
-		err := f.failure(resp, "the origin fails")
+	v, err := f.examine(resp, confirmed)
+	if err != nil {
 		f.give(resp)
 		return nil, err
 	}
 	var got content
-	var err error
 	switch {
 	case confirmed && v.why != "":
 		resp.Body, err = f.openHeld()
@@ -159,6 +154,9 @@ func (f *fetch) answer(ctx context.Context, resp *http.Response) (*registry.Reco
 	}
 	if f.alwaysGzip(resp.Header, got) {
 		mirror.MarkAlwaysGzip(resp.Header)
+	}
+	if v.lastCopy {
+		f.markLastCopy(resp.Header, confirmed)
 	}
 	if redirected {
 		mirror.MarkRedirected(resp.Header)
@@ -181,6 +179,33 @@ func (f *fetch) answer(ctx context.Context, resp *http.Response) (*registry.Reco
 		return nil, registry.ErrNotModified
 	}
 	return rec, nil
+}
+
+// examine adds to [fetch.judge] what only a fetch knows: the request, the copy and the beginning
+// of the body. It returns an error for a response that is a part of an outage.
+func (f *fetch) examine(resp *http.Response, confirmed bool) (verdict, error) {
+	v := f.judge(resp)
+	if v.why == "" {
+		v.why = f.unshared(resp.Header)
+	}
+	if (mirror.Fails(resp) || f.status == http.StatusTooManyRequests) && !f.storesFailure(resp.StatusCode, v) {
+		return v, f.failure(resp, "the origin fails")
+	}
+	if v.why == mirror.ReasonStream {
+		return v, nil
+	}
+	switch d := f.doubtOf(resp, v.why == ""); {
+	case d == noPackage:
+		f.status = http.StatusBadGateway
+		return v, f.failure(resp, "the origin sends an empty body or a page of HTML in place of a package")
+	case d == doubtful && !confirmed:
+		v.why = mirror.ReasonDoubt
+	case v.lastCopy && f.bearsSecret(resp):
+		v.why = mirror.ReasonPrivate
+	case d == unlikely:
+		v.windows.TTL = min(v.windows.TTL, unlikelyTTL)
+	}
+	return v, nil
 }
 
 // storesFailure reports whether the origin wants a failure to be cached. That replaces no better copy,

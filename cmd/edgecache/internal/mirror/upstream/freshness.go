@@ -2,7 +2,6 @@ package upstream
 
 import (
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -12,28 +11,11 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// A verdict says whether a shared cache may store a response, and for how long.
+// A verdict says what becomes of a response, and for how long.
 type verdict struct {
-	why     mirror.Reason      // "": it may
+	decision
 	windows registry.Freshness // the TTL is what was left when the response came, and the other windows count from its end
 	age     time.Duration
-}
-
-// storedByDefault are the statuses that need no TTL to be stored (RFC 9110, section 15.1).
-var storedByDefault = []int{200, 203, 204, 300, 301, 308, 404, 405, 410, 414, 501}
-
-// isKept reports whether a response is stored without a TTL. Maven and OCI clients send
-// their credential only after a challenge, so they need that to reach their entries in an outage.
-func isKept(o *mirror.Options, status int, h http.Header) bool {
-	challenge := status == http.StatusUnauthorized && h["Www-Authenticate"] != nil
-	onward := mirror.IsRedirect(status) && leadsToMirror(h.Get("Location"))
-	return slices.Contains(storedByDefault, status) || onward || challenge && o.Credentials != mirror.CredentialsPass
-}
-
-// leadsToMirror reports whether a redirect may lead to a copy, and has no secret that was made for one client.
-func leadsToMirror(location string) bool {
-	to, err := url.Parse(location)
-	return err == nil && location != "" && to.Scheme+to.Host == "" && mirror.Shown(location) == location
 }
 
 // maxGuess bounds a TTL that is guessed from Last-Modified.
@@ -41,10 +23,10 @@ const maxGuess = 24 * time.Hour
 
 // judge reads the headers of a response that has come now for a name.
 func judge(o *mirror.Options, name string, rule *mirror.Rule, status int, h http.Header, now time.Time) verdict {
-	general := headers.ParseCacheControl(h["Cache-Control"])
-	cc, expires := general, h["Expires"]
-	if targeted, ok := headers.ParseCDNCacheControl(h["Cdn-Cache-Control"]); ok {
-		cc, expires = targeted, nil
+	said := mirror.DirectivesOf(h)
+	cc, expires := said.CacheControl, h["Expires"]
+	if said.ForCDNs {
+		expires = nil
 	}
 	ttl, ruled := rule.TTLOf(status)
 	if o.Website && (cc.NoStore || cc.NoCache) { // one TTL covers a whole site, and so also its personal pages
@@ -55,26 +37,24 @@ func judge(o *mirror.Options, name string, rule *mirror.Rule, status int, h http
 		sent = now
 	}
 	life, explicit := lifetimeOf(cc, expires, sent)
-	notUnderstood := cc.MustUnderstand && http.StatusText(status) == ""
 	forAll := (cc.Public || cc.SMaxAge.Present) && life > 0 && !cc.NoCache
 	if o.Website { // a page that is public may still have a token for the cookie that it sets
-		forAll = mirror.IsForAllVisitors(status, h)
+		forAll = said.AreForAllVisitors(status, h)
 	}
-	session := !forAll && hasSession(h)
-	// An origin that lets its own CDN store a private response may rely on that CDN's keys.
-	private := cc.Private || !o.Strict && (general.Private || headers.ParseCacheControl(h["Cdn-Cache-Control"]).Private)
-	switch {
-	case (private || session) && !o.Owns(name):
-		return verdict{why: mirror.ReasonPrivate}
-	case status == http.StatusPartialContent || status > 599 || notUnderstood:
-		return verdict{why: mirror.ReasonStatus}
-	case cc.NoStore && !cc.MustUnderstand && !ruled:
-		return verdict{why: mirror.ReasonPrivate}
-	case max(life, ttl) == 0 && !cc.Public && !isKept(o, status, h):
-		return verdict{why: mirror.ReasonStatus}
+	v := verdict{decision: decide(facts{
+		// An origin that lets its own CDN store a private response may rely on that CDN's keys.
+		private: cc.Private || !o.Strict && said.AnyPrivate,
+		session: !forAll && hasSession(h),
+		noStore: cc.NoStore && !cc.MustUnderstand,
+		unfit:   status == http.StatusPartialContent || status > 599 || cc.MustUnderstand && http.StatusText(status) == "",
+		passing: max(life, ttl) == 0 && !cc.Public && !slices.Contains(storedByDefault, status) && !leadsOn(o, status, h),
+		ruled:   ruled, content: isContent(o, name, status, h), oneUser: isOneUser(o, name), ownLogin: o.OwnCredential(),
+	})}
+	if v.why != "" {
+		return v
 	}
 
-	v := verdict{age: ageOf(h)}
+	v.age = ageOf(h)
 	if o.Strict { // otherwise a clock that is wrong would shorten every TTL
 		v.age = max(v.age, min(now.Sub(sent), headers.MaxDelta).Truncate(time.Second))
 		if modified, ok := mirror.ParseDate(h.Get("Last-Modified")); ok && !explicit {
@@ -82,12 +62,11 @@ func judge(o *mirror.Options, name string, rule *mirror.Rule, status int, h http
 		}
 	}
 	left := life - v.age
-	needsCookie := session && !o.OwnCredential() // a copy lacks it, and is only for an outage
-	if cc.NoCache || needsCookie {
-		left = min(left, 0)
-	}
-	if ruled {
+	switch {
+	case v.reuse == reuseByRule:
 		left = ttl
+	case v.reuse == reuseNever, cc.NoCache:
+		left = min(left, 0)
 	}
 	v.windows = windowsOf(cc, left, o.Strict)
 	if rule.StaleIfError != nil {
@@ -98,7 +77,7 @@ func judge(o *mirror.Options, name string, rule *mirror.Rule, status int, h http
 	} else if mirror.IsPrivate(name) { // a revoked credential would get its copy, unless the operator allows that
 		v.windows.StaleWhileRevalidate = 0
 	}
-	if (ruled || needsCookie) && left <= 0 || mirror.IsFailure(status) {
+	if v.reuse != reuseByHeaders && left <= 0 || mirror.IsFailure(status) {
 		v.windows.StaleWhileRevalidate = 0
 	}
 	if mirror.IsFailure(status) {
@@ -127,18 +106,6 @@ func (s *Source) WindowSources(rec *registry.Record) (fresh, served string) {
 		served = origin
 	}
 	return fresh, served
-}
-
-// cdnCookies begin the names of the cookies with which CDNs and load balancers track clients.
-var cdnCookies = []string{"__cf_bm=", "__cflb=", "__cfruid=", "_cfuvid=", "AWSALB", "AWSELB", "ARRAffinity", "BIGipServer", "GCLB=",
-	"ak_bmsc=", "bm_sv=", "bm_sz=", "incap_ses_", "visid_incap_"}
-
-// hasSession reports whether a response sets a cookie that each client may need, or for which
-// the body may have been made. Any other response is stored without its cookies.
-func hasSession(h http.Header) bool {
-	return slices.ContainsFunc(h["Set-Cookie"], func(cookie string) bool {
-		return !slices.ContainsFunc(cdnCookies, func(prefix string) bool { return strings.HasPrefix(cookie, prefix) })
-	})
 }
 
 // lifetimeOf returns up to which age a response is fresh, and whether the origin says so.

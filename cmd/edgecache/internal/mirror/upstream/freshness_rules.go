@@ -33,6 +33,9 @@ func (r Rules) WishesOf(rec *registry.Record) registry.Freshness {
 	if v.why != "" && head.Status < http.StatusBadRequest && !disowned { // only a former rule had it stored, so it has no TTL any more
 		v = judge(r.Options, rec.Key.Name, &mirror.Rule{StaleIfError: rule.StaleIfError}, http.StatusOK, http.Header{}, came)
 	}
+	if mirror.IsLastCopy(rec) && v.reuse == reuseByHeaders { // the record lacks the cookie that forbade this
+		v.windows.TTL = 0
+	}
 	v.windows.StaleWhileRevalidate = min(v.windows.StaleWhileRevalidate, rec.Wishes.StaleWhileRevalidate)
 	return v.windows
 }

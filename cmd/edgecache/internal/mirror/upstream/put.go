@@ -23,7 +23,7 @@ func RecordOfPut(o *mirror.Options, name string, status int, h http.Header, body
 	switch {
 	case h["Set-Cookie"] != nil:
 		return nil, "the response sets a cookie; delete Set-Cookie first"
-	case cc.Private || v.why == mirror.ReasonPrivate:
+	case cc.Private || v.lastCopy || v.why == mirror.ReasonPrivate:
 		return nil, "the response is private or no-store"
 	case v.why != "" || v.windows.TTL <= 0:
 		return nil, "the response has no TTL; give it a Cache-Control with max-age"

@@ -84,7 +84,8 @@ func (s *Source) roundTrip(ctx context.Context, abort context.CancelFunc, transp
 	if s.options.IsOfRegistry(r.Target) { // Harbor begins a session for each request, which no client of this API needs
 		delete(resp.Header, "Set-Cookie")
 	}
-	refusesLogin := s.noteRefusal(req, resp) && resp.StatusCode == http.StatusUnauthorized
+	spendsQuota := tellsOfQuota(resp, abort)
+	refusesLogin := !spendsQuota && s.noteRefusal(req, resp) && resp.StatusCode == http.StatusUnauthorized
 	_, switched := resp.Body.(io.ReadWriteCloser)
 	switched = switched && r.WebSocket && strings.EqualFold(resp.Header.Get("Upgrade"), "websocket")
 	if resp.StatusCode < http.StatusOK && !switched {
@@ -102,7 +103,7 @@ func (s *Source) roundTrip(ctx context.Context, abort context.CancelFunc, transp
 	if _, arrived := outbound.Arrived(resp.Body); switched || arrived && !ofSecondHost && !refusesLogin {
 		abort() // the transport has let go of the connection, and a WebSocket may be silent for any time
 	} else {
-		resp.Body = &body{from: resp.Body, abort: abort, ofSecondHost: ofSecondHost, refusesLogin: refusesLogin}
+		resp.Body = &body{from: resp.Body, abort: abort, ofSecondHost: ofSecondHost, refusesLogin: refusesLogin, spendsQuota: spendsQuota}
 	}
 	if r.Method != http.MethodPost || resp.StatusCode != http.StatusOK {
 		return resp, nil
