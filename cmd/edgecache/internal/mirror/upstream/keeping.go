@@ -84,7 +84,7 @@ func isContent(o *mirror.Options, name string, status int, h http.Header) bool {
 	}
 	target, _, _ := strings.Cut(name, "#")
 	answers := status == http.StatusOK || status == http.StatusNotFound || status == http.StatusGone
-	return (answers || leadsOn(o, status, h)) && mirror.Shown(target) == target
+	return (answers || leadsOn(o, status, h)) && mirror.Shown(strings.Clone(target)) == target // the name stays on the stack
 }
 
 // storedByDefault are the statuses that need no TTL to be stored (RFC 9110, section 15.1).
