@@ -84,7 +84,9 @@ var ofLogins = strings.Fields("- auth authenticate authorize credentials csrf jw
 	"sign_in signin sso token tokens access_token whoami")
 
 func mayLogIn(path string) bool {
-	for segment := range strings.SplitSeq(path, "/") {
+	for rest := path; rest != ""; { // an iterator would move the path to the heap
+		var segment string
+		segment, rest, _ = strings.Cut(rest, "/")
 		word, _, _ := strings.Cut(segment, ".")
 		if slices.ContainsFunc(ofLogins, func(known string) bool { return strings.EqualFold(word, known) }) {
 			return !IsPackage(path)
