@@ -7,17 +7,24 @@ import (
 	"strings"
 )
 
-const replacerPiece = 32 << 10
+const (
+	replacerPiece = 32 << 10
+	lookBehind    = 64 // how many bytes a finder sees before its range
+)
+
+// A finder returns the first part of a text that begins in a range and is to be replaced. If there is none, length is 0.
+type finder func(text []byte, from, end int) (at, length int, with string)
 
 // A replacer is a body whose links lead to the mirror.
 type replacer struct {
 	from    io.Reader
-	packed  bool   // from is still to be unpacked
-	links   []Link // in each spelling, with the whole replacement as Path
-	longest int
+	packed  bool // from is still to be unpacked
+	find    finder
+	longest int  // how many bytes find sees after its range
 	binary  bool // the body is no text, whatever its type says
 
 	in     []byte // was read, and may begin with a part of a link
+	sent   int    // so many bytes at the start of in are only there to be looked back at
 	out    bytes.Buffer
 	to     io.Writer // out, or packer
 	packer *gzip.Writer
@@ -27,15 +34,35 @@ type replacer struct {
 // ReplaceLinks returns a body in which each URL below one of links begins with base instead. It
 // holds a fixed amount of memory. If the body is packed with gzip, so is the result.
 func ReplaceLinks(body io.Reader, packed bool, links []Link, base string) io.Reader {
-	r := &replacer{from: body, packed: packed}
+	spelled, longest := spellings(links, base)
+	return newReplacer(body, packed, longest, func(text []byte, at, end int) (int, int, string) {
+		for ; ; at++ {
+			ahead := bytes.Index(text[at:], []byte("http"))
+			if at += ahead; ahead < 0 || at >= end {
+				return end, 0, ""
+			}
+			if link, _, ok := CutLink(text[at:], spelled); ok {
+				return at, len(link.URL), link.Path
+			}
+		}
+	})
+}
+
+// spellings returns links as bodies may write them, each with its whole replacement as Path.
+func spellings(links []Link, base string) (spelled []Link, longest int) {
 	for _, l := range links {
 		for _, slash := range []string{"/", `\/`} { // JSON may escape it
 			old := strings.ReplaceAll(l.URL, "/", slash)
-			r.links = append(r.links, Link{old, strings.ReplaceAll(base+l.Path, "/", slash)})
-			r.longest = max(r.longest, len(old))
+			spelled = append(spelled, Link{old, strings.ReplaceAll(base+l.Path, "/", slash)})
+			longest = max(longest, len(old))
 		}
 	}
-	r.in, r.to = make([]byte, 0, replacerPiece+r.longest), &r.out
+	return spelled, longest
+}
+
+func newReplacer(body io.Reader, packed bool, longest int, find finder) *replacer {
+	r := &replacer{from: body, packed: packed, find: find, longest: longest}
+	r.in, r.to = make([]byte, 0, lookBehind+replacerPiece+longest), &r.out
 	return r
 }
 
@@ -65,22 +92,20 @@ func (r *replacer) advance() {
 	if r.err == io.EOF {
 		end = len(r.in)
 	}
-	done := 0
-	for at := 0; !r.binary; at++ {
-		ahead := bytes.Index(r.in[at:], []byte("http"))
-		if at += ahead; ahead < 0 || at >= end {
+	done := r.sent
+	for !r.binary && done < end {
+		at, length, with := r.find(r.in, done, end)
+		if length == 0 {
 			break
 		}
-		if link, _, ok := CutLink(r.in[at:], r.links); ok {
-			r.write(r.in[done:at])
-			r.write([]byte(link.Path))
-			done = at + len(link.URL)
-			at = done - 1
-		}
+		r.write(r.in[done:at])
+		r.write([]byte(with))
+		done = at + length
 	}
 	end = max(end, done)
 	r.write(r.in[done:end])
-	r.in = r.in[:copy(r.in, r.in[end:])]
+	r.sent = min(end, lookBehind)
+	r.in = r.in[:copy(r.in, r.in[end-r.sent:])]
 	if r.err == io.EOF && r.packer != nil {
 		_ = r.packer.Close() // see write
 	}
