@@ -22,7 +22,7 @@ func (s *Source) withoutLogin(sent http.Header, target string, resp *http.Respon
 		return nil
 	}
 	text, whole := peek(resp, mostBatch)
-	leadsHere := s.options.Rule(target).ReplaceLinks && slices.ContainsFunc(s.options.Links(), func(l mirror.Link) bool {
+	leadsHere := s.options.ReplacesLinks(target) && slices.ContainsFunc(s.options.Links(), func(l mirror.Link) bool {
 		return l.Path == "" && bytes.Contains(text, []byte(l.URL+"/"))
 	})
 	switch {

@@ -20,7 +20,7 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// Send passes a request to the origin, once, and follows only redirects to second hosts. It removes the
+// Send passes a request to the origin, once, and follows only redirects to second hosts and to packages outside the base path. It removes the
 // hop-by-hop headers in both directions, and adds those of the configuration. The
 // response has its length only in ContentLength.
 //
@@ -78,7 +78,7 @@ func (s *Source) roundTrip(ctx context.Context, abort context.CancelFunc, transp
 	if err != nil {
 		return nil, err
 	}
-	if resp, err = s.follow(transport, req, r.Target); err != nil {
+	if resp, err = s.reach(transport, req, r.Target); err != nil {
 		return nil, withoutSecrets(err)
 	}
 	if s.options.IsOfRegistry(r.Target) { // Harbor begins a session for each request, which no client of this API needs
@@ -118,9 +118,8 @@ func (s *Source) roundTrip(ctx context.Context, abort context.CancelFunc, transp
 // never parsed, so that no target can name another host.
 func (s *Source) request(ctx context.Context, r mirror.Passed) (*http.Request, error) {
 	path, query, asks := strings.Cut(mirror.Encoded(r.Target), "?")
-	u := &url.URL{Scheme: s.base.Scheme, Host: s.base.Host, RawQuery: query, ForceQuery: asks}
-	u.RawPath = s.base.EscapedPath() + path
-	u.Path, _ = url.PathUnescape(u.RawPath) // CheckTarget has seen the escapes
+	u := s.urlOf(s.base.EscapedPath() + path)
+	u.RawQuery, u.ForceQuery = query, asks
 
 	if !s.options.PreserveHost {
 		delete(r.Header, "Host")
@@ -141,6 +140,13 @@ func (s *Source) request(ctx context.Context, r mirror.Passed) (*http.Request, e
 		}
 	}
 	return req.WithContext(outbound.WithDials(ctx)), nil
+}
+
+// urlOf returns the URL of an escaped path on the origin's host.
+func (s *Source) urlOf(path string) *url.URL {
+	u := &url.URL{Scheme: s.base.Scheme, Host: s.base.Host, RawPath: path}
+	u.Path, _ = url.PathUnescape(path) // CheckTarget has seen the escapes
+	return u
 }
 
 // isRoutedByHost reports whether a request goes to a proxy without a tunnel. That connects to whatever Host names.
