@@ -10,9 +10,8 @@ import (
 
 // A View is how one client reaches a mirror.
 type View struct {
-	Base   string // the mirror's URL
-	Prefix string // what comes before a path of the mirror in a link without a host
-	Told   string // the prefix of a proxy, if the origin knows it and may have added it to its links
+	Base string // the mirror's URL
+	Told string // the prefix of a proxy, if the origin knows it and may have added it to its links
 }
 
 // An index resolves the references in one response of [ContentIndex], as a client of the origin would.
@@ -41,7 +40,7 @@ func (o *Options) newIndex(target string) *index {
 // another way or not at all, and those to a [LinkedFile].
 func (o *Options) RelinkIndex(body io.Reader, packed bool, target string, v View) io.Reader {
 	x := o.newIndex(target)
-	v.Prefix, v.Told = strings.Clone(v.Prefix), strings.Clone(v.Told)
+	v.Told = strings.Clone(v.Told)
 	spelled, _ := spellings(x.links, v.Base)
 	hidesSignatures := strings.HasPrefix(v.Base, "http://") && strings.HasSuffix(x.url.Path, "/index.json")
 	return newReplacer(body, packed, longestReference, func(text []byte, at, end int) (int, int, string) {
@@ -135,8 +134,8 @@ func (x *index) pathOf(to destination) (string, bool) {
 	return path, ok
 }
 
-// relink returns what a client gets for a reference, or "" if that stays. A link without a host gets none,
-// so it still works behind a proxy that does not say how clients reach it.
+// relink returns what a client gets for a reference, or "" if that stays. A link without a host becomes relative to
+// its page. So it works behind any proxy, and a leaf that reads it from a member's mirror leaves it alone.
 func (x *index) relink(ref reference, v View) string {
 	to, ok := x.resolve(ref)
 	if !ok {
@@ -149,8 +148,12 @@ func (x *index) relink(ref reference, v View) string {
 	case hasHost, v.Told != "" && strings.HasPrefix(to.written.Path, v.Told+"/"):
 	case !served && IsPackage(to.url.Path): // on the mirror, that path would mean another file
 		return to.url.String() + to.tail
-	case served && IsPath(path) && !x.leadsTo(to.written, path):
-		return v.Prefix + path + to.tail
+	case !served || !IsPath(path) || x.leadsTo(to.written, path):
+	case x.rebased || strings.HasPrefix(x.target, hostsPath): // the client of a forward proxy sees a second host's own URL
+		return v.Base + path + to.tail
+	default:
+		page, _, _ := strings.Cut(x.target, "?")
+		return cmp.Or(strings.Repeat("../", strings.Count(page, "/")-1), "./") + path[1:] + to.tail
 	}
 	return ""
 }

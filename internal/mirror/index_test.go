@@ -19,7 +19,7 @@ func indexBelowAPath() *mirror.Options {
 }
 
 func relinkedIndex(body io.Reader, target, scheme string) string {
-	text, _ := io.ReadAll(indexBelowAPath().RelinkIndex(body, false, target, mirror.View{Base: scheme + "://m/p", Prefix: "/p"}))
+	text, _ := io.ReadAll(indexBelowAPath().RelinkIndex(body, false, target, mirror.View{Base: scheme + "://m/p"}))
 	return string(text)
 }
 
@@ -30,18 +30,18 @@ func TestEachFormOfALinkInAnIndexLeadsToTheMirror(t *testing.T) {
 		{"/a/", `<a href="https://O.example:443/simple/a.whl?a&amp;b">`, `<a href="http://m/p/a.whl?a&amp;b">`},
 		{"/a/", `<a href="http://o.example/simple/a.whl">`, `<a href="http://m/p/a.whl">`},
 		{"/a/", `<A HREF='//f.example/a.whl'>`, `<A HREF='http://m/p/_hosts/f.example/a.whl'>`},
-		{"/a/", `<a href=/simple/b/>`, `<a href=/p/b/>`},
-		{"/a/", `<a href="../../simple/a.whl">`, `<a href="/p/a.whl">`},
-		{"/a/", `<a href="../../+f/a&#43;b.whl#sha256=1">`, `<a href="/p/a/~linked/+f/a+b.whl#sha256=1">`},
+		{"/a/", `<a href=/simple/b/>`, `<a href=../b/>`},
+		{"/a/", `<a href="../../simple/a.whl">`, `<a href="../a.whl">`},
+		{"/a/", `<a href="../../+f/a&#43;b.whl#sha256=1">`, `<a href="../a/~linked/+f/a+b.whl#sha256=1">`},
 		{"/a/", `<a href="https://o.example/simple/../a%2Bb.whl">`, `<a href="http://m/p/a/~linked/a%2Bb.whl">`},
 		{"/a/", `<a href="/f/a.whl?signed">`, `<a href="https://o.example/f/a.whl?signed">`},
 		{"/a/", `<base href="https://x.example/"><a href="/a.whl">`, `<base href="https://x.example/"><a href="https://x.example/a.whl">`},
-		{"/a/", `{"url" : "\/f\/a\u002b.whl"}`, `{"url" : "/p/a/~linked/f/a+.whl"}`},
-		{"/i.yaml", "urls:\n  - ../f/a.whl\n", "urls:\n  - /p/i.yaml~linked/f/a.whl\n"},
+		{"/a/", `{"url" : "\/f\/a\u002b.whl"}`, `{"url" : "../a/~linked/f/a+.whl"}`},
+		{"/i.yaml", "urls:\n  - ../f/a.whl\n", "urls:\n  - ./i.yaml~linked/f/a.whl\n"},
 		{"/config.json", `{"dl":"https://o.example/dl"}`, `{"dl":"http://m/p/config.json~linked/dl"}`},
 		{"/config.json", `{"dl":"https://o.example/{crate}/download"}`, `{"dl":"http://m/p/config.json~linked/{crate}/download"}`},
-		{"/_hosts/f.example/a/", `<a href="/a.whl">`, `<a href="/p/_hosts/f.example/a.whl">`},
-		{"/a/", `<a href="../b.whl"><a href="h.whl"><a href="/login"><a href="//x.example/a.whl"><a href="https://o.example:8/a.whl">`},
+		{"/_hosts/f.example/a/", `<a href="/a.whl">`, `<a href="http://m/p/_hosts/f.example/a.whl">`},
+		{"/a/", `<a href="../a/~linked/b.whl"><a href="h.whl"><a href="/login"><a href="//x.example/a.whl"><a href="https://o.example:8/a.whl">`},
 		{"/a/", `<a href="/simple//x.example/"><a href="https://o.example/admin">`},
 		{"/a", `{"main":"/simple/a.js","b":"../../b.whl","url":"/simple/c","dl":"https://o.example/"}`},
 	} {

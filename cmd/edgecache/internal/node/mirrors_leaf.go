@@ -62,7 +62,7 @@ type inheritedMirror struct {
 	IgnorePrivate     bool            `json:",omitempty"`
 	ContainerRegistry bool            `json:",omitempty"`
 	Website           bool            `json:",omitempty"`
-	Lends             bool            `json:",omitempty"` // only of a web site
+	Lends             bool            `json:",omitempty"` // only of a web site, or with Contents
 	IgnoreCookies     []string        `json:",omitempty"`
 	SessionCookies    []string        `json:",omitempty"`
 	MaxBody           int64           `json:",omitempty"`
@@ -103,7 +103,7 @@ func inheritedFrom(o *mirror.Options) inheritedMirror {
 		Address: o.Address, ServerNames: o.Names(), PreserveHost: o.PreserveHost, Naming: 2,
 		Private: o.Credentials == mirror.CredentialsPrivate, StorePrivate: o.StorePrivate, IgnorePrivate: o.IgnorePrivate,
 		ContainerRegistry: o.ContainerRegistry, MaxBody: int64(o.MaxBody), Contents: o.Contents,
-		Website: o.Website, Lends: o.Website && o.Lends(), IgnoreCookies: o.IgnoreCookies, SessionCookies: o.SessionCookies}
+		Website: o.Website, Lends: (o.Website || len(o.Contents) > 0) && o.Lends(), IgnoreCookies: o.IgnoreCookies, SessionCookies: o.SessionCookies}
 }
 
 func (n *Node) inheritedMirrors(c *config.Config) (list []inheritedMirror) {

@@ -13,3 +13,7 @@ rules:
   - {path: "*/@v/*", content: file}
   - {path: "*/@latest", content: file}
   - {path: "*/sumdb/*", content: file}
+  # A checksum database that is in hosts has its entries here.
+  - {path: "/_hosts/*/lookup/*", content: file}
+  - {path: "/_hosts/*/tile/*", content: file}
+  - {path: "/_hosts/*/latest", content: file}

@@ -70,6 +70,7 @@ type requestState struct {
 	broken   bool // the answer is not whole
 
 	relinking relinking
+	sumTarget []byte // see [conn.leadToSumDB]
 
 	handler  *web.Named // nil: none answers the request
 	inner    *inner     // nil unless it is a handler's fetch

@@ -48,6 +48,8 @@ func (c *conn) answerAdmitted(scope string, err error) {
 		err = c.pass(reasonCredentials)
 	case r.reads() && c.setup.ContainerRegistry && r.target == "/v2/" && !(c.setup.ClientsLogIn() && r.has("Authorization")):
 		c.answerPing()
+	case c.probesSumDB():
+		c.confirmSumDB()
 	case r.reads():
 		err = c.readWithinBudget()
 	case scope == door.Read && c.queries():
@@ -130,16 +132,17 @@ func (c *conn) admit(scope string) error {
 // rewrite changes a request as its rule and its host demand.
 func (c *conn) rewrite() (err error) {
 	r := &c.request
-	rule := c.setup.Rule(r.target)
+	c.leadToSumDB()
+	rule, replacesLinks := c.setup.Rule(r.target), c.setup.replacesLinks && c.setup.ReplacesLinks(r.target)
 	c.setup.patterns.Try(mirror.Arrival{Target: r.target, Fields: r.fields, Rule: rule, Namespace: c.route.namespace})
 	r.target, r.fields = rule.Target(r.target), c.setup.WithCommonAccept(r.target, rule.Cookies(r.fields))
 	if c.setup.hosts.Serve(r.target) {
 		err = c.admitToSecondHost()
 	}
 	if err == nil {
-		err = c.addProxyPrefix(rule)
+		err = c.addProxyPrefix(replacesLinks)
 	}
-	if err == nil && rule.ReplaceLinks {
+	if err == nil && replacesLinks {
 		err = c.askForLinks()
 	}
 	return err

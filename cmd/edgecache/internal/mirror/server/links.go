@@ -60,7 +60,7 @@ func noHost() *refusal {
 
 // addProxyPrefix adds to the route the path below which a trusted proxy serves the port. Each of several
 // proxies names its own part.
-func (c *conn) addProxyPrefix(rule *mirror.Rule) error {
+func (c *conn) addProxyPrefix(replacesLinks bool) error {
 	const name = "X-Forwarded-Prefix"
 	r := &c.request
 	if !r.has(name) || c.route.proxy || !c.guest.FromTrustedProxy() {
@@ -75,11 +75,11 @@ func (c *conn) addProxyPrefix(rule *mirror.Rule) error {
 	prefix := asString(c.prefix)
 	plain := (prefix == "" || mirror.IsPath(prefix)) && strings.TrimLeft(prefix, alphanumeric+"/_-.~%@+=:") == ""
 	switch {
-	case !plain && rule.ReplaceLinks:
+	case !plain && replacesLinks:
 		return malformed(name + ": a path without special characters expected, like /npm")
 	case !plain: // the origin may know what it means
 		return nil
-	case rule.ReplaceLinks && !r.has("X-Forwarded-Host") && !c.setup.PreserveHost:
+	case replacesLinks && !r.has("X-Forwarded-Host") && !c.setup.PreserveHost:
 		r.drop(name) // the origin might put it after its own host, and links would have it twice
 	default:
 		c.relinking.told = prefix
@@ -159,7 +159,7 @@ func (c *conn) keepBytes() {
 
 // keepBytesUnlessIndex is keepBytes for a response that is not stored. A 304 confirms an ETag that had the mark.
 func (c *conn) keepBytesUnlessIndex(resp *http.Response) {
-	if c.relinking.mark != "" && resp.StatusCode != http.StatusNotModified && !isIndex(c.request.target, resp.Header) {
+	if c.relinking.mark != "" && resp.StatusCode != http.StatusNotModified && !c.setup.isIndex(c.request.target, resp.Header) {
 		c.keepBytes()
 	}
 }
@@ -178,7 +178,7 @@ func (c *conn) sendRanged(ctx context.Context, whole mirror.Passed) (*http.Respo
 		}
 	}
 	resp, err := c.setup.upstream.Send(ctx, ranged)
-	if err != nil || resp.StatusCode != http.StatusPartialContent || !isIndex(whole.Target, resp.Header) {
+	if err != nil || resp.StatusCode != http.StatusPartialContent || !c.setup.isIndex(whole.Target, resp.Header) {
 		return resp, err
 	}
 	resp.Body.Close()
@@ -215,7 +215,7 @@ func (c *conn) relinked(body io.Reader, length int64) (_ io.Reader, _ int64, don
 }
 
 // isIndex reports whether a response is JSON, HTML or YAML, and nothing says that clients check its bytes.
-func isIndex(target string, h http.Header) bool {
+func (s *setup) isIndex(target string, h http.Header) bool {
 	file, _, _ := strings.Cut(target, "?")
 	mediaType, _, _ := strings.Cut(strings.ToLower(h.Get("Content-Type")), ";")
 	text := slices.ContainsFunc([]string{"json", "html", "yaml", "yml"}, func(format string) bool {
@@ -226,7 +226,8 @@ func isIndex(target string, h http.Header) bool {
 	directives := strings.ToLower(strings.Join(h["Cache-Control"], ","))
 	// An API describes a commit under its hash, and Gitea says no-transform of all that it sends.
 	private := strings.Contains(directives, "private")
-	forbidden := strings.Contains(directives, "no-transform") && !(private && strings.HasSuffix(trim(mediaType), "json"))
+	needsLinks := s.ContentOf(target) == mirror.ContentIndex || private && strings.HasSuffix(trim(mediaType), "json")
+	forbidden := strings.Contains(directives, "no-transform") && !needsLinks
 	namesBytes := hasDigest.MatchString(file) && !private
 	signed := h["Signature"] != nil || h["Docker-Content-Digest"] != nil
 	manifest := strings.Contains(mediaType, "/vnd.oci.") || strings.Contains(mediaType, "/vnd.docker.")

@@ -51,7 +51,7 @@ func (c *conn) noteRecord(rec *registry.Record) {
 
 // replaced returns an index with the client's links, and its length. The caller must call done after sending it.
 func (c *conn) replaced(body io.Reader, length int64, packed bool) (_ io.Reader, _ int64, done func()) {
-	replace := func() io.Reader { return mirror.ReplaceLinks(body, packed, c.replacedLinks(), c.relinking.base) }
+	replace := func() io.Reader { return c.replacing(body, packed) }
 	kept, store := c.relinking.kept.Value(), c.setup.bodies
 	if kept == nil || length > store.Cached/rewrittenPart || !rewind(body) {
 		return replace(), -1, func() {}
@@ -67,6 +67,15 @@ func (c *conn) replaced(body io.Reader, length int64, packed bool) (_ io.Reader,
 	}
 	c.broken = !rewind(body)
 	return replace(), -1, func() {}
+}
+
+// replacing returns a reader of a body with the client's links.
+func (c *conn) replacing(body io.Reader, packed bool) io.Reader {
+	r := &c.request
+	if !r.reads() || c.setup.ContentOf(r.target) != mirror.ContentIndex {
+		return mirror.ReplaceLinks(body, packed, c.replacedLinks(), c.relinking.base)
+	}
+	return c.setup.RelinkIndex(body, packed, r.target, mirror.View{Base: c.relinking.base, Told: c.relinking.told})
 }
 
 // rewind goes to the start of a stored body. It returns false unless all of the body is there.

@@ -159,7 +159,11 @@ func (s *Server) Move(to Setup) {
 	next.hosts, next.links = mirror.ParseHosts(next.Hosts), next.Links()
 	next.linksText, next.bases = fmt.Sprint(next.links), basesOf(next.links)
 	next.originLinks = slices.DeleteFunc(slices.Clone(next.links), func(l mirror.Link) bool { return l.Path != "" })
-	next.replacesLinks = slices.ContainsFunc(next.Rules, func(r mirror.Rule) bool { return r.ReplaceLinks })
+	hasIndexes := slices.ContainsFunc(next.Contents, func(r mirror.ContentRule) bool { return r.Kind == mirror.ContentIndex })
+	if hasIndexes { // these decide on further links
+		next.linksText += outbound.Identity(next.Contents, next.Lends())
+	}
+	next.replacesLinks = hasIndexes || slices.ContainsFunc(next.Rules, func(r mirror.Rule) bool { return r.ReplaceLinks })
 	next.sites, next.serial = next.Sites(), setups.Add(1)
 	next.handlers, next.needs, next.mirror, next.results = to.Handlers, to.Needs, to.Mirror, to.Results
 	next.refusal, next.backend, next.cache, next.prefixes = to.Refusal, to.Backend, to.Cache, to.Prefixes

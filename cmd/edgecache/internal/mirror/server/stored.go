@@ -63,10 +63,10 @@ func (s *setup) headOf(rec *registry.Record) *head {
 		h.forAllVisitors, h.ofPage = mirror.IsForAllVisitors(h.Status, header), mirror.IsOfPage(h.Status, header)
 	}
 	rule := s.RuleOfName(rec.Key.Name)
-	if target, _, _ := strings.Cut(rec.Key.Name, "#"); rule.ReplaceLinks {
+	if target, _, _ := strings.Cut(rec.Key.Name, "#"); s.ReplacesLinks(target) {
 		header := h.Header()
 		maps.Copy(header, rule.ReplaceHeaders(header))
-		h.index = isIndex("/"+target, header)
+		h.index = s.isIndex("/"+target, header)
 	}
 	h.writeLines(rule)
 	return rec.Derive(&s.heads, h).(*head)

@@ -18,7 +18,7 @@ const mostIndex = 1 << 30
 // reach is [Source.follow] that also gets the packages outside the base path to which the origin links or redirects.
 func (s *Source) reach(origin http.RoundTripper, req *http.Request, target string) (*http.Response, error) {
 	ofPackages := len(s.options.Contents) > 0 && !s.options.ContainerRegistry && !s.options.Website
-	if !ofPackages || !onlyReads(req) {
+	if !ofPackages || !onlyReads(req) || s.asksMirror() {
 		return s.follow(origin, req, target)
 	}
 	file, moved := s.options.LinkedFile(mirror.Encoded(target))
@@ -45,6 +45,12 @@ func (s *Source) reach(origin http.RoundTripper, req *http.Request, target strin
 		resp, err = followRedirect(s.askingLike(origin, req), req, resp.Header, to)
 	}
 	return resp, err
+}
+
+// asksMirror reports whether a leaf's address has another path than the origin's. It is then a member's mirror, which does that work.
+func (s *Source) asksMirror() bool {
+	links := s.options.ParentLinks
+	return len(links) > 0 && !strings.HasSuffix(links[0].URL, s.base.EscapedPath())
 }
 
 // spellOut makes a Location on the origin's host a whole URL, in the spelling that [Source.rebase] knows.
