@@ -59,6 +59,7 @@ func (c *Cache) Coverage(ctx context.Context, sample func(source string) traffic
 		outage := coverage.LookBack(u.Name, time.Now(), own, others)
 		outage.OfLeaf, outage.Real = u.heir != nil, u.heir == nil && !u.merges() && !u.reaches()
 		f := forecast{core: &c.core, disk: c.disk, peers: c.peers, mirrors: c.mirrors, u: u, naming: naming(u.Name), moment: c.times.at(outage.Moment)}
+		outage.Mirror = f.naming
 		f.judgeAll(ctx, outage)
 		summary := outage.Summarize()
 		summary.Names = f.heldNames(ctx)

@@ -14,6 +14,9 @@ import (
 
 // judge returns what a read would find in one tier.
 func (f forecast) judge(ctx context.Context, in tier, k *coverage.Key) (found coverage.Copy) {
+	if k.Follows {
+		f.moment = forever
+	}
 	switch since, until := k.Kept(); {
 	case !until.IsZero():
 		if found.Left = time.Until(until); found.Left <= 0 {

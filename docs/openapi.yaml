@@ -3586,7 +3586,7 @@ components:
         registry: {type: string}
         summary: {type: string, description: The forecast as a sentence.}
         reads: {type: integer, description: The reads of names that exist since the outage would have begun. With 0 there is no forecast.}
-        answered: {type: integer, description: How many of them would have got an entry.}
+        answered: {type: integer, description: "How many of them would have got an entry. For an index, `reads` times the share of the kind of read that fares worst."}
         absent: {type: integer, description: The reads of names that do not exist.}
         lasts_ms: {type: integer, description: The time until more than 1 % of the answered reads have lost their entry.}
         span_ms: {type: integer, description: The time from the beginning of that outage to the last read.}

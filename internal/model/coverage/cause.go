@@ -28,6 +28,9 @@ const (
 	Unchecked Cause = "unchecked"
 )
 
+// PastMirror is the cause of a read with a [traffic.Detour]. It has its answer, but its client's next request would fail.
+const PastMirror Cause = "past_mirror"
+
 // These follow from the reads.
 const (
 	noRoom             Cause = "no_room"
@@ -85,6 +88,7 @@ var texts = map[Cause]string{
 	"status":      "a response with this status is not stored",
 	"stream":      "the response is a stream",
 	"size":        "the response is too large, or has too many tags",
+	"doubt":       "the origin sent a page of HTML, an empty body, another media type or a 400 in place of the content",
 	"foreign":     "the entry is from before a change of the origin",
 	"parent":      "the leaf had neither a parent nor an entry",
 	"filter":      "a filter sends the client to other instances than those that the entries are from",
@@ -106,6 +110,8 @@ func (o *Outage) causeOf(k *Key) Cause {
 	reason := Cause(k.newest.Reason)
 	uncopied := k.Cause == Missing || k.Cause == New
 	switch {
+	case k.newest.Detour != nil:
+		return PastMirror
 	case k.Cause != "" && k.hasFailed() && reason == Cause(mirror.ReasonStatus): // the origin's own error
 		return Failed
 	case reason != "" && k.Cause != New: // a proxy has copies of its own

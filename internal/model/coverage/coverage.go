@@ -29,6 +29,8 @@ type Outage struct {
 	LacksRoom bool
 	// Real says that the source is down now.
 	Real bool
+	// Mirror says what the paths of the source hold. It may be nil.
+	Mirror *mirror.Options
 
 	source   string
 	now      time.Time
@@ -51,6 +53,9 @@ type demand struct {
 type Key struct {
 	Name   string        // in the cache; "": the list of names
 	MaxAge time.Duration // below 0: any
+	// Follows says that the name is new only because the source has changed since the moment. In the outage,
+	// clients would have asked for an earlier name, so it does not matter since when this one has a copy.
+	Follows bool
 	Copy
 
 	id              int
@@ -87,16 +92,21 @@ func LookBack(source string, now time.Time, own, others []traffic.Sample) *Outag
 		o.Moment, from = now, 0
 	}
 	u := uniter{Outage: o, keys: map[identity]*Key{}, demands: map[string]*demand{}}
+	clones, lasting := newClones(), lastingDetours(all.Reads)
 	var place uint64
 	for i, r := range all.Reads {
 		place += r.Weight
 		parts := partsOf(&r.Request)
 		for _, part := range parts {
 			o.history.note(&part, place, i < o.span.first)
+			clones.note(&part, place, i < o.span.first)
 		}
-		if i >= from {
+		if i >= from || lasting[i] {
 			u.add(&r, parts, place)
 		}
+	}
+	for _, k := range u.keys {
+		k.Follows = clones.following[k.Name]
 	}
 	o.requests += place
 	return o
@@ -156,6 +166,7 @@ type identity struct {
 	variant      uint64
 	needs        traffic.Settings
 	unmet        bool
+	detour       traffic.Detour
 }
 
 type uniter struct {
@@ -191,11 +202,17 @@ func (u *uniter) keyOf(r *traffic.Request) *Key {
 	if r.HasMaxAge {
 		id.maxAge = r.MaxAge
 	}
+	if r.Detour != nil {
+		id.detour = *r.Detour
+	}
 	k := u.keys[id]
 	if k == nil {
 		k = &Key{Name: r.Name, MaxAge: id.maxAge, id: len(u.keys), wasNew: r.Outcome == traffic.Miss, shortestPause: math.MaxInt64}
 		if k.settled = d.KeptUntil.IsZero() && r.Reason != "" && !mayHaveCopy(r); k.settled {
 			k.Cause = Cause(r.Reason)
+		}
+		if r.Detour != nil {
+			k.settled, k.Cause = true, PastMirror
 		}
 		u.keys[id] = k
 	}

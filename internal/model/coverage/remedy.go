@@ -18,7 +18,7 @@ var remedies = map[traffic.Settings]string{
 	traffic.SeparateCredentials:  "set `credentials: separate`",
 	traffic.PrivateCredentials:   "set `credentials: private`",
 	traffic.StorePrivate:         "set `store_private: true`",
-	traffic.IgnorePrivate:        "if the response is the same for all clients without a credential, set `ignore_private: true`",
+	traffic.ContentFile:          "if the response is the same for all clients without a credential, set `content: file` in a rule for the path",
 	traffic.DropCookies:          "if the origin and its clients can do without the cookies, name them in a rule's `drop_cookies`",
 	traffic.DropParameters:       "if the answer does not depend on the changing parameter, name it in a rule's `drop_parameters`",
 	traffic.Forward:              "if the answer does not depend on that header, name it in `forward`",
@@ -113,10 +113,12 @@ func (b ballot) winner() (best traffic.Settings) {
 	return best
 }
 
+const onMembers = "on the members: "
+
 func (o *Outage) remedy(b ballot) string {
 	s := b.winner()
 	if o.OfLeaf && s&traffic.MirrorSettings != 0 {
-		return "on the members: " + Remedy(s)
+		return onMembers + Remedy(s)
 	}
 	return Remedy(s)
 }

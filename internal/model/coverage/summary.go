@@ -36,7 +36,13 @@ func (o *Outage) Summarize() registry.Coverage {
 	lasts := timeToLose(answered, 0.01)
 	c.Reads, c.Answered = reads, sum(answered, readsOf)
 	c.LastsMS, c.SpanMS = lasts.Milliseconds(), o.span.end.Sub(o.Moment).Milliseconds()
-	c.Summary = o.sentence(&c, lasts, timeToLose(answered, 0.5))
+	ofKind, ofAll := "", ""
+	if worst, share := o.worstKind(slices.Concat(failing, answered)); worst != "" {
+		ofKind = " of " + string(worst)
+		ofAll = fmt.Sprintf(" A job needs its %s, although %d %% of all reads have an answer.", worst, Percent(c.Answered, reads))
+		c.Answered = min(c.Answered, uint64(math.Round(share*float64(reads))))
+	}
+	c.Summary = o.sentence(&c, ofKind, lasts, timeToLose(answered, 0.5)) + ofAll
 	return c
 }
 
@@ -79,7 +85,11 @@ func (o *Outage) groupsOf(all []*demand) []registry.CoverageGroup {
 				votes[o.settingsForAll(d.blamed())] += d.reads
 			}
 		}
-		groups = append(groups, registry.CoverageGroup{Cause: string(cause), Text: cause.text(&busiest.blamed()[0].newest), Remedy: o.remedy(votes),
+		text, remedy := cause.text(&busiest.blamed()[0].newest), o.remedy(votes)
+		if cause == PastMirror {
+			text, remedy = o.describeDetours(same)
+		}
+		groups = append(groups, registry.CoverageGroup{Cause: string(cause), Text: text, Remedy: remedy,
 			Unanswered: sum(same, unansweredOf), Misses: sum(same, missesOf), Example: busiest.newest.Shown()})
 	}
 	return ranked(groups)
@@ -176,12 +186,15 @@ func whyNoFigure(c *registry.Coverage) string {
 	return "This node has seen no reads in the last hour with its present settings, so there is no forecast."
 }
 
-func (o *Outage) sentence(c *registry.Coverage, lasts, halfLasts time.Duration) string {
+func (o *Outage) sentence(c *registry.Coverage, ofKind string, lasts, halfLasts time.Duration) string {
 	percent := Percent(c.Answered, c.Reads)
-	text := fmt.Sprintf("In an outage, the cache would answer %d %% of the reads", percent)
+	text := fmt.Sprintf("In an outage, the cache would answer %d %% of the reads%s", percent, ofKind)
 	basis := fmt.Sprintf(" That is based on %d reads in %s.", c.Reads, spelled(o.now.Sub(o.Moment), ""))
 	if o.Real { // the moment is not when this outage began
 		text, basis = fmt.Sprintf("It is down. Judging by the last %d reads, the cache answers %d %%", c.Reads, percent), ""
+		if ofKind != "" {
+			text += " of the reads" + ofKind
+		}
 	}
 	if c.Answered > 0 {
 		text += ", for " + spelled(lasts, "more ")

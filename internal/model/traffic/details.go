@@ -14,6 +14,7 @@ type Details struct {
 	Credential string // for people: the names of the header or the cookies for which it has passed
 	ShownAs    string // for people, in place of a name that may be a secret
 	Post       bool
+	Probe      bool // the origin has asked for a login, or lacks the name; jobs go on after such answers
 
 	// Needs are the settings with which the cache would store the response. With those, the
 	// requests for a URL that have the same Variant would share a copy.
@@ -21,6 +22,17 @@ type Details struct {
 	Variant uint64
 	// Content is a digest of the body that a miss has brought; 0: it is not known.
 	Content uint64
+	// Clone is equal for the clones of git that differ only in the commits that they want; 0: it is no clone.
+	Clone uint64
+	// References is a digest of the response to any other read of git.
+	References uint64
+}
+
+// A Detour says that a response sends its client past the mirror for a file. Nobody changes it.
+type Detour struct {
+	To       string // the scheme and the host
+	Redirect bool   // otherwise it is a link in a list
+	Unlisted bool   // the mirror would serve the file if the key `hosts` had To
 }
 
 // Detail returns the details, or the zero value.
@@ -42,7 +54,7 @@ const (
 	SeparateCredentials
 	PrivateCredentials
 	StorePrivate
-	IgnorePrivate
+	ContentFile
 	DropCookies
 	DropParameters
 	Forward

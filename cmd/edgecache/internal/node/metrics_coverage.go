@@ -2,7 +2,7 @@ package node
 
 func coverageFamilies() []family {
 	return []family{
-		{"edgecache_registry_coverage_ratio", gauge, "Share of the recent reads that would have been answered in an outage; absent with too few reads.", []string{"registry"}, func(s *snapshot, e emit) {
+		{"edgecache_registry_coverage_ratio", gauge, "Share of the recent reads that would have been answered in an outage, for an index of their worst kind; absent with too few reads.", []string{"registry"}, func(s *snapshot, e emit) {
 			for _, c := range s.coverage {
 				if c.Reads > 0 {
 					e(float64(c.Answered)/float64(c.Reads), c.Registry)

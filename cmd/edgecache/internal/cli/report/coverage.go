@@ -10,6 +10,7 @@ import (
 
 	"github.com/edgecache/edgecache/client"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/internal/model/coverage"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -41,7 +42,10 @@ func PrintCoverage(w io.Writer, list []registry.Coverage, leaf bool) {
 	}
 	for _, c := range list {
 		say("%s: %s", c.Registry, c.Summary)
-		for _, g := range c.Groups[:min(len(c.Groups), maxGroups)] {
+		for i, g := range c.Groups {
+			if i >= maxGroups && g.Cause != string(coverage.PastMirror) { // one read of a list may stand for many downloads
+				continue
+			}
 			say("  %s", DescribeGroup(&c, &g))
 			sayRemedy(g.Remedy)
 		}

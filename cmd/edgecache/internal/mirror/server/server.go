@@ -197,7 +197,7 @@ func cachingOf(o *mirror.Options) string {
 		rules[i].StaleIfError = nil // the forecast judges ages anew
 	}
 	return outbound.Identity(o.Credentials, o.Forward, o.Vary, o.MaxBody, o.StorePrivate, o.IgnorePrivate, o.ContainerRegistry, o.StaleWhileRevalidate, rules,
-		o.Website, o.IgnoreCookies, o.SessionCookies, o.Contents)
+		o.Website, o.IgnoreCookies, o.SessionCookies, o.Contents, o.Hosts)
 }
 
 // Naming returns the options by which requests get their names now. Nobody may change them.

@@ -30,6 +30,7 @@ type counts struct {
 	passed  [len(Reasons)]atomic.Uint64
 	fetches traffic.Counter
 	bytes   atomic.Uint64
+	detours loggedHosts
 }
 
 // Stats are totals since New.
@@ -66,6 +67,11 @@ func (c *conn) count(o traffic.Outcome) { c.countDescribed(o, nil) }
 
 // countDescribed is count for a request of which describe, if it is not nil, can tell the forecast more.
 func (c *conn) countDescribed(o traffic.Outcome, describe func(*traffic.Details)) {
+	c.countSampled(o, describe, func() {})
+}
+
+// countSampled is countDescribed, and first calls sampled if the sample takes the request of a client, even a hit.
+func (c *conn) countSampled(o traffic.Outcome, describe func(*traffic.Details), sampled func()) {
 	if c.inner != nil && c.inner.asker.trial {
 		return
 	}
@@ -80,7 +86,10 @@ func (c *conn) countDescribed(o traffic.Outcome, describe func(*traffic.Details)
 		r.Client = traffic.Client{Address: c.guest.ClientIP(), Token: c.guest.ClientToken(), Way: "mirror"}
 	}
 	r.Warms = strings.Contains(c.request.get("Cache-Control"), headers.Warming)
-	c.server.door.Traffic().CountDescribed(r, func() { c.setDetails(describe) })
+	c.server.door.Traffic().CountDescribed(r, func() {
+		sampled()
+		c.setDetails(describe)
+	})
 	c.inputs = nil // an idle connection must keep no bodies in memory
 }
 
@@ -100,7 +109,7 @@ func (c *conn) setDetails(describe func(*traffic.Details)) {
 // countStored counts an answer from a record.
 func (c *conn) countStored(h *head, a *registry.Answer) {
 	c.counted.Reason = "" // a pass may have failed before
-	c.countDescribed(outcomeOf(a), func(d *traffic.Details) { c.describeStored(d, h, a.Record) })
+	c.countSampled(outcomeOf(a), func(d *traffic.Details) { c.describeStored(d, h, a.Record) }, func() { c.noteStoredDetour(h, a.Record) })
 }
 
 func (c *conn) countSent(bytes int) {

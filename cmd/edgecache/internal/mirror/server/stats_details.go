@@ -3,6 +3,7 @@ package server
 import (
 	"hash/maphash"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/bodies"
 	"github.com/edgecache/edgecache/internal/model/traffic"
+	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -20,6 +22,11 @@ import (
 
 // describeStored notes the content of a response, so that the forecast can tell whether a part of its name has mattered.
 func (c *conn) describeStored(d *traffic.Details, h *head, rec *registry.Record) {
+	if c.readsGit() && h.Status == http.StatusOK {
+		if d.Clone = c.cloneDigest(); d.Clone == 0 {
+			d.References = maphash.Bytes(c.server.headers.seed, rec.Document)
+		}
+	}
 	if !c.request.reads() || h.Status != http.StatusOK {
 		return
 	}
@@ -39,6 +46,13 @@ func (c *conn) describePassed(d *traffic.Details, resp *http.Response) {
 	why := mirror.Reason(c.counted.Reason)
 	if why == reasonCredentials {
 		d.Credential = c.credentialNames()
+	}
+	d.Probe = resp.StatusCode == http.StatusUnauthorized || resp.StatusCode == http.StatusNotFound || resp.StatusCode == http.StatusGone
+	if c.readsGit() {
+		d.Clone = c.cloneDigest()
+	}
+	if !c.lacksRegistry() { // that setting follows every redirect
+		c.notePassedDetour(why, resp)
 	}
 	needs, ok := c.needsOfRequest(why)
 	if !ok {
@@ -95,6 +109,9 @@ func (c *conn) needsOfResponse(resp *http.Response) (traffic.Settings, bool) {
 		return 0, false
 	}
 	personal := c.setup.First(mirror.RoleCredential, c.request.fields) != ""
+	if !personal && c.lacksContentRule(status, resp.Header) {
+		return traffic.ContentFile, true
+	}
 	for _, ofRule := range []traffic.Settings{0, traffic.OverrideNoStore, traffic.DropCookies, traffic.OverrideNoStore | traffic.DropCookies} {
 		for _, ofMirror := range []traffic.Settings{0, traffic.StorePrivate, traffic.SeparateCredentials, traffic.PrivateCredentials} {
 			if kept, _ := c.try(ofRule|ofMirror, personal, status, resp.Header); kept {
@@ -102,18 +119,29 @@ func (c *conn) needsOfResponse(resp *http.Response) (traffic.Settings, bool) {
 			}
 		}
 	}
-	// A private page often has a token for its forms, so it gets no such advice.
-	if kept, _ := c.try(traffic.IgnorePrivate, personal, status, resp.Header); kept && !strings.Contains(resp.Header.Get("Content-Type"), "html") {
-		return traffic.IgnorePrivate, true
-	}
 	return 0, false
+}
+
+// lacksContentRule reports whether an anonymous response says private or no-store, and the key `content` would have it kept.
+func (c *conn) lacksContentRule(status int, h http.Header) bool {
+	cc := headers.ParseCacheControl(h["Cache-Control"])
+	forbidden := cc.Private || cc.NoStore
+	// A private page often has a token for its forms, so it gets no such advice.
+	if !forbidden || c.setup.own || strings.Contains(h.Get("Content-Type"), "html") {
+		return false
+	}
+	without, _ := c.try(0, false, status, h)
+	with, _ := c.try(traffic.ContentFile, false, status, h)
+	return with && !without
 }
 
 // try is [upstream.Try] after some changes. personal says that the request has a credential.
 func (c *conn) try(changes traffic.Settings, personal bool, status int, h http.Header) (kept bool, ttl time.Duration) {
 	o, rule, name := c.setup.Options, *c.setup.Rule(c.request.target), c.request.target[1:]+"#"
 	o.StorePrivate = o.StorePrivate || changes&(traffic.StorePrivate|traffic.PrivateCredentials) != 0
-	o.IgnorePrivate = o.IgnorePrivate || changes&traffic.IgnorePrivate != 0
+	if changes&traffic.ContentFile != 0 { // this glob leaves out logins, and comes after any rule that says none
+		o.Contents = append(slices.Clip(o.Contents), mirror.ContentRule{Path: "*", Kind: mirror.ContentFile})
+	}
 	switch {
 	case changes&traffic.PrivateCredentials != 0:
 		o.Credentials = mirror.CredentialsPrivate

@@ -30,6 +30,7 @@ type head struct {
 	lastModified string
 	spillID      string   // see [bodies.Store.Pin]; "": the document is too short to count
 	file         *hotFile // nil: the document is too short
+	detours      *detours // nil: it can have none
 	archive      bool     // gzip seems to be a part of the resource, and not of its transfer
 	ofHandler    bool     // it is a result's, and not a record's
 	whole        bool     // no range is cut from it
@@ -57,6 +58,7 @@ func (s *setup) headOf(rec *registry.Record) *head {
 	if len(rec.Document) > bodies.Tiny {
 		h.spillID, h.file = bodies.NewID(), new(hotFile)
 	}
+	h.detours = s.detoursFor(rec.Key.Name, h)
 	h.archive = h.Packed && isArchive(rec.Key.Name, h.Fields)
 	if s.Website {
 		header := h.Header()
