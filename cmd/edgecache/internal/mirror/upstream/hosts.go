@@ -70,6 +70,9 @@ func (s *Source) follow(origin http.RoundTripper, req *http.Request, target stri
 			return nil, fmt.Errorf("%w: more than %d redirects", mirror.ErrSecondHost, mostRedirects)
 		}
 		ask := s.hosts.ask
+		if anywhere {
+			ask = s.askBehindGateway
+		}
 		if anywhere && s.isOrigin(req, to) && resp.Request.URL.Host == s.base.Host {
 			ask = s.askingOrigin(origin, resp.Request)
 		} else if to.Scheme != s.base.Scheme && to.Scheme != "https" && !s.hosts.Have(to) && digestIn(target) == "" {
@@ -119,7 +122,17 @@ func (s secondHosts) RoundTrip(req *http.Request) (*http.Response, error) {
 }
 
 func (s secondHosts) ask(req *http.Request) (*http.Response, error) {
-	resp, err := s.RoundTrip(req)
+	return askSecondHost(s.RoundTrip, req)
+}
+
+// askBehindGateway asks a host to which a container registry has redirected. The origin may be only a gateway, and
+// that host the real registry, which wants a token. The request has no login, so the token is anonymous.
+func (s *Source) askBehindGateway(req *http.Request) (*http.Response, error) {
+	return askSecondHost(login{s, s.hosts}.read, req)
+}
+
+func askSecondHost(send func(*http.Request) (*http.Response, error), req *http.Request) (*http.Response, error) {
+	resp, err := send(req)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s: %w", mirror.ErrSecondHost, req.URL.Host, err)
 	}
@@ -149,6 +162,9 @@ func followRedirect(ask func(*http.Request) (*http.Response, error), first *http
 	resp, err := ask(req)
 	if err != nil {
 		return nil, err
+	}
+	if name := "Docker-Content-Digest"; redirect[name] == nil && resp.Header[name] != nil { // a gateway does not know where a tag leads
+		redirect[name] = resp.Header[name]
 	}
 	if open, quoted := strings.CutSuffix(resp.Header.Get("Etag"), `"`); quoted {
 		resp.Header.Set("Etag", open+mark)

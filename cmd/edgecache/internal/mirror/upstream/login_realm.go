@@ -122,7 +122,7 @@ func (t *realmTransport) send(req *http.Request) (*http.Response, error) {
 		return s.hosts.transport.RoundTrip(token{authorization: t.login}.on(req))
 	default:
 		realm := origin.Of(req.URL) + req.URL.EscapedPath()
-		if before := s.refusal.realm.Swap(&realm); before == nil && s.options.ClientsLogIn() {
+		if before := s.refusal.realm.Swap(&realm); before == nil && s.options.ContainerRegistry && !s.ownCredential {
 			s.options.Logger.Warn(fmt.Sprintf("clients cannot log in to the registry: add its realm %.200s to hosts", realm), "registry", s.options.Name)
 		}
 	}
