@@ -59,7 +59,7 @@ func (n *Node) Peers() (list []duty.Peer) {
 	self, hellos := n.self(), n.peers.allHellos()
 	for _, m := range n.members.staying() {
 		if hello, met := hellos[m.ID]; m.ID != self {
-			list = append(list, duty.Peer{ID: uint64(m.ID), Name: m.Name, Connected: n.peers.connectedTo(m.ID),
+			list = append(list, duty.Peer{ID: uint64(m.ID), Name: m.Name, Connected: n.peers.connectedTo(m.ID), Minor: hello.Minor,
 				TooOld: met && hello.Major == protocol.Major && hello.Minor < takesCalls})
 		}
 	}

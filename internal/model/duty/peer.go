@@ -5,5 +5,6 @@ type Peer struct {
 	ID        uint64
 	Name      string
 	Connected bool
-	TooOld    bool // its release takes no calls
+	TooOld    bool   // its release takes no calls
+	Minor     uint16 // of its protocol; 0: not known
 }

@@ -46,10 +46,10 @@ func (c *conn) answerAdmitted(scope string, err error) {
 		err = c.pass(reasonRequest)
 	case r.reads() && r.signsMoreThanItsURL():
 		err = c.pass(reasonCredentials)
-	case r.reads() && c.setup.ContainerRegistry && r.target == "/v2/" && !(c.setup.ClientsLogIn() && r.has("Authorization")):
-		c.answerPing()
 	case c.probesSumDB():
 		c.confirmSumDB()
+	case r.reads() && c.setup.ContainerRegistry:
+		err = c.readRegistry()
 	case r.reads():
 		err = c.readWithinBudget()
 	case scope == door.Read && c.queries():
@@ -86,6 +86,9 @@ func (c *conn) admit(scope string) error {
 	needed := ""
 	if c.guarded || scope == door.Invalidate {
 		needed = scope
+	}
+	if c.setup.loginIsOptional() {
+		r.unwrapLogin()
 	}
 	token := c.token()
 	if c.inner != nil && c.guarded {

@@ -4,28 +4,10 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/edgecache/edgecache/internal/mirror"
-	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/registry"
 )
-
-// answerPing answers for the root of a container registry's API. The origin's challenge would make
-// clients fetch tokens of their own, and those requests would pass the cache.
-func (c *conn) answerPing() {
-	c.count(traffic.Local)
-	if c.setup.ClientsLogIn() {
-		c.begin(http.StatusUnauthorized)
-		c.line("WWW-Authenticate", mirror.BasicChallenge)
-	} else {
-		c.begin(http.StatusOK)
-	}
-	c.line("Date", time.Now().UTC().Format(http.TimeFormat))
-	c.line("Content-Type", "application/json")
-	c.line("Docker-Distribution-Api-Version", "registry/2.0")
-	c.finish([]byte("{}"))
-}
 
 // completePull stores what other clients of a container registry need to reach a manifest that has
 // just been fetched or confirmed. Docker and containerd go on by its digest, which skopeo never asks for. Docker
