@@ -179,12 +179,14 @@ func (c *Config) checkSharedPort(m *strictyaml.Mistakes, at string, o *mirror.Op
 	if o.HasTLS() != other.HasTLS() {
 		m.Add(at+".listen_tls", "%s has the same port, and only one of the two has TLS; domains or listen_tls for both or for neither expected", key)
 	}
+	lacksName := func(o *mirror.Options) bool { return o.Website && len(o.Names()) == 0 }
 	for i, site := range o.Sites() {
 		j := slices.Index(other.Sites(), site)
-		// Two mirrors may have one address if each has other names, which a leaf learns later.
+		// Two mirrors may have one address, because the path can choose between them. A site is chosen only
+		// by Host, so it needs another name, which a leaf learns later.
 		ofAddresses := i+j == 0 && o.Address != "" && other.Address != ""
-		otherNames := c.IsLeaf() || len(o.Names()) > 0 && len(other.Names()) > 0
-		if j < 0 || site.Root != "" || ofAddresses && otherNames {
+		reachable := c.IsLeaf() || !lacksName(o) && !lacksName(other)
+		if j < 0 || site.Root != "" || ofAddresses && reachable {
 			continue
 		}
 		m.Add(at+".server_names", "%s answers to %s on the same port too; give each mirror server_names of its own, or another port", key, site.Host)

@@ -56,9 +56,14 @@ func (c *conn) find(mirrors []*Server) (*Server, *refusal) {
 		return ofHost, nil
 	}
 	to := c.cutName(mirrors)
+	// Docker takes no base URL, so the path of a pull decides where a name does not.
+	registries := appendRegistries(make([]*Server, 0, usualRegistries), mirrors, r.target)
+	if ofHost == nil && to == nil {
+		ofHost = named(registries, host, true)
+	}
 	if rest, ns := mirror.CutNamespace(r.target); ns != "" {
 		c.scratch = appendUnescaped(c.scratch[:0], ns)
-		switch meant := named(mirrors, asString(c.scratch), false); {
+		switch meant := cmp.Or(named(mirrors, asString(c.scratch), false), named(registries, asString(c.scratch), false)); {
 		case meant != nil && (to == nil || to == meant):
 			to, r.target, c.route.namespace = meant, rest, ns
 		case to == nil && !lone: // the mirror of Host would answer with the image of another registry
@@ -74,11 +79,30 @@ func (c *conn) find(mirrors []*Server) (*Server, *refusal) {
 	case to != nil:
 		c.route.host, c.route.prefix = door.HostShared, to.path
 		return to, nil
+	case len(registries) == 1:
+		c.route.host = door.HostShared
+		return registries[0], nil
 	case strings.HasPrefix(r.target, mirrorsPath):
 		return nil, errUnknownMirror
 	}
 	return nil, refuse(http.StatusMisdirectedRequest,
 		"Host %.100q names no single mirror of this port; add it to the server_names of one, or begin the path with %sNAME", host, mirrorsPath)
+}
+
+// usualRegistries is how many container registries a port may have before a pull allocates.
+const usualRegistries = 16
+
+// appendRegistries appends the mirrors for which a target is a path of a container registry.
+func appendRegistries(dst, mirrors []*Server, target string) []*Server {
+	if !strings.HasPrefix(target, registryRoot) {
+		return dst
+	}
+	for _, s := range mirrors {
+		if s.setup.Load().IsOfRegistry(target) {
+			dst = append(dst, s)
+		}
+	}
+	return dst
 }
 
 // cutName returns the mirror with whose [Server.path] the target begins, and takes that off.
