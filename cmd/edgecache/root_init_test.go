@@ -103,6 +103,22 @@ func TestInitAndCheckSayThatNoTokenMayWrite(t *testing.T) {
 	}
 }
 
+func TestInitLeavesToTheHostsWhatOnlyTheyHave(t *testing.T) {
+	t.Setenv("KUBECONFIG", "/only/on/the/host")
+	t.Setenv("KUBERNETES_SERVICE_HOST", "")
+	const mirror = "type: http, listen: ':7480', address: 'http://127.0.0.1:1', "
+	for _, keys := range []string{
+		mirror + "token_file: /only/on/the/host",
+		mirror + "listen_tls: {cert: /only/on/the/host.pem, key: /only/on/the/host.key}",
+		mirror + "headers: {Authorization: '${env.ONLY_ON_THE_HOST}'}",
+		"type: consul, address: '${env.ONLY_ON_THE_HOST}'",
+		"type: kubernetes",
+	} {
+		shared := testkit.Files(t, "c.yaml", "registries: [{name: a, "+keys+"}]")
+		expectRun(t, 0, "run edgecache check there", "init", "127.0.0.2", "--dir", t.TempDir(), "--shared", shared)
+	}
+}
+
 func TestInitRefusesWhatCouldNotWork(t *testing.T) {
 	t.Chdir(t.TempDir())
 	expectRun(t, 2, "a HOST expected", "init")
@@ -116,6 +132,10 @@ func TestInitRefusesWhatCouldNotWork(t *testing.T) {
 		"cache: {tll: 1s}":     "did you mean ttl?",
 		"registries: [{name: a, type: file, path: ../a.yaml}]": "outside of its folder",
 		"registries: [{name: a, type: file, path: ./a.yaml}]":  "open ./a.yaml",
+
+		"registries: [{name: a, type: http, address: 'http://127.0.0.1:1', listen: ':7400'}]": "collides with http.listen",
+		"registries: [{name: a, type: http, listen: ':7480', token_file: /only/on/the/host}]": "address: missing",
+		"filters: [{name: f, plugin: 'builtin:allow-list', config: {unknown: 1}}]":            "has written nothing",
 	} {
 		expectRun(t, 1, want, "init", "edge-1", "--config", testkit.Files(t, "c.yaml", text))
 	}

@@ -90,6 +90,7 @@ func (f *initFlags) checkUsage(cmd *cobra.Command, hosts []string) error {
 
 func initHosts(g *cli.Globals, ctx context.Context, f *initFlags) (err error) {
 	f.plan.Tokens = func(c setup.Cluster) (setup.Tokens, error) { return f.presentTokens(ctx, c, g.Version) }
+	f.plan.Verify = func(dir string, folders []setup.Folder) ([]string, error) { return checkFolders(g, dir, folders) }
 	f.plan.Quote = cli.ForShell
 	if f.plan.Shared, err = f.shared(); err != nil {
 		return err

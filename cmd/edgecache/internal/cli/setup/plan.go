@@ -45,6 +45,8 @@ type Plan struct {
 	// Tokens returns the tokens that the members of a cluster accept now. Later
 	// nodes must neither accept nor use one that was revoked.
 	Tokens func(Cluster) (Tokens, error)
+	// Verify, unless it is nil, judges the new folders in a temporary directory. After an error, none is written.
+	Verify func(dir string, folders []Folder) (warnings []string, err error)
 	// Quote makes a path fit for the commands that errors advise.
 	Quote func(path string) string
 }
@@ -121,13 +123,22 @@ func (p Plan) Write(dir string) (*Result, error) {
 		}
 		r.Folders = append(r.Folders, f)
 	}
-	if err := writeFolders(dir, folders); err != nil {
+	if err := writeFolders(dir, folders, func(stage string) error { return p.verify(stage, r) }); err != nil {
 		return nil, err
 	}
 	if p.Role == Member && !r.Founded {
 		r.NewTargets, err = addTargets(dir, hosts)
 	}
 	return r, errors.Join(err, o.saveJoin(dir))
+}
+
+func (p Plan) verify(stage string, r *Result) error {
+	if p.Verify == nil {
+		return nil
+	}
+	warnings, err := p.Verify(stage, r.Folders)
+	r.Warnings = append(r.Warnings, warnings...)
+	return err
 }
 
 // Check returns the mistakes of a plan that do not depend on any file.

@@ -43,7 +43,7 @@ func Renew(dir string, hosts []string, validity time.Duration) (folder string, r
 		r.Folders = append(r.Folders, Folder{Name: name})
 	}
 	folder = renewalFolder(dir)
-	return folder, r, writeFolders(dir, map[string]Files{folder: renewed})
+	return folder, r, writeFolders(dir, map[string]Files{folder: renewed}, nil)
 }
 
 // DirToRenew returns the usual directory, unless that has no cluster and exactly one other does, in or just

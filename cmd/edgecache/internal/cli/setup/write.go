@@ -13,8 +13,8 @@ import (
 )
 
 // writeFolders adds folders to dir, all or none. Only the user may read them. Each
-// appears whole, even after a crash.
-func writeFolders(dir string, folders map[string]Files) (err error) {
+// appears whole, even after a crash. accept, unless it is nil, sees them in another directory first, and may refuse them.
+func writeFolders(dir string, folders map[string]Files, accept func(stage string) error) (err error) {
 	names := slices.Sorted(maps.Keys(folders))
 	if i := slices.Index(names, OperatorFolder); i > 0 { // first, since the others are worthless without it, and since it stops a second init that runs now
 		names[0], names[i] = names[i], names[0]
@@ -31,13 +31,13 @@ func writeFolders(dir string, folders map[string]Files) (err error) {
 	if made != nil && !errors.Is(made, fs.ErrExist) {
 		return made
 	}
-	if err = stageAndMove(dir, names, folders); err != nil && made == nil {
+	if err = stageAndMove(dir, names, folders, accept); err != nil && made == nil {
 		_ = os.Remove(dir) // it stays if somebody else has put something there
 	}
 	return err
 }
 
-func stageAndMove(dir string, names []string, folders map[string]Files) (err error) {
+func stageAndMove(dir string, names []string, folders map[string]Files, accept func(stage string) error) (err error) {
 	stage, err := os.MkdirTemp(dir, ".init-")
 	if err != nil {
 		return err
@@ -52,6 +52,11 @@ func stageAndMove(dir string, names []string, folders map[string]Files) (err err
 			if err := durable.WriteFile(path, content); err != nil {
 				return err
 			}
+		}
+	}
+	if accept != nil {
+		if err := accept(stage); err != nil {
+			return err
 		}
 	}
 	for i, name := range names {
