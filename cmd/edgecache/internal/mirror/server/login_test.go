@@ -27,6 +27,8 @@ func annsRegistry(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprintf(w, `{"token": "issued-to-%s"}`, user)
 	case sent == "Bearer issued-to-ann", sent == "Bearer issued-to-" && public:
 		answers("{}", forAnHour)(w, r)
+	case r.URL.Path == "/v2/" && hasLogin: // as Gitea does
+		w.WriteHeader(http.StatusUnauthorized)
 	default:
 		w.Header().Set("Www-Authenticate", `Bearer realm="http://`+r.Host+`/token",service="registry"`)
 		w.WriteHeader(http.StatusUnauthorized)

@@ -55,17 +55,25 @@ func (l login) learnRealm(req *http.Request) error {
 	if before, _, found := strings.Cut(req.URL.Path, "/v2/"); found && len(before) < len(l.base.Path) { // address has a path below the root
 		root = before + "/v2/"
 	}
+	challenge, err := l.challengeAt(req, root)
+	if err == nil {
+		l.tokens.realm.CompareAndSwap(nil, new(realmPath(challenge)))
+	}
+	return err
+}
+
+// challengeAt returns the [bearerChallenge] that the root of a registry's API gives to a request without its login.
+func (l login) challengeAt(req *http.Request, root string) (string, error) {
 	anonymous := req.Clone(req.Context())
 	anonymous.Header.Del("Authorization")
 	resp, err := l.askOrigin(req.Context(), anonymous, url.URL{Path: root})
 	if err != nil {
-		return err
+		return "", err
 	}
 	if discard(resp); mirror.IsFailure(resp.StatusCode) {
-		return fmt.Errorf("status %d for %s, which would tell whether the origin is a container registry", resp.StatusCode, root)
+		return "", fmt.Errorf("status %d for %s, which would tell whether the origin is a container registry", resp.StatusCode, root)
 	}
-	l.tokens.realm.CompareAndSwap(nil, new(realmPath(bearerChallenge(resp))))
-	return nil
+	return bearerChallenge(resp), nil
 }
 
 // realmPath returns the [plainPath] of the realm in a container registry's challenge, or "". The host does
