@@ -104,15 +104,13 @@ func TestInitAndCheckSayThatNoTokenMayWrite(t *testing.T) {
 }
 
 func TestInitLeavesToTheHostsWhatOnlyTheyHave(t *testing.T) {
-	t.Setenv("KUBECONFIG", "/only/on/the/host")
-	t.Setenv("KUBERNETES_SERVICE_HOST", "")
 	const mirror = "type: http, listen: ':7480', address: 'http://127.0.0.1:1', "
 	for _, keys := range []string{
 		mirror + "token_file: /only/on/the/host",
 		mirror + "listen_tls: {cert: /only/on/the/host.pem, key: /only/on/the/host.key}",
 		mirror + "headers: {Authorization: '${env.ONLY_ON_THE_HOST}'}",
 		"type: consul, address: '${env.ONLY_ON_THE_HOST}'",
-		"type: kubernetes",
+		"type: kubernetes, kubeconfig: /only/on/the/host",
 	} {
 		shared := testkit.Files(t, "c.yaml", "registries: [{name: a, "+keys+"}]")
 		expectRun(t, 0, "run edgecache check there", "init", "127.0.0.2", "--dir", t.TempDir(), "--shared", shared)
@@ -135,7 +133,7 @@ func TestInitRefusesWhatCouldNotWork(t *testing.T) {
 
 		"registries: [{name: a, type: http, address: 'http://127.0.0.1:1', listen: ':7400'}]": "collides with http.listen",
 		"registries: [{name: a, type: http, listen: ':7480', token_file: /only/on/the/host}]": "address: missing",
-		"filters: [{name: f, plugin: 'builtin:allow-list', config: {unknown: 1}}]":            "has written nothing",
+		"filters: [{name: f, plugin: ./c.yaml}]":                                              "has written nothing",
 	} {
 		expectRun(t, 1, want, "init", "edge-1", "--config", testkit.Files(t, "c.yaml", text))
 	}
