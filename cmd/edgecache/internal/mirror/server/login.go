@@ -109,8 +109,8 @@ func (c *conn) answerPing() {
 	c.answerAsRegistry(status, challenge, []byte("{}"))
 }
 
-// publicRoot returns the URL of the API's root as the client knows it, or "" if a proxy may have ended TLS without
-// saying so. A wrong realm would fail anonymous pulls too, and could get a password in the clear.
+// publicRoot returns the URL of the API's root as the client knows it, or "" if a proxy may have ended TLS or changed Host
+// without saying so. A wrong realm would fail anonymous pulls too, and could get a password in the clear.
 func (c *conn) publicRoot() string {
 	r := &c.request
 	scheme, host := c.schemeAndHost()
@@ -118,7 +118,10 @@ func (c *conn) publicRoot() string {
 	proxied := r.old || r.has("X-Forwarded-For") || r.has("Via")
 	port := (&url.URL{Host: host}).Port()
 	mayHideTLS := scheme == "http://" && (port == "" || port == "443")
-	if unsure := (proxied || mayHideTLS) && !r.has(headerProto); unsure || !isPlainHost(host) {
+	unsureScheme := (proxied || mayHideTLS) && !r.has(headerProto)
+	mayBeInternal := port != "" || !strings.Contains(host, ".") // by default, nginx sends the node's address or the name of its upstream
+	unsureHost := r.has(headerProto) && mayBeInternal && !r.has("X-Forwarded-Host")
+	if unsureScheme || unsureHost || !isPlainHost(host) {
 		return ""
 	}
 	return scheme + host + c.route.prefix + registryRoot

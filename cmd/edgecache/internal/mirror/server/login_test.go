@@ -74,7 +74,9 @@ func TestDockerGetsARealmOnlyIfTheNodeKnowsItsOwnURL(t *testing.T) {
 	}{
 		{"localhost:7480", "", nil},
 		{"localhost:7480", "http://localhost:7480/v2/", []string{asDocker}},
-		{"localhost", "https://localhost/v2/", []string{asDocker, "X-Forwarded-Proto: https"}},
+		{"127.0.0.1", "https://127.0.0.1/v2/", []string{asDocker, "X-Forwarded-Proto: https"}},
+		{"localhost:7480", "https://a:1/v2/", []string{asDocker, "X-Forwarded-Proto: https", "X-Forwarded-Host: a:1"}},
+		{"localhost:7480", "", []string{asDocker, "X-Forwarded-Proto: https"}},
 		{"localhost", "", []string{asDocker}},
 		{"localhost:7480", "", []string{asDocker, "Via: 1.1 proxy"}},
 		{"localhost:7480", "", []string{asDocker, `X-Forwarded-Host: a"b:1`}},
