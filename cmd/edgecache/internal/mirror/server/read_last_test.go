@@ -55,10 +55,13 @@ func TestContentOutlastsAnOutageWhateverItsHeadersSay(t *testing.T) {
 		n, say := startSaying(t, forPackages)
 		for _, version := range []string{"1", "2"} {
 			say(utterance{200, said, version})
-			if r := n.expect(200, "GET /list"); r.body != version || strings.Contains(said, "Cookie") != (r.Header.Get("Set-Cookie") != "") {
+			if r := n.expect(200, "GET /list"); r.body != version || r.Header["Set-Cookie"] != nil {
 				t.Errorf("%s: while the origin works: %s", said, r)
 			}
 			n.expectBody("1", "GET /v1/a.tgz")
+		}
+		if r := n.ask("GET /list", "User-Agent: Mozilla/5.0"); strings.Contains(said, "Cookie") && r.Header["Set-Cookie"] == nil {
+			t.Errorf("a browser gets %s", r)
 		}
 		say(utterance{404, said, "none"})
 		n.expect(404, "GET /other")
@@ -137,14 +140,29 @@ func TestAGoodCopyDoesNotGiveWayToADoubtfulAnswer(t *testing.T) {
 
 func TestADoubtfulFirstAnswerGoesToItsClientAndIsNotStored(t *testing.T) {
 	const page = "<html>Back soon"
-	for _, target := range []string{"GET /v1/a.tgz", "GET /v1/index.json"} {
+	for _, target := range []string{"GET /v1/a.tgz", "GET /v1/SHA256SUMS", "GET /index.json"} {
 		n, say := startSaying(t, forPackages)
 		say(utterance{200, "", page})
 		n.expectBody(page, target)
+		say(unavailable)
+		n.expect(503, target)
 		say(utterance{200, "", "good"})
 		n.expectBody("good", target)
 		say(unavailable)
 		n.expectBody("good", target)
+	}
+}
+
+func TestANoticeDoesNotReplaceThePageOfAPythonProject(t *testing.T) {
+	const asPip, listed, emptied = "Accept: application/vnd.pypi.simple.v1+json, text/html", `<html><a href="a-1.whl">1</a>`, "<html><h1>Links for a</h1>"
+	for next, want := range map[string]string{"<html><h1>Back in a minute</h1>": listed, emptied: emptied, "<html></html>": "<html></html>"} {
+		n, say := startSaying(t, forPackages)
+		for _, page := range []string{listed, next} {
+			say(utterance{200, "", page})
+			n.expectBody(page, "GET /simple/a/", asPip)
+		}
+		say(unavailable)
+		n.expectBody(want, "GET /simple/a/", asPip)
 	}
 }
 

@@ -95,6 +95,9 @@ func (c *conn) changed(response http.Header) []registry.Selector {
 			changed = append(changed, registry.Selector{Key: registry.Key{Registry: c.server.name}, Tag: tag})
 		}
 	}
+	if len(changed) > 0 {
+		changed = append(changed, c.changedByNPM(target)...)
+	}
 	return c.withWishes(changed)
 }
 

@@ -47,27 +47,49 @@ func (f *fetch) doubtOf(resp *http.Response, stored bool) doubt {
 		}
 		return noDoubt
 	}
-	strayPage := isHTML(mediaType) && !strings.HasSuffix(asked, "/") && !strings.Contains(path.Ext(asked), "htm") && !f.names(mediaType)
-	strayVoid := !hasValidator(resp.Header) && isEmpty(resp)
+	void := !hasValidator(resp.Header) && isEmpty(resp)
+	hadText := hasCopy && (len(f.held.Document) > 0 || f.heldHead.Body.ID != "")
 	switch {
 	case hasCopy && f.changesType(resp.Header):
 		return doubtful
-	case strayPage && slices.Contains([]string{".json", ".xml", ".yaml"}, path.Ext(asked)), strayPage && f.names("application/json"):
-		return doubtOfPage(resp) // another member may have the copy
-	case strayVoid && mediaType != "text/plain" && (hasCopy && len(f.held.Document) > 0 || kind == mirror.ContentIndex): // Go's list of versions may be empty
+	case isHTML(mediaType) && f.isStrayPage(resp, kind, asked): // even without a copy, since another member may have one
 		return doubtful
-	case kind == mirror.ContentFile && (strayPage || strayVoid):
+	case void && mediaType != "text/plain" && (hadText || kind == mirror.ContentIndex): // Go's list of versions may be empty
+		return doubtful
+	case void && kind == mirror.ContentFile:
 		return unlikely
 	}
 	return noDoubt
 }
 
-// doubtOfPage is for data that is called HTML, as a web server calls each index.html.
-func doubtOfPage(resp *http.Response) doubt {
-	if start, _ := peekStart(resp, sniffed); markup.Match(start) {
-		return doubtful
+// isStrayPage reports whether what the origin calls HTML is a page, and not one that the client has asked for.
+func (f *fetch) isStrayPage(resp *http.Response, kind mirror.ContentKind, asked string) bool {
+	if f.names("application/vnd.pypi.simple") {
+		page, whole := peek(resp, longestNotice)
+		return whole && !listsProject(page, path.Base(asked))
 	}
-	return noDoubt
+	end := path.Ext(asked)
+	mayBePage := strings.HasSuffix(asked, "/") || strings.Contains(end, "htm") || end == ".php" || f.names("text/html")
+	isData := kind == mirror.ContentFile || end == ".json" || end == ".yaml" || f.names("application/json")
+	if mayBePage || !isData {
+		return false
+	}
+	start, _ := peekStart(resp, sniffed)
+	return markup.Match(start) // PHP calls all files HTML
+}
+
+// longestNotice bounds a page that may only say that an index is away.
+const longestNotice = 64 << 10
+
+var (
+	ofProject = regexp.MustCompile(`(?i)\.(whl|tar\.gz|tar\.bz2|zip|egg)\b|pypi:|links for |index of |listing for `)
+	shownText = regexp.MustCompile(`(^|>)\s*\pL`)
+)
+
+// listsProject reports whether a page may be that of a Python project, even of one that has no files left.
+func listsProject(page []byte, name string) bool {
+	isRoot := name == "/" || strings.HasSuffix(name, "simple")
+	return isRoot || ofProject.Match(page) || !shownText.Match(page) || bytes.Contains(page, []byte(">"+name+"<"))
 }
 
 // saysNothing reports whether a status neither gives a resource, nor withdraws it.

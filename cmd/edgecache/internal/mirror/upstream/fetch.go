@@ -196,7 +196,7 @@ func (f *fetch) examine(resp *http.Response, confirmed bool) (verdict, error) {
 	}
 	switch d := f.doubtOf(resp, v.why == ""); {
 	case d == noPackage:
-		f.status = http.StatusBadGateway
+		f.status = 0 // as for a body that breaks off
 		return v, f.failure(resp, "the origin sends an empty body or a page of HTML in place of a package")
 	case d == doubtful && !confirmed:
 		v.why = mirror.ReasonDoubt

@@ -45,3 +45,20 @@ func (f *fetch) markLastCopy(h http.Header, confirmed bool) {
 	}
 	mirror.MarkLastCopy(h)
 }
+
+// withoutNeedlessCookies returns the head that a client gets if the response is stored. pip would send a
+// cookie of the index along for each file, where it would count as a credential, and nothing would be kept.
+// Browsers, and clients that have a session already, keep theirs.
+func (f *fetch) withoutNeedlessCookies(resp *http.Response) *http.Response {
+	if resp.Header["Set-Cookie"] == nil || f.options.ContentOf(f.request.Target) == mirror.ContentNone {
+		return resp
+	}
+	sent := f.ticket.Header()
+	mayLogIn := mirror.IsRedirect(resp.StatusCode) || resp.StatusCode == http.StatusUnauthorized
+	if mayLogIn || sent["Cookie"] != nil || strings.HasPrefix(sent.Get("User-Agent"), "Mozilla/") {
+		return resp
+	}
+	head := &http.Response{StatusCode: resp.StatusCode, Header: resp.Header.Clone()}
+	delete(head.Header, "Set-Cookie")
+	return head
+}

@@ -27,14 +27,14 @@ func TestALastCopyEndsWithItsRuleWhileTheIdentityStays(t *testing.T) {
 	}
 }
 
-func TestAPageInPlaceOfAnyFileIsNotFreshForLong(t *testing.T) {
+func TestAFileThatMayBeEmptyByMistakeIsNotFreshForLong(t *testing.T) {
 	r := newRig(t, func(o *mirror.Options) {
 		o.Rules = []mirror.Rule{{Path: "*", TTL: new(time.Hour), Content: mirror.ContentFile}}
 	})
-	r.answer(200, "Content-Type: text/html", "<html>")
-	for name, want := range map[string]time.Duration{"tool#": time.Minute, "notes.html#": time.Hour} {
-		if got := r.lookup(name, "", nil); got.err != nil || got.rec.Wishes.TTL != want {
-			t.Errorf("%s: %+v, %v", name, got.rec, got.err)
+	for header, want := range map[string]time.Duration{"": time.Minute, `Etag: "1"`: time.Hour} {
+		r.answer(200, header, "")
+		if got := r.lookup("tool#", "", nil); got.err != nil || got.rec.Wishes.TTL != want {
+			t.Errorf("%s: %+v, %v", header, got.rec, got.err)
 		}
 	}
 }

@@ -129,7 +129,7 @@ func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record)
 	}
 	defer detach()
 	s.options.Rule(f.request.Target).DropSetCookies(resp.Header)
-	f.ticket.Note(resp)
+	f.ticket.Note(f.withoutNeedlessCookies(resp))
 	f.status = f.statusOf(resp)
 	s.noteQuota(f, resp)
 	rec, err := f.answer(ctx, resp)
