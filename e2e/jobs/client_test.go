@@ -5,7 +5,11 @@ package jobs_test
 import (
 	"cmp"
 	"context"
+	"encoding/pem"
 	"fmt"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -26,6 +30,8 @@ type client struct {
 
 	user  string                   // whose token it has, where each client has its own; ROUND stands for the round
 	reads func(round int) []string // the names of its answers; nil: payloadFile
+
+	needsTLS bool // it sends a login only by HTTPS
 }
 
 func (c client) as(user string) client {
@@ -38,6 +44,8 @@ func always(reads ...string) func(int) []string { return func(int) []string { re
 const (
 	// payloadFile is the file that each package, image and repository has.
 	payloadFile = "payload"
+	// lockedFile is the payload of the version that a lock file pins, which is the first.
+	lockedFile = "locked"
 	// stranger is a user whose token neither the upstream nor the cache knows.
 	stranger = "stranger"
 	// clientToken is the token that a node demands when it logs in for its clients.
@@ -68,7 +76,7 @@ func (r *trial) credential(c client) (secret, owner string) {
 	case r.job.holder == theNode:
 		return clientToken, nodeUser
 	case user == "":
-		return password, anybody
+		return r.origin.password, anybody
 	}
 	return tokenOf(user), user
 }
@@ -94,7 +102,16 @@ func (r *trial) run(c client, s stage, host string) result {
 	}
 	env = append(env, "HOME="+home, "PATH="+os.Getenv("PATH"), "HOST="+host, "URL=http://"+host,
 		"ORIGIN="+strings.TrimPrefix(r.origin.url, "http://"), "PASSWORD="+secret, "PASSES="+passes, "STAGE="+string(s), "KEPT="+r.origin.dir,
-		"VERSION="+versionName(int(r.origin.version.Load())), "READS="+strings.Join(res.reads, " "))
+		"TEAM="+r.origin.team, "VERSION="+versionName(int(r.origin.version.Load())), "READS="+strings.Join(res.reads, " "))
+	if c.needsTLS && r.job.holder != nobody {
+		balancer := httptest.NewTLSServer(httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: host}))
+		defer balancer.Close()
+		authority := filepath.Join(home, "authority.pem")
+		if err := os.WriteFile(authority, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: balancer.Certificate().Raw}), 0o600); err != nil {
+			r.t.Error(err)
+		}
+		env = append(env, "URL="+balancer.URL, "SSL_CERT_FILE="+authority)
+	}
 	withProcessor(s, func() { res.output = runScript(r.t.Context(), c.script, home, env) })
 	for _, read := range res.reads {
 		if text, err := os.ReadFile(filepath.Join(home, "got", read)); err == nil {
@@ -103,6 +120,9 @@ func (r *trial) run(c client, s stage, host string) result {
 	}
 	return res
 }
+
+// succeeded is how the output of a script ends that has not failed.
+const succeeded = "(<nil>)"
 
 // runScript ends a script that goes on trying, with all its children.
 func runScript(ctx context.Context, script, dir string, env []string) (output string) {

@@ -42,16 +42,6 @@ func (o *origin) putSigned(path, file, text string) {
 	o.put(o.files+file, "", text)
 }
 
-// serveIndex demands the job's login, and serves the files.
-func (o *origin) serveIndex(w http.ResponseWriter, r *http.Request) {
-	if o.job.login != "" && !o.isSecondHost(r) && r.Header.Get("Authorization") != o.job.login {
-		w.Header().Set("WWW-Authenticate", `Basic realm="index"`)
-		w.WriteHeader(http.StatusUnauthorized)
-		return
-	}
-	o.serveFiles(w, r)
-}
-
 func (o *origin) serveFiles(w http.ResponseWriter, r *http.Request) {
 	url := "http://" + r.Host + strings.Replace(r.URL.Path, "/./", "/", 1) // apt asks so for a flat repository
 	if h, ok := o.headers.Load(r.URL.Path); ok && !o.isSecondHost(r) {
@@ -62,7 +52,7 @@ func (o *origin) serveFiles(w http.ResponseWriter, r *http.Request) {
 	case w.Header().Get("Location") != "":
 		w.WriteHeader(http.StatusTemporaryRedirect)
 	case signed:
-		http.Redirect(w, r, fmt.Sprintf("%s?signature=%d", target, o.signatures.Add(1)), http.StatusTemporaryRedirect)
+		http.Redirect(w, r, fmt.Sprintf("%s?signature=%d", target, o.signatures.Add(1)), cmp.Or(o.job.redirect, http.StatusTemporaryRedirect))
 	case ok:
 		found.(body).ServeHTTP(w, r)
 	default:

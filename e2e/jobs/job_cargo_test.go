@@ -10,21 +10,13 @@ printf 'registries.edge.index = "sparse+%s/"\nsource.crates-io.replace-with = "e
 RUSTUP_AUTO_INSTALL=0 cargo fetch; cp .cargo/registry/src/*/demo-*/payload got`
 
 func cargoJobs() []job {
-	j := job{name: "cargo", profile: "cargo", clients: []client{{program: "cargo", script: cargoScript}},
-		nginx: nginxSetup{immutable: `/download$`, links: true}, stored: formerReleases,
-		publish: func(o *origin, e edition) {
-			publishCrate(o, e, o.url+"/crates", o.url+"/crates/demo/"+e.version+"/download")
-		}}
-	return []job{j, j.variant("cargo-second-host", func(j *job) {
-		j.size = large
-		j.publish = func(o *origin, e edition) {
-			publishCrate(o, e, o.files+"/{crate}-{version}.crate", o.files+"/demo-"+e.version+".crate")
-		}
-	})}
+	return []job{{name: "cargo", profile: "cargo", size: large, publish: publishCrate, clients: []client{{program: "cargo", script: cargoScript}},
+		nginx: nginxSetup{links: true}, stored: formerReleases}}
 }
 
-// publishCrate takes the template of the index for downloads, and the URL that it gives.
-func publishCrate(o *origin, e edition, template, url string) {
+// publishCrate follows "Registry Index" in the Cargo Book. The crates are on a second host, as those of the public registry are.
+func publishCrate(o *origin, e edition) {
+	template, url := o.files+"/{crate}-{version}.crate", o.files+"/demo-"+e.version+".crate"
 	root := "demo-" + e.version + "/"
 	crate := tarball(root+"Cargo.toml", fmt.Sprintf("[package]\nname = \"demo\"\nversion = %q\n", e.version), root+"src/lib.rs", "", root+payloadFile, e.payload)
 	o.put(url, "", crate)

@@ -13,13 +13,15 @@ import (
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
+var nginxForGit = nginxSetup{key: "$http_git_protocol|$request_body", server: "proxy_cache_methods POST; client_body_buffer_size 64k;"}
+
 func gitJobs() []job {
 	clone := func(flags string) client {
 		return client{program: "git", script: "git " + flags + " -q $URL/demo; mv demo/payload got"}
 	}
 	return []job{{name: "git", profile: "git", quick: true, size: large, direct: true, serve: serveGit, publish: commit, stored: formerReleases,
 		clients: []client{clone("clone"), clone("clone --depth 1")},
-		nginx:   nginxSetup{key: "$http_git_protocol|$request_body", server: "proxy_cache_methods POST; client_body_buffer_size 64k;"}}}
+		nginx:   nginxForGit}}
 }
 
 func serveGit(o *origin) http.Handler {

@@ -61,6 +61,7 @@ func githubJobs() []job {
 		j.clients = []client{{program: "curl", script: tailScript, reads: longTail}}
 	})
 	tail.quick = true
+	shared.serve = func(o *origin) http.Handler { return &github{origin: o, secondary: true, used: map[string]int{}} }
 	return []job{own, shared, tail, own.variant("github-token-per-run", func(j *job) {
 		// The last quarter must have whole runs. An outage that begins within a run would answer its repeated reads.
 		// With 10 rounds, it begins in a pause even if the first runs are 13 s late.
@@ -81,6 +82,8 @@ func longTail(round int) (users []string) {
 // headers, "Using pagination", "Rate limits", and "Best practices", by which a 304 costs no quota.
 type github struct {
 	*origin
+	secondary bool // its quota ends in the secondary rate limit, which only the body tells from a refusal
+
 	mu   sync.Mutex     // protects used
 	used map[string]int // by user
 }
@@ -103,6 +106,9 @@ func (g *github) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if !g.charge(h, user, status != http.StatusNotModified) {
 			h.Del("Link")
 			status, text = http.StatusForbidden, `{"message": "API rate limit exceeded"}`
+		} else if g.is(spent) {
+			h.Del("Link")
+			status, text = http.StatusForbidden, `{"message": "You have exceeded a secondary rate limit."}`
 		} else if status != http.StatusNotFound {
 			h.Set("Etag", etag)
 			h.Set("Cache-Control", "private, max-age=60, s-maxage=60")
@@ -127,7 +133,7 @@ func (g *github) charge(h http.Header, user string, costs bool) bool {
 		g.used[user]++
 	}
 	used, reset := min(g.used[user], limit), time.Hour
-	if g.is(spent) {
+	if g.is(spent) && !g.secondary {
 		used, reset = limit, ttl
 	}
 	for name, value := range map[string]any{"Limit": limit, "Used": used, "Remaining": limit - used, "Reset": time.Now().Add(reset).Unix(), "Resource": "core"} {

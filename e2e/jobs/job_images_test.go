@@ -12,6 +12,7 @@ import (
 	"sync"
 
 	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/internal/testkit/relay"
 )
 
 const (
@@ -39,6 +40,8 @@ docker --host unix:///run/engine pull $HOST/team/demo:latest
 cp /run/images/vfs/dir/*/payload got'`
 )
 
+const nginxForImages = `proxy_cache_key "$uri|CACHE_KEY"; location = /v2/ { add_header Docker-Distribution-Api-Version registry/2.0; return 200 "{}"; }`
+
 // nginxForRealms sends clients for their tokens to nginx itself, which keeps the realm's answers. So
 // all clients share the token and the copies, and none needs the realm in an outage.
 const nginxForRealms = `set $anonymous "$http_authorization$uri";
@@ -54,7 +57,7 @@ func imageJobs() []job {
 	docker := client{program: "docker/usr/bin/docker", script: dockerScript}
 	of := func(name string, r registry, first client, late ...client) job {
 		j := job{name: "images-" + name, profile: "images", clients: []client{first}, late: late, serve: r.serve, publish: r.publish, realm: r.realm, quota: r.countsPulls,
-			nginx: nginxSetup{immutable: "/sha256:", server: `proxy_cache_key "$uri|CACHE_KEY"; location = /v2/ { add_header Docker-Distribution-Api-Version registry/2.0; return 200 "{}"; }`}}
+			nginx: nginxSetup{immutable: "/sha256:", server: nginxForImages}}
 		if r.realm != "" {
 			j.nginx.server += nginxForRealms
 		}
@@ -68,6 +71,9 @@ func imageJobs() []job {
 	harborJob.quick = true
 	private := of("ecr-node-login", ecr, skopeo)
 	private.holder, private.login, private.stored = theNode, basicLogin, since05
+	gateway := of("gateway", dockerHub, docker, containerd)
+	gateway.serve, gateway.quota = behindGateway, false
+	gateway.nginx.server += nginxForGateways
 	return []job{debian, hub, harborJob,
 		of("quay", quay, skopeo, containerd, docker),
 		of("artifact-registry", artifactRegistry, containerd, skopeo, docker),
@@ -75,7 +81,7 @@ func imageJobs() []job {
 		hub.variant("images-hub-node-login", func(j *job) {
 			j.size, j.holder, j.login, j.clients, j.late = small, theNode, basicLogin, []client{containerd}, []client{skopeo, docker}
 		}),
-		private,
+		private, gateway,
 		private.variant("images-ecr-own-login", func(j *job) {
 			j.holder = eachClient
 			j.nginx.server += nginxChallenge
@@ -86,6 +92,31 @@ func imageJobs() []job {
 		hub.variant("images-shared-ns", func(j *job) { j.size, j.route, j.clients, j.late = small, byOrigin, []client{containerd}, nil }),
 		hub.variant("images-shared-host", func(j *job) { j.size, j.route, j.late = small, byHost, nil }),
 	}
+}
+
+// nginxForGateways follows the gateway's redirect with the client's token, and then that of a blob.
+const nginxForGateways = `recursive_error_pages on;
+	location ~ /sha256: { proxy_pass ORIGIN; proxy_cache_valid 200 1y; error_page 307 = @digest; }
+	location ~ /manifests/ { proxy_pass ORIGIN; error_page 307 = @tag; }
+	location @digest { set $behind $upstream_http_location; proxy_pass $behind; proxy_cache_valid 200 1y; error_page 307 = @file; }
+	location @tag { set $behind $upstream_http_location; proxy_pass $behind; }`
+
+// behindGateway redirects each request to a registry on a third host, as Scarf's gateway does for Docker and containerd.
+func behindGateway(o *origin) http.Handler {
+	registry, own := dockerHub.serve(o), strings.TrimPrefix(o.url, "http://")
+	third := testkit.NewServer(o.t, o.front(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		r.Host = own // the files are stored under this name
+		registry.ServeHTTP(w, r)
+	})))
+	link := relay.Start(o.t, testkit.Address(o.t), third.Listener.Addr().String())
+	o.links = append(o.links, link)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if o.isSecondHost(r) {
+			registry.ServeHTTP(w, r)
+		} else {
+			http.Redirect(w, r, "http://"+link.Address+r.RequestURI, http.StatusTemporaryRedirect)
+		}
+	})
 }
 
 // A registry is a mock with the habits of a public one.

@@ -12,30 +12,32 @@ import (
 const mavenScript = `echo "<settings><mirrors><mirror><id>edge${PASSWORD:+-login}</id><mirrorOf>*</mirrorOf><url>$URL</url></mirror></mirrors>
 <servers><server><id>edge-login</id><username>any</username><password>$PASSWORD</password></server></servers></settings>" >settings.xml
 echo "<project><modelVersion>4.0.0</modelVersion><groupId>a</groupId><artifactId>a</artifactId><version>1</version><packaging>pom</packaging>
-<build><extensions><extension><groupId>example</groupId><artifactId>demo</artifactId><version>$VERSION</version></extension></extensions></build></project>" >pom.xml
+<build><extensions><extension><groupId>example</groupId><artifactId>demo</artifactId><version>$VERSION</version></extension>
+<extension><groupId>org.codehaus.plexus</groupId><artifactId>plexus-utils</artifactId><version>1.1</version></extension></extensions></build></project>" >pom.xml
 MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC" mvn -B --strict-checksums -s settings.xml -gs settings.xml -Dmaven.repo.local=repo validate
-unzip -d got repo/example/demo/$VERSION/demo-$VERSION.jar`
+unzip -d got repo/example/demo/*/demo-*.jar`
 
 func mavenJobs() []job {
-	j := job{name: "maven", profile: "maven", size: large, publish: publishMaven, clients: []client{{program: "mvn", script: mavenScript}},
-		nginx: nginxSetup{immutable: `\.(jar|pom)$`}, stored: formerReleases}
-	return []job{j,
-		j.variant("maven-node-login", func(j *job) { j.size, j.holder, j.login = small, theNode, basicLogin }),
-		j.variant("maven-own-login", func(j *job) {
-			j.size, j.holder, j.login, j.direct, j.stored = small, eachClient, basicLogin, true, since05
-			j.nginx.server = nginxChallenge
-		}),
+	return []job{{name: "maven", profile: "maven", size: large, publish: publishMaven, clients: []client{{program: "mvn", script: mavenScript}},
+		nginx: nginxSetup{immutable: `\.(jar|pom)$`}, stored: formerReleases}}
+}
+
+// publishMaven makes a plain folder in Maven's layout.
+func publishMaven(o *origin, e edition) {
+	for path, text := range mavenFiles(e) {
+		o.put(o.url+"/"+path, "", text)
+		o.put(o.url+"/"+path+".sha1", "", fmt.Sprintf("%x", sha1.Sum([]byte(text))))
 	}
 }
 
-func publishMaven(o *origin, e edition) {
+func mavenFiles(e edition) map[string]string {
+	files := map[string]string{}
 	// Maven before 3.9 adds the second one to each extension.
-	for _, a := range [][4]string{{"example", "demo", e.version, e.payload}, {"org.codehaus.plexus", "plexus-utils", "1.1", ""}} {
+	for _, a := range [][4]string{{"example", "demo", e.version, e.payload}, {"org.codehaus.plexus", "plexus-utils", "1.1", job{}.edition(1).payload}} {
 		pom := fmt.Sprintf("<project><modelVersion>4.0.0</modelVersion><groupId>%s</groupId><artifactId>%s</artifactId><version>%s</version></project>", a[0], a[1], a[2])
 		for extension, text := range map[string]string{"pom": pom, "jar": zipped(payloadFile, a[3])} {
-			url := fmt.Sprintf("%s/%s/%s/%s/%[3]s-%[4]s.%s", o.url, strings.ReplaceAll(a[0], ".", "/"), a[1], a[2], extension)
-			o.put(url, "", text)
-			o.put(url+".sha1", "", fmt.Sprintf("%x", sha1.Sum([]byte(text))))
+			files[fmt.Sprintf("%s/%s/%s/%[2]s-%[3]s.%s", strings.ReplaceAll(a[0], ".", "/"), a[1], a[2], extension)] = text
 		}
 	}
+	return files
 }

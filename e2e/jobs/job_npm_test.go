@@ -11,17 +11,13 @@ import (
 	"time"
 )
 
-const npmScript = `echo {} >package.json; [ -z "$PASSWORD" ] || echo "//$HOST/:_authToken=$PASSWORD" >.npmrc
+const npmScript = `echo {} >package.json
 npm install --registry $URL --globalconfig /dev/null --no-audit --no-update-notifier --fetch-retries 0 demo; mv node_modules/demo/payload got`
 
 func npmJobs() []job {
 	j := job{name: "npm", profile: "npm", size: large, publish: publishNpm, clients: []client{{program: "npm", script: npmScript}},
 		nginx: nginxSetup{immutable: `\.tgz$`, links: true}, stored: formerReleases}
 	return []job{j,
-		j.variant("npm-node-login", func(j *job) { j.size, j.holder, j.login = small, theNode, "Bearer "+password }),
-		j.variant("npm-own-login", func(j *job) {
-			j.size, j.holder, j.login, j.direct, j.stored = small, eachClient, "Bearer "+password, true, since05
-		}),
 		j.variant("npm-shared-cookie", func(j *job) { j.size, j.route, j.serve, j.stored = small, byPrefix, behindCDN, since05 }),
 		j.variant("npm-min-age", func(j *job) {
 			j.size, j.handler, j.publish, j.stored = small, "npm-min-age", publishYoungNpm, nil
@@ -34,7 +30,7 @@ func npmJobs() []job {
 func behindCDN(o *origin) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Set-Cookie", "__cf_bm=1; HttpOnly")
-		o.serveIndex(w, r)
+		o.serveFiles(w, r)
 	})
 }
 

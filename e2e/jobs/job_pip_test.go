@@ -5,6 +5,7 @@ package jobs_test
 import (
 	"fmt"
 	"net/http"
+	"strings"
 )
 
 func pipJobs() []job {
@@ -16,16 +17,25 @@ func pipJobs() []job {
 	return []job{j,
 		j.variant("uv", func(j *job) { j.clients, j.late = uv, pip }),
 		j.variant("pip-json", func(j *job) { j.size, j.publish = small, publishSimpleJSON }),
+		j.variant("uv-pytorch", func(j *job) {
+			j.size, j.publish, j.asPrinted, j.late, j.stored = small, publishLikePyTorch, true, nil, nil
+			j.clients = []client{{program: uv[0].program, script: strings.Replace(uv[0].script, "/simple/", "/whl/cpu/", 1)}}
+		}),
 		j.variant("uv-shared", func(j *job) { j.size, j.clients, j.late, j.route, j.stored = small, uv, nil, byPrefix, since05 }),
 	}
 }
 
-// putWheel returns the name of the wheel on the second host, its digest and its metadata.
-func putWheel(o *origin, e edition) (name, sum, metadata string) {
+func wheelOf(e edition) (name, wheel, metadata string) {
 	name, metadata = "demo-"+e.version+"-py3-none-any.whl", "Metadata-Version: 2.1\nName: demo\nVersion: "+e.version+"\n"
 	info := "demo-" + e.version + ".dist-info/"
-	wheel := zipped(payloadFile, e.payload, info+"METADATA", metadata,
+	wheel = zipped(payloadFile, e.payload, info+"METADATA", metadata,
 		info+"WHEEL", "Wheel-Version: 1.0\nRoot-Is-Purelib: true\nTag: py3-none-any\n", info+"RECORD", "")
+	return name, wheel, metadata
+}
+
+// putWheel returns the name of the wheel on the second host, its digest and its metadata.
+func putWheel(o *origin, e edition) (name, sum, metadata string) {
+	name, wheel, metadata := wheelOf(e)
 	o.put(o.files+"/"+name, "", wheel)
 	return name, digest(wheel), metadata
 }
@@ -34,6 +44,13 @@ func putWheel(o *origin, e edition) (name, sum, metadata string) {
 func publishSimpleHTML(o *origin, e edition) {
 	name, sum, _ := putWheel(o, e)
 	o.put(o.url+"/simple/demo/", "text/html", fmt.Sprintf(`<!DOCTYPE html><a href="%s/%s#sha256=%s">%[2]s</a>`, o.files, name, sum))
+}
+
+// publishLikePyTorch has the path and the Cache-Control with which PyTorch's scripts upload the pages of its index.
+func publishLikePyTorch(o *origin, e edition) {
+	name, sum, _ := putWheel(o, e)
+	o.headers.Store("/whl/cpu/demo/", http.Header{"Cache-Control": {"no-cache,no-store,must-revalidate"}})
+	o.put(o.url+"/whl/cpu/demo/", "text/html", fmt.Sprintf(`<!DOCTYPE html><a href="%s/%s#sha256=%s">%[2]s</a>`, o.files, name, sum))
 }
 
 // publishSimpleJSON follows PEP 691 and PEP 714.

@@ -22,6 +22,7 @@ var (
 	quick      = flag.Bool("quick", false, "run only the selection of CI")
 	onlyJobs   = flag.String("job", "", "run only the jobs whose names match this regular `expression`")
 	onlyShapes = flag.String("shape", "", "run only nginx and the shapes whose names match this regular `expression`")
+	matrix     = flag.Bool("matrix", false, "run each job of Gitea in all three shapes, not only in one")
 	release    = flag.Bool("release", false, "test the last release, with its manual's commands, in place of this build")
 	ready      = flag.String("program", "", "test the edgecache at this absolute `path`, whose clock then does not jump")
 )
@@ -29,9 +30,9 @@ var (
 // withDisks reports whether the disks of former releases are read, which takes a build of each.
 func withDisks() bool { return !*quick && !*release }
 
-func allJobs() []job {
+func allJobs(g *gitea) []job {
 	return slices.Concat(imageJobs(), githubJobs(), djangoJobs(), prometheusJobs(), gitJobs(), mavenJobs(), nugetJobs(),
-		modelJobs(), pipJobs(), npmJobs(), downloadJobs(), aptJobs(), goJobs(), cargoJobs(), helmJobs(), siteJobs())
+		modelJobs(), pipJobs(), npmJobs(), downloadJobs(), aptJobs(), goJobs(), cargoJobs(), helmJobs(), giteaJobs(g), siteJobs())
 }
 
 // tested is the environment variable that names the program for the tests inside the namespace.
@@ -92,9 +93,13 @@ func TestJobs(t *testing.T) {
 	jobNames, shapeNames := regexp.MustCompile(*onlyJobs), regexp.MustCompile(*onlyShapes)
 	p := findProgram(t, os.Getenv(tested))
 	var rows []*row
-	for _, j := range allJobs() {
+	var forge gitea
+	for _, j := range allJobs(&forge) {
 		if !jobNames.MatchString(j.name) || *quick && !j.quick {
 			continue
+		}
+		if j.writer != nil && forge.address == "" {
+			forge.start(t)
 		}
 		peer := &row{job: j, shape: nginxShape, done: make(chan struct{})}
 		rows = append(rows, peer)

@@ -47,11 +47,18 @@ const nginxConfig = `
 const nginxLinks = `proxy_set_header Accept-Encoding ""; proxy_set_header Authorization LOGIN;
 	sub_filter_types *; sub_filter_once off; sub_filter ORIGIN http://LISTEN; sub_filter FILES http://LISTEN/_files;`
 
+// nginxWithoutTTL asks the origin each time. If that fails, it looks for its copy, before a server that is not there.
+const nginxWithoutTTL = `proxy_cache_bypass 1; error_page 502 503 504 = @copy; }
+	location @copy { proxy_pass http://NOWHERE; `
+
 var nginxShape = shape{"nginx", func(r *trial) {
 	j, listen, admin := r.job, testkit.Address(r.t), testkit.Address(r.t)
 	links, login, key := "", "$http_authorization", j.nginx.key
 	if j.nginx.links {
 		links = nginxLinks
+	}
+	if j.asPrinted {
+		links += strings.Replace(nginxWithoutTTL, "NOWHERE", testkit.Address(r.t), 1) + links
 	}
 	switch j.holder {
 	case theNode:

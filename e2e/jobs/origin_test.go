@@ -63,6 +63,10 @@ type origin struct {
 	url, files string
 	dir        string // for the upstream's files
 	backend    string // the URL of a real server, which no outage hides
+	password   string // of a client that has no token of its own
+	team       string // the trial's organization at Gitea
+	mirror     string // the node's address while the job's writer uses it
+	lenient    bool   // a mock leaves out the habits with which a former release cannot fill a disk
 
 	links           []*relay.Relay
 	stage           atomic.Value
@@ -75,14 +79,14 @@ type origin struct {
 
 func startOrigin(t *testing.T, j job) *origin {
 	first, second := testkit.Address(t), testkit.Address(t)
-	o := &origin{t: t, job: j, url: "http://" + first, files: "http://" + second, dir: t.TempDir(), calls: calls{}}
+	o := &origin{t: t, job: j, url: "http://" + first, files: "http://" + second, dir: t.TempDir(), password: password, calls: calls{}}
 	o.stage.Store(working)
-	var upstream http.Handler = http.HandlerFunc(o.serveIndex)
+	var upstream http.Handler = http.HandlerFunc(o.serveFiles)
 	if j.serve != nil {
 		upstream = j.serve(o)
 	}
 	server := testkit.NewServer(t, o.front(upstream)).Listener.Addr().String()
-	o.links = []*relay.Relay{relay.Start(t, first, server), relay.Start(t, second, server)}
+	o.links = append(o.links, relay.Start(t, first, server), relay.Start(t, second, server))
 	return o
 }
 
@@ -117,7 +121,7 @@ func (o *origin) front(upstream http.Handler) http.HandlerFunc {
 }
 
 // proxyTo returns a handler that passes each request to a real server, with its Host.
-func (o *origin) proxyTo(address string) http.Handler {
+func (o *origin) proxyTo(address string) *httputil.ReverseProxy {
 	o.backend = "http://" + address
 	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: address})
 	proxy.Transport = &http.Transport{DisableKeepAlives: true, DisableCompression: true}

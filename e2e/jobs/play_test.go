@@ -18,14 +18,21 @@ import (
 // A job is an upstream with its real clients.
 type job struct {
 	name, profile string
-	quick         bool // CI runs it
-	heavy         bool // its clients keep a processor busy, so few of its rows run at once
+	quick         bool   // CI runs it
+	heavy         bool   // its clients keep a processor busy, so few of its rows run at once
+	onlyShape     string // "": it runs on a node, a member and a leaf
 
-	serve   func(*origin) http.Handler // nil: the origin serves what publish has put there
-	publish func(*origin, edition)     // nil: the upstream goes by the origin's version
-	size    int                        // of the payload that the outages are about; 0: small
-	quota   bool                       // the upstream has one
-	saysTTL bool                       // its headers have the TTL of the jobs, so the node gets none
+	serve    func(*origin) http.Handler // nil: the origin serves what publish has put there
+	publish  func(*origin, edition)     // nil: the upstream goes by the origin's version
+	size     int                        // of the payload that the outages are about; 0: small
+	quota    bool                       // the upstream has one
+	saysTTL  bool                       // its headers have the TTL of the jobs, so the node gets none
+	redirect int                        // the status that leads to a signed URL; 0: 307
+	writer   *writer                    // nil: no client writes
+
+	// asPrinted gives the node the manual's command without a TTL. So nginx asks
+	// the origin for each list too, and both must show a write at once.
+	asPrinted bool
 
 	// shows reports whether a text is right for a read. nil: it must have [job.answer].
 	shows func(text, read string, version int, at stage) bool
@@ -115,13 +122,17 @@ type trial struct {
 }
 
 func newTrial(t *testing.T, j job) *trial {
-	return &trial{t: t, job: j, origin: startOrigin(t, j), seen: map[string]int{}, score: score{outages: map[stage]tally{}, spentOn: calls{}}}
+	o := startOrigin(t, j) // a real server adds its login to the job
+	return &trial{t: t, job: o.job, origin: o, seen: map[string]int{}, score: score{outages: map[stage]tally{}, spentOn: calls{}}}
 }
 
 // play fills the cache, takes it through each outage, and lets the origin return.
 func (r *trial) play(c cache) {
 	r.fill(c)
 	r.score.forecast, r.score.hasForecast = c.forecast()
+	if w := r.job.writer; w != nil {
+		r.writeThrough(c, func() { r.origin.write(r.origin.writersHost(), w.last) })
+	}
 	for _, s := range r.job.outages() {
 		if s == killed {
 			r.score.memory = c.memory()
@@ -150,12 +161,15 @@ func expire() { <-time.After(expiry) }
 func (r *trial) fill(c cache) {
 	for round := range max(r.job.rounds, defaultRounds) {
 		if round < 2 {
-			r.origin.publish()
+			r.writeThrough(c, r.origin.publish)
 		}
-		if round > 0 {
+		if round > 1 || round == 1 && r.job.writer == nil {
 			expire()
 		}
-		r.score.fill.add(r.read(c, working, r.job.clients))
+		got := r.read(c, working, r.job.clients)
+		if r.score.fill.add(got); r.job.asPrinted && got.current < got.answered {
+			r.score.wrong = append(r.score.wrong, fmt.Sprintf("round %d does not show the last write", r.round))
+		}
 	}
 	r.score.calls = r.score.spentOn.add(r.origin.takeCalls())
 	if nodes, ok := c.(*site); ok && r.job.realm != "" {
@@ -299,8 +313,11 @@ func (j job) isRight(text, owner, read string, version int, at stage) bool {
 
 // answer returns what a right answer contains.
 func (j job) answer(owner, read string, version int) string {
-	if read == payloadFile {
+	switch read {
+	case payloadFile:
 		return j.edition(version).payload
+	case lockedFile:
+		return j.edition(1).payload
 	}
 	return mark(owner, read, version)
 }

@@ -76,7 +76,7 @@ func (p program) setup(r *trial, listen, nowhere string) (s setup) {
 		s = setup{registries: p.recipe(r, listen), guarded: r.job.holder == theNode}
 	case r.job.route == byPort:
 		s.flags = slices.Concat(p.command(r), r.job.flags, []string{"--listen", listen})
-		if !r.job.saysTTL {
+		if !r.job.saysTTL && !r.job.asPrinted {
 			s.flags = append(s.flags, "--ttl", ttl.String())
 		}
 	default:
@@ -108,6 +108,9 @@ func (p program) command(r *trial) []string {
 		flags := strings.Fields(r.origin.expand(printed[1]))
 		if !strings.Contains(printed[1]+" ", "--profile "+j.profile+" ") || slices.Contains(flags, "api.token") != j.hasTokenFile() {
 			continue
+		}
+		if at := slices.Index(flags, "--hosts"); at >= 0 && j.writer != nil { // Gitea has no second host
+			flags = slices.Delete(flags, at, at+2)
 		}
 		switch {
 		case j.holder == eachClient && j.profile != "api":

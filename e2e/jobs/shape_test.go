@@ -35,6 +35,7 @@ func shapes(j job, p program) []shape {
 		{"member", func(r *trial) { r.play(newSite(r, p, j.members()).start()) }},
 		{"leaf", func(r *trial) { r.play(newSite(r, p, 1).withLeaf().start()) }},
 	}
+	all = slices.DeleteFunc(all, func(s shape) bool { return j.onlyShape != "" && s.name != j.onlyShape })
 	if j.edits != nil && p.commands != "" {
 		all = append(all, shape{"edits", func(r *trial) { j.edits(r, p) }})
 	}
@@ -61,7 +62,7 @@ func (r *trial) upgrade(commit string, p program) {
 	path, err := testkit.BuildRelease(commit)
 	must(r.t, err)
 	former := releasedProgram(r.t, path, commit)
-	former.plain = true
+	former.plain, r.origin.lenient = true, true
 	// The recipe for git chose the dumb protocol, which has no shallow clones, and whose copies do not fit the smart one.
 	dumb := r.job.profile == "git" && former.recipes != ""
 	if dumb {
