@@ -174,8 +174,7 @@ skopeo delete --tls-verify=false --creds any:$PASSWORD $image:two; lacks two tag
 pull @$(cat $KEPT/pinned) locked
 skopeo list-tags --tls-verify=false ${PASSWORD:+--creds any:$PASSWORD} $image | grep latest; pull :latest payload`)
 	j.nginx.key = "$args" // the list of tags has pages
-	// Gitea does not say when its tokens expire, so by the specification they last a minute.
-	j.realm, j.nginx.links, j.nginx.server = "https://index.example/v2/token", false, nginxForImages+strings.Replace(nginxForRealms, "200 4m", "200 50s", 1)
+	j.realm, j.nginx.links, j.nginx.server = "https://index.example/v2/token", false, nginxForImages+nginxForRealms
 	return j
 }
 
@@ -197,12 +196,11 @@ func imageLayout(e edition) map[string]string {
 const sparingGit = `[{path: "*/info/refs", status_ttl: {401: 5m}}, {path: "*/info/lfs/objects/batch", cache_post: true},
  {path: "*/info/lfs/objects/*", ttl: 8760h, status_ttl: {401: 5m}}]`
 
-// giteaGit has the payload in LFS. Its lock is a commit, which the client fetches as CI does. Without
-// basictransfersonly, Git LFS lists its adapters in a random order, so that its requests differ.
+// giteaGit has the payload in LFS. Its lock is a commit, which the client fetches as CI does.
 func giteaGit() job {
 	j := team("git", "/lfs/objects/[0-9a-f]+$", writer{program: "git-lfs/bin/git-lfs",
 		setup: `mkdir ~/bin; ln -s $PROGRAM ~/bin; PATH=~/bin:$PATH remote=http://${PASSWORD:+any:$PASSWORD@}$HOST/$TEAM/demo.git
-printf '[user]\nname = a\nemail = a@team.example\n[filter "lfs"]\nprocess = git-lfs filter-process\nrequired\n[lfs]\nbasictransfersonly = true\n[lfs "transfer"]\nmaxretries = 1\n' >~/.gitconfig`,
+printf '[user]\nname = a\nemail = a@team.example\n[filter "lfs"]\nprocess = git-lfs filter-process\nrequired\n[lfs "transfer"]\nmaxretries = 1\n' >~/.gitconfig`,
 		create:  `api POST orgs/$TEAM/repos '{"name": "demo"}'; git init -q -b main; git remote add origin $remote; git lfs track payload`,
 		publish: `git remote set-url origin $remote; git add .gitattributes payload; git commit -qm next; git push -q origin main`,
 		lock:    `git rev-parse HEAD >pinned`,

@@ -2,6 +2,9 @@ package server
 
 import (
 	"io"
+	"regexp"
+	"slices"
+	"strings"
 
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/netio/door"
@@ -27,9 +30,25 @@ func (c *conn) readWithContent() error {
 	if !whole {
 		return c.pass(reasonName)
 	}
+	if strings.HasSuffix(r.target, "/objects/batch") && c.setup.Contents != nil {
+		sortTransfers(c.content)
+	}
 	r.dropHopByHop() // before the content takes its type from the headers
 	r.fields = r.fields.WithContent(r.method, c.content)
 	return c.readWithinBudget()
+}
+
+var transfers = regexp.MustCompile(`"transfers":\[("[\w-]+"(?:,"[\w-]+")+)\]`)
+
+// sortTransfers gives the adapters in a batch of Git LFS one order. The client shuffles them, and each order
+// would have its own entry. The chosen one is the client's most frequent, so stored entries are still found.
+func sortTransfers(batch []byte) {
+	if found := transfers.FindSubmatch(batch); found != nil {
+		names := strings.Split(string(found[1]), ",")
+		rank := func(name string) string { return strings.TrimPrefix(name, `"lfs-standalone-file"`) }
+		slices.SortFunc(names, func(a, b string) int { return strings.Compare(rank(a), rank(b)) })
+		copy(found[1], strings.Join(names, ","))
+	}
 }
 
 // takeContent reads the body into c.content, and reports whether that has all of it. The caller must call endUpload.

@@ -15,6 +15,7 @@ import (
 
 	httpd "github.com/edgecache/edgecache/http"
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 func forPackages(c *config) {
@@ -174,6 +175,25 @@ func TestTheStateBeforeAPushIsServedOnlyInAnOutage(t *testing.T) {
 	}
 	down.Store(true)
 	n.expectBody("1", "GET /a/info/refs")
+}
+
+func TestABatchOfLFSIsFoundWhateverTheOrderOfItsAdapters(t *testing.T) {
+	n, down := startFailing(t, answers("{}"), forGit, func(c *config) { c.mirror.Rules[0].Content = mirror.ContentHistory })
+	for _, adapters := range []string{`"ssh","lfs-standalone-file","basic"`, `"basic","ssh","lfs-standalone-file"`} {
+		if r := n.submit("POST /a/info/lfs/objects/batch", `{"operation":"download","transfers":[`+adapters+`]}`); r.StatusCode != 200 {
+			t.Errorf("%s: %s", adapters, r)
+		}
+		down.Store(true)
+	}
+}
+
+func TestContentIsKeptAtTheEndOfARedirectWithNoStore(t *testing.T) {
+	files := testkit.NewServer(t, answers("weights"))
+	n, say := startSaying(t, forPackages, func(c *config) { c.mirror.Hosts = []string{files.URL} })
+	for _, u := range []utterance{{302, "Cache-Control: no-store|Location: " + files.URL + "/a?Signature=1", ""}, unavailable} {
+		say(u)
+		n.expectBody("weights", "GET /a.tgz")
+	}
 }
 
 func TestA404FromBeforeAPurgeOfTagsIsNotServedInAnOutage(t *testing.T) {
