@@ -109,6 +109,13 @@ func TestAClientThatClosesItsOwnSideGetsAnAnswer(t *testing.T) {
 		w := dial(t, s.Addr())
 		w.send(t, "GET "+target+" HTTP/1.1\r\nHost: x\r\n\r\n")
 		testkit.Until(t, "it waits", func() bool { return s.Stats().Waiters == 1 })
+		// A stream counts as waiting from its start, and ends with its client's side wherever it is.
+		for seen := []byte{}; strings.Contains(target, "watch") && !strings.Contains(string(seen), want); {
+			var err error
+			if seen, err = w.r.Peek(len(seen) + 1); err != nil {
+				t.Fatal(err)
+			}
+		}
 		if err := w.Conn.(*net.TCPConn).CloseWrite(); err != nil {
 			t.Fatal(err)
 		}
