@@ -42,7 +42,8 @@ func (c *conn) prefetch(part *http.Response) {
 	size, err := strconv.ParseInt(total, 10, 64)
 	room := max(bodies.Short, c.setup.bodies.Largest(true))
 	fits := err == nil && size <= min(room, cmp.Or(int64(c.setup.MaxBody), room))
-	forOneClient := headers.ParseCacheControl(part.Header["Cache-Control"]).Private || mirror.Shown(c.request.target) != c.request.target
+	private := headers.ParseCacheControl(part.Header["Cache-Control"]).Private && c.setup.ContentOf(c.request.target) == mirror.ContentNone
+	forOneClient := private || mirror.Shown(c.request.target) != c.request.target
 	if !fits || forOneClient {
 		return
 	}

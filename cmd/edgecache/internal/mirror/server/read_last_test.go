@@ -196,6 +196,15 @@ func TestContentIsKeptAtTheEndOfARedirectWithNoStore(t *testing.T) {
 	}
 }
 
+func TestPrivateContentIsStoredAfterAFarRange(t *testing.T) {
+	n := start(t, func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Cache-Control", "private")
+		http.ServeContent(w, r, "", time.Time{}, strings.NewReader("the package"))
+	}, forPackages)
+	n.expect(206, "GET /v1/a.tgz", "Range: bytes=-7")
+	testkit.Until(t, "the copy", func() bool { return n.ask("GET /v1/a.tgz", "Cache-Control: only-if-cached").body == "the package" })
+}
+
 func TestA404FromBeforeAPurgeOfTagsIsNotServedInAnOutage(t *testing.T) {
 	n, say := startSaying(t, func(c *config) { c.http.Tokens = []httpd.Token{token("cms", "read", "invalidate")} })
 	say(utterance{status: 404})
