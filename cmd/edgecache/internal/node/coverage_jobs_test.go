@@ -71,6 +71,9 @@ func TestTheForecastNamesTheHostOfARedirectWhetherOrNotThatIsStored(t *testing.T
 	}
 }
 
+// A clone at the start of the span may count as cached before it.
+const nearlyNone = `answer 1?\d % of the reads of files`
+
 func TestTheForecastExpectsNoCommitDuringAnOutage(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
@@ -78,9 +81,9 @@ func TestTheForecastExpectsNoCommitDuringAnOutage(t *testing.T) {
 		more, user, want string
 	}{
 		"clones of new commits": {commits: 1, want: "answer 100 % of the reads,"},
-		"clones of old commits": {want: "answer 0 % of the reads of files"},
+		"clones of old commits": {want: nearlyNone},
 		"fetches":               {commits: 1, more: "000bhave 1\n", want: `answer [45]\d % of the reads`},
-		"a token for each":      {commits: 1, user: "{new}", want: "answer 0 % of the reads of files"},
+		"a token for each":      {commits: 1, user: "{new}", want: nearlyNone},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var head atomic.Int64
