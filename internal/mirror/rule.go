@@ -149,7 +149,10 @@ func (o *Options) checkRules(rules []Rule) error {
 		if r.CachePost && r.Pass {
 			bad("pass: nothing is stored, so cache_post has no effect; for a POST that only reads, invalidate: none expected")
 		}
+		said := slices.IndexFunc(rules[:i], func(e Rule) bool { return e.Content != "" && registry.Match(e.Path, r.Path) })
 		switch {
+		case r.Content != "" && said >= 0 && earlier < 0:
+			bad("content: it never counts, because %q comes first and has that key too; put the narrower rule first", rules[said].Path)
 		case r.Content != "" && !slices.Contains(contentKinds, r.Content):
 			bad("content: %q: file, index, history or none expected", r.Content)
 		case r.Content != "" && r.Pass:

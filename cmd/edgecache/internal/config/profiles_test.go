@@ -164,3 +164,10 @@ func TestProfilesSayWhatPathsHoldAtAnyDepth(t *testing.T) {
 		t.Errorf("an unknown kind: %v", err)
 	}
 }
+
+func TestAnExceptionThatAnEarlierRuleHidesIsRefused(t *testing.T) {
+	_, _, err := parseMirror(`rules: [{path: "*", content: file}, {path: /a, ttl: 1m, content: none}]`, aToken)
+	if err == nil || !strings.Contains(err.Error(), "content: it never counts") {
+		t.Errorf("got %v", err)
+	}
+}
