@@ -5,6 +5,7 @@ package clientlimit
 import (
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -13,8 +14,8 @@ import (
 // A Client is one IPv4 address, or one IPv6 network (/64), with what it uses.
 type Client struct {
 	key     netip.Addr
-	limiter *rate.Limiter // allows the requests of one second at once
-	conns   int           // protected by Table.mu
+	limiter atomic.Pointer[rate.Limiter] // allows the requests of one second at once
+	conns   int                          // protected by Table.mu
 }
 
 // A Table has the clients that have a connection, or had one lately.
@@ -67,15 +68,21 @@ func (t *Table) Disconnect(c *Client) {
 }
 
 // Allow counts a request, and reports whether the client's rate allows it.
-func (c *Client) Allow() bool { return c.limiter.Allow() }
+func (c *Client) Allow() bool { return c.limiter.Load().Allow() }
 
 // Charge takes n requests off the client's rate, for a request that asks for
 // more than one thing. If the client does not have that many left, its next
 // requests are refused until it does.
 func (c *Client) Charge(n int) {
-	for now := time.Now(); n > 0; n -= c.limiter.Burst() {
-		c.limiter.ReserveN(now, min(n, c.limiter.Burst()))
+	limiter := c.limiter.Load()
+	for now := time.Now(); n > 0; n -= limiter.Burst() {
+		limiter.ReserveN(now, min(n, limiter.Burst()))
 	}
+}
+
+// setRate takes a new limiter, because a changed one would lack the requests of the first second.
+func (c *Client) setRate(perSecond int) {
+	c.limiter.Store(rate.NewLimiter(limitOf(perSecond), max(perSecond, 1)))
 }
 
 // Get returns the client for an address that a trusted proxy has named.
@@ -92,7 +99,8 @@ func (t *Table) getLocked(a netip.Addr) *Client {
 		if len(t.byIP) > maxClients {
 			t.sweepLocked(time.Now())
 		}
-		c = &Client{key: key, limiter: rate.NewLimiter(limitOf(t.rate), max(t.rate, 1))}
+		c = &Client{key: key}
+		c.setRate(t.rate)
 		t.byIP[key] = c
 	}
 	return c
@@ -109,10 +117,12 @@ func limitOf(perSecond int) rate.Limit {
 func (t *Table) SetRate(perSecond int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if t.rate == perSecond {
+		return
+	}
 	t.rate = perSecond
 	for _, c := range t.byIP {
-		c.limiter.SetLimit(limitOf(perSecond))
-		c.limiter.SetBurst(max(perSecond, 1))
+		c.setRate(perSecond)
 	}
 }
 
@@ -126,7 +136,7 @@ func (t *Table) Sweep(now time.Time) {
 
 func (t *Table) sweepLocked(now time.Time) {
 	for key, c := range t.byIP {
-		if c.conns == 0 && (t.rate == 0 || c.limiter.TokensAt(now) >= float64(c.limiter.Burst())) {
+		if c.conns == 0 && (t.rate == 0 || c.limiter.Load().TokensAt(now) >= float64(t.rate)) {
 			delete(t.byIP, key)
 		}
 	}

@@ -59,3 +59,20 @@ func TestANewRateHoldsForKnownClients(t *testing.T) {
 		t.Error("a request is refused without a limit")
 	}
 }
+
+func TestAKnownClientHasAWholeSecondOfANewRate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		table := clientlimit.NewTable(0)
+		client := table.Connect(addr("192.0.2.1"), 0)
+		client.Allow()
+		allowed := 0
+		for range 20 {
+			if table.SetRate(10); client.Allow() {
+				allowed++
+			}
+		}
+		if allowed != 10 {
+			t.Errorf("%d requests are allowed at once, want 10", allowed)
+		}
+	})
+}
