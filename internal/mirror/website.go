@@ -53,10 +53,27 @@ func IsForAllVisitors(status int, h http.Header) bool {
 // IsOfPage reports whether a response is a page, or a file that a page shows. Data for a script is not,
 // because the script would take an empty cart for that of its user.
 func IsOfPage(status int, h http.Header) bool {
-	kind, subtype, _ := strings.Cut(MediaType(h), "/")
-	isMedium, isPage := kind == "image" || kind == "audio" || kind == "video", subtype == "html" || subtype == "xhtml+xml"
-	return status == http.StatusOK && (isPage || isMedium || isCodeOrFont(h))
+	return status == http.StatusOK && (IsPage(h) || isMedium(h) || isCodeOrFont(h))
 }
+
+// IsPage reports whether a response is HTML.
+func IsPage(h http.Header) bool {
+	mediaType := MediaType(h)
+	return mediaType == "text/html" || mediaType == "application/xhtml+xml"
+}
+
+// IsImage reports whether a response is one.
+func IsImage(h http.Header) bool { return strings.HasPrefix(MediaType(h), "image/") }
+
+func isMedium(h http.Header) bool {
+	kind, _, _ := strings.Cut(MediaType(h), "/")
+	return kind == "image" || kind == "audio" || kind == "video"
+}
+
+var downloads = setOf("application/gzip application/octet-stream application/pdf application/wasm application/zip")
+
+// isFile reports whether a response is neither a page, nor data for a script.
+func isFile(h http.Header) bool { return isMedium(h) || isCodeOrFont(h) || downloads[MediaType(h)] }
 
 func isCodeOrFont(h http.Header) bool {
 	mediaType := MediaType(h)

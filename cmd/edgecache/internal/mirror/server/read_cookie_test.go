@@ -15,7 +15,8 @@ import (
 
 const (
 	aPage          = "Content-Type: text/html"
-	forAllVisitors = "Cache-Control: s-maxage=3600"
+	forAllVisitors = "Cdn-Cache-Control: max-age=3600"
+	forCaches      = "Cache-Control: s-maxage=3600"
 	ofFile         = "Last-Modified: Mon, 01 Jan 2024 00:00:00 GMT"
 	ann            = "Cookie: _ga=1; user=ann"
 )
@@ -56,9 +57,11 @@ func TestOnlyCookiesThatCountMakeAPagePersonal(t *testing.T) {
 
 func TestAUserSharesOnlyWhatIsMeantForAllVisitors(t *testing.T) {
 	for headers, shared := range map[string]bool{
-		forAllVisitors: true, "Cdn-Cache-Control: max-age=3600": true, "Cache-Control: max-age=3600, immutable": true,
+		forCaches + "|" + aPage: false, forCaches + "|Content-Type: application/json": false, forCaches + "|Content-Type: text/x-component": false,
+		forCaches + "|Content-Type: image/png": true, forCaches + "|Content-Type: text/css": true,
+		forAllVisitors: true, "Cache-Control: max-age=3600, immutable": true,
 		"Cache-Control: public, max-age=3600": false, "Cache-Control: s-maxage=0": false, "X-Says: nothing": false,
-		forAllVisitors + "|Vary: Accept, cookie": false, forAllVisitors + ", no-cache": false, forAllVisitors + "|Cdn-Cache-Control: max-age=0": false,
+		forAllVisitors + "|Vary: Accept, cookie": false, forAllVisitors + ", no-cache": false, forCaches + "|Content-Type: text/css|Cdn-Cache-Control: max-age=0": false,
 		"Cdn-Cache-Control: max-age=3600|Cache-Control: private": false,
 		"Content-Type: text/css|" + ofFile:                       true, "Content-Type: text/javascript": false, aPage + "|" + ofFile: false, "Content-Type: image/png|" + ofFile: false,
 		"Content-Type: text/css|Cache-Control: max-age=0|" + ofFile: false,
@@ -110,7 +113,7 @@ func TestATTLSharesNoPageThatAWebsiteForbids(t *testing.T) {
 }
 
 func TestAPageThatBeginsASessionIsSharedOnlyIfItIsMeantForAllVisitors(t *testing.T) {
-	for headers, shared := range map[string]bool{forAllVisitors: true, forAllVisitors + "|Vary: Cookie": false, "Cache-Control: public, max-age=3600": false} {
+	for headers, shared := range map[string]bool{forCaches: true, forAllVisitors: true, forAllVisitors + "|Vary: Cookie": false, "Cache-Control: public, max-age=3600": false} {
 		n := start(t, answers("page", strings.Split(headers+"|Set-Cookie: csrftoken=1", "|")...), website, withTTL(time.Hour))
 		n.expect(200, "GET /a")
 		if r := n.expect(200, "GET /a"); r.hit() != shared || (r.Header["Set-Cookie"] == nil) != shared {

@@ -39,7 +39,7 @@ func judge(o *mirror.Options, name string, rule *mirror.Rule, status int, h http
 	life, explicit := lifetimeOf(cc, expires, sent)
 	forAll := (cc.Public || cc.SMaxAge.Present) && life > 0 && !cc.NoCache
 	if o.Website { // a page that is public may still have a token for the cookie that it sets
-		forAll = said.AreForAllVisitors(status, h)
+		forAll = said.AreForSharedCaches(status, h)
 	}
 	v := verdict{decision: decide(facts{
 		// An origin that lets its own CDN store a private response may rely on that CDN's keys.
