@@ -121,7 +121,7 @@ type wanted struct {
 	spare     bool          // see flight
 	used      bool          // the name is in use from now on
 	own       bool          // no flight that is under way will do, so another one runs beside it
-	hidden    bool          // only with own: nobody may join the flight, because it will probably hang
+	hidden    bool          // only with own: nobody may join the flight, because it will probably hang or bring them nothing
 	seen      *entry        // the entry that the caller saw in memory: a fresh one that replaced it is enough; mustFetch: none is
 	client    netip.Addr    // who asks; the zero Addr: the node itself
 	until     time.Duration // the cache time until which the caller wants the result; 0: as long as calls may take

@@ -76,9 +76,12 @@ func (l *httpLookup) answer(ctx context.Context, f *found) {
 	}
 	now, purpose := l.reevaluate(), mirror.PurposeOf(ctx, q.Name)
 	wantsCopy := purpose == mirror.ToFallBack || purpose == mirror.ToFallBackIfDown
-	switch {
+	switch task := mirror.TicketIn(ctx, q.Name).Fields().Errand().Task; {
 	case purpose == mirror.ToFallBackIfDown && (u.heir != nil || !u.seemsDown(now)): // a leaf may only lack its parent
 		f.notCached(u, q)
+	case task == mirror.TaskCopy && u.heir == nil && l.fallBack(ctx, registry.DetailSIE, f):
+	case task.Reports(), task == mirror.TaskCopy && u.heir == nil: // even "none" is an answer for a leaf, and no failure
+		l.answerFromFlight(ctx, now, f)
 	case l.verdict.State == freshness.Fresh && l.young():
 		l.serveHeld(now, 0, f)
 	case l.serveArriving(now, f):
@@ -167,7 +170,8 @@ func (l *httpLookup) answerFromFlight(ctx context.Context, now time.Duration, f 
 	l.until += l.grace
 	// One flight is enough to find out whether a silent origin is back.
 	probes := l.verdict.Servable() && l.originHangs()
-	w.own = (l.q.MaxAge == 0 || !l.held.reusable()) && !probes
+	w.hidden = mirror.TicketIn(ctx, l.q.Name).Fields().Errand().Task != mirror.TaskFetch // it brings others no response
+	w.own = w.hidden || (l.q.MaxAge == 0 || !l.held.reusable()) && !probes
 	for {
 		flight, joined, fits := l.fills.join(ctx, l.u, l.q.Name, w)
 		if joined && l.now()-flight.started >= mirror.LeastPatience && l.giveUp(flight) {
@@ -367,6 +371,7 @@ func (*mirrorMode) noteResult(_ *flight, r *reply) { r.firsthand = r.err == nil 
 
 func (m *mirrorMode) store(ctx context.Context, f *flight, h holding, r reply, asOf registry.Position) outcome {
 	asOf = m.heedWithdrawal(ctx, f, h, &r, asOf)
+	forgetReport(f, &r)
 	m.moveAside(ctx, f, r.rec)
 	if f.download != nil {
 		return m.followBody(ctx, f, h, r, asOf, f.download)
@@ -399,6 +404,9 @@ type memberRoute struct{ *fills }
 
 // fetch borrows no copy if that fails, because each lookup chooses its own, see httpLookup.fallBack.
 func (via memberRoute) fetch(ctx context.Context, f *flight, h holding) (reply, registry.Position) {
+	if task := f.client.Fields().Errand().Task; task != mirror.TaskFetch {
+		return via.replyToErrand(f, task), f.asOf
+	}
 	ctx = via.sinceInvalidation(ctx, f, h)
 	r, asOf, _ := via.askOwnerOrSource(ctx, f, h)
 	unreached := r.err != nil && !r.err.NameOnly

@@ -74,6 +74,11 @@ func (e *entry) reusable() bool {
 	return e.windows.Fresh > 0 && e.flags.Load()&outlasted == 0 && !isMarker(e.rec)
 }
 
+// outlivesOutage reports whether a stranger's copy is older than stale_if_error. Its TTL only says when it is renewed.
+func (e *entry) outlivesOutage(age time.Duration) bool {
+	return mirror.IsStrangersCopy(e.rec) && age > e.windows.Serve-e.windows.Fresh
+}
+
 // noteOutlasted notes whether the response in e was already stale when it came.
 func (e *entry) noteOutlasted(r *reply) {
 	if r.firsthand && r.received-e.confirmed >= e.windows.Fresh {

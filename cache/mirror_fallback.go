@@ -78,7 +78,7 @@ func (l *httpLookup) serveFirst(ctx context.Context, ranked []variant, d registr
 		}
 		now := l.reevaluate()
 		verdict := l.evaluate(l.u, e, now) // a purge may have come during the search
-		if !verdict.Servable() {
+		if !verdict.Servable() || e.outlivesOutage(verdict.Age) {
 			continue
 		}
 		if l.compared > 0 && l.held != nil && l.mem.peek(e.key) == e {

@@ -20,9 +20,7 @@ import (
 // reply's position.
 func (ms *mirrors) heedWithdrawal(ctx context.Context, f *flight, h holding, r *reply, asOf registry.Position) registry.Position {
 	u, rec := f.up, r.record(h.have)
-	if rec != nil && mirror.Why(rec) == mirror.ReasonDoubt {
-		r.forOneClient = mirror.Spares(rec, ms.heldRecord(ctx, f, h))
-	}
+	r.forOneClient = r.forOneClient || mirror.Spares(rec, nil)
 	if r.copied || rec == nil || !mirror.Withdraws(rec) {
 		return asOf
 	}
@@ -59,6 +57,28 @@ func (ms *mirrors) heedWithdrawal(ctx context.Context, f *flight, h holding, r *
 		}
 	})
 	return asOf
+}
+
+// replyToErrand returns the reply of a flight that is not to ask the origin, see [mirror.Errand].
+func (fs *fills) replyToErrand(f *flight, task mirror.Task) reply {
+	why, now := mirror.ReasonDoubt, fs.now()
+	if task.Reports() {
+		why = mirror.ReasonStatus
+	}
+	marker := mirror.Marker(f.key.Name, why)
+	marker.Wishes.TTL = 0
+	return reply{rec: marker, asked: now, received: now, firsthand: true}
+}
+
+// forgetReport follows heedWithdrawal. A report is stored only if it is certain, so that it outranks a
+// fetch that is under way. Any other has been checked with the origin, and what it ends has been purged.
+func forgetReport(f *flight, r *reply) {
+	fields := f.client.Fields()
+	task := fields.Errand().Task
+	certain := task == mirror.TaskGone && fields.AreStrangers()
+	if task.Reports() && !certain && r.rec != nil && !r.copied {
+		r.rec, r.forOneClient = mirror.Marker(f.key.Name, mirror.ReasonDoubt), true
+	}
 }
 
 // heldRecord returns what this node may serve of the flight's key, or nil.

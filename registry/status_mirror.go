@@ -16,6 +16,8 @@ type MirrorStatus struct {
 	ChangingHeaders []string `json:"changing_headers,omitempty"`
 	// AdvisedProfile is the profile whose clients send such requests, if the mirror lacks its settings.
 	AdvisedProfile string `json:"advised_profile,omitempty"`
+	// StrangerBanned says that the origin of a web site refuses the node's stranger what it gives to visitors without cookies.
+	StrangerBanned bool `json:"stranger_banned,omitempty"`
 	// Service is the name of the service that is the origin, if it is one.
 	Service string `json:"service,omitempty"`
 	// Servers are those of an origin that is balanced. A service has one for each healthy instance.

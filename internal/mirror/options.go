@@ -51,6 +51,8 @@ type Options struct {
 	ContainerRegistry bool `yaml:"container_registry,omitempty"`
 	// Website has the node do what applications expect of the reverse proxy between them and browsers.
 	Website bool `yaml:"website,omitempty"`
+	// FetchAsStranger keeps for an outage what a stranger gets of a web site, see [Options.HasStranger].
+	FetchAsStranger bool `yaml:"fetch_as_stranger,omitempty"`
 
 	// A read goes to the origin without its cookies if none of them counts, see [Options.IgnoresCookies].
 	IgnoreCookies  registry.Strings `yaml:"ignore_cookies,omitempty"`  // globs of the names that do not count

@@ -13,18 +13,19 @@ import (
 // A record has the body in Document, and each header in Metadata, with "\n" between
 // its lines. These further keys are no names of headers. All of that is on disk.
 const (
-	statusKey  = ":status"
-	ageKey     = ":age"   // in seconds
-	fromKey    = ":from"  // Options.Provenance
-	underKey   = ":under" // see [MarkSettings]
-	whyKey     = ":why"   // only of a marker, and beside bodyKey or selectionKey
-	bodyKey    = ":body"  // see [WithBody]
-	gzipKey    = ":gzip"  // see [MarkAlwaysGzip]
-	tookKey    = ":took"  // see [MarkSlow]
-	took304Key = ":took304"
-	soleKey    = ":sole" // see [MarkSoleUser]
-	lastKey    = ":last" // see [MarkLastCopy]
-	awayKey    = ":away" // see [MarkRedirected] and [Moved]
+	statusKey   = ":status"
+	ageKey      = ":age"   // in seconds
+	fromKey     = ":from"  // Options.Provenance
+	underKey    = ":under" // see [MarkSettings]
+	whyKey      = ":why"   // only of a marker, and beside bodyKey or selectionKey
+	bodyKey     = ":body"  // see [WithBody]
+	gzipKey     = ":gzip"  // see [MarkAlwaysGzip]
+	tookKey     = ":took"  // see [MarkSlow]
+	took304Key  = ":took304"
+	soleKey     = ":sole"     // see [MarkSoleUser]
+	lastKey     = ":last"     // see [MarkLastCopy]
+	strangerKey = ":stranger" // see [MarkStrangersCopy]
+	awayKey     = ":away"     // see [MarkRedirected] and [Moved]
 )
 
 // A Reason says why a response is not shared.

@@ -265,7 +265,9 @@ func WithoutHarmless(base, ctx context.Context, name string) (_ context.Context,
 	if t == nil || !slices.ContainsFunc(t.fields, func(f Field) bool { return f.Name != "Accept-Encoding" && f.Name != "Accept" }) {
 		return base, false
 	}
-	return context.WithValue(base, ticketKey{}, &Ticket{name: t.name, fields: t.fields, Target: t.Target, former: t.former, relayed: true, bare: true}), true
+	isStrangers := t.fields.AreStrangers() // its headers are nobody's, so only another's refusal is in doubt
+	again := &Ticket{name: t.name, fields: t.fields, Target: t.Target, former: t.former, relayed: true, bare: !isStrangers}
+	return context.WithValue(base, ticketKey{}, again), !isStrangers || t.fields.Errand().Task == TaskRefused
 }
 
 // Answered reports whether the origin has sent the head of a response for the ticket, which may be nil.

@@ -57,12 +57,10 @@ func Moved(name string, why Reason, sameFile bool) *registry.Record {
 }
 
 // Spares reports whether held stays, because a record is in doubt, or only says that a further storage
-// host has the response. Any other redirect may lead to a login page. Both may be nil.
+// host has the response. Any other redirect may lead to a login page. Both may be nil: if a
+// doubt were stored, it would outrank the older copy of a peer.
 func Spares(rec, held *registry.Record) bool {
-	if rec == nil || held == nil {
-		return false
-	}
-	return Why(rec) == ReasonDoubt && Status(held) != 0 || WithdrawalOf(rec).spares(held)
+	return rec != nil && (Why(rec) == ReasonDoubt || held != nil && WithdrawalOf(rec).spares(held))
 }
 
 func refuses(rec *registry.Record) bool {
@@ -109,7 +107,7 @@ func Withdrawn(key registry.Key) registry.Selector {
 func (o *Options) Describe(ctx context.Context, name string) string {
 	r, err := o.ParseName(name)
 	t := o.TicketOf(ctx, name)
-	if err != nil || r.Private || slices.ContainsFunc(t.Fields(), func(f Field) bool { return !f.IsHeader() }) { // a question may wait for long
+	if err != nil || r.Private || slices.ContainsFunc(t.Fields(), func(f Field) bool { return !f.IsHeader() && !f.isErrand() }) { // a question may wait for long
 		return ""
 	}
 	named, harmless := Field{Value: o.Provenance}.appendLine(nil), []byte("\n")
@@ -124,7 +122,9 @@ func (o *Options) Describe(ctx context.Context, name string) string {
 			case RoleHashed:
 				named = f.appendLine(named)
 			case RoleHarmless:
-				harmless = f.appendLine(harmless)
+				if f.IsHeader() {
+					harmless = f.appendLine(harmless)
+				}
 			}
 		}
 	}

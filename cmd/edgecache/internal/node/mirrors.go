@@ -377,7 +377,7 @@ func (m *mirrors) status(requests *traffic.Ledger) (list []registry.MirrorStatus
 	for _, p := range m.list() {
 		s := p.server.Stats()
 		list = append(list, registry.MirrorStatus{
-			Name: p.name, Listen: p.addr(), Requests: s.Requests, Passed: s.Passed, MissingVary: s.Unkeyed,
+			Name: p.name, Listen: p.addr(), Requests: s.Requests, Passed: s.Passed, MissingVary: s.Unkeyed, StrangerBanned: s.StrangerBanned,
 			CredentialHeaders: s.Credentials, ChangingHeaders: s.Changing, AdvisedProfile: m.advisedProfile(p.name, requests), Fetches: s.Fetches,
 		})
 	}

@@ -62,6 +62,7 @@ type inheritedMirror struct {
 	IgnorePrivate     bool            `json:",omitempty"`
 	ContainerRegistry bool            `json:",omitempty"`
 	Website           bool            `json:",omitempty"`
+	FetchAsStranger   bool            `json:",omitempty"`
 	Lends             bool            `json:",omitempty"` // only of a web site, or with Contents
 	IgnoreCookies     []string        `json:",omitempty"`
 	SessionCookies    []string        `json:",omitempty"`
@@ -90,6 +91,7 @@ func (in *inheritedMirror) applyTo(o mirror.Options) *mirror.Options {
 	o.ParentAddress, o.ServerNames = in.Address, slices.Concat(o.ServerNames, in.ServerNames)
 	o.PreserveHost, o.StorePrivate, o.IgnorePrivate, o.ContainerRegistry = in.PreserveHost, in.StorePrivate, in.IgnorePrivate, in.ContainerRegistry
 	o.Website, o.ParentLends, o.IgnoreCookies, o.SessionCookies = in.Website, in.Lends, in.IgnoreCookies, in.SessionCookies
+	o.FetchAsStranger = in.FetchAsStranger
 	if in.Private {
 		o.Credentials = mirror.CredentialsPrivate
 	}
@@ -102,7 +104,7 @@ func inheritedFrom(o *mirror.Options) inheritedMirror {
 		Vary: o.Vary, Forward: o.Forward, Replaced: o.Replaced, Hosts: o.Hosts, Links: o.Links(), Rules: o.Rules, Timeout: o.Timeout,
 		Address: o.Address, ServerNames: o.Names(), PreserveHost: o.PreserveHost, Naming: 2,
 		Private: o.Credentials == mirror.CredentialsPrivate, StorePrivate: o.StorePrivate, IgnorePrivate: o.IgnorePrivate,
-		ContainerRegistry: o.ContainerRegistry, MaxBody: int64(o.MaxBody), Contents: o.Contents,
+		ContainerRegistry: o.ContainerRegistry, MaxBody: int64(o.MaxBody), Contents: o.Contents, FetchAsStranger: o.FetchAsStranger,
 		Website: o.Website, Lends: (o.Website || len(o.Contents) > 0) && o.Lends(), IgnoreCookies: o.IgnoreCookies, SessionCookies: o.SessionCookies}
 }
 

@@ -4,6 +4,8 @@
 # The origin gets the visitor's scheme and address, and judges links and forms from other sites. A form leaves
 # the entry of its page for an outage, in which visitors who are logged in get that entry too.
 website: true
+# Most applications call even their public pages private. What a stranger gets is public, so it is kept for an outage.
+fetch_as_stranger: true
 # Applications write the host into their links, and compare it with the Origin of a form.
 preserve_host: true
 # Visitors share an entry although their languages differ, unless Vary names the header.

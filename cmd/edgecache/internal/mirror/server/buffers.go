@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"sync"
 
+	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/model/traffic"
 )
 
@@ -21,6 +22,7 @@ type buffers struct {
 	guardFetches []traffic.Request // what the guards among those have fetched
 	set          []setField        // see [conn.appendSet]
 	address      []byte            // the client's, for the headers of a Worker
+	strangers    mirror.Fields     // see [conn.sharedImage]
 	dateLine     []byte            // of the last result without a date
 	dateSecond   int64
 }

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -15,8 +16,7 @@ import (
 
 // passOrFallBack passes a read that has a name. If the origin fails or is silent, the client gets a copy.
 func (c *conn) passOrFallBack(why mirror.Reason) error {
-	mayBeStored := slices.Contains([]mirror.Reason{reasonRequest, reasonFilter, mirror.ReasonSize, mirror.ReasonForeign, mirror.ReasonDoubt}, why)
-	if !mayBeStored || c.mode() != web.ModeDefault {
+	if !mayBeStored(why) && !c.isVisit() || c.mode() != web.ModeDefault {
 		return c.pass(why)
 	}
 	spare, err := c.passUnlessFailing(why, func(resp *http.Response) {
@@ -31,8 +31,48 @@ func (c *conn) passOrFallBack(why mirror.Reason) error {
 	if spare == nil {
 		return err
 	}
+	if mirror.IsStrangersCopy(spare.Record) {
+		return c.answerInPlace(spare)
+	}
 	spare.Details |= registry.DetailSIE
 	return c.answer(spare, nil)
+}
+
+// mayBeStored reports whether the name of a read that passes for this reason may have a response all the same.
+func mayBeStored(why mirror.Reason) bool {
+	return slices.Contains([]mirror.Reason{reasonCredentials, reasonRequest, reasonFilter, mirror.ReasonSize, mirror.ReasonForeign, mirror.ReasonDoubt}, why)
+}
+
+// fetchUnlessFailing is [conn.fetch] for a request whose glance has found held. The cache falls back on the entries
+// of the request's own name. If the origin fails, and those are missing or older, spare is the stranger's copy.
+func (c *conn) fetchUnlessFailing(held *found) (got found, spare *registry.Answer) {
+	if !c.isVisit() {
+		return c.fetch(), nil
+	}
+	base := c.server.base
+	waiting, abort := context.WithCancel(base)
+	defer abort()
+	lookUp, stop := c.prepare(waiting, mirror.ToAnswer), func() *registry.Answer { return nil }
+	if held.err != nil || mirror.Status(held.Record) == 0 {
+		stop = c.watchSilence(base, mirror.ReasonPrivate, abort)
+	}
+	got = lookUp()
+	if spare = stop(); spare == nil {
+		got = c.followFetch(got)
+		passes := c.setup.Address != "" && lacksParent(got.err)
+		if got.err != nil && !passes || got.Details&registry.DetailSIE != 0 && c.strangerHasNewer(&got) {
+			spare = c.strangersSpare(base, mirror.ToFallBack)
+		}
+	}
+	if spare != nil {
+		got.discard()
+	}
+	return got, spare
+}
+
+func (c *conn) strangerHasNewer(than *found) bool {
+	held := c.stranger().held(c.server.base)
+	return c.setup.isOfPage(&held) && held.Age < than.Age
 }
 
 // passUnlessFailing returns the copy with which the request must be answered, or nil. If it relays
@@ -103,8 +143,22 @@ func (c *conn) awaitCopy(ctx context.Context, why mirror.Reason) *registry.Answe
 	return spare
 }
 
-// spareCopy returns the copy for a request that the origin does not answer, or nil.
+// spareCopy returns the newest copy for a request that the origin does not answer, or nil.
 func (c *conn) spareCopy(ctx context.Context, why mirror.Reason, purpose mirror.Purpose) *registry.Answer {
+	spare := c.strangersSpare(ctx, purpose)
+	if !mayBeStored(why) {
+		return spare
+	}
+	if spare != nil {
+		if shared := c.anonymous().held(ctx); !c.setup.isOfPage(&shared) || shared.Age > spare.Age {
+			return spare
+		}
+	}
+	return cmp.Or(c.namedSpare(ctx, why, purpose), spare)
+}
+
+// namedSpare is spareCopy for the name in c.query.
+func (c *conn) namedSpare(ctx context.Context, why mirror.Reason, purpose mirror.Purpose) *registry.Answer {
 	c.query.MaxAge = 0 // what is fresh has made the request pass
 	got := c.prepare(ctx, purpose)()
 	if got.discard(); got.err != nil || c.unfit(got.Record) != "" {

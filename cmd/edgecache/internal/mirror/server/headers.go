@@ -16,7 +16,7 @@ const (
 	changingAfter = 8
 )
 
-// headerNotes name the request headers that defeat the cache. They keep no values.
+// headerNotes name the request headers that defeat the cache, and those with a visitor's address. They keep no values.
 type headerNotes struct {
 	seed maphash.Seed
 
@@ -24,6 +24,7 @@ type headerNotes struct {
 	unkeyed     []string
 	credentials []string
 	hashed      []hashedHeader
+	addresses   []string // the most recent last
 }
 
 // A hashedHeader is one that is part of names.
@@ -43,6 +44,21 @@ func (n *headerNotes) noteCredential(name string) {
 	if !mirror.IsCredential(name) {
 		n.note(&n.credentials, name)
 	}
+}
+
+// noteAddress notes a header with an address. The oldest makes room, so that visitors cannot fill the list with their own.
+func (n *headerNotes) noteAddress(name string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if len(name) <= longestNoted && !slices.Contains(n.addresses, name) {
+		n.addresses = append(n.addresses[max(len(n.addresses)+1-mostNoted, 0):], strings.Clone(name))
+	}
+}
+
+func (n *headerNotes) withAddresses() []string {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return slices.Clone(n.addresses)
 }
 
 func (n *headerNotes) note(list *[]string, name string) bool {

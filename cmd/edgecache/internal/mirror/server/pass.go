@@ -143,6 +143,8 @@ func whyNotSent(err error) mirror.NotSentError {
 
 // relay answers as the origin did.
 func (c *conn) relay(resp *http.Response, cacheStatus string) {
+	c.heedStatus(resp.StatusCode)
+	defer c.noteView(c.viewOf(resp), resp)
 	c.endless.Store(isEventStream(resp.Header))
 	defer c.endless.Store(false)
 	c.beginRelayed(resp, cacheStatus)

@@ -126,14 +126,20 @@ func (c *conn) readOnce() error {
 	got := c.glance()
 	if !got.final && !c.needsPlain(&got) {
 		c.server.batch.Yield()
-		got = c.fetch()
+		var spare *registry.Answer
+		if got, spare = c.fetchUnlessFailing(&got); spare != nil {
+			return c.answerInPlace(spare)
+		}
 	}
 	if waited := got.Details&registry.DetailVerifyTimeout != 0; c.needsPlain(&got) && !waited {
 		got = c.lookUpPlain(got)
 	}
 	if c.cannotPass(&got) { // a fetch of its own brings the response over the link
 		c.query.MaxAge = 0
-		got = c.fetch()
+		var spare *registry.Answer
+		if got, spare = c.fetchUnlessFailing(&got); spare != nil {
+			return c.answerInPlace(spare)
+		}
 	}
 	if next := c.server.setup.Load(); c.metOtherParent(&got, next) {
 		got.discard()
@@ -189,8 +195,10 @@ func (c *conn) glance() (got found) {
 }
 
 // fetch makes a lookup that may begin a fetch.
-func (c *conn) fetch() found {
-	got := c.prepare(c.server.base, mirror.ToAnswer)()
+func (c *conn) fetch() found { return c.followFetch(c.prepare(c.server.base, mirror.ToAnswer)()) }
+
+// followFetch fetches again if a lookup has brought a response for others.
+func (c *conn) followFetch(got found) found {
 	c.noteRefusal(&got)
 	if c.selectOwn(&got) {
 		got.discard()
@@ -265,7 +273,9 @@ func (c *conn) deliver(got *found) error {
 			c.counted.Unmet = why == reasonRequest
 			return c.passOrFallBack(why)
 		}
-		c.completePull(got)
+		if c.completePull(got); !a.Hit && !a.Stale {
+			c.heedStatus(o.headOf(a.Record).Status)
+		}
 		a.FwdStatus = got.own.Status // that of the cache says only whether the record has changed
 		return c.answer(a, got.own.Exchange)
 	case a.FwdStatus != 0: // another client has got the origin's own error
@@ -275,7 +285,7 @@ func (c *conn) deliver(got *found) error {
 	case errors.Is(err, registry.ErrUnsynced):
 		return refuse(http.StatusServiceUnavailable, "this node is not synced with its cluster; ask another one")
 	case o.Address != "" && (lacksParent(err) || c.needsParentsTrust()):
-		return c.pass(reasonParent)
+		return c.passOrFallBack(reasonParent)
 	case o.leaf && o.Address != "" && c.mayBeNewToParent():
 		return c.pass(reasonName)
 	case c.needsParentsTrust():

@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
@@ -30,6 +31,11 @@ func (c *conn) namePublicCopy() bool {
 
 // readWithCookie answers a read that [conn.namePublicCopy] has named. For a hit it allocates no memory.
 func (c *conn) readWithCookie(steered bool) error {
+	if !steered {
+		if image, ok := c.sharedImage(); ok {
+			return c.answer(&image, nil)
+		}
+	}
 	got, destination := c.glance(), c.request.get("Sec-Fetch-Dest")
 	seemsAFile := got.err != nil && (destination == "style" || destination == "script" || destination == "font")
 	isStale := c.isForAllVisitors(&got) && !got.final
@@ -40,7 +46,7 @@ func (c *conn) readWithCookie(steered bool) error {
 	if !steered && c.isForAllVisitors(&got) {
 		return c.answer(&got.Answer, nil) // the cookies of that exchange would replace the visitor's
 	}
-	if destination == "empty" { // a script asks
+	if c.isOfScript() {
 		c.query.Name = ""
 		return c.pass(reasonCredentials)
 	}
@@ -48,10 +54,17 @@ func (c *conn) readWithCookie(steered bool) error {
 	if spare == nil {
 		return err
 	}
+	return c.answerInPlace(spare)
+}
+
+// answerInPlace answers with a copy that was made for another, because the origin fails.
+func (c *conn) answerInPlace(spare *registry.Answer) error {
 	spare.Stale, spare.TTL, spare.Details = true, min(spare.TTL, 0), spare.Details|registry.DetailSIE
 	unkept := *c.setup.headOf(spare.Record) // the browser must ask again for its user's own page
 	for _, lines := range []*string{&unkept.lines, &unkept.unpacked, &unkept.partial, &unkept.unchanged} {
-		*lines += "Cache-Control: no-store\r\n"
+		if noStore := "Cache-Control: no-store\r\n"; !strings.Contains("\n"+*lines, "\n"+noStore) {
+			*lines += noStore
+		}
 	}
 	c.exchange = nil
 	return c.answerWith(&unkept, spare)
@@ -92,6 +105,10 @@ func (c *conn) awaitPublicCopy(ctx context.Context, why mirror.Reason) *registry
 
 // originIsSilent asks without the cookie. If the origin answers that, only the visitor's own page is slow.
 func (c *conn) originIsSilent(ctx context.Context, spare *registry.Answer) bool {
+	if in := c.stranger(); in != nil && in.name == spare.Record.Key.Name {
+		got := c.server.runErrand(ctx, in, mirror.Errand{Seen: 1}, true)
+		return ctx.Err() == nil && got.err == nil && got.Details&registry.DetailSIE != 0
+	}
 	if c.setup.leaf { // it has asked to get the copy
 		return spare.Details&registry.DetailSIE != 0
 	}

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/mirror/stranger"
 	"github.com/edgecache/edgecache/internal/base/workers"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/bodies"
@@ -55,7 +56,7 @@ type Setup struct {
 	Refusal  string                    // why the mirror answers nobody, whatever its handlers; "": it answers
 	Mirror   func(name string) *Server // returns another mirror of the node, or nil
 	Results  *Results                  // nil: none is kept
-	Cache    Cache                     // may be nil without handlers
+	Cache    Cache                     // may be nil without handlers and a stranger
 	Prefixes func(in string) []string  // those of a registry with the keys of Consul, or nil; it may be nil too
 
 	// PeerLacksLogins reports whether another member knows no optional logins to a container registry. It may be nil.
@@ -93,9 +94,10 @@ type setup struct {
 	backend       bool
 	replacesLinks bool // some rule does
 	logsAccess    bool
-	own           bool           // the node logs in to the origin for all clients
-	demandsToken  bool           // even if the node has no tokens
-	anyPage       bool           // see [mirror.Options.AdmitsAnyPage]
+	own           bool // the node logs in to the origin for all clients
+	demandsToken  bool // even if the node has no tokens
+	anyPage       bool // see [mirror.Options.AdmitsAnyPage]
+	hasStranger   bool
 	visitorsPause time.Duration  // how long a client may stall an upload or a download, if that is more than usual
 	heads         registry.Owner // keeps a head with each record
 	rewrites      registry.Owner
@@ -122,6 +124,7 @@ type Server struct {
 	counts   counts
 	headers  headerNotes
 	ranges   rangeNotes
+	stranger stranger.Stranger
 	batch    workers.Batch
 	draining atomic.Bool
 
@@ -181,7 +184,7 @@ func (s *Server) Move(to Setup) {
 	}
 	next.demandsToken, next.anyPage = next.DemandsToken(), next.AdmitsAnyPage()
 	if next.Website {
-		next.visitorsPause = next.Timeout
+		next.visitorsPause, next.hasStranger = next.Timeout, next.HasStranger()
 	}
 	next.patterns, next.uncached = next.Patterns(), to.Uncached
 	if old := s.setup.Load(); old != nil {
@@ -203,7 +206,7 @@ func cachingOf(o *mirror.Options) string {
 		rules[i].StaleIfError = nil // the forecast judges ages anew
 	}
 	return outbound.Identity(o.Credentials, o.Forward, o.Vary, o.MaxBody, o.StorePrivate, o.IgnorePrivate, o.ContainerRegistry, o.StaleWhileRevalidate, rules,
-		o.Website, o.IgnoreCookies, o.SessionCookies, o.Contents, o.Hosts)
+		o.Website, o.FetchAsStranger, o.IgnoreCookies, o.SessionCookies, o.Contents, o.Hosts)
 }
 
 // Naming returns the options by which requests get their names now. Nobody may change them.
@@ -253,7 +256,7 @@ func (s *Server) allLocked(yield func(*conn) bool) {
 	}
 }
 
-// start runs a handler's fetch in the background, unless the server is closed.
+// start runs a fetch in the background, unless the server is closed.
 func (s *Server) start(fetch func()) bool {
 	s.mu.Lock()
 	closed := s.closed

@@ -43,6 +43,8 @@ type Stats struct {
 	Unkeyed     []string          // headers for which requests have passed, because `vary` lacks them
 	Credentials []string          // headers for which requests have passed, because they are named like secrets
 	Changing    []string          // headers that are part of names, and have a new value in each request
+
+	StrangerBanned bool // the origin refuses the stranger what it gives to visitors without cookies
 }
 
 // Stats returns the counts.
@@ -59,6 +61,7 @@ func (s *Server) Stats() Stats {
 	all.Connections = len(s.conns)
 	s.mu.Unlock()
 	s.headers.report(&all)
+	all.StrangerBanned = s.setup.Load().hasStranger && s.stranger.Banned()
 	return all
 }
 

@@ -36,7 +36,8 @@ type head struct {
 	whole        bool     // no range is cut from it
 	index        bool     // its rule replaces links in its body
 
-	forAllVisitors, ofPage bool // only of a web site, see [mirror.IsForAllVisitors] and [mirror.IsOfPage]
+	forAllVisitors, ofPage bool   // only of a web site, see [mirror.IsForAllVisitors] and [mirror.IsOfPage]
+	version                uint64 // likewise, see [versionOf]
 }
 
 var (
@@ -63,6 +64,9 @@ func (s *setup) headOf(rec *registry.Record) *head {
 	if s.Website {
 		header := h.Header()
 		h.forAllVisitors, h.ofPage = mirror.IsForAllVisitors(h.Status, header), mirror.IsOfPage(h.Status, header)
+		if h.ofPage && len(h.Unkeyed) == 0 {
+			h.version = versionOf(header)
+		}
 	}
 	rule := s.RuleOfName(rec.Key.Name)
 	if target, _, _ := strings.Cut(rec.Key.Name, "#"); s.ReplacesLinks(target) {

@@ -34,6 +34,7 @@ type fetch struct {
 	began       time.Time
 	status      int  // by which a failure is judged, once the response has come
 	conditional bool // the request asks whether held is still current
+	stranger    bool // see [mirror.Options.AppendStranger]
 	plain       bool // the request accepts no gzip
 }
 
@@ -90,6 +91,9 @@ func (f *fetch) header() http.Header {
 	}
 	if own := f.ticket.Fields().Values("Accept"); own != nil && mirror.SameAccept(own, h["Accept"]) {
 		h["Accept"] = []string{strings.Join(own, ", ")} // the origin may go by the client's order
+	}
+	if f.stranger {
+		f.addStranger(h)
 	}
 	if f.options.IsOfRegistry(f.request.Target) { // a digest is that of the plain bytes
 		h.Set("Accept-Encoding", "identity")
@@ -184,6 +188,9 @@ func (f *fetch) answer(ctx context.Context, resp *http.Response) (*registry.Reco
 // examine adds to [fetch.judge] what only a fetch knows: the request, the copy and the beginning
 // of the body. It returns an error for a response that is a part of an outage.
 func (f *fetch) examine(resp *http.Response, confirmed bool) (verdict, error) {
+	if f.stranger {
+		return f.examineAsStranger(resp, confirmed)
+	}
 	v := f.judge(resp)
 	if v.why == "" {
 		v.why = f.unshared(resp.Header)
@@ -231,6 +238,11 @@ func (f *fetch) take(ctx context.Context, resp *http.Response, fresh bool) (cont
 
 // marker returns the record of a response that is not stored.
 func (f *fetch) marker(resp *http.Response, why mirror.Reason) *registry.Record {
+	if f.stranger { // no request passes for it, and the page may be public at the next view
+		marker := mirror.Marker(f.name, why)
+		marker.Wishes.TTL = 0
+		return marker
+	}
 	to, err := url.Parse(resp.Header.Get("Location"))
 	if err != nil || to.Host == "" || !mirror.IsRedirect(resp.StatusCode) {
 		return mirror.Marker(f.name, why)

@@ -20,7 +20,7 @@ var madeForCaller = regexp.MustCompile(`(?i)"(access|refresh|id|auth|guest|csrf)
 
 // bearsSecret reports whether the beginning of a list or a page has something that was made for its client.
 func (f *fetch) bearsSecret(resp *http.Response) bool {
-	const searched, leastSession = 8 << 10, 16
+	const searched = 8 << 10
 	mediaType := mirror.MediaType(resp.Header)
 	if !isHTML(mediaType) && !strings.HasSuffix(mediaType, "json") && f.options.ContentOf(f.request.Target) != mirror.ContentIndex {
 		return false

@@ -19,6 +19,9 @@ func (r Rules) WishesOf(rec *registry.Record) registry.Freshness {
 	if head.Status == 0 {
 		return rec.Wishes
 	}
+	if mirror.IsStrangersCopy(rec) {
+		return windowsOfStranger(r.Options.RuleOfName(rec.Key.Name))
+	}
 	if mirror.HasSoleUser(rec) {
 		r.Options = r.Options.ForSoleUser()
 	}

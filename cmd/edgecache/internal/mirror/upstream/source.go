@@ -124,14 +124,18 @@ func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record)
 		return nil, err
 	}
 	resp, detach, err := s.ask(ctx, f)
+	if err != nil && f.stranger && ctx.Err() == nil && !errors.Is(err, context.DeadlineExceeded) {
+		return nil, f.strangersFailure(err)
+	}
 	if err != nil {
 		return nil, s.broken(ctx, err, false)
 	}
 	defer detach()
 	s.options.Rule(f.request.Target).DropSetCookies(resp.Header)
 	f.ticket.Note(f.withoutNeedlessCookies(resp))
-	f.status = f.statusOf(resp)
-	s.noteQuota(f, resp)
+	if f.status = f.statusOf(resp); !f.stranger { // its quota is not that of the visitors
+		s.noteQuota(f, resp)
+	}
 	rec, err := f.answer(ctx, resp)
 	if _, said := errors.AsType[*registry.UpstreamError](err); err == nil || said || errors.Is(err, registry.ErrNotModified) {
 		return rec, err
@@ -142,7 +146,7 @@ func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record)
 func (s *Source) newFetch(ctx context.Context, name string) (f *fetch, err error) {
 	ticket := s.options.TicketOf(ctx, name)
 	f = &fetch{options: ticket.Naming(&s.options), name: name, ticket: ticket, bodies: bodies.In(ctx), began: time.Now()}
-	f.content, f.wish = ticket.Fields().Content(), ticket.Fields().Wish()
+	f.content, f.wish, f.stranger = ticket.Fields().Content(), ticket.Fields().Wish(), ticket.Fields().AreStrangers()
 	switch f.request, err = s.options.ParseName(name); {
 	case err != nil:
 		return nil, err
@@ -150,6 +154,8 @@ func (s *Source) newFetch(ctx context.Context, name string) (f *fetch, err error
 		return nil, errors.New("only a request with its headers can fetch this name")
 	case f.request.Private && !mirror.IsLocal(name) && !s.options.Proves(ctx, name):
 		return nil, errors.New("only a request with its credential can fetch this name")
+	case f.stranger && (!s.options.HasStranger() || f.request.Private):
+		return nil, errors.New("this node does not fetch as a stranger")
 	case f.content != nil && !f.onlyReads():
 		return nil, errors.New("no rule says that this request only reads")
 	case s.options.Rule(f.request.Target).Pass:

@@ -1,0 +1,284 @@
+package server_test
+
+import (
+	"compress/gzip"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/testkit"
+)
+
+const (
+	calledPrivate = "Cache-Control: private, max-age=0"
+	forImage      = "Accept: image/webp,*/*;q=0.8"
+)
+
+func isStrangers(r *http.Request) bool { return strings.Contains(r.UserAgent(), "compatible; edgecache") }
+
+// A site is a node with a stranger.
+type site struct {
+	*node
+	down  *atomic.Bool
+	marks int
+}
+
+func startSite(t *testing.T, app http.HandlerFunc, changes ...func(*config)) *site {
+	n, down := startFailing(t, func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasPrefix(r.URL.Path, "/mark") {
+			answers("", "Content-Type: text/css", calledPrivate)(w, r)
+		} else {
+			app(w, r)
+		}
+	}, append([]func(*config){website, func(c *config) { c.mirror.FetchAsStranger = true }}, changes...)...)
+	return &site{node: n, down: down}
+}
+
+// view returns when the stranger has done what a request causes. The stranger works in order, so a further file marks that.
+func (s *site) view(request string, headers ...string) reply {
+	s.t.Helper()
+	c := s.dial()
+	defer c.Close()
+	r := c.send(head(request, headers...)).reply("GET")
+	s.marks++
+	mark := fmt.Sprint("/mark", s.marks)
+	c.send(head("GET " + mark)).reply("GET")
+	testkit.Until(s.t, "the stranger has passed the mark", func() bool { return s.visits(mark) > 0 || s.Stats().StrangerBanned })
+	return r
+}
+
+func (s *site) visits(target string) int {
+	return len(slices.DeleteFunc(s.calls(), func(r *http.Request) bool { return r.RequestURI != target || !isStrangers(r) }))
+}
+
+func TestOneViewKeepsAPrivatePageOnlyForAnOutage(t *testing.T) {
+	for _, says := range []string{calledPrivate, "Cache-Control: no-store|Vary: Cookie, Accept-Language", "Set-Cookie: session=1|" + forAnHour} {
+		for _, first := range []string{ann, "Accept-Language: fr"} {
+			s := startSite(t, personal(append(strings.Split(says, "|"), aPage)...))
+			s.view("GET /a", first)
+			for _, who := range []string{ann, "Accept-Language: de"} {
+				if r := s.view("GET /a", who); r.hit() || strings.Contains(r.body, "ann") != (who == ann) {
+					t.Errorf("%s: while the origin works, %s gets %s", says, who, r)
+				}
+			}
+			s.down.Store(true)
+			for _, who := range []string{ann, "Accept-Language: de", "Accept: text/html"} {
+				r := s.expectBody("for ", "GET /a", who)
+				if !slices.Equal(r.Header["Cache-Control"], []string{"no-store"}) || r.Header["Set-Cookie"] != nil {
+					t.Errorf("%s: %s", says, r)
+				}
+			}
+			for _, other := range []string{"Sec-Fetch-Dest: empty", "Accept: application/json", "Authorization: Basic YTpi"} {
+				s.expect(503, "GET /a", other)
+			}
+			s.expect(503, "GET /unseen")
+			if seen, unseen := s.visits("/a"), s.visits("/unseen"); seen != 1 || unseen != 0 {
+				t.Errorf("%s: %d and %d visits, want 1 and 0", says, seen, unseen)
+			}
+		}
+	}
+}
+
+func TestTheStrangerRepeatsNothingThatMayHaveAnEffect(t *testing.T) {
+	s := startSite(t, func(w http.ResponseWriter, r *http.Request) {
+		more := map[string]string{"/report": "Content-Disposition: attachment", "/data": "Content-Type: application/json"}[r.URL.Path]
+		answers("page", slices.DeleteFunc([]string{more, aPage, calledPrivate}, func(h string) bool { return h == "" })...)(w, r)
+	})
+	for _, request := range []string{"POST /form", "GET /report", "GET /data", "GET /login/9f86d081884c7d659a2f", "GET /a?token=1", "GET /vote?id=3"} {
+		s.view(request, ann)
+		if s.view(request, ann); s.visits(strings.Fields(request)[1]) > 0 {
+			t.Errorf("%s was repeated", request)
+		}
+	}
+}
+
+func TestANodeThatTheOriginTrustsIsNoStranger(t *testing.T) {
+	for name, change := range map[string]func(*mirror.Options){
+		"off": func(o *mirror.Options) { o.FetchAsStranger = false }, "strict": func(o *mirror.Options) { o.Strict = true },
+		"key": func(o *mirror.Options) { o.Headers = map[string]string{"X-Api-Key": "1"} }, "certificate": func(o *mirror.Options) { o.TLS.Cert = "node.pem" },
+	} {
+		o := mirror.Options{Website: true, FetchAsStranger: true}
+		if change(&o); o.HasStranger() {
+			t.Errorf("%s: the node has a stranger", name)
+		}
+	}
+}
+
+func TestAStrangersCopyHasNothingOfItsSession(t *testing.T) {
+	const secret = "c2Vzc2lvbi1vZi1hLXN0cmFuZ2Vy"
+	s := startSite(t, func(w http.ResponseWriter, r *http.Request) {
+		answers("", aPage, "Content-Encoding: gzip", "X-Csrf: "+secret, "Set-Cookie: csrf=s%3A"+secret+".signed; Path=/")(w, r)
+		z := gzip.NewWriter(w)
+		_, _ = io.WriteString(z, `<input value="`+secret+`">`)
+		_ = z.Close()
+	})
+	s.view("GET /a", "Accept-Encoding: gzip")
+	s.down.Store(true)
+	if r := s.expectBody(`<input value="">`, "GET /a"); strings.Contains(r.String(), secret) {
+		t.Error(r)
+	}
+}
+
+func TestAStrangersCopyFollowsAnEdit(t *testing.T) {
+	var edits atomic.Int32
+	s := startSite(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPost {
+			edits.Add(1)
+		}
+		answers(fmt.Sprint(edits.Load()), aPage, calledPrivate)(w, r)
+	})
+	s.view("GET /a", ann)
+	s.expect(200, "POST /a", ann)
+	s.view("GET /a", ann)
+	s.expect(200, "POST /a", ann)
+	s.down.Store(true)
+	s.expectBody("1", "GET /a")
+}
+
+func TestAStrangersCopyKeepsToStaleIfError(t *testing.T) {
+	s := startSite(t, personal(aPage, calledPrivate), func(c *config) { c.mirror.Rules = []mirror.Rule{{Path: "/live", StaleIfError: new(time.Duration)}} })
+	s.view("GET /live")
+	s.down.Store(true)
+	s.expect(503, "GET /live")
+}
+
+func TestAPageThatAnybodyWasRefusedDoesNotReturn(t *testing.T) {
+	for _, says := range []string{calledPrivate, "X-Says: nothing"} {
+		for _, who := range []string{ann, "Accept-Language: fr", "Authorization: Basic YTpi"} {
+			for _, status := range []int{404, 410, 403, 302} {
+				var ended atomic.Bool
+				s := startSite(t, func(w http.ResponseWriter, r *http.Request) {
+					if ended.Load() {
+						w.Header().Set("Cache-Control", "private")
+						w.WriteHeader(status)
+					}
+					answers("page", aPage, says)(w, r)
+				})
+				s.view("GET /a", ann)
+				s.view("GET /a")
+				ended.Store(true)
+				s.expect(status, "GET /a", who)
+				s.down.Store(true)
+				testkit.Until(t, fmt.Sprint(says, who, status, " ends the copies"), func() bool {
+					return s.ask("GET /a").StatusCode == 503 && s.ask("GET /a", ann).StatusCode == 503
+				})
+			}
+		}
+	}
+}
+
+func TestOneUsersRedirectLeavesTheStrangersCopy(t *testing.T) {
+	var checked atomic.Int32
+	s := startSite(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.Header["Cookie"] != nil {
+			w.WriteHeader(http.StatusFound)
+		} else if isStrangers(r) {
+			checked.Add(1)
+		}
+		answers("form", aPage, calledPrivate)(w, r)
+	})
+	s.view("GET /login")
+	s.expect(302, "GET /login", ann)
+	testkit.Until(t, "the check", func() bool { return checked.Load() == 2 })
+	s.view("GET /other")
+	s.down.Store(true)
+	s.expectBody("form", "GET /login")
+}
+
+func TestABanLeavesTheCopiesAndARestrictionEndsOne(t *testing.T) {
+	page := strings.Repeat("text ", 1000)
+	for _, c := range []struct {
+		prefix       string
+		status, want int
+	}{{"/", 403, 200}, {"/", 200, 200}, {"/inside", 403, 503}} {
+		var refuses atomic.Bool
+		s := startSite(t, func(w http.ResponseWriter, r *http.Request) {
+			if refuses.Load() && isStrangers(r) && strings.HasPrefix(r.URL.Path, c.prefix) {
+				w.Header().Set("Content-Type", "text/html")
+				w.WriteHeader(c.status)
+				return
+			}
+			answers(page, aPage, calledPrivate)(w, r)
+		})
+		s.view("GET /")
+		s.view("GET /inside")
+		refuses.Store(true)
+		s.expect(200, "POST /inside")
+		s.view("GET /inside")
+		s.down.Store(true)
+		s.expectBody(page, "GET /")
+		if r, banned := s.expect(c.want, "GET /inside"), s.Stats().StrangerBanned; banned != (c.want == 200) || banned && r.body != page {
+			t.Errorf("%+v: %s, banned: %t", c, r, banned)
+		}
+	}
+}
+
+func TestUsersShareAnImageThatIsTheStrangersToo(t *testing.T) {
+	s := startSite(t, func(w http.ResponseWriter, r *http.Request) {
+		more := map[string]string{"/logo": ofFile, "/me": fmt.Sprintf(`Etag: "%d"`, len(r.Header.Get("Cookie"))), "/chart": "X-Says: nothing"}
+		personal("Content-Type: image/png", forAnHour, more[r.URL.Path])(w, r)
+	})
+	for path, want := range map[string]string{"/logo": "for ", "/me": "for user=bob", "/chart": "for user=bob"} {
+		s.view("GET "+path, ann, forImage)
+		s.expectBody(want, "GET "+path, "Cookie: user=bob", forImage)
+	}
+}
+
+func TestAVisitorGetsTheStrangersCopyFromASilentOrigin(t *testing.T) {
+	for _, who := range []string{ann, "Accept: */*", "Accept: text/html"} { // the last has no marker, and so fetches
+		t.Run(who, func(t *testing.T) {
+			testkit.Costly(t)
+			t.Parallel()
+			var silent atomic.Bool
+			s := startSite(t, func(w http.ResponseWriter, r *http.Request) {
+				if silent.Load() {
+					<-t.Context().Done()
+				}
+				personal(aPage, calledPrivate)(w, r)
+			}, func(c *config) { c.mirror.Timeout = time.Hour })
+			s.view("GET /a", "Accept: */*")
+			silent.Store(true)
+			s.expectBody("for ", "GET /a", who)
+		})
+	}
+}
+
+// An application shows each visitor what tells them apart. It takes a missing address for one of its own network.
+func TestNobodyGetsWhatWasMadeForAnotherVisitor(t *testing.T) {
+	for seed, header := range []string{"X-Forwarded-For", "X-Real-Ip", "Cf-Connecting-Ip", "X-Visitor"} {
+		random := rand.New(rand.NewPCG(uint64(seed), 0))
+		s := startSite(t, func(w http.ResponseWriter, r *http.Request) {
+			address, who := r.Header.Get(header), r.Header.Get("Cookie")+r.Header.Get("X-Forwarded-User")+r.Header.Get("X-Team")
+			if address == "" || strings.HasPrefix(address, "10.") {
+				who += " inside"
+			}
+			session := fmt.Sprintf("%032x", rand.Uint64())
+			answers(session+"|"+who, aPage, calledPrivate, "Set-Cookie: s="+session)(w, r)
+		}, func(c *config) { c.http.TrustedProxies = []string{"127.0.0.1"} })
+		copies := 0
+		for range 60 {
+			request := fmt.Sprint("GET /", random.IntN(12))
+			lines := []string{header + ": " + []string{"10.0.0.7", "203.0.113.9"}[random.IntN(2)],
+				[]string{"Cookie: ann", "X-Forwarded-User: bob", "X-Team: red", "Dnt: 1"}[random.IntN(4)]}
+			if s.down.Store(random.IntN(3) == 0); !s.down.Load() {
+				if r := s.view(request, lines...); r.StatusCode != 200 || r.Header["Set-Cookie"] == nil {
+					t.Fatalf("seed %d: %q gets %s from an origin that works", seed, lines, r)
+				}
+			} else if r := s.ask(request, lines...); r.StatusCode == 200 {
+				if copies++; r.body != "|" || r.Header["Set-Cookie"] != nil {
+					t.Fatalf("seed %d: %q gets %s", seed, lines, r)
+				}
+			}
+		}
+		if copies == 0 {
+			t.Errorf("seed %d: no copy was served", seed)
+		}
+	}
+}

@@ -1,0 +1,109 @@
+package stranger
+
+import (
+	"slices"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/mirror"
+)
+
+// A visitor without cookies may get a page that the stranger does not. Either only some addresses may see that
+// page, and its copy must go. Or the origin has banned the stranger, and all copies must stay.
+// Another page tells which: if the stranger still gets that, there is no ban.
+
+const (
+	firstPause, longestPause = 10 * time.Second, time.Hour
+	// Without another page to try, this many refused ones are a ban.
+	bannedAfter  = 3
+	mostSuspects = 64
+)
+
+type ban struct {
+	pause       time.Duration // 0: there is no ban
+	pausesUntil time.Time
+
+	// Only [Stranger.Work] uses these.
+	controls []*View // the two shortest URLs that the stranger has got, which are the least likely to be restricted
+	suspects []*View // those whose doubt is open
+}
+
+// Banned reports whether the origin refuses the stranger what it gives to visitors without cookies.
+func (s *Stranger) Banned() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.ban.pause > 0
+}
+
+// judgeBan follows each visit.
+func (s *Stranger) judgeBan(v *View, result Result) {
+	b, same := &s.ban, func(other *View) bool { return other.URL == v.URL }
+	switch {
+	case result == Limited:
+		s.pause()
+		return
+	case result == Failed, v.Kind != Page:
+		return
+	}
+	b.controls, b.suspects = slices.DeleteFunc(b.controls, same), slices.DeleteFunc(b.suspects, same)
+	switch result {
+	case Fetched, Found:
+		b.controls = append(b.controls, v)
+		slices.SortStableFunc(b.controls, func(a, b *View) int { return len(a.Target) - len(b.Target) })
+		if b.controls = b.controls[:min(len(b.controls), 2)]; result == Fetched {
+			s.acquit()
+		}
+	case Doubtful:
+		b.suspects = append(b.suspects[max(len(b.suspects)+1-mostSuspects, 0):], v)
+		s.tryControls()
+	}
+}
+
+func (s *Stranger) tryControls() {
+	banned := len(s.ban.suspects) >= bannedAfter
+	for _, control := range s.ban.controls {
+		switch s.revisit(control, max(control.Seen, 1)) {
+		case Fetched:
+			s.acquit()
+			return
+		case Doubtful, Limited:
+			banned = true
+		}
+	}
+	if banned {
+		s.pause()
+	}
+}
+
+// acquit follows the proof that there is no ban. A suspect from the time of a ban gets another visit.
+func (s *Stranger) acquit() {
+	s.mu.Lock()
+	wasBanned := s.ban.pause > 0
+	s.ban.pause = 0
+	s.mu.Unlock()
+	for _, v := range s.ban.suspects {
+		if wasBanned {
+			s.finish(v, s.revisit(v, 0))
+		} else {
+			v.Run(mirror.Errand{Task: mirror.TaskGone}, true)
+		}
+	}
+	s.ban.suspects = nil
+}
+
+func (s *Stranger) revisit(v *View, seen int) Result {
+	s.mu.Lock()
+	s.spent += price
+	s.mu.Unlock()
+	return v.Run(mirror.Errand{Seen: seen}, true)
+}
+
+func (s *Stranger) pause() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.ban.pause = min(max(2*s.ban.pause, firstPause), longestPause)
+	s.ban.pausesUntil = time.Now().Add(s.ban.pause)
+	for _, v := range s.ban.suspects {
+		n := s.urls.of(v.URL)
+		n.lack, n.restsUntil = LackBanned, s.ban.pausesUntil
+	}
+}

@@ -1,0 +1,77 @@
+package stranger
+
+import (
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/mirror"
+)
+
+// A site answers each visit alike.
+type site struct {
+	Stranger
+	result Result
+	calls  int
+}
+
+// view reports whether a view of a visitor without cookies has caused a call.
+func (s *site) view(url, visitor int, query string) bool {
+	before := s.calls
+	s.Earn()
+	if s.Note(&View{URL: uint64(url), Visitor: uint64(visitor), Target: fmt.Sprint("/", url, query), Seen: 1, Run: func(e mirror.Errand, _ bool) Result {
+		if e.Task == mirror.TaskFetch {
+			s.calls++
+		}
+		return s.result
+	}}) {
+		s.Work()
+	}
+	return s.calls > before
+}
+
+func TestACrawlerCostsATenthAndLeavesVisitsForOthers(t *testing.T) {
+	const views = 50_000
+	var s site
+	for url := range views {
+		s.view(url, 1, "")
+	}
+	if most := (allowance + views) / price; s.calls > most || s.calls < views/price {
+		t.Errorf("%d calls, want nearly %d", s.calls, most)
+	}
+	if notes := len(s.urls.young) + len(s.urls.old); notes > 2*mostNotes {
+		t.Errorf("%d notes", notes)
+	}
+	for url := views; url < views+20; url++ {
+		if !s.view(url, 2, "") && (s.Lack(uint64(url)) != LackAllowance || !s.view(url, 3, "")) {
+			t.Fatalf("two views cause no visit: %q", s.Lack(uint64(url)))
+		}
+	}
+}
+
+func TestAQueryNeedsASecondVisitor(t *testing.T) {
+	var s site
+	for i, visitor := range []int{1, 1, 2} {
+		if visited := s.view(1, visitor, "?id=1"); visited != (visitor == 2) {
+			t.Errorf("view %d: visited: %t", i, visited)
+		}
+	}
+}
+
+func TestABannedStrangerPausesAndComesBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := site{result: Doubtful}
+		for url := range 3600 {
+			s.view(url, 1, "")
+			time.Sleep(time.Second)
+		}
+		if !s.Banned() || s.calls > 15 {
+			t.Errorf("%d calls in an hour, banned: %t", s.calls, s.Banned())
+		}
+		time.Sleep(longestPause)
+		if s.result = Fetched; !s.view(0, 1, "") || s.Banned() {
+			t.Error("the ban has not ended")
+		}
+	})
+}

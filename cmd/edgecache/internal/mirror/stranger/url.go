@@ -1,0 +1,78 @@
+package stranger
+
+import (
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/edgecache/edgecache/internal/mirror"
+)
+
+// A need is what must be known of a URL before it is safe to ask for it once more.
+type need uint8
+
+const (
+	oneView need = iota
+	severalVisitors
+	never
+)
+
+// needOf judges a view. A link with a token may work only once, and a query may be a command. But styles
+// and images have their versions and digests there, and one that browsers may keep is neither.
+func needOf(v *View) need {
+	token := hasToken(v.Target)
+	switch {
+	case mirror.Shown(v.Target) != v.Target, token && v.Kind == Page:
+		return never
+	case v.Kind == LastingFile:
+		return oneView
+	case token, v.Kind != DatedFile && strings.Contains(v.Target, "?"):
+		return severalVisitors
+	}
+	return oneView
+}
+
+var (
+	// deed matches the paths that do something when they are read, if need be with a short code.
+	deed = regexp.MustCompile(`(?i)[/=_-]((log|sign)[_-]?(out|off)|unsubscribe)(\.\w+)?([/?&]|$)` +
+		`|[/_-](activate|confirm|invite|magic|once|redeem|reset|token|verify)(-link|-email|-password)?[/?].`)
+	uuid = regexp.MustCompile(`(?i)[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`)
+)
+
+// hasToken reports whether a part of a target looks like a token.
+func hasToken(target string) bool {
+	if plain, err := url.PathUnescape(target); err == nil {
+		target = plain
+	}
+	words := strings.FieldsFunc(target, func(r rune) bool {
+		return r > unicode.MaxASCII || !unicode.IsLetter(r) && !unicode.IsDigit(r) && !isJoiner(r)
+	})
+	return slices.ContainsFunc(words, looksRandom) || deed.MatchString(target) || uuid.MatchString(target)
+}
+
+func isJoiner(r rune) bool { return r == '-' || r == '_' }
+
+// looksRandom tells a token from the title of a page. Random text changes between digits and letters,
+// or has a capital, at about every second place. A title does so at most once in each of its words.
+func looksRandom(word string) bool {
+	const shortest, longestWord = 16, 31
+	if len(word) < shortest {
+		return false
+	}
+	changes := 0
+	for part := range strings.FieldsFuncSeq(word, isJoiner) {
+		if len(part) > longestWord || len(part) >= shortest && strings.ContainsFunc(part, unicode.IsDigit) {
+			return true
+		}
+		mixed := strings.ContainsFunc(part, unicode.IsLower)
+		for i := 1; i < len(part); i++ {
+			a, b := rune(part[i-1]), rune(part[i])
+			if unicode.IsDigit(a) != unicode.IsDigit(b) || mixed && unicode.IsUpper(b) {
+				changes++
+			}
+		}
+	}
+	return 4*changes > len(word)
+}

@@ -1,0 +1,147 @@
+package upstream
+
+import (
+	"bytes"
+	"compress/gzip"
+	"errors"
+	"html"
+	"io"
+	"maps"
+	"net/http"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/net/http/httpguts"
+
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/mirror/bodies"
+	"github.com/edgecache/edgecache/registry"
+)
+
+const (
+	// strangerRenews is the age at which a view has the stranger's copy fetched again.
+	strangerRenews = time.Hour
+	// A page is far smaller than a visitor's, as a challenge for bots is, if that is farSmaller times as large.
+	farSmaller = 4
+	// leastSession is the length from which the value of a cookie counts as a secret.
+	leastSession = 16
+)
+
+// addStranger completes the request of [mirror.Options.AppendStranger]. An origin that misses a header
+// with an address falls back on the node's own, which it may trust.
+func (f *fetch) addStranger(h http.Header) {
+	h.Set("Accept", "text/html,application/xhtml+xml,*/*;q=0.8")
+	for _, name := range append(f.ticket.Fields().Errand().Addresses, "X-Forwarded-For", "X-Real-Ip") {
+		switch name = http.CanonicalHeaderKey(name); {
+		case name == "Forwarded" && h[name] == nil:
+			h.Set(name, "for="+mirror.StrangersAddress)
+		case name != "Forwarded" && httpguts.ValidHeaderFieldName(name) && mirror.MayCarryAddress(name):
+			h.Set(name, mirror.StrangersAddress)
+		}
+	}
+}
+
+// examineAsStranger is [fetch.examine] for the stranger. It makes the response fit for everybody.
+func (f *fetch) examineAsStranger(resp *http.Response, confirmed bool) (verdict, error) {
+	h, seen := resp.Header, f.ticket.Fields().Errand().Seen
+	unkept := func(why mirror.Reason) (verdict, error) { return verdict{decision: decision{why: why}}, nil }
+	switch refused := resp.StatusCode != http.StatusOK || !mirror.IsForStranger(h); {
+	case mirror.Fails(resp):
+		return verdict{}, f.strangersFailure(errFailsStranger)
+	case refused && seen > 0:
+		return unkept(mirror.ReasonDoubt)
+	case refused:
+		return unkept(mirror.ReasonStatus)
+	}
+	if why := f.unshared(h); why != "" {
+		return unkept(why)
+	}
+	if v := f.judge(resp); mirror.IsImage(h) && v.why == "" && !v.lastCopy && v.windows.TTL > 0 {
+		v.windows.StaleWhileRevalidate = 0
+		return v, nil // visitors with cookies may come to share it
+	}
+	secrets := secretsOf(resp)
+	if !confirmed && (mirror.IsPage(h) || len(secrets) > 0 && strings.HasSuffix(mirror.MediaType(h), "javascript")) {
+		text, whole := peek(resp, bodies.Short)
+		switch {
+		case !whole, endsWithConnection(resp) && !mirror.IsGzip(h) && !endOfPage.Match(text):
+			return verdict{}, f.strangersFailure(errNotWhole)
+		case len(text)*farSmaller < seen:
+			return unkept(mirror.ReasonDoubt)
+		}
+		replaceBody(resp, text, secrets)
+	}
+	maps.DeleteFunc(h, func(name string, lines []string) bool {
+		repeats := func(secret string) bool { return strings.Contains(strings.Join(lines, "\n"), secret) }
+		return slices.Contains(ofCaching, name) || slices.ContainsFunc(secrets, repeats)
+	})
+	h.Set("Cache-Control", "no-store")
+	mirror.MarkStrangersCopy(h)
+	return verdict{windows: windowsOfStranger(f.options.Rule(f.request.Target))}, nil
+}
+
+// strangersFailure is neither repeated nor makes visitors pause, because the origin may only dislike the stranger.
+func (f *fetch) strangersFailure(err error) error {
+	return &registry.UpstreamError{Registry: f.options.Name, Status: f.status, Harmless: true, NameOnly: true, Err: err}
+}
+
+var (
+	errFailsStranger = errors.New("the origin fails for a stranger")
+	errNotWhole      = errors.New("the page has broken off, or is too large for a stranger's copy")
+
+	ofCaching = []string{"Cdn-Cache-Control", "Expires", "Surrogate-Control", "X-Accel-Expires"}
+	endOfPage = regexp.MustCompile(`(?i)</html>`)
+	// ofToken finds a token within a cookie that also has its signature.
+	ofToken = regexp.MustCompile(`[\w-]{16,}`)
+)
+
+func windowsOfStranger(rule *mirror.Rule) registry.Freshness {
+	w := registry.Freshness{TTL: strangerRenews, StaleIfError: registry.Unsaid}
+	if rule.StaleIfError != nil {
+		w.StaleIfError = *rule.StaleIfError
+	}
+	return w
+}
+
+// secretsOf returns the forms in which a response may repeat the cookies that it sets. Whoever knew
+// one could take over the session of all others who send it.
+func secretsOf(resp *http.Response) (secrets []string) {
+	for _, line := range resp.Header["Set-Cookie"] { // net/http leaves out cookies that browsers take
+		pair, _, _ := strings.Cut(line, ";")
+		_, value, _ := strings.Cut(pair, "=")
+		value = strings.Trim(value, `" `)
+		plain, err := url.PathUnescape(value)
+		if err != nil {
+			plain = value
+		}
+		if len(plain) >= leastSession {
+			secrets = append(secrets, value, plain, html.EscapeString(plain), url.QueryEscape(plain))
+			secrets = append(secrets, ofToken.FindAllString(plain, -1)...)
+		}
+	}
+	return secrets
+}
+
+// replaceBody gives a response the text that was read from it, with the secrets blanked.
+func replaceBody(resp *http.Response, text []byte, secrets []string) {
+	for _, secret := range secrets {
+		text = bytes.ReplaceAll(text, []byte(secret), nil)
+	}
+	if mirror.IsGzip(resp.Header) {
+		var packed bytes.Buffer
+		z := gzip.NewWriter(&packed)
+		_, _ = z.Write(text) // a buffer does not fail
+		_ = z.Close()
+		text = packed.Bytes()
+	}
+	// Without validators, no browser takes the copy for its user's own page either.
+	maps.DeleteFunc(resp.Header, func(name string, _ []string) bool {
+		return name == "Last-Modified" || name != "Content-Encoding" && slices.Contains(ofBytes, name)
+	})
+	text = bytes.Clone(text) // it may lie in the buffer of the connection
+	resp.Body.Close()
+	resp.Body, resp.ContentLength = io.NopCloser(bytes.NewReader(text)), int64(len(text))
+}

@@ -1,0 +1,54 @@
+package mirror
+
+import (
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// An Errand is what a lookup for a web site is to do other than fetch a response. Unlike a [Purpose], it
+// reaches the node that fetches: it travels as a line of ttlField, which is no part of a name. d343d4fe
+// ignores that line, and just fetches.
+type Errand struct {
+	Task Task
+	// Seen is above 0 if a visitor without cookies has just got the page, and then is about its size. The origin
+	// may have banned the stranger, so a refusal or a far smaller page leaves the copy as it is.
+	Seen int
+	// Addresses names the further headers in which proxies send a visitor's address.
+	Addresses []string
+}
+
+// A Task is the kind of an [Errand].
+type Task string
+
+// These are the tasks. With the last two, the cache goes on as if a fetch had brought that answer.
+const (
+	TaskFetch   Task = ""
+	TaskCopy    Task = "copy"    // only a stored response is wanted, since the URL may work only once
+	TaskGone    Task = "gone"    // a request that passed has got 404 or 410
+	TaskRefused Task = "refused" // it was refused or redirected, which may only concern its client
+)
+
+// Reports says whether a lookup brings news from the origin, instead of asking it.
+func (t Task) Reports() bool { return t == TaskGone || t == TaskRefused }
+
+const errandPrefix = "errand?"
+
+// Field returns the field that carries the errand.
+func (e Errand) Field() Field {
+	return Field{ttlField, errandPrefix + url.Values{"task": {string(e.Task)}, "seen": {strconv.Itoa(e.Seen)}, "address": e.Addresses}.Encode()}
+}
+
+// Errand is the reverse of [Errand.Field]. It does not allocate for a request that has none.
+func (h Fields) Errand() Errand {
+	at := slices.IndexFunc(h, Field.isErrand)
+	if at < 0 {
+		return Errand{}
+	}
+	said, _ := url.ParseQuery(h[at].Value[len(errandPrefix):]) // what cannot be read is left out
+	seen, _ := strconv.Atoi(said.Get("seen"))
+	return Errand{Task: Task(said.Get("task")), Seen: seen, Addresses: said["address"]}
+}
+
+func (f Field) isErrand() bool { return f.Name == ttlField && strings.HasPrefix(f.Value, errandPrefix) }

@@ -1,0 +1,83 @@
+package mirror
+
+import (
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/edgecache/edgecache/registry"
+)
+
+// A web site tells visitors apart by a cookie, an address, or a header of a trusted proxy, so a visitor's
+// private page is never kept. The node fetches the URL once more as a stranger, who has none of these, and
+// keeps that response for an outage whatever its headers say.
+//
+// The stranger's request has a [Mark], so its name is one that no client and no node of d343d4fe asks for.
+
+// StrangersAddress counts as public and is nobody's: it lies in the network of AS112 (RFC 7534). Some
+// libraries take the addresses for documentation as private ones.
+const StrangersAddress = "192.175.48.200"
+
+const markStranger Mark = "stranger"
+
+// ofLinks are the headers by which an application chooses the site, and writes its links.
+var ofLinks = setOf("Host X-Forwarded-Host X-Forwarded-Port X-Forwarded-Prefix X-Forwarded-Proto X-Forwarded-Scheme X-Forwarded-Ssl",
+	"Cf-Visitor Cloudfront-Forwarded-Proto Front-End-Https X-Host X-Original-Host X-Scheme X-Script-Name X-Url-Scheme")
+
+var (
+	ofStranger = Fields{markStranger.On(Field{}), {"Accept-Encoding", "gzip"}, {"User-Agent", "Mozilla/5.0 (compatible; edgecache)"},
+		{"X-Forwarded-For", StrangersAddress}, {"X-Real-Ip", StrangersAddress}}
+	addressPair = regexp.MustCompile(`(?i)\b(for|by)=[^,;]*`)
+)
+
+// HasStranger reports whether the mirror keeps a stranger's copies. Whom the origin trusts is no stranger.
+func (o *Options) HasStranger() bool {
+	return o.FetchAsStranger && o.Website && !o.Strict && !o.Lends()
+}
+
+// AppendStranger appends the headers with which a stranger asks for the URL of a visitor's request. ok is false if a handler
+// or a header in Options.Vary chooses the response, so that the stranger might get that of another tenant.
+func (o *Options) AppendStranger(dst, visitor Fields) (_ Fields, ok bool) {
+	for _, f := range visitor {
+		switch {
+		case ofLinks[f.Name]:
+			dst = append(dst, f)
+		case !f.IsHeader(), slices.Contains(o.Vary, f.Name) && !strings.HasPrefix(f.Name, "Accept"):
+			return dst, false
+		case f.Name == "Forwarded" && !hasOnlyAddresses(f.Value):
+			dst = append(dst, Field{f.Name, addressPair.ReplaceAllString(f.Value, "$1="+StrangersAddress)})
+		}
+	}
+	return append(dst, ofStranger...), true
+}
+
+// AreStrangers reports whether the fields are from [Options.AppendStranger].
+func (h Fields) AreStrangers() bool { return h.Marked(markStranger, "") }
+
+// MayCarryAddress reports whether a header can be given [StrangersAddress] without changing what is asked for.
+func MayCarryAddress(name string) bool {
+	return !ofLinks[name] && !isHandled(name) && !IsCredential(name) && !strings.HasSuffix(name, "-Host") && !strings.HasSuffix(name, "-Server")
+}
+
+// IsForStranger reports whether a response is a page, or a style, script, font or image that a page shows.
+func IsForStranger(h http.Header) bool {
+	isAttachment := strings.HasPrefix(strings.ToLower(h.Get("Content-Disposition")), "attachment")
+	return !isAttachment && (IsPage(h) || IsImage(h) || isCodeOrFont(h))
+}
+
+// MarkStrangersCopy notes in the header for [Options.NewRecord] that the response is only for an outage.
+// The TTL of such a record says when the stranger renews it.
+func MarkStrangersCopy(header http.Header) { header[strangerKey] = []string{"outage"} }
+
+// IsStrangersCopy reports whether a record has the mark of [MarkStrangersCopy].
+func IsStrangersCopy(rec *registry.Record) bool {
+	_, marked := rec.Metadata.Get(strangerKey)
+	return marked
+}
+
+// Accepts reports whether a request's Accept takes a media type.
+func (h Fields) Accepts(mediaType string) bool {
+	lines := h.Values("Accept")
+	return lines == nil || parseAccept(strings.Join(lines, ",")).match(parseRange(mediaType)) > matchNone
+}
