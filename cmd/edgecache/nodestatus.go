@@ -15,6 +15,7 @@ import (
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/report"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/internal/model/releases"
 	"github.com/edgecache/edgecache/registry"
@@ -167,6 +168,10 @@ func printMirrors(w io.Writer, mirrors []registry.MirrorStatus) {
 		printServers(w, &m)
 		if m.Fetches != nil {
 			printRequests(w, "mirror "+term.Clean(m.Name)+": fetches of handlers", m.Fetches)
+		}
+		if m.StrangerBanned {
+			term.WriteWrapped(w, term.Clean("mirror "+m.Name+": the origin has banned the node's stranger, so pages get no new copies for an outage; "+
+				"let it admit "+mirror.StrangersAddress+" and the User-Agent edgecache, or set fetch_as_stranger: false"))
 		}
 		say := func(format string, headers []string) {
 			if len(headers) > 0 {

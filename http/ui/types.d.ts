@@ -9,7 +9,7 @@ export interface Feed {
 
 export interface Mirror {
   name: string; listen: string; requests: Record<string, number>; passed: Record<string, number>; missing_vary?: string[];
-  fetches?: Record<string, number>; credential_headers?: string[]; changing_headers?: string[]; advised_profile?: string;
+  fetches?: Record<string, number>; stranger_banned?: boolean; credential_headers?: string[]; changing_headers?: string[]; advised_profile?: string;
   service?: string; servers?: { address: string; state: string; busy: number; requests: number; last_error?: string }[];
 }
 

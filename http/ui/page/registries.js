@@ -27,10 +27,11 @@ function mirrorNote(m) {
     Object.entries(counts).filter(([, n]) => n > 0).sort((a, b) => b[1] - a[1]).map(([what, n]) => `${what} ${count(n)}`).join(", ");
   const why = listed(m.passed);
   const servers = m.servers ?? [], leftOut = servers.filter((s) => s.state !== "up").length;
-  return (why || m.fetches || m.changing_headers || m.advised_profile || m.servers) && html`${why && html`<p>Bypassed the cache, by cause: <${Name}>${why}<//></p>`}
+  return (why || m.stranger_banned || m.fetches || m.changing_headers || m.advised_profile || m.servers) && html`${why && html`<p>Bypassed the cache, by cause: <${Name}>${why}<//></p>`}
     ${m.servers && html`<details><summary>${m.service ? html`Instances of <${Name}>${m.service}<//>` : "Servers"}: ${count(servers.length - leftOut)} up, ${count(leftOut)} left out</summary>
       <ul>${servers.map((s) => html`<li key=${s.address}><${Name}>${s.address}<//>: ${s.state === "up" ? "up" : "left out"}, requests ${count(s.requests)}</li>`)}</ul></details>`}
     ${m.fetches && html`<p>Fetches of handlers: <${Name}>${listed(m.fetches)}<//></p>`}
+    ${m.stranger_banned && html`<p>The origin has banned the node's stranger, so pages get no new copies for an outage.</p>`}
     ${m.missing_vary && html`<p>Requests bypass the cache until <code>vary</code> has <${Name}>${m.missing_vary.join(", ")}<//>.</p>`}
     ${m.credential_headers && html`<p>Requests with <${Name}>${m.credential_headers.join(", ")}<//> bypass the cache, because that is named like a credential.</p>`}
     ${m.changing_headers && html`<p>Each request has a new <${Name}>${m.changing_headers.join(", ")}<//>, and so misses. If responses do not depend on it, add it to <code>forward</code>.</p>`}
