@@ -40,6 +40,9 @@ func serve(r *run, body respond, entry func(w way) object) *server {
 		case nil:
 			http.NotFound(w, req)
 			return
+		case http.HandlerFunc:
+			a(w, req)
+			return
 		case private:
 			w.Header().Set("Cache-Control", "private")
 		case object:
