@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/url"
 	"path"
+	"reflect"
 	"strconv"
 	"strings"
 	"time"
@@ -23,8 +24,9 @@ import (
 // An issuer is a certificate authority.
 type issuer interface {
 	// issue returns a chain in PEM. It calls present before the authority asks for the response to a
-	// challenge. Only one call may run at a time. Its error is a [*failure].
-	issue(ctx context.Context, d Domain, request *x509.CertificateRequest, present func(challenge)) ([]byte, error)
+	// challenge. Only one call may run at a time. Its error is a [*failure]. replaced is the
+	// certificate of this authority that the order renews, or nil.
+	issue(ctx context.Context, d Domain, request *x509.CertificateRequest, replaced *x509.Certificate, present func(challenge)) ([]byte, error)
 	// wantsRenewal reports whether the authority asks to replace a certificate now (RFC 9773), as before it revokes one.
 	wantsRenewal(ctx context.Context, leaf *x509.Certificate) bool
 	close()
@@ -54,14 +56,15 @@ func openAuthority(o Options, roots *x509.CertPool, dir string) *authority {
 	})
 	config = certmagic.New(a.cache, certmagic.Config{Storage: a.storage, Issuers: []certmagic.Issuer{}, Logger: silent})
 	a.client = certmagic.NewACMEIssuer(config, certmagic.ACMEIssuer{
-		CA: o.Directory, TestCA: o.Directory, Email: o.Email, Agreed: true, TrustedRoots: roots, DisableTLSALPNChallenge: true, Logger: silent,
+		CA: o.Directory, Email: o.Email, Agreed: true, TrustedRoots: roots, DisableTLSALPNChallenge: true, Logger: silent,
 	})
+	a.client.TestCA = "" // no order may go to another authority, and one to a test authority would replace nothing
 	return a
 }
 
 func (a *authority) close() { a.cache.Stop() }
 
-func (a *authority) issue(ctx context.Context, d Domain, request *x509.CertificateRequest, present func(challenge)) ([]byte, error) {
+func (a *authority) issue(ctx context.Context, d Domain, request *x509.CertificateRequest, replaced *x509.Certificate, present func(challenge)) ([]byte, error) {
 	// certmagic would open a port of its own for the challenge, unless it finds that one taken.
 	host, port, _ := net.SplitHostPort(d.Listen) // a listener has this address
 	a.client.ListenHost = host
@@ -71,11 +74,36 @@ func (a *authority) issue(ctx context.Context, d Domain, request *x509.Certifica
 	if err := a.client.PreCheck(ctx, request.DNSNames, false); err != nil {
 		return nil, explain(err, d.Name, false)
 	}
-	issued, err := a.client.Issue(ctx, request)
+	issued, err := a.client.Issue(replacing{ctx, replaced}, request)
+	if replaced != nil && !challenged && mayRefuseReplacement(err) {
+		issued, err = a.client.Issue(ctx, request)
+	}
 	if err != nil {
 		return nil, explain(err, d.Name, challenged)
 	}
 	return issued.Certificate, nil
+}
+
+// replacing is the context of an order that names the certificate which it replaces (RFC 9773, section 5). Let's
+// Encrypt exempts such an order from its limits. certmagic reads that certificate under a key that it does not export.
+type replacing struct {
+	context.Context
+	replaced *x509.Certificate // nil: none
+}
+
+func (r replacing) Value(key any) any {
+	if name := reflect.ValueOf(key); r.replaced != nil && name.Kind() == reflect.String && name.String() == "ari_replaces" {
+		return r.replaced
+	}
+	return r.Context.Value(key)
+}
+
+// mayRefuseReplacement reports whether an order may have failed because of the certificate that it names. The authority
+// may not know the field or the certificate, or the node may have a new account. The RFC prescribes no error for these.
+func mayRefuseReplacement(err error) bool {
+	problem, _ := errors.AsType[protocol.Problem](err)
+	_, unreached := errors.AsType[*url.Error](err)
+	return err != nil && !unreached && problem.Type != protocol.ProblemTypeRateLimited
 }
 
 func explain(err error, name string, challenged bool) *failure {

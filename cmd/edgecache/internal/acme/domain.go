@@ -2,6 +2,7 @@ package acme
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -157,11 +158,19 @@ func (d *domain) payAndOrder(ctx context.Context) (*certificate, error) {
 	defer telling.Wait()
 	ctx, cancel := context.WithTimeout(ctx, orderLimit)
 	defer cancel()
-	chain, err := k.issuer.issue(ctx, Domain{d.name, *d.listen.Load()}, request, func(c challenge) { k.challenges.present(ctx, &telling, c) })
+	chain, err := k.issuer.issue(ctx, Domain{d.name, *d.listen.Load()}, request, d.replaced(), func(c challenge) { k.challenges.present(ctx, &telling, c) })
 	if err != nil {
 		return nil, err
 	}
 	return parseCertificate(certificateFile(k.setup.Directory, key, chain), d.name)
+}
+
+// replaced returns the certificate that an order would renew, or nil. An authority knows only its own.
+func (d *domain) replaced() *x509.Certificate {
+	if c := d.shown.Load(); c != nil && c.directory == d.keeper.setup.Directory {
+		return c.Leaf
+	}
+	return nil
 }
 
 func diskFailure(err error) *failure {

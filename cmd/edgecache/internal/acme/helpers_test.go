@@ -27,8 +27,9 @@ const (
 type ledger struct {
 	root *testkit.Certificate
 
-	mu       sync.Mutex // protects the fields below
-	orders   []string   // their names
+	mu       sync.Mutex        // protects the fields below
+	orders   []string          // their names
+	replaced *x509.Certificate // by the last order
 	validate func(ctx context.Context, c challenge) error
 	down     bool
 	unwanted bool
@@ -48,13 +49,13 @@ func (l *ledger) placed() (n int) {
 	return n
 }
 
-func (l *ledger) issue(ctx context.Context, _ Domain, r *x509.CertificateRequest, present func(challenge)) ([]byte, error) {
+func (l *ledger) issue(ctx context.Context, _ Domain, r *x509.CertificateRequest, replaced *x509.Certificate, present func(challenge)) ([]byte, error) {
 	l.mu.Lock()
 	if l.down {
 		l.mu.Unlock()
 		return nil, &failure{What: "it is down", Remedy: "wait", free: true}
 	}
-	l.orders = append(l.orders, r.DNSNames...)
+	l.orders, l.replaced = append(l.orders, r.DNSNames...), replaced
 	c, validate := challenge{Token: fmt.Sprint("token", len(l.orders)), Response: rand.Text()}, l.validate
 	l.mu.Unlock()
 	if present(c); validate != nil {

@@ -143,6 +143,9 @@ func TestACertificateIsReplacedEarlyForAReason(t *testing.T) {
 			if pass(day); l.placed() != 2 || string(k.Certificate(shop).Leaf.RawSubjectPublicKeyInfo) == string(first.RawSubjectPublicKeyInfo) {
 				t.Errorf("%s: %d orders, want 2 with a key each", reason, l.placed())
 			}
+			if named := first.Equal(l.replaced); named != (reason == "the authority asks for it") {
+				t.Errorf("%s: the order names the old certificate: %t", reason, named)
+			}
 		})
 	}
 }
