@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/fleet/callkind"
@@ -42,7 +41,7 @@ type call struct {
 
 // A reply is sent in the same way.
 type reply struct {
-	HasCertificate bool `json:",omitempty"` // for the call's Domain
+	HasCertificate bool `json:",omitempty"` // for the call's Domain; a member of 0.6 also counts one that has expired
 }
 
 func encode(message any) []byte {
@@ -75,15 +74,16 @@ func (c *challenges) awaitMembers(ctx context.Context) {
 	}
 }
 
-// callAll returns when each member that is connected has replied, or has had its time.
-func (c *challenges) callAll(ctx context.Context, message call) (someHasCertificate bool) {
+// callAll returns when each member that is connected has replied, or has had its time. holders
+// are those that have a certificate for the call's domain.
+func (c *challenges) callAll(ctx context.Context, message call) (holders []uint64) {
 	if c.cluster == nil {
-		return false
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, callLimit)
 	defer cancel()
 	var calling sync.WaitGroup
-	var has atomic.Bool
+	var mu sync.Mutex // protects holders
 	for _, p := range c.cluster.Peers() {
 		if !p.Connected || p.TooOld {
 			continue
@@ -92,12 +92,14 @@ func (c *challenges) callAll(ctx context.Context, message call) (someHasCertific
 			var r reply
 			answer, err := c.cluster.Call(ctx, p.ID, encode(message))
 			if err == nil && decode(answer, &r) && r.HasCertificate {
-				has.Store(true)
+				mu.Lock()
+				defer mu.Unlock()
+				holders = append(holders, p.ID)
 			}
 		})
 	}
 	calling.Wait()
-	return has.Load()
+	return holders
 }
 
 // present returns when all members know a challenge. It tells them again and again until ctx ends.

@@ -36,7 +36,6 @@ type domain struct {
 
 	shown   atomic.Pointer[certificate] // nil: it has none
 	trouble atomic.Pointer[failure]     // nil: none
-	isFirst atomic.Bool                 // no other member had a certificate for it
 
 	orders   orders
 	unsaved  bool          // shown is not on disk
@@ -48,6 +47,12 @@ type domain struct {
 
 func (d *domain) file(extension string) string {
 	return filepath.Join(d.keeper.setup.Dir, d.name+extension)
+}
+
+// isServed reports whether the domain has a certificate that has not expired.
+func (d *domain) isServed() bool {
+	c := d.shown.Load()
+	return c != nil && time.Now().Before(c.Leaf.NotAfter)
 }
 
 // read takes what an earlier run has left on disk.
@@ -67,14 +72,10 @@ func (d *domain) read() {
 
 func (d *domain) run(ctx context.Context) {
 	if err := d.keeper.setup.Refusal(d.name); err != nil {
-		d.isFirst.Store(true)
 		d.fail(&failure{What: err.Error(), Remedy: "give the mirror a public name or listen_tls, or set acme.directory to an authority of your own"})
 		return
 	}
 	d.keeper.challenges.awaitMembers(ctx)
-	if d.shown.Load() == nil {
-		d.isFirst.Store(!d.keeper.challenges.callAll(ctx, call{Domain: d.name}))
-	}
 	for ctx.Err() == nil {
 		sleep := time.NewTimer(min(time.Until(d.step(ctx)), longestSleep))
 		select {

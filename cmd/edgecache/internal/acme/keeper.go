@@ -11,8 +11,12 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/model/fault"
 )
+
+// compareEvery is how often a member that lacks a certificate asks whether the others have one.
+const compareEvery = 2 * time.Second
 
 // A Setup is what a keeper needs.
 type Setup struct {
@@ -35,10 +39,12 @@ type Keeper struct {
 	challenges *challenges
 	turn       chan struct{}                      // is full during an order
 	domains    atomic.Pointer[map[string]*domain] // changes under mu
+	behind     atomic.Bool                        // another member was ahead at the last comparison, or may be before the first
 	running    sync.WaitGroup
 
-	mu     sync.Mutex // lets one change of the domains run at a time, and protects the field below
-	issuer issuer     // nil until the first domain comes, and constant from then on
+	mu            sync.Mutex         // lets one change of the domains run at a time, and protects the fields below
+	issuer        issuer             // nil until the first domain comes, and constant from then on
+	stopComparing context.CancelFunc // nil until a member has its first domain
 }
 
 // New returns a keeper without domains. The caller must close it.
@@ -50,6 +56,7 @@ func New(s Setup) (*Keeper, error) {
 	k := &Keeper{setup: s, turn: make(chan struct{}, 1), open: func() issuer { return openAuthority(s.Options, roots, s.Dir) }}
 	k.challenges = &challenges{cluster: s.Cluster, started: time.Now(), members: map[uint64]challenge{}}
 	k.domains.Store(&map[string]*domain{})
+	k.behind.Store(s.Cluster != nil)
 	return k, nil
 }
 
@@ -74,6 +81,14 @@ func (k *Keeper) Keep(domains []Domain) {
 		}
 	}
 	k.domains.Store(&next)
+	if _, lacking := k.served(); len(lacking) == 0 { // or a reload that adds a domain would make all members unready at once
+		k.behind.Store(false)
+	}
+	if k.setup.Cluster != nil && len(next) > 0 && k.stopComparing == nil {
+		ctx, stop := context.WithCancel(context.Background())
+		k.stopComparing = stop
+		k.running.Go(func() { k.compare(ctx) })
+	}
 	for name, d := range before {
 		if next[name] == nil {
 			d.stop()
@@ -96,6 +111,9 @@ func (k *Keeper) startLocked(wanted Domain) *domain {
 // Close ends the orders under way. Keep must not be called afterwards.
 func (k *Keeper) Close() {
 	k.Keep(nil)
+	if k.stopComparing != nil {
+		k.stopComparing()
+	}
 	k.running.Wait()
 	if k.issuer != nil {
 		k.issuer.close()
@@ -137,18 +155,52 @@ func (k *Keeper) Answer(from uint64, request []byte) []byte {
 	if c.Challenge.Token != "" {
 		k.challenges.note(from, c.Challenge)
 	}
-	return encode(reply{HasCertificate: k.Certificate(c.Domain) != nil})
+	d := (*k.domains.Load())[c.Domain]
+	return encode(reply{HasCertificate: d != nil && d.isServed()})
 }
 
-// IsBehind reports whether this member lacks a certificate that another one may have, so that clients fare better there.
-// Members that all lack it are not behind, or no load balancer would bring them the authority's challenge.
+// IsBehind reports whether clients fare better at another member, which has all valid certificates that this one has,
+// and a further one. So some member is never behind, and a load balancer can bring it the challenges of all.
 func (k *Keeper) IsBehind() bool {
-	for _, d := range *k.domains.Load() {
-		if k.setup.Cluster != nil && d.shown.Load() == nil && !d.isFirst.Load() {
-			return true
+	_, lacking := k.served()
+	return k.behind.Load() && len(lacking) > 0
+}
+
+// served returns the domains that have a valid certificate, and the others.
+func (k *Keeper) served() (served, lacking []string) {
+	for name, d := range *k.domains.Load() {
+		if d.isServed() {
+			served = append(served, name)
+		} else {
+			lacking = append(lacking, name)
 		}
 	}
-	return false
+	return served, lacking
+}
+
+// compare keeps k.behind up to date, because other members get certificates, and fail.
+func (k *Keeper) compare(ctx context.Context) {
+	k.challenges.awaitMembers(ctx)
+	for {
+		k.behind.Store(k.isAnyAhead(ctx))
+		if retry.Sleep(ctx, compareEvery) != nil {
+			return
+		}
+	}
+}
+
+// isAnyAhead asks the other members what [Keeper.IsBehind] reports. It makes no call while no certificate is lacking.
+func (k *Keeper) isAnyAhead(ctx context.Context) bool {
+	served, lacking := k.served()
+	var ahead []uint64
+	for _, name := range lacking {
+		ahead = append(ahead, k.challenges.callAll(ctx, call{Domain: name})...)
+	}
+	for i := 0; i < len(served) && len(ahead) > 0; i++ {
+		holders := k.challenges.callAll(ctx, call{Domain: served[i]})
+		ahead = slices.DeleteFunc(ahead, func(member uint64) bool { return !slices.Contains(holders, member) })
+	}
+	return len(ahead) > 0
 }
 
 // Faults returns one for each domain whose certificate is missing or ends soon.

@@ -5,7 +5,6 @@ import (
 	"net"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/acme"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
@@ -94,9 +93,6 @@ func (n *Node) serveDomains(setups []server.Setup, ports []*mirrorPort, plain re
 	}
 }
 
-// awaitsCertificate reports whether a new member keeps clients away from a domain that only other members can
-// serve. That ends with node.ready_after, because the authority may need a load balancer to reach it.
-func (n *Node) awaitsCertificate() bool {
-	limit := n.options.ReadyAfter
-	return (limit == 0 || time.Since(n.started) < limit) && n.mirrors.keeper.IsBehind()
-}
+// awaitsCertificate reports whether a member keeps clients away from a domain that only other members can
+// serve. That needs no time limit, because those members answer the authority's challenge for it.
+func (n *Node) awaitsCertificate() bool { return n.mirrors.keeper.IsBehind() }
