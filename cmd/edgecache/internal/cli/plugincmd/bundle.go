@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/project"
@@ -45,7 +46,7 @@ func (b *pluginBuild) findScript(entries []fs.DirEntry) (found bool, err error) 
 			return false, nil
 		}
 		p, err := readProject(b.dir)
-		if errors.Is(err, project.ErrNoMain) {
+		if errors.Is(err, project.ErrNoMain) && hasOtherPlugin(b.dir) {
 			return false, nil
 		}
 		if err == nil {
@@ -60,6 +61,21 @@ func (b *pluginBuild) findScript(entries []fs.DirEntry) (found bool, err error) 
 	return false, fmt.Errorf("%s has %d scripts to bundle, one expected: %s", b.dir, len(typed), strings.Join(typed, ", "))
 }
 
+// hasOtherPlugin reports whether a folder has a module or a source that needs no `main` in Wrangler's file, which
+// may then be that of a static site. Otherwise the lack of `main` is the mistake to report.
+func hasOtherPlugin(dir string) bool {
+	isPlugin := func(module string) bool { return !strings.Contains(filepath.Base(module), ".config.") } // of a linter, say
+	entries, _ := os.ReadDir(dir)                                                                        // the path may name Wrangler's file itself
+	return slices.ContainsFunc(modulesIn(dir), isPlugin) || slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
+		path := filepath.Join(dir, e.Name())
+		if project.IsTypeScript(path) { // without a manifest, it is rather the Worker than AssemblyScript
+			text, _ := os.ReadFile(path) // a file that cannot be read has no manifest
+			return script.Comment(text) != nil || hasManifest(path)
+		}
+		return slices.ContainsFunc(toolchains, func(t toolchain) bool { return strings.HasSuffix(path, t.source) })
+	})
+}
+
 func readProject(path string) (*project.Project, error) {
 	return project.Read(path, os.Getenv(project.EnvironmentVariable))
 }
@@ -71,7 +87,7 @@ func workerAt(path string) (*project.Project, error) {
 		return nil, nil
 	}
 	p, err := readProject(path)
-	if errors.Is(err, project.ErrNoMain) {
+	if errors.Is(err, project.ErrNoMain) && hasOtherPlugin(path) {
 		return nil, nil
 	}
 	for _, module := range modulesIn(path) {

@@ -65,6 +65,21 @@ func TestTheCommandsFindWhatABuildHasMadeOfAWorker(t *testing.T) {
 	}
 }
 
+func TestTheCommandsSayThatAWorkerLacksMain(t *testing.T) {
+	t.Setenv("PATH", "")
+	t.Setenv(cacheVariable, t.TempDir())
+	t.Chdir(t.TempDir())
+	save(t, "wrangler.toml", "name = 'a'")
+	for _, file := range []string{"src/index.ts", "index.ts", "eslint.config.js"} {
+		save(t, file, "export default {};")
+		for _, line := range []string{"build", "test", "test wrangler.toml", "inspect ."} {
+			if code, _, errs := plugin(t, strings.Fields(line)...); code == 0 || !strings.Contains(errs, "wrangler.toml: main: missing") {
+				t.Errorf("%s beside %s: %d %s", line, file, code, errs)
+			}
+		}
+	}
+}
+
 func TestAWorkersFixturesHaveItsVariables(t *testing.T) {
 	testkit.Costly(t)
 	t.Setenv(cacheVariable, t.TempDir())
