@@ -43,6 +43,7 @@ http:                 # the data port, which answers lookups and changes nothing
     waiters: 20000          # blocking lookups and watches at a time
     wait: 10m               # the longest time that a lookup may block
     header: 8KiB            # request line and headers; cannot be off
+    mirror_header: 40KiB    # the same on the ports of mirrors, for large cookies
     body: 1MiB
     read: 5s                # from the first byte of a request to its last
     idle: 75s               # before the first request of a connection, and between requests

@@ -64,7 +64,7 @@ func (d frontDoor) visit(domain string, trust *tls.Config) (string, *x509.Certif
 	defer res.Body.Close()
 	page, err := io.ReadAll(res.Body)
 	if res.TLS == nil || res.StatusCode != http.StatusOK {
-		return "", nil, fmt.Errorf("%s at %s: %s", res.Status, res.Request.URL, page)
+		return "", nil, fmt.Errorf("%s at %s: %s %s", res.Status, res.Request.URL, res.Header.Get("Proxy-Status"), page)
 	}
 	return string(page), res.TLS.PeerCertificates[0], err
 }

@@ -1,6 +1,7 @@
 package http
 
 import (
+	"cmp"
 	"crypto/tls"
 	"net"
 	"slices"
@@ -44,7 +45,7 @@ func (d *sideDoor) Traffic() *traffic.Ledger { return d.server.deps.Traffic }
 
 func (d *sideDoor) Limits() door.Limits {
 	l := &d.server.live.Load().limits
-	return door.Limits{Header: int(l.Header), Body: int(l.Body), Read: l.Read, Idle: l.Idle}
+	return door.Limits{Header: int(l.Header), MirrorHeader: int(cmp.Or(l.MirrorHeader, l.Header)), Body: int(l.Body), Read: l.Read, Idle: l.Idle}
 }
 
 func (d *sideDoor) TLS(o door.TLS, protocol string) (*tls.Config, error) {

@@ -41,7 +41,7 @@ type Options struct {
 	StandardSockets bool `yaml:"standard_sockets"`
 }
 
-// Limits bound what clients may use. 0 means no limit, except for Header.
+// Limits bound what clients may use. 0 means no limit, except for Header and MirrorHeader.
 type Limits struct {
 	Connections       int           `yaml:"connections"`
 	PerIP             int           `yaml:"per_ip"`              // connections of one client address
@@ -49,6 +49,7 @@ type Limits struct {
 	Waiters           int           `yaml:"waiters"`             // how many lookups and watches may wait for changes at the same time
 	Wait              time.Duration `yaml:"wait"`                // the longest time that a lookup may wait for a change
 	Header            registry.Size `yaml:"header"`              // of the request line and the headers together; a connection that is in use has a buffer of this size
+	MirrorHeader      registry.Size `yaml:"mirror_header"`       // the same on the ports of mirrors, whose buffers grow beyond Header only for a request that needs it; 0: Header
 	Body              registry.Size `yaml:"body"`
 	Read              time.Duration `yaml:"read"` // the time from the first byte of a request to the last
 	Idle              time.Duration `yaml:"idle"` // the time between two requests on a connection
@@ -116,6 +117,7 @@ func Defaults() Options {
 		Limits: Limits{
 			Connections: 50_000, Waiters: 20_000, Wait: 10 * time.Minute,
 			Header: 8 << 10, Body: 1 << 20, Read: 5 * time.Second, Idle: 75 * time.Second,
+			MirrorHeader: 40 << 10, // nginx takes up to 33 KiB, and the cookies of some logins need that
 		},
 	}
 }
@@ -277,6 +279,9 @@ func (m *mistakes) limits(l Limits) {
 	}
 	if l.Header < 1<<10 || l.Header > 1<<20 {
 		m.add("limits.header", "%s: 1KiB to 1MiB expected", l.Header)
+	}
+	if l.MirrorHeader != 0 && (l.MirrorHeader < 1<<10 || l.MirrorHeader > 1<<20) {
+		m.add("limits.mirror_header", "%s: 1KiB to 1MiB expected, or 0 for the size of limits.header", l.MirrorHeader)
 	}
 	if l.Body > 1<<30 {
 		m.add("limits.body", "%s: at most 1GiB expected", l.Body)

@@ -63,6 +63,11 @@ type Options struct {
 	HTTP2       bool             `yaml:"http2,omitempty"`        // with TLS, clients may choose HTTP/2
 	ServerNames registry.Strings `yaml:"server_names,omitempty"` // further hosts by which requests choose the mirror
 
+	// ErrorPage names a file that clients get in place of the node's own errors in an outage.
+	ErrorPage string `yaml:"error_page,omitempty"`
+	// ErrorHTML is the result of [Options.ReadErrorPage]. Only a mirror's port has it.
+	ErrorHTML []byte `yaml:"-"`
+
 	// Domains are served with HTTPS. Their certificates are that of ListenTLS, or else come by ACME.
 	Domains        registry.Strings `yaml:"domains,omitempty"`
 	ListenRedirect string           `yaml:"listen_redirect,omitempty"` // where their clients of HTTP are sent to HTTPS
@@ -244,6 +249,9 @@ func (o Options) Validate() error {
 	}
 	if o.ContainerRegistry && slices.ContainsFunc(o.Addresses, func(a string) bool { return strings.HasSuffix(strings.TrimRight(a, "/"), "/v2") }) {
 		errs = append(errs, errors.New("address: the clients of a container registry add /v2 themselves; the URL without it expected"))
+	}
+	if _, err := o.ReadErrorPage(); err != nil {
+		errs = append(errs, err)
 	}
 	if o.MaxBody < 0 {
 		errs = append(errs, fmt.Errorf("max_body: %d is negative", o.MaxBody))

@@ -50,6 +50,7 @@ type TLS struct {
 // Limits are those of http.limits with the same names. 0 means none.
 type Limits struct {
 	Header, Body int
+	MirrorHeader int // Header, if the key is 0
 	Read, Idle   time.Duration
 }
 

@@ -114,6 +114,9 @@ func Defaults() *Config {
 
 // complete sets the values that depend on this machine or on other sections.
 func (c *Config) complete(m *strictyaml.Mistakes) {
+	if m.IsGiven("http.limits.header") && !m.IsGiven("http.limits.mirror_header") { // the operator's limit holds on all ports
+		c.HTTP.Limits.MirrorHeader = 0
+	}
 	for i := range c.Registries {
 		o := &c.Registries[i].Overrides
 		at := fmt.Sprintf("registries[%d]", i)

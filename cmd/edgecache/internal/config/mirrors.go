@@ -27,6 +27,7 @@ type LeafMirror struct {
 	TokenFile string           `yaml:"token_file,omitempty"`
 	TLS       outbound.TLS     `yaml:"tls,omitempty"`
 	MaxUpload registry.Size    `yaml:"max_upload,omitempty"`
+	ErrorPage string           `yaml:"error_page,omitempty"`
 
 	RequireToken bool             `yaml:"require_token,omitempty"`
 	ServerNames  registry.Strings `yaml:"server_names,omitempty"` // besides those of the parent
@@ -40,7 +41,7 @@ type LeafMirror struct {
 // Options returns those of the mirror, without what the leaf learns from its parent.
 func (l *LeafMirror) Options() mirror.Options {
 	return mirror.Options{Name: l.Name, Listen: l.Listen, ListenTLS: l.ListenTLS, Addresses: l.Address, Balance: l.Balance, TokenFile: l.TokenFile,
-		TLS: l.TLS, MaxUpload: l.MaxUpload, RequireToken: l.RequireToken, ServerNames: l.ServerNames, HTTP2: l.HTTP2,
+		TLS: l.TLS, MaxUpload: l.MaxUpload, ErrorPage: l.ErrorPage, RequireToken: l.RequireToken, ServerNames: l.ServerNames, HTTP2: l.HTTP2,
 		Domains: l.Domains, ListenRedirect: l.ListenRedirect}.WithDefaults()
 }
 

@@ -149,7 +149,7 @@ func isRelative(path string) bool {
 }
 
 // inputKeys are the endings of the keys that name a file which the node reads.
-var inputKeys = []string{"_file", ".ca", ".client_ca", ".cert", ".tls.key", ".listen_tls.key", ".plugin", ".manifest", ".kubeconfig", ".secrets.file", ".file.path"}
+var inputKeys = []string{"_file", ".ca", ".client_ca", ".cert", ".tls.key", ".listen_tls.key", ".plugin", ".manifest", ".kubeconfig", ".secrets.file", ".file.path", ".error_page"}
 
 func isInput(key string) bool {
 	return slices.ContainsFunc(inputKeys, func(end string) bool { return strings.HasSuffix(key, end) })

@@ -169,6 +169,9 @@ func (m *mirrors) replaceSetups(by []server.Setup) {
 // those that were just prepared.
 func (n *Node) prepareMirror(s *server.Setup, old []*mirrorPort) (_ *mirrorPort, err error) {
 	o, at := s.Options, n.keyOfMirror(s.Options)
+	if o.ErrorHTML, err = o.ReadErrorPage(); err != nil {
+		return nil, fmt.Errorf("%s.%w", at, err)
+	}
 	if o.Credentials == mirror.CredentialsSeparate {
 		if n.mirrors.key == nil {
 			n.mirrors.key = mirrorKey(n.options.DataDir, n.log)

@@ -29,6 +29,7 @@ var notForLeaves = map[string]string{
 	"http2":           "it belongs to the port",
 	"max_upload":      "it belongs to the port",
 	"domains":         "a leaf orders its own certificates, and learns these as server_names",
+	"error_page":      "it names a file on the member's machine",
 	"profile":         "a leaf gets the keys that it stands for",
 	"handlers":        "a leaf runs its own, and learns which ones the mirror needs",
 }

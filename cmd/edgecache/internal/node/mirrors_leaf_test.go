@@ -297,6 +297,6 @@ mirrors: [{name: %s, listen: "127.0.0.1:0"}]
 	}
 	open := leafOf("open")
 	open.mustAnswer(t, "200 http 127.0.0.1", "GET /a", "Sec-Fetch-Site", "cross-site", "Cookie", "_ga=1", "X-Forwarded-Proto", "https")
-	open.mustAnswer(t, "502 mirrors.open.address", "GET /a", "Cookie", "user=ann")
+	open.mustAnswer(t, "502 temporarily unavailable", "GET /a", "Cookie", "user=ann")
 	leafOf("lent").mustAnswer(t, "403 http.cors", "GET /a", "Sec-Fetch-Site", "cross-site")
 }

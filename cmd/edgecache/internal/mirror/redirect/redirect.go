@@ -46,7 +46,7 @@ type Port struct {
 func NewPort(l net.Listener, d door.Door, respond Responder, log *slog.Logger) *Port {
 	p, limits := &Port{listener: d.Limit(l), respond: respond}, d.Limits()
 	p.server = &http.Server{
-		Handler: http.HandlerFunc(p.answer), ReadTimeout: limits.Read, WriteTimeout: answerLimit, MaxHeaderBytes: limits.Header,
+		Handler: http.HandlerFunc(p.answer), ReadTimeout: limits.Read, WriteTimeout: answerLimit, MaxHeaderBytes: limits.MirrorHeader,
 		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelWarn),
 	}
 	p.server.SetKeepAlivesEnabled(false) // the client's next request goes to another port
@@ -88,7 +88,7 @@ func (p *Port) answer(w http.ResponseWriter, r *http.Request) {
 	case !strings.HasPrefix(target, "/"): // it would go on with the host of Location
 		refuse(w, http.StatusBadRequest, "a path expected")
 	case !site.HasCertificate():
-		refuse(w, http.StatusServiceUnavailable, "%s has no certificate yet; edgecache status says why", name)
+		showErrorPage(w, name+" has no certificate yet; edgecache status says why")
 	default:
 		w.Header().Set("Location", "https://"+name+p.securePort(site, host.Port())+target)
 		w.WriteHeader(statusFor(r.Method))

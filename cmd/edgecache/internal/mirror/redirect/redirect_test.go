@@ -26,9 +26,9 @@ type openDoor struct{ door.Door }
 
 func (openDoor) Limit(l net.Listener) net.Listener { return l }
 
-func (openDoor) Limits() door.Limits { return door.Limits{} }
+func (openDoor) Limits() door.Limits { return door.Limits{Header: 8 << 10, MirrorHeader: 40 << 10} }
 
-// ask returns the status of a request, and its Location or its body.
+// ask returns the status of a request, and its Location, its body, or the reason for an error page.
 func ask(t *testing.T, address, line, host string) string {
 	t.Helper()
 	c, err := net.Dial("tcp", address)
@@ -43,6 +43,9 @@ func ask(t *testing.T, address, line, host string) string {
 		t.Fatal(err)
 	}
 	body, _ := io.ReadAll(res.Body)
+	if strings.HasPrefix(string(body), "<!DOCTYPE html>") {
+		body = []byte(res.Header.Get("Proxy-Status"))
+	}
 	return fmt.Sprint(res.StatusCode, " ", res.Header.Get("Location"), strings.TrimSpace(string(body)))
 }
 
@@ -69,7 +72,8 @@ func TestARequestGoesToHTTPSUnlessItIsAChallenge(t *testing.T) {
 		{"GET /", "blog.example", "301 https://blog.example/"},
 		{"GET x:.other.example/", "shop.example", "400 edgecache: a path expected"},
 		{"GET /", "other.example", `421 edgecache: Host "other.example" is no domain of this port; add it to the domains of a mirror`},
-		{"GET /", "new.example", "503 edgecache: new.example has no certificate yet; edgecache status says why"},
+		{"GET /", "new.example", `503 edgecache; details="new.example has no certificate yet; edgecache status says why"`},
+		{"GET /", "shop.example\r\nCookie: " + strings.Repeat("a", 33<<10), "301 https://shop.example/"},
 		{"GET /.well-known/acme-challenge/known", "new.example", "200 response"},
 		{"GET /.well-known/acme-challenge/of-the-origin", "shop.example", "301 https://shop.example/.well-known/acme-challenge/of-the-origin"},
 	} {

@@ -50,14 +50,43 @@ func (c *conn) fail(why *refusal) {
 	if why != errTLS { // that is no request
 		c.count(why.outcome)
 	}
-	c.say(why.status, why.text)
+	site := c.setup
+	if c.inner != nil { // the handler may pass the answer on to its visitor, whichever mirror it has asked
+		site = c.inner.asker.setup
+	}
+	if !c.showsErrorPage(site, why) {
+		c.say(why.status, why.text)
+		return
+	}
+	page := site.ErrorHTML
+	if page == nil {
+		page = mirror.PlainErrorPage(why.status)
+	}
+	c.beginSaying(why.status, "text/html; charset=utf-8")
+	c.line("Proxy-Status", mirror.ProxyStatus(why.text))
+	c.finish(page)
+}
+
+// showsErrorPage reports whether a refusal goes to a visitor who can only wait. 429 is such a one, because
+// requests pile up before a silent origin. The text of a filter's denial is the site's own, and only programs purge.
+func (c *conn) showsErrorPage(site *setup, why *refusal) bool {
+	hasVisitors := site != nil && (site.Website || site.ErrorHTML != nil)
+	isTemporary := why.status >= http.StatusInternalServerError || why.status == http.StatusTooManyRequests
+	needsText := why.outcome == traffic.Denied || c.request.method == methodPurge
+	return hasVisitors && isTemporary && !needsText
 }
 
 // say answers with a text of the mirror itself.
 func (c *conn) say(status int, text string) {
+	c.beginSaying(status, "text/plain; charset=utf-8")
+	c.finish([]byte("edgecache: " + text + "\n"))
+}
+
+// beginSaying begins the head of an answer of the mirror itself.
+func (c *conn) beginSaying(status int, contentType string) {
 	c.begin(status)
 	c.line("Date", time.Now().UTC().Format(http.TimeFormat))
-	c.line("Content-Type", "text/plain; charset=utf-8")
+	c.line("Content-Type", contentType)
 	c.line("X-Content-Type-Options", "nosniff")
 	c.line("Cache-Control", "no-store")
 	switch status {
@@ -71,7 +100,6 @@ func (c *conn) say(status int, text string) {
 	case http.StatusTooManyRequests:
 		c.line("Retry-After", "1")
 	}
-	c.finish([]byte("edgecache: " + text + "\n"))
 }
 
 // begin begins the head of an answer.

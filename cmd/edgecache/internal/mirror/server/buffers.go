@@ -2,6 +2,8 @@ package server
 
 import (
 	"bufio"
+	"bytes"
+	"io"
 	"sync"
 
 	"github.com/edgecache/edgecache/internal/mirror"
@@ -12,6 +14,7 @@ import (
 type buffers struct {
 	requestState
 	in           *bufio.Reader // nil: no connection has read with them yet
+	grown        bool          // they have held a large head
 	request      request
 	scratch, out []byte
 	target       []byte            // of a request that has named its mirror in the target
@@ -43,20 +46,33 @@ func (b *buffers) forgetAdmissions() {
 
 // attach makes c.in read from the connection.
 func (c *conn) attach() {
-	if c.in == nil || c.in.Size() != c.limits.Header {
-		c.in = bufio.NewReaderSize(nil, c.limits.Header)
+	if size := min(c.limits.Header, c.limits.MirrorHeader); c.in == nil || c.in.Size() != size {
+		c.in = bufio.NewReaderSize(nil, size)
 	}
+	c.in.Reset(c.incoming())
+}
+
+func (c *conn) incoming() io.Reader {
 	if c.wire == c.raw {
-		c.in.Reset(&c.source)
-	} else {
-		c.in.Reset(c.wire)
+		return &c.source
 	}
+	return c.wire
+}
+
+// grow doubles c.in for a large head, up to the limit.
+func (c *conn) grow() {
+	begun, _ := c.in.Peek(c.in.Buffered()) // they are in the buffer
+	c.in = bufio.NewReaderSize(io.MultiReader(bytes.NewReader(begun), c.incoming()), min(2*c.in.Size(), c.limits.MirrorHeader))
+	c.grown = true
 }
 
 // recycle empties the buffers, and gives them away.
 func (c *conn) recycle() {
 	b := c.buffers
 	c.buffers, c.shown.request = nil, nil
+	if b.grown { // the parser has copies of that head, whose memory ordinary connections would inherit
+		return
+	}
 	b.requestState = requestState{}
 	if b.in != nil {
 		b.in.Reset(nil)

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bufio"
 	"cmp"
 	"crypto/tls"
 	"errors"
@@ -160,10 +161,7 @@ func (c *conn) serveRequest() bool {
 	c.upload, c.guarded, c.route, c.relinking, c.setup = nil, false, route{}, relinking{}, c.server.setup.Load()
 	c.counted, c.query.Name = traffic.Request{}, ""
 	c.forgetAdmissions()
-	err := c.request.read(c.in, func() { c.readUntil(time.Now().Add(c.limits.Read)) })
-	if errors.Is(err, os.ErrDeadlineExceeded) {
-		err = refuse(http.StatusRequestTimeout, "the request was not complete after the %s of http.limits.read", c.limits.Read)
-	}
+	err := c.readHead()
 	if err == nil {
 		c.answerRequest()
 	} else if why, ok := errors.AsType[*refusal](err); ok {
@@ -173,6 +171,30 @@ func (c *conn) serveRequest() bool {
 		return false
 	}
 	return true
+}
+
+// readHead reads the head of a request within the limits of its size and time.
+func (c *conn) readHead() error {
+	err := c.request.read(c.in, func() { c.readUntil(time.Now().Add(c.limits.Read)) })
+	for errors.Is(err, bufio.ErrBufferFull) {
+		if c.in.Size() >= c.limits.MirrorHeader {
+			return c.headTooLarge()
+		}
+		c.grow()
+		err = c.request.read(c.in, func() {}) // the first deadline holds for the whole head
+	}
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		return refuse(http.StatusRequestTimeout, "the request was not complete after the %s of http.limits.read", c.limits.Read)
+	}
+	return err
+}
+
+func (c *conn) headTooLarge() *refusal {
+	key := "mirror_header"
+	if c.limits.MirrorHeader == c.limits.Header {
+		key = "header"
+	}
+	return refuse(http.StatusRequestHeaderFieldsTooLarge, "request line and headers have more than the %d bytes of http.limits.%s", c.limits.MirrorHeader, key)
 }
 
 func (c *conn) answerRequest() {

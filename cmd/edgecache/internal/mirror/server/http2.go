@@ -37,7 +37,7 @@ func (c *conn) serveHTTP2(secure *tls.Conn) {
 	c.endless.Store(true) // a stop waits for its streams
 	c.setup = c.server.setup.Load()
 	_ = c.raw.SetDeadline(time.Time{}) // the next read fails, too
-	limits := h2.Limits{Header: c.limits.Header, Read: c.limits.Read, Write: c.writePatience(), Idle: c.limits.Idle}
+	limits := h2.Limits{Header: c.limits.MirrorHeader, Read: c.limits.Read, Write: c.writePatience(), Idle: c.limits.Idle}
 	h2.Serve(c.server.serving, secure, limits, c.port.workers, func(stream *h2.Stream) {
 		if c.server.draining.Load() || c.outdated(host) {
 			stream.GoAway()

@@ -109,7 +109,7 @@ func TestAStreamGetsWhatHTTP1Gets(t *testing.T) {
 		{status: 401, request: "PURGE /a"},
 		{status: 403, request: "GET /a", headers: []string{"Origin: https://evil.example"}},
 		{status: 405, request: "TRACE /a"},
-		{status: 431, request: "GET /a", headers: []string{"Cookie: " + strings.Repeat("a", 9<<10)}},
+		{status: 431, request: "GET /a", headers: []string{"Cookie: " + strings.Repeat("a", 41<<10)}},
 	} {
 		var replies []reply
 		for _, c := range []*http.ClientConn{n.connect(false), n.connect(false), n.two} { // the first one fills the cache

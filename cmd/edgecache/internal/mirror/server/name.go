@@ -35,8 +35,19 @@ func (c *conn) nameAs(target string) bool {
 		c.scratch = o.AppendDigest(c.scratch, r.fields)
 	}
 	c.query.Name = asString(c.scratch)
-	fits := mirror.IsLocal(c.query.Name) || r.size <= maxRelayed
+	fits := mirror.IsLocal(c.query.Name) || r.size <= maxRelayed || c.relayedSize() <= maxRelayed
 	return fits && registry.CheckName(c.query.Name) == nil
+}
+
+// relayedSize returns the size of the headers without the credentials that the request's ticket leaves out.
+// So large cookies do not keep a visitor from a shared entry.
+func (c *conn) relayedSize() (size int) {
+	for _, f := range c.request.fields {
+		if mirror.IsPrivate(c.query.Name) || f.IsHeader() && c.setup.RoleOf(f) != mirror.RoleCredential {
+			size += len(f.Name) + len(": \r\n") + len(f.Value)
+		}
+	}
+	return size
 }
 
 // rename names another variant of the request, and reports whether there is such a name.

@@ -3,7 +3,6 @@ package server
 import (
 	"bufio"
 	"bytes"
-	"errors"
 	"net/http"
 	"net/url"
 	"strings"
@@ -32,6 +31,7 @@ type request struct {
 
 // read reads a head. It calls wait once if it has to wait for the rest. Whatever two
 // servers could read differently is a [*refusal], after which the connection must be closed.
+// If in is too small for the head, the error is [bufio.ErrBufferFull], and nothing is consumed.
 func (r *request) read(in *bufio.Reader, wait func()) error {
 	r.reset()
 	if err := awaitHead(in, wait); err != nil {
@@ -105,9 +105,7 @@ func awaitHead(in *bufio.Reader, wait func()) error {
 		if !waited {
 			wait()
 		}
-		if _, err := in.Peek(len(b) + 1); errors.Is(err, bufio.ErrBufferFull) {
-			return refuse(http.StatusRequestHeaderFieldsTooLarge, "request line and headers have more than the %d bytes of http.limits.header", in.Size())
-		} else if err != nil {
+		if _, err := in.Peek(len(b) + 1); err != nil {
 			return err
 		}
 	}

@@ -66,7 +66,7 @@ func TestRequestsFollowEachOtherOnAConnection(t *testing.T) {
 }
 
 func TestHeadsAreBoundedInSizeAndTime(t *testing.T) {
-	if r := start(t, echo).expect(431, "GET /a", "A: "+strings.Repeat("b", 9000)); !strings.Contains(r.body, "http.limits.header") {
+	if r := start(t, echo).expect(431, "GET /a", "A: "+strings.Repeat("b", 41<<10)); !strings.Contains(r.body, "http.limits.mirror_header") {
 		t.Error(r)
 	}
 	slow := start(t, echo, func(c *config) { c.http.Limits.Read = 10 * time.Millisecond }).dial().send("GET /a HTTP/1.1\r\n")
