@@ -1,12 +1,12 @@
 package dns
 
 import (
-	"fmt"
 	"net"
 	"net/netip"
 	"sync"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/model/addresses"
 	"github.com/edgecache/edgecache/internal/model/unmatched"
 )
 
@@ -58,20 +58,9 @@ func contains(networks []netip.Prefix, a netip.Addr) bool {
 // networksOf reads networks, which must be valid.
 func networksOf(texts []string) (networks []netip.Prefix) {
 	for _, text := range texts {
-		if n, err := parseNetwork(text); err == nil {
+		if n, err := addresses.ParseNetwork(text); err == nil {
 			networks = append(networks, n)
 		}
 	}
 	return networks
-}
-
-// parseNetwork reads a network such as 10.1.0.0/16, or a single address.
-func parseNetwork(text string) (netip.Prefix, error) {
-	if n, err := netip.ParsePrefix(text); err == nil {
-		return n.Masked(), nil
-	}
-	if a, err := netip.ParseAddr(text); err == nil {
-		return netip.PrefixFrom(a.Unmap(), a.Unmap().BitLen()), nil
-	}
-	return netip.Prefix{}, fmt.Errorf("%q: an address or a network like 10.1.0.0/16 expected", text)
 }

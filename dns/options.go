@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/model/addresses"
 	"github.com/edgecache/edgecache/internal/model/datacenter"
 	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/registry"
@@ -78,7 +79,7 @@ func (o Options) Validate() error {
 		}
 	}
 	for i, n := range o.ForwardFor {
-		if _, err := parseNetwork(n); err != nil {
+		if _, err := addresses.ParseNetwork(n); err != nil {
 			bad("forward_for[%d]: %w", i, err)
 		}
 	}

@@ -3116,6 +3116,7 @@ components:
               credential_headers: {type: array, items: {type: string}, description: "Request headers for which reads have bypassed the cache, because they are named like secrets."}
               stranger_banned: {type: boolean, description: "The origin of a web site refuses the node's stranger what it gives to visitors without cookies."}
               changing_headers: {type: array, items: {type: string}, description: "Request headers that are part of names, and have a new value in each request."}
+              refused_purges: {type: array, items: {type: string}, description: "The last PURGE requests without a token that were refused, each with its remedy. For people."}
               advised_profile: {type: string, description: "The profile whose clients send such requests, if the mirror lacks its settings."}
               service: {type: string, description: "The name of the service that is the origin, if it is one."}
               servers:

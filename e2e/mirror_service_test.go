@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	shopPages    = 40 // they are fresh for an hour, so each must reach the instances once
+	shopPages    = 40 // they are fresh for an hour, so each must reach the instances once, and again after a deploy
 	shopVisitors = 8
 )
 
@@ -41,7 +41,17 @@ func TestASiteFromConsulFailsNoRequestAndLosesNoCopy(t *testing.T) {
 			s.awaitUp(green...)
 			s.drain(old)
 		}
+		testkit.Until(t, "the pages are fetched anew", func() bool {
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			return s.calls["GET /page/0"] > 1
+		})
 	})
+	s.mu.Lock()
+	for page := range shopPages { // from here on, a further call is one too many
+		s.calls[fmt.Sprint("GET /page/", page)] = 1
+	}
+	s.mu.Unlock()
 	s.visit("a dead instance", func() { s.kill(green[0], green[1:]) })
 	s.visit("a dead Consul", func() {
 		s.consul.Kill()

@@ -328,11 +328,20 @@ func (g *mirrorGuest) Invalidate(mode registry.Mode, selectors []registry.Select
 	if name := g.ClientToken(); name != "" {
 		by = "token " + name + " from " + by
 	}
-	if g.scope != auth.ScopeInvalidate {
+	if !g.purges() {
 		by = "a write by " + by
 	}
 	g.told = &audit.Entry{Began: time.Now()}
 	return g.door.server.invalidateAll(mode, selectors, by, g.told)
+}
+
+// purges is also true of a purge that needs no token, and so has no scope.
+func (g *mirrorGuest) purges() bool {
+	if g.raw == nil { // a fork may have no head
+		return false
+	}
+	method, _ := g.Header("Edgecache-Method")
+	return method == "PURGE"
 }
 
 func (g *mirrorGuest) Audit(what, request string, status int) {

@@ -5,6 +5,8 @@ import (
 	"net/netip"
 	"slices"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/model/addresses"
 )
 
 // live is the part of the configuration that a reload can change. A reload
@@ -31,7 +33,7 @@ func newLive(o Options, p patterns) *live {
 	l := &live{cors: slices.Clone(o.CORS), corsAny: slices.Contains(o.CORS, "*"), maxAge: o.MaxAge, limits: o.Limits, http2: o.HTTP2, patterns: p}
 	for zone, networks := range o.Zones {
 		for _, n := range networks {
-			if p, err := parseNetwork(n); err == nil {
+			if p, err := addresses.ParseNetwork(n); err == nil {
 				l.zones = append(l.zones, zoneNetwork{p, zone})
 			}
 		}
@@ -40,7 +42,7 @@ func newLive(o Options, p patterns) *live {
 		return cmp.Or(cmp.Compare(b.network.Bits(), a.network.Bits()), cmp.Compare(a.zone, b.zone))
 	})
 	for _, n := range o.TrustedProxies {
-		if p, err := parseNetwork(n); err == nil {
+		if p, err := addresses.ParseNetwork(n); err == nil {
 			l.trusted = append(l.trusted, p)
 		}
 	}

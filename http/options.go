@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/http/internal/auth"
+	"github.com/edgecache/edgecache/internal/model/addresses"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/textfile"
 )
@@ -250,21 +251,10 @@ func (m *mistakes) tls(o TLSOptions) {
 
 func (m *mistakes) networks(key string, networks []string) {
 	for i, n := range networks {
-		if _, err := parseNetwork(n); err != nil {
+		if _, err := addresses.ParseNetwork(n); err != nil {
 			m.add(fmt.Sprintf("%s[%d]", key, i), "%w", err)
 		}
 	}
-}
-
-// parseNetwork reads a network such as 10.1.0.0/16, or a single address.
-func parseNetwork(s string) (netip.Prefix, error) {
-	if p, err := netip.ParsePrefix(s); err == nil {
-		return p.Masked(), nil
-	}
-	if a, err := netip.ParseAddr(s); err == nil {
-		return netip.PrefixFrom(a.Unmap(), a.Unmap().BitLen()), nil
-	}
-	return netip.Prefix{}, fmt.Errorf("%q: an address or a network like 10.1.0.0/16 expected", s)
 }
 
 func (m *mistakes) limits(l Limits) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/http/internal/auth"
+	"github.com/edgecache/edgecache/internal/model/addresses"
 	"github.com/edgecache/edgecache/internal/model/unmatched"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -51,7 +52,7 @@ func newPatterns(o Options, a AdminOptions, old patterns) (p patterns) {
 
 func addNetworks(to *unmatched.Patterns[netip.Addr], key string, networks []string) {
 	for _, text := range networks {
-		network, _ := parseNetwork(text) // the options are valid
+		network, _ := addresses.ParseNetwork(text) // the options are valid
 		to.Add(key, text, network.Contains)
 	}
 }

@@ -18,6 +18,8 @@ type MirrorStatus struct {
 	AdvisedProfile string `json:"advised_profile,omitempty"`
 	// StrangerBanned says that the origin of a web site refuses the node's stranger what it gives to visitors without cookies.
 	StrangerBanned bool `json:"stranger_banned,omitempty"`
+	// RefusedPurges tells people of the last PURGE requests without a token that were refused, and of the remedy.
+	RefusedPurges []string `json:"refused_purges,omitempty"`
 	// Service is the name of the service that is the origin, if it is one.
 	Service string `json:"service,omitempty"`
 	// Servers are those of an origin that is balanced. A service has one for each healthy instance.

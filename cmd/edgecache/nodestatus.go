@@ -178,6 +178,9 @@ func printMirrors(w io.Writer, mirrors []registry.MirrorStatus) {
 				term.WriteWrapped(w, term.Clean(fmt.Sprintf("mirror %s: "+format, m.Name, strings.Join(headers, ", "))))
 			}
 		}
+		for _, refused := range m.RefusedPurges {
+			say("%s", []string{refused})
+		}
 		say("requests bypass the cache until vary has %s", m.MissingVary)
 		say("requests with %s bypass the cache, because that is named like a credential", m.CredentialHeaders)
 		say("each request has a new %s, and so misses; if responses do not depend on it, add it to forward", m.ChangingHeaders)

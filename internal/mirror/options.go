@@ -62,6 +62,7 @@ type Options struct {
 	ListenTLS   door.TLS         `yaml:"listen_tls,omitempty"`
 	HTTP2       bool             `yaml:"http2,omitempty"`        // with TLS, clients may choose HTTP/2
 	ServerNames registry.Strings `yaml:"server_names,omitempty"` // further hosts by which requests choose the mirror
+	PurgeFrom   registry.Strings `yaml:"purge_from,omitempty"`   // addresses and networks whose PURGE needs no token
 
 	// ErrorPage names a file that clients get in place of the node's own errors in an outage.
 	ErrorPage string `yaml:"error_page,omitempty"`
@@ -340,7 +341,7 @@ func (o *Options) checkListener() error {
 	if t := o.ListenTLS; t != (door.TLS{}) && (t.Cert == "" || t.Key == "") {
 		errs = append(errs, errors.New("listen_tls: both cert and key expected"))
 	}
-	return errors.Join(errs...)
+	return errors.Join(append(errs, o.checkPurgeFrom())...)
 }
 
 func (o *Options) checkCredentials() error {

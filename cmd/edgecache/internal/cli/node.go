@@ -31,6 +31,7 @@ func ConfigFlags(c *cobra.Command, s *config.Source) {
 	ofOrigin.StringArrayVar(&o.Headers, "header", nil, "header for the origin, like 'X-Api-Key: ${env.API_KEY}'; repeatable")
 	ofOrigin.StringArrayVar(&o.Handlers, "handler", nil, "script, module or folder of a Cloudflare Worker that answers the mirror's requests; repeatable")
 	ofOrigin.StringVar(&o.ClientTokenFile, "client-token-file", "", "file with a token that clients need to read through the mirror, or '${env.NAME}'")
+	ofOrigin.StringArrayVar(&o.PurgeFrom, "purge-from", nil, "address or network of an application whose PURGE requests need no token; repeatable")
 	c.Flags().AddFlagSet(ofOrigin)
 	_ = c.RegisterFlagCompletionFunc("profile", cobra.FixedCompletions(config.Profiles(), cobra.ShellCompDirectiveNoFileComp)) // the flag exists
 	c.PreRunE = func(cmd *cobra.Command, _ []string) (err error) {

@@ -31,6 +31,7 @@ type LeafMirror struct {
 
 	RequireToken bool             `yaml:"require_token,omitempty"`
 	ServerNames  registry.Strings `yaml:"server_names,omitempty"` // besides those of the parent
+	PurgeFrom    registry.Strings `yaml:"purge_from,omitempty"`
 
 	Domains        registry.Strings `yaml:"domains,omitempty"`
 	ListenRedirect string           `yaml:"listen_redirect,omitempty"`
@@ -42,7 +43,7 @@ type LeafMirror struct {
 func (l *LeafMirror) Options() mirror.Options {
 	return mirror.Options{Name: l.Name, Listen: l.Listen, ListenTLS: l.ListenTLS, Addresses: l.Address, Balance: l.Balance, TokenFile: l.TokenFile,
 		TLS: l.TLS, MaxUpload: l.MaxUpload, ErrorPage: l.ErrorPage, RequireToken: l.RequireToken, ServerNames: l.ServerNames, HTTP2: l.HTTP2,
-		Domains: l.Domains, ListenRedirect: l.ListenRedirect}.WithDefaults()
+		Domains: l.Domains, ListenRedirect: l.ListenRedirect, PurgeFrom: l.PurgeFrom}.WithDefaults()
 }
 
 func (l *LeafMirror) fields() []strictyaml.Field { return strictyaml.Fields(reflect.ValueOf(l).Elem()) }

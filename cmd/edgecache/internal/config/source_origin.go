@@ -30,7 +30,7 @@ type Origin struct {
 	Address string // "": there is no such mirror
 
 	Listen, TTL, Profile, Credentials, TokenFile string
-	Hosts, Domains                               []string
+	Hosts, Domains, PurgeFrom                    []string
 	Headers                                      []string // each as in Name: value
 	Handlers                                     []string // each a plugin
 
@@ -89,6 +89,10 @@ func (f Origin) addTo(m *strictyaml.Mistakes, c *Config) {
 		set("balance", &o.Balance, "--balance", "true")
 	}
 	set("hosts", &o.Hosts, "--hosts", strings.Join(f.Hosts, ","))
+	if slices.Contains(f.PurgeFrom, "") {
+		m.Add("", "--purge-from is empty; an address or a network like 10.1.0.0/16 expected")
+	}
+	set("purge_from", &o.PurgeFrom, "--purge-from", strings.Join(f.PurgeFrom, ","))
 	if len(f.Headers) > 0 {
 		set("headers", &o.Headers, "--header", "{}")
 	}

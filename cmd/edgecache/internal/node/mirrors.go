@@ -35,6 +35,7 @@ type mirrors struct {
 	standardSockets bool
 	config          atomic.Pointer[config.Config] // that has taken effect last
 	lineages        lineages
+	deploys         deploys
 	results         *server.Results // of all handlers
 	keeper          *acme.Keeper    // has the certificates of domains
 
@@ -65,6 +66,9 @@ func (n *Node) mirrorSetups(cfg *config.Config, opened sources) (setups []server
 			Backend: o.IsBackend(), Prefixes: n.prefixesOf, PeerLacksLogins: n.peerLacksLogins}
 		if origin, ok := opened[o.Name].Adapter.(*upstream.Source); ok {
 			s.Upstream, s.Shared = origin, n.shared(opened, o.Name)
+			if origin.Naming().Service != nil {
+				origin.Track(n.trackerOf(o.Name))
+			}
 		} else {
 			s.Upstream = nowhere(fmt.Sprintf("this request must go to the origin, and this leaf has no way there; set mirrors.%s.address", o.Name))
 		}
@@ -382,6 +386,7 @@ func (m *mirrors) status(requests *traffic.Ledger) (list []registry.MirrorStatus
 		list = append(list, registry.MirrorStatus{
 			Name: p.name, Listen: p.addr(), Requests: s.Requests, Passed: s.Passed, MissingVary: s.Unkeyed, StrangerBanned: s.StrangerBanned,
 			CredentialHeaders: s.Credentials, ChangingHeaders: s.Changing, AdvisedProfile: m.advisedProfile(p.name, requests), Fetches: s.Fetches,
+			RefusedPurges: p.server.RefusedPurges(),
 		})
 	}
 	return list

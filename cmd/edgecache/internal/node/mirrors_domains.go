@@ -81,7 +81,7 @@ func (n *Node) serveDomains(setups []server.Setup, ports []*mirrorPort, plain re
 		}
 		_, port, _ := net.SplitHostPort(ports[i].addr()) // a mirror with domains has one
 		for _, name := range o.Domains {
-			sites[from][name] = redirect.Site{Port: port, HasCertificate: func() bool { return !o.OrdersCertificates() || n.mirrors.keeper.Certificate(name) != nil }}
+			sites[from][name] = redirect.Site{Port: port, Mirror: ports[i].server, HasCertificate: func() bool { return !o.OrdersCertificates() || n.mirrors.keeper.Certificate(name) != nil }}
 			if o.OrdersCertificates() {
 				ordered = append(ordered, acme.Domain{Name: name, Listen: from.Addr()})
 			}

@@ -27,6 +27,7 @@ var notForLeaves = map[string]string{
 	"listen_tls":      "it belongs to the port",
 	"listen_redirect": "it belongs to the port",
 	"http2":           "it belongs to the port",
+	"purge_from":      "it belongs to the port, and an address means another host in a leaf's network",
 	"max_upload":      "it belongs to the port",
 	"domains":         "a leaf orders its own certificates, and learns these as server_names",
 	"error_page":      "it names a file on the member's machine",

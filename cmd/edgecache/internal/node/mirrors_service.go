@@ -28,7 +28,7 @@ func (n *Node) serviceOrigins() iter.Seq2[string, *upstream.Source] {
 	}
 }
 
-// followServices calls [upstream.Source.Follow] until the node closes.
+// followServices calls [upstream.Source.Follow], and acts on deploys, until the node closes.
 func (n *Node) followServices() {
 	n.repeat(checkAddressesEvery, func(ctx context.Context) {
 		var lookups sync.WaitGroup
@@ -36,6 +36,7 @@ func (n *Node) followServices() {
 			lookups.Go(func() { origin.Follow(ctx) })
 		}
 		lookups.Wait()
+		n.invalidateReplaced(ctx)
 	})
 }
 

@@ -52,7 +52,6 @@ func TestCopiesOutlastTheInstancesOfAServiceAndAReload(t *testing.T) {
 	writeInstances(t, path, nextEntry)
 	old.Close()
 	n.willAnswer(t, "200 next", "POST /form")
-	n.mustAnswer(t, "200 old", "GET /page")
 	if m := n.Status().Mirrors[0]; m.Service != "web" || len(m.Servers) != 1 || m.Servers[0].Address != next.URL || m.Servers[0].Requests == 0 {
 		t.Errorf("the status has the service %q with %+v", m.Service, m.Servers)
 	}

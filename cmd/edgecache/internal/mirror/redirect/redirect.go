@@ -1,5 +1,5 @@
 // Package redirect is the port without TLS of the mirrors that have domains. It sends clients to
-// HTTPS, and answers the challenges of a certificate authority. No request reaches a mirror through it.
+// HTTPS, and answers the challenges of a certificate authority. Only a PURGE reaches a mirror through it.
 package redirect
 
 import (
@@ -28,6 +28,7 @@ const (
 type Site struct {
 	Port           string // of HTTPS
 	HasCertificate func() bool
+	Mirror         Mirror
 }
 
 // A Responder returns the response for the token of a challenge, or "".
@@ -84,9 +85,13 @@ func (p *Port) answer(w http.ResponseWriter, r *http.Request) {
 	site, known := (*p.sites.Load())[name]
 	switch {
 	case !known:
+		p.noteStray(r)
 		refuse(w, http.StatusMisdirectedRequest, "Host %.100q is no domain of this port; add it to the domains of a mirror", r.Host)
-	case !strings.HasPrefix(target, "/"): // it would go on with the host of Location
+	case r.Method == http.MethodConnect, !strings.HasPrefix(target, "/"): // it would go on with the host of Location
+		p.noteStray(r)
 		refuse(w, http.StatusBadRequest, "a path expected")
+	case isApplicationsPurge(r):
+		handOver(w, r, site.Mirror)
 	case !site.HasCertificate():
 		showErrorPage(w, name+" has no certificate yet; edgecache status says why")
 	default:

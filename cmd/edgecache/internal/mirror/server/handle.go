@@ -20,6 +20,10 @@ const methodPurge = "PURGE"
 // handle answers a request whose head was read.
 func (c *conn) handle() {
 	scope := c.scope()
+	if scope == door.Invalidate && c.token() == "" {
+		c.purgeByAddress()
+		return
+	}
 	c.answerAdmitted(scope, c.admit(scope))
 }
 
@@ -59,7 +63,7 @@ func (c *conn) answerAdmitted(scope string, err error) {
 	case scope == door.Write:
 		err = c.write()
 	default:
-		err = c.purge()
+		err = c.purge(registry.ModeHard)
 	}
 	if err == nil {
 		if c.counted.Reason != "" || scope == door.Write {
@@ -115,16 +119,17 @@ func (c *conn) admit(scope string) error {
 			return err
 		}
 	}
+	if scope == door.Invalidate { // its target may be a pattern, which [conn.purged] checks
+		return nil
+	}
 	r.target = mirror.WithoutSingleDots(r.target)
 	if err := mirror.CheckTarget(r.target); err != nil {
 		return malformed(err.Error())
 	}
 	r.target = mirror.Encoded(r.target)
-	if scope != door.Invalidate {
-		c.scratch = appendJudged(c.scratch[:0], r.target)
-		if err = cmp.Or(c.guest.Judge(asString(c.scratch)), c.chooseHandler(asString(c.scratch))); c.handler == nil {
-			err = cmp.Or(err, c.rewrite())
-		}
+	c.scratch = appendJudged(c.scratch[:0], r.target)
+	if err = cmp.Or(c.guest.Judge(asString(c.scratch)), c.chooseHandler(asString(c.scratch))); c.handler == nil {
+		err = cmp.Or(err, c.rewrite())
 	}
 	if own || c.setup.own {
 		r.drop("Authorization")

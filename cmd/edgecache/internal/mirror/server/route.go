@@ -150,6 +150,12 @@ func (c *conn) findAsProxy(mirrors []*Server) (*Server, *refusal) {
 		return nil, malformed("a path expected, or a URL with http:// and without a user")
 	}
 	to, site := having(mirrors, mirror.WithoutUsualPort(host), target)
+	if to == nil && r.method == methodPurge { // MediaWiki sends the URL that visitors use, whose host the mirror need not know
+		c.setTarget("", target)
+		r.drop("Host")
+		r.fields = append(r.fields, mirror.Field{Name: "Host", Value: host})
+		return c.find(mirrors)
+	}
 	if to == nil {
 		return nil, refuse(http.StatusBadRequest, "no single mirror of this port has this URL of %.100s, and a mirror is no proxy for others; "+
 			"a URL below address, server_names or hosts expected", host)

@@ -21,7 +21,9 @@ const (
 	forImage      = "Accept: image/webp,*/*;q=0.8"
 )
 
-func isStrangers(r *http.Request) bool { return strings.Contains(r.UserAgent(), "compatible; edgecache") }
+func isStrangers(r *http.Request) bool {
+	return strings.Contains(r.UserAgent(), "compatible; edgecache")
+}
 
 // A site is a node with a stranger.
 type site struct {

@@ -26,17 +26,18 @@ const (
 // heedStatus takes the status with which the origin has just answered a read of a web site, before the
 // visitor gets it. Once anybody has been told that a page is gone, no outage may bring it back.
 func (c *conn) heedStatus(status int) {
-	if !c.setup.hasStranger || !c.request.reads() {
+	if !c.setup.Website || !c.request.reads() {
 		return
 	}
 	c.server.stranger.Earn()
-	task := mirror.TaskGone
-	if status != http.StatusNotFound && status != http.StatusGone {
-		if task = mirror.TaskRefused; !mirror.IsRefusal(status) && !mirror.IsRedirect(status) {
-			return
-		}
+	var task mirror.Task
+	switch {
+	case status == http.StatusNotFound, status == http.StatusGone:
+		task = mirror.TaskGone
+	case c.setup.hasStranger && (mirror.IsRefusal(status) || mirror.IsRedirect(status)):
+		task = mirror.TaskRefused
 	}
-	if c.setup.Rule(c.request.target).Pass {
+	if !task.Reports() || c.setup.Rule(c.request.target).Pass {
 		return
 	}
 	if c.setup.ClientCredential(c.request.fields) != "" { // otherwise the cache has seen the answer

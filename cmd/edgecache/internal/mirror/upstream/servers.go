@@ -78,7 +78,11 @@ func (s *servers) RoundTrip(req *http.Request) (*http.Response, error) {
 		return s.authorize(s.equals[0].Transport).RoundTrip(req)
 	}
 	send := func(ctx context.Context, to *outbound.Server) (*http.Response, error) { return s.send(ctx, req, to) }
-	if s.repeats || onlyReads(req) && req.Body == nil && req.Header["Upgrade"] == nil {
+	isPlainRead := onlyReads(req) && req.Body == nil && req.Header["Upgrade"] == nil
+	if isPlainRead && s.service != nil && asksForFile(req) {
+		return s.readFile(ctx, send)
+	}
+	if s.repeats || isPlainRead {
 		return s.route(ctx).Read(ctx, 0, s.patience, send)
 	}
 	return s.route(ctx).Write(ctx, send)

@@ -17,6 +17,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/mirror/turnover"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/model/addresses"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
@@ -44,6 +45,7 @@ type service struct {
 	log       *slog.Logger
 	list      *outbound.Servers
 	open      func(base *url.URL) http.RoundTripper
+	tracker   atomic.Pointer[turnover.Tracker] // nil: nobody follows its deploys
 
 	replacing sync.Mutex                // makes list and last change together
 	last      atomic.Pointer[instances] // nil: there was no lookup
@@ -53,7 +55,8 @@ type service struct {
 type instances struct {
 	record  *registry.Record   // nil: the lookup has failed
 	servers []*outbound.Server // for each instance of record; nil: it can get no request
-	problem error              // why none can; nil: one can
+	listed  []turnover.Instance
+	problem error // why none can; nil: one can
 }
 
 // held returns the instances for a request. It waits for the registry only if the cache has no
@@ -126,22 +129,28 @@ func (s *service) note(rec *registry.Record) *instances {
 	if last := s.last.Load(); last != nil && last.record == rec {
 		return last
 	}
-	var selection registry.Selection
-	selected := s.Select
-	selected.Health = registry.HealthWarning
-	selected.Apply(rec, &selection)
-	selection.Expand(rec)
+	selected := s.selectedIn(rec, registry.HealthWarning)
 	bases := map[int32]*url.URL{}
-	for _, at := range selection.Picks {
+	for _, at := range selected {
 		if base := s.baseOf(&rec.Instances[at]); base != nil {
 			bases[at] = base
 		}
 	}
-	next := &instances{record: rec, servers: make([]*outbound.Server, len(rec.Instances))}
+	next := &instances{record: rec, servers: make([]*outbound.Server, len(rec.Instances)), listed: s.listedIn(rec)}
 	if len(bases) == 0 {
-		next.problem = s.notSent(s.lack(rec, len(selection.Picks)))
+		next.problem = s.notSent(s.lack(rec, len(selected)))
 	}
 	return s.replace(next, bases)
+}
+
+// selectedIn returns the positions of the instances that the address selects, down to this health.
+func (s *service) selectedIn(rec *registry.Record, worst registry.Health) []int32 {
+	var selection registry.Selection
+	selected := s.Select
+	selected.Health = worst
+	selected.Apply(rec, &selection)
+	selection.Expand(rec)
+	return selection.Picks
 }
 
 // lack says why no instance of a record can get requests, although so many are selected.
@@ -173,6 +182,7 @@ func (s *service) replace(next *instances, bases map[int32]*url.URL) *instances 
 	if last := s.last.Swap(next); next.problem != nil && (last == nil || last.problem == nil) {
 		s.log.Warn("the mirror can serve only from its cache", "err", outbound.Redact(next.problem.Error()))
 	}
+	s.observeLocked()
 	return next
 }
 
@@ -268,8 +278,11 @@ func (s *service) filter(f *filtering, from *sender) error {
 // Follow looks up the origin's service, if it is one. Regular calls renew a stale copy, and keep the
 // name in use while all requests are hits, so that its copy is recent when the registry fails.
 func (s *Source) Follow(ctx context.Context) {
-	if s.reads.service != nil {
-		s.reads.service.lookUp(ctx)
+	if service := s.reads.service; service != nil {
+		service.lookUp(ctx)
+		service.replacing.Lock()
+		defer service.replacing.Unlock()
+		service.observeLocked()
 	}
 }
 
