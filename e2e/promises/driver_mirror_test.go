@@ -28,6 +28,9 @@ func openMirrored(r *run) *server {
 		if path.Base(req.URL.Path) == privateName {
 			return private(fmt.Sprint("response ", serial.Add(1)))
 		}
+		if file := path.Base(req.URL.Path); strings.HasPrefix(file, contentPrefix) {
+			return privateContent(addresses[file])
+		}
 		if name := strings.Replace(req.URL.Path[1:], "-/", "-", 1); addresses[name] != "" { // a colour is a folder
 			return record(name, addresses[name])
 		}
@@ -42,8 +45,12 @@ func openMirrored(r *run) *server {
 // mirrorEntry returns the registry of a node that has a mirror.
 func (n *node) mirrorEntry() object {
 	entry := n.run.server.entry(n.run.way(n.way))
+	rules := []object{{"path": "*", "ttl": n.ttl.String()}}
+	if n.run.driver.content && !n.old {
+		rules = append([]object{{"path": "/" + contentPrefix + "*", "ttl": "0s", "content": "file"}}, rules...)
+	}
 	return with(entry, object{"name": "r", "type": "http", "address": fmt.Sprint(entry["address"], "/", n.colour), "listen": n.mirror,
-		"timeout": "2s", "rate": 0, "rules": []object{{"path": "*", "ttl": n.ttl.String()}}})
+		"timeout": "2s", "rate": 0, "rules": rules})
 }
 
 func readMirror(n *node, name string) (answer, error) {

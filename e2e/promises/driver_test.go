@@ -72,6 +72,7 @@ type driver struct {
 	padded     bool // a node keeps the padding that serve adds to its answers in the shape small
 	longOnly   bool // the driver before it has the same name, and the short TTL
 	handled    bool // a cacheable handler answers for the mirror
+	content    bool // a rule says that some private responses of the mirror are content
 	compiles   bool // each node compiles its plugin for seconds
 }
 
@@ -118,6 +119,8 @@ var drivers = []*driver{
 		also: []string{"slow-leaves/long/unasked+confirmed+forgotten"}},
 	{name: "consul-keys", registry: "consul", kind: keys, open: openConsulKeys, installs: []string{"consul"}, follows: true, listFollows: true, alive: 2 * time.Minute,
 		few: []string{"one/short/dead+verify+empty", "alike/long/reload+kill+hard", "behind/long/dead+restored"}},
+	{name: "content", registry: "http", kind: mirrored, open: openMirrored, unlisted: true, content: true,
+		few: []string{"leaves/short/withdrawn"}},
 	{name: "dns", registry: "wasm", kind: service, open: openDNS, installs: []string{"resolvers"}, plainNames: true, unlisted: true, newPlugin: true,
 		few: []string{"alike/short/hung+dead+kill"}},
 	{name: "docker", registry: "wasm", kind: service, open: openDocker, installs: []string{"docker"}, follows: true, alive: 2 * time.Minute, newPlugin: true,

@@ -132,7 +132,8 @@ func planned() []scenario {
 func quickCases() (cases []scenario) {
 	for _, s := range settings() {
 		longest := s.ttl == longTTL || !s.driver.follows
-		if s.driver.installs == nil && s.shape.name == "alike" && longest {
+		isQuick := s.driver.installs == nil && !s.driver.content // these faults would only repeat the case of http
+		if isQuick && s.shape.name == "alike" && longest {
 			cases = append(cases, s.then(faultNamed("dead")).then(faultNamed("kill")))
 		}
 	}
