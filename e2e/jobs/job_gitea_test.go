@@ -30,12 +30,10 @@ func giteaJobs(g *gitea) (all []job) {
 			case "gitea-api":
 				// An API may hand out a secret to each caller, so only its operator can say that it does not.
 				j.flags = []string{"--set", "registries.origin.ignore_private=true"}
-			case "gitea-git-node-login", "gitea-git-own-login":
-				j.flags = []string{"--set", "registries.origin.rules=" + sparingGit}
 			case "gitea-maven-own-login":
-				mvn := j.clients[0]
-				mvn.script = strings.Replace(mvn.script, "</server>", mavenHeader+"</server>", 1)
-				j.clients = []client{mvn}
+				// Maven asks for the list, three POMs and three jars without its login first. nginx refuses every
+				// such request itself, and so would also refuse a public package. A node asks once for each URL.
+				j.challenges = 7
 			}
 			all = append(all, j)
 		}
@@ -77,7 +75,8 @@ npm install --global --prefix tools demo; tools/bin/demo >got/payload`)
 func giteaPip() job {
 	return team("pip", `\.whl$`, writer{program: "python-clients/bin/uv",
 		setup: `PATH=$ROOT/bin:$PATH index=api/packages/$TEAM/pypi
-export UV_DEFAULT_INDEX=http://${PASSWORD:+any:$PASSWORD@}$HOST/$index/simple/ UV_HTTP_RETRIES=0 UV_NO_CONFIG=1 UV_PYTHON_DOWNLOADS=never PIP_CONFIG_FILE=/dev/null`,
+[ -z "$PASSWORD" ] || echo "machine ${HOST%:*} login any password $PASSWORD" >~/.netrc
+export UV_DEFAULT_INDEX=http://$HOST/$index/simple/ UV_HTTP_RETRIES=0 UV_NO_CONFIG=1 UV_PYTHON_DOWNLOADS=never PIP_CONFIG_FILE=/dev/null`,
 		files: func(e edition) map[string]string {
 			name, wheel, _ := wheelOf(e)
 			return map[string]string{name: wheel, "pyproject.toml": "[project]\nname = 'app'\nversion = '1'\nrequires-python = '>=3.8'\ndependencies = ['demo']\n"}
@@ -141,9 +140,6 @@ echo "source.team = {registry = '$CARGO_REGISTRIES_TEAM_INDEX', replace-with = '
 cargo install --debug --registry edge demo; cp $(ls .cargo/registry/src/*/demo-*/payload | tail -1) got`)
 }
 
-// mavenHeader sends the token at once. With a password, Maven asks without it first, and a node passes that on.
-const mavenHeader = "<configuration><httpHeaders><property><name>Authorization</name><value>Bearer $PASSWORD</value></property></httpHeaders></configuration>"
-
 // giteaMaven uploads with curl, because Maven deploys only with a plugin from outside. It has no lock file: the
 // extension has a range of versions, and the library that Maven loads with it has a fixed one.
 func giteaMaven() job {
@@ -190,11 +186,6 @@ func imageLayout(e edition) map[string]string {
 	}
 	return files
 }
-
-// sparingGit has the TTLs that the profile lacks, and nginx has: for the files of LFS, and for the
-// challenge that git provokes before each login.
-const sparingGit = `[{path: "*/info/refs", status_ttl: {401: 5m}}, {path: "*/info/lfs/objects/batch", cache_post: true},
- {path: "*/info/lfs/objects/*", ttl: 8760h, status_ttl: {401: 5m}}]`
 
 // giteaGit has the payload in LFS. Its lock is a commit, which the client fetches as CI does.
 func giteaGit() job {

@@ -51,6 +51,8 @@ type job struct {
 	route  route
 	direct bool // a leaf needs its own way to the origin, for requests that may pass
 
+	challenges int // calls beyond the budget, whose 401 nginx makes up without asking the origin
+
 	handler string // the recipe whose script runs on each node
 
 	nginx    nginxSetup
@@ -172,6 +174,7 @@ func (r *trial) fill(c cache) {
 		}
 	}
 	r.score.calls = r.score.spentOn.add(r.origin.takeCalls())
+	r.score.logins = r.job.challenges
 	if nodes, ok := c.(*site); ok && r.job.realm != "" {
 		_, realm, _ := strings.Cut(r.job.realm, ".example")
 		tokens := r.score.spentOn[fmt.Sprintf("%s: GET %s", working, realm)]

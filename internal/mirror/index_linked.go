@@ -3,6 +3,7 @@ package mirror
 import (
 	"cmp"
 	"io"
+	"net/url"
 	"path"
 	"strings"
 )
@@ -32,11 +33,19 @@ func (o *Options) LinkedFile(target string) (LinkedFile, bool) {
 }
 
 // MayLeaveBase reports whether a read of a target may be answered from a path outside the base path, provided
-// that the origin points there. The node's own credential was given only for the base path.
+// that the origin points there. The node's own credential was given only for the base path, and a link does not widen
+// that: publishers write parts of an index, so one of them could link to the packages of any other repository on the host.
 func (o *Options) MayLeaveBase(target, file string) bool {
 	hasBase := strings.Count(cmp.Or(o.ParentAddress, o.Address), "/") > len("//")
 	isPackage := CheckTarget(file) == nil && (IsPackage(packageOf(file)) || isCrate(file))
 	return hasBase && !o.Lends() && isPackage && o.ContentOf(target) == ContentFile
+}
+
+// IsBeyondLogin reports whether the node logs in to the host of a URL, but only for other paths.
+func (o *Options) IsBeyondLogin(u *url.URL) bool {
+	x := o.newIndex("/")
+	_, served := x.pathOf(destination{url: u})
+	return o.Lends() && x.isAtOrigin(u) && !served
 }
 
 // packageOf takes off the endings that pip and Helm add to a link, to get a file that describes the package.

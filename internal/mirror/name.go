@@ -90,12 +90,15 @@ func (o *Options) AppendDigest(name []byte, h Fields) []byte {
 // apart from Authorization and Cookie. It sorts h, because the order of headers means nothing.
 func (o *Options) appendHidden(dst []byte, h Fields) []byte {
 	h.Sort()
+	identities := h.Identities()
 	for _, f := range h {
 		switch role := o.RoleOf(f); {
 		case f.Name == contentField && h.hasKey():
 			dst = Field{Name: contentField}.appendLine(dst)
 		case role == RoleHashed && f.Name == "Forwarded" && !o.Former:
 			dst = append(appendWithoutAddresses(append(dst, "Forwarded:"...), f.Value), '\n')
+		case role == RoleHashed && slices.Contains(identities, f.Name):
+			dst = Field{f.Name, userOf(f.Value)}.appendLine(dst)
 		case role == RoleHashed, role == RoleCredential && !IsCredential(f.Name):
 			dst = f.appendLine(dst)
 		}

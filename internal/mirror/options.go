@@ -84,6 +84,9 @@ type Options struct {
 	MaxUpload     registry.Size    `yaml:"max_upload"`
 	Rules         []Rule           `yaml:"rules,omitempty"`
 
+	// IdentityHeaders have a JWT whose user is a part of the name, see [Options.WithIdentities].
+	IdentityHeaders registry.Strings `yaml:"identity_headers,omitempty"`
+
 	// Contents have the key `content` of Rules. WithDefaults moves it here.
 	Contents []ContentRule `yaml:"-"`
 	// Address is the first of Addresses, and stands for the origin. WithDefaults sets it, unless they are empty.
@@ -148,7 +151,7 @@ func (o Options) WithDefaults() Options {
 	if rules, contents := SplitRules(o.Rules); contents != nil {
 		o.Rules, o.Contents = rules, contents
 	}
-	o.Vary, o.Forward = canonical(o.Vary), canonical(o.Forward)
+	o.Vary, o.Forward, o.IdentityHeaders = canonical(o.Vary), canonical(o.Forward), canonical(o.IdentityHeaders)
 	if len(o.Headers) > 0 {
 		o.Replaced = canonical(slices.Collect(maps.Keys(o.Headers)))
 	}
@@ -245,6 +248,7 @@ func (o Options) Validate() error {
 	for _, name := range o.Forward {
 		errs = append(errs, o.checkHeader("forward", name))
 	}
+	errs = append(errs, o.checkIdentityHeaders())
 	if _, fixed := o.configured("Host"); fixed && o.PreserveHost {
 		errs = append(errs, errors.New("preserve_host: it sends the client's Host, and headers would replace that; one of them expected"))
 	}

@@ -10,6 +10,9 @@ import (
 // mostHosts bounds the hosts that a group names.
 const mostHosts = 4
 
+// ShortenAddress is the remedy for a [traffic.Detour] with Outside.
+const ShortenAddress = "the node's login goes only to paths below `address` (`--origin`), so shorten that until it includes the files, and move the rest to the clients' URL"
+
 // lastingDetours returns the indices of the reads whose list still sends clients past the mirror. They count even if they
 // lie before the span: a client may keep a list for long, and the node sees none of the downloads that follow from it.
 func lastingDetours(reads []traffic.Read) map[int]bool {
@@ -30,21 +33,26 @@ func lastingDetours(reads []traffic.Read) map[int]bool {
 
 // describeDetours returns the text and the remedy of the group [PastMirror].
 func (o *Outage) describeDetours(group []*demand) (text, remedy string) {
-	var all, unlisted []string
+	var all, unlisted, remedies []string
+	outside := false
 	for _, d := range group {
 		detour := d.blamed()[0].newest.Detour
 		if detour == nil { // the marker of another node may have any reason
 			continue
 		}
+		outside = outside || detour.Outside
 		if all = append(all, detour.To); detour.Unlisted {
 			unlisted = append(unlisted, detour.To)
 		}
 	}
+	if outside {
+		remedies = append(remedies, ShortenAddress)
+	}
 	if unlisted != nil {
-		remedy = "if the origin keeps its files there, add " + someOf(unlisted) + " to `hosts` (`--hosts`)"
-		if o.OfLeaf {
-			remedy = onMembers + remedy
-		}
+		remedies = append(remedies, "if the origin keeps its files there, add "+someOf(unlisted)+" to `hosts` (`--hosts`)")
+	}
+	if remedy = strings.Join(remedies, "; "); remedy != "" && o.OfLeaf {
+		remedy = onMembers + remedy
 	}
 	return "a link or a redirect sends clients past the mirror, to " + someOf(all), remedy
 }

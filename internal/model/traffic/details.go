@@ -33,6 +33,7 @@ type Detour struct {
 	To       string // the scheme and the host
 	Redirect bool   // otherwise it is a link in a list
 	Unlisted bool   // the mirror would serve the file if the key `hosts` had To
+	Outside  bool   // To is the origin, whose login a second host would not get, so the key `address` must include the file
 }
 
 // Detail returns the details, or the zero value.

@@ -29,8 +29,8 @@ var notInShape = append(freshnessKeys(),
 	// These concern the port of a mirror.
 	"http:listen", "http:listen_tls.cert", "http:listen_tls.key", "http:listen_tls.client_ca", "http:max_upload", "http:require_token",
 	"http:server_names", "http:http2", "http:domains", "http:listen_redirect", "http:error_page", "http:purge_from",
-	// Its entries have names of their own.
-	"http:fetch_as_stranger",
+	// Their entries have names of their own.
+	"http:fetch_as_stranger", "http:identity_headers",
 	// The keys that it stands for count.
 	"http:profile",
 

@@ -5,6 +5,8 @@
 credentials: private
 # These tell no tenant, so the origin's Vary decides. Any header that the node does not know stays in the cache key.
 forward: [Accept-Charset, Accept-Language, Content-Language, Content-Type, Date, X-Requested-With]
+# Grafana renews each user's token every ten minutes. In an outage, the new token gets that user's entries.
+identity_headers: [X-Grafana-Id]
 rules:
   # Clients send queries by POST, because they may be long.
   - {path: "*/api/v1/query", cache_post: true}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // indexed starts a node for /simple of an origin whose files lie elsewhere. The body of a file is its path and its reader's login.
@@ -68,9 +69,16 @@ func TestTheNodesLoginFollowsNoLinkOutOfTheBasePath(t *testing.T) {
 	n := indexed(t, func(c *config) {
 		c.mirror.Token, c.http.Tokens = "of-the-node", append(c.http.Tokens, token("ci", "read"))
 	})
+	ledger := n.ports.Door("api", "127.0.0.1:0", false).Traffic()
+	ledger.Add("api")
 	if r := n.expect(200, "GET /a/", bearer("ci")); !strings.Contains(r.body, n.origin.URL+"/files/a.whl") {
 		t.Error(r)
 	}
+	testkit.Until(t, "the log advises a shorter address, and no second host", func() bool {
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		return strings.Contains(n.log.String(), "shorten") && !strings.Contains(n.log.String(), "--hosts")
+	})
 	n.ask("GET /a/~linked/files/a.whl", bearer("ci"))
 	n.expect(302, "GET /a.whl?to=/files/a.whl", bearer("ci"))
 	n.expectNoCallOutside("/simple/")

@@ -92,6 +92,7 @@ func (c *conn) nameQuery(directives requestDirectives, private bool) (pass mirro
 	}
 	c.query = registry.Query{MaxAge: directives.maxAge, Private: private}
 	c.counted.MaxAge, c.counted.HasMaxAge = directives.maxAge, directives.maxAge >= 0
+	c.nameByUser()
 	if c.variant = (variant{}); !c.setName() {
 		return reasonName
 	}
@@ -134,7 +135,7 @@ func (c *conn) readOnce() error {
 	if waited := got.Details&registry.DetailVerifyTimeout != 0; c.needsPlain(&got) && !waited {
 		got = c.lookUpPlain(got)
 	}
-	if c.cannotPass(&got) { // a fetch of its own brings the response over the link
+	if c.cannotPass(&got) || c.mayMeetChallenge(&got) { // a fetch of its own brings the response, also over the link
 		c.query.MaxAge = 0
 		var spare *registry.Answer
 		if got, spare = c.fetchUnlessFailing(&got); spare != nil {
@@ -170,7 +171,7 @@ func (c *conn) metOtherParent(got *found, next *setup) bool {
 // readCached answers a request with only-if-cached.
 func (c *conn) readCached() error {
 	c.query.OnlyCached, c.query.Timeout = true, c.setup.Timeout
-	a, err := c.guest.Lookup(c.server.base, &c.query)
+	a, err := c.lookUpHeld()
 	if c.selectOwn(&found{Answer: a, err: err}) {
 		return c.readCached()
 	}
@@ -185,7 +186,7 @@ func (c *conn) readCached() error {
 // glance looks at what the cache holds, and begins no fetch.
 func (c *conn) glance() (got found) {
 	c.query.OnlyCached, c.query.Tentative, c.query.Timeout = true, true, glanceTimeout
-	got.Answer, got.err = c.guest.Lookup(c.server.base, &c.query)
+	got.Answer, got.err = c.lookUpHeld()
 	if c.selectOwn(&got) {
 		return c.glance()
 	}

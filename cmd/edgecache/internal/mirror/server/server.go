@@ -206,7 +206,7 @@ func cachingOf(o *mirror.Options) string {
 	for i := range rules {
 		rules[i].StaleIfError = nil // the forecast judges ages anew
 	}
-	return outbound.Identity(o.Credentials, o.Forward, o.Vary, o.MaxBody, o.StorePrivate, o.IgnorePrivate, o.ContainerRegistry, o.StaleWhileRevalidate, rules,
+	return outbound.Identity(o.Credentials, o.Forward, o.Vary, o.IdentityHeaders, o.MaxBody, o.StorePrivate, o.IgnorePrivate, o.ContainerRegistry, o.StaleWhileRevalidate, rules,
 		o.Website, o.FetchAsStranger, o.IgnoreCookies, o.SessionCookies, o.Contents, o.Hosts)
 }
 

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/model/coverage"
 	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -134,7 +135,8 @@ func (c *conn) appendDetour(found []traffic.Detour, link string, redirect bool) 
 		return found
 	}
 	wouldFollow := c.request.reads() && (redirect || c.relinking.mark != "")
-	return append(found, traffic.Detour{To: to, Redirect: redirect, Unlisted: wouldFollow && !c.setup.hosts.Have(u)})
+	unserved, outside := wouldFollow && !c.setup.hosts.Have(u), c.setup.IsBeyondLogin(u)
+	return append(found, traffic.Detour{To: to, Redirect: redirect, Unlisted: unserved && !outside, Outside: unserved && outside})
 }
 
 // startOf returns the unpacked start of a body. It does not wait for the origin, and returns false if that has cut it short.
@@ -179,6 +181,9 @@ func (s *Server) logDetour(d *traffic.Detour) {
 		return
 	}
 	text := "a link or a redirect sends clients past the mirror, so their downloads are not cached"
+	if d.Outside {
+		text += "; " + coverage.ShortenAddress
+	}
 	if d.Unlisted {
 		text += "; if the origin keeps its files on this host, add it to `hosts` (--hosts)"
 	}

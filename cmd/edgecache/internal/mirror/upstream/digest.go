@@ -40,16 +40,20 @@ func (f *fetch) checkOfRegistry(h http.Header) func(*io.SectionReader) error {
 	signed := strings.HasSuffix(mirror.MediaType(h), "+prettyjws") // the digest of Docker's first format leaves out the signatures
 	return func(body *io.SectionReader) error {
 		if want != "" && !signed {
-			if !matches(want, body) && !(mirror.IsGzip(h) && matches(want, unpacked(body))) {
-				return errDigest
-			}
-			return nil
+			return checkDigest(want, h, body)
 		}
 		if mirror.IsGzip(h) {
 			return checkJSON(unpacked(body))
 		}
 		return checkJSON(body)
 	}
+}
+
+func checkDigest(want digest.Digest, h http.Header, body *io.SectionReader) error {
+	if matches(want, body) || mirror.IsGzip(h) && matches(want, unpacked(body)) {
+		return nil
+	}
+	return errDigest
 }
 
 func matches(want digest.Digest, body io.Reader) bool {

@@ -171,6 +171,7 @@ func (f *fetch) answer(ctx context.Context, resp *http.Response) (*registry.Reco
 	f.nameDigest(resp, got.document)
 	mirror.MarkSettings(resp.Header, f.settings)
 	mirror.MarkSlow(resp.Header, time.Since(f.began), f.held, confirmed)
+	mirror.MarkTokens(resp.Header, f.ticket.Fields())
 	mirror.MarkSelection(resp.Header, f.selection(resp.Header))
 	rec := f.options.NewRecord(f.name, resp.StatusCode, resp.Header, got.document, v.age)
 	if f.wish != nil || f.options.ContainerRegistry { // these add tags to those of the response

@@ -29,6 +29,9 @@ func judge(o *mirror.Options, name string, rule *mirror.Rule, status int, h http
 		expires = nil
 	}
 	ttl, ruled := rule.TTLOf(status)
+	if !ruled {
+		ttl, ruled = ttlOfContent(o, name, status, h)
+	}
 	if o.Website && (cc.NoStore || cc.NoCache) { // one TTL covers a whole site, and so also its personal pages
 		ttl, ruled = 0, false
 	}
@@ -91,7 +94,10 @@ func judge(o *mirror.Options, name string, rule *mirror.Rule, status int, h http
 func (s *Source) WindowSources(rec *registry.Record) (fresh, served string) {
 	const origin = "the origin's headers"
 	rule := s.options.RuleOfName(rec.Key.Name)
+	_, byContent := ttlOfContent(&s.options, rec.Key.Name, mirror.Status(rec), s.options.Head(rec).Header())
 	switch ttl, ruled := rule.TTLOf(mirror.Status(rec)); {
+	case !ruled && byContent && rec.Wishes.TTL > 0:
+		fresh = "the key content of a rule"
 	case !ruled && rec.Wishes.TTL <= 0:
 		fresh = origin + ", which allow no TTL; a rule can set one"
 	case !ruled:

@@ -22,7 +22,7 @@ type facts struct {
 	unfit   bool // a part of a body, or a status that no cache may store
 	passing bool // its status is stored only with a TTL, and it has none
 
-	ruled    bool // the operator has set its TTL
+	ruled    bool // the operator has set its TTL, or [ttlOfContent] has
 	content  bool // a rule says that it is no secret which is made for each caller
 	oneUser  bool // all who share its name are one user to the origin, see [isOneUser]
 	ownLogin bool // the node logs in, so no client needs the origin's cookies

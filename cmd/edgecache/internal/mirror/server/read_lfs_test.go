@@ -1,0 +1,24 @@
+package server_test
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"testing"
+
+	"github.com/edgecache/edgecache/internal/mirror"
+)
+
+func TestAFileOfLFSIsFreshIfItMatchesItsDigest(t *testing.T) {
+	n, say := startSaying(t, ruled(mirror.Rule{Path: "*", Content: mirror.ContentFile}))
+	id := fmt.Sprintf("%x", sha256.Sum256([]byte("right")))
+	object := "/a.git/info/lfs/objects/" + id
+	say(utterance{200, "Cache-Control: private", "wrong"})
+	n.expect(502, "GET "+object)
+	say(utterance{200, "Cache-Control: private", "right"})
+	for target, hit := range map[string]bool{object: true, object + "?sig=1": false, "/ac/" + id: false} {
+		n.expect(200, "GET "+target)
+		if r := n.expectText("right", "GET "+target); r.hit() != hit {
+			t.Errorf("%s: %s", target, r)
+		}
+	}
+}
