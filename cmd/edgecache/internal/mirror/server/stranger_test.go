@@ -144,6 +144,35 @@ func TestAStrangersCopyFollowsAnEdit(t *testing.T) {
 	s.expectBody("1", "GET /a")
 }
 
+func TestAStrangersCopyFollowsARefusalWithStatus200(t *testing.T) {
+	for _, who := range []string{ann, "Dnt: 1"} {
+		var locked atomic.Bool
+		s := startSite(t, func(w http.ResponseWriter, r *http.Request) {
+			answers(map[bool]string{false: "the text", true: "permission denied"}[locked.Load()], aPage, calledPrivate)(w, r)
+		})
+		s.view("GET /a", who)
+		locked.Store(true)
+		s.view("GET /a", who)
+		s.down.Store(true)
+		s.expectBody("permission denied", "GET /a")
+	}
+}
+
+func TestARefusalIsNotCheckedFromTheNodesOwnAddress(t *testing.T) {
+	var closed atomic.Bool
+	s := startSite(t, func(w http.ResponseWriter, r *http.Request) {
+		if closed.Load() && r.Header["X-Forwarded-For"] != nil {
+			w.WriteHeader(http.StatusForbidden)
+		}
+		answers("page", aPage)(w, r)
+	})
+	s.expect(200, "GET /a")
+	closed.Store(true)
+	s.expect(403, "GET /a")
+	s.down.Store(true)
+	s.expect(503, "GET /a")
+}
+
 func TestAStrangersCopyKeepsToStaleIfError(t *testing.T) {
 	s := startSite(t, personal(aPage, calledPrivate), func(c *config) { c.mirror.Rules = []mirror.Rule{{Path: "/live", StaleIfError: new(time.Duration)}} })
 	s.view("GET /live")

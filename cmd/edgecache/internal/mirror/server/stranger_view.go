@@ -93,21 +93,32 @@ func (c *conn) viewOf(resp *http.Response) *stranger.View {
 	if hasCookie && mirror.IsImage(resp.Header) {
 		s.stranger.SetVersion(url, version)
 	}
-	if held := in.held(s.base); c.setup.isOfPage(&held) && !held.Stale {
+	has := c.stateOf(in)
+	if has == stranger.Current && kind != stranger.Page {
 		return nil
 	}
 	var shared *standIn
 	if hasCookie {
-		if shared = c.anonymous(); c.isCoveredBy(shared, resp) {
+		if shared = c.anonymous(); has != stranger.Current && c.isCoveredBy(shared, resp) {
 			return nil
 		}
 	}
-	v := &stranger.View{URL: url, Target: in.target, Kind: kind, Visitor: s.digest(c.guest.ClientIP().String() + r.get("User-Agent") + r.get("Cookie"))}
-	if !hasCookie && kind == stranger.Page {
-		v.Seen = 1
-	}
+	v := &stranger.View{URL: url, Target: in.target, Kind: kind, Copy: has, Anonymous: !hasCookie,
+		Visitor: s.digest(c.guest.ClientIP().String() + r.get("User-Agent") + r.get("Cookie"))}
 	v.Run = func(e mirror.Errand, anew bool) stranger.Result { return s.visit(in, shared, e, anew) }
 	return v
+}
+
+func (c *conn) stateOf(in *standIn) stranger.Copy {
+	switch held := in.held(c.server.base); {
+	case !c.setup.isOfPage(&held):
+		return stranger.Missing
+	case held.Details&registry.DetailInvalidated != 0:
+		return stranger.Invalidated
+	case held.Stale:
+		return stranger.Old
+	}
+	return stranger.Current
 }
 
 // kindOf is false for a response of which the stranger makes no copy.
@@ -147,9 +158,9 @@ func (c *conn) noteView(v *stranger.View, resp *http.Response) {
 	if v == nil {
 		return
 	}
-	if v.Seen > 0 && c.sent > 1<<10 {
-		if v.Seen = c.sent; resp.Header["Content-Encoding"] != nil {
-			v.Seen *= packedBy
+	if !c.broken {
+		if v.Size = c.sent; resp.Header["Content-Encoding"] != nil {
+			v.Size *= packedBy
 		}
 	}
 	if s := c.server; s.stranger.Note(v) {

@@ -61,7 +61,7 @@ func (s *Stranger) judgeBan(v *View, result Result) {
 func (s *Stranger) tryControls() {
 	banned := len(s.ban.suspects) >= bannedAfter
 	for _, control := range s.ban.controls {
-		switch s.revisit(control, max(control.Seen, 1)) {
+		switch s.revisit(control, max(control.seen(), 1)) {
 		case Fetched:
 			s.acquit()
 			return

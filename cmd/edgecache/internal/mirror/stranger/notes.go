@@ -11,11 +11,13 @@ type note struct {
 	restsUntil, doubtedUntil time.Time
 	lack                     string
 	failures                 uint8
+	sizes                    sizes
+	changed                  bool // a view had a new size, and no visit has followed
 	several, queued          bool
 	public                   bool // a visitor without cookies has got it
 }
 
-// mostNotes bounds each of the two generations of notes, which then take about 2 MiB together.
+// mostNotes bounds each of the two generations of notes, which then take about 3 MiB together.
 const mostNotes = 8 << 10
 
 // notes have the URLs that were viewed lately.

@@ -12,14 +12,15 @@ import (
 	"github.com/edgecache/edgecache/internal/mirror"
 )
 
-// The allowance counts in calls of visitors.
+// The allowance counts in calls of visitors. Each kind of visit may spend it up to its own bound, so
+// that a crawler leaves some for the pages that people read, and those leave some for ending a wrong copy.
 const (
-	price     = 10 // of one visit
-	allowance = 400 * price
-	// reserve is only for URLs that are viewed again, so that a crawler cannot use it up.
-	reserve = 50 * price
-	// overdraft is only for finding out whether a copy must go.
-	overdraft = 50 * price
+	price = 10 // of one visit
+
+	forFirstViews = 300 * price
+	forLaterViews = 400 * price
+	forChanges    = 450 * price
+	forRefusals   = 500 * price
 )
 
 // After a visit that has brought no copy, a URL rests this long.
@@ -36,14 +37,38 @@ const (
 	LastingFile      // one that any cache may keep for a time
 )
 
-// A View is a visitor's read that the origin has answered with 200, and for which the node lacks a current copy.
+// A Copy says what the node has of the stranger's.
+type Copy uint8
+
+// These are the states of a copy.
+const (
+	Missing Copy = iota
+	Old
+	Invalidated
+	Current
+)
+
+// A View is a visitor's read that the origin has answered with 200.
 type View struct {
 	URL, Visitor uint64 // digests
 	Target       string
 	Kind         Kind
-	Seen         int // see [mirror.Errand]
+	Copy         Copy
+	Size         int  // about that of the unpacked body; 0: unknown
+	Anonymous    bool // the visitor has no cookie
 	// Run makes the stranger's lookup. With anew, it takes no stored response.
 	Run func(e mirror.Errand, anew bool) Result
+}
+
+// seen returns [mirror.Errand.Seen]. A page of a few lines says nothing by its size.
+func (v *View) seen() int {
+	switch {
+	case !v.Anonymous || v.Kind != Page:
+		return 0
+	case v.Size < 2<<10:
+		return 1
+	}
+	return v.Size
 }
 
 // A Result says how a lookup has ended.
@@ -78,28 +103,35 @@ func (s *Stranger) Earn() {
 
 // Note queues a visit if one is due. If it returns true, the caller must have [Stranger.Work] called.
 func (s *Stranger) Note(v *View) (begin bool) {
-	needs := needOf(v)
+	needs := oneView
+	if v.Copy == Missing {
+		needs = needOf(v)
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	n, now := s.urls.of(v.URL), time.Now()
-	most := allowance - reserve
+	most := forFirstViews
 	if n.visitor != 0 {
-		most, n.several = allowance, n.several || n.visitor != v.Visitor
+		most, n.several = forLaterViews, n.several || n.visitor != v.Visitor
 	}
-	published := v.Seen > 0 && !n.public // it may have been refused while only users got it
-	n.visitor, n.public = v.Visitor, n.public || v.Seen > 0
+	if n.changed = n.sizes.isNew(v, now) || n.changed; n.changed || v.Copy == Invalidated {
+		most = forChanges
+	}
+	published := v.Anonymous && !n.public // it may have been refused while only users got it
+	n.visitor, n.public = v.Visitor, n.public || v.Anonymous
 	switch {
-	case n.queued, now.Before(n.restsUntil) && !published:
+	case v.Copy == Current && !n.changed, n.queued, now.Before(n.restsUntil) && !published:
 	case needs == never:
 		n.lack = LackToken
 	case needs == severalVisitors && !n.several:
 		n.lack = LackVisitors
 	case now.Before(s.ban.pausesUntil):
 		n.lack = LackBanned
-	case s.spent+price > most || len(s.queue) >= allowance/price:
+	case s.spent+price > most || len(s.queue) >= most/price:
 		n.lack = LackAllowance
 	default:
-		n.lack, n.queued, s.spent, s.queue = "", true, s.spent+price, append(s.queue, v)
+		n.lack, n.queued, n.changed = "", true, false
+		s.spent, s.queue = s.spent+price, append(s.queue, v)
 		begin, s.working = !s.working, true
 	}
 	return begin
@@ -108,7 +140,7 @@ func (s *Stranger) Note(v *View) (begin bool) {
 // Work makes the visits that are queued, until none is left.
 func (s *Stranger) Work() {
 	for v := s.next(); v != nil; v = s.next() {
-		result := v.Run(mirror.Errand{Seen: v.Seen}, false)
+		result := v.Run(mirror.Errand{Seen: v.seen()}, v.Copy == Current)
 		s.finish(v, result)
 		s.judgeBan(v, result)
 	}
@@ -140,7 +172,7 @@ func (s *Stranger) finish(v *View, result Result) {
 	case Found:
 		s.spent = max(s.spent-price, 0)
 	case Refused, Doubtful:
-		n.lack, n.restsUntil, n.public = LackRefused, time.Now().Add(restAfterRefusal), v.Seen > 0
+		n.lack, n.restsUntil, n.public = LackRefused, time.Now().Add(restAfterRefusal), v.Anonymous
 	case Limited, Failed:
 		n.lack, n.restsUntil, n.failures = LackFailed, time.Now().Add(restAfterFailure<<n.failures), min(n.failures+1, 6)
 	}
@@ -152,7 +184,7 @@ func (s *Stranger) Doubts(url uint64, held bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	n, now := s.urls.of(url), time.Now()
-	if now.Before(n.doubtedUntil) || s.spent+price > allowance+overdraft {
+	if now.Before(n.doubtedUntil) || s.spent+price > forRefusals {
 		return false
 	}
 	if n.doubtedUntil = now.Add(restAfterRefusal); held {

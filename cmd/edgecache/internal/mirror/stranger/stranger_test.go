@@ -12,15 +12,16 @@ import (
 // A site answers each visit alike.
 type site struct {
 	Stranger
-	result Result
-	calls  int
+	result      Result
+	calls, size int
+	copy        Copy
 }
 
 // view reports whether a view of a visitor without cookies has caused a call.
 func (s *site) view(url, visitor int, query string) bool {
 	before := s.calls
 	s.Earn()
-	if s.Note(&View{URL: uint64(url), Visitor: uint64(visitor), Target: fmt.Sprint("/", url, query), Seen: 1, Run: func(e mirror.Errand, _ bool) Result {
+	if s.Note(&View{URL: uint64(url), Visitor: uint64(visitor), Target: fmt.Sprint("/", url, query), Anonymous: true, Copy: s.copy, Size: s.size, Run: func(e mirror.Errand, _ bool) Result {
 		if e.Task == mirror.TaskFetch {
 			s.calls++
 		}
@@ -37,7 +38,7 @@ func TestACrawlerCostsATenthAndLeavesVisitsForOthers(t *testing.T) {
 	for url := range views {
 		s.view(url, 1, "")
 	}
-	if most := (allowance + views) / price; s.calls > most || s.calls < views/price {
+	if most := (forFirstViews + views) / price; s.calls > most || s.calls < views/price {
 		t.Errorf("%d calls, want nearly %d", s.calls, most)
 	}
 	if notes := len(s.urls.young) + len(s.urls.old); notes > 2*mostNotes {
@@ -48,6 +49,33 @@ func TestACrawlerCostsATenthAndLeavesVisitsForOthers(t *testing.T) {
 			t.Fatalf("two views cause no visit: %q", s.Lack(uint64(url)))
 		}
 	}
+}
+
+func TestTwoCrawlersLeaveVisitsForAnEdit(t *testing.T) {
+	var s site
+	for i := range 4000 {
+		s.view(i/2, 1+i%2, "")
+	}
+	s.copy = Invalidated
+	for url := range 20 {
+		if !s.view(-1-url, 1, "?id=1") {
+			t.Fatalf("edit %d causes no visit", url)
+		}
+	}
+}
+
+func TestAPageThatAlwaysChangesIsSeldomVisited(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := site{copy: Current}
+		for i := range 3600 {
+			s.size = 1000 + 100*(i%7)
+			s.view(1, 1, "")
+			time.Sleep(time.Second)
+		}
+		if s.calls < 6 || s.calls > 12 {
+			t.Errorf("%d calls in an hour", s.calls)
+		}
+	})
 }
 
 func TestAQueryNeedsASecondVisitor(t *testing.T) {

@@ -63,10 +63,10 @@ func looksRandom(word string) bool {
 	}
 	changes := 0
 	for part := range strings.FieldsFuncSeq(word, isJoiner) {
-		if len(part) > longestWord || len(part) >= shortest && strings.ContainsFunc(part, unicode.IsDigit) {
+		mixed := strings.ContainsFunc(part, unicode.IsLower) && strings.ContainsFunc(part, unicode.IsUpper)
+		if len(part) > longestWord || len(part) >= shortest && !mixed && strings.ContainsFunc(part, unicode.IsDigit) {
 			return true
 		}
-		mixed := strings.ContainsFunc(part, unicode.IsLower)
 		for i := 1; i < len(part); i++ {
 			a, b := rune(part[i-1]), rune(part[i])
 			if unicode.IsDigit(a) != unicode.IsDigit(b) || mixed && unicode.IsUpper(b) {

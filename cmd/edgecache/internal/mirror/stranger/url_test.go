@@ -15,7 +15,7 @@ func TestWhatAURLNeeds(t *testing.T) {
 		want   need
 	}{
 		{"/", Page, oneView}, {"/wiki/Special:RecentChangesLinked", Page, oneView}, {"/2024-01-05-how-to-use-http2-in-go", Page, oneView},
-		{"/wiki/%E6%97%A5%E6%9C%AC%E8%AA%9E%E3%81%AE%E6%AD%B4%E5%8F%B2", Page, oneView}, {"/docs/git-reset", Page, oneView}, {"/k8s-and-s3-guide", Page, oneView},
+		{"/wiki/%E6%97%A5%E6%9C%AC%E8%AA%9E%E3%81%AE%E6%AD%B4%E5%8F%B2", Page, oneView}, {"/docs/git-reset", Page, oneView}, {"/k8s-and-s3-guide", Page, oneView}, {"/Windows10InstallationGuide", Page, oneView},
 		{"/doku.php?id=start", Page, severalVisitors}, {"/pixel.gif?n=1", File, severalVisitors},
 		{"/style.css?ver=6.1", DatedFile, oneView}, {"/avatars/" + digest + "?size=48", LastingFile, oneView}, {"/i/" + digest, DatedFile, severalVisitors},
 		{"/s/" + digest, Page, never}, {"/a?x=" + digest, Page, never}, {"/reset/k3x9", Page, never}, {"/user/logout", Page, never},

@@ -93,7 +93,10 @@ func (f *fetch) header() http.Header {
 		h["Accept"] = []string{strings.Join(own, ", ")} // the origin may go by the client's order
 	}
 	if f.stranger {
-		f.addStranger(h)
+		h.Set("Accept", strangerAccepts)
+	}
+	if f.stranger || h["X-Forwarded-For"] == nil && f.options.HasStranger() {
+		f.addStrangersAddress(h)
 	}
 	if f.options.IsOfRegistry(f.request.Target) { // a digest is that of the plain bytes
 		h.Set("Accept-Encoding", "identity")

@@ -30,10 +30,12 @@ const (
 	leastSession = 16
 )
 
-// addStranger completes the request of [mirror.Options.AppendStranger]. An origin that misses a header
+// strangerAccepts is no part of the name, so that a URL has one copy for all browsers.
+const strangerAccepts = "text/html,application/xhtml+xml,*/*;q=0.8"
+
+// addStrangersAddress completes a request that is made for no visitor. An origin that misses a header
 // with an address falls back on the node's own, which it may trust.
-func (f *fetch) addStranger(h http.Header) {
-	h.Set("Accept", "text/html,application/xhtml+xml,*/*;q=0.8")
+func (f *fetch) addStrangersAddress(h http.Header) {
 	for _, name := range append(f.ticket.Fields().Errand().Addresses, "X-Forwarded-For", "X-Real-Ip") {
 		switch name = http.CanonicalHeaderKey(name); {
 		case name == "Forwarded" && h[name] == nil:
