@@ -9,6 +9,7 @@ import (
 	"github.com/edgecache/edgecache/cache/internal/precedence"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/model/coverage"
+	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -33,7 +34,7 @@ func (f forecast) judge(ctx context.Context, in tier, k *coverage.Key) (found co
 	case k.Name == "":
 		found = f.judgeList()
 	case f.u.can.Exact:
-		found = f.judgeResponse(ctx, in, k.Name)
+		found = f.judgeResponse(ctx, in, k.Name, k.Headers)
 	default:
 		found = f.judgeRecord(ctx, in, k)
 	}
@@ -105,14 +106,12 @@ func (f forecast) judgeCopy(r *reply, maxAge time.Duration) coverage.Copy {
 
 // judgeResponse also looks at the variants that a lookup would fall back on. A client's max-age
 // does not count in an outage.
-func (f forecast) judgeResponse(ctx context.Context, in tier, name string) coverage.Copy {
+func (f forecast) judgeResponse(ctx context.Context, in tier, name string, h traffic.Headers) coverage.Copy {
 	own := f.judgeEntry(f.find(ctx, in, name), -1)
 	if own.Cause == "" || own.Cause == coverage.Absent {
 		return own
 	}
-	if f.naming != nil {
-		ctx, _ = f.naming.WithTicketOfName(ctx, name)
-	}
+	ctx = f.withTicket(ctx, name, h)
 	vs := f.mirrors.variantsOf(ctx, f.u, name)
 	switch vs.brief = true; in {
 	case tierMemory:
@@ -140,6 +139,22 @@ func (f forecast) judgeResponse(ctx context.Context, in tier, name string) cover
 		}
 	}
 	return best
+}
+
+// withTicket returns the context in which the port would look a read up, apart from its credential.
+func (f forecast) withTicket(ctx context.Context, name string, h traffic.Headers) context.Context {
+	switch {
+	case f.naming == nil:
+	case h.Known():
+		var fields mirror.Fields
+		for header, value := range h.All() {
+			fields = append(fields, mirror.Field{Name: header, Value: value})
+		}
+		ctx, _ = f.naming.NewTicket(ctx, name, fields) // no fetch gives it anything to take
+	default:
+		ctx, _ = f.naming.WithTicketOfName(ctx, name)
+	}
+	return ctx
 }
 
 // judgeEntry takes an entry of this node, or nil.

@@ -33,6 +33,8 @@ const PastMirror Cause = "past_mirror"
 
 // These follow from the reads.
 const (
+	unscanned          Cause = "unscanned"
+	noLastCopy         Cause = "no_last_copy"
 	noRoom             Cause = "no_room"
 	changingQuery      Cause = "changing_query"
 	changingHeader     Cause = "changing_header"
@@ -64,6 +66,8 @@ var texts = map[Cause]string{
 	Unsynced:  "the node is not synced, and is set to refuse lookups then",
 	Unchecked: "memory has no entry, and the disk or the peers were too slow to tell",
 
+	unscanned:          "the node has not scanned the whole list, so its links may lead past the mirror",
+	noLastCopy:         "no copy is kept for an outage",
 	noRoom:             "no entry was left, and the node is short of room",
 	changingQuery:      "the query is new, and only other queries were cached",
 	changingHeader:     "a request header or the body is new, and only other values were cached",
@@ -114,6 +118,8 @@ func (o *Outage) causeOf(k *Key) Cause {
 		return PastMirror
 	case k.Cause != "" && k.hasFailed() && reason == Cause(mirror.ReasonStatus): // the origin's own error
 		return Failed
+	case reason != "" && k.lacksLastCopy():
+		return noLastCopy
 	case reason != "" && k.Cause != New: // a proxy has copies of its own
 		return reason
 	case k.Cause == Missing && k.hasFailed():
@@ -135,6 +141,9 @@ func (o *Outage) causeOf(k *Key) Cause {
 	}
 	return notFresh
 }
+
+// lacksLastCopy reports whether the reads fail for want of a stranger's copy that is not going to come.
+func (k *Key) lacksLastCopy() bool { return k.fails() && k.Cause != New && k.whyNoCopy != "" }
 
 // whatIsNew names the part of a request that no read before the moment had.
 func (o *Outage) whatIsNew(k *Key) Cause {

@@ -56,6 +56,10 @@ type Key struct {
 	// Follows says that the name is new only because the source has changed since the moment. In the outage,
 	// clients would have asked for an earlier name, so it does not matter since when this one has a copy.
 	Follows bool
+	// Headers choose among the responses of the name's URL.
+	Headers traffic.Headers
+	// StrangersCopy is [traffic.Details.StrangersCopy] of the last read that had one. A hit has none.
+	StrangersCopy string
 	Copy
 
 	id              int
@@ -63,6 +67,7 @@ type Key struct {
 	samples, misses int
 	wasNew          bool // its first read found no copy
 	wasAbsent       bool
+	whyNoCopy       string          // see [traffic.Details]
 	newest          traffic.Request // its last read
 	at              time.Time       // of that read
 	shortestPause   time.Duration   // between two reads
@@ -92,7 +97,7 @@ func LookBack(source string, now time.Time, own, others []traffic.Sample) *Outag
 		o.Moment, from = now, 0
 	}
 	u := uniter{Outage: o, keys: map[identity]*Key{}, demands: map[string]*demand{}}
-	clones, lasting := newClones(), lastingDetours(all.Reads)
+	clones, lasting, view := newClones(), lastingDetours(all.Reads), lastView(all.Reads)
 	var place uint64
 	for i, r := range all.Reads {
 		place += r.Weight
@@ -101,7 +106,7 @@ func LookBack(source string, now time.Time, own, others []traffic.Sample) *Outag
 			o.history.note(&part, place, i < o.span.first)
 			clones.note(&part, place, i < o.span.first)
 		}
-		if i >= from || lasting[i] {
+		if i >= from || lasting[i] || i == view {
 			u.add(&r, parts, place)
 		}
 	}
@@ -167,6 +172,7 @@ type identity struct {
 	needs        traffic.Settings
 	unmet        bool
 	detour       traffic.Detour
+	headers      traffic.Headers
 }
 
 type uniter struct {
@@ -184,7 +190,7 @@ func (u *uniter) add(r *traffic.Read, parts []traffic.Request, place uint64) {
 		k.note(&part, r.At, place)
 		keys, id, missed = append(keys, k), fmt.Appendf(id, "%d ", k.id), missed || isMiss(part.Outcome)
 	}
-	name := string(id) + r.Name
+	name := fmt.Sprint(string(id), isView(&r.Request), r.Name)
 	d := u.demands[name]
 	if d == nil {
 		d = &demand{keys: keys}
@@ -198,7 +204,7 @@ func (u *uniter) add(r *traffic.Read, parts []traffic.Request, place uint64) {
 
 func (u *uniter) keyOf(r *traffic.Request) *Key {
 	d := r.Detail()
-	id := identity{name: r.Name, reason: r.Reason, maxAge: -1, keptSince: d.KeptSince, variant: d.Variant, needs: d.Needs, unmet: r.Unmet}
+	id := identity{name: r.Name, reason: r.Reason, maxAge: -1, keptSince: d.KeptSince, variant: d.Variant, needs: d.Needs, unmet: r.Unmet, headers: r.Headers}
 	if r.HasMaxAge {
 		id.maxAge = r.MaxAge
 	}
@@ -207,7 +213,7 @@ func (u *uniter) keyOf(r *traffic.Request) *Key {
 	}
 	k := u.keys[id]
 	if k == nil {
-		k = &Key{Name: r.Name, MaxAge: id.maxAge, id: len(u.keys), wasNew: r.Outcome == traffic.Miss, shortestPause: math.MaxInt64}
+		k = &Key{Name: r.Name, MaxAge: id.maxAge, Headers: r.Headers, id: len(u.keys), wasNew: r.Outcome == traffic.Miss, shortestPause: math.MaxInt64}
 		if k.settled = d.KeptUntil.IsZero() && r.Reason != "" && !mayHaveCopy(r); k.settled {
 			k.Cause = Cause(r.Reason)
 		}
@@ -222,6 +228,9 @@ func (u *uniter) keyOf(r *traffic.Request) *Key {
 func (k *Key) note(r *traffic.Request, at time.Time, place uint64) {
 	k.shortestPause = min(k.shortestPause, at.Sub(k.at))
 	k.newest, k.at, k.place = *r, at, place
+	if d := r.Detail(); d.StrangersCopy != "" || d.WhyNoCopy != "" {
+		k.StrangersCopy, k.whyNoCopy = d.StrangersCopy, d.WhyNoCopy
+	}
 	if r.Outcome != traffic.Error {
 		k.wasAbsent = r.Outcome == traffic.Negative
 	}
@@ -235,7 +244,7 @@ func (k *Key) note(r *traffic.Request, at time.Time, place uint64) {
 func mayHaveCopy(r *traffic.Request) bool {
 	named := r.URL && strings.Contains(r.Name, "#")
 	fitsNoCopy := r.Unmet || r.Reason == string(mirror.ReasonVary) || r.Reason == traffic.ReasonName
-	return named && !fitsNoCopy
+	return named && !fitsNoCopy || r.Detail().StrangersCopy != ""
 }
 
 func isMiss(o traffic.Outcome) bool {
@@ -254,7 +263,7 @@ func (o *Outage) Open(n int, isOpen func(*Key) bool) (keys []*Key) {
 		}
 	}
 	seen := map[*Key]bool{}
-	for _, d := range thin(open, n) {
+	for _, d := range thinApart(open, n) {
 		for _, k := range d.keys {
 			if chosen(k) && !seen[k] {
 				seen[k], keys = true, append(keys, k)
@@ -285,6 +294,9 @@ func thin(all []*demand, n int) (kept []*demand) {
 
 // WasAbsent reports whether the last answer has said that the name does not exist.
 func (k *Key) WasAbsent() bool { return k.wasAbsent }
+
+// HasPassed reports whether the reads have gone past the cache for this reason.
+func (k *Key) HasPassed(reason string) bool { return k.newest.Reason == reason }
 
 // Kept returns from and until when a proxy has a copy of its own, or zero times.
 func (k *Key) Kept() (since, until time.Time) {

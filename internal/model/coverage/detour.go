@@ -13,12 +13,12 @@ const mostHosts = 4
 // ShortenAddress is the remedy for a [traffic.Detour] with Outside.
 const ShortenAddress = "the node's login goes only to paths below `address` (`--origin`), so shorten that until it includes the files, and move the rest to the clients' URL"
 
-// lastingDetours returns the indices of the reads whose list still sends clients past the mirror. They count even if they
+// lastingDetours returns the indices of the reads whose list may still send clients past the mirror. They count even if they
 // lie before the span: a client may keep a list for long, and the node sees none of the downloads that follow from it.
 func lastingDetours(reads []traffic.Read) map[int]bool {
 	last := map[string]int{}
 	for i := range reads {
-		if r := &reads[i]; r.Detour != nil && !r.Detour.Redirect {
+		if r := &reads[i]; mayLinkPast(&r.Request) {
 			last[r.Name] = i
 		} else {
 			delete(last, r.Name)
@@ -29,6 +29,21 @@ func lastingDetours(reads []traffic.Read) map[int]bool {
 		lasting[i] = true
 	}
 	return lasting
+}
+
+func mayLinkPast(r *traffic.Request) bool {
+	return r.Scan != nil || r.Detour != nil && !r.Detour.Redirect
+}
+
+// failUnscanned fails the lists that have a copy, but whose links are not known. Any other cause says more.
+func (o *Outage) failUnscanned() {
+	for _, d := range o.demands {
+		for _, k := range d.keys {
+			if k.Cause == "" && k.newest.Scan != nil {
+				k.Cause = unscanned
+			}
+		}
+	}
 }
 
 // describeDetours returns the text and the remedy of the group [PastMirror].

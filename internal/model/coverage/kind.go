@@ -34,7 +34,7 @@ func (o *Outage) kindOf(r *traffic.Request) kind {
 	switch content := o.Mirror.ContentOfName(r.Name); {
 	case r.Detail().Clone != 0:
 		return files
-	case registry.MatchAny(ofLists, "/"+path), r.Detour != nil && !r.Detour.Redirect:
+	case registry.MatchAny(ofLists, "/"+path), mayLinkPast(r):
 		return lists
 	case mirror.IsPackage(r.Name):
 		return packages
@@ -48,7 +48,6 @@ func (o *Outage) kindOf(r *traffic.Request) kind {
 
 // worstKind returns the kind with the least share of answered reads, or "" if none fares worse than all reads together.
 func (o *Outage) worstKind(all []*demand) (worst kind, share float64) {
-	shareOf := func(some []*demand) float64 { return 1 - total(some, unansweredOf)/total(some, readsOf) }
 	byKind := map[kind][]*demand{}
 	for _, d := range all {
 		k := o.kindOf(&d.newest)
@@ -65,6 +64,8 @@ func (o *Outage) worstKind(all []*demand) (worst kind, share float64) {
 	}
 	return worst, share
 }
+
+func shareOf(some []*demand) float64 { return 1 - total(some, unansweredOf)/total(some, readsOf) }
 
 // failsAgain reports whether the reads would also fail in an outage that began after them.
 func (d *demand) failsAgain() bool {

@@ -13,6 +13,7 @@ import (
 
 // Summarize adds up the reads, whose keys have been judged.
 func (o *Outage) Summarize() registry.Coverage {
+	o.failUnscanned()
 	var answered, absent, failing []*demand
 	for _, d := range o.demands {
 		switch {
@@ -25,24 +26,29 @@ func (o *Outage) Summarize() registry.Coverage {
 			answered = append(answered, d)
 		}
 	}
+	counted := slices.Concat(failing, answered)
 	c := registry.Coverage{Registry: o.source, Absent: sum(absent, readsOf), Requests: o.requests,
-		Groups: o.groupsOf(slices.Concat(failing, answered)), Uncounted: o.uncounted()}
+		Groups: o.groupsOf(counted), Uncounted: o.uncounted()}
 	reads := sum(answered, readsOf) + sum(failing, readsOf)
 	if reads < MinReads || o.span.reads < MinReads {
 		c.TooFew = reads
 		c.Summary = whyNoFigure(&c)
 		return c
 	}
-	lasts := timeToLose(answered, 0.01)
 	c.Reads, c.Answered = reads, sum(answered, readsOf)
-	c.LastsMS, c.SpanMS = lasts.Milliseconds(), o.span.end.Sub(o.Moment).Milliseconds()
-	ofKind, ofAll := "", ""
-	if worst, share := o.worstKind(slices.Concat(failing, answered)); worst != "" {
-		ofKind = " of " + string(worst)
-		ofAll = fmt.Sprintf(" A job needs its %s, although %d %% of all reads have an answer.", worst, Percent(c.Answered, reads))
-		c.Answered = min(c.Answered, uint64(math.Round(share*float64(reads))))
+	c.LastsMS, c.SpanMS = timeToLose(answered, 0.01).Milliseconds(), o.span.end.Sub(o.Moment).Milliseconds()
+	lead := figure{percent: Percent(c.Answered, reads), of: allReads, basis: fmt.Sprintf("%d reads", reads), answered: answered}
+	lowerTo := func(share float64) { c.Answered = min(c.Answered, uint64(math.Round(share*float64(reads)))) }
+	if worst, share := o.worstKind(counted); worst != "" {
+		lowerTo(share)
+		lead.more = fmt.Sprintf(" A job needs its %s, although %d %% of all reads have an answer.", worst, lead.percent)
+		lead.percent, lead.of = Percent(c.Answered, reads), allReads+" of "+string(worst)
 	}
-	c.Summary = o.sentence(&c, ofKind, lasts, timeToLose(answered, 0.5)) + ofAll
+	if views, _ := splitViews(counted); views != nil {
+		lowerTo(shareOf(views))
+		lead = figureOfViews(views, lead)
+	}
+	c.Summary = o.sentence(lead)
 	return c
 }
 
@@ -67,32 +73,57 @@ func (d *demand) blamed() []*Key {
 	return slices.DeleteFunc(slices.Clone(d.keys), func(k *Key) bool { return fails && !k.fails() || !fails && k.misses == 0 })
 }
 
+// A groupID is equal for the reads of one group.
+type groupID struct {
+	cause Cause
+	why   string // only of noLastCopy
+}
+
+// groupsOf puts the groups first that fail most page views.
 func (o *Outage) groupsOf(all []*demand) []registry.CoverageGroup {
-	byCause, groups := map[Cause][]*demand{}, []registry.CoverageGroup{}
+	byID := map[groupID][]*demand{}
 	for _, d := range all {
 		if d.fails() || d.misses > 0 {
-			cause := o.causeOf(d.blamed()[0])
-			byCause[cause] = append(byCause[cause], d)
-		}
-	}
-	for cause, same := range byCause {
-		busiest := slices.MaxFunc(same, func(a, b *demand) int {
-			return cmp.Or(cmp.Compare(unansweredOf(a), unansweredOf(b)), cmp.Compare(a.misses, b.misses))
-		})
-		votes := ballot{}
-		for _, d := range same {
-			if d.fails() == busiest.fails() {
-				votes[o.settingsForAll(d.blamed())] += d.reads
+			k := d.blamed()[0]
+			id := groupID{cause: o.causeOf(k)}
+			if id.cause == noLastCopy {
+				id.why = k.whyNoCopy
 			}
+			byID[id] = append(byID[id], d)
 		}
-		text, remedy := cause.text(&busiest.blamed()[0].newest), o.remedy(votes)
-		if cause == PastMirror {
-			text, remedy = o.describeDetours(same)
-		}
-		groups = append(groups, registry.CoverageGroup{Cause: string(cause), Text: text, Remedy: remedy,
-			Unanswered: sum(same, unansweredOf), Misses: sum(same, missesOf), Example: busiest.newest.Shown()})
 	}
-	return ranked(groups)
+	views, _ := splitViews(all)
+	groups, lostViews := []registry.CoverageGroup{}, map[registry.CoverageGroup]uint64{}
+	for id, same := range byID {
+		g, lost := o.groupOf(id, same), sum(same, lostViewsOf)
+		if lost > 0 {
+			g.Text += fmt.Sprintf("; that fails %d %% of the page views", Percent(lost, sum(views, readsOf)))
+		}
+		groups, lostViews[g] = append(groups, g), lost
+	}
+	slices.SortStableFunc(ranked(groups), func(a, b registry.CoverageGroup) int { return cmp.Compare(lostViews[b], lostViews[a]) })
+	return groups
+}
+
+func (o *Outage) groupOf(id groupID, same []*demand) registry.CoverageGroup {
+	busiest := slices.MaxFunc(same, func(a, b *demand) int {
+		return cmp.Or(cmp.Compare(lostViewsOf(a), lostViewsOf(b)), cmp.Compare(unansweredOf(a), unansweredOf(b)), cmp.Compare(a.misses, b.misses))
+	})
+	votes := ballot{}
+	for _, d := range same {
+		if d.fails() == busiest.fails() {
+			votes[o.settingsForAll(d.blamed())] += d.reads
+		}
+	}
+	text, remedy := id.cause.text(&busiest.blamed()[0].newest), o.remedy(votes)
+	switch id.cause {
+	case PastMirror:
+		text, remedy = o.describeDetours(same)
+	case noLastCopy:
+		text += ", because " + id.why
+	}
+	return registry.CoverageGroup{Cause: string(id.cause), Text: text, Remedy: remedy,
+		Unanswered: sum(same, unansweredOf), Misses: sum(same, missesOf), Example: busiest.newest.Shown()}
 }
 
 // settingsForAll returns 0 unless each key can be helped, since a handler needs all of its fetches.
@@ -137,7 +168,7 @@ func (o *Outage) uncounted() (groups []registry.CoverageGroup) {
 
 func ranked(groups []registry.CoverageGroup) []registry.CoverageGroup {
 	slices.SortFunc(groups, func(a, b registry.CoverageGroup) int {
-		return cmp.Or(cmp.Compare(b.Unanswered, a.Unanswered), cmp.Compare(b.Misses, a.Misses), cmp.Compare(a.Cause, b.Cause))
+		return cmp.Or(cmp.Compare(b.Unanswered, a.Unanswered), cmp.Compare(b.Misses, a.Misses), cmp.Compare(a.Cause, b.Cause), cmp.Compare(a.Text, b.Text))
 	})
 	return groups
 }
@@ -186,23 +217,34 @@ func whyNoFigure(c *registry.Coverage) string {
 	return "This node has seen no reads in the last hour with its present settings, so there is no forecast."
 }
 
-func (o *Outage) sentence(c *registry.Coverage, ofKind string, lasts, halfLasts time.Duration) string {
-	percent := Percent(c.Answered, c.Reads)
-	text := fmt.Sprintf("In an outage, the cache would answer %d %% of the reads%s", percent, ofKind)
-	basis := fmt.Sprintf(" That is based on %d reads in %s.", c.Reads, spelled(o.now.Sub(o.Moment), ""))
+// A figure is what a forecast leads with.
+type figure struct {
+	percent  int
+	of       string
+	basis    string
+	answered []*demand
+	more     string // further sentences
+}
+
+const allReads = "the reads"
+
+func (o *Outage) sentence(f figure) string {
+	text := fmt.Sprintf("In an outage, the cache would answer %d %% of %s", f.percent, f.of)
+	basis := fmt.Sprintf(" That is based on %s in %s.", f.basis, spelled(o.now.Sub(o.Moment), ""))
 	if o.Real { // the moment is not when this outage began
-		text, basis = fmt.Sprintf("It is down. Judging by the last %d reads, the cache answers %d %%", c.Reads, percent), ""
-		if ofKind != "" {
-			text += " of the reads" + ofKind
+		text, basis = fmt.Sprintf("It is down. Judging by the last %s, the cache answers %d %%", f.basis, f.percent), ""
+		if f.of != allReads {
+			text += " of " + f.of
 		}
 	}
-	if c.Answered > 0 {
+	lasts, halfLasts := timeToLose(f.answered, 0.01), timeToLose(f.answered, 0.5)
+	if f.percent > 0 {
 		text += ", for " + spelled(lasts, "more ")
 	}
 	if halfLasts/2 > lasts {
 		text += ", and half of those for " + spelled(halfLasts, "more ")
 	}
-	return text + "." + basis
+	return text + "." + basis + f.more
 }
 
 // Percent rounds a share, but returns 0 only for none, and 100 only for all.

@@ -16,6 +16,10 @@ type Details struct {
 	Post       bool
 	Probe      bool // the origin has asked for a login, or lacks the name; jobs go on after such answers
 
+	// StrangersCopy is the name that an outage would look up for a read of a site, if its own name has no copy. WhyNoCopy
+	// tells people why the node does not fetch or keep that one. Each may be "".
+	StrangersCopy, WhyNoCopy string
+
 	// Needs are the settings with which the cache would store the response. With those, the
 	// requests for a URL that have the same Variant would share a copy.
 	Needs   Settings
@@ -26,14 +30,6 @@ type Details struct {
 	Clone uint64
 	// References is a digest of the response to any other read of git.
 	References uint64
-}
-
-// A Detour says that a response sends its client past the mirror for a file. Nobody changes it.
-type Detour struct {
-	To       string // the scheme and the host
-	Redirect bool   // otherwise it is a link in a list
-	Unlisted bool   // the mirror would serve the file if the key `hosts` had To
-	Outside  bool   // To is the origin, whose login a second host would not get, so the key `address` must include the file
 }
 
 // Detail returns the details, or the zero value.

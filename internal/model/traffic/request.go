@@ -108,7 +108,12 @@ type Request struct {
 	Unmet   bool     // its If-Match or If-Unmodified-Since was false of the copy, or of the source's response
 	Warms   bool     // it only fills the cache, so it says nothing of what clients read
 	Details *Details // nil: there are none
-	Detour  *Detour  // nil: there is none; it is no part of Details, for which a hit would allocate
+
+	// These are no part of Details, for which a hit would allocate.
+	Detour  *Detour // nil: none is known
+	Scan    *Scan   // not nil: the response may have a detour that is not known yet
+	Headers Headers
+	Page    bool // a browser asks a web site for a page
 
 	MaxAge    time.Duration // the greatest age that the client takes, if HasMaxAge is set
 	HasMaxAge bool

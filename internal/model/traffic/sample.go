@@ -117,6 +117,7 @@ func (s *sample) all(source string) (list []Read, expired uint64) {
 	list = append(slices.Concat(s.periods...), s.present(false)...)
 	for i := range list {
 		list[i].Source = source
+		list[i].resolveScans()
 	}
 	return list, s.expired
 }

@@ -31,6 +31,7 @@ type counts struct {
 	fetches traffic.Counter
 	bytes   atomic.Uint64
 	detours loggedHosts
+	scans   scans
 }
 
 // Stats are totals since New.
@@ -70,11 +71,12 @@ func (c *conn) count(o traffic.Outcome) { c.countDescribed(o, nil) }
 
 // countDescribed is count for a request of which describe, if it is not nil, can tell the forecast more.
 func (c *conn) countDescribed(o traffic.Outcome, describe func(*traffic.Details)) {
-	c.countSampled(o, describe, func() {})
+	c.countSampled(o, describe, func() []string { return nil }, func() {})
 }
 
 // countSampled is countDescribed, and first calls sampled if the sample takes the request of a client, even a hit.
-func (c *conn) countSampled(o traffic.Outcome, describe func(*traffic.Details), sampled func()) {
+// unkeyed returns [mirror.Head.Unkeyed] of the response.
+func (c *conn) countSampled(o traffic.Outcome, describe func(*traffic.Details), unkeyed func() []string, sampled func()) {
 	if c.inner != nil && c.inner.asker.trial {
 		return
 	}
@@ -82,6 +84,7 @@ func (c *conn) countSampled(o traffic.Outcome, describe func(*traffic.Details), 
 	r.Outcome, r.Source, r.URL = o, cmp.Or(r.Source, c.server.name), true
 	r.Name = cmp.Or(c.query.Name, strings.TrimPrefix(c.request.target, "/"))
 	if c.inner != nil {
+		r.Headers = c.sampledHeaders(unkeyed())
 		c.countFetch(describe)
 		return
 	}
@@ -90,6 +93,7 @@ func (c *conn) countSampled(o traffic.Outcome, describe func(*traffic.Details), 
 	}
 	r.Warms = strings.Contains(c.request.get("Cache-Control"), headers.Warming)
 	c.server.door.Traffic().CountDescribed(r, func() {
+		r.Headers = c.sampledHeaders(unkeyed())
 		sampled()
 		c.setDetails(describe)
 	})
@@ -112,7 +116,8 @@ func (c *conn) setDetails(describe func(*traffic.Details)) {
 // countStored counts an answer from a record.
 func (c *conn) countStored(h *head, a *registry.Answer) {
 	c.counted.Reason = "" // a pass may have failed before
-	c.countSampled(outcomeOf(a), func(d *traffic.Details) { c.describeStored(d, h, a.Record) }, func() { c.noteStoredDetour(h, a.Record) })
+	describe := func(d *traffic.Details) { c.describeStored(d, h, a.Record) }
+	c.countSampled(outcomeOf(a), describe, func() []string { return h.Unkeyed }, func() { c.noteStoredDetour(h, a.Record) })
 }
 
 func (c *conn) countSent(bytes int) {
@@ -126,7 +131,8 @@ func (c *conn) countPass(why mirror.Reason, resp *http.Response) {
 	}
 	c.counted.Reason = string(why)
 	c.counted.Unmet = c.counted.Unmet || resp.StatusCode == http.StatusPreconditionFailed
-	c.countDescribed(traffic.OfRelayed(resp.StatusCode, false), func(d *traffic.Details) { c.describePassed(d, resp) })
+	describe := func(d *traffic.Details) { c.describePassed(d, resp) }
+	c.countSampled(traffic.OfRelayed(resp.StatusCode, false), describe, func() []string { return c.setup.Unkeyed(resp.Header) }, func() {})
 	c.countReason()
 }
 

@@ -1,10 +1,7 @@
 package server
 
 import (
-	"bytes"
 	"cmp"
-	"compress/gzip"
-	"io"
 	"net/http"
 	"net/url"
 	"slices"
@@ -22,8 +19,7 @@ import (
 // forecast blames the response that did so. This file runs only for the requests that the sample takes.
 
 const (
-	mostScanned = 1 << 20 // bytes at the start of an index
-	mostDetours = 4       // of one record
+	mostDetours = 4 // of one record
 	longestHost = 260
 )
 
@@ -31,6 +27,12 @@ const (
 type detours struct {
 	claimed atomic.Bool
 	found   atomic.Pointer[[]traffic.Detour]
+	scan    traffic.Scan // for the requests that come before found is set
+}
+
+func (d *detours) set(found []traffic.Detour, own ownHosts) {
+	d.found.Store(&found)
+	d.scan.Finish(own.firstOther(found))
 }
 
 // detoursFor returns nil for a record that cannot send clients elsewhere for content.
@@ -50,12 +52,12 @@ func (c *conn) noteStoredDetour(h *head, rec *registry.Record) {
 		return
 	}
 	if h.detours.claimed.CompareAndSwap(false, true) {
-		found, final := c.findDetours(h, rec)
-		h.detours.found.Store(&found)
-		h.detours.claimed.Store(final)
+		h.detours.claimed.Store(c.findDetours(h, rec))
 	}
 	if found := h.detours.found.Load(); found != nil {
 		c.noteDetour(*found)
+	} else {
+		c.counted.Scan = &h.detours.scan
 	}
 }
 
@@ -68,19 +70,37 @@ func (c *conn) notePassedDetour(why mirror.Reason, resp *http.Response) {
 	}
 }
 
-// noteDetour takes the first that does not lead to this node. An origin may know the mirror's URL, and write that.
 func (c *conn) noteDetour(found []traffic.Detour) {
+	c.counted.Detour = c.ownHosts().firstOther(found)
+	c.server.logDetour(c.counted.Detour)
+}
+
+// ownHosts lead a client to this node. An origin may know the mirror's URL, and write that.
+type ownHosts struct {
+	host, forwarded string
+	names           []string
+}
+
+func (c *conn) ownHosts() ownHosts {
+	return ownHosts{c.request.get("Host"), c.request.get("X-Forwarded-Host"), c.setup.ServerNames}
+}
+
+func (o ownHosts) clone() ownHosts {
+	return ownHosts{strings.Clone(o.host), strings.Clone(o.forwarded), o.names}
+}
+
+// firstOther returns the first detour that does not lead to this node, or nil.
+func (o ownHosts) firstOther(found []traffic.Detour) *traffic.Detour {
 	for i := range found {
 		_, host, _ := strings.Cut(found[i].To, "//")
 		isHost := func(other string) bool {
 			return strings.EqualFold(mirror.WithoutUsualPort(other), mirror.WithoutUsualPort(host))
 		}
-		if !isHost(c.request.get("Host")) && !isHost(c.request.get("X-Forwarded-Host")) && !slices.ContainsFunc(c.setup.ServerNames, isHost) {
-			c.counted.Detour = &found[i]
-			c.server.logDetour(&found[i])
-			return
+		if !isHost(o.host) && !isHost(o.forwarded) && !slices.ContainsFunc(o.names, isHost) {
+			return &found[i]
 		}
 	}
+	return nil
 }
 
 func (c *conn) detoursOfRedirect(location string) []traffic.Detour {
@@ -88,77 +108,49 @@ func (c *conn) detoursOfRedirect(location string) []traffic.Detour {
 	if !hasHost(location) || known && c.relinking.base != "" { // see [conn.relinkHead]
 		return nil
 	}
-	return c.appendDetour(nil, location, true)
+	finder := c.detourFinder(true)
+	finder.add(location)
+	return finder.found
 }
 
-// findDetours returns false if more of the body may be there later.
-func (c *conn) findDetours(h *head, rec *registry.Record) (found []traffic.Detour, final bool) {
-	if h.Status != http.StatusOK {
+// findDetours sets the detours of a head, now or later. It returns false if another request must try again.
+func (c *conn) findDetours(h *head, rec *registry.Record) bool {
+	switch {
+	case h.Status != http.StatusOK:
 		location, _ := rec.Metadata.Get("Location")
-		return c.detoursOfRedirect(location), true
+		h.detours.set(c.detoursOfRedirect(location), c.ownHosts())
+	case mirror.AsksToUpload(c.request.target, c.content):
+		h.detours.set(nil, c.ownHosts())
+	default:
+		return c.scanIndex(h, rec)
 	}
-	if mirror.AsksToUpload(c.request.target, c.content) {
-		return nil, true
-	}
-	index, final := c.startOf(h, rec)
-	if h.index {
-		index = c.withoutOwnLinks(index)
-	}
-	for link, anything := range fileLinks(index) {
-		if more := c.appendDetour(found, link, false); len(more) > len(found) && (!anything || mirror.IsPackage(link)) {
-			found = more
-		}
-		if len(found) == mostDetours {
-			break
-		}
-	}
-	return found, final
+	return true
 }
 
-// withoutOwnLinks returns an index as clients get it, but with no host in the links that lead to the mirror.
-func (c *conn) withoutOwnLinks(index []byte) []byte {
-	defer func(base string) { c.relinking.base = base }(c.relinking.base)
-	c.relinking.base = "."
-	index, _ = io.ReadAll(io.LimitReader(c.replacing(bytes.NewReader(index), false), mostScanned)) // reading memory does not fail
-	return index
+// A detourFinder collects the hosts of one response's links.
+type detourFinder struct {
+	setup       *setup
+	redirect    bool
+	wouldFollow bool // to a host that is listed
+	found       []traffic.Detour
 }
 
-// appendDetour appends the host of a link, unless that is known or invalid. All else in a link may be a secret.
-func (c *conn) appendDetour(found []traffic.Detour, link string, redirect bool) []traffic.Detour {
+func (c *conn) detourFinder(redirect bool) detourFinder {
+	return detourFinder{setup: c.setup, redirect: redirect, wouldFollow: c.request.reads() && (redirect || c.relinking.mark != "")}
+}
+
+// add takes the host of a link, unless that is known or invalid. All else in a link may be a secret.
+func (f *detourFinder) add(link string) {
 	u, err := url.Parse(link)
 	if err != nil || !isPlainHost(u.Host) || len(u.Host) > longestHost {
-		return found
+		return
 	}
 	u.Scheme, u.User = cmp.Or(u.Scheme, "https"), nil
 	to := u.Scheme + "://" + u.Host
-	if slices.ContainsFunc(found, func(d traffic.Detour) bool { return d.To == to }) {
-		return found
+	if !slices.ContainsFunc(f.found, func(d traffic.Detour) bool { return d.To == to }) {
+		unserved, outside := f.wouldFollow && !f.setup.hosts.Have(u), f.setup.IsBeyondLogin(u)
+		f.found = append(f.found, traffic.Detour{To: to, Redirect: f.redirect, Unlisted: unserved && !outside, Outside: unserved && outside})
 	}
-	wouldFollow := c.request.reads() && (redirect || c.relinking.mark != "")
-	unserved, outside := wouldFollow && !c.setup.hosts.Have(u), c.setup.IsBeyondLogin(u)
-	return append(found, traffic.Detour{To: to, Redirect: redirect, Unlisted: unserved && !outside, Outside: unserved && outside})
-}
-
-// startOf returns the unpacked start of a body. It does not wait for the origin, and returns false if that has cut it short.
-func (c *conn) startOf(h *head, rec *registry.Record) (start []byte, final bool) {
-	start, final = rec.Document, true
-	if h.Body.ID != "" {
-		body, err := c.setup.bodies.Open(rec.Key, h.Body.ID)
-		if err != nil {
-			return nil, false
-		}
-		defer body.Close()
-		length, there := body.Progress()
-		start = make([]byte, min(there, mostScanned))
-		if _, err := io.ReadFull(body, start); err != nil {
-			return nil, false
-		}
-		final = there == length || there >= mostScanned
-	}
-	if unpacked, err := gzip.NewReader(bytes.NewReader(start)); err == nil && h.Gzip {
-		start, _ = io.ReadAll(io.LimitReader(unpacked, mostScanned)) // the packed bytes may be cut short
-	}
-	return start[:min(len(start), mostScanned)], final
 }
 
 // loggedHosts are the hosts of detours that the log has named. The origin chooses them, so mostNoted bounds them.
@@ -177,7 +169,7 @@ func (l *loggedHosts) add(host string) (isNew bool) {
 }
 
 func (s *Server) logDetour(d *traffic.Detour) {
-	if !s.counts.detours.add(d.To) {
+	if d == nil || !s.counts.detours.add(d.To) {
 		return
 	}
 	text := "a link or a redirect sends clients past the mirror, so their downloads are not cached"

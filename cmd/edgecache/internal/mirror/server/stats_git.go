@@ -11,6 +11,9 @@ import (
 	"github.com/edgecache/edgecache/internal/mirror"
 )
 
+// maxCloneRequest bounds the unpacked bytes that are read of a request.
+const maxCloneRequest = 1 << 20
+
 // readsGit reports whether the request asks for the references or the objects of a repository.
 func (c *conn) readsGit() bool { return strings.HasSuffix(c.request.target, "git-upload-pack") }
 
@@ -18,7 +21,7 @@ func (c *conn) readsGit() bool { return strings.HasSuffix(c.request.target, "git
 func (c *conn) cloneDigest() uint64 {
 	body := c.content
 	if unpacked, err := gzip.NewReader(bytes.NewReader(body)); err == nil {
-		body, _ = io.ReadAll(io.LimitReader(unpacked, mostScanned)) // a part of it serves as well
+		body, _ = io.ReadAll(io.LimitReader(unpacked, maxCloneRequest)) // a part of it serves as well
 	}
 	const lengthDigits = 4 // begin each line, and count themselves
 	seed, sum, wants := c.server.headers.seed, uint64(0), false

@@ -2,6 +2,8 @@ package server
 
 import (
 	"bytes"
+	"context"
+	"io"
 	"iter"
 	"strings"
 )
@@ -13,25 +15,67 @@ type linkKey struct {
 	anything bool // the format also has other links there, so only the name shows a package
 }
 
-func linkKeysOf(index []byte) []linkKey {
-	switch start := bytes.TrimLeft(index, "\ufeff \t\r\n"); {
-	case bytes.HasPrefix(start, []byte("<")):
+// An indexFormat is what the windows of an index have shown of its format so far.
+type indexFormat struct {
+	first    byte // that is no space
+	npm, lfs bool
+}
+
+// keysFor takes the next window.
+func (f *indexFormat) keysFor(window []byte) []linkKey {
+	if start := bytes.TrimLeft(window, "\ufeff \t\r\n"); f.first == 0 && len(start) > 0 {
+		f.first = start[0]
+	}
+	switch {
+	case f.first == '<':
 		return []linkKey{{"href=", true}}
-	case !bytes.HasPrefix(start, []byte("{")): // Helm uses only the first URL of a chart
+	case f.first != '{': // Helm uses only the first URL of a chart
 		return []linkKey{{" urls:", false}}
-	case bytes.Contains(index, []byte(`"tarball"`)): // npm
+	case f.npm || bytes.Contains(window, []byte(`"tarball"`)):
+		f.npm = true
 		return []linkKey{{`"tarball"`, true}}
-	case bytes.Contains(index, []byte(`"oid"`)): // Git LFS
+	case f.lfs || bytes.Contains(window, []byte(`"oid"`)):
+		f.lfs = true
 		return []linkKey{{`"href"`, false}}
 	}
 	return []linkKey{{`"url"`, true}, {`"urls"`, true}, {`"packageContent"`, false}, {`"dl"`, false}}
 }
 
+const (
+	scanWindow  = 1 << 20
+	scanOverlap = 32 << 10 // more than a link and its key have
+)
+
+// scanLinks is [fileLinks] for a whole index, in a sliding window. So it may yield a link twice, and yield must not keep one.
+func scanLinks(ctx context.Context, index io.Reader, yield func(link string, anything bool) bool) error {
+	var format indexFormat
+	var window bytes.Buffer
+	for ctx.Err() == nil {
+		_, err := io.CopyN(&window, index, scanWindow)
+		if err == io.EOF {
+			window.WriteByte('\n') // it ends a link in the last line
+		}
+		for link, anything := range fileLinks(window.Bytes(), format.keysFor(window.Bytes())) {
+			if !yield(link, anything) {
+				return nil
+			}
+		}
+		if err == io.EOF {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		window.Truncate(copy(window.Bytes(), window.Bytes()[window.Len()-scanOverlap:]))
+	}
+	return ctx.Err()
+}
+
 // fileLinks yields the links with a host that may lead to the files of an index, and [linkKey.anything].
 // The index may be cut short, so no parser could read it.
-func fileLinks(index []byte) iter.Seq2[string, bool] {
+func fileLinks(index []byte, keys []linkKey) iter.Seq2[string, bool] {
 	return func(yield func(string, bool) bool) {
-		for _, key := range linkKeysOf(index) {
+		for _, key := range keys {
 			for rest := asString(index); ; {
 				_, rest, _ = strings.Cut(rest, key.text)
 				rest = strings.TrimLeft(rest, " \t\r\n:-[\"'")
