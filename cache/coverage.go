@@ -36,6 +36,7 @@ type forecast struct {
 	u       *upstream
 	naming  *mirror.Options // nil: u is no mirror, or has no port here
 	moment  time.Duration   // the cache time at which the outage would have begun
+	inPlace bool            // the copies were made for other visitors of a site than the one who reads
 }
 
 // Coverage forecasts for each registry what its last reads would have got in an outage. sample returns
@@ -90,8 +91,10 @@ func (f forecast) goesOn(to tier, k *coverage.Key) bool {
 		return to == tierPeers || f.u.can.Exact
 	case coverage.Purged, coverage.TooOld, coverage.Forbidden:
 		return f.u.can.Exact
+	case "", coverage.Absent, coverage.Unsynced, coverage.Unchecked:
+		return false
 	}
-	return false
+	return k.StrangersCopy != "" // its own name has only a marker
 }
 
 // judgeIn keeps what an earlier tier has found, unless this one has an answer or that one had nothing.

@@ -34,7 +34,7 @@ func (f forecast) judge(ctx context.Context, in tier, k *coverage.Key) (found co
 	case k.Name == "":
 		found = f.judgeList()
 	case f.u.can.Exact:
-		found = f.judgeResponse(ctx, in, k.Name, k.Headers)
+		found = f.judgeRead(ctx, in, k)
 	default:
 		found = f.judgeRecord(ctx, in, k)
 	}
@@ -179,6 +179,10 @@ func (f forecast) judgeFacts(rec *registry.Record, facts freshness.Facts, since 
 	}
 	v := f.u.freshness.Evaluate(facts.InOutage())
 	servedUpTo, by := f.u.freshness.ServedUpTo(facts.Windows)
+	ofStranger := isResponse && mirror.IsStrangersCopy(rec)
+	if ofStranger {
+		servedUpTo = min(servedUpTo, strangersCopyLasts(facts.Windows))
+	}
 	if maxAge >= 0 {
 		servedUpTo = min(servedUpTo, maxAge)
 	}
@@ -186,6 +190,8 @@ func (f forecast) judgeFacts(rec *registry.Record, facts freshness.Facts, since 
 	case found.Cause != "":
 	case isNew && !hadLapsed:
 		found.Cause = coverage.New
+	case ofStranger && v.Age > servedUpTo:
+		found.Cause = coverage.TooOld
 	case servable && v.Within(maxAge):
 		if found.Left = max(servedUpTo-v.Age, 0); isResponse {
 			found.Status, found.TTL, found.Expires = mirror.Status(rec), facts.Fresh, f.onlyExpires(rec, &facts)
@@ -216,6 +222,8 @@ func (f forecast) onlyExpires(rec *registry.Record, facts *freshness.Facts) bool
 // whyNoContent returns "" for a response that a client can use.
 func (f forecast) whyNoContent(rec *registry.Record) coverage.Cause {
 	switch status := mirror.Status(rec); {
+	case f.inPlace && !f.isOfPage(rec):
+		return coverage.Missing
 	case status == http.StatusNotFound, status == http.StatusGone:
 		return coverage.Absent
 	case mirror.IsFailure(status):

@@ -120,6 +120,8 @@ func (o *Outage) causeOf(k *Key) Cause {
 		return Failed
 	case reason != "" && k.lacksLastCopy():
 		return noLastCopy
+	case k.Cause == TooOld && k.StrangersCopy != "":
+		return TooOld
 	case reason != "" && k.Cause != New: // a proxy has copies of its own
 		return reason
 	case k.Cause == Missing && k.hasFailed():

@@ -171,6 +171,7 @@ type identity struct {
 	variant      uint64
 	needs        traffic.Settings
 	unmet        bool
+	hasSpare     bool // it has passed, and may get the stranger's copy
 	detour       traffic.Detour
 	headers      traffic.Headers
 }
@@ -205,6 +206,7 @@ func (u *uniter) add(r *traffic.Read, parts []traffic.Request, place uint64) {
 func (u *uniter) keyOf(r *traffic.Request) *Key {
 	d := r.Detail()
 	id := identity{name: r.Name, reason: r.Reason, maxAge: -1, keptSince: d.KeptSince, variant: d.Variant, needs: d.Needs, unmet: r.Unmet, headers: r.Headers}
+	id.hasSpare = r.Reason != "" && d.StrangersCopy != ""
 	if r.HasMaxAge {
 		id.maxAge = r.MaxAge
 	}
@@ -214,7 +216,7 @@ func (u *uniter) keyOf(r *traffic.Request) *Key {
 	k := u.keys[id]
 	if k == nil {
 		k = &Key{Name: r.Name, MaxAge: id.maxAge, Headers: r.Headers, id: len(u.keys), wasNew: r.Outcome == traffic.Miss, shortestPause: math.MaxInt64}
-		if k.settled = d.KeptUntil.IsZero() && r.Reason != "" && !mayHaveCopy(r); k.settled {
+		if k.settled = d.KeptUntil.IsZero() && d.StrangersCopy == "" && !mayHaveCopy(r); k.settled {
 			k.Cause = Cause(r.Reason)
 		}
 		if r.Detour != nil {
@@ -228,8 +230,8 @@ func (u *uniter) keyOf(r *traffic.Request) *Key {
 func (k *Key) note(r *traffic.Request, at time.Time, place uint64) {
 	k.shortestPause = min(k.shortestPause, at.Sub(k.at))
 	k.newest, k.at, k.place = *r, at, place
-	if d := r.Detail(); d.StrangersCopy != "" || d.WhyNoCopy != "" {
-		k.StrangersCopy, k.whyNoCopy = d.StrangersCopy, d.WhyNoCopy
+	if d := r.Detail(); d.WhyNoCopy != nil {
+		k.StrangersCopy, k.whyNoCopy = d.StrangersCopy, d.WhyNoCopy()
 	}
 	if r.Outcome != traffic.Error {
 		k.wasAbsent = r.Outcome == traffic.Negative
@@ -239,12 +241,12 @@ func (k *Key) note(r *traffic.Request, at time.Time, place uint64) {
 	}
 }
 
-// mayHaveCopy reports whether a copy could answer a request although it has passed, as one for a
-// range does while the whole body is fetched.
+// mayHaveCopy reports whether a copy of its name could answer a request. It may although the request has passed,
+// as one for a range does while the whole body is fetched.
 func mayHaveCopy(r *traffic.Request) bool {
 	named := r.URL && strings.Contains(r.Name, "#")
 	fitsNoCopy := r.Unmet || r.Reason == string(mirror.ReasonVary) || r.Reason == traffic.ReasonName
-	return named && !fitsNoCopy || r.Detail().StrangersCopy != ""
+	return r.Reason == "" || named && !fitsNoCopy
 }
 
 func isMiss(o traffic.Outcome) bool {
@@ -295,8 +297,11 @@ func thin(all []*demand, n int) (kept []*demand) {
 // WasAbsent reports whether the last answer has said that the name does not exist.
 func (k *Key) WasAbsent() bool { return k.wasAbsent }
 
-// HasPassed reports whether the reads have gone past the cache for this reason.
-func (k *Key) HasPassed(reason string) bool { return k.newest.Reason == reason }
+// UsesName reports whether a copy of Name could answer the reads. Otherwise only StrangersCopy could.
+func (k *Key) UsesName() bool { return mayHaveCopy(&k.newest) }
+
+// PassedForCredentials reports whether Name is that of the visitors without credentials.
+func (k *Key) PassedForCredentials() bool { return k.newest.Reason == "credentials" }
 
 // Kept returns from and until when a proxy has a copy of its own, or zero times.
 func (k *Key) Kept() (since, until time.Time) {

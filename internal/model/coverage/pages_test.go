@@ -42,11 +42,11 @@ func TestTheForecastOfASiteLeadsWithPageViews(t *testing.T) {
 func TestTheFirstGroupSaysWhyPagesHaveNoCopy(t *testing.T) {
 	reads := viewsOf(40, 9, func(int) bool { return true })
 	for i := range reads {
-		if reads[i].Details = (&traffic.Details{WhyNoCopy: "of this"}); reads[i].Page {
-			reads[i].Details.WhyNoCopy = "of that"
+		if reads[i].Details = (&traffic.Details{WhyNoCopy: func() string { return "this" }}); reads[i].Page {
+			reads[i].Details.WhyNoCopy = func() string { return "that" }
 		}
 	}
-	if got := forecast(reads).Groups; len(got) != 2 || !strings.HasSuffix(got[0].Text, "because of that; that fails 100 % of the page views") {
+	if got := forecast(reads).Groups; len(got) != 2 || !strings.HasSuffix(got[0].Text, ": that; that fails 100 % of the page views") {
 		t.Errorf("got %+v", got)
 	}
 }

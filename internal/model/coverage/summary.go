@@ -120,7 +120,7 @@ func (o *Outage) groupOf(id groupID, same []*demand) registry.CoverageGroup {
 	case PastMirror:
 		text, remedy = o.describeDetours(same)
 	case noLastCopy:
-		text += ", because " + id.why
+		text += ": " + id.why
 	}
 	return registry.CoverageGroup{Cause: string(id.cause), Text: text, Remedy: remedy,
 		Unanswered: sum(same, unansweredOf), Misses: sum(same, missesOf), Example: busiest.newest.Shown()}

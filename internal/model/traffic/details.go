@@ -16,9 +16,11 @@ type Details struct {
 	Post       bool
 	Probe      bool // the origin has asked for a login, or lacks the name; jobs go on after such answers
 
-	// StrangersCopy is the name that an outage would look up for a read of a site, if its own name has no copy. WhyNoCopy
-	// tells people why the node does not fetch or keep that one. Each may be "".
-	StrangersCopy, WhyNoCopy string
+	// StrangersCopy is the further name that an outage would look up for a read of a site, or "".
+	StrangersCopy string
+	// WhyNoCopy tells people why the node does not keep that copy, or returns "". It is a function, because
+	// the node decides only after the read. It may be nil.
+	WhyNoCopy func() string
 
 	// Needs are the settings with which the cache would store the response. With those, the
 	// requests for a URL that have the same Variant would share a copy.

@@ -1,6 +1,10 @@
 package node
 
 import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
 	"testing"
 )
 
@@ -14,5 +18,59 @@ func TestTheForecastFindsTheCopyThatAnotherBrowserHasFetched(t *testing.T) {
 			exchange(address, "GET /a", "Accept", "text/html,*/*;q=0.8", "Accept-Language", "de")
 		}
 		expect("answer 100 % of the reads")
+	}
+}
+
+func TestTheForecastOfPageViewsIsWhatAnOutageGives(t *testing.T) {
+	t.Parallel()
+	const all, none = "100 % of the page views, for 23 more hours", " 0 % of the page views.*"
+	origin := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case r.URL.Path == "/a.css":
+			responds("a{}", "Content-Type", "text/css", "Cache-Control", "max-age=3600")(w, r)
+		case r.URL.Path == "/own" && r.Header["Cookie"] == nil:
+			http.NotFound(w, r)
+		default:
+			responds("one", "Content-Type", "text/html", "Cache-Control", "no-store")(w, r)
+		}
+	})
+	for name, row := range map[string]struct{ keys, path, cookie, want string }{
+		"a visitor":         {path: "/a", want: all},
+		"a user":            {path: "/a", cookie: "user=ann", want: all},
+		"a user's own page": {path: "/own", cookie: "user=ann", want: none + "a stranger does not get this page"},
+		"one-time links":    {path: "/reset/{new}", want: none + "looks like a token[^}]* fails 100 % of the page views"},
+		"no stranger":       {keys: ", fetch_as_stranger: false", path: "/a", want: none + "fetch_as_stranger is off[^}]* Remedy:}"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			server := httptest.NewServer(origin)
+			defer server.Close()
+			n, address := advice{}.open(t, server.URL, "profile: site"+row.keys)
+			header, views := []string{"Accept", "text/html"}, 0
+			if row.cookie != "" {
+				exchange(address, "GET "+row.path, header...)
+				header = append(header, "Cookie", row.cookie)
+			}
+			view := func() string {
+				views++
+				page, _ := exchange(address, "GET "+strings.ReplaceAll(row.path, "{new}", fmt.Sprint(views)), header...)
+				exchange(address, "GET /a.css")
+				return page
+			}
+			viewsOn := func() string { // until the stranger's visit lies before the span
+				for range enoughReads / 2 {
+					view()
+				}
+				n.forecasts.outdated.Store(true)
+				return fmt.Sprintf("%+v", n.Coverage())
+			}
+			awaitMatch(t, row.want, viewsOn)
+			server.Close()
+			if got := view(); (got == "200 one") != (row.want == all) {
+				t.Errorf("the outage gives %q", got)
+			}
+			if row.want == all {
+				awaitMatch(t, all, viewsOn)
+			}
+		})
 	}
 }

@@ -93,7 +93,7 @@ func (c *conn) countSampled(o traffic.Outcome, describe func(*traffic.Details), 
 	}
 	r.Warms = strings.Contains(c.request.get("Cache-Control"), headers.Warming)
 	c.server.door.Traffic().CountDescribed(r, func() {
-		r.Headers = c.sampledHeaders(unkeyed())
+		r.Headers, r.Page = c.sampledHeaders(unkeyed()), c.viewsPage()
 		sampled()
 		c.setDetails(describe)
 	})
@@ -103,12 +103,17 @@ func (c *conn) countSampled(o traffic.Outcome, describe func(*traffic.Details), 
 // setDetails allocates nothing for a hit without a handler.
 func (c *conn) setDetails(describe func(*traffic.Details)) {
 	r := &c.counted
-	if (r.Outcome == traffic.Hit || r.Outcome == traffic.Stale) && len(c.inputs)+len(c.guardFetches) == 0 {
+	hasSpare := r.Outcome != traffic.Hit && c.mayFallBackOnStranger()
+	isHit := r.Outcome == traffic.Hit || r.Outcome == traffic.Stale && !hasSpare
+	if isHit && len(c.inputs)+len(c.guardFetches) == 0 {
 		return
 	}
 	r.Details = &traffic.Details{Post: c.request.method == http.MethodPost}
 	if r.Details.Private = c.setup != nil && c.setup.First(mirror.RoleCredential, c.request.fields) != ""; describe != nil {
 		describe(r.Details)
+	}
+	if hasSpare {
+		c.describeStrangersCopy(r.Details)
 	}
 	r.Details.Fetches = c.detailedFetches()
 }

@@ -115,7 +115,8 @@ func (c *conn) needsOfResponse(resp *http.Response) (traffic.Settings, bool) {
 	for _, ofRule := range []traffic.Settings{0, traffic.OverrideNoStore, traffic.DropCookies, traffic.OverrideNoStore | traffic.DropCookies} {
 		for _, ofMirror := range []traffic.Settings{0, traffic.StorePrivate, traffic.SeparateCredentials, traffic.PrivateCredentials} {
 			if kept, _ := c.try(ofRule|ofMirror, personal, status, resp.Header); kept {
-				return ofRule | ofMirror, true
+				sharesTokens := c.viewsPage() && ofRule != 0 // all visitors would get the forms of one
+				return ofRule | ofMirror, !sharesTokens
 			}
 		}
 	}
