@@ -74,9 +74,9 @@ func (e *entry) reusable() bool {
 	return e.windows.Fresh > 0 && e.flags.Load()&outlasted == 0 && !isMarker(e.rec)
 }
 
-// outlivesOutage reports whether a stranger's copy is older than stale_if_error. Its TTL only says when it is renewed.
+// outlivesOutage reports whether a stranger's copy is older than stale_if_error.
 func (e *entry) outlivesOutage(age time.Duration) bool {
-	return mirror.IsStrangersCopy(e.rec) && age > e.windows.Serve-e.windows.Fresh
+	return mirror.IsStrangersCopy(e.rec) && age > strangersCopyLasts(e.windows)
 }
 
 // noteOutlasted notes whether the response in e was already stale when it came.

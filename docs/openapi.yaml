@@ -3588,14 +3588,14 @@ components:
         registry: {type: string}
         summary: {type: string, description: The forecast as a sentence.}
         reads: {type: integer, description: The reads of names that exist since the outage would have begun. With 0 there is no forecast.}
-        answered: {type: integer, description: "How many of them would have got an entry. For an index, `reads` times the share of the kind of read that fares worst."}
+        answered: {type: integer, description: "How many of them would have got an entry. For an index or a site, `reads` times the share of the kind of read that fares worst."}
         absent: {type: integer, description: The reads of names that do not exist.}
         lasts_ms: {type: integer, description: The time until more than 1 % of the answered reads have lost their entry.}
         span_ms: {type: integer, description: The time from the beginning of that outage to the last read.}
         too_few: {type: integer, description: The reads that the groups describe if they are too few for a forecast.}
         groups:
           type: array
-          description: The reads that would have failed or were no hits. The group with the most unanswered reads is first.
+          description: The reads that would have failed or were no hits. The group with the most unanswered page views is first, and else that with the most unanswered reads.
           items: &coverageGroup
             type: object
             required: [cause, text, unanswered, misses]

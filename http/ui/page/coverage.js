@@ -16,7 +16,7 @@ const described = (c) => c.reads || c.too_few || 0;
 /** @param {{of: Coverage}} props */
 const Source = ({ of: c }) => html`<div class="coverage">
   <h3><${Name}>${c.registry}<//></h3>
-  ${c.groups.length > 0 && html`<${Table} label="Reads that would fail or have missed" rows=${c.groups.slice(0, maxGroups)} id=${(/** @type {CoverageGroup} */ g) => g.cause}
+  ${c.groups.length > 0 && html`<${Table} label="Reads that would fail or have missed" rows=${c.groups.slice(0, maxGroups)} id=${(/** @type {CoverageGroup} */ g) => g.cause + g.text}
     note=${(/** @type {CoverageGroup} */ g) => g.remedy && html`→ <${Prose} text=${g.remedy} />`}
     columns=${/** @type {import("./parts.js").Column<CoverageGroup>[]} */ ([
       { title: "Cause", cell: (g) => html`<${Name}>${g.text}<//>` },
