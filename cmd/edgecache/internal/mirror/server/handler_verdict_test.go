@@ -310,6 +310,7 @@ func TestInventedTokensDisplaceNoResponse(t *testing.T) {
 		}
 	}
 	readPages()
+	readPages() // the last page may be counted only after its answer
 	before := n.cache.Memory().Bytes
 	for i := range 1500 {
 		for _, login := range []string{"good", "good", "bad", "bad"} { // the second use makes it look worth keeping
