@@ -116,8 +116,8 @@ func (c *conn) watchSilence(ctx context.Context, why mirror.Reason, abort func()
 	ctx, cancel := context.WithCancel(ctx)
 	result := make(chan *registry.Answer, 1)
 	first, await := mirror.LeastPatience, c.awaitCopy
-	if why == reasonCredentials {
-		first, await = headStart, c.awaitPublicCopy
+	if c.setup.Website && !c.query.Private {
+		first, await = headStart, c.awaitSitesCopy
 	}
 	timer := time.AfterFunc(first, func() {
 		defer close(result)
@@ -132,6 +132,24 @@ func (c *conn) watchSilence(ctx context.Context, why mirror.Reason, abort func()
 		}
 		return <-result
 	}
+}
+
+// awaitSitesCopy follows a silence of [headStart]. It returns the copy once the visitor is to wait no longer, or nil.
+func (c *conn) awaitSitesCopy(ctx context.Context, why mirror.Reason) *registry.Answer {
+	began := time.Now().Add(-headStart)
+	spare := c.spareInSilence(ctx, why)
+	switch {
+	case spare != nil:
+		return spare
+	case why == reasonCredentials:
+		spare = c.awaitPublicCopy(ctx, why)
+	case retry.Sleep(ctx, mirror.LeastPatience-headStart) == nil:
+		spare = c.awaitCopy(ctx, why)
+	}
+	if spare != nil {
+		c.server.silence.noteWait(began)
+	}
+	return spare
 }
 
 // awaitCopy follows a silence of [mirror.LeastPatience]. It returns the copy once the patience for that is over, or nil.

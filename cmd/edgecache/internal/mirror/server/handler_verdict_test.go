@@ -309,8 +309,11 @@ func TestInventedTokensDisplaceNoResponse(t *testing.T) {
 			c.send(head(fmt.Sprint("GET /", i), asAnn)).reply("GET")
 		}
 	}
+	testkit.Until(t, "memory has counted each page and its result, which it does in batches", func() bool {
+		readPages()
+		return n.cache.Memory().Bytes >= 2*pages*16<<10
+	})
 	readPages()
-	readPages() // the last page may be counted only after its answer
 	before := n.cache.Memory().Bytes
 	for i := range 1500 {
 		for _, login := range []string{"good", "good", "bad", "bad"} { // the second use makes it look worth keeping

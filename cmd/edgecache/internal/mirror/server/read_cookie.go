@@ -106,8 +106,7 @@ func (c *conn) awaitPublicCopy(ctx context.Context, why mirror.Reason) *registry
 // originIsSilent asks without the cookie. If the origin answers that, only the visitor's own page is slow.
 func (c *conn) originIsSilent(ctx context.Context, spare *registry.Answer) bool {
 	if in := c.stranger(); in != nil && in.name == spare.Record.Key.Name {
-		got := c.server.runErrand(ctx, in, mirror.Errand{Seen: 1}, true)
-		return ctx.Err() == nil && got.err == nil && got.Details&registry.DetailSIE != 0
+		return c.server.isSilentFor(ctx, in)
 	}
 	if c.setup.leaf { // it has asked to get the copy
 		return spare.Details&registry.DetailSIE != 0

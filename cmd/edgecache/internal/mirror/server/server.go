@@ -125,6 +125,7 @@ type Server struct {
 	headers  headerNotes
 	ranges   rangeNotes
 	stranger stranger.Stranger
+	silence  silence
 	refused  refusedPurges
 	batch    workers.Batch
 	draining atomic.Bool

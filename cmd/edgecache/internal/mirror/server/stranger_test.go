@@ -281,6 +281,28 @@ func TestAVisitorGetsTheStrangersCopyFromASilentOrigin(t *testing.T) {
 	}
 }
 
+func TestOnlyTheFirstVisitorWaitsLongForASilentOrigin(t *testing.T) {
+	testkit.Costly(t)
+	t.Parallel()
+	var silent atomic.Bool
+	s := startSite(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.Header["Cookie"] != nil {
+			<-time.After(mirror.LeastPatience / 2)
+		} else if silent.Load() {
+			<-t.Context().Done()
+		}
+		personal(aPage, calledPrivate)(w, r)
+	}, func(c *config) { c.mirror.Timeout = time.Hour })
+	s.view("GET /a")
+	silent.Store(true)
+	testkit.Until(t, "the copy overtakes a user's page", func() bool {
+		s.expectBody("for ", "GET /a")
+		return s.ask("GET /a", ann).body == "for "
+	})
+	silent.Store(false)
+	testkit.Until(t, "the user's slow page, although no visitor has come", func() bool { return s.ask("GET /a", ann).body != "for " })
+}
+
 // An application shows each visitor what tells them apart. It takes a missing address for one of its own network.
 func TestNobodyGetsWhatWasMadeForAnotherVisitor(t *testing.T) {
 	for seed, header := range []string{"X-Forwarded-For", "X-Real-Ip", "Cf-Connecting-Ip", "X-Visitor"} {

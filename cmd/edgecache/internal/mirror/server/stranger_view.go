@@ -30,6 +30,7 @@ func (c *conn) heedStatus(status int) {
 		return
 	}
 	c.server.stranger.Earn()
+	c.server.silence.noteAnswer()
 	var task mirror.Task
 	switch {
 	case status == http.StatusNotFound, status == http.StatusGone:
@@ -105,7 +106,8 @@ func (c *conn) viewOf(resp *http.Response) *stranger.View {
 	}
 	v := &stranger.View{URL: url, Target: in.target, Kind: kind, Copy: has, Anonymous: !hasCookie,
 		Visitor: s.digest(c.guest.ClientIP().String() + r.get("User-Agent") + r.get("Cookie"))}
-	v.Run = func(e mirror.Errand, anew bool) stranger.Result { return s.visit(in, shared, e, anew) }
+	onlyHere := c.setup.leaf && has == stranger.Invalidated // its token may not let it invalidate the parent's copy
+	v.Run = func(e mirror.Errand, anew bool) stranger.Result { return s.visit(in, shared, e, anew || onlyHere) }
 	return v
 }
 
