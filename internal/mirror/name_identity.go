@@ -19,10 +19,9 @@ import (
 // The port that takes the request decides this, and says so with a mark. A node that does not
 // set the mark, such as one of d343d4fe, has a name for each token, and never asks for a user's.
 
-const (
-	markIdentity Mark = "identity"
-	tokensKey         = ":tokens" // see [MarkTokens]
-)
+const markIdentity Mark = "identity"
+
+const tokensKey = ":tokens" // see [MarkTokens]
 
 // WithIdentities marks those of Options.IdentityHeaders in h that name a user.
 func (o *Options) WithIdentities(h Fields) Fields {

@@ -25,7 +25,7 @@ type buffers struct {
 	guardFetches []traffic.Request // what the guards among those have fetched
 	set          []setField        // see [conn.appendSet]
 	address      []byte            // the client's, for the headers of a Worker
-	strangers    mirror.Fields     // see [conn.sharedImage]
+	strangers    mirror.Fields     // see [conn.strangersImage]
 	dateLine     []byte            // of the last result without a date
 	dateSecond   int64
 }

@@ -20,6 +20,7 @@ const silenceLasts = 30 * time.Second
 type silence struct {
 	mu              sync.Mutex // protects the fields below
 	answered, until time.Time
+	replaced        time.Time // when a copy last stood in for a page
 	trying          bool
 }
 
@@ -42,6 +43,19 @@ func (s *silence) holds() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return time.Now().Before(s.until)
+}
+
+func (s *silence) notePageReplaced() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.replaced = time.Now()
+}
+
+// hasJustFailed reports whether a copy has just stood in for a page, and nobody has got an answer since.
+func (s *silence) hasJustFailed() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.replaced.After(s.answered) && time.Since(s.replaced) < mirror.LeastPatience
 }
 
 // setTrying reports whether that is a change.

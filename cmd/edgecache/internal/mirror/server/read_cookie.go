@@ -32,8 +32,11 @@ func (c *conn) namePublicCopy() bool {
 // readWithCookie answers a read that [conn.namePublicCopy] has named. For a hit it allocates no memory.
 func (c *conn) readWithCookie(steered bool) error {
 	if !steered {
-		if image, ok := c.sharedImage(); ok {
+		switch image, use := c.strangersImage(); use {
+		case imageShared:
 			return c.answer(&image, nil)
+		case imageInPlace:
+			return c.answerInPlace(&image)
 		}
 	}
 	got, destination := c.glance(), c.request.get("Sec-Fetch-Dest")
@@ -59,6 +62,9 @@ func (c *conn) readWithCookie(steered bool) error {
 
 // answerInPlace answers with a copy that was made for another, because the origin fails.
 func (c *conn) answerInPlace(spare *registry.Answer) error {
+	if c.asksForPage() {
+		c.server.silence.notePageReplaced()
+	}
 	spare.Stale, spare.TTL, spare.Details = true, min(spare.TTL, 0), spare.Details|registry.DetailSIE
 	unkept := *c.setup.headOf(spare.Record) // the browser must ask again for its user's own page
 	for _, lines := range []*string{&unkept.lines, &unkept.unpacked, &unkept.partial, &unkept.unchanged} {

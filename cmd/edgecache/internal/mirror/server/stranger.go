@@ -1,10 +1,8 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"hash/maphash"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -149,37 +147,3 @@ func (c *conn) strangersCopy() (name, whyNone string) {
 }
 
 func (s *Server) digest(text string) uint64 { return maphash.String(s.headers.seed, text) }
-
-// versionOf returns a digest of the validator of an image that does not seem to be personal, or 0.
-func versionOf(h http.Header) uint64 {
-	validator := cmp.Or(strings.TrimPrefix(h.Get("Etag"), "W/"), h.Get("Last-Modified"))
-	if validator == "" || !mirror.IsImage(h) || mirror.DirectivesOf(h).MayBePersonal(h) {
-		return 0
-	}
-	return maphash.String(versionSeed, mirror.MediaType(h)+" "+validator)
-}
-
-var versionSeed = maphash.MakeSeed()
-
-// sharedImage returns the stranger's image if it is fresh, and the origin has answered a cookie with the
-// same one. It does not allocate for a hit. After one, c.query has the stranger's name.
-func (c *conn) sharedImage() (a registry.Answer, ok bool) {
-	r, o := &c.request, c.setup
-	if !o.hasStranger || r.get("Sec-Fetch-Dest") != "image" && !strings.HasPrefix(r.get("Accept"), "image/") {
-		return a, false
-	}
-	if c.strangers, ok = o.AppendStranger(c.strangers[:0], r.fields); !ok {
-		return a, false
-	}
-	c.scratch = o.AppendDigest(o.AppendName(c.scratch[:0], r.target, c.strangers), c.strangers)
-	c.query.Name = asString(c.scratch)
-	if version := c.server.stranger.Version(c.server.digest(c.query.Name)); version != 0 {
-		c.query.OnlyCached, c.query.Tentative, c.query.Timeout = true, true, glanceTimeout
-		a, err := c.guest.Lookup(c.server.base, &c.query)
-		if err == nil && !a.Stale && o.headOf(a.Record).version == version && holds(r, o.headOf(a.Record)) {
-			return a, true
-		}
-	}
-	c.setName()
-	return a, false
-}

@@ -262,6 +262,31 @@ func TestUsersShareAnImageThatIsTheStrangersToo(t *testing.T) {
 	}
 }
 
+func TestTheImagesOfAPageThatHasFailedMakeNoCalls(t *testing.T) {
+	s := startSite(t, func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case r.URL.Path == "/":
+			answers("page", aPage, calledPrivate)(w, r)
+		case isStrangers(r):
+			personal("Content-Type: image/png", forAnHour, ofFile)(w, r)
+		default:
+			personal("Content-Type: image/png")(w, r)
+		}
+	})
+	s.view("GET /", ann)
+	s.view("GET /me", ann, forImage)
+	s.down.Store(true)
+	testkit.Until(t, "a view costs one call", func() bool {
+		before := len(s.calls())
+		s.expectBody("page", "GET /", ann, "Accept: text/html")
+		s.expectBody("for ", "GET /me", ann, forImage)
+		return len(s.calls()) == before+1
+	})
+	s.down.Store(false)
+	s.expect(200, "GET /", ann)
+	s.expectBody("for _ga=1; user=ann", "GET /me", ann, forImage)
+}
+
 func TestAVisitorGetsTheStrangersCopyFromASilentOrigin(t *testing.T) {
 	for _, who := range []string{ann, "Accept: */*", "Accept: text/html"} { // the last has no marker, and so fetches
 		t.Run(who, func(t *testing.T) {

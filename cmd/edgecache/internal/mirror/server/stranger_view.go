@@ -149,7 +149,7 @@ func (c *conn) isCoveredBy(shared *standIn, resp *http.Response) bool {
 		return mirror.IsForAllVisitors(resp.StatusCode, resp.Header) // see [conn.notePersonal]
 	case !c.setup.isOfPage(&held), c.setup.headOf(held.Record).Selection != mirror.SelectionOf(c.setup.headOf(held.Record).Unkeyed, shared.fields):
 		return false
-	case versionOf(resp.Header) != 0 && held.Record.Wishes.TTL > 0: // see [conn.sharedImage]
+	case versionOf(resp.Header) != 0 && held.Record.Wishes.TTL > 0: // see [conn.strangersImage]
 		return false
 	}
 	return !held.Stale || held.Age < sharedSuffices && held.Details&registry.DetailInvalidated == 0

@@ -1,0 +1,60 @@
+package server
+
+import (
+	"cmp"
+	"hash/maphash"
+	"net/http"
+	"strings"
+
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// Many applications give every visitor a cookie, and no header tells their logo from a user's own picture.
+// So visitors with cookies share an image once the origin has given one of them the same as the stranger.
+
+// versionOf returns a digest of the validator of an image that does not seem to be personal, or 0.
+func versionOf(h http.Header) uint64 {
+	validator := cmp.Or(strings.TrimPrefix(h.Get("Etag"), "W/"), h.Get("Last-Modified"))
+	if validator == "" || !mirror.IsImage(h) || mirror.DirectivesOf(h).MayBePersonal(h) {
+		return 0
+	}
+	return maphash.String(versionSeed, mirror.MediaType(h)+" "+validator)
+}
+
+var versionSeed = maphash.MakeSeed()
+
+// An imageUse says how a fresh image of the stranger's may answer a visitor with a cookie.
+type imageUse uint8
+
+const (
+	imageUnfit imageUse = iota
+	imageShared
+	imageInPlace // the origin has just failed for a page, so each of its images need not try again
+)
+
+// strangersImage does not allocate for a hit. Unless the image is unfit, c.query then has the stranger's name.
+func (c *conn) strangersImage() (a registry.Answer, use imageUse) {
+	r, o := &c.request, c.setup
+	ok := o.hasStranger && (r.get("Sec-Fetch-Dest") == "image" || strings.HasPrefix(r.get("Accept"), "image/"))
+	if ok {
+		c.strangers, ok = o.AppendStranger(c.strangers[:0], r.fields)
+	}
+	if !ok {
+		return a, imageUnfit
+	}
+	c.scratch = o.AppendDigest(o.AppendName(c.scratch[:0], r.target, c.strangers), c.strangers)
+	c.query.Name = asString(c.scratch)
+	if version := c.server.stranger.Version(c.server.digest(c.query.Name)); version != 0 || c.server.silence.hasJustFailed() {
+		c.query.OnlyCached, c.query.Tentative, c.query.Timeout = true, true, glanceTimeout
+		switch a, err := c.guest.Lookup(c.server.base, &c.query); {
+		case err != nil, a.Stale, o.headOf(a.Record).version == 0, !holds(r, o.headOf(a.Record)):
+		case version == o.headOf(a.Record).version:
+			return a, imageShared
+		case version == 0:
+			return a, imageInPlace
+		}
+	}
+	c.setName()
+	return a, imageUnfit
+}
