@@ -59,8 +59,7 @@ func (c *conn) fetchUnlessFailing(held *found) (got found, spare *registry.Answe
 	got = lookUp()
 	if spare = stop(); spare == nil {
 		got = c.followFetch(got)
-		passes := c.setup.Address != "" && lacksParent(got.err)
-		if got.err != nil && !passes || got.Details&registry.DetailSIE != 0 && c.strangerHasNewer(&got) {
+		if got.err != nil && !c.mayOnlyFailForParent(&got) || got.Details&registry.DetailSIE != 0 && c.strangerHasNewer(&got) {
 			spare = c.strangersSpare(base, mirror.ToFallBack)
 		}
 	}
@@ -68,6 +67,11 @@ func (c *conn) fetchUnlessFailing(held *found) (got found, spare *registry.Answe
 		got.discard()
 	}
 	return got, spare
+}
+
+// mayOnlyFailForParent reports whether a lookup for a web site has failed without a word from the origin, which this leaf may reach itself.
+func (c *conn) mayOnlyFailForParent(got *found) bool {
+	return c.setup.Website && c.setup.leaf && c.setup.Address != "" && got.own.Response == nil && got.FwdStatus == 0
 }
 
 func (c *conn) strangerHasNewer(than *found) bool {

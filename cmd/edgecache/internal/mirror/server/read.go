@@ -285,7 +285,7 @@ func (c *conn) deliver(got *found) error {
 		return refuse(http.StatusServiceUnavailable, "more requests wait for the origin than the `rate` of the mirror %s allows", c.server.name)
 	case errors.Is(err, registry.ErrUnsynced):
 		return refuse(http.StatusServiceUnavailable, "this node is not synced with its cluster; ask another one")
-	case o.Address != "" && (lacksParent(err) || c.needsParentsTrust()):
+	case o.Address != "" && (lacksParent(err) || c.needsParentsTrust()), c.mayOnlyFailForParent(got):
 		return c.passOrFallBack(reasonParent)
 	case o.leaf && o.Address != "" && c.mayBeNewToParent():
 		return c.pass(reasonName)

@@ -226,9 +226,9 @@ func TestOneUsersRedirectLeavesTheStrangersCopy(t *testing.T) {
 func TestABanLeavesTheCopiesAndARestrictionEndsOne(t *testing.T) {
 	page := strings.Repeat("text ", 1000)
 	for _, c := range []struct {
-		prefix       string
+		prefix, who  string
 		status, want int
-	}{{"/", 403, 200}, {"/", 200, 200}, {"/inside", 403, 503}} {
+	}{{"/", "Dnt: 1", 403, 200}, {"/", ann, 403, 200}, {"/", "Dnt: 1", 200, 200}, {"/inside", "Dnt: 1", 403, 503}, {"/inside", ann, 403, 503}} {
 		var refuses atomic.Bool
 		s := startSite(t, func(w http.ResponseWriter, r *http.Request) {
 			if refuses.Load() && isStrangers(r) && strings.HasPrefix(r.URL.Path, c.prefix) {
@@ -242,7 +242,7 @@ func TestABanLeavesTheCopiesAndARestrictionEndsOne(t *testing.T) {
 		s.view("GET /inside")
 		refuses.Store(true)
 		s.expect(200, "POST /inside")
-		s.view("GET /inside")
+		s.view("GET /inside", c.who)
 		s.down.Store(true)
 		s.expectBody(page, "GET /")
 		if r, banned := s.expect(c.want, "GET /inside"), s.Stats().StrangerBanned; banned != (c.want == 200) || banned && r.body != page {

@@ -16,11 +16,15 @@ const (
 	// Without another page to try, this many refused ones are a ban.
 	bannedAfter  = 3
 	mostSuspects = 64
+	// A witness shows for this long that the site is public, and a fetched page that there is no ban.
+	witnessLasts, acquittalLasts = 10 * time.Minute, 10 * time.Second
 )
 
 type ban struct {
-	pause       time.Duration // 0: there is no ban
-	pausesUntil time.Time
+	pause                time.Duration // 0: there is no ban
+	pausesUntil          time.Time
+	witness              *View // the last page that a visitor without cookies has got; nil: none
+	witnessed, acquitted time.Time
 
 	// Only [Stranger.Work] uses these.
 	controls []*View // the two shortest URLs that the stranger has got, which are the least likely to be restricted
@@ -34,6 +38,19 @@ func (s *Stranger) Banned() bool {
 	return s.ban.pause > 0
 }
 
+// seenFor returns [mirror.Errand.Seen] for a visit. On many sites only a visitor's first page comes
+// without cookies, so that page is the witness for all others: no copy goes until it has been tried.
+func (s *Stranger) seenFor(v *View) int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	b := &s.ban
+	isWorthACall := v.Copy != Missing || time.Since(b.acquitted) >= acquittalLasts // most of those are users' private pages
+	if b.pause > 0 || isWorthACall && time.Since(b.witnessed) < witnessLasts {
+		return max(v.seen(), 1)
+	}
+	return v.seen()
+}
+
 // judgeBan follows each visit.
 func (s *Stranger) judgeBan(v *View, result Result) {
 	b, same := &s.ban, func(other *View) bool { return other.URL == v.URL }
@@ -41,7 +58,7 @@ func (s *Stranger) judgeBan(v *View, result Result) {
 	case result == Limited:
 		s.pause()
 		return
-	case result == Failed, v.Kind != Page:
+	case result == Failed, v.Kind != Page && result != Doubtful:
 		return
 	}
 	b.controls, b.suspects = slices.DeleteFunc(b.controls, same), slices.DeleteFunc(b.suspects, same)
@@ -54,13 +71,25 @@ func (s *Stranger) judgeBan(v *View, result Result) {
 		}
 	case Doubtful:
 		b.suspects = append(b.suspects[max(len(b.suspects)+1-mostSuspects, 0):], v)
-		s.tryControls()
+		s.tryControls(v)
 	}
 }
 
-func (s *Stranger) tryControls() {
+// tryControls follows the refusal of a view. If all pages are refused, the site may also have begun to demand a login.
+// The witness is then its form, which the stranger gets.
+func (s *Stranger) tryControls(refused *View) {
+	s.mu.Lock()
+	controls, witness := s.ban.controls, s.ban.witness
+	s.mu.Unlock()
+	if witness != nil && witness.URL != refused.URL && !slices.ContainsFunc(controls, func(v *View) bool { return v.URL == witness.URL }) {
+		controls = append([]*View{witness}, controls...)
+	}
 	banned := len(s.ban.suspects) >= bannedAfter
-	for _, control := range s.ban.controls {
+	if len(controls) == 0 && !refused.Anonymous && !s.Banned() { // nothing speaks for a ban
+		refused.Run(mirror.Errand{Task: mirror.TaskGone}, true)
+		return
+	}
+	for _, control := range controls {
 		switch s.revisit(control, max(control.seen(), 1)) {
 		case Fetched:
 			s.acquit()
@@ -78,7 +107,7 @@ func (s *Stranger) tryControls() {
 func (s *Stranger) acquit() {
 	s.mu.Lock()
 	wasBanned := s.ban.pause > 0
-	s.ban.pause = 0
+	s.ban.pause, s.ban.acquitted = 0, time.Now()
 	s.mu.Unlock()
 	for _, v := range s.ban.suspects {
 		if wasBanned {

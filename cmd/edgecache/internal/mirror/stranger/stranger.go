@@ -117,6 +117,9 @@ func (s *Stranger) Note(v *View) (begin bool) {
 	if n.changed = n.sizes.isNew(v, now) || n.changed; n.changed || v.Copy == Invalidated {
 		most = forChanges
 	}
+	if v.seen() > 0 && needs == oneView {
+		s.ban.witness, s.ban.witnessed = v, now
+	}
 	published := v.Anonymous && !n.public // it may have been refused while only users got it
 	n.visitor, n.public = v.Visitor, n.public || v.Anonymous
 	switch {
@@ -140,7 +143,7 @@ func (s *Stranger) Note(v *View) (begin bool) {
 // Work makes the visits that are queued, until none is left.
 func (s *Stranger) Work() {
 	for v := s.next(); v != nil; v = s.next() {
-		result := v.Run(mirror.Errand{Seen: v.seen()}, v.Copy == Current)
+		result := v.Run(mirror.Errand{Seen: s.seenFor(v)}, v.Copy == Current)
 		s.finish(v, result)
 		s.judgeBan(v, result)
 	}
