@@ -94,7 +94,7 @@ var texts = map[Cause]string{
 	"size":        "the response is too large, or has too many tags",
 	"doubt":       "the origin sent a page of HTML, an empty body, another media type or a 400 in place of the content",
 	"foreign":     "the entry is from before a change of the origin",
-	"parent":      "the leaf had neither a parent nor an entry",
+	"parent":      "the leaf had no entry, and got no answer by way of a parent",
 	"filter":      "a filter sends the client to other instances than those that the entries are from",
 	"proxy":       "the node only forwards such requests",
 	"handler":     "the handler fails already",

@@ -171,6 +171,7 @@ type identity struct {
 	variant      uint64
 	needs        traffic.Settings
 	unmet        bool
+	absent       bool
 	hasSpare     bool // it has passed, and may get the stranger's copy
 	detour       traffic.Detour
 	headers      traffic.Headers
@@ -206,7 +207,7 @@ func (u *uniter) add(r *traffic.Read, parts []traffic.Request, place uint64) {
 func (u *uniter) keyOf(r *traffic.Request) *Key {
 	d := r.Detail()
 	id := identity{name: r.Name, reason: r.Reason, maxAge: -1, keptSince: d.KeptSince, variant: d.Variant, needs: d.Needs, unmet: r.Unmet, headers: r.Headers}
-	id.hasSpare = r.Reason != "" && d.StrangersCopy != ""
+	id.hasSpare, id.absent = r.Reason != "" && d.StrangersCopy != "", d.Absent
 	if r.HasMaxAge {
 		id.maxAge = r.MaxAge
 	}
@@ -221,6 +222,9 @@ func (u *uniter) keyOf(r *traffic.Request) *Key {
 		}
 		if r.Detour != nil {
 			k.settled, k.Cause = true, PastMirror
+		}
+		if d.Absent {
+			k.settled, k.Cause = true, Absent
 		}
 		u.keys[id] = k
 	}

@@ -62,3 +62,13 @@ func TestACostlyCheckDoesNotLoseThePagesAmongTheFiles(t *testing.T) {
 		t.Errorf("got %+v", got)
 	}
 }
+
+func TestAFileThatTheSiteLacksDoesNotCount(t *testing.T) {
+	reads := viewsOf(80, 1, func(i int) bool { return i > 0 })
+	for i := range reads {
+		reads[i].Details = &traffic.Details{Absent: !reads[i].Page}
+	}
+	if got := forecast(reads); got.Absent == 0 || got.Answered != got.Reads {
+		t.Errorf("got %+v", got)
+	}
+}

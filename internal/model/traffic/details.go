@@ -15,6 +15,7 @@ type Details struct {
 	ShownAs    string // for people, in place of a name that may be a secret
 	Post       bool
 	Probe      bool // the origin has asked for a login, or lacks the name; jobs go on after such answers
+	Absent     bool // a web site lacks the URL, so its visitor loses nothing in an outage
 
 	// StrangersCopy is the further name that an outage would look up for a read of a site, or "".
 	StrangersCopy string

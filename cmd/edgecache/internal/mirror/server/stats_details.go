@@ -48,6 +48,7 @@ func (c *conn) describePassed(d *traffic.Details, resp *http.Response) {
 		d.Credential = c.credentialNames()
 	}
 	d.Probe = resp.StatusCode == http.StatusUnauthorized || resp.StatusCode == http.StatusNotFound || resp.StatusCode == http.StatusGone
+	d.Absent = c.setup.Website && d.Probe && resp.StatusCode != http.StatusUnauthorized
 	if c.readsGit() {
 		d.Clone = c.cloneDigest()
 	}
