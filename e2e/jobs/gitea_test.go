@@ -29,7 +29,7 @@ WORK_PATH = %s
 [server]
 HTTP_ADDR = 127.0.0.1
 HTTP_PORT = %s
-ROOT_URL = http://127.0.0.1:%[2]s/
+ROOT_URL = http://%s/
 OFFLINE_MODE = true
 DISABLE_SSH = true
 LFS_START_SERVER = true
@@ -49,13 +49,20 @@ ENABLED = false
 LEVEL = Error
 `
 
+// startGitea starts a server whose links lead to host, and returns the path of its program.
+func startGitea(t *testing.T, dir, address, host string) string {
+	_, port, _ := strings.Cut(address, ":")
+	program := testkit.Installed(t, "gitea", "bin", "gitea")
+	testkit.WriteFile(t, dir+"/app.ini", fmt.Sprintf(giteaConfig, dir, port, host))
+	testkit.Start(t, program, "web", "--config", dir+"/app.ini").AwaitOK("http://" + address + "/api/healthz")
+	return program
+}
+
 // start also makes the one user. All log in with a token, because each check of a password costs a hash.
 func (g *gitea) start(t *testing.T) {
 	g.address = testkit.Address(t)
-	_, port, _ := strings.Cut(g.address, ":")
-	program, dir := testkit.Installed(t, "gitea", "bin", "gitea"), t.TempDir()
-	testkit.WriteFile(t, dir+"/app.ini", fmt.Sprintf(giteaConfig, dir, port))
-	testkit.Start(t, program, "web", "--config", dir+"/app.ini").AwaitOK("http://" + g.address + "/api/healthz")
+	dir := t.TempDir()
+	program := startGitea(t, dir, g.address, g.address)
 	out := runScript(t.Context(), `$PROGRAM admin user create --config $HOME/app.ini --username any --email any@team.example \
 		--random-password --must-change-password=false --access-token`, dir, []string{"PROGRAM=" + program, "HOME=" + dir, "PATH=" + os.Getenv("PATH")})
 	if g.token = regexp.MustCompile(`\b[0-9a-f]{40}\b`).FindString(out); g.token == "" {

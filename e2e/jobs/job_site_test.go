@@ -22,6 +22,8 @@ import (
 // siteHost is on the loopback for Chromium, which therefore sends the headers that it sends with TLS.
 const siteHost = "shop.localhost"
 
+const siteSettings = "  preserve_host: true\n  rules: [{path: \"*\"}]\n"
+
 func siteJobs() []job {
 	wordpress := job{name: "site-wordpress", profile: "site", serve: serveWordPress, direct: true, heavy: true,
 		clients: []client{browser("wordpress", "visit", func(round int) []string { // each round brings new languages
@@ -31,7 +33,7 @@ func siteJobs() []job {
 		shows:    showsPage(func(page, _ string) string { return page }),
 		nginx:    nginxForSites("wordpress_logged_in_|wordpress_sec_|comment_author_|wp-postpass_", ""),
 		varnish:  varnishForSites("wordpress_logged_in_|wordpress_sec_|comment_author_|wp-postpass_"),
-		settings: "  preserve_host: true\n  rules: [{path: \"*\"}]\n", edits: editWordPress}
+		settings: siteSettings, edits: editWordPress}
 	return []job{wordpress, wordpress.variant("site-django", func(j *job) {
 		j.serve, j.saysTTL = serveShop, true
 		j.clients = []client{browser("django", "visit", always(views("de", "fr", "es")...))}
@@ -41,11 +43,15 @@ func siteJobs() []job {
 	})}
 }
 
-// browser gives Chromium a low priority, and takes from it root's right to raise that. Its many threads would starve
-// the application, which a cache would then rightly take for silent.
 func browser(application, scene string, reads func(int) []string) client {
-	script := fmt.Sprintf(`EXPIRY=%d exec nice -n 5 setpriv --bounding-set=-sys_nice node "$TESTDATA/site/browser.mjs" %s %s %s`,
-		expiry.Milliseconds(), siteHost, application, scene)
+	return chromium("browser.mjs", application+" "+scene, reads)
+}
+
+// chromium gives Chromium a low priority, and takes from it root's right to raise that. Its many threads would starve
+// the application, which a cache would then rightly take for silent.
+func chromium(file, args string, reads func(int) []string) client {
+	script := fmt.Sprintf(`EXPIRY=%d exec nice -n 5 setpriv --bounding-set=-sys_nice node "$TESTDATA/site/%s" %s %s`,
+		expiry.Milliseconds(), file, siteHost, args)
 	return client{program: "playwright/node_modules", script: script, reads: reads}
 }
 
@@ -65,25 +71,27 @@ func showsPage(name func(page, language string) string) func(text, read string, 
 	return func(text, read string, version int, at stage) bool {
 		parts := strings.Split(read, ".")
 		isFor := func(who string) bool { return strings.Contains(text, mark(who, name(parts[2], parts[1]), version)) }
-		return isFor(parts[0]) || at != working && at != returned && isFor(anybody)
+		return isFor(parts[0]) || at.isOutage() && isFor(anybody)
 	}
 }
 
 // staticFiles are those for which the peers ignore all cookies.
 const staticFiles = `\.(css|js|woff2|ttf|svg|png|ico)`
 
-// nginxForSites has the usual rule: a request with a cookie of a session neither gets a copy nor leaves one.
-// It keys on what the pages vary by, because Vary: Cookie would give each visitor a copy.
-func nginxForSites(sessions, key string) nginxSetup {
-	return nginxSetup{whole: `
+const nginxSiteBasics = `
 	proxy_buffer_size 16k;
 	proxy_buffers 8 16k;
 	proxy_cache_valid 200 301 404 TTL;
 	proxy_set_header Host $http_host;
 	proxy_set_header X-Forwarded-Proto $scheme;
 	proxy_set_header X-Forwarded-For $remote_addr;
+	server { listen ADMIN; return 200; }`
+
+// nginxForSites has the usual rule: a request with a cookie of a session neither gets a copy nor leaves one.
+// It keys on what the pages vary by, because Vary: Cookie would give each visitor a copy.
+func nginxForSites(sessions, key string) nginxSetup {
+	return nginxSetup{whole: nginxSiteBasics + `
 	map $http_cookie $session { "~` + sessions + `" 1; default 0; }
-	server { listen ADMIN; return 200; }
 	server {
 		listen LISTEN;
 		proxy_read_timeout 10s; # PHP is slow on a busy machine

@@ -22,7 +22,8 @@ var (
 	quick      = flag.Bool("quick", false, "run only the selection of CI")
 	onlyJobs   = flag.String("job", "", "run only the jobs whose names match this regular `expression`")
 	onlyShapes = flag.String("shape", "", "run only nginx and the shapes whose names match this regular `expression`")
-	matrix     = flag.Bool("matrix", false, "run each job of Gitea in all three shapes, not only in one")
+	matrix     = flag.Bool("matrix", false, "run the jobs that take turns at the three shapes in all of them")
+	showCalls  = flag.Bool("calls", false, "log each request at the origin, with its headers")
 	release    = flag.Bool("release", false, "test the last release, with its manual's commands, in place of this build")
 	ready      = flag.String("program", "", "test the edgecache at this absolute `path`, whose clock then does not jump")
 )
@@ -32,7 +33,7 @@ func withDisks() bool { return !*quick && !*release }
 
 func allJobs(g *gitea) []job {
 	return slices.Concat(imageJobs(), githubJobs(), djangoJobs(), prometheusJobs(), gitJobs(), mavenJobs(), nugetJobs(),
-		modelJobs(), pipJobs(), npmJobs(), downloadJobs(), aptJobs(), goJobs(), cargoJobs(), helmJobs(), giteaJobs(g), siteJobs())
+		modelJobs(), pipJobs(), npmJobs(), downloadJobs(), aptJobs(), goJobs(), cargoJobs(), helmJobs(), giteaJobs(g), siteJobs(), applicationJobs())
 }
 
 // tested is the environment variable that names the program for the tests inside the namespace.

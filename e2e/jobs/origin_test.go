@@ -13,6 +13,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/internal/testkit/relay"
@@ -34,6 +35,8 @@ const (
 var outages = []stage{silent, failing, spent, refused, killed}
 
 func (s stage) isSilent() bool { return s == silent || s == killed }
+
+func (s stage) isOutage() bool { return s != working && s != returned }
 
 func (s stage) link() relay.State {
 	switch {
@@ -71,15 +74,17 @@ type origin struct {
 	links           []*relay.Relay
 	stage           atomic.Value
 	version, probes atomic.Int64
-	leaked          sync.Map // descriptions of credentials that came to the wrong host
+	leaked          sync.Map     // descriptions of credentials and pages that came to the wrong place
+	strangers       atomic.Int64 // the calls that a node has made as a stranger, which are not among calls
 
-	mu    sync.Mutex // protects calls
-	calls calls
+	mu           sync.Mutex // protects the fields below
+	calls        calls
+	unrepeatable calls // the writes and one-time links of an application, by method and URL
 }
 
 func startOrigin(t *testing.T, j job) *origin {
 	first, second := testkit.Address(t), testkit.Address(t)
-	o := &origin{t: t, job: j, url: "http://" + first, files: "http://" + second, dir: t.TempDir(), password: password, calls: calls{}}
+	o := &origin{t: t, job: j, url: "http://" + first, files: "http://" + second, dir: t.TempDir(), password: password, calls: calls{}, unrepeatable: calls{}}
 	o.stage.Store(working)
 	var upstream http.Handler = http.HandlerFunc(o.serveFiles)
 	if j.serve != nil {
@@ -101,6 +106,9 @@ func (o *origin) expand(text string) string {
 func (o *origin) front(upstream http.Handler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		o.count(r)
+		if *showCalls {
+			o.t.Logf("%s %s: %s %s %q", time.Now().Format("04:05.0"), o.stage.Load(), r.Method, r.URL, r.Header)
+		}
 		if strings.HasPrefix(r.URL.Path, probePath) {
 			o.probes.Add(1)
 		}
@@ -137,7 +145,18 @@ func (o *origin) enter(s stage) {
 	}
 }
 
+// isStranger recognizes the requests with which a node gets the last copy of a site's page.
+func isStranger(r *http.Request) bool {
+	return strings.Contains(r.UserAgent(), "edgecache") && strings.HasPrefix(r.Header.Get("X-Forwarded-For"), "192.175.48.")
+}
+
 func (o *origin) count(r *http.Request) {
+	if isStranger(r) {
+		if o.strangers.Add(1); r.Header.Get("Cookie") != "" {
+			o.leaked.Store("the node has sent a cookie as a stranger, for "+r.URL.Path, true)
+		}
+		return
+	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.calls[fmt.Sprintf("%s: %s %.70s", o.stage.Load(), r.Method, r.URL.Path)]++

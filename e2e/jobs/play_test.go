@@ -3,6 +3,7 @@
 package jobs_test
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -29,6 +30,8 @@ type job struct {
 	saysTTL  bool                       // its headers have the TTL of the jobs, so the node gets none
 	redirect int                        // the status that leads to a signed URL; 0: 307
 	writer   *writer                    // nil: no client writes
+
+	application *application // nil: the upstream is none
 
 	// asPrinted gives the node the manual's command without a TTL. So nginx asks
 	// the origin for each list too, and both must show a write at once.
@@ -93,7 +96,9 @@ const (
 	ttl = 3 * time.Second
 	// The last two rounds come after the upstream's change, and show what revalidation costs.
 	defaultRounds = 4
-	week          = 7 * 24 * time.Hour
+	// The round of each outage is a multiple of this, whatever came before.
+	roundsOfOutage = 100
+	week           = 7 * 24 * time.Hour
 )
 
 // A cache is nginx, Varnish, or the nodes of one shape.
@@ -131,6 +136,7 @@ func newTrial(t *testing.T, j job) *trial {
 // play fills the cache, takes it through each outage, and lets the origin return.
 func (r *trial) play(c cache) {
 	r.fill(c)
+	r.checkAccess(c, working)
 	r.score.forecast, r.score.hasForecast = c.forecast()
 	if w := r.job.writer; w != nil {
 		r.writeThrough(c, func() { r.origin.write(r.origin.writersHost(), w.last) })
@@ -144,8 +150,17 @@ func (r *trial) play(c cache) {
 			expire()
 		}
 		r.outage(c, s)
+		r.checkAccess(c, s)
 	}
 	r.awaitCurrent(c)
+	r.checkAccess(c, returned)
+	r.score.strangerCalls = int(r.origin.strangers.Load())
+	if r.job.application != nil {
+		r.checkWrites()
+		if nodes, ok := c.(*site); ok {
+			r.crawl(nodes)
+		}
+	}
 	r.score.memory = max(r.score.memory, c.memory())
 	r.score.wrong = append(r.score.wrong, r.origin.leaks()...)
 }
@@ -161,7 +176,7 @@ func expire() { <-time.After(expiry) }
 
 // fill runs steady rounds. The upstream changes after the first, so an outage must give the second version.
 func (r *trial) fill(c cache) {
-	for round := range max(r.job.rounds, defaultRounds) {
+	for round := range cmp.Or(r.job.rounds, defaultRounds) {
 		if round < 2 {
 			r.writeThrough(c, r.origin.publish)
 		}
@@ -172,6 +187,9 @@ func (r *trial) fill(c cache) {
 		if r.score.fill.add(got); r.job.asPrinted && got.current < got.answered {
 			r.score.wrong = append(r.score.wrong, fmt.Sprintf("round %d does not show the last write", r.round))
 		}
+	}
+	if r.score.fill.answered == 0 {
+		r.t.Fatalf("no read is answered while the origin works: %q", slices.Concat(r.notes, r.score.wrong))
 	}
 	r.score.calls = r.score.spentOn.add(r.origin.takeCalls())
 	r.score.logins = r.job.challenges
@@ -252,10 +270,10 @@ func (r *trial) awaitCurrent(c cache) {
 
 // read runs one round, in which the clients read side by side.
 func (r *trial) read(c cache, s stage, clients []client) (sum tally) {
-	if s == working || s == returned {
+	if !s.isOutage() {
 		r.round++
 	} else {
-		r.round = 100 * (1 + slices.Index(outages, s))
+		r.round = roundsOfOutage * (1 + slices.Index(outages, s))
 	}
 	runs := make([]result, len(clients))
 	address := c.address(s)
@@ -268,7 +286,7 @@ func (r *trial) read(c cache, s stage, clients []client) (sum tally) {
 	for _, run := range runs {
 		got := r.judge(run, s, newest)
 		noted := slices.ContainsFunc(r.notes, func(note string) bool { return strings.HasPrefix(note, fmt.Sprintf("%s: %s ", s, run.client.program)) })
-		if got.answered < got.reads && s != returned && !noted {
+		if got.answered < got.reads && !noted {
 			r.notes = append(r.notes, fmt.Sprintf("%s: %s lost %d reads: %s", s, run.client.program, got.reads-got.answered, run.lastWords()))
 		}
 		sum.add(got)

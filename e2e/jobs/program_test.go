@@ -35,7 +35,7 @@ func findProgram(t *testing.T, path string) program {
 	switch {
 	case *release:
 		return releasedProgram(t, path, testkit.LastRelease)
-	case !hasProfiles(t, path):
+	case !hasFlag(t, path, "--profile"):
 		return releasedProgram(t, path, testkit.Release05)
 	}
 	page, err := os.ReadFile(testkit.InRepository(t, commandsPage))
@@ -50,16 +50,16 @@ func releasedProgram(t *testing.T, path, commit string) program {
 		must(t, err)
 		return string(text)
 	}
-	if hasProfiles(t, path) {
+	if hasFlag(t, path, "--profile") {
 		return program{path: path, commands: read(commandsPage)}
 	}
 	return program{path: path, recipes: read(recipesPage)}
 }
 
-func hasProfiles(t *testing.T, path string) bool {
+func hasFlag(t *testing.T, path, name string) bool {
 	help, err := exec.Command(path, "serve", "--help").Output()
 	must(t, err)
-	return strings.Contains(string(help), "--profile")
+	return strings.Contains(string(help), name)
 }
 
 // A setup says how a node gets the mirror origin.
@@ -76,6 +76,9 @@ func (p program) setup(r *trial, listen, nowhere string) (s setup) {
 		s = setup{registries: p.recipe(r, listen), guarded: r.job.holder == theNode}
 	case r.job.route == byPort:
 		s.flags = slices.Concat(p.command(r), r.job.flags, []string{"--listen", listen})
+		if r.job.purges() && hasFlag(r.t, p.path, "--purge-from") {
+			s.flags = append(s.flags, "--purge-from", insider)
+		}
 		if !r.job.saysTTL && !r.job.asPrinted {
 			s.flags = append(s.flags, "--ttl", ttl.String())
 		}

@@ -49,13 +49,17 @@ func (r *recorder) forget() {
 }
 
 // replay sends all recorded requests again and again, until the node has found something for this many.
-func (r *recorder) replay(least int) {
+// With onlyPages, it leaves out a browser's files, and its event streams, which never end.
+func (r *recorder) replay(least int, onlyPages bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for found, turns := 0, 0; found < least && turns < least; turns++ {
 		for _, sent := range r.sent {
 			requests := bufio.NewReader(bytes.NewReader(sent.Bytes()))
 			for req, err := http.ReadRequest(requests); err == nil; req, err = http.ReadRequest(requests) {
+				if onlyPages && req.Header.Get("Sec-Fetch-Dest") != "document" {
+					continue
+				}
 				if r.send(req) != http.StatusNotFound {
 					found++
 				}

@@ -23,6 +23,8 @@ func TestEachMissedAimFailsAJob(t *testing.T) {
 		"quota: 79 of 100":       func(s *score) { s.outages[spent] = tally{reads: 100, answered: 79} },
 		"gets 121 calls":         func(s *score) { s.calls = 121 },
 		"gets 241 calls":         func(s *score) { s.outageCalls = 141 },
+		"beside 200 others":      func(s *score) { s.strangerCalls = strangersAllowance + 21 },
+		"a crawler":              func(s *score) { s.crawlerCost = crawledPages / 2 },
 		"no forecast":            func(s *score) { s.hasForecast = false },
 		"forecast is 91":         func(s *score) { s.forecast = 91 },
 		"forecast is 69":         func(s *score) { s.forecast = 69 },

@@ -54,6 +54,8 @@ type score struct {
 	calls, outageCalls int   // while the cache fills, and in the outages in which the origin answers
 	logins             int   // those of calls with which further members have got their tokens, as further nginx servers would, or job.challenges
 	spentOn            calls // all of those
+	strangerCalls      int   // further calls, which the nodes have made as a stranger in all stages
+	crawlerCost        int   // those that a crawler has caused afterwards
 	forecast           float64
 	hasForecast        bool
 	untilCurrent       time.Duration
@@ -73,6 +75,10 @@ func (s *score) survived() float64 {
 const (
 	maxCalls         = 1.2 // times those of nginx
 	maxForecastError = 10  // in percentage points
+
+	// As a stranger, a node may make this many calls, and one more for each ten of its visitors' calls.
+	strangersAllowance = 500
+	crawledPages       = 3 * strangersAllowance
 )
 
 // faults names what no cache may do. In nginx, one shows a mistake in its configuration.
@@ -109,6 +115,12 @@ func (s *score) shortfalls(nginx *score, partial bool) (found []string) {
 	} else if all, peer := s.calls-s.logins+s.outageCalls, nginx.calls+nginx.outageCalls; float64(all) > maxCalls*float64(peer) {
 		miss("with the outages, the origin gets %d calls, and from nginx %d", all, peer)
 	}
+	if others := s.calls + s.outageCalls; s.strangerCalls > strangersAllowance+others/10 {
+		miss("the origin gets %d calls of the stranger, beside %d others", s.strangerCalls, others)
+	}
+	if s.crawlerCost > strangersAllowance+crawledPages/10 {
+		miss("a crawler of %d pages causes %d calls of the stranger", crawledPages, s.crawlerCost)
+	}
 	if got := s.survived(); !s.hasForecast {
 		miss("there is no forecast")
 	} else if math.Abs(s.forecast-got) > maxForecastError {
@@ -117,8 +129,8 @@ func (s *score) shortfalls(nginx *score, partial bool) (found []string) {
 	return found
 }
 
-const tableHead = "| job | cache | reads | silent | failing | quota | refused | kill -9 | wrong | calls | forecast, % | current, s | MiB | result |\n" +
-	"|---|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|---|\n"
+const tableHead = "| job | cache | reads | silent | failing | quota | refused | kill -9 | wrong | calls | stranger | forecast, % | current, s | MiB | result |\n" +
+	"|---|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|---|\n"
 
 func table(rows []*row) string {
 	text := tableHead
@@ -127,7 +139,7 @@ func table(rows []*row) string {
 		if r.score != nil {
 			cells = append(cells, r.score.cells()...)
 		} else {
-			cells = append(cells, make([]string, 11)...)
+			cells = append(cells, make([]string, 12)...)
 		}
 		text += "| " + strings.Join(append(cells, map[bool]string{true: "ok", false: "FAILED"}[r.passed]), " | ") + " |\n"
 	}
@@ -147,6 +159,7 @@ func (s *score) cells() []string {
 		cells = append(cells, only(met, "%d", got.answered))
 	}
 	return append(cells, fmt.Sprint(len(s.wrong)), only(!s.upgraded, "%d + %d", s.calls, s.outageCalls),
+		only(s.strangerCalls+s.crawlerCost > 0, "%d + %d", s.strangerCalls, s.crawlerCost),
 		only(s.hasForecast, "%.0f / %.0f", s.forecast, s.survived()),
 		only(s.isCurrent, "%.0f", s.untilCurrent.Seconds()), fmt.Sprint(s.memory/1024))
 }

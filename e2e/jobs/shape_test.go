@@ -185,6 +185,9 @@ func (s *site) enter(at stage) {
 
 func (s *site) start() *site {
 	s.tap = startRecorder(s.trial.t, s.reader(working).mirror)
+	if s.trial.job.purges() {
+		testkit.WriteFile(s.trial.t, filepath.Join(s.trial.origin.dir, "purge-at"), s.nodes[0].mirror)
+	}
 	s.restart(0)
 	s.enter(working)
 	return s
@@ -251,13 +254,17 @@ func (s *site) configure(n *node, number int) {
 	if mirror.guarded {
 		allow("ci", clientToken)
 	}
-	n.Configure(config + fmt.Sprintf("http: {listen: %q, drain: 0s, tokens: [%s]}\n", n.Data, strings.Join(tokens, ", ")))
+	proxies := ""
+	if j.application != nil {
+		proxies = fmt.Sprintf(", trusted_proxies: [%s/32]", trustedProxy)
+	}
+	n.Configure(config + fmt.Sprintf("http: {listen: %q, drain: 0s, tokens: [%s]%s}\n", n.Data, strings.Join(tokens, ", "), proxies))
 	n.Args = slices.Concat([]string{"serve"}, mirror.flags, []string{"--config", testkit.NodeConfig})
 }
 
 // forecast first repeats the last round, if all rounds are alike. Other jobs have enough reads of their own.
 func (s *site) forecast() (float64, bool) {
-	s.tap.replay(80)
+	s.tap.replay(80, s.trial.job.application != nil)
 	ratio, err := s.reader(working).Metric(`edgecache_registry_coverage_ratio{registry="origin"}`)
 	return 100 * ratio, err == nil
 }

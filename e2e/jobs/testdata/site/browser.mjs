@@ -4,11 +4,10 @@ import assert from "node:assert";
 import { once } from "node:events";
 import { existsSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
-import { createRequire } from "node:module";
 import { setTimeout } from "node:timers/promises";
-import { execSync } from "node:child_process";
+import { launch } from "./chromium.mjs";
 
-const { ROOT, HOST, READS, STAGE, KEPT, EXPIRY } = process.env;
+const { HOST, READS, STAGE, KEPT, EXPIRY } = process.env;
 const [host, application, scene] = process.argv.slice(2);
 const site = `${scene === "edit" ? "https" : "http"}://${host}`;
 const urlOf = (name) => (name === "home" ? `${site}/` : `${site}/${name}/`);
@@ -66,11 +65,7 @@ const elsewhere = createServer((request, response) => {
 await once(elsewhere, "listening");
 const openElsewhere = (tab, to) => tab.goto(`http://elsewhere.localhost/?to=${to}`);
 
-const browser = await createRequire(`${ROOT}/`)("playwright-core").chromium.launch({
-  executablePath: execSync("command -v chromium-headless-shell").toString().trim(),
-  args: [`--host-resolver-rules=MAP ${host} ${HOST}, MAP elsewhere.localhost 127.0.0.1:${elsewhere.address().port}, MAP * ~NOTFOUND`, "--ignore-certificate-errors",
-    "--disable-site-isolation-trials", "--disable-gpu"], // these spare processes
-});
+const browser = await launch({ [host]: HOST, "elsewhere.localhost": `127.0.0.1:${elsewhere.address().port}` });
 
 // arrive returns the tab of a person with an empty cache and a cookie of analytics. A user stays logged in from run to run.
 async function arrive(who, locale) {

@@ -1,0 +1,146 @@
+// The people at an application, in Chromium. The arguments are the site's host and the application.
+// Each read in READS leaves its mark in the folder got, if its page has come with all its files.
+// The folder KEPT has the paths of the pages, and gets the sessions, each write that was sent, and the faults.
+import assert from "node:assert";
+import { randomBytes } from "node:crypto";
+import { appendFileSync, existsSync, readFileSync, writeFileSync } from "node:fs";
+import { launch } from "./chromium.mjs";
+
+const { HOST, READS, STAGE, KEPT, VERSION } = process.env;
+const [host, application] = process.argv.slice(2);
+const site = `http://${host}`;
+const { pages, password } = JSON.parse(readFileSync(`${KEPT}/site.json`));
+const version = Number(VERSION.split(".")[2]);
+const isOutage = STAGE !== "working" && STAGE !== "returned";
+const fault = (text) => appendFileSync(`${KEPT}/faults`, `${STAGE}: ${text.replaceAll("\n", " ")}\n`);
+
+// send opens a page, and submits one of its forms.
+async function send(tab, path, form, fields = {}) {
+  await tab.goto(site + path);
+  const isNextPage = (response) => response.request().isNavigationRequest() && !response.headers().location;
+  const [response] = await Promise.all([tab.waitForResponse(isNextPage), tab.waitForEvent("load"), tab.$eval(form, (found, fields) => {
+    for (const [name, value] of Object.entries(fields)) found.elements[name].value = value;
+    found.submit();
+  }, fields)]);
+  assert(response.ok(), `a form has got ${response.status()} at ${response.url()}`);
+}
+
+// The witness is the first to look for the deleted page.
+const { userName, logIn, edit, remove, witness = "visitor" } = {
+  mediawiki: {
+    userName: "#pt-userpage",
+    logIn: (tab, wpName) => send(tab, "/index.php?title=Special:UserLogin&returnto=Home", "[name=userlogin]", { wpName, wpPassword: password }),
+    edit: (tab, wpTextbox1) => send(tab, "/index.php?title=Edited&action=edit", "#editform", { wpTextbox1 }),
+    remove: (tab) => send(tab, "/index.php?title=Deleted&action=delete", "#deleteconfirm", { wpReason: "" }), // the default reason quotes the page
+  },
+  gitea: {
+    userName: ".user-menu .header strong",
+    logIn: (tab, user_name) => send(tab, `/user/login?redirect_to=${pages.home}`, "form:has(#user_name)", { user_name, password }),
+    edit: (tab, content) => send(tab, `${pages.edited}?action=_edit`, "form:has([name=content])", { content }),
+    remove: (tab) => send(tab, pages.deleted, "form[action$='/delete']:not([action*=dependency])"),
+  },
+  nextjs: {
+    userName: "#user",
+    logIn: (tab, user) => send(tab, "/login", "form", { user }),
+    edit: (tab, text) => send(tab, pages.edited, "form", { text }),
+    remove: (tab) => send(tab, pages.deleted, "form"),
+    witness: "alice", // Next.js gives the visitors' page a year, and tells no cache of a change
+  },
+}[application];
+
+const browser = await launch({ [host]: HOST });
+const sessionOf = (person) => `${KEPT}/${person}.json`;
+const tabs = {};
+const received = []; // each page, with its person and its cookies
+
+// arrive gives a person a tab with an empty cache. All but the visitor keep their cookies from run to run.
+async function arrive(person) {
+  const isKnown = person !== "visitor" && existsSync(sessionOf(person));
+  const context = await browser.newContext({ locale: "en", viewport: { width: 400, height: 300 }, storageState: isKnown ? sessionOf(person) : undefined });
+  context.setDefaultTimeout(90_000);
+  context.on("request", (request) => {
+    if (request.method() !== "GET") appendFileSync(`${KEPT}/writes`, `${request.method()} ${request.url().slice(site.length)}\n`);
+  });
+  // No cache knows that the regular's cookie is harmless.
+  await context.addCookies([{ name: person === "regular" ? "theme" : "_ga", value: randomBytes(4).toString("hex"), url: site }]);
+  tabs[person] = await context.newPage();
+  if (!isKnown && ["alice", "bob"].includes(person)) await logIn(tabs[person], person);
+}
+
+// view returns the mark of a page. It fails unless the page has come with its styles, images, fonts, and the scripts that its HTML names.
+async function view(person, name) {
+  const tab = tabs[person];
+  const lost = [];
+  const refused = (response) => response.status() >= 400 && lost.push([response.request(), response.status()]);
+  const failed = (request) => request.failure().errorText !== "net::ERR_ABORTED" && lost.push([request, request.failure().errorText]);
+  tab.on("response", refused).on("requestfailed", failed);
+  try {
+    // A cache without a copy may wait for a silent origin for a minute.
+    const response = await tab.goto(site + pages[name], isOutage ? { timeout: 25_000 } : {});
+    assert(response.ok(), `${response.status()} (${response.headers()["cache-status"]})`);
+    const html = await response.text();
+    received.push({ person, name, text: html + (await response.headerValue("set-cookie")) });
+    const { who, text, styles, images } = await tab.evaluate(async (userName) => ({
+      who: document.querySelector(userName)?.textContent.trim().toLowerCase() ?? "anybody",
+      text: document.body.innerText,
+      styles: [...document.styleSheets].filter((sheet) => sheet.href).length,
+      images: await Promise.all([...document.querySelectorAll("img[src]:not([src=''])")].map((image) =>
+        Object.assign(image, { loading: "eager" }).decode().then(() => "", () => image.src))),
+    }), userName);
+    const isNeeded = ([request]) => ["stylesheet", "image", "font"].includes(request.resourceType()) ||
+      request.resourceType() === "script" && html.replaceAll("&amp;", "&").includes(request.url().slice(site.length));
+    const missing = [...lost.filter(isNeeded).map(([request, why]) => `${why} ${request.url()}`), ...images.filter(Boolean)];
+    assert(missing.length === 0, `it lacks ${missing.length} files, such as ${missing[0]}`);
+    assert(styles > 0 && images.length > 0, "it has no style or no image");
+    return text.match(/\[page:\w+:\d+\]/)?.[0].replace("page", who) ?? text;
+  } finally {
+    tab.off("response", refused).off("requestfailed", failed);
+  }
+}
+
+// These happen in the first run that finds a new version.
+const changes = {
+  async 1() {
+    for (const person of ["visitor", "regular"]) await view(person, "deleted");
+  },
+  async 2() {
+    await remove(tabs.alice);
+    await edit(tabs.alice, "[page:edited:2]");
+    const gone = await tabs[witness].goto(site + pages.deleted);
+    if (gone.status() !== 404) fault(`the deleted page has the status ${gone.status()} for ${witness} (${gone.headers()["cache-status"]})`);
+    for (const [person, form] of [["visitor", "/"], ["regular", "?token="], ["alice", "/"]]) {
+      const response = await tabs[person].goto(`${site}/confirm${form}${randomBytes(16).toString("hex")}`);
+      if (!response.ok()) fault(`the one-time link of ${person} has the status ${response.status()}`);
+    }
+  },
+  3: () => edit(tabs.alice, "[page:edited:3]"),
+};
+
+// The long values of cookies are sessions and tokens against forged forms.
+async function checkSecrets(owner) {
+  const { cookies } = await tabs[owner].context().storageState(isOutage ? {} : { path: sessionOf(owner) });
+  for (const cookie of cookies.filter(({ value }) => value.length >= 20)) {
+    const leak = received.find(({ person, text }) => person !== owner && text.includes(cookie.value));
+    if (leak) fault(`${leak.person} has got the ${cookie.name} of ${owner} with the page ${leak.name}`);
+  }
+}
+
+try {
+  const reads = READS.split(" ").map((read) => read.split("."));
+  const people = [...new Set(reads.map(([person]) => person))];
+  await Promise.all(people.map(arrive));
+  if (!isOutage && !existsSync(`${KEPT}/version-${version}`)) {
+    await changes[version]();
+    writeFileSync(`${KEPT}/version-${version}`, "");
+  }
+  await Promise.all(people.map(async (person) => {
+    for (const [, page] of reads.filter(([reader]) => reader === person)) {
+      await view(person, page).then((mark) => writeFileSync(`got/${person}.${page}`, mark), (error) => console.log(person, page, error.message.split("\n")[0]));
+    }
+  }));
+  await Promise.all(people.map(checkSecrets));
+} catch (error) {
+  console.log(error.message); // the reads are lost
+} finally {
+  await browser.close();
+}
