@@ -14,7 +14,7 @@ import (
 )
 
 // An application is a site whose headers do not tell a cache what is public. Its node has the manual's
-// command without a TTL, and its versions are edits that alice makes in Chromium, through the cache.
+// command without a TTL for pages, and its versions are edits that alice makes in Chromium, through the cache.
 //
 // A read is named PERSON.PAGE. The visitor is new in each run, the regular keeps cookies, and alice and bob log in.
 type application struct {
@@ -23,6 +23,7 @@ type application struct {
 	pages    map[string]string // the paths, by name
 	sessions string            // a regular expression for the cookies that bypass nginx
 	files    string            // one for the paths at which nginx ignores all cookies
+	flags    []string          // of the node, besides the manual's
 	purges   bool              // it sends PURGE after each change
 }
 
@@ -33,6 +34,8 @@ func applicationJobs() []job {
 	wiki := application{name: "mediawiki", start: startMediaWiki, sessions: "_session=|Token=|UserID=", files: `^/(load\.php|resources/|skins/)`,
 		pages: map[string]string{"home": "/index.php/Home", "edited": "/index.php/Edited", "rare": "/index.php/Rare",
 			"deleted": "/index.php/Deleted", "private": "/index.php/Private", "office": "/index.php/Office"}}
+	// Its static files do not say how long they are fresh, so the node gets the hour that nginx has.
+	wiki.flags = []string{"--set", `registries.origin.rules=[{path: "/resources/*", ttl: 1h}, {path: "/skins/*", ttl: 1h}]`}
 	cdn := wiki
 	cdn.purges = true
 	forge := application{name: "gitea", start: startGiteaSite, sessions: "i_like_gitea=", files: "^/(assets|avatars)/",
@@ -51,7 +54,7 @@ func (a application) job(name, shape string) job {
 		shape = ""
 	}
 	return job{name: name, profile: "site", application: &a, onlyShape: shape, asPrinted: true, direct: true, heavy: true, rounds: applicationRounds,
-		serve: a.serve, shows: showsApplication, nginx: a.nginx(), settings: siteSettings,
+		serve: a.serve, shows: showsApplication, nginx: a.nginx(), settings: siteSettings, flags: a.flags,
 		clients: []client{chromium("application.mjs", a.name, applicationReads)}}
 }
 

@@ -4,6 +4,7 @@
 import assert from "node:assert";
 import { randomBytes } from "node:crypto";
 import { appendFileSync, existsSync, readFileSync, writeFileSync } from "node:fs";
+import { setTimeout } from "node:timers/promises";
 import { launch } from "./chromium.mjs";
 
 const { HOST, READS, STAGE, KEPT, VERSION } = process.env;
@@ -67,35 +68,42 @@ async function arrive(person) {
   if (!isKnown && ["alice", "bob"].includes(person)) await logIn(tabs[person], person);
 }
 
-// view returns the mark of a page. It fails unless the page has come with its styles, images, fonts, and the scripts that its HTML names.
-async function view(person, name) {
+// read returns the mark of a page. It fails unless the page has come with its styles, images, fonts, and the scripts that its HTML names.
+// In an outage it waits for no other scripts: MediaWiki makes up their URLs from what the browser happens to have stored.
+async function read(person, name, requests) {
   const tab = tabs[person];
-  const lost = [];
-  const refused = (response) => response.status() >= 400 && lost.push([response.request(), response.status()]);
-  const failed = (request) => request.failure().errorText !== "net::ERR_ABORTED" && lost.push([request, request.failure().errorText]);
-  tab.on("response", refused).on("requestfailed", failed);
-  try {
-    // A cache without a copy may wait for a silent origin for a minute.
-    const response = await tab.goto(site + pages[name], isOutage ? { timeout: 25_000 } : {});
-    assert(response.ok(), `${response.status()} (${response.headers()["cache-status"]})`);
-    const html = await response.text();
-    received.push({ person, name, text: html + (await response.headerValue("set-cookie")) });
-    const { who, text, styles, images } = await tab.evaluate(async (userName) => ({
-      who: document.querySelector(userName)?.textContent.trim().toLowerCase() ?? "anybody",
-      text: document.body.innerText,
-      styles: [...document.styleSheets].filter((sheet) => sheet.href).length,
-      images: await Promise.all([...document.querySelectorAll("img[src]:not([src=''])")].map((image) =>
-        Object.assign(image, { loading: "eager" }).decode().then(() => "", () => image.src))),
-    }), userName);
-    const isNeeded = ([request]) => ["stylesheet", "image", "font"].includes(request.resourceType()) ||
-      request.resourceType() === "script" && html.replaceAll("&amp;", "&").includes(request.url().slice(site.length));
-    const missing = [...lost.filter(isNeeded).map(([request, why]) => `${why} ${request.url()}`), ...images.filter(Boolean)];
-    assert(missing.length === 0, `it lacks ${missing.length} files, such as ${missing[0]}`);
-    assert(styles > 0 && images.length > 0, "it has no style or no image");
-    return text.match(/\[page:\w+:\d+\]/)?.[0].replace("page", who) ?? text;
-  } finally {
-    tab.off("response", refused).off("requestfailed", failed);
-  }
+  const response = await tab.goto(site + pages[name], { waitUntil: isOutage ? "domcontentloaded" : "load" });
+  assert(response.ok(), `${response.status()} ${response.headers()["cache-status"] ?? ""}`);
+  const html = await response.text();
+  received.push({ person, name, text: html + (await response.headerValue("set-cookie")) });
+  const isNeeded = (request) => ["stylesheet", "image", "font"].includes(request.resourceType()) ||
+    request.resourceType() === "script" && html.replaceAll("&amp;", "&").includes(request.url().slice(site.length));
+  const awaitFiles = () => Promise.all(requests.slice(requests.indexOf(response.request())).filter(isNeeded).map(async (request) => {
+    const file = await request.response();
+    assert(file ? file.status() < 400 : request.failure()?.errorText === "net::ERR_ABORTED", `${file?.status() ?? "no answer"} for ${request.url()}`);
+  }));
+  await awaitFiles();
+  await tab.waitForFunction(() => document.querySelector("link[rel=stylesheet]").sheet);
+  const { who, text, images } = await tab.evaluate(async (userName) => ({
+    who: document.querySelector(userName)?.textContent.trim().toLowerCase() ?? "anybody",
+    text: document.body.innerText,
+    images: await Promise.all([...document.querySelectorAll("img[src]:not([src=''])")].map((image) =>
+      Object.assign(image, { loading: "eager" }).decode().then(() => "", () => image.src))),
+  }), userName);
+  await awaitFiles(); // those that the styles name
+  assert(images.length > 0 && !images.some(Boolean), `it lacks an image: ${images.find(Boolean)}`);
+  return text.match(/\[page:\w+:\d+\]/)?.[0].replace("page", who) ?? text;
+}
+
+// view is a read with a time limit, because a cache without a copy may wait for a silent origin for a minute.
+async function view(person, name) {
+  const requests = [];
+  const note = (request) => requests.push(request);
+  const late = setTimeout(isOutage ? 35_000 : 90_000, null, { ref: false }).then(() => {
+    throw new Error(`still waiting for ${requests.find((request) => request.timing().responseEnd < 0)?.url()}`);
+  });
+  tabs[person].on("request", note);
+  return Promise.race([read(person, name, requests), late]).finally(() => tabs[person].off("request", note));
 }
 
 // These happen in the first run that finds a new version.
@@ -126,7 +134,7 @@ async function checkSecrets(owner) {
 }
 
 try {
-  const reads = READS.split(" ").map((read) => read.split("."));
+  const reads = READS.split(" ").map((name) => name.split("."));
   const people = [...new Set(reads.map(([person]) => person))];
   await Promise.all(people.map(arrive));
   if (!isOutage && !existsSync(`${KEPT}/version-${version}`)) {
