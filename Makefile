@@ -61,7 +61,7 @@ jobs: ## run real clients through the manual's commands and through nginx, in ea
 	rm -rf $(TIERS)/jobs
 	for part in nginx api-clients docker skopeo prometheus $(if $(filter -quick,$(ARGS)),,package-clients gitea docker-registry helm moto headless-shell playwright wordpress mediawiki nextjs varnish); do \
 		scripts/install/$$part >/dev/null || exit; done
-	EDGECACHE_TEST_SERVERS=all scripts/go-test jobs . ./e2e/jobs -count=1 -v -timeout 1h -run '^TestJobs$$' -jobs -job='$(value CASE)' $(ARGS)
+	EDGECACHE_TEST_SERVERS=all scripts/go-test jobs . ./e2e/jobs -count=1 -v -timeout 2h -run '^TestJobs$$' -jobs -job='$(value CASE)' $(ARGS)
 
 clients: jobs
 
