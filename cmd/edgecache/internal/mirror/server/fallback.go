@@ -76,7 +76,7 @@ func (c *conn) mayOnlyFailForParent(got *found) bool {
 
 func (c *conn) strangerHasNewer(than *found) bool {
 	held := c.stranger().held(c.server.base)
-	return c.setup.isOfPage(&held) && held.Age < than.Age
+	return c.setup.isOfPage(&held) && held.Age < than.Age && !(c.setup.isOfPage(than) && c.hasOwnVariant(held.Record))
 }
 
 // passUnlessFailing returns the copy with which the request must be answered, or nil. If it relays
@@ -165,18 +165,35 @@ func (c *conn) awaitCopy(ctx context.Context, why mirror.Reason) *registry.Answe
 	return spare
 }
 
-// spareCopy returns the newest copy for a request that the origin does not answer, or nil.
+// spareCopy returns the best copy for a request that the origin does not answer, or nil.
 func (c *conn) spareCopy(ctx context.Context, why mirror.Reason, purpose mirror.Purpose) *registry.Answer {
-	spare := c.strangersSpare(ctx, purpose)
-	if !mayBeStored(why) {
-		return spare
+	if spare := c.strangersSpare(ctx, purpose); spare != nil {
+		return cmp.Or(c.betterThan(ctx, spare), spare)
 	}
-	if spare != nil {
-		if shared := c.anonymous().held(ctx); !c.setup.isOfPage(&shared) || shared.Age > spare.Age {
-			return spare
-		}
+	if mayBeStored(why) {
+		return c.namedSpare(ctx, why, purpose)
 	}
-	return cmp.Or(c.namedSpare(ctx, why, purpose), spare)
+	return nil
+}
+
+// betterThan returns the shared entry if that is newer than the stranger's copy, or is in the visitor's own language.
+func (c *conn) betterThan(ctx context.Context, strangers *registry.Answer) *registry.Answer {
+	shared := c.anonymous()
+	held := shared.held(ctx)
+	isNewer := c.setup.isOfPage(&held) && held.Age <= strangers.Age
+	if shared == nil || !isNewer && !c.hasOwnVariant(strangers.Record) {
+		return nil
+	}
+	if got := shared.run(ctx, mirror.ToFallBack, mirror.Errand{Task: mirror.TaskCopy}, true); c.setup.isOfPage(&got) && c.unfit(got.Record) == "" {
+		return &got.Answer
+	}
+	return nil
+}
+
+// hasOwnVariant reports whether the origin would answer the request otherwise than the stranger, by a header such as Accept-Language.
+func (c *conn) hasOwnVariant(strangers *registry.Record) bool {
+	chooses := func(name string) bool { return name != "Accept" && c.request.has(name) }
+	return slices.ContainsFunc(c.setup.headOf(strangers).Unkeyed, chooses) || slices.ContainsFunc(c.setup.Vary, chooses)
 }
 
 // namedSpare is spareCopy for the name in c.query.

@@ -117,6 +117,9 @@ func (c *conn) readOnce() error {
 	case onlyCached:
 		return c.readCached()
 	}
+	if image, use := c.strangersImage(); use == imageShared {
+		return c.answer(&image, nil)
+	}
 	if c.passesForRange() {
 		// If the origin cannot be reached from here, another node may reach it.
 		err := c.passOrFallBack(reasonRequest)

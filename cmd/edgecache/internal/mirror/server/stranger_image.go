@@ -11,7 +11,7 @@ import (
 )
 
 // Many applications give every visitor a cookie, and no header tells their logo from a user's own picture.
-// So visitors with cookies share an image once the origin has given one of them the same as the stranger.
+// So visitors share the stranger's image once the origin has answered a cookie with the same.
 
 // versionOf returns a digest of the validator of an image that does not seem to be personal, or 0.
 func versionOf(h http.Header) uint64 {
@@ -24,7 +24,7 @@ func versionOf(h http.Header) uint64 {
 
 var versionSeed = maphash.MakeSeed()
 
-// An imageUse says how a fresh image of the stranger's may answer a visitor with a cookie.
+// An imageUse says how a fresh image of the stranger's may answer a visitor.
 type imageUse uint8
 
 const (
@@ -36,7 +36,7 @@ const (
 // strangersImage does not allocate for a hit. Unless the image is unfit, c.query then has the stranger's name.
 func (c *conn) strangersImage() (a registry.Answer, use imageUse) {
 	r, o := &c.request, c.setup
-	ok := o.hasStranger && (r.get("Sec-Fetch-Dest") == "image" || strings.HasPrefix(r.get("Accept"), "image/"))
+	ok := o.hasStranger && !c.query.Private && (r.get("Sec-Fetch-Dest") == "image" || strings.HasPrefix(r.get("Accept"), "image/"))
 	if ok {
 		c.strangers, ok = o.AppendStranger(c.strangers[:0], r.fields)
 	}
@@ -45,7 +45,7 @@ func (c *conn) strangersImage() (a registry.Answer, use imageUse) {
 	}
 	c.scratch = o.AppendDigest(o.AppendName(c.scratch[:0], r.target, c.strangers), c.strangers)
 	c.query.Name = asString(c.scratch)
-	if version := c.server.stranger.Version(c.server.digest(c.query.Name)); version != 0 || c.server.silence.hasJustFailed() {
+	if version := c.server.stranger.Version(c.server.digest(c.query.Name)); version != 0 || r.has("Cookie") && c.server.silence.hasJustFailed() {
 		c.query.OnlyCached, c.query.Tentative, c.query.Timeout = true, true, glanceTimeout
 		switch a, err := c.guest.Lookup(c.server.base, &c.query); {
 		case err != nil, a.Stale, o.headOf(a.Record).version == 0, !holds(r, o.headOf(a.Record)):

@@ -88,6 +88,20 @@ func TestOneViewKeepsAPrivatePageOnlyForAnOutage(t *testing.T) {
 	}
 }
 
+func TestAnEntryInTheVisitorsLanguageComesBeforeTheStrangersCopy(t *testing.T) {
+	s := startSite(t, func(w http.ResponseWriter, r *http.Request) {
+		answers("in "+r.Header.Get("Accept-Language"), aPage, "Vary: Accept-Language")(w, r)
+	})
+	s.view("GET /a", "Accept-Language: de")
+	s.view("GET /a", "Accept-Language: fr")
+	s.view("GET /a", "Accept-Language: es", ann)
+	s.down.Store(true)
+	for language, want := range map[string]string{"de": "in de", "fr": "in fr", "es": "in "} {
+		s.expectBody(want, "GET /a", "Accept-Language: "+language)
+		s.expectBody(want, "GET /a", "Accept-Language: "+language, ann)
+	}
+}
+
 func TestTheStrangerRepeatsNothingThatMayHaveAnEffect(t *testing.T) {
 	s := startSite(t, func(w http.ResponseWriter, r *http.Request) {
 		more := map[string]string{"/report": "Content-Disposition: attachment", "/data": "Content-Type: application/json"}[r.URL.Path]
@@ -259,6 +273,9 @@ func TestUsersShareAnImageThatIsTheStrangersToo(t *testing.T) {
 	for path, want := range map[string]string{"/logo": "for ", "/me": "for user=bob", "/chart": "for user=bob"} {
 		s.view("GET "+path, ann, forImage)
 		s.expectBody(want, "GET "+path, "Cookie: user=bob", forImage)
+	}
+	if r := s.expect(200, "GET /logo", forImage); !r.hit() {
+		t.Errorf("without a cookie: %s", r)
 	}
 }
 
