@@ -43,42 +43,6 @@ func mayBeStored(why mirror.Reason) bool {
 	return slices.Contains([]mirror.Reason{reasonCredentials, reasonRequest, reasonFilter, mirror.ReasonSize, mirror.ReasonForeign, mirror.ReasonDoubt}, why)
 }
 
-// fetchUnlessFailing is [conn.fetch] for a request whose glance has found held. The cache falls back on the entries
-// of the request's own name. If the origin fails, and those are missing or older, spare is the stranger's copy.
-func (c *conn) fetchUnlessFailing(held *found) (got found, spare *registry.Answer) {
-	if !c.isVisit() {
-		return c.fetch(), nil
-	}
-	base := c.server.base
-	waiting, abort := context.WithCancel(base)
-	defer abort()
-	lookUp, stop := c.prepare(waiting, mirror.ToAnswer), func() *registry.Answer { return nil }
-	if held.err != nil || mirror.Status(held.Record) == 0 {
-		stop = c.watchSilence(base, mirror.ReasonPrivate, abort)
-	}
-	got = lookUp()
-	if spare = stop(); spare == nil {
-		got = c.followFetch(got)
-		if got.err != nil && !c.mayOnlyFailForParent(&got) || got.Details&registry.DetailSIE != 0 && c.strangerHasNewer(&got) {
-			spare = c.strangersSpare(base, mirror.ToFallBack)
-		}
-	}
-	if spare != nil {
-		got.discard()
-	}
-	return got, spare
-}
-
-// mayOnlyFailForParent reports whether a lookup for a web site has failed without a word from the origin, which this leaf may reach itself.
-func (c *conn) mayOnlyFailForParent(got *found) bool {
-	return c.setup.Website && c.setup.leaf && c.setup.Address != "" && got.own.Response == nil && got.FwdStatus == 0
-}
-
-func (c *conn) strangerHasNewer(than *found) bool {
-	held := c.stranger().held(c.server.base)
-	return c.setup.isOfPage(&held) && held.Age < than.Age && !(c.setup.isOfPage(than) && c.hasOwnVariant(held.Record))
-}
-
 // passUnlessFailing returns the copy with which the request must be answered, or nil. If it relays
 // a response, it shows that to note first.
 func (c *conn) passUnlessFailing(why mirror.Reason, note func(*http.Response)) (*registry.Answer, error) {
@@ -138,24 +102,6 @@ func (c *conn) watchSilence(ctx context.Context, why mirror.Reason, abort func()
 	}
 }
 
-// awaitSitesCopy follows a silence of [headStart]. It returns the copy once the visitor is to wait no longer, or nil.
-func (c *conn) awaitSitesCopy(ctx context.Context, why mirror.Reason) *registry.Answer {
-	began := time.Now().Add(-headStart)
-	spare := c.spareInSilence(ctx, why)
-	switch {
-	case spare != nil:
-		return spare
-	case why == reasonCredentials:
-		spare = c.awaitPublicCopy(ctx, why)
-	case retry.Sleep(ctx, mirror.LeastPatience-headStart) == nil:
-		spare = c.awaitCopy(ctx, why)
-	}
-	if spare != nil {
-		c.server.silence.noteWait(began)
-	}
-	return spare
-}
-
 // awaitCopy follows a silence of [mirror.LeastPatience]. It returns the copy once the patience for that is over, or nil.
 func (c *conn) awaitCopy(ctx context.Context, why mirror.Reason) *registry.Answer {
 	spare := c.spareCopy(ctx, why, mirror.ToFallBack)
@@ -174,26 +120,6 @@ func (c *conn) spareCopy(ctx context.Context, why mirror.Reason, purpose mirror.
 		return c.namedSpare(ctx, why, purpose)
 	}
 	return nil
-}
-
-// betterThan returns the shared entry if that is newer than the stranger's copy, or is in the visitor's own language.
-func (c *conn) betterThan(ctx context.Context, strangers *registry.Answer) *registry.Answer {
-	shared := c.anonymous()
-	held := shared.held(ctx)
-	isNewer := c.setup.isOfPage(&held) && held.Age <= strangers.Age
-	if shared == nil || !isNewer && !c.hasOwnVariant(strangers.Record) {
-		return nil
-	}
-	if got := shared.run(ctx, mirror.ToFallBack, mirror.Errand{Task: mirror.TaskCopy}, true); c.setup.isOfPage(&got) && c.unfit(got.Record) == "" {
-		return &got.Answer
-	}
-	return nil
-}
-
-// hasOwnVariant reports whether the origin would answer the request otherwise than the stranger, by a header such as Accept-Language.
-func (c *conn) hasOwnVariant(strangers *registry.Record) bool {
-	chooses := func(name string) bool { return name != "Accept" && c.request.has(name) }
-	return slices.ContainsFunc(c.setup.headOf(strangers).Unkeyed, chooses) || slices.ContainsFunc(c.setup.Vary, chooses)
 }
 
 // namedSpare is spareCopy for the name in c.query.

@@ -2,9 +2,11 @@ package server
 
 import (
 	"context"
+	"strings"
 	"sync"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -66,6 +68,24 @@ func (s *silence) setTrying(to bool) (changed bool) {
 	return changed
 }
 
+// awaitSitesCopy follows a silence of [headStart]. It returns the copy once the visitor is to wait no longer, or nil.
+func (c *conn) awaitSitesCopy(ctx context.Context, why mirror.Reason) *registry.Answer {
+	began := time.Now().Add(-headStart)
+	spare := c.spareInSilence(ctx, why)
+	switch {
+	case spare != nil:
+		return spare
+	case why == reasonCredentials:
+		spare = c.awaitPublicCopy(ctx, why)
+	case retry.Sleep(ctx, mirror.LeastPatience-headStart) == nil:
+		spare = c.awaitCopy(ctx, why)
+	}
+	if spare != nil {
+		c.server.silence.noteWait(began)
+	}
+	return spare
+}
+
 // spareInSilence returns the copy at once if the origin is known to be silent, or else nil. The visitor's own request
 // is then given up, so the copy is fetched as a try: the origin may be back, and only slower than headStart.
 func (c *conn) spareInSilence(ctx context.Context, why mirror.Reason) *registry.Answer {
@@ -95,7 +115,11 @@ func (c *conn) makerOf(spare *registry.Answer) *standIn {
 	if in := c.stranger(); in != nil && in.name == spare.Record.Key.Name {
 		return in
 	}
-	return c.anonymous()
+	in := c.anonymous()
+	if in != nil {
+		in.name = strings.Clone(c.query.Name) // with the request's own variant
+	}
+	return in
 }
 
 // isSilentFor makes a request that has a copy, and reports whether the cache has fallen back on that.

@@ -43,7 +43,10 @@ func (c *conn) readWithCookie(steered bool) error {
 	seemsAFile := got.err != nil && (destination == "style" || destination == "script" || destination == "font")
 	isStale := c.isForAllVisitors(&got) && !got.final
 	if !steered && (seemsAFile || isStale) {
-		got = c.fetch()
+		var spare *registry.Answer
+		if got, spare = c.fetchUnlessFailing(&got); spare != nil {
+			return c.answerInPlace(spare)
+		}
 		got.discard()
 	}
 	if !steered && c.isForAllVisitors(&got) {
@@ -111,13 +114,10 @@ func (c *conn) awaitPublicCopy(ctx context.Context, why mirror.Reason) *registry
 
 // originIsSilent asks without the cookie. If the origin answers that, only the visitor's own page is slow.
 func (c *conn) originIsSilent(ctx context.Context, spare *registry.Answer) bool {
-	if in := c.stranger(); in != nil && in.name == spare.Record.Key.Name {
-		return c.server.isSilentFor(ctx, in)
+	in := c.makerOf(spare)
+	if in == nil {
+		return false
 	}
-	if c.setup.leaf { // it has asked to get the copy
-		return spare.Details&registry.DetailSIE != 0
-	}
-	got := c.prepare(ctx, mirror.ToAnswer)()
-	got.discard()
-	return ctx.Err() == nil && got.err == nil && got.Details&registry.DetailSIE != 0
+	hasAsked := c.setup.leaf && !in.fields.AreStrangers() && spare.Details&registry.DetailSIE != 0 // to get the copy
+	return hasAsked || c.server.isSilentFor(ctx, in)
 }

@@ -130,7 +130,7 @@ func (c *conn) takesFromStranger(got *found) bool {
 	return holds(&c.request, h) && !slices.ContainsFunc(c.setup.Unknown(c.request.fields), varies)
 }
 
-// strangersCopy tells the forecast the name that [conn.strangersSpare] would look up, and why it may find nothing.
+// strangersCopy tells the forecast the name that [conn.strangersSpare] would look up, or else why there is none.
 func (c *conn) strangersCopy() (name, whyNone string) {
 	switch o, in := c.setup, c.stranger(); {
 	case !o.FetchAsStranger:
@@ -142,7 +142,7 @@ func (c *conn) strangersCopy() (name, whyNone string) {
 	case !c.isVisit():
 		return "", ""
 	default:
-		return in.name, c.server.stranger.Lack(c.server.digest(in.name))
+		return in.name, ""
 	}
 }
 

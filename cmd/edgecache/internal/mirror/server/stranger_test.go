@@ -305,7 +305,7 @@ func TestTheImagesOfAPageThatHasFailedMakeNoCalls(t *testing.T) {
 }
 
 func TestAVisitorGetsTheStrangersCopyFromASilentOrigin(t *testing.T) {
-	for _, who := range []string{ann, "Accept: */*", "Accept: text/html"} { // the last has no marker, and so fetches
+	for _, who := range []string{ann, "Accept: */*", "Accept: text/html", ann + "|Sec-Fetch-Dest: style"} { // the last two fetch
 		t.Run(who, func(t *testing.T) {
 			testkit.Costly(t)
 			t.Parallel()
@@ -318,7 +318,7 @@ func TestAVisitorGetsTheStrangersCopyFromASilentOrigin(t *testing.T) {
 			}, func(c *config) { c.mirror.Timeout = time.Hour })
 			s.view("GET /a", "Accept: */*")
 			silent.Store(true)
-			s.expectBody("for ", "GET /a", who)
+			s.expectBody("for ", "GET /a", strings.Split(who, "|")...)
 		})
 	}
 }
