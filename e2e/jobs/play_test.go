@@ -176,6 +176,8 @@ func expire() { <-time.After(expiry) }
 
 // fill runs steady rounds. The upstream changes after the first, so an outage must give the second version.
 func (r *trial) fill(c cache) {
+	_, isNode := c.(*site)
+	showsAtOnce := r.job.asPrinted && (isNode || r.job.application == nil) // nginx has a TTL for pages, and no PURGE
 	for round := range cmp.Or(r.job.rounds, defaultRounds) {
 		if round < 2 {
 			r.writeThrough(c, r.origin.publish)
@@ -184,7 +186,7 @@ func (r *trial) fill(c cache) {
 			expire()
 		}
 		got := r.read(c, working, r.job.clients)
-		if r.score.fill.add(got); r.job.asPrinted && got.current < got.answered {
+		if r.score.fill.add(got); showsAtOnce && got.current < got.answered {
 			r.score.wrong = append(r.score.wrong, fmt.Sprintf("round %d does not show the last write", r.round))
 		}
 	}
