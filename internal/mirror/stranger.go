@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/edgecache/edgecache/registry"
@@ -67,8 +68,16 @@ func IsForStranger(h http.Header) bool {
 }
 
 // MarkStrangersCopy notes in the header for [Options.NewRecord] that the response is only for an outage.
-// The TTL of such a record says when the stranger renews it.
-func MarkStrangersCopy(header http.Header) { header[strangerKey] = []string{"outage"} }
+// The TTL of such a record says when the stranger renews it. shareable says that a visitor's would be stored too.
+func MarkStrangersCopy(header http.Header, shareable bool) {
+	header[strangerKey] = []string{strconv.FormatBool(shareable)}
+}
+
+// MayBeShared reports whether the URL of a stranger's response may also have an entry that visitors share.
+func MayBeShared(strangers *registry.Record) bool {
+	shareable, _ := strangers.Metadata.Get(strangerKey)
+	return shareable == "true"
+}
 
 // IsStrangersCopy reports whether a record has the mark of [MarkStrangersCopy].
 func IsStrangersCopy(rec *registry.Record) bool {

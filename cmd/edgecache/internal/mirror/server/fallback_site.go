@@ -49,16 +49,15 @@ func (c *conn) strangerHasNewer(than *found) bool {
 // betterThan returns the shared entry if that is newer than the stranger's copy, or is in the visitor's own language.
 func (c *conn) betterThan(ctx context.Context, strangers *registry.Answer) *registry.Answer {
 	shared := c.anonymous()
-	held := shared.held(ctx)
-	isNewer := c.setup.isOfPage(&held) && held.Age <= strangers.Age
-	if shared == nil || !isNewer && !c.hasOwnVariant(strangers.Record) {
+	if held := shared.held(ctx); shared == nil || !c.setup.isOfPage(&held) && !mirror.MayBeShared(strangers.Record) {
+		return nil // a search of the peers would only keep the visitor waiting
+	}
+	got := shared.run(ctx, mirror.ToFallBack, mirror.Errand{Task: mirror.TaskCopy}, true)
+	if !c.setup.isOfPage(&got) || c.unfit(got.Record) != "" || got.Age > strangers.Age && !c.hasOwnVariant(strangers.Record) {
 		return nil
 	}
-	if got := shared.run(ctx, mirror.ToFallBack, mirror.Errand{Task: mirror.TaskCopy}, true); c.setup.isOfPage(&got) && c.unfit(got.Record) == "" {
-		got.Details &^= registry.DetailSIE // nobody has asked the origin, see [conn.originIsSilent]
-		return &got.Answer
-	}
-	return nil
+	got.Details &^= registry.DetailSIE // nobody has asked the origin, see [conn.originIsSilent]
+	return &got.Answer
 }
 
 // hasOwnVariant reports whether the origin would answer the request otherwise than the stranger, by a header such as Accept-Language.

@@ -61,7 +61,8 @@ func (f *fetch) examineAsStranger(resp *http.Response, confirmed bool) (verdict,
 	if why := f.unshared(h); why != "" {
 		return unkept(why)
 	}
-	if v := f.judge(resp); mirror.IsImage(h) && v.why == "" && !v.lastCopy && v.windows.TTL > 0 {
+	v := f.judge(resp)
+	if mirror.IsImage(h) && v.why == "" && !v.lastCopy && v.windows.TTL > 0 {
 		v.windows.StaleWhileRevalidate = 0
 		return v, nil // visitors with cookies may come to share it
 	}
@@ -81,7 +82,7 @@ func (f *fetch) examineAsStranger(resp *http.Response, confirmed bool) (verdict,
 		return slices.Contains(ofCaching, name) || slices.ContainsFunc(secrets, repeats)
 	})
 	h.Set("Cache-Control", "no-store")
-	mirror.MarkStrangersCopy(h)
+	mirror.MarkStrangersCopy(h, v.why == "")
 	return verdict{windows: windowsOfStranger(f.options.Rule(f.request.Target))}, nil
 }
 
