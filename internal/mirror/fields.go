@@ -7,6 +7,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
+	"github.com/edgecache/edgecache/registry"
 )
 
 // A Field is one line of a header.
@@ -129,7 +130,7 @@ func (o *Options) RoleOf(f Field) Role {
 		return RoleHandled
 	case o.isHarmless(f), slices.Contains(o.Forward, name):
 		return RoleHarmless
-	case outbound.IsSecretName(name):
+	case isSecretName(name):
 		return RoleCredential
 	case o.forwardsByGlob(name):
 		return RoleHarmless
@@ -137,6 +138,26 @@ func (o *Options) RoleOf(f Field) Role {
 		return RoleHandled
 	}
 	return RoleHashed
+}
+
+// These two match a name against dozens of patterns, which each request of a web site would pay for several times.
+var (
+	isSecretName  = knowingUsualNames(outbound.IsSecretName)
+	isBeyondGlobs = knowingUsualNames(func(name string) bool { return registry.MatchAny(beyondGlobs, name) })
+)
+
+// knowingUsualNames returns a test that has its results ready for the headers of browsers and proxies.
+func knowingUsualNames(test func(name string) bool) func(name string) bool {
+	known := setOf("Accept Accept-Language Origin X-Forwarded-Host X-Forwarded-Port X-Forwarded-Proto X-Requested-With")
+	for name := range known {
+		known[name] = test(name)
+	}
+	return func(name string) bool {
+		if result, ok := known[name]; ok {
+			return result
+		}
+		return test(name)
+	}
 }
 
 // First returns the name of the first header with a role, or "".

@@ -105,7 +105,7 @@ var beyondGlobs = strings.Fields(
 // forwardsByGlob reports whether a glob in Options.Forward covers a header that is not named like a secret.
 func (o *Options) forwardsByGlob(name string) bool {
 	covers := func(glob string) bool { return strings.Contains(glob, "*") && matchFold(glob, name) }
-	return !o.Former && slices.ContainsFunc(o.Forward, covers) && !registry.MatchAny(beyondGlobs, name)
+	return !o.Former && slices.ContainsFunc(o.Forward, covers) && !isBeyondGlobs(name)
 }
 
 // GoesByVary reports whether the operator trusts the origin's Vary for all headers.

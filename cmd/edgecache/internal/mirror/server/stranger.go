@@ -25,7 +25,7 @@ type standIn struct {
 func (c *conn) standInWith(fields mirror.Fields) *standIn {
 	o := c.setup
 	in := &standIn{setup: o, target: strings.Clone(c.request.target), fields: fields.Clone()}
-	if in.name = string(o.AppendDigest(o.AppendName(nil, in.target, in.fields), in.fields)); registry.CheckName(in.name) != nil {
+	if in.name = string(o.AppendDigest(o.AppendName(make([]byte, 0, 256), in.target, in.fields), in.fields)); registry.CheckName(in.name) != nil {
 		in.name = string(o.AppendDigest(o.AppendName(nil, mirror.Abbreviated(in.target), in.fields), in.fields))
 	}
 	if registry.CheckName(in.name) != nil {
@@ -39,7 +39,7 @@ func (c *conn) stranger() *standIn {
 	if !c.setup.hasStranger {
 		return nil
 	}
-	fields, ok := c.setup.AppendStranger(nil, c.request.fields)
+	fields, ok := c.setup.AppendStranger(make(mirror.Fields, 0, 8), c.request.fields)
 	if !ok {
 		return nil
 	}

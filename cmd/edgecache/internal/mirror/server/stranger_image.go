@@ -36,7 +36,11 @@ const (
 // strangersImage does not allocate for a hit. Unless the image is unfit, c.query then has the stranger's name.
 func (c *conn) strangersImage() (a registry.Answer, use imageUse) {
 	r, o := &c.request, c.setup
-	ok := o.hasStranger && !c.query.Private && (r.get("Sec-Fetch-Dest") == "image" || strings.HasPrefix(r.get("Accept"), "image/"))
+	if !o.hasStranger || c.query.Private || r.get("Sec-Fetch-Dest") != "image" && !strings.HasPrefix(r.get("Accept"), "image/") {
+		return a, imageUnfit
+	}
+	version := c.server.stranger.Version(c.imageDigest())
+	ok := version != 0 || r.has("Cookie") && c.server.silence.hasJustFailed()
 	if ok {
 		c.strangers, ok = o.AppendStranger(c.strangers[:0], r.fields)
 	}
@@ -44,17 +48,19 @@ func (c *conn) strangersImage() (a registry.Answer, use imageUse) {
 		return a, imageUnfit
 	}
 	c.scratch = o.AppendDigest(o.AppendName(c.scratch[:0], r.target, c.strangers), c.strangers)
-	c.query.Name = asString(c.scratch)
-	if version := c.server.stranger.Version(c.server.digest(c.query.Name)); version != 0 || r.has("Cookie") && c.server.silence.hasJustFailed() {
-		c.query.OnlyCached, c.query.Tentative, c.query.Timeout = true, true, glanceTimeout
-		switch a, err := c.guest.Lookup(c.server.base, &c.query); {
-		case err != nil, a.Stale, o.headOf(a.Record).version == 0, !holds(r, o.headOf(a.Record)):
-		case version == o.headOf(a.Record).version:
-			return a, imageShared
-		case version == 0:
-			return a, imageInPlace
-		}
+	c.query.Name, c.query.OnlyCached, c.query.Tentative, c.query.Timeout = asString(c.scratch), true, true, glanceTimeout
+	switch a, err := c.guest.Lookup(c.server.base, &c.query); {
+	case err != nil, a.Stale, o.headOf(a.Record).version == 0, !holds(r, o.headOf(a.Record)):
+	case version == o.headOf(a.Record).version:
+		return a, imageShared
+	case version == 0:
+		return a, imageInPlace
 	}
 	c.setName()
 	return a, imageUnfit
+}
+
+// imageDigest stands for the request's URL. It costs each hit of an image far less than the stranger's name would.
+func (c *conn) imageDigest() uint64 {
+	return c.server.digest(c.request.target) ^ c.server.digest(c.request.get("Host"))
 }

@@ -90,21 +90,20 @@ func (c *conn) viewOf(resp *http.Response) *stranger.View {
 		return nil
 	}
 	c.noteAddresses()
-	url, version := s.digest(in.name), versionOf(resp.Header)
 	if hasCookie && mirror.IsImage(resp.Header) {
-		s.stranger.SetVersion(url, version)
+		s.stranger.SetVersion(c.imageDigest(), versionOf(resp.Header))
 	}
 	has := c.stateOf(in)
 	if has == stranger.Current && kind != stranger.Page {
 		return nil
 	}
 	var shared *standIn
-	if hasCookie {
-		if shared = c.anonymous(); has != stranger.Current && c.isCoveredBy(shared, resp) {
+	if hasCookie && has != stranger.Current {
+		if shared = c.anonymous(); c.isCoveredBy(shared, resp) {
 			return nil
 		}
 	}
-	v := &stranger.View{URL: url, Target: in.target, Kind: kind, Copy: has, Anonymous: !hasCookie,
+	v := &stranger.View{URL: s.digest(in.name), Target: in.target, Kind: kind, Copy: has, Anonymous: !hasCookie,
 		Visitor: s.digest(c.guest.ClientIP().String() + r.get("User-Agent") + r.get("Cookie"))}
 	onlyHere := c.setup.leaf && has == stranger.Invalidated // its token may not let it invalidate the parent's copy
 	v.Run = func(e mirror.Errand, anew bool) stranger.Result { return s.visit(in, shared, e, anew || onlyHere) }
