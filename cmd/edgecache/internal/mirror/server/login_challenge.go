@@ -11,7 +11,7 @@ import (
 // git, uv and Maven send their login only after a challenge, so a challenge for content has a TTL.
 
 func (c *conn) isSharedChallenge(rec *registry.Record) bool {
-	return !c.query.Private && mirror.Status(rec) == http.StatusUnauthorized && c.setup.ContentOf(c.request.target) != mirror.ContentNone
+	return !c.query.Private && c.setup.headOf(rec).Status == http.StatusUnauthorized && c.setup.ContentOf(c.request.target) != mirror.ContentNone
 }
 
 // saysNoCacheByHabit reports whether a request without a login says no-cache to a mirror whose clients always do,
@@ -24,6 +24,6 @@ func (c *conn) saysNoCacheByHabit() bool {
 // mayMeetChallenge reports whether a request has got the challenge for another one, and
 // has a header that the node does not know. The origin may take that header for a login.
 func (c *conn) mayMeetChallenge(got *found) bool {
-	reused := got.err == nil && !got.Stale && got.own.Status == 0
+	reused := got.err == nil && !got.Stale && got.own.Status == 0 && len(c.setup.Contents) > 0
 	return reused && c.isSharedChallenge(got.Record) && c.setup.Unknown(c.request.fields) != nil
 }
