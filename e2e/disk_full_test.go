@@ -227,11 +227,21 @@ func TestTheStoreKeepsItsBound(t *testing.T) {
 	}
 	within := func(d *diskState) bool { return d.State == "ok" && d.Bytes <= bound && d.Limit == bound }
 	n.awaitWritten(1)
-	n.awaitStored("the store is within its bound", within)
-	for i := entries; i < entries+late; i++ {
-		look(i)
-	}
-	n.awaitWritten(late)
+	// A flush or a compaction may fill the store once more. What it refuses then is written only by the next backfill.
+	const refusals = "edgecache_cache_disk_write_errors_total"
+	testkit.Eventually(t, "the store takes further entries", func() error {
+		n.awaitStored("the store is within its bound", within)
+		before := n.metric(refusals)
+		for i := range late {
+			look(entries + i)
+		}
+		n.awaitWritten(late)
+		if n.metric(refusals) > before {
+			entries += late
+			return errors.New("it has refused some")
+		}
+		return nil
+	})
 	n.invalidatesAtLast(object{"services": []object{{"name": name(entries)}}, "mode": "hard"})
 	n.awaitStored("the store is within its bound", within)
 	held, newest := n.stored(), l.last()
