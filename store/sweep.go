@@ -179,19 +179,9 @@ func (s *Store) review(d *directory, r *review) error {
 // that are due first. Then it compacts, which frees the space.
 func (s *Store) evict(d *directory) error {
 	for excess, scarce := s.lastingExcess(d); excess > 0; excess, scarce = s.lastingExcess(d) {
-		w := newEviction(excess)
-		for w.from != nil && w.gone < excess {
-			rest := time.Duration(evictRest)
-			if s.room.full() != "" {
-				rest = evictUrgent
-			}
-			err := s.advance(d, w, rest)
-			if scarce && w.gone > 0 {
-				s.room.noteShortage()
-			}
-			if err != nil {
-				return err
-			}
+		w, err := s.evictBytes(d, excess, scarce)
+		if err != nil {
+			return err
 		}
 		if w.looked > 0 && !scarce {
 			s.log.Info("store: entries are evicted", "bytes", w.gone, "looked at", w.looked)

@@ -39,6 +39,8 @@ type walk struct {
 	looked int    // at how many entries
 	rest   rester // of the current step
 
+	only func(registry.Key) bool // an eviction takes these entries and no others; nil: it takes any
+
 	// An eviction spares an entry only once, or it would never catch up with those in constant use.
 	spared map[registry.Key]int64 // where it is listed now
 }
@@ -146,9 +148,13 @@ func (s *Store) plan(d *directory, w *walk) (st *step, err error) {
 // planEntry decides on one entry of a list, and reports whether it stays there. The mark of a
 // deleted entry stays, because a write of an older entry may be under way. sweepMarks deletes it later.
 func (s *Store) planEntry(find finder, w *walk, st *step, x expiry) (stays bool, err error) {
+	if w.only != nil && !w.only(x.key) {
+		st.listed = append(st.listed, x)
+		return true, nil
+	}
 	v, err := readVersion(find, st.seed, x.key)
 	st.read += v.bytes
-	if putAgain := v.expires > x.at; putAgain || v.bytes == 0 || err != nil { // each put lists the entry anew
+	if putAgain := v.expires > x.at && w.only == nil; putAgain || v.bytes == 0 || err != nil { // each put lists the entry anew
 		return false, err
 	}
 	due, erase := int64(0), true
@@ -162,7 +168,7 @@ func (s *Store) planEntry(find finder, w *walk, st *step, x expiry) (stays bool,
 	again := w.spared[x.key] != 0 && w.spared[x.key] <= x.at
 	sooner := due < x.at-listTime && x.at > s.Now()
 	switch {
-	case erase, w.evicts > 0 && (!later || again):
+	case erase, w.only != nil, w.evicts > 0 && (!later || again):
 		st.changes = append(st.changes, entryChange{x, v.sum, 0})
 		w.gone += uint64(v.bytes)
 		return false, nil

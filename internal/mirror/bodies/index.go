@@ -9,6 +9,8 @@ type index struct {
 	slots  []slot // a ring through slots[0], whose next is the least recently used file
 	unused []int32
 	bytes  int64
+
+	yielded int32 // the files up to this slot have yielded; 0: none has
 }
 
 type slot struct {
@@ -36,7 +38,7 @@ func (x *index) find(id string) int32 {
 	return x.at[parseID(id)]
 }
 
-// add returns the slot of a new file, which is the least recently used one.
+// add returns the slot of a new file, which is the least recently used of those that have not yielded.
 func (x *index) add(id [idBytes]byte, size int64) (at int32) {
 	if n := len(x.unused); n > 0 {
 		at, x.unused = x.unused[n-1], x.unused[:n-1]
@@ -45,7 +47,7 @@ func (x *index) add(id [idBytes]byte, size int64) (at int32) {
 	}
 	x.at[id], x.slots[at] = at, slot{id: id, size: size, holds: x.slots[at].holds + 1}
 	x.bytes += size
-	x.linkAfter(0, at)
+	x.linkAfter(x.yielded, at)
 	return at
 }
 
@@ -53,6 +55,22 @@ func (x *index) add(id [idBytes]byte, size int64) (at int32) {
 func (x *index) use(at int32) {
 	x.unlink(at)
 	x.linkAfter(x.slots[0].prev, at)
+}
+
+// yield makes a file the last of those that go first.
+func (x *index) yield(at int32) {
+	x.unlink(at)
+	x.linkAfter(x.yielded, at)
+	x.yielded = at
+}
+
+// reclaim makes the files that have yielded the most recently used ones, by moving the head of the ring.
+func (x *index) reclaim() {
+	if last := x.yielded; last != 0 {
+		x.unlink(0)
+		x.linkAfter(last, 0)
+		x.yielded = 0
+	}
 }
 
 func (x *index) remove(at int32) {
@@ -72,5 +90,8 @@ func (x *index) linkAfter(prev, at int32) {
 
 func (x *index) unlink(at int32) {
 	s := x.slots[at]
+	if x.yielded == at {
+		x.yielded = s.prev
+	}
 	x.slots[s.prev].next, x.slots[s.next].prev = s.next, s.prev
 }

@@ -1,0 +1,58 @@
+package store
+
+import (
+	"time"
+
+	"github.com/edgecache/edgecache/registry"
+)
+
+// A Surplus tells which entries another node keeps too.
+type Surplus = interface {
+	HasSurplus() bool
+	// GiveUp reports whether an entry is one of these. It is then about to be deleted.
+	GiveUp(registry.Key) bool
+}
+
+// EvictFirst makes each eviction begin with the surplus, in the usual order.
+func (s *Store) EvictFirst(surplus Surplus) { s.surplus.Store(&surplus) }
+
+// Free returns how many bytes of entries and files can be added before any is evicted.
+func (s *Store) Free() int64 {
+	h := s.room
+	beside := int64(h.besideNow())
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.reason != "" {
+		return 0
+	}
+	room := int64(h.max) - int64(evictUntil*slackOf(h.max)) - int64(h.used)
+	if h.usage.TotalBytes > 0 {
+		room = min(room, h.spareLocked())
+	}
+	return max(room-beside, 0)
+}
+
+// evictBytes deletes entries of so many bytes, and returns the walk that has done so.
+func (s *Store) evictBytes(d *directory, bytes uint64, scarce bool) (*walk, error) {
+	w := newEviction(bytes)
+	if surplus := s.surplus.Load(); surplus != nil && (*surplus).HasSurplus() {
+		w.only = (*surplus).GiveUp
+	}
+	for w.from != nil && w.gone < bytes {
+		rest := time.Duration(evictRest)
+		if s.room.full() != "" {
+			rest = evictUrgent
+		}
+		err := s.advance(d, w, rest)
+		if scarce && w.gone > 0 {
+			s.room.noteShortage()
+		}
+		if err != nil {
+			return nil, err
+		}
+		if w.from == nil && w.only != nil {
+			w.from, w.only = expiryBound(0), nil
+		}
+	}
+	return w, nil
+}
