@@ -154,6 +154,9 @@ func (c *Cache) Open() error {
 		c.wg.Go(c.disk.backfill)
 	}
 	c.startFollowing(c.ups.Load().all)
+	if c.mirrors.homes != nil {
+		c.wg.Go(c.mirrors.homes.run)
+	}
 	c.startKeeping(c.ups.Load().all, true)
 	c.loads.first()
 	return nil

@@ -30,7 +30,8 @@ type disk struct {
 
 	refresher *refresher
 	store     Store
-	bodies    *bodies.Store // the files beside the store
+	bodies    *bodies.Store           // the files beside the store
+	isSurplus func(registry.Key) bool // see homes.yield
 
 	wake    chan struct{}  // holds one value: there is something to write
 	drained chan struct{}  // holds one value: changes were dropped or evicted, and now there is room
@@ -85,6 +86,7 @@ func newDisk(c *core, r *refresher, s Store) *disk {
 		pending: map[registry.Key]*write{}, writing: map[registry.Key]*write{}, readsByKey: map[registry.Key]*diskRead{}}
 	d.responseReads, d.detours = make(chan struct{}, maxResponseReads), make(chan struct{}, maxDetours)
 	c.mem.evicted = &evictedSince{seed: maphash.MakeSeed()}
+	d.isSurplus = func(registry.Key) bool { return false }
 	d.readers = workers.New(&d.running, c.ctx.Done())
 	return d
 }

@@ -22,6 +22,9 @@ func (d *disk) writeBatch(b *batch) error {
 		if file := d.bodies.Put(s.Key, id, s.Record.Document); file != nil {
 			defer file.Release() // until the record is written, only this hold keeps the sweep away
 			s.Record = referTo(id, s.Record)
+			if d.isSurplus(s.Key) {
+				d.bodies.Yield(id)
+			}
 		}
 	}
 	return d.store.Write(b.directory, b.put, b.confirm, b.del)

@@ -26,6 +26,9 @@ func (fs *fills) sinceInvalidation(ctx context.Context, f *flight, h holding) co
 	return fs.readThrough(ctx, f.up, max(time.Duration(f.since.Load()), fs.changedBy(f)))
 }
 
+// An askFunc is fills.askSource, or what a mode has in its place.
+type askFunc func(ctx context.Context, f *flight, have *registry.Record) (reply, registry.Position)
+
 // askOwnerOrSource asks the owner of the flight's key, and the registry if the
 // owner gives no copy. The download of a batch comes before both. copied says
 // that the reply is the owner's.
@@ -33,13 +36,13 @@ func (fs *fills) sinceInvalidation(ctx context.Context, f *flight, h holding) co
 // An owner may hang, so the registry is also asked when half of the callers'
 // time is over. The owner's answer still counts if it comes first, because it
 // may be the registry that is slow.
-func (fs *fills) askOwnerOrSource(ctx context.Context, f *flight, h holding) (r reply, asOf registry.Position, copied bool) {
+func (fs *fills) askOwnerOrSource(ctx context.Context, f *flight, h holding, askSource askFunc) (r reply, asOf registry.Position, copied bool) {
 	if downloaded, ok := fs.askDownload(ctx, f, h.have); ok {
 		r, asOf = fs.renewIfOld(ctx, f, h.have, downloaded)
 		return r, asOf, false
 	}
 	if f.direct {
-		r, asOf = fs.askSource(ctx, f, h.have)
+		r, asOf = askSource(ctx, f, h.have)
 		return r, asOf, false
 	}
 	purged := h.invalidated == registry.ModeHard // a write may show that the registry is back
@@ -55,7 +58,7 @@ func (fs *fills) askOwnerOrSource(ctx context.Context, f *flight, h holding) (r 
 	done := make(chan struct{})
 	hedge := time.AfterFunc((time.Duration(f.until.Load())-fs.now())/2, func() {
 		defer close(done)
-		own, ownAsOf = fs.askSource(ofSource, f, h.have)
+		own, ownAsOf = askSource(ofSource, f, h.have)
 		if own.err == nil {
 			leaveOwner()
 		}
@@ -70,7 +73,7 @@ func (fs *fills) askOwnerOrSource(ctx context.Context, f *flight, h holding) (r 
 	case !copied && r.err != nil && errors.Is(r.err, errFailsOwner): // a second call would only add to the origin's trouble
 		return r, f.asOf, false
 	case !copied:
-		own, ownAsOf = fs.askSource(ctx, f, h.have) // if ctx has just ended ofOwner, it may not have ended ofSource yet
+		own, ownAsOf = askSource(ctx, f, h.have) // if ctx has just ended ofOwner, it may not have ended ofSource yet
 	}
 	if copied {
 		return r, asOf, true

@@ -267,7 +267,7 @@ func (l *httpLookup) serveFetched(out outcome, joined bool, f *found) bool {
 	now := l.now()
 	v := l.evaluate(l.u, e, now)
 	switch mode := e.mode(); {
-	case joined && v.State != freshness.Fresh:
+	case joined && (v.State != freshness.Fresh || out.copied && l.u.heir == nil && !v.Within(l.q.MaxAge)):
 		return false
 	case out.firsthand: // or steady writes would make the lookup ask again and again
 		v.State = freshness.Fresh
@@ -399,8 +399,11 @@ func (m *mirrorMode) storeLocked(u *upstream, f *flight, held *entry, r reply, h
 	return m.route.storeLocked(u, f, held, r, have, asOf)
 }
 
-// memberRoute leads to the origin, or to the owner of a name.
-type memberRoute struct{ *fills }
+// memberRoute leads to the origin, or to the owner or the homes of a name.
+type memberRoute struct {
+	*fills
+	homes *homes
+}
 
 // fetch borrows no copy if that fails, because each lookup chooses its own, see httpLookup.fallBack.
 func (via memberRoute) fetch(ctx context.Context, f *flight, h holding) (reply, registry.Position) {
@@ -408,7 +411,12 @@ func (via memberRoute) fetch(ctx context.Context, f *flight, h holding) (reply, 
 		return via.replyToErrand(f, task), f.asOf
 	}
 	ctx = via.sinceInvalidation(ctx, f, h)
-	r, asOf, _ := via.askOwnerOrSource(ctx, f, h)
+	r, asOf, _ := via.askOwnerOrSource(ctx, f, h, func(ctx context.Context, f *flight, have *registry.Record) (reply, registry.Position) {
+		if r, asOf, ok := via.homes.ask(ctx, f, h); ok {
+			return r, asOf
+		}
+		return via.askSource(ctx, f, have)
+	})
 	unreached := r.err != nil && !r.err.NameOnly
 	if unreached && via.mayFailOver(ctx, f, r.err) {
 		other, known, ok := via.askFailoverOwner(ctx, f, h)
@@ -432,5 +440,7 @@ func (via memberRoute) previewLocked(f *flight, held *entry, r *reply, asOf regi
 }
 
 func (via memberRoute) storeLocked(u *upstream, f *flight, held *entry, r reply, have *registry.Record, asOf registry.Position) outcome {
-	return via.entries.storeLocked(u, f.key, held, r, have, asOf)
+	out := via.entries.storeLocked(u, f.key, held, r, have, asOf)
+	via.homes.noteStoredLocked(u, held, &r, out)
+	return out
 }

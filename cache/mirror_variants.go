@@ -49,15 +49,15 @@ func (vs *variants) add(e *entry) {
 	}
 }
 
-// mayHaveAppeared reports whether this node has a 404 from before a purge of tags. It lacks the tags of a page
+// mayHaveAppeared reports whether e, which may be nil, is a 404 from before a purge of tags. It lacks the tags of a page
 // that has been published since, and the purge may have erased the only copies of that page.
-func (vs *variants) mayHaveAppeared(v variant) bool {
-	if v.entry == nil || mirror.Status(v.rec) != http.StatusNotFound {
+func (ms *mirrors) mayHaveAppeared(e *entry) bool {
+	if e == nil || mirror.Status(e.rec) != http.StatusNotFound {
 		return false
 	}
-	vs.order.Lock()
-	defer vs.order.Unlock()
-	return vs.gens.AnyTagModeSince(vs.up.Name, v.entry.asOf) == registry.ModeHard
+	ms.order.Lock()
+	defer ms.order.Unlock()
+	return ms.gens.AnyTagModeSince(e.key.Registry, e.asOf) == registry.ModeHard
 }
 
 // addSpelled adds the entries that get finds for the request with one spelling.
@@ -119,7 +119,7 @@ func (vs *variants) ranked() []variant {
 			list = slices.DeleteFunc(list, func(v variant) bool { return v.fit < mirror.FitExactly && !mirror.SameType(v.rec, chosen) })
 		}
 	}
-	list = slices.DeleteFunc(list, vs.mayHaveAppeared)
+	list = slices.DeleteFunc(list, func(v variant) bool { return vs.mayHaveAppeared(v.entry) })
 	own := slices.IndexFunc(list, func(v variant) bool { return v.entry != nil && v.entry.key == vs.key })
 	if own > 0 && mirror.SameVersion(list[own].rec, list[0].rec) {
 		return list[own:]

@@ -14,6 +14,7 @@ import (
 type mirrors struct {
 	*fills
 	bodies     *bodies.Store
+	homes      *homes // nil: this node is no member, or has no store
 	shown      shownHeaders
 	invalidate invalidateFunc
 
@@ -34,6 +35,7 @@ func newMirrors(fs *fills, invalidate invalidateFunc) *mirrors {
 	if fs.disk != nil {
 		fs.disk.bodies = ms.bodies
 	}
+	ms.homes = newHomes(ms)
 	return ms
 }
 
@@ -75,4 +77,16 @@ func (ms *mirrors) giveOwner(f *flight, h holding, out outcome) {
 	if isFirst && f.up.shareable(f.key.Name, out.entry) && !ms.peers.owns(f.up, f.key.Name) {
 		ms.opts.Cluster.Push([]registry.Ask{{Key: f.key, Source: f.up.fingerprint}})
 	}
+}
+
+// storeCopyLocked stores the copy of a member outside any flight.
+func (ms *mirrors) storeCopyLocked(u *upstream, key registry.Key, held *entry, r reply, asOf registry.Position) outcome {
+	out := ms.entries.storeLocked(u, key, held, r, nil, asOf)
+	if ms.disk != nil && held.record() == nil {
+		ms.disk.outdateUnheldLocked(u, held, &r, nil, out)
+	}
+	ms.refresher.scheduleLocked(u, out)
+	ms.entries.makeRoomLocked(u, held, out)
+	ms.homes.noteStoredLocked(u, held, &r, out)
+	return out
 }

@@ -47,7 +47,7 @@ func (c *Cache) chooseMode(u *upstream) {
 		m.route, m.grace = parentRoute{c.leaf}, travelPatience
 	case u.can.Exact:
 		m := c.mirrors.newMode(u)
-		m.route = memberRoute{c.fills}
+		m.route = memberRoute{c.fills, c.mirrors.homes}
 	case fromParent:
 		u.mode, u.list.load = newLeafMode(c.leaf), c.leaf.loadList
 		u.slowHint = ": the parent's answer is still on its way, and this leaf will keep it, so ask again"

@@ -37,6 +37,9 @@ func (c *Cache) wholeCopy(a registry.Ask) (cp registry.Copy, ok bool) {
 	if u == nil {
 		return cp, false
 	}
+	if a.Home {
+		return c.mirrors.copyAtHome(u, a)
+	}
 	if a.Negotiates() {
 		return c.mirrors.copyOfVariant(u, a)
 	}
@@ -92,11 +95,15 @@ func (u *upstream) justSwept(e *entry, v freshness.Verdict) bool {
 
 // Recall brings the entry of a key from the disk into memory, where [Cache.Copy] finds it until ctx ends.
 func (c *Cache) Recall(ctx context.Context, a registry.Ask) {
-	if a.Withdrawn {
+	switch u := c.peers.sameRegistry(a); {
+	case a.Withdrawn:
 		c.mirrors.recallWithdrawn(ctx, a)
-	} else if u := c.peers.sameRegistry(a); u != nil && a.Negotiates() {
+	case u == nil:
+	case a.Home:
+		c.mirrors.recallAtHome(ctx, u, a)
+	case a.Negotiates():
 		c.mirrors.recallVariant(ctx, u, a)
-	} else if u != nil {
+	default:
 		c.retain(ctx, a.Key)
 		c.disk.lookup(ctx, u, a.Name, true, c.now()+u.Timeout)
 	}
@@ -137,8 +144,12 @@ func (c *Cache) FillOrFail(ctx context.Context, a registry.Ask) (ok bool, failur
 		c.followForReleased(a)
 		return false, failure
 	}
+	if a.Home {
+		c.Recall(ctx, a)
+		return true, failure
+	}
 	c.retain(ctx, a.Key)
-	held, disk := c.disk.lookup(ctx, u, a.Name, false, c.now()+diskPatience)
+	held, disk := c.disk.lookup(ctx, u, a.Name, u.can.Exact, c.now()+homeTimeout) // a response would cost the origin a download
 	if cp, ok := c.copyFor(a, u, held); ok && cp.Fresh && cp.Suits(a) {
 		return true, failure
 	}
@@ -254,12 +265,7 @@ func (c *Cache) Offer(cp registry.Copy, source string, asOf registry.Position) {
 		c.order.Unlock()
 		return
 	}
-	out := c.entries.storeLocked(u, cp.Key, held, r, nil, asOf)
-	if c.disk != nil && held.record() == nil {
-		c.disk.outdateUnheldLocked(u, held, &r, nil, out)
-	}
-	c.refresher.scheduleLocked(u, out)
-	c.entries.makeRoomLocked(u, held, out)
+	out := c.mirrors.storeCopyLocked(u, cp.Key, held, r, asOf)
 	c.order.Unlock()
 	c.stats.copied.Add(1)
 	if !c.peers.owns(u, cp.Key.Name) {

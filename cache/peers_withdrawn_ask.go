@@ -91,6 +91,12 @@ func (w *withdrawing) askLater(member uint64) {
 	}
 }
 
+func (w *withdrawing) askAllLater(cluster memberCluster) {
+	for _, member := range cluster.Others() {
+		w.askLater(member)
+	}
+}
+
 // askMember purges the older copy that a member names, and reports whether no question to it is left.
 func (w *withdrawing) askMember(cluster memberCluster, member uint64) (settled bool) {
 	ctx, cancel := context.WithTimeout(w.ctx, max(w.up.silencePatience(), peersPatience))
@@ -146,6 +152,13 @@ func (all *unanswered) add(member uint64, w *withdrawing) (first bool) {
 	return first
 }
 
+// awaits reports whether a member has yet to answer a question.
+func (all *unanswered) awaits(member uint64) bool {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	return all.byMember[member] != nil
+}
+
 func (b *backlog) remove(key backlogKey) {
 	if w := b.waiting[key]; w != nil {
 		delete(b.waiting, key)
@@ -156,15 +169,19 @@ func (b *backlog) remove(key backlogKey) {
 // drain asks a member until its backlog is empty, or it has left the cluster.
 func (all *unanswered) drain(ctx context.Context, cluster memberCluster, member uint64) {
 	for atOnce := 1; ctx.Err() == nil; {
-		batch := all.pick(member, slices.Contains(cluster.Others(), member), atOnce)
+		batch := all.pick(member, atOnce)
 		if len(batch) == 0 {
 			return
 		}
+		stays := slices.Contains(cluster.Others(), member)
 		var asking sync.WaitGroup
 		var progress atomic.Bool
 		for _, w := range batch {
 			asking.Go(func() {
-				if w.askMember(cluster, member) {
+				if !stays { // it may have given its copy to a home that had answered before
+					w.askAllLater(cluster)
+				}
+				if !stays || w.askMember(cluster, member) {
 					all.settle(member, w)
 					progress.Store(true)
 				}
@@ -180,11 +197,11 @@ func (all *unanswered) drain(ctx context.Context, cluster memberCluster, member 
 }
 
 // pick returns random withdrawals, so that none holds up the others. If it returns none, the backlog has ended.
-func (all *unanswered) pick(member uint64, stays bool, most int) (batch []*withdrawing) {
+func (all *unanswered) pick(member uint64, most int) (batch []*withdrawing) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	for _, w := range all.byMember[member].waiting {
-		if !stays || len(batch) == most {
+		if len(batch) == most {
 			break
 		}
 		batch = append(batch, w)

@@ -146,7 +146,7 @@ func (m *recordMode) fetch(ctx context.Context, f *flight, h holding) (reply, re
 // ask tries the owner or the registry, then the next owner, and then any peer.
 func (m *recordMode) ask(ctx context.Context, f *flight, h holding) (reply, registry.Position) {
 	ctx = m.sinceInvalidation(ctx, f, h)
-	r, asOf, copied := m.askOwnerOrSource(ctx, f, h)
+	r, asOf, copied := m.askOwnerOrSource(ctx, f, h, m.askSource)
 	if r.err != nil && m.mayFailOver(ctx, f, r.err) {
 		other, known, ok := m.failOver(ctx, f, h)
 		if ok {

@@ -16,9 +16,11 @@ import (
 //
 //	call  = kind, number (8 bytes), request
 //	reply = kind, number (8 bytes), answer; an empty answer says that the node is busy
+//	offers = as call, for the cache; since minor version 10
 const (
 	kindCall = 0x68 + iota
 	kindCallReply
+	kindOffers
 )
 
 const (
@@ -69,9 +71,13 @@ func (n *Node) Peers() (list []duty.Peer) {
 // Call sends a request to a member once, and waits for the answer. It fails at once if
 // there is no stream to the member, or the stream ends.
 func (n *Node) Call(ctx context.Context, member uint64, request []byte) ([]byte, error) {
+	return n.call(ctx, kindCall, member, request)
+}
+
+func (n *Node) call(ctx context.Context, kind byte, member uint64, request []byte) ([]byte, error) {
 	number, c := n.calls.begin()
 	defer n.calls.end(number, 0, nil, nil)
-	n.onDriver(func(d *driver) { d.sendCall(protocol.NodeID(member), number, request) })
+	n.onDriver(func(d *driver) { d.sendCall(protocol.NodeID(member), number, callFrame(kind, number, request)) })
 	select {
 	case err := <-c.done:
 		return c.answer, err
@@ -82,10 +88,10 @@ func (n *Node) Call(ctx context.Context, member uint64, request []byte) ([]byte,
 	}
 }
 
-func (d *driver) sendCall(to protocol.NodeID, number uint64, request []byte) {
+func (d *driver) sendCall(to protocol.NodeID, number uint64, frame []byte) {
 	for conn, s := range d.streams {
 		if id, ready := d.core.Peer(conn); id == to && ready {
-			if d.calls.sentOn(number, conn) && !s.Send(callFrame(kindCall, number, request)) {
+			if d.calls.sentOn(number, conn) && !s.Send(frame) {
 				d.calls.end(number, conn, nil, errBusy)
 			}
 			return
@@ -100,7 +106,7 @@ func callFrame(kind byte, number uint64, body []byte) []byte {
 
 // aboutCalls reports whether a frame is handled by receiveCallFrame.
 func aboutCalls(data []byte) bool {
-	return len(data) > 0 && (data[0] == kindCall || data[0] == kindCallReply)
+	return len(data) > 0 && data[0] >= kindCall && data[0] <= kindOffers
 }
 
 // receiveCallFrame handles a call or a reply. Only members are served.
@@ -111,26 +117,38 @@ func (d *driver) receiveCallFrame(conn protocol.Conn, data []byte) {
 	}
 	number, body := binary.BigEndian.Uint64(data[1:]), data[callHead:]
 	from, ready := d.core.Peer(conn)
+	serve, most := n.serverOf(data[0])
 	switch {
 	case data[0] == kindCallReply && len(body) == 0:
 		n.calls.end(number, conn, nil, errBusy)
 	case data[0] == kindCallReply:
 		n.calls.end(number, conn, body, nil)
-	case !ready || !n.members.stays(from) || n.calls.serve == nil || !n.calls.count(1):
+	case !ready || !n.members.stays(from) || serve == nil || !n.calls.count(1, most):
 		s.Send(callFrame(kindCallReply, number, nil))
 	default:
 		n.wg.Go(func() {
-			defer n.calls.count(-1)
-			s.Send(callFrame(kindCallReply, number, n.calls.serve(n.ctx, uint64(from), body)))
+			defer n.calls.count(-1, mostServed)
+			s.Send(callFrame(kindCallReply, number, serve(n.ctx, uint64(from), body)))
 		})
 	}
 }
 
+// serverOf returns who answers a kind of call, or nil, and up to how many calls may be served with it. Offers take long, and leave room for the others.
+func (n *Node) serverOf(kind byte) (serve func(context.Context, uint64, []byte) []byte, most int) {
+	if kind != kindOffers {
+		return n.calls.serve, mostServed
+	}
+	if local, ok := n.local.(hosting); ok {
+		serve = local.TakeOffers
+	}
+	return serve, mostServed / 2
+}
+
 // count changes the number of calls that are being served, unless it would be too high.
-func (all *calls) count(by int) bool {
+func (all *calls) count(by, most int) bool {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if all.served+by > mostServed {
+	if all.served+by > most {
 		return false
 	}
 	all.served += by

@@ -33,7 +33,10 @@ func (n *Node) Owns(k registry.Key) bool {
 
 // Fetch implements cache.Cluster.
 func (n *Node) Fetch(ctx context.Context, a registry.Ask) (cp registry.Copy, began registry.Position, ok bool) {
-	of := n.peerToAsk(a.Owner)
+	of := protocol.NodeID(a.Member)
+	if of == 0 {
+		of = n.peerToAsk(a.Owner)
+	}
 	newURL := a.Headers != "" && a.Younger < 0
 	if !a.Any && (of == 0 || newURL && n.peers.minorOf(of) < sparesNewURLs) {
 		return cp, 0, false
@@ -90,7 +93,7 @@ func (n *Node) fetchFrom(ctx context.Context, of protocol.NodeID, a registry.Ask
 
 // questionFor returns a question for the copy of a record.
 func questionFor(a registry.Ask) *question {
-	return &question{ofAll: a.Any && !a.OwnerOnly, withdrawn: a.Withdrawn, frame: func(number uint64) []byte { return appendAsk(nil, number, a) }}
+	return &question{ofAll: a.Any && !a.OwnerOnly && a.Member == 0, withdrawn: a.Withdrawn, frame: func(number uint64) []byte { return appendAsk(nil, number, a) }}
 }
 
 // begin sends a question. The caller must call done when it no longer waits for

@@ -59,6 +59,11 @@ type Ask struct {
 
 	// OwnerOnly, with Any, says that only the owner need be asked. It is not sent.
 	OwnerOnly bool
+
+	// Home asks for the response that a member has under this very name, in memory or on disk. The member fetches nothing.
+	Home bool
+	// Member, unless it is 0, is the only one that is asked. It is not sent.
+	Member uint64
 }
 
 // Suits reports whether a copy is what a asks for.

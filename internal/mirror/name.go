@@ -202,6 +202,18 @@ func IsPrivate(name string) bool {
 // IsLocal reports whether a name belongs to one credential and has the HMAC of one node. No other node gets its record.
 func IsLocal(name string) bool { return IsPrivate(name) && commonDigestAt(name) < 0 }
 
+// The Cache API of a handler stores responses among the entries of its mirror. Their names begin with the path and
+// the query of their keys, so purges reach them. No request has such a name, so nothing ever fetches one:
+//
+//	/a?b=1  →  a?b=1#:put=5c1d…
+const PutKey = ":put="
+
+// IsPut reports whether a name has [PutKey]. No other node gets its record.
+func IsPut(name string) bool {
+	_, variant, _ := strings.Cut(name, "#")
+	return strings.Contains(variant, PutKey)
+}
+
 // commonDigestAt returns where the digest after commonKey begins in a name or a prefix, or -1.
 func commonDigestAt(name string) int {
 	url, variant, _ := strings.Cut(name, "#")

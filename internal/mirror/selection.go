@@ -46,6 +46,23 @@ func MarkSelection(header http.Header, s Selection) {
 	}
 }
 
+// SelectionText returns what [MarkSelection] has noted of a record, or "".
+func SelectionText(rec *registry.Record) string {
+	text, _ := rec.Metadata.Get(selectionKey)
+	return text
+}
+
+// NameOfSelection is [AppendSelection] for a [SelectionText]. It returns "" for a name with a digest, which only its request can extend.
+func NameOfSelection(name, text string) string {
+	decoded, err := hex.DecodeString(text)
+	if err != nil || Spelling(name) != name {
+		return ""
+	}
+	var s Selection
+	copy(s[:], decoded)
+	return string(AppendSelection([]byte(name), s))
+}
+
 // Displaces reports whether a response is only another variant than held, and says nothing against that. Both may
 // be nil. They get the same name if each is the first of its URL that some node or request knows of.
 func Displaces(rec, held *registry.Record) bool {

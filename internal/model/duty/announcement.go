@@ -15,6 +15,11 @@ type Announcement struct {
 	NewShapes  bool     // its fingerprints can leave out fallback_ttl, which those of 019b8db8 cannot
 
 	Certificates []string // those that end soon, for operators
+
+	// Disk is another number whenever the node may lack responses that it was offered as their home. 0: it is no home.
+	Disk uint64
+	// Surveyed is the [Table.Roster] under which the node has offered all its responses to their homes.
+	Surveyed uint64
 }
 
 // A Duty is a registry or a feed of a member.
@@ -43,7 +48,7 @@ type Plugin struct{ Name, Fingerprint string }
 func (a *Announcement) Equal(b *Announcement) bool {
 	sameState := a.Draining == b.Draining && a.NewShapes == b.NewShapes && slices.Equal(a.Certificates, b.Certificates)
 	sameParts := slices.Equal(a.Registries, b.Registries) && slices.Equal(a.Feeds, b.Feeds) && slices.Equal(a.Plugins, b.Plugins)
-	return sameState && sameParts
+	return sameState && sameParts && a.Disk == b.Disk && a.Surveyed == b.Surveyed
 }
 
 // A Member is a node that is heard, with what it has announced.

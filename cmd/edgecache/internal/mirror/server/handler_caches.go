@@ -18,12 +18,6 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// The Cache API of a handler stores responses among the entries of its mirror. Their names begin with the path and
-// the query of their keys, so purges reach them. No request has such a name, so nothing ever fetches one:
-//
-//	/a?b=1  →  a?b=1#:put=5c1d…
-const putKey = ":put="
-
 // variedKey has, in a record's metadata, a digest of the key's headers that Vary or the mirror's cache key has.
 const variedKey = ":varied"
 
@@ -58,7 +52,7 @@ func (a *asker) cachedOf(r *web.Request) (_ *cached, target string, err error) {
 	owner := keyOf(append(appendText(appendText(appendText(nil, a.handler.Name), r.Caching.Cache), target), rest...))
 	c := &cached{host: host, chosen: r.Caching.Key != "", status: r.Caching.Status, header: r.Caching.Header, tags: r.Caching.Tags}
 	for _, form := range []string{mirror.Abbreviated(target), target} {
-		prefix := form[1:] + "#" + putKey + hex.EncodeToString(owner[:16])
+		prefix := form[1:] + "#" + mirror.PutKey + hex.EncodeToString(owner[:16])
 		if leavesRoom := len(prefix)+longestVariant <= registry.MaxName; registry.CheckName(prefix) == nil && (leavesRoom || c.prefix == "") {
 			c.prefix = prefix
 		}

@@ -1,0 +1,112 @@
+package cache
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/edgecache/edgecache/cache/internal/placement"
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/mirror/bodies"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// This file finds, describes and lends the copies of homes. None of that asks the origin.
+
+// find returns the newest entry of a key, or nil, and leaves memory as it is. An entry from the disk may refer to its
+// document. It waits for the disk without limit.
+func (h *homes) find(u *upstream, key registry.Key) *entry {
+	if !u.hasHomes() {
+		return nil
+	}
+	h.order.Lock()
+	e, queued := h.mem.peek(key), h.disk.findLocked(key)
+	onDisk := !e.known() && queued == nil && !h.disk.lacksLocked(key)
+	if !e.known() && queued != nil {
+		e = queued.entry
+	}
+	h.order.Unlock()
+	if onDisk {
+		return h.disk.readOnly(u, key)
+	}
+	return e
+}
+
+// describe returns the offer of an entry, or nil if it is none for a home. file is the id that a file of its body has.
+func (h *homes) describe(u *upstream, e *entry) (_ *placement.Offer, file string) {
+	cp, ok := h.copyForHome(u, e)
+	if !ok {
+		return nil, ""
+	}
+	rec := cp.Record
+	body := mirror.BodyOf(rec)
+	switch {
+	case body.ID == "":
+		body = mirror.Body{ID: bodies.FileID(e.key, rec.Document), Length: int64(len(rec.Document))}
+	case body.Length < 0:
+		body.Length, ok = h.bodies.Length(e.key, body.ID)
+	default:
+		ok = h.bodies.Has(e.key, body.ID)
+	}
+	if !ok {
+		return nil, ""
+	}
+	content := body.ID
+	if validator, _ := mirror.StrongValidator(rec); isLarge(rec) && validator != "" { // each download has an id of its own
+		content = digest(validator)
+	}
+	return &placement.Offer{Key: e.key, Source: u.fingerprint, Index: rec.Index, Content: fmt.Sprint(mirror.Status(rec), " ", body.Length, " ", content),
+		Selection: mirror.SelectionText(rec), Length: body.Length, Age: cp.Age, Invalidated: cp.Mode != registry.ModeNone, Withdraws: mirror.Withdraws(rec)}, body.ID
+}
+
+// copyForHome is copyOf for an entry that another member may keep for long. u and e may be nil.
+func (ms *mirrors) copyForHome(u *upstream, e *entry) (cp registry.Copy, ok bool) {
+	if !u.travels(e.record()) || ms.mayHaveAppeared(e) {
+		return cp, false
+	}
+	return ms.copyOf(u, e)
+}
+
+// copyAtHome answers a question with [registry.Ask.Home].
+func (ms *mirrors) copyAtHome(u *upstream, a registry.Ask) (registry.Copy, bool) {
+	e := ms.recalledFor(a)
+	if e == nil {
+		e = ms.mem.peek(a.Key)
+	}
+	return ms.copyForHome(u, e)
+}
+
+// recallAtHome reads from the disk what copyAtHome needs. A full memory does not get it.
+func (ms *mirrors) recallAtHome(ctx context.Context, u *upstream, a registry.Ask) {
+	position := ms.position()
+	if e, _ := ms.disk.await(ctx, u, a.Name, true, ms.now()+u.Timeout, true); e.record() != nil {
+		ms.keepRecalled(ctx, a, e, position)
+	}
+}
+
+// homeTimeout bounds the wait of a miss for a home that has begun to read its disk.
+const homeTimeout = 300 * time.Millisecond
+
+// ask returns a home's fresh copy for a flight that would ask the origin next. h may be nil.
+func (h *homes) ask(ctx context.Context, f *flight, held holding) (r reply, asOf registry.Position, ok bool) {
+	u, name := f.up, f.key.Name
+	lacks := !held.known || held.invalidated == registry.ModeHard && !f.alone
+	wantsOrigin := f.forPeer || f.latest || f.since.Load() > 0 || f.hasTry.Load()
+	if h == nil || !lacks || wantsOrigin || !u.hasHomes() || u.local(name) || !h.opts.Cluster.Synced() {
+		return r, 0, false
+	}
+	ctx, cancel := context.WithTimeout(ctx, homeTimeout)
+	defer cancel()
+	group := h.cluster.Duties().Registry(u.Name)
+	owner, _ := group.Owner(name)
+	for _, home := range group.Homes(name) {
+		if wasAsked := !f.direct && home.Member == owner.Member; home.Self || wasAsked {
+			continue
+		}
+		r, asOf, ok = h.peers.askPeers(ctx, u, registry.Ask{Key: f.key, Source: u.fingerprint, Younger: -1, Home: true, Member: home.ID})
+		if ok && u.outlived(name, &r) == 0 && !h.peers.invalidated(f.key, &r, asOf) {
+			return r, asOf, true
+		}
+	}
+	return reply{}, 0, false
+}

@@ -1,0 +1,254 @@
+package cache
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/edgecache/edgecache/cache/internal/placement"
+	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/mirror/bodies"
+	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/registry"
+)
+
+const (
+	// queueBytes bounds the memory of all queues. A survey leaves half of it to new responses.
+	queueBytes = 16 << 20
+	// offerGather lets the responses of a burst share a call, and bounds how often one that keeps changing is sent.
+	offerGather = 50 * time.Millisecond
+	// A response is offered mostOfferTries times, with offerPause in between.
+	mostOfferTries, offerPause = 10, 500 * time.Millisecond
+	// A call may take offerTimeout, and the time for its bodies at slowestLink bytes a second.
+	offerTimeout, slowestLink = time.Minute, 256 << 10
+	// A survey rests for surveyRest times as long as it has read.
+	surveyRest = 3
+)
+
+// An offerLane offers responses to one home. Large bodies have their own, so that they hold up no others.
+type offerLane struct {
+	laneKey
+	placement.Queue
+	wake signal
+}
+
+type laneKey struct {
+	home  uint64
+	large bool
+}
+
+func (p *homePlan) queued() (n int) {
+	for _, l := range p.lanes {
+		n += l.Len()
+	}
+	return n
+}
+
+func (p *homePlan) bytes() (n int) {
+	for _, l := range p.lanes {
+		n += l.Bytes()
+	}
+	return n
+}
+
+func (p *homePlan) hasUpTo(ticket uint64) bool {
+	for _, l := range p.lanes {
+		if l.HasUpTo(ticket) {
+			return true
+		}
+	}
+	return false
+}
+
+// add queues a task for the best home of its name that ranks below after, and reports whether there is one. 0 ranks above all.
+func (p *homePlan) add(t placement.Task, large bool, after uint64) bool {
+	for _, home := range p.table.Registry(t.Registry).Homes(t.Name) {
+		if !home.Self && (after == 0 || duty.Outranks(after, home.ID, t.Registry, t.Name)) {
+			l := p.lanes[laneKey{home.ID, large}]
+			l.Add(t)
+			l.wake.send()
+			return true
+		}
+	}
+	return false
+}
+
+// isLarge reports whether the body of a record travels apart from it. The record may be one of the disk.
+func isLarge(rec *registry.Record) bool {
+	body := mirror.BodyOf(rec)
+	return body.ID != "" && !bodies.IsFiled(body.Length)
+}
+
+// travels reports whether a record, which may be nil, is one for the homes.
+func (u *upstream) travels(rec *registry.Record) bool {
+	if !u.hasHomes() || rec == nil || isMarker(rec) {
+		return false
+	}
+	return !rec.Wishes.NoStore && !u.local(rec.Key.Name) && !mirror.IsPut(rec.Key.Name)
+}
+
+// noteStoredLocked follows each reply that a member has stored in place of held. h may be nil.
+func (h *homes) noteStoredLocked(u *upstream, held *entry, r *reply, out outcome) {
+	e := out.entry
+	if h == nil || !out.stored || r.err != nil || !u.travels(e.record()) {
+		return
+	}
+	lag := placement.Lag(e.windows.Serve)
+	if out.result == "unchanged" && held.mode() == registry.ModeNone && held.confirmed/lag == e.confirmed/lag {
+		return
+	}
+	if r.copied && h.ranksBelow(e.key, func(m duty.Worker) bool { return m.Node == r.from }) {
+		h.yield(e.key, mirror.BodyOf(e.rec).ID)
+	} else {
+		h.queue(e.key, e.rec, false)
+	}
+}
+
+func (h *homes) queue(key registry.Key, rec *registry.Record, cold bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.surplus.Remove(key)
+	h.homeless.Remove(key)
+	if h.plan.bytes() >= queueBytes {
+		h.plan.overflowed = true
+		return
+	}
+	h.tickets++
+	h.plan.add(placement.Task{Key: key, Ticket: h.tickets, Cold: cold}, isLarge(rec), 0)
+}
+
+// survey offers all that this member holds. It follows the way of an entry from memory to the disk, so it misses none.
+func (h *homes) survey(p *homePlan) {
+	shared := slices.DeleteFunc(slices.Clone(h.ups.Load().all), func(u *upstream) bool {
+		return len(p.lanes) == 0 || !u.hasHomes() || !p.table.Registry(u.Name).Shared()
+	})
+	if len(shared) > 0 {
+		for _, e := range h.mem.records.All() {
+			if e.savedIn.Load() != h.disk.store.Directory() || h.isMuchRead(e.key) {
+				h.queueSurveyed(p, e.key, e.rec, false)
+			}
+		}
+		for _, e := range h.disk.unwritten() {
+			h.queueSurveyed(p, e.key, e.rec, false)
+		}
+	}
+	for _, u := range shared {
+		for h.surveyDisk(p, u) != nil {
+			if retry.Sleep(p.ctx, writePause) != nil {
+				return
+			}
+		}
+	}
+	if h.awaitQueued(p.ctx) {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		p.surveyed = true
+	}
+}
+
+func (h *homes) surveyDisk(p *homePlan, u *upstream) error {
+	var began time.Duration
+	return h.disk.scanPages(u.Name, func() { began = h.now() }, func(page []*registry.Stored) error {
+		took := h.now() - began
+		for _, s := range page {
+			h.queueSurveyed(p, s.Key, s.Record, h.disk.useLags(s))
+		}
+		return retry.Sleep(p.ctx, min(surveyRest*took, offerPause))
+	})
+}
+
+func (h *homes) queueSurveyed(p *homePlan, key registry.Key, rec *registry.Record, cold bool) {
+	hasRoom := func() bool { return p.bytes() < queueBytes/2 }
+	if p.ctx.Err() == nil && h.ups.Load().byName[key.Registry].travels(rec) && h.poll(p.ctx, hasRoom) {
+		h.queue(key, rec, cold)
+	}
+}
+
+// unwritten returns the entries that wait for the disk.
+func (d *disk) unwritten() (list []*entry) {
+	d.order.Lock()
+	defer d.order.Unlock()
+	for _, w := range slices.AppendSeq(slices.Clone(d.queue), maps.Values(d.writing)) {
+		if w.entry != nil {
+			list = append(list, w.entry)
+		}
+	}
+	return list
+}
+
+// runLane offers what is queued for a home, until the plan ends.
+func (h *homes) runLane(p *homePlan, l *offerLane) {
+	most := placement.MostOffers
+	if l.large {
+		most = 1
+	}
+	for pause := time.Duration(0); retry.Sleep(p.ctx, pause) == nil; {
+		h.mu.Lock()
+		tasks := l.Next(most)
+		h.mu.Unlock()
+		switch {
+		case len(tasks) == 0:
+			l.wake.wait(p.ctx)
+			pause = offerGather
+		case !h.offer(p, l, tasks):
+			pause = offerPause
+		case len(tasks) < most:
+			pause = offerGather
+		default:
+			pause = 0
+		}
+	}
+}
+
+// offer makes one call, and reports whether that has ended any task.
+func (h *homes) offer(p *homePlan, l *offerLane, tasks []placement.Task) (progress bool) {
+	var offered []placement.Task
+	var offers []placement.Offer
+	var files []string
+	timeout := offerTimeout
+	for _, t := range tasks {
+		u := h.ups.Load().byName[t.Registry]
+		if o, file := h.describe(u, h.find(u, t.Key)); o != nil {
+			offered, offers, files = append(offered, t), append(offers, *o), append(files, file)
+			timeout += time.Duration(o.Length/slowestLink) * time.Second
+		}
+	}
+	if len(offers) == 0 {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(p.ctx, timeout)
+	defer cancel()
+	replies, err := h.cluster.OfferTo(ctx, l.home, placement.AppendOffers(nil, offers))
+	for i, t := range offered {
+		reply := placement.Later // a home that does not answer costs no try, since it leaves the roster or comes back
+		if err == nil && len(replies) == len(offers) {
+			reply = placement.Reply(replies[i])
+			t.Tries++
+		}
+		progress = h.heed(p, l, t, reply, files[i]) || progress
+	}
+	return progress
+}
+
+// heed acts on a home's reply, and reports whether the lane is done with the task.
+func (h *homes) heed(p *homePlan, l *offerLane, t placement.Task, reply placement.Reply, file string) (done bool) {
+	if reply == placement.Kept {
+		if h.ranksBelow(t.Key, func(m duty.Worker) bool { return m.ID == l.home }) {
+			h.yield(t.Key, file)
+		}
+		return true
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if reply != placement.Declined && t.Tries < mostOfferTries {
+		l.Add(t)
+		return false
+	}
+	t.Tries = 0
+	if !p.add(t, l.large, l.home) {
+		h.homeless.Add(t.Key)
+	}
+	return true
+}

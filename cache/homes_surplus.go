@@ -1,0 +1,68 @@
+package cache
+
+import (
+	"slices"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// Redundancy uses the room that is free. On a full disk the surplus goes first, so the disks of a cluster add up.
+
+// A yieldingStore is a [Store] that tells its free room, and can evict some entries before all others.
+type yieldingStore interface {
+	Free() int64
+	EvictFirst(interface {
+		HasSurplus() bool
+		GiveUp(registry.Key) bool
+	})
+}
+
+// ranksBelow reports whether a home of a key fits a condition, and ranks higher than this member.
+func (h *homes) ranksBelow(key registry.Key, fits func(duty.Worker) bool) bool {
+	homes := h.cluster.Duties().Registry(key.Registry).Homes(key.Name)
+	return len(homes) > 0 && !homes[0].Self && slices.ContainsFunc(homes, func(m duty.Worker) bool { return !m.Self && fits(m) })
+}
+
+// yield notes that a better home has a response. A file that is yet to be written yields then, see disk.writeBatch.
+func (h *homes) yield(key registry.Key, file string) {
+	h.mu.Lock()
+	h.surplus.Add(key)
+	h.mu.Unlock()
+	if !h.isMuchRead(key) {
+		h.bodies.Yield(file)
+	}
+}
+
+func (h *homes) isSurplus(key registry.Key) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.surplus.Has(key) && !h.isMuchRead(key)
+}
+
+// muchRead is the number of reads from which a response in memory keeps its place on disk, while it is in use.
+const muchRead = 3
+
+func (h *homes) isMuchRead(key registry.Key) bool {
+	e := h.mem.peek(key)
+	return e != nil && uint64(e.hits.Load())+uint64(e.misses.Load()) >= muchRead && h.now()-time.Duration(e.used.Load()) < useLag
+}
+
+// HasSurplus is for the store.
+func (h *homes) HasSurplus() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return len(h.surplus) > 0
+}
+
+// GiveUp is for the store.
+func (h *homes) GiveUp(key registry.Key) bool {
+	if !h.isSurplus(key) {
+		return false
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.surplus.Remove(key)
+	return true
+}

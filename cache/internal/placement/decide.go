@@ -1,0 +1,43 @@
+package placement
+
+import "time"
+
+// A Need is what a home wants of an offered response.
+type Need uint8
+
+// The needs of a home.
+const (
+	Nothing Need = iota // its own copy is as good
+	Head                // it has the body, but the origin has confirmed the other copy much later
+	Whole
+	Purge // its own copy must be purged first, or its leaves would never hear of the withdrawal
+)
+
+// Decide compares an offer with the home's own copy, which may be nil. lag is from [Lag].
+func Decide(own *Offer, offered Offer, lag time.Duration) Need {
+	switch {
+	case own == nil:
+		return Whole
+	case own.Age <= offered.Age:
+		return Nothing
+	case offered.Withdraws && !own.Withdraws:
+		return Purge
+	case own.Content != offered.Content:
+		return Whole
+	case own.Age-offered.Age > lag/2, own.Invalidated && !offered.Invalidated:
+		return Head
+	}
+	return Nothing
+}
+
+// AreVariants reports whether two responses of one name are for different clients, so that a home needs both.
+func AreVariants(a, b Offer) bool {
+	refusesAll := func(o Offer) bool { return o.Withdraws && o.Selection == "" }
+	return a.Selection != b.Selection && !refusesAll(a) && !refusesAll(b)
+}
+
+// Lag returns how often the homes hear that the origin has confirmed a response which may be served
+// up to a certain age. Without a TTL each request confirms it.
+func Lag(servedUpTo time.Duration) time.Duration {
+	return min(max(servedUpTo/8, time.Second), time.Hour)
+}

@@ -1,0 +1,36 @@
+package placement
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/edgecache/edgecache/registry"
+)
+
+var someOffers = []Offer{
+	{Key: registry.Key{Registry: "r", Name: "a#"}, Source: "f", Index: 7, Content: "c", Selection: "s", Length: 5, Age: 3, Invalidated: true},
+	{Withdraws: true},
+}
+
+func TestOffersKeepTheirForm(t *testing.T) {
+	const form = "\x02\x01r\x02a#\x01f\x01c\x01s\x07\x05\x03\x01\x00\x00\x00\x00\x00\x00\x00\x00\x02"
+	if got := AppendOffers(nil, someOffers); string(got) != form {
+		t.Errorf("%q, want %q", got, form)
+	}
+	if got, err := ParseOffers([]byte(form + "a later field")); !slices.Equal(got, someOffers) {
+		t.Errorf("%+v, %v", got, err)
+	}
+	if _, err := ParseOffers(AppendOffers(nil, make([]Offer, MostOffers+1))); err == nil {
+		t.Error("too many offers are read")
+	}
+}
+
+func FuzzOffers(f *testing.F) {
+	f.Add(AppendOffers(nil, someOffers))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		list, _ := ParseOffers(data)
+		if again, err := ParseOffers(AppendOffers(nil, list)); err != nil || !slices.Equal(again, list) {
+			t.Errorf("%+v became %+v, %v", list, again, err)
+		}
+	})
+}

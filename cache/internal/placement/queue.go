@@ -1,0 +1,73 @@
+package placement
+
+import "github.com/edgecache/edgecache/registry"
+
+// A Task is a response that waits to be offered to one home.
+type Task struct {
+	registry.Key
+	Ticket uint64 // rises with each task, so that a caller can wait for the earlier ones
+	Cold   bool   // nobody has read it lately
+	Tries  int    // how often the home has said Later
+}
+
+func (t Task) bytes() int { return 128 + len(t.Name) }
+
+// A Queue has the tasks for one home, the cold ones last. The zero value is empty.
+type Queue struct {
+	warm, cold []Task
+	waiting    map[registry.Key]struct{}
+	taken      []Task // these are being offered
+	bytes      int
+}
+
+// Add adds a task, unless one of its key waits.
+func (q *Queue) Add(t Task) {
+	if _, waits := q.waiting[t.Key]; waits {
+		return
+	}
+	if q.waiting == nil {
+		q.waiting = map[registry.Key]struct{}{}
+	}
+	q.waiting[t.Key] = struct{}{}
+	q.bytes += t.bytes()
+	if t.Cold {
+		q.cold = append(q.cold, t)
+	} else {
+		q.warm = append(q.warm, t)
+	}
+}
+
+// Next ends the tasks that it has returned last, and returns up to so many further ones.
+func (q *Queue) Next(most int) []Task {
+	q.taken = nil
+	for _, list := range []*[]Task{&q.warm, &q.cold} {
+		n := min(len(*list), most-len(q.taken))
+		q.taken, *list = append(q.taken, (*list)[:n]...), (*list)[n:]
+	}
+	for _, t := range q.taken {
+		delete(q.waiting, t.Key)
+		q.bytes -= t.bytes()
+	}
+	if len(q.waiting) == 0 { // maps and slices do not shrink
+		*q = Queue{taken: q.taken}
+	}
+	return q.taken
+}
+
+// Len counts the tasks that have not ended.
+func (q *Queue) Len() int { return len(q.waiting) + len(q.taken) }
+
+// Bytes returns about how much memory the waiting tasks take.
+func (q *Queue) Bytes() int { return q.bytes }
+
+// HasUpTo reports whether a task with this ticket or an earlier one has not ended.
+func (q *Queue) HasUpTo(ticket uint64) bool {
+	for _, list := range [][]Task{q.taken, q.warm, q.cold} {
+		for _, t := range list {
+			if t.Ticket <= ticket {
+				return true
+			}
+		}
+	}
+	return false
+}
