@@ -5,7 +5,7 @@
 // changes and deletes names, invalidates them, evicts entries, slows disks, kills nodes, cuts
 // links and stops the source, while clients look the names up. A judge knows what the source really
 // had, and checks each answer against the rules in judge.go. The faults in judge_faults_test.go show
-// that it finds wrong ones.
+// that it finds wrong ones. A second script, in homes.go, replaces members while the responses of a mirror move.
 //
 // Package cache, package store and the link between a leaf and its parent are the production
 // code. The replication of invalidations is a model, see network.go, because gossip and the lease

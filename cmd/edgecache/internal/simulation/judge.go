@@ -30,6 +30,7 @@ const absent = 0
 //   - After all faults have ended, each node gives the source's answer.
 type judge struct {
 	began  time.Time
+	names  []string
 	listed bool // a node may deny a name by its list, which leaves no entry
 
 	mu       sync.Mutex // protects the fields below
@@ -83,9 +84,9 @@ type event struct {
 	text string
 }
 
-func newJudge(k Kind) *judge {
-	j := &judge{began: time.Now(), listed: k.can.List, history: map[string][]state{}, ordered: map[string]invalidation{}, knows: map[nodeName]*knowledge{}}
-	for _, name := range names {
+func newJudge(k Kind, names []string) *judge {
+	j := &judge{began: time.Now(), names: names, listed: k.can.List, history: map[string][]state{}, ordered: map[string]invalidation{}, knows: map[nodeName]*knowledge{}}
+	for _, name := range j.names {
 		j.history[name] = []state{{absent, j.began}}
 	}
 	return j
@@ -208,11 +209,18 @@ func (j *judge) mustKnow(n *node, name string) {
 	j.noteLocked(name, n, "%s must know that %s is deleted", n.name, name)
 }
 
+// mustHave notes that a node has a record of a name, or can borrow one.
+func (j *judge) mustHave(n *node, name string) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.knowledgeLocked(n, name).holds = true
+}
+
 // forgot notes that a node has lost what its memory held.
 func (j *judge) forgot(n *node) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	for _, name := range names {
+	for _, name := range j.names {
 		k := j.knowledgeLocked(n, name)
 		k.forgot, k.latest = true, 0 // a slow disk may lose the race against the older copy of another node
 		if k.gone == k.unsaved {
@@ -226,7 +234,7 @@ func (j *judge) forgot(n *node) {
 func (j *judge) slowed(n *node) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	for _, name := range names {
+	for _, name := range j.names {
 		j.knowledgeLocked(n, name).unsaved = j.placeLocked(name, absent)
 	}
 }
@@ -235,7 +243,7 @@ func (j *judge) slowed(n *node) {
 func (j *judge) crashed(n *node) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	for _, name := range names {
+	for _, name := range j.names {
 		k := j.knowledgeLocked(n, name)
 		k.gone = 0
 		k.lose()

@@ -52,6 +52,16 @@ var simulatedFaults = []fault{
 		"passedOn := arriving.Via == Parent", "OLD && !FAULT"},
 }
 
+// homeFaults are found by the script for homes.
+var homeFaults = []fault{
+	{"a late copy undoes a purge", "cache/homes_take.go",
+		"reply := t.store(ctx, r, asOf)", "if FAULT { asOf = t.position() }; OLD"},
+	{"a new response gets no home", "cache/homes_offer.go",
+		"lag := placement.Lag(e.windows.Serve)", "if FAULT { return }; OLD"},
+	{"a new member is not filled", "cache/homes_offer.go",
+		"return len(p.lanes) == 0", "OLD || FAULT"},
+}
+
 // tabledFaults remove the other rules of precedence.Decide. The simulation misses them, so TestDecide
 // must find them.
 var tabledFaults = []fault{
@@ -87,7 +97,7 @@ const faultVariable = "PLANTED_FAULT"
 // overlayOfFaults returns a file for `go test -overlay`.
 func overlayOfFaults(t *testing.T) string {
 	sources := map[string]string{}
-	for _, f := range slices.Concat(simulatedFaults, tabledFaults) {
+	for _, f := range slices.Concat(simulatedFaults, homeFaults, tabledFaults) {
 		path := testkit.InRepository(t, f.file)
 		original, err := os.ReadFile(path)
 		if err != nil {
@@ -127,6 +137,7 @@ func TestPlantedFaultsAreFound(t *testing.T) {
 	overlay := overlayOfFaults(t)
 	// A run ends at its first wrong answer, so only a fault that is missed costs all seeds.
 	demand(t, overlay, ".", simulatedFaults, `(?s)(seed \d+).*?The last answer is wrong`, "-test.run=^TestNoNodeGivesAWrongAnswer$", "-seeds=280")
+	demand(t, overlay, ".", homeFaults, `(?s)(seed \d+).*?The last answer is wrong`, "-test.run=^TestAClusterLosesNothingWithOneMember$", "-seeds=280")
 	demand(t, overlay, testkit.InRepository(t, filepath.Dir(decide)), tabledFaults, `: (.*): got verdict`, "-test.run=^TestDecide$")
 }
 

@@ -3,6 +3,7 @@ package simulation
 import (
 	"context"
 	"reflect"
+	"slices"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/model/duty"
@@ -94,7 +95,8 @@ func (m member) ask(ctx context.Context, a registry.Ask, yield func(delivery) bo
 	}
 	answers, asked := make(chan delivery, len(m.net.members)), 0
 	for _, peer := range m.net.peers(m.process) {
-		if a.Any && !a.OwnerOnly || hasOwner && peer.node.id == owner.ID {
+		usual := a.Any && !a.OwnerOnly || hasOwner && peer.node.id == owner.ID
+		if a.Member == 0 && usual || a.Member == peer.node.id {
 			asked++
 			m.send(peer, func() {
 				peer.spawn(func() { peer.answer(m.process, a, func(d delivery) { answers <- d }) })
@@ -130,6 +132,31 @@ func (m member) Copies(ctx context.Context, a registry.Ask) (list []registry.Pee
 		return true
 	})
 	return list
+}
+
+// OfferTo fails when the link breaks, as a call does whose stream ends.
+func (m member) OfferTo(ctx context.Context, id uint64, offers []byte) ([]byte, error) {
+	peers, replies := m.net.peers(m.process), make(chan []byte, 1)
+	at := slices.IndexFunc(peers, func(p *process) bool { return p.node.id == id })
+	if at < 0 {
+		return nil, errOutage
+	}
+	home := peers[at]
+	m.offers.Add(1)
+	m.send(home, func() {
+		home.spawn(func() {
+			list := home.TakeOffers(home.ctx, m.node.id, offers)
+			home.send(m.process, func() { replies <- list })
+		})
+	})
+	for ctx.Err() == nil && slices.Contains(m.net.peers(m.process), home) {
+		select {
+		case list := <-replies:
+			return list, nil
+		case <-time.After(10 * latency):
+		}
+	}
+	return nil, errOutage
 }
 
 func (m member) Push(asks []registry.Ask) {

@@ -23,6 +23,7 @@ type node struct {
 	id   uint64 // 0: it is the leaf
 	disk *vfs.MemFS
 	slow atomic.Bool // each read of an entry takes slowRead
+	full atomic.Bool // the disk has no free room
 
 	// The network's lock protects changes of these.
 	running *process // nil: the node is down
@@ -34,7 +35,7 @@ func (n *node) isLeaf() bool { return n.id == 0 }
 // slowRead is longer than a lookup waits for the disk before it asks the source.
 const slowRead = 200 * time.Millisecond
 
-// A slowStore delays the reads of entries while the disk of its node is slow.
+// A slowStore delays the reads of entries while the disk of its node is slow, and has no room while that is full.
 type slowStore struct {
 	*store.Store
 	node *node
@@ -45,6 +46,13 @@ func (s slowStore) Get(key registry.Key) (*registry.Stored, error) {
 		defer time.Sleep(slowRead)
 	}
 	return s.Store.Get(key)
+}
+
+func (s slowStore) Free() int64 {
+	if s.node.full.Load() {
+		return 0
+	}
+	return s.Store.Free()
 }
 
 // A process is one run of a node, from its start to its stop.

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
@@ -31,8 +32,10 @@ var Kinds = []Kind{
 	{name: "watched by name", can: registry.Capabilities{Watch: true, Ordered: true}},
 	{name: "watched by name, with spare copies", can: registry.Capabilities{Watch: true, List: true, WatchList: true, Ordered: true}, spares: true},
 	{name: "watched as a whole", can: registry.Capabilities{Watch: true, WatchAll: true}},
-	{name: "mirrored", can: registry.Capabilities{Exact: true}},
+	mirrored,
 }
+
+var mirrored = Kind{name: "mirrored", can: registry.Capabilities{Exact: true}}
 
 const sourceName = "r"
 
@@ -44,7 +47,8 @@ var names = []string{"a#", "b#", "c#"}
 type source struct {
 	Kind
 	*registrytest.Fake
-	padding string // makes each record larger
+	padding string       // makes each record larger
+	fetches atomic.Int64 // of an origin
 }
 
 func newSource(k Kind, padding int) *source {
@@ -80,7 +84,7 @@ func (s *source) configured() cache.Registry {
 		r.WarmUpTo = len(names)
 	}
 	if s.can.Exact {
-		r.Kind, r.Source = registry.KindResponse, origin{s.Fake}
+		r.Kind, r.Source = registry.KindResponse, origin{s.Fake, &s.fetches}
 	}
 	return r
 }
@@ -90,11 +94,15 @@ func (s *source) query(name string, maxAge time.Duration) *registry.Query {
 }
 
 // An origin gives the records of a registry as HTTP responses.
-type origin struct{ registry *registrytest.Fake }
+type origin struct {
+	registry *registrytest.Fake
+	fetches  *atomic.Int64
+}
 
 func (o origin) Can() registry.Capabilities { return o.registry.Can() }
 
 func (o origin) Lookup(ctx context.Context, name string, _ *registry.Record) (*registry.Record, error) {
+	o.fetches.Add(1)
 	status, body := http.StatusNotFound, ""
 	rec, err := o.registry.Lookup(ctx, name, nil)
 	switch {

@@ -21,18 +21,28 @@ type world struct {
 
 	line     *link.Line             // between the leaf and its parent; nil: there is none
 	heritage atomic.Pointer[[]byte] // what the leaf has last learned of the registries
+	offers   atomic.Int64           // the calls with which members have offered each other responses
+}
+
+func newWorld(t *testing.T, kind Kind, members uint64, names []string) *world {
+	w := &world{t: t, source: newSource(kind, 0), judge: newJudge(kind, names), net: &network{leaf: &node{name: "the leaf", disk: vfs.NewCrashableMem()}}}
+	for id := range members {
+		w.net.members = append(w.net.members, newMember(id+1))
+	}
+	return w
+}
+
+func newMember(id uint64) *node {
+	return &node{name: fmt.Sprint("member ", id), id: id, disk: vfs.NewCrashableMem()}
 }
 
 // Run runs the script of a seed, and fails the test at the first wrong answer.
 func Run(t *testing.T, seed uint64) {
 	synctest.Test(t, func(t *testing.T) {
 		rng, kind := rand.New(rand.NewPCG(seed, 0)), Kinds[seed%uint64(len(Kinds))]
-		w := &world{t: t, source: newSource(kind, 0), judge: newJudge(kind), net: &network{leaf: &node{name: "the leaf", disk: vfs.NewCrashableMem()}}}
+		w := newWorld(t, kind, 3, names)
 		if rng.IntN(3) > 0 && !kind.can.Exact { // the body of so large a response would be a file
 			w.source = newSource(kind, padding)
-		}
-		for id := range uint64(3) {
-			w.net.members = append(w.net.members, &node{name: fmt.Sprint("member ", id+1), id: id + 1, disk: vfs.NewCrashableMem()})
 		}
 		defer w.close()
 		(&script{world: w, rng: rng}).play()

@@ -15,12 +15,14 @@ var (
 	seeds     = flag.Int("seeds", testkit.Rounds(2*len(simulation.Kinds)), "how many seeds to run")
 )
 
-func TestNoNodeGivesAWrongAnswer(t *testing.T) {
+func TestNoNodeGivesAWrongAnswer(t *testing.T) { eachSeed(t, *seeds, simulation.Run) }
+
+func eachSeed(t *testing.T, count int, run func(*testing.T, uint64)) {
 	first := *firstSeed
 	if first == 0 {
 		first = uint64(rand.Uint32())
 	}
-	for seed := first; seed < first+uint64(*seeds); seed++ {
-		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) { simulation.Run(t, seed) })
+	for seed := first; seed < first+uint64(count); seed++ {
+		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) { run(t, seed) })
 	}
 }

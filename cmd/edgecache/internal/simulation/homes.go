@@ -1,0 +1,153 @@
+package simulation
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/edgecache/edgecache/registry"
+)
+
+// A homesScript lets purges race with the copies of a mirror's responses, while disks are full and members
+// come and go. Beside the judge's rules, it demands that a cluster which calls itself settled
+//
+//   - has asked the origin for no copy, and makes no further offer, and
+//   - serves each response that it has seen, without the origin and any one member.
+type homesScript struct {
+	script
+	seen   map[string]bool // a member has served the name since its last purge
+	lastID uint64
+}
+
+// RunHomes runs the script of a seed for the homes of responses, on three or five members.
+func RunHomes(t *testing.T, seed uint64) {
+	synctest.Test(t, func(t *testing.T) {
+		var urls []string
+		for i := range 24 {
+			urls = append(urls, fmt.Sprint("page", i, "#"))
+		}
+		members := 3 + 2*(seed%2)
+		w := newWorld(t, mirrored, members, urls)
+		defer w.close()
+		s := homesScript{script: script{world: w, rng: rand.New(rand.NewPCG(seed, 1))}, seen: map[string]bool{}, lastID: members}
+		for _, name := range urls {
+			s.put(name)
+		}
+		for range rounds {
+			s.round()
+			if story := w.judge.verdict(); story != "" || t.Failed() {
+				t.Errorf("seed %d, homes:\n%s", seed, story)
+				return
+			}
+		}
+	})
+}
+
+func (s *homesScript) round() {
+	s.mend()
+	s.pass(time.Minute) // the nodes probe an origin that has failed
+	full := s.member()
+	full.full.Store(s.chance(40))
+	for _, s.name = range s.judge.names {
+		if s.chance(60) {
+			s.read()
+		}
+	}
+	s.settle()
+	if full.full.Swap(false) {
+		s.pass(time.Minute)
+	}
+	s.some(len(s.net.members), s.replace)
+	s.settle()
+	offers := s.offers.Load()
+	if s.pass(15 * time.Second); s.offers.Load() != offers {
+		s.t.Error("an idle cluster has made offers")
+	}
+	s.failSource()
+	s.halt(s.member())
+	s.readInOutage()
+}
+
+func (s *homesScript) member() *node { return pick(s.rng, s.net.members) }
+
+// read has a member fetch a new version, and may purge that while it travels.
+func (s *homesScript) read() {
+	s.put(s.name)
+	s.ask(s.member(), s.name, 0)
+	s.pass(time.Duration(s.rng.IntN(30)) * latency)
+	s.seen[s.name] = true
+	if s.chance(50) {
+		s.purge()
+	}
+}
+
+func (s *homesScript) purge() {
+	s.put(s.name)
+	s.invalidateWith(s.member(), registry.ModeHard, s.chance(30))
+	s.seen[s.name] = false
+}
+
+// replace gives the place of a member to one with an empty disk, and purges while that is filled.
+func (s *homesScript) replace() {
+	s.settle()
+	at := s.rng.IntN(len(s.net.members))
+	old := s.net.members[at]
+	if s.chance(50) {
+		ctx, cancel := context.WithTimeout(old.running.ctx, 10*time.Second)
+		defer cancel()
+		if left := old.running.HandOver(ctx); left > 0 || ctx.Err() != nil {
+			s.t.Errorf("%s has not handed over %d responses: %v", old.name, left, ctx.Err())
+		}
+	}
+	s.halt(old)
+	s.pass(pick(s.rng, []time.Duration{0, 10 * time.Second}))
+	s.lastID++
+	next := newMember(s.lastID)
+	s.net.change(func() { s.net.members[at] = next })
+	s.restart(next)
+	for offers, began := s.offers.Load(), time.Now(); s.offers.Load() == offers && time.Since(began) < 10*time.Second; {
+		s.pass(latency)
+	}
+	s.some(3, func() {
+		s.pass(latency)
+		s.name = pick(s.rng, s.judge.names)
+		s.purge()
+	})
+}
+
+// settle waits as an operator does.
+func (s *homesScript) settle() {
+	s.pass(10 * latency)
+	calls := s.source.fetches.Load()
+	unsettled := func(n *node) bool { return !n.running.Homes().Settled }
+	for began := time.Now(); slices.ContainsFunc(s.net.members, unsettled); s.pass(100 * time.Millisecond) {
+		if time.Since(began) > time.Minute {
+			s.t.Error("the copies do not come to rest")
+			return
+		}
+	}
+	if s.source.fetches.Load() != calls {
+		s.t.Error("the origin was asked for a copy")
+	}
+}
+
+// readInOutage asks one member for what must be there, so that the loans make few further copies. It asks all for what was purged.
+func (s *homesScript) readInOutage() {
+	alive := slices.DeleteFunc(slices.Clone(s.net.members), func(n *node) bool { return n.running == nil })
+	for _, name := range s.judge.names {
+		asked := alive
+		if s.seen[name] {
+			asked = []*node{pick(s.rng, alive)}
+			s.judge.mustHave(asked[0], name)
+		}
+		for _, n := range asked {
+			s.ask(n, name, -1)
+		}
+		s.pass(10 * latency)
+	}
+	s.pass(6 * time.Second)
+}
