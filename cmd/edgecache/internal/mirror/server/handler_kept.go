@@ -46,7 +46,7 @@ func (o *order) digest() key {
 		text = appendText(appendText(text, ":content"), asString(o.content))
 	}
 	if o.cached != nil {
-		text = appendText(appendText(appendText(text, mirror.PutKey), o.cached.prefix), o.cached.host)
+		text = appendText(appendText(appendText(text, ":put"), o.cached.prefix), o.cached.host)
 	}
 	return keyOf(text)
 }
