@@ -10,7 +10,8 @@ type index struct {
 	unused []int32
 	bytes  int64
 
-	yielded int32 // the files up to this slot have yielded; 0: none has
+	yielded int32  // the files up to this slot have yielded; 0: none has
+	round   uint16 // rises with each reclaim
 }
 
 type slot struct {
@@ -18,6 +19,8 @@ type slot struct {
 	size       int64
 	prev, next int32
 	holds      uint32 // how often the file was held, see [Store.Sweep]
+	round      uint16 // in which it has yielded
+	owed       uint8  // the uses that it still needs to get its place back
 }
 
 func newIndex() index { return index{at: map[[idBytes]byte]int32{}, slots: make([]slot, 1)} }
@@ -51,8 +54,15 @@ func (x *index) add(id [idBytes]byte, size int64) (at int32) {
 	return at
 }
 
+// usesToReturn is how often a file that has yielded must be used to get its place back. Chance alone brings one or two uses.
+const usesToReturn = 3
+
 // use makes a file the most recently used one.
 func (x *index) use(at int32) {
+	if s := &x.slots[at]; s.round == x.round && s.owed > 1 {
+		s.owed--
+		return
+	}
 	x.unlink(at)
 	x.linkAfter(x.slots[0].prev, at)
 }
@@ -61,7 +71,7 @@ func (x *index) use(at int32) {
 func (x *index) yield(at int32) {
 	x.unlink(at)
 	x.linkAfter(x.yielded, at)
-	x.yielded = at
+	x.yielded, x.slots[at].round, x.slots[at].owed = at, x.round, usesToReturn
 }
 
 // reclaim makes the files that have yielded the most recently used ones, by moving the head of the ring.
@@ -69,7 +79,7 @@ func (x *index) reclaim() {
 	if last := x.yielded; last != 0 {
 		x.unlink(0)
 		x.linkAfter(last, 0)
-		x.yielded = 0
+		x.yielded, x.round = 0, x.round+1
 	}
 }
 

@@ -2,7 +2,7 @@ package bodies
 
 import "github.com/edgecache/edgecache/registry"
 
-// Yield has a file evicted before all that have not yielded, unless it is read again. It never waits for the disk.
+// Yield has a file evicted before all that have not yielded, unless it is read several times. It never waits for the disk.
 func (s *Store) Yield(id string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

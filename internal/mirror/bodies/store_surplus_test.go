@@ -7,12 +7,19 @@ import (
 )
 
 func TestFilesThatHaveYieldedGoFirst(t *testing.T) {
+	reads := func(times int) func(*bodies.Store, []string) {
+		return func(s *bodies.Store, ids []string) {
+			for range times {
+				must(s.Get(key, ids[1], 1000))
+			}
+		}
+	}
 	for name, c := range map[string]struct {
 		then  func(s *bodies.Store, ids []string)
 		order []int
 	}{
-		"in their order":   {func(*bodies.Store, []string) {}, []int{2, 1, 0}},
-		"unless read":      {func(s *bodies.Store, ids []string) { must(s.Get(key, ids[1], 1000)) }, []int{2, 0, 1}},
+		"in their order":   {reads(2), []int{2, 1, 0}},
+		"unless much read": {reads(3), []int{2, 0, 1}},
 		"unless reclaimed": {func(s *bodies.Store, _ []string) { s.Reclaim() }, []int{0, 2, 1}},
 	} {
 		s := open(t, bodies.Options{Dir: t.TempDir(), Room: func() int64 { return 3900 }})
