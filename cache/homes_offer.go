@@ -102,21 +102,22 @@ func (h *homes) noteStoredLocked(u *upstream, held *entry, r *reply, out outcome
 	if r.copied && h.ranksBelow(e.key, func(m duty.Worker) bool { return m.Node == r.from }) {
 		h.yield(e.key, mirror.BodyOf(e.rec).ID)
 	} else {
-		h.queue(e.key, e.rec, false)
+		h.queue(placement.Task{Key: e.key, Fetched: !r.copied && !r.unchanged && u.shareable(e.key.Name, e)}, e.rec)
 	}
 }
 
-func (h *homes) queue(key registry.Key, rec *registry.Record, cold bool) {
+func (h *homes) queue(t placement.Task, rec *registry.Record) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.surplus.Remove(key)
-	h.homeless.Remove(key)
+	h.surplus.Remove(t.Key)
+	h.homeless.Remove(t.Key)
 	if h.plan.bytes() >= queueBytes {
 		h.plan.overflowed = true
 		return
 	}
 	h.tickets++
-	h.plan.add(placement.Task{Key: key, Ticket: h.tickets, Cold: cold}, isLarge(rec), 0)
+	t.Ticket = h.tickets
+	h.plan.add(t, isLarge(rec), 0)
 }
 
 // survey offers all that this member holds. It follows the way of an entry from memory to the disk, so it misses none.
@@ -162,7 +163,7 @@ func (h *homes) surveyDisk(p *homePlan, u *upstream) error {
 func (h *homes) queueSurveyed(p *homePlan, key registry.Key, rec *registry.Record, cold bool) {
 	hasRoom := func() bool { return p.bytes() < queueBytes/2 }
 	if p.ctx.Err() == nil && h.ups.Load().byName[key.Registry].travels(rec) && h.poll(p.ctx, hasRoom) {
-		h.queue(key, rec, cold)
+		h.queue(placement.Task{Key: key, Cold: cold}, rec)
 	}
 }
 
@@ -211,6 +212,7 @@ func (h *homes) offer(p *homePlan, l *offerLane, tasks []placement.Task) (progre
 	for _, t := range tasks {
 		u := h.ups.Load().byName[t.Registry]
 		if o, file := h.describe(u, h.find(u, t.Key)); o != nil {
+			o.Fetched = t.Fetched
 			offered, offers, files = append(offered, t), append(offers, *o), append(files, file)
 			timeout += time.Duration(o.Length/slowestLink) * time.Second
 		}

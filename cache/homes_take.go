@@ -110,6 +110,9 @@ func (t *taking) take(ctx context.Context) placement.Reply {
 	if own != nil {
 		lag, room = placement.Lag(held.windows.Serve), max(o.Length-own.Length, 0)
 	}
+	if o.Fetched && t.peers.owns(t.up, o.Name) { // as for giveOwner, whose copy a full memory may have lost
+		room = 0
+	}
 	need := placement.Decide(own, *o, lag)
 	switch {
 	case need == placement.Nothing:

@@ -8,6 +8,10 @@ type Task struct {
 	Ticket uint64 // rises with each task, so that a caller can wait for the earlier ones
 	Cold   bool   // nobody has read it lately
 	Tries  int    // how often the home has said Later
+
+	// Fetched says that a miss has just brought the response, and that all may reuse it. Members will look for it at
+	// the first home, so that makes room for it as for a fetch of its own.
+	Fetched bool
 }
 
 func (t Task) bytes() int { return 128 + len(t.Name) }
