@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/base/silence"
 )
 
 // Servers remembers which of a source's equal servers work. Requests stay with one server until that
@@ -17,6 +19,7 @@ type Servers struct {
 	count    int // 0 if balanced
 	first    atomic.Int32
 	balanced bool
+	made     time.Time // the meters count from then
 
 	mu   sync.Mutex // protects list, and the state of each server that is or was in it
 	list []*Server
@@ -30,6 +33,7 @@ type Server struct {
 	at      int
 	absence *absence               // nil: requests have not left it
 	host    atomic.Pointer[string] // see [Server.NoteHost]
+	silence silence.Meter          // of the reads of [Route.Prompt]
 
 	// Only balanced servers have these.
 	busy        int       // the requests that wait for the head of a response
@@ -40,7 +44,7 @@ type Server struct {
 
 // NewServers returns a list of count servers, at least one, whose requests stay with the one that answers.
 func NewServers(count int) *Servers {
-	s := &Servers{count: count}
+	s := &Servers{count: count, made: time.Now()}
 	for at := range count {
 		s.list = append(s.list, &Server{at: at})
 	}
@@ -48,7 +52,7 @@ func NewServers(count int) *Servers {
 }
 
 // NewBalancedServers returns an empty list for [Servers.Set] and [Servers.Balance].
-func NewBalancedServers() *Servers { return &Servers{balanced: true} }
+func NewBalancedServers() *Servers { return &Servers{balanced: true, made: time.Now()} }
 
 // Balanced reports whether the list is from [NewBalancedServers].
 func (s *Servers) Balanced() bool { return s.balanced }
@@ -184,7 +188,9 @@ func (s *Servers) Read(ctx context.Context, hold, patience time.Duration, send S
 }
 
 // InOrder returns the route of a request that begins with the server in use, and goes on down the list.
-func (s *Servers) InOrder() Route { return Route{&listOrder{servers: s, first: s.First()}} }
+func (s *Servers) InOrder() Route {
+	return Route{servers: s, order: &listOrder{servers: s, first: s.First()}}
+}
 
 type listOrder struct {
 	servers      *Servers

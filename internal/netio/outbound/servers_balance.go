@@ -24,7 +24,7 @@ type Choice func(usable func(*Server) bool) ([]Candidate, error)
 // Balance returns the route of a request through a balanced list. It asks choose before each
 // attempt, and offers that the servers which were left only if no other will do.
 func (s *Servers) Balance(choose Choice) Route {
-	return Route{&balancedOrder{servers: s, choose: choose}}
+	return Route{servers: s, order: &balancedOrder{servers: s, choose: choose}}
 }
 
 type balancedOrder struct {

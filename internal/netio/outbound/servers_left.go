@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/base/silence"
 )
 
 // Requests go to the servers that answer, so none of them shows whether another one is still
@@ -69,7 +70,7 @@ func (s *Server) NoteHost(host string) {
 }
 
 func (s *Server) isSilentLocked(now time.Time) bool {
-	return s.busy > 0 && now.Sub(s.silentSince) >= suspectAfter
+	return s.busy > 0 && now.Sub(s.silentSince) >= silence.Noticeable
 }
 
 // Check asks each server that is silent or was left, unless it backs off from that one. Calls must not overlap.

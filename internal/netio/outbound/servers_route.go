@@ -7,10 +7,16 @@ import (
 	"fmt"
 	"net/http"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/base/silence"
 )
 
 // A Route takes one request from server to server, until one has answered.
-type Route struct{ order order }
+type Route struct {
+	servers *Servers
+	order   order
+	prompt  bool // see [Route.Prompt]
+}
 
 // An order chooses the servers for one request, and remembers for later ones what became of it.
 type order interface {
@@ -36,8 +42,9 @@ func (r Route) Write(ctx context.Context, send SendTo) (*http.Response, error) {
 		if none != nil {
 			return nil, cmp.Or(failed, none)
 		}
-		began := time.Now()
+		began, ended := time.Now(), r.meter(server)
 		resp, err := send.traced(ctx, server)
+		ended(err)
 		r.order.ended(server, err)
 		switch {
 		case err == nil && isUnavailable(resp):
@@ -61,21 +68,31 @@ func (r Route) Write(ctx context.Context, send SendTo) (*http.Response, error) {
 //
 // The caller must end ctx when it has read the response.
 func (r Route) Read(ctx context.Context, hold, patience time.Duration, send SendTo) (*http.Response, error) {
-	running := attempts{order: r.order, ended: make(chan attempt), cancels: map[*Server]context.CancelFunc{}}
+	running := attempts{Route: r, ended: make(chan attempt), cancels: map[*Server]context.CancelFunc{}}
 	defer running.abandon()
 	var unavailable *http.Response
 	var failed, none error
+	var asked time.Duration // when the last server was
 	for first := true; ; first = false {
-		var silence <-chan time.Time
+		var server *Server
 		if first || ctx.Err() == nil {
-			if none = running.start(ctx, send); none == nil {
-				silence = time.After(hold + patience)
-			}
+			server, none = running.start(ctx, send)
 		}
 		if len(running.cancels) == 0 {
 			break
 		}
-		switch a, ended := running.next(silence); {
+		var a attempt
+		var ended bool
+		switch left := asked + hold + patience - r.servers.now(); {
+		case server != nil:
+			asked = r.servers.now()
+			a, ended = running.nextUnlessSilent(server, asked, hold+patience)
+		case r.prompt && left > 0: // a service may have a further instance by then
+			a, ended = running.next(time.After(left))
+		default:
+			a, ended = running.next(nil)
+		}
+		switch {
 		case !ended:
 		case a.err != nil:
 			r.blame(ctx, a.server, a.took-hold)
@@ -95,13 +112,10 @@ func (r Route) Read(ctx context.Context, hold, patience time.Duration, send Send
 	return nil, cmp.Or(failed, none)
 }
 
-// suspectAfter is the silence that counts against a server even if the client gives up first.
-// Otherwise impatient clients would never leave a server that hangs.
-const suspectAfter = 900 * time.Millisecond
-
 // blame leaves a server that has not answered, unless the client gave it no time.
+// A noticeable wait is enough, or impatient clients would never leave a server that hangs.
 func (r Route) blame(ctx context.Context, server *Server, silent time.Duration) {
-	if !errors.Is(context.Cause(ctx), context.Canceled) || silent >= suspectAfter {
+	if !errors.Is(context.Cause(ctx), context.Canceled) || silent >= silence.Noticeable {
 		r.order.leave(server)
 	}
 }

@@ -24,6 +24,7 @@ type servers struct {
 	service   *service             // nil: the origin is none
 	authorize func(inner http.RoundTripper) http.RoundTripper
 	patience  time.Duration // the silence after which a read also goes to the next server
+	fetches   bool          // no request is a long poll
 	repeats   bool          // each request is a read, and has GetBody if it has a body
 }
 
@@ -61,7 +62,7 @@ func (s servers) forFetches(repeats bool) *servers {
 	if s.service != nil || s.list.Balanced() && sharing > outbound.MostReached {
 		sharing = outbound.MostReached
 	}
-	s.patience, s.repeats = s.patience/time.Duration(sharing), repeats
+	s.patience, s.fetches, s.repeats = s.patience/time.Duration(sharing), true, repeats
 	return &s
 }
 
@@ -92,14 +93,19 @@ func onlyReads(req *http.Request) bool {
 	return req.Method == http.MethodGet || req.Method == http.MethodHead
 }
 
-func (s *servers) route(ctx context.Context) outbound.Route {
+func (s *servers) route(ctx context.Context) (r outbound.Route) {
 	switch {
 	case s.service != nil:
-		return s.list.Balance(s.service.choice(ctx, s.service.senderIn(ctx)))
+		r = s.list.Balance(s.service.choice(ctx, s.service.senderIn(ctx)))
 	case s.list.Balanced():
-		return s.list.Balance(s.usableEquals)
+		r = s.list.Balance(s.usableEquals)
+	default:
+		r = s.list.InOrder()
 	}
-	return s.list.InOrder()
+	if s.fetches {
+		return r.Prompt()
+	}
+	return r
 }
 
 func (s *servers) usableEquals(usable func(*outbound.Server) bool) (found []outbound.Candidate, _ error) {
