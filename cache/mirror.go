@@ -216,29 +216,37 @@ func (l *httpLookup) mustInsist(failed *flight) bool {
 // await reports whether a flight has ended in time. If not, it has answered, with a copy if there
 // is one, and the flight goes on. Once the head of its response has come, the origin has all of its timeout.
 func (l *httpLookup) await(ctx context.Context, flight *flight, f *found) (ended bool) {
-	step, since := l.u.silencePatience(), flight.started+l.grace
-	due := since + mirror.LeastPatience
-	for next := flight.started + step; !l.fills.await(ctx, flight, min(next, due, l.until)); next = l.now() + step {
+	var best *registry.Record // the copy that sets the patience; nil: there was no search yet
+	step, mayServe := l.u.silencePatience(), true
+	due := func(now time.Duration) time.Duration {
+		if !mayServe || flight.client.Answered() {
+			return forever
+		}
+		return now + l.u.health.Silence.Next(now, l.waitFor(flight, best))
+	}
+	for next := flight.started + step; !l.fills.await(ctx, flight, min(next, due(l.now()), l.until)); {
 		now := l.reevaluate()
 		over := ctx.Err() != nil || now >= l.until
-		hopeless := over || l.originHangs() || now-flight.started >= l.u.Timeout
-		if flight.client.Answered() {
-			due = forever
+		if now >= next {
+			next = now + step
 		}
-		if !hopeless && now < due {
+		hangs := now-flight.started >= min(step, mirror.LeastPatience+l.grace) && l.originHangs()
+		hopeless := over || hangs || now-flight.started >= l.u.Timeout
+		if !hopeless && now < due(now) {
 			continue
 		}
 		copies, cutShort := l.copies(ctx)
 		if flight.ended() {
 			break
 		}
+		next = l.now() + step
 		switch {
 		case len(copies) > 0:
-			due = since + mirror.Patience(copies[0].rec)
+			best, mayServe = copies[0].rec, true
 		case !cutShort: // otherwise the search is repeated
-			due = forever
+			mayServe = false
 		}
-		if hopeless || now >= due {
+		if now = l.now(); hopeless || now >= due(now) {
 			if l.serveFirst(ctx, copies, registry.DetailSIE|registry.DetailVerifyTimeout, f) {
 				if !flight.client.Answered() {
 					l.u.noteWait(health.Waited{Since: flight.started, Direct: flight.direct && l.u.heir == nil}, now)
@@ -246,7 +254,7 @@ func (l *httpLookup) await(ctx context.Context, flight *flight, f *found) (ended
 				return false
 			}
 			if len(copies) > 0 { // none of them could be had
-				due = forever
+				mayServe = false
 			}
 		}
 		if over {

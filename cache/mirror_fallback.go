@@ -6,6 +6,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/cache/internal/health"
+	"github.com/edgecache/edgecache/internal/base/silence"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -53,6 +54,15 @@ func (l *httpLookup) copies(ctx context.Context) (ranked []variant, cutShort boo
 		l.compared = l.u.policy.Recheck.Min
 	}
 	return vs.ranked(), vs.cutShort
+}
+
+// waitFor returns the wait for a flight, after which the client gets a copy. That is nil before it was searched for.
+func (l *httpLookup) waitFor(f *flight, best *registry.Record) silence.Wait {
+	patience, usual := mirror.LeastPatience, time.Duration(0)
+	if best != nil {
+		patience, usual = mirror.Patience(best), mirror.UsualDuration(best)
+	}
+	return silence.Wait{Began: f.started, Patience: patience + l.grace, Brief: l.briefWait(l.u, usual)}
 }
 
 // A comparison is a search of the disk and the peers for a newer variant, whose result holds for a time.
@@ -204,6 +214,9 @@ func (l *httpLookup) bypass(ctx context.Context, overdue *flight) {
 		return
 	}
 	now := l.now()
+	if now-overdue.started < min(mirror.LeastPatience, l.u.Timeout) && !l.originHangs() { // a brief wait must not add calls
+		return
+	}
 	switch silent := now-l.u.health.Status(now).AnsweredAt >= mirror.LeastPatience; {
 	case l.giveUp(overdue):
 		l.fetchSoon(ctx)

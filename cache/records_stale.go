@@ -44,7 +44,9 @@ func (m *recordMode) answerStale(ctx context.Context, u *upstream, q *registry.Q
 	} else if u.standsIn(e, now) {
 		wait = min(until, now+m.verifyWait(u))
 	}
-	out, collapsed, ended := m.fetchNow(ctx, u, e.key.Name, wanted{seen: e, used: !f.atRest, client: clientOf(q), until: until}, wait)
+	waiting, stop := m.unlessSilent(ctx, u, e, now, wait)
+	defer stop()
+	out, collapsed, ended := m.fetchNow(waiting, u, e.key.Name, wanted{seen: e, used: !f.atRest, client: clientOf(q), until: until}, wait)
 	if !ended && out.err == nil {
 		u.noteWait(health.Waited{Since: now}, m.now())
 	}

@@ -3,15 +3,17 @@ package mirror
 import (
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/base/silence"
 	"github.com/edgecache/edgecache/registry"
 )
 
 const (
 	// LeastPatience is how long a client waits for the head of a response although there is a copy.
 	// That leaves time for several requests within the 15 s after which pip and Docker give up.
-	LeastPatience = 5 * time.Second
+	LeastPatience = silence.Patience
 	// patienceFactor is how many times slower than before a URL may be.
 	patienceFactor = 4
 	// firstAtMost bounds the time of a first fetch, so that its copy comes within those 15 s.
@@ -29,7 +31,7 @@ func MarkSlow(header http.Header, took time.Duration, held *registry.Record, con
 	if held == nil {
 		took = min(took, firstAtMost)
 	} else {
-		took = min(took, 2*max(slowest(held), time.Second))
+		took = min(took, 2*max(UsualDuration(held), time.Second))
 	}
 	if confirmed {
 		if before, ok := held.Metadata.Get(tookKey); ok {
@@ -44,10 +46,11 @@ func MarkSlow(header http.Header, took time.Duration, held *registry.Record, con
 
 // Patience returns how long a client waits for the origin before it gets this copy.
 func Patience(rec *registry.Record) time.Duration {
-	return max(LeastPatience, patienceFactor*slowest(rec))
+	return max(LeastPatience, patienceFactor*UsualDuration(rec))
 }
 
-func slowest(rec *registry.Record) time.Duration {
+// UsualDuration returns how long the origin takes for the URL of a copy, or 0 if that is not slow.
+func UsualDuration(rec *registry.Record) time.Duration {
 	took := func(key string) time.Duration {
 		text, _ := rec.Metadata.Get(key)
 		seconds, _ := strconv.ParseUint(text, 10, 16) // 0 or the greatest value if it is invalid
@@ -55,3 +58,18 @@ func slowest(rec *registry.Record) time.Duration {
 	}
 	return max(took(tookKey), took(took304Key))
 }
+
+// silenceLine is the first line of relayed headers whose sender finds the origin silent. A node that does not
+// know it takes it for the provenance, which a later line replaces.
+const silenceLine = ":silent\n"
+
+// WithSilence adds to the result of [Relayed] that the origin has been silent for [LeastPatience].
+func WithSilence(relayed string) string {
+	if relayed == "" { // the line alone would make a ticket
+		return ""
+	}
+	return silenceLine + relayed
+}
+
+// TellsOfSilence reports whether relayed is a result of [WithSilence].
+func TellsOfSilence(relayed string) bool { return strings.HasPrefix(relayed, silenceLine) }

@@ -15,6 +15,8 @@
 //	Slow     overdue calls have opened the breaker just now   as Down, but clients without a copy wait for those calls
 //	Down     the breaker is open, or probes have failed too   peers take over, and operators get a fault
 //
+// In any state, the wait of a client with a copy counts from when the source fell silent, see package silence.
+//
 // # Calls to a source that fails
 //
 // A name, a watch or a list that has failed has a [Backoff], whose pause doubles with each failure.

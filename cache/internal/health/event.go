@@ -78,7 +78,7 @@ type (
 	// Confirmation is the time at which the source itself has confirmed an answer of its adapter.
 	Confirmation struct{ At time.Duration }
 	// Passed is a request that went past the cache. Clients choose such requests, so they only
-	// inform operators, and never change the state.
+	// inform operators and end a silence, and never change the state.
 	Passed struct {
 		Path   string
 		Status int // 0 with Err
@@ -154,6 +154,9 @@ func (m *Monitor) Observe(now time.Duration, e Event) (p Plan) {
 	case Confirmation:
 		m.notes.confirmed = max(m.notes.confirmed, e.At)
 	case Passed:
+		if e.Err == nil {
+			m.Silence.Heard(now)
+		}
 		m.passedLocked(now, e, &p.Log)
 	}
 	return p
@@ -234,6 +237,7 @@ func (m *Monitor) succeededLocked(now time.Duration, c Call, p *Plan) {
 
 // answeredLocked handles a call that the source has answered. heard is the time of the source's own word.
 func (m *Monitor) answeredLocked(now, asked, heard time.Duration, p *Plan) {
+	m.Silence.Heard(heard)
 	if asked > m.throttledAt { // it has passed the pause, and was not throttled
 		m.throttle.Store(0)
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/base/silence"
 	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -24,6 +25,9 @@ type Options struct {
 // A Monitor has the health of one source. It is safe for concurrent use, and calls nobody.
 type Monitor struct {
 	opts Options
+
+	// Silence says how long clients with a copy wait. The cache tells it of flights, and the monitor of all other answers.
+	Silence silence.Meter
 
 	// Lookups read these without the lock. Apart from calls, they are written under it.
 	open     atomic.Bool    // the breaker is open
@@ -99,6 +103,7 @@ func (m *Monitor) Inherit(old *Monitor, same bool, now time.Duration) {
 		}
 		return
 	}
+	m.Silence.Hint(now, old.Silence.Length(now))
 	m.open.Store(old.open.Load())
 	m.worked.Store(old.worked.Load())
 	m.closedAt.Store(old.closedAt.Load())
