@@ -179,7 +179,7 @@ func (fs *fills) runFlight(ctx context.Context, f *flight, h holding) {
 
 	h, ended := fs.readDisk(ctx, f, h)
 	if !ended {
-		r, asOf := f.up.mode.fetch(ctx, f, h)
+		r, asOf := fs.fetchMetered(ctx, f, h)
 		r.searched = f.disk == diskNothing
 		f.out = f.up.mode.store(ctx, f, h, r, asOf)
 	}

@@ -98,7 +98,7 @@ func TestASilentOriginIsReportedBeforeItsCallTimesOut(t *testing.T) {
 		defer cancel()
 		response(impatient, c, request(page))
 		expectState("up")
-		mustGet(t, c, page, "one stale after 5s")
+		mustGet(t, c, page, "one stale after 3s")
 		expectState("degraded")
 		o.needs(0)
 		mustGet(t, c, page, "one")

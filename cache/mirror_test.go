@@ -242,18 +242,20 @@ func TestLookupsWithACopyDoNotWaitForTheTimeoutOfASilentOrigin(t *testing.T) {
 		mustGet(t, c, page, "one stale after 5s")
 		time.Sleep(25 * time.Second)
 		synctest.Wait()
-		mustGet(t, c, page, "one stale after 3s")
+		mustGet(t, c, page, "one stale after 1.5s")
 		mustGet(t, c, page, "one stale")
 		o.set(func(s *originState) { s.body, s.takes = "two", 4*time.Second })
-		mustGet(t, c, "b#", "two after 4s") // one URL that hangs says nothing about the others
+		mustGet(t, c, "b#", "one stale after 1.5s")
+		time.Sleep(3 * time.Second)
+		mustGet(t, c, "b#", "two after 4s") // that answer has shown that only one URL hangs
 
 		o.needs(time.Hour)
 		mustGet(t, c, "other#", "error after 30s")
 		synctest.Wait()
-		mustGet(t, c, "b#", "two stale after 3s")
+		mustGet(t, c, "b#", "two stale after 2.4s")
 
-		o.needs(2500 * time.Millisecond)
-		mustGet(t, c, "c#", "two after 2.5s")
+		o.needs(time.Second)
+		mustGet(t, c, "c#", "two after 1s")
 	})
 }
 

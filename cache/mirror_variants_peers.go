@@ -28,6 +28,7 @@ func (vs *variants) searchPeers(ctx context.Context, younger time.Duration, need
 		return
 	}
 	a := registry.Ask{Key: vs.key, Source: u.fingerprint, Younger: younger, Any: true, Brief: vs.brief, Headers: mirror.Relayed(ctx, vs.key.Name)}
+	a.Headers = u.tellOfSilence(a.Headers, vs.now())
 	client := ctx
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), u.Timeout+maxLookup)
 	defer cancel()
@@ -179,6 +180,7 @@ func (ms *mirrors) recalledFor(a registry.Ask) *entry {
 
 // copyOfVariant returns the best variant in memory for a peer's request that the origin does not answer.
 func (ms *mirrors) copyOfVariant(u *upstream, a registry.Ask) (cp registry.Copy, ok bool) {
+	u.hearOfSilence(a.Headers, ms.now())
 	vs := ms.variantsOf(mirror.WithRelayed(ms.ctx, a.Name, a.Headers), u, a.Name)
 	vs.add(ms.recalledFor(a))
 	vs.searchMemory()

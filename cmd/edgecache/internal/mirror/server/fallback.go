@@ -6,9 +6,7 @@ import (
 	"errors"
 	"net/http"
 	"slices"
-	"time"
 
-	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/plugin/web"
 	"github.com/edgecache/edgecache/registry"
@@ -77,38 +75,6 @@ func (c *conn) passUnlessFailing(why mirror.Reason, note func(*http.Response)) (
 	c.countPass(why, resp)
 	c.relay(resp, bypassed(why))
 	return nil, nil
-}
-
-// watchSilence calls abort once the patience for a copy is over. stop then returns that copy.
-func (c *conn) watchSilence(ctx context.Context, why mirror.Reason, abort func()) (stop func() *registry.Answer) {
-	ctx, cancel := context.WithCancel(ctx)
-	result := make(chan *registry.Answer, 1)
-	first, await := mirror.LeastPatience, c.awaitCopy
-	if c.setup.Website && !c.query.Private {
-		first, await = headStart, c.awaitSitesCopy
-	}
-	timer := time.AfterFunc(first, func() {
-		defer close(result)
-		if spare := await(ctx, why); spare != nil {
-			abort()
-			result <- spare
-		}
-	})
-	return func() *registry.Answer {
-		if cancel(); timer.Stop() {
-			return nil
-		}
-		return <-result
-	}
-}
-
-// awaitCopy follows a silence of [mirror.LeastPatience]. It returns the copy once the patience for that is over, or nil.
-func (c *conn) awaitCopy(ctx context.Context, why mirror.Reason) *registry.Answer {
-	spare := c.spareCopy(ctx, why, mirror.ToFallBack)
-	if spare == nil || retry.Sleep(ctx, mirror.Patience(spare.Record)-mirror.LeastPatience) != nil {
-		return nil
-	}
-	return spare
 }
 
 // spareCopy returns the best copy for a request that the origin does not answer, or nil.

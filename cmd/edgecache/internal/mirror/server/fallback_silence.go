@@ -7,90 +7,166 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/base/silence"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
 
-// A browser asks for a page, then for its styles, and then for their images. If each of those requests waited for
-// itself, a silent origin would cost a view half a minute. So once a visitor has waited in vain while
-// nobody got an answer, the next ones wait only for [headStart]. One answer ends that.
+// Requests that pass share the cache's meter of the origin's silence, so each learns from the other's waits.
+//
+// A web site needs more. A user must not get the public page because some other URL hangs, so the node
+// first asks for that page too. Once a public page has not come, the silence is confirmed, and visitors
+// wait only for [headStart]: a browser asks for a page, then for its styles, and then for their images.
 
-// silenceLasts bounds how long a wait in vain counts, since an idle site may have come back long ago.
-const silenceLasts = 30 * time.Second
+// headStart is how long a user waits for their own page although the origin seems to be down. It may have just come back.
+const headStart = time.Second
 
-// A silence is what the reads of a web site have shown of its origin.
-type silence struct {
-	mu              sync.Mutex // protects the fields below
-	answered, until time.Time
-	replaced        time.Time // when a copy last stood in for a page
-	trying          bool
+// A siteSilence is what the reads of a web site have shown since the origin's last answer.
+type siteSilence struct {
+	mu        sync.Mutex // protects the fields below
+	confirmed time.Time  // when a public page has last failed to come
+	replaced  time.Time  // when a copy last stood in for a page
+	trying    bool
 }
 
-func (s *silence) noteAnswer() {
+func (s *siteSilence) noteAnswer() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.answered, s.until = time.Now(), time.Time{}
+	s.confirmed, s.replaced = time.Time{}, time.Time{}
 }
 
-// noteWait follows a request that has used up its patience. If another was answered meanwhile, only its URL is slow.
-func (s *silence) noteWait(began time.Time) {
+func (s *siteSilence) confirm() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.answered.Before(began) {
-		s.until = time.Now().Add(silenceLasts)
-	}
+	s.confirmed = time.Now()
 }
 
-func (s *silence) holds() bool {
+// isConfirmed reports that of a silence of this length.
+func (s *siteSilence) isConfirmed(length time.Duration) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return time.Now().Before(s.until)
+	return length >= silence.Patience && time.Since(s.confirmed) < length
 }
 
-func (s *silence) notePageReplaced() {
+func (s *siteSilence) notePageReplaced() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.replaced = time.Now()
 }
 
 // hasJustFailed reports whether a copy has just stood in for a page, and nobody has got an answer since.
-func (s *silence) hasJustFailed() bool {
+func (s *siteSilence) hasJustFailed() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.replaced.After(s.answered) && time.Since(s.replaced) < mirror.LeastPatience
+	return time.Since(s.replaced) < mirror.LeastPatience
 }
 
 // setTrying reports whether that is a change.
-func (s *silence) setTrying(to bool) (changed bool) {
+func (s *siteSilence) setTrying(to bool) (changed bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	changed, s.trying = s.trying != to, to
 	return changed
 }
 
+// A passWait is the wait of a request for which a copy may stand in. Its times are those of the cache.
+type passWait struct {
+	meter *silence.Meter
+	now   func() time.Duration
+	began time.Duration
+}
+
+// sleep returns true when the wait is over, or false if ctx ends first.
+func (w passWait) sleep(ctx context.Context, patience, usual time.Duration) bool {
+	for {
+		pause := w.meter.Next(w.now(), silence.Wait{Began: w.began, Patience: patience, Brief: silence.Brief(usual)})
+		if pause == 0 || retry.Sleep(ctx, pause) != nil {
+			return ctx.Err() == nil
+		}
+	}
+}
+
+// watchSilence calls abort once the patience for a copy is over. stop then returns that copy.
+func (c *conn) watchSilence(ctx context.Context, why mirror.Reason, abort func()) (stop func() *registry.Answer) {
+	cache := c.setup.cache
+	w := passWait{meter: cache.Silence(c.setup.Name), now: cache.Time, began: cache.Time()}
+	// An aborted request cannot show that the origin is back. If those that wait only briefly kept the
+	// silence from lapsing, an origin that has come back slower would never be heard again.
+	counts := w.meter.Length(w.began) < silence.Patience
+	call := w.meter.Begin(w.began)
+	waiting, cancel := context.WithCancel(ctx)
+	result := make(chan *registry.Answer, 1)
+	await := c.awaitCopy
+	if c.setup.Website && !c.query.Private {
+		await = c.awaitSitesCopy
+	}
+	timer := time.AfterFunc(headStart, func() {
+		defer close(result)
+		if spare := await(waiting, why, w); spare != nil {
+			abort()
+			result <- spare
+		}
+	})
+	return func() (spare *registry.Answer) {
+		if cancel(); !timer.Stop() {
+			spare = <-result
+		}
+		if counts && (spare != nil || ctx.Err() != nil) {
+			w.meter.Unanswered(w.now(), call)
+		} else {
+			w.meter.Forget(call)
+		}
+		return spare
+	}
+}
+
+// awaitCopy returns the copy once the patience for that is over, or nil.
+func (c *conn) awaitCopy(ctx context.Context, why mirror.Reason, w passWait) *registry.Answer {
+	if !w.sleep(ctx, mirror.LeastPatience, 0) {
+		return nil
+	}
+	spare := c.spareCopy(ctx, why, mirror.ToFallBack)
+	if spare == nil || !w.sleep(ctx, mirror.Patience(spare.Record), mirror.UsualDuration(spare.Record)) {
+		return nil
+	}
+	return spare
+}
+
 // awaitSitesCopy follows a silence of [headStart]. It returns the copy once the visitor is to wait no longer, or nil.
-func (c *conn) awaitSitesCopy(ctx context.Context, why mirror.Reason) *registry.Answer {
-	began := time.Now().Add(-headStart)
-	spare := c.spareInSilence(ctx, why)
+func (c *conn) awaitSitesCopy(ctx context.Context, why mirror.Reason, w passWait) *registry.Answer {
+	spare := c.spareInSilence(ctx, why, w)
 	switch {
 	case spare != nil:
 		return spare
 	case why == reasonCredentials:
-		spare = c.awaitPublicCopy(ctx, why)
-	case retry.Sleep(ctx, mirror.LeastPatience-headStart) == nil:
-		spare = c.awaitCopy(ctx, why)
+		spare = c.awaitPublicCopy(ctx, why, w)
+	default:
+		spare = c.awaitCopy(ctx, why, w)
 	}
 	if spare != nil {
-		c.server.silence.noteWait(began)
+		c.server.silence.confirm()
+	}
+	return spare
+}
+
+// awaitPublicCopy returns the public copy once a visitor would get that too, or nil.
+// Unless the origin seems to be down, the user's own page first has the usual patience.
+func (c *conn) awaitPublicCopy(ctx context.Context, why mirror.Reason, w passWait) *registry.Answer {
+	spare := c.spareCopy(ctx, why, mirror.ToFallBackIfDown)
+	if spare == nil {
+		spare = c.awaitCopy(ctx, why, w)
+	}
+	if spare == nil || !c.originIsSilent(ctx, spare) {
+		return nil
 	}
 	return spare
 }
 
 // spareInSilence returns the copy at once if the origin is known to be silent, or else nil. The visitor's own request
 // is then given up, so the copy is fetched as a try: the origin may be back, and only slower than headStart.
-func (c *conn) spareInSilence(ctx context.Context, why mirror.Reason) *registry.Answer {
+func (c *conn) spareInSilence(ctx context.Context, why mirror.Reason, w passWait) *registry.Answer {
 	s := c.server
-	if !s.silence.holds() {
+	if !s.silence.isConfirmed(w.meter.Length(w.now())) {
 		return nil
 	}
 	spare := c.spareCopy(ctx, why, mirror.ToFallBack)
@@ -100,8 +176,8 @@ func (c *conn) spareInSilence(ctx context.Context, why mirror.Reason) *registry.
 	if try := c.makerOf(spare); try != nil && s.silence.setTrying(true) {
 		s.start(func() {
 			defer s.silence.setTrying(false)
-			if began := time.Now(); s.isSilentFor(s.serving, try) {
-				s.silence.noteWait(began)
+			if s.isSilentFor(s.serving, try) {
+				s.silence.confirm()
 			} else {
 				s.silence.noteAnswer()
 			}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/base/silence"
 	"github.com/edgecache/edgecache/internal/model/consulkv"
 	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
@@ -24,6 +25,9 @@ import (
 // A Cache is that of the node, for what a handler reads and stores past the doors of the mirrors.
 type Cache interface {
 	Lookup(ctx context.Context, q *registry.Query) (registry.Answer, error)
+	// Silence returns the meter of an origin, which counts by Time.
+	Silence(registryName string) *silence.Meter
+	Time() time.Duration
 	// CheckName returns an error if a registry cannot have a name.
 	CheckName(key registry.Key) error
 	// MayLackInvalidations reports whether the node is not synced.

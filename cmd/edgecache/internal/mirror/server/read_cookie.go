@@ -4,9 +4,7 @@ import (
 	"context"
 	"net/http"
 	"strings"
-	"time"
 
-	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/plugin/web"
 	"github.com/edgecache/edgecache/registry"
@@ -94,22 +92,6 @@ func (c *conn) notePersonal(resp *http.Response, uncopied bool) {
 	case resp.StatusCode != http.StatusNotModified && !mirror.IsOfPage(resp.StatusCode, resp.Header):
 		c.query.Name = "" // the forecast must not count on a copy
 	}
-}
-
-// headStart is how long a user waits for their own page although the origin seems to be down. It may have just come back.
-const headStart = time.Second
-
-// awaitPublicCopy follows a silence of headStart. It returns the public copy once a visitor would get that too, or nil.
-// Unless the origin seems to be down, the user's own page first has all the usual patience.
-func (c *conn) awaitPublicCopy(ctx context.Context, why mirror.Reason) *registry.Answer {
-	spare := c.spareCopy(ctx, why, mirror.ToFallBackIfDown)
-	if spare == nil && retry.Sleep(ctx, mirror.LeastPatience-headStart) == nil {
-		spare = c.awaitCopy(ctx, why)
-	}
-	if spare == nil || !c.originIsSilent(ctx, spare) {
-		return nil
-	}
-	return spare
 }
 
 // originIsSilent asks without the cookie. If the origin answers that, only the visitor's own page is slow.

@@ -56,8 +56,8 @@ type Setup struct {
 	Refusal  string                    // why the mirror answers nobody, whatever its handlers; "": it answers
 	Mirror   func(name string) *Server // returns another mirror of the node, or nil
 	Results  *Results                  // nil: none is kept
-	Cache    Cache                     // only handlers and web sites need it
-	Prefixes func(in string) []string  // those of a registry with the keys of Consul, or nil; it may be nil too
+	Cache    Cache
+	Prefixes func(in string) []string // those of a registry with the keys of Consul, or nil; it may be nil too
 
 	// PeerLacksLogins reports whether another member knows no optional logins to a container registry. It may be nil.
 	PeerLacksLogins func() bool
@@ -125,7 +125,7 @@ type Server struct {
 	headers  headerNotes
 	ranges   rangeNotes
 	stranger stranger.Stranger
-	silence  silence
+	silence  siteSilence
 	refused  refusedPurges
 	batch    workers.Batch
 	draining atomic.Bool
