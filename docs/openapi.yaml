@@ -583,6 +583,18 @@ paths:
           in: query
           description: Also answer 503 while the node is not synced. This is the health check for a balancer of leaves.
           schema: {type: boolean, enum: [true]}
+        - name: copied
+          in: query
+          description: |
+            Also answer 503 while the node is not synced, or responses have to move to or from it. Wait for this on all members
+            before you replace the next one. It is no health check, since all members copy when one has died.
+          schema: {type: boolean, enum: [true]}
+        - name: Edgecache-Copied
+          in: header
+          description: |
+            Also answer 503 after a member's start, until its copies have settled once. The wait lasts at most five minutes, and
+            ends early if fewer than half of the members serve clients. This is the readiness probe for Kubernetes.
+          schema: {type: string, enum: [once]}
       responses:
         "200":
           description: Ready.
@@ -3084,6 +3096,17 @@ components:
             delay_ms: {type: number, minimum: 0, description: Of invalidations.}
             outbox: {type: integer, minimum: 1, description: How many of the leaf's own invalidations no majority of the members has yet.}
             problem: {type: string}
+        copies:
+          type: object
+          description: The responses that move to their homes, the two members that keep each. Only a member with a mirror has this.
+          required: [settled, queued, without_room, received, received_bytes]
+          additionalProperties: false
+          properties:
+            settled: {type: boolean, description: "Nothing is queued, and the member has compared its disk with all live members."}
+            queued: {type: integer, minimum: 0, description: Copies that still have to move to or from this member.}
+            without_room: {type: integer, minimum: 0, description: Responses for which a home has no free room. They are not queued.}
+            received: {type: integer, minimum: 0, description: Responses that this member has received as their home since its start.}
+            received_bytes: {type: integer, minimum: 0}
         leaves:
           type: object
           description: The leaves that are connected to this node itself. Missing if it has no port for them.
@@ -3836,6 +3859,7 @@ components:
         ready: {type: boolean}
         degraded: {$ref: "#/components/schemas/Strings"}
         faults: {$ref: "#/components/schemas/Faults"}
+        copied: {type: boolean, description: "Only if the request asks for the copies: false while the node waits for them."}
       example: {ready: true, degraded: [registry consul down 12m, unsynced]}
     McpEntry:
       type: object

@@ -65,6 +65,11 @@ type Deps struct {
 	ReloadPlugin  func(name string) error                      // returns registry.ErrNotFound if there is no such plugin; nil: there are none
 	Reload        func(ctx context.Context) error              // reads the configuration again; after an error, the old one stays
 	Rollouts      Rollouts                                     // nil: there are no plugins
+	// Copied reports whether no response has to move to or from this member; nil: none has.
+	Copied func() bool
+	// CopiedOnce reports whether the member's wait for copies after its start is over, and then
+	// stays true. It is told whether the node is otherwise ready. nil: there is no such wait.
+	CopiedOnce func(ready bool) bool
 	// InForce returns the hashes that stand for that of a configured token; nil: only its own.
 	InForce func(sha256 string) []string
 	// Ended says why a token that was valid is refused, if that is known; nil: it never is.
@@ -107,6 +112,12 @@ func (d Deps) withDefaults() Deps {
 	}
 	if d.Ended == nil {
 		d.Ended = func(string) error { return nil }
+	}
+	if d.Copied == nil {
+		d.Copied = func() bool { return true }
+	}
+	if d.CopiedOnce == nil {
+		d.CopiedOnce = func(bool) bool { return true }
 	}
 	if d.Calls == nil {
 		d.Calls = func() uint64 { return 0 }

@@ -1,6 +1,8 @@
 package http
 
 import (
+	"strings"
+
 	"github.com/valyala/fasthttp"
 
 	"github.com/edgecache/edgecache/http/internal/auth"
@@ -18,18 +20,35 @@ func (s *Server) healthz(c *call) error {
 	}{"ok"})
 }
 
-var readyParameters = parameterSet{once: []string{"synced"}}
+var readyParameters = parameterSet{once: []string{"synced", "copied"}}
+
+// headerCopied is no parameter, because the chart sends it to older releases too, which refuse unknown parameters.
+const headerCopied = "Edgecache-Copied"
 
 // readyz tells load balancers whether to send requests to this node, or with synced, leaves.
+// With copied, it tells whoever replaces the members whether the next one may go.
 func (s *Server) readyz(c *call) error {
 	if err := c.parse(&readyParameters); err != nil {
 		return err
 	}
-	ready, faults := s.readiness()
-	if c.has("synced") {
-		if value := c.params[0].value; value != "true" {
-			return problem.BadRequest("synced", "synced: %q: true expected", value)
+	for _, p := range c.params {
+		if p.value != "true" {
+			return problem.BadRequest(strings.Clone(p.key), "%s: %q: true expected", p.key, p.value)
 		}
+	}
+	once := string(c.ctx.Request.Header.Peek(headerCopied))
+	if once != "" && once != "once" {
+		return problem.BadRequest(headerCopied, "%s: %q: once expected", headerCopied, once)
+	}
+	ready, faults := s.readiness()
+	var copied *bool // nil: the caller has not asked
+	if c.has("copied") {
+		copied = new(s.deps.Copied())
+	} else if once != "" {
+		copied = new(s.deps.CopiedOnce(ready))
+	}
+	ready = ready && (copied == nil || *copied)
+	if c.has("synced") || c.has("copied") {
 		ready = ready && len(fault.Select(faults, "", fault.Unsynced)) == 0
 	}
 	if s.draining.Load() {
@@ -48,9 +67,10 @@ func (s *Server) readyz(c *call) error {
 	}
 	return writeJSON(c, status, struct {
 		Ready    bool          `json:"ready"`
+		Copied   *bool         `json:"copied,omitempty"`
 		Degraded []string      `json:"degraded"`
 		Faults   []fault.Fault `json:"faults,omitempty"`
-	}{ready, orEmpty(degraded), faults})
+	}{ready, copied, orEmpty(degraded), faults})
 }
 
 func (s *Server) readiness() (ready bool, faults []fault.Fault) {

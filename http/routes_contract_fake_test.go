@@ -381,6 +381,7 @@ func (n *contractNode) deps() http.Deps {
 		Status: func() registry.NodeStatus {
 			return registry.NodeStatus{Node: "edge-1", Version: "1.0.0", UptimeMS: 5, Ready: true, Synced: true,
 				FastPaths: []registry.FastPath{{Name: "sendfile", Off: "mincore is refused", Remedy: "allow it"}},
+				Copies:    &registry.CopiesStatus{Queued: 2, WithoutRoom: 1},
 				Store:     &registry.StoreStatus{State: "full", Bytes: 1, Limit: 4, Entries: 2, Journal: 3, Error: "2% of the file system is free"}}
 		},
 		Members: func() []registry.MemberStatus {

@@ -248,6 +248,8 @@ var contractFaults = []contractRow{
 	{at: "tokens/admin", target: "/readyz", status: 200},
 	{at: "cold/data", target: "/readyz", status: 503, match: `{"ready":false,"degraded":["loading"]}`},
 	{at: "open/data", target: "/readyz?synced=true", status: 200},
+	{at: "open/data", target: "/readyz?copied=true", status: 200},
+	{at: "open/data", target: "/readyz", header: "Edgecache-Copied: once", status: 200},
 	{at: "open/data", target: "/readyz?synced=maybe", status: 400, word: "bad-request"},
 	{at: "open/data", target: "/readyz?x=1", status: 400, word: "bad-request"},
 	{at: "open/data", target: "/nothing", status: 404, word: "no-such-route"},

@@ -25,6 +25,7 @@ type NodeStatus struct {
 
 	Parent *ParentStatus `json:"parent,omitempty"` // nil: it is no leaf
 	Leaves *LeavesStatus `json:"leaves,omitempty"` // nil: it has no port for leaves
+	Copies *CopiesStatus `json:"copies,omitempty"` // nil: it is no member, has no mirror, or is an older node
 
 	ConfigNeeds string `json:"config_needs,omitempty"` // what applies the edits of its configuration file; "": there are none
 
@@ -33,6 +34,16 @@ type NodeStatus struct {
 	Unmatched []Unmatched `json:"unmatched,omitempty"`
 
 	FastPaths []FastPath `json:"fast_paths,omitempty"` // nil from older nodes, and from other systems than Linux
+}
+
+// CopiesStatus says how far a member has come in bringing the responses of its mirrors to
+// their homes, the two members that keep each of them.
+type CopiesStatus struct {
+	Settled       bool   `json:"settled"`      // nothing is queued, and it has compared its disk with all live members
+	Queued        int    `json:"queued"`       // copies that still have to move to or from it
+	WithoutRoom   int    `json:"without_room"` // responses for which a home has no free room; they are not queued
+	Received      uint64 `json:"received"`     // as their home, since its start
+	ReceivedBytes uint64 `json:"received_bytes"`
 }
 
 // A FastPath is a way of serving that the system may refuse. The node then gives the same answers, at a higher cost.

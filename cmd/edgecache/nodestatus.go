@@ -97,6 +97,9 @@ func printStatus(w io.Writer, s registry.NodeStatus) {
 			term.WriteWrapped(w, "store error: "+term.Clean(s.Store.Error))
 		}
 	}
+	if s.Copies != nil {
+		printCopies(w, s.Copies)
+	}
 	printRequests(w, "requests", allRequests(&s))
 	if c := s.Nacos; c != nil {
 		fmt.Fprintf(w, "clients of Nacos: %s, %s, %d proxied\n", term.Plural(c.Connections, "connection"), term.Plural(c.Subscriptions, "subscription"), c.Proxied)

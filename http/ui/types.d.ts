@@ -23,6 +23,7 @@ export interface Status {
   node: string; version: string; uptime_ms: number; ready: boolean; degraded: string[]; faults?: Fault[]; synced: boolean; unsynced?: Unsynced;
   requests?: Record<string, Record<string, number>>;
   memory: { entries: number; bytes: number; limit: number };
+  copies?: { settled: boolean; queued: number; without_room: number };
   store?: { state: string; bytes: number; limit: number; entries: number; journal: number; error?: string };
   outages?: Outage[]; lookups: Lookups; feeds?: Feed[]; mirrors?: Mirror[]; parent?: Parent; leaves?: { connected: number; synced: number; limit: number };
 }

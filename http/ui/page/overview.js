@@ -72,11 +72,15 @@ const Use = ({ title, used, limit, children }) => html`<div class="use"><span>${
   <strong>${bytes(used)}</strong>${limit > 0 && html` of ${bytes(limit)}<meter aria-label=${title} value=${used / limit} high="0.95">${Math.round((100 * used) / limit)} %</meter>`}
   <small>${children}</small></div>`;
 
+/** @param {NonNullable<Status["copies"]>} c */
+const pendingCopies = (c) => (c.queued > 0 ? `, ${plural(c.queued, "copy", "copies")} queued` : "")
+  + (c.without_room > 0 ? `, ${plural(c.without_room, "copy", "copies")} without room` : "");
+
 /** @param {{status: Status}} props */
-const Room = ({ status: { memory, store } }) => html`<div class="room">
+const Room = ({ status: { memory, store, copies } }) => html`<div class="room">
   <${Use} title="Memory" used=${memory.bytes} limit=${memory.limit}>${plural(memory.entries, "entry", "entries")}<//>
   ${store ? html`<${Use} title="Disk" used=${store.bytes} limit=${store.limit}>
-      ${plural(store.entries, "entry", "entries")}, ${plural(store.journal, "invalidation")}${store.state !== "ok" && html`, <${State} mood="bad">${store.state}<//>`}<//>`
+      ${plural(store.entries, "entry", "entries")}, ${plural(store.journal, "invalidation")}${copies && pendingCopies(copies)}${store.state !== "ok" && html`, <${State} mood="bad">${store.state}<//>`}<//>`
     : html`<div class="use"><span>Disk</span> none<small>Nothing outlasts a restart.</small></div>`}
 </div>`;
 

@@ -101,19 +101,23 @@ func (n *Node) forget(ctx context.Context, name string) error {
 // node that gets no answer gives up much sooner.
 const leaveLimit = 15 * time.Second
 
+// willLeave reports whether the node leaves its cluster when it ends.
+func (n *Node) willLeave() bool {
+	n.reloading.Lock()
+	defer n.reloading.Unlock()
+	return n.left.Load() || n.config.Gossip.LeaveOnTerminate
+}
+
 // leave ends the node's membership if it was told to forget itself, or is to
 // leave whenever it ends. The node must no longer accept requests.
 func (n *Node) leave() {
 	ctx, cancel := context.WithTimeout(context.Background(), leaveLimit)
 	defer cancel()
-	n.reloading.Lock()
-	always := n.config.Gossip.LeaveOnTerminate
-	n.reloading.Unlock()
 	var left, last bool
 	switch {
 	case n.left.Load():
 		left = n.gossip.Leave(ctx)
-	case always:
+	case n.willLeave():
 		left, last = n.gossip.LeaveUnlessLast(ctx)
 	default:
 		return

@@ -39,6 +39,7 @@ type emit func(value float64, labels ...string)
 type snapshot struct {
 	node       *Node
 	cache      cache.Stats
+	homes      cache.HomeStats
 	memory     registry.MemoryStatus
 	store      *storeSnapshot // nil: the node has no disk
 	members    []registry.MemberStatus
@@ -226,7 +227,7 @@ func (m *metrics) Describe(out chan<- *prometheus.Desc) {
 // Collect implements prometheus.Collector.
 func (m *metrics) Collect(out chan<- prometheus.Metric) {
 	s := &snapshot{
-		node: m.node, cache: m.node.cache.Stats(), memory: m.node.cache.Memory(),
+		node: m.node, cache: m.node.cache.Stats(), homes: m.node.cache.Homes(), memory: m.node.cache.Memory(),
 		members: m.node.Members(), mesh: m.node.mesh(), registries: m.node.cache.Registries(), feeds: m.node.feeds.status(), plugins: m.node.plugins.Status(), http: m.node.server.Stats(),
 	}
 	s.ready, s.faults = m.node.ready()

@@ -28,7 +28,7 @@ func TestTheManualHasEveryMetric(t *testing.T) {
 	text := ""
 	for _, section := range []struct{ title, parts string }{
 		{"Registries and feeds", "registry feed"}, {"Mirrors", "mirror"}, {"Cache", "cache"}, {"HTTP and DNS", "http dns"}, {"Clients of Nacos", "nacos"},
-		{"Cluster and leaves", "gossip leaves parent"}, {"Disk", "store"}, {"Plugins", "plugins"}, {"Node", "node audit"},
+		{"Cluster and leaves", "cluster gossip leaves parent"}, {"Disk", "store"}, {"Plugins", "plugins"}, {"Node", "node audit"},
 	} {
 		text += "\n## " + section.title + "\n\n| name | type | labels | meaning |\n|---|---|---|---|\n"
 		for part := range strings.FieldsSeq(section.parts) {
@@ -60,7 +60,7 @@ func TestMetricNamesFollowTheRule(t *testing.T) {
 		if total := strings.HasSuffix(f.name, "_total"); total != (f.kind == counter) {
 			t.Errorf("%s: counters, and only they, end in _total", f.name)
 		}
-		if part := strings.Split(f.name, "_"); !slices.Contains([]string{"cache", "store", "gossip", "leaves", "parent", "registry", "plugins", "http", "dns", "nacos", "mirror", "feed", "audit", "node"}, part[1]) {
+		if part := strings.Split(f.name, "_"); !slices.Contains([]string{"cache", "store", "cluster", "gossip", "leaves", "parent", "registry", "plugins", "http", "dns", "nacos", "mirror", "feed", "audit", "node"}, part[1]) {
 			t.Errorf("%s: no package %s", f.name, part[1])
 		}
 	}

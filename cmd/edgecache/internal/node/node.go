@@ -102,7 +102,8 @@ type Node struct {
 	leaving  func()                     // makes the process end after the node has left the cluster; nil: that is not possible
 	left     atomic.Bool
 
-	rotations *tokens.Keeper
+	rotations  *tokens.Keeper
+	copiesWait copiesWait
 
 	rollouts     *rollout.Member
 	managed      atomic.Pointer[map[string]managedPlugin] // by name; changes under reloading

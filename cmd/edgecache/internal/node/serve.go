@@ -67,7 +67,7 @@ func Serve(ctx context.Context, o Options, hangups <-chan os.Signal) error {
 }
 
 // drain makes the node report that it is not ready for http.drain, and then lets
-// the requests under way end.
+// the requests under way end. A member that will leave hands its responses over meanwhile.
 func (n *Node) drain() error {
 	n.draining.Store(true)
 	n.announce(func(a *duty.Announcement) { a.Draining = true })
@@ -75,10 +75,15 @@ func (n *Node) drain() error {
 		n.nacos.Drain()
 	}
 	n.mirrors.drain()
+	handingOver, giveUp := context.WithCancel(context.Background())
+	defer giveUp()
+	finishHandOver := n.beginHandOver(handingOver)
 	n.server.Linger(context.Background())
+	defer time.AfterFunc(handOverTimeout, giveUp).Stop()
 	n.mirrors.finish()
 	n.mirrors.close()
 	err := n.server.Close()
+	finishHandOver()
 	n.leave()
 	return err
 }

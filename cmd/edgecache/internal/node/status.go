@@ -18,7 +18,7 @@ func (n *Node) Status() registry.NodeStatus {
 		Ready: ready, Degraded: append([]string{}, fault.Texts(faults)...), Faults: faults,
 		Synced: n.synced(), ConfigNeeds: n.reloads.edits.need(n.source.Needs),
 		Memory: n.cache.Memory(), Lookups: n.cache.Lookups(), Feeds: n.feeds.status(), Mirrors: n.withServers(n.mirrors.status(n.traffic)),
-		Requests: n.requests(), FastPaths: n.fastPaths, Compiling: n.compiling.status(),
+		Requests: n.requests(), FastPaths: n.fastPaths, Compiling: n.compiling.status(), Copies: n.copiesStatus(),
 	}
 	if !s.Synced {
 		s.Unsynced = n.whyUnsynced()

@@ -87,6 +87,8 @@ func (n *Node) deps() httpd.Deps {
 		ForcePlugin:   func(name string) error { return n.reloadPlugin(name, true) },
 		Rollouts:      n.rollouts,
 		Faults:        n.ready,
+		Copied:        n.copied,
+		CopiedOnce:    n.copiedOnce,
 		Reload:        n.reload,
 		ForceReload:   func(ctx context.Context) error { return n.reloadAll(ctx, true) },
 		Metrics:       func(w io.Writer, accept string) (string, error) { return n.metrics.write(w, accept) },

@@ -1,0 +1,62 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"github.com/edgecache/edgecache/registry"
+)
+
+// isHome reports whether the node keeps responses for a cluster.
+func (n *Node) isHome() bool { return n.gossip != nil && len(n.mirrors.list()) > 0 }
+
+// copied reports whether no response has to move to or from this node.
+func (n *Node) copied() bool { return !n.isHome() || n.cache.Homes().Settled }
+
+func (n *Node) copiesStatus() *registry.CopiesStatus {
+	if !n.isHome() {
+		return nil
+	}
+	h := n.cache.Homes()
+	return &registry.CopiesStatus{Settled: h.Settled, Queued: h.Queued, WithoutRoom: h.WithoutRoom, Received: h.Copied, ReceivedBytes: h.CopiedBytes}
+}
+
+// handOverTimeout is how long a member may go on handing over after http.drain. It runs beside
+// [finishTimeout] and is shorter, so that it does not lengthen the longest stop.
+const handOverTimeout = 10 * time.Second
+
+// beginHandOver gives the responses of a member that is about to leave to their next homes, in the
+// background and until ctx ends. Call finish once the mirrors answer no more requests.
+func (n *Node) beginHandOver(ctx context.Context) (finish func()) {
+	if !n.isHome() {
+		return func() {}
+	}
+	closed, done := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(done)
+		switch left, tried := handOver(ctx, n.willLeave, n.cache.HandOver, closed); {
+		case left > 0:
+			n.log.Warn("some responses were not handed over, and are lost to the cluster unless another member has them; "+
+				"the others need free room, and a longer http.drain gives more time", "left", left)
+		case tried:
+			n.log.Info("no response is left to hand over")
+		}
+	}()
+	return func() {
+		close(closed)
+		<-done
+	}
+}
+
+// handOver makes one pass during the drain, and another when the mirrors are closed,
+// for the responses that clients have fetched meanwhile.
+func handOver(ctx context.Context, willLeave func() bool, pass func(context.Context) int, closed <-chan struct{}) (left int, tried bool) {
+	if willLeave() {
+		left, tried = pass(ctx), true
+	}
+	<-closed
+	if willLeave() && ctx.Err() == nil {
+		left, tried = pass(ctx), true
+	}
+	return left, tried
+}

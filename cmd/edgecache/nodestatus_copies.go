@@ -1,0 +1,23 @@
+package main
+
+import (
+	"fmt"
+	"io"
+
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// printCopies says whether responses still move between this member and the others.
+func printCopies(w io.Writer, c *registry.CopiesStatus) {
+	state := fmt.Sprintf("%d queued", c.Queued)
+	if c.Settled {
+		state = "settled"
+	} else if c.Queued == 0 {
+		state = "not yet compared with all members"
+	}
+	fmt.Fprintf(w, "copies: %s, %d received (%s)\n", state, c.Received, term.Bytes(c.ReceivedBytes))
+	if c.WithoutRoom > 0 {
+		fmt.Fprintf(w, "copies without room: %d; to keep each response twice, give the members more disk (store.max_bytes)\n", c.WithoutRoom)
+	}
+}
