@@ -353,3 +353,17 @@ func TestLeavesGetNothingThatIsForMembers(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyMembersWhoseClientsHaveAnotherNodeWaitForCopies(t *testing.T) {
+	t.Parallel()
+	for args, want := range map[string]int{
+		"--set leaves.enabled=true,leaves.insecure=true": 1,
+		"--set kind=DaemonSet":                           1,
+		"--set kind=DaemonSet --kube-version 1.33.0":     0,
+	} {
+		manifests, err := render(t, strings.Fields(args)...)
+		if got := strings.Count(manifests, "Edgecache-Copied"); err != nil || got != want {
+			t.Errorf("%s: %d probes wait, want %d (%v)", args, got, want, err)
+		}
+	}
+}

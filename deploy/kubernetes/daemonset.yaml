@@ -193,7 +193,12 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: {path: /readyz, port: http, scheme: HTTP}
+            httpGet:
+              path: /readyz
+              port: http
+              scheme: HTTP
+              # A new pod waits up to five minutes for its copies of responses, and so does a rolling update.
+              httpHeaders: [{name: Edgecache-Copied, value: once}]
             periodSeconds: 2
             timeoutSeconds: 2
             # Clients that have only this node may ask it until it ends.

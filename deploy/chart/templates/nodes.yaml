@@ -117,7 +117,15 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: {path: /readyz, port: http, scheme: {{ $scheme }}}
+            httpGet:
+              path: /readyz
+              port: http
+              scheme: {{ $scheme }}
+              {{- /* Before 1.34, the clients of a DaemonSet would have no node during the wait. */}}
+              {{- if and (not .Parent) (or (not $daemon) (semverCompare ">=1.34.0-0" .Capabilities.KubeVersion.Version)) }}
+              # A new pod waits up to five minutes for its copies of responses, and so does a rolling update.
+              httpHeaders: [{name: Edgecache-Copied, value: once}]
+              {{- end }}
             periodSeconds: 2
             timeoutSeconds: 2
             {{- if or $daemon (eq (int .Values.replicas) 1) }}
