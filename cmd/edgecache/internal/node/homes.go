@@ -2,8 +2,10 @@ package node
 
 import (
 	"context"
+	"slices"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -34,17 +36,27 @@ func (n *Node) beginHandOver(ctx context.Context) (finish func()) {
 	closed, done := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(done)
-		switch left, tried := handOver(ctx, n.willLeave, n.cache.HandOver, closed); {
-		case left > 0:
-			n.log.Warn("some responses were not handed over, and are lost to the cluster unless another member has them; "+
-				"the others need free room, and a longer http.drain gives more time", "left", left)
-		case tried:
-			n.log.Info("no response is left to hand over")
+		if left, tried := handOver(ctx, n.willLeave, n.cache.HandOver, closed); tried {
+			n.logHandOver(left, ctx.Err() != nil && !n.copied())
 		}
 	}()
 	return func() {
 		close(closed)
 		<-done
+	}
+}
+
+// logHandOver reports the result. After a timeout, left lacks the responses that the cache has not looked at.
+func (n *Node) logHandOver(left int, timedOut bool) {
+	isHeir := func(m duty.Member) bool { return !m.Self && m.KeepsCopies() }
+	switch {
+	case !slices.ContainsFunc(n.gossip.Duties().Members(), isHeir):
+		n.log.Info("no other member can take this node's responses")
+	case left > 0 || timedOut:
+		n.log.Warn("some responses may not have been handed over, and are lost to the cluster unless another member has them; "+
+			"the others need free room, and a longer http.drain gives more time", "left", left, "timed_out", timedOut)
+	default:
+		n.log.Info("no response is left to hand over")
 	}
 }
 
