@@ -12,6 +12,7 @@ type Announcement struct {
 	Feeds      []Duty
 	Plugins    []Plugin // plugins, filters and whatever else should be the same on all nodes
 	Draining   bool     // the node is about to stop, so others should take its work
+	Starting   bool     // its readiness probe has kept clients away since its start
 	NewShapes  bool     // its fingerprints can leave out fallback_ttl, which those of 019b8db8 cannot
 
 	Certificates []string // those that end soon, for operators
@@ -46,7 +47,7 @@ type Plugin struct{ Name, Fingerprint string }
 
 // Equal reports whether two announcements say the same.
 func (a *Announcement) Equal(b *Announcement) bool {
-	sameState := a.Draining == b.Draining && a.NewShapes == b.NewShapes && slices.Equal(a.Certificates, b.Certificates)
+	sameState := a.Draining == b.Draining && a.Starting == b.Starting && a.NewShapes == b.NewShapes && slices.Equal(a.Certificates, b.Certificates)
 	sameParts := slices.Equal(a.Registries, b.Registries) && slices.Equal(a.Feeds, b.Feeds) && slices.Equal(a.Plugins, b.Plugins)
 	return sameState && sameParts && a.Disk == b.Disk && a.Surveyed == b.Surveyed
 }
