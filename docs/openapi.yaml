@@ -3103,7 +3103,7 @@ components:
           additionalProperties: false
           properties:
             settled: {type: boolean, description: "Nothing is queued, and the member has compared its disk with all live members."}
-            queued: {type: integer, minimum: 0, description: Copies that still have to move to or from this member.}
+            queued: {type: integer, minimum: 0, description: Responses that this member has yet to offer to their homes.}
             without_room: {type: integer, minimum: 0, description: Responses for which a home has no free room. They are not queued.}
             received: {type: integer, minimum: 0, description: Responses that this member has received as their home since its start.}
             received_bytes: {type: integer, minimum: 0}

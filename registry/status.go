@@ -40,7 +40,7 @@ type NodeStatus struct {
 // their homes, the two members that keep each of them.
 type CopiesStatus struct {
 	Settled       bool   `json:"settled"`      // nothing is queued, and it has compared its disk with all live members
-	Queued        int    `json:"queued"`       // copies that still have to move to or from it
+	Queued        int    `json:"queued"`       // responses that it has yet to offer to their homes
 	WithoutRoom   int    `json:"without_room"` // responses for which a home has no free room; they are not queued
 	Received      uint64 `json:"received"`     // as their home, since its start
 	ReceivedBytes uint64 `json:"received_bytes"`

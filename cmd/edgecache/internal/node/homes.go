@@ -12,8 +12,15 @@ import (
 // isHome reports whether the node keeps responses for a cluster.
 func (n *Node) isHome() bool { return n.gossip != nil && len(n.mirrors.list()) > 0 }
 
-// copied reports whether no response has to move to or from this node.
-func (n *Node) copied() bool { return !n.isHome() || n.cache.Homes().Settled }
+// copiedTimeout is how long a probe waits for the copies that are queued. Kubernetes gives it a second.
+const copiedTimeout = 500 * time.Millisecond
+
+// copied reports whether the responses from before the call are at their homes.
+func (n *Node) copied() bool {
+	ctx, cancel := context.WithTimeout(context.Background(), copiedTimeout)
+	defer cancel()
+	return !n.isHome() || n.cache.AwaitHomes(ctx)
+}
 
 func (n *Node) copiesStatus() *registry.CopiesStatus {
 	if !n.isHome() {
@@ -37,7 +44,7 @@ func (n *Node) beginHandOver(ctx context.Context) (finish func()) {
 	go func() {
 		defer close(done)
 		if left, tried := handOver(ctx, n.willLeave, n.cache.HandOver, closed); tried {
-			n.logHandOver(left, ctx.Err() != nil && !n.copied())
+			n.logHandOver(left, ctx.Err() != nil && !n.cache.Homes().Settled)
 		}
 	}()
 	return func() {
