@@ -52,12 +52,16 @@ func (o *Options) AppendName(dst []byte, target string, h Fields) []byte {
 			dst = AppendEscaped(dst, value, keptInValues)
 		}
 	}
+	if len(o.IdentityHeaders) > 0 {
+		dst = appendTokenKeys(dst, h)
+	}
 	return dst
 }
 
 const (
 	keptInValues  = "*+,;="
 	plainPair     = "Accept-Encoding=identity"
+	signedKey     = "signed"   // see [appendTokenKeys]; the names of headers have a capital
 	headersKey    = ":headers" // no header has this name, nor the next two
 	selectionKey  = ":vary"
 	credentialKey = "@"
@@ -97,6 +101,9 @@ func (o *Options) appendHidden(dst []byte, h Fields) []byte {
 			dst = Field{Name: contentField}.appendLine(dst)
 		case role == RoleHashed && f.Name == "Forwarded" && !o.Former:
 			dst = append(appendWithoutAddresses(append(dst, "Forwarded:"...), f.Value), '\n')
+		case f.Name == wishField && strings.HasPrefix(f.Value, string(markIdentity)):
+			withoutKeys, _, _ := strings.Cut(f.Value, ":")
+			dst = Field{f.Name, withoutKeys}.appendLine(dst)
 		case role == RoleHashed && slices.Contains(identities, f.Name):
 			dst = Field{f.Name, userOf(f.Value)}.appendLine(dst)
 		case role == RoleHashed, role == RoleCredential && !IsCredential(f.Name):
@@ -274,7 +281,7 @@ func (o *Options) ParseName(name string) (Request, error) {
 			r.Private, ended = true, true
 		case header == headersKey && len(text) == 2*signatureSize:
 			ended = true
-		case header == selectionKey && len(text) == 2*signatureSize:
+		case header == signedKey, header == selectionKey && len(text) == 2*signatureSize:
 			left = nil
 		case pair == plainPair && r.Header[header] == nil:
 			r.Header[header], left = []string{value}, nil

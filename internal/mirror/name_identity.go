@@ -7,14 +7,16 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/edgecache/edgecache/registry"
 )
 
 // An identity header has a JWT that names a user, and that its issuer renews every few minutes. The name of
-// such a request has the user in place of the token, so that an entry outlasts a renewal. The node cannot verify
-// a token, so a record notes the one that has fetched it, and any other gets that record only in an outage.
+// such a request has the user and the signer's public key in place of the token, so an entry outlasts a renewal,
+// and a forger has other names than the user. Only the origin knows whether a token is still good,
+// so a record notes the one that has fetched it, and any other gets that record only in an outage.
 //
 // The port that takes the request decides this, and says so with a mark. A node that does not
 // set the mark, such as one of d343d4fe, has a name for each token, and never asks for a user's.
@@ -23,18 +25,41 @@ const markIdentity Mark = "identity"
 
 const tokensKey = ":tokens" // see [MarkTokens]
 
-// WithIdentities marks those of Options.IdentityHeaders in h that name a user.
-func (o *Options) WithIdentities(h Fields) Fields {
+// WithIdentities marks those of Options.IdentityHeaders in h that name a user. Each mark has the token's keys.
+func (o *Options) WithIdentities(h Fields, known *TokenKeys) Fields {
 	if o.Strict {
 		return h
 	}
 	for _, name := range o.IdentityHeaders {
 		token, sent := h.Joined(func(f Field) bool { return f.Name == name && o.RoleOf(f) == RoleHashed })
-		if sent && !h.Marked(markIdentity, name) && userOf(token) != token {
-			h = append(h, markIdentity.On(Field{Name: name}))
+		if !sent || h.Marked(markIdentity, name) {
+			continue
+		}
+		if keys := known.of(token); keys != "" {
+			h = append(h, markIdentity.On(Field{name, keys}))
 		}
 	}
 	return h
+}
+
+// appendTokenKeys appends a pair for each identity header. The name shows the keys, and its digest
+// lacks them, so that a [Negotiation] finds the entries of all tokens that have a key in common.
+func appendTokenKeys(name []byte, h Fields) []byte {
+	for _, f := range h {
+		if mark, of := f.Mark(); mark == markIdentity {
+			name = append(append(appendSeparator(name), signedKey+"="...), of.Value...)
+		}
+	}
+	return name
+}
+
+// hasKeysOf reports whether the tokens that another node has sent verify with all keys in their name.
+func (h Fields) hasKeysOf(name string) bool {
+	identities := h.Identities()
+	return identities == nil || slices.EqualFunc(identities, shownIn(name).keys, func(header, named string) bool {
+		keys, _ := keysOf(strings.Join(h.Values(header), ", "))
+		return slices.Contains(keys, named) || keys != nil && named == strings.Join(keys, keySeparator)
+	})
 }
 
 // Identities returns the names of the headers that [Options.WithIdentities] has marked.

@@ -14,7 +14,7 @@ import (
 
 // A Negotiation chooses among the stored responses of a URL those that may answer one request.
 // They may differ from it in Accept and in gzip, and in how 4cdbddcb has spelled their names. They
-// never differ in a header that the name has hashed, nor in a credential.
+// never differ in a header that the name has hashed, nor in a credential or the signer of a token.
 type Negotiation struct {
 	name   string
 	shown  shown
@@ -27,7 +27,8 @@ type Negotiation struct {
 type shown struct {
 	url    string // with its #
 	accept string
-	others string // the pairs of the other headers in Options.Vary
+	others string   // the pairs of the other headers in Options.Vary
+	keys   []string // see [appendTokenKeys]
 }
 
 func shownIn(name string) (s shown) {
@@ -36,6 +37,8 @@ func shownIn(name string) (s shown) {
 	for pair := range strings.SplitSeq(variant, "&") {
 		if text, ok := strings.CutPrefix(pair, "Accept="); ok {
 			s.accept, _ = url.PathUnescape(text) // AppendName has escaped it
+		} else if keys, ok := strings.CutPrefix(pair, signedKey+"="); ok {
+			s.keys = append(s.keys, keys)
 		} else if pair != plainPair && pair != "" {
 			s.others += "&" + pair
 		}
@@ -148,7 +151,7 @@ func (n *Negotiation) Fit(rec *registry.Record) Fit {
 	}
 	o, h, theirs := n.naming[0], n.headOf(rec), shownIn(rec.Key.Name)
 	switch {
-	case h == nil || !slices.Contains(n.urls, theirs.url) || theirs.others != n.shown.others:
+	case h == nil || !slices.Contains(n.urls, theirs.url) || theirs.others != n.shown.others, !slices.EqualFunc(theirs.keys, n.shown.keys, shareKey):
 		return FitNone
 	case theirs.sameAccept(n.shown):
 		return FitExactly

@@ -140,7 +140,7 @@ func (o *Options) TicketOf(ctx context.Context, name string) *Ticket {
 	}
 	fields := slices.DeleteFunc(slices.Clone(t.fields), func(f Field) bool { return t.bare && o.RoleOf(f) == RoleHarmless })
 	_, checked := o.NewTicket(ctx, name, fields)
-	if HasHeaders(name) && !o.hashes(name, checked.fields) {
+	if HasHeaders(name) && !o.hashes(name, checked.fields) || !checked.fields.hasKeysOf(name) {
 		return nil
 	}
 	checked.Target, checked.Implied, checked.checked = t.Target, t.Implied, true

@@ -7,14 +7,14 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// nameByUser marks the request's identity headers. Anybody can write a token with a user's claims, so all
+// nameByUser marks the request's identity headers. Only the origin knows whether a token is still good, so all
 // lookups for such a request then ask the origin, and only [conn.lookUpHeld] makes an exception.
 // The fetches of a handler keep an entry for each token, because a handler can choose their freshness.
 func (c *conn) nameByUser() {
 	if len(c.setup.IdentityHeaders) == 0 || c.inner != nil {
 		return
 	}
-	if c.request.fields = c.setup.WithIdentities(c.request.fields); c.isNamedByUser() {
+	if c.request.fields = c.setup.WithIdentities(c.request.fields, &c.server.keys); c.isNamedByUser() {
 		c.query.MaxAge = 0
 	}
 }

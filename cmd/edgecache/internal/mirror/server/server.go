@@ -124,6 +124,7 @@ type Server struct {
 	counts   counts
 	headers  headerNotes
 	ranges   rangeNotes
+	keys     mirror.TokenKeys
 	stranger stranger.Stranger
 	silence  siteSilence
 	refused  refusedPurges
