@@ -61,12 +61,15 @@ func (ms *mirrors) heedWithdrawal(ctx context.Context, f *flight, h holding, r *
 
 // replyToErrand returns the reply of a flight that is not to ask the origin, see [mirror.Errand].
 func (fs *fills) replyToErrand(f *flight, task mirror.Task) reply {
-	why, now := mirror.ReasonDoubt, fs.now()
-	if task.Reports() {
-		why = mirror.ReasonStatus
+	marker := mirror.Marker(f.key.Name, mirror.ReasonDoubt)
+	switch {
+	case task == mirror.TaskClaim:
+		marker = fs.answerClaim(f.up, f.key, f.client.Fields().Errand()).Marker(f.key.Name)
+	case task.Reports():
+		marker = mirror.Marker(f.key.Name, mirror.ReasonStatus)
 	}
-	marker := mirror.Marker(f.key.Name, why)
 	marker.Wishes.TTL = 0
+	now := fs.now()
 	return reply{rec: marker, asked: now, received: now, firsthand: true}
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -23,14 +24,21 @@ type sitePage struct {
 	status       int
 }
 
+// lockedPage is what the origin says with status 200 of a page that it has locked.
+const lockedPage = "permission denied to everybody"
+
 // playSite demands that in an outage each node serves the pages that have stayed, as a stranger
 // gets them, and none of which anybody was told that it has gone.
 func playSite(r *twinRun) {
 	var visited sync.Map // by the stranger
 	startPrivateSite(r, &visited)
-	var pages []sitePage
+	var pages, queries, locked []sitePage
 	for _, viewed := range r.nodes {
 		for _, told := range r.nodes {
+			queries = append(queries, sitePage{fmt.Sprint("q?id=", len(queries)), "user=ann", viewed, told, http.StatusOK})
+			for _, path := range []string{"locked", "locked?id="} {
+				locked = append(locked, sitePage{fmt.Sprint(path, len(locked)), "user=ann", viewed, told, http.StatusOK})
+			}
 			for _, status := range []int{http.StatusOK, http.StatusNotFound, http.StatusForbidden} {
 				for _, cookie := range []string{"", "user=ann"} {
 					pages = append(pages, sitePage{fmt.Sprint("p", len(pages)), cookie, viewed, told, status})
@@ -41,7 +49,7 @@ func playSite(r *twinRun) {
 	expect := func(n *node, p sitePage, status int, body string) {
 		r.await(served, "a visitor gets a page", func() error {
 			if got, text := n.viewPage(p); got != status || text != body {
-				return fmt.Errorf("%s answers %s of %s with %d %.100q, not %d %q", n.name, p.name, p.viewed.name, got, text, status, body)
+				return fmt.Errorf("%s answers %s with %d %.100q, not %d %q", n.name, p.name, got, text, status, body)
 			}
 			return nil
 		})
@@ -49,15 +57,41 @@ func playSite(r *twinRun) {
 	for _, p := range pages {
 		expect(p.viewed, p, http.StatusOK, "for "+p.cookie)
 	}
-	r.await(served, "the stranger has fetched each page", func() error {
-		for _, p := range pages {
-			if _, ok := visited.Load(p.name); !ok {
-				return fmt.Errorf("not %s, which was viewed at %s", p.name, p.viewed.name)
+	awaitStranger := func(pages []sitePage, state string) {
+		r.await(served, "the stranger has fetched each page", func() error {
+			for _, p := range pages {
+				if got, _ := visited.Load(p.name); got != state {
+					return fmt.Errorf("not %s, which was viewed at %s and %s", p.name, p.viewed.name, p.told.name)
+				}
 			}
-		}
-		return nil
-	})
+			return nil
+		})
+	}
+	awaitStranger(pages, "")
+	r.step("URLs with a query get a second visitor, but for one")
+	once := sitePage{name: "vote?id=1"}
+	for _, n := range r.nodes {
+		expect(n, once, http.StatusOK, "for ")
+	}
+	for _, p := range queries {
+		expect(p.viewed, p, http.StatusOK, "for "+p.cookie)
+		expect(p.told, sitePage{name: p.name}, http.StatusOK, "for ")
+	}
+	for _, p := range locked {
+		expect(p.viewed, sitePage{name: p.name}, http.StatusOK, "for ")
+		expect(p.viewed, p, http.StatusOK, "for "+p.cookie)
+	}
+	awaitStranger(slices.Concat(queries, locked), "")
+	if _, repeated := visited.Load(once.name); repeated {
+		r.breach(discreet, "the stranger has repeated the query of a single visitor")
+	}
+	pages = append(pages, queries...)
 	r.step("the origin deletes some pages, and restricts others")
+	for _, p := range locked {
+		r.must(r.server.put(p.name, lockedPage))
+		expect(p.told, p, http.StatusOK, lockedPage)
+	}
+	awaitStranger(locked, lockedPage)
 	for _, p := range pages {
 		if p.status != http.StatusOK {
 			r.must(r.server.put(p.name, strconv.Itoa(p.status)))
@@ -72,6 +106,9 @@ func playSite(r *twinRun) {
 	last.start()
 	r.awaitCluster()
 	for _, n := range r.nodes {
+		for _, p := range locked {
+			expect(n, p, http.StatusOK, lockedPage)
+		}
 		for _, p := range pages {
 			if p.status == http.StatusOK {
 				expect(n, p, http.StatusOK, "for ")
@@ -86,16 +123,20 @@ func playSite(r *twinRun) {
 // startPrivateSite starts an application that calls all pages private. The run's server has their statuses.
 func startPrivateSite(r *twinRun, visited *sync.Map) {
 	r.server = serve(r.run, func(req *http.Request, statuses map[string]string) any {
-		name := strings.TrimPrefix(req.URL.Path, "/")
+		name := strings.TrimPrefix(req.URL.RequestURI(), "/")
+		body := "for " + req.Header.Get("Cookie")
+		if statuses[name] == lockedPage {
+			body = lockedPage
+		}
 		status, _ := strconv.Atoi(statuses[name])
 		if req.Header.Get("X-Forwarded-For") == mirror.StrangersAddress {
-			visited.Store(name, true)
+			visited.Store(name, statuses[name])
 		}
 		return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Type", "text/html")
 			w.Header().Set("Cache-Control", "private")
 			w.WriteHeader(max(status, http.StatusOK))
-			fmt.Fprint(w, "for ", req.Header.Get("Cookie"))
+			fmt.Fprint(w, body)
 		})
 	}, nil)
 	r.startNodes(func(n *node) object {

@@ -15,6 +15,10 @@ type Errand struct {
 	// Seen is above 0 if a visitor without cookies has just got the page, and then is about its size. The origin
 	// may have banned the stranger, so a refusal or a far smaller page leaves the copy as it is.
 	Seen int
+	// Size is that of the view which has caused the errand, see [MarkSizes]. 0 means none.
+	Size int
+	// Claim belongs to TaskClaim.
+	Claim Claim
 	// Addresses names the further headers in which proxies send a visitor's address.
 	Addresses []string
 }
@@ -26,6 +30,7 @@ type Task string
 const (
 	TaskFetch   Task = ""
 	TaskCopy    Task = "copy"    // only a stored response is wanted, since the URL may work only once
+	TaskClaim   Task = "claim"   // only a [Grant] is wanted
 	TaskGone    Task = "gone"    // a request that passed has got 404 or 410
 	TaskRefused Task = "refused" // it was refused or redirected, which may only concern its client
 )
@@ -37,7 +42,18 @@ const errandPrefix = "errand?"
 
 // Field returns the field that carries the errand.
 func (e Errand) Field() Field {
-	return Field{ttlField, errandPrefix + url.Values{"task": {string(e.Task)}, "seen": {strconv.Itoa(e.Seen)}, "address": e.Addresses}.Encode()}
+	said := url.Values{"task": {string(e.Task)}, "address": e.Addresses}
+	for name, n := range e.numbers() {
+		if *n != 0 {
+			said.Set(name, strconv.Itoa(*n))
+		}
+	}
+	return Field{ttlField, errandPrefix + said.Encode()}
+}
+
+func (e *Errand) numbers() map[string]*int {
+	c := &e.Claim
+	return map[string]*int{"seen": &e.Seen, "size": &e.Size, "cause": (*int)(&c.Cause), "visitor": &c.Visitor, "earned": &c.Earned}
 }
 
 // Errand is the reverse of [Errand.Field]. It does not allocate for a request that has none.
@@ -47,8 +63,11 @@ func (h Fields) Errand() Errand {
 		return Errand{}
 	}
 	said, _ := url.ParseQuery(h[at].Value[len(errandPrefix):]) // what cannot be read is left out
-	seen, _ := strconv.Atoi(said.Get("seen"))
-	return Errand{Task: Task(said.Get("task")), Seen: seen, Addresses: said["address"]}
+	e := Errand{Task: Task(said.Get("task")), Addresses: said["address"]}
+	for name, n := range e.numbers() {
+		*n, _ = strconv.Atoi(said.Get(name))
+	}
+	return e
 }
 
 func (f Field) isErrand() bool { return f.Name == ttlField && strings.HasPrefix(f.Value, errandPrefix) }

@@ -37,10 +37,8 @@ func (c *conn) readWithCookie(steered bool) error {
 			return c.answerInPlace(&image)
 		}
 	}
-	got, destination := c.glance(), c.request.get("Sec-Fetch-Dest")
-	seemsAFile := got.err != nil && (destination == "style" || destination == "script" || destination == "font")
-	isStale := c.isForAllVisitors(&got) && !got.final
-	if !steered && (seemsAFile || isStale) {
+	got := c.glance()
+	if !steered && c.goesWithoutCookie(&got) {
 		var spare *registry.Answer
 		if got, spare = c.fetchUnlessFailing(&got); spare != nil {
 			return c.answerInPlace(spare)
@@ -54,11 +52,21 @@ func (c *conn) readWithCookie(steered bool) error {
 		c.query.Name = ""
 		return c.pass(reasonCredentials)
 	}
-	spare, err := c.passUnlessFailing(reasonCredentials, func(resp *http.Response) { c.notePersonal(resp, got.err != nil) })
+	spare, err := c.passUnlessFailing(reasonCredentials, c.forecastPersonal)
 	if spare == nil {
 		return err
 	}
 	return c.answerInPlace(spare)
+}
+
+// goesWithoutCookie reports whether the visitor's own request is likely to bring a response for all visitors. It is
+// then an ordinary miss of the shared entry, in place of a request that passes, and no further fetch of the node's.
+func (c *conn) goesWithoutCookie(held *found) bool {
+	if held.err == nil {
+		return c.isForAllVisitors(held) && !held.final
+	}
+	destination := c.request.get("Sec-Fetch-Dest")
+	return destination == "style" || destination == "script" || destination == "font"
 }
 
 // answerInPlace answers with a copy that was made for another, because the origin fails.
@@ -81,16 +89,11 @@ func (c *conn) isForAllVisitors(got *found) bool {
 	return got.err == nil && c.setup.headOf(got.Record).forAllVisitors && c.unfit(got.Record) == "" && !c.needsPlain(got)
 }
 
-// notePersonal takes the response to a cookie. uncopied says that the node has no public copy of its URL.
-func (c *conn) notePersonal(resp *http.Response, uncopied bool) {
-	switch {
-	case mirror.IsForAllVisitors(resp.StatusCode, resp.Header):
-		if uncopied { // all visitors may have a cookie
-			c.query.MaxAge = -1
-			c.fetchSoon()
-		}
-	case resp.StatusCode != http.StatusNotModified && !mirror.IsOfPage(resp.StatusCode, resp.Header):
-		c.query.Name = "" // the forecast must not count on a copy
+// forecastPersonal takes the response to a cookie. The forecast must not count on a copy that no such visitor would get.
+func (c *conn) forecastPersonal(resp *http.Response) {
+	status, h := resp.StatusCode, resp.Header
+	if status != http.StatusNotModified && !mirror.IsOfPage(status, h) && !mirror.IsForAllVisitors(status, h) {
+		c.query.Name = ""
 	}
 }
 

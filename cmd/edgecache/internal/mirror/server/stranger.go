@@ -19,6 +19,7 @@ type standIn struct {
 	setup        *setup
 	name, target string
 	fields       mirror.Fields
+	keyed        bool // the name has a handler's key in place of the query
 }
 
 // standInWith returns nil if no name can stand for the present target with these headers.
@@ -73,13 +74,27 @@ func (in *standIn) run(ctx context.Context, purpose mirror.Purpose, e mirror.Err
 		q.MaxAge = 0
 	}
 	ctx, ticket := in.setup.NewTicket(ctx, in.name, append(slices.Clip(in.fields), e.Field()))
-	if ticket.Purpose = purpose; mirror.IsAbbreviated(in.name) {
+	if ticket.Purpose = purpose; mirror.IsAbbreviated(in.name) || in.keyed {
 		ticket.Target = in.target
 	}
 	got.Answer, got.err = in.setup.cache.Lookup(ctx, q)
 	got.own = ticket.TakeAll()
 	got.discard()
 	return got
+}
+
+// claim asks the cluster whether the node may make the request.
+func (in *standIn) claim(ctx context.Context, e mirror.Errand) mirror.Grant {
+	ctx, cancel := context.WithTimeout(ctx, visitPatience)
+	defer cancel()
+	if ctx.Err() != nil {
+		return 0
+	}
+	question := standIn{setup: in.setup, name: mirror.ClaimName(in.name)}
+	if got := question.run(ctx, mirror.ToAnswer, e, true); got.err == nil {
+		return mirror.GrantIn(got.Record)
+	}
+	return 0
 }
 
 // isOfPage reports whether a lookup has found a page, or a file that a page shows.

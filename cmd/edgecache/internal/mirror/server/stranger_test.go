@@ -81,8 +81,9 @@ func TestOneViewKeepsAPrivatePageOnlyForAnOutage(t *testing.T) {
 				s.expect(503, "GET /a", other)
 			}
 			s.expect(503, "GET /unseen")
-			if seen, unseen := s.visits("/a"), s.visits("/unseen"); seen != 1 || unseen != 0 {
-				t.Errorf("%s: %d and %d visits, want 1 and 0", says, seen, unseen)
+			want := map[bool]int{true: 1, false: 2}[first == ann] // the copy has yet to learn the size of a user's page
+			if seen, unseen := s.visits("/a"), s.visits("/unseen"); seen != want || unseen != 0 {
+				t.Errorf("%s: %d and %d visits, want %d and 0", says, seen, unseen, want)
 			}
 		}
 	}
@@ -159,14 +160,14 @@ func TestAStrangersCopyFollowsAnEdit(t *testing.T) {
 }
 
 func TestAStrangersCopyFollowsARefusalWithStatus200(t *testing.T) {
-	for _, who := range []string{ann, "Dnt: 1"} {
+	for _, visitors := range [][2]string{{ann, ann}, {ann, "Dnt: 1"}, {"Dnt: 1", ann}, {"Dnt: 1", "Dnt: 1"}} {
 		var locked atomic.Bool
 		s := startSite(t, func(w http.ResponseWriter, r *http.Request) {
 			answers(map[bool]string{false: "the text", true: "permission denied"}[locked.Load()], aPage, calledPrivate)(w, r)
 		})
-		s.view("GET /a", who)
+		s.view("GET /a", visitors[0])
 		locked.Store(true)
-		s.view("GET /a", who)
+		s.view("GET /a", visitors[1])
 		s.down.Store(true)
 		s.expectBody("permission denied", "GET /a")
 	}
@@ -265,6 +266,15 @@ func TestABanLeavesTheCopiesAndARestrictionEndsOne(t *testing.T) {
 	}
 }
 
+func TestAFileForAllVisitorsIsFetchedOnceMoreAndNotAsAStranger(t *testing.T) {
+	s := startSite(t, personal("Content-Type: image/png", forAllVisitors))
+	s.view("GET /a", ann)
+	testkit.Until(t, "the shared entry", func() bool { return s.ask("GET /a", "Cache-Control: only-if-cached").StatusCode == http.StatusOK })
+	if r := s.expectBody("for ", "GET /a", ann); !r.hit() || s.visits("/a") > 0 {
+		t.Errorf("%s after %d visits", r, s.visits("/a"))
+	}
+}
+
 func TestUsersShareAnImageThatIsTheStrangersToo(t *testing.T) {
 	s := startSite(t, func(w http.ResponseWriter, r *http.Request) {
 		more := map[string]string{"/logo": ofFile, "/me": fmt.Sprintf(`Etag: "%d"`, len(r.Header.Get("Cookie"))), "/chart": "X-Says: nothing"}
@@ -345,35 +355,59 @@ func TestOnlyTheFirstVisitorWaitsLongForASilentOrigin(t *testing.T) {
 	testkit.Until(t, "the user's slow page, although no visitor has come", func() bool { return s.ask("GET /a", ann).body != "for " })
 }
 
-// An application shows each visitor what tells them apart. It takes a missing address for one of its own network.
 func TestNobodyGetsWhatWasMadeForAnotherVisitor(t *testing.T) {
 	for seed, header := range []string{"X-Forwarded-For", "X-Real-Ip", "Cf-Connecting-Ip", "X-Visitor"} {
-		random := rand.New(rand.NewPCG(uint64(seed), 0))
-		s := startSite(t, func(w http.ResponseWriter, r *http.Request) {
-			address, who := r.Header.Get(header), r.Header.Get("Cookie")+r.Header.Get("X-Forwarded-User")+r.Header.Get("X-Team")
-			if address == "" || strings.HasPrefix(address, "10.") {
-				who += " inside"
-			}
-			session := fmt.Sprintf("%032x", rand.Uint64())
-			answers(session+"|"+who, aPage, calledPrivate, "Set-Cookie: s="+session)(w, r)
-		}, func(c *config) { c.http.TrustedProxies = []string{"127.0.0.1"} })
-		copies := 0
-		for range 60 {
-			request := fmt.Sprint("GET /", random.IntN(12))
-			lines := []string{header + ": " + []string{"10.0.0.7", "203.0.113.9"}[random.IntN(2)],
-				[]string{"Cookie: ann", "X-Forwarded-User: bob", "X-Team: red", "Dnt: 1"}[random.IntN(4)]}
-			if s.down.Store(random.IntN(3) == 0); !s.down.Load() {
-				if r := s.view(request, lines...); r.StatusCode != 200 || r.Header["Set-Cookie"] == nil {
-					t.Fatalf("seed %d: %q gets %s from an origin that works", seed, lines, r)
-				}
-			} else if r := s.ask(request, lines...); r.StatusCode == 200 {
-				if copies++; r.body != "|" || r.Header["Set-Cookie"] != nil {
-					t.Fatalf("seed %d: %q gets %s", seed, lines, r)
-				}
-			}
-		}
-		if copies == 0 {
-			t.Errorf("seed %d: no copy was served", seed)
+		if leak := findLeak(t, seed, header, func(_, _ http.Header) {}); leak != "" {
+			t.Errorf("seed %d: %s", seed, leak)
 		}
 	}
+}
+
+func TestTheSearchForLeaksFindsPlantedFaults(t *testing.T) {
+	for name, fault := range map[string]func(request, response http.Header){
+		"has a visitor's cookie": func(request, _ http.Header) { request.Set("Cookie", "ann") },
+		"has a proxy's user":     func(request, _ http.Header) { request.Set("X-Forwarded-User", "bob") },
+		"lacks its address":      func(request, _ http.Header) { request.Del("X-Visitor") },
+		"overlooks its session":  func(_, response http.Header) { response.Del("Set-Cookie") },
+	} {
+		if findLeak(t, 0, "X-Visitor", fault) == "" {
+			t.Errorf("no leak is found although the stranger %s", name)
+		}
+	}
+}
+
+// findLeak makes random views, and returns the first that has got something of another visitor, or "". The application shows each visitor
+// what tells them apart, and takes a missing address in header for one of its own network. fault may change the stranger's exchanges.
+func findLeak(t *testing.T, seed int, header string, fault func(request, response http.Header)) string {
+	random := rand.New(rand.NewPCG(uint64(seed), 0))
+	s := startSite(t, func(w http.ResponseWriter, r *http.Request) {
+		session := fmt.Sprintf("%032x", rand.Uint64())
+		if w.Header().Set("Set-Cookie", "s="+session); isStrangers(r) {
+			fault(r.Header, w.Header())
+		}
+		address, who := r.Header.Get(header), r.Header.Get("Cookie")+r.Header.Get("X-Forwarded-User")+r.Header.Get("X-Team")
+		if address == "" || strings.HasPrefix(address, "10.") {
+			who += " inside"
+		}
+		answers(session+"|"+who, aPage, calledPrivate)(w, r)
+	}, func(c *config) { c.http.TrustedProxies = []string{"127.0.0.1"} })
+	copies := 0
+	for range 60 {
+		request := fmt.Sprint("GET /", random.IntN(12))
+		lines := []string{header + ": " + []string{"10.0.0.7", "203.0.113.9"}[random.IntN(2)],
+			[]string{"Cookie: ann", "X-Forwarded-User: bob", "X-Team: red", "Dnt: 1"}[random.IntN(4)]}
+		if s.down.Store(random.IntN(3) == 0); !s.down.Load() {
+			if r := s.view(request, lines...); r.StatusCode != 200 || r.Header["Set-Cookie"] == nil {
+				t.Fatalf("seed %d: %q gets %s from an origin that works", seed, lines, r)
+			}
+		} else if r := s.ask(request, lines...); r.StatusCode == 200 {
+			if copies++; r.body != "|" || r.Header["Set-Cookie"] != nil {
+				return fmt.Sprintf("%q gets %s", lines, r)
+			}
+		}
+	}
+	if copies == 0 {
+		t.Errorf("seed %d: no copy was served", seed)
+	}
+	return ""
 }

@@ -67,7 +67,11 @@ func (c *conn) report(in *standIn, task mirror.Task) {
 		return s.runErrand(ctx, in, mirror.Errand{Task: task}, true)
 	}
 	if !hasCopy || task == mirror.TaskRefused {
-		s.start(func() { tell() })
+		s.start(func() {
+			if !hasCopy || in.claim(s.serving, s.stranger.Claim(mirror.CauseRefusal)) != mirror.NeedsAllowance {
+				tell()
+			}
+		})
 	} else if got := tell(); got.err != nil || c.setup.isOfPage(&got) { // the origin or a leaf's parent does not answer
 		_ = c.guest.Invalidate(registry.ModeHard, []registry.Selector{{Key: held.Record.Key}}) // it logs its error
 	}
@@ -78,8 +82,18 @@ func (s *Server) runErrand(ctx context.Context, in *standIn, e mirror.Errand, an
 	return in.run(ctx, mirror.ToAnswer, e, anew)
 }
 
-// viewOf returns the view for a response that is relayed, or nil if the stranger has nothing to do.
-func (c *conn) viewOf(resp *http.Response) *stranger.View {
+// A view is a visitor's read whose size is not known yet.
+type view struct {
+	*stranger.View
+	held *registry.Record // this node's copy of the stranger's; nil: none
+}
+
+// viewOf takes each response that is relayed, and alone decides what the node fetches by itself
+// to have a public copy. It returns nil if that is nothing more.
+func (c *conn) viewOf(resp *http.Response) *view {
+	if c.fillsSharedEntry(resp) {
+		return nil
+	}
 	r, s := &c.request, c.server
 	kind, ok := c.kindOf(resp)
 	if !ok || r.method != http.MethodGet || !c.isVisit() {
@@ -93,7 +107,8 @@ func (c *conn) viewOf(resp *http.Response) *stranger.View {
 	if hasCookie && mirror.IsImage(resp.Header) {
 		s.stranger.SetVersion(c.imageDigest(), versionOf(resp.Header))
 	}
-	has := c.stateOf(in)
+	held := in.held(s.base)
+	has := c.stateOf(&held)
 	if has == stranger.Current && kind != stranger.Page {
 		return nil
 	}
@@ -104,15 +119,45 @@ func (c *conn) viewOf(resp *http.Response) *stranger.View {
 		}
 	}
 	v := &stranger.View{URL: s.digest(in.name), Target: in.target, Kind: kind, Copy: has, Anonymous: !hasCookie,
-		Visitor: s.digest(c.guest.ClientIP().String() + r.get("User-Agent") + r.get("Cookie"))}
+		Visitor: c.visitorOf(resp)}
+	v.Claim = func(e mirror.Errand) mirror.Grant { return in.claim(s.serving, e) }
 	onlyHere := c.setup.leaf && has == stranger.Invalidated // its token may not let it invalidate the parent's copy
 	v.Run = func(e mirror.Errand, anew bool) stranger.Result { return s.visit(in, shared, e, anew || onlyHere) }
-	return v
+	return &view{v, held.Record}
 }
 
-func (c *conn) stateOf(in *standIn) stranger.Copy {
-	switch held := in.held(c.server.base); {
-	case !c.setup.isOfPage(&held):
+// fillsSharedEntry begins to fetch the shared entry if that is missing, and the answer to a cookie has shown that all visitors
+// may have it. It reports whether it did. The origin has called the URL reusable, and the entry spares it the later
+// views, so this needs no claim. The request keeps the visitor's other headers, as for any shared entry.
+func (c *conn) fillsSharedEntry(resp *http.Response) bool {
+	passedForCookie := c.setup.Website && c.counted.Reason == string(reasonCredentials) && c.query.Name != ""
+	if !passedForCookie || !mirror.IsForAllVisitors(resp.StatusCode, resp.Header) {
+		return false
+	}
+	in := c.anonymous()
+	if in == nil {
+		return false
+	}
+	in.name, in.keyed = strings.Clone(c.query.Name), c.isKeyed() // with the request's own variant
+	if in.held(c.server.base).err == nil {
+		return false
+	}
+	in.run(c.server.base, mirror.ToPrefetch, mirror.Errand{}, false)
+	return true
+}
+
+// visitorOf returns [mirror.Claim.Visitor]. A member that has relayed a view to a leaf counts it too, and may see another address.
+func (c *conn) visitorOf(resp *http.Response) int {
+	r := &c.request
+	if c.setup.leaf && strings.Contains(strings.Join(resp.Header["Cache-Status"], ","), "edgecache;") {
+		return 0
+	}
+	return stranger.Visitor(r.target, c.guest.ClientIP().String()+r.get("User-Agent")+r.get("Cookie"))
+}
+
+func (c *conn) stateOf(held *found) stranger.Copy {
+	switch {
+	case !c.setup.isOfPage(held):
 		return stranger.Missing
 	case held.Details&registry.DetailInvalidated != 0:
 		return stranger.Invalidated
@@ -144,8 +189,6 @@ func (c *conn) kindOf(resp *http.Response) (stranger.Kind, bool) {
 func (c *conn) isCoveredBy(shared *standIn, resp *http.Response) bool {
 	held := shared.held(c.server.base)
 	switch {
-	case held.err != nil:
-		return mirror.IsForAllVisitors(resp.StatusCode, resp.Header) // see [conn.notePersonal]
 	case !c.setup.isOfPage(&held), c.setup.headOf(held.Record).Selection != mirror.SelectionOf(c.setup.headOf(held.Record).Unkeyed, shared.fields):
 		return false
 	case versionOf(resp.Header) != 0 && held.Record.Wishes.TTL > 0: // see [conn.strangersImage]
@@ -155,16 +198,17 @@ func (c *conn) isCoveredBy(shared *standIn, resp *http.Response) bool {
 }
 
 // noteView follows the answer, whose size is then known. v may be nil.
-func (c *conn) noteView(v *stranger.View, resp *http.Response) {
+func (c *conn) noteView(v *view, resp *http.Response) {
 	if v == nil {
 		return
 	}
-	if !c.broken {
+	if !c.broken && v.Kind == stranger.Page && resp.StatusCode == http.StatusOK {
 		if v.Size = c.sent; resp.Header["Content-Encoding"] != nil {
 			v.Size *= packedBy
 		}
 	}
-	if s := c.server; s.stranger.Note(v) {
+	v.Changed = mirror.MayHaveChanged(v.held, v.Size)
+	if s := c.server; s.stranger.Note(v.View) {
 		s.start(s.stranger.Work)
 	}
 }
@@ -188,6 +232,8 @@ func (s *Server) visit(in, shared *standIn, e mirror.Errand, anew bool) stranger
 			s.runErrand(ctx, shared, mirror.Errand{Task: mirror.TaskRefused}, true)
 		}
 		return stranger.Refused
+	case !anew && mirror.MayHaveChanged(got.Record, e.Size): // the disk or another node had a copy from before the view
+		return s.visit(in, shared, e, true)
 	case !anew && (got.Hit || got.Age > visitPatience):
 		return stranger.Found
 	}

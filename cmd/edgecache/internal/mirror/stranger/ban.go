@@ -121,7 +121,7 @@ func (s *Stranger) acquit() {
 
 func (s *Stranger) revisit(v *View, seen int) Result {
 	s.mu.Lock()
-	s.spent += price
+	s.earned -= price
 	s.mu.Unlock()
 	return v.Run(mirror.Errand{Seen: seen}, true)
 }

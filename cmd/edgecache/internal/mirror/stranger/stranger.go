@@ -1,8 +1,9 @@
 // Package stranger decides when a node fetches a URL of a web site once more, as a stranger, to have it in an outage.
 //
 // Only views cause visits, so an idle site gets none. Visits are made one at a time, and paid for
-// from an allowance that the visitors' own calls refill. The package does no I/O: each view brings the
-// function that makes its lookups. See [mirror.Options.AppendStranger] for what a stranger sends.
+// from an allowance that the visitors' own calls refill. Each node has a [Stranger], and all claim their visits
+// from one [Ledger]. The package does no I/O: each view brings the functions that make its lookups.
+// See [mirror.Options.AppendStranger] for what a stranger sends.
 package stranger
 
 import (
@@ -10,17 +11,6 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/mirror"
-)
-
-// The allowance counts in calls of visitors. Each kind of visit may spend it up to its own bound, so
-// that a crawler leaves some for the pages that people read, and those leave some for ending a wrong copy.
-const (
-	price = 10 // of one visit
-
-	forFirstViews = 300 * price
-	forLaterViews = 400 * price
-	forChanges    = 450 * price
-	forRefusals   = 500 * price
 )
 
 // After a visit that has brought no copy, a URL rests this long.
@@ -50,14 +40,20 @@ const (
 
 // A View is a visitor's read that the origin has answered with 200.
 type View struct {
-	URL, Visitor uint64 // digests
-	Target       string
-	Kind         Kind
-	Copy         Copy
-	Size         int  // about that of the unpacked body; 0: unknown
-	Anonymous    bool // the visitor has no cookie
+	URL       uint64 // a digest
+	Visitor   int    // see [Visitor]
+	Target    string
+	Kind      Kind
+	Copy      Copy
+	Size      int  // about that of an unpacked page; 0: unknown
+	Changed   bool // see [mirror.MayHaveChanged]
+	Anonymous bool // the visitor has no cookie
+	// Claim asks the cluster's [Ledger].
+	Claim func(mirror.Errand) mirror.Grant
 	// Run makes the stranger's lookup. With anew, it takes no stored response.
 	Run func(e mirror.Errand, anew bool) Result
+
+	cause mirror.Cause
 }
 
 // seen returns [mirror.Errand.Seen]. A page of a few lines says nothing by its size.
@@ -87,8 +83,8 @@ const (
 // A Stranger belongs to one mirror of one node. Its zero value is ready, and it is safe for concurrent use.
 type Stranger struct {
 	mu      sync.Mutex // protects the fields below
-	urls    notes
-	spent   int // of the allowance
+	urls    notes[note]
+	earned  int // see [mirror.Claim.Earned]
 	queue   []*View
 	working bool
 	ban     ban
@@ -98,7 +94,7 @@ type Stranger struct {
 func (s *Stranger) Earn() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.spent = max(s.spent-1, 0)
+	s.earned = min(s.earned+1, forRefusals)
 }
 
 // Note queues a visit if one is due. If it returns true, the caller must have [Stranger.Work] called.
@@ -110,31 +106,37 @@ func (s *Stranger) Note(v *View) (begin bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	n, now := s.urls.of(v.URL), time.Now()
-	most := forFirstViews
-	if n.visitor != 0 {
-		most, n.several = forLaterViews, n.several || n.visitor != v.Visitor
-	}
-	if n.changed = n.sizes.isNew(v, now) || n.changed; n.changed || v.Copy == Invalidated {
-		most = forChanges
+	switch {
+	case v.Changed, v.Copy == Invalidated:
+		v.cause = mirror.CauseChange
+	case needs == oneView, n.visitors.several:
+		v.cause = mirror.CauseView
 	}
 	if v.seen() > 0 && needs == oneView {
 		s.ban.witness, s.ban.witnessed = v, now
 	}
+	mostQueued := n.visitors.bound(v.cause) / price
+	isSecond, resized := n.visitors.add(v.Visitor) && needs == severalVisitors, !mirror.IsSameSize(n.size, v.Size)
+	if isSecond {
+		v.cause = mirror.CauseView
+	}
+	isQueued := n.queued && !isSecond && !resized
+	isCounted := v.cause == mirror.CauseUnsafeView && n.lack == LackVisitors && !resized
 	published := v.Anonymous && !n.public // it may have been refused while only users got it
-	n.visitor, n.public = v.Visitor, n.public || v.Anonymous
+	n.public = n.public || v.Anonymous
 	switch {
-	case v.Copy == Current && !n.changed, n.queued, now.Before(n.restsUntil) && !published:
+	case v.Copy == Current && !v.Changed, isQueued, isCounted, now.Before(n.restsUntil) && !published:
 	case needs == never:
 		n.lack = LackToken
-	case needs == severalVisitors && !n.several:
-		n.lack = LackVisitors
 	case now.Before(s.ban.pausesUntil):
 		n.lack = LackBanned
-	case s.spent+price > most || len(s.queue) >= most/price:
+	case len(s.queue) >= mostQueued:
 		n.lack = LackAllowance
-	default:
-		n.lack, n.queued, n.changed = "", true, false
-		s.spent, s.queue = s.spent+price, append(s.queue, v)
+	case v.Copy != Current || n.changes.admit(now):
+		if n.lack, n.queued, n.size = "", true, v.Size; v.cause == mirror.CauseUnsafeView {
+			n.lack = LackVisitors
+		}
+		s.queue = append(s.queue, v)
 		begin, s.working = !s.working, true
 	}
 	return begin
@@ -143,9 +145,41 @@ func (s *Stranger) Note(v *View) (begin bool) {
 // Work makes the visits that are queued, until none is left.
 func (s *Stranger) Work() {
 	for v := s.next(); v != nil; v = s.next() {
-		result := v.Run(mirror.Errand{Seen: s.seenFor(v)}, v.Copy == Current)
+		claim := s.Claim(v.cause)
+		if claim.Claim.Visitor = v.Visitor; v.Copy == Missing {
+			claim.Size = v.Size
+		}
+		if grant := v.Claim(claim); grant != mirror.Granted {
+			s.forgo(v, grant)
+			continue
+		}
+		result := v.Run(mirror.Errand{Seen: s.seenFor(v), Size: v.Size}, v.Copy == Current)
 		s.finish(v, result)
 		s.judgeBan(v, result)
+	}
+}
+
+// Claim returns the errand that asks for one visit, and brings the [Ledger] what this node has earned.
+func (s *Stranger) Claim(cause mirror.Cause) mirror.Errand {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	claim := mirror.Claim{Cause: cause, Earned: s.earned}
+	s.earned = 0
+	return mirror.Errand{Task: mirror.TaskClaim, Claim: claim}
+}
+
+// forgo follows a claim that was not granted.
+func (s *Stranger) forgo(v *View, grant mirror.Grant) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	n := s.urls.of(v.URL)
+	switch n.queued = false; grant {
+	case mirror.NeedsVisitors:
+		n.lack = LackVisitors
+	case mirror.NeedsAllowance:
+		n.lack = LackAllowance
+	default:
+		n.lack = LackFailed
 	}
 }
 
@@ -158,7 +192,7 @@ func (s *Stranger) next() *View {
 			return v
 		}
 		n := s.urls.of(v.URL)
-		n.queued, n.lack, s.spent = false, LackBanned, max(s.spent-price, 0)
+		n.queued, n.lack = false, LackBanned
 	}
 	s.queue, s.working = nil, false
 	return nil
@@ -173,7 +207,7 @@ func (s *Stranger) finish(v *View, result Result) {
 	case Fetched:
 		n.doubtedUntil, n.failures = time.Time{}, 0
 	case Found:
-		s.spent = max(s.spent-price, 0)
+		s.earned += price
 	case Refused, Doubtful:
 		n.lack, n.restsUntil, n.public = LackRefused, time.Now().Add(restAfterRefusal), v.Anonymous
 	case Limited, Failed:
@@ -187,11 +221,11 @@ func (s *Stranger) Doubts(url uint64, held bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	n, now := s.urls.of(url), time.Now()
-	if now.Before(n.doubtedUntil) || s.spent+price > forRefusals {
+	if now.Before(n.doubtedUntil) {
 		return false
 	}
 	if n.doubtedUntil = now.Add(restAfterRefusal); held {
-		n.doubtedUntil, s.spent = now.Add(restAfterFailure), s.spent+price
+		n.doubtedUntil = now.Add(restAfterFailure)
 	}
 	return true
 }

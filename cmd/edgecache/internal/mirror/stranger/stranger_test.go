@@ -15,13 +15,18 @@ type site struct {
 	result      Result
 	calls, size int
 	copy        Copy
+	ledger      *Ledger // nil: it gets one of its own
 }
 
 // view reports whether a view of a visitor without cookies has caused a call.
 func (s *site) view(url, visitor int, query string) bool {
 	before := s.calls
 	s.Earn()
-	if s.Note(&View{URL: uint64(url), Visitor: uint64(visitor), Target: fmt.Sprint("/", url, query), Anonymous: true, Copy: s.copy, Size: s.size, Run: func(e mirror.Errand, _ bool) Result {
+	if s.ledger == nil {
+		s.ledger = new(Ledger)
+	}
+	claim := func(e mirror.Errand) mirror.Grant { return s.ledger.Grant(fmt.Sprint(url), e.Claim) }
+	if s.Note(&View{URL: uint64(url), Visitor: visitor, Claim: claim, Changed: s.size > 0, Target: fmt.Sprint("/", url, query), Anonymous: true, Copy: s.copy, Size: s.size, Run: func(e mirror.Errand, _ bool) Result {
 		if e.Task == mirror.TaskFetch {
 			s.calls++
 		}
@@ -72,7 +77,7 @@ func TestAPageThatAlwaysChangesIsSeldomVisited(t *testing.T) {
 			s.view(1, 1, "")
 			time.Sleep(time.Second)
 		}
-		if s.calls < 6 || s.calls > 12 {
+		if s.calls < 6 || s.calls > 12+promptChanges {
 			t.Errorf("%d calls in an hour", s.calls)
 		}
 	})
@@ -84,6 +89,24 @@ func TestAQueryNeedsASecondVisitor(t *testing.T) {
 		if visited := s.view(1, visitor, "?id=1"); visited != (visitor == 2) {
 			t.Errorf("view %d: visited: %t", i, visited)
 		}
+	}
+}
+
+func TestAllNodesHaveOneAllowanceAndOneCountOfVisitors(t *testing.T) {
+	ledger := new(Ledger)
+	a, b, c := &site{ledger: ledger}, &site{ledger: ledger}, &site{ledger: ledger}
+	if a.view(-1, 1, "?id=1") || b.view(-1, 1, "?id=1") || b.view(-2, 0, "?id=1") || a.view(-2, 1, "?id=1") {
+		t.Error("one visitor at two nodes causes a visit")
+	}
+	if !c.view(-1, 2, "?id=1") {
+		t.Error("two visitors at two nodes cause no visit")
+	}
+	const views = 3000
+	for url := range views {
+		[]*site{a, b, c}[url%3].view(url, 1, "")
+	}
+	if calls, most := a.calls+b.calls+c.calls, (forFirstViews+views)/price; calls > most || calls < most-2 {
+		t.Errorf("%d calls, want %d", calls, most)
 	}
 }
 

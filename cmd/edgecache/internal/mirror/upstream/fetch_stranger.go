@@ -48,12 +48,12 @@ func (f *fetch) addStrangersAddress(h http.Header) {
 
 // examineAsStranger is [fetch.examine] for the stranger. It makes the response fit for everybody.
 func (f *fetch) examineAsStranger(resp *http.Response, confirmed bool) (verdict, error) {
-	h, seen := resp.Header, f.ticket.Fields().Errand().Seen
+	h, errand := resp.Header, f.ticket.Fields().Errand()
 	unkept := func(why mirror.Reason) (verdict, error) { return verdict{decision: decision{why: why}}, nil }
 	switch refused := resp.StatusCode != http.StatusOK || !mirror.IsForStranger(h); {
 	case mirror.Fails(resp):
 		return verdict{}, f.strangersFailure(errFailsStranger)
-	case refused && seen > 0:
+	case refused && errand.Seen > 0:
 		return unkept(mirror.ReasonDoubt)
 	case refused:
 		return unkept(mirror.ReasonStatus)
@@ -72,9 +72,10 @@ func (f *fetch) examineAsStranger(resp *http.Response, confirmed bool) (verdict,
 		switch {
 		case !whole, endsWithConnection(resp) && !mirror.IsGzip(h) && !endOfPage.Match(text):
 			return verdict{}, f.strangersFailure(errNotWhole)
-		case len(text)*farSmaller < seen:
+		case len(text)*farSmaller < errand.Seen:
 			return unkept(mirror.ReasonDoubt)
 		}
+		mirror.MarkSizes(h, len(text), errand.Size, f.held)
 		replaceBody(resp, text, secrets)
 	}
 	maps.DeleteFunc(h, func(name string, lines []string) bool {

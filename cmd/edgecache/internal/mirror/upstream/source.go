@@ -14,6 +14,7 @@ import (
 
 	authentication "github.com/edgecache/edgecache/internal/netio/outbound/login"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/mirror/stranger"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/bodies"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
@@ -36,6 +37,7 @@ type Source struct {
 	refusal       *refusal
 	tokens        *tokens
 	quotas        *quotas
+	ledger        *stranger.Ledger
 }
 
 // New returns a source, or all mistakes in the options. It makes no request.
@@ -58,7 +60,7 @@ func New(o mirror.Options) (*Source, error) {
 	if err := errors.Join(tlsErr, tokenErr, hostsErr, authErr); err != nil {
 		return nil, err
 	}
-	s := &Source{options: o, base: bases[0], ownCredential: o.OwnCredential(), token: token, hosts: hosts, timeout: timeout, refusal: new(refusal), tokens: newTokens(), quotas: newQuotas(), auth: auth}
+	s := &Source{options: o, base: bases[0], ownCredential: o.OwnCredential(), token: token, hosts: hosts, timeout: timeout, refusal: new(refusal), tokens: newTokens(), quotas: newQuotas(), auth: auth, ledger: new(stranger.Ledger)}
 	s.useServers(*s.openServers(bases, config))
 	s.identify()
 	return s, nil
@@ -88,6 +90,9 @@ func (s *Source) Resolved() []string { return s.options.Outbound().Resolved() }
 
 // Naming returns the options by which requests get their names, for the cache. Nobody may change them.
 func (s *Source) Naming() *mirror.Options { return &s.options }
+
+// Grant answers a stranger's claim, for the cache.
+func (s *Source) Grant(name string, c mirror.Claim) mirror.Grant { return s.ledger.Grant(name, c) }
 
 // Close closes idle connections. Running requests end with their contexts and bodies.
 func (s *Source) Close() error {

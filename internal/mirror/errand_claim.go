@@ -1,0 +1,78 @@
+package mirror
+
+import (
+	"net/http"
+	"strconv"
+	"strings"
+
+	"github.com/edgecache/edgecache/registry"
+)
+
+// A Claim asks whether the stranger may fetch a URL. One member answers all claims of a mirror, so that the
+// cluster has one allowance and one count of visitors. A claim travels there as an [Errand].
+type Claim struct {
+	Cause   Cause
+	Visitor int // a digest that is too short to tell an address; 0: another node counts this view
+	Earned  int // what the node adds to the allowance since its last claim, in calls of visitors; it may be negative
+}
+
+// A Cause says why the stranger is to fetch a URL.
+type Cause int
+
+// These are the causes. They are sent as numbers.
+const (
+	CauseUnsafeView Cause = iota // the URL may be a command, unless several visitors have viewed it
+	CauseView
+	CauseChange  // the copy is invalidated, or a visitor has got another page
+	CauseRefusal // a visitor was refused
+)
+
+// A Grant answers a [Claim], and 0 means that nobody has. Members send it as the status of a fetch without a copy.
+type Grant int
+
+// These are the grants.
+const (
+	Granted        Grant = http.StatusAccepted
+	NeedsVisitors  Grant = http.StatusTooEarly
+	NeedsAllowance Grant = http.StatusTooManyRequests
+)
+
+const claimKey = ":claim"
+
+// ClaimName returns the name under which a claim for a name travels. [Options.ParseName] refuses it, so
+// that a node which knows no claims cannot fetch the URL instead.
+func ClaimName(name string) string {
+	spelling := Spelling(name)
+	_, digest, _ := strings.Cut(name[len(spelling):], headersKey)
+	return string(appendSeparator([]byte(spelling))) + claimKey + digest
+}
+
+// ClaimedName is the reverse of [ClaimName] for the name of a stranger. ok is false if the name is of no claim.
+func ClaimedName(name string) (_ string, ok bool) {
+	path, variant, _ := strings.Cut(name, "#")
+	shown, digest, ok := strings.Cut(variant, claimKey)
+	if !ok {
+		return "", false
+	}
+	return path + "#" + shown + headersKey + digest, true
+}
+
+// Marker returns the record that brings a grant to the lookup of a claim. No node stores it, see [Spares].
+func (g Grant) Marker(name string) *registry.Record {
+	marker := Marker(name, ReasonDoubt)
+	marker.Metadata = registry.MetadataOf(map[string]string{whyKey: string(ReasonDoubt), claimKey: strconv.Itoa(int(g))})
+	return marker
+}
+
+// GrantIn is the reverse of [Grant.Marker].
+func GrantIn(rec *registry.Record) Grant {
+	text, _ := rec.Metadata.Get(claimKey)
+	g, _ := strconv.Atoi(text) // 0 for any other record
+	return Grant(g)
+}
+
+// Relayed is like the function [Relayed], for a request that has nothing but the errand.
+func (e Errand) Relayed() string { return string(e.Field().appendLine(nil)) }
+
+// RelayedErrand is the reverse of [Errand.Relayed].
+func RelayedErrand(text string) Errand { return parseRelayed("", text).Fields().Errand() }
