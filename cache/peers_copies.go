@@ -148,6 +148,9 @@ func (c *Cache) FillOrFail(ctx context.Context, a registry.Ask) (ok bool, failur
 		c.Recall(ctx, a)
 		return true, failure
 	}
+	if grant, isClaim := u.grantToPeer(a); isClaim {
+		return false, grant
+	}
 	c.retain(ctx, a.Key)
 	held, disk := c.disk.lookup(ctx, u, a.Name, u.can.Exact, c.now()+homeTimeout) // a response would cost the origin a download
 	if cp, ok := c.copyFor(a, u, held); ok && cp.Fresh && cp.Suits(a) {
