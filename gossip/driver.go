@@ -115,6 +115,9 @@ func (d *driver) stepAt(now protocol.Time, e protocol.Event) {
 		}
 	}
 	d.encoded = encodedRecords{}
+	if d.predecessors.Load() != nil {
+		d.notePredecessors()
+	}
 	if d.standingMoved || d.core.Inherited() > 0 { // only now does the follower have all records of this step
 		d.standingMoved = false
 		d.tellFollower()

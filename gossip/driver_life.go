@@ -45,6 +45,15 @@ func (d *driver) begin() error {
 	return nil
 }
 
+// end ends the last life with a goodbye, and stops the node. The goodbye vouches for the
+// members on disk, so a node that cannot save them only falls silent. saveLast logs that.
+func (d *driver) end() {
+	if d.memberFile.write(d.journal.Log) == nil {
+		d.step(protocol.Stop{})
+	}
+	d.stop()
+}
+
 // takeOwnID gives the node another id at its start if its data directory may
 // come from an image, see [protocol.MayBeCopy]. The journal stays.
 func (d *driver) takeOwnID() {

@@ -19,6 +19,7 @@ const (
 )
 
 func (d *driver) noteSynced(until protocol.Time) {
+	d.notePredecessors() // first, or a probe could pass in between
 	d.synced.Store(int64(until))
 	d.standingMoved = true
 	d.logSynced()

@@ -14,6 +14,7 @@ import (
 	"github.com/edgecache/edgecache/gossip/internal/keyring"
 	"github.com/edgecache/edgecache/gossip/protocol"
 	"github.com/edgecache/edgecache/gossip/transport"
+	"github.com/edgecache/edgecache/registry"
 )
 
 // A Node is this node's part in the cluster. It implements cache.Cluster. What
@@ -51,8 +52,11 @@ type Node struct {
 	unreached unreached
 	problems  atomic.Pointer[problems]
 
+	predecessors atomic.Pointer[registry.Fault] // see notePredecessors; nil: there are none
+
 	left chan protocol.Left // the result of Leave
 
+	driven     atomic.Bool // the driver has been started
 	isolated   atomic.Bool // the node talks to nobody, see Isolate
 	streamsCut atomic.Bool // the node has no streams, but still has its mesh; for tests
 
@@ -113,14 +117,20 @@ func (n *Node) Open(local Local) error {
 		return fmt.Errorf("gossip.listen: %w", err)
 	}
 	n.wg.Go(d.drive)
+	n.driven.Store(true)
 	n.wg.Go(n.followAddress)
 	(&dialer{Node: n}).start()
 	n.wg.Go(func() { n.keys.Watch(n.ctx) })
 	return nil
 }
 
-// Close ends the node without leaving the cluster.
+// Close ends the node without leaving the cluster. It says goodbye to the members,
+// whose writes then do not wait for it.
 func (n *Node) Close() error {
+	if n.driven.Load() {
+		n.onDriver((*driver).end)
+		<-n.ctx.Done()
+	}
 	n.stop()
 	err := n.closeMesh()
 	if n.transport != nil {

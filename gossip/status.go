@@ -86,6 +86,8 @@ func (n *Node) Faults() (list []registry.Fault) {
 	}
 	if !n.Synced() {
 		add(fault.Unsynced, "unsynced")
+	} else if f := n.predecessors.Load(); f != nil {
+		list = append(list, *f)
 	}
 	add(fault.ClusterDegraded, n.outsiderProblem(), n.refusals.ofThis())
 	refused := n.unreached.refused()

@@ -111,7 +111,7 @@ type Core struct {
 	raised         bool // raisedAt is set
 	truncatedAt    Time
 	streamsChecked Time // see checkStreams
-	renewed        bool // this core has ended, see renew
+	ended          bool // see renew and stop
 }
 
 // New returns the core of a node that starts now.
@@ -155,7 +155,7 @@ func New(now Time, config Config) *Core {
 // Step tells the core of an event and returns the effects that the caller has
 // to carry out. The time must not decrease from one call to the next.
 func (c *Core) Step(now Time, e Event) []Effect {
-	if c.renewed {
+	if c.ended {
 		return nil
 	}
 	c.effects = nil
@@ -207,6 +207,8 @@ func (c *Core) Step(now Time, e Event) []Effect {
 		c.expel(e)
 	case Leave:
 		c.beginLeave(e)
+	case Stop:
+		c.stop()
 	}
 	c.afterStep()
 	return c.effects
@@ -224,6 +226,7 @@ func (c *Core) tick() {
 	if c.now-c.streamsChecked >= checkEach*Time(len(c.peersInOrder)) {
 		c.checkStreams()
 		c.findAbsent()
+		c.noteSucceeded()
 	}
 	c.fillHoles()
 	c.replaceLost()
@@ -249,7 +252,7 @@ func (c *Core) checkStreams() {
 
 // afterStep does what may have become possible by a step.
 func (c *Core) afterStep() {
-	if c.renewed {
+	if c.ended {
 		return
 	}
 	c.writeFolds()
@@ -268,6 +271,6 @@ func (c *Core) afterStep() {
 
 // renew ends this core. The caller begins another one.
 func (c *Core) renew(identity bool, why Reason) {
-	c.renewed = true
+	c.ended = true
 	c.effects = append(c.effects, Synced{0}, Renew{Identity: identity, Reason: why})
 }

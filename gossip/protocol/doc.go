@@ -73,6 +73,12 @@
 // Silence towards the origin alone proves nothing, and older nodes send no fences.
 // Without fences of a majority, the origin waits for fenceAfter with each record.
 //
+// A member that stops cleanly gives up being synced, and then sends a [Goodbye]. No
+// earlier answer can make it synced after that, so the receiver finds it absent at
+// once. Fences of a majority are still needed, because the member may be back already,
+// and its first beacon ends the absence. Older nodes skip the goodbye. The leases of
+// the member's leaves run on, so [Contacts] ignore it too.
+//
 // # Members
 //
 // A member is out once it has left, or was forgotten or expelled. A majority is
@@ -89,7 +95,8 @@
 // other, so all meet even if they know only one address.
 //
 // The core forgets no member for its silence. But it names one whose address a
-// newer member has taken, see [Core.Replaced].
+// newer member has taken, see [Core.Replaced]. [Core.Predecessors] says when the
+// next member may be replaced.
 //
 // A member that is out because another node said so may not know that yet, and
 // may still be synced. [LevelAll] waits for such a member until a majority
@@ -110,6 +117,6 @@
 // Events and effects are in event.go, and [Core.Step] is in core.go. The other
 // files begin with the name of their part: record (how records travel), fold, peer
 // (streams), member (entering, leaving, expelling), synced, confirm and tally
-// (who has confirmed what), fence (absent members), starved (nodes that lack the
-// processor), wire (the binary form of frames).
+// (who has confirmed what), fence and goodbye (absent members), starved (nodes that
+// lack the processor), wire (the binary form of frames).
 package protocol

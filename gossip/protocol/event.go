@@ -113,6 +113,10 @@ type (
 	Leave struct {
 		UnlessLast bool // the last member stays, so that the cluster can resume from its disk
 	}
+
+	// Stop ends the core of a node that stays a member. The members of the last Save
+	// or Log must be on disk.
+	Stop struct{}
 )
 
 func (Tick) event()         {}
@@ -133,6 +137,7 @@ func (Moved) event()        {}
 func (Forget) event()       {}
 func (Expel) event()        {}
 func (Leave) event()        {}
+func (Stop) event()         {}
 
 // An Effect is something that the caller has to do at once, in the order in
 // which Step returned the effects. The caller must not change anything in it.

@@ -5,27 +5,34 @@ import "slices"
 // absences say which members can no longer be synced by an answer of this node.
 type absences struct {
 	since   Time     // when this core began, or the members last changed
-	members []NodeID // those that have sent no beacon for fenceAfter, all of it after since; sorted
+	members []NodeID // those that have said goodbye, or sent no beacon for fenceAfter, all of it after since; sorted
 }
 
-// findAbsent notes which members are absent. If there are more than before, it
-// tells its peers, whose callers may be waiting for these members.
+// isSteady reports whether this core has had the same members for fenceAfter.
+func (c *Core) isSteady() bool { return c.now-c.absences.since >= fenceAfter }
+
+// findAbsent notes which members have become absent by their silence.
 func (c *Core) findAbsent() {
-	if c.now-c.absences.since < fenceAfter {
+	if !c.isSteady() {
 		return
 	}
 	var absent []NodeID
 	for _, m := range c.allMembers() {
 		n := c.nodes[m.ID]
-		silent := n == nil || c.now-n.beaconAt >= fenceAfter
+		_, already := slices.BinarySearch(c.absences.members, m.ID)
+		silent := already || n == nil || c.now-n.beaconAt >= fenceAfter
 		if silent && !m.Out && m.ID != c.config.Self.Node {
 			absent = append(absent, m.ID)
 		}
 	}
-	if len(absent) == len(c.absences.members) { // only noteBeacon and mergeMember end an absence
-		return
+	if len(absent) > len(c.absences.members) { // only noteBeacon and mergeMember end an absence
+		c.setAbsent(absent)
 	}
-	c.absences.members = absent
+}
+
+// setAbsent takes a longer list of absent members. Callers may be waiting for these, here and at the peers.
+func (c *Core) setAbsent(absent []NodeID) {
+	c.absences.members, c.waits.recheck = absent, true
 	for _, p := range c.peersInOrder {
 		if p.accepted {
 			c.sendState(p, false)

@@ -74,7 +74,8 @@ type Contact struct {
 }
 
 // A Fence tells an origin that the sender has logged its records up to Upto, and by
-// then had got no beacon from the Absent members for fenceAfter. It exists since minor version 8.
+// then had got no beacon from the Absent members for fenceAfter, or since their [Goodbye].
+// It exists since minor version 8.
 type Fence struct {
 	Upto   RecordID
 	Absent []NodeID
@@ -84,6 +85,12 @@ type Fence struct {
 // since minor version 9.
 type Starved struct {
 	For Time // how long the sender counts as starved from now on
+}
+
+// A Goodbye says that the sender will never be synced again in this epoch. It exists
+// since minor version 10.
+type Goodbye struct {
+	Members []Member // those on its disk, with which its next life begins
 }
 
 // A Refused says why the sender closes the stream.
@@ -97,6 +104,7 @@ func (Refused) frame()      {}
 func (Introduction) frame() {}
 func (Fence) frame()        {}
 func (Starved) frame()      {}
+func (Goodbye) frame()      {}
 
 // A Reason says why a stream was refused.
 type Reason uint8

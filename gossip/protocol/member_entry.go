@@ -7,6 +7,8 @@ type entry struct {
 	done    bool   // this node counts itself among the members
 	pending bool   // an Issue effect is under way
 	seq     uint64 // the sequence of its entry's record in this epoch; 0: none
+
+	succeeded bool // it has been synced without any [Core.Predecessors]
 }
 
 // enter takes the next step of this node's entry, if that is possible.

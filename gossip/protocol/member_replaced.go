@@ -20,7 +20,7 @@ func (c *Core) Replaced() (old Member, ok bool) {
 	old, successors := c.firstReplaced()
 	synced := c.SyncedMembers()
 	isSynced := func(m Member) bool { return slices.Contains(synced, m.ID) }
-	absent := slices.Contains(c.absences.members, old.ID) // which also says that the list is steady
+	absent := c.isSteady() && slices.Contains(c.absences.members, old.ID)
 	if !absent || len(synced) < c.majority() || !slices.ContainsFunc(successors, isSynced) {
 		return Member{}, false
 	}

@@ -17,6 +17,7 @@ type peer struct {
 	askedAt Time     // when the last beacon was sent
 	beacons []beacon // the last ones sent, oldest first
 	echo    uint64   // the newest beacon received
+	echoed  bool     // the peer has answered a beacon of this stream
 
 	sentFull     bool   // a full state was sent
 	sentChanges  uint64 // marks were sent up to the change with this number

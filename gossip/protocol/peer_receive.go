@@ -39,6 +39,8 @@ func (c *Core) receive(p *peer, f Frame) {
 		p.introduced = f.Nodes
 	case Fence:
 		c.receiveFence(p.node, f)
+	case Goodbye:
+		c.receiveGoodbye(p, f)
 	case Starved:
 		p.starvedUntil = c.now + f.For
 	case Pulled:
@@ -120,7 +122,7 @@ func (c *Core) receiveState(p *peer, s State) {
 	}
 	p.echo = max(p.echo, s.Beacon)
 	if i := slices.IndexFunc(p.beacons, func(b beacon) bool { return b.number == s.Echo }); s.Echo != 0 && i >= 0 {
-		n.heard = max(n.heard, p.beacons[i].time)
+		n.heard, p.echoed = max(n.heard, p.beacons[i].time), true
 		if s.Entered {
 			n.asked = n.heard
 		}

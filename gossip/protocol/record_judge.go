@@ -61,7 +61,7 @@ func (c *Core) acceptRecords(records []Record) (news []Record) {
 	}
 	news = inSequence(news)
 	others := c.acceptFolds(news)
-	if c.renewed {
+	if c.ended {
 		return nil
 	}
 	if len(others) > 0 {

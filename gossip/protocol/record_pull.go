@@ -138,7 +138,7 @@ func (c *Core) receivePulled(p *peer, f Pulled) {
 		n.pulled = 0
 	}
 	c.acceptRecords(f.Records)
-	if c.renewed || len(f.Records) == 0 {
+	if c.ended || len(f.Records) == 0 {
 		return
 	}
 	if hole, ok := e.hole(); ok && c.now-e.existsSince(hole.From) >= pullAfter && e.pulling.conn == 0 {

@@ -53,7 +53,7 @@ func (c *Core) inheritHolds() {
 
 // Standing returns the node's standing at a time that is not before the last step.
 func (c *Core) Standing(now Time) Standing {
-	if c.synced <= now || c.renewed {
+	if c.synced <= now || c.ended {
 		return Standing{}
 	}
 	own := c.terms.orDefault()

@@ -24,6 +24,7 @@ import (
 //	introduction = list of node and address
 //	fence   = origin, epoch, sequence, list of nodes
 //	starved = for, in nanoseconds
+//	goodbye = list of members
 //	mark    = origin, epoch, start, hard, list of ranges
 //	range   = from, to
 //
@@ -43,6 +44,7 @@ const (
 	kindIntroduction
 	kindFence
 	kindStarved
+	kindGoodbye
 )
 
 const (
@@ -140,6 +142,8 @@ func AppendFrame(dst []byte, f Frame) []byte {
 		return appendNodes(binary.AppendUvarint(dst, f.Upto.Seq), f.Absent)
 	case Starved:
 		return binary.AppendUvarint(append(dst, kindStarved), uint64(f.For))
+	case Goodbye:
+		return appendMembers(append(dst, kindGoodbye), f.Members)
 	}
 	panic(fmt.Sprintf("protocol: a frame %T has no binary form", f))
 }
@@ -168,6 +172,8 @@ func ParseFrame(data []byte) (Frame, error) {
 		f = Fence{RecordID{EpochID: d.epochID(), Seq: d.seq("sequence", 0)}, d.nodes()}
 	case kindStarved:
 		f = Starved{Time(min(d.Uvarint(), uint64(starvedFor)))}
+	case kindGoodbye:
+		f = Goodbye{d.members()}
 	}
 	if d.Err != nil {
 		return nil, d.Failed(fmt.Sprintf("frame of kind %d", kind))

@@ -69,6 +69,7 @@ func forms() []form {
 		frameForm("introduction", protocol.Introduction{Nodes: []protocol.Contact{{Node: id.Origin, Address: "10.0.0.1:7946"}}}),
 		frameForm("fence", protocol.Fence{Upto: id, Absent: []protocol.NodeID{1, id.Origin}}),
 		frameForm("starved", protocol.Starved{For: 45 * protocol.Second}),
+		frameForm("goodbye", protocol.Goodbye{Members: members}),
 		recordForm("change", records[1]),
 		recordForm("change-expelled", change(id, protocol.Member{ID: 3, Entry: 2, In: true, Out: true, Expelled: true, Name: "edge-3", Address: "10.0.0.3:7946"})),
 		recordForm("change-barred", change(id, protocol.Member{ID: 4, Out: true, Expelled: true, Key: true, Name: "key-4"})),

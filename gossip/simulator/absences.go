@@ -12,8 +12,9 @@ const (
 
 // An absence is a time in which a member reaches no other.
 type absence struct {
-	of          *node
-	from, until protocol.Time
+	of      *node
+	noticed protocol.Time // from then on, nobody may wait for it
+	until   protocol.Time
 }
 
 // makeAbsences takes one member after the other away, for longer than other
@@ -25,7 +26,7 @@ func (s *sim) makeAbsences() {
 	n := s.nodes[s.rng.IntN(len(s.nodes))]
 	length := 4*protocol.Second + s.upTo(10*protocol.Second)
 	s.after(length+s.upTo(4*protocol.Second), s.makeAbsences)
-	s.absence = absence{n, s.now, s.now + length}
+	s.absence = absence{n, s.now + noticedWithin, s.now + length}
 	s.result.Faults["absence"]++
 	switch kind := s.rng.IntN(7); kind {
 	case 0:
@@ -59,17 +60,17 @@ func (s *sim) cutOff(n *node, length protocol.Time, out, in bool, percent float6
 }
 
 // checkWaitedOnce checks that a caller does not wait for a member that has been
-// absent for long. Nothing else may be wrong in the run.
+// absent for long, or has said goodbye. Nothing else may be wrong in the run.
 func (s *sim) checkWaitedOnce(a *ack, token uint64) {
 	gone := s.absence
-	noticed := gone.of != nil && gone.from+noticedWithin < s.now && s.now+usualWait < gone.until
+	noticed := gone.of != nil && gone.noticed < s.now && s.now+usualWait < gone.until
 	if !noticed || a.origin == gone.of || s.Faults != 0 || s.Nodes < 3 {
 		return
 	}
 	s.result.Faults["write in an absence"]++
 	s.after(usualWait, func() {
 		if a.at == 0 && !a.origin.gaveUp[token] {
-			s.violated("%s still waits with %s for %s, which has long been absent", a.origin.name, a.id, gone.of.name)
+			s.violated("%s still waits with %s for %s, which it should have found absent", a.origin.name, a.id, gone.of.name)
 		}
 	})
 }

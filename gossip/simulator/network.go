@@ -89,6 +89,9 @@ func (s *sim) send(a *stream, f protocol.Frame) {
 	if f = a.from.written(s.coded(f)); f == nil {
 		return
 	}
+	if _, goodbye := f.(protocol.Goodbye); goodbye && b.from.older {
+		return // it skips the frame
+	}
 	arrive := func() {
 		if n := b.from; n.up && n.life == b.life && !b.closed && !a.lost {
 			n.step(protocol.Received{Conn: b.number, Frame: f})

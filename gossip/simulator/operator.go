@@ -22,7 +22,8 @@ func (s *sim) forget(n *node) bool {
 func (s *sim) operate() {
 	s.after(s.upTo(3*protocol.Second), s.operate)
 	o := s.nodes[s.rng.IntN(len(s.nodes))]
-	waits := (s.Stranded > 0 || s.Replacements) && !s.calm
+	handsOff := s.Stranded > 0 || s.Replacements || s.Rolling
+	waits := handsOff && !s.calm
 	if !o.up || o.paused || waits {
 		return
 	}

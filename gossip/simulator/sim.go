@@ -27,8 +27,12 @@ type Options struct {
 	// Replacements starts new nodes at the addresses of members, besides the Faults. Some
 	// of these members are not dead. No operator forgets anybody until the faults end.
 	Replacements bool
-	Break        Break // for testing the simulator itself
-	Trace        func(format string, args ...any)
+	// Rolling replaces as many members as there are, each as soon as the probes allow it.
+	Rolling bool
+	// Stops stops one member after the other cleanly, and starts it again, besides the Faults.
+	Stops bool
+	Break Break // for testing the simulator itself
+	Trace func(format string, args ...any)
 }
 
 // A Break violates the protocol on purpose, so that tests can see whether the
@@ -53,6 +57,9 @@ const (
 	BreakFenceUntold            // a node does not tell origins which members are absent
 	BreakFenceAll               // a node calls members absent whose beacons it answers
 	BreakReplaceAll             // a node forgets all replaced members at once
+	BreakProbeEarly             // a successor passes its probe while its predecessor counts
+	BreakGoodbyeUntold          // a node stops without a goodbye
+	BreakGoodbyeLate            // a goodbye counts although its sender has started again
 )
 
 // A Result says what happened in a run.
@@ -146,6 +153,12 @@ func Run(o Options) Result {
 	}
 	if o.Replacements {
 		s.after(quiet, s.makeReplacements)
+	}
+	if o.Rolling {
+		s.after(quiet, func() { s.roll(o.Nodes, s.now) })
+	}
+	if o.Stops {
+		s.after(quiet, s.makeStops)
 	}
 	s.after(10*protocol.Second, s.audit)
 	s.after(10*protocol.Second, s.operate)
