@@ -581,7 +581,7 @@ paths:
       parameters:
         - name: synced
           in: query
-          description: Also answer 503 while the node is not synced. This is the health check for a balancer of leaves.
+          description: Also answer 503 while the node is not synced, or the member that it replaces still counts. This is the health check for a balancer of leaves.
           schema: {type: boolean, enum: [true]}
         - name: copied
           in: query

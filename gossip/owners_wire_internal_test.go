@@ -34,7 +34,7 @@ func TestFramesAboutDutiesAreReadAsWritten(t *testing.T) {
 		}
 		for n := range data {
 			got, err := parseDutyFrame(data[:n])
-			if _, released := got.(*duty.Announcement); err == nil && !(released && n == len(data)-1) { // it ends before the empty list of certificates
+			if _, released := got.(*duty.Announcement); err == nil && !(released && n >= len(data)-2) { // it ends before the empty lists of certificates and mirrors
 				t.Errorf("%d of %d bytes are read as %+v", n, len(data), got)
 			}
 		}

@@ -16,6 +16,7 @@ type Announcement struct {
 	NewShapes  bool     // its fingerprints can leave out fallback_ttl, which those of 019b8db8 cannot
 
 	Certificates []string // those that end soon, for operators
+	Serves       []string // the mirrors for which it knows its cluster to need no handler but those in Plugins
 
 	// Disk is another number whenever the node may lack responses that it was offered as their home. 0: it is no home.
 	Disk uint64
@@ -49,7 +50,8 @@ type Plugin struct{ Name, Fingerprint string }
 func (a *Announcement) Equal(b *Announcement) bool {
 	sameState := a.Draining == b.Draining && a.Starting == b.Starting && a.NewShapes == b.NewShapes && slices.Equal(a.Certificates, b.Certificates)
 	sameParts := slices.Equal(a.Registries, b.Registries) && slices.Equal(a.Feeds, b.Feeds) && slices.Equal(a.Plugins, b.Plugins)
-	return sameState && sameParts && a.Disk == b.Disk && a.Surveyed == b.Surveyed
+	sameMirrors := slices.Equal(a.Serves, b.Serves) && a.Disk == b.Disk && a.Surveyed == b.Surveyed
+	return sameState && sameParts && sameMirrors
 }
 
 // A Member is a node that is heard, with what it has announced.

@@ -16,8 +16,8 @@ import (
 // announcePlugins tells the other members the fingerprints of this node's plugins
 // and merges. The caller holds n.reloading, or the node does not run yet.
 func (n *Node) announcePlugins() {
-	list := n.pluginFingerprints()
-	n.announce(func(a *duty.Announcement) { a.Plugins = list })
+	list, served := n.pluginFingerprints(), n.servedMirrors()
+	n.announce(func(a *duty.Announcement) { a.Plugins, a.Serves = list, served })
 }
 
 func (n *Node) pluginFingerprints() (list []duty.Plugin) {

@@ -27,7 +27,7 @@ import (
 // fewer paths or in another order. If one member were enough, the first reload that adds a handler
 // would take out all others. A new member cannot know what it lacks, so it refuses all mirrors until
 // it has heard the cluster once. Its disk keeps what it has heard, and no later outage makes it refuse.
-// handlers_former.go covers the handlers that the member has had itself.
+// handlers_former.go covers the handlers that the member has had itself, and handlers_vouch.go a new member without a majority.
 
 const (
 	peerHandlersEvery = time.Second           // the time between two looks at the others' handlers
@@ -132,6 +132,15 @@ func (f handlerFact) votes(members ...handlerChains) (count int) {
 	return count
 }
 
+// isWitness reports whether another member can show that the cluster has given up a fact. A node
+// that has only just come, while the members with the handler are down, cannot.
+func (f handlerFact) isWitness(m duty.Member) bool {
+	if m.Self || m.Said == nil {
+		return false
+	}
+	return m.Synced || slices.Contains(m.Said.Serves, f.Mirror)
+}
+
 // addTo changes a chain so that the fact holds.
 func (f handlerFact) addTo(chain []neededHandler) []neededHandler {
 	at := indexOfHandler(chain, f.Handler)
@@ -151,7 +160,7 @@ func (f handlerFact) addTo(chain []neededHandler) []neededHandler {
 }
 
 // lackedFacts returns the sorted facts that must hold for this member and do not: those of more than half
-// of the members, and those that it lacked before, until it hears members for none of which they hold.
+// of the members, and those that it lacked before, until it hears a witness and they hold for no member that it hears.
 func lackedFacts(members []duty.Member, before []handlerFact) []handlerFact {
 	var own handlerChains
 	var peers []handlerChains
@@ -175,7 +184,9 @@ func lackedFacts(members []duty.Member, before []handlerFact) []handlerFact {
 		// A member tells its leaves what it needs, so it must not keep to an order that most have reversed.
 		reverse := handlerFact{Mirror: f.Mirror, Handler: f.Before, Before: f.Handler}
 		if reverse.votes(own)+reverse.votes(peers...) < max(majority, 2) {
-			quorums[f] = min(len(peers), 1)
+			if quorums[f] = 0; slices.ContainsFunc(members, f.isWitness) {
+				quorums[f] = 1
+			}
 		}
 	}
 	for _, f := range own.facts() { // equal members then compare no globs
@@ -254,8 +265,7 @@ func indexOfMember(heard []duty.Member, id string) int {
 	return slices.IndexFunc(heard, func(m duty.Member) bool { return protocol.NodeID(m.ID).String() == id })
 }
 
-// compareHandlers brings the needs of the mirrors in step with what the members have announced. The needs
-// go to the disk first, or a restart would open a guarded mirror until the node hears the others.
+// compareHandlers brings the needs of the mirrors in step with what the members have announced.
 func (n *Node) compareHandlers(heard []duty.Member) (lacked []handlerFact) {
 	n.reloading.Lock()
 	defer n.reloading.Unlock()
@@ -269,13 +279,20 @@ func (n *Node) compareHandlers(heard []duty.Member) (lacked []handlerFact) {
 	if lacked = lackedFacts(members, n.peerHandlers); slices.Equal(lacked, n.peerHandlers) && slices.Equal(dropped, former.dropped) {
 		return lacked
 	}
+	n.setPeerHandlers(lacked)
+	return lacked
+}
+
+// setPeerHandlers puts the lacked facts into effect. They go to the disk first, or a restart would open
+// a guarded mirror until the node hears the others. The caller holds n.reloading.
+func (n *Node) setPeerHandlers(lacked []handlerFact) {
 	n.savePeerHandlers(lacked)
 	n.peerHandlers = lacked
 	n.inherited.Store(n.inheritedOf(n.config))
 	n.moveMirrors()
-	former.refuse(former.dropped)
+	n.reloads.former.refuse(n.reloads.former.dropped)
 	n.tellLeaves()
-	return lacked
+	n.announcePlugins()
 }
 
 // followPeerHandlers stores the handlers of the start, and compares those of the members again and again, until the node closes.
@@ -288,9 +305,12 @@ func (n *Node) followPeerHandlers() {
 		return
 	}
 	lacked := n.peerHandlers // only look changes it
+	patient := true          // a majority knows the handlers better than one member that vouches
 	look := func(ctx context.Context) {
 		if heard := n.gossip.Duties().Members(); !isUnheard(lacked) || n.hearsCluster(ctx, heard) {
 			lacked = n.compareHandlers(heard)
+		} else if !patient {
+			n.followVouching(heard)
 		}
 	}
 	ctx, stop := context.WithCancel(context.Background())
@@ -303,6 +323,8 @@ func (n *Node) followPeerHandlers() {
 	for began := time.Now(); awaitsOthers() && time.Since(began) < joinPatience; look(ctx) {
 		time.Sleep(firstLookEvery)
 	}
+	patient = false
+	look(ctx)
 	running.Go(func() {
 		for isUnheard(lacked) && retry.Sleep(ctx, firstLookEvery) == nil {
 			look(ctx)
@@ -314,5 +336,5 @@ func (n *Node) followPeerHandlers() {
 }
 
 func unheardMirror(name string) string {
-	return "mirror " + name + ": this member is new, and refuses all requests until it is synced and has learned the handlers of its cluster"
+	return "mirror " + name + ": this member is new, and refuses all requests until it has learned the handlers of its cluster"
 }

@@ -23,7 +23,7 @@ func membersWith(words string) (members []duty.Member) {
 				handlers = append(handlers, web.Named{Name: name, Services: strings.FieldsFunc(globs, func(r rune) bool { return r == '+' })})
 			}
 		}
-		m := duty.Member{Self: i == 0}
+		m := duty.Member{Self: i == 0, Synced: true}
 		if word != "old" {
 			m.Said = &duty.Announcement{Registries: []duty.Duty{{Name: "api"}}, Plugins: append(handlerFingerprints(handlers, []string{"api"}), duty.Plugin{Name: "plugin zone"})}
 		}
@@ -79,6 +79,16 @@ func TestAMemberNeedsAHandlerUntilItHearsThatNobodyHasIt(t *testing.T) {
 		if got := lackedFacts(membersWith(members), before); len(got) > 0 != needs {
 			t.Errorf("%q: %v", members, got)
 		}
+	}
+}
+
+func TestANodeThatIsNotSyncedEndsNoNeedForAHandlerUnlessItServesTheMirror(t *testing.T) {
+	before, members := lackedFacts(membersWith("- h h"), nil), membersWith("- -")
+	if members[1].Synced = false; len(lackedFacts(members, before)) == 0 {
+		t.Error("a newcomer has opened the mirror")
+	}
+	if members[1].Said.Serves = []string{"api"}; len(lackedFacts(members, before)) > 0 {
+		t.Error("the mirror stays closed, though another member serves it")
 	}
 }
 

@@ -98,7 +98,7 @@ func TestNoMemberOrLeafServesWithoutItsGuardUntilMostMembersHaveRemovedIt(t *tes
 	c.mustAnswer(t, "200 one", read)
 
 	testkit.WriteFile(t, c.config.InDataDir(formerHandlersFile), "{")
-	c.restarted(t).mustAnswer(t, "503 until it is synced", read)
+	c.restarted(t).mustAnswer(t, "503 this member is new", read)
 }
 
 func TestARequestThatBeganBeforeAReloadDoesNotPassTheDroppedGuard(t *testing.T) {

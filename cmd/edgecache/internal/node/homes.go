@@ -30,9 +30,9 @@ func (n *Node) copiesStatus() *registry.CopiesStatus {
 	return &registry.CopiesStatus{Settled: h.Settled, Queued: h.Queued, WithoutRoom: h.WithoutRoom, Received: h.Copied, ReceivedBytes: h.CopiedBytes}
 }
 
-// handOverTimeout is how long a member may go on handing over after http.drain. It runs beside
-// [finishTimeout] and is shorter, so that it does not lengthen the longest stop.
-const handOverTimeout = 10 * time.Second
+// handOverTimeout is how long a member may go on handing over after http.drain. With the default drain,
+// it has then left the cluster within the 10 s after which Docker kills it.
+const handOverTimeout = 3 * time.Second
 
 // beginHandOver gives the responses of a member that is about to leave to their next homes, in the
 // background and until ctx ends. Call finish once the mirrors answer no more requests.

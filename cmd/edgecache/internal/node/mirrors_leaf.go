@@ -114,7 +114,7 @@ func (n *Node) inheritedMirrors(c *config.Config) (list []inheritedMirror) {
 	for i := range c.Registries {
 		if o := c.Registries[i].Mirror(); o != nil {
 			in := inheritedFrom(o)
-			in.Earlier, in.Handlers, in.unheard = n.mirrors.lineages.earlier(o), n.neededBy(o.Name), isUnheard(n.peerHandlers)
+			in.Earlier, in.Handlers, in.unheard = n.mirrors.lineages.earlier(o), n.neededBy(o.Name), n.awaitsHandlers(o.Name)
 			list = append(list, in)
 		}
 	}

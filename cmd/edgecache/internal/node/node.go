@@ -125,6 +125,7 @@ type Node struct {
 	formerShapes bool          // see [Node.followOlderMembers]
 	planned      *handlerPlan  // of the last change
 	peerHandlers []handlerFact // see [lackedFacts]
+	vouched      []string      // see [afterVouching]
 }
 
 // New makes all parts of a node. Before [Node.Open] is called, only the store and
