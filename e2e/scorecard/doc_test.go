@@ -3,5 +3,6 @@
 // the method.
 //
 // A row plays one kind of user against one program, and returns a score. Only the files
-// mirror_* know about mirrors, and only the files registry_* about registries.
+// mirror_* know about single mirrors, only the files cluster_* about clusters of them, and only
+// the files registry_* about registries.
 package scorecard_test

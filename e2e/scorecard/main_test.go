@@ -81,6 +81,20 @@ func (r *results) play(t *testing.T, row row, p program) {
 	})
 }
 
+func (r *results) playTables(t *testing.T, atOnce int, tables ...*table) {
+	var running errgroup.Group
+	running.SetLimit(max(atOnce, 1))
+	for _, tab := range tables {
+		for _, row := range tab.rows {
+			for _, p := range tab.programs {
+				running.Go(func() error { r.play(t, row, p); return nil })
+				withProcessor(func() { <-time.After(300 * time.Millisecond) }) // for the start of the row
+			}
+		}
+	}
+	must(t, running.Wait())
+}
+
 func (r *results) format(tab table) string {
 	text := tab.head
 	for _, row := range tab.rows {
@@ -101,31 +115,28 @@ func TestScorecard(t *testing.T) {
 	}
 	registries := table{head: registryHead, cells: registryCells, rows: chosenRows(t, registryRows())}
 	mirrors := table{head: mirrorHead, cells: mirrorCells, rows: chosenRows(t, mirrorRows())}
+	clusters := table{rows: chosenRows(t, clusterRows())}
 	tables := slices.DeleteFunc([]*table{&registries, &mirrors}, func(tab *table) bool { return len(tab.rows) == 0 })
-	if len(tables) == 0 {
+	if len(tables) == 0 && len(clusters.rows) == 0 {
 		t.Fatalf("no row matches %q; docs/reference/scorecard.md has their names", *only)
 	}
 	mirrors.programs = chosenPrograms(t)
 	registries.programs = slices.DeleteFunc(slices.Clone(mirrors.programs), func(p program) bool { return p.name == nginx })
+	clusters.programs = registries.programs
 
 	var all results
-	var running errgroup.Group
-	running.SetLimit(max(*atOnce, 1))
-	for _, tab := range tables {
-		for _, r := range tab.rows {
-			for _, p := range tab.programs {
-				running.Go(func() error { all.play(t, r, p); return nil })
-				withProcessor(func() { <-time.After(300 * time.Millisecond) }) // for the start of the row
-			}
-		}
-	}
-	must(t, running.Wait())
+	all.playTables(t, *atOnce, tables...)
+	// Clusters have several processes each, and would take the processor from the idle minutes of the other rows.
+	all.playTables(t, *atOnce/4, &clusters)
 	release := ""
 	if !*quick {
 		release = registries.programs[1].name
 	}
 	for _, tab := range tables {
 		publish(t, all.format(*tab), release)
+	}
+	if len(clusters.rows) > 0 {
+		publish(t, all.formatClusters(clusters.programs), release)
 	}
 	if len(registries.rows) > 0 && !*quick {
 		publish(t, checkAims(t, &all, release), release)
@@ -190,7 +201,7 @@ func chosenRows(t *testing.T, all []row) []row {
 	forCI := *quick && *only == ""
 	rows := slices.DeleteFunc(slices.Clone(all), func(r row) bool { return forCI && !r.quick || !names.MatchString(r.name) })
 	if partial := len(rows) > 0 && len(rows) < len(all); *writePage && (partial || *quick) {
-		t.Fatal("-page needs whole tables: leave out -quick, and -rows unless it is -rows=names")
+		t.Fatal("-page needs whole tables: leave out -quick, and -rows unless it is -rows=names or -rows=cluster")
 	}
 	return rows
 }

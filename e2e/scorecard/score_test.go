@@ -34,6 +34,8 @@ type score struct {
 	ofNames   forecast
 	stalled   cost  // an idle minute that begins with a stall
 	idleUsage usage // the memory at the end of the idle minute, and the writes in it
+
+	figures map[*figure]int // only clusters have these
 }
 
 func (s score) outdated() int { return s.slow.outdated + s.dead.outdated + s.restarted.outdated }
@@ -81,12 +83,17 @@ func (b budget) excesses(s score) (found []string) {
 			found = append(found, fmt.Sprintf("forecast / outage, in %% of the %s: %v, and the budget is %d points", what, f, maxForecastError))
 		}
 	}
+	for f, n := range s.figures {
+		if !f.allows(n) {
+			found = append(found, fmt.Sprintf("%s: %d, and the budget is %s", f.what, n, f.budget()))
+		}
+	}
 	return append(found, s.wrong...)
 }
 
 func TestEachCountCanLeaveItsBudget(t *testing.T) {
 	lost, one := tally{reads: 1}, cost{1, 1}
-	s := score{lost, lost, lost, lost, lost, []string{"wrong"}, one, one, one, one, usage{maxMemory + 1, maxWritten + 1}, forecast{}, forecast{}, cost{}, usage{}}
+	s := score{lost, lost, lost, lost, lost, []string{"wrong"}, one, one, one, one, usage{maxMemory + 1, maxWritten + 1}, forecast{}, forecast{}, cost{}, usage{}, nil}
 	if got := (budget{}).excesses(s); len(got) != 16 {
 		t.Errorf("an empty budget finds %d excesses, want 16: %q", len(got), got)
 	}

@@ -1,0 +1,170 @@
+//go:build linux
+
+package scorecard_test
+
+import (
+	"fmt"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/internal/testkit/relay"
+)
+
+// A cluster is the members of a mirror and their origin, while a scene runs.
+type cluster struct {
+	clusterSize
+	*readers
+	t       *testing.T
+	program program
+	origin  *pageOrigin
+	server  *httptest.Server
+	members []*member
+	figures map[*figure]int
+
+	// A scene may set these before the start.
+	sections object // of the configuration
+	leaving  bool   // leave_on_terminate
+	metered  bool   // the members reach each other through relays
+}
+
+type member struct {
+	*testkit.Node
+	name, mirror, peer, advertised, gossip string
+	link                                   *relay.Relay // nil unless the cluster is metered
+}
+
+func newCluster(t *testing.T, p program, size clusterSize) *cluster {
+	o := &pageOrigin{}
+	return &cluster{clusterSize: size, readers: newReaders(t, o), t: t, program: p, origin: o, server: testkit.NewServer(t, o), figures: map[*figure]int{}}
+}
+
+func (c *cluster) start() {
+	for range c.count {
+		c.add()
+	}
+	withProcessor(func() {
+		for _, m := range c.members {
+			c.launch(m)
+		}
+		for _, m := range c.members {
+			m.awaitSynced()
+		}
+	})
+}
+
+// add returns a new member that has not been started.
+func (c *cluster) add() *member {
+	address := func() string { return testkit.Address(c.t) }
+	m := &member{Node: testkit.NewNode(c.t, c.program.path, address(), address()),
+		name: fmt.Sprint("edge-", len(c.members)), mirror: address(), peer: address(), gossip: address()}
+	m.advertised = m.peer
+	if c.metered {
+		m.link = relay.Start(c.t, address(), m.peer)
+		m.advertised = m.link.Address
+	}
+	c.members = append(c.members, m)
+	return m
+}
+
+func (c *cluster) launch(m *member) {
+	var peers []string
+	for _, other := range c.members {
+		peers = append(peers, other.advertised)
+	}
+	config := object{
+		"log":        object{"level": "warn"},
+		"node":       object{"name": m.name, "data_dir": "data"},
+		"gossip":     object{"peer_listen": m.peer, "advertise": m.advertised, "listen": m.gossip, "join": peers, "expect": c.count, "leave_on_terminate": c.leaving},
+		"registries": []object{{"name": "mirror", "type": "http", "address": c.server.URL, "listen": m.mirror}},
+	}
+	maps.Copy(config, c.sections)
+	text := ""
+	for name, section := range config {
+		text += name + ": " + asJSON(section) + "\n"
+	}
+	m.Configure(text)
+	m.Start()
+}
+
+func (c *cluster) join() *member {
+	m := c.add()
+	c.launch(m)
+	m.awaitSynced()
+	return m
+}
+
+// replace kills a member unless it has ended, and starts it with an empty disk.
+func (c *cluster) replace(m *member) {
+	m.Kill()
+	must(c.t, os.RemoveAll(filepath.Join(m.Dir, "data")))
+	c.launch(m)
+	m.awaitSynced()
+}
+
+// passes reports whether /readyz answers 200 with this condition.
+func (m *member) passes(condition string) bool {
+	res, err := newClient(testkit.Patience).Get("http://" + m.Data + "/readyz?" + condition + "=true")
+	if err != nil {
+		return false
+	}
+	defer res.Body.Close()
+	return res.StatusCode == http.StatusOK
+}
+
+func (m *member) awaitProbe(condition string) {
+	m.Await(m.name+" is "+condition, func() error {
+		if m.passes(condition) {
+			return nil
+		}
+		<-time.After(100 * time.Millisecond) // each probe costs both sides some time
+		return fmt.Errorf("/readyz?%s=true does not answer 200", condition)
+	})
+}
+
+func (m *member) awaitSynced() { m.awaitProbe("synced") }
+
+// copiedBytes returns what a member has received as a home, and whether its program has homes.
+func (m *member) copiedBytes() (bytes int, hasHomes bool) {
+	value, err := m.Metric("edgecache_cluster_home_copy_bytes_total")
+	return int(value), err == nil
+}
+
+// A program without homes has no probe for them, and gets these pauses instead.
+const (
+	pauseAfterReads       = 3 * time.Second
+	pauseAfterReplacement = 12 * time.Second
+)
+
+func awaitCopies(pause time.Duration, members ...*member) {
+	if _, hasHomes := members[0].copiedBytes(); !hasHomes {
+		<-time.After(pause)
+		return
+	}
+	for _, m := range members {
+		m.awaitProbe("copied")
+	}
+}
+
+func (c *cluster) settle() { awaitCopies(pauseAfterReads, c.members...) }
+
+// carried returns the bytes between the members of a metered cluster so far.
+func (c *cluster) carried() (bytes int) {
+	for _, m := range c.members {
+		bytes += int(m.link.Carried())
+	}
+	return bytes
+}
+
+func (c *cluster) copied() (bytes int) {
+	for _, m := range c.members {
+		n, _ := m.copiedBytes()
+		bytes += n
+	}
+	return bytes
+}

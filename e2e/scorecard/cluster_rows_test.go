@@ -1,0 +1,144 @@
+//go:build linux
+
+package scorecard_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// A clusterSize is a column of the table.
+type clusterSize struct {
+	title string
+	count int    // of the members
+	scale int    // multiplies URLs, reads, clients and room
+	disk  string // a store.max_bytes that leaves 12 MiB times scale for bodies
+}
+
+var clusterSizes = []clusterSize{{"3 members", 3, 1, "16MiB"}, {"5 members", 5, 1, "16MiB"}, {"3 members, tenfold", 3, 10, "136MiB"}}
+
+// A figure is a line of the table. Its budget is the same for all sizes.
+type figure struct {
+	what    string
+	limit   int
+	atLeast bool
+}
+
+var (
+	failedWithTTL       = &figure{what: "reads of known URLs that fail with the origin and one member down, %"}
+	failedWithoutTTL    = &figure{what: "the same without a TTL, %"}
+	waitingMisses       = &figure{what: "misses that wait 1 s for frozen members, of 20"}
+	bytesOfAHit         = &figure{what: "bytes between members for a hit", limit: 5}
+	idleCopies          = &figure{what: "bytes of copies in an idle minute"}
+	idleTraffic         = &figure{what: "all bytes between two idle members in a second", limit: 1500}
+	leftAfterLeaving    = &figure{what: "responses left after each member has left and lost its disk, %", limit: 100, atLeast: true}
+	longestStop         = &figure{what: "seconds of the longest stop", limit: 15}
+	leftAfterKills      = &figure{what: "responses left after each member was killed and lost its disk, %", limit: 100, atLeast: true}
+	hitsInTurn          = &figure{what: "hits with a working set of all disks, behind round-robin, %", limit: 75, atLeast: true}
+	hitsByHash          = &figure{what: "the same behind a hashing balancer, %", limit: 87, atLeast: true}
+	callsAfterJoin      = &figure{what: "cached URLs that reach the origin after a join, %", limit: 5}
+	callsAfterDeath     = &figure{what: "the same after a death, %", limit: 5}
+	slowPurges          = &figure{what: "invalidations that take 1 s while copies move"}
+	unansweredInSilence = &figure{what: "clients with a timeout of 3 s that get nothing while the origin is silent, %", limit: 8}
+	unansweredLater     = &figure{what: "those of them that came after the first 2 s"}
+	staleBesideSlowURL  = &figure{what: "stale answers beside a URL that hangs, after the first second"}
+)
+
+func (f *figure) allows(n int) bool {
+	if f.atLeast {
+		return n >= f.limit
+	}
+	return n <= f.limit
+}
+
+func (f *figure) budget() string {
+	if f.atLeast {
+		return fmt.Sprint("≥ ", f.limit)
+	}
+	if f.limit == 0 {
+		return "0"
+	}
+	return fmt.Sprint("≤ ", f.limit)
+}
+
+// A scene has a cluster of its own in each size.
+type scene struct {
+	name    string
+	play    func(*cluster)
+	figures []*figure
+}
+
+var scenes = []scene{
+	{"outage", (*cluster).playOutage, []*figure{failedWithTTL, failedWithoutTTL}},
+	{"calm", (*cluster).playCalm, []*figure{waitingMisses, bytesOfAHit, idleCopies, idleTraffic}},
+	{"leaving", (*cluster).playLeaving, []*figure{leftAfterLeaving, longestStop}},
+	{"kills", (*cluster).playKills, []*figure{leftAfterKills}},
+	{"round-robin", (*cluster).playRoomInTurn, []*figure{hitsInTurn}},
+	{"hashing", (*cluster).playRoomByHash, []*figure{hitsByHash}},
+	{"changes", (*cluster).playChanges, []*figure{callsAfterJoin, callsAfterDeath}},
+	{"purges", (*cluster).playPurges, []*figure{slowPurges}},
+	{"silence", (*cluster).playSilence, []*figure{unansweredInSilence, unansweredLater}},
+	{"slow URL", (*cluster).playSlowURL, []*figure{staleBesideSlowURL}},
+}
+
+func (s scene) rowName(size clusterSize) string { return "cluster, " + s.name + ", " + size.title }
+
+func clusterRows() (rows []row) {
+	for _, size := range clusterSizes {
+		for _, s := range scenes {
+			rows = append(rows, row{name: s.rowName(size), play: func(t *testing.T, p program) score {
+				c := newCluster(t, p, size)
+				s.play(c)
+				return score{figures: c.figures, wrong: c.wrong}
+			}})
+		}
+	}
+	return rows
+}
+
+// formatClusters leaves out the figures that have run in no size.
+func (r *results) formatClusters(programs []program) string {
+	head := []any{"scene"}
+	for _, size := range clusterSizes {
+		head = append(head, size.title)
+	}
+	text := line("in a cluster", "program", append(head, "budget")...) + "|---|---|---|" + strings.Repeat("--:|", len(head)) + "\n"
+	for _, s := range scenes {
+		for _, f := range s.figures {
+			for _, p := range programs {
+				if cells, ran := r.clusterCells(s, f, p); ran {
+					text += line(f.what, p.name, cells...)
+				}
+			}
+		}
+	}
+	return text
+}
+
+func (r *results) clusterCells(s scene, f *figure, p program) (cells []any, ran bool) {
+	cells = append(cells, s.name)
+	for _, size := range clusterSizes {
+		got, _ := r.get(s.rowName(size), p.name)
+		n, counted := got.figures[f]
+		switch {
+		case !counted:
+			cells = append(cells, notRun)
+		case f.allows(n):
+			cells = append(cells, n)
+		default:
+			cells = append(cells, fmt.Sprint(n, ", missed"))
+		}
+		ran = ran || counted
+	}
+	return append(cells, f.budget()), ran
+}
+
+func TestAFigureOfAClusterCanLeaveItsBudget(t *testing.T) {
+	for off, want := range []int{0, 2} {
+		s := score{figures: map[*figure]int{hitsInTurn: hitsInTurn.limit - off, callsAfterJoin: callsAfterJoin.limit + off}}
+		if got := (budget{}).excesses(s); len(got) != want {
+			t.Errorf("%d beyond the limits gives %q, want %d excesses", off, got, want)
+		}
+	}
+}
