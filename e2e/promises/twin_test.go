@@ -56,7 +56,7 @@ func twinCases() (cases []scenario) {
 			}
 		}
 	}
-	return cases
+	return append(cases, homes)
 }
 
 // A twinRun is the case of a twin while it runs. Any goroutine may compare.
