@@ -9,8 +9,9 @@ import (
 )
 
 const (
-	// backfillEvery is the time between two passes over memory.
-	backfillEvery = 30 * time.Second
+	// backfillEvery is the time between two passes over memory. An idle store syncs
+	// just as often for its clock, so one sync serves both.
+	backfillEvery = 20 * time.Second
 	// backfillAge is how much greater the age of an entry may be on disk than
 	// in memory.
 	backfillAge = 30 * time.Second

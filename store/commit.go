@@ -247,7 +247,8 @@ func (s *Store) commitRound(r *round, ops []*op) error {
 }
 
 const (
-	// tickEvery is how often the clock's reservation is renewed.
+	// tickEvery is the longest time without a sync. Each sync renews the clock's
+	// reservation, and costs the disk a page or two however little it writes.
 	tickEvery = 20 * time.Second
 
 	// syncEvery bounds how old a change can be that is lost when the process is
@@ -281,6 +282,7 @@ func (s *Store) syncRegularly() {
 			if d, err := s.directoryInUse(); err != nil || !d.unsynced.Load() {
 				continue
 			}
+			renew.Reset(tickEvery)
 		}
 		s.mu.Lock()
 		_, _ = s.enqueueLocked(&op{sync: true, add: func(*round) error { return nil }}, 0)

@@ -139,6 +139,29 @@ func TestIndexesRiseAfterIdleTimeAndACrash(t *testing.T) {
 	})
 }
 
+func TestTheClockNeedsNoSyncBesideThoseOfRegularWrites(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s, err := open(memOptions(vfs.NewMem()), time.Now)
+		if err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(tickEvery / 3)
+		const writes = 10
+		before := s.Stats().Syncs
+		for range writes {
+			mustWrite(t, s, []*registry.Stored{stored("web", "a", s.Clock().Next(0), s.Position())}, nil)
+			time.Sleep(tickEvery)
+		}
+		if syncs := s.Stats().Syncs - before; syncs != writes {
+			t.Errorf("%d writes took %d syncs", writes, syncs)
+		}
+		if err := s.Close(); err != nil {
+			t.Fatal(err)
+		}
+	})
+}
+
 func TestNowGoesOnWithTime(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
