@@ -80,7 +80,7 @@ func TestAbandonedReadsHoldUpNoClient(t *testing.T) {
 		inBurst(func(name string) {
 			c.Fill(t.Context(), registry.Ask{Key: registry.Key{Registry: "m", Name: name}, Source: c.Fingerprint("m"), Younger: -1})
 		})
-		mustGet(t, c, page, "one after 175ms")
+		mustGet(t, c, page, "one after 200ms")
 	})
 }
 

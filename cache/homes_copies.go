@@ -8,6 +8,7 @@ import (
 	"github.com/edgecache/edgecache/cache/internal/placement"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/bodies"
+	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -84,8 +85,9 @@ func (ms *mirrors) recallAtHome(ctx context.Context, u *upstream, a registry.Ask
 	}
 }
 
-// homeTimeout bounds the wait of a miss for a home that has begun to read its disk.
-const homeTimeout = 300 * time.Millisecond
+// A miss gives a home homeReacts to answer, and homeTimeout once that has begun to read its disk. That is
+// more than for a record, because a response costs the origin a download.
+const homeReacts, homeTimeout = 100 * time.Millisecond, 300 * time.Millisecond
 
 // ask returns a home's fresh copy for a flight that would ask the origin next. h may be nil.
 func (h *homes) ask(ctx context.Context, f *flight, held holding) (r reply, asOf registry.Position, ok bool) {
@@ -95,7 +97,7 @@ func (h *homes) ask(ctx context.Context, f *flight, held holding) (r reply, asOf
 	if h == nil || !lacks || wantsOrigin || !u.hasHomes() || u.local(name) || !h.opts.Cluster.Synced() {
 		return r, 0, false
 	}
-	ctx, cancel := context.WithTimeout(ctx, homeTimeout)
+	ctx, cancel := context.WithTimeout(duty.AtLeisure(ctx, homeReacts), homeTimeout)
 	defer cancel()
 	group := h.cluster.Duties().Registry(u.Name)
 	owner, _ := group.Owner(name)

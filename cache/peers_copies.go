@@ -152,7 +152,7 @@ func (c *Cache) FillOrFail(ctx context.Context, a registry.Ask) (ok bool, failur
 		return false, grant
 	}
 	c.retain(ctx, a.Key)
-	held, disk := c.disk.lookup(ctx, u, a.Name, u.can.Exact, c.now()+homeTimeout) // a response would cost the origin a download
+	held, disk := c.disk.lookup(ctx, u, a.Name, u.can.Exact, c.now()+homeTimeout)
 	if cp, ok := c.copyFor(a, u, held); ok && cp.Fresh && cp.Suits(a) {
 		return true, failure
 	}
@@ -350,12 +350,15 @@ func (ps *peers) askOwner(ctx context.Context, f *flight, h holding) (r reply, a
 	if a.Younger < 0 && (noSpare || f.up.can.Exact && wantsFetch) {
 		a.Younger = anyAge
 	}
-	if needy {
+	switch {
+	case needy:
 		ctx = duty.Patiently(ctx)
-	} else if h.fresh && f.since.Load() == 0 {
+	case h.fresh && f.since.Load() == 0:
 		ctx = duty.AtLeisure(ctx, min(h.left/2, mostLeisure))
-	} else if f.up.can.Exact && wantsFetch { // an owner that is only busy would ask the origin as well
+	case f.up.can.Exact && wantsFetch: // an owner that is only busy would ask the origin as well
 		ctx = duty.AtLeisure(ctx, mostLeisure)
+	case f.up.can.Exact:
+		ctx = duty.AtLeisure(ctx, homeReacts)
 	}
 	ctx, cancel := context.WithTimeout(ctx, f.up.fillBudget())
 	defer cancel()
