@@ -71,7 +71,9 @@ func TestInAnOutageAnotherAcceptGetsTheNewestCopyOfItsTenant(t *testing.T) {
 
 func TestAWithdrawalEndsTheCopiesThatItsRequestWouldGet(t *testing.T) {
 	var gone atomic.Bool
+	var answered atomic.Int32
 	n, down := startFailing(t, func(w http.ResponseWriter, r *http.Request) {
+		defer answered.Add(1)
 		if gone.Load() || r.Header.Get("Accept") == "*/*" {
 			w.WriteHeader(http.StatusForbidden)
 		}
@@ -80,7 +82,7 @@ func TestAWithdrawalEndsTheCopiesThatItsRequestWouldGet(t *testing.T) {
 	own := []string{"Accept: text/plain", "X-Tenant: 1"}
 	n.expect(200, "GET /kept", own...)
 	n.expect(403, "GET /kept", "Accept: */*", "X-Tenant: 1")
-	testkit.Until(t, "the origin is asked for the other format", func() bool { return len(n.calls()) == 3 })
+	testkit.Until(t, "the origin has confirmed the other format", func() bool { return answered.Load() == 3 })
 	n.expect(200, "GET /gone", own...)
 	n.expect(200, "GET /gone", "X-Tenant: 2")
 	gone.Store(true)
