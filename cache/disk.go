@@ -31,7 +31,7 @@ type disk struct {
 	refresher *refresher
 	store     Store
 	bodies    *bodies.Store           // the files beside the store
-	isSurplus func(registry.Key) bool // see homes.yield
+	isSurplus func(registry.Key) bool // see homes.yieldLocked
 
 	wake    chan struct{}  // holds one value: there is something to write
 	drained chan struct{}  // holds one value: changes were dropped or evicted, and now there is room

@@ -61,6 +61,7 @@ type homePlan struct {
 	lanes      map[laneKey]*offerLane
 	surveyed   bool
 	overflowed bool // a response has found no room in the queues, so another survey is due
+	gaveUp     bool // a home has put a response off for too long, so another survey is due some time
 }
 
 func newHomes(ms *mirrors) *homes {
@@ -126,7 +127,8 @@ func (h *homes) needsPlan(table *duty.Table, lasted time.Duration) bool {
 	}
 	switch {
 	case table.Roster() == p.table.Roster():
-		return p.overflowed && p.surveyed && (p.queued() == 0 || h.now()-p.began >= surveyAgain)
+		soon, late := p.overflowed && p.queued() == 0, (p.overflowed || p.gaveUp) && h.now()-p.began >= surveyAgain
+		return p.surveyed && (soon || late)
 	case h.leaving.Load():
 		return true
 	case slices.ContainsFunc(p.table.Members(), isAbsent):
@@ -135,7 +137,8 @@ func (h *homes) needsPlan(table *duty.Table, lasted time.Duration) bool {
 	return lasted >= rosterSettles
 }
 
-// beginPlan forgets what is known of the other disks. The survey finds that out again.
+// beginPlan replaces the plan. The new one begins with the responses that may have no second copy yet.
+// If a home has gone, no copy is surplus until the survey has found that again.
 func (h *homes) beginPlan(table *duty.Table) {
 	p := &homePlan{table: table, began: h.now(), lanes: map[laneKey]*offerLane{}}
 	p.ctx, p.cancel = context.WithCancel(h.ctx)
@@ -151,8 +154,16 @@ func (h *homes) beginPlan(table *duty.Table) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.plan.cancel()
-	h.plan, h.surplus, h.homeless = p, placement.Set{}, placement.Set{}
-	h.bodies.Reclaim()
+	for key, l := range h.plan.lanes {
+		for _, t := range l.Urgent() {
+			p.add(t, key.large, 0)
+		}
+		if p.lanes[key] == nil {
+			h.surplus = placement.Set{}
+			h.bodies.ReclaimAll()
+		}
+	}
+	h.plan, h.homeless = p, placement.Set{}
 	for _, l := range p.lanes {
 		h.disk.spawnLocked(func() { h.runLane(p, l) })
 	}

@@ -56,8 +56,17 @@ func (h *homes) describe(u *upstream, e *entry) (_ *placement.Offer, file string
 	if validator, _ := mirror.StrongValidator(rec); isLarge(rec) && validator != "" { // each download has an id of its own
 		content = digest(validator)
 	}
-	return &placement.Offer{Key: e.key, Source: u.fingerprint, Index: rec.Index, Content: fmt.Sprint(mirror.Status(rec), " ", body.Length, " ", content),
-		Selection: mirror.SelectionText(rec), Length: body.Length, Age: cp.Age, Invalidated: cp.Mode != registry.ModeNone, Withdraws: mirror.Withdraws(rec)}, body.ID
+	header := func(name string) string {
+		value, _ := rec.Metadata.Get(name)
+		return value
+	}
+	return &placement.Offer{
+		Key: e.key, Source: u.fingerprint, Index: rec.Index, Length: body.Length, Age: cp.Age,
+		Content: fmt.Sprint(mirror.Status(rec), " ", body.Length, " ", content),
+		Head:    digest(header("Location"), header("Vary"), header("Cache-Control"), rec.MediaType, digest(rec.Tags...)),
+		Vary:    digest(header("Vary")), Selection: mirror.SelectionText(rec),
+		Invalidated: cp.Mode != registry.ModeNone, Withdraws: mirror.Withdraws(rec),
+	}, body.ID
 }
 
 // copyForHome is copyOf for an entry that another member may keep for long. u and e may be nil.

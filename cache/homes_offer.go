@@ -1,6 +1,7 @@
 package cache
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -19,8 +20,8 @@ const (
 	queueBytes = 16 << 20
 	// offerGather lets the responses of a burst share a call, and bounds how often one that keeps changing is sent.
 	offerGather = 50 * time.Millisecond
-	// A response is offered mostOfferTries times, with offerPause in between.
-	mostOfferTries, offerPause = 10, 500 * time.Millisecond
+	// If a home says Later, a response is offered again for offerPatience. A call that has ended no task is followed by offerPause.
+	offerPatience, offerPause = 10 * time.Second, 500 * time.Millisecond
 	// A call may take offerTimeout, and the time for its bodies at slowestLink bytes a second.
 	offerTimeout, slowestLink = time.Minute, 256 << 10
 	// A survey rests for surveyRest times as long as it has read.
@@ -56,6 +57,15 @@ func (p *homePlan) bytes() (n int) {
 func (p *homePlan) hasUpTo(ticket uint64) bool {
 	for _, l := range p.lanes {
 		if l.HasUpTo(ticket) {
+			return true
+		}
+	}
+	return false
+}
+
+func (p *homePlan) waits(key registry.Key) bool {
+	for _, l := range p.lanes {
+		if l.Waits(key) {
 			return true
 		}
 	}
@@ -100,7 +110,9 @@ func (h *homes) noteStoredLocked(u *upstream, held *entry, r *reply, out outcome
 		return
 	}
 	if r.copied && h.ranksBelow(e.key, func(m duty.Worker) bool { return m.Node == r.from }) {
-		h.yield(e.key, mirror.BodyOf(e.rec).ID)
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		h.yieldLocked(e.key, mirror.BodyOf(e.rec).ID)
 	} else {
 		h.queue(placement.Task{Key: e.key, Fetched: !r.copied && !r.unchanged && u.shareable(e.key.Name, e)}, e.rec)
 	}
@@ -127,9 +139,7 @@ func (h *homes) survey(p *homePlan) {
 	})
 	if len(shared) > 0 {
 		for _, e := range h.mem.records.All() {
-			if e.savedIn.Load() != h.disk.store.Directory() || h.isMuchRead(e.key) {
-				h.queueSurveyed(p, e.key, e.rec, false)
-			}
+			h.queueSurveyed(p, e.key, e.rec, !h.isMuchRead(e.key))
 		}
 		for _, e := range h.disk.unwritten() {
 			h.queueSurveyed(p, e.key, e.rec, false)
@@ -154,7 +164,7 @@ func (h *homes) surveyDisk(p *homePlan, u *upstream) error {
 	return h.disk.scanPages(u.Name, func() { began = h.now() }, func(page []*registry.Stored) error {
 		took := h.now() - began
 		for _, s := range page {
-			h.queueSurveyed(p, s.Key, s.Record, h.disk.useLags(s))
+			h.queueSurveyed(p, s.Key, s.Record, true)
 		}
 		return retry.Sleep(p.ctx, min(surveyRest*took, offerPause))
 	})
@@ -224,10 +234,11 @@ func (h *homes) offer(p *homePlan, l *offerLane, tasks []placement.Task) (progre
 	defer cancel()
 	replies, err := h.cluster.OfferTo(ctx, l.home, placement.AppendOffers(nil, offers))
 	for i, t := range offered {
-		reply := placement.Later // a home that does not answer costs no try, since it leaves the roster or comes back
+		reply := placement.Later
 		if err == nil && len(replies) == len(offers) {
-			reply = placement.Reply(replies[i])
-			t.Tries++
+			reply, t.PutOff = placement.Reply(replies[i]), cmp.Or(t.PutOff, h.now())
+		} else {
+			t.PutOff = 0 // a home that does not answer comes back, or leaves the roster
 		}
 		progress = h.heed(p, l, t, reply, files[i]) || progress
 	}
@@ -236,19 +247,25 @@ func (h *homes) offer(p *homePlan, l *offerLane, tasks []placement.Task) (progre
 
 // heed acts on a home's reply, and reports whether the lane is done with the task.
 func (h *homes) heed(p *homePlan, l *offerLane, t placement.Task, reply placement.Reply, file string) (done bool) {
-	if reply == placement.Kept {
-		if h.ranksBelow(t.Key, func(m duty.Worker) bool { return m.ID == l.home }) {
-			h.yield(t.Key, file)
-		}
-		return true
-	}
+	isBetter := h.ranksBelow(t.Key, func(m duty.Worker) bool { return m.ID == l.home })
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if reply != placement.Declined && t.Tries < mostOfferTries {
+	switch {
+	case reply == placement.Kept:
+		if isBetter && p == h.plan && !p.waits(t.Key) { // otherwise this member has a newer version by now
+			h.yieldLocked(t.Key, file)
+		}
+		return true
+	case reply == placement.Declined:
+	case t.PutOff == 0 || h.now()-t.PutOff < offerPatience:
 		l.Add(t)
 		return false
+	default:
+		p.gaveUp = true
 	}
-	t.Tries = 0
+	h.surplus.Remove(t.Key)
+	h.bodies.Reclaim(file)
+	t.PutOff = 0
 	if !p.add(t, l.large, l.home) {
 		h.homeless.Add(t.Key)
 	}

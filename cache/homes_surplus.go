@@ -25,11 +25,10 @@ func (h *homes) ranksBelow(key registry.Key, fits func(duty.Worker) bool) bool {
 	return len(homes) > 0 && !homes[0].Self && slices.ContainsFunc(homes, func(m duty.Worker) bool { return !m.Self && fits(m) })
 }
 
-// yield notes that a better home has a response. A file that is yet to be written yields then, see disk.writeBatch.
-func (h *homes) yield(key registry.Key, file string) {
-	h.mu.Lock()
+// yieldLocked notes that a better home has a response. A file that is yet to be written yields then, see disk.writeBatch.
+// It needs the mutex of the homes.
+func (h *homes) yieldLocked(key registry.Key, file string) {
 	h.surplus.Add(key)
-	h.mu.Unlock()
 	if !h.isMuchRead(key) {
 		h.bodies.Yield(file)
 	}

@@ -52,29 +52,13 @@ func (h *homes) takeAll(ctx context.Context, member uint64, offers []placement.O
 			t := taking{homes: h, from: member, offer: o, key: o.Key}
 			reply := t.take(ctx)
 			<-turns
-			if reply == placement.Kept && !h.disk.awaitWrite(ctx, t.key) {
-				reply = placement.Later
+			if reply == placement.Kept {
+				reply = t.awaitDisk(ctx)
 			}
 			replies[i] = byte(reply)
 		})
 	}
 	return replies
-}
-
-// awaitWrite waits for the change of a key that is queued, if there is one. It reports whether the disk has what memory has.
-func (d *disk) awaitWrite(ctx context.Context, key registry.Key) bool {
-	queued := func() *write {
-		d.order.Lock()
-		defer d.order.Unlock()
-		return d.findLocked(key)
-	}
-	for w := queued(); w != nil && queued() == w; {
-		if retry.Sleep(ctx, gatherFor) != nil {
-			return false
-		}
-	}
-	held := d.mem.peek(key)
-	return held.record() == nil || !d.queueWriteAgain(held)
 }
 
 // A taking is a home's work on one offer.
@@ -126,7 +110,7 @@ func (t *taking) take(ctx context.Context) placement.Reply {
 	return t.borrow(ctx, need)
 }
 
-// awaitOwnDownload keeps a long download from using up the tries of the offer.
+// awaitOwnDownload keeps a long download from using up the patience of the sender.
 func (t *taking) awaitOwnDownload(ctx context.Context, arriving *entry) {
 	for t.offer.Length > bodies.Short && t.offering(t.key) == arriving {
 		if retry.Sleep(ctx, homesPoll) != nil {
@@ -175,6 +159,9 @@ func (t *taking) borrow(ctx context.Context, need placement.Need) placement.Repl
 		}
 		defer download.Release()
 		r = t.awaitBody(ctx, u, r, nil, download)
+	}
+	if t.key != o.Key { // the sender lacks this name, and so is no better home for it
+		r.from = ""
 	}
 	reply := t.store(ctx, r, asOf)
 	if reply == placement.Kept && need == placement.Whole {
@@ -242,12 +229,14 @@ func (t *taking) store(ctx context.Context, r reply, asOf registry.Position) pla
 	if held.known() {
 		found = held
 	}
-	overtaken := found.known() && !u.reshaped(found) && t.modeOfLocked(found) < registry.ModeHard && found.confirmedAt() >= r.confirmedAt()
+	usable := found.known() && !u.reshaped(found) && t.modeOfLocked(found) < registry.ModeHard
+	displaces := usable && !found.pastBound(t.now()) && mirror.Displaces(r.rec, found.rec) // another variant has come meanwhile
+	overtaken := usable && !displaces && found.confirmedAt() >= r.confirmedAt()
 	if f := t.flights[t.key]; f != nil {
 		asOf = min(asOf, f.asOf) // so that the origin's answer replaces the copy
 	}
 	var out outcome
-	if r.err == nil && !overtaken && !t.retiredLocked(u) && ctx.Err() == nil {
+	if wanted := !overtaken && !displaces && !t.retiredLocked(u); wanted && r.err == nil && ctx.Err() == nil {
 		out = t.storeCopyLocked(u, t.key, held, r, asOf)
 	}
 	t.order.Unlock()
@@ -262,4 +251,30 @@ func (t *taking) store(ctx context.Context, r reply, asOf registry.Position) pla
 	t.shown.note(t.key.Name)
 	t.announce(u, t.key, held, out)
 	return placement.Kept
+}
+
+// awaitDisk follows Kept, and returns the reply once the response is written. The sender may give up its copy on this word.
+func (t *taking) awaitDisk(ctx context.Context) placement.Reply {
+	d := t.disk
+	queued := func() *write {
+		d.order.Lock()
+		defer d.order.Unlock()
+		return d.findLocked(t.key)
+	}
+	for w := queued(); w != nil && queued() == w; {
+		if retry.Sleep(ctx, homesPoll) != nil {
+			return placement.Later
+		}
+	}
+	if s, _ := d.store.Get(t.key); s != nil && !d.lostFile(s) { // an error counts as no entry
+		return placement.Kept
+	}
+	if t.freeRoom() < t.offer.Length+headBytes {
+		return placement.Declined
+	}
+	if held := t.mem.peek(t.key); held != nil { // the store does not say what it evicts
+		held.savedIn.Store(0)
+		d.queueWriteAgain(held)
+	}
+	return placement.Later
 }

@@ -14,7 +14,7 @@ import (
 //
 //	announcement = bits (1 draining, 2 new shapes, 4 starting), list of duties (registries), list of duties (feeds), list of plugins,
 //	               list of texts (certificates that end), which 019b8db8 leaves out;
-//	               from minor 10 on: list of texts (mirrors that it serves); disk and surveyed, unless both are 0
+//	               from minor 10 on: list of texts (mirrors that it serves), disk, surveyed
 //	duty         = name, fingerprint, bits (1 reaches, 2 watches, 4 whole, 8 follows), term, trouble
 //	plugin       = name, fingerprint
 //	request      = registry, fingerprint, list of names
@@ -85,9 +85,6 @@ func appendAnnouncement(dst []byte, a *duty.Announcement) []byte {
 	dst = appendList(appendList(dst, a.Registries, appendDuty), a.Feeds, appendDuty)
 	dst = appendList(dst, a.Plugins, func(dst []byte, p duty.Plugin) []byte { return appendPair(dst, p.Name, p.Fingerprint) })
 	dst = appendList(appendList(dst, a.Certificates, wire.AppendText), a.Serves, wire.AppendText)
-	if a.Disk == 0 && a.Surveyed == 0 {
-		return dst
-	}
 	return binary.AppendUvarint(binary.AppendUvarint(dst, a.Disk), a.Surveyed)
 }
 
@@ -133,8 +130,6 @@ func parseDutyFrame(data []byte) (frame any, err error) {
 		}
 		if r.Left() > 0 {
 			a.Serves = readList(&r, "mirrors", 1, readText)
-		}
-		if r.Left() > 0 {
 			a.Disk, a.Surveyed = r.Uvarint(), r.Uvarint()
 		}
 		frame = a

@@ -19,7 +19,7 @@ func appendDutyFrame(frame any) []byte {
 }
 
 var dutyFrames = []any{
-	&duty.Announcement{Draining: true,
+	&duty.Announcement{Draining: true, Starting: true, Disk: 5, Surveyed: 6,
 		Registries: []duty.Duty{{Name: "r", Fingerprint: "f", Reaches: true, Whole: true, Term: 1 << 50}, {Watches: true}},
 		Feeds:      []duty.Duty{{Name: "topic", Follows: true, Trouble: "late"}}, Plugins: []duty.Plugin{{Name: "p", Fingerprint: "g"}}},
 	duty.Request{Registry: "r", Fingerprint: "f", Names: []string{"", "web"}},
@@ -34,7 +34,7 @@ func TestFramesAboutDutiesAreReadAsWritten(t *testing.T) {
 		}
 		for n := range data {
 			got, err := parseDutyFrame(data[:n])
-			if _, released := got.(*duty.Announcement); err == nil && !(released && n >= len(data)-2) { // it ends before the empty lists of certificates and mirrors
+			if _, released := got.(*duty.Announcement); err == nil && !(released && (n == len(data)-4 || n == len(data)-3)) { // it ends before the empty list of certificates or of mirrors
 				t.Errorf("%d of %d bytes are read as %+v", n, len(data), got)
 			}
 		}

@@ -8,7 +8,7 @@ type Need uint8
 // The needs of a home.
 const (
 	Nothing Need = iota // its own copy is as good
-	Head                // it has the body, but the origin has confirmed the other copy much later
+	Head                // it has the body, but the other copy has a newer head, or was confirmed much later
 	Whole
 	Purge // its own copy must be purged first, or its leaves would never hear of the withdrawal
 )
@@ -24,17 +24,14 @@ func Decide(own *Offer, offered Offer, lag time.Duration) Need {
 		return Purge
 	case own.Content != offered.Content:
 		return Whole
-	case own.Age-offered.Age > lag/2, own.Invalidated && !offered.Invalidated:
+	case own.Head != offered.Head, own.Age-offered.Age > lag/2, own.Invalidated && !offered.Invalidated:
 		return Head
 	}
 	return Nothing
 }
 
 // AreVariants reports whether two responses of one name are for different clients, so that a home needs both.
-func AreVariants(a, b Offer) bool {
-	refusesAll := func(o Offer) bool { return o.Withdraws && o.Selection == "" }
-	return a.Selection != b.Selection && !refusesAll(a) && !refusesAll(b)
-}
+func AreVariants(a, b Offer) bool { return a.Vary == b.Vary && a.Selection != b.Selection }
 
 // Lag returns how often the homes hear that the origin has confirmed a response which may be served
 // up to a certain age. Without a TTL each request confirms it.

@@ -19,6 +19,7 @@ func TestDecide(t *testing.T) {
 		"the same, confirmed a bit later":  {&Offer{Age: time.Minute}, Offer{}, Nothing},
 		"the same, confirmed much later":   {&Offer{Age: lag}, Offer{}, Head},
 		"the same, after an invalidation":  {&Offer{Age: 1, Invalidated: true}, Offer{}, Head},
+		"a redirect to another place":      {&Offer{Head: "a", Age: 1}, Offer{Head: "b"}, Head},
 		"a 404 for content that it has":    {&Offer{Content: "a", Age: 1}, Offer{Withdraws: true}, Purge},
 		"content from before its own 404":  {&Offer{Withdraws: true}, Offer{Content: "a", Age: 1}, Nothing},
 		"content that was published since": {&Offer{Withdraws: true, Age: 1}, Offer{Content: "a"}, Whole},

@@ -14,6 +14,8 @@ type Offer struct {
 	Source    string // the fingerprint of the mirror
 	Index     uint64 // of the record, on that member
 	Content   string // the same for responses with the same status and body
+	Head      string // the same if the tags are, and the headers that say what the response means
+	Vary      string // a digest of that header
 	Selection string // tells apart the variants that may have one name
 	Length    int64  // of the body
 	Age       time.Duration
@@ -47,7 +49,7 @@ const (
 func AppendOffers(dst []byte, list []Offer) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(list)))
 	for _, o := range list {
-		for _, text := range []string{o.Registry, o.Name, o.Source, o.Content, o.Selection} {
+		for _, text := range []string{o.Registry, o.Name, o.Source, o.Content, o.Head, o.Vary, o.Selection} {
 			dst = wire.AppendText(dst, text)
 		}
 		var bits uint64
@@ -79,7 +81,7 @@ func ParseOffers(data []byte) ([]Offer, error) {
 	list := make([]Offer, count)
 	for i := range list {
 		o := &list[i]
-		for _, text := range []*string{&o.Registry, &o.Name, &o.Source, &o.Content, &o.Selection} {
+		for _, text := range []*string{&o.Registry, &o.Name, &o.Source, &o.Content, &o.Head, &o.Vary, &o.Selection} {
 			*text = r.Text(r.Left())
 		}
 		o.Index, o.Length, o.Age = r.Uvarint(), int64(min(r.Uvarint(), largest)), time.Duration(min(r.Uvarint(), largest))

@@ -1,13 +1,18 @@
 package placement
 
-import "github.com/edgecache/edgecache/registry"
+import (
+	"slices"
+	"time"
+
+	"github.com/edgecache/edgecache/registry"
+)
 
 // A Task is a response that waits to be offered to one home.
 type Task struct {
 	registry.Key
-	Ticket uint64 // rises with each task, so that a caller can wait for the earlier ones
-	Cold   bool   // nobody has read it lately
-	Tries  int    // how often the home has said Later
+	Ticket uint64        // rises with each task, so that a caller can wait for the earlier ones
+	Cold   bool          // it is neither new nor much read
+	PutOff time.Duration // when the home first said Later; 0: it has not
 
 	// Fetched says that a miss has just brought the response, and that all may reuse it. Members will look for it at
 	// the first home, so that makes room for it as for a fetch of its own.
@@ -26,7 +31,7 @@ type Queue struct {
 
 // Add adds a task, unless one of its key waits.
 func (q *Queue) Add(t Task) {
-	if _, waits := q.waiting[t.Key]; waits {
+	if q.Waits(t.Key) {
 		return
 	}
 	if q.waiting == nil {
@@ -57,6 +62,15 @@ func (q *Queue) Next(most int) []Task {
 	}
 	return q.taken
 }
+
+// Waits reports whether a task of a key waits.
+func (q *Queue) Waits(k registry.Key) bool {
+	_, waits := q.waiting[k]
+	return waits
+}
+
+// Urgent returns the tasks that are being offered, and those that wait and are not cold.
+func (q *Queue) Urgent() []Task { return slices.Concat(q.taken, q.warm) }
 
 // Len counts the tasks that have not ended.
 func (q *Queue) Len() int { return len(q.waiting) + len(q.taken) }

@@ -11,8 +11,18 @@ func (s *Store) Yield(id string) {
 	}
 }
 
-// Reclaim takes back all calls of [Store.Yield].
-func (s *Store) Reclaim() {
+// Reclaim takes back [Store.Yield] for a file.
+func (s *Store) Reclaim(id string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if at := s.files.find(id); s.files.slots[at].owed > 0 {
+		s.files.slots[at].owed = 0
+		s.files.use(at)
+	}
+}
+
+// ReclaimAll does so for all files.
+func (s *Store) ReclaimAll() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.files.reclaim()

@@ -18,9 +18,10 @@ func TestFilesThatHaveYieldedGoFirst(t *testing.T) {
 		then  func(s *bodies.Store, ids []string)
 		order []int
 	}{
-		"in their order":   {reads(2), []int{2, 1, 0}},
-		"unless much read": {reads(3), []int{2, 0, 1}},
-		"unless reclaimed": {func(s *bodies.Store, _ []string) { s.Reclaim() }, []int{0, 2, 1}},
+		"in their order":          {reads(2), []int{2, 1, 0}},
+		"unless much read":        {reads(3), []int{2, 0, 1}},
+		"unless reclaimed":        {func(s *bodies.Store, _ []string) { s.ReclaimAll() }, []int{0, 2, 1}},
+		"unless one is reclaimed": {func(s *bodies.Store, ids []string) { s.Reclaim(ids[2]) }, []int{1, 0, 2}},
 	} {
 		s := open(t, bodies.Options{Dir: t.TempDir(), Room: func() int64 { return 3900 }})
 		ids := []string{bodies.NewID(), bodies.NewID(), bodies.NewID()}
