@@ -32,23 +32,30 @@ type intake struct {
 	reserved   int64      // the bytes of the copies that are on their way
 	lacked     bool       // a copy has found no room
 	lackedAt   time.Duration
-	lackedWith int64 // the free bytes at the last such copy
+	lackedFor  int64 // the length of the last such copy
+	lackedWith int64 // the free bytes then
 }
 
-func (h *homes) freeRoom() int64 {
-	if s, ok := h.disk.store.(yieldingStore); ok {
-		return s.Free() - h.disk.queuedBytes()
+// freeRoom returns the free bytes for responses whose bodies have this length.
+func (h *homes) freeRoom(length int64) int64 {
+	s, ok := h.disk.store.(yieldingStore)
+	if !ok {
+		return math.MaxInt64
 	}
-	return math.MaxInt64
+	free, forFiles := s.Free()
+	if length >= bodies.LeastFiled {
+		free = forFiles
+	}
+	return free - h.disk.queuedBytes()
 }
 
-// reserve takes free room until the caller gives it back with a negative number, and reports whether there is enough.
-func (h *homes) reserve(bytes int64) bool {
-	in, free := &h.intake, h.freeRoom()
+// reserve takes free room for a body of some length until the caller gives it back with a negative number, and reports whether there is enough.
+func (h *homes) reserve(length, bytes int64) bool {
+	in, free := &h.intake, h.freeRoom(length)
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	if bytes > 0 && bytes > free-in.reserved {
-		in.lacked, in.lackedAt, in.lackedWith = true, h.now(), free-in.reserved
+		in.lacked, in.lackedAt, in.lackedFor, in.lackedWith = true, h.now(), length, free-in.reserved
 		return false
 	}
 	in.reserved += bytes
@@ -63,7 +70,7 @@ func (h *homes) regainedRoom() bool {
 	in := &h.intake
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	if !in.lacked || h.now()-in.lackedAt < roomSettles || h.freeRoom()-in.lackedWith <= h.bodies.Room()/10 {
+	if !in.lacked || h.now()-in.lackedAt < roomSettles || h.freeRoom(in.lackedFor)-in.lackedWith <= h.bodies.Room()/10 {
 		return false
 	}
 	in.lacked = false

@@ -109,7 +109,7 @@ func (h *homes) noteStoredLocked(u *upstream, held *entry, r *reply, out outcome
 	if out.result == "unchanged" && held.mode() == registry.ModeNone && held.confirmed/lag == e.confirmed/lag {
 		return
 	}
-	if r.copied && h.ranksBelow(e.key, func(m duty.Worker) bool { return m.Node == r.from }) {
+	if r.surplus || r.copied && h.ranksBelow(e.key, func(m duty.Worker) bool { return m.Node == r.from }) {
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		h.yieldLocked(e.key, mirror.BodyOf(e.rec).ID)
@@ -263,8 +263,7 @@ func (h *homes) heed(p *homePlan, l *offerLane, t placement.Task, reply placemen
 	default:
 		p.gaveUp = true
 	}
-	h.surplus.Remove(t.Key)
-	h.bodies.Reclaim(file)
+	h.reclaimLocked(t.Key, file)
 	t.PutOff = 0
 	if !p.add(t, l.large, l.home) {
 		h.homeless.Add(t.Key)

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -12,7 +13,7 @@ import (
 
 // A yieldingStore is a [Store] that tells its free room, and can evict some entries before all others.
 type yieldingStore interface {
-	Free() int64
+	Free() (entries, files int64)
 	EvictFirst(interface {
 		HasSurplus() bool
 		GiveUp(registry.Key) bool
@@ -32,6 +33,18 @@ func (h *homes) yieldLocked(key registry.Key, file string) {
 	if !h.isMuchRead(key) {
 		h.bodies.Yield(file)
 	}
+}
+
+func (h *homes) reclaimLocked(key registry.Key, file string) {
+	h.surplus.Remove(key)
+	h.bodies.Reclaim(file)
+}
+
+// lacksRoomFor reports whether a record would displace another on disk. One that is borrowed in an outage is then surplus
+// whatever the lender's rank, or the reads of that outage would replace last copies with second ones. h may be nil.
+func (h *homes) lacksRoomFor(rec *registry.Record) bool {
+	length := max(mirror.BodyOf(rec).Length, int64(len(rec.Document)))
+	return h != nil && h.freeRoom(length) < length+headBytes
 }
 
 func (h *homes) isSurplus(key registry.Key) bool {

@@ -8,6 +8,7 @@ import (
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/bodies"
+	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -103,10 +104,10 @@ func (t *taking) take(ctx context.Context) placement.Reply {
 		return placement.Kept
 	case need == placement.Purge:
 		return placement.Later
-	case !t.mayKeep() || !t.reserve(room):
+	case !t.mayKeep() || !t.reserve(o.Length, room):
 		return placement.Declined
 	}
-	defer t.reserve(-room)
+	defer t.reserve(o.Length, -room)
 	return t.borrow(ctx, need)
 }
 
@@ -267,9 +268,14 @@ func (t *taking) awaitDisk(ctx context.Context) placement.Reply {
 		}
 	}
 	if s, _ := d.store.Get(t.key); s != nil && !d.lostFile(s) { // an error counts as no entry
+		if !t.ranksBelow(t.key, func(m duty.Worker) bool { return m.ID == t.from }) {
+			t.mu.Lock()
+			defer t.mu.Unlock()
+			t.reclaimLocked(t.key, mirror.BodyOf(s.Record).ID)
+		}
 		return placement.Kept
 	}
-	if t.freeRoom() < t.offer.Length+headBytes {
+	if t.freeRoom(t.offer.Length) < t.offer.Length+headBytes {
 		return placement.Declined
 	}
 	if held := t.mem.peek(t.key); held != nil { // the store does not say what it evicts

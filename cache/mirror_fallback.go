@@ -115,6 +115,7 @@ func (l *httpLookup) borrow(ctx context.Context, v variant) *entry {
 	if held := l.mem.peek(v.rec.Key).record(); held != nil && request.IsForOthers(held) {
 		v.offer.reply.forOneClient = true
 	}
+	v.offer.reply.surplus = l.homes.lacksRoomFor(v.rec)
 	l.stats.copied.Add(1)
 	taking, _, _ := l.fills.join(ctx, l.u, v.rec.Key.Name, wanted{direct: true, own: true, seen: mustFetch, offer: v.offer})
 	defer l.fills.leave(taking)

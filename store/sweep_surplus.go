@@ -16,20 +16,25 @@ type Surplus = interface {
 // EvictFirst makes each eviction begin with the surplus, in the usual order.
 func (s *Store) EvictFirst(surplus Surplus) { s.surplus.Store(&surplus) }
 
-// Free returns how many bytes of entries and files can be added before any is evicted.
-func (s *Store) Free() int64 {
+// Free returns how many bytes of entries, or else of files, can be added before anything is evicted.
+func (s *Store) Free() (entries, files int64) {
 	h := s.room
 	beside := int64(h.besideNow())
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.reason != "" {
-		return 0
+		return 0, 0
 	}
-	room := int64(h.max) - int64(evictUntil*slackOf(h.max)) - int64(h.used)
+	unusedOf := func(part uint64) int64 { return int64(part) - int64(evictUntil*slackOf(part)) - int64(h.used) }
+	entries, files = unusedOf(h.max), unusedOf(h.max)
+	if unusedOf(h.max/2) > 0 { // the entries fit into the half of which they are sure, so no file displaces one
+		files = h.shareLocked()
+		entries = min(files, max(entries, beside+unusedOf(h.max/2)))
+	}
 	if h.usage.TotalBytes > 0 {
-		room = min(room, h.spareLocked())
+		entries, files = min(entries, h.spareLocked()), min(files, h.spareLocked())
 	}
-	return max(room-beside, 0)
+	return max(entries-beside, 0), max(files-beside, 0)
 }
 
 // evictBytes deletes entries of so many bytes, and returns the walk that has done so.

@@ -9,5 +9,6 @@
 //	holder ── offer ──► first home ── offer ──► second home
 //
 // A copy is surplus once a member of higher rank is known to have the response. Surplus leaves a full
-// disk first. Only the lower rank yields, so two members never drop a response for each other.
+// disk first. Only the lower rank yields, so two members never drop a response for each other. What a full disk
+// borrows in an outage is surplus too, but only until the member tells one of lower rank that it keeps it.
 package placement

@@ -48,9 +48,9 @@ func (s slowStore) Get(key registry.Key) (*registry.Stored, error) {
 	return s.Store.Get(key)
 }
 
-func (s slowStore) Free() int64 {
+func (s slowStore) Free() (entries, files int64) {
 	if s.node.full.Load() {
-		return 0
+		return 0, 0
 	}
 	return s.Store.Free()
 }
