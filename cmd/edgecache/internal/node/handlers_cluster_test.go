@@ -130,6 +130,18 @@ func memberOf(origin, peer string, join ...string) string {
 		peer, strings.Join(join, `", "`), mirrorEntry("api", origin, "127.0.0.1:0"))
 }
 
+// joined waits until a member has been synced and has heard its cluster. An answer of its mirror does
+// not show that, because a member that is slow to enter serves on the word of an older one.
+func (f fleetNode) joined(t *testing.T) fleetNode {
+	t.Helper()
+	testkit.Until(t, "a member that is no longer new", func() bool {
+		f.reloading.Lock()
+		defer f.reloading.Unlock()
+		return !isUnheard(f.peerHandlers)
+	})
+	return f
+}
+
 func TestANewMemberServesNoMirrorBeforeItKnowsTheHandlersOfItsCluster(t *testing.T) {
 	t.Parallel()
 	origin, first, later := newStoreOrigin(t), testkit.Address(t), testkit.Address(t)
@@ -148,8 +160,9 @@ func TestANewMemberServesNoMirrorBeforeItKnowsTheHandlersOfItsCluster(t *testing
 	openFleetNode(t, "first", memberOf(origin.URL, first, first)+guard).willAnswer(t, "200 guarded one", read)
 	near := openFleetNode(t, "near", memberOf(origin.URL, anyPort, first)) // one against one
 	refusesUntilItLacksTheGuard(near)
-	openFleetNode(t, "second", memberOf(origin.URL, anyPort, first)+guard).willAnswer(t, "200 guarded one", read)
-	openFleetNode(t, "third", memberOf(origin.URL, anyPort, first)+guard).willAnswer(t, "200 guarded one", read)
+	refusesUntilItLacksTheGuard(near.joined(t))
+	openFleetNode(t, "second", memberOf(origin.URL, anyPort, first)+guard).joined(t).willAnswer(t, "200 guarded one", read)
+	openFleetNode(t, "third", memberOf(origin.URL, anyPort, first)+guard).joined(t).willAnswer(t, "200 guarded one", read)
 	near.Close()
 
 	far := openFleetNode(t, "far", memberOf(origin.URL, anyPort, later))
@@ -165,7 +178,7 @@ func TestANewMemberServesNoMirrorBeforeItKnowsTheHandlersOfItsCluster(t *testing
 	refusesUntilItLacksTheGuard(leaf)
 	refusesUntilItLacksTheGuard(far)
 
-	far.Close()
+	far.joined(t).Close()
 	again, err := New(far.config, Options{})
 	if err != nil {
 		t.Fatal(err)
@@ -213,7 +226,7 @@ func TestANodeThatHasServedAMirrorServesItsCopiesWithoutTheOtherMembers(t *testi
 				n.mustAnswer(t, "200 one", read)
 			} else {
 				other := openFleetNode(t, "other", memberOf(origin.URL, first, first))
-				n = openFleetNode(t, "n", member)
+				n = openFleetNode(t, "n", member).joined(t)
 				n.willAnswer(t, "200 one", read)
 				other.Close()
 			}

@@ -59,7 +59,7 @@ func TestNoMemberOrLeafServesWithoutItsGuardUntilMostMembersHaveRemovedIt(t *tes
 	a, b, c := openFleetNode(t, "a", bare(0)+guard), openFleetNode(t, "b", bare(1)+guard), openFleetNode(t, "c", bare(2)+guard)
 	bareLeaf := fmt.Sprintf("%sparent: {address: [%q]}\nmirrors: [{name: api, listen: \"127.0.0.1:0\", address: %q}]\n", openPort, peers[0], origin.URL)
 	leaf := openFleetNode(t, "leaf", bareLeaf+guard)
-	for _, n := range []fleetNode{a, b, c, leaf} {
+	for _, n := range []fleetNode{a.joined(t), b.joined(t), c.joined(t), leaf} {
 		n.willAnswer(t, guarded, read)
 	}
 
@@ -118,7 +118,7 @@ func TestARequestThatBeganBeforeAReloadDoesNotPassTheDroppedGuard(t *testing.T) 
 	both := fmt.Sprintf("filters: [%s, {name: guard, plugin: %q, services: [a, b]}]\n", slow, handlerFile(t, "guarded"))
 	first := testkit.Address(t)
 	n := openFleetNode(t, "n", memberOf(origin.URL, first, first)+both)
-	openFleetNode(t, "other", memberOf(origin.URL, "127.0.0.1:0", first)+both).willAnswer(t, "200 guarded one", "GET /a")
+	openFleetNode(t, "other", memberOf(origin.URL, "127.0.0.1:0", first)+both).joined(t).willAnswer(t, "200 guarded one", "GET /a")
 	n.willAnswer(t, "200 guarded one", "GET /a")
 	answer := make(chan string, 1)
 	go func() {

@@ -52,7 +52,7 @@ func TestANewMemberWithoutAMajorityRefusesOnlyForAGuard(t *testing.T) {
 			}
 			dead := openFleetNode(t, "dead", memberOf(origin.URL, first, first)+ofDead)
 			willSay(dead, "200 ")
-			old := openFleetNode(t, "old", memberOf(origin.URL, second, first)+ofOld)
+			old := openFleetNode(t, "old", memberOf(origin.URL, second, first)+ofOld).joined(t)
 			willSay(old, oldSays)
 			dead.Close()
 
