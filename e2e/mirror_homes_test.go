@@ -10,6 +10,19 @@ import (
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
+// awaitHomes waits until no copy is on its way between the members.
+func (m *mirrored) awaitHomes(t *testing.T) {
+	t.Helper()
+	for range 2 { // the first home passes a copy on to the second
+		for _, n := range m.nodes[:m.members] {
+			testkit.Until(t, "the copies are at their homes", func() bool {
+				a, err := try(http.MethodGet, n.admin+"/readyz?copied=true", "")
+				return err == nil && a.status == http.StatusOK
+			})
+		}
+	}
+}
+
 func TestEachKindOfResponseOutlastsTheMemberThatFetchedIt(t *testing.T) {
 	testkit.WithoutRace(t)
 	t.Parallel()
@@ -37,12 +50,7 @@ func TestEachKindOfResponseOutlastsTheMemberThatFetchedIt(t *testing.T) {
 	serves(m.nodes[1], "/varied", "b", "X-Trace", "b")
 	serves(m.nodes[2], "/varied", "c", "X-Trace", "c")
 	readAll(m.nodes[0])
-	for _, n := range m.nodes {
-		testkit.Until(t, "the copies are at their homes", func() bool {
-			a, err := try(http.MethodGet, n.admin+"/readyz?copied=true", "")
-			return err == nil && a.status == http.StatusOK
-		})
-	}
+	m.awaitHomes(t)
 
 	m.origin.down()
 	m.nodes[0].kill()
