@@ -196,8 +196,8 @@ func TestADirectoryThatDiesIsReplaced(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name, cause string
-		rule        func(errorfs.Op) error
-		flush       bool // the fault has an effect only when memory is flushed
+		rule        func(errorfs.Op) error // must also fail each fresh directory, or the store is dead only for a moment
+		flush       bool                   // the fault has an effect only when memory is flushed
 	}{
 		{"no space for the WAL", "no space", failing(syscall.ENOSPC, ".log"), false},
 		{"the WAL cannot be written", "input/output", failing(syscall.EIO, ".log", errorfs.OpFileWrite), false},
@@ -205,7 +205,7 @@ func TestADirectoryThatDiesIsReplaced(t *testing.T) {
 		{"no space for the next WAL", "no space", failing(syscall.ENOSPC, ".log", errorfs.OpCreate, errorfs.OpReuseForWrite), true},
 		{"the MANIFEST cannot be written", "input/output", failing(syscall.EIO, "MANIFEST", errorfs.OpFileWrite), true},
 		{"fsync of the MANIFEST fails", "input/output", failing(syscall.EIO, "MANIFEST", syncs()...), true},
-		{"fsync of the directory fails", "input/output", failing(syscall.EIO, "store-000001", syncs()...), true},
+		{"fsync of the directory fails", "input/output", failing(syscall.EIO, "store-", syncs()...), true},
 		{"the directory was removed", "no such file", failing(syscall.ENOENT, ".log", errorfs.OpCreate, errorfs.OpReuseForWrite), true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
