@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strconv"
 	"strings"
@@ -215,7 +214,7 @@ func remediesOf(n *Node) (all []string) {
 
 // play returns the percentage of the reads that survive an outage, or that were hits. Before the outage, it calls settled.
 func (a advice) play(t *testing.T, keys string, settled func(*Node) error) int {
-	origin := httptest.NewServer(a.origin)
+	origin := testkit.NewServer(t, a.origin)
 	defer origin.Close()
 	n, address := a.open(t, origin.URL, keys)
 	defer n.Close()

@@ -3,9 +3,10 @@ package node
 import (
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 func TestTheForecastFindsTheCopyThatAnotherBrowserHasFetched(t *testing.T) {
@@ -42,8 +43,7 @@ func TestTheForecastOfPageViewsIsWhatAnOutageGives(t *testing.T) {
 		"no stranger":       {keys: ", fetch_as_stranger: false", path: "/a", want: none + "fetch_as_stranger is off[^}]* Remedy:}"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			server := httptest.NewServer(origin)
-			defer server.Close()
+			server := testkit.NewServer(t, origin)
 			n, address := advice{}.open(t, server.URL, "profile: site"+row.keys)
 			header, views := []string{"Accept", "text/html"}, 0
 			if row.cookie != "" {
