@@ -29,6 +29,9 @@ func (ms *mirrors) heedWithdrawal(ctx context.Context, f *flight, h holding, r *
 		w.doubt(bare)
 	}
 	held, local := ms.heldRecord(ctx, f, h), u.local(f.key.Name)
+	if held != nil && w.variants.request.IsForOtherTenant(held) { // it has come during the flight
+		held = nil
+	}
 	r.forOneClient = mirror.Spares(rec, held)
 	if r.forOneClient {
 		return asOf

@@ -59,3 +59,43 @@ func TestEachKindOfResponseOutlastsTheMemberThatFetchedIt(t *testing.T) {
 		t.Errorf("another tenant gets %v", got)
 	}
 }
+
+func TestATenantsRefusalSparesTheCopyThatAHomeHasForAnother(t *testing.T) {
+	testkit.WithoutRace(t)
+	t.Parallel()
+	m := startMirrors(t, 2, nil) // so both are homes of each response
+	fill := func(target string) {
+		m.read(m.nodes[0].url(passing, target), "X-Trace", "a")
+		testkit.Until(t, "the home has the copy", func() bool { return m.held(m.nodes[1], target, "X-Trace", "a") == http.StatusOK })
+	}
+	arrived, release, done := make(chan struct{}, 8), make(chan struct{}), make(chan struct{})
+	m.origin.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
+		tenant := r.Header.Get("X-Trace")
+		if tenant == "stranger" && r.URL.Path == "/during" {
+			arrived <- struct{}{}
+			<-release
+		}
+		if w.Header().Set("Vary", "X-Trace"); tenant != "a" {
+			w.WriteHeader(http.StatusForbidden)
+		}
+		fmt.Fprint(w, tenant)
+	})
+	m.awaitHomes(t)
+	fill("/before")
+	m.read(m.nodes[1].url(passing, "/before"), "X-Trace", "stranger")
+	go func() {
+		defer close(done)
+		m.read(m.nodes[1].url(passing, "/during"), "X-Trace", "stranger")
+	}()
+	<-arrived
+	fill("/during")
+	close(release)
+	<-done
+	m.awaitHomes(t)
+	m.origin.down()
+	for _, target := range []string{"/before", "/during"} {
+		for _, n := range m.nodes {
+			testkit.Until(t, "the tenant gets "+target, func() bool { return m.read(n.url(passing, target), "X-Trace", "a").body == "a" })
+		}
+	}
+}
