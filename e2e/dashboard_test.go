@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -18,7 +17,7 @@ func TestTheDashboardOfACluster(t *testing.T) {
 	services := filepath.Join(t.TempDir(), "services.yaml")
 	writeFile(t, services, fmt.Sprintf(`services: [{name: web, instances: [{address: 10.0.0.1, port: 80}]},
   {name: %q, instances: [{address: 10.0.0.2, port: 80}]}, {name: "invoice\u202Egpj.exe", instances: [{address: 10.0.0.3, port: 80}]}]`, hostile))
-	origin := httptest.NewServer(http.NotFoundHandler())
+	origin := testkit.NewServer(t, http.NotFoundHandler())
 	t.Cleanup(origin.Close)
 	nodes := startNodes(t, 3, fmt.Sprintf(`registries: [{name: services, type: file, path: %q, warm: [all]},
   {name: api, type: http, address: %q, listen: "127.0.0.1:0"}]`, services, origin.URL))
