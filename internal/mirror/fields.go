@@ -186,6 +186,9 @@ var (
 )
 
 func isHandled(name string) bool {
+	if name == "Host" { // each request has it, and asks several times
+		return true
+	}
 	dropped := IsHopByHop(name) || slices.Contains(OtherPath, name) || slices.Contains(OtherMethod, name)
-	return name == "Host" || dropped || slices.Contains(setByMirror, name)
+	return dropped || slices.Contains(setByMirror, name)
 }

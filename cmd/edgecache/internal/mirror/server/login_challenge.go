@@ -17,8 +17,11 @@ func (c *conn) isSharedChallenge(rec *registry.Record) bool {
 // saysNoCacheByHabit reports whether a request without a login says no-cache to a mirror whose clients always do,
 // as Maven does. Its lists must then come from the origin, but the challenges before them need not.
 func (c *conn) saysNoCacheByHabit() bool {
+	if c.query.MaxAge != 0 {
+		return false
+	}
 	mayBeFirstTry := !c.query.Private && c.inner == nil && c.setup.Credentials != mirror.CredentialsPass
-	return c.query.MaxAge == 0 && mayBeFirstTry && slices.ContainsFunc(c.setup.Rules, func(r mirror.Rule) bool { return r.IgnoreNoCache })
+	return mayBeFirstTry && slices.ContainsFunc(c.setup.Rules, func(r mirror.Rule) bool { return r.IgnoreNoCache })
 }
 
 // mayMeetChallenge reports whether a request has got the challenge for another one, and
