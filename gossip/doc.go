@@ -28,7 +28,8 @@
 //     package transfer.
 //   - owners exchanges what the members can do for each other, from which
 //     package duty chooses who owns a name.
-//   - calls carries requests and answers between members, for rollouts of plugins.
+//   - calls carries requests and answers between members, for rollouts of plugins
+//     and for offering responses to their homes.
 //   - journal gives the protocol access to the log on disk.
 //
 // # What a cluster costs
