@@ -37,13 +37,15 @@ func (d *disk) compareIdentities() {
 			fmt.Sscanf(was, "%s %d", &shape, &since)
 		}
 		d.order.Lock()
-		if u.hasShape(shape) {
+		// The store notes a position only with an entry or an invalidation. If none has followed the
+		// shape, that lies ahead, and all further answers would count as those of an earlier one.
+		if u.hasShape(shape) && since <= d.gens.Position() {
 			u.identitySince = since
 		} else {
 			u.identitySince = d.gens.Next()
 		}
 		d.order.Unlock()
-		same = same && shape == u.shape && slices.Contains(known, u.Name)
+		same = same && shape == u.shape && since == u.identitySince && slices.Contains(known, u.Name)
 	}
 	d.order.Lock()
 	defer d.order.Unlock()

@@ -26,3 +26,6 @@ func eachSeed(t *testing.T, count int, run func(*testing.T, uint64)) {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) { run(t, seed) })
 	}
 }
+
+// With this seed, a member restarts before it has stored any entry, and then sees a name vanish.
+func TestAMemberThatHasRestartedEmptyTrustsItsAnswers(t *testing.T) { simulation.Run(t, 3538635850) }
