@@ -22,7 +22,7 @@ const (
 	runtimeMemory = 32 << 20
 	// A small heap would be collected many times a second. So it may have garbageFloor
 	// bytes of garbage, but no more than mostPercent of its live data.
-	garbageFloor              = 128 << 20
+	garbageFloor              = 112 << 20
 	usualPercent, mostPercent = 100, 400
 )
 
