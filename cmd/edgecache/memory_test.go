@@ -64,7 +64,7 @@ func TestTheBudgetGivesWayToLiveData(t *testing.T) {
 }
 
 func TestASmallHeapMayHaveMoreGarbage(t *testing.T) {
-	for live, want := range map[uint64]int{0: 400, 10: 400, 64: 200, 100: 125, 128: 100, 4000: 100} {
+	for live, want := range map[uint64]int{0: 400, 10: 400, 56: 200, 88: 125, 112: 100, 4000: 100} {
 		if got := percentFor(live << 20); got != want {
 			t.Errorf("%d MiB are live: the heap may grow by %d %%, want %d", live, got, want)
 		}
