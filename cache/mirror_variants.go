@@ -128,11 +128,11 @@ func (vs *variants) ranked() []variant {
 }
 
 // moveAside keeps the variant that a flight's response displaces, under the name of its own selection. Otherwise a peer
-// that knows no response of a URL, and asks in another language, would cost this node a copy. A large body belongs
-// to its name, and cannot move.
+// that knows no response of a URL, or a leaf that has another variant under that name, would cost this node a copy by asking in another language.
+// A large body belongs to its name, and cannot move.
 func (ms *mirrors) moveAside(ctx context.Context, f *flight, arriving *registry.Record) {
 	u, held := f.up, ms.mem.peek(f.key)
-	if f.alone || u.naming() == nil || !mirror.Displaces(arriving, held.record()) {
+	if u.personal(f.key.Name) || u.naming() == nil || !mirror.Displaces(arriving, held.record()) {
 		return
 	}
 	name := mirror.Negotiate(ctx, f.key.Name, u.naming()).SelectedName(held.rec)

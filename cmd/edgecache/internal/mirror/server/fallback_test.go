@@ -9,6 +9,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/registry"
 )
 
 // startFailing starts a node whose origin answers 503 while down is set.
@@ -187,4 +188,19 @@ func TestTheLaterOfA404AndAResponseForAnotherAcceptCounts(t *testing.T) {
 	})
 	down.Store(true)
 	n.expect(200, "GET /new")
+}
+
+// A leaf may hold another language under the plain name than its parent, and then asks for that name.
+func TestAFetchInAnotherLanguageKeepsTheCopyWithoutATTL(t *testing.T) {
+	n, down := startFailing(t, func(w http.ResponseWriter, r *http.Request) {
+		answers(r.Header.Get("Accept-Language"), "Vary: Accept-Language", "Cache-Control: max-age=0")(w, r)
+	}, func(c *config) { c.mirror.Forward = []string{"Accept-Language"} })
+	n.expectBody("fr", "GET /a", "Accept-Language: fr")
+	ctx, _ := n.Naming().NewTicket(t.Context(), "a#", mirror.Fields{{Name: "Accept-Language", Value: "de"}})
+	a, err := n.cache.Lookup(ctx, &registry.Query{Registry: n.Naming().Name, Kind: registry.KindResponse, Name: "a#", Timeout: time.Minute})
+	if err != nil || string(a.Record.Document) != "de" {
+		t.Fatalf("%+v, %v", a, err)
+	}
+	down.Store(true)
+	testkit.Until(t, "the French copy", func() bool { return n.ask("GET /a", "Accept-Language: fr").body == "fr" })
 }
