@@ -25,9 +25,18 @@ type application struct {
 	files    string            // one for the paths at which nginx ignores all cookies
 	flags    []string          // of the node, besides the manual's
 	purges   bool              // it sends PURGE after each change
+	lasts    bool              // only a write through the cache ends the TTL of its pages
 }
 
 func (j job) purges() bool { return j.application != nil && j.application.purges }
+
+// leafScopes are the least with which a write at the leaf shows. The token from `init` may always invalidate.
+func (j job) leafScopes() string {
+	if j.application != nil && j.application.lasts {
+		return "read, invalidate"
+	}
+	return "read"
+}
 
 // applicationJobs take turns at the three shapes.
 func applicationJobs() []job {
@@ -41,7 +50,7 @@ func applicationJobs() []job {
 	forge := application{name: "gitea", start: startGiteaSite, sessions: "i_like_gitea=", files: "^/(assets|avatars)/",
 		pages: map[string]string{"home": "/alice/site", "edited": "/alice/site/wiki/Edited", "rare": "/alice/site/issues/1",
 			"deleted": "/alice/site/issues/2", "private": "/alice/private/issues/1", "office": "/alice/site/issues/3"}}
-	next := application{name: "nextjs", start: startNextJS, sessions: "session=", files: "^/_next/",
+	next := application{name: "nextjs", start: startNextJS, sessions: "session=", files: "^/_next/", lasts: true,
 		pages: map[string]string{"home": "/", "edited": "/edited", "rare": "/rare", "deleted": "/deleted", "private": "/private", "office": "/office"}}
 	return []job{wiki.job("site-mediawiki", "node"), cdn.job("site-mediawiki-cdn", "member"), forge.job("site-gitea", "leaf"), next.job("site-nextjs", "node")}
 }

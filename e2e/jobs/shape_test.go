@@ -220,8 +220,8 @@ func (s *site) configure(n *node, number int) {
 	j := s.trial.job
 	config := fmt.Sprintf("node: {name: edge-%d, data_dir: data}\nlog: {access: %t}\nstore: {min_free: 0%%}\n", number+1, !j.partial)
 	var tokens []string
-	allow := func(name, token string) {
-		tokens = append(tokens, fmt.Sprintf("{name: %s, sha256: %q, scopes: [read]}", name, digest(token)))
+	allow := func(name, token, scopes string) {
+		tokens = append(tokens, fmt.Sprintf("{name: %s, sha256: %q, scopes: [%s]}", name, digest(token), scopes))
 	}
 	var mirror setup
 	if n == s.leaf {
@@ -241,7 +241,7 @@ func (s *site) configure(n *node, number int) {
 			config += fmt.Sprintf("gossip: {peer_listen: %q, listen: %q, join: [%q]}\n", n.peers, n.gossip, s.nodes[0].peers)
 		}
 		if s.leaf != nil {
-			allow("leaf", leafToken)
+			allow("leaf", leafToken, j.leafScopes())
 		}
 	}
 	if j.handler != "" {
@@ -252,7 +252,7 @@ func (s *site) configure(n *node, number int) {
 		}
 	}
 	if mirror.guarded {
-		allow("ci", clientToken)
+		allow("ci", clientToken, "read")
 	}
 	proxies := ""
 	if j.application != nil {
