@@ -20,6 +20,7 @@ import (
 func TestChangesArePushedToTheLeavesThatHoldTheName(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := fake("web", "db")
+		f.Caps.WatchList = false // if the list tells of the removal first, the leaves may have to ask
 		m := member(t, nil, watched("r", f))
 		leaf, other := leafOf(leafOf(m)), leafOf(m)
 		leaf.says("a", "web")
