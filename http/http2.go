@@ -28,8 +28,9 @@ func (p *port) serveHTTP2(served net.Conn) error {
 	c, e := secure.under, secure.under.engine
 	c.http2.Store(true)
 	secure.carrier.Conn = c.Conn // the state of c is not made for a reader beside a writer
+	limitUnsent(c.Conn)          // or a short answer would wait behind megabytes of a long one
 	limits := h2.Limits{Header: e.ReadBufferSize, Read: e.ReadTimeout, Write: writeTimeout, Idle: e.IdleTimeout}
-	h2.Serve(p.server.serving, secure.Conn, limits, p.server.streamWorkers, func(s *h2.Stream) {
+	h2.Serve(p.server.serving, secure.Conn, limits, h2.WorkersOf(c.socket, p.server.streamWorkers), func(s *h2.Stream) {
 		stream := &streamConn{Stream: s, secure: secure.Conn, under: conn{Conn: s, port: p, addr: c.addr, client: c.client}}
 		stream.serve(e)
 	})
@@ -58,6 +59,12 @@ type streamBuffers struct {
 func (s *streamConn) serve(e *engine) {
 	p := s.under.port
 	defer p.server.guardWorker()
+	whole := false
+	defer func() {
+		if !whole { // also after a panic
+			_ = s.Close() // it does not fail
+		}
+	}()
 	b, ok := e.streams.Get().(*streamBuffers)
 	if !ok {
 		b = &streamBuffers{in: bufio.NewReaderSize(nil, e.ReadBufferSize)}
@@ -74,9 +81,7 @@ func (s *streamConn) serve(e *engine) {
 	if p.server.draining.Load() || !p.offersHTTP2() {
 		s.GoAway()
 	}
-	if s.writeResponse(b) != nil {
-		_ = s.Close() // it does not fail
-	}
+	whole = s.writeResponse(b) == nil
 	ctx.Request.Reset()
 	ctx.Response.Reset()
 	e.streams.Put(b)

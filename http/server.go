@@ -66,7 +66,7 @@ type Server struct {
 	serving   context.Context // ends at the same time
 	quit      context.CancelFunc
 
-	streamWorkers *workers.Pool // answer the streams of HTTP/2
+	streamWorkers *workers.Pool // answer the streams of HTTP/2 if their socket has no workers
 
 	unconfirmed atomic.Bool // not all nodes have confirmed the last write or purge
 

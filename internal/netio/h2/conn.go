@@ -1,46 +1,47 @@
-// Package h2 serves HTTP/2 with the server of net/http, for ports that are written for HTTP/1.1.
+// Package h2 serves HTTP/2 for ports that are written for HTTP/1.1.
 //
 // A port sees each [Stream] as a connection with one request of HTTP/1.1. So its own parser
 // and its guards judge the request, and no rule of the port exists twice.
+//
+// Package core has the protocol. This one adds the socket, the timeouts, and one lock for each connection.
 package h2
 
 import (
 	"context"
 	"crypto/tls"
-	"log/slog"
+	"errors"
+	"io"
 	"net"
-	"net/http"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
-	"golang.org/x/time/rate"
+	"golang.org/x/net/http2"
 
-	"github.com/edgecache/edgecache/internal/base/workers"
+	"github.com/edgecache/edgecache/internal/netio/h2/core"
+	"github.com/edgecache/edgecache/internal/netio/socket"
 )
 
 // Protocol is the name of HTTP/2 in ALPN.
 const Protocol = "h2"
 
+// MaxStreams is how many requests a connection may have under way. A stream that the client has
+// reset counts until the port has done with it.
+const MaxStreams = core.MaxStreams
+
 const (
-	// MaxStreams is how many requests a connection may have under way. A stream that the client has
-	// reset counts until the port has done with it.
-	MaxStreams = 128
-	// A connection on which more streams break off than these two allow takes no further ones.
-	resetBurst      = 1000
-	resetsPerSecond = 50
-
-	// The windows bound the bytes of uploads that wait in memory. That of a stream is the smaller
-	// one, so that an upload which the origin does not take leaves room for others.
-	streamWindow = 256 << 10
-	connWindow   = 1 << 20
-	frameSize    = 16 << 10
-
 	// headerSlack lets a head that is too large reach the port, whose refusal names the limit. It
 	// also covers the 32 bytes that HTTP/2 counts for each field, and so for each cookie.
 	headerSlack = 32 << 10
+
+	// While more than mostPending bytes wait for a client, none of its frames is read.
+	mostPending = 2 * core.BatchSize
+
+	linger        = time.Second // for the client to close after GOAWAY
+	mostDiscarded = 1 << 20     // see [conn.shutDown]
 )
+
+var errPreface = errors.New("the preface of HTTP/2 expected")
 
 // Offer returns the configuration of a handshake with HTTP/2 as its first choice, if it has HTTP/1.1.
 func Offer(c *tls.Config) *tls.Config {
@@ -55,106 +56,217 @@ func Offer(c *tls.Config) *tls.Config {
 type Limits struct {
 	Header int           // the bytes of a head that the port takes
 	Read   time.Duration // until the client's preface
-	Write  time.Duration // in which the client must take a frame of a stream, and a batch of the wire
+	Write  time.Duration // in which the client must take a frame of a stream, and a batch of the connection
 	Idle   time.Duration // without a stream
 }
 
-// A conn is one connection. It has a server of its own, because only a whole server can be told to send GOAWAY.
-type conn struct {
-	wire   *wire
-	server http.Server
-	limits Limits
-	pool   *workers.Pool
-	answer func(*Stream)
-	resets *rate.Limiter
+// Workers run jobs that may block. If they begin them in order, as a socket's do, the answers
+// to the requests that came together leave in one write.
+type Workers interface{ Go(job func()) }
 
-	mu      sync.Mutex // protects ended, and lets no stream begin after it is set
-	ended   bool
-	streams sync.WaitGroup
+// WorkersOf returns the workers of a socket, or others if that is nil.
+func WorkersOf(own *socket.Conn, others Workers) Workers {
+	if own == nil {
+		return others
+	}
+	return own
 }
 
-// Serve serves a connection whose handshake has chosen [Protocol], and lets the pool call answer for each stream.
+// A conn is one connection. Its only goroutine reads; streams and writes are jobs of the workers.
+type conn struct {
+	wire     net.Conn
+	limits   Limits
+	workers  Workers
+	answer   func(*Stream)
+	flushJob func()
+
+	mu         sync.Mutex // protects the fields below, and the streams
+	changed    sync.Cond  // a batch has left, or a stream was finished
+	core       *core.Conn
+	unbegun    int  // streams that wait for a worker
+	flushing   bool // a write is under way, or waits for a worker
+	leaving    bool // GOAWAY was sent, and the timer knows
+	closed     bool // no further frame is received or sent
+	quietSince time.Time
+	timer      *time.Timer
+}
+
+// Serve serves a connection whose handshake has chosen [Protocol], and lets the workers call answer for each stream.
 // answer must not panic. Once serving has ended, Serve takes no further streams. It returns when secure is closed,
 // and all calls have returned.
-func Serve(serving context.Context, secure net.Conn, l Limits, pool *workers.Pool, answer func(*Stream)) {
-	c := &conn{wire: newWire(secure, l.Write), limits: l, pool: pool, answer: answer, resets: rate.NewLimiter(resetsPerSecond, resetBurst)}
-	c.server = http.Server{
-		Handler: c, Protocols: new(http.Protocols), DisableGeneralOptionsHandler: true,
-		MaxHeaderBytes: l.Header + headerSlack, ReadHeaderTimeout: l.Read, IdleTimeout: l.Idle,
-		ErrorLog: slog.NewLogLogger(slog.DiscardHandler, slog.LevelDebug), // how a connection ended is the client's affair
-		HTTP2: &http.HTTP2Config{
-			MaxConcurrentStreams: MaxStreams, MaxReadFrameSize: frameSize,
-			MaxReceiveBufferPerStream: streamWindow, MaxReceiveBufferPerConnection: connWindow,
-		},
-	}
-	c.server.Protocols.SetUnencryptedHTTP2(true)                          // TLS lies below the wire
-	_ = c.server.Serve(&listener{next: c.wire, addr: secure.LocalAddr()}) // it returns at the second Accept, and the connection goes on
-	defer context.AfterFunc(serving, c.goAway)()
-	c.wire.send()
+func Serve(serving context.Context, secure net.Conn, l Limits, workers Workers, answer func(*Stream)) {
+	c := &conn{wire: secure, limits: l, workers: workers, answer: answer, quietSince: time.Now()}
+	c.changed.L, c.flushJob = &c.mu, c.flush
+	c.core = core.New(l.Header+headerSlack, c.beginLocked)
 	c.mu.Lock()
-	c.ended = true
+	c.timer = time.AfterFunc(l.Idle, c.closeIfQuiet)
+	c.unlock()
+	defer context.AfterFunc(serving, c.goAway)()
+
+	why := c.read()
+	told := c.endStreams(why)
+	if told {
+		c.shutDown(linger)
+	}
+	if told || why == net.ErrClosed {
+		_, _ = io.CopyN(io.Discard, secure, mostDiscarded)
+	}
+	c.close()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for c.core.Busy() || c.flushing {
+		c.changed.Wait()
+	}
+}
+
+// read returns why the connection ends.
+func (c *conn) read() error {
+	_ = c.wire.SetReadDeadline(time.Now().Add(c.limits.Read)) // the read fails, too
+	preface := make([]byte, len(http2.ClientPreface))
+	if _, err := io.ReadFull(c.wire, preface); err != nil || string(preface) != http2.ClientPreface {
+		return errPreface
+	}
+	frames := core.NewReader(c.wire)
+	err := c.readFrame(frames) // SETTINGS belong to the preface
+	for _ = c.wire.SetReadDeadline(time.Time{}); err == nil; {
+		err = c.readFrame(frames)
+	}
+	return err
+}
+
+func (c *conn) readFrame(frames core.Reader) error {
+	frame, err := frames.Next()
+	if err != nil {
+		return err
+	}
+	c.mu.Lock()
+	defer c.unlock()
+	for !c.closed && c.core.Pending() > mostPending {
+		c.flushSoonLocked()
+		c.changed.Wait()
+	}
+	if c.closed {
+		return net.ErrClosed
+	}
+	return c.core.Receive(frame)
+}
+
+func (c *conn) beginLocked(s *core.Stream) {
+	c.unbegun++
+	c.workers.Go(newStream(c, s).serve)
+}
+
+// finish takes a stream back from the port. The last of the streams that came together writes for all.
+func (c *conn) finish(s *core.Stream) {
+	c.mu.Lock()
+	if s.Finish(); !c.core.Busy() {
+		c.quietSince = time.Now()
+		c.changed.Broadcast()
+	}
+	writes := c.unbegun == 0 && !c.flushing
+	c.flushing = c.flushing || writes
+	if c.unlock(); writes {
+		c.flush()
+	}
+}
+
+// unlock acts on what the core has done meanwhile, and unlocks.
+func (c *conn) unlock() {
+	if c.core.Away() && !c.leaving && !c.closed {
+		c.leaving = true
+		c.timer.Reset(linger)
+	}
+	c.flushSoonLocked()
 	c.mu.Unlock()
-	c.streams.Wait()
+}
+
+func (c *conn) flushSoonLocked() {
+	if c.core.Pending() > 0 && !c.flushing && !c.closed {
+		c.flushing = true
+		c.workers.Go(c.flushJob)
+	}
+}
+
+// flush writes one batch. The next is a job of its own, so other connections get their turns.
+func (c *conn) flush() {
+	c.mu.Lock()
+	batch := c.core.Take()
+	c.mu.Unlock()
+	if batch != nil {
+		_ = c.wire.SetWriteDeadline(time.Now().Add(c.limits.Write)) // the write fails, too
+		if _, err := c.wire.Write(batch.Bytes); err != nil {
+			c.close()
+		}
+		batch.Release()
+	}
+	c.mu.Lock()
+	defer c.unlock()
+	c.flushing = false
+	c.changed.Broadcast()
 }
 
 // goAway tells the client to send further requests on another connection. It does not wait.
 func (c *conn) goAway() {
-	now, cancel := context.WithCancel(context.Background())
-	cancel()
-	_ = c.server.Shutdown(now) // the error says that streams go on
+	c.mu.Lock()
+	defer c.unlock()
+	c.core.GoAway()
 }
 
-// ServeHTTP resets the stream unless its answer is whole, so that the client cannot take half for all.
-func (c *conn) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if strings.ContainsAny(r.Method, " \t") || strings.ContainsAny(r.RequestURI, " \t") { // the request line would have other parts
-		http.Error(w, "edgecache: a method and a path without spaces expected", http.StatusBadRequest)
-		return
+// closeIfQuiet sends GOAWAY after the idle time, and closes a while after GOAWAY and the last stream.
+func (c *conn) closeIfQuiet() {
+	c.mu.Lock()
+	patience, closes := c.limits.Idle, false
+	if c.leaving {
+		patience = linger
 	}
-	if r.Context().Err() == nil && c.answerWhole(newStream(c, w, r)) {
-		return
+	switch quiet := time.Since(c.quietSince); {
+	case c.closed:
+	case c.core.Busy(), c.leaving && c.flushing && quiet < 2*c.limits.Write: // the last answer may be in the second batch
+		c.timer.Reset(patience)
+	case quiet < patience:
+		c.timer.Reset(patience - quiet)
+	case c.leaving:
+		closes = true
+	default:
+		c.core.GoAway()
 	}
-	if !c.resets.Allow() {
-		c.goAway()
+	if c.unlock(); closes {
+		c.shutDown(c.limits.Write)
 	}
-	panic(http.ErrAbortHandler)
 }
 
-func (c *conn) answerWhole(s *Stream) bool {
-	if !c.begin() {
-		return false
-	}
-	defer c.streams.Done()
-	var answering sync.WaitGroup
-	answering.Add(1)
-	c.pool.Go(func() { // the goroutine of net/http is new, and would have to grow its stack
-		defer answering.Done()
-		c.answer(s)
-	})
-	answering.Wait()
-	return s.end()
-}
-
-func (c *conn) begin() bool {
+// endStreams reports whether the client is told why. It then waits until that has left.
+func (c *conn) endStreams(why error) (told bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.ended {
-		c.streams.Add(1)
+	told, c.quietSince = c.core.Close(why), time.Now()
+	for c.flushSoonLocked(); told && c.flushing; {
+		c.changed.Wait()
 	}
-	return !c.ended
+	return told
 }
 
-// A listener has one connection.
-type listener struct {
-	next net.Conn
-	addr net.Addr
-}
-
-func (l *listener) Accept() (c net.Conn, err error) {
-	if c, l.next = l.next, nil; c == nil {
-		return nil, net.ErrClosed
+// shutDown gives the client some time to close first, while its frames are discarded. At a closed
+// socket, they would make the kernel drop what it has yet to send, such as the end of a download.
+func (c *conn) shutDown(patience time.Duration) {
+	c.markClosed()
+	if half, ok := c.wire.(interface{ CloseWrite() error }); ok {
+		_ = half.CloseWrite() // the client may be gone
 	}
-	return c, nil
+	_ = c.wire.SetReadDeadline(time.Now().Add(patience)) // the read fails, too
 }
 
-func (l *listener) Close() error   { return nil }
-func (l *listener) Addr() net.Addr { return l.addr }
+// close makes a read or a write that is under way fail.
+func (c *conn) close() {
+	c.markClosed()
+	_ = c.wire.Close() // it may be closed already
+}
+
+func (c *conn) markClosed() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.closed = true
+	c.core.Close(nil)
+	c.timer.Stop()
+	c.changed.Broadcast()
+}

@@ -41,7 +41,8 @@ type client struct {
 
 	// These may be read after synctest.Wait.
 	replies map[uint32]*reply
-	away    bool // GOAWAY has come
+	away    bool          // GOAWAY has come
+	why     http2.ErrCode // of the last one
 }
 
 type reply struct {
@@ -53,12 +54,16 @@ type reply struct {
 func poolOf(t *testing.T) *workers.Pool { return workers.New(new(sync.WaitGroup), t.Context().Done()) }
 
 func connect(t *testing.T, answer func(*h2.Stream), settings ...http2.Setting) *client {
+	return connectTo(t, func(serving context.Context, far net.Conn) { h2.Serve(serving, far, limits, poolOf(t), answer) }, settings...)
+}
+
+func connectTo(t *testing.T, serve func(context.Context, net.Conn), settings ...http2.Setting) *client {
 	near, far := net.Pipe()
 	serving, stop := context.WithCancel(context.Background())
 	c := &client{Framer: http2.NewFramer(near, near), conn: near, stop: stop, replies: map[uint32]*reply{}}
 	c.encoder, c.ReadMetaHeaders = hpack.NewEncoder(&c.block), hpack.NewDecoder(4096, nil)
 	go func() {
-		h2.Serve(serving, far, limits, poolOf(t), answer)
+		serve(serving, far)
 		c.served.Store(true)
 	}()
 	go c.listen()
@@ -87,7 +92,7 @@ func (c *client) listen() {
 		case *http2.RSTStreamFrame:
 			r.reset = r.reset || !r.end
 		case *http2.GoAwayFrame:
-			c.away = true
+			c.away, c.why = true, f.ErrCode
 		}
 	}
 }
@@ -102,15 +107,20 @@ func (c *client) reply(id uint32) *reply {
 // open begins a stream with a request such as "GET /a", and fields such as "accept: */*".
 func (c *client) open(request string, end bool, fields ...string) uint32 {
 	method, path, _ := strings.Cut(request, " ")
+	block := c.encode(slices.Concat([]string{":method: " + method, ":path: " + path, ":scheme: https", ":authority: shop.example"}, fields))
+	c.last = (c.last + 1) | 1
+	_ = c.WriteHeaders(http2.HeadersFrameParam{StreamID: c.last, BlockFragment: block, EndHeaders: true, EndStream: end})
+	synctest.Wait()
+	return c.last
+}
+
+func (c *client) encode(fields []string) []byte {
 	c.block.Reset()
-	for _, field := range slices.Concat([]string{":method: " + method, ":path: " + path, ":scheme: https", ":authority: shop.example"}, fields) {
+	for _, field := range fields {
 		name, value, _ := strings.Cut(field, ": ")
 		_ = c.encoder.WriteField(hpack.HeaderField{Name: name, Value: value})
 	}
-	c.last = (c.last + 1) | 1
-	_ = c.WriteHeaders(http2.HeadersFrameParam{StreamID: c.last, BlockFragment: c.block.Bytes(), EndHeaders: true, EndStream: end})
-	synctest.Wait()
-	return c.last
+	return c.block.Bytes()
 }
 
 func (c *client) get(fields ...string) *reply { return c.reply(c.open("GET /", true, fields...)) }
@@ -232,6 +242,83 @@ func TestASpaceCannotMoveThePartsOfTheRequestLine(t *testing.T) {
 		}
 		if r := c.get("a: b\r\nAuthorization: c"); !r.reset {
 			t.Errorf("with a line end in a value: %+v", r)
+		}
+	})
+}
+
+func TestWhatIsPendingLeavesBeforeTheConnectionEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := connect(t, func(s *h2.Stream) { _, _ = io.Copy(io.Discard, s) })
+		c.deaf.Store(true)
+		_ = c.WritePing(false, [8]byte{1}) // the last frame that the client reads for now
+		synctest.Wait()
+		_ = c.WritePing(false, [8]byte{2}) // its answer blocks the wire
+		synctest.Wait()
+		_ = c.WriteWindowUpdate(7, 1) // for a stream that never began, which ends the connection
+		time.Sleep(limits.Write / 2)
+		c.deaf.Store(false)
+		if c.listen(); !c.away {
+			t.Error("the client has not heard why the connection ends")
+		}
+	})
+}
+
+func TestAClientThatReadsNothingIsNotRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var answered atomic.Int32
+		c := connect(t, func(s *h2.Stream) {
+			answered.Add(1)
+			says("HTTP/1.1 204 No Content\r\nSet-Cookie: " + strings.Repeat("a", 4<<10) + "\r\n\r\n")(s)
+		})
+		c.deaf.Store(true)
+		for range 100 {
+			c.open("GET /", true)
+		}
+		if answered.Load() > 40 || !c.served.Load() {
+			t.Errorf("%d heads have waited for the client; Serve has returned: %v", answered.Load(), c.served.Load())
+		}
+	})
+}
+
+func TestAFloodEndsItsConnectionAndItsStreams(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := connect(t, func(s *h2.Stream) { <-s.Context().Done() })
+		c.get()
+		for range 1010 {
+			_ = c.WritePing(false, [8]byte{})
+		}
+		time.Sleep(2 * time.Second)
+		if synctest.Wait(); c.why != http2.ErrCodeEnhanceYourCalm || !c.served.Load() {
+			t.Errorf("GOAWAY has said %v; Serve has returned: %v", c.why, c.served.Load())
+		}
+	})
+}
+
+// The kernel may still hold the end of a download, which a frame to a closed socket would discard.
+func TestAfterItsLastAnswerAConnectionWaitsForTheClientToClose(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := connect(t, says(ok))
+		c.get()
+		c.stop()
+		for range 3 {
+			time.Sleep(limits.Write / 4)
+			if err := c.WriteWindowUpdate(0, 1); err != nil {
+				t.Fatal(err)
+			}
+		}
+		time.Sleep(limits.Write / 2)
+		if synctest.Wait(); !c.served.Load() {
+			t.Error("the client keeps the connection for ever")
+		}
+	})
+}
+
+func TestAHeadFarBeyondTheLimitGets431(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := connect(t, says(ok))
+		field := "a: " + strings.Repeat("a", 3000)
+		if r := c.get(slices.Repeat([]string{field}, 20)...); !slices.Equal(r.header[":status"], []string{"431"}) || string(c.get(field).body) != "ok" {
+			t.Errorf("%+v, and then %+v", r, c.reply(c.last))
 		}
 	})
 }

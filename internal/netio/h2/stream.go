@@ -2,26 +2,28 @@ package h2
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
+	"os"
+	"slices"
+	"strconv"
 	"sync"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/netio/h2/core"
 )
+
+const lastChunk = "0\r\n"
 
 // A Stream is one request and its answer. It implements [net.Conn], until the function that got it returns.
 //
 // Read returns the request as HTTP/1.1. Write takes the answer as HTTP/1.1, with two differences: the first
 // call must have the whole head, and the body has no chunks, since it ends with the stream.
-// "100 Continue" is sent when the body of the request is first read.
-//
-// The deadlines of net/http end a stream even while nobody waits for the client. So they are
-// in force only during a Read or a Write.
+// "100 Continue" is sent when the body of the request is first read. One goroutine may read while another writes.
 type Stream struct {
-	conn    *conn
-	w       http.ResponseWriter
-	r       *http.Request
-	control http.ResponseController
+	conn *conn
 
 	// These belong to the reader.
 	asked   bool   // the head was made
@@ -29,24 +31,62 @@ type Stream struct {
 	unread  []byte // of the head or a chunk
 	chunk   []byte // the memory of the last one
 
-	// These belong to the writer.
-	answered bool          // the head was written
-	unsent   int64         // of the body; -1: its length is not known
-	patience time.Duration // for each frame
-	allowed  time.Time     // when the deadline for writing was set; zero: there is none
+	patience time.Duration // for each frame; it belongs to the writer
 
-	mu      sync.Mutex // protects the fields below, and control from use after the end
+	// The connection's lock protects these.
+	core    *core.Stream
+	changed sync.Cond
 	readBy  time.Time
-	reading bool
-	closed  bool
+	ctx     context.Context // nil: nobody has asked for it
+	cancel  context.CancelFunc
 }
 
-func newStream(c *conn, w http.ResponseWriter, r *http.Request) *Stream {
-	return &Stream{conn: c, w: w, r: r, control: *http.NewResponseController(w), patience: c.limits.Write}
+func newStream(c *conn, of *core.Stream) *Stream {
+	s := &Stream{conn: c, core: of, chunked: of.Unsized, patience: c.limits.Write}
+	s.changed.L, of.Watcher = &c.mu, (*watcher)(s)
+	return s
 }
 
-// Context ends when the client resets the stream, or the connection ends.
-func (s *Stream) Context() context.Context { return s.r.Context() }
+// A watcher is a stream as the core sees it, which holds the lock.
+type watcher Stream
+
+func (w *watcher) Changed() {
+	if w.changed.Broadcast(); w.cancel != nil && w.core.Err() != nil {
+		w.cancel()
+	}
+}
+
+func (s *Stream) serve() {
+	c := s.conn
+	defer c.finish(s.core)
+	c.mu.Lock()
+	c.unbegun--
+	reset := s.core.Err() != nil
+	c.mu.Unlock()
+	switch {
+	case reset:
+	case s.core.Refusal != nil:
+		s.refuse(s.core.Refusal)
+	default:
+		c.answer(s)
+	}
+}
+
+func (s *Stream) refuse(why *core.Refusal) {
+	const answer = "HTTP/1.1 %d \r\nDate: %s\r\nContent-Type: text/plain; charset=utf-8\r\n\r\nedgecache: %s\n"
+	_, _ = fmt.Fprintf(s, answer, why.Status, time.Now().UTC().Format(http.TimeFormat), why.Reason) // the client may be gone
+}
+
+// Context ends when the stream does, for example because the client has reset it.
+func (s *Stream) Context() context.Context {
+	s.conn.mu.Lock()
+	defer s.conn.mu.Unlock()
+	if s.ctx == nil {
+		s.ctx, s.cancel = context.WithCancel(context.Background())
+		s.core.Watcher.Changed()
+	}
+	return s.ctx
+}
 
 // GoAway makes the connection end after the streams that it has.
 func (s *Stream) GoAway() { s.conn.goAway() }
@@ -55,9 +95,9 @@ func (s *Stream) GoAway() { s.conn.goAway() }
 func (s *Stream) Read(b []byte) (n int, err error) {
 	switch {
 	case !s.asked:
-		s.asked = true
-		s.unread, err = s.appendRequest(b[:0:len(b)])
-	case len(s.unread) > 0:
+		s.unread, err = s.readHead()
+		s.asked = err == nil
+	case len(s.unread) > 0 || len(b) == 0:
 	case s.chunked:
 		s.unread, err = s.readChunk(b)
 	default:
@@ -68,11 +108,10 @@ func (s *Stream) Read(b []byte) (n int, err error) {
 	return n, err
 }
 
-// appendRequest appends the head, and perhaps the first chunk.
-func (s *Stream) appendRequest(dst []byte) (_ []byte, err error) {
+// readHead returns the head, and perhaps the first chunk.
+func (s *Stream) readHead() (head []byte, err error) {
 	var first []byte
-	s.chunked = s.r.ContentLength < 0
-	if reads := s.r.Method == http.MethodGet || s.r.Method == http.MethodHead; reads && s.chunked {
+	if reads := s.core.Method == http.MethodGet || s.core.Method == http.MethodHead; reads && s.chunked {
 		// Some clients end every request with an empty frame, which is no body.
 		if first, err = s.readChunk(make([]byte, 1)); err != nil {
 			return nil, err
@@ -81,96 +120,89 @@ func (s *Stream) appendRequest(dst []byte) (_ []byte, err error) {
 			first = nil
 		}
 	}
-	return append(appendRequestHead(dst, s.r, s.chunked || first != nil), first...), nil
+	if head = s.core.Head; s.chunked || first != nil {
+		head = append(head, "Transfer-Encoding: chunked\r\n"...)
+	}
+	return append(append(head, "\r\n"...), first...), nil
 }
 
 // readChunk returns the next part of the body with its frame. It overwrites buffer.
 func (s *Stream) readChunk(buffer []byte) ([]byte, error) {
-	n, err := s.readBody(buffer)
-	if err != nil && err != io.EOF {
+	switch n, err := s.readBody(buffer); err {
+	case nil:
+		s.chunk = strconv.AppendInt(slices.Grow(s.chunk[:0], n+16), int64(n), 16)
+		s.chunk = append(append(s.chunk, "\r\n"...), buffer[:n]...)
+	case io.EOF:
+		s.chunked, s.chunk = false, append(append(s.chunk[:0], lastChunk...), s.core.Trailers...)
+	default:
 		return nil, err
 	}
-	s.chunk = appendChunk(s.chunk[:0], buffer[:n])
-	if err == io.EOF {
-		s.chunked, s.chunk = false, appendLastChunk(s.chunk, s.r.Trailer)
-	}
-	return s.chunk, nil
+	return append(s.chunk, "\r\n"...), nil
 }
 
 func (s *Stream) readBody(b []byte) (int, error) {
-	if !s.setReading(true) {
-		return 0, net.ErrClosed
+	s.conn.mu.Lock()
+	defer s.conn.unlock()
+	for s.readBy.IsZero() || time.Until(s.readBy) > 0 {
+		if n, err := s.core.TryRead(b); n > 0 || err != nil {
+			return n, err
+		}
+		s.waitLocked(s.readBy)
 	}
-	defer s.setReading(false)
-	return s.r.Body.Read(b)
+	return 0, os.ErrDeadlineExceeded
 }
 
-// setReading reports whether the stream is open.
-func (s *Stream) setReading(reading bool) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.reading = reading
-	s.applyReadDeadlineLocked()
-	return !s.closed
+// waitLocked waits for a change, or until a deadline, which may be zero.
+func (s *Stream) waitLocked(deadline time.Time) {
+	if s.conn.flushSoonLocked(); !deadline.IsZero() {
+		defer time.AfterFunc(time.Until(deadline), s.wake).Stop()
+	}
+	s.changed.Wait()
 }
 
-func (s *Stream) applyReadDeadlineLocked() {
-	switch {
-	case s.closed:
-	case s.reading:
-		_ = s.control.SetReadDeadline(s.readBy) // HTTP/2 supports it
-	default:
-		_ = s.control.SetReadDeadline(time.Time{})
-	}
+func (s *Stream) wake() {
+	s.conn.mu.Lock()
+	defer s.conn.mu.Unlock()
+	s.changed.Broadcast()
 }
 
 // SetReadDeadline implements [net.Conn].
 func (s *Stream) SetReadDeadline(t time.Time) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.readBy = t; s.reading {
-		s.applyReadDeadlineLocked()
-	}
+	s.conn.mu.Lock()
+	defer s.conn.mu.Unlock()
+	s.readBy = t
+	s.changed.Broadcast()
 	return nil
 }
 
 // Write implements [net.Conn]. It sends at once, except that the end of a body waits for the end of the stream.
 func (s *Stream) Write(b []byte) (int, error) {
-	if err := s.Context().Err(); err != nil {
+	s.conn.mu.Lock()
+	defer s.conn.mu.Unlock()
+	s.core.Send(b)
+	err := s.awaitSentLocked()
+	if err != nil || !s.core.Complete() {
+		s.conn.flushSoonLocked()
+	}
+	if err != nil {
 		return 0, err
 	}
-	body := b
-	if !s.answered {
-		s.answered = true
-		body, s.unsent = writeHead(s.w, b, s.r.Method)
-	}
-	for len(body) > 0 && s.unsent != 0 {
-		s.allowFrame()
-		n, err := s.w.Write(body[:min(len(body), frameSize)])
-		if err != nil {
-			return 0, err
-		}
-		if body = body[n:]; s.unsent > 0 {
-			s.unsent = max(s.unsent-int64(n), 0)
-		}
-	}
-	if s.unsent == 0 {
-		return len(b), nil
-	}
-	err := s.control.Flush()
-	if !s.allowed.IsZero() {
-		s.allowed = time.Time{}
-		_ = s.control.SetWriteDeadline(time.Time{}) // HTTP/2 supports it
-	}
-	return len(b), err
+	return len(b), nil
 }
 
-// allowFrame gives the client its time for the next frame, unless that would move the deadline by little.
-func (s *Stream) allowFrame() {
-	if now := time.Now(); now.Sub(s.allowed) > s.patience/32 {
-		s.allowed = now
-		_ = s.control.SetWriteDeadline(now.Add(s.patience)) // HTTP/2 supports it
+// awaitSentLocked resets the stream after a period of its patience in which the client has taken less than a frame.
+func (s *Stream) awaitSentLocked() error {
+	for s.core.Queued() > 0 {
+		goal, deadline := max(s.core.Queued()-core.FrameSize, 0), time.Now().Add(s.patience)
+		for s.core.Queued() > 0 && time.Until(deadline) > 0 {
+			s.waitLocked(deadline)
+		}
+		if s.core.Queued() > goal {
+			s.core.Reset()
+			return os.ErrDeadlineExceeded
+		}
 	}
+	return s.core.Err()
 }
 
 // SetWriteDeadline gives the client the time from now until t for each frame, and not for a whole Write:
@@ -188,22 +220,10 @@ func (s *Stream) SetDeadline(t time.Time) error {
 
 // Close resets the stream, so the client sees an error. A whole answer needs no Close.
 func (s *Stream) Close() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if !s.closed {
-		s.closed = true
-		_ = s.control.SetWriteDeadline(time.Unix(1, 0)) // this resets it from any goroutine
-	}
+	s.conn.mu.Lock()
+	defer s.conn.unlock()
+	s.core.Reset()
 	return nil
-}
-
-// end reports whether the answer is whole, and the client still there.
-func (s *Stream) end() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	whole := !s.closed && s.answered && s.unsent <= 0
-	s.closed = true
-	return whole && s.Context().Err() == nil
 }
 
 // LocalAddr implements [net.Conn].

@@ -86,7 +86,7 @@ func TestTheDeadlineForReadingCountsOnlyWhileThePortReads(t *testing.T) {
 
 func TestTheClientGetsTheFieldsThatThePortWrote(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := connect(t, says("HTTP/1.1 404 Not Found\r\ndate: then\r\nSet-Cookie: a=1\r\nSet-Cookie: b=2\r\nEmpty: \r\n"+
+		c := connect(t, says("HTTP/1.1 404 Not Found\r\ndate: then\r\nSet-Cookie: a=1\r\nSet-Cookie: b=2\r\nEmpty: \r\nNo Token: a\r\nNul: \x00\r\n"+
 			"Connection: close\r\nKeep-Alive: 5\r\nTransfer-Encoding: chunked\r\n\r\n<html>"))
 		want := &reply{http.Header{":status": {"404"}, "date": {"then"}, "set-cookie": {"a=1", "b=2"}, "empty": {""}}, []byte("<html>"), true, false}
 		if got := c.get(); !reflect.DeepEqual(got, want) || c.away {
@@ -99,6 +99,7 @@ func TestAnAnswerThatIsNotWholeResetsItsStream(t *testing.T) {
 	for name, answer := range map[string]func(*h2.Stream){
 		"none":      func(*h2.Stream) {},
 		"too short": says(strings.TrimSuffix(ok, "k")),
+		"too long":  says(ok + "!"),
 		"closed": func(s *h2.Stream) {
 			says("HTTP/1.1 200 OK\r\n\r\nhalf")(s)
 			s.Close()
@@ -179,6 +180,20 @@ func TestAClientThatReadsNothingLosesItsConnection(t *testing.T) {
 		time.Sleep(limits.Write + time.Second)
 		if synctest.Wait(); !c.served.Load() || sent > 256<<10 {
 			t.Errorf("Serve has returned: %v; the connection has taken %d bytes", c.served.Load(), sent)
+		}
+	})
+}
+
+func TestAWindowThatOpensByteByByteDoesNotKeepAStream(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := connect(t, says("HTTP/1.1 200 OK\r\n\r\n"+strings.Repeat("a", 1000)), http2.Setting{ID: http2.SettingInitialWindowSize})
+		r := c.get()
+		for range 5 {
+			time.Sleep(7 * time.Second)
+			_ = c.WriteWindowUpdate(c.last, 1)
+		}
+		if synctest.Wait(); !r.reset || len(r.body) != 4 {
+			t.Errorf("%+v", r)
 		}
 	})
 }

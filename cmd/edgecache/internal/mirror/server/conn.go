@@ -49,6 +49,7 @@ type conn struct {
 	endless atomic.Bool // it sends an event stream, or is a WebSocket
 
 	isStream          bool      // it is one stream of a connection with HTTP/2
+	stripe            uint8     // of that connection; see [stripes]
 	awaiting          bool      // it is parked, or looks for the first byte of a request
 	listenTLS         security  // with which it began
 	readSet, writeSet time.Time // the deadlines that are in force

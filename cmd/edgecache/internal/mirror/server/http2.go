@@ -2,6 +2,7 @@ package server
 
 import (
 	"crypto/tls"
+	"math/rand/v2"
 	"net/http"
 	"slices"
 	"time"
@@ -38,7 +39,8 @@ func (c *conn) serveHTTP2(secure *tls.Conn) {
 	c.setup = c.server.setup.Load()
 	_ = c.raw.SetDeadline(time.Time{}) // the next read fails, too
 	limits := h2.Limits{Header: c.limits.MirrorHeader, Read: c.limits.Read, Write: c.writePatience(), Idle: c.limits.Idle}
-	h2.Serve(c.server.serving, secure, limits, c.port.workers, func(stream *h2.Stream) {
+	c.stripe = rand.N[uint8](stripes)
+	h2.Serve(c.server.serving, secure, limits, h2.WorkersOf(c.socket, c.port.workers), func(stream *h2.Stream) {
 		if c.server.draining.Load() || c.outdated(host) {
 			stream.GoAway()
 		}
@@ -57,7 +59,7 @@ func (c *conn) outdated(host string) bool {
 }
 
 func (c *conn) forStream(stream *h2.Stream) *conn {
-	s := &conn{port: c.port, server: c.server, listenTLS: c.listenTLS, limits: c.limits, raw: stream, isStream: true}
+	s := &conn{port: c.port, server: c.server, listenTLS: c.listenTLS, limits: c.limits, raw: stream, isStream: true, stripe: c.stripe}
 	s.source = source{stream, s}
 	s.wire = &s.source // it differs from raw, as with TLS
 	s.guest = c.guest.Stream(stream, &s.shown)

@@ -144,15 +144,15 @@ type Server struct {
 	running sync.WaitGroup // counts conns and workers
 	workers *workers.Pool
 
-	mu      sync.Mutex // protects the fields below
-	conns   map[*conn]struct{}
-	streams map[*conn]struct{} // of HTTP/2; their connections may be those of another server
-	closed  bool
+	// Nothing joins running once closed is set. It is read under the lock of a set, and Close takes each before it waits.
+	closed  atomic.Bool
+	conns   connSet
+	streams [stripes]connSet // of HTTP/2; their connections may be those of another server
 }
 
 // New returns the server for the registry with this name.
 func New(name string, d door.Mirror, to Setup, log *slog.Logger) *Server {
-	s := &Server{name: name, path: mirrorsPath + name, door: d, log: log, conns: map[*conn]struct{}{}, streams: map[*conn]struct{}{}}
+	s := &Server{name: name, path: mirrorsPath + name, door: d, log: log}
 	s.headers.seed = maphash.MakeSeed()
 	s.base, s.stop = context.WithCancel(context.Background())
 	s.serving, s.quit = context.WithCancel(s.base)
@@ -230,66 +230,19 @@ func (s *Server) Unmatched() []registry.Unmatched {
 	return list
 }
 
-// add takes a connection until remove is called, unless the server is closed.
-func (s *Server) add(c *conn) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if !s.closed {
-		s.setOf(c)[c] = struct{}{}
-		s.running.Add(1)
-	}
-	return !s.closed
-}
-
-func (s *Server) setOf(c *conn) map[*conn]struct{} {
-	if c.isStream {
-		return s.streams
-	}
-	return s.conns
-}
-
-// allLocked yields the connections and the streams.
-func (s *Server) allLocked(yield func(*conn) bool) {
-	for _, set := range [...]map[*conn]struct{}{s.conns, s.streams} {
-		for c := range set {
-			if !yield(c) {
-				return
-			}
-		}
-	}
-}
-
 // start runs a fetch in the background, unless the server is closed.
 func (s *Server) start(fetch func()) bool {
-	s.mu.Lock()
-	closed := s.closed
+	s.conns.mu.Lock()
+	closed := s.closed.Load()
 	if !closed {
 		s.running.Add(1)
 	}
-	s.mu.Unlock()
+	s.conns.mu.Unlock()
 	if !closed {
 		defer s.running.Done()
 		s.workers.Go(fetch)
 	}
 	return !closed
-}
-
-func (s *Server) remove(c *conn) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	delete(s.setOf(c), c)
-	s.running.Done()
-}
-
-func (s *Server) busy() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for c := range s.allLocked {
-		if !c.idle.Load() && !c.endless.Load() {
-			return true
-		}
-	}
-	return s.lingering.Load() > 0
 }
 
 // stopServing closes the idle connections, and the others after their answers.
@@ -301,9 +254,7 @@ func (s *Server) stopServing() {
 
 // Close gives the mirror's requests a second to finish, and waits until its connections have ended.
 func (s *Server) Close() {
-	s.mu.Lock()
-	s.closed = true
-	s.mu.Unlock()
+	s.closed.Store(true)
 	s.stopServing()
 	late := time.AfterFunc(grace, func() {
 		s.stop()
@@ -313,14 +264,4 @@ func (s *Server) Close() {
 	late.Stop()
 	s.stop()
 	s.setup.Load().retire()
-}
-
-func (s *Server) closeConns(busyToo bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for c := range s.allLocked {
-		if busyToo || c.idle.Load() {
-			_ = c.raw.Close() // its goroutine notices that
-		}
-	}
 }

@@ -58,9 +58,7 @@ func (s *Server) Stats() Stats {
 	for i, name := range Reasons {
 		all.Passed[name] = n.passed[i].Load()
 	}
-	s.mu.Lock()
-	all.Connections = len(s.conns)
-	s.mu.Unlock()
+	all.Connections = s.conns.size()
 	s.headers.report(&all)
 	all.StrangerBanned = s.setup.Load().hasStranger && s.stranger.Banned()
 	return all
