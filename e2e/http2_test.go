@@ -211,3 +211,24 @@ func TestH2loadLosesNoRequest(t *testing.T) {
 		}
 	}
 }
+
+func TestH2specFindsNoFault(t *testing.T) {
+	testkit.FurtherVersion(t, "h2spec")
+	h2spec := testkit.Installed(t, "h2spec", "bin/h2spec")
+	t.Parallel()
+	cert, port := testkit.NewAuthority(t, "ca").Issue(t, "localhost"), testkit.Ports(t, 1)[0]
+	origin := testkit.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body)
+		time.Sleep(100 * time.Millisecond) // some cases expect that a stream outlasts their next frame
+		_, _ = io.WriteString(w, "0123456789")
+	}))
+	n := testkit.NewNode(t, program, testkit.Address(t), testkit.Address(t))
+	n.Configure(fmt.Sprintf("http: {listen: %q, drain: 0s}\nregistries:\n"+
+		"  - {name: app, type: http, address: %q, listen: \"127.0.0.1:%s\", listen_tls: {cert: %q, key: %q}, http2: true}\n", n.Data, origin.URL, port, cert.CertFile, cert.KeyFile))
+	n.Start()
+	n.AwaitOK("http://" + n.Admin + "/readyz")
+	out, err := exec.CommandContext(t.Context(), h2spec, "--tls", "--insecure", "--strict", "--timeout", "10", "--host", "127.0.0.1", "--port", port).CombinedOutput()
+	if _, failures, _ := bytes.Cut(out, []byte("Failures:")); err != nil || !bytes.Contains(out, []byte(" passed, 0 skipped, 0 failed")) {
+		t.Errorf("h2spec: %v\n%s\n%s", err, failures, out[max(0, len(out)-200):])
+	}
+}
