@@ -55,7 +55,7 @@ func (c *conn) passUnlessFailing(why mirror.Reason, note func(*http.Response)) (
 	c.setup.shared.Pace(exchange, c.guest.ClientIP(), false)
 	request := c.passed() // from here on, only the timer reads the request
 	stop := c.watchSilence(allowed, why, abort)
-	resp, err := c.sendToOrigin(exchange, request)
+	resp, err := c.sendOrTry(exchange, request)
 	spare := stop()
 	if err == nil {
 		defer resp.Body.Close()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
@@ -23,6 +24,8 @@ const headStart = time.Second
 
 // A siteSilence is what the reads of a web site have shown since the origin's last answer.
 type siteSilence struct {
+	passing atomic.Bool // a request is under way as a try, see [conn.sendOrTry]; any mirror has these
+
 	mu        sync.Mutex // protects the fields below
 	confirmed time.Time  // when a public page has last failed to come
 	replaced  time.Time  // when a copy last stood in for a page
@@ -91,7 +94,8 @@ func (c *conn) watchSilence(ctx context.Context, why mirror.Reason, abort func()
 	cache := c.setup.cache
 	w := passWait{meter: cache.Silence(c.setup.Name), now: cache.Time, began: cache.Time()}
 	// An aborted request cannot show that the origin is back. If those that wait only briefly kept the
-	// silence from lapsing, an origin that has come back slower would never be heard again.
+	// silence from lapsing, an origin that has come back slower would never be heard again. So in a
+	// silence only the tries count, see [conn.sendOrTry].
 	counts := w.meter.Length(w.began) < silence.Patience
 	call := w.meter.Begin(w.began)
 	waiting, cancel := context.WithCancel(ctx)
