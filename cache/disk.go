@@ -30,8 +30,9 @@ type disk struct {
 
 	refresher *refresher
 	store     Store
-	bodies    *bodies.Store           // the files beside the store
-	isSurplus func(registry.Key) bool // see homes.yieldLocked
+	bodies    *bodies.Store               // the files beside the store
+	isSurplus func(registry.Key) bool     // see homes.yieldLocked
+	leavesOut func(*registry.Stored) bool // see homes.staysInMemory
 
 	wake    chan struct{}  // holds one value: there is something to write
 	drained chan struct{}  // holds one value: changes were dropped or evicted, and now there is room
@@ -87,6 +88,7 @@ func newDisk(c *core, r *refresher, s Store) *disk {
 	d.responseReads, d.detours = make(chan struct{}, maxResponseReads), make(chan struct{}, maxDetours)
 	c.mem.evicted = &evictedSince{seed: maphash.MakeSeed()}
 	d.isSurplus = func(registry.Key) bool { return false }
+	d.leavesOut = func(*registry.Stored) bool { return false }
 	d.readers = workers.New(&d.running, c.ctx.Done())
 	return d
 }

@@ -2,6 +2,7 @@ package cache
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/bodies"
@@ -14,6 +15,7 @@ import (
 
 // writeBatch writes the files of a batch, and then its records.
 func (d *disk) writeBatch(b *batch) error {
+	b.put = slices.DeleteFunc(b.put, d.leavesOut)
 	for _, s := range b.put {
 		if !d.mayFile(s.Key, s.Record) {
 			continue

@@ -48,6 +48,7 @@ type homes struct {
 	seed     maphash.Seed // of this member's Announcement.Disk
 	tickets  uint64
 	surplus  placement.Set
+	borrowed placement.Set // in an outage, and without free room
 	homeless placement.Set // a home has declined these
 }
 
@@ -59,6 +60,8 @@ type homePlan struct {
 	cancel context.CancelFunc
 
 	lanes      map[laneKey]*offerLane
+	yielded    surplusBytes
+	logged     bool // the log has told of its start
 	surveyed   bool
 	overflowed bool // a response has found no room in the queues, so another survey is due
 	gaveUp     bool // a home has put a response off for too long, so another survey is due some time
@@ -69,10 +72,11 @@ func newHomes(ms *mirrors) *homes {
 	if !ok || ms.disk == nil {
 		return nil
 	}
-	h := &homes{mirrors: ms, cluster: cluster, seed: maphash.MakeSeed(), plan: &homePlan{cancel: func() {}}, surplus: placement.Set{}, homeless: placement.Set{}}
+	h := &homes{mirrors: ms, cluster: cluster, seed: maphash.MakeSeed(), plan: &homePlan{cancel: func() {}},
+		surplus: placement.Set{}, borrowed: placement.Set{}, homeless: placement.Set{}}
 	h.intake.pace = rate.NewLimiter(intakeRate, intakeBurst)
 	h.intake.small, h.intake.large = make(chan struct{}, smallAtOnce), make(chan struct{}, largeAtOnce)
-	ms.disk.isSurplus = h.isSurplus
+	ms.disk.isSurplus, ms.disk.leavesOut = h.isSurplus, h.staysInMemory
 	if s, ok := ms.disk.store.(yieldingStore); ok {
 		s.EvictFirst(h)
 	}
@@ -148,6 +152,10 @@ func (h *homes) beginPlan(table *duty.Table) {
 				p.lanes[key] = &offerLane{laneKey: key, wake: newSignal()}
 			}
 		}
+	}
+	p.logged = len(p.lanes) > 0 && table.Roster() != h.plan.table.Roster() // only this goroutine replaces the plan
+	if p.logged {
+		h.opts.Logger.Info("copying responses to their homes, because the members or their disks have changed", "peers", len(p.lanes)/2)
 	}
 	h.order.Lock()
 	defer h.order.Unlock()

@@ -113,6 +113,9 @@ func (h *homes) noteStoredLocked(u *upstream, held *entry, r *reply, out outcome
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		h.yieldLocked(e.key, mirror.BodyOf(e.rec).ID)
+		if h.borrowed.Remove(e.key); r.surplus {
+			h.borrowed.Add(e.key)
+		}
 	} else {
 		h.queue(placement.Task{Key: e.key, Fetched: !r.copied && !r.unchanged && u.shareable(e.key.Name, e)}, e.rec)
 	}
@@ -122,6 +125,7 @@ func (h *homes) queue(t placement.Task, rec *registry.Record) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.surplus.Remove(t.Key)
+	h.borrowed.Remove(t.Key)
 	h.homeless.Remove(t.Key)
 	if h.plan.bytes() >= queueBytes {
 		h.plan.overflowed = true
@@ -152,10 +156,15 @@ func (h *homes) survey(p *homePlan) {
 			}
 		}
 	}
-	if h.awaitQueued(p.ctx) {
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		p.surveyed = true
+	if !h.awaitQueued(p.ctx) {
+		return
+	}
+	h.mu.Lock()
+	p.surveyed = true
+	withoutRoom := len(h.homeless)
+	h.mu.Unlock()
+	if p.logged && p.ctx.Err() == nil {
+		h.opts.Logger.Info("this member has copied its responses to their homes", "took", (h.now() - p.began).Round(time.Millisecond), "without_room", withoutRoom)
 	}
 }
 
@@ -222,7 +231,7 @@ func (h *homes) offer(p *homePlan, l *offerLane, tasks []placement.Task) (progre
 	for _, t := range tasks {
 		u := h.ups.Load().byName[t.Registry]
 		if o, file := h.describe(u, h.find(u, t.Key)); o != nil {
-			o.Fetched = t.Fetched
+			o.Fetched, o.Last = t.Fetched, t.Last
 			offered, offers, files = append(offered, t), append(offers, *o), append(files, file)
 			timeout += time.Duration(o.Length/slowestLink) * time.Second
 		}
@@ -240,13 +249,13 @@ func (h *homes) offer(p *homePlan, l *offerLane, tasks []placement.Task) (progre
 		} else {
 			t.PutOff = 0 // a home that does not answer comes back, or leaves the roster
 		}
-		progress = h.heed(p, l, t, reply, files[i]) || progress
+		progress = h.heed(p, l, t, reply, files[i], offers[i].Length) || progress
 	}
 	return progress
 }
 
 // heed acts on a home's reply, and reports whether the lane is done with the task.
-func (h *homes) heed(p *homePlan, l *offerLane, t placement.Task, reply placement.Reply, file string) (done bool) {
+func (h *homes) heed(p *homePlan, l *offerLane, t placement.Task, reply placement.Reply, file string, length int64) (done bool) {
 	isBetter := h.ranksBelow(t.Key, func(m duty.Worker) bool { return m.ID == l.home })
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -254,6 +263,9 @@ func (h *homes) heed(p *homePlan, l *offerLane, t placement.Task, reply placemen
 	case reply == placement.Kept:
 		if isBetter && p == h.plan && !p.waits(t.Key) { // otherwise this member has a newer version by now
 			h.yieldLocked(t.Key, file)
+			if !h.isMuchRead(t.Key) {
+				p.yielded.add(length)
+			}
 		}
 		return true
 	case reply == placement.Declined:
@@ -265,7 +277,12 @@ func (h *homes) heed(p *homePlan, l *offerLane, t placement.Task, reply placemen
 	}
 	h.reclaimLocked(t.Key, file)
 	t.PutOff = 0
-	if !p.add(t, l.large, l.home) {
+	queued := p.add(t, l.large, l.home)
+	if !queued && !t.Last && h.leaving.Load() {
+		t.Last = true
+		queued = p.add(t, l.large, 0)
+	}
+	if !queued {
 		h.homeless.Add(t.Key)
 	}
 	return true

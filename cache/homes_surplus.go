@@ -4,7 +4,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/placement"
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/mirror/bodies"
 	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -45,6 +47,62 @@ func (h *homes) reclaimLocked(key registry.Key, file string) {
 func (h *homes) lacksRoomFor(rec *registry.Record) bool {
 	length := max(mirror.BodyOf(rec).Length, int64(len(rec.Document)))
 	return h != nil && h.freeRoom(length) < length+headBytes
+}
+
+// staysInMemory reports whether the disk is to leave out such a record, as if it had evicted it at once. Even as surplus it
+// would displace others. It is written all the same if it has to end an older response, or if its body is a file already.
+func (h *homes) staysInMemory(s *registry.Stored) bool {
+	h.mu.Lock()
+	borrowed := h.borrowed.Has(s.Key)
+	h.mu.Unlock()
+	if !borrowed || !h.ups.Load().byName[s.Registry].travels(s.Record) {
+		return false
+	}
+	if mirror.Withdraws(s.Record) || mirror.BodyOf(s.Record).ID != "" {
+		return false
+	}
+	older, err := h.disk.store.Get(s.Key)
+	return err == nil && (older == nil || h.disk.lostFile(older))
+}
+
+// surplusBytes estimate the room of the copies that have yielded under one plan.
+type surplusBytes struct{ entries, files int64 }
+
+func (s *surplusBytes) add(length int64) {
+	if length < bodies.LeastFiled {
+		s.entries += length + headBytes
+	} else {
+		s.files += length + headBytes
+	}
+}
+
+// take reports whether there is room for a body of this length. An entry can displace files, but a file no entries.
+func (s *surplusBytes) take(length int64) bool {
+	switch room := length + headBytes; {
+	case length < bodies.LeastFiled && room <= s.entries:
+		s.entries -= room
+	case room <= s.files:
+		s.files -= room
+	default:
+		return false
+	}
+	return true
+}
+
+// displaceSurplus reports whether a response for which there is no free room may be stored. Only the surplus under
+// the present roster counts, because the better home of any other may be the member that leaves.
+func (h *homes) displaceSurplus(o *placement.Offer) (refusal placement.Reply, ok bool) {
+	if !o.Last {
+		return placement.Declined, false
+	}
+	roster := h.cluster.Duties().Roster()
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	current := h.plan.table.Roster() == roster
+	if refusal = placement.Later; current && h.plan.surveyed {
+		refusal = placement.Declined
+	}
+	return refusal, current && h.plan.yielded.take(o.Length)
 }
 
 func (h *homes) isSurplus(key registry.Key) bool {

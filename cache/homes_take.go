@@ -104,10 +104,14 @@ func (t *taking) take(ctx context.Context) placement.Reply {
 		return placement.Kept
 	case need == placement.Purge:
 		return placement.Later
-	case !t.mayKeep() || !t.reserve(o.Length, room):
+	case !t.mayKeep():
 		return placement.Declined
 	}
-	defer t.reserve(o.Length, -room)
+	if t.reserve(o.Length, room) {
+		defer t.reserve(o.Length, -room)
+	} else if refusal, ok := t.displaceSurplus(o); !ok {
+		return refusal
+	}
 	return t.borrow(ctx, need)
 }
 
@@ -276,8 +280,13 @@ func (t *taking) awaitDisk(ctx context.Context) placement.Reply {
 		return placement.Kept
 	}
 	if t.freeRoom(t.offer.Length) < t.offer.Length+headBytes {
-		return placement.Declined
+		if refusal, ok := t.displaceSurplus(&t.offer); !ok {
+			return refusal
+		}
 	}
+	t.mu.Lock()
+	t.borrowed.Remove(t.key)
+	t.mu.Unlock()
 	if held := t.mem.peek(t.key); held != nil { // the store does not say what it evicts
 		held.savedIn.Store(0)
 		d.queueWriteAgain(held)

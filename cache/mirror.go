@@ -20,8 +20,8 @@ import (
 type mirrorMode struct {
 	*mirrors
 	route mirrorRoute
-	// grace is how much longer the lookups of a leaf wait. The parent sends its copy, which may be
-	// the newer one, only when its own timeout is over.
+	// grace is how much longer the lookups of a leaf wait at most. The parent may send its copy
+	// only when its own timeout is over.
 	grace time.Duration
 }
 
@@ -333,6 +333,9 @@ func (m *mirrorMode) fetch(ctx context.Context, f *flight, h holding) (r reply, 
 		r, asOf = f.offer.reply, f.offer.asOf
 	} else {
 		r, asOf = m.route.fetch(ctx, f, h)
+	}
+	if r.copied && r.rec != nil && f.up.seemsDown(m.now()) { // a fresh copy, unlike that of httpLookup.borrow
+		r.surplus = m.homes.lacksRoomFor(r.rec)
 	}
 	download, err := m.holdBody(ctx, f.up, r.record(h.have), &r)
 	if err != nil && f.offer == nil {

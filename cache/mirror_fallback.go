@@ -62,7 +62,8 @@ func (l *httpLookup) waitFor(f *flight, best *registry.Record) silence.Wait {
 	if best != nil {
 		patience, usual = mirror.Patience(best), mirror.UsualDuration(best)
 	}
-	return silence.Wait{Began: f.started, Patience: patience + l.grace, Brief: l.briefWait(l.u, usual)}
+	more := l.afterParent(l.u)
+	return silence.Wait{Began: f.started, Patience: patience + min(more, l.grace), Brief: silence.Brief(usual) + more}
 }
 
 // A comparison is a search of the disk and the peers for a newer variant, whose result holds for a time.

@@ -53,12 +53,12 @@ func (r *reply) lacksAnswer() bool {
 	return r.via == precedence.Peer || r.parent != nil && r.parent.Stale
 }
 
-// briefWait is [silence.Brief]. A leaf waits a little longer than its parent, whose copy may be the newer one.
-func (c *core) briefWait(u *upstream, usual time.Duration) time.Duration {
-	if u.heir != nil {
-		return silence.Brief(usual) + lateAfter + c.travel()
+// afterParent returns how much longer a leaf waits than its parent, whose copy may be the newer one. It is 0 on a member.
+func (c *core) afterParent(u *upstream) time.Duration {
+	if u.heir == nil {
+		return 0
 	}
-	return silence.Brief(usual)
+	return lateAfter + c.travel()
 }
 
 // unlessSilent returns the context for a wait from now until the given time. It ends sooner if the
@@ -68,7 +68,7 @@ func (m *recordMode) unlessSilent(ctx context.Context, u *upstream, e *entry, no
 		return ctx, func() {}
 	}
 	meter := &u.health.Silence
-	w := silence.Wait{Began: now, Patience: max(until-now, silence.Patience), Brief: m.briefWait(u, meter.Usual())}
+	w := silence.Wait{Began: now, Patience: max(until-now, silence.Patience), Brief: silence.Brief(meter.Usual()) + m.afterParent(u)}
 	waiting, cancel := context.WithCancel(ctx)
 	timer := time.AfterFunc(w.Brief, func() {
 		for pause := meter.Next(m.now(), w); pause > 0; pause = meter.Next(m.now(), w) {

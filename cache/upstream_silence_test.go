@@ -3,12 +3,14 @@ package cache_test
 import (
 	"context"
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/model/ask"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -97,24 +99,65 @@ func TestAMemberHearsOfTheSilenceThatAPeerHasWaitedFor(t *testing.T) {
 	})
 }
 
-func TestASilentRegistryIsWaitedForOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f := registrytest.NewFake("r")
-		c := open(t, func(o *cache.Options) { o.StaleIfError = 24 * time.Hour }, unwatched("r", f))
-		for i := range 10 {
-			f.Put(nth(i), instance("a"))
-			if _, err := asked(c, nth(i)); err != nil {
-				t.Fatal(err)
+// fallSilent keeps all further answers on their way until the test ends.
+func (p *nearParent) fallSilent(t *testing.T) {
+	p.onTheWay.Store(new(func(*ask.Answer) { <-t.Context().Done() }))
+}
+
+func TestALeafWaitsOnceForASilentOriginOrParent(t *testing.T) {
+	for silent, more := range map[string]time.Duration{"origin": time.Millisecond, "parent": time.Second} {
+		withMirror(t, 10*time.Second, func(t *testing.T, parent *cache.Cache, o *httpOrigin) {
+			leaf, link := leafOf(t, parent)
+			get := func(i int) string { return getWithTicket(t.Context(), leaf, fmt.Sprint(i, "#")) }
+			eachSecond(50, get)
+			if silent == "origin" {
+				o.needs(time.Hour)
+			} else {
+				link.fallSilent(t)
 			}
-		}
-		time.Sleep(time.Hour)
-		f.SetDelay(time.Hour)
-		eachSecond(10, func(i int) string {
-			began := time.Now()
-			if a, err := asked(c, nth(i)); ids(a) != "a" || time.Since(began) > waitInSilence(i) {
-				t.Errorf("client %d after %s: %s", i, time.Since(began), describe(a, err))
-			}
-			return ""
+			eachSecond(50, func(i int) string {
+				began := time.Now()
+				if got := get(i); !strings.HasPrefix(got, "one stale") || time.Since(began) > waitInSilence(i)+more {
+					t.Errorf("the %s is silent: client %d got %q", silent, i, got)
+				}
+				return ""
+			})
 		})
-	})
+	}
+}
+
+func TestASilentRegistryIsWaitedForOnce(t *testing.T) {
+	const clients = 50
+	forADay := func(o *cache.Options) { o.StaleIfError = 24 * time.Hour }
+	for at, more := range map[string]time.Duration{"owner": 0, "other member": 0, "leaf": time.Second, "leaf of a silent parent": time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			f := registrytest.NewFake("r")
+			c := open(t, forADay, unwatched("r", f))
+			var link *nearParent
+			if at == "other member" {
+				cluster := &fetchingCluster{lendingCluster{recordingCluster: recordingCluster{synced: true}, peer: c}}
+				c = open(t, func(o *cache.Options) { forADay(o); o.Cluster = cluster }, unwatched("r", f))
+				cluster.self = c
+			} else if at != "owner" {
+				c, link = leafOf(t, c)
+			}
+			for i := range clients {
+				f.Put(nth(i), instance("a"))
+				if _, err := asked(c, nth(i)); err != nil {
+					t.Fatal(err)
+				}
+			}
+			time.Sleep(time.Hour)
+			if f.SetDelay(time.Hour); at == "leaf of a silent parent" {
+				link.fallSilent(t)
+			}
+			eachSecond(clients, func(i int) string {
+				began := time.Now()
+				if a, err := asked(c, nth(i)); ids(a) != "a" || time.Since(began) > waitInSilence(i)+more {
+					t.Errorf("at the %s: client %d after %s: %s", at, i, time.Since(began), describe(a, err))
+				}
+				return ""
+			})
+		})
+	}
 }

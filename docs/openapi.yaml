@@ -3860,6 +3860,7 @@ components:
         degraded: {$ref: "#/components/schemas/Strings"}
         faults: {$ref: "#/components/schemas/Faults"}
         copied: {type: boolean, description: "Only if the request asks for the copies: false while the node waits for them."}
+        copies_queued: {type: integer, description: "Only while copied is false: the responses that this member has yet to offer to their homes."}
       example: {ready: true, degraded: [registry consul down 12m, unsynced]}
     McpEntry:
       type: object

@@ -47,7 +47,12 @@ func (s *Server) readyz(c *call) error {
 	} else if once != "" {
 		copied = new(s.deps.CopiedOnce(ready))
 	}
-	ready = ready && (copied == nil || *copied)
+	var queued *int
+	if copied != nil && !*copied {
+		if ready = false; s.deps.CopiesQueued != nil {
+			queued = new(s.deps.CopiesQueued())
+		}
+	}
 	if c.has("synced") || c.has("copied") {
 		ready = ready && len(fault.Select(faults, "", fault.Unsynced)) == 0
 	}
@@ -68,9 +73,10 @@ func (s *Server) readyz(c *call) error {
 	return writeJSON(c, status, struct {
 		Ready    bool          `json:"ready"`
 		Copied   *bool         `json:"copied,omitempty"`
+		Queued   *int          `json:"copies_queued,omitempty"`
 		Degraded []string      `json:"degraded"`
 		Faults   []fault.Fault `json:"faults,omitempty"`
-	}{ready, copied, orEmpty(degraded), faults})
+	}{ready, copied, queued, orEmpty(degraded), faults})
 }
 
 func (s *Server) readiness() (ready bool, faults []fault.Fault) {

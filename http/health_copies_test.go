@@ -21,7 +21,7 @@ func TestOnlyAProbeThatAsksForCopiesWaitsForThem(t *testing.T) {
 	}{
 		{status: "200"},
 		{query: "synced=true", status: "200"},
-		{query: "copied=true", once: true, status: "503", want: `"copied":false`},
+		{query: "copied=true", once: true, status: "503", want: `"copied":false,"copies_queued":7`},
 		{query: "copied=true&synced=true", copied: true, status: "200", want: `"copied":true`},
 		{query: "copied=true", copied: true, faults: []string{"unsynced"}, status: "503"},
 		{query: "synced=true&copied=1", status: "400", want: `copied: \"1\": true expected`},
@@ -35,6 +35,7 @@ func TestOnlyAProbeThatAsksForCopiesWaitsForThem(t *testing.T) {
 			Answerer: &registry.Answerer{Engine: newMemoryEngine()}, Control: struct{ http.Control }{},
 			Ready:  func() (bool, []string) { return true, row.faults },
 			Copied: func() bool { return row.copied }, CopiedOnce: func(bool) bool { return row.once },
+			CopiesQueued: func() int { return 7 },
 		})
 		if err == nil {
 			err = s.Open()

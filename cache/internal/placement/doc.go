@@ -11,4 +11,5 @@
 // A copy is surplus once a member of higher rank is known to have the response. Surplus leaves a full
 // disk first. Only the lower rank yields, so two members never drop a response for each other. What a full disk
 // borrows in an outage is surplus too, but only until the member tells one of lower rank that it keeps it.
+// Until then it stays in memory only, unless its body is too large for that.
 package placement

@@ -23,6 +23,7 @@ type Offer struct {
 	Invalidated bool // it must be confirmed, but may be served in an outage
 	Withdraws   bool // it says that the origin gives no content
 	Fetched     bool // see [Task]
+	Last        bool // see [Task]
 }
 
 // A Reply is what a home says to an offer. The replies to a list of offers are a byte each.
@@ -42,6 +43,7 @@ const (
 	bitInvalidated = 1 << iota
 	bitWithdraws
 	bitFetched
+	bitLast
 )
 
 // AppendOffers appends a list of offers. Numbers are varints, and texts and the list are preceded by
@@ -61,6 +63,9 @@ func AppendOffers(dst []byte, list []Offer) []byte {
 		}
 		if o.Fetched {
 			bits |= bitFetched
+		}
+		if o.Last {
+			bits |= bitLast
 		}
 		for _, number := range []uint64{o.Index, uint64(o.Length), uint64(max(o.Age, 0)), bits} {
 			dst = binary.AppendUvarint(dst, number)
@@ -87,6 +92,7 @@ func ParseOffers(data []byte) ([]Offer, error) {
 		o.Index, o.Length, o.Age = r.Uvarint(), int64(min(r.Uvarint(), largest)), time.Duration(min(r.Uvarint(), largest))
 		bits := r.Uvarint()
 		o.Invalidated, o.Withdraws, o.Fetched = bits&bitInvalidated != 0, bits&bitWithdraws != 0, bits&bitFetched != 0
+		o.Last = bits&bitLast != 0
 	}
 	if r.Err != nil {
 		return nil, r.Failed("offers")

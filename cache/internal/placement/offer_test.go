@@ -9,11 +9,11 @@ import (
 
 var someOffers = []Offer{
 	{Key: registry.Key{Registry: "r", Name: "a#"}, Source: "f", Index: 7, Content: "c", Head: "h", Vary: "v", Selection: "s", Length: 5, Age: 3, Invalidated: true},
-	{Withdraws: true, Fetched: true},
+	{Withdraws: true, Fetched: true, Last: true},
 }
 
 func TestOffersKeepTheirForm(t *testing.T) {
-	const form = "\x02\x01r\x02a#\x01f\x01c\x01h\x01v\x01s\x07\x05\x03\x01\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x06"
+	const form = "\x02\x01r\x02a#\x01f\x01c\x01h\x01v\x01s\x07\x05\x03\x01\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x0e"
 	if got := AppendOffers(nil, someOffers); string(got) != form {
 		t.Errorf("%q, want %q", got, form)
 	}

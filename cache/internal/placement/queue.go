@@ -17,6 +17,8 @@ type Task struct {
 	// Fetched says that a miss has just brought the response, and that all may reuse it. Members will look for it at
 	// the first home, so that makes room for it as for a fetch of its own.
 	Fetched bool
+	// Last says that the holder leaves, and that all homes have declined the response. It may displace their surplus.
+	Last bool
 }
 
 func (t Task) bytes() int { return 128 + len(t.Name) }

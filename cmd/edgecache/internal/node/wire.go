@@ -88,6 +88,7 @@ func (n *Node) deps() httpd.Deps {
 		Rollouts:      n.rollouts,
 		Faults:        n.ready,
 		Copied:        n.copied,
+		CopiesQueued:  func() int { return n.cache.Homes().Queued },
 		CopiedOnce:    n.copiedOnce,
 		Reload:        n.reload,
 		ForceReload:   func(ctx context.Context) error { return n.reloadAll(ctx, true) },

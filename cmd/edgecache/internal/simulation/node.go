@@ -90,6 +90,7 @@ func (w *world) start(n *node) {
 	w.must(err)
 
 	o := cache.Defaults()
+	o.Logger = w.logger
 	o.Node, o.Store, o.Journal, o.Clock = n.name, slowStore{p.store, n}, p.store, p.store.Clock()
 	if n.isLeaf() {
 		o.Cluster, o.Registries = p.newLeaf(), p.inherited()

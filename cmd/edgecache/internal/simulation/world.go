@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"sync/atomic"
 	"testing"
@@ -18,6 +19,7 @@ type world struct {
 	source *source
 	net    *network
 	judge  *judge
+	logger *slog.Logger // of all caches; nil: none
 
 	line     *link.Line             // between the leaf and its parent; nil: there is none
 	heritage atomic.Pointer[[]byte] // what the leaf has last learned of the registries
