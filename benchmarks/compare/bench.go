@@ -35,8 +35,11 @@ func newBench(o options) (*bench, error) {
 		return nil, fmt.Errorf("%w; build it with make build", err)
 	}
 	o.program = program
-	if o.against != "" {
-		if o.against, err = filepath.Abs(o.against); err != nil {
+	for _, other := range []*string{&o.against, &o.beside} {
+		if *other == "" {
+			continue
+		}
+		if *other, err = filepath.Abs(*other); err != nil {
 			return nil, err
 		}
 	}

@@ -31,6 +31,10 @@ type contest struct {
 	longest time.Duration // bounds -duration; 0: nothing does
 
 	memory bool // the result also has the peak memory of the servers, which must be lasting
+
+	rest      time.Duration                                      // without requests, before each round
+	play      func(context.Context, []*entrant) ([]share, error) // makes the requests of a round; nil: the entrants' loads take turns
+	tolerance float64                                            // 0: mostApart
 }
 
 func (c contest) onTwoCores() contest {
@@ -48,6 +52,7 @@ type entrant struct {
 	load   func(round int) (generator, error)
 	node   *node // nil: the server is not a node
 	front  front // only of a workload
+	beside bool  // it is the build of -beside, which comes last and is no peer
 
 	// watch is called before a round. It may be nil.
 	watch func() (verdict, error)
@@ -72,6 +77,7 @@ func (c contest) measure(ctx context.Context, b *bench) (r result, err error) {
 		defer func(usual time.Duration) { b.duration = usual }(b.duration)
 		b.duration = min(b.duration, c.longest)
 	}
+	r.tolerance = c.tolerance
 	var entrants []*entrant
 	field := &bench{}
 	defer func() { err = errors.Join(err, field.close()) }()
@@ -87,15 +93,15 @@ func (c contest) measure(ctx context.Context, b *bench) (r result, err error) {
 				return r, err
 			}
 		}
-		if err := b.playRound(ctx, entrants, round, &r); err != nil {
+		if err := c.playRound(ctx, b, entrants, round, &r); err != nil {
 			return r, err
 		}
-		if round >= b.cpuRounds && r.controlApart() <= mostApart {
+		if round >= b.cpuRounds && r.controlApart() <= r.allowedApart() {
 			break
 		}
 	}
 	if c.memory {
-		r.noteMemory(entrants)
+		r.noteMemory(entrants[:len(r.sides)])
 	}
 	err = r.judge()
 	b.progress("  %s", r.costs())
@@ -106,11 +112,18 @@ func (c contest) measure(ctx context.Context, b *bench) (r result, err error) {
 func (c contest) start(ctx context.Context, field *bench) ([]*entrant, error) {
 	starters := append([]starter{c.ours, c.ours}, c.peers...)
 	if field.against != "" {
-		starters = append(starters[:firstPeer], otherBuild(c.ours))
+		starters = append(starters[:firstPeer], otherBuild(c.ours, field.against))
+	}
+	afterPeers := len(starters)
+	if field.beside != "" {
+		starters = append(starters, otherBuild(c.ours, field.beside))
 	}
 	var entrants []*entrant
 	var absent error
 	for i, start := range starters {
+		if i == afterPeers && len(entrants) == firstPeer {
+			break
+		}
 		own, err := field.apart()
 		if err != nil {
 			return nil, err
@@ -124,6 +137,7 @@ func (c contest) start(ctx context.Context, field *bench) ([]*entrant, error) {
 		} else if err != nil {
 			return nil, err
 		}
+		e.beside = i == afterPeers
 		entrants = append(entrants, e)
 	}
 	if len(entrants) == firstPeer {
@@ -138,13 +152,13 @@ func (c contest) start(ctx context.Context, field *bench) ([]*entrant, error) {
 	return entrants, err
 }
 
-// otherBuild starts our side with the program of -against.
-func otherBuild(ours starter) starter {
+// otherBuild starts our side with another program.
+func otherBuild(ours starter, program string) starter {
 	return func(ctx context.Context, b *bench) (*entrant, error) {
-		b.program = b.against
+		b.program = program
 		e, err := ours(ctx, b)
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", b.against, err)
+			return nil, fmt.Errorf("%s: %w", program, err)
 		}
 		e.name = "the other build"
 		return e, nil
@@ -152,7 +166,10 @@ func otherBuild(ours starter) starter {
 }
 
 // playRound adds a sample to each side of r.
-func (b *bench) playRound(ctx context.Context, entrants []*entrant, round int, r *result) error {
+func (c contest) playRound(ctx context.Context, b *bench, entrants []*entrant, round int, r *result) error {
+	if !pause(ctx, c.rest) {
+		return ctx.Err()
+	}
 	verdicts := make([]verdict, len(entrants))
 	for i, e := range entrants {
 		var err error
@@ -160,7 +177,7 @@ func (b *bench) playRound(ctx context.Context, entrants []*entrant, round int, r
 			return fmt.Errorf("%s: %w", e.name, err)
 		}
 	}
-	shares, err := b.takeTurns(ctx, entrants, round, b.duration)
+	shares, err := c.load(ctx, b, entrants, round)
 	if err != nil {
 		return err
 	}
@@ -169,15 +186,26 @@ func (b *bench) playRound(ctx context.Context, entrants []*entrant, round int, r
 		if err != nil {
 			return fmt.Errorf("%s: %w", e.name, err)
 		}
-		if i == len(r.sides) {
+		if i == len(r.sides) && !e.beside {
 			r.sides = append(r.sides, side{name: e.name})
 		}
 		s := shares[i].sample(b.duration)
-		r.sides[i].samples = append(r.sides[i].samples, s)
+		if e.beside {
+			r.otherBuild.samples = append(r.otherBuild.samples, s)
+		} else {
+			r.sides[i].samples = append(r.sides[i].samples, s)
+		}
 		b.progress("  %d/%d %-26s %8s µs  %7.0f/s  server core %3.0f%%  %s", round, b.cpuRounds, e.name, number(s.cpu), s.rate, 100*s.server, note)
 	}
 	r.note = entrants[ourSide].note
 	return nil
+}
+
+func (c contest) load(ctx context.Context, b *bench, entrants []*entrant, round int) ([]share, error) {
+	if c.play != nil {
+		return c.play(ctx, entrants)
+	}
+	return b.takeTurns(ctx, entrants, round, b.duration)
 }
 
 // observe is watch, with a node's allocations added to the note.
@@ -224,6 +252,8 @@ func (r *result) controlApart() float64 {
 	return math.Abs(a-b) / min(a, b)
 }
 
+func (r *result) allowedApart() float64 { return cmp.Or(r.tolerance, mostApart) }
+
 func (r *result) fastestPeer() side {
 	return slices.MinFunc(r.sides[firstPeer:], func(a, b side) int { return cmp.Compare(a.cost(), b.cost()) })
 }
@@ -237,9 +267,9 @@ func (r *result) judge() error {
 	}
 	r.summarise(ratios)
 	r.value = peer.cost() / r.ourCost()
-	if apart := r.controlApart(); apart > mostApart {
+	if apart := r.controlApart(); apart > r.allowedApart() {
 		return fmt.Errorf("%w: two copies of edgecache differ by %.1f %%, and at most %.0f %% are allowed; let nothing else run, or raise -duration",
-			errNoisy, 100*apart, 100*mostApart)
+			errNoisy, 100*apart, 100*r.allowedApart())
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -19,6 +20,19 @@ func TestAContestWhoseControlDisagreesHasNoFigure(t *testing.T) {
 		if !errors.Is(o.err, errNoisy) || !strings.HasPrefix(o.line(), "FAIL a no figure: two copies of edgecache differ by 3.1 %") {
 			t.Errorf("nodes of %v µs: %s", nodes, o.line())
 		}
+	}
+}
+
+func TestABuildBesideThePeersGetsAFactorAndIsNoPeer(t *testing.T) {
+	c := contest{play: func(context.Context, []*entrant) ([]share, error) {
+		return []share{{1, 4 * time.Second}, {1, 4 * time.Second}, {1, 8 * time.Second}, {1, time.Second}}, nil
+	}}
+	o := outcome{figure: figure{name: "a"}}
+	if err := c.playRound(t.Context(), &bench{}, []*entrant{{}, {}, {}, {beside: true}}, 1, &o.result); err != nil {
+		t.Fatal(err)
+	}
+	if o.err = o.judge(); o.line() != "RATIO a 2\nFACTOR a 0.25" {
+		t.Error(o.line())
 	}
 }
 

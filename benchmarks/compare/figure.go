@@ -40,6 +40,9 @@ type result struct {
 	sides    []side
 	note     string
 	beside   string // our number against the peer's, if sides does not have them
+
+	otherBuild side    // that of -beside; it has samples only in a contest
+	tolerance  float64 // see contest
 }
 
 // A side is one of the things compared, over all rounds.
@@ -71,7 +74,11 @@ func (o *outcome) line() string {
 	case o.err != nil:
 		return fmt.Sprintf("SKIP %s %s", o.name, oneLine(o.err))
 	}
-	return fmt.Sprintf("RATIO %s %s", o.name, number(o.value))
+	line := fmt.Sprintf("RATIO %s %s", o.name, number(o.value))
+	if o.otherBuild.samples != nil {
+		line += fmt.Sprintf("\nFACTOR %s %s", o.name, number(o.otherBuild.cost()/o.ourCost()))
+	}
+	return line
 }
 
 func oneLine(err error) string { return strings.Join(strings.Fields(err.Error()), " ") }

@@ -65,12 +65,19 @@ func (b *bench) originAndCertificate() (*quickOrigin, certificate, error) {
 func (h http2Hits) enter(b *bench, e *entrant, address string, c certificate, o *quickOrigin) (*entrant, error) {
 	url := "https://" + address + originPath + crawlName(0)
 	e.watch = func() (verdict, error) { return workload{}.watchOrigin(o), nil }
-	e.load = func(int) (generator, error) {
-		log, err := b.write("h2load.log", "")
-		args := []string{"-c", strconv.Itoa(connections / h.streams), "-m", strconv.Itoa(h.streams), "-D", "1h", "--log-file", log, url}
-		return generator{"h2load", "nghttp2-client", args, func(string) (float64, error) { return answersInLog(log) }}, err
-	}
+	e.load = h.load(b, url)
 	return e, c.servesHTTP2(url, originBody(originPath, crawlName(0)))
+}
+
+func (h http2Hits) load(b *bench, url string, headers ...string) func(int) (generator, error) {
+	return func(int) (generator, error) {
+		log, err := b.write("h2load.log", "")
+		args := []string{"-c", strconv.Itoa(connections / h.streams), "-m", strconv.Itoa(h.streams), "-D", "1h", "--log-file", log}
+		for _, line := range headers {
+			args = append(args, "-H", line)
+		}
+		return generator{"h2load", "nghttp2-client", append(args, url), func(string) (float64, error) { return answersInLog(log) }}, err
+	}
 }
 
 // answersInLog counts the lines of h2load's log, because an interrupted h2load reports nothing.

@@ -2,6 +2,7 @@
 // what it does, on this machine, and prints one line per figure:
 //
 //	RATIO name value    the figure; figure_list.go says what each compares
+//	FACTOR name value   follows with -beside: that build's CPU time over ours
 //	SKIP name why       a peer is missing
 //	FAIL name why       it could not be measured; the exit code is then 1
 //
@@ -36,6 +37,7 @@ type options struct {
 	only      string
 	page      bool
 	against   string
+	beside    string
 	rounds    int
 	cpuRounds int
 	duration  time.Duration
@@ -67,11 +69,12 @@ func parseOptions(flags *flag.FlagSet, args []string) (o options, err error) {
 	flags.StringVar(&o.only, "only", "", "figures to measure, by name or pattern (hit/*), with commas")
 	flags.BoolVar(&o.page, "page", false, fmt.Sprintf("measure the figures of %s, or those of -only, by default in %d rounds of %s with %d entries, and write their rows and the chart", pagePath, pageRounds, pageDuration, pageEntries))
 	flags.StringVar(&o.against, "against", "", "another build of edgecache, which takes the place of the peers in the figures of CPU time")
+	flags.StringVar(&o.beside, "beside", "", "another build of edgecache, which runs beside the peers in the figures of CPU time")
 	flags.IntVar(&o.rounds, "rounds", fullRounds, "rounds of a figure that is not of CPU time")
 	flags.IntVar(&o.cpuRounds, "cpu-rounds", 3, "rounds of a figure of CPU time; up to as many follow while its control disagrees")
 	flags.DurationVar(&o.duration, "duration", 3*time.Second, "of each side of a round")
 	flags.IntVar(&o.entries, "entries", fullEntries, "of the figures restart and bytes-per-entry, and in proportion of missed; fewer for a quick look")
-	flags.DurationVar(&o.limit, "limit", time.Hour, "of the whole run")
+	flags.DurationVar(&o.limit, "limit", 2*time.Hour, "of the whole run")
 	flags.StringVar(&o.program, "edgecache", "../bin/edgecache", "the program to measure")
 	flags.StringVar(&o.results, "results", "results", "directory of the results of full runs")
 	if err := flags.Parse(args); err != nil {
@@ -92,7 +95,9 @@ func parseOptions(flags *flag.FlagSet, args []string) (o options, err error) {
 	case min(o.rounds, o.cpuRounds) < 1 || o.duration <= 0 || o.entries < 1 || flags.NArg() > 0:
 		return o, errors.New("at least one round and entry, a positive duration and no arguments expected")
 	case o.page && o.against != "":
-		return o, errors.New("-page compares with the peers; leave out -against")
+		return o, errors.New("-page compares with the peers; use -beside in place of -against")
+	case o.against != "" && o.beside != "":
+		return o, errors.New("either -against or -beside expected")
 	}
 	return o, nil
 }

@@ -14,9 +14,8 @@ import (
 // answers, fills one entry at a time, and logs no requests. It accepts a
 // connection only when its request has come, and has the queue that Go takes.
 //
-// The key holds Accept-Encoding, because nginx would open two files for an answer
-// with Vary otherwise. The cache has one level of directories, because a short
-// run would spend much of its time on making the 4 096 of two levels.
+// The cache has one level of directories, because a short run would spend much
+// of its time on making the 4 096 of two levels.
 const nginxConfig = `%[1]s
 daemon off;
 worker_processes %[7]d;
@@ -46,7 +45,7 @@ http {
 		location / {
 			proxy_pass http://origin;
 			proxy_cache edge;
-			proxy_cache_key $request_uri$http_accept_encoding;
+			%[8]s
 			proxy_cache_valid 200 1h;
 			proxy_cache_use_stale error timeout updating http_500 http_502 http_503 http_504;
 			proxy_cache_background_update on;
@@ -74,6 +73,15 @@ var (
 // startNginx runs nginx and returns its host:port once that accepts connections.
 // listen has further parameters of that directive, and modules are directives load_module.
 func (b *bench) startNginx(ctx context.Context, origin, listen, directives string, modules ...string) (*process, string, error) {
+	// The key holds Accept-Encoding, because nginx would open two files for an answer with Vary otherwise.
+	const key = "proxy_cache_key $request_uri$http_accept_encoding;"
+	return b.startNginxWith(ctx, origin, nginxBlocks{main: strings.Join(modules, ""), http: directives, listen: listen, location: key})
+}
+
+// nginxBlocks are what a figure adds to nginxConfig. location must have the cache key.
+type nginxBlocks struct{ main, http, listen, location string }
+
+func (b *bench) startNginxWith(ctx context.Context, origin string, add nginxBlocks) (*process, string, error) {
 	if err := b.need("nginx", "nginx-light"); err != nil {
 		return nil, "", err
 	}
@@ -86,7 +94,7 @@ func (b *bench) startNginx(ctx context.Context, origin, listen, directives strin
 		user = "user root;" // its workers could not write to this program's directory otherwise
 	}
 	address := "127.0.0.1:" + ports[0]
-	config, err := b.write("nginx.conf", fmt.Sprintf(nginxConfig, strings.Join(modules, "")+user, b.dir, address, origin, directives, listen, countCores(b.serverCores())))
+	config, err := b.write("nginx.conf", fmt.Sprintf(nginxConfig, add.main+user, b.dir, address, origin, add.http, add.listen, countCores(b.serverCores()), add.location))
 	if err != nil {
 		return nil, "", err
 	}

@@ -15,7 +15,7 @@ var wrkScript string
 // A wrkLoad describes the requests of wrk in a contest.
 type wrkLoad struct {
 	url         string
-	header      string                   // "": none
+	header      string                   // one in each line
 	connections int                      // 0: the usual number
 	names       func(round int) []int    // for the verb in path; nil: all requests go to url
 	tokens      func(round int) []string // bearer tokens of equal length; nil: requests have none
@@ -42,8 +42,8 @@ func (w wrkLoad) generator(b *bench, round int) (generator, error) {
 		return generator{}, err
 	}
 	args := []string{"-t", "1", "-c", strconv.Itoa(cmp.Or(w.connections, connections)), "-d", "1h", "--timeout", "30s", "-s", script}
-	if w.header != "" {
-		args = append(args, "-H", w.header)
+	for line := range strings.Lines(w.header) {
+		args = append(args, "-H", strings.TrimSpace(line))
 	}
 	var values []byte
 	var width int

@@ -15,6 +15,7 @@ import (
 const (
 	passedPath   = "/passed/"   // documents that no server stores
 	packablePath = "/packable/" // 20 KB of JSON, with gzip for clients that take it
+	sitePath     = "/site/"     // the documents as pages of HTML
 	largePath    = "/large/"
 	hugePath     = "/huge/"
 )
@@ -27,7 +28,7 @@ const (
 // originBody returns the origin's answer for a name, or nil if there is no such folder.
 func originBody(folder, name string) []byte {
 	switch folder {
-	case originPath, passedPath:
+	case originPath, passedPath, sitePath:
 		before, after, _ := strings.Cut(document, `"web"`)
 		return append(strconv.AppendQuote(append(make([]byte, 0, len(document)+len(name)), before...), name), after...)
 	case packablePath:
@@ -70,6 +71,8 @@ var packable = sync.OnceValue(func() []byte {
 func writeBody(ctx *fasthttp.RequestCtx, folder string, body []byte) {
 	ctx.SetContentType("application/json")
 	switch folder {
+	case sitePath:
+		ctx.SetContentType("text/html")
 	case largePath, hugePath:
 		ctx.SetContentType("application/octet-stream")
 	case packablePath:

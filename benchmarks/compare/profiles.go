@@ -1,0 +1,180 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/edgecache/edgecache/registry/registrytest"
+)
+
+// profiledHits are a mirror's hits for the requests of a real client, under the profile for such clients.
+type profiledHits struct {
+	profile, folder string
+	headers         []string
+	cookies         []string
+	otherUser       string // a header with which the request must not get the stored response
+	streams         int    // on each connection with HTTP/2 and TLS; 0: HTTP/1.1 without TLS
+
+	nginxHTTP, nginxLocation string // directives in these blocks, which do the profile's job for a hit
+}
+
+// browserHits have what Chrome sends when a visitor who is not logged in follows a link.
+var browserHits = profiledHits{
+	profile: "site", folder: sitePath,
+	headers: []string{
+		`sec-ch-ua: "Chromium";v="140", "Not=A?Brand";v="24", "Google Chrome";v="140"`,
+		"sec-ch-ua-mobile: ?0",
+		`sec-ch-ua-platform: "Linux"`,
+		"Upgrade-Insecure-Requests: 1",
+		"User-Agent: Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/140.0.0.0 Safari/537.36",
+		"Accept: text/html,application/xhtml+xml,application/xml;q=0.9,image/avif,image/webp,image/apng,*/*;q=0.8,application/signed-exchange;v=b3;q=0.7",
+		"Sec-Fetch-Site: same-origin",
+		"Sec-Fetch-Mode: navigate",
+		"Sec-Fetch-User: ?1",
+		"Sec-Fetch-Dest: document",
+		"Referer: https://www.example.com/",
+		"Accept-Encoding: gzip, deflate, br, zstd",
+		"Accept-Language: en-US,en;q=0.9",
+		"Priority: u=0, i",
+	},
+	cookies: []string{"_ga=GA1.1.1234567890.1760000000", "_ga_ABCDE12345=GS2.1.s1760000000.o3.g1.t1760000300",
+		"_fbp=fb.1.1760000000000.123456789012345678", "cookieconsent_status=allow"},
+	otherUser: "Cookie: _ga=1; session=1",
+	nginxHTTP: `map $http_cookie $has_session { default 1; "~^(?:(?:_ga|_ga_\w+|_fbp|cookieconsent_\w+)=[^;]*+(?:; )?)*+$" ""; }`,
+	nginxLocation: `proxy_cache_key $http_host$request_uri;
+		proxy_cache_bypass $has_session $http_authorization; proxy_no_cache $has_session $http_authorization;`,
+}
+
+// tokenHits have what Python's library requests sends to an API.
+var tokenHits = profiledHits{
+	profile: "api", folder: originPath,
+	headers: []string{"User-Agent: python-requests/2.32.3", "Accept-Encoding: gzip, deflate", "Accept: application/json",
+		"Connection: keep-alive", "Authorization: Bearer " + strings.Repeat("t", 40)},
+	otherUser:     "Authorization: Bearer another",
+	nginxLocation: "proxy_cache_key $request_uri|$http_authorization;",
+}
+
+func (p profiledHits) overHTTP2(streams int) profiledHits {
+	p.streams = streams
+	return p
+}
+
+func (p profiledHits) contest() contest {
+	c := contest{ours: p.startNode, peers: []starter{p.startNginx(nginxPlain)}, lasting: p.streams > 0}
+	if p.streams == 0 { // sendfile is of no use with TLS
+		c.peers = append(c.peers, p.startNginx(nginxNopush))
+	}
+	return c
+}
+
+func (p profiledHits) startNode(ctx context.Context, b *bench) (*entrant, error) {
+	o, c, err := b.originAndCertificate()
+	if err != nil {
+		return nil, err
+	}
+	ports, err := registrytest.FreePorts(1)
+	if err != nil {
+		return nil, err
+	}
+	address := "127.0.0.1:" + ports[0]
+	keys := fmt.Sprintf(`name: origin, type: http, profile: %s, address: "http://%s", listen: %q`, p.profile, o.address, address)
+	if p.streams > 0 {
+		keys += fmt.Sprintf(", listen_tls: {cert: %q, key: %q}", c.file, c.keyFile)
+	}
+	n, err := b.startNode(ctx, p.profile, "  - {"+keys+"}\n")
+	if err != nil {
+		return nil, err
+	}
+	return p.enter(b, &entrant{name: "edgecache", server: n.process, node: n}, address, c, o)
+}
+
+func (p profiledHits) startNginx(setting nginxSetting) starter {
+	return func(ctx context.Context, b *bench) (*entrant, error) {
+		o, c, err := b.originAndCertificate()
+		if err != nil {
+			return nil, err
+		}
+		blocks := nginxBlocks{main: "pcre_jit on;", http: setting.directives + p.nginxHTTP, location: p.nginxLocation}
+		if p.streams > 0 {
+			blocks.listen = "ssl http2"
+			blocks.http += fmt.Sprintf(nginxTLS, c.file, c.keyFile)
+		}
+		server, address, err := b.startNginxWith(ctx, o.address, blocks)
+		if err != nil {
+			return nil, err
+		}
+		return p.enter(b, &entrant{name: setting.name, server: server}, address, c, o)
+	}
+}
+
+// lines returns the headers of a request. Over HTTP/2, a browser sends each cookie in a field of its own.
+func (p profiledHits) lines() []string {
+	lines, cookies := slices.Clone(p.headers), p.cookies
+	if p.streams == 0 && cookies != nil {
+		cookies = []string{strings.Join(cookies, "; ")}
+	}
+	for _, cookie := range cookies {
+		lines = append(lines, "Cookie: "+cookie)
+	}
+	return lines
+}
+
+// enter gives a server its load, and lets it store the answer.
+func (p profiledHits) enter(b *bench, e *entrant, address string, c certificate, o *quickOrigin) (*entrant, error) {
+	e.watch = func() (verdict, error) { return workload{}.watchOrigin(o), nil }
+	url := address + p.folder + crawlName(0)
+	if p.streams == 0 {
+		load := wrkLoad{url: "http://" + url, header: strings.Join(p.lines(), "\n")}
+		e.load = func(round int) (generator, error) { return load.generator(b, round) }
+		return e, p.check(load.url, c, o)
+	}
+	url = "https://" + url
+	e.load = http2Hits{p.streams}.load(b, url, p.lines()...)
+	if err := p.check(url, c, o); err != nil {
+		return nil, err
+	}
+	return e, c.servesHTTP2(url, originBody(p.folder, crawlName(0)))
+}
+
+// check fails unless a server answers with the origin's bytes, and asks the origin again for another user.
+func (p profiledHits) check(url string, c certificate, o *quickOrigin) error {
+	client := &http.Client{Timeout: local.Timeout, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: c.pool}}}
+	defer client.CloseIdleConnections()
+	p.streams = 0
+	for _, lines := range [][]string{p.lines(), append(p.lines(), p.otherUser)} {
+		before := o.calls.Load()
+		switch body, err := getWithHeaders(client, url, lines); {
+		case err != nil:
+			return err
+		case !bytes.Equal(body, originBody(p.folder, crawlName(0))):
+			return fmt.Errorf("%s: other bytes than the origin's: %.200q", url, body)
+		case o.calls.Load() == before:
+			return fmt.Errorf("%s: a request with %q got the response of another user", url, p.otherUser)
+		}
+	}
+	return nil
+}
+
+// getWithHeaders returns the body of any status. Of several lines with one name, the last counts.
+func getWithHeaders(client *http.Client, url string, lines []string) ([]byte, error) {
+	req, err := http.NewRequest(http.MethodGet, url, nil)
+	if err != nil {
+		return nil, err
+	}
+	for _, line := range lines {
+		name, value, _ := strings.Cut(line, ": ")
+		req.Header.Set(name, value)
+	}
+	resp, err := client.Do(req)
+	if err != nil {
+		return nil, err
+	}
+	defer resp.Body.Close()
+	return io.ReadAll(resp.Body)
+}
