@@ -46,6 +46,8 @@ func checkText(name string, most int) error {
 		return errors.New("name is empty")
 	case len(name) > most:
 		return fmt.Errorf("name has %d bytes, the most is %d", len(name), most)
+	case isPrintableASCII(name):
+		return nil
 	case !utf8.ValidString(name):
 		return errors.New("name is not valid UTF-8")
 	}
@@ -69,6 +71,15 @@ func oddSegment(name string) (segment string, odd bool) {
 		}
 	}
 	return "", false
+}
+
+func isPrintableASCII(s string) bool {
+	for i := range len(s) {
+		if s[i] < ' ' || s[i] > '~' {
+			return false
+		}
+	}
+	return true
 }
 
 func isC1(r rune) bool { return r >= 0x80 && r <= 0x9f }
