@@ -15,6 +15,38 @@ import (
 // usualRanges is how many members Accept may have before naming a request allocates.
 const usualRanges = 16
 
+// usualAccepts has the pairs of names ready for what most clients send, because a browser's list is long to sort and to escape.
+var usualAccepts = func() map[string]string {
+	const page = "text/html,application/xhtml+xml,application/xml;q=0.9,"
+	pairs := map[string]string{}
+	for _, line := range []string{
+		"*/*", "application/json", "application/json, text/plain, */*", "text/css,*/*;q=0.1",
+		page + "*/*;q=0.8",
+		page + "image/avif,image/webp,image/apng,*/*;q=0.8,application/signed-exchange;v=b3;q=0.7",
+		"image/avif,image/webp,image/apng,image/svg+xml,image/*,*/*;q=0.8",
+		"image/avif,image/webp,image/png,image/svg+xml,image/*;q=0.8,*/*;q=0.5",
+	} {
+		pairs[line] = string(appendRanges([]byte("#"), []string{line})[len("#"):])
+	}
+	return pairs
+}()
+
+// appendAccept appends to a name the pair for one or more lines of Accept.
+func appendAccept(name []byte, lines []string) []byte {
+	if pair, ok := usualAccepts[lines[0]]; ok && len(lines) == 1 {
+		return append(appendSeparator(name), pair...)
+	}
+	return appendRanges(name, lines)
+}
+
+func appendRanges(name []byte, lines []string) []byte {
+	members := make([]string, 0, usualRanges)
+	for _, line := range lines {
+		members = appendMembers(members, line)
+	}
+	return appendPair(name, "Accept", sortRanges(members))
+}
+
 func appendMembers(dst []string, line string) []string {
 	for line != "" {
 		var member string

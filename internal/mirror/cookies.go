@@ -24,10 +24,25 @@ func (o *Options) hasCountingCookie(line string) bool {
 		switch {
 		case strings.TrimSpace(pair) == "":
 		case len(o.SessionCookies) > 0:
-			if registry.MatchAny(o.SessionCookies, name) {
+			if matchesCookie(o.SessionCookies, name) {
 				return true
 			}
-		case !registry.MatchAny(o.IgnoreCookies, name):
+		case !matchesCookie(o.IgnoreCookies, name):
+			return true
+		}
+	}
+	return false
+}
+
+// matchesCookie reports whether any glob matches. A profile has dozens, most of which their first bytes rule out.
+func matchesCookie(globs []string, name string) bool {
+	for _, glob := range globs {
+		same := 0
+		for same < len(glob) && same < len(name) && glob[same] == name[same] && glob[same] != '*' {
+			same++
+		}
+		differs := same < len(glob) && glob[same] != '*' && glob[same] != '?'
+		if !differs && registry.Match(glob[same:], name[same:]) {
 			return true
 		}
 	}

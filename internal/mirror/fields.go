@@ -4,10 +4,9 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"unsafe"
 
 	"github.com/edgecache/edgecache/internal/netio/headers"
-	"github.com/edgecache/edgecache/internal/netio/outbound"
-	"github.com/edgecache/edgecache/registry"
 )
 
 // A Field is one line of a header.
@@ -20,7 +19,10 @@ type Fields []Field
 
 // AcceptsGzip reports whether the client takes a body that is packed with gzip.
 func (h Fields) AcceptsGzip() bool {
-	return slices.ContainsFunc(h, func(f Field) bool { return f.Name == "Accept-Encoding" && headers.AcceptsGzip([]byte(f.Value)) })
+	return slices.ContainsFunc(h, func(f Field) bool {
+		// A copy of the value would go to the heap, and the callee only reads it.
+		return f.Name == "Accept-Encoding" && headers.AcceptsGzip(unsafe.Slice(unsafe.StringData(f.Value), len(f.Value)))
+	})
 }
 
 // Values returns the lines of a header, or nil.
@@ -90,7 +92,25 @@ func (h Fields) cloner() func(string) string {
 
 // Sort sorts the fields by name. The lines of one header keep their order.
 func (h Fields) Sort() {
-	slices.SortStableFunc(h, func(a, b Field) int { return strings.Compare(a.Name, b.Name) })
+	if len(h) > usualFields {
+		slices.SortStableFunc(h, func(a, b Field) int { return strings.Compare(a.Name, b.Name) })
+		return
+	}
+	for i, f := range h { // an insertion sort that calls nothing for most pairs
+		for ; i > 0 && isBefore(f.Name, h[i-1].Name); i-- {
+			h[i] = h[i-1]
+		}
+		h[i] = f
+	}
+}
+
+const usualFields = 32
+
+func isBefore(a, b string) bool {
+	if a != "" && b != "" && a[0] != b[0] {
+		return a[0] < b[0]
+	}
+	return a < b
 }
 
 // appendLine appends a field in the form in which it is hashed, and sent to other nodes.
@@ -126,11 +146,13 @@ func (o *Options) RoleOf(f Field) Role {
 		return RoleHandled
 	case IsCredential(name):
 		return RoleCredential
-	case isHandled(name), slices.Contains(o.Replaced, name):
+	}
+	switch is := traitsOf(name, traitHandled|traitHarmless); {
+	case is&traitHandled != 0, slices.Contains(o.Replaced, name):
 		return RoleHandled
-	case o.isHarmless(f), slices.Contains(o.Forward, name):
+	case is&traitHarmless != 0, o.isAlsoHarmless(f), slices.Contains(o.Forward, name):
 		return RoleHarmless
-	case isSecretName(name):
+	case traitsOf(name, traitSecret) != 0:
 		return RoleCredential
 	case o.forwardsByGlob(name):
 		return RoleHarmless
@@ -140,24 +162,15 @@ func (o *Options) RoleOf(f Field) Role {
 	return RoleHashed
 }
 
-// These two match a name against dozens of patterns, which each request of a web site would pay for several times.
-var (
-	isSecretName  = knowingUsualNames(outbound.IsSecretName)
-	isBeyondGlobs = knowingUsualNames(func(name string) bool { return registry.MatchAny(beyondGlobs, name) })
-)
-
-// knowingUsualNames returns a test that has its results ready for the headers of browsers and proxies.
-func knowingUsualNames(test func(name string) bool) func(name string) bool {
-	known := setOf("Accept Accept-Language Origin X-Forwarded-Host X-Forwarded-Port X-Forwarded-Proto X-Requested-With")
-	for name := range known {
-		known[name] = test(name)
-	}
-	return func(name string) bool {
-		if result, ok := known[name]; ok {
-			return result
+// AppendNaming appends those of h that have a part in a name. They give the same name as all of h, so the
+// many others of a browser are classified only once.
+func (o *Options) AppendNaming(dst, h Fields) Fields {
+	for _, f := range h {
+		if role := o.RoleOf(f); role != RoleHarmless && role != RoleHandled {
+			dst = append(dst, f)
 		}
-		return test(name)
 	}
+	return dst
 }
 
 // First returns the name of the first header with a role, or "".
@@ -174,7 +187,9 @@ func (o *Options) First(role Role, h Fields) string {
 var credentialHeaders = [...]string{"Authorization", "Cookie"}
 
 // IsCredential reports whether a canonical name is Authorization or Cookie.
-func IsCredential(name string) bool { return slices.Contains(credentialHeaders[:], name) }
+func IsCredential(name string) bool {
+	return name == credentialHeaders[0] || name == credentialHeaders[1]
+}
 
 var (
 	// OtherPath are the headers with which a client could make some servers answer for
@@ -186,9 +201,6 @@ var (
 )
 
 func isHandled(name string) bool {
-	if name == "Host" { // each request has it, and asks several times
-		return true
-	}
 	dropped := IsHopByHop(name) || slices.Contains(OtherPath, name) || slices.Contains(OtherMethod, name)
-	return dropped || slices.Contains(setByMirror, name)
+	return dropped || name == "Host" || slices.Contains(setByMirror, name)
 }

@@ -54,10 +54,16 @@ var newlyHarmless = setOf(
 	"Connect-Time Total-Route-Time Incap-Client-Ip X-Appengine-User-Ip X-Appengine-Request-Log-Id",
 )
 
-func (o *Options) isHarmless(f Field) bool {
-	anyLanguage := f == Field{"Accept-Language", "*"} // Node.js sends that by default
-	if harmless[f.Name] || anyLanguage || slices.ContainsFunc(harmlessPrefixes, func(p string) bool { return strings.HasPrefix(f.Name, p) }) {
-		return true
+func (o *Options) isHarmless(f Field) bool { return isHarmlessName(f.Name) || o.isAlsoHarmless(f) }
+
+func isHarmlessName(name string) bool {
+	return harmless[name] || slices.ContainsFunc(harmlessPrefixes, func(p string) bool { return strings.HasPrefix(name, p) })
+}
+
+// isAlsoHarmless has the cases that depend on the value or on the options.
+func (o *Options) isAlsoHarmless(f Field) bool {
+	if f.Name == "Accept-Language" {
+		return f.Value == "*" // Node.js sends that by default
 	}
 	return !o.Former && (newlyHarmless[f.Name] || f.Name == "Forwarded" && hasOnlyAddresses(f.Value))
 }
@@ -104,8 +110,8 @@ var beyondGlobs = strings.Fields(
 
 // forwardsByGlob reports whether a glob in Options.Forward covers a header that is not named like a secret.
 func (o *Options) forwardsByGlob(name string) bool {
-	covers := func(glob string) bool { return strings.Contains(glob, "*") && matchFold(glob, name) }
-	return !o.Former && slices.ContainsFunc(o.Forward, covers) && !isBeyondGlobs(name)
+	covers := func(glob string) bool { return glob == "*" || strings.Contains(glob, "*") && matchFold(glob, name) }
+	return !o.Former && slices.ContainsFunc(o.Forward, covers) && traitsOf(name, traitBeyondGlobs) == 0
 }
 
 // GoesByVary reports whether the operator trusts the origin's Vary for all headers.

@@ -78,6 +78,9 @@ const anyManifest = "application/vnd.oci.image.index.v1+json, application/vnd.oc
 // WithCommonAccept gives all clients of a container registry the same request for a digest, and so one
 // entry with one owner. Each kind of client has an Accept of its own, which cannot change that content. It changes h.
 func (o *Options) WithCommonAccept(target string, h Fields) Fields {
+	if !strings.Contains(target, "sha256:") {
+		return h
+	}
 	path, _, _ := strings.Cut(target, "?")
 	folder := path[:strings.LastIndexByte(path, '/')+1]
 	if !o.IsOfRegistry(path) || !strings.HasPrefix(path[len(folder):], "sha256:") {

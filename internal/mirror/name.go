@@ -30,30 +30,35 @@ import (
 func (o *Options) AppendName(dst []byte, target string, h Fields) []byte {
 	dst = append(append(dst, target[1:]...), '#')
 	for _, name := range o.Vary {
-		isSet, values := name == "Accept" && !o.Former, make([]string, 0, usualRanges)
+		lines := make([]string, 0, usualRanges)
 		for _, f := range h {
-			switch {
-			case f.Name != name || f.Value == "":
-			case isSet:
-				values = appendMembers(values, f.Value)
-			default:
-				values = append(values, f.Value)
+			if f.Name == name && f.Value != "" {
+				lines = append(lines, f.Value)
 			}
 		}
-		if isSet {
-			values = sortRanges(values)
-		}
-		for i, value := range values {
-			if i == 0 {
-				dst = append(append(appendSeparator(dst), name...), '=')
-			} else {
-				dst = append(dst, ",%20"...)
-			}
-			dst = AppendEscaped(dst, value, keptInValues)
+		switch {
+		case len(lines) == 0:
+		case name == "Accept" && !o.Former:
+			dst = appendAccept(dst, lines)
+		default:
+			dst = appendPair(dst, name, lines)
 		}
 	}
 	if len(o.IdentityHeaders) > 0 {
 		dst = appendTokenKeys(dst, h)
+	}
+	return dst
+}
+
+// appendPair appends the values of a header to a name, if there are any.
+func appendPair(dst []byte, header string, values []string) []byte {
+	for i, value := range values {
+		if i == 0 {
+			dst = append(append(appendSeparator(dst), header...), '=')
+		} else {
+			dst = append(dst, ",%20"...)
+		}
+		dst = AppendEscaped(dst, value, keptInValues)
 	}
 	return dst
 }
@@ -185,11 +190,23 @@ func NeedsTicket(name string) bool { return Spelling(name) != name || IsAbbrevia
 // Spelling returns a name without its digests: the URL, and the headers that the name shows.
 func Spelling(name string) string {
 	_, variant, _ := strings.Cut(name, "#")
-	at := strings.IndexAny(variant, ":"+credentialKey) // values have these bytes escaped
+	at := indexEither(variant, ':', credentialKey[0]) // values have these bytes escaped
 	if at < 0 {
 		return name
 	}
 	return strings.TrimSuffix(name[:len(name)-len(variant)+at], "&")
+}
+
+// indexEither is [strings.IndexAny] for two bytes, and several times as fast.
+func indexEither(s string, a, b byte) int {
+	at := strings.IndexByte(s, a)
+	if at >= 0 {
+		s = s[:at]
+	}
+	if earlier := strings.IndexByte(s, b); earlier >= 0 {
+		return earlier
+	}
+	return at
 }
 
 // AfterDigests returns the least name above one that does not only have other digests.

@@ -86,6 +86,9 @@ func (a Arrival) names(host string) bool {
 }
 
 func (a Arrival) hasHeader(glob string) bool {
+	if !strings.Contains(glob, "*") { // each request tries the names that no client sends
+		return slices.ContainsFunc(a.Fields, func(f Field) bool { return len(f.Name) == len(glob) && strings.EqualFold(f.Name, glob) })
+	}
 	return slices.ContainsFunc(a.Fields, func(f Field) bool { return matchFold(glob, f.Name) })
 }
 

@@ -75,6 +75,9 @@ func (o *Options) Rule(target string) *Rule { return o.RuleOfName(strings.TrimPr
 
 // RuleOfName is [Options.Rule] for a name, which lacks the first slash of its target.
 func (o *Options) RuleOfName(name string) *Rule {
+	if len(o.Rules) == 0 {
+		return &noRule
+	}
 	path := pathOfName(name)
 	for i := range o.Rules {
 		if matchesPath(o.Rules[i].Path, path) {
@@ -86,7 +89,7 @@ func (o *Options) RuleOfName(name string) *Rule {
 
 // pathOfName returns what rules see of a name.
 func pathOfName(name string) string {
-	if end := strings.IndexAny(name, "?#"); end >= 0 {
+	if end := indexEither(name, '?', '#'); end >= 0 {
 		name = name[:end]
 	}
 	if IsAbbreviated(name) {

@@ -35,6 +35,9 @@ func CheckTarget(target string) error {
 		}
 	}
 	path, _, _ := strings.Cut(target, "?")
+	if indexEither(path, '.', '%') < 0 {
+		return nil
+	}
 	dots, other := 0, false // what the current segment has so far
 	for path != "" {
 		c, rest, ok := cutByte(path)

@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"net/http"
+	"slices"
 	"strings"
 )
 
@@ -36,9 +37,19 @@ func IsForwarded(name string) bool {
 	return strings.Contains(name, "Forwarded") || proxiesLastWords[name[strings.LastIndexByte(name, '-')+1:]] || ofProxies[name]
 }
 
-// IsAmbiguous reports whether an application could take a header for another. To CGI, PHP and WSGI,
+// WithoutForged removes the headers that a web site must not believe: those with an ambiguous name, and those
+// of proxies unless a trusted one has sent the request.
+func (h Fields) WithoutForged(fromProxy bool) Fields {
+	forged := traitAmbiguous
+	if !fromProxy {
+		forged |= traitForwarded
+	}
+	return slices.DeleteFunc(h, func(f Field) bool { return traitsOf(f.Name, forged) != 0 })
+}
+
+// isAmbiguous reports whether an application could take a header for another. To CGI, PHP and WSGI,
 // X_Real_Ip is the same as X-Real-Ip.
-func IsAmbiguous(name string) bool {
+func isAmbiguous(name string) bool {
 	return strings.ContainsFunc(name, func(r rune) bool {
 		isLetter, isDigit := 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z', '0' <= r && r <= '9'
 		return !isLetter && !isDigit && r != '-'

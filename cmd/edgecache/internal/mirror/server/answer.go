@@ -104,7 +104,10 @@ func (c *conn) beginSaying(status int, contentType string) {
 
 // begin begins the head of an answer.
 func (c *conn) begin(status int) {
-	c.status = status
+	if c.status = status; status == http.StatusOK {
+		c.out = append(c.out[:0], "HTTP/1.1 200 OK\r\n"...)
+		return
+	}
 	c.out = strconv.AppendInt(append(c.out[:0], "HTTP/1.1 "...), int64(status), 10)
 	c.out = append(append(append(c.out, ' '), http.StatusText(status)...), "\r\n"...)
 }

@@ -17,16 +17,19 @@ type buffers struct {
 	grown        bool          // they have held a large head
 	request      request
 	scratch, out []byte
-	target       []byte            // of a request that has named its mirror in the target
-	prefix       []byte            // of a request from a proxy that serves the mirror below a path
-	shownToken   []byte            // for the fetches of a handler
-	room         *room             // nil until a request has had a handler
-	admissions   []admission       // of the present request
-	guardFetches []traffic.Request // what the guards among those have fetched
-	set          []setField        // see [conn.appendSet]
-	address      []byte            // the client's, for the headers of a Worker
-	strangers    mirror.Fields     // see [conn.strangersImage]
-	dateLine     []byte            // of the last result without a date
+	target       []byte                      // of a request that has named its mirror in the target
+	prefix       []byte                      // of a request from a proxy that serves the mirror below a path
+	shownToken   []byte                      // for the fetches of a handler
+	room         *room                       // nil until a request has had a handler
+	admissions   []admission                 // of the present request
+	guardFetches []traffic.Request           // what the guards among those have fetched
+	set          []setField                  // see [conn.appendSet]
+	address      []byte                      // the client's, for the headers of a Worker
+	strangers    mirror.Fields               // see [conn.strangersImage]
+	naming       mirror.Fields               // see [conn.namingFields]
+	lastLinks    struct{ base, mark string } // of the last relinking, whose strings the next one mostly shares
+	indexHead    []byte                      // see [conn.relinkIndexHead]
+	dateLine     []byte                      // of the last result without a date
 	dateSecond   int64
 }
 

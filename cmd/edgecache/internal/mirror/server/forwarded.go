@@ -17,10 +17,9 @@ func (c *conn) vouch() error {
 		return malformed("Connection names " + headerProto + ", which the origin needs; leave it out")
 	}
 	vouched := c.inner != nil && c.inner.asker.setup.Website // a handler of a site has only seen true ones
-	trusted := vouched || c.guest.FromTrustedProxy()
-	r.fields = slices.DeleteFunc(r.fields, func(f mirror.Field) bool {
-		return mirror.IsAmbiguous(f.Name) && !vouched || mirror.IsForwarded(f.Name) && !trusted
-	})
+	if !vouched {
+		r.fields = r.fields.WithoutForged(c.guest.FromTrustedProxy())
+	}
 	scheme, _ := c.schemeAndHost()
 	r.drop(headerProto)
 	r.fields = append(r.fields, mirror.Field{Name: headerProto, Value: scheme[:len(scheme)-len("://")]})

@@ -2,7 +2,8 @@ package server
 
 import (
 	"context"
-	"fmt"
+	"encoding/binary"
+	"encoding/hex"
 	"hash/crc32"
 	"io"
 	"net/http"
@@ -115,13 +116,16 @@ func (c *conn) askForLinks() error {
 	if !isPlainHost(host) {
 		return noHost()
 	}
-	c.relinking.base = scheme + host + c.route.prefix
+	c.scratch = append(append(append(c.scratch[:0], scheme...), host...), c.route.prefix...)
+	c.relinking.base = intern(&c.lastLinks.base, c.scratch)
 	coding := "identity"
 	if r.fields.AcceptsGzip() {
 		coding = "gzip"
 	}
-	c.scratch = append(append(append(c.scratch[:0], c.relinking.base...), coding...), c.setup.linksText...)
-	mark := fmt.Sprintf(`~links%08x"`, crc32.ChecksumIEEE(c.scratch))
+	c.scratch = append(append(c.scratch, coding...), c.setup.linksText...)
+	sum := binary.BigEndian.AppendUint32(make([]byte, 0, crc32.Size), crc32.ChecksumIEEE(c.scratch))
+	c.scratch = append(hex.AppendEncode(append(c.scratch[:0], "~links"...), sum), '"')
+	mark := intern(&c.lastLinks.mark, c.scratch)
 	if c.relinking.mark = mark; !r.reads() { // its conditions are the origin's to judge
 		r.drop("Accept-Encoding")
 		r.fields = append(r.fields, mirror.Field{Name: "Accept-Encoding", Value: coding})
@@ -146,6 +150,14 @@ func (c *conn) askForLinks() error {
 	})
 	r.fields = append(r.fields, asked...)
 	return nil
+}
+
+// intern returns a text as a string, and allocates only if it differs from the last.
+func intern(last *string, text []byte) string {
+	if *last != string(text) {
+		*last = string(text)
+	}
+	return *last
 }
 
 // keepBytes undoes askForLinks for the body, once the response is known to be no index.
@@ -200,9 +212,13 @@ func (c *conn) relinked(body io.Reader, length int64) (_ io.Reader, _ int64, don
 	if c.status != http.StatusNotModified && length == 0 {
 		return body, length, func() {}
 	}
-	lines, packed := string(c.out), false
-	c.out = c.out[:0]
-	for line := range strings.Lines(lines) {
+	return c.replaced(body, length, c.relinkIndexHead())
+}
+
+// relinkIndexHead makes the head that has begun true of a body with the client's links, and reports whether that has gzip.
+func (c *conn) relinkIndexHead() (packed bool) {
+	c.indexHead, c.out = append(c.indexHead[:0], c.out...), c.out[:0]
+	for line := range strings.Lines(asString(c.indexHead)) {
 		switch name, value, _ := strings.Cut(strings.TrimSuffix(line, "\r\n"), ": "); {
 		case name == "Etag" && strings.HasSuffix(value, `"`):
 			c.out = append(append(append(c.out, line[:len(line)-len("\"\r\n")]...), c.relinking.mark...), "\r\n"...)
@@ -211,7 +227,7 @@ func (c *conn) relinked(body io.Reader, length int64) (_ io.Reader, _ int64, don
 		}
 	}
 	c.line("Vary", ofProxies)
-	return c.replaced(body, length, packed)
+	return packed
 }
 
 // isIndex reports whether a response is JSON, HTML or YAML, and nothing says that clients check its bytes.

@@ -10,7 +10,7 @@ import (
 // relinkHead makes the references in the head that has begun lead to the mirror as this client knows it.
 // A client that followed one to the origin would pass the cache, and take its token of the node along.
 func (c *conn) relinkHead() {
-	if !bytes.Contains(c.out, []byte("Location: ")) && !bytes.Contains(c.out, []byte("\nLink: ")) {
+	if !bytes.Contains(c.out, []byte("Location: ")) && !bytes.Contains(c.out, []byte("Link: ")) {
 		return
 	}
 	lines := string(c.out)

@@ -44,9 +44,31 @@ func (r rewrite) size() int {
 // noteRecord says from which record the answer that has begun comes. The pointer is weak, so that a
 // slow client does not keep an evicted record in memory.
 func (c *conn) noteRecord(rec *registry.Record) {
-	if c.relinks() && c.status == http.StatusOK && c.request.method == http.MethodGet {
-		c.relinking.kept = weak.Make(rec.Derive(&c.setup.rewrites, new(rewrites)).(*rewrites))
+	if !c.relinks() || c.status != http.StatusOK || c.request.method != http.MethodGet {
+		return
 	}
+	kept := rec.Derived(&c.setup.rewrites)
+	if kept == nil {
+		kept = rec.Derive(&c.setup.rewrites, new(rewrites))
+	}
+	c.relinking.kept = weak.Make(kept.(*rewrites))
+}
+
+// finishRewritten ends an answer with the body that is kept for the client's links, and reports whether
+// there was a short one. Unlike [conn.stream], it allocates nothing.
+func (c *conn) finishRewritten() bool {
+	kept := c.relinking.kept.Value()
+	if kept == nil || c.inner != nil {
+		return false
+	}
+	r := kept.get(c.relinking.base, func() ([]byte, bool) { return nil, false })
+	if r.body == nil || len(r.body) > bodies.Tiny { // a longer one must be pinned
+		return false
+	}
+	c.relinkIndexHead()
+	c.endHead(int64(len(r.body)))
+	c.send(r.body)
+	return true
 }
 
 // replaced returns an index with the client's links, and its length. The caller must call done after sending it.

@@ -16,26 +16,39 @@ type variant struct {
 
 // setName names the request in c.query. It reports whether a lookup can stand for the request.
 // The name aliases c.scratch.
-func (c *conn) setName() bool {
-	target := c.namedTarget()
-	return c.nameAs(target) || !c.setup.Former && c.nameAs(mirror.Abbreviated(target))
+func (c *conn) setName() bool { return c.setNameFrom(c.namingFields()) }
+
+// namingFields returns the request's fields that have a part in its name. They are valid until the next call.
+func (c *conn) namingFields() mirror.Fields {
+	c.naming = c.setup.AppendNaming(c.naming[:0], c.request.fields)
+	return c.naming
 }
 
-func (c *conn) nameAs(target string) bool {
+// setNameFrom is setName for a caller that has [conn.namingFields].
+func (c *conn) setNameFrom(naming mirror.Fields) bool {
+	target := c.namedTarget()
+	return c.nameAs(target, naming) || !c.setup.Former && c.nameAs(mirror.Abbreviated(target), naming)
+}
+
+func (c *conn) nameAs(target string, naming mirror.Fields) bool {
 	r, o := &c.request, c.setup
-	if c.scratch = o.AppendName(c.scratch[:0], target, r.fields); c.variant.plain {
+	if c.scratch = o.AppendName(c.scratch[:0], target, naming); c.variant.plain {
 		c.scratch = mirror.AppendPlain(c.scratch)
 	}
 	if c.variant.selects {
 		c.scratch = mirror.AppendSelection(c.scratch, c.variant.selection)
 	}
+	shown := len(c.scratch)
 	if c.query.Private {
-		c.scratch = o.Signer.Append(c.scratch, &o.Options, r.fields)
+		c.scratch = o.Signer.Append(c.scratch, &o.Options, naming)
 	} else {
-		c.scratch = o.AppendDigest(c.scratch, r.fields)
+		c.scratch = o.AppendDigest(c.scratch, naming)
+	}
+	if len(c.scratch) > shown { // tickets and samples of one name have their fields in one order
+		r.fields.Sort()
 	}
 	c.query.Name = asString(c.scratch)
-	fits := mirror.IsLocal(c.query.Name) || r.size <= maxRelayed || c.relayedSize() <= maxRelayed
+	fits := r.size <= maxRelayed || mirror.IsLocal(c.query.Name) || c.relayedSize() <= maxRelayed
 	return fits && registry.CheckName(c.query.Name) == nil
 }
 

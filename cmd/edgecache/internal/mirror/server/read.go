@@ -62,9 +62,10 @@ func (c *conn) nameRead() (onlyCached bool, pass mirror.Reason) {
 	if o.IgnoresCookies(r.fields) { // also if the read passes later, so that a visitor always gets the same page
 		r.drop("Cookie")
 	}
-	directives, private := directivesOf(r, rule), o.First(mirror.RoleCredential, r.fields) != ""
+	naming := c.namingFields()
+	directives, private := directivesOf(r, rule), o.First(mirror.RoleCredential, naming) != ""
 	if private && o.Credentials == mirror.CredentialsPass {
-		if credential := o.ClientCredential(r.fields); credential != "" {
+		if credential := o.ClientCredential(naming); credential != "" {
 			c.server.headers.noteCredential(credential)
 			return false, reasonCredentials
 		}
@@ -75,29 +76,32 @@ func (c *conn) nameRead() (onlyCached bool, pass mirror.Reason) {
 	case web.ModeNoCache:
 		directives.maxAge, directives.onlyCached = 0, false
 	}
-	return directives.onlyCached, c.nameQuery(directives, private)
+	return directives.onlyCached, c.nameQuery(naming, directives, private)
 }
 
 // nameQuery is [conn.nameRead] once it is known whether the name belongs to the request's credential.
-func (c *conn) nameQuery(directives requestDirectives, private bool) (pass mirror.Reason) {
+func (c *conn) nameQuery(naming mirror.Fields, directives requestDirectives, private bool) (pass mirror.Reason) {
 	r, o := &c.request, c.setup
 	if asksForItems(r) || directives.noStore && o.Strict { // only the origin can answer these
 		return reasonRequest
 	}
-	if r.has("X-Forwarded-Host") { // origins prefer that, and each replica of a proxy names itself in the other
+	if r.has("X-Forwarded-Server") && r.has("X-Forwarded-Host") { // origins prefer that, and each replica of a proxy names itself in the other
 		r.drop("X-Forwarded-Server")
+		naming = c.namingFields()
 	}
 	if o.PreserveHost {
 		r.lowerHost()
 	}
 	c.query = registry.Query{MaxAge: directives.maxAge, Private: private}
 	c.counted.MaxAge, c.counted.HasMaxAge = directives.maxAge, directives.maxAge >= 0
-	c.nameByUser()
-	if c.variant = (variant{}); !c.setName() {
+	if c.nameByUser(); len(o.IdentityHeaders) > 0 {
+		naming = c.namingFields()
+	}
+	if c.variant = (variant{}); !c.setNameFrom(naming) {
 		return reasonName
 	}
 	if mirror.NeedsTicket(c.query.Name) {
-		c.server.headers.noteValues(&o.Options, r.fields)
+		c.server.headers.noteValues(&o.Options, naming)
 	}
 	return ""
 }

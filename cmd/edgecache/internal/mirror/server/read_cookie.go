@@ -21,7 +21,7 @@ func (c *conn) namePublicCopy() bool {
 	if !c.setup.Website || !takesCopy || !c.hasOnlyCookies() {
 		return false
 	}
-	if c.nameQuery(directivesOf(r, c.setup.Rule(r.target)), false) != "" {
+	if c.nameQuery(c.namingFields(), directivesOf(r, c.setup.Rule(r.target)), false) != "" {
 		c.query.Name = ""
 	}
 	return c.query.Name != ""

@@ -20,6 +20,7 @@ const headerMethod = "Edgecache-Method"
 // the next request overwrites. It implements door.Head.
 type request struct {
 	parsed fasthttp.RequestHeader
+	plain  []byte // see [request.readPlain]
 
 	method, target string
 	fields         mirror.Fields // fasthttp's own list rewrites cookies, and drops repeated headers
@@ -33,6 +34,13 @@ type request struct {
 // servers could read differently is a [*refusal], after which the connection must be closed.
 // If in is too small for the head, the error is [bufio.ErrBufferFull], and nothing is consumed.
 func (r *request) read(in *bufio.Reader, wait func()) error {
+	if r.reset(); r.readPlain(in) {
+		return nil
+	}
+	return r.readAny(in, wait)
+}
+
+func (r *request) readAny(in *bufio.Reader, wait func()) error {
 	r.reset()
 	if err := awaitHead(in, wait); err != nil {
 		return err
@@ -150,17 +158,31 @@ func (r *request) Header(name string) (string, bool) {
 	if sameName(name, headerMethod) {
 		return r.method, true
 	}
+	switch at := indexField(r.fields, name); {
+	case at < 0:
+		return "", false
+	case indexField(r.fields[at+1:], name) < 0:
+		return r.fields[at].Value, true
+	}
 	return r.fields.Joined(func(f mirror.Field) bool { return sameName(f.Name, name) })
 }
 
 // first returns the first line of a header.
 func (r *request) first(name string) (string, bool) {
-	for i := range r.fields {
-		if sameName(r.fields[i].Name, name) {
-			return r.fields[i].Value, true
-		}
+	if at := indexField(r.fields, name); at >= 0 {
+		return r.fields[at].Value, true
 	}
 	return "", false
+}
+
+// indexField returns the index of a header's first line, or -1.
+func indexField(fields mirror.Fields, name string) int {
+	for i := range fields {
+		if sent := fields[i].Name; len(sent) == len(name) && (sent == name || strings.EqualFold(sent, name)) {
+			return i
+		}
+	}
+	return -1
 }
 
 // HeaderNames implements [registry.ListedAttrs].
@@ -217,6 +239,9 @@ func (r *request) lists(name, word string) bool {
 
 // drop removes a header.
 func (r *request) drop(name string) {
+	if !r.has(name) {
+		return
+	}
 	kept := r.fields[:0]
 	for _, f := range r.fields {
 		if !sameName(f.Name, name) {

@@ -16,7 +16,10 @@ func (r *request) signsMoreThanItsURL() bool {
 		// It covers the time too, so only a handler's own requests can find their entry again.
 		return !r.fields.Marked(mirror.MarkLogin, "Authorization") || r.signsMoreThanAFetch(parameters)
 	}
-	_, query, _ := strings.Cut(r.target, "?")
+	_, query, asks := strings.Cut(r.target, "?")
+	if !asks {
+		return false
+	}
 	for pair := range strings.SplitSeq(query, "&") {
 		switch name, value, _ := strings.Cut(pair, "="); name {
 		case "AWSAccessKeyId", "GoogleAccessId":

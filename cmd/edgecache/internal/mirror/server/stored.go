@@ -198,7 +198,9 @@ func (c *conn) answerWith(h *head, a *registry.Answer) error {
 	if !a.Hit {
 		c.server.batch.Yield()
 	}
-	c.finish(body)
+	if !c.relinks() || !c.finishRewritten() {
+		c.finish(body)
+	}
 	return nil
 }
 
