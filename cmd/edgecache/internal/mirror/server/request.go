@@ -34,7 +34,14 @@ type request struct {
 // servers could read differently is a [*refusal], after which the connection must be closed.
 // If in is too small for the head, the error is [bufio.ErrBufferFull], and nothing is consumed.
 func (r *request) read(in *bufio.Reader, wait func()) error {
-	if r.reset(); r.readPlain(in) {
+	if r.reset(); in.Buffered() == 0 { // as for each stream of HTTP/2
+		wait()
+		if _, err := in.Peek(1); err != nil {
+			return err
+		}
+		wait = func() {}
+	}
+	if r.readPlain(in) {
 		return nil
 	}
 	return r.readAny(in, wait)
