@@ -7,8 +7,8 @@
 //   - Go's scheduler polls the network only if it has nothing to run, or after
 //     ten milliseconds. runtime.Gosched leaves the caller runnable, and so does
 //     not help. [ForEach] waits for a pipe instead, which the scheduler polls
-//     together with the sockets.
+//     together with the sockets. So does a [Pacer].
 //
 // The work gets as much processor time as before. On other systems than Linux,
-// Begin does nothing, and ForEach calls runtime.Gosched.
+// Begin does nothing, and the others call runtime.Gosched.
 package lowprio
