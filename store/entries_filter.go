@@ -9,6 +9,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/edgecache/edgecache/internal/base/lowprio"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -127,10 +128,13 @@ func (s *Store) scanKeys(d *directory, from []byte) (next []byte, err error) {
 	}
 	defer func() { err = errors.Join(err, it.Close()) }()
 	f, read := d.keys.next.Load(), 0
+	pacer := new(lowprio.Loops).Pace()
+	defer pacer.End()
 	for ok := it.First(); ok; ok = it.Next() {
 		if read >= sweepBytes {
 			return bytes.Clone(it.Key()), nil
 		}
+		pacer.Step()
 		f.add(maphash.Bytes(f.seed, it.Key()))
 		value := it.LazyValue()
 		read += len(it.Key()) + value.Len()

@@ -276,7 +276,7 @@ func listener(log engineLogger, h hooks, guard *guardFS) *pebble.EventListener {
 	if h.counters == nil {
 		h.counters = new(engineCounters)
 	}
-	return &pebble.EventListener{
+	l := &pebble.EventListener{
 		BackgroundError: func(err error) {
 			count(&h.counters.background)
 			if !failing.now() {
@@ -307,6 +307,8 @@ func listener(log engineLogger, h hooks, guard *guardFS) *pebble.EventListener {
 			log.log.Error("store: misuse of the engine", "kind", i.Kind.String(), "info", i.ExtraInfo)
 		},
 	}
+	guard.tables.follow(l)
+	return l
 }
 
 // A rarely limits how often something is logged: now returns true at most once

@@ -26,12 +26,17 @@ type guardFS struct {
 	monitor io.Closer   // of the health checks
 	died    func(error) // see hooks
 	armed   atomic.Bool // false while a directory opens: errors are returned, and opening fails
+	tables  tablePacer
 
 	mu     sync.RWMutex // held for reading during calls of checked, but not during calls of its files
 	closed bool         // the directory's lock was released; a health check that begins now would never end
 }
 
 const tableErrorPause = 200 * time.Millisecond
+
+func isTable(name string) bool {
+	return strings.HasSuffix(name, ".sst") || strings.HasSuffix(name, ".blob")
+}
 
 // failed handles the result of an operation that Pebble relies on.
 func (g *guardFS) failed(op, name string, err error) error {
@@ -40,7 +45,7 @@ func (g *guardFS) failed(op, name string, err error) error {
 	}
 	base := g.PathBase(name)
 	switch {
-	case strings.HasSuffix(base, ".sst"), strings.HasSuffix(base, ".blob"):
+	case isTable(base):
 		time.Sleep(tableErrorPause)
 	case g.armed.Load():
 		failAndBlock(g.died, fmt.Errorf("%s of %s: %w", op, base, err))
@@ -123,6 +128,9 @@ func (g *guardFS) Rename(oldname, newname string) error {
 func (g *guardFS) file(f vfs.File, name string, err error) (vfs.File, error) {
 	if err != nil {
 		return nil, err
+	}
+	if isTable(name) {
+		f = g.tables.pace(f)
 	}
 	return &guardFile{File: f, name: name, g: g}, nil
 }
