@@ -28,7 +28,7 @@ const (
 func (d *disk) backfill() {
 	for d.awaitBackfill() {
 		noted := 0
-		for _, e := range d.mem.records.All() {
+		for e := range paced(d.mem.allRecords()) {
 			if !d.queueWriteAgain(e) {
 				continue
 			}
