@@ -31,6 +31,8 @@ type body struct {
 	reading atomic.Bool  // it has readers
 	users   atomic.Int32 // its holds, and the callers of [Store.find]
 
+	checked *checks // it does not change once the store has the body
+
 	// The store's mutex protects these.
 	slot     int32         // 0: it is no whole file
 	place    *list.Element // among the open files; nil as slot is 0
@@ -48,7 +50,6 @@ type body struct {
 	filed   int64    // the bytes of the body in the file
 	onDisk  int64    // the bytes of the file; -1: there is none
 	sums    []uint32
-	checked checks
 	tail    []byte
 	counted int64 // the tail's part of the store's budget
 	passing bool
@@ -73,7 +74,7 @@ type body struct {
 }
 
 func newBody(s *Store, key registry.Key, id string, length int64) *body {
-	b := &body{store: s, key: key, id: id, length: length, onDisk: -1, done: make(chan struct{})}
+	b := &body{store: s, key: key, id: id, length: length, onDisk: -1, checked: new(checks), done: make(chan struct{})}
 	b.changed.L = &b.mu
 	return b
 }
@@ -210,57 +211,4 @@ func (b *body) onlyLingers() bool {
 	defer b.mu.Unlock()
 	isDone := b.end != nil && b.holds == 0 && len(b.readers) == 0
 	return isDone && b.wasRead && b.counted > 0
-}
-
-// checkedFor is how long a block that was right is not checked again, unless its file changes.
-// Checking it each time would cost more than to have the kernel send it.
-const checkedFor = time.Minute
-
-// checks are the blocks of a file that were found right.
-type checks struct {
-	blocks map[int64]struct{}
-	since  time.Time
-	stamp  stamp
-}
-
-// A stamp has the times of a file, in Unix nanoseconds. A program can set the first one back, but not the second.
-type stamp struct{ modified, changed int64 }
-
-// check compares a block of the file with its checksum. The block that is being written has none yet.
-// A file that somebody has deleted fails only the first check of a reader. With anew, no earlier check counts.
-func (b *body) check(block int64, first, anew bool) error {
-	b.mu.Lock()
-	file, ended := b.file, b.end != nil // before Stat, or a file that becomes whole meanwhile would look cut
-	b.mu.Unlock()
-	info, err := file.Stat()
-	if err != nil {
-		return err
-	}
-	deleted := first && ended && isUnlinked(file, info)
-	b.mu.Lock()
-	c, now := &b.checked, stamp{info.ModTime().UnixNano(), changeTime(info)}
-	if tampered := ended && now != c.stamp; tampered || time.Since(c.since) > checkedFor {
-		*c = checks{blocks: map[int64]struct{}{}, since: time.Now(), stamp: now}
-	}
-	right, sums, to := c.blocks, b.sums, min((block+1)*blockSize, b.filed)
-	_, checked := right[block]
-	cut := ended && info.Size() < b.onDisk
-	deleted = deleted && !b.forgotten
-	b.mu.Unlock()
-	if deleted {
-		return os.ErrNotExist
-	}
-	if cut {
-		return errDamaged
-	}
-	if checked && !anew || block >= int64(len(sums)) {
-		return nil
-	}
-	if err := checkBlock(file, block*blockSize, to, sums[block]); err != nil {
-		return err
-	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	right[block] = struct{}{}
-	return nil
 }

@@ -17,7 +17,8 @@
 // The cache lets no client join a download that has been silent for a tenth of the mirror's
 // timeout. Members that have all asked the origin for one body go on with a single download.
 //
-// The readers of a file share one descriptor. Of a closed file, only a slot of the index is in memory.
+// The readers of a file share one descriptor. Of a closed file, only a slot of the index is in memory,
+// and for a large one which blocks were found right. checks.go says how long readers trust that.
 //
 // Only the cache knows which files a record still refers to. It tells [Store.Sweep], so there are
 // no reference counts to lose in a crash. Files are not synced: their checksums show what a power

@@ -2,13 +2,15 @@ package bodies
 
 import "encoding/hex"
 
-// An index has the whole files in their order of use. It holds no pointers and about 70 bytes for
-// each file, so that a million of them cost the garbage collector nothing.
+// An index has the whole files in their order of use. Apart from the checks, it holds no pointers and
+// about 70 bytes for each file, so that a million of them cost the garbage collector nothing.
 type index struct {
 	at     map[[idBytes]byte]int32
 	slots  []slot // a ring through slots[0], whose next is the least recently used file
 	unused []int32
 	bytes  int64
+
+	checked map[int32]*checks // by slot, of the files above Short that have been open
 
 	yielded int32  // the files up to this slot have yielded; 0: none has
 	round   uint16 // rises with each reclaim
@@ -23,7 +25,9 @@ type slot struct {
 	owed       uint8  // the uses that it still needs to get its place back
 }
 
-func newIndex() index { return index{at: map[[idBytes]byte]int32{}, slots: make([]slot, 1)} }
+func newIndex() index {
+	return index{at: map[[idBytes]byte]int32{}, slots: make([]slot, 1), checked: map[int32]*checks{}}
+}
 
 // parseID needs a text for which [IsID] holds.
 func parseID(text string) (id [idBytes]byte) {
@@ -86,6 +90,7 @@ func (x *index) reclaim() {
 func (x *index) remove(at int32) {
 	x.unlink(at)
 	delete(x.at, x.slots[at].id)
+	delete(x.checked, at)
 	x.bytes -= x.slots[at].size
 	x.unused = append(x.unused, at)
 }

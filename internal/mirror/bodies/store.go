@@ -18,6 +18,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/base/lowprio"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -50,6 +51,8 @@ type Store struct {
 	Options
 	running sync.WaitGroup
 	budget  budget
+	began   time.Time
+	loops   lowprio.Loops
 
 	written, evicted, damaged atomic.Int64
 	warming                   atomic.Bool // see [Store.Warm]
@@ -61,6 +64,7 @@ type Store struct {
 	open     list.List          // of the other bodies, the least recently used first
 	files    index
 	swept    int32 // the slot at which the sweep is
+	scrubbed scrubCursor
 	reserved int64 // the bytes of the files that are not, or no longer, in the index
 	promised int64 // the sizes that downloads of known length will reach
 	loaded   bool
@@ -84,7 +88,7 @@ func New(o Options) *Store {
 	if o.Lost == nil {
 		o.Lost = func(registry.Key, string) {}
 	}
-	return &Store{Options: o, byID: map[string]*body{}, unfiled: map[*body]struct{}{}, files: newIndex(), loaded: o.Dir == ""}
+	return &Store{Options: o, began: time.Now(), byID: map[string]*body{}, unfiled: map[*body]struct{}{}, files: newIndex(), loaded: o.Dir == ""}
 }
 
 const idBytes = 16
@@ -154,8 +158,8 @@ func (s *Store) IsUnread(id string) bool {
 	return err == nil && !b.reading.Load()
 }
 
-// The time of a file keeps the order of use through a restart. Each change of it has the file's
-// checksums verified again, so it may lag this much.
+// The time of a file keeps the order of use through a restart. Each change of it is a write,
+// so it may lag this much.
 const useLag = time.Hour
 
 func (s *Store) touch(b *body) {
@@ -171,7 +175,7 @@ func (s *Store) touch(b *body) {
 	}
 	s.mu.Unlock()
 	if lags {
-		_ = os.Chtimes(s.path(b.id), now, now) // at worst the file is evicted a little early
+		b.setTimes(now)
 	}
 }
 

@@ -116,7 +116,7 @@ func (s *Store) IsReady(id string) bool {
 	if trusted || !isOpen {
 		return trusted
 	}
-	if cached, _ := isCached(b.file, b.length); !cached { // CheckReady tells operators of an error
+	if cached, _ := isCached(b.file, 0, b.length); !cached { // CheckReady tells operators of an error
 		return false
 	}
 	s.mu.Lock()
@@ -130,7 +130,7 @@ func CheckReady(file *os.File) error {
 	if err := prepare(file); err != nil {
 		return err
 	}
-	_, err := isCached(file, 1)
+	_, err := isCached(file, 0, 1)
 	return err
 }
 

@@ -1,6 +1,7 @@
 package bodies
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"os"
@@ -29,6 +30,7 @@ func (s *Store) find(id string) (*body, error) {
 	if b = s.byID[id]; b == nil && err == nil && s.mayHaveLocked(id) {
 		b, opened = opened, nil
 		s.byID[id], b.slot = b, s.indexLocked(parseID(id), b.onDisk)
+		b.checked = cmp.Or(s.files.checked[b.slot], b.checked)
 		s.noteOpenLocked(b.useLocked())
 	} else {
 		b.useLocked()
@@ -118,6 +120,9 @@ func (b *body) unuse() {
 func (s *Store) noteOpenLocked(b *body) {
 	const mostTries = 8 // readers may have all files
 	b.place = s.open.PushBack(b)
+	if b.length > Short {
+		s.files.checked[b.slot] = b.checked
+	}
 	s.closeIdleLocked(min(s.open.Len()-s.MostOpen, mostTries))
 }
 

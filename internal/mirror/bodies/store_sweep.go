@@ -73,7 +73,10 @@ func listFiles(ctx context.Context, path string) (found []listed, err error) {
 // Sweep deletes the whole files that are neither held nor needed. Each call takes one step, and reports
 // whether files are left for the next.
 func (s *Store) Sweep(needed func(key registry.Key, id string) bool) (more bool) {
+	pacer := s.loops.Pace()
+	defer pacer.End()
 	for range stepFiles {
+		pacer.Step()
 		s.mu.Lock()
 		if s.swept++; int(s.swept) >= len(s.files.slots) {
 			s.swept = 0

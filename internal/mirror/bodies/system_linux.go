@@ -5,9 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"slices"
 	"syscall"
-	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
@@ -43,25 +41,6 @@ func prepare(file *os.File) error {
 func isOfContainer(fd int) bool {
 	var s unix.Statfs_t
 	return unix.Fstatfs(fd, &s) == nil && (s.Type == unix.TMPFS_MAGIC || s.Type == unix.OVERLAYFS_SUPER_MAGIC)
-}
-
-// isCached reports whether the page cache has the first bytes of a file. The mapping is never read.
-func isCached(file *os.File, length int64) (cached bool, err error) {
-	err = control(file, func(fd int) error {
-		mapped, err := unix.Mmap(fd, 0, int(length), unix.PROT_NONE, unix.MAP_SHARED)
-		if err != nil {
-			return fmt.Errorf("mmap is refused: %w", err)
-		}
-		defer unix.Munmap(mapped)
-		pages := make([]byte, (len(mapped)-1)/os.Getpagesize()+1)
-		_, _, errno := unix.Syscall(unix.SYS_MINCORE, uintptr(unsafe.Pointer(&mapped[0])), uintptr(length), uintptr(unsafe.Pointer(&pages[0])))
-		if errno != 0 {
-			return fmt.Errorf("mincore is refused: %w", errno)
-		}
-		cached = !slices.ContainsFunc(pages, func(page byte) bool { return page&1 == 0 })
-		return nil
-	})
-	return cached, err
 }
 
 // control does not call f if the file is closed.

@@ -19,5 +19,3 @@ func isUnlinked(file *os.File, _ fs.FileInfo) bool {
 func changeTime(fs.FileInfo) int64 { return 0 }
 
 func prepare(*os.File) error { return errors.ErrUnsupported }
-
-func isCached(*os.File, int64) (bool, error) { return false, errors.ErrUnsupported }
