@@ -59,7 +59,7 @@ func (d *disk) queuedBytes() int64 {
 	return int64(d.bytes)
 }
 
-// sweepBodies keeps the files of bodies within their room, and deletes those that no entry needs.
+// sweepBodies keeps the files of bodies within their room, scrubs them, and deletes those that no entry needs.
 func (d *disk) sweepBodies() {
 	type state struct {
 		changes uint64
@@ -71,6 +71,7 @@ func (d *disk) sweepBodies() {
 	var earliest, latest time.Duration
 	for retry.Sleep(d.ctx, bodiesSoon) == nil {
 		d.bodies.Trim()
+		d.bodies.Scrub()
 		began, is := d.now(), state{uint64(d.mem.changes.Load()), d.bodies.Stats().Files}
 		upToDate := !more && is == swept && began < latest
 		if began < earliest || upToDate {

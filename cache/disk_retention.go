@@ -114,7 +114,7 @@ func (d *disk) useLags(s *registry.Stored) bool {
 
 // saveUses does that for the responses in memory that were used since a cache time.
 func (d *disk) saveUses(since time.Duration) {
-	for _, e := range d.mem.records.All() {
+	for e := range paced(d.mem.allRecords()) {
 		used := time.Duration(e.used.Load())
 		unsaved := used >= since && used-time.Duration(e.savedAt.Load()) > useLag
 		if !unsaved || e.rec.Kind != registry.KindResponse {

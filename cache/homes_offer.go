@@ -142,7 +142,7 @@ func (h *homes) survey(p *homePlan) {
 		return len(p.lanes) == 0 || !u.hasHomes() || !p.table.Registry(u.Name).Shared()
 	})
 	if len(shared) > 0 {
-		for _, e := range h.mem.records.All() {
+		for e := range paced(h.mem.allRecords()) {
 			h.queueSurveyed(p, e.key, e.rec, !h.isMuchRead(e.key))
 		}
 		for _, e := range h.disk.unwritten() {
