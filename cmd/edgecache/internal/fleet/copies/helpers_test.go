@@ -272,6 +272,16 @@ func (n *node) says(want, name string, change ...func(*registry.Query)) registry
 	return a
 }
 
+// loadList gets the first list through a parent that lacks it too. That parent sends its answer and the news
+// of its new list in either order, so the leaf may call the list stale until it has asked again.
+func (n *node) loadList() {
+	n.t.Helper()
+	if page, err := n.Names(context.Background(), &registry.NamesQuery{Limit: 100}); err != nil || !page.Complete {
+		n.t.Fatalf("the first list: %+v, %v", page, err)
+	}
+	pass(2 * oneWay)
+}
+
 func (n *node) lists(want string) registry.NamesPage {
 	n.t.Helper()
 	page, err := n.Names(context.Background(), &registry.NamesQuery{Limit: 100})
