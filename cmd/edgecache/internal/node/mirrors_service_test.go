@@ -16,13 +16,12 @@ import (
 // startInstance returns a server that answers with its name, and its entry for a file of services.
 // Paths below /page are fresh for an hour.
 func startInstance(t *testing.T, name, keys string) (s *httptest.Server, entry string) {
-	s = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	s = testkit.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasPrefix(r.URL.Path, "/page") {
 			w.Header().Set("Cache-Control", "max-age=3600")
 		}
 		io.WriteString(w, name)
 	}))
-	t.Cleanup(s.Close)
 	return s, fmt.Sprintf("{address: 127.0.0.1, port: %s, %s}", strings.TrimPrefix(s.URL, "http://127.0.0.1:"), keys)
 }
 
