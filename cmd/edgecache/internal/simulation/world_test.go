@@ -18,7 +18,6 @@ var (
 func TestNoNodeGivesAWrongAnswer(t *testing.T) { eachSeed(t, *seeds, simulation.Run) }
 
 func eachSeed(t *testing.T, count int, run func(*testing.T, uint64)) {
-	withoutRaceIfShort(t)
 	first := *firstSeed
 	if first == 0 {
 		first = uint64(rand.Uint32())
@@ -29,15 +28,4 @@ func eachSeed(t *testing.T, count int, run func(*testing.T, uint64)) {
 }
 
 // With this seed, a member restarts before it has stored any entry, and then sees a name vanish.
-func TestAMemberThatHasRestartedEmptyTrustsItsAnswers(t *testing.T) {
-	withoutRaceIfShort(t)
-	simulation.Run(t, 3538635850)
-}
-
-// withoutRaceIfShort leaves the race detector to `make race`. In simulated time the detector
-// of Go 1.26 can crash, see CONTRIBUTING.md, and each repetition makes that more likely.
-func withoutRaceIfShort(t *testing.T) {
-	if testing.Short() {
-		testkit.WithoutRace(t)
-	}
-}
+func TestAMemberThatHasRestartedEmptyTrustsItsAnswers(t *testing.T) { simulation.Run(t, 3538635850) }
