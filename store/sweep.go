@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -41,16 +42,7 @@ func (s *Store) startSweep() {
 }
 
 // pause waits, and reports whether the store is still open.
-func (s *Store) pause(d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-s.ctx.Done():
-		return false
-	case <-t.C:
-		return true
-	}
-}
+func (s *Store) pause(d time.Duration) bool { return retry.Sleep(s.ctx, d) == nil }
 
 // sweeps sweeps the directories, one after the other, as they come into use.
 // The sweep of a dead directory may hang, so nobody waits for it.
