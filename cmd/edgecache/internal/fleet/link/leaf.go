@@ -111,17 +111,26 @@ func (l *Leaf) Close() {
 // SetOptions applies a reload. The leaf connects again if its options or its token are
 // not those of its connection.
 func (l *Leaf) SetOptions(o ParentOptions) {
-	token, err := o.token()
 	l.mu.Lock()
-	changed, u := !reflect.DeepEqual(l.options, o), l.current
 	l.options = o
 	l.mu.Unlock()
-	if u != nil && (changed || err == nil && token != u.token) {
-		u.conn.Close(errors.New("the leaf's section parent or its token has changed"))
-	}
+	l.closeIfOutdated()
 	select {
 	case l.wake <- struct{}{}:
 	default:
+	}
+}
+
+// closeIfOutdated ends a connection that was dialled with other options or another token.
+func (l *Leaf) closeIfOutdated() {
+	l.mu.Lock()
+	o, u := l.options, l.current
+	l.mu.Unlock()
+	if u == nil {
+		return
+	}
+	if token, err := o.token(); !reflect.DeepEqual(u.from.options, o) || err == nil && token != u.token {
+		u.conn.Close(errors.New("the leaf's section parent or its token has changed"))
 	}
 }
 

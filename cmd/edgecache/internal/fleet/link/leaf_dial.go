@@ -19,6 +19,7 @@ const greetingTrips = 3
 
 // An offer is a connection that the parent has welcomed.
 type offer struct {
+	options ParentOptions // with which it was dialled
 	process process
 	target  target
 	socket  *socket
@@ -72,7 +73,7 @@ func (o ParentOptions) tlsConfig(t target) (*tls.Config, error) {
 
 // dial greets the parent at one address.
 func (l *Leaf) dial(ctx context.Context, options ParentOptions, t target, scouts bool) (_ *offer, err error) {
-	o := &offer{target: t, scouts: scouts}
+	o := &offer{options: options, target: t, scouts: scouts}
 	if o.token, err = options.token(); err != nil {
 		return nil, fmt.Errorf("parent.%w", err)
 	}

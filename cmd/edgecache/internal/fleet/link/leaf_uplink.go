@@ -67,6 +67,7 @@ func (l *Leaf) use(o *offer) (better *offer, err error) {
 		defer context.AfterFunc(l.ctx, func() { u.tell(0); u.conn.leave() })()
 	}
 	l.setCurrent(u, "")
+	l.closeIfOutdated() // a reload may have come during the handshake
 	l.connects.Add(1)
 	l.setup.Logger.Info("connected to a parent", "parent", peer.Name, "address", o.target.String(), "token", o.rights.Token)
 	u.helpers.Go(u.watch)
