@@ -57,8 +57,6 @@ func pageSections(entries, clients int) []section {
 			{"mirror/zipf", "×", "Zipf requests for more than memory holds, against nginx", zipfConditions, "beyond memory, 1 KB"},
 			{"mirror/disk", "×", "a hit from disk, against nginx", "2 560 names of 100 KB, 32 MiB, 8 connections", "from disk, 100 KB"},
 			{"mirror/file", "×", "a hit of a large body from disk, against nginx", "100 MB, 4 connections", "from disk, 100 MB"},
-			{"mirror/download", "×", "the same for one download at a time", "100 MB, a new connection for each", ""},
-			{"mirror/download-rested", "×", "the same after a minute without requests", "as `mirror/download`", ""},
 			{"shipped/unit", "×", "a hit from disk under the systemd unit's filter of system calls, against the bare program", "as `mirror/disk`", ""},
 			{"shipped/overlay", "×", "the same with the data on a container's overlayfs", "as `mirror/disk`", ""},
 			{"shipped/tmpfs", "×", "the same with the data on tmpfs", "as `mirror/disk`", ""},
