@@ -2267,7 +2267,7 @@ components:
       schema: {type: string}
     Edgecache-Index:
       required: true
-      description: The value for `index`. It changes with the content, and always rises on one node.
+      description: The value for `index`. It changes with the content, and rises on one node, except after a crash.
       schema: {type: integer}
     Edgecache-Registry:
       required: true
@@ -2668,7 +2668,7 @@ components:
         registry: {type: string}
         kind: {$ref: "#/components/schemas/Kind"}
         revision: {type: string, description: "The registry's own version of this state, for information only. It may begin with `incomplete` if a part of the service cannot be read."}
-        index: {type: integer, minimum: 0, description: "Changes with the content or its filters, and always rises on one node. It is exact in JavaScript."}
+        index: {type: integer, minimum: 0, description: "Changes with the content or its filters, and rises on one node, except after a crash. It is exact in JavaScript."}
         instances: {type: array, items: {$ref: "#/components/schemas/Instance"}}
         metadata: {$ref: "#/components/schemas/StringMap"}
         tags: {$ref: "#/components/schemas/Strings"}

@@ -165,7 +165,7 @@ func (e *engine) restart(r *run, kill bool) error {
 	e.note("restart, killed %t", kill)
 	summary.add(r.test, e.name, tally{crashes: 1})
 	e.disk = newDisk(mem)
-	e.fs = e.disk.FS
+	e.fs, e.killed = e.disk.FS, kill
 	e.witness.restarted()
 	var err error
 	e.node, err = e.start()

@@ -46,6 +46,7 @@ type node struct {
 // A setup says how to make a node.
 type setup struct {
 	fs     vfs.FS // nil: the node has no store
+	killed bool   // fs is what a kill has left
 	source *witness
 	memory registry.Size
 	verify time.Duration
@@ -66,6 +67,9 @@ func (u setup) start() (*node, error) {
 		var err error
 		if n.store, err = store.Open(so); err != nil {
 			return nil, fmt.Errorf("store.Open: %w", err)
+		}
+		if u.killed {
+			u.source.killed(n.store)
 		}
 		o.Store, o.Journal, o.Clock = n.store, n.store, n.store.Clock()
 	}

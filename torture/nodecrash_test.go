@@ -169,7 +169,7 @@ func (j *nodeJob) check() (answers int, err error) {
 	w := j.witness
 	w.restarted()
 	w.said.setDown(true)
-	n, err := setup{fs: newDisk(j.mem).FS, source: w, memory: 1 << 20, verify: 10 * time.Millisecond}.start()
+	n, err := setup{fs: newDisk(j.mem).FS, killed: true, source: w, memory: 1 << 20, verify: 10 * time.Millisecond}.start()
 	if err != nil {
 		return 0, err
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/store"
 )
 
 // A moment is a time in one of a node's lives. Between two lives, the wall
@@ -37,6 +38,7 @@ type witness struct {
 	settled map[string]moment    // when the newest hard invalidation had returned
 	found   map[string]bool      // whether the registry had the name when it was last asked
 	last    map[string]seen
+	left    map[string]seen // what a kill has left on disk, until the next answer
 }
 
 // A seen is the last answer for a name.
@@ -136,6 +138,18 @@ func (w *witness) restarted() {
 	w.covered, w.hard = maps.Clone(w.durable[0]), maps.Clone(w.durable[1])
 }
 
+// killed notes what a kill has left. An entry whose later writes are lost keeps its index, also once it is confirmed.
+func (w *witness) killed(disk *store.Store) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.left = map[string]seen{}
+	for _, name := range names {
+		if s, _ := disk.Get(registry.Key{Registry: "r", Name: name}); s != nil && s.Record != nil {
+			w.left[name] = seen{ids(s.Record), s.Record.Index}
+		}
+	}
+}
+
 // forget allows indexes to begin again.
 func (w *witness) forget() {
 	w.mu.Lock()
@@ -190,11 +204,12 @@ func (w *witness) check(name string, a registry.Answer, err error, began time.Ti
 	return w.order(name, id, a)
 }
 
-// order checks that indexes never fall, and rise with each change.
+// order checks that indexes rise with each change, and fall only to what a kill has left.
 func (w *witness) order(name, id string, a registry.Answer) string {
-	last := w.last[name]
+	last, left := w.last[name], w.left[name]
+	delete(w.left, name)
 	switch {
-	case last.index != 0 && a.Index < last.index:
+	case a.Index < last.index && (left.index == 0 || left != seen{id, a.Index}):
 		return fmt.Sprintf("the index fell from %d to %d", last.index, a.Index)
 	case last.index != 0 && a.Index == last.index && id != last.id:
 		return fmt.Sprintf("the content changed from %q under the same index", last.id)
