@@ -244,14 +244,16 @@ func (u *upstream) pacing(ctx context.Context, t *ratelimit.Ticket) context.Cont
 	return outbound.Prepaid(u.pacingAll(ctx, t))
 }
 
-// pacingAll is pacing for a watch or a proxy, of which the cache counts no request itself.
+// pacingAll is pacing for a watch, of which the cache counts no request itself.
 func (u *upstream) pacingAll(ctx context.Context, t *ratelimit.Ticket) context.Context {
-	return registry.Pacing(ctx, func(ctx context.Context, timeout time.Duration) {
-		u.limiter.Charge(ctx, t, timeout)
-		if !errors.Is(ctx.Err(), context.Canceled) {
-			u.health.Count()
-		}
-	})
+	return registry.Pacing(ctx, func(ctx context.Context, timeout time.Duration) { u.paceOne(ctx, t, timeout) })
+}
+
+func (u *upstream) paceOne(ctx context.Context, t *ratelimit.Ticket, timeout time.Duration) {
+	u.limiter.Charge(ctx, t, timeout)
+	if !errors.Is(ctx.Err(), context.Canceled) {
+		u.health.Count()
+	}
 }
 
 // Pacing returns a context in which [registry.Pace] counts requests that reach a registry
@@ -260,7 +262,7 @@ func (c *Cache) Pacing(ctx context.Context, registryName string, client netip.Ad
 	t := ratelimit.TicketFor(ratelimit.ClientOf(client))
 	return registry.Pacing(ctx, func(ctx context.Context, timeout time.Duration) {
 		if u := c.ups.Load().byName[registryName]; u != nil { // ctx may outlast a reload
-			registry.Pace(u.pacingAll(ctx, &t), timeout)
+			u.paceOne(ctx, &t, timeout)
 		}
 	})
 }

@@ -59,10 +59,18 @@ func HopByHop() []string { return slices.Clone(hopByHop) }
 // IsHopByHop reports whether a header with this canonical name never crosses a proxy.
 func IsHopByHop(name string) bool { return slices.Contains(hopByHop, name) }
 
+// IsEndToEnd reports whether a proxy passes the header with this canonical name on, unless Connection names it.
+func IsEndToEnd(name string) bool { return name != "Content-Length" && !IsHopByHop(name) }
+
+// NamesNoHeader reports whether a value of Connection is one of the usual ones, which only say whether the connection lasts.
+func NamesNoHeader(connection string) bool {
+	return connection == "keep-alive" || connection == "Keep-Alive" || connection == "close"
+}
+
 // EndToEnd removes the headers that concern one connection, and Content-Length.
 func EndToEnd(h http.Header) {
 	for name := range headers.Members(h["Connection"]...) {
-		if name == "keep-alive" { // it goes anyway, and its canonical form would allocate
+		if NamesNoHeader(name) { // its canonical form would allocate
 			continue
 		}
 		if name = http.CanonicalHeaderKey(name); !slices.Contains(forAllRecipients, name) {
@@ -70,7 +78,7 @@ func EndToEnd(h http.Header) {
 		}
 	}
 	for name := range h {
-		if IsHopByHop(name) || name == "Content-Length" {
+		if !IsEndToEnd(name) {
 			delete(h, name)
 		}
 	}

@@ -1,6 +1,7 @@
 package outbound
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/tls"
@@ -55,32 +56,57 @@ func hasProxy(t *Pool, origin *url.URL) bool {
 	return proxy != nil || err != nil
 }
 
-var errHTTP2 = errors.New("the origin has chosen HTTP/2")
+// ErrDeclined says that a read needs [Inline.RoundTrip].
+var ErrDeclined = errors.New("the request needs net/http")
+
+// Relay makes a read without a request or a response of net/http, and never asks for gzip of its own accord.
+// The body may be closed during a Read.
+func (t *Inline) Relay(ctx context.Context, r *Read) (*Reply, error) {
+	if t.declined.Load() || !r.isUsual() {
+		return nil, ErrDeclined
+	}
+	return t.exchange(ctx, r.Method, r.write)
+}
 
 // RoundTrip implements [http.RoundTripper]. The body may be closed during a Read.
 func (t *Inline) RoundTrip(req *http.Request) (*http.Response, error) {
 	if t.declined.Load() || !t.isOrdinary(req) {
 		return t.rest.RoundTrip(req)
 	}
-	ctx, sent := req.Context(), req
+	sent := req
 	if t.asksForGzip(req) {
 		sent = withGzip(req)
 	}
+	reply, err := t.exchange(req.Context(), req.Method, func(to *bytes.Buffer) error { return writeRequest(to, sent) })
+	if err == ErrDeclined {
+		return t.rest.RoundTrip(req)
+	}
+	if err != nil {
+		return nil, err
+	}
+	resp := reply.Response()
+	if resp.Request = req; sent != req {
+		unpack(resp)
+	}
+	return resp, nil
+}
+
+// A headWriter writes the head of a request.
+type headWriter func(to *bytes.Buffer) error
+
+// exchange returns [ErrDeclined] if the origin has chosen HTTP/2.
+func (t *Inline) exchange(ctx context.Context, method string, write headWriter) (*Reply, error) {
 	for repeated := false; ctx.Err() == nil; {
 		c, err := t.connect(ctx, repeated)
-		if err == errHTTP2 {
+		if err == ErrDeclined {
 			t.declined.Store(true)
-			return t.rest.RoundTrip(req)
 		}
 		if err != nil {
 			return nil, err
 		}
-		switch resp, again, err := c.exchange(sent); {
+		switch reply, again, err := c.exchange(ctx, method, write); {
 		case err == nil:
-			if resp.Request = req; sent != req {
-				unpack(resp)
-			}
-			return resp, nil
+			return reply, nil
 		case err == errNotSilent: // the request was not sent
 		case again || ctx.Err() != nil:
 			repeated = true

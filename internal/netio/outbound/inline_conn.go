@@ -23,6 +23,7 @@ type inlineConn struct {
 	socket    *probedSocket
 	head      io.LimitedReader // bounds the heads of a response
 	in        *bufio.Reader
+	parser    responseParser
 	wire      net.Conn     // socket, or TLS within it
 	unsent    bytes.Buffer // the request
 	deadline  time.Time    // for the head; zero: none
@@ -30,6 +31,7 @@ type inlineConn struct {
 
 	step    func(fd uintptr) bool // sendIfSilent; a closure would allocate for each request
 	sendErr error                 // its result
+	abort   func()                // close, likewise
 }
 
 // A probedSocket is a connection whose Read can be told not to wait.
@@ -61,7 +63,8 @@ func (t *Inline) dial(ctx context.Context, drops int) (*inlineConn, error) {
 		c.close()
 		return nil, err
 	}
-	c.wire, c.head.R, c.in, c.step = wire, wire, bufio.NewReader(&c.head), c.sendIfSilent
+	c.wire, c.head.R, c.in = wire, wire, bufio.NewReader(&c.head)
+	c.step, c.abort = c.sendIfSilent, c.close
 	return c, nil
 }
 
@@ -73,7 +76,7 @@ func (t *Inline) handshake(ctx context.Context, socket net.Conn) (net.Conn, erro
 		return nil, err
 	}
 	if secure.ConnectionState().NegotiatedProtocol == "h2" {
-		return nil, errHTTP2
+		return nil, ErrDeclined
 	}
 	return secure, nil
 }
@@ -82,15 +85,15 @@ func (c *inlineConn) close() { _ = c.socket.Close() } // it may be closed alread
 
 // exchange sends a request and reads the head of its response. With again, the origin has closed
 // a connection that was idle, so the request may go to another.
-func (c *inlineConn) exchange(req *http.Request) (resp *http.Response, again bool, err error) {
-	detach := context.AfterFunc(req.Context(), c.close)
-	if err = c.ask(req); err != nil {
+func (c *inlineConn) exchange(ctx context.Context, method string, write headWriter) (resp *Reply, again bool, err error) {
+	detach := context.AfterFunc(ctx, c.abort)
+	if err = c.ask(write); err != nil {
 		again = !c.idleSince.IsZero() && !errors.Is(err, os.ErrDeadlineExceeded)
 	} else {
-		resp, err = c.readHead(req)
+		resp, err = c.readHead(method)
 	}
 	if err == nil {
-		err = c.handOver(resp, detach)
+		err = c.handOver(ctx, resp, detach)
 	}
 	if err != nil {
 		detach()
@@ -101,17 +104,19 @@ func (c *inlineConn) exchange(req *http.Request) (resp *http.Response, again boo
 }
 
 // handOver gives the connection to the body of a response, unless all of that has come.
-func (c *inlineConn) handOver(resp *http.Response, detach func() bool) (err error) {
-	reusable := !resp.Close && resp.StatusCode >= http.StatusOK
+func (c *inlineConn) handOver(ctx context.Context, resp *Reply, detach func() bool) error {
+	reusable := !resp.closes && resp.StatusCode >= http.StatusOK
 	switch {
-	case resp.Body == http.NoBody:
+	case resp.body == http.NoBody:
 	case resp.ContentLength > 0 && resp.ContentLength <= int64(c.in.Buffered()):
-		if resp.Body, err = arrived(resp.Body, resp.ContentLength); err != nil {
+		body, err := arrived(resp.body, resp.ContentLength)
+		if err != nil {
 			return err
 		}
+		resp.SetBody(body)
 	default:
 		_ = c.socket.SetDeadline(time.Time{}) // the next read fails, too
-		resp.Body = &inlineBody{from: resp.Body, ctx: resp.Request.Context(), conn: c, detach: detach, reusable: reusable}
+		resp.SetBody(&inlineBody{from: resp.body, ctx: ctx, conn: c, detach: detach, reusable: reusable})
 		return nil
 	}
 	c.release(detach() && reusable)
@@ -127,12 +132,12 @@ func (c *inlineConn) release(reusable bool) {
 }
 
 // ask returns when the response has begun.
-func (c *inlineConn) ask(req *http.Request) error {
+func (c *inlineConn) ask(write headWriter) error {
 	if timeout := c.of.rest.ResponseHeaderTimeout; timeout > 0 {
 		c.deadline = time.Now().Add(timeout)
 		_ = c.socket.SetDeadline(c.deadline) // the write fails, too
 	}
-	if err := req.Write(&c.unsent); err != nil {
+	if err := write(&c.unsent); err != nil {
 		return err
 	}
 	if c.of.batch.Yield(); c.idleSince.IsZero() {
@@ -173,9 +178,9 @@ func (c *inlineConn) sendIfSilent(fd uintptr) (done bool) {
 var errLongHead = errors.New("the head of the response is too long")
 
 // readHead skips interim responses.
-func (c *inlineConn) readHead(req *http.Request) (*http.Response, error) {
+func (c *inlineConn) readHead(method string) (*Reply, error) {
 	for {
-		resp, err := http.ReadResponse(c.in, req)
+		resp, err := c.parser.read(c.in, method)
 		switch {
 		case err != nil && c.head.N == 0:
 			return nil, errLongHead

@@ -66,11 +66,17 @@ func (s Shared) ReportPing(err error) {
 // status, or with an error. One whose client has left says nothing about the server.
 func (s Shared) Report(ctx context.Context, path string, resp *http.Response, err error) {
 	switch {
-	case s.Ended == nil:
 	case err == nil:
-		s.Ended(path, resp.StatusCode, nil)
-	case !errors.Is(context.Cause(ctx), context.Canceled):
+		s.ReportStatus(path, resp.StatusCode)
+	case s.Ended != nil && !errors.Is(context.Cause(ctx), context.Canceled):
 		s.Ended(path, 0, err)
+	}
+}
+
+// ReportStatus is [Shared.Report] for a request that has got a response.
+func (s Shared) ReportStatus(path string, status int) {
+	if s.Ended != nil {
+		s.Ended(path, status, nil)
 	}
 }
 
