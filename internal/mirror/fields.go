@@ -13,8 +13,7 @@ import (
 type Field struct{ Name, Value string }
 
 // Fields are the headers of a request or of a stored response, as a hit reads them without allocating.
-// Their names are canonical, and their values have no space at either end. All that goes to the
-// origin or comes from it is an [http.Header].
+// Their names are canonical, and their values have no space at either end.
 type Fields []Field
 
 // AcceptsGzip reports whether the client takes a body that is packed with gzip.

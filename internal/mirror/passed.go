@@ -19,6 +19,7 @@ type Passed struct {
 	Method string
 	Target string      // the path and the query as the client wrote them
 	Header http.Header // as the client wrote it, with canonical names; the sender changes it
+	Fields Fields      // a source's Pass takes these, and its Send takes Header
 	Client string      // the address for X-Forwarded-For; "": the node itself asks
 	Token  string      // the name of the client's token of this node; "": it needs none
 	Body   io.Reader   // nil: none; the sender may still read it after it has returned

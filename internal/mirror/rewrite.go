@@ -80,6 +80,9 @@ func (r *Rule) keptCookies(line string) string {
 	return strings.Join(kept, "; ")
 }
 
+// ChangesResponses reports whether [Rule.DropSetCookies] or [Rule.ReplaceHeaders] can have an effect.
+func (r *Rule) ChangesResponses() bool { return len(r.DropCookies)+len(r.ResponseHeaders) > 0 }
+
 // DropSetCookies removes from a response the cookies that the rule drops.
 func (r *Rule) DropSetCookies(response http.Header) {
 	if len(r.DropCookies) == 0 {

@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"slices"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/mirror/upstream"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/model/fault"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -35,7 +35,7 @@ func (n *Node) openOrigin(m *config.LeafMirror) (source, error) {
 // nowhere refuses the requests that pass, and says why.
 type nowhere string
 
-func (why nowhere) Send(context.Context, mirror.Passed) (*http.Response, error) {
+func (why nowhere) Pass(context.Context, mirror.Passed) (*outbound.Reply, error) {
 	return nil, mirror.NotSentError(why)
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/mirror/server"
 	httpd "github.com/edgecache/edgecache/http"
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -39,11 +40,11 @@ func (p pipes) Close() error {
 // flood is an origin that reads each upload, and answers without an end.
 type flood struct{}
 
-func (flood) Send(_ context.Context, r mirror.Passed) (*http.Response, error) {
+func (flood) Pass(_ context.Context, r mirror.Passed) (*outbound.Reply, error) {
 	if _, err := io.Copy(io.Discard, r.Body); err != nil {
 		return nil, err
 	}
-	return &http.Response{StatusCode: 200, Header: http.Header{}, ContentLength: -1, Body: io.NopCloser(zeros{})}, nil
+	return outbound.ReplyOf(&http.Response{StatusCode: 200, Header: http.Header{}, ContentLength: -1, Body: io.NopCloser(zeros{})}), nil
 }
 
 func TestSlowClientsGoOnAndThoseThatCrawlLoseTheirConnection(t *testing.T) {

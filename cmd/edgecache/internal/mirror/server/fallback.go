@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/internal/plugin/web"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -17,12 +18,12 @@ func (c *conn) passOrFallBack(why mirror.Reason) error {
 	if !mayBeStored(why) && !c.isVisit() || c.mode() != web.ModeDefault {
 		return c.pass(why)
 	}
-	spare, err := c.passUnlessFailing(why, func(resp *http.Response) {
+	spare, err := c.passUnlessFailing(why, func(resp *outbound.Reply) {
 		switch {
 		case why != reasonRequest:
 		case resp.StatusCode == http.StatusPartialContent:
-			c.prefetch(resp)
-		case mirror.IsRefusal(resp.StatusCode) && !mirror.Fails(resp): // only a fetch withdraws the copies
+			c.prefetch(resp.Response())
+		case mirror.IsRefusal(resp.StatusCode) && !fails(resp): // only a fetch withdraws the copies
 			c.fetchSoon()
 		}
 	})
@@ -43,7 +44,7 @@ func mayBeStored(why mirror.Reason) bool {
 
 // passUnlessFailing returns the copy with which the request must be answered, or nil. If it relays
 // a response, it shows that to note first.
-func (c *conn) passUnlessFailing(why mirror.Reason, note func(*http.Response)) (*registry.Answer, error) {
+func (c *conn) passUnlessFailing(why mirror.Reason, note func(*outbound.Reply)) (*registry.Answer, error) {
 	c.counted.Reason = string(why)
 	allowed, release, err := c.hold()
 	if err != nil {
@@ -58,11 +59,11 @@ func (c *conn) passUnlessFailing(why mirror.Reason, note func(*http.Response)) (
 	resp, err := c.sendOrTry(exchange, request)
 	spare := stop()
 	if err == nil {
-		defer resp.Body.Close()
+		defer resp.Body().Close()
 	}
 	_, notSent := errors.AsType[mirror.NotSentError](err)
 	mayWork := notSent && why == reasonCredentials && c.setup.Service == nil // a leaf that has no way to the origin must not hide that from a user
-	if spare == nil && !mayWork && (err != nil || mirror.Fails(resp)) {
+	if spare == nil && !mayWork && (err != nil || fails(resp)) {
 		spare = c.spareCopy(allowed, why, mirror.ToFallBack)
 	}
 	switch {

@@ -2,16 +2,16 @@ package server
 
 import (
 	"context"
-	"net/http"
 
 	"github.com/edgecache/edgecache/internal/base/silence"
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
 
 // sendOrTry is [conn.sendToOrigin] for a read that may be given up for a copy. While the origin is silent, one such
 // read at a time is a try, which goes on waiting when ctx has ended, as a fetch does. It keeps the silence from
 // lapsing, and ends it if the origin is back but slow. So no client has to wait long again to find that out.
-func (c *conn) sendOrTry(ctx context.Context, r mirror.Passed) (*http.Response, error) {
+func (c *conn) sendOrTry(ctx context.Context, r mirror.Passed) (*outbound.Reply, error) {
 	s, meter, now := c.server, c.setup.cache.Silence(c.setup.Name), c.setup.cache.Time
 	mayTry := r.Body == nil && ctx.Err() == nil && meter.Length(now()) >= silence.Patience
 	if !mayTry || !s.silence.passing.CompareAndSwap(false, true) {
@@ -20,7 +20,7 @@ func (c *conn) sendOrTry(ctx context.Context, r mirror.Passed) (*http.Response, 
 	apart := &conn{buffers: new(buffers), server: s} // c goes on to other requests meanwhile
 	apart.setup, apart.relinking.withheld = c.setup, c.relinking.withheld.Clone()
 	type result struct {
-		resp *http.Response
+		resp *outbound.Reply
 		err  error
 	}
 	results := make(chan result)
@@ -38,7 +38,7 @@ func (c *conn) sendOrTry(ctx context.Context, r mirror.Passed) (*http.Response, 
 			context.AfterFunc(ctx, end)
 		case <-ctx.Done():
 			if end(); err == nil {
-				resp.Body.Close()
+				resp.Body().Close()
 			}
 		}
 	}

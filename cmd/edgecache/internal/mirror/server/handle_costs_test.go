@@ -116,8 +116,8 @@ func TestEachPathOfAMirrorKeepsToItsCosts(t *testing.T) {
 		{"hit with replaced links", on(c, "GET /a.json"), cost{10, 0, 0}},
 		{"range of a file", on(c, "GET /large", "Range: bytes=-1000"), cost{30, 0, 0}},
 		{"new connection, with the client's part", on(nil, "GET /a", "Connection: close"), cost{26, 0, 0}},
-		{"pass", on(c, "GET /passed", "Authorization: a", "Accept: */*", "User-Agent: a"), cost{54, 0, 0}},
-		{"miss", ofNextName, cost{175, 1, 1}},
+		{"pass", on(c, "GET /passed", "Authorization: a", "Accept: */*", "User-Agent: a"), cost{35, 0, 0}},
+		{"miss", ofNextName, cost{168, 1, 1}},
 		{"disk hit", fromDisk, cost{68, 1, 0}},
 	} {
 		var allocations, diskReads, fetches []uint64

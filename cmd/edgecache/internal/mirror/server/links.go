@@ -15,6 +15,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/netio/headers"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
 
 // Links are replaced on the way to each client, and entries keep the origin's bytes. So what
@@ -170,31 +171,31 @@ func (c *conn) keepBytes() {
 }
 
 // keepBytesUnlessIndex is keepBytes for a response that is not stored. A 304 confirms an ETag that had the mark.
-func (c *conn) keepBytesUnlessIndex(resp *http.Response) {
-	if c.relinking.mark != "" && resp.StatusCode != http.StatusNotModified && !c.setup.isIndex(c.request.target, resp.Header) {
+func (c *conn) keepBytesUnlessIndex(resp *outbound.Reply) {
+	if c.relinking.mark != "" && resp.StatusCode != http.StatusNotModified && !c.setup.isIndex(c.request.target, resp.Response().Header) {
 		c.keepBytes()
 	}
 }
 
 // sendRanged passes a request with its withheld range. If that brings a part of an index, it asks for the whole.
-func (c *conn) sendRanged(ctx context.Context, whole mirror.Passed) (*http.Response, error) {
+func (c *conn) sendRanged(ctx context.Context, whole mirror.Passed) (*outbound.Reply, error) {
 	withheld := c.relinking.withheld
 	if withheld.Values("Range") == nil {
-		return c.setup.upstream.Send(ctx, whole)
+		return c.setup.upstream.Pass(ctx, whole)
 	}
 	ranged := whole
-	ranged.Header = whole.Header.Clone()
-	for name, lines := range withheld.Header() {
-		if name == "Range" || name == "If-Range" {
-			ranged.Header[name] = lines
+	ranged.Fields = slices.Clip(whole.Fields)
+	for _, f := range withheld.Clone() {
+		if f.Name == "Range" || f.Name == "If-Range" {
+			ranged.Fields = append(ranged.Fields, f)
 		}
 	}
-	resp, err := c.setup.upstream.Send(ctx, ranged)
-	if err != nil || resp.StatusCode != http.StatusPartialContent || !c.setup.isIndex(whole.Target, resp.Header) {
+	resp, err := c.setup.upstream.Pass(ctx, ranged)
+	if err != nil || resp.StatusCode != http.StatusPartialContent || !c.setup.isIndex(whole.Target, resp.Response().Header) {
 		return resp, err
 	}
-	resp.Body.Close()
-	return c.setup.upstream.Send(ctx, whole)
+	resp.Body().Close()
+	return c.setup.upstream.Pass(ctx, whole)
 }
 
 // relinks reports whether the body of the answer that has begun must go through [conn.relinked].

@@ -152,8 +152,8 @@ func (c *conn) verifyLogin() error {
 	defer abort()
 	defer time.AfterFunc(mirror.LeastPatience, abort).Stop()
 	if resp, err := c.forward(exchange); err == nil {
-		defer resp.Body.Close()
-		if mirror.IsRefusal(resp.StatusCode) && !mirror.Fails(resp) {
+		defer resp.Body().Close()
+		if mirror.IsRefusal(resp.StatusCode) && !fails(resp) {
 			c.countPass(reasonCredentials, resp)
 			c.relay(resp, bypassed(reasonCredentials))
 			return nil

@@ -32,7 +32,7 @@ func (c *conn) pass(why mirror.Reason) error {
 	if err != nil {
 		return c.unanswered(err, "")
 	}
-	defer resp.Body.Close()
+	defer resp.Body().Close()
 	c.countPass(why, resp)
 	if status := bypassed(why); resp.StatusCode == http.StatusSwitchingProtocols {
 		c.tunnel(allowed, resp, status)
@@ -66,13 +66,13 @@ func (c *conn) endUpload() {
 	}
 }
 
-func (c *conn) forward(ctx context.Context) (*http.Response, error) {
+func (c *conn) forward(ctx context.Context) (*outbound.Reply, error) {
 	c.setup.shared.Pace(ctx, c.guest.ClientIP(), !c.request.reads() && !c.queries())
 	return c.sendToOrigin(ctx, c.passed())
 }
 
 // sendToOrigin also reports the result, unless the client or a second host has caused it.
-func (c *conn) sendToOrigin(ctx context.Context, r mirror.Passed) (*http.Response, error) {
+func (c *conn) sendToOrigin(ctx context.Context, r mirror.Passed) (*outbound.Reply, error) {
 	resp, err := c.sendRanged(ctx, r)
 	if err != nil && errors.Is(ctx.Err(), context.Canceled) {
 		return nil, errors.Join(err, context.Canceled)
@@ -80,9 +80,12 @@ func (c *conn) sendToOrigin(ctx context.Context, r mirror.Passed) (*http.Respons
 	_, notSent := errors.AsType[mirror.NotSentError](err)
 	uploadFailed := c.upload != nil && c.upload.failure.Load() != nil
 	ofSecondHost := errors.Is(err, mirror.ErrSecondHost) || c.setup.hosts.Serve(r.Target)
-	if !notSent && !uploadFailed && !ofSecondHost {
-		path, _, _ := strings.Cut(r.Target, "?")
-		c.setup.shared.Report(ctx, path, resp, err)
+	switch path, _, _ := strings.Cut(r.Target, "?"); {
+	case notSent, uploadFailed, ofSecondHost:
+	case err != nil:
+		c.setup.shared.Report(ctx, path, nil, err)
+	default:
+		c.setup.shared.ReportStatus(path, resp.StatusCode)
 	}
 	return resp, err
 }
@@ -91,7 +94,7 @@ func (c *conn) sendToOrigin(ctx context.Context, r mirror.Passed) (*http.Respons
 // transport may still use them when the connection has gone on to another request.
 func (c *conn) passed() mirror.Passed {
 	r := &c.request
-	whole := mirror.Passed{Method: strings.Clone(r.method), Target: strings.Clone(r.target), Header: r.fields.Header(),
+	whole := mirror.Passed{Method: strings.Clone(r.method), Target: strings.Clone(r.target), Fields: r.fields.Clone(),
 		Client: c.guest.ClientIP().String(), Token: c.guest.ClientToken(), Length: r.length, WebSocket: r.opensWebSocket(), Reads: c.queries()}
 	if c.upload != nil {
 		whole.Body = c.upload
@@ -142,33 +145,47 @@ func whyNotSent(err error) mirror.NotSentError {
 }
 
 // relay answers as the origin did.
-func (c *conn) relay(resp *http.Response, cacheStatus string) {
+func (c *conn) relay(resp *outbound.Reply, cacheStatus string) {
 	c.heedStatus(resp.StatusCode)
-	defer c.noteView(c.viewOf(resp), resp)
-	c.endless.Store(isEventStream(resp.Header))
+	if c.setup.Website {
+		defer c.noteView(c.viewOf(resp.Response()), resp.Response())
+	}
+	c.endless.Store(isEventStream(resp))
 	defer c.endless.Store(false)
 	c.beginRelayed(resp, cacheStatus)
-	if body, ok := outbound.Arrived(resp.Body); ok {
+	if body, ok := outbound.Arrived(resp.Body()); ok {
 		c.server.batch.Yield()
 		c.finish(body)
 	} else {
-		c.stream(resp.Body, resp.ContentLength)
+		c.stream(resp.Body(), resp.ContentLength)
 	}
 }
 
-func isEventStream(h http.Header) bool {
+func isEventStream(h interface{ Get(name string) string }) bool {
 	return strings.HasPrefix(h.Get("Content-Type"), "text/event-stream")
 }
 
-func (c *conn) beginRelayed(resp *http.Response, cacheStatus string) {
-	if c.setup.own { // with the session of the node's credential, a client would have all of its rights
-		delete(resp.Header, "Set-Cookie")
-	}
-	rule := c.setup.Rule(c.request.target)
-	rule.DropSetCookies(resp.Header)
-	maps.Copy(resp.Header, rule.ReplaceHeaders(resp.Header))
+func (c *conn) beginRelayed(resp *outbound.Reply, cacheStatus string) {
+	c.editHeader(resp)
 	c.keepBytesUnlessIndex(resp)
 	c.begin(resp.StatusCode)
-	_ = resp.Header.Write(c) // it leaves out invalid names, and a head in memory does not fail
+	c.out = resp.AppendHeader(c.out)
 	c.line("Cache-Status", cacheStatus)
+}
+
+// editHeader changes the header of a reply as the configuration says.
+func (c *conn) editHeader(resp *outbound.Reply) {
+	if c.setup.own { // with the session of the node's credential, a client would have all of its rights
+		delete(resp.Response().Header, "Set-Cookie")
+	}
+	if rule := c.setup.Rule(c.request.target); rule.ChangesResponses() {
+		h := resp.Response().Header
+		rule.DropSetCookies(h)
+		maps.Copy(h, rule.ReplaceHeaders(h))
+	}
+}
+
+// fails is [mirror.Fails] for a reply.
+func fails(resp *outbound.Reply) bool {
+	return resp.StatusCode >= http.StatusBadRequest && mirror.Fails(resp.Response())
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/edgecache/edgecache/internal/model/ask"
 	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/netio/headers"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/internal/plugin/web"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -319,7 +320,8 @@ func lacksParent(err error) bool {
 // answerOwn answers with a response that was fetched for this client, and that no other may get.
 func (c *conn) answerOwn(resp *http.Response, why mirror.Reason) error {
 	defer resp.Body.Close()
-	c.keepBytesUnlessIndex(resp)
+	whole := outbound.ReplyOf(resp)
+	c.keepBytesUnlessIndex(whole)
 	if !holds(&c.request, headOfOwn(resp)) {
 		return c.pass(reasonRequest)
 	}
@@ -329,8 +331,8 @@ func (c *conn) answerOwn(resp *http.Response, why mirror.Reason) error {
 	}
 	defer release()
 	defer context.AfterFunc(allowed, func() { resp.Body.Close() })()
-	c.countPass(why, resp)
-	c.relay(narrowed(&c.request, resp), "edgecache; fwd=miss; detail="+string(why))
+	c.countPass(why, whole)
+	c.relay(outbound.ReplyOf(narrowed(&c.request, resp)), "edgecache; fwd=miss; detail="+string(why))
 	return nil
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/internal/plugin/web"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -90,8 +91,8 @@ func (c *conn) isForAllVisitors(got *found) bool {
 }
 
 // forecastPersonal takes the response to a cookie. The forecast must not count on a copy that no such visitor would get.
-func (c *conn) forecastPersonal(resp *http.Response) {
-	status, h := resp.StatusCode, resp.Header
+func (c *conn) forecastPersonal(resp *outbound.Reply) {
+	status, h := resp.StatusCode, resp.Response().Header
 	if status != http.StatusNotModified && !mirror.IsOfPage(status, h) && !mirror.IsForAllVisitors(status, h) {
 		c.query.Name = ""
 	}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"hash/maphash"
 	"log/slog"
-	"net/http"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -31,9 +30,9 @@ const (
 
 // An Upstream takes the requests that pass.
 type Upstream interface {
-	// Send sends a request to the origin once. The response has no hop-by-hop headers,
+	// Pass sends a request with r.Fields to the origin once. The reply has no hop-by-hop headers,
 	// and its body ends with ctx.
-	Send(ctx context.Context, r mirror.Passed) (*http.Response, error)
+	Pass(ctx context.Context, r mirror.Passed) (*outbound.Reply, error)
 }
 
 // A Setup is what a reload may change.

@@ -10,6 +10,7 @@ import (
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/netio/headers"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -128,14 +129,15 @@ func (c *conn) countSent(bytes int) {
 	c.server.counts.bytes.Add(uint64(bytes))
 }
 
-func (c *conn) countPass(why mirror.Reason, resp *http.Response) {
+func (c *conn) countPass(why mirror.Reason, resp *outbound.Reply) {
+	unkeyed := func() []string { return c.setup.Unkeyed(resp.Response().Header) }
 	if why == mirror.ReasonVary && c.setup.Former { // otherwise `vary` would not help
-		c.noteUnkeyed(c.setup.Unkeyed(resp.Header))
+		c.noteUnkeyed(unkeyed())
 	}
 	c.counted.Reason = string(why)
 	c.counted.Unmet = c.counted.Unmet || resp.StatusCode == http.StatusPreconditionFailed
-	describe := func(d *traffic.Details) { c.describePassed(d, resp) }
-	c.countSampled(traffic.OfRelayed(resp.StatusCode, false), describe, func() []string { return c.setup.Unkeyed(resp.Header) }, func() {})
+	describe := func(d *traffic.Details) { c.describePassed(d, resp.Response()) }
+	c.countSampled(traffic.OfRelayed(resp.StatusCode, false), describe, unkeyed, func() {})
 	c.countReason()
 }
 

@@ -3,15 +3,16 @@ package server
 import (
 	"context"
 	"io"
-	"net/http"
 	"sync"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
 
 // tunnel answers with the origin's status 101, and then copies bytes in both directions until
 // one side or ctx ends.
-func (c *conn) tunnel(ctx context.Context, resp *http.Response, cacheStatus string) {
-	origin := resp.Body.(io.ReadWriteCloser)
+func (c *conn) tunnel(ctx context.Context, resp *outbound.Reply, cacheStatus string) {
+	origin := resp.Body().(io.ReadWriteCloser)
 	c.closing = true
 	c.endless.Store(true)
 	c.audit(resp.StatusCode)

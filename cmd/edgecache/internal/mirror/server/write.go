@@ -42,7 +42,7 @@ func (c *conn) write() error {
 	defer cancel()
 	patience := c.setup.Timeout
 	stop := context.AfterFunc(allowed, func() { time.AfterFunc(patience, cancel) })
-	resp, err := c.forward(ctx)
+	reply, err := c.forward(ctx)
 	stop()
 	if err != nil {
 		_, notSent := errors.AsType[mirror.NotSentError](err)
@@ -52,6 +52,7 @@ func (c *conn) write() error {
 		c.invalidate(registry.ModeVerify, nil)
 		return c.unanswered(err, "; the write may have happened")
 	}
+	resp := reply.Response()
 	defer resp.Body.Close()
 	defer context.AfterFunc(allowed, cancel)()
 	status, mode := resp.StatusCode, c.modeAfter(resp.StatusCode)
@@ -63,7 +64,7 @@ func (c *conn) write() error {
 		c.audit(status)
 	}
 	c.countWrite(resp)
-	c.relay(resp, "edgecache; fwd=method")
+	c.relay(reply, "edgecache; fwd=method")
 	return nil
 }
 

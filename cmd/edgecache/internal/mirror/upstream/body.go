@@ -146,7 +146,7 @@ func peekStart(resp *http.Response, most int64) (plain []byte, whole bool) {
 	}
 	plain, whole = outbound.Arrived(resp.Body)
 	var err error
-	if b, ok := resp.Body.(*body); ok { // see [Source.roundTrip]
+	if b, ok := resp.Body.(*body); ok { // see [Source.accept]
 		plain, err = io.ReadAll(io.LimitReader(b, most+1))
 		b.peeked, whole = slices.Concat(plain, b.peeked), err == nil && int64(len(plain)) <= most
 	}

@@ -45,17 +45,13 @@ func (s *Source) Send(ctx context.Context, r mirror.Passed) (*http.Response, err
 	return s.roundTrip(ctx, abort, s.passes, r)
 }
 
-// forward turns the headers of a client into those for the origin.
+// forward turns the headers of a client into those for the origin. [Source.readOf] does that for a list.
 func (s *Source) forward(r *mirror.Passed) {
 	h, reads := r.Header, r.Reads || r.Method == http.MethodGet || r.Method == http.MethodHead || r.Method == http.MethodOptions
 	mirror.EndToEnd(h)
-	maps.DeleteFunc(h, func(name string, _ []string) bool {
-		isNodesToken := s.ownCredential && name == "Authorization"
-		misleads := slices.Contains(mirror.OtherPath, name) || reads && slices.Contains(mirror.OtherMethod, name)
-		return name == "Expect" || isNodesToken || misleads
-	})
+	maps.DeleteFunc(h, func(name string, _ []string) bool { return s.withholds(name, reads) })
 	if r.Client != "" {
-		h["X-Forwarded-For"] = []string{r.Client}
+		h[forwardedFor] = []string{r.Client}
 	}
 	if r.WebSocket {
 		h["Connection"], h["Upgrade"] = []string{"Upgrade"}, []string{"websocket"}
@@ -63,6 +59,15 @@ func (s *Source) forward(r *mirror.Passed) {
 	if h["User-Agent"] == nil {
 		h["User-Agent"] = []string{""} // or net/http writes its own
 	}
+}
+
+const forwardedFor = "X-Forwarded-For"
+
+// withholds reports whether a client's header must not reach the origin, although it is end-to-end.
+func (s *Source) withholds(name string, reads bool) bool {
+	isNodesToken := s.ownCredential && name == "Authorization"
+	misleads := slices.Contains(mirror.OtherPath, name) || reads && slices.Contains(mirror.OtherMethod, name)
+	return name == "Expect" || isNodesToken || misleads
 }
 
 // roundTrip makes one request. It calls abort, which ends ctx, if it fails, and
@@ -81,6 +86,14 @@ func (s *Source) roundTrip(ctx context.Context, abort context.CancelFunc, transp
 	if resp, err = s.reach(transport, req, r.Target); err != nil {
 		return nil, withoutSecrets(err)
 	}
+	if err := s.accept(req, resp, &r, abort); err != nil {
+		return nil, err
+	}
+	return resp, nil
+}
+
+// accept turns the origin's response into one for clients. See [Source.acceptRelayed] for those that do without it.
+func (s *Source) accept(req *http.Request, resp *http.Response, r *mirror.Passed, abort context.CancelFunc) error {
 	if s.options.IsOfRegistry(r.Target) { // Harbor begins a session for each request, which no client of this API needs
 		delete(resp.Header, "Set-Cookie")
 	}
@@ -90,7 +103,7 @@ func (s *Source) roundTrip(ctx context.Context, abort context.CancelFunc, transp
 	switched = switched && r.WebSocket && strings.EqualFold(resp.Header.Get("Upgrade"), "websocket")
 	if resp.StatusCode < http.StatusOK && !switched {
 		resp.Body.Close()
-		return nil, fmt.Errorf("the origin answered with status %d, and a mirror switches to no other protocol than a client's WebSocket", resp.StatusCode)
+		return fmt.Errorf("the origin answered with status %d, and a mirror switches to no other protocol than a client's WebSocket", resp.StatusCode)
 	}
 	mirror.EndToEnd(resp.Header)
 	maps.DeleteFunc(resp.Header, func(name string, _ []string) bool { return !httpguts.ValidHeaderFieldName(name) }) // net/http lets spaces in
@@ -106,12 +119,9 @@ func (s *Source) roundTrip(ctx context.Context, abort context.CancelFunc, transp
 		resp.Body = &body{from: resp.Body, abort: abort, ofSecondHost: ofSecondHost, refusesLogin: refusesLogin, spendsQuota: spendsQuota}
 	}
 	if r.Method != http.MethodPost || resp.StatusCode != http.StatusOK {
-		return resp, nil
+		return nil
 	}
-	if err := s.withoutLogin(req.Header, r.Target, resp); err != nil {
-		return nil, err
-	}
-	return resp, nil
+	return s.withoutLogin(req.Header, r.Target, resp)
 }
 
 // request returns the request for the origin. Its URL is put together from parts and

@@ -17,8 +17,7 @@ const mostIndex = 1 << 30
 
 // reach is [Source.follow] that also gets the packages outside the base path to which the origin links or redirects.
 func (s *Source) reach(origin http.RoundTripper, req *http.Request, target string) (*http.Response, error) {
-	ofPackages := len(s.options.Contents) > 0 && !s.options.ContainerRegistry && !s.options.Website
-	if !ofPackages || !onlyReads(req) || s.asksMirror() {
+	if !s.servesPackages() || !onlyReads(req) || s.asksMirror() {
 		return s.follow(origin, req, target)
 	}
 	file, moved := s.options.LinkedFile(mirror.Encoded(target))
@@ -45,6 +44,10 @@ func (s *Source) reach(origin http.RoundTripper, req *http.Request, target strin
 		resp, err = followRedirect(s.askingLike(origin, req), req, resp.Header, to)
 	}
 	return resp, err
+}
+
+func (s *Source) servesPackages() bool {
+	return len(s.options.Contents) > 0 && !s.options.ContainerRegistry && !s.options.Website
 }
 
 // asksMirror reports whether a leaf's address has another path than the origin's. It is then a member's mirror, which does that work.

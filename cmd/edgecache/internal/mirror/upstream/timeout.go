@@ -41,11 +41,16 @@ type openedPool struct {
 
 // RoundTrip implements [http.RoundTripper].
 func (p *timedPool) RoundTrip(req *http.Request) (*http.Response, error) {
+	return p.now().RoundTrip(req)
+}
+
+// now returns the connections that have the present timeout.
+func (p *timedPool) now() idleCloser {
 	was, timeout := p.current.Load(), p.timeout.get()
 	if was.timeout != timeout && p.current.CompareAndSwap(was, &openedPool{p.open(timeout), timeout}) {
 		was.CloseIdleConnections()
 	}
-	return p.current.Load().RoundTrip(req)
+	return p.current.Load().idleCloser
 }
 
 // CloseIdleConnections closes those that are not in use.
