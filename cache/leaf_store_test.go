@@ -2,11 +2,13 @@ package cache_test
 
 import (
 	"math"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/model/ask"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
@@ -60,5 +62,37 @@ func TestAnEarlierResponseThatEndsLaterReplacesNothingOnALeaf(t *testing.T) {
 		if got := response(t.Context(), leaf, request(page)); !strings.HasPrefix(got, "two stale") {
 			t.Errorf("without its parent, the leaf serves %q", got)
 		}
+	})
+}
+
+func TestAStaleAnswerInAnotherLanguageLeavesTheLeafsCopy(t *testing.T) {
+	withMirror(t, 0, func(t *testing.T, parent *cache.Cache, o *httpOrigin) {
+		leaf, link := leafOf(t, parent)
+		parentSends := func(language string) {
+			link.onTheWay.Store(new(func(a *ask.Answer) {
+				header := http.Header{"Vary": {"Accept-Language"}}
+				mirror.MarkSelection(header, mirror.SelectionOf(header["Vary"], mirror.Fields{{Name: "Accept-Language", Value: language}}))
+				rec := new(mirror.Options).NewRecord(page, http.StatusOK, header, []byte(language), 0)
+				rec.Key, rec.Kind, rec.Wishes = a.Key, registry.KindResponse, o.wishes
+				rec.Seal(parent.NextIndex())
+				a.Record, a.Same = rec, false
+			}))
+		}
+		expect := func(want string) {
+			t.Helper()
+			if got := response(t.Context(), leaf, request(page)); !strings.HasPrefix(got, want) {
+				t.Fatalf("got %q, want %q", got, want)
+			}
+			time.Sleep(2 * time.Second)
+		}
+		parentSends("es")
+		expect("es")
+		mustGet(t, parent, page, "one") // so the next answer is confirmed later
+		o.failsWith(errRefused)
+		parentSends("de")
+		expect("de stale")
+		link.onTheWay.Store(nil)
+		link.cutOff.Store(true)
+		expect("es stale")
 	})
 }
