@@ -36,7 +36,7 @@ func (r *request) signsMoreThanAFetch(signedHeaders string) bool {
 	return r.method == http.MethodHead || changed
 }
 
-// lowerMetadata restores the lower case in which S3 names an object's metadata in a head. net/http has
+// lowerMetadata restores the lower case in which S3 names an object's metadata in a head. The parser has
 // changed it, and boto3 hands the names to its callers as they come.
 func lowerMetadata(head []byte) {
 	for {
