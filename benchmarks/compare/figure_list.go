@@ -47,6 +47,7 @@ func servingFigures() []figure {
 		{"mirror/download", "the same for one download at a time, each on a new connection", "≥ 0.95", atLeast(0.95), singleDownloads(0)},
 		{"mirror/download-rested", "the same for files that nobody has asked for in a minute", "≥ 0.95", atLeast(0.95), singleDownloads(downloadRest)},
 		{"mirror/pass", "requests for 1 KB that a mirror passes against nginx's proxy_pass", "≥ 0.7", atLeast(0.7), passes.contest()},
+		{"mirror/user", "the requests of mirror/browser with a session's cookie, which both servers pass", "≥ 0.7", atLeast(0.7), browserHits.loggedIn().contest()},
 		{"tail/nginx", "99th percentile of 7 000 hits a second beside 1 000 misses, with the default memory full, against nginx", "≥ 0.5", atLeast(0.5), by(tailP99)},
 		{"idle/data", "KB of resident memory for each of 10 000 idle connections to the data port that have made one request", "≤ 2 KB", atMost(2), by(hits.idleMemory)},
 		{"idle/mirror", "the same at a mirror", "≤ 2 KB", atMost(2), by(hits.ofMirror().idleMemory)},

@@ -13,19 +13,20 @@ import (
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
 
-// profiledHits are a mirror's hits for the requests of a real client, under the profile for such clients.
-type profiledHits struct {
+// profiledReads are the requests of a real client to a mirror with the profile for such clients.
+type profiledReads struct {
 	profile, folder string
 	headers         []string
 	cookies         []string
 	otherUser       string // a header with which the request must not get the stored response
 	streams         int    // on each connection with HTTP/2 and TLS; 0: HTTP/1.1 without TLS
+	asks            asking
 
-	nginxHTTP, nginxLocation string // directives in these blocks, which do the profile's job for a hit
+	nginxHTTP, nginxLocation string // directives in these blocks, which do the profile's job for these requests
 }
 
 // browserHits have what Chrome sends when a visitor who is not logged in follows a link.
-var browserHits = profiledHits{
+var browserHits = profiledReads{
 	profile: "site", folder: sitePath,
 	headers: []string{
 		`sec-ch-ua: "Chromium";v="140", "Not=A?Brand";v="24", "Google Chrome";v="140"`,
@@ -52,7 +53,7 @@ var browserHits = profiledHits{
 }
 
 // tokenHits have what Python's library requests sends to an API.
-var tokenHits = profiledHits{
+var tokenHits = profiledReads{
 	profile: "api", folder: originPath,
 	headers: []string{"User-Agent: python-requests/2.32.3", "Accept-Encoding: gzip, deflate", "Accept: application/json",
 		"Connection: keep-alive", "Authorization: Bearer " + strings.Repeat("t", 40)},
@@ -60,20 +61,26 @@ var tokenHits = profiledHits{
 	nginxLocation: "proxy_cache_key $request_uri|$http_authorization;",
 }
 
-func (p profiledHits) overHTTP2(streams int) profiledHits {
+func (p profiledReads) overHTTP2(streams int) profiledReads {
 	p.streams = streams
 	return p
 }
 
-func (p profiledHits) contest() contest {
-	c := contest{ours: p.startNode, peers: []starter{p.startNginx(nginxPlain)}, lasting: p.streams > 0}
+// loggedIn adds the cookie of a session, with which each request passes the cache.
+func (p profiledReads) loggedIn() profiledReads {
+	p.cookies, p.asks = append(slices.Clip(p.cookies), "session="+strings.Repeat("s", 32)), asksAlways
+	return p
+}
+
+func (p profiledReads) contest() contest {
+	c := contest{ours: p.startNode, peers: []starter{p.startNginx(nginxPlain)}, lasting: p.streams > 0 || p.asks == asksAlways}
 	if p.streams == 0 { // sendfile is of no use with TLS
 		c.peers = append(c.peers, p.startNginx(nginxNopush))
 	}
 	return c
 }
 
-func (p profiledHits) startNode(ctx context.Context, b *bench) (*entrant, error) {
+func (p profiledReads) startNode(ctx context.Context, b *bench) (*entrant, error) {
 	o, c, err := b.originAndCertificate()
 	if err != nil {
 		return nil, err
@@ -94,7 +101,7 @@ func (p profiledHits) startNode(ctx context.Context, b *bench) (*entrant, error)
 	return p.enter(b, &entrant{name: "edgecache", server: n.process, node: n}, address, c, o)
 }
 
-func (p profiledHits) startNginx(setting nginxSetting) starter {
+func (p profiledReads) startNginx(setting nginxSetting) starter {
 	return func(ctx context.Context, b *bench) (*entrant, error) {
 		o, c, err := b.originAndCertificate()
 		if err != nil {
@@ -114,7 +121,7 @@ func (p profiledHits) startNginx(setting nginxSetting) starter {
 }
 
 // lines returns the headers of a request. Over HTTP/2, a browser sends each cookie in a field of its own.
-func (p profiledHits) lines() []string {
+func (p profiledReads) lines() []string {
 	lines, cookies := slices.Clone(p.headers), p.cookies
 	if p.streams == 0 && cookies != nil {
 		cookies = []string{strings.Join(cookies, "; ")}
@@ -126,8 +133,8 @@ func (p profiledHits) lines() []string {
 }
 
 // enter gives a server its load, and lets it store the answer.
-func (p profiledHits) enter(b *bench, e *entrant, address string, c certificate, o *quickOrigin) (*entrant, error) {
-	e.watch = func() (verdict, error) { return workload{}.watchOrigin(o), nil }
+func (p profiledReads) enter(b *bench, e *entrant, address string, c certificate, o *quickOrigin) (*entrant, error) {
+	e.watch = func() (verdict, error) { return workload{asks: p.asks}.watchOrigin(o), nil }
 	url := address + p.folder + crawlName(0)
 	if p.streams == 0 {
 		load := wrkLoad{url: "http://" + url, header: strings.Join(p.lines(), "\n")}
@@ -143,7 +150,7 @@ func (p profiledHits) enter(b *bench, e *entrant, address string, c certificate,
 }
 
 // check fails unless a server answers with the origin's bytes, and asks the origin again for another user.
-func (p profiledHits) check(url string, c certificate, o *quickOrigin) error {
+func (p profiledReads) check(url string, c certificate, o *quickOrigin) error {
 	client := &http.Client{Timeout: local.Timeout, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: c.pool}}}
 	defer client.CloseIdleConnections()
 	p.streams = 0
