@@ -113,7 +113,7 @@ func (b *bench) newAdapter(ctx context.Context, language string) (string, error)
 	dir := filepath.Join(b.dir, "adapter-"+language)
 	for _, args := range [][]string{{"new", "--kind", "adapter", "--lang", language, "--dir", dir, "mine"}, {"build", dir}} {
 		c := exec.CommandContext(ctx, b.program, append([]string{"plugin"}, args...)...)
-		c.Env = append(os.Environ(), "PATH="+os.Getenv("PATH")+":"+filepath.Join(b.examples(), "node_modules", ".bin"))
+		c.Env = append(os.Environ(), "PATH="+os.Getenv("PATH")+":"+filepath.Join(b.root, "wasm-examples", "node_modules", ".bin"))
 		out, err := c.CombinedOutput()
 		if strings.Contains(string(out), "is not installed here") {
 			return "", missing("the toolchain", oneLine(errors.New(string(out))))

@@ -35,6 +35,9 @@ func newBench(o options) (*bench, error) {
 		return nil, fmt.Errorf("%w; build it with make build", err)
 	}
 	o.program = program
+	if o.root, err = filepath.Abs(".."); err != nil {
+		return nil, err
+	}
 	for _, other := range []*string{&o.against, &o.beside} {
 		if *other == "" {
 			continue

@@ -117,15 +117,10 @@ func (b *bench) configureFiltered(label, filters string) (*node, string, error) 
 	return b.configureNode(label, fmt.Sprintf("  - {name: files, type: file, path: %q, warm: all}\n", file), filters)
 }
 
-// examples is where the example plugins are.
-func (b *bench) examples() string {
-	return filepath.Join(filepath.Dir(filepath.Dir(b.program)), "wasm-examples")
-}
-
 // zoneFilter returns the zone filter in a language. It builds the module in Go,
 // and takes the committed modules of the other languages.
 func (b *bench) zoneFilter(ctx context.Context, language string) (module, manifest string, err error) {
-	dir := filepath.Join(b.examples(), "zone-affinity")
+	dir := filepath.Join(b.root, "wasm-examples", "zone-affinity")
 	manifest = filepath.Join(dir, "zone.yaml")
 	if language != "go" {
 		module = filepath.Join(dir, language, "zone.wasm")

@@ -18,11 +18,11 @@ var extismZone []byte
 // by how its CPU is bounded, and what Extism's Go SDK takes for the same job in
 // C.
 func BenchmarkCalls(b *testing.B) {
-	program, err := filepath.Abs("../../bin/edgecache")
+	root, err := filepath.Abs("../..")
 	if err != nil {
 		b.Fatal(err)
 	}
-	bench := &bench{options: options{program: program}, dir: b.TempDir()}
+	bench := &bench{options: options{root: root}, dir: b.TempDir()}
 	for _, language := range []string{"c", "rust", "as", "go"} {
 		path, _, err := bench.zoneFilter(b.Context(), language)
 		if err != nil {

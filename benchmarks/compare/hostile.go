@@ -24,7 +24,7 @@ func hostileHit(ctx context.Context, b *bench) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
-	hostile := filepath.Join(filepath.Dir(b.examples()), "plugins", "testdata", "hostile")
+	hostile := filepath.Join(b.root, "plugins", "testdata", "hostile")
 	n, config, err := b.configureFiltered("hostile", fmt.Sprintf(`filters:
   - {name: zone, plugin: %q, manifest: %q, services: [%s]}
   - {name: loop, plugin: %q, manifest: %q, services: [%s-*], may: [drop, rewrite], on_failure: open}`,

@@ -44,6 +44,7 @@ type options struct {
 	entries   int
 	limit     time.Duration
 	program   string
+	root      string // of the checkout, whose plugins run on every build
 	results   string
 }
 
