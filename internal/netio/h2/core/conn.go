@@ -104,9 +104,7 @@ func (c *Conn) receive(frame http2.Frame) (useful bool, err error) {
 	case *http2.SettingsFrame:
 		err = c.receiveSettings(f)
 	case *http2.PingFrame:
-		if !f.IsAck() {
-			c.out.frame(http2.FramePing, http2.FlagPingAck, 0, f.Data[:])
-		}
+		return c.receivePing(f), nil
 	case *http2.PriorityFrame:
 		if f.StreamDep == f.StreamID {
 			err = errProtocol

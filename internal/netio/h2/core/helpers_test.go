@@ -26,6 +26,7 @@ type peer struct {
 
 	last   uint32
 	frames int // received
+	pinged [8]byte
 	begun  []*core.Stream
 	err    error
 }
@@ -101,6 +102,8 @@ func (p *peer) heard() string {
 			text += fmt.Sprint(" ", f.Increment)
 		case *http2.RSTStreamFrame:
 			text += " " + f.ErrCode.String()
+		case *http2.PingFrame:
+			p.pinged = f.Data
 		case *http2.GoAwayFrame:
 			text = "GOAWAY " + f.ErrCode.String()
 		}

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"encoding/binary"
 	"slices"
 
 	"golang.org/x/net/http2"
@@ -15,7 +16,7 @@ const (
 	open             // the request goes on
 	halfClosed       // the request is whole
 	closed           // the client knows that it may send no more of the request
-	dropped          // by the server's RST_STREAM or GOAWAY, which the client may not have seen yet
+	dropped          // by the server's RST_STREAM, GOAWAY or early answer, which the client may not have seen yet
 )
 
 // An event is a kind of frame that belongs to a stream.
@@ -79,8 +80,9 @@ func (c *Conn) stateOf(id uint32) (*Stream, state) {
 const maxDropped = 2 * MaxStreams
 
 type droppedStream struct {
-	id   uint32
-	room int // what may still be on its way
+	id     uint32
+	room   int  // what may still be on its way
+	untold bool // see [Conn.declineUpload]
 }
 
 func (c *Conn) findDropped(id uint32) *droppedStream {
@@ -96,13 +98,37 @@ func (c *Conn) reset(id uint32, code http2.ErrCode) {
 	if s := c.streams[id]; s != nil {
 		s.close(ErrReset)
 	}
+	c.drop(droppedStream{id: id, room: streamWindow})
+	c.countReset()
+}
+
+func (c *Conn) drop(d droppedStream) {
 	if len(c.dropped) == maxDropped {
 		c.dropped = slices.Delete(c.dropped, 0, 1)
 	}
-	c.dropped = append(c.dropped, droppedStream{id, streamWindow})
-	if code != http2.ErrCodeNo {
-		c.countReset()
+	c.dropped = append(c.dropped, d)
+}
+
+// declineUpload drops a stream whose answer has ended before its request. RST_STREAM stops the upload, but
+// curl 7.88 loses an answer that arrives together with it. So it waits until a PING behind the answer is back.
+func (c *Conn) declineUpload(id uint32) {
+	c.drop(droppedStream{id: id, room: streamWindow, untold: true})
+	c.out.words(http2.FramePing, 0, id, 0)
+}
+
+// receivePing reports whether the server has asked for the frame.
+func (c *Conn) receivePing(f *http2.PingFrame) (useful bool) {
+	if !f.IsAck() {
+		c.out.frame(http2.FramePing, http2.FlagPingAck, 0, f.Data[:])
+		return false
 	}
+	d := c.findDropped(binary.BigEndian.Uint32(f.Data[:]))
+	if d == nil || !d.untold {
+		return false
+	}
+	d.untold = false
+	c.out.words(http2.FrameRSTStream, d.id, uint32(http2.ErrCodeNo))
+	return true
 }
 
 // countReset counts alike whoever has reset a stream, because a client can provoke the server to.

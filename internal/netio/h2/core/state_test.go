@@ -65,3 +65,17 @@ func TestAStreamWaitsForThePlaceOfOneThatWasReset(t *testing.T) {
 	p.begun[core.MaxStreams].Finish()
 	p.hears(t, "HEADERS 261, DATA 261 1 end")
 }
+
+func TestAnUploadIsResetOnlyOnceTheClientHasTheEarlyAnswer(t *testing.T) {
+	p := newPeer()
+	p.open(false)
+	p.open(false)
+	p.begun[0].Send(answer(1))
+	p.begun[0].Finish()
+	p.hears(t, "HEADERS 1, DATA 1 1 end, PING 0")
+	_ = p.WritePing(true, [8]byte{3: 3})
+	p.hears(t, "")
+	_ = p.WritePing(true, p.pinged)
+	_ = p.WritePing(true, p.pinged)
+	p.hears(t, "RST_STREAM 1 NO_ERROR")
+}

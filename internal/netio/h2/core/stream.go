@@ -162,7 +162,7 @@ func (s *Stream) Finish() {
 	default:
 		c.out.endStream(s.id, s.lastFrame)
 		if s.close(net.ErrClosed); !s.received {
-			c.reset(s.id, http2.ErrCodeNo) // asks the client to stop its upload
+			c.declineUpload(s.id)
 		}
 	}
 	c.running--
