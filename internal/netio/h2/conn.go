@@ -37,7 +37,7 @@ const (
 	// While more than mostPending bytes wait for a client, none of its frames is read.
 	mostPending = 2 * core.BatchSize
 
-	linger        = time.Second // for the client to close after GOAWAY
+	linger        = time.Second // for the client to confirm GOAWAY, and to close after it
 	mostDiscarded = 1 << 20     // see [conn.shutDown]
 )
 

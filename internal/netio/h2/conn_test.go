@@ -217,6 +217,19 @@ func TestAStopLetsTheStreamsUnderWayEnd(t *testing.T) {
 	})
 }
 
+func TestAClientThatIgnoresGoAwayIsServedForOnlyASecond(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := connect(t, func(s *h2.Stream) { s.GoAway(); says(ok)(s) })
+		if c.get(); !c.away || !c.get().end {
+			t.Errorf("no answer to a request that crosses GOAWAY, which has come: %v", c.away)
+		}
+		time.Sleep(time.Second)
+		if synctest.Wait(); c.get().end {
+			t.Error("a later request is answered")
+		}
+	})
+}
+
 func TestSilentConnectionsEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		near, far := net.Pipe()

@@ -88,8 +88,14 @@ func (s *Stream) Context() context.Context {
 	return s.ctx
 }
 
-// GoAway makes the connection end after the streams that it has.
-func (s *Stream) GoAway() { s.conn.goAway() }
+// GoAway makes the connection end after the streams that it has, and those that are on their way.
+func (s *Stream) GoAway() {
+	s.conn.mu.Lock()
+	defer s.conn.unlock()
+	if s.conn.core.Warn() {
+		time.AfterFunc(linger, s.conn.goAway)
+	}
+}
 
 // Read implements [net.Conn].
 func (s *Stream) Read(b []byte) (n int, err error) {

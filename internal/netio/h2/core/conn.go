@@ -7,6 +7,7 @@ package core
 
 import (
 	"encoding/binary"
+	"math"
 	"net"
 	"slices"
 
@@ -51,7 +52,8 @@ type Conn struct {
 	initialWindow window // that of a new stream
 
 	greeted bool // the client's first SETTINGS have come
-	away    bool // GOAWAY was sent
+	warned  bool // see [Conn.Warn]
+	away    bool // GOAWAY has named the last stream
 }
 
 // New returns a connection whose preface is ready to be taken. It calls begin for each request that the
@@ -197,6 +199,35 @@ func (c *Conn) receiveSettings(f *http2.SettingsFrame) error {
 	}
 	c.out.frame(http2.FrameSettings, http2.FlagSettingsAck, 0, nil)
 	return c.setInitialWindow(initial)
+}
+
+// Warn is a GoAway that still takes the requests which are on their way, because not all clients repeat a refused one
+// (RFC 9113, section 6.8). GoAway follows when a PING is back. If Warn returns true, the caller must bound that wait.
+func (c *Conn) Warn() bool {
+	if c.warned || c.away {
+		return false
+	}
+	c.warned = true
+	c.out.words(http2.FrameGoAway, 0, math.MaxInt32, uint32(http2.ErrCodeNo))
+	c.ping(0)
+	return true
+}
+
+// ping finds out when the client has all earlier frames. It is about a stream, or with 0 about the connection.
+func (c *Conn) ping(about uint32) { c.out.words(http2.FramePing, 0, about, 0) }
+
+// receivePing reports whether the server has asked for the frame.
+func (c *Conn) receivePing(f *http2.PingFrame) (useful bool) {
+	switch about := binary.BigEndian.Uint32(f.Data[:]); {
+	case !f.IsAck():
+		c.out.frame(http2.FramePing, http2.FlagPingAck, 0, f.Data[:])
+		return false
+	case about == 0 && c.warned && !c.away:
+		c.GoAway()
+		return true
+	default:
+		return c.stopUpload(about)
+	}
 }
 
 // GoAway tells the client to send further requests on another connection.

@@ -1,7 +1,6 @@
 package core
 
 import (
-	"encoding/binary"
 	"slices"
 
 	"golang.org/x/net/http2"
@@ -113,16 +112,12 @@ func (c *Conn) drop(d droppedStream) {
 // curl 7.88 loses an answer that arrives together with it. So it waits until a PING behind the answer is back.
 func (c *Conn) declineUpload(id uint32) {
 	c.drop(droppedStream{id: id, room: streamWindow, untold: true})
-	c.out.words(http2.FramePing, 0, id, 0)
+	c.ping(id)
 }
 
-// receivePing reports whether the server has asked for the frame.
-func (c *Conn) receivePing(f *http2.PingFrame) (useful bool) {
-	if !f.IsAck() {
-		c.out.frame(http2.FramePing, http2.FlagPingAck, 0, f.Data[:])
-		return false
-	}
-	d := c.findDropped(binary.BigEndian.Uint32(f.Data[:]))
+// stopUpload sends the RST_STREAM that [Conn.declineUpload] has held back, and reports whether there was one.
+func (c *Conn) stopUpload(id uint32) bool {
+	d := c.findDropped(id)
 	if d == nil || !d.untold {
 		return false
 	}

@@ -79,3 +79,16 @@ func TestAnUploadIsResetOnlyOnceTheClientHasTheEarlyAnswer(t *testing.T) {
 	_ = p.WritePing(true, p.pinged)
 	p.hears(t, "RST_STREAM 1 NO_ERROR")
 }
+
+func TestARequestThatCrossesTheWarningIsAnswered(t *testing.T) {
+	p := newPeer()
+	p.conn.Warn()
+	p.conn.Warn()
+	p.open(true)
+	p.hears(t, "GOAWAY NO_ERROR, PING 0")
+	_ = p.WritePing(true, p.pinged)
+	p.hears(t, "GOAWAY NO_ERROR")
+	if p.open(true); len(p.begun) != 1 {
+		t.Errorf("the port has %d streams, want the one from before the client knew", len(p.begun))
+	}
+}
