@@ -56,7 +56,7 @@ func (b *bench) takeTurns(ctx context.Context, entrants []*entrant, round int, d
 		}
 		loads = append(loads, l)
 	}
-	began := readClocks(entrants)
+	began := awaitIdle(ctx, entrants) // or the node whose metrics were read last would still pay for that
 	for range max(1, duration/turn) {
 		for _, i := range rand.Perm(len(loads)) {
 			if err := loads[i].run(ctx); err != nil {
