@@ -384,6 +384,7 @@ func (m *mirrorMode) store(ctx context.Context, f *flight, h holding, r reply, a
 	asOf = m.heedWithdrawal(ctx, f, h, &r, asOf)
 	forgetReport(f, &r)
 	m.moveAside(ctx, f, r.rec)
+	r.unread = m.isUnreadList(f, &r) // now, because a client that reads a growing body has left the flight too
 	if f.download != nil {
 		return m.followBody(ctx, f, h, r, asOf, f.download)
 	}
@@ -395,6 +396,9 @@ func (m *mirrorMode) store(ctx context.Context, f *flight, h holding, r reply, a
 func (m *mirrorMode) storeLocked(u *upstream, f *flight, held *entry, r reply, have *registry.Record, asOf registry.Position) outcome {
 	if f.receiving != nil && m.retiredLocked(u) {
 		return outcome{result: "failed"}
+	}
+	if r.unread && r.rec != nil && m.outranksUnreadLocked(u, held, r.rec) {
+		return m.keepReadListLocked(held, r.rec)
 	}
 	if r.copied && m.formerShapeLocked(u) {
 		asOf = min(asOf, f.asOf) // the copy is of the former shape, however late it has come

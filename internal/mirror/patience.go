@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"maps"
 	"net/http"
 	"strconv"
 	"strings"
@@ -57,6 +58,19 @@ func UsualDuration(rec *registry.Record) time.Duration {
 		return time.Duration(seconds) * time.Second
 	}
 	return max(took(tookKey), took(took304Key))
+}
+
+// AsSlowAs returns a sealed record with the duration of a later response, if that has taken longer.
+func AsSlowAs(rec, later *registry.Record) *registry.Record {
+	took := UsualDuration(later)
+	if took <= UsualDuration(rec) {
+		return rec
+	}
+	meta := maps.Collect(rec.Metadata.All())
+	meta[tookKey] = strconv.Itoa(int(took / time.Second))
+	slower := rewritten(rec, meta, rec.Document)
+	slower.Seal(rec.Index)
+	return slower
 }
 
 // silenceLine is the first line of relayed headers whose sender finds the origin silent. A node that does not

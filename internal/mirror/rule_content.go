@@ -74,6 +74,11 @@ func (o *Options) ContentOfName(name string) ContentKind {
 	return ContentNone
 }
 
+// MayBeList reports whether a name holds content that may lead to further files.
+func (o *Options) MayBeList(name string) bool {
+	return o.ContentOfName(name) != ContentNone && !IsPackage(name)
+}
+
 // ReplacesLinks reports whether the links in the body for a target must lead to the mirror.
 func (o *Options) ReplacesLinks(target string) bool {
 	return o.Rule(target).ReplaceLinks || o.ContentOf(target) == ContentIndex

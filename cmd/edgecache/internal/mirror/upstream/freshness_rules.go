@@ -59,3 +59,9 @@ func (r Rules) Adopted(rec *registry.Record) *registry.Record { return r.Options
 
 // Adopted is [Rules.Adopted], for the cache.
 func (s *Source) Adopted(rec *registry.Record) *registry.Record { return s.options.Adopted(rec) }
+
+// MayBeList is [mirror.Options.MayBeList], for the cache.
+func (r Rules) MayBeList(name string) bool { return r.Options.MayBeList(name) }
+
+// MayBeList is [Rules.MayBeList], for the cache.
+func (s *Source) MayBeList(name string) bool { return s.options.MayBeList(name) }
