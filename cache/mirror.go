@@ -384,7 +384,7 @@ func (m *mirrorMode) store(ctx context.Context, f *flight, h holding, r reply, a
 	asOf = m.heedWithdrawal(ctx, f, h, &r, asOf)
 	forgetReport(f, &r)
 	m.moveAside(ctx, f, r.rec)
-	r.unread = m.isUnreadList(f, &r) // now, because a client that reads a growing body has left the flight too
+	r.unread = m.bringsUnreadList(f, &r) // now, because a client that reads a growing body has left the flight too
 	if f.download != nil {
 		return m.followBody(ctx, f, h, r, asOf, f.download)
 	}
@@ -433,7 +433,7 @@ func (via memberRoute) fetch(ctx context.Context, f *flight, h holding) (reply, 
 		return via.askSource(ctx, f, have)
 	})
 	unreached := r.err != nil && !r.err.NameOnly
-	if unreached && via.mayFailOver(ctx, f, r.err) {
+	if unreached && !via.wouldGoUnread(f) && via.mayFailOver(ctx, f, r.err) {
 		other, known, ok := via.askFailoverOwner(ctx, f, h)
 		if ok {
 			return other, known

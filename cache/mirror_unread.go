@@ -12,19 +12,29 @@ import (
 // may name files that nobody has fetched. Without a TTL it would spare the origin no call either, and only make
 // the clients of the next outage fail. So the copy stays until a client takes its successor.
 
-// isUnreadList reports whether a reply is content without a TTL that may be a list, and whose client has left.
-func (ms *mirrors) isUnreadList(f *flight, r *reply) bool {
-	fetched := r.firsthand && r.rec != nil && f.client != nil && f.client.Purpose == mirror.ToAnswer
-	if !fetched || r.rec.Wishes.TTL != 0 || mirror.Status(r.rec) != http.StatusOK {
+// lostItsReader reports whether a flight fetches what may be a list, for a client that has left.
+func (fs *fills) lostItsReader(f *flight) bool {
+	if f.client == nil || f.client.Purpose != mirror.ToAnswer {
 		return false
 	}
 	rules, ok := f.up.rules().(interface{ MayBeList(name string) bool })
 	if !ok || !rules.MayBeList(f.key.Name) {
 		return false
 	}
-	ms.order.Lock()
-	defer ms.order.Unlock()
+	fs.order.Lock()
+	defer fs.order.Unlock()
 	return f.waiters == 0
+}
+
+// bringsUnreadList reports whether the reply of such a flight is a response without a TTL.
+func (fs *fills) bringsUnreadList(f *flight, r *reply) bool {
+	neverFresh := r.firsthand && r.rec != nil && r.rec.Wishes.TTL == 0
+	return neverFresh && mirror.Status(r.rec) == http.StatusOK && fs.lostItsReader(f)
+}
+
+// wouldGoUnread reports whether no peer must fetch for a flight any more. The peer would take this node for a reader.
+func (fs *fills) wouldGoUnread(f *flight) bool {
+	return !fs.mem.peek(f.key).reusable() && fs.lostItsReader(f)
 }
 
 // outranksUnreadLocked reports whether held, which may be nil, is another list that only an outage would serve.

@@ -125,17 +125,41 @@ func TestAListThatHungIsCurrentAfterATryForWhichNobodyWaits(t *testing.T) {
 func TestABorrowedListStaysUntilAClientHasReadTheNext(t *testing.T) {
 	withMirroredList(t, 0, func(peer listTrial) {
 		peer.expect(page, "one")
-		cluster := &lendingCluster{recordingCluster: recordingCluster{synced: true}, peer: peer.cache}
+		cluster := &lendingCluster{recordingCluster: recordingCluster{synced: true}, peer: peer.cache, way: 2 * time.Millisecond}
 		r := mirrorOf(peer.origin)
 		r.Rules = listRules{}
 		cluster.self = open(peer.T, func(o *cache.Options) { o.Cluster = cluster }, r)
 		l := listTrial{peer.T, cluster.self, peer.origin}
 
-		l.origin.set(func(s *originState) { s.body, s.takes = "two", 20*time.Second })
+		l.origin.set(func(s *originState) { s.body, s.takes = "two", 7*time.Second })
 		l.expect(page, "one stale after 5s")
+		cluster.way = time.Millisecond // so the peer's copy, which knows nothing of the slow origin, seems newer
 		l.origin.set(func(s *originState) { s.err, s.takes = errRefused, 0 })
 		l.expect(page, "one stale")
+		l.origin.set(func(s *originState) { s.err, s.takes = nil, 7*time.Second })
+		l.expect(page, "two after 7s")
 	})
+}
+
+func TestNoPeerFetchesAListWhoseClientHasLeft(t *testing.T) {
+	for breaksAfter, want := range map[time.Duration]string{time.Second: "two stale", 20 * time.Second: "one stale"} {
+		synctest.Test(t, func(t *testing.T) {
+			origins := [...]*httpOrigin{newOrigin(0), newOrigin(0)}
+			through := func(o *httpOrigin) func(*cache.Registry) {
+				return func(r *cache.Registry) { *r = mirrorOf(o); r.Rules = listRules{} }
+			}
+			mates := newCrew(t, false, through(origins[0]), through(origins[1])).mates
+			peer := listTrial{t, mates[0].Cache, origins[0]}
+			peer.expect(page, "one")
+
+			origins[0].has("two")
+			origins[1].set(func(s *originState) { s.err, s.takes = errRefused, breaksAfter })
+			getWithTicket(t.Context(), mates[1].Cache, page)
+			time.Sleep(time.Minute)
+			origins[0].failsWith(errRefused)
+			peer.expect(page, want)
+		})
+	}
 }
 
 func TestALeafKeepsItsListIfTheParentAnswersLate(t *testing.T) {

@@ -53,7 +53,7 @@ type reply struct {
 
 	firsthand    bool // only of a response: it was current after its flight had begun, see outcome
 	forOneClient bool // only of a response: it must not replace the copy that other clients need
-	unread       bool // only of a response: see mirrors.isUnreadList
+	unread       bool // only of a response: see fills.bringsUnreadList
 	surplus      bool // it was borrowed in an outage, and the disk has no free room for it
 
 	parent  *ask.Answer // what the parent of this leaf has said; nil: no parent has

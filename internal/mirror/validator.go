@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"bytes"
 	"cmp"
 	"strings"
 
@@ -43,11 +44,13 @@ func SameBytes(rec, other *registry.Record) bool {
 	return ours != "" && ours == theirs && a.Length == b.Length && Status(rec) == Status(other)
 }
 
-// SameVersion reports whether the validators of two responses to one URL say that it has not changed between them.
+// SameVersion reports whether the validators or the bodies of two responses to one URL say that it has not changed between them.
 func SameVersion(a, b *registry.Record) bool {
 	version := func(rec *registry.Record) string {
 		tag, _ := rec.Metadata.Get("Etag")
 		return cmp.Or(strings.TrimPrefix(tag, "W/"), SettledDate(rec))
 	}
-	return Status(a) == Status(b) && version(a) != "" && version(a) == version(b)
+	sameValidator := version(a) != "" && version(a) == version(b)
+	sameBody := len(a.Document) > 0 && bytes.Equal(a.Document, b.Document)
+	return Status(a) == Status(b) && (sameValidator || sameBody)
 }
