@@ -3,6 +3,7 @@ package mirror
 import (
 	"bytes"
 	"cmp"
+	"net/http"
 	"strings"
 
 	"github.com/edgecache/edgecache/registry"
@@ -51,6 +52,6 @@ func SameVersion(a, b *registry.Record) bool {
 		return cmp.Or(strings.TrimPrefix(tag, "W/"), SettledDate(rec))
 	}
 	sameValidator := version(a) != "" && version(a) == version(b)
-	sameBody := len(a.Document) > 0 && bytes.Equal(a.Document, b.Document)
+	sameBody := Status(a) == http.StatusOK && len(a.Document) > 0 && bytes.Equal(a.Document, b.Document) // the body of a redirect says nothing
 	return Status(a) == Status(b) && (sameValidator || sameBody)
 }

@@ -41,3 +41,18 @@ func TestOnlyAStrongValidatorShowsThatTwoBodiesAreTheSame(t *testing.T) {
 		}
 	}
 }
+
+func TestWithoutValidatorsOnlyEqualContentIsTheSameVersion(t *testing.T) {
+	for _, c := range []struct {
+		status      int
+		ours, other string
+		want        bool
+	}{{200, "a", "a", true}, {200, "a", "b", false}, {200, "", "", false}, {302, "Found", "Found", false}} {
+		record := func(body string) *registry.Record {
+			return new(mirror.Options).NewRecord("a#", c.status, http.Header{}, []byte(body), 0)
+		}
+		if got := mirror.SameVersion(record(c.ours), record(c.other)); got != c.want {
+			t.Errorf("%+v: got %t", c, got)
+		}
+	}
+}
