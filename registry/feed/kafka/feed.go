@@ -8,6 +8,7 @@ import (
 	"maps"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/edgecache/edgecache/registry"
@@ -93,7 +94,7 @@ func (f *Feed) follow(ctx context.Context, apply func(registry.Batch) (bool, err
 	defer client.Close()
 	results := &producer{f: f}
 	defer results.close()
-	if err := f.resume(ctx, results, apply); err != nil {
+	if err := f.resume(ctx, kadm.NewClient(client), results, apply); err != nil {
 		return err
 	}
 	places := map[part]place{} // also of topics that are gone: one may be created anew

@@ -63,7 +63,8 @@ func (s *session) follow(ctx context.Context) error {
 		return err
 	}
 	defer client.Close()
-	defer s.payDebts(ctx, client)
+	// The successor applies these messages too, and reports what fails.
+	defer func() { _ = s.f.pay(ctx, s.debts, client, s.places, s.results) }()
 	ctx, cancel := context.WithCancelCause(ctx)
 	var keeper sync.WaitGroup
 	keeper.Go(func() { cancel(s.keep(ctx)) })

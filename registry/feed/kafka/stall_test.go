@@ -13,22 +13,58 @@ import (
 
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/registry/feed/kafka"
 )
 
-func TestDeletionsArePassedOnWhileTheStoreIsDown(t *testing.T) {
-	p := newPipeline(t)
-	create(t, p.client, p.done, 1)
+// stalledFeed returns a feed that has failed to write a. The store stays down.
+func (p *pipeline) stalledFeed() *kafka.Feed {
+	create(p.t, p.client, p.done, 1)
 	p.down = errDisk
 	f := p.feed()
 	r, _ := p.follow(f, false)
-	r.reads(t, "!")
+	r.reads(p.t, "!")
 	p.set("a", "1")
-	if err := r.ended(t); !errors.Is(err, errDisk) {
-		t.Fatalf("without the store: %v", err)
+	if err := r.ended(p.t); !errors.Is(err, errDisk) {
+		p.t.Fatalf("without the store: %v", err)
 	}
+	return f
+}
+
+func (p *pipeline) delete(name string, at time.Time) {
+	send(p.t, p.client, &kgo.Record{Topic: p.topic, Key: []byte(name), Timestamp: at,
+		Headers: []kgo.RecordHeader{{Key: "trace", Value: []byte("7")}, {Key: "op", Value: []byte("delete")}}})
+}
+
+// standIn lets another node apply and commit all messages. Then the store is down again.
+func (p *pipeline) standIn() {
+	p.with(func() { p.down = nil })
+	other, _ := p.follow(p.feed(), false)
+	lag(p.t, p.client, p.topic, 0)
+	_ = other.stop()
+	p.with(func() { p.down = errDisk })
+}
+
+func (p *pipeline) lastResultOf(name string) string {
+	for _, result := range slices.Backward(p.results()) {
+		if strings.HasPrefix(result, name+"=") {
+			return result
+		}
+	}
+	return ""
+}
+
+// freshMillisecond returns a time that is, also in Kafka's milliseconds, after all earlier events and before all later ones.
+func freshMillisecond() time.Time {
+	time.Sleep(2 * time.Millisecond)
+	defer time.Sleep(2 * time.Millisecond)
+	return time.Now()
+}
+
+func TestDeletionsArePassedOnWhileTheStoreIsDown(t *testing.T) {
+	p := newPipeline(t)
+	f := p.stalledFeed()
 	for name, at := range map[string]time.Time{"b": time.Now().Add(time.Second), "long-ago": time.Now().Add(-time.Hour)} {
-		send(t, p.client, &kgo.Record{Topic: p.topic, Key: []byte(name), Timestamp: at,
-			Headers: []kgo.RecordHeader{{Key: "trace", Value: []byte("7")}, {Key: "op", Value: []byte("delete")}}})
+		p.delete(name, at)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	var following sync.WaitGroup
@@ -53,6 +89,59 @@ func TestDeletionsArePassedOnWhileTheStoreIsDown(t *testing.T) {
 	lag(t, p.client, p.topic, 0)
 	if p.value("a") != "1" {
 		t.Errorf("the write that has waited is lost; the results are %q", p.results())
+	}
+}
+
+func TestAStalledFeedRepeatsNoDeletionThatAnotherNodeHasCommitted(t *testing.T) {
+	p := newPipeline(t)
+	f := p.stalledFeed()
+	p.delete("b", freshMillisecond())
+	p.set("b", "2")
+	p.standIn()
+	p.delete("c", freshMillisecond())
+	p.follow(f, false)
+	testkit.Until(t, "the new deletion has a result", func() bool { return p.lastResultOf("c") != "" })
+	if p.lastResultOf("b") != "b=2 7 stored" {
+		t.Errorf("the results are %q, want b=2 as the last of b", p.results())
+	}
+}
+
+func TestAnEarlyDeletionThatHasLostIsFollowedByTheWinner(t *testing.T) {
+	p := newPipeline(t)
+	f := p.stalledFeed()
+	earlier := freshMillisecond()
+	p.set("b", "2")
+	p.standIn()
+	p.delete("b", earlier)
+	r, _ := p.follow(f, false)
+	testkit.Until(t, "the deletion has a result", func() bool { return p.lastResultOf("b") == "b= 7 delete" })
+	p.with(func() { p.down = nil })
+	r.reads(t, "b")
+	if p.lastResultOf("b") != "b=2 7 stored" || p.value("b") != "2" {
+		t.Errorf("the results are %q, and the value is %q; want 2 at last", p.results(), p.value("b"))
+	}
+}
+
+func TestALateResultIsCorrectedAlthoughTheStoreFailsRightAfterIt(t *testing.T) {
+	p := newPipeline(t)
+	create(t, p.client, p.done, 1)
+	frozen, thaw := p.freezeAfterNextWrite()
+	f := p.feed()
+	r, _ := p.follow(f, true)
+	r.reads(t, "!")
+	p.set("a", "1")
+	<-frozen
+	p.set("a", "2")
+	p.standIn()
+	close(thaw)
+	if err := r.ended(t); !errors.Is(err, errDisk) || p.lastResultOf("a") != "a=1 7 stored" {
+		t.Fatalf("the feed ended with %v, after the results %q", err, p.results())
+	}
+	p.with(func() { p.down = nil })
+	r, _ = p.follow(f, false)
+	r.lives(t)
+	if p.lastResultOf("a") != "a=2 7 stored" {
+		t.Errorf("the results are %q, want 2 at last", p.results())
 	}
 }
 

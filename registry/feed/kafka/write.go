@@ -35,25 +35,32 @@ func (s *session) batchOf(ctx context.Context, y *yield) (registry.Batch, error)
 	}
 	late, cancel := s.f.finishing(ctx)
 	defer cancel()
-	b, err := s.f.writer.Write(late, y.messages, s.results.publish, s.debts)
+	var sent []feed.Result
+	b, err := s.f.writer.Write(late, y.messages, func(ctx context.Context, results []feed.Result) error {
+		sent = results
+		return s.results.publish(ctx, results)
+	}, s.debts)
 	if err != nil && ctx.Err() == nil {
-		s.f.stalled = &stall{messages: y.messages, since: s.began, ahead: maps.Clone(s.places)}
+		s.f.stalled = &stall{messages: y.messages, at: s.places, ahead: maps.Clone(s.places), since: s.began,
+			unchecked: feed.NewUnchecked(s.f.writer), debts: s.debts}
+		s.f.stalled.unchecked.Add(sent)
 		// Some may be written, and lookups must not wait for the rest. The place stays.
 		_, _ = s.sink(registry.Batch{Changes: b.Changes, Trouble: err})
 	}
 	return b, err
 }
 
-// payDebts reads on after the end of the session, see [feed.Debts].
-func (s *session) payDebts(ctx context.Context, client *kgo.Client) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.f.finish)
+// pay reads on until the debts are paid or the time for that is over, see [feed.Debts]. The client stands at these places.
+func (f *Feed) pay(ctx context.Context, debts feed.Debts, client *kgo.Client, at map[part]place, results *producer) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), f.finish)
 	defer cancel()
-	for len(s.debts) > 0 && ctx.Err() == nil {
-		y := yieldOf(client.PollRecords(ctx, mostRecords), s.places)
-		if err := s.f.writer.Pay(ctx, y.messages, s.results.publish, s.debts); err != nil {
-			return // the successor applies these messages too, and reports what fails
+	for len(debts) > 0 && ctx.Err() == nil {
+		y := yieldOf(client.PollRecords(ctx, mostRecords), at)
+		if err := f.writer.Pay(ctx, y.messages, results.publish, debts); err != nil && ctx.Err() == nil {
+			return err
 		}
 	}
+	return nil
 }
 
 // anchor commits the places of partitions that have none. Otherwise a successor would

@@ -61,13 +61,14 @@ func (s *store) Apply(_ context.Context, writes []feed.Write) (outcomes []feed.O
 	return outcomes, err
 }
 
-func (s *store) Overtaken(_ context.Context, writes []feed.Write) (overtaken []bool, _ error) {
+func (s *store) Overtaken(_ context.Context, writes []feed.Write) (overtaken []bool, err error) {
 	s.with(func() {
+		err = s.down
 		for _, w := range writes {
 			overtaken = append(overtaken, s.last[w.Name].Stamp > w.Stamp)
 		}
 	})
-	return overtaken, nil
+	return overtaken, err
 }
 
 // A pipeline is a topic of writes, a store, and the name of a topic for results.
@@ -131,6 +132,19 @@ func (p *pipeline) set(name, value string) {
 		Headers: []kgo.RecordHeader{{Key: "trace", Value: []byte("7")}, {Key: "op", Value: []byte("set")}}})
 }
 
+// freezeAfterNextWrite holds up the reader that writes next before it publishes, until thaw is closed.
+func (p *pipeline) freezeAfterNextWrite() (frozen, thaw chan struct{}) {
+	frozen, thaw = make(chan struct{}), make(chan struct{})
+	p.then = func() {
+		close(frozen)
+		select {
+		case <-thaw:
+		case <-p.t.Context().Done():
+		}
+	}
+	return frozen, thaw
+}
+
 // results returns all that has been published.
 func (p *pipeline) results() (list []string) {
 	ctx, cancel := context.WithTimeout(p.t.Context(), patience)
@@ -182,14 +196,7 @@ func TestNoWriteIsLostWhileTheStoreOrTheTopicOfResultsIsDown(t *testing.T) {
 func TestAnOvertakenReaderPublishesTheNewerResultAgainBeforeItStops(t *testing.T) {
 	p := newPipeline(t)
 	create(t, p.client, p.done, 1)
-	frozen, thaw := make(chan struct{}), make(chan struct{})
-	p.then = func() {
-		close(frozen)
-		select {
-		case <-thaw:
-		case <-t.Context().Done():
-		}
-	}
+	frozen, thaw := p.freezeAfterNextWrite()
 	old, depose := p.follow(p.feed(), false)
 	old.reads(t, "!")
 	p.set("a", "1")
