@@ -224,6 +224,7 @@ func moveFromRedisAndKafka(t *testing.T, jars, broker string) {
 	way.cut(false)
 	old.agrees(redis, nodes)
 
+	follower(t, nodes) // a reader that is killed beside another one cannot correct its late results
 	stop := old.cross()
 	old.sendsMore()
 	killed := slices.Index(nodes, readerOf(t, nodes, "state"))

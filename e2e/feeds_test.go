@@ -119,17 +119,17 @@ func invalidateByATopic(t *testing.T, b *kafkatest.Broker) {
 	change(5, nodes...)
 }
 
-// feed returns the state of the node's only feed.
+// feed returns the state of the node's last feed. Those under `feeds` come after those of the registries.
 func (n *node) feed() (registry.FeedStatus, error) {
 	a, err := try(http.MethodGet, n.admin+"/v1/status", "")
 	if err != nil {
 		return registry.FeedStatus{}, err
 	}
 	var status registry.NodeStatus
-	if err := json.Unmarshal(a.body, &status); err != nil || len(status.Feeds) != 1 {
+	if err := json.Unmarshal(a.body, &status); err != nil || len(status.Feeds) == 0 {
 		return registry.FeedStatus{}, fmt.Errorf("%v in %s", err, a.body)
 	}
-	return status.Feeds[0], nil
+	return status.Feeds[len(status.Feeds)-1], nil
 }
 
 // follower waits until exactly one of the nodes follows the feed, and returns it.
