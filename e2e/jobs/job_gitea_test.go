@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"path"
 	"strings"
-
-	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // giteaJobs has each kind with each holder of the login. The three of a kind take turns at the three
@@ -68,7 +66,7 @@ npm dist-tag rm demo stable; lacks stable list
 npm unpublish demo@2.0.0-beta; lacks 2.0.0-beta list`,
 	}, `cp $KEPT/package*.json .; npm ci --replace-registry-host=always; cp node_modules/demo/payload got/locked
 npm install --global --prefix tools demo; tools/bin/demo >got/payload`)
-	j.stored = []string{testkit.Release06}
+	j.stored = since06
 	return j
 }
 
@@ -151,7 +149,7 @@ deploy() { for file in $1/*; do send -T $file $index/$file; sha1sum <$file | hea
 		publish: `deploy example/demo/$VERSION`,
 	}, `URL=$index VERSION='[1,2)'
 `+mavenScript+`; unzip -p repo/org/codehaus/plexus/plexus-utils/1.1/*.jar >got/locked`)
-	j.stored = []string{testkit.Release06}
+	j.stored = since06
 	return j
 }
 

@@ -8,12 +8,13 @@ const (
 	Release04 = "4cdbddcb"
 	Release05 = "42eff92a"
 	Release06 = "d343d4fe"
+	Release07 = "e2d6a81c"
 
 	// LastRelease is the one that the tests of compatibility meet, unless they name another.
-	LastRelease = Release06
+	LastRelease = Release07
 )
 
 // Releases returns the commits of all releases, the newest first.
 func Releases() []string {
-	return []string{Release06, Release05, Release04, Release03, Release02, Release01}
+	return []string{Release07, Release06, Release05, Release04, Release03, Release02, Release01}
 }

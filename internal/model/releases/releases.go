@@ -23,6 +23,7 @@ var numbers = map[string]string{
 	"4cdbddcb7b4add122d6d567db098ebc8fa44603d": "0.4",
 	"42eff92a0ed343c1360c925286c8f5872243b307": "0.5",
 	"d343d4fead3f9bc0d5d3f7521da66fc3772f53c5": "0.6",
+	"e2d6a81ce1758b522f9272e6c0e85e9eddb745e1": "0.7",
 }
 
 var (

@@ -18,7 +18,7 @@ import (
 const module = "github.com/edgecache/edgecache/"
 
 // releases are the commits that programs may be written for.
-var releases = []string{"918ffa7", "08b8249", "019b8db8", "4cdbddcb", "42eff92a", "d343d4fe"}
+var releases = []string{"918ffa7", "08b8249", "019b8db8", "4cdbddcb", "42eff92a", "d343d4fe", "e2d6a81c"}
 
 var targets = []target{
 	{".", "./...", "linux", "amd64"},
