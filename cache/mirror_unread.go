@@ -3,6 +3,7 @@ package cache
 import (
 	"net/http"
 
+	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -11,6 +12,7 @@ import (
 // client that has read the list. If the origin answers after the client has left with the copy, the new list
 // may name files that nobody has fetched. Without a TTL it would spare the origin no call either, and only make
 // the clients of the next outage fail. So the copy stays until a client takes its successor.
+// That cannot hold under stale-while-revalidate, where no client ever waits for the successor.
 
 // lostItsReader reports whether a flight fetches what may be a list, for a client that has left.
 func (fs *fills) lostItsReader(f *flight) bool {
@@ -23,7 +25,9 @@ func (fs *fills) lostItsReader(f *flight) bool {
 	}
 	fs.order.Lock()
 	defer fs.order.Unlock()
-	return f.waiters == 0
+	held := fs.mem.peek(f.key)
+	servedMeanwhile := held != nil && fs.evaluateLocked(f.up, held, fs.now()).State == freshness.Stale
+	return f.waiters == 0 && !servedMeanwhile
 }
 
 // bringsUnreadList reports whether the reply of such a flight is a response without a TTL.

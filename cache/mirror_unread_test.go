@@ -84,6 +84,16 @@ func TestOtherLateAnswersReplaceTheCopy(t *testing.T) {
 	})
 }
 
+func TestAListThatIsRevalidatedInTheBackgroundIsReplaced(t *testing.T) {
+	withMirroredList(t, 0, func(l listTrial) {
+		l.origin.set(func(s *originState) { s.wishes.StaleWhileRevalidate = time.Hour })
+		l.expect(page, "one")
+		l.origin.set(func(s *originState) { s.body, s.takes = "two", time.Second })
+		l.expect(page, "one stale")
+		l.expect(page, "two stale")
+	})
+}
+
 func TestALateRefusalEndsAList(t *testing.T) {
 	withMirroredList(t, 0, func(l listTrial) {
 		l.expect(page, "one")
