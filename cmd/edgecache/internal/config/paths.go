@@ -87,27 +87,42 @@ func exists(path string) bool {
 	return len(found) > 0
 }
 
-// RelativeInputs returns the relative paths of the files that the node reads.
-func (c *Config) RelativeInputs() (paths []string) {
-	c.eachInput(func(_, path string) string {
-		paths = append(paths, path)
+// An Input is a path in the configuration from which the node reads.
+type Input struct {
+	Path        string
+	OfServices  bool // it is that of a file registry, and may be a directory or a glob
+	IsPlugin    bool
+	HasManifest bool // the configuration names the plugin's manifest, so the one beside it is not read
+}
+
+// RelativeInputs returns the inputs whose paths are relative, sorted by path.
+func (c *Config) RelativeInputs() (inputs []Input) {
+	namesManifest := func(f strictyaml.Field) bool { return f.Key == "manifest" && !f.Value.IsZero() }
+	c.walkInputs(func(key, path string, section []strictyaml.Field) string {
+		inputs = append(inputs, Input{Path: path, OfServices: strings.HasSuffix(key, ".file.path"),
+			IsPlugin: strings.HasSuffix(key, ".plugin"), HasManifest: slices.ContainsFunc(section, namesManifest)})
 		return path
 	})
-	slices.Sort(paths)
-	return slices.Compact(paths)
+	slices.SortFunc(inputs, func(a, b Input) int { return strings.Compare(a.Path, b.Path) })
+	return slices.Compact(inputs)
 }
 
 // eachInput replaces each relative path of a file that the node reads by what
 // change returns. key has a registry's type in place of its name, as in
 // .registries.consul.tls.ca.
 func (c *Config) eachInput(change func(key, path string) string) {
-	var walk func(key string, v reflect.Value)
+	c.walkInputs(func(key, path string, _ []strictyaml.Field) string { return change(key, path) })
+}
+
+// walkInputs is eachInput, and also passes the section that has the key.
+func (c *Config) walkInputs(change func(key, path string, section []strictyaml.Field) string) {
+	var walk func(key string, v reflect.Value, section []strictyaml.Field)
 	walkFields := func(key string, fields []strictyaml.Field) {
 		for _, f := range fields {
-			walk(key+"."+f.Key, f.Value)
+			walk(key+"."+f.Key, f.Value, fields)
 		}
 	}
-	walk = func(key string, v reflect.Value) {
+	walk = func(key string, v reflect.Value, section []strictyaml.Field) {
 		switch entry := v.Addr().Interface().(type) {
 		case *Registry:
 			walkFields(key+"."+entry.Type, entry.fields())
@@ -119,28 +134,28 @@ func (c *Config) eachInput(change func(key, path string) string) {
 		switch v.Kind() {
 		case reflect.String:
 			if path := v.String(); isInput(key) && isRelative(path) {
-				v.SetString(change(key, path))
+				v.SetString(change(key, path, section))
 			}
 		case reflect.Struct:
 			walkFields(key, strictyaml.Fields(v))
 		case reflect.Pointer:
 			if !v.IsNil() {
-				walk(key, v.Elem())
+				walk(key, v.Elem(), section)
 			}
 		case reflect.Slice:
 			for i := range v.Len() {
-				walk(key, v.Index(i))
+				walk(key, v.Index(i), section)
 			}
 		case reflect.Map:
 			for _, name := range v.MapKeys() {
 				element := reflect.New(v.Type().Elem()).Elem()
 				element.Set(v.MapIndex(name))
-				walk(key, element)
+				walk(key, element, section)
 				v.SetMapIndex(name, element)
 			}
 		}
 	}
-	walk("", reflect.ValueOf(c).Elem())
+	walk("", reflect.ValueOf(c).Elem(), nil)
 }
 
 func isRelative(path string) bool {

@@ -32,7 +32,7 @@ func TestAPathCountsFromTheFileOnlyIfItLeadsNowhereElse(t *testing.T) {
 http: {tls: {cert: both, key: beside, client_ca: nowhere}}
 registries: [{name: a, type: file, path: "*.json"}]`,
 		[]string{"both", "conf/both", "conf/beside", "conf/a.json", "conf/flag"}, "admin.tls.cert=flag")
-	if got, want := cfg.RelativeInputs(), []string{"./conf/*.json", "./conf/beside", "both", "flag", "nowhere"}; !slices.Equal(got, want) {
+	if got, want := relativePaths(cfg), []string{"./conf/*.json", "./conf/beside", "both", "flag", "nowhere"}; !slices.Equal(got, want) {
 		t.Errorf("paths = %q, want %q", got, want)
 	}
 	if cfg.Node.DataDir != "./data" {
@@ -53,7 +53,7 @@ registries:
   - {name: c, type: httpjson, path: "{name}", token_file: perhaps-the-secret, tls: {key: /absolute}}
   - {name: d, type: kubernetes, kubeconfig: "9"}`, []string{"1"})
 	want := strings.Fields("./conf/1 ./conf/2 ./conf/3 ./conf/4 ./conf/5 ./conf/6 ./conf/7 ./conf/8 ./conf/9 perhaps-the-secret")
-	if got := cfg.RelativeInputs(); !slices.Equal(got, want) {
+	if got := relativePaths(cfg); !slices.Equal(got, want) {
 		t.Errorf("paths = %q, want %q", got, want)
 	}
 	if cfg.Node.DataDir != "./conf/data" || cfg.Audit.Path != "./conf/log" {
@@ -80,4 +80,11 @@ func TestAMistakeIsReportedWhereItWasMade(t *testing.T) {
 			t.Errorf("--set %s: %v, want %q", set, err, want)
 		}
 	}
+}
+
+func relativePaths(cfg *Config) (paths []string) {
+	for _, in := range cfg.RelativeInputs() {
+		paths = append(paths, in.Path)
+	}
+	return paths
 }

@@ -25,6 +25,8 @@ type Bundle struct {
 	Sources  []string // the project's own files, without its libraries
 	Reads    Reads    // of those
 	Warnings []string
+
+	libraries []string // the imported files of packages
 }
 
 // Bundle joins the entry and its imports, and writes no file.
@@ -61,7 +63,7 @@ func (p *Project) Bundle() (*Bundle, error) {
 	if len(built.Errors) > 0 {
 		return nil, errors.New(strings.Join(p.describe(built.Errors), "\n"))
 	}
-	b := &Bundle{Script: built.OutputFiles[0].Contents, Reads: files.reads, Warnings: p.describe(built.Warnings)}
+	b := &Bundle{Script: built.OutputFiles[0].Contents, Reads: files.reads, Warnings: p.describe(built.Warnings), libraries: files.libraries}
 	// The path of the entry may lead through a link that a release replaces.
 	if b.Sources = append(files.sources, p.Entry); p.File != "" {
 		b.Sources = append(b.Sources, p.File)
@@ -112,9 +114,10 @@ type loader struct {
 	rules   []rule
 	anyFile bool
 
-	mu      sync.Mutex // protects the fields below
-	sources []string
-	reads   Reads
+	mu        sync.Mutex // protects the fields below
+	sources   []string
+	libraries []string
+	reads     Reads
 }
 
 var codeName = regexp.MustCompile(`\.([cm]?[jt]s|[jt]sx)$`)
@@ -123,11 +126,13 @@ var codeName = regexp.MustCompile(`\.([cm]?[jt]s|[jt]sx)$`)
 func (l *loader) load(file api.OnLoadArgs) (result api.OnLoadResult, err error) {
 	name, _ := filepath.Rel(l.dir, file.Path) // "" is not local
 	inPackage := slices.Contains(strings.Split(filepath.ToSlash(name), "/"), "node_modules")
-	if !inPackage {
-		l.mu.Lock()
+	l.mu.Lock()
+	if inPackage {
+		l.libraries = append(l.libraries, file.Path)
+	} else {
 		l.sources = append(l.sources, file.Path)
-		l.mu.Unlock()
 	}
+	l.mu.Unlock()
 	switch isCode := codeName.MatchString(file.Path); {
 	case isCode && !inPackage:
 		return result, l.noteReads(file.Path)

@@ -7,13 +7,11 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/goccy/go-yaml"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/setup"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
-	"github.com/edgecache/edgecache/internal/plugin/script"
 	"github.com/edgecache/edgecache/textfile"
 )
 
@@ -48,12 +46,12 @@ func readShared(file string, role setup.Role) (setup.Files, error) {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
 	files := setup.Files{}
-	for _, path := range cfg.RelativeInputs() {
-		err := addFiles(files, filepath.Dir(file), path)
-		nodesOwn := errors.Is(err, fs.ErrNotExist) && slices.Contains([]string{setup.CertFile, setup.KeyFile}, filepath.Clean(path))
+	for _, in := range cfg.RelativeInputs() {
+		err := addFiles(files, filepath.Dir(file), in)
+		nodesOwn := errors.Is(err, fs.ErrNotExist) && slices.Contains([]string{setup.CertFile, setup.KeyFile}, filepath.Clean(in.Path))
 		switch {
 		case nodesOwn && role == setup.Leaf:
-			return nil, fmt.Errorf("%s: it names %s, but leaves share one folder and get no certificate; put your own beside the configuration", file, path)
+			return nil, fmt.Errorf("%s: it names %s, but leaves share one folder and get no certificate; put your own beside the configuration", file, in.Path)
 		case err != nil && !nodesOwn:
 			return nil, fmt.Errorf("%s: %w; init copies such files from beside the configuration, and leaves absolute paths to you", file, err)
 		}
@@ -103,38 +101,4 @@ func sectionsOf(text []byte, role setup.Role) ([]byte, error) {
 		return text, nil
 	}
 	return yaml.MarshalWithOptions(sections, yaml.IndentSequence(true))
-}
-
-// addFiles adds the files that a path, a directory or a glob names in dir.
-func addFiles(files setup.Files, dir, pattern string) error {
-	if !filepath.IsLocal(pattern) {
-		return fmt.Errorf("%s is outside of its folder", pattern)
-	}
-	folder := os.DirFS(dir)
-	found, err := fs.Glob(folder, filepath.ToSlash(filepath.Clean(pattern)))
-	if err != nil || len(found) == 0 {
-		return textfile.HidePath(pattern, &fs.PathError{Op: "open", Path: pattern, Err: fs.ErrNotExist})
-	}
-	for _, path := range found {
-		if filepath.Ext(path) == ".wasm" || script.IsPath(path) { // the node looks for a manifest and a signature beside a plugin
-			beside, _ := fs.Glob(folder, strings.TrimSuffix(path, ".wasm")+".*") // a name that is no pattern has no such files
-			found = append(found, beside...)
-		}
-	}
-	for _, path := range found {
-		inside, err := fs.ReadDir(folder, path)
-		if err != nil {
-			if files[path], err = fs.ReadFile(folder, path); err != nil {
-				return err
-			}
-		}
-		for _, e := range inside {
-			if name := filepath.Join(path, e.Name()); slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(name)) { // what a file registry reads
-				if files[name], err = fs.ReadFile(folder, filepath.ToSlash(name)); err != nil {
-					return err
-				}
-			}
-		}
-	}
-	return nil
 }
