@@ -125,7 +125,7 @@ func (fs *filterSet) raise(a *registry.Answer) {
 		if rec == nil || a.Index >= c.index {
 			return
 		}
-		if !registry.MatchAny(c.registries, rec.Key.Registry) || !registry.MatchAny(c.services, rec.Key.Name) {
+		if !registry.MatchAny(c.registries, rec.Key.Registry) || !registry.MatchAnyPath(c.services, rec.Key.Name) {
 			continue
 		}
 		a.Index = c.index | a.Index&contentBits

@@ -118,5 +118,5 @@ func isHurried(attrs Attrs) bool {
 
 // covers reports whether the filter applies to the record.
 func (f *NamedFilter) covers(k Key) bool {
-	return MatchAny(f.Registries, k.Registry) && MatchAny(f.Services, k.Name)
+	return MatchAny(f.Registries, k.Registry) && MatchAnyPath(f.Services, k.Name)
 }

@@ -67,8 +67,17 @@ func (r *Reads) AllowKey(registry, key string) bool {
 	return r == nil || slices.ContainsFunc(r.rules, func(rule readRule) bool { return rule.registry == registry && Match(rule.names, key) })
 }
 
-// AllowIn is [Reads.AllowKey] for a closed kind, and [Reads.Allow] for all others.
+// allowPath is AllowKey for a path of a mirror.
+func (r *Reads) allowPath(mirror, path string) bool {
+	return r == nil || slices.ContainsFunc(r.rules, func(rule readRule) bool { return rule.registry == mirror && MatchPath(rule.names, path) })
+}
+
+// AllowIn is [Reads.AllowKey] for a closed kind, and [Reads.Allow] for all others. The name of
+// a response is a path, see [MatchPath].
 func (r *Reads) AllowIn(kind Kind, registry, name string) bool {
+	if kind == KindResponse {
+		return r.allowPath(registry, name)
+	}
 	if kind.Closed() {
 		return r.AllowKey(registry, name)
 	}

@@ -121,7 +121,7 @@ func hintAtHandler(ctx context.Context, c *client.Client, mirrors []string, targ
 	plugins, _ := c.Plugins(ctx)
 	for _, p := range plugins {
 		ofMirror := slices.ContainsFunc(mirrors, func(name string) bool { return registry.MatchAny(p.Registries, name) })
-		if p.Kind == guest.KindHandler && ofMirror && registry.MatchAny(p.Services, strings.TrimLeft(parsed.Path, "/")) {
+		if p.Kind == guest.KindHandler && ofMirror && registry.MatchAnyPath(p.Services, strings.TrimLeft(parsed.Path, "/")) {
 			names = append(names, p.Name)
 		}
 	}

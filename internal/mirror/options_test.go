@@ -50,7 +50,7 @@ func TestMistakesSayWhatWouldBeRight(t *testing.T) {
 		`forward: [accept]`:                                            "is in vary too",
 		`forward: [X-Forwarded-Host]`:                                  "shape the response that all get",
 		`headers: {Accept: text/html}`:                                 "is in headers too",
-		`rules: [{path: /ä*}]`:                                         `/%C3%A4* expected`,
+		`rules: [{path: /a|b}]`:                                        `/a%7Cb expected`,
 		`rules: [{ttl: 1s}]`:                                           `rules[0].path: "": a glob that begins with /`,
 		`rules: [{path: "/a?b=*"}]`:                                    "do not see the query",
 		`rules: [{path: "/a b"}]`:                                      "matches no request",

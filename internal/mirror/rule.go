@@ -101,7 +101,7 @@ func pathOfName(name string) string {
 // matchesPath reports whether a rule's glob matches a path that lacks its first slash.
 func matchesPath(glob, path string) bool {
 	rest, hasSlash := strings.CutPrefix(strings.TrimLeft(glob, "*"), "/") // the slash is that one, or a * stands for it
-	return hasSlash && registry.Match(rest, path) || strings.HasPrefix(glob, "*") && registry.Match(glob, path)
+	return hasSlash && registry.MatchEncodedPath(rest, path) || strings.HasPrefix(glob, "*") && registry.MatchEncodedPath(glob, path)
 }
 
 // ComesInPlaceOf reports whether a later rule has no effect on the paths that both match.
@@ -132,8 +132,8 @@ func (o *Options) checkRules(rules []Rule) error {
 			bad("path: %q: a glob has no placeholders; %s expected", r.Path, placeholder.ReplaceAllString(r.Path, "*"))
 		case CheckTarget("/"+r.Path) != nil:
 			bad("path: %q matches no request: %w", r.Path, CheckTarget("/"+r.Path))
-		case Encoded(r.Path) != r.Path:
-			bad("path: %q: %s expected, because rules see the path percent-encoded", r.Path, Encoded(r.Path))
+		case strings.ContainsAny(r.Path, `{}|^\`):
+			bad("path: %q: a glob has no other wildcard than *; for these very characters, %s expected", r.Path, Encoded(r.Path))
 		case earlier >= 0:
 			bad("path: %q never counts, because %q comes first and matches the same paths; put the narrower rule first", r.Path, rules[earlier].Path)
 		}

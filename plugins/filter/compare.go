@@ -68,7 +68,7 @@ func (c *change) compareFilters(ctx context.Context, running, next *generation, 
 	defer t.old.close()
 	defer t.next.close()
 	covers := func(k registry.Key) bool {
-		return registry.MatchAny(c.options.Registries, k.Registry) && registry.MatchAny(c.options.Services, k.Name)
+		return registry.MatchAny(c.options.Registries, k.Registry) && registry.MatchAnyPath(c.options.Services, k.Name)
 	}
 	requests := slices.DeleteFunc(running.samplesFor(ctx, next), func(s *sample) bool { return !covers(s.key) })
 	records, names := recordsOf(requests, held), held.Sample(guest.TrialNames, covers)

@@ -23,7 +23,7 @@ type handlerTrial struct {
 // compareHandlers gives both versions the sampled reads, and the inputs that the cache holds.
 func compareHandlers(ctx context.Context, o *Options, running, next *handling) guest.Comparison {
 	t := &handlerTrial{Comparison: guest.NewComparison(running.Module, o.candidate(next.Module)), meant: running.Module.Same(next.Module)}
-	list := slices.DeleteFunc(running.reads.recent(), func(r *read) bool { return !registry.MatchAny(o.Services, r.path) })
+	list := slices.DeleteFunc(running.reads.recent(), func(r *read) bool { return !registry.MatchAnyPath(o.Services, r.path) })
 	if len(list) == 0 {
 		return t.Comparison
 	}

@@ -67,7 +67,7 @@ type Named struct {
 
 // Covers reports whether the handler answers for a path of a mirror.
 func (n *Named) Covers(mirror, path string) bool {
-	return registry.MatchAny(n.Registries, mirror) && registry.MatchAny(n.Services, path)
+	return registry.MatchAny(n.Registries, mirror) && registry.MatchAnyPath(n.Services, path)
 }
 
 // Find returns the handler with a name, or nil.

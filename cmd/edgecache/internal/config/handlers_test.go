@@ -44,3 +44,12 @@ func TestAMistakeInAMirrorsHandlersNamesItsKey(t *testing.T) {
 		}
 	}
 }
+
+func TestAHandlersPathThatIsWrittenAsARouteGetsAWarning(t *testing.T) {
+	for glob, want := range map[string]bool{"/u/:id/x": true, "/{a,b}/*": true, "/q?key=*": true, "/büro/*": false, "/v?/a:b": false} {
+		_, warnings, err := Source{}.Parse(withHandlers(`[{plugin: a.js, paths: ["` + glob + `"]}]`))
+		if err != nil || strings.Contains(strings.Join(warnings, "\n"), "may never run") != want {
+			t.Errorf("%s: %q, %v", glob, warnings, err)
+		}
+	}
+}

@@ -20,7 +20,7 @@ func (n KnownName) fits(glob string) bool {
 	if n.FoldCase {
 		return registry.Match(strings.ToLower(glob), strings.ToLower(n.Name))
 	}
-	return registry.Match(glob, n.Name)
+	return registry.MatchPath(glob, n.Name)
 }
 
 type namePatterns struct{ unmatched.Patterns[KnownName] }

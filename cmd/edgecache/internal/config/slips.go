@@ -9,6 +9,7 @@ import (
 
 	httpd "github.com/edgecache/edgecache/http"
 	"github.com/edgecache/edgecache/internal/base/suggest"
+	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/strictyaml"
 )
 
@@ -85,8 +86,21 @@ var globKeys = []string{".services", ".warm", ".rules.path", ".drop_cookies", ".
 // where no word stands before it: com.example.* is a glob.
 var regexpSyntax = regexp.MustCompile(`(^|[-_/:])\.[*+]|\.\+|^\^|[*+)]\$$|\\\.|\\[dw][*+{]|\[\^|\[(0-9|a-z|A-Z)|\([^()]*\|[^()]*\)`)
 
-// globWarnings name the globs that are written as regular expressions.
+// routeSyntax matches the placeholders, alternatives and queries of routers. A path may have these
+// characters too, so they are no error.
+var routeSyntax = regexp.MustCompile(`(^|/):\w|\{.*\}|<[\w:]+>|\[[\w.]+\]|\?.*=`)
+
+// globWarnings name the globs that are written as regular expressions or as routes.
 func (c *Config) globWarnings() (warnings []string) {
+	for i, f := range c.Filters {
+		ofMirror := slices.ContainsFunc(c.MirrorNames(), func(name string) bool { return registry.MatchAny(f.Registries, name) })
+		for _, glob := range f.Services {
+			if ofMirror && routeSyntax.MatchString(glob) {
+				warnings = append(warnings, fmt.Sprintf("%s: %q is a glob, without placeholders, alternatives or a query, so the plugin may never run; "+
+					"one glob for each path expected, where * stands for any characters", c.filterKey(i), "/"+glob))
+			}
+		}
+	}
 	c.eachText(func(key, path, text string) {
 		isGlob := slices.ContainsFunc(globKeys, func(end string) bool { return strings.HasSuffix(key, end) })
 		if !isGlob || !regexpSyntax.MatchString(text) {

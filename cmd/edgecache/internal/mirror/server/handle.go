@@ -194,9 +194,11 @@ func (c *conn) noteUncached() {
 
 // appendJudged appends the name by which filters and the rules of tokens judge a valid
 // target: its path without the first slash. Escapes of visible ASCII are decoded and
-// slashes are not repeated, so that no other spelling gets around a rule.
+// slashes are not repeated, so that no other spelling gets around a rule. A literal % stays
+// encoded where it would pass for the escape of a byte beyond ASCII, see [registry.MatchPath].
 func appendJudged(dst []byte, target string) []byte {
 	path, _, _ := strings.Cut(target, "?")
+	begin := len(dst)
 	for i, last := 1, byte('/'); i < len(path); i++ {
 		b := path[i]
 		if b == '%' {
@@ -206,11 +208,23 @@ func appendJudged(dst []byte, target string) []byte {
 		if b < ' ' || b > '~' {
 			dst = mirror.AppendEscaped(dst, []byte{b}, "")
 		} else if b != '/' || last != '/' {
-			dst = append(dst, b)
+			if dst = append(dst, b); endsLikeEscape(dst[begin:]) {
+				dst = append(dst[:len(dst)-2], '2', '5', last, b)
+			}
 		}
 		last = b
 	}
 	return dst
+}
+
+// endsLikeEscape reports whether a text ends with one of %80 to %FF.
+func endsLikeEscape(text []byte) bool {
+	at := len(text) - len("%80")
+	if at < 0 || text[at] != '%' {
+		return false
+	}
+	b, err := strconv.ParseUint(asString(text[at+1:]), 16, 8)
+	return err == nil && b >= 0x80
 }
 
 // audit tells the audit log of a write or a purge. The query may have a secret.
