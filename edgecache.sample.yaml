@@ -88,6 +88,8 @@ dns:
   domains: [consul., edgecache.] # web.service.consul is the service web
   ttl: 5s             # of fresh answers
   only_passing: false # leave out instances whose checks warn; the key is also Consul's
+  udp_answer_limit: 3 # random addresses of a service over UDP without EDNS; 0: all
+  a_record_limit: 0 # the same for every transport
   consul: []          # Consul's DNS port, like 127.0.0.1:8600, for prepared queries and other names that only Consul knows
   forward: []         # resolvers for all other names, like 192.0.2.53:53; none: those are refused
   forward_for: []     # networks of clients for whom names are forwarded, besides those of this machine

@@ -36,7 +36,7 @@ func (w *worker) follow() bool {
 	head.host(w.target)
 	query := binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16(head.data, w.q.kind), classINET)
 	next := w.s.newWorker()
-	next.aliases = aliases
+	next.aliases, next.maxAddresses = aliases, w.maxAddresses
 	reply, what := next.answer(nil, query, w.client.addr, longestReply, true)
 	if to := w.s.forwarderFor(what); to != nil {
 		if reply = to.forward(nil, query, "udp", plainSize); reply[2]&flagTruncated != 0 {

@@ -31,6 +31,9 @@ type worker struct {
 	patient    bool // the answer may wait for a registry
 	lastResort bool // there is no place for waiting, so a stale answer is better than none
 
+	maxAddresses int     // of a service in the reply
+	undrawn      []int32 // the selected instances that may yet get into the reply
+
 	written marks        // the hosts and instances in the reply
 	extras  []netip.Addr // the addresses that SRV records in the reply point to
 	suffix  []byte       // of their names: addr and the datacenter
@@ -100,6 +103,9 @@ func (w *worker) dispatch(dst, query []byte, from netip.Addr, limit int) ([]byte
 	}
 	if limit == 0 {
 		limit = datagram(q, from)
+	}
+	if len(w.aliases) == 0 { // the target of an alias has the limit of the client's own question
+		w.maxAddresses = w.s.maxAddresses(limit)
 	}
 	r.start(dst, query, q, limit, len(w.s.o.Forward) > 0)
 	if code != codeOK {

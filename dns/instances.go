@@ -1,7 +1,9 @@
 package dns
 
 import (
+	"cmp"
 	"encoding/binary"
+	"math"
 	"net/netip"
 	"slices"
 )
@@ -23,8 +25,30 @@ func (m marks) add(i int32) bool {
 	return isNew
 }
 
-// instances writes the records of the selected instances, beginning with a
-// random one, so that clients that take the first spread over all. No record comes
+// maxAddresses returns how many addresses of a service go into a reply of at most size bytes.
+// glibc sorts addresses (RFC 3484, rule 9), so only a random subset spreads its lookups. The
+// reply is not marked as truncated, or the client would fetch the rest over TCP. SRV has no
+// limit, because its clients choose by the priorities and weights of all records.
+func (s *Server) maxAddresses(size int) int {
+	most := cmp.Or(s.o.ARecordLimit, math.MaxInt)
+	if size <= plainSize {
+		return min(most, cmp.Or(s.o.UDPAnswerLimit, most))
+	}
+	return most
+}
+
+// draw takes a random instance out of w.undrawn. In a run of neighbours, a client that sorts
+// would find the same ones best more often.
+func (w *worker) draw() int32 {
+	at, last := w.random.IntN(len(w.undrawn)), len(w.undrawn)-1
+	drawn := w.undrawn[at]
+	w.undrawn[at] = w.undrawn[last]
+	w.undrawn = w.undrawn[:last]
+	return drawn
+}
+
+// instances writes the records of the selected instances in random
+// order, so that clients that take the first spread over all. No record comes
 // twice (RFC 2181, section 5).
 func (w *worker) instances(datacenter string, ttl uint32) {
 	rec, selected := w.result.Record, &w.result.Selection
@@ -39,11 +63,15 @@ func (w *worker) instances(datacenter string, ttl uint32) {
 	if w.q.kind == typeSRV {
 		w.prepareTargets(datacenter)
 	}
-	name, addressed := "", false
-	for i, begin := 0, w.random.IntN(n); i < n && !w.r.truncated(); i++ {
-		at := (begin + i) % n
+	w.undrawn = slices.Grow(w.undrawn[:0], n)[:n]
+	for i := range w.undrawn {
+		w.undrawn[i] = int32(i)
+	}
+	name, addressed, room := "", false, w.maxAddresses
+	for len(w.undrawn) > 0 && !w.r.truncated() {
+		at := w.draw()
 		if !selected.All {
-			at = int(selected.Picks[at])
+			at = selected.Picks[at]
 		}
 		p := &l.places[at]
 		if w.q.kind == typeSRV {
@@ -51,9 +79,12 @@ func (w *worker) instances(datacenter string, ttl uint32) {
 			continue
 		}
 		for _, h := range [...]int32{p.v4, p.v6} {
-			if h != 0 && w.written.add(h) {
-				addressed = true
-				w.addresses(ttl, l.hosts[h].address)
+			addressed = addressed || h != 0
+			if a := l.hosts[h].address; h != 0 && w.wants(a) && w.written.add(h) {
+				w.addresses(ttl, a)
+				if room--; room == 0 {
+					return
+				}
 			}
 		}
 		if name == "" {

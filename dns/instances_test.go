@@ -1,10 +1,13 @@
 package dns_test
 
 import (
+	"fmt"
 	"testing"
 
 	miekg "github.com/miekg/dns"
 
+	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/dns"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -49,5 +52,46 @@ func TestRecordsOfUnusualInstances(t *testing.T) {
 		{"v2.weights", miekg.TypeSRV, "1 9 81" + target + ", 10.0.0.1"},
 	} {
 		n.expect(t, c.name+".service.consul", c.kind, c.want)
+	}
+}
+
+// bothFamilies returns so many instances with IPv4, and as many with IPv6.
+func bothFamilies(each int) (list []registry.Instance) {
+	for i := range each {
+		list = append(list, instance(fmt.Sprint("a", i), fmt.Sprint("10.0.0.", i+1), 80), instance(fmt.Sprint("b", i), fmt.Sprint("2001:db8::", i+1), 80))
+	}
+	return list
+}
+
+func TestTheLimitOfAddressesDependsOnTheTransport(t *testing.T) {
+	for _, c := range []struct{ udpLimit, limit, plain, other int }{{3, 0, 3, 6}, {0, 0, 6, 6}, {3, 1, 1, 1}, {3, 4, 3, 4}, {0, 4, 4, 4}} {
+		n := start(t, func(o *dns.Options, _ *cache.Options) { o.UDPAnswerLimit, o.ARecordLimit = c.udpLimit, c.limit })
+		n.from.Put("web", bothFamilies(6)...)
+		n.from.Put("alias", instance("a", "web.service.consul", 80))
+		expect := func(want int, network, name string, kind uint16, change func(*miekg.Msg)) {
+			t.Helper()
+			if m := n.ask(t, network, name+".service.consul", kind, change); len(m.Answer) != want || m.Truncated {
+				t.Errorf("%+v: %d records (truncated: %v), want %d", c, len(m.Answer), m.Truncated, want)
+			}
+		}
+		for _, kind := range []uint16{miekg.TypeA, miekg.TypeAAAA} {
+			expect(c.plain, "udp", "web", kind, nil)
+			expect(c.plain+1, "udp", "alias", kind, nil)
+			expect(c.other, "udp", "web", kind, withEDNS)
+			expect(c.other, "tcp", "web", kind, nil)
+		}
+		expect(12, "tcp", "web", miekg.TypeSRV, nil)
+	}
+}
+
+func TestPlainUDPGetsAnyThreeAddresses(t *testing.T) {
+	n := start(t, nil)
+	n.from.Put("web", bothFamilies(5)...)
+	sets := map[string]bool{}
+	for range 300 {
+		sets[describe(n.ask(t, "udp", "web.service.consul", miekg.TypeA, nil))] = true
+	}
+	if len(sets) != 10 {
+		t.Errorf("got %v, want all ten sets of three out of five", sets)
 	}
 }

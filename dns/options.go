@@ -26,6 +26,10 @@ type Options struct {
 	ForwardFor  []string      `yaml:"forward_for"`  // networks of clients for whom names are forwarded, besides those of this machine
 	Consul      []string      `yaml:"consul"`       // host:port of Consul's DNS, for the names that only Consul knows; none: those are refused
 
+	// These limit the addresses in an answer for a service, as Consul's keys of the same names do. 0 is no limit.
+	UDPAnswerLimit int `yaml:"udp_answer_limit"` // over UDP, unless EDNS allows more than 512 bytes
+	ARecordLimit   int `yaml:"a_record_limit"`   // over any transport
+
 	Datacenter  string                         `yaml:"-"`
 	Datacenters func() *datacenter.Map         `yaml:"-"` // at the moment; nil: there is only Datacenter
 	Timeout     time.Duration                  `yaml:"-"` // for one query
@@ -42,7 +46,7 @@ type Options struct {
 
 // Defaults returns the options of a configuration that does not mention them.
 func Defaults() Options {
-	return Options{Domains: []string{"consul.", "edgecache."}, TTL: 5 * time.Second}
+	return Options{Domains: []string{"consul.", "edgecache."}, TTL: 5 * time.Second, UDPAnswerLimit: 3}
 }
 
 const mostTTL = time.Hour
@@ -65,6 +69,12 @@ func (o Options) Validate() error {
 	}
 	if o.TTL < 0 || o.TTL > mostTTL {
 		bad("ttl: %s: 0 to %s expected", o.TTL, mostTTL)
+	}
+	if o.UDPAnswerLimit < 0 {
+		bad("udp_answer_limit: %d: a number of addresses expected, or 0 for all", o.UDPAnswerLimit)
+	}
+	if o.ARecordLimit < 0 {
+		bad("a_record_limit: %d: a number of addresses expected, or 0 for all", o.ARecordLimit)
 	}
 	for i, at := range o.Forward {
 		if !isAddress(at) {

@@ -163,7 +163,7 @@ func explains(m *miekg.Msg) uint16 {
 }
 
 func TestLongAnswersAreCutOverUDP(t *testing.T) {
-	n := start(t, nil)
+	n := start(t, func(o *dns.Options, _ *cache.Options) { o.UDPAnswerLimit = 0 })
 	var list []registry.Instance
 	for i := range 500 {
 		list = append(list, instance(fmt.Sprint(i), fmt.Sprintf("10.1.%d.%d", i/250, i%250), 80))
