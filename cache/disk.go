@@ -79,6 +79,7 @@ type write struct {
 	confirmedAt time.Duration // when the entry was last confirmed, while it was in memory
 	bytes       uint64
 	onDisk      bool // a read has just found the record, so the store has not evicted it
+	followed    bool // it has a change that a watching client hears of
 }
 
 func newDisk(c *core, r *refresher, s Store) *disk {
@@ -126,6 +127,9 @@ func (d *disk) queueWriteLocked(held, e *entry) {
 		}
 	case e.absent():
 		d.dropReplacedLocked(held)
+	}
+	if w := d.pending[e.key]; w != nil && held != nil && held.index != e.index {
+		w.followed = w.followed || d.subs.Follows(e.key)
 	}
 }
 

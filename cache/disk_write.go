@@ -2,6 +2,7 @@ package cache
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/edgecache/edgecache/registry"
@@ -113,12 +114,21 @@ func (d *disk) writeSome() (more bool, err error) {
 		return false, nil
 	}
 	err = d.writeBatch(b)
+	d.syncFollowed(b)
 	d.finishBatch(b, err)
 	if err != nil {
 		d.stats.writeErrors.Add(1)
 		d.warn("entries not written to disk", err)
 	}
 	return more || err != nil, err
+}
+
+// syncFollowed has a batch synced at once if clients watch one of its changes. A kill would otherwise
+// lose it, and most watchers do not tell the restarted node what they have, so they would go back.
+func (d *disk) syncFollowed(b *batch) {
+	if s, ok := d.store.(interface{ StartSync() }); ok && slices.ContainsFunc(b.writes, func(w *write) bool { return w.followed }) {
+		s.StartSync()
+	}
 }
 
 // dropWaiting drops all queued changes. There is no directory, and the next one

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -308,5 +309,34 @@ func TestChangesShareBatches(t *testing.T) {
 			t.Errorf("%d entries were written in %d batches, want 1000 in about 100", entries, writes)
 		}
 		closeCache(t, c)
+	})
+}
+
+type syncCountingStore struct {
+	*mapStore
+	syncs atomic.Int64
+}
+
+func (s *syncCountingStore) StartSync() { s.syncs.Add(1) }
+
+func TestOnlyAChangeThatAClientWatchesIsSyncedAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, f := &syncCountingStore{mapStore: newMapStore()}, registrytest.NewFake("r")
+		c := openOver(t, s.mapStore, func(o *cache.Options) { o.Store, o.TTL = s, time.Second }, unwatched("r", f))
+		defer closeCache(t, c)
+		deploy := func(id string, want int64) {
+			t.Helper()
+			f.Put("web", instance(id))
+			c.Lookup(t.Context(), query("web"))
+			time.Sleep(5 * time.Second)
+			if got := s.syncs.Load(); got != want {
+				t.Errorf("%d syncs, want %d", got, want)
+			}
+		}
+		deploy("a", 0)
+		deploy("b", 0)
+		defer c.Subscribe(registry.Subscribe{Names: []string{"web"}}).Close()
+		deploy("b", 0)
+		deploy("c", 1)
 	})
 }

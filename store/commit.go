@@ -284,8 +284,13 @@ func (s *Store) syncRegularly() {
 			}
 			renew.Reset(tickEvery)
 		}
-		s.mu.Lock()
-		_, _ = s.enqueueLocked(&op{sync: true, add: func(*round) error { return nil }}, 0)
-		s.mu.Unlock()
+		s.StartSync()
 	}
+}
+
+// StartSync begins to make all that was written durable, and does not wait for the disk.
+func (s *Store) StartSync() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	_, _ = s.enqueueLocked(&op{sync: true, add: func(*round) error { return nil }}, 0) // without a directory, there is nothing to sync
 }
