@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/http/internal/problem"
+	"github.com/edgecache/edgecache/internal/model/blocking"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -46,17 +47,26 @@ func (s *Server) block(c *call) error {
 		c.unsteady = c.result.Selection.Unsteady
 		return c.unchanged(err), err
 	})
+	if err == nil && c.isAhead() {
+		c.result.Answer, err = registry.Answer{}, blocking.ErrBehind
+	}
 	return c.answer(err)
 }
 
+// isAhead reports whether the client may have a newer record than the last answer.
+func (c *call) isAhead() bool {
+	own := c.result.Index
+	return blocking.Behind(&c.result.Answer, own, c.index, own&contentBits == c.index&contentBits)
+}
+
 // unchanged reports whether the last answer still has the index that the
-// client knows. A name that does not exist has an index too; a failure is
+// client knows, or an older one. A name that does not exist has an index too; a failure is
 // answered at once.
 func (c *call) unchanged(err error) bool {
 	if err != nil && !errors.Is(err, registry.ErrNotFound) {
 		return false
 	}
-	return c.result.Index == c.index
+	return c.result.Index == c.index || err == nil && c.isAhead()
 }
 
 // await calls look whenever what is subscribed to may have changed, until it

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/http/face"
+	"github.com/edgecache/edgecache/internal/model/blocking"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -121,8 +122,11 @@ func (a *api) all(c face.Call, q query, route string, begin func(listing) face.B
 		}
 	}
 	v, err := face.ViewOf(c, wanted)
-	if wait := q.patience(v.Index); err == nil && wait > 0 {
+	if wait := q.patienceFor(v.Index, &v.From); err == nil && wait > 0 {
 		v, err = awaitView(c, wanted, v, wait)
+	}
+	if err == nil && q.isAhead(v.Index, &v.From) {
+		err = blocking.ErrBehind
 	}
 	if err != nil {
 		return v, failure(err)

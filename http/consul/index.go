@@ -5,6 +5,9 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/model/blocking"
+	"github.com/edgecache/edgecache/registry"
 )
 
 // contentBits are the bits of an index that are a hash of the content, see
@@ -44,6 +47,19 @@ const (
 	// whole wait, because one change in 4096 leaves the contentBits as they are.
 	alikeWait = 10 * time.Second
 )
+
+// isAhead reports whether the client may have something newer than an answer with this index.
+func (q *query) isAhead(index uint64, a *registry.Answer) bool {
+	return blocking.Behind(a, index, q.index, (q.index+q.slack-index)&contentBits <= 2*q.slack)
+}
+
+// patienceFor is patience for an answer that may be stale.
+func (q *query) patienceFor(index uint64, a *registry.Answer) time.Duration {
+	if q.isAhead(index, a) {
+		return q.wait
+	}
+	return q.patience(index)
+}
 
 // patience returns how long a client may wait for a change, if this is the index
 // of what the node has. 0 means that the client gets that at once.

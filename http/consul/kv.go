@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/edgecache/edgecache/http/face"
+	"github.com/edgecache/edgecache/internal/model/blocking"
 	"github.com/edgecache/edgecache/internal/model/consulkv"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -131,13 +132,16 @@ func (a *api) key(c face.KeysCall, q *keyQuery) error {
 		return keyFailure(err)
 	}
 	if wait := q.keyPatience(&v); wait > 0 {
-		known := v.hash
+		known, wasAhead := v.hash, q.isAheadOf(&v)
 		to := registry.Subscribe{Registry: q.record.Registry, Names: []string{q.record.Name}, Kind: registry.KindKeys}
 		if err := c.Await(to, wait, func() (changed bool, err error) {
 			v, err = a.viewKeys(c, q)
-			return v.hash != known, err
+			return err != nil || (v.hash != known || wasAhead) && !q.isAheadOf(&v), err
 		}); err != nil {
 			return keyFailure(err)
+		}
+		if q.isAheadOf(&v) {
+			return keyFailure(blocking.ErrBehind)
 		}
 		if v.hash != known { // the client's index may have the same few bits of it by chance
 			q.index = 0

@@ -5,6 +5,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/edgecache/edgecache/internal/model/blocking"
 	"github.com/edgecache/edgecache/internal/model/consulkv"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -61,11 +62,18 @@ func (q *keyQuery) keyIndex(v *keyView) uint64 {
 	return leastOwnIndex + v.snapshot<<listBits + v.hash&listMask
 }
 
+// isAheadOf reports whether the client may have newer keys than the view. Consul's indexes cannot be
+// compared with those that nodes give to lists, and each node may have another one for an absence.
+func (q *keyQuery) isAheadOf(v *keyView) bool {
+	sameScale := q.lists() == (q.index >= leastOwnIndex)
+	return sameScale && blocking.Behind(v.from, q.keyIndex(v), q.index, !q.lists() && len(v.entries) == 0)
+}
+
 // keyPatience returns how long the client may wait for a change of the view.
 func (q *keyQuery) keyPatience(v *keyView) time.Duration {
 	switch own, index := q.index >= leastOwnIndex, q.keyIndex(v); {
 	case q.index == 0:
-	case q.index == index, q.lists() && !own && q.index >= v.snapshot:
+	case q.index == index, q.isAheadOf(v), q.lists() && !own && q.index >= v.snapshot:
 		return q.wait
 	case q.index > index && !own && len(v.entries) == 0: // each node may have another index for an absence
 		return q.wait

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/http/face"
+	"github.com/edgecache/edgecache/internal/model/blocking"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -85,8 +86,8 @@ func (a *api) service(c face.Call, by narrowing, write func(e *elements, picked 
 	out, err := lookup(c, q.from, c.Name())
 	if answered(err) {
 		known := q.serviceIndex(out.Index, err == nil)
-		if wait := q.patience(known); wait > 0 {
-			out, err = await(c, q, known, wait)
+		if wait := q.patienceFor(known, &out.Answer); wait > 0 {
+			out, err = await(c, q, known, q.isAhead(known, &out.Answer), wait)
 		}
 	}
 	if !answered(err) {
@@ -94,6 +95,9 @@ func (a *api) service(c face.Call, by narrowing, write func(e *elements, picked 
 			err = refuse(http.StatusBadRequest, "Invalid service: %v", wrong)
 		}
 		return failure(err)
+	}
+	if q.isAhead(q.serviceIndex(out.Index, err == nil), &out.Answer) {
+		return failure(blocking.ErrBehind)
 	}
 	if old := q.tolerates(&out.Answer); old != nil {
 		return old
@@ -140,11 +144,15 @@ func lookup(c face.Call, from []string, name string) (out *registry.Result, err 
 	return out, err
 }
 
-func await(c face.Call, q query, known uint64, wait time.Duration) (out *registry.Result, err error) {
+func await(c face.Call, q query, known uint64, wasAhead bool, wait time.Duration) (out *registry.Result, err error) {
 	to := registry.Subscribe{Names: []string{strings.Clone(c.Name())}, Kind: registry.KindService}
 	err = c.Await(to, wait, func() (changed bool, err error) {
 		out, err = lookup(c, q.from, to.Names[0])
-		return answered(err) && q.serviceIndex(out.Index, err == nil) != known, err
+		if !answered(err) {
+			return false, err
+		}
+		index := q.serviceIndex(out.Index, err == nil)
+		return (index != known || wasAhead) && !q.isAhead(index, &out.Answer), err
 	})
 	return out, err
 }
