@@ -97,6 +97,10 @@ func makeOurs(dir string) error {
 	if err != nil {
 		return err
 	}
+	return checkOurs(dir, info)
+}
+
+func checkOurs(dir string, info fs.FileInfo) error {
 	if mode := info.Mode().Perm(); mode&0o077 != 0 {
 		return fmt.Errorf("%s: mode %#o lets others write or read machine code that this process runs; chmod 700 expected", dir, mode)
 	}
@@ -169,6 +173,9 @@ func (c *Cache) take(m *Module, binary []byte, reread func() ([]byte, error)) er
 	}
 	entry := filepath.Join(c.dir, m.entry())
 	err := c.check(entry)
+	if errors.Is(err, fs.ErrNotExist) && c.borrow(m.entry()) {
+		err = c.check(entry)
+	}
 	if err == nil {
 		m.code, m.renew = filepath.Join(entry, cachedCode), func() error { return c.renew(m, entry, reread) }
 		m.binary, err = os.ReadFile(filepath.Join(entry, cachedModule))
@@ -178,6 +185,22 @@ func (c *Cache) take(m *Module, binary []byte, reread func() ([]byte, error)) er
 		c.logger.Warn("plugins: what was compiled is damaged, it is compiled again", "module", m.Path, "err", err)
 	}
 	return c.fill(m, binary, entry)
+}
+
+// borrow copies an entry from [Options.Borrowed], and reports whether it has. wazero writes to the directory
+// that it reads, and the node may prune its own. Even root takes no entry of another user, who could
+// otherwise run code as root.
+func (c *Cache) borrow(entry string) bool {
+	lender, err := os.OpenRoot(c.options.Borrowed)
+	if err != nil {
+		return false
+	}
+	defer lender.Close()
+	if info, err := lender.Stat("."); err != nil || checkOurs(lender.Name(), info) != nil {
+		return false
+	}
+	files, err := fs.Sub(lender.FS(), entry)
+	return err == nil && os.CopyFS(filepath.Join(c.dir, entry), files) == nil
 }
 
 // renew compiles a module again, because wazero did not accept the machine code

@@ -70,6 +70,29 @@ func TestAModuleIsCompiledOnce(t *testing.T) {
 	}
 }
 
+func TestACommandBorrowsOnlySoundCodeAndLeavesTheNodesCacheAlone(t *testing.T) {
+	dir, zone := filepath.Join(t.TempDir(), "plugins"), zoneFilter(map[string]any{"strict": true})
+	newHost(t, dir, &compiling{}, zone)
+	files := cached(t, dir)
+	expect := func(compilations int, prepared error) {
+		t.Helper()
+		c := &compiling{}
+		h, err := plugins.NewHost([]filter.Options{zone}, plugins.HostOptions{Options: guest.Options{Borrowed: dir}, Compile: c.compile})
+		if err != nil || prepared != nil {
+			t.Fatal(err, prepared)
+		}
+		zoneWorks(t, h)
+		h.Close()
+		if left := cached(t, dir); c.n != compilations || len(left) != len(files) {
+			t.Errorf("compiled %d times, want %d; the node has %q", c.n, compilations, left)
+		}
+	}
+	expect(0, nil)
+	expect(1, os.Chmod(dir, 0o777))
+	expect(0, os.Chmod(dir, 0o700))
+	expect(1, os.Truncate(files[0], 1))
+}
+
 func TestTheLogSaysThatAScriptIsCompiledBeforeThatBegins(t *testing.T) {
 	path := testkit.Files(t, "mine.js", "export default {};")
 	load := func(dir string) (before, all string) {

@@ -17,6 +17,8 @@ type Options struct {
 	Require string   `yaml:"require"` // none; digest: the configuration has the module's sha256, or there is a signature; signature
 
 	Download artifact.Options `yaml:"download"` // for modules at oci:// and https://
+
+	Borrowed string `yaml:"-"` // the directory of the [Cache] of a node that may be running, which is only read; "": none
 }
 
 // Defaults returns the options of a node without any configuration.

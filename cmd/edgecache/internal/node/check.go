@@ -71,7 +71,9 @@ func readAll(ctx context.Context, r *config.Registry) error {
 func Try(cfg *config.Config, o Options) (*Node, error) {
 	tried := *cfg
 	tried.Node.DataDir, tried.Gossip = "", gossip.Defaults()
-	tried.Plugins.Download.Borrowed = cfg.Downloads()
+	if cfg.Node.DataDir != "" {
+		tried.Plugins.Download.Borrowed, tried.Plugins.Borrowed = cfg.Downloads(), cfg.PluginDir()
+	}
 	o.Log = nil
 	return New(&tried, o)
 }
