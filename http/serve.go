@@ -7,6 +7,7 @@ import (
 	"net"
 	"runtime/debug"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -253,6 +254,9 @@ func (p *port) expect(ctx *fasthttp.RequestCtx) int {
 // malformed answers a request that fasthttp could not read, and closes the
 // connection.
 func (p *port) malformed(ctx *fasthttp.RequestCtx, err error) {
+	if errors.Is(err, syscall.ECONNRESET) { // load generators and health checks end their connections that way
+		return
+	}
 	p.server.counters.malformed.Add(1)
 	limits := p.server.live.Load().limits
 	var timeout net.Error
