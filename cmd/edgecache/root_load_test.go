@@ -122,3 +122,10 @@ func TestTheTokenGoesToTheNodeAlone(t *testing.T) {
 		}
 	}
 }
+
+func TestALoadTestOfDataPortsNeedsNoAdminPort(t *testing.T) {
+	data, _ := realNode(t)
+	if code, out, errs := command(t, newFakeNode(t, nil).URL, "load", "--data", data, "--for", "50ms", "--rate", "100"); code != cli.ExitDone {
+		t.Errorf("load = %d %s\n%s", code, errs, out)
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -179,6 +180,23 @@ func (f *loadFlags) readNames(ctx context.Context, g *cli.Globals) error {
 		}
 		return nil
 	}
+	// The ports that get the load have the list too, and no admin port may be within reach.
+	var first error
+	for _, address := range slices.Compact(append(slices.Clone(o.Nodes), g.Address)) {
+		node := *g
+		node.Address = address
+		err := f.listNames(ctx, &node)
+		if err == nil {
+			return nil
+		}
+		first = cmp.Or(first, err)
+	}
+	return first
+}
+
+func (f *loadFlags) listNames(ctx context.Context, g *cli.Globals) error {
+	o := &f.options
+	o.Names = nil
 	err := g.Ask(func(c *client.Client) error {
 		for row, err := range c.List(ctx, client.ListQuery{Limit: min(f.names, 1000)}) {
 			if err != nil {
