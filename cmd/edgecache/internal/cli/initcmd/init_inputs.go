@@ -1,6 +1,7 @@
 package initcmd
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -29,9 +30,13 @@ func addFiles(files setup.Files, dir string, in config.Input) error {
 		return err
 	}
 	for _, name := range names {
-		if files[name], err = fs.ReadFile(os.DirFS(dir), filepath.ToSlash(name)); err != nil {
-			return textfile.HidePath(in.Path, err)
+		content, err := fs.ReadFile(os.DirFS(dir), filepath.ToSlash(name))
+		if errors.Is(err, fs.ErrNotExist) {
+			return textfile.HidePath(in.Path, &fs.PathError{Op: "open", Path: in.Path, Err: fs.ErrNotExist})
+		} else if err != nil {
+			return err
 		}
+		files[name] = content
 	}
 	return nil
 }
@@ -57,7 +62,7 @@ func filesOf(dir string, in config.Input) ([]string, error) {
 		}
 		return append(slices.DeleteFunc(beside, isNoFile), name), nil
 	case in.OfServices && isNoFile(name):
-		names, err := serviceFiles(os.DirFS(dir), filepath.ToSlash(name))
+		names, err := serviceFiles(os.DirFS(dir), in.Path)
 		return slices.DeleteFunc(names, func(name string) bool { return isNoFile(name) || hiddenName.MatchString(filepath.Base(name)) }), err
 	}
 	return []string{name}, nil
@@ -67,7 +72,8 @@ func filesOf(dir string, in config.Input) ([]string, error) {
 var hiddenName = regexp.MustCompile(`^[.#]|~$`)
 
 // serviceFiles expands the directory or the glob of a file registry.
-func serviceFiles(folder fs.FS, pattern string) (names []string, err error) {
+func serviceFiles(folder fs.FS, written string) (names []string, err error) {
+	pattern := filepath.ToSlash(filepath.Clean(written))
 	if entries, err := fs.ReadDir(folder, pattern); err == nil {
 		for _, e := range entries {
 			if slices.Contains([]string{".yaml", ".yml", ".json"}, strings.ToLower(filepath.Ext(e.Name()))) {
@@ -80,7 +86,7 @@ func serviceFiles(folder fs.FS, pattern string) (names []string, err error) {
 		names, err = doublestar.Glob(folder, pattern)
 	}
 	if err == nil && len(names) == 0 {
-		err = &fs.PathError{Op: "open", Path: pattern, Err: fs.ErrNotExist}
+		err = &fs.PathError{Op: "open", Path: written, Err: fs.ErrNotExist}
 	}
 	return names, err
 }
