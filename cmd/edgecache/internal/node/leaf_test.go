@@ -42,6 +42,9 @@ func (f fleetNode) opened(t *testing.T, text string) fleetNode {
 
 func openNode(t *testing.T, cfg *config.Config, o Options) *Node {
 	t.Helper()
+	if o.Compile == nil {
+		o.Compile = compileOnce
+	}
 	n, err := New(cfg, o)
 	if err != nil {
 		t.Fatal(err)
