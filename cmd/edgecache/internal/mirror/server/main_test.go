@@ -35,7 +35,10 @@ import (
 	"github.com/edgecache/edgecache/store"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testkit.MostlyWaiting()
+	goleak.VerifyTestMain(m)
+}
 
 // A config is what a test may change of its node.
 type config struct {

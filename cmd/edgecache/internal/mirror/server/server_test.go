@@ -44,6 +44,7 @@ func TestAReloadKeepsConnectionsAndADrainEndsThem(t *testing.T) {
 }
 
 func TestFinishWaitsForATransferButNotForAnEventStream(t *testing.T) {
+	t.Parallel()
 	rest := make(chan struct{})
 	n := start(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/events" {
@@ -57,6 +58,7 @@ func TestFinishWaitsForATransferButNotForAnEventStream(t *testing.T) {
 	})
 	n.dial().send(head("GET /events")).begin("GET")
 	idle, transfer := n.dial(), n.dial().send(head("GET /big")).begin("GET")
+	testkit.Until(t, "the silent client is accepted", func() bool { return n.Stats().Connections == 3 })
 	var sent atomic.Bool
 	finished := make(chan bool)
 	go func() {
