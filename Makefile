@@ -52,12 +52,12 @@ twins: ## compare nodes that have the default timers with a direct connection, t
 	$(MAKE) promises FOR=0s CASE=twin/http,twin/redis,twin/consul ARGS='-twin.defaults $(ARGS)'
 	EDGECACHE_TEST_SERVERS=installed $(GO) test ./e2e/promises -vet=off -count=1 -v -timeout 1h -run DeliberateBreaks -twin.breaks
 
-scorecard: ## count what each kind of user gets in an outage, and what the source pays, beside the last release and nginx; ARGS=-rows=… picks rows
+scorecard: ## count what each kind of user gets in an outage, and what the source pays, beside the last release and nginx, and write the page; ARGS=-rows=… picks rows
 	rm -rf $(TIERS)/scorecard
 	for server in consul etcd redis nginx; do scripts/install/$$server >/dev/null || echo "the rows of $$server cannot run"; done
-	EDGECACHE_TEST_SERVERS=installed scripts/go-test scorecard . ./e2e/scorecard -count=1 -v -timeout 1h -run '^TestScorecard$$' -scorecard $(ARGS)
+	EDGECACHE_TEST_SERVERS=installed scripts/go-test scorecard . ./e2e/scorecard -count=1 -v -timeout 2h -run '^TestScorecard$$' -scorecard $(ARGS)
 
-jobs: ## run real clients through the manual's commands and through nginx, in each outage; needs root; CASE=… picks jobs, ARGS=-quick those of CI
+jobs: ## run real clients through the manual's commands and through nginx, in each outage, and write the page; needs root; CASE=… picks jobs, ARGS=-quick those of CI
 	rm -rf $(TIERS)/jobs
 	for part in nginx api-clients docker skopeo prometheus $(if $(filter -quick,$(ARGS)),,package-clients gitea docker-registry helm moto headless-shell playwright wordpress mediawiki nextjs varnish); do \
 		scripts/install/$$part >/dev/null || exit; done

@@ -33,7 +33,7 @@ jobs:
           apt-get -q install -y --no-install-recommends bzip2 default-jdk-headless iproute2 maven python3-venv unzip zstd
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # the tests build earlier releases
+          fetch-depth: 0 # the tests build earlier releases, and jobs take turns by the count of commits
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:

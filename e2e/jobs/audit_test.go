@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"time"
@@ -65,6 +66,9 @@ func (r *trial) get(nodes *site, s stage, who caller, path string) string {
 	return res.Status + " " + string(text)
 }
 
+// isAnswer matches what get returns, unless the read was lost.
+var isAnswer = regexp.MustCompile(`^[234]\d\d `)
+
 // kept returns a file that the browser has written, or nothing.
 func (r *trial) kept(name string) string {
 	text, _ := os.ReadFile(filepath.Join(r.origin.dir, name))
@@ -79,8 +83,14 @@ func (r *trial) checkAccess(c cache, s stage) {
 		return
 	}
 	expect := func(want bool, who caller, page string) {
-		if got := r.get(nodes, s, who, r.job.application.pages[page]); strings.Contains(got, "[page:"+page+":") != want {
-			r.origin.leaked.Store(fmt.Sprintf("%s: %+v has got for the page %s %.40q", s, who, page, got), true)
+		got := r.get(nodes, s, who, r.job.application.pages[page])
+		finding := fmt.Sprintf("%s: %+v has got for the page %s %.40q", s, who, page, got)
+		switch shown := strings.Contains(got, "[page:"+page+":"); {
+		case shown == want:
+		case want && !isAnswer.MatchString(got):
+			r.t.Error(finding)
+		default:
+			r.origin.leaked.Store(finding, true)
 		}
 	}
 	if !s.isOutage() {

@@ -50,7 +50,7 @@ LEVEL = Error
 `
 
 // startGitea starts a server whose links lead to host, and returns the path of its program.
-func startGitea(t *testing.T, dir, address, host string) string {
+func startGitea(t testing.TB, dir, address, host string) string {
 	_, port, _ := strings.Cut(address, ":")
 	program := testkit.Installed(t, "gitea", "bin", "gitea")
 	testkit.WriteFile(t, dir+"/app.ini", fmt.Sprintf(giteaConfig, dir, port, host))
@@ -59,7 +59,7 @@ func startGitea(t *testing.T, dir, address, host string) string {
 }
 
 // start also makes the one user. All log in with a token, because each check of a password costs a hash.
-func (g *gitea) start(t *testing.T) {
+func (g *gitea) start(t testing.TB) {
 	g.address = testkit.Address(t)
 	dir := t.TempDir()
 	program := startGitea(t, dir, g.address, g.address)

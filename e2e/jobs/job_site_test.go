@@ -116,6 +116,9 @@ func (r *trial) edit(p program, application string, connect func(*node)) {
 	connect(s.nodes[0])
 	r.origin.publish()
 	r.score.fill = r.read(s, working, []client{browser(application, "edit", always(anybody+".de.post-1", "alice.de.post-1"))})
+	if r.score.fill.answered < r.score.fill.reads { // the script does not tell a failure from an outdated page
+		r.score.wrong = append(r.score.wrong, "an edit fails, or does not show at once")
+	}
 	r.score.upgraded, r.score.memory = true, s.memory()
 }
 

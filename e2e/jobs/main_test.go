@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/internal/testkit/suite"
 )
 
 var (
@@ -22,7 +23,8 @@ var (
 	quick      = flag.Bool("quick", false, "run only the selection of CI")
 	onlyJobs   = flag.String("job", "", "run only the jobs whose names match this regular `expression`")
 	onlyShapes = flag.String("shape", "", "run only nginx and the shapes whose names match this regular `expression`")
-	matrix     = flag.Bool("matrix", false, "run the jobs that take turns at the three shapes in all of them")
+	matrix     = flag.Bool("matrix", false, "run each job in all its shapes and on all its disks, which otherwise take turns")
+	afresh     = flag.Bool("afresh", false, "run the rows of nginx and Varnish even if they are stored")
 	showCalls  = flag.Bool("calls", false, "log each request at the origin, with its headers")
 	release    = flag.Bool("release", false, "test the last release, with its manual's commands, in place of this build")
 	ready      = flag.String("program", "", "test the edgecache at this absolute `path`, whose clock then does not jump")
@@ -31,9 +33,35 @@ var (
 // withDisks reports whether the disks of former releases are read, which takes a build of each.
 func withDisks() bool { return !*quick && !*release }
 
-func allJobs(g *gitea) []job {
-	return slices.Concat(imageJobs(), githubJobs(), djangoJobs(), prometheusJobs(), gitJobs(), mavenJobs(), nugetJobs(),
-		modelJobs(), pipJobs(), npmJobs(), downloadJobs(), aptJobs(), goJobs(), cargoJobs(), helmJobs(), giteaJobs(g), siteJobs(), applicationJobs())
+// isWholeRun reports whether all jobs test this build, so that the run can write the page.
+func isWholeRun() bool { return withDisks() && *onlyJobs+*onlyShapes+*ready == "" }
+
+func allJobs(g *gitea) (all []job) {
+	add := func(madeBy string, jobs []job) {
+		for _, j := range jobs {
+			j.madeBy = madeBy
+			all = append(all, j)
+		}
+	}
+	add("imageJobs", imageJobs())
+	add("githubJobs", githubJobs())
+	add("djangoJobs", djangoJobs())
+	add("prometheusJobs", prometheusJobs())
+	add("gitJobs", gitJobs())
+	add("mavenJobs", mavenJobs())
+	add("nugetJobs", nugetJobs())
+	add("modelJobs", modelJobs())
+	add("pipJobs", pipJobs())
+	add("npmJobs", npmJobs())
+	add("downloadJobs", downloadJobs())
+	add("aptJobs", aptJobs())
+	add("goJobs", goJobs())
+	add("cargoJobs", cargoJobs())
+	add("helmJobs", helmJobs())
+	add("giteaJobs", giteaJobs(g))
+	add("siteJobs", siteJobs())
+	add("applicationJobs", applicationJobs())
+	return all
 }
 
 // tested is the environment variable that names the program for the tests inside the namespace.
@@ -59,8 +87,8 @@ func runIsolated() error {
 	}
 	defer os.RemoveAll(dir)
 	for _, commit := range formerReleases {
-		if !withDisks() {
-			break
+		if !withDisks() || !regexp.MustCompile(*onlyShapes).MatchString(diskShapeName(commit)) {
+			continue
 		}
 		if _, err := testkit.BuildRelease(commit); err != nil {
 			return err
@@ -91,35 +119,64 @@ func TestJobs(t *testing.T) {
 	if !*enabled {
 		t.Skip("`make jobs` runs this test")
 	}
-	jobNames, shapeNames := regexp.MustCompile(*onlyJobs), regexp.MustCompile(*onlyShapes)
 	p := findProgram(t, os.Getenv(tested))
-	var rows []*row
 	var forge gitea
-	for _, j := range allJobs(&forge) {
+	rows, jobNames := chosenRows(&forge, p, countCommits(t)), regexp.MustCompile(*onlyJobs)
+	recipes := slices.DeleteFunc(recipeJobs(), func(j recipeJob) bool { return *quick || *release || !jobNames.MatchString(j.name) })
+	if len(rows)+len(recipes) == 0 {
+		t.Fatalf("no job matches %q; %s has their names", *onlyJobs, resultsPage)
+	}
+	if slices.ContainsFunc(rows, func(r *row) bool { return r.job.writer != nil }) {
+		forge.start(t)
+	}
+	savePeers := loadPeers(t, rows)
+	summary := suite.Repeat(t, suite.RepeatTime, tryRows(t, rows))
+	for _, j := range recipes {
+		t.Run(j.name, func(t *testing.T) { j.play(t, p.path) })
+	}
+	fmt.Print("\n", table(rows), "\n", summary)
+	if !*quick && *ready == "" {
+		savePeers()
+	}
+	if isWholeRun() {
+		writePage(t, testkit.InRepository(t, resultsPage), rows)
+	}
+}
+
+// chosenRows puts the row of nginx before those that are compared with it.
+func chosenRows(forge *gitea, p program, turn int) (rows []*row) {
+	jobNames, shapeNames := regexp.MustCompile(*onlyJobs), regexp.MustCompile(*onlyShapes)
+	for i, j := range allJobs(forge) {
 		if !jobNames.MatchString(j.name) || *quick && !j.quick {
 			continue
 		}
-		if j.writer != nil && forge.address == "" {
-			forge.start(t)
-		}
-		peer := &row{job: j, shape: nginxShape, done: make(chan struct{})}
+		peer := newRow(j, nginxShape, nil)
 		rows = append(rows, peer)
 		if j.varnish != "" && shapeNames.MatchString(varnishShape.name) {
-			rows = append(rows, &row{job: j, shape: varnishShape, done: make(chan struct{})})
+			rows = append(rows, newRow(j, varnishShape, nil))
 		}
-		for _, s := range shapes(j, p) {
+		all := shapes(j, p)
+		if isWholeRun() && !*matrix {
+			all = inTurn(j, all, turn+i) // so each run has each shape and each release, in some jobs
+		}
+		for _, s := range all {
 			if shapeNames.MatchString(s.name) {
-				rows = append(rows, &row{job: j, shape: s, peer: peer, done: make(chan struct{})})
+				rows = append(rows, newRow(j, s, peer))
 			}
 		}
 	}
-	recipes := slices.DeleteFunc(recipeJobs(), func(j recipeJob) bool { return *quick || *release || !jobNames.MatchString(j.name) })
-	if len(rows)+len(recipes) == 0 {
-		t.Fatalf("no job matches %q; docs/reference/jobs.md has their names", *onlyJobs)
-	}
+	return rows
+}
+
+// tryRows runs the rows that are not stored side by side.
+func tryRows(t *testing.T, rows []*row) (tried []*suite.Row) {
 	var running sync.WaitGroup
 	light, heavy := make(chan struct{}, atOnce), make(chan struct{}, 2*runtime.NumCPU())
 	for _, r := range rows {
+		if r.Verdict == fromStore {
+			continue
+		}
+		tried = append(tried, &r.Row)
 		places := light
 		if r.job.heavy {
 			places = heavy
@@ -127,51 +184,16 @@ func TestJobs(t *testing.T) {
 		places <- struct{}{}
 		awaitFreeProcessor()
 		running.Go(func() {
-			r.passed = t.Run(r.job.name+"/"+r.shape.name, r.test)
-			close(r.done)
+			r.Try(t)
+			close(r.tried)
 			<-places
 		})
 	}
 	running.Wait()
-	for _, j := range recipes {
-		t.Run(j.name, func(t *testing.T) { j.play(t, p.path) })
-	}
-	fmt.Print("\n", table(rows), "\n")
+	return tried
 }
 
-// A row is one job on one cache.
-type row struct {
-	job    job
-	shape  shape
-	peer   *row          // the same job on nginx; nil in the rows of nginx and Varnish
-	done   chan struct{} // is closed once the fields below are final
-	score  *score        // nil: the job has not come to its end
-	passed bool
-}
-
-func (r *row) test(t *testing.T) {
-	trial := newTrial(t, r.job)
-	r.shape.play(trial)
-	r.score = &trial.score
-	faults := r.score.faults()
-	if r.peer != nil {
-		<-r.peer.done
-		faults = append(faults, r.score.shortfalls(r.peer.score, r.job.partial)...)
-	}
-	for _, fault := range faults {
-		t.Error(fault)
-	}
-	if t.Failed() || r.peer == nil && !r.job.partial {
-		for _, note := range trial.notes {
-			t.Log(note)
-		}
-	}
-	if t.Failed() && r.peer != nil && r.peer.score != nil {
-		t.Logf("the origin's most frequent calls:\n%sand from nginx:\n%s", r.score.spentOn, r.peer.score.spentOn)
-	}
-}
-
-func must(t *testing.T, err error) {
+func must(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)

@@ -61,7 +61,7 @@ var basicLogin = "Basic " + base64.StdEncoding.EncodeToString([]byte("any:"+pass
 // An origin is a job's upstream with a second host. Both fail together, and count their calls together.
 type origin struct {
 	index
-	t          *testing.T
+	t          testing.TB
 	job        job
 	url, files string
 	dir        string // for the upstream's files
@@ -82,7 +82,7 @@ type origin struct {
 	unrepeatable calls // the writes and one-time links of an application, by method and URL
 }
 
-func startOrigin(t *testing.T, j job) *origin {
+func startOrigin(t testing.TB, j job) *origin {
 	first, second := testkit.Address(t), testkit.Address(t)
 	o := &origin{t: t, job: j, url: "http://" + first, files: "http://" + second, dir: t.TempDir(), password: password, calls: calls{}, unrepeatable: calls{}}
 	o.stage.Store(working)

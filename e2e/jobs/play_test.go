@@ -19,6 +19,7 @@ import (
 // A job is an upstream with its real clients.
 type job struct {
 	name, profile string
+	madeBy        string // the function that returns it, with which the digest of its code begins
 	quick         bool   // CI runs it
 	heavy         bool   // its clients keep a processor busy, so few of its rows run at once
 	onlyShape     string // "": it runs on a node, a member and a leaf
@@ -117,7 +118,7 @@ type cache interface {
 
 // A trial is one job on one cache while it runs.
 type trial struct {
-	t      *testing.T
+	t      testing.TB
 	job    job
 	origin *origin
 	open   bool           // the cache lends its login to clients without a token
@@ -128,13 +129,17 @@ type trial struct {
 	notes []string // what clients said whose reads were lost
 }
 
-func newTrial(t *testing.T, j job) *trial {
+func newTrial(t testing.TB, j job) *trial {
 	o := startOrigin(t, j) // a real server adds its login to the job
 	return &trial{t: t, job: o.job, origin: o, seen: map[string]int{}, score: score{outages: map[stage]tally{}, spentOn: calls{}}}
 }
 
 // play fills the cache, takes it through each outage, and lets the origin return.
 func (r *trial) play(c cache) {
+	defer func() { r.score.wrong = append(r.score.wrong, r.origin.leaks()...) }()
+	if r.job.application != nil {
+		defer r.checkWrites()
+	}
 	r.fill(c)
 	r.checkAccess(c, working)
 	r.score.forecast, r.score.hasForecast = c.forecast()
@@ -155,14 +160,10 @@ func (r *trial) play(c cache) {
 	r.awaitCurrent(c)
 	r.checkAccess(c, returned)
 	r.score.strangerCalls = int(r.origin.strangers.Load())
-	if r.job.application != nil {
-		r.checkWrites()
-		if nodes, ok := c.(*site); ok {
-			r.crawl(nodes)
-		}
+	if nodes, ok := c.(*site); ok && r.job.application != nil {
+		r.crawl(nodes)
 	}
 	r.score.memory = max(r.score.memory, c.memory())
-	r.score.wrong = append(r.score.wrong, r.origin.leaks()...)
 }
 
 func (j job) outages() []stage {

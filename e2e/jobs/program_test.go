@@ -31,7 +31,7 @@ type program struct {
 }
 
 // findProgram gives a program without profiles the recipes of the last release that had none.
-func findProgram(t *testing.T, path string) program {
+func findProgram(t testing.TB, path string) program {
 	switch {
 	case *release:
 		return releasedProgram(t, path, testkit.LastRelease)
@@ -44,7 +44,7 @@ func findProgram(t *testing.T, path string) program {
 }
 
 // releasedProgram gives a program the page of a release's manual.
-func releasedProgram(t *testing.T, path, commit string) program {
+func releasedProgram(t testing.TB, path, commit string) program {
 	read := func(page string) string {
 		text, err := exec.Command("git", "show", commit+":"+page).Output()
 		must(t, err)
@@ -56,7 +56,7 @@ func releasedProgram(t *testing.T, path, commit string) program {
 	return program{path: path, recipes: read(recipesPage)}
 }
 
-func hasFlag(t *testing.T, path, name string) bool {
+func hasFlag(t testing.TB, path, name string) bool {
 	help, err := exec.Command(path, "serve", "--help").Output()
 	must(t, err)
 	return strings.Contains(string(help), name)
@@ -177,7 +177,7 @@ func jump(ahead time.Duration) time.Duration {
 }
 
 // checkClock looks at the date of a response, since copies would survive a week that has not passed.
-func checkClock(t *testing.T, header http.Header, ahead time.Duration) {
+func checkClock(t testing.TB, header http.Header, ahead time.Duration) {
 	if date, err := http.ParseTime(header.Get("Date")); err != nil || ahead > 0 && time.Until(date) < ahead/2 {
 		t.Fatalf("the cache's date is %s (error: %v), want it %s ahead", date, err, ahead)
 	}

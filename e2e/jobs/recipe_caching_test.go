@@ -21,7 +21,7 @@ import (
 // A recipeJob runs a recipe with a handler on two members and a leaf. nginx has no counterpart to it.
 type recipeJob struct {
 	name string
-	play func(t *testing.T, program string)
+	play func(t testing.TB, program string)
 }
 
 func recipeJobs() []recipeJob {
@@ -30,13 +30,13 @@ func recipeJobs() []recipeJob {
 
 // A handledSite has the members first, and the leaf last.
 type handledSite struct {
-	t       *testing.T
+	t       testing.TB
 	nodes   []*testkit.Node
 	mirrors []string // their addresses
 }
 
 // startRecipe replaces the placeholders of a recipe. The leaf has the recipe's filters, a port for api, and the backends.
-func startRecipe(t *testing.T, program, name, leafScopes string, backends []string, placeholders ...string) *handledSite {
+func startRecipe(t testing.TB, program, name, leafScopes string, backends []string, placeholders ...string) *handledSite {
 	read := func(file string) string {
 		text, err := os.ReadFile(testkit.InRepository(t, filepath.Join("wasm-examples/recipes", name, file)))
 		must(t, err)
@@ -110,7 +110,7 @@ func (s *handledSite) crash() {
 }
 
 // startUpstream returns the URL of a server, and the link that an outage cuts.
-func startUpstream(t *testing.T, serve http.HandlerFunc) (string, *relay.Relay) {
+func startUpstream(t testing.TB, serve http.HandlerFunc) (string, *relay.Relay) {
 	address := testkit.Address(t)
 	return "http://" + address, relay.Start(t, address, testkit.NewServer(t, serve).Listener.Addr().String())
 }
@@ -120,7 +120,7 @@ func octokitAsks(user, document string) client {
 console.log(JSON.stringify(await new Octokit({ baseUrl: process.env.URL, auth: %q }).graphql(%q)))'`, user, document)}
 }
 
-func playGraphQL(t *testing.T, program string) {
+func playGraphQL(t testing.TB, program string) {
 	var name, queries, mutations atomic.Int64
 	api, link := startUpstream(t, func(w http.ResponseWriter, r *http.Request) {
 		var body struct{ Query string }
@@ -166,7 +166,7 @@ func playGraphQL(t *testing.T, program string) {
 	s.expect(bob, 0, "got no answer") // the last mutation has purged his copy
 }
 
-func playFlagAndPrice(t *testing.T, program string) {
+func playFlagAndPrice(t testing.TB, program string) {
 	const key = "the-key-of-the-node"
 	prices, link := startUpstream(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Authorization") != "Bearer "+key {

@@ -18,14 +18,14 @@ import (
 // requests, too few for a forecast, and a real client would take minutes to make enough.
 type recorder struct {
 	*relay.Relay
-	t    *testing.T
+	t    testing.TB
 	node string
 
 	mu   sync.Mutex      // protects sent and its buffers
 	sent []*bytes.Buffer // by connection
 }
 
-func startRecorder(t *testing.T, node string) *recorder {
+func startRecorder(t testing.TB, node string) *recorder {
 	r := &recorder{Relay: relay.Start(t, testkit.Address(t), node), t: t, node: node}
 	r.Tap(func(client, server io.Writer) (io.Writer, io.Writer) {
 		r.mu.Lock()

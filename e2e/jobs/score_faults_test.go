@@ -19,7 +19,6 @@ func TestEachMissedAimFailsAJob(t *testing.T) {
 		"":                       func(s *score) { s.calls, s.outageCalls, s.forecast = 120, 120, 90 },
 		"while the origin works": func(s *score) { s.fill.answered-- },
 		"do not become current":  func(s *score) { s.isCurrent = false },
-		"another's":              func(s *score) { s.wrong = []string{"another's"} },
 		"quota: 79 of 100":       func(s *score) { s.outages[spent] = tally{reads: 100, answered: 79} },
 		"gets 121 calls":         func(s *score) { s.calls = 121 },
 		"gets 241 calls":         func(s *score) { s.outageCalls = 141 },

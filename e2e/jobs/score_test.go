@@ -7,7 +7,6 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -81,7 +80,7 @@ const (
 	crawledPages       = 3 * strangersAllowance
 )
 
-// faults names what no cache may do. In nginx, one shows a mistake in its configuration.
+// faults names what no cache may do, besides wrong answers. In nginx, one shows a mistake in its configuration.
 func (s *score) faults() (found []string) {
 	if lost := s.fill.reads - s.fill.answered; lost > 0 {
 		found = append(found, fmt.Sprintf("%d of %d reads fail while the origin works", lost, s.fill.reads))
@@ -89,7 +88,7 @@ func (s *score) faults() (found []string) {
 	if !s.isCurrent && !s.upgraded {
 		found = append(found, "the answers do not become current after the origin's return")
 	}
-	return append(found, s.wrong[:min(len(s.wrong), 5)]...)
+	return found
 }
 
 // shortfalls names each aim that a node misses. Unless the job is partial, it must answer even the reads that nginx loses.
@@ -141,7 +140,7 @@ func table(rows []*row) string {
 		} else {
 			cells = append(cells, make([]string, 12)...)
 		}
-		text += "| " + strings.Join(append(cells, map[bool]string{true: "ok", false: "FAILED"}[r.passed]), " | ") + " |\n"
+		text += tableLine(append(cells, string(r.Verdict))...)
 	}
 	return text
 }
@@ -161,5 +160,5 @@ func (s *score) cells() []string {
 	return append(cells, fmt.Sprint(len(s.wrong)), only(!s.upgraded, "%d + %d", s.calls, s.outageCalls),
 		only(s.strangerCalls+s.crawlerCost > 0, "%d + %d", s.strangerCalls, s.crawlerCost),
 		only(s.hasForecast, "%.0f / %.0f", s.forecast, s.survived()),
-		only(s.isCurrent, "%.0f", s.untilCurrent.Seconds()), fmt.Sprint(s.memory/1024))
+		only(s.isCurrent, "%.0f", s.untilCurrent.Seconds()), only(s.memory > 0, "%d", s.memory/1024))
 }

@@ -42,11 +42,13 @@ func shapes(j job, p program) []shape {
 	}
 	for _, commit := range j.stored {
 		if withDisks() && p.commands != "" {
-			all = append(all, shape{"disk-" + releases.Number(commit), func(r *trial) { r.upgrade(commit, p) }})
+			all = append(all, shape{diskShapeName(commit), func(r *trial) { r.upgrade(commit, p) }})
 		}
 	}
 	return all
 }
+
+func diskShapeName(commit string) string { return "disk-" + releases.Number(commit) }
 
 // members returns the size of the cluster. A member keeps the copies that it gets from the others. So
 // an upstream with a quota has a new member for each outage, and the rest one before and one after the crash.

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/internal/testkit/suite"
 )
 
 // A writer has the scripts with which a team changes a real upstream. They run in the folder that
@@ -47,6 +48,9 @@ func (o *origin) write(host, script string) {
 	var out string
 	withProcessor(working, func() { out = runScript(o.t.Context(), writerTools+w.setup+"\nset -x\n"+script, o.dir, env) })
 	if !strings.HasSuffix(out, succeeded) {
+		if o.mirror != "" { // the script does not tell a failure from an outdated answer
+			suite.Wrong(o.t, "a node may have hidden a write")
+		}
 		o.t.Fatalf("a write fails, or does not show at once: %s", out[max(0, len(out)-1500):])
 	}
 }

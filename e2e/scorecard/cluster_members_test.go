@@ -20,7 +20,7 @@ import (
 type cluster struct {
 	clusterSize
 	*readers
-	t       *testing.T
+	t       testing.TB
 	program program
 	origin  *pageOrigin
 	server  *httptest.Server
@@ -39,7 +39,7 @@ type member struct {
 	link                                   *relay.Relay // nil unless the cluster is metered
 }
 
-func newCluster(t *testing.T, p program, size clusterSize) *cluster {
+func newCluster(t testing.TB, p program, size clusterSize) *cluster {
 	o := &pageOrigin{}
 	return &cluster{clusterSize: size, readers: newReaders(t, o), t: t, program: p, origin: o, server: testkit.NewServer(t, o), figures: map[*figure]int{}}
 }

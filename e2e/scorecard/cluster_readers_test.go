@@ -44,7 +44,7 @@ const (
 
 // readers are the clients of a cluster. They check each body.
 type readers struct {
-	t       *testing.T
+	t       testing.TB
 	origin  *pageOrigin
 	client  *http.Client
 	clients int // that read at a time
@@ -54,7 +54,7 @@ type readers struct {
 	wrong []string
 }
 
-func newReaders(t *testing.T, o *pageOrigin) *readers {
+func newReaders(t testing.TB, o *pageOrigin) *readers {
 	const clients = 4
 	client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: clients, DisableCompression: true}}
 	t.Cleanup(client.CloseIdleConnections)

@@ -87,8 +87,9 @@ func (s scene) rowName(size clusterSize) string { return "cluster, " + s.name + 
 func clusterRows() (rows []row) {
 	for _, size := range clusterSizes {
 		for _, s := range scenes {
-			rows = append(rows, row{name: s.rowName(size), play: func(t *testing.T, p program) score {
+			rows = append(rows, row{name: s.rowName(size), play: func(t testing.TB, p program) score {
 				c := newCluster(t, p, size)
+				defer p.judgeAnswers(t, &c.wrong)
 				s.play(c)
 				return score{figures: c.figures, wrong: c.wrong}
 			}})
@@ -120,8 +121,8 @@ func (r *results) clusterCells(s scene, f *figure, p program) (cells []any, ran 
 	cells = append(cells, s.name)
 	for _, size := range clusterSizes {
 		got, _ := r.get(s.rowName(size), p.name)
-		n, counted := got.figures[f]
-		switch {
+		value, counted := got.Figures[f.what]
+		switch n := int(value); {
 		case !counted:
 			cells = append(cells, notRun)
 		case f.allows(n):

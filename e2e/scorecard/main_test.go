@@ -12,38 +12,50 @@ import (
 	"runtime"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
-	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
 	"github.com/edgecache/edgecache/internal/model/releases"
 	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/internal/testkit/suite"
 )
 
 var (
 	enabled   = flag.Bool("scorecard", false, "run the rows, which takes minutes")
-	quick     = flag.Bool("quick", false, "run only this build, with shorter waits; without -rows, run the selection of CI")
+	quick     = flag.Bool("quick", false, "run only this build, with shorter waits; without -rows, run a selection")
 	only      = flag.String("rows", "", "run only the rows whose names match this regular expression")
 	beside    = flag.String("beside", testkit.LastRelease, "the commit that this build is set beside")
 	ready     = flag.String("program", "", "take this edgecache for this build, and build none")
 	released  = flag.String("release", "", "take this edgecache for the commit of -beside, and build none")
 	atOnce    = flag.Int("at-once", 16*runtime.NumCPU(), "how many rows may run together, counting each program; even idle nodes need the processor")
-	writePage = flag.Bool("page", false, "also write the tables of the rows that have run into the manual")
+	writePage = flag.Bool("page", false, "with -rows, also write the tables into the manual, as a whole run does")
+	afresh    = flag.Bool("afresh", false, "run the rows of nginx and the release even if they are stored")
 )
 
 // A row is one kind of user.
 type row struct {
 	name   string
-	quick  bool // CI runs it
-	play   func(*testing.T, program) score
+	quick  bool // -quick runs it
+	play   func(testing.TB, program) score
 	budget budget
 }
 
 // A program is one of the caches that are compared.
-type program struct{ name, path string }
+type program struct {
+	name, path string
+	version    string // under which its rows are stored; "": they always run
+}
+
+// judgeAnswers must be deferred, so that the repeat of a row which ends early excuses no wrong answer.
+func (p program) judgeAnswers(t testing.TB, wrong *[]string) {
+	if p.name == thisBuild {
+		suite.Wrong(t, *wrong...)
+	} else if len(*wrong) > 0 {
+		t.Log((*wrong)[0])
+	}
+}
 
 const (
 	thisBuild = "this build"
@@ -57,57 +69,11 @@ type table struct {
 	cells    func(score) []any
 	rows     []row
 	programs []program
+	digest   string // of the code and the servers of its rows
 }
 
-// results has the score of each row and program that has run to its end.
-type results struct{ scores sync.Map }
-
-func (r *results) get(row, program string) (score, bool) {
-	found, _ := r.scores.Load(row + "/" + program)
-	s, ran := found.(score)
-	return s, ran
-}
-
-func (r *results) play(t *testing.T, row row, p program) {
-	name := row.name + "/" + p.name
-	t.Run(name, func(t *testing.T) {
-		s := row.play(t, p)
-		r.scores.Store(name, s)
-		if found := row.budget.excesses(s); p.name == thisBuild && found != nil {
-			t.Errorf("%s:\n%s", row.name, strings.Join(found[:min(len(found), 20)], "\n"))
-		} else if s.wrong != nil {
-			t.Logf("%s, %s: %s", row.name, p.name, s.wrong[0])
-		}
-	})
-}
-
-func (r *results) playTables(t *testing.T, atOnce int, tables ...*table) {
-	var running errgroup.Group
-	running.SetLimit(max(atOnce, 1))
-	for _, tab := range tables {
-		for _, row := range tab.rows {
-			for _, p := range tab.programs {
-				running.Go(func() error { r.play(t, row, p); return nil })
-				withProcessor(func() { <-time.After(300 * time.Millisecond) }) // for the start of the row
-			}
-		}
-	}
-	must(t, running.Wait())
-}
-
-func (r *results) format(tab table) string {
-	text := tab.head
-	for _, row := range tab.rows {
-		for _, p := range tab.programs {
-			cells := []any{notRun}
-			if s, ran := r.get(row.name, p.name); ran {
-				cells = tab.cells(s)
-			}
-			text += line(row.name, p.name, cells...)
-		}
-	}
-	return text
-}
+// isWholeRun reports whether all rows test this build as the page describes it.
+func isWholeRun() bool { return !*quick && *only+*ready == "" && *ageing == defaultAgeing }
 
 func TestScorecard(t *testing.T) {
 	if !*enabled {
@@ -124,13 +90,26 @@ func TestScorecard(t *testing.T) {
 	registries.programs = slices.DeleteFunc(slices.Clone(mirrors.programs), func(p program) bool { return p.name == nginx })
 	clusters.programs = registries.programs
 
-	var all results
-	all.playTables(t, *atOnce, tables...)
-	// Clusters have several processes each, and would take the processor from the idle minutes of the other rows.
-	all.playTables(t, *atOnce/4, &clusters)
+	code := suite.ReadCode(t, os.DirFS("."))
+	digest := func(roots []string, files ...string) string {
+		return suite.Digest(code.Digest(t, append(roots, "table")...), suite.DigestFiles(t, append(files, "internal/testkit/relay")...))
+	}
+	clusters.digest = digest([]string{"clusterRows"})
+	mirrors.digest = digest([]string{"mirrorRows", "mirrorCells"}, "internal/testkit/nginx")
+	registries.digest = ageing.String() + digest([]string{"registryRows", "registryCells"},
+		"registry/kubernetes/kubernetestest", "registry/nacos/nacostest", "scripts/install/consul", "scripts/install/etcd", "scripts/install/redis")
+
 	release := ""
 	if !*quick {
 		release = registries.programs[1].name
+	}
+	all := results{release: release, store: suite.OpenStore[result](t, "stored.json")}
+	all.playTables(t, *atOnce, tables...)
+	// Clusters have several processes each, and would take the processor from the idle minutes of the other rows.
+	all.playTables(t, *atOnce/4, &clusters)
+	summary := suite.Repeat(t, suite.RepeatTime, all.tried)
+	if !*quick && *ageing == defaultAgeing {
+		all.store.Save(t, isWholeRun() && registries.programs[1].version != "")
 	}
 	for _, tab := range tables {
 		publish(t, all.format(*tab), release)
@@ -139,8 +118,9 @@ func TestScorecard(t *testing.T) {
 		publish(t, all.formatClusters(clusters.programs), release)
 	}
 	if len(registries.rows) > 0 && !*quick {
-		publish(t, checkAims(t, &all, release), release)
+		publish(t, all.formatAims(), release)
 	}
+	fmt.Printf("scorecard: %d rows have run, and %d are stored\n%s", len(all.tried), all.stored, summary)
 }
 
 // withoutRelease returns a table without the rows and the column of a release, because the manual
@@ -179,23 +159,16 @@ func TestThePageHasNoFigureOfTheRelease(t *testing.T) {
 	}
 }
 
-// publish prints a table. With -page, it replaces the manual's table that begins with the same cell.
-func publish(t *testing.T, table, release string) {
+// publish prints a table. After a whole run or with -page, it replaces the manual's table that begins with the same cell.
+func publish(t testing.TB, table, release string) {
 	fmt.Print("\n", table, "\n")
-	if !*writePage {
+	if !*writePage && !isWholeRun() {
 		return
 	}
-	table = withoutRelease(table, release)
-	path := testkit.InRepository(t, "docs/reference/scorecard.md")
-	firstCell, _, _ := strings.Cut(table, " | ")
-	page, old := readFile(t, path), regexp.MustCompile(`\n\n`+regexp.QuoteMeta(firstCell)+` (\|.*\n)+`)
-	if !old.MatchString(page) {
-		t.Fatalf("%s has no table that begins with %q", path, firstCell)
-	}
-	testkit.WriteFile(t, path, old.ReplaceAllLiteralString(page, "\n\n"+table))
+	suite.WriteTable(t, testkit.InRepository(t, "docs/reference/scorecard.md"), withoutRelease(table, release))
 }
 
-func chosenRows(t *testing.T, all []row) []row {
+func chosenRows(t testing.TB, all []row) []row {
 	names, err := regexp.Compile(*only)
 	must(t, err)
 	forCI := *quick && *only == ""
@@ -206,8 +179,8 @@ func chosenRows(t *testing.T, all []row) []row {
 	return rows
 }
 
-func chosenPrograms(t *testing.T) []program {
-	build := program{thisBuild, *ready}
+func chosenPrograms(t testing.TB) []program {
+	build := program{name: thisBuild, path: *ready}
 	if build.path == "" {
 		build.path = filepath.Join(t.TempDir(), "edgecache")
 		must(t, testkit.BuildJumpingNode(build.path))
@@ -217,9 +190,15 @@ func chosenPrograms(t *testing.T) []program {
 	}
 	// Programs are kept by commit, so a name that moves, such as HEAD, is resolved first.
 	commit := strings.TrimSpace(git(t, "rev-parse", "--short=8", *beside))
-	release := program{releases.Number(commit), *released}
+	release := program{name: releases.Number(commit), path: *released}
+	if strings.HasPrefix(commit, testkit.LastRelease) && *released == "" {
+		release.version = testkit.LastRelease
+	}
+	peer := program{name: nginx}
 	path, err := testkit.Find(nginx)
-	if err != nil {
+	if err == nil {
+		peer.path, peer.version = path, suite.DigestProgram(t, filepath.Join(path, "usr/sbin/nginx"))
+	} else {
 		t.Logf("nginx is left out; scripts/install/nginx installs it: %v", err)
 	}
 	if release.path == "" {
@@ -228,12 +207,12 @@ func chosenPrograms(t *testing.T) []program {
 	}
 	uncache(t, build.path)
 	uncache(t, release.path)
-	return slices.DeleteFunc([]program{build, release, {name: nginx, path: path}}, func(p program) bool { return p.path == "" })
+	return slices.DeleteFunc([]program{build, release, peer}, func(p program) bool { return p.path == "" })
 }
 
 // uncache takes a program out of the page cache, as after a boot. Most of a small node's resident memory
 // is the program's own pages, and Linux maps up to 16 MiB more of a file that has just been written.
-func uncache(t *testing.T, program string) {
+func uncache(t testing.TB, program string) {
 	file, err := os.Open(program)
 	must(t, err)
 	defer file.Close()
@@ -250,7 +229,7 @@ func idle() {
 	}
 }
 
-func git(t *testing.T, args ...string) string {
+func git(t testing.TB, args ...string) string {
 	out, err := exec.Command("git", args...).CombinedOutput()
 	if err != nil {
 		t.Fatalf("git %s (a shallow clone needs git fetch --unshallow): %v\n%s", args, err, out)
@@ -258,14 +237,7 @@ func git(t *testing.T, args ...string) string {
 	return string(out)
 }
 
-func readFile(t *testing.T, path string) string {
-	t.Helper()
-	text, err := os.ReadFile(path)
-	must(t, err)
-	return string(text)
-}
-
-func must(t *testing.T, err error) {
+func must(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)

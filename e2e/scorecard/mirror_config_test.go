@@ -12,7 +12,7 @@ import (
 )
 
 // newMirror prepares a program as a mirror for these users.
-func newMirror(t *testing.T, p program, u users, dir, listen, origin string) *process {
+func newMirror(t testing.TB, p program, u users, dir, listen, origin string) *process {
 	if p.name == nginx {
 		return newNginx(t, u, dir, listen, origin)
 	}
@@ -32,7 +32,7 @@ const nginxConfig = `proxy_cache_key "$request_uri|%[3]s";
 		location / { proxy_pass http://%[2]s; }
 	}`
 
-func newNginx(t *testing.T, u users, dir, listen, origin string) *process {
+func newNginx(t testing.TB, u users, dir, listen, origin string) *process {
 	owner := ""
 	if u.owner != "" {
 		owner = "$http_" + strings.ToLower(strings.ReplaceAll(u.owner, "-", "_"))

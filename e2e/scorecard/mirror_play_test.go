@@ -33,7 +33,7 @@ type users struct {
 	diskFull uint64        // the percentage to which the disk is filled before the cache idles
 }
 
-func (u users) play(t *testing.T, p program) (s score) {
+func (u users) play(t testing.TB, p program) (s score) {
 	o := newOrigin(u.resources, u.owner)
 	link := relay.Start(t, testkit.Address(t), testkit.NewServer(t, o).Listener.Addr().String())
 	dir, listen := t.TempDir(), testkit.Address(t)
@@ -42,6 +42,7 @@ func (u users) play(t *testing.T, p program) (s score) {
 	}
 	cache := newMirror(t, p, u, dir, listen, link.Address)
 	r := replay{users: u, checker: newChecker("http://"+listen, o)}
+	defer p.judgeAnswers(t, &r.wrong)
 	changing, leaving := u.resources[0], u.resources[1]
 	remaining := slices.Concat(u.resources[:1], u.resources[2:])
 

@@ -20,14 +20,14 @@ type usage struct{ memory, written int }
 type process struct {
 	*testkit.Process
 	usage
-	t        *testing.T
+	t        testing.TB
 	address  string              // answers /readyz without asking the source
 	admin    string              // "": it has no admin port
 	setClock func(time.Duration) // puts the wall clock forward, from the next start on
 }
 
 // newNode prepares an edgecache with default settings, and these sections in YAML.
-func newNode(t *testing.T, path, sections string) *process {
+func newNode(t testing.TB, path, sections string) *process {
 	n := testkit.NewNode(t, path, testkit.Address(t), testkit.Address(t))
 	n.Configure("log: {level: error}\n" + sections)
 	return &process{Process: n.Process, t: t, address: n.Data, admin: n.Admin, setClock: n.SetClock}
@@ -67,7 +67,7 @@ func newClient(timeout time.Duration) *http.Client {
 }
 
 // mountDisk makes a directory a file system of its own until the test ends.
-func mountDisk(t *testing.T, dir string) {
+func mountDisk(t testing.TB, dir string) {
 	if err := syscall.Mount("edgecache-scorecard", dir, "tmpfs", 0, "size=1g"); err != nil {
 		t.Skipf("this row needs root, to mount a disk: %v", err)
 	}
@@ -75,7 +75,7 @@ func mountDisk(t *testing.T, dir string) {
 }
 
 // fillDisk acts as another program that fills a disk from [mountDisk].
-func fillDisk(t *testing.T, dir string, percent uint64) {
+func fillDisk(t testing.TB, dir string, percent uint64) {
 	var disk syscall.Statfs_t
 	must(t, syscall.Statfs(dir, &disk))
 	file, err := os.Create(filepath.Join(dir, "other"))

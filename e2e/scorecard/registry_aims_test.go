@@ -4,7 +4,6 @@ package scorecard_test
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"testing"
 )
@@ -20,7 +19,7 @@ func idleCalls(s score) float64 { return float64(s.idle.calls) }
 
 func stallFactor(s score) float64 { return float64(s.stalled.calls) / idleCalls(s) }
 
-var aims = []aim{
+var aims = append([]aim{
 	{"calls in an idle minute", "httpjson, 1000 names", 110, idleCalls},
 	{"calls in an idle minute", "httpjson, 10000 names", 110, idleCalls},
 	{"calls in an idle minute", "httpjson, 1000 names, 3 members", 110, idleCalls},
@@ -33,6 +32,10 @@ var aims = []aim{
 	{"names unanswered in an outage, after one prefetch", "httpjson, 10000 names, warm_rate 100", 0, func(s score) float64 {
 		return float64(s.dead.reads - min(s.dead.answered, s.restarted.answered))
 	}},
+}, machineAims...)
+
+// machineAims have figures that can be compared only within one run, so the release's rows for them are never stored.
+var machineAims = []aim{
 	{"MiB of resident memory while idle", "Consul, 1000 names", 80, func(s score) float64 { return float64(s.idleUsage.memory) / mib }},
 	{"MB written in an idle day", "httpjson, 300 names", 50, func(s score) float64 { return float64(s.idleUsage.written) * 24 * 60 / 1e6 }},
 }
@@ -40,30 +43,58 @@ var aims = []aim{
 // mostAboveRelease is by how much a figure that misses its aim may exceed that of the release.
 const mostAboveRelease = 1.25
 
-// checkAims returns the table of the aims whose rows have run. Memory, writes and the calls of one
-// minute vary with the machine, so a missed aim fails the run only if the release does clearly better.
-func checkAims(t *testing.T, all *results, release string) string {
-	table := line("figure", "row", release, thisBuild, "aim, at most") + "|---|---|--:|--:|--:|\n"
+func dependsOnMachine(row string) bool {
+	return slices.ContainsFunc(machineAims, func(a aim) bool { return a.row == row })
+}
+
+func aimsOf(row string) (found []aim) {
 	for _, a := range aims {
-		s, ran := all.get(a.row, thisBuild)
+		if a.row == row {
+			found = append(found, a)
+		}
+	}
+	return found
+}
+
+// missedAims names the aims that fail a row. Memory, writes and the calls of one minute vary between
+// runs, so a missed aim counts only if the release does clearly better.
+func missedAims(row string, build, release result) (found []string) {
+	for _, a := range aimsOf(row) {
+		if now, before := build.Figures[a.what], release.Figures[a.what]; now > max(a.limit, mostAboveRelease*before) {
+			found = append(found, fmt.Sprintf("%s: %v; the aim is %v, and the release has %v", a.what, now, a.limit, before))
+		}
+	}
+	return found
+}
+
+// formatAims returns the table of the aims whose rows have run.
+func (r *results) formatAims() string {
+	table := line("figure", "row", r.release, thisBuild, "aim, at most") + "|---|---|--:|--:|--:|\n"
+	for _, a := range aims {
+		build, ran := r.get(a.row, thisBuild)
 		if !ran {
 			continue
 		}
-		rounded := func(s score) float64 { return math.Round(10*a.figure(s)) / 10 }
-		var before, now any = notRun, rounded(s)
-		allowed := a.limit
-		if s, ran := all.get(a.row, release); ran {
-			before, allowed = rounded(s), max(a.limit, mostAboveRelease*rounded(s))
+		var before, now any = notRun, build.Figures[a.what]
+		if release, ran := r.get(a.row, r.release); ran {
+			before = release.Figures[a.what]
 		}
-		if rounded(s) > a.limit {
+		if build.Figures[a.what] > a.limit {
 			now = fmt.Sprint(now, ", missed")
 		}
 		table += line(a.what, a.row, before, now, a.limit)
-		if rounded(s) > allowed {
-			t.Errorf("%s: %s: %v; the aim is %v, and %s has %v", a.row, a.what, rounded(s), a.limit, release, before)
-		}
 	}
 	return table
+}
+
+func TestAMissedAimFailsOnlyIfTheReleaseDoesClearlyBetter(t *testing.T) {
+	const row = "httpjson, 1000 names"
+	idling := func(calls int) result { return new(table).resultOf(row, score{idle: cost{calls: calls}}) }
+	for calls, want := range map[[2]int]int{{110, 10}: 0, {111, 10}: 1, {125, 100}: 0, {126, 100}: 1} {
+		if got := missedAims(row, idling(calls[0]), idling(calls[1])); len(got) != want {
+			t.Errorf("%d calls beside %d: %q", calls[0], calls[1], got)
+		}
+	}
 }
 
 func TestEachAimHasItsRow(t *testing.T) {

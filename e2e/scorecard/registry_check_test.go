@@ -33,7 +33,7 @@ type resolver struct {
 	wrong   []string
 }
 
-func newResolver(t *testing.T, freshFor time.Duration) *resolver {
+func newResolver(t testing.TB, freshFor time.Duration) *resolver {
 	client := &http.Client{Timeout: testkit.Patience, Transport: &http.Transport{MaxIdleConnsPerHost: maxLookups}}
 	t.Cleanup(client.CloseIdleConnections)
 	return &resolver{client: client, freshFor: freshFor, changed: map[service]time.Time{}, removed: map[service]bool{}, denied: map[string]time.Time{}}

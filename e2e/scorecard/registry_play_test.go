@@ -17,7 +17,9 @@ import (
 	"github.com/edgecache/edgecache/internal/testkit/relay"
 )
 
-var ageing = flag.Duration("age", 5*time.Minute, "how long spare copies age before the idle minute; with less, that minute lacks their renewals")
+const defaultAgeing = 5 * time.Minute
+
+var ageing = flag.Duration("age", defaultAgeing, "how long spare copies age before the idle minute; with less, that minute lacks their renewals")
 
 const (
 	namesInUse = 20
@@ -51,15 +53,16 @@ type trial struct {
 	source
 	*resolver
 	meter
-	t        *testing.T
+	t        testing.TB
 	services []service // the first are in use; of those, the first is removed, and the next two change
 	links    []*relay.Relay
 	nodes    []*process
 	ports    []string // the data port of each node
 }
 
-func (d deployment) play(t *testing.T, p program) (s score) {
+func (d deployment) play(t testing.TB, p program) (s score) {
 	r := &trial{deployment: d, resolver: newResolver(t, d.freshFor), t: t}
+	defer p.judgeAnswers(t, &r.wrong)
 	withProcessor(func() {
 		r.startSource()
 		r.startNodes(p)

@@ -15,7 +15,7 @@ const withoutWarmRate = "0.4"
 
 type registryType struct {
 	title     string
-	open      func(t *testing.T, names int) source
+	open      func(t testing.TB, names int) source
 	freshFor  time.Duration // as in docs/reference/freshness.md
 	swept     bool          // no stream or list brings all changes, so each spare copy costs calls
 	ownNames  int           // that the registry has for itself

@@ -68,7 +68,7 @@ func send(method, url string, body any) error {
 const maxOperations = 64
 
 // openConsul gives each instance a check, and each machine ten instances.
-func openConsul(t *testing.T, names int) source {
+func openConsul(t testing.TB, names int) source {
 	c := testkit.StartConsul(t, "-log-level", "warn", "-hcl", "connect {enabled = false}",
 		"-hcl", "limits {http_max_conns_per_client = 2000}") // all members have one address
 	instances := 3
@@ -109,7 +109,7 @@ func openConsul(t *testing.T, names int) source {
 	}
 }
 
-func openEtcd(t *testing.T, _ int) source {
+func openEtcd(t testing.TB, _ int) source {
 	address, peer := testkit.Address(t), "http://"+testkit.Address(t)
 	url := "http://" + address
 	testkit.Start(t, testkit.Installed(t, "etcd", "usr/bin/etcd"), "--name", "one", "--initial-cluster", "one="+peer,
@@ -133,7 +133,7 @@ func openEtcd(t *testing.T, _ int) source {
 	}
 }
 
-func openRedis(t *testing.T, _ int) source {
+func openRedis(t testing.TB, _ int) source {
 	port := testkit.Ports(t, 1)[0]
 	var conn net.Conn
 	testkit.Start(t, testkit.Installed(t, "redis", "redis-server"), "--bind", "127.0.0.1", "--port", port, "--save", "").Await("Redis is up", func() (err error) {
@@ -162,7 +162,7 @@ func openRedis(t *testing.T, _ int) source {
 	}
 }
 
-func openKubernetes(t *testing.T, _ int) source {
+func openKubernetes(t testing.TB, _ int) source {
 	server := kubernetestest.Start()
 	t.Cleanup(server.Close)
 	clusterIP := object{"spec": object{"type": "ClusterIP"}}
@@ -191,7 +191,7 @@ func openKubernetes(t *testing.T, _ int) source {
 	}
 }
 
-func openNacos(t *testing.T, _ int) source {
+func openNacos(t testing.TB, _ int) source {
 	server, err := nacostest.Start(nacostest.Options{Major: 3})
 	must(t, err)
 	t.Cleanup(server.Close)
@@ -211,14 +211,14 @@ func openNacos(t *testing.T, _ int) source {
 	}
 }
 
-func openHTTPJSON(t *testing.T, _ int) source {
+func openHTTPJSON(t testing.TB, _ int) source {
 	return serveJSON(t, func(url string) object {
 		return object{"type": "httpjson", "address": url, "path": "/{name}", "list": "/names"}
 	})
 }
 
-func openPlugin(config object) func(*testing.T, int) source {
-	return func(t *testing.T, _ int) source {
+func openPlugin(config object) func(testing.TB, int) source {
+	return func(t testing.TB, _ int) source {
 		return serveJSON(t, func(url string) object {
 			all := object{"url": url, "instances": "/instances"}
 			maps.Copy(all, config)
@@ -228,7 +228,7 @@ func openPlugin(config object) func(*testing.T, int) source {
 }
 
 // serveJSON has each service at /NAME, their names at /names, and everything at /all. It sends no ETag.
-func serveJSON(t *testing.T, entry func(url string) object) source {
+func serveJSON(t testing.TB, entry func(url string) object) source {
 	var mu sync.Mutex // protects the two maps
 	records, lists := map[string]string{}, map[string]string{}
 	answer := func(path string) string {

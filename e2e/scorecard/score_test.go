@@ -88,16 +88,16 @@ func (b budget) excesses(s score) (found []string) {
 			found = append(found, fmt.Sprintf("%s: %d, and the budget is %s", f.what, n, f.budget()))
 		}
 	}
-	return append(found, s.wrong...)
+	return found
 }
 
 func TestEachCountCanLeaveItsBudget(t *testing.T) {
 	lost, one := tally{reads: 1}, cost{1, 1}
-	s := score{lost, lost, lost, lost, lost, []string{"wrong"}, one, one, one, one, usage{maxMemory + 1, maxWritten + 1}, forecast{}, forecast{}, cost{}, usage{}, nil}
-	if got := (budget{}).excesses(s); len(got) != 16 {
-		t.Errorf("an empty budget finds %d excesses, want 16: %q", len(got), got)
+	s := score{lost, lost, lost, lost, lost, nil, one, one, one, one, usage{maxMemory + 1, maxWritten + 1}, forecast{}, forecast{}, cost{}, usage{}, nil}
+	if got := (budget{}).excesses(s); len(got) != 15 {
+		t.Errorf("an empty budget finds %d excesses, want 15: %q", len(got), got)
 	}
-	s.fill, s.recovered, s.wrong, s.usage = tally{}, tally{}, nil, usage{maxMemory, maxWritten}
+	s.fill, s.recovered, s.usage = tally{}, tally{}, usage{maxMemory, maxWritten}
 	if got := (budget{1, one, one, one, one}).excesses(s); got != nil {
 		t.Errorf("counts at their limits are excesses: %q", got)
 	}

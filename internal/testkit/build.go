@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"testing"
 )
 
@@ -35,7 +36,8 @@ func build(source, path string, flags ...string) error {
 		return err
 	}
 	args := []string{"build", "-C", filepath.Join(source, "cmd", "edgecache"), "-buildvcs=false", "-ldflags=-s -w", "-o", path}
-	return command(filepath.Join(root, "scripts", "go"), append(args, flags...)...)
+	// The compiler is faster if it collects garbage seldom.
+	return command("env", slices.Concat([]string{"GOGC=400", filepath.Join(root, "scripts", "go")}, args, flags)...)
 }
 
 // BuildRelease returns the program of a commit, which it builds once for all clones.
