@@ -63,7 +63,7 @@ func TestHowAdaptersFailAndWhatTheirAuthorReads(t *testing.T) {
 		{"x-code:9", "guest", "RATE_LIMITED: error_set was not called", false},
 		{"x-unset", "output", "empty; the JSON form of a record expected", false},
 		{"x-big", "output", "output 0 has 4194305 bytes, at most 4194304 expected", false},
-		{"x-lines:1", "output", `name 0, "": name is empty`, false},
+		{"x-lines:200000", "output", "too many names are unusable", false},
 		{"x-leak:10", "guest", "TOO_LARGE: requests made: 4", false},
 		{"x-many:2000", "guest", "RATE_LIMITED: requests made: 1024", false},
 		{"x-closed", "guest", "CLOSED: error_set was not called", false},

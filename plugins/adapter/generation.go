@@ -28,6 +28,8 @@ type generation struct {
 	watched atomic.Pointer[state]   // of the running watch; nil: none has reported all names
 	whole   *shared.Snapshot[state] // of the polls that lookups and lists make
 
+	omissions omissions
+
 	failures guest.FailureLog
 	before   uint64        // how many calls earlier generations have made; the adapter's mu protects it
 	unserved atomic.Uint64 // calls that got no instance
@@ -49,6 +51,7 @@ type instance struct {
 	exports
 	shares          bool // the run may have other calls
 	pages           *pages
+	gen             *generation
 	out             *sender
 	kept            *keep  // nil: the module may keep no values
 	call            *call  // the call under way; nil: none
@@ -94,7 +97,7 @@ func (g *generation) runs(f *files) bool {
 }
 
 func (g *generation) start(run *calls.Instance) error {
-	i := &instance{Instance: run, shares: shares(g.Program), out: g.out, kept: g.kept, pages: &g.pages, address: &lastAddress{}}
+	i := &instance{Instance: run, gen: g, shares: shares(g.Program), out: g.out, kept: g.kept, pages: &g.pages, address: &lastAddress{}}
 	i.Base, i.Random, i.Roots = i, g.out.chance.source(), g.out.roots
 	i.Descriptors.Tap = func(d *descriptor.Descriptor, wrote bool, b []byte, end error) {
 		calls.Owner(&run.Instance).(*instance).tap(d, wrote, b, end)

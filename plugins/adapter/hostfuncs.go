@@ -1,6 +1,7 @@
 package adapter
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"strconv"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/tetratelabs/wazero/api"
 
+	"github.com/edgecache/edgecache/internal/model/omitted"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/plugins/internal/calls"
 	"github.com/edgecache/edgecache/registry"
@@ -158,22 +160,21 @@ func (i *instance) setOutput(stack []uint64) {
 	}
 }
 
-// addNames adds names from a text with one name a line.
+// addNames adds names from a text with one name a line. [generation.admitList] leaves out
+// the unusable ones. These are charged more, or a flood of empty lines would cost the host much.
 func (c *call) addNames(text string) uint64 {
 	c.listed += len(text)
 	for name := range strings.Lines(text) {
 		name = strings.TrimSuffix(name, "\n")
 		if err := checkName(name); err != nil {
-			return c.ends("output", guest.CodeInvalid, "name %d, %.100q: %w", len(c.names), name, err)
+			if c.listed += leastCharged; c.listed > maxNames {
+				return c.ends("output", guest.CodeTooLarge, "name %d, %.100q: %w; too many names are unusable", len(c.names), name, err)
+			}
 		}
 		c.names = append(c.names, name)
 	}
 	return guest.CodeOK
 }
-
-// checkName returns an error if a registry cannot have this name. A leading
-// slash is allowed, because the option ask can remove it.
-func checkName(name string) error { return registry.CheckName(strings.TrimPrefix(name, "/")) }
 
 // emit adds an event to a poll.
 func (i *instance) emit(stack []uint64) {
@@ -184,42 +185,45 @@ func (i *instance) emit(stack []uint64) {
 	}
 	if op == emitAnew {
 		c.emits, c.emitted = append(c.emits[:0], emitted{op: op}), 0
+		c.nameless, c.namelessGone = omitted.Set{}, nil
 		stack[0] = guest.CodeOK
 		return
 	}
 	name := string(i.Bytes(stack[1], uint64(min(uint32(stack[2]), maxOutput))))
-	if err := checkName(name); err != nil {
-		stack[0] = c.ends("output", guest.CodeInvalid, "emit of %.100q: %w", name, err)
-		return
-	}
-	e := emitted{op: op, name: name}
-	if size := uint32(stack[4]); op == emitUpsert {
+	e, unusable, charged := emitted{op: op, name: name}, checkName(name), 64
+	if op == emitUpsert {
 		e.expiry, c.expiry = c.expiry, expiry{}
-		if c.emitted += int(size) + len(name); size > maxOutput || c.emitted > maxEmitted {
-			stack[0] = c.ends("output", guest.CodeTooLarge, "emit of %s: %d bytes, at most %d expected, and %d of a poll", name, size, maxOutput, maxEmitted)
-			return
-		}
-		rec, err := readRecord(name, i.Bytes(stack[3], uint64(size)))
-		if err != nil { // only this name is affected
-			e.err = fmt.Errorf("emit of %s: %w", name, err)
-			c.emits = append(c.emits, e)
-			stack[0] = guest.CodeOK
-			return
-		}
-		c.emitted += max(0, leastCharged*(len(rec.Instances)+len(rec.Versions))-int(size))
-		if c.emitted > maxEmitted {
-			stack[0] = c.ends("output", guest.CodeTooLarge, "emit of %s: more than %d bytes of a poll, an instance being at least %d", name, maxEmitted, leastCharged)
-			return
-		}
-		if e.rec = rec; c.recorded {
-			e.text = append(e.text, i.Bytes(stack[3], uint64(size))...)
-		}
-	} else if c.emitted += len(name) + 64; c.emitted > maxEmitted {
-		stack[0] = c.ends("output", guest.CodeTooLarge, "emit of %s: more than %d bytes of a poll", name, maxEmitted)
-		return
 	}
-	c.emits = append(c.emits, e)
+	switch size := uint32(stack[4]); {
+	case c.emitted > maxEmitted || unusable != nil || op != emitUpsert:
+	case size > maxOutput:
+		e.err = fmt.Errorf("emit of %s: %d bytes, at most %d expected", name, size, maxOutput)
+	default:
+		charged = e.read(i.Bytes(stack[3], uint64(size)), c.recorded)
+	}
 	stack[0] = guest.CodeOK
+	switch c.emitted += len(name) + charged; {
+	case c.emitted > maxEmitted:
+		stack[0] = c.ends("output", guest.CodeTooLarge, "emit of %.100q: more than %d bytes of a poll, an instance being at least %d", name, maxEmitted, leastCharged)
+	case unusable != nil:
+		c.omit(op, name, unusable)
+	default:
+		c.emits = append(c.emits, e)
+	}
+}
+
+// read sets the record of an upsert, or an error that affects only this name. It returns
+// the bytes that count towards maxEmitted.
+func (e *emitted) read(text []byte, keepText bool) (charged int) {
+	rec, err := readRecord(e.name, text)
+	if err != nil {
+		e.err = fmt.Errorf("emit of %s: %w", e.name, err)
+		return max(len(text), leastCharged)
+	}
+	if e.rec = rec; keepText {
+		e.text = bytes.Clone(text)
+	}
+	return max(len(text), leastCharged*(len(rec.Instances)+len(rec.Versions)))
 }
 
 // readRecord reads a record from its JSON form, which must be that of the given
@@ -230,6 +234,9 @@ func readRecord(name string, text []byte) (*registry.Record, error) {
 	}
 	if !utf8.Valid(text) {
 		return nil, errors.New("not UTF-8")
+	}
+	if why, ok := bytes.CutPrefix(text, []byte("!")); ok { // the guest says why it has no record
+		return nil, fmt.Errorf("the plugin cannot read it: %.300q", why)
 	}
 	rec, err := registry.ReadRecord(name, text)
 	if err != nil {

@@ -109,8 +109,8 @@ func TestListsThatCannotBeUsed(t *testing.T) {
 		_, _ = io.WriteString(w, answer)
 	})), plugins.HostOptions{})
 	for _, row := range [...]struct{ answer, next, want string }{
-		{"web\n\ndb\n", "", `name 1, "": name is empty`},
-		{"web\na\tb\n", "", `name 1, "a\tb": `},
+		{"\n\n", "", `name 0, "": name is empty`},
+		{"a\tb\n", "", `name 0, "a\tb": `},
 		{"\xff\n", "", `name 0, "\xff": name is not valid UTF-8`},
 		{strings.Repeat("a", 513), "", `name 0, "` + strings.Repeat("a", 100) + `": name has 513 bytes, the most is 512`},
 		{"web\n", "again", `page "again": its cursor leads to itself`},

@@ -204,6 +204,9 @@ func (i *instance) pollAll(ctx context.Context) (*state, error) {
 		return nil, guest.Fail("busy", errReplaced)
 	}
 	c, _, err := i.pollFrom(ctx, nil)
+	if err == nil {
+		err = i.gen.admit(c, true, nil)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -164,8 +164,10 @@ func (i *instance) try(ctx context.Context, c *Case) (out Outcome, err error) {
 		if err == nil && len(out.Record.Flaws) > 0 { // a node would leave out the flawed part, but the plugin's author must hear of it
 			out.Record, err = nil, guest.Fail("output", errors.New(out.Record.Flaws[0].String()))
 		}
-	} else {
-		out.Names, err = i.listAll(ctx)
+	} else if out.Names, err = i.listAll(ctx); err == nil {
+		if _, first := i.gen.leftOut(); first != nil && i.list != nil {
+			out.Names, err = nil, guest.Fail("output", first)
+		}
 	}
 	out.Fuel, out.Memory, out.answer = i.spent, i.Guest.Memory().Size(), i.answer
 	return out, err
@@ -188,10 +190,13 @@ func (e emits) String() string {
 	return fmt.Sprintf("%d: %s", len(e), strings.Join(list, ", "))
 }
 
-// flaw returns what a node would leave out of the records. The author must hear of it, as
-// for lookups.
-func (e emits) flaw() error {
-	for _, e := range e {
+// flaw returns what a node would leave out of a poll or a commit. The author must hear of it, as
+// for lookups. A repeated name is only logged, because a plugin may replay a history.
+func (i *instance) flaw(c *call, whole bool) error {
+	if err := c.nameless.First(); err != nil {
+		return guest.Fail("output", err)
+	}
+	for _, e := range c.emits {
 		switch {
 		case e.err != nil:
 			return guest.Fail("output", e.err)
@@ -199,7 +204,7 @@ func (e emits) flaw() error {
 			return guest.Fail("output", fmt.Errorf("emit of %s: %s", e.name, e.rec.Flaws[0]))
 		}
 	}
-	return nil
+	return i.gen.admit(c, whole, nil)
 }
 
 func (e emitted) String() string {
@@ -232,7 +237,7 @@ func (t *Trial) poll(ctx context.Context, cursor string) (out Outcome, err error
 	case c.unanswered() != nil && (len(c.emits) == 0 || c.recalled):
 		return out, c.unanswered()
 	}
-	if err := emits(c.emits).flaw(); err != nil {
+	if err := i.flaw(c, c.lists(cursor == "")); err != nil {
 		return out, err
 	}
 	out.deliberate = c.deliberate

@@ -107,7 +107,7 @@ func (w *trialWatch) commit(complete bool) error {
 		w.hear()
 	}
 	switch {
-	case whole && complete || !whole && len(c.emits) > 0:
+	case whole && complete || !whole && len(c.emits)+c.nameless.Len() > 0:
 		return w.passOn(whole)
 	case news && !whole:
 		w.heartbeats++
@@ -123,7 +123,7 @@ func (w *trialWatch) passOn(whole bool) error {
 	if err := c.unanswered(); err != nil && whole {
 		return err
 	}
-	if err := emits(c.emits).flaw(); err != nil {
+	if err := w.instance.flaw(c, whole); err != nil {
 		return err
 	}
 	w.commits = append(w.commits, committed{whole, c.deliberate, time.Duration(w.instance.Program.Now()-w.began) * time.Millisecond, c.emits})

@@ -173,6 +173,9 @@ var errHasState = errors.New("the host needed only the whole state")
 
 // round passes on the emits of a poll or a commit, which rest on this evidence.
 func (w *watch) round(ctx context.Context, c *call, evidence registry.Evidence) error {
+	if err := w.gen.admit(c, c.lists(w.cursor == nil), w.state.list); err != nil {
+		return err
+	}
 	registry.Attest(ctx, evidence)
 	if w.cursor == nil && w.state.names != nil { // the watch has started over
 		c.emits = slices.Insert(c.emits, 0, emitted{op: emitAnew})

@@ -153,8 +153,8 @@ func TestANameThatAPollTellsWrongCostsItselfAlone(t *testing.T) {
 func TestHowPollsFail(t *testing.T) {
 	t.Parallel()
 	for _, row := range [...]struct{ answer, kind, want string }{
-		{"U a//b {}\n", "output", `emit of "a//b": name has an empty segment`},
-		{"D \n", "output", `emit of "": name is empty`},
+		{"A\nU a//b {}\n", "output", `emit of "a//b": name has an empty segment`},
+		{"D old\nI \n", "output", `emit of "": name is empty`},
 		{"C \xff\n", "output", "output 2 is not UTF-8"},
 		{"C " + strings.Repeat("c", 64<<10+1) + "\n", "output", "output 2 has 65537 bytes, at most 65536 expected"},
 		{"X spin-slow\n", "fuel", "out of fuel: "},
@@ -194,7 +194,7 @@ func TestPollsThatTellTooMuch(t *testing.T) {
 	one := " web {\"instances\":[" + strings.Join(list, ",") + "]}\n"
 	s := &pollScript{answers: []string{"U" + one + "W 1\n", "R" + one}} // repeated, this has 10 MB, but counts as 77 MB
 	_, events, err := watchOf(t, s, nil)
-	if len(events) != 2 || err == nil || !strings.Contains(err.Error(), "emit of web: more than 67108864 bytes of a poll") {
+	if len(events) != 2 || err == nil || !strings.Contains(err.Error(), `emit of "web": more than 67108864 bytes of a poll`) {
 		t.Errorf("%d events, %v", len(events), err)
 	}
 }

@@ -230,6 +230,26 @@ export const poll = (cursor) => polls[cursor];`, echo)
 	}
 }
 
+func TestABadRecordCostsOnlyItself(t *testing.T) {
+	a := runAdapter(t, `export const lookup = () => null, list = () => [null, 7, "x\ny", "a"];
+const nameless = [null, 7, "text", [], {}, {name: null}, {name: ""}, {name: 7}, {name: "x\ny"}];
+const unreadable = [{name: "bigint", ttl_ms: 1n}, {name: "large", document: "x".repeat(4 << 20)}];
+export const poll = (cursor) => cursor ? nameless : {records: [...nameless, ...unreadable, {name: "a"}], cursor: 1, wait_ms: 0};`, echo)
+	if names, err := a.List(t.Context()); err != nil || !slices.Equal(names, []string{"a"}) {
+		t.Errorf("the list is %q, %v", names, err)
+	}
+	var events []registry.Event
+	err := a.Watch(t.Context(), registry.Revision{}, nil, func(e registry.Event) { events = append(events, registry.Event{Kind: e.Kind, Name: e.Name}) })
+	wantError(t, err, "no record has a usable name")
+	want := []registry.Event{
+		{Kind: registry.EventUnreadable, Name: "bigint"}, {Kind: registry.EventUnreadable, Name: "large"},
+		{Kind: registry.EventUpsert, Name: "a"}, {Kind: registry.EventSynced},
+	}
+	if n, _ := a.LeftOut(); n != 9 || !slices.Equal(events, want) {
+		t.Errorf("%d are left out, and the events are %v, want %v", n, events, want)
+	}
+}
+
 func TestAnAdapterSaysThatRemovalsAreDeliberate(t *testing.T) {
 	for _, deliberate := range []bool{false, true} {
 		a := runAdapter(t, fmt.Sprintf(`export const deliberate = %t, lookup = () => null, poll = () => [{name: "a"}];`, deliberate), echo)

@@ -99,18 +99,28 @@ export function lookup() {
 }
 
 /**
- * @param {string} from
+ * The host leaves out an empty name, and reports it.
  * @param {unknown} name
  */
-function checkedName(from, name) {
-  if (typeof name !== "string" || name.includes("\n")) throw new TypeError(`${from} returned ${brief(name)} as a name; a string of one line expected`);
-  return name;
+const nameOrEmpty = (name) => (typeof name === "string" ? name : "");
+
+/**
+ * Returns a record of a poll, or the reason why it cannot be encoded, which costs only its name.
+ * @param {unknown} record
+ */
+function encodeOrExplain(record) {
+  try {
+    return encodeRecord("poll", record);
+  } catch (error) {
+    return `!${error}`;
+  }
 }
 
 export function list() {
   return run(() => script.list(), (names) => {
     if (!Array.isArray(names)) throw new TypeError(`list returned ${brief(names)}; an array of names expected`);
-    return host.output(Output.NAMES, names.map((name) => checkedName("list", name) + "\n").join(""));
+    // A line feed would split a name. With another control character, the host leaves the name out.
+    return host.output(Output.NAMES, names.map((name) => nameOrEmpty(name).replaceAll("\n", "\x1a") + "\n").join(""));
   });
 }
 
@@ -118,9 +128,9 @@ export function poll() {
   return run(() => script.poll(host.input(Input.CURSOR) || undefined), (result) => {
     const { records = [], deleted = [], changed = [], complete, cursor, wait_ms = LONGEST_WAIT } = changesOf(result);
     if (complete) host.emit(Op.AGAIN, "", "");
-    for (const record of records) host.emit(Op.UPSERT, checkedName("poll", record?.name), encodeRecord("poll", record));
-    for (const name of deleted) host.emit(Op.DELETE, checkedName("poll", name), "");
-    for (const name of changed) host.emit(Op.CHANGED, checkedName("poll", name), "");
+    for (const record of records) host.emit(Op.UPSERT, nameOrEmpty(record?.name), encodeOrExplain(record));
+    for (const name of deleted) host.emit(Op.DELETE, nameOrEmpty(name), "");
+    for (const name of changed) host.emit(Op.CHANGED, nameOrEmpty(name), "");
     if (cursor !== undefined) host.output(Output.CURSOR, String(cursor));
     return Math.min(Math.max(wait_ms, 0), LONGEST_WAIT);
   });
