@@ -83,7 +83,8 @@ export function failed(code: i32, why: string): Answer {
 export function listed(names: string[], next: string | null = null): Answer {
   const lines = new Writer(1024);
   for (let i = 0; i < names.length; i++) {
-    lines.add(names[i]);
+    // A line feed would split the name. With another control character, the host leaves the name out.
+    lines.add(names[i].includes("\n") ? names[i].replaceAll("\n", "\x1a") : names[i]);
     lines.byte(0x0a);
   }
   let code = lines.full ? <i32>Code.TooLarge : hostOutput(1, lines.base, lines.size);
@@ -102,8 +103,10 @@ export class Poll {
   /** The name's record is now this one. */
   upsert(name: string, record: Record): void {
     const json = record.json();
-    if (json.full || json.size > MOST) this.wrong(Code.TooLarge, name);
-    else this.emit(0, name, json.base, json.size);
+    if (json.full) {
+      const why = String.UTF8.encode("!the record is too large");
+      this.emit(0, name, changetype<usize>(why), why.byteLength);
+    } else this.emit(0, name, json.base, json.size);
   }
 
   /** The name is gone. */

@@ -212,7 +212,8 @@ static inline int32_t ec_list_flush(void) {
 	return code;
 }
 static inline int32_t ec_list_name(ec_string name) {
-	ec_add(&ec_names, name);
+	/* A line feed would split the name. With another control character, the host leaves the name out. */
+	for (uint32_t i = 0; i < name.length; i++) ec_add_byte(&ec_names, name.text[i] == '\n' ? 0x1a : name.text[i]);
 	ec_add_byte(&ec_names, '\n');
 	return ec_names.length < 60 << 10 ? 0 : ec_list_flush();
 }
@@ -224,7 +225,7 @@ static inline int32_t ec_listed(int32_t code) { return code ? code : ec_list_flu
  * ec_poll_again, everything that there is. */
 static inline int32_t ec_poll_upsert(ec_record *r) {
 	ec_string json = ec_record_json(r);
-	if (!json.text) return ec_failed(EC_TOO_LARGE, "no memory for the record");
+	if (!json.text) json = EC_S("!no memory for the record");
 	return ec_host_emit(0, r->name.text, r->name.length, json.text, json.length);
 }
 static inline int32_t ec_poll_delete(ec_string name) { return ec_host_emit(1, name.text, name.length, 0, 0); }

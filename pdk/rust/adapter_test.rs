@@ -77,8 +77,7 @@ fn what_the_host_calls() {
     h.input(host::CURSOR, "2");
     assert_eq!((ec_list(), h.output(host::NAMES), h.output(host::NEXT)), (0, Some("c\n".into()), None));
     h.input(host::CURSOR, "3");
-    assert_eq!((ec_list(), h.output(host::NAMES)), (-5, None));
-    assert!(h.error().contains("two\\nlines"), "{}", h.error());
+    assert_eq!((ec_list(), h.output(host::NAMES)), (0, Some("two\x1alines\n".into())));
     assert_eq!((ec_poll(), h.output(host::NEXT)), (1000, Some("1".into())));
 }
 

@@ -172,10 +172,8 @@ func doList() int32 {
 	const most = 64 << 10
 	var lines []byte
 	for i, name := range names {
-		if strings.Contains(name, "\n") {
-			return fail(Failed(ErrInvalid, "the name %q has a line feed", name))
-		}
-		lines = append(append(lines, name...), '\n')
+		// A line feed would split the name. With another control character, the host leaves the name out.
+		lines = append(append(lines, strings.ReplaceAll(name, "\n", "\x1a")...), '\n')
 		if len(lines) < most && i < len(names)-1 {
 			continue
 		}

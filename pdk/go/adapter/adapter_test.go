@@ -102,8 +102,8 @@ func TestListsGoOnByTheirCursor(t *testing.T) {
 		t.Errorf("%d names, %v, want %d", len(names), err, len(many)+1)
 	}
 	adapter.list = func(string) ([]string, string, error) { return []string{"a\nb"}, "", nil }
-	if _, err := List(); !errors.Is(err, ErrInvalid) {
-		t.Errorf("with a line feed: %v", err)
+	if names, err := List(); err != nil || !slices.Equal(names, []string{"a\x1ab"}) {
+		t.Errorf("with a line feed: %q, %v", names, err)
 	}
 	adapter.list = func(string) ([]string, string, error) { return nil, "", Failed(ErrDenied, "no") }
 	if _, err := List(); !errors.Is(err, ErrDenied) || err.Error() != "no" {

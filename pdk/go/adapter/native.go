@@ -250,7 +250,7 @@ func hostOutput(kind int32, value []byte) int32 {
 }
 
 func hostEmit(op int32, name string, record []byte) int32 {
-	if name == "" && op != 3 || op == 0 && !json.Valid(record) {
+	if op == 0 && !json.Valid(record) && !strings.HasPrefix(string(record), "!") {
 		return int32(ErrInvalid)
 	}
 	if op == 0 && native.outputs[outputExpiry] != "" {

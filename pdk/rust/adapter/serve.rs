@@ -68,10 +68,8 @@ pub fn list<T: Any>(start: fn() -> Started<T>, list: fn(&mut T, Option<&str>) ->
 fn hand_over(list: &Names) -> Result<(), Error> {
     let mut lines = String::new();
     for name in &list.names {
-        if name.contains('\n') {
-            return Err(Error::new(Code::Invalid, format!("list: the name {:?} has more than one line", name)));
-        }
-        lines.push_str(name);
+        // A line feed would split the name. With another control character, the host leaves the name out.
+        lines.push_str(&name.replace('\n', "\x1a"));
         lines.push('\n');
         if lines.len() > NAMES {
             host::output(host::NAMES, &lines)?;

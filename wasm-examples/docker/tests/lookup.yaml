@@ -27,7 +27,7 @@ exchanges:
       {"Id": "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa", "Names": ["/web-1"], "Image": "web:1", "State": "running", "Status": "Up 2 minutes", "Labels": {"com.docker.compose.service": "web"}, "Ports": [], "NetworkSettings": {"Networks": {"bridge": {"IPAddress": "172.17.0.2"}}}},
       {"Id": "bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb", "Names": ["/web-2"], "Image": "web:1", "State": "running", "Status": "Up 2 minutes", "Labels": {"com.docker.compose.service": "web"}, "Ports": [], "NetworkSettings": {"Networks": {"bridge": {"IPAddress": "172.17.0.2"}}}},
       {"Id": "cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc", "Names": ["/db-1"], "Image": "web:1", "State": "exited", "Status": "Up 2 minutes", "Labels": {"com.docker.compose.service": "db"}, "Ports": [], "NetworkSettings": {"Networks": {"bridge": {"IPAddress": "172.17.0.2"}}}},
-      {"Id": "dddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddd", "Names": ["/odd-1"], "Image": "web:1", "State": "running", "Status": "Up 2 minutes", "Labels": {"com.docker.compose.service": "a//b"}, "Ports": [], "NetworkSettings": {"Networks": {"bridge": {"IPAddress": "172.17.0.2"}}}}
+      {"Id": "dddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddd", "Names": ["/odd-1"], "Image": "web:1", "State": "running", "Status": "Up 2 minutes", "Labels": {"com.docker.compose.service": ""}, "Ports": [], "NetworkSettings": {"Networks": {"bridge": {"IPAddress": "172.17.0.2"}}}}
       ]
 cases:
   - name: addresses, ports and health

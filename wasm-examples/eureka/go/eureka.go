@@ -138,23 +138,9 @@ func list(string) (names []string, next string, err error) {
 			return refusal(r.Status())
 		}
 		_, err := readApplications(r, false, func(app *application) {
-			if name := nameOf(app.name); nameable(name) {
-				names = append(names, name)
-			}
+			names = append(names, nameOf(app.name))
 		})
 		return err
 	})
 	return names, "", err
-}
-
-// nameable reports whether edgecache takes a name.
-func nameable(name string) bool {
-	bad := name == "" || len(name) > 512 || strings.ContainsFunc(name, func(c rune) bool { return c < 0x20 || c >= 0x7f && c <= 0x9f })
-	for _, segment := range strings.Split(name, "/") {
-		bad = bad || segment == "" || segment == "." || segment == ".."
-	}
-	if bad {
-		edgecache.Log(edgecache.Warn, fmt.Sprintf("the application %q is left out: edgecache has no such names", name))
-	}
-	return !bad
 }

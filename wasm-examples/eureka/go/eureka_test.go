@@ -175,20 +175,24 @@ func TestAnswersThatMakeNoSense(t *testing.T) {
 		}
 	}
 	for answer, want := range map[string]string{
-		`{"applications":{"application":[{"name":"A"},{"instance":[]}]}}`: "/apps: applications.application[1]: a name expected, found none",
-		`{"applications":{"application":[{"name":[]}]}}`:                  "/apps: applications.application[0].name: a string expected, found a list",
-		`{"applications":{"application":{"instance":5}}}`:                 "/apps: applications.application: a name expected, found none",
-		`{"applications":{"application":5}}`:                              "/apps: applications.application: a list expected, found a number",
-		`{"applications":{"apps__hashcode":{}}}`:                          "/apps: applications.apps__hashcode: a string expected, found an object",
-		`{"applications":[]}`:                                             "/apps: applications: an object expected, found a list",
-		`{"other":1}`:                                                     "/apps: applications: an object expected, found none",
-		`[]`:                                                              "/apps: an object expected, found a list",
-		`{"applications":{"application":[{"name":"A"`:                     "/apps: applications.application[0]: the answer ends too early",
+		`{"applications":{"application":5}}`:     "/apps: applications.application: a list expected, found a number",
+		`{"applications":{"apps__hashcode":{}}}`: "/apps: applications.apps__hashcode: a string expected, found an object",
+		`{"applications":[]}`:                    "/apps: applications: an object expected, found a list",
+		`{"other":1}`:                            "/apps: applications: an object expected, found none",
+		`[]`:                                     "/apps: an object expected, found a list",
+		`{"applications":{"application":[{"name":"A"`: "/apps: applications.application[0]: the answer ends too early",
 	} {
 		started(t, url, at("/apps", answer))
 		if _, err := edgecache.List(); err == nil || err.Error() != "GET "+base+want {
 			t.Errorf("%s: %v, want %s", answer, err, want)
 		}
+	}
+}
+
+func TestAnApplicationWithoutANameCostsOnlyItself(t *testing.T) {
+	started(t, url, at("/apps", `{"applications":{"application":[{"name":"A"},{},{"name":[]},null,7,{"name":"B"}]}}`))
+	if names, err := edgecache.List(); err != nil || strings.Join(names, ",") != "a,b" {
+		t.Errorf("%q, %v", names, err)
 	}
 }
 
@@ -275,7 +279,7 @@ func TestConfigurations(t *testing.T) {
 
 func TestList(t *testing.T) {
 	started(t, url, at("/apps", all(1, "UP_2_", app("WEB", one("a", "UP")), app("DB"), `{"name":"x//y"}`)))
-	if names, err := edgecache.List(); err != nil || !slices.Equal(names, []string{"web", "db"}) {
+	if names, err := edgecache.List(); err != nil || !slices.Equal(names, []string{"web", "db", "x//y"}) {
 		t.Errorf("%q, %v", names, err)
 	}
 	started(t, `{"url":["`+base+`"],"names":"upper"}`, at("/apps", `{"applications":{"application":{"x":1,"name":"Web","instance":{"instanceId":"a"}}}}`))

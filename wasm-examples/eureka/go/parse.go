@@ -49,10 +49,14 @@ func readApplications(r io.Reader, instances bool, each func(*application)) (*su
 			case "application":
 				return oneOrMany(p, func() error {
 					app, err := parseApplication(p, instances)
-					if err == nil {
-						each(app)
+					if p.Err() != nil {
+						return err
 					}
-					return err
+					if err != nil && app.name != "" { // the host reports one without a name
+						app.take(&instance{wrong: err})
+					}
+					each(app)
+					return nil
 				})
 			}
 			return err

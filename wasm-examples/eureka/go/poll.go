@@ -182,15 +182,15 @@ func tell(p *edgecache.Poll, old, now map[string]*application) {
 	for _, name := range slices.Sorted(maps.Keys(now)) {
 		app, before := now[name], old[name]
 		switch {
-		case before == app || before != nil && before.equal(app) || !nameable(name):
+		case before == app || before != nil && before.equal(app):
 		case app.unreadable():
-			edgecache.Log(edgecache.Warn, name+": none of its instances can be read: what it was stays")
+			p.Upsert(name, []byte("!none of its instances can be read, see the log"))
 		default:
 			p.Upsert(name, app.record(name))
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(old)) {
-		if now[name] == nil && nameable(name) {
+		if now[name] == nil {
 			p.Delete(name)
 		}
 	}

@@ -18,7 +18,9 @@ func heard(t *testing.T, f edgecache.Followed) string {
 	var b strings.Builder
 	for _, e := range f.Emits {
 		fmt.Fprint(&b, e.Op, " ", e.Name)
-		if e.Op == "upsert" {
+		if strings.HasPrefix(e.Record, "!") {
+			b.WriteString(" unreadable")
+		} else if e.Op == "upsert" {
 			for in := range strings.SplitSeq(written(t, e.Record), `{"id":"`) {
 				if id, rest, ok := strings.Cut(in, `"`); ok {
 					_, rest, _ = strings.Cut(rest, `"health":"`)
@@ -75,13 +77,13 @@ var watches = []struct {
 		{"", `{"applications":{"versions__delta":2,"apps__hashcode":"UP_3_","application":{"name":"WEB","instance":` + changed(one("b", "UP"), "MODIFIED", 200) + `}}}`,
 			"upsert web a=passing b=passing; 2"}}},
 	{"nothing of it can be read", []exchanged{{begins, "", beginning + "1"},
-		{"", all(2, "DOWN_1_UP_2_", app("DB", changed(one("c", "UP", `"port":{"$":-1}`), "MODIFIED", 200))), "2"}}},
+		{"", all(2, "DOWN_1_UP_2_", app("DB", changed(one("c", "UP", `"port":{"$":-1}`), "MODIFIED", 200))), "upsert db unreadable; 2"}}},
 	{"changes that make no sense", []exchanged{{begins, "", beginning + "1"},
 		{"", "<html>", "internal error: GET " + base + "/apps/delta: no JSON at byte 1: a value expected"}}},
 	{"no answer", []exchanged{{"503", "", "unavailable: GET " + base + "/apps: 503"}}},
 	{"starting", []exchanged{{"403", "", "unavailable: GET " + base + "/apps: 403, as of a server that is starting"}}},
-	{"names that edgecache does not have", []exchanged{{all(1, "UP_2_", app("A//B", one("a", "UP")), app("B", one("b", "UP"))), "", "upsert b b=passing; 1"},
-		{"", all(2, "UP_1_", app("A//B", changed(one("a", "UP"), "DELETED", 2))), "2"}}},
+	{"names that edgecache does not have", []exchanged{{all(1, "UP_2_", app("A//B", one("a", "UP")), app("B", one("b", "UP"))), "", "upsert a//b a=passing; upsert b b=passing; 1"},
+		{"", all(2, "UP_1_", app("A//B", changed(one("a", "UP"), "DELETED", 2))), "delete a//b; 2"}}},
 }
 
 // TestPolls tells watches, poll by poll.

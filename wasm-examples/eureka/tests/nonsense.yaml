@@ -21,5 +21,5 @@ cases:
   - {name: late, lookup: late, error: timed out}
   - {name: one instance is left out, lookup: one, record: {name: one, instances: [{id: b, address: 10.0.0.2}]}}
   - {name: all are wrong, lookup: all, error: none of its instances can be read}
-  - {name: a list, list: [], error: "applications.application[1].name: a string expected, found an object"}
-  - {name: a poll, poll: "", error: "applications.application[1].name: a string expected, found an object"}
+  - {name: a list, list: [], error: "name is empty, missing or not a string"}
+  - {name: a poll, poll: "", error: "name is empty, missing or not a string"}

@@ -115,8 +115,8 @@ fn list(r: &mut Registry, cursor: Option<&str>) -> Result<Names, Error> {
     };
     let text = fetch::list(o, &url)?;
     let page = json::parse(&text).map_err(|e| e.of(&url))?;
-    let all = services::all(o, &[page]).map_err(|e| e.of(&url))?;
     let next = services::next(o, page, &url).map_err(|e| e.of(&url))?;
+    let all = services::all(o, &[page], cursor.is_none() && next.is_none()).map_err(|e| e.of(&url))?;
     if next.as_deref() == Some(url.as_str()) {
         return failed(Code::Invalid, format!("{}: next: it leads to the same page", url));
     }

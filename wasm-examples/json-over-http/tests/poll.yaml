@@ -17,5 +17,5 @@ cases:
   - {name: a cursor of another, poll: ffff, emits: [{again: true}, {upsert: {name: a, instances: [{address: h3}]}}], cursor: "294f5fa77e962c98"}
   - {name: first again, poll: "", emits: [{upsert: {name: a, instances: [{address: h3}]}}], cursor: "294f5fa77e962c98"}
   - {name: an empty list deletes nothing, poll: "294f5fa77e962c98", emits: [{again: true}]}
-  - {name: what cannot be read, poll: "294f5fa77e962c98", error: "a: instances[0].address (/address): nothing is there"}
+  - {name: what cannot be read, poll: "294f5fa77e962c98", error: "instances[0].address (/address): nothing is there"}
   - {name: down, poll: "294f5fa77e962c98", error: "status 500"}

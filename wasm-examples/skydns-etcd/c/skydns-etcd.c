@@ -142,16 +142,12 @@ typedef struct group {
 	struct group *outer;
 } group;
 
-/* Emits a name. What has too many instances is left out, as lookups of it fail. One
- * whose values cannot be used is there, and if all that there is is told it has to be
- * named: without instances. Else what was told before stays. */
-static int32_t emit_service(service *s, int whole) {
+/* Emits a name. If it has no record, the host looks it up, learns why, and keeps the last one. */
+static int32_t emit_service(service *s) {
 	unsigned char *mark = ec_mark();
 	int32_t code = complete(s);
 	if (code) sure = 0;
-	if (code == EC_INVALID && whole) code = 0;
-	else if (code) ec_log(EC_ERROR, "%.*s: not told, see what a lookup says", EC_P(s->record.name));
-	code = code ? 0 : ec_poll_upsert(&s->record);
+	code = code ? ec_poll_invalidate(s->record.name) : ec_poll_upsert(&s->record);
 	ec_release(mark);
 	return code;
 }
@@ -163,7 +159,7 @@ static int32_t group_key(group **open, const etcd_key *k, unsigned char *mark) {
 	int32_t code = 0;
 	if (!split(k->key, &directory, &id)) return 0;
 	for (; *open && !ec_begins(directory, (*open)->directory); *open = (*open)->outer)
-		if ((code = emit_service(&(*open)->service, 1))) return code;
+		if ((code = emit_service(&(*open)->service))) return code;
 	if (!*open) ec_release(mark);
 	if (!*open || !ec_same((*open)->directory, directory)) {
 		group *g = ec_alloc(sizeof(group));
@@ -194,7 +190,7 @@ static int32_t everything(etcd_range r, state *now) {
 		if (code) return code;
 		if (a.more) etcd_go_on(&r, &a, k.key, 0);
 	} while (a.more);
-	for (; open && !code; open = open->outer) code = emit_service(&open->service, 1);
+	for (; open && !code; open = open->outer) code = emit_service(&open->service);
 	return code;
 }
 
@@ -206,7 +202,7 @@ static int32_t emit_changed(ec_string name) {
 	ec_string directory = directory_of(name);
 	if (!directory.text) return ec_failed(EC_TOO_LARGE, "no memory for %.*s", EC_P(name));
 	int32_t code = read_service(etcd_below(directory), &s, &now);
-	if (!code) code = s.keys ? emit_service(&s, 0) : ec_poll_delete(name);
+	if (!code) code = s.keys ? emit_service(&s) : ec_poll_delete(name);
 	ec_release(mark);
 	return code;
 }

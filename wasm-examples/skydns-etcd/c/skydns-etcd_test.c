@@ -223,7 +223,7 @@ static void polled(void) {
 	key("/skydns/local/c/d/x1", 2, 3, "{\"host\":\"d\"}");
 	key("/skydns/local/c/x1", 2, 3, "{\"host\":\"e\"}");
 	answer(5);
-#define ALL UPSERT("a.local", "x1", "a") UPSERT("deep.b.local", "x1", "c") UPSERT("b.local", "x1", "b") "upsert bad.local {\"name\":\"bad.local\",\"instances\":[]}\n" \
+#define ALL UPSERT("a.local", "x1", "a") UPSERT("deep.b.local", "x1", "c") UPSERT("b.local", "x1", "b") "invalidate bad.local\n" \
 	UPSERT("d.c.local", "x1", "d") UPSERT("c.local", "x1", "e") "next 9.6.77\nwait 5000\n"
 	ec_test_equal("everything", ec_test_poll(0), ALL);
 	for (int i = 0; i < ec_test_exchange_count; i++) ec_test_exchanges[i].used = 0;
@@ -249,7 +249,7 @@ static void polled(void) {
 	begin(16);
 	key("/skydns/local/f/x1", 14, 14, "nonsense");
 	answer(1);
-	ec_test_equal("changed", ec_test_poll("9.6.77"), UPSERT("a.local", "x1", "a") "delete e.local\nnext 15.9.77\nwait 5000\n");
+	ec_test_equal("changed", ec_test_poll("9.6.77"), UPSERT("a.local", "x1", "a") "delete e.local\ninvalidate f.local\nnext 15.9.77\nwait 5000\n");
 	ec_test_equal("read one by one", ec_test_requests == 4 ? "4" : "others", "4");
 	ec_test_forget();
 }

@@ -3,7 +3,7 @@
 //   GET {url}/{service}  [{"id": "a", "host": "10.0.0.1", "port": 8080, "zone": "z1"}]
 //   GET {url}/           ["db", "web"]
 import {
-  Answer, Code, NOT_FOUND, NOT_MODIFIED, Poll, Reader, Record, Response, adapter, codeName, config, error, failed, found, http, listed, mark, release,
+  Answer, Code, Kind, NOT_FOUND, NOT_MODIFIED, Poll, Reader, Record, Response, adapter, codeName, config, error, failed, found, http, listed, mark, release,
 } from "./pdk/as/adapter";
 export { ec_abi, ec_init, ec_list, ec_lookup, ec_offers, ec_poll, edgecache_abi_v1 } from "./pdk/as/adapter";
 
@@ -102,7 +102,7 @@ function readNames(names: string[]): Answer {
   if (answer.status != 200) return refused(answer, "");
   const json = new Reader(answer);
   json.array();
-  while (json.next()) names.push(json.string());
+  while (json.next()) names.push(json.kind() == Kind.String ? json.string() : ""); // the host reports an empty name
   const well = json.end();
   answer.close();
   return well ? 0 : failed(json.code, "GET " + url + "/: " + json.error);

@@ -88,8 +88,6 @@ static int32_t get_names(ec_json *names) {
 	ec_string all = address(EC_S("")), name;
 	int32_t code = get(all, (ec_string){0, 0}, names, &name);
 	if (code == EC_NOT_FOUND) return ec_failed(EC_UNAVAILABLE, "GET %.*s: status 404", EC_P(all));
-	for (ec_json_item at = {0}; !code && ec_json_next(*names, &at);)
-		if (!ec_json_string(at.value, &name)) code = ec_failed(EC_INVALID, "GET %.*s: [%u]: a string expected", EC_P(all), at.index);
 	return code;
 }
 
@@ -99,7 +97,7 @@ static int32_t list(ec_string cursor) {
 	int32_t code = get_names(&names);
 	(void)cursor;
 	for (ec_json_item at = {0}; !code && ec_json_next(names, &at);)
-		code = ec_json_string(at.value, &name) ? ec_list_name(name) : 0;
+		code = ec_list_name(ec_json_string(at.value, &name) ? name : EC_S("")); /* the host reports an empty name */
 	return code;
 }
 
@@ -113,7 +111,10 @@ static int32_t poll(ec_string cursor) {
 	if (!code) code = ec_poll_again(); /* what follows is all there is */
 	for (ec_json_item at = {0}; !code && ec_json_next(names, &at);) {
 		unsigned char *mark = ec_mark();
-		if (!ec_json_string(at.value, &name)) continue;
+		if (!ec_json_string(at.value, &name)) {
+			code = ec_poll_invalidate(EC_S(""));
+			continue;
+		}
 		code = read(name, (ec_string){0, 0}, &record, &version);
 		if (!code) code = ec_poll_upsert(&record);
 		else if (code == EC_NOT_FOUND) code = 0;

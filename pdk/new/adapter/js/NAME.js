@@ -14,7 +14,7 @@ export async function lookup(name) {
 export async function list() {
   const items = await getAll("/services");
   if (!items) throw new Error(`${config.url}/services: not found`);
-  return items.map((item) => item.name);
+  return items.map((item) => item?.name);
 }
 
 /**

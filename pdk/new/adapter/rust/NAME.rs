@@ -53,11 +53,9 @@ fn lookup(r: &mut Registry, name: &str, held: Option<&str>) -> Answer {
 fn list(r: &mut Registry, _: Option<&str>) -> Result<Names, Error> {
     let mut answer = get(r, "", None)?;
     let text = body(&mut answer)?;
-    let names = list_of(&answer, &text)?.items().map(|name| name.text().map(String::from)).collect();
-    match names {
-        Some(names) => Ok(Names { names, next: None }),
-        None => Err(answer.error(Code::Invalid, "a list of strings expected")),
-    }
+    // The host leaves out an empty name, and reports it.
+    let names = list_of(&answer, &text)?.items().map(|name| name.text().unwrap_or_default().into()).collect();
+    Ok(Names { names, next: None })
 }
 
 /// Reads everything again.

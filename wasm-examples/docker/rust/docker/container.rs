@@ -38,7 +38,7 @@ pub fn read(o: &Options, item: Value) -> Result<Option<(String, Container)>, Err
     let label = |key: &str| labels.iter().find(|(k, _)| k == key).and_then(|(_, v)| word(*v));
     let counts = state != "created" && label(ONE_OFF).as_deref() != Some("True") && (o.project.is_none() || o.project == label(PROJECT));
     let service = match label(&o.label) {
-        Some(service) if counts && is_name(&service) => service,
+        Some(service) if counts => service,
         _ => return Ok(None),
     };
     // The other names are those of links, as in /app/db.
@@ -71,11 +71,6 @@ pub fn read(o: &Options, item: Value) -> Result<Option<(String, Container)>, Err
 /// The engine reads an id in a filter as a regular expression, so nothing else may pass.
 pub fn id(v: Value) -> Option<String> {
     word(v).filter(|id| id.len() <= 64 && id.bytes().all(|c| c.is_ascii_alphanumeric()))
-}
-
-/// The host ends a list or a watch that has a name which it does not take.
-fn is_name(name: &str) -> bool {
-    name.len() <= 512 && !name.chars().any(char::is_control) && name.split('/').all(|segment| !["", ".", ".."].contains(&segment))
 }
 
 /// Before API 1.52, the list has the result of a health check only in its words for people.

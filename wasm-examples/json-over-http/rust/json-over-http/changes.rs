@@ -33,7 +33,7 @@ pub fn poll(o: &Options, seen: &mut Option<Seen>, poll: &mut Poll) -> Result<u32
     };
     let pages = services::pages(o, &list, text)?;
     let documents = services::parse(&pages, &list)?;
-    let all = services::all(o, &documents).map_err(|e| e.of(&list))?;
+    let all = services::all(o, &documents, true).map_err(|e| e.of(&list))?;
     // A registry that has restarted may list nothing, and the host believes a deletion at once.
     let before = before.filter(|s| s.names.is_empty() || !all.is_empty());
     if before.is_none() && poll.cursor().is_some() {
@@ -62,9 +62,10 @@ fn changed(
         let raw: Vec<&str> = parts.iter().map(|p| p.raw()).collect();
         let hash = word::hash(&raw);
         if old.get(&*name) != Some(&hash) {
-            // One that cannot be read ends the watch: it must not pass for gone.
-            match (Service { name: &name, parts }).record(o).map_err(|e| e.of(word::short(&name)))? {
-                Some(record) => poll.upsert(&name, record)?,
+            // The host counts each item whose name is unusable.
+            let times = if word::is_name(name.strip_prefix('/').unwrap_or(&name)) { 1 } else { parts.len() };
+            match (Service { name: &name, parts }).record(o).unwrap_or_else(|e| Some(format!("!{}", e))) {
+                Some(record) => (0..times).try_for_each(|_| poll.upsert(&name, &record))?,
                 None => continue,
             }
         }

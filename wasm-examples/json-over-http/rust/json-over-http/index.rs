@@ -39,15 +39,16 @@ impl Index {
 }
 
 fn items(o: &Options, pages: &[String], wanted: impl Fn(&str) -> bool) -> Result<Vec<Item>, Error> {
-    let mut items = Vec::new();
+    let (mut items, mut named) = (Vec::new(), services::Named::default());
     for (page, text) in pages.iter().enumerate() {
-        services::each(o, &[json::parse(text)?], |name, item| {
+        services::each(o, &[json::parse(text)?], &mut named, |name, item| {
             if wanted(&name) {
                 let start = item.raw().as_ptr() as usize - text.as_ptr() as usize;
                 items.push(Item { name: name.into(), page, at: start..start + item.raw().len() });
             }
         })?;
     }
+    named.check()?;
     Ok(items)
 }
 

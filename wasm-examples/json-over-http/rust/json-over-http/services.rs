@@ -86,8 +86,8 @@ fn instances(part: Value, o: &Options, mut each: impl FnMut(&str, Value) -> Resu
     }
 }
 
-/// Calls with the name of each item of the lists, and the item.
-pub fn each<'a>(o: &Options, pages: &[Value<'a>], mut call: impl FnMut(Cow<'a, str>, Value<'a>)) -> Result<(), Error> {
+/// Calls with the name of each item of the lists, and the item. The name is empty if the item has none.
+pub fn each<'a>(o: &Options, pages: &[Value<'a>], named: &mut Named, mut call: impl FnMut(Cow<'a, str>, Value<'a>)) -> Result<(), Error> {
     for page in pages {
         let at = page.at(&o.items);
         let list = match at {
@@ -100,39 +100,51 @@ pub fn each<'a>(o: &Options, pages: &[Value<'a>], mut call: impl FnMut(Cow<'a, s
             let (pointer, said) = match (&o.item_name, key) {
                 (Some(pointer), _) => (pointer.as_str(), item.at(pointer)),
                 (None, Some(key)) => {
+                    named.note(&key, || format!("items: a name expected, found {:?}", short(&key)));
                     call(key, item);
                     continue;
                 }
                 (None, None) if item.kind() == Kind::Text => ("", Some(item)),
                 (None, None) => ("/name", item.get("name")),
             };
-            match said.map(word::text) {
-                Some(Ok(name)) if !name.is_empty() => call(name, item),
-                _ => {
-                    return failed(Code::Invalid, format!("items[{}]: item_name ({}): a name expected, found {}", i, pointer, found(said)))
-                }
-            }
+            let name = said.and_then(|v| word::text(v).ok()).unwrap_or_default();
+            named.note(&name, || format!("items[{}]: item_name ({}): a name expected, found {}", i, pointer, found(said)));
+            call(name, item);
         }
     }
     Ok(())
 }
 
-/// All services. What cannot be a name is left out: nobody can ask for it.
-pub fn all<'a>(o: &Options, pages: &[Value<'a>]) -> Result<BTreeMap<Cow<'a, str>, Vec<Value<'a>>>, Error> {
-    let mut all = BTreeMap::<_, Vec<_>>::new();
-    let (mut odd, mut first) = (0, String::new());
-    each(o, pages, |name, item| {
-        if is_name(&name) {
-            all.entry(name).or_default().push(item);
-            return;
+/// Whether the items of a list have usable names.
+#[derive(Default)]
+pub struct Named {
+    any: bool,
+    first: Option<String>, // why the first item has none
+}
+
+impl Named {
+    fn note(&mut self, name: &str, why: impl FnOnce() -> String) {
+        self.any = self.any || is_name(name);
+        if !self.any && self.first.is_none() {
+            self.first = Some(why());
         }
-        if odd == 0 {
-            first = format!("{:?}", short(&name));
+    }
+
+    /// Fails if there are items and none has a name, which must not pass for an empty registry.
+    pub fn check(self) -> Result<(), Error> {
+        match self.first {
+            Some(why) if !self.any => failed(Code::Invalid, why),
+            _ => Ok(()),
         }
-        odd += 1;
-    })?;
-    if odd > 0 {
-        log(Level::Warn, &format!("{} names of the list cannot be names and are left out, first {}", odd, first));
+    }
+}
+
+/// All services of some pages, which may be the whole list. The host leaves out and counts unusable names.
+pub fn all<'a>(o: &Options, pages: &[Value<'a>], whole: bool) -> Result<BTreeMap<Cow<'a, str>, Vec<Value<'a>>>, Error> {
+    let (mut all, mut named) = (BTreeMap::<_, Vec<_>>::new(), Named::default());
+    each(o, pages, &mut named, |name, item| all.entry(name).or_default().push(item))?;
+    if whole {
+        named.check()?;
     }
     Ok(all)
 }

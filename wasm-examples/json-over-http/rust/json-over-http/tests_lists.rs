@@ -11,8 +11,8 @@ fn lists() {
         list(&mut r, None).map(|n| n.names.join(" ")).map_err(|e| e.text)
     };
     let of = |more: &str| format!(r#"{{"url": "http://r.test", "list": "{{url}}/services"{}}}"#, more);
-    assert_eq!(names(&of(""), r#"["b", "a", "b", "", "x"]"#).unwrap_err(), "http://r.test/services: items[3]: item_name (): a name expected, found \"\"");
-    assert_eq!(names(&of(""), r#"["b", "a", "b", "a//b", ".."]"#).unwrap(), "a b");
+    assert_eq!(names(&of(""), r#"["b", "a", "b", "", "x"]"#).unwrap(), " a b x");
+    assert_eq!(names(&of(""), r#"["b", "a", "b", "a//b", ".."]"#).unwrap(), ".. a a//b b");
     assert_eq!(names(&of(""), r#"{"b": 1, "a": []}"#).unwrap(), "a b");
     assert_eq!(names(&of(""), r#"[{"name": "b"}]"#).unwrap(), "b");
     assert_eq!(names(&of(r#", "items": "/d", "item_name": "/s/n""#), r#"{"d": [{"s": {"n": "b"}}, {"s": {"n": 7}}]}"#).unwrap(), "7 b");
@@ -104,8 +104,8 @@ fn polls() {
     assert_eq!(host.poll(&mut r, poll, None).unwrap().0, [upsert("a", "h3")], "a new watch gets all");
 
     answer(r#"[{"name": "a", "instances": [{}]}, {"name": "b", "instances": [{"address": "h2"}]}]"#);
-    let e = host.poll(&mut r, poll, second.as_deref()).unwrap_err();
-    assert!(e.text.contains("a: instances[0].address (/address): nothing is there"), "{}", e);
+    let (told, _, _) = host.poll(&mut r, poll, second.as_deref()).unwrap();
+    assert_eq!(told, [Told::Upsert("a".into(), "!instances[0].address (/address): nothing is there".into()), upsert("b", "h2")]);
     host.exchange(all().status(500));
     assert_eq!(host.poll(&mut r, poll, second.as_deref()).unwrap_err().code, Code::Unavailable);
     assert_eq!(host.poll(&mut with(LOOKUP).1, poll, None).unwrap_err().code, Code::Unsupported);
