@@ -38,7 +38,7 @@ func (c *Cache) Registries() []registry.RegistryStatus {
 		s := registry.RegistryStatus{Name: u.Name, Type: u.Type, Kind: u.Kind, Breaker: r.Breaker,
 			Services: int(max(c.mem.count(u.Name).Load(), 0)), Calls: r.Calls, Failures: r.Failures}
 		u.describeWarm(&s, now)
-		leftOut, shown := u.flaws.status()
+		leftOut, shown := u.leftOut()
 		s.LeftOut, s.Flaws = leftOut, registry.JoinLines(shown)
 		h := c.judge(u, r.Source)
 		s.State, s.LastError = h.State, h.LastError

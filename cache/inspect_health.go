@@ -30,7 +30,7 @@ func (c *core) judge(u *upstream, s fault.Source) fault.Health {
 	if err := u.crowded(); err != nil {
 		s.Crowded = err.Error()
 	}
-	if n, shown := u.flaws.status(); n > 0 {
+	if n, shown := u.leftOut(); n > 0 {
 		s.LeftOut, s.FirstFlaw = n, shown[0]
 	}
 	return s.Health()

@@ -218,15 +218,17 @@ func (u *upstream) localName(asked string) (name string, ok bool) {
 // localNames converts the names in a registry's list to those of lookups. It
 // leaves out those that cannot be names, and notes the first of them as a flaw.
 func (u *upstream) localNames(asked []string) []string {
-	names, odd := make([]string, 0, len(asked)), ""
+	names, odd, first := make([]string, 0, len(asked)), 0, ""
 	for _, a := range asked {
 		if n, ok := u.localName(a); ok {
 			names = append(names, strings.Clone(n))
-		} else if odd == "" && u.checkName(a) != nil {
-			odd = fmt.Sprintf("%q cannot be a name: %v; the option ask may take off what it begins with", a, u.checkName(a))
+		} else if err := u.checkName(a); err != nil {
+			if odd++; odd == 1 {
+				first = fmt.Sprintf("%.100q cannot be a name: %v; the option ask may take off what it begins with", a, err)
+			}
 		}
 	}
-	u.flaws.note(ofNames, health.Clip(odd))
+	u.flaws.noteOddNames(odd, first)
 	return names
 }
 

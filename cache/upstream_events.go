@@ -126,6 +126,7 @@ func (ws *watches) endList(w *watch, r reply, asOf registry.Position, deliberate
 			ws.storeDelete(w.name, deliberate, r, asOf)
 		}
 	default:
+		u.flaws.forgetUnlisted(seen)
 		for e := range ws.mem.all() {
 			if _, ok := seen[e.key.Name]; !ok && e.key.Registry == u.Name && e.rec != nil {
 				ws.storeDelete(e.key.Name, deliberate, r, asOf)

@@ -32,13 +32,15 @@ type flaw struct {
 	unreached bool // the server of the name was not reached
 	passing   bool // only a lookup would notice the end of the failure: it ends by itself, or another node watches the name
 	wrong     string
+	more      int           // for how many further names it stands
 	noted     time.Duration // cache time at which it was last seen
 }
 
 // These stand in place of a name, for flaws that concern none.
 const (
-	ofList  = "(the list of names)"
-	ofNames = "(names in the list)"
+	ofList    = "(the list of names)"
+	ofNames   = "(names in the list)"
+	ofRecords = "(records)"
 )
 
 const (
@@ -124,6 +126,27 @@ func (f *flaws) forgetAbsent(absent func(name string) bool) {
 	f.any.Store(len(f.byName) > 0)
 }
 
+// forgetUnlisted drops the flaws of the names that a watch's whole state lacks. A name that
+// could never be read has no entry, whose deletion would do that.
+func (f *flaws) forgetUnlisted(listed map[string]report) {
+	for _, name := range f.notedBefore(forever) {
+		if _, ok := listed[name]; !ok && name != ofList && name != ofNames {
+			f.forget(name)
+		}
+	}
+}
+
+// noteOddNames sets how many entries of the registry's list cannot be names, and why the first cannot.
+func (f *flaws) noteOddNames(n int, first string) {
+	f.note(ofNames, health.Clip(first))
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if known, ok := f.byName[ofNames]; ok {
+		known.more = max(n-1, 0)
+		f.byName[ofNames] = known
+	}
+}
+
 // noteReply sets the flaws of a name after a fetch. foreign says that another node owns it.
 func (f *flaws) noteReply(name string, r *reply, foreign bool) {
 	switch {
@@ -179,7 +202,30 @@ func (f *flaws) status() (names int, shown []string) {
 	f.any.Store(len(f.byName) > 0)
 	for name, known := range f.byName {
 		shown = append(shown, name+": "+known.wrong)
+		names += 1 + known.more
 	}
 	slices.Sort(shown)
-	return len(shown), shown[:min(len(shown), shownFlaws)]
+	return names, shown[:min(len(shown), shownFlaws)]
+}
+
+// An omitter is a source that leaves out records which no lookup would report, such as those
+// without a name. LeftOut counts them as of its last answer, and makes no call.
+type omitter interface {
+	LeftOut() (records int, first error)
+}
+
+// leftOut is like [flaws.status], but includes what the source leaves out.
+func (u *upstream) leftOut() (n int, shown []string) {
+	list := u.list.newest.Load()
+	if list != nil && list.copy != nil && u.watchOf(allNames) == nil {
+		u.flaws.forget(ofNames) // a peer reads the list, so only that peer would see it mended
+		return u.flaws.status()
+	}
+	n, shown = u.flaws.status()
+	if source, ok := u.Source.(omitter); ok {
+		if records, first := source.LeftOut(); first != nil {
+			n, shown = n+records, slices.Insert(shown, 0, ofRecords+": "+health.Clip(first.Error()))
+		}
+	}
+	return n, shown[:min(len(shown), shownFlaws)]
 }

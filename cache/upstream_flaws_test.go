@@ -454,3 +454,62 @@ func TestAFlawEndsWithANameThatVanishesBetweenTwoWatches(t *testing.T) {
 		}
 	})
 }
+
+// An untidy is a registry with unusable names, an unreadable record and two nameless ones, until it is mended.
+type untidy struct {
+	registry.SourceFunc
+	mended context.Context
+}
+
+func (untidy) Can() registry.Capabilities {
+	return registry.Capabilities{List: true, WatchList: true, Watch: true, WatchAll: true}
+}
+
+func (u untidy) LeftOut() (int, error) {
+	if u.mended.Err() != nil {
+		return 0, nil
+	}
+	return 2, errors.New("no name")
+}
+
+func (u untidy) List(context.Context) ([]string, error) {
+	if u.mended.Err() != nil {
+		return []string{"web"}, nil
+	}
+	return []string{"web", "a//b", "\x1b", ""}, nil
+}
+
+func (u untidy) WatchList(ctx context.Context, emit func([]string)) error {
+	for _, until := range []context.Context{u.mended, ctx} {
+		names, _ := u.List(ctx)
+		emit(names)
+		<-until.Done()
+	}
+	return ctx.Err()
+}
+
+func (u untidy) Watch(ctx context.Context, _ registry.Revision, _ []string, emit func(registry.Event)) error {
+	emit(registry.Event{Kind: registry.EventUnreadable, Name: "db", Err: errors.New("too large")})
+	for _, until := range []context.Context{u.mended, ctx} {
+		emit(registry.Event{Kind: registry.EventSynced})
+		<-until.Done()
+	}
+	return ctx.Err()
+}
+
+func TestEachBadRecordCountsUntilItIsGone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		mended, mend := context.WithCancel(t.Context())
+		c := open(t, nil, cache.Registry{Name: "r", Type: "func", Kind: registry.KindService, Source: untidy{sickly(nil), mended}, Timeout: time.Second, Watch: true})
+		_, _ = c.Lookup(t.Context(), query("web")) // it only starts the watch
+		synctest.Wait()
+		if s := c.Registries()[0]; s.LeftOut != 6 || s.State != "degraded" || s.Flaws.List()[0] != "(records): no name" {
+			t.Errorf("status %+v", s)
+		}
+		mend()
+		synctest.Wait()
+		if s := c.Registries()[0]; s.LeftOut != 0 {
+			t.Errorf("mended: %+v", s)
+		}
+	})
+}
