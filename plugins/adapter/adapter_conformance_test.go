@@ -12,6 +12,7 @@ import (
 func TestAdapterConforms(t *testing.T) {
 	const poll = 100 * time.Millisecond
 	registrytest.Run(t, registrytest.Harness{
+		AnyName:    true,
 		Concurrent: true,
 		Alive:      2 * poll,
 		Open: func(t testing.TB) registrytest.Upstream {

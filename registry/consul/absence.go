@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/model/fault"
+	"github.com/edgecache/edgecache/internal/model/omitted"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -106,6 +107,13 @@ type listing struct {
 	came   time.Time           // when the answer came
 	leader bool                // the leader has answered
 	hides  bool                // ACLs hide names from the token
+	odd    omitted.Set         // the services whose names are unusable
+}
+
+// LeftOut returns how many services of the last list have an unusable name, and the first reason.
+func (s *Source) LeftOut() (services int, first error) {
+	l := cmp.Or(s.listing.Load(), &listing{})
+	return l.odd.Len(), l.odd.First()
 }
 
 // Restricted implements [registry.RestrictedLister]. Consul says so from version
@@ -166,9 +174,16 @@ func (s *Source) list(ctx context.Context, a *answer, began time.Time) (*listing
 	case len(o.NodeMeta) == 0 && o.Namespace == "" && o.Partition == "":
 		return nil, s.unreadable(errNothing)
 	}
-	names = slices.DeleteFunc(names, func(n string) bool { return registry.CheckName(n) != nil })
 	slices.Sort(names)
-	l := &listing{a.rev, names, tags, began, time.Now(), registry.IsReadThrough(ctx), a.filtered}
+	var odd omitted.Set
+	names = slices.DeleteFunc(names, func(name string) bool {
+		err := registry.CheckName(name)
+		if err != nil {
+			odd.Add(name, fmt.Errorf("service %.100q: %w", name, err))
+		}
+		return err != nil
+	})
+	l := &listing{a.rev, names, tags, began, time.Now(), registry.IsReadThrough(ctx), a.filtered, odd}
 	s.listing.Store(l)
 	s.mu.Lock()
 	defer s.mu.Unlock()

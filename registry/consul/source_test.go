@@ -80,7 +80,7 @@ func (m memory) put(name string, list ...registry.Instance) {
 func TestConformsOverServerInMemory(t *testing.T) {
 	for _, documents := range []bool{false, true} {
 		t.Run(fmt.Sprintf("documents=%t", documents), func(t *testing.T) {
-			registrytest.Run(t, registrytest.Harness{Concurrent: true, Alive: time.Second, Open: func(t testing.TB) registrytest.Upstream {
+			registrytest.Run(t, registrytest.Harness{AnyName: true, Concurrent: true, Alive: time.Second, Open: func(t testing.TB) registrytest.Upstream {
 				return openMemory(t, documents)
 			}})
 		})

@@ -214,6 +214,7 @@ func TestSourceConforms(t *testing.T) {
 	} {
 		t.Run(form.name, func(t *testing.T) {
 			registrytest.Run(t, registrytest.Harness{
+				AnyName:    true,
 				Concurrent: true,
 				Open:       func(t testing.TB) registrytest.Upstream { return open(t, form.format, form.write) },
 				Alive:      20 * time.Millisecond, OwnIDs: form.ownIDs,

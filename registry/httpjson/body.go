@@ -28,12 +28,20 @@ func checkJSON(body []byte, mediaType string) (json.RawMessage, error) {
 	return body, nil
 }
 
+// checkList is like checkJSON, but takes strings that are not UTF-8, which cost only their items.
+func checkList(resp *fetch.Response) (json.RawMessage, error) {
+	if json.Valid(resp.Body) {
+		return resp.Body, nil
+	}
+	return checkJSON(resp.Body, resp.MediaType)
+}
+
 // A notJSON is the error of [isJSON].
 type notJSON struct{ error }
 
 // isJSON returns an error unless the body of an answer is JSON.
 func isJSON(resp *fetch.Response) error {
-	if _, err := checkJSON(resp.Body, resp.MediaType); err != nil {
+	if _, err := checkList(resp); err != nil {
 		return notJSON{err}
 	}
 	return nil

@@ -61,6 +61,31 @@ func TestShapesOfLists(t *testing.T) {
 	}
 }
 
+func TestBadItemsCostOnlyThemselves(t *testing.T) {
+	address := answering(t, map[string]string{
+		"/list": `{"all":[null,{"name":7}],"next":"/more"}`,
+		"/more": "{\"all\":[{\"name\":\"b\xfcro\"},{\"name\":\"db\",\"tags\":[\"\xfc\"]},{\"name\":\"web\"}]}",
+	})
+	s := open(t, httpjson.Options{Address: registry.Strings{address, address + "/"}, List: "/list", Items: "/all", Next: "/next"})
+	got := names(t, s)
+	if n, first := s.LeftOut(); got != "db web" || n != 3 {
+		t.Errorf("%q; %d left out: %v", got, n, first)
+	}
+	if _, err := s.Lookup(t.Context(), "db", nil); err == nil || !strings.Contains(err.Error(), "not UTF-8") {
+		t.Errorf("db: %v", err)
+	}
+}
+
+func TestAListThatLosesAllUsableNamesFails(t *testing.T) {
+	answers := map[string]string{"/list": `["web"]`}
+	s := open(t, httpjson.Options{Address: registry.Strings{answering(t, answers)}, List: "/list"})
+	names(t, s)
+	answers["/list"] = `["app://web"]`
+	if got, err := s.List(t.Context()); err == nil || !strings.Contains(err.Error(), "no item has a usable name") {
+		t.Errorf("%q, %v", got, err)
+	}
+}
+
 func TestBadListsSayWhere(t *testing.T) {
 	for _, row := range []struct {
 		body, want string

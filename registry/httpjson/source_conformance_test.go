@@ -40,6 +40,7 @@ func TestConformance(t *testing.T) {
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			registrytest.Run(t, registrytest.Harness{
+				AnyName:    true,
 				Concurrent: true,
 				OwnIDs:     row.ownIDs, Alive: row.alive,
 				Open: func(t testing.TB) registrytest.Upstream {

@@ -27,7 +27,8 @@ type answer struct {
 	next     string // cursor of the next page; "" after the last
 	body     []byte
 	proof
-	broken []error // why entries of the list were left out
+	broken      []error  // why entries of the list were left out
+	brokenNames []string // the name in each of these, or ""
 }
 
 // A proof says how new an answer, or the copy, is.
@@ -114,6 +115,7 @@ func parse(body []byte) (*answer, error) {
 		e, err := serverjson.Parse(raw)
 		if err != nil {
 			a.broken = append(a.broken, fmt.Errorf("servers[%d]: %w", i, err))
+			a.brokenNames = append(a.brokenNames, nameIn(raw))
 			continue
 		}
 		a.elements = append(a.elements, e)

@@ -193,9 +193,21 @@ func TestABrokenEntryCostsItselfAlone(t *testing.T) {
 	s.SetFault(func(w http.ResponseWriter, _ *http.Request, _ http.Handler) {
 		fmt.Fprint(w, `{"servers": [{"server": {"name": "a.b/x", "version": "1"}}, 7, {"server": {"name": "a.b/y"}}, {"server": {"name": "a.b/z", "version": "1"}}]}`)
 	})
-	if names, err := open(t, s.URL(), "", nil).List(t.Context()); err != nil || !slices.Equal(names, []string{"a.b/x", "a.b/z"}) {
+	source := open(t, s.URL(), "", nil)
+	if names, err := source.List(t.Context()); err != nil || !slices.Equal(names, []string{"a.b/x", "a.b/z"}) {
 		t.Errorf("%q, %v; want the two that can be read", names, err)
 	}
+	if n, first := source.LeftOut(); n != 2 {
+		t.Errorf("%d are left out, want 2: %v", n, first)
+	}
+	s.SetFault(func(w http.ResponseWriter, _ *http.Request, _ http.Handler) {
+		fmt.Fprint(w, `{"servers": [{"server": {"name": "a.b/y", "version": "1"}}]}`)
+	})
+	follow(t, source)
+	testkit.Until(t, "the mended entry no longer counts", func() bool {
+		n, _ := source.LeftOut()
+		return n < 2
+	})
 }
 
 func TestTheOlderAPIWillDo(t *testing.T) {

@@ -40,11 +40,12 @@ import (
 // A Source answers lookups from the copy of one registry. It is safe for
 // concurrent use.
 type Source struct {
-	o       Options
-	client  *fetch.Client
-	servers *servers
-	state   *state
-	told    told
+	o         Options
+	client    *fetch.Client
+	servers   *servers
+	state     *state
+	told      told
+	omissions omissions
 
 	api atomic.Pointer[string] // the version of the API that the registry has; nil: not known yet
 

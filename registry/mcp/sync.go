@@ -164,6 +164,7 @@ func (s *Source) take(n note, a *answer, p proof) error {
 		return s.fail(err)
 	}
 	s.logBroken(a.broken)
+	s.omissions.take(n, a, begins)
 	switch {
 	case changed || n.Kind == kindScan:
 		s.logDisk(s.journal.write(n, a.body))

@@ -25,7 +25,7 @@ import (
 // The suite expects flaws where a remote of an MCP server gives none, so it runs
 // against agents only.
 func TestACatalogOfAgentsConforms(t *testing.T) {
-	registrytest.Run(t, registrytest.Harness{Concurrent: true, OwnIDs: true, Alive: time.Second, Open: openAgents})
+	registrytest.Run(t, registrytest.Harness{AnyName: true, Concurrent: true, OwnIDs: true, Alive: time.Second, Open: openAgents})
 }
 
 // agents are the agents of a Nacos in memory, which answers as version 3.1 does.

@@ -42,7 +42,7 @@ func TestConformsOverEachProtocolAndVersion(t *testing.T) {
 		transport string
 	}{{3, "grpc"}, {2, "auto"}, {3, "http"}, {2, "http"}, {1, "auto"}} {
 		t.Run(fmt.Sprintf("version %d over %s", row.major, row.transport), func(t *testing.T) {
-			registrytest.Run(t, registrytest.Harness{Concurrent: true, OwnIDs: true, Open: func(t testing.TB) registrytest.Upstream {
+			registrytest.Run(t, registrytest.Harness{AnyName: true, Concurrent: true, OwnIDs: true, Open: func(t testing.TB) registrytest.Upstream {
 				s, o := start(t, nacostest.Options{Major: row.major, User: "reader", Password: "secret"})
 				o.Transport, o.Documents = row.transport, true
 				u := upstream(t, s, o)

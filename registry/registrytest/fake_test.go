@@ -39,7 +39,8 @@ func fakeUpstream(f *registrytest.Fake) registrytest.Upstream {
 
 func TestFakeConforms(t *testing.T) {
 	registrytest.Run(t, registrytest.Harness{
-		Alive: 20 * time.Millisecond,
+		AnyName: true,
+		Alive:   20 * time.Millisecond,
 		Open: func(testing.TB) registrytest.Upstream {
 			f := registrytest.NewFake("fake")
 			f.Alive = 20 * time.Millisecond

@@ -1,7 +1,9 @@
 package registrytest
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/edgecache/edgecache/registry"
 )
@@ -70,4 +72,40 @@ func checkOddService(c *checker) {
 	if f != nil {
 		f.has("db", instance(4, 5433))
 	}
+}
+
+func needsAnyName(c *checker) string {
+	return need(c.h.AnyName, "the upstream takes only usable names")
+}
+
+// checkOddName puts a service whose name no client can ask for. Lookups, lists and watches of
+// the others must go on, and the engine must be able to report it.
+func checkOddName(c *checker) {
+	const name = "odd//name"
+	c.put("web", instance(1, 8001))
+	c.u.Put(name, instance(2, 80))
+	c.put("db", instance(3, 5432))
+	if c.u.Source.Can().List {
+		var names []string
+		var err error
+		c.eventually("list of db and web that reports the odd name", func() bool {
+			names, err = c.list()
+			reported := slices.Contains(names, name) || errors.Is(err, registry.ErrIncomplete) || c.leftOut() == 1
+			return reported && slices.Contains(names, "db") && slices.Contains(names, "web")
+		}, func() string { return fmt.Sprintf("%q, %v", names, err) })
+	}
+	if c.u.Source.Can().Watch {
+		f := c.follow("web")
+		defer f.close()
+		f.has("web", instance(1, 8001))
+		c.put("web", instance(1, 8002))
+		f.has("web", instance(1, 8002))
+	}
+}
+
+func (c *checker) leftOut() (records int) {
+	if s, ok := c.u.Source.(interface{ LeftOut() (int, error) }); ok {
+		records, _ = s.LeftOut()
+	}
+	return records
 }

@@ -34,6 +34,9 @@ type Harness struct {
 	// instance. An instance that nobody can connect to is then no flaw, and the
 	// suite skips the subtests that expect one.
 	Documents bool
+	// AnyName says that the upstream takes names which [registry.CheckName] refuses.
+	// Without it, the suite skips the subtest that puts such a name.
+	AnyName bool
 	// Concurrent runs all subtests at the same time, which is much faster if they
 	// mostly wait. Open must then be safe for concurrent use, and its upstreams
 	// must share nothing.
@@ -147,6 +150,7 @@ var suite = []spec{
 	{"older answer does not look newer", needsRewind, checkRewindLookup},
 	{"an odd instance costs itself alone", needsInstances, checkOddInstance},
 	{"an odd service costs itself alone", needsInstances, checkOddService},
+	{"an odd name costs itself alone", needsAnyName, checkOddName},
 	{"list is complete", needsList, checkList},
 	{"list fails in an outage", all(needsList, needsBreak), checkListOutage},
 	{"list fails on garbage", all(needsList, needsGarble), checkListGarbage},

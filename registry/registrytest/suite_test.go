@@ -84,6 +84,7 @@ func failures(t *testing.T, only string, wrong func(s *source, u *registrytest.U
 		deadline = testkit.Patience
 	}
 	return registrytest.Failures(t, registrytest.Harness{
+		AnyName:  true,
 		Deadline: deadline, Alive: 10 * time.Millisecond,
 		Open: func(testing.TB) registrytest.Upstream {
 			s := &source{Fake: registrytest.NewFake("fake"), testEnded: t.Context().Done()}

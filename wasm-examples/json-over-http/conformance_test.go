@@ -48,7 +48,7 @@ func (l *list) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
 
 func TestConformsWithOnlyAList(t *testing.T) {
 	compiled := filepath.Join(t.TempDir(), "compiled")
-	registrytest.Run(t, registrytest.Harness{Open: func(t testing.TB) registrytest.Upstream {
+	registrytest.Run(t, registrytest.Harness{AnyName: true, Open: func(t testing.TB) registrytest.Upstream {
 		host, err := plugins.NewHost(nil, plugins.HostOptions{Dir: compiled})
 		if err != nil {
 			t.Fatal(err)
@@ -83,3 +83,5 @@ type unpolled struct {
 }
 
 func (unpolled) Can() registry.Capabilities { return registry.Capabilities{List: true} }
+
+func (u unpolled) LeftOut() (int, error) { return u.Source.(*adapter.Adapter).LeftOut() }
