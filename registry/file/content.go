@@ -53,6 +53,10 @@ func readContent(f found, o *Options, before *content) *content {
 		c.nameGroups(o.Service)
 		c.names = c.parsed.services()
 	}
+	lostAll := before != nil && len(before.names) > 0 && len(c.names) == 0
+	if flaw := c.firstFlaw(); lostAll && flaw != nil { // a changed format must not pass for a removal
+		return before.failed(f, fmt.Errorf("%s: %w; no record has a usable name", f.path, flaw))
+	}
 	switch {
 	case before == nil || !before.read || before.info == nil || !os.SameFile(before.info, f.info):
 	case same(before.found, f): // the file has not changed, and was read again only to be sure
@@ -116,4 +120,15 @@ func (p *parsed) services() []string {
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
+}
+
+// firstFlaw returns why a service or a group of a file is left out, or nil if none is.
+func (p *parsed) firstFlaw() error {
+	switch {
+	case len(p.unread) > 0:
+		return p.unread[0].Err
+	case len(p.flaws) > 0:
+		return p.flaws[0].Err
+	}
+	return nil
 }

@@ -22,10 +22,11 @@ type snapshot struct {
 	names   []string         // names of both, sorted
 	unknown error            // set if a file could never be read; any name may be in it
 	flaws   []registry.Flaw  // of all files
-	other   error            // the flaws that belong to no single service
+	other   error            // the errors of broken files that have had no service
 	until   time.Time        // from then on the snapshot must be made again, even if no file changes; zero: never
 
 	unknowns, others []error // what unknown and other are made of
+	nameless         []error // of the records that are left out, and have no usable name
 }
 
 // mostJoined is how many errors an error lists, because each lookup may repeat it.
@@ -96,7 +97,7 @@ func combine(contents []*content, documents bool) *snapshot {
 func (s *snapshot) doubt(name string, err error) {
 	s.flaws = append(s.flaws, registry.Flaw{Err: err})
 	if name == "" {
-		s.others = append(s.others, err)
+		s.nameless = append(s.nameless, err)
 	} else if s.unread[name] == nil {
 		s.unread[name] = err
 	}

@@ -184,6 +184,15 @@ func (s *Source) List(ctx context.Context) ([]string, error) {
 	return slices.Clone(snap.names), nil
 }
 
+// LeftOut returns how many records of the files have no usable name, and the first reason.
+func (s *Source) LeftOut() (records int, first error) {
+	st := s.state.Load()
+	if st == nil || st.snapshot == nil || len(st.snapshot.nameless) == 0 {
+		return 0, nil
+	}
+	return len(st.snapshot.nameless), st.snapshot.nameless[0]
+}
+
 func (s *Source) traced(ctx context.Context, name string) (*snapshot, error) {
 	ctx, end := s.o.Trace.Start(ctx, "upstream", registry.Key{Registry: s.o.Name, Name: name})
 	var st *state

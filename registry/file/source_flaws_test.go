@@ -228,3 +228,18 @@ func (p *ports) tells(t *testing.T, service string, times int) {
 		return told >= times
 	})
 }
+
+func TestAFileWhoseRecordsLoseTheirNamesRemovesNothing(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "a.yaml")
+	write(t, path, web(1))
+	s := source(t, path)
+	watch(t, s).until(t, "web:1")
+	replace(t, path, []byte("services: [{title: web}]"))
+	testkit.Eventually(t, "web", func() error {
+		if _, err := s.Lookup(t.Context(), "web", nil); err == nil || !strings.Contains(err.Error(), "no record has a usable name") {
+			return fmt.Errorf("%v, want a failure", err)
+		}
+		return nil
+	})
+}
