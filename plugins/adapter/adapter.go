@@ -120,11 +120,15 @@ func (a *Adapter) Can() registry.Capabilities {
 // check beside them.
 func (a *Adapter) Polls() bool { return true }
 
+// OnlyPolls tells the cache that the module has no lookup. Lookups and lists then read what the
+// last poll has brought, or wait for the next one, which the adapter itself times.
+func (a *Adapter) OnlyPolls() bool { return a.current.Load().onlyPolls() }
+
 // ListsByWatch tells the cache that the list is the state of the watch, so that it costs
 // nothing while this node runs the watch.
 func (a *Adapter) ListsByWatch() bool {
 	g := a.current.Load()
-	return !g.offers[guest.ExportList] && g.watches()
+	return g.onlyPolls() || !g.offers[guest.ExportList] && g.watches()
 }
 
 // Pause tells the cache how long the watch of a working registry may be silent. A poll may

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/model/omitted"
 	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/plugins/internal/calls"
@@ -47,6 +48,7 @@ func (c *call) noteRequest(sent time.Time, e *exchange, err error) {
 		header = e.answer.Header
 	}
 	c.answered, c.heard = true, time.Now()
+	c.pulse.beat()
 	evidence := fetch.EvidenceOf(header, sent)
 	switch {
 	case c.polls:
@@ -58,6 +60,7 @@ func (c *call) noteRequest(sent time.Time, e *exchange, err error) {
 
 // noteAnswer notes that a query has been answered which was sent at the given time.
 func (c *call) noteAnswer(sent time.Time) {
+	c.pulse.beat()
 	c.answered, c.heard = true, time.Now()
 	c.asSent, c.asCame = c.asSent.And(registry.Evidence{Asked: sent}), c.asCame.And(registry.Evidence{Asked: sent})
 }
@@ -101,6 +104,7 @@ func (c *call) noteSockets(i *instance) {
 
 // nextRound begins the next round of a watch.
 func (c *call) nextRound() {
+	c.nameless, c.namelessGone = omitted.Set{}, nil
 	c.deliberate, c.status, c.page, c.denied, c.throttled, c.Trouble = false, 0, false, false, 0, nil
 	c.answered, c.outage, c.broken, c.asSent, c.asCame = false, nil, nil, registry.Evidence{}, registry.Evidence{}
 }

@@ -92,7 +92,8 @@ type comparing struct {
 	held          guest.Held
 	unanswered    int
 	answers       []answered
-	whole         bool // records with the same instances are compared too
+	outdated      time.Time // no earlier poll may answer
+	whole         bool      // records with the same instances are compared too
 }
 
 // An answered is a name that was compared. Whether it is lost is known only at the end,
@@ -117,9 +118,9 @@ func (o *Options) candidate(m *guest.Module) guest.Candidate {
 func (t *comparing) compareAll(ctx context.Context) {
 	records := t.held.Sample(guest.TrialNames, func(k registry.Key) bool { return k.Registry == t.Name })
 	began := time.Now()
-	t.running.current.Load().outdate()
+	t.outdate()
 	for _, rec := range records {
-		if !t.compare(ctx, rec) || time.Since(began) > guest.TrialTime {
+		if !t.compare(ctx, rec) || time.Since(began) > min(t.next.limit(guest.TrialTime), pollTime) {
 			break
 		}
 	}
@@ -131,6 +132,12 @@ func (t *comparing) compareAll(ctx context.Context) {
 		t.MeasureOne("names", a.Change == guest.ChangeVanishes || a.Change == guest.ChangeUnreached, a.Difference)
 		t.Measure(registry.PluginLoss{What: "instances", Lost: a.had - a.has, Of: a.had}, a.Difference)
 	}
+}
+
+// outdate keeps further answers from sharing what has been downloaded so far.
+func (t *comparing) outdate() {
+	t.running.current.Load().outdate()
+	t.outdated = time.Now()
 }
 
 // differ describes two answers, and reports whether they differ.
@@ -181,7 +188,7 @@ func (t *comparing) compare(ctx context.Context, held *registry.Record) (goOn bo
 	}
 	if is.change != guest.ChangeDiffers || is.instances() < was.instances() { // the registry may have changed or recovered between the two calls
 		first := is
-		t.running.current.Load().outdate() // or its older download would make losses of the registry's changes
+		t.outdate() // or its older download would make losses of the registry's changes
 		if is, ok = t.ask(ctx, t.next, held); !ok {
 			return false
 		}
@@ -201,13 +208,16 @@ func (t *comparing) compare(ctx context.Context, held *registry.Record) (goOn bo
 // ask looks up the name of a record, and does not count a failure. It returns false if
 // the trial has ended, or the registry is down.
 func (t *comparing) ask(trial context.Context, a *Adapter, held *registry.Record) (p probed, ok bool) {
-	ctx, end := context.WithTimeout(trial, guest.TrialTime)
+	ctx, end := context.WithTimeout(trial, a.limit(guest.TrialTime))
 	defer end()
 	if ctx, ok = t.held.AwaitTurn(ctx, a.options.Name); !ok {
 		return p, false
 	}
-	ctx, cancel := within(ctx, a.options.Timeout)
+	ctx, cancel := within(ctx, a.limit(a.options.Timeout))
 	defer cancel()
+	if a.OnlyPolls() {
+		ctx = registry.ReadThroughSince(ctx, t.outdated)
+	}
 	ctx, _ = registry.MeterAge(ctx) // so that one download may answer for all names
 	rec, err := a.lookUp(ctx, held.Key.Name, nil)
 	switch {

@@ -100,7 +100,7 @@ func (a *Adapter) firstSync(ctx context.Context) (census, error) {
 // names, although lookups have found some.
 func (t *comparing) compareNames(trial context.Context, former *Adapter, call string, can bool, take func(*Adapter, context.Context) (census, error)) {
 	ask := func(a *Adapter) (census, error) {
-		ctx, cancel := context.WithTimeout(trial, callTrialTime)
+		ctx, cancel := context.WithTimeout(trial, a.limit(callTrialTime))
 		defer cancel()
 		ctx, ok := t.held.AwaitTurn(ctx, t.Name)
 		if !ok {

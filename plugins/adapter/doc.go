@@ -13,6 +13,8 @@
 // outage.go tells the failures of a registry from those of its adapter, and watch_longpoll.go
 // a quiet registry from one that hangs.
 //
+// A module without a lookup is only polled, see poller.go.
+//
 // stream.go bounds the pace of a guest that streams changes. What a guest's sockets
 // read ahead is decided in plugins/internal/descriptor.
 //

@@ -26,7 +26,8 @@ type generation struct {
 
 	pages   pages
 	watched atomic.Pointer[state]   // of the running watch; nil: none has reported all names
-	whole   *shared.Snapshot[state] // of the polls that lookups and lists make
+	whole   *shared.Snapshot[state] // of the lists of a module that has a lookup, but no list
+	poller  poller
 
 	omissions omissions
 
@@ -72,6 +73,7 @@ func newGeneration(o *Options, m *guest.Module, out *sender, k *keep, logger *sl
 		return nil, err
 	}
 	g = &generation{options: o, out: out, kept: k, whole: shared.NewSnapshot[state](noState)}
+	g.poller.gen = g
 	run := guest.ProgramOptions{Name: o.Name, Config: o.Config, Interpreted: o.interpreted, Calls: hostCalls, Logger: logger, Stats: s, Secrets: out.known}
 	if g.Program, err = guest.NewProgram(m, run); err != nil {
 		return nil, err
@@ -146,6 +148,8 @@ func (g *generation) instantiate() (*instance, error) {
 // watches reports whether the module can follow changes.
 func (g *generation) watches() bool { return g.offers[guest.ExportPoll] || g.offers[guest.ExportWatch] }
 
+func (g *generation) onlyPolls() bool { return !g.offers[guest.ExportLookup] }
+
 // outdate keeps later lookups from sharing what has been downloaded so far.
 func (g *generation) outdate() {
 	g.pages.drop()
@@ -176,6 +180,7 @@ func (g *generation) close() {
 	g.end()
 	g.pool.Close()
 	g.polled.Wait()
+	g.poller.close()
 	g.Free()
 	g.out.close()
 }

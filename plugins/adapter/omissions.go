@@ -79,7 +79,6 @@ func allNameless(nameless *omitted.Set) error {
 // passed on. known returns the names so far, and is called only for changes with an unusable name.
 func (g *generation) admit(c *call, whole bool, known func() []string) error {
 	left, gone := c.nameless, c.namelessGone
-	c.nameless, c.namelessGone = omitted.Set{}, nil
 	named := slices.ContainsFunc(c.emits, func(e emitted) bool { return e.op == emitUpsert || e.op == emitInvalidate })
 	if left.Len() > 0 && !named {
 		if whole || len(c.emits) > 0 && emits(c.emits).cover(known()) {

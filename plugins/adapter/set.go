@@ -193,6 +193,7 @@ func (s *Set) CleanUp() {
 		g.pool.CloseUnused(time.Now())
 		g.pages.trim()
 		g.whole.Trim()
+		g.poller.trim()
 		g.pool.Tidy()
 	}
 }

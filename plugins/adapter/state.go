@@ -18,16 +18,20 @@ import (
 // A state is the whole registry, as a poll or a stream has reported it. It stands in for the
 // list and the lookup that a module lacks, and for a lookup that would download the same.
 type state struct {
+	latest bool // its poll has asked caches in between for the registry's latest state
+
 	mu         sync.Mutex         // protects the fields below
 	names      map[string]emitted // each has the text of its record instead of the record, or neither
 	folded     map[string]bool    // the names in lower case, and perhaps deleted ones; nil: not made yet
 	deliberate bool
 	evidence   registry.Evidence
-	until      time.Time // when the next round is overdue
+	until      time.Time     // when the next round is overdue, unless the registry is still answering
+	maxSilence time.Duration // within that round
+	pulse      pulse         // of the watch's polls
 }
 
 // apply takes the emits of a round.
-func (s *state) apply(c *call, evidence registry.Evidence, lasts time.Duration) {
+func (s *state) apply(c *call, evidence registry.Evidence) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if c.lists(s.names == nil) {
@@ -42,7 +46,14 @@ func (s *state) apply(c *call, evidence registry.Evidence, lasts time.Duration) 
 			delete(s.names, e.name)
 		}
 	}
-	s.evidence, s.until = evidence, time.Now().Add(lasts)
+	s.evidence = evidence
+}
+
+// expect notes that the next round begins within a pause.
+func (s *state) expect(pause, maxSilence time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.until, s.maxSilence = time.Now().Add(pause+maxSilence), maxSilence
 }
 
 // remove takes out a name that was reported as changed, and has turned out to be gone.
@@ -52,7 +63,7 @@ func (s *state) remove(name string) {
 	delete(s.names, name)
 }
 
-// current returns the evidence for a watch's state, and whether that will do for the caller.
+// current returns the evidence for the state, and whether that will do for the caller.
 // s may be nil.
 func (s *state) current(ctx context.Context) (e registry.Evidence, ok bool) {
 	if s == nil || !heedsAge(ctx) {
@@ -61,8 +72,10 @@ func (s *state) current(ctx context.Context) (e registry.Evidence, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	e = s.evidence
-	newEnough := !registry.IsReadThrough(ctx) || !e.Relayed && e.Asked.After(registry.WantedSince(ctx))
-	return e, newEnough && !e.Stale && time.Now().Before(s.until)
+	firsthand := s.latest || !e.Relayed
+	newEnough := !registry.IsReadThrough(ctx) || firsthand && e.Asked.After(registry.WantedSince(ctx))
+	onTime := time.Now().Before(s.until) || s.pulse.silence() < s.maxSilence
+	return e, newEnough && !e.Stale && onTime
 }
 
 func heedsAge(ctx context.Context) bool { return registry.Attest(ctx, registry.Evidence{}) }
@@ -116,14 +129,14 @@ func (s *state) lookUp(name string) (*registry.Record, error) {
 // than the state, so the state can only confirm it.
 func (a *Adapter) lookUpWatched(ctx context.Context, name string, have *registry.Record) (*registry.Record, error) {
 	g := a.current.Load()
-	s, looksUp := g.watched.Load(), g.offers[guest.ExportLookup]
+	s := g.watched.Load()
 	evidence, ok := s.current(ctx)
-	if !ok || looksUp && !g.pages.forAll.Load() {
+	if !ok || !g.pages.forAll.Load() {
 		return nil, nil
 	}
 	rec, err := s.lookUp(name)
 	if err != nil {
-		mayFoldCase := looksUp && s.has(name)
+		mayFoldCase := s.has(name)
 		ok = have == nil && errors.Is(err, registry.ErrNotFound) && !mayFoldCase
 	} else if have != nil {
 		a.settle(rec, releasesOf(have))
@@ -139,14 +152,18 @@ func (a *Adapter) lookUpWatched(ctx context.Context, name string, have *registry
 	return rec, err
 }
 
-// lookUpPolled is the lookup of a module that has none. Only a new poll proves an absence.
-func (a *Adapter) lookUpPolled(ctx context.Context, name string) (*registry.Record, error) {
-	need := shared.Need[state]{Name: name, Sole: true, Reuse: func(s *state) bool { return s.has(name) || shared.IsRecheck(ctx) }}
-	s, err := a.current.Load().whole.Get(ctx, need, a.readState)
-	if err != nil {
-		return nil, err
+// polledState returns the state of a module without a lookup. It returns nil twice for any other.
+func (a *Adapter) polledState(ctx context.Context) (*state, error) {
+	for g := a.current.Load(); g.onlyPolls(); g = a.current.Load() {
+		s, err := g.poller.read(ctx)
+		switch {
+		case !errors.Is(err, errReplaced):
+			return s, err
+		case a.current.Load() == g:
+			return nil, errClosed
+		}
 	}
-	return s.lookUp(name)
+	return nil, nil
 }
 
 // listPolled is the list of a module that has none.
@@ -160,7 +177,10 @@ func (a *Adapter) listPolled(ctx context.Context) ([]string, error) {
 	if g.declines.Load() {
 		return nil, errNoList
 	}
-	s, err := g.whole.Get(ctx, shared.Need[state]{}, a.readState)
+	s, err := a.polledState(ctx)
+	if s == nil && err == nil {
+		s, err = g.whole.Get(ctx, shared.Need[state]{}, a.readState)
+	}
 	switch {
 	case isUnsupported(err):
 		return nil, errNoList
@@ -174,18 +194,14 @@ var errNoList = fmt.Errorf("the plugin's configuration has neither a list nor po
 
 // readState makes a first poll, or follows a stream until that has reported all names.
 func (a *Adapter) readState(ctx context.Context) (s *state, err error) {
-	if !a.current.Load().offers[guest.ExportLookup] { // so the pool is free for polls, and keeps the guest's login
-		err = a.with(ctx, func(i *instance) (err error) {
-			s, err = i.pollAll(ctx)
-			return err
-		})
-		return s, err
-	}
 	ctx, w, end, err := a.newWatch(ctx, nil, nil)
 	if err != nil {
 		return nil, err
 	}
 	defer end()
+	if w.instance, err = w.gen.instantiate(); err != nil {
+		return nil, err
+	}
 	i := w.instance
 	if i.watch != nil {
 		if err = w.follow(ctx); w.state.names != nil {
@@ -203,7 +219,7 @@ func (i *instance) pollAll(ctx context.Context) (*state, error) {
 	if i.poll == nil { // another generation has just taken over
 		return nil, guest.Fail("busy", errReplaced)
 	}
-	c, _, err := i.pollFrom(ctx, nil)
+	c, _, err := i.pollFrom(ctx, nil, new(pulse))
 	if err == nil {
 		err = i.gen.admit(c, true, nil)
 	}
@@ -214,11 +230,11 @@ func (i *instance) pollAll(ctx context.Context) (*state, error) {
 		registry.Attest(ctx, c.asSent)
 	}
 	s := new(state)
-	s.apply(c, c.asSent, 0)
+	s.apply(c, c.asSent)
 	return s, nil
 }
 
-// noState is the error of a call whose time has ended while it waited for another's poll.
+// noState is the error of a call whose time has ended while it waited for a poll.
 func noState(ctx context.Context) error {
 	return guest.Fail("guest", &codeError{guest.CodeTimeout, "TIMEOUT: a poll is under way: " + context.Cause(ctx).Error()})
 }

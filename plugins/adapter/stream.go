@@ -48,15 +48,13 @@ type stream struct {
 // stream follows the registry until that fails.
 func (w *watch) stream(ctx context.Context) error {
 	for {
-		if err := awaitTurn(ctx); err != nil {
+		if err := w.prepare(ctx); err != nil {
 			return err
 		}
 		if err := w.follow(ctx); !errors.Is(err, errStillWaiting) {
 			return err
 		}
-		if err := w.startOver(); err != nil {
-			return err
-		}
+		w.startOver()
 	}
 }
 

@@ -32,17 +32,17 @@ func (a *Adapter) Watch(ctx context.Context, _ registry.Revision, names []string
 		return a.failure(ctx, guest.ExportPoll, err)
 	}
 	defer end()
-	g, i := w.gen, w.instance
-	if i.watch != nil {
+	g := w.gen
+	if g.offers[guest.ExportWatch] {
 		if err = w.stream(ctx); !isUnsupported(err) || w.cursor != nil {
-			return a.failure(ctx, guest.ExportWatch, g.sign(w.instance, err))
+			return a.failure(ctx, guest.ExportWatch, w.sign(err))
 		}
 	}
 	for {
 		wait := time.Duration(0)
-		if i.poll != nil {
+		if g.offers[guest.ExportPoll] {
 			wait, err = w.poll(ctx)
-			err = g.sign(w.instance, err)
+			err = w.sign(err)
 		}
 		if isUnsupported(err) {
 			g.declines.Store(true)
@@ -61,23 +61,20 @@ func (a *Adapter) Watch(ctx context.Context, _ registry.Revision, names []string
 	}
 }
 
-// newWatch starts the instance of a watch. The context that it returns ends with the generation.
+// newWatch begins a watch. The context that it returns ends with the generation.
 func (a *Adapter) newWatch(ctx context.Context, names []string, emit func(registry.Event)) (_ context.Context, w *watch, end func(), err error) {
 	g, err := a.join()
 	if err != nil {
 		return ctx, nil, nil, err
 	}
-	i, err := g.instantiate()
-	if err != nil {
-		g.polled.Done()
-		return ctx, nil, nil, err
-	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	stop := context.AfterFunc(g.ending, func() { cancel(errReplaced) })
-	w = &watch{adapter: a, gen: g, instance: i, names: names, emit: emit, state: new(state), changed: map[string]struct{}{}, releases: map[string][]release{}}
+	w = &watch{adapter: a, gen: g, names: names, emit: emit, state: new(state), changed: map[string]struct{}{}, releases: map[string][]release{}}
 	return ctx, w, func() {
-		g.watched.CompareAndSwap(w.state, nil)
-		w.instance.Close()
+		if g.watched.CompareAndSwap(w.state, nil) {
+			g.poller.outdate() // it may be older, and must not hide why the watch has ended
+		}
+		w.replace(nil)
 		stop()
 		cancel(nil)
 		g.polled.Done()
@@ -109,7 +106,7 @@ func (a *Adapter) join() (*generation, error) {
 type watch struct {
 	adapter  *Adapter
 	gen      *generation
-	instance *instance
+	instance *instance // nil: the next call needs a new one
 	names    []string
 	emit     func(registry.Event) // nil: the watch ends once it has the state
 	state    *state
@@ -125,37 +122,56 @@ type watch struct {
 // poll makes one call of ec_poll and passes on its events. It returns how long
 // the guest wants to wait.
 func (w *watch) poll(ctx context.Context) (time.Duration, error) {
-	if err := awaitTurn(ctx); err != nil {
+	if w.cursor == nil && w.gen.onlyPolls() {
+		r, err := w.gen.poller.take(ctx, w.confirmed)
+		if err != nil {
+			return 0, err
+		}
+		w.replace(r.instance)
+		w.state.pulse.include(&r.pulse)
+		return w.endPoll(ctx, r.call, r.wait, r.evidence())
+	}
+	if err := w.prepare(ctx); err != nil {
 		return 0, err
 	}
-	i := w.instance
-	c, wait, err := i.pollFrom(ctx, w.cursor)
-	if err != nil && ctx.Err() == nil && c.isStillWaiting() {
-		return 0, w.startOver()
+	c, wait, err := w.instance.pollFrom(ctx, w.cursor, &w.state.pulse)
+	switch {
+	case err != nil && ctx.Err() == nil && c.isStillWaiting():
+		w.startOver()
+		return 0, nil
+	case err != nil:
+		return 0, err
+	case !c.mayBeLongPoll(wait):
+		w.gen.poller.learn(w.state.pulse.longestSilence())
 	}
-	if err != nil {
+	return w.endPoll(ctx, c, wait, c.pollEvidence(wait))
+}
+
+// endPoll is the part of poll that follows a call which has succeeded.
+func (w *watch) endPoll(ctx context.Context, c *call, wait int32, evidence registry.Evidence) (time.Duration, error) {
+	if err := w.round(ctx, c, evidence); err != nil {
 		return 0, err
 	}
-	if err := w.round(ctx, c, c.pollEvidence(wait)); err != nil {
-		return 0, err
+	if w.cursor == nil && wait == 0 { // a long poll follows, and none has shown yet how long they wait
+		w.state.expect(w.adapter.options.Poll, pollTime)
 	}
 	if w.cursor = c.next; w.cursor == nil {
 		w.cursor = new(string)
 	}
-	if i.Grown() {
+	if w.instance.Grown() {
 		w.adapter.stats.Recycled.Add(1)
-		if err := w.renew(); err != nil {
-			return 0, err
-		}
+		w.replace(nil)
 	}
 	return time.Duration(wait) * time.Millisecond, nil
 }
 
 // pollFrom makes one call of ec_poll.
-func (i *instance) pollFrom(ctx context.Context, cursor *string) (c *call, wait int32, err error) {
+func (i *instance) pollFrom(ctx context.Context, cursor *string, p *pulse) (c *call, wait int32, err error) {
 	ctx, cancel := context.WithTimeout(ctx, pollTime)
 	defer cancel()
-	c = &call{ctx: ctx, from: cursor, polls: true, recorded: true, most: maxPolled}
+	c = &call{ctx: ctx, from: cursor, polls: true, recorded: true, most: maxPolled, pulse: p}
+	p.restart()
+	defer p.beat()
 	switch wait, err = i.timed(i.poll, c); {
 	case err != nil:
 	case c.fault != nil:
@@ -180,9 +196,11 @@ func (w *watch) round(ctx context.Context, c *call, evidence registry.Evidence) 
 	if w.cursor == nil && w.state.names != nil { // the watch has started over
 		c.emits = slices.Insert(c.emits, 0, emitted{op: emitAnew})
 	}
-	if w.state.apply(c, evidence, w.adapter.options.Poll+shared.Overdue(time.Second, evidence.Age())); w.emit == nil {
+	if w.state.apply(c, evidence); w.emit == nil {
 		return errHasState
 	}
+	w.state.expect(pollTime, 0) // the time that the events take is not the registry's
+	defer w.state.expect(w.adapter.options.Poll, shared.Overdue(time.Second, w.state.pulse.longestSilence()))
 	if w.gen.watched.Store(w.state); len(c.emits) > 0 {
 		w.gen.outdate()
 	}
@@ -206,15 +224,30 @@ func awaitTurn(ctx context.Context) error {
 // mostDue bounds the names whose lookup is repeated after the next poll.
 const mostDue = 1000
 
-// renew replaces the instance by a fresh one, which goes on from the cursor.
-func (w *watch) renew() error {
-	next, err := w.gen.instantiate()
-	if err != nil {
+// prepare gets the instance and the turn for the next call. A new instance goes on from the cursor.
+func (w *watch) prepare(ctx context.Context) (err error) {
+	if w.instance == nil {
+		if w.instance, err = w.gen.instantiate(); err != nil {
+			return err
+		}
+	}
+	return awaitTurn(ctx)
+}
+
+// replace closes the instance. next may be nil.
+func (w *watch) replace(next *instance) {
+	if w.instance != nil {
+		w.instance.Close()
+	}
+	w.instance = next
+}
+
+// sign is [generation.sign] for the last call of the watch, if that was its own.
+func (w *watch) sign(err error) error {
+	if w.instance == nil {
 		return err
 	}
-	w.instance.Close()
-	w.instance = next
-	return nil
+	return w.gen.sign(w.instance, err)
 }
 
 // pass turns the emits of a poll into events.
@@ -231,7 +264,9 @@ func (w *watch) pass(ctx context.Context, c *call) error {
 		if len(w.names) > 0 && !slices.Contains(w.names, e.name) {
 			continue
 		}
-		if e.op == emitInvalidate {
+		if e.op == emitInvalidate && w.gen.onlyPolls() {
+			e.err = errNeedsLookup
+		} else if e.op == emitInvalidate {
 			if len(w.due) > 0 && len(w.due) < mostDue && !whole {
 				w.due = append(w.due, e) // a lookup has just failed, so leave the others for the next poll
 				continue
@@ -280,6 +315,9 @@ func (w *watch) settle(e *emitted, deliberate bool) {
 	if e.rec != nil {
 		e.rec.Deliberate = e.rec.Deliberate || deliberate
 		w.adapter.settle(e.rec, w.releases[e.name])
+		if w.gen.onlyPolls() && e.rec.Revision.Token == "" { // so that a member which has seen the same change needs no further poll
+			e.rec.Revision.Token = versionOf(e.rec)
+		}
 	}
 	if list := releasesOf(e.rec); list != nil {
 		w.releases[e.name] = list

@@ -28,8 +28,8 @@ func (c *call) isStillWaiting() bool {
 
 // startOver makes the next call report all names. It takes a new instance, because the old one
 // was stopped in the middle of a call.
-func (w *watch) startOver() error {
+func (w *watch) startOver() {
 	w.gen.Tell(registry.PluginLine{Kind: "info", Text: "the registry has had no news in time, so the node reads all names again; a wait of 50 s would spare that"})
 	w.cursor = nil
-	return w.renew()
+	w.replace(nil)
 }

@@ -10,7 +10,17 @@ import (
 // PollTime is the time limit of a call that brings a whole registry: a poll, or a list with all its pages.
 const PollTime = time.Minute
 
-// Overdue returns after how long such a call is overdue, given a lookup's timeout and how long the last one took.
+// PolledTime bounds the lookup or the list of a source that only polls. It may have to wait for a poll
+// that began too early, and then for the next one.
+const PolledTime = 2*PollTime + 5*time.Second
+
+// OnlyPolls reports whether a source has no call for one name, and answers from polls of all.
+func OnlyPolls(s registry.Source) bool {
+	p, ok := s.(interface{ OnlyPolls() bool })
+	return ok && p.OnlyPolls()
+}
+
+// Overdue returns after how long a poll or a list is overdue, given a lookup's timeout and how long the last one took.
 func Overdue(timeout, took time.Duration) time.Duration { return max(timeout, min(4*took, PollTime)) }
 
 // Poll runs one poll of a watch, which asks the registry and emits what it answers.

@@ -94,12 +94,11 @@ func (b *bulk) sweep(t *testing.T, a *adapter.Adapter) (downloads, spared int) {
 
 func TestOneDownloadAnswersForAllNames(t *testing.T) {
 	for what, code := range map[string]string{
-		"list":      `get("/all");` + byLookup + byList,
-		"no list":   `get("/all");` + byLookup,
-		"only poll": `get("/all");` + byPoll,
-		"pages":     `[...await get("/page/1"), ...await get("/page/2")];` + byLookup + byList,
-		"redirect":  `get("/export");` + byLookup + byList,
-		"query":     `get("/all", {method: "POST", body: "{all}"});` + byLookup,
+		"list":     `get("/all");` + byLookup + byList,
+		"no list":  `get("/all");` + byLookup,
+		"pages":    `[...await get("/page/1"), ...await get("/page/2")];` + byLookup + byList,
+		"redirect": `get("/export");` + byLookup + byList,
+		"query":    `get("/all", {method: "POST", body: "{all}"});` + byLookup,
 	} {
 		t.Run(what, func(t *testing.T) {
 			var b bulk
