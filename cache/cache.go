@@ -179,6 +179,9 @@ func (c *Cache) startFollowing(all []*upstream) {
 		if u.can.WatchList && c.lists.cluster != nil {
 			c.spawn(func() { c.lists.followPeer(u) })
 		}
+		if u.provesByWatch() && c.lists.cluster != nil {
+			c.spawn(func() { c.lists.followOwner(u) })
+		}
 	}
 }
 

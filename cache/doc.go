@@ -185,6 +185,7 @@
 // A watch may seem connected while its registry hangs, so the node checks watched registries
 // with lookups. A watch that polls gets no checks, because it fails at its next poll. The watch
 // of a WebAssembly adapter gets them on any node, once it has been silent for 2 s longer than its poll.
+// If that adapter has no lookup, a check reads its last poll, see upstream_polled.go.
 //
 // A watch does not count as working while its registry is down. The list of names then proves
 // no absence until its watch gives a new sign of life. While freshness is shortened, the list

@@ -332,12 +332,16 @@ var provisionalPauses = [...]time.Duration{time.Second, 2 * time.Second, 4 * tim
 // as it is. So it does if a watch keeps the source's own copy in step: each
 // further fetch would only read that copy again, and find it older than its TTL.
 func (e *entry) makeProvisional(u *upstream, step int) {
-	if step < len(provisionalPauses) && (e.watch == nil || !e.watch.up.can.Replica) {
+	inStep := e.watch != nil && (u.can.Replica || u.polled) || e.watchedAtSource()
+	if step < len(provisionalPauses) && !inStep {
 		e.ownReasons()
 		e.provisional = step + 1
 		u.setWindows(e)
 	}
 }
+
+// watchedAtSource reports whether e is from a polled source whose watch works, here or on the owner.
+func (e *entry) watchedAtSource() bool { return e.relay != nil && e.relay.Watched }
 
 // unconfirmed returns a copy of e without its watch, for a registry that
 // answered and said something else than e.
@@ -385,7 +389,8 @@ func (e *entry) paceOld(u *upstream, held *entry, r *reply) {
 		return
 	}
 	e.ownReasons()
-	if valid && left >= 0 {
+	onlySlow := u.polled && !r.evidence.Relayed && !r.evidence.Stale // a poll may take longer than a TTL
+	if valid && left >= 0 || onlySlow {
 		e.nextTry = r.received + max(left, u.policy.Recheck.Min)
 		e.flags.Or(refreshBegun)
 		return
@@ -402,7 +407,7 @@ func (e *entry) paceOld(u *upstream, held *entry, r *reply) {
 // tell the other nodes of it.
 func (e *entry) noteUnannounced(held *entry, r *reply, unchanged bool) {
 	switch {
-	case r.watch != nil:
+	case r.watch != nil, r.copied && e.watchedAtSource(): // the watch of this node or of the owner tells them
 	case unchanged:
 		e.flags.Or(held.flags.Load() & unannounced)
 	default:

@@ -58,6 +58,11 @@ func (f *fence) apply(inv *registry.Invalidation, from origin) (a registry.Appli
 		if from >= originPeer && f.peers.foreignChange(us.byName[s.Key.Registry], inv) {
 			continue
 		}
+		for _, u := range us.all {
+			if u.provesByWatch() && us.selects(s, u) {
+				u.ownersWatch.noteInvalidation(s, len(inv.Versions) > 0, position)
+			}
+		}
 		if i < len(inv.Versions) && inv.Mode == registry.ModeSoft && f.confirmVersionLocked(us, s, inv.Versions[i], position) {
 			continue
 		}

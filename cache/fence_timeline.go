@@ -163,8 +163,11 @@ func (c *core) asOfLocked(u *upstream, key registry.Key, tags []string, r *reply
 
 // changedBy returns a cache time by which a flight's key had changed, if that came after the
 // newest invalidation, and otherwise 0. The timeline lacks the changes that this node has seen
-// itself, but each has voided the flights before it.
+// itself, but each has voided the flights before it. A polled source has them already.
 func (c *core) changedBy(f *flight) time.Duration {
+	if f.up.polled {
+		return 0
+	}
 	c.order.Lock()
 	defer c.order.Unlock()
 	var newest registry.Position

@@ -145,9 +145,9 @@ func (fs *fills) startLocked(ctx context.Context, f *flight, w wanted, held *ent
 	u, key, name := f.up, f.key, f.key.Name
 	f.insists = w.insists || u.pauses(held) && fs.purgedSinceFailureLocked(u, name, held)
 	f.latest, f.forPeer = registry.IsReadThrough(ctx), w.direct
-	ownerHelps := !f.alone && fs.peers.asksOwner(u, name)
+	ownerHelps := !f.alone && (fs.peers.asksOwner(u, name) || fs.peers.isJoining(u))
 	wantsNewest := f.latest || w.notBefore > 0 && u.reaches()
-	triesItself := w.try && (u.reaches() || !fs.peers.ownerReaches(u, name)) // or a try would cost the owner a call too
+	triesItself := w.try && !fs.peers.pollsAtOwner(u) && (u.reaches() || !fs.peers.ownerReaches(u, name)) // or a try would cost the owner a call too
 	f.direct = w.direct || wantsNewest || triesItself || !ownerHelps
 	f.anyFresh = w.takesAnyFresh() && !f.latest
 	u.calls.Add(1)

@@ -54,6 +54,9 @@ type assessment struct {
 func (fs *fills) assess(f *flight, r *reply, have *registry.Record) (v assessment) {
 	u, rec := f.up, r.record(have)
 	var mode registry.Mode
+	if u.polled {
+		r.setKey(u, f.key)
+	}
 	fs.order.Lock()
 	v.asOf, mode = fs.asOfLocked(u, f.key, tagsOf(rec), r, f.asOf)
 	held := fs.mem.peek(f.key)
@@ -64,7 +67,7 @@ func (fs *fills) assess(f *flight, r *reply, have *registry.Record) (v assessmen
 	_, why := fs.decideLocked(u, f.key, held, r, have, v.asOf)
 	fs.order.Unlock()
 	age := r.received - r.confirmedAt()
-	v.since = time.Duration(f.since.Load())
+	v.since = max(time.Duration(f.since.Load()), u.pollMustFollow(held, r))
 	v.again = v.since != 0 && v.since > r.confirmedAt()
 	if mode > registry.ModeNone {
 		v.again, v.since = true, max(v.since, fs.changedBy(f))
@@ -81,7 +84,7 @@ func (fs *fills) assess(f *flight, r *reply, have *registry.Record) (v assessmen
 		tooOld = !u.freshness.Evaluate(&facts).Servable()
 	}
 	unproven := rec == nil && !u.proves(r, age, windows.Fresh)
-	outlived := !live && age > windows.Fresh && !u.can.Replica // a replica keeps itself as young as it can
+	outlived := !live && age > windows.Fresh && !u.keepsItselfYoung(age)
 	if outlived || tooOld || unproven {
 		v.again, v.since = true, max(v.since, r.received-windows.Fresh/2)
 	}
@@ -96,6 +99,11 @@ func (fs *fills) assess(f *flight, r *reply, have *registry.Record) (v assessmen
 		v.again, v.useless = true, errors.New("a cache in between answers with an older state than the one that is held")
 	}
 	return v
+}
+
+// keepsItselfYoung reports whether the source renews a copy of this age by itself, as often as it can.
+func (u *upstream) keepsItselfYoung(age time.Duration) bool {
+	return u.can.Replica || u.polled && u.watched() && age <= listInterval
 }
 
 // errUnproven takes the place of an absence that rests on something stale. A

@@ -20,7 +20,7 @@ import (
 // sinceInvalidation returns the context for a fetch, which must bring a state from after the
 // invalidation that covers what is held.
 func (fs *fills) sinceInvalidation(ctx context.Context, f *flight, h holding) context.Context {
-	if h.invalidated == registry.ModeNone {
+	if h.invalidated == registry.ModeNone || f.up.polled {
 		return ctx
 	}
 	return fs.readThrough(ctx, f.up, max(time.Duration(f.since.Load()), fs.changedBy(f)))
@@ -48,6 +48,9 @@ func (fs *fills) askOwnerOrSource(ctx context.Context, f *flight, h holding, ask
 	purged := h.invalidated == registry.ModeHard // a write may show that the registry is back
 	if !purged && f.up.health.Status(fs.now()).Lost && fs.peers.ownerReaches(f.up, f.key.Name) {
 		return fs.askOwnerOnly(ctx, f, h, f.up.unreached())
+	}
+	if f.up.polled {
+		return fs.askPollingOwner(ctx, f, h)
 	}
 	ofOwner, leaveOwner := context.WithCancel(ctx)
 	defer leaveOwner()
@@ -256,7 +259,10 @@ func (fs *fills) call(ctx context.Context, f *flight, have *registry.Record, lim
 	r.setAge(meter.Read(), r.received)
 	r.spared = spared()
 	if r.spared {
-		u.limiter.Refund()
+		u.callLimiter().Refund()
+	}
+	if r.err == nil && u.pollsHere(r.received) {
+		r.proved = u.provedWindows(r.absent, r.received-r.confirmedAt())
 	}
 	if r.try && r.err != nil && r.err.Timeout && u.health.Status(r.received).WorkedAt > r.asked {
 		r.err.Harmless = true // it was lost in an outage that has ended since
@@ -296,7 +302,7 @@ func (fs *fills) awaitCall(ctx context.Context, u *upstream, t *ratelimit.Ticket
 	if !insists && u.health.TurnIn(fs.now()) > 0 {
 		return u.health.Refusal(fs.now())
 	}
-	in, ok := u.limiter.Wait(ctx, t, timeout)
+	in, ok := u.callLimiter().Wait(ctx, t, timeout)
 	if err := ctx.Err(); err != nil { // nobody waits any more
 		return &registry.UpstreamError{Registry: u.Name, Err: err, Harmless: true}
 	}

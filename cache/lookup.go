@@ -36,7 +36,9 @@ const firstSyncWithin = 3 * time.Second
 
 // AwaitFirstSync waits while a member that has just started catches up, and reports whether it is synced.
 // Until then, its disk may have what was purged while it was away.
-func (c *Cache) AwaitFirstSync(ctx context.Context) bool {
+func (c *Cache) AwaitFirstSync(ctx context.Context) bool { return c.awaitFirstSync(ctx) }
+
+func (c *core) awaitFirstSync(ctx context.Context) bool {
 	for !c.synced() {
 		if c.now() >= firstSyncWithin || retry.Sleep(ctx, settlePause) != nil {
 			return false

@@ -69,7 +69,9 @@ func (ps *peers) isNewsLocked(w *watch, held *entry) bool {
 	if w.synced.Load() > 0 && held == nil {
 		return true
 	}
-	if w.synced.Load() == 0 && ps.opts.Cluster != nil && w.announced < maxAnnounced {
+	// After an outage, several members poll at once. If each told of all names, it would outdate the others' polls.
+	tellsOfAll := w.synced.Load() == 0 && !w.up.polled
+	if tellsOfAll && ps.opts.Cluster != nil && w.announced < maxAnnounced {
 		w.announced++
 		return true
 	}

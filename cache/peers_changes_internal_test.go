@@ -49,11 +49,14 @@ func TestWhatAWatchTellsOfThoughNothingChangedHere(t *testing.T) {
 		{"a long list, what a fetch found", &peers{core: clustered}, 0, maxAnnounced, found, true},
 	} {
 		found.flags.Store(refreshBegun | unannounced)
-		w := &watch{announced: row.told}
+		w := &watch{up: new(upstream), announced: row.told}
 		w.synced.Store(row.synced)
 		if got := row.ps.isNewsLocked(w, row.held); got != row.want {
 			t.Errorf("%s: %t, want %t", row.name, got, row.want)
 		}
+	}
+	if (&peers{core: clustered}).isNewsLocked(&watch{up: &upstream{polled: true}}, plain) {
+		t.Error("the first poll tells of an unchanged name")
 	}
 	if found.flags.Load() != refreshBegun {
 		t.Errorf("flags %b: it is told once", found.flags.Load())

@@ -81,6 +81,7 @@ func (c *Cache) copyFor(a registry.Ask, u *upstream, e *entry) (cp registry.Copy
 	if ok && !cp.Fresh && a.Younger < 0 {
 		cp.Fresh = u.justSwept(e, c.evaluate(u, e, c.now()))
 	}
+	cp.Proved = cp.Fresh && u.pollsHere(c.now())
 	if !ok && !a.Any && e.record() == nil {
 		return u.absenceForPeer(a.Key, c.now())
 	}
@@ -307,11 +308,11 @@ func (ps *peers) replyFromCopy(u *upstream, cp registry.Copy) reply {
 	r := reply{copied: true, via: precedence.Owner, rec: cp.Record, absent: cp.Record == nil, mode: cp.Mode, provisional: cp.Provisional, from: cp.From,
 		heldFor: cmp.Or(cp.HeldFor, cp.Age),
 		asked:   now - cp.CurrentAge(), received: now, evidence: registry.Evidence{Stale: !cp.Fresh && cp.Mode == registry.ModeNone}}
+	if cp.Fresh && cp.Proved {
+		r.proved = u.provedWindows(r.absent, now-r.asked)
+	}
 	switch {
 	case cp.Record == nil:
-		if cp.Fresh && cp.Proved {
-			r.proved = u.ownersAbsence(now - r.asked)
-		}
 	case cp.Record.Key != cp.Key || cp.Record.Kind != u.Kind:
 		r.err = &registry.UpstreamError{Registry: u.Name, Err: errForeign, Harmless: true}
 	case !u.takes(&r, false):
@@ -337,7 +338,7 @@ const anyAge = 24 * time.Hour
 func (ps *peers) askOwner(ctx context.Context, f *flight, h holding) (r reply, asOf registry.Position, ok bool) {
 	a := registry.Ask{Key: f.key, Owner: ps.ownedKey(f.up, f.key.Name), Source: f.up.fingerprint, Younger: -1,
 		Headers: mirror.Relayed(ctx, f.key.Name)}
-	takesProof := h.have == nil && f.up.provesByWatch() // which is as old as the owner's last poll
+	takesProof := (h.have == nil || f.up.polled) && f.up.provesByWatch() // which is as old as the owner's last poll
 	if h.known && h.invalidated == registry.ModeNone && !takesProof {
 		a.Younger = h.age / 2
 	}

@@ -77,6 +77,9 @@ func (c *Cache) Promised(member uint64, r duty.Reply) {
 	c.watches.wakeSettler()
 	// A new watch of all names does not know which names have vanished before it
 	// began, and tells of a limited number of those that exist.
+	if u.polled { // the records of its first poll are as old as the watch itself
+		missed -= sameWatchWithin
+	}
 	if missed > 0 {
 		c.spawn(func() { c.watches.shortenAll(map[string]bool{u.Name: true}, missed) })
 	}

@@ -18,6 +18,9 @@ func (c *Cache) pushChanged(keys []registry.Key) {
 			fresh = append(fresh, a)
 			continue
 		}
+		if c.peers.pollsAtOwner(u) {
+			continue
+		}
 		f, _, _ := c.fills.join(c.ctx, u, key.Name, wanted{direct: true, seen: e})
 		doubted, flights = append(doubted, a), append(flights, f)
 	}

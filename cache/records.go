@@ -147,6 +147,9 @@ func (m *recordMode) fetch(ctx context.Context, f *flight, h holding) (reply, re
 func (m *recordMode) ask(ctx context.Context, f *flight, h holding) (reply, registry.Position) {
 	ctx = m.sinceInvalidation(ctx, f, h)
 	r, asOf, copied := m.askOwnerOrSource(ctx, f, h, m.askSource)
+	if r.err != nil && r.err.Err == errLeftToOwner {
+		return r, asOf
+	}
 	if r.err != nil && m.mayFailOver(ctx, f, r.err) {
 		other, known, ok := m.failOver(ctx, f, h)
 		if ok {

@@ -40,7 +40,7 @@ type reply struct {
 	provisional bool   // only if copied: the entry is provisional on the peer
 	learned     bool   // a feed brought the record, and the registry has not confirmed it
 
-	proved *freshness.Relay // only if copied: the windows of an absence that the owner's watch proves; nil: it is none
+	proved *freshness.Relay // see upstream.provedWindows; nil: no watch proves the reply
 
 	used   bool // a client has waited for it
 	spare  bool // it is the spare copy of another node

@@ -16,6 +16,7 @@ import (
 	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/cache/internal/ratelimit"
 	"github.com/edgecache/edgecache/internal/model/duty"
+	shared "github.com/edgecache/edgecache/internal/model/watch"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -24,19 +25,21 @@ import (
 type upstream struct {
 	Registry
 	digests
-	policy     Policy
-	freshness  freshness.Policy
-	jitterSeed uint64
-	can        registry.Capabilities
-	parts      []*upstream  // of a merge; the earlier ones win
-	self       [1]*upstream // this upstream alone, as the order for a lookup that names it
-	flaws      flaws
-	list       nameList
-	whole      atomic.Pointer[watch] // the last watch that has reported all names, if it provesByWatch
-	tags       listedTags
-	warm       *warmSet
-	writes     writeGroups
-	downloads  downloads
+	policy      Policy
+	freshness   freshness.Policy
+	jitterSeed  uint64
+	can         registry.Capabilities
+	polled      bool         // see upstream_polled.go
+	parts       []*upstream  // of a merge; the earlier ones win
+	self        [1]*upstream // this upstream alone, as the order for a lookup that names it
+	flaws       flaws
+	list        nameList
+	whole       atomic.Pointer[watch] // the last watch that has reported all names, if it provesByWatch
+	ownersWatch ownersWatch
+	tags        listedTags
+	warm        *warmSet
+	writes      writeGroups
+	downloads   downloads
 
 	// chooseMode sets these.
 	mode      sourceMode
@@ -90,7 +93,7 @@ func (c *Cache) newUpstream(r Registry, p Policy) *upstream {
 	u.self[0] = u
 	u.flaws.registry, u.flaws.logger, u.flaws.now = r.Name, c.opts.Logger, c.now
 	if r.Source != nil {
-		u.can = r.Source.Can()
+		u.can, u.polled = r.Source.Can(), shared.OnlyPolls(r.Source)
 	}
 	u.freshness, u.jitterSeed = u.freshnessPolicy(), mixText(mixText(0, c.opts.Node), r.Name)
 	u.digests = digestsOf(&u.Registry)
@@ -102,6 +105,9 @@ func (c *Cache) newUpstream(r Registry, p Policy) *upstream {
 	perSecond := r.Rate
 	if u.can.Local { // calls cost nobody else anything, so they need no limit
 		perSecond, u.policy.Recheck.Max = 0, u.policy.Recheck.Min
+		u.Patience = 0
+	}
+	if u.polled {
 		u.Patience = 0
 	}
 	u.list.interval = max(listInterval, 2*u.can.Interval)
@@ -244,6 +250,14 @@ func clientOf(q *registry.Query) netip.Addr {
 // that had this ticket, see [registry.Pace].
 func (u *upstream) pacing(ctx context.Context, t *ratelimit.Ticket) context.Context {
 	return outbound.Prepaid(u.pacingAll(ctx, t))
+}
+
+// callLimiter returns the limiter at which lookups and lists take their turns, or nil.
+func (u *upstream) callLimiter() *ratelimit.Limiter {
+	if u.polled {
+		return nil
+	}
+	return u.limiter
 }
 
 // pacingAll is pacing for a watch, of which the cache counts no request itself.

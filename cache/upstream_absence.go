@@ -10,18 +10,22 @@ import (
 // A node that knows all names of a registry need not ask it for any other. It knows them from a list
 // that has a watch of its own, see upstream_list.go, or else from its watch of all names.
 //
-// In a cluster, only the owner runs that watch. The other members ask the owner, who answers from
-// the watch, so that the registry gets no call from them either.
+// In a cluster, only the owner runs that watch. The other members have a copy of its names, see
+// upstream_absence_owner.go. Without one they ask the owner, who answers from the watch.
 
 // lacks reports whether the node can prove that a name does not exist. A list that
 // may hide names from this node's credentials proves nothing.
 func (u *upstream) lacks(name string, now time.Duration) bool {
-	return (u.listLacks(name, now) || u.watchLacks(name, now)) && u.restricted() == nil
+	proved := u.listLacks(name, now) || u.watchLacks(name, now) || u.ownerLacks(name, now)
+	return proved && u.restricted() == nil
 }
 
 // provenAbsence returns the index and the verdict of each absence that lacks proves.
 func (u *upstream) provenAbsence(now time.Duration) (index uint64, v freshness.Verdict) {
 	w := u.whole.Load()
+	if cp := u.ownersWatch.proof(now); cp != nil {
+		return cp.index, freshness.Verdict{Age: max(now-cp.confirmed, 0), TTL: min(cp.until-now, u.policy.NegativeTTL)}
+	}
 	if w == nil {
 		return u.list.indexNow(), u.listedAbsence(now)
 	}

@@ -22,7 +22,9 @@ func (ws *watches) applyEvent(w *watch, ev registry.Event, e registry.Evidence) 
 	r.setAge(e, now)
 	asOf := w.asOf
 	endsRound := ev.Kind == registry.EventSynced || ev.Kind == registry.EventAlive
-	if endsRound {
+	if endsRound && w.up.polled && r.aged() { // the date of the poll tells which invalidations came before it
+		w.roundAsOf = ws.place(w.up, &r, ws.position())
+	} else if endsRound {
 		w.roundAsOf = min(w.roundAsOf, ws.place(w.up, &r, asOf)) // also notes how far the source's copy has come
 	}
 	if e.Stale {
@@ -134,6 +136,9 @@ func (ws *watches) endList(w *watch, r reply, asOf registry.Position, deliberate
 		}
 	}
 	w.heardAt.Store(int64(r.confirmedAt()))
+	if u.polled && w.synced.Load() == 0 && !r.evidence.Relayed { // it may have taken over the poll of a lookup
+		w.began.Store(int64(r.confirmedAt()))
+	}
 	w.synced.Store(int64(max(r.received, 1)))
 	if u.provesByWatch() {
 		u.whole.Store(w)
@@ -176,6 +181,9 @@ func (ws *watches) storeUpsert(u *upstream, name string, r reply, asOf registry.
 	}
 	holdsRecord := held != nil && held.rec != nil
 	changed := !holdsRecord || held.rec.Hash() != r.hash
+	if u.polled && !changed && ws.modeOfLocked(held) == registry.ModeNone { // a later poll has found the same
+		asOf = max(asOf, held.asOf)
+	}
 	_, why := ws.decideLocked(u, key, held, &r, nil, asOf)
 	// An older state counts if a watch reports it: the registry may have been restored,
 	// and the other nodes would not hear of that.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/health"
+	shared "github.com/edgecache/edgecache/internal/model/watch"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -16,8 +17,11 @@ import (
 
 // monitor gives a new upstream its monitor.
 func (c *Cache) monitor(u *upstream) {
-	u.health = health.New(health.Options{Name: u.Name, Can: u.can, OnLeaf: u.heir != nil,
-		Recheck: u.policy.Recheck.backoff(), Timeout: u.Timeout, Patience: u.Patience})
+	o := health.Options{Name: u.Name, Can: u.can, OnLeaf: u.heir != nil, Recheck: u.policy.Recheck.backoff(), Timeout: u.Timeout, Patience: u.Patience}
+	if u.polled {
+		o.Timeout, o.ProbeTimeout = shared.PolledTime, shared.PolledTime
+	}
+	u.health = health.New(o)
 	u.follow = func(p health.Plan) { c.watches.follow(u, p) }
 }
 

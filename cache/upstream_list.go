@@ -9,6 +9,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/cache/internal/health"
+	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -169,10 +170,23 @@ type nameSet struct {
 	bytes  int // of all names
 }
 
-func (s *nameSnapshot) setNames(names []string) {
-	s.nameSet = nameSet{names: names, set: make(map[string]struct{}, len(names)), digest: digest(names...)}
-	for _, name := range names {
+// newNameSet leaves out the field set.
+func newNameSet(sorted []string) nameSet {
+	s := nameSet{names: sorted, digest: digest(sorted...)}
+	for _, name := range sorted {
 		s.bytes += len(name)
+	}
+	return s
+}
+
+func (s *nameSet) fitsPeer() bool {
+	return len(s.names) <= duty.MostListNames && s.bytes <= duty.MostListBytes
+}
+
+func (s *nameSnapshot) setNames(names []string) {
+	s.nameSet = newNameSet(names)
+	s.set = make(map[string]struct{}, len(names))
+	for _, name := range names {
 		if s.foldCase {
 			name = strings.ToLower(name)
 		}
@@ -190,6 +204,13 @@ func (s *nameSnapshot) has(name string) bool {
 
 // lists reports whether the registry has a list. A plugin may know that only once it is asked.
 func (u *upstream) lists() bool { return u.can.List && !u.list.declined.Load() }
+
+// listsByWatch reports whether the list is the state of the watch of all names. It then costs
+// nothing on the node that runs the watch, and a download of the whole registry on any other.
+func (u *upstream) listsByWatch() bool {
+	source, ok := u.Source.(interface{ ListsByWatch() bool })
+	return ok && source.ListsByWatch()
+}
 
 // restricted returns why the list may lack names that exist, or nil.
 func (u *upstream) restricted() error {
@@ -278,6 +299,11 @@ func (u *upstream) listAge(s *nameSnapshot, ttl, now time.Duration) (time.Durati
 	age, watched, sound := max(now-l.confirmedAt(s), 0), u.listLeft(now) >= 0, !s.restored
 	if s.copy != nil {
 		watched, sound = now < s.copy.watchedUntil, s.copy.fresh
+	}
+	if sound && !watched && u.listsByWatch() {
+		if list, ok := u.watchedList(duty.ListRequest{Have: s.digest, Watches: true}, now); ok && list.Same {
+			age, watched = min(age, list.Age), true
+		}
 	}
 	if u.heir != nil && s.copy != nil { // a leaf starts no TTL
 		ttl, sound = -1, sound && s.copy.news == u.heir.news.Load()

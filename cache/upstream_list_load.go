@@ -92,16 +92,15 @@ func (ls *lists) noteExistence(u *upstream, name string, exists bool) {
 		ls.noteNamesChanged(u)
 		return
 	}
-	source, ok := u.Source.(interface{ ListsByWatch() bool })
-	if !ok || !source.ListsByWatch() {
+	if !u.listsByWatch() {
 		return
 	}
 	if s := u.list.newest.Load(); s == nil || s.has(name) == exists {
 		return
 	}
 	u.list.missed.Store(&sighting{name: name, at: ls.now(), gone: !exists})
-	if u.watchOf(allNames) != nil || ls.subs.FollowsLists() { // without the watch, a list costs a poll
-		ls.loadFromSource(u.ctx, u, health.Node, 0)
+	if u.watchOf(allNames) != nil || ls.subs.FollowsLists() { // without the watch, a list has its price
+		ls.loadList(u.ctx, u, health.Node, 0)
 	}
 }
 
@@ -231,7 +230,8 @@ func (ls *lists) recheckName(u *upstream, name string, gone bool) {
 		ls.fills.disk.noteUnlistedLocked(u, name)
 	}
 	contradicted := held != nil && (held.rec != nil) == gone
-	if contradicted || ls.flights[key] != nil {
+	announced := u.ownersWatch.promise.Load() != nil && u.listsByWatch() // to the owner, an echo would be news
+	if (contradicted || ls.flights[key] != nil) && !announced {
 		ls.fills.noteChangeLocked(key, registry.Revision{})
 	}
 	if contradicted {
@@ -300,6 +300,9 @@ func (ls *lists) runListLoad(u *upstream, done chan struct{}, call listCall) {
 	l := &u.list
 	asOf := ls.position()
 	before, ttl := l.newest.Load(), u.listTTL()
+	if u.polled && u.watched() { // the next poll comes by itself
+		ttl = max(ttl, l.interval)
+	}
 	invalidated := l.lastInvalidation.Load() > l.listedAsOf.Load()
 	call.latest = invalidated
 	r := ls.askList(u, call)
@@ -388,6 +391,9 @@ var errListOverdue = fmt.Errorf("the list of names has not come: %w", context.De
 func (ls *lists) boundList(u *upstream) (context.Context, context.CancelFunc) {
 	if u.can.Replica { // it answers from its copy when the time is over
 		return context.WithTimeout(ls.ctx, u.Timeout)
+	}
+	if u.polled {
+		return context.WithTimeout(ls.ctx, shared.PolledTime)
 	}
 	overdue := shared.Overdue(u.health.OverdueAfter(), time.Duration(u.list.took.Load()))
 	if u.fails(ls.now()) {

@@ -58,8 +58,17 @@ func (cp *listCopy) follows(s *nameSnapshot) bool {
 // loadList gets the list from the registry or from a peer, and waits for that
 // until the given cache time.
 func (ls *lists) loadList(ctx context.Context, u *upstream, caller health.Caller, until time.Duration) {
+	if u.list.newest.Load() == nil {
+		ls.fills.peers.awaitOwner(ctx, u, allNames)
+	}
 	reaches := u.reaches()
-	if !reaches && ls.awaitCopy(ctx, u, until) {
+	ofWatch := u.listsByWatch() && u.watched() && !u.declinesWatch()
+	fromPeer := !reaches || ofWatch && ls.fills.peers.asksOwner(u, allNames)
+	if fromPeer && ls.awaitCopy(ctx, u, until) {
+		return
+	}
+	needed := caller != health.Node && u.list.newest.Load() == nil
+	if !needed && (ls.fills.peers.pollsAtOwner(u) || ls.fills.peers.isJoining(u) && !ls.synced()) {
 		return
 	}
 	ls.loadFromSource(ctx, u, caller, until)
@@ -140,7 +149,7 @@ func (ls *lists) followPeer(u *upstream) {
 func (ls *lists) copyList(u *upstream, member uint64, poll bool) bool {
 	asked, held := ls.now(), u.list.newest.Load()
 	r := duty.ListRequest{Registry: u.Name, Fingerprint: u.fingerprint, Held: forever, Younger: u.listTTL() / 2,
-		Watches: u.Watch && u.can.WatchList, Poll: poll}
+		Watches: u.Watch && (u.can.WatchList || u.listsByWatch()), Poll: poll}
 	if held != nil {
 		r.Have = held.digest
 		r.Held, _ = u.listAge(held, 0, asked)
@@ -179,7 +188,8 @@ func (ls *lists) listFor(r duty.ListRequest) *upstream {
 	if u == nil || u.fingerprint != r.Fingerprint {
 		return nil
 	}
-	if shares := u.can.List && !u.merges() && !u.private(); !shares || !u.reaches() {
+	hasNames := u.can.List || u.wantsOnlyProof(r)
+	if shares := hasNames && !u.merges() && !u.private(); !shares || !u.reaches() {
 		return nil
 	}
 	return u
@@ -190,6 +200,9 @@ func (ls *lists) listFor(r duty.ListRequest) *upstream {
 func (c *Cache) FillList(ctx context.Context, r duty.ListRequest) {
 	u := c.lists.listFor(r)
 	if u == nil {
+		return
+	}
+	if _, ok := u.watchedList(r, c.now()); ok || u.wantsOnlyProof(r) {
 		return
 	}
 	if list, ok := u.ownList(r, c.now()); ok {
@@ -210,6 +223,9 @@ func (c *Cache) CopyList(r duty.ListRequest) (list duty.List, ok bool) {
 	if u == nil {
 		return list, false
 	}
+	if list, ok = u.watchedList(r, c.now()); ok || u.wantsOnlyProof(r) {
+		return list, ok
+	}
 	list, ok = u.ownList(r, c.now())
 	noNews := r.Poll && list.Same && !list.Fresh
 	return list, ok && !noNews
@@ -222,7 +238,7 @@ func (u *upstream) ownList(r duty.ListRequest, now time.Duration) (list duty.Lis
 	if s == nil || s.copy != nil {
 		return list, false
 	}
-	if len(s.names) > duty.MostListNames || s.bytes > duty.MostListBytes {
+	if !s.fitsPeer() {
 		return list, false
 	}
 	list = duty.List{Same: s.digest == r.Have, Partial: s.partial, Watched: max(u.listLeft(now), 0)}

@@ -65,7 +65,11 @@ func (ws *watches) check(u *upstream, name string) reply {
 	u.calls.Add(1)
 	ws.order.Unlock()
 	defer u.calls.Done()
-	r := ws.fills.askOnce(registry.ReadThrough(u.ctx), f, have)
+	ctx := u.ctx
+	if !u.polled { // its last poll will do until the next one is overdue
+		ctx = registry.ReadThrough(ctx)
+	}
+	r := ws.fills.askOnce(ctx, f, have)
 	if strings.HasSuffix(name, health.AnyName) || r.err == nil && !ws.peers.owns(u, name) { // a name that fails concerns the clients of this node too
 		u.flaws.forget(name)
 	}

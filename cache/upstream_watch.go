@@ -330,6 +330,9 @@ func (u *upstream) watchesWhere(match func(*watch) bool) (found []*watch) {
 // again after a pause.
 func (ws *watches) runWatch(ctx context.Context, w *watch) {
 	u := w.up
+	if ws.peers.isJoining(u) && ws.peers.awaitOwner(ctx, u, allNames) {
+		_ = retry.Sleep(ctx, promiseWithin) // the owner's promise ends this watch
+	}
 	var backoff health.Backoff
 	for ws.awaitWatchTurn(ctx, u, backoff) {
 		started := ws.now()

@@ -324,6 +324,7 @@ func (ws *watches) settleLocked(u *upstream, g *duty.Group, name string, now tim
 		u.needs.revoke(n, now)
 	}
 	best, watchHere := own, true
+	var promise *promiser
 	if final = ws.peers.owns(u, name); final {
 		n.waiting = 0
 	} else {
@@ -332,15 +333,23 @@ func (ws *watches) settleLocked(u *upstream, g *duty.Group, name string, now tim
 		if best = max(own, theirs); trouble == "" {
 			trouble = why
 		}
+		if theirs != watchFails && n.by.id != 0 {
+			promise = new(n.by)
+		}
 		final = theirs == watchWorks
 		watchHere = !final && now-n.waiting >= promiseWithin && u.health.MayStandIn(now)
+		// Two first polls would each announce all names, and so outdate each other.
+		bothStart := u.polled && own == watchStarts && theirs == watchStarts
 		// A failing watch of all names goes on, to show when this node can own
 		// them again.
-		if final && w != nil {
+		if (final || bothStart) && w != nil {
 			if keep := name == allNames && own == watchFails && u.reaches(); !keep {
 				p.end = append(p.end, w)
 			}
 		}
+	}
+	if name == allNames {
+		u.ownersWatch.promise.Store(promise)
 	}
 	if watchHere && w == nil {
 		p.start = append(p.start, name)

@@ -1,6 +1,8 @@
 package cache
 
 import (
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -18,6 +20,7 @@ type reports struct {
 	listed    map[string]report // up to the last complete list
 	since     map[string]report // after that list
 	capitals  map[string]int    // for each name in lower case, how many other spellings were reported
+	sorted    *nameSet          // without its set; nil: a name has come or gone since it was made
 	confirmed bool              // they are complete, and the registry has not been found down since the last sign of life
 	asOf      registry.Position // the position before that sign of life was asked for
 }
@@ -54,8 +57,9 @@ func (rs *reports) hasLocked(name string) bool {
 	return listed || since
 }
 
-// countLocked counts a name that comes or goes, if it has capitals.
+// countLocked notes a name that comes or goes.
 func (rs *reports) countLocked(name string, by int) {
+	rs.sorted = nil
 	lower := strings.ToLower(name)
 	if lower == name {
 		return
@@ -98,7 +102,7 @@ func (rs *reports) endList(clock *registry.Clock) map[string]report {
 func (rs *reports) clear() {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	rs.listed, rs.since, rs.capitals, rs.confirmed = nil, nil, nil, false
+	rs.listed, rs.since, rs.capitals, rs.sorted, rs.confirmed = nil, nil, nil, nil, false
 }
 
 // confirm notes a sign of life that was asked for at a position.
@@ -123,6 +127,21 @@ func (rs *reports) lack(name string, invalidated registry.Position) bool {
 	defer rs.mu.RUnlock()
 	known := rs.hasLocked(lower) || rs.capitals[lower] > 0
 	return rs.confirmed && invalidated <= rs.asOf && !known
+}
+
+// names returns all names that the registry had after the invalidation at a position, or nil if they are not known.
+func (rs *reports) names(invalidated registry.Position) *nameSet {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	if !rs.confirmed || invalidated > rs.asOf {
+		return nil
+	}
+	if rs.sorted == nil {
+		names := slices.AppendSeq(slices.Collect(maps.Keys(rs.listed)), maps.Keys(rs.since))
+		slices.Sort(names)
+		rs.sorted = new(newNameSet(slices.Compact(names)))
+	}
+	return rs.sorted
 }
 
 // match reports whether a sealed record, or nil for an absence, is the last reported state.

@@ -141,6 +141,21 @@ func serveWASM(r *run, config object) *server {
 	})
 }
 
+const pollingScript = `/* edgecache {name: polls, kind: adapter} */
+export async function poll() {
+  const response = await fetch(config.url + "/services", { headers: { authorization: "Bearer ${secret.key}" } });
+  if (!response.ok) throw new Error("status " + response.status);
+  return response.json();
+}`
+
+// openScript configures an adapter without a lookup, like that of the README.
+func openScript(r *run) *server {
+	s, script := openWASM(r), testkit.Files(r.t, "polls.js", pollingScript)
+	entry := s.entry
+	s.entry = func(w way) object { return with(entry(w), object{"plugin": script, "config": object{"url": w.url()}}) }
+	return s
+}
+
 func card(name, address string) object {
 	return object{"protocolVersion": "0.3.0", "name": name, "description": address, "version": "1", "url": "http://" + address + "/", "preferredTransport": "JSONRPC"}
 }

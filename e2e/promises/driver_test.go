@@ -157,6 +157,8 @@ var drivers = []*driver{
 	{name: "wasm", registry: "wasm", kind: service, open: openWASM, fragile: true, follows: true, arrival: poll, alive: 2 * time.Minute, login: true},
 	{name: "wasm-listed", registry: "wasm", kind: service, open: openListedWASM, declines: true, login: true,
 		few: []string{"alike/short/dead+hard"}},
+	{name: "wasm-script", registry: "wasm", kind: service, open: openScript, follows: true, arrival: poll, alive: 2 * time.Minute, login: true, newPlugin: true, compiles: true,
+		few: []string{"alike/long/dead+hard", "leaves/short/kill+hung"}},
 	{name: "wasm-unpolled", registry: "wasm", kind: service, open: openUnpolledWASM, declines: true, login: true,
 		few: []string{"one/short/mute+dead+refused"}}, // with three faults it begins early, and ends long before the plan
 	{name: "zookeeper", registry: "wasm", kind: service, open: openZooKeeper, installs: []string{"zookeeper"}, follows: true, alive: 2 * time.Minute, login: true, loginLists: true, newPlugin: true,

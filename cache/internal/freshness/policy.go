@@ -56,6 +56,10 @@ func (p *Policy) Windows(b Basis) Windows {
 	case relay == nil:
 	case relay.Parent:
 		bound = p.boundBehindCache(w.Serve)
+	case relay.Watched:
+		if !b.Unfollowed && w.Ends == 0 {
+			w.extend(relay.Fresh)
+		}
 	case w.Ends == 0:
 		if !p.TTL.Fixed {
 			w.extend(min(relay.Fresh, relay.Age+w.Fresh))
@@ -266,6 +270,8 @@ func (p *Policy) FreshBy(b Basis, v Verdict) string {
 		return "provisional"
 	case b.Unfollowed, b.Spare, b.Cutoff > 0 && w.Fresh == b.Cutoff:
 		return "unfollowed"
+	case b.Relay != nil && b.Relay.Watched:
+		return "watch"
 	case b.Directives == nil:
 		return "negative_ttl"
 	}

@@ -57,8 +57,9 @@ type Basis struct {
 type Relay struct {
 	// A parent sets all windows of its leaf. Another cache sets only Fresh, or none.
 	Windows
-	Parent bool
-	Age    time.Duration // of the answer when it came
+	Parent  bool
+	Watched bool          // the answer is from the last poll of a watch, which counts as live up to the age Fresh
+	Age     time.Duration // of the answer when it came
 
 	Settled time.Duration // only of a parent, see [Policy.Settled]
 }

@@ -20,6 +20,8 @@ type Options struct {
 	Recheck  retry.Backoff         // the pauses after failures; Min is also the time between two tries
 	Timeout  time.Duration         // after which a call counts as failed
 	Patience time.Duration         // for how long such a call goes on, from its start
+
+	ProbeTimeout time.Duration // for how long probes may bring no answer; 0: a few seconds
 }
 
 // A Monitor has the health of one source. It is safe for concurrent use, and calls nobody.

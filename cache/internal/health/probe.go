@@ -99,9 +99,10 @@ func (p *probes) addName(name string) (first bool) {
 	return len(p.names) == 1
 }
 
-// overdue reports whether probes have brought no answer for too long.
-func (p *probes) overdue(now time.Duration) bool {
-	return p.doubted != 0 && now-p.doubted >= max(lostAfter, 2*p.took)
+// probesOverdueLocked reports whether probes have brought no answer for too long.
+func (m *Monitor) probesOverdueLocked(now time.Duration) bool {
+	p := &m.probes
+	return p.doubted != 0 && now-p.doubted >= max(cmp.Or(m.opts.ProbeTimeout, lostAfter), 2*p.took)
 }
 
 // waitsSince reports whether a probe is under way, and none has been answered since the given time.
@@ -149,7 +150,7 @@ func (m *Monitor) planProbeLocked(now time.Duration, w Watching, p *Plan) {
 		ps.fails, ps.doubted = 0, 0
 	}
 	unanswered := (ps.busy || m.open.Load()) && m.lateAt <= ps.doubted
-	hangs := shared && unanswered && ps.overdue(now)
+	hangs := shared && unanswered && m.probesOverdueLocked(now)
 	p.Again = m.quietInLocked(now, w, shared)
 
 	if !ps.busy && now >= m.throttle.Load() {

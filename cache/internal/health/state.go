@@ -43,7 +43,7 @@ func (m *Monitor) Status(now time.Duration) Status {
 
 func (m *Monitor) stateLocked(now time.Duration) State {
 	clientsStillWait := m.overdue > 0 && m.streak.timedOut && now-m.streak.began < ClientPatience-m.opts.Timeout
-	probesHang := m.probes.doubted >= m.answeredAt && m.probes.overdue(now)
+	probesHang := m.probes.doubted >= m.answeredAt && m.probesOverdueLocked(now)
 	switch {
 	case m.open.Load() && clientsStillWait:
 		return Slow

@@ -134,6 +134,38 @@ func (m member) Copies(ctx context.Context, a registry.Ask) (list []registry.Pee
 	return list
 }
 
+func (m member) FetchList(ctx context.Context, id uint64, r duty.ListRequest) (duty.List, registry.Position, bool) {
+	type answer struct {
+		list duty.List
+		asOf registry.Position
+		ok   bool
+	}
+	peers, answers := m.net.peers(m.process), make(chan answer, 1)
+	at := slices.IndexFunc(peers, func(p *process) bool { return p.node.id == id })
+	if at < 0 {
+		return duty.List{}, 0, false
+	}
+	peer := peers[at]
+	m.send(peer, func() {
+		peer.spawn(func() {
+			peer.FillList(peer.ctx, r)
+			logged := peer.logged()
+			list, ok := peer.CopyList(r)
+			ok = ok && peer.Synced()
+			peer.send(m.process, func() {
+				asOf, known := m.Began(logged.upto)
+				answers <- answer{list, asOf, ok && known}
+			})
+		})
+	})
+	select {
+	case a := <-answers:
+		return a.list, a.asOf, a.ok
+	case <-ctx.Done():
+		return duty.List{}, 0, false
+	}
+}
+
 // OfferTo fails when the link breaks, as a call does whose stream ends.
 func (m member) OfferTo(ctx context.Context, id uint64, offers []byte) ([]byte, error) {
 	peers, replies := m.net.peers(m.process), make(chan []byte, 1)

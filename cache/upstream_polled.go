@@ -1,0 +1,110 @@
+package cache
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/edgecache/edgecache/cache/internal/freshness"
+	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// A polled source has no call for one name, like an adapter without a lookup. Its lookups read its last poll,
+// which costs nothing, or wait for a new one, which downloads the whole registry. So:
+//
+//   - The source times and paces its polls. A lookup has neither a timeout nor a turn at the rate.
+//   - A fetch takes the last poll, and demands a newer one only if fills.assess refuses the answer.
+//   - While a watch works, its last poll is fresh on all members, even if it has taken longer than a TTL.
+//   - The other members leave the polling to the owner, unless a client would get nothing otherwise.
+
+// pollsHere reports whether the source is polled, and this node's watch works or starts.
+func (u *upstream) pollsHere(now time.Duration) bool {
+	if !u.polled {
+		return false
+	}
+	p, _ := u.watchOf(allNames).progress(now)
+	return p != watchFails
+}
+
+// pollsAtOwner reports whether the source is polled, and another member watches it or is about to.
+func (ps *peers) pollsAtOwner(u *upstream) bool {
+	if !u.polled || !u.watched() || ps.owns(u, allNames) {
+		return false
+	}
+	return u.ownersWatch.promise.Load() != nil || !u.unfollowed(allNames)
+}
+
+// isJoining reports whether the source is polled, and this member has just started. It takes itself
+// for the owner until it is synced, and would download the registry in vain.
+func (ps *peers) isJoining(u *upstream) bool {
+	return u.polled && !ps.alone && ps.now() < firstSyncWithin
+}
+
+// awaitOwner waits until such a member knows the owner, and reports whether that is another one.
+func (ps *peers) awaitOwner(ctx context.Context, u *upstream, name string) bool {
+	if ps.isJoining(u) && !ps.asksOwner(u, name) && ps.awaitFirstSync(ctx) {
+		_ = retry.Sleep(ctx, leastLookPause) // announcements follow the sync; the caller notices the end too
+	}
+	return ps.asksOwner(u, name)
+}
+
+// provedWindows returns the windows of an answer of this age whose changes a watch would report, or nil.
+func (u *upstream) provedWindows(absent bool, age time.Duration) *freshness.Relay {
+	if absent {
+		return u.ownersAbsence(age)
+	}
+	if !u.watched() {
+		return nil
+	}
+	return &freshness.Relay{Windows: freshness.Windows{Fresh: 2 * u.can.Interval}, Watched: true}
+}
+
+// pollMustFollow returns the cache time after which a poll must have begun to count against held,
+// which may be nil. r is what the last poll has said.
+func (u *upstream) pollMustFollow(held *entry, r *reply) time.Duration {
+	switch {
+	case !u.polled || !held.known():
+		return 0
+	case held.empties > 0 && u.graceOver(held, r.received): // one poll must not confirm itself
+		return held.emptySince
+	case held.provisional > 0:
+		return held.confirmed + provisionalPauses[0]/2
+	case r.unchanged, r.absent && held.rec == nil:
+		return 0
+	case r.rec != nil && held.rec != nil && r.hash == held.rec.Hash():
+		return 0
+	}
+	return held.confirmedAt() - time.Millisecond // a peer or another poll has brought a newer state, and that very poll will do
+}
+
+var errLeftToOwner = errors.New("the member that polls the registry has no fresh answer")
+
+// askPollingOwner is fills.askOwnerOrSource for a polled source. The owner may have to wait for
+// a poll, but one of this node would end no sooner.
+func (fs *fills) askPollingOwner(ctx context.Context, f *flight, h holding) (r reply, asOf registry.Position, copied bool) {
+	needsAnswer := !h.servable || h.invalidated >= registry.ModeVerify
+	asking := duty.Patiently(ctx)
+	if needsAnswer && h.forClient {
+		asking = duty.AtLeisure(ctx, mostLeisure) // the owner itself may hang
+	}
+	for pause := leastPause; fs.peers.awaitOwner(ctx, f.up, f.key.Name); pause *= 2 {
+		r, asOf, copied = fs.peers.askOwner(asking, f, h)
+		if copied {
+			return r, asOf, true
+		}
+		// A copy has come, so the invalidation that covers it is still on its way to the owner.
+		if !r.copied || pause > mostLeisure || retry.Sleep(ctx, pause) != nil {
+			break
+		}
+	}
+	fs.order.Lock()
+	clientWaits := needsAnswer && f.used
+	fs.order.Unlock()
+	if fs.peers.pollsAtOwner(f.up) && !clientWaits {
+		return reply{asked: fs.now(), err: &registry.UpstreamError{Registry: f.up.Name, Err: errLeftToOwner, Harmless: true}}, f.asOf, false
+	}
+	r, asOf = fs.askSource(ctx, f, h.have)
+	return r, asOf, false
+}

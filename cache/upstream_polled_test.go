@@ -1,0 +1,95 @@
+package cache_test
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/registry/registrytest"
+)
+
+// A pollingSource takes 12 s for each lookup and list. plugins/adapter has the tests with a real one.
+type pollingSource struct {
+	*registrytest.Fake
+	calls atomic.Int64
+}
+
+func onlyPolls(r *cache.Registry) {
+	f := r.Source.(*registrytest.Fake)
+	f.Caps, f.Alive = registry.Capabilities{List: true, Watch: true, WatchAll: true, Interval: 70 * time.Second}, 22*time.Second
+	r.Source, r.WarmUpTo, r.Overrides.TTL = &pollingSource{Fake: f}, 100, new(5*time.Second)
+}
+
+func (*pollingSource) OnlyPolls() bool    { return true }
+func (*pollingSource) Polls() bool        { return true }
+func (*pollingSource) ListsByWatch() bool { return true }
+
+func (s *pollingSource) poll(ctx context.Context) {
+	s.calls.Add(1)
+	_ = retry.Sleep(ctx, 12*time.Second)
+}
+
+func (s *pollingSource) Lookup(ctx context.Context, name string, have *registry.Record) (*registry.Record, error) {
+	s.poll(ctx)
+	return s.Fake.Lookup(ctx, name, have)
+}
+
+func (s *pollingSource) List(ctx context.Context) ([]string, error) {
+	s.poll(ctx)
+	return s.Fake.List(ctx)
+}
+
+func TestMembersLeaveThePollingToTheOwner(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCrew(t, true, onlyPolls, onlyPolls, onlyPolls)
+		time.Sleep(time.Minute)
+		owner, other := c.roles()
+		for range 100 {
+			time.Sleep(3 * time.Second)
+			page, err := other.Names(t.Context(), &registry.NamesQuery{Limit: 100})
+			if got := other.answers(asked); got != "1" || page.Stale || len(page.Rows) != len(crewNames) {
+				t.Fatalf("the answers are %q, and the list is %+v, %v", got, page, err)
+			}
+		}
+
+		invalidate(t, other.Cache, registry.ModeHard, registry.Selector{Key: registry.Key{Name: "a"}})
+		if a, err := other.Lookup(t.Context(), &registry.Query{Name: "a", MaxAge: -1, Timeout: 15 * time.Second}); err != nil || a.Stale {
+			t.Errorf("after an invalidation: %s", describe(a, err))
+		}
+
+		owner.fake.Put("b") // the owner has no fresh answer while it doubts that
+		for range 20 {
+			time.Sleep(time.Second)
+			if a, err := asked(other.Cache, "b"); err != nil || ids(a) != "1" || !a.Stale {
+				t.Fatalf("after the loss of all instances: %s", describe(a, err))
+			}
+		}
+		for _, m := range c.mates {
+			if calls := m.reg.Source.(*pollingSource).calls.Load(); m != owner && calls > 0 || m.Registries()[0].State == "down" {
+				t.Errorf("n%d has made %d calls, and says %q", m.id, calls, m.degraded())
+			}
+		}
+	})
+}
+
+func TestTheOwnersLastPollIsFreshOnlyWhileSomebodyPolls(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCrew(t, true, onlyPolls, onlyPolls, onlyPolls)
+		time.Sleep(time.Minute)
+		owner, other := c.roles()
+		before := other.answers(asked)
+		for _, m := range c.mates {
+			m.fake.SetError(context.DeadlineExceeded)
+		}
+		owner.fake.DropWatches(context.DeadlineExceeded)
+		time.Sleep(10 * time.Second)
+		if after := other.answers(cached); before != "1" || after != "1 stale" {
+			t.Errorf("%q before the outage, %q in it", before, after)
+		}
+	})
+}
