@@ -19,6 +19,7 @@ import (
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/node"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/model/fault"
+	"github.com/edgecache/edgecache/internal/model/watch"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/consul"
 	"github.com/edgecache/edgecache/registry/fetch"
@@ -55,7 +56,8 @@ func (p *patient) lookAtRegistries(ctx context.Context, n *doctor.Notes) {
 			noteBaseRefused(n, r.Name)
 			err = nil
 		}
-		if err == nil {
+		stillPolling := errors.Is(err, errStillPolling)
+		if err == nil || stillPolling {
 			err = p.toldOf(r.Name)
 		}
 		switch faults := p.faults(r.Name, fault.RegistryKinds...); {
@@ -69,11 +71,18 @@ func (p *patient) lookAtRegistries(ctx context.Context, n *doctor.Notes) {
 				}
 				note(cmp.Or(f.Remedy, seeTroubleshooting), "the running node says: %s", cli.Reason("", f.Text))
 			}
+		case stillPolling && p.running == nil:
+			n.Doubt("start the node, and see what edgecache status says after a minute", "%s: %v", r.Name, errStillPolling)
+		case stillPolling:
+			n.Saw("%s is slow to poll, and the running node reports no fault", r.Name)
 		case isAsked(r):
 			n.Saw("%s answers", r.Name)
 		}
 	}
 }
+
+// errStillPolling is no fault, because a poll may take a minute.
+var errStillPolling = errors.New("its poll takes longer than doctor waits")
 
 // isAsked reports whether a registry can be asked without a running node. A merge
 // has no source, and the source of tools looks up the servers in the node.
@@ -137,9 +146,16 @@ func (p *patient) askRegistry(ctx context.Context, n *doctor.Notes, r *config.Re
 	if err != nil {
 		return err
 	}
-	limited, cancel := context.WithTimeout(ctx, r.Timeout)
+	timeout := r.Timeout
+	if watch.OnlyPolls(src) {
+		timeout = min(timeout, lookLimit/2)
+	}
+	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	_, err = src.Lookup(limited, name, nil)
+	if err != nil && limited.Err() != nil && watch.OnlyPolls(src) && p.toldOf(r.Name) == nil {
+		return errStillPolling
+	}
 	if failed, ok := errors.AsType[*registry.UpstreamError](err); err != nil && !errors.Is(err, registry.ErrNotFound) && !(ok && failed.NameOnly && failed.Status == 0) {
 		return err
 	}
