@@ -221,7 +221,7 @@ func startNodeForDNS(ctx context.Context, b *bench) (*process, string, error) {
 	if err != nil {
 		return nil, "", err
 	}
-	n, err := b.startNode(ctx, "dns", "  - {name: files, type: file, path: "+file+"}\n", `dns: {listen: "127.0.0.1:`+ports[0]+`"}`)
+	n, err := b.startNode(ctx, "dns", "  - {name: files, type: file, path: "+file+"}\n", `dns: {listen: "127.0.0.1:`+ports[0]+`", udp_answer_limit: 0}`)
 	if err != nil {
 		return nil, "", err
 	}
