@@ -61,7 +61,10 @@ func (s *Source) onlyServer() *outbound.Inline {
 	if adds || follows || len(s.passes.equals) != 1 {
 		return nil
 	}
-	return s.passes.equals[0].Transport.(*timedPool).now().(*connections).reads // see [Source.openServers]
+	if pool, ok := s.passes.equals[0].Transport.(*timedPool); ok { // see [Source.openServers]
+		return pool.now().(*connections).reads
+	}
+	return nil
 }
 
 // readOf returns the read for the origin, with its fields in room.

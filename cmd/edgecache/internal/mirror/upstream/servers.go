@@ -29,13 +29,16 @@ type servers struct {
 }
 
 // openServers returns the transport to the origin, for useServers.
-func (s *Source) openServers(bases []*url.URL, config *tls.Config) *servers {
+func (s *Source) openServers(bases []*url.URL, config *tls.Config, transport http.RoundTripper) *servers {
 	o := &s.options
 	origin := &servers{list: outbound.NewServers(len(bases)), bases: bases, authorize: s.authorizing}
 	if o.Service != nil || o.Balance && len(bases) > 1 {
 		origin.list = outbound.NewBalancedServers()
 	}
 	open := func(base *url.URL) http.RoundTripper {
+		if transport != nil {
+			return transport
+		}
 		return s.timeout.pool(func(timeout time.Duration) idleCloser { return s.connect(base, config, timeout) })
 	}
 	if o.Service != nil {

@@ -41,7 +41,11 @@ type Source struct {
 }
 
 // New returns a source, or all mistakes in the options. It makes no request.
-func New(o mirror.Options) (*Source, error) {
+func New(o mirror.Options) (*Source, error) { return NewWithTransport(o, nil) }
+
+// NewWithTransport is [New] with a transport in place of the connections to the origin, unless that is nil.
+// Simulated time stands still while a socket is read.
+func NewWithTransport(o mirror.Options, transport http.RoundTripper) (*Source, error) {
 	o = o.WithDefaults()
 	if err := o.Validate(); err != nil {
 		return nil, err
@@ -61,7 +65,7 @@ func New(o mirror.Options) (*Source, error) {
 		return nil, err
 	}
 	s := &Source{options: o, base: bases[0], ownCredential: o.OwnCredential(), token: token, hosts: hosts, timeout: timeout, refusal: new(refusal), tokens: newTokens(), quotas: newQuotas(), auth: auth, ledger: new(stranger.Ledger)}
-	s.useServers(*s.openServers(bases, config))
+	s.useServers(*s.openServers(bases, config, transport))
 	s.identify()
 	return s, nil
 }
