@@ -16,8 +16,8 @@ type seekingStore interface {
 }
 
 // spellingsOf returns each [mirror.Spelling] that the disk has of a URL, or nil if the disk has not
-// answered by the given cache time. d may be nil.
-func (d *disk) spellingsOf(ctx context.Context, u *upstream, url string, until time.Duration) []string {
+// answered by the given cache time. withSelections adds each [mirror.UpToSelection]. d may be nil.
+func (d *disk) spellingsOf(ctx context.Context, u *upstream, url string, withSelections bool, until time.Duration) []string {
 	if d == nil {
 		return nil
 	}
@@ -35,6 +35,9 @@ func (d *disk) spellingsOf(ctx context.Context, u *upstream, url string, until t
 			defer d.seeks.Add(-1)
 			defer close(done)
 			spellings = d.seekSpellings(store, registry.Key{Registry: u.Name, Name: url})
+			if withSelections {
+				spellings = append(spellings, d.seekSelections(store, u.Name, spellings)...)
+			}
 		})
 	}
 	d.order.Unlock()
@@ -60,4 +63,24 @@ func (d *disk) seekSpellings(store seekingStore, url registry.Key) (spellings []
 		from.Name = mirror.AfterDigests(name)
 	}
 	return spellings
+}
+
+// maxSelections bounds the work for one withdrawal, because clients can invent languages.
+const maxSelections = 256
+
+func (d *disk) seekSelections(store seekingStore, registryName string, spellings []string) (list []string) {
+	for _, spelling := range spellings {
+		for from := string(mirror.AppendSelection([]byte(spelling), mirror.Selection{})); len(list) < maxSelections; {
+			name, err := store.FirstName(registry.Key{Registry: registryName, Name: from})
+			if err != nil {
+				d.warn("entries not read from disk", err)
+			}
+			selected := mirror.UpToSelection(name)
+			if mirror.Spelling(selected) != spelling {
+				break
+			}
+			list, from = append(list, selected), selected+"~" // which sorts after its digests
+		}
+	}
+	return list
 }

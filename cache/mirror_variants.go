@@ -30,6 +30,7 @@ type variants struct {
 	key     registry.Key
 	found   []variant
 
+	siblings bool // the responses for each selection count, see [mirror.Negotiation.FitOfSibling]
 	brief    bool // see [registry.Ask]
 	cutShort bool // the disk or a peer has not answered in time
 }
@@ -39,12 +40,23 @@ func (ms *mirrors) variantsOf(ctx context.Context, u *upstream, name string) *va
 	return &variants{mirrors: ms, request: mirror.Negotiate(ctx, name, u.naming()), up: u, key: registry.Key{Registry: u.Name, Name: name}}
 }
 
+// siblingsOf is variantsOf for the responses that a withdrawal concerns.
+func (ms *mirrors) siblingsOf(ctx context.Context, u *upstream, name string) *variants {
+	vs := ms.variantsOf(ctx, u, name)
+	vs.siblings = true
+	return vs
+}
+
 // add takes an entry that fits and may be served. e may be nil.
 func (vs *variants) add(e *entry) {
 	if e.record() == nil || slices.ContainsFunc(vs.found, func(v variant) bool { return v.entry == e }) {
 		return
 	}
-	if fit := vs.request.Fit(e.rec); fit > mirror.FitNone && vs.evaluate(vs.up, e, vs.now()).Servable() {
+	fit := vs.request.Fit(e.rec)
+	if vs.siblings && fit == mirror.FitNone {
+		fit = vs.request.FitOfSibling(e.rec)
+	}
+	if fit > mirror.FitNone && vs.evaluate(vs.up, e, vs.now()).Servable() {
 		vs.found = append(vs.found, variant{rec: e.rec, confirmed: e.confirmedAt(), fit: fit, entry: e})
 	}
 }
@@ -72,7 +84,7 @@ func (vs *variants) addSpelled(spelling string, get func(name string) *entry) {
 func (vs *variants) searchMemory() {
 	get := func(name string) *entry { return vs.mem.peek(registry.Key{Registry: vs.up.Name, Name: name}) }
 	vs.add(get(vs.key.Name))
-	for _, shown := range vs.shown.all() {
+	for _, shown := range vs.shown.all(vs.siblings) {
 		for _, url := range vs.request.URLs() {
 			vs.addSpelled(url+shown, get)
 		}
@@ -82,7 +94,7 @@ func (vs *variants) searchMemory() {
 // searchArriving finds the responses whose bodies are still arriving.
 func (vs *variants) searchArriving() {
 	get := func(name string) *entry { return vs.arriving(registry.Key{Registry: vs.up.Name, Name: name}) }
-	for _, shown := range vs.shown.all() {
+	for _, shown := range vs.shown.all(false) {
 		vs.addSpelled(vs.request.URLs()[0]+shown, get)
 	}
 }
@@ -99,7 +111,7 @@ func (vs *variants) searchDisk(ctx context.Context, until time.Duration) {
 		return e
 	}
 	for _, url := range vs.request.URLs() {
-		for _, spelling := range vs.disk.spellingsOf(ctx, vs.up, url, until) {
+		for _, spelling := range vs.disk.spellingsOf(ctx, vs.up, url, vs.siblings, until) {
 			vs.shown.note(spelling)
 			vs.addSpelled(spelling, get)
 		}
@@ -156,22 +168,33 @@ const mostShown = 64
 // shownHeaders have what the names of responses have lately shown of their headers. Clients spell
 // those in few ways, so trying each finds the variants of a URL in memory without an index.
 type shownHeaders struct {
-	mu   sync.Mutex // protects list
-	list []string   // the most recent last
+	mu       sync.Mutex // protects the lists, which have the most recent last
+	list     []string
+	selected []string // each with a selection
 }
 
 func (s *shownHeaders) note(name string) {
-	_, shown, _ := strings.Cut(mirror.Spelling(name), "#")
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if at := slices.Index(s.list, shown); at >= 0 || len(s.list) == mostShown {
-		s.list = slices.Delete(s.list, max(at, 0), max(at, 0)+1)
+	s.list = withRecent(s.list, mirror.Spelling(name))
+	if selected := mirror.UpToSelection(name); selected != "" {
+		s.selected = withRecent(s.selected, selected)
 	}
-	s.list = append(s.list, shown)
 }
 
-func (s *shownHeaders) all() []string {
+func withRecent(list []string, spelling string) []string {
+	_, shown, _ := strings.Cut(spelling, "#")
+	if at := slices.Index(list, shown); at >= 0 || len(list) == mostShown {
+		list = slices.Delete(list, max(at, 0), max(at, 0)+1)
+	}
+	return append(list, shown)
+}
+
+func (s *shownHeaders) all(withSelections bool) []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if withSelections {
+		return slices.Concat(s.list, s.selected)
+	}
 	return slices.Clone(s.list)
 }

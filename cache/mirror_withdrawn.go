@@ -49,10 +49,14 @@ func (ms *mirrors) heedWithdrawal(ctx context.Context, f *flight, h holding, r *
 	if u.naming() == nil {
 		return asOf
 	}
-	w.isNews = held == nil || !mirror.Withdraws(held)
+	refused := !mirror.IsPrivatePage(rec) // that is what the stranger is for
+	w.isNews = held == nil || !mirror.Withdraws(held) || u.naming().Website && refused && (mirror.IsPrivatePage(held) || w.isDueAgain())
 	ms.spawn(func() {
 		if w.isNews {
 			w.purgeVariants()
+		}
+		if w.isNews && refused {
+			w.checkStrangersCopy()
 		}
 		if ms.opts.Cluster != nil && !local {
 			w.setQuestion(u.naming().Describe(ctx, w.key.Name))
@@ -132,7 +136,7 @@ type withdrawing struct {
 
 // newWithdrawing is for the request whose ticket is in ctx.
 func (ms *mirrors) newWithdrawing(ctx context.Context, u *upstream, key registry.Key, asked time.Duration, says mirror.Withdrawal) *withdrawing {
-	return &withdrawing{mirrors: ms, up: u, key: key, asked: asked, says: says, variants: ms.variantsOf(ctx, u, key.Name),
+	return &withdrawing{mirrors: ms, up: u, key: key, asked: asked, says: says, variants: ms.siblingsOf(ctx, u, key.Name),
 		general: func() bool { return true }, spared: map[registry.Key]bool{}}
 }
 
@@ -154,7 +158,25 @@ func (w *withdrawing) counts(rec *registry.Record) bool {
 	return w.up.personal(w.key.Name) || w.variants.request.Selects(rec) || w.general()
 }
 
-// purgeVariants invalidates this node's older copies that the request would get in an outage.
+// recheckEvery is how often a web site's repeated refusal counts as news. The page may have come and gone under other names since.
+const recheckEvery = 10 * time.Second
+
+// isDueAgain compares periods, because each repetition renews the stored refusal.
+func (w *withdrawing) isDueAgain() bool {
+	last := w.mem.peek(w.key)
+	return last == nil || last.confirmedAt()/recheckEvery != w.asked/recheckEvery
+}
+
+// checkStrangersCopy ends that copy on all nodes, if there is one and the origin refuses the stranger too.
+// The server does so only for an answer that a visitor has waited for.
+func (w *withdrawing) checkStrangersCopy() {
+	if ctx, name, ok := w.variants.request.ReportToStranger(w.up.ctx); ok {
+		report, _, _ := w.join(ctx, w.up, name, wanted{seen: mustFetch, own: true, hidden: true, insists: true})
+		w.leave(report)
+	}
+}
+
+// purgeVariants invalidates this node's older copies that the request would get in an outage, in any language.
 func (w *withdrawing) purgeVariants() {
 	vs := w.variants
 	vs.searchDisk(w.ctx, w.now()+w.up.silencePatience())

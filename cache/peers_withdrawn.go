@@ -33,7 +33,7 @@ func (ms *mirrors) oldestWithdrawn(ctx context.Context, a registry.Ask, fromDisk
 	recalled := ms.recalledFor(a)
 	var found []variant
 	for _, name := range names {
-		vs := ms.variantsOf(u.naming().WithDescribed(ctx, name, a.Headers), u, name)
+		vs := ms.siblingsOf(u.naming().WithDescribed(ctx, name, a.Headers), u, name)
 		own := ms.mem.peek(vs.key)
 		if fromDisk {
 			own, _ = ms.disk.lookup(ctx, u, name, true, ms.now()+u.Timeout)

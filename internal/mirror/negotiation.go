@@ -21,6 +21,8 @@ type Negotiation struct {
 	urls   []string
 	ticket *Ticket    // nil: nothing is known of the request but its name, so no other name fits
 	naming []*Options // the present way, and the former
+
+	anySelection bool // see [Negotiation.FitOfSibling]
 }
 
 // A shown is what a [Spelling] says.
@@ -163,6 +165,13 @@ func (n *Negotiation) Fit(rec *registry.Record) Fit {
 	return FitInOutage
 }
 
+// FitOfSibling is Fit for a withdrawal, which also concerns the other languages of a URL, but no other host or tenant.
+func (n *Negotiation) FitOfSibling(rec *registry.Record) Fit {
+	wide := *n
+	wide.anySelection = !n.IsForOtherTenant(rec)
+	return wide.Fit(rec)
+}
+
 // headOf returns the head of a response that was made for the request's other headers, or nil.
 func (n *Negotiation) headOf(rec *registry.Record) *Head {
 	for _, o := range n.naming {
@@ -171,7 +180,7 @@ func (n *Negotiation) headOf(rec *registry.Record) *Head {
 		if !named && rec.Key.Name != n.complete(o, AppendSelection(spelling, h.Selection)) {
 			continue
 		}
-		if h.Status != 0 && h.Selected(n.ticket.fields) {
+		if h.Status != 0 && (n.anySelection || h.Selected(n.ticket.fields)) {
 			return h
 		}
 		break
@@ -225,7 +234,8 @@ func (n *Negotiation) IsForOtherTenant(rec *registry.Record) bool {
 	}
 	o := n.naming[0]
 	h := o.Head(rec)
-	return h.Selection != Selection{} && slices.ContainsFunc(h.Unkeyed, func(name string) bool { return !o.isHarmless(Field{Name: name}) })
+	mayNameTenant := func(name string) bool { return name != "Accept-Language" && !o.isHarmless(Field{Name: name}) }
+	return h.Selection != Selection{} && slices.ContainsFunc(h.Unkeyed, mayNameTenant)
 }
 
 // Respelled returns the name of the request with the Accept of another name, and a copy of base

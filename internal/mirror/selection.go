@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/registry"
@@ -37,6 +38,15 @@ func SelectionOf(unkeyed []string, h Fields) Selection {
 // AppendSelection makes a name that of the response for one selection.
 func AppendSelection(name []byte, s Selection) []byte {
 	return hex.AppendEncode(append(appendSeparator(name), selectionKey+"="...), s[:])
+}
+
+// UpToSelection returns a name as [AppendSelection] has left it, or "" if it has no selection.
+func UpToSelection(name string) string {
+	_, after, found := strings.Cut(name[len(Spelling(name)):], selectionKey+"=")
+	if !found || len(after) < 2*signatureSize {
+		return ""
+	}
+	return name[:len(name)-len(after)+2*signatureSize]
 }
 
 // MarkSelection notes in the header for [Options.NewRecord] for which selection the response was made.

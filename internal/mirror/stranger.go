@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"context"
 	"net/http"
 	"regexp"
 	"slices"
@@ -51,6 +52,21 @@ func (o *Options) AppendStranger(dst, visitor Fields) (_ Fields, ok bool) {
 		}
 	}
 	return append(dst, ofStranger...), true
+}
+
+// ReportToStranger returns the stranger's name for a visitor's fetch, and a copy of base with a ticket that
+// reports [TaskRefused] to it. ok is false if there is no stranger, or the request is no such fetch.
+func (n *Negotiation) ReportToStranger(base context.Context) (_ context.Context, name string, ok bool) {
+	t := n.ticket
+	if t == nil || !t.options.HasStranger() || t.fields.Errand().Task != TaskFetch {
+		return base, "", false
+	}
+	o := t.options
+	fields, ok := o.AppendStranger(nil, slices.DeleteFunc(slices.Clone(t.fields), Field.isErrand))
+	name = string(o.AppendDigest(o.AppendName(nil, "/"+strings.TrimSuffix(n.shown.url, "#"), fields), fields))
+	ctx, report := o.NewTicket(base, name, append(fields, Errand{Task: TaskRefused}.Field()))
+	report.Target, report.back = t.Target, nil
+	return ctx, name, ok && registry.CheckName(name) == nil
 }
 
 // AreStrangers reports whether the fields are from [Options.AppendStranger].

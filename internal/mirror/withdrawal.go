@@ -48,6 +48,23 @@ func (w Withdrawal) spares(held *registry.Record) bool {
 // MarkRedirected notes in the header for [Options.NewRecord] that the response has come from a storage host.
 func MarkRedirected(header http.Header) { header[awayKey] = []string{"followed"} }
 
+const refusedKey = ":refused"
+
+// MarkerOf is [Marker] for a response with this status.
+func MarkerOf(name string, why Reason, status int) *registry.Record {
+	marker := Marker(name, why)
+	if why == ReasonPrivate && (IsRefusal(status) || IsRedirect(status)) {
+		marker.Metadata = registry.MetadataOf(map[string]string{whyKey: string(why), refusedKey: "true"})
+	}
+	return marker
+}
+
+// IsPrivatePage reports whether a record only says that each client gets content of its own.
+func IsPrivatePage(rec *registry.Record) bool {
+	_, refused := rec.Metadata.Get(refusedKey)
+	return Why(rec) == ReasonPrivate && !refused && !WithdrawalOf(rec).Moved
+}
+
 // Moved returns the marker for a temporary redirect to a host that the mirror does not ask. sameFile
 // says that the redirect keeps the name of the file.
 func Moved(name string, why Reason, sameFile bool) *registry.Record {

@@ -146,7 +146,12 @@ func whyNotSent(err error) mirror.NotSentError {
 
 // relay answers as the origin did.
 func (c *conn) relay(resp *outbound.Reply, cacheStatus string) {
-	c.heedStatus(resp.StatusCode)
+	c.heedStatus(resp.StatusCode, true)
+	c.relayHeeded(resp, cacheStatus)
+}
+
+// relayHeeded is relay after [conn.heedStatus].
+func (c *conn) relayHeeded(resp *outbound.Reply, cacheStatus string) {
 	if c.setup.Website {
 		defer c.noteView(c.viewOf(resp.Response()), resp.Response())
 	}

@@ -283,7 +283,7 @@ func (c *conn) deliver(got *found) error {
 			return c.passOrFallBack(why)
 		}
 		if c.completePull(got); !a.Hit && !a.Stale {
-			c.heedStatus(o.headOf(a.Record).Status)
+			c.heedStatus(o.headOf(a.Record).Status, false)
 		}
 		a.FwdStatus = got.own.Status // that of the cache says only whether the record has changed
 		return c.answer(a, got.own.Exchange)
@@ -332,7 +332,8 @@ func (c *conn) answerOwn(resp *http.Response, why mirror.Reason) error {
 	defer release()
 	defer context.AfterFunc(allowed, func() { resp.Body.Close() })()
 	c.countPass(why, whole)
-	c.relay(outbound.ReplyOf(narrowed(&c.request, resp)), "edgecache; fwd=miss; detail="+string(why))
+	c.heedStatus(resp.StatusCode, false)
+	c.relayHeeded(outbound.ReplyOf(narrowed(&c.request, resp)), "edgecache; fwd=miss; detail="+string(why))
 	return nil
 }
 

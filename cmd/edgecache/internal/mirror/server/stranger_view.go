@@ -24,8 +24,9 @@ const (
 )
 
 // heedStatus takes the status with which the origin has just answered a read of a web site, before the
-// visitor gets it. Once anybody has been told that a page is gone, no outage may bring it back.
-func (c *conn) heedStatus(status int) {
+// visitor gets it. Once anybody has been told that a page is gone, no outage may bring it back. passed says that the
+// cache has not seen the answer.
+func (c *conn) heedStatus(status int, passed bool) {
 	if !c.setup.Website || !c.request.reads() {
 		return
 	}
@@ -41,7 +42,7 @@ func (c *conn) heedStatus(status int) {
 	if !task.Reports() || c.setup.Rule(c.request.target).Pass {
 		return
 	}
-	if c.setup.ClientCredential(c.request.fields) != "" { // otherwise the cache has seen the answer
+	if passed || c.setup.ClientCredential(c.request.fields) != "" {
 		c.report(c.anonymous(), task)
 	}
 	c.report(c.stranger(), task)
@@ -58,7 +59,7 @@ func (c *conn) report(in *standIn, task mirror.Task) {
 	if hasCopy && !c.request.fields.Accepts(held.Record.MediaType) { // the origin may only lack this client's format
 		task = mirror.TaskRefused
 	}
-	if task == mirror.TaskRefused && !s.stranger.Doubts(s.digest(in.name), hasCopy) {
+	if task == mirror.TaskRefused && !s.stranger.Doubts(s.digest(in.name)) {
 		return
 	}
 	tell := func() found {

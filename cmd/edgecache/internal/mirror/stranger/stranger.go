@@ -216,17 +216,15 @@ func (s *Stranger) finish(v *View, result Result) {
 }
 
 // Doubts reports whether a visitor's refusal or redirect is to be checked now. Some visitors always get
-// one, and each check of a copy costs a call. held says that this node has a copy.
-func (s *Stranger) Doubts(url uint64, held bool) bool {
+// one, and each check of a copy costs a call. The pause is short, because any node may store the page meanwhile.
+func (s *Stranger) Doubts(url uint64) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	n, now := s.urls.of(url), time.Now()
 	if now.Before(n.doubtedUntil) {
 		return false
 	}
-	if n.doubtedUntil = now.Add(restAfterRefusal); held {
-		n.doubtedUntil = now.Add(restAfterFailure)
-	}
+	n.doubtedUntil = now.Add(restAfterFailure)
 	return true
 }
 

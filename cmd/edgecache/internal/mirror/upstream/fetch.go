@@ -249,7 +249,7 @@ func (f *fetch) marker(resp *http.Response, why mirror.Reason) *registry.Record 
 	}
 	to, err := url.Parse(resp.Header.Get("Location"))
 	if err != nil || to.Host == "" || !mirror.IsRedirect(resp.StatusCode) {
-		return mirror.Marker(f.name, why)
+		return mirror.MarkerOf(f.name, why, resp.StatusCode)
 	}
 	asked, _, _ := strings.Cut(f.request.Target, "?")
 	return mirror.Moved(f.name, why, path.Ext(asked) != "" && path.Base(asked) == path.Base(to.EscapedPath()))
