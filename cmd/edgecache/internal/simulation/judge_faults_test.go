@@ -62,6 +62,38 @@ var homeFaults = []fault{
 		"return len(p.lanes) == 0", "OLD || FAULT"},
 }
 
+const mirrorParts = "cmd/edgecache/internal/mirror/"
+
+// siteFaults are found by the model of a web site.
+var siteFaults = []fault{
+	{"a private page is shared", mirrorParts + "upstream/keeping.go",
+		"(f.private || f.session) && !f.oneUser", "OLD && !FAULT"},
+	{"hosts share their entries", "internal/mirror/name.go",
+		"case f.Name == contentField && h.hasKey():", `case FAULT && f.Name == "Host": ; OLD`},
+	{"languages share their entries", "internal/mirror/selection.go",
+		"if len(text) == 0", "OLD || FAULT"},
+	{"a user gets the visitors' page", mirrorParts + "server/read_cookie.go",
+		"c.setup.headOf(got.Record).forAllVisitors", "(OLD || FAULT)"},
+	{"the stranger fetches nothing", mirrorParts + "stranger/stranger.go",
+		"case needs == never", "OLD || FAULT"},
+	{"a withdrawal reaches the other host", "internal/mirror/withdrawal.go",
+		`if pair != ""`, "OLD && !FAULT"},
+	{"one visitor's refusal counts for all", "cache/mirror_withdrawn.go",
+		"return !r.unchanged", "if FAULT { return true }; OLD"},
+	{"a withdrawal spares other languages", "cache/mirror_variants.go",
+		"vs.siblings = true", "OLD && !FAULT"},
+	{"a withdrawal spares the languages on disk", "cache/disk_variants.go",
+		"if withSelections", "OLD && !FAULT"},
+	{"a refresh tells the stranger nothing", "cache/mirror_withdrawn.go",
+		"if w.isNews && refused", "OLD && !FAULT"},
+	{"a repeated refusal is no news", "cache/mirror_withdrawn.go",
+		"u.naming().Website && refused", "OLD && !FAULT"},
+	{"a refusal that passes is overlooked", mirrorParts + "server/stranger_view.go",
+		"if passed ||", "if passed && !FAULT ||"},
+	{"a second refusal is not checked", mirrorParts + "stranger/stranger.go",
+		"n.doubtedUntil = now.Add(restAfterFailure)", "OLD; if FAULT { n.doubtedUntil = now.Add(restAfterRefusal) }"},
+}
+
 // tabledFaults remove the other rules of precedence.Decide. The simulation misses them, so TestDecide
 // must find them.
 var tabledFaults = []fault{
@@ -97,7 +129,7 @@ const faultVariable = "PLANTED_FAULT"
 // overlayOfFaults returns a file for `go test -overlay`.
 func overlayOfFaults(t *testing.T) string {
 	sources := map[string]string{}
-	for _, f := range slices.Concat(simulatedFaults, homeFaults, tabledFaults) {
+	for _, f := range slices.Concat(simulatedFaults, homeFaults, siteFaults, tabledFaults) {
 		path := testkit.InRepository(t, f.file)
 		original, err := os.ReadFile(path)
 		if err != nil {
@@ -138,6 +170,7 @@ func TestPlantedFaultsAreFound(t *testing.T) {
 	// A run ends at its first wrong answer, so only a fault that is missed costs all seeds.
 	demand(t, overlay, ".", simulatedFaults, `(?s)(seed \d+).*?The last answer is wrong`, "-test.run=^TestNoNodeGivesAWrongAnswer$", "-seeds=280")
 	demand(t, overlay, ".", homeFaults, `(?s)(seed \d+).*?The last answer is wrong`, "-test.run=^TestAClusterLosesNothingWithOneMember$", "-seeds=280")
+	demand(t, overlay, ".", siteFaults, `(?s)FAIL: (\w+/\S+).*?The last answer is wrong`, "-test.run=^TestASite", "-seeds=1000")
 	demand(t, overlay, testkit.InRepository(t, filepath.Dir(decide)), tabledFaults, `: (.*): got verdict`, "-test.run=^TestDecide$")
 }
 

@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"context"
+	"iter"
 	"reflect"
 	"slices"
 	"time"
@@ -76,7 +77,7 @@ func (p *process) answer(to *process, a registry.Ask, deliver func(delivery)) {
 	ctx, cancel := context.WithTimeout(p.ctx, time.Minute)
 	defer cancel()
 	switch cp, ok := p.Copy(a); {
-	case ok && cp.Suits(a):
+	case ok && cp.Suits(a) && !a.Negotiates():
 	case a.Any:
 		p.Recall(ctx, a)
 	case p.Synced():
@@ -163,6 +164,15 @@ func (m member) FetchList(ctx context.Context, id uint64, r duty.ListRequest) (d
 		return a.list, a.asOf, a.ok
 	case <-ctx.Done():
 		return duty.List{}, 0, false
+	}
+}
+
+// A pollingMember gets the copies of all peers, which a choice among the variants of a URL needs.
+type pollingMember struct{ member }
+
+func (m pollingMember) EachCopy(ctx context.Context, a registry.Ask) iter.Seq2[registry.Copy, registry.Position] {
+	return func(yield func(registry.Copy, registry.Position) bool) {
+		m.ask(ctx, a, func(d delivery) bool { return yield(d.copy, d.asOf) })
 	}
 }
 

@@ -61,6 +61,7 @@ type process struct {
 	*world
 	node  *node
 	store *store.Store
+	proxy *proxy // only in front of a site
 
 	ctx   context.Context // ends when the process stops
 	end   context.CancelFunc
@@ -89,11 +90,16 @@ func (w *world) start(n *node) {
 	p.store, err = store.Open(so)
 	w.must(err)
 
+	if w.site != nil {
+		p.proxy = w.newProxy()
+	}
 	o := cache.Defaults()
 	o.Logger = w.logger
 	o.Node, o.Store, o.Journal, o.Clock = n.name, slowStore{p.store, n}, p.store, p.store.Clock()
 	if n.isLeaf() {
 		o.Cluster, o.Registries = p.newLeaf(), p.inherited()
+	} else if w.site != nil {
+		o.Cluster, o.Registries = pollingMember{member{p}}, []cache.Registry{p.proxy.configured()}
 	} else {
 		o.Cluster, o.Registries = member{p}, []cache.Registry{w.source.configured()}
 	}
@@ -107,6 +113,9 @@ func (w *world) start(n *node) {
 		p.parent = p.newParent()
 	}
 	w.must(p.Open())
+	if p.proxy != nil {
+		p.openProxy()
+	}
 	p.spawn(p.receive)
 	w.net.change(func() { n.running = p })
 }
@@ -114,6 +123,9 @@ func (w *world) start(n *node) {
 // stop stops a node. With crash, its disk loses a part of what was not synced.
 func (w *world) stop(n *node, crash *rand.Rand) {
 	p := n.running
+	if p.proxy != nil {
+		w.must(p.proxy.close())
+	}
 	if n.isLeaf() || w.net.parent == p {
 		w.disconnect()
 	}

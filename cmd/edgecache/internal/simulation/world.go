@@ -17,6 +17,7 @@ import (
 type world struct {
 	t      *testing.T
 	source *source
+	site   *site // takes the place of source; nil: none
 	net    *network
 	judge  *judge
 	logger *slog.Logger // of all caches; nil: none
