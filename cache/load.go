@@ -55,7 +55,7 @@ func (l *loads) first() {
 	warms := false
 	for _, u := range l.ups.Load().all {
 		fromDisk := u.WarmWatched && l.disk != nil
-		warms = warms || u.warmsAtStart() || fromDisk
+		warms = warms || u.warmsAtStart() || fromDisk || u.polled
 	}
 	l.mu.Lock()
 	l.started, l.loaded = l.now(), !warms
@@ -90,6 +90,9 @@ func (l *loads) run(what string, targets func(ctx context.Context, yield func(ta
 			ctx, since = l.ctx, l.now()
 		}
 		l.load(ctx, since, targets, func(item registry.ReportItem) { l.add(n, item) })
+		if what == "" {
+			l.awaitFirstPolls(ctx)
+		}
 		l.end(n)
 	})
 	if !started {

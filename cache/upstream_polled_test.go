@@ -93,3 +93,16 @@ func TestTheOwnersLastPollIsFreshOnlyWhileSomebodyPolls(t *testing.T) {
 		}
 	})
 }
+
+func TestANewMemberIsReadyOnceItHasTheOwnersRecords(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCrew(t, true, onlyPolls, onlyPolls)
+		for range 3 { // one of them may become the owner
+			time.Sleep(time.Minute)
+			m := c.join(func(r *cache.Registry) { onlyPolls(r); r.Warm = []string{"a"} })
+			if time.Sleep(20 * time.Second); !m.Loaded() {
+				t.Errorf("n%d is not ready", m.id)
+			}
+		}
+	})
+}

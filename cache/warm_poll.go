@@ -2,6 +2,7 @@ package cache
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
@@ -26,7 +27,7 @@ func (c *core) broughtByWatch(ctx context.Context, u *upstream, name string) boo
 		return false
 	}
 	for {
-		state, _ := w.progress(c.now())
+		state, _ := u.watchOf(name).progress(c.now()) // the owner's promise may end w
 		overdue := c.now()-time.Duration(w.began.Load()) > u.fillBudget()
 		if state != watchStarts || overdue || retry.Sleep(ctx, leastPause) != nil {
 			break
@@ -34,4 +35,24 @@ func (c *core) broughtByWatch(ctx context.Context, u *upstream, name string) boo
 	}
 	e, now := c.mem.peek(registry.Key{Registry: u.Name, Name: name}), c.now()
 	return e.record() != nil && e.confirmedLive(now) && c.evaluate(u, e, now).State == freshness.Fresh
+}
+
+// awaitFirstPolls waits while the node knows nothing of a polled registry, and its first poll is under way.
+// A lookup would time out meanwhile, so the node is not ready.
+func (c *core) awaitFirstPolls(ctx context.Context) {
+	for slices.ContainsFunc(c.ups.Load().all, (*upstream).awaitsFirstPoll) {
+		if retry.Sleep(ctx, settlePause) != nil {
+			return
+		}
+	}
+}
+
+func (u *upstream) awaitsFirstPoll() bool {
+	if !u.polled || u.list.newest.Load() != nil || !u.reaches() {
+		return false
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	n := u.needs.byName[allNames]
+	return n != nil && !n.followed && !n.short
 }
