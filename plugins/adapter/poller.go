@@ -93,7 +93,7 @@ func (p *poller) read(ctx context.Context) (*state, error) {
 
 // take returns the first poll of a watch, which began after the given time. One that has ended will
 // do for as long as it took: after an outage, a lookup often finds the registry just before the watch.
-func (p *poller) take(ctx context.Context, since time.Time) (*pollResult, error) {
+func (p *poller) take(ctx context.Context, since time.Time, anyAge bool) (*pollResult, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.watches++
@@ -101,7 +101,7 @@ func (p *poller) take(ctx context.Context, since time.Time) (*pollResult, error)
 	for came, at := p.count, time.Now(); ; {
 		if r := p.last; r != nil {
 			recent := heedsAge(ctx) && r.began.After(since) && at.Sub(r.ended) < r.ended.Sub(r.began)
-			if r.number > came || recent {
+			if r.number > came || recent || anyAge {
 				p.last = nil
 				return r, nil
 			}
@@ -278,7 +278,7 @@ func (p *poller) outdate() {
 func (p *poller) trim() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.state != nil && time.Now().After(p.state.until) {
+	if p.state != nil && time.Since(p.state.until) > pollTime {
 		p.state = nil
 	}
 	if p.last != nil && time.Since(p.last.ended) > pollTime {

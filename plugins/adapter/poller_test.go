@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -38,6 +39,7 @@ type pagedRegistry struct {
 
 	t            *testing.T
 	cache        *cache.Cache
+	adapter      *adapter.Adapter
 	polls, id    atomic.Int64
 	hangs, empty atomic.Bool
 	slower       atomic.Int64 // is added to takes
@@ -69,6 +71,7 @@ func (p *pagedRegistry) run(t *testing.T, poll time.Duration, test func(*testing
 	o.Config["pages"], o.Config["long"], o.Poll, o.Timeout = p.pages, p.long, poll, 10*time.Second
 	synctest.Test(t, func(t *testing.T) {
 		a := openEcho(t, o, plugins.HostOptions{})
+		p.adapter = a
 		adapter.ConnectTo(a, func(string) net.Conn { return pipedHTTP(p.serve) })
 		options := cache.Defaults()
 		options.Registries = []cache.Registry{{Name: "r", Kind: registry.KindService, Source: a, KeepSource: true, Watch: !p.unwatched, Retries: 1, WarmUpTo: 100}}
@@ -82,7 +85,12 @@ func (p *pagedRegistry) run(t *testing.T, poll time.Duration, test func(*testing
 		defer c.Close()
 		p.t, p.cache = t, c
 		go p.answer("s0")
-		time.Sleep(p.takes + time.Second)
+		time.Sleep(p.takes / 2)
+		early := c.Loaded()
+		time.Sleep(p.takes/2 + time.Second)
+		if !p.unwatched && early || !c.Loaded() {
+			t.Errorf("ready during the first poll: %t, after it: %t", early, c.Loaded())
+		}
 		test(t)
 	})
 }
@@ -214,6 +222,29 @@ func TestTheFirstPollOfAWatchCountsItsNamelessRecords(t *testing.T) {
 	p.run(t, 10*time.Second, func(t *testing.T) {
 		if got, left := p.answer("s2"), p.cache.Registries()[0].LeftOut; got != "0" || left != p.pages {
 			t.Errorf("the answer is %q, and %d records are left out", got, left)
+		}
+	})
+}
+
+func TestAnUnreadableRecordIsNoFailedCall(t *testing.T) {
+	p := &pagedRegistry{pages: 1, takes: time.Second, long: true, beside: `, {"name": "bad", "instances": 7}`}
+	p.run(t, 10*time.Second, func(t *testing.T) {
+		if got, s := p.answer("bad"), p.adapter.Status(); !strings.Contains(got, "emit of bad") || len(s.Failures) > 0 || p.polls.Load() != 1 {
+			t.Errorf("%q after %d polls; the plugin has the failures %v", got, p.polls.Load(), s.Failures)
+		}
+	})
+}
+
+// The trial of a new version asks like this, and waits for the polls of the other version in between.
+func TestOnePollAnswersAllWhoWantNoNewerOne(t *testing.T) {
+	p := &pagedRegistry{pages: 3, takes: 12 * time.Second, long: true}
+	p.run(t, 10*time.Second, func(t *testing.T) {
+		ctx, _ := registry.MeterAge(registry.ReadThrough(t.Context()))
+		for i := range p.pages {
+			time.Sleep(p.takes)
+			if _, err := p.adapter.Lookup(ctx, fmt.Sprint("s", i), nil); err != nil || p.polls.Load() != 2 {
+				t.Fatalf("%v after %d polls", err, p.polls.Load())
+			}
 		}
 	})
 }

@@ -75,7 +75,8 @@ func (s *state) current(ctx context.Context) (e registry.Evidence, ok bool) {
 	firsthand := s.latest || !e.Relayed
 	newEnough := !registry.IsReadThrough(ctx) || firsthand && e.Asked.After(registry.WantedSince(ctx))
 	onTime := time.Now().Before(s.until) || s.pulse.silence() < s.maxSilence
-	return e, newEnough && !e.Stale && onTime
+	bothLatest := s.latest && registry.IsReadThrough(ctx) // the caller has said how old it may be
+	return e, newEnough && !e.Stale && (onTime || bothLatest)
 }
 
 func heedsAge(ctx context.Context) bool { return registry.Attest(ctx, registry.Evidence{}) }
@@ -116,9 +117,9 @@ func (s *state) lookUp(name string) (*registry.Record, error) {
 	case !ok:
 		return nil, registry.ErrNotFound
 	case e.err != nil:
-		return nil, guest.Fail("output", e.err)
+		return nil, unreadable{guest.Fail("output", e.err)}
 	case e.text == nil:
-		return nil, errNeedsLookup
+		return nil, unreadable{errNeedsLookup}
 	}
 	c := call{record: e.text, expiry: expiry{in: e.expiry.left()}, deliberate: deliberate}
 	return c.found(name)
@@ -151,6 +152,11 @@ func (a *Adapter) lookUpWatched(ctx context.Context, name string, have *registry
 	registry.Spare(ctx)
 	return rec, err
 }
+
+// An unreadable is the error of one record of a poll that has succeeded. No call has failed.
+type unreadable struct{ error }
+
+func (u unreadable) Unwrap() error { return u.error }
 
 // polledState returns the state of a module without a lookup. It returns nil twice for any other.
 func (a *Adapter) polledState(ctx context.Context) (*state, error) {

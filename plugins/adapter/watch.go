@@ -123,7 +123,7 @@ type watch struct {
 // the guest wants to wait.
 func (w *watch) poll(ctx context.Context) (time.Duration, error) {
 	if w.cursor == nil && w.gen.onlyPolls() {
-		r, err := w.gen.poller.take(ctx, w.confirmed)
+		r, err := w.gen.poller.take(ctx, w.confirmed, w.adapter.onTrial) // whose lookups have just polled
 		if err != nil {
 			return 0, err
 		}
