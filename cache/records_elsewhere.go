@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -13,7 +14,7 @@ import (
 // only briefly for it, and goes on with a partial answer while the fetch continues.
 //
 // A registry that is only slow may have the name, and would win. It is passed over only if it has
-// denied the name before, or if its calls fail.
+// denied the name before, if its calls fail, or if a poll takes longer than clients wait.
 
 // missUntil returns the cache time until which a lookup waits for a registry of which it has no answer.
 // e is the entry that memory has, or nil, and until is the end of the lookup's own time.
@@ -23,9 +24,10 @@ func (m *recordMode) missUntil(ctx context.Context, u *upstream, q *registry.Que
 		return until
 	}
 	denied := q.MaxAge < 0 && u.hasDenied(e)
+	outlastsClients := u.polled && u.health.Silence.Length(now) >= health.ClientPatience
 	wait := m.verifyWait(u)
 	switch {
-	case u.fails(now), denied && m.seemsDown(u, now):
+	case u.fails(now), outlastsClients, denied && m.seemsDown(u, now):
 	case denied:
 		wait = max(wait, confirmWithin+m.travel())
 	default:

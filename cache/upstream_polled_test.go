@@ -106,3 +106,17 @@ func TestANewMemberIsReadyOnceItHasTheOwnersRecords(t *testing.T) {
 		}
 	})
 }
+
+func TestASlowPollHoldsUpNoNameOfTheNextRegistry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		first := watched("first", registrytest.NewFake("first"))
+		onlyPolls(&first)
+		first.Watch = false
+		c := open(t, nil, first, watched("second", fill(registrytest.NewFake("second"))))
+		go asked(c, "cart")
+		time.Sleep(6 * time.Second)
+		if a, err := asked(c, "web"); err != nil || a.Details&registry.DetailPartial == 0 {
+			t.Errorf("%s, want a partial answer before the poll has ended", describe(a, err))
+		}
+	})
+}
