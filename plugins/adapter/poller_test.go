@@ -1,6 +1,7 @@
 package adapter_test
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -34,6 +35,7 @@ export async function poll(cursor) {
 type pagedRegistry struct {
 	pages           int
 	takes           time.Duration // for all pages
+	waits           time.Duration // in a long poll
 	long, unwatched bool
 	beside          string // follows the record of each page
 
@@ -54,7 +56,7 @@ func (p *pagedRegistry) serve(w http.ResponseWriter, r *http.Request) {
 	case p.hangs.Load():
 		wait = time.Hour
 	case page == "":
-		wait = 50 * time.Second
+		wait = cmp.Or(p.waits, 50*time.Second)
 	case !p.empty.Load():
 		body = fmt.Sprintf(`[{"name": "s%s", "instances": [{"id": "%d", "address": "10.0.0.1"}]}%s]`, page, p.id.Load(), p.beside)
 	}
@@ -176,6 +178,17 @@ func TestAPollThatHangsIsAnOutageUntilAnotherIsAnswered(t *testing.T) {
 		p.hangs.Store(false)
 		time.Sleep(25 * time.Second)
 		p.mustBe("up", "1")
+	})
+}
+
+func TestALongPollThatOutlastsTheOthersIsChecked(t *testing.T) {
+	p := &pagedRegistry{pages: 1, takes: time.Second, long: true, waits: 5 * time.Second}
+	p.run(t, 10*time.Second, func(*testing.T) {
+		time.Sleep(time.Minute)
+		p.mustBe("up", "0")
+		p.hangs.Store(true)
+		time.Sleep(40 * time.Second)
+		p.mustBe("down", "stale 0")
 	})
 }
 

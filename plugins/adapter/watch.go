@@ -152,8 +152,12 @@ func (w *watch) endPoll(ctx context.Context, c *call, wait int32, evidence regis
 	if err := w.round(ctx, c, evidence); err != nil {
 		return 0, err
 	}
-	if w.cursor == nil && wait == 0 { // a long poll follows, and none has shown yet how long they wait
+	switch {
+	case wait != 0:
+	case w.cursor == nil: // a long poll follows, and none has shown yet how long they wait
 		w.state.expect(w.adapter.options.Poll, pollTime)
+	default: // the registry's timer ends a long poll, and varies less than its speed
+		w.state.expect(0, max(w.adapter.options.Poll+time.Second, 2*w.state.pulse.longestSilence()))
 	}
 	if w.cursor = c.next; w.cursor == nil {
 		w.cursor = new(string)
