@@ -36,6 +36,14 @@ func (ps *peers) pollsAtOwner(u *upstream) bool {
 	return u.ownersWatch.promise.Load() != nil || !u.unfollowed(allNames)
 }
 
+// tellOfHang tells the source if the registry hangs for a member in g, which may be nil. A member that has
+// never polled cannot know how slow the registry is, and would wait a minute on a dead connection.
+func (u *upstream) tellOfHang(g *duty.Group) {
+	if s, ok := u.Source.(interface{ HangsForPeer() }); ok && hangsForPeer(g) {
+		s.HangsForPeer()
+	}
+}
+
 // isJoining reports whether the source is polled, and this member has just started. It takes itself
 // for the owner until it is synced, and would download the registry in vain.
 func (ps *peers) isJoining(u *upstream) bool {

@@ -255,6 +255,7 @@ func (ws *watches) round() (again time.Duration) {
 			continue
 		}
 		g := table.Registry(u.Name)
+		u.tellOfHang(g)
 		due := u.health.Next(now, u.watching(g))
 		ws.follow(u, due)
 		again = min(again, due.Again, ws.lists.tryForFollowers(u, now))

@@ -124,6 +124,10 @@ func (a *Adapter) Polls() bool { return true }
 // last poll has brought, or wait for the next one, which the adapter itself times.
 func (a *Adapter) OnlyPolls() bool { return a.current.Load().onlyPolls() }
 
+// HangsForPeer takes the cache's word that another member gets no answer. A silence within this
+// node's first poll is then no sign of a registry that is only slow.
+func (a *Adapter) HangsForPeer() { a.current.Load().poller.distrust() }
+
 // ListsByWatch tells the cache that the list is the state of the watch, so that it costs
 // nothing while this node runs the watch.
 func (a *Adapter) ListsByWatch() bool {

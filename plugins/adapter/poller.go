@@ -220,7 +220,7 @@ func (p *poller) call(ctx context.Context, f *fullPoll, i *instance) (_ *pollRes
 // poll goes on, and further ones are cancelled.
 func (p *poller) timeOut(ctx context.Context, f *fullPoll, cancel context.CancelCauseFunc) {
 	for left := p.maxSilence(); left > 0; left = p.maxSilence() - f.pulse.silence() {
-		if retry.Sleep(ctx, left) != nil {
+		if retry.Sleep(ctx, min(left, retrySilence)) != nil { // the limit may fall meanwhile
 			return
 		}
 	}
@@ -257,6 +257,13 @@ func (p *poller) learn(silence time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.usual = max(silence, p.usual*3/4, 1)
+}
+
+// distrust gives a first poll the usual timeout instead of its minute.
+func (p *poller) distrust() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.usual = max(p.usual, 1)
 }
 
 // keepLocked replaces the last result by r, which may be nil.

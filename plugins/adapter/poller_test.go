@@ -261,3 +261,18 @@ func TestOnePollAnswersAllWhoWantNoNewerOne(t *testing.T) {
 		}
 	})
 }
+
+func TestAFirstPollHasItsMinuteUnlessTheRegistryHangsForAPeer(t *testing.T) {
+	o := script(t, pagedScript)
+	o.Config["pages"], o.Timeout = 1, 10*time.Second
+	synctest.Test(t, func(t *testing.T) {
+		a := openEcho(t, o, plugins.HostOptions{})
+		adapter.ConnectTo(a, func(string) net.Conn { return pipedHTTP(hanging) })
+		began := time.Now()
+		time.AfterFunc(30*time.Second, a.HangsForPeer)
+		_, err := a.Lookup(t.Context(), "s0", nil)
+		if up, ok := errors.AsType[*registry.UpstreamError](err); !ok || !up.Timeout || time.Since(began).Round(10*time.Second) != 30*time.Second {
+			t.Errorf("%v after %s", err, time.Since(began))
+		}
+	})
+}
