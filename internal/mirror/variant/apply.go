@@ -1,0 +1,66 @@
+package variant
+
+// An Answer is what the origin has said of a URL, whoever has asked.
+type Answer uint8
+
+// These are the answers.
+const (
+	Content    Answer = iota // it replaces what has its key, and says nothing of the others
+	Doubtful                 // it is not what its path holds, as a maintenance page is not
+	Private                  // content that is not for everybody
+	Gone                     // 404 or 410
+	Refused                  // 401, 403, 451, or another status that ends content
+	Redirected               // a redirect that is stored, or that a visitor has got past the cache
+	Moved                    // a temporary redirect to a host that the mirror does not ask
+	MovedFile                // likewise, and it keeps the name of the file
+)
+
+// A Relation says how the request for a stored response differs from the one that has got an answer.
+type Relation uint8
+
+// These are the relations.
+const (
+	SameRequest   Relation = iota // by nothing that may matter to the origin
+	OtherHeaders                  // by headers outside the key, such as the address or the language
+	OtherAccept                   // by the format
+	OtherAudience                 // it is a public copy, and the answer was for a visitor of a web site alone
+	OtherTenant                   // by the host, or by a header that may say who asks
+)
+
+// A Held is a stored response that is older than an answer.
+type Held struct {
+	Kind        Kind
+	Relation    Relation
+	FromStorage bool // it has come from a storage host, or its URL is its digest
+}
+
+// An Effect is what an answer does to a stored response.
+type Effect uint8
+
+// These are the effects.
+const (
+	Keep    Effect = iota // it stays, unless the answer has its key
+	Prevail               // it stays, and the answer is not stored
+	Verify                // the origin is asked for it without the client's headers, and it goes unless that brings content
+	Purge                 // it goes on all nodes
+)
+
+// Apply returns what an answer does to an older response of its URL. The first case that applies wins.
+func Apply(got Answer, held Held) Effect {
+	isElsewhere := got == MovedFile || got == Moved && held.FromStorage
+	switch {
+	case got == Doubtful:
+		return Prevail
+	case got == Content, held.Kind == Refusal, held.Relation == OtherTenant:
+		return Keep
+	case got == Redirected && held.Kind == Redirect: // or each repetition would be a purge
+		return Keep
+	case isElsewhere && held.Kind.IsContent() && held.Relation != OtherAudience: // any other redirect may lead to a login
+		return Prevail
+	case got == Private && held.Relation == OtherAudience: // that is what a public copy is for
+		return Keep
+	case held.Relation == SameRequest, got == Gone && held.Relation == OtherAudience:
+		return Purge
+	}
+	return Verify // the origin may only dislike this client, or lack its format
+}

@@ -1,0 +1,45 @@
+package variant_test
+
+import (
+	"testing"
+
+	v "github.com/edgecache/edgecache/internal/mirror/variant"
+)
+
+func TestWhatAnAnswerDoesToAPage(t *testing.T) {
+	relations := [...]v.Relation{v.SameRequest, v.OtherHeaders, v.OtherAccept, v.OtherAudience, v.OtherTenant}
+	for got, effects := range map[v.Answer][len(relations)]v.Effect{
+		v.Content:    {v.Keep, v.Keep, v.Keep, v.Keep, v.Keep},
+		v.Doubtful:   {v.Prevail, v.Prevail, v.Prevail, v.Prevail, v.Prevail},
+		v.Private:    {v.Purge, v.Verify, v.Verify, v.Keep, v.Keep},
+		v.Gone:       {v.Purge, v.Verify, v.Verify, v.Purge, v.Keep},
+		v.Refused:    {v.Purge, v.Verify, v.Verify, v.Verify, v.Keep},
+		v.Redirected: {v.Purge, v.Verify, v.Verify, v.Verify, v.Keep},
+		v.Moved:      {v.Purge, v.Verify, v.Verify, v.Verify, v.Keep},
+		v.MovedFile:  {v.Prevail, v.Prevail, v.Prevail, v.Verify, v.Keep},
+	} {
+		for i, relation := range relations {
+			if effect := v.Apply(got, v.Held{Kind: v.Page, Relation: relation}); effect != effects[i] {
+				t.Errorf("answer %d, relation %d: got %d, want %d", got, relation, effect, effects[i])
+			}
+		}
+	}
+}
+
+func TestWhatAnAnswerDoesToOtherResponses(t *testing.T) {
+	for name, c := range map[string]struct {
+		got  v.Answer
+		held v.Held
+		want v.Effect
+	}{
+		"a 404 purges no refusal":                 {v.Gone, v.Held{Kind: v.Refusal}, v.Keep},
+		"a 404 purges a redirect":                 {v.Gone, v.Held{Kind: v.Redirect}, v.Purge},
+		"a user's redirect leaves the public one": {v.Redirected, v.Held{Kind: v.Redirect, Relation: v.OtherAudience}, v.Keep},
+		"a further storage host leaves a file":    {v.Moved, v.Held{Kind: v.Data, FromStorage: true}, v.Prevail},
+		"a further storage host ends a redirect":  {v.MovedFile, v.Held{Kind: v.Redirect}, v.Purge},
+	} {
+		if effect := v.Apply(c.got, c.held); effect != c.want {
+			t.Errorf("%s: got %d, want %d", name, effect, c.want)
+		}
+	}
+}
