@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/mirror/variant"
 	"github.com/edgecache/edgecache/internal/model/coverage"
 	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/registry"
@@ -36,7 +37,7 @@ type forecast struct {
 	u       *upstream
 	naming  *mirror.Options // nil: u is no mirror, or has no port here
 	moment  time.Duration   // the cache time at which the outage would have begun
-	inPlace bool            // the copies were made for other visitors of a site than the one who reads
+	visit   variant.Request // of the read that is being judged
 }
 
 // Coverage forecasts for each registry what its last reads would have got in an outage. sample returns

@@ -222,7 +222,7 @@ func (f forecast) onlyExpires(rec *registry.Record, facts *freshness.Facts) bool
 // whyNoContent returns "" for a response that a client can use.
 func (f forecast) whyNoContent(rec *registry.Record) coverage.Cause {
 	switch status := mirror.Status(rec); {
-	case f.inPlace && !f.isOfPage(rec):
+	case !f.isSelected(rec):
 		return coverage.Missing
 	case status == http.StatusNotFound, status == http.StatusGone:
 		return coverage.Absent

@@ -6,6 +6,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/mirror/variant"
 	"github.com/edgecache/edgecache/internal/model/coverage"
 	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/registry"
@@ -14,14 +15,13 @@ import (
 // judgeRead returns what the read of a mirror would find: a response of its own name, or else the stranger's copy.
 func (f forecast) judgeRead(ctx context.Context, in tier, k *coverage.Key) coverage.Copy {
 	own := coverage.Copy{Cause: coverage.Missing}
+	f.visit = variant.Request{Cookie: k.PassedForCredentials()}
 	if k.UsesName() {
-		f.inPlace = k.PassedForCredentials()
 		own = f.judgeResponse(ctx, in, k.Name, k.Headers)
 	}
 	if k.StrangersCopy == "" || own.Cause == coverage.Absent {
 		return own
 	}
-	f.inPlace = true
 	switch spare := f.judgeResponse(ctx, in, k.StrangersCopy, traffic.Headers{}); {
 	case spare.Cause == "":
 		own.Cause, own.Left = "", max(own.Left, spare.Left)
@@ -31,13 +31,15 @@ func (f forecast) judgeRead(ctx context.Context, in tier, k *coverage.Key) cover
 	return own
 }
 
-// isOfPage reports whether a response may be served in place of a visitor's own. A public 404 or redirect may not.
-func (f forecast) isOfPage(rec *registry.Record) bool {
+// isSelected reports whether a record that fits may answer the read of a web site.
+func (f forecast) isSelected(rec *registry.Record) bool {
+	if !f.visit.Cookie && !mirror.IsStrangersCopy(rec) {
+		return true // what else is wrong with it names a better cause
+	}
 	if f.naming == nil {
 		return false
 	}
-	h := f.naming.Head(rec)
-	return mirror.IsOfPage(h.Status, h.Header())
+	return variant.UseOf(f.visit, &variant.Stored{Traits: mirror.TraitsOf(rec, f.naming.Head(rec)), Fit: variant.FitExactly}) != variant.Never
 }
 
 // strangersCopyLasts returns the age up to which a stranger's copy is served. Its TTL only says when it is renewed.

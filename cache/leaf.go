@@ -265,6 +265,9 @@ func (l *leaf) ask(ctx context.Context, u *upstream, q ask.Question) (ask.Answer
 	case a.Failure != nil:
 		seen.Err, seen.Replied = u.failureOfParent(&a), true
 		seen.Called = a.Failure.Cause == ask.Failed || a.Failure.Cause == ask.TimedOut
+		if a.Failure.Status != 0 && mirror.TicketIn(ctx, q.Name).Fields().AreStrangers() { // as on the member that has got it
+			seen.Err.Harmless, seen.Err.NameOnly = true, true
+		}
 	default:
 		a.Confirmed = min(a.Confirmed, l.now())
 		seen.Confirmed = a.Confirmed

@@ -8,6 +8,7 @@ import (
 	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/internal/base/silence"
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/mirror/variant"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -23,7 +24,7 @@ func (l *httpLookup) fallBack(ctx context.Context, d registry.Details, f *found)
 // copies returns what may be served in an outage, the best first. A search of the disk and the peers
 // leaves its result in memory, so it is repeated only after a further failure, or a while.
 // cutShort says that it has run out of time, so another search may find more.
-func (l *httpLookup) copies(ctx context.Context) (ranked []variant, cutShort bool) {
+func (l *httpLookup) copies(ctx context.Context) (ranked []storedVariant, cutShort bool) {
 	if l.disk == diskLate {
 		l.readDisk(ctx, true)
 		l.disk = diskUnasked
@@ -41,7 +42,7 @@ func (l *httpLookup) copies(ctx context.Context) (ranked []variant, cutShort boo
 	}
 	vs.searchDisk(ctx, now+diskTime)
 	younger := time.Duration(-1)
-	if own := vs.ranked(); len(own) > 0 && own[0].fit == mirror.FitExactly {
+	if own := vs.ranked(); len(own) > 0 && own[0].fit == variant.FitExactly {
 		younger = l.now() - own[0].confirmed
 	}
 	var fetched <-chan struct{}
@@ -78,7 +79,7 @@ func (l *httpLookup) comparedLately(now time.Duration) bool {
 }
 
 // serveFirst answers with the first variant that can be had, and reports whether there is one.
-func (l *httpLookup) serveFirst(ctx context.Context, ranked []variant, d registry.Details, f *found) bool {
+func (l *httpLookup) serveFirst(ctx context.Context, ranked []storedVariant, d registry.Details, f *found) bool {
 	for _, v := range ranked {
 		e := v.entry
 		if e == nil {
@@ -108,7 +109,7 @@ func (l *httpLookup) serveFirst(ctx context.Context, ranked []variant, d registr
 }
 
 // borrow stores a peer's copy, and returns its entry, or nil. The body may still be arriving.
-func (l *httpLookup) borrow(ctx context.Context, v variant) *entry {
+func (l *httpLookup) borrow(ctx context.Context, v storedVariant) *entry {
 	if l.flight != nil {
 		v.offer.asOf = min(v.offer.asOf, l.flight.asOf) // so that the origin's late answer replaces the copy
 	}
@@ -123,7 +124,7 @@ func (l *httpLookup) borrow(ctx context.Context, v variant) *entry {
 	if !l.fills.await(ctx, taking, l.now()+variantTimeout+l.u.silencePatience()) || taking.out.err != nil {
 		return nil
 	}
-	if e := taking.out.entry; e.record() != nil && request.Fit(e.rec) > mirror.FitNone {
+	if e := taking.out.entry; e.record() != nil && request.Fit(e.rec) > variant.FitNone {
 		return e
 	}
 	return nil
@@ -145,7 +146,7 @@ func (l *httpLookup) serveFreshVariant(ctx context.Context, f *found) bool {
 		vs.searchDisk(ctx, l.now()+diskPatience)
 	}
 	ranked, now := vs.ranked(), l.now()
-	if len(ranked) == 0 || ranked[0].fit < mirror.FitByVary {
+	if len(ranked) == 0 || ranked[0].use != variant.AsHit {
 		return false
 	}
 	e := ranked[0].entry

@@ -1,25 +1,26 @@
 package cache
 
 import (
-	"cmp"
 	"context"
 	"net/http"
 	"slices"
-	"strings"
-	"sync"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/mirror/variant"
 	"github.com/edgecache/edgecache/registry"
 )
 
-// A variant is a response that may answer a request, see [mirror.Negotiation].
-type variant struct {
+// A storedVariant is a stored response that may answer a request, see [mirror.Negotiation].
+type storedVariant struct {
 	rec       *registry.Record
 	confirmed time.Duration
-	fit       mirror.Fit
-	entry     *entry // nil: a peer has it
-	offer     *offer // that peer's copy
+	fit       variant.Fit
+	fresh     bool
+	use       variant.Use // only [variants.ranked] sets it
+	entry     *entry      // nil: a peer has it
+	offer     *offer      // that peer's copy
 }
 
 // variants collect the responses that may answer one request, from memory, the disk and the peers.
@@ -28,7 +29,7 @@ type variants struct {
 	request *mirror.Negotiation
 	up      *upstream
 	key     registry.Key
-	found   []variant
+	found   []storedVariant
 
 	siblings bool // the responses for each selection count, see [mirror.Negotiation.FitOfSibling]
 	brief    bool // see [registry.Ask]
@@ -49,15 +50,18 @@ func (ms *mirrors) siblingsOf(ctx context.Context, u *upstream, name string) *va
 
 // add takes an entry that fits and may be served. e may be nil.
 func (vs *variants) add(e *entry) {
-	if e.record() == nil || slices.ContainsFunc(vs.found, func(v variant) bool { return v.entry == e }) {
+	if e.record() == nil || slices.ContainsFunc(vs.found, func(v storedVariant) bool { return v.entry == e }) {
 		return
 	}
 	fit := vs.request.Fit(e.rec)
-	if vs.siblings && fit == mirror.FitNone {
+	if vs.siblings && fit == variant.FitNone {
 		fit = vs.request.FitOfSibling(e.rec)
 	}
-	if fit > mirror.FitNone && vs.evaluate(vs.up, e, vs.now()).Servable() {
-		vs.found = append(vs.found, variant{rec: e.rec, confirmed: e.confirmedAt(), fit: fit, entry: e})
+	if fit == variant.FitNone {
+		return
+	}
+	if v := vs.evaluate(vs.up, e, vs.now()); v.Servable() {
+		vs.found = append(vs.found, storedVariant{rec: e.rec, confirmed: e.confirmedAt(), fit: fit, fresh: v.State == freshness.Fresh, entry: e})
 	}
 }
 
@@ -84,8 +88,8 @@ func (vs *variants) addSpelled(spelling string, get func(name string) *entry) {
 func (vs *variants) searchMemory() {
 	get := func(name string) *entry { return vs.mem.peek(registry.Key{Registry: vs.up.Name, Name: name}) }
 	vs.add(get(vs.key.Name))
-	for _, shown := range vs.shown.all(vs.siblings) {
-		for _, url := range vs.request.URLs() {
+	for _, url := range vs.request.URLs() {
+		for _, shown := range vs.shown.of(url, vs.siblings) {
 			vs.addSpelled(url+shown, get)
 		}
 	}
@@ -94,8 +98,9 @@ func (vs *variants) searchMemory() {
 // searchArriving finds the responses whose bodies are still arriving.
 func (vs *variants) searchArriving() {
 	get := func(name string) *entry { return vs.arriving(registry.Key{Registry: vs.up.Name, Name: name}) }
-	for _, shown := range vs.shown.all(false) {
-		vs.addSpelled(vs.request.URLs()[0]+shown, get)
+	url := vs.request.URLs()[0]
+	for _, shown := range vs.shown.of(url, false) {
+		vs.addSpelled(url+shown, get)
 	}
 }
 
@@ -119,22 +124,20 @@ func (vs *variants) searchDisk(ctx context.Context, until time.Duration) {
 	vs.cutShort = vs.cutShort || vs.now() >= until
 }
 
-// ranked returns the variants that may be served, the best first. That is the newest, unless the
-// request's own entry has the same version. A response to an equal request shows which type the
-// origin chooses, and rules out the others. If it withdraws, it rules out all older ones instead.
-func (vs *variants) ranked() []variant {
-	list := slices.SortedStableFunc(slices.Values(vs.found), func(a, b variant) int { return cmp.Compare(b.confirmed, a.confirmed) })
-	if at := slices.IndexFunc(list, func(v variant) bool { return v.fit == mirror.FitExactly }); at >= 0 {
-		if chosen := list[at].rec; mirror.Withdraws(chosen) {
-			list = list[:at+1]
-		} else {
-			list = slices.DeleteFunc(list, func(v variant) bool { return v.fit < mirror.FitExactly && !mirror.SameType(v.rec, chosen) })
-		}
+// ranked returns what [variant.Select] chooses, the best first.
+func (vs *variants) ranked() (list []storedVariant) {
+	all, now := make([]variant.Stored, len(vs.found)), vs.now()
+	isOwn := func(c storedVariant) bool { return c.entry != nil && c.entry.key == vs.key }
+	own := slices.IndexFunc(vs.found, isOwn)
+	for i, c := range vs.found {
+		all[i] = variant.Stored{Traits: variant.Traits{Kind: mirror.KindOf(c.rec)}, Fit: c.fit, Age: now - c.confirmed, Fresh: c.fresh,
+			Type: mirror.TypeOf(c.rec), Own: isOwn(c), Unsure: vs.mayHaveAppeared(c.entry)}
+		all[i].LikeOwn = own >= 0 && own != i && mirror.SameVersion(vs.found[own].rec, c.rec)
 	}
-	list = slices.DeleteFunc(list, func(v variant) bool { return vs.mayHaveAppeared(v.entry) })
-	own := slices.IndexFunc(list, func(v variant) bool { return v.entry != nil && v.entry.key == vs.key })
-	if own > 0 && mirror.SameVersion(list[own].rec, list[0].rec) {
-		return list[own:]
+	for _, choice := range variant.Select(variant.Request{}, all) {
+		c := vs.found[choice.At]
+		c.use = choice.Use
+		list = append(list, c)
 	}
 	return list
 }
@@ -160,41 +163,4 @@ func (ms *mirrors) moveAside(ctx context.Context, f *flight, arriving *registry.
 	if r.err == nil {
 		ms.takeOffer(u, name, &offer{u, r, held.asOf})
 	}
-}
-
-// mostShown bounds the list in shownHeaders, which clients can fill.
-const mostShown = 64
-
-// shownHeaders have what the names of responses have lately shown of their headers. Clients spell
-// those in few ways, so trying each finds the variants of a URL in memory without an index.
-type shownHeaders struct {
-	mu       sync.Mutex // protects the lists, which have the most recent last
-	list     []string
-	selected []string // each with a selection
-}
-
-func (s *shownHeaders) note(name string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.list = withRecent(s.list, mirror.Spelling(name))
-	if selected := mirror.UpToSelection(name); selected != "" {
-		s.selected = withRecent(s.selected, selected)
-	}
-}
-
-func withRecent(list []string, spelling string) []string {
-	_, shown, _ := strings.Cut(spelling, "#")
-	if at := slices.Index(list, shown); at >= 0 || len(list) == mostShown {
-		list = slices.Delete(list, max(at, 0), max(at, 0)+1)
-	}
-	return append(list, shown)
-}
-
-func (s *shownHeaders) all(withSelections bool) []string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if withSelections {
-		return slices.Concat(s.list, s.selected)
-	}
-	return slices.Clone(s.list)
 }

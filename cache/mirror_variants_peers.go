@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/mirror/variant"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -101,11 +102,11 @@ func (vs *variants) addCopy(cp registry.Copy, asOf registry.Position) bool {
 	r := vs.peers.replyFromCopy(vs.up, cp)
 	fit := vs.request.Fit(cp.Record)
 	usable := r.err == nil && vs.up.takes(&r, true) && vs.mayBorrow(vs.up, cp.Key, &r, asOf)
-	if !usable || fit == mirror.FitNone {
+	if !usable || fit == variant.FitNone {
 		return false
 	}
 	r.evidence.Stale = false // its age tells that, and the mark would count as a failure of the origin
-	vs.found = append(vs.found, variant{rec: r.rec, confirmed: r.confirmedAt(), fit: fit, offer: &offer{vs.up, r, asOf}})
+	vs.found = append(vs.found, storedVariant{rec: r.rec, confirmed: r.confirmedAt(), fit: fit, offer: &offer{vs.up, r, asOf}})
 	return true
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/mirror/variant"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -24,7 +25,9 @@ func (ms *mirrors) heedWithdrawal(ctx context.Context, f *flight, h holding, r *
 	if r.copied || rec == nil || !mirror.Withdraws(rec) {
 		return asOf
 	}
-	w := ms.newWithdrawing(ctx, u, f.key, r.asked, mirror.WithdrawalOf(rec))
+	says := mirror.WithdrawalOf(rec)
+	says.Redirects = says.Redirects || f.client.Fields().Errand().Redirected
+	w := ms.newWithdrawing(ctx, u, f.key, r.asked, says)
 	if bare, doubtful := mirror.WithoutHarmless(u.ctx, ctx, f.key.Name); doubtful {
 		w.doubt(bare)
 	}
@@ -32,31 +35,31 @@ func (ms *mirrors) heedWithdrawal(ctx context.Context, f *flight, h holding, r *
 	if held != nil && w.variants.request.IsForOtherTenant(held) { // it has come during the flight
 		held = nil
 	}
-	r.forOneClient = mirror.Spares(rec, held)
-	if r.forOneClient {
+	r.forOneClient = false
+	switch effect := w.effectOn(held); {
+	case effect == variant.Keep, local && effect != variant.Prevail:
+	case effect == variant.Prevail, effect == variant.Verify && !w.general():
+		r.forOneClient = true
 		return asOf
-	}
-	if !local && w.says.Ends(held) {
-		r.forOneClient = !w.counts(held)
-		if r.forOneClient {
-			return asOf
-		}
-		asOf = w.purgeOwn(rec.Tags, asOf)
-		if !w.purged[0].ByKey() {
+	default:
+		if asOf = w.purgeOwn(rec.Tags, asOf); !w.purged[0].ByKey() {
 			return asOf // the URL covers all names that peers may have
 		}
 	}
 	if u.naming() == nil {
 		return asOf
 	}
-	refused := !mirror.IsPrivatePage(rec) // that is what the stranger is for
-	w.isNews = held == nil || !mirror.Withdraws(held) || u.naming().Website && refused && (mirror.IsPrivatePage(held) || w.isDueAgain())
+	endsPublicCopy := func(rec *registry.Record) bool {
+		return variant.Apply(mirror.AnswerOf(rec), variant.Held{Kind: variant.Page, Relation: variant.OtherAudience}) == variant.Verify
+	}
+	refused := endsPublicCopy(rec)
+	w.isNews = held == nil || !mirror.Withdraws(held) || u.naming().Website && refused && (!endsPublicCopy(held) || w.isDueAgain())
 	ms.spawn(func() {
 		if w.isNews {
 			w.purgeVariants()
 		}
 		if w.isNews && refused {
-			w.checkStrangersCopy()
+			w.checkStrangersCopy(rec)
 		}
 		if ms.opts.Cluster != nil && !local {
 			w.setQuestion(u.naming().Describe(ctx, w.key.Name))
@@ -153,9 +156,21 @@ func (w *withdrawing) setQuestion(description string) {
 	w.question = registry.Ask{Key: w.key, Source: w.up.fingerprint, Younger: -1, Any: true, Withdrawn: true, Headers: description}
 }
 
-// counts reports whether the refusal concerns a copy that was made for an equal request.
-func (w *withdrawing) counts(rec *registry.Record) bool {
-	return w.up.personal(w.key.Name) || w.variants.request.Selects(rec) || w.general()
+// effectOn returns what the withdrawal does to an older response, which may be nil.
+func (w *withdrawing) effectOn(rec *registry.Record) variant.Effect {
+	if rec == nil {
+		return variant.Keep
+	}
+	request, relation := w.variants.request, variant.OtherHeaders
+	switch _, otherAccept := request.OtherAccept(rec.Key.Name); {
+	case request.IsForOtherTenant(rec):
+		relation = variant.OtherTenant
+	case otherAccept:
+		relation = variant.OtherAccept
+	case w.up.personal(w.key.Name), request.Selects(rec):
+		relation = variant.SameRequest
+	}
+	return variant.Apply(w.says.Answer(), mirror.HeldOf(rec, relation))
 }
 
 // recheckEvery is how often a web site's repeated refusal counts as news. The page may have come and gone under other names since.
@@ -169,8 +184,8 @@ func (w *withdrawing) isDueAgain() bool {
 
 // checkStrangersCopy ends that copy on all nodes, if there is one and the origin refuses the stranger too.
 // The server does so only for an answer that a visitor has waited for.
-func (w *withdrawing) checkStrangersCopy() {
-	if ctx, name, ok := w.variants.request.ReportToStranger(w.up.ctx); ok {
+func (w *withdrawing) checkStrangersCopy(refusal *registry.Record) {
+	if ctx, name, ok := w.variants.request.ReportToStranger(w.up.ctx, refusal); ok {
 		report, _, _ := w.join(ctx, w.up, name, wanted{seen: mustFetch, own: true, hidden: true, insists: true})
 		w.leave(report)
 	}
@@ -194,10 +209,10 @@ func (w *withdrawing) judge(rec *registry.Record, s registry.Selector) bool {
 	if slices.Contains(w.purged, s) {
 		return true
 	}
-	if w.spared[rec.Key] || !w.says.Ends(rec) || w.variants.request.IsForOtherTenant(rec) {
+	switch effect := w.effectOn(rec); {
+	case w.spared[rec.Key], effect == variant.Keep, effect == variant.Prevail:
 		return false
-	}
-	if !w.refuses(rec) {
+	case effect == variant.Verify && !w.refuses(rec):
 		w.spared[rec.Key] = true
 		return false
 	}
@@ -205,11 +220,11 @@ func (w *withdrawing) judge(rec *registry.Record, s registry.Selector) bool {
 	return true
 }
 
-// refuses asks the origin about a copy for another Accept, because it may only lack this client's format.
+// refuses carries out [variant.Verify]. A copy for another Accept needs a request of its own.
 func (w *withdrawing) refuses(rec *registry.Record) bool {
 	spelling, differs := w.variants.request.OtherAccept(rec.Key.Name)
 	if !differs {
-		return w.counts(rec)
+		return w.general()
 	}
 	bare, name := w.variants.request.Respelled(w.up.ctx, spelling)
 	return w.refusesEverybody(bare, w.up, name, rec)

@@ -81,7 +81,7 @@ func (c *Cache) Prepare(ctx context.Context, q ask.Question, reads *registry.Rea
 		var handOver func()
 		ctx, handOver = mirror.WithRelayedFor(duty.AtLeisure(ctx, mostLeisure), q.Name, q.Headers, q.Own)
 		defer handOver()
-		mirror.ImplyManifest(ctx, q.Name, u.naming(), c.mirrors.shown.all(false), func(name string) *registry.Record { return c.asParent.validRecord(u, name) })
+		mirror.ImplyManifest(ctx, q.Name, u.naming(), c.mirrors.shown.of, func(name string) *registry.Record { return c.asParent.validRecord(u, name) })
 	}
 	var f found
 	c.lookupOne(ctx, u, &query, now, until, &f)

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/mirror/variant"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -31,7 +32,7 @@ func (ms *mirrors) namesOfWithdrawn(a registry.Ask) (*upstream, []string) {
 func (ms *mirrors) oldestWithdrawn(ctx context.Context, a registry.Ask, fromDisk bool) *entry {
 	u, names := ms.namesOfWithdrawn(a)
 	recalled := ms.recalledFor(a)
-	var found []variant
+	var found []storedVariant
 	for _, name := range names {
 		vs := ms.siblingsOf(u.naming().WithDescribed(ctx, name, a.Headers), u, name)
 		own := ms.mem.peek(vs.key)
@@ -46,16 +47,18 @@ func (ms *mirrors) oldestWithdrawn(ctx context.Context, a registry.Ask, fromDisk
 		vs.searchMemory()
 		found = append(found, vs.found...)
 		if own.record() != nil { // however old it is, since the bound on ages may be raised
-			found = append(found, variant{rec: own.rec, confirmed: own.confirmedAt(), fit: mirror.FitExactly, entry: own})
+			found = append(found, storedVariant{rec: own.rec, confirmed: own.confirmedAt(), fit: variant.FitExactly, entry: own})
 		}
 	}
 	ms.order.Lock()
 	defer ms.order.Unlock()
-	found = slices.DeleteFunc(found, func(v variant) bool { return mirror.IsNegative(v.rec) || ms.modeOfLocked(v.entry) == registry.ModeHard })
+	found = slices.DeleteFunc(found, func(v storedVariant) bool {
+		return mirror.IsNegative(v.rec) || ms.modeOfLocked(v.entry) == registry.ModeHard
+	})
 	if len(found) == 0 {
 		return nil
 	}
-	return slices.MinFunc(found, func(a, b variant) int {
+	return slices.MinFunc(found, func(a, b storedVariant) int {
 		return cmp.Or(cmp.Compare(b.fit, a.fit), cmp.Compare(a.confirmed, b.confirmed))
 	}).entry
 }

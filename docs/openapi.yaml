@@ -3137,8 +3137,9 @@ components:
               fetches: {type: object, additionalProperties: {type: integer, minimum: 0}, description: "Those of handlers, by outcome. They are not among `requests`."}
               missing_vary: {type: array, items: {type: string}, description: "Request headers by which responses vary, and which `vary` lacks."}
               credential_headers: {type: array, items: {type: string}, description: "Request headers for which reads have bypassed the cache, because they are named like secrets."}
-              stranger_banned: {type: boolean, description: "The origin of a web site refuses the node's stranger what it gives to visitors without cookies."}
+              stranger_banned: {type: boolean, description: "The origin of a web site refuses or limits the node's stranger, and not the visitors."}
               changing_headers: {type: array, items: {type: string}, description: "Request headers that are part of names, and have a new value in each request."}
+              warnings: {type: array, items: {type: string}, description: "Signs that an outage would serve other pages of a web site than its origin does, each with its remedy. For people."}
               refused_purges: {type: array, items: {type: string}, description: "The last PURGE requests without a token that were refused, each with its remedy. For people."}
               advised_profile: {type: string, description: "The profile whose clients send such requests, if the mirror lacks its settings."}
               service: {type: string, description: "The name of the service that is the origin, if it is one."}

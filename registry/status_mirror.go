@@ -16,10 +16,12 @@ type MirrorStatus struct {
 	ChangingHeaders []string `json:"changing_headers,omitempty"`
 	// AdvisedProfile is the profile whose clients send such requests, if the mirror lacks its settings.
 	AdvisedProfile string `json:"advised_profile,omitempty"`
-	// StrangerBanned says that the origin of a web site refuses the node's stranger what it gives to visitors without cookies.
+	// StrangerBanned says that the origin of a web site refuses or limits the node's stranger, and not the visitors.
 	StrangerBanned bool `json:"stranger_banned,omitempty"`
 	// RefusedPurges tells people of the last PURGE requests without a token that were refused, and of the remedy.
 	RefusedPurges []string `json:"refused_purges,omitempty"`
+	// Warnings tell people of signs that an outage would serve other pages of a web site than its origin does, and of the remedy.
+	Warnings []string `json:"warnings,omitempty"`
 	// Service is the name of the service that is the origin, if it is one.
 	Service string `json:"service,omitempty"`
 	// Servers are those of an origin that is balanced. A service has one for each healthy instance.

@@ -15,7 +15,6 @@ import (
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/report"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
-	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/internal/model/releases"
 	"github.com/edgecache/edgecache/registry"
@@ -173,16 +172,16 @@ func printMirrors(w io.Writer, mirrors []registry.MirrorStatus) {
 			printRequests(w, "mirror "+term.Clean(m.Name)+": fetches of handlers", m.Fetches)
 		}
 		if m.StrangerBanned {
-			term.WriteWrapped(w, term.Clean("mirror "+m.Name+": the origin has banned the node's stranger, so pages get no new copies for an outage; "+
-				"let it admit "+mirror.StrangersAddress+" and the User-Agent edgecache, or set fetch_as_stranger: false"))
+			term.WriteWrapped(w, term.Clean("mirror "+m.Name+": the origin refuses or limits the node's stranger, so pages get no new copies for an outage; "+
+				"if the site is not for everybody, set fetch_as_stranger: false"))
 		}
 		say := func(format string, headers []string) {
 			if len(headers) > 0 {
 				term.WriteWrapped(w, term.Clean(fmt.Sprintf("mirror %s: "+format, m.Name, strings.Join(headers, ", "))))
 			}
 		}
-		for _, refused := range m.RefusedPurges {
-			say("%s", []string{refused})
+		for _, sentence := range slices.Concat(m.RefusedPurges, m.Warnings) {
+			say("%s", []string{sentence})
 		}
 		say("requests bypass the cache until vary has %s", m.MissingVary)
 		say("requests with %s bypass the cache, because that is named like a credential", m.CredentialHeaders)

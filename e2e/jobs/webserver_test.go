@@ -52,6 +52,8 @@ func (a application) serve(o *origin) http.Handler {
 		case strings.HasPrefix(path, "/confirm"), strings.HasPrefix(path, archivePath):
 			w.Header().Set("Cache-Control", "private, no-store")
 			fmt.Fprint(w, `<!doctype html><link rel=icon href="data:,">Welcome.`)
+		case path == "/" && path != a.pages["home"]: // as the web server before the application would
+			http.Redirect(w, r, a.pages["home"], http.StatusFound)
 		case path != a.pages["office"]:
 			backend.ServeHTTP(w, r)
 		case isFromOffice(r):

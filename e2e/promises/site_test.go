@@ -6,11 +6,13 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/testkit"
@@ -22,6 +24,7 @@ type sitePage struct {
 	name, cookie string
 	viewed, told *node
 	status       int
+	address      byte // the last one of the visitor's, less one
 }
 
 // lockedPage is what the origin says with status 200 of a page that it has locked.
@@ -31,21 +34,27 @@ const lockedPage = "permission denied to everybody"
 // gets them, and none of which anybody was told that it has gone.
 func playSite(r *twinRun) {
 	var visited sync.Map // by the stranger
-	startPrivateSite(r, &visited)
 	var pages, queries, locked []sitePage
+	var front atomic.Value
+	startPrivateSite(r, &visited, &front)
 	for _, viewed := range r.nodes {
 		for _, told := range r.nodes {
-			queries = append(queries, sitePage{fmt.Sprint("q?id=", len(queries)), "user=ann", viewed, told, http.StatusOK})
+			queries = append(queries, sitePage{fmt.Sprint("q?id=", len(queries)), "user=ann", viewed, told, http.StatusOK, 0})
 			for _, path := range []string{"locked", "locked?id="} {
-				locked = append(locked, sitePage{fmt.Sprint(path, len(locked)), "user=ann", viewed, told, http.StatusOK})
+				locked = append(locked, sitePage{fmt.Sprint(path, len(locked)), "user=ann", viewed, told, http.StatusOK, 0})
 			}
 			for _, status := range []int{http.StatusOK, http.StatusNotFound, http.StatusForbidden} {
 				for _, cookie := range []string{"", "user=ann"} {
-					pages = append(pages, sitePage{fmt.Sprint("p", len(pages)), cookie, viewed, told, status})
+					pages = append(pages, sitePage{fmt.Sprint("p", len(pages)), cookie, viewed, told, status, 0})
 				}
 			}
 		}
 	}
+	var links strings.Builder
+	for _, p := range slices.Concat(pages, locked) {
+		fmt.Fprintf(&links, `<a href="/%s">`, p.name)
+	}
+	front.Store(links.String())
 	expect := func(n *node, p sitePage, status int, body string) {
 		r.await(served, "a visitor gets a page", func() error {
 			if got, text := n.viewPage(p); got != status || text != body {
@@ -68,14 +77,15 @@ func playSite(r *twinRun) {
 		})
 	}
 	awaitStranger(pages, "")
-	r.step("URLs with a query get a second visitor, but for one")
+	r.step("URLs without a link get three addresses, but for one")
 	once := sitePage{name: "vote?id=1"}
 	for _, n := range r.nodes {
 		expect(n, once, http.StatusOK, "for ")
 	}
 	for _, p := range queries {
 		expect(p.viewed, p, http.StatusOK, "for "+p.cookie)
-		expect(p.told, sitePage{name: p.name}, http.StatusOK, "for ")
+		expect(p.told, sitePage{name: p.name, address: 1}, http.StatusOK, "for ")
+		expect(p.viewed, sitePage{name: p.name, address: 2}, http.StatusOK, "for ")
 	}
 	for _, p := range locked {
 		expect(p.viewed, sitePage{name: p.name}, http.StatusOK, "for ")
@@ -121,12 +131,14 @@ func playSite(r *twinRun) {
 }
 
 // startPrivateSite starts an application that calls all pages private. The run's server has their statuses.
-func startPrivateSite(r *twinRun, visited *sync.Map) {
+func startPrivateSite(r *twinRun, visited *sync.Map, front *atomic.Value) {
 	r.server = serve(r.run, func(req *http.Request, statuses map[string]string) any {
 		name := strings.TrimPrefix(req.URL.RequestURI(), "/")
 		body := "for " + req.Header.Get("Cookie")
 		if statuses[name] == lockedPage {
 			body = lockedPage
+		} else if name == "" {
+			body, _ = front.Load().(string)
 		}
 		status, _ := strconv.Atoi(statuses[name])
 		if req.Header.Get("X-Forwarded-For") == mirror.StrangersAddress {
@@ -157,7 +169,8 @@ func (n *node) viewPage(p sitePage) (status int, body string) {
 	if req.Host = "localhost"; p.cookie != "" {
 		req.Header.Set("Cookie", p.cookie)
 	}
-	got, err := n.run.client.Do(req)
+	from := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1+p.address)}}
+	got, err := (&http.Transport{DialContext: from.DialContext, DisableKeepAlives: true}).RoundTrip(req)
 	if err != nil {
 		return 0, err.Error()
 	}

@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"mime"
 	"slices"
@@ -81,9 +82,10 @@ func compareWithoutDigits(a, b string) int {
 	return strings.Compare(a, b)
 }
 
-// SameType reports whether two responses have the same status and media type, apart from the charset.
-func SameType(a, b *registry.Record) bool {
-	return Status(a) == Status(b) && parseRange(a.MediaType).equal(parseRange(b.MediaType))
+// TypeOf returns [variant.Stored.Type]. The charset does not count.
+func TypeOf(rec *registry.Record) string {
+	t := parseRange(rec.MediaType)
+	return fmt.Sprint(Status(rec), " ", t.kind, "/", t.subtype, t.parameters)
 }
 
 // SameAccept reports whether the lines of two headers Accept have the same members.

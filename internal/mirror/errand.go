@@ -17,6 +17,12 @@ type Errand struct {
 	Seen int
 	// Size is that of the view which has caused the errand, see [MarkSizes]. 0 means none.
 	Size int
+	// Version is the [Version] of that view. 0 means none.
+	Version int
+	// Cookie says that its visitor has a cookie that counts.
+	Cookie bool
+	// Redirected says that the refusal of TaskRefused was a redirect.
+	Redirected bool
 	// Claim belongs to TaskClaim.
 	Claim Claim
 	// Addresses names the further headers in which proxies send a visitor's address.
@@ -48,12 +54,22 @@ func (e Errand) Field() Field {
 			said.Set(name, strconv.Itoa(*n))
 		}
 	}
+	for name, flag := range e.flags() {
+		if *flag {
+			said.Set(name, "1")
+		}
+	}
 	return Field{ttlField, errandPrefix + said.Encode()}
 }
 
 func (e *Errand) numbers() map[string]*int {
 	c := &e.Claim
-	return map[string]*int{"seen": &e.Seen, "size": &e.Size, "cause": (*int)(&c.Cause), "visitor": &c.Visitor, "earned": &c.Earned}
+	return map[string]*int{"seen": &e.Seen, "size": &e.Size, "version": &e.Version,
+		"cause": (*int)(&c.Cause), "visitor": &c.Visitor, "needs": &c.Needs, "earned": &c.Earned}
+}
+
+func (e *Errand) flags() map[string]*bool {
+	return map[string]*bool{"cookie": &e.Cookie, "redirected": &e.Redirected}
 }
 
 // Errand is the reverse of [Errand.Field]. It does not allocate for a request that has none.
@@ -66,6 +82,9 @@ func (h Fields) Errand() Errand {
 	e := Errand{Task: Task(said.Get("task")), Addresses: said["address"]}
 	for name, n := range e.numbers() {
 		*n, _ = strconv.Atoi(said.Get(name))
+	}
+	for name, flag := range e.flags() {
+		*flag = said.Has(name)
 	}
 	return e
 }

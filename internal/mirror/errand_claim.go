@@ -13,6 +13,7 @@ import (
 type Claim struct {
 	Cause   Cause
 	Visitor int // a digest that is too short to tell an address; 0: another node counts this view
+	Needs   int // how many visitors CauseUnsafeView needs; 0.7 sends none, and takes it for two
 	Earned  int // what the node adds to the allowance since its last claim, in calls of visitors; it may be negative
 }
 
@@ -21,10 +22,10 @@ type Cause int
 
 // These are the causes. They are sent as numbers.
 const (
-	CauseUnsafeView Cause = iota // the URL may be a command, unless several visitors have viewed it
+	CauseUnsafeView Cause = iota // the URL may be a command, unless enough visitors have viewed it
 	CauseView
 	CauseChange  // the copy is invalidated, or a visitor has got another page
-	CauseRefusal // a visitor was refused
+	CauseRefusal // a visitor was refused; only 0.7 claims that visit
 )
 
 // A Grant answers a [Claim], and 0 means that nobody has. Members send it as the status of a fetch without a copy.

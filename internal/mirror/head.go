@@ -93,6 +93,7 @@ func (h *Head) Values(name string) []string { return h.Fields.Values(name) }
 // Header returns a copy of the fields.
 func (h *Head) Header() http.Header { return h.Fields.Header() }
 
-func (h *Head) variesBy(name string) bool {
+// VariesBy reports whether Vary names a header.
+func (h *Head) VariesBy(name string) bool {
 	return httpguts.HeaderValuesContainsToken(h.Values("Vary"), name)
 }

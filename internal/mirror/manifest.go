@@ -53,12 +53,12 @@ func (o *Options) ManifestTag(target, digest string) string {
 // ImplyManifest spares the registry a pull if a leaf asks for the digest of a manifest that it has just got
 // by its tag. The ticket's Target has that tag. Its Accept is not that of the tag's client, so the tag is tried with
 // each of the shown headers; the digest proves the content. stored returns the record of a name, or nil. o may be nil.
-func ImplyManifest(ctx context.Context, name string, o *Options, shown []string, stored func(name string) *registry.Record) {
+func ImplyManifest(ctx context.Context, name string, o *Options, shown func(url string, withSelections bool) []string, stored func(name string) *registry.Record) {
 	t := TicketIn(ctx, name)
 	if t == nil || t.Target == "" || o == nil {
 		return
 	}
-	for _, headers := range shown {
+	for _, headers := range shown(t.Target[1:]+"#", false) {
 		rec := stored(string(o.AppendDigest([]byte(t.Target[1:]+"#"+headers), t.fields)))
 		if rec == nil || !o.Head(rec).Selected(t.fields) {
 			continue

@@ -17,7 +17,7 @@ func TestALeafGetsAManifestByDigestOnlyFromItsOwnRepository(t *testing.T) {
 		below, ticket := o.NewTicket(t.Context(), name, nil)
 		ticket.Target = "/v2/app/manifests/1"
 		ctx := mirror.WithRelayed(t.Context(), name, mirror.Relayed(below, name))
-		mirror.ImplyManifest(ctx, name, o, []string{"", "Accept=a"}, func(name string) *registry.Record { return map[string]*registry.Record{tagged.Key.Name: tagged}[name] })
+		mirror.ImplyManifest(ctx, name, o, func(string, bool) []string { return []string{"", "Accept=a"} }, func(name string) *registry.Record { return map[string]*registry.Record{tagged.Key.Name: tagged}[name] })
 		if got := o.TicketOf(ctx, name).Implied != nil; got != want {
 			t.Errorf("%s is implied: %t", name, got)
 		}

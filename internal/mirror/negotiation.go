@@ -9,10 +9,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/edgecache/edgecache/internal/mirror/variant"
 	"github.com/edgecache/edgecache/registry"
 )
 
-// A Negotiation chooses among the stored responses of a URL those that may answer one request.
+// A Negotiation finds the stored responses of a URL that fit one request, for [variant.Select].
 // They may differ from it in Accept and in gzip, and in how 4cdbddcb has spelled their names. They
 // never differ in a header that the name has hashed, nor in a credential or the signer of a token.
 type Negotiation struct {
@@ -34,9 +35,9 @@ type shown struct {
 }
 
 func shownIn(name string) (s shown) {
-	path, variant, _ := strings.Cut(Spelling(name), "#")
+	path, pairs, _ := strings.Cut(Spelling(name), "#")
 	s.url = path + "#"
-	for pair := range strings.SplitSeq(variant, "&") {
+	for pair := range strings.SplitSeq(pairs, "&") {
 		if text, ok := strings.CutPrefix(pair, "Accept="); ok {
 			s.accept, _ = url.PathUnescape(text) // AppendName has escaped it
 		} else if keys, ok := strings.CutPrefix(pair, signedKey+"="); ok {
@@ -127,46 +128,35 @@ func (n *Negotiation) FormerName() string {
 	return n.complete(o, name)
 }
 
-// A Fit says when a stored response may answer a request. A greater one is better.
-type Fit uint8
-
-// These are the fits.
-const (
-	FitNone     Fit = iota
-	FitInOutage     // the client accepts its type, but the origin might choose another
-	FitByVary       // the origin does not vary it by Accept, and the operator trusts that
-	FitExactly      // it was made for an equal request
-)
-
 // MayHit reports whether a fresh response of another name could spare a client the fetch. A former name counts only for one of this node.
 func (n *Negotiation) MayHit() bool {
 	return n.ticket != nil && (n.naming[0].GoesByVary() || !n.ticket.checked && n.FormerName() != n.name)
 }
 
 // Fit judges a record of any name.
-func (n *Negotiation) Fit(rec *registry.Record) Fit {
+func (n *Negotiation) Fit(rec *registry.Record) variant.Fit {
 	if n.ticket == nil {
 		if rec.Key.Name == n.name && Status(rec) != 0 {
-			return FitExactly
+			return variant.FitExactly
 		}
-		return FitNone
+		return variant.FitNone
 	}
 	o, h, theirs := n.naming[0], n.headOf(rec), shownIn(rec.Key.Name)
 	switch {
 	case h == nil || !slices.Contains(n.urls, theirs.url) || theirs.others != n.shown.others, !slices.EqualFunc(theirs.keys, n.shown.keys, shareKey):
-		return FitNone
+		return variant.FitNone
 	case theirs.sameAccept(n.shown):
-		return FitExactly
+		return variant.FitExactly
 	case o.Strict || IsLocal(n.name) || !n.accepts(h, theirs):
-		return FitNone
-	case o.GoesByVary() && !h.variesBy("Accept"):
-		return FitByVary
+		return variant.FitNone
+	case o.GoesByVary() && !h.VariesBy("Accept"):
+		return variant.FitByVary
 	}
-	return FitInOutage
+	return variant.FitInOutage
 }
 
 // FitOfSibling is Fit for a withdrawal, which also concerns the other languages of a URL, but no other host or tenant.
-func (n *Negotiation) FitOfSibling(rec *registry.Record) Fit {
+func (n *Negotiation) FitOfSibling(rec *registry.Record) variant.Fit {
 	wide := *n
 	wide.anySelection = !n.IsForOtherTenant(rec)
 	return wide.Fit(rec)
@@ -195,7 +185,7 @@ func (n *Negotiation) accepts(h *Head, theirs shown) bool {
 	switch ours := parseAccept(n.shown.accept); {
 	case IsRedirect(h.Status):
 		sameTarget := isOfContainerRegistry("/"+n.shown.url) || namesContent(n.name) || ours.follows(parseAccept(theirs.accept))
-		return sameTarget && !h.variesBy("Accept")
+		return sameTarget && !h.VariesBy("Accept")
 	case h.Status != http.StatusOK:
 		return false
 	case namesContent(n.name):

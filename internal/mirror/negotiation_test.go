@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/mirror/variant"
 )
 
 func TestACopyForAnotherAcceptFitsUnlessAVersionWasChosen(t *testing.T) {
@@ -38,7 +39,7 @@ func TestACopyForAnotherAcceptFitsUnlessAVersionWasChosen(t *testing.T) {
 		name := string(o.AppendName(nil, row.target, h))
 		ctx, _ := o.NewTicket(t.Context(), name, h)
 		rec := o.NewRecord(string(o.AppendName(nil, row.target, headers("Accept", row.madeFor))), 200, http.Header{"Content-Type": {row.sent}}, nil, 0)
-		if fit := mirror.Negotiate(ctx, name, nil).Fit(rec); (fit > mirror.FitNone) != row.fits {
+		if fit := mirror.Negotiate(ctx, name, nil).Fit(rec); (fit > variant.FitNone) != row.fits {
 			t.Errorf("%+v: fit %d", row, fit)
 		}
 	}
@@ -62,7 +63,7 @@ func TestARedirectForAnotherAcceptFitsUnlessAVersionWasChosen(t *testing.T) {
 		name := string(o.AppendName(nil, row.target, h))
 		ctx, _ := o.NewTicket(t.Context(), name, h)
 		rec := o.NewRecord(string(o.AppendName(nil, row.target, headers("Accept", row.madeFor))), 307, http.Header{"Location": {"/b"}}, nil, 0)
-		if fit := mirror.Negotiate(ctx, name, nil).Fit(rec); (fit > mirror.FitNone) != row.fits {
+		if fit := mirror.Negotiate(ctx, name, nil).Fit(rec); (fit > variant.FitNone) != row.fits {
 			t.Errorf("%+v: fit %d", row, fit)
 		}
 	}

@@ -55,8 +55,8 @@ func (o *Options) AppendStranger(dst, visitor Fields) (_ Fields, ok bool) {
 }
 
 // ReportToStranger returns the stranger's name for a visitor's fetch, and a copy of base with a ticket that
-// reports [TaskRefused] to it. ok is false if there is no stranger, or the request is no such fetch.
-func (n *Negotiation) ReportToStranger(base context.Context) (_ context.Context, name string, ok bool) {
+// reports the fetch's result to it as [TaskRefused]. ok is false if there is no stranger, or the request is no such fetch.
+func (n *Negotiation) ReportToStranger(base context.Context, result *registry.Record) (_ context.Context, name string, ok bool) {
 	t := n.ticket
 	if t == nil || !t.options.HasStranger() || t.fields.Errand().Task != TaskFetch {
 		return base, "", false
@@ -64,10 +64,13 @@ func (n *Negotiation) ReportToStranger(base context.Context) (_ context.Context,
 	o := t.options
 	fields, ok := o.AppendStranger(nil, slices.DeleteFunc(slices.Clone(t.fields), Field.isErrand))
 	name = string(o.AppendDigest(o.AppendName(nil, "/"+strings.TrimSuffix(n.shown.url, "#"), fields), fields))
-	ctx, report := o.NewTicket(base, name, append(fields, Errand{Task: TaskRefused}.Field()))
+	ctx, report := o.NewTicket(base, name, append(fields, Errand{Task: TaskRefused, Redirected: wasRedirect(result)}.Field()))
 	report.Target, report.back = t.Target, nil
 	return ctx, name, ok && registry.CheckName(name) == nil
 }
+
+// IsOfLinks reports whether the stranger sends a visitor's header with this name too.
+func IsOfLinks(name string) bool { return ofLinks[name] }
 
 // AreStrangers reports whether the fields are from [Options.AppendStranger].
 func (h Fields) AreStrangers() bool { return h.Marked(markStranger, "") }
@@ -77,10 +80,17 @@ func MayCarryAddress(name string) bool {
 	return !ofLinks[name] && !isHandled(name) && !IsCredential(name) && !strings.HasSuffix(name, "-Host") && !strings.HasSuffix(name, "-Server")
 }
 
-// IsForStranger reports whether a response is a page, or a style, script, font or image that a page shows.
+// IsForStranger reports whether a response is a page, a style, script, font or image that a page shows, or data that a script may load.
 func IsForStranger(h http.Header) bool {
 	isAttachment := strings.HasPrefix(strings.ToLower(h.Get("Content-Disposition")), "attachment")
-	return !isAttachment && (IsPage(h) || IsImage(h) || isCodeOrFont(h))
+	return !isAttachment && (IsPage(h) || IsImage(h) || isCodeOrFont(h) || IsData(h))
+}
+
+// IsData reports whether a response is JSON, or other text that is neither a page nor a part of one.
+func IsData(h http.Header) bool {
+	mediaType := MediaType(h)
+	isText := strings.HasPrefix(mediaType, "text/") && mediaType != "text/event-stream"
+	return strings.HasSuffix(mediaType, "json") || isText && !IsPage(h) && !isCodeOrFont(h)
 }
 
 // MarkStrangersCopy notes in the header for [Options.NewRecord] that the response is only for an outage.
@@ -102,7 +112,11 @@ func IsStrangersCopy(rec *registry.Record) bool {
 }
 
 // Accepts reports whether a request's Accept takes a media type.
-func (h Fields) Accepts(mediaType string) bool {
-	lines := h.Values("Accept")
-	return lines == nil || parseAccept(strings.Join(lines, ",")).match(parseRange(mediaType)) > matchNone
+func (h Fields) Accepts(mediaType string) bool { return h.match(mediaType) > matchNone }
+
+// Names reports whether a request's Accept takes a media type by its name, and not by a wildcard.
+func (h Fields) Names(mediaType string) bool { return h.match(mediaType) >= matchType }
+
+func (h Fields) match(mediaType string) int {
+	return parseAccept(strings.Join(h.Values("Accept"), ",")).match(parseRange(mediaType))
 }

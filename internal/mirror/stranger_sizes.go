@@ -39,6 +39,12 @@ func MayHaveChanged(strangers *registry.Record, viewed int) bool {
 	return viewed > 0 && len(sizes) > 0 && !hasSize(sizes, viewed)
 }
 
+// IsNothingLike reports whether the size of a stranger's page differs from that of a view by more than a third.
+func IsNothingLike(strangers *registry.Record, viewed int) bool {
+	sizes := sizesOf(strangers)
+	return viewed > 0 && len(sizes) > 0 && 3*min(sizes[0], viewed) < 2*max(sizes[0], viewed)
+}
+
 // IsSameSize allows for the times and tokens by which two views of one page differ.
 func IsSameSize(a, b int) bool { return max(a-b, b-a) <= a/100 }
 

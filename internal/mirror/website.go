@@ -4,6 +4,9 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+
+	"github.com/edgecache/edgecache/internal/mirror/variant"
+	"github.com/edgecache/edgecache/registry"
 )
 
 // A mirror's defaults guard a private API against web pages. With Options.Website, its clients are the
@@ -12,6 +15,12 @@ import (
 // Lends reports whether the origin trusts the node, by a secret or a certificate.
 func (o *Options) Lends() bool {
 	return o.OwnCredential() || o.hasSecretHeader() || o.TLS.Cert != "" || o.ParentLends
+}
+
+// IsVisitorsLimit reports whether a status only tells one visitor to slow down. If the origin
+// trusts the node, all visitors may have one quota.
+func (o *Options) IsVisitorsLimit(status int) bool {
+	return status == http.StatusTooManyRequests && o.Website && !o.Lends()
 }
 
 // AdmitsAnyPage reports whether the origin judges the links and forms of other sites. It cannot do that
@@ -61,10 +70,32 @@ func IsForAllVisitors(status int, h http.Header) bool {
 	return DirectivesOf(h).AreForAllVisitors(status, h)
 }
 
-// IsOfPage reports whether a response is a page, or a file that a page shows. Data for a script is not,
-// because the script would take an empty cart for that of its user.
-func IsOfPage(status int, h http.Header) bool {
-	return status == http.StatusOK && (IsPage(h) || isMedium(h) || isCodeOrFont(h))
+// KindOf returns what a record is. It may be nil.
+func KindOf(rec *registry.Record) variant.Kind {
+	switch {
+	case rec == nil, IsNegative(rec):
+		return variant.Refusal
+	case redirects(rec):
+		return variant.Redirect
+	case Status(rec) != http.StatusOK:
+		return variant.Other
+	}
+	switch h := (http.Header{"Content-Type": {rec.MediaType}}); {
+	case IsPage(h):
+		return variant.Page
+	case isMedium(h), isCodeOrFont(h):
+		return variant.File
+	}
+	return variant.Data
+}
+
+// TraitsOf returns those of a web site's record, which has this head.
+func TraitsOf(rec *registry.Record, h *Head) variant.Traits {
+	if h.Status == 0 {
+		return variant.Traits{Kind: variant.Refusal}
+	}
+	_, likeness := versionIn(rec)
+	return variant.Traits{Kind: KindOf(rec), ForAllVisitors: IsForAllVisitors(h.Status, h.Header()), Anonymous: IsStrangersCopy(rec), Likeness: likeness}
 }
 
 // IsPage reports whether a response is HTML.

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/edgecache/edgecache/internal/mirror/variant"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -28,21 +29,57 @@ func WithdrawalOf(rec *registry.Record) Withdrawal {
 	return Withdrawal{Redirects: redirects(rec), Moved: away && Status(rec) == 0, SameFile: sameFile == "true"}
 }
 
-// Ends reports whether an older record, which may be nil, has become untrue. A redirect ends no
-// other redirect, or each repetition would be a withdrawal.
-func (w Withdrawal) Ends(held *registry.Record) bool {
-	if held == nil || IsNegative(held) {
-		return false
+// Answer returns what the origin has said, as far as that matters for the responses to other requests of the same kind.
+func (w Withdrawal) Answer() variant.Answer {
+	switch {
+	case w.Redirects:
+		return variant.Redirected
+	case w.Moved && w.SameFile:
+		return variant.MovedFile
+	case w.Moved:
+		return variant.Moved
 	}
-	return !(w.Redirects && redirects(held)) && !w.spares(held)
+	return variant.Refused
 }
 
-func (w Withdrawal) spares(held *registry.Record) bool {
-	if !w.Moved || Status(held) != http.StatusOK {
-		return false
+// AnswerOf returns what the origin has said with a record.
+func AnswerOf(rec *registry.Record) variant.Answer {
+	_, refused := rec.Metadata.Get(refusedKey)
+	switch w := WithdrawalOf(rec); {
+	case Why(rec) == ReasonDoubt:
+		return variant.Doubtful
+	case w.Moved:
+		return w.Answer()
+	case !Withdraws(rec):
+		return variant.Content
+	case Why(rec) == ReasonPrivate && !refused:
+		return variant.Private
+	default:
+		return w.Answer()
 	}
-	_, fromStorage := held.Metadata.Get(awayKey)
-	return w.SameFile || fromStorage || namesContent(held.Key.Name)
+}
+
+// AnswerWith returns what the origin has said with a status that has passed the cache.
+func AnswerWith(status int) variant.Answer {
+	switch {
+	case status == http.StatusNotFound, status == http.StatusGone:
+		return variant.Gone
+	case IsRefusal(status):
+		return variant.Refused
+	case IsRedirect(status):
+		return variant.Redirected
+	}
+	return variant.Content
+}
+
+// HeldOf describes a record, which may be nil, for [variant.Apply].
+func HeldOf(rec *registry.Record, relation variant.Relation) variant.Held {
+	held := variant.Held{Kind: KindOf(rec), Relation: relation}
+	if rec != nil {
+		_, fromStorage := rec.Metadata.Get(awayKey)
+		held.FromStorage = fromStorage || namesContent(rec.Key.Name)
+	}
+	return held
 }
 
 // MarkRedirected notes in the header for [Options.NewRecord] that the response has come from a storage host.
@@ -54,15 +91,15 @@ const refusedKey = ":refused"
 func MarkerOf(name string, why Reason, status int) *registry.Record {
 	marker := Marker(name, why)
 	if why == ReasonPrivate && (IsRefusal(status) || IsRedirect(status)) {
-		marker.Metadata = registry.MetadataOf(map[string]string{whyKey: string(why), refusedKey: "true"})
+		marker.Metadata = registry.MetadataOf(map[string]string{whyKey: string(why), refusedKey: strconv.Itoa(status)})
 	}
 	return marker
 }
 
-// IsPrivatePage reports whether a record only says that each client gets content of its own.
-func IsPrivatePage(rec *registry.Record) bool {
-	_, refused := rec.Metadata.Get(refusedKey)
-	return Why(rec) == ReasonPrivate && !refused && !WithdrawalOf(rec).Moved
+// wasRedirect reports whether a record is a redirect, or the marker for one.
+func wasRedirect(rec *registry.Record) bool {
+	refused, _ := rec.Metadata.Get(refusedKey)
+	return redirects(rec) || WithdrawalOf(rec).Moved || strings.HasPrefix(refused, "3")
 }
 
 // Moved returns the marker for a temporary redirect to a host that the mirror does not ask. sameFile
@@ -73,11 +110,13 @@ func Moved(name string, why Reason, sameFile bool) *registry.Record {
 	return marker
 }
 
-// Spares reports whether held stays, because a record is in doubt, or only says that a further storage
-// host has the response. Any other redirect may lead to a login page. Both may be nil: if a
+// Spares reports whether held, which has the name of a record, prevails over that. Both may be nil: if a
 // doubt were stored, it would outrank the older copy of a peer.
 func Spares(rec, held *registry.Record) bool {
-	return rec != nil && (Why(rec) == ReasonDoubt || held != nil && WithdrawalOf(rec).spares(held))
+	if rec == nil || Status(rec) != 0 { // a response of the same name always replaces
+		return false
+	}
+	return variant.Apply(AnswerOf(rec), HeldOf(held, variant.SameRequest)) == variant.Prevail
 }
 
 func refuses(rec *registry.Record) bool {
@@ -108,8 +147,8 @@ func IsRedirect(status int) bool {
 // variants, if the name only chooses a format or a language. Another header may say who
 // asks, as that of a tenant does, and then the withdrawal covers only the name.
 func Withdrawn(key registry.Key) registry.Selector {
-	target, variant, _ := strings.Cut(key.Name, "#")
-	for pair := range strings.SplitSeq(variant, "&") {
+	target, pairs, _ := strings.Cut(key.Name, "#")
+	for pair := range strings.SplitSeq(pairs, "&") {
 		if pair != "" && !strings.HasPrefix(pair, "Accept") {
 			return registry.Selector{Key: key}
 		}

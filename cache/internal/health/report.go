@@ -71,6 +71,7 @@ func (m *Monitor) noteRequestLocked(now time.Duration, err *registry.UpstreamErr
 	switch r := &m.notes.request; {
 	case err == nil || err.Status == http.StatusUnauthorized:
 		*r = run{}
+	case err.Harmless && err.NameOnly: // the origin may only dislike the stranger of a web site
 	case err.Status != 0:
 		r.add(now, Lapse, err.Status, fault.Reason{})
 	case err.Harmless: // the node has given up, which says nothing about the origin

@@ -29,6 +29,8 @@ func TestTheForecastOfPageViewsIsWhatAnOutageGives(t *testing.T) {
 		switch {
 		case r.URL.Path == "/a.css":
 			responds("a{}", "Content-Type", "text/css", "Cache-Control", "max-age=3600")(w, r)
+		case r.URL.Path == "/":
+			responds(`<a href="/a"><a href="/own">`, "Content-Type", "text/html", "Cache-Control", "no-store")(w, r)
 		case r.URL.Path == "/own" && r.Header["Cookie"] == nil:
 			http.NotFound(w, r)
 		default:
@@ -39,7 +41,7 @@ func TestTheForecastOfPageViewsIsWhatAnOutageGives(t *testing.T) {
 		"a visitor":         {path: "/a", want: all},
 		"a user":            {path: "/a", cookie: "user=ann", want: all},
 		"a user's own page": {path: "/own", cookie: "user=ann", want: none + "a stranger does not get this page"},
-		"one-time links":    {path: "/reset/{new}", want: none + "looks like a token[^}]* fails 100 % of the page views"},
+		"one-time links":    {path: "/reset/{new}", want: none + "no public page links to the URL[^}]* fails 100 % of the page views"},
 		"no stranger":       {keys: ", fetch_as_stranger: false", path: "/a", want: none + "fetch_as_stranger is off[^}]* Remedy:}"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -386,7 +386,7 @@ func (m *mirrors) status(requests *traffic.Ledger) (list []registry.MirrorStatus
 		list = append(list, registry.MirrorStatus{
 			Name: p.name, Listen: p.addr(), Requests: s.Requests, Passed: s.Passed, MissingVary: s.Unkeyed, StrangerBanned: s.StrangerBanned,
 			CredentialHeaders: s.Credentials, ChangingHeaders: s.Changing, AdvisedProfile: m.advisedProfile(p.name, requests), Fetches: s.Fetches,
-			RefusedPurges: p.server.RefusedPurges(),
+			RefusedPurges: p.server.RefusedPurges(), Warnings: p.server.Warnings(),
 		})
 	}
 	return list

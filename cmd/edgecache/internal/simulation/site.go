@@ -61,6 +61,7 @@ type page struct {
 	translated  bool // it varies by Accept-Language
 	validated   bool // it has an ETag
 	plainErrors bool // other statuses than 200 lack its headers, and say no-store
+	unlinked    bool // the front page does not link to it
 
 	status, version int
 	history
@@ -69,8 +70,12 @@ type page struct {
 // A visitor is a browser. One with a cookie or a token is a user.
 type visitor struct{ address, accept, language, cookie, token string }
 
-// bannedAddress is refused every page, which must cost the others nothing.
-const bannedAddress = "192.0.2.66"
+// These addresses are refused every page, which must cost the others nothing, and bring them no copy.
+const bannedAddress, limitedAddress, failedAddress = "192.0.2.66", "192.0.2.67", "192.0.2.68"
+
+var statusOfAddress = map[string]int{bannedAddress: http.StatusForbidden, limitedAddress: http.StatusTooManyRequests, failedAddress: http.StatusServiceUnavailable}
+
+func (v visitor) isUnwelcome() bool { return statusOfAddress[v.address] != 0 }
 
 func (v visitor) user() string { return v.cookie + v.token }
 
@@ -136,8 +141,8 @@ func parseResponse(resp *http.Response) (response, error) {
 // responseTo returns what the origin would answer now.
 func (p *page) responseTo(v visitor) response {
 	r := response{status: p.status, url: p.url.String(), version: p.version, owner: v.user()}
-	if v.address == bannedAddress {
-		r.status, r.owner = http.StatusForbidden, v.address
+	if v.isUnwelcome() {
+		r.status, r.owner = statusOfAddress[v.address], v.address
 	}
 	if p.translated && r.status == http.StatusOK {
 		r.language = cmp.Or(v.language, "en")
@@ -180,17 +185,29 @@ func (s *site) RoundTrip(req *http.Request) (*http.Response, error) {
 	return resp, nil
 }
 
+// serveFrontPageLocked answers only the stranger, since no visitor asks for that page. It has the links of all rounds.
+func (s *site) serveFrontPageLocked(w *httptest.ResponseRecorder, req *http.Request) {
+	if req.URL.Path != "/" {
+		http.NotFound(w, req)
+		return
+	}
+	w.Header().Set("Content-Type", "text/html")
+	for round := range siteRounds {
+		fmt.Fprintf(w, `<a href="%s">`, pathOfRound(round, false))
+	}
+}
+
 func (s *site) serveLocked(w *httptest.ResponseRecorder, req *http.Request) {
 	p, v, h := s.pages[pageURL{req.Host, req.URL.Path}], visitorOf(req.Header), w.Header()
 	if p == nil {
-		http.NotFound(w, req)
+		s.serveFrontPageLocked(w, req)
 		return
 	}
 	r := p.responseTo(v)
 	p.noteSent(v, r)
 	s.note(r.url, "    the origin gives %s %v", v, r)
 	h.Set("Content-Type", "text/html")
-	if r.status != http.StatusOK && p.plainErrors || v.address == bannedAddress {
+	if r.status != http.StatusOK && p.plainErrors || v.isUnwelcome() {
 		h.Set("Cache-Control", "no-store")
 	} else if h.Set(p.header, p.value); p.translated {
 		h.Set("Vary", "Accept-Language")

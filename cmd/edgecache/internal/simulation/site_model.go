@@ -15,6 +15,8 @@ type history struct {
 	refused time.Time              // when the origin has last sent a visitor anything but the page
 	removed bool                   // the URL has at some time had no page
 	owed    map[visitor]bool       // who must get the page in an outage
+	viewers map[string]bool        // the addresses to which the origin has sent the page or a redirect
+	spent   bool                   // the stranger has asked although the URL might work only once
 }
 
 const (
@@ -36,6 +38,8 @@ func (p *page) brokenRule(v visitor, got response, asked time.Time, ended int, o
 		return "nobody gets what was made for another"
 	case isPage && got.version < ended:
 		return "a page that was withdrawn or purged never returns"
+	case p.spent:
+		return "the stranger repeats a URL without a public link only after three addresses"
 	case v.token != "" && !got.failed() && got != live:
 		return "only the origin answers a token"
 
@@ -45,6 +49,9 @@ func (p *page) brokenRule(v visitor, got response, asked time.Time, ended int, o
 	case originFails:
 
 	// While the origin works.
+	case v.isUnwelcome() && (p.private || p.reusable == 0 || v.cookie != "") && got.status != live.status:
+		return "no copy without a TTL replaces what the origin says to one visitor alone"
+	case v.isUnwelcome():
 	case got.failed():
 		return "no request fails while the origin works"
 	case (v.user() != "" || p.private) && got != live:
@@ -60,7 +67,12 @@ func (p *page) brokenRule(v visitor, got response, asked time.Time, ended int, o
 // noteSent takes each answer of the origin, whether or not a visitor waits for it.
 func (p *page) noteSent(v visitor, r response) {
 	p.sent[r] = time.Now()
-	if r.status == http.StatusOK || v.isStranger() {
+	if v.isStranger() { // a shared entry may have it check a refusal
+		p.spent = p.spent || p.unlinked && p.private && len(p.viewers) < 3
+	} else if r.status == http.StatusOK || r.status == http.StatusFound {
+		p.viewers[v.address] = true
+	}
+	if r.status == http.StatusOK || v.isStranger() || v.isUnwelcome() && v.address != bannedAddress {
 		return
 	}
 	if time.Since(p.refused) > checkPause+transit && v.address != bannedAddress {
@@ -70,10 +82,10 @@ func (p *page) noteSent(v visitor, r response) {
 }
 
 // noteViewed takes what a visitor has got from a working origin. The stranger rests after a refusal, so
-// a page that has come back is owed only to those who share an entry.
+// a page that has come back is owed only to those who share an entry. So is one without a link, whose count of addresses a restart loses.
 func (p *page) noteViewed(v visitor, got response) {
 	needsStranger := p.private || v.cookie != ""
-	if got.status == http.StatusOK && got.version == p.version && v.token == "" && v.address != bannedAddress && !(needsStranger && p.removed) {
+	if got.status == http.StatusOK && got.version == p.version && v.token == "" && !v.isUnwelcome() && !(needsStranger && (p.removed || p.unlinked)) {
 		p.owed[v] = true
 	}
 }

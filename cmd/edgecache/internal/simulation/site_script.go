@@ -29,7 +29,7 @@ const siteRounds = 2
 func RunSite(t *testing.T, seed uint64) {
 	withSite(t, seed, func(s *siteScript) {
 		for i := range siteRounds {
-			s.draw(fmt.Sprint("/page", i))
+			s.draw(i, s.chance(25))
 			s.round()
 		}
 	})
@@ -44,14 +44,22 @@ func withSite(t *testing.T, seed uint64, play func(*siteScript)) {
 	})
 }
 
-func (s *siteScript) draw(path string) {
+func pathOfRound(round int, unlinked bool) string {
+	if unlinked {
+		return fmt.Sprint("/unlinked", round)
+	}
+	return fmt.Sprint("/page", round)
+}
+
+func (s *siteScript) draw(round int, unlinked bool) {
+	path := pathOfRound(round, unlinked)
 	s.entrances, s.visitors, s.pages = s.nodes(), nil, nil
 	if s.chance(50) {
 		s.entrances = []*node{pick(s.rng, s.nodes())}
 	} else if s.chance(30) {
 		s.entrances = s.net.members
 	}
-	like := page{policy: pick(s.rng, policies), translated: s.chance(50), validated: s.chance(50), plainErrors: s.chance(30)}
+	like := page{policy: pick(s.rng, policies), translated: s.chance(50), validated: s.chance(50), plainErrors: s.chance(30), unlinked: unlinked}
 	accepts := []string{firefox, chrome}
 	if s.asksLeaf() && like.reusable > 0 { // see asksLeaf
 		accepts = accepts[:1]
@@ -62,7 +70,7 @@ func (s *siteScript) draw(path string) {
 	}
 	for _, host := range []string{"shop.example", "blog.example"} {
 		p := like
-		p.url, p.history = pageURL{host, path}, history{sent: map[response]time.Time{}, owed: map[visitor]bool{}}
+		p.url, p.history = pageURL{host, path}, history{sent: map[response]time.Time{}, owed: map[visitor]bool{}, viewers: map[string]bool{}}
 		s.judge.note(p.url.String(), "%s has %s: %s; translated: %t, ETag: %t, plain errors: %t", p.url, p.header, p.value, p.translated, p.validated, p.plainErrors)
 		s.site.locked(func() { s.site.pages[p.url] = &p })
 		s.pages = append(s.pages, &p)
@@ -71,7 +79,8 @@ func (s *siteScript) draw(path string) {
 
 // asksLeaf keeps the script from two cases in which a leaf is known to break the model:
 //
-//   - It stores a fresh response for another browser under a name that no member has, so no withdrawal finds that.
+//   - It stores a response for another browser under a name that no member has, so no withdrawal finds that.
+//     Its parent sends such a one if it is fresh, or if the origin is slow.
 //   - A refusal that concerns one visitor displaces its copy.
 func (s *siteScript) asksLeaf() bool { return slices.Contains(s.entrances, s.net.leaf) }
 
@@ -88,8 +97,9 @@ func (s *siteScript) round() {
 	}
 	for range 1 + s.rng.IntN(2) {
 		s.publish(p, http.StatusOK, 8)
-		if s.chance(30) && !s.asksLeaf() {
-			s.visit(visitor{address: bannedAddress, accept: firefox, language: "fr", cookie: pick(s.rng, []string{"", "session=mal"})}, p, false)
+		if s.chance(50) && !s.asksLeaf() {
+			address := pick(s.rng, []string{bannedAddress, limitedAddress, failedAddress})
+			s.visit(visitor{address: address, accept: firefox, language: "fr", cookie: pick(s.rng, []string{"", "session=mal"})}, p, false)
 		}
 		if s.chance(20) {
 			s.reboot(pick(s.rng, s.entrances))
@@ -117,7 +127,7 @@ func (s *siteScript) publish(p *page, status, maxViews int) {
 	s.judge.note(p.url.String(), "version %d has the status %d", p.version, status)
 	for range 1 + s.rng.IntN(maxViews) {
 		s.pass(pick(s.rng, []time.Duration{0, 0, 10 * time.Second, 25 * time.Second}))
-		if v := pick(s.rng, s.visitors); s.chance(10) {
+		if v := pick(s.rng, s.visitors); s.chance(10) && (p.reusable > 0 || !s.asksLeaf()) { // see asksLeaf
 			s.visitSlowly(v, p)
 		} else {
 			s.visit(v, p, false)

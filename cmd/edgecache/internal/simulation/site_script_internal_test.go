@@ -29,7 +29,7 @@ func TestASiteKeepsAWithdrawnPageAway(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withSite(t, 1, func(s *siteScript) {
 				s.mend()
-				s.draw("/page")
+				s.draw(0, false)
 				s.entrances = s.net.members[:1]
 				p := s.pages[0]
 				p.translated, p.plainErrors = true, false

@@ -3,7 +3,8 @@ user() { "$PROGRAM" admin user create --config "$PWD/app.ini" --email "$1@team.e
 token=$(user alice --access-token | grep -oE '\b[0-9a-f]{40}\b')
 user bob
 post() { curl -fsS -o /dev/null -u "alice:$token" "http://$HOST/api/v1/$1" --json "$2"; }
-post user/repos '{"name": "site", "description": "[page:home:1]", "auto_init": true, "readme": "Default"}'
+links=$(for page in wiki/Edited issues/1 issues/2 issues/3; do printf ' http://%s/alice/site/%s' "$SITE" $page; done)
+post user/repos "{\"name\": \"site\", \"description\": \"[page:home:1]$links\", \"auto_init\": true, \"readme\": \"Default\"}"
 post repos/alice/site/wiki/new "{\"title\": \"Edited\", \"content_base64\": \"$(echo '[page:edited:1]' | base64)\"}"
 for name in rare deleted office; do post repos/alice/site/issues "{\"title\": \"A question\", \"body\": \"[page:$name:1]\"}"; done
 post user/repos '{"name": "private", "private": true}'

@@ -16,6 +16,7 @@ $wgHooks['getUserPermissionsErrors'][] = function ($title, $user, $action, &$res
 PHP
 run createAndPromote Bob "$PASSWORD"
 for name in home edited rare deleted private office; do echo "[page:$name:1]" >$name.txt; done
+echo '[[Edited]] [[Rare]] [[Deleted]] [[Private]] [[Office]]' >>home.txt
 run importTextFiles --user Alice ./*.txt
 run runJobs
 if $CDN; then

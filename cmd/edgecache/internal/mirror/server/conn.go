@@ -60,7 +60,7 @@ type requestState struct {
 	setup    *setup
 	route    route
 	query    registry.Query
-	variant  variant
+	variant  nameSuffix
 	exchange http.Header // see [mirror.Own]
 	upload   *upload     // nil: nobody has begun to read a body
 	content  []byte      // what [conn.takeContent] has read of that body

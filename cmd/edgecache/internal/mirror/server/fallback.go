@@ -1,13 +1,13 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"net/http"
 	"slices"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/mirror/variant"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/internal/plugin/web"
 	"github.com/edgecache/edgecache/registry"
@@ -63,8 +63,10 @@ func (c *conn) passUnlessFailing(why mirror.Reason, note func(*outbound.Reply)) 
 	}
 	_, notSent := errors.AsType[mirror.NotSentError](err)
 	mayWork := notSent && why == reasonCredentials && c.setup.Service == nil // a leaf that has no way to the origin must not hide that from a user
-	if spare == nil && !mayWork && (err != nil || fails(resp)) {
-		spare = c.spareCopy(allowed, why, mirror.ToFallBack)
+	if spare == nil && !mayWork && (err != nil || fails(resp) && !c.setup.IsVisitorsLimit(resp.StatusCode)) {
+		if spare = c.staleIfError(allowed, why, mirror.ToFallBack); spare != nil && err == nil && c.failsOnlyVisitor(spare) {
+			spare = nil
+		}
 	}
 	switch {
 	case spare != nil:
@@ -78,26 +80,46 @@ func (c *conn) passUnlessFailing(why mirror.Reason, note func(*outbound.Reply)) 
 	return nil, nil
 }
 
-// spareCopy returns the best copy for a request that the origin does not answer, or nil.
-func (c *conn) spareCopy(ctx context.Context, why mirror.Reason, purpose mirror.Purpose) *registry.Answer {
-	if spare := c.strangersSpare(ctx, purpose); spare != nil {
-		return cmp.Or(c.betterThan(ctx, spare), spare)
+// staleIfError returns the best copy for a read that the origin does not answer, or nil. The cache has the best one
+// for each name, and a visitor of a web site may take that of two names.
+func (c *conn) staleIfError(ctx context.Context, why mirror.Reason, purpose mirror.Purpose) *registry.Answer {
+	strangers, own := c.lookUpStrangers(ctx, purpose), found{err: registry.ErrNotFound}
+	switch hasStrangers := c.choose(&own, &strangers) != nil; {
+	case hasStrangers && c.mayBeShared(ctx, strangers.Record):
+		own = c.anonymous().run(ctx, mirror.ToFallBack, mirror.Errand{Task: mirror.TaskCopy}, true)
+		own.Details &^= registry.DetailSIE // nobody has asked the origin, see [conn.originIsSilent]
+	case !hasStrangers && mayBeStored(why):
+		c.query.MaxAge = 0 // what is fresh has made the request pass
+		own = c.prepare(ctx, purpose)()
+		own.discard()
 	}
-	if mayBeStored(why) {
-		return c.namedSpare(ctx, why, purpose)
-	}
-	return nil
+	return c.choose(&own, &strangers)
 }
 
-// namedSpare is spareCopy for the name in c.query.
-func (c *conn) namedSpare(ctx context.Context, why mirror.Reason, purpose mirror.Purpose) *registry.Answer {
-	c.query.MaxAge = 0 // what is fresh has made the request pass
-	got := c.prepare(ctx, purpose)()
-	if got.discard(); got.err != nil || c.unfit(got.Record) != "" {
+// choose returns the response that [variant.Select] prefers in an outage, or nil.
+func (c *conn) choose(own, strangers *found) *registry.Answer {
+	all := [...]*found{own, strangers}
+	choices := variant.Select(c.asVisitor(), []variant.Stored{c.describeShared(own), c.describeStrangers(strangers)})
+	if len(choices) == 0 {
 		return nil
 	}
-	if why == reasonCredentials && !c.setup.headOf(got.Record).ofPage {
-		return nil
+	return &all[choices[0].At].Answer
+}
+
+// asVisitor describes the request for [variant.Select]. With a name of its own, a cookie is like any credential.
+func (c *conn) asVisitor() variant.Request {
+	return variant.Request{Cookie: c.setup.Website && !c.query.Private && c.request.get("Cookie") != ""}
+}
+
+// describeShared describes what the request's own name has found. The cache has compared the names. It does not allocate.
+func (c *conn) describeShared(got *found) variant.Stored {
+	if got.err != nil || c.unfit(got.Record) != "" {
+		return variant.Stored{}
 	}
-	return &got.Answer
+	return c.setup.describe(got, variant.FitExactly)
+}
+
+func (s *setup) describe(got *found, fit variant.Fit) variant.Stored {
+	h := s.headOf(got.Record)
+	return variant.Stored{Traits: h.traits, Type: h.mediaType, Fit: fit, Age: got.Age, Fresh: !got.Stale}
 }

@@ -129,7 +129,7 @@ func (c *conn) awaitCopy(ctx context.Context, why mirror.Reason, w passWait) *re
 	if !w.sleep(ctx, mirror.LeastPatience, 0) {
 		return nil
 	}
-	spare := c.spareCopy(ctx, why, mirror.ToFallBack)
+	spare := c.staleIfError(ctx, why, mirror.ToFallBack)
 	if spare == nil || !w.sleep(ctx, mirror.Patience(spare.Record), mirror.UsualDuration(spare.Record)) {
 		return nil
 	}
@@ -156,7 +156,7 @@ func (c *conn) awaitSitesCopy(ctx context.Context, why mirror.Reason, w passWait
 // awaitPublicCopy returns the public copy once a visitor would get that too, or nil.
 // Unless the origin seems to be down, the user's own page first has the usual patience.
 func (c *conn) awaitPublicCopy(ctx context.Context, why mirror.Reason, w passWait) *registry.Answer {
-	spare := c.spareCopy(ctx, why, mirror.ToFallBackIfDown)
+	spare := c.staleIfError(ctx, why, mirror.ToFallBackIfDown)
 	if spare == nil {
 		spare = c.awaitCopy(ctx, why, w)
 	}
@@ -173,7 +173,7 @@ func (c *conn) spareInSilence(ctx context.Context, why mirror.Reason, w passWait
 	if !s.silence.isConfirmed(w.meter.Length(w.now())) {
 		return nil
 	}
-	spare := c.spareCopy(ctx, why, mirror.ToFallBack)
+	spare := c.staleIfError(ctx, why, mirror.ToFallBack)
 	if spare == nil {
 		return nil
 	}

@@ -2,16 +2,18 @@ package server
 
 import (
 	"context"
-	"slices"
+	"errors"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/mirror/variant"
 	"github.com/edgecache/edgecache/registry"
 )
 
-// A URL of a web site may have both a shared entry and a stranger's copy. This file chooses between them in an outage.
+// errFailsOnlySome replaces a copy that the cache has served for the failure of another visitor.
+var errFailsOnlySome = errors.New("the origin does not fail all visitors")
 
 // fetchUnlessFailing is [conn.fetch] for a request whose glance has found held. The cache falls back on the entries
-// of the request's own name. If the origin fails, and those are missing or older, spare is the stranger's copy.
+// of the request's own name. If the origin fails, and the stranger's copy is better, that is spare.
 func (c *conn) fetchUnlessFailing(held *found) (got found, spare *registry.Answer) {
 	if !c.isVisit() {
 		return c.fetch(), nil
@@ -24,16 +26,70 @@ func (c *conn) fetchUnlessFailing(held *found) (got found, spare *registry.Answe
 		stop = c.watchSilence(base, mirror.ReasonPrivate, abort)
 	}
 	got = lookUp()
-	if spare = stop(); spare == nil {
-		got = c.followFetch(got)
-		if got.err != nil && !c.mayOnlyFailForParent(&got) || got.Details&registry.DetailSIE != 0 && c.strangerHasNewer(&got) {
-			spare = c.strangersSpare(base, mirror.ToFallBack)
+	if spare = stop(); spare != nil {
+		got.discard()
+		return got, spare
+	}
+	got = c.followFetch(got)
+	c.noteRestriction(held, &got)
+	best := c.afterFailure(&got)
+	switch {
+	case best == nil:
+	case c.isOwnFailure(&got, best):
+		return found{err: errFailsOnlySome, own: got.own}, nil
+	case best != &got.Answer:
+		got.discard()
+		return got, best
+	}
+	return got, nil
+}
+
+// afterFailure returns the best copy for a lookup that the origin has not answered, which may be its own, or nil.
+func (c *conn) afterFailure(got *found) *registry.Answer {
+	base := c.server.base
+	switch {
+	case got.err == nil && got.Details&registry.DetailSIE == 0, got.err != nil && c.mayOnlyFailForParent(got):
+		return nil
+	case got.err == nil: // a search of the peers would only keep the visitor waiting
+		if held := c.stranger().held(base); c.choose(got, &held) != &held.Answer {
+			return &got.Answer
 		}
 	}
-	if spare != nil {
-		got.discard()
+	strangers := c.lookUpStrangers(base, mirror.ToFallBack)
+	return c.choose(got, &strangers)
+}
+
+// isOwnFailure reports whether a lookup has ended with a 5xx that no copy may replace, or in the pause after such a one.
+func (c *conn) isOwnFailure(got *found, best *registry.Answer) bool {
+	switch own := got.own.Response; {
+	case own != nil && mirror.Fails(own), mirror.IsFailure(got.FwdStatus):
+		return c.failsOnlyVisitor(best)
+	case got.err != nil, got.Details&registry.DetailVerifyTimeout != 0:
+		return false
 	}
-	return got, spare
+	in := c.stranger()
+	return in != nil && c.needsOutage(best) && c.server.stranger.FailsOnlySome(c.server.digest(in.name))
+}
+
+// failsOnlyVisitor follows a 5xx for which there is a copy. It reports whether the stranger gets an answer for that URL.
+func (c *conn) failsOnlyVisitor(spare *registry.Answer) bool {
+	s, in := c.server, c.stranger()
+	if in == nil || !c.isVisit() || !c.needsOutage(spare) {
+		return false
+	}
+	return !s.stranger.FailsToo(s.digest(in.name), func() bool {
+		ctx, cancel := context.WithTimeout(s.base, mirror.LeastPatience)
+		defer cancel()
+		got := s.runErrand(ctx, in, mirror.Errand{Seen: 1}, true)
+		return got.err != nil || got.Details&registry.DetailSIE != 0
+	})
+}
+
+// needsOutage reports whether the visitor would never get a copy from an origin that works.
+func (c *conn) needsOutage(spare *registry.Answer) bool {
+	stored := c.setup.describe(&found{Answer: *spare}, variant.FitExactly)
+	stored.Fresh = spare.Record.Wishes.TTL > 0
+	return variant.UseOf(c.asVisitor(), &stored) != variant.AsHit
 }
 
 // mayOnlyFailForParent reports whether a lookup for a web site has failed without a word from the origin, which this leaf may reach itself.
@@ -41,27 +97,9 @@ func (c *conn) mayOnlyFailForParent(got *found) bool {
 	return c.setup.Website && c.setup.leaf && c.setup.Address != "" && got.own.Response == nil && got.FwdStatus == 0
 }
 
-func (c *conn) strangerHasNewer(than *found) bool {
-	held := c.stranger().held(c.server.base)
-	return c.setup.isOfPage(&held) && held.Age < than.Age && !(c.setup.isOfPage(than) && c.hasOwnVariant(held.Record))
-}
-
-// betterThan returns the shared entry if that is newer than the stranger's copy, or is in the visitor's own language.
-func (c *conn) betterThan(ctx context.Context, strangers *registry.Answer) *registry.Answer {
+// mayBeShared reports whether the URL of a stranger's copy is worth a search for the entry of the visitors without cookies.
+func (c *conn) mayBeShared(ctx context.Context, strangers *registry.Record) bool {
 	shared := c.anonymous()
-	if held := shared.held(ctx); shared == nil || !c.setup.isOfPage(&held) && !mirror.MayBeShared(strangers.Record) {
-		return nil // a search of the peers would only keep the visitor waiting
-	}
-	got := shared.run(ctx, mirror.ToFallBack, mirror.Errand{Task: mirror.TaskCopy}, true)
-	if !c.setup.isOfPage(&got) || c.unfit(got.Record) != "" || got.Age > strangers.Age && !c.hasOwnVariant(strangers.Record) {
-		return nil
-	}
-	got.Details &^= registry.DetailSIE // nobody has asked the origin, see [conn.originIsSilent]
-	return &got.Answer
-}
-
-// hasOwnVariant reports whether the origin would answer the request otherwise than the stranger, by a header such as Accept-Language.
-func (c *conn) hasOwnVariant(strangers *registry.Record) bool {
-	chooses := func(name string) bool { return name != "Accept" && c.request.has(name) }
-	return slices.ContainsFunc(c.setup.headOf(strangers).Unkeyed, chooses) || slices.ContainsFunc(c.setup.Vary, chooses)
+	held := shared.held(ctx)
+	return shared != nil && (held.isResponse() || mirror.MayBeShared(strangers))
 }

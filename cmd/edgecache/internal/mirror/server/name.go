@@ -7,8 +7,8 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// A variant is what earlier responses have added to the name of a request.
-type variant struct {
+// A nameSuffix is what earlier responses have added to the name of a request.
+type nameSuffix struct {
 	plain     bool // see [mirror.AppendPlain]
 	selects   bool
 	selection mirror.Selection
@@ -64,7 +64,7 @@ func (c *conn) relayedSize() (size int) {
 }
 
 // rename names another variant of the request, and reports whether there is such a name.
-func (c *conn) rename(to variant) bool {
+func (c *conn) rename(to nameSuffix) bool {
 	from := c.variant
 	if c.variant = to; c.setName() {
 		return true
@@ -95,5 +95,5 @@ func (c *conn) selectOwn(got *found) bool {
 	if got.err != nil || c.setup.Former || !c.isForOthers(got.Record) {
 		return false
 	}
-	return !c.variant.selects && c.rename(variant{c.variant.plain, true, c.selectionOf(c.setup.headOf(got.Record))})
+	return !c.variant.selects && c.rename(nameSuffix{c.variant.plain, true, c.selectionOf(c.setup.headOf(got.Record))})
 }

@@ -152,16 +152,25 @@ func (c *conn) relay(resp *outbound.Reply, cacheStatus string) {
 
 // relayHeeded is relay after [conn.heedStatus].
 func (c *conn) relayHeeded(resp *outbound.Reply, cacheStatus string) {
+	var sum *bodySum
 	if c.setup.Website {
-		defer c.noteView(c.viewOf(resp.Response()), resp.Response())
+		if v := c.viewOf(resp.Response()); v != nil {
+			sum = v.body
+			defer c.noteView(v, resp.Response())
+		}
 	}
 	c.endless.Store(isEventStream(resp))
 	defer c.endless.Store(false)
 	c.beginRelayed(resp, cacheStatus)
-	if body, ok := outbound.Arrived(resp.Body()); ok {
-		c.server.batch.Yield()
+	switch body, arrived := outbound.Arrived(resp.Body()); {
+	case arrived:
+		if c.server.batch.Yield(); sum != nil {
+			_, _ = sum.Write(body) // it does not fail
+		}
 		c.finish(body)
-	} else {
+	case sum != nil:
+		c.stream(io.TeeReader(resp.Body(), sum), resp.ContentLength)
+	default:
 		c.stream(resp.Body(), resp.ContentLength)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/mirror/variant"
 	"github.com/edgecache/edgecache/internal/model/ask"
 	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/netio/headers"
@@ -35,6 +36,9 @@ type found struct {
 	own   mirror.Own
 	final bool // no fetch would bring this client anything better
 }
+
+// isResponse reports whether the lookup has found content or a redirect, and no refusal or marker.
+func (f *found) isResponse() bool { return f.err == nil && !mirror.IsNegative(f.Record) }
 
 func (f *found) discard() {
 	if f.own.Response != nil {
@@ -98,7 +102,7 @@ func (c *conn) nameQuery(naming mirror.Fields, directives requestDirectives, pri
 	if c.nameByUser(); len(o.IdentityHeaders) > 0 {
 		naming = c.namingFields()
 	}
-	if c.variant = (variant{}); !c.setNameFrom(naming) {
+	if c.variant = (nameSuffix{}); !c.setNameFrom(naming) {
 		return reasonName
 	}
 	if mirror.NeedsTicket(c.query.Name) {
@@ -122,7 +126,7 @@ func (c *conn) readOnce() error {
 	case onlyCached:
 		return c.readCached()
 	}
-	if image, use := c.strangersImage(); use == imageShared {
+	if image, use := c.strangersImage(); use == variant.AsHit {
 		return c.answer(&image, nil)
 	}
 	if c.passesForRange() {
@@ -192,9 +196,12 @@ func (c *conn) readCached() error {
 }
 
 // glance looks at what the cache holds, and begins no fetch.
-func (c *conn) glance() (got found) {
+func (c *conn) glance() found {
 	c.query.OnlyCached, c.query.Tentative, c.query.Timeout = true, true, glanceTimeout
-	got.Answer, got.err = c.lookUpHeld()
+	got, isAlias := c.lookUpAlias()
+	if !isAlias {
+		got.Answer, got.err = c.lookUpHeld()
+	}
 	if c.selectOwn(&got) {
 		return c.glance()
 	}
@@ -209,6 +216,7 @@ func (c *conn) fetch() found { return c.followFetch(c.prepare(c.server.base, mir
 // followFetch fetches again if a lookup has brought a response for others.
 func (c *conn) followFetch(got found) found {
 	c.noteRefusal(&got)
+	c.noteAlias(&got)
 	if c.selectOwn(&got) {
 		got.discard()
 		return c.fetch()
@@ -244,7 +252,7 @@ func (c *conn) needsPlain(got *found) bool {
 // packed response, which [conn.answer] unpacks.
 func (c *conn) lookUpPlain(packed found) found {
 	before := c.variant
-	if c.rename(variant{true, before.selects, before.selection}) {
+	if c.rename(nameSuffix{true, before.selects, before.selection}) {
 		plain := c.glance()
 		if !plain.final {
 			plain = c.fetch()
@@ -287,6 +295,8 @@ func (c *conn) deliver(got *found) error {
 		}
 		a.FwdStatus = got.own.Status // that of the cache says only whether the record has changed
 		return c.answer(a, got.own.Exchange)
+	case errors.Is(err, errFailsOnlySome):
+		return c.passOrFallBack(mirror.ReasonDoubt)
 	case a.FwdStatus != 0: // another client has got the origin's own error
 		return c.pass(mirror.ReasonStatus)
 	case errors.Is(err, registry.ErrRateLimited):
@@ -368,8 +378,12 @@ type requestDirectives struct {
 
 func directivesOf(r *request, rule *mirror.Rule) requestDirectives {
 	var cc headers.CacheControl
-	for _, line := range r.PeekAll("Cache-Control") {
+	lines := r.PeekAll("Cache-Control")
+	for _, line := range lines {
 		cc.Add(asString(line))
+	}
+	if len(lines) == 0 && rule.TTL == nil { // git has only this way to ask for its branches as they are now
+		cc.NoCache = r.lists("Pragma", "no-cache")
 	}
 	d := requestDirectives{maxAge: -1, noStore: cc.NoStore, onlyCached: cc.OnlyIfCached}
 	switch {

@@ -2,10 +2,9 @@ package server
 
 import (
 	"context"
-	"net/http"
 	"strings"
 
-	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/mirror/variant"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/internal/plugin/web"
 	"github.com/edgecache/edgecache/registry"
@@ -32,9 +31,9 @@ func (c *conn) namePublicCopy() bool {
 func (c *conn) readWithCookie(steered bool) error {
 	if !steered {
 		switch image, use := c.strangersImage(); use {
-		case imageShared:
+		case variant.AsHit:
 			return c.answer(&image, nil)
-		case imageInPlace:
+		case variant.InOutage:
 			return c.answerInPlace(&image)
 		}
 	}
@@ -49,11 +48,7 @@ func (c *conn) readWithCookie(steered bool) error {
 	if !steered && c.isForAllVisitors(&got) {
 		return c.answer(&got.Answer, nil) // the cookies of that exchange would replace the visitor's
 	}
-	if c.isOfScript() {
-		c.query.Name = ""
-		return c.pass(reasonCredentials)
-	}
-	spare, err := c.passUnlessFailing(reasonCredentials, c.forecastPersonal)
+	spare, err := c.passUnlessFailing(reasonCredentials, func(*outbound.Reply) {})
 	if spare == nil {
 		return err
 	}
@@ -86,16 +81,11 @@ func (c *conn) answerInPlace(spare *registry.Answer) error {
 	return c.answerWith(&unkept, spare)
 }
 
+// isForAllVisitors reports whether a shared entry answers a cookie while it is fresh.
 func (c *conn) isForAllVisitors(got *found) bool {
-	return got.err == nil && c.setup.headOf(got.Record).forAllVisitors && c.unfit(got.Record) == "" && !c.needsPlain(got)
-}
-
-// forecastPersonal takes the response to a cookie. The forecast must not count on a copy that no such visitor would get.
-func (c *conn) forecastPersonal(resp *outbound.Reply) {
-	status, h := resp.StatusCode, resp.Response().Header
-	if status != http.StatusNotModified && !mirror.IsOfPage(status, h) && !mirror.IsForAllVisitors(status, h) {
-		c.query.Name = ""
-	}
+	stored := c.describeShared(got)
+	stored.Fresh = true
+	return variant.UseOf(variant.Request{Cookie: true}, &stored) == variant.AsHit && !c.needsPlain(got)
 }
 
 // originIsSilent asks without the cookie. If the origin answers that, only the visitor's own page is slow.

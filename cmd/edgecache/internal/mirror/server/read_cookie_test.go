@@ -168,7 +168,7 @@ func TestInAnOutageAUserGetsThePublicPageAndNoOtherData(t *testing.T) {
 		for _, path := range []string{"/account", "/cart", "/only-for-ann"} {
 			n.expect(503, "GET "+path, ann)
 		}
-		n.expect(503, "GET /page", ann, "Sec-Fetch-Dest: empty")
+		n.expectBody("for ", "GET /page", ann, "Sec-Fetch-Dest: empty")
 		n.expect(503, "GET /page", ann, "Authorization: Basic YTpi")
 		down.Store(false)
 		n.expectBody("for _ga=1; user=ann", "GET /page", ann)

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/testkit"
@@ -328,5 +329,19 @@ func TestAKeyInAHeaderOfItsOwnWorksFromTheFirstRequestOn(t *testing.T) {
 		n.expect(200, request, "X-Api-Key: k")
 		n.expect(401, request)
 		n.expect(200, request, "X-Api-Key: k")
+	}
+}
+
+func TestPragmaRevalidatesUnlessTheOperatorHasSetTheTTL(t *testing.T) {
+	for _, c := range []struct {
+		change func(*config)
+		header string
+		hit    bool
+	}{{func(*config) {}, "Dnt: 1", false}, {func(*config) {}, "Cache-Control: max-age=3600", true}, {withTTL(time.Hour), "Dnt: 1", true}} {
+		n := start(t, answers("branches", forAnHour), c.change)
+		n.expect(200, "GET /info/refs", c.header)
+		if r := n.expect(200, "GET /info/refs", c.header, "Pragma: no-cache"); r.hit() != c.hit {
+			t.Errorf("%s: %s", c.header, r)
+		}
 	}
 }

@@ -100,6 +100,8 @@ type setup struct {
 	visitorsPause time.Duration  // how long a client may stall an upload or a download, if that is more than usual
 	heads         registry.Owner // keeps a head with each record
 	rewrites      registry.Owner
+	pageLinks     registry.Owner // keeps the links with each public page that the stranger has searched
+	aliases       aliases
 	snapshots     registry.Owner // keeps the parsed keys with each record of Consul's
 
 	peerLacksLogins func() bool
@@ -110,6 +112,7 @@ var setups atomic.Uint64
 func (s *setup) retire() {
 	s.heads.Retire()
 	s.rewrites.Retire()
+	s.pageLinks.Retire()
 	s.snapshots.Retire()
 }
 
@@ -126,6 +129,7 @@ type Server struct {
 	keys     mirror.TokenKeys
 	stranger stranger.Stranger
 	silence  siteSilence
+	warnings siteWarnings
 	refused  refusedPurges
 	batch    workers.Batch
 	draining atomic.Bool
@@ -187,6 +191,9 @@ func (s *Server) Move(to Setup) {
 	next.demandsToken, next.anyPage = next.DemandsToken(), next.AdmitsAnyPage()
 	if next.Website {
 		next.visitorsPause, next.hasStranger = next.Timeout, next.HasStranger()
+	}
+	if next.GoesByVary() {
+		next.aliases = make(aliases, maxAliases)
 	}
 	next.patterns, next.uncached = next.Patterns(), to.Uncached
 	if old := s.setup.Load(); old != nil {

@@ -2,6 +2,7 @@ package server
 
 import (
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/mirror/variant"
 	"github.com/edgecache/edgecache/internal/model/traffic"
 )
 
@@ -38,5 +39,5 @@ func (c *conn) describeStrangersCopy(d *traffic.Details) {
 // suitsStrangersCopy is false if the request wants another format than this node's copy has, or a fragment of it.
 func (c *conn) suitsStrangersCopy() bool {
 	held := c.stranger().held(c.server.base)
-	return !c.setup.isOfPage(&held) || c.takesFromStranger(&held)
+	return !held.isResponse() || c.fitOfStrangers(held.Record) != variant.FitNone
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/bodies"
+	"github.com/edgecache/edgecache/internal/mirror/variant"
 	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/registry"
@@ -36,8 +37,10 @@ type head struct {
 	whole        bool     // no range is cut from it
 	index        bool     // its rule replaces links in its body
 
-	forAllVisitors, ofPage bool   // only of a web site, see [mirror.IsForAllVisitors] and [mirror.IsOfPage]
-	version                uint64 // likewise, see [versionOf]
+	traits         variant.Traits // only of a web site
+	mediaType      string         // likewise, see [mirror.TypeOf]
+	variesByAccept bool           // likewise
+	version        uint64         // likewise, see [versionOf]
 }
 
 var (
@@ -62,10 +65,9 @@ func (s *setup) headOf(rec *registry.Record) *head {
 	h.detours = s.detoursFor(rec.Key.Name, h)
 	h.archive = h.Packed && isArchive(rec.Key.Name, h.Fields)
 	if s.Website {
-		header := h.Header()
-		h.forAllVisitors, h.ofPage = mirror.IsForAllVisitors(h.Status, header), mirror.IsOfPage(h.Status, header)
-		if h.ofPage && len(h.Unkeyed) == 0 {
-			h.version = versionOf(header)
+		h.traits, h.mediaType, h.variesByAccept = mirror.TraitsOf(rec, &h.Head), mirror.TypeOf(rec), h.VariesBy("Accept")
+		if h.traits.Kind == variant.File && len(h.Unkeyed) == 0 {
+			h.version = versionOf(h.Header())
 		}
 	}
 	rule := s.RuleOfName(rec.Key.Name)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/mirror/variant"
 	"github.com/edgecache/edgecache/internal/plugin/web"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -22,12 +23,11 @@ type standIn struct {
 	keyed        bool // the name has a handler's key in place of the query
 }
 
-// standInWith returns nil if no name can stand for the present target with these headers.
-func (c *conn) standInWith(fields mirror.Fields) *standIn {
-	o := c.setup
-	in := &standIn{setup: o, target: strings.Clone(c.request.target), fields: fields.Clone()}
-	if in.name = string(o.AppendDigest(o.AppendName(make([]byte, 0, 256), in.target, in.fields), in.fields)); registry.CheckName(in.name) != nil {
-		in.name = string(o.AppendDigest(o.AppendName(nil, mirror.Abbreviated(in.target), in.fields), in.fields))
+// newStandIn returns nil if no name can stand for a target with these headers.
+func (s *setup) newStandIn(target string, fields mirror.Fields) *standIn {
+	in := &standIn{setup: s, target: strings.Clone(target), fields: fields.Clone()}
+	if in.name = string(s.AppendDigest(s.AppendName(make([]byte, 0, 256), in.target, in.fields), in.fields)); registry.CheckName(in.name) != nil {
+		in.name = string(s.AppendDigest(s.AppendName(nil, mirror.Abbreviated(in.target), in.fields), in.fields))
 	}
 	if registry.CheckName(in.name) != nil {
 		return nil
@@ -37,19 +37,31 @@ func (c *conn) standInWith(fields mirror.Fields) *standIn {
 
 // stranger returns the stranger's request for the URL of the present read, or nil.
 func (c *conn) stranger() *standIn {
-	if !c.setup.hasStranger {
-		return nil
-	}
-	fields, ok := c.setup.AppendStranger(make(mirror.Fields, 0, 8), c.request.fields)
+	fields, ok := c.appendStranger(make(mirror.Fields, 0, 8))
 	if !ok {
 		return nil
 	}
-	return c.standInWith(fields)
+	return c.setup.newStandIn(c.request.target, fields)
+}
+
+// appendStranger is [mirror.Options.AppendStranger] for the present read. The stranger does not meet the handlers. So there is
+// none if a handler has set a header that counts, since an origin may show everything to a request that names no user.
+func (c *conn) appendStranger(dst mirror.Fields) (_ mirror.Fields, ok bool) {
+	if !c.setup.hasStranger {
+		return dst, false
+	}
+	c.set = c.appendSet(c.set[:0])
+	for i := range c.set {
+		if f := c.set[i].Field; c.setup.RoleOf(f) == mirror.RoleHashed && !mirror.IsOfLinks(f.Name) {
+			return dst, false
+		}
+	}
+	return c.setup.AppendStranger(dst, c.request.fields)
 }
 
 // anonymous returns the present read without its credentials, or nil.
 func (c *conn) anonymous() *standIn {
-	return c.standInWith(slices.DeleteFunc(c.fieldsForOrigin(), func(f mirror.Field) bool { return c.setup.RoleOf(f) == mirror.RoleCredential }))
+	return c.setup.newStandIn(c.request.target, slices.DeleteFunc(c.fieldsForOrigin(), func(f mirror.Field) bool { return c.setup.RoleOf(f) == mirror.RoleCredential }))
 }
 
 func (in *standIn) query() *registry.Query {
@@ -97,9 +109,6 @@ func (in *standIn) claim(ctx context.Context, e mirror.Errand) mirror.Grant {
 	return 0
 }
 
-// isOfPage reports whether a lookup has found a page, or a file that a page shows.
-func (s *setup) isOfPage(got *found) bool { return got.err == nil && s.headOf(got.Record).ofPage }
-
 // asksForPage reports whether a browser navigates. Over plain HTTP, only its Accept says so.
 func (c *conn) asksForPage() bool {
 	if destination := c.request.get("Sec-Fetch-Dest"); destination != "" {
@@ -108,7 +117,7 @@ func (c *conn) asksForPage() bool {
 	return strings.HasPrefix(c.request.get("Accept"), "text/html")
 }
 
-// isOfScript reports whether a script asks, which would take a stranger's empty cart for that of its user.
+// isOfScript reports whether a script or a service worker asks, as far as the browser tells.
 func (c *conn) isOfScript() bool {
 	return c.request.get("Sec-Fetch-Dest") == "empty" || sameName(c.request.get("X-Requested-With"), "XMLHttpRequest")
 }
@@ -119,33 +128,44 @@ func (c *conn) isVisit() bool {
 	if !c.setup.hasStranger || !r.reads() || r.opensWebSocket() || c.mode() != web.ModeDefault {
 		return false
 	}
-	return !c.isOfScript() && c.otherCredential() == "" && !c.setup.Rule(r.target).Pass
+	return c.otherCredential() == "" && !c.setup.Rule(r.target).Pass
 }
 
-// strangersSpare returns the stranger's copy for a read that the origin does not answer, or nil.
-func (c *conn) strangersSpare(ctx context.Context, purpose mirror.Purpose) *registry.Answer {
+// lookUpStrangers searches the cluster for the stranger's copy, for a read that the origin does not answer.
+func (c *conn) lookUpStrangers(ctx context.Context, purpose mirror.Purpose) found {
 	in := c.stranger()
 	if in == nil || !c.isVisit() {
-		return nil
+		return found{err: registry.ErrNotFound}
 	}
-	if got := in.run(ctx, purpose, mirror.Errand{Task: mirror.TaskCopy}, true); c.takesFromStranger(&got) {
-		return &got.Answer
-	}
-	return nil
+	return in.run(ctx, purpose, mirror.Errand{Task: mirror.TaskCopy}, true)
 }
 
-// takesFromStranger reports whether the stranger's response suits the request. Another language is better
-// than an error, but any other header in its Vary may ask for a fragment of the page.
-func (c *conn) takesFromStranger(got *found) bool {
-	if !c.setup.isOfPage(got) || !c.request.fields.Accepts(got.Record.MediaType) {
-		return false
+// describeStrangers describes what the stranger's name has found, for [variant.Select].
+func (c *conn) describeStrangers(got *found) variant.Stored {
+	if !got.isResponse() {
+		return variant.Stored{}
 	}
-	h := c.setup.headOf(got.Record)
-	varies := func(name string) bool { return slices.Contains(h.Unkeyed, name) }
-	return holds(&c.request, h) && !slices.ContainsFunc(c.setup.Unknown(c.request.fields), varies)
+	return c.setup.describe(got, c.fitOfStrangers(got.Record))
 }
 
-// strangersCopy tells the forecast the name that [conn.strangersSpare] would look up, or else why there is none.
+// fitOfStrangers compares the request with the stranger's, which asks for HTML and names no language.
+func (c *conn) fitOfStrangers(rec *registry.Record) variant.Fit {
+	r, h := &c.request, c.setup.headOf(rec)
+	variesBy := func(name string) bool { return slices.Contains(h.Unkeyed, name) }
+	chooses := func(name string) bool { return name != "Accept" && r.has(name) }
+	acceptsType := h.traits.Kind == variant.Redirect || r.fields.Accepts(rec.MediaType)
+	mayWantData := h.traits.Kind == variant.Page && c.isOfScript() && h.variesByAccept && !r.fields.Names(rec.MediaType)
+	mayWantFragment := slices.ContainsFunc(c.setup.Unknown(r.fields), variesBy)
+	switch {
+	case h.Status == 0, !acceptsType, mayWantData, mayWantFragment, !holds(r, h):
+		return variant.FitNone
+	case slices.ContainsFunc(h.Unkeyed, chooses), slices.ContainsFunc(c.setup.Vary, chooses):
+		return variant.FitOtherLanguage
+	}
+	return variant.FitInOutage
+}
+
+// strangersCopy tells the forecast the name that [conn.lookUpStrangers] would look up, or else why there is none.
 func (c *conn) strangersCopy() (name, whyNone string) {
 	switch o, in := c.setup, c.stranger(); {
 	case !o.FetchAsStranger:

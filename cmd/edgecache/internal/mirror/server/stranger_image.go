@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/mirror/variant"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -24,40 +25,39 @@ func versionOf(h http.Header) uint64 {
 
 var versionSeed = maphash.MakeSeed()
 
-// An imageUse says how a fresh image of the stranger's may answer a visitor.
-type imageUse uint8
-
-const (
-	imageUnfit imageUse = iota
-	imageShared
-	imageInPlace // the origin has just failed for a page, so each of its images need not try again
-)
-
-// strangersImage does not allocate for a hit. Unless the image is unfit, c.query then has the stranger's name.
-func (c *conn) strangersImage() (a registry.Answer, use imageUse) {
+// strangersImage returns the stranger's fresh image if it may answer without a call. The use InOutage says that the origin has just
+// failed for a page, so that each of its images need not try again. Unless the use is Never, c.query then has the stranger's
+// name. For a hit it does not allocate.
+func (c *conn) strangersImage() (registry.Answer, variant.Use) {
+	var got found
 	r, o := &c.request, c.setup
 	if !o.hasStranger || c.query.Private || r.get("Sec-Fetch-Dest") != "image" && !strings.HasPrefix(r.get("Accept"), "image/") {
-		return a, imageUnfit
+		return got.Answer, variant.Never
 	}
 	version := c.server.stranger.Version(c.imageDigest())
 	ok := version != 0 || r.has("Cookie") && c.server.silence.hasJustFailed()
 	if ok {
-		c.strangers, ok = o.AppendStranger(c.strangers[:0], r.fields)
+		c.strangers, ok = c.appendStranger(c.strangers[:0])
 	}
 	if !ok {
-		return a, imageUnfit
+		return got.Answer, variant.Never
 	}
 	c.scratch = o.AppendDigest(o.AppendName(c.scratch[:0], r.target, c.strangers), c.strangers)
 	c.query.Name, c.query.OnlyCached, c.query.Tentative, c.query.Timeout = asString(c.scratch), true, true, glanceTimeout
-	switch a, err := c.guest.Lookup(c.server.base, &c.query); {
-	case err != nil, a.Stale, o.headOf(a.Record).version == 0, !holds(r, o.headOf(a.Record)):
-	case version == o.headOf(a.Record).version:
-		return a, imageShared
-	case version == 0:
-		return a, imageInPlace
+	got.Answer, got.err = c.guest.Lookup(c.server.base, &c.query)
+	if got.err == nil && !got.Stale {
+		switch h := o.headOf(got.Record); {
+		case h.version == 0, !holds(r, h):
+		case version == h.version:
+			stored := o.describe(&got, variant.FitByVary)
+			stored.Likeness = variant.LikeUsers
+			return got.Answer, variant.UseOf(c.asVisitor(), &stored)
+		case version == 0:
+			return got.Answer, variant.InOutage
+		}
 	}
 	c.setName()
-	return a, imageUnfit
+	return got.Answer, variant.Never
 }
 
 // imageDigest stands for the request's URL. It costs each hit of an image far less than the stranger's name would.

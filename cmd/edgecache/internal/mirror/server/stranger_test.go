@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/plugin/web"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
@@ -32,11 +33,25 @@ type site struct {
 	marks int
 }
 
+// linkedPaths are those to which the front page links, unless a visitor has shown that the application has its own.
+var linkedPaths = strings.Fields("/a /live /login /me /logo /chart /report /form /a?token=1 /0 /1 /2 /3 /4 /5 /6 /7 /8 /9 /10 /11")
+
+func linksTo(paths ...string) string {
+	return `<a href="` + strings.Join(paths, `"></a><a href="`) + `"></a>`
+}
+
 func startSite(t *testing.T, app http.HandlerFunc, changes ...func(*config)) *site {
+	var hasFrontPage atomic.Bool
 	n, down := startFailing(t, func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasPrefix(r.URL.Path, "/mark") {
-			answers("", "Content-Type: text/css", calledPrivate)(w, r)
-		} else {
+		if r.URL.Path == "/" && !isStrangers(r) {
+			hasFrontPage.Store(true)
+		}
+		switch {
+		case strings.HasPrefix(r.URL.Path, "/mark"):
+			answers("", "Content-Type: text/css", calledPrivate, ofFile)(w, r)
+		case r.URL.Path == "/" && !hasFrontPage.Load():
+			answers(linksTo(linkedPaths...), aPage, calledPrivate)(w, r)
+		default:
 			app(w, r)
 		}
 	}, append([]func(*config){website, func(c *config) { c.mirror.FetchAsStranger = true }}, changes...)...)
@@ -70,19 +85,20 @@ func TestOneViewKeepsAPrivatePageOnlyForAnOutage(t *testing.T) {
 					t.Errorf("%s: while the origin works, %s gets %s", says, who, r)
 				}
 			}
+			seen := s.visits("/a")
 			s.down.Store(true)
-			for _, who := range []string{ann, "Accept-Language: de", "Accept: text/html"} {
+			for _, who := range []string{ann, "Accept-Language: de", "Accept: text/html", "Sec-Fetch-Dest: empty"} {
 				r := s.expectBody("for ", "GET /a", who)
 				if !slices.Equal(r.Header["Cache-Control"], []string{"no-store"}) || r.Header["Set-Cookie"] != nil {
 					t.Errorf("%s: %s", says, r)
 				}
 			}
-			for _, other := range []string{"Sec-Fetch-Dest: empty", "Accept: application/json", "Authorization: Basic YTpi"} {
+			for _, other := range []string{"Accept: application/json", "Authorization: Basic YTpi"} {
 				s.expect(503, "GET /a", other)
 			}
 			s.expect(503, "GET /unseen")
 			want := map[bool]int{true: 1, false: 2}[first == ann] // the copy has yet to learn the size of a user's page
-			if seen, unseen := s.visits("/a"), s.visits("/unseen"); seen != want || unseen != 0 {
+			if unseen := s.visits("/unseen"); seen != want || unseen != 0 {
 				t.Errorf("%s: %d and %d visits, want %d and 0", says, seen, unseen, want)
 			}
 		}
@@ -108,9 +124,9 @@ func TestTheStrangerRepeatsNothingThatMayHaveAnEffect(t *testing.T) {
 		more := map[string]string{"/report": "Content-Disposition: attachment", "/data": "Content-Type: application/json"}[r.URL.Path]
 		answers("page", slices.DeleteFunc([]string{more, aPage, calledPrivate}, func(h string) bool { return h == "" })...)(w, r)
 	})
-	for _, request := range []string{"POST /form", "GET /report", "GET /data", "GET /login/9f86d081884c7d659a2f", "GET /a?token=1", "GET /vote?id=3"} {
+	for _, request := range []string{"POST /form", "GET /report", "GET /data", "GET /login/9f86d081884c7d659a2f", "GET /a?token=1", "GET /vote?id=3", "GET /poll/3/vote/2"} {
 		s.view(request, ann)
-		if s.view(request, ann); s.visits(strings.Fields(request)[1]) > 0 {
+		if s.view(request, "Cookie: voted=3", "Referer: http://localhost/"); s.visits(strings.Fields(request)[1]) > 0 {
 			t.Errorf("%s was repeated", request)
 		}
 	}
@@ -239,7 +255,7 @@ func TestOneUsersRedirectLeavesTheStrangersCopy(t *testing.T) {
 }
 
 func TestABanLeavesTheCopiesAndARestrictionEndsOne(t *testing.T) {
-	page := strings.Repeat("text ", 1000)
+	page := linksTo("/inside") + strings.Repeat("text ", 1000)
 	for _, c := range []struct {
 		prefix, who  string
 		status, want int
@@ -301,7 +317,7 @@ func TestTheImagesOfAPageThatHasFailedMakeNoCalls(t *testing.T) {
 		}
 	})
 	s.view("GET /", ann)
-	s.view("GET /me", ann, forImage)
+	s.view("GET /me", ann, forImage, "Referer: http://localhost/")
 	s.down.Store(true)
 	testkit.Until(t, "a view costs one call", func() bool {
 		before := len(s.calls())
@@ -410,4 +426,21 @@ func findLeak(t *testing.T, seed int, header string, fault func(request, respons
 		t.Errorf("seed %d: no copy was served", seed)
 	}
 	return ""
+}
+
+func TestTheStrangerDoesNotGoPastAGuardThatNamesTheUser(t *testing.T) {
+	for header, hasCopy := range map[string]bool{"X-User": false, "X-Forwarded-User": false, "X-Team": false, "X-Request-Id": true} {
+		guard := cacheable(func(guest) *web.Response { return admit(0, header+": bob") })
+		s := startSite(t, answers("all invoices", aPage, calledPrivate), guard.on("api"))
+		s.expect(200, "GET /")
+		if hasCopy {
+			testkit.Until(t, "the stranger's visit", func() bool { return s.ask("GET /").StatusCode == 200 && s.visits("/") > 0 })
+			continue
+		}
+		s.expect(200, "GET /")
+		s.down.Store(true)
+		if s.expect(503, "GET /"); s.visits("/") > 0 {
+			t.Errorf("%s: the stranger has asked", header)
+		}
+	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/mirror/stranger"
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/mirror/variant"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -19,8 +20,6 @@ const (
 	reportPatience = time.Second
 	// A shared entry that only an outage would serve needs no stranger until it is sharedSuffices old.
 	sharedSuffices = time.Hour
-	// packedBy is the least factor by which a page is taken to have shrunk.
-	packedBy = 3
 )
 
 // heedStatus takes the status with which the origin has just answered a read of a web site, before the
@@ -30,51 +29,48 @@ func (c *conn) heedStatus(status int, passed bool) {
 	if !c.setup.Website || !c.request.reads() {
 		return
 	}
-	c.server.stranger.Earn()
-	c.server.silence.noteAnswer()
-	var task mirror.Task
-	switch {
-	case status == http.StatusNotFound, status == http.StatusGone:
-		task = mirror.TaskGone
-	case c.setup.hasStranger && (mirror.IsRefusal(status) || mirror.IsRedirect(status)):
-		task = mirror.TaskRefused
+	if !mirror.IsFailure(status) {
+		c.server.stranger.Earn()
 	}
-	if !task.Reports() || c.setup.Rule(c.request.target).Pass {
+	c.server.silence.noteAnswer()
+	got := mirror.AnswerWith(status)
+	canVerify := got == variant.Gone || c.setup.hasStranger
+	if got == variant.Content || !canVerify || c.setup.Rule(c.request.target).Pass {
 		return
 	}
 	if passed || c.setup.ClientCredential(c.request.fields) != "" {
-		c.report(c.anonymous(), task)
+		c.report(c.anonymous(), got)
 	}
-	c.report(c.stranger(), task)
+	c.report(c.stranger(), got)
 }
 
-// report tells the cache of an answer that it has not fetched. The cache asks all members for their copies.
-func (c *conn) report(in *standIn, task mirror.Task) {
+// report carries out what an answer that the cache has not fetched does to a public copy. The cache asks all members for theirs.
+func (c *conn) report(in *standIn, got variant.Answer) {
 	if in == nil {
 		return
 	}
-	s := c.server
-	held := in.held(s.base)
-	hasCopy := c.setup.isOfPage(&held)
-	if hasCopy && !c.request.fields.Accepts(held.Record.MediaType) { // the origin may only lack this client's format
-		task = mirror.TaskRefused
+	s, held := c.server, in.held(c.server.base)
+	public := variant.Held{Kind: variant.Page, Relation: variant.OtherAudience} // another node may have one
+	if held.isResponse() {
+		if public.Kind = mirror.KindOf(held.Record); public.Kind.IsContent() && !c.request.fields.Accepts(held.Record.MediaType) {
+			public.Relation = variant.OtherAccept
+		}
 	}
-	if task == mirror.TaskRefused && !s.stranger.Doubts(s.digest(in.name)) {
-		return
-	}
-	tell := func() found {
+	tell := func(e mirror.Errand) found {
 		ctx, cancel := context.WithTimeout(s.base, reportPatience)
 		defer cancel()
-		return s.runErrand(ctx, in, mirror.Errand{Task: task}, true)
+		return s.runErrand(ctx, in, e, true)
 	}
-	if !hasCopy || task == mirror.TaskRefused {
-		s.start(func() {
-			if !hasCopy || in.claim(s.serving, s.stranger.Claim(mirror.CauseRefusal)) != mirror.NeedsAllowance {
-				tell()
-			}
-		})
-	} else if got := tell(); got.err != nil || c.setup.isOfPage(&got) { // the origin or a leaf's parent does not answer
-		_ = c.guest.Invalidate(registry.ModeHard, []registry.Selector{{Key: held.Record.Key}}) // it logs its error
+	switch effect := variant.Apply(got, public); {
+	case effect == variant.Verify && s.stranger.Doubts(s.digest(in.name)):
+		s.start(func() { tell(mirror.Errand{Task: mirror.TaskRefused, Redirected: got == variant.Redirected}) })
+	case effect != variant.Purge:
+	case !held.isResponse():
+		s.start(func() { tell(mirror.Errand{Task: mirror.TaskGone}) })
+	default:
+		if left := tell(mirror.Errand{Task: mirror.TaskGone}); left.err != nil || left.isResponse() { // the origin or a leaf's parent does not answer
+			_ = c.guest.Invalidate(registry.ModeHard, []registry.Selector{{Key: held.Record.Key}}) // it logs its error
+		}
 	}
 }
 
@@ -83,10 +79,11 @@ func (s *Server) runErrand(ctx context.Context, in *standIn, e mirror.Errand, an
 	return in.run(ctx, mirror.ToAnswer, e, anew)
 }
 
-// A view is a visitor's read whose size is not known yet.
+// A view is a visitor's read whose body is still to come.
 type view struct {
 	*stranger.View
 	held *registry.Record // this node's copy of the stranger's; nil: none
+	body *bodySum         // nil: the body does not matter, or goes to a handler
 }
 
 // viewOf takes each response that is relayed, and alone decides what the node fetches by itself
@@ -109,8 +106,8 @@ func (c *conn) viewOf(resp *http.Response) *view {
 		s.stranger.SetVersion(c.imageDigest(), versionOf(resp.Header))
 	}
 	held := in.held(s.base)
-	has := c.stateOf(&held)
-	if has == stranger.Current && kind != stranger.Page {
+	has := stateOf(&held)
+	if has == stranger.Current && kind.IsFile() {
 		return nil
 	}
 	var shared *standIn
@@ -119,12 +116,23 @@ func (c *conn) viewOf(resp *http.Response) *view {
 			return nil
 		}
 	}
-	v := &stranger.View{URL: s.digest(in.name), Target: in.target, Kind: kind, Copy: has, Anonymous: !hasCookie,
-		Visitor: c.visitorOf(resp)}
-	v.Claim = func(e mirror.Errand) mirror.Grant { return in.claim(s.serving, e) }
-	onlyHere := c.setup.leaf && has == stranger.Invalidated // its token may not let it invalidate the parent's copy
-	v.Run = func(e mirror.Errand, anew bool) stranger.Result { return s.visit(in, shared, e, anew || onlyHere) }
-	return &view{v, held.Record}
+	v := &view{View: s.newView(in, shared, has), held: held.Record}
+	v.Kind, v.Anonymous, v.Visitor = kind, !hasCookie, c.visitorOf(resp, kind)
+	if has == stranger.Missing {
+		c.addSite(v.View, in, shared)
+	}
+	if !kind.IsFile() && c.inner == nil {
+		v.body = newBodySum(resp.Header, kind == stranger.Data)
+	}
+	return v
+}
+
+// newView returns a view that the stranger's request may follow. shared is nil, or the request whose entry a refusal concerns too.
+func (s *Server) newView(in, shared *standIn, has stranger.Copy) *stranger.View {
+	onlyHere := in.setup.leaf && has == stranger.Invalidated // its token may not let it invalidate the parent's copy
+	return &stranger.View{URL: s.digest(in.name), Target: in.target, Copy: has,
+		Claim: func(e mirror.Errand) mirror.Grant { return in.claim(s.serving, e) },
+		Run:   func(e mirror.Errand, anew bool) stranger.Result { return s.visit(in, shared, e, anew || onlyHere) }}
 }
 
 // fillsSharedEntry begins to fetch the shared entry if that is missing, and the answer to a cookie has shown that all visitors
@@ -140,25 +148,34 @@ func (c *conn) fillsSharedEntry(resp *http.Response) bool {
 		return false
 	}
 	in.name, in.keyed = strings.Clone(c.query.Name), c.isKeyed() // with the request's own variant
-	if in.held(c.server.base).err == nil {
-		return false
+	if s, held := c.server, in.held(c.server.base); held.err == nil {
+		mayBeOver := held.Stale && mirror.IsNegative(held.Record) // as the 404 of an instance that a deploy had not reached
+		if !mayBeOver || !s.stranger.Doubts(^s.digest(in.name)) { // some files exist only for users
+			return false
+		}
 	}
 	in.run(c.server.base, mirror.ToPrefetch, mirror.Errand{}, false)
 	return true
 }
 
 // visitorOf returns [mirror.Claim.Visitor]. A member that has relayed a view to a leaf counts it too, and may see another address.
-func (c *conn) visitorOf(resp *http.Response) int {
-	r := &c.request
-	if c.setup.leaf && strings.Contains(strings.Join(resp.Header["Cache-Status"], ","), "edgecache;") {
+// For a page or its data, only the address counts, because one person may have several browsers and cookies.
+func (c *conn) visitorOf(resp *http.Response, kind stranger.Kind) int {
+	r, address := &c.request, c.guest.ClientIP()
+	switch {
+	case c.setup.leaf && strings.Contains(strings.Join(resp.Header["Cache-Status"], ","), "edgecache;"):
 		return 0
+	case kind.IsFile():
+		return stranger.Visitor(r.target, address.String()+r.get("User-Agent")+r.get("Cookie"))
+	case address.Is6() && !address.Is4In6(): // a device changes its address within its network
+		address = netip.PrefixFrom(address, 64).Masked().Addr()
 	}
-	return stranger.Visitor(r.target, c.guest.ClientIP().String()+r.get("User-Agent")+r.get("Cookie"))
+	return stranger.Visitor(r.target, address.String())
 }
 
-func (c *conn) stateOf(held *found) stranger.Copy {
+func stateOf(held *found) stranger.Copy {
 	switch {
-	case !c.setup.isOfPage(held):
+	case !held.isResponse():
 		return stranger.Missing
 	case held.Details&registry.DetailInvalidated != 0:
 		return stranger.Invalidated
@@ -168,14 +185,20 @@ func (c *conn) stateOf(held *found) stranger.Copy {
 	return stranger.Current
 }
 
-// kindOf is false for a response of which the stranger makes no copy.
+// kindOf is false for a response of which the stranger makes no copy. A 304 has no type, so its request must tell.
 func (c *conn) kindOf(resp *http.Response) (stranger.Kind, bool) {
 	h := resp.Header
 	switch unchanged := resp.StatusCode == http.StatusNotModified; {
-	case !c.setup.hasStranger, !unchanged && (resp.StatusCode != http.StatusOK || !mirror.IsForStranger(h)):
+	case !c.setup.hasStranger:
 		return 0, false
-	case mirror.IsPage(h), unchanged && c.asksForPage():
+	case mirror.IsRedirect(resp.StatusCode):
+		return stranger.Data, true
+	case !unchanged && (resp.StatusCode != http.StatusOK || !mirror.IsForStranger(h)):
+		return 0, false
+	case mirror.IsPage(h), unchanged && (c.asksForPage() || strings.HasPrefix(c.request.get("Accept"), "text/html")):
 		return stranger.Page, true
+	case mirror.IsData(h), unchanged && c.isOfScript():
+		return stranger.Data, true
 	}
 	switch said := mirror.DirectivesOf(h); {
 	case said.MaxAge.Value > 0 && !said.AnyPrivate && !said.NoStore:
@@ -189,8 +212,11 @@ func (c *conn) kindOf(resp *http.Response) (stranger.Kind, bool) {
 // isCoveredBy reports whether the entry of the visitors without cookies does all that the stranger's copy would.
 func (c *conn) isCoveredBy(shared *standIn, resp *http.Response) bool {
 	held := shared.held(c.server.base)
-	switch {
-	case !c.setup.isOfPage(&held), c.setup.headOf(held.Record).Selection != mirror.SelectionOf(c.setup.headOf(held.Record).Unkeyed, shared.fields):
+	if !held.isResponse() {
+		return false
+	}
+	switch stored := c.setup.describe(&held, variant.FitExactly); {
+	case variant.UseOf(variant.Request{Cookie: true}, &stored) == variant.Never, c.setup.headOf(held.Record).Selection != mirror.SelectionOf(c.setup.headOf(held.Record).Unkeyed, shared.fields):
 		return false
 	case versionOf(resp.Header) != 0 && held.Record.Wishes.TTL > 0: // see [conn.strangersImage]
 		return false
@@ -198,23 +224,29 @@ func (c *conn) isCoveredBy(shared *standIn, resp *http.Response) bool {
 	return !held.Stale || held.Age < sharedSuffices && held.Details&registry.DetailInvalidated == 0
 }
 
-// noteView follows the answer, whose size is then known. v may be nil.
+// noteView follows the answer, whose body is then known.
 func (c *conn) noteView(v *view, resp *http.Response) {
-	if v == nil {
-		return
-	}
-	if !c.broken && v.Kind == stranger.Page && resp.StatusCode == http.StatusOK {
-		if v.Size = c.sent; resp.Header["Content-Encoding"] != nil {
-			v.Size *= packedBy
+	isWhole := !c.broken && resp.StatusCode == http.StatusOK
+	switch {
+	case v.Kind == stranger.Page && isWhole:
+		v.Version, v.Size = mirror.OtherVersion, v.body.unpackedSize(resp.Header, c.sent)
+	case v.Kind != stranger.Data:
+	case mirror.IsRedirect(resp.StatusCode), resp.Header["Etag"] != nil:
+		v.Version = mirror.Version(resp.StatusCode, resp.Header, 0)
+	default:
+		checksum, known := v.body.checksum()
+		if !known || !isWhole {
+			return
 		}
+		v.Version = mirror.Version(resp.StatusCode, resp.Header, checksum)
 	}
-	v.Changed = mirror.MayHaveChanged(v.held, v.Size)
+	v.Changed = v.Errand().Outdates(v.held)
 	if s := c.server; s.stranger.Note(v.View) {
 		s.start(s.stranger.Work)
 	}
 }
 
-// visit implements [stranger.View.Run]. shared is nil, or the request whose entry a refusal concerns too.
+// visit implements [stranger.View.Run].
 func (s *Server) visit(in, shared *standIn, e mirror.Errand, anew bool) stranger.Result {
 	ctx, cancel := context.WithTimeout(s.serving, visitPatience)
 	defer cancel()
@@ -224,19 +256,23 @@ func (s *Server) visit(in, shared *standIn, e mirror.Errand, anew bool) stranger
 	switch got := s.runErrand(ctx, in, e, anew); {
 	case got.FwdStatus == http.StatusTooManyRequests:
 		return stranger.Limited
+	case mirror.IsFailure(got.FwdStatus):
+		return stranger.Unavailable
 	case got.err != nil, got.Details&registry.DetailSIE != 0:
 		return stranger.Failed
 	case mirror.Why(got.Record) == mirror.ReasonDoubt:
 		return stranger.Doubtful
-	case mirror.Status(got.Record) != http.StatusOK:
-		if held := shared.held(ctx); in.setup.isOfPage(&held) {
+	case !got.isResponse():
+		if held := shared.held(ctx); held.isResponse() && !e.ComparesVersions() { // other data is no refusal
 			s.runErrand(ctx, shared, mirror.Errand{Task: mirror.TaskRefused}, true)
 		}
 		return stranger.Refused
-	case !anew && mirror.MayHaveChanged(got.Record, e.Size): // the disk or another node had a copy from before the view
+	case !anew && e.Outdates(got.Record): // the disk or another node had a copy from before the view
 		return s.visit(in, shared, e, true)
 	case !anew && (got.Hit || got.Age > visitPatience):
 		return stranger.Found
+	case !e.Cookie && mirror.IsNothingLike(got.Record, e.Size):
+		noteSighting(&s.warnings.unlike, in.target)
 	}
 	return stranger.Fetched
 }

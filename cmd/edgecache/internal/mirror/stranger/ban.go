@@ -27,11 +27,12 @@ type ban struct {
 	witnessed, acquitted time.Time
 
 	// Only [Stranger.Work] uses these.
-	controls []*View // the two shortest URLs that the stranger has got, which are the least likely to be restricted
-	suspects []*View // those whose doubt is open
+	controls []*View   // the two shortest URLs that the stranger has got, which are the least likely to be restricted
+	suspects []*View   // those whose doubt is open
+	failedAt time.Time // when the visits began to get 5xx; zero: the last has not
 }
 
-// Banned reports whether the origin refuses the stranger what it gives to visitors without cookies.
+// Banned reports whether the origin refuses or limits the stranger, and not the visitors.
 func (s *Stranger) Banned() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -54,11 +55,18 @@ func (s *Stranger) seenFor(v *View) int {
 // judgeBan follows each visit.
 func (s *Stranger) judgeBan(v *View, result Result) {
 	b, same := &s.ban, func(other *View) bool { return other.URL == v.URL }
+	// An outage would have failed this visitor too, who has come after the first 5xx.
+	failsOnlyStranger := result == Unavailable && !b.failedAt.IsZero() && v.noted.After(b.failedAt)
+	if result != Unavailable {
+		b.failedAt = time.Time{}
+	} else if b.failedAt.IsZero() {
+		b.failedAt = time.Now()
+	}
 	switch {
-	case result == Limited:
+	case result == Limited, failsOnlyStranger:
 		s.pause()
 		return
-	case result == Failed, v.Kind != Page && result != Doubtful:
+	case result == Failed, result == Unavailable, v.Kind != Page && result != Doubtful:
 		return
 	}
 	b.controls, b.suspects = slices.DeleteFunc(b.controls, same), slices.DeleteFunc(b.suspects, same)

@@ -1,23 +1,20 @@
 package stranger
 
 import (
-	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
+	"slices"
 	"sync"
 
 	"github.com/edgecache/edgecache/internal/mirror"
 )
 
-// The allowance counts in calls of visitors. Each kind of visit may spend it up to its own bound, so
-// that a crawler leaves some for the pages that people read, and those leave some for ending a wrong copy.
+// The allowance counts in calls of visitors. Views may spend only a part of it, and leave the rest for ending a wrong copy.
 const (
 	price = 10 // of one visit
 
-	forFirstViews = 300 * price
-	forLaterViews = 400 * price
-	forChanges    = 450 * price
-	forRefusals   = 500 * price
+	forViews   = 400 * price
+	forChanges = 500 * price
 )
 
 // A Ledger has the allowance of a mirror, and counts the visitors of its URLs, for all nodes of
@@ -32,49 +29,49 @@ type Ledger struct {
 func (l *Ledger) Grant(name string, c mirror.Claim) mirror.Grant {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	seen := l.urls.of(digest(name))
-	most := seen.bound(c.Cause)
-	seen.add(c.Visitor)
-	l.spent = max(l.spent-max(c.Earned, -forRefusals), 0)
-	switch {
-	case c.Cause == mirror.CauseUnsafeView && !seen.several:
-		return mirror.NeedsVisitors
-	case l.spent+price > most:
+	l.spent = max(l.spent-max(c.Earned, -forChanges), 0)
+	if c.Cause == mirror.CauseUnsafeView {
+		seen := l.urls.of(digest(name))
+		if seen.add(c.Visitor); c.Visitor == 0 || seen.count() < max(c.Needs, int(twoVisitors)) {
+			return mirror.NeedsVisitors
+		}
+	}
+	if l.spent+price > allowanceFor(c.Cause) {
 		return mirror.NeedsAllowance
 	}
 	l.spent += price
 	return mirror.Granted
 }
 
-// visitors are those of one URL.
-type visitors struct {
-	first   int // 0: none
-	several bool
-}
-
-// add reports whether a visitor is the second one.
-func (vs *visitors) add(visitor int) bool {
-	vs.first = cmp.Or(vs.first, visitor)
-	isSecond := !vs.several && visitor != 0 && visitor != vs.first
-	vs.several = vs.several || isSecond
-	return isSecond
-}
-
-// bound returns how much of the allowance may be spent after a further visit to the URL.
-func (vs *visitors) bound(cause mirror.Cause) int {
-	switch {
-	case cause == mirror.CauseRefusal:
-		return forRefusals
-	case cause == mirror.CauseChange:
+func allowanceFor(cause mirror.Cause) int {
+	if cause == mirror.CauseChange || cause == mirror.CauseRefusal {
 		return forChanges
-	case vs.first != 0:
-		return forLaterViews
 	}
-	return forFirstViews
+	return forViews
+}
+
+// visitors are the first ones of a URL. 0 means none.
+type visitors [threeAddresses]int
+
+// add reports whether it has added the visitor.
+func (vs *visitors) add(visitor int) bool {
+	n := vs.count()
+	isNew := n < len(vs) && !slices.Contains(vs[:], visitor)
+	if isNew {
+		vs[n] = visitor
+	}
+	return isNew
+}
+
+func (vs *visitors) count() int {
+	if n := slices.Index(vs[:], 0); n >= 0 {
+		return n
+	}
+	return len(vs)
 }
 
 // Visitor returns [mirror.Claim.Visitor], which is the same on all nodes. It has 16 bits and differs for each URL, so it
-// neither tells an address nor links two views. If two visitors collide, the URL only needs a third.
+// neither tells an address nor links two views. If two visitors collide, the URL only needs a further one.
 func Visitor(target, traits string) int { return 1 + int(uint16(digest(target+" "+traits))) }
 
 func digest(text string) uint64 {

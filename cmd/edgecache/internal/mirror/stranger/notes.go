@@ -10,6 +10,9 @@ type note struct {
 	visitors                 visitors // at this node
 	version                  uint64
 	restsUntil, doubtedUntil time.Time
+	unsafeUntil              time.Time // the last view has not qualified, and an equal one need not try before this
+	referer                  uint64    // a digest of that of the last view that was queued
+	check                    *check
 	lack                     string
 	failures                 uint8
 	changes                  changes
@@ -18,7 +21,7 @@ type note struct {
 	public                   bool // a visitor without cookies has got it
 }
 
-// mostNotes bounds each of the two generations of notes, which then take about 3 MiB together.
+// mostNotes bounds each of the two generations of notes, which then take about 4 MiB together.
 const mostNotes = 8 << 10
 
 // notes have the URLs that were viewed lately.

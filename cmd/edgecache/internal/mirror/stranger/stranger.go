@@ -1,6 +1,6 @@
 // Package stranger decides when a node fetches a URL of a web site once more, as a stranger, to have it in an outage.
 //
-// Only views cause visits, so an idle site gets none. Visits are made one at a time, and paid for
+// Only views cause visits, so an idle site gets none, and [needOf] says which views suffice. Visits are made one at a time, and paid for
 // from an allowance that the visitors' own calls refill. Each node has a [Stranger], and all claim their visits
 // from one [Ledger]. The package does no I/O: each view brings the functions that make its lookups.
 // See [mirror.Options.AppendStranger] for what a stranger sends.
@@ -16,70 +16,6 @@ import (
 // After a visit that has brought no copy, a URL rests this long.
 const restAfterFailure, restAfterRefusal = 10 * time.Second, 10 * time.Minute
 
-// A Kind says what a visitor has got.
-type Kind uint8
-
-// These are the kinds.
-const (
-	Page        Kind = iota
-	File             // a style, a script, a font or an image
-	DatedFile        // one with Last-Modified
-	LastingFile      // one that any cache may keep for a time
-)
-
-// A Copy says what the node has of the stranger's.
-type Copy uint8
-
-// These are the states of a copy.
-const (
-	Missing Copy = iota
-	Old
-	Invalidated
-	Current
-)
-
-// A View is a visitor's read that the origin has answered with 200.
-type View struct {
-	URL       uint64 // a digest
-	Visitor   int    // see [Visitor]
-	Target    string
-	Kind      Kind
-	Copy      Copy
-	Size      int  // about that of an unpacked page; 0: unknown
-	Changed   bool // see [mirror.MayHaveChanged]
-	Anonymous bool // the visitor has no cookie
-	// Claim asks the cluster's [Ledger].
-	Claim func(mirror.Errand) mirror.Grant
-	// Run makes the stranger's lookup. With anew, it takes no stored response.
-	Run func(e mirror.Errand, anew bool) Result
-
-	cause mirror.Cause
-}
-
-// seen returns [mirror.Errand.Seen]. A page of a few lines says nothing by its size.
-func (v *View) seen() int {
-	switch {
-	case !v.Anonymous || v.Kind != Page:
-		return 0
-	case v.Size < 2<<10:
-		return 1
-	}
-	return v.Size
-}
-
-// A Result says how a lookup has ended.
-type Result uint8
-
-// These are the results.
-const (
-	Fetched  Result = iota
-	Found           // the disk or another node had the copy
-	Refused         // there is no copy any more
-	Doubtful        // a visitor without cookies has got more; the copy stays
-	Limited         // the origin asks the stranger to slow down
-	Failed
-)
-
 // A Stranger belongs to one mirror of one node. Its zero value is ready, and it is safe for concurrent use.
 type Stranger struct {
 	mu      sync.Mutex // protects the fields below
@@ -87,55 +23,44 @@ type Stranger struct {
 	earned  int // see [mirror.Claim.Earned]
 	queue   []*View
 	working bool
+	down    bool // see [Stranger.FailsToo]
 	ban     ban
 }
 
-// Earn counts a visitor's call at the origin.
+// Earn counts a visitor's call that the origin has answered without failing.
 func (s *Stranger) Earn() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.earned = min(s.earned+1, forRefusals)
+	s.earned, s.down = min(s.earned+1, forChanges), false
 }
 
-// Note queues a visit if one is due. If it returns true, the caller must have [Stranger.Work] called.
+// Note queues a visit if one may be due. If it returns true, the caller must have [Stranger.Work] called.
 func (s *Stranger) Note(v *View) (begin bool) {
-	needs := oneView
-	if v.Copy == Missing {
-		needs = needOf(v)
+	if v.needs, v.noted = oneView, time.Now(); v.Copy == Missing {
+		v.needs = needOf(v)
 	}
+	referer := digest(v.Referer)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	n, now := s.urls.of(v.URL), time.Now()
-	switch {
-	case v.Changed, v.Copy == Invalidated:
-		v.cause = mirror.CauseChange
-	case needs == oneView, n.visitors.several:
-		v.cause = mirror.CauseView
-	}
-	if v.seen() > 0 && needs == oneView {
+	n, now := s.urls.of(v.URL), v.noted
+	if v.seen() > 0 && v.needs == oneView {
 		s.ban.witness, s.ban.witnessed = v, now
 	}
-	mostQueued := n.visitors.bound(v.cause) / price
-	isSecond, resized := n.visitors.add(v.Visitor) && needs == severalVisitors, !mirror.IsSameSize(n.size, v.Size)
-	if isSecond {
-		v.cause = mirror.CauseView
-	}
-	isQueued := n.queued && !isSecond && !resized
-	isCounted := v.cause == mirror.CauseUnsafeView && n.lack == LackVisitors && !resized
+	mayQualify := v.needs != oneView && (n.visitors.add(v.Visitor) || referer != n.referer)
+	addsNothing := !mayQualify && mirror.IsSameSize(n.size, v.Size)
+	isRepeated := addsNothing && (n.queued || v.needs != oneView && now.Before(n.unsafeUntil))
 	published := v.Anonymous && !n.public // it may have been refused while only users got it
 	n.public = n.public || v.Anonymous
 	switch {
-	case v.Copy == Current && !v.Changed, isQueued, isCounted, now.Before(n.restsUntil) && !published:
-	case needs == never:
-		n.lack = LackToken
+	case v.Copy == Current && !v.Changed, isRepeated, now.Before(n.restsUntil) && !published:
+	case v.needs == never:
+		n.lack = LackSecret
 	case now.Before(s.ban.pausesUntil):
 		n.lack = LackBanned
-	case len(s.queue) >= mostQueued:
+	case len(s.queue) >= allowanceFor(v.cause())/price:
 		n.lack = LackAllowance
 	case v.Copy != Current || n.changes.admit(now):
-		if n.lack, n.queued, n.size = "", true, v.Size; v.cause == mirror.CauseUnsafeView {
-			n.lack = LackVisitors
-		}
+		n.lack, n.queued, n.size, n.referer = lackOf(v.needs), true, v.Size, referer
 		s.queue = append(s.queue, v)
 		begin, s.working = !s.working, true
 	}
@@ -145,27 +70,45 @@ func (s *Stranger) Note(v *View) (begin bool) {
 // Work makes the visits that are queued, until none is left.
 func (s *Stranger) Work() {
 	for v := s.next(); v != nil; v = s.next() {
-		claim := s.Claim(v.cause)
-		if claim.Claim.Visitor = v.Visitor; v.Copy == Missing {
-			claim.Size = v.Size
+		if v.needs != oneView && s.isLinked(v) {
+			v.needs = oneView
 		}
-		if grant := v.Claim(claim); grant != mirror.Granted {
-			s.forgo(v, grant)
-			continue
-		}
-		result := v.Run(mirror.Errand{Seen: s.seenFor(v), Size: v.Size}, v.Copy == Current)
-		s.finish(v, result)
-		s.judgeBan(v, result)
+		s.visit(v)
 	}
 }
 
-// Claim returns the errand that asks for one visit, and brings the [Ledger] what this node has earned.
-func (s *Stranger) Claim(cause mirror.Cause) mirror.Errand {
+// renew visits a page that nobody has viewed, unless it has a current copy or rests.
+func (s *Stranger) renew(page *View) {
 	s.mu.Lock()
-	defer s.mu.Unlock()
-	claim := mirror.Claim{Cause: cause, Earned: s.earned}
+	rests := time.Now().Before(s.urls.peek(page.URL).restsUntil)
+	s.mu.Unlock()
+	if page.Copy != Current && !rests {
+		page.needs = oneView
+		s.visit(page)
+	}
+}
+
+// visit fetches the URL of a view if the [Ledger] allows it.
+func (s *Stranger) visit(v *View) {
+	s.mu.Lock()
+	claim := mirror.Errand{Task: mirror.TaskClaim, Claim: mirror.Claim{Cause: v.cause(), Earned: s.earned}}
 	s.earned = 0
-	return mirror.Errand{Task: mirror.TaskClaim, Claim: claim}
+	s.mu.Unlock()
+	if v.needs == twoVisitors || v.needs == threeAddresses {
+		claim.Claim.Visitor, claim.Claim.Needs = v.Visitor, int(v.needs)
+	}
+	if v.Copy == Missing {
+		claim.Size = v.Size
+	}
+	if grant := v.Claim(claim); grant != mirror.Granted {
+		s.forgo(v, grant)
+		return
+	}
+	errand := v.Errand()
+	errand.Seen = s.seenFor(v)
+	result := v.Run(errand, v.Copy == Current)
+	s.finish(v, result)
+	s.judgeBan(v, result)
 }
 
 // forgo follows a claim that was not granted.
@@ -175,7 +118,7 @@ func (s *Stranger) forgo(v *View, grant mirror.Grant) {
 	n := s.urls.of(v.URL)
 	switch n.queued = false; grant {
 	case mirror.NeedsVisitors:
-		n.lack = LackVisitors
+		n.lack, n.unsafeUntil = lackOf(v.needs), time.Now().Add(restAfterFailure)
 	case mirror.NeedsAllowance:
 		n.lack = LackAllowance
 	default:
@@ -203,6 +146,9 @@ func (s *Stranger) finish(v *View, result Result) {
 	defer s.mu.Unlock()
 	n := s.urls.of(v.URL)
 	n.queued, n.lack, n.restsUntil = false, "", time.Time{}
+	if v.seen() > 0 && v.noted.After(s.ban.witnessed) { // it has only now shown that it may be fetched
+		s.ban.witness, s.ban.witnessed = v, v.noted
+	}
 	switch result {
 	case Fetched:
 		n.doubtedUntil, n.failures = time.Time{}, 0
@@ -210,7 +156,7 @@ func (s *Stranger) finish(v *View, result Result) {
 		s.earned += price
 	case Refused, Doubtful:
 		n.lack, n.restsUntil, n.public = LackRefused, time.Now().Add(restAfterRefusal), v.Anonymous
-	case Limited, Failed:
+	case Limited, Unavailable, Failed:
 		n.lack, n.restsUntil, n.failures = LackFailed, time.Now().Add(restAfterFailure<<n.failures), min(n.failures+1, 6)
 	}
 }
@@ -237,13 +183,19 @@ func (s *Stranger) Lack(url uint64) string {
 
 // These are the results of [Stranger.Lack].
 const (
-	LackToken     = "a part of the URL looks like a token, so the node does not fetch it as a stranger"
-	LackVisitors  = "the URL has a query, so the node fetches it as a stranger only after a second visitor"
+	LackSecret    = "the URL has a signature or a secret parameter, so the node does not fetch it as a stranger"
+	LackToken     = "no public page links to the URL, and a part of it looks like a token, so the node does not fetch it as a stranger"
+	LackAddresses = "no public page links to the URL, so the node fetches it as a stranger only after views from three addresses"
+	LackVisitors  = "no public page shows the file, so the node fetches it as a stranger only after a second visitor"
 	LackAllowance = "the stranger has used up its allowance, and adds only a tenth to the origin's calls"
 	LackRefused   = "a stranger does not get this page"
 	LackFailed    = "the stranger's fetch has failed, or the page has more than 2 MiB"
-	LackBanned    = "the origin refuses the node's stranger, although visitors without cookies get its pages"
+	LackBanned    = "the origin refuses or limits the node's stranger, although visitors get its pages"
 )
+
+func lackOf(unmet need) string {
+	return [...]string{twoVisitors: LackVisitors, threeAddresses: LackAddresses, onlyLink: LackToken, never: LackSecret}[unmet]
+}
 
 // SetVersion notes a digest of the validator with which the origin has last answered a cookie. 0 means none.
 func (s *Stranger) SetVersion(url, version uint64) {

@@ -10,36 +10,37 @@ import (
 	"github.com/edgecache/edgecache/internal/mirror"
 )
 
-// A need is what must be known of a URL before it is safe to ask for it once more.
+// A need is what must be known of a URL before it is safe to ask for it once more. A link on a public page meets each but the last.
 type need uint8
 
+// The first three are also the numbers of their visitors.
 const (
-	oneView need = iota
-	severalVisitors
+	oneView need = iota + 1
+	twoVisitors
+	threeAddresses
+	onlyLink
 	never
 )
 
-// needOf judges a view. A link with a token may work only once, and a query may be a command. But styles
-// and images have their versions and digests there, and one that browsers may keep is neither.
+// needOf judges the view of a URL that has no copy. A link that only one person has may act, or work only once. But styles
+// and images have their versions and digests in their URLs, and one that browsers may keep does neither.
 func needOf(v *View) need {
 	token := hasToken(v.Target)
+	isPartOfPage := v.Referer != "" && !strings.Contains(v.Target, "?") // and no pixel in a mail
 	switch {
-	case mirror.Shown(v.Target) != v.Target, token && v.Kind == Page:
+	case mirror.Shown(v.Target) != v.Target:
 		return never
-	case v.Kind == LastingFile:
+	case v.Target == "/", v.Kind == LastingFile, !token && (v.Kind == DatedFile || v.Kind == File && isPartOfPage):
 		return oneView
-	case token, v.Kind != DatedFile && strings.Contains(v.Target, "?"):
-		return severalVisitors
+	case v.Kind.IsFile():
+		return twoVisitors
+	case token:
+		return onlyLink
 	}
-	return oneView
+	return threeAddresses
 }
 
-var (
-	// deed matches the paths that do something when they are read, if need be with a short code.
-	deed = regexp.MustCompile(`(?i)[/=_-]((log|sign)[_-]?(out|off)|unsubscribe)(\.\w+)?([/?&]|$)` +
-		`|[/_-](activate|confirm|invite|magic|once|redeem|reset|token|verify)(-link|-email|-password)?[/?].`)
-	uuid = regexp.MustCompile(`(?i)[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`)
-)
+var uuid = regexp.MustCompile(`(?i)[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`)
 
 // hasToken reports whether a part of a target looks like a token.
 func hasToken(target string) bool {
@@ -49,7 +50,7 @@ func hasToken(target string) bool {
 	words := strings.FieldsFunc(target, func(r rune) bool {
 		return r > unicode.MaxASCII || !unicode.IsLetter(r) && !unicode.IsDigit(r) && !isJoiner(r)
 	})
-	return slices.ContainsFunc(words, looksRandom) || deed.MatchString(target) || uuid.MatchString(target)
+	return slices.ContainsFunc(words, looksRandom) || uuid.MatchString(target)
 }
 
 func isJoiner(r rune) bool { return r == '-' || r == '_' }

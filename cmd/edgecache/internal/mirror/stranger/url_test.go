@@ -14,16 +14,21 @@ func TestWhatAURLNeeds(t *testing.T) {
 		kind   Kind
 		want   need
 	}{
-		{"/", Page, oneView}, {"/wiki/Special:RecentChangesLinked", Page, oneView}, {"/2024-01-05-how-to-use-http2-in-go", Page, oneView},
-		{"/wiki/%E6%97%A5%E6%9C%AC%E8%AA%9E%E3%81%AE%E6%AD%B4%E5%8F%B2", Page, oneView}, {"/docs/git-reset", Page, oneView}, {"/k8s-and-s3-guide", Page, oneView}, {"/Windows10InstallationGuide", Page, oneView},
-		{"/doku.php?id=start", Page, severalVisitors}, {"/pixel.gif?n=1", File, severalVisitors},
-		{"/style.css?ver=6.1", DatedFile, oneView}, {"/avatars/" + digest + "?size=48", LastingFile, oneView}, {"/i/" + digest, DatedFile, severalVisitors},
-		{"/s/" + digest, Page, never}, {"/a?x=" + digest, Page, never}, {"/reset/k3x9", Page, never}, {"/user/logout", Page, never},
-		{"/d/00000000-0000-4000-8000-000000000000", Page, never}, {"/a.png?signature=1", LastingFile, never},
+		{"/", Page, oneView}, {"/", Data, oneView}, {"/doku.php?id=start", Page, threeAddresses}, {"/cart.json", Data, threeAddresses},
+		{"/wiki/Special:RecentChangesLinked", Page, threeAddresses}, {"/2024-01-05-how-to-use-http2-in-go", Page, threeAddresses},
+		{"/wiki/%E6%97%A5%E6%9C%AC%E8%AA%9E%E3%81%AE%E6%AD%B4%E5%8F%B2", Page, threeAddresses}, {"/docs/access-token/overview", Page, threeAddresses},
+		{"/k8s-and-s3-guide", Page, threeAddresses}, {"/Windows10InstallationGuide", Page, threeAddresses},
+		{"/pixel.gif?n=1", File, twoVisitors}, {"/open/4711.gif", File, twoVisitors},
+		{"/style.css?ver=6.1", DatedFile, oneView}, {"/avatars/" + digest + "?size=48", LastingFile, oneView}, {"/i/" + digest, DatedFile, twoVisitors},
+		{"/s/" + digest, Page, onlyLink}, {"/a?x=" + digest, Page, onlyLink},
+		{"/d/00000000-0000-4000-8000-000000000000", Page, onlyLink}, {"/a.png?signature=1", LastingFile, never},
 	} {
 		if got := needOf(&View{Target: c.target, Kind: c.kind}); got != c.want {
 			t.Errorf("%+v: %d", c, got)
 		}
+	}
+	if got := needOf(&View{Target: "/logo.gif", Kind: File, Referer: "/"}); got != oneView {
+		t.Errorf("a part of a page needs %d", got)
 	}
 }
 

@@ -195,6 +195,9 @@ func (f *fetch) examine(resp *http.Response, confirmed bool) (verdict, error) {
 	if f.stranger {
 		return f.examineAsStranger(resp, confirmed)
 	}
+	if f.options.IsVisitorsLimit(resp.StatusCode) { // the visitor gets it, and the copy stays
+		return verdict{decision: decision{why: mirror.ReasonDoubt}}, nil
+	}
 	v := f.judge(resp)
 	if v.why == "" {
 		v.why = f.unshared(resp.Header)

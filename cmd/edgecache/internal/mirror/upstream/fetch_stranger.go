@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"errors"
+	"hash/crc32"
 	"html"
 	"io"
 	"maps"
@@ -18,6 +19,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/bodies"
+	"github.com/edgecache/edgecache/internal/mirror/variant"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -50,7 +52,12 @@ func (f *fetch) addStrangersAddress(h http.Header) {
 func (f *fetch) examineAsStranger(resp *http.Response, confirmed bool) (verdict, error) {
 	h, errand := resp.Header, f.ticket.Fields().Errand()
 	unkept := func(why mirror.Reason) (verdict, error) { return verdict{decision: decision{why: why}}, nil }
-	switch refused := resp.StatusCode != http.StatusOK || !mirror.IsForStranger(h); {
+	redirects := mirror.IsRedirect(resp.StatusCode)
+	refused := resp.StatusCode != http.StatusOK || !mirror.IsForStranger(h)
+	if redirects {
+		refused = errand.MarkVersion(h, mirror.Version(resp.StatusCode, h, 0), f.held) == variant.LikeNobodys && !f.leadsToFrontPage()
+	}
+	switch {
 	case mirror.Fails(resp):
 		return verdict{}, f.strangersFailure(errFailsStranger)
 	case refused && errand.Seen > 0:
@@ -62,21 +69,16 @@ func (f *fetch) examineAsStranger(resp *http.Response, confirmed bool) (verdict,
 		return unkept(why)
 	}
 	v := f.judge(resp)
-	if mirror.IsImage(h) && v.why == "" && !v.lastCopy && v.windows.TTL > 0 {
+	if !redirects && mirror.IsImage(h) && v.why == "" && !v.lastCopy && v.windows.TTL > 0 {
 		v.windows.StaleWhileRevalidate = 0
 		return v, nil // visitors with cookies may come to share it
 	}
 	secrets := secretsOf(resp)
-	if !confirmed && (mirror.IsPage(h) || len(secrets) > 0 && strings.HasSuffix(mirror.MediaType(h), "javascript")) {
-		text, whole := peek(resp, bodies.Short)
-		switch {
-		case !whole, endsWithConnection(resp) && !mirror.IsGzip(h) && !endOfPage.Match(text):
-			return verdict{}, f.strangersFailure(errNotWhole)
-		case len(text)*farSmaller < errand.Seen:
-			return unkept(mirror.ReasonDoubt)
+	isText := redirects || mirror.IsPage(h) || mirror.IsData(h)
+	if !confirmed && (isText || len(secrets) > 0 && strings.HasSuffix(mirror.MediaType(h), "javascript")) {
+		if why, err := f.takeText(resp, errand, secrets); why != "" || err != nil {
+			return verdict{decision: decision{why: why}}, err
 		}
-		mirror.MarkSizes(h, len(text), errand.Size, f.held)
-		replaceBody(resp, text, secrets)
 	}
 	maps.DeleteFunc(h, func(name string, lines []string) bool {
 		repeats := func(secret string) bool { return strings.Contains(strings.Join(lines, "\n"), secret) }
@@ -85,6 +87,36 @@ func (f *fetch) examineAsStranger(resp *http.Response, confirmed bool) (verdict,
 	h.Set("Cache-Control", "no-store")
 	mirror.MarkStrangersCopy(h, v.why == "")
 	return verdict{windows: windowsOfStranger(f.options.Rule(f.request.Target))}, nil
+}
+
+// leadsToFrontPage reports whether a redirect says where the links of the site begin. It is kept for that although
+// no visitor has got it, unless it would replace the front page itself.
+func (f *fetch) leadsToFrontPage() bool {
+	return f.request.Target == "/" && (f.held == nil || mirror.IsRedirect(f.heldHead.Status))
+}
+
+// takeText reads the whole body, compares it with the visitor's, and blanks the secrets. It returns why the response is not kept, or "".
+func (f *fetch) takeText(resp *http.Response, errand mirror.Errand, secrets []string) (mirror.Reason, error) {
+	h := resp.Header
+	text, whole := peek(resp, bodies.Short)
+	switch mayBeCut := endsWithConnection(resp) && !mirror.IsGzip(h) && !endOfPage.Match(text); {
+	case !whole:
+		return "", f.strangersFailure(errNotWhole)
+	case mirror.IsRedirect(resp.StatusCode):
+	case mayBeCut:
+		return "", f.strangersFailure(errNotWhole)
+	case len(text)*farSmaller < errand.Seen:
+		return mirror.ReasonDoubt, nil
+	case !mirror.IsData(h):
+		mirror.MarkSizes(h, len(text), errand.Size, f.held)
+	case errand.MarkVersion(h, mirror.Version(resp.StatusCode, h, crc32.ChecksumIEEE(text)), f.held) > variant.LikeNobodys:
+	case errand.Version == 0: // no view was there to compare, so this says nothing against the copy
+		return mirror.ReasonDoubt, nil
+	default:
+		return mirror.ReasonStatus, nil
+	}
+	replaceBody(resp, text, secrets)
+	return "", nil
 }
 
 // strangersFailure is neither repeated nor makes visitors pause, because the origin may only dislike the stranger.

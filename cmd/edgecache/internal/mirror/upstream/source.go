@@ -142,7 +142,7 @@ func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record)
 	defer detach()
 	s.options.Rule(f.request.Target).DropSetCookies(resp.Header)
 	f.ticket.Note(f.withoutNeedlessCookies(resp))
-	if f.status = f.statusOf(resp); !f.stranger { // its quota is not that of the visitors
+	if f.status = f.statusOf(resp); !f.options.IsVisitorsLimit(resp.StatusCode) && !f.stranger { // those quotas are not of all visitors
 		s.noteQuota(f, resp)
 	}
 	rec, err := f.answer(ctx, resp)

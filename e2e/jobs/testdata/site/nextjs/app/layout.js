@@ -5,5 +5,6 @@ import "./site.css";
 export const metadata = { icons: "data:," };
 
 export default function Layout({ children }) {
-  return <html lang="en"><body><Image src={logo} alt="Shop" />{children}</body></html>;
+  const links = ["edited", "rare", "deleted", "private", "office"].map((name) => <a key={name} href={`/${name}`}>{name}</a>);
+  return <html lang="en"><body><Image src={logo} alt="Shop" />{links}{children}</body></html>;
 }

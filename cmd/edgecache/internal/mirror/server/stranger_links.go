@@ -1,0 +1,110 @@
+package server
+
+import (
+	"bytes"
+	"compress/gzip"
+	"context"
+	"io"
+	"net/url"
+	"strings"
+
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/mirror/stranger"
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/mirror/bodies"
+	"github.com/edgecache/edgecache/internal/mirror/variant"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// publicPages are the [stranger.Site] of a view. They share no memory with a connection.
+type publicPages struct {
+	server            *Server
+	strangers, shared *standIn // the requests for the view's own URL; shared may be nil
+}
+
+// addSite gives a view what the stranger needs to find a link to it. shared is [conn.anonymous], or nil if that was not needed yet.
+func (c *conn) addSite(v *stranger.View, strangers, shared *standIn) {
+	for _, name := range [...]string{"Host", "X-Forwarded-Host"} {
+		if host := c.request.get(name); host != "" {
+			v.Hosts = append(v.Hosts, strings.Clone(host))
+		}
+	}
+	if from, err := url.Parse(strings.Clone(c.request.get("Referer"))); err == nil && from.Host != "" {
+		v.Referer = v.Hosts.TargetOf(from)
+	}
+	if shared == nil && v.Referer != "" {
+		shared = c.anonymous()
+	}
+	v.Site = &publicPages{c.server, strangers, shared}
+}
+
+// at returns the same request for another target, or nil. in may be nil.
+func (in *standIn) at(target string) *standIn {
+	if in == nil || mirror.CheckTarget(target) != nil {
+		return nil
+	}
+	rule := in.setup.Rule(target)
+	if rule.Pass {
+		return nil
+	}
+	return in.setup.newStandIn(rule.Target(mirror.Encoded(target)), in.fields)
+}
+
+// Page leaves out a page that has a handler, because that may be a guard which no outsider would pass.
+func (p *publicPages) Page(target string) *stranger.View {
+	in := p.strangers.at(target)
+	if in == nil || mirror.Shown(target) != target {
+		return nil
+	}
+	held := in.held(p.server.base)
+	path, handlers := string(appendJudged(nil, in.target)), in.setup.handlers()
+	for i := range handlers {
+		if handlers[i].Covers(p.server.name, path) && !held.isResponse() {
+			return nil
+		}
+	}
+	return p.server.newView(in, nil, stateOf(&held))
+}
+
+func (p *publicPages) Links(target string) *stranger.Links { return p.linksOf(p.strangers.at(target)) }
+
+func (p *publicPages) SharedLinks(target string) *stranger.Links {
+	return p.linksOf(p.shared.at(target))
+}
+
+// linksOf also searches the other members. A leaf's parent would send a stale copy as if the origin had failed.
+func (p *publicPages) linksOf(in *standIn) *stranger.Links {
+	if in == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(p.server.serving, visitPatience)
+	defer cancel()
+	got := in.held(ctx)
+	if !got.isResponse() && !in.setup.leaf && ctx.Err() == nil {
+		got = in.run(ctx, mirror.ToFallBack, mirror.Errand{Task: mirror.TaskCopy}, true)
+	}
+	if !got.isResponse() {
+		return nil
+	}
+	if links := got.Record.Derived(&in.setup.pageLinks); links != nil {
+		return links.(*stranger.Links)
+	}
+	return got.Record.Derive(&in.setup.pageLinks, in.setup.readLinks(in.target, got.Record)).(*stranger.Links)
+}
+
+func (s *setup) readLinks(target string, rec *registry.Record) *stranger.Links {
+	h := s.headOf(rec)
+	var page io.Reader = bytes.NewReader(rec.Document)
+	switch {
+	case h.traits.Kind == variant.Redirect:
+		return stranger.LinksOfRedirect(target, s.Head(rec).Get("Location"))
+	case h.traits.Kind != variant.Page:
+		return new(stranger.Links)
+	case h.Gzip:
+		unpacked, err := gzip.NewReader(page)
+		if err != nil {
+			return new(stranger.Links)
+		}
+		page = io.LimitReader(unpacked, bodies.Short)
+	}
+	return stranger.LinksOf(target, page)
+}
