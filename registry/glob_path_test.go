@@ -45,3 +45,26 @@ func TestAGlobOfPathsMatchesEqualSpellingsAndNoOthers(t *testing.T) {
 		}
 	}
 }
+
+func TestAGlobThatIsWrittenAsAURLCoversItsPathButGivesATokenNothing(t *testing.T) {
+	for _, c := range []struct {
+		glob, path string
+		covers     bool
+	}{
+		{"my%20files/*", "my files/a", true},
+		{"%7eann/b%c3%bcro", "~ann/b%C3%BCro", true},
+		{"@a%2fb", "@a/b", true},
+		{"a//b/*", "a/b/c", true},
+		{"100%25", "100%", true},
+		{"a%2A", "a*", true},
+		{"a%2A", "ab", false},
+		{"my%20files/*", "my%20file/a", false},
+	} {
+		if got := registry.MatchAnyPath([]string{c.glob}, c.path); got != c.covers {
+			t.Errorf("a guard for %s covers %s: %v", c.glob, c.path, got)
+		}
+		if registry.MatchPath(c.glob, c.path) {
+			t.Errorf("a token for %s reads %s", c.glob, c.path)
+		}
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/internal/netio/outbound"
+	"github.com/edgecache/edgecache/registry"
 )
 
 var (
@@ -40,9 +41,9 @@ func CheckTarget(target string) error {
 	}
 	dots, other := 0, false // what the current segment has so far
 	for path != "" {
-		c, rest, ok := cutByte(path)
+		c, encoded, rest := registry.CutOctet(path)
 		switch path = rest; {
-		case !ok:
+		case c == '%' && !encoded:
 			return errEscape
 		case c == '.':
 			dots++
@@ -82,26 +83,7 @@ func Encoded(target string) string {
 	return target
 }
 
-// cutByte decodes the first byte of a percent-encoded text that is not empty.
-func cutByte(s string) (c byte, rest string, ok bool) {
-	if s[0] != '%' {
-		return s[0], s[1:], true
-	}
-	if len(s) < 3 {
-		return 0, "", false
-	}
-	high, low := unhex(s[1]), unhex(s[2])
-	return byte(high<<4 | low), s[3:], high >= 0 && low >= 0
-}
-
 const hexDigits = "0123456789ABCDEF"
-
-func unhex(c byte) int {
-	if c >= 'a' && c <= 'f' {
-		c -= 'a' - 'A'
-	}
-	return strings.IndexByte(hexDigits, c)
-}
 
 func isUnreserved(c byte) bool {
 	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '-' || c == '.' || c == '_' || c == '~'

@@ -59,7 +59,10 @@ func (p *namePatterns) addRegistries(key string, globs []string) {
 func (p *namePatterns) addNames(key string, registries, globs []string) {
 	for _, glob := range globs {
 		if glob != "*" {
-			p.Add(key, glob, func(n KnownName) bool { return registry.MatchAny(registries, n.Registry) && n.fits(glob) })
+			ofFilter := []string{glob}
+			p.Add(key, glob, func(n KnownName) bool {
+				return registry.MatchAny(registries, n.Registry) && (n.fits(glob) || registry.MatchAnyPath(ofFilter, n.Name))
+			})
 		}
 	}
 }

@@ -6,8 +6,8 @@ import (
 	"encoding/base64"
 	"errors"
 	"net/http"
-	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/model/traffic"
@@ -202,8 +202,8 @@ func appendJudged(dst []byte, target string) []byte {
 	for i, last := 1, byte('/'); i < len(path); i++ {
 		b := path[i]
 		if b == '%' {
-			decoded, _ := strconv.ParseUint(path[i+1:i+3], 16, 8)
-			b, i = byte(decoded), i+2
+			octet, _, rest := registry.CutOctet(path[i:])
+			b, i = octet, len(path)-len(rest)-1
 		}
 		if b < ' ' || b > '~' {
 			dst = mirror.AppendEscaped(dst, []byte{b}, "")
@@ -223,8 +223,8 @@ func endsLikeEscape(text []byte) bool {
 	if at < 0 || text[at] != '%' {
 		return false
 	}
-	b, err := strconv.ParseUint(asString(text[at+1:]), 16, 8)
-	return err == nil && b >= 0x80
+	octet, _, _ := registry.CutOctet(asString(text[at:]))
+	return octet >= utf8.RuneSelf
 }
 
 // audit tells the audit log of a write or a purge. The query may have a secret.
