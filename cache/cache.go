@@ -70,7 +70,7 @@ func New(o Options) (*Cache, error) {
 	c.unlogged = &registry.Confirmation{Members: 1, Confirmed: nobody, Fenced: nobody, Pending: self}
 	c.makeParts()
 	c.makeModes()
-	c.gens = generation.NewTable(c.fence.journal.Position(), func(name string) bool { return c.ups.Load().foldsCase(name) })
+	c.gens = generation.NewTable(c.fence.journal.Position(), func(dst []byte, k registry.Key) []byte { return c.ups.Load().appendNormal(dst, k) })
 	if c.derived, err = newDerivedTable(&c.core); err != nil {
 		return nil, fmt.Errorf("memory tier: %w", err)
 	}

@@ -96,37 +96,52 @@ func (f *fence) raiseSpellingsLocked(us *upstreams, s registry.Selector, m regis
 	}
 }
 
-// foldsCase reports whether the names of a registry ignore case.
-func (us *upstreams) foldsCase(registryName string) bool {
-	u := us.byName[registryName]
-	return u != nil && u.can.FoldCase
+// appendNormal appends the form that all equal spellings of a key's name have in common.
+func (us *upstreams) appendNormal(dst []byte, key registry.Key) []byte {
+	switch u := us.byName[key.Registry]; {
+	case u != nil && u.can.FoldCase:
+		return append(dst, strings.ToLower(key.Name)...)
+	case u != nil && u.can.Exact:
+		return mirror.AppendNormal(dst, key.Name)
+	}
+	return append(dst, key.Name...)
 }
 
 // spellAlike returns a prefix and the name of a key in spellings that can be compared.
 func (us *upstreams) spellAlike(prefix string, key registry.Key) (string, string) {
-	if prefix != "" && us.foldsCase(key.Registry) {
-		prefix, key.Name = strings.ToLower(prefix), strings.ToLower(key.Name)
-	}
-	if u := us.byName[key.Registry]; u != nil && u.can.Exact && mirror.IsAbbreviated(key.Name) {
-		prefix = mirror.OtherPrefix(prefix)
+	switch u := us.byName[key.Registry]; {
+	case u == nil || prefix == "":
+	case u.can.FoldCase:
+		return strings.ToLower(prefix), strings.ToLower(key.Name)
+	case u.can.Exact:
+		if mirror.IsAbbreviated(key.Name) {
+			prefix = mirror.OtherPrefix(prefix)
+		}
+		if !strings.HasPrefix(key.Name, prefix) {
+			return mirror.Normal(prefix), mirror.Normal(key.Name)
+		}
 	}
 	return prefix, key.Name
 }
 
-// raiseRespelledLocked raises a prefix once more if a registry spells names otherwise: in lower
-// case, or as a mirror does.
+// raiseRespelledLocked raises a prefix again if a registry spells names otherwise: in lower case, or as a
+// mirror does. Each node derives these prefixes itself, so an invalidation travels as older nodes expect it.
 func (f *fence) raiseRespelledLocked(u *upstream, s registry.Selector, m registry.Mode, a *registry.Applied) {
-	other := s.Prefix
+	var others []string
 	switch {
 	case u.can.FoldCase:
-		other = strings.ToLower(other)
+		others = []string{strings.ToLower(s.Prefix)}
 	case u.can.Exact:
-		other = mirror.OtherPrefix(other)
+		abbreviated := mirror.OtherPrefix(s.Prefix)
+		others = []string{abbreviated, mirror.Normal(s.Prefix), mirror.Normal(abbreviated)}
 	}
-	if other != s.Prefix {
-		s.Key.Registry, s.Prefix = u.Name, other
-		a.Wide = append(a.Wide, s)
-		f.gens.RaiseWide(s, m, a.PositionTaken())
+	for i, other := range others {
+		if other != s.Prefix && !slices.Contains(others[:i], other) {
+			respelled := s
+			respelled.Key.Registry, respelled.Prefix = u.Name, other
+			a.Wide = append(a.Wide, respelled)
+			f.gens.RaiseWide(respelled, m, a.PositionTaken())
+		}
 	}
 }
 

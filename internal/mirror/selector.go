@@ -156,6 +156,9 @@ func (o *Options) resolve(target, host, link string) string {
 		if below, ok := strings.CutPrefix(to.RequestURI(), origin.EscapedPath()+"/"); ok {
 			return "/" + below
 		}
+		if below, ok := strings.CutPrefix(Normal(to.RequestURI()), Normal(origin.EscapedPath())+"/"); ok {
+			return "/" + below
+		}
 	}
 	if strings.EqualFold(to.Host, host) {
 		return to.RequestURI()

@@ -44,6 +44,7 @@ func TestAWriteChangesItsURLItsLinksAndThePrefixesOfItsRule(t *testing.T) {
 		{"/a/b", "c%2Fd?e", "a/b# a/c%2Fd?e#"},
 		{"/a", "/a", "a#"},
 		{"/a", "https://origin.example/base/c", "a# c#"},
+		{"/a", "https://origin.example/b%61se/c", "a# c#"},
 		{"/a", "https://origin.example/basement", "a#"},
 		{"/a", "http://mirror.example/c", "a# c#"},
 		{"/a", "//other.example/c", "a#"},

@@ -17,11 +17,7 @@
 // No type here is safe for concurrent use. The cache holds its order lock.
 package generation
 
-import (
-	"strings"
-
-	"github.com/edgecache/edgecache/registry"
-)
+import "github.com/edgecache/edgecache/registry"
 
 // These bound the generations of single keys, and those of tags and prefixes.
 const (
@@ -49,16 +45,16 @@ type Table struct {
 	prefixLengths         map[int]int                    // how many prefixes there are of each length
 	anyTag                map[string]registry.Generation // of all tags together, by registry
 
-	foldsCase        func(registryName string) bool
+	appendNormal     func(dst []byte, k registry.Key) []byte
+	normal           []byte // is reused, because a hit that follows an invalidation must not allocate
 	maxKeys, maxWide int
 }
 
-// NewTable returns an empty table at a position. foldsCase reports whether a
-// registry's names ignore case. For such a registry, the caller must raise each
-// prefix in lower case too.
-func NewTable(position registry.Position, foldsCase func(registryName string) bool) *Table {
+// NewTable returns an empty table at a position. appendNormal appends the form that all equal
+// spellings of a name have in common, such as lower case. The caller must raise each prefix in that form too.
+func NewTable(position registry.Position, appendNormal func(dst []byte, k registry.Key) []byte) *Table {
 	return &Table{
-		position: position, foldsCase: foldsCase, maxKeys: maxKeyGenerations, maxWide: maxWideGenerations,
+		position: position, appendNormal: appendNormal, maxKeys: maxKeyGenerations, maxWide: maxWideGenerations,
 		keys: newKeyGenerations(),
 		tags: map[scope]*registry.Generation{}, prefixes: map[scope]*registry.Generation{}, whole: map[scope]*registry.Generation{},
 		prefixLengths: map[int]int{}, anyTag: map[string]registry.Generation{},
@@ -151,16 +147,19 @@ func (t *Table) eachPrefix(k registry.Key, visit func(*registry.Generation)) {
 	if len(t.prefixLengths) == 0 {
 		return
 	}
-	if t.foldsCase(k.Registry) {
-		k.Name = strings.ToLower(k.Name)
-	}
+	t.normal = t.appendNormal(t.normal[:0], k)
+	differs := string(t.normal) != k.Name
 	for n := range t.prefixLengths {
-		if n > len(k.Name) {
-			continue
-		}
 		for _, in := range [...]string{"", k.Registry} {
-			if gen := t.prefixes[scope{in, k.Name[:n]}]; gen != nil {
-				visit(gen)
+			if n <= len(k.Name) {
+				if gen := t.prefixes[scope{in, k.Name[:n]}]; gen != nil {
+					visit(gen)
+				}
+			}
+			if differs && n <= len(t.normal) {
+				if gen := t.prefixes[scope{in, string(t.normal[:n])}]; gen != nil {
+					visit(gen)
+				}
 			}
 		}
 	}
@@ -212,7 +211,7 @@ func (t *Table) Median() registry.Position {
 
 // CopyWide returns a copy of the generations that ForgetWide would forget.
 func (t *Table) CopyWide(upTo registry.Position) *Table {
-	old := NewTable(upTo, t.foldsCase)
+	old := NewTable(upTo, t.appendNormal)
 	for at, gen := range t.tags {
 		if gen.Newest() <= upTo {
 			copied := *gen

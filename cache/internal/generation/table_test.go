@@ -2,9 +2,12 @@ package generation_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/edgecache/edgecache/cache/internal/generation"
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -15,7 +18,12 @@ var (
 
 // newTable returns a table in which the names of the registry "dns" ignore case.
 func newTable() *generation.Table {
-	return generation.NewTable(0, func(registryName string) bool { return registryName == "dns" })
+	return generation.NewTable(0, func(dst []byte, k registry.Key) []byte {
+		if k.Registry == "dns" {
+			k.Name = strings.ToLower(k.Name)
+		}
+		return append(dst, k.Name...)
+	})
 }
 
 func TestAWideInvalidationCoversWhatItSelectsAndWasFetchedBefore(t *testing.T) {
@@ -101,5 +109,16 @@ func TestForgottenTagsCoverFetchesUnderWayAndAnUnmarkedDisk(t *testing.T) {
 		if got := table.UnmarkedModeSince(began); got != onDisk {
 			t.Errorf("an entry on disk has the mode %s, want %s", got, onDisk)
 		}
+	}
+}
+
+func TestComparingANormalFormAllocatesNothing(t *testing.T) {
+	testkit.WithoutRace(t)
+	table := generation.NewTable(0, func(dst []byte, k registry.Key) []byte { return mirror.AppendNormal(dst, k.Name) })
+	key := registry.Key{Registry: "m", Name: strings.Repeat("%c3%bc", 20) + "#"}
+	table.RaiseWide(registry.Selector{Prefix: mirror.Normal(key.Name)}, registry.ModeHard, table.Next())
+	var mode registry.Mode
+	if allocations := testing.AllocsPerRun(10, func() { mode = table.ModeSince(key, nil, 0) }); allocations != 0 || mode != registry.ModeHard {
+		t.Errorf("%v allocations, and the mode %s", allocations, mode)
 	}
 }
