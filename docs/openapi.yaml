@@ -3140,7 +3140,7 @@ components:
               stranger_banned: {type: boolean, description: "The origin of a web site refuses or limits the node's stranger, and not the visitors."}
               changing_headers: {type: array, items: {type: string}, description: "Request headers that are part of names, and have a new value in each request."}
               warnings: {type: array, items: {type: string}, description: "Signs that an outage would serve other pages of a web site than its origin does, each with its remedy. For people."}
-              refused_purges: {type: array, items: {type: string}, description: "The last PURGE requests without a token that were refused, each with its remedy. For people."}
+              refused_purges: {type: array, items: {type: string}, description: "The last PURGE requests that were refused or widened, each with its remedy. For people."}
               advised_profile: {type: string, description: "The profile whose clients send such requests, if the mirror lacks its settings."}
               service: {type: string, description: "The name of the service that is the origin, if it is one."}
               servers:

@@ -19,6 +19,7 @@ import (
 	"github.com/edgecache/edgecache/http/internal/clientlimit"
 	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/http/internal/readers"
+	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/netio/door"
 	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/registry"
@@ -341,7 +342,7 @@ func (g *mirrorGuest) purges() bool {
 		return false
 	}
 	method, _ := g.Header("Edgecache-Method")
-	return method == "PURGE"
+	return mirror.IsPurge(method)
 }
 
 func (g *mirrorGuest) Audit(what, request string, status int) {

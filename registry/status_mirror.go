@@ -18,7 +18,7 @@ type MirrorStatus struct {
 	AdvisedProfile string `json:"advised_profile,omitempty"`
 	// StrangerBanned says that the origin of a web site refuses or limits the node's stranger, and not the visitors.
 	StrangerBanned bool `json:"stranger_banned,omitempty"`
-	// RefusedPurges tells people of the last PURGE requests without a token that were refused, and of the remedy.
+	// RefusedPurges tells people of the last PURGE requests that were refused or widened, and of the remedy.
 	RefusedPurges []string `json:"refused_purges,omitempty"`
 	// Warnings tell people of signs that an outage would serve other pages of a web site than its origin does, and of the remedy.
 	Warnings []string `json:"warnings,omitempty"`

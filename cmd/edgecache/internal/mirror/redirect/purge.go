@@ -4,9 +4,9 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-)
 
-const methodPurge = "PURGE"
+	"github.com/edgecache/edgecache/internal/mirror"
+)
 
 // A Mirror takes the purges of its application, which sends them without TLS and follows no redirect.
 type Mirror interface {
@@ -18,7 +18,7 @@ type Mirror interface {
 
 // isApplicationsPurge is false for a purge with a token, whose sender should use TLS.
 func isApplicationsPurge(r *http.Request) bool {
-	return r.Method == methodPurge && r.Header.Get("Authorization") == ""
+	return mirror.IsPurge(r.Method) && r.Header.Get("Authorization") == ""
 }
 
 func handOver(w http.ResponseWriter, r *http.Request, to Mirror) {
@@ -30,10 +30,10 @@ func handOver(w http.ResponseWriter, r *http.Request, to Mirror) {
 // noteStray tells the mirrors of a refused request that an application may have meant as a purge.
 func (p *Port) noteStray(r *http.Request) {
 	var why string
-	switch r.Method {
-	case methodPurge:
+	switch {
+	case mirror.IsPurge(r.Method):
 		why = "its URL is on none of the mirror's domains; let the application name one in Host"
-	case http.MethodConnect: // MediaWiki takes the node for a forward proxy
+	case r.Method == http.MethodConnect: // MediaWiki takes the node for a forward proxy
 		why = "it came as CONNECT; let the application purge URLs with http://, as $wgInternalServer does in MediaWiki"
 	default:
 		return

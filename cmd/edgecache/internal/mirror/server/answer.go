@@ -72,7 +72,7 @@ func (c *conn) fail(why *refusal) {
 func (c *conn) showsErrorPage(site *setup, why *refusal) bool {
 	hasVisitors := site != nil && (site.Website || site.ErrorHTML != nil)
 	isTemporary := why.status >= http.StatusInternalServerError || why.status == http.StatusTooManyRequests
-	needsText := why.outcome == traffic.Denied || c.request.method == methodPurge
+	needsText := why.outcome == traffic.Denied || mirror.IsPurge(c.request.method)
 	return hasVisitors && isTemporary && !needsText
 }
 

@@ -15,8 +15,6 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-const methodPurge = "PURGE"
-
 // handle answers a request whose head was read.
 func (c *conn) handle() {
 	scope := c.scope()
@@ -33,7 +31,7 @@ func (c *conn) scope() string {
 	case r.opensWebSocket(): // its messages may change anything
 	case r.reads() || r.method == http.MethodOptions || c.queries():
 		return door.Read
-	case r.method == methodPurge:
+	case c.purges():
 		return door.Invalidate
 	}
 	return door.Write
@@ -63,7 +61,7 @@ func (c *conn) answerAdmitted(scope string, err error) {
 	case scope == door.Write:
 		err = c.write()
 	default:
-		err = c.purge(registry.ModeHard)
+		err = c.purgeByToken()
 	}
 	if err == nil {
 		if c.counted.Reason != "" || scope == door.Write {
@@ -119,7 +117,7 @@ func (c *conn) admit(scope string) error {
 			return err
 		}
 	}
-	if scope == door.Invalidate { // its target may be a pattern, which [conn.purged] checks
+	if scope == door.Invalidate { // its target may be a pattern, which [conn.readPurge] checks
 		return nil
 	}
 	r.target = mirror.WithoutSingleDots(r.target)
@@ -230,7 +228,7 @@ func endsLikeEscape(text []byte) bool {
 // audit tells the audit log of a write or a purge. The query may have a secret.
 func (c *conn) audit(status int) {
 	what := "write"
-	if c.request.method == methodPurge {
+	if c.purges() {
 		what = "invalidate"
 	}
 	path, _, _ := strings.Cut(c.request.target, "?")

@@ -131,7 +131,7 @@ type order struct {
 
 // orderOf checks a fetch, whose headers make these edits.
 func (a *asker) orderOf(r *web.Request, e edits) (o *order, err error) {
-	if !httpguts.ValidHeaderFieldName(r.Method) || r.Method == methodPurge {
+	if !httpguts.ValidHeaderFieldName(r.Method) || r.Method == mirror.MethodPurge {
 		return nil, fmt.Errorf("%w: method %.40q: one such as GET or POST expected", web.ErrInvalid, r.Method)
 	}
 	o = &order{method: r.Method, inherits: r.Inherits, edits: e}

@@ -1,18 +1,27 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
-	"regexp"
+	"net/netip"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/registry"
 )
+
+// purges reports whether a request is meant for the cache. An application that got its own BAN would answer 200, as
+// to any method. The origin of any other mirror may be a Varnish, and a handler may mean one.
+func (c *conn) purges() bool {
+	if c.request.method == mirror.MethodPurge {
+		return true
+	}
+	ofApplication := c.setup.Website || len(c.setup.PurgeFrom) > 0
+	return ofApplication && c.inner == nil && mirror.IsPurge(c.request.method)
+}
 
 // purgeByAddress answers a PURGE without a token. An application sends one for each edit, and often for the
 // whole site, so the entries stay for an outage. That of a deleted page goes when the origin says 404.
@@ -27,7 +36,7 @@ func (c *conn) purgeByAddress() {
 	case c.route.refusal != nil:
 		err = c.route.refusal
 	default:
-		err = c.purge(registry.ModeVerify)
+		err = c.purgeWidely(sender)
 	}
 	if err == nil {
 		return
@@ -43,75 +52,80 @@ func (c *conn) purgeByAddress() {
 	c.fail(why)
 }
 
-// purge answers a PURGE that is allowed.
-func (c *conn) purge(mode registry.Mode) error {
-	selectors, err := c.purged()
-	if err != nil {
-		return malformed(err.Error())
-	}
-	_, release, err := c.hold()
+// purgeWidely answers the purge of a listed sender. Its mode erases no copy, so in doubt it covers more.
+func (c *conn) purgeWidely(sender netip.Addr) error {
+	p, err := c.readPurge()
 	if err != nil {
 		return err
 	}
-	defer release()
-	status, text := http.StatusOK, "purged on all members"
-	switch err := c.guest.Invalidate(mode, selectors); {
-	case errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, registry.ErrNotDurable):
-		status, text = http.StatusAccepted, "purged, but not all members have confirmed that yet"
+	if p.Doubt == "" {
+		return c.purge(registry.ModeVerify, p.Named, "")
+	}
+	path, _, _ := strings.Cut(p.Wide.Prefix, "?") // the query may have a secret
+	note := fmt.Sprintf("was widened to /%.100s*, because %s", path, p.Doubt)
+	c.server.noteWidenedPurge(sender, note)
+	return c.purge(registry.ModeVerify, append(p.Named, p.Wide), "; the purge "+note)
+}
+
+// purgeByToken answers a purge with a token. Its mode erases the copies for an outage, so in doubt it is refused.
+// It still covers what it names, because the sender may ignore the answer, and the doubt may be a proxy's header.
+func (c *conn) purgeByToken() error {
+	p, err := c.readPurge()
+	switch {
 	case err != nil:
+	case p.Doubt == "":
+		return c.purge(registry.ModeHard, p.Named, "")
+	case len(p.Named) == 0:
+		err = malformed(p.Doubt)
+	default:
+		if _, err := c.invalidatePurged(registry.ModeHard, p.Named); err != nil {
+			return err
+		}
+		err = malformed("only what it literally names was purged, because " + p.Doubt)
+	}
+	c.server.noteMalformedPurge(c.guest.ClientIP(), c.explain(err).text)
+	return err
+}
+
+func (c *conn) readPurge() (mirror.Purge, error) {
+	r := &c.request
+	p, err := c.setup.ReadPurge(r.method, r.target, r.fields, r.length != 0)
+	if err != nil {
+		return p, malformed(err.Error())
+	}
+	return p, nil
+}
+
+// purge invalidates, and answers with a text that ends with note.
+func (c *conn) purge(mode registry.Mode, selectors []registry.Selector, note string) error {
+	confirmed, err := c.invalidatePurged(mode, selectors)
+	if err != nil {
 		return err
 	}
-	if c.scratch = appendJudged(c.scratch[:0], c.request.target); c.chooseHandler(asString(c.scratch)) == nil && c.handler != nil {
+	status, text := http.StatusOK, "purged on all members"
+	if !confirmed {
+		status, text = http.StatusAccepted, "purged, but not all members have confirmed that yet"
+	}
+	c.scratch = appendJudged(c.scratch[:0], mirror.WithoutSingleDots(c.request.target))
+	if c.chooseHandler(asString(c.scratch)) == nil && c.handler != nil {
 		text += "; the handler " + c.handler.Name + " answers for this path, so purge the URLs that it fetches"
 	}
 	c.audit(status)
 	c.count(traffic.Purge)
-	c.say(status, text)
+	c.say(status, text+note)
 	return nil
 }
 
-// purged returns what a purge selects: its surrogate keys, the prefix before a * at the
-// end of its target, or else its URL. Afterwards the target is valid.
-func (c *conn) purged() (selectors []registry.Selector, err error) {
-	name, target := c.server.name, strings.Clone(c.request.target)
-	if sameName(c.request.get("X-Purge-Method"), "regex") {
-		if target, err = widened(target); err != nil {
-			return nil, err
-		}
-	}
-	target = mirror.WithoutSingleDots(target)
-	if err := mirror.CheckTarget(target); err != nil {
-		return nil, err
-	}
-	c.request.target = mirror.Encoded(target)
-	header := c.request.fields.Header()
-	tags, byTags := mirror.Tags(header), header["Surrogate-Key"] != nil || header["Xkey"] != nil || header["Cache-Groups"] != nil
-	if byTags && (len(tags) == 0 || len(tags) > mirror.MostTags) {
-		return nil, errors.New("1 to 128 surrogate keys expected")
-	}
-	for _, tag := range tags {
-		if len(tag) > registry.MaxName || !utf8.ValidString(tag) {
-			return nil, errors.New("surrogate keys of at most 512 bytes of UTF-8 expected")
-		}
-		selectors = append(selectors, registry.Selector{Key: registry.Key{Registry: name}, Tag: tag})
-	}
-	if len(selectors) > 0 {
-		return selectors, nil
-	}
-	one, err := mirror.PurgeSelector(name, target)
-	if err == nil && coversNothing(one) {
-		err = errors.New("nothing is stored for a URL that is not UTF-8")
-	}
-	return []registry.Selector{one}, err
-}
-
-// widened returns a target with * for a regular expression, such as the /.* of WordPress's plugins for Varnish.
-// Invalidations know only prefixes, so it may cover more.
-func widened(expression string) (string, error) {
-	pattern, err := regexp.Compile(expression)
+// invalidatePurged reports whether all members have confirmed the invalidation.
+func (c *conn) invalidatePurged(mode registry.Mode, selectors []registry.Selector) (confirmed bool, err error) {
+	_, release, err := c.hold()
 	if err != nil {
-		return "", errors.New("with X-Purge-Method: regex, a regular expression expected, like /blog/.*")
+		return false, err
 	}
-	prefix, _ := pattern.LiteralPrefix()
-	return cmp.Or(prefix, "/") + "*", nil
+	defer release()
+	err = c.guest.Invalidate(mode, selectors)
+	if errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, registry.ErrNotDurable) {
+		return false, nil
+	}
+	return err == nil, err
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/edgecache/edgecache/internal/netio/door"
 )
 
-// ServePurge answers a PURGE for one of the mirror's domains, whose head the port for redirects has
+// ServePurge answers a purge without a token for one of the mirror's domains, whose head the port for redirects has
 // read from raw. It reads no further request, and closes raw.
 func (s *Server) ServePurge(raw net.Conn, r *http.Request) {
 	c := &conn{server: s, raw: raw, wire: raw}
@@ -26,7 +26,7 @@ func (s *Server) ServePurge(raw net.Conn, r *http.Request) {
 	c.takeBuffers()
 	defer c.recycle()
 	c.setup, c.route, c.closing = s.setup.Load(), route{host: door.HostConfigured}, true
-	c.request.method, c.request.target = methodPurge, mirror.TargetOf(r.RequestURI)
+	c.request.method, c.request.target, c.request.length = r.Method, mirror.TargetOf(r.RequestURI), r.ContentLength
 	c.request.fields = append(c.request.fields, mirror.Field{Name: "Host", Value: r.Host})
 	for name, lines := range r.Header {
 		for _, line := range lines {
@@ -36,5 +36,5 @@ func (s *Server) ServePurge(raw net.Conn, r *http.Request) {
 	if c.setup.logsAccess {
 		defer c.logAccess(time.Now())
 	}
-	c.handle()
+	c.purgeByAddress()
 }

@@ -11,8 +11,9 @@ import (
 const refusalShown = 24 * time.Hour
 
 // refusedPurges are for the status, because applications ignore the answer to a PURGE. Anybody can send one,
-// so a refusal is no fault, only the last is kept, and one from the Internet hides none from nearby.
-type refusedPurges struct{ near, far atomic.Pointer[refusedPurge] }
+// so a refusal is no fault, only the last is kept, and one from the Internet hides none from nearby. A purge that
+// was widened hides none either.
+type refusedPurges struct{ near, far, widened atomic.Pointer[refusedPurge] }
 
 type refusedPurge struct {
 	sender netip.Addr // see [conn.purgeSender]
@@ -31,6 +32,16 @@ func (s *Server) noteRefusedPurge(sender netip.Addr, why string) {
 	last.Store(refused)
 }
 
+// noteMalformedPurge takes the refusal of a purge with a valid token.
+func (s *Server) noteMalformedPurge(sender netip.Addr, why string) {
+	s.refused.near.Store(&refusedPurge{sender: sender, why: why, at: time.Now()})
+}
+
+// noteWidenedPurge tells the operator why the origin gets more calls.
+func (s *Server) noteWidenedPurge(sender netip.Addr, note string) {
+	s.refused.widened.Store(&refusedPurge{sender: sender, why: note, at: time.Now()})
+}
+
 // NoteStrayPurge takes a purge that has reached no mirror. It was meant for this one if that lists its sender.
 func (s *Server) NoteStrayPurge(sender netip.Addr, why string) {
 	if s.Naming().TakesPurgesFrom(sender) {
@@ -38,7 +49,7 @@ func (s *Server) NoteStrayPurge(sender netip.Addr, why string) {
 	}
 }
 
-// RefusedPurges returns a sentence with the remedy for each of the last refusals.
+// RefusedPurges returns a sentence with the remedy for each of the last refusals, and for the last purge that was widened.
 func (s *Server) RefusedPurges() (list []string) {
 	for _, r := range []*refusedPurge{s.refused.near.Load(), s.refused.far.Load()} {
 		if r == nil || time.Since(r.at) > refusalShown {
@@ -53,6 +64,9 @@ func (s *Server) RefusedPurges() (list []string) {
 		case !s.Naming().TakesPurgesFrom(r.sender): // a reload may have added it
 			list = append(list, fmt.Sprintf("a PURGE from %s was refused %s ago; if that is your application, add it to purge_from, or give --purge-from %[1]s", r.sender, ago))
 		}
+	}
+	if r := s.refused.widened.Load(); r != nil && time.Since(r.at) <= refusalShown {
+		list = append(list, fmt.Sprintf("%s ago, a PURGE from %s %s", time.Since(r.at).Round(time.Second), r.sender, r.why))
 	}
 	return list
 }

@@ -36,6 +36,41 @@ func TestAListedAddressPurgesAsApplicationsDo(t *testing.T) {
 	}
 }
 
+func TestAPurgeThatIsNotUnderstoodCoversMoreOrIsRefused(t *testing.T) {
+	const all = "/a /a?b /ab /b /c /list/1 /list/2"
+	n := start(t, obedient, purgingFrom("127.0.0.1"), withPurger)
+	n.outdated()
+	for _, row := range []struct{ request, header, told, byAddress, byToken string }{
+		{"PURGE /", "X-Magento-Tags-Pattern: ((^|,)cat_p_1(,|$))", "header X-Magento-Tags-Pattern", all, ""},
+		{"PURGE /a", "X-Mesh: 1", "forward", all, "/a"},
+		{"PURGE /list/.*", "Accept: */*", "/blog/*", "/list/1 /list/2", ""},
+		{"PURGE /list/(1|3)", "X-Vc-Purge-Method: regex", "only prefixes", "/list/1 /list/2", ""},
+		{"BAN /", "Cache-Tags: node:1", "method BAN", all, ""},
+	} {
+		r := n.expect(200, row.request, row.header)
+		shown := n.RefusedPurges()
+		if got := n.outdated(); got != row.byAddress || !strings.Contains(r.body, row.told) || len(shown) == 0 || !strings.Contains(shown[len(shown)-1], row.told) {
+			t.Errorf("%s by address: %q is outdated, with %s and the status %q", row.request, got, r, shown)
+		}
+		r = n.expect(400, row.request, row.header, bearer("p"))
+		shown = n.RefusedPurges()
+		if got := n.outdated(); got != row.byToken || !strings.Contains(r.body, row.told) || len(shown) != 2 || !strings.Contains(shown[0], row.told) {
+			t.Errorf("%s by token: %q is outdated, with %s and the status %q", row.request, got, r, shown)
+		}
+	}
+	if r := n.dial().send(head("PURGE /c", "Content-Length: 2") + "{}").reply("PURGE"); n.outdated() != all {
+		t.Errorf("with a body: %s", r)
+	}
+}
+
+func TestOnlyAMirrorThatNoApplicationPurgesPassesABanOn(t *testing.T) {
+	start(t, obedient).expect(204, "BAN /", "X-Status: 204")
+	n := start(t, obedient, purgingFrom())
+	if n.expect(401, "BAN /", "X-Status: 204"); len(n.calls()) != 0 || len(n.RefusedPurges()) != 1 {
+		t.Errorf("%d calls, and the status %q", len(n.calls()), n.RefusedPurges())
+	}
+}
+
 func TestAProxyDoesNotLendItsListedAddress(t *testing.T) {
 	listed := purgingFrom("127.0.0.1", "10.0.0.1")
 	unknown, trusted := start(t, obedient, listed), start(t, obedient, listed, func(c *config) { c.http.TrustedProxies = []string{"127.0.0.1"} })

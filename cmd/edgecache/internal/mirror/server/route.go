@@ -150,7 +150,7 @@ func (c *conn) findAsProxy(mirrors []*Server) (*Server, *refusal) {
 		return nil, malformed("a path expected, or a URL with http:// and without a user")
 	}
 	to, site := having(mirrors, mirror.WithoutUsualPort(host), target)
-	if to == nil && r.method == methodPurge { // MediaWiki sends the URL that visitors use, whose host the mirror need not know
+	if to == nil && r.method == mirror.MethodPurge { // MediaWiki sends the URL that visitors use, whose host the mirror need not know
 		c.setTarget("", target)
 		r.drop("Host")
 		r.fields = append(r.fields, mirror.Field{Name: "Host", Value: host})

@@ -166,9 +166,9 @@ func TestPurgeSelectsAURLAPrefixOrSurrogateKeys(t *testing.T) {
 		status                int
 		request, header, want string
 	}{
-		{200, "PURGE /a", "A: b", "/a"}, {200, "PURGE /a*", "A: b", "/a /a?b /ab"}, {200, "PURGE /*", "A: b", "/a /a?b /ab /b /c /list/1 /list/2"},
+		{200, "PURGE /a", "User-Agent: a", "/a"}, {200, "PURGE /a*", "User-Agent: a", "/a /a?b /ab"}, {200, "PURGE /*", "User-Agent: a", "/a /a?b /ab /b /c /list/1 /list/2"},
 		{200, "PURGE /a", "Surrogate-Key: key/b key/list/2", "/b /list/2"}, {400, "PURGE /a", "Surrogate-Key:", ""},
-		{400, "PURGE /" + strings.Repeat("a", 600), "A: b", ""},
+		{400, "PURGE /" + strings.Repeat("a", 600), "User-Agent: a", ""},
 	} {
 		n.expect(row.status, row.request, row.header, bearer("purger"))
 		if got := n.outdated(); got != row.want {
