@@ -22,7 +22,8 @@ import (
 // mirrors returns two mirrors with profiles on one port, one of which has a handler.
 func mirrors(m *machine, listen, handler string) string {
 	return fmt.Sprintf(`registries:
-  - {name: files, type: http, profile: downloads, address: "%s:9000", listen: %q, server_names: [files.example]}
+  - {name: files, type: http, profile: downloads, address: "%s:9000", listen: %q, server_names: [files.example],
+     rules: [{path: "/releases/v*.bin", ttl: 8760h}]}
   - {name: shop, type: http, profile: api, address: "%[1]s:9001", listen: %[2]q, server_names: [shop.example], ttl: 1d,
      handlers: [{plugin: %[3]q, paths: [/product]}]}
 `, m.address, listen, handler)

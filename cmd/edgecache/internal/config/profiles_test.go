@@ -171,3 +171,27 @@ func TestAnExceptionThatAnEarlierRuleHidesIsRefused(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestNoProfileGivesATTLToANameThatMayChange(t *testing.T) {
+	changing := map[string]string{
+		"apt":       "/dists/stable/InRelease /dists/stable/main/binary-all/Packages.gz",
+		"cargo":     "/config.json /do/wn/downloader",
+		"downloads": "/releases/versions.json /releases/vault/index.json /releases/v1/latest.txt /releases/v1/a.tgz",
+		"go":        "/a/@v/list /a/@latest /a/@v/main.info",
+		"helm":      "/index.yaml",
+		"images":    "/v2/a/manifests/v1 /v2/a/manifests/sha256-0f.sig /v2/a/referrers/sha256:0f",
+		"maven":     "/a/b/maven-metadata.xml.sha1 /a/b/1-SNAPSHOT/b-1-SNAPSHOT.jar",
+		"models":    "/a/b/resolve/v1/c.safetensors",
+		"npm":       "/a /a/latest",
+		"nuget":     "/v3/a/index.json",
+		"pip":       "/simple/a/",
+	}
+	for name, targets := range changing {
+		r, _ := mustParseMirror(t, "profile: "+name)
+		for target := range strings.FieldsSeq(targets) {
+			if ttl := r.Mirror().Rule(target).TTL; ttl != nil {
+				t.Errorf("%s: %s is fresh for %s", name, target, ttl)
+			}
+		}
+	}
+}

@@ -82,6 +82,37 @@ func TestCopiesOutlastTheServersAndTheRulesOfOtherPaths(t *testing.T) {
 	expect("a server that had left is the only one", 1, 3)
 }
 
+func TestDownloadsFromBeforeTheUpgradeServeAnOutageAndAreRevalidated(t *testing.T) {
+	t.Parallel()
+	var version atomic.Int32 // 0: the origin fails
+	origin := testkit.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if version.Load() == 0 {
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+		w.Header().Set("Cache-Control", r.URL.Query().Get("says"))
+		fmt.Fprint(w, version.Load())
+	}))
+	with := func(rules string) string {
+		return openPort + fmt.Sprintf(`registries: [{name: api, type: http, profile: downloads, address: %q, listen: "127.0.0.1:0", retries: 0, rules: [%s]}]`, origin.URL, rules)
+	}
+	requests := []string{"GET /releases/v1/a", "GET /releases/v1/a?says=private", "GET /releases/v1/a?says=no-store", "GET /other"}
+	version.Store(1)
+	n := openFleetNode(t, "alone", with(`{path: "/releases/v*", ttl: 8760h}`)) // the profile of 0.7 had this rule
+	for _, request := range requests {
+		n.mustAnswer(t, "200 1", request)
+	}
+	n.Close()
+	version.Store(0)
+	n = n.opened(t, with(""))
+	for _, request := range requests {
+		n.mustAnswer(t, "200 1", request)
+	}
+	version.Store(2)
+	for _, request := range requests {
+		n.willAnswer(t, "200 2", request)
+	}
+}
+
 func TestOtherNodesServeTheCopiesOfAServerThatHasLeft(t *testing.T) {
 	t.Parallel()
 	var calls sync.Map

@@ -7,7 +7,6 @@ stale_if_error: 8760h
 # Uploads stream through, so the origin sets their limit.
 max_upload: 1TiB
 rules:
-  # A path with a version never changes. One such as /releases/latest does.
-  - {path: "/releases/v*", ttl: 8760h}
+  # No protocol says which names never change, so each file is as fresh as the origin says.
   # These outlast an outage, even if the origin calls them private.
   - {path: "*", content: file}
