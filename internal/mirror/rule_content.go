@@ -2,9 +2,7 @@ package mirror
 
 import (
 	"reflect"
-	"slices"
 	"strings"
-	"unicode"
 
 	"github.com/edgecache/edgecache/registry"
 )
@@ -66,8 +64,7 @@ func (o *Options) ContentOfName(name string) ContentKind {
 	}
 	path := pathOfName(name)
 	for _, r := range o.Contents {
-		// A glob without a word, such as *, says nothing about the logins that the server may also have.
-		if matchesPath(r.Path, path) && (strings.ContainsFunc(r.Path, unicode.IsLetter) || !mayLogIn(path)) {
+		if matchesPath(r.Path, path) {
 			return r.Kind
 		}
 	}
@@ -82,22 +79,6 @@ func (o *Options) MayBeList(name string) bool {
 // ReplacesLinks reports whether the links in the body for a target must lead to the mirror.
 func (o *Options) ReplacesLinks(target string) bool {
 	return o.Rule(target).ReplaceLinks || o.ContentOf(target) == ContentIndex
-}
-
-// ofLogins are the segments of paths at which servers hand out sessions and tokens. npm has its own below "-".
-var ofLogins = strings.Fields("- auth authenticate authorize credentials csrf jwt login logout oauth oauth2 oidc saml session sessions " +
-	"sign_in signin sso token tokens access_token whoami")
-
-func mayLogIn(path string) bool {
-	for rest := path; rest != ""; { // an iterator would move the path to the heap
-		var segment string
-		segment, rest, _ = strings.Cut(rest, "/")
-		word, _, _ := strings.Cut(segment, ".")
-		if slices.ContainsFunc(ofLogins, func(known string) bool { return strings.EqualFold(word, known) }) {
-			return !IsPackage(path)
-		}
-	}
-	return false
 }
 
 var ofPackages = strings.Fields("*.tgz *.gz *.bz2 *.xz *.zst *.tar *.zip *.7z *.whl *.whl.metadata *.egg *.conda *.crate *crates/*/download *.gem " +

@@ -137,11 +137,13 @@ func TestTheRuleThatTTLAddsIsNeverReportedAsUnmatched(t *testing.T) {
 
 func TestProfilesSayWhatPathsHoldAtAnyDepth(t *testing.T) {
 	for keys, rows := range map[string]string{
-		"npm, ttl: 1m": "/a=index /x/npm/@a%2fauth=index /token/-/token-1.tgz=file /-/whoami=none /-/npm/v1/tokens=none /v2/token=none",
-		"pip":          "/x/pypi/simple/oauth2/=index /a/=index /x/a.whl=file /account/login/=none /_/oidc/mint-token=none",
+		"npm, ttl: 1m": "/a=index /x/npm/@a%2fauth=index /token/-/token-1.tgz=file /-/whoami=none /-/npm/v1/tokens=none /x/-/v1/done=none",
+		"npm":          "/oauth=index /token=index /-=index /groups/1/-/packages/npm/csrf=index /groups/1/-/packages/npm/-/whoami=none",
+		"downloads":    "/team/app/-/raw/main/install.sh=file /p2/google/auth.json=file /token/1/a=file /session/token=none /v2/users/authenticate=none",
+		"pip":          "/x/pypi/simple/oauth2/=index /jwt/=index /account/=index /x/a.whl=file /account/login/=none /_/oidc/mint-token=none",
 		"go":           "/x/oauth2/@v/list=file /login=none",
-		"cargo":        "/x/config.json=index /au/th/author=file /api/v1/me/tokens=none",
-		"maven":        "/org/auth/a/1/a-1.jar=file /org/auth/a/maven-metadata.xml=file /org/a/1-SNAPSHOT/a.jar=file",
+		"cargo":        "/x/config.json=index /oa/ut/oauth2=file /3/j/jwt=file /api/private/session/begin=none /api/v1/me/tokens=none",
+		"maven":        "/org/auth/a/1/a-1.jar.asc=file /org/auth/a/maven-metadata.xml=file /org/a/1-SNAPSHOT/a.jar=file",
 		"models":       "/a/b/resolve/main/c=file /api/models/a/b/xet-read-token/main=none",
 		"git":          "/a/info/refs=file /a/git-receive-pack=history /a/info/lfs/objects/batch=none",
 		"images":       "/v2/a/manifests/1=file /v2/token=none",

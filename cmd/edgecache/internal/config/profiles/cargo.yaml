@@ -17,4 +17,7 @@ rules:
   - {path: "*/config.json", content: index}
   - {path: "*/download", content: file}
   - {path: "*.crate", content: file}
+  # The default registry has its sessions and tokens here.
+  - {path: "*/api/private/*", content: none}
+  - {path: "*/api/v1/me/*", content: none}
   - {path: "*/*/*", content: file}

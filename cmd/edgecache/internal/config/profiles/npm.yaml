@@ -16,4 +16,9 @@ rules:
   - {path: "*", replace_links: true}
   # These outlast an outage, even if the origin calls them private.
   - {path: "*.tgz", content: file}
+  # GitLab has the registry of a group below a /-/ of its own.
+  - {path: "*/-/packages/npm/-/*", content: none}
+  - {path: "*/-/packages/npm/*", content: index}
+  # npm has its logins, tokens and other routes here. Any other path names a package, even /token.
+  - {path: "*/-/*", content: none}
   - {path: "*", content: index}

@@ -22,5 +22,7 @@ rules:
   - {path: "*.zip", content: file}
   # An index may lie at any path, and pip ends that of a project with a slash.
   - {path: "*simple/*", content: index}
+  # Warehouse has its forms for logging in here.
+  - {path: "*/account/*/", content: none}
   - {path: "*/", content: index}
   - {path: "*.html", content: index}
