@@ -55,7 +55,7 @@ func (c *conn) write() error {
 	resp := reply.Response()
 	defer resp.Body.Close()
 	defer context.AfterFunc(allowed, cancel)()
-	status, mode := resp.StatusCode, c.modeAfter(resp.StatusCode)
+	status, mode := resp.StatusCode, c.modeAfter(resp)
 	changed := mode != registry.ModeNone
 	if changed && c.unread() { // the origin answers while it still takes the body, so it may apply that later
 		defer c.invalidate(mode, resp.Header)
@@ -70,8 +70,8 @@ func (c *conn) write() error {
 
 // modeAfter returns how a write with this result invalidates. With verify, the copy may still be right, and
 // is kept for an outage.
-func (c *conn) modeAfter(status int) registry.Mode {
-	switch {
+func (c *conn) modeAfter(resp *http.Response) registry.Mode {
+	switch status := resp.StatusCode; {
 	case status == http.StatusBadGateway, status == http.StatusGatewayTimeout: // a gateway in front of the origin does not know either
 		return registry.ModeVerify
 	case status >= http.StatusBadRequest:
@@ -80,10 +80,29 @@ func (c *conn) modeAfter(status int) registry.Mode {
 		return registry.ModeHard
 	case c.setup.Website: // any visitor may send any method to a page, and PHP answers them all as it does a GET
 		return registry.ModeVerify
-	case c.setup.ContentOf(c.request.target) == mirror.ContentHistory:
+	case c.onlyAdds(resp.Header):
 		return registry.ModeVerify
 	}
 	return registry.ModeHard
+}
+
+// onlyAdds reports whether a write is a push or a publish, after which the former lists still lead to the stored files.
+func (c *conn) onlyAdds(response http.Header) bool {
+	if c.request.method == http.MethodDelete {
+		return false
+	}
+	switch c.setup.ContentOf(c.request.target) {
+	case mirror.ContentHistory:
+		return true
+	case mirror.ContentIndex:
+		return c.changedByNPM(c.request.target) == nil && !slices.ContainsFunc(c.changed(response), c.mayCoverFile)
+	}
+	return false
+}
+
+// mayCoverFile is false only for the selector of one URL that holds an index.
+func (c *conn) mayCoverFile(s registry.Selector) bool {
+	return !strings.HasSuffix(s.Prefix, "#") || c.setup.ContentOfName(s.Prefix) != mirror.ContentIndex
 }
 
 // changed returns what a write changes. response is nil if the origin has not answered.

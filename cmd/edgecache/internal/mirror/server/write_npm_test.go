@@ -26,3 +26,31 @@ func TestEachWriteOfNPMInvalidatesWhatItChanges(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAPublishLeavesTheListForAnOutage(t *testing.T) {
+	const list, file = "/x/@s%2fa", "/x/@s/a/-/a-1.tgz"
+	for _, row := range []struct {
+		write, header, read string
+		want                int
+	}{
+		{"PUT " + list, "", list, 200},
+		{"PUT " + list, "Location: " + list, list, 200},
+		{"PUT " + list, "Location: " + file, file, 503},
+		{"PUT " + file, "", file, 503},
+		{"DELETE " + list, "", list, 503},
+		{"PUT " + list + "/-rev/1", "", list, 503},
+		{"DELETE /x/-/package/@s%2fa/dist-tags/rc", "", list, 503},
+	} {
+		n, say := startSaying(t, forPackages)
+		for _, version := range []string{"1", "2"} {
+			say(utterance{200, forAnHour, version})
+			n.expectBody(version, "GET "+row.read)
+			say(utterance{201, row.header, "{}"})
+			n.submit(row.write, "{}")
+		}
+		say(unavailable)
+		if r := n.ask("GET " + row.read); r.StatusCode != row.want {
+			t.Errorf("after %s with %q: %s, want %d", row.write, row.header, r, row.want)
+		}
+	}
+}
