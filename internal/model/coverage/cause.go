@@ -2,6 +2,7 @@ package coverage
 
 import (
 	"cmp"
+	"net/http"
 	"strings"
 
 	"github.com/edgecache/edgecache/internal/mirror"
@@ -43,6 +44,8 @@ const (
 	noTTL    Cause = "no_ttl"
 	noCache  Cause = "no_cache"
 	notFresh Cause = "not_fresh"
+	// askedList is noTTL or noCache for a list. No remedy fits, since an old list does not match the newer ones beside it.
+	askedList Cause = "list"
 )
 
 // These are the causes of requests that are no reads.
@@ -76,6 +79,8 @@ var texts = map[Cause]string{
 	noTTL:    "the response has no TTL, so each read asks the origin",
 	noCache:  "the client asks for a newer response, as with no-cache",
 	notFresh: "the entry was past its TTL, invalidated or evicted",
+
+	askedList: "the response may be a list, so the origin is asked whether it has changed",
 
 	post:    "a POST, which no rule caches",
 	write:   "a write",
@@ -133,15 +138,23 @@ func (o *Outage) causeOf(k *Key) Cause {
 	case k.Cause != "":
 		return k.Cause
 	case k.Status != 0 && k.TTL == 0:
-		return noTTL
+		return o.unlessList(k, noTTL)
 	case k.wasNew && k.misses == 1:
 		return o.whatIsNew(k)
 	case k.MaxAge >= 0 && k.MaxAge < k.TTL:
-		return noCache
+		return o.unlessList(k, noCache)
 	case k.MaxAge >= 0 && !k.newest.URL:
 		return MaxAge
 	}
 	return notFresh
+}
+
+// unlessList returns askedList in place of a cause if the key may be a list. A mirror without a profile has lists too.
+func (o *Outage) unlessList(k *Key, cause Cause) Cause {
+	if k.Status == http.StatusOK && (isKnownList(k.Name) || o.hasContent() && o.Mirror.MayBeList(k.Name)) {
+		return askedList
+	}
+	return cause
 }
 
 // lacksLastCopy reports whether the reads fail for want of a stranger's copy that is not going to come.

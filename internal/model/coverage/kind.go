@@ -24,17 +24,23 @@ const (
 // ofLists are the lists that have no links to replace, so that their rules call them files.
 var ofLists = strings.Fields("*/dists/* */@v/list */@latest */maven-metadata.xml* */manifests/* */tags/list */info/refs */git-upload-pack */api/models/* */api/datasets/*")
 
+func isKnownList(name string) bool {
+	url, _, _ := strings.Cut(name, "#")
+	path, _, _ := strings.Cut(url, "?")
+	return registry.MatchAny(ofLists, "/"+path)
+}
+
+func (o *Outage) hasContent() bool { return o.Mirror != nil && len(o.Mirror.Contents) > 0 }
+
 // kindOf returns "" for a read that is for no content.
 func (o *Outage) kindOf(r *traffic.Request) kind {
-	if o.Mirror == nil || len(o.Mirror.Contents) == 0 || r.Source != o.source || r.Detail().Probe {
+	if !o.hasContent() || r.Source != o.source || r.Detail().Probe {
 		return ""
 	}
-	url, _, _ := strings.Cut(r.Name, "#")
-	path, _, _ := strings.Cut(url, "?")
 	switch content := o.Mirror.ContentOfName(r.Name); {
 	case r.Detail().Clone != 0:
 		return files
-	case registry.MatchAny(ofLists, "/"+path), mayLinkPast(r):
+	case isKnownList(r.Name), mayLinkPast(r):
 		return lists
 	case mirror.IsPackage(r.Name):
 		return packages

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/model/traffic"
 )
 
@@ -24,6 +25,7 @@ var remedies = map[traffic.Settings]string{
 	traffic.Forward:              "if the answer does not depend on that header, name it in `forward`",
 	traffic.OverrideNoStore:      "set `ttl` in a rule for the path, which overrides no-store",
 	traffic.MirrorTTL:            "set `ttl` in a rule for the path, or for the whole mirror",
+	traffic.RuleTTL:              "if the file never changes under its name, set `ttl` in a rule for its path",
 	traffic.IgnoreNoCache:        "set `ignore_no_cache` in a rule for the path",
 	traffic.StaleWhileRevalidate: "set the mirror's `stale_while_revalidate`",
 	traffic.RuleStaleIfError:     "set or raise `stale_if_error` in a rule for the path",
@@ -74,12 +76,16 @@ func (o *Outage) settingsFor(k *Key, cause Cause) traffic.Settings {
 	case changingHeader:
 		return ifRecurs(t.contentOfURL, traffic.Forward)
 	case noTTL:
+		ttl := traffic.MirrorTTL
+		if o.hasContent() || mirror.IsPackage(k.Name) { // the mirror's TTL would also be that of its lists
+			ttl = traffic.RuleTTL
+		}
 		switch {
 		case k.Status != http.StatusOK: // ttl is only for that
 		case k.MaxAge >= 0:
-			return ifRecurs(t.same, traffic.MirrorTTL|traffic.IgnoreNoCache)
+			return ifRecurs(t.same, ttl|traffic.IgnoreNoCache)
 		default:
-			return ifRecurs(t.same, traffic.MirrorTTL)
+			return ifRecurs(t.same, ttl)
 		}
 	case noCache:
 		if k.shortestPause < k.TTL {

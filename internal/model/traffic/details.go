@@ -60,6 +60,7 @@ const (
 	Forward
 	OverrideNoStore
 	MirrorTTL
+	RuleTTL
 	IgnoreNoCache
 	StaleWhileRevalidate
 	RuleStaleIfError

@@ -151,6 +151,11 @@ func advices() map[string]advice {
 		"no TTL":               {want: traffic.MirrorTTL, forHits: true, origin: responds("one"), read: plain, follows: []string{rule("ttl: 1h"), "ttl: 1h"}},
 		"no-cache":             {want: traffic.IgnoreNoCache, forHits: true, origin: public, read: reads("GET /{url}", cc, "no-cache"), follows: []string{rule("ignore_no_cache: true")}},
 		"no-cache, and no TTL": {want: traffic.MirrorTTL | traffic.IgnoreNoCache, forHits: true, origin: responds("one"), read: reads("GET /{url}", cc, "max-age=0"), follows: []string{rule("ttl: 1h, ignore_no_cache: true")}},
+		"a package without a TTL": {want: traffic.RuleTTL, forHits: true, origin: responds("one"), read: reads("GET /{url}.tgz"), keys: "profile: downloads",
+			follows: []string{"profile: downloads, " + rule("ttl: 1h")}},
+		"a list without a TTL":     {forHits: true, origin: responds("one"), read: reads("GET /{url}.json"), keys: "profile: downloads"},
+		"a list with no-cache":     {forHits: true, origin: public, read: reads("GET /dists/{url}/InRelease", cc, "max-age=0"), keys: "profile: apt"},
+		"a list without a profile": {forHits: true, origin: responds("one"), read: reads("GET /dists/{url}/InRelease", cc, "max-age=0")},
 		"a short TTL": {want: traffic.StaleWhileRevalidate, forHits: true, origin: responds("one"), read: plain, pause: 2 * time.Millisecond,
 			keys: "ttl: 1ms", follows: []string{"ttl: 1ms, stale_while_revalidate: 1h"}},
 
