@@ -13,6 +13,9 @@ const mostHosts = 4
 // ShortenAddress is the remedy for a [traffic.Detour] with Outside.
 const ShortenAddress = "the node's login goes only to paths below `address` (`--origin`), so shorten that until it includes the files, and move the rest to the clients' URL"
 
+// DeclareIndex is the remedy for a [traffic.Detour] with LacksRule.
+const DeclareIndex = "if clients check no signature or digest of the list, set `content: index` in a rule for its path"
+
 // lastingDetours returns the indices of the reads whose list may still send clients past the mirror. They count even if they
 // lie before the span: a client may keep a list for long, and the node sees none of the downloads that follow from it.
 func lastingDetours(reads []traffic.Read) map[int]bool {
@@ -49,16 +52,19 @@ func (o *Outage) failUnscanned() {
 // describeDetours returns the text and the remedy of the group [PastMirror].
 func (o *Outage) describeDetours(group []*demand) (text, remedy string) {
 	var all, unlisted, remedies []string
-	outside := false
+	outside, lacksRule := false, false
 	for _, d := range group {
 		detour := d.blamed()[0].newest.Detour
 		if detour == nil { // the marker of another node may have any reason
 			continue
 		}
-		outside = outside || detour.Outside
+		outside, lacksRule = outside || detour.Outside, lacksRule || detour.LacksRule
 		if all = append(all, detour.To); detour.Unlisted {
 			unlisted = append(unlisted, detour.To)
 		}
+	}
+	if lacksRule {
+		remedies = append(remedies, DeclareIndex)
 	}
 	if outside {
 		remedies = append(remedies, ShortenAddress)

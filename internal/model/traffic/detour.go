@@ -7,10 +7,11 @@ import (
 
 // A Detour says that a response sends its client past the mirror for a file. Nobody changes it.
 type Detour struct {
-	To       string // the scheme and the host
-	Redirect bool   // otherwise it is a link in a list
-	Unlisted bool   // the mirror would serve the file if the key `hosts` had To
-	Outside  bool   // To is the origin, whose login a second host would not get, so the key `address` must include the file
+	To        string // the scheme and the host
+	Redirect  bool   // otherwise it is a link in a list
+	Unlisted  bool   // the mirror would serve the file if the key `hosts` had To
+	Outside   bool   // To is the origin, whose login a second host would not get, so the key `address` must include the file
+	LacksRule bool   // the list's links stay as they are, because no rule calls it an index
 }
 
 // A Scan is a search for a detour that goes on after its request was counted. It is safe for concurrent use.

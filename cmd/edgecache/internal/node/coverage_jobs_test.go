@@ -53,6 +53,30 @@ func TestAListThatLeadsPastTheMirrorFailsTheForecastLongAfterItsRead(t *testing.
 	expect("answer 0 % of the reads of lists.*" + namesTheHost)
 }
 
+func TestTheForecastNamesTheRuleForJSONThatLeadsPastTheMirror(t *testing.T) {
+	t.Parallel()
+	const (
+		downloads, own, foreign = "profile: downloads", `{"dist":{"url":"ORIGIN/a.zip"}}`, `{"dist":{"url":"https://files.example/a.zip"}}`
+		namesTheRule, silent    = "past the mirror, to http://127.*set `content: index` in a rule for its path}", `Groups:\[(\{Cause:[^p][^}]*\} ?)*\]`
+	)
+	for _, row := range []struct{ keys, list, want string }{
+		{downloads, own, namesTheRule},
+		{downloads, `[{"linux":["ORIGIN/a.zip"]}]`, namesTheRule},
+		{downloads, foreign, "`content: index`.*add https://files.example to `hosts`"},
+		{downloads, `{"home":"ORIGIN/a","source":"https://files.example/a.zip"}`, silent},
+		{downloads + `, rules: [{path: "*.json", content: index}]`, own, silent},
+		{"strict: false", own, namesTheRule},
+		{"strict: false", foreign, silent},
+		{"profile: api", own, silent},
+	} {
+		address, expect := forecasting(t, row.keys, func(w http.ResponseWriter, r *http.Request) {
+			responds(strings.ReplaceAll(row.list, "ORIGIN", "http://"+r.Host))(w, r)
+		})
+		exchange(address, "GET /a.json")
+		expect(row.want)
+	}
+}
+
 func TestTheForecastNamesTheHostOfARedirectWhetherOrNotThatIsStored(t *testing.T) {
 	t.Parallel()
 	for _, directive := range []string{"no-cache", "private", "max-age=3600"} {

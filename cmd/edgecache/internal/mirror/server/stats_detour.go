@@ -25,10 +25,20 @@ const (
 
 // detours are those of one record. The first request that needs them finds them, and no other waits for that.
 type detours struct {
+	of      linkSource
 	claimed atomic.Bool
 	found   atomic.Pointer[[]traffic.Detour]
 	scan    traffic.Scan // for the requests that come before found is set
 }
+
+// A linkSource says how much the node knows of a response's links.
+type linkSource uint8
+
+const (
+	declaredLinks linkSource = iota // a redirect, an index or a batch of LFS
+	fileJSON                        // it is content, so it may be an index that no rule calls one
+	otherJSON                       // an API names files that its clients never fetch, so only links to the mirror's own hosts count
+)
 
 func (d *detours) set(found []traffic.Detour, own ownHosts) {
 	d.found.Store(&found)
@@ -40,10 +50,22 @@ func (s *setup) detoursFor(name string, h *head) *detours {
 	content := s.ContentOfName(name)
 	moved := mirror.IsRedirect(h.Status) && (content != mirror.ContentNone || mirror.IsPackage(name) && !s.Website)
 	listing := content == mirror.ContentIndex || strings.Contains(name, "/info/lfs/objects/batch#")
-	if moved || listing && h.Status == http.StatusOK {
+	switch {
+	case moved || listing && h.Status == http.StatusOK:
 		return new(detours)
+	case h.Status != http.StatusOK || s.Website || s.Strict || !isJSON(name, h):
+	case content != mirror.ContentNone:
+		return &detours{of: fileJSON}
+	case !s.RuleOfName(name).ReplaceLinks:
+		return &detours{of: otherJSON}
 	}
 	return nil
+}
+
+// isJSON also goes by the name, because buckets give most files no type of their own.
+func isJSON(name string, h *head) bool {
+	path := name[:max(strings.IndexAny(name, "?#"), 0)]
+	return strings.Contains(h.Get("Content-Type"), "json") || strings.HasSuffix(path, ".json")
 }
 
 // noteStoredDetour notes where a record sends the client. It allocates only at the first call for a head.
@@ -56,7 +78,7 @@ func (c *conn) noteStoredDetour(h *head, rec *registry.Record) {
 	}
 	if found := h.detours.found.Load(); found != nil {
 		c.noteDetour(*found)
-	} else {
+	} else if h.detours.of != otherJSON { // hardly any has a detour, so it does not fail meanwhile
 		c.counted.Scan = &h.detours.scan
 	}
 }
@@ -119,7 +141,8 @@ func (c *conn) findDetours(h *head, rec *registry.Record) bool {
 	case h.Status != http.StatusOK:
 		location, _ := rec.Metadata.Get("Location")
 		h.detours.set(c.detoursOfRedirect(location), c.ownHosts())
-	case mirror.AsksToUpload(c.request.target, c.content):
+	case mirror.AsksToUpload(c.request.target, c.content),
+		h.detours.of != declaredLinks && !c.setup.isIndex(c.request.target, c.setup.Head(rec).Header()): // clients check its bytes
 		h.detours.set(nil, c.ownHosts())
 	default:
 		return c.scanIndex(h, rec)
@@ -132,6 +155,7 @@ type detourFinder struct {
 	setup       *setup
 	redirect    bool
 	wouldFollow bool // to a host that is listed
+	lacksRule   bool // no rule replaces the links
 	found       []traffic.Detour
 }
 
@@ -149,8 +173,17 @@ func (f *detourFinder) add(link string) {
 	to := u.Scheme + "://" + u.Host
 	if !slices.ContainsFunc(f.found, func(d traffic.Detour) bool { return d.To == to }) {
 		unserved, outside := f.wouldFollow && !f.setup.hosts.Have(u), f.setup.IsBeyondLogin(u)
-		f.found = append(f.found, traffic.Detour{To: to, Redirect: f.redirect, Unlisted: unserved && !outside, Outside: unserved && outside})
+		if f.lacksRule {
+			unserved = !f.isServed(link)
+		}
+		f.found = append(f.found, traffic.Detour{To: to, Redirect: f.redirect, Unlisted: unserved && !outside, Outside: unserved && outside, LacksRule: f.lacksRule})
 	}
+}
+
+// isServed reports whether a link leads to the origin or to a second host.
+func (f *detourFinder) isServed(link string) bool {
+	_, _, served := mirror.CutLink(link, f.setup.links)
+	return served
 }
 
 // loggedHosts are the hosts of detours that the log has named. The origin chooses them, so mostNoted bounds them.
@@ -173,6 +206,9 @@ func (s *Server) logDetour(d *traffic.Detour) {
 		return
 	}
 	text := "a link or a redirect sends clients past the mirror, so their downloads are not cached"
+	if d.LacksRule {
+		text += "; " + coverage.DeclareIndex
+	}
 	if d.Outside {
 		text += "; " + coverage.ShortenAddress
 	}

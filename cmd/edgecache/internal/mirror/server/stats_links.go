@@ -15,10 +15,14 @@ type linkKey struct {
 	anything bool // the format also has other links there, so only the name shows a package
 }
 
+// anyString finds the links of JSON in a format that the node does not know.
+var anyString = linkKey{`"`, true}
+
 // An indexFormat is what the windows of an index have shown of its format so far.
 type indexFormat struct {
 	first    byte // that is no space
 	npm, lfs bool
+	anyKey   bool // anyString counts too
 }
 
 // keysFor takes the next window.
@@ -29,7 +33,7 @@ func (f *indexFormat) keysFor(window []byte) []linkKey {
 	switch {
 	case f.first == '<':
 		return []linkKey{{"href=", true}}
-	case f.first != '{': // Helm uses only the first URL of a chart
+	case f.first != '{' && f.first != '[': // Helm uses only the first URL of a chart
 		return []linkKey{{" urls:", false}}
 	case f.npm || bytes.Contains(window, []byte(`"tarball"`)):
 		f.npm = true
@@ -47,16 +51,19 @@ const (
 )
 
 // scanLinks is [fileLinks] for a whole index, in a sliding window. So it may yield a link twice, and yield must not keep one.
-func scanLinks(ctx context.Context, index io.Reader, yield func(link string, anything bool) bool) error {
-	var format indexFormat
+func scanLinks(ctx context.Context, index io.Reader, format indexFormat, yield func(link string, key linkKey) bool) error {
 	var window bytes.Buffer
 	for ctx.Err() == nil {
 		_, err := io.CopyN(&window, index, scanWindow)
 		if err == io.EOF {
 			window.WriteByte('\n') // it ends a link in the last line
 		}
-		for link, anything := range fileLinks(window.Bytes(), format.keysFor(window.Bytes())) {
-			if !yield(link, anything) {
+		keys := format.keysFor(window.Bytes())
+		if format.anyKey {
+			keys = append(keys, anyString)
+		}
+		for link, key := range fileLinks(window.Bytes(), keys) {
+			if !yield(link, key) {
 				return nil
 			}
 		}
@@ -71,10 +78,10 @@ func scanLinks(ctx context.Context, index io.Reader, yield func(link string, any
 	return ctx.Err()
 }
 
-// fileLinks yields the links with a host that may lead to the files of an index, and [linkKey.anything].
+// fileLinks yields the links with a host that may lead to the files of an index, each with its key.
 // The index may be cut short, so no parser could read it.
-func fileLinks(index []byte, keys []linkKey) iter.Seq2[string, bool] {
-	return func(yield func(string, bool) bool) {
+func fileLinks(index []byte, keys []linkKey) iter.Seq2[string, linkKey] {
+	return func(yield func(string, linkKey) bool) {
 		for _, key := range keys {
 			for rest := asString(index); ; {
 				_, rest, _ = strings.Cut(rest, key.text)
@@ -84,7 +91,7 @@ func fileLinks(index []byte, keys []linkKey) iter.Seq2[string, bool] {
 					break
 				}
 				link := strings.ReplaceAll(strings.TrimSuffix(rest[:end], "]"), `\/`, "/")
-				if rest = rest[end:]; hasHost(link) && !yield(link, key.anything) {
+				if rest = rest[end:]; hasHost(link) && !yield(link, key) {
 					return
 				}
 			}

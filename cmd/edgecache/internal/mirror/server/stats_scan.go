@@ -34,6 +34,7 @@ type scans struct {
 // An indexScan needs no buffer of the connection that has made it.
 type indexScan struct {
 	detourFinder
+	of       linkSource
 	stored   io.Reader
 	packed   bool
 	unpacked io.LimitedReader // of stored, once the scan runs
@@ -42,6 +43,7 @@ type indexScan struct {
 
 func (c *conn) newIndexScan(h *head, stored io.Reader, limit int64) *indexScan {
 	s := &indexScan{detourFinder: c.detourFinder(false), stored: stored, packed: h.Gzip, unpacked: io.LimitedReader{R: stored, N: limit}}
+	s.of, s.lacksRule = h.detours.of, h.detours.of != declaredLinks && !h.index
 	if s.relinked = &s.unpacked; h.index {
 		base := c.relinking.base
 		c.relinking.base, c.request.target = ".", strings.Clone(c.request.target)
@@ -60,13 +62,21 @@ func (s *indexScan) run(ctx context.Context) (whole bool) {
 		}
 		s.unpacked.R = unpacked
 	}
-	err := scanLinks(ctx, s.relinked, func(link string, anything bool) bool {
-		if !anything || mirror.IsPackage(link) {
+	err := scanLinks(ctx, s.relinked, indexFormat{anyKey: s.lacksRule}, func(link string, key linkKey) bool {
+		if s.counts(link, key) {
 			s.add(link)
 		}
 		return len(s.found) < mostDetours
 	})
 	return err == nil && s.unpacked.N > 0
+}
+
+// counts reports whether clients follow a link for a file.
+func (s *indexScan) counts(link string, key linkKey) bool {
+	if key == anyString || s.of == otherJSON {
+		return s.isServed(link) && mirror.IsPackage(link)
+	}
+	return !key.anything || mirror.IsPackage(link)
 }
 
 // scanIndex sets the detours of a head, now or later. It returns false if another request must try again.
