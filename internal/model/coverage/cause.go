@@ -35,6 +35,7 @@ const PastMirror Cause = "past_mirror"
 // These follow from the reads.
 const (
 	unscanned          Cause = "unscanned"
+	changedList        Cause = "changed_list"
 	noLastCopy         Cause = "no_last_copy"
 	noRoom             Cause = "no_room"
 	changingQuery      Cause = "changing_query"
@@ -70,6 +71,7 @@ var texts = map[Cause]string{
 	Unchecked: "memory has no entry, and the disk or the peers were too slow to tell",
 
 	unscanned:          "the node has not scanned the whole list, so its links may lead past the mirror",
+	changedList:        "a list has changed and no download has followed it, so its new files may be missing until a build has run",
 	noLastCopy:         "no copy is kept for an outage",
 	noRoom:             "no entry was left, and the node is short of room",
 	changingQuery:      "the query is new, and only other queries were cached",

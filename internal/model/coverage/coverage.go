@@ -35,7 +35,9 @@ type Outage struct {
 	source   string
 	now      time.Time
 	span     span
+	reads    []traffic.Read // of the last hour, in the order of time
 	demands  []*demand
+	clones   clones
 	history  history
 	others   []traffic.Read
 	requests uint64 // of the last hour
@@ -88,30 +90,30 @@ type Copy struct {
 // LookBack returns the outage of a source. own are its sample and those of the merges that it is a
 // part of. others are those of the mirrors whose handlers may fetch from it.
 func LookBack(source string, now time.Time, own, others []traffic.Sample) *Outage {
-	o := &Outage{source: source, now: now, history: history{}}
+	o := &Outage{source: source, now: now, history: history{}, clones: newClones()}
 	all := o.gather(own, others)
 	slices.SortStableFunc(all.Reads, func(a, b traffic.Read) int { return a.At.Compare(b.At) })
-	o.span = spanOf(all)
+	o.reads, o.span = all.Reads, spanOf(all)
 	from := o.span.first
 	if o.Moment = o.span.moment; o.span.reads < MinReads {
 		o.Moment, from = now, 0
 	}
 	u := uniter{Outage: o, keys: map[identity]*Key{}, demands: map[string]*demand{}}
-	clones, lasting, view := newClones(), lastingDetours(all.Reads), lastView(all.Reads)
+	lasting, view := lastingDetours(all.Reads), lastView(all.Reads)
 	var place uint64
 	for i, r := range all.Reads {
 		place += r.Weight
 		parts := partsOf(&r.Request)
 		for _, part := range parts {
 			o.history.note(&part, place, i < o.span.first)
-			clones.note(&part, place, i < o.span.first)
+			o.clones.note(&part, r.Client, place, i < o.span.first)
 		}
 		if i >= from || lasting[i] || i == view {
 			u.add(&r, parts, place)
 		}
 	}
 	for _, k := range u.keys {
-		k.Follows = clones.following[k.Name]
+		k.Follows = o.clones.following[k.Name]
 	}
 	o.requests += place
 	return o

@@ -14,6 +14,7 @@ import (
 // Summarize adds up the reads, whose keys have been judged.
 func (o *Outage) Summarize() registry.Coverage {
 	o.failUnscanned()
+	o.failChanged()
 	var answered, absent, failing []*demand
 	for _, d := range o.demands {
 		switch {

@@ -40,6 +40,21 @@ func TestTheForecastLeadsWithTheWorstKindOfRead(t *testing.T) {
 	expect(`answer 0 % of the reads of packages\. .* [45]\d % of all reads.* Answered:0 `)
 }
 
+func TestTheForecastSeesAChangeOfALongListWithoutValidators(t *testing.T) {
+	t.Parallel()
+	var version atomic.Int64
+	address, expect := forecasting(t, "profile: go", func(w http.ResponseWriter, r *http.Request) {
+		responds(fmt.Sprint(version.Load(), strings.Repeat(" ", 70<<10)))(w, r)
+	})
+	for range enoughReads / 2 {
+		exchange(address, "GET /a/@v/list")
+		exchange(address, "GET /a/@v/v0.zip")
+	}
+	version.Add(1)
+	exchange(address, "GET /a/@v/list")
+	expect("answer 0 % of the reads of lists.*no download has followed it")
+}
+
 const namesTheHost = "past the mirror, to https://files.example .*add https://files.example to `hosts` .`--hosts`"
 
 func TestAListThatLeadsPastTheMirrorFailsTheForecastLongAfterItsRead(t *testing.T) {

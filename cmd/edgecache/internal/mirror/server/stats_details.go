@@ -34,11 +34,14 @@ func (c *conn) describeStored(d *traffic.Details, h *head, rec *registry.Record)
 	if c.query.Private && c.lacksRegistry() {
 		d.Needs = traffic.ContainerRegistry
 	}
+	mayBeList := c.setup.MayBeList(rec.Key.Name) // the forecast must see each change of one
 	switch seed, size := c.server.headers.seed, len(rec.Document); {
-	case size > 0 && size <= mirror.MaxContent:
+	case size > 0 && (size <= mirror.MaxContent || mayBeList && h.ETag == ""):
 		d.Content = maphash.Bytes(seed, rec.Document)
 	case h.ETag != "":
 		d.Content = maphash.String(seed, h.ETag)
+	case mayBeList && h.lastModified != "":
+		d.Content = maphash.String(seed, h.lastModified)
 	}
 }
 
