@@ -26,6 +26,9 @@ func (c *conn) namingFields() mirror.Fields {
 
 // setNameFrom is setName for a caller that has [conn.namingFields].
 func (c *conn) setNameFrom(naming mirror.Fields) bool {
+	if c.query.Private {
+		c.demandNewerThanRevocation()
+	}
 	target := c.namedTarget()
 	return c.nameAs(target, naming) || !c.setup.Former && c.nameAs(mirror.Abbreviated(target), naming)
 }

@@ -136,6 +136,8 @@ type Server struct {
 
 	lingering atomic.Int32 // handlers' calls that go on after their responses
 
+	revoked revocations
+
 	ofMembers mirror.Refusal        // only on a leaf
 	forbidden mirror.ForbiddenPaths // likewise
 	rewriting sync.Mutex            // lets one rewritten body be read into memory at a time

@@ -120,6 +120,12 @@ func (c *conn) setDetails(describe func(*traffic.Details)) {
 // countStored counts an answer from a record.
 func (c *conn) countStored(h *head, a *registry.Answer) {
 	c.counted.Reason = "" // a pass may have failed before
+	if !a.Hit && !a.Stale {
+		c.noteLogin(h.Status, func() string {
+			challenge, _ := a.Record.Metadata.Get("Www-Authenticate")
+			return challenge
+		})
+	}
 	describe := func(d *traffic.Details) { c.describeStored(d, h, a.Record) }
 	c.countSampled(outcomeOf(a), describe, func() []string { return h.Unkeyed }, func() { c.noteStoredDetour(h, a.Record) })
 }
@@ -134,6 +140,7 @@ func (c *conn) countPass(why mirror.Reason, resp *outbound.Reply) {
 	if why == mirror.ReasonVary && c.setup.Former { // otherwise `vary` would not help
 		c.noteUnkeyed(unkeyed())
 	}
+	c.noteLogin(resp.StatusCode, func() string { return resp.Response().Header.Get("Www-Authenticate") })
 	c.counted.Reason = string(why)
 	c.counted.Unmet = c.counted.Unmet || resp.StatusCode == http.StatusPreconditionFailed
 	describe := func(d *traffic.Details) { c.describePassed(d, resp.Response()) }
