@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/edgecache/edgecache/registry"
@@ -64,7 +65,9 @@ func (o *Options) ContentOfName(name string) ContentKind {
 	}
 	path := pathOfName(name)
 	for _, r := range o.Contents {
-		if matchesPath(r.Path, path) {
+		// A rule that calls all paths files follows no protocol, so it says nothing about the logins that the server may also have.
+		isBlanket := r.Kind != ContentIndex && strings.Trim(r.Path, "/") == "*"
+		if matchesPath(r.Path, path) && !(isBlanket && mayLogIn(path)) {
 			return r.Kind
 		}
 	}
@@ -79,6 +82,22 @@ func (o *Options) MayBeList(name string) bool {
 // ReplacesLinks reports whether the links in the body for a target must lead to the mirror.
 func (o *Options) ReplacesLinks(target string) bool {
 	return o.Rule(target).ReplaceLinks || o.ContentOf(target) == ContentIndex
+}
+
+// ofLogins are the segments of paths at which servers hand out sessions and tokens.
+var ofLogins = strings.Fields("auth authenticate authorize credentials csrf jwt login logout oauth oauth2 oidc saml session sessions " +
+	"sign_in signin sso token tokens access_token whoami")
+
+func mayLogIn(path string) bool {
+	for rest := Normal(path); rest != ""; { // an iterator would move the path to the heap
+		var segment string
+		segment, rest, _ = strings.Cut(rest, "/")
+		word, _, _ := strings.Cut(segment, ".")
+		if slices.ContainsFunc(ofLogins, func(known string) bool { return strings.EqualFold(word, known) }) {
+			return !IsPackage(path)
+		}
+	}
+	return false
 }
 
 var ofPackages = strings.Fields("*.tgz *.gz *.bz2 *.xz *.zst *.tar *.zip *.7z *.whl *.whl.metadata *.egg *.conda *.crate *crates/*/download *.gem " +

@@ -7,8 +7,5 @@ stale_if_error: 8760h
 # Uploads stream through, so the origin sets their limit.
 max_upload: 1TiB
 rules:
-  # Drupal and Conan's servers hand out tokens here, as bare text that nothing tells from a file.
-  - {path: "*/token", content: none}
-  - {path: "*/authenticate", content: none}
   # These outlast an outage, even if the origin calls them private. None has a TTL, because no protocol says which names never change.
   - {path: "*", content: file}

@@ -79,9 +79,6 @@ func TestNoGlobMakesContentOfWhatIsMadeForOneCaller(t *testing.T) {
 	n, say := startSaying(t, forPackages)
 	for target, u := range map[string]utterance{
 		"/own/a":                 {200, private, "a"},
-		"/v2/token":              {200, private, "a"},
-		"/-/v1/done":             {200, private, "a"},
-		"/user/Login.php":        {200, private, "a"},
 		"/a.tgz?token=" + random: {200, private, "a"},
 		"/guest":                 {200, private + "Content-Type: application/json", `{"access_token": "` + random + `"}`},
 		"/form/":                 {200, private, `<html><input name="_csrf" value="a">`},

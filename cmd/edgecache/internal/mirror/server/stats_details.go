@@ -14,7 +14,6 @@ import (
 	"github.com/edgecache/edgecache/internal/mirror/bodies"
 	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/netio/headers"
-	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -132,10 +131,8 @@ func (c *conn) needsOfResponse(resp *http.Response) (traffic.Settings, bool) {
 func (c *conn) lacksContentRule(status int, h http.Header) bool {
 	cc := headers.ParseCacheControl(h["Cache-Control"])
 	forbidden := cc.Private || cc.NoStore
-	// A private page often has a token for its forms, so it gets no such advice. Nor does a path such as /v2/token.
-	path, _, _ := strings.Cut(c.request.target, "?")
-	mayBeSecret := strings.Contains(h.Get("Content-Type"), "html") || slices.ContainsFunc(strings.Split(path, "/"), outbound.IsSecretName)
-	if !forbidden || c.setup.own || mayBeSecret {
+	// A private page often has a token for its forms, so it gets no such advice.
+	if !forbidden || c.setup.own || strings.Contains(h.Get("Content-Type"), "html") {
 		return false
 	}
 	without, _ := c.try(0, false, status, h)
@@ -147,7 +144,7 @@ func (c *conn) lacksContentRule(status int, h http.Header) bool {
 func (c *conn) try(changes traffic.Settings, personal bool, status int, h http.Header) (kept bool, ttl time.Duration) {
 	o, rule, name := c.setup.Options, *c.setup.Rule(c.request.target), c.request.target[1:]+"#"
 	o.StorePrivate = o.StorePrivate || changes&(traffic.StorePrivate|traffic.PrivateCredentials) != 0
-	if changes&traffic.ContentFile != 0 { // it comes after any rule that says none
+	if changes&traffic.ContentFile != 0 { // this glob leaves out logins, and comes after any rule that says none
 		o.Contents = append(slices.Clip(o.Contents), mirror.ContentRule{Path: "*", Kind: mirror.ContentFile})
 	}
 	switch {
