@@ -25,8 +25,8 @@
 //     be shared, and for how long.
 //  5. The server answers conditions, ranges and HEAD from the whole record.
 //
-// If the origin does not answer, the cache serves the newest copy in the cluster that a
-// [Negotiation] allows, whatever its name is.
+// If the origin does not answer, the cache serves the copy in the cluster that package variant
+// selects among those that a [Negotiation] finds, whatever its name is.
 //
 // Requests for a URL of which the node knows nothing wait for the response to the first one,
 // and share it only if it is fresh. Without a copy, HEAD is fetched as GET, because clients of
