@@ -20,7 +20,7 @@ func TestAnotherBrowsersHitAllocatesNothing(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("sockets allocate differently on each system")
 	}
-	n := start(t, answers(endOfBody, aPage, forAnHour), website)
+	n := startSite(t, answers(endOfBody, aPage, forAnHour), withDisk)
 	n.expect(200, "GET /a", ofFirefox)
 	c, request, least := n.dial(), head("GET /a", "Accept: */*"), ^uint64(0) // the forecast's sample must first grow for a long name
 	for range 40 {
