@@ -79,7 +79,7 @@ var siteFaults = []fault{
 	{"the stranger repeats any link", mirrorParts + "stranger/stranger.go",
 		"v.needs != oneView && s.isLinked(v)", "OLD || FAULT"},
 	{"one visitor's 5xx is an outage", mirrorParts + "stranger/check.go",
-		"if s.down {", "if s.down || FAULT {"},
+		"if s.down || s.ban.pause > 0", "OLD || FAULT"},
 	{"a withdrawal reaches the other host", "internal/mirror/withdrawal.go",
 		`if pair != ""`, "OLD && !FAULT"},
 	{"one visitor's refusal counts for all", "cache/mirror_withdrawn.go",

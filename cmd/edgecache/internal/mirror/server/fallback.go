@@ -18,7 +18,7 @@ func (c *conn) passOrFallBack(why mirror.Reason) error {
 	if !mayBeStored(why) && !c.isVisit() || c.mode() != web.ModeDefault {
 		return c.pass(why)
 	}
-	spare, err := c.passUnlessFailing(why, func(resp *outbound.Reply) {
+	stale, err := c.passUnlessFailing(why, func(resp *outbound.Reply) {
 		switch {
 		case why != reasonRequest:
 		case resp.StatusCode == http.StatusPartialContent:
@@ -27,14 +27,14 @@ func (c *conn) passOrFallBack(why mirror.Reason) error {
 			c.fetchSoon()
 		}
 	})
-	if spare == nil {
+	if stale == nil {
 		return err
 	}
-	if mirror.IsStrangersCopy(spare.Record) {
-		return c.answerInPlace(spare)
+	if mirror.IsStrangersCopy(stale.Record) {
+		return c.answerInPlace(stale)
 	}
-	spare.Details |= registry.DetailSIE
-	return c.answer(spare, nil)
+	stale.Details |= registry.DetailSIE
+	return c.answer(stale, nil)
 }
 
 // mayBeStored reports whether the name of a read that passes for this reason may have a response all the same.
@@ -57,20 +57,20 @@ func (c *conn) passUnlessFailing(why mirror.Reason, note func(*outbound.Reply)) 
 	request := c.passed() // from here on, only the timer reads the request
 	stop := c.watchSilence(allowed, why, abort)
 	resp, err := c.sendOrTry(exchange, request)
-	spare := stop()
+	stale := stop()
 	if err == nil {
 		defer resp.Body().Close()
 	}
 	_, notSent := errors.AsType[mirror.NotSentError](err)
 	mayWork := notSent && why == reasonCredentials && c.setup.Service == nil // a leaf that has no way to the origin must not hide that from a user
-	if spare == nil && !mayWork && (err != nil || fails(resp) && !c.setup.IsVisitorsLimit(resp.StatusCode)) {
-		if spare = c.staleIfError(allowed, why, mirror.ToFallBack); spare != nil && err == nil && c.failsOnlyVisitor(spare) {
-			spare = nil
+	if stale == nil && !mayWork && (err != nil || fails(resp) && !c.setup.IsVisitorsLimit(resp.StatusCode)) {
+		if stale = c.staleIfError(allowed, why, mirror.ToFallBack); stale != nil && err == nil && c.failsOnlyVisitor(stale) {
+			stale = nil
 		}
 	}
 	switch {
-	case spare != nil:
-		return spare, nil
+	case stale != nil:
+		return stale, nil
 	case err != nil:
 		return nil, c.unanswered(err, "")
 	}

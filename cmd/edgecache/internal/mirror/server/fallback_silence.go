@@ -106,21 +106,21 @@ func (c *conn) watchSilence(ctx context.Context, why mirror.Reason, abort func()
 	}
 	timer := time.AfterFunc(headStart, func() {
 		defer close(result)
-		if spare := await(waiting, why, w); spare != nil {
+		if stale := await(waiting, why, w); stale != nil {
 			abort()
-			result <- spare
+			result <- stale
 		}
 	})
-	return func() (spare *registry.Answer) {
+	return func() (stale *registry.Answer) {
 		if cancel(); !timer.Stop() {
-			spare = <-result
+			stale = <-result
 		}
-		if counts && (spare != nil || ctx.Err() != nil) {
+		if counts && (stale != nil || ctx.Err() != nil) {
 			w.meter.Unanswered(w.now(), call)
 		} else {
 			w.meter.Forget(call)
 		}
-		return spare
+		return stale
 	}
 }
 
@@ -129,41 +129,41 @@ func (c *conn) awaitCopy(ctx context.Context, why mirror.Reason, w passWait) *re
 	if !w.sleep(ctx, mirror.LeastPatience, 0) {
 		return nil
 	}
-	spare := c.staleIfError(ctx, why, mirror.ToFallBack)
-	if spare == nil || !w.sleep(ctx, mirror.Patience(spare.Record), mirror.UsualDuration(spare.Record)) {
+	stale := c.staleIfError(ctx, why, mirror.ToFallBack)
+	if stale == nil || !w.sleep(ctx, mirror.Patience(stale.Record), mirror.UsualDuration(stale.Record)) {
 		return nil
 	}
-	return spare
+	return stale
 }
 
 // awaitSitesCopy follows a silence of [headStart]. It returns the copy once the visitor is to wait no longer, or nil.
 func (c *conn) awaitSitesCopy(ctx context.Context, why mirror.Reason, w passWait) *registry.Answer {
-	spare := c.spareInSilence(ctx, why, w)
+	stale := c.spareInSilence(ctx, why, w)
 	switch {
-	case spare != nil:
-		return spare
+	case stale != nil:
+		return stale
 	case why == reasonCredentials:
-		spare = c.awaitPublicCopy(ctx, why, w)
+		stale = c.awaitPublicCopy(ctx, why, w)
 	default:
-		spare = c.awaitCopy(ctx, why, w)
+		stale = c.awaitCopy(ctx, why, w)
 	}
-	if spare != nil {
+	if stale != nil {
 		c.server.silence.confirm()
 	}
-	return spare
+	return stale
 }
 
 // awaitPublicCopy returns the public copy once a visitor would get that too, or nil.
 // Unless the origin seems to be down, the user's own page first has the usual patience.
 func (c *conn) awaitPublicCopy(ctx context.Context, why mirror.Reason, w passWait) *registry.Answer {
-	spare := c.staleIfError(ctx, why, mirror.ToFallBackIfDown)
-	if spare == nil {
-		spare = c.awaitCopy(ctx, why, w)
+	stale := c.staleIfError(ctx, why, mirror.ToFallBackIfDown)
+	if stale == nil {
+		stale = c.awaitCopy(ctx, why, w)
 	}
-	if spare == nil || !c.originIsSilent(ctx, spare) {
+	if stale == nil || !c.originIsSilent(ctx, stale) {
 		return nil
 	}
-	return spare
+	return stale
 }
 
 // spareInSilence returns the copy at once if the origin is known to be silent, or else nil. The visitor's own request
@@ -173,11 +173,11 @@ func (c *conn) spareInSilence(ctx context.Context, why mirror.Reason, w passWait
 	if !s.silence.isConfirmed(w.meter.Length(w.now())) {
 		return nil
 	}
-	spare := c.staleIfError(ctx, why, mirror.ToFallBack)
-	if spare == nil {
+	stale := c.staleIfError(ctx, why, mirror.ToFallBack)
+	if stale == nil {
 		return nil
 	}
-	if try := c.makerOf(spare); try != nil && s.silence.setTrying(true) {
+	if try := c.makerOf(stale); try != nil && s.silence.setTrying(true) {
 		s.start(func() {
 			defer s.silence.setTrying(false)
 			if s.isSilentFor(s.serving, try) {
@@ -187,12 +187,12 @@ func (c *conn) spareInSilence(ctx context.Context, why mirror.Reason, w passWait
 			}
 		})
 	}
-	return spare
+	return stale
 }
 
-// makerOf returns the request that renews a spare copy, or nil.
-func (c *conn) makerOf(spare *registry.Answer) *standIn {
-	if in := c.stranger(); in != nil && in.name == spare.Record.Key.Name {
+// makerOf returns the request that renews a copy, or nil.
+func (c *conn) makerOf(stale *registry.Answer) *anonymousRequest {
+	if in := c.stranger(); in != nil && in.name == stale.Record.Key.Name {
 		return in
 	}
 	in := c.anonymous()
@@ -203,7 +203,7 @@ func (c *conn) makerOf(spare *registry.Answer) *standIn {
 }
 
 // isSilentFor makes a request that has a copy, and reports whether the cache has fallen back on that.
-func (s *Server) isSilentFor(ctx context.Context, in *standIn) bool {
+func (s *Server) isSilentFor(ctx context.Context, in *anonymousRequest) bool {
 	got := s.runErrand(ctx, in, mirror.Errand{Seen: 1}, true)
 	return ctx.Err() == nil && got.err == nil && got.Details&registry.DetailSIE != 0
 }

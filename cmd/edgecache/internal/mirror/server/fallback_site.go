@@ -13,8 +13,8 @@ import (
 var errFailsOnlySome = errors.New("the origin does not fail all visitors")
 
 // fetchUnlessFailing is [conn.fetch] for a request whose glance has found held. The cache falls back on the entries
-// of the request's own name. If the origin fails, and the stranger's copy is better, that is spare.
-func (c *conn) fetchUnlessFailing(held *found) (got found, spare *registry.Answer) {
+// of the request's own name. If the origin fails, and the stranger's copy is better, it returns that as stale.
+func (c *conn) fetchUnlessFailing(held *found) (got found, stale *registry.Answer) {
 	if !c.isVisit() {
 		return c.fetch(), nil
 	}
@@ -26,9 +26,9 @@ func (c *conn) fetchUnlessFailing(held *found) (got found, spare *registry.Answe
 		stop = c.watchSilence(base, mirror.ReasonPrivate, abort)
 	}
 	got = lookUp()
-	if spare = stop(); spare != nil {
+	if stale = stop(); stale != nil {
 		got.discard()
-		return got, spare
+		return got, stale
 	}
 	got = c.followFetch(got)
 	c.noteRestriction(held, &got)
@@ -72,9 +72,9 @@ func (c *conn) isOwnFailure(got *found, best *registry.Answer) bool {
 }
 
 // failsOnlyVisitor follows a 5xx for which there is a copy. It reports whether the stranger gets an answer for that URL.
-func (c *conn) failsOnlyVisitor(spare *registry.Answer) bool {
+func (c *conn) failsOnlyVisitor(stale *registry.Answer) bool {
 	s, in := c.server, c.stranger()
-	if in == nil || !c.isVisit() || !c.needsOutage(spare) {
+	if in == nil || !c.isVisit() || !c.needsOutage(stale) {
 		return false
 	}
 	return !s.stranger.FailsToo(s.digest(in.name), func() bool {
@@ -86,9 +86,9 @@ func (c *conn) failsOnlyVisitor(spare *registry.Answer) bool {
 }
 
 // needsOutage reports whether the visitor would never get a copy from an origin that works.
-func (c *conn) needsOutage(spare *registry.Answer) bool {
-	stored := c.setup.describe(&found{Answer: *spare}, variant.FitExactly)
-	stored.Fresh = spare.Record.Wishes.TTL > 0
+func (c *conn) needsOutage(stale *registry.Answer) bool {
+	stored := c.setup.describe(&found{Answer: *stale}, variant.FitExactly)
+	stored.Fresh = stale.Record.Wishes.TTL > 0
 	return variant.UseOf(c.asVisitor(), &stored) != variant.AsHit
 }
 

@@ -139,9 +139,9 @@ func (c *conn) readOnce() error {
 	got := c.glance()
 	if !got.final && !c.needsPlain(&got) {
 		c.server.batch.Yield()
-		var spare *registry.Answer
-		if got, spare = c.fetchUnlessFailing(&got); spare != nil {
-			return c.answerInPlace(spare)
+		var stale *registry.Answer
+		if got, stale = c.fetchUnlessFailing(&got); stale != nil {
+			return c.answerInPlace(stale)
 		}
 	}
 	if waited := got.Details&registry.DetailVerifyTimeout != 0; c.needsPlain(&got) && !waited {
@@ -149,9 +149,9 @@ func (c *conn) readOnce() error {
 	}
 	if c.cannotPass(&got) || c.mayMeetChallenge(&got) { // a fetch of its own brings the response, also over the link
 		c.query.MaxAge = 0
-		var spare *registry.Answer
-		if got, spare = c.fetchUnlessFailing(&got); spare != nil {
-			return c.answerInPlace(spare)
+		var stale *registry.Answer
+		if got, stale = c.fetchUnlessFailing(&got); stale != nil {
+			return c.answerInPlace(stale)
 		}
 	}
 	if next := c.server.setup.Load(); c.metOtherParent(&got, next) {

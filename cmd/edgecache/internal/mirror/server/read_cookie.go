@@ -39,20 +39,20 @@ func (c *conn) readWithCookie(steered bool) error {
 	}
 	got := c.glance()
 	if !steered && c.goesWithoutCookie(&got) {
-		var spare *registry.Answer
-		if got, spare = c.fetchUnlessFailing(&got); spare != nil {
-			return c.answerInPlace(spare)
+		var stale *registry.Answer
+		if got, stale = c.fetchUnlessFailing(&got); stale != nil {
+			return c.answerInPlace(stale)
 		}
 		got.discard()
 	}
 	if !steered && c.isForAllVisitors(&got) {
 		return c.answer(&got.Answer, nil) // the cookies of that exchange would replace the visitor's
 	}
-	spare, err := c.passUnlessFailing(reasonCredentials, func(*outbound.Reply) {})
-	if spare == nil {
+	stale, err := c.passUnlessFailing(reasonCredentials, func(*outbound.Reply) {})
+	if stale == nil {
 		return err
 	}
-	return c.answerInPlace(spare)
+	return c.answerInPlace(stale)
 }
 
 // goesWithoutCookie reports whether the visitor's own request is likely to bring a response for all visitors. It is
@@ -66,19 +66,19 @@ func (c *conn) goesWithoutCookie(held *found) bool {
 }
 
 // answerInPlace answers with a copy that was made for another, because the origin fails.
-func (c *conn) answerInPlace(spare *registry.Answer) error {
+func (c *conn) answerInPlace(stale *registry.Answer) error {
 	if c.asksForPage() {
 		c.server.silence.notePageReplaced()
 	}
-	spare.Stale, spare.TTL, spare.Details = true, min(spare.TTL, 0), spare.Details|registry.DetailSIE
-	unkept := *c.setup.headOf(spare.Record) // the browser must ask again for its user's own page
+	stale.Stale, stale.TTL, stale.Details = true, min(stale.TTL, 0), stale.Details|registry.DetailSIE
+	unkept := *c.setup.headOf(stale.Record) // the browser must ask again for its user's own page
 	for _, lines := range []*string{&unkept.lines, &unkept.unpacked, &unkept.partial, &unkept.unchanged} {
 		if noStore := "Cache-Control: no-store\r\n"; !strings.Contains("\n"+*lines, "\n"+noStore) {
 			*lines += noStore
 		}
 	}
 	c.exchange = nil
-	return c.answerWith(&unkept, spare)
+	return c.answerWith(&unkept, stale)
 }
 
 // isForAllVisitors reports whether a shared entry answers a cookie while it is fresh.
@@ -89,11 +89,11 @@ func (c *conn) isForAllVisitors(got *found) bool {
 }
 
 // originIsSilent asks without the cookie. If the origin answers that, only the visitor's own page is slow.
-func (c *conn) originIsSilent(ctx context.Context, spare *registry.Answer) bool {
-	in := c.makerOf(spare)
+func (c *conn) originIsSilent(ctx context.Context, stale *registry.Answer) bool {
+	in := c.makerOf(stale)
 	if in == nil {
 		return false
 	}
-	hasAsked := c.setup.leaf && !in.fields.AreStrangers() && spare.Details&registry.DetailSIE != 0 // to get the copy
+	hasAsked := c.setup.leaf && !in.fields.AreStrangers() && stale.Details&registry.DetailSIE != 0 // to get the copy
 	return hasAsked || c.server.isSilentFor(ctx, in)
 }

@@ -12,20 +12,20 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// This file says who gets the stranger's copy of a URL, and stranger_view.go what makes and ends one.
+// This file finds the stranger's copy of a URL for a request, and stranger_view.go says what makes and ends one.
 
-// A standIn is a request that the node makes in place of a visitor's: that of a stranger, or the
+// An anonymousRequest is one that the node makes in place of a visitor's: that of a stranger, or the
 // visitor's own without its credentials. It shares no memory with a connection.
-type standIn struct {
+type anonymousRequest struct {
 	setup        *setup
 	name, target string
 	fields       mirror.Fields
 	keyed        bool // the name has a handler's key in place of the query
 }
 
-// newStandIn returns nil if no name can stand for a target with these headers.
-func (s *setup) newStandIn(target string, fields mirror.Fields) *standIn {
-	in := &standIn{setup: s, target: strings.Clone(target), fields: fields.Clone()}
+// newAnonymousRequest returns nil if no name can stand for a target with these headers.
+func (s *setup) newAnonymousRequest(target string, fields mirror.Fields) *anonymousRequest {
+	in := &anonymousRequest{setup: s, target: strings.Clone(target), fields: fields.Clone()}
 	if in.name = string(s.AppendDigest(s.AppendName(make([]byte, 0, 256), in.target, in.fields), in.fields)); registry.CheckName(in.name) != nil {
 		in.name = string(s.AppendDigest(s.AppendName(nil, mirror.Abbreviated(in.target), in.fields), in.fields))
 	}
@@ -36,12 +36,12 @@ func (s *setup) newStandIn(target string, fields mirror.Fields) *standIn {
 }
 
 // stranger returns the stranger's request for the URL of the present read, or nil.
-func (c *conn) stranger() *standIn {
+func (c *conn) stranger() *anonymousRequest {
 	fields, ok := c.appendStranger(make(mirror.Fields, 0, 8))
 	if !ok {
 		return nil
 	}
-	return c.setup.newStandIn(c.request.target, fields)
+	return c.setup.newAnonymousRequest(c.request.target, fields)
 }
 
 // appendStranger is [mirror.Options.AppendStranger] for the present read. The stranger does not meet the handlers. So there is
@@ -60,16 +60,16 @@ func (c *conn) appendStranger(dst mirror.Fields) (_ mirror.Fields, ok bool) {
 }
 
 // anonymous returns the present read without its credentials, or nil.
-func (c *conn) anonymous() *standIn {
-	return c.setup.newStandIn(c.request.target, slices.DeleteFunc(c.fieldsForOrigin(), func(f mirror.Field) bool { return c.setup.RoleOf(f) == mirror.RoleCredential }))
+func (c *conn) anonymous() *anonymousRequest {
+	return c.setup.newAnonymousRequest(c.request.target, slices.DeleteFunc(c.fieldsForOrigin(), func(f mirror.Field) bool { return c.setup.RoleOf(f) == mirror.RoleCredential }))
 }
 
-func (in *standIn) query() *registry.Query {
+func (in *anonymousRequest) query() *registry.Query {
 	return &registry.Query{Registry: in.setup.Name, Kind: registry.KindResponse, Name: in.name, MaxAge: -1, Timeout: in.setup.Timeout, Aside: true}
 }
 
 // held returns what this node has stored. in may be nil.
-func (in *standIn) held(ctx context.Context) (got found) {
+func (in *anonymousRequest) held(ctx context.Context) (got found) {
 	if in == nil {
 		return found{err: registry.ErrNotFound}
 	}
@@ -80,7 +80,7 @@ func (in *standIn) held(ctx context.Context) (got found) {
 }
 
 // run makes a lookup. With anew, it takes no fresh response.
-func (in *standIn) run(ctx context.Context, purpose mirror.Purpose, e mirror.Errand, anew bool) (got found) {
+func (in *anonymousRequest) run(ctx context.Context, purpose mirror.Purpose, e mirror.Errand, anew bool) (got found) {
 	q := in.query()
 	if anew {
 		q.MaxAge = 0
@@ -96,13 +96,13 @@ func (in *standIn) run(ctx context.Context, purpose mirror.Purpose, e mirror.Err
 }
 
 // claim asks the cluster whether the node may make the request.
-func (in *standIn) claim(ctx context.Context, e mirror.Errand) mirror.Grant {
+func (in *anonymousRequest) claim(ctx context.Context, e mirror.Errand) mirror.Grant {
 	ctx, cancel := context.WithTimeout(ctx, visitPatience)
 	defer cancel()
 	if ctx.Err() != nil {
 		return 0
 	}
-	question := standIn{setup: in.setup, name: mirror.ClaimName(in.name)}
+	question := anonymousRequest{setup: in.setup, name: mirror.ClaimName(in.name)}
 	if got := question.run(ctx, mirror.ToAnswer, e, true); got.err == nil {
 		return mirror.GrantIn(got.Record)
 	}

@@ -18,11 +18,11 @@ import (
 // publicPages are the [stranger.Site] of a view. They share no memory with a connection.
 type publicPages struct {
 	server            *Server
-	strangers, shared *standIn // the requests for the view's own URL; shared may be nil
+	strangers, shared *anonymousRequest // the requests for the view's own URL; shared may be nil
 }
 
 // addSite gives a view what the stranger needs to find a link to it. shared is [conn.anonymous], or nil if that was not needed yet.
-func (c *conn) addSite(v *stranger.View, strangers, shared *standIn) {
+func (c *conn) addSite(v *stranger.View, strangers, shared *anonymousRequest) {
 	for _, name := range [...]string{"Host", "X-Forwarded-Host"} {
 		if host := c.request.get(name); host != "" {
 			v.Hosts = append(v.Hosts, strings.Clone(host))
@@ -38,7 +38,7 @@ func (c *conn) addSite(v *stranger.View, strangers, shared *standIn) {
 }
 
 // at returns the same request for another target, or nil. in may be nil.
-func (in *standIn) at(target string) *standIn {
+func (in *anonymousRequest) at(target string) *anonymousRequest {
 	if in == nil || mirror.CheckTarget(target) != nil {
 		return nil
 	}
@@ -46,7 +46,7 @@ func (in *standIn) at(target string) *standIn {
 	if rule.Pass {
 		return nil
 	}
-	return in.setup.newStandIn(rule.Target(mirror.Encoded(target)), in.fields)
+	return in.setup.newAnonymousRequest(rule.Target(mirror.Encoded(target)), in.fields)
 }
 
 // Page leaves out a page that has a handler, because that may be a guard which no outsider would pass.
@@ -72,7 +72,7 @@ func (p *publicPages) SharedLinks(target string) *stranger.Links {
 }
 
 // linksOf also searches the other members. A leaf's parent would send a stale copy as if the origin had failed.
-func (p *publicPages) linksOf(in *standIn) *stranger.Links {
+func (p *publicPages) linksOf(in *anonymousRequest) *stranger.Links {
 	if in == nil {
 		return nil
 	}

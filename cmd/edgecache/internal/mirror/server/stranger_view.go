@@ -45,7 +45,7 @@ func (c *conn) heedStatus(status int, passed bool) {
 }
 
 // report carries out what an answer that the cache has not fetched does to a public copy. The cache asks all members for theirs.
-func (c *conn) report(in *standIn, got variant.Answer) {
+func (c *conn) report(in *anonymousRequest, got variant.Answer) {
 	if in == nil {
 		return
 	}
@@ -74,7 +74,7 @@ func (c *conn) report(in *standIn, got variant.Answer) {
 	}
 }
 
-func (s *Server) runErrand(ctx context.Context, in *standIn, e mirror.Errand, anew bool) found {
+func (s *Server) runErrand(ctx context.Context, in *anonymousRequest, e mirror.Errand, anew bool) found {
 	e.Addresses = s.headers.withAddresses()
 	return in.run(ctx, mirror.ToAnswer, e, anew)
 }
@@ -110,7 +110,7 @@ func (c *conn) viewOf(resp *http.Response) *view {
 	if has == stranger.Current && kind.IsFile() {
 		return nil
 	}
-	var shared *standIn
+	var shared *anonymousRequest
 	if hasCookie && has != stranger.Current {
 		if shared = c.anonymous(); c.isCoveredBy(shared, resp) {
 			return nil
@@ -128,7 +128,7 @@ func (c *conn) viewOf(resp *http.Response) *view {
 }
 
 // newView returns a view that the stranger's request may follow. shared is nil, or the request whose entry a refusal concerns too.
-func (s *Server) newView(in, shared *standIn, has stranger.Copy) *stranger.View {
+func (s *Server) newView(in, shared *anonymousRequest, has stranger.Copy) *stranger.View {
 	onlyHere := in.setup.leaf && has == stranger.Invalidated // its token may not let it invalidate the parent's copy
 	return &stranger.View{URL: s.digest(in.name), Target: in.target, Copy: has,
 		Claim: func(e mirror.Errand) mirror.Grant { return in.claim(s.serving, e) },
@@ -210,7 +210,7 @@ func (c *conn) kindOf(resp *http.Response) (stranger.Kind, bool) {
 }
 
 // isCoveredBy reports whether the entry of the visitors without cookies does all that the stranger's copy would.
-func (c *conn) isCoveredBy(shared *standIn, resp *http.Response) bool {
+func (c *conn) isCoveredBy(shared *anonymousRequest, resp *http.Response) bool {
 	held := shared.held(c.server.base)
 	if !held.isResponse() {
 		return false
@@ -247,7 +247,7 @@ func (c *conn) noteView(v *view, resp *http.Response) {
 }
 
 // visit implements [stranger.View.Run].
-func (s *Server) visit(in, shared *standIn, e mirror.Errand, anew bool) stranger.Result {
+func (s *Server) visit(in, shared *anonymousRequest, e mirror.Errand, anew bool) stranger.Result {
 	ctx, cancel := context.WithTimeout(s.serving, visitPatience)
 	defer cancel()
 	if ctx.Err() != nil {

@@ -14,21 +14,21 @@ import (
 const (
 	firstPause, longestPause = 10 * time.Second, time.Hour
 	// Without another page to try, this many refused ones are a ban.
-	bannedAfter  = 3
-	mostSuspects = 64
-	// A witness shows for this long that the site is public, and a fetched page that there is no ban.
-	witnessLasts, acquittalLasts = 10 * time.Minute, 10 * time.Second
+	bannedAfter = 3
+	maxRefused  = 64
+	// A visitor without cookies shows for this long that the site is public, and a fetched page that there is no ban.
+	publicPageLasts, clearanceLasts = 10 * time.Minute, 10 * time.Second
 )
 
 type ban struct {
-	pause                time.Duration // 0: there is no ban
-	pausesUntil          time.Time
-	witness              *View // the last page that a visitor without cookies has got; nil: none
-	witnessed, acquitted time.Time
+	pause               time.Duration // 0: there is no ban
+	pausesUntil         time.Time
+	publicPage          *View // the last page that a visitor without cookies has got; nil: none
+	publicAt, clearedAt time.Time
 
 	// Only [Stranger.Work] uses these.
 	controls []*View   // the two shortest URLs that the stranger has got, which are the least likely to be restricted
-	suspects []*View   // those whose doubt is open
+	refused  []*View   // those of which it is not known yet whether only they are refused
 	failedAt time.Time // when the visits began to get 5xx; zero: the last has not
 }
 
@@ -40,13 +40,13 @@ func (s *Stranger) Banned() bool {
 }
 
 // seenFor returns [mirror.Errand.Seen] for a visit. On many sites only a visitor's first page comes
-// without cookies, so that page is the witness for all others: no copy goes until it has been tried.
+// without cookies, so that page stands for all others: no copy goes until it has been tried.
 func (s *Stranger) seenFor(v *View) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	b := &s.ban
-	isWorthACall := v.Copy != Missing || time.Since(b.acquitted) >= acquittalLasts // most of those are users' private pages
-	if b.pause > 0 || isWorthACall && time.Since(b.witnessed) < witnessLasts {
+	isWorthACall := v.Copy != Missing || time.Since(b.clearedAt) >= clearanceLasts // most of those are users' private pages
+	if b.pause > 0 || isWorthACall && time.Since(b.publicAt) < publicPageLasts {
 		return max(v.seen(), 1)
 	}
 	return v.seen()
@@ -69,30 +69,30 @@ func (s *Stranger) judgeBan(v *View, result Result) {
 	case result == Failed, result == Unavailable, v.Kind != Page && result != Doubtful:
 		return
 	}
-	b.controls, b.suspects = slices.DeleteFunc(b.controls, same), slices.DeleteFunc(b.suspects, same)
+	b.controls, b.refused = slices.DeleteFunc(b.controls, same), slices.DeleteFunc(b.refused, same)
 	switch result {
 	case Fetched, Found:
 		b.controls = append(b.controls, v)
 		slices.SortStableFunc(b.controls, func(a, b *View) int { return len(a.Target) - len(b.Target) })
 		if b.controls = b.controls[:min(len(b.controls), 2)]; result == Fetched {
-			s.acquit()
+			s.clearBan()
 		}
 	case Doubtful:
-		b.suspects = append(b.suspects[max(len(b.suspects)+1-mostSuspects, 0):], v)
+		b.refused = append(b.refused[max(len(b.refused)+1-maxRefused, 0):], v)
 		s.tryControls(v)
 	}
 }
 
 // tryControls follows the refusal of a view. If all pages are refused, the site may also have begun to demand a login.
-// The witness is then its form, which the stranger gets.
+// The public page is then its form, which the stranger gets.
 func (s *Stranger) tryControls(refused *View) {
 	s.mu.Lock()
-	controls, witness := s.ban.controls, s.ban.witness
+	controls, publicPage := s.ban.controls, s.ban.publicPage
 	s.mu.Unlock()
-	if witness != nil && witness.URL != refused.URL && !slices.ContainsFunc(controls, func(v *View) bool { return v.URL == witness.URL }) {
-		controls = append([]*View{witness}, controls...)
+	if publicPage != nil && publicPage.URL != refused.URL && !slices.ContainsFunc(controls, func(v *View) bool { return v.URL == publicPage.URL }) {
+		controls = append([]*View{publicPage}, controls...)
 	}
-	banned := len(s.ban.suspects) >= bannedAfter
+	banned := len(s.ban.refused) >= bannedAfter
 	if len(controls) == 0 && !refused.Anonymous && !s.Banned() { // nothing speaks for a ban
 		refused.Run(mirror.Errand{Task: mirror.TaskGone}, true)
 		return
@@ -100,7 +100,7 @@ func (s *Stranger) tryControls(refused *View) {
 	for _, control := range controls {
 		switch s.revisit(control, max(control.seen(), 1)) {
 		case Fetched:
-			s.acquit()
+			s.clearBan()
 			return
 		case Doubtful, Limited:
 			banned = true
@@ -111,20 +111,20 @@ func (s *Stranger) tryControls(refused *View) {
 	}
 }
 
-// acquit follows the proof that there is no ban. A suspect from the time of a ban gets another visit.
-func (s *Stranger) acquit() {
+// clearBan follows the proof that there is no ban. A page that was refused during a ban gets another visit.
+func (s *Stranger) clearBan() {
 	s.mu.Lock()
 	wasBanned := s.ban.pause > 0
-	s.ban.pause, s.ban.acquitted = 0, time.Now()
+	s.ban.pause, s.ban.clearedAt = 0, time.Now()
 	s.mu.Unlock()
-	for _, v := range s.ban.suspects {
+	for _, v := range s.ban.refused {
 		if wasBanned {
 			s.finish(v, s.revisit(v, 0))
 		} else {
 			v.Run(mirror.Errand{Task: mirror.TaskGone}, true)
 		}
 	}
-	s.ban.suspects = nil
+	s.ban.refused = nil
 }
 
 func (s *Stranger) revisit(v *View, seen int) Result {
@@ -139,7 +139,7 @@ func (s *Stranger) pause() {
 	defer s.mu.Unlock()
 	s.ban.pause = min(max(2*s.ban.pause, firstPause), longestPause)
 	s.ban.pausesUntil = time.Now().Add(s.ban.pause)
-	for _, v := range s.ban.suspects {
+	for _, v := range s.ban.refused {
 		n := s.urls.of(v.URL)
 		n.lack, n.restsUntil = LackBanned, s.ban.pausesUntil
 	}

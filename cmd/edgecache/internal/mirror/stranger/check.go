@@ -19,10 +19,11 @@ type check struct {
 }
 
 // FailsToo reports whether the origin fails the stranger for a URL for which it has failed a visitor. fetch finds
-// that out. It is spared from the first such failure until the origin answers anybody.
+// that out. It is spared from the first such failure until the origin answers anybody. A banned stranger
+// would only hear the firewall, so each failure counts then.
 func (s *Stranger) FailsToo(url uint64, fetch func() (fails bool)) bool {
 	s.mu.Lock()
-	if s.down {
+	if s.down || s.ban.pause > 0 {
 		s.mu.Unlock()
 		return true
 	}

@@ -35,5 +35,8 @@ func TestVisitorsShareACheckAndAnOutageSparesIt(t *testing.T) {
 		if fails = false; s.FailsToo(2, fetch) {
 			t.Error("the outage has outlasted an answer")
 		}
+		if s.pause(); !s.FailsToo(3, fetch) {
+			t.Error("a banned stranger keeps visitors from their copies")
+		}
 	})
 }

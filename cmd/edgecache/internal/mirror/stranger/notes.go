@@ -21,8 +21,8 @@ type note struct {
 	public                   bool // a visitor without cookies has got it
 }
 
-// mostNotes bounds each of the two generations of notes, which then take about 4 MiB together.
-const mostNotes = 8 << 10
+// maxNotes bounds each of the two generations of notes, which then take about 4 MiB together.
+const maxNotes = 8 << 10
 
 // notes have the URLs that were viewed lately.
 type notes[T any] struct{ young, old map[uint64]*T }
@@ -40,7 +40,7 @@ func (ns *notes[T]) of(url uint64) *T {
 		return n
 	}
 	n := ns.peek(url)
-	if ns.young == nil || len(ns.young) == mostNotes {
+	if ns.young == nil || len(ns.young) == maxNotes {
 		ns.young, ns.old = map[uint64]*T{}, ns.young
 	}
 	ns.young[url] = &n

@@ -44,7 +44,7 @@ func (s *Stranger) Note(v *View) (begin bool) {
 	defer s.mu.Unlock()
 	n, now := s.urls.of(v.URL), v.noted
 	if v.seen() > 0 && v.needs == oneView {
-		s.ban.witness, s.ban.witnessed = v, now
+		s.ban.publicPage, s.ban.publicAt = v, now
 	}
 	mayQualify := v.needs != oneView && (n.visitors.add(v.Visitor) || referer != n.referer)
 	addsNothing := !mayQualify && mirror.IsSameSize(n.size, v.Size)
@@ -146,8 +146,8 @@ func (s *Stranger) finish(v *View, result Result) {
 	defer s.mu.Unlock()
 	n := s.urls.of(v.URL)
 	n.queued, n.lack, n.restsUntil = false, "", time.Time{}
-	if v.seen() > 0 && v.noted.After(s.ban.witnessed) { // it has only now shown that it may be fetched
-		s.ban.witness, s.ban.witnessed = v, v.noted
+	if v.seen() > 0 && v.noted.After(s.ban.publicAt) { // it has only now shown that it may be fetched
+		s.ban.publicPage, s.ban.publicAt = v, v.noted
 	}
 	switch result {
 	case Fetched:

@@ -61,7 +61,7 @@ func TestACrawlerThatFollowsLinksCostsATenthAndLeavesVisitsForAnEdit(t *testing.
 	if most := (forViews + views) / price; s.calls > most || s.calls < views/price {
 		t.Errorf("%d calls, want nearly %d", s.calls, most)
 	}
-	if notes := len(s.urls.young) + len(s.urls.old); notes > 2*mostNotes {
+	if notes := len(s.urls.young) + len(s.urls.old); notes > 2*maxNotes {
 		t.Errorf("%d notes", notes)
 	}
 	s.copy = Invalidated
