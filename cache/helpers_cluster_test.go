@@ -8,11 +8,13 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
@@ -45,6 +47,8 @@ type mate struct {
 
 	behind   bool // the others lack every invalidation that this node has applied
 	listAsks int  // how often the node has asked for a list
+
+	lag atomic.Int64 // how long the node takes to react to a question for a copy
 
 	announcing sync.Mutex // allows one change of said at a time
 }
@@ -198,6 +202,9 @@ func (m *mate) Fetch(ctx context.Context, a registry.Ask) (cp registry.Copy, asO
 		if a.Any || !able || o.id != w.ID {
 			continue
 		}
+		if !o.reactsInTime(ctx) {
+			return cp, 0, false
+		}
 		if cp, asOf, ok = o.copyFor(m, a); !ok || !cp.Suits(a) {
 			if o.Fill(ctx, a) {
 				a.Younger = -1 // whatever the registry has just said is young enough
@@ -206,6 +213,18 @@ func (m *mate) Fetch(ctx context.Context, a registry.Ask) (cp registry.Copy, asO
 		}
 	}
 	return cp, asOf, ok && cp.Fresh
+}
+
+// reactsInTime waits for the node's lag, as far as a question with this context does.
+func (m *mate) reactsInTime(ctx context.Context) bool {
+	lag := time.Duration(m.lag.Load())
+	if leisure := duty.Leisure(ctx); lag > leisure && !duty.IsPatient(ctx) {
+		if retry.Sleep(ctx, leisure) != nil || !duty.Hedge(ctx) {
+			return false
+		}
+		lag -= leisure
+	}
+	return lag == 0 || retry.Sleep(ctx, lag) == nil
 }
 
 func (m *mate) FetchList(ctx context.Context, member uint64, r duty.ListRequest) (list duty.List, asOf registry.Position, ok bool) {

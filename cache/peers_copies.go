@@ -310,6 +310,7 @@ func (ps *peers) replyFromCopy(u *upstream, cp registry.Copy) reply {
 		asked:   now - cp.CurrentAge(), received: now, evidence: registry.Evidence{Stale: !cp.Fresh && cp.Mode == registry.ModeNone}}
 	if cp.Fresh && cp.Proved {
 		r.proved = u.provedWindows(r.absent, now-r.asked)
+		u.ownersWatch.copiedAt.Store(int64(now))
 	}
 	switch {
 	case cp.Record == nil:

@@ -19,7 +19,8 @@ import (
 
 // An ownersWatch is what a member knows of the watch of all names that another one runs.
 type ownersWatch struct {
-	promise atomic.Pointer[promiser] // nil: no other member's watch works or starts
+	promise  atomic.Pointer[promiser] // nil: no other member's watch works or starts
+	copiedAt atomic.Int64             // the cache time at which the last copy came that such a watch proves
 
 	mu      sync.RWMutex                 // protects the fields below
 	copy    *namesCopy                   // nil: there is none

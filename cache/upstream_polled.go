@@ -3,6 +3,7 @@ package cache
 import (
 	"context"
 	"errors"
+	"sync"
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
@@ -93,14 +94,15 @@ var errLeftToOwner = errors.New("the member that polls the registry has no fresh
 // a poll, but one of this node would end no sooner.
 func (fs *fills) askPollingOwner(ctx context.Context, f *flight, h holding) (r reply, asOf registry.Position, copied bool) {
 	needsAnswer := !h.servable || h.invalidated >= registry.ModeVerify
-	asking := duty.Patiently(ctx)
-	if needsAnswer && h.forClient {
-		asking = duty.AtLeisure(ctx, mostLeisure) // the owner itself may hang
-	}
 	for pause := leastPause; fs.peers.awaitOwner(ctx, f.up, f.key.Name); pause *= 2 {
-		r, asOf, copied = fs.peers.askOwner(asking, f, h)
-		if copied {
-			return r, asOf, true
+		var polled bool
+		if needsAnswer && h.forClient {
+			r, asOf, copied, polled = fs.hedgeOwner(ctx, f, h)
+		} else {
+			r, asOf, copied = fs.peers.askOwner(duty.Patiently(ctx), f, h)
+		}
+		if copied || polled {
+			return r, asOf, copied
 		}
 		// A copy has come, so the invalidation that covers it is still on its way to the owner.
 		if !r.copied || pause > mostLeisure || retry.Sleep(ctx, pause) != nil {
@@ -115,4 +117,37 @@ func (fs *fills) askPollingOwner(ctx context.Context, f *flight, h holding) (r r
 	}
 	r, asOf = fs.askSource(ctx, f, h.have)
 	return r, asOf, false
+}
+
+// hedgeOwner asks the owner for a client. The owner itself may hang, so this node polls too if the owner falls
+// silent. A poll may take longer than the client waits, so the question stays open, and the first answer counts.
+func (fs *fills) hedgeOwner(ctx context.Context, f *flight, h holding) (r reply, asOf registry.Position, copied, polled bool) {
+	ctx, end := context.WithCancel(ctx)
+	var hedge sync.WaitGroup
+	var own reply
+	var ownAsOf registry.Position
+	poll := func() {
+		if fs.awaitSilence(ctx, f.up, time.Duration(f.until.Load())) {
+			own, ownAsOf = fs.askSource(ctx, f, h.have)
+			polled = ctx.Err() == nil
+			end()
+		}
+	}
+	r, asOf, copied = fs.peers.askOwner(duty.Hedged(duty.AtLeisure(ctx, mostLeisure), sync.OnceFunc(func() { hedge.Go(poll) })), f, h)
+	end()
+	if hedge.Wait(); polled && !copied {
+		return own, ownAsOf, false, true
+	}
+	return r, asOf, copied, false
+}
+
+// awaitSilence waits while copies come from the member that polls, which is only busy then, but no longer
+// than until a cache time. It returns false if ctx ends first.
+func (c *core) awaitSilence(ctx context.Context, u *upstream, until time.Duration) bool {
+	for {
+		left := min(time.Duration(u.ownersWatch.copiedAt.Load())+mostLeisure, until) - c.now()
+		if left <= 0 || retry.Sleep(ctx, left) != nil {
+			return ctx.Err() == nil
+		}
+	}
 }

@@ -2,6 +2,7 @@ package cache_test
 
 import (
 	"context"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -117,6 +118,55 @@ func TestASlowPollHoldsUpNoNameOfTheNextRegistry(t *testing.T) {
 		time.Sleep(6 * time.Second)
 		if a, err := asked(c, "web"); err != nil || a.Details&registry.DetailPartial == 0 {
 			t.Errorf("%s, want a partial answer before the poll has ended", describe(a, err))
+		}
+	})
+}
+
+func withoutCopies(r *cache.Registry) { onlyPolls(r); r.WarmUpTo = 0 }
+
+func TestClientsWaitForAnOwnerThatIsOnlyBusy(t *testing.T) {
+	for name, row := range map[string]struct {
+		pause     time.Duration // between two clients
+		downloads bool
+	}{
+		"it answers other questions": {200 * time.Millisecond, false},
+		"nothing shows that it runs": {2 * time.Second, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newCrew(t, true, withoutCopies, withoutCopies)
+				time.Sleep(time.Minute)
+				owner, other := c.roles()
+				owner.answers(asked)
+				time.Sleep(12 * time.Second) // until the owner has the last name too
+				owner.lag.Store(int64(300 * time.Millisecond))
+				var clients sync.WaitGroup
+				for i, name := range crewNames {
+					clients.Go(func() {
+						if a, err := other.Lookup(t.Context(), &registry.Query{Name: name, MaxAge: -1, Timeout: 5 * time.Second}); err != nil {
+							t.Errorf("%s: %s", name, describe(a, err))
+						}
+					})
+					time.Sleep(row.pause)
+					owner.lag.Store(int64(min(time.Duration(i+4)*100*time.Millisecond, 700*time.Millisecond)))
+				}
+				clients.Wait()
+				if calls := other.reg.Source.(*pollingSource).calls.Load(); calls > 0 != row.downloads {
+					t.Errorf("the member has made %d calls", calls)
+				}
+			})
+		})
+	}
+}
+
+func TestAMemberPollsForAClientIfTheOwnerStandsStill(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCrew(t, true, withoutCopies, withoutCopies)
+		time.Sleep(time.Minute)
+		owner, other := c.roles()
+		owner.lag.Store(int64(time.Hour))
+		if a, err := other.Lookup(t.Context(), &registry.Query{Name: "a", MaxAge: -1, Timeout: 12600 * time.Millisecond}); err != nil {
+			t.Error(describe(a, err))
 		}
 	})
 }

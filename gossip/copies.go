@@ -82,7 +82,9 @@ func (n *Node) fetchFrom(ctx context.Context, of protocol.NodeID, a registry.Ask
 				return answer.current(n.now), answer.began, true, false
 			}
 		case <-late:
-			return cp, 0, false, false
+			if !duty.Hedge(ctx) {
+				return cp, 0, false, false
+			}
 		case <-ctx.Done():
 			return cp, 0, false, false
 		case <-n.ctx.Done():

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/gossip"
+	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
@@ -149,6 +150,19 @@ func TestAnOwnerWhoseFetchFailsGivesAMirrorNoOlderCopyThanItAsksFor(t *testing.T
 			t.Errorf("%s has got a copy that is %v old", m.name, cp.Age)
 		}
 	}
+}
+
+func TestAHedgedQuestionWaitsForAnOwnerThatIsLate(t *testing.T) {
+	t.Cleanup(gossip.AcceptWithin(time.Nanosecond))
+	all := cluster(t, "edge-1", "edge-2")
+	mustOwn(t, all)
+	m, key := all[0], registry.Key{Registry: "r", Name: "web"}
+	a := registry.Ask{Key: key, Owner: key, Source: m.cache.Fingerprint("r"), Younger: -1}
+	testkit.Until(t, "a copy after the question was called late", func() bool {
+		late := false
+		_, _, ok := m.node.Fetch(duty.Hedged(t.Context(), func() { late = true }), a)
+		return ok && late
+	})
 }
 
 func TestAnOwnerOfAnEarlierReleaseIsNotAskedForANewURL(t *testing.T) {

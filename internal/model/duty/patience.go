@@ -29,3 +29,20 @@ func Leisure(ctx context.Context) time.Duration {
 	d, _ := ctx.Value(leisureKey{}).(time.Duration)
 	return d
 }
+
+type hedgeKey struct{}
+
+// Hedged returns a context for a question that goes on after its leisure. If the owner has not
+// reacted by then, late is called. It must not block.
+func Hedged(ctx context.Context, late func()) context.Context {
+	return context.WithValue(ctx, hedgeKey{}, late)
+}
+
+// Hedge calls the function that [Hedged] has set, and reports whether there is one.
+func Hedge(ctx context.Context) bool {
+	late, ok := ctx.Value(hedgeKey{}).(func())
+	if ok {
+		late()
+	}
+	return ok
+}
