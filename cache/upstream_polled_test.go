@@ -170,3 +170,21 @@ func TestAMemberPollsForAClientIfTheOwnerStandsStill(t *testing.T) {
 		}
 	})
 }
+
+func TestMembersRenewTheCopiesOfAPolledRegistryThatNobodyReads(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		briefly := func(r *cache.Registry) { onlyPolls(r); r.Overrides.StaleIfError = new(10 * time.Minute) }
+		c := newCrew(t, true, briefly, briefly)
+		time.Sleep(15 * time.Minute)
+		owner, other := c.roles()
+		if calls := other.reg.Source.(*pollingSource).calls.Load(); calls > 0 {
+			t.Errorf("the member has made %d calls", calls)
+		}
+		c.change(func() { owner.heard = false })
+		other.fake.SetError(context.DeadlineExceeded)
+		time.Sleep(6 * time.Minute)
+		if got := other.answers(cached); got != "1 stale" {
+			t.Errorf("late in an outage, the answers are %q", got)
+		}
+	})
+}

@@ -218,7 +218,7 @@ func (u *uniter) keyOf(r *traffic.Request) *Key {
 	}
 	k := u.keys[id]
 	if k == nil {
-		k = &Key{Name: r.Name, MaxAge: id.maxAge, Headers: r.Headers, id: len(u.keys), wasNew: r.Outcome == traffic.Miss, shortestPause: math.MaxInt64}
+		k = &Key{Name: r.Name, MaxAge: id.maxAge, Headers: r.Headers, id: len(u.keys), wasNew: r.Outcome == traffic.Miss && !r.Held, shortestPause: math.MaxInt64}
 		if k.settled = d.KeptUntil.IsZero() && d.StrangersCopy == "" && !mayHaveCopy(r); k.settled {
 			k.Cause = Cause(r.Reason)
 		}

@@ -264,3 +264,18 @@ func TestEachSettingHasARemedy(t *testing.T) {
 		}
 	}
 }
+
+func TestTheFirstReadOfAPrefetchedEntryIsNotNew(t *testing.T) {
+	reads := make([]traffic.Read, 100)
+	for i := range reads {
+		reads[i].Weight, reads[i].At = 1, start.Add(time.Duration(i)*time.Second)
+		reads[i].NoteLookup(registry.Key{Registry: "m", Name: fmt.Sprint(i)}, &registry.Answer{Fwd: registry.ForwardStale}, nil)
+	}
+	o := lookBack(traffic.Sample{Reads: reads})
+	for _, k := range allKeys(o) {
+		k.Left = 24 * time.Hour
+	}
+	if groups := o.Summarize().Groups; len(groups) != 1 || groups[0].Cause != "not_fresh" {
+		t.Errorf("the groups are %+v", groups)
+	}
+}

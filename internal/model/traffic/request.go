@@ -107,6 +107,7 @@ type Request struct {
 	Reason  string   // why it went past the cache, even if it then failed; a constant
 	Unmet   bool     // its If-Match or If-Unmodified-Since was false of the copy, or of the source's response
 	Warms   bool     // it only fills the cache, so it says nothing of what clients read
+	Held    bool     // a lookup has found an entry, and has missed only because that was too old
 	Details *Details // nil: there are none
 
 	// These are no part of Details, for which a hit would allocate.
@@ -135,7 +136,11 @@ func (r *Request) NoteLookup(asked registry.Key, a *registry.Answer, err error) 
 	case source == "":
 		source = blamed(err)
 	}
-	r.Note(OfLookup(a, err), source, asked.Name)
+	outcome := OfLookup(a, err)
+	if outcome > r.Outcome {
+		r.Held = outcome == Miss && a.Fwd != registry.ForwardMiss
+	}
+	r.Note(outcome, source, asked.Name)
 }
 
 // Settle corrects the outcome by the HTTP status of an answer that the node has made itself.
