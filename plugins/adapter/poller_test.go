@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -273,6 +274,25 @@ func TestAFirstPollHasItsMinuteUnlessTheRegistryHangsForAPeer(t *testing.T) {
 		_, err := a.Lookup(t.Context(), "s0", nil)
 		if up, ok := errors.AsType[*registry.UpstreamError](err); !ok || !up.Timeout || time.Since(began).Round(10*time.Second) != 30*time.Second {
 			t.Errorf("%v after %s", err, time.Since(began))
+		}
+	})
+}
+
+func TestAPollThatRunsOutOfTimeDoesNotEndTheOutage(t *testing.T) {
+	p := &pagedRegistry{pages: 12, takes: 12 * time.Second}
+	p.run(t, 10*time.Second, func(*testing.T) {
+		time.Sleep(19500 * time.Millisecond) // late in a poll, so that its minute is over before the cache ends the watch
+		p.hangs.Store(true)
+		var clients sync.WaitGroup
+		defer clients.Wait()
+		var states []string
+		for range 100 {
+			clients.Go(func() { p.answer("s0") })
+			states = append(states, p.cache.Registries()[0].State)
+			time.Sleep(time.Second)
+		}
+		if first := slices.Index(states, "down"); first < 0 || len(slices.Compact(slices.Clone(states[first:]))) > 1 {
+			t.Errorf("the registry was %v", states)
 		}
 	})
 }

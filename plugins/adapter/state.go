@@ -56,6 +56,13 @@ func (s *state) expect(pause, maxSilence time.Duration) {
 	s.until, s.maxSilence = time.Now().Add(pause+maxSilence), maxSilence
 }
 
+// giveUp notes that a round has run out of time. Its end is no answer, so it must not count as the end of a silence.
+func (s *state) giveUp() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.maxSilence = 0
+}
+
 // remove takes out a name that was reported as changed, and has turned out to be gone.
 func (s *state) remove(name string) {
 	s.mu.Lock()

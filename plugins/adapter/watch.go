@@ -137,6 +137,7 @@ func (w *watch) poll(ctx context.Context) (time.Duration, error) {
 	c, wait, err := w.instance.pollFrom(ctx, w.cursor, &w.state.pulse)
 	switch {
 	case err != nil && ctx.Err() == nil && c.isStillWaiting():
+		w.state.giveUp()
 		w.startOver()
 		return 0, nil
 	case err != nil:
