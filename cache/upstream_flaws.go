@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -209,7 +210,8 @@ func (f *flaws) status() (names int, shown []string) {
 }
 
 // An omitter is a source that leaves out records which no lookup would report, such as those
-// without a name. LeftOut counts them as of its last answer, and makes no call.
+// without a name. LeftOut counts them as of its last answer, and makes no call. first may have
+// a line for each kind of reason.
 type omitter interface {
 	LeftOut() (records int, first error)
 }
@@ -224,7 +226,11 @@ func (u *upstream) leftOut() (n int, shown []string) {
 	n, shown = u.flaws.status()
 	if source, ok := u.Source.(omitter); ok {
 		if records, first := source.LeftOut(); first != nil {
-			n, shown = n+records, slices.Insert(shown, 0, ofRecords+": "+health.Clip(first.Error()))
+			kinds := strings.SplitN(first.Error(), "\n", max(records, 1))
+			for i, why := range kinds {
+				kinds[i] = ofRecords + ": " + health.Clip(why)
+			}
+			n, shown = n+records, append(kinds, shown...)
 		}
 	}
 	return n, shown[:min(len(shown), shownFlaws)]

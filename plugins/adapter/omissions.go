@@ -18,29 +18,39 @@ import (
 // nothing else is left, the registry's format has probably changed, so the call fails and the
 // cache keeps what it has.
 type omissions struct {
-	mu  sync.Mutex // protects set
-	set omitted.Set
+	mu                 sync.Mutex // protects the fields below
+	set                omitted.Set
+	nameless, repeated error // the first of each kind in set, or nil
 }
 
-// LeftOut returns how many records have no usable name or that of another, and the first reason.
+var errRepeated = errors.New("only the last is served; one record with all instances expected")
+
+// LeftOut returns how many records have no usable name or that of another. first has a line for each of these kinds.
 func (a *Adapter) LeftOut() (records int, first error) { return a.current.Load().leftOut() }
 
 func (g *generation) leftOut() (records int, first error) {
 	g.omissions.mu.Lock()
 	defer g.omissions.mu.Unlock()
-	return g.omissions.set.Len(), g.omissions.set.First()
+	return g.omissions.set.Len(), errors.Join(g.omissions.nameless, g.omissions.repeated)
 }
 
-// changeOmissions makes a change, and logs when the first omission comes or the last one goes.
+// changeOmissions makes a change, and logs when the first omission of a kind comes, or the last of all goes.
 func (g *generation) changeOmissions(change func(*omitted.Set)) {
 	g.omissions.mu.Lock()
 	defer g.omissions.mu.Unlock()
 	s := &g.omissions.set
 	before := s.Len()
-	switch change(s); {
-	case before == 0 && s.Len() > 0:
-		g.Logger.Warn("plugins: records are left out", "registry", g.options.Name, "records", s.Len(), "first", outbound.Redact(s.First().Error()))
-	case before > 0 && s.Len() == 0:
+	change(s)
+	note := func(first *error, repeated bool) {
+		why := s.FirstWhere(func(why error) bool { return errors.Is(why, errRepeated) == repeated })
+		if *first == nil && why != nil {
+			g.Logger.Warn("plugins: records are left out", "registry", g.options.Name, "records", s.Len(), "first", outbound.Redact(why.Error()))
+		}
+		*first = why
+	}
+	note(&g.omissions.nameless, false)
+	note(&g.omissions.repeated, true)
+	if before > 0 && s.Len() == 0 {
 		g.Logger.Info("plugins: each record has a name of its own again", "registry", g.options.Name)
 	}
 }
@@ -117,7 +127,7 @@ func (e emits) addRepeated(to *omitted.Set) {
 	hasRecord := make(map[string]bool, len(e))
 	for _, e := range e {
 		if e.op == emitUpsert && hasRecord[e.name] {
-			to.Add(e.name, fmt.Errorf("several records have the name %.100q, and only the last is served; one record with all instances expected", e.name))
+			to.Add(e.name, fmt.Errorf("several records have the name %.100q, and %w", e.name, errRepeated))
 		}
 		hasRecord[e.name] = e.op == emitUpsert
 	}

@@ -68,10 +68,16 @@ func (s *Set) Update(newer *Set) {
 func (s *Set) Len() int { return s.total }
 
 // First returns why the earliest record was left out, or nil if there is none.
-func (s *Set) First() error {
-	first := entry{order: s.added, why: s.beyond}
+func (s *Set) First() error { return s.FirstWhere(func(error) bool { return true }) }
+
+// FirstWhere is [Set.First] among the records whose reason matches.
+func (s *Set) FirstWhere(matches func(why error) bool) error {
+	first := entry{order: s.added}
+	if s.beyond != nil && matches(s.beyond) {
+		first.why = s.beyond
+	}
 	for _, e := range s.byName {
-		if e.order < first.order {
+		if e.order < first.order && matches(e.why) {
 			first = e
 		}
 	}
