@@ -2,6 +2,7 @@ package adapter_test
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -303,6 +304,26 @@ func TestEachKindOfOmissionIsNamed(t *testing.T) {
 		flaws := p.cache.Registries()[0].Flaws.List()
 		if len(flaws) != 2 || !strings.Contains(flaws[0], "name is empty") || !strings.Contains(flaws[1], "several records") {
 			t.Errorf("the status has %q", flaws)
+		}
+	})
+}
+
+// After an outage, each member finds the registry with a poll, and watches until the owner does.
+func TestThePollOfAWatchThatIsHandedOverStillAnswers(t *testing.T) {
+	o := script(t, pagedScript)
+	o.Config["pages"], o.Poll = 1, 10*time.Second
+	synctest.Test(t, func(t *testing.T) {
+		p, a := &pagedRegistry{pages: 1, takes: 12 * time.Second}, openEcho(t, o, plugins.HostOptions{})
+		adapter.ConnectTo(a, func(string) net.Conn { return pipedHTTP(p.serve) })
+		ctx, _ := registry.MeterAge(t.Context())
+		watching, handOver := context.WithTimeout(ctx, p.takes+2*time.Second)
+		defer handOver()
+		_ = a.Watch(watching, registry.Revision{}, nil, func(registry.Event) {}) // it ends with its context
+		for _, want := range []int64{1, 2} {                                     // the second lookup comes after the pause between two polls
+			if _, err := a.Lookup(ctx, "s0", nil); err != nil || p.polls.Load() != want {
+				t.Errorf("%v after %d polls, want %d", err, p.polls.Load(), want)
+			}
+			time.Sleep(o.Poll)
 		}
 	})
 }

@@ -71,7 +71,7 @@ func (a *Adapter) newWatch(ctx context.Context, names []string, emit func(regist
 	stop := context.AfterFunc(g.ending, func() { cancel(errReplaced) })
 	w = &watch{adapter: a, gen: g, names: names, emit: emit, state: new(state), changed: map[string]struct{}{}, releases: map[string][]release{}}
 	return ctx, w, func() {
-		if g.watched.CompareAndSwap(w.state, nil) {
+		if g.watched.CompareAndSwap(w.state, nil) && !w.likePoller {
 			g.poller.outdate() // it may be older, and must not hide why the watch has ended
 		}
 		w.replace(nil)
@@ -116,7 +116,8 @@ type watch struct {
 	releases map[string][]release // of the names that were reported with several versions
 	due      []emitted            // names whose lookup failed and must be repeated
 
-	confirmed time.Time // the date of the last poll after which nothing was due
+	confirmed  time.Time // the date of the last poll after which nothing was due
+	likePoller bool      // its last poll was the poller's, whose state is therefore no older
 }
 
 // poll makes one call of ec_poll and passes on its events. It returns how long
@@ -128,6 +129,7 @@ func (w *watch) poll(ctx context.Context) (time.Duration, error) {
 			return 0, err
 		}
 		w.replace(r.instance)
+		w.likePoller = true
 		w.state.pulse.include(&r.pulse)
 		return w.endPoll(ctx, r.call, r.wait, r.evidence())
 	}
@@ -135,6 +137,7 @@ func (w *watch) poll(ctx context.Context) (time.Duration, error) {
 		return 0, err
 	}
 	c, wait, err := w.instance.pollFrom(ctx, w.cursor, &w.state.pulse)
+	w.likePoller = w.likePoller && err != nil && ctx.Err() != nil // a poll that the cache ends has shown nothing
 	switch {
 	case err != nil && ctx.Err() == nil && c.isStillWaiting():
 		w.state.giveUp()
