@@ -34,6 +34,7 @@ type generation struct {
 	failures guest.FailureLog
 	before   uint64        // how many calls earlier generations have made; the adapter's mu protects it
 	unserved atomic.Uint64 // calls that got no instance
+	called   atomic.Bool   // a lookup, list, poll or stream has begun
 	declines atomic.Bool   // ec_poll has said that this configuration supports no polls
 
 	ending context.Context // ends when another generation has taken over, or the adapter is closed

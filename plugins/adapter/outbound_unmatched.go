@@ -10,9 +10,10 @@ import (
 )
 
 // UnmatchedOptions returns the origins, sockets and names that the running module has never asked for.
+// It returns none until the module has been called here, since another member may do all the polling.
 func (a *Adapter) UnmatchedOptions() []registry.Unmatched {
 	g := a.current.Load()
-	if g == nil || g.out.rules == nil {
+	if g == nil || g.out.rules == nil || !g.called.Load() {
 		return nil
 	}
 	out := g.out

@@ -69,6 +69,7 @@ func (w *watch) follow(ctx context.Context) error {
 	c := &call{ctx: calling, polls: true, most: maxPolled, commit: s.commit, due: &s.due, beat: w.adapter.options.Poll}
 	s.call = c
 	i.Program.Stats.Calls.Add()
+	i.gen.called.Store(true)
 	code, err := i.do(i.watch, c)
 	silent := errors.Is(context.Cause(calling), errSilent) || errors.Is(c.fault, errSilent)
 	switch {
