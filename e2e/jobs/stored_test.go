@@ -64,13 +64,14 @@ func loadPeers(t testing.TB, rows []*row) (save func()) {
 // peerDigests covers the peer's program, the job's code, and the versions of clients and servers, most of which the installers pin.
 func peerDigests(t testing.TB, rows []*row) map[*row]string {
 	code := suite.ReadCode(t, os.DirFS("."))
-	files := suite.DigestFiles(t, "e2e/jobs/testdata", "scripts/install", "internal/testkit/nginx", "internal/testkit/relay")
+	paths := []string{"e2e/jobs/testdata", "scripts/install", "internal/testkit/nginx", "internal/testkit/relay"}
+	files := map[bool]string{true: suite.DigestFiles(t, paths...), false: suite.DigestFiles(t, append(paths, ":!e2e/jobs/testdata/site")...)} // by whether it is a site's job
 	digests, versions := map[*row]string{}, map[string]string{}
 	for _, r := range rows {
 		if r.peer != nil {
 			continue
 		}
-		parts := []string{files, code.Digest(t, r.job.madeBy, r.shape.name+"Shape", "newTrial", "packScore"), fmt.Sprint(jump(week))}
+		parts := []string{files[r.job.profile == "site"], code.Digest(t, r.job.madeBy, r.shape.name+"Shape", "newTrial", "packScore"), fmt.Sprint(jump(week))}
 		for _, c := range slices.Concat(r.job.clients, r.job.late, []client{{program: r.shape.name}, {program: "git"}, {program: "curl"}}) {
 			if _, known := versions[c.program]; !known {
 				versions[c.program] = versionOfProgram(t, c.program)
