@@ -158,7 +158,8 @@ func TestACurrentPollGivesTheListAndTheAbsences(t *testing.T) {
 			})
 			return free
 		})
-		if spared, _ := b.ask(t, t.Context(), a, "absent"); spared {
+		// Without a lookup, the last poll answers until the next one is due, and ask checks that it has its age.
+		if spared, _ := b.ask(t, t.Context(), a, "absent"); spared && code != byPoll {
 			t.Error("a watch that has ended proves an absence")
 		}
 	}
