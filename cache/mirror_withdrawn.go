@@ -52,14 +52,14 @@ func (ms *mirrors) heedWithdrawal(ctx context.Context, f *flight, h holding, r *
 	endsPublicCopy := func(rec *registry.Record) bool {
 		return variant.Apply(mirror.AnswerOf(rec), variant.Held{Kind: variant.Page, Relation: variant.OtherAudience}) == variant.Verify
 	}
-	refused := endsPublicCopy(rec)
+	refused, redirected := endsPublicCopy(rec), mirror.WasRedirect(rec)
 	w.isNews = held == nil || !mirror.Withdraws(held) || u.naming().Website && refused && (!endsPublicCopy(held) || w.isDueAgain())
-	ms.spawn(func() {
+	ms.spawn(func() { // it must not read rec, which the flight is about to seal
 		if w.isNews {
 			w.purgeVariants()
 		}
 		if w.isNews && refused {
-			w.checkStrangersCopy(rec)
+			w.checkStrangersCopy(redirected)
 		}
 		if ms.opts.Cluster != nil && !local {
 			w.setQuestion(u.naming().Describe(ctx, w.key.Name))
@@ -184,8 +184,8 @@ func (w *withdrawing) isDueAgain() bool {
 
 // checkStrangersCopy ends that copy on all nodes, if there is one and the origin refuses the stranger too.
 // The server does so only for an answer that a visitor has waited for.
-func (w *withdrawing) checkStrangersCopy(refusal *registry.Record) {
-	if ctx, name, ok := w.variants.request.ReportToStranger(w.up.ctx, refusal); ok {
+func (w *withdrawing) checkStrangersCopy(redirected bool) {
+	if ctx, name, ok := w.variants.request.ReportToStranger(w.up.ctx, redirected); ok {
 		report, _, _ := w.join(ctx, w.up, name, wanted{seen: mustFetch, own: true, hidden: true, insists: true})
 		w.leave(report)
 	}

@@ -55,8 +55,8 @@ func (o *Options) AppendStranger(dst, visitor Fields) (_ Fields, ok bool) {
 }
 
 // ReportToStranger returns the stranger's name for a visitor's fetch, and a copy of base with a ticket that
-// reports the fetch's result to it as [TaskRefused]. ok is false if there is no stranger, or the request is no such fetch.
-func (n *Negotiation) ReportToStranger(base context.Context, result *registry.Record) (_ context.Context, name string, ok bool) {
+// reports the fetch's refusal or redirect to it as [TaskRefused]. ok is false if there is no stranger, or the request is no such fetch.
+func (n *Negotiation) ReportToStranger(base context.Context, redirected bool) (_ context.Context, name string, ok bool) {
 	t := n.ticket
 	if t == nil || !t.options.HasStranger() || t.fields.Errand().Task != TaskFetch {
 		return base, "", false
@@ -64,7 +64,7 @@ func (n *Negotiation) ReportToStranger(base context.Context, result *registry.Re
 	o := t.options
 	fields, ok := o.AppendStranger(nil, slices.DeleteFunc(slices.Clone(t.fields), Field.isErrand))
 	name = string(o.AppendDigest(o.AppendName(nil, "/"+strings.TrimSuffix(n.shown.url, "#"), fields), fields))
-	ctx, report := o.NewTicket(base, name, append(fields, Errand{Task: TaskRefused, Redirected: wasRedirect(result)}.Field()))
+	ctx, report := o.NewTicket(base, name, append(fields, Errand{Task: TaskRefused, Redirected: redirected}.Field()))
 	report.Target, report.back = t.Target, nil
 	return ctx, name, ok && registry.CheckName(name) == nil
 }

@@ -96,8 +96,8 @@ func MarkerOf(name string, why Reason, status int) *registry.Record {
 	return marker
 }
 
-// wasRedirect reports whether a record is a redirect, or the marker for one.
-func wasRedirect(rec *registry.Record) bool {
+// WasRedirect reports whether a record is a redirect, or the marker for one.
+func WasRedirect(rec *registry.Record) bool {
 	refused, _ := rec.Metadata.Get(refusedKey)
 	return redirects(rec) || WithdrawalOf(rec).Moved || strings.HasPrefix(refused, "3")
 }
