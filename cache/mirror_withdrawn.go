@@ -162,11 +162,11 @@ func (w *withdrawing) effectOn(rec *registry.Record) variant.Effect {
 		return variant.Keep
 	}
 	request, relation := w.variants.request, variant.OtherHeaders
-	switch _, otherAccept := request.OtherAccept(rec.Key.Name); {
+	switch _, otherFormat := request.OtherFormat(rec.Key.Name); {
 	case request.IsForOtherTenant(rec):
 		relation = variant.OtherTenant
-	case otherAccept:
-		relation = variant.OtherAccept
+	case otherFormat:
+		relation = variant.OtherFormat
 	case w.up.personal(w.key.Name), request.Selects(rec):
 		relation = variant.SameRequest
 	}
@@ -220,9 +220,9 @@ func (w *withdrawing) judge(rec *registry.Record, s registry.Selector) bool {
 	return true
 }
 
-// refuses carries out [variant.Verify]. A copy for another Accept needs a request of its own.
+// refuses carries out [variant.Verify]. A copy for another Accept or method needs a request of its own.
 func (w *withdrawing) refuses(rec *registry.Record) bool {
-	spelling, differs := w.variants.request.OtherAccept(rec.Key.Name)
+	spelling, differs := w.variants.request.OtherFormat(rec.Key.Name)
 	if !differs {
 		return w.general()
 	}

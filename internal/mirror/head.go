@@ -23,6 +23,8 @@ type Head struct {
 	Gzip      bool          // the body is packed with gzip, and with nothing else
 	Packed    bool          // so it is, and the origin may have other bytes for a client without gzip
 	Body      Body
+	Bodiless  bool      // it answers a HEAD
+	Length    int64     // of the body that such an answer announces; -1: unknown
 	Unkeyed   []string  // see [Options.Unkeyed]
 	Selection Selection // of the request that has fetched it
 }
@@ -49,6 +51,10 @@ func (o *Options) Head(rec *registry.Record) *Head {
 			seconds, _ := strconv.ParseUint(lines, 10, 31) // 0 or the greatest value if it is invalid
 			h.Age = time.Duration(seconds) * time.Second
 		}
+		if name == lengthKey {
+			h.Length, _ = strconv.ParseInt(lines, 10, 64) // 0 if it is invalid
+			h.Bodiless = true
+		}
 		if strings.HasPrefix(name, ":") {
 			continue
 		}
@@ -61,7 +67,7 @@ func (o *Options) Head(rec *registry.Record) *Head {
 	}
 	h.ETag, h.Gzip, h.Unkeyed = h.Get("Etag"), isGzip(h.Values("Content-Encoding")), o.unkeyed(h.Values("Vary"))
 	_, always := rec.Metadata.Get(gzipKey)
-	h.Packed = h.Gzip && !always && (len(rec.Document) > 0 || h.Body.ID != "")
+	h.Packed = h.Gzip && !always && (len(rec.Document) > 0 || h.Body.ID != "" || h.Bodiless)
 	var said bool
 	if h.Modified, said = ParseDate(h.Get("Last-Modified")); !said {
 		h.Modified, _ = ParseDate(h.Get("Date"))

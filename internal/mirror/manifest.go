@@ -18,13 +18,19 @@ type Implied struct {
 	Body   []byte
 }
 
+// IsManifest reports whether a target has the form of a manifest's at a container registry.
+func IsManifest(target string) bool {
+	path, _, _ := strings.Cut(target, "?")
+	return strings.HasPrefix(path, "/v2/") && strings.HasSuffix(path[:strings.LastIndexByte(path, '/')], "/manifests")
+}
+
 // ByDigest returns the target at which a container registry has the manifest in a record under its
 // digest, and the response there. That is nil for any other record.
 func (o *Options) ByDigest(rec *registry.Record) (target string, _ *Implied) {
 	digest, said := rec.Metadata.Get("Docker-Content-Digest")
 	path, _, _ := strings.Cut(rec.Key.Name, "#")
 	folder := path[:strings.LastIndexByte(path, '/')+1]
-	if isManifest := said && strings.HasPrefix(path, "v2/") && strings.HasSuffix(folder, "/manifests/"); !isManifest || strings.Contains(path, "?") {
+	if !said || !IsManifest("/"+path) || strings.Contains(path, "?") {
 		return "", nil
 	}
 	h := o.Head(rec)

@@ -25,7 +25,7 @@ import (
 //
 //	GET /simple/demo/?a=1, Accept: text/html  →  simple/demo/?a=1#Accept=text%2Fhtml
 //
-// [AppendPlain] and [AppendSelection] may follow, and then [Options.AppendDigest] or, for a request with a credential,
+// [AppendHead], [AppendPlain] and [AppendSelection] may follow, and then [Options.AppendDigest] or, for a request with a credential,
 // [Signer.Append] must. A request whose name fails [registry.CheckName] must pass.
 func (o *Options) AppendName(dst []byte, target string, h Fields) []byte {
 	dst = append(append(dst, target[1:]...), '#')
@@ -65,6 +65,7 @@ func appendPair(dst []byte, header string, values []string) []byte {
 
 const (
 	keptInValues  = "*+,;="
+	headPair      = "method=HEAD"
 	plainPair     = "Accept-Encoding=identity"
 	signedKey     = "signed"   // see [appendTokenKeys]; the names of headers have a capital
 	headersKey    = ":headers" // no header has this name, nor the next two
@@ -73,6 +74,10 @@ const (
 	commonKey     = "@all" // of a credential's digest that is the same on all nodes
 	signatureSize = 16
 )
+
+// AppendHead makes a name that of the answer to a HEAD, which has no body. Nodes up to 0.7 refuse to fetch such a
+// name, and take it for no variant of any request.
+func AppendHead(name []byte) []byte { return append(appendSeparator(name), headPair...) }
 
 // AppendPlain makes a name that of the response for clients without gzip. It is needed only
 // if the origin has packed the response of the name itself.
@@ -267,6 +272,7 @@ type Request struct {
 	Target  string      // if the name is abbreviated, only the ticket has the query
 	Header  http.Header // those that the name shows
 	Private bool        // the credential is in the ticket
+	Head    bool        // see [AppendHead]
 }
 
 var errForeignName = errors.New("no request to this mirror has this name; the keys vary and credentials must be equal on all nodes")
@@ -300,6 +306,8 @@ func (o *Options) ParseName(name string) (Request, error) {
 			ended = true
 		case header == signedKey, header == selectionKey && len(text) == 2*signatureSize:
 			left = nil
+		case pair == headPair && !r.Head:
+			r.Head, left = true, nil
 		case pair == plainPair && r.Header[header] == nil:
 			r.Header[header], left = []string{value}, nil
 		case at >= 0 && httpguts.ValidHeaderFieldValue(value):

@@ -14,7 +14,7 @@ import (
 )
 
 // A Negotiation finds the stored responses of a URL that fit one request, for [variant.Select].
-// They may differ from it in Accept and in gzip, and in how 4cdbddcb has spelled their names. They
+// They may differ from it in Accept and in gzip, in how 4cdbddcb has spelled their names, and for a HEAD in the method. They
 // never differ in a header that the name has hashed, nor in a credential or the signer of a token.
 type Negotiation struct {
 	name   string
@@ -23,7 +23,7 @@ type Negotiation struct {
 	ticket *Ticket    // nil: nothing is known of the request but its name, so no other name fits
 	naming []*Options // the present way, and the former
 
-	anySelection bool // see [Negotiation.FitOfSibling]
+	anySelection, anyMethod bool // see [Negotiation.FitOfSibling]
 }
 
 // A shown is what a [Spelling] says.
@@ -32,6 +32,7 @@ type shown struct {
 	accept string
 	others string   // the pairs of the other headers in Options.Vary
 	keys   []string // see [appendTokenKeys]
+	head   bool     // see [AppendHead]
 }
 
 func shownIn(name string) (s shown) {
@@ -42,6 +43,8 @@ func shownIn(name string) (s shown) {
 			s.accept, _ = url.PathUnescape(text) // AppendName has escaped it
 		} else if keys, ok := strings.CutPrefix(pair, signedKey+"="); ok {
 			s.keys = append(s.keys, keys)
+		} else if pair == headPair {
+			s.head = true
 		} else if pair != plainPair && pair != "" {
 			s.others += "&" + pair
 		}
@@ -130,7 +133,7 @@ func (n *Negotiation) FormerName() string {
 
 // MayHit reports whether a fresh response of another name could spare a client the fetch. A former name counts only for one of this node.
 func (n *Negotiation) MayHit() bool {
-	return n.ticket != nil && (n.naming[0].GoesByVary() || !n.ticket.checked && n.FormerName() != n.name)
+	return n.ticket != nil && (n.naming[0].GoesByVary() || n.shown.head || !n.ticket.checked && n.FormerName() != n.name)
 }
 
 // Fit judges a record of any name.
@@ -145,6 +148,8 @@ func (n *Negotiation) Fit(rec *registry.Record) variant.Fit {
 	switch {
 	case h == nil || !slices.Contains(n.urls, theirs.url) || theirs.others != n.shown.others, !slices.EqualFunc(theirs.keys, n.shown.keys, shareKey):
 		return variant.FitNone
+	case theirs.head && !n.shown.head && !n.anyMethod:
+		return variant.FitNone
 	case theirs.sameAccept(n.shown):
 		return variant.FitExactly
 	case o.Strict || IsLocal(n.name) || !n.accepts(h, theirs):
@@ -155,10 +160,10 @@ func (n *Negotiation) Fit(rec *registry.Record) variant.Fit {
 	return variant.FitInOutage
 }
 
-// FitOfSibling is Fit for a withdrawal, which also concerns the other languages of a URL, but no other host or tenant.
+// FitOfSibling is Fit for a withdrawal, which also concerns the other languages and methods of a URL, but no other host or tenant.
 func (n *Negotiation) FitOfSibling(rec *registry.Record) variant.Fit {
 	wide := *n
-	wide.anySelection = !n.IsForOtherTenant(rec)
+	wide.anySelection, wide.anyMethod = !n.IsForOtherTenant(rec), true
 	return wide.Fit(rec)
 }
 

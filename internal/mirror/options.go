@@ -114,6 +114,8 @@ type Options struct {
 	// Former names requests as 4cdbddcb does. That is how its entries are found, how its nodes
 	// are answered, and how a leaf asks such a parent.
 	Former bool `yaml:"-"`
+	// HeadsAsGets is set on a leaf whose parent knows no [AppendHead].
+	HeadsAsGets bool `yaml:"-"`
 	// Signer completes the names of requests with a credential. Only a mirror's port has one.
 	Signer *Signer `yaml:"-"`
 

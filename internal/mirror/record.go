@@ -25,6 +25,7 @@ const (
 	soleKey     = ":sole"     // see [MarkSoleUser]
 	lastKey     = ":last"     // see [MarkLastCopy]
 	strangerKey = ":stranger" // see [MarkStrangersCopy]
+	lengthKey   = ":length"   // see [MarkBodiless]
 	awayKey     = ":away"     // see [MarkRedirected] and [Moved]
 )
 
@@ -66,6 +67,11 @@ func (o *Options) NewRecord(name string, status int, header http.Header, body []
 // MarkAlwaysGzip notes in the header for [Options.NewRecord] that the origin sends these packed
 // bytes also to clients without gzip, as object stores do.
 func MarkAlwaysGzip(header http.Header) { header[gzipKey] = []string{"always"} }
+
+// MarkBodiless notes in the header for [Options.NewRecord] that the response answers a HEAD, and which length it has announced.
+func MarkBodiless(header http.Header, length int64) {
+	header[lengthKey] = []string{strconv.FormatInt(length, 10)}
+}
 
 // MarkLastCopy notes in the header for [Options.NewRecord] that only the rule's key `content` has the response stored.
 func MarkLastCopy(header http.Header) { header[lastKey] = []string{"content"} }

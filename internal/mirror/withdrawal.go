@@ -144,12 +144,12 @@ func IsRedirect(status int) bool {
 }
 
 // Withdrawn returns what the withdrawal of a name covers. That is the URL with all its
-// variants, if the name only chooses a format or a language. Another header may say who
+// variants, if the name only chooses a format, a language or the method. Another header may say who
 // asks, as that of a tenant does, and then the withdrawal covers only the name.
 func Withdrawn(key registry.Key) registry.Selector {
 	target, pairs, _ := strings.Cut(key.Name, "#")
 	for pair := range strings.SplitSeq(pairs, "&") {
-		if pair != "" && !strings.HasPrefix(pair, "Accept") {
+		if pair != "" && pair != headPair && !strings.HasPrefix(pair, "Accept") {
 			return registry.Selector{Key: key}
 		}
 	}
@@ -239,16 +239,20 @@ func (o *Options) described(name, description string) (tickets []*Ticket) {
 	return tickets
 }
 
-// OtherAccept returns the request's [Spelling] with the Accept of a name, which a node with other
-// settings may have made. differs is false if the request has that Accept already.
-func (n *Negotiation) OtherAccept(name string) (spelling string, differs bool) {
+// OtherFormat returns the request's [Spelling] with the Accept and the method of a name, which a node with other
+// settings may have made. differs is false if the request has both already.
+func (n *Negotiation) OtherFormat(name string) (spelling string, differs bool) {
 	theirs := shownIn(name)
-	if n.ticket == nil || theirs.sameAccept(n.shown) {
+	if n.ticket == nil || theirs.sameAccept(n.shown) && theirs.head == n.shown.head {
 		return "", false
 	}
 	fields := slices.DeleteFunc(slices.Clone(n.ticket.fields), func(f Field) bool { return f.Name == "Accept" })
 	fields = append(fields, Field{"Accept", theirs.accept})
-	return string(n.naming[0].AppendName(nil, "/"+strings.TrimSuffix(n.shown.url, "#"), fields)), true
+	other := n.naming[0].AppendName(nil, "/"+strings.TrimSuffix(n.shown.url, "#"), fields)
+	if theirs.head {
+		other = AppendHead(other)
+	}
+	return string(other), true
 }
 
 // leavesOut reports whether a shared name is the same with and without a header.

@@ -22,7 +22,7 @@ type Relation uint8
 const (
 	SameRequest   Relation = iota // by nothing that may matter to the origin
 	OtherHeaders                  // by headers outside the key, such as the address or the language
-	OtherAccept                   // by the format
+	OtherFormat                   // by Accept, or as a HEAD does from a GET
 	OtherAudience                 // it is a public copy, and the answer was for a visitor of a web site alone
 	OtherTenant                   // by the host, or by a header that may say who asks
 )

@@ -7,7 +7,7 @@ import (
 )
 
 func TestWhatAnAnswerDoesToAPage(t *testing.T) {
-	relations := [...]v.Relation{v.SameRequest, v.OtherHeaders, v.OtherAccept, v.OtherAudience, v.OtherTenant}
+	relations := [...]v.Relation{v.SameRequest, v.OtherHeaders, v.OtherFormat, v.OtherAudience, v.OtherTenant}
 	for got, effects := range map[v.Answer][len(relations)]v.Effect{
 		v.Content:    {v.Keep, v.Keep, v.Keep, v.Keep, v.Keep},
 		v.Doubtful:   {v.Prevail, v.Prevail, v.Prevail, v.Prevail, v.Prevail},

@@ -163,7 +163,7 @@ func advices() map[string]advice {
 		"the node's bound":   {want: traffic.StaleIfError, origin: responds("one"), read: plain, pause: 2 * time.Millisecond, keys: "stale_if_error: 1ms", follows: []string{"stale_if_error: 1h"}},
 
 		"above max_body": {want: traffic.MaxBody, origin: responds(strings.Repeat("x", 2000)), read: plain, keys: "max_body: 1KiB", follows: []string{"max_body: 1MiB"}},
-		"a large body":   {want: traffic.Disk, origin: responds(strings.Repeat("x", 2<<20+1), cc, hour), read: reads("HEAD /{url}"), follows: []string{disk}},
+		"a large body":   {want: traffic.Disk, origin: responds(strings.Repeat("x", 2<<20+1), cc, hour), read: plain, follows: []string{disk}},
 		"little memory": {want: traffic.Memory, origin: responds(strings.Repeat("x", 100<<10), cc, hour), read: many, keys: "\ncache: {memory: 1MiB}",
 			follows: []string{"\ncache: {memory: 64MiB}", "\ncache: {memory: 1MiB}" + disk}},
 

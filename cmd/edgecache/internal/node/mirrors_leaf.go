@@ -45,7 +45,7 @@ type inheritedMirror struct {
 	Guarded           bool `json:",omitempty"`
 	Strict            bool `json:",omitempty"`
 	Vary, Forward     []string
-	Naming            int           `json:",omitempty"` // 0: see [mirror.Options.Former]
+	Naming            int           `json:",omitempty"` // 0: see [mirror.Options.Former]; below 3: see [mirror.Options.HeadsAsGets]
 	Replaced          []string      `json:",omitempty"`
 	IdentityHeaders   []string      `json:",omitempty"`
 	Hosts             []string      `json:",omitempty"`
@@ -88,7 +88,7 @@ func (in *inheritedMirror) needs() int {
 func (in *inheritedMirror) applyTo(o mirror.Options) *mirror.Options {
 	o.Provenance, o.Earlier, o.Guarded, o.Strict, o.Vary, o.Forward = in.Provenance, in.Earlier, in.Guarded, in.Strict, in.Vary, in.Forward
 	o.Replaced, o.Rules, o.Timeout, o.Former = in.Replaced, in.Rules, in.Timeout, in.Naming == 0
-	o.IdentityHeaders = in.IdentityHeaders
+	o.IdentityHeaders, o.HeadsAsGets = in.IdentityHeaders, in.Naming < 3
 	o.Contents, o.Hosts, o.ParentLinks, o.MaxBody = in.Contents, in.Hosts, in.Links, registry.Size(in.MaxBody)
 	o.ParentAddress, o.ServerNames = in.Address, slices.Concat(o.ServerNames, in.ServerNames)
 	o.PreserveHost, o.StorePrivate, o.IgnorePrivate, o.ContainerRegistry = in.PreserveHost, in.StorePrivate, in.IgnorePrivate, in.ContainerRegistry
@@ -104,7 +104,7 @@ func (in *inheritedMirror) applyTo(o mirror.Options) *mirror.Options {
 func inheritedFrom(o *mirror.Options) inheritedMirror {
 	return inheritedMirror{Name: o.Name, Provenance: o.Provenance, Guarded: o.OwnCredential(), Strict: o.Strict,
 		Vary: o.Vary, Forward: o.Forward, Replaced: o.Replaced, Hosts: o.Hosts, Links: o.Links(), Rules: o.Rules, Timeout: o.Timeout,
-		Address: o.Address, ServerNames: o.Names(), PreserveHost: o.PreserveHost, Naming: 2, IdentityHeaders: o.IdentityHeaders,
+		Address: o.Address, ServerNames: o.Names(), PreserveHost: o.PreserveHost, Naming: 3, IdentityHeaders: o.IdentityHeaders,
 		Private: o.Credentials == mirror.CredentialsPrivate, StorePrivate: o.StorePrivate, IgnorePrivate: o.IgnorePrivate,
 		ContainerRegistry: o.ContainerRegistry, MaxBody: int64(o.MaxBody), Contents: o.Contents, FetchAsStranger: o.FetchAsStranger,
 		Website: o.Website, Lends: (o.Website || len(o.Contents) > 0) && o.Lends(), IgnoreCookies: o.IgnoreCookies, SessionCookies: o.SessionCookies}

@@ -131,7 +131,7 @@ func (c *conn) peek(onlyMemory bool) (got found, ok bool) {
 	}
 	c.query.OnlyMemory = onlyMemory
 	if got = c.glance(); c.needsPlain(&got) {
-		if !c.rename(nameSuffix{true, c.variant.selects, c.variant.selection}) {
+		if !c.rename(c.variant.withoutGzip()) {
 			return got, false
 		}
 		got = c.glance()

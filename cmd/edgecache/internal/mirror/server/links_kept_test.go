@@ -16,9 +16,9 @@ func TestAnIndexIsRewrittenOnceForEachBaseURLInBoundedMemory(t *testing.T) {
 		body := strings.Repeat("http://"+r.Host+"/a\n", times) + r.UserAgent()
 		answers(body, forAnHour, "Content-Type: text/html", fmt.Sprint("Content-Length: ", len(body)))(w, r)
 	}, func(c *config) { c.memory, c.mirror.Rules = 4<<20, []mirror.Rule{{Path: "*", ReplaceLinks: true}} })
-	c, version := n.dial(), "first"
+	c, version, tooLong := n.dial(), "first", strings.Repeat("long", 30)
 	testkit.Until(t, "the index is stored", func() bool {
-		return n.ask("HEAD /index", "User-Agent: first").hit() && n.cache.Memory().Bytes > 20*times
+		return c.get(tooLong, "/index", "User-Agent: first").hit() && n.cache.Memory().Bytes > 20*times
 	})
 	before := n.cache.Memory().Bytes
 	// kept asks under a name, and returns how many rewritten bodies the cache pays for.
@@ -35,7 +35,7 @@ func TestAnIndexIsRewrittenOnceForEachBaseURLInBoundedMemory(t *testing.T) {
 		}
 	}
 	for range 2 {
-		if got := kept(strings.Repeat("long", 30)); got > 4 {
+		if got := kept(tooLong); got > 4 {
 			t.Errorf("a rewrite above its part of the memory is kept: %d", got)
 		}
 	}

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"net/http"
 	"slices"
 
 	"github.com/edgecache/edgecache/internal/mirror"
@@ -9,9 +10,15 @@ import (
 
 // A nameSuffix is what earlier responses have added to the name of a request.
 type nameSuffix struct {
+	head      bool // see [mirror.AppendHead]
 	plain     bool // see [mirror.AppendPlain]
 	selects   bool
 	selection mirror.Selection
+}
+
+func (s nameSuffix) withoutGzip() nameSuffix {
+	s.plain = true
+	return s
 }
 
 // setName names the request in c.query. It reports whether a lookup can stand for the request.
@@ -35,7 +42,10 @@ func (c *conn) setNameFrom(naming mirror.Fields) bool {
 
 func (c *conn) nameAs(target string, naming mirror.Fields) bool {
 	r, o := &c.request, c.setup
-	if c.scratch = o.AppendName(c.scratch[:0], target, naming); c.variant.plain {
+	if c.scratch = o.AppendName(c.scratch[:0], target, naming); c.variant.head {
+		c.scratch = mirror.AppendHead(c.scratch)
+	}
+	if c.variant.plain {
 		c.scratch = mirror.AppendPlain(c.scratch)
 	}
 	if c.variant.selects {
@@ -98,5 +108,18 @@ func (c *conn) selectOwn(got *found) bool {
 	if got.err != nil || c.setup.Former || !c.isForOthers(got.Record) {
 		return false
 	}
-	return !c.variant.selects && c.rename(nameSuffix{c.variant.plain, true, c.selectionOf(c.setup.headOf(got.Record))})
+	own := c.variant
+	own.selects, own.selection = true, c.selectionOf(c.setup.headOf(got.Record))
+	return !c.variant.selects && c.rename(own)
+}
+
+// renameAsHead renames a HEAD for which the name of a GET has found no entry, and reports whether it did. To fetch a
+// whole body for it would cost the origin far more, and some origins answer the two methods differently.
+// A client of a container registry goes on to the manifest's digest, and so needs its body in an outage.
+func (c *conn) renameAsHead(got *found) bool {
+	hasEntry := got.err == nil && (got.final || mirror.Status(got.Record) != 0)
+	if c.request.method != http.MethodHead || hasEntry || c.setup.HeadsAsGets || mirror.IsManifest(c.request.target) {
+		return false
+	}
+	return c.rename(nameSuffix{head: true})
 }

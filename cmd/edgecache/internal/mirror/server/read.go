@@ -137,6 +137,9 @@ func (c *conn) readOnce() error {
 		}
 	}
 	got := c.glance()
+	if c.renameAsHead(&got) {
+		got = c.glance()
+	}
 	if !got.final && !c.needsPlain(&got) {
 		c.server.batch.Yield()
 		var stale *registry.Answer
@@ -184,7 +187,7 @@ func (c *conn) metOtherParent(got *found, next *setup) bool {
 func (c *conn) readCached() error {
 	c.query.OnlyCached, c.query.Timeout = true, c.setup.Timeout
 	a, err := c.lookUpHeld()
-	if c.selectOwn(&found{Answer: a, err: err}) {
+	if got := (found{Answer: a, err: err}); c.selectOwn(&got) || !c.variant.head && c.renameAsHead(&got) {
 		return c.readCached()
 	}
 	if err == nil && !(a.Stale && c.setup.Strict) {
@@ -252,7 +255,7 @@ func (c *conn) needsPlain(got *found) bool {
 // packed response, which [conn.answer] unpacks.
 func (c *conn) lookUpPlain(packed found) found {
 	before := c.variant
-	if c.rename(nameSuffix{true, before.selects, before.selection}) {
+	if c.rename(before.withoutGzip()) {
 		plain := c.glance()
 		if !plain.final {
 			plain = c.fetch()

@@ -189,6 +189,14 @@ func (c *conn) answerWith(h *head, a *registry.Answer) error {
 	switch {
 	case notModified:
 		c.beginStored(http.StatusNotModified, h.unchanged, h, a)
+	case h.Bodiless && c.mustUnpack(h):
+		c.beginStored(h.Status, h.unpacked, h, a)
+		c.stream(http.NoBody, -1)
+		return nil
+	case h.Bodiless:
+		c.beginStored(h.Status, h.lines, h, a)
+		c.stream(http.NoBody, h.Length)
+		return nil
 	case h.Body.ID != "":
 		return c.answerFromBodies(h, a)
 	case c.mustUnpack(h):

@@ -53,7 +53,7 @@ func (c *conn) report(in *anonymousRequest, got variant.Answer) {
 	public := variant.Held{Kind: variant.Page, Relation: variant.OtherAudience} // another node may have one
 	if held.isResponse() {
 		if public.Kind = mirror.KindOf(held.Record); public.Kind.IsContent() && !c.request.fields.Accepts(held.Record.MediaType) {
-			public.Relation = variant.OtherAccept
+			public.Relation = variant.OtherFormat
 		}
 	}
 	tell := func(e mirror.Errand) found {

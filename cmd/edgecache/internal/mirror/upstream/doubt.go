@@ -41,7 +41,13 @@ func (f *fetch) doubtOf(resp *http.Response, stored bool) doubt {
 	}
 	asked, _, _ := strings.Cut(f.request.Target, "?")
 	mediaType := mirror.MediaType(resp.Header)
-	if kind == mirror.ContentFile && mirror.IsPackage(asked) {
+	isPackage := kind == mirror.ContentFile && mirror.IsPackage(asked)
+	switch {
+	case f.request.Head && isPackage && isHTML(mediaType): // no body shows what that is
+		return doubtful
+	case f.request.Head:
+		return noDoubt
+	case isPackage:
 		if start, _ := peekStart(resp, sniffed); isEmpty(resp) || beginsPage(start, mediaType) {
 			return noPackage
 		}

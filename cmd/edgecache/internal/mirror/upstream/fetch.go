@@ -110,7 +110,7 @@ func (f *fetch) header() http.Header {
 		}
 		return h
 	}
-	if f.held == nil || f.heldHead.Status != http.StatusOK || f.plain && f.heldHead.Packed {
+	if f.held == nil || f.request.Head || f.heldHead.Status != http.StatusOK || f.plain && f.heldHead.Packed {
 		return h
 	}
 	if f.heldHead.ETag != "" {
@@ -146,6 +146,9 @@ func (f *fetch) answer(ctx context.Context, resp *http.Response) (*registry.Reco
 		resp.Body, err = f.openHeld()
 	case confirmed:
 		got = content{f.held.Document, f.heldHead.Body}
+	case v.why == "" && f.request.Head:
+		resp.Body.Close()
+		mirror.MarkBodiless(resp.Header, resp.ContentLength)
 	case v.why == "":
 		got, v.why, err = f.take(ctx, resp, v.windows.TTL > 0)
 	}

@@ -22,6 +22,9 @@ func (s *Source) ask(ctx context.Context, f *fetch) (resp *http.Response, detach
 	if c := f.content; c != nil {
 		return s.read(ctx, mirror.Passed{Method: c.Method, Target: target, Header: h, Body: bytes.NewReader(c.Body), Length: int64(len(c.Body)), Reads: true})
 	}
+	if f.request.Head {
+		return s.read(ctx, mirror.Passed{Method: http.MethodHead, Target: target, Header: h})
+	}
 	if f.holdsManifest() {
 		if resp, detach, err = s.read(ctx, mirror.Passed{Method: http.MethodHead, Target: target, Header: h.Clone()}); err != nil {
 			return nil, nil, err
