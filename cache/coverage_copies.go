@@ -121,7 +121,7 @@ func (f forecast) judgeResponse(ctx context.Context, in tier, name string, h tra
 			vs.addSpelled(spelling, func(name string) *entry { return f.find(ctx, in, name) })
 		}
 	case tierPeers:
-		vs.searchPeers(ctx, -1, ctx.Done())
+		vs.searchPeers(ctx, ctx.Done())
 	}
 	best := own
 	for i, v := range vs.ranked() { // an older one would have answered in place of one that is too new

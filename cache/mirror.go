@@ -79,6 +79,10 @@ func (l *httpLookup) answer(ctx context.Context, f *found) {
 	switch task := mirror.TicketIn(ctx, q.Name).Fields().Errand().Task; {
 	case purpose == mirror.ToFallBackIfDown && (u.heir != nil || !u.seemsDown(now)): // a leaf may only lack its parent
 		f.notCached(u, q)
+	case wantsCopy && (u.heir == nil || mirror.VisitOf(ctx, q.Name) != mirror.Visit{}): // otherwise a leaf gets the members' copies by a fetch
+		if !l.fallBack(ctx, registry.DetailSIE, f) {
+			f.notCached(u, q)
+		}
 	case task == mirror.TaskCopy && u.heir == nil && l.fallBack(ctx, registry.DetailSIE, f):
 	case task.Reports(), task == mirror.TaskCopy && u.heir == nil: // even "none" is an answer for a leaf, and no failure
 		l.answerFromFlight(ctx, now, f)
@@ -95,10 +99,6 @@ func (l *httpLookup) answer(ctx context.Context, f *found) {
 	case purpose == mirror.ToPrefetch:
 		l.fetchSoon(ctx)
 		f.notCached(u, q)
-	case wantsCopy && u.heir == nil: // a leaf gets the members' copies only by a fetch
-		if !l.fallBack(ctx, registry.DetailSIE, f) {
-			f.notCached(u, q)
-		}
 	case l.serveInPause(ctx, now, f):
 	case l.verdict.State == freshness.Stale && l.young() && (!q.Private || l.held.rec.Wishes.StaleWhileRevalidate > 0):
 		l.fetchSoon(ctx)
@@ -193,6 +193,8 @@ func (l *httpLookup) answerFromFlight(ctx context.Context, now time.Duration, f 
 				f.fail(flight.out.err, flight.out.err.RetryAfter)
 			}
 			return
+		case fits && l.parentFellBack(ctx, flight) && l.fallBack(ctx, registry.DetailSIE, f):
+			return
 		case fits && l.serveFetched(flight.out, joined, f):
 			f.collapsed = joined
 			return
@@ -205,6 +207,12 @@ func (l *httpLookup) answerFromFlight(ctx context.Context, now time.Duration, f 
 		w.own, w.until = true, l.until
 		l.reevaluate()
 	}
+}
+
+// parentFellBack reports whether a leaf's parent has answered a visitor with a copy, which the stranger's may outrank.
+func (l *httpLookup) parentFellBack(ctx context.Context, ended *flight) bool {
+	e := ended.out.entry
+	return l.u.heir != nil && e != nil && e.calledStale && mirror.VisitOf(ctx, l.q.Name).TakesStrangers
 }
 
 // mustInsist reports whether the breaker has refused a failed flight, which a peer or the node

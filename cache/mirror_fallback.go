@@ -21,7 +21,7 @@ func (l *httpLookup) fallBack(ctx context.Context, d registry.Details, f *found)
 	return l.serveFirst(ctx, copies, d, f)
 }
 
-// copies returns what may be served in an outage, the best first. A search of the disk and the peers
+// copies returns what may be served in an outage, the best first. A search of the disk and the other nodes
 // leaves its result in memory, so it is repeated only after a further failure, or a while.
 // cutShort says that it has run out of time, so another search may find more.
 func (l *httpLookup) copies(ctx context.Context) (ranked []storedVariant, cutShort bool) {
@@ -30,26 +30,26 @@ func (l *httpLookup) copies(ctx context.Context) (ranked []storedVariant, cutSho
 		l.disk = diskUnasked
 	}
 	now := l.reevaluate()
-	vs := l.variantsOf(ctx, l.u, l.q.Name)
+	vs := l.fallbacksOf(ctx, l.u, l.q.Name)
 	vs.add(l.held)
 	vs.searchMemory()
 	diskTime := l.u.silencePatience()
-	if len(vs.found) > 0 {
-		if l.comparedLately(now) {
-			return vs.ranked(), false
+	if ranked = vs.ranked(); len(ranked) > 0 {
+		if l.comparedLately(l.memoOf(ranked[0].entry), now) {
+			return ranked, false
 		}
 		diskTime = betterCopyWithin
 	}
 	vs.searchDisk(ctx, now+diskTime)
-	younger := time.Duration(-1)
-	if own := vs.ranked(); len(own) > 0 && own[0].fit == variant.FitExactly {
-		younger = l.now() - own[0].confirmed
-	}
 	var fetched <-chan struct{}
 	if l.flight != nil && !l.flight.ended() {
 		fetched = l.flight.done
 	}
-	vs.searchPeers(ctx, younger, fetched)
+	if l.u.heir != nil {
+		vs.searchParent(ctx, l.flight == nil, l.until, fetched)
+	} else {
+		vs.searchPeers(ctx, fetched)
+	}
 	l.compared = l.u.policy.Recheck.Max
 	if vs.cutShort {
 		l.compared = l.u.policy.Recheck.Min
@@ -70,11 +70,19 @@ func (l *httpLookup) waitFor(f *flight, best *registry.Record) silence.Wait {
 // A comparison is a search of the disk and the peers for a newer variant, whose result holds for a time.
 type comparison struct{ at, until time.Duration }
 
-func (l *httpLookup) comparedLately(now time.Duration) bool {
-	if l.held == nil {
+// memoOf returns the entry that remembers the comparisons for the request, or nil. The page of a user has no entry of its own.
+func (l *httpLookup) memoOf(best *entry) *entry {
+	if l.held == nil && mirror.IsStrangersCopy(best.rec) {
+		return best
+	}
+	return l.held
+}
+
+func (l *httpLookup) comparedLately(memo *entry, now time.Duration) bool {
+	if memo == nil {
 		return false
 	}
-	last := l.held.compared.Load()
+	last := memo.compared.Load()
 	return last != nil && now < last.until && last.at >= l.u.health.Status(now).WorkedAt
 }
 
@@ -93,8 +101,8 @@ func (l *httpLookup) serveFirst(ctx context.Context, ranked []storedVariant, d r
 		if !verdict.Servable() || e.outlivesOutage(verdict.Age) {
 			continue
 		}
-		if l.compared > 0 && l.held != nil && l.mem.peek(e.key) == e {
-			l.held.compared.Store(&comparison{now, now + l.compared})
+		if memo := l.memoOf(e); l.compared > 0 && memo != nil && l.mem.peek(e.key) == e {
+			memo.compared.Store(&comparison{now, now + l.compared})
 		}
 		if v.entry == nil {
 			d |= registry.DetailPeer
@@ -113,8 +121,9 @@ func (l *httpLookup) borrow(ctx context.Context, v storedVariant) *entry {
 	if l.flight != nil {
 		v.offer.asOf = min(v.offer.asOf, l.flight.asOf) // so that the origin's late answer replaces the copy
 	}
-	request := l.variantsOf(ctx, l.u, l.q.Name).request
-	if held := l.mem.peek(v.rec.Key).record(); held != nil && request.IsForOthers(held) {
+	vs := l.fallbacksOf(ctx, l.u, l.q.Name)
+	request := vs.request
+	if held := l.mem.peek(v.rec.Key).record(); held != nil && v.rec.Key.Name != vs.strangers && request.IsForOthers(held) {
 		v.offer.reply.forOneClient = true
 	}
 	v.offer.reply.surplus = l.homes.lacksRoomFor(v.rec)

@@ -29,7 +29,11 @@ type variants struct {
 	request *mirror.Negotiation
 	up      *upstream
 	key     registry.Key
+	visit   mirror.Visit
 	found   []storedVariant
+
+	strangers    string          // the name of the stranger's copy, if the search is for that too
+	forStrangers context.Context // has the ticket of that name
 
 	siblings bool // the responses for each selection count, see [mirror.Negotiation.FitOfSibling]
 	brief    bool // see [registry.Ask]
@@ -38,7 +42,14 @@ type variants struct {
 
 // variantsOf returns an empty collection for the request whose ticket is in ctx.
 func (ms *mirrors) variantsOf(ctx context.Context, u *upstream, name string) *variants {
-	return &variants{mirrors: ms, request: mirror.Negotiate(ctx, name, u.naming()), up: u, key: registry.Key{Registry: u.Name, Name: name}}
+	return &variants{mirrors: ms, request: mirror.Negotiate(ctx, name, u.naming()), up: u, key: registry.Key{Registry: u.Name, Name: name}, visit: mirror.VisitOf(ctx, name)}
+}
+
+// fallbacksOf is variantsOf for an outage, in which a visitor of a web site may take the stranger's copy too.
+func (ms *mirrors) fallbacksOf(ctx context.Context, u *upstream, name string) *variants {
+	vs := ms.variantsOf(ctx, u, name)
+	vs.forStrangers, vs.strangers, _ = vs.request.AddStrangers(ctx)
+	return vs
 }
 
 // siblingsOf is variantsOf for the responses that a withdrawal concerns.
@@ -60,7 +71,7 @@ func (vs *variants) add(e *entry) {
 	if fit == variant.FitNone {
 		return
 	}
-	if v := vs.evaluate(vs.up, e, vs.now()); v.Servable() {
+	if v := vs.evaluate(vs.up, e, vs.now()); v.Servable() && !e.outlivesOutage(v.Age) {
 		vs.found = append(vs.found, storedVariant{rec: e.rec, confirmed: e.confirmedAt(), fit: fit, fresh: v.State == freshness.Fresh, entry: e})
 	}
 }
@@ -88,6 +99,9 @@ func (vs *variants) addSpelled(spelling string, get func(name string) *entry) {
 func (vs *variants) searchMemory() {
 	get := func(name string) *entry { return vs.mem.peek(registry.Key{Registry: vs.up.Name, Name: name}) }
 	vs.add(get(vs.key.Name))
+	if vs.strangers != "" {
+		vs.add(get(vs.strangers))
+	}
 	for _, url := range vs.request.URLs() {
 		for _, shown := range vs.shown.of(url, vs.siblings) {
 			vs.addSpelled(url+shown, get)
@@ -115,6 +129,9 @@ func (vs *variants) searchDisk(ctx context.Context, until time.Duration) {
 		e, _ := vs.disk.lookup(ctx, vs.up, name, true, until)
 		return e
 	}
+	if vs.strangers != "" {
+		vs.add(get(vs.strangers))
+	}
 	for _, url := range vs.request.URLs() {
 		for _, spelling := range vs.disk.spellingsOf(ctx, vs.up, url, vs.siblings, until) {
 			vs.shown.note(spelling)
@@ -130,11 +147,11 @@ func (vs *variants) ranked() (list []storedVariant) {
 	isOwn := func(c storedVariant) bool { return c.entry != nil && c.entry.key == vs.key }
 	own := slices.IndexFunc(vs.found, isOwn)
 	for i, c := range vs.found {
-		all[i] = variant.Stored{Traits: variant.Traits{Kind: mirror.KindOf(c.rec)}, Fit: c.fit, Age: now - c.confirmed, Fresh: c.fresh,
+		all[i] = variant.Stored{Traits: vs.request.TraitsOf(c.rec), Fit: c.fit, Age: now - c.confirmed, Fresh: c.fresh,
 			Type: mirror.TypeOf(c.rec), Own: isOwn(c), Unsure: vs.mayHaveAppeared(c.entry)}
 		all[i].LikeOwn = own >= 0 && own != i && mirror.SameVersion(vs.found[own].rec, c.rec)
 	}
-	for _, choice := range variant.Select(variant.Request{}, all) {
+	for _, choice := range variant.Select(vs.visit.Request, all) {
 		c := vs.found[choice.At]
 		c.use = choice.Use
 		list = append(list, c)

@@ -3,6 +3,7 @@ package cache
 import (
 	"context"
 	"iter"
+	"sync"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/mirror"
@@ -18,54 +19,108 @@ const betterCopyWithin = 300 * time.Millisecond
 // large record which only its disk has.
 const variantTimeout = time.Second
 
-// searchPeers asks each peer for its newest variant, if that is younger than the given age. A
-// negative age allows any. The search ends early when needless is closed.
-func (vs *variants) searchPeers(ctx context.Context, younger time.Duration, needless <-chan struct{}) {
+// searchPeers asks each peer for its newest variant and for the stranger's copy, unless this node has one that is
+// as new. The search ends early when needless is closed.
+func (vs *variants) searchPeers(ctx context.Context, needless <-chan struct{}) {
 	u := vs.up
-	if vs.peers.alone {
+	if vs.peers.alone || u.private() || u.local(vs.key.Name) {
 		return
 	}
-	if u.private() || u.local(vs.key.Name) {
-		return
-	}
-	a := registry.Ask{Key: vs.key, Source: u.fingerprint, Younger: younger, Any: true, Brief: vs.brief, Headers: mirror.Relayed(ctx, vs.key.Name)}
-	a.Headers = u.tellOfSilence(a.Headers, vs.now())
+	questions, hasCopy := vs.questions(ctx), len(vs.ranked()) > 0
 	client := ctx
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), u.Timeout+maxLookup)
 	defer cancel()
-	go func() {
-		select {
-		case <-needless:
-			cancel()
-		case <-ctx.Done():
-		}
-	}()
+	go cancelOn(ctx, needless, cancel)
 	patience := betterCopyWithin
-	if len(vs.found) == 0 {
+	if !hasCopy {
 		defer vs.awaitTurn(client, needless)()
 		patience = min(promisedWithin, max(u.Timeout, variantTimeout))
 	}
 	enough := time.AfterFunc(patience, cancel)
 	defer enough.Stop()
-	ask := func() {
+	var mu sync.Mutex // protects vs and hasCopy while the peers are asked
+	ask := func(a registry.Ask) {
 		for cp, asOf := range vs.eachCopy(ctx, a) {
+			mu.Lock()
 			switch isComing := cp.Key.Name == ""; {
-			case isComing && len(vs.found) > 0:
+			case isComing && hasCopy:
 				enough.Reset(variantTimeout)
 			case isComing:
 				enough.Reset(promisedWithin)
 			case vs.addCopy(cp, asOf):
+				hasCopy = true
 				vs.borrowedAt.Store(int64(vs.now()))
 				enough.Reset(betterCopyWithin)
 			}
+			mu.Unlock()
 		}
 	}
-	ask()
-	if former := vs.request.FormerName(); len(vs.found) == 0 && former != a.Name { // a peer of 4cdbddcb knows no other
+	var asking sync.WaitGroup
+	for _, a := range questions {
+		asking.Go(func() { ask(a) })
+	}
+	asking.Wait()
+	if former := vs.request.FormerName(); !hasCopy && former != vs.key.Name { // a peer of 4cdbddcb knows no other
+		a := questions[0]
 		a.Name, a.Headers = former, ""
-		ask()
+		ask(a)
 	}
 	vs.cutShort = vs.cutShort || ctx.Err() != nil
+}
+
+// questions returns those for the peers. The first is for the request's own name.
+func (vs *variants) questions(ctx context.Context) []registry.Ask {
+	question := func(ctx context.Context, name string, isAsGood func(storedVariant) bool) registry.Ask {
+		a := registry.Ask{Key: registry.Key{Registry: vs.up.Name, Name: name}, Source: vs.up.fingerprint, Younger: -1, Any: true, Brief: vs.brief}
+		a.Headers = vs.up.tellOfSilence(mirror.Relayed(ctx, name), vs.now())
+		if best := vs.ranked(); len(best) > 0 && isAsGood(best[0]) {
+			a.Younger = vs.now() - best[0].confirmed
+		}
+		return a
+	}
+	all := []registry.Ask{question(ctx, vs.key.Name, func(v storedVariant) bool { return v.fit == variant.FitExactly })}
+	if vs.strangers != "" {
+		all = append(all, question(vs.forStrangers, vs.strangers, func(storedVariant) bool { return true }))
+	}
+	return all
+}
+
+// cancelOn calls cancel when needless is closed, unless ctx ends first.
+func cancelOn(ctx context.Context, needless <-chan struct{}, cancel func()) {
+	select {
+	case <-needless:
+		cancel()
+	case <-ctx.Done():
+	}
+}
+
+// searchParent is searchPeers for a visitor of a web site at a leaf. ownToo is false if a fetch asks for the request's own name anyway.
+func (vs *variants) searchParent(ctx context.Context, ownToo bool, until time.Duration, needless <-chan struct{}) {
+	var asked []*flight
+	ask := func(ctx context.Context, name string) {
+		f, _, _ := vs.join(ctx, vs.up, name, wanted{notBefore: max(vs.now(), 1), until: until, seen: mustFetch, own: true, hidden: true, insists: true})
+		asked = append(asked, f)
+	}
+	if ownToo && vs.visit != (mirror.Visit{}) {
+		ask(vs.request.OnlyCopy(ctx), vs.key.Name)
+	}
+	if vs.strangers != "" {
+		ask(vs.forStrangers, vs.strangers)
+	}
+	if len(vs.ranked()) > 0 {
+		until = min(until, vs.now()+variantTimeout+vs.afterParent(vs.up))
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go cancelOn(ctx, needless, cancel)
+	for _, f := range asked {
+		if vs.await(ctx, f, until) {
+			vs.add(f.out.entry)
+		} else {
+			vs.cutShort = true
+		}
+		vs.leave(f)
+	}
 }
 
 // mostBorrowing bounds the requests without a copy that ask the peers at once. In a burst, all their

@@ -185,7 +185,7 @@ func (w *withdrawing) isDueAgain() bool {
 // checkStrangersCopy ends that copy on all nodes, if there is one and the origin refuses the stranger too.
 // The server does so only for an answer that a visitor has waited for.
 func (w *withdrawing) checkStrangersCopy(redirected bool) {
-	if ctx, name, ok := w.variants.request.ReportToStranger(w.up.ctx, redirected); ok {
+	if ctx, name, ok := w.variants.request.Strangers(w.up.ctx, mirror.Errand{Task: mirror.TaskRefused, Redirected: redirected}); ok {
 		report, _, _ := w.join(ctx, w.up, name, wanted{seen: mustFetch, own: true, hidden: true, insists: true})
 		w.leave(report)
 	}

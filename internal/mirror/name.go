@@ -50,6 +50,18 @@ func (o *Options) AppendName(dst []byte, target string, h Fields) []byte {
 	return dst
 }
 
+// NameOf returns the whole name of a request without a credential, or "" if it can have none. It sorts h.
+func (o *Options) NameOf(target string, h Fields) string {
+	name := string(o.AppendDigest(o.AppendName(make([]byte, 0, 256), target, h), h))
+	if registry.CheckName(name) != nil {
+		name = string(o.AppendDigest(o.AppendName(nil, Abbreviated(target), h), h))
+	}
+	if registry.CheckName(name) != nil {
+		return ""
+	}
+	return name
+}
+
 // appendPair appends the values of a header to a name, if there are any.
 func appendPair(dst []byte, header string, values []string) []byte {
 	for i, value := range values {

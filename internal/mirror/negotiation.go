@@ -23,6 +23,8 @@ type Negotiation struct {
 	ticket *Ticket    // nil: nothing is known of the request but its name, so no other name fits
 	naming []*Options // the present way, and the former
 
+	strangers string // the name of the stranger's copy if that may answer too, or ""
+
 	anySelection, anyMethod bool // see [Negotiation.FitOfSibling]
 }
 
@@ -71,6 +73,30 @@ func Negotiate(ctx context.Context, name string, o *Options) *Negotiation {
 		n.urls = append(n.urls, n.ticket.Target[1:]+"#")
 	}
 	return n
+}
+
+// AddStrangers lets the stranger's copy fit, if the ticket's [Visit] takes that. It returns its name, and a copy
+// of base in which other nodes can be asked for it.
+func (n *Negotiation) AddStrangers(base context.Context) (ctx context.Context, name string, ok bool) {
+	if n.ticket != nil && n.ticket.Visit.TakesStrangers {
+		ctx, n.strangers, ok = n.Strangers(base, Errand{Task: TaskCopy})
+	}
+	return ctx, n.strangers, ok
+}
+
+// OnlyCopy returns a copy of base in which a leaf's parent answers the request only with a stored response.
+func (n *Negotiation) OnlyCopy(base context.Context) context.Context {
+	t := *n.ticket
+	t.fields, t.back = append(slices.Clone(t.fields), Errand{Task: TaskCopy}.Field()), nil
+	return context.WithValue(base, ticketKey{}, &t)
+}
+
+// TraitsOf returns those of a response that matter to the request.
+func (n *Negotiation) TraitsOf(rec *registry.Record) variant.Traits {
+	if n.ticket == nil || n.ticket.Visit == (Visit{}) {
+		return variant.Traits{Kind: KindOf(rec)}
+	}
+	return TraitsOf(rec, n.naming[0].Head(rec))
 }
 
 // URLs returns the prefixes of all names that may fit. The last is that of the former name.
@@ -143,6 +169,9 @@ func (n *Negotiation) Fit(rec *registry.Record) variant.Fit {
 			return variant.FitExactly
 		}
 		return variant.FitNone
+	}
+	if rec.Key.Name == n.strangers {
+		return n.naming[0].FitOfStrangers(n.ticket.fields, rec)
 	}
 	o, h, theirs := n.naming[0], n.headOf(rec), shownIn(rec.Key.Name)
 	switch {

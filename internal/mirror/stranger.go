@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/edgecache/edgecache/internal/mirror/variant"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -54,19 +55,48 @@ func (o *Options) AppendStranger(dst, visitor Fields) (_ Fields, ok bool) {
 	return append(dst, ofStranger...), true
 }
 
-// ReportToStranger returns the stranger's name for a visitor's fetch, and a copy of base with a ticket that
-// reports the fetch's refusal or redirect to it as [TaskRefused]. ok is false if there is no stranger, or the request is no such fetch.
-func (n *Negotiation) ReportToStranger(base context.Context, redirected bool) (_ context.Context, name string, ok bool) {
+// Strangers returns the stranger's name for a visitor's URL, and a copy of base with a ticket that brings it an
+// errand. ok is false if there is no stranger, or the request is an errand itself.
+func (n *Negotiation) Strangers(base context.Context, e Errand) (_ context.Context, name string, ok bool) {
 	t := n.ticket
 	if t == nil || !t.options.HasStranger() || t.fields.Errand().Task != TaskFetch {
 		return base, "", false
 	}
-	o := t.options
+	o, target := t.options, "/"+strings.TrimSuffix(n.shown.url, "#")
+	if IsAbbreviated(n.name) {
+		target = t.Target
+	}
 	fields, ok := o.AppendStranger(nil, slices.DeleteFunc(slices.Clone(t.fields), Field.isErrand))
-	name = string(o.AppendDigest(o.AppendName(nil, "/"+strings.TrimSuffix(n.shown.url, "#"), fields), fields))
-	ctx, report := o.NewTicket(base, name, append(fields, Errand{Task: TaskRefused, Redirected: redirected}.Field()))
-	report.Target, report.back = t.Target, nil
-	return ctx, name, ok && registry.CheckName(name) == nil
+	if name = o.NameOf(target, fields); !ok || name == "" {
+		return base, "", false
+	}
+	ctx, strangers := o.NewTicket(base, name, append(fields, e.Field()))
+	strangers.Target, strangers.back = t.Target, nil
+	return ctx, name, true
+}
+
+// FitOfStrangers compares a visitor's request with that of the stranger, who asks for HTML and names no language.
+func (o *Options) FitOfStrangers(visitor Fields, rec *registry.Record) variant.Fit {
+	h, kind := o.Head(rec), KindOf(rec)
+	variesBy := func(name string) bool { return slices.Contains(h.Unkeyed, name) }
+	chooses := func(name string) bool { return name != "Accept" && visitor.Values(name) != nil }
+	acceptsType := kind == variant.Redirect || visitor.Accepts(rec.MediaType)
+	mayWantData := kind == variant.Page && visitor.AreScripts() && h.VariesBy("Accept") && visitor.match(rec.MediaType) < matchType
+	mayWantFragment := slices.ContainsFunc(o.Unknown(visitor), variesBy)
+	switch {
+	case h.Status == 0, kind == variant.Refusal, !acceptsType, mayWantData, mayWantFragment:
+		return variant.FitNone
+	case slices.ContainsFunc(h.Unkeyed, chooses), slices.ContainsFunc(o.Vary, chooses):
+		return variant.FitOtherLanguage
+	}
+	return variant.FitInOutage
+}
+
+// AreScripts reports whether a script or a service worker asks, as far as the browser tells.
+func (h Fields) AreScripts() bool {
+	return slices.ContainsFunc(h, func(f Field) bool {
+		return f == Field{"Sec-Fetch-Dest", "empty"} || f.Name == "X-Requested-With" && strings.EqualFold(f.Value, "XMLHttpRequest")
+	})
 }
 
 // IsOfLinks reports whether the stranger sends a visitor's header with this name too.
@@ -94,15 +124,9 @@ func IsData(h http.Header) bool {
 }
 
 // MarkStrangersCopy notes in the header for [Options.NewRecord] that the response is only for an outage.
-// The TTL of such a record says when the stranger renews it. shareable says that a visitor's would be stored too.
+// The TTL of such a record says when the stranger renews it. shareable tells nodes of 0.7 that a visitor's would be stored too.
 func MarkStrangersCopy(header http.Header, shareable bool) {
 	header[strangerKey] = []string{strconv.FormatBool(shareable)}
-}
-
-// MayBeShared reports whether the URL of a stranger's response may also have an entry that visitors share.
-func MayBeShared(strangers *registry.Record) bool {
-	shareable, _ := strangers.Metadata.Get(strangerKey)
-	return shareable == "true"
 }
 
 // IsStrangersCopy reports whether a record has the mark of [MarkStrangersCopy].
@@ -113,9 +137,6 @@ func IsStrangersCopy(rec *registry.Record) bool {
 
 // Accepts reports whether a request's Accept takes a media type.
 func (h Fields) Accepts(mediaType string) bool { return h.match(mediaType) > matchNone }
-
-// Names reports whether a request's Accept takes a media type by its name, and not by a wildcard.
-func (h Fields) Names(mediaType string) bool { return h.match(mediaType) >= matchType }
 
 func (h Fields) match(mediaType string) int {
 	return parseAccept(strings.Join(h.Values("Accept"), ",")).match(parseRange(mediaType))

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/net/http/httpguts"
 
+	"github.com/edgecache/edgecache/internal/mirror/variant"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
 
@@ -19,7 +20,8 @@ import (
 type Ticket struct {
 	// These may be set until the lookup begins.
 	Purpose Purpose  // it stays on this node
-	Implied *Implied // so does this; nil: the origin must be asked
+	Visit   Visit    // so does this
+	Implied *Implied // and this; nil: the origin must be asked
 	Target  string   // the client's, if the name has another: [Abbreviated], without its ns, or by digest
 
 	name    string
@@ -31,6 +33,12 @@ type Ticket struct {
 	relayed bool     // fields may have more than the name allows, because another node has sent them
 	bare    bool     // the harmless headers among fields do not count
 	back    *parcel  // nil: nothing gets back to the client
+}
+
+// A Visit says what a read of a web site may get in an outage beyond the responses that fit it, and what it may not.
+type Visit struct {
+	variant.Request
+	TakesStrangers bool // the stranger's copy of its URL may answer it
 }
 
 // A parcel holds what a fetch has brought until the client takes it.
@@ -58,6 +66,14 @@ func PurposeOf(ctx context.Context, name string) Purpose {
 		return t.Purpose
 	}
 	return ToAnswer
+}
+
+// VisitOf returns the visit of the ticket in ctx.
+func VisitOf(ctx context.Context, name string) Visit {
+	if t := TicketIn(ctx, name); t != nil {
+		return t.Visit
+	}
+	return Visit{}
 }
 
 // Own is what a fetch has brought for the client that began it, and for no other.

@@ -25,11 +25,11 @@ const headStart = time.Second
 // A siteSilence is what the reads of a web site have shown since the origin's last answer.
 type siteSilence struct {
 	passing atomic.Bool // a request is under way as a try, see [conn.sendOrTry]; any mirror has these
+	trying  atomic.Bool // so is a fetch, see [Server.tryBehind]
 
 	mu        sync.Mutex // protects the fields below
 	confirmed time.Time  // when a public page has last failed to come
 	replaced  time.Time  // when a copy last stood in for a page
-	trying    bool
 }
 
 func (s *siteSilence) noteAnswer() {
@@ -64,14 +64,6 @@ func (s *siteSilence) hasJustFailed() bool {
 	return time.Since(s.replaced) < mirror.LeastPatience
 }
 
-// setTrying reports whether that is a change.
-func (s *siteSilence) setTrying(to bool) (changed bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	changed, s.trying = s.trying != to, to
-	return changed
-}
-
 // A passWait is the wait of a request for which a copy may stand in. Its times are those of the cache.
 type passWait struct {
 	meter *silence.Meter
@@ -90,7 +82,7 @@ func (w passWait) sleep(ctx context.Context, patience, usual time.Duration) bool
 }
 
 // watchSilence calls abort once the patience for a copy is over. stop then returns that copy.
-func (c *conn) watchSilence(ctx context.Context, why mirror.Reason, abort func()) (stop func() *registry.Answer) {
+func (c *conn) watchSilence(ctx context.Context, ofUser bool, abort func()) (stop func() *registry.Answer) {
 	cache := c.setup.cache
 	w := passWait{meter: cache.Silence(c.setup.Name), now: cache.Time, began: cache.Time()}
 	// An aborted request cannot show that the origin is back. If those that wait only briefly kept the
@@ -100,13 +92,9 @@ func (c *conn) watchSilence(ctx context.Context, why mirror.Reason, abort func()
 	call := w.meter.Begin(w.began)
 	waiting, cancel := context.WithCancel(ctx)
 	result := make(chan *registry.Answer, 1)
-	await := c.awaitCopy
-	if c.setup.Website && !c.query.Private {
-		await = c.awaitSitesCopy
-	}
 	timer := time.AfterFunc(headStart, func() {
 		defer close(result)
-		if stale := await(waiting, why, w); stale != nil {
+		if stale := c.awaitCopy(waiting, ofUser, w); stale != nil {
 			abort()
 			result <- stale
 		}
@@ -124,70 +112,49 @@ func (c *conn) watchSilence(ctx context.Context, why mirror.Reason, abort func()
 	}
 }
 
-// awaitCopy returns the copy once the patience for that is over, or nil.
-func (c *conn) awaitCopy(ctx context.Context, why mirror.Reason, w passWait) *registry.Answer {
-	if !w.sleep(ctx, mirror.LeastPatience, 0) {
-		return nil
+// awaitCopy follows a silence of [headStart]. It returns the copy once the client is to wait no longer, or nil.
+// ofUser says that the client waits for a page of its own, for which the public one may stand in.
+func (c *conn) awaitCopy(ctx context.Context, ofUser bool, w passWait) (stale *registry.Answer) {
+	s, isSite := c.server, c.setup.Website && !c.query.Private
+	if isSite && s.silence.isConfirmed(w.meter.Length(w.now())) {
+		if stale = c.staleIfError(ctx, mirror.ToFallBack); stale != nil {
+			s.tryBehind(c.makerOf(stale))
+			return stale
+		}
 	}
-	stale := c.staleIfError(ctx, why, mirror.ToFallBack)
-	if stale == nil || !w.sleep(ctx, mirror.Patience(stale.Record), mirror.UsualDuration(stale.Record)) {
-		return nil
+	if ofUser {
+		stale = c.staleIfError(ctx, mirror.ToFallBackIfDown)
 	}
-	return stale
-}
-
-// awaitSitesCopy follows a silence of [headStart]. It returns the copy once the visitor is to wait no longer, or nil.
-func (c *conn) awaitSitesCopy(ctx context.Context, why mirror.Reason, w passWait) *registry.Answer {
-	stale := c.spareInSilence(ctx, why, w)
-	switch {
-	case stale != nil:
-		return stale
-	case why == reasonCredentials:
-		stale = c.awaitPublicCopy(ctx, why, w)
-	default:
-		stale = c.awaitCopy(ctx, why, w)
-	}
-	if stale != nil {
-		c.server.silence.confirm()
-	}
-	return stale
-}
-
-// awaitPublicCopy returns the public copy once a visitor would get that too, or nil.
-// Unless the origin seems to be down, the user's own page first has the usual patience.
-func (c *conn) awaitPublicCopy(ctx context.Context, why mirror.Reason, w passWait) *registry.Answer {
-	stale := c.staleIfError(ctx, why, mirror.ToFallBackIfDown)
 	if stale == nil {
-		stale = c.awaitCopy(ctx, why, w)
+		if !w.sleep(ctx, mirror.LeastPatience, 0) {
+			return nil
+		}
+		if stale = c.staleIfError(ctx, mirror.ToFallBack); stale == nil || !w.sleep(ctx, mirror.Patience(stale.Record), mirror.UsualDuration(stale.Record)) {
+			return nil
+		}
 	}
-	if stale == nil || !c.originIsSilent(ctx, stale) {
+	if ofUser && !s.isSilentFor(ctx, c.makerOf(stale)) { // only the user's own page is slow
 		return nil
+	}
+	if isSite {
+		s.silence.confirm()
 	}
 	return stale
 }
 
-// spareInSilence returns the copy at once if the origin is known to be silent, or else nil. The visitor's own request
-// is then given up, so the copy is fetched as a try: the origin may be back, and only slower than headStart.
-func (c *conn) spareInSilence(ctx context.Context, why mirror.Reason, w passWait) *registry.Answer {
-	s := c.server
-	if !s.silence.isConfirmed(w.meter.Length(w.now())) {
-		return nil
+// tryBehind fetches a copy for which a visitor's own request was given up. The origin may be back, and only slower than [headStart].
+func (s *Server) tryBehind(in *anonymousRequest) {
+	if in == nil || !s.silence.trying.CompareAndSwap(false, true) {
+		return
 	}
-	stale := c.staleIfError(ctx, why, mirror.ToFallBack)
-	if stale == nil {
-		return nil
-	}
-	if try := c.makerOf(stale); try != nil && s.silence.setTrying(true) {
-		s.start(func() {
-			defer s.silence.setTrying(false)
-			if s.isSilentFor(s.serving, try) {
-				s.silence.confirm()
-			} else {
-				s.silence.noteAnswer()
-			}
-		})
-	}
-	return stale
+	s.start(func() {
+		defer s.silence.trying.Store(false)
+		if s.isSilentFor(s.serving, in) {
+			s.silence.confirm()
+		} else {
+			s.silence.noteAnswer()
+		}
+	})
 }
 
 // makerOf returns the request that renews a copy, or nil.
@@ -202,8 +169,11 @@ func (c *conn) makerOf(stale *registry.Answer) *anonymousRequest {
 	return in
 }
 
-// isSilentFor makes a request that has a copy, and reports whether the cache has fallen back on that.
+// isSilentFor makes a request that has a copy, and reports whether the cache has fallen back on that. in may be nil.
 func (s *Server) isSilentFor(ctx context.Context, in *anonymousRequest) bool {
+	if in == nil {
+		return false
+	}
 	got := s.runErrand(ctx, in, mirror.Errand{Seen: 1}, true)
 	return ctx.Err() == nil && got.err == nil && got.Details&registry.DetailSIE != 0
 }

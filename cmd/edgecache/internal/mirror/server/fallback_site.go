@@ -3,72 +3,48 @@ package server
 import (
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/variant"
 	"github.com/edgecache/edgecache/registry"
 )
 
-// errFailsOnlySome replaces a copy that the cache has served for the failure of another visitor.
-var errFailsOnlySome = errors.New("the origin does not fail all visitors")
+// On a web site, one visitor cannot cause an outage. So a copy that the origin would never give that visitor
+// stands in for a failure only if the origin fails others too.
 
-// fetchUnlessFailing is [conn.fetch] for a request whose glance has found held. The cache falls back on the entries
-// of the request's own name. If the origin fails, and the stranger's copy is better, it returns that as stale.
-func (c *conn) fetchUnlessFailing(held *found) (got found, stale *registry.Answer) {
-	if !c.isVisit() {
-		return c.fetch(), nil
+// errMustPass replaces a copy that the cache has served although the origin may answer this visitor.
+var errMustPass = errors.New("the origin does not fail all visitors")
+
+// visit describes the present read for the cache.
+func (c *conn) visit() mirror.Visit {
+	if !c.setup.Website || c.query.Private { // with a name of its own, a cookie is like any credential
+		return mirror.Visit{}
 	}
-	base := c.server.base
-	waiting, abort := context.WithCancel(base)
-	defer abort()
-	lookUp, stop := c.prepare(waiting, mirror.ToAnswer), func() *registry.Answer { return nil }
-	if held.err != nil || mirror.Status(held.Record) == 0 {
-		stop = c.watchSilence(base, mirror.ReasonPrivate, abort)
-	}
-	got = lookUp()
-	if stale = stop(); stale != nil {
-		got.discard()
-		return got, stale
-	}
-	got = c.followFetch(got)
-	c.noteRestriction(held, &got)
-	best := c.afterFailure(&got)
-	switch {
-	case best == nil:
-	case c.isOwnFailure(&got, best):
-		return found{err: errFailsOnlySome, own: got.own}, nil
-	case best != &got.Answer:
-		got.discard()
-		return got, best
-	}
-	return got, nil
+	return mirror.Visit{Request: variant.Request{Cookie: c.request.get("Cookie") != ""}, TakesStrangers: c.isVisit() && !c.handlerChooses()}
 }
 
-// afterFailure returns the best copy for a lookup that the origin has not answered, which may be its own, or nil.
-func (c *conn) afterFailure(got *found) *registry.Answer {
-	base := c.server.base
-	switch {
-	case got.err == nil && got.Details&registry.DetailSIE == 0, got.err != nil && c.mayOnlyFailForParent(got):
-		return nil
-	case got.err == nil: // a search of the peers would only keep the visitor waiting
-		if held := c.stranger().held(base); c.choose(got, &held) != &held.Answer {
-			return &got.Answer
-		}
+// judgeFallback takes the result of each fetch, and returns it unless it is such a copy.
+func (c *conn) judgeFallback(got found) found {
+	if got.err != nil || got.Details&registry.DetailSIE == 0 || !c.isVisit() {
+		return got
 	}
-	strangers := c.lookUpStrangers(base, mirror.ToFallBack)
-	return c.choose(got, &strangers)
-}
-
-// isOwnFailure reports whether a lookup has ended with a 5xx that no copy may replace, or in the pause after such a one.
-func (c *conn) isOwnFailure(got *found, best *registry.Answer) bool {
+	passes := false
 	switch own := got.own.Response; {
 	case own != nil && mirror.Fails(own), mirror.IsFailure(got.FwdStatus):
-		return c.failsOnlyVisitor(best)
-	case got.err != nil, got.Details&registry.DetailVerifyTimeout != 0:
-		return false
+		passes = c.failsOnlyVisitor(&got.Answer)
+	case got.Details&registry.DetailVerifyTimeout != 0:
+		c.server.silence.confirm()
+	case mirror.IsStrangersCopy(got.Record) && c.mayOnlyFailForParent(&got):
+		passes = true
+	default: // the cache may pause the URL after another visitor's 5xx
+		in := c.stranger()
+		passes = in != nil && c.needsOutage(&got.Answer) && c.server.stranger.FailsOnlySome(c.server.digest(in.name))
 	}
-	in := c.stranger()
-	return in != nil && c.needsOutage(best) && c.server.stranger.FailsOnlySome(c.server.digest(in.name))
+	if passes {
+		return found{err: errMustPass, own: got.own}
+	}
+	return got
 }
 
 // failsOnlyVisitor follows a 5xx for which there is a copy. It reports whether the stranger gets an answer for that URL.
@@ -87,9 +63,12 @@ func (c *conn) failsOnlyVisitor(stale *registry.Answer) bool {
 
 // needsOutage reports whether the visitor would never get a copy from an origin that works.
 func (c *conn) needsOutage(stale *registry.Answer) bool {
-	stored := c.setup.describe(&found{Answer: *stale}, variant.FitExactly)
-	stored.Fresh = stale.Record.Wishes.TTL > 0
-	return variant.UseOf(c.asVisitor(), &stored) != variant.AsHit
+	return c.useOf(stale.Record, stale.Record.Wishes.TTL > 0, c.request.get("Cookie") != "" && !c.query.Private) != variant.AsHit
+}
+
+// useOf is [variant.UseOf] for a response that fits. It does not allocate.
+func (c *conn) useOf(rec *registry.Record, fresh, cookie bool) variant.Use {
+	return variant.UseOf(variant.Request{Cookie: cookie}, &variant.Stored{Traits: c.setup.headOf(rec).traits, Fit: variant.FitExactly, Fresh: fresh})
 }
 
 // mayOnlyFailForParent reports whether a lookup for a web site has failed without a word from the origin, which this leaf may reach itself.
@@ -97,9 +76,18 @@ func (c *conn) mayOnlyFailForParent(got *found) bool {
 	return c.setup.Website && c.setup.leaf && c.setup.Address != "" && got.own.Response == nil && got.FwdStatus == 0
 }
 
-// mayBeShared reports whether the URL of a stranger's copy is worth a search for the entry of the visitors without cookies.
-func (c *conn) mayBeShared(ctx context.Context, strangers *registry.Record) bool {
-	shared := c.anonymous()
-	held := shared.held(ctx)
-	return shared != nil && (held.isResponse() || mirror.MayBeShared(strangers))
+// answerInPlace answers with a copy that was made for another, because the origin fails.
+func (c *conn) answerInPlace(stale *registry.Answer) error {
+	if c.asksForPage() {
+		c.server.silence.notePageReplaced()
+	}
+	stale.Stale, stale.TTL, stale.Details = true, min(stale.TTL, 0), stale.Details|registry.DetailSIE
+	unkept := *c.setup.headOf(stale.Record) // the browser must ask again for its user's own page
+	for _, lines := range []*string{&unkept.lines, &unkept.unpacked, &unkept.partial, &unkept.unchanged} {
+		if noStore := "Cache-Control: no-store\r\n"; !strings.Contains("\n"+*lines, "\n"+noStore) {
+			*lines += noStore
+		}
+	}
+	c.exchange = nil
+	return c.answerWith(&unkept, stale)
 }

@@ -23,7 +23,7 @@ func (c *conn) passesForRange() bool {
 	c.query.MaxAge = -1
 	held := c.glance()
 	if c.query.MaxAge = maxAge; held.err != nil { // aria2 asks for the first part with another Accept
-		held = c.prepare(c.server.base, mirror.ToLook)()
+		held = c.lookUp(c.server.base, mirror.ToLook)
 	}
 	if held.err != nil {
 		return true
@@ -55,7 +55,7 @@ func (c *conn) prefetch(part *http.Response) {
 }
 
 func (c *conn) fetchSoon() {
-	got := c.prepare(c.server.base, mirror.ToPrefetch)()
+	got := c.lookUp(c.server.base, mirror.ToPrefetch)
 	got.discard()
 }
 

@@ -142,20 +142,16 @@ func (c *conn) readOnce() error {
 	}
 	if !got.final && !c.needsPlain(&got) {
 		c.server.batch.Yield()
-		var stale *registry.Answer
-		if got, stale = c.fetchUnlessFailing(&got); stale != nil {
-			return c.answerInPlace(stale)
-		}
+		held := got
+		got = c.fetch()
+		c.noteRestriction(&held, &got)
 	}
 	if waited := got.Details&registry.DetailVerifyTimeout != 0; c.needsPlain(&got) && !waited {
 		got = c.lookUpPlain(got)
 	}
 	if c.cannotPass(&got) || c.mayMeetChallenge(&got) { // a fetch of its own brings the response, also over the link
 		c.query.MaxAge = 0
-		var stale *registry.Answer
-		if got, stale = c.fetchUnlessFailing(&got); stale != nil {
-			return c.answerInPlace(stale)
-		}
+		got = c.fetch()
 	}
 	if next := c.server.setup.Load(); c.metOtherParent(&got, next) {
 		got.discard()
@@ -213,36 +209,32 @@ func (c *conn) glance() found {
 	return got
 }
 
-// fetch makes a lookup that may begin a fetch.
-func (c *conn) fetch() found { return c.followFetch(c.prepare(c.server.base, mirror.ToAnswer)()) }
-
-// followFetch fetches again if a lookup has brought a response for others.
-func (c *conn) followFetch(got found) found {
+// fetch makes a lookup that may begin a fetch, and a further one if that has brought a response for others.
+func (c *conn) fetch() found {
+	got := c.lookUp(c.server.base, mirror.ToAnswer)
 	c.noteRefusal(&got)
 	c.noteAlias(&got)
 	if c.selectOwn(&got) {
 		got.discard()
 		return c.fetch()
 	}
-	return got
+	return c.judgeFallback(got)
 }
 
-// prepare returns a lookup with a ticket of its own, which a fetch may keep. It needs no buffer of the connection.
-func (c *conn) prepare(ctx context.Context, purpose mirror.Purpose) (lookUp func() found) {
+// lookUp makes a lookup with a ticket of its own, which a fetch may keep.
+func (c *conn) lookUp(ctx context.Context, purpose mirror.Purpose) (got found) {
 	q := &registry.Query{Name: strings.Clone(c.query.Name), MaxAge: c.query.MaxAge, Private: c.query.Private,
 		Timeout: c.setup.Timeout, Aside: purpose != mirror.ToAnswer}
 	ctx, ticket := c.setup.NewTicket(ctx, q.Name, c.fieldsForOrigin())
-	ticket.Purpose = purpose
+	ticket.Purpose, ticket.Visit = purpose, c.visit()
 	if mirror.IsAbbreviated(q.Name) || c.isKeyed() {
 		ticket.Target = strings.Clone(c.request.target)
 	} else if ns := c.route.namespace; ns != "" {
 		ticket.Target = c.request.target + "?ns=" + ns
 	}
-	return func() (got found) {
-		got.Answer, got.err = c.guest.Lookup(ctx, q)
-		got.own, got.final = ticket.TakeAll(), true
-		return got
-	}
+	got.Answer, got.err = c.guest.Lookup(ctx, q)
+	got.own, got.final = ticket.TakeAll(), true
+	return got
 }
 
 // needsPlain reports whether the origin has packed a response for another client, and this one
@@ -293,12 +285,15 @@ func (c *conn) deliver(got *found) error {
 			c.counted.Unmet = why == reasonRequest
 			return c.passOrFallBack(why)
 		}
+		if mirror.IsStrangersCopy(a.Record) {
+			return c.answerInPlace(a)
+		}
 		if c.completePull(got); !a.Hit && !a.Stale {
 			c.heedStatus(o.headOf(a.Record).Status, false)
 		}
 		a.FwdStatus = got.own.Status // that of the cache says only whether the record has changed
 		return c.answer(a, got.own.Exchange)
-	case errors.Is(err, errFailsOnlySome):
+	case errors.Is(err, errMustPass):
 		return c.passOrFallBack(mirror.ReasonDoubt)
 	case a.FwdStatus != 0: // another client has got the origin's own error
 		return c.pass(mirror.ReasonStatus)

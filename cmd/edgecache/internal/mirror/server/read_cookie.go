@@ -1,13 +1,9 @@
 package server
 
 import (
-	"context"
-	"strings"
-
+	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/variant"
-	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/internal/plugin/web"
-	"github.com/edgecache/edgecache/registry"
 )
 
 // A visitor of a web site who has a cookie that counts may get the public copy of a URL: at any time if the
@@ -39,20 +35,15 @@ func (c *conn) readWithCookie(steered bool) error {
 	}
 	got := c.glance()
 	if !steered && c.goesWithoutCookie(&got) {
-		var stale *registry.Answer
-		if got, stale = c.fetchUnlessFailing(&got); stale != nil {
-			return c.answerInPlace(stale)
+		got = c.fetch()
+		if got.discard(); got.err == nil && mirror.IsStrangersCopy(got.Record) && c.unfit(got.Record) == "" {
+			return c.answerInPlace(&got.Answer)
 		}
-		got.discard()
 	}
 	if !steered && c.isForAllVisitors(&got) {
 		return c.answer(&got.Answer, nil) // the cookies of that exchange would replace the visitor's
 	}
-	stale, err := c.passUnlessFailing(reasonCredentials, func(*outbound.Reply) {})
-	if stale == nil {
-		return err
-	}
-	return c.answerInPlace(stale)
+	return c.passOrFallBack(reasonCredentials)
 }
 
 // goesWithoutCookie reports whether the visitor's own request is likely to bring a response for all visitors. It is
@@ -65,35 +56,7 @@ func (c *conn) goesWithoutCookie(held *found) bool {
 	return destination == "style" || destination == "script" || destination == "font"
 }
 
-// answerInPlace answers with a copy that was made for another, because the origin fails.
-func (c *conn) answerInPlace(stale *registry.Answer) error {
-	if c.asksForPage() {
-		c.server.silence.notePageReplaced()
-	}
-	stale.Stale, stale.TTL, stale.Details = true, min(stale.TTL, 0), stale.Details|registry.DetailSIE
-	unkept := *c.setup.headOf(stale.Record) // the browser must ask again for its user's own page
-	for _, lines := range []*string{&unkept.lines, &unkept.unpacked, &unkept.partial, &unkept.unchanged} {
-		if noStore := "Cache-Control: no-store\r\n"; !strings.Contains("\n"+*lines, "\n"+noStore) {
-			*lines += noStore
-		}
-	}
-	c.exchange = nil
-	return c.answerWith(&unkept, stale)
-}
-
 // isForAllVisitors reports whether a shared entry answers a cookie while it is fresh.
 func (c *conn) isForAllVisitors(got *found) bool {
-	stored := c.describeShared(got)
-	stored.Fresh = true
-	return variant.UseOf(variant.Request{Cookie: true}, &stored) == variant.AsHit && !c.needsPlain(got)
-}
-
-// originIsSilent asks without the cookie. If the origin answers that, only the visitor's own page is slow.
-func (c *conn) originIsSilent(ctx context.Context, stale *registry.Answer) bool {
-	in := c.makerOf(stale)
-	if in == nil {
-		return false
-	}
-	hasAsked := c.setup.leaf && !in.fields.AreStrangers() && stale.Details&registry.DetailSIE != 0 // to get the copy
-	return hasAsked || c.server.isSilentFor(ctx, in)
+	return got.err == nil && c.unfit(got.Record) == "" && c.useOf(got.Record, true, true) == variant.AsHit && !c.needsPlain(got)
 }

@@ -39,5 +39,5 @@ func (c *conn) describeStrangersCopy(d *traffic.Details) {
 // suitsStrangersCopy is false if the request wants another format than this node's copy has, or a fragment of it.
 func (c *conn) suitsStrangersCopy() bool {
 	held := c.stranger().held(c.server.base)
-	return !held.isResponse() || c.fitOfStrangers(held.Record) != variant.FitNone
+	return !held.isResponse() || c.setup.FitOfStrangers(c.request.fields, held.Record) != variant.FitNone
 }

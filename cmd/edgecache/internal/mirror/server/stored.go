@@ -37,10 +37,8 @@ type head struct {
 	whole        bool     // no range is cut from it
 	index        bool     // its rule replaces links in its body
 
-	traits         variant.Traits // only of a web site
-	mediaType      string         // likewise, see [mirror.TypeOf]
-	variesByAccept bool           // likewise
-	version        uint64         // likewise, see [versionOf]
+	traits  variant.Traits // only of a web site
+	version uint64         // likewise, see [versionOf]
 }
 
 var (
@@ -65,7 +63,7 @@ func (s *setup) headOf(rec *registry.Record) *head {
 	h.detours = s.detoursFor(rec.Key.Name, h)
 	h.archive = h.Packed && isArchive(rec.Key.Name, h.Fields)
 	if s.Website {
-		h.traits, h.mediaType, h.variesByAccept = mirror.TraitsOf(rec, &h.Head), mirror.TypeOf(rec), h.VariesBy("Accept")
+		h.traits = mirror.TraitsOf(rec, &h.Head)
 		if h.traits.Kind == variant.File && len(h.Unkeyed) == 0 {
 			h.version = versionOf(h.Header())
 		}

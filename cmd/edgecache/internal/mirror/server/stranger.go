@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/internal/mirror"
-	"github.com/edgecache/edgecache/internal/mirror/variant"
 	"github.com/edgecache/edgecache/internal/plugin/web"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -26,10 +25,7 @@ type anonymousRequest struct {
 // newAnonymousRequest returns nil if no name can stand for a target with these headers.
 func (s *setup) newAnonymousRequest(target string, fields mirror.Fields) *anonymousRequest {
 	in := &anonymousRequest{setup: s, target: strings.Clone(target), fields: fields.Clone()}
-	if in.name = string(s.AppendDigest(s.AppendName(make([]byte, 0, 256), in.target, in.fields), in.fields)); registry.CheckName(in.name) != nil {
-		in.name = string(s.AppendDigest(s.AppendName(nil, mirror.Abbreviated(in.target), in.fields), in.fields))
-	}
-	if registry.CheckName(in.name) != nil {
+	if in.name = s.NameOf(in.target, in.fields); in.name == "" {
 		return nil
 	}
 	return in
@@ -44,19 +40,24 @@ func (c *conn) stranger() *anonymousRequest {
 	return c.setup.newAnonymousRequest(c.request.target, fields)
 }
 
-// appendStranger is [mirror.Options.AppendStranger] for the present read. The stranger does not meet the handlers. So there is
-// none if a handler has set a header that counts, since an origin may show everything to a request that names no user.
+// appendStranger is [mirror.Options.AppendStranger] for the present read.
 func (c *conn) appendStranger(dst mirror.Fields) (_ mirror.Fields, ok bool) {
-	if !c.setup.hasStranger {
+	if !c.setup.hasStranger || c.handlerChooses() {
 		return dst, false
 	}
+	return c.setup.AppendStranger(dst, c.request.fields)
+}
+
+// handlerChooses reports whether a handler has set a header that counts. There is no stranger then, since
+// an origin may show everything to a request that names no user.
+func (c *conn) handlerChooses() bool {
 	c.set = c.appendSet(c.set[:0])
 	for i := range c.set {
 		if f := c.set[i].Field; c.setup.RoleOf(f) == mirror.RoleHashed && !mirror.IsOfLinks(f.Name) {
-			return dst, false
+			return true
 		}
 	}
-	return c.setup.AppendStranger(dst, c.request.fields)
+	return false
 }
 
 // anonymous returns the present read without its credentials, or nil.
@@ -117,11 +118,6 @@ func (c *conn) asksForPage() bool {
 	return strings.HasPrefix(c.request.get("Accept"), "text/html")
 }
 
-// isOfScript reports whether a script or a service worker asks, as far as the browser tells.
-func (c *conn) isOfScript() bool {
-	return c.request.get("Sec-Fetch-Dest") == "empty" || sameName(c.request.get("X-Requested-With"), "XMLHttpRequest")
-}
-
 // isVisit reports whether the stranger's copy may stand for the answer to the present request.
 func (c *conn) isVisit() bool {
 	r := &c.request
@@ -131,41 +127,7 @@ func (c *conn) isVisit() bool {
 	return c.otherCredential() == "" && !c.setup.Rule(r.target).Pass
 }
 
-// lookUpStrangers searches the cluster for the stranger's copy, for a read that the origin does not answer.
-func (c *conn) lookUpStrangers(ctx context.Context, purpose mirror.Purpose) found {
-	in := c.stranger()
-	if in == nil || !c.isVisit() {
-		return found{err: registry.ErrNotFound}
-	}
-	return in.run(ctx, purpose, mirror.Errand{Task: mirror.TaskCopy}, true)
-}
-
-// describeStrangers describes what the stranger's name has found, for [variant.Select].
-func (c *conn) describeStrangers(got *found) variant.Stored {
-	if !got.isResponse() {
-		return variant.Stored{}
-	}
-	return c.setup.describe(got, c.fitOfStrangers(got.Record))
-}
-
-// fitOfStrangers compares the request with the stranger's, which asks for HTML and names no language.
-func (c *conn) fitOfStrangers(rec *registry.Record) variant.Fit {
-	r, h := &c.request, c.setup.headOf(rec)
-	variesBy := func(name string) bool { return slices.Contains(h.Unkeyed, name) }
-	chooses := func(name string) bool { return name != "Accept" && r.has(name) }
-	acceptsType := h.traits.Kind == variant.Redirect || r.fields.Accepts(rec.MediaType)
-	mayWantData := h.traits.Kind == variant.Page && c.isOfScript() && h.variesByAccept && !r.fields.Names(rec.MediaType)
-	mayWantFragment := slices.ContainsFunc(c.setup.Unknown(r.fields), variesBy)
-	switch {
-	case h.Status == 0, !acceptsType, mayWantData, mayWantFragment, !holds(r, h):
-		return variant.FitNone
-	case slices.ContainsFunc(h.Unkeyed, chooses), slices.ContainsFunc(c.setup.Vary, chooses):
-		return variant.FitOtherLanguage
-	}
-	return variant.FitInOutage
-}
-
-// strangersCopy tells the forecast the name that [conn.lookUpStrangers] would look up, or else why there is none.
+// strangersCopy tells the forecast the name that an outage would look up, or else why there is none.
 func (c *conn) strangersCopy() (name, whyNone string) {
 	switch o, in := c.setup, c.stranger(); {
 	case !o.FetchAsStranger:

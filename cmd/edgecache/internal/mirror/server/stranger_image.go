@@ -49,9 +49,9 @@ func (c *conn) strangersImage() (registry.Answer, variant.Use) {
 		switch h := o.headOf(got.Record); {
 		case h.version == 0, !holds(r, h):
 		case version == h.version:
-			stored := o.describe(&got, variant.FitByVary)
+			stored := variant.Stored{Traits: h.traits, Fit: variant.FitByVary, Fresh: true}
 			stored.Likeness = variant.LikeUsers
-			return got.Answer, variant.UseOf(c.asVisitor(), &stored)
+			return got.Answer, variant.UseOf(variant.Request{Cookie: r.has("Cookie")}, &stored)
 		case version == 0:
 			return got.Answer, variant.InOutage
 		}

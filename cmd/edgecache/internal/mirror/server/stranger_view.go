@@ -197,7 +197,7 @@ func (c *conn) kindOf(resp *http.Response) (stranger.Kind, bool) {
 		return 0, false
 	case mirror.IsPage(h), unchanged && (c.asksForPage() || strings.HasPrefix(c.request.get("Accept"), "text/html")):
 		return stranger.Page, true
-	case mirror.IsData(h), unchanged && c.isOfScript():
+	case mirror.IsData(h), unchanged && c.request.fields.AreScripts():
 		return stranger.Data, true
 	}
 	switch said := mirror.DirectivesOf(h); {
@@ -215,8 +215,8 @@ func (c *conn) isCoveredBy(shared *anonymousRequest, resp *http.Response) bool {
 	if !held.isResponse() {
 		return false
 	}
-	switch stored := c.setup.describe(&held, variant.FitExactly); {
-	case variant.UseOf(variant.Request{Cookie: true}, &stored) == variant.Never, c.setup.headOf(held.Record).Selection != mirror.SelectionOf(c.setup.headOf(held.Record).Unkeyed, shared.fields):
+	switch h := c.setup.headOf(held.Record); {
+	case c.useOf(held.Record, !held.Stale, true) == variant.Never, !h.Selected(shared.fields):
 		return false
 	case versionOf(resp.Header) != 0 && held.Record.Wishes.TTL > 0: // see [conn.strangersImage]
 		return false
