@@ -73,7 +73,7 @@ var siteFaults = []fault{
 	{"languages share their entries", "internal/mirror/selection.go",
 		"if len(text) == 0", "OLD || FAULT"},
 	{"a user gets the visitors' page", mirrorParts + "server/read_cookie.go",
-		"variant.UseOf(variant.Request{Cookie: true}, &stored) == variant.AsHit", "(OLD || FAULT && got.err == nil)"},
+		"c.useOf(got.Record, true, true) == variant.AsHit", "(OLD || FAULT)"},
 	{"the stranger fetches nothing", mirrorParts + "stranger/stranger.go",
 		"case v.needs == never", "OLD || FAULT"},
 	{"the stranger repeats any link", mirrorParts + "stranger/stranger.go",
