@@ -209,10 +209,13 @@ func (l *httpLookup) answerFromFlight(ctx context.Context, now time.Duration, f 
 	}
 }
 
-// parentFellBack reports whether a leaf's parent has answered a visitor with a copy, which the stranger's may outrank.
+// parentFellBack reports whether a leaf's parent has sent a visitor a copy that is only for an outage. The stranger's may outrank that.
 func (l *httpLookup) parentFellBack(ctx context.Context, ended *flight) bool {
 	e := ended.out.entry
-	return l.u.heir != nil && e != nil && e.calledStale && mirror.VisitOf(ctx, l.q.Name).TakesStrangers
+	if l.u.heir == nil || e == nil || !e.calledStale {
+		return false
+	}
+	return l.now()-e.confirmed > e.windows.Revalidate && mirror.VisitOf(ctx, l.q.Name).TakesStrangers
 }
 
 // mustInsist reports whether the breaker has refused a failed flight, which a peer or the node

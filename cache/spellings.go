@@ -85,9 +85,19 @@ func (c *core) otherSpellingsLocked(u *upstream, name string) []string {
 }
 
 // raiseSpellingsLocked invalidates the other spellings of a name.
+//
+// A leaf may have the response of a name under that of another browser, which no member knows. So it
+// erases the whole URL, and gets back from its parent what the members have kept.
 func (f *fence) raiseSpellingsLocked(us *upstreams, s registry.Selector, m registry.Mode, a *registry.Applied) {
 	for _, u := range us.all {
-		if !u.can.FoldCase || !s.ByKey() || !us.selects(s, u) {
+		if !s.ByKey() || !us.selects(s, u) {
+			continue
+		}
+		if u.heir != nil && u.Kind == registry.KindResponse && m == registry.ModeHard && mirror.MayBeRenamed(s.Key.Name) {
+			url, _, _ := strings.Cut(s.Key.Name, "#")
+			f.raiseWideLocked(us, registry.Selector{Key: registry.Key{Registry: u.Name}, Prefix: url + "#"}, m, a)
+		}
+		if !u.can.FoldCase {
 			continue
 		}
 		for _, name := range f.otherSpellingsLocked(u, s.Key.Name) {

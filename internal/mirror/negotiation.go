@@ -271,6 +271,9 @@ func (n *Negotiation) Respelled(base context.Context, other string) (context.Con
 	return context.WithValue(base, ticketKey{}, &t), t.name
 }
 
+// MayBeRenamed reports whether clients of other formats may share the response of a name, which then reaches a leaf [Renamed].
+func MayBeRenamed(name string) bool { return !IsPrivate(name) && !IsPut(name) }
+
 // Renamed returns a sealed record as that of another name of its URL.
 func Renamed(rec *registry.Record, name string) *registry.Record {
 	renamed := rewritten(rec, maps.Collect(rec.Metadata.All()), rec.Document)

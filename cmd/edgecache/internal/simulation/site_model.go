@@ -30,6 +30,7 @@ const (
 // history.ended when the request began.
 func (p *page) brokenRule(v visitor, got response, asked time.Time, ended int, originFails bool) string {
 	isPage, live := got.status == http.StatusOK, p.responseTo(v)
+	mayBeReused := asked.Sub(p.sent[got]) <= p.reusable+transit // that holds for a refusal too
 	switch {
 	// At any time.
 	case !got.failed() && got.url != live.url:
@@ -44,7 +45,7 @@ func (p *page) brokenRule(v visitor, got response, asked time.Time, ended int, o
 		return "only the origin answers a token"
 
 	// In an outage, any age and any language are better than an error.
-	case originFails && p.owed[v] && !isPage:
+	case originFails && p.owed[v] && !isPage && !mayBeReused:
 		return "who has seen a page gets it in an outage, at any node"
 	case originFails:
 
@@ -58,7 +59,7 @@ func (p *page) brokenRule(v visitor, got response, asked time.Time, ended int, o
 		return "users, and the visitors of a private page, get their own"
 	case isPage && p.translated && got.language != v.language:
 		return "visitors get their own language"
-	case asked.Sub(p.sent[got]) > p.reusable+transit:
+	case !mayBeReused:
 		return "a response is reused only as long as its headers allow"
 	}
 	return ""

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -61,9 +60,6 @@ func (s *siteScript) draw(round int, unlinked bool) {
 	}
 	like := page{policy: pick(s.rng, policies), translated: s.chance(50), validated: s.chance(50), plainErrors: s.chance(30), unlinked: unlinked}
 	accepts := []string{firefox, chrome}
-	if s.asksLeaf() && like.reusable > 0 { // see asksLeaf
-		accepts = accepts[:1]
-	}
 	for i, v := range []visitor{{}, {}, {}, {}, {cookie: "session=ann"}, {cookie: "session=bob"}, {token: "Bearer eve"}} {
 		v.address, v.accept, v.language = fmt.Sprint("192.0.2.", i+1), pick(s.rng, accepts), pick(s.rng, []string{"en", "de", "es"})
 		s.visitors = append(s.visitors, v)
@@ -76,13 +72,6 @@ func (s *siteScript) draw(round int, unlinked bool) {
 		s.pages = append(s.pages, &p)
 	}
 }
-
-// asksLeaf keeps the script from two cases in which a leaf is known to break the model:
-//
-//   - It stores a response for another browser under a name that no member has, so no withdrawal finds that.
-//     Its parent sends such a one if it is fresh, or if the origin is slow.
-//   - A refusal that concerns one visitor displaces its copy.
-func (s *siteScript) asksLeaf() bool { return slices.Contains(s.entrances, s.net.leaf) }
 
 var removals = []int{http.StatusNotFound, http.StatusNotFound, http.StatusGone, http.StatusUnauthorized, http.StatusForbidden, http.StatusFound}
 
@@ -97,7 +86,7 @@ func (s *siteScript) round() {
 	}
 	for range 1 + s.rng.IntN(2) {
 		s.publish(p, http.StatusOK, 8)
-		if s.chance(50) && !s.asksLeaf() {
+		if s.chance(50) {
 			address := pick(s.rng, []string{bannedAddress, limitedAddress, failedAddress})
 			s.visit(visitor{address: address, accept: firefox, language: "fr", cookie: pick(s.rng, []string{"", "session=mal"})}, p, false)
 		}
@@ -127,7 +116,7 @@ func (s *siteScript) publish(p *page, status, maxViews int) {
 	s.judge.note(p.url.String(), "version %d has the status %d", p.version, status)
 	for range 1 + s.rng.IntN(maxViews) {
 		s.pass(pick(s.rng, []time.Duration{0, 0, 10 * time.Second, 25 * time.Second}))
-		if v := pick(s.rng, s.visitors); s.chance(10) && (p.reusable > 0 || !s.asksLeaf()) { // see asksLeaf
+		if v := pick(s.rng, s.visitors); s.chance(10) {
 			s.visitSlowly(v, p)
 		} else {
 			s.visit(v, p, false)

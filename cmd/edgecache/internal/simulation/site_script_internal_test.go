@@ -19,12 +19,14 @@ func TestASiteKeepsAWithdrawnPageAway(t *testing.T) {
 		refreshed = policy{header: "Cache-Control", value: "s-maxage=5, stale-while-revalidate=55", reusable: time.Minute}
 	)
 	type restartAll struct{}
+	type atLeaf struct{}
 	for name, steps := range map[string][]any{
-		"in another language":        {unsaid, 200, english, german, 404, english},
-		"that only disks have":       {unsaid, 200, english, german, restartAll{}, 404, english},
-		"after a background refresh": {refreshed, 200, ann, english, 10 * time.Second, 404, english},
-		"after a second refusal":     {unsaid, 403, ann, 200, english, 10 * time.Second, 403, ann},
-		"after a hit-for-pass":       {private, 200, english, unsaid, other, 404, english},
+		"in another language":            {unsaid, 200, english, german, 404, english},
+		"that only disks have":           {unsaid, 200, english, german, restartAll{}, 404, english},
+		"after a background refresh":     {refreshed, 200, ann, english, 10 * time.Second, 404, english},
+		"after a second refusal":         {unsaid, 403, ann, 200, english, 10 * time.Second, 403, ann},
+		"after a hit-for-pass":           {private, 200, english, unsaid, other, 404, english},
+		"at a leaf, for another browser": {refreshed, 200, english, atLeaf{}, english, other, 10 * time.Second, 404, english},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withSite(t, 1, func(s *siteScript) {
@@ -43,6 +45,8 @@ func TestASiteKeepsAWithdrawnPageAway(t *testing.T) {
 						s.visit(step, p, false)
 					case time.Duration:
 						s.pass(step)
+					case atLeaf:
+						s.entrances = []*node{s.net.leaf}
 					case restartAll:
 						s.close()
 						s.mend()
