@@ -5,6 +5,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/mirror/variant"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -43,8 +44,10 @@ func (fs *fills) wouldGoUnread(f *flight) bool {
 
 // outranksUnreadLocked reports whether held, which may be nil, is another list that only an outage would serve.
 func (ms *mirrors) outranksUnreadLocked(u *upstream, held *entry, unread *registry.Record) bool {
-	onlyForOutage := held.record() != nil && held.windows.Fresh == 0 && ms.heldAnswerLocked(u, held).Usable
-	return onlyForOutage && mirror.Status(held.rec) == http.StatusOK && !mirror.SameVersion(held.rec, unread)
+	if held.record() == nil || !ms.heldAnswerLocked(u, held).Usable || mirror.SameVersion(held.rec, unread) {
+		return false
+	}
+	return variant.Apply(variant.Unread, variant.Held{Kind: mirror.KindOf(held.rec), OnlyInOutage: held.windows.Fresh == 0}) == variant.Prevail
 }
 
 // keepReadListLocked keeps held with its age. It learns how slow the URL is, or no client would ever wait

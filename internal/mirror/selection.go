@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/edgecache/edgecache/internal/mirror/variant"
 	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -84,8 +85,8 @@ func Displaces(rec, held *registry.Record) bool {
 		theirs, _ := held.Metadata.Get(key)
 		return ours == theirs
 	}
-	areResponses := Status(rec) != 0 && Status(held) != 0
-	return !same(selectionKey) && same("Vary") && same(fromKey) && areResponses && !Withdraws(rec)
+	areVariants := !same(selectionKey) && same("Vary") && same(fromKey) && Status(rec) != 0 && Status(held) != 0
+	return areVariants && variant.Apply(AnswerOf(rec), HeldOf(held, variant.OtherHeaders)) == variant.MoveAside
 }
 
 // selectionIn is the reverse of [MarkSelection]. It returns false if these options cannot use the record.

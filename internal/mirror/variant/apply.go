@@ -5,14 +5,18 @@ type Answer uint8
 
 // These are the answers.
 const (
-	Content    Answer = iota // it replaces what has its key, and says nothing of the others
-	Doubtful                 // it is not what its path holds, as a maintenance page is not
-	Private                  // content that is not for everybody
-	Gone                     // 404 or 410
-	Refused                  // 401, 403, 451, or another status that ends content
-	Redirected               // a redirect that is stored, or that a visitor has got past the cache
-	Moved                    // a temporary redirect to a host that the mirror does not ask
-	MovedFile                // likewise, and it keeps the name of the file
+	Content     Answer = iota // it takes the place of what has its key
+	Unread                    // a list without a TTL that has come after its client had left
+	Doubtful                  // it is not what its path holds, as a maintenance page is not
+	Private                   // content that is not for everybody
+	Gone                      // 404 or 410
+	Refused                   // 401, 403, 451, or another status that ends content
+	Redirected                // a redirect that is stored, or that a visitor has got past the cache
+	Moved                     // a temporary redirect to a host that the mirror does not ask
+	MovedFile                 // likewise, and it keeps the name of the file
+	Written                   // a write has succeeded
+	Deleted                   // a write has, and the origin says that the resource is gone
+	Unconfirmed               // a write may have happened
 )
 
 // A Relation says how the request for a stored response differs from the one that has got an answer.
@@ -29,9 +33,11 @@ const (
 
 // A Held is a stored response that is older than an answer.
 type Held struct {
-	Kind        Kind
-	Relation    Relation
-	FromStorage bool // it has come from a storage host, or its URL is its digest
+	Kind         Kind
+	Relation     Relation
+	FromStorage  bool // it has come from a storage host, or its URL is its digest
+	OnlyInOutage bool // it has no TTL
+	StaysUsable  bool // a write does not spoil it for an outage: it is a web site's, or a list to which the write only adds
 }
 
 // An Effect is what an answer does to a stored response.
@@ -39,19 +45,29 @@ type Effect uint8
 
 // These are the effects.
 const (
-	Keep    Effect = iota // it stays, unless the answer has its key
-	Prevail               // it stays, and the answer is not stored
-	Verify                // the origin is asked for it without the client's headers, and it goes unless that brings content
-	Purge                 // it goes on all nodes
+	Keep      Effect = iota // it stays, unless the answer has its key
+	Prevail                 // it stays, and the answer is not stored
+	MoveAside               // it stays under a key for its own headers
+	Outdate                 // it stays for an outage
+	Verify                  // the origin is asked for it without the client's headers, and it goes unless that brings content
+	Purge                   // it goes on all nodes
 )
 
 // Apply returns what an answer does to an older response of its URL. The first case that applies wins.
 func Apply(got Answer, held Held) Effect {
 	isElsewhere := got == MovedFile || got == Moved && held.FromStorage
 	switch {
+	case got == Unconfirmed, got == Written && held.StaysUsable:
+		return Outdate
+	case got == Written, got == Deleted:
+		return Purge
 	case got == Doubtful:
 		return Prevail
-	case got == Content, held.Kind == Refusal, held.Relation == OtherTenant:
+	case got == Unread && held.Kind.IsContent() && held.OnlyInOutage: // nobody has fetched the files of the new list
+		return Prevail
+	case got == Content && held.Relation == OtherHeaders:
+		return MoveAside
+	case got == Content, got == Unread, held.Kind == Refusal, held.Relation == OtherTenant:
 		return Keep
 	case got == Redirected && held.Kind == Redirect: // or each repetition would be a purge
 		return Keep

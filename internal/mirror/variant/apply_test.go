@@ -9,14 +9,17 @@ import (
 func TestWhatAnAnswerDoesToAPage(t *testing.T) {
 	relations := [...]v.Relation{v.SameRequest, v.OtherHeaders, v.OtherFormat, v.OtherAudience, v.OtherTenant}
 	for got, effects := range map[v.Answer][len(relations)]v.Effect{
-		v.Content:    {v.Keep, v.Keep, v.Keep, v.Keep, v.Keep},
-		v.Doubtful:   {v.Prevail, v.Prevail, v.Prevail, v.Prevail, v.Prevail},
-		v.Private:    {v.Purge, v.Verify, v.Verify, v.Keep, v.Keep},
-		v.Gone:       {v.Purge, v.Verify, v.Verify, v.Purge, v.Keep},
-		v.Refused:    {v.Purge, v.Verify, v.Verify, v.Verify, v.Keep},
-		v.Redirected: {v.Purge, v.Verify, v.Verify, v.Verify, v.Keep},
-		v.Moved:      {v.Purge, v.Verify, v.Verify, v.Verify, v.Keep},
-		v.MovedFile:  {v.Prevail, v.Prevail, v.Prevail, v.Verify, v.Keep},
+		v.Content:     {v.Keep, v.MoveAside, v.Keep, v.Keep, v.Keep},
+		v.Unread:      {v.Keep, v.Keep, v.Keep, v.Keep, v.Keep},
+		v.Written:     {v.Purge, v.Purge, v.Purge, v.Purge, v.Purge},
+		v.Unconfirmed: {v.Outdate, v.Outdate, v.Outdate, v.Outdate, v.Outdate},
+		v.Doubtful:    {v.Prevail, v.Prevail, v.Prevail, v.Prevail, v.Prevail},
+		v.Private:     {v.Purge, v.Verify, v.Verify, v.Keep, v.Keep},
+		v.Gone:        {v.Purge, v.Verify, v.Verify, v.Purge, v.Keep},
+		v.Refused:     {v.Purge, v.Verify, v.Verify, v.Verify, v.Keep},
+		v.Redirected:  {v.Purge, v.Verify, v.Verify, v.Verify, v.Keep},
+		v.Moved:       {v.Purge, v.Verify, v.Verify, v.Verify, v.Keep},
+		v.MovedFile:   {v.Prevail, v.Prevail, v.Prevail, v.Verify, v.Keep},
 	} {
 		for i, relation := range relations {
 			if effect := v.Apply(got, v.Held{Kind: v.Page, Relation: relation}); effect != effects[i] {
@@ -32,11 +35,15 @@ func TestWhatAnAnswerDoesToOtherResponses(t *testing.T) {
 		held v.Held
 		want v.Effect
 	}{
-		"a 404 purges no refusal":                 {v.Gone, v.Held{Kind: v.Refusal}, v.Keep},
-		"a 404 purges a redirect":                 {v.Gone, v.Held{Kind: v.Redirect}, v.Purge},
-		"a user's redirect leaves the public one": {v.Redirected, v.Held{Kind: v.Redirect, Relation: v.OtherAudience}, v.Keep},
-		"a further storage host leaves a file":    {v.Moved, v.Held{Kind: v.Data, FromStorage: true}, v.Prevail},
-		"a further storage host ends a redirect":  {v.MovedFile, v.Held{Kind: v.Redirect}, v.Purge},
+		"a 404 purges no refusal":                  {v.Gone, v.Held{Kind: v.Refusal}, v.Keep},
+		"a late list leaves the one that was read": {v.Unread, v.Held{OnlyInOutage: true}, v.Prevail},
+		"a late list replaces a 404":               {v.Unread, v.Held{Kind: v.Refusal, OnlyInOutage: true}, v.Keep},
+		"a publish leaves the list for an outage":  {v.Written, v.Held{StaysUsable: true}, v.Outdate},
+		"a deletion does not":                      {v.Deleted, v.Held{StaysUsable: true}, v.Purge},
+		"a 404 purges a redirect":                  {v.Gone, v.Held{Kind: v.Redirect}, v.Purge},
+		"a user's redirect leaves the public one":  {v.Redirected, v.Held{Kind: v.Redirect, Relation: v.OtherAudience}, v.Keep},
+		"a further storage host leaves a file":     {v.Moved, v.Held{Kind: v.Data, FromStorage: true}, v.Prevail},
+		"a further storage host ends a redirect":   {v.MovedFile, v.Held{Kind: v.Redirect}, v.Purge},
 	} {
 		if effect := v.Apply(c.got, c.held); effect != c.want {
 			t.Errorf("%s: got %d, want %d", name, effect, c.want)

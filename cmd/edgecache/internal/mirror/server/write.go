@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/mirror/variant"
 	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
@@ -68,19 +69,19 @@ func (c *conn) write() error {
 	return nil
 }
 
-// modeAfter returns how a write with this result invalidates. With verify, the copy may still be right, and
-// is kept for an outage.
+// modeAfter returns how a write with this result invalidates. With verify, the copy is kept for an outage.
 func (c *conn) modeAfter(resp *http.Response) registry.Mode {
+	got := variant.Written
 	switch status := resp.StatusCode; {
 	case status == http.StatusBadGateway, status == http.StatusGatewayTimeout: // a gateway in front of the origin does not know either
-		return registry.ModeVerify
+		got = variant.Unconfirmed
 	case status >= http.StatusBadRequest:
 		return registry.ModeNone
-	case c.request.method == http.MethodDelete && status == http.StatusNoContent: // the origin says that it is gone
-		return registry.ModeHard
-	case c.setup.Website: // any visitor may send any method to a page, and PHP answers them all as it does a GET
-		return registry.ModeVerify
-	case c.onlyAdds(resp.Header):
+	case c.request.method == http.MethodDelete && status == http.StatusNoContent:
+		got = variant.Deleted
+	}
+	// Any visitor of a web site may send any method to a page, and PHP answers them all as it does a GET.
+	if variant.Apply(got, variant.Held{StaysUsable: c.setup.Website || c.onlyAdds(resp.Header)}) == variant.Outdate {
 		return registry.ModeVerify
 	}
 	return registry.ModeHard
