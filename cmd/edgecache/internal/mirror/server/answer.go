@@ -38,11 +38,11 @@ func refuse(status int, format string, args ...any) *refusal {
 func malformed(why string) *refusal { return refuse(http.StatusBadRequest, "%s", why) }
 
 // explain returns the refusal for an error of this package or of the door.
-func (c *conn) explain(err error) *refusal {
+func (s *Server) explain(err error) *refusal {
 	if why, ok := errors.AsType[*refusal](err); ok {
 		return why
 	}
-	status, detail := c.server.door.Explain(err)
+	status, detail := s.door.Explain(err)
 	return refuse(status, "%s", detail)
 }
 
@@ -102,34 +102,40 @@ func (c *conn) beginSaying(status int, contentType string) {
 	}
 }
 
-// begin begins the head of an answer.
-func (c *conn) begin(status int) {
-	if c.status = status; status == http.StatusOK {
-		c.out = append(c.out[:0], "HTTP/1.1 200 OK\r\n"...)
-		return
-	}
-	c.out = strconv.AppendInt(append(c.out[:0], "HTTP/1.1 "...), int64(status), 10)
-	c.out = append(append(append(c.out, ' '), http.StatusText(status)...), "\r\n"...)
+// A responseHead is the head of an answer while it is written.
+type responseHead struct {
+	status int
+	out    []byte
 }
 
-func (c *conn) line(name, value string) { c.out = appendLine(c.out, name, value) }
+// begin begins the head of an answer.
+func (h *responseHead) begin(status int) {
+	if h.status = status; status == http.StatusOK {
+		h.out = append(h.out[:0], "HTTP/1.1 200 OK\r\n"...)
+		return
+	}
+	h.out = strconv.AppendInt(append(h.out[:0], "HTTP/1.1 "...), int64(status), 10)
+	h.out = append(append(append(h.out, ' '), http.StatusText(status)...), "\r\n"...)
+}
+
+func (h *responseHead) line(name, value string) { h.out = appendLine(h.out, name, value) }
 
 func appendLine(dst []byte, name, value string) []byte {
 	return append(append(append(append(dst, name...), ": "...), value...), "\r\n"...)
 }
 
-func (c *conn) number(name string, n int64) {
-	c.out = append(strconv.AppendInt(append(append(c.out, name...), ": "...), n, 10), "\r\n"...)
+func (h *responseHead) number(name string, n int64) {
+	h.out = append(strconv.AppendInt(append(append(h.out, name...), ": "...), n, 10), "\r\n"...)
 }
 
 // Write adds to the head.
-func (c *conn) Write(b []byte) (int, error) {
-	c.out = append(c.out, b...)
+func (h *responseHead) Write(b []byte) (int, error) {
+	h.out = append(h.out, b...)
 	return len(b), nil
 }
 
 // WriteString adds to the head.
-func (c *conn) WriteString(s string) (int, error) { return c.Write(asBytes(s)) }
+func (h *responseHead) WriteString(s string) (int, error) { return h.Write(asBytes(s)) }
 
 // endHead ends the head for a body of this length, which is -1 if it is not known. It
 // reports whether that body has to be sent.
@@ -160,8 +166,13 @@ func (c *conn) endHead(length int64) (withBody bool) {
 	return withBody
 }
 
-func (c *conn) isFramed() bool {
-	return c.status != http.StatusNoContent && c.status != http.StatusNotModified
+func (h *responseHead) isFramed() bool {
+	return h.status != http.StatusNoContent && h.status != http.StatusNotModified
+}
+
+// saysGzip reports whether the body of the answer that has begun is all of a packed one.
+func (h *responseHead) saysGzip() bool {
+	return h.status != http.StatusPartialContent && mirror.IsGzip(headerOf(asString(h.out)))
 }
 
 func (c *conn) hasBody() bool { return c.isFramed() && c.request.method != http.MethodHead }
@@ -231,13 +242,13 @@ func (c *conn) stream(body io.Reader, length int64) {
 }
 
 // forbidSharing keeps a shared cache in front of this port from answering past a token or a guard, of which the origin cannot know.
-func (c *conn) forbidSharing() {
+func (h *responseHead) forbidSharing() {
 	for _, name := range ofSharedCaches {
-		for from, to := lastLine(c.out, name); from > 0; from, to = lastLine(c.out, name) {
-			c.out = slices.Delete(c.out, from, to+len("\r\n"))
+		for from, to := lastLine(h.out, name); from > 0; from, to = lastLine(h.out, name) {
+			h.out = slices.Delete(h.out, from, to+len("\r\n"))
 		}
 	}
-	c.line("Cache-Control", "private")
+	h.line("Cache-Control", "private")
 }
 
 // lastLine returns where the last line of a header lies in a head, without its CR LF, or zeros.

@@ -8,22 +8,22 @@ import (
 
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/model/traffic"
+	"github.com/edgecache/edgecache/registry"
 )
 
 // buffers go from a connection that has ended or is parked to the next one that has a request.
 type buffers struct {
+	transaction
+	responseHead
 	requestState
-	in           *bufio.Reader // nil: no connection has read with them yet
-	grown        bool          // they have held a large head
-	request      request
-	scratch, out []byte
+	in           *bufio.Reader               // nil: no connection has read with them yet
+	grown        bool                        // they have held a large head
 	target       []byte                      // of a request that has named its mirror in the target
 	prefix       []byte                      // of a request from a proxy that serves the mirror below a path
 	shownToken   []byte                      // for the fetches of a handler
 	room         *room                       // nil until a request has had a handler
 	admissions   []admission                 // of the present request
 	guardFetches []traffic.Request           // what the guards among those have fetched
-	set          []setField                  // see [conn.appendSet]
 	address      []byte                      // the client's, for the headers of a Worker
 	strangers    mirror.Fields               // see [conn.strangersImage]
 	naming       mirror.Fields               // see [conn.namingFields]
@@ -38,6 +38,14 @@ var spareBuffers = sync.Pool{New: func() any { return new(buffers) }}
 func (c *conn) takeBuffers() {
 	c.buffers = spareBuffers.Get().(*buffers)
 	c.shown.request = &c.request
+}
+
+// reset forgets the last request, and keeps the memory.
+func (b *buffers) reset() {
+	b.request.reset()
+	b.forgetAdmissions()
+	b.setup, b.route, b.query, b.inner, b.upload, b.content, b.counted = nil, route{}, registry.Query{}, nil, nil, nil, traffic.Request{}
+	b.requestState, b.status, b.scratch, b.out = requestState{}, 0, b.scratch[:0], b.out[:0]
 }
 
 func (b *buffers) forgetAdmissions() {
@@ -76,12 +84,9 @@ func (c *conn) recycle() {
 	if b.grown { // the parser has copies of that head, whose memory ordinary connections would inherit
 		return
 	}
-	b.requestState = requestState{}
 	if b.in != nil {
 		b.in.Reset(nil)
 	}
-	b.request.reset()
-	b.forgetAdmissions()
-	b.scratch, b.out = b.scratch[:0], b.out[:0]
+	b.reset()
 	spareBuffers.Put(b)
 }

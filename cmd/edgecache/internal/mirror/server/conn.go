@@ -18,7 +18,6 @@ import (
 	"github.com/edgecache/edgecache/internal/netio/h2"
 	"github.com/edgecache/edgecache/internal/netio/socket"
 	"github.com/edgecache/edgecache/internal/plugin/web"
-	"github.com/edgecache/edgecache/registry"
 )
 
 const (
@@ -55,27 +54,19 @@ type conn struct {
 	readSet, writeSet time.Time // the deadlines that are in force
 }
 
-// requestState is what a connection knows of its present request.
+// requestState is what only the connection needs to know of its present request.
 type requestState struct {
-	setup    *setup
-	route    route
-	query    registry.Query
 	variant  nameSuffix
 	exchange http.Header // see [mirror.Own]
-	upload   *upload     // nil: nobody has begun to read a body
-	content  []byte      // what [conn.takeContent] has read of that body
 	guarded  bool        // it needs a token
-	status   int         // of the answer
-	counted  traffic.Request
-	sent     int  // the bytes of the answer's body
-	closing  bool // no further request is read
-	broken   bool // the answer is not whole
+	sent     int         // the bytes of the answer's body
+	closing  bool        // no further request is read
+	broken   bool        // the answer is not whole
 
 	relinking relinking
 	sumTarget []byte // see [conn.leadToSumDB]
 
 	handler  *web.Named // nil: none answers the request
-	inner    *inner     // nil unless it is a handler's fetch
 	inputs   []*input   // of the handler's result
 	standing standing   // likewise
 	handled  string     // what Cache-Status says of the handler

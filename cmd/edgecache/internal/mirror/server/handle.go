@@ -61,7 +61,7 @@ func (c *conn) answerAdmitted(scope string, err error) {
 	case scope == door.Write:
 		err = c.write()
 	default:
-		err = c.purgeByToken()
+		err = c.answerPurge((*purge).byToken)
 	}
 	if err == nil {
 		if c.counted.Reason != "" || scope == door.Write {
@@ -69,7 +69,7 @@ func (c *conn) answerAdmitted(scope string, err error) {
 		}
 		return
 	}
-	why := c.explain(err)
+	why := c.server.explain(err)
 	if errors.Is(err, registry.ErrDenied) {
 		why.outcome = traffic.Denied
 		c.noteUncached()
@@ -117,7 +117,7 @@ func (c *conn) admit(scope string) error {
 			return err
 		}
 	}
-	if scope == door.Invalidate { // its target may be a pattern, which [conn.readPurge] checks
+	if scope == door.Invalidate { // its target may be a pattern, which [purge.parse] checks
 		return nil
 	}
 	r.target = mirror.WithoutSingleDots(r.target)
@@ -125,8 +125,8 @@ func (c *conn) admit(scope string) error {
 		return malformed(err.Error())
 	}
 	r.target = mirror.Encoded(r.target)
-	c.scratch = appendJudged(c.scratch[:0], r.target)
-	if err = cmp.Or(c.guest.Judge(asString(c.scratch)), c.chooseHandler(asString(c.scratch))); c.handler == nil {
+	path := c.judged(r.target)
+	if err = cmp.Or(c.guest.Judge(path), c.chooseHandler(path)); c.handler == nil {
 		err = cmp.Or(err, c.rewrite())
 	}
 	if own || c.setup.own {
@@ -183,10 +183,9 @@ func (c *conn) hold() (allowed context.Context, release func(), err error) {
 	return c.guest.Hold(c.server.base)
 }
 
-func (c *conn) noteUncached() {
-	if c.setup.uncached != nil {
-		c.scratch = appendJudged(c.scratch[:0], c.request.target)
-		c.setup.uncached(registry.Key{Registry: c.server.name, Name: asString(c.scratch)})
+func (t *transaction) noteUncached() {
+	if t.setup.uncached != nil {
+		t.setup.uncached(registry.Key{Registry: t.setup.Name, Name: t.judged(t.request.target)})
 	}
 }
 

@@ -154,8 +154,7 @@ func (c *conn) lendUpload(k *call) error {
 // chooseAgain reports whether the request has a handler after the last one has ended.
 func (c *conn) chooseAgain(ctx context.Context) bool {
 	last := c.handler
-	c.handler, c.scratch = nil, appendJudged(c.scratch[:0], c.request.target)
-	if c.chooseHandler(asString(c.scratch)) != nil || c.handler == nil {
+	if c.handler = nil; c.chooseHandler(c.judged(c.request.target)) != nil || c.handler == nil {
 		c.handler = last
 		return false
 	}

@@ -106,9 +106,8 @@ func (a *asker) open(o *order, in *inner) (*conn, error) {
 
 func (c *conn) release() {
 	clear(c.request.fields[:cap(c.request.fields)])
-	c.request.reset()
-	c.forgetAdmissions()
-	c.requestState, c.in, c.server, c.guest = requestState{}, nil, nil, nil
+	c.reset()
+	c.in, c.server, c.guest = nil, nil, nil
 	innerConns.Put(c)
 }
 

@@ -76,11 +76,6 @@ func (c *conn) handOverStream(body io.Reader, length int64) {
 	<-c.inner.ctx.Done()
 }
 
-// saysGzip reports whether the body of the answer that has begun is all of a packed one.
-func (c *conn) saysGzip() bool {
-	return c.status != http.StatusPartialContent && mirror.IsGzip(headerOf(asString(c.out)))
-}
-
 // A lent is a body that its owner closes.
 type lent struct {
 	io.Reader

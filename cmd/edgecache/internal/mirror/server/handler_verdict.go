@@ -100,8 +100,7 @@ func (c *conn) goOn(v *verdict) error {
 	if c.setup.own {
 		r.drop("Authorization")
 	}
-	c.scratch = appendJudged(c.scratch[:0], r.target)
-	if err := c.chooseHandler(asString(c.scratch)); err != nil || c.handler != nil {
+	if err := c.chooseHandler(c.judged(r.target)); err != nil || c.handler != nil {
 		return err
 	}
 	err := c.rewrite()

@@ -6,42 +6,34 @@ import (
 	"fmt"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/model/traffic"
+	"github.com/edgecache/edgecache/internal/netio/door"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // purges reports whether a request is meant for the cache. An application that got its own BAN would answer 200, as
 // to any method. The origin of any other mirror may be a Varnish, and a handler may mean one.
-func (c *conn) purges() bool {
-	if c.request.method == mirror.MethodPurge {
+func (t *transaction) purges() bool {
+	if t.request.method == mirror.MethodPurge {
 		return true
 	}
-	ofApplication := c.setup.Website || len(c.setup.PurgeFrom) > 0
-	return ofApplication && c.inner == nil && mirror.IsPurge(c.request.method)
+	ofApplication := t.setup.Website || len(t.setup.PurgeFrom) > 0
+	return ofApplication && t.inner == nil && mirror.IsPurge(t.request.method)
 }
 
-// purgeByAddress answers a PURGE without a token. An application sends one for each edit, and often for the
-// whole site, so the entries stay for an outage. That of a deleted page goes when the origin says 404.
+// purgeByAddress answers a PURGE without a token.
 func (c *conn) purgeByAddress() {
 	c.guarded, c.handler, c.counted.Writes = false, nil, true
-	_, err := c.guest.Enter("", "", c.route.host, false)
-	sender := c.purgeSender()
-	switch {
-	case err != nil:
-	case !c.setup.TakesPurgesFrom(sender):
-		err = refuse(http.StatusUnauthorized, "PURGE needs a token with the scope invalidate, or a sender that the mirror has in purge_from")
-	case c.route.refusal != nil:
-		err = c.route.refusal
-	default:
-		err = c.purgeWidely(sender)
-	}
+	err := c.answerPurge((*purge).byAddress)
 	if err == nil {
 		return
 	}
-	why := c.explain(err)
+	why, sender := c.server.explain(err), c.request.purgeSender(c.guest)
 	c.server.noteRefusedPurge(sender, why.text)
 	if c.route.refusal != nil {
 		for _, s := range *c.port.mirrors.Load() {
@@ -52,80 +44,114 @@ func (c *conn) purgeByAddress() {
 	c.fail(why)
 }
 
-// purgeWidely answers the purge of a listed sender. Its mode erases no copy, so in doubt it covers more.
-func (c *conn) purgeWidely(sender netip.Addr) error {
-	p, err := c.readPurge()
-	if err != nil {
-		return err
-	}
-	if p.Doubt == "" {
-		return c.purge(registry.ModeVerify, p.Named, "")
-	}
-	path, _, _ := strings.Cut(p.Wide.Prefix, "?") // the query may have a secret
-	note := fmt.Sprintf("was widened to /%.100s*, because %s", path, p.Doubt)
-	c.server.noteWidenedPurge(sender, note)
-	return c.purge(registry.ModeVerify, append(p.Named, p.Wide), "; the purge "+note)
-}
-
-// purgeByToken answers a purge with a token. Its mode erases the copies for an outage, so in doubt it is refused.
-// It still covers what it names, because the sender may ignore the answer, and the doubt may be a proxy's header.
-func (c *conn) purgeByToken() error {
-	p, err := c.readPurge()
-	switch {
-	case err != nil:
-	case p.Doubt == "":
-		return c.purge(registry.ModeHard, p.Named, "")
-	case len(p.Named) == 0:
-		err = malformed(p.Doubt)
-	default:
-		if _, err := c.invalidatePurged(registry.ModeHard, p.Named); err != nil {
-			return err
-		}
-		err = malformed("only what it literally names was purged, because " + p.Doubt)
-	}
-	c.server.noteMalformedPurge(c.guest.ClientIP(), c.explain(err).text)
-	return err
-}
-
-func (c *conn) readPurge() (mirror.Purge, error) {
-	r := &c.request
-	p, err := c.setup.ReadPurge(r.method, r.target, r.fields, r.length != 0)
-	if err != nil {
-		return p, malformed(err.Error())
-	}
-	return p, nil
-}
-
-// purge invalidates, and answers with a text that ends with note.
-func (c *conn) purge(mode registry.Mode, selectors []registry.Selector, note string) error {
-	confirmed, err := c.invalidatePurged(mode, selectors)
-	if err != nil {
+// answerPurge carries out a purge in one of its two ways, and answers unless that fails.
+func (c *conn) answerPurge(carryOut func(*purge) error) error {
+	p := &purge{server: c.server, setup: c.setup, guest: c.guest, request: &c.request, route: c.route}
+	if err := carryOut(p); err != nil {
 		return err
 	}
 	status, text := http.StatusOK, "purged on all members"
-	if !confirmed {
+	if p.unconfirmed {
 		status, text = http.StatusAccepted, "purged, but not all members have confirmed that yet"
 	}
-	c.scratch = appendJudged(c.scratch[:0], mirror.WithoutSingleDots(c.request.target))
-	if c.chooseHandler(asString(c.scratch)) == nil && c.handler != nil {
+	if c.chooseHandler(c.judged(mirror.WithoutSingleDots(c.request.target))) == nil && c.handler != nil {
 		text += "; the handler " + c.handler.Name + " answers for this path, so purge the URLs that it fetches"
 	}
 	c.audit(status)
 	c.count(traffic.Purge)
-	c.say(status, text+note)
+	c.say(status, text+p.note)
 	return nil
 }
 
-// invalidatePurged reports whether all members have confirmed the invalidation.
-func (c *conn) invalidatePurged(mode registry.Mode, selectors []registry.Selector) (confirmed bool, err error) {
-	_, release, err := c.hold()
+// A purge is a client's request to invalidate. No handler can make one.
+type purge struct {
+	server  *Server
+	setup   *setup
+	guest   door.Guest
+	request *request
+	route   route
+
+	unconfirmed bool   // some members have not answered in time
+	note        string // ends the text of the answer
+}
+
+// byAddress takes a purge without a token from a listed sender. An application sends one for each edit, and often for the whole
+// site, so the entries stay for an outage, and in doubt it covers more. That of a deleted page goes when the origin says 404.
+func (p *purge) byAddress() error {
+	_, err := p.guest.Enter("", "", p.route.host, false)
+	sender := p.request.purgeSender(p.guest)
+	switch {
+	case err != nil:
+		return err
+	case !p.setup.TakesPurgesFrom(sender):
+		return refuse(http.StatusUnauthorized, "PURGE needs a token with the scope invalidate, or a sender that the mirror has in purge_from")
+	case p.route.refusal != nil:
+		return p.route.refusal
+	}
+	asked, err := p.parse()
 	if err != nil {
-		return false, err
+		return err
+	}
+	if asked.Doubt != "" {
+		path, _, _ := strings.Cut(asked.Wide.Prefix, "?") // the query may have a secret
+		note := fmt.Sprintf("was widened to /%.100s*, because %s", path, asked.Doubt)
+		p.server.refused.widened.Store(&refusedPurge{sender, note, time.Now()}) // the origin gets more calls
+		asked.Named, p.note = append(asked.Named, asked.Wide), "; the purge "+note
+	}
+	return p.invalidate(registry.ModeVerify, asked.Named)
+}
+
+// byToken takes a purge with a valid token. Its mode erases the copies for an outage, so in doubt it is refused.
+// It still covers what it names, because the sender may ignore the answer, and the doubt may be a proxy's header.
+func (p *purge) byToken() error {
+	asked, err := p.parse()
+	switch {
+	case err != nil:
+	case asked.Doubt != "" && len(asked.Named) == 0:
+		err = malformed(asked.Doubt)
+	default:
+		if err := p.invalidate(registry.ModeHard, asked.Named); err != nil || asked.Doubt == "" {
+			return err
+		}
+		err = malformed("only what it literally names was purged, because " + asked.Doubt)
+	}
+	p.server.refused.near.Store(&refusedPurge{p.guest.ClientIP(), err.Error(), time.Now()})
+	return err
+}
+
+func (p *purge) parse() (mirror.Purge, error) {
+	r := p.request
+	asked, err := p.setup.ReadPurge(r.method, r.target, r.fields, r.length != 0)
+	if err != nil {
+		return asked, malformed(err.Error())
+	}
+	return asked, nil
+}
+
+func (p *purge) invalidate(mode registry.Mode, selectors []registry.Selector) error {
+	_, release, err := p.guest.Hold(p.server.base)
+	if err != nil {
+		return err
 	}
 	defer release()
-	err = c.guest.Invalidate(mode, selectors)
-	if errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, registry.ErrNotDurable) {
-		return false, nil
+	err = p.guest.Invalidate(mode, selectors)
+	if p.unconfirmed = errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, registry.ErrNotDurable); p.unconfirmed {
+		return nil
 	}
-	return err == nil, err
+	return err
+}
+
+// purgeSender returns the address from which a request has set out, or the zero value if that is in doubt.
+// A proxy often has a listed address, such as the loopback, and must not lend it to its visitors. So a request
+// with any sign of a proxy has a sender only if trusted proxies vouch for the whole of its way.
+func (r *request) purgeSender(guest door.Guest) netip.Addr {
+	client := guest.ClientIP()
+	if !slices.ContainsFunc(r.fields, func(f mirror.Field) bool { return f.Name == "Via" || mirror.IsForwarded(f.Name) }) {
+		return client
+	}
+	first, _, _ := strings.Cut(r.get("X-Forwarded-For"), ",")
+	if named, err := netip.ParseAddr(trim(first)); err == nil && named.Unmap() == client && guest.FromTrustedProxy() {
+		return client
+	}
+	return netip.Addr{}
 }

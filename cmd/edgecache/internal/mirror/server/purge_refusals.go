@@ -16,7 +16,7 @@ const refusalShown = 24 * time.Hour
 type refusedPurges struct{ near, far, widened atomic.Pointer[refusedPurge] }
 
 type refusedPurge struct {
-	sender netip.Addr // see [conn.purgeSender]
+	sender netip.Addr // see [request.purgeSender]
 	why    string     // "": the sender is not listed
 	at     time.Time
 }
@@ -30,16 +30,6 @@ func (s *Server) noteRefusedPurge(sender netip.Addr, why string) {
 		last = &s.refused.near
 	}
 	last.Store(refused)
-}
-
-// noteMalformedPurge takes the refusal of a purge with a valid token.
-func (s *Server) noteMalformedPurge(sender netip.Addr, why string) {
-	s.refused.near.Store(&refusedPurge{sender: sender, why: why, at: time.Now()})
-}
-
-// noteWidenedPurge tells the operator why the origin gets more calls.
-func (s *Server) noteWidenedPurge(sender netip.Addr, note string) {
-	s.refused.widened.Store(&refusedPurge{sender: sender, why: note, at: time.Now()})
 }
 
 // NoteStrayPurge takes a purge that has reached no mirror. It was meant for this one if that lists its sender.

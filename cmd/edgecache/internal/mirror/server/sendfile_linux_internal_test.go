@@ -37,7 +37,7 @@ func openSender(t *testing.T, standard bool, patience time.Duration) (*fileSende
 	t.Cleanup(func() { _, _, _ = client.Close(), raw.Close(), file.Close() })
 	check(file.Truncate(64 << 20))
 	check(raw.SetWriteDeadline(time.Now().Add(patience)))
-	s := newFileSender(&conn{buffers: &buffers{out: []byte("head")}, server: &Server{}, raw: raw, wire: raw, writeSet: time.Now().Add(never)})
+	s := newFileSender(&conn{buffers: &buffers{responseHead: responseHead{out: []byte("head")}}, server: &Server{}, raw: raw, wire: raw, writeSet: time.Now().Add(never)})
 	s.swapLowWater(fewUnsent)
 	return s, client, file
 }
