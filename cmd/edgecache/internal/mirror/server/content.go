@@ -11,9 +11,9 @@ import (
 )
 
 // queries reports whether the request is a read with a body. It judges the target as [conn.admit] will leave it.
-func (c *conn) queries() bool {
-	r := &c.request
-	return c.wished().posts || !r.reads() && c.setup.Queries(r.method, mirror.Encoded(mirror.WithoutSingleDots(r.target)))
+func (t *transaction) queries() bool {
+	r := &t.request
+	return t.wished().posts || !r.reads() && t.setup.Queries(r.method, mirror.Encoded(mirror.WithoutSingleDots(r.target)))
 }
 
 // readWithContent answers a read whose body is a part of its name. One with a longer body passes.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/netio/door"
 )
 
 const headerProto = "X-Forwarded-Proto"
@@ -26,14 +27,16 @@ func (c *conn) vouch() error {
 	return nil
 }
 
-// fieldsForOrigin returns the headers of the request. As in a request that passes, the client
+// fieldsFrom returns the headers of the request for the origin. As in a request that passes, the client
 // cannot make up its address.
-func (c *conn) fieldsForOrigin() mirror.Fields {
+func (t *transaction) fieldsFrom(guest door.Guest) mirror.Fields {
 	const name = "X-Forwarded-For"
-	keeps := !c.request.has(name) || slices.Contains(c.setup.Forward, name)
-	if keeps && !c.setup.Website {
-		return c.request.fields
+	keeps := !t.request.has(name) || slices.Contains(t.setup.Forward, name)
+	if keeps && !t.setup.Website {
+		return t.request.fields
 	}
-	others := slices.DeleteFunc(slices.Clone(c.request.fields), func(f mirror.Field) bool { return f.Name == name })
-	return append(others, mirror.Field{Name: name, Value: c.guest.ClientIP().String()})
+	others := slices.DeleteFunc(slices.Clone(t.request.fields), func(f mirror.Field) bool { return f.Name == name })
+	return append(others, mirror.Field{Name: name, Value: guest.ClientIP().String()})
 }
+
+func (c *conn) fieldsForOrigin() mirror.Fields { return c.fieldsFrom(c.guest) }

@@ -19,18 +19,6 @@ import (
 // mostDetailed bounds the fetches that the forecast's sample keeps for one request.
 const mostDetailed = 16
 
-// countFetch counts the fetch of a handler, and keeps it in its input.
-func (c *conn) countFetch(describe func(*traffic.Details)) {
-	c.server.counts.fetches.Add(c.counted.Outcome)
-	c.setDetails(describe)
-	in := &c.inner.input
-	if in.counted = c.counted; in.record != nil && in.record.Key.Name == c.counted.Name {
-		in.counted.Name = in.record.Key.Name
-	} else {
-		in.counted.Name = strings.Clone(c.counted.Name)
-	}
-}
-
 // countBound counts the read of a binding. in and err are those of [asker.lookUpBound].
 func (a *asker) countBound(o *order, in *input, err error) {
 	if a.trial {
@@ -106,7 +94,7 @@ func (c *conn) countResult() {
 	case o == traffic.Pass, o == traffic.Write:
 		at := slices.IndexFunc(c.inputs, func(in *input) bool { return in.outcome == o })
 		o, r.Reason = traffic.Pass, c.inputs[at].counted.Reason
-		c.countReason()
+		c.meter().countReason()
 	}
 	c.count(o)
 }
@@ -129,3 +117,5 @@ func inputsOf(trace []read) (inputs []*input) {
 	}
 	return inputs
 }
+
+func (c *conn) hasFetches() bool { return len(c.inputs)+len(c.guardFetches) > 0 }

@@ -91,11 +91,11 @@ func contentOf(body *web.Body) ([]byte, error) {
 }
 
 // wished returns the zero value unless the request is a fetch.
-func (c *conn) wished() *wished {
-	if c.inner == nil {
+func (t *transaction) wished() *wished {
+	if t.inner == nil {
 		return &noWish
 	}
-	return &c.inner.input.order.wished
+	return &t.inner.input.order.wished
 }
 
 var noWish wished

@@ -2,6 +2,7 @@ package server
 
 import (
 	"cmp"
+	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/model/traffic"
+	"github.com/edgecache/edgecache/internal/netio/door"
 	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
@@ -65,56 +67,95 @@ func (s *Server) Stats() Stats {
 	return all
 }
 
-// count counts the present request, before its answer is sent.
-func (c *conn) count(o traffic.Outcome) { c.countDescribed(o, nil) }
-
-// countDescribed is count for a request of which describe, if it is not nil, can tell the forecast more.
-func (c *conn) countDescribed(o traffic.Outcome, describe func(*traffic.Details)) {
-	c.countSampled(o, describe, func() []string { return nil }, func() {})
+// A meter counts a request, before its answer is sent. It describes the request only if the forecast's sample takes
+// that. A meter lives on the stack, so it must not escape.
+type meter struct {
+	*transaction
+	server *Server
+	guest  door.Guest // nil: the connection is turned away
+	links  *relinking
+	parts  parts
+	visit  siteVisit
 }
 
-// countSampled is countDescribed, and first calls sampled if the sample takes the request of a client, even a hit.
-// unkeyed returns [mirror.Head.Unkeyed] of the response.
-func (c *conn) countSampled(o traffic.Outcome, describe func(*traffic.Details), unkeyed func() []string, sampled func()) {
-	if c.inner != nil && c.inner.asker.trial {
+// parts tell of the links in the answer, and of the fetches of handlers.
+type parts interface {
+	replacedLinks() []mirror.Link
+	replacing(body io.Reader, packed bool) io.Reader
+	hasFetches() bool
+	detailedFetches() []traffic.Request
+}
+
+// A siteVisit tells what an outage would do for a read of a web site.
+type siteVisit interface {
+	asksForPage() bool
+	describeStrangersCopy(d *traffic.Details)
+}
+
+func (c *conn) meter() *meter { return &meter{&c.transaction, c.server, c.guest, &c.relinking, c, c} }
+
+// count counts a request that gets no answer of the cache or the origin.
+func (c *conn) count(o traffic.Outcome) {
+	if c.meter().count(o, nil, noneUnkeyed, func() {}); c.inner == nil {
+		c.inputs = nil // an idle connection must keep no bodies in memory
+	}
+}
+
+func noneUnkeyed() []string { return nil }
+
+// count calls sampled if the sample takes the request of a client, even a hit, and then describe, unless that is nil or
+// the request is a plain hit. unkeyed returns [mirror.Head.Unkeyed] of the response.
+func (m *meter) count(o traffic.Outcome, describe func(*traffic.Details), unkeyed func() []string, sampled func()) {
+	if m.inner != nil && m.inner.asker.trial {
 		return
 	}
-	r := &c.counted
-	r.Outcome, r.Source, r.URL = o, cmp.Or(r.Source, c.server.name), true
-	r.Name = cmp.Or(c.query.Name, strings.TrimPrefix(c.request.target, "/"))
-	if c.inner != nil {
-		r.Headers = c.sampledHeaders(unkeyed())
-		c.countFetch(describe)
+	r := &m.counted
+	r.Outcome, r.Source, r.URL = o, cmp.Or(r.Source, m.server.name), true
+	r.Name = cmp.Or(m.query.Name, strings.TrimPrefix(m.request.target, "/"))
+	if m.inner != nil {
+		r.Headers = m.sampledHeaders(unkeyed())
+		m.countFetch(describe)
 		return
 	}
-	if c.guest != nil {
-		r.Client = traffic.Client{Address: c.guest.ClientIP(), Token: c.guest.ClientToken(), Way: "mirror"}
+	if m.guest != nil {
+		r.Client = traffic.Client{Address: m.guest.ClientIP(), Token: m.guest.ClientToken(), Way: "mirror"}
 	}
-	r.Warms = strings.Contains(c.request.get("Cache-Control"), headers.Warming)
-	c.server.door.Traffic().CountDescribed(r, func() {
-		r.Headers, r.Page = c.sampledHeaders(unkeyed()), c.viewsPage()
+	r.Warms = strings.Contains(m.request.get("Cache-Control"), headers.Warming)
+	m.server.door.Traffic().CountDescribed(r, func() {
+		r.Headers, r.Page = m.sampledHeaders(unkeyed()), m.viewsPage()
 		sampled()
-		c.setDetails(describe)
+		m.setDetails(describe)
 	})
-	c.inputs = nil // an idle connection must keep no bodies in memory
+}
+
+// countFetch counts the fetch of a handler, and keeps it in its input.
+func (m *meter) countFetch(describe func(*traffic.Details)) {
+	m.server.counts.fetches.Add(m.counted.Outcome)
+	m.setDetails(describe)
+	in := &m.inner.input
+	if in.counted = m.counted; in.record != nil && in.record.Key.Name == m.counted.Name {
+		in.counted.Name = in.record.Key.Name
+	} else {
+		in.counted.Name = strings.Clone(m.counted.Name)
+	}
 }
 
 // setDetails allocates nothing for a hit without a handler.
-func (c *conn) setDetails(describe func(*traffic.Details)) {
-	r := &c.counted
-	hasSpare := r.Outcome != traffic.Hit && c.mayFallBackOnStranger()
+func (m *meter) setDetails(describe func(*traffic.Details)) {
+	r := &m.counted
+	hasSpare := r.Outcome != traffic.Hit && m.mayFallBackOnStranger()
 	isHit := r.Outcome == traffic.Hit || r.Outcome == traffic.Stale && !hasSpare
-	if isHit && len(c.inputs)+len(c.guardFetches) == 0 {
+	if isHit && !m.parts.hasFetches() {
 		return
 	}
-	r.Details = &traffic.Details{Post: c.request.method == http.MethodPost}
-	if r.Details.Private = c.setup != nil && c.setup.First(mirror.RoleCredential, c.request.fields) != ""; describe != nil {
+	r.Details = &traffic.Details{Post: m.request.method == http.MethodPost}
+	if r.Details.Private = m.setup != nil && m.setup.First(mirror.RoleCredential, m.request.fields) != ""; describe != nil {
 		describe(r.Details)
 	}
 	if hasSpare {
-		c.describeStrangersCopy(r.Details)
+		m.visit.describeStrangersCopy(r.Details)
 	}
-	r.Details.Fetches = c.detailedFetches()
+	r.Details.Fetches = m.parts.detailedFetches()
 }
 
 // countStored counts an answer from a record.
@@ -126,8 +167,9 @@ func (c *conn) countStored(h *head, a *registry.Answer) {
 			return challenge
 		})
 	}
-	describe := func(d *traffic.Details) { c.describeStored(d, h, a.Record) }
-	c.countSampled(outcomeOf(a), describe, func() []string { return h.Unkeyed }, func() { c.noteStoredDetour(h, a.Record) })
+	m := c.meter()
+	describe := func(d *traffic.Details) { m.describeStored(d, h, a.Record) }
+	m.count(outcomeOf(a), describe, func() []string { return h.Unkeyed }, func() { m.noteStoredDetour(h, a.Record) })
 }
 
 func (c *conn) countSent(bytes int) {
@@ -143,18 +185,18 @@ func (c *conn) countPass(why mirror.Reason, resp *outbound.Reply) {
 	c.noteLogin(resp.StatusCode, func() string { return resp.Response().Header.Get("Www-Authenticate") })
 	c.counted.Reason = string(why)
 	c.counted.Unmet = c.counted.Unmet || resp.StatusCode == http.StatusPreconditionFailed
-	describe := func(d *traffic.Details) { c.describePassed(d, resp.Response()) }
-	c.countSampled(traffic.OfRelayed(resp.StatusCode, false), describe, unkeyed, func() {})
-	c.countReason()
+	m := c.meter()
+	m.count(traffic.OfRelayed(resp.StatusCode, false), func(d *traffic.Details) { m.describePassed(d, resp.Response()) }, unkeyed, func() {})
+	m.countReason()
 }
 
-func (c *conn) countWrite(resp *http.Response) {
-	c.countDescribed(traffic.OfRelayed(resp.StatusCode, true), func(d *traffic.Details) { c.describePassed(d, resp) })
+func (m *meter) countWrite(resp *http.Response) {
+	m.count(traffic.OfRelayed(resp.StatusCode, true), func(d *traffic.Details) { m.describePassed(d, resp) }, noneUnkeyed, func() {})
 }
 
 // countReason counts why the request of a client has passed.
-func (c *conn) countReason() {
-	if at := slices.Index(Reasons[:], c.counted.Reason); at >= 0 && c.inner == nil {
-		c.server.counts.passed[at].Add(1)
+func (m *meter) countReason() {
+	if at := slices.Index(Reasons[:], m.counted.Reason); at >= 0 && m.inner == nil {
+		m.server.counts.passed[at].Add(1)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/mirror/linkscan"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/model/coverage"
 	"github.com/edgecache/edgecache/internal/model/traffic"
@@ -19,8 +20,8 @@ import (
 // forecast blames the response that did so. This file runs only for the requests that the sample takes.
 
 const (
-	mostDetours = 4 // of one record
-	longestHost = 260
+	maxDetours = 4 // of one record
+	maxHost    = 260
 )
 
 // detours are those of one record. The first request that needs them finds them, and no other waits for that.
@@ -69,32 +70,32 @@ func isJSON(name string, h *head) bool {
 }
 
 // noteStoredDetour notes where a record sends the client. It allocates only at the first call for a head.
-func (c *conn) noteStoredDetour(h *head, rec *registry.Record) {
+func (m *meter) noteStoredDetour(h *head, rec *registry.Record) {
 	if h.detours == nil {
 		return
 	}
 	if h.detours.claimed.CompareAndSwap(false, true) {
-		h.detours.claimed.Store(c.findDetours(h, rec))
+		h.detours.claimed.Store(m.findDetours(h, rec))
 	}
 	if found := h.detours.found.Load(); found != nil {
-		c.noteDetour(*found)
+		m.noteDetour(*found)
 	} else if h.detours.of != otherJSON { // hardly any has a detour, so it does not fail meanwhile
-		c.counted.Scan = &h.detours.scan
+		m.counted.Scan = &h.detours.scan
 	}
 }
 
 // notePassedDetour notes where a response that is not stored redirects the client.
-func (c *conn) notePassedDetour(why mirror.Reason, resp *http.Response) {
+func (m *meter) notePassedDetour(why mirror.Reason, resp *http.Response) {
 	ofResponse := why == mirror.ReasonStatus || why == mirror.ReasonPrivate
-	isDownload := c.request.reads() && c.inner == nil && !c.setup.Website
+	isDownload := m.request.reads() && m.inner == nil && !m.setup.Website
 	if ofResponse && isDownload && mirror.IsRedirect(resp.StatusCode) {
-		c.noteDetour(c.detoursOfRedirect(resp.Header.Get("Location")))
+		m.noteDetour(m.detoursOfRedirect(resp.Header.Get("Location")))
 	}
 }
 
-func (c *conn) noteDetour(found []traffic.Detour) {
-	c.counted.Detour = c.ownHosts().firstOther(found)
-	c.server.logDetour(c.counted.Detour)
+func (m *meter) noteDetour(found []traffic.Detour) {
+	m.counted.Detour = m.ownHosts().firstOther(found)
+	m.server.logDetour(m.counted.Detour)
 }
 
 // ownHosts lead a client to this node. An origin may know the mirror's URL, and write that.
@@ -103,8 +104,8 @@ type ownHosts struct {
 	names           []string
 }
 
-func (c *conn) ownHosts() ownHosts {
-	return ownHosts{c.request.get("Host"), c.request.get("X-Forwarded-Host"), c.setup.ServerNames}
+func (m *meter) ownHosts() ownHosts {
+	return ownHosts{m.request.get("Host"), m.request.get("X-Forwarded-Host"), m.setup.ServerNames}
 }
 
 func (o ownHosts) clone() ownHosts {
@@ -125,27 +126,27 @@ func (o ownHosts) firstOther(found []traffic.Detour) *traffic.Detour {
 	return nil
 }
 
-func (c *conn) detoursOfRedirect(location string) []traffic.Detour {
-	_, _, known := mirror.CutLink(location, c.replacedLinks())
-	if !hasHost(location) || known && c.relinking.base != "" { // see [conn.relinkHead]
+func (m *meter) detoursOfRedirect(location string) []traffic.Detour {
+	_, _, known := mirror.CutLink(location, m.parts.replacedLinks())
+	if !linkscan.HasHost(location) || known && m.links.base != "" { // see [conn.relinkHead]
 		return nil
 	}
-	finder := c.detourFinder(true)
+	finder := m.detourFinder(true)
 	finder.add(location)
 	return finder.found
 }
 
 // findDetours sets the detours of a head, now or later. It returns false if another request must try again.
-func (c *conn) findDetours(h *head, rec *registry.Record) bool {
+func (m *meter) findDetours(h *head, rec *registry.Record) bool {
 	switch {
 	case h.Status != http.StatusOK:
 		location, _ := rec.Metadata.Get("Location")
-		h.detours.set(c.detoursOfRedirect(location), c.ownHosts())
-	case mirror.AsksToUpload(c.request.target, c.content),
-		h.detours.of != declaredLinks && !c.setup.isIndex(c.request.target, c.setup.Head(rec).Header()): // clients check its bytes
-		h.detours.set(nil, c.ownHosts())
+		h.detours.set(m.detoursOfRedirect(location), m.ownHosts())
+	case mirror.AsksToUpload(m.request.target, m.content),
+		h.detours.of != declaredLinks && !m.setup.isIndex(m.request.target, m.setup.Head(rec).Header()): // clients check its bytes
+		h.detours.set(nil, m.ownHosts())
 	default:
-		return c.scanIndex(h, rec)
+		return m.scanIndex(h, rec)
 	}
 	return true
 }
@@ -159,14 +160,14 @@ type detourFinder struct {
 	found       []traffic.Detour
 }
 
-func (c *conn) detourFinder(redirect bool) detourFinder {
-	return detourFinder{setup: c.setup, redirect: redirect, wouldFollow: c.request.reads() && (redirect || c.relinking.mark != "")}
+func (m *meter) detourFinder(redirect bool) detourFinder {
+	return detourFinder{setup: m.setup, redirect: redirect, wouldFollow: m.request.reads() && (redirect || m.links.mark != "")}
 }
 
 // add takes the host of a link, unless that is known or invalid. All else in a link may be a secret.
 func (f *detourFinder) add(link string) {
 	u, err := url.Parse(link)
-	if err != nil || !isPlainHost(u.Host) || len(u.Host) > longestHost {
+	if err != nil || !isPlainHost(u.Host) || len(u.Host) > maxHost {
 		return
 	}
 	u.Scheme, u.User = cmp.Or(u.Scheme, "https"), nil

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/mirror/linkscan"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/bodies"
 	"github.com/edgecache/edgecache/registry"
@@ -41,14 +42,14 @@ type indexScan struct {
 	relinked io.Reader        // of unpacked, with no host in the links that lead to the mirror
 }
 
-func (c *conn) newIndexScan(h *head, stored io.Reader, limit int64) *indexScan {
-	s := &indexScan{detourFinder: c.detourFinder(false), stored: stored, packed: h.Gzip, unpacked: io.LimitedReader{R: stored, N: limit}}
+func (m *meter) newIndexScan(h *head, stored io.Reader, limit int64) *indexScan {
+	s := &indexScan{detourFinder: m.detourFinder(false), stored: stored, packed: h.Gzip, unpacked: io.LimitedReader{R: stored, N: limit}}
 	s.of, s.lacksRule = h.detours.of, h.detours.of != declaredLinks && !h.index
 	if s.relinked = &s.unpacked; h.index {
-		base := c.relinking.base
-		c.relinking.base, c.request.target = ".", strings.Clone(c.request.target)
-		s.relinked = c.replacing(s.relinked, false)
-		c.relinking.base = base
+		base := m.links.base
+		m.links.base, m.request.target = ".", strings.Clone(m.request.target)
+		s.relinked = m.parts.replacing(s.relinked, false)
+		m.links.base = base
 	}
 	return s
 }
@@ -62,32 +63,32 @@ func (s *indexScan) run(ctx context.Context) (whole bool) {
 		}
 		s.unpacked.R = unpacked
 	}
-	err := scanLinks(ctx, s.relinked, indexFormat{anyKey: s.lacksRule}, func(link string, key linkKey) bool {
+	err := linkscan.Scan(ctx, s.relinked, s.lacksRule, func(link string, key linkscan.Key) bool {
 		if s.counts(link, key) {
 			s.add(link)
 		}
-		return len(s.found) < mostDetours
+		return len(s.found) < maxDetours
 	})
 	return err == nil && s.unpacked.N > 0
 }
 
 // counts reports whether clients follow a link for a file.
-func (s *indexScan) counts(link string, key linkKey) bool {
-	if key == anyString || s.of == otherJSON {
+func (s *indexScan) counts(link string, key linkscan.Key) bool {
+	if key == linkscan.AnyString || s.of == otherJSON {
 		return s.isServed(link) && mirror.IsPackage(link)
 	}
-	return !key.anything || mirror.IsPackage(link)
+	return !key.Mixed || mirror.IsPackage(link)
 }
 
 // scanIndex sets the detours of a head, now or later. It returns false if another request must try again.
-func (c *conn) scanIndex(h *head, rec *registry.Record) bool {
+func (m *meter) scanIndex(h *head, rec *registry.Record) bool {
 	if h.Body.ID == "" && len(rec.Document) < maxScannedAtOnce {
-		if scan := c.newIndexScan(h, bytes.NewReader(rec.Document), maxScannedAtOnce); scan.run(c.server.base) {
-			h.detours.set(scan.found, c.ownHosts())
+		if scan := m.newIndexScan(h, bytes.NewReader(rec.Document), maxScannedAtOnce); scan.run(m.server.base) {
+			h.detours.set(scan.found, m.ownHosts())
 			return true
 		}
 	}
-	s, memory := c.server, int64(min(len(rec.Document)+scanMemoryEach, maxScanMemory/2))
+	s, memory := m.server, int64(min(len(rec.Document)+scanMemoryEach, maxScanMemory/2))
 	release := func() { s.counts.scans.memory.Add(-memory) }
 	if s.counts.scans.memory.Add(memory) > maxScanMemory {
 		release()
@@ -95,7 +96,7 @@ func (c *conn) scanIndex(h *head, rec *registry.Record) bool {
 	}
 	var stored io.Reader = bytes.NewReader(rec.Document)
 	if h.Body.ID != "" {
-		body, err := c.setup.bodies.Open(rec.Key, h.Body.ID)
+		body, err := m.setup.bodies.Open(rec.Key, h.Body.ID)
 		if err != nil {
 			release()
 			return false
@@ -103,7 +104,7 @@ func (c *conn) scanIndex(h *head, rec *registry.Record) bool {
 		body.ForMember() // it must not take a download from a client, nor ask the origin again
 		stored = body
 	}
-	scan, own, result := c.newIndexScan(h, stored, maxScanned), c.ownHosts().clone(), h.detours
+	scan, own, result := m.newIndexScan(h, stored, maxScanned), m.ownHosts().clone(), h.detours
 	s.running.Go(func() {
 		defer release()
 		whole := s.runInTurn(scan)

@@ -43,11 +43,11 @@ func noteSighting(last *atomic.Pointer[sighting], target string) {
 func (s *sighting) isShown() bool { return s != nil && time.Since(s.at) < warningShown }
 
 // noteRestriction takes the entry that a visitor's lookup has begun with, and its result.
-func (c *conn) noteRestriction(held, got *found) {
-	wasShared := held.err == nil && mirror.KindOf(held.Record) == variant.Page && !c.query.Private
+func (w *siteWarnings) noteRestriction(t *transaction, held, got *found) {
+	wasShared := held.err == nil && mirror.KindOf(held.Record) == variant.Page && !t.query.Private
 	refused := got.own.Status == http.StatusUnauthorized || got.own.Status == http.StatusForbidden
 	if wasShared && refused {
-		noteSighting(&c.server.warnings.restricted, c.request.target)
+		noteSighting(&w.restricted, t.request.target)
 	}
 }
 

@@ -1,4 +1,4 @@
-package server
+package linkscan
 
 import (
 	"strings"
@@ -9,7 +9,7 @@ func FuzzFileLinks(f *testing.F) {
 	f.Add([]byte(`<a href="//files.example/a.whl">`))
 	f.Add([]byte(`{"url":"https:\/\/files.example\/a.whl","dl":`))
 	f.Fuzz(func(t *testing.T, index []byte) {
-		for link := range fileLinks(index, append(new(indexFormat).keysFor(index), anyString)) {
+		for link := range fileLinks(index, append(new(indexFormat).keysFor(index), AnyString)) {
 			if len(link) >= len(index) {
 				t.Errorf("%q is no part of the index", link)
 			}
@@ -22,7 +22,7 @@ func TestAScanFindsALinkAtTheEdgeOfItsWindow(t *testing.T) {
 	const line = " urls: " + link
 	for before := 0; before <= len(line); before += 2 {
 		var got string
-		err := scanLinks(t.Context(), strings.NewReader(strings.Repeat("a", scanWindow-before)+line), indexFormat{}, func(link string, _ linkKey) bool {
+		err := Scan(t.Context(), strings.NewReader(strings.Repeat("a", windowSize-before)+line), false, func(link string, _ Key) bool {
 			got = strings.Clone(link)
 			return false
 		})
