@@ -140,7 +140,7 @@ func (h *responseHead) WriteString(s string) (int, error) { return h.Write(asByt
 // endHead ends the head for a body of this length, which is -1 if it is not known. It
 // reports whether that body has to be sent.
 func (c *conn) endHead(length int64) (withBody bool) {
-	c.relinkHead()
+	c.relinking.relinkHead(c)
 	lowerMetadata(c.out)
 	if c.route.host == door.HostShared || c.route.secondHost { // such a page must not pass for one of the origin that Host names
 		c.line("Content-Security-Policy", "sandbox")
@@ -179,7 +179,7 @@ func (c *conn) hasBody() bool { return c.isFramed() && c.request.method != http.
 
 // finish ends the head, and sends it with a body.
 func (c *conn) finish(body []byte) {
-	if c.relinks() {
+	if c.relinking.relinks() {
 		c.stream(bytes.NewReader(body), int64(len(body)))
 		return
 	}
@@ -200,10 +200,10 @@ var pieces = sync.Pool{New: func() any { return new([pieceSize]byte) }}
 // stream ends the head, and sends a body as it comes. If the body breaks off, the client
 // sees an error: bytes or the last chunk are missing, or the connection is reset.
 func (c *conn) stream(body io.Reader, length int64) {
-	if c.relinks() {
-		var done func()
-		body, length, done = c.relinked(body, length)
+	if c.relinking.relinks() {
+		index, size, done, whole := c.relinking.relinked(c.server, body, length)
 		defer done()
+		body, length, c.broken = index, size, c.broken || !whole
 	}
 	if c.inner != nil {
 		c.handOverStream(body, length)

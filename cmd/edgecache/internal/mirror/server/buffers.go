@@ -16,24 +16,28 @@ type buffers struct {
 	transaction
 	responseHead
 	requestState
-	in           *bufio.Reader               // nil: no connection has read with them yet
-	grown        bool                        // they have held a large head
-	target       []byte                      // of a request that has named its mirror in the target
-	prefix       []byte                      // of a request from a proxy that serves the mirror below a path
-	shownToken   []byte                      // for the fetches of a handler
-	room         *room                       // nil until a request has had a handler
-	admissions   []admission                 // of the present request
-	guardFetches []traffic.Request           // what the guards among those have fetched
-	address      []byte                      // the client's, for the headers of a Worker
-	strangers    mirror.Fields               // see [conn.strangersImage]
-	naming       mirror.Fields               // see [conn.namingFields]
-	lastLinks    struct{ base, mark string } // of the last relinking, whose strings the next one mostly shares
-	indexHead    []byte                      // see [conn.relinkIndexHead]
-	dateLine     []byte                      // of the last result without a date
+	relinking    relinking
+	in           *bufio.Reader     // nil: no connection has read with them yet
+	grown        bool              // they have held a large head
+	target       []byte            // of a request that has named its mirror in the target
+	shownToken   []byte            // for the fetches of a handler
+	room         *room             // nil until a request has had a handler
+	admissions   []admission       // of the present request
+	guardFetches []traffic.Request // what the guards among those have fetched
+	address      []byte            // the client's, for the headers of a Worker
+	strangers    mirror.Fields     // see [conn.strangersImage]
+	naming       mirror.Fields     // see [conn.namingFields]
+	dateLine     []byte            // of the last result without a date
 	dateSecond   int64
 }
 
-var spareBuffers = sync.Pool{New: func() any { return new(buffers) }}
+func newBuffers() *buffers {
+	b := new(buffers)
+	b.relinking = relinking{transaction: &b.transaction, response: &b.responseHead}
+	return b
+}
+
+var spareBuffers = sync.Pool{New: func() any { return newBuffers() }}
 
 func (c *conn) takeBuffers() {
 	c.buffers = spareBuffers.Get().(*buffers)
@@ -43,6 +47,7 @@ func (c *conn) takeBuffers() {
 // reset forgets the last request, and keeps the memory.
 func (b *buffers) reset() {
 	b.request.reset()
+	b.relinking.reset()
 	b.forgetAdmissions()
 	b.setup, b.route, b.query, b.inner, b.upload, b.content, b.counted = nil, route{}, registry.Query{}, nil, nil, nil, traffic.Request{}
 	b.requestState, b.status, b.scratch, b.out = requestState{}, 0, b.scratch[:0], b.out[:0]

@@ -63,9 +63,6 @@ type requestState struct {
 	closing  bool        // no further request is read
 	broken   bool        // the answer is not whole
 
-	relinking relinking
-	sumTarget []byte // see [conn.leadToSumDB]
-
 	handler  *web.Named // nil: none answers the request
 	inputs   []*input   // of the handler's result
 	standing standing   // likewise
@@ -150,8 +147,9 @@ func (c *conn) serve() (quiet bool) {
 
 // serveRequest reads a request and answers it. It returns false if the client has gone before.
 func (c *conn) serveRequest() bool {
-	c.upload, c.guarded, c.route, c.relinking, c.setup = nil, false, route{}, relinking{}, c.server.setup.Load()
+	c.upload, c.guarded, c.route, c.setup = nil, false, route{}, c.server.setup.Load()
 	c.counted, c.query.Name = traffic.Request{}, ""
+	c.relinking.reset()
 	c.forgetAdmissions()
 	err := c.readHead()
 	if err == nil {

@@ -1,6 +1,12 @@
 package server
 
-import "net/http"
+import (
+	"context"
+	"net/http"
+
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
+)
 
 // These methods only forward to the parts that do the work.
 
@@ -11,4 +17,10 @@ func (c *conn) hasOnlyCookies() bool           { return c.setup.hasOnlyCookies(&
 func (c *conn) countWrite(resp *http.Response) { c.meter().countWrite(resp) }
 func (c *conn) noteRestriction(held, got *found) {
 	c.server.warnings.noteRestriction(&c.transaction, held, got)
+}
+
+func (c *conn) keepBytesUnlessIndex(resp *outbound.Reply) { c.relinking.keepBytesUnlessIndex(resp) }
+func (c *conn) restoreLinks() error                       { return c.relinking.restoreLinks(c.takeContent) }
+func (c *conn) sendRanged(ctx context.Context, r mirror.Passed) (*outbound.Reply, error) {
+	return c.setup.passRanged(ctx, r, c.relinking.withheld)
 }

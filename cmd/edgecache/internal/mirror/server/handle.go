@@ -48,7 +48,7 @@ func (c *conn) answerAdmitted(scope string, err error) {
 		err = c.pass(reasonRequest)
 	case r.reads() && r.signsMoreThanItsURL():
 		err = c.pass(reasonCredentials)
-	case c.probesSumDB():
+	case c.setup.probesSumDB(r):
 		c.confirmSumDB()
 	case r.reads() && c.setup.ContainerRegistry:
 		err = c.readRegistry()
@@ -138,18 +138,18 @@ func (c *conn) admit(scope string) error {
 // rewrite changes a request as its rule and its host demand.
 func (c *conn) rewrite() (err error) {
 	r := &c.request
-	c.leadToSumDB()
+	c.relinking.leadToSumDB()
 	rule, replacesLinks := c.setup.Rule(r.target), c.setup.replacesLinks && c.setup.ReplacesLinks(r.target)
 	c.setup.patterns.Try(mirror.Arrival{Target: r.target, Fields: r.fields, Rule: rule, Namespace: c.route.namespace})
 	r.target, r.fields = rule.Target(r.target), c.setup.WithCommonAccept(r.target, rule.Cookies(r.fields))
 	if c.setup.hosts.Serve(r.target) {
-		err = c.admitToSecondHost()
+		err = c.relinking.admitToSecondHost()
 	}
 	if err == nil {
-		err = c.addProxyPrefix(replacesLinks)
+		err = c.relinking.addProxyPrefix(c.guest, replacesLinks)
 	}
 	if err == nil && replacesLinks {
-		err = c.askForLinks()
+		err = c.relinking.askForLinks(c)
 	}
 	return err
 }

@@ -59,7 +59,8 @@ func (c *conn) meetHandlers() error {
 		if err := c.answerByHandler(); err != nil || c.handler != nil {
 			return err
 		}
-		c.route, c.relinking = route, relinking{} // [conn.newAsker] has prepared them for a result
+		c.route = route // [conn.newAsker] has prepared it and the links for a result
+		c.relinking.reset()
 		if err := c.goOn(c.admissions[len(c.admissions)-1].verdict); err != nil {
 			return err
 		}

@@ -61,7 +61,7 @@ func (c *conn) newAsker() (*asker, error) {
 	if a.scheme, a.host = c.schemeAndHost(); !isPlainHost(a.host) {
 		return nil, noHost()
 	}
-	err := c.addProxyPrefix(false)
+	err := c.relinking.addProxyPrefix(c.guest, false)
 	a.prefix, c.route.secondHost = c.route.prefix, c.setup.hosts.Serve(r.target)
 	if c.setup.replacesLinks { // the result may have the headers of any path
 		c.relinking.base = a.scheme + a.host + a.prefix

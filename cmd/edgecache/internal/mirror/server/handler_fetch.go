@@ -61,7 +61,7 @@ type noSocket struct{ net.Conn }
 func (noSocket) SetReadDeadline(time.Time) error { return nil }
 
 var innerConns = sync.Pool{New: func() any {
-	c := &conn{buffers: new(buffers), raw: noSocket{}, wire: noSocket{}}
+	c := &conn{buffers: newBuffers(), raw: noSocket{}, wire: noSocket{}}
 	c.shown.request = &c.request
 	return c
 }}

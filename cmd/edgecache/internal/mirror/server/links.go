@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"encoding/hex"
@@ -14,6 +15,7 @@ import (
 	"weak"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/netio/door"
 	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
@@ -23,6 +25,9 @@ import (
 
 // A relinking is how the links in the answer to one request are replaced.
 type relinking struct {
+	*transaction
+	response *responseHead
+
 	base string // the mirror's URL as the client knows it; "": links stay as they are
 	mark string // ends the ETag of such an answer, which has other bytes than the origin's; "": the body stays
 	told string // the proxy's prefix, if the origin gets it too
@@ -30,6 +35,20 @@ type relinking struct {
 	kept weak.Pointer[rewrites] // zero: the answer comes from no record
 
 	withheld mirror.Fields // the client's conditions and range, which count only for a response that keeps its bytes
+
+	// These outlast the request, so that the next one allocates nothing.
+	prefix, indexHead, sumTarget []byte
+	lastBase, lastMark           string
+}
+
+func (l *relinking) reset() {
+	l.base, l.mark, l.told, l.kept, l.withheld = "", "", "", weak.Pointer[rewrites]{}, nil
+}
+
+// An endpoint tells how a client has reached the mirror.
+type endpoint interface {
+	schemeAndHost() (scheme, host string)
+	localHost() string
 }
 
 // ofProxies are the headers with which a proxy in front says how clients reach it.
@@ -46,13 +65,13 @@ var (
 
 // admitToSecondHost drops the credentials of a request to a second host. The client has sent them
 // only because it takes that host for the origin, and without them its request is shared.
-func (c *conn) admitToSecondHost() error {
-	r := &c.request
+func (l *relinking) admitToSecondHost() error {
+	r := &l.request
 	if !r.reads() {
 		return refuse(http.StatusForbidden, "a second host of a mirror takes only GET and HEAD")
 	}
-	c.route.secondHost = true
-	r.fields = slices.DeleteFunc(r.fields, func(f mirror.Field) bool { return c.setup.RoleOf(f) == mirror.RoleCredential })
+	l.route.secondHost = true
+	r.fields = slices.DeleteFunc(r.fields, func(f mirror.Field) bool { return l.setup.RoleOf(f) == mirror.RoleCredential })
 	return nil
 }
 
@@ -62,32 +81,32 @@ func noHost() *refusal {
 
 // addProxyPrefix adds to the route the path below which a trusted proxy serves the port. Each of several
 // proxies names its own part.
-func (c *conn) addProxyPrefix(replacesLinks bool) error {
+func (l *relinking) addProxyPrefix(guest door.Guest, replacesLinks bool) error {
 	const name = "X-Forwarded-Prefix"
-	r := &c.request
-	if !r.has(name) || c.route.proxy || !c.guest.FromTrustedProxy() {
+	r := &l.request
+	if !r.has(name) || l.route.proxy || !guest.FromTrustedProxy() {
 		return nil
 	}
-	c.prefix = c.prefix[:0]
+	l.prefix = l.prefix[:0]
 	for _, line := range r.PeekAll(name) {
 		for part := range strings.SplitSeq(asString(line), ",") {
-			c.prefix = append(c.prefix, strings.TrimRight(trim(part), "/")...)
+			l.prefix = append(l.prefix, strings.TrimRight(trim(part), "/")...)
 		}
 	}
-	prefix := asString(c.prefix)
+	prefix := asString(l.prefix)
 	plain := (prefix == "" || mirror.IsPath(prefix)) && strings.TrimLeft(prefix, alphanumeric+"/_-.~%@+=:") == ""
 	switch {
 	case !plain && replacesLinks:
 		return malformed(name + ": a path without special characters expected, like /npm")
 	case !plain: // the origin may know what it means
 		return nil
-	case replacesLinks && !r.has("X-Forwarded-Host") && !c.setup.PreserveHost:
+	case replacesLinks && !r.has("X-Forwarded-Host") && !l.setup.PreserveHost:
 		r.drop(name) // the origin might put it after its own host, and links would have it twice
 	default:
-		c.relinking.told = prefix
+		l.told = prefix
 	}
-	c.prefix = append(c.prefix, c.route.prefix...)
-	c.route.prefix = asString(c.prefix)
+	l.prefix = append(l.prefix, l.route.prefix...)
+	l.route.prefix = asString(l.prefix)
 	return nil
 }
 
@@ -97,7 +116,7 @@ func (c *conn) schemeAndHost() (scheme, host string) {
 		return c.inner.asker.scheme, c.inner.asker.host
 	}
 	if host = c.request.get("Host"); host == "" {
-		host = c.raw.LocalAddr().String()
+		host = c.localHost()
 	}
 	if secure := c.wire != c.raw || c.request.lists("X-Forwarded-Proto", "https"); secure && !c.route.proxy {
 		return "https://", host
@@ -105,29 +124,31 @@ func (c *conn) schemeAndHost() (scheme, host string) {
 	return "http://", host
 }
 
+func (c *conn) localHost() string { return c.raw.LocalAddr().String() }
+
 // askForLinks makes a request one for the origin's whole index, in a form that the mirror can read.
-func (c *conn) askForLinks() error {
-	r := &c.request
+func (l *relinking) askForLinks(at endpoint) error {
+	r := &l.request
 	for i, f := range r.fields {
 		if f.Name == "If-Match" {
 			r.fields[i].Value = anyMark.ReplaceAllString(f.Value, `"`)
 		}
 	}
-	scheme, host := c.schemeAndHost()
+	scheme, host := at.schemeAndHost()
 	if !isPlainHost(host) {
 		return noHost()
 	}
-	c.scratch = append(append(append(c.scratch[:0], scheme...), host...), c.route.prefix...)
-	c.relinking.base = intern(&c.lastLinks.base, c.scratch)
+	l.scratch = append(append(append(l.scratch[:0], scheme...), host...), l.route.prefix...)
+	l.base = intern(&l.lastBase, l.scratch)
 	coding := "identity"
 	if r.fields.AcceptsGzip() {
 		coding = "gzip"
 	}
-	c.scratch = append(append(c.scratch, coding...), c.setup.linksText...)
-	sum := binary.BigEndian.AppendUint32(make([]byte, 0, crc32.Size), crc32.ChecksumIEEE(c.scratch))
-	c.scratch = append(hex.AppendEncode(append(c.scratch[:0], "~links"...), sum), '"')
-	mark := intern(&c.lastLinks.mark, c.scratch)
-	if c.relinking.mark = mark; !r.reads() { // its conditions are the origin's to judge
+	l.scratch = append(append(l.scratch, coding...), l.setup.linksText...)
+	sum := binary.BigEndian.AppendUint32(make([]byte, 0, crc32.Size), crc32.ChecksumIEEE(l.scratch))
+	l.scratch = append(hex.AppendEncode(append(l.scratch[:0], "~links"...), sum), '"')
+	mark := intern(&l.lastMark, l.scratch)
+	if l.mark = mark; !r.reads() { // its conditions are the origin's to judge
 		r.drop("Accept-Encoding")
 		r.fields = append(r.fields, mirror.Field{Name: "Accept-Encoding", Value: coding})
 		return nil
@@ -145,7 +166,7 @@ func (c *conn) askForLinks() error {
 	r.fields = slices.DeleteFunc(r.fields, func(f mirror.Field) bool {
 		ofBytes := f.Name == "If-Modified-Since" || f.Name == "If-None-Match" || f.Name == "If-Range" || f.Name == "Range" && isOfBytes(f.Value)
 		if ofBytes {
-			c.relinking.withheld = append(c.relinking.withheld, f)
+			l.withheld = append(l.withheld, f)
 		}
 		return ofBytes || f.Name == "Accept-Encoding"
 	})
@@ -162,26 +183,25 @@ func intern(last *string, text []byte) string {
 }
 
 // keepBytes undoes askForLinks for the body, once the response is known to be no index.
-func (c *conn) keepBytes() {
-	if r := &c.request; c.relinking.mark != "" && r.reads() {
+func (l *relinking) keepBytes() {
+	if r := &l.request; l.mark != "" && r.reads() {
 		r.drop("If-None-Match")
-		r.fields = append(r.fields, c.relinking.withheld...)
+		r.fields = append(r.fields, l.withheld...)
 	}
-	c.relinking.mark, c.relinking.withheld = "", nil
+	l.mark, l.withheld = "", nil
 }
 
 // keepBytesUnlessIndex is keepBytes for a response that is not stored. A 304 confirms an ETag that had the mark.
-func (c *conn) keepBytesUnlessIndex(resp *outbound.Reply) {
-	if c.relinking.mark != "" && resp.StatusCode != http.StatusNotModified && !c.setup.isIndex(c.request.target, resp.Response().Header) {
-		c.keepBytes()
+func (l *relinking) keepBytesUnlessIndex(resp *outbound.Reply) {
+	if l.mark != "" && resp.StatusCode != http.StatusNotModified && !l.setup.isIndex(l.request.target, resp.Response().Header) {
+		l.keepBytes()
 	}
 }
 
-// sendRanged passes a request with its withheld range. If that brings a part of an index, it asks for the whole.
-func (c *conn) sendRanged(ctx context.Context, whole mirror.Passed) (*outbound.Reply, error) {
-	withheld := c.relinking.withheld
+// passRanged passes a request with its withheld range. If that brings a part of an index, it asks for the whole.
+func (s *setup) passRanged(ctx context.Context, whole mirror.Passed, withheld mirror.Fields) (*outbound.Reply, error) {
 	if withheld.Values("Range") == nil {
-		return c.setup.upstream.Pass(ctx, whole)
+		return s.upstream.Pass(ctx, whole)
 	}
 	ranged := whole
 	ranged.Fields = slices.Clip(whole.Fields)
@@ -190,44 +210,35 @@ func (c *conn) sendRanged(ctx context.Context, whole mirror.Passed) (*outbound.R
 			ranged.Fields = append(ranged.Fields, f)
 		}
 	}
-	resp, err := c.setup.upstream.Pass(ctx, ranged)
-	if err != nil || resp.StatusCode != http.StatusPartialContent || !c.setup.isIndex(whole.Target, resp.Response().Header) {
+	resp, err := s.upstream.Pass(ctx, ranged)
+	if err != nil || resp.StatusCode != http.StatusPartialContent || !s.isIndex(whole.Target, resp.Response().Header) {
 		return resp, err
 	}
 	resp.Body().Close()
-	return c.setup.upstream.Pass(ctx, whole)
+	return s.upstream.Pass(ctx, whole)
 }
 
-// relinks reports whether the body of the answer that has begun must go through [conn.relinked].
-func (c *conn) relinks() bool {
-	switch c.status {
+// relinks reports whether the body of the answer that has begun must go through [relinking.relinked].
+func (l *relinking) relinks() bool {
+	switch l.response.status {
 	case http.StatusOK, http.StatusCreated, http.StatusAccepted, http.StatusNotModified:
-		return c.relinking.mark != ""
+		return l.mark != ""
 	}
 	return false
 }
 
-// relinked returns an index for the client and its length, and makes the head that has begun true of them.
-// The caller must call done after sending the body.
-func (c *conn) relinked(body io.Reader, length int64) (_ io.Reader, _ int64, done func()) {
-	if c.status != http.StatusNotModified && length == 0 {
-		return body, length, func() {}
-	}
-	return c.replaced(body, length, c.relinkIndexHead())
-}
-
 // relinkIndexHead makes the head that has begun true of a body with the client's links, and reports whether that has gzip.
-func (c *conn) relinkIndexHead() (packed bool) {
-	c.indexHead, c.out = append(c.indexHead[:0], c.out...), c.out[:0]
-	for line := range strings.Lines(asString(c.indexHead)) {
+func (l *relinking) relinkIndexHead() (packed bool) {
+	l.indexHead, l.response.out = append(l.indexHead[:0], l.response.out...), l.response.out[:0]
+	for line := range strings.Lines(asString(l.indexHead)) {
 		switch name, value, _ := strings.Cut(strings.TrimSuffix(line, "\r\n"), ": "); {
 		case name == "Etag" && strings.HasSuffix(value, `"`):
-			c.out = append(append(append(c.out, line[:len(line)-len("\"\r\n")]...), c.relinking.mark...), "\r\n"...)
+			l.response.out = append(append(append(l.response.out, line[:len(line)-len("\"\r\n")]...), l.mark...), "\r\n"...)
 		case name != "Etag" && !slices.Contains(ofIndexBytes, name):
-			c.out, packed = append(c.out, line...), packed || name == "Content-Encoding" // an index has no other than gzip
+			l.response.out, packed = append(l.response.out, line...), packed || name == "Content-Encoding" // an index has no other than gzip
 		}
 	}
-	c.line("Vary", ofProxies)
+	l.response.line("Vary", ofProxies)
 	return packed
 }
 
@@ -249,4 +260,32 @@ func (s *setup) isIndex(target string, h http.Header) bool {
 	signed := h["Signature"] != nil || h["Docker-Content-Digest"] != nil
 	manifest := strings.Contains(mediaType, "/vnd.oci.") || strings.Contains(mediaType, "/vnd.docker.")
 	return text && readable && !archive && !forbidden && !signed && !manifest && !namesBytes
+}
+
+// maxRestored bounds the body of a write whose links are restored, because it is held in memory.
+const maxRestored = 1 << 20
+
+// provesBytes matches the names of headers with a digest or a signature of the body.
+var provesBytes = regexp.MustCompile(`(?i)digest|md5|sha\d|checksum|signature`)
+
+// restoreLinks gives the origin its own URLs in the JSON of a write. A client that reads a document, changes it and writes
+// it back would otherwise leave those of the mirror there.
+func (l *relinking) restoreLinks(takeContent func(maxSize int64) (whole bool, err error)) error {
+	r := &l.request
+	kind, _, _ := strings.Cut(r.get("Content-Type"), ";")
+	fixed := slices.ContainsFunc(r.fields, func(f mirror.Field) bool { return f.Name == "Content-Encoding" || provesBytes.MatchString(f.Name) })
+	if l.base == "" || l.setup.PreserveHost || r.length <= 0 || fixed || !strings.HasSuffix(trim(kind), "json") {
+		return nil
+	}
+	if whole, err := takeContent(maxRestored); !whole {
+		return err
+	}
+	var back []mirror.Link
+	for _, link := range l.setup.Links() {
+		back = append(back, mirror.Link{URL: l.base + link.Path, Path: link.URL})
+	}
+	slices.SortStableFunc(back, func(a, b mirror.Link) int { return len(b.URL) - len(a.URL) })  // second hosts lie below the mirror's root
+	l.content, _ = io.ReadAll(mirror.ReplaceLinks(bytes.NewReader(l.content), false, back, "")) // reading memory does not fail
+	r.length = int64(len(l.content))
+	return nil
 }

@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// mostBases bounds the rewritten bodies of one record, because clients choose the base URL.
-	mostBases = 4
+	// maxBases bounds the rewritten bodies of one record, because clients choose the base URL.
+	maxBases = 4
 	// A rewritten body may take 1/rewrittenPart of cache.memory. A full cache would drop a larger one at once.
 	rewrittenPart = 8
 )
@@ -43,61 +43,65 @@ func (r rewrite) size() int {
 
 // noteRecord says from which record the answer that has begun comes. The pointer is weak, so that a
 // slow client does not keep an evicted record in memory.
-func (c *conn) noteRecord(rec *registry.Record) {
-	if !c.relinks() || c.status != http.StatusOK || c.request.method != http.MethodGet {
+func (l *relinking) noteRecord(rec *registry.Record) {
+	if !l.relinks() || l.response.status != http.StatusOK || l.request.method != http.MethodGet {
 		return
 	}
-	kept := rec.Derived(&c.setup.rewrites)
+	kept := rec.Derived(&l.setup.rewrites)
 	if kept == nil {
-		kept = rec.Derive(&c.setup.rewrites, new(rewrites))
+		kept = rec.Derive(&l.setup.rewrites, new(rewrites))
 	}
-	c.relinking.kept = weak.Make(kept.(*rewrites))
+	l.kept = weak.Make(kept.(*rewrites))
 }
 
-// finishRewritten ends an answer with the body that is kept for the client's links, and reports whether
-// there was a short one. Unlike [conn.stream], it allocates nothing.
-func (c *conn) finishRewritten() bool {
-	kept := c.relinking.kept.Value()
-	if kept == nil || c.inner != nil {
-		return false
+// keptBody returns the body that is kept for the client's links if that is short, and then makes the head that has
+// begun true of it. Otherwise it returns nil. Unlike [relinking.relinked], it allocates nothing.
+func (l *relinking) keptBody() []byte {
+	if !l.relinks() || l.inner != nil {
+		return nil
 	}
-	r := kept.get(c.relinking.base, func() ([]byte, bool) { return nil, false })
+	var r rewrite
+	if kept := l.kept.Value(); kept != nil {
+		r = kept.get(l.base, func() ([]byte, bool) { return nil, false })
+	}
 	if r.body == nil || len(r.body) > bodies.Tiny { // a longer one must be pinned
-		return false
+		return nil
 	}
-	c.relinkIndexHead()
-	c.endHead(int64(len(r.body)))
-	c.send(r.body)
-	return true
+	l.relinkIndexHead()
+	return r.body
 }
 
-// replaced returns an index with the client's links, and its length. The caller must call done after sending it.
-func (c *conn) replaced(body io.Reader, length int64, packed bool) (_ io.Reader, _ int64, done func()) {
-	replace := func() io.Reader { return c.replacing(body, packed) }
-	kept, store := c.relinking.kept.Value(), c.setup.bodies
-	if kept == nil || length > store.Cached/rewrittenPart || !rewind(body) {
-		return replace(), -1, func() {}
+// relinked returns an index for the client and its length, and makes the head that has begun true of them.
+// The caller must call done after sending the body. If whole is false, the body has lost its beginning.
+func (l *relinking) relinked(s *Server, body io.Reader, length int64) (_ io.Reader, _ int64, done func(), whole bool) {
+	if l.response.status != http.StatusNotModified && length == 0 {
+		return body, length, func() {}, true
 	}
-	r := kept.get(c.relinking.base, func() ([]byte, bool) { return c.server.readRewritten(replace(), length, store.Cached/rewrittenPart) })
+	packed, kept, store := l.relinkIndexHead(), l.kept.Value(), l.setup.bodies
+	replace := func() io.Reader { return l.replacing(body, packed) }
+	if kept == nil || length > store.Cached/rewrittenPart || !rewind(body) {
+		return replace(), -1, func() {}, true
+	}
+	r := kept.get(l.base, func() ([]byte, bool) { return s.readRewritten(replace(), length, store.Cached/rewrittenPart) })
 	if r.body != nil {
 		switch file, err := store.Pin(r.body, r.spillID); {
 		case file != nil:
-			return file, int64(len(r.body)), func() { file.Close() }
+			return file, int64(len(r.body)), func() { file.Close() }, true
 		case err == nil:
-			return bytes.NewReader(r.body), int64(len(r.body)), func() { store.Unpin(r.body) }
+			return bytes.NewReader(r.body), int64(len(r.body)), func() { store.Unpin(r.body) }, true
 		}
 	}
-	c.broken = !rewind(body)
-	return replace(), -1, func() {}
+	whole = rewind(body)
+	return replace(), -1, func() {}, whole
 }
 
 // replacing returns a reader of a body with the client's links.
-func (c *conn) replacing(body io.Reader, packed bool) io.Reader {
-	r := &c.request
-	if !r.reads() || c.setup.ContentOf(r.target) != mirror.ContentIndex {
-		return mirror.ReplaceLinks(body, packed, c.replacedLinks(), c.relinking.base)
+func (l *relinking) replacing(body io.Reader, packed bool) io.Reader {
+	r := &l.request
+	if !r.reads() || l.setup.ContentOf(r.target) != mirror.ContentIndex {
+		return mirror.ReplaceLinks(body, packed, l.replacedLinks(), l.base)
 	}
-	return c.setup.RelinkIndex(body, packed, r.target, mirror.View{Base: c.relinking.base, Told: c.relinking.told})
+	return l.setup.RelinkIndex(body, packed, r.target, mirror.View{Base: l.base, Told: l.told})
 }
 
 // rewind goes to the start of a stored body. It returns false unless all of the body is there.
@@ -127,7 +131,7 @@ func (k *rewrites) get(base string, read func() ([]byte, bool)) (r rewrite) {
 	if !ok {
 		return r
 	}
-	if len(recent.list) == mostBases {
+	if len(recent.list) == maxBases {
 		k.growth.Add(-recent.list[0].size())
 		recent.list = slices.Delete(recent.list, 0, 1)
 	}
@@ -137,15 +141,15 @@ func (k *rewrites) get(base string, read func() ([]byte, bool)) (r rewrite) {
 	return r
 }
 
-// readRewritten returns a body of about this length, or nil if it has more than most bytes. Nothing
+// readRewritten returns a body of about this length, or nil if it has more than maxSize bytes. Nothing
 // counts its memory meanwhile, so it fails while the server reads another one.
-func (s *Server) readRewritten(body io.Reader, length, most int64) (_ []byte, ok bool) {
+func (s *Server) readRewritten(body io.Reader, length, maxSize int64) (_ []byte, ok bool) {
 	if !s.rewriting.TryLock() {
 		return nil, false
 	}
 	defer s.rewriting.Unlock()
 	whole := bytes.NewBuffer(make([]byte, 0, length+length/4+bytes.MinRead))
-	if n, err := whole.ReadFrom(io.LimitReader(body, most+1)); err != nil || n > most {
+	if n, err := whole.ReadFrom(io.LimitReader(body, maxSize+1)); err != nil || n > maxSize {
 		return nil, err == nil
 	}
 	return bytes.Clone(whole.Bytes()), true

@@ -13,13 +13,12 @@ import (
 // succeeds. So a mirror that has NAME among its second hosts stands for that database, whatever its origin does.
 
 // sumDB returns the second host whose checksum database a request reads, and the path in that database, or "".
-func (c *conn) sumDB() (_ mirror.Site, path string) {
-	r := &c.request
+func (s *setup) sumDB(r *request) (_ mirror.Site, path string) {
 	named, ok := strings.CutPrefix(r.target, "/sumdb/")
-	if !ok || !r.reads() || c.setup.ContentOf(r.target) != mirror.ContentFile {
+	if !ok || !r.reads() || s.ContentOf(r.target) != mirror.ContentFile {
 		return mirror.Site{}, ""
 	}
-	for _, site := range c.setup.sites {
+	for _, site := range s.sites {
 		onHost, isHost := mirror.CutBase(named, site.Host)
 		if path, below := mirror.CutBase(onHost, site.Path); site.Root != "" && isHost && below {
 			return site, path
@@ -29,15 +28,15 @@ func (c *conn) sumDB() (_ mirror.Site, path string) {
 }
 
 // leadToSumDB makes a read of a checksum database one of its second host.
-func (c *conn) leadToSumDB() {
-	if site, path := c.sumDB(); path == "/latest" || strings.HasPrefix(path, "/lookup/") || strings.HasPrefix(path, "/tile/") {
-		c.sumTarget = append(append(append(c.sumTarget[:0], site.Root...), site.Path...), path...)
-		c.request.target = asString(c.sumTarget)
+func (l *relinking) leadToSumDB() {
+	if site, path := l.setup.sumDB(&l.request); path == "/latest" || strings.HasPrefix(path, "/lookup/") || strings.HasPrefix(path, "/tile/") {
+		l.sumTarget = append(append(append(l.sumTarget[:0], site.Root...), site.Path...), path...)
+		l.request.target = asString(l.sumTarget)
 	}
 }
 
-func (c *conn) probesSumDB() bool {
-	_, path := c.sumDB()
+func (s *setup) probesSumDB(r *request) bool {
+	_, path := s.sumDB(r)
 	return path == "/supported"
 }
 

@@ -2,7 +2,6 @@ package server
 
 import (
 	"cmp"
-	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -78,10 +77,8 @@ type meter struct {
 	visit  siteVisit
 }
 
-// parts tell of the links in the answer, and of the fetches of handlers.
+// parts tell of the fetches of handlers.
 type parts interface {
-	replacedLinks() []mirror.Link
-	replacing(body io.Reader, packed bool) io.Reader
 	hasFetches() bool
 	detailedFetches() []traffic.Request
 }

@@ -127,8 +127,8 @@ func (o ownHosts) firstOther(found []traffic.Detour) *traffic.Detour {
 }
 
 func (m *meter) detoursOfRedirect(location string) []traffic.Detour {
-	_, _, known := mirror.CutLink(location, m.parts.replacedLinks())
-	if !linkscan.HasHost(location) || known && m.links.base != "" { // see [conn.relinkHead]
+	_, _, known := mirror.CutLink(location, m.links.replacedLinks())
+	if !linkscan.HasHost(location) || known && m.links.base != "" { // see [relinking.relinkHead]
 		return nil
 	}
 	finder := m.detourFinder(true)

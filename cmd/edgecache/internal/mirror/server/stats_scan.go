@@ -46,10 +46,9 @@ func (m *meter) newIndexScan(h *head, stored io.Reader, limit int64) *indexScan 
 	s := &indexScan{detourFinder: m.detourFinder(false), stored: stored, packed: h.Gzip, unpacked: io.LimitedReader{R: stored, N: limit}}
 	s.of, s.lacksRule = h.detours.of, h.detours.of != declaredLinks && !h.index
 	if s.relinked = &s.unpacked; h.index {
-		base := m.links.base
-		m.links.base, m.request.target = ".", strings.Clone(m.request.target)
-		s.relinked = m.parts.replacing(s.relinked, false)
-		m.links.base = base
+		m.request.target = strings.Clone(m.request.target)
+		hostless := relinking{transaction: m.transaction, base: ".", told: m.links.told}
+		s.relinked = hostless.replacing(s.relinked, false)
 	}
 	return s
 }

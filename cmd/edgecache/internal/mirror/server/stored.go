@@ -171,7 +171,7 @@ func (c *conn) answer(a *registry.Answer, exchange http.Header) error {
 // answerWith answers with a head, and the body of a record.
 func (c *conn) answerWith(h *head, a *registry.Answer) error {
 	if !h.index {
-		c.keepBytes()
+		c.relinking.keepBytes()
 	}
 	if c.handsOverWhole(h) {
 		return c.handOverStored(h, a)
@@ -209,7 +209,10 @@ func (c *conn) answerWith(h *head, a *registry.Answer) error {
 	if !a.Hit {
 		c.server.batch.Yield()
 	}
-	if !c.relinks() || !c.finishRewritten() {
+	if relinked := c.relinking.keptBody(); relinked != nil {
+		c.endHead(int64(len(relinked)))
+		c.send(relinked)
+	} else {
 		c.finish(body)
 	}
 	return nil
@@ -266,7 +269,7 @@ func (c *conn) beginStored(status int, lines string, h *head, a *registry.Answer
 		return
 	}
 	c.countStored(h, a)
-	c.noteRecord(a.Record)
+	c.relinking.noteRecord(a.Record)
 	c.describeExchange(h, a)
 	if a.Stale && mirror.IsLastCopy(a.Record) {
 		c.line("Cache-Control", "no-store")

@@ -49,7 +49,7 @@ func (c *conn) answerFromBodies(h *head, a *registry.Answer) error {
 
 func (c *conn) sendPart(body *bodies.Reader, p part) {
 	switch {
-	case p.size < 0 || c.relinks(): // then no range was asked for
+	case p.size < 0 || c.relinking.relinks(): // then no range was asked for
 		c.stream(body, p.size)
 	case c.inner != nil:
 		c.stream(io.LimitReader(body, p.to-p.from), p.to-p.from)

@@ -54,7 +54,7 @@ func (f *hotFile) open(store *bodies.Store, rec *registry.Record, p part) *bodie
 
 // finishFromFile is [conn.finish] for a part of a record's document, and reports whether the file was of use.
 func (c *conn) finishFromFile(h *head, rec *registry.Record, p part) bool {
-	plain := c.wire == c.raw && !c.relinks() && c.request.method == http.MethodGet
+	plain := c.wire == c.raw && !c.relinking.relinks() && c.request.method == http.MethodGet
 	if large := h.file != nil && p.to-p.from > bodies.Tiny; !large || !plain || c.inner != nil {
 		return false
 	}
