@@ -12,10 +12,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/netio/door"
-
-	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/plugin/web"
 )
 
 // A refusal is an answer of the mirror itself. Its text may be shown to any client.
@@ -153,8 +153,8 @@ func (c *conn) endHead(length int64) (withBody bool) {
 	case withBody:
 		c.line("Transfer-Encoding", "chunked")
 	}
-	if c.guarded || len(c.admissions) > 0 {
-		c.describeAdmissions()
+	if c.guarded || len(c.chain.admissions) > 0 {
+		c.chain.describeAdmissions(&c.responseHead)
 		c.forbidSharing()
 	}
 	if c.closing = c.closing || c.unread() || c.server.draining.Load(); c.closing {
@@ -179,18 +179,16 @@ func (c *conn) hasBody() bool { return c.isFramed() && c.request.method != http.
 
 // finish ends the head, and sends it with a body.
 func (c *conn) finish(body []byte) {
-	if c.relinking.relinks() {
-		c.stream(bytes.NewReader(body), int64(len(body)))
-		return
+	switch length := int64(len(body)); {
+	case c.relinking.relinks(), c.inner != nil && !c.hasBody():
+		c.stream(bytes.NewReader(body), length)
+	case c.inner != nil:
+		c.handOver(web.BodyOf(body, c.saysGzip()))
+	case c.endHead(length):
+		c.send(body)
+	default:
+		c.send(nil)
 	}
-	if c.inner != nil {
-		c.handOverBytes(body)
-		return
-	}
-	if !c.endHead(int64(len(body))) {
-		body = nil
-	}
-	c.send(body)
 }
 
 const pieceSize = 32 << 10

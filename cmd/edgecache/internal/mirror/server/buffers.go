@@ -16,24 +16,20 @@ type buffers struct {
 	transaction
 	responseHead
 	requestState
-	relinking    relinking
-	in           *bufio.Reader     // nil: no connection has read with them yet
-	grown        bool              // they have held a large head
-	target       []byte            // of a request that has named its mirror in the target
-	shownToken   []byte            // for the fetches of a handler
-	room         *room             // nil until a request has had a handler
-	admissions   []admission       // of the present request
-	guardFetches []traffic.Request // what the guards among those have fetched
-	address      []byte            // the client's, for the headers of a Worker
-	strangers    mirror.Fields     // see [conn.strangersImage]
-	naming       mirror.Fields     // see [conn.namingFields]
-	dateLine     []byte            // of the last result without a date
-	dateSecond   int64
+	relinking  relinking
+	chain      chain
+	in         *bufio.Reader // nil: no connection has read with them yet
+	grown      bool          // they have held a large head
+	target     []byte        // of a request that has named its mirror in the target
+	shownToken []byte        // for the fetches of a handler
+	strangers  mirror.Fields // see [conn.strangersImage]
+	naming     mirror.Fields // see [conn.namingFields]
 }
 
 func newBuffers() *buffers {
 	b := new(buffers)
 	b.relinking = relinking{transaction: &b.transaction, response: &b.responseHead}
+	b.chain = chain{transaction: &b.transaction, links: &b.relinking}
 	return b
 }
 
@@ -48,16 +44,9 @@ func (c *conn) takeBuffers() {
 func (b *buffers) reset() {
 	b.request.reset()
 	b.relinking.reset()
-	b.forgetAdmissions()
+	b.chain.reset()
 	b.setup, b.route, b.query, b.inner, b.upload, b.content, b.counted = nil, route{}, registry.Query{}, nil, nil, nil, traffic.Request{}
-	b.requestState, b.status, b.scratch, b.out = requestState{}, 0, b.scratch[:0], b.out[:0]
-}
-
-func (b *buffers) forgetAdmissions() {
-	clear(b.admissions)
-	clear(b.guardFetches)
-	clear(b.set)
-	b.admissions, b.guardFetches = b.admissions[:0], b.guardFetches[:0]
+	b.requestState, b.chain.standing, b.status, b.scratch, b.out = requestState{}, standing{}, 0, b.scratch[:0], b.out[:0]
 }
 
 // attach makes c.in read from the connection.

@@ -17,7 +17,6 @@ import (
 	"github.com/edgecache/edgecache/internal/netio/door"
 	"github.com/edgecache/edgecache/internal/netio/h2"
 	"github.com/edgecache/edgecache/internal/netio/socket"
-	"github.com/edgecache/edgecache/internal/plugin/web"
 )
 
 const (
@@ -62,11 +61,6 @@ type requestState struct {
 	sent     int         // the bytes of the answer's body
 	closing  bool        // no further request is read
 	broken   bool        // the answer is not whole
-
-	handler  *web.Named // nil: none answers the request
-	inputs   []*input   // of the handler's result
-	standing standing   // likewise
-	handled  string     // what Cache-Status says of the handler
 
 	parts  [2][]byte
 	unsent net.Buffers
@@ -150,7 +144,7 @@ func (c *conn) serveRequest() bool {
 	c.upload, c.guarded, c.route, c.setup = nil, false, route{}, c.server.setup.Load()
 	c.counted, c.query.Name = traffic.Request{}, ""
 	c.relinking.reset()
-	c.forgetAdmissions()
+	c.chain.reset()
 	err := c.readHead()
 	if err == nil {
 		c.answerRequest()

@@ -39,11 +39,11 @@ func (c *conn) scope() string {
 
 // answerAdmitted answers a request for which [conn.admit] has returned err.
 func (c *conn) answerAdmitted(scope string, err error) {
-	if err == nil && c.handler != nil {
+	if err == nil && c.chain.handler != nil {
 		err = c.meetHandlers()
 	}
 	switch r := &c.request; {
-	case err != nil, c.handler != nil:
+	case err != nil, c.chain.handler != nil:
 	case scope == door.Write && r.opensWebSocket():
 		err = c.pass(reasonRequest)
 	case r.reads() && r.signsMoreThanItsURL():
@@ -84,7 +84,7 @@ func (c *conn) answerAdmitted(scope string, err error) {
 // has no token of the node. Unless it has a handler, its target and cookies are those that the origin gets.
 func (c *conn) admit(scope string) error {
 	r := &c.request
-	c.guarded, c.handler, c.counted.Writes = c.server.guards(c.setup), nil, scope != door.Read
+	c.guarded, c.chain.handler, c.counted.Writes = c.server.guards(c.setup), nil, scope != door.Read
 	needed := ""
 	if c.guarded || scope == door.Invalidate {
 		needed = scope
@@ -126,7 +126,7 @@ func (c *conn) admit(scope string) error {
 	}
 	r.target = mirror.Encoded(r.target)
 	path := c.judged(r.target)
-	if err = cmp.Or(c.guest.Judge(path), c.chooseHandler(path)); c.handler == nil {
+	if err = cmp.Or(c.guest.Judge(path), c.chain.choose(path)); c.chain.handler == nil {
 		err = cmp.Or(err, c.rewrite())
 	}
 	if own || c.setup.own {

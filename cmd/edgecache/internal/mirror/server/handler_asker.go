@@ -36,46 +36,46 @@ type asker struct {
 	gzip, hasBody  bool
 	trial          bool // see [web.Sample]
 
-	purgedAt registry.Position // of the mirror, as [conn.recall] has found it; so a call that a purge overtakes leaves no result
+	purgedAt registry.Position // of the mirror, as [chain.recall] has found it; so a call that a purge overtakes leaves no result
 }
 
 // newAsker also prepares the links in the head of the answer.
-func (c *conn) newAsker() (*asker, error) {
-	r := &c.request
+func (ch *chain) newAsker(s *Server, guest door.Guest, token string, at endpoint) (*asker, error) {
+	r := &ch.request
 	r.dropHopByHop()
-	if c.room == nil {
-		c.room = new(room)
+	if ch.room == nil {
+		ch.room = new(room)
 	}
-	if c.set = c.appendSet(c.set[:0]); c.handler.Worker {
-		c.vouchForWorker()
+	if ch.set = ch.appendSet(ch.set[:0]); ch.handler.Worker {
+		ch.vouchForWorker(guest.ClientIP())
 	}
-	a := &c.room.asker
-	*a = asker{server: c.server, setup: c.setup, handler: c.handler, above: c.above(), guest: c.guest, token: asString(c.shownToken),
-		method: r.method, target: r.target, fields: r.fields, set: c.set, mode: c.mode(), route: c.route, gzip: r.fields.AcceptsGzip(), hasBody: r.length != 0}
+	a := &ch.room.asker
+	*a = asker{server: s, setup: ch.setup, handler: ch.handler, above: ch.above(), guest: guest, token: token,
+		method: r.method, target: r.target, fields: r.fields, set: ch.set, mode: ch.inner.mode(), route: ch.route, gzip: r.fields.AcceptsGzip(), hasBody: r.length != 0}
 	if a.method == http.MethodHead {
 		a.method = http.MethodGet
 	}
-	if c.inner != nil {
-		a.token, a.fetches, a.purges = c.inner.asker.token, c.inner.asker.fetches, c.wished().purges
+	if ch.inner != nil {
+		a.token, a.fetches, a.purges = ch.inner.asker.token, ch.inner.asker.fetches, ch.inner.wished().purges
 	}
-	if a.scheme, a.host = c.schemeAndHost(); !isPlainHost(a.host) {
+	if a.scheme, a.host = at.schemeAndHost(); !isPlainHost(a.host) {
 		return nil, noHost()
 	}
-	err := c.relinking.addProxyPrefix(c.guest, false)
-	a.prefix, c.route.secondHost = c.route.prefix, c.setup.hosts.Serve(r.target)
-	if c.setup.replacesLinks { // the result may have the headers of any path
-		c.relinking.base = a.scheme + a.host + a.prefix
+	err := ch.links.addProxyPrefix(guest, false)
+	a.prefix, ch.route.secondHost = ch.route.prefix, ch.setup.hosts.Serve(r.target)
+	if ch.setup.replacesLinks { // the result may have the headers of any path
+		ch.links.base = a.scheme + a.host + a.prefix
 	}
 	return a, err
 }
 
 // detached returns a copy that may outlast the request of a connection.
-func (a *asker) detached(c *conn) *asker {
+func (a *asker) detached() *asker {
 	d := *a
 	for _, s := range []*string{&d.token, &d.method, &d.target, &d.host, &d.prefix, &d.route.namespace} {
 		*s = strings.Clone(*s)
 	}
-	d.guest, d.fields, d.set = c.guest.Fork(c.server.door, nil, nil), a.fields.Clone(), slices.Clone(a.set)
+	d.guest, d.fields, d.set = a.guest.Fork(a.server.door, nil, nil), a.fields.Clone(), slices.Clone(a.set)
 	if d.fetches == nil {
 		d.fetches = new(atomic.Int32)
 	}

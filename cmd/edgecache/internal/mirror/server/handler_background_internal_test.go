@@ -16,7 +16,7 @@ func TestWorkAfterTheResponseIsBoundedInTimeAndNumber(t *testing.T) {
 			return ctx
 		}
 		var last context.Context
-		for range mostBackground {
+		for range maxBackground {
 			last = begin()
 		}
 		if why := context.Cause(begin()); why != errCrowded || last.Err() != nil {
@@ -24,7 +24,7 @@ func TestWorkAfterTheResponseIsBoundedInTimeAndNumber(t *testing.T) {
 		}
 		began := time.Now()
 		s.running.Wait()
-		if why := context.Cause(last); why != errLate || time.Since(began) != backgroundTime || s.busy() {
+		if why := context.Cause(last); why != errLate || time.Since(began) != backgroundTimeout || s.busy() {
 			t.Errorf("it ends with %v after %s; busy: %t", why, time.Since(began), s.busy())
 		}
 	})

@@ -21,8 +21,8 @@ import (
 // variedKey has, in a record's metadata, a digest of the key's headers that Vary or the mirror's cache key has.
 const variedKey = ":varied"
 
-// longestVariant is what the digests of a host, a token and a credential add to the prefix of a name.
-const longestVariant = 3*32 + len("&@all=")
+// maxVariantSize is what the digests of a host, a token and a credential add to the prefix of a name.
+const maxVariantSize = 3*32 + len("&@all=")
 
 // A cached is the part of an order that uses the Cache API.
 type cached struct {
@@ -53,7 +53,7 @@ func (a *asker) cachedOf(r *web.Request) (_ *cached, target string, err error) {
 	c := &cached{host: host, chosen: r.Caching.Key != "", status: r.Caching.Status, header: r.Caching.Header, tags: r.Caching.Tags}
 	for _, form := range []string{mirror.Abbreviated(target), target} {
 		prefix := form[1:] + "#" + mirror.PutKey + hex.EncodeToString(owner[:16])
-		if leavesRoom := len(prefix)+longestVariant <= registry.MaxName; registry.CheckName(prefix) == nil && (leavesRoom || c.prefix == "") {
+		if leavesRoom := len(prefix)+maxVariantSize <= registry.MaxName; registry.CheckName(prefix) == nil && (leavesRoom || c.prefix == "") {
 			c.prefix = prefix
 		}
 	}

@@ -41,7 +41,7 @@ func (k *call) put(o *order, body *web.Body, asOf registry.Position) (whyNot str
 	maps.DeleteFunc(h, func(name string, _ []string) bool { return isOfFraming(name) })
 	mirror.EndToEnd(h)
 	originPacks := body.Gzip || slices.ContainsFunc(inputs, func(in *input) bool { return in.Body.Gzip })
-	if originPacks && h["Content-Encoding"] == nil && len(document) >= leastPacked { // see [worthPacking]
+	if originPacks && h["Content-Encoding"] == nil && len(document) >= minPacked { // see [worthPacking]
 		document, h["Content-Encoding"] = pack(document), []string{"gzip"}
 	}
 	h[variedKey] = []string{e.varied(h["Vary"])}

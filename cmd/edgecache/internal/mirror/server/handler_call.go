@@ -97,13 +97,13 @@ func (k *call) Headers() http.Header {
 	return all
 }
 
-// mostHeaderReads bounds a trace. A handler that reads more headers has read all.
-const mostHeaderReads = 64
+// maxHeaderReads bounds a trace. A handler that reads more headers has read all.
+const maxHeaderReads = 64
 
 func (k *call) noteHeader(name string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if len(k.trace) >= mostHeaderReads+web.MostFetches && !isOfNode(name) {
+	if len(k.trace) >= maxHeaderReads+web.MostFetches && !isOfNode(name) {
 		name = allHeaders
 	}
 	if !k.over && !slices.Contains(k.trace, read{header: name}) {

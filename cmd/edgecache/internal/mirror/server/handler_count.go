@@ -16,8 +16,8 @@ import (
 // The forecast gets them as the details of that request, which an outage answers only if it answers them all.
 // The read of a binding is a request to its registry, as if the client had looked the name up itself.
 
-// mostDetailed bounds the fetches that the forecast's sample keeps for one request.
-const mostDetailed = 16
+// maxDetailed bounds the fetches that the forecast's sample keeps for one request.
+const maxDetailed = 16
 
 // countBound counts the read of a binding. in and err are those of [asker.lookUpBound].
 func (a *asker) countBound(o *order, in *input, err error) {
@@ -42,17 +42,17 @@ func (a *asker) countBound(o *order, in *input, err error) {
 
 // detailedFetches returns the fetches that stand for the request in the forecast, or nil if it stands for itself. An admitted
 // request needs those of its guards besides its own copy. Of too many it keeps those that have fared worst.
-func (c *conn) detailedFetches() []traffic.Request {
-	all := appendFetches(append([]traffic.Request(nil), c.guardFetches...), c.inputs)
-	if own := c.counted; all != nil && c.handler == nil {
+func (ch *chain) detailedFetches() []traffic.Request {
+	all := appendFetches(append([]traffic.Request(nil), ch.guardFetches...), ch.inputs)
+	if own := ch.counted; all != nil && ch.handler == nil {
 		own.Name, own.Details = strings.Clone(own.Name), new(*own.Details)
 		all = appendFetches(all, []*input{{counted: own}})
 	}
-	if len(all) <= mostDetailed {
+	if len(all) <= maxDetailed {
 		return all
 	}
 	slices.SortStableFunc(all, func(a, b traffic.Request) int { return cmp.Compare(b.Outcome, a.Outcome) })
-	return slices.Clone(all[:mostDetailed])
+	return slices.Clone(all[:maxDetailed])
 }
 
 // appendFetches appends the fetches that have reached a cache, also those of further handlers.
@@ -72,39 +72,38 @@ func appendFetches(all []traffic.Request, inputs []*input) []traffic.Request {
 	return all
 }
 
-// countResult counts a request by what the client gets of its handler: the outcome of the worst
-// input, unless the status of the result says otherwise.
-func (c *conn) countResult() {
-	r, o := &c.counted, c.standing.outcome
-	r.Writes = r.Writes && slices.ContainsFunc(c.inputs, func(in *input) bool { return in.counted.Writes })
+// outcome returns what the client gets of its handler: the outcome of the worst input, unless the status of the
+// result says otherwise.
+func (ch *chain) outcome(status int) traffic.Outcome {
+	r, o := &ch.counted, ch.standing.outcome
+	r.Writes = r.Writes && slices.ContainsFunc(ch.inputs, func(in *input) bool { return in.counted.Writes })
 	lacksInput := o >= traffic.Refused
 	switch {
-	case traffic.OfRelayed(c.status, false) == traffic.Error:
+	case traffic.OfRelayed(status, false) == traffic.Error:
 		o = traffic.Error
-		c.blameHandler()
-	case c.status >= http.StatusBadRequest && o == traffic.None:
+		ch.blameHandler()
+	case status >= http.StatusBadRequest && o == traffic.None:
 		o = traffic.Refused
-	case c.status >= http.StatusBadRequest && (lacksInput || o == traffic.Denied):
+	case status >= http.StatusBadRequest && (lacksInput || o == traffic.Denied):
 	case r.Writes:
 		o = traffic.Write
-	case !slices.ContainsFunc(c.inputs, (*input).needsOrigin):
+	case !slices.ContainsFunc(ch.inputs, (*input).needsOrigin):
 		o = traffic.Local
 	case lacksInput:
 		o = traffic.Stale
 	case o == traffic.Pass, o == traffic.Write:
-		at := slices.IndexFunc(c.inputs, func(in *input) bool { return in.outcome == o })
-		o, r.Reason = traffic.Pass, c.inputs[at].counted.Reason
-		c.meter().countReason()
+		at := slices.IndexFunc(ch.inputs, func(in *input) bool { return in.outcome == o })
+		o, r.Reason = traffic.Pass, ch.inputs[at].counted.Reason
 	}
-	c.count(o)
+	return o
 }
 
 func (in *input) needsOrigin() bool { return in.counted.Writes || in.counted.IsRead() }
 
 // blameHandler notes that the request fails even while its origins answer.
-func (c *conn) blameHandler() {
-	if !slices.ContainsFunc(c.inputs, func(in *input) bool { return in.outcome == traffic.Error }) {
-		c.counted.Reason = traffic.ReasonHandler
+func (ch *chain) blameHandler() {
+	if !slices.ContainsFunc(ch.inputs, func(in *input) bool { return in.outcome == traffic.Error }) {
+		ch.counted.Reason = traffic.ReasonHandler
 	}
 }
 
@@ -117,5 +116,3 @@ func inputsOf(trace []read) (inputs []*input) {
 	}
 	return inputs
 }
-
-func (c *conn) hasFetches() bool { return len(c.inputs)+len(c.guardFetches) > 0 }

@@ -2,6 +2,7 @@ package server
 
 import (
 	"net/http"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -95,10 +96,10 @@ func loginOf(f mirror.Field, s *web.Settings) mirror.Field {
 }
 
 const (
-	// leastSession is the length from which a cookie is taken for a session, and not for a choice such as a language.
-	leastSession = 16
-	// leastEmbedded is the length from which a secret is not found within another text by chance.
-	leastEmbedded = 8
+	// minSession is the length from which a cookie is taken for a session, and not for a choice such as a language.
+	minSession = 16
+	// minEmbedded is the length from which a secret is not found within another text by chance.
+	minEmbedded = 8
 )
 
 // secretsIn returns the client's tokens, passwords and sessions in some of the request's headers.
@@ -109,7 +110,7 @@ func (a *asker) secretsIn(fields mirror.Fields) (secrets []string) {
 		}
 		secrets = append(secrets, f.Value)
 		for _, part := range outbound.HeaderParts(f.Name, f.Value) {
-			if f.Name != "Cookie" || len(part) >= leastSession {
+			if f.Name != "Cookie" || len(part) >= minSession {
 				secrets = append(secrets, part)
 			}
 		}
@@ -118,7 +119,7 @@ func (a *asker) secretsIn(fields mirror.Fields) (secrets []string) {
 }
 
 func hasSecret(value, secret string) bool {
-	if len(secret) >= leastEmbedded {
+	if len(secret) >= minEmbedded {
 		return strings.Contains(value, secret)
 	}
 	return secret != "" && (value == secret || strings.HasSuffix(value, " "+secret))
@@ -133,11 +134,11 @@ func (a *asker) isClientCredential(f mirror.Field, set []setField) bool {
 }
 
 // appendSet appends the lines that handlers have set on the way of the request. A later handler may have removed some.
-func (c *conn) appendSet(dst []setField) []setField {
-	if c.inner != nil {
-		dst = append(append(dst, c.inner.asker.set...), c.inner.input.order.set...)
+func (ch *chain) appendSet(dst []setField) []setField {
+	if ch.inner != nil {
+		dst = append(append(dst, ch.inner.asker.set...), ch.inner.input.order.set...)
 	}
-	for _, a := range c.admissions {
+	for _, a := range ch.admissions {
 		dst = append(dst, a.set...)
 	}
 	return dst
@@ -170,25 +171,25 @@ func (s *setup) withMarks(fields mirror.Fields, set []setField) mirror.Fields {
 var soleMark = mirror.MarkSole.On(mirror.Field{})
 
 // addMarks marks the headers of a request that meets no further handler.
-func (c *conn) addMarks() {
-	r := &c.request
-	if c.set = c.appendSet(c.set[:0]); len(c.set) == 0 || c.route.secondHost { // that gets none of them
+func (ch *chain) addMarks() {
+	r := &ch.request
+	if ch.set = ch.appendSet(ch.set[:0]); len(ch.set) == 0 || ch.route.secondHost { // that gets none of them
 		return
 	}
-	if r.fields = c.setup.withMarks(r.fields, c.set); c.hasSoleUser() {
+	if r.fields = ch.setup.withMarks(r.fields, ch.set); ch.hasSoleUser() {
 		r.fields = append(r.fields, soleMark)
 	}
 }
 
 // hasSoleUser reports whether a fetch has a handler's login, and nothing by which the origin could tell the clients
 // of one entry apart. A handler that passes a client's request on is a proxy, and must not share what is private.
-func (c *conn) hasSoleUser() (logsIn bool) {
-	if c.inner == nil || c.inner.input.order.inherits || c.setup.Website {
+func (ch *chain) hasSoleUser() (logsIn bool) {
+	if ch.inner == nil || ch.inner.input.order.inherits || ch.setup.Website {
 		return false
 	}
-	fields := c.request.fields
+	fields := ch.request.fields
 	for _, f := range fields {
-		switch role := c.setup.RoleOf(f); {
+		switch role := ch.setup.RoleOf(f); {
 		case role == mirror.RoleCredential && fields.Marked(mirror.MarkLogin, f.Name):
 			logsIn = true
 		case role == mirror.RoleCredential, role == mirror.RoleHarmless && !fields.Marked(mirror.MarkSet, f.Name):
@@ -196,4 +197,27 @@ func (c *conn) hasSoleUser() (logsIn bool) {
 		}
 	}
 	return logsIn
+}
+
+// vouchForWorker gives a request the headers that Cloudflare would have set, in place of those that the client has sent.
+// The origin then gets the true ones, however the Worker passes the request on. What an earlier handler has set stays.
+func (ch *chain) vouchForWorker(client netip.Addr) {
+	r := &ch.request
+	ch.room.address = client.AppendTo(ch.room.address[:0])
+	kept := r.fields[:0]
+	for _, f := range r.fields {
+		name := withDashes(f.Name)
+		switch shown := web.ForWorker(name); {
+		case shown == name, slices.ContainsFunc(ch.set, func(s setField) bool { return s.Field == f && !s.copied }):
+			kept = append(kept, f)
+		case shown == web.HeaderClient && name == f.Name:
+			kept = append(kept, mirror.Field{Name: f.Name, Value: asString(ch.room.address)})
+		}
+	}
+	r.fields = kept
+	for _, name := range web.AddressHeaders {
+		if !r.has(name) {
+			r.fields = append(r.fields, mirror.Field{Name: name, Value: asString(ch.room.address)})
+		}
+	}
 }

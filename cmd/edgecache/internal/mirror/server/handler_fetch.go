@@ -112,17 +112,17 @@ func (c *conn) release() {
 }
 
 // wantsAll reports whether a fetch asks for a whole response.
-func (c *conn) wantsAll() bool {
-	named := c.request.method == http.MethodGet || c.wished().content != nil
-	return named && !slices.ContainsFunc(c.request.fields, func(f mirror.Field) bool { return narrows(f.Name) })
+func (t *transaction) wantsAll() bool {
+	named := t.request.method == http.MethodGet || t.inner.wished().content != nil
+	return named && !slices.ContainsFunc(t.request.fields, func(f mirror.Field) bool { return narrows(f.Name) })
 }
 
 // peek returns the copy with which an admitted fetch would be answered, if that is still fresh or the origin confirms it.
 func (c *conn) peek(onlyMemory bool) (got found, ok bool) {
-	if c.handler != nil || !c.wantsAll() || c.request.signsMoreThanItsURL() {
+	if c.chain.handler != nil || !c.wantsAll() || c.request.signsMoreThanItsURL() {
 		return got, false
 	}
-	if _, why := c.nameRead(); why != "" || c.mode() != web.ModeDefault {
+	if _, why := c.nameRead(); why != "" || c.inner.mode() != web.ModeDefault {
 		return got, false
 	}
 	if steered, err := c.isSteered(); steered || err != nil {

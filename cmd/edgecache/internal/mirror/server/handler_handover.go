@@ -51,18 +51,6 @@ func (c *conn) handOverStored(h *head, a *registry.Answer) error {
 	return nil
 }
 
-// handOverBytes is [conn.finish] for a fetch.
-func (c *conn) handOverBytes(body []byte) {
-	if c.hasBody() {
-		c.handOver(web.BodyOf(body, c.saysGzip()))
-		return
-	}
-	if c.request.method == http.MethodHead && len(body) > 0 {
-		c.number("Content-Length", int64(len(body)))
-	}
-	c.handOver(web.BodyOf(nil, false))
-}
-
 // handOverStream is [conn.stream] for a fetch. It returns when the body is no longer needed.
 func (c *conn) handOverStream(body io.Reader, length int64) {
 	if !c.hasBody() {
@@ -89,15 +77,15 @@ func (l lent) Close() error {
 
 // handOver completes the input with the head that has begun.
 func (c *conn) handOver(body *web.Body) {
-	admitted := len(c.admissions) > 0
+	admitted := len(c.chain.admissions) > 0
 	if admitted {
-		c.describeAdmissions()
+		c.chain.describeAdmissions(&c.responseHead)
 	}
 	in, h := &c.inner.input, headerOf(string(c.out))
-	if in.outcome = c.counted.Outcome; in.outcome >= traffic.Pass || admitted || c.mode() != web.ModeDefault { // it may have begun with a record
+	if in.outcome = c.counted.Outcome; in.outcome >= traffic.Pass || admitted || c.inner.mode() != web.ModeDefault { // it may have begun with a record
 		in.identity = key{}
 	}
-	in.unsynced = in.unsynced || anyUnsynced(c.inputs) // those of a further handler
+	in.unsynced = in.unsynced || anyUnsynced(c.chain.inputs) // those of a further handler
 	in.age, _ = headers.DeltaSeconds(h.Get("Age"))
 	if lines := h["Cache-Status"]; len(lines) > 0 { // the earlier ones are the origin's
 		if in.status, h["Cache-Status"] = lines[len(lines)-1], lines[:len(lines)-1]; len(lines) == 1 {
@@ -111,8 +99,8 @@ func (c *conn) handOver(body *web.Body) {
 		h["Content-Length"] = []string{strconv.FormatInt(body.Length, 10)}
 	}
 	hasCredential := c.setup.First(mirror.RoleCredential, c.request.fields) != ""
-	in.private = c.guarded || admitted || hasCredential && c.handler == nil // a handler's Cache-Control says whether it has used it
-	in.Response = web.Response{Status: c.status, Header: h, Body: body, Staleness: in, Warning: c.whyWishUnmet()}
+	in.private = c.guarded || admitted || hasCredential && c.chain.handler == nil // a handler's Cache-Control says whether it has used it
+	in.Response = web.Response{Status: c.status, Header: h, Body: body, Staleness: in, Warning: c.chain.whyWishUnmet()}
 	if c.inner.handed != nil {
 		close(c.inner.handed)
 	}

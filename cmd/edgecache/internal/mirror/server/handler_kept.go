@@ -103,56 +103,49 @@ func whyNotKept(k *call, made *web.Result, t *terms, trace []read, unseen bool) 
 }
 
 // root returns the key of a request's first step. It has all that a handler can learn without a further step. The target
-// is "" for the tree of the verdicts that hold for all URLs. It overwrites c.scratch, as do the next two.
-func (c *conn) root(a *asker, target string) key {
-	c.scratch = binary.AppendUvarint(binary.AppendUvarint(c.scratch[:0], a.handler.Version), a.setup.serial)
-	c.scratch = binary.AppendUvarint(c.scratch, uint64(a.purgedAt))
-	c.scratch = appendText(appendText(appendText(appendText(c.scratch, a.scheme), a.host), a.prefix), target)
-	c.scratch = append(appendText(c.scratch, a.method), byteOf(a.gzip), byteOf(a.hasBody))
-	return keyOf(c.scratch)
+// is "" for the tree of the verdicts that hold for all URLs. It overwrites ch.scratch, as do the next two.
+func (ch *chain) root(a *asker, target string) key {
+	ch.scratch = binary.AppendUvarint(binary.AppendUvarint(ch.scratch[:0], a.handler.Version), a.setup.serial)
+	ch.scratch = binary.AppendUvarint(ch.scratch, uint64(a.purgedAt))
+	ch.scratch = appendText(appendText(appendText(appendText(ch.scratch, a.scheme), a.host), a.prefix), target)
+	ch.scratch = strconv.AppendBool(strconv.AppendBool(appendText(ch.scratch, a.method), a.gzip), a.hasBody)
+	return keyOf(ch.scratch)
 }
 
-func byteOf(b bool) byte {
-	if b {
-		return 1
-	}
-	return 0
-}
-
-func (c *conn) afterHeader(at key, a *asker, name string) key {
-	c.scratch = appendText(append(append(c.scratch[:0], at[:]...), 'h'), name)
+func (ch *chain) afterHeader(at key, a *asker, name string) key {
+	ch.scratch = appendText(append(append(ch.scratch[:0], at[:]...), 'h'), name)
 	if isOfNode(name) {
 		for _, value := range a.values(name) {
-			c.scratch = appendText(c.scratch, value)
+			ch.scratch = appendText(ch.scratch, value)
 		}
-		return keyOf(c.scratch)
+		return keyOf(ch.scratch)
 	}
 	for _, f := range a.fields {
 		if name == allHeaders || f.Name == name {
-			c.scratch = appendText(appendText(c.scratch, f.Name), f.Value)
+			ch.scratch = appendText(appendText(ch.scratch, f.Name), f.Value)
 		}
 	}
-	return keyOf(c.scratch)
+	return keyOf(ch.scratch)
 }
 
-func (c *conn) afterFetch(at key, in *input) key {
-	c.scratch = append(append(append(append(c.scratch[:0], at[:]...), 'f'), in.order.id[:]...), in.identity[:]...)
-	return keyOf(c.scratch)
+func (ch *chain) afterFetch(at key, in *input) key {
+	ch.scratch = append(append(append(append(ch.scratch[:0], at[:]...), 'f'), in.order.id[:]...), in.identity[:]...)
+	return keyOf(ch.scratch)
 }
 
 // keep stores the steps of a call, whose fetches all have an identity.
-func (c *conn) keep(a *asker, trace []read, r *result) {
+func (ch *chain) keep(a *asker, trace []read, r *result) {
 	target := a.target
 	if r.verdict != nil && r.verdict.allURLs {
 		target = ""
 	}
-	at, table := c.root(a, target), c.setup.results.tableFor(r)
+	at, table := ch.root(a, target), ch.setup.results.tableFor(r)
 	for _, one := range trace {
 		table.set(at, step{header: one.header, order: one.order})
 		if one.order != nil {
-			at = c.afterFetch(at, one.input)
+			at = ch.afterFetch(at, one.input)
 		} else {
-			at = c.afterHeader(at, a, one.header)
+			at = ch.afterHeader(at, a, one.header)
 		}
 	}
 	table.set(at, step{result: r})
@@ -166,16 +159,16 @@ type recalled struct {
 }
 
 // recall walks the tree of the request's URL, and then that for all URLs. It begins no fetch. The caller must release what it returns.
-func (c *conn) recall(a *asker) (known recalled) {
-	if c.setup.results == nil {
+func (ch *chain) recall(a *asker) (known recalled) {
+	if ch.setup.results == nil {
 		return known
 	}
 	// In this order, a member that becomes synced meanwhile cannot walk a tree from before a purge that it had missed.
-	mayLackPurge := c.setup.guardsNeedSync() && c.setup.cache.MayLackInvalidations()
-	a.purgedAt = c.setup.cache.PurgedAt(a.server.name)
-	if known = c.walk(a, c.root(a, a.target)); known.result == nil {
+	mayLackPurge := ch.setup.guardsNeedSync() && ch.setup.cache.MayLackInvalidations()
+	a.purgedAt = ch.setup.cache.PurgedAt(a.server.name)
+	if known = ch.walk(a, ch.root(a, a.target)); known.result == nil {
 		known.release()
-		known = c.walk(a, c.root(a, ""))
+		known = ch.walk(a, ch.root(a, ""))
 	}
 	if mayLackPurge && known.result != nil && known.result.verdict != nil {
 		known.result = nil
@@ -183,9 +176,9 @@ func (c *conn) recall(a *asker) (known recalled) {
 	return known
 }
 
-func (c *conn) walk(a *asker, at key) (known recalled) {
-	for known.fresh, known.inputs = true, c.room.inputs[:0]; ; {
-		switch s, ok := c.setup.results.get(at); {
+func (ch *chain) walk(a *asker, at key) (known recalled) {
+	for known.fresh, known.inputs = true, ch.room.inputs[:0]; ; {
+		switch s, ok := ch.setup.results.get(at); {
 		case !ok:
 			return known
 		case s.result != nil:
@@ -194,14 +187,14 @@ func (c *conn) walk(a *asker, at key) (known recalled) {
 			}
 			return known
 		case s.order == nil:
-			at = c.afterHeader(at, a, s.header)
+			at = ch.afterHeader(at, a, s.header)
 		default:
-			in, fresh := a.look(s.order, c.room.nextInner())
+			in, fresh := a.look(s.order, ch.room.nextInner())
 			if in == nil {
 				return known
 			}
 			known.inputs, known.fresh = append(known.inputs, in), known.fresh && fresh
-			at = c.afterFetch(at, in)
+			at = ch.afterFetch(at, in)
 		}
 	}
 }
@@ -229,6 +222,17 @@ func (a *asker) look(o *order, room *inner) (_ *input, fresh bool) {
 	}
 	c.release()
 	return nil, false
+}
+
+// count counts the inputs that were only looked at, once their result answers.
+func (r recalled) count(a *asker) {
+	for _, in := range r.inputs {
+		if in.conn != nil {
+			in.conn.count(in.outcome)
+		} else if in.order.bound != nil {
+			a.countBound(in.order, in, nil)
+		}
+	}
 }
 
 func (r recalled) release() {

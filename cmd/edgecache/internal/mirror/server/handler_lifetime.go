@@ -12,9 +12,9 @@ import (
 // Two things that a handler may read change with time alone: the clock, and whether an input is stale. Neither
 // is a step in the tree of kept results. The result at the end of a walk says whether it still holds.
 
-// longestVerdict bounds the harm of a wrong unit in a guard's time, and of what it has read where the node
+// maxVerdictAge bounds the harm of a wrong unit in a guard's time, and of what it has read where the node
 // cannot see, such as keys in a global variable.
-const longestVerdict = 5 * time.Minute
+const maxVerdictAge = 5 * time.Minute
 
 // terms say for how long a kept result holds while its reads are the same.
 type terms struct {
@@ -35,7 +35,7 @@ func (in *input) isStale() bool { return in.outcome == traffic.Stale }
 func (k *call) termsOf(made *web.Result, inputs []*input) terms {
 	t := terms{began: k.began}
 	if made.Verdict != nil {
-		t.lifetime = longestVerdict
+		t.lifetime = maxVerdictAge
 	} else if made.Volatile {
 		t.lifetime = k.statedLifetime(made, inputs)
 	}

@@ -11,15 +11,15 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// leastPacked is the size from which gzip saves a packet.
-const leastPacked = 1400
+// minPacked is the size from which gzip saves a packet.
+const minPacked = 1400
 
 // worthPacking reports whether a handler's own body goes out with gzip. It does if the origin packs its
 // own, so that the client gets no more bytes than without the handler.
 // own is nil unless the body is whole. A stream of events would hold a packer's megabyte for hours.
 func worthPacking(made *web.Result, own *registry.Record, inputs []*input) bool {
 	plain := made.Header["Content-Encoding"] == nil && made.Header["Content-Range"] == nil
-	long := own != nil && len(own.Document) >= leastPacked || made.Body.Flows && !isEventStream(made.Header)
+	long := own != nil && len(own.Document) >= minPacked || made.Body.Flows && !isEventStream(made.Header)
 	return plain && long && slices.ContainsFunc(inputs, func(in *input) bool { return in.Body.Gzip })
 }
 

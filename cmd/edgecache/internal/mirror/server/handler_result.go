@@ -52,15 +52,16 @@ func (r *result) hasBodyIn(inputs []*input) bool {
 	return r.verdict != nil || r.own != nil || inputs[r.passes].head != nil
 }
 
-// sendResult answers with what a handler has returned, and keeps that if it may.
-func (c *conn) sendResult(k *call, made *web.Result) error {
+// takeResult makes a result of what a handler has returned, and keeps that if it may. If its body is still
+// to come, the result has no head, and streamed is the response.
+func (ch *chain) takeResult(k *call, made *web.Result) (_ *result, streamed *http.Response, _ error) {
 	if made.Body.Flows { // the handler may yet read who the client is, so no shared cache must keep this
 		k.noteHeader(web.HeaderClient)
 	}
 	trace := k.end()
 	if err := checkResult(made); err != nil {
-		c.server.log.Warn("a handler has returned an invalid response", "mirror", c.server.name, "handler", c.handler.Name, "err", err)
-		return c.handlerFailed(k, err)
+		k.server.log.Warn("a handler has returned an invalid response", "mirror", ch.setup.Name, "handler", ch.handler.Name, "err", err)
+		return nil, nil, ch.failed(k, err)
 	}
 	inputs := inputsOf(trace)
 	r := &result{passes: slices.IndexFunc(inputs, func(in *input) bool { return in.Body == made.Body })}
@@ -69,7 +70,7 @@ func (c *conn) sendResult(k *call, made *web.Result) error {
 	if from := r.passed(inputs); from == nil || from.head == nil {
 		var err error
 		if stream, err = r.takeBody(made, inputs); err != nil {
-			return c.handlerFailed(k, err)
+			return nil, nil, ch.failed(k, err)
 		}
 	}
 	packs := k.gzip && worthPacking(made, r.own, inputs)
@@ -78,20 +79,20 @@ func (c *conn) sendResult(k *call, made *web.Result) error {
 	} else if packs {
 		stream = packFlow(stream)
 	}
-	header := c.headerOfResult(k, made, trace, inputs, r)
+	header := k.headerOfResult(made, trace, inputs, r)
 	if packs {
 		header.Set("Content-Encoding", "gzip")
 		addVary(header, "Accept-Encoding")
 	}
 	why := whyNotKept(k, made, &r.terms, trace, stream != nil)
-	c.inputs, c.standing, c.handled = inputs, worstOf(inputs), handledBecause(why)
+	ch.inputs, ch.standing, ch.handled = inputs, worstOf(inputs), handledBecause(why)
 	if stream != nil {
-		return c.sendStreamed(k, &http.Response{StatusCode: made.Status, Header: header, ContentLength: made.Body.Length, Body: io.NopCloser(stream)}, r.passed(inputs))
+		return r, &http.Response{StatusCode: made.Status, Header: header, ContentLength: made.Body.Length, Body: io.NopCloser(stream)}, nil
 	}
 	if r.makeHead(made.Status, header, inputs); why == "" {
-		c.keep(k.asker, trace, r)
+		ch.keep(k.asker, trace, r)
 	}
-	return c.sendStored(r, inputs)
+	return r, nil, nil
 }
 
 func checkResult(made *web.Result) error {
@@ -126,7 +127,7 @@ func (in *input) isCopiedBy(h http.Header, body []byte) bool {
 }
 
 // headerOfResult returns the handler's headers, made true of the body and of what the result depends on.
-func (c *conn) headerOfResult(k *call, made *web.Result, trace []read, inputs []*input, r *result) http.Header {
+func (k *call) headerOfResult(made *web.Result, trace []read, inputs []*input, r *result) http.Header {
 	h := make(http.Header, len(made.Header)+2)
 	maps.Copy(h, made.Header)
 	maps.DeleteFunc(h, func(name string, lines []string) bool {
@@ -139,14 +140,14 @@ func (c *conn) headerOfResult(k *call, made *web.Result, trace []read, inputs []
 		h.Set("Content-Encoding", "gzip")
 	}
 	if k.method != http.MethodGet {
-		maps.Copy(h, c.setup.Rule(k.target).ReplaceHeaders(h))
+		maps.Copy(h, k.setup.Rule(k.target).ReplaceHeaders(h))
 		return h
 	}
 	if made.Status == http.StatusOK {
 		k.setValidators(h, r.own, r.passed(inputs))
 	}
 	limitFreshness(h, inputs, r.own != nil && made.Cacheable && !made.Volatile)
-	maps.Copy(h, c.setup.Rule(k.target).ReplaceHeaders(h))
+	maps.Copy(h, k.setup.Rule(k.target).ReplaceHeaders(h))
 	k.limitSharing(h, trace)
 	return h
 }

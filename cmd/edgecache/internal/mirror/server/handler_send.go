@@ -57,24 +57,14 @@ func handledBecause(why string) string {
 	return handlerNotKept + why
 }
 
-// sendKept answers with a kept result, or admits the request by it. Inputs that were only looked at are counted and released.
-func (c *conn) sendKept(r *result, inputs []*input, looked bool) error {
-	if looked {
-		for _, in := range inputs {
-			if in.conn != nil {
-				in.conn.count(in.outcome)
-			} else if in.order.bound != nil {
-				c.room.asker.countBound(in.order, in, nil)
-			}
-		}
-		recalled{inputs: inputs}.release()
-	}
-	if c.handler.Kept(); r.verdict != nil {
-		c.admitBy(r.verdict, inputs, handlerKept)
+// sendKept answers with a kept result, or admits the request by it.
+func (c *conn) sendKept(r *result, inputs []*input) error {
+	if c.chain.handler.Kept(); r.verdict != nil {
+		c.chain.admitBy(r.verdict, inputs, handlerKept)
 		return nil
 	}
-	c.inputs, c.standing, c.handled = inputs, worstOf(inputs), handlerKept
-	c.standing.age = max(c.standing.age, r.age())
+	c.chain.inputs, c.chain.standing, c.chain.handled = inputs, worstOf(inputs), handlerKept
+	c.chain.standing.age = max(c.chain.standing.age, r.age())
 	return c.sendStored(r, inputs)
 }
 
@@ -85,7 +75,7 @@ func (c *conn) sendStored(r *result, inputs []*input) error {
 		return failedCondition()
 	}
 	if r.own == nil {
-		from, passed := inputs[r.passes], &c.room.passed
+		from, passed := inputs[r.passes], &c.chain.room.passed
 		if c.inner != nil { // the handler above keeps it
 			passed = new(head)
 		}
@@ -106,7 +96,7 @@ func (c *conn) sendStreamed(k *call, resp *http.Response, from *input) error {
 		if !holds(&c.request, headOfOwn(resp)) {
 			return failedCondition()
 		}
-		if !c.fetchFarRange(k, resp, from) {
+		if !k.fetchFarRange(&c.request, resp, from) {
 			resp = narrowed(&c.request, resp)
 		}
 	}
@@ -114,17 +104,17 @@ func (c *conn) sendStreamed(k *call, resp *http.Response, from *input) error {
 	defer c.endless.Store(false)
 	c.begin(resp.StatusCode)
 	_ = resp.Header.Write(c) // a head in memory does not fail
-	c.describeResult(resp.Header["Date"] != nil)
+	c.endResult(resp.Header["Date"] != nil)
 	c.stream(resp.Body, resp.ContentLength)
 	return nil
 }
 
 // fetchFarRange makes a whole response the part that the client wants, if that lies too far into the body to wait for it.
-func (c *conn) fetchFarRange(k *call, resp *http.Response, from *input) bool {
+func (k *call) fetchFarRange(r *request, resp *http.Response, from *input) bool {
 	h := headOfOwn(resp)
-	first, end, ranged := rangeOf(&c.request, h, resp.ContentLength)
+	first, end, ranged := rangeOf(r, h, resp.ContentLength)
 	far, repeatable := ranged && first > bodies.Short && first < end, from != nil && from.order.method == http.MethodGet
-	if !far || !repeatable || unchanged(&c.request, &h.Head) {
+	if !far || !repeatable || unchanged(r, &h.Head) {
 		return false
 	}
 	version := headOfOwn(&http.Response{Header: from.Header})
@@ -148,25 +138,34 @@ func (c *conn) fetchFarRange(k *call, resp *http.Response, from *input) bool {
 	return true
 }
 
-// describeResult counts the request, and ends the lines of its result.
-func (c *conn) describeResult(hasDate bool) {
-	s := &c.standing
+// endResult counts the request, and ends the lines of its result.
+func (c *conn) endResult(hasDate bool) {
+	o := c.chain.outcome(c.status)
+	if o == traffic.Pass {
+		c.meter().countReason()
+	}
+	c.count(o)
+	c.chain.describeResult(&c.responseHead, hasDate)
+}
+
+func (ch *chain) describeResult(h *responseHead, hasDate bool) {
+	s, room := &ch.standing, ch.room
 	if !hasDate {
-		if now := time.Now(); now.Unix() != c.dateSecond {
-			c.dateLine, c.dateSecond = appendLine(c.dateLine[:0], "Date", now.UTC().Format(http.TimeFormat)), now.Unix()
+		if now := time.Now(); now.Unix() != room.dateSecond {
+			room.dateLine, room.dateSecond = appendLine(room.dateLine[:0], "Date", now.UTC().Format(http.TimeFormat)), now.Unix()
 		}
-		c.out = append(c.out, c.dateLine...)
+		h.out = append(h.out, room.dateLine...)
 	}
 	if s.age >= time.Second || s.outcome > traffic.Local && s.outcome < traffic.Pass {
-		c.number("Age", int64(s.age/time.Second))
+		h.number("Age", int64(s.age/time.Second))
 	}
-	c.out = append(c.out, "Cache-Status: "...)
-	switch c.countResult(); {
+	h.out = append(h.out, "Cache-Status: "...)
+	switch {
 	case s.outcome == traffic.None:
 	case s.status != "":
-		c.out = append(append(c.out, s.status...), ", "...)
+		h.out = append(append(h.out, s.status...), ", "...)
 	case s.outcome > traffic.Denied && s.outcome < traffic.Pass:
-		c.out = append(headers.AppendCacheStatus(c.out, &s.answer), ", "...)
+		h.out = append(headers.AppendCacheStatus(h.out, &s.answer), ", "...)
 	}
-	c.out = append(append(c.out, c.handled...), "\r\n"...)
+	h.out = append(append(h.out, ch.handled...), "\r\n"...)
 }

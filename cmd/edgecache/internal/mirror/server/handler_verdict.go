@@ -8,6 +8,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/plugin/web"
+	"github.com/edgecache/edgecache/registry"
 )
 
 // A guard is a handler that admits a request instead of answering it. The request then goes on to the next handler,
@@ -34,17 +35,17 @@ type admission struct {
 }
 
 // takeVerdict admits the request as a guard has said, and keeps the verdict if it may.
-func (c *conn) takeVerdict(k *call, made *web.Result) error {
+func (ch *chain) takeVerdict(k *call, made *web.Result) error {
 	changes := k.editsOf(made.Header)
 	trace := k.end()
-	sawBody, err := c.takeUploadBack(k)
+	sawBody, err := k.takeUploadBack()
 	if err = errors.Join(err, checkHeader(made.Header)); err != nil {
-		c.server.log.Warn("a handler has returned an invalid verdict", "mirror", c.server.name, "handler", c.handler.Name, "err", err)
-		return c.handlerFailed(k, err)
+		k.server.log.Warn("a handler has returned an invalid verdict", "mirror", ch.setup.Name, "handler", ch.handler.Name, "err", err)
+		return ch.failed(k, err)
 	}
 	v := &verdict{edits: changes, until: made.Verdict.Until.Round(0), allURLs: made.Verdict.AllURLs}
 	if v.endedAt(time.Now()) { // a guard may have left the check of a token's end to the node
-		return refuse(http.StatusForbidden, "the handler %q has admitted this request only until %s", c.handler.Name, v.until.UTC().Format(time.RFC3339))
+		return refuse(http.StatusForbidden, "the handler %q has admitted this request only until %s", ch.handler.Name, v.until.UTC().Format(time.RFC3339))
 	}
 	read := http.Header{}
 	k.limitSharing(read, trace)
@@ -52,22 +53,22 @@ func (c *conn) takeVerdict(k *call, made *web.Result) error {
 		v.vary = string(appendLine([]byte(v.vary), "Vary", line))
 	}
 	inputs := inputsOf(trace)
-	if err := c.checkSynced(inputs); err != nil {
-		return err
+	if ch.setup.guardsNeedSync() && anyUnsynced(inputs) {
+		return refuse(http.StatusServiceUnavailable, "this node is not synced with its cluster, and no upstream has confirmed what the guard %q has read; ask another node", ch.handler.Name)
 	}
 	r := &result{verdict: v, terms: k.termsOf(made, inputs)}
 	why := whyNotKept(k, made, &r.terms, trace, sawBody)
 	if why == "" {
-		c.keep(k.asker, trace, r)
+		ch.keep(k.asker, trace, r)
 	}
-	c.admitBy(v, inputs, handledBecause(why))
+	ch.admitBy(v, inputs, handledBecause(why))
 	return nil
 }
 
 var errBodySpent = errors.New("it has passed the request's body on, or read only a part, so the request cannot go on; let it read the whole body or none")
 
-// takeUploadBack undoes [conn.lendUpload], and reports whether the handler has looked at the body.
-func (c *conn) takeUploadBack(k *call) (seen bool, err error) {
+// takeUploadBack ends the loan of the request's body, and reports whether the handler has looked at the body.
+func (k *call) takeUploadBack() (seen bool, err error) {
 	if k.body == nil {
 		return false, nil
 	}
@@ -76,20 +77,20 @@ func (c *conn) takeUploadBack(k *call) (seen bool, err error) {
 	case err != nil, stream != nil && !k.loan.end():
 		return seen, errBodySpent
 	case stream == nil:
-		c.upload.putBack(sent)
+		k.loan.putBack(sent)
 	}
 	return seen, nil
 }
 
 // admitBy ends the turn of the present handler without an answer.
-func (c *conn) admitBy(v *verdict, inputs []*input, handled string) {
-	c.admissions = append(c.admissions, admission{v, running{c.server.name, c.handler.Name}, handled})
-	c.guardFetches, c.handler = appendFetches(c.guardFetches, inputs), nil
+func (ch *chain) admitBy(v *verdict, inputs []*input, handled string) {
+	ch.admissions = append(ch.admissions, admission{v, running{ch.setup.Name, ch.handler.Name}, handled})
+	ch.guardFetches, ch.handler = appendFetches(ch.guardFetches, inputs), nil
 }
 
-// goOn changes an admitted request as its verdict says, and does the rest of [conn.admit] once more.
-func (c *conn) goOn(v *verdict) error {
-	r := &c.request
+// goOn changes an admitted request as its last verdict says, and chooses the next handler.
+func (ch *chain) goOn() error {
+	r, v := &ch.request, ch.admissions[len(ch.admissions)-1].verdict
 	r.fields = slices.DeleteFunc(r.fields, func(f mirror.Field) bool {
 		// What Connection names is gone already. If it stayed, a client could remove a header that the guard sets.
 		return f.Name == "Connection" || !isOfTransfer(f.Name) && v.replaces(f.Name)
@@ -97,23 +98,34 @@ func (c *conn) goOn(v *verdict) error {
 	for _, f := range v.set {
 		r.fields, r.size = append(r.fields, f.Field), r.size+len(f.Name)+len(f.Value)
 	}
-	if c.setup.own {
+	if ch.setup.own {
 		r.drop("Authorization")
 	}
-	if err := c.chooseHandler(c.judged(r.target)); err != nil || c.handler != nil {
-		return err
-	}
-	err := c.rewrite()
-	c.addWish()
-	return err
+	return ch.choose(ch.judged(r.target))
 }
 
 // describeAdmissions tells in the head of an answer what has become of each guard.
-func (c *conn) describeAdmissions() {
-	for _, a := range slices.Backward(c.admissions) {
-		if _, end := lastLine(c.out, "Cache-Status"); end > 0 {
-			c.out = slices.Insert(slices.Insert(c.out, end, asBytes(a.handled)...), end, ',', ' ')
+func (ch *chain) describeAdmissions(h *responseHead) {
+	for _, a := range slices.Backward(ch.admissions) {
+		if _, end := lastLine(h.out, "Cache-Status"); end > 0 {
+			h.out = slices.Insert(slices.Insert(h.out, end, asBytes(a.handled)...), end, ',', ' ')
 		}
-		c.out = append(c.out, a.vary...)
+		h.out = append(h.out, a.vary...)
 	}
+}
+
+// A member that is not synced may lack a revocation that the cluster has acknowledged. So it uses no kept verdict, and
+// asks the upstream for each input. If it gets only its own copy, a handler may answer with that, but not admit by it.
+
+// guardsNeedSync is false on a leaf. The clients of a member can ask another one. A leaf loses its lease and its
+// upstream with the same link, so it would lock its site out in the very outage for which it is there.
+func (s *setup) guardsNeedSync() bool { return !s.leaf }
+
+// isUnsyncedCopy reports whether an answer may be purged on other nodes, and the upstream has not confirmed it.
+func isUnsyncedCopy(a *registry.Answer) bool {
+	return a.Stale && a.Details&registry.DetailUnsynced != 0
+}
+
+func anyUnsynced(inputs []*input) bool {
+	return slices.ContainsFunc(inputs, func(in *input) bool { return in.unsynced })
 }

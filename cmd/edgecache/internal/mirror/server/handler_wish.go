@@ -90,38 +90,40 @@ func contentOf(body *web.Body) ([]byte, error) {
 	return append([]byte{}, content...), nil
 }
 
-// wished returns the zero value unless the request is a fetch.
-func (t *transaction) wished() *wished {
-	if t.inner == nil {
+// wished returns the zero value if in is nil, as it is for a client's request. The next methods take nil too.
+func (in *inner) wished() *wished {
+	if in == nil {
 		return &noWish
 	}
-	return &t.inner.input.order.wished
+	return &in.input.order.wished
 }
 
 var noWish wished
 
 // mode returns the strictest that a fetch has been given on its way through handlers.
-func (c *conn) mode() web.Mode {
-	if c.inner == nil {
+func (in *inner) mode() web.Mode {
+	if in == nil {
 		return web.ModeDefault
 	}
-	return max(c.wished().mode, c.inner.asker.mode)
+	return max(in.wished().mode, in.asker.mode)
 }
 
 // lacksConfirmation reports whether a lookup has fallen back on a copy that the fetch does not take.
-func (c *conn) lacksConfirmation(a *registry.Answer) bool {
-	return c.mode() != web.ModeDefault && (a.Hit || outcomeOf(a) == traffic.Stale)
+func (in *inner) lacksConfirmation(a *registry.Answer) bool {
+	return in.mode() != web.ModeDefault && (a.Hit || outcomeOf(a) == traffic.Stale)
 }
 
 // needsParentsTrust reports whether this is a leaf's fetch that its parent may refuse, see [mirror.TakesTrust].
-func (c *conn) needsParentsTrust() bool { return c.setup.leaf && (c.isKeyed() || c.wished().posts) }
+func (t *transaction) needsParentsTrust() bool {
+	return t.setup.leaf && (t.inner.isKeyed() || t.inner.wished().posts)
+}
 
 // whyWishUnmet returns the [web.Response.Warning] of a fetch that has been answered.
-func (c *conn) whyWishUnmet() string {
+func (ch *chain) whyWishUnmet() string {
 	switch {
-	case c.wished().wish != nil && c.handler != nil:
+	case ch.inner.wished().wish != nil && ch.handler != nil:
 		return "the TTL, the key and the tags of a fetch do not count, because a further handler answers it; give them to the fetch of that handler"
-	case c.needsParentsTrust() && c.counted.Reason == string(reasonParent):
+	case ch.needsParentsTrust() && ch.counted.Reason == string(reasonParent):
 		return "a fetch with a key or a POST is not cached, because no parent has answered it; a parent does so only if the leaf's token has the scope write"
 	}
 	return ""
@@ -130,64 +132,56 @@ func (c *conn) whyWishUnmet() string {
 // admitFetch is [conn.admit] for a fetch. A further handler does not learn of a wish, since its answer is no entry.
 func (c *conn) admitFetch(scope string) error {
 	err := c.admit(scope)
-	if err == nil && c.handler == nil {
-		c.addWish()
+	if err == nil && c.chain.handler == nil {
+		c.chain.addWish()
 	}
 	return err
 }
 
 // addWish puts among the headers of a request what its handlers have said of it.
-func (c *conn) addWish() {
-	c.addMarks()
-	r, w := &c.request, c.wished()
+func (ch *chain) addWish() {
+	ch.addMarks()
+	r, w := &ch.request, ch.inner.wished()
 	if r.fields = append(r.fields, w.fields...); w.content != nil {
 		r.fields = r.fields.WithContent(r.method, w.content)
 	}
 }
 
-// namedTarget returns the target that the name of the request has.
-func (c *conn) namedTarget() string {
-	if c.isKeyed() {
-		return mirror.KeyedTarget(c.request.target, c.wished().wish.Key)
-	}
-	return c.request.target
-}
-
-func (c *conn) isKeyed() bool {
-	wish := c.wished().wish
+func (in *inner) isKeyed() bool {
+	wish := in.wished().wish
 	return wish != nil && wish.Key != ""
 }
 
 // outlastsWish reports whether a fresh copy is older than the TTL of this fetch, because an earlier one had a longer
 // TTL. The request then asks for a newer response.
-func (c *conn) outlastsWish(got *found) bool {
-	wish := c.wished().wish
+func (t *transaction) outlastsWish(got *found) bool {
+	wish := t.inner.wished().wish
 	if wish == nil || got.Stale {
 		return false
 	}
-	ttl, said := wish.TTLs.Of(c.setup.headOf(got.Record).Status)
+	ttl, said := wish.TTLs.Of(t.setup.headOf(got.Record).Status)
 	if !said || got.Age <= ttl || mirror.Status(got.Record) == 0 {
 		return false
 	}
-	c.query.MaxAge = max(ttl, 0)
+	t.query.MaxAge = max(ttl, 0)
 	return true
 }
 
 // withWishes adds to what a write changes the entries with its key. If its handler has named tags, they replace its
 // URL. They also count at the mirrors of the handlers above, which have what those have put.
-func (c *conn) withWishes(changed []registry.Selector) []registry.Selector {
-	w := c.wished()
-	own, _ := mirror.URLSelector(c.server.name, c.request.target) // changed has none either if that fails
+func (ch *chain) withWishes(changed []registry.Selector) []registry.Selector {
+	w := ch.inner.wished()
+	own, _ := mirror.URLSelector(ch.setup.Name, ch.request.target) // changed has none either if that fails
 	if w.key != "" && slices.Contains(changed, own) {
-		if keyed, err := mirror.URLSelector(c.server.name, mirror.KeyedTarget(strings.Clone(c.request.target), w.key)); err == nil {
+		if keyed, err := mirror.URLSelector(ch.setup.Name, mirror.KeyedTarget(strings.Clone(ch.request.target), w.key)); err == nil {
 			changed = append(changed, keyed)
 		}
 	}
 	if w.purges == nil {
 		return changed
 	}
-	mirrors := []string{c.server.name}
-	for _, h := range c.above() {
+	mirrors := []string{ch.setup.Name}
+	for _, h := range ch.above() {
 		mirrors = append(mirrors, h.mirror)
 	}
 	changed = slices.DeleteFunc(changed, func(s registry.Selector) bool { return s == own })

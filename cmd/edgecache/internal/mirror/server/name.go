@@ -36,7 +36,10 @@ func (c *conn) setNameFrom(naming mirror.Fields) bool {
 	if c.query.Private {
 		c.demandNewerThanRevocation()
 	}
-	target := c.namedTarget()
+	target := c.request.target
+	if c.inner.isKeyed() {
+		target = mirror.KeyedTarget(target, c.inner.wished().wish.Key)
+	}
 	return c.nameAs(target, naming) || !c.setup.Former && c.nameAs(mirror.Abbreviated(target), naming)
 }
 

@@ -28,7 +28,7 @@ func (t *transaction) purges() bool {
 
 // purgeByAddress answers a PURGE without a token.
 func (c *conn) purgeByAddress() {
-	c.guarded, c.handler, c.counted.Writes = false, nil, true
+	c.guarded, c.chain.handler, c.counted.Writes = false, nil, true
 	err := c.answerPurge((*purge).byAddress)
 	if err == nil {
 		return
@@ -54,8 +54,8 @@ func (c *conn) answerPurge(carryOut func(*purge) error) error {
 	if p.unconfirmed {
 		status, text = http.StatusAccepted, "purged, but not all members have confirmed that yet"
 	}
-	if c.chooseHandler(c.judged(mirror.WithoutSingleDots(c.request.target))) == nil && c.handler != nil {
-		text += "; the handler " + c.handler.Name + " answers for this path, so purge the URLs that it fetches"
+	if c.chain.choose(c.judged(mirror.WithoutSingleDots(c.request.target))) == nil && c.chain.handler != nil {
+		text += "; the handler " + c.chain.handler.Name + " answers for this path, so purge the URLs that it fetches"
 	}
 	c.audit(status)
 	c.count(traffic.Purge)

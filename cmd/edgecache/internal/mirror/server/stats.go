@@ -73,14 +73,8 @@ type meter struct {
 	server *Server
 	guest  door.Guest // nil: the connection is turned away
 	links  *relinking
-	parts  parts
+	chain  *chain
 	visit  siteVisit
-}
-
-// parts tell of the fetches of handlers.
-type parts interface {
-	hasFetches() bool
-	detailedFetches() []traffic.Request
 }
 
 // A siteVisit tells what an outage would do for a read of a web site.
@@ -89,12 +83,14 @@ type siteVisit interface {
 	describeStrangersCopy(d *traffic.Details)
 }
 
-func (c *conn) meter() *meter { return &meter{&c.transaction, c.server, c.guest, &c.relinking, c, c} }
+func (c *conn) meter() *meter {
+	return &meter{&c.transaction, c.server, c.guest, &c.relinking, &c.chain, c}
+}
 
 // count counts a request that gets no answer of the cache or the origin.
 func (c *conn) count(o traffic.Outcome) {
 	if c.meter().count(o, nil, noneUnkeyed, func() {}); c.inner == nil {
-		c.inputs = nil // an idle connection must keep no bodies in memory
+		c.chain.inputs = nil // an idle connection must keep no bodies in memory
 	}
 }
 
@@ -142,7 +138,7 @@ func (m *meter) setDetails(describe func(*traffic.Details)) {
 	r := &m.counted
 	hasSpare := r.Outcome != traffic.Hit && m.mayFallBackOnStranger()
 	isHit := r.Outcome == traffic.Hit || r.Outcome == traffic.Stale && !hasSpare
-	if isHit && !m.parts.hasFetches() {
+	if isHit && len(m.chain.inputs)+len(m.chain.guardFetches) == 0 {
 		return
 	}
 	r.Details = &traffic.Details{Post: m.request.method == http.MethodPost}
@@ -152,7 +148,7 @@ func (m *meter) setDetails(describe func(*traffic.Details)) {
 	if hasSpare {
 		m.visit.describeStrangersCopy(r.Details)
 	}
-	r.Details.Fetches = m.parts.detailedFetches()
+	r.Details.Fetches = m.chain.detailedFetches()
 }
 
 // countStored counts an answer from a record.

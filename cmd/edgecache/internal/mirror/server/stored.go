@@ -265,7 +265,7 @@ func (c *conn) beginStored(status int, lines string, h *head, a *registry.Answer
 	c.begin(status)
 	if c.out = append(c.out, lines...); h.ofHandler {
 		c.out = append(append(c.out, h.date...), h.exchange...)
-		c.describeResult(h.date != "")
+		c.endResult(h.date != "")
 		return
 	}
 	c.countStored(h, a)

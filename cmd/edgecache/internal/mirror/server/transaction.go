@@ -10,7 +10,7 @@ import (
 type transaction struct {
 	request request
 	scratch []byte
-	set     []setField // see [conn.appendSet]
+	set     []setField // see [chain.appendSet]
 
 	setup   *setup
 	route   route
