@@ -54,7 +54,7 @@ func (c *conn) fail(why *refusal) {
 	if c.inner != nil { // the handler may pass the answer on to its visitor, whichever mirror it has asked
 		site = c.inner.asker.setup
 	}
-	if !c.showsErrorPage(site, why) {
+	if !why.showsErrorPage(site, c.request.method) {
 		c.say(why.status, why.text)
 		return
 	}
@@ -62,43 +62,43 @@ func (c *conn) fail(why *refusal) {
 	if page == nil {
 		page = mirror.PlainErrorPage(why.status)
 	}
-	c.beginSaying(why.status, "text/html; charset=utf-8")
+	c.beginSaying(why.status, "text/html; charset=utf-8", c.request.target)
 	c.line("Proxy-Status", mirror.ProxyStatus(why.text))
 	c.finish(page)
 }
 
 // showsErrorPage reports whether a refusal goes to a visitor who can only wait. 429 is such a one, because
 // requests pile up before a silent origin. The text of a filter's denial is the site's own, and only programs purge.
-func (c *conn) showsErrorPage(site *setup, why *refusal) bool {
+func (r *refusal) showsErrorPage(site *setup, method string) bool {
 	hasVisitors := site != nil && (site.Website || site.ErrorHTML != nil)
-	isTemporary := why.status >= http.StatusInternalServerError || why.status == http.StatusTooManyRequests
-	needsText := why.outcome == traffic.Denied || mirror.IsPurge(c.request.method)
+	isTemporary := r.status >= http.StatusInternalServerError || r.status == http.StatusTooManyRequests
+	needsText := r.outcome == traffic.Denied || mirror.IsPurge(method)
 	return hasVisitors && isTemporary && !needsText
 }
 
 // say answers with a text of the mirror itself.
 func (c *conn) say(status int, text string) {
-	c.beginSaying(status, "text/plain; charset=utf-8")
+	c.beginSaying(status, "text/plain; charset=utf-8", c.request.target)
 	c.finish([]byte("edgecache: " + text + "\n"))
 }
 
 // beginSaying begins the head of an answer of the mirror itself.
-func (c *conn) beginSaying(status int, contentType string) {
-	c.begin(status)
-	c.line("Date", time.Now().UTC().Format(http.TimeFormat))
-	c.line("Content-Type", contentType)
-	c.line("X-Content-Type-Options", "nosniff")
-	c.line("Cache-Control", "no-store")
+func (h *responseHead) beginSaying(status int, contentType, target string) {
+	h.begin(status)
+	h.line("Date", time.Now().UTC().Format(http.TimeFormat))
+	h.line("Content-Type", contentType)
+	h.line("X-Content-Type-Options", "nosniff")
+	h.line("Cache-Control", "no-store")
 	switch status {
 	case http.StatusUnauthorized: // some clients send a password only when they are asked for one
-		c.line("WWW-Authenticate", mirror.BasicChallenge)
-		if !strings.HasPrefix(c.request.target, "/v2/") { // container clients prefer this scheme, and take its realm for a URL
-			c.line("WWW-Authenticate", `Bearer realm="edgecache"`)
+		h.line("WWW-Authenticate", mirror.BasicChallenge)
+		if !strings.HasPrefix(target, "/v2/") { // container clients prefer this scheme, and take its realm for a URL
+			h.line("WWW-Authenticate", `Bearer realm="edgecache"`)
 		}
 	case http.StatusMethodNotAllowed:
-		c.line("Allow", "GET, HEAD, OPTIONS, QUERY, POST, PUT, PATCH, DELETE, PURGE")
+		h.line("Allow", "GET, HEAD, OPTIONS, QUERY, POST, PUT, PATCH, DELETE, PURGE")
 	case http.StatusTooManyRequests:
-		c.line("Retry-After", "1")
+		h.line("Retry-After", "1")
 	}
 }
 

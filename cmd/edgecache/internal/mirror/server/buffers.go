@@ -20,7 +20,6 @@ type buffers struct {
 	chain      chain
 	in         *bufio.Reader // nil: no connection has read with them yet
 	grown      bool          // they have held a large head
-	target     []byte        // of a request that has named its mirror in the target
 	shownToken []byte        // for the fetches of a handler
 	strangers  mirror.Fields // see [conn.strangersImage]
 	naming     mirror.Fields // see [conn.namingFields]

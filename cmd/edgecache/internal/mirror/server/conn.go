@@ -162,7 +162,7 @@ func (c *conn) readHead() error {
 	err := c.request.read(c.in, func() { c.readUntil(time.Now().Add(c.limits.Read)) })
 	for errors.Is(err, bufio.ErrBufferFull) {
 		if c.in.Size() >= c.limits.MirrorHeader {
-			return c.headTooLarge()
+			return headTooLarge(c.limits)
 		}
 		c.grow()
 		err = c.request.read(c.in, func() {}) // the first deadline holds for the whole head
@@ -173,12 +173,12 @@ func (c *conn) readHead() error {
 	return err
 }
 
-func (c *conn) headTooLarge() *refusal {
+func headTooLarge(limits door.Limits) *refusal {
 	key := "mirror_header"
-	if c.limits.MirrorHeader == c.limits.Header {
+	if limits.MirrorHeader == limits.Header {
 		key = "header"
 	}
-	return refuse(http.StatusRequestHeaderFieldsTooLarge, "request line and headers have more than the %d bytes of http.limits.%s", c.limits.MirrorHeader, key)
+	return refuse(http.StatusRequestHeaderFieldsTooLarge, "request line and headers have more than the %d bytes of http.limits.%s", limits.MirrorHeader, key)
 }
 
 func (c *conn) answerRequest() {
@@ -257,17 +257,17 @@ func (c *conn) send(body []byte) {
 
 // allowStep gives the client its time for the next writeStep bytes.
 func (c *conn) allowStep() {
-	if until := time.Now().Add(c.writePatience()); until.Sub(c.writeSet) > time.Second {
+	if until := time.Now().Add(c.setup.stepTimeout()); until.Sub(c.writeSet) > time.Second {
 		c.writeSet = until
 		_ = c.raw.SetWriteDeadline(until) // the write fails, too
 	}
 }
 
-func (c *conn) writePatience() time.Duration {
-	if c.setup == nil { // the connection is turned away
+func (s *setup) stepTimeout() time.Duration {
+	if s == nil { // the connection is turned away
 		return writeTimeout
 	}
-	return max(writeTimeout, c.setup.visitorsPause)
+	return max(writeTimeout, s.visitorsPause)
 }
 
 // resetAtClose decides whether the client sees an error when the socket is closed, even if

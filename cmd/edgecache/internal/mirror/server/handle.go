@@ -26,12 +26,12 @@ func (c *conn) handle() {
 }
 
 // scope returns the one that a token needs for the request.
-func (c *conn) scope() string {
-	switch r := &c.request; {
+func (t *transaction) scope() string {
+	switch r := &t.request; {
 	case r.opensWebSocket(): // its messages may change anything
-	case r.reads() || r.method == http.MethodOptions || c.queries():
+	case r.reads() || r.method == http.MethodOptions || t.queries():
 		return door.Read
-	case c.purges():
+	case t.purges():
 		return door.Invalidate
 	}
 	return door.Write

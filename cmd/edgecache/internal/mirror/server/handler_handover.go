@@ -24,7 +24,7 @@ func (c *conn) handsOverWhole(h *head) bool {
 		c.inner.input.identity = key{}
 		return false
 	}
-	return c.relinking.mark == "" && (h.Body.ID == "" || !c.mustUnpack(h))
+	return c.relinking.mark == "" && (h.Body.ID == "" || !c.request.mustUnpack(h))
 }
 
 // handOverStored is [conn.answerWith] for a fetch that wants all of a record. It leaves the body

@@ -38,7 +38,7 @@ func (c *conn) serveHTTP2(secure *tls.Conn) {
 	c.endless.Store(true) // a stop waits for its streams
 	c.setup = c.server.setup.Load()
 	_ = c.raw.SetDeadline(time.Time{}) // the next read fails, too
-	limits := h2.Limits{Header: c.limits.MirrorHeader, Read: c.limits.Read, Write: c.writePatience(), Idle: c.limits.Idle}
+	limits := h2.Limits{Header: c.limits.MirrorHeader, Read: c.limits.Read, Write: c.setup.stepTimeout(), Idle: c.limits.Idle}
 	c.stripe = rand.N[uint8](stripes)
 	h2.Serve(c.server.serving, secure, limits, h2.WorkersOf(c.socket, c.port.workers), func(stream *h2.Stream) {
 		if c.server.draining.Load() || c.outdated(host) {

@@ -96,7 +96,7 @@ func (r *request) isOfPush() bool {
 func (c *conn) answerPing() {
 	status, challenge := http.StatusOK, ""
 	loggedIn := len(c.shownToken) > 0 || c.inner != nil && c.inner.asker.token != "" // perhaps to a handler, which has removed the header
-	switch root := c.publicRoot(); {
+	switch root := c.request.publicRoot(c, c.route.prefix); {
 	case c.setup.ClientsLogIn():
 		status, challenge = http.StatusUnauthorized, mirror.BasicChallenge
 	case !c.setup.loginIsOptional() || loggedIn:
@@ -111,9 +111,8 @@ func (c *conn) answerPing() {
 
 // publicRoot returns the URL of the API's root as the client knows it, or "" if a proxy may have ended TLS or changed Host
 // without saying so. A wrong realm would fail anonymous pulls too, and could get a password in the clear.
-func (c *conn) publicRoot() string {
-	r := &c.request
-	scheme, host := c.schemeAndHost()
+func (r *request) publicRoot(at endpoint, prefix string) string {
+	scheme, host := at.schemeAndHost()
 	host = cmp.Or(r.get("X-Forwarded-Host"), host)
 	proxied := r.old || r.has("X-Forwarded-For") || r.has("Via")
 	port := (&url.URL{Host: host}).Port()
@@ -124,7 +123,7 @@ func (c *conn) publicRoot() string {
 	if unsureScheme || unsureHost || !isPlainHost(host) {
 		return ""
 	}
-	return scheme + host + c.route.prefix + registryRoot
+	return scheme + host + prefix + registryRoot
 }
 
 func (c *conn) answerAsRegistry(status int, challenge string, body []byte) {

@@ -14,20 +14,20 @@ func (c *conn) nameByUser() {
 	if len(c.setup.IdentityHeaders) == 0 || c.inner != nil {
 		return
 	}
-	if c.request.fields = c.setup.WithIdentities(c.request.fields, &c.server.keys); c.isNamedByUser() {
+	if c.request.fields = c.setup.WithIdentities(c.request.fields, &c.server.keys); c.setup.isNamedByUser(&c.request) {
 		c.query.MaxAge = 0
 	}
 }
 
-func (c *conn) isNamedByUser() bool {
-	return len(c.setup.IdentityHeaders) > 0 && c.request.fields.Identities() != nil
+func (s *setup) isNamedByUser(r *request) bool {
+	return len(s.IdentityHeaders) > 0 && r.fields.Identities() != nil
 }
 
 // lookUpHeld makes a lookup that begins no fetch. Two kinds of fresh records count although
 // c.query demands a newer one: that of the request's own token, and a challenge.
 func (c *conn) lookUpHeld() (registry.Answer, error) {
 	switch {
-	case c.isNamedByUser():
+	case c.setup.isNamedByUser(&c.request):
 		if a, fresh := c.lookUpWithin(c.counted.MaxAge); fresh && mirror.HasTokensOf(a.Record, c.request.fields) {
 			return a, nil
 		}

@@ -23,39 +23,42 @@ type revocation struct {
 }
 
 // revocations is a direct-mapped table, so that a hit takes no lock, and wrong passwords cannot make it grow.
-type revocations [4096]atomic.Pointer[revocation]
+type revocations struct {
+	seed  maphash.Seed
+	slots [4096]atomic.Pointer[revocation]
+}
 
-func (t *revocations) slot(credential uint64) *atomic.Pointer[revocation] {
-	return &t[credential%uint64(len(t))]
+func (v *revocations) slot(credential uint64) *atomic.Pointer[revocation] {
+	return &v.slots[credential%uint64(len(v.slots))]
 }
 
 // credentialDigest returns 0 unless the request has a credential with entries of its own. A site has other rules for refusals.
-func (c *conn) credentialDigest() (sum uint64) {
-	if c.setup.Credentials == mirror.CredentialsPass || c.setup.Website {
+func (v *revocations) credentialDigest(t *transaction) (sum uint64) {
+	if t.setup.Credentials == mirror.CredentialsPass || t.setup.Website {
 		return 0
 	}
-	for _, f := range c.request.fields {
-		if f.IsHeader() && c.setup.RoleOf(f) == mirror.RoleCredential {
-			sum += maphash.String(c.server.headers.seed, f.Value)
+	for _, f := range t.request.fields {
+		if f.IsHeader() && t.setup.RoleOf(f) == mirror.RoleCredential {
+			sum += maphash.String(v.seed, f.Value)
 		}
 	}
 	return sum
 }
 
-// revocation returns that of the request's credential, or nil. It does not allocate.
-func (c *conn) revocation() *revocation {
-	credential := c.credentialDigest()
-	if r := c.server.revoked.slot(credential).Load(); r != nil && r.credential == credential {
+// of returns the revocation of the request's credential, or nil. It does not allocate.
+func (v *revocations) of(t *transaction) *revocation {
+	credential := v.credentialDigest(t)
+	if r := v.slot(credential).Load(); r != nil && r.credential == credential {
 		return r
 	}
 	return nil
 }
 
 // noteLogin notes what the origin's answer to a read says of its credential. challenge returns WWW-Authenticate.
-func (c *conn) noteLogin(status int, challenge func() string) {
+func (v *revocations) noteLogin(t *transaction, status int, challenge func() string) {
 	if status < http.StatusBadRequest {
-		if r := c.revocation(); r != nil && !r.lifted {
-			c.server.revoked.slot(r.credential).CompareAndSwap(r, &revocation{r.credential, r.at, true})
+		if r := v.of(t); r != nil && !r.lifted {
+			v.slot(r.credential).CompareAndSwap(r, &revocation{r.credential, r.at, true})
 		}
 		return
 	}
@@ -63,27 +66,27 @@ func (c *conn) noteLogin(status int, challenge func() string) {
 		return
 	}
 	// A container registry answers so whenever a client needs a token for another scope.
-	ofRegistry := c.setup.IsOfRegistry(c.request.target) || strings.Contains(strings.ToLower(challenge()), `bearer realm="http`)
-	if credential := c.credentialDigest(); credential != 0 && !ofRegistry {
-		c.server.revoked.slot(credential).Store(&revocation{credential: credential, at: time.Now()})
+	ofRegistry := t.setup.IsOfRegistry(t.request.target) || strings.Contains(strings.ToLower(challenge()), `bearer realm="http`)
+	if credential := v.credentialDigest(t); credential != 0 && !ofRegistry {
+		v.slot(credential).Store(&revocation{credential: credential, at: time.Now()})
 	}
 }
 
-// demandNewerThanRevocation keeps c.query from a hit that the origin has not confirmed since it refused the credential.
-func (c *conn) demandNewerThanRevocation() {
-	if r := c.revocation(); r != nil {
-		if since := time.Since(r.at); c.query.MaxAge < 0 || since < c.query.MaxAge {
-			c.query.MaxAge = since
+// demandNewer keeps t.query from a hit that the origin has not confirmed since it refused the credential.
+func (v *revocations) demandNewer(t *transaction) {
+	if r := v.of(t); r != nil {
+		if since := time.Since(r.at); t.query.MaxAge < 0 || since < t.query.MaxAge {
+			t.query.MaxAge = since
 		}
 	}
 }
 
 // isBarred reports whether an unconfirmed entry would go to a credential that the origin refuses.
-func (c *conn) isBarred(a *registry.Answer) bool {
+func (v *revocations) isBarred(t *transaction, a *registry.Answer) bool {
 	unconfirmed := a.Stale || a.Details&registry.DetailSIE != 0 // an entry within its TTL is not called stale
 	if !unconfirmed || !mirror.IsPrivate(a.Record.Key.Name) {
 		return false
 	}
-	r := c.revocation()
+	r := v.of(t)
 	return r != nil && !r.lifted
 }

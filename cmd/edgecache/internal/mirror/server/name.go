@@ -34,7 +34,7 @@ func (c *conn) namingFields() mirror.Fields {
 // setNameFrom is setName for a caller that has [conn.namingFields].
 func (c *conn) setNameFrom(naming mirror.Fields) bool {
 	if c.query.Private {
-		c.demandNewerThanRevocation()
+		c.server.revoked.demandNewer(&c.transaction)
 	}
 	target := c.request.target
 	if c.inner.isKeyed() {
@@ -70,9 +70,9 @@ func (c *conn) nameAs(target string, naming mirror.Fields) bool {
 
 // relayedSize returns the size of the headers without the credentials that the request's ticket leaves out.
 // So large cookies do not keep a visitor from a shared entry.
-func (c *conn) relayedSize() (size int) {
-	for _, f := range c.request.fields {
-		if mirror.IsPrivate(c.query.Name) || f.IsHeader() && c.setup.RoleOf(f) != mirror.RoleCredential {
+func (t *transaction) relayedSize() (size int) {
+	for _, f := range t.request.fields {
+		if mirror.IsPrivate(t.query.Name) || f.IsHeader() && t.setup.RoleOf(f) != mirror.RoleCredential {
 			size += len(f.Name) + len(": \r\n") + len(f.Value)
 		}
 	}

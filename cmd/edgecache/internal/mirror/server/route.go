@@ -43,44 +43,44 @@ func (c *conn) chooseMirror() {
 	c.setup = c.server.setup.Load()
 }
 
-func (c *conn) find(mirrors []*Server) (*Server, *refusal) {
-	r := &c.request
+func (t *transaction) find(mirrors []*Server) (*Server, *refusal) {
+	r := &t.request
 	if !strings.HasPrefix(r.target, "/") {
-		return c.findAsProxy(mirrors)
+		return t.findAsProxy(mirrors)
 	}
 	host, lone := r.get("Host"), len(mirrors) == 1
 	ofHost := named(mirrors, host, true)
 	if ofHost != nil && ofHost.setup.Load().Website { // no link may take the site's cookies to another origin
-		c.cutName([]*Server{ofHost})
-		c.route.host = door.HostConfigured
+		t.cutName([]*Server{ofHost})
+		t.route.host = door.HostConfigured
 		return ofHost, nil
 	}
-	to := c.cutName(mirrors)
+	to := t.cutName(mirrors)
 	// Docker takes no base URL, so the path of a pull decides where a name does not.
 	registries := appendRegistries(make([]*Server, 0, usualRegistries), mirrors, r.target)
 	if ofHost == nil && to == nil {
 		ofHost = named(registries, host, true)
 	}
 	if rest, ns := mirror.CutNamespace(r.target); ns != "" {
-		c.scratch = appendUnescaped(c.scratch[:0], ns)
-		switch meant := cmp.Or(named(mirrors, asString(c.scratch), false), named(registries, asString(c.scratch), false)); {
+		t.scratch = appendUnescaped(t.scratch[:0], ns)
+		switch meant := cmp.Or(named(mirrors, asString(t.scratch), false), named(registries, asString(t.scratch), false)); {
 		case meant != nil && (to == nil || to == meant):
-			to, r.target, c.route.namespace = meant, rest, ns
+			to, r.target, t.route.namespace = meant, rest, ns
 		case to == nil && !lone: // the mirror of Host would answer with the image of another registry
-			return nil, refuse(http.StatusMisdirectedRequest, "ns %.100q names no single mirror of this port; add it to the server_names of one", c.scratch)
+			return nil, refuse(http.StatusMisdirectedRequest, "ns %.100q names no single mirror of this port; add it to the server_names of one", t.scratch)
 		}
 	}
 	switch {
 	case ofHost != nil && (to == nil || to == ofHost):
-		c.route.host = door.HostConfigured
+		t.route.host = door.HostConfigured
 		return ofHost, nil
 	case lone:
 		return mirrors[0], nil
 	case to != nil:
-		c.route.host, c.route.prefix = door.HostShared, to.path
+		t.route.host, t.route.prefix = door.HostShared, to.path
 		return to, nil
 	case len(registries) == 1:
-		c.route.host = door.HostShared
+		t.route.host = door.HostShared
 		return registries[0], nil
 	case strings.HasPrefix(r.target, mirrorsPath):
 		return nil, errUnknownMirror
@@ -106,11 +106,11 @@ func appendRegistries(dst, mirrors []*Server, target string) []*Server {
 }
 
 // cutName returns the mirror with whose [Server.path] the target begins, and takes that off.
-func (c *conn) cutName(mirrors []*Server) *Server {
+func (t *transaction) cutName(mirrors []*Server) *Server {
 	for _, s := range mirrors {
-		if rest, ok := mirror.CutBase(c.request.target, s.path); ok {
-			c.route.prefix = s.path
-			c.setTarget("", rest)
+		if rest, ok := mirror.CutBase(t.request.target, s.path); ok {
+			t.route.prefix = s.path
+			t.setTarget("", rest)
 			return s
 		}
 	}
@@ -139,8 +139,8 @@ func named(mirrors []*Server, host string, anyPort bool) (found *Server) {
 }
 
 // findAsProxy is find for an absolute target, which counts in place of Host (RFC 9112, section 3.2.2).
-func (c *conn) findAsProxy(mirrors []*Server) (*Server, *refusal) {
-	r := &c.request
+func (t *transaction) findAsProxy(mirrors []*Server) (*Server, *refusal) {
+	r := &t.request
 	scheme, host, _ := strings.Cut(r.target, "://")
 	target := ""
 	if end := strings.IndexAny(host, "/?"); end >= 0 {
@@ -151,26 +151,26 @@ func (c *conn) findAsProxy(mirrors []*Server) (*Server, *refusal) {
 	}
 	to, site := having(mirrors, mirror.WithoutUsualPort(host), target)
 	if to == nil && r.method == mirror.MethodPurge { // MediaWiki sends the URL that visitors use, whose host the mirror need not know
-		c.setTarget("", target)
+		t.setTarget("", target)
 		r.drop("Host")
 		r.fields = append(r.fields, mirror.Field{Name: "Host", Value: host})
-		return c.find(mirrors)
+		return t.find(mirrors)
 	}
 	if to == nil {
 		return nil, refuse(http.StatusBadRequest, "no single mirror of this port has this URL of %.100s, and a mirror is no proxy for others; "+
 			"a URL below address, server_names or hosts expected", host)
 	}
 	if site.Root == "" {
-		c.setTarget("", target[len(site.Path):])
+		t.setTarget("", target[len(site.Path):])
 	} else { // links to the mirror's paths must lead to the origin's host
-		c.setTarget(site.Root, target)
+		t.setTarget(site.Root, target)
 		if sites := to.setup.Load().sites; len(sites) > 0 {
 			site, host = sites[0], sites[0].Host
 		}
 	}
 	r.drop("Host")
 	r.fields = append(r.fields, mirror.Field{Name: "Host", Value: host})
-	c.route = route{host: door.HostConfigured, prefix: site.Path, proxy: true}
+	t.route = route{host: door.HostConfigured, prefix: site.Path, proxy: true}
 	return to, nil
 }
 
@@ -197,9 +197,9 @@ func having(mirrors []*Server, host, target string) (found *Server, at mirror.Si
 	return found, at
 }
 
-func (c *conn) setTarget(root, rest string) {
-	c.target = append(append(append(c.target[:0], root...), '/'), strings.TrimPrefix(rest, "/")...)
-	c.request.target = asString(c.target)
+func (t *transaction) setTarget(root, rest string) {
+	t.target = append(append(append(t.target[:0], root...), '/'), strings.TrimPrefix(rest, "/")...)
+	t.request.target = asString(t.target)
 }
 
 func appendUnescaped(dst []byte, text string) []byte {

@@ -158,7 +158,7 @@ type Server struct {
 // New returns the server for the registry with this name.
 func New(name string, d door.Mirror, to Setup, log *slog.Logger) *Server {
 	s := &Server{name: name, path: mirrorsPath + name, door: d, log: log}
-	s.headers.seed = maphash.MakeSeed()
+	s.headers.seed, s.revoked.seed = maphash.MakeSeed(), maphash.MakeSeed()
 	s.base, s.stop = context.WithCancel(context.Background())
 	s.serving, s.quit = context.WithCancel(s.base)
 	s.workers = workers.New(&s.running, s.serving.Done())

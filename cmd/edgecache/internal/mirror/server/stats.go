@@ -155,7 +155,7 @@ func (m *meter) setDetails(describe func(*traffic.Details)) {
 func (c *conn) countStored(h *head, a *registry.Answer) {
 	c.counted.Reason = "" // a pass may have failed before
 	if !a.Hit && !a.Stale {
-		c.noteLogin(h.Status, func() string {
+		c.server.revoked.noteLogin(&c.transaction, h.Status, func() string {
 			challenge, _ := a.Record.Metadata.Get("Www-Authenticate")
 			return challenge
 		})
@@ -175,7 +175,7 @@ func (c *conn) countPass(why mirror.Reason, resp *outbound.Reply) {
 	if why == mirror.ReasonVary && c.setup.Former { // otherwise `vary` would not help
 		c.noteUnkeyed(unkeyed())
 	}
-	c.noteLogin(resp.StatusCode, func() string { return resp.Response().Header.Get("Www-Authenticate") })
+	c.server.revoked.noteLogin(&c.transaction, resp.StatusCode, func() string { return resp.Response().Header.Get("Www-Authenticate") })
 	c.counted.Reason = string(why)
 	c.counted.Unmet = c.counted.Unmet || resp.StatusCode == http.StatusPreconditionFailed
 	m := c.meter()

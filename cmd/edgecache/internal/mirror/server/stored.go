@@ -156,7 +156,7 @@ func lists(fields []mirror.Field, name, word string) bool {
 // answer answers from a record that is not [conn.unfit]. exchange is
 // [mirror.Own.Exchange].
 func (c *conn) answer(a *registry.Answer, exchange http.Header) error {
-	if c.isBarred(a) {
+	if c.server.revoked.isBarred(&c.transaction, a) {
 		return refuse(http.StatusBadGateway, "mirror %q got no answer from its origin, which has last refused this credential with status 401", c.server.name)
 	}
 	if c.inner != nil {
@@ -187,7 +187,7 @@ func (c *conn) answerWith(h *head, a *registry.Answer) error {
 	switch {
 	case notModified:
 		c.beginStored(http.StatusNotModified, h.unchanged, h, a)
-	case h.Bodiless && c.mustUnpack(h):
+	case h.Bodiless && c.request.mustUnpack(h):
 		c.beginStored(h.Status, h.unpacked, h, a)
 		c.stream(http.NoBody, -1)
 		return nil
@@ -197,7 +197,7 @@ func (c *conn) answerWith(h *head, a *registry.Answer) error {
 		return nil
 	case h.Body.ID != "":
 		return c.answerFromBodies(h, a)
-	case c.mustUnpack(h):
+	case c.request.mustUnpack(h):
 		return c.unpack(h, a, bytes.NewReader(body))
 	default:
 		p := partOf(r, h, int64(len(body)))
@@ -218,8 +218,8 @@ func (c *conn) answerWith(h *head, a *registry.Answer) error {
 	return nil
 }
 
-func (c *conn) mustUnpack(h *head) bool {
-	return h.Packed && !h.archive && !c.request.fields.AcceptsGzip()
+func (r *request) mustUnpack(h *head) bool {
+	return h.Packed && !h.archive && !r.fields.AcceptsGzip()
 }
 
 // A part is what a request wants of a body.

@@ -32,7 +32,7 @@ func (c *conn) answerFromBodies(h *head, a *registry.Answer) error {
 		defer release()
 		defer context.AfterFunc(allowed, func() { body.Close() })()
 	}
-	unpacks, p := c.mustUnpack(h), part{to: length, size: length}
+	unpacks, p := c.request.mustUnpack(h), part{to: length, size: length}
 	if !unpacks {
 		p = partOf(&c.request, h, length)
 	}

@@ -79,7 +79,7 @@ func (c *conn) pin(h *head, a *registry.Answer) error {
 
 // beginSpilled begins the head. send refers to neither h nor a.
 func (c *conn) beginSpilled(h *head, a *registry.Answer, file *bodies.Reader, length int64) (send func(), err error) {
-	if c.mustUnpack(h) {
+	if c.request.mustUnpack(h) {
 		body, err := gzip.NewReader(file)
 		if err != nil {
 			return nil, noGzip()
