@@ -22,8 +22,7 @@ func (c *conn) vouch() error {
 		r.fields = r.fields.WithoutForged(c.guest.FromTrustedProxy())
 	}
 	scheme, _ := c.schemeAndHost()
-	r.drop(headerProto)
-	r.fields = append(r.fields, mirror.Field{Name: headerProto, Value: scheme[:len(scheme)-len("://")]})
+	r.replace(headerProto, scheme[:len(scheme)-len("://")])
 	return nil
 }
 

@@ -118,17 +118,13 @@ func (c *conn) answerByHandler() error {
 
 // finishResult does what [conn.answerWith] has left.
 func (c *conn) finishResult(err error) error {
-	if send, ok := errors.AsType[spilledError](err); ok {
-		send()
-		return nil
-	}
 	if _, ok := errors.AsType[noMemoryError](err); ok {
 		return noMemory()
 	}
 	if err == errBodyLost {
 		return refuse(http.StatusBadGateway, "the body that the handler %q has passed on is gone; retry", c.chain.handler.Name)
 	}
-	return err
+	return sendSpilled(err)
 }
 
 func (c *conn) runHandler(a *asker, known recalled) error {

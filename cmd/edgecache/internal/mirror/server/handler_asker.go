@@ -170,11 +170,8 @@ func splitURL(url string) (host, target string, err error) {
 	if url, _, _ = strings.Cut(url, "#"); strings.HasPrefix(url, "/") {
 		return "", url, nil
 	}
-	scheme, host, _ := strings.Cut(url, "://")
-	if end := strings.IndexAny(host, "/?"); end >= 0 {
-		host, target = host[:end], host[end:]
-	}
-	if !sameName(scheme, "http") && !sameName(scheme, "https") || !isPlainHost(host) {
+	host, target, ok := cutURL(url)
+	if !ok {
 		return "", "", fmt.Errorf("%w: a path expected, or a URL with http:// and without a user", web.ErrInvalid)
 	}
 	return mirror.WithoutUsualPort(host), "/" + strings.TrimPrefix(target, "/"), nil
@@ -228,7 +225,7 @@ func (a *asker) appendFields(dst mirror.Fields, o *order) mirror.Fields {
 	if o.inherits {
 		reads := o.method == http.MethodGet || o.method == http.MethodHead || o.posts || o.cached != nil
 		for _, f := range a.fields {
-			ofResult := reads && narrows(f.Name) && !asksForItemsIn(f)
+			ofResult := reads && narrows(f.Name) && (f.Name != "Range" || isOfBytes(f.Value))
 			ofMirror := isOfTransfer(f.Name) || isOfNode(f.Name)
 			if !ofResult && !ofMirror && !o.replaces(f.Name) {
 				dst = append(dst, f)
@@ -240,12 +237,10 @@ func (a *asker) appendFields(dst mirror.Fields, o *order) mirror.Fields {
 	}
 	dst = append(dst, mirror.Field{Name: "Host", Value: a.host})
 	if i := slices.IndexFunc(dst, func(f mirror.Field) bool { return f.Name == "If-Match" }); i >= 0 {
-		dst[i].Value = withoutVia(dst[i].Value)
+		dst[i].Value = viaMark.ReplaceAllString(dst[i].Value, `"`) // the origin knows only its own ETags
 	}
 	if a.gzip {
 		dst = append(dst, mirror.Field{Name: "Accept-Encoding", Value: "gzip"})
 	}
 	return dst
 }
-
-func asksForItemsIn(f mirror.Field) bool { return f.Name == "Range" && !isOfBytes(f.Value) }

@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/mirror"
@@ -133,7 +134,9 @@ func (k *call) Sample() web.Sample {
 	sampled := *k.asker
 	sampled.trial = true
 	return func(ctx context.Context) web.Call {
-		again := newCall(ctx, sampled.again())
+		a := sampled
+		a.fetches = new(atomic.Int32)
+		again := newCall(ctx, &a)
 		context.AfterFunc(ctx, again.close)
 		return again
 	}

@@ -66,12 +66,6 @@ var innerConns = sync.Pool{New: func() any {
 	return c
 }}
 
-// again returns the asker for one more trial.
-func (a asker) again() *asker {
-	a.fetches = new(atomic.Int32)
-	return &a
-}
-
 // open returns a conn that has a fetch as its request. The caller must release it. in is empty, apart from a spare guest.
 func (a *asker) open(o *order, in *inner) (*conn, error) {
 	to := a.server
@@ -95,8 +89,7 @@ func (a *asker) open(o *order, in *inner) (*conn, error) {
 		c.route.prefix = a.prefix
 	}
 	if c.setup.PreserveHost { // [request.lowerHost] writes to it
-		r.drop("Host")
-		r.fields = append(r.fields, mirror.Field{Name: "Host", Value: strings.Clone(a.host)})
+		r.replace("Host", strings.Clone(a.host))
 	}
 	for _, f := range r.fields {
 		r.size += len(f.Name) + len(f.Value)
@@ -229,8 +222,7 @@ func (c *conn) takeBody(body *web.Body) error {
 		stream, r.length = bytes.NewReader(sent), int64(len(sent))
 	}
 	if c.in = bufio.NewReader(stream); body.Gzip {
-		r.drop("Content-Encoding")
-		r.fields = append(r.fields, mirror.Field{Name: "Content-Encoding", Value: "gzip"})
+		r.replace("Content-Encoding", "gzip")
 	}
 	return err
 }

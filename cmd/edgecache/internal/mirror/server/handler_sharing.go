@@ -1,7 +1,10 @@
 package server
 
 import (
+	"encoding/base64"
+	"encoding/hex"
 	"net/http"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -9,6 +12,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/netio/headers"
+	"github.com/edgecache/edgecache/registry"
 )
 
 // Browsers and caches in front of the mirror cannot know what a handler has read. So its result tells them.
@@ -115,4 +119,34 @@ func forbidSharing(h http.Header, private, noStore bool) {
 	for _, name := range ofSharedCaches {
 		delete(h, name)
 	}
+}
+
+// A validator tells only the versions of one URL apart. A handler may answer with another URL each time, whose
+// response may be older, or have the same ETag. So such a result has no date, and its ETag names the URL.
+
+var viaMark = regexp.MustCompile(`~via[0-9a-f]{16}"`)
+
+// setValidators makes those of a result change with its body, which is its own, or else that of an input or the request.
+func (a *asker) setValidators(h http.Header, own *registry.Record, from *input) {
+	if own != nil && h["Etag"] == nil {
+		h.Set("Etag", tagOf(own.Document))
+	}
+	if from == nil || from.order.mirror == a.server.name && from.order.target == a.target {
+		return
+	}
+	tag, date := h.Get("Etag"), h.Get("Last-Modified")
+	if tag == "" && date != "" {
+		tag = tagOf([]byte(date))
+	}
+	delete(h, "Last-Modified")
+	delete(h, "Etag")
+	if open, quoted := strings.CutSuffix(tag, `"`); quoted {
+		url := keyOf(appendText(appendText(nil, from.order.mirror), from.order.target))
+		h.Set("Etag", open+"~via"+hex.EncodeToString(url[:8])+`"`)
+	}
+}
+
+func tagOf(body []byte) string {
+	sum := keyOf(body)
+	return `"` + base64.RawURLEncoding.EncodeToString(sum[:15]) + `"`
 }

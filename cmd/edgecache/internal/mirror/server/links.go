@@ -12,9 +12,11 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 	"weak"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/netio/door"
 	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
@@ -149,8 +151,7 @@ func (l *relinking) askForLinks(at endpoint) error {
 	l.scratch = append(hex.AppendEncode(append(l.scratch[:0], "~links"...), sum), '"')
 	mark := intern(&l.lastMark, l.scratch)
 	if l.mark = mark; !r.reads() { // its conditions are the origin's to judge
-		r.drop("Accept-Encoding")
-		r.fields = append(r.fields, mirror.Field{Name: "Accept-Encoding", Value: coding})
+		r.replace("Accept-Encoding", coding)
 		return nil
 	}
 
@@ -288,4 +289,132 @@ func (l *relinking) restoreLinks(takeContent func(maxSize int64) (whole bool, er
 	l.content, _ = io.ReadAll(mirror.ReplaceLinks(bytes.NewReader(l.content), false, back, "")) // reading memory does not fail
 	r.length = int64(len(l.content))
 	return nil
+}
+
+// relinkHead makes the references in the head that has begun lead to the mirror as this client knows it.
+// A client that followed one to the origin would pass the cache, and take its token of the node along.
+func (l *relinking) relinkHead(at endpoint) {
+	if !bytes.Contains(l.response.out, []byte("Location: ")) && !bytes.Contains(l.response.out, []byte("Link: ")) {
+		return
+	}
+	lines := string(l.response.out)
+	l.response.out = l.response.out[:0]
+	for line := range strings.Lines(lines) {
+		switch name, value, _ := strings.Cut(strings.TrimSuffix(line, "\r\n"), ": "); {
+		case name == "Location" && mirror.IsPath(value): // the source has made it a path of the mirror
+			l.response.line(name, l.linkTo(value))
+		case name == "Location" && l.base == "": // a handler may send the client to the origin
+			l.response.out = append(l.response.out, line...)
+		case name == "Location", name == "Content-Location", name == "Operation-Location":
+			l.response.line(name, l.relink(at, value))
+		case name == "Link":
+			l.response.line(name, replaceTargets(value, func(ref string) string { return l.relink(at, ref) }))
+		default:
+			l.response.out = append(l.response.out, line...)
+		}
+	}
+	if asString(l.response.out) != lines {
+		l.response.line("Vary", ofProxies)
+	}
+}
+
+// relink returns what the client gets for a reference that the origin has written. A whole URL stays
+// whole, because many clients of APIs resolve no other.
+func (l *relinking) relink(at endpoint, ref string) string {
+	if mirror.IsPath(ref) {
+		for _, site := range l.setup.sites {
+			if path, ok := mirror.CutBase(ref, site.Path); ok && site.Root == "" && mirror.IsPath(path) {
+				return l.linkTo(path)
+			}
+		}
+	}
+	link, rest, ok := mirror.CutLink(ref, l.replacedLinks())
+	if !ok {
+		return ref
+	}
+	scheme, host := at.schemeAndHost()
+	if !isPlainHost(host) {
+		scheme, host = "http://", at.localHost()
+	}
+	return scheme + host + l.route.prefix + link.Path + rest
+}
+
+// replacedLinks returns the base URLs that lead to the mirror in the present answer. Those of second
+// hosts need a rule, and stay in the answer to a write, where they may be meant for an upload.
+func (l *relinking) replacedLinks() []mirror.Link {
+	if l.base != "" && l.request.reads() {
+		return l.setup.links
+	}
+	return l.setup.originLinks
+}
+
+// linkTo returns the reference by which the client reaches a path of the mirror.
+func (l *relinking) linkTo(path string) string {
+	if l.route.proxy { // the request may have been for a second host
+		return "http://" + l.request.get("Host") + l.route.prefix + path
+	}
+	if told := l.told; told != "" { // the origin may have added the proxy's prefix itself
+		if rest, ok := mirror.CutBase(path, told); ok {
+			path = rest
+		}
+	}
+	return l.route.prefix + path
+}
+
+// replaceTargets changes the references of a header Link (RFC 8288), and nothing in its parameters.
+func replaceTargets(value string, replace func(ref string) string) string {
+	var out strings.Builder
+	done, quoted := 0, false
+	for i := 0; i < len(value); i++ {
+		switch b := value[i]; {
+		case b == '\\' && quoted:
+			i++
+		case b == '"':
+			quoted = !quoted
+		case b == '<' && !quoted:
+			ref, _, _ := strings.Cut(value[i+1:], ">")
+			out.WriteString(value[done:i+1] + replace(ref))
+			i += len(ref)
+			done = i + 1
+		}
+	}
+	return out.String() + value[done:]
+}
+
+// Go asks its proxy for /sumdb/NAME/supported, and goes to the checksum database NAME itself unless that
+// succeeds. So a mirror that has NAME among its second hosts stands for that database, whatever its origin does.
+
+// sumDB returns the second host whose checksum database a request reads, and the path in that database, or "".
+func (s *setup) sumDB(r *request) (_ mirror.Site, path string) {
+	named, ok := strings.CutPrefix(r.target, "/sumdb/")
+	if !ok || !r.reads() || s.ContentOf(r.target) != mirror.ContentFile {
+		return mirror.Site{}, ""
+	}
+	for _, site := range s.sites {
+		onHost, isHost := mirror.CutBase(named, site.Host)
+		if path, below := mirror.CutBase(onHost, site.Path); site.Root != "" && isHost && below {
+			return site, path
+		}
+	}
+	return mirror.Site{}, ""
+}
+
+// leadToSumDB makes a read of a checksum database one of its second host.
+func (l *relinking) leadToSumDB() {
+	if site, path := l.setup.sumDB(&l.request); path == "/latest" || strings.HasPrefix(path, "/lookup/") || strings.HasPrefix(path, "/tile/") {
+		l.sumTarget = append(append(append(l.sumTarget[:0], site.Root...), site.Path...), path...)
+		l.request.target = asString(l.sumTarget)
+	}
+}
+
+func (s *setup) probesSumDB(r *request) bool {
+	_, path := s.sumDB(r)
+	return path == "/supported"
+}
+
+func (c *conn) confirmSumDB() {
+	c.count(traffic.Local)
+	c.begin(http.StatusOK)
+	c.line("Date", time.Now().UTC().Format(http.TimeFormat))
+	c.finish(nil)
 }

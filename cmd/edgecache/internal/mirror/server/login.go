@@ -40,7 +40,7 @@ func (r *request) unwrapLogin() {
 	case sent == "Basic "+emptyLogin, wrapped && login == emptyLogin:
 		r.drop("Authorization")
 	case wrapped:
-		r.setLogin(login)
+		r.replace("Authorization", "Basic "+login)
 	}
 }
 
@@ -50,11 +50,6 @@ func (r *request) login() string {
 		return login
 	}
 	return ""
-}
-
-func (r *request) setLogin(login string) {
-	r.drop("Authorization")
-	r.fields = append(r.fields, mirror.Field{Name: "Authorization", Value: "Basic " + login})
 }
 
 // readRegistry answers a read of a container registry.
@@ -170,15 +165,11 @@ func (c *conn) readPublicFirst() error {
 	got, public := c.lookUpPublic()
 	if !public {
 		got.discard()
-		c.request.setLogin(login)
+		c.request.replace("Authorization", "Basic "+login)
 		c.query.Name = "" // the forecast must not count on a copy
 		return c.readWithinBudget()
 	}
-	err := c.deliver(&got)
-	if send, spilled := errors.AsType[spilledError](err); spilled {
-		send()
-		return nil
-	}
+	err := sendSpilled(c.deliver(&got))
 	if _, noMemory := errors.AsType[noMemoryError](err); noMemory || err == errBodyLost {
 		return c.readWithinBudget()
 	}

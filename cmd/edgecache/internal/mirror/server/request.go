@@ -258,6 +258,12 @@ func (r *request) drop(name string) {
 	r.fields = kept
 }
 
+// replace gives a header one line, which comes last.
+func (r *request) replace(name, value string) {
+	r.drop(name)
+	r.fields = append(r.fields, mirror.Field{Name: name, Value: value})
+}
+
 // dropHopByHop removes the headers that Connection names.
 func (r *request) dropHopByHop() {
 	for _, line := range r.PeekAll("Connection") {

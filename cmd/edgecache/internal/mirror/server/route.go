@@ -132,8 +132,8 @@ func named(mirrors []*Server, host string, anyPort bool) (found *Server) {
 			found = s
 		}
 	}
-	if colon := strings.LastIndexByte(host, ':'); found == nil && anyPort && colon > strings.LastIndexByte(host, ']') {
-		return named(mirrors, host[:colon], false)
+	if name := withoutPort(host); found == nil && anyPort && name != host {
+		return named(mirrors, name, false)
 	}
 	return found
 }
@@ -141,19 +141,14 @@ func named(mirrors []*Server, host string, anyPort bool) (found *Server) {
 // findAsProxy is find for an absolute target, which counts in place of Host (RFC 9112, section 3.2.2).
 func (t *transaction) findAsProxy(mirrors []*Server) (*Server, *refusal) {
 	r := &t.request
-	scheme, host, _ := strings.Cut(r.target, "://")
-	target := ""
-	if end := strings.IndexAny(host, "/?"); end >= 0 {
-		host, target = host[:end], host[end:]
-	}
-	if !sameName(scheme, "http") && !sameName(scheme, "https") || !isPlainHost(host) {
+	host, target, ok := cutURL(r.target)
+	if !ok {
 		return nil, malformed("a path expected, or a URL with http:// and without a user")
 	}
 	to, site := having(mirrors, mirror.WithoutUsualPort(host), target)
 	if to == nil && r.method == mirror.MethodPurge { // MediaWiki sends the URL that visitors use, whose host the mirror need not know
 		t.setTarget("", target)
-		r.drop("Host")
-		r.fields = append(r.fields, mirror.Field{Name: "Host", Value: host})
+		r.replace("Host", host)
 		return t.find(mirrors)
 	}
 	if to == nil {
@@ -168,10 +163,18 @@ func (t *transaction) findAsProxy(mirrors []*Server) (*Server, *refusal) {
 			site, host = sites[0], sites[0].Host
 		}
 	}
-	r.drop("Host")
-	r.fields = append(r.fields, mirror.Field{Name: "Host", Value: host})
+	r.replace("Host", host)
 	t.route = route{host: door.HostConfigured, prefix: site.Path, proxy: true}
 	return to, nil
+}
+
+// cutURL takes an absolute URL of HTTP apart, unless it has a user or a host that is not plain.
+func cutURL(url string) (host, rest string, ok bool) {
+	scheme, host, _ := strings.Cut(url, "://")
+	if end := strings.IndexAny(host, "/?"); end >= 0 {
+		host, rest = host[:end], host[end:]
+	}
+	return host, rest, (sameName(scheme, "http") || sameName(scheme, "https")) && isPlainHost(host)
 }
 
 // having returns the only mirror whose origin has a URL below the longest base path, or else the

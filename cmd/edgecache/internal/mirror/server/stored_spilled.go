@@ -30,6 +30,11 @@ func (c *conn) readWithinBudget() error {
 	if length, ok := errors.AsType[noMemoryError](err); ok {
 		err = c.readWithoutMemory(length)
 	}
+	return sendSpilled(err)
+}
+
+// sendSpilled carries out a [spilledError], and returns any other error.
+func sendSpilled(err error) error {
 	if send, ok := errors.AsType[spilledError](err); ok {
 		send()
 		return nil
