@@ -17,7 +17,7 @@ import (
 
 // passOrFallBack passes a read that has a name. If the origin fails or is silent, the client gets a copy.
 func (c *conn) passOrFallBack(why mirror.Reason) error {
-	if !mayBeStored(why) && !c.isVisit() || c.mode() != web.ModeDefault {
+	if !mayBeStored(why) && !c.isVisit() || c.inner.mode() != web.ModeDefault {
 		return c.pass(why)
 	}
 	c.counted.Reason = string(why)

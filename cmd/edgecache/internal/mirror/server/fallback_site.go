@@ -78,7 +78,7 @@ func (c *conn) mayOnlyFailForParent(got *found) bool {
 
 // answerInPlace answers with a copy that was made for another, because the origin fails.
 func (c *conn) answerInPlace(stale *registry.Answer) error {
-	if c.asksForPage() {
+	if c.request.asksForPage() {
 		c.server.silence.notePageReplaced()
 	}
 	stale.Stale, stale.TTL, stale.Details = true, min(stale.TTL, 0), stale.Details|registry.DetailSIE

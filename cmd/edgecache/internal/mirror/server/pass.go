@@ -73,7 +73,7 @@ func (c *conn) forward(ctx context.Context) (*outbound.Reply, error) {
 
 // sendToOrigin also reports the result, unless the client or a second host has caused it.
 func (c *conn) sendToOrigin(ctx context.Context, r mirror.Passed) (*outbound.Reply, error) {
-	resp, err := c.sendRanged(ctx, r)
+	resp, err := c.setup.passRanged(ctx, r, c.relinking.withheld)
 	if err != nil && errors.Is(ctx.Err(), context.Canceled) {
 		return nil, errors.Join(err, context.Canceled)
 	}
@@ -117,7 +117,7 @@ func (c *conn) unanswered(err error, more string) *refusal {
 		return refuse(http.StatusServiceUnavailable, "the mirror %s has stopped before its origin answered%s", c.server.name, more)
 	}
 	if deny, ok := errors.AsType[*registry.Deny](err); ok {
-		why := c.explain(deny)
+		why := c.server.explain(deny)
 		why.outcome = traffic.Denied
 		return why
 	}
@@ -181,7 +181,7 @@ func isEventStream(h interface{ Get(name string) string }) bool {
 
 func (c *conn) beginRelayed(resp *outbound.Reply, cacheStatus string) {
 	c.editHeader(resp)
-	c.keepBytesUnlessIndex(resp)
+	c.relinking.keepBytesUnlessIndex(resp)
 	c.begin(resp.StatusCode)
 	c.out = resp.AppendHeader(c.out)
 	c.line("Cache-Status", cacheStatus)

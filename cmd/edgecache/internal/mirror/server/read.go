@@ -75,7 +75,7 @@ func (c *conn) nameRead() (onlyCached bool, pass mirror.Reason) {
 			return false, reasonCredentials
 		}
 	}
-	switch c.mode() {
+	switch c.inner.mode() {
 	case web.ModeNoStore:
 		return false, reasonRequest
 	case web.ModeNoCache:
@@ -144,7 +144,7 @@ func (c *conn) readOnce() error {
 		c.server.batch.Yield()
 		held := got
 		got = c.fetch()
-		c.noteRestriction(&held, &got)
+		c.server.warnings.noteRestriction(&c.transaction, &held, &got)
 	}
 	if waited := got.Details&registry.DetailVerifyTimeout != 0; c.needsPlain(&got) && !waited {
 		got = c.lookUpPlain(got)
@@ -227,7 +227,7 @@ func (c *conn) lookUp(ctx context.Context, purpose mirror.Purpose) (got found) {
 		Timeout: c.setup.Timeout, Aside: purpose != mirror.ToAnswer}
 	ctx, ticket := c.setup.NewTicket(ctx, q.Name, c.fieldsForOrigin())
 	ticket.Purpose, ticket.Visit = purpose, c.visit()
-	if mirror.IsAbbreviated(q.Name) || c.isKeyed() {
+	if mirror.IsAbbreviated(q.Name) || c.inner.isKeyed() {
 		ticket.Target = strings.Clone(c.request.target)
 	} else if ns := c.route.namespace; ns != "" {
 		ticket.Target = c.request.target + "?ns=" + ns
@@ -278,7 +278,7 @@ func (c *conn) deliver(got *found) error {
 		got.own.Exchange = nil
 	}
 	switch {
-	case err == nil && c.lacksConfirmation(a):
+	case err == nil && c.inner.lacksConfirmation(a):
 		return c.pass(reasonRequest)
 	case err == nil:
 		if why := c.unfit(a.Record); why != "" {
@@ -329,7 +329,7 @@ func lacksParent(err error) bool {
 func (c *conn) answerOwn(resp *http.Response, why mirror.Reason) error {
 	defer resp.Body.Close()
 	whole := outbound.ReplyOf(resp)
-	c.keepBytesUnlessIndex(whole)
+	c.relinking.keepBytesUnlessIndex(whole)
 	if !holds(&c.request, headOfOwn(resp)) {
 		return c.pass(reasonRequest)
 	}

@@ -13,8 +13,8 @@ import (
 // namePublicCopy prepares c.query for a read that has a credential, and reports whether the public copy may answer it.
 func (c *conn) namePublicCopy() bool {
 	r := &c.request
-	takesCopy := r.reads() && c.mode() == web.ModeDefault
-	if !c.setup.Website || !takesCopy || !c.hasOnlyCookies() {
+	takesCopy := r.reads() && c.inner.mode() == web.ModeDefault
+	if !c.setup.Website || !takesCopy || !c.setup.hasOnlyCookies(&c.request) {
 		return false
 	}
 	if c.nameQuery(c.namingFields(), directivesOf(r, c.setup.Rule(r.target)), false) != "" {

@@ -79,7 +79,6 @@ type meter struct {
 
 // A siteVisit tells what an outage would do for a read of a web site.
 type siteVisit interface {
-	asksForPage() bool
 	describeStrangersCopy(d *traffic.Details)
 }
 

@@ -301,7 +301,7 @@ func (m *meter) sampledHeaders(unkeyed []string) (none traffic.Headers) {
 }
 
 func (m *meter) viewsPage() bool {
-	return m.setup != nil && m.setup.Website && m.request.reads() && m.visit.asksForPage()
+	return m.setup != nil && m.setup.Website && m.request.reads() && m.request.asksForPage()
 }
 
 // mayFallBackOnStranger is false for the reads that no stranger's copy would answer, even if the mirror had them.
@@ -326,7 +326,7 @@ func (c *conn) describeStrangersCopy(d *traffic.Details) {
 		if held := c.stranger().held(s.base); !held.isResponse() || c.setup.FitOfStrangers(c.request.fields, held.Record) != variant.FitNone {
 			d.StrangersCopy, d.WhyNoCopy = name, func() string { return s.stranger.Lack(s.digest(name)) }
 		}
-	} else if whyNone != "" && c.asksForPage() {
+	} else if whyNone != "" && c.request.asksForPage() {
 		d.WhyNoCopy = func() string { return whyNone }
 	}
 }

@@ -51,7 +51,7 @@ func (c *conn) appendStranger(dst mirror.Fields) (_ mirror.Fields, ok bool) {
 // handlerChooses reports whether a handler has set a header that counts. There is no stranger then, since
 // an origin may show everything to a request that names no user.
 func (c *conn) handlerChooses() bool {
-	c.set = c.appendSet(c.set[:0])
+	c.set = c.chain.appendSet(c.set[:0])
 	for i := range c.set {
 		if f := c.set[i].Field; c.setup.RoleOf(f) == mirror.RoleHashed && !mirror.IsOfLinks(f.Name) {
 			return true
@@ -111,20 +111,20 @@ func (in *anonymousRequest) claim(ctx context.Context, e mirror.Errand) mirror.G
 }
 
 // asksForPage reports whether a browser navigates. Over plain HTTP, only its Accept says so.
-func (c *conn) asksForPage() bool {
-	if destination := c.request.get("Sec-Fetch-Dest"); destination != "" {
+func (r *request) asksForPage() bool {
+	if destination := r.get("Sec-Fetch-Dest"); destination != "" {
 		return destination == "document"
 	}
-	return strings.HasPrefix(c.request.get("Accept"), "text/html")
+	return strings.HasPrefix(r.get("Accept"), "text/html")
 }
 
 // isVisit reports whether the stranger's copy may stand for the answer to the present request.
 func (c *conn) isVisit() bool {
 	r := &c.request
-	if !c.setup.hasStranger || !r.reads() || r.opensWebSocket() || c.mode() != web.ModeDefault {
+	if !c.setup.hasStranger || !r.reads() || r.opensWebSocket() || c.inner.mode() != web.ModeDefault {
 		return false
 	}
-	return c.otherCredential() == "" && !c.setup.Rule(r.target).Pass
+	return c.setup.otherCredential(&c.request) == "" && !c.setup.Rule(r.target).Pass
 }
 
 // strangersCopy tells the forecast the name that an outage would look up, or else why there is none.

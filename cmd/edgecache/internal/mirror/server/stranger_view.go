@@ -147,7 +147,7 @@ func (c *conn) fillsSharedEntry(resp *http.Response) bool {
 	if in == nil {
 		return false
 	}
-	in.name, in.keyed = strings.Clone(c.query.Name), c.isKeyed() // with the request's own variant
+	in.name, in.keyed = strings.Clone(c.query.Name), c.inner.isKeyed() // with the request's own variant
 	if s, held := c.server, in.held(c.server.base); held.err == nil {
 		mayBeOver := held.Stale && mirror.IsNegative(held.Record) // as the 404 of an instance that a deploy had not reached
 		if !mayBeOver || !s.stranger.Doubts(^s.digest(in.name)) { // some files exist only for users
@@ -195,7 +195,7 @@ func (c *conn) kindOf(resp *http.Response) (stranger.Kind, bool) {
 		return stranger.Data, true
 	case !unchanged && (resp.StatusCode != http.StatusOK || !mirror.IsForStranger(h)):
 		return 0, false
-	case mirror.IsPage(h), unchanged && (c.asksForPage() || strings.HasPrefix(c.request.get("Accept"), "text/html")):
+	case mirror.IsPage(h), unchanged && (c.request.asksForPage() || strings.HasPrefix(c.request.get("Accept"), "text/html")):
 		return stranger.Page, true
 	case mirror.IsData(h), unchanged && c.request.fields.AreScripts():
 		return stranger.Data, true

@@ -29,7 +29,7 @@ func (c *conn) write() error {
 	if err := c.beginUpload(); err != nil {
 		return err
 	}
-	if err := c.restoreLinks(); err != nil {
+	if err := c.relinking.restoreLinks(c.takeContent); err != nil {
 		return err
 	}
 	expected := c.changed(nil)
@@ -64,7 +64,7 @@ func (c *conn) write() error {
 	if !changed || c.invalidate(mode, resp.Header) {
 		c.audit(status)
 	}
-	c.countWrite(resp)
+	c.meter().countWrite(resp)
 	c.relay(reply, "edgecache; fwd=method")
 	return nil
 }
@@ -119,7 +119,7 @@ func (c *conn) changed(response http.Header) []registry.Selector {
 	if len(changed) > 0 {
 		changed = append(changed, c.changedByNPM(target)...)
 	}
-	return c.withWishes(changed)
+	return c.chain.withWishes(changed)
 }
 
 // invalidate invalidates what a write has changed, and reports whether there is any.
