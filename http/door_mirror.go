@@ -53,6 +53,10 @@ func (d *mirrorDoor) Connect(raw net.Conn, secure bool, head door.Head) door.Gue
 	return &mirrorGuest{Head: head, door: d, raw: raw, secure: secure, peer: addrOf(raw.RemoteAddr()), owner: owner}
 }
 
+func (d *mirrorDoor) Outsider(address netip.Addr) door.Guest {
+	return &mirrorGuest{door: d, peer: address, client: address, token: auth.Anyone}
+}
+
 // A mirrorGuest implements [door.Guest].
 type mirrorGuest struct {
 	door.Head

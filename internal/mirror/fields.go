@@ -24,6 +24,16 @@ func (h Fields) AcceptsGzip() bool {
 	})
 }
 
+// Get returns the first line of a header, or "".
+func (h Fields) Get(name string) string {
+	for _, f := range h {
+		if f.Name == name {
+			return f.Value
+		}
+	}
+	return ""
+}
+
 // Values returns the lines of a header, or nil.
 func (h Fields) Values(name string) (lines []string) {
 	for _, f := range h {

@@ -84,14 +84,7 @@ func isStored(name string) bool {
 func (h *Head) Selected(request Fields) bool { return SelectionOf(h.Unkeyed, request) == h.Selection }
 
 // Get returns the first line of the header with this canonical name, or "".
-func (h *Head) Get(name string) string {
-	for _, f := range h.Fields {
-		if f.Name == name {
-			return f.Value
-		}
-	}
-	return ""
-}
+func (h *Head) Get(name string) string { return h.Fields.Get(name) }
 
 // Values returns the lines of the header with this canonical name, or nil.
 func (h *Head) Values(name string) []string { return h.Fields.Values(name) }

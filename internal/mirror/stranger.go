@@ -22,6 +22,9 @@ import (
 // libraries take the addresses for documentation as private ones.
 const StrangersAddress = "192.175.48.200"
 
+// StrangersAccept is no part of the name, so that a URL has one copy for all browsers.
+const StrangersAccept = "text/html,application/xhtml+xml,*/*;q=0.8"
+
 const markStranger Mark = "stranger"
 
 // ofLinks are the headers by which an application chooses the site, and writes its links.

@@ -3,6 +3,7 @@ package door
 import (
 	"context"
 	"net"
+	"net/netip"
 
 	"github.com/edgecache/edgecache/registry"
 )
@@ -17,6 +18,8 @@ type Mirror interface {
 	// Connect counts a connection, whose present request is always in head. It returns
 	// nil if the connection is beyond the limits.
 	Connect(raw net.Conn, secure bool, head Head) Guest
+	// Outsider returns a guest like that of [Guest.Fork] for a client that has an address, and no connection or token.
+	Outsider(address netip.Addr) Guest
 }
 
 // A HostMatch says what the header Host of a request has to do with its mirror.

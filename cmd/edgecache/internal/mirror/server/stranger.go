@@ -19,7 +19,8 @@ type anonymousRequest struct {
 	setup        *setup
 	name, target string
 	fields       mirror.Fields
-	keyed        bool // the name has a handler's key in place of the query
+	keyed        bool       // the name has a handler's key in place of the query
+	fetcher      *web.Named // the handler whose fetch the visitor's request is, or nil
 }
 
 // newAnonymousRequest returns nil if no name can stand for a target with these headers.
@@ -37,7 +38,11 @@ func (c *conn) stranger() *anonymousRequest {
 	if !ok {
 		return nil
 	}
-	return c.setup.newAnonymousRequest(c.request.target, fields)
+	in := c.setup.newAnonymousRequest(c.request.target, fields)
+	if in != nil && c.inner != nil && c.inner.asker.server == c.server {
+		in.fetcher = c.inner.asker.handler
+	}
+	return in
 }
 
 // appendStranger is [mirror.Options.AppendStranger] for the present read.

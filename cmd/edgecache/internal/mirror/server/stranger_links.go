@@ -49,19 +49,12 @@ func (in *anonymousRequest) at(target string) *anonymousRequest {
 	return in.setup.newAnonymousRequest(rule.Target(mirror.Encoded(target)), in.fields)
 }
 
-// Page leaves out a page that has a handler, because that may be a guard which no outsider would pass.
 func (p *publicPages) Page(target string) *stranger.View {
 	in := p.strangers.at(target)
 	if in == nil || mirror.Shown(target) != target {
 		return nil
 	}
 	held := in.held(p.server.base)
-	path, handlers := string(appendJudged(nil, in.target)), in.setup.handlers()
-	for i := range handlers {
-		if handlers[i].Covers(p.server.name, path) && !held.isResponse() {
-			return nil
-		}
-	}
 	return p.server.newView(in, nil, stateOf(&held))
 }
 

@@ -253,6 +253,15 @@ func (s *Server) visit(in, shared *anonymousRequest, e mirror.Errand, anew bool)
 	if ctx.Err() != nil {
 		return stranger.Failed
 	}
+	if e.Task == mirror.TaskFetch {
+		switch status := s.meetDoor(ctx, in); {
+		case mirror.IsFailure(status):
+			return stranger.Failed
+		case status != 0: // a copy may be older than the guard
+			s.runErrand(ctx, in, mirror.Errand{Task: mirror.TaskGone}, true)
+			return stranger.Refused
+		}
+	}
 	switch got := s.runErrand(ctx, in, e, anew); {
 	case got.FwdStatus == http.StatusTooManyRequests:
 		return stranger.Limited

@@ -93,7 +93,7 @@ func (f *fetch) header() http.Header {
 		h["Accept"] = []string{strings.Join(own, ", ")} // the origin may go by the client's order
 	}
 	if f.stranger {
-		h.Set("Accept", strangerAccepts)
+		h.Set("Accept", mirror.StrangersAccept)
 	}
 	if f.stranger || h["X-Forwarded-For"] == nil && f.options.HasStranger() {
 		f.addStrangersAddress(h)

@@ -32,9 +32,6 @@ const (
 	leastSession = 16
 )
 
-// strangerAccepts is no part of the name, so that a URL has one copy for all browsers.
-const strangerAccepts = "text/html,application/xhtml+xml,*/*;q=0.8"
-
 // addStrangersAddress completes a request that is made for no visitor. An origin that misses a header
 // with an address falls back on the node's own, which it may trust.
 func (f *fetch) addStrangersAddress(h http.Header) {
