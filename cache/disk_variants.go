@@ -49,7 +49,7 @@ func (d *disk) spellingsOf(ctx context.Context, u *upstream, url string, withSel
 
 // seekSpellings jumps over the digests, of which a URL has one for each tenant.
 func (d *disk) seekSpellings(store seekingStore, url registry.Key) (spellings []string) {
-	for from := url; len(spellings) < mostShown; {
+	for from := url; len(spellings) < maxShown; {
 		name, err := store.FirstName(from)
 		if err != nil {
 			d.warn("entries not read from disk", err)

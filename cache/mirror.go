@@ -76,7 +76,7 @@ func (l *httpLookup) answer(ctx context.Context, f *found) {
 	}
 	now, purpose := l.reevaluate(), mirror.PurposeOf(ctx, q.Name)
 	wantsCopy := purpose == mirror.ToFallBack || purpose == mirror.ToFallBackIfDown
-	switch task := mirror.TicketIn(ctx, q.Name).Fields().Errand().Task; {
+	switch task := mirror.TicketIn(ctx, q.Name).Fields().Command().Task; {
 	case purpose == mirror.ToFallBackIfDown && (u.heir != nil || !u.seemsDown(now)): // a leaf may only lack its parent
 		f.notCached(u, q)
 	case wantsCopy && (u.heir == nil || mirror.VisitOf(ctx, q.Name) != mirror.Visit{}): // otherwise a leaf gets the members' copies by a fetch
@@ -170,7 +170,7 @@ func (l *httpLookup) answerFromFlight(ctx context.Context, now time.Duration, f 
 	l.until += l.grace
 	// One flight is enough to find out whether a silent origin is back.
 	probes := l.verdict.Servable() && l.originHangs()
-	w.hidden = mirror.TicketIn(ctx, l.q.Name).Fields().Errand().Task != mirror.TaskFetch // it brings others no response
+	w.hidden = mirror.TicketIn(ctx, l.q.Name).Fields().Command().Task != mirror.TaskFetch // it brings others no response
 	w.own = w.hidden || (l.q.MaxAge == 0 || !l.held.reusable()) && !probes
 	for {
 		flight, joined, fits := l.fills.join(ctx, l.u, l.q.Name, w)
@@ -433,8 +433,8 @@ type memberRoute struct {
 
 // fetch borrows no copy if that fails, because each lookup chooses its own, see httpLookup.fallBack.
 func (via memberRoute) fetch(ctx context.Context, f *flight, h holding) (reply, registry.Position) {
-	if task := f.client.Fields().Errand().Task; task != mirror.TaskFetch {
-		return via.replyToErrand(f, task), f.asOf
+	if task := f.client.Fields().Command().Task; task != mirror.TaskFetch {
+		return via.replyToCommand(f, task), f.asOf
 	}
 	ctx = via.sinceInvalidation(ctx, f, h)
 	r, asOf, _ := via.askOwnerOrSource(ctx, f, h, func(ctx context.Context, f *flight, have *registry.Record) (reply, registry.Position) {

@@ -41,7 +41,7 @@ func (ms *mirrors) offering(key registry.Key) *entry {
 // passing returns a marker in place of the reply of a parent that will not send the body. The leaf's
 // clients then get the response from the origin.
 func (r *reply) passing() reply {
-	marker := mirror.Marker(r.rec.Key.Name, mirror.ReasonSize)
+	marker := mirror.HitForPass(r.rec.Key.Name, mirror.ReasonSize)
 	marker.Key, marker.Kind = r.rec.Key, r.rec.Kind
 	marker.Seal(r.rec.Index)
 	out, a := *r, *r.parent
@@ -131,7 +131,7 @@ func (ms *mirrors) awaitBody(ctx context.Context, u *upstream, r reply, have *re
 	rec := r.record(have)
 	switch document, err := download.Wait(ctx); {
 	case errors.Is(err, bodies.ErrTooLarge) && !r.copied:
-		r.rec, r.unchanged = mirror.Marker(rec.Key.Name, mirror.ReasonSize), false
+		r.rec, r.unchanged = mirror.HitForPass(rec.Key.Name, mirror.ReasonSize), false
 	case err != nil: // after a copy no marker is stored, because the next client can have the copy too
 		return r.broken(u, err, ms.now())
 	case document != nil:

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// mostShown bounds each list in shownHeaders, which clients can fill.
-	mostShown = 64
+	// maxShown bounds each list in shownHeaders, which clients can fill.
+	maxShown = 64
 	// shownBuckets take 128 KiB.
 	shownBuckets = 1 << 14
 )
@@ -49,7 +49,7 @@ func (s *shownHeaders) addLocked(list []shownSpelling, spelling string) []shownS
 	url, text, _ := strings.Cut(spelling, "#")
 	added := shownSpelling{text, 1 << (maphash.String(s.seed, text) % 64)}
 	*s.bucketLocked(url) |= added.bit
-	if at := slices.Index(list, added); at >= 0 || len(list) == mostShown {
+	if at := slices.Index(list, added); at >= 0 || len(list) == maxShown {
 		list = slices.Delete(list, max(at, 0), max(at, 0)+1)
 	}
 	return append(list, added)

@@ -60,7 +60,7 @@ func (o *httpOrigin) Lookup(ctx context.Context, name string, have *registry.Rec
 	case s.err != nil:
 		return nil, s.err
 	case s.body == "":
-		return mirror.Marker(name, mirror.ReasonPrivate), nil
+		return mirror.HitForPass(name, mirror.ReasonPrivate), nil
 	case have != nil && s.wishes.TTL == 0 && string(have.Document) == s.body:
 		return nil, registry.ErrNotModified
 	}

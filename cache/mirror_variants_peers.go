@@ -123,9 +123,9 @@ func (vs *variants) searchParent(ctx context.Context, ownToo bool, until time.Du
 	}
 }
 
-// mostBorrowing bounds the requests without a copy that ask the peers at once. In a burst, all their
+// maxBorrowing bounds the requests without a copy that ask the peers at once. In a burst, all their
 // copies would come too late, or leave a peer's memory before they are sent.
-const mostBorrowing = 8
+const maxBorrowing = 8
 
 // promisedWithin is how long a request without a copy waits for a peer's next word.
 const promisedWithin = 2 * mirror.LeastPatience

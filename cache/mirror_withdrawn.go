@@ -26,7 +26,7 @@ func (ms *mirrors) heedWithdrawal(ctx context.Context, f *flight, h holding, r *
 		return asOf
 	}
 	says := mirror.WithdrawalOf(rec)
-	says.Redirects = says.Redirects || f.client.Fields().Errand().Redirected
+	says.Redirects = says.Redirects || f.client.Fields().Command().Redirected
 	w := ms.newWithdrawing(ctx, u, f.key, r.asked, says)
 	if bare, doubtful := mirror.WithoutHarmless(u.ctx, ctx, f.key.Name); doubtful {
 		w.doubt(bare)
@@ -67,31 +67,6 @@ func (ms *mirrors) heedWithdrawal(ctx context.Context, f *flight, h holding, r *
 		}
 	})
 	return asOf
-}
-
-// replyToErrand returns the reply of a flight that is not to ask the origin, see [mirror.Errand].
-func (fs *fills) replyToErrand(f *flight, task mirror.Task) reply {
-	marker := mirror.Marker(f.key.Name, mirror.ReasonDoubt)
-	switch {
-	case task == mirror.TaskClaim:
-		marker = fs.answerClaim(f.up, f.key, f.client.Fields().Errand()).Marker(f.key.Name)
-	case task.Reports():
-		marker = mirror.Marker(f.key.Name, mirror.ReasonStatus)
-	}
-	marker.Wishes.TTL = 0
-	now := fs.now()
-	return reply{rec: marker, asked: now, received: now, firsthand: true}
-}
-
-// forgetReport follows heedWithdrawal. A report is stored only if it is certain, so that it outranks a
-// fetch that is under way. Any other has been checked with the origin, and what it ends has been purged.
-func forgetReport(f *flight, r *reply) {
-	fields := f.client.Fields()
-	task := fields.Errand().Task
-	certain := task == mirror.TaskGone && fields.AreStrangers()
-	if task.Reports() && !certain && r.rec != nil && !r.copied {
-		r.rec, r.forOneClient = mirror.Marker(f.key.Name, mirror.ReasonDoubt), true
-	}
 }
 
 // heldRecord returns what this node may serve of the flight's key, or nil.
@@ -185,7 +160,7 @@ func (w *withdrawing) isDueAgain() bool {
 // checkStrangersCopy ends that copy on all nodes, if there is one and the origin refuses the stranger too.
 // The server does so only for an answer that a visitor has waited for.
 func (w *withdrawing) checkStrangersCopy(redirected bool) {
-	if ctx, name, ok := w.variants.request.Strangers(w.up.ctx, mirror.Errand{Task: mirror.TaskRefused, Redirected: redirected}); ok {
+	if ctx, name, ok := w.variants.request.Strangers(w.up.ctx, mirror.Command{Task: mirror.TaskRefused, Redirected: redirected}); ok {
 		report, _, _ := w.join(ctx, w.up, name, wanted{seen: mustFetch, own: true, hidden: true, insists: true})
 		w.leave(report)
 	}

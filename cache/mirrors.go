@@ -18,7 +18,7 @@ type mirrors struct {
 	shown      shownHeaders
 	invalidate invalidateFunc
 
-	borrowing  chan struct{} // see mostBorrowing
+	borrowing  chan struct{} // see maxBorrowing
 	borrowedAt atomic.Int64  // when a peer last sent a variant
 
 	unanswered unanswered
@@ -29,7 +29,7 @@ type mirrors struct {
 type invalidateFunc func(ctx context.Context, inv *registry.Invalidation) (registry.Position, error)
 
 func newMirrors(fs *fills, invalidate invalidateFunc) *mirrors {
-	ms := &mirrors{fills: fs, invalidate: invalidate, borrowing: make(chan struct{}, mostBorrowing), recalled: map[registry.Ask]recalled{}}
+	ms := &mirrors{fills: fs, invalidate: invalidate, borrowing: make(chan struct{}, maxBorrowing), recalled: map[registry.Ask]recalled{}}
 	ms.unanswered.changed, ms.unanswered.byMember = newSignal(), map[uint64]*backlog{}
 	ms.bodies = newBodies(&fs.opts, fs.disk, ms.loseBody)
 	if fs.disk != nil {

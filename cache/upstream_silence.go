@@ -24,7 +24,7 @@ func (c *Cache) Silence(registryName string) *silence.Meter {
 
 // fetchMetered fetches for a flight, and notes what that shows of the source's silence.
 func (fs *fills) fetchMetered(ctx context.Context, f *flight, h holding) (reply, registry.Position) {
-	if f.offer != nil || f.client.Fields().Errand().Task != mirror.TaskFetch { // these need no word of the source
+	if f.offer != nil || f.client.Fields().Command().Task != mirror.TaskFetch { // these need no word of the source
 		return f.up.mode.fetch(ctx, f, h)
 	}
 	meter := &f.up.health.Silence

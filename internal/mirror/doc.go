@@ -11,7 +11,7 @@
 // To pass a request is to send all of it to the origin from this node, and to store
 // nothing. A response that nobody may share never becomes a record. It goes to the
 // one client whose [Ticket] began the fetch, also if that client is at a leaf. The cache
-// gets a [Marker], which tells all other clients to pass.
+// gets a marker from [HitForPass], which tells all other clients to pass.
 //
 // # A request
 //
@@ -29,8 +29,7 @@
 // selects among those that a [Negotiation] finds, whatever its name is.
 //
 // Requests for a URL of which the node knows nothing wait for the response to the first one,
-// and share it only if it is fresh. Without a copy, HEAD is fetched as GET, because clients of
-// container registries ask for a tag only with HEAD, and need it in an outage.
+// and share it only if it is fresh. A HEAD without a copy has a name of its own, see [AppendHead].
 //
 // A URL without a copy is tried for each request, and one that gets an error status at the pace
 // of recheck. While the origin cannot be reached, one request for a copy tries it every

@@ -79,7 +79,7 @@ func Negotiate(ctx context.Context, name string, o *Options) *Negotiation {
 // of base in which other nodes can be asked for it.
 func (n *Negotiation) AddStrangers(base context.Context) (ctx context.Context, name string, ok bool) {
 	if n.ticket != nil && n.ticket.Visit.TakesStrangers {
-		ctx, n.strangers, ok = n.Strangers(base, Errand{Task: TaskCopy})
+		ctx, n.strangers, ok = n.Strangers(base, Command{Task: TaskCopy})
 	}
 	return ctx, n.strangers, ok
 }
@@ -87,7 +87,7 @@ func (n *Negotiation) AddStrangers(base context.Context) (ctx context.Context, n
 // OnlyCopy returns a copy of base in which a leaf's parent answers the request only with a stored response.
 func (n *Negotiation) OnlyCopy(base context.Context) context.Context {
 	t := *n.ticket
-	t.fields, t.back = append(slices.Clone(t.fields), Errand{Task: TaskCopy}.Field()), nil
+	t.fields, t.back = append(slices.Clone(t.fields), Command{Task: TaskCopy}.Field()), nil
 	return context.WithValue(base, ticketKey{}, &t)
 }
 

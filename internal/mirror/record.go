@@ -34,14 +34,14 @@ type Reason string
 
 // These are the reasons.
 const (
-	ReasonPrivate Reason = "private" // private, no-store, or a cookie that may be a session
-	ReasonRequest Reason = "request" // only the origin can answer
-	ReasonVary    Reason = "vary"    // Vary has *, or has grown in a 304
-	ReasonStatus  Reason = "status"  // a status such as 401 without a TTL, or a redirect past the mirror
-	ReasonStream  Reason = "stream"  // an event stream, or a body whose end nothing marks
-	ReasonSize    Reason = "size"    // above Options.MaxBody or the room on the disk, or too many tags
-	ReasonDoubt   Reason = "doubt"   // it is not the content that its path holds, and says nothing against a copy
-	ReasonForeign Reason = "foreign" // the record is of another origin or credential, or is no response
+	ReasonPrivate    Reason = "private" // private, no-store, or a cookie that may be a session
+	ReasonRequest    Reason = "request" // only the origin can answer
+	ReasonVary       Reason = "vary"    // Vary has *, or has grown in a 304
+	ReasonStatus     Reason = "status"  // a status such as 401 without a TTL, or a redirect past the mirror
+	ReasonStream     Reason = "stream"  // an event stream, or a body whose end nothing marks
+	ReasonSize       Reason = "size"    // above Options.MaxBody or the room on the disk, or too many tags
+	ReasonKeepStored Reason = "doubt"   // it says nothing against the stored response, as a maintenance page does not
+	ReasonForeign    Reason = "foreign" // the record is of another origin or credential, or is no response
 )
 
 // markerTTL is how long requests pass before the next one tries to store a response.
@@ -82,14 +82,17 @@ func IsLastCopy(rec *registry.Record) bool {
 	return marked
 }
 
-// Marker returns the record which says that requests of a name must pass.
-func Marker(name string, why Reason) *registry.Record {
+// HitForPass returns a marker: the record which says that requests of a name must pass.
+func HitForPass(name string, why Reason) *registry.Record {
 	marker := &registry.Record{Key: registry.Key{Name: name}, Metadata: registry.Metadata{{Key: whyKey, Value: string(why)}}}
-	if why != ReasonDoubt { // the very next response may be the content
+	if why != ReasonKeepStored { // the very next response may be the content
 		marker.Wishes.TTL = markerTTL
 	}
 	return marker
 }
+
+// KeepStored returns the marker for an answer that no node stores, see [Spares].
+func KeepStored(name string) *registry.Record { return HitForPass(name, ReasonKeepStored) }
 
 // Why returns the reason of a marker.
 func Why(marker *registry.Record) Reason {

@@ -27,7 +27,7 @@ func TestAHeadIsWhatTheResponseSaid(t *testing.T) {
 	if want := []string{"a", "b", "c", "d", `e, "f`}; !slices.Equal(rec.Tags, want) {
 		t.Errorf("tags %q, want %q", rec.Tags, want)
 	}
-	if h := o.Head(mirror.Marker("a#", mirror.ReasonSize)); h.Status != 0 || h.Why != mirror.ReasonSize {
+	if h := o.Head(mirror.HitForPass("a#", mirror.ReasonSize)); h.Status != 0 || h.Why != mirror.ReasonSize {
 		t.Errorf("head of a marker: %+v", h)
 	}
 }

@@ -59,17 +59,17 @@ func (o *Options) AppendStranger(dst, visitor Fields) (_ Fields, ok bool) {
 }
 
 // Strangers returns the stranger's name for a visitor's URL, and a copy of base with a ticket that brings it an
-// errand. ok is false if there is no stranger, or the request is an errand itself.
-func (n *Negotiation) Strangers(base context.Context, e Errand) (_ context.Context, name string, ok bool) {
+// command. ok is false if there is no stranger, or the request is a command itself.
+func (n *Negotiation) Strangers(base context.Context, e Command) (_ context.Context, name string, ok bool) {
 	t := n.ticket
-	if t == nil || !t.options.HasStranger() || t.fields.Errand().Task != TaskFetch {
+	if t == nil || !t.options.HasStranger() || t.fields.Command().Task != TaskFetch {
 		return base, "", false
 	}
 	o, target := t.options, "/"+strings.TrimSuffix(n.shown.url, "#")
 	if IsAbbreviated(n.name) {
 		target = t.Target
 	}
-	fields, ok := o.AppendStranger(nil, slices.DeleteFunc(slices.Clone(t.fields), Field.isErrand))
+	fields, ok := o.AppendStranger(nil, slices.DeleteFunc(slices.Clone(t.fields), Field.isCommand))
 	if name = o.NameOf(target, fields); !ok || name == "" {
 		return base, "", false
 	}

@@ -14,12 +14,12 @@ import (
 // visitor, so a stranger's copy notes its own size, and then those of the views after which it was fetched.
 
 const (
-	sizesKey  = ":sizes"
-	mostSizes = 8
+	sizesKey = ":sizes"
+	maxSizes = 8
 )
 
 // MarkSizes notes the sizes of a stranger's page in the header for [Options.NewRecord]. viewed is
-// [Errand.Size]. The views of held, which may be nil, still count if the page has kept its size.
+// [Command.Size]. The views of held, which may be nil, still count if the page has kept its size.
 func MarkSizes(header http.Header, own, viewed int, held *registry.Record) {
 	sizes := []int{own}
 	if before := sizesOf(held); len(before) > 0 && IsSameSize(before[0], own) {
@@ -28,7 +28,7 @@ func MarkSizes(header http.Header, own, viewed int, held *registry.Record) {
 	if viewed > 0 && !hasSize(sizes, viewed) {
 		sizes = slices.Insert(sizes, 1, viewed)
 	}
-	for _, size := range sizes[:min(len(sizes), mostSizes)] {
+	for _, size := range sizes[:min(len(sizes), maxSizes)] {
 		header[sizesKey] = append(header[sizesKey], strconv.Itoa(size))
 	}
 }

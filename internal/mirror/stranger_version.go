@@ -34,7 +34,7 @@ func Version(status int, h http.Header, checksum uint32) int {
 
 // MarkVersion notes the [Version] of the stranger's response in the header for [Options.NewRecord], and returns who has
 // got the same. held is the former copy, or nil.
-func (e Errand) MarkVersion(header http.Header, own int, held *registry.Record) variant.Likeness {
+func (e Command) MarkVersion(header http.Header, own int, held *registry.Record) variant.Likeness {
 	former, likeness := versionIn(held)
 	if former != own {
 		likeness = variant.LikeNobodys
@@ -44,19 +44,19 @@ func (e Errand) MarkVersion(header http.Header, own int, held *registry.Record) 
 	return likeness
 }
 
-// ComparesVersions reports whether the errand's view is of data or of a redirect.
-func (e Errand) ComparesVersions() bool { return e.Version != 0 && e.Version != OtherVersion }
+// ComparesVersions reports whether the command's view is of data or of a redirect.
+func (e Command) ComparesVersions() bool { return e.Version != 0 && e.Version != OtherVersion }
 
-// Outdates reports whether the errand's view contradicts what a stranger's copy notes, or adds to it. The copy may be nil.
-func (e Errand) Outdates(strangers *registry.Record) bool {
+// Outdates reports whether the command's view contradicts what a stranger's copy notes, or adds to it. The copy may be nil.
+func (e Command) Outdates(strangers *registry.Record) bool {
 	if own, likeness := versionIn(strangers); own != 0 {
 		return e.likenessTo(own, likeness) != likeness
 	}
 	return MayHaveChanged(strangers, e.Size)
 }
 
-// likenessTo adds the errand's view to what was known of a version.
-func (e Errand) likenessTo(version int, known variant.Likeness) variant.Likeness {
+// likenessTo adds the command's view to what was known of a version.
+func (e Command) likenessTo(version int, known variant.Likeness) variant.Likeness {
 	switch same := e.Version == version; {
 	case e.Version == 0:
 		return known
@@ -70,7 +70,7 @@ func (e Errand) likenessTo(version int, known variant.Likeness) variant.Likeness
 	return variant.LikeNobodys
 }
 
-// versionIn is the reverse of [Errand.MarkVersion]. rec may be nil.
+// versionIn is the reverse of [Command.MarkVersion]. rec may be nil.
 func versionIn(rec *registry.Record) (version int, likeness variant.Likeness) {
 	if rec == nil {
 		return 0, variant.LikeNobodys

@@ -27,12 +27,12 @@ type Ticket struct {
 	name    string
 	from    string // the provenance of the port that has let the client in
 	fields  Fields
-	options *Options // by which the request has its name; nil if it is relayed
-	former  bool     // see [Options.Former]
-	checked bool     // it was relayed, and [Options.TicketOf] has checked it
-	relayed bool     // fields may have more than the name allows, because another node has sent them
-	bare    bool     // the harmless headers among fields do not count
-	back    *parcel  // nil: nothing gets back to the client
+	options *Options       // by which the request has its name; nil if it is relayed
+	former  bool           // see [Options.Former]
+	checked bool           // it was relayed, and [Options.TicketOf] has checked it
+	relayed bool           // fields may have more than the name allows, because another node has sent them
+	bare    bool           // the harmless headers among fields do not count
+	back    *privateResult // nil: nothing gets back to the client
 }
 
 // A Visit says what a read of a web site may get in an outage beyond the responses that fit it, and what it may not.
@@ -41,8 +41,8 @@ type Visit struct {
 	TakesStrangers bool // the stranger's copy of its URL may answer it
 }
 
-// A parcel holds what a fetch has brought until the client takes it.
-type parcel struct {
+// A privateResult holds what a fetch has brought until the client takes it.
+type privateResult struct {
 	mu    sync.Mutex // protects the fields below
 	taken bool
 	own   Own
@@ -93,7 +93,7 @@ type ticketKey struct{}
 // copies of the harmless headers, and of those that the name shows or has hashed. The caller must
 // call [Ticket.Take] when the lookup has returned.
 func (o *Options) NewTicket(ctx context.Context, name string, h Fields) (context.Context, *Ticket) {
-	t := &Ticket{name: strings.Clone(name), from: o.Provenance, options: o, former: o.Former, fields: Fields{{"Accept-Encoding", "identity"}}, back: new(parcel)}
+	t := &Ticket{name: strings.Clone(name), from: o.Provenance, options: o, former: o.Former, fields: Fields{{"Accept-Encoding", "identity"}}, back: new(privateResult)}
 	if h.AcceptsGzip() {
 		t.fields[0].Value = "gzip"
 	}
@@ -228,7 +228,7 @@ func WithRelayedFor(ctx context.Context, name, text string, give func(*http.Resp
 		return ctx, func() {}
 	}
 	if give != nil {
-		t.back = new(parcel)
+		t.back = new(privateResult)
 	}
 	return context.WithValue(ctx, ticketKey{}, t), func() {
 		if resp := t.Take(); resp != nil {
@@ -283,7 +283,7 @@ func WithoutHarmless(base, ctx context.Context, name string) (_ context.Context,
 	}
 	isStrangers := t.fields.AreStrangers() // its headers are nobody's, so only another's refusal is in doubt
 	again := &Ticket{name: t.name, fields: t.fields, Target: t.Target, former: t.former, relayed: true, bare: !isStrangers}
-	return context.WithValue(base, ticketKey{}, again), !isStrangers || t.fields.Errand().Task == TaskRefused
+	return context.WithValue(base, ticketKey{}, again), !isStrangers || t.fields.Command().Task == TaskRefused
 }
 
 // Answered reports whether the origin has sent the head of a response for the ticket, which may be nil.

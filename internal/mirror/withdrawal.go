@@ -46,7 +46,7 @@ func (w Withdrawal) Answer() variant.Answer {
 func AnswerOf(rec *registry.Record) variant.Answer {
 	_, refused := rec.Metadata.Get(refusedKey)
 	switch w := WithdrawalOf(rec); {
-	case Why(rec) == ReasonDoubt:
+	case Why(rec) == ReasonKeepStored:
 		return variant.Doubtful
 	case w.Moved:
 		return w.Answer()
@@ -87,9 +87,9 @@ func MarkRedirected(header http.Header) { header[awayKey] = []string{"followed"}
 
 const refusedKey = ":refused"
 
-// MarkerOf is [Marker] for a response with this status.
-func MarkerOf(name string, why Reason, status int) *registry.Record {
-	marker := Marker(name, why)
+// HitForPassOf is [HitForPass] for a response with this status.
+func HitForPassOf(name string, why Reason, status int) *registry.Record {
+	marker := HitForPass(name, why)
 	if why == ReasonPrivate && (IsRefusal(status) || IsRedirect(status)) {
 		marker.Metadata = registry.MetadataOf(map[string]string{whyKey: string(why), refusedKey: strconv.Itoa(status)})
 	}
@@ -105,7 +105,7 @@ func WasRedirect(rec *registry.Record) bool {
 // Moved returns the marker for a temporary redirect to a host that the mirror does not ask. sameFile
 // says that the redirect keeps the name of the file.
 func Moved(name string, why Reason, sameFile bool) *registry.Record {
-	marker := Marker(name, why)
+	marker := HitForPass(name, why)
 	marker.Metadata = registry.MetadataOf(map[string]string{whyKey: string(why), awayKey: strconv.FormatBool(sameFile)})
 	return marker
 }
@@ -163,7 +163,7 @@ func Withdrawn(key registry.Key) registry.Selector {
 func (o *Options) Describe(ctx context.Context, name string) string {
 	r, err := o.ParseName(name)
 	t := o.TicketOf(ctx, name)
-	if err != nil || r.Private || slices.ContainsFunc(t.Fields(), func(f Field) bool { return !f.IsHeader() && !f.isErrand() }) { // a question may wait for long
+	if err != nil || r.Private || slices.ContainsFunc(t.Fields(), func(f Field) bool { return !f.IsHeader() && !f.isCommand() }) { // a question may wait for long
 		return ""
 	}
 	named, harmless := Field{Value: o.Provenance}.appendLine(nil), []byte("\n")

@@ -61,7 +61,7 @@ func (c *conn) passOrFallBack(why mirror.Reason) error {
 
 // mayBeStored reports whether the name of a read that passes for this reason may have a response all the same.
 func mayBeStored(why mirror.Reason) bool {
-	return slices.Contains([]mirror.Reason{reasonCredentials, reasonRequest, reasonFilter, mirror.ReasonSize, mirror.ReasonForeign, mirror.ReasonDoubt}, why)
+	return slices.Contains([]mirror.Reason{reasonCredentials, reasonRequest, reasonFilter, mirror.ReasonSize, mirror.ReasonForeign, mirror.ReasonKeepStored}, why)
 }
 
 // fetchAfterPass begins the fetch that a range or a condition has kept a read from.

@@ -56,7 +56,7 @@ func (c *conn) failsOnlyVisitor(stale *registry.Answer) bool {
 	ctx, cancel := context.WithTimeout(s.base, mirror.LeastPatience)
 	defer cancel()
 	return s.meetDoor(ctx, in) == 0 && !s.stranger.FailsToo(s.digest(in.name), func() bool {
-		got := s.runErrand(ctx, in, mirror.Errand{Seen: 1}, true)
+		got := s.runCommand(ctx, in, mirror.Command{Seen: 1}, true)
 		return got.err != nil || got.Details&registry.DetailSIE != 0
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/silence"
+	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/model/consulkv"
 	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
@@ -25,6 +26,8 @@ import (
 // A Cache is that of the node, for what a handler reads and stores past the doors of the mirrors.
 type Cache interface {
 	Lookup(ctx context.Context, q *registry.Query) (registry.Answer, error)
+	// Claim asks whether the stranger may fetch a URL.
+	Claim(ctx context.Context, q *registry.Query) mirror.Grant
 	// Silence returns the meter of an origin, which counts by Time.
 	Silence(registryName string) *silence.Meter
 	Time() time.Duration
@@ -92,7 +95,7 @@ func recordOfKey(prefixes []string, key string) (name string) {
 func (a *asker) lookUpBound(ctx context.Context, o *order, onlyCached bool) (*input, error) {
 	q := registry.Query{Registry: o.bound.record.Registry, Name: o.bound.record.Name, Kind: o.bound.kind, MaxAge: -1, Timeout: a.setup.Timeout, Attrs: a.guest}
 	if onlyCached {
-		q.OnlyCached, q.Tentative, q.Aside, q.Timeout = true, true, a.trial, glanceTimeout
+		q.OnlyCached, q.Tentative, q.Aside, q.Timeout = true, true, a.trial, peekTimeout
 	}
 	got, err := a.setup.lookUpConfirmed(ctx, &q)
 	absent := errors.Is(err, registry.ErrNotFound) && !got.Kind.Closed() // a prefix without keys has a record too

@@ -110,8 +110,8 @@ func (t *transaction) wantsAll() bool {
 	return named && !slices.ContainsFunc(t.request.fields, func(f mirror.Field) bool { return narrows(f.Name) })
 }
 
-// peek returns the copy with which an admitted fetch would be answered, if that is still fresh or the origin confirms it.
-func (c *conn) peek(onlyMemory bool) (got found, ok bool) {
+// peekForFetch returns the copy with which an admitted fetch would be answered, if that is still fresh or the origin confirms it.
+func (c *conn) peekForFetch(onlyMemory bool) (got found, ok bool) {
 	if c.chain.handler != nil || !c.wantsAll() || c.request.signsMoreThanItsURL() {
 		return got, false
 	}
@@ -122,11 +122,11 @@ func (c *conn) peek(onlyMemory bool) (got found, ok bool) {
 		return got, false
 	}
 	c.query.OnlyMemory = onlyMemory
-	if got = c.glance(); c.needsPlain(&got) {
+	if got = c.peek(); c.needsPlain(&got) {
 		if !c.rename(c.variant.withoutGzip()) {
 			return got, false
 		}
-		got = c.glance()
+		got = c.peek()
 	}
 	return got, got.err == nil && c.unfit(got.Record) == ""
 }
@@ -230,7 +230,7 @@ func (c *conn) takeBody(body *web.Body) error {
 // answerAtOnce answers a hit whose body is in memory, which needs no goroutine. It does not wait for the
 // disk, because the guest's instance may be locked meanwhile.
 func (c *conn) answerAtOnce() bool {
-	got, ok := c.peek(true)
+	got, ok := c.peekForFetch(true)
 	c.query.OnlyMemory = false
 	if !ok || !got.final {
 		return false
@@ -244,7 +244,7 @@ func (c *conn) answerInTrial(ctx context.Context, refused error) (*input, error)
 	if refused != nil {
 		return nil, web.ErrNotTried
 	}
-	got, ok := c.peek(false)
+	got, ok := c.peekForFetch(false)
 	if ok && c.handsOverWhole(c.setup.headOf(got.Record)) && c.answer(&got.Answer, nil) == nil {
 		return &c.inner.input, nil
 	}

@@ -217,7 +217,7 @@ func (a *asker) look(o *order, room *inner) (_ *input, fresh bool) {
 		return nil, false
 	}
 	if c.admitFetch(c.scope()) == nil {
-		if got, ok := c.peek(false); ok {
+		if got, ok := c.peekForFetch(false); ok {
 			in := &c.inner.input
 			in.conn, in.head, in.record, in.identity = c, c.setup.headOf(got.Record), got.Record, c.identify(got.Record)
 			in.standing = standingOf(in.head, &got.Answer)

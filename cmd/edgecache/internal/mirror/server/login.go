@@ -182,7 +182,7 @@ func (c *conn) lookUpPublic() (got found, public bool) {
 	if steered, err := c.isSteered(); why != "" || steered || err != nil {
 		return got, false
 	}
-	if got = c.glance(); !got.final && !onlyCached {
+	if got = c.peek(); !got.final && !onlyCached {
 		c.server.batch.Yield()
 		got = c.fetch()
 	}

@@ -33,7 +33,7 @@ func (c *conn) completePull(got *found) {
 // storeImplied stores a response in the background, unless the cache has one. A leaf asks its parent instead.
 func (c *conn) storeImplied(target string, fields mirror.Fields, response *mirror.Implied) {
 	o := c.setup
-	q := &registry.Query{Name: string(o.AppendDigest(o.AppendName(nil, target, fields), fields)), MaxAge: -1, OnlyCached: true, Aside: true, Timeout: glanceTimeout}
+	q := &registry.Query{Name: string(o.AppendDigest(o.AppendName(nil, target, fields), fields)), MaxAge: -1, OnlyCached: true, Aside: true, Timeout: peekTimeout}
 	if registry.CheckName(q.Name) != nil || o.Rule(target).Pass {
 		return
 	}

@@ -21,7 +21,7 @@ func (c *conn) passesForRange() bool {
 	}
 	maxAge := c.query.MaxAge
 	c.query.MaxAge = -1
-	held := c.glance()
+	held := c.peek()
 	if c.query.MaxAge = maxAge; held.err != nil { // aria2 asks for the first part with another Accept
 		held = c.lookUp(c.server.base, mirror.ToLook)
 	}

@@ -19,9 +19,9 @@ import (
 )
 
 const (
-	// glanceTimeout is how long the first lookup waits for the disk. The second one goes on
+	// peekTimeout is how long the first lookup waits for the disk. The second one goes on
 	// waiting, and asks the origin meanwhile.
-	glanceTimeout = 20 * time.Millisecond
+	peekTimeout = 20 * time.Millisecond
 	// maxRelayed bounds the headers that travel to the node which fetches for this one.
 	maxRelayed = 16 << 10
 	// lookupTries is how often a request is looked up while the body of its record is gone. Other
@@ -136,9 +136,9 @@ func (c *conn) readOnce() error {
 			return err
 		}
 	}
-	got := c.glance()
+	got := c.peek()
 	if c.renameAsHead(&got) {
-		got = c.glance()
+		got = c.peek()
 	}
 	if !got.final && !c.needsPlain(&got) {
 		c.server.batch.Yield()
@@ -194,15 +194,15 @@ func (c *conn) readCached() error {
 	return &refusal{http.StatusGatewayTimeout, "no response is stored for this request, which says only-if-cached", traffic.Refused}
 }
 
-// glance looks at what the cache holds, and begins no fetch.
-func (c *conn) glance() found {
-	c.query.OnlyCached, c.query.Tentative, c.query.Timeout = true, true, glanceTimeout
+// peek looks at what the cache holds, and begins no fetch.
+func (c *conn) peek() found {
+	c.query.OnlyCached, c.query.Tentative, c.query.Timeout = true, true, peekTimeout
 	got, isAlias := c.lookUpAlias()
 	if !isAlias {
 		got.Answer, got.err = c.lookUpHeld()
 	}
 	if c.selectOwn(&got) {
-		return c.glance()
+		return c.peek()
 	}
 	// A response that has no name of its own would only displace the copy of the others.
 	got.final = got.err == nil && (!got.Stale || c.isForOthers(got.Record)) && !c.outlastsWish(&got)
@@ -248,7 +248,7 @@ func (c *conn) needsPlain(got *found) bool {
 func (c *conn) lookUpPlain(packed found) found {
 	before := c.variant
 	if c.rename(before.withoutGzip()) {
-		plain := c.glance()
+		plain := c.peek()
 		if !plain.final {
 			plain = c.fetch()
 		}
@@ -294,7 +294,7 @@ func (c *conn) deliver(got *found) error {
 		a.FwdStatus = got.own.Status // that of the cache says only whether the record has changed
 		return c.answer(a, got.own.Exchange)
 	case errors.Is(err, errMustPass):
-		return c.passOrFallBack(mirror.ReasonDoubt)
+		return c.passOrFallBack(mirror.ReasonKeepStored)
 	case a.FwdStatus != 0: // another client has got the origin's own error
 		return c.pass(mirror.ReasonStatus)
 	case errors.Is(err, registry.ErrRateLimited):

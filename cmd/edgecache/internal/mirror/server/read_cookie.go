@@ -33,7 +33,7 @@ func (c *conn) readWithCookie(steered bool) error {
 			return c.answerInPlace(&image)
 		}
 	}
-	got := c.glance()
+	got := c.peek()
 	if !steered && c.goesWithoutCookie(&got) {
 		got = c.fetch()
 		if got.discard(); got.err == nil && mirror.IsStrangersCopy(got.Record) && c.unfit(got.Record) == "" {

@@ -294,7 +294,7 @@ func TestABodyWithoutRoomStreamsThrough(t *testing.T) {
 				began := time.Now()
 				n.expectBody(body, "GET /a")
 				r := n.expectBody(body, "GET /a")
-				markerEnded := time.Since(began) >= mirror.Marker("", "").Wishes.TTL // on a busy machine
+				markerEnded := time.Since(began) >= mirror.HitForPass("", "").Wishes.TTL // on a busy machine
 				if passed := strings.Contains(r.how(), "detail=size"); !passed && !markerEnded || len(n.calls()) != 2 {
 					t.Errorf("%s after %d requests", r.how(), len(n.calls()))
 				}

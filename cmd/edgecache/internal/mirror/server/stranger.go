@@ -80,13 +80,13 @@ func (in *anonymousRequest) held(ctx context.Context) (got found) {
 		return found{err: registry.ErrNotFound}
 	}
 	q := in.query()
-	q.OnlyCached, q.Tentative, q.Timeout = true, true, glanceTimeout
+	q.OnlyCached, q.Tentative, q.Timeout = true, true, peekTimeout
 	got.Answer, got.err = in.setup.cache.Lookup(ctx, q)
 	return got
 }
 
 // run makes a lookup. With anew, it takes no fresh response.
-func (in *anonymousRequest) run(ctx context.Context, purpose mirror.Purpose, e mirror.Errand, anew bool) (got found) {
+func (in *anonymousRequest) run(ctx context.Context, purpose mirror.Purpose, e mirror.Command, anew bool) (got found) {
 	q := in.query()
 	if anew {
 		q.MaxAge = 0
@@ -102,17 +102,17 @@ func (in *anonymousRequest) run(ctx context.Context, purpose mirror.Purpose, e m
 }
 
 // claim asks the cluster whether the node may make the request.
-func (in *anonymousRequest) claim(ctx context.Context, e mirror.Errand) mirror.Grant {
-	ctx, cancel := context.WithTimeout(ctx, visitPatience)
+func (in *anonymousRequest) claim(ctx context.Context, e mirror.Command) mirror.Grant {
+	ctx, cancel := context.WithTimeout(ctx, visitTimeout)
 	defer cancel()
 	if ctx.Err() != nil {
 		return 0
 	}
-	question := anonymousRequest{setup: in.setup, name: mirror.ClaimName(in.name)}
-	if got := question.run(ctx, mirror.ToAnswer, e, true); got.err == nil {
-		return mirror.GrantIn(got.Record)
-	}
-	return 0
+	q := in.query()
+	q.Name, q.MaxAge = mirror.ClaimName(in.name), 0
+	ctx, ticket := in.setup.NewTicket(ctx, q.Name, mirror.Fields{e.Field()})
+	defer ticket.Take()
+	return in.setup.cache.Claim(ctx, q)
 }
 
 // asksForPage reports whether a browser navigates. Over plain HTTP, only its Accept says so.

@@ -43,7 +43,7 @@ func (c *conn) strangersImage() (registry.Answer, variant.Use) {
 		return got.Answer, variant.Never
 	}
 	c.scratch = o.AppendDigest(o.AppendName(c.scratch[:0], r.target, c.strangers), c.strangers)
-	c.query.Name, c.query.OnlyCached, c.query.Tentative, c.query.Timeout = asString(c.scratch), true, true, glanceTimeout
+	c.query.Name, c.query.OnlyCached, c.query.Tentative, c.query.Timeout = asString(c.scratch), true, true, peekTimeout
 	got.Answer, got.err = c.guest.Lookup(c.server.base, &c.query)
 	if got.err == nil && !got.Stale {
 		switch h := o.headOf(got.Record); {

@@ -69,11 +69,11 @@ func (p *publicPages) linksOf(in *anonymousRequest) *stranger.Links {
 	if in == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(p.server.serving, visitPatience)
+	ctx, cancel := context.WithTimeout(p.server.serving, visitTimeout)
 	defer cancel()
 	got := in.held(ctx)
 	if !got.isResponse() && !in.setup.leaf && ctx.Err() == nil {
-		got = in.run(ctx, mirror.ToFallBack, mirror.Errand{Task: mirror.TaskCopy}, true)
+		got = in.run(ctx, mirror.ToFallBack, mirror.Command{Task: mirror.TaskCopy}, true)
 	}
 	if !got.isResponse() {
 		return nil

@@ -14,10 +14,10 @@ import (
 )
 
 const (
-	// visitPatience is how long a visit may hold up the next ones. Its fetch goes on.
-	visitPatience = 2 * mirror.LeastPatience
-	// reportPatience is how long a visitor's 404 waits until the copies of its page are gone.
-	reportPatience = time.Second
+	// visitTimeout is how long a visit may hold up the next ones. Its fetch goes on.
+	visitTimeout = 2 * mirror.LeastPatience
+	// reportTimeout is how long a visitor's 404 waits until the copies of its page are gone.
+	reportTimeout = time.Second
 	// A shared entry that only an outage would serve needs no stranger until it is sharedSuffices old.
 	sharedSuffices = time.Hour
 )
@@ -56,25 +56,25 @@ func (c *conn) report(in *anonymousRequest, got variant.Answer) {
 			public.Relation = variant.OtherFormat
 		}
 	}
-	tell := func(e mirror.Errand) found {
-		ctx, cancel := context.WithTimeout(s.base, reportPatience)
+	tell := func(e mirror.Command) found {
+		ctx, cancel := context.WithTimeout(s.base, reportTimeout)
 		defer cancel()
-		return s.runErrand(ctx, in, e, true)
+		return s.runCommand(ctx, in, e, true)
 	}
 	switch effect := variant.Apply(got, public); {
 	case effect == variant.Verify && s.stranger.Doubts(s.digest(in.name)):
-		s.start(func() { tell(mirror.Errand{Task: mirror.TaskRefused, Redirected: got == variant.Redirected}) })
+		s.start(func() { tell(mirror.Command{Task: mirror.TaskRefused, Redirected: got == variant.Redirected}) })
 	case effect != variant.Purge:
 	case !held.isResponse():
-		s.start(func() { tell(mirror.Errand{Task: mirror.TaskGone}) })
+		s.start(func() { tell(mirror.Command{Task: mirror.TaskGone}) })
 	default:
-		if left := tell(mirror.Errand{Task: mirror.TaskGone}); left.err != nil || left.isResponse() { // the origin or a leaf's parent does not answer
+		if left := tell(mirror.Command{Task: mirror.TaskGone}); left.err != nil || left.isResponse() { // the origin or a leaf's parent does not answer
 			_ = c.guest.Invalidate(registry.ModeHard, []registry.Selector{{Key: held.Record.Key}}) // it logs its error
 		}
 	}
 }
 
-func (s *Server) runErrand(ctx context.Context, in *anonymousRequest, e mirror.Errand, anew bool) found {
+func (s *Server) runCommand(ctx context.Context, in *anonymousRequest, e mirror.Command, anew bool) found {
 	e.Addresses = s.headers.withAddresses()
 	return in.run(ctx, mirror.ToAnswer, e, anew)
 }
@@ -131,8 +131,8 @@ func (c *conn) viewOf(resp *http.Response) *view {
 func (s *Server) newView(in, shared *anonymousRequest, has stranger.Copy) *stranger.View {
 	onlyHere := in.setup.leaf && has == stranger.Invalidated // its token may not let it invalidate the parent's copy
 	return &stranger.View{URL: s.digest(in.name), Target: in.target, Copy: has,
-		Claim: func(e mirror.Errand) mirror.Grant { return in.claim(s.serving, e) },
-		Run:   func(e mirror.Errand, anew bool) stranger.Result { return s.visit(in, shared, e, anew || onlyHere) }}
+		Claim: func(e mirror.Command) mirror.Grant { return in.claim(s.serving, e) },
+		Run:   func(e mirror.Command, anew bool) stranger.Result { return s.visit(in, shared, e, anew || onlyHere) }}
 }
 
 // fillsSharedEntry begins to fetch the shared entry if that is missing, and the answer to a cookie has shown that all visitors
@@ -154,7 +154,7 @@ func (c *conn) fillsSharedEntry(resp *http.Response) bool {
 			return false
 		}
 	}
-	in.run(c.server.base, mirror.ToPrefetch, mirror.Errand{}, false)
+	in.run(c.server.base, mirror.ToPrefetch, mirror.Command{}, false)
 	return true
 }
 
@@ -240,15 +240,15 @@ func (c *conn) noteView(v *view, resp *http.Response) {
 		}
 		v.Version = mirror.Version(resp.StatusCode, resp.Header, checksum)
 	}
-	v.Changed = v.Errand().Outdates(v.held)
+	v.Changed = v.Command().Outdates(v.held)
 	if s := c.server; s.stranger.Note(v.View) {
 		s.start(s.stranger.Work)
 	}
 }
 
 // visit implements [stranger.View.Run].
-func (s *Server) visit(in, shared *anonymousRequest, e mirror.Errand, anew bool) stranger.Result {
-	ctx, cancel := context.WithTimeout(s.serving, visitPatience)
+func (s *Server) visit(in, shared *anonymousRequest, e mirror.Command, anew bool) stranger.Result {
+	ctx, cancel := context.WithTimeout(s.serving, visitTimeout)
 	defer cancel()
 	if ctx.Err() != nil {
 		return stranger.Failed
@@ -258,27 +258,27 @@ func (s *Server) visit(in, shared *anonymousRequest, e mirror.Errand, anew bool)
 		case mirror.IsFailure(status):
 			return stranger.Failed
 		case status != 0: // a copy may be older than the guard
-			s.runErrand(ctx, in, mirror.Errand{Task: mirror.TaskGone}, true)
+			s.runCommand(ctx, in, mirror.Command{Task: mirror.TaskGone}, true)
 			return stranger.Refused
 		}
 	}
-	switch got := s.runErrand(ctx, in, e, anew); {
+	switch got := s.runCommand(ctx, in, e, anew); {
 	case got.FwdStatus == http.StatusTooManyRequests:
 		return stranger.Limited
 	case mirror.IsFailure(got.FwdStatus):
 		return stranger.Unavailable
 	case got.err != nil, got.Details&registry.DetailSIE != 0:
 		return stranger.Failed
-	case mirror.Why(got.Record) == mirror.ReasonDoubt:
+	case mirror.Why(got.Record) == mirror.ReasonKeepStored:
 		return stranger.Doubtful
 	case !got.isResponse():
 		if held := shared.held(ctx); held.isResponse() && !e.ComparesVersions() { // other data is no refusal
-			s.runErrand(ctx, shared, mirror.Errand{Task: mirror.TaskRefused}, true)
+			s.runCommand(ctx, shared, mirror.Command{Task: mirror.TaskRefused}, true)
 		}
 		return stranger.Refused
 	case !anew && e.Outdates(got.Record): // the disk or another node had a copy from before the view
 		return s.visit(in, shared, e, true)
-	case !anew && (got.Hit || got.Age > visitPatience):
+	case !anew && (got.Hit || got.Age > visitTimeout):
 		return stranger.Found
 	case !e.Cookie && mirror.IsNothingLike(got.Record, e.Size):
 		noteSighting(&s.warnings.unlike, in.target)

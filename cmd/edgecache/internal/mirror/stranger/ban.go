@@ -39,7 +39,7 @@ func (s *Stranger) Banned() bool {
 	return s.ban.pause > 0
 }
 
-// seenFor returns [mirror.Errand.Seen] for a visit. On many sites only a visitor's first page comes
+// seenFor returns [mirror.Command.Seen] for a visit. On many sites only a visitor's first page comes
 // without cookies, so that page stands for all others: no copy goes until it has been tried.
 func (s *Stranger) seenFor(v *View) int {
 	s.mu.Lock()
@@ -94,7 +94,7 @@ func (s *Stranger) tryControls(refused *View) {
 	}
 	banned := len(s.ban.refused) >= bannedAfter
 	if len(controls) == 0 && !refused.Anonymous && !s.Banned() { // nothing speaks for a ban
-		refused.Run(mirror.Errand{Task: mirror.TaskGone}, true)
+		refused.Run(mirror.Command{Task: mirror.TaskGone}, true)
 		return
 	}
 	for _, control := range controls {
@@ -121,7 +121,7 @@ func (s *Stranger) clearBan() {
 		if wasBanned {
 			s.finish(v, s.revisit(v, 0))
 		} else {
-			v.Run(mirror.Errand{Task: mirror.TaskGone}, true)
+			v.Run(mirror.Command{Task: mirror.TaskGone}, true)
 		}
 	}
 	s.ban.refused = nil
@@ -131,7 +131,7 @@ func (s *Stranger) revisit(v *View, seen int) Result {
 	s.mu.Lock()
 	s.earned -= price
 	s.mu.Unlock()
-	return v.Run(mirror.Errand{Seen: seen}, true)
+	return v.Run(mirror.Command{Seen: seen}, true)
 }
 
 func (s *Stranger) pause() {

@@ -91,7 +91,7 @@ func (s *Stranger) renew(page *View) {
 // visit fetches the URL of a view if the [Ledger] allows it.
 func (s *Stranger) visit(v *View) {
 	s.mu.Lock()
-	claim := mirror.Errand{Task: mirror.TaskClaim, Claim: mirror.Claim{Cause: v.cause(), Earned: s.earned}}
+	claim := mirror.Command{Task: mirror.TaskClaim, Claim: mirror.Claim{Cause: v.cause(), Earned: s.earned}}
 	s.earned = 0
 	s.mu.Unlock()
 	if v.needs == twoVisitors || v.needs == threeAddresses {
@@ -104,9 +104,9 @@ func (s *Stranger) visit(v *View) {
 		s.forgo(v, grant)
 		return
 	}
-	errand := v.Errand()
-	errand.Seen = s.seenFor(v)
-	result := v.Run(errand, v.Copy == Current)
+	command := v.Command()
+	command.Seen = s.seenFor(v)
+	result := v.Run(command, v.Copy == Current)
 	s.finish(v, result)
 	s.judgeBan(v, result)
 }

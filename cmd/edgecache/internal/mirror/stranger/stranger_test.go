@@ -39,8 +39,8 @@ func (s *site) view(url, visitor int, query string) bool {
 	if !s.unlinked {
 		v.Referer = v.Target
 	}
-	v.Claim = func(e mirror.Errand) mirror.Grant { return s.ledger.Grant(fmt.Sprint(url), e.Claim) }
-	v.Run = func(e mirror.Errand, _ bool) Result {
+	v.Claim = func(e mirror.Command) mirror.Grant { return s.ledger.Grant(fmt.Sprint(url), e.Claim) }
+	v.Run = func(e mirror.Command, _ bool) Result {
 		if e.Task == mirror.TaskFetch {
 			s.calls++
 		}

@@ -42,14 +42,14 @@ type View struct {
 	Kind      Kind
 	Copy      Copy
 	Size      int  // about that of an unpacked page; 0: unknown
-	Version   int  // see [mirror.Errand.Version]
-	Changed   bool // see [mirror.Errand.Outdates]
+	Version   int  // see [mirror.Command.Version]
+	Changed   bool // see [mirror.Command.Outdates]
 	Anonymous bool // the visitor has no cookie
 	Site      Site
 	// Claim asks the cluster's [Ledger].
-	Claim func(mirror.Errand) mirror.Grant
+	Claim func(mirror.Command) mirror.Grant
 	// Run makes the stranger's lookup. With anew, it takes no stored response.
-	Run func(e mirror.Errand, anew bool) Result
+	Run func(e mirror.Command, anew bool) Result
 
 	needs need
 	noted time.Time
@@ -65,9 +65,9 @@ type Site interface {
 	SharedLinks(target string) *Links
 }
 
-// Errand returns what the stranger's fetch must know of the view.
-func (v *View) Errand() mirror.Errand {
-	return mirror.Errand{Size: v.Size, Version: v.Version, Cookie: !v.Anonymous}
+// Command returns what the stranger's fetch must know of the view.
+func (v *View) Command() mirror.Command {
+	return mirror.Command{Size: v.Size, Version: v.Version, Cookie: !v.Anonymous}
 }
 
 func (v *View) cause() mirror.Cause {
@@ -80,7 +80,7 @@ func (v *View) cause() mirror.Cause {
 	return mirror.CauseUnsafeView
 }
 
-// seen returns [mirror.Errand.Seen]. A page of a few lines says nothing by its size.
+// seen returns [mirror.Command.Seen]. A page of a few lines says nothing by its size.
 func (v *View) seen() int {
 	switch {
 	case !v.Anonymous || v.Kind != Page:

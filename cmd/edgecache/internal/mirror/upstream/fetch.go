@@ -132,7 +132,7 @@ func (f *fetch) answer(ctx context.Context, resp *http.Response) (*registry.Reco
 		}
 		// Many origins give all variants one ETag or date, so the held body may not be this client's.
 		if resp = f.merged(resp.Header); f.variesFreely(resp.Header) || f.variesAnew(resp.Header) {
-			return mirror.Marker(f.name, mirror.ReasonVary), nil
+			return mirror.HitForPass(f.name, mirror.ReasonVary), nil
 		}
 	}
 	v, err := f.examine(resp, confirmed)
@@ -154,7 +154,7 @@ func (f *fetch) answer(ctx context.Context, resp *http.Response) (*registry.Reco
 	}
 	switch {
 	case errors.Is(err, bodies.ErrMissing) && v.why != "": // the client's request passes
-		return mirror.Marker(f.name, v.why), nil
+		return mirror.HitForPass(f.name, v.why), nil
 	case err != nil:
 		return nil, err
 	case v.why != "":
@@ -199,7 +199,7 @@ func (f *fetch) examine(resp *http.Response, confirmed bool) (verdict, error) {
 		return f.examineAsStranger(resp, confirmed)
 	}
 	if f.options.IsVisitorsLimit(resp.StatusCode) { // the visitor gets it, and the copy stays
-		return verdict{decision: decision{why: mirror.ReasonDoubt}}, nil
+		return verdict{decision: decision{why: mirror.ReasonKeepStored}}, nil
 	}
 	v := f.judge(resp)
 	if v.why == "" {
@@ -216,7 +216,7 @@ func (f *fetch) examine(resp *http.Response, confirmed bool) (verdict, error) {
 		f.status = 0 // as for a body that breaks off
 		return v, f.failure(resp, "the origin sends an empty body or a page of HTML in place of a package")
 	case d == doubtful && !confirmed:
-		v.why = mirror.ReasonDoubt
+		v.why = mirror.ReasonKeepStored
 	case v.lastCopy && f.bearsSecret(resp):
 		v.why = mirror.ReasonPrivate
 	case d == unlikely:
@@ -249,13 +249,13 @@ func (f *fetch) take(ctx context.Context, resp *http.Response, fresh bool) (cont
 // marker returns the record of a response that is not stored.
 func (f *fetch) marker(resp *http.Response, why mirror.Reason) *registry.Record {
 	if f.stranger { // no request passes for it, and the page may be public at the next view
-		marker := mirror.Marker(f.name, why)
+		marker := mirror.HitForPass(f.name, why)
 		marker.Wishes.TTL = 0
 		return marker
 	}
 	to, err := url.Parse(resp.Header.Get("Location"))
 	if err != nil || to.Host == "" || !mirror.IsRedirect(resp.StatusCode) {
-		return mirror.MarkerOf(f.name, why, resp.StatusCode)
+		return mirror.HitForPassOf(f.name, why, resp.StatusCode)
 	}
 	asked, _, _ := strings.Cut(f.request.Target, "?")
 	return mirror.Moved(f.name, why, path.Ext(asked) != "" && path.Base(asked) == path.Base(to.EscapedPath()))

@@ -35,7 +35,7 @@ const (
 // addStrangersAddress completes a request that is made for no visitor. An origin that misses a header
 // with an address falls back on the node's own, which it may trust.
 func (f *fetch) addStrangersAddress(h http.Header) {
-	for _, name := range append(f.ticket.Fields().Errand().Addresses, "X-Forwarded-For", "X-Real-Ip") {
+	for _, name := range append(f.ticket.Fields().Command().Addresses, "X-Forwarded-For", "X-Real-Ip") {
 		switch name = http.CanonicalHeaderKey(name); {
 		case name == "Forwarded" && h[name] == nil:
 			h.Set(name, "for="+mirror.StrangersAddress)
@@ -47,18 +47,18 @@ func (f *fetch) addStrangersAddress(h http.Header) {
 
 // examineAsStranger is [fetch.examine] for the stranger. It makes the response fit for everybody.
 func (f *fetch) examineAsStranger(resp *http.Response, confirmed bool) (verdict, error) {
-	h, errand := resp.Header, f.ticket.Fields().Errand()
+	h, command := resp.Header, f.ticket.Fields().Command()
 	unkept := func(why mirror.Reason) (verdict, error) { return verdict{decision: decision{why: why}}, nil }
 	redirects := mirror.IsRedirect(resp.StatusCode)
 	refused := resp.StatusCode != http.StatusOK || !mirror.IsForStranger(h)
 	if redirects {
-		refused = errand.MarkVersion(h, mirror.Version(resp.StatusCode, h, 0), f.held) == variant.LikeNobodys && !f.leadsToFrontPage()
+		refused = command.MarkVersion(h, mirror.Version(resp.StatusCode, h, 0), f.held) == variant.LikeNobodys && !f.leadsToFrontPage()
 	}
 	switch {
 	case mirror.Fails(resp):
 		return verdict{}, f.strangersFailure(errFailsStranger)
-	case refused && errand.Seen > 0:
-		return unkept(mirror.ReasonDoubt)
+	case refused && command.Seen > 0:
+		return unkept(mirror.ReasonKeepStored)
 	case refused:
 		return unkept(mirror.ReasonStatus)
 	}
@@ -73,7 +73,7 @@ func (f *fetch) examineAsStranger(resp *http.Response, confirmed bool) (verdict,
 	secrets := secretsOf(resp)
 	isText := redirects || mirror.IsPage(h) || mirror.IsData(h)
 	if !confirmed && (isText || len(secrets) > 0 && strings.HasSuffix(mirror.MediaType(h), "javascript")) {
-		if why, err := f.takeText(resp, errand, secrets); why != "" || err != nil {
+		if why, err := f.takeText(resp, command, secrets); why != "" || err != nil {
 			return verdict{decision: decision{why: why}}, err
 		}
 	}
@@ -93,7 +93,7 @@ func (f *fetch) leadsToFrontPage() bool {
 }
 
 // takeText reads the whole body, compares it with the visitor's, and blanks the secrets. It returns why the response is not kept, or "".
-func (f *fetch) takeText(resp *http.Response, errand mirror.Errand, secrets []string) (mirror.Reason, error) {
+func (f *fetch) takeText(resp *http.Response, command mirror.Command, secrets []string) (mirror.Reason, error) {
 	h := resp.Header
 	text, whole := peek(resp, bodies.Short)
 	switch mayBeCut := endsWithConnection(resp) && !mirror.IsGzip(h) && !endOfPage.Match(text); {
@@ -102,13 +102,13 @@ func (f *fetch) takeText(resp *http.Response, errand mirror.Errand, secrets []st
 	case mirror.IsRedirect(resp.StatusCode):
 	case mayBeCut:
 		return "", f.strangersFailure(errNotWhole)
-	case len(text)*farSmaller < errand.Seen:
-		return mirror.ReasonDoubt, nil
+	case len(text)*farSmaller < command.Seen:
+		return mirror.ReasonKeepStored, nil
 	case !mirror.IsData(h):
-		mirror.MarkSizes(h, len(text), errand.Size, f.held)
-	case errand.MarkVersion(h, mirror.Version(resp.StatusCode, h, crc32.ChecksumIEEE(text)), f.held) > variant.LikeNobodys:
-	case errand.Version == 0: // no view was there to compare, so this says nothing against the copy
-		return mirror.ReasonDoubt, nil
+		mirror.MarkSizes(h, len(text), command.Size, f.held)
+	case command.MarkVersion(h, mirror.Version(resp.StatusCode, h, crc32.ChecksumIEEE(text)), f.held) > variant.LikeNobodys:
+	case command.Version == 0: // no view was there to compare, so this says nothing against the copy
+		return mirror.ReasonKeepStored, nil
 	default:
 		return mirror.ReasonStatus, nil
 	}

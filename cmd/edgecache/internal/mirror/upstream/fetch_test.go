@@ -143,7 +143,7 @@ func TestOnlyAConditionThatCanTellAChangeIsSent(t *testing.T) {
 		"an older date":      {record(200, "Last-Modified: "+date+"|Date: Sun, 06 Nov 1994 08:49:38 GMT"), date},
 		"the second of Date": {record(200, "Last-Modified: "+date+"|Date: "+date), ""},
 		"a 404":              {record(404, `Etag: "1"`), ""},
-		"a marker":           {mirror.Marker("a#", mirror.ReasonSize), ""},
+		"a marker":           {mirror.HitForPass("a#", mirror.ReasonSize), ""},
 		"another origin":     {foreign.NewRecord("a#", 200, headerOf(`Etag: "1"`), nil, 0), ""},
 	} {
 		got := r.lookup("a#", "", c.have)

@@ -114,7 +114,7 @@ func (s *Source) Close() error {
 // node can repeat it, and adds only what the [mirror.Ticket] in ctx brings.
 //
 // Every status is a record, also 404. For a response that nobody may share, Lookup
-// returns a [mirror.Marker], and for a failure of the origin an error with its status.
+// returns a [mirror.HitForPass], and for a failure of the origin an error with its status.
 // In both cases the ticket gets the response. The record of a body that is large or slow refers
 // to a download in the [bodies.Store] of ctx.
 func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record) (*registry.Record, error) {

@@ -9,7 +9,7 @@ import (
 )
 
 // A Claim asks whether the stranger may fetch a URL. One member answers all claims of a mirror, so that the
-// cluster has one allowance and one count of visitors. A claim travels there as an [Errand].
+// cluster has one allowance and one count of visitors. A claim travels there as a [Command].
 type Claim struct {
 	Cause   Cause
 	Visitor int // a digest that is too short to tell an address; 0: another node counts this view
@@ -58,22 +58,22 @@ func ClaimedName(name string) (_ string, ok bool) {
 	return path + "#" + shown + headersKey + digest, true
 }
 
-// Marker returns the record that brings a grant to the lookup of a claim. No node stores it, see [Spares].
-func (g Grant) Marker(name string) *registry.Record {
-	marker := Marker(name, ReasonDoubt)
-	marker.Metadata = registry.MetadataOf(map[string]string{whyKey: string(ReasonDoubt), claimKey: strconv.Itoa(int(g))})
+// Record returns the form in which a parent sends a grant to a leaf.
+func (g Grant) Record(name string) *registry.Record {
+	marker := KeepStored(name)
+	marker.Metadata = registry.MetadataOf(map[string]string{whyKey: string(ReasonKeepStored), claimKey: strconv.Itoa(int(g))})
 	return marker
 }
 
-// GrantIn is the reverse of [Grant.Marker].
+// GrantIn is the reverse of [Grant.Record].
 func GrantIn(rec *registry.Record) Grant {
 	text, _ := rec.Metadata.Get(claimKey)
 	g, _ := strconv.Atoi(text) // 0 for any other record
 	return Grant(g)
 }
 
-// Relayed is like the function [Relayed], for a request that has nothing but the errand.
-func (e Errand) Relayed() string { return string(e.Field().appendLine(nil)) }
+// Relayed is like the function [Relayed], for a request that has nothing but the command.
+func (e Command) Relayed() string { return string(e.Field().appendLine(nil)) }
 
-// RelayedErrand is the reverse of [Errand.Relayed].
-func RelayedErrand(text string) Errand { return parseRelayed("", text).Fields().Errand() }
+// RelayedCommand is the reverse of [Command.Relayed].
+func RelayedCommand(text string) Command { return parseRelayed("", text).Fields().Command() }

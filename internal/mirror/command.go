@@ -7,15 +7,14 @@ import (
 	"strings"
 )
 
-// An Errand is what a lookup for a web site is to do other than fetch a response. Unlike a [Purpose], it
-// reaches the node that fetches: it travels as a line of ttlField, which is no part of a name. d343d4fe
-// ignores that line, and just fetches.
-type Errand struct {
+// A Command asks another node, or this node's cache, for more than the fetch of a web site's response. Between nodes it travels
+// with the headers of a request, as a line of ttlField, which is no part of a name. d343d4fe ignores that line, and just fetches.
+type Command struct {
 	Task Task
 	// Seen is above 0 if a visitor without cookies has just got the page, and then is about its size. The origin
 	// may have banned the stranger, so a refusal or a far smaller page leaves the copy as it is.
 	Seen int
-	// Size is that of the view which has caused the errand, see [MarkSizes]. 0 means none.
+	// Size is that of the view which has caused the command, see [MarkSizes]. 0 means none.
 	Size int
 	// Version is the [Version] of that view. 0 means none.
 	Version int
@@ -29,7 +28,7 @@ type Errand struct {
 	Addresses []string
 }
 
-// A Task is the kind of an [Errand].
+// A Task is the kind of a [Command].
 type Task string
 
 // These are the tasks. With the last two, the cache goes on as if a fetch had brought that answer.
@@ -44,10 +43,10 @@ const (
 // Reports says whether a lookup brings news from the origin, instead of asking it.
 func (t Task) Reports() bool { return t == TaskGone || t == TaskRefused }
 
-const errandPrefix = "errand?"
+const commandPrefix = "errand?"
 
-// Field returns the field that carries the errand.
-func (e Errand) Field() Field {
+// Field returns the field that carries the command.
+func (e Command) Field() Field {
 	said := url.Values{"task": {string(e.Task)}, "address": e.Addresses}
 	for name, n := range e.numbers() {
 		if *n != 0 {
@@ -59,27 +58,27 @@ func (e Errand) Field() Field {
 			said.Set(name, "1")
 		}
 	}
-	return Field{ttlField, errandPrefix + said.Encode()}
+	return Field{ttlField, commandPrefix + said.Encode()}
 }
 
-func (e *Errand) numbers() map[string]*int {
+func (e *Command) numbers() map[string]*int {
 	c := &e.Claim
 	return map[string]*int{"seen": &e.Seen, "size": &e.Size, "version": &e.Version,
 		"cause": (*int)(&c.Cause), "visitor": &c.Visitor, "needs": &c.Needs, "earned": &c.Earned}
 }
 
-func (e *Errand) flags() map[string]*bool {
+func (e *Command) flags() map[string]*bool {
 	return map[string]*bool{"cookie": &e.Cookie, "redirected": &e.Redirected}
 }
 
-// Errand is the reverse of [Errand.Field]. It does not allocate for a request that has none.
-func (h Fields) Errand() Errand {
-	at := slices.IndexFunc(h, Field.isErrand)
+// Command is the reverse of [Command.Field]. It does not allocate for a request that has none.
+func (h Fields) Command() Command {
+	at := slices.IndexFunc(h, Field.isCommand)
 	if at < 0 {
-		return Errand{}
+		return Command{}
 	}
-	said, _ := url.ParseQuery(h[at].Value[len(errandPrefix):]) // what cannot be read is left out
-	e := Errand{Task: Task(said.Get("task")), Addresses: said["address"]}
+	said, _ := url.ParseQuery(h[at].Value[len(commandPrefix):]) // what cannot be read is left out
+	e := Command{Task: Task(said.Get("task")), Addresses: said["address"]}
 	for name, n := range e.numbers() {
 		*n, _ = strconv.Atoi(said.Get(name))
 	}
@@ -89,4 +88,6 @@ func (h Fields) Errand() Errand {
 	return e
 }
 
-func (f Field) isErrand() bool { return f.Name == ttlField && strings.HasPrefix(f.Value, errandPrefix) }
+func (f Field) isCommand() bool {
+	return f.Name == ttlField && strings.HasPrefix(f.Value, commandPrefix)
+}
