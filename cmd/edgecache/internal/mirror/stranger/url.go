@@ -26,11 +26,10 @@ const (
 // and images have their versions and digests in their URLs, and one that browsers may keep does neither.
 func needOf(v *View) need {
 	token := hasToken(v.Target)
-	isPartOfPage := v.Referer != "" && !strings.Contains(v.Target, "?") // and no pixel in a mail
 	switch {
 	case mirror.Shown(v.Target) != v.Target:
 		return never
-	case v.Target == "/", v.Kind == LastingFile, !token && (v.Kind == DatedFile || v.Kind == File && isPartOfPage):
+	case v.Target == "/", v.Kind == LastingFile, v.Kind == DatedFile && !token:
 		return oneView
 	case v.Kind.IsFile():
 		return twoVisitors

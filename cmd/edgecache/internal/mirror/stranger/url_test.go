@@ -27,9 +27,6 @@ func TestWhatAURLNeeds(t *testing.T) {
 			t.Errorf("%+v: %d", c, got)
 		}
 	}
-	if got := needOf(&View{Target: "/logo.gif", Kind: File, Referer: "/"}); got != oneView {
-		t.Errorf("a part of a page needs %d", got)
-	}
 }
 
 func TestRandomTokensLookLikeTokens(t *testing.T) {
