@@ -111,3 +111,18 @@ func TestARefusalEndsTheOtherMethodsEntryOnlyIfTheOriginRefusesThatToo(t *testin
 		testkit.Until(t, "the outage gives the right answer", func() bool { return n.ask(row.first+" /a", "Accept: text/*").StatusCode == row.inOutage })
 	}
 }
+
+func TestARouterThatKnowsNoHeadCostsASiteNoCopy(t *testing.T) {
+	s := startSite(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodHead {
+			http.NotFound(w, r)
+			return
+		}
+		personal(aPage, calledPrivate)(w, r)
+	})
+	s.view("GET /a", ann)
+	s.expect(404, "HEAD /a", ann)
+	testkit.Until(t, "the copy is checked", func() bool { return s.visits("/a") > 1 })
+	s.down.Store(true)
+	s.expectBody("for ", "GET /a", ann)
+}

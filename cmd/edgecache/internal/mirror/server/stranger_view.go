@@ -56,6 +56,9 @@ func (c *conn) report(in *anonymousRequest, got variant.Answer) {
 			public.Relation = variant.OtherFormat
 		}
 	}
+	if c.request.method == http.MethodHead { // many routers know a page only for GET
+		public.Relation = variant.OtherFormat
+	}
 	tell := func(e mirror.Command) found {
 		ctx, cancel := context.WithTimeout(s.base, reportTimeout)
 		defer cancel()
