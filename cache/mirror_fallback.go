@@ -2,6 +2,7 @@ package cache
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
@@ -176,7 +177,12 @@ func (l *httpLookup) serveInPause(ctx context.Context, now time.Duration, f *fou
 	gate := l.admit(now)
 	l.try = gate.Tries() && l.verdict.Servable()
 	waits := gate != health.Hold && gate != health.TryBehind
-	if waits || l.invalidatedSinceFailure() || !l.fallBack(ctx, registry.DetailSIE, f) {
+	if waits || l.invalidatedSinceFailure() {
+		return false
+	}
+	copies, _ := l.copies(ctx)
+	isShared := func(v storedVariant) bool { return !mirror.IsStrangersCopy(v.rec) } // the visitor of a private page always tries for their own
+	if !slices.ContainsFunc(copies, isShared) || !l.serveFirst(ctx, copies, registry.DetailSIE, f) {
 		return false
 	}
 	if gate == health.TryBehind {

@@ -306,10 +306,11 @@ func TestUsersShareAnImageThatIsTheStrangersToo(t *testing.T) {
 }
 
 func TestTheImagesOfAPageThatHasFailedMakeNoCalls(t *testing.T) {
+	const page = `<img src="/me">`
 	s := startSite(t, func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case r.URL.Path == "/":
-			answers("page", aPage, calledPrivate)(w, r)
+			answers(page, aPage, calledPrivate)(w, r)
 		case isStrangers(r):
 			personal("Content-Type: image/png", forAnHour, ofFile)(w, r)
 		default:
@@ -321,7 +322,7 @@ func TestTheImagesOfAPageThatHasFailedMakeNoCalls(t *testing.T) {
 	s.down.Store(true)
 	testkit.Until(t, "a view costs one call", func() bool {
 		before := len(s.calls())
-		s.expectBody("page", "GET /", ann, "Accept: text/html")
+		s.expectBody(page, "GET /", ann, "Accept: text/html")
 		s.expectBody("for ", "GET /me", ann, forImage)
 		return len(s.calls()) == before+1
 	})
