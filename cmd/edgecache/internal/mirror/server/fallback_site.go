@@ -13,8 +13,11 @@ import (
 // On a web site, one visitor cannot cause an outage. So a copy that the origin would never give that visitor
 // stands in for a failure only if the origin fails others too.
 
-// errMustPass replaces a copy that the cache has served although the origin may answer this visitor.
-var errMustPass = errors.New("the origin does not fail all visitors")
+// These errors replace a copy that the cache has served although the origin may answer this visitor.
+var (
+	errFailsOnlySome = errors.New("the origin does not fail all visitors")
+	errParentFails   = errors.New("the origin may only fail the leaf's parent")
+)
 
 // visit describes the present read for the cache.
 func (c *conn) visit() mirror.Visit {
@@ -36,13 +39,13 @@ func (c *conn) judgeFallback(got found) found {
 	case got.Details&registry.DetailVerifyTimeout != 0:
 		c.server.silence.confirm()
 	case mirror.IsStrangersCopy(got.Record) && c.mayOnlyFailForParent(&got):
-		passes = true
+		return found{err: errParentFails}
 	default: // the cache may pause the URL after another visitor's 5xx
 		in := c.stranger()
 		passes = in != nil && c.needsOutage(&got.Answer) && c.server.stranger.FailsOnlySome(c.server.digest(in.name))
 	}
 	if passes {
-		return found{err: errMustPass, own: got.own}
+		return found{err: errFailsOnlySome, own: got.own}
 	}
 	return got
 }

@@ -293,7 +293,7 @@ func (c *conn) deliver(got *found) error {
 		}
 		a.FwdStatus = got.own.Status // that of the cache says only whether the record has changed
 		return c.answer(a, got.own.Exchange)
-	case errors.Is(err, errMustPass):
+	case errors.Is(err, errFailsOnlySome):
 		return c.passOrFallBack(mirror.ReasonKeepStored)
 	case a.FwdStatus != 0: // another client has got the origin's own error
 		return c.pass(mirror.ReasonStatus)
