@@ -144,12 +144,12 @@ func IsRedirect(status int) bool {
 }
 
 // Withdrawn returns what the withdrawal of a name covers. That is the URL with all its
-// variants, if the name only chooses a format, a language or the method. Another header may say who
-// asks, as that of a tenant does, and then the withdrawal covers only the name.
+// variants, if the name only chooses a format or a language. Another header may say who
+// asks, as that of a tenant does, and then the withdrawal covers only the name. So does that of a HEAD.
 func Withdrawn(key registry.Key) registry.Selector {
 	target, pairs, _ := strings.Cut(key.Name, "#")
 	for pair := range strings.SplitSeq(pairs, "&") {
-		if pair != "" && pair != headPair && !strings.HasPrefix(pair, "Accept") {
+		if pair != "" && !strings.HasPrefix(pair, "Accept") {
 			return registry.Selector{Key: key}
 		}
 	}

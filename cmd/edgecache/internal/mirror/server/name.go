@@ -116,11 +116,15 @@ func (c *conn) selectOwn(got *found) bool {
 	return !c.variant.selects && c.rename(own)
 }
 
-// renameAsHead renames a HEAD for which the name of a GET has found no entry, and reports whether it did. To fetch a
+// renameAsHead renames a HEAD for which the name of a GET has found no entry that a 304 could confirm, and reports whether it did. To fetch a
 // whole body for it would cost the origin far more, and some origins answer the two methods differently.
 // A client of a container registry goes on to the manifest's digest, and so needs its body in an outage.
 func (c *conn) renameAsHead(got *found) bool {
-	hasEntry := got.err == nil && (got.final || mirror.Status(got.Record) != 0)
+	hasEntry := got.final
+	if got.err == nil && !hasEntry {
+		h := c.setup.headOf(got.Record)
+		hasEntry = h.Status == http.StatusOK && (h.ETag != "" || h.lastModified != "")
+	}
 	if c.request.method != http.MethodHead || hasEntry || c.setup.HeadsAsGets || mirror.IsManifest(c.request.target) {
 		return false
 	}

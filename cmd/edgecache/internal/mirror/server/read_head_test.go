@@ -57,6 +57,30 @@ func TestAnOutageServesTheAnswerToAHeadOnlyToAHead(t *testing.T) {
 	n.expect(502, "GET /probed")
 }
 
+func TestAHeadRevalidatesOnlyAnEntryWithAValidator(t *testing.T) {
+	for before, want := range map[utterance]string{{200, `Etag: "1"`, "old"}: "GET", {200, "", "old"}: "HEAD", {404, `Etag: "1"`, ""}: "HEAD"} {
+		n, say := startSaying(t)
+		say(before)
+		n.expect(before.status, "GET /a")
+		say(utterance{200, "", "a large file"})
+		if r := n.expect(200, "HEAD /a"); r.ContentLength != 12 || n.lastCall().Method != want {
+			t.Errorf("after %v the origin got a %s, and the client %s", before, n.lastCall().Method, r)
+		}
+	}
+}
+
+func TestA404OutlastsTheAnswerToAHeadThatItEnds(t *testing.T) {
+	n, say := startSaying(t)
+	say(utterance{200, "", "file"})
+	n.expect(200, "HEAD /a")
+	say(utterance{404, "", ""})
+	n.expect(404, "GET /a")
+	testkit.Until(t, "the entry has gone", func() bool { return n.cache.Stats().Invalidations > 0 })
+	say(unavailable)
+	n.expect(404, "GET /a")
+	n.expect(404, "HEAD /a")
+}
+
 func TestAHeadThatIsNotStoredKeepsItsLength(t *testing.T) {
 	n := start(t, answers("secret", "Cache-Control: private", "Content-Length: 6"))
 	for range 2 {
