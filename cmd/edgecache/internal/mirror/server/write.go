@@ -33,7 +33,7 @@ func (c *conn) write() error {
 		return err
 	}
 	expected := c.changed(nil)
-	if len(expected) == 0 { // its rule says that it only reads
+	if len(expected) == 0 { // its method or its rule says that it only reads
 		c.counted.Writes, c.counted.Reason = false, traffic.ReasonMethod
 	}
 	defer c.setup.pending.Begin(expected)()
@@ -106,8 +106,15 @@ func (c *conn) mayCoverFile(s registry.Selector) bool {
 	return !strings.HasSuffix(s.Prefix, "#") || c.setup.ContentOfName(s.Prefix) != mirror.ContentIndex
 }
 
+// safeMethods are those of WebDAV that change nothing (RFC 4918, 3253 and 5323). They still need the scope of a write,
+// because their answers may cover more than the path that a token may read.
+var safeMethods = []string{"PROPFIND", "REPORT", "SEARCH"}
+
 // changed returns what a write changes. response is nil if the origin has not answered.
 func (c *conn) changed(response http.Header) []registry.Selector {
+	if slices.Contains(safeMethods, c.request.method) {
+		return nil
+	}
 	target := strings.Clone(c.request.target)
 	changed := slices.DeleteFunc(c.setup.Changed(target, c.request.get("Host"), response), coversNothing)
 	if c.request.method == http.MethodDelete && len(changed) > 0 {

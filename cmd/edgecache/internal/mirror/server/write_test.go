@@ -204,3 +204,14 @@ func TestATokenOfTheAdminPortPurgesAndDoesNothingElse(t *testing.T) {
 	guarded.expect(403, "PURGE /a", bearer("reader"))
 	guarded.expect(401, "GET /a", bearer("operator"))
 }
+
+func TestAReadOfWebDAVInvalidatesNothing(t *testing.T) {
+	n := start(t, answers("a", forAnHour))
+	for method, keeps := range map[string]bool{"PROPFIND": true, "REPORT": true, "SEARCH": true, "PROPPATCH": false} {
+		n.expect(200, "GET /a")
+		n.expect(200, method+" /a")
+		if r := n.expect(200, "GET /a"); r.hit() != keeps {
+			t.Errorf("after %s: %s", method, r)
+		}
+	}
+}
