@@ -117,7 +117,7 @@ func (f forecast) judgeResponse(ctx context.Context, in tier, name string, h tra
 	case tierMemory:
 		vs.searchMemory()
 	case tierDisk:
-		for _, spelling := range f.disk.spellingsOf(ctx, f.u, vs.request.URLs()[0], false, f.now()+checkTimeout) {
+		for _, spelling := range f.disk.spellingsOf(ctx, f.u, vs.request.URLs()[0], vs.withSelections(), f.now()+checkTimeout) {
 			vs.addSpelled(spelling, func(name string) *entry { return f.find(ctx, in, name) })
 		}
 	case tierPeers:

@@ -59,6 +59,9 @@ func (ms *mirrors) siblingsOf(ctx context.Context, u *upstream, name string) *va
 	return vs
 }
 
+// withSelections reports whether a response for other values of the headers in its Vary may count.
+func (vs *variants) withSelections() bool { return vs.siblings || vs.request.TakesOtherAgents() }
+
 // add takes an entry that fits and may be served. e may be nil.
 func (vs *variants) add(e *entry) {
 	if e.record() == nil || slices.ContainsFunc(vs.found, func(v storedVariant) bool { return v.entry == e }) {
@@ -103,7 +106,7 @@ func (vs *variants) searchMemory() {
 		vs.add(get(vs.strangers))
 	}
 	for _, url := range vs.request.URLs() {
-		for _, shown := range vs.shown.of(url, vs.siblings) {
+		for _, shown := range vs.shown.of(url, vs.withSelections()) {
 			vs.addSpelled(url+shown, get)
 		}
 	}
@@ -133,7 +136,7 @@ func (vs *variants) searchDisk(ctx context.Context, until time.Duration) {
 		vs.add(get(vs.strangers))
 	}
 	for _, url := range vs.request.URLs() {
-		for _, spelling := range vs.disk.spellingsOf(ctx, vs.up, url, vs.siblings, until) {
+		for _, spelling := range vs.disk.spellingsOf(ctx, vs.up, url, vs.withSelections(), until) {
 			vs.shown.note(spelling)
 			vs.addSpelled(spelling, get)
 		}

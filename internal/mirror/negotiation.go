@@ -23,6 +23,7 @@ type Negotiation struct {
 	ticket *Ticket    // nil: nothing is known of the request but its name, so no other name fits
 	naming []*Options // the present way, and the former
 
+	anyAgent  bool   // see [Negotiation.TakesOtherAgents]
 	strangers string // the name of the stranger's copy if that may answer too, or ""
 
 	anySelection, anyMethod bool // see [Negotiation.FitOfSibling]
@@ -69,6 +70,7 @@ func Negotiate(ctx context.Context, name string, o *Options) *Negotiation {
 		return n
 	}
 	n.naming = []*Options{n.ticket.options, n.ticket.options.formerly()}
+	n.anyAgent = n.naming[0].ContentOfName(name) == ContentIndex
 	if rest, ns := CutNamespace(n.ticket.Target); ns != "" && rest+"#" == "/"+n.shown.url {
 		n.urls = append(n.urls, n.ticket.Target[1:]+"#")
 	}
@@ -98,6 +100,10 @@ func (n *Negotiation) TraitsOf(rec *registry.Record) variant.Traits {
 	}
 	return TraitsOf(rec, n.naming[0].Head(rec))
 }
+
+// TakesOtherAgents reports whether an outage may serve a response that varies by User-Agent alone to any client.
+// That holds for an index of packages, whose clients put their versions, their commands and even $CI into that header.
+func (n *Negotiation) TakesOtherAgents() bool { return n.anyAgent }
 
 // URLs returns the prefixes of all names that may fit. The last is that of the former name.
 func (n *Negotiation) URLs() []string { return n.urls }
@@ -174,15 +180,17 @@ func (n *Negotiation) Fit(rec *registry.Record) variant.Fit {
 		return n.naming[0].FitOfStrangers(n.ticket.fields, rec)
 	}
 	o, h, theirs := n.naming[0], n.headOf(rec), shownIn(rec.Key.Name)
-	switch {
+	switch sameAccept := theirs.sameAccept(n.shown); {
 	case h == nil || !slices.Contains(n.urls, theirs.url) || theirs.others != n.shown.others, !slices.EqualFunc(theirs.keys, n.shown.keys, shareKey):
 		return variant.FitNone
 	case theirs.head && !n.shown.head && !n.anyMethod:
 		return variant.FitNone
-	case theirs.sameAccept(n.shown):
-		return variant.FitExactly
-	case o.Strict || IsLocal(n.name) || !n.accepts(h, theirs):
+	case !sameAccept && (o.Strict || IsLocal(n.name) || !n.accepts(h, theirs)):
 		return variant.FitNone
+	case !n.anySelection && !h.Selected(n.ticket.fields): // it is another agent's
+		return variant.FitInOutage
+	case sameAccept:
+		return variant.FitExactly
 	case o.GoesByVary() && !h.VariesBy("Accept"):
 		return variant.FitByVary
 	}
@@ -204,7 +212,8 @@ func (n *Negotiation) headOf(rec *registry.Record) *Head {
 		if !named && rec.Key.Name != n.complete(o, AppendSelection(spelling, h.Selection)) {
 			continue
 		}
-		if h.Status != 0 && (n.anySelection || h.Selected(n.ticket.fields)) {
+		forAnyAgent := n.anyAgent && h.Status == http.StatusOK && slices.Equal(h.Unkeyed, []string{"User-Agent"})
+		if h.Status != 0 && (n.anySelection || forAnyAgent || h.Selected(n.ticket.fields)) {
 			return h
 		}
 		break
@@ -243,7 +252,7 @@ func (n *Negotiation) Selects(rec *registry.Record) bool {
 		return false
 	}
 	h := n.headOf(rec)
-	return h != nil && h.Selection != Selection{}
+	return h != nil && h.Selection != Selection{} && h.Selected(n.ticket.fields)
 }
 
 // IsForOthers reports whether a response was made for other values of the harmless headers in its Vary.
@@ -276,7 +285,11 @@ func MayBeRenamed(name string) bool { return !IsPrivate(name) && !IsPut(name) }
 
 // Renamed returns a sealed record as that of another name of its URL.
 func Renamed(rec *registry.Record, name string) *registry.Record {
-	renamed := rewritten(rec, maps.Collect(rec.Metadata.All()), rec.Document)
+	meta := maps.Collect(rec.Metadata.All())
+	if selected := UpToSelection(name); selected != "" && meta[selectionKey] != "" { // it may be another agent's
+		meta[selectionKey] = selected[len(selected)-2*signatureSize:]
+	}
+	renamed := rewritten(rec, meta, rec.Document)
 	renamed.Key.Name = name
 	renamed.Seal(rec.Index)
 	return renamed

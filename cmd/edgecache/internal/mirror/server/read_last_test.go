@@ -241,3 +241,20 @@ func TestALastCopyGoesOnlyToThoseWhoCouldFetchIt(t *testing.T) {
 		}
 	}
 }
+
+func TestAnOutageServesTheNewestIndexOfAnyAgent(t *testing.T) {
+	for _, row := range []struct {
+		path, vary string
+		inOutage   int
+	}{{"/simple/a/", "User-Agent", 200}, {"/simple/a/", "User-Agent, Accept-Language", 503}, {"/latest.tgz", "User-Agent", 503}} {
+		n, say := startSaying(t, forPackages)
+		for _, agent := range []string{"first", "second"} {
+			say(utterance{200, "Cache-Control: max-age=3600|Content-Type: text/plain|Vary: " + row.vary, "for the " + agent})
+			n.expectBody("for the "+agent, "GET "+row.path, "User-Agent: "+agent)
+		}
+		say(unavailable)
+		if r := n.expect(row.inOutage, "GET "+row.path, "User-Agent: third"); row.inOutage == 200 && r.body != "for the second" {
+			t.Errorf("%v: %s", row, r)
+		}
+	}
+}
