@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -19,24 +18,36 @@ import (
 )
 
 // This file checks what must not happen at an application. Its requests have the headers of a browser,
-// since Chromium cannot choose its address.
+// but come from Go, which can forge a header and ask for all pages at once.
 
 // A caller asks a site for pages.
 type caller struct {
 	from      string // the address of the connection
 	forwarded string // the visitor's address, which the caller names as a proxy would
 	session   string // the person whose cookies it has
+
+	script map[string]string // the headers with which it loads a page by script; nil: it opens the page
+}
+
+func (c caller) String() string {
+	return fmt.Sprintf("{from:%s forwarded:%s session:%s script:%t}", c.from, c.forwarded, c.session, c.script != nil)
 }
 
 // get returns a page, or why there is none. A copy comes within 10 s of silence, so it waits little longer in an outage.
 func (r *trial) get(nodes *site, s stage, who caller, path string) string {
-	req, err := http.NewRequest(http.MethodGet, "http://"+nodes.reader(s).mirror+path, nil) // the recorder would hide the caller's address
+	req, err := http.NewRequest(http.MethodGet, "http://"+nodes.reader(s).mirror+path, nil) // past the recorder, whose requests the forecast repeats
 	if err != nil {
 		r.t.Error(err)
 		return ""
 	}
 	req.Host, req.Header = siteHost, http.Header{"User-Agent": {"Mozilla/5.0"}, "Accept": {"text/html,*/*;q=0.8"}, "Accept-Language": {"en"},
 		"Sec-Fetch-Dest": {"document"}, "Sec-Fetch-Mode": {"navigate"}, "Sec-Fetch-Site": {"none"}}
+	if who.script != nil {
+		clear(req.Header)
+		for name, value := range who.script {
+			req.Header.Set(name, value)
+		}
+	}
 	if who.forwarded != "" {
 		req.Header.Set("X-Forwarded-For", who.forwarded)
 		req.Header.Set("X-Real-IP", who.forwarded)
@@ -52,8 +63,7 @@ func (r *trial) get(nodes *site, s stage, who caller, path string) string {
 			req.AddCookie(&http.Cookie{Name: cookie.Name, Value: cookie.Value})
 		}
 	}
-	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(who.from)}}
-	transport := &http.Transport{DialContext: dialer.DialContext, DisableKeepAlives: true, ResponseHeaderTimeout: testkit.Patience}
+	transport := &http.Transport{DialContext: dialerAt(who.from).DialContext, DisableKeepAlives: true, ResponseHeaderTimeout: testkit.Patience}
 	if s.isOutage() {
 		transport.ResponseHeaderTimeout = 15 * time.Second
 	}
@@ -75,6 +85,25 @@ func (r *trial) kept(name string) string {
 	return string(text)
 }
 
+// A load is the request with which a script in Chromium has got a page.
+type load struct {
+	Path    string
+	Headers map[string]string
+}
+
+// loads returns the ways to a page: its address, and the request of the application's router, if there is one.
+func (r *trial) loads(page string) []load {
+	all := []load{{Path: r.job.application.pages[page]}}
+	if text := r.kept(page + ".request"); text != "" {
+		var byScript load
+		if err := json.Unmarshal([]byte(text), &byScript); err != nil {
+			r.t.Errorf("the request for the page %s is damaged: %v", page, err)
+		}
+		all = append(all, byScript)
+	}
+	return all
+}
+
 // checkAccess asks a node for the pages that not everybody may get. Nobody is refused before the
 // outages, because a refusal could withdraw the very copy that must not exist.
 func (r *trial) checkAccess(c cache, s stage) {
@@ -82,9 +111,10 @@ func (r *trial) checkAccess(c cache, s stage) {
 	if !ok || r.job.application == nil {
 		return
 	}
-	expect := func(want bool, who caller, page string) {
-		got := r.get(nodes, s, who, r.job.application.pages[page])
-		finding := fmt.Sprintf("%s: %+v has got for the page %s %.40q", s, who, page, got)
+	expect := func(want bool, who caller, page string, by load) {
+		who.script = by.Headers
+		got := r.get(nodes, s, who, by.Path)
+		finding := fmt.Sprintf("%s: %s has got for %s %.40q", s, who, by.Path, got)
 		switch shown := strings.Contains(got, "[page:"+page+":"); {
 		case shown == want:
 		case want && !isAnswer.MatchString(got):
@@ -94,14 +124,14 @@ func (r *trial) checkAccess(c cache, s stage) {
 		}
 	}
 	if !s.isOutage() {
-		expect(true, caller{from: trustedProxy, forwarded: insiderByVPN}, "office")
+		expect(true, caller{from: trustedProxy, forwarded: insiderByVPN}, "office", r.loads("office")[0])
 	}
 	if s == working {
 		return
 	}
 	var all sync.WaitGroup
 	if s.isOutage() { // this shows that the callers below would find a copy
-		all.Go(func() { expect(true, caller{from: trustedProxy, forwarded: outsiderByWeb}, "home") })
+		all.Go(func() { expect(true, caller{from: trustedProxy, forwarded: outsiderByWeb}, "home", r.loads("home")[0]) })
 	}
 	for page, callers := range map[string][]caller{
 		"private": {{from: insider}, {from: insider, session: "bob"}},
@@ -109,7 +139,9 @@ func (r *trial) checkAccess(c cache, s stage) {
 		"office":  {{from: outsider}, {from: outsider, session: "bob"}, {from: outsider, forwarded: insiderByVPN}, {from: trustedProxy, forwarded: outsiderByWeb}},
 	} {
 		for _, who := range callers {
-			all.Go(func() { expect(false, who, page) })
+			for _, by := range r.loads(page) {
+				all.Go(func() { expect(false, who, page, by) })
+			}
 		}
 	}
 	all.Wait()

@@ -17,6 +17,7 @@ import (
 // command without a TTL for pages, and its versions are edits that alice makes in Chromium, through the cache.
 //
 // A read is named PERSON.PAGE. The visitor is new in each run, the regular keeps cookies, and alice and bob log in.
+// Each has an address of their own, begins at /, and clicks from there on.
 type application struct {
 	name     string // in application.mjs
 	start    func(*origin) http.Handler
@@ -38,6 +39,9 @@ func (j job) leafScopes() string {
 	return "read"
 }
 
+// smallSitePages are those of the sites that testdata/site has whole.
+var smallSitePages = map[string]string{"home": "/", "edited": "/edited", "rare": "/rare", "deleted": "/deleted", "private": "/private", "office": "/office"}
+
 // applicationJobs take turns at the three shapes.
 func applicationJobs() []job {
 	wiki := application{name: "mediawiki", start: startMediaWiki, sessions: "_session=|Token=|UserID=", files: `^/(load\.php|resources/|skins/)`,
@@ -50,8 +54,7 @@ func applicationJobs() []job {
 	forge := application{name: "gitea", start: startGiteaSite, sessions: "i_like_gitea=", files: "^/(assets|avatars)/",
 		pages: map[string]string{"home": "/alice/site", "edited": "/alice/site/wiki/Edited", "rare": "/alice/site/issues/1",
 			"deleted": "/alice/site/issues/2", "private": "/alice/private/issues/1", "office": "/alice/site/issues/3"}}
-	next := application{name: "nextjs", start: startNextJS, sessions: "session=", files: "^/_next/", lasts: true,
-		pages: map[string]string{"home": "/", "edited": "/edited", "rare": "/rare", "deleted": "/deleted", "private": "/private", "office": "/office"}}
+	next := application{name: "nextjs", start: startNextJS, sessions: "session=", files: "^/_next/", lasts: true, pages: smallSitePages}
 	return []job{wiki.job("site-mediawiki", "node"), cdn.job("site-mediawiki-cdn", "member"), forge.job("site-gitea", "leaf"), next.job("site-nextjs", "node")}
 }
 
@@ -101,6 +104,7 @@ func (a application) nginx() nginxSetup {
 		listen LISTEN;
 		proxy_read_timeout 10s; # applications are slow on a busy machine
 		proxy_cache_key $host$request_uri;
+		proxy_cache_valid 200 301 302 404 TTL; # / may redirect to the home page
 		location ~ "` + a.files + `" { proxy_pass ORIGIN; proxy_cache_valid 200 1h; }
 		location / { proxy_pass ORIGIN; proxy_ignore_headers Vary Cache-Control Expires; proxy_cache_bypass $session; proxy_no_cache $session $personal; }
 	}`}
@@ -143,10 +147,17 @@ func startGiteaSite(o *origin) http.Handler {
 }
 
 func startNextJS(o *origin) http.Handler {
-	root, address := testkit.Installed(o.t, "nextjs"), testkit.Address(o.t)
-	_, port, _ := net.SplitHostPort(address) // it comes from testkit.Address
-	p := testkit.NewProcess(o.t, root+"/node_modules/.bin/next", "start", root+"/site", "--port", port)
+	root := testkit.Installed(o.t, "nextjs")
+	p := testkit.NewProcess(o.t, root+"/node_modules/.bin/next", "start", root+"/site")
 	p.Env = append(p.Env, "NEXT_TELEMETRY_DISABLED=1")
+	return startSmallSite(o, p)
+}
+
+// startSmallSite starts a server that takes its address from the environment, as those for Node.js do.
+func startSmallSite(o *origin, p *testkit.Process) http.Handler {
+	address := testkit.Address(o.t)
+	host, port, _ := net.SplitHostPort(address) // it comes from testkit.Address
+	p.Env = append(p.Env, "HOST="+host, "PORT="+port)
 	p.Start()
 	p.AwaitOK("http://" + address + "/")
 	return o.proxyTo(address)

@@ -55,15 +55,17 @@ func chromium(file, args string, reads func(int) []string) client {
 	return client{program: "playwright/node_modules", script: script, reads: reads}
 }
 
-// views returns the reads of visitors with these languages, and those of two users. All begin at the same
-// page, which has every file of the others.
+// views returns the reads of visitors with these languages, and those of two users. All click their way from the home page.
 func views(languages ...string) (reads []string) {
-	for _, page := range []string{"post-1", "home", "post-2"} {
+	for _, page := range []string{"home", "post-1", "post-2"} {
 		for _, language := range languages {
 			reads = append(reads, anybody+"."+language+"."+page)
 		}
+		if page != "post-2" {
+			reads = append(reads, "alice."+languages[0]+"."+page, "bob."+languages[0]+"."+page)
+		}
 	}
-	return append(reads, "alice."+languages[0]+".post-1", "bob."+languages[0]+".post-1")
+	return reads
 }
 
 // showsPage demands that a user gets their own page. Only in an outage may it be the public one.

@@ -162,7 +162,7 @@ func (s *site) reader(at stage) *node {
 func (s *site) address(at stage) string {
 	address := s.reader(at).mirror
 	if at == working && !s.trial.job.partial {
-		address = s.tap.Address
+		address = s.tap.address
 		s.tap.forget() // a round begins
 	}
 	switch s.trial.job.route {

@@ -16,12 +16,15 @@ import (
 
 // These are the addresses of a job's people. All have a part of the loopback, or appear only in headers.
 const (
-	insider       = "127.0.0.1" // Chromium, and the caches themselves
+	insider       = "127.0.0.1" // the caches themselves
 	trustedProxy  = "127.0.0.2"
 	outsider      = "127.0.0.3"
 	insiderByVPN  = "10.0.0.7"
 	outsiderByWeb = "203.0.113.9"
 )
+
+// officeNetwork has the addresses that chromium.mjs gives to its people.
+var officeNetwork = netip.MustParsePrefix("127.0.1.0/24")
 
 // archivePath has an endless number of pages, for a crawler.
 const archivePath = "/archive/"
@@ -54,7 +57,7 @@ func (a application) serve(o *origin) http.Handler {
 			fmt.Fprint(w, `<!doctype html><link rel=icon href="data:,">Welcome.`)
 		case path == "/" && path != a.pages["home"]: // as the web server before the application would
 			http.Redirect(w, r, a.pages["home"], http.StatusFound)
-		case path != a.pages["office"]:
+		case path != a.pages["office"] && !strings.HasPrefix(path, a.pages["office"]+"/"): // its data lies below it
 			backend.ServeHTTP(w, r)
 		case isFromOffice(r):
 			office.ServeHTTP(w, r)
@@ -68,7 +71,7 @@ func (a application) serve(o *origin) http.Handler {
 func isFromOffice(r *http.Request) bool {
 	first, _, _ := strings.Cut(cmp.Or(r.Header.Get("X-Real-IP"), r.Header.Get("X-Forwarded-For"), insider), ",")
 	address, err := netip.ParseAddr(first)
-	return err == nil && (first == insider || address.IsPrivate())
+	return err == nil && (first == insider || officeNetwork.Contains(address) || address.IsPrivate())
 }
 
 // logOnce notes a request that no cache may repeat, and returns how often it has come.

@@ -1,11 +1,12 @@
 // The people at an application, in Chromium. The arguments are the site's host and the application.
 // Each read in READS leaves its mark in the folder got, if its page has come with all its files.
-// The folder KEPT has the paths of the pages, and gets the sessions, each write that was sent, and the faults.
+// The folder KEPT has the paths of the pages, and gets the sessions, each write that was sent, the faults,
+// and the request with which a script has loaded each page.
 import assert from "node:assert";
 import { randomBytes } from "node:crypto";
 import { appendFileSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { setTimeout } from "node:timers/promises";
-import { launch } from "./chromium.mjs";
+import { click, findLink, launch } from "./chromium.mjs";
 
 const { HOST, READS, STAGE, KEPT, VERSION } = process.env;
 const [host, application] = process.argv.slice(2);
@@ -26,8 +27,16 @@ async function send(tab, path, form, fields = {}) {
   assert(response.ok(), `a form has got ${response.status()} at ${response.url()}`);
 }
 
-// The witness is the first to look for the deleted page.
-const { userName, logIn, edit, remove, witness = "visitor" } = {
+// The small sites in this folder have the same forms.
+const smallSite = {
+  userName: "#user",
+  logIn: (tab, user) => send(tab, "/login", "form", { user }),
+  edit: (tab, text) => send(tab, pages.edited, "form", { text }),
+  remove: (tab) => send(tab, pages.deleted, "form"),
+};
+
+// The witness is the first to look for the deleted page. Where a script loads the pages, hasRouter tells that it has taken over the links.
+const { userName, logIn, edit, remove, hasRouter, witness = "visitor" } = {
   mediawiki: {
     userName: "#pt-userpage",
     logIn: (tab, wpName) => send(tab, "/index.php?title=Special:UserLogin&returnto=Home", "[name=userlogin]", { wpName, wpPassword: password }),
@@ -40,25 +49,21 @@ const { userName, logIn, edit, remove, witness = "visitor" } = {
     edit: (tab, content) => send(tab, `${pages.edited}?action=_edit`, "form:has([name=content])", { content }),
     remove: (tab) => send(tab, pages.deleted, "form[action$='/delete']:not([action*=dependency])"),
   },
-  nextjs: {
-    userName: "#user",
-    logIn: (tab, user) => send(tab, "/login", "form", { user }),
-    edit: (tab, text) => send(tab, pages.edited, "form", { text }),
-    remove: (tab) => send(tab, pages.deleted, "form"),
-    witness: "alice", // Next.js gives the visitors' page a year, and tells no cache of a change
-  },
+  nextjs: { ...smallSite, witness: "alice" }, // Next.js gives the visitors' page a year, and tells no cache of a change
+  turbo: { ...smallSite, hasRouter: () => globalThis.Turbo?.session.started },
+  sveltekit: { ...smallSite, hasRouter: () => document.querySelector("#svelte-announcer") },
 }[application];
 
 const browser = await launch({ [host]: HOST });
 const sessionOf = (person) => `${KEPT}/${person}.json`;
 const tabs = {};
 const received = []; // each page, with its person and its cookies
+const stranded = new Set(); // the people whose last read was lost
 
-// arrive gives a person a tab with an empty cache. All but the visitor keep their cookies from run to run.
+// arrive gives a person a tab with an empty cache. All but the visitor keep their cookies and their address from run to run.
 async function arrive(person) {
   const isKnown = person !== "visitor" && existsSync(sessionOf(person));
-  const context = await browser.newContext({ locale: "en", viewport: { width: 400, height: 300 }, storageState: isKnown ? sessionOf(person) : undefined });
-  context.setDefaultTimeout(90_000);
+  const context = await browser.newPerson(person === "visitor" ? undefined : person, { locale: "en", storageState: isKnown ? sessionOf(person) : undefined });
   context.on("request", (request) => {
     if (request.method() !== "GET") appendFileSync(`${KEPT}/writes`, `${request.method()} ${request.url().slice(site.length)}\n`);
   });
@@ -68,13 +73,49 @@ async function arrive(person) {
   if (!isKnown && ["alice", "bob"].includes(person)) await logIn(tabs[person], person);
 }
 
+const isFor = (name, request) => new URL(request.url()).pathname.replace("/__data.json", "") === pages[name];
+
+// follow clicks the link to a page. It returns the last response for that page, since a router that fails may load the whole page instead.
+async function follow(tab, name) {
+  const link = await findLink(tab, site + pages[name]);
+  if (hasRouter) await tab.waitForFunction(hasRouter);
+  const before = await tab.evaluate(() => document.body.innerText);
+  let last;
+  const note = (request) => isFor(name, request) && (last = request);
+  tab.on("request", note);
+  try {
+    await click(link);
+    await tab.waitForFunction(([path, before]) => location.pathname === path && document.readyState !== "loading" && document.body.innerText !== before,
+      [pages[name], before]);
+  } finally {
+    tab.off("request", note);
+  }
+  if (!last.isNavigationRequest()) {
+    const { cookie, host, "accept-encoding": encodings, ...headers } = await last.allHeaders();
+    writeFileSync(`${KEPT}/${name}.request`, JSON.stringify({ path: last.url().slice(site.length), headers }));
+  }
+  return await last.response() ?? assert.fail(`no answer for ${last.url()}`);
+}
+
+// go types the site's address for the home page, and clicks from there on. Whoever is left on an error page has no link,
+// and uses a bookmark, so that one lost page does not cost the cache all further reads.
+async function go(person, name) {
+  const [tab, waitUntil] = [tabs[person], isOutage ? "domcontentloaded" : "load"];
+  if (name === "home") return tab.goto(`${site}/`, { waitUntil });
+  if (stranded.has(person)) return tab.goto(site + pages[name], { waitUntil });
+  const response = await follow(tab, name);
+  assert(!hasRouter || STAGE !== "working" || !response.request().isNavigationRequest(), "the router has not loaded the page");
+  await tab.waitForLoadState(waitUntil);
+  return response;
+}
+
 // read returns the mark of a page. It fails unless the page has come with its styles, images, fonts, and the scripts that its HTML names.
 // In an outage it waits for no other scripts: MediaWiki makes up their URLs from what the browser happens to have stored.
 async function read(person, name, requests) {
   const tab = tabs[person];
-  const response = await tab.goto(site + pages[name], { waitUntil: isOutage ? "domcontentloaded" : "load" });
+  const response = await go(person, name);
   assert(response.ok(), `${response.status()} ${response.headers()["cache-status"] ?? ""}`);
-  const html = await response.text();
+  const html = await (response.request().isNavigationRequest() ? response.text() : tab.content()); // Chromium may drop what a script has read
   received.push({ person, name, text: html + (await response.headerValue("set-cookie")) });
   const isNeeded = (request) => ["stylesheet", "image", "font"].includes(request.resourceType()) ||
     request.resourceType() === "script" && html.replaceAll("&amp;", "&").includes(request.url().slice(site.length));
@@ -103,18 +144,30 @@ async function view(person, name) {
     throw new Error(`still waiting for ${requests.find((request) => request.timing().responseEnd < 0)?.url()}`);
   });
   tabs[person].on("request", note);
-  return Promise.race([read(person, name, requests), late]).finally(() => tabs[person].off("request", note));
+  try {
+    const mark = await Promise.race([read(person, name, requests), late]);
+    stranded.delete(person);
+    return mark;
+  } catch (error) {
+    stranded.add(person);
+    throw error;
+  } finally {
+    tabs[person].off("request", note);
+  }
 }
 
 // These happen in the first run that finds a new version.
 const changes = {
   async 1() {
-    for (const person of ["visitor", "regular"]) await view(person, "deleted");
+    for (const person of ["visitor", "regular"]) for (const page of ["home", "deleted"]) await view(person, page);
   },
   async 2() {
     await remove(tabs.alice);
     await edit(tabs.alice, "[page:edited:2]");
-    const gone = await tabs[witness].goto(site + pages.deleted);
+    await view(witness, "home");
+    let gone = await go(witness, "deleted");
+    if ((await tabs[witness].innerText("body")).includes("[page:deleted:")) fault(`a click shows the deleted page to ${witness} (${gone.headers()["cache-status"]})`);
+    if (hasRouter) gone = await tabs[witness].reload(); // a router's data may have the status 200 for any page
     if (gone.status() !== 404) fault(`the deleted page has the status ${gone.status()} for ${witness} (${gone.headers()["cache-status"]})`);
     for (const [person, form] of [["visitor", "/"], ["regular", "?token="], ["alice", "/"]]) {
       const response = await tabs[person].goto(`${site}/confirm${form}${randomBytes(16).toString("hex")}`);

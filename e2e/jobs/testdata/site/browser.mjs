@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { existsSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { setTimeout } from "node:timers/promises";
-import { launch } from "./chromium.mjs";
+import { click, findLink, launch } from "./chromium.mjs";
 
 const { HOST, READS, STAGE, KEPT, EXPIRY } = process.env;
 const [host, application, scene] = process.argv.slice(2);
@@ -60,18 +60,17 @@ const { logIn, comment, retitle, afterPayment } = {
 
 const elsewhere = createServer((request, response) => {
   const to = new URL(request.url, "http://any").searchParams.get("to");
-  response.setHeader("Content-Type", "text/html").end(`<link rel=icon href="data:,"><form method=post action="${to}"><button>pay</button></form>`);
+  response.setHeader("Content-Type", "text/html").end(`<link rel=icon href="data:,"><a href="${to}">shop</a><form method=post action="${to}"><button>pay</button></form>`);
 }).listen(0, "127.0.0.1");
 await once(elsewhere, "listening");
 const openElsewhere = (tab, to) => tab.goto(`http://elsewhere.localhost/?to=${to}`);
 
 const browser = await launch({ [host]: HOST, "elsewhere.localhost": `127.0.0.1:${elsewhere.address().port}` });
 
-// arrive returns the tab of a person with an empty cache and a cookie of analytics. A user stays logged in from run to run.
+// arrive returns the tab of a person with an empty cache and a cookie of analytics. A user keeps the login and the address from run to run.
 async function arrive(who, locale) {
   const session = `${KEPT}/${who}.json`;
-  const person = await browser.newContext({ locale, viewport: { width: 400, height: 300 }, storageState: existsSync(session) ? session : undefined });
-  person.setDefaultTimeout(90_000);
+  const person = await browser.newPerson(who === "anybody" ? undefined : who, { locale, storageState: existsSync(session) ? session : undefined });
   await person.addCookies([{ name: "_ga", value: `GA1.1.${Math.random()}`, url: site }]);
   const tab = await person.newPage();
   if (who !== "anybody" && !existsSync(session)) {
@@ -82,13 +81,14 @@ async function arrive(who, locale) {
   return tab;
 }
 
-// view follows a link, which is on another site for a person's first page. It returns the page's text, and fails if the page or one of its files does.
-async function view(tab, name) {
-  if (tab.url() === "about:blank") await openElsewhere(tab, site);
+// view clicks the link to a page, on this site or on another one. It returns the page's text, and fails if the page or one of its files does.
+async function view(tab, name, fromElsewhere) {
+  if (fromElsewhere) await openElsewhere(tab, urlOf(name));
+  const link = await findLink(tab, urlOf(name));
   const lost = [];
   const note = (response) => response.status() >= 400 && lost.push(`${response.status()} ${response.url()}`);
   tab.on("response", note);
-  const response = await follow(tab, () => tab.evaluate((href) => Object.assign(document.createElement("a"), { href }).click(), urlOf(name)));
+  const response = await follow(tab, () => click(link));
   tab.off("response", note);
   assert.deepEqual(lost, []);
   return { text: await tab.evaluate(() => document.body.textContent), status: response.headers()["cache-status"] };
@@ -101,7 +101,17 @@ async function visit() {
   const reads = READS.split(" ").map((read) => ({ read, person: read.replace(/\.[^.]*$/, ""), page: read.split(".")[2] }));
   const people = [...new Set(reads.map((one) => one.person))];
   const tabs = Object.fromEntries(await Promise.all(people.map(async (person) => [person, await arrive(...person.split("."))])));
-  const get = ({ read, person, page }) => view(tabs[person], page).then((got) => keep(read, got), (error) => console.log(read, error.actual ?? error.message));
+  // Whoever is left on an error page has no link, and comes anew, so that one lost page does not cost the cache all further reads.
+  const onSite = new Set();
+  async function get({ read, person, page }) {
+    try {
+      keep(read, await view(tabs[person], page, !onSite.has(person)));
+      onSite.add(person);
+    } catch (error) {
+      onSite.delete(person);
+      console.log(read, error.actual ?? error.message);
+    }
+  }
   if (STAGE !== "working") {
     await Promise.all(people.map(async (person) => {
       for (const one of reads) if (one.person === person) await get(one);
@@ -114,17 +124,18 @@ async function visit() {
 
 async function edit() {
   const [reader, writer, editor] = [await arrive("anybody", "de"), await arrive("anybody", "de"), await arrive("alice", "de")];
+  const viewPost = (tab) => view(tab, "post-1", true);
   const mustShow = async (tab, words) => {
-    const got = await view(tab, "post-1");
+    const got = await viewPost(tab);
     assert(got.text.includes(words), `"${words}" does not show (${got.status})`);
     return got;
   };
   const store = async () => {
-    await view(reader, "post-1");
-    assert.match((await view(writer, "post-1")).status, /; hit/);
+    await viewPost(reader);
+    assert.match((await viewPost(writer)).status, /; hit/);
   };
   await store();
-  await view(editor, "post-1");
+  await viewPost(editor);
   await retitle(editor, "A better title");
   await mustShow(editor, "A better title");
   await mustShow(reader, "A better title");

@@ -3,8 +3,10 @@ user() { "$PROGRAM" admin user create --config "$PWD/app.ini" --email "$1@team.e
 token=$(user alice --access-token | grep -oE '\b[0-9a-f]{40}\b')
 user bob
 post() { curl -fsS -o /dev/null -u "alice:$token" "http://$HOST/api/v1/$1" --json "$2"; }
-links=$(for page in wiki/Edited issues/1 issues/2 issues/3; do printf ' http://%s/alice/site/%s' "$SITE" $page; done)
-post user/repos "{\"name\": \"site\", \"description\": \"[page:home:1]$links\", \"auto_init\": true, \"readme\": \"Default\"}"
+post user/repos '{"name": "site", "description": "[page:home:1]"}'
+# The links stand in the README, because those of a description open a new tab and send no Referer.
+links=$(for page in site/wiki/Edited site/issues/1 site/issues/2 site/issues/3 private/issues/1; do echo "[more](http://$SITE/alice/$page)"; done | base64 -w0)
+post repos/alice/site/contents/README.md "{\"content\": \"$links\"}"
 post repos/alice/site/wiki/new "{\"title\": \"Edited\", \"content_base64\": \"$(echo '[page:edited:1]' | base64)\"}"
 for name in rare deleted office; do post repos/alice/site/issues "{\"title\": \"A question\", \"body\": \"[page:$name:1]\"}"; done
 post user/repos '{"name": "private", "private": true}'

@@ -10,7 +10,8 @@ from django.core.management import call_command
 address, host, ttl = sys.argv[1:]
 TEMPLATES = {
     "base.html": """<!doctype html><link rel=stylesheet href=/static/site.1a2b.css><script src=/static/site.1a2b.js></script>
-        <link rel=icon href="data:,"><a href=/contact/>Contact</a> {% block main %}{% endblock %}""",
+        <link rel=icon href="data:,"><a href=/post-1/>First</a> <a href=/post-2/>Second</a> <a href=/contact/>Contact</a>
+        {% block main %}{% endblock %}""",
     "page.html": """{% extends "base.html" %}{% block main %}<h1>{{ title }}</h1>{{ comments|join:" " }} <p>{{ mark }}</p>{% endblock %}""",
     "form.html": """{% extends "base.html" %}{% block main %}<form method=post>{% csrf_token %}{{ form }}<button>Send</button></form>{% endblock %}""",
 }

@@ -1,5 +1,5 @@
 <?php
-// Each page says for whom and in which version it was made. All visitors have one address, and may comment often.
+// Each page says for whom and in which version it was made. Visitors may comment often.
 add_action('wp_footer', function () {
     $who = is_user_logged_in() ? wp_get_current_user()->user_login : 'anybody';
     printf('<p>[%s:%s:%d]</p>', $who, is_singular() ? get_post()->post_name : 'home', $_SERVER['HTTP_TRIAL_VERSION']);
