@@ -61,6 +61,8 @@ func allJobs(g *gitea) (all []job) {
 	add("giteaJobs", giteaJobs(g))
 	add("siteJobs", siteJobs())
 	add("applicationJobs", applicationJobs())
+	add("turboJobs", turboJobs())
+	add("svelteKitJobs", svelteKitJobs())
 	return all
 }
 

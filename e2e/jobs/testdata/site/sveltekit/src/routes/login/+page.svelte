@@ -1,0 +1,1 @@
+<form method="post" action="/write"><input name="user" /></form>
