@@ -165,7 +165,7 @@ const changes = {
     await remove(tabs.alice);
     await edit(tabs.alice, "[page:edited:2]");
     await view(witness, "home");
-    let gone = await go(witness, "deleted");
+    let gone = await follow(tabs[witness], "deleted");
     if ((await tabs[witness].innerText("body")).includes("[page:deleted:")) fault(`a click shows the deleted page to ${witness} (${gone.headers()["cache-status"]})`);
     if (hasRouter) gone = await tabs[witness].reload(); // a router's data may have the status 200 for any page
     if (gone.status() !== 404) fault(`the deleted page has the status ${gone.status()} for ${witness} (${gone.headers()["cache-status"]})`);
