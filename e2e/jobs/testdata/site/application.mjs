@@ -164,10 +164,12 @@ const changes = {
   async 2() {
     await remove(tabs.alice);
     await edit(tabs.alice, "[page:edited:2]");
-    await view(witness, "home");
-    let gone = await follow(tabs[witness], "deleted");
-    if ((await tabs[witness].innerText("body")).includes("[page:deleted:")) fault(`a click shows the deleted page to ${witness} (${gone.headers()["cache-status"]})`);
-    if (hasRouter) gone = await tabs[witness].reload(); // a router's data may have the status 200 for any page
+    if (hasRouter) { // its data has a URL of its own, and may have the status 200 for any page
+      await view(witness, "home");
+      const data = await follow(tabs[witness], "deleted");
+      if ((await tabs[witness].innerText("body")).includes("[page:deleted:")) fault(`a click shows the deleted page to ${witness} (${data.headers()["cache-status"]})`);
+    }
+    const gone = await tabs[witness].goto(site + pages.deleted); // by its address, since a wiki no longer links to it
     if (gone.status() !== 404) fault(`the deleted page has the status ${gone.status()} for ${witness} (${gone.headers()["cache-status"]})`);
     for (const [person, form] of [["visitor", "/"], ["regular", "?token="], ["alice", "/"]]) {
       const response = await tabs[person].goto(`${site}/confirm${form}${randomBytes(16).toString("hex")}`);
