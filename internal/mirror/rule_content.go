@@ -92,8 +92,9 @@ func mayLogIn(path string) bool {
 	for rest := Normal(path); rest != ""; { // an iterator would move the path to the heap
 		var segment string
 		segment, rest, _ = strings.Cut(rest, "/")
-		word, _, _ := strings.Cut(segment, ".")
-		if slices.ContainsFunc(ofLogins, func(known string) bool { return strings.EqualFold(word, known) }) {
+		word, ending, _ := strings.Cut(segment, ".")
+		isSearched := ending == "json" // a fetch looks for a token in that body, and Composer names its lists so
+		if !isSearched && slices.ContainsFunc(ofLogins, func(known string) bool { return strings.EqualFold(word, known) }) {
 			return !IsPackage(path)
 		}
 	}

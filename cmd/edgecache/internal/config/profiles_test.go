@@ -139,7 +139,7 @@ func TestProfilesSayWhatPathsHoldAtAnyDepth(t *testing.T) {
 	for keys, rows := range map[string]string{
 		"npm, ttl: 1m": "/a=index /x/npm/@a%2fauth=index /token/-/token-1.tgz=file /-/whoami=none /-/npm/v1/tokens=none /x/-/v1/done=none",
 		"npm":          "/oauth=index /token=index /-=index /groups/1/-/packages/npm/csrf=index /groups/1/-/packages/npm/-/whoami=none",
-		"downloads":    "/team/app/-/raw/main/install.sh=file /auth/a.tgz=file /%6Cogin=none /session/token=none /v2/users/authenticate=none",
+		"downloads":    "/team/app/-/raw/main/install.sh=file /auth/a.tgz=file /%6Cogin=none /session/token=none /login.php=none /p2/google/auth.json=file /v2/users/authenticate=none",
 		"pip":          "/x/pypi/simple/oauth2/=index /jwt/=index /account/=index /x/a.whl=file /account/login/=none /_/oidc/mint-token=none",
 		"go":           "/x/oauth2/@v/list=file /login=none",
 		"cargo":        "/x/config.json=index /oa/ut/oauth2=file /3/j/jwt=file /api/private/session/begin=none /api/v1/me/tokens=none",
