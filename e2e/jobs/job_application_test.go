@@ -26,6 +26,7 @@ type application struct {
 	files    string            // one for the paths at which nginx ignores all cookies
 	flags    []string          // of the node, besides the manual's
 	purges   bool              // it sends PURGE after each change
+	unnamed  bool              // a click loads a URL that no page names, so the rare page needs three people
 	lasts    bool              // only a write through the cache ends the TTL of its pages
 }
 
@@ -47,8 +48,8 @@ func applicationJobs() []job {
 	wiki := application{name: "mediawiki", start: startMediaWiki, sessions: "_session=|Token=|UserID=", files: `^/(load\.php|resources/|skins/)`,
 		pages: map[string]string{"home": "/index.php/Home", "edited": "/index.php/Edited", "rare": "/index.php/Rare",
 			"deleted": "/index.php/Deleted", "private": "/index.php/Private", "office": "/index.php/Office"}}
-	// Its static files do not say how long they are fresh, so the node gets the hour that nginx has.
-	wiki.flags = []string{"--set", `registries.origin.rules=[{path: "/resources/*", ttl: 1h}, {path: "/skins/*", ttl: 1h}]`}
+	// Its static files do not say how long they are fresh, nor does the redirect of /, so the node gets the times that nginx has.
+	wiki.flags = []string{"--set", `registries.origin.rules=[{path: "/", status_ttl: {302: ` + ttl.String() + `}}, {path: "/resources/*", ttl: 1h}, {path: "/skins/*", ttl: 1h}]`}
 	cdn := wiki
 	cdn.purges = true
 	forge := application{name: "gitea", start: startGiteaSite, sessions: "i_like_gitea=", files: "^/(assets|avatars)/",
@@ -67,14 +68,16 @@ func (a application) job(name, shape string) job {
 	}
 	return job{name: name, profile: "site", application: &a, onlyShape: shape, asPrinted: true, direct: true, heavy: true, rounds: applicationRounds,
 		serve: a.serve, shows: showsApplication, nginx: a.nginx(), settings: siteSettings, flags: a.flags,
-		clients: []client{chromium("application.mjs", a.name, applicationReads)}}
+		clients: []client{chromium("application.mjs", a.name, a.reads)}}
 }
 
-// applicationReads has the rare page only once before the outages.
-func applicationReads(round int) []string {
+// reads has the rare page only in one round before the outages.
+func (a application) reads(round int) []string {
 	reads := []string{"visitor.home", "visitor.edited", "regular.home", "regular.edited", "alice.home", "alice.edited", "bob.home", "bob.edited"}
 	restricted := []string{"alice.private", "visitor.office", "regular.office"}
 	switch {
+	case round == 2 && a.unnamed:
+		return append(append(reads, restricted...), "regular.rare", "alice.rare", "bob.rare")
 	case round == 2:
 		return append(append(reads, restricted...), "bob.rare")
 	case round <= applicationRounds:

@@ -10,7 +10,7 @@ import (
 
 // svelteKitJobs has a site whose pages after the first come as data, from URLs that no page names, such as /edited/__data.json.
 func svelteKitJobs() []job {
-	site := application{name: "sveltekit", start: startSvelteKit, sessions: "session=", files: "^/_app/", pages: smallSitePages}
+	site := application{name: "sveltekit", start: startSvelteKit, sessions: "session=", files: "^/_app/", pages: smallSitePages, unnamed: true}
 	return []job{site.job("site-sveltekit", "leaf")}
 }
 
