@@ -60,14 +60,15 @@ func (h Fields) Joined(is func(Field) bool) (string, bool) {
 // Header returns a copy that shares no memory with h, which may alias the buffer of a connection.
 // It takes a few allocations, however many the fields are.
 func (h Fields) Header() http.Header {
-	clone := h.cloner()
+	var text strings.Builder
+	text.Grow(h.size())
 	header, lines := make(http.Header, len(h)), make([]string, len(h))
 	for i, f := range h {
 		if !f.IsHeader() {
 			continue
 		}
-		name := clone(f.Name)
-		if lines[i] = clone(f.Value); header[name] == nil {
+		name := cloneInto(&text, f.Name)
+		if lines[i] = cloneInto(&text, f.Value); header[name] == nil {
 			header[name] = lines[i : i+1 : i+1]
 		} else {
 			header[name] = append(header[name], lines[i])
@@ -78,25 +79,26 @@ func (h Fields) Header() http.Header {
 
 // Clone returns a copy that shares no memory with h.
 func (h Fields) Clone() Fields {
-	clone, copied := h.cloner(), make(Fields, len(h))
+	var text strings.Builder
+	text.Grow(h.size())
+	copied := make(Fields, len(h))
 	for i, f := range h {
-		copied[i] = Field{clone(f.Name), clone(f.Value)}
+		copied[i] = Field{cloneInto(&text, f.Name), cloneInto(&text, f.Value)}
 	}
 	return copied
 }
 
-// cloner returns a function that copies the names and values of h into one allocation.
-func (h Fields) cloner() func(string) string {
-	size := 0
+func (h Fields) size() (size int) {
 	for _, f := range h {
 		size += len(f.Name) + len(f.Value)
 	}
-	var text strings.Builder
-	text.Grow(size)
-	return func(s string) string {
-		text.WriteString(s)
-		return text.String()[text.Len()-len(s):]
-	}
+	return size
+}
+
+// cloneInto returns a copy of s that shares its allocation with the earlier ones.
+func cloneInto(text *strings.Builder, s string) string {
+	text.WriteString(s)
+	return text.String()[text.Len()-len(s):]
 }
 
 // Sort sorts the fields by name. The lines of one header keep their order.
