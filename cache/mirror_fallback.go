@@ -181,8 +181,9 @@ func (l *httpLookup) serveInPause(ctx context.Context, now time.Duration, f *fou
 		return false
 	}
 	copies, _ := l.copies(ctx)
-	isShared := func(v storedVariant) bool { return !mirror.IsStrangersCopy(v.rec) } // the visitor of a private page always tries for their own
-	if !slices.ContainsFunc(copies, isShared) || !l.serveFirst(ctx, copies, registry.DetailSIE, f) {
+	// The visitor of a private page always tries for their own.
+	sparesCall := func(v storedVariant) bool { return v.rec.Key.Name == l.q.Name || !mirror.IsStrangersCopy(v.rec) }
+	if !slices.ContainsFunc(copies, sparesCall) || !l.serveFirst(ctx, copies, registry.DetailSIE, f) {
 		return false
 	}
 	if gate == health.TryBehind {
