@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -91,6 +92,18 @@ func (s *score) faults() (found []string) {
 	return found
 }
 
+// headsBeforeGets counts the URLs for which the working origin has got both methods. A client's first HEAD stays one, where
+// nginx turns it into a GET. That is the price of fetching no body that nobody wants. A manifest's HEAD only revalidates.
+func headsBeforeGets(c calls) (urls int) {
+	for request := range c {
+		path, isHead := strings.CutPrefix(request, string(working)+": HEAD ")
+		if isHead && c[string(working)+": GET "+path] > 0 && !strings.Contains(path, "/manifests/") {
+			urls++
+		}
+	}
+	return urls
+}
+
 // shortfalls names each aim that a node misses. Unless the job is partial, it must answer even the reads that nginx loses.
 func (s *score) shortfalls(nginx *score, partial bool) (found []string) {
 	miss := func(format string, args ...any) { found = append(found, fmt.Sprintf(format, args...)) }
@@ -109,9 +122,10 @@ func (s *score) shortfalls(nginx *score, partial bool) (found []string) {
 	if s.upgraded {
 		return found
 	}
-	if float64(s.calls-s.logins) > maxCalls*float64(nginx.calls) {
+	calls := s.calls - s.logins - headsBeforeGets(s.spentOn)
+	if float64(calls) > maxCalls*float64(nginx.calls) {
 		miss("the working origin gets %d calls, and from nginx %d", s.calls, nginx.calls)
-	} else if all, peer := s.calls-s.logins+s.outageCalls, nginx.calls+nginx.outageCalls; float64(all) > maxCalls*float64(peer) {
+	} else if all, peer := calls+s.outageCalls, nginx.calls+nginx.outageCalls; float64(all) > maxCalls*float64(peer) {
 		miss("with the outages, the origin gets %d calls, and from nginx %d", all, peer)
 	}
 	if others := s.calls + s.outageCalls; s.strangerCalls > strangersAllowance+others/10 {
