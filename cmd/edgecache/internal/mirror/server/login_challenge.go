@@ -14,14 +14,15 @@ func (t *transaction) isSharedChallenge(rec *registry.Record) bool {
 	return !t.query.Private && t.setup.headOf(rec).Status == http.StatusUnauthorized && t.setup.ContentOf(t.request.target) != mirror.ContentNone
 }
 
-// saysNoCacheByHabit reports whether a request without a login says no-cache to a mirror whose clients always do,
-// as Maven does. Its lists must then come from the origin, but the challenges before them need not.
+// saysNoCacheByHabit reports whether a request without a login says no-cache as its client always does: git by
+// Pragma, and Maven, whose mirror ignores that somewhere. Its lists must then come from the origin, but the challenges before them need not.
 func (t *transaction) saysNoCacheByHabit() bool {
 	if t.query.MaxAge != 0 {
 		return false
 	}
 	mayBeFirstTry := !t.query.Private && t.inner == nil && t.setup.Credentials != mirror.CredentialsPass
-	return mayBeFirstTry && slices.ContainsFunc(t.setup.Rules, func(r mirror.Rule) bool { return r.IgnoreNoCache })
+	byPragma := t.request.lists("Pragma", "no-cache") && !t.request.has("Cache-Control")
+	return mayBeFirstTry && (byPragma || slices.ContainsFunc(t.setup.Rules, func(r mirror.Rule) bool { return r.IgnoreNoCache }))
 }
 
 // mayMeetChallenge reports whether a request has got the challenge for another one, and

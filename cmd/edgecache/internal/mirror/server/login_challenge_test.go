@@ -50,3 +50,15 @@ func TestAReusedChallengeKeepsNoLoginFromTheOrigin(t *testing.T) {
 		n.expect(200, "GET /list", login)
 	}
 }
+
+func TestGitsPragmaReusesAChallenge(t *testing.T) {
+	n, say := startSaying(t, forPackages, func(c *config) { c.mirror.Credentials = mirror.CredentialsPrivate })
+	say(utterance{401, "Www-Authenticate: Basic", ""})
+	n.expect(401, "GET /a.git/info/refs", "Pragma: no-cache")
+	if r := n.expect(401, "GET /a.git/info/refs", "Pragma: no-cache"); !r.hit() {
+		t.Errorf("git gets %s", r)
+	}
+	if r := n.expect(401, "GET /a.git/info/refs", "Pragma: no-cache", "Cache-Control: no-cache"); r.hit() {
+		t.Errorf("a browser's reload gets %s", r)
+	}
+}
