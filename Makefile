@@ -59,7 +59,7 @@ scorecard: ## count what each kind of user gets in an outage, and what the sourc
 
 jobs: ## run real clients through the manual's commands and through nginx, in each outage, and write the page; needs root; CASE=… picks jobs, ARGS=-quick those of CI
 	rm -rf $(TIERS)/jobs
-	for part in nginx api-clients docker skopeo prometheus $(if $(filter -quick,$(ARGS)),,package-clients gitea docker-registry helm moto headless-shell playwright wordpress mediawiki nextjs turbo sveltekit varnish); do \
+	for part in nginx api-clients docker skopeo prometheus $(if $(filter -quick,$(ARGS)),,consul package-clients gitea docker-registry helm moto headless-shell playwright wordpress mediawiki nextjs turbo sveltekit varnish); do \
 		scripts/install/$$part >/dev/null || exit; done
 	EDGECACHE_TEST_SERVERS=all scripts/go-test jobs . ./e2e/jobs -count=1 -v -timeout 2h -run '^TestJobs$$' -jobs -job='$(value CASE)' $(ARGS)
 
