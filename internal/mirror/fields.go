@@ -204,7 +204,7 @@ func IsCredential(name string) bool {
 
 var (
 	// OtherPath are the headers with which a client could make some servers answer for
-	// another path than the one that was judged. No request takes them to the origin.
+	// another path than the one that was judged. They reach the origin only if a handler has set them.
 	OtherPath = []string{"X-Original-Url", "X-Rewrite-Url"}
 	// OtherMethod are the headers for which some servers take a read for a write. No read
 	// takes them to the origin.

@@ -49,16 +49,8 @@ func (h Fields) Marked(m Mark, name string) bool {
 	})
 }
 
-// NeedsMarkSet reports whether a name would lack a header by which a handler may choose the response. Ids of
-// requests and addresses choose nothing, and would make each request a miss. So would the User-Agent and
-// the Referer of each client, if the handler has only copied them.
-func (o *Options) NeedsMarkSet(f Field, copied bool) bool {
-	if o.RoleOf(f) != RoleHarmless || slices.Contains(o.Forward, f.Name) {
-		return false
-	}
-	chosen := !copied && (f.Name == "User-Agent" || f.Name == "Referer")
-	return !o.isHarmless(f) || f.Name == "From" || chosen
-}
+// SaysWhoAsks reports whether a header tells which program asks, on which way, or in which trace. No name has that of a client.
+func (o *Options) SaysWhoAsks(f Field) bool { return o.isHarmless(f) }
 
 // ClientCredential returns the name of the first header with a credential that is no handler's login, or "".
 func (o *Options) ClientCredential(h Fields) string {
@@ -71,9 +63,9 @@ func (o *Options) ClientCredential(h Fields) string {
 	return ""
 }
 
-// markedHeader returns the harmless headers that the name has by their marks. The origin must get
+// MarkedHeader returns the harmless headers, and those of [OtherPath], that the name has by their marks. The origin must get
 // just these values, also from a fetch that leaves out harmless headers, or for a node that sends others.
-func (o *Options) markedHeader(h Fields) (marked http.Header) {
+func (o *Options) MarkedHeader(h Fields) (marked http.Header) {
 	for _, f := range h {
 		mark, of := f.Mark()
 		if mark != MarkSet && mark != MarkMoved {
@@ -81,7 +73,8 @@ func (o *Options) markedHeader(h Fields) (marked http.Header) {
 		}
 		of.Name = http.CanonicalHeaderKey(of.Name)
 		of.Value, _ = url.QueryUnescape(of.Value) // a wrong one has a name of its own, which no handler asks for
-		if httpguts.ValidHeaderFieldName(of.Name) && httpguts.ValidHeaderFieldValue(of.Value) && o.RoleOf(of) == RoleHarmless {
+		maySend := o.RoleOf(of) == RoleHarmless || slices.Contains(OtherPath, of.Name)
+		if maySend && httpguts.ValidHeaderFieldName(of.Name) && httpguts.ValidHeaderFieldValue(of.Value) {
 			if marked == nil {
 				marked = http.Header{}
 			}

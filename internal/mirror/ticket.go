@@ -318,7 +318,7 @@ func (t *Ticket) Header() http.Header {
 		return nil
 	}
 	h := t.fields.Header()
-	maps.Copy(h, t.options.markedHeader(t.fields))
+	maps.Copy(h, t.options.MarkedHeader(t.fields))
 	for _, name := range t.options.Vary {
 		delete(h, name)
 	}

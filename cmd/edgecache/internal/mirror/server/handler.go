@@ -22,6 +22,7 @@ import (
 //   - handler_wish.go, handler_caches.go and handler_binding.go have the fetches that say more than HTTP does.
 //   - handler_result.go makes a response of its result, and handler_send.go sends that.
 //   - handler_verdict.go lets the request go on if the handler has only admitted it, unless that may be revoked.
+//   - handler_handshake.go says what becomes of the handshake of a WebSocket.
 //   - handler_background.go bounds what it does after its response.
 //   - handler_count.go gives the request its one outcome.
 //   - handler_kept.go finds the result of an earlier call that has read the same, and handler_lifetime.go says whether it still holds.
@@ -94,9 +95,6 @@ func (c *conn) meetHandlers() error {
 
 // answerByHandler uses a kept result, or else runs the handler.
 func (c *conn) answerByHandler() error {
-	if c.request.opensWebSocket() { // its messages would get past the handler
-		return refuse(http.StatusNotImplemented, "the handler %q cannot take a WebSocket; leave this path out of its `paths` or `services`", c.chain.handler.Name)
-	}
 	a, err := c.chain.newAsker(c.server, c.guest, asString(c.shownToken), c)
 	if err != nil {
 		return err
@@ -163,6 +161,9 @@ func (c *conn) runHandler(a *asker, known recalled) error {
 	}
 	if result.Verdict != nil {
 		return c.chain.takeVerdict(k, result)
+	}
+	if c.chain.takeHandshake(k, result) {
+		return nil
 	}
 	r, streamed, err := c.chain.takeResult(k, result)
 	switch {

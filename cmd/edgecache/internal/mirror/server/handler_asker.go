@@ -34,6 +34,7 @@ type asker struct {
 	prefix         string   // that of route, after a proxy's
 	purges         []string // the tags that a handler above has given to this request, if it is a write
 	gzip, hasBody  bool
+	handshake      bool // of a WebSocket
 	trial          bool // see [web.Sample]
 
 	purgedAt registry.Position // of the mirror, as [chain.recall] has found it; so a call that a purge overtakes leaves no result
@@ -42,7 +43,10 @@ type asker struct {
 // newAsker also prepares the links in the head of the answer.
 func (ch *chain) newAsker(s *Server, guest door.Guest, token string, at endpoint) (*asker, error) {
 	r := &ch.request
-	r.dropHopByHop()
+	handshake := r.opensWebSocket()
+	if r.dropHopByHop(); handshake {
+		r.askForWebSocket()
+	}
 	if ch.room == nil {
 		ch.room = new(room)
 	}
@@ -51,7 +55,8 @@ func (ch *chain) newAsker(s *Server, guest door.Guest, token string, at endpoint
 	}
 	a := &ch.room.asker
 	*a = asker{server: s, setup: ch.setup, handler: ch.handler, above: ch.above(), guest: guest, token: token,
-		method: r.method, target: r.target, fields: r.fields, set: ch.set, mode: ch.inner.mode(), route: ch.route, gzip: r.fields.AcceptsGzip(), hasBody: r.length != 0}
+		method: r.method, target: r.target, fields: r.fields, set: ch.set, mode: ch.inner.mode(), route: ch.route, gzip: r.fields.AcceptsGzip(), hasBody: r.length != 0,
+		handshake: handshake}
 	if a.method == http.MethodHead {
 		a.method = http.MethodGet
 	}

@@ -11,7 +11,8 @@ import (
 	"github.com/edgecache/edgecache/internal/plugin/web"
 )
 
-// A mirror judges a client's header by its name. For one that a handler has set, it also counts where the value is
+// A mirror judges a client's header by its name. One that a handler has set is part of the entry's name, whatever it
+// is called, unless the operator's `forward` spells it out. For credentials, it also counts where the value is
 // from. That is found out once, and stays with the header through all further handlers. The mirror that answers
 // in the end turns it into a [mirror.Mark].
 
@@ -25,6 +26,7 @@ type edits struct {
 type setField struct {
 	mirror.Field
 	copied bool // the client has sent the same line
+	passed bool // it is part of a copy of the client's request, see [call.copiesRequest]
 	moved  bool // it has a credential of the client
 
 	mark  mirror.Field // made in advance, so that a kept verdict allocates nothing
@@ -59,7 +61,7 @@ func (k *call) editsOf(h http.Header) (e edits) {
 		return e
 	}
 	seen := k.seenFields()
-	secrets := k.secretsIn(seen)
+	secrets, isCopy := k.secretsIn(seen), k.copiesRequest(h)
 	for name := range h {
 		e.replaced = append(e.replaced, name)
 	}
@@ -71,6 +73,7 @@ func (k *call) editsOf(h http.Header) (e edits) {
 		for _, line := range h[name] {
 			f := setField{Field: mirror.Field{Name: name, Value: trim(line)}}
 			f.copied = slices.Contains(seen, f.Field)
+			f.passed = isCopy && f.copied && k.setup.SaysWhoAsks(f.Field)
 			f.moved = slices.ContainsFunc(secrets, func(secret string) bool { return hasSecret(f.Value, secret) })
 			if f.moved {
 				f.mark = mirror.MarkMoved.On(f.Field)
@@ -81,6 +84,15 @@ func (k *call) editsOf(h http.Header) (e edits) {
 		}
 	}
 	return e
+}
+
+// copiesRequest reports whether a handler has listed the client's headers, and sends User-Agent and all others that say
+// who asks. It has then chosen none of them, and passes the request on, as if the fetch inherited its headers.
+func (k *call) copiesRequest(h http.Header) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return h["User-Agent"] != nil && slices.Contains(k.trace, read{header: allHeaders}) &&
+		!slices.ContainsFunc(k.fields, func(f mirror.Field) bool { return h[f.Name] == nil && k.setup.SaysWhoAsks(f) })
 }
 
 // loginOf returns the mark of a header that is made of settings, or the zero value. The name of an entry cannot have
@@ -147,12 +159,14 @@ func (ch *chain) appendSet(dst []setField) []setField {
 // markOf returns the mark without which this mirror would misjudge a line, or the zero value.
 func (s *setup) markOf(f *setField) mirror.Field {
 	switch role := s.RoleOf(f.Field); {
+	case slices.Contains(mirror.OtherPath, f.Name) && !f.copied: // authorisers learn the URL from these
+		return f.mark
 	case role == mirror.RoleHandled, slices.Contains(s.Forward, f.Name):
 	case role == mirror.RoleCredential:
 		if s.Credentials == mirror.CredentialsPass || mirror.SigningKey(f.Value) != "" { // any other has entries already
 			return f.login
 		}
-	case f.moved, s.NeedsMarkSet(f.Field, f.copied):
+	case f.moved, role == mirror.RoleHarmless && !f.passed:
 		return f.mark
 	}
 	return mirror.Field{}
@@ -166,6 +180,17 @@ func (s *setup) withMarks(fields mirror.Fields, set []setField) mirror.Fields {
 		}
 	}
 	return fields
+}
+
+// droppedHeader returns the name of a header that a handler has set and the origin does not get, or "".
+func (ch *chain) droppedHeader() string {
+	for _, f := range ch.set {
+		isOfPath, isOfMethod := slices.Contains(mirror.OtherPath, f.Name), slices.Contains(mirror.OtherMethod, f.Name)
+		if isOfPath && f.copied || isOfMethod && ch.request.reads() || slices.Contains(ch.setup.Replaced, f.Name) {
+			return f.Name
+		}
+	}
+	return ""
 }
 
 var soleMark = mirror.MarkSole.On(mirror.Field{})

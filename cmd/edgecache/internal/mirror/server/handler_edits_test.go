@@ -58,7 +58,7 @@ func forwarding(names ...string) func(*config) { return func(c *config) { c.mirr
 func userOf(g guest) string { return strings.TrimPrefix(g.header("Authorization"), "good-") }
 
 func TestAHeaderThatAHandlerSetsIsInTheKey(t *testing.T) {
-	for name, bobGets := range map[string]string{"X-Team": "bob", "From": "bob", "X-Named": "ann", "X-Request-Id": "ann"} {
+	for name, bobGets := range map[string]string{"X-Team": "bob", "From": "bob", "X-Request-Id": "bob", "X-Real-Ip": "bob", "Traceparent": "bob", "X-Named": "ann"} {
 		for way, handlers := range setters(name, userOf) {
 			t.Run(name+"/"+way, func(t *testing.T) {
 				n := start(t, (&headerEcho{header: name, cacheControl: "max-age=3600"}).serve, forwarding("*", "X-Named"))
@@ -88,6 +88,46 @@ func TestCopiesOfAClientsHarmlessHeadersStayOutOfTheKey(t *testing.T) {
 	n.expect(200, "GET /a", "User-Agent: a", "Referer: /a")
 	if r := n.expect(200, "GET /a", "User-Agent: b", "Referer: /b"); !r.hit() {
 		t.Error(r)
+	}
+}
+
+func TestAHeaderThatAHandlerPicksFromTheClientsIsInTheKey(t *testing.T) {
+	for way, address := range map[string]func(guest) string{
+		"by name": func(g guest) string { return g.header("X-Real-Ip") },
+		"of all":  func(g guest) string { return g.Headers().Get("X-Real-Ip") },
+	} {
+		for _, others := range [][]string{nil, {"User-Agent: a"}} {
+			t.Run(way, func(t *testing.T) {
+				n := start(t, (&headerEcho{header: "X-Real-Ip", cacheControl: "max-age=3600"}).serve)
+				n.run(setters("X-Real-Ip", address)["fetch"]...)
+				n.expectText("192.0.2.1", "GET /a", append(others, "X-Real-IP: 192.0.2.1")...)
+				n.expectText("192.0.2.2", "GET /a", append(others, "X-Real-IP: 192.0.2.2")...)
+			})
+		}
+	}
+}
+
+func TestOnlyAHandlerTellsTheOriginAnotherPathOrAddress(t *testing.T) {
+	for _, name := range []string{"X-Original-Url", "X-Forwarded-For"} {
+		for _, passes := range []bool{false, true} {
+			for way, handlers := range setters(name, userOf) {
+				t.Run(fmt.Sprint(name, "/", way, "/", passes), func(t *testing.T) {
+					n := start(t, (&headerEcho{header: name, cacheControl: "max-age=3600"}).serve, func(c *config) { c.mirror.Rules = []mirror.Rule{{Path: "*", Pass: passes}} })
+					n.run(handlers...)
+					n.expectText("ann", "GET /a", asAnn, name+": forged")
+					n.expectText("bob", "GET /a", asBob)
+				})
+			}
+		}
+	}
+	var warning string
+	n := start(t, (&headerEcho{header: "X-Original-Url"}).serve, (&script{run: func(g guest) *web.Response {
+		r := g.send(web.Request{URL: g.URL(), Header: g.Headers()})
+		warning = r.Warning
+		return r
+	}}).on("api"))
+	if n.expectText("", "GET /a", "X-Original-URL: /admin"); !strings.Contains(warning, "X-Original-Url") {
+		t.Errorf("the handler is told %q", warning)
 	}
 }
 

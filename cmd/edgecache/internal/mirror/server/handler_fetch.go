@@ -83,6 +83,9 @@ func (a *asker) open(o *order, in *inner) (*conn, error) {
 			c.route.refusal = refuse(http.StatusLoopDetected, "the handler %q of mirror %q fetches from mirror %q, whose handler has led to it", a.handler.Name, a.server.name, to.name)
 		}
 	}
+	if a.passesHandshake(o) {
+		c.route.refusal = a.refuseHandshake()
+	}
 	r := &c.request
 	r.method, r.target, r.fields = o.method, o.target, a.appendFields(r.fields, o)
 	if !r.has("X-Forwarded-Prefix") { // links must still lead through the client's proxy

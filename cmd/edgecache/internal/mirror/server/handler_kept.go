@@ -112,7 +112,7 @@ func (ch *chain) root(a *asker, target string) key {
 	ch.scratch = binary.AppendUvarint(binary.AppendUvarint(ch.scratch[:0], a.handler.Version), a.setup.serial)
 	ch.scratch = binary.AppendUvarint(ch.scratch, uint64(a.purgedAt))
 	ch.scratch = appendText(appendText(appendText(appendText(ch.scratch, a.scheme), a.host), a.prefix), target)
-	ch.scratch = strconv.AppendBool(strconv.AppendBool(appendText(ch.scratch, a.method), a.gzip), a.hasBody)
+	ch.scratch = strconv.AppendBool(strconv.AppendBool(strconv.AppendBool(appendText(ch.scratch, a.method), a.gzip), a.hasBody), a.handshake)
 	return keyOf(ch.scratch)
 }
 

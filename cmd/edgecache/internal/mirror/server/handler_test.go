@@ -123,13 +123,6 @@ func TestAHandlerSeesNoRequestThatTheDoorRefuses(t *testing.T) {
 	}
 }
 
-func TestNoWebSocketGetsPastAHandler(t *testing.T) {
-	n := start(t, echoesPath, (&script{run: guest.forward}).on("api"))
-	if n.expect(501, "GET /x", "Connection: upgrade", "Upgrade: websocket"); len(n.calls()) > 0 {
-		t.Error("the origin was asked")
-	}
-}
-
 func TestAMirrorAnswersNobodyWithoutTheHandlerThatItNeeds(t *testing.T) {
 	n := start(t, echoesPath, (&script{run: guest.forward}).on("api"))
 	n.setup.Needs = []string{"script0"}

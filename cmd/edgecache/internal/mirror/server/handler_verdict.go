@@ -91,10 +91,14 @@ func (ch *chain) admitBy(v *verdict, inputs []*input, handled string) {
 // goOn changes an admitted request as its last verdict says, and chooses the next handler.
 func (ch *chain) goOn() error {
 	r, v := &ch.request, ch.admissions[len(ch.admissions)-1].verdict
+	handshake := r.opensWebSocket()
 	r.fields = slices.DeleteFunc(r.fields, func(f mirror.Field) bool {
 		// What Connection names is gone already. If it stayed, a client could remove a header that the guard sets.
 		return f.Name == "Connection" || !isOfTransfer(f.Name) && v.replaces(f.Name)
 	})
+	if handshake {
+		r.askForWebSocket()
+	}
 	for _, f := range v.set {
 		r.fields, r.size = append(r.fields, f.Field), r.size+len(f.Name)+len(f.Value)
 	}

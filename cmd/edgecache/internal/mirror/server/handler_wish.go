@@ -126,6 +126,9 @@ func (ch *chain) whyWishUnmet() string {
 	case ch.needsParentsTrust() && ch.counted.Reason == string(reasonParent):
 		return "a fetch with a key or a POST is not cached, because no parent has answered it; a parent does so only if the leaf's token has the scope write"
 	}
+	if name := ch.droppedHeader(); name != "" {
+		return "the origin does not get the " + name + " of a fetch, because the mirror drops or replaces that header"
+	}
 	return ""
 }
 

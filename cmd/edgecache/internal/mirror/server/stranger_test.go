@@ -430,9 +430,9 @@ func findLeak(t *testing.T, seed int, header string, fault func(request, respons
 }
 
 func TestTheStrangerDoesNotGoPastAGuardThatNamesTheUser(t *testing.T) {
-	for header, hasCopy := range map[string]bool{"X-User": false, "X-Forwarded-User": false, "X-Team": false, "X-Request-Id": true} {
+	for header, hasCopy := range map[string]bool{"X-User": false, "X-Forwarded-User": false, "X-Team": false, "X-Request-Id": false, "X-Named": true} {
 		guard := cacheable(func(guest) *web.Response { return admit(0, header+": bob") })
-		s := startSite(t, answers("all invoices", aPage, calledPrivate), guard.on("api"))
+		s := startSite(t, answers("all invoices", aPage, calledPrivate), guard.on("api"), func(c *config) { c.mirror.Forward = append(c.mirror.Forward, "X-Named") })
 		s.expect(200, "GET /")
 		if hasCopy {
 			testkit.Until(t, "the stranger's visit", func() bool { return s.ask("GET /").StatusCode == 200 && s.visits("/") > 0 })

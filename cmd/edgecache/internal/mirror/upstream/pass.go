@@ -81,7 +81,7 @@ func (s *Source) readOf(r *mirror.Passed, room []outbound.Field) (read outbound.
 			}
 		}
 		switch {
-		case f.Name == "Connection" && !outbound.NamesNoHeader(f.Value), f.Name == "Authorization" && logsConnectionIn(f.Value):
+		case f.Name == "Connection" && !outbound.NamesNoHeader(f.Value), f.Name == "Authorization" && logsConnectionIn(f.Value), s.restores(f):
 			return read, false
 		case f.Name == "Host":
 			host = cmp.Or(host, f.Value)
@@ -94,6 +94,12 @@ func (s *Source) readOf(r *mirror.Passed, room []outbound.Field) (read outbound.
 	}
 	return outbound.Read{Method: r.Method, Target: s.base.EscapedPath() + mirror.Encoded(r.Target), Host: host,
 		Fields: append(room, outbound.Field{Name: forwardedFor, Value: r.Client})}, true
+}
+
+// restores reports whether a field is the mark of a header that a client could not send, see [Source.forward].
+func (s *Source) restores(f mirror.Field) bool {
+	mark, of := f.Mark()
+	return mark != "" && (of.Name == forwardedFor || s.withholds(of.Name, true))
 }
 
 // acceptRelayed is [Source.accept] for the reply to a read.

@@ -53,6 +53,7 @@ func (s *Source) forward(r *mirror.Passed) {
 	if r.Client != "" {
 		h[forwardedFor] = []string{r.Client}
 	}
+	maps.Copy(h, s.options.MarkedHeader(r.Fields))
 	if r.WebSocket {
 		h["Connection"], h["Upgrade"] = []string{"Upgrade"}, []string{"websocket"}
 	}
