@@ -67,6 +67,7 @@ const (
 	ClusterDegraded Kind = "cluster_degraded"
 
 	ReloadRefused      Kind = "reload_refused"
+	SecretOutdated     Kind = "secret_outdated"
 	CertificateEnds    Kind = "certificate_ends"
 	CertificateMissing Kind = "certificate_missing"
 	OIDCFailing        Kind = "oidc_failing"
@@ -111,6 +112,7 @@ var summaries = map[Kind]string{
 	KeysOutdated:       "cluster degraded",
 	ClusterDegraded:    "cluster degraded",
 	ReloadRefused:      "reload refused",
+	SecretOutdated:     "reload due",
 	CertificateEnds:    "certificate ends",
 	CertificateMissing: "certificate missing",
 	OIDCFailing:        "oidc degraded",

@@ -58,7 +58,8 @@ type Config struct {
 	Plugins    guest.Options      `yaml:"plugins"`
 	CLI        CLIOptions         `yaml:"cli"`
 
-	handlerKeys []string            // see [Config.filterKey]
+	handlerKeys []string // see [Config.filterKey]
+	secretFiles []secretFile
 	undefined   map[string][]string // by the name of a project's entry, the settings that were written as null
 }
 

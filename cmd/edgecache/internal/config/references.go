@@ -29,7 +29,8 @@ type references struct {
 	environ  []string
 	dir      string // where relative paths start
 	warnings []string
-	failed   []string // the references that lead nowhere
+	failed   []string     // the references that lead nowhere
+	files    []secretFile // those that the node does not read again by itself
 }
 
 // fillsItsHeaders has the types whose adapters replace references at each request.
@@ -59,6 +60,7 @@ func (s Source) resolveReferences(c *Config) []string {
 	}
 	r.inAddresses("parent.proxy", reflect.ValueOf(&c.Parent.Proxy).Elem())
 	r.warnOfOthers(c)
+	c.secretFiles = r.files
 	return r.warnings
 }
 
@@ -151,10 +153,11 @@ func (r *references) inFields(at string, fields []strictyaml.Field, withHeaders 
 
 // inSecret makes a secret that is nothing but a file the key with _file, so that it can be renewed.
 func (r *references) inSecret(key string, text, file reflect.Value) {
+	before := r.files
 	filled := r.fill(key, text.String(), nil)
 	if path := wholeFile.FindStringSubmatch(text.String()); path != nil && filled != text.String() && file.IsZero() {
 		file.SetString(r.path(path[1]))
-		filled = ""
+		filled, r.files = "", before
 	}
 	if r.namesFile(filled) {
 		r.warnings = append(r.warnings, fmt.Sprintf("%s: the path of a file is sent as it is written; %s_file reads the file", key, key[strings.LastIndexByte(key, '.')+1:]))
@@ -231,6 +234,9 @@ func (r *references) fill(key, text string, escape func(string) string) string {
 			r.warnings = append(r.warnings, fmt.Sprintf("%s: %v, so the reference to it is sent as it is written", key, err))
 			r.failed = append(r.failed, found)
 			return found
+		}
+		if part[1] == "file." {
+			r.files = append(r.files, secretFile{key, r.path(part[2]), secret})
 		}
 		if escape != nil {
 			return escape(secret)

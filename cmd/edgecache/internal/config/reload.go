@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -72,4 +73,23 @@ func isLive(path string) bool {
 	return slices.ContainsFunc(liveKeys, func(live string) bool {
 		return path == live || strings.HasPrefix(path, live+".")
 	})
+}
+
+// A secretFile is the file of a ${file.PATH} that only a reload reads again.
+type secretFile struct{ key, path, secret string }
+
+// HasSecretFiles reports whether [Config.OutdatedSecrets] has files to read.
+func (c *Config) HasSecretFiles() bool { return len(c.secretFiles) > 0 }
+
+// OutdatedSecrets returns the keys whose ${file.PATH} has another secret by now.
+func (c *Config) OutdatedSecrets() (keys []string) {
+	for _, f := range c.secretFiles {
+		if info, err := os.Stat(f.path); err != nil || !info.Mode().IsRegular() { // Opening a pipe would block.
+			continue
+		}
+		if now, err := outbound.ReadSecret(f.path); err == nil && now != f.secret {
+			keys = append(keys, f.key)
+		}
+	}
+	return slices.Compact(keys)
 }

@@ -30,12 +30,15 @@ func load(s config.Source) (text []byte, cfg *config.Config, warnings []string, 
 }
 
 // faults does not quote the error, which may have lines of the file.
-func (r *reloads) faults() []fault.Fault {
-	if !r.lastRefused.Load() {
-		return nil
+func (r *reloads) faults() (faults []fault.Fault) {
+	if r.lastRefused.Load() {
+		faults = append(faults, fault.WithRemedy(fault.ReloadRefused, "",
+			"the last reload was refused, so the node runs its former configuration", "run edgecache reload, which says why"))
 	}
-	return []fault.Fault{fault.WithRemedy(fault.ReloadRefused, "",
-		"the last reload was refused, so the node runs its former configuration", "run edgecache reload, which says why")}
+	if keys := r.edits.outdatedSecrets(); keys != "" {
+		faults = append(faults, fault.WithRemedy(fault.SecretOutdated, "", "the file of a secret has changed, and the node still uses the former one for "+keys, "run edgecache reload"))
+	}
+	return faults
 }
 
 // reload reads the configuration again, and applies it as a whole. If it
@@ -62,6 +65,7 @@ func (n *Node) reloadAll(ctx context.Context, force bool) error {
 		return err
 	}
 	n.reloads.edits.applied.Store(&text)
+	n.reloads.edits.config.Store(cfg)
 	n.followReload(old, cfg)
 	for _, w := range warnings {
 		n.log.Warn(w)

@@ -95,6 +95,25 @@ func TestTheStatusTellsOfARefusedReloadUntilOneSucceeds(t *testing.T) {
 	}
 }
 
+func TestTheStatusTellsOfASecretThatOnlyAReloadReadsAgain(t *testing.T) {
+	t.Parallel()
+	n := openFleetNode(t, "edge", openPort)
+	told := func() string { return strings.Join(n.Status().Degraded, "\n") }
+	file, address := testkit.Files(t, "secret", "hush-1"), testkit.Address(t)
+	text := openPort + fmt.Sprintf(`registries:
+  - {name: once, type: httpjson, address: "http://ann:${file.%[1]s}@%[2]s", path: "/{name}"}
+  - {name: renewed, type: httpjson, address: "http://%[2]s", path: "/{name}", token: "${file.%[1]s}"}
+`, file, address)
+	n.reloadWith(t, text)
+	testkit.WriteFile(t, file, "hush-2")
+	if got := told(); !strings.Contains(got, "the former one for registries[0].address; run edgecache reload") || strings.Contains(got, "hush") {
+		t.Errorf("the status has %q", got)
+	}
+	if n.reloadWith(t, text); strings.Contains(told(), "reload") {
+		t.Errorf("the status has %q after a reload", told())
+	}
+}
+
 // running returns the sources of the node's registries, and the followers of its feeds.
 func (f fleetNode) running() map[string]any {
 	parts := map[string]any{}

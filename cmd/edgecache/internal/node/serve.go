@@ -44,6 +44,7 @@ func Serve(ctx context.Context, o Options, hangups <-chan os.Signal) error {
 		return err
 	}
 	n.reloads.edits.applied.Store(&text)
+	n.reloads.edits.config.Store(cfg)
 	ctx, n.leaving = context.WithCancel(ctx)
 	defer n.leaving()
 	if err := n.Open(); err != nil {

@@ -84,7 +84,7 @@ func noteFault(n *doctor.Notes, f fault.Fault) {
 	switch {
 	case f.Kind == fault.Loading:
 		n.Saw("%s", f.Text)
-	case f.Kind == fault.KeysOutdated, f.Kind == fault.AddressDown, f.Kind == fault.PluginOutdated:
+	case f.Kind == fault.KeysOutdated, f.Kind == fault.AddressDown, f.Kind == fault.PluginOutdated, f.Kind == fault.SecretOutdated:
 		n.Doubt(f.Remedy, "%s", fault.What(f))
 	case f.Kind == fault.ReloadRefused:
 		n.Wrong(f.Remedy, "%s", fault.What(f))
