@@ -46,10 +46,15 @@ func TestAMistakeInAMirrorsHandlersNamesItsKey(t *testing.T) {
 }
 
 func TestAHandlersPathThatIsWrittenAsARouteGetsAWarning(t *testing.T) {
-	for glob, want := range map[string]bool{"/u/:id/x": true, "/{a,b}/*": true, "/q?key=*": true, "/büro/*": false, "/v?/a:b": false} {
-		_, warnings, err := Source{}.Parse(withHandlers(`[{plugin: a.js, paths: ["` + glob + `"]}]`))
-		if err != nil || strings.Contains(strings.Join(warnings, "\n"), "may never run") != want {
-			t.Errorf("%s: %q, %v", glob, warnings, err)
+	const route, nothing, one = "may never run", "matches no request", "only this one path"
+	for globs, want := range map[string]string{
+		`"/u/:id/x"`: route, `"/{a,b}/*"`: route, `"/q?key=*"`: route, `"/files/*path"`: route, `"/a/*, /b/*"`: route, `"/a|/b"`: route,
+		`"/a/../b/*"`: nothing, `"/./a"`: nothing, `"/admin/"`: one, `"/admin/.*"`: "regular expression",
+		`"/büro/*", "/v?/a:b", "/", "/*.php", "/.well-known/*", "/a/", "/a/*"`: "",
+	} {
+		_, warnings, err := Source{}.Parse(withHandlers(`[{plugin: a.js, paths: [` + globs + `]}]`))
+		if said := strings.Join(warnings, "\n"); err != nil || !strings.Contains(said, want) || want == "" && strings.Contains(said, "handlers[0]") {
+			t.Errorf("%s: %q, %v", globs, warnings, err)
 		}
 	}
 }

@@ -86,18 +86,33 @@ var globKeys = []string{".services", ".warm", ".rules.path", ".drop_cookies", ".
 // where no word stands before it: com.example.* is a glob.
 var regexpSyntax = regexp.MustCompile(`(^|[-_/:])\.[*+]|\.\+|^\^|[*+)]\$$|\\\.|\\[dw][*+{]|\[\^|\[(0-9|a-z|A-Z)|\([^()]*\|[^()]*\)`)
 
-// routeSyntax matches the placeholders, alternatives and queries of routers. A path may have these
-// characters too, so they are no error.
-var routeSyntax = regexp.MustCompile(`(^|/):\w|\{.*\}|<[\w:]+>|\[[\w.]+\]|\?.*=`)
+// pathSlips are the usual mistakes in the glob for a mirror's paths, written with its first slash. A path
+// may have most of these characters too, so they are no error.
+var pathSlips = []struct {
+	pattern *regexp.Regexp
+	why     string
+}{
+	{regexp.MustCompile(`/\.\.?(/|$)|^/https?:`), "matches no request; a path without a host and without dot segments expected"},
+	{regexp.MustCompile(`/:\w|\{.*\}|<[\w:]+>|\[[\w.]+\]|\?.*=|/\*[a-z]+$|, ?/|\|/|\s$`), "is a glob, without placeholders, alternatives or a query, so the plugin may never run; " +
+		"one glob for each path expected, where * stands for any characters"},
+	{regexp.MustCompile(`^/[^*]+/$`), "matches only this one path, and none below it; a * at its end would cover those"},
+}
 
-// globWarnings name the globs that are written as regular expressions or as routes.
+// globWarnings name the globs that are written as regular expressions or as routes, or that can match nothing.
 func (c *Config) globWarnings() (warnings []string) {
 	for i, f := range c.Filters {
-		ofMirror := slices.ContainsFunc(c.MirrorNames(), func(name string) bool { return registry.MatchAny(f.Registries, name) })
+		if !slices.ContainsFunc(c.MirrorNames(), func(name string) bool { return registry.MatchAny(f.Registries, name) }) {
+			continue
+		}
 		for _, glob := range f.Services {
-			if ofMirror && routeSyntax.MatchString(glob) {
-				warnings = append(warnings, fmt.Sprintf("%s: %q is a glob, without placeholders, alternatives or a query, so the plugin may never run; "+
-					"one glob for each path expected, where * stands for any characters", c.filterKey(i), "/"+glob))
+			written := glob
+			if f.OnlyHandler {
+				written = "/" + glob
+			}
+			for _, slip := range pathSlips {
+				if slip.pattern.MatchString("/"+glob) && !slices.Contains(f.Services, glob+"*") {
+					warnings = append(warnings, fmt.Sprintf("%s: %q %s", c.filterKey(i), written, slip.why))
+				}
 			}
 		}
 	}
