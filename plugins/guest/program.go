@@ -31,6 +31,7 @@ type Program struct {
 	memories memories     // of its instances
 	stands   atomic.Int64 // the time that guests get, in Unix ms; 0: that of the machine
 
+	about      string // of a script
 	signatures *script.Signatures
 }
 
@@ -38,6 +39,7 @@ type Program struct {
 type ProgramOptions struct {
 	Name        string // the plugin's name in the configuration
 	Config      map[string]any
+	Bindings    []string            // of a handler: their names
 	Interpreted bool                // run on wazero's interpreter, and not on its compiler
 	Calls       map[string]HostCall // host functions that only this kind of plugin may import; the same for all programs of a module
 	Logger      *slog.Logger
@@ -48,7 +50,7 @@ type ProgramOptions struct {
 // NewProgram compiles a module, or takes its machine code from the cache.
 func NewProgram(m *Module, o ProgramOptions) (p *Program, err error) {
 	p = &Program{signatures: new(script.Signatures), Name: o.Name, Module: m, Logger: o.Logger.With(m.Manifest.Kind, o.Name), Stats: o.Stats, secrets: o.Secrets, lines: rate.NewLimiter(logRate, logRate)}
-	p.failures = rate.NewLimiter(failureRate, failureRate)
+	p.failures, p.about = rate.NewLimiter(failureRate, failureRate), m.script.aboutWith(o.Bindings)
 	text, err := configJSON(o.Config)
 	if err == nil {
 		p.settings, err = readSettings(text)

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -23,11 +24,11 @@ import (
 
 // A scriptFile is the script of a module.
 type scriptFile struct {
-	file   string // as errors name it
-	text   []byte // as an ES module
-	worker bool   // see [script.IsWorker]
-	about  []byte // JSON for the kit
-	engine string // the engine's SHA-256 hash, in hex
+	file   string         // as errors name it
+	text   []byte         // as an ES module
+	worker bool           // see [script.IsWorker]
+	about  map[string]any // for the kit; see [scriptFile.aboutWith]
+	engine string         // the engine's SHA-256 hash, in hex
 
 	sourceMap func() *script.SourceMap // read at the first error
 
@@ -86,22 +87,36 @@ func newScriptFile(m *Module, text, engine []byte) *scriptFile {
 	if script.IsPath(m.Path) {
 		file = filepath.Base(m.Path)
 	}
-	module, worker := text, script.IsWorker(text)
+	module, worker, env := text, script.IsWorker(text), script.EnvOf(text)
 	classic := worker && script.IsClassic(text)
 	if classic {
 		module = script.AsModule(text)
+	} else if worker {
+		text = script.Linked(file, text)
+		module = text
 	}
 	needs := &m.Manifest.Needs
 	list := func(names []string) []string { return append([]string{}, names...) } // never null
-	about, _ := json.Marshal(map[string]any{                                      // strings cannot fail
-		"file": file, "worker": worker, "classic": classic, "rewrites": slices.Contains(m.Manifest.May, MayRewrite),
+	about := map[string]any{
+		"file": file, "worker": worker, "classic": classic, "env": env, "rewrites": slices.Contains(m.Manifest.May, MayRewrite),
 		"headers": list(needs.Headers), "query": list(needs.Query), "attrs": list(needs.Attrs), "record": list(needs.Record),
 		"priorities": slices.Contains(needs.Instance, FieldPriority),
-	})
+	}
 	return &scriptFile{
 		file: file, text: module, worker: worker, about: about, engine: fmt.Sprintf("%x", sha256.Sum256(engine)),
 		sourceMap: sync.OnceValue(func() *script.SourceMap { return script.ReadSourceMap(file, text) }),
 	}
+}
+
+// aboutWith returns the JSON that the kit of a program with these bindings gets.
+func (s *scriptFile) aboutWith(bindings []string) string {
+	if s == nil {
+		return ""
+	}
+	about := maps.Clone(s.about)
+	about["bindings"] = append([]string{}, bindings...)
+	text, _ := json.Marshal(about) // strings cannot fail
+	return string(text)
 }
 
 // located returns a guest's error with the places of a bundle's sources.
@@ -120,8 +135,6 @@ func (s *scriptFile) part(name string) []byte {
 		return nil
 	case name == "script":
 		return s.text
-	case name == "about":
-		return s.about
 	case strings.HasPrefix(name, bytecodePrefix):
 		kept, _ := s.bytecode.Load(name)
 		bytecode, _ := kept.([]byte)
@@ -132,7 +145,11 @@ func (s *scriptFile) part(name string) []byte {
 
 // getScript copies a part of the script into the engine's buffer if it fits, and returns its length.
 func (i *Instance) getScript(stack []uint64) {
-	part := i.Program.Module.script.part(string(i.Bytes(stack[0], stack[1])))
+	name := string(i.Bytes(stack[0], stack[1]))
+	part := i.Program.Module.script.part(name)
+	if name == "about" && i.Program.about != "" {
+		part = []byte(i.Program.about)
+	}
 	if part == nil {
 		stack[0] = api.EncodeI32(CodeNotFound)
 		return

@@ -1,13 +1,14 @@
-package project
+package script
 
 import (
+	"fmt"
 	"maps"
 	"testing"
 )
 
 // This also holds esbuild to the spelling in which it prints code.
 func TestWhatCodeReadsFromEnv(t *testing.T) {
-	for code, want := range map[string]Reads{
+	for code, want := range map[string]map[string]bool{
 		"f(env.A, c.env?.b, env['C'], (env as any)!.D, `${this.env.E}`, env<T>(c).F)":                                                    {"A": true, "b": true, "C": true, "D": true, "E": true, "F": true},
 		"f(env.A??'a', c.env.B||1, env.C ?? DEFAULT, env.D ?? 1, env.D)":                                                                 {"A": false, "B": false, "C": false, "D": true},
 		"f(k == c.env.A || 1 < n, !env.B || 'a' in o, env.C || env.D, env.E ?? null)":                                                    {"A": true, "B": true, "C": true, "D": true, "E": true},
@@ -17,9 +18,26 @@ func TestWhatCodeReadsFromEnv(t *testing.T) {
 		"env.KV.get(1); env.own = 1; f(env.own, env.trim(), env.length)":                                                                 {"KV": true},
 		"f('set env.A', /env.B/, myenv.C, /* env.D */ process.env.E, import.meta.env.F); const {G} = process.env; fetch(u, {method: m})": {},
 	} {
-		got := Reads{}
-		if got.Add("a.ts", []byte(code)); !maps.Equal(got, want) {
-			t.Errorf("%s: %v, want %v", marked("a.ts", code), got, want)
+		got := NewReads()
+		if got.Add("a.ts", []byte(code), nil); !maps.Equal(got.OfEnv, want) {
+			t.Errorf("%s: %v, want %v", marked("a.ts", code, nil), got.OfEnv, want)
 		}
+	}
+}
+
+func TestWhichNamesMayBeThoseOfSecrets(t *testing.T) {
+	r := NewReads()
+	r.Add("a.ts", []byte(`const OWN = "TEXT"; f(a.PROPERTY, a["QUOTED"], typeof FREE, OWN, a.lower, BY_DEFINE, process.env.NODE_ENV, process.env.MODE,
+		({PART, SPARE = 1}) => 0, a.LEVEL ?? "info", b.LEVEL)`), map[string]string{"BY_DEFINE": "1", "process.env.NODE_ENV": "1"})
+	for want, secrets := range map[string][]string{
+		"&{false true [FREE LEVEL MODE PART PROPERTY QUOTED SPARE]}": nil,
+		"&{true true [FREE LEVEL MODE PART PROPERTY QUOTED key]}":    {"key", "LEVEL"},
+	} {
+		if got := fmt.Sprint(EnvOf(r.Env(secrets, true).AddTo([]byte("f()" + inlineMap)))); got != want {
+			t.Errorf("%s, want %s", got, want)
+		}
+	}
+	if !maps.Equal(r.OfProcess, map[string]bool{"MODE": true}) {
+		t.Errorf("of process.env it reads %v", r.OfProcess)
 	}
 }

@@ -95,10 +95,11 @@ func (m *SourceMap) Translate(message string) string {
 		i, exact := slices.BinarySearchFunc(m.segments, 0, func(s segment, _ int) int {
 			return cmp.Or(cmp.Compare(int(s.line), line-1), cmp.Compare(int(s.column), column-1))
 		})
-		if !exact {
+		isOnLine := func(i int) bool { return i >= 0 && i < len(m.segments) && int(m.segments[i].line) == line-1 }
+		if !exact && isOnLine(i-1) { // otherwise the place is in the indentation, as the engine reports that of a short function
 			i--
 		}
-		if i < 0 || int(m.segments[i].line) != line-1 || uint(m.segments[i].source) >= uint(len(m.sources)) {
+		if !isOnLine(i) || uint(m.segments[i].source) >= uint(len(m.sources)) {
 			return place
 		}
 		s := m.segments[i]

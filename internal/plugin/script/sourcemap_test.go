@@ -19,7 +19,7 @@ func TestASourceMapTranslatesPlaces(t *testing.T) {
 		"x.js:2:1 and f (x.js:2:4)":     "a.ts:17:3 and f (a.ts:17:3)",
 		"x.js:2:5":                      "lib/b.ts:2:2",
 		"x.js:2:7: of the bundler":      "x.js:2:7: of the bundler",
-		"x.js:3:1 x.js:4:2 x.js:4:3":    "x.js:3:1 x.js:4:2 a.ts:3:2",
+		"x.js:3:1 x.js:4:2 x.js:4:3":    "x.js:3:1 a.ts:3:2 a.ts:3:2",
 		"x.js:5:1: no such source y:2:": "x.js:5:1: no such source y:2:",
 	} {
 		if got := m.Translate(message); got != want {

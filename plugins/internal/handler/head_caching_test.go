@@ -108,7 +108,8 @@ func TestAScriptSeesThatAnInputIsStale(t *testing.T) {
 }
 
 func TestWhatHasNoEffectIsLoggedOnce(t *testing.T) {
-	const code = `export default {fetch: (r, env) => fetch("/", {cf: {cacheTTL: env["T" + "TL"] ?? 5, polish: "off", stripEtags: true}})}`
+	const code = `export default {fetch: (r, env) => fetch("/", {cf: {cacheTTL: env["T" + "TL"] ?? 5, polish: "off", stripEtags: true}})}
+//# edgecacheEnv={"listed": true}`
 	var log strings.Builder
 	h, err := handler.New(loadScript(t, testkit.Files(t, "mine.js", code)), handler.Options{Name: "mine", Pool: 1, Logger: slog.New(slog.NewTextHandler(&log, nil)), Stats: new(guest.Stats)})
 	if err != nil {

@@ -80,7 +80,7 @@ func (e *projectEntry) resolve() (err error) {
 	e.addVars()
 	err = errors.Join(e.checkBindings(), e.addSecrets())
 	for name, value := range written {
-		if value == nil { // A script that got null would find it equal to a header that is absent.
+		if value == nil && script.EnvOf(e.bundle.Script) == nil { // A script that got null would find it equal to a header that is absent. A Worker's kit removes it itself.
 			e.undefined = append(e.undefined, name)
 			delete(e.Config, name)
 		}
@@ -133,7 +133,10 @@ func (e *projectEntry) checkBindings() error {
 
 // addSecrets takes from the environment the secrets that the project lists or, without a list, that its code reads.
 func (e *projectEntry) addSecrets() error {
-	needs := maps.Clone(e.bundle.Reads)
+	needs := maps.Clone(e.bundle.Reads.OfEnv)
+	if env := script.EnvOf(e.bundle.Script); env != nil && !env.Listed { // A read would fail despite its default, which may be the value that switches a check off.
+		needs = readsOf(e.bundle.Reads, env)
+	}
 	for _, name := range e.project.Secrets {
 		needs[name] = true
 	}
@@ -149,10 +152,30 @@ func (e *projectEntry) addSecrets() error {
 		case err == nil:
 			e.Config[name], e.Secrets = secret, append(e.Secrets, secret)
 		case needs[name]:
-			errs = append(errs, fmt.Errorf("config: the script needs env.%s, but %w; if it may be undefined, set config: {%[1]s: null}", name, err))
+			errs = append(errs, fmt.Errorf("config: the script needs env.%s, but %w; if it may be undefined, set config: {%[1]s: null}%[3]s", name, err, e.adviceToList(name)))
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// readsOf returns all names that a Worker is seen to read.
+func readsOf(r *script.Reads, env *script.Env) map[string]bool {
+	all := map[string]bool{}
+	for name := range r.OfEnv {
+		all[name] = true
+	}
+	if env.Process {
+		maps.Copy(all, r.OfProcess)
+	}
+	return all
+}
+
+// adviceToList continues the error about a name that only has defaults.
+func (e *projectEntry) adviceToList(name string) string {
+	if e.project.File == "" || e.project.Secrets != nil || e.bundle.Reads.OfEnv[name] {
+		return ""
+	}
+	return ", or list all secrets in " + e.project.File + ", as in secrets = {required = []}"
 }
 
 func (e *projectEntry) secret(name string) (string, error) {
@@ -177,35 +200,45 @@ func (e *projectEntry) secret(name string) (string, error) {
 
 // warnOfIgnored names the keys of Wrangler's file without which the Worker runs, but not as on Cloudflare.
 func (e *projectEntry) warnOfIgnored() {
-	if e.project.Command != "" {
-		e.warn("the node does not run build.command of %s, and takes %s as it is", e.project.File, e.project.Entry)
+	e.warnings = append(e.warnings, e.project.Ignored...)
+	if e.project.Routes == nil {
+		return
 	}
 	coversHost := func(route string) bool {
 		_, path, found := strings.Cut(strings.Replace(route, "://", "", 1), "/")
 		return !found || path == "*"
 	}
-	if routes := e.project.Routes; routes != nil && !slices.ContainsFunc(routes, coversHost) && slices.Contains(e.Services, "*") {
-		e.warn("the script gets all requests, and not only the routes of %s (%s); a handler's paths limit it", e.project.File, strings.Join(routes, ", "))
+	gets := "the requests for its paths on any host"
+	if slices.Contains(e.Services, "*") {
+		gets = "all requests for any host"
+		if !slices.ContainsFunc(e.project.Routes, coversHost) {
+			gets += " (a handler's paths limit it)"
+		}
 	}
+	e.warn("the node does not follow the routes of %s (%s), so the script gets %s that the mirror answers", e.project.File, strings.Join(e.project.Routes, ", "), gets)
 }
 
 // warnOfWorker names what a Worker in one file will not find in env. That is no error, because
-// released configurations run such files.
+// released configurations run such files, and only the requests that read these names fail.
 func (e *projectEntry) warnOfWorker() {
 	text, err := os.ReadFile(e.Plugin)
 	if err != nil || !script.IsWorker(text) {
 		return // loading it reports the error
 	}
-	needs, remedy := project.Reads{}, "set that in config or bindings"
-	needs.Add(e.Plugin, text)
+	reads, env := script.NewReads(), script.EnvOf(text)
+	reads.Add(e.Plugin, text, nil)
+	needs, remedy := readsOf(reads, env), "set that in config or bindings, to null if it may be undefined"
+	if env.Listed {
+		maps.DeleteFunc(needs, func(name string, _ bool) bool { return !slices.Contains(env.Names, name) })
+	}
 	if p, err := project.Read(e.Plugin, e.environ.variable(project.EnvironmentVariable)); err == nil && p.File != "" {
 		remedy += ", or name " + p.File + " as the plugin"
 		for _, name := range slices.AppendSeq(p.Secrets, maps.Keys(p.Vars)) {
 			needs[name] = true
 		}
 	}
-	maps.DeleteFunc(needs, func(name string, needed bool) bool { return !needed || e.has(name) })
+	maps.DeleteFunc(needs, func(name string, _ bool) bool { return e.has(name) })
 	if len(needs) > 0 {
-		e.warn("%s gets undefined for env.%s, so a check against that may admit anybody; %s", e.Plugin, strings.Join(slices.Sorted(maps.Keys(needs)), ", env."), remedy)
+		e.warn("%s lacks env.%s, so a request that reads that fails; %s", e.Plugin, strings.Join(slices.Sorted(maps.Keys(needs)), ", env."), remedy)
 	}
 }

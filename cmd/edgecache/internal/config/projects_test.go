@@ -20,11 +20,18 @@ func parseProject(t *testing.T, wrangler, expression, keys string) (*Config, str
 func TestAProjectsVariablesAndSecretsBecomeItsConfig(t *testing.T) {
 	for _, c := range []struct{ wrangler, expression, keys, config, warning string }{
 		{"vars = {A = 1, B = 2}\nsecrets.required = ['STRIPE']", "0", "config: {B: 3}", "map[A:1 B:3 STRIPE:sesame]", ""},
-		{"", "[env.STRIPE, env.UNSET ?? 1]", "", "map[STRIPE:sesame]", "gets the variable STRIPE"},
+		{"", "env.STRIPE ?? ''", "", "map[STRIPE:sesame]", "gets the variable STRIPE"},
+		{"compatibility_date = '2026-08-04'", "process.env.STRIPE", "", "map[STRIPE:sesame]", "gets the variable STRIPE"},
+		{"", "globalThis.process?.env.UNSET", "", "map[]", "and not .dev.vars"},
+		{"secrets.required = []", "env.UNSET ?? 1", "", "map[]", ""},
 		{"", "env.A", `config: {A: "${env.STRIPE}"}`, "map[A:sesame]", ""},
 		{"vars.STRIPE = 'a'", "0", "", "map[STRIPE:a]", "has its value from vars"},
-		{"ai.binding = 'AI'\nservices = [{binding = 'API'}]", "[env.AI, env.API, env.STRIPE]", "config: {AI: null, STRIPE: null}, bindings: {API: shop}", "map[]", ""},
+		{"ai.binding = 'AI'\nservices = [{binding = 'API'}]", "[env.AI, env.API, env.STRIPE]", "config: {AI: null, STRIPE: null}, bindings: {API: shop}", "map[AI:<nil> STRIPE:<nil>]", ""},
 		{"route = 'a.test/api/*'", "0", "", "map[]", "gets all requests"},
+		{"route = 'a.test/*'", "0", "paths: [/a]", "map[]", "the requests for its paths on any host"},
+		{"env.live = {}", "0", "", "map[]", "the environments [live]"},
+		{"compatibility_flags = ['nodejs_compat', 'no_global_navigator']", "0", "", "map[]", "compatibility_flags of wrangler.toml: no_global_navigator\n"},
+		{"triggers.crons = []\nlater_key = 1\nobservability.enabled = true\nservices = []", "0", "", "map[]", "keys of wrangler.toml: later_key, triggers\n"},
 		{"build.command = 'make'", "0", "", "map[]", "does not run build.command"},
 	} {
 		cfg, warnings, err := parseProject(t, c.wrangler, c.expression, "plugin: ., "+c.keys)
@@ -48,6 +55,7 @@ func TestWhatAProjectLacksIsAMistake(t *testing.T) {
 	for _, c := range [][4]string{
 		{"secrets.required = ['UNSET']", "0", "", "handlers[0].config: the script needs env.UNSET"},
 		{"", "env.UNSET", "", ".dev.vars is for development"},
+		{"", "env.UNSET ?? 'open'", "", "secrets = {required = []}"},
 		{"", "env.EMPTY", "", "no variable EMPTY"},
 		{"", "env.EDGECACHE_TOKEN", "", "of the node itself"},
 		{"secrets.required = []", "env.STRIPE", "", "neither in vars nor"},
@@ -64,7 +72,7 @@ func TestWhatAProjectLacksIsAMistake(t *testing.T) {
 
 func TestAWorkerInOneFileIsWarnedOfWhatItLacks(t *testing.T) {
 	cfg, warnings, err := parseProject(t, "vars = {A = 1, B = 2}", "env.STRIPE", "plugin: a.js, config: {B: 3}")
-	if err != nil || len(cfg.Filters[0].Config) != 1 || !strings.Contains(warnings, "undefined for env.A, env.STRIPE,") {
+	if err != nil || len(cfg.Filters[0].Config) != 1 || !strings.Contains(warnings, "lacks env.A, env.STRIPE,") {
 		t.Errorf("%v, %q", err, warnings)
 	}
 }

@@ -35,7 +35,7 @@ func TestABundleFollowsWranglersFileAndIsTheSameInAnyFolder(t *testing.T) {
 			t.Errorf("no %s in %s", want, one.Script)
 		}
 	}
-	if !maps.Equal(one.Reads, Reads{"SHARED": true}) {
+	if !maps.Equal(one.Reads.OfEnv, map[string]bool{"SHARED": true}) {
 		t.Errorf("it reads %v", one.Reads)
 	}
 	if other, err := bundleWith(t, entry); err != nil || !bytes.Equal(one.Script, other.Script) {
@@ -45,11 +45,13 @@ func TestABundleFollowsWranglersFileAndIsTheSameInAnyFolder(t *testing.T) {
 
 func TestWhatCannotBeBundledIsNamed(t *testing.T) {
 	for entry, want := range map[string]string{
-		"\nconst = 1":            "a.ts:2:7",
-		"export const a = 1":     "export default",
-		`import "hono"`:          "npm install",
-		`import "node:buffer"`:   "no modules of Node.js",
-		`import "../login.json"`: "outside of the project",
+		"\nconst = 1":          "a.ts:2:7",
+		"export const a = 1":   "export default",
+		`import "hono"`:        "npm install",
+		`import "node:buffer"`: "no modules of Node.js",
+		`import "crypto"`:      "no modules of Node.js",
+		`import {DurableObject} from "cloudflare:workers"; export default DurableObject`: "no modules of Node.js or Cloudflare",
+		`import "../login.json"`:                                  "outside of the project",
 		`export {default} from "./ops.token" with {type: "text"}`: "cannot be imported",
 	} {
 		if _, err := bundleWith(t, entry); err == nil || !strings.Contains(err.Error(), want) {

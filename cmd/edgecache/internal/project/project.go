@@ -33,6 +33,10 @@ type Project struct {
 	Bindings []Binding // sorted by name
 	Routes   []string  // patterns such as shop.example/api/*
 	Command  string    // of a custom build
+	Ignored  []string  // says of each key or file that the node does not follow what a Worker then lacks
+
+	// HasProcess says that the Worker finds its env in process.env too.
+	HasProcess bool
 
 	// ByAuthor lets a bundle have any file, and the packages of NODE_PATH. A node does not set it.
 	ByAuthor bool
@@ -50,6 +54,9 @@ func BundleOf(entry string) string {
 	return strings.TrimSuffix(entry, filepath.Ext(entry)) + BundleSuffix
 }
 
+// fileNames are in the order in which Wrangler looks for them.
+var fileNames = []string{"wrangler.json", "wrangler.jsonc", "wrangler.toml"}
+
 var wranglerName = regexp.MustCompile(`^wrangler([.-].*)?\.(toml|jsonc?)$`)
 
 // Is reports whether a path names Wrangler's file, a folder with one, or a file in TypeScript.
@@ -60,7 +67,7 @@ func fileAt(path string) string {
 	if path == "" || wranglerName.MatchString(filepath.Base(path)) && isFile(path) {
 		return path
 	}
-	for _, name := range []string{"wrangler.jsonc", "wrangler.json", "wrangler.toml"} {
+	for _, name := range fileNames {
 		if file := filepath.Join(path, name); isFile(file) {
 			return file
 		}
@@ -91,7 +98,7 @@ func Read(path, environment string) (*Project, error) {
 			break
 		}
 	}
-	return &Project{Dir: filepath.Dir(path), Entry: path}, nil
+	return &Project{Dir: filepath.Dir(path), Entry: path, HasProcess: true}, nil
 }
 
 func isOneOf(path string, others ...string) bool {

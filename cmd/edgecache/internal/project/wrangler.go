@@ -31,24 +31,10 @@ func (b Binding) IsReadable() bool {
 	return slices.Contains([]string{"kv_namespaces", "services", "vpc_services", "assets", "secrets_store_secrets"}, b.Kind)
 }
 
-// bundling has the keys of Wrangler's file that shape the bundle.
-type bundling struct {
-	Define, Alias map[string]string
-	Tsconfig      string
-	JSXFactory    string `json:"jsx_factory"`
-	JSXFragment   string `json:"jsx_fragment"`
-	Rules         []rule
-}
-
-// A rule says as what a script imports some files.
-type rule struct {
-	Type  string
-	Globs []string
-}
-
 // inherited has those keys that an environment takes from the top level, of the ones that matter here.
 // Variables, secrets and most bindings are not among them.
-var inherited = strings.Fields("main alias tsconfig jsx_factory jsx_fragment rules build route routes assets site wasm_modules text_blobs data_blobs logfwdr")
+var inherited = strings.Fields("main alias tsconfig jsx_factory jsx_fragment rules keep_names minify no_bundle compatibility_date compatibility_flags " +
+	"build route routes triggers limits cache assets site wasm_modules text_blobs data_blobs logfwdr")
 
 func readWrangler(file, environment string) (*Project, error) {
 	text, err := textfile.Read(file)
@@ -78,6 +64,8 @@ func parseWrangler(file string, text []byte, environment string) (*Project, erro
 		Build   struct{ Command string }
 		Route   any
 		Routes  []any
+		Date    string   `json:"compatibility_date"`
+		Flags   []string `json:"compatibility_flags"`
 	}
 	p := &Project{Dir: filepath.Dir(file), File: file, Bindings: bindingsOf(keys)}
 	if err := cmp.Or(convert(keys, &said), convert(keys, &p.bundling)); err != nil {
@@ -87,7 +75,8 @@ func parseWrangler(file string, text []byte, environment string) (*Project, erro
 		return nil, ErrNoMain
 	}
 	p.Name, _ = top["name"].(string)
-	p.Entry, p.Vars, p.Secrets, p.Command = p.path(said.Main), said.Vars, said.Secrets.Required, said.Build.Command
+	p.Entry, p.Vars, p.Secrets, p.Command = withSuffix(p.path(said.Main)), said.Vars, said.Secrets.Required, said.Build.Command
+	p.HasProcess, p.Ignored = hasNodeCompat(said.Date, said.Flags), p.ignoredIn(top, keys, environment, said.Flags)
 	for _, route := range append(said.Routes, said.Route) {
 		if pattern, ok := route.(string); ok {
 			p.Routes = append(p.Routes, pattern)
@@ -95,6 +84,27 @@ func parseWrangler(file string, text []byte, environment string) (*Project, erro
 		p.Routes = append(p.Routes, textsUnder("pattern", route)...)
 	}
 	return p, nil
+}
+
+// withSuffix completes the path of an entry as esbuild does for Wrangler.
+func withSuffix(entry string) string {
+	for _, stem := range []string{entry, filepath.Join(entry, "index")} {
+		for _, suffix := range []string{"", ".tsx", ".ts", ".jsx", ".js"} {
+			if isFile(stem + suffix) {
+				return stem + suffix
+			}
+		}
+	}
+	return entry
+}
+
+// nodeFlags are the compatibility flags that the node follows.
+var nodeFlags = []string{"nodejs_compat", "nodejs_compat_v2", "nodejs_compat_populate_process_env", "no_nodejs_compat", "no_nodejs_compat_v2"}
+
+// hasNodeCompat reports whether Cloudflare gives a Worker the globals of Node.js. Since that date, it does so by default.
+func hasNodeCompat(date string, flags []string) bool {
+	byDefault := date >= "2026-08-04" && !slices.Contains(flags, "no_nodejs_compat")
+	return byDefault || slices.Contains(flags, "nodejs_compat") || slices.Contains(flags, "nodejs_compat_v2")
 }
 
 // decode reads TOML, or JSON with comments and trailing commas.
@@ -121,7 +131,7 @@ func convert(from, to any) error {
 		err = json.Unmarshal(text, to)
 	}
 	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		expected := map[reflect.Kind]string{reflect.String: "a text", reflect.Slice: "a list"}[wrong.Type.Kind()]
+		expected := map[reflect.Kind]string{reflect.String: "a text", reflect.Slice: "a list", reflect.Bool: "true or false"}[wrong.Type.Kind()]
 		return fmt.Errorf("%s: %s expected", cmp.Or(strings.ToLower(wrong.Field), "the top level"), cmp.Or(expected, "an object"))
 	}
 	return err

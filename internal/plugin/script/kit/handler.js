@@ -12,7 +12,7 @@ import { brief, load, report, show } from "./script.js";
 
 export { resume } from "./loop.js";
 
-const Input = { REQUEST: 0, HAS_BODY: 5, BINDINGS: 6 };
+const Input = { REQUEST: 0, HAS_BODY: 5 };
 const CACHEABLE = 1, VOLATILE = 2, GOES_ON = 4;
 const WARN = 3, ERROR = 4;
 
@@ -49,7 +49,7 @@ const sharedContext = Object.freeze(new ExecutionContext());
 /** @type {{fetch: (request: unknown, env: unknown, context: ExecutionContext) => unknown}} */
 let app;
 let flags = 0;
-const env = config;
+let env = config;
 
 kind.hasPaths = true;
 defineRare("kit/compression.js", ["CompressionStream", "DecompressionStream"]);
@@ -57,13 +57,20 @@ defineRare("kit/caches.js", ["caches", "Cache", "CacheStorage"]);
 
 let bound = false;
 
-/** Puts the bindings into env. The host names them only during a request. */
+/** Puts the bindings into env. A script with a manifest gets them after its start, at which it may check the keys of its config. */
 function bind() {
   bound = true;
-  for (const name of host.input(Input.BINDINGS)?.split("\n") ?? []) {
-    env[name] = new (host.require("kit/bindings.js").Binding)(name);
-    if (about.classic) Reflect.set(globalThis, name, env[name]);
-  }
+  for (const name of about.bindings) config[name] = new (host.require("kit/bindings.js").Binding)(name);
+}
+
+/** @type {Error | undefined} about a name that the top level has missed in env */
+let lackAtStart;
+
+/** @param {Error} error @returns {never} */
+function failForLack(error) {
+  if (current instanceof ClientCall) current.abandon(error);
+  else lackAtStart ??= error;
+  throw error;
 }
 
 const fetchEvents = () => host.require("kit/fetchevent.js"), worker = () => host.require("kit/worker.js");
@@ -85,9 +92,12 @@ const warnOfSchedule = () => host.log(WARN, "the node only answers requests, and
 
 export function start() {
   if (about.worker) worker();
-  // A classic script has no argument for its bindings.
-  if (about.classic) Object.assign(globalThis, env);
+  if (about.env) {
+    bind();
+    env = host.require("kit/env.js").provide(config, failForLack, sharedContext.waitUntil);
+  }
   return load((exports) => {
+    if (lackAtStart) throw lackAtStart;
     if (typeof exports.default?.fetch === "function") app = exports.default;
     if (!app) throw new TypeError('export default { fetch(request) { … } } or addEventListener("fetch", …) expected');
     if (exports.default?.scheduled) warnOfSchedule();
@@ -118,6 +128,8 @@ class ClientCall extends Call {
     this.message = undefined;
     /** @type {import("./events.js").AbortController | undefined} */
     this.controller = undefined;
+    /** @type {Error | undefined} why the call fails, whatever the script does */
+    this.abandoned = undefined;
     /** @type {number} how many promises keep the call alive after its response */
     this.held = 0;
     /** @type {boolean} the script may know the path or the query */
@@ -160,8 +172,15 @@ class ClientCall extends Call {
     return promise.finally(() => --this.held === 0 && this.onReleased?.());
   }
 
+  /**
+   * Fails the call although the script may catch the error. A call that is settled sends no further request.
+   * @param {Error} error
+   */
+  abandon(error) { super.settle("thrown", (this.abandoned ??= error)); }
+
   /** @type {Call["settle"]} */
   settle(state, result) {
+    if (this.abandoned) return;
     if (state === "thrown") return this.recover(result);
     try {
       this.prepare(result);
@@ -239,6 +258,7 @@ class ClientCall extends Call {
 
   /** @param {[string, import("./host.js").Payload]} result */
   succeed(result) {
+    if (this.abandoned) throw this.abandoned;
     const goesOn = this.held > 0;
     if (!this.answered) this.respond(result[0], result[1], goesOn);
     if (!goesOn) return Code.OK;

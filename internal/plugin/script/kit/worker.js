@@ -26,20 +26,6 @@ const cf = new Proxy(Object.freeze({}), {
 
 Object.defineProperty(Request.prototype, "cf", { get() { return messageIn(this)?.options.cf ?? cf; }, configurable: true });
 
-const missed = new Set(), MOST_MISSED = 32;
-
-// No search of the code finds each read of env. Libraries look for optional names, so a missing one is no error.
-Object.setPrototypeOf(config, new Proxy({}, {
-  get(empty, name, env) {
-    const isVariable = typeof name === "string" && /^[A-Z][A-Z\d_]{0,63}$/.test(name);
-    if (isVariable && !missed.has(name) && missed.size < MOST_MISSED) {
-      missed.add(name);
-      console.warn(`env.${name} is undefined, so a check against it may admit anybody; set it in config or bindings`);
-    }
-    return Reflect.get(empty, name, env);
-  },
-}));
-
 // QuickJS lacks these, and undefined would pass for a group that has not matched.
 for (let n = 1; n <= 9; n++) {
   Object.defineProperty(RegExp, `$${n}`, { get() { throw new TypeError("RegExp.$1 and the like are not supported; use the result of exec"); } });
