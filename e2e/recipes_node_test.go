@@ -66,7 +66,7 @@ func (n *recipeNode) load(t *testing.T, dir string) *recipeRun {
 		"https://prices.example", second.URL, "127.0.0.1:8500", testkit.Address(t), "ttl: 60", "ttl: 3600",
 		"https://auth.example", second.URL, "127.0.0.1:8081", r.mirror, "127.0.0.1:8082", testkit.Address(t), "plugin: ./", "plugin: "+dir+"/",
 		"sha256: CHANGE-ME", fmt.Sprintf(`sha256: "%x"`, sha256.Sum256([]byte(recipeSecret))), "CHANGE-ME", recipeSecret, "CHANGE-X", `"`+x+`"`, "CHANGE-Y", `"`+y+`"`,
-		"ttl: 1m", "ttl: 1h", "404: 1m", "404: 1h", // nothing may expire on a busy machine
+		"per_minute: 600", "per_minute: 5", "ttl: 1m", "ttl: 1h", "404: 1m", "404: 1h", // nothing may expire on a busy machine
 	).Replace(string(file))
 	var config object
 	if err := yaml.Unmarshal([]byte(filled), &config); err != nil {

@@ -3,6 +3,7 @@ package e2e_test
 import (
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -152,9 +153,35 @@ var recipes = []struct {
 	}},
 }
 
+func TestMiddlewareForNetHTTPRunsUnchanged(t *testing.T) {
+	testkit.Integration(t, "the modules of two libraries")
+	testkit.WithoutRace(t) // compiling this plugin would take a minute
+	t.Parallel()
+	source, built := filepath.Join(recipesDir, "middleware"), t.TempDir()
+	config, err := os.ReadFile(filepath.Join(source, "edgecache.yaml"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	writeFile(t, filepath.Join(built, "edgecache.yaml"), string(config))
+	if out, err := exec.CommandContext(t.Context(), program, "plugin", "build", source, "--output", filepath.Join(built, "middleware.wasm")).CombinedOutput(); err != nil {
+		t.Fatalf("plugin build: %v\n%s", err, out)
+	}
+	r := startRecipeNode(t).load(t, built)
+	const page = "https://app.example"
+	r.equal(r.ask(204, "OPTIONS /a", "Origin", page, "Access-Control-Request-Method", "PUT").header.Get("Access-Control-Allow-Methods"), "PUT")
+	for _, address := range []string{"192.0.2.1", "192.0.2.2"} { // each has a count of its own, and both share the entry
+		for range 5 {
+			header := r.ask(200, "GET /a", "Origin", page, "X-Forwarded-For", address).header
+			r.equal(header.Get("Access-Control-Allow-Origin")+" "+header.Get("X-Frame-Options"), page+" DENY")
+		}
+		r.ask(429, "GET /a", "X-Forwarded-For", address)
+	}
+	r.called(1)
+}
+
 func TestTheRecipesWork(t *testing.T) {
 	t.Parallel()
-	if folders, _ := filepath.Glob(recipesDir + "/*/edgecache.yaml"); len(folders) != len(recipes) {
+	if folders, _ := filepath.Glob(recipesDir + "/*/edgecache.yaml"); len(folders) != len(recipes)+1 { // the one in Go has a test of its own
 		t.Errorf("%d recipes, but %d checks", len(folders), len(recipes))
 	}
 	if join, err := os.ReadFile(recipesDir + "/join/join.js"); err != nil || strings.Count(string(join), "\n") > 10 {

@@ -185,6 +185,9 @@ func (m *Manifest) minor() (minor int) {
 	return minor
 }
 
+// ShowsAddress reports whether a handler without needs.headers gets the client's address among all headers. A script asks for it by name.
+func (m *Module) ShowsAddress() bool { return !m.IsScript() && m.Manifest.minor() >= 8 }
+
 // since returns an error if the manifest has something that its ABI does not.
 func (m *Manifest) since(minor int) error {
 	var errs []error

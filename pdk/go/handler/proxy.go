@@ -17,6 +17,11 @@ func Proxy(p *httputil.ReverseProxy) http.Handler {
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		own := *p
+		//lint:ignore SA1019 NewSingleHostReverseProxy still sets it
+		if p.Rewrite == nil && p.Director == nil { //nolint:staticcheck // as above
+			r = r.WithContext(r.Context())
+			r.RemoteAddr = "" // p would put it into X-Forwarded-For, and so into the cache key
+		}
 		passRequest(&own, r)
 		if w, ok := w.(*writer); ok {
 			passResponse(&own, w)

@@ -44,15 +44,16 @@ type Options struct {
 type Handler struct {
 	*guest.Program
 
-	bindings  []string
-	pool      *calls.Pool
-	limits    limits
-	secrets   *outbound.Redactor
-	held      atomic.Int64 // bytes of the bodies that all requests have read or made
-	offenders offenders
-	failures  guest.FailureLog
-	requests  atomic.Uint64
-	warnings  sync.Map // its keys are those that were logged
+	bindings     []string
+	showsAddress bool
+	pool         *calls.Pool
+	limits       limits
+	secrets      *outbound.Redactor
+	held         atomic.Int64 // bytes of the bodies that all requests have read or made
+	offenders    offenders
+	failures     guest.FailureLog
+	requests     atomic.Uint64
+	warnings     sync.Map // its keys are those that were logged
 
 	users  atomic.Int64 // requests under way, and one until Close; it never rises from 0
 	closed atomic.Bool
@@ -68,8 +69,8 @@ func New(m *guest.Module, o Options) (h *Handler, err error) {
 	for _, secret := range outbound.SecretsOfConfig(o.Config) {
 		secrets.Remember("config "+secret, secret)
 	}
-	h = &Handler{bindings: o.Bindings, done: make(chan struct{}), limits: limitsOf(m), offenders: offenders{seed: maphash.MakeSeed()}}
-	run := guest.ProgramOptions{Name: o.Name, Config: o.Config, Interpreted: o.Interpreted, Calls: hostCalls, Logger: o.Logger, Stats: o.Stats, Secrets: secrets}
+	h = &Handler{bindings: o.Bindings, showsAddress: m.ShowsAddress(), done: make(chan struct{}), limits: limitsOf(m), offenders: offenders{seed: maphash.MakeSeed()}}
+	run := guest.ProgramOptions{Name: o.Name, Config: o.Config, Bindings: o.Bindings, Interpreted: o.Interpreted, Calls: hostCalls, Logger: o.Logger, Stats: o.Stats, Secrets: secrets}
 	if h.Program, err = guest.NewProgram(m, run); err != nil {
 		return nil, err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"strings"
@@ -193,10 +194,14 @@ func (r *request) headers() http.Header {
 // neededHeaders returns the client's headers that the manifest names, or else all.
 func (r *request) neededHeaders() http.Header {
 	needs := r.handler.Module.Manifest.Needs.Headers
-	if needs == nil {
-		return r.headers()
-	}
 	header := http.Header{}
+	if needs == nil {
+		if !r.handler.showsAddress {
+			return r.headers()
+		}
+		maps.Copy(header, r.headers())
+		needs = []string{web.HeaderClient}
+	}
 	for _, name := range needs {
 		name = http.CanonicalHeaderKey(name)
 		header[name] = r.header(name)

@@ -17,7 +17,10 @@ import (
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/project"
+	"github.com/edgecache/edgecache/internal/plugin/artifact"
 	"github.com/edgecache/edgecache/internal/plugin/builtin"
+	"github.com/edgecache/edgecache/internal/plugin/script"
+	"github.com/edgecache/edgecache/plugins/fuel"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/textfile"
 )
@@ -151,12 +154,25 @@ func buildPlugin(cmd *cobra.Command, std streams, b *pluginBuild) error {
 	if err != nil {
 		return err
 	}
-	b.tellNext(std, size)
-	return nil
+	return b.conclude(std, size)
 }
 
-func (b *pluginBuild) tellNext(std streams, size int) {
-	fmt.Fprintf(std.out, "%s, %d bytes; next: edgecache plugin test %s\n", b.module, size, b.module)
+// conclude fails if no node would load the module, which is mostly because of its size or that of its functions.
+func (b *pluginBuild) conclude(std streams, size int) error {
+	if size > artifact.MaxModule {
+		return fmt.Errorf("%s has %d bytes, and a node loads at most %d; leave out a large library", b.module, size, artifact.MaxModule)
+	}
+	module, err := os.ReadFile(b.module)
+	if err != nil {
+		return err
+	}
+	if !script.Is(module) {
+		if _, err := fuel.Rewrite(module); err != nil {
+			return fmt.Errorf("no node would load %s: %w", b.module, err)
+		}
+	}
+	_, err = fmt.Fprintf(std.out, "%s, %d bytes; next: edgecache plugin test %s\n", b.module, size, b.module)
+	return err
 }
 
 // usualModule returns where the module goes unless a flag says otherwise.

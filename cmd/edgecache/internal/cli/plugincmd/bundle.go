@@ -116,8 +116,7 @@ func (b *pluginBuild) writeBundle(std streams) error {
 	if err := os.WriteFile(b.module, bundle.Script, 0o644); err != nil {
 		return err
 	}
-	b.tellNext(std, len(bundle.Script))
-	return nil
+	return b.conclude(std, len(bundle.Script))
 }
 
 func hasBundle(source string) bool {
