@@ -133,7 +133,7 @@ func TestAWorkerGivesTheAnswersOfWorkerd(t *testing.T) {
     address: http://%[3]s
     listen: %[4]q
     server_names: [shop.example]
-    handlers: [{plugin: worker.js, allow: [other], config: {OTHER: "http://%[1]s"}}]
+    handlers: [{plugin: worker.js, allow: [other], config: {OTHER: "http://%[1]s", NONE: null}}]
 `, other, freeAddress(t), own, address))
 			n.Start()
 			n.AwaitReady()
@@ -167,26 +167,12 @@ func TestTheManualNamesEachOptionOfAFetch(t *testing.T) {
 	}
 }
 
-// All fetches of this configuration go to the test's origin.
-const workerdConfig = `using Workerd = import "/workerd/workerd.capnp";
-const config :Workerd.Config = (
-  services = [
-    (name = "main", worker = (%s, compatibilityDate = "2025-10-01", globalOutbound = "origin", bindings = [(name = "OTHER", text = "http://other.example")])),
-    (name = "origin", external = (address = %q, http = ())),
-  ],
-  sockets = [(name = "http", address = %q, http = (), service = "main")],
-);`
-
 func TestWorkerdGivesTheRecordedAnswers(t *testing.T) {
 	testkit.FurtherVersion(t, "workerd")
-	workerd := testkit.Installed(t, "workerd", "workerd")
 	lines, cases, code := readWorkers(t)
-	for form, source := range map[string]string{"module": `modules = [(name = "worker", esModule = embed "worker.js")]`, "classic": `serviceWorkerScript = embed "worker.js"`} {
-		p, address := testkit.NewProcess(t, workerd, "serve", "config.capnp"), freeAddress(t)
-		testkit.WriteFile(t, filepath.Join(p.Dir, "worker.js"), code+workerEntries[form])
-		testkit.WriteFile(t, filepath.Join(p.Dir, "config.capnp"), fmt.Sprintf(workerdConfig, source, serve(t, workersOrigin()), address))
-		p.Start()
-		p.AwaitOK("http://" + address + "/0")
+	for form, entry := range workerEntries {
+		dir := filepath.Dir(testkit.Files(t, "worker.js", code+entry, "wrangler.toml", wranglerHead+"main = 'worker.js'\nvars.OTHER = 'http://other.example'"))
+		address := runOnWorkerd(t, dir, serve(t, workersOrigin()))
 		for i, c := range cases {
 			got, message := c.ask(t, address, i)
 			if lines[c.line] = strings.TrimSuffix(c.code+gives+got+differs+c.difference, differs); got != c.want && !*updateWorkers {

@@ -81,28 +81,31 @@ func startGuardedSite(r *twinRun, guard, page string) *guardedSite {
 	r.startNodes(func(n *node) object {
 		n.process.WriteFile("guard.js", guard)
 		n.process.WriteFile("page.js", page)
-		site := object{"name": "r", "listen": n.mirror, "handlers": []object{
-			{"plugin": "./guard.js", "bindings": object{"LOGINS": "logins", "SESSIONS": "sessions"}}, {"plugin": "./page.js"}}}
-		if n.isLeaf() {
-			return object{"mirrors": []object{site, {"name": "logins"}}}
-		}
-		sections := object{"registries": []object{
-			with(site, object{"type": "http", "address": "http://" + pages.addresses[0]}),
-			{"name": "logins", "type": "http", "address": r.way(0).url(), "ttl": longTTL.String()},
-			{"name": "sessions", "type": "httpjson", "kind": value, "address": r.way(0).url(), "path": "/{name}", "ttl": longTTL.String()},
-		}}
-		if r.shape.cluster {
-			n.front = relay.Start(r.t, r.address(), n.peer)
-			sections["gossip"] = object{"peer_listen": n.peer, "advertise": n.advertised(), "listen": n.gossip, "secret_file": "secret",
-				"join": []string{r.nodes[0].advertised()}, "lease": lease.String()}
-			sections["leaves"] = object{"tokens": []string{"site"}}
-			// A parent fetches with a key only for a leaf that may write.
-			sections["http"] = object{"listen": n.data, "drain": "0s", "tokens": []object{twinToken("site", siteToken, "read", "write")}}
-		}
-		return sections
+		handlers := []object{{"plugin": "./guard.js", "bindings": object{"LOGINS": "logins", "SESSIONS": "sessions"}}, {"plugin": "./page.js"}}
+		return r.guardedSections(n, handlers, pages,
+			object{"name": "logins", "type": "http", "address": r.way(0).url(), "ttl": longTTL.String()},
+			object{"name": "sessions", "type": "httpjson", "kind": value, "address": r.way(0).url(), "path": "/{name}", "ttl": longTTL.String()})
 	})
 	r.next()
 	return &guardedSite{twinRun: r, ended: 1}
+}
+
+// guardedSections returns a node's configuration for a site with handlers. The first of the other registries is a mirror that these ask.
+func (r *twinRun) guardedSections(n *node, handlers []object, origin *server, others ...object) object {
+	site := object{"name": "r", "listen": n.mirror, "handlers": handlers}
+	if n.isLeaf() {
+		return object{"mirrors": []object{site, {"name": others[0]["name"]}}}
+	}
+	sections := object{"registries": append([]object{with(site, object{"type": "http", "address": "http://" + origin.addresses[0]})}, others...)}
+	if r.shape.cluster {
+		n.front = relay.Start(r.t, r.address(), n.peer)
+		sections["gossip"] = object{"peer_listen": n.peer, "advertise": n.advertised(), "listen": n.gossip, "secret_file": "secret",
+			"join": []string{r.nodes[0].advertised()}, "lease": lease.String()}
+		sections["leaves"] = object{"tokens": []string{"site"}}
+		// A parent fetches with a key only for a leaf that may write.
+		sections["http"] = object{"listen": n.data, "drain": "0s", "tokens": []object{twinToken("site", siteToken, "read", "write")}}
+	}
+	return sections
 }
 
 func (s *guardedSite) bar(user string, nodes ...*node) {

@@ -40,6 +40,8 @@ var twins = []*driver{
 	// These have the nodes of a twin run, and compare with what the test knows of each user.
 	{name: "guard/sound", kind: mirrored, twin: playGuards, compiles: true},
 	{name: "guard/planted", kind: mirrored, twin: playPlantedGuards, compiles: true, only: "one"},
+	{name: "guard/doors", kind: mirrored, twin: playDoors, compiles: true},
+	{name: "guard/doors-planted", kind: mirrored, twin: playPlantedDoors, compiles: true, only: "one"},
 	{name: "site/private", kind: mirrored, twin: playSite},
 }
 
