@@ -42,7 +42,8 @@ func (c *Cache) Prepare(ctx context.Context, q ask.Question, reads *registry.Rea
 	switch {
 	case u == nil || u.shapeForLeaves() != q.Shape:
 		return failing(q.Key, ask.Failure{Cause: ask.Overrun})
-	case q.Name == "" && !u.can.List, u.personal(q.Name) && !u.hasCredential(ctx, &q), !q.Writes && mirror.TakesTrust(q.Headers):
+	case q.Name == "" && !u.can.List, u.personal(q.Name) && !u.hasCredential(ctx, &q), !q.Writes && mirror.TakesTrust(q.Headers),
+		reads != nil && mirror.NamesOtherPath(q.Headers):
 		return failing(q.Key, ask.Failure{Cause: ask.Overrun})
 	case c.refuses():
 		return failing(q.Key, ask.Failure{Cause: ask.Unsynced})

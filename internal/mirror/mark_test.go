@@ -10,15 +10,19 @@ import (
 func TestTheOriginGetsTheHeaderThatANameHasByItsMark(t *testing.T) {
 	o, team := mirror.Defaults(), mirror.Field{Name: "X-Team", Value: "red &key=1"}
 	o.Forward = []string{"*"}
-	fields := mirror.Fields{{Name: team.Name, Value: "blue"}, mirror.MarkSet.On(team), mirror.MarkSet.On(mirror.Field{Name: "X-Original-Url", Value: "/admin"})}
+	fields := mirror.Fields{{Name: team.Name, Value: "blue"}, mirror.MarkSet.On(team), mirror.MarkSet.On(mirror.Field{Name: "X-Original-Url", Value: "/admin"}),
+		mirror.MarkSet.On(mirror.Field{Name: "X-Http-Method", Value: "DELETE"})}
 	name := string(o.AppendDigest(o.AppendName(nil, "/a", fields), fields))
 	ctx, _ := o.NewTicket(t.Context(), name, fields)
 	relayed := mirror.RelayedToParent(ctx, name)
 	bare, _ := mirror.WithoutHarmless(t.Context(), ctx, name)
 	for _, ticket := range []*mirror.Ticket{o.TicketOf(mirror.WithRelayed(t.Context(), name, relayed), name), o.TicketOf(bare, name)} {
-		if h := ticket.Header(); h.Get(team.Name) != team.Value || h["X-Original-Url"] != nil {
+		if h := ticket.Header(); h.Get(team.Name) != team.Value || h.Get("X-Original-Url") != "/admin" || h["X-Http-Method"] != nil {
 			t.Error(h)
 		}
+	}
+	if !mirror.NamesOtherPath(relayed) {
+		t.Error("a parent would not notice the other path")
 	}
 	if mirror.TakesTrust(relayed) || fields.Wish() != nil {
 		t.Error("a mark counts as a wish")

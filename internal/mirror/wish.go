@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"fmt"
+	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
@@ -78,6 +79,15 @@ func TakesTrust(relayed string) bool {
 	fields := parseRelayed("", relayed).Fields()
 	wish := fields.Wish()
 	return wish != nil && (wish.Key != "" || fields.hasKey() || fields.Content() != nil)
+}
+
+// NamesOtherPath reports whether a fetch with these [Relayed] headers tells the origin one of [OtherPath].
+// That could get around the rules of the other node's token.
+func NamesOtherPath(relayed string) bool {
+	return strings.Contains(relayed, wishField) && slices.ContainsFunc(parseRelayed("", relayed).Fields(), func(f Field) bool {
+		mark, of := f.Mark()
+		return mark != "" && slices.Contains(OtherPath, http.CanonicalHeaderKey(of.Name))
+	})
 }
 
 // TTLs are how long responses are fresh, by their status. The first that covers a status counts.

@@ -13,7 +13,7 @@ func bundleWith(t *testing.T, entry string) (*Bundle, error) {
 		"app/wrangler.toml": "main = 'a.ts'\ndefine.LEVEL = '4711'\nalias.old = 'lib'\nrules = [{type = 'Text', globs = ['**/*.md']}]",
 		"app/a.ts":          entry, "app/a.html": "a page", "app/a.md": "a note", "app/ops.token": "", "login.json": "{}",
 		"shared.ts":                     "export default (env: Env) => env.SHARED",
-		"node_modules/lib/package.json": `{"exports": {"workerd": "./w.js"}, "browser": {"./server.js": false, "fs": false}}`,
+		"node_modules/lib/package.json": `{"exports": {"require": "./w.js"}, "browser": {"./server.js": false, "fs": false}}`,
 		"node_modules/lib/w.js":         "import './server.js'; import 'fs'; export default (env) => env.OF_LIBRARY",
 		"node_modules/lib/server.js":    "",
 	})
