@@ -71,7 +71,7 @@ func TestNoWorkerGoesOnAfterItHasMissedAName(t *testing.T) {
 		`return new Response(new ReadableStream({pull(out) { try { env.key } catch {} out.close() }}))`,
 	} {
 		got, fetches := askWorker(t, "export default {async fetch(request, env, ctx) {"+body+"}}", nil)
-		if !strings.Contains(got, "mine.js:1:") || !strings.Contains(got, "env.key is not set") || fetches > 0 {
+		if !strings.Contains(got, "mine.js:1:") || !strings.Contains(got, "env.key was not given") || fetches > 0 {
 			t.Errorf("%s: %s, and %d fetches", body, got, fetches)
 		}
 	}
@@ -83,7 +83,7 @@ func TestAWorkerThatLacksNoSecretRuns(t *testing.T) {
 		workerOf("", "[JSON.stringify({...await e, KV: 0}), e.constructor === Object, (e.own = 1, e.own), Math.PI > e.COUNT]"): `<{"COUNT":2,"KV":0},true,1,true>`,
 		workerOf("", "[JSON.stringify(process.env), process.env.KV]"):                                                          `<{"COUNT":"2"},>`,
 		workerOf("", `[e.LEVEL ?? "info", "NO_COLOR" in e, Object.keys(e), typeof process]`) + listed:                          "<info,false,COUNT,KV,undefined>",
-		workerOf("", "e.API_KEY") + listed:                                  "env.API_KEY is not set",
+		workerOf("", "e.API_KEY") + listed:                                  "env.API_KEY was not given",
 		workerOf("/* edgecache {name: mine, kind: handler} */", "e.option"): "<undefined>",
 		"var CACHE; MADE = 1; addEventListener('fetch', (e) => e.respondWith(new Response(`<${[CACHE, MADE, typeof window]}>`)))": "<,1,undefined>",
 	} {

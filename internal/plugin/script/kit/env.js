@@ -19,8 +19,8 @@ function warnOnce(line) {
 }
 
 /** @param {string} name */
-const remedy = (name) => `if it is a secret, add "${name}" to secrets.required in Wrangler's file, or set config: {${name}: "\${env.${name}}"}; ` +
-  `if it may be undefined, set config: {${name}: null}` + (listed ? "" : ", or list all secrets as in secrets = {required = []}");
+const remedy = (name) => `if it is a secret, add "${name}" to secrets.required in Wrangler's file, so that the node takes it from its environment, ` +
+  `or set config: {${name}: "\${env.${name}}"}; if it may be undefined, set config: {${name}: null}` + (listed ? "" : ", or list only the secrets in secrets.required");
 
 /**
  * Returns env, and gives the script the other ways to it.
@@ -40,7 +40,7 @@ export function provide(given, fail, waitUntil) {
   function judge(wanted) {
     if (!isLacking(wanted)) return;
     const name = String(wanted).slice(0, 80);
-    if (!listed || names.has(name)) fail(new ReferenceError(`env.${name} is not set, so a check against it could admit anybody; ${remedy(name)}`));
+    if (!listed || names.has(name)) fail(new ReferenceError(`env.${name} was not given to the script, so a check against it could admit anybody; ${remedy(name)}`));
     warnOnce(`env.${name} is undefined, since neither vars nor secrets.required has it`);
   }
 
