@@ -171,6 +171,10 @@ leaves:               # this node as a parent
   per_token: 0        # 0: no limit
   insecure: false     # take leaves from other machines although there are no http.tokens
 
+history:              # live; see docs/operate/freeze.md
+  keep: 1h            # how far back `edgecache freeze` can go; 0s: there is no history
+  freeze_on_collapse: false   # freeze a registry that loses over half of its healthy instances
+
 audit:                # who changed what; see docs/operate/audit.md
   path: ""            # a file of JSON lines, for one node alone; "": there is no audit log
   max_size: 100MiB    # a file of this size is renamed, and a new one begins

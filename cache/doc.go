@@ -59,6 +59,7 @@
 //   - reload.go replaces registries while the cache runs.
 //   - explanation.go says why an entry is fresh or stale, and edition.go when a body
 //     that was made of many answers is outdated.
+//   - frozen.go lays the records of a freeze over the answers, and former.go tells a history of the records that end.
 //   - spellings.go relates the names of a registry that ignores case.
 //
 // The packages below internal know nothing of the cache:

@@ -32,6 +32,9 @@ func (es *entries) replaceLocked(held, e *entry) {
 			es.noteKeptLocked(u, held, e)
 		}
 	}
+	if e.known() {
+		es.noteReplacedLocked(e.key, held, e.rec)
+	}
 	if es.disk != nil {
 		es.disk.queueWriteLocked(held, e)
 	}

@@ -101,7 +101,9 @@ func (f *fence) apply(inv *registry.Invalidation, from origin) (a registry.Appli
 	if from >= originPeer {
 		told = f.peers.tellable(us, inv)
 	}
-	f.notifyFollowers(us, inv, told, f.peers.authorOf(inv, from))
+	if MarkOf(inv) == "" {
+		f.notifyFollowers(us, inv, told, f.peers.authorOf(inv, from))
+	}
 	if f.opts.Invalidated != nil {
 		f.opts.Invalidated(inv)
 	}

@@ -109,7 +109,7 @@ func describe(a registry.Answer, err error) string {
 	if a.Hit {
 		fmt.Fprint(w, " hit")
 	}
-	for i, name := range registry.DetailNames {
+	for i, name := range registry.DetailTokens {
 		if a.Details&(1<<i) != 0 {
 			fmt.Fprintf(w, " %s", name)
 		}

@@ -84,7 +84,7 @@ func (c *Cache) lookupIn(ctx context.Context, u *upstream, q *registry.Query, no
 		return registry.Answer{Hit: true, Kind: u.Kind}, &registry.LookupError{Name: q.Name, Err: registry.ErrNotFound}
 	}
 	var f found
-	c.lookupOne(ctx, u, q, now, until, &f)
+	c.lookupServed(ctx, u, q, now, until, &f)
 	a := f.answer(u)
 	if f.class == classFound {
 		return a, nil
@@ -143,7 +143,7 @@ func (c *Cache) lookupUnsynced(ctx context.Context, q *registry.Query) (registry
 	case policy == registry.UnsyncedRevalidate:
 		now := *q
 		now.MaxAge = 0
-		a, err := c.lookup(ctx, c.ups.Load(), &now)
+		a, err := c.lookup(ownAge(ctx, q), c.ups.Load(), &now)
 		if err == nil || errors.Is(err, registry.ErrNotFound) {
 			a.Details |= registry.DetailUnsynced
 			return a, err

@@ -29,7 +29,7 @@ func (c *Cache) lookupMerged(ctx context.Context, u *upstream, q *registry.Query
 			continue
 		}
 		p = found{}
-		c.lookupOne(ctx, part, q, now, until, &p)
+		c.lookupServed(ctx, part, q, now, until, &p)
 		united.hit = united.hit && p.unasked()
 		switch p.class {
 		case classDown:

@@ -71,7 +71,7 @@ func (c *Cache) lookupEither(ctx context.Context, u *upstream, q *registry.Query
 	if u.merges() {
 		c.lookupMerged(ctx, u, q, now, until, f)
 	} else {
-		c.lookupOne(ctx, u, q, now, until, f)
+		c.lookupServed(ctx, u, q, now, until, f)
 	}
 }
 

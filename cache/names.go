@@ -44,7 +44,10 @@ func (c *Cache) Names(ctx context.Context, q *registry.NamesQuery) (registry.Nam
 				}
 			}
 			names, ok := c.lists.namesOf(ctx, s, &page, q, until)
-			loaded = loaded || ok
+			if !readsThrough {
+				names = c.withFrozen(s, names, &page)
+			}
+			loaded = loaded || ok || len(names) > 0
 			if q.Reads != nil {
 				listed = append(listed, listedNames{u, names})
 			}

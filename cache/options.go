@@ -48,6 +48,10 @@ type Options struct {
 	// Invalidated hears of each invalidation before it is logged, for copies that are kept outside the
 	// cache. It must neither keep nor change inv. It may be nil.
 	Invalidated func(inv *registry.Invalidation) `yaml:"-"`
+
+	// Replaced hears that a service gets another record, or none. former has no record if the cache had none that it
+	// could serve. It is called with locks held, so it must not wait, nor call the cache. It may be nil.
+	Replaced func(former registry.Entry, next *registry.Record) `yaml:"-"`
 }
 
 // A Policy says how long answers may be served. Each registry may override any

@@ -144,6 +144,9 @@ func (u *upstream) listRevision(s *nameSnapshot) uint32 {
 // tags are as new as the list, which may have come from the disk or an older peer. The caller
 // must not change them.
 func (c *Cache) ListedTags(key registry.Key) (tags []string, index uint64, ok bool) {
+	if u := c.ups.Load().byName[key.Registry]; u != nil && c.frozen.layerOf(u.Name).find(u, key.Name).record() != nil {
+		return nil, 0, false
+	}
 	return c.lists.tagsOf(key)
 }
 

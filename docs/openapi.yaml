@@ -576,7 +576,7 @@ paths:
         `/v1/status` gets no `faults`, and only summaries: `registry down`, `registry degraded`, `feed down`, `feed degraded`,
         `filter degraded`, `plugin degraded`, `store down`, `store slow`, `store full`, `certificate ends`, `oidc degraded`,
         `audit log degraded`, `cluster degraded`, `no parent`, `parent degraded`, `unsynced`, `expelled`, `loading`, `draining`,
-        `reload refused` and `other`.
+        `reload refused`, `frozen` and `other`.
       security: []
       parameters:
         - name: synced
@@ -720,6 +720,66 @@ paths:
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
         "404": {$ref: "#/components/responses/NotFound"}
+  /v1/service-history:
+    servers: *admin
+    get:
+      tags: [inspect]
+      operationId: serviceHistory
+      summary: The healthy instances of a registry or a service, by the minute
+      description: This is the registry's own state as this member has seen it, also during a freeze. A leaf answers 400.
+      security: [{}, {token: [read]}]
+      parameters:
+        - {name: registry, in: query, description: By default the only one with services., schema: {type: string}}
+        - {name: service, in: query, description: By default all., schema: {type: string}}
+      responses:
+        "200":
+          description: The history.
+          headers: *json_headers
+          content: {application/json: {schema: {$ref: "#/components/schemas/ServiceHistory"}}}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+  /v1/freeze:
+    servers: *admin
+    post:
+      tags: [change]
+      operationId: freeze
+      summary: Serve services as they were, on all nodes
+      security: [{}, {token: [admin]}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/FreezeRequest"}
+            example: {registry: consul, at: "2027-01-04T12:02:00Z"}
+      responses: &freeze_responses
+        "200":
+          description: The nodes that `wait` asks for follow the command.
+          headers: *json_headers
+          content: {application/json: {schema: {$ref: "#/components/schemas/FreezeReport"}}}
+        "202":
+          description: The command holds, and the `pending` nodes have yet to follow it.
+          headers: *json_headers
+          content: {application/json: {schema: {$ref: "#/components/schemas/FreezeReport"}}}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/MediaType"}
+  /v1/unfreeze:
+    servers: *admin
+    post:
+      tags: [change]
+      operationId: unfreeze
+      summary: Take names out of all freezes
+      security: [{}, {token: [admin]}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/UnfreezeRequest"}
+            example: {registry: consul}
+      responses: *freeze_responses
   /v1/config/reload:
     servers: *admin
     post:
@@ -2984,6 +3044,87 @@ components:
               retries: {type: integer, minimum: 0}
               transport: {type: string, description: The protocol of the first instance.}
               error: {type: string}
+    UnfreezeRequest:
+      type: object
+      additionalProperties: false
+      properties:
+        registry: &freeze_registry {type: string, description: By default the only one with services.}
+        prefix: &freeze_prefix {type: string, description: Only the names that begin so.}
+        service: &freeze_service {type: string, description: Only this name.}
+        wait: &freeze_wait {type: string, enum: [local, quorum, all, fleet], description: "As for an invalidation, but the default is `all`."}
+        timeout: &freeze_timeout {type: string, description: "By default 30s, and longer with `wait: fleet`."}
+    FreezeRequest:
+      type: object
+      additionalProperties: false
+      properties:
+        registry: *freeze_registry
+        prefix: *freeze_prefix
+        service: *freeze_service
+        wait: *freeze_wait
+        timeout: *freeze_timeout
+        at: {type: string, format: date-time, description: "As of when; the seconds do not count. By default now."}
+        for: {type: string, description: "Until the freeze ends by itself. By default 1h, at most 168h."}
+        extend: {type: boolean, description: "Take the records that are frozen now, in place of those at a time."}
+        force: {type: boolean, description: The freeze may outlast `stale_if_error`.}
+        dry_run: {type: boolean, description: Only report what would change.}
+    Freeze:
+      type: object
+      required: [id, registry, at, oldest, until, services, healthy]
+      additionalProperties: false
+      properties:
+        id: {type: string}
+        registry: {type: string}
+        prefix: {type: string}
+        service: {type: string}
+        at: {type: string, format: date-time}
+        oldest: {type: string, format: date-time, description: When the registry last confirmed the oldest record of the snapshot.}
+        until: {type: string, format: date-time}
+        services: {type: integer, minimum: 0}
+        healthy: {type: integer, minimum: 0, description: The healthy instances of those services.}
+        by: {type: string}
+    FreezeReport:
+      type: object
+      required: [changed, changes, members, confirmed, fenced, pending, leaves, leaves_done, older, done]
+      additionalProperties: false
+      properties:
+        freeze: {$ref: "#/components/schemas/Freeze"}
+        changed: {type: integer, minimum: 0, description: The services whose answer on this member is another one now.}
+        changes:
+          type: array
+          description: The first 100 of those, with their healthy instances. -1 says that this member has no record.
+          items:
+            type: object
+            required: [name, before, after]
+            additionalProperties: false
+            properties: {name: {type: string}, before: {type: integer}, after: {type: integer}}
+        members: {type: integer, minimum: 0}
+        confirmed: {$ref: "#/components/schemas/Strings"}
+        fenced: {$ref: "#/components/schemas/Strings"}
+        pending: {$ref: "#/components/schemas/Strings"}
+        leaves: {type: integer, minimum: 0, description: The connected leaves.}
+        leaves_done: {type: integer, minimum: 0}
+        older: {type: array, items: {type: string}, description: "Nodes of an earlier release, which freeze nothing."}
+        done: {type: boolean}
+    ServiceHistory:
+      type: object
+      required: [registry, since, minutes, freezes]
+      additionalProperties: false
+      properties:
+        registry: {type: string}
+        service: {type: string}
+        since: {type: string, format: date-time, description: The earliest minute of this member's history.}
+        minutes:
+          type: array
+          description: The state at each full minute, and then now.
+          items:
+            type: object
+            required: [at, changed, healthy]
+            additionalProperties: false
+            properties:
+              at: {type: string, format: date-time}
+              changed: {type: integer, minimum: 0, description: The services that have changed or gone since the minute before.}
+              healthy: {type: integer, minimum: 0}
+        freezes: &freezes {type: array, items: {$ref: "#/components/schemas/Freeze"}}
     Status:
       type: object
       required: [node, version, uptime_ms, ready, degraded, synced, memory, lookups]
@@ -2996,6 +3137,7 @@ components:
         degraded: {$ref: "#/components/schemas/Strings"}
         faults: {$ref: "#/components/schemas/Faults"}
         synced: {type: boolean}
+        freezes: *freezes
         config_needs: {type: string, enum: [reload, restart], description: "What applies the edits of the node's configuration file, while there are any."}
         compiling:
           type: object

@@ -65,6 +65,7 @@ type Deps struct {
 	ReloadPlugin  func(name string) error                      // returns registry.ErrNotFound if there is no such plugin; nil: there are none
 	Reload        func(ctx context.Context) error              // reads the configuration again; after an error, the old one stays
 	Rollouts      Rollouts                                     // nil: there are no plugins
+	Freezes       Freezes                                      // nil: the node has none
 	// Copied reports whether no response has to move to or from this member; nil: none has.
 	Copied func() bool
 	// CopiesQueued returns how many responses this member has yet to offer to their homes; nil: that is unknown.

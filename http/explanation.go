@@ -78,7 +78,7 @@ func (s *Server) accountOf(row *registry.EntryRow, c *call) *registry.Account {
 
 func explanationOf(name string, a *registry.Answer, err error) *registry.Explanation {
 	x := &registry.Explanation{Name: name, Outcome: "fresh", AgeMS: max(a.Age, 0).Milliseconds(), Details: []string{}, Accounts: []registry.Account{}}
-	for bit, detail := range registry.DetailNames {
+	for bit, detail := range registry.DetailTokens {
 		if a.Details&(1<<bit) != 0 {
 			x.Details = append(x.Details, detail)
 		}

@@ -389,6 +389,7 @@ func (n *contractNode) deps() http.Deps {
 		},
 		Forget:   n.forget,
 		Rollouts: contractRollouts{},
+		Freezes:  contractFreezes{},
 		Expel: func(ctx context.Context, name string) error {
 			if name == "edge-1" {
 				return errors.New("edge-1 is this node itself: ask another to expel it")

@@ -39,7 +39,7 @@ const (
 	lookupWeb = "/v1/services/web"
 )
 
-var contractRows = slices.Concat(contractLookups, contractWrites, contractLists, contractFaults, contractChanges, contractInspections, contractDashboard, contractKeyring, contractRolloutRows)
+var contractRows = slices.Concat(contractLookups, contractWrites, contractLists, contractFaults, contractChanges, contractInspections, contractDashboard, contractFreeze, contractKeyring, contractRolloutRows)
 
 // TestContract sends the request of each row, and checks the answer against the
 // row and against docs/openapi.yaml. It also reports everything in that file

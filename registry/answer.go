@@ -82,9 +82,13 @@ const (
 	DetailPeer
 	DetailPartial
 	DetailUnsynced
+	DetailFrozen // see [Freeze]
 )
 
-// DetailNames are the tokens of the details, by bit.
+// DetailTokens are the tokens of all details, by bit.
+var DetailTokens = append(DetailNames[:], "frozen")
+
+// DetailNames are the first of [DetailTokens]. Their number is part of their type, so it cannot grow.
 var DetailNames = [...]string{"stale-while-revalidate", "stale-if-error", "verify-timeout", "invalidated",
 	"empty-unconfirmed", "negative", "disk", "peer", "partial", "unsynced"}
 

@@ -40,6 +40,9 @@ func (c *Clock) Next(hash uint64) uint64 {
 	return c.last<<clockBits | hash&(1<<clockBits-1)
 }
 
+// TimeOfIndex returns when a clock has given an index. After over a thousand changes a second, that is too late.
+func TimeOfIndex(index uint64) time.Time { return time.UnixMilli(int64(index>>clockBits) + clockEpoch) }
+
 // wall returns the wall clock in ms since 2020, 1 if it stands before that.
 func (c *Clock) wall() uint64 { return uint64(max(c.now().UnixMilli()-clockEpoch, 1)) }
 

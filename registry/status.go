@@ -27,6 +27,8 @@ type NodeStatus struct {
 	Leaves *LeavesStatus `json:"leaves,omitempty"` // nil: it has no port for leaves
 	Copies *CopiesStatus `json:"copies,omitempty"` // nil: it is no member, has no mirror, or is an older node
 
+	Freezes []Freeze `json:"freezes,omitempty"` // the newest first
+
 	ConfigNeeds string `json:"config_needs,omitempty"` // what applies the edits of its configuration file; "": there are none
 
 	Compiling *Compilation `json:"compiling,omitempty"` // nil: it compiles nothing, or is an older node

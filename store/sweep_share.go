@@ -1,5 +1,7 @@
 package store
 
+import "math"
+
 // The files of large bodies lie beside the directory of entries, and max_bytes covers both. Each
 // side may use what the other leaves, and is sure of half. On a disk that runs full, the files give
 // way first, because one of them frees as much as thousands of entries.
@@ -21,6 +23,17 @@ func (s *Store) Room() int64 {
 		room = min(room, h.spareLocked())
 	}
 	return max(room, 0)
+}
+
+// Spare returns how many more bytes other files on the store's disk may take without causing an eviction. It may be negative.
+func (s *Store) Spare() int64 {
+	h := s.room
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.usage.TotalBytes == 0 {
+		return math.MaxInt64 / 2 // the file system does not tell
+	}
+	return h.spareLocked() - int64(h.beside)
 }
 
 // Keep returns how many bytes those files may have if none is added. On a disk that others

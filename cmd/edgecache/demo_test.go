@@ -33,7 +33,7 @@ func TestTheDemoShowsTheWholeProductInTwoScreensAndStaysUp(t *testing.T) {
 		t.Fatalf("demo = %d: %s\n%s", code, errs, out)
 	}
 	tour := out.String()
-	wantShown(t, tour, `{"name":"lamp","stock":12}`, `{"name":"lamp","stock":11}`, "demo-3  alive", "builtin:json-over-http", "Edgecache-Zone: eu-1b", "confirmed by 3 of 3 members", "disk", "--fail 'failed>1%'", "99% by time", "until Ctrl-C")
+	wantShown(t, tour, `{"name":"lamp","stock":12}`, `{"name":"lamp","stock":11}`, "demo-3  alive", "builtin:json-over-http", "Edgecache-Zone: eu-1b", "confirmed by 3 of 3 members", "detail=frozen", "disk", "--fail 'failed>1%'", "99% by time", "until Ctrl-C")
 	if !regexp.MustCompile(`\nThe dashboard: http://127\.0\.0\.1:\d+/ui/\n$`).MatchString(tour) {
 		t.Errorf("the tour does not end with the dashboard's address:\n%s", tour)
 	}

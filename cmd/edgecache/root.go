@@ -71,6 +71,7 @@ func group(root *cobra.Command) {
 		{"Look up:", "get list skills tools watch"},
 		{"Write:", "delete set"},
 		{"Invalidate:", "invalidate refresh"},
+		{"Go back in time:", "freeze history unfreeze"},
 		{"Manage the cluster:", "forget keyring members"},
 		{"Observe and load-test:", "audit busiest load status top"},
 		{"Extend with WebAssembly:", "plugin"},
@@ -88,7 +89,7 @@ func group(root *cobra.Command) {
 func clientCommands(g *cli.Globals) []*cobra.Command {
 	return []*cobra.Command{
 		getCommand(g), listCommand(g), toolsCommand(g), skillsCommand(g), watchCommand(g), invalidateCommand(g), refreshCommand(g),
-		setCommand(g), deleteCommand(g),
+		setCommand(g), deleteCommand(g), historyCommand(g), freezeCommand(g), unfreezeCommand(g),
 		membersCommand(g), forgetCommand(g), keyringCommand(g), reloadCommand(g), statusCommand(g), topCommand(g), busiestCommand(g), loadcmd.Command(g),
 	}
 }

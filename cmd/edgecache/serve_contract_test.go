@@ -62,6 +62,8 @@ func TestServedAnswersAreAsDescribed(t *testing.T) {
 		{"/v1/invalidate", `{"registry":"nomad"}`, 400}, {"/v1/invalidations/0/0/0", "", 404},
 		{"/v1/status", "", 200}, {"/v1/members", "", 200}, {"/v1/fleet", "", 200}, {"/v1/registries", "", 200}, {"/v1/coverage", "", 200}, {"/v1/plugins", "", 200},
 		{"/v1/entries", "", 200}, {"/v1/entries?registry=files&state=negative&limit=1", "", 200}, {"/v1/entries?prefix=web&state=fresh", "", 200},
+		{"/v1/freeze", `{"registry":"files"}`, 200}, {"/v1/services/web", "", 200}, {"/v1/status", "", 200}, {"/v1/service-history?registry=files", "", 200},
+		{"/v1/freeze", `{"registry":"files","at":"2020-01-01T00:00:00Z"}`, 400}, {"/v1/unfreeze", `{"registry":"files"}`, 200},
 		{"/v1/config/reload", "{}", 200}, {"/metrics", "", 200}, {"/debug/pprof/", "", 200}, {"/debug/pprof/heap", "", 200},
 	} {
 		target, match, _ := strings.Cut(strings.NewReplacer("{index}", index, "{etag}", etag).Replace(c.target), "#")

@@ -26,6 +26,23 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.subject }} refuses the credential that {{ $labels.instance }} depends on"
+      - alert: EdgecacheRegistryCollapsed
+        expr: max without (instance) (edgecache_registry_collapsed) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            The registry {{ $labels.registry }} has lost over half of its healthy instances. If they still run, serve them again with this command on
+            any member: edgecache freeze --registry {{ $labels.registry }} --at {{ $labels.at }}
+      - alert: EdgecacheFrozen
+        expr: max without (instance) (edgecache_node_fault{kind="frozen"})
+        labels: {severity: warning}
+        annotations:
+          summary: "Services of {{ $labels.subject }} are frozen. Once edgecache history shows that the registry is right, run: edgecache unfreeze --registry {{ $labels.subject }}"
+      - alert: EdgecacheFreezeEnds
+        expr: max without (instance) (edgecache_node_fault{kind="freeze_ends"})
+        labels: {severity: critical}
+        annotations:
+          summary: "A freeze ends within ten minutes. If the registry is still wrong, run: edgecache freeze --registry {{ $labels.subject }} --extend"
       - alert: EdgecacheServicesLeftOut
         expr: edgecache_registry_left_out > 0
         for: 10m
@@ -143,7 +160,7 @@ groups:
       - alert: EdgecacheFault
         # This leaves out the kinds that have a rule above, and the other faults of a registry that is down.
         expr: >-
-          edgecache_node_fault{kind!~"(registry|feed)_(down|refuses)|left_out|store_(down|slow|full)",
+          edgecache_node_fault{kind!~"(registry|feed)_(down|refuses)|left_out|registry_collapsed|frozen|freeze_ends|store_(down|slow|full)",
           kind!~"unsynced|no_parent|member_down|filter_failing|certificate_ends|oidc_failing|reload_refused"}
           unless ignoring (kind) edgecache_node_fault{kind="registry_down"}
         for: 15m

@@ -224,6 +224,33 @@ tests:
           - exp_labels: {instance: edge-1, kind: reload_refused, severity: warning}
             exp_annotations: {summary: "edge-1 refused a new configuration, and runs with the old one"}
       - {eval_time: 6m, alertname: EdgecacheReloadRefused}
+  - interval: 1m # one alert for all members
+    input_series:
+      - {series: 'edgecache_registry_collapsed{instance="edge-1",registry="consul"}', values: '0 stale'}
+      - {series: 'edgecache_registry_collapsed{instance="edge-1",registry="consul",at="2027-01-04T12:02Z"}', values: '_ 1 stale'}
+      - {series: 'edgecache_registry_collapsed{instance="edge-2",registry="consul",at="2027-01-04T12:02Z"}', values: '_ 1 stale'}
+      - {series: 'edgecache_node_fault{instance="edge-1",kind="frozen",subject="consul"}', values: '_ _ 1 stale'}
+      - {series: 'edgecache_node_fault{instance="edge-1",kind="freeze_ends",subject="consul"}', values: '_ _ _ 1 stale'}
+    alert_rule_test:
+      - {eval_time: 30s, alertname: EdgecacheRegistryCollapsed}
+      - eval_time: 1m30s
+        alertname: EdgecacheRegistryCollapsed
+        exp_alerts:
+          - exp_labels: {registry: consul, at: "2027-01-04T12:02Z", severity: critical}
+            exp_annotations:
+              summary: "The registry consul has lost over half of its healthy instances. If they still run, serve them again with this command on any member: edgecache freeze --registry consul --at 2027-01-04T12:02Z"
+      - {eval_time: 1m30s, alertname: EdgecacheFrozen}
+      - eval_time: 2m30s
+        alertname: EdgecacheFrozen
+        exp_alerts:
+          - exp_labels: {kind: frozen, subject: consul, severity: warning}
+            exp_annotations: {summary: "Services of consul are frozen. Once edgecache history shows that the registry is right, run: edgecache unfreeze --registry consul"}
+      - {eval_time: 2m30s, alertname: EdgecacheFreezeEnds}
+      - eval_time: 3m30s
+        alertname: EdgecacheFreezeEnds
+        exp_alerts:
+          - exp_labels: {kind: freeze_ends, subject: consul, severity: critical}
+            exp_annotations: {summary: "A freeze ends within ten minutes. If the registry is still wrong, run: edgecache freeze --registry consul --extend"}
   - interval: 15s # a node dies during an outage
     input_series:
       - {series: 'up{job="edgecache",instance="edge-1"}', values: '1x5 0x20'}

@@ -80,6 +80,11 @@ export interface Plugin {
   instances: number; memory: number;
 }
 
+export interface ServiceHistory {
+  registry: string; minutes: { at: string; changed: number; healthy: number }[];
+  freezes: { id: string; prefix?: string; service?: string; at: string; until: string; healthy: number }[];
+}
+
 export interface History {
   step_ms: number; until: string;
   hits: number[]; stale: number[]; misses: number[]; negative: number[]; errors: number[]; passed: number[];

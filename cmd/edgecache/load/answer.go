@@ -184,7 +184,7 @@ func is(text []byte, word string) bool {
 
 // old are the details of edgecache that tell of an old answer. An answer may be
 // old although its TTL has not ended, for instance after an invalidation.
-var old = []string{"stale-", "verify-timeout", "invalidated", "empty-unconfirmed", "unsynced"}
+var old = []string{"stale-", "verify-timeout", "invalidated", "empty-unconfirmed", "unsynced", "frozen"}
 
 // cacheStatus reads the header of RFC 9211. If several caches took part, the last one counts, since it
 // is the nearest. A handler is none: whether it ran says nothing about calls to the origin.

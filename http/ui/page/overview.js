@@ -10,6 +10,7 @@ import { isMember, isWell, Members } from "./members.js";
 import { Faults, Outage } from "./outages.js";
 import { html, Name, Section, State, Table } from "./parts.js";
 import { Registries } from "./registries.js";
+import { Services } from "./services.js";
 import { link, state } from "./state.js";
 import { ago, bytes, count, duration, micros, plural } from "./text.js";
 import { Traffic } from "./traffic.js";
@@ -103,6 +104,7 @@ function draw(answer, problem) {
     ${history && html`<${Traffic} history=${history} />`}
     <${Causes} coverage=${coverage} />
     ${registries && html`<${Registries} registries=${registries} />`}
+    ${registries && !status.parent && html`<${Services} registries=${registries} />`}
     ${status.parent ? html`<${ParentSection} parent=${status.parent} />` : members && html`<${Cluster} members=${members} />`}
     ${status.feeds && html`<${Feeds} feeds=${status.feeds} />`}
     ${plugins && plugins.length > 0 && html`<${Plugins} plugins=${plugins} />`}

@@ -26,7 +26,7 @@ const failed = [["errors", "Failed", "got no answer, or a server error"]];
 const width = (counts) => Math.max(counts.length, leastSteps);
 
 /** Returns a round number for the top of a chart. @param {number} n */
-function roundUp(n) {
+export function roundUp(n) {
   const power = 10 ** Math.floor(Math.log10(n));
   return power * ([1, 1.5, 2, 3, 4, 5, 6, 8].find((factor) => factor * power >= n) ?? 10);
 }

@@ -39,6 +39,10 @@ const (
 	NotAllWarm       Kind = "not_all_warm"
 	MirrorUnusable   Kind = "mirror_unusable"
 
+	RegistryCollapsed Kind = "registry_collapsed"
+	Frozen            Kind = "frozen"
+	FreezeEnds        Kind = "freeze_ends"
+
 	FeedDown     Kind = "feed_down"
 	FeedRefuses  Kind = "feed_refuses"
 	FeedDegraded Kind = "feed_degraded"
@@ -90,6 +94,9 @@ var summaries = map[Kind]string{
 	LeftOut:            "registry degraded",
 	NotAllWarm:         "registry degraded",
 	MirrorUnusable:     "registry degraded",
+	RegistryCollapsed:  "registry degraded",
+	Frozen:             "frozen",
+	FreezeEnds:         "frozen",
 	FeedDown:           "feed down",
 	FeedRefuses:        "feed degraded",
 	FeedDegraded:       "feed degraded",

@@ -65,7 +65,7 @@ func AppendCacheStatus(dst []byte, a *registry.Answer) []byte {
 		dst = append(dst, '"')
 	}
 	first := true
-	for bit, name := range registry.DetailNames {
+	for bit, name := range registry.DetailTokens {
 		if a.Details&(1<<bit) == 0 {
 			continue
 		}

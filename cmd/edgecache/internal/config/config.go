@@ -48,6 +48,7 @@ type Config struct {
 	Leaves     link.LeavesOptions `yaml:"leaves"`
 	Cache      cache.Options      `yaml:"cache"`
 	Store      store.Options      `yaml:"store"`
+	History    HistoryOptions     `yaml:"history"`
 	Audit      audit.Options      `yaml:"audit"`
 	Log        LogOptions         `yaml:"log"`
 	Tracing    TracingOptions     `yaml:"tracing"`
@@ -106,6 +107,7 @@ func Defaults() *Config {
 		Leaves:  link.LeavesDefaults(),
 		Cache:   cache.Defaults(),
 		Store:   store.Defaults(),
+		History: HistoryOptions{Keep: time.Hour},
 		Audit:   audit.Defaults(),
 		Log:     LogOptions{Level: "info", Format: "text"},
 		Tracing: TracingOptions{Sample: 0.01},
@@ -178,6 +180,7 @@ func (c *Config) validate(m *strictyaml.Mistakes) {
 	}
 	m.Section("cache", c.Cache.Validate())
 	m.Section("store", c.Store.Validate())
+	m.Section("history", c.History.Validate())
 	m.Section("audit", c.Audit.Validate())
 	m.Section("log", c.Log.Validate())
 	m.Section("tracing", c.Tracing.Validate())

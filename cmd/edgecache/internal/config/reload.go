@@ -16,7 +16,7 @@ import (
 // liveKeys are the keys that a reload can change, together with all keys below
 // them.
 var liveKeys = []string{
-	"registries", "mirrors", "feeds", "filters", "cache", "log", "cli", "admin.tokens", "admin.hosts", "oidc.roles", "oidc.name_claim", "oidc.end_at_expiry",
+	"registries", "mirrors", "feeds", "filters", "cache", "history", "log", "cli", "admin.tokens", "admin.hosts", "oidc.roles", "oidc.name_claim", "oidc.end_at_expiry",
 	"parent.address", "parent.token_file", "parent.ca", "parent.server_name", "parent.insecure", "parent.proxy", "parent.proxy_file",
 	"leaves.tokens", "leaves.max", "leaves.per_token", "leaves.insecure",
 	"http.tokens", "http.without_tokens", "admin.without_tokens", "http.cors", "http.zones", "http.limits", "http.max_age", "http.http2", "gossip.lease",

@@ -177,6 +177,7 @@ func (n *Node) takeOver(ctx context.Context, c *change, opened sources) error {
 	n.handler.apply(cfg.Log)
 	n.rotations.Configure(configuredTokens(cfg))
 	n.reloadFleet(cfg)
+	n.reloadFreezes(cfg)
 	if n.lease != nil {
 		n.lease.SetLease(leaseOf(cfg))
 	}

@@ -157,6 +157,7 @@ func (n *Node) useInheritedLocked(h *inheritedConfig) error {
 		return err
 	}
 	n.importer.running = regs
+	n.freezes.Refresh()
 	return nil
 }
 

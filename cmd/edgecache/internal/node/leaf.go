@@ -36,7 +36,7 @@ func (n *Node) newLeaf(cfg *config.Config) (err error) {
 
 // forParent returns who gets the frames of this node's parent.
 func (n *Node) forParent() link.Handler {
-	return link.Split{Lease: n.follower, Deployed: n.deployedUp, Copies: n.copiesUp}
+	return link.Split{Freezes: n.freezes.ForParent(), Lease: n.follower, Deployed: n.deployedUp, Copies: n.copiesUp}
 }
 
 // openLeaf begins to dial.

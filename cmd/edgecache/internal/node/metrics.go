@@ -75,7 +75,7 @@ const (
 // families returns all metrics, except for the histograms and those of the Go
 // runtime and the process.
 func families() []family {
-	return slices.Concat(cacheFamilies(), persistFamilies(), storeFamilies(), gossipFamilies(), fleetFamilies(), registryFamilies(), coverageFamilies(), feedFamilies(), pluginFamilies(), httpFamilies(), dnsFamilies(), nacosFamilies(), mirrorFamilies(), auditFamilies(), nodeFamilies())
+	return slices.Concat(cacheFamilies(), persistFamilies(), storeFamilies(), gossipFamilies(), fleetFamilies(), registryFamilies(), coverageFamilies(), freezeFamilies(), feedFamilies(), pluginFamilies(), httpFamilies(), dnsFamilies(), nacosFamilies(), mirrorFamilies(), auditFamilies(), nodeFamilies())
 }
 
 func httpFamilies() []family {

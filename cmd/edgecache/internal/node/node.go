@@ -17,6 +17,7 @@ import (
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/fleet/lease"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/fleet/link"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/fleet/tokens"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/freeze"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/mirror/server"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/nacos/nacosface"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/rollout"
@@ -101,6 +102,9 @@ type Node struct {
 	waivers  unmatched.Patterns[string] // of consul.allow_stale, which no reload changes
 	leaving  func()                     // makes the process end after the node has left the cluster; nil: that is not possible
 	left     atomic.Bool
+
+	freezes           *freeze.Keeper
+	freezesOnCollapse atomic.Bool
 
 	rotations  *tokens.Keeper
 	copiesWait copiesWait
@@ -207,17 +211,20 @@ func (n *Node) newEngine(cfg *config.Config) error {
 	}
 	n.inherited.Store(inherited)
 	if n.gossip, err = n.newGossip(cfg); err == nil {
+		n.newFreezes(cfg)
 		n.cache, err = cache.New(n.cacheOptions(cfg, regs))
 	}
 	if err != nil {
 		return errors.Join(err, opened.close(nil)) // once there is a cache, it closes them
 	}
 	n.setSources(opened)
+	n.openFreezes()
 	n.closers = append(n.closers, n.cache.Close)
 	n.onClose(n.endAudit)
 	if n.gossip != nil {
 		n.closers = append(n.closers, n.gossip.Close)
 	}
+	n.onClose(n.freezes.Close)
 	n.onClose(n.rollouts.Close)
 	n.feeds.tell = n.tellOfFeeds
 	n.onClose(func() { n.feeds.replace(nil) })
@@ -291,6 +298,7 @@ func (n *Node) Open() error {
 			return err
 		}
 	}
+	n.followFreezes()
 	n.rotations.Open()
 	n.onClose(n.rotations.Close)
 	n.withdrawSecrets(n.config, n.config)

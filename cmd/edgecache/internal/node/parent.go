@@ -47,7 +47,7 @@ func (n *Node) openParent(cfg *config.Config) (err error) {
 // forLeaves returns who gets the frames of this node's leaves.
 func (n *Node) forLeaves() link.Handler {
 	n.onClose(n.deployedDown.Close)
-	return link.Split{Lease: n.leaseDown(), Deployed: n.deployedDown, Copies: n.newCopiesDown()}
+	return link.Split{Freezes: n.freezes.ForLeaves(), Lease: n.leaseDown(), Deployed: n.deployedDown, Copies: n.newCopiesDown()}
 }
 
 func (n *Node) self() link.Self {
@@ -60,6 +60,9 @@ func (n *Node) answerMember(ctx context.Context, from uint64, request []byte) []
 		return answer
 	}
 	if answer := n.lease.Answer(ctx, request); answer != nil {
+		return answer
+	}
+	if answer := n.freezes.Answer(ctx, from, request); answer != nil {
 		return answer
 	}
 	if answer := n.rotations.Answer(from, request); answer != nil {

@@ -16,7 +16,7 @@ func (n *Node) Status() registry.NodeStatus {
 	s := registry.NodeStatus{
 		Node: n.options.Name, Version: n.version, UptimeMS: time.Since(n.started).Milliseconds(),
 		Ready: ready, Degraded: append([]string{}, fault.Texts(faults)...), Faults: faults,
-		Synced: n.synced(), ConfigNeeds: n.reloads.edits.need(n.source.Needs),
+		Synced: n.synced() && !n.freezes.IsBehind(), Freezes: n.freezes.Freezes(), ConfigNeeds: n.reloads.edits.need(n.source.Needs),
 		Memory: n.cache.Memory(), Lookups: n.cache.Lookups(), Feeds: n.feeds.status(), Mirrors: n.withServers(n.mirrors.status(n.traffic)),
 		Requests: n.requests(), FastPaths: n.fastPaths, Compiling: n.compiling.status(), Copies: n.copiesStatus(),
 	}
@@ -77,7 +77,7 @@ func (n *Node) ready() (ready bool, faults []fault.Fault) {
 	if n.disk != nil {
 		faults = append(faults, n.disk.Faults()...)
 	}
-	faults = slices.Concat(faults, n.audit.Faults(), n.certificateFaults(), n.reloads.faults(), n.given)
+	faults = slices.Concat(faults, n.audit.Faults(), n.certificateFaults(), n.reloads.faults(), n.freezes.Faults(n.flags), n.given)
 	if n.gossip != nil {
 		faults = append(faults, n.gossip.Faults()...)
 		ready = ready && (n.policy != registry.UnsyncedRefuse || n.gossip.Synced()) && !n.isJoining() && !n.awaitsCertificate()
@@ -85,6 +85,9 @@ func (n *Node) ready() (ready bool, faults []fault.Fault) {
 	if n.leaf != nil {
 		wants, ofLeaf := n.leafReady()
 		ready, faults = ready && wants, append(faults, ofLeaf...)
+	}
+	if n.synced() && n.freezes.IsBehind() {
+		faults = append(faults, fault.New(fault.Unsynced, "", "unsynced"))
 	}
 	for i, f := range faults {
 		faults[i].Text, faults[i].Remedy = outbound.Redact(f.Text), outbound.Redact(f.Remedy)

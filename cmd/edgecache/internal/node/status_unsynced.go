@@ -11,6 +11,10 @@ const parentRemedy = "Start a node of `parent.address`, repair the network to it
 // whyUnsynced explains why a member or a leaf is not synced. It returns nil if the node
 // has become synced meanwhile.
 func (n *Node) whyUnsynced() *registry.UnsyncedStatus {
+	if n.synced() && n.freezes.IsBehind() {
+		return &registry.UnsyncedStatus{Because: "it has yet to learn which services are frozen", ClientsGet: "services that are all marked as stale",
+			Remedy: "This ends once the node has a large freeze's snapshot. If it lasts, the log says why."}
+	}
 	if p := n.parentStatus(); p != nil {
 		return n.whyLeafIsUnsynced(p)
 	}

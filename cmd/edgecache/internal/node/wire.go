@@ -40,7 +40,10 @@ func (n *Node) cacheOptions(cfg *config.Config, regs []cache.Registry) cache.Opt
 	o := cfg.Cache
 	o.Registries, o.Node, o.ReadyAfter = regs, cfg.Node.Name, cfg.Node.ReadyAfter
 	o.Logger, o.Trace, o.Respell, o.Refusal = n.log, n.tracing.trace, n.mirrors.respell, n.mirrors.refusal
-	o.Invalidated = n.tellNacos
+	o.Invalidated = n.invalidated
+	if h := n.freezes.History; h != nil {
+		o.Replaced = h.Replaced
+	}
 	if h := n.inherited.Load(); h != nil {
 		o.Policy = h.Policy
 	}
@@ -86,6 +89,7 @@ func (n *Node) deps() httpd.Deps {
 		ReloadPlugin:  func(name string) error { return n.reloadPlugin(name, false) },
 		ForcePlugin:   func(name string) error { return n.reloadPlugin(name, true) },
 		Rollouts:      n.rollouts,
+		Freezes:       n.freezes,
 		Faults:        n.ready,
 		Copied:        n.copied,
 		CopiesQueued:  func() int { return n.cache.Homes().Queued },

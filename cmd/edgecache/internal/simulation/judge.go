@@ -371,3 +371,14 @@ func (j *judge) verdict() string {
 	}
 	return j.mistakes[0]
 }
+
+// story returns the steps of the script.
+func (j *judge) story() string {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	var lines []string
+	for _, e := range j.events {
+		lines = append(lines, e.text)
+	}
+	return strings.Join(lines, "\n")
+}

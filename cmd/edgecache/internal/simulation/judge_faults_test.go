@@ -98,6 +98,38 @@ var siteFaults = []fault{
 		"n.doubtedUntil = now.Add(restAfterFailure)", "OLD; if FAULT { n.doubtedUntil = now.Add(restAfterRefusal) }"},
 }
 
+const freezeParts = "cmd/edgecache/internal/freeze/"
+
+// freezeFaults are found by the script for freezes.
+var freezeFaults = []fault{
+	{"the earlier of two freezes wins", freezeParts + "state.go",
+		"return f.ID < e.Command", "if FAULT && e.Command != 0 { return f.ID > e.Command }; OLD"},
+	{"a freeze never ends by itself", freezeParts + "state.go",
+		"return !f.Until.After(now)", "OLD && !FAULT"},
+	{"a change is not kept", "cache/entry_store.go",
+		"if e.known() {\n\t\tes.noteReplacedLocked", "if e.known() && !FAULT {\n\t\tes.noteReplacedLocked"},
+	{"a deletion ends the history", "cache/fence_deletion.go",
+		"f.noteReplacedLocked(s.Key, held, nil)", "if !FAULT { OLD }"},
+	{"a hard invalidation leaves a name frozen", freezeParts + "keeper.go",
+		"if len(selectors) == 0 || inv.At == 0", "OLD || FAULT"},
+	{"a hard invalidation spares the history", freezeParts + "keeper.go",
+		"if len(selectors) > 0 && k.History != nil", "OLD && !FAULT"},
+	{"a restart forgets the freezes", freezeParts + "keeper.go",
+		"text, err := k.disk.read(stateFile)", "if FAULT { return nil }; OLD"},
+	{"the state is stored without its snapshot", freezeParts + "keeper.go",
+		"true, true; !onDisk[id]", "OLD && !FAULT"},
+	{"a member that was cut off trusts its state", freezeParts + "keeper.go",
+		"if !has {", "if !has && !FAULT {"},
+	{"a new member trusts its state", freezeParts + "keeper.go",
+		"if k.Members != nil {\n\t\tk.fallBehind()", "if k.Members != nil && !FAULT {\n\t\tk.fallBehind()"},
+	{"a leaf trusts its state", freezeParts + "leaves.go",
+		"n.IsBehind || n.Newest > l.current().Newest", "(OLD) && !FAULT"},
+	{"an end leaves its records frozen", "cache/frozen.go",
+		"rec != nil && !wanted[name]", "OLD && !FAULT"},
+	{"an end leaves the index low", "cache/frozen.go",
+		"if least == nil ||", "OLD FAULT ||"},
+}
+
 // tabledFaults remove the other rules of precedence.Decide. The simulation misses them, so TestDecide
 // must find them.
 var tabledFaults = []fault{
@@ -133,7 +165,7 @@ const faultVariable = "PLANTED_FAULT"
 // overlayOfFaults returns a file for `go test -overlay`.
 func overlayOfFaults(t *testing.T) string {
 	sources := map[string]string{}
-	for _, f := range slices.Concat(simulatedFaults, homeFaults, siteFaults, tabledFaults) {
+	for _, f := range slices.Concat(simulatedFaults, homeFaults, siteFaults, freezeFaults, tabledFaults) {
 		path := testkit.InRepository(t, f.file)
 		original, err := os.ReadFile(path)
 		if err != nil {
@@ -175,6 +207,7 @@ func TestPlantedFaultsAreFound(t *testing.T) {
 	demand(t, overlay, ".", simulatedFaults, `(?s)(seed \d+).*?The last answer is wrong`, "-test.run=^TestNoNodeGivesAWrongAnswer$", "-seeds=280")
 	demand(t, overlay, ".", homeFaults, `(?s)(seed \d+).*?The last answer is wrong`, "-test.run=^TestAClusterLosesNothingWithOneMember$", "-seeds=280")
 	demand(t, overlay, ".", siteFaults, `(?s)FAIL: (\w+/\S+).*?The last answer is wrong`, "-test.run=^TestASite", "-seeds=1000")
+	demand(t, overlay, ".", freezeFaults, `(?s)(seed \d+).*?The last answer is wrong`, "-test.run=^TestAllSyncedNodesFollowEachFreeze$", "-seeds=280")
 	demand(t, overlay, testkit.InRepository(t, filepath.Dir(decide)), tabledFaults, `: (.*): got verdict`, "-test.run=^TestDecide$")
 }
 

@@ -45,6 +45,9 @@ func (p *process) inherit(heritage []byte) error {
 	p.heritage.Store(&heritage)
 	list := p.inherited()
 	p.registries.Store(&list)
+	if p.keeper != nil {
+		defer p.keeper.Refresh()
+	}
 	return p.Reload(list, cache.Defaults())
 }
 
@@ -98,8 +101,14 @@ func (c leafCache) Pushed(a ask.Answer) {
 func (w *world) connect(parent *process) {
 	w.disconnect()
 	w.net.change(func() { w.net.parent = parent })
-	w.line = link.Pipe(link.PipeOptions{Parent: parent.parent, Leaf: w.net.leaf.running.leaf, Delay: 2 * latency,
-		ParentPeer: link.Peer{Name: parent.node.name, Minor: link.Minor}, LeafPeer: link.Peer{Minor: link.Minor}})
+	leaf := w.net.leaf.running
+	o := link.PipeOptions{Parent: parent.parent, Leaf: leaf.leaf, Delay: 2 * latency,
+		ParentPeer: link.Peer{Name: parent.node.name, Minor: link.Minor}, LeafPeer: link.Peer{Minor: link.Minor}}
+	if w.freezes != nil {
+		o.Parent, o.Leaf = link.Split{Freezes: parent.keeper.ForLeaves(), Copies: o.Parent}, link.Split{Freezes: leaf.keeper.ForParent(), Copies: o.Leaf}
+		o.Delay = latency / 2 // On a real link, no invalidation overtakes the news of a freeze.
+	}
+	w.line = link.Pipe(o)
 }
 
 func (w *world) disconnect() {

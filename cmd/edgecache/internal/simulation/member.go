@@ -176,25 +176,31 @@ func (m pollingMember) EachCopy(ctx context.Context, a registry.Ask) iter.Seq2[r
 	}
 }
 
-// OfferTo fails when the link breaks, as a call does whose stream ends.
 func (m member) OfferTo(ctx context.Context, id uint64, offers []byte) ([]byte, error) {
+	return m.call(ctx, id, func(home *process) []byte {
+		m.offers.Add(1)
+		return home.TakeOffers(home.ctx, m.node.id, offers)
+	})
+}
+
+// call has another member answer. It fails when the link breaks, as a call does whose stream ends.
+func (m member) call(ctx context.Context, id uint64, answer func(*process) []byte) ([]byte, error) {
 	peers, replies := m.net.peers(m.process), make(chan []byte, 1)
 	at := slices.IndexFunc(peers, func(p *process) bool { return p.node.id == id })
 	if at < 0 {
 		return nil, errOutage
 	}
-	home := peers[at]
-	m.offers.Add(1)
-	m.send(home, func() {
-		home.spawn(func() {
-			list := home.TakeOffers(home.ctx, m.node.id, offers)
-			home.send(m.process, func() { replies <- list })
+	peer := peers[at]
+	m.send(peer, func() {
+		peer.spawn(func() {
+			reply := answer(peer)
+			peer.send(m.process, func() { replies <- reply })
 		})
 	})
-	for ctx.Err() == nil && slices.Contains(m.net.peers(m.process), home) {
+	for ctx.Err() == nil && slices.Contains(m.net.peers(m.process), peer) {
 		select {
-		case list := <-replies:
-			return list, nil
+		case reply := <-replies:
+			return reply, nil
 		case <-time.After(10 * latency):
 		}
 	}

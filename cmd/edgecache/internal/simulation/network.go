@@ -15,7 +15,8 @@ const latency = 5 * time.Millisecond
 
 // A network carries messages between the processes that are linked. It stands in for gossip and
 // the lease: each node sends its log of invalidations to its neighbours whenever that has grown or
-// a link is new, and they apply what they lack. A node is synced once it has a neighbour's log.
+// a link is new, and they apply what they lack. A member is synced once it has a peer's log,
+// and the leaf once it has that of a synced parent.
 type network struct {
 	members []*node
 	leaf    *node
@@ -121,9 +122,9 @@ func (net *network) chooseLocked() {
 
 // spreadLocked sends the log of a process to its neighbours.
 func (net *network) spreadLocked(p *process) {
-	sent := p.log
+	sent, wasSynced := p.log, p.synced
 	for _, to := range net.neighboursLocked(p) {
-		to.inbox <- message{p, time.Now().Add(latency), func() { to.catchUp(p, sent) }}
+		to.inbox <- message{p, time.Now().Add(latency), func() { to.catchUp(p, sent, wasSynced) }}
 	}
 }
 
@@ -156,7 +157,7 @@ func (p *process) receive() {
 }
 
 // catchUp applies and logs the invalidations of a neighbour's log that this process lacks.
-func (p *process) catchUp(from *process, theirs log) {
+func (p *process) catchUp(from *process, theirs log, wasSynced bool) {
 	var lacking []registry.Received
 	own := p.logged()
 	for _, inv := range theirs {
@@ -173,8 +174,9 @@ func (p *process) catchUp(from *process, theirs log) {
 	}
 	p.net.mu.Lock()
 	defer p.net.mu.Unlock()
-	if !p.synced && !from.node.isLeaf() && p.net.maySyncLocked(p) {
+	if !p.synced && !from.node.isLeaf() && (wasSynced || !p.node.isLeaf()) && p.net.maySyncLocked(p) {
 		p.synced = true
+		p.net.spreadLocked(p)
 		p.net.chooseLocked()
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/fleet/copies"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/freeze"
 	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/store"
@@ -59,9 +60,10 @@ func (s slowStore) Free() (entries, files int64) {
 type process struct {
 	*cache.Cache
 	*world
-	node  *node
-	store *store.Store
-	proxy *proxy // only in front of a site
+	node   *node
+	store  *store.Store
+	proxy  *proxy         // only in front of a site
+	keeper *freeze.Keeper // only in a world with freezes
 
 	ctx   context.Context // ends when the process stops
 	end   context.CancelFunc
@@ -103,10 +105,16 @@ func (w *world) start(n *node) {
 	} else {
 		o.Cluster, o.Registries = member{p}, []cache.Registry{w.source.configured()}
 	}
+	if w.freezes != nil {
+		p.newKeeper(&o)
+	}
 	p.registries.Store(&o.Registries)
 	p.Cache, err = cache.New(o)
 	w.must(err)
 	p.readLog()
+	if p.keeper != nil {
+		p.openKeeper()
+	}
 	if n.isLeaf() {
 		p.leaf.Open(leafCache{p.Cache, p})
 	} else {
@@ -118,6 +126,9 @@ func (w *world) start(n *node) {
 	}
 	p.spawn(p.receive)
 	w.net.change(func() { n.running = p })
+	if p.keeper != nil {
+		p.keeper.Follow()
+	}
 }
 
 // stop stops a node. With crash, its disk loses a part of what was not synced.
@@ -136,8 +147,14 @@ func (w *world) stop(n *node, crash *rand.Rand) {
 	if crash != nil {
 		n.disk = n.disk.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: crash.IntN(101), RNG: crash})
 	}
+	if p.keeper != nil {
+		p.keeper.Close()
+	}
 	w.must(p.Close())
 	p.busy.Wait()
+	if p.keeper != nil && p.keeper.History != nil {
+		p.keeper.History.Close()
+	}
 	if p.parent != nil {
 		p.parent.Close()
 	}

@@ -15,12 +15,13 @@ import (
 
 // A world is everything that one seed runs.
 type world struct {
-	t      *testing.T
-	source *source
-	site   *site // takes the place of source; nil: none
-	net    *network
-	judge  *judge
-	logger *slog.Logger // of all caches; nil: none
+	t       *testing.T
+	source  *source
+	site    *site        // takes the place of source; nil: none
+	freezes *freezeModel // nil: the nodes have no history and no freezes
+	net     *network
+	judge   *judge
+	logger  *slog.Logger // of all caches; nil: none
 
 	line     *link.Line             // between the leaf and its parent; nil: there is none
 	heritage atomic.Pointer[[]byte] // what the leaf has last learned of the registries

@@ -17,6 +17,7 @@ import (
 type inventory struct {
 	fleet   *fleet
 	stock   atomic.Int64
+	wrong   atomic.Bool // see script.wrong
 	address string
 	server  *http.Server // nil: it is stopped
 	serving sync.WaitGroup
@@ -67,8 +68,9 @@ func (in *inventory) list(w http.ResponseWriter, _ *http.Request) {
 
 func (in *inventory) app(w http.ResponseWriter, r *http.Request) {
 	var hosts []host
+	isWrong := in.wrong.Load() && r.PathValue("name") == tourService
 	for _, i := range in.fleet.service(r.PathValue("name")) {
-		hosts = append(hosts, host{addressOf(i), i.Meta["zone"], i.Check.Status == consultest.Passing})
+		hosts = append(hosts, host{addressOf(i), i.Meta["zone"], i.Check.Status == consultest.Passing && !isWrong})
 	}
 	if hosts == nil {
 		http.NotFound(w, r)

@@ -50,13 +50,14 @@ func overview() script {
 	upstream := &inventory{fleet: fleet, address: anyPort}
 	upstream.stock.Store(12)
 	return script{
-		registry: upstream, fleet: fleet, stock: &upstream.stock, config: overviewConfig, files: map[string]string{"join.js": joinScript},
+		registry: upstream, fleet: fleet, stock: &upstream.stock, wrong: &upstream.wrong, config: overviewConfig, files: map[string]string{"join.js": joinScript},
 		about: "has a JSON format of its own. It also plays a shop's API",
 		steps: []step{
 			{"A mirror caches the shop's API, and answers from memory (fasthttp)", (*tour).mirror},
 			{"A handler in JavaScript joins two responses, inside a WebAssembly sandbox (wazero)", (*tour).handler},
 			{"The nodes form a cluster (memberlist), so an invalidation reaches all of them", (*tour).invalidate},
 			{"A WASM adapter reads the registry, and a WASM filter gives each client its own zone", (*tour).adapter},
+			{"The registry is up, and wrong: a freeze serves its services as they were", (*tour).freeze},
 			{"Both upstreams die, and the nodes restart: they answer from disk (Pebble)", (*tour).restart},
 			{"The upstreams are back: a load test", (*tour).load},
 		},

@@ -27,6 +27,7 @@ type script struct {
 	}
 	fleet   *fleet            // what the registry has
 	stock   *atomic.Int64     // what the shop's API has; nil: there is no shop
+	wrong   *atomic.Bool      // the registry calls all instances of tourService dead
 	files   map[string]string // what the configuration names, by name
 	about   string            // completes "a registry, which …"
 	config  string            // the sections of the configuration that are shown; %s is the registry's URL

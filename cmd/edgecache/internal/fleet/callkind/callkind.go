@@ -6,6 +6,7 @@ package callkind
 const (
 	Challenge  = 'A'
 	Census     = 'C'
+	Freezes    = 'F'
 	Ledger     = 'H'
 	ClusterIDs = 'L'
 	Roll       = 'R'

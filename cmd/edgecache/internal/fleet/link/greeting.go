@@ -16,7 +16,10 @@ import (
 const Protocol = "edgecache-leaf/1"
 
 // Minor is the version of [Protocol] that this node speaks. Both ends say theirs in the greeting.
-const Minor = MinorOfBatches
+const Minor = MinorOfFreezes
+
+// MinorOfFreezes is the first version that passes freezes on.
+const MinorOfFreezes = 6
 
 // MinorOfBatches is the first version whose parent can be told that a question is one of many.
 const MinorOfBatches = 5

@@ -10,6 +10,9 @@ const (
 	// KindModules is the same for the files of plugins. It is the first kind of package deployed.
 	KindModules  = 128
 	lastDeployed = 143
+	// KindSnapshots is the same for the snapshots of freezes. It is the first kind of package freeze.
+	KindSnapshots = 144
+	lastFreezes   = 159
 )
 
 // A Handler is told what happens on connections. For one connection the calls come
@@ -23,12 +26,12 @@ type Handler interface {
 	Ended(c *Conn, err error)
 }
 
-// Split gives each frame to the handler that its kind belongs to. Lease learns of a
+// Split gives each frame to the handler that its kind belongs to. Freezes and Lease learn of a
 // connection first, and of its end last. Each may be nil.
-type Split struct{ Lease, Deployed, Copies Handler }
+type Split struct{ Freezes, Lease, Deployed, Copies Handler }
 
 func (s Split) Connected(c *Conn) {
-	for _, h := range []Handler{s.Lease, s.Deployed, s.Copies} {
+	for _, h := range []Handler{s.Freezes, s.Lease, s.Deployed, s.Copies} {
 		if h != nil {
 			h.Connected(c)
 		}
@@ -43,11 +46,13 @@ func (s Split) Received(c *Conn, frame []byte) {
 		s.Copies.Received(c, frame)
 	case kind >= KindModules && kind <= lastDeployed && s.Deployed != nil:
 		s.Deployed.Received(c, frame)
+	case kind >= KindSnapshots && kind <= lastFreezes && s.Freezes != nil:
+		s.Freezes.Received(c, frame)
 	}
 }
 
 func (s Split) Ended(c *Conn, err error) {
-	for _, h := range []Handler{s.Copies, s.Deployed, s.Lease} {
+	for _, h := range []Handler{s.Copies, s.Deployed, s.Lease, s.Freezes} {
 		if h != nil {
 			h.Ended(c, err)
 		}

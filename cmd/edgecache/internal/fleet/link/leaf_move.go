@@ -185,7 +185,7 @@ type notingBodies struct {
 }
 
 func (h notingBodies) Received(c *Conn, frame []byte) {
-	if frame[0] == KindBodies || frame[0] == KindModules {
+	if frame[0] == KindBodies || frame[0] == KindModules || frame[0] == KindSnapshots {
 		h.moving.body.Store(int64(max(time.Since(h.moving.began), 1)))
 	}
 	h.Handler.Received(c, frame)

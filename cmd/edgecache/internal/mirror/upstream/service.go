@@ -84,7 +84,10 @@ func (s *service) lookUp(ctx context.Context) *instances {
 // recheck returns newer instances if the registry has any. One that is polled may have replaced
 // them all since the last poll.
 func (s *service) recheck(ctx context.Context, known *instances) *instances {
-	if a, err := s.ask(ctx, registry.Query{MaxAge: recheckAge, Timeout: recheckAge}); err == nil {
+	if _, err := s.ask(ctx, registry.Query{MaxAge: recheckAge, Timeout: recheckAge}); err != nil {
+		return known
+	}
+	if a, err := s.ask(ctx, registry.Query{MaxAge: -1, OnlyCached: true}); err == nil { // what any client would get now
 		return s.note(a.Record)
 	}
 	return known

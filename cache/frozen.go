@@ -1,0 +1,337 @@
+package cache
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/edgecache/edgecache/registry"
+)
+
+// Frozen records lie over the answers that clients get. Below them, entries, watches, peers and leaves go on
+// as if nothing were frozen, so the end of a freeze costs no call. The cache does not know why a record is
+// frozen, or for how long: whoever calls [Cache.Freeze] decides that.
+
+// A frozen has the layers of a cache.
+type frozen struct {
+	layers atomic.Pointer[map[string]*layer] // by registry; nil: nothing has ever been frozen
+	behind atomic.Pointer[catchingUp]        // nil: the layers are those of the cluster
+
+	changing sync.Mutex // allows one change at a time
+}
+
+// A layer has the names of one registry that are frozen or have been. Its map and its list never change.
+type layer struct {
+	names  map[string]*frozenName // by their normal spellings
+	listed []string               // the names that were frozen when the layer was made, sorted
+	others *floor                 // of the names that the map lacks; nil: they need none
+	index  atomic.Uint64          // of the list of names
+}
+
+type frozenName struct {
+	rec       atomic.Pointer[registry.Record] // nil: it is no longer frozen
+	confirmed int64                           // Unix ms
+	floor     atomic.Pointer[floor]           // set before rec is cleared
+}
+
+// A floor is the least index of an answer after a freeze, which is above that of the frozen one.
+type floor struct {
+	index  uint64
+	copies registry.Owner // keeps with a record its copy under the index
+}
+
+func (fr *frozen) layerOf(registryName string) *layer {
+	if all := fr.layers.Load(); all != nil {
+		return (*all)[registryName]
+	}
+	return nil
+}
+
+func (l *layer) find(u *upstream, name string) *frozenName {
+	if l == nil {
+		return nil
+	}
+	return l.names[u.normal(name)]
+}
+
+func (n *frozenName) record() *registry.Record {
+	if n == nil {
+		return nil
+	}
+	return n.rec.Load()
+}
+
+func (u *upstream) normal(name string) string {
+	if u.can.FoldCase {
+		return strings.ToLower(name)
+	}
+	return name
+}
+
+// ownAgeKey marks the context of a lookup whose MaxAge is the node's, and not the client's.
+type ownAgeKey struct{}
+
+// ownAge returns the context in which the node may give q a MaxAge, without getting past a freeze.
+func ownAge(ctx context.Context, q *registry.Query) context.Context {
+	if q.MaxAge >= 0 {
+		return ctx
+	}
+	return context.WithValue(ctx, ownAgeKey{}, true)
+}
+
+// lookupServed is lookupOne for a client.
+func (c *Cache) lookupServed(ctx context.Context, u *upstream, q *registry.Query, now, until time.Duration, f *found) {
+	if u.Kind != registry.KindService {
+		c.lookupOne(ctx, u, q, now, until, f)
+		return
+	}
+	isBehind := c.awaitLayers(ctx, until)
+	l := c.frozen.layerOf(u.Name)
+	n := l.find(u, q.Name)
+	if rec := n.record(); rec != nil && allowsFrozen(ctx, q, n) {
+		c.lookupOne(ctx, u, q, now, now, f) // it does not wait, but the name stays in use
+		age := n.age()
+		*f = found{class: classFound, rec: rec, index: rec.Index, age: age, ttl: -max(age, time.Second), stale: true, hit: true, details: registry.DetailFrozen}
+	} else if c.lookupOne(ctx, u, q, now, until, f); l != nil {
+		l.lift(n, f)
+	}
+	if isBehind {
+		f.stale, f.ttl, f.details = true, min(f.ttl, 0), f.details|registry.DetailUnsynced
+	}
+}
+
+func (n *frozenName) age() time.Duration {
+	return max(time.Since(time.UnixMilli(n.confirmed)), 0)
+}
+
+// allowsFrozen is false for a read that only the registry may answer.
+func allowsFrozen(ctx context.Context, q *registry.Query, n *frozenName) bool {
+	return q.MaxAge < 0 || n.age() < q.MaxAge || ctx.Value(ownAgeKey{}) != nil
+}
+
+// lift raises the index of an answer to its floor. n may be nil.
+func (l *layer) lift(n *frozenName, f *found) {
+	least := l.others
+	if n != nil {
+		least = n.floor.Load()
+	}
+	if least == nil || f.class == classDown || f.index >= least.index {
+		return
+	}
+	if f.index = least.index; f.rec == nil {
+		return
+	}
+	lifted, ok := f.rec.Derived(&least.copies).(*registry.Record)
+	if !ok {
+		lifted = f.rec.Derive(&least.copies, f.rec.WithIndex(least.index)).(*registry.Record)
+	}
+	f.rec = lifted
+}
+
+// Freeze makes these the frozen records of a registry, in place of the former ones. Entry.Verified gives their ages.
+// Clients hear of each name that this changes. The first call for a registry also raises the indexes of all its other
+// names, which may have been frozen before a restart.
+func (c *Cache) Freeze(registryName string, records []*registry.Entry) {
+	u := c.ups.Load().byName[registryName]
+	if u == nil {
+		return
+	}
+	c.frozen.changing.Lock()
+	defer c.frozen.changing.Unlock()
+	after := &floor{index: c.clock.Next(0)}
+	old, next := c.frozen.layerOf(u.Name), &layer{names: make(map[string]*frozenName, len(records)), others: after}
+	if old != nil {
+		next.names, next.others = maps.Clone(old.names), old.others
+	}
+	var changed []string
+	wanted := make(map[string]bool, len(records))
+	for _, e := range records {
+		name := u.normal(e.Name)
+		if wanted[name] {
+			continue
+		}
+		wanted[name], next.listed = true, append(next.listed, e.Name)
+		if n := next.names[name]; n.record() == nil || n.record().Hash() != e.Record.Hash() || n.confirmed != e.Verified {
+			c.releaseFrozen(n.record())
+			n = &frozenName{confirmed: e.Verified}
+			n.rec.Store(e.Record.WithIndex(after.index))
+			c.mem.extras.values.Hold(n.record())
+			next.names[name], changed = n, append(changed, e.Name)
+		}
+	}
+	for name, n := range next.names {
+		if rec := n.record(); rec != nil && !wanted[name] {
+			changed = append(changed, rec.Key.Name)
+			c.thaw(n, after)
+		}
+	}
+	if old != nil && len(changed) == 0 {
+		return
+	}
+	slices.Sort(next.listed)
+	all := map[string]*layer{}
+	if former := c.frozen.layers.Load(); former != nil {
+		all = maps.Clone(*former)
+	}
+	all[u.Name] = next
+	next.index.Store(after.index)
+	c.frozen.layers.Store(&all)
+	c.tellFrozen(u, changed)
+}
+
+// Thaw takes out the frozen records that a selector covers and that were confirmed up to a time in Unix ms.
+// It reports whether there were any.
+func (c *Cache) Thaw(s registry.Selector, upTo int64) (some bool) {
+	c.frozen.changing.Lock()
+	defer c.frozen.changing.Unlock()
+	us := c.ups.Load()
+	for _, u := range us.all {
+		l := c.frozen.layerOf(u.Name)
+		if l == nil || !us.selects(s, u) {
+			continue
+		}
+		candidates := l.names
+		if s.ByKey() {
+			candidates = map[string]*frozenName{"": l.find(u, s.Key.Name)}
+		}
+		var changed []string
+		after := &floor{index: c.clock.Next(0)}
+		for _, n := range candidates {
+			if rec := n.record(); rec != nil && n.confirmed <= upTo && (s.ByKey() || c.Covers(s, rec)) {
+				changed = append(changed, rec.Key.Name)
+				c.thaw(n, after)
+			}
+		}
+		if len(changed) > 0 {
+			some = true
+			l.index.Store(after.index)
+			c.tellFrozen(u, changed)
+		}
+	}
+	return some
+}
+
+func (c *Cache) thaw(n *frozenName, after *floor) {
+	n.floor.Store(after)
+	c.releaseFrozen(n.rec.Swap(nil))
+}
+
+func (c *Cache) releaseFrozen(rec *registry.Record) {
+	if rec != nil {
+		c.mem.extras.values.Release(rec)
+	}
+}
+
+// Served returns the frozen record of a key, or else the one in memory unless that was deleted or purged, or nil.
+func (c *Cache) Served(key registry.Key) *registry.Record {
+	if u := c.ups.Load().byName[key.Registry]; u != nil {
+		if rec := c.frozen.layerOf(u.Name).find(u, key.Name).record(); rec != nil {
+			return rec
+		}
+	}
+	if e := c.mem.peek(key); e.record() != nil && e.mode() < registry.ModeHard {
+		return e.rec
+	}
+	return nil
+}
+
+// mostFrozenNotices is how many names the caches of clients hear of one by one.
+const mostFrozenNotices = 1000
+
+// tellFrozen wakes the clients that follow these names. Leaves hear of a freeze in another way.
+func (c *Cache) tellFrozen(u *upstream, names []string) {
+	c.mem.changes.Add(1)
+	isMany := len(names) > mostFrozenNotices || u.can.FoldCase // a client may have any spelling
+	if isMany {
+		c.notices.add(registry.Notice{Selector: registry.Selector{Key: registry.Key{Registry: u.Name}}, Mode: registry.ModeVerify})
+	}
+	told := make(map[string]bool, len(names))
+	for _, name := range names {
+		key := registry.Key{Registry: u.Name, Name: name}
+		told[u.normal(name)] = true
+		if c.subs.Notify(key); !isMany {
+			c.notices.add(registry.Notice{Selector: registry.Selector{Key: key}, Mode: registry.ModeVerify})
+		}
+	}
+	if u.can.FoldCase {
+		c.subs.NotifyCovered(func(only map[string]bool, name string) bool {
+			return (only == nil || only[u.Name]) && told[u.normal(name)]
+		})
+	}
+	c.subs.NotifyList(u.Name)
+}
+
+// withFrozen adds the frozen names of a registry to the sorted ones that it lists, and includes them in the page.
+func (c *Cache) withFrozen(u *upstream, names []string, page *registry.NamesPage) []string {
+	l := c.frozen.layerOf(u.Name)
+	if l == nil || u.Kind != registry.KindService {
+		return names
+	}
+	page.Index = max(page.Index, l.index.Load())
+	var added []string
+	for _, name := range l.listed {
+		if _, isListed := slices.BinarySearch(names, name); !isListed && l.find(u, name).record() != nil {
+			added = append(added, name)
+		}
+	}
+	if len(added) == 0 {
+		return names
+	}
+	page.Stale, added = true, append(added, names...)
+	slices.Sort(added)
+	return u.oneSpellingEach(added)
+}
+
+// A catchingUp is a time in which the cluster may have other frozen records than this node.
+type catchingUp struct {
+	done  chan struct{}
+	until atomic.Int64 // the cache time up to which lookups wait; 0: none has come yet
+}
+
+// catchUpWait covers a few round trips, which are enough unless a snapshot has to come.
+const catchUpWait = 500 * time.Millisecond
+
+// FallBehind says that the cluster may have frozen or thawed names which this node has not. Until the result is called,
+// answers about services are those of a node that is not synced. There must be one such call at a time.
+func (c *Cache) FallBehind() (caughtUp func()) {
+	behind := &catchingUp{done: make(chan struct{})}
+	c.frozen.behind.Store(behind)
+	return func() {
+		c.frozen.behind.Store(nil)
+		close(behind.done)
+		c.mem.changes.Add(1)
+	}
+}
+
+// awaitLayers reports whether the node is still behind after a short wait.
+func (c *Cache) awaitLayers(ctx context.Context, until time.Duration) bool {
+	behind := c.frozen.behind.Load()
+	if behind == nil || !c.synced() {
+		return false
+	}
+	behind.until.CompareAndSwap(0, int64(c.now()+catchUpWait))
+	return !c.awaitDone(ctx, behind.done, min(until, time.Duration(behind.until.Load())))
+}
+
+// markRegistry is the registry of a mark. No registry's name has a slash.
+const markRegistry = "/freeze"
+
+// Mark logs and replicates a text as an invalidation that covers nothing, and returns its id for [Cache.Await]. So each
+// node that is synced has heard of it, through [Options.Invalidated] and [MarkOf]. Earlier releases ignore it.
+func (c *Cache) Mark(ctx context.Context, text string) (id string, err error) {
+	inv := &registry.Invalidation{Mode: registry.ModeSoft, Selectors: []registry.Selector{{Key: registry.Key{Registry: markRegistry, Name: text}}}}
+	_, err = c.invalidate(ctx, inv)
+	return inv.ID(), err
+}
+
+// MarkOf returns the text of an invalidation from [Cache.Mark], or "".
+func MarkOf(inv *registry.Invalidation) string {
+	if len(inv.Selectors) == 1 && inv.Selectors[0].Key.Registry == markRegistry {
+		return inv.Selectors[0].Key.Name
+	}
+	return ""
+}

@@ -1,0 +1,183 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/freeze"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// addFreezeFlags adds the flags of both commands.
+func addFreezeFlags(cmd *cobra.Command, r *registry.FreezeRequest) {
+	flags := cmd.Flags()
+	flags.StringVar(&r.Registry, "registry", "", "the registry (default: the only one with services)")
+	flags.StringVar(&r.Prefix, "prefix", "", "only the names that begin so")
+	flags.StringVar((*string)(&r.Wait), "wait", "all", "until it is confirmed by: local, quorum, all or fleet")
+}
+
+func freezeCommand(g *cli.Globals) *cobra.Command {
+	var r registry.FreezeRequest
+	var at string
+	cmd := &cobra.Command{
+		Use:        "freeze [NAME]",
+		SuggestFor: []string{"pin", "restore", "rewind"},
+		Short:      "Serve a registry's services as they were, on all nodes",
+		Long: "Serve services as they were at a full minute, whatever their registry says meanwhile. New services still work.\n" +
+			"edgecache history shows when the registry went wrong, and when it is right again.\n\n" +
+			"Exit code 4 says that it was not confirmed in time; it goes on all the same.",
+		Example: "  edgecache freeze --registry consul --at 10m\n" +
+			"  edgecache freeze --registry consul --prefix shop- --at 12:02 --for 4h --dry-run\n" +
+			"  edgecache freeze --registry consul --extend",
+		Args: term.Args(cobra.MaximumNArgs(1)),
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if r.Service = cmp.Or(args...); at != "" {
+				if r.At, err = parseAt(at, time.Now()); err != nil {
+					return term.Usage(cmd, err)
+				}
+			}
+			return g.Ask(func(c *client.Client) error {
+				report, err := c.Freeze(cmd.Context(), r)
+				if problem, ok := errors.AsType[*client.Problem](err); ok && at != "" {
+					note(g, "--at "+at+" means "+r.At.Format(dayLayout)+", which is "+r.At.UTC().Format(freeze.MinuteLayout))
+					return problem
+				} else if err != nil {
+					return err
+				}
+				return printFreeze(g, &report, r.DryRun)
+			})
+		},
+	}
+	addFreezeFlags(cmd, &r)
+	cmd.Flags().StringVar(&at, "at", "", "as of when: a time ago (10m), a time of day (12:02) or a full time (2027-01-04T12:02Z) (default: now)")
+	cmd.Flags().DurationVar(&r.For, "for", registry.DefaultFreeze, "until it ends by itself")
+	cmd.Flags().BoolVar(&r.Extend, "extend", false, "keep what is frozen now for a further time")
+	cmd.Flags().BoolVar(&r.Force, "force", false, "let it outlast stale_if_error")
+	cmd.Flags().BoolVar(&r.DryRun, "dry-run", false, "only print what would change")
+	return cmd
+}
+
+func unfreezeCommand(g *cli.Globals) *cobra.Command {
+	var r registry.FreezeRequest
+	cmd := &cobra.Command{
+		Use:        "unfreeze [NAME]",
+		SuggestFor: []string{"thaw", "unpin"},
+		Short:      "End a freeze, and serve what the registry says",
+		Example:    "  edgecache unfreeze --registry consul\n  edgecache unfreeze --registry consul web",
+		Args:       term.Args(cobra.MaximumNArgs(1)),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			r.Service = cmp.Or(args...)
+			return g.Ask(func(c *client.Client) error {
+				report, err := c.Unfreeze(cmd.Context(), r.FreezeScope, r.Wait)
+				if err != nil {
+					return err
+				}
+				return printFreeze(g, &report, false)
+			})
+		},
+	}
+	addFreezeFlags(cmd, &r)
+	return cmd
+}
+
+const dayLayout = "2006-01-02 15:04 MST"
+
+// parseAt returns the full minute that a text means. Without a zone, that of now counts, and a time of day is the last such.
+func parseAt(text string, now time.Time) (time.Time, error) {
+	if ago, err := time.ParseDuration(strings.TrimSuffix(strings.TrimPrefix(text, "-"), " ago")); err == nil {
+		return now.Add(-ago).Truncate(time.Minute), nil
+	}
+	clock, zone := text, now.Location()
+	for _, suffix := range []string{"Z", " UTC"} {
+		if rest, ok := strings.CutSuffix(text, suffix); ok {
+			clock, zone = rest, time.UTC
+		}
+	}
+	for _, seconds := range []string{"", ":05"} {
+		if at, err := time.ParseInLocation("15:04"+seconds, clock, zone); err == nil {
+			year, month, day := now.In(zone).Date()
+			if time.Date(year, month, day, at.Hour(), at.Minute(), 0, 0, zone).After(now) {
+				day--
+			}
+			return time.Date(year, month, day, at.Hour(), at.Minute(), 0, 0, zone).In(now.Location()), nil
+		}
+		for _, layout := range []string{"2006-01-02T15:04" + seconds, "2006-01-02 15:04" + seconds} {
+			for _, offset := range []string{"", "Z07:00"} {
+				if at, err := time.ParseInLocation(layout+offset, clock, zone); err == nil {
+					return at.Truncate(time.Minute).In(now.Location()), nil
+				}
+			}
+		}
+	}
+	return time.Time{}, fmt.Errorf("--at %q: a time ago such as 10m, a time of day such as 12:02, or a full time such as %s expected", text, now.UTC().Format(freeze.MinuteLayout))
+}
+
+// minuteText names a minute in the local zone, and its day unless that is today.
+func minuteText(t time.Time) string {
+	if t = t.Local(); t.Format(time.DateOnly) != time.Now().Format(time.DateOnly) {
+		return t.Format(dayLayout)
+	}
+	return t.Format("15:04 MST")
+}
+
+func printFreeze(g *cli.Globals, r *registry.FreezeReport, isDryRun bool) error {
+	var unconfirmed error
+	if !r.Done {
+		unconfirmed = &cli.ExitError{Code: cli.ExitUnconfirmed, Err: errors.New(term.Clean(
+			"not confirmed in time by " + cmp.Or(strings.Join(r.Pending, ", "), "a majority") + "; the command continues, and edgecache status on a node shows whether it follows"))}
+	}
+	if g.Output == "json" {
+		return errors.Join(g.PrintJSON(r), unconfirmed)
+	}
+	line, changed := "unfrozen", term.Plural(r.Changed, "service")+" changed"
+	if f := r.Freeze; f != nil {
+		line = fmt.Sprintf("%s frozen as of %s until %s", f.FreezeScope, minuteText(f.At), minuteText(f.Until))
+		changed = fmt.Sprintf("%d of %s went back; the oldest record has the age %s", r.Changed, term.Plural(f.Services, "service"), term.Duration(time.Since(f.Oldest).Round(time.Second)))
+	}
+	if isDryRun {
+		fmt.Fprintln(g.Stdout, term.Clean("dry run: "+strings.Replace(line+"; "+changed, "went back", "would go back", 1)))
+		return printChanges(g.Stdout, r)
+	}
+	line += fmt.Sprintf(", on %d of %s", len(r.Confirmed), term.Plural(r.Members, "member"))
+	if r.Leaves > 0 {
+		line += fmt.Sprintf(" and %d of %d leaves", r.LeavesDone, r.Leaves)
+	}
+	if line += "; " + changed; len(r.Fenced) > 0 {
+		line += "; fenced: " + strings.Join(r.Fenced, ", ")
+	}
+	if len(r.Older) > 0 && r.Freeze != nil {
+		line += "\nnot frozen, because they run an earlier release: " + term.Clean(strings.Join(r.Older, ", "))
+	}
+	for line := range strings.Lines(line) {
+		fmt.Fprintln(g.Stdout, term.Clean(strings.TrimSpace(line)))
+	}
+	return unconfirmed
+}
+
+func printChanges(w io.Writer, r *registry.FreezeReport) error {
+	if len(r.Changes) == 0 {
+		return nil
+	}
+	table := term.NewTable("SERVICE", "HEALTHY NOW", "HEALTHY THEN")
+	for _, c := range r.Changes {
+		now := "none"
+		if c.Before >= 0 {
+			now = strconv.Itoa(c.Before)
+		}
+		table.Row(c.Name, now, strconv.Itoa(c.After))
+	}
+	if more := r.Changed - len(r.Changes); more > 0 {
+		table.Row(fmt.Sprintf("and %d more", more), "", "")
+	}
+	return table.Print(w)
+}

@@ -1,0 +1,103 @@
+package freeze
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/history"
+	"github.com/edgecache/edgecache/internal/model/fault"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// Collapses returns those that this member's history has, and that no freeze of a whole registry hides.
+func (k *Keeper) Collapses() (list []history.Collapse) {
+	if k.History == nil {
+		return nil
+	}
+	freezes := k.Freezes()
+	for _, name := range k.cache.ServiceRegistries() {
+		c, ok := k.History.Collapse(name)
+		hides := func(f registry.Freeze) bool {
+			return f.FreezeScope == registry.FreezeScope{Registry: name} && 2*f.Healthy > c.Before
+		}
+		if ok && !slices.ContainsFunc(freezes, hides) {
+			list = append(list, c)
+		}
+	}
+	return list
+}
+
+// Command returns what undoes a collapse, without the flags that name a node.
+func Command(c history.Collapse) string {
+	return fmt.Sprintf("edgecache freeze --registry %s --at %s", c.Registry, c.At.Format(MinuteLayout))
+}
+
+// warnBefore is how long before its end a freeze calls for attention.
+const warnBefore = 10 * time.Minute
+
+// Faults returns the collapses and the freezes. flags returns what a command on this machine needs to reach the node.
+func (k *Keeper) Faults(flags func() string) (faults []fault.Fault) {
+	for _, c := range k.Collapses() {
+		what := fmt.Sprintf("registry %s has lost over half of its healthy instances: %d at %s, and %d now", c.Registry, c.Before, c.At.Format("15:04 MST"), c.Now)
+		faults = append(faults, fault.WithRemedy(fault.RegistryCollapsed, c.Registry, what, "if they still run, serve them again with: "+Command(c)+flags()))
+	}
+	for _, f := range k.Freezes() {
+		kind, remedy := fault.Frozen, "when edgecache history shows that the registry is right, run: edgecache unfreeze"+flagsOf(f.FreezeScope)
+		if time.Until(f.Until) < warnBefore {
+			kind, remedy = fault.FreezeEnds, "if the registry is still wrong, run: edgecache freeze"+flagsOf(f.FreezeScope)+" --extend"
+		}
+		if remedy += flags(); k.History == nil {
+			remedy = "a member can end or extend that"
+		}
+		what := fmt.Sprintf("%s is frozen as of %s until %s", f.FreezeScope, f.At.UTC().Format("15:04 MST"), f.Until.UTC().Format("15:04 MST"))
+		faults = append(faults, fault.WithRemedy(kind, f.Registry, what, remedy))
+	}
+	return faults
+}
+
+func flagsOf(s registry.FreezeScope) string {
+	switch flags := " --registry " + s.Registry; {
+	case s.Prefix != "":
+		return flags + " --prefix " + config.QuoteForShell(s.Prefix)
+	case s.Service != "":
+		return flags + " " + config.QuoteForShell(s.Service)
+	default:
+		return flags
+	}
+}
+
+// byCollapse is the author of the freezes that a member makes by itself.
+func (k *Keeper) byCollapse() string { return "history.freeze_on_collapse of " + k.Node }
+
+// AnswerCollapses freezes each registry that has collapsed since the last command for it, and ends
+// such a freeze of this member once nine tenths of the instances are back.
+func (k *Keeper) AnswerCollapses(ctx context.Context, audit func(what string, r registry.FreezeRequest)) {
+	if k.cache.MayLackInvalidations() || k.IsBehind() {
+		return
+	}
+	run := func(what string, do func(context.Context, registry.FreezeRequest) (registry.FreezeReport, error), r registry.FreezeRequest) {
+		r.By, r.Wait = k.byCollapse(), registry.LevelLocal
+		if _, err := do(ctx, r); err != nil {
+			k.Logger.Warn("freeze: "+what+" for a collapse has failed", "registry", r.Registry, "err", err)
+		} else {
+			audit(what, r)
+		}
+	}
+	for _, c := range k.Collapses() {
+		scope := registry.FreezeScope{Registry: c.Registry}
+		k.mu.Lock()
+		last := k.state.ends[scope.Selector()].Command
+		k.mu.Unlock()
+		if timeOf(last).Before(c.At) {
+			run("freeze", k.Freeze, registry.FreezeRequest{FreezeScope: scope, At: c.At})
+		}
+	}
+	for _, f := range k.Freezes() {
+		if f.By == k.byCollapse() && 10*k.History.Healthy(f.Registry) >= 9*f.Healthy {
+			run("unfreeze", k.Unfreeze, registry.FreezeRequest{FreezeScope: f.FreezeScope})
+		}
+	}
+}

@@ -1,0 +1,373 @@
+package freeze
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// A refusal matches [registry.ErrBadFreeze], and has only its own text.
+type refusal string
+
+func (r refusal) Error() string      { return string(r) }
+func (refusal) Is(target error) bool { return target == registry.ErrBadFreeze }
+
+func refuse(format string, args ...any) error { return refusal(fmt.Sprintf(format, args...)) }
+
+// MinuteLayout is how texts name a minute, and how the command line takes one.
+const MinuteLayout = "2006-01-02T15:04Z07:00"
+
+// check completes a scope without a registry if there is only one, and returns that registry's stale_if_error.
+func (k *Keeper) check(scope *registry.FreezeScope) (time.Duration, error) {
+	if k.History == nil {
+		return 0, refuse("this node is a leaf, which has no history and follows the freezes of the members: ask a member")
+	}
+	if scope.Prefix != "" && scope.Service != "" {
+		return 0, refuse("a prefix or a service expected, and not both")
+	}
+	if all := k.cache.ServiceRegistries(); scope.Registry == "" && len(all) == 1 {
+		scope.Registry = all[0]
+	} else if scope.Registry == "" && len(all) > 1 {
+		return 0, refuse("the registry is missing; one of [%s] expected", strings.Join(all, ", "))
+	}
+	bound, err := k.cache.ServiceBound(scope.Registry)
+	if err != nil {
+		return 0, refusal(err.Error())
+	}
+	return bound, nil
+}
+
+// ServiceHistory returns what this member has seen of a registry or a service.
+func (k *Keeper) ServiceHistory(scope registry.FreezeScope) (h registry.ServiceHistory, err error) {
+	if _, err := k.check(&scope); err != nil {
+		return h, err
+	}
+	scope.Registry, scope.Service = strings.Clone(scope.Registry), strings.Clone(scope.Service)
+	since, isOn := k.History.Since()
+	if !isOn {
+		return h, refuse("the history is off; history.keep turns it on")
+	}
+	h = registry.ServiceHistory{Registry: scope.Registry, Service: scope.Service, Since: since, Freezes: []registry.Freeze{}}
+	for _, f := range k.Freezes() {
+		if f.Registry == scope.Registry && (scope.Service == "" || contains(f.Selector(), scope)) {
+			h.Freezes = append(h.Freezes, f)
+		}
+	}
+	if scope.Service == "" {
+		h.Minutes = k.History.Minutes(scope.Registry)
+	} else {
+		h.Minutes, err = k.History.MinutesOf(scope)
+	}
+	return h, err
+}
+
+// Freeze builds a snapshot, and has all nodes serve it. If ctx ends after the snapshot is built, the
+// freeze holds, and the report says who has yet to follow.
+func (k *Keeper) Freeze(ctx context.Context, r registry.FreezeRequest) (report registry.FreezeReport, err error) {
+	bound, err := k.check(&r.FreezeScope)
+	r.At, r.For = r.At.Truncate(time.Minute), cmp.Or(r.For, registry.DefaultFreeze)
+	switch {
+	case err != nil:
+		return report, err
+	case r.For < time.Second || r.For > registry.LongestFreeze:
+		return report, refuse("a freeze of %s: 1s to %s expected", r.For, registry.LongestFreeze)
+	case r.Extend && !r.At.IsZero():
+		return report, refuse("a freeze that is extended keeps its time; no time expected")
+	case r.At.After(time.Now()):
+		return report, refuse("%s is still to come; an earlier time expected, or none for now", r.At.UTC().Format(MinuteLayout))
+	}
+	var entries []*registry.Entry
+	if r.Extend {
+		entries, r.At, err = k.frozenIn(r.FreezeScope)
+	} else {
+		entries, err = k.gather(ctx, r.FreezeScope, r.At)
+	}
+	if ctx.Err() != nil { // the snapshot may lack the parts of other members
+		err = refuse("nothing is frozen, because the time ran out while the snapshot was built; a longer timeout expected")
+	}
+	if err != nil {
+		return report, err
+	}
+	f, err := k.describe(&r, entries, bound)
+	if err != nil {
+		return report, err
+	}
+	report.Freeze = &f
+	for _, e := range entries {
+		noteChange(&report, e.Name, k.cache.Served(e.Key), e.Record)
+	}
+	if r.DryRun {
+		report.Done = true
+		return report, nil
+	}
+	k.commit(r.FreezeScope, &f, &snapshot{entries, pack(entries)})
+	k.Logger.Warn("freeze: services are frozen", "scope", f.FreezeScope.String(), "at", f.At, "until", f.Until, "changed", report.Changed, "by", f.By)
+	k.spread(ctx, f.ID, r.Wait, &report)
+	return report, nil
+}
+
+// frozenIn returns copies of the records that are frozen in a scope, and the time of the latest freeze among them.
+// The history may no longer reach back to that.
+func (k *Keeper) frozenIn(scope registry.FreezeScope) (entries []*registry.Entry, at time.Time, err error) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	ends := k.state.index()
+	for _, f := range k.state.inOrder() {
+		for _, e := range k.snapshots[f.ID].entries {
+			if f.Registry == scope.Registry && k.cache.Covers(scope.Selector(), e.Record) && ends.find(k.cache, &f, e) == nil {
+				if entries = append(entries, new(*e)); f.At.After(at) {
+					at = f.At
+				}
+			}
+		}
+	}
+	if len(entries) == 0 {
+		return nil, at, refuse("nothing is frozen in %s, so there is nothing to extend; a time expected instead", scope)
+	}
+	return newest(entries), at, nil
+}
+
+// describe returns the freeze of a snapshot without its id, or why there must be none.
+func (k *Keeper) describe(r *registry.FreezeRequest, entries []*registry.Entry, bound time.Duration) (registry.Freeze, error) {
+	now := time.Now().UTC()
+	f := registry.Freeze{FreezeScope: r.FreezeScope, At: cmp.Or(r.At, now).UTC(), Until: now.Add(r.For).Truncate(time.Millisecond), Services: len(entries), By: r.By}
+	oldest, size := f.At.UnixMilli(), 0
+	for _, e := range entries {
+		e.Verified = min(e.Verified, f.At.UnixMilli()) // another member's clock may be ahead
+		oldest, size, f.Healthy = min(oldest, e.Verified), size+e.Record.Size(), f.Healthy+e.Record.Healthy()
+	}
+	f.Oldest = time.UnixMilli(oldest).UTC()
+	switch age := now.Sub(f.Oldest).Round(time.Second); {
+	case len(entries) == 0:
+		return f, refuse("no member had a service in %s at %s; edgecache history shows what there is", r.FreezeScope, f.At.Format(MinuteLayout))
+	case size > k.cache.MemoryLimit():
+		return f, refuse("the snapshot has %s, and cache.memory is %s; a prefix with fewer services expected", registry.Size(size), registry.Size(k.cache.MemoryLimit()))
+	case age+r.For > bound && !r.Force:
+		return f, refuse("the oldest record has the age %s, so a freeze of %s outlasts the stale_if_error of %s; a shorter time expected, or --force", age, r.For, bound)
+	}
+	return f, nil
+}
+
+// mostChanges is how many changes a report names.
+const mostChanges = 100
+
+func noteChange(report *registry.FreezeReport, name string, before, after *registry.Record) {
+	if before != nil && after != nil && before.Hash() == after.Hash() {
+		return
+	}
+	healthy := func(rec *registry.Record) int {
+		if rec == nil {
+			return -1
+		}
+		return rec.Healthy()
+	}
+	if report.Changed++; len(report.Changes) < mostChanges {
+		report.Changes = append(report.Changes, registry.ServiceChange{Name: name, Before: healthy(before), After: healthy(after)})
+	}
+}
+
+// own returns this member's records at a time. If its history does not reach back so far, it returns its beginning.
+func (k *Keeper) own(scope registry.FreezeScope, at time.Time) (entries []*registry.Entry, since time.Time, err error) {
+	entries, ok, err := k.History.At(scope, at)
+	if ok || err != nil {
+		return entries, since, err
+	}
+	since, isOn := k.History.Since()
+	if !isOn {
+		return nil, since, refuse("the history is off, so a freeze can only be of now; history.keep turns it on")
+	}
+	return nil, since, nil
+}
+
+// gatherWithin is how long a snapshot waits for a member beyond the time that this member has needed itself.
+const gatherWithin = 5 * time.Second
+
+// gather returns for each name the newest record that any member had at a time.
+func (k *Keeper) gather(ctx context.Context, scope registry.FreezeScope, at time.Time) ([]*registry.Entry, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	asked, replies := request{Step: stepHistory, Scope: scope, At: at, Fingerprint: k.cache.Fingerprint(scope.Registry)}, make(chan []reply, 1)
+	go func() {
+		replies <- each(k.peers(), func(p duty.Peer) (answer, error) { return k.members.call(ctx, workWithin, p, asked) })
+	}()
+	began := time.Now()
+	own, since, err := k.own(scope, at)
+	defer time.AfterFunc(gatherWithin+10*time.Since(began), cancel).Stop()
+	lists, reaches := [][]*registry.Entry{own}, err == nil && since.IsZero()
+	for _, got := range <-replies {
+		var theirs []*registry.Entry
+		if got.err == nil {
+			theirs, got.err = unpack(got.data, scope.Registry, k.share)
+		}
+		switch {
+		case got.err != nil:
+			k.Logger.Info("freeze: the snapshot lacks the history of a member", "member", got.peer.Name, "err", got.err)
+		case got.Since.IsZero():
+			lists, reaches = append(lists, theirs), true
+		case err != nil || got.Since.Before(since):
+			since, err = got.Since, nil
+		}
+	}
+	switch {
+	case reaches:
+		return newest(lists...), nil
+	case err != nil:
+		return nil, err
+	}
+	return nil, refuse("the history begins at %s; that minute or a later one expected, or no time for now", since.UTC().Format(MinuteLayout))
+}
+
+func (k *Keeper) peers() []duty.Peer {
+	if k.Members == nil {
+		return nil
+	}
+	return k.Members.Peers()
+}
+
+// Unfreeze ends all freezes within a scope, and takes its names out of wider ones. It does so
+// also if this member knows of none, since another may.
+func (k *Keeper) Unfreeze(ctx context.Context, r registry.FreezeRequest) (report registry.FreezeReport, err error) {
+	if _, err := k.check(&r.FreezeScope); err != nil {
+		return report, err
+	}
+	frozen, _, _ := k.frozenIn(r.FreezeScope) // there need be none
+	id := k.commit(r.FreezeScope, nil, nil)
+	for _, e := range frozen {
+		noteChange(&report, e.Name, e.Record, k.cache.Served(e.Key))
+	}
+	k.Logger.Info("freeze: services are no longer frozen", "scope", r.FreezeScope.String(), "changed", report.Changed, "by", r.By)
+	k.spread(ctx, id, r.Wait, &report)
+	return report, nil
+}
+
+// The id of a command is its time in Unix ms, and random bits that tell the commands of two members apart.
+const randomBits = 16
+
+func timeOf(command uint64) time.Time { return time.UnixMilli(int64(command >> randomBits)) }
+
+// commit ends the earlier freezes in a scope, adds f unless that is nil, and returns the id of this command.
+func (k *Keeper) commit(scope registry.FreezeScope, f *registry.Freeze, s *snapshot) (id uint64) {
+	if k.Members != nil && k.Members.Synced() {
+		k.members.askAll() // so that the id is above that of each confirmed command, whatever the clocks say
+	}
+	k.mu.Lock()
+	now := time.Now()
+	id = max(uint64(now.UnixMilli()), k.state.newest()>>randomBits+1)<<randomBits | rand.Uint64N(1<<randomBits)
+	k.state.addEnd(scope.Selector(), end{Command: id, Keep: now.Add(registry.LongestFreeze + time.Hour).UnixMilli()})
+	if f != nil {
+		f.ID = id
+		k.state.freezes[id], k.snapshots[id] = *f, s
+	}
+	k.installLocked()
+	k.mu.Unlock()
+	if err := k.save(); err != nil { // Other members may still store it.
+		k.Logger.Error("freeze: the command is in force, but not on this disk", "err", err)
+	}
+	return id
+}
+
+// spread brings a command to the other nodes, and waits for them as far as a level demands, or until ctx ends.
+func (k *Keeper) spread(ctx context.Context, id uint64, level registry.Level, report *registry.FreezeReport) {
+	level, peers := cmp.Or(level, registry.LevelAll), k.peers()
+	report.Members, report.Confirmed = 1+len(peers), []string{k.Node}
+	if k.Members == nil {
+		report.Done = true
+		return
+	}
+	told, marked := k.announce(id, peers)
+	var isSettled bool
+	var fenced []string
+	for waiting := len(peers); level != registry.LevelLocal && ctx.Err() == nil; {
+		hasMajority := 2*(len(report.Confirmed)+len(report.Older)) > report.Members
+		isHeard := func(p duty.Peer) bool {
+			return slices.Contains(slices.Concat(report.Confirmed, report.Older, fenced), p.Name)
+		}
+		isWhole := isSettled && !slices.ContainsFunc(peers, func(p duty.Peer) bool { return !isHeard(p) })
+		if report.Done = isWhole || level == registry.LevelQuorum && hasMajority && isSettled; report.Done || waiting == 0 && marked == nil {
+			break
+		}
+		select {
+		case <-ctx.Done():
+		case got := <-told:
+			if waiting--; got.err == nil {
+				report.Confirmed = append(report.Confirmed, got.peer.Name)
+			} else if errors.Is(got.err, errOlder) {
+				report.Older = append(report.Older, got.peer.Name)
+			}
+		case mark := <-marked:
+			c, err := k.cache.Await(ctx, mark, level)
+			isSettled, fenced, marked = err == nil, c.Fenced, nil
+		}
+	}
+	for _, p := range peers {
+		switch {
+		case slices.Contains(report.Confirmed, p.Name), slices.Contains(report.Older, p.Name):
+		case slices.Contains(fenced, p.Name):
+			report.Fenced = append(report.Fenced, p.Name)
+		default:
+			report.Pending = append(report.Pending, p.Name)
+		}
+	}
+	report.Done = report.Done || level == registry.LevelLocal
+	k.awaitLeaves(ctx, peers, level, report)
+}
+
+// markAfter is how long a mark waits for the members to fetch a snapshot. Those that get the mark first are behind meanwhile.
+const markAfter = 3 * time.Second
+
+// announce tells all members of a command, and then marks it. It goes on if the caller leaves.
+func (k *Keeper) announce(id uint64, peers []duty.Peer) (told <-chan reply, marked <-chan string) {
+	replies, mark, allTold := make(chan reply, len(peers)), make(chan string, 1), make(chan struct{})
+	k.spawn(func() {
+		defer close(allTold)
+		each(peers, func(p duty.Peer) (answer, error) {
+			replies <- reply{peer: p, err: k.members.tell(k.ctx, p)}
+			return answer{}, nil
+		})
+	})
+	k.spawn(func() {
+		select {
+		case <-allTold:
+		case <-time.After(markAfter):
+		}
+		invalidation, _ := k.cache.Mark(k.ctx, strconv.FormatUint(id, 10)) // one that is not on this disk still reaches the others
+		mark <- invalidation
+	})
+	return replies, mark
+}
+
+// leavesWithin is how long a command waits for the connected leaves, unless its level is fleet.
+const leavesWithin = 2 * time.Second
+
+// awaitLeaves counts the leaves of all members, until these follow the command.
+func (k *Keeper) awaitLeaves(ctx context.Context, peers []duty.Peer, level registry.Level, report *registry.FreezeReport) {
+	peers = slices.DeleteFunc(slices.Clone(peers), func(p duty.Peer) bool { return !slices.Contains(report.Confirmed, p.Name) })
+	for began := time.Now(); ; {
+		all := k.parent.count()
+		for _, got := range each(peers, func(p duty.Peer) (answer, error) {
+			return k.members.call(k.ctx, askWithin, p, request{Step: stepLeaves})
+		}) {
+			all.add(got.Leaves)
+		}
+		isDone := all.Done+len(all.Older) >= all.Leaves
+		waits := level == registry.LevelFleet || level == registry.LevelAll && time.Since(began) < leavesWithin
+		if !isDone && waits && retry.Sleep(ctx, 50*time.Millisecond) == nil {
+			continue
+		}
+		report.Leaves, report.LeavesDone, report.Older = all.Leaves, all.Done, append(report.Older, all.Older...)
+		if level == registry.LevelFleet && (!isDone || !report.Done && len(report.Pending) == 0) {
+			report.Done, report.Pending = false, append(report.Pending, registry.PendingLeaves)
+		}
+		return
+	}
+}

@@ -1,0 +1,27 @@
+// Package freeze makes all nodes serve services as they were, while their registry is up and wrong.
+//
+// The member that takes a command asks all members for their histories, and builds one snapshot (snapshot.go).
+// Its [Keeper] then adds the freeze to its state, and lays the snapshot over its cache.
+//
+// # The state
+//
+// The state is a set of freezes and of ends (state.go), and members merge their states in any order. An end takes
+// names out: those of the earlier freezes in its scope, or the records that a hard invalidation has covered. Each
+// freeze comes with an end of its own scope, so overlapping freezes have one order on all nodes.
+//
+// A node stores a snapshot before the state that names it, and replaces that at once. So a crash leaves a whole
+// freeze or none.
+//
+// # Being synced
+//
+// A member tells the others of each change, and they fetch what they lack (members.go). After that, it sends a mark
+// as an invalidation, which gives the command the guarantees and the levels of one. A member that hears of a mark whose
+// command it lacks is behind, as it is after its start: it calls no service fresh until it has asked a majority.
+//
+// Each node applies hard invalidations to its own state too, so they hold as soon as they are confirmed.
+//
+// # Leaves
+//
+// A leaf takes its parent's state in place of its own, and of each snapshot the names that it may read (leaves.go). The
+// parent tells it of a change before it passes the mark on.
+package freeze

@@ -1,0 +1,172 @@
+package freeze
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/edgecache/edgecache/registry"
+)
+
+// A state has the freezes that are in force, and what has been taken out of them.
+type state struct {
+	freezes map[uint64]registry.Freeze
+	ends    map[registry.Selector]end
+}
+
+// An end takes records out of freezes. Times are in Unix ms.
+type end struct {
+	Command uint64 `json:"command,omitempty"` // it takes out the records of freezes with a lower id
+	Purged  int64  `json:"purged,omitempty"`  // and those that were confirmed up to this time
+	Keep    int64  `json:"keep"`              // after this time, no such freeze is left
+}
+
+func (e end) takesOut(f *registry.Freeze, confirmed int64) bool {
+	return f.ID < e.Command || confirmed <= e.Purged
+}
+
+func newState() state { return state{map[uint64]registry.Freeze{}, map[registry.Selector]end{}} }
+
+func (s state) clone() state { return state{maps.Clone(s.freezes), maps.Clone(s.ends)} }
+
+func (s state) addEnd(of registry.Selector, e end) {
+	old := s.ends[of]
+	s.ends[of] = end{max(old.Command, e.Command), max(old.Purged, e.Purged), max(old.Keep, e.Keep)}
+}
+
+// merge gives the same result in any order, and for any repetition.
+func (s state) merge(other state) {
+	maps.Copy(s.freezes, other.freezes)
+	for of, e := range other.ends {
+		s.addEnd(of, e)
+	}
+}
+
+// prune removes the freezes that are over or have no name left, and the ends that nothing needs.
+func (s state) prune(now time.Time) {
+	maps.DeleteFunc(s.ends, func(_ registry.Selector, e end) bool { return e.Keep <= now.UnixMilli() })
+	maps.DeleteFunc(s.freezes, func(_ uint64, f registry.Freeze) bool {
+		for of, e := range s.ends {
+			if contains(of, f.FreezeScope) && e.takesOut(&f, f.At.UnixMilli()) {
+				return true
+			}
+		}
+		return !f.Until.After(now)
+	})
+}
+
+// contains reports whether a selector certainly covers all names of a scope.
+func contains(s registry.Selector, scope registry.FreezeScope) bool {
+	if s.Tag != "" || s.ByKey() && scope.Service == "" {
+		return false
+	}
+	return s.Covers(registry.Key{Registry: scope.Registry, Name: cmp.Or(scope.Service, scope.Prefix)}, nil)
+}
+
+// newest returns the id of the last command.
+func (s state) newest() (id uint64) {
+	for _, e := range s.ends {
+		id = max(id, e.Command)
+	}
+	return id
+}
+
+// has reports whether a command is part of the state. It does not know one that a later command has replaced.
+func (s state) has(command uint64) bool {
+	for _, e := range s.ends {
+		if e.Command == command {
+			return true
+		}
+	}
+	return false
+}
+
+// inOrder returns the freezes, the newest first.
+func (s state) inOrder() []registry.Freeze {
+	return slices.SortedFunc(maps.Values(s.freezes), func(a, b registry.Freeze) int { return cmp.Compare(b.ID, a.ID) })
+}
+
+// An endIndex finds the ends that may cover a name. Its key is the name in lower case, and "" for wide selectors.
+type endIndex map[string][]selectedEnd
+
+type selectedEnd struct {
+	Of registry.Selector `json:"of"`
+	end
+}
+
+func (x endIndex) add(e selectedEnd) {
+	name := strings.ToLower(e.Of.Key.Name)
+	x[name] = append(x[name], e)
+}
+
+func (s state) index() endIndex {
+	x := endIndex{}
+	for of, e := range s.ends {
+		x.add(selectedEnd{of, e})
+	}
+	return x
+}
+
+// find returns an end that takes a record out of a freeze, or nil.
+func (x endIndex) find(c Cache, f *registry.Freeze, e *registry.Entry) *selectedEnd {
+	for _, name := range [...]string{strings.ToLower(e.Name), ""} {
+		for i := range x[name] {
+			if end := &x[name][i]; end.takesOut(f, e.Verified) && c.Covers(end.Of, e.Record) {
+				return end
+			}
+		}
+	}
+	return nil
+}
+
+// writtenState is the form of a state on disk and between nodes.
+type writtenState struct {
+	Freezes []registry.Freeze `json:"freezes,omitempty"`
+	Ends    []selectedEnd     `json:"ends,omitempty"`
+}
+
+// encode gives equal states the same bytes.
+func (s state) encode() []byte {
+	w := writtenState{Freezes: s.inOrder()}
+	for of, e := range s.ends {
+		w.Ends = append(w.Ends, selectedEnd{of, e})
+	}
+	slices.SortFunc(w.Ends, func(a, b selectedEnd) int {
+		x, y := &a.Of, &b.Of
+		return cmp.Or(cmp.Compare(x.Key.Registry, y.Key.Registry), cmp.Compare(x.Key.Name, y.Key.Name), cmp.Compare(x.Prefix, y.Prefix), cmp.Compare(x.Tag, y.Tag))
+	})
+	text, _ := json.Marshal(w) // its types cannot fail
+	return text
+}
+
+func parseState(text []byte) (state, error) {
+	s, w := newState(), writtenState{}
+	if err := json.Unmarshal(text, &w); err != nil {
+		return s, fmt.Errorf("the state of the freezes: %w", err)
+	}
+	for _, f := range w.Freezes {
+		s.freezes[f.ID] = f
+	}
+	for _, e := range w.Ends {
+		s.addEnd(e.Of, e.end)
+	}
+	return s, nil
+}
+
+// A version is an encoded state.
+type version struct {
+	text   []byte
+	Digest uint64 `json:"digest"`
+	Newest uint64 `json:"newest"` // see [state.newest]
+}
+
+func (s state) version() version {
+	text := s.encode()
+	return version{text, xxhash.Sum64(text), s.newest()}
+}
