@@ -40,6 +40,21 @@ func BenchmarkHitWatched(b *testing.B) {
 	benchmarkLookup(b, query("web"), watched("r", fill(registrytest.NewFake("r"))))
 }
 
+func BenchmarkHitFrozen(b *testing.B) {
+	c, q, ctx := open(b, nil, watched("r", fill(registrytest.NewFake("r")))), query("web"), context.Background()
+	a, err := c.Lookup(ctx, q)
+	if err != nil {
+		b.Fatal(err)
+	}
+	c.Freeze("r", []*registry.Entry{{Key: a.Record.Key, Record: a.Record, Verified: time.Now().UnixMilli()}})
+	b.ReportAllocs()
+	for b.Loop() {
+		if a, err := c.Lookup(ctx, q); err != nil || a.Details != registry.DetailFrozen {
+			b.Fatal(a, err)
+		}
+	}
+}
+
 func BenchmarkHitResolvedThroughSecond(b *testing.B) {
 	benchmarkLookup(b, query("web"), unwatched("r", registrytest.NewFake("r")), unwatched("s", fill(registrytest.NewFake("s"))))
 }

@@ -156,7 +156,7 @@ func printFreeze(g *cli.Globals, r *registry.FreezeReport, isDryRun bool) error 
 		line += "; fenced: " + strings.Join(r.Fenced, ", ")
 	}
 	if len(r.Older) > 0 && r.Freeze != nil {
-		line += "\nnot frozen, because they run an earlier release: " + term.Clean(strings.Join(r.Older, ", "))
+		line += "\nnot frozen, because they run an earlier release: " + term.Clean(strings.Join(r.Older, ", ")) + "; nor are the leaves below them"
 	}
 	for line := range strings.Lines(line) {
 		fmt.Fprintln(g.Stdout, term.Clean(strings.TrimSpace(line)))

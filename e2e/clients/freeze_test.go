@@ -72,22 +72,14 @@ func drill(t *testing.T, r wrongRegistry, ports []int) {
 	all("after the damage", ports[:1])
 	r.die()
 
-	var remedy string
-	c.nodes[1].Await("status names the command", func() error { // services that vanish count after empty.grace
-		status := c.run(t, "edgecache status --config "+testkit.NodeConfig+" || true")
-		if remedy = regexp.MustCompile(`edgecache freeze .*`).FindString(status); remedy != "" {
-			return nil
-		}
-		time.Sleep(time.Second)
-		return errors.New(status)
-	})
-	if out := c.run(t, remedy); !strings.Contains(out, "on 3 of 3 members and 1 of 1 leaves") {
+	operator, remedy := c.awaitRemedy(t)
+	if out := shellOn(t, operator, remedy); !strings.Contains(out, "on 3 of 3 members and 1 of 1 leaves") {
 		t.Errorf("%s prints %s", remedy, out)
 	}
 	all("during the freeze", ports)
 	c.nodes[0].Restart()
 	all("after kill -9", ports)
-	c.run(t, "edgecache unfreeze --config "+testkit.NodeConfig)
+	shellOn(t, c.nodes[1], "edgecache unfreeze --config "+testkit.NodeConfig)
 	all("after the freeze", ports[:1])
 }
 
@@ -174,7 +166,7 @@ func shortDepot(t *testing.T, ports []int) wrongRegistry {
 	}
 }
 
-// A drilled cluster has three members, and a leaf of the first. Clients ask those two, and the operator the second member.
+// A drilled cluster has three members, and a leaf of the first. Clients ask those two.
 type drilled struct {
 	nodes              []*testkit.Node
 	dns, nacos, mirror string
@@ -212,10 +204,26 @@ func startDrilled(t *testing.T, r wrongRegistry) *drilled {
 	return c
 }
 
-// run runs a line of a shell on the operator's machine.
-func (c *drilled) run(t *testing.T, line string) string {
+// awaitRemedy returns the first member whose status has a command. Services that vanish count only after empty.grace.
+func (c *drilled) awaitRemedy(t *testing.T) (member *testkit.Node, remedy string) {
+	testkit.Eventually(t, "status names the command", func() (err error) {
+		for _, member = range c.nodes[:3] {
+			status := shellOn(t, member, "edgecache status --config "+testkit.NodeConfig+" || true")
+			if remedy = regexp.MustCompile(`edgecache freeze .*`).FindString(status); remedy != "" {
+				return nil
+			}
+			err = errors.Join(err, errors.New(status))
+		}
+		time.Sleep(time.Second)
+		return err
+	})
+	return member, remedy
+}
+
+// shellOn runs a line on the machine of a node.
+func shellOn(t *testing.T, n *testkit.Node, line string) string {
 	cmd := exec.Command("sh", "-c", line)
-	cmd.Dir, cmd.Env = c.nodes[1].Dir, append(os.Environ(), "PATH="+filepath.Dir(binary)+":"+os.Getenv("PATH"))
+	cmd.Dir, cmd.Env = n.Dir, append(os.Environ(), "PATH="+filepath.Dir(binary)+":"+os.Getenv("PATH"))
 	return output(t, cmd)
 }
 
