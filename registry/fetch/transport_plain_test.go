@@ -2,7 +2,6 @@ package fetch_test
 
 import (
 	"context"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"sync"
@@ -14,14 +13,13 @@ import (
 
 func TestClientsSharePlainConnections(t *testing.T) {
 	const most = 3
-	var opened atomic.Int64
-	s := httptest.NewUnstartedServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
-	s.Config.ConnState = func(_ net.Conn, state http.ConnState) {
-		if state == http.StateNew {
+	var opened atomic.Int64 // a dial that is given up, because another connection has become free, carries no request
+	var used sync.Map
+	s := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		if _, known := used.LoadOrStore(r.RemoteAddr, true); !known {
 			opened.Add(1)
 		}
-	}
-	s.Start()
+	}))
 	defer s.Close()
 	plain := fetch.Plain(most)
 	defer plain.CloseIdleConnections()
