@@ -174,6 +174,7 @@ func TestNoAnswerOrListIsOlderThanStaleIfError(t *testing.T) {
 					t.Fatalf("watch: %t, second %d: an age of %s, %v", watch, second, age, err)
 				}
 				time.Sleep(time.Second)
+				synctest.Wait() // a lookup that crosses a sign of life may tell the age from before it
 			}
 		})
 	}
