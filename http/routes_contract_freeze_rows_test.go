@@ -32,11 +32,11 @@ func (f contractFreezes) Unfreeze(_ context.Context, r registry.FreezeRequest) (
 }
 
 func freezeRows(target string) []contractRow {
-	const body = `{"registry":"consul"}`
+	const body = `{"registry":"consul","prefix":"a"}`
 	return []contractRow{
 		{at: "open/admin", target: target, header: jsonType, body: body, status: 200, match: `"confirmed":["edge-1"],"fenced":[],"pending":[]`},
 		{at: "open/admin", target: target, header: jsonType, body: `{"wait":"fleet","service":"web","timeout":"1s"}`, status: 202, match: `"done":false`},
-		{at: "open/admin", target: target, header: jsonType, body: `{"registry":"nomad","prefix":"a"}`, status: 400, word: "bad-request", match: `consul expected`},
+		{at: "open/admin", target: target, header: jsonType, body: `{"registry":"nomad"}`, status: 400, word: "bad-request", match: `consul expected`},
 		{at: "open/admin", target: target, header: "Content-Type: text/plain", body: body, status: 415, word: "media-type"},
 		{at: "open/admin", target: target, header: jsonType, body: strings.Repeat(" ", 65<<10), status: 413, word: "too-large"},
 		{at: "open/data", target: target, header: jsonType, body: body, status: 404, word: "no-such-route"},
