@@ -110,7 +110,7 @@ func (n *frozenName) age() time.Duration {
 
 // allowsFrozen is false for a read that only the registry may answer.
 func allowsFrozen(ctx context.Context, q *registry.Query, n *frozenName) bool {
-	return q.MaxAge < 0 || n.age() < q.MaxAge || ctx.Value(ownAgeKey{}) != nil
+	return !q.Unfrozen && (q.MaxAge < 0 || n.age() < q.MaxAge || ctx.Value(ownAgeKey{}) != nil)
 }
 
 // lift raises the index of an answer to its floor. n may be nil.

@@ -3102,6 +3102,7 @@ components:
         fenced: {$ref: "#/components/schemas/Strings"}
         pending: {$ref: "#/components/schemas/Strings"}
         leaves: {type: integer, minimum: 0, description: The connected leaves.}
+        note: {type: string, description: "For people: why an end may be a mistake."}
         leaves_done: {type: integer, minimum: 0}
         older: {type: array, items: {type: string}, description: "Nodes of an earlier release, which freeze nothing."}
         done: {type: boolean}

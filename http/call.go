@@ -40,27 +40,28 @@ type call struct {
 	name     string // the last parameter of the path
 	search   []byte // what follows the question mark, not decoded yet; nil: there is none
 
-	query    registry.Query
-	protocol string          // the name of the face that answers, if one does
-	late     string          // the scope that the caller needs to wait, if the route has checked none
-	selects  registry.Select // of the lookups of a face
-	waited   bool            // a face waits for a change: its further lookups are not noted as reads
-	stale    bool            // one of the lists or of the many lookups of a face was stale
-	unsteady bool            // a filter may judge one of its lookups otherwise later
-	away     bool            // the request waits without its handler
-	judged   judgement       // the value of query.Select.Expr, if there is one; not cleared after the request
-	result   registry.Result
-	view     view
-	wait     time.Duration // how long the request may wait for a change; below 0: it does not wait
-	index    uint64        // with wait: the index that the client knows
-	hasIndex bool
-	tags     []string // the memory of query.Select.Tags
-	params   []param
-	scratch  []byte // has the decoded path and parameters
-	text     []byte // a buffer for the value of a header
-	client   netip.Addr
-	zone     string // the client's zone, if zoned is set
-	zoned    bool   // zone was looked up
+	query          registry.Query
+	protocol       string          // the name of the face that answers, if one does
+	late           string          // the scope that the caller needs to wait, if the route has checked none
+	selects        registry.Select // of the lookups of a face
+	waited         bool            // a face waits for a change: its further lookups are not noted as reads
+	stale          bool            // one of the lists or of the many lookups of a face was stale
+	hasReadThrough bool            // so no freeze may hide what the registry has said
+	unsteady       bool            // a filter may judge one of its lookups otherwise later
+	away           bool            // the request waits without its handler
+	judged         judgement       // the value of query.Select.Expr, if there is one; not cleared after the request
+	result         registry.Result
+	view           view
+	wait           time.Duration // how long the request may wait for a change; below 0: it does not wait
+	index          uint64        // with wait: the index that the client knows
+	hasIndex       bool
+	tags           []string // the memory of query.Select.Tags
+	params         []param
+	scratch        []byte // has the decoded path and parameters
+	text           []byte // a buffer for the value of a header
+	client         netip.Addr
+	zone           string // the client's zone, if zoned is set
+	zoned          bool   // zone was looked up
 
 	outcome traffic.Request // see [call.count]
 	lack    traffic.Request // a failure in spite of which there may be an answer
@@ -86,7 +87,7 @@ func (c *call) release(s *Server) {
 	c.filterSet, c.access, c.scope, c.refusal = nil, nil, "", nil
 	c.registry, c.name, c.search, c.class = "", "", nil, classOther
 	c.protocol, c.late, c.waited, c.away, c.stale = "", "", false, false, false
-	c.firstPageAt = time.Time{}
+	c.firstPageAt, c.hasReadThrough = time.Time{}, false
 	c.view, c.wait, c.index, c.hasIndex, c.params = viewRecord, -1, 0, false, c.params[:0]
 	c.query = registry.Query{}
 	c.result.Answer = registry.Answer{}

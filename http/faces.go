@@ -150,7 +150,7 @@ func (c *call) Lookup(kind registry.Kind, registryName, name string) (*registry.
 			return nil, err
 		}
 	}
-	c.query.Registry, c.query.Name = registryName, name
+	c.query.Registry, c.query.Name, c.query.Unfrozen = registryName, name, c.hasReadThrough
 	s := c.port.server
 	err := s.resolve(s.base, &c.query, c, &c.result)
 	if errors.Is(err, registry.ErrTooOld) {
@@ -177,7 +177,7 @@ func (c *call) LookupAll(kind registry.Kind, keys []registry.Key) []face.Found {
 // ReadThrough implements [face.ReadThroughCall].
 func (c *call) ReadThrough(kind registry.Kind, keys []registry.Key) []face.Found {
 	c.faceQuery(kind)
-	c.query.MaxAge = 0
+	c.query.MaxAge, c.hasReadThrough = 0, true
 	return c.lookupAll(registry.ReadThrough(c.port.server.base), keys)
 }
 

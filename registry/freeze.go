@@ -66,6 +66,7 @@ type FreezeReport struct {
 	Freeze  *Freeze         `json:"freeze,omitempty"` // nil for an end
 	Changed int             `json:"changed"`          // services whose answer on this member is another one now
 	Changes []ServiceChange `json:"changes"`          // the first of those
+	Note    string          `json:"note,omitempty"`   // for people
 
 	Members    int      `json:"members"`
 	Confirmed  []string `json:"confirmed"`

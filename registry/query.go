@@ -20,6 +20,7 @@ type Query struct {
 	Private    bool          // the name stands for a credential that the context carries; no other lookup fetches such a name, and no other node gets its record
 	Aside      bool          // the lookup is one of many for one request, and is not counted
 	Tentative  bool          // the caller will look up again unless the answer is fresh or an absence, and only such an answer is counted
+	Unfrozen   bool          // the answer is the registry's, also during a [Freeze]
 	Timeout    time.Duration // for all fetches of this lookup together; 0: only ctx bounds them
 	Select     Select
 	Reads      *Reads // what the caller may read; a registry is not asked for anything else

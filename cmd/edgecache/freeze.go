@@ -41,7 +41,10 @@ func freezeCommand(g *cli.Globals) *cobra.Command {
 			"  edgecache freeze --registry consul --extend",
 		Args: term.Args(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if r.Service = cmp.Or(args...); at != "" {
+			if r.For <= 0 {
+				return term.Usage(cmd, fmt.Errorf("--for %s: a time such as 30m expected", r.For))
+			}
+			if r.Service = cmp.Or(args...); cmd.Flags().Changed("at") {
 				if r.At, err = parseAt(at, time.Now()); err != nil {
 					return term.Usage(cmd, err)
 				}
@@ -59,7 +62,7 @@ func freezeCommand(g *cli.Globals) *cobra.Command {
 		},
 	}
 	addFreezeFlags(cmd, &r)
-	cmd.Flags().StringVar(&at, "at", "", "as of when: a time ago (10m), a time of day (12:02) or a full time (2027-01-04T12:02Z) (default: now)")
+	cmd.Flags().StringVar(&at, "at", "", "as of when: a time ago (10m), a time of day (12:02) or a full time (2027-01-04T12:02Z) (default: as they are served now)")
 	cmd.Flags().DurationVar(&r.For, "for", registry.DefaultFreeze, "until it ends by itself")
 	cmd.Flags().BoolVar(&r.Extend, "extend", false, "keep what is frozen now for a further time")
 	cmd.Flags().BoolVar(&r.Force, "force", false, "let it outlast stale_if_error")
@@ -130,6 +133,14 @@ func minuteText(t time.Time) string {
 	return t.Format("15:04 MST")
 }
 
+// endText adds the seconds that are left of a short freeze.
+func endText(until time.Time) string {
+	if left := time.Until(until); left < 2*time.Minute {
+		return minuteText(until) + " (in " + term.Duration(max(left, 0).Round(time.Second)) + ")"
+	}
+	return minuteText(until)
+}
+
 func printFreeze(g *cli.Globals, r *registry.FreezeReport, isDryRun bool) error {
 	var unconfirmed error
 	if !r.Done {
@@ -141,11 +152,11 @@ func printFreeze(g *cli.Globals, r *registry.FreezeReport, isDryRun bool) error 
 	}
 	line, changed := "unfrozen", term.Plural(r.Changed, "service")+" changed"
 	if f := r.Freeze; f != nil {
-		line = fmt.Sprintf("%s frozen as of %s until %s", f.FreezeScope, minuteText(f.At), minuteText(f.Until))
+		line = fmt.Sprintf("%s frozen as of %s until %s", f.FreezeScope, minuteText(f.At), endText(f.Until))
 		changed = fmt.Sprintf("%d of %s went back; the oldest record has the age %s", r.Changed, term.Plural(f.Services, "service"), term.Duration(time.Since(f.Oldest).Round(time.Second)))
 	}
 	if isDryRun {
-		fmt.Fprintln(g.Stdout, term.Clean("dry run: "+strings.Replace(line+"; "+changed, "went back", "would go back", 1)))
+		fmt.Fprintln(g.Stdout, term.Clean(strings.NewReplacer(" frozen as of", " would be frozen as of", "went back", "would go back").Replace(line+"; "+changed)))
 		return printChanges(g.Stdout, r)
 	}
 	line += fmt.Sprintf(", on %d of %s", len(r.Confirmed), term.Plural(r.Members, "member"))
@@ -158,7 +169,7 @@ func printFreeze(g *cli.Globals, r *registry.FreezeReport, isDryRun bool) error 
 	if len(r.Older) > 0 && r.Freeze != nil {
 		line += "\nnot frozen, because they run an earlier release: " + term.Clean(strings.Join(r.Older, ", ")) + "; nor are the leaves below them"
 	}
-	for line := range strings.Lines(line) {
+	for line := range strings.Lines(line + "\n" + r.Note) {
 		fmt.Fprintln(g.Stdout, term.Clean(strings.TrimSpace(line)))
 	}
 	return unconfirmed

@@ -77,6 +77,11 @@ func drill(t *testing.T, r wrongRegistry, ports []int) {
 		t.Errorf("%s prints %s", remedy, out)
 	}
 	all("during the freeze", ports)
+	if r.isConsul {
+		if list, _, err := newClient(t, c.nodes[0].Data).Health().Service("web", "", true, &api.QueryOptions{RequireConsistent: true}); len(list) != 1 {
+			t.Errorf("a consistent read gets %d instances, %v", len(list), err)
+		}
+	}
 	c.nodes[0].Restart()
 	all("after kill -9", ports)
 	shellOn(t, c.nodes[1], "edgecache unfreeze --config "+testkit.NodeConfig)
@@ -88,6 +93,7 @@ type wrongRegistry struct {
 	config       string            // of the registry "main"
 	files        map[string]string // which that names
 	goWrong, die func()
+	isConsul     bool
 }
 
 func output(t *testing.T, cmd *exec.Cmd) string {
@@ -115,7 +121,7 @@ func restoredConsul(t *testing.T, ports []int) wrongRegistry {
 			snapshot("save")
 		}
 	}
-	return wrongRegistry{config: fmt.Sprintf("type: consul, address: %q", server.URL()), goWrong: func() { snapshot("restore") }, die: func() {}}
+	return wrongRegistry{config: fmt.Sprintf("type: consul, address: %q", server.URL()), goWrong: func() { snapshot("restore") }, die: func() {}, isConsul: true}
 }
 
 func forgetfulEtcd(t *testing.T, ports []int) wrongRegistry {

@@ -68,6 +68,10 @@ func (k *Keeper) ServiceHistory(scope registry.FreezeScope) (h registry.ServiceH
 	} else {
 		h.Minutes, err = k.History.MinutesOf(scope)
 	}
+	isSeen := func(m registry.HistoryMinute) bool { return m.Changed > 0 || m.Healthy > 0 }
+	if err == nil && scope.Service != "" && !slices.ContainsFunc(h.Minutes, isSeen) && k.cache.Served(scope.Selector().Key) == nil {
+		err = refuse("this member has no history of %s; edgecache list shows the names", scope)
+	}
 	return h, err
 }
 
@@ -86,12 +90,7 @@ func (k *Keeper) Freeze(ctx context.Context, r registry.FreezeRequest) (report r
 	case r.At.After(time.Now()):
 		return report, refuse("%s is still to come; an earlier time expected, or none for now", r.At.UTC().Format(MinuteLayout))
 	}
-	var entries []*registry.Entry
-	if r.Extend {
-		entries, r.At, err = k.frozenIn(r.FreezeScope)
-	} else {
-		entries, err = k.gather(ctx, r.FreezeScope, r.At)
-	}
+	entries, err := k.choose(ctx, &r)
 	if ctx.Err() != nil { // the snapshot may lack the parts of other members
 		err = refuse("nothing is frozen, because the time ran out while the snapshot was built; a longer timeout expected")
 	}
@@ -116,25 +115,48 @@ func (k *Keeper) Freeze(ctx context.Context, r registry.FreezeRequest) (report r
 	return report, nil
 }
 
-// frozenIn returns copies of the records that are frozen in a scope, and the time of the latest freeze among them.
-// The history may no longer reach back to that.
-func (k *Keeper) frozenIn(scope registry.FreezeScope) (entries []*registry.Entry, at time.Time, err error) {
+// choose returns the records of a snapshot. Without a time, names that are frozen keep their records, because the
+// registry's may be the damage.
+func (k *Keeper) choose(ctx context.Context, r *registry.FreezeRequest) ([]*registry.Entry, error) {
+	if !r.At.IsZero() {
+		return k.gather(ctx, r.FreezeScope, r.At)
+	}
+	frozen, at, until := k.frozenIn(r.FreezeScope)
+	switch {
+	case r.Extend && len(frozen) == 0:
+		return nil, refuse("nothing is frozen in %s, so there is nothing to extend; --at begins a new freeze", r.FreezeScope)
+	case r.Extend:
+		r.At, r.For = at, max(r.For, time.Until(until))
+		return frozen, nil
+	}
+	current, err := k.gather(ctx, r.FreezeScope, r.At)
+	return firstOfEach(append(frozen, current...)), err
+}
+
+// frozenIn returns copies of the records that are frozen in a scope, and the latest times of their freezes.
+func (k *Keeper) frozenIn(scope registry.FreezeScope) (entries []*registry.Entry, at, until time.Time) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	ends := k.state.index()
 	for _, f := range k.state.inOrder() {
+		before := len(entries)
 		for _, e := range k.snapshots[f.ID].entries {
 			if f.Registry == scope.Registry && k.cache.Covers(scope.Selector(), e.Record) && ends.find(k.cache, &f, e) == nil {
-				if entries = append(entries, new(*e)); f.At.After(at) {
-					at = f.At
-				}
+				entries = append(entries, new(*e))
 			}
 		}
+		if len(entries) > before {
+			at, until = later(at, f.At), later(until, f.Until)
+		}
 	}
-	if len(entries) == 0 {
-		return nil, at, refuse("nothing is frozen in %s, so there is nothing to extend; a time expected instead", scope)
+	return firstOfEach(entries), at, until
+}
+
+func later(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
 	}
-	return newest(entries), at, nil
+	return b
 }
 
 // describe returns the freeze of a snapshot without its id, or why there must be none.
@@ -240,10 +262,16 @@ func (k *Keeper) Unfreeze(ctx context.Context, r registry.FreezeRequest) (report
 	if _, err := k.check(&r.FreezeScope); err != nil {
 		return report, err
 	}
-	frozen, _, _ := k.frozenIn(r.FreezeScope) // there need be none
+	frozen, at, _ := k.frozenIn(r.FreezeScope)
 	id := k.commit(r.FreezeScope, nil, nil)
 	for _, e := range frozen {
 		noteChange(&report, e.Name, e.Record, k.cache.Served(e.Key))
+	}
+	if c, isCollapsed := k.History.Collapse(r.Registry); len(frozen) == 0 {
+		report.Note = fmt.Sprintf("this member had nothing frozen in %s", r.FreezeScope)
+	} else if isCollapsed {
+		report.Note = fmt.Sprintf("the registry still has only %d of %d healthy instances; to go back: edgecache freeze%s --at %s",
+			c.Now, c.Before, flagsOf(r.FreezeScope), at.UTC().Format(MinuteLayout))
 	}
 	k.Logger.Info("freeze: services are no longer frozen", "scope", r.FreezeScope.String(), "changed", report.Changed, "by", r.By)
 	k.spread(ctx, id, r.Wait, &report)
@@ -263,11 +291,12 @@ func (k *Keeper) commit(scope registry.FreezeScope, f *registry.Freeze, s *snaps
 	k.mu.Lock()
 	now := time.Now()
 	id = max(uint64(now.UnixMilli()), k.state.newest()>>randomBits+1)<<randomBits | rand.Uint64N(1<<randomBits)
-	k.state.addEnd(scope.Selector(), end{Command: id, Keep: now.Add(registry.LongestFreeze + time.Hour).UnixMilli()})
+	e := end{Command: id, Thawed: id, Keep: now.Add(registry.LongestFreeze + time.Hour).UnixMilli()}
 	if f != nil {
-		f.ID = id
+		f.ID, e.Thawed = id, 0
 		k.state.freezes[id], k.snapshots[id] = *f, s
 	}
+	k.state.addEnd(scope.Selector(), e)
 	k.installLocked()
 	k.mu.Unlock()
 	if err := k.save(); err != nil { // Other members may still store it.

@@ -6,8 +6,8 @@
 // # The state
 //
 // The state is a set of freezes and of ends (state.go), and members merge their states in any order. An end takes
-// names out: those of the earlier freezes in its scope, or the records that a hard invalidation has covered. Each
-// freeze comes with an end of its own scope, so overlapping freezes have one order on all nodes.
+// names out: those of the earlier freezes in its scope, or the records that a hard invalidation has covered. A
+// freeze replaces the earlier ones within its scope, and lies over wider ones. Their ids give all nodes one order.
 //
 // A node stores a snapshot before the state that names it, and replaces that at once. So a crash leaves a whole
 // freeze or none.

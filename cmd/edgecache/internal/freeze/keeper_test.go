@@ -249,3 +249,21 @@ func TestADamagedSnapshotFreezesNothing(t *testing.T) {
 		}
 	})
 }
+
+func TestLaterFreezesDoNotBringTheDamageBack(t *testing.T) {
+	collapsed(t, func(t *testing.T, n *node, before time.Time) {
+		long := n.freeze(registry.FreezeRequest{At: before, For: 2 * time.Hour}).Freeze
+		n.freeze(registry.FreezeRequest{FreezeScope: registry.FreezeScope{Prefix: "w"}, For: time.Second})
+		n.want("web", -1, "10 frozen")
+		time.Sleep(2 * time.Second)
+		n.want("web", -1, "10 frozen")
+		if f := n.freeze(registry.FreezeRequest{Extend: true}).Freeze; !f.Until.Equal(long.Until) || len(n.Freezes()) != 1 {
+			t.Errorf("it ended at %s, and now there are %+v", long.Until, n.Freezes())
+		}
+		for _, want := range []string{"only 1 of 20 healthy instances; to go back: edgecache freeze --registry r --at 2000-01-01T00:01Z", "nothing frozen in r"} {
+			if report, err := n.Unfreeze(t.Context(), registry.FreezeRequest{}); !strings.HasSuffix(report.Note, want) {
+				t.Errorf("got %q, %v; want %s", report.Note, err, want)
+			}
+		}
+	})
+}

@@ -9,6 +9,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/klauspost/compress/zstd"
 
@@ -41,6 +42,12 @@ func newest(lists ...[]*registry.Entry) []*registry.Entry {
 		list = append(list, best[name])
 	}
 	return list
+}
+
+// firstOfEach sorts a list by name, and keeps the first record of each.
+func firstOfEach(list []*registry.Entry) []*registry.Entry {
+	slices.SortStableFunc(list, func(a, b *registry.Entry) int { return strings.Compare(a.Name, b.Name) })
+	return slices.CompactFunc(list, func(a, b *registry.Entry) bool { return a.Name == b.Name })
 }
 
 func pack(entries []*registry.Entry) []byte {

@@ -20,15 +20,16 @@ type state struct {
 	ends    map[registry.Selector]end
 }
 
-// An end takes records out of freezes. Times are in Unix ms.
+// An end is what commands and hard invalidations with one selector have done to earlier freezes. Times are in Unix ms.
 type end struct {
-	Command uint64 `json:"command,omitempty"` // it takes out the records of freezes with a lower id
+	Command uint64 `json:"command,omitempty"` // it ends the freezes with a lower id that lie within the selector
+	Thawed  uint64 `json:"thawed,omitempty"`  // it takes the selector's records out of wider freezes with a lower id
 	Purged  int64  `json:"purged,omitempty"`  // and those that were confirmed up to this time
 	Keep    int64  `json:"keep"`              // after this time, no such freeze is left
 }
 
 func (e end) takesOut(f *registry.Freeze, confirmed int64) bool {
-	return f.ID < e.Command || confirmed <= e.Purged
+	return f.ID < e.Thawed || confirmed <= e.Purged
 }
 
 func newState() state { return state{map[uint64]registry.Freeze{}, map[registry.Selector]end{}} }
@@ -37,7 +38,7 @@ func (s state) clone() state { return state{maps.Clone(s.freezes), maps.Clone(s.
 
 func (s state) addEnd(of registry.Selector, e end) {
 	old := s.ends[of]
-	s.ends[of] = end{max(old.Command, e.Command), max(old.Purged, e.Purged), max(old.Keep, e.Keep)}
+	s.ends[of] = end{max(old.Command, e.Command), max(old.Thawed, e.Thawed), max(old.Purged, e.Purged), max(old.Keep, e.Keep)}
 }
 
 // merge gives the same result in any order, and for any repetition.
@@ -53,7 +54,7 @@ func (s state) prune(now time.Time) {
 	maps.DeleteFunc(s.ends, func(_ registry.Selector, e end) bool { return e.Keep <= now.UnixMilli() })
 	maps.DeleteFunc(s.freezes, func(_ uint64, f registry.Freeze) bool {
 		for of, e := range s.ends {
-			if contains(of, f.FreezeScope) && e.takesOut(&f, f.At.UnixMilli()) {
+			if contains(of, f.FreezeScope) && (f.ID < e.Command || e.takesOut(&f, f.At.UnixMilli())) {
 				return true
 			}
 		}

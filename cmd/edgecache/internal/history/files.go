@@ -144,12 +144,12 @@ func framesOf(events []event, byRegistry map[string]sum) (frames []byte) {
 		binary.BigEndian.PutUint32(frames[at+4:], crc32.ChecksumIEEE(frames[at+frameHead:]))
 	}
 	for _, e := range events {
-		if e.purged == nil {
+		if e.purged != nil {
+			inv := &registry.Invalidation{Mode: registry.ModeHard, Selectors: []registry.Selector{*e.purged}}
+			add(framePurge, func(b []byte) []byte { return registry.AppendInvalidation(b, inv) })
+		} else if e.former.Registry != "" {
 			add(frameChange, func(b []byte) []byte { return registry.AppendEntry(b, &e.former) })
-			continue
 		}
-		inv := &registry.Invalidation{Mode: registry.ModeHard, Selectors: []registry.Selector{*e.purged}}
-		add(framePurge, func(b []byte) []byte { return registry.AppendInvalidation(b, inv) })
 	}
 	text, _ := json.Marshal(byRegistry) // numbers cannot fail
 	add(frameSums, func(b []byte) []byte { return append(b, text...) })

@@ -62,7 +62,7 @@ type History struct {
 	hasAny  bool // a record has been kept that a hard invalidation may have to void
 }
 
-// An event is a change or, if it has a selector, a hard invalidation.
+// An event is a change, or a hard invalidation. Without either, only the sums of its minute have changed.
 type event struct {
 	minute minute
 	former registry.Entry
@@ -160,7 +160,7 @@ func (h *History) Purge(selectors []registry.Selector) {
 	}
 }
 
-// countEvery is how often the instances in the cache are counted while they change.
+// countEvery is after how many seconds the instances in the cache are counted, in the first minute and while they change.
 const countEvery = 5
 
 func (h *History) run(ctx context.Context) {
@@ -173,7 +173,7 @@ func (h *History) run(ctx context.Context) {
 		case <-h.wake:
 		case <-tick.C:
 			h.mu.Lock()
-			isDue := h.sums.moved && n%countEvery == 0 || n == 0
+			isDue := (h.sums.moved || n < 60) && n%countEvery == 0
 			h.mu.Unlock()
 			if n++; isDue {
 				h.count()
@@ -184,10 +184,15 @@ func (h *History) run(ctx context.Context) {
 }
 
 func (h *History) count() {
+	h.mu.Lock()
+	h.sums.moved = false
+	h.mu.Unlock()
 	healthy := h.cache.Healthy()
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.sums.healthy, h.sums.moved = healthy, false
+	for _, m := range h.sums.correct(healthy, max(h.minute, minuteOf(time.Now()))) {
+		h.enqueueLocked(event{minute: m})
+	}
 }
 
 // flush writes the queue, and drops the minutes for which there is no time or no room.

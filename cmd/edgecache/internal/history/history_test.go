@@ -22,6 +22,7 @@ type member struct {
 	*history.History
 	fs    *vfs.MemFS
 	room  int64
+	lag   time.Duration // since the records were last confirmed
 	clock *registry.Clock
 
 	mu      sync.Mutex
@@ -88,7 +89,7 @@ func (m *member) set(name string, instances int) {
 		delete(m.records, name)
 	}
 	m.mu.Unlock()
-	m.Replaced(registry.Entry{Key: key, Record: former, Verified: time.Now().UnixMilli()}, rec)
+	m.Replaced(registry.Entry{Key: key, Record: former, Verified: time.Now().Add(-m.lag).UnixMilli()}, rec)
 }
 
 func (m *member) wantAt(t *testing.T, at time.Time, want string) {
@@ -219,4 +220,26 @@ func TestACollapseIsTheQuickLossOfOverHalf(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAMemberThatWasDownNamesTheMinuteBeforeItsStop(t *testing.T) {
+	inBubble(t, 1<<20, func(m *member) {
+		m.set("a", 20)
+		nextMinute()
+		stop := nextMinute()
+		m.Close()
+		time.Sleep(10 * time.Minute)
+		m.open()
+		m.lag = 10 * time.Minute
+		m.set("a", 1)
+		time.Sleep(10 * time.Second)
+		for range 2 {
+			minutes := m.Minutes("r")
+			if got, _ := m.Collapse("r"); !got.At.Equal(stop) || got.Before != 20 || minutes[len(minutes)-5].Healthy != 20 {
+				t.Errorf("it stopped at %s, and has %+v and %v", stop, got, minutes)
+			}
+			time.Sleep(2 * time.Minute)
+			m.crash()
+		}
+	})
 }

@@ -17,6 +17,8 @@ type sum struct {
 	Before  int `json:"before"`  // healthy instances at its beginning
 	Changed int `json:"changed"` // services that have changed or gone
 	Gained  int `json:"gained"`  // healthy instances, by changes; evictions do not count
+	// Confirmed is the last minute in which the registry still had instances that were lost in this one. A member that was down hears late.
+	Confirmed minute `json:"confirmed,omitempty"`
 }
 
 type sums struct {
@@ -37,9 +39,27 @@ func (s *sums) add(m minute, former registry.Entry, next *registry.Record, isFir
 		of.Changed++
 	}
 	gained := next.Healthy() - former.Record.Healthy()
-	of.Gained += gained
+	if of.Gained += gained; gained < 0 {
+		of.Confirmed = max(of.Confirmed, minuteOf(time.UnixMilli(former.Verified)))
+	}
 	s.byMinute[m][former.Registry], s.moved = of, true
 	s.healthy[former.Registry] = max(s.healthy[former.Registry]+gained, 0)
+}
+
+// correct takes a count, and returns the minutes whose sums that has changed. The cache also gains and loses
+// records without a change, above all while it reads its disk, so the last two minutes are reckoned back from the count.
+func (s *sums) correct(healthy map[string]int, now minute) (corrected []minute) {
+	s.healthy = healthy
+	for name, before := range healthy {
+		for m := now; m >= now-1; m-- {
+			of, ok := s.byMinute[m][name]
+			if before = max(before-of.Gained, 0); ok && of.Before != before {
+				of.Before, corrected = before, append(corrected, m)
+				s.byMinute[m][name] = of
+			}
+		}
+	}
+	return corrected
 }
 
 func (s *sums) restore(m minute, byRegistry map[string]sum) { s.byMinute[m] = byRegistry }
@@ -102,7 +122,7 @@ func (h *History) Healthy(registryName string) int {
 // A Collapse is the loss of over half of a registry's healthy instances within a few minutes.
 type Collapse struct {
 	Registry    string
-	At          time.Time // the last full minute before it
+	At          time.Time // the last full minute that is known to lie before it
 	Before, Now int       // healthy instances
 }
 
@@ -126,7 +146,8 @@ func (h *History) Collapse(registryName string) (c Collapse, ok bool) {
 		isCollapse := gained(m) < 0 && lostSoon >= leastCollapse && 2*lostSoon > before && 2*lostSince > before && 2*h.sums.healthy[registryName] < before
 		// Of several minutes that qualify, an earlier one is better only if clearly more was well then.
 		if isCollapse && (!ok || 100*before > 101*c.Before) {
-			c, ok = Collapse{registryName, m.time(), before, h.sums.healthy[registryName]}, true
+			at := max(min(m, h.sums.byMinute[m][registryName].Confirmed), h.since)
+			c, ok = Collapse{registryName, at.time(), before, h.sums.healthy[registryName]}, true
 		}
 	}
 	return c, ok

@@ -3,6 +3,7 @@ package simulation
 import (
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"time"
 
@@ -23,8 +24,18 @@ type freezeModel struct {
 	seen     map[processName]served
 }
 
-// An outcome has the frozen names.
-type outcome map[string]frozenVersion
+// An outcome has the freezes, the newest first.
+type outcome []command
+
+// frozen returns how a name is frozen now.
+func (o outcome) frozen(name string) (frozenVersion, bool) {
+	for _, c := range o {
+		if f, ok := c.frozen[name]; ok && time.Now().Before(f.until) {
+			return f, true
+		}
+	}
+	return frozenVersion{}, false
+}
 
 type frozenVersion struct {
 	version   int
@@ -57,18 +68,22 @@ func servedOf(a *registry.Answer, failed bool) served {
 	return served{versionOf(a.Record), a.Index, a.Age, a.Details&registry.DetailFrozen != 0, a.Stale, a.Details&registry.DetailUnsynced != 0, failed}
 }
 
-// A command makes some names frozen as it says, and takes the others in its scope out.
+// A command replaces the freezes within its scope. If it freezes nothing, it also takes its scope out of wider ones.
 type command struct {
 	scope  []string
-	frozen outcome
+	frozen map[string]frozenVersion
 }
 
 func (c command) after(o outcome) outcome {
-	next := maps.Clone(o)
-	for _, name := range c.scope {
-		delete(next, name)
+	next := outcome{c}
+	for _, earlier := range o {
+		if !slices.ContainsFunc(earlier.scope, func(name string) bool { return !slices.Contains(c.scope, name) }) {
+			continue
+		}
+		earlier.frozen = maps.Clone(earlier.frozen)
+		maps.DeleteFunc(earlier.frozen, func(name string, _ frozenVersion) bool { return len(c.frozen) == 0 && slices.Contains(c.scope, name) })
+		next = append(next, earlier)
 	}
-	maps.Copy(next, c.frozen)
 	return next
 }
 
@@ -91,13 +106,13 @@ func (m *freezeModel) ran(commands []command, confirmed []bool) {
 		}
 		next = append(next, possible...)
 	}
-	m.outcomes = next
+	m.outcomes = slices.CompactFunc(next, func(a, b outcome) bool { return reflect.DeepEqual(a, b) })
 }
 
 // nearAnEnd reports whether a freeze ends by itself so close to now that lookups may get either answer.
 func (m *freezeModel) nearAnEnd() bool {
-	return slices.ContainsFunc(m.outcomes, func(o outcome) bool {
-		return slices.ContainsFunc(slices.Collect(maps.Values(o)), func(f frozenVersion) bool { return time.Until(f.until).Abs() < nearEnd })
+	return slices.ContainsFunc(slices.Concat(m.outcomes...), func(c command) bool {
+		return slices.ContainsFunc(slices.Collect(maps.Values(c.frozen)), func(f frozenVersion) bool { return time.Until(f.until).Abs() < nearEnd })
 	})
 }
 
@@ -107,8 +122,7 @@ const nearEnd = 20 * time.Second
 // follow keeps the outcomes that an answer fits, and returns what is wrong with it if there are none.
 func (m *freezeModel) follow(name string, a served) (wrong string) {
 	fitting := slices.DeleteFunc(slices.Clone(m.outcomes), func(o outcome) bool {
-		f, isFrozen := o[name]
-		isFrozen = isFrozen && time.Now().Before(f.until)
+		f, isFrozen := o.frozen(name)
 		return isFrozen != a.isFrozen || isFrozen && (a.version != f.version || !a.isStale || a.age < time.Since(f.at)-nearEnd)
 	})
 	if len(fitting) == 0 {

@@ -18,7 +18,7 @@ import (
 // overlap, and race with changes, deletions, invalidations, kills, partitions, new members and the leaf's moves.
 type freezeScript struct {
 	script
-	calm   outcome // the versions at the calm minute, without the names that were purged since
+	calm   map[string]frozenVersion // the versions at the calm minute, without the names that were purged since
 	calmAt time.Time
 	wrong  string
 }
@@ -78,7 +78,7 @@ func (s *freezeScript) round() {
 func (s *freezeScript) beCalm() {
 	s.mend()
 	s.pass(time.Minute)
-	s.calm = outcome{}
+	s.calm = map[string]frozenVersion{}
 	for _, name := range s.judge.names {
 		s.put(name)
 		s.calm[name] = frozenVersion{version: s.versions}
@@ -114,7 +114,7 @@ func (s *freezeScript) disturb() {
 		s.invalidateWith(n, pick(s.rng, []registry.Mode{registry.ModeSoft, registry.ModeVerify}), false)
 	case s.chance(30):
 		s.failSource()
-	case n == s.net.members[2] && len(s.freezes.outcomes) == 1 && s.isWhole():
+	case n == s.net.members[2] && s.isWhole():
 		s.judge.note("", "a new member takes the place of %s", n.name)
 		s.stop(n, nil)
 		s.net.change(func() { s.net.members[2] = newMember(n.id + 1) })
@@ -156,7 +156,7 @@ func (s *freezeScript) someCommand() order {
 
 func (s *freezeScript) unfreeze(scope registry.FreezeScope) order {
 	scope.Registry = sourceName
-	o := order{command: command{frozen: outcome{}}, request: registry.FreezeRequest{FreezeScope: scope, Wait: registry.LevelFleet}, isEnd: true}
+	o := order{command: command{frozen: map[string]frozenVersion{}}, request: registry.FreezeRequest{FreezeScope: scope, Wait: registry.LevelFleet}, isEnd: true}
 	for _, name := range s.judge.names {
 		if scope.Selector().Covers(registry.Key{Registry: sourceName, Name: name}, nil) {
 			o.scope = append(o.scope, name)

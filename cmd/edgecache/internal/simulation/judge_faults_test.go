@@ -103,9 +103,11 @@ const freezeParts = "cmd/edgecache/internal/freeze/"
 // freezeFaults are found by the script for freezes.
 var freezeFaults = []fault{
 	{"the earlier of two freezes wins", freezeParts + "state.go",
-		"return f.ID < e.Command", "if FAULT && e.Command != 0 { return f.ID > e.Command }; OLD"},
-	{"a freeze never ends by itself", freezeParts + "state.go",
-		"return !f.Until.After(now)", "OLD && !FAULT"},
+		"return cmp.Compare(b.ID, a.ID)", "if FAULT { a, b = b, a }; OLD"},
+	{"an end spares the wider freezes", freezeParts + "state.go",
+		"return f.ID < e.Thawed", "OLD && !FAULT"},
+	{"a freeze never ends by itself", freezeParts + "keeper.go",
+		"func (k *Keeper) expire() (pause time.Duration) {", "OLD if FAULT { return 0 };"},
 	{"a change is not kept", "cache/entry_store.go",
 		"if e.known() {\n\t\tes.noteReplacedLocked", "if e.known() && !FAULT {\n\t\tes.noteReplacedLocked"},
 	{"a deletion ends the history", "cache/fence_deletion.go",
