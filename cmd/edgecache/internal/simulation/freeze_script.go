@@ -26,6 +26,7 @@ type freezeScript struct {
 // RunFreezes runs the script of a seed for freezes.
 func RunFreezes(t *testing.T, seed uint64) {
 	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(30 * 365 * 24 * time.Hour) // indexes tell times only from 2020 on
 		kinds := slices.DeleteFunc(slices.Clone(Kinds), func(k Kind) bool { return k.can.Exact })
 		kind := kinds[seed%uint64(len(kinds))]
 		w := newWorld(t, kind, 3, []string{"a1", "a2", "b"})
@@ -46,12 +47,19 @@ func (s *freezeScript) round() {
 	for _, s.name = range s.judge.names {
 		s.damage()
 	}
+	for range 4 { // A member's history lacks a record that ends while it is only on disk, so all learn of the damage now.
+		s.readAll(0)
+		s.pass(15 * time.Second)
+	}
 	for range 5 {
 		if s.wrong != "" {
 			return
 		}
 		s.node, s.name = pick(s.rng, s.nodes()), pick(s.rng, s.judge.names)
-		s.some(2, s.disturb)
+		if s.some(2, s.disturb); s.chance(15) {
+			s.judge.note("", "the leaf loses its parent")
+			s.disconnect()
+		}
 		switch {
 		case s.chance(15):
 			s.purge()
@@ -69,9 +77,10 @@ func (s *freezeScript) round() {
 			s.crashAll()
 		}
 	}
-	s.settle()
-	s.race(s.unfreeze(registry.FreezeScope{}))
-	s.settle()
+	if s.settle(); s.chance(40) { // or else the next round's freezes lie over these
+		s.race(s.unfreeze(registry.FreezeScope{}))
+		s.settle()
+	}
 }
 
 // beCalm lets all members have all names at a full minute.
@@ -89,7 +98,7 @@ func (s *freezeScript) beCalm() {
 	s.pass(time.Until(s.calmAt) + time.Second)
 }
 
-// damage changes the name of the step, and gives the history time to reach the disks.
+// damage changes the name of the step.
 func (s *freezeScript) damage() {
 	if s.chance(50) {
 		s.put(s.name)
@@ -100,12 +109,16 @@ func (s *freezeScript) damage() {
 	if s.chance(70) {
 		s.readAll(0)
 	}
-	s.pass(2 * time.Second)
 }
 
 // disturb does what must not change a freeze.
 func (s *freezeScript) disturb() {
 	switch n := s.someNode(); {
+	case s.net.parent == nil && s.net.leaf.running != nil && s.isWhole():
+		s.judge.note("", "the leaf connects, and is asked at once")
+		s.connect(pick(s.rng, s.net.members).running)
+		s.pass(latency)
+		s.check()
 	case s.chance(50):
 		s.mishap()
 	case s.chance(30):

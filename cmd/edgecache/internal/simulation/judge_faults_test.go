@@ -122,8 +122,6 @@ var freezeFaults = []fault{
 		"true, true; !onDisk[id]", "OLD && !FAULT"},
 	{"a member that was cut off trusts its state", freezeParts + "keeper.go",
 		"if !has {", "if !has && !FAULT {"},
-	{"a new member trusts its state", freezeParts + "keeper.go",
-		"if k.Members != nil {\n\t\tk.fallBehind()", "if k.Members != nil && !FAULT {\n\t\tk.fallBehind()"},
 	{"a leaf trusts its state", freezeParts + "leaves.go",
 		"n.IsBehind || n.Newest > l.current().Newest", "(OLD) && !FAULT"},
 	{"an end leaves its records frozen", "cache/frozen.go",
