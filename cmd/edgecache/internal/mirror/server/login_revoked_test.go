@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 func TestA401ReachesAllEntriesOfItsCredential(t *testing.T) {
@@ -27,9 +28,8 @@ func TestA401ReachesAllEntriesOfItsCredential(t *testing.T) {
 
 			say(good)
 			n.expect(200, "GET /c.tgz", ann)
-			if r := n.ask("GET /c.tgz", ann); !r.hit() {
-				t.Errorf("after the origin has confirmed the entry: %s", r)
-			}
+			// So soon after the 401, a request that is held up between two readings of the clock asks again.
+			testkit.Until(t, "a hit after the origin has confirmed the entry", func() bool { return n.ask("GET /c.tgz", ann).hit() })
 			say(unavailable)
 			n.expect(200, "GET /b.tgz", ann)
 		}

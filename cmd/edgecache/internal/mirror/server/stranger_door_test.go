@@ -8,6 +8,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/plugin/web"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -49,7 +50,9 @@ func TestTheStrangerPassesGuardsAndFiltersAsAnOutsider(t *testing.T) {
 func TestAPageThatAHandlerFetchesCostsOneVisit(t *testing.T) {
 	proxy := &script{run: guest.forward}
 	s := startSite(t, personal(aPage, calledPrivate), proxy.on("api"))
-	s.view("GET /", ann)
+	s.expect(200, "GET /", ann)
+	testkit.Until(t, "the visit", func() bool { return s.visits("/") > 0 }) // a handler's fetch reports it, which the mark of a view may overtake
+	s.view("GET /other", ann)
 	if visits := s.visits("/"); visits != 1 {
 		t.Errorf("%d visits", visits)
 	}
