@@ -13,6 +13,9 @@ import (
 // The cache keeps no history itself. It tells [Options.Replaced] of each record of a service that ends, and
 // lists the current ones. frozen.go has the other half of a freeze.
 
+// historyPatience is how long after the start a watch waits for the records from before it.
+const historyPatience = 5 * time.Second
+
 // noteReplacedLocked tells the history that a service gets another record or, if next is nil, none.
 // A deletion must be told before it marks held, since it then looks like an operator's hard invalidation.
 func (c *core) noteReplacedLocked(key registry.Key, held *entry, next *registry.Record) {

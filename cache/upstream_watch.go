@@ -333,6 +333,9 @@ func (ws *watches) runWatch(ctx context.Context, w *watch) {
 	if ws.peers.isJoining(u) && ws.peers.awaitOwner(ctx, u, allNames) {
 		_ = retry.Sleep(ctx, promiseWithin) // the owner's promise ends this watch
 	}
+	if d := ws.entries.disk; d != nil && ws.opts.Replaced != nil && u.Kind == registry.KindService {
+		ws.awaitDone(ctx, d.loaded, historyPatience) // the history learns only of the records that end in memory
+	}
 	var backoff health.Backoff
 	for ws.awaitWatchTurn(ctx, u, backoff) {
 		started := ws.now()
