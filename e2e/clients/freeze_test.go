@@ -215,7 +215,7 @@ func (c *drilled) awaitRemedy(t *testing.T) (member *testkit.Node, remedy string
 	testkit.Eventually(t, "status names the command", func() (err error) {
 		for _, member = range c.nodes[:3] {
 			status := shellOn(t, member, "edgecache status --config "+testkit.NodeConfig+" || true")
-			if remedy = regexp.MustCompile(`edgecache freeze .*`).FindString(status); remedy != "" {
+			if remedy = regexp.MustCompile("edgecache freeze [^`]*").FindString(status); remedy != "" {
 				return nil
 			}
 			err = errors.Join(err, errors.New(status))

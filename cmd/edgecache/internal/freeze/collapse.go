@@ -42,17 +42,17 @@ const warnBefore = 10 * time.Minute
 func (k *Keeper) Faults(flags func() string) (faults []fault.Fault) {
 	for _, c := range k.Collapses() {
 		what := fmt.Sprintf("registry %s has lost over half of its healthy instances: %d at %s, and %d now", c.Registry, c.Before, c.At.Format("15:04 MST"), c.Now)
-		faults = append(faults, fault.WithRemedy(fault.RegistryCollapsed, c.Registry, what, "if they still run, serve them again with: "+Command(c)+flags()))
+		faults = append(faults, fault.WithRemedy(fault.RegistryCollapsed, c.Registry, what, "if they still run, serve them again with `"+Command(c)+flags()+"`"))
 	}
 	for _, f := range k.Freezes() {
-		kind, remedy := fault.Frozen, "when edgecache history shows that the registry is right, run: edgecache unfreeze"+flagsOf(f.FreezeScope)
+		kind, remedy := fault.Frozen, "when `edgecache history` shows that the registry is right, run `edgecache unfreeze"+flagsOf(f.FreezeScope)
 		if time.Until(f.Until) < warnBefore {
-			kind, remedy = fault.FreezeEnds, "if the registry is still wrong, run: edgecache freeze"+flagsOf(f.FreezeScope)+" --extend"
+			kind, remedy = fault.FreezeEnds, "if the registry is still wrong, run `edgecache freeze"+flagsOf(f.FreezeScope)+" --extend"
 		}
-		if remedy += flags(); k.History == nil {
+		if remedy += flags() + "`"; k.History == nil {
 			remedy = "a member can end or extend that"
 		}
-		what := fmt.Sprintf("%s is frozen as of %s until %s", f.FreezeScope, f.At.UTC().Format("15:04 MST"), f.Until.UTC().Format("15:04 MST"))
+		what := fmt.Sprintf("a freeze serves %s as of %s until %s", f.FreezeScope, f.At.UTC().Format("15:04 MST"), f.Until.UTC().Format("15:04 MST"))
 		faults = append(faults, fault.WithRemedy(kind, f.Registry, what, remedy))
 	}
 	return faults

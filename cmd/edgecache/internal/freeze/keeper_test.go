@@ -164,7 +164,7 @@ func TestTheFaultsLeadFromACollapseToTheEndOfItsFreeze(t *testing.T) {
 	collapsed(t, func(t *testing.T, n *node, before time.Time) {
 		step := func(kind, command string) {
 			t.Helper()
-			if got := n.faults(); !strings.HasPrefix(got, kind+": ") || !strings.HasSuffix(got, command+" --config x") {
+			if got := n.faults(); !strings.HasPrefix(got, kind+": ") || !strings.HasSuffix(got, command+" --config x`") {
 				t.Errorf("got %q, want %s and %s", got, kind, command)
 			}
 		}
