@@ -576,7 +576,7 @@ paths:
         `/v1/status` gets no `faults`, and only summaries: `registry down`, `registry degraded`, `feed down`, `feed degraded`,
         `filter degraded`, `plugin degraded`, `store down`, `store slow`, `store full`, `certificate ends`, `oidc degraded`,
         `audit log degraded`, `cluster degraded`, `no parent`, `parent degraded`, `unsynced`, `expelled`, `loading`, `draining`,
-        `reload refused`, `frozen` and `other`.
+        `reload refused`, `reload due`, `frozen` and `other`.
       security: []
       parameters:
         - name: synced

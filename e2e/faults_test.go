@@ -61,6 +61,7 @@ var faultRows = map[faults.Kind]struct {
 	faults.KeysOutdated:       {summary: "cluster degraded", alert: "Fault"},
 	faults.ClusterDegraded:    {summary: "cluster degraded", alert: "Fault"},
 	faults.ReloadRefused:      {summary: "reload refused", alert: "ReloadRefused"},
+	faults.SecretOutdated:     {summary: "reload due", alert: "Fault"},
 	faults.CertificateEnds:    {summary: "certificate ends", alert: "CertificateEnds", series: "edgecache_node_certificates_ending 1", probed: true},
 	faults.CertificateMissing: {summary: "certificate missing", alert: "Fault"},
 	faults.OIDCFailing:        {summary: "oidc degraded", alert: "TokenIssuerDown", series: "edgecache_node_oidc_failing 1"},

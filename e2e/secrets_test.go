@@ -258,6 +258,7 @@ func everyCommand(t *testing.T, n *node, out io.Writer) {
 		"invalidate": {{"web"}}, "refresh": {{"--all"}}, "list": {{}}, "busiest": {{}}, "members": {{}}, "members leaves": {{}}, "status": {{}, {"-o", "json"}}, "top": {{"--once", "--interval", "100ms"}},
 		"keyring": {{"list"}, {"install", next}, {"use", next}}, "watch": {{"web", "--registry", "nobody"}},
 		"set": {{"web", "value"}}, "delete": {{"web"}}, "skills": {{"book", "a", "trip"}},
+		"history": {{"--registry", "apps"}}, "freeze": {{"--registry", "apps"}, {"--registry", "dead", "--dry-run"}}, "unfreeze": {{"--registry", "apps"}},
 		"tools": {{}, {"web"}, {"--rank", "web"}}, "version": {{}}, "help": {{}}, "completion": {{"bash"}}, "plugin": {{"inspect", "../wasm-examples/json-over-http/rust/json-over-http.wasm"}},
 		"serve":  {{"--config", n.config}}, // fails, because the node uses these ports and this directory
 		"reload": {{}}, "token": {{"new", "ci", "--config", n.config}},

@@ -224,7 +224,8 @@ func (k *Keeper) gather(ctx context.Context, scope registry.FreezeScope, at time
 	}()
 	began := time.Now()
 	own, since, err := k.own(scope, at)
-	defer time.AfterFunc(gatherWithin+10*time.Since(began), cancel).Stop()
+	patience := time.AfterFunc(gatherWithin+10*time.Since(began), cancel)
+	defer patience.Stop()
 	lists, reaches := [][]*registry.Entry{own}, err == nil && since.IsZero()
 	for _, got := range <-replies {
 		var theirs []*registry.Entry
