@@ -26,7 +26,7 @@ func init() {
 			return err
 		}
 		chain = handler.Proxy(nil)
-		chain = httprate.Limit(config.PerMinute, time.Minute, httprate.WithKeyFuncs(address))(chain)
+		chain = httprate.LimitBy(config.PerMinute, time.Minute, address)(chain)
 		chain = cors.New(cors.Options{AllowedOrigins: config.Origins, AllowedMethods: []string{"GET", "PUT"}}).Handler(chain)
 		chain = secure.New(secure.Options{FrameDeny: true, ContentTypeNosniff: true}).Handler(chain)
 		return nil
