@@ -13,12 +13,8 @@ import (
 )
 
 const overviewConfig = `registries:
-  - name: shop
-    type: http
-    address: %[1]s/shop
-    listen: "127.0.0.1:0"
-    ttl: 1h
-    handlers: [{plugin: ./join.js, paths: [/product]}]
+  - {name: shop, type: http, address: "%[1]s/shop", listen: "127.0.0.1:0", ttl: 1h,
+     handlers: [{plugin: ./join.js, paths: [/product]}]}
   - name: inventory
     type: wasm
     plugin: builtin:json-over-http
