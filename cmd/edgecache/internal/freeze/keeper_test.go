@@ -20,7 +20,7 @@ import (
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
 
-// A node is alone. Package simulation has clusters.
+// A node has no gossip. Package simulation has whole clusters.
 type node struct {
 	*freeze.Keeper
 	t      *testing.T
@@ -37,10 +37,12 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func start(t *testing.T, disk vfs.FS, isLeaf bool) *node {
+func start(t *testing.T, disk vfs.FS, isLeaf bool) *node { return startWith(t, disk, isLeaf, nil) }
+
+func startWith(t *testing.T, disk vfs.FS, isLeaf bool, members freeze.Members) *node {
 	n, quiet := &node{t: t, source: registrytest.NewFake("r")}, slog.New(slog.DiscardHandler)
 	n.source.Caps = registry.Capabilities{Watch: true, WatchAll: true, List: true, WatchList: true, Interval: 2 * n.source.Alive}
-	o, of := freeze.Options{Node: "one", FS: disk, Dir: "/freezes", Logger: quiet}, cache.Defaults()
+	o, of := freeze.Options{Node: "one", FS: disk, Dir: "/freezes", Members: members, Logger: quiet}, cache.Defaults()
 	if !isLeaf {
 		o.History = history.New(history.Options{FS: disk, Dir: "/history", Keep: time.Hour, Room: func(int64) int64 { return 1 << 20 }, Logger: quiet})
 		of.Replaced = o.History.Replaced
