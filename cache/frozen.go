@@ -35,6 +35,7 @@ type layer struct {
 type frozenName struct {
 	rec       atomic.Pointer[registry.Record] // nil: it is no longer frozen
 	confirmed int64                           // Unix ms
+	since     time.Duration                   // the same in cache time, so that a hit reads no second clock
 	floor     atomic.Pointer[floor]           // set before rec is cleared
 }
 
@@ -92,9 +93,9 @@ func (c *Cache) lookupServed(ctx context.Context, u *upstream, q *registry.Query
 	isBehind := c.awaitLayers(ctx, until)
 	l := c.frozen.layerOf(u.Name)
 	n := l.find(u, q.Name)
-	if rec := n.record(); rec != nil && allowsFrozen(ctx, q, n) {
+	if rec := n.record(); rec != nil && allowsFrozen(ctx, q, n.age(now)) {
 		c.lookupOne(ctx, u, q, now, now, f) // it does not wait, but the name stays in use
-		age := n.age()
+		age := n.age(now)
 		*f = found{class: classFound, rec: rec, index: rec.Index, age: age, ttl: -max(age, time.Second), stale: true, hit: true, details: registry.DetailFrozen}
 	} else if c.lookupOne(ctx, u, q, now, until, f); l != nil {
 		l.lift(n, f)
@@ -104,13 +105,11 @@ func (c *Cache) lookupServed(ctx context.Context, u *upstream, q *registry.Query
 	}
 }
 
-func (n *frozenName) age() time.Duration {
-	return max(time.Since(time.UnixMilli(n.confirmed)), 0)
-}
+func (n *frozenName) age(now time.Duration) time.Duration { return max(now-n.since, 0) }
 
 // allowsFrozen is false for a read that only the registry may answer.
-func allowsFrozen(ctx context.Context, q *registry.Query, n *frozenName) bool {
-	return !q.Unfrozen && (q.MaxAge < 0 || n.age() < q.MaxAge || ctx.Value(ownAgeKey{}) != nil)
+func allowsFrozen(ctx context.Context, q *registry.Query, age time.Duration) bool {
+	return !q.Unfrozen && (q.MaxAge < 0 || age < q.MaxAge || ctx.Value(ownAgeKey{}) != nil)
 }
 
 // lift raises the index of an answer to its floor. n may be nil.
@@ -157,7 +156,7 @@ func (c *Cache) Freeze(registryName string, records []*registry.Entry) {
 		wanted[name], next.listed = true, append(next.listed, e.Name)
 		if n := next.names[name]; n.record() == nil || n.record().Hash() != e.Record.Hash() || n.confirmed != e.Verified {
 			c.releaseFrozen(n.record())
-			n = &frozenName{confirmed: e.Verified}
+			n = &frozenName{confirmed: e.Verified, since: c.now() - time.Since(time.UnixMilli(e.Verified))}
 			n.rec.Store(e.Record.WithIndex(after.index))
 			c.mem.extras.values.Hold(n.record())
 			next.names[name], changed = n, append(changed, e.Name)
