@@ -9,6 +9,8 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -20,39 +22,49 @@ import (
 type cluster struct {
 	clusterSize
 	*readers
-	t       testing.TB
-	program program
-	origin  *pageOrigin
-	server  *httptest.Server
-	members []*member
-	figures map[*figure]int
+	t         testing.TB
+	program   program
+	origin    *pageOrigin
+	server    *httptest.Server
+	originURL string
+	members   []*member
+	ballast   []page // some of the newest
+	figures   map[*figure]int
 
 	// A scene may set these before the start.
-	sections object // of the configuration
-	leaving  bool   // leave_on_terminate
-	metered  bool   // the members reach each other through relays
+	sections object   // of the configuration
+	rules    []object // of the mirror
+	zones    []string // of the members, in their order
+	leaving  bool     // leave_on_terminate
+	metered  bool     // the members reach each other through relays
 }
 
 type member struct {
 	*testkit.Node
-	name, mirror, peer, advertised, gossip string
-	link                                   *relay.Relay // nil unless the cluster is metered
+	t                                            testing.TB
+	name, zone, mirror, peer, advertised, gossip string
+	link                                         *relay.Relay // nil unless the cluster is metered
 }
 
 func newCluster(t testing.TB, p program, size clusterSize) *cluster {
 	o := &pageOrigin{}
-	return &cluster{clusterSize: size, readers: newReaders(t, o), t: t, program: p, origin: o, server: testkit.NewServer(t, o), figures: map[*figure]int{}}
+	server := testkit.NewServer(t, o)
+	return &cluster{clusterSize: size, readers: newReaders(t, o), t: t, program: p, origin: o, server: server, originURL: server.URL, figures: map[*figure]int{}}
 }
 
 func (c *cluster) start() {
 	for range c.count {
 		c.add()
 	}
+	c.launchAll(c.members...)
+}
+
+func (c *cluster) launchAll(members ...*member) {
 	withProcessor(func() {
-		for _, m := range c.members {
+		for _, m := range members {
 			c.launch(m)
 		}
-		for _, m := range c.members {
+		for _, m := range members {
 			m.awaitSynced()
 		}
 	})
@@ -61,9 +73,12 @@ func (c *cluster) start() {
 // add returns a new member that has not been started.
 func (c *cluster) add() *member {
 	address := func() string { return testkit.Address(c.t) }
-	m := &member{Node: testkit.NewNode(c.t, c.program.path, address(), address()),
+	m := &member{Node: testkit.NewNode(c.t, c.program.path, address(), address()), t: c.t,
 		name: fmt.Sprint("edge-", len(c.members)), mirror: address(), peer: address(), gossip: address()}
 	m.advertised = m.peer
+	if c.zones != nil {
+		m.zone = c.zones[len(c.members)]
+	}
 	if c.metered {
 		m.link = relay.Start(c.t, address(), m.peer)
 		m.advertised = m.link.Address
@@ -77,11 +92,22 @@ func (c *cluster) launch(m *member) {
 	for _, other := range c.members {
 		peers = append(peers, other.advertised)
 	}
+	node := object{"name": m.name, "data_dir": "data"}
+	if m.zone != "" {
+		node["zone"] = m.zone
+	}
+	mirror := object{"name": "mirror", "type": "http", "address": c.originURL, "listen": m.mirror}
+	if c.rules != nil {
+		mirror["rules"] = c.rules
+	}
 	config := object{
 		"log":        object{"level": "warn"},
-		"node":       object{"name": m.name, "data_dir": "data"},
+		"node":       node,
 		"gossip":     object{"peer_listen": m.peer, "advertise": m.advertised, "listen": m.gossip, "join": peers, "expect": c.count, "leave_on_terminate": c.leaving},
-		"registries": []object{{"name": "mirror", "type": "http", "address": c.server.URL, "listen": m.mirror}},
+		"registries": []object{mirror},
+	}
+	if c.count == 1 {
+		delete(config, "gossip")
 	}
 	maps.Copy(config, c.sections)
 	text := ""
@@ -105,6 +131,36 @@ func (c *cluster) replace(m *member) {
 	must(c.t, os.RemoveAll(filepath.Join(m.Dir, "data")))
 	c.launch(m)
 	m.awaitSynced()
+}
+
+// terminate stops a member cleanly.
+func (m *member) terminate() {
+	m.Signal(syscall.SIGTERM)
+	m.awaitEnd()
+}
+
+func (m *member) awaitEnd() {
+	testkit.Until(m.t, m.name+" has ended", func() bool { return !m.Running() })
+	m.Kill()
+}
+
+// count returns a metric that the member must have.
+func (m *member) count(series string) int {
+	value, err := m.Metric(series)
+	must(m.t, err)
+	return int(value)
+}
+
+// processorTime returns what the member's process has used. One that has ended tells it until Kill.
+func (m *member) processorTime() time.Duration {
+	const tick = 10 * time.Millisecond
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", m.Pid()))
+	must(m.t, err)
+	_, afterName, _ := strings.Cut(string(text), ") ")
+	var user, system time.Duration
+	_, err = fmt.Sscan(strings.Join(strings.Fields(afterName)[11:13], " "), &user, &system)
+	must(m.t, err)
+	return (user + system) * tick
 }
 
 // passes reports whether /readyz answers 200 with this condition.

@@ -18,6 +18,7 @@ import (
 const (
 	smallBody = 500
 	largeBody = 128 * kib
+	hugeBody  = 500_000
 	anHour    = 3600
 	noTTL     = 0
 	hanging   = "hanging" // the group whose pages can hang alone
@@ -42,7 +43,7 @@ func pages(group string, n, size int, ttls ...int) (all []page) {
 }
 
 var noise = sync.OnceValue(func() []byte {
-	random := make([]byte, largeBody)
+	random := make([]byte, hugeBody)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(random) // it never fails
 	return random
 })

@@ -43,7 +43,7 @@ func drawByPopularity(random *rand.Rand, from []page, n int) (drawn []page) {
 }
 
 func (c *cluster) playOutage() {
-	c.start()
+	c.startFull(0)
 	random := rand.New(rand.NewPCG(1, 1))
 	groups := []struct {
 		figure *figure
@@ -64,12 +64,13 @@ func (c *cluster) playOutage() {
 		failed := c.readAll(known[i], g.via, c.members[1:]...)
 		c.figures[g.figure] = max(c.figures[g.figure], percentUp(popularity(failed...), popularity(known[i]...)))
 	}
+	c.checkBallast(c.members[1:]...)
 }
 
 // playCalm counts what copies cost while nothing fails.
 func (c *cluster) playCalm() {
 	c.metered = true
-	c.start()
+	c.startFull(4 * c.scale * largeBody)
 	first, popular := c.members[0], pages("popular", 50, smallBody, anHour)
 	c.fetch(slices.Concat(pages("small", 100*c.scale, smallBody, anHour, noTTL), pages("large", 4*c.scale, largeBody, anHour, noTTL), popular), inTurn, c.members...)
 	c.fetch(popular, inTurn, first)
@@ -99,8 +100,7 @@ func (c *cluster) playLeaving() {
 	c.leaving = true
 	c.figures[leftAfterLeaving] = c.replaceAll(func(m *member) {
 		began := time.Now()
-		m.Signal(syscall.SIGTERM)
-		testkit.Until(c.t, m.name+" has ended", func() bool { return !m.Running() })
+		m.terminate()
 		c.figures[longestStop] = max(c.figures[longestStop], int(math.Ceil(time.Since(began).Seconds())))
 	})
 }
@@ -115,7 +115,7 @@ func (c *cluster) playKills() {
 // replaceAll returns the percentage of the responses that an outage finds afterwards.
 // Like a rolling update, it asks only the new member whether it may go on.
 func (c *cluster) replaceAll(stop func(*member)) int {
-	c.start()
+	c.startFull(6 * c.scale * largeBody)
 	all := slices.Concat(pages("small", 54*c.scale, smallBody, anHour, noTTL), pages("large", 6*c.scale, largeBody, anHour, noTTL))
 	for _, m := range c.members {
 		c.fetch(all, inTurn, m)
@@ -130,13 +130,15 @@ func (c *cluster) replaceAll(stop func(*member)) int {
 	return 100 - percentUp(len(c.readAll(all, inTurn, c.members...)), len(all))
 }
 
+// bodiesOnADisk is how many large bodies fit on the disk of a [clusterSize], for each unit of its scale.
+const bodiesOnADisk = 94
+
 func (c *cluster) playRoomInTurn() { c.figures[hitsInTurn] = c.hitsWithFullDisks(inTurn) }
 func (c *cluster) playRoomByHash() { c.figures[hitsByHash] = c.hitsWithFullDisks(byHash) }
 
 // hitsWithFullDisks reads as many bodies as all disks together hold: each once, and then two
 // rounds at random. It returns the percentage of the last round that the origin has not seen.
 func (c *cluster) hitsWithFullDisks(via route) int {
-	const bodiesOnADisk = 94
 	c.sections = object{"store": object{"max_bytes": c.disk}, "cache": object{"memory": fmt.Sprint(c.scale, "MiB")}}
 	c.clients = 1
 	c.start()
@@ -155,7 +157,7 @@ func (c *cluster) hitsWithFullDisks(via route) int {
 
 // playChanges reads each URL at another member than before. Clients do not wait for the copies that a change sets off.
 func (c *cluster) playChanges() {
-	c.start()
+	c.startFull(0)
 	callsAfter := func(group string, change func() (running []*member)) int {
 		all, before := pages(group, 100*c.scale, smallBody, anHour), c.members
 		c.fetch(all, inTurn, before...)
@@ -179,7 +181,7 @@ func (c *cluster) playChanges() {
 // playPurges invalidates other URLs for as long as a new member gets its copies.
 func (c *cluster) playPurges() {
 	const fewest, most = 20, 600
-	c.start()
+	c.startFull(40 * c.scale * largeBody)
 	c.fetch(pages("large", 40*c.scale, largeBody, anHour, noTTL), inTurn, c.members...)
 	c.settle()
 	withProcessor(func() {
@@ -220,7 +222,7 @@ func (c *cluster) expired(group string, n int) []page {
 
 func (c *cluster) playSilence() {
 	const seconds, excused = 40, 3 // the clients of the seconds 0, 1 and 2
-	c.start()
+	c.startFull(0)
 	all := c.expired("known", seconds*c.scale)
 	c.origin.silent.Store(true)
 	got := eachSecond(seconds, c.scale, func(i int) outcome { return c.read(inTurn(c.members, i, all[i]), all[i], 3*time.Second) })
@@ -232,7 +234,7 @@ func (c *cluster) playSilence() {
 // also read pages that have changed. The answers to those of the first second show that the origin works.
 func (c *cluster) playSlowURL() {
 	const alone, together = 7, 6 // seconds
-	c.start()
+	c.startFull(0)
 	slow, others := c.expired(hanging, c.count), c.expired("others", together*c.count*c.scale)
 	c.origin.version.Add(1)
 	c.origin.strained.Store(true)

@@ -106,7 +106,11 @@ func TestScorecard(t *testing.T) {
 	all := results{release: release, store: suite.OpenStore[result](t, "stored.json")}
 	all.playTables(t, *atOnce, tables...)
 	// Clusters have several processes each, and would take the processor from the idle minutes of the other rows.
-	all.playTables(t, *atOnce/4, &clusters)
+	counts, speeds := clusters, clusters
+	counts.rows = slices.DeleteFunc(slices.Clone(clusters.rows), func(r row) bool { return measuresSpeed(r.name) })
+	speeds.rows = slices.DeleteFunc(slices.Clone(clusters.rows), func(r row) bool { return !measuresSpeed(r.name) })
+	all.playTables(t, *atOnce/4, &counts)
+	all.playTables(t, 1, &speeds)
 	summary := suite.Repeat(t, suite.RepeatTime, all.tried)
 	if !*quick && *ageing == defaultAgeing {
 		all.store.Save(t, isWholeRun() && registries.programs[1].version != "")

@@ -81,7 +81,7 @@ func (r *results) playTables(t *testing.T, atOnce int, tables ...*table) {
 // prepare returns nil if it could take the result from the store.
 func (r *results) prepare(tab *table, row row, p program, others *sync.WaitGroup) *suite.Row {
 	name, digest := row.name+"/"+p.name, suite.Digest(tab.digest, p.version)
-	storable := p.version != "" && !dependsOnMachine(row.name)
+	storable := p.version != "" && !dependsOnMachine(row.name) && !measuresSpeed(row.name)
 	if res, found := r.store.Get(name, digest); found && storable && !*afresh {
 		r.byName.Store(name, res)
 		r.stored++

@@ -84,7 +84,7 @@ func (b budget) excesses(s score) (found []string) {
 		}
 	}
 	for f, n := range s.figures {
-		if !f.allows(n) {
+		if !f.allows(n) && !f.isSpeed {
 			found = append(found, fmt.Sprintf("%s: %d, and the budget is %s", f.what, n, f.budget()))
 		}
 	}
