@@ -10,7 +10,7 @@ TIERS     ?= bin/tiers
 GO        := "$(CURDIR)/scripts/go"
 
 .DEFAULT_GOAL := help
-.PHONY: help build run test stress race integration servers tiers promises twins scorecard jobs clients shipped nacos fleet link lint fuzz torture endure bench compare peers wasm dist clean go-version
+.PHONY: help build run test stress race integration servers tiers promises twins scorecard million jobs clients shipped nacos fleet link lint fuzz torture endure bench compare peers wasm dist clean go-version
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z]*:.*## / { printf "%-13s%s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -56,6 +56,10 @@ scorecard: ## count what each kind of user gets in an outage, and what the sourc
 	rm -rf $(TIERS)/scorecard
 	for server in consul etcd redis nginx; do scripts/install/$$server >/dev/null || echo "the rows of $$server cannot run"; done
 	EDGECACHE_TEST_SERVERS=installed scripts/go-test scorecard . ./e2e/scorecard -count=1 -v -timeout 2h -run '^TestScorecard$$' -scorecard $(ARGS)
+
+million: build ## measure a fill, a restart, a join, a death and a purge with a million entries and with a tenth; ARGS=-entries=… sets the size, -tenth=false and -nodes=… pick one size or shape
+	rm -rf $(TIERS)/million
+	scripts/go-test million . ./e2e/scorecard -count=1 -v -timeout 4h -run '^TestMillion$$' -million -program="$(CURDIR)/bin/edgecache" $(ARGS)
 
 jobs: ## run real clients through the manual's commands and through nginx, in each outage, and write the page; needs root; CASE=… picks jobs, ARGS=-quick those of CI
 	rm -rf $(TIERS)/jobs

@@ -5,4 +5,6 @@
 // A row plays one kind of user against one program, and returns a score. Only the files
 // mirror_* know about single mirrors, only the files cluster_* about clusters of them, and only
 // the files registry_* about registries.
+//
+// The files million_* measure what many entries cost a node and a cluster. `make million` runs them.
 package scorecard_test
