@@ -50,10 +50,10 @@ type Store struct {
 	generations map[registry.Selector]registry.Generation
 	identities  map[string]string
 
-	keptAbove sync.Map                // the position by registry, see KeepMarks
-	judge     atomic.Pointer[judge]   // nil: there is none
-	surplus   atomic.Pointer[Surplus] // see [Store.EvictFirst]; nil: there is none
-	overdue   atomic.Bool             // see noteOverdue
+	keptAbove sync.Map                                         // the position by registry, see KeepMarks
+	judge     atomic.Pointer[judge]                            // nil: there is none
+	surplus   atomic.Pointer[func() []func(registry.Key) bool] // see [Store.EvictInTurn]; nil: there is none
+	overdue   atomic.Bool                                      // see noteOverdue
 
 	deaths   chan *directory // holds the newest death that replaceDead has not handled
 	unsynced chan struct{}   // holds one token if a commit was not synced, see syncRegularly

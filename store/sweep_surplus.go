@@ -13,8 +13,22 @@ type Surplus = interface {
 	GiveUp(registry.Key) bool
 }
 
-// EvictFirst makes each eviction begin with the surplus, in the usual order.
-func (s *Store) EvictFirst(surplus Surplus) { s.surplus.Store(&surplus) }
+// EvictFirst makes each eviction take the surplus next after the entries that are overdue, in the usual order.
+func (s *Store) EvictFirst(surplus Surplus) {
+	s.EvictInTurn(func() []func(registry.Key) bool {
+		if !surplus.HasSurplus() {
+			return nil
+		}
+		return []func(registry.Key) bool{surplus.GiveUp}
+	})
+}
+
+// EvictInTurn is [Store.EvictFirst] for several groups of entries, each given by its [Surplus.GiveUp].
+// An eviction calls groups only if the overdue entries were not enough.
+func (s *Store) EvictInTurn(groups func() []func(registry.Key) bool) { s.surplus.Store(&groups) }
+
+// MaxBytes returns that option.
+func (s *Store) MaxBytes() uint64 { return s.room.max }
 
 // Free returns how many bytes of entries, or else of files, can be added before anything is evicted.
 func (s *Store) Free() (entries, files int64) {
@@ -40,10 +54,24 @@ func (s *Store) Free() (entries, files int64) {
 // evictBytes deletes entries of so many bytes, and returns the walk that has done so.
 func (s *Store) evictBytes(d *directory, bytes uint64, scarce bool) (*walk, error) {
 	w := newEviction(bytes)
-	if surplus := s.surplus.Load(); surplus != nil && (*surplus).HasSurplus() {
-		w.only = (*surplus).GiveUp
+	if groups := s.surplus.Load(); groups != nil {
+		if err := s.evictUntil(d, w, s.Now(), scarce); err != nil || w.gone >= bytes {
+			return w, err
+		}
+		for _, w.only = range (*groups)() {
+			if err := s.evictUntil(d, w, endOfIndex, scarce); err != nil {
+				return nil, err
+			}
+		}
+		w.only = nil
+		clear(w.spared)
 	}
-	for w.from != nil && w.gone < bytes {
+	return w, s.evictUntil(d, w, endOfIndex, scarce)
+}
+
+// evictUntil goes on with an eviction, among the entries that are due up to a time.
+func (s *Store) evictUntil(d *directory, w *walk, until int64, scarce bool) error {
+	for w.from, w.until = expiryBound(0), until; w.from != nil && w.gone < w.evicts; {
 		rest := time.Duration(evictRest)
 		if s.room.full() != "" {
 			rest = evictUrgent
@@ -53,11 +81,8 @@ func (s *Store) evictBytes(d *directory, bytes uint64, scarce bool) (*walk, erro
 			s.room.noteShortage()
 		}
 		if err != nil {
-			return nil, err
-		}
-		if w.from == nil && w.only != nil {
-			w.from, w.only = expiryBound(0), nil
+			return err
 		}
 	}
-	return w, nil
+	return nil
 }

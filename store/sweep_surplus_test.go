@@ -14,18 +14,19 @@ func (surplusName) HasSurplus() bool { return true }
 
 func (s surplusName) GiveUp(k registry.Key) bool { return k.Name == string(s) }
 
-func TestAnEvictionTakesTheSurplusAndThenTheOldest(t *testing.T) {
+func TestAnEvictionTakesTheOverdueThenTheSurplusAndThenTheOldest(t *testing.T) {
 	t.Parallel()
 	s := openJudged(t)
 	for i := range 3 {
 		mustWrite(t, s, []*registry.Stored{expiring(fmt.Sprint(i), time.Duration(i+1)*time.Minute, 10)}, nil)
 	}
+	mustWrite(t, s, []*registry.Stored{expiring("overdue", -time.Minute, 10)}, nil)
 	s.EvictFirst(surplusName("2"))
-	for i, name := range []string{"2", "0"} {
+	for i, name := range []string{"overdue", "2", "0"} {
 		if _, err := s.evictBytes(s.dir.Load(), 1, false); err != nil {
 			t.Fatal(err)
 		}
-		if e, err := getName(t, s, name); e != nil || err != nil || keys(t, s, familyEntry) != 2-i {
+		if e, err := getName(t, s, name); e != nil || err != nil || keys(t, s, familyEntry) != 3-i {
 			t.Errorf("eviction %d has not taken just the entry %s: %v", i+1, name, err)
 		}
 	}
