@@ -30,9 +30,8 @@ type disk struct {
 
 	refresher *refresher
 	store     Store
-	bodies    *bodies.Store               // the files beside the store
-	isSurplus func(registry.Key) bool     // see homes.yieldLocked
-	leavesOut func(*registry.Stored) bool // see homes.staysInMemory
+	bodies    *bodies.Store // the files beside the store
+	homes     *homes        // nil: this node is no member
 
 	wake    chan struct{}  // holds one value: there is something to write
 	drained chan struct{}  // holds one value: changes were dropped or evicted, and now there is room
@@ -52,6 +51,7 @@ type disk struct {
 	queue      []*write                   // the changes in pending, oldest first
 	crowded    bool                       // pending held more than one batch; once that is written, a small map replaces it
 	bytes      uint64                     // of the entries in pending
+	batchBytes uint64                     // the same for writing
 	overflowed bool                       // a change has found no room since the queue was last empty
 	writing    map[registry.Key]*write    // the changes that the writer has taken, and not written yet
 	writeOver  chan struct{}              // closed when writing is written; nil: writing is empty
@@ -88,8 +88,6 @@ func newDisk(c *core, r *refresher, s Store) *disk {
 		pending: map[registry.Key]*write{}, writing: map[registry.Key]*write{}, readsByKey: map[registry.Key]*diskRead{}}
 	d.responseReads, d.detours = make(chan struct{}, maxResponseReads), make(chan struct{}, maxDetours)
 	c.mem.evicted = &evictedSince{seed: maphash.MakeSeed()}
-	d.isSurplus = func(registry.Key) bool { return false }
-	d.leavesOut = func(*registry.Stored) bool { return false }
 	d.readers = workers.New(&d.running, c.ctx.Done())
 	return d
 }
@@ -265,6 +263,7 @@ func (d *disk) close() {
 			<-d.done
 		}
 		d.running.Wait()
+		d.homes.stop()
 	}()
 	timer := time.NewTimer(3 * lastWrites)
 	defer timer.Stop()

@@ -59,6 +59,13 @@ func (d *disk) queuedBytes() int64 {
 	return int64(d.bytes)
 }
 
+// unwrittenBytes returns the size of the entries that wait for the disk, or are being written.
+func (d *disk) unwrittenBytes() int64 {
+	d.order.Lock()
+	defer d.order.Unlock()
+	return int64(d.bytes + d.batchBytes)
+}
+
 // sweepBodies keeps the files of bodies within their room, scrubs them, and deletes those that no entry needs.
 func (d *disk) sweepBodies() {
 	type state struct {
@@ -92,7 +99,7 @@ func (d *disk) sweepBodies() {
 }
 
 // needsBody reports whether an entry that may be served refers to a body, now or after a crash.
-// soonOver says that the disk is about to get another entry.
+// soonOver says that the disk is about to get another entry. It also labels the file, which a restart or a reload makes necessary.
 func (d *disk) needsBody(key registry.Key, id string) (needed, soonOver bool) {
 	u := d.ups.Load().byName[key.Registry]
 	if d.ctx.Err() != nil || u == nil {
@@ -102,6 +109,7 @@ func (d *disk) needsBody(key registry.Key, id string) (needed, soonOver bool) {
 		if !refers(e, id) || d.modeOfLocked(e) == registry.ModeHard {
 			return false
 		}
+		d.label(e.rec, e, time.Time{})
 		return !u.confidential(key.Name, e.rec) || !e.pastBound(d.now())
 	}
 	d.order.Lock()
@@ -117,6 +125,12 @@ func (d *disk) needsBody(key registry.Key, id string) (needed, soonOver bool) {
 	}
 	d.order.Lock()
 	defer d.order.Unlock()
-	_, useless := d.judgeStoredLocked(u, s, d.gens.Position())
+	mode, useless := d.judgeStoredLocked(u, s, d.gens.Position())
+	if e := d.mem.peek(key); !useless {
+		if e.record() == nil || e.index != s.Record.Index {
+			e = d.entryOfStored(u, s, mode)
+		}
+		d.label(s.Record, e, time.Time{})
+	}
 	return !useless, queued != nil
 }

@@ -3,7 +3,9 @@ package cache
 import (
 	"errors"
 	"slices"
+	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/placement"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/bodies"
 	"github.com/edgecache/edgecache/registry"
@@ -15,21 +17,49 @@ import (
 
 // writeBatch writes the files of a batch, and then its records.
 func (d *disk) writeBatch(b *batch) error {
-	b.put = slices.DeleteFunc(b.put, d.leavesOut)
-	for _, s := range b.put {
-		if !d.mayFile(s.Key, s.Record) {
+	b.put = slices.DeleteFunc(b.put, d.homes.staysInMemory)
+	toPut := b.put
+	for _, w := range b.writes {
+		if len(toPut) == 0 || toPut[0].Key != w.key {
+			d.labelConfirmed(w)
 			continue
 		}
-		id := bodies.FileID(s.Key, s.Record.Document)
-		if file := d.bodies.Put(s.Key, id, s.Record.Document); file != nil {
-			defer file.Release() // until the record is written, only this hold keeps the sweep away
-			s.Record = referTo(id, s.Record)
-			if d.isSurplus(s.Key) {
-				d.bodies.Yield(id)
+		s := toPut[0]
+		toPut = toPut[1:]
+		if d.mayFile(s.Key, s.Record) {
+			id := bodies.FileID(s.Key, s.Record.Document)
+			if file := d.bodies.Put(s.Key, id, s.Record.Document); file != nil {
+				defer file.Release() // until the record is written, only this hold keeps the sweep away
+				s.Record = referTo(id, s.Record)
 			}
 		}
+		d.label(s.Record, w.entry, d.timeOf(w.entry.lastUse()))
 	}
 	return d.store.Write(b.directory, b.put, b.confirm, b.del)
+}
+
+// label tells the file to which a record refers, if it does, about its entry. used may be zero.
+func (d *disk) label(rec *registry.Record, e *entry, used time.Time) {
+	if rec == nil || rec.Kind != registry.KindResponse {
+		return
+	}
+	if id := mirror.BodyOf(rec).ID; id != "" {
+		ends := d.timeOf(e.confirmedAt()).Add(min(e.windows.Serve, longAgo))
+		d.bodies.Label(id, bodies.Label{Tag: placement.Tag(e.key), Used: used, Ends: ends})
+	}
+}
+
+// labelConfirmed is label for a change that leaves the record on disk as it is.
+func (d *disk) labelConfirmed(w *write) {
+	rec := w.entry.record()
+	if d.mayFile(w.key, rec) {
+		s, _ := d.store.Get(w.key) // without it, the next sweep labels the file
+		if s == nil {
+			return
+		}
+		rec = s.Record
+	}
+	d.label(rec, w.entry, time.Time{})
 }
 
 // mayFile leaves a confidential document to the store, which erases it in time. rec may be nil.

@@ -3,8 +3,10 @@ package cache
 import (
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/placement"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/mirror/worth"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -14,7 +16,7 @@ import (
 // dueAfter is how long after its last use or confirmation an entry is due at the latest, see
 // [registry.Stored]. The store's index has an item for each write until then, so it must not
 // grow with stale_if_error.
-const dueAfter = 24 * time.Hour
+const dueAfter = worth.InUseFor
 
 // A judgedStore is a [Store] that asks before it deletes an entry.
 type judgedStore interface {
@@ -66,7 +68,7 @@ func (d *disk) retain(s *registry.Stored) (due int64, erase bool) {
 		e = held
 	}
 	verified := at.ms(e.confirmedAt())
-	due = at.due(e, verified)
+	due = d.homes.due(e, at, at.due(e, verified))
 	if left := verified + e.windows.Serve.Milliseconds() - at.wall; u.confidential(s.Name, s.Record) && left < dueAfter.Milliseconds() {
 		due, erase = at.wall+left, left <= 0
 	}
@@ -105,6 +107,7 @@ func (d *disk) saveUseLocked(e *entry, s *registry.Stored) {
 		if w := d.pending[e.key]; w != nil {
 			w.onDisk = true
 		}
+		d.homes.queue(placement.Task{}, e) // its homes may not be read themselves
 	}
 }
 

@@ -48,6 +48,9 @@ func (m moment) at(ms int64) time.Duration {
 	return m.cache - age
 }
 
+// timeOf returns the time of this process at a cache time.
+func (c *core) timeOf(at time.Duration) time.Time { return time.Now().Add(max(at, -longAgo) - c.now()) }
+
 // used returns when the entry was last used in Unix ms, or 0 if that is not
 // known.
 func (m moment) used(e *entry) int64 {

@@ -173,7 +173,7 @@ func (d *disk) takeBatch(directory uint32) (b *batch, more bool) {
 		b.add(w, at)
 		d.queue[i] = nil
 	}
-	d.bytes -= size
+	d.bytes, d.batchBytes = d.bytes-size, size
 	d.moveToWritingLocked(b.writes)
 	return b, len(d.queue) > 0
 }
@@ -220,7 +220,7 @@ func (d *disk) finishBatch(b *batch, err error) {
 	d.order.Lock()
 	defer d.order.Unlock()
 	close(d.writeOver)
-	d.writeOver = nil
+	d.writeOver, d.batchBytes = nil, 0
 	clear(d.writing)
 	for _, w := range b.writes {
 		if d.superseded != nil {

@@ -225,6 +225,9 @@ func (e *entry) takeUse(old *entry) {
 	e.flags.Or(old.flags.Load() & (visited | revisited))
 }
 
+// lastUse returns when the entry was last used or confirmed.
+func (e *entry) lastUse() time.Duration { return max(time.Duration(e.used.Load()), e.confirmedAt()) }
+
 // countVisit counts a lookup, as far as is needed to know whether clients come back for the name.
 func (e *entry) countVisit() {
 	switch flags := e.flags.Load(); {
@@ -251,7 +254,7 @@ func (e *entry) noteUse(u *upstream, held *entry, r *reply) {
 	case kept:
 		e.used.Store(int64(never))
 	case e.rec != nil:
-		e.used.Store(int64(r.received))
+		e.used.Store(int64(r.received - min(r.idle, longAgo)))
 	}
 	if kept && r.used {
 		e.used.Store(int64(r.received))

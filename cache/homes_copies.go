@@ -33,6 +33,32 @@ func (h *homes) find(u *upstream, key registry.Key) *entry {
 	return e
 }
 
+// findWhole is find with the document put back.
+func (h *homes) findWhole(u *upstream, key registry.Key) *entry {
+	e := h.find(u, key)
+	body := mirror.BodyOf(e.record())
+	if body.ID == "" || !bodies.IsFiled(body.Length) || h.mem.peek(key) == e {
+		return e
+	}
+	document, err := h.bodies.Get(key, body.ID, body.Length)
+	if err != nil {
+		return nil
+	}
+	whole := e.clone()
+	whole.rec = withDocument(e.rec, document)
+	return whole
+}
+
+// ownerOf returns the id of the member that owns a response, or 0. h may be nil.
+func (h *homes) ownerOf(key registry.Key) uint64 {
+	if h != nil {
+		if owner, ok := h.cluster.Duties().Registry(key.Registry).Owner(key.Name); ok {
+			return owner.ID
+		}
+	}
+	return 0
+}
+
 // describe returns the offer of an entry, or nil if it is none for a home. file is the id that a file of its body has.
 func (h *homes) describe(u *upstream, e *entry) (_ *placement.Offer, file string) {
 	cp, ok := h.copyForHome(u, e)
@@ -77,6 +103,32 @@ func (ms *mirrors) copyForHome(u *upstream, e *entry) (cp registry.Copy, ok bool
 	return ms.copyOf(u, e)
 }
 
+// parcelOf returns the parcel of an entry that has its body, or none.
+func (h *homes) parcelOf(u *upstream, e *entry) placement.Parcel {
+	cp, ok := h.copyForHome(u, e)
+	if !ok {
+		return placement.Parcel{}
+	}
+	return placement.Parcel{Entry: registry.AppendEntry(nil, &cp.Entry), HeldFor: cp.HeldFor, Fresh: cp.Fresh, Provisional: cp.Provisional}
+}
+
+// pack returns a call with offers that were made at a position, some time ago. The home takes their parcels
+// for copies of this moment, so each that has been invalidated or replaced since is left out.
+func (h *homes) pack(offered []offering, offers []placement.Offer, readAt registry.Position, waited time.Duration) []byte {
+	synced := h.opts.Cluster.Synced()
+	h.order.Lock()
+	for i := range offers {
+		o, e := &offers[i], offered[i].entry
+		held := h.mem.peek(e.key)
+		if held.known() && held.index != e.index || h.gens.WorstModeSince(e.key, e.rec.Tags, readAt) != registry.ModeNone {
+			o.Parcel = placement.Parcel{}
+		}
+		o.Age, o.Parcel.Fresh = o.Age+waited, o.Parcel.Fresh && synced
+	}
+	h.order.Unlock()
+	return placement.AppendOffers(nil, offers)
+}
+
 // copyAtHome answers a question with [registry.Ask.Home].
 func (ms *mirrors) copyAtHome(u *upstream, a registry.Ask) (registry.Copy, bool) {
 	e := ms.recalledFor(a)
@@ -89,7 +141,13 @@ func (ms *mirrors) copyAtHome(u *upstream, a registry.Ask) (registry.Copy, bool)
 // recallAtHome reads from the disk what copyAtHome needs. A full memory does not get it.
 func (ms *mirrors) recallAtHome(ctx context.Context, u *upstream, a registry.Ask) {
 	position := ms.position()
-	if e, _ := ms.disk.await(ctx, u, a.Name, true, ms.now()+u.Timeout, true); e.record() != nil {
+	var e *entry
+	if forAHome := a.Any && ms.homes != nil; forAHome { // that is no use of the response
+		e = ms.homes.findWhole(u, a.Key)
+	} else {
+		e, _ = ms.disk.await(ctx, u, a.Name, true, ms.now()+u.Timeout, true)
+	}
+	if e.record() != nil {
 		ms.keepRecalled(ctx, a, e, position)
 	}
 }

@@ -3,7 +3,6 @@ package cache
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"time"
 
@@ -11,6 +10,7 @@ import (
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/bodies"
+	"github.com/edgecache/edgecache/internal/mirror/worth"
 	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -24,20 +24,22 @@ const (
 	offerPatience, offerPause = 10 * time.Second, 500 * time.Millisecond
 	// A call may take offerTimeout, and the time for its bodies at slowestLink bytes a second.
 	offerTimeout, slowestLink = time.Minute, 256 << 10
-	// A survey rests for surveyRest times as long as it has read.
-	surveyRest = 3
+	// parcelBytes bounds the parcels of one call, in case the responses have grown since they were queued.
+	parcelBytes = 512 << 10
 )
 
 // An offerLane offers responses to one home. Large bodies have their own, so that they hold up no others.
+// So have the second copies of files, which would delay the word that a first one is safe.
 type offerLane struct {
 	laneKey
 	placement.Queue
-	wake signal
+	takesParcels bool
+	wake         signal
 }
 
 type laneKey struct {
-	home  uint64
-	large bool
+	home          uint64
+	large, second bool
 }
 
 func (p *homePlan) queued() (n int) {
@@ -72,11 +74,19 @@ func (p *homePlan) waits(key registry.Key) bool {
 	return false
 }
 
-// add queues a task for the best home of its name that ranks below after, and reports whether there is one. 0 ranks above all.
+// add queues a task for the next home of its name after some member, and reports whether there is one. 0 stands for none.
+// A member that leaves goes on to the others.
 func (p *homePlan) add(t placement.Task, large bool, after uint64) bool {
-	for _, home := range p.table.Registry(t.Registry).Homes(t.Name) {
-		if !home.Self && (after == 0 || duty.Outranks(after, home.ID, t.Registry, t.Name)) {
-			l := p.lanes[laneKey{home.ID, large}]
+	most := 2
+	if after != 0 && !p.table.Keeps(p.table.Own().ID) {
+		most = len(p.table.Members())
+	}
+	ranking := p.table.Registry(t.Registry).Ranking(t.Name, most)
+	passed := slices.IndexFunc(ranking, func(m duty.Worker) bool { return m.ID == after })
+	for _, home := range ranking[passed+1:] {
+		if !home.Self {
+			l := p.lanes[laneKey{home.ID, large, ranking[0].Self && (large || t.Size >= bodies.LeastFiled)}]
+			t.Whole = t.Whole && t.Holder != home.ID
 			l.Add(t)
 			l.wake.send()
 			return true
@@ -109,104 +119,61 @@ func (h *homes) noteStoredLocked(u *upstream, held *entry, r *reply, out outcome
 	if out.result == "unchanged" && held.mode() == registry.ModeNone && held.confirmed/lag == e.confirmed/lag {
 		return
 	}
-	if r.surplus || r.copied && h.ranksBelow(e.key, func(m duty.Worker) bool { return m.Node == r.from }) {
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		h.yieldLocked(e.key, mirror.BodyOf(e.rec).ID)
-		if h.borrowed.Remove(e.key); r.surplus {
-			h.borrowed.Add(e.key)
-		}
-	} else {
-		h.queue(placement.Task{Key: e.key, Fetched: !r.copied && !r.unchanged && u.shareable(e.key.Name, e)}, e.rec)
+	file, table := mirror.BodyOf(e.rec).ID, h.cluster.Duties()
+	t := placement.Task{Whole: out.result != "unchanged", Fetched: !r.copied && !r.unchanged && u.shareable(e.key.Name, e)}
+	if r.copied {
+		t.Holder = table.Named(r.from)
+	} else if t.Fetched && !held.known() { // see giveOwner
+		t.Holder = h.ownerOf(e.key)
+	}
+	role := h.roleBelow(e.key, t.Holder)
+	if r.surplus {
+		role = worth.ExtraCopy
+	} else if !r.copied && role != worth.LastCopy {
+		role = worth.SentCopy
+	}
+	h.notes.Edit(placement.Tag(e.key), func(n *placement.Note) { n.Unwritten = r.surplus })
+	h.setRole(e.key, file, t.Holder, role)
+	if !r.copied || role == worth.LastCopy {
+		h.queue(t, e)
 	}
 }
 
-func (h *homes) queue(t placement.Task, rec *registry.Record) {
+// queue has a response offered soon. h may be nil.
+func (h *homes) queue(t placement.Task, e *entry) {
+	if h == nil || !h.ups.Load().byName[e.key.Registry].travels(e.rec) {
+		return
+	}
+	t.Key, t.Since = e.key, h.disk.moment().ms(e.lastUse())-markSlack
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.surplus.Remove(t.Key)
-	h.borrowed.Remove(t.Key)
+	h.progress.Reopen(t.Since)
+	h.addLocked(h.plan, t, e.rec)
+}
+
+func (h *homes) addLocked(p *homePlan, t placement.Task, rec *registry.Record) {
 	h.homeless.Remove(t.Key)
-	if h.plan.bytes() >= queueBytes {
-		h.plan.overflowed = true
+	if p.bytes() >= queueBytes {
+		p.overflowed, p.unplaced = true, min(p.unplaced, t.Since)
 		return
 	}
 	h.tickets++
-	t.Ticket = h.tickets
-	h.plan.add(t, isLarge(rec), 0)
-}
-
-// survey offers all that this member holds. It follows the way of an entry from memory to the disk, so it misses none.
-func (h *homes) survey(p *homePlan) {
-	shared := slices.DeleteFunc(slices.Clone(h.ups.Load().all), func(u *upstream) bool {
-		return len(p.lanes) == 0 || !u.hasHomes() || !p.table.Registry(u.Name).Shared()
-	})
-	if len(shared) > 0 {
-		for e := range paced(h.mem.allRecords()) {
-			h.queueSurveyed(p, e.key, e.rec, !h.isMuchRead(e.key))
-		}
-		for _, e := range h.disk.unwritten() {
-			h.queueSurveyed(p, e.key, e.rec, false)
-		}
-	}
-	for _, u := range shared {
-		for h.surveyDisk(p, u) != nil {
-			if retry.Sleep(p.ctx, writePause) != nil {
-				return
-			}
-		}
-	}
-	if !h.awaitQueued(p.ctx) {
-		return
-	}
-	h.mu.Lock()
-	p.surveyed = true
-	withoutRoom := len(h.homeless)
-	h.mu.Unlock()
-	if p.logged && p.ctx.Err() == nil {
-		h.opts.Logger.Info("this member has copied its responses to their homes", "took", (h.now() - p.began).Round(time.Millisecond), "without_room", withoutRoom)
-	}
-}
-
-func (h *homes) surveyDisk(p *homePlan, u *upstream) error {
-	var began time.Duration
-	return h.disk.scanPages(u.Name, func() { began = h.now() }, func(page []*registry.Stored) error {
-		took := h.now() - began
-		for _, s := range page {
-			h.queueSurveyed(p, s.Key, s.Record, true)
-		}
-		return retry.Sleep(p.ctx, min(surveyRest*took, offerPause))
-	})
-}
-
-func (h *homes) queueSurveyed(p *homePlan, key registry.Key, rec *registry.Record, cold bool) {
-	hasRoom := func() bool { return p.bytes() < queueBytes/2 }
-	if p.ctx.Err() == nil && h.ups.Load().byName[key.Registry].travels(rec) && h.poll(p.ctx, hasRoom) {
-		h.queue(placement.Task{Key: key, Cold: cold}, rec)
-	}
-}
-
-// unwritten returns the entries that wait for the disk.
-func (d *disk) unwritten() (list []*entry) {
-	d.order.Lock()
-	defer d.order.Unlock()
-	for _, w := range slices.AppendSeq(slices.Clone(d.queue), maps.Values(d.writing)) {
-		if w.entry != nil {
-			list = append(list, w.entry)
-		}
-	}
-	return list
+	t.Ticket, t.Size, t.Last = h.tickets, int(min(lengthOf(rec), bodies.Short))+headBytes, h.leaving.Load()
+	p.add(t, isLarge(rec), 0)
 }
 
 // runLane offers what is queued for a home, until the plan ends.
 func (h *homes) runLane(p *homePlan, l *offerLane) {
-	most := placement.MostOffers
+	most := placement.FewOffers
 	if l.large {
 		most = 1
+	} else if l.takesParcels {
+		most = placement.MostOffers
 	}
 	for pause := time.Duration(0); retry.Sleep(p.ctx, pause) == nil; {
 		h.mu.Lock()
 		tasks := l.Next(most)
+		drained := l.IsDrained()
 		h.mu.Unlock()
 		switch {
 		case len(tasks) == 0:
@@ -214,7 +181,7 @@ func (h *homes) runLane(p *homePlan, l *offerLane) {
 			pause = offerGather
 		case !h.offer(p, l, tasks):
 			pause = offerPause
-		case len(tasks) < most:
+		case drained && !l.large:
 			pause = offerGather
 		default:
 			pause = 0
@@ -222,67 +189,88 @@ func (h *homes) runLane(p *homePlan, l *offerLane) {
 	}
 }
 
+// An offering is a task in a call.
+type offering struct {
+	placement.Task
+	entry *entry
+	file  string // the id that a file of its body has
+}
+
 // offer makes one call, and reports whether that has ended any task.
 func (h *homes) offer(p *homePlan, l *offerLane, tasks []placement.Task) (progress bool) {
-	var offered []placement.Task
-	var offers []placement.Offer
-	var files []string
-	timeout := offerTimeout
+	offered, offers := make([]offering, 0, len(tasks)), make([]placement.Offer, 0, len(tasks))
+	timeout, room := offerTimeout, parcelBytes
+	readAt, began := h.position(), h.now()
 	for _, t := range tasks {
 		u := h.ups.Load().byName[t.Registry]
-		if o, file := h.describe(u, h.find(u, t.Key)); o != nil {
-			o.Fetched, o.Last = t.Fetched, t.Last
-			offered, offers, files = append(offered, t), append(offers, *o), append(files, file)
-			timeout += time.Duration(o.Length/slowestLink) * time.Second
+		e := h.find(u, t.Key)
+		o, file := h.describe(u, e)
+		if o == nil {
+			continue
 		}
+		h.addUse(o, e)
+		o.Fetched, o.Last = t.Fetched, t.Last
+		if short := l.takesParcels && o.Length <= placement.ShortBody && mirror.BodyOf(e.rec).ID == ""; short && !t.Whole {
+			o.CanSend = true
+		} else if short && e.rec.Size() <= room {
+			o.Parcel = h.parcelOf(u, e)
+			room -= len(o.Parcel.Entry)
+		}
+		offered, offers = append(offered, offering{t, e, file}), append(offers, *o)
+		timeout += time.Duration(o.Length/slowestLink) * time.Second
 	}
 	if len(offers) == 0 {
 		return true
 	}
 	ctx, cancel := context.WithTimeout(p.ctx, timeout)
 	defer cancel()
-	replies, err := h.cluster.OfferTo(ctx, l.home, placement.AppendOffers(nil, offers))
+	var replies []byte
+	var err error
+	if l.takesParcels {
+		replies, err = h.cluster.SendParcels(ctx, l.home, func() []byte { return h.pack(offered, offers, readAt, h.now()-began) })
+	} else {
+		replies, err = h.cluster.OfferTo(ctx, l.home, placement.AppendOffers(nil, offers))
+	}
 	for i, t := range offered {
 		reply := placement.Later
-		if err == nil && len(replies) == len(offers) {
+		if err == nil && len(replies) == len(offered) {
 			reply, t.PutOff = placement.Reply(replies[i]), cmp.Or(t.PutOff, h.now())
 		} else {
 			t.PutOff = 0 // a home that does not answer comes back, or leaves the roster
 		}
-		progress = h.heed(p, l, t, reply, files[i], offers[i].Length) || progress
+		progress = h.heed(p, l, t, reply) || progress
 	}
 	return progress
 }
 
-// heed acts on a home's reply, and reports whether the lane is done with the task.
-func (h *homes) heed(p *homePlan, l *offerLane, t placement.Task, reply placement.Reply, file string, length int64) (done bool) {
-	isBetter := h.ranksBelow(t.Key, func(m duty.Worker) bool { return m.ID == l.home })
+// heed acts on a home's reply, and reports whether the task has got on.
+func (h *homes) heed(p *homePlan, l *offerLane, o offering, reply placement.Reply) (progress bool) {
+	t, role := o.Task, h.roleBelow(o.Key, l.home)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	switch {
 	case reply == placement.Kept:
-		if isBetter && p == h.plan && !p.waits(t.Key) { // otherwise this member has a newer version by now
-			h.yieldLocked(t.Key, file)
-			if !h.isMuchRead(t.Key) {
-				p.yielded.add(length)
-			}
+		if p == h.plan && !p.waits(t.Key) { // otherwise this member may have a newer version by now
+			h.setRole(t.Key, o.file, l.home, role)
 		}
 		return true
 	case reply == placement.Declined:
+	case reply == placement.Send && !t.Whole:
+		t.Whole, t.Cold, t.PutOff = true, false, 0
+		l.Add(t)
+		return true
 	case t.PutOff == 0 || h.now()-t.PutOff < offerPatience:
 		l.Add(t)
 		return false
 	default:
-		p.gaveUp = true
+		p.gaveUp, p.unplaced = true, min(p.unplaced, t.Since)
 	}
-	h.reclaimLocked(t.Key, file)
-	t.PutOff = 0
-	queued := p.add(t, l.large, l.home)
-	if !queued && !t.Last && h.leaving.Load() {
-		t.Last = true
-		queued = p.add(t, l.large, 0)
+	h.setRole(t.Key, o.file, 0, worth.LastCopy)
+	t.PutOff, t.Last = 0, true
+	if role != worth.LastCopy { // the ranking alone would give this copy the wrong role
+		p.unplaced = min(p.unplaced, t.Since)
 	}
-	if !queued {
+	if !p.add(t, l.large, l.home) {
 		h.homeless.Add(t.Key)
 	}
 	return true

@@ -3,30 +3,48 @@ package cache
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/placement"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/bodies"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/mirror/worth"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // TakeOffers borrows from a member those of its offers that this one lacks and has room for. It returns the replies
 // once the copies are on disk, or nil if the member is to try again.
 func (c *Cache) TakeOffers(ctx context.Context, member uint64, data []byte) []byte {
-	h := c.mirrors.homes
+	return c.mirrors.homes.takeCall(ctx, homeCall{from: member}, data)
+}
+
+// TakeParcels is [Cache.TakeOffers] for offers that may bring their copies. began is as for [Cache.Offer], and read as [registry.Copy.At].
+func (c *Cache) TakeParcels(ctx context.Context, member uint64, data []byte, began registry.Position, read time.Time) []byte {
+	return c.mirrors.homes.takeCall(ctx, homeCall{from: member, hasParcels: true, asOf: began, read: read}, data)
+}
+
+// A homeCall is what the offers of one call have in common.
+type homeCall struct {
+	from       uint64
+	hasParcels bool
+	asOf       registry.Position
+	read       time.Time
+}
+
+// takeCall may be called on nil.
+func (h *homes) takeCall(ctx context.Context, call homeCall, data []byte) []byte {
 	offers, err := placement.ParseOffers(data)
-	if h == nil || err != nil || h.unanswered.awaits(member) { // that member may have what the origin has withdrawn
+	if h == nil || err != nil || h.leaving.Load() || h.unanswered.awaits(call.from) { // that member may have what the origin has withdrawn
 		return nil
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(c.ctx, cancel)()
+	defer context.AfterFunc(h.ctx, cancel)()
 	replies := make(chan []byte, 1)
-	c.order.Lock()
-	c.disk.spawnLocked(func() { replies <- h.takeAll(ctx, member, offers) })
-	c.order.Unlock()
+	h.order.Lock()
+	h.disk.spawnLocked(func() { replies <- h.takeAll(ctx, call, offers) })
+	h.order.Unlock()
 	select {
 	case list := <-replies:
 		return list
@@ -35,29 +53,25 @@ func (c *Cache) TakeOffers(ctx context.Context, member uint64, data []byte) []by
 	}
 }
 
-func (h *homes) takeAll(ctx context.Context, member uint64, offers []placement.Offer) []byte {
-	replies := make([]byte, len(offers))
-	var running sync.WaitGroup
-	defer running.Wait()
-	for i, o := range offers {
-		turns := h.intake.small
-		if o.Length > bodies.Short {
-			turns = h.intake.large
+// takeAll stores all copies before it waits for the disk, so that they share its commits.
+func (h *homes) takeAll(ctx context.Context, call homeCall, offers []placement.Offer) []byte {
+	if roster := h.cluster.Duties().Roster(); h.reviewed.Swap(roster) != roster { // second copies may have become last ones
+		h.bodies.ReviewAll()
+	}
+	list := make([]taking, len(offers))
+	var borrowing sync.WaitGroup
+	for i := range list {
+		list[i] = taking{homes: h, homeCall: call, offer: &offers[i], key: offers[i].Key}
+		list[i].begin(ctx, &borrowing)
+	}
+	borrowing.Wait()
+	replies := make([]byte, len(list))
+	for i := range list {
+		t := &list[i]
+		if t.reply == placement.Kept {
+			t.reply = t.awaitDisk(ctx)
 		}
-		select {
-		case turns <- struct{}{}:
-		case <-ctx.Done():
-			return nil
-		}
-		running.Go(func() {
-			t := taking{homes: h, from: member, offer: o, key: o.Key}
-			reply := t.take(ctx)
-			<-turns
-			if reply == placement.Kept {
-				reply = t.awaitDisk(ctx)
-			}
-			replies[i] = byte(reply)
-		})
+		replies[i] = byte(t.reply)
 	}
 	return replies
 }
@@ -65,63 +79,106 @@ func (h *homes) takeAll(ctx context.Context, member uint64, offers []placement.O
 // A taking is a home's work on one offer.
 type taking struct {
 	*homes
-	from  uint64
-	offer placement.Offer
+	homeCall
+	offer *placement.Offer
 	key   registry.Key // under which this member keeps the response
 	up    *upstream
+
+	reply  placement.Reply
+	held   *entry // what it keeps of the response
+	stored bool   // this taking has stored that
+	news   bool   // see [placement.Note.Hear]
 }
 
-func (t *taking) take(ctx context.Context) placement.Reply {
-	o := &t.offer
+// begin sets the reply, or has one of borrowing set it.
+func (t *taking) begin(ctx context.Context, borrowing *sync.WaitGroup) {
+	var need placement.Need
+	switch need, t.reply = t.decide(ctx); {
+	case need == placement.Nothing:
+		return
+	case t.hasParcels && len(t.offer.Parcel.Entry) > 0:
+		t.reply = t.unpack(ctx)
+		return
+	case t.hasParcels && t.offer.CanSend && need == placement.Whole:
+		t.reply = placement.Send
+		return
+	}
+	turns := t.intake.small
+	if t.offer.Length > bodies.Short {
+		turns = t.intake.large
+	}
+	select {
+	case turns <- struct{}{}:
+		borrowing.Go(func() {
+			t.reply = t.borrow(ctx, need)
+			<-turns
+		})
+	case <-ctx.Done():
+	}
+}
+
+// decide returns what this member wants of the offer, and the reply if it does not get that.
+func (t *taking) decide(ctx context.Context) (placement.Need, placement.Reply) {
+	o := t.offer
 	t.up = t.peers.sameRegistry(registry.Ask{Key: o.Key, Source: o.Source})
-	if !t.up.hasHomes() || t.leaving.Load() {
-		return placement.Declined
+	if !t.up.hasHomes() {
+		return placement.Nothing, placement.Declined
 	}
-	if arriving := t.offering(t.key); arriving != nil {
-		t.awaitOwnDownload(ctx, arriving)
-		return placement.Later
+	if arriving := t.offering(t.key); arriving != nil && !t.awaitOwnDownload(ctx, arriving) {
+		return placement.Nothing, placement.Later
 	}
-	held := t.find(t.up, t.key)
-	own, _ := t.describe(t.up, held)
+	t.held = t.find(t.up, t.key)
+	own, _ := t.describe(t.up, t.held)
 	if own != nil && placement.AreVariants(*own, *o) { // as in moveAside
 		t.key.Name = mirror.NameOfSelection(o.Name, o.Selection)
 		if registry.CheckName(t.key.Name) != nil || o.Length > bodies.Short {
-			return placement.Declined
+			return placement.Nothing, placement.Declined
 		}
-		held = t.find(t.up, t.key)
-		own, _ = t.describe(t.up, held)
+		t.held = t.find(t.up, t.key)
+		own, _ = t.describe(t.up, t.held)
 	}
-	lag, room := forever, o.Length+headBytes
+	lag, read := forever, time.Now().Add(-o.Idle)
+	used := read
 	if own != nil {
-		lag, room = placement.Lag(held.windows.Serve), max(o.Length-own.Length, 0)
+		lag, used = placement.Lag(t.held.windows.Serve), t.timeOf(t.held.lastUse())
 	}
-	if o.Fetched && t.peers.owns(t.up, o.Name) { // as for giveOwner, whose copy a full memory may have lost
-		room = 0
-	}
-	need := placement.Decide(own, *o, lag)
-	switch {
+	t.notes.Edit(placement.Tag(t.key), func(n *placement.Note) { t.news = n.Hear(read, o.MuchRead, used) })
+	switch need := placement.Decide(own, *o, lag); {
 	case need == placement.Nothing:
-		return placement.Kept
+		return need, placement.Kept
 	case need == placement.Purge:
-		return placement.Later
-	case !t.mayKeep():
-		return placement.Declined
+		return placement.Nothing, placement.Later
+	case !t.mayKeep() || own == nil && !t.hasRoom():
+		return placement.Nothing, placement.Declined
+	default:
+		return need, placement.Later
 	}
-	if t.reserve(o.Length, room) {
-		defer t.reserve(o.Length, -room)
-	} else if refusal, ok := t.displaceSurplus(o); !ok {
-		return refusal
-	}
-	return t.borrow(ctx, need)
 }
 
-// awaitOwnDownload keeps a long download from using up the patience of the sender.
-func (t *taking) awaitOwnDownload(ctx context.Context, arriving *entry) {
+// hasRoom reports whether the copy is worth what it would displace. Others will look for a new response at its owner, so that is.
+func (t *taking) hasRoom() bool {
+	o, now := t.offer, time.Now()
+	facts := worth.Facts{Used: now.Add(-o.Idle), MuchRead: o.MuchRead, Role: t.roleBelow(o.Key, t.from)}
+	tier := facts.Tier(now)
+	switch {
+	case tier > worth.Last:
+		return true
+	case t.passesOn(o.Key, o.Length), tier < worth.Last && o.Length >= bodies.LeastFiled && t.isFull(o.Length):
+	case o.Fetched && t.peers.owns(t.up, o.Name), t.roomFor(o.Length, tier, facts.Used) >= o.Length+headBytes:
+		return true
+	}
+	t.noteLackOfRoom()
+	return false
+}
+
+// awaitOwnDownload keeps a long download from using up the patience of the sender. It reports whether that has ended.
+func (t *taking) awaitOwnDownload(ctx context.Context, arriving *entry) bool {
 	for t.offer.Length > bodies.Short && t.offering(t.key) == arriving {
 		if retry.Sleep(ctx, homesPoll) != nil {
-			return
+			break
 		}
 	}
+	return t.offering(t.key) == nil
 }
 
 // mayKeep reports whether this member's own settings allow a body of the offered length.
@@ -133,20 +190,50 @@ func (t *taking) mayKeep() bool {
 	return t.offer.Length <= most
 }
 
-// borrow gets the copy, or only its head, and stores it.
-func (t *taking) borrow(ctx context.Context, need placement.Need) placement.Reply {
-	u, o := t.up, &t.offer
-	bytes := o.Length
+// awaitTurn keeps to the rate of the intake, and reports whether ctx has left time for that.
+func (t *taking) awaitTurn(ctx context.Context, need placement.Need) bool {
+	bytes := t.offer.Length
 	if need == placement.Head {
 		bytes = 0
 	}
-	if t.intake.pace.WaitN(ctx, int(min(max(bytes, leastPaced), intakeBurst))) != nil {
+	return t.intake.pace.WaitN(ctx, int(min(max(bytes, leastPaced), intakeBurst))) == nil
+}
+
+// unpack stores the copy that has come with the offer.
+func (t *taking) unpack(ctx context.Context) placement.Reply {
+	p := &t.offer.Parcel
+	e, err := registry.ParseEntry(p.Entry)
+	if err != nil || !t.awaitTurn(ctx, placement.Whole) {
 		return placement.Later
 	}
+	cp := registry.Copy{Entry: *e, Age: t.offer.Age, At: t.read, HeldFor: p.HeldFor, Fresh: p.Fresh, Provisional: p.Provisional}
+	for _, m := range t.cluster.Duties().Members() {
+		if m.ID == t.from {
+			cp.From = m.Node
+		}
+	}
+	return t.keep(ctx, cp, t.asOf, placement.Whole)
+}
+
+// borrow gets the copy, or only its head, and stores it.
+func (t *taking) borrow(ctx context.Context, need placement.Need) placement.Reply {
+	if !t.awaitTurn(ctx, need) {
+		return placement.Later
+	}
+	o := t.offer
 	asking, cancel := context.WithTimeout(ctx, promisedWithin)
 	defer cancel()
 	cp, asOf, ok := t.opts.Cluster.Fetch(asking, registry.Ask{Key: o.Key, Source: o.Source, Younger: -1, Any: true, Home: true, Member: t.from, Brief: need == placement.Head})
-	if !ok || cp.Key != o.Key || cp.Record == nil || !t.complete(asking, &cp, need) {
+	if !ok {
+		return placement.Later
+	}
+	return t.keep(ctx, cp, asOf, need)
+}
+
+// keep stores a copy, once it has the body.
+func (t *taking) keep(ctx context.Context, cp registry.Copy, asOf registry.Position, need placement.Need) placement.Reply {
+	u, o := t.up, t.offer
+	if cp.Key != o.Key || cp.Record == nil || !t.complete(ctx, &cp, need) {
 		return placement.Later
 	}
 	r := t.peers.replyFromCopy(u, cp)
@@ -156,7 +243,7 @@ func (t *taking) borrow(ctx context.Context, need placement.Need) placement.Repl
 	if r.evidence.Stale && u.outlived(t.key.Name, &r) == 0 { // its age does not tell that
 		r.mode = registry.ModeVerify
 	}
-	r.evidence.Stale = false // as in addCopy
+	r.idle, r.evidence.Stale = o.Idle, false // as in addCopy
 	if mirror.BodyOf(r.rec).ID != "" {
 		download, err := t.download(ctx, &r)
 		if err != nil {
@@ -171,7 +258,7 @@ func (t *taking) borrow(ctx context.Context, need placement.Need) placement.Repl
 	reply := t.store(ctx, r, asOf)
 	if reply == placement.Kept && need == placement.Whole {
 		t.intake.copied.Add(1)
-		t.intake.bytes.Add(uint64(bytes))
+		t.intake.bytes.Add(uint64(o.Length))
 	}
 	return reply
 }
@@ -179,7 +266,7 @@ func (t *taking) borrow(ctx context.Context, need placement.Need) placement.Repl
 // complete gives a copy this member's name for it, and a mere head this member's body. It reports whether the
 // copy is still what was offered. A short one may be a later version, or one that keeps changing would never be taken.
 func (t *taking) complete(ctx context.Context, cp *registry.Copy, need placement.Need) bool {
-	rec, o := cp.Record, &t.offer
+	rec, o := cp.Record, t.offer
 	if rec.Index != o.Index && (need == placement.Head || isLarge(rec)) {
 		return false
 	}
@@ -249,10 +336,12 @@ func (t *taking) store(ctx context.Context, r reply, asOf registry.Position) pla
 	case overtaken && isMarker(found.rec):
 		return placement.Declined
 	case overtaken:
+		t.held = found
 		return placement.Kept
 	case !out.stored:
 		return placement.Later
 	}
+	t.held, t.stored = out.entry, true
 	t.shown.note(t.key.Name)
 	t.announce(u, t.key, held, out)
 	return placement.Kept
@@ -271,25 +360,45 @@ func (t *taking) awaitDisk(ctx context.Context) placement.Reply {
 			return placement.Later
 		}
 	}
-	if s, _ := d.store.Get(t.key); s != nil && !d.lostFile(s) { // an error counts as no entry
-		if !t.ranksBelow(t.key, func(m duty.Worker) bool { return m.ID == t.from }) {
-			t.mu.Lock()
-			defer t.mu.Unlock()
-			t.reclaimLocked(t.key, mirror.BodyOf(s.Record).ID)
-		}
+	if file, written := t.onDisk(); written {
+		t.confirm(file)
 		return placement.Kept
 	}
-	if t.freeRoom(t.offer.Length) < t.offer.Length+headBytes {
-		if refusal, ok := t.displaceSurplus(&t.offer); !ok {
-			return refusal
-		}
+	if !t.hasRoom() {
+		return placement.Declined
 	}
-	t.mu.Lock()
-	t.borrowed.Remove(t.key)
-	t.mu.Unlock()
+	t.notes.Edit(placement.Tag(t.key), func(n *placement.Note) { n.Unwritten = false })
 	if held := t.mem.peek(t.key); held != nil { // the store does not say what it evicts
 		held.savedIn.Store(0)
 		d.queueWriteAgain(held)
 	}
 	return placement.Later
+}
+
+// onDisk reports whether the disk has the response, and returns the id of its file if that is known.
+func (t *taking) onDisk() (file string, ok bool) {
+	d := t.disk
+	if t.stored && t.held.savedIn.Load() == d.store.Directory() && t.offer.Length < bodies.LeastFiled {
+		return "", true
+	}
+	s, _ := d.store.Get(t.key) // an error counts as no entry
+	if s == nil || d.lostFile(s) {
+		return "", false
+	}
+	return mirror.BodyOf(s.Record).ID, true
+}
+
+// confirm gives the copy its role. Unless the sender is the better home, it relies on this one, which then tells the other home of new reads.
+func (t *taking) confirm(file string) {
+	role := t.roleBelow(t.key, t.from)
+	if t.key != t.offer.Key {
+		role = worth.LastCopy
+	}
+	mayReturn := t.notes.Get(placement.Tag(t.key)).Keeper == uint32(t.from) && !t.cluster.Duties().Keeps(t.from)
+	if !mayReturn { // otherwise the role is void while the sender is away
+		t.setRole(t.key, file, t.from, role)
+	}
+	if t.news && role == worth.LastCopy && !t.stored {
+		t.queue(placement.Task{}, t.held)
+	}
 }

@@ -69,13 +69,13 @@ func (ms *mirrors) knownReusable(a registry.Ask) bool {
 	return a.Younger >= 0 || seenHere || offered
 }
 
-// giveOwner sends the owner the first response that this node has fetched for a name, if
-// that is fresh. The other members then find it there.
+// giveOwner sends the owner the first response that this node has fetched for a name, if that is fresh.
+// The other members then find it there at once, while an offer would wait for others.
 func (ms *mirrors) giveOwner(f *flight, h holding, out outcome) {
 	fetched := out.stored && out.firsthand
 	isFirst := !h.known && fetched
 	if isFirst && f.up.shareable(f.key.Name, out.entry) && !ms.peers.owns(f.up, f.key.Name) {
-		ms.opts.Cluster.Push([]registry.Ask{{Key: f.key, Source: f.up.fingerprint}})
+		ms.opts.Cluster.Push([]registry.Ask{{Key: f.key, Source: f.up.fingerprint, Member: ms.homes.ownerOf(f.key)}})
 	}
 }
 

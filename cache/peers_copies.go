@@ -250,7 +250,7 @@ func (c *Cache) Offer(cp registry.Copy, source string, asOf registry.Position) {
 	if u.can.Exact && mirror.Displaces(r.rec, c.mem.peek(cp.Key).record()) { // without a request, neither has another name
 		return
 	}
-	owned := u.can.Exact && c.peers.owns(u, cp.Key.Name)
+	owned := u.can.Exact && c.peers.owns(u, cp.Key.Name) && !c.mirrors.homes.passesOn(cp.Key, lengthOf(r.rec))
 	if u.lacksBody(r.rec) {
 		if owned && c.mirrors.hasRoomFor(r.rec) {
 			c.mirrors.takeOffer(u, cp.Key.Name, &offer{u, r, asOf})

@@ -31,6 +31,9 @@ func (ps *peers) announceRegistries() {
 	}
 	ps.duties.Announce(func(a *duty.Announcement) {
 		a.Registries = nil
+		if ps.disk != nil && ps.disk.homes != nil {
+			a.Size = ps.disk.homes.size
+		}
 		for _, u := range ps.ups.Load().all {
 			if !u.merges() {
 				a.Registries = append(a.Registries, ps.dutyOf(u))
@@ -45,7 +48,7 @@ func (u *upstream) watched() bool { return u.Watch && u.can.Watch }
 // dutyOf returns what this node announces about a registry.
 func (ps *peers) dutyOf(u *upstream) duty.Duty {
 	d := duty.Duty{Name: u.Name, Fingerprint: u.fingerprint, Trouble: u.unreached(), Watches: u.watched(), Whole: u.watched() && u.can.WatchAll}
-	d.Reaches = d.Trouble == ""
+	d.Reaches, d.HasHomes = d.Trouble == "", u.hasHomes()
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	d.Term = ps.termLocked(u)

@@ -34,6 +34,7 @@ type reply struct {
 	mode       registry.Mode // the strictest invalidation that covers it although its position does not show that, such as one on the peer
 
 	heldFor time.Duration // only if copied: for how long the peer has had a copy
+	idle    time.Duration // only if copied to a home: for how long nobody has used the response
 	before  *entry        // what the node had of the key when the fetch began; nil: nothing
 
 	from        string // only if copied: the name of the peer
@@ -54,7 +55,7 @@ type reply struct {
 	firsthand    bool // only of a response: it was current after its flight had begun, see outcome
 	forOneClient bool // only of a response: it must not replace the copy that other clients need
 	unread       bool // only of a response: see fills.bringsUnreadList
-	surplus      bool // it was borrowed in an outage, and the disk has no free room for it
+	surplus      bool // it was borrowed in an outage, and would displace a better copy on disk
 
 	parent  *ask.Answer // what the parent of this leaf has said; nil: no parent has
 	pushed  bool        // only of a parent: this leaf has not asked for it

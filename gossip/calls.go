@@ -17,10 +17,12 @@ import (
 //	call  = kind, number (8 bytes), request
 //	reply = kind, number (8 bytes), answer; an empty answer says that the node is busy
 //	offers = as call, for the cache; since minor version 10
+//	parcels = kind, number (8 bytes), read (8 bytes; as of a copy), offers with copies; since minor version 11
 const (
 	kindCall = 0x68 + iota
 	kindCallReply
 	kindOffers
+	kindParcels
 )
 
 const (
@@ -35,9 +37,12 @@ var (
 	errBusy     = errors.New("it is busy")
 )
 
+// A server answers a call.
+type server = func(ctx context.Context, from uint64, request []byte) []byte
+
 // calls has the calls of other members that wait for their replies, and serves theirs.
 type calls struct {
-	serve func(ctx context.Context, from uint64, request []byte) []byte // nil: the node takes no calls
+	serve server // nil: the node takes no calls
 
 	mu      sync.Mutex // protects the fields below
 	last    uint64
@@ -75,9 +80,15 @@ func (n *Node) Call(ctx context.Context, member uint64, request []byte) ([]byte,
 }
 
 func (n *Node) call(ctx context.Context, kind byte, member uint64, request []byte) ([]byte, error) {
+	return n.awaitCall(ctx, func(d *driver, number uint64) {
+		d.sendCall(protocol.NodeID(member), number, callFrame(kind, number, request))
+	})
+}
+
+func (n *Node) awaitCall(ctx context.Context, send func(d *driver, number uint64)) ([]byte, error) {
 	number, c := n.calls.begin()
 	defer n.calls.end(number, 0, nil, nil)
-	n.onDriver(func(d *driver) { d.sendCall(protocol.NodeID(member), number, callFrame(kind, number, request)) })
+	n.onDriver(func(d *driver) { send(d, number) })
 	select {
 	case err := <-c.done:
 		return c.answer, err
@@ -106,7 +117,7 @@ func callFrame(kind byte, number uint64, body []byte) []byte {
 
 // aboutCalls reports whether a frame is handled by receiveCallFrame.
 func aboutCalls(data []byte) bool {
-	return len(data) > 0 && data[0] >= kindCall && data[0] <= kindOffers
+	return len(data) > 0 && data[0] >= kindCall && data[0] <= kindParcels
 }
 
 // receiveCallFrame handles a call or a reply. Only members are served.
@@ -118,6 +129,9 @@ func (d *driver) receiveCallFrame(conn protocol.Conn, data []byte) {
 	number, body := binary.BigEndian.Uint64(data[1:]), data[callHead:]
 	from, ready := d.core.Peer(conn)
 	serve, most := n.serverOf(data[0])
+	if data[0] == kindParcels && ready {
+		serve = d.serverOfParcels(conn, from, body)
+	}
 	switch {
 	case data[0] == kindCallReply && len(body) == 0:
 		n.calls.end(number, conn, nil, errBusy)
@@ -134,8 +148,8 @@ func (d *driver) receiveCallFrame(conn protocol.Conn, data []byte) {
 }
 
 // serverOf returns who answers a kind of call, or nil, and up to how many calls may be served with it. Offers take long, and leave room for the others.
-func (n *Node) serverOf(kind byte) (serve func(context.Context, uint64, []byte) []byte, most int) {
-	if kind != kindOffers {
+func (n *Node) serverOf(kind byte) (serve server, most int) {
+	if kind < kindOffers {
 		return n.calls.serve, mostServed
 	}
 	if local, ok := n.local.(hosting); ok {

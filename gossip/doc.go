@@ -29,7 +29,7 @@
 //   - owners exchanges what the members can do for each other, from which
 //     package duty chooses who owns a name.
 //   - calls carries requests and answers between members, for rollouts of plugins
-//     and for offering responses to their homes.
+//     and for offering responses to their homes. An offer with a copy waits as a push does.
 //   - journal gives the protocol access to the log on disk.
 //
 // # What a cluster costs

@@ -227,7 +227,7 @@ func (n *Node) fill(ctx context.Context, a registry.Ask) (bool, registry.OriginF
 	return n.local.Fill(ctx, a), registry.OriginFailure{}
 }
 
-// push sends all peers the fresh copies of some keys. A peer that gets none has
+// push sends the fresh copies of some keys to all peers, or to [registry.Ask.Member]. A peer that gets none has
 // the invalidation of the key nevertheless, and asks. A peer that sends no
 // stamps is of a version that could not tell the age of a pushed copy.
 func (d *driver) push(asks []registry.Ask) {
@@ -237,9 +237,11 @@ func (d *driver) push(asks []registry.Ask) {
 			continue
 		}
 		bodies := d.peers.minorOf(peer) >= knowsBodies
-		for _, a := range asks[:min(len(asks), mostWaiting-len(l.pushes))] {
-			a.Younger, a.Any, a.Bodies = -1, false, bodies
-			l.pushes = append(l.pushes, outgoing{kind: kindPush, ask: a})
+		for _, a := range asks {
+			if (a.Member == 0 || a.Member == uint64(peer)) && len(l.pushes) < mostWaiting {
+				a.Younger, a.Any, a.Bodies, a.Member = -1, false, bodies, 0
+				l.pushes = append(l.pushes, outgoing{kind: kindPush, ask: a})
+			}
 		}
 		d.sendWaiting(l)
 	}

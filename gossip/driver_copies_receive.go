@@ -20,6 +20,7 @@ type arrivingCopy struct {
 
 	pieces [][]byte
 	bytes  int
+	over   chan struct{} // of a long one: closed when it is delivered or dropped
 }
 
 // mostArriving is more long copies than a peer lets wait.
@@ -84,7 +85,10 @@ func (d *driver) receiveCopy(l *link, c *arrivingCopy) error {
 	if len(l.arriving) == mostArriving {
 		return fmt.Errorf("more than %d copies are begun and not finished", mostArriving)
 	}
-	l.arriving = append(l.arriving, c)
+	l.arriving, c.over = append(l.arriving, c), make(chan struct{})
+	if c.number == 0 {
+		l.lastPush = c.over
+	}
 	if c.wanted {
 		d.questions.pass(c.number, l.conn, copyAnswer{filling: true})
 	} else {
@@ -111,6 +115,7 @@ func (d *driver) receivePiece(l *link, f copyFrame) error {
 	}
 	shift(&l.arriving)
 	if !c.wanted || c.bytes == 0 {
+		close(c.over)
 		d.questions.answered(c.number, l.conn)
 		return nil
 	}
@@ -120,6 +125,7 @@ func (d *driver) receivePiece(l *link, f copyFrame) error {
 		n.onDriver(func(d *driver) {
 			c.wanted = err == nil
 			d.deliver(l, c)
+			close(c.over)
 			d.closeIfBroken(l, err)
 		})
 	})

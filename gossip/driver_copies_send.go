@@ -40,6 +40,7 @@ type link struct {
 	turns     *turns
 
 	arriving []*arrivingCopy // the peer's long copies whose heads have come
+	lastPush chan struct{}   // closed when the last of them that was pushed is delivered or dropped; nil: none has come
 	compared uint64          // see remembering
 
 	clock           peerClock
@@ -53,6 +54,7 @@ type outgoing struct {
 	number uint64
 	ask    registry.Ask
 	list   *leavingList
+	pack   func() []byte // see [Node.SendParcels]
 
 	hasTurn   bool   // sending it ends one of link.turns
 	skipsDisk bool   // memory had the copy; if that cannot be sent after all, the question is answered anew
@@ -132,6 +134,8 @@ func (d *driver) sendOutgoing(l *link, o outgoing) {
 		l.send(o.frame)
 	case o.list != nil:
 		d.sendPage(l, o)
+	case o.pack != nil:
+		d.sendParcels(l, o)
 	case d.sendCopy(l, o):
 	case o.skipsDisk:
 		d.answerLater(l, o.number, o.ask)

@@ -48,6 +48,7 @@ func (d *driver) begin() error {
 // end ends the last life with a goodbye, and stops the node. The goodbye vouches for the
 // members on disk, so a node that cannot save them only falls silent. saveLast logs that.
 func (d *driver) end() {
+	d.noteOwners() // the last announcement may say that the node returns
 	if d.memberFile.write(d.journal.Log) == nil {
 		d.step(protocol.Stop{})
 	}

@@ -26,11 +26,11 @@ func newAnnouncements() announcements {
 // a new table if anything has changed.
 func (d *driver) noteOwners() {
 	a, own, workers := &d.announcements, d.announced(), d.core.Workers()
-	member := func(id protocol.NodeID, name string, said *duty.Announcement) duty.Member {
+	member := func(id protocol.NodeID, name, zone string, said *duty.Announcement) duty.Member {
 		_, works := slices.BinarySearch(workers, id)
-		return duty.Member{ID: uint64(id), Node: name, Self: id == d.identity.Node, Synced: works, Starved: d.core.IsStarved(id), Said: said}
+		return duty.Member{ID: uint64(id), Node: name, Zone: zone, Self: id == d.identity.Node, Synced: works, Starved: d.core.IsStarved(id), Said: said}
 	}
-	members := append(make([]duty.Member, 0, 1+len(d.streams)), member(d.identity.Node, d.opts.Name, own))
+	members := append(make([]duty.Member, 0, 1+len(d.streams)), member(d.identity.Node, d.opts.Name, d.opts.Zone, own))
 	var frame []byte
 	for conn, s := range d.streams {
 		id, ready := d.core.Peer(conn)
@@ -48,7 +48,7 @@ func (d *driver) noteOwners() {
 			}
 		}
 		if said := a.heard[conn]; said != nil || !announces {
-			members = append(members, member(id, of.hello.Name, said))
+			members = append(members, member(id, of.hello.Name, of.hello.Zone, said))
 		}
 	}
 	closed := func(conn protocol.Conn, _ *duty.Announcement) bool { return d.streams[conn] == nil }
@@ -77,6 +77,7 @@ func (d *driver) receiveDutyFrame(conn protocol.Conn, data []byte) {
 	switch f := frame.(type) {
 	case *duty.Announcement:
 		d.announcements.heard[conn] = f
+		d.owners.noteReturn(uint64(peer), f.Returns)
 	case duty.Request:
 		if l := d.links[conn]; l != nil && ready && watches {
 			d.sendSoon(l, outgoing{frame: appendReply(nil, local.WatchFor(f))})

@@ -18,6 +18,7 @@ func (n *Node) LeaveUnlessLast(ctx context.Context) (left, last bool) {
 }
 
 func (n *Node) leave(ctx context.Context, e protocol.Leave) protocol.Left {
+	n.onDriver((*driver).noteOwners) // as in driver.end
 	n.post(e)
 	select {
 	case result := <-n.left:

@@ -15,6 +15,22 @@ type owners struct {
 	table atomic.Pointer[duty.Table]        // only the driver sets it
 	own   atomic.Pointer[duty.Announcement] // nil: nothing was announced yet
 	mu    sync.Mutex                        // held while own is replaced
+
+	returning sync.Map // has the ids for which [Node.Returns] holds
+}
+
+// Returns reports whether the last announcement of a member said that it may soon be back. That outlasts its stream.
+func (n *Node) Returns(member uint64) bool {
+	_, returns := n.owners.returning.Load(member)
+	return returns
+}
+
+func (o *owners) noteReturn(member uint64, returns bool) {
+	if returns {
+		o.returning.Store(member, struct{}{})
+	} else {
+		o.returning.Delete(member)
+	}
 }
 
 // Announce changes what this node says about itself. change gets a copy of the

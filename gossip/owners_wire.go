@@ -12,10 +12,10 @@ import (
 // 5. The first byte is the kind. Numbers are varints. Strings and lists are
 // preceded by their length.
 //
-//	announcement = bits (1 draining, 2 new shapes, 4 starting), list of duties (registries), list of duties (feeds), list of plugins,
+//	announcement = bits (1 draining, 2 new shapes, 4 starting, 8 crowded, 16 returns, 32 full), list of duties (registries), list of duties (feeds), list of plugins,
 //	               list of texts (certificates that end), which 019b8db8 leaves out;
-//	               from minor 10 on: list of texts (mirrors that it serves), disk, surveyed
-//	duty         = name, fingerprint, bits (1 reaches, 2 watches, 4 whole, 8 follows), term, trouble
+//	               from minor 10 on: list of texts (mirrors that it serves), disk, surveyed; from minor 11 on: size
+//	duty         = name, fingerprint, bits (1 reaches, 2 watches, 4 whole, 8 follows, 16 has homes), term, trouble
 //	plugin       = name, fingerprint
 //	request      = registry, fingerprint, list of names
 //	reply        = registry, fingerprint, term, list of promises
@@ -81,21 +81,22 @@ func appendPair(dst []byte, a, b string) []byte { return wire.AppendText(wire.Ap
 func readText(r *wire.Reader) string { return r.Text(r.Left()) }
 
 func appendAnnouncement(dst []byte, a *duty.Announcement) []byte {
-	dst = append(dst, kindAnnouncement, packBits(a.Draining, a.NewShapes, a.Starting))
+	dst = append(dst, kindAnnouncement, packBits(a.Draining, a.NewShapes, a.Starting, a.Crowded, a.Returns, a.Full))
 	dst = appendList(appendList(dst, a.Registries, appendDuty), a.Feeds, appendDuty)
 	dst = appendList(dst, a.Plugins, func(dst []byte, p duty.Plugin) []byte { return appendPair(dst, p.Name, p.Fingerprint) })
 	dst = appendList(appendList(dst, a.Certificates, wire.AppendText), a.Serves, wire.AppendText)
-	return binary.AppendUvarint(binary.AppendUvarint(dst, a.Disk), a.Surveyed)
+	dst = binary.AppendUvarint(binary.AppendUvarint(dst, a.Disk), a.Surveyed)
+	return binary.AppendUvarint(dst, a.Size)
 }
 
 func appendDuty(dst []byte, d duty.Duty) []byte {
-	dst = append(appendPair(dst, d.Name, d.Fingerprint), packBits(d.Reaches, d.Watches, d.Whole, d.Follows))
+	dst = append(appendPair(dst, d.Name, d.Fingerprint), packBits(d.Reaches, d.Watches, d.Whole, d.Follows, d.HasHomes))
 	return wire.AppendText(binary.AppendUvarint(dst, d.Term), d.Trouble)
 }
 
 func readDuty(r *wire.Reader) duty.Duty {
 	d := duty.Duty{Name: readText(r), Fingerprint: readText(r)}
-	unpackBits(r.Byte(), &d.Reaches, &d.Watches, &d.Whole, &d.Follows)
+	unpackBits(r.Byte(), &d.Reaches, &d.Watches, &d.Whole, &d.Follows, &d.HasHomes)
 	d.Term, d.Trouble = r.Uvarint(), readText(r)
 	return d
 }
@@ -120,7 +121,7 @@ func parseDutyFrame(data []byte) (frame any, err error) {
 	switch kind {
 	case kindAnnouncement:
 		a := &duty.Announcement{}
-		unpackBits(r.Byte(), &a.Draining, &a.NewShapes, &a.Starting)
+		unpackBits(r.Byte(), &a.Draining, &a.NewShapes, &a.Starting, &a.Crowded, &a.Returns, &a.Full)
 		a.Registries, a.Feeds = readList(&r, "registries", leastDuty, readDuty), readList(&r, "feeds", leastDuty, readDuty)
 		a.Plugins = readList(&r, "plugins", leastPlugin, func(r *wire.Reader) duty.Plugin {
 			return duty.Plugin{Name: readText(r), Fingerprint: readText(r)}
@@ -131,6 +132,9 @@ func parseDutyFrame(data []byte) (frame any, err error) {
 		if r.Left() > 0 {
 			a.Serves = readList(&r, "mirrors", 1, readText)
 			a.Disk, a.Surveyed = r.Uvarint(), r.Uvarint()
+		}
+		if r.Left() > 0 {
+			a.Size = r.Uvarint()
 		}
 		frame = a
 	case kindRequest:

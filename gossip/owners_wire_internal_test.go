@@ -19,8 +19,8 @@ func appendDutyFrame(frame any) []byte {
 }
 
 var dutyFrames = []any{
-	&duty.Announcement{Draining: true, Starting: true, Disk: 5, Surveyed: 6,
-		Registries: []duty.Duty{{Name: "r", Fingerprint: "f", Reaches: true, Whole: true, Term: 1 << 50}, {Watches: true}},
+	&duty.Announcement{Draining: true, Starting: true, Disk: 5, Surveyed: 6, Size: 7, Crowded: true, Returns: true, Full: true,
+		Registries: []duty.Duty{{Name: "r", Fingerprint: "f", Reaches: true, Whole: true, Term: 1 << 50}, {Watches: true, HasHomes: true}},
 		Feeds:      []duty.Duty{{Name: "topic", Follows: true, Trouble: "late"}}, Plugins: []duty.Plugin{{Name: "p", Fingerprint: "g"}}},
 	duty.Request{Registry: "r", Fingerprint: "f", Names: []string{"", "web"}},
 	duty.Reply{Registry: "r", Fingerprint: "f", Term: 7, Promises: []duty.Promise{{For: time.Second}, {Name: "web", Trouble: "refused"}}},
@@ -34,7 +34,7 @@ func TestFramesAboutDutiesAreReadAsWritten(t *testing.T) {
 		}
 		for n := range data {
 			got, err := parseDutyFrame(data[:n])
-			if _, released := got.(*duty.Announcement); err == nil && !(released && (n == len(data)-4 || n == len(data)-3)) { // it ends before the empty list of certificates or of mirrors
+			if _, released := got.(*duty.Announcement); err == nil && !(released && (n == len(data)-5 || n == len(data)-4 || n == len(data)-1)) { // it ends before the certificates, the mirrors or the size
 				t.Errorf("%d of %d bytes are read as %+v", n, len(data), got)
 			}
 		}

@@ -62,7 +62,7 @@ type Ask struct {
 
 	// Home asks for the response that a member has under this very name, in memory or on disk. The member fetches nothing.
 	Home bool
-	// Member, unless it is 0, is the only one that is asked. It is not sent.
+	// Member, unless it is 0, is the only one that is asked, or that gets a push. It is not sent.
 	Member uint64
 }
 

@@ -43,9 +43,19 @@ type NodeStatus struct {
 type CopiesStatus struct {
 	Settled       bool   `json:"settled"`      // nothing is queued, and it has compared its disk with all live members
 	Queued        int    `json:"queued"`       // responses that it has yet to offer to their homes
-	WithoutRoom   int    `json:"without_room"` // responses for which a home has no free room; they are not queued
+	WithoutRoom   int    `json:"without_room"` // responses that a home has declined for lack of room; they are not queued
 	Received      uint64 `json:"received"`     // as their home, since its start
 	ReceivedBytes uint64 `json:"received_bytes"`
+
+	HandOver *HandOverStatus `json:"hand_over,omitempty"` // nil: the member has not been told to forget itself
+}
+
+// HandOverStatus says how far a member that leaves for good has come in giving its responses to the others.
+type HandOverStatus struct {
+	Responses int  `json:"responses"` // that it has; 0: it is still counting, or has none
+	Done      int  `json:"done"`
+	Finished  bool `json:"finished"` // it ends now
+	Left      int  `json:"left"`     // once it has finished: the responses that no other member has taken
 }
 
 // A FastPath is a way of serving that the system may refuse. The node then gives the same answers, at a higher cost.

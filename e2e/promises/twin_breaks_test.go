@@ -32,7 +32,7 @@ var breaks = []struct {
 		"Replaced(changed []registry.Selector) {", "c.Invalidate(changed); return",
 		"twin/consul-transitions/one", `directly: no answer.*\s+through edge-1: 200 `},
 	{"a home takes a late copy for a new one", "cache/homes_take.go",
-		"asOf registry.Position) placement.Reply {", "asOf = t.gens.Position()",
+		"r reply, asOf registry.Position) placement.Reply {", "asOf = t.gens.Position()",
 		"homes/races/members", `edge-\d serves /.*, which was read at`},
 }
 

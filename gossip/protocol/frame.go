@@ -4,7 +4,7 @@ package protocol
 // other: older nodes skip what a newer minor version adds.
 const (
 	Major = 1
-	Minor = 10
+	Minor = 11
 )
 
 // A Hello is the first message on a stream, in both directions.

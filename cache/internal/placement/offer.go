@@ -24,7 +24,23 @@ type Offer struct {
 	Withdraws   bool // it says that the origin gives no content
 	Fetched     bool // see [Task]
 	Last        bool // see [Task]
+
+	// A member of 0.7 says none of these.
+	Idle     time.Duration // since it was last used
+	MuchRead bool
+	CanSend  bool // the member would make the offer again with a Parcel
+	Parcel   Parcel
 }
+
+// A Parcel has what a [registry.Copy] has beyond its offer. The zero value is none.
+type Parcel struct {
+	Entry              []byte // in its binary form
+	HeldFor            time.Duration
+	Fresh, Provisional bool
+}
+
+// ShortBody is the length up to which a body may travel in a Parcel.
+const ShortBody = 64 << 10
 
 // A Reply is what a home says to an offer. The replies to a list of offers are a byte each.
 type Reply byte
@@ -34,50 +50,54 @@ const (
 	Later    Reply = iota // the copy could not be had just now
 	Kept                  // the home has that response or a newer one
 	Declined              // it has no room, or may not keep the response
+	Send                  // it wants the Parcel
 )
 
-// MostOffers bounds a list of offers.
-const MostOffers = 64
+// MostOffers bounds a list of offers. A member of 0.7 takes no more than FewOffers.
+const MostOffers, FewOffers = 512, 64
 
-const (
-	bitInvalidated = 1 << iota
-	bitWithdraws
-	bitFetched
-	bitLast
-)
+// flags returns the bits of an offer, the lowest first.
+func (o *Offer) flags() []*bool {
+	return []*bool{&o.Invalidated, &o.Withdraws, &o.Fetched, &o.Last, &o.MuchRead, &o.CanSend, &o.Parcel.Fresh, &o.Parcel.Provisional}
+}
 
-// AppendOffers appends a list of offers. Numbers are varints, and texts and the list are preceded by
-// their length. A newer version may add bits, and fields after the list.
+func (o *Offer) texts() []*string {
+	return []*string{&o.Registry, &o.Name, &o.Source, &o.Content, &o.Head, &o.Vary, &o.Selection}
+}
+
+// AppendOffers appends a list of offers. Numbers are varints, and texts and the list are preceded by their length.
+// After the list come the idle time and the parcel of each offer. A newer version may add bits, and fields after those.
 func AppendOffers(dst []byte, list []Offer) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(list)))
-	for _, o := range list {
-		for _, text := range []string{o.Registry, o.Name, o.Source, o.Content, o.Head, o.Vary, o.Selection} {
-			dst = wire.AppendText(dst, text)
+	for i := range list {
+		o := &list[i]
+		for _, text := range o.texts() {
+			dst = wire.AppendText(dst, *text)
 		}
 		var bits uint64
-		if o.Invalidated {
-			bits |= bitInvalidated
-		}
-		if o.Withdraws {
-			bits |= bitWithdraws
-		}
-		if o.Fetched {
-			bits |= bitFetched
-		}
-		if o.Last {
-			bits |= bitLast
+		for at, flag := range o.flags() {
+			if *flag {
+				bits |= 1 << at
+			}
 		}
 		for _, number := range []uint64{o.Index, uint64(o.Length), uint64(max(o.Age, 0)), bits} {
 			dst = binary.AppendUvarint(dst, number)
 		}
 	}
+	for i := range list {
+		o := &list[i]
+		for _, number := range []uint64{uint64(max(o.Idle, 0)), uint64(max(o.Parcel.HeldFor, 0)), uint64(len(o.Parcel.Entry))} {
+			dst = binary.AppendUvarint(dst, number)
+		}
+		dst = append(dst, o.Parcel.Entry...)
+	}
 	return dst
 }
 
-// ParseOffers is the reverse of [AppendOffers].
+// ParseOffers is the reverse of [AppendOffers]. The result does not refer to data.
 func ParseOffers(data []byte) ([]Offer, error) {
-	const largest = 1 << 62 // of a length or an age, so that no sum overflows
 	r := wire.Read(data)
+	bounded := func() int64 { return int64(min(r.Uvarint(), 1<<62)) } // so that no sum overflows
 	count := r.Uvarint()
 	if count > MostOffers {
 		r.Fail("%d offers; at most %d expected", count, MostOffers)
@@ -86,13 +106,19 @@ func ParseOffers(data []byte) ([]Offer, error) {
 	list := make([]Offer, count)
 	for i := range list {
 		o := &list[i]
-		for _, text := range []*string{&o.Registry, &o.Name, &o.Source, &o.Content, &o.Head, &o.Vary, &o.Selection} {
+		for _, text := range o.texts() {
 			*text = r.Text(r.Left())
 		}
-		o.Index, o.Length, o.Age = r.Uvarint(), int64(min(r.Uvarint(), largest)), time.Duration(min(r.Uvarint(), largest))
+		o.Index, o.Length, o.Age = r.Uvarint(), bounded(), time.Duration(bounded())
 		bits := r.Uvarint()
-		o.Invalidated, o.Withdraws, o.Fetched = bits&bitInvalidated != 0, bits&bitWithdraws != 0, bits&bitFetched != 0
-		o.Last = bits&bitLast != 0
+		for at, flag := range o.flags() {
+			*flag = bits&(1<<at) != 0
+		}
+	}
+	for i := 0; i < len(list) && r.Err == nil && r.Left() > 0; i++ {
+		o := &list[i]
+		o.Idle, o.Parcel.HeldFor = time.Duration(bounded()), time.Duration(bounded())
+		o.Parcel.Entry = append([]byte(nil), r.Next(r.Count("bytes of an entry", 1))...)
 	}
 	if r.Err != nil {
 		return nil, r.Failed("offers")

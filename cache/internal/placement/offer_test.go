@@ -1,6 +1,7 @@
 package placement
 
 import (
+	"reflect"
 	"slices"
 	"testing"
 
@@ -13,11 +14,17 @@ var someOffers = []Offer{
 }
 
 func TestOffersKeepTheirForm(t *testing.T) {
-	const form = "\x02\x01r\x02a#\x01f\x01c\x01h\x01v\x01s\x07\x05\x03\x01\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x0e"
-	if got := AppendOffers(nil, someOffers); string(got) != form {
+	const released = "\x02\x01r\x02a#\x01f\x01c\x01h\x01v\x01s\x07\x05\x03\x01\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x0e"
+	if got, err := ParseOffers([]byte(released)); !reflect.DeepEqual(got, someOffers) {
+		t.Errorf("%+v, %v", got, err)
+	}
+	list := slices.Clone(someOffers)
+	list[0].Idle, list[0].Parcel = 9, Parcel{Entry: []byte("entry"), HeldFor: 4}
+	const form = released + "\x09\x04\x05entry\x00\x00\x00"
+	if got := AppendOffers(nil, list); string(got) != form {
 		t.Errorf("%q, want %q", got, form)
 	}
-	if got, err := ParseOffers([]byte(form + "a later field")); !slices.Equal(got, someOffers) {
+	if got, err := ParseOffers([]byte(form + "a later field")); !reflect.DeepEqual(got, list) {
 		t.Errorf("%+v, %v", got, err)
 	}
 	if _, err := ParseOffers(AppendOffers(nil, make([]Offer, MostOffers+1))); err == nil {
@@ -29,7 +36,7 @@ func FuzzOffers(f *testing.F) {
 	f.Add(AppendOffers(nil, someOffers))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		list, _ := ParseOffers(data)
-		if again, err := ParseOffers(AppendOffers(nil, list)); err != nil || !slices.Equal(again, list) {
+		if again, err := ParseOffers(AppendOffers(nil, list)); err != nil || !reflect.DeepEqual(again, list) {
 			t.Errorf("%+v became %+v, %v", list, again, err)
 		}
 	})

@@ -14,14 +14,33 @@ type Task struct {
 	Cold   bool          // it is neither new nor much read
 	PutOff time.Duration // when the home first said Later; 0: it has not
 
+	Since int64 // no later than the last use or confirmation that the disk has, in Unix ms; see [Progress]
+	Size  int   // of the record
+	Whole bool  // the home probably lacks it, so it travels with the offer if it is short
+
+	Holder uint64 // a member that has lent it, or gets it by a push; 0: none
+
 	// Fetched says that a miss has just brought the response, and that all may reuse it. Members will look for it at
 	// the first home, so that makes room for it as for a fetch of its own.
 	Fetched bool
-	// Last says that the holder leaves, and that all homes have declined the response. It may displace their surplus.
+	// Last says that no member of higher rank than the home keeps the response. A home of 0.7 makes room only then.
 	Last bool
 }
 
-func (t Task) bytes() int { return 128 + len(t.Name) }
+func (t Task) bytes() int { return 160 + len(t.Name) }
+
+// callBytes bounds about how long a call is, because invalidations wait behind it. bodyBytes bounds
+// what the home may have to borrow for it, because all replies wait for that.
+const callBytes, bodyBytes = 256 << 10, 4 << 20
+
+// sent returns about how many bytes the offer of a task has.
+func (t Task) sent() int {
+	n := 256 + 2*len(t.Name)
+	if t.Whole {
+		n += min(t.Size, ShortBody)
+	}
+	return n
+}
 
 // A Queue has the tasks for one home, the cold ones last. The zero value is empty.
 type Queue struct {
@@ -48,12 +67,15 @@ func (q *Queue) Add(t Task) {
 	}
 }
 
-// Next ends the tasks that it has returned last, and returns up to so many further ones.
+// Next ends the tasks that it has returned last, and returns up to so many further ones, for one call.
 func (q *Queue) Next(most int) []Task {
 	q.taken = nil
+	sent, bodies := 0, 0
 	for _, list := range []*[]Task{&q.warm, &q.cold} {
-		n := min(len(*list), most-len(q.taken))
-		q.taken, *list = append(q.taken, (*list)[:n]...), (*list)[n:]
+		for ; len(*list) > 0 && len(q.taken) < most && sent < callBytes && bodies < bodyBytes; *list = (*list)[1:] {
+			t := (*list)[0]
+			q.taken, sent, bodies = append(q.taken, t), sent+t.sent(), bodies+t.Size
+		}
 	}
 	for _, t := range q.taken {
 		delete(q.waiting, t.Key)
@@ -80,13 +102,25 @@ func (q *Queue) Len() int { return len(q.waiting) + len(q.taken) }
 // Bytes returns about how much memory the waiting tasks take.
 func (q *Queue) Bytes() int { return q.bytes }
 
-// HasUpTo reports whether a task with this ticket or an earlier one has not ended.
-func (q *Queue) HasUpTo(ticket uint64) bool {
+// IsDrained reports whether no task waits.
+func (q *Queue) IsDrained() bool { return len(q.waiting) == 0 }
+
+// All yields the tasks that have not ended.
+func (q *Queue) All(yield func(Task) bool) {
 	for _, list := range [][]Task{q.taken, q.warm, q.cold} {
 		for _, t := range list {
-			if t.Ticket <= ticket {
-				return true
+			if !yield(t) {
+				return
 			}
+		}
+	}
+}
+
+// HasUpTo reports whether a task with this ticket or an earlier one has not ended.
+func (q *Queue) HasUpTo(ticket uint64) bool {
+	for t := range q.All {
+		if t.Ticket <= ticket {
+			return true
 		}
 	}
 	return false

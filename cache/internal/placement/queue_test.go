@@ -21,3 +21,19 @@ func TestAQueueGivesEachKeyOnceAndColdOnesLast(t *testing.T) {
 		t.Errorf("%+v, and %+v is left", got, q)
 	}
 }
+
+func TestACallHasFewBytes(t *testing.T) {
+	for _, c := range []struct {
+		task Task
+		want int
+	}{{Task{Size: 1 << 10}, 100}, {Task{Size: ShortBody, Whole: true}, 4}, {Task{Size: 2 << 20}, 2}} {
+		var q Queue
+		for i := range 100 {
+			c.task.Name = string(rune('a' + i))
+			q.Add(c.task)
+		}
+		if got := len(q.Next(MostOffers)); got != c.want {
+			t.Errorf("%d tasks like %+v, want %d", got, c.task, c.want)
+		}
+	}
+}

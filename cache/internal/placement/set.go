@@ -6,32 +6,29 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// mostKeys bounds a Set to about 20 MB.
+// mostKeys bounds a Set to about 20 MB, and Notes to twice that.
 const mostKeys = 1 << 20
 
 var seed = maphash.MakeSeed()
 
-// A Set has keys by their hashes. If it is full, a new key displaces a random one.
-type Set map[uint32]struct{}
+// Tag returns the hash that stands for a key in this process. It is not 0. In a full table, one other key in 4 000 shares it.
+func Tag(k registry.Key) uint32 { return max(uint32(maphash.Comparable(seed, k)), 1) }
 
-func hashOf(k registry.Key) uint32 { return uint32(maphash.Comparable(seed, k)) }
-
-// Add adds a key.
-func (s Set) Add(k registry.Key) {
-	if len(s) == mostKeys {
-		for other := range s {
-			delete(s, other)
+// put adds to a table. If that is full, a new tag displaces a random one.
+func put[V any](table map[uint32]V, tag uint32, value V) {
+	if table[tag] = value; len(table) > mostKeys {
+		for other := range table {
+			delete(table, other)
 			break
 		}
 	}
-	s[hashOf(k)] = struct{}{}
 }
+
+// A Set counts keys.
+type Set map[uint32]struct{}
+
+// Add adds a key.
+func (s Set) Add(k registry.Key) { put(s, Tag(k), struct{}{}) }
 
 // Remove removes a key.
-func (s Set) Remove(k registry.Key) { delete(s, hashOf(k)) }
-
-// Has reports whether a key was added. In a full set, it is wrong for one other key in 4 000.
-func (s Set) Has(k registry.Key) bool {
-	_, ok := s[hashOf(k)]
-	return ok
-}
+func (s Set) Remove(k registry.Key) { delete(s, Tag(k)) }

@@ -1,32 +1,72 @@
 package bodies
 
-import "encoding/hex"
+import (
+	"container/heap"
+	"encoding/hex"
+	"time"
 
-// An index has the whole files in their order of use. Apart from the checks, it holds no pointers and
-// about 70 bytes for each file, so that a million of them cost the garbage collector nothing.
+	"github.com/edgecache/edgecache/internal/mirror/worth"
+)
+
+// An index has the whole files in the order of their worth. Apart from the checks, it holds no pointers and
+// about 90 bytes for each file, so that a million of them cost the garbage collector nothing.
 type index struct {
 	at     map[[idBytes]byte]int32
-	slots  []slot // a ring through slots[0], whose next is the least recently used file
+	slots  []slot // slots[0] stands for no file
 	unused []int32
 	bytes  int64
+	tiers  [worth.Tiers]tier
 
 	checked map[int32]*checks // by slot, of the files above Short that have been open
-
-	yielded int32  // the files up to this slot have yielded; 0: none has
-	round   uint16 // rises with each reclaim
 }
 
 type slot struct {
-	id         [idBytes]byte
-	size       int64
-	prev, next int32
-	holds      uint32 // how often the file was held, see [Store.Sweep]
-	round      uint16 // in which it has yielded
-	owed       uint8  // the uses that it still needs to get its place back
+	id    [idBytes]byte
+	size  int64
+	used  int64  // Unix ns
+	ends  uint32 // Unix s; 0: not known
+	tag   uint32 // see [Options.Judge]; 0: not known
+	place int32  // in its tier
+	holds uint16 // how often the file was held, see [Store.Sweep]
+	tier  worth.Tier
 }
 
-func newIndex() index {
-	return index{at: map[[idBytes]byte]int32{}, slots: make([]slot, 1), checked: map[int32]*checks{}}
+// A tier is a heap of slots, whose top is the least recently used file.
+type tier struct {
+	slots *[]slot
+	heap  []int32
+	bytes int64
+}
+
+func (t *tier) slot(i int) *slot   { return &(*t.slots)[t.heap[i]] }
+func (t *tier) Len() int           { return len(t.heap) }
+func (t *tier) Less(i, j int) bool { return t.slot(i).used < t.slot(j).used }
+
+func (t *tier) Swap(i, j int) {
+	t.heap[i], t.heap[j] = t.heap[j], t.heap[i]
+	t.slot(i).place, t.slot(j).place = int32(i), int32(j)
+}
+
+func (t *tier) Push(at any) {
+	last := len(t.heap)
+	t.heap = append(t.heap, at.(int32))
+	t.slot(last).place = int32(last)
+	t.bytes += t.slot(last).size
+}
+
+func (t *tier) Pop() any {
+	last := len(t.heap) - 1
+	t.bytes -= t.slot(last).size
+	t.heap = t.heap[:last]
+	return nil
+}
+
+func newIndex() *index {
+	x := &index{at: map[[idBytes]byte]int32{}, slots: make([]slot, 1), checked: map[int32]*checks{}}
+	for i := range x.tiers {
+		x.tiers[i].slots = &x.slots
+	}
+	return x
 }
 
 // parseID needs a text for which [IsID] holds.
@@ -45,68 +85,63 @@ func (x *index) find(id string) int32 {
 	return x.at[parseID(id)]
 }
 
-// add returns the slot of a new file, which is the least recently used of those that have not yielded.
-func (x *index) add(id [idBytes]byte, size int64) (at int32) {
+// add returns the slot of a new file.
+func (x *index) add(id [idBytes]byte, size int64, used time.Time) (at int32) {
 	if n := len(x.unused); n > 0 {
 		at, x.unused = x.unused[n-1], x.unused[:n-1]
 	} else {
 		at, x.slots = int32(len(x.slots)), append(x.slots, slot{})
 	}
-	x.at[id], x.slots[at] = at, slot{id: id, size: size, holds: x.slots[at].holds + 1}
+	x.at[id], x.slots[at] = at, slot{id: id, size: size, used: used.UnixNano(), holds: x.slots[at].holds + 1, tier: worth.Last}
 	x.bytes += size
-	x.linkAfter(x.yielded, at)
+	x.shelve(at)
 	return at
 }
 
-// usesToReturn is how often a file that has yielded must be used to get its place back. Chance alone brings one or two uses.
-const usesToReturn = 3
-
-// use makes a file the most recently used one.
-func (x *index) use(at int32) {
-	if s := &x.slots[at]; s.round == x.round && s.owed > 1 {
-		s.owed--
-		return
+// move gives a file another place in the order, and reports whether that differs.
+func (x *index) move(at int32, to worth.Tier, used time.Time) bool {
+	s := &x.slots[at]
+	switch {
+	case s.tier != to:
+		x.unshelve(at)
+		s.tier, s.used = to, used.UnixNano()
+		x.shelve(at)
+	case s.used != used.UnixNano():
+		s.used = used.UnixNano()
+		heap.Fix(&x.tiers[to], int(s.place))
+	default:
+		return false
 	}
-	x.unlink(at)
-	x.linkAfter(x.slots[0].prev, at)
-}
-
-// yield makes a file the last of those that go first.
-func (x *index) yield(at int32) {
-	x.unlink(at)
-	x.linkAfter(x.yielded, at)
-	x.yielded, x.slots[at].round, x.slots[at].owed = at, x.round, usesToReturn
-}
-
-// reclaim makes the files that have yielded the most recently used ones, by moving the head of the ring.
-func (x *index) reclaim() {
-	if last := x.yielded; last != 0 {
-		x.unlink(0)
-		x.linkAfter(last, 0)
-		x.yielded, x.round = 0, x.round+1
-	}
+	return true
 }
 
 func (x *index) remove(at int32) {
-	x.unlink(at)
+	x.unshelve(at)
 	delete(x.at, x.slots[at].id)
 	delete(x.checked, at)
 	x.bytes -= x.slots[at].size
 	x.unused = append(x.unused, at)
 }
 
-func (x *index) isUsed(at int32) bool { return x.at[x.slots[at].id] == at }
+func (x *index) isUsed(at int32) bool { return at != 0 && x.at[x.slots[at].id] == at }
 
-func (x *index) linkAfter(prev, at int32) {
-	next := x.slots[prev].next
-	x.slots[at].prev, x.slots[at].next = prev, next
-	x.slots[prev].next, x.slots[next].prev = at, at
+func (x *index) shelve(at int32)   { heap.Push(&x.tiers[x.slots[at].tier], at) }
+func (x *index) unshelve(at int32) { heap.Remove(&x.tiers[x.slots[at].tier], int(x.slots[at].place)) }
+
+func (x *index) shelves() (all [worth.Tiers]worth.Shelf) {
+	for i := range x.tiers {
+		if t := &x.tiers[i]; t.Len() > 0 {
+			all[i] = worth.Shelf{Bytes: max(t.bytes, 1), Oldest: time.Unix(0, t.slot(0).used)} // a crash may leave empty files
+		}
+	}
+	return all
 }
 
-func (x *index) unlink(at int32) {
-	s := x.slots[at]
-	if x.yielded == at {
-		x.yielded = s.prev
+// next returns the slot of the file that goes first, or 0.
+func (x *index) next() int32 {
+	shelves := x.shelves()
+	if t, ok := worth.Next(&shelves); ok {
+		return x.tiers[t].heap[0]
 	}
-	x.slots[s.prev].next, x.slots[s.next].prev = s.next, s.prev
+	return 0
 }

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/lowprio"
+	"github.com/edgecache/edgecache/internal/mirror/worth"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -32,6 +33,9 @@ type Options struct {
 	Keep   func() int64                      // the same if none is; nil: as Room
 	Lost   func(key registry.Key, id string) // hears of a body that was wanted, and is missing or damaged; may be nil
 	Logger *slog.Logger                      // nil: discard
+
+	// Judge adds what the cluster knows to the facts of a file with a [Label]. It must not wait, or call the store; nil: there is no cluster.
+	Judge func(tag uint32, facts worth.Facts) worth.Facts
 
 	// Memory is the budget of the bodies in memory that arrive or are being sent; 0: unlimited.
 	Memory int64
@@ -57,13 +61,15 @@ type Store struct {
 	written, evicted, damaged atomic.Int64
 	warming                   atomic.Bool // see [Store.Warm]
 	failing                   atomic.Bool // the last file could not be written
+	crowded                   atomic.Bool // see [Store.IsCrowded]
 
 	mu       sync.Mutex         // protects the fields below; never held over a call of the file system
 	byID     map[string]*body   // without the files that are closed
 	unfiled  map[*body]struct{} // the bodies that are no whole files
 	open     list.List          // of the other bodies, the least recently used first
-	files    index
+	files    *index
 	swept    int32 // the slot at which the sweep is
+	reviewed int32 // the same for Store.review
 	scrubbed scrubCursor
 	reserved int64 // the bytes of the files that are not, or no longer, in the index
 	promised int64 // the sizes that downloads of known length will reach
@@ -141,6 +147,18 @@ func (s *Store) Has(key registry.Key, id string) bool {
 	return s.files.find(id) != 0 && (b == nil || b.key == key)
 }
 
+// Length returns the length of the body in a whole file. That does not count as a use of the file.
+func (s *Store) Length(key registry.Key, id string) (length int64, ok bool) {
+	b, err := s.find(id)
+	defer b.unuse()
+	if err != nil || !s.Has(key, id) {
+		return 0, false
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.length, true
+}
+
 // KeyOf returns the key of a body, or the zero key.
 func (s *Store) KeyOf(id string) registry.Key {
 	b, err := s.find(id)
@@ -167,7 +185,7 @@ func (s *Store) touch(b *body) {
 	s.mu.Lock()
 	lags := b.place != nil && now.Sub(b.dated) > useLag
 	if b.place != nil {
-		s.files.use(b.slot)
+		s.useLocked(b.slot, now)
 		s.open.MoveToBack(b.place)
 	}
 	if lags {
@@ -228,37 +246,9 @@ func (s *Store) keep(b *body, size int64) {
 		s.written.Add(-s.files.slots[stale].size)
 		s.files.remove(stale)
 	}
-	b.slot, b.charged, b.dated = s.files.add(parseID(b.id), size), 0, time.Now()
-	s.files.use(b.slot)
+	b.charged, b.dated = 0, time.Now()
+	b.slot = s.files.add(parseID(b.id), size, b.dated)
 	s.noteOpenLocked(b)
-}
-
-// Trim evicts the least recently used files until the others have room, and reports whether they have.
-// It spares those that are being read, because deleting them frees nothing.
-func (s *Store) Trim() bool {
-	s.mu.Lock()
-	s.closeIdleLocked(s.open.Len() - s.MostOpen) // a crowd of readers may have kept more open
-	s.mu.Unlock()
-	return s.trimTo(s.Keep())
-}
-
-func (s *Store) trimTo(room int64) bool {
-	for {
-		s.mu.Lock()
-		var oldest *body
-		over := s.files.bytes+s.reserved > room
-		for at := s.files.slots[0].next; over && at != 0 && oldest == nil; at = s.files.slots[at].next {
-			if b := s.byID[s.files.slots[at].name()]; b == nil || !b.reading.Load() {
-				oldest = s.takeOutLocked(at)
-			}
-		}
-		s.mu.Unlock()
-		if oldest == nil {
-			return !over
-		}
-		s.delete(oldest)
-		s.evicted.Add(1)
-	}
 }
 
 // remove forgets a body whose download has ended, and deletes its file. It reports whether it was the first to do so.

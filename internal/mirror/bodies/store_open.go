@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"time"
 )
 
 // A whole file has a body only while it is open. All readers share that descriptor, and the files
@@ -29,7 +30,7 @@ func (s *Store) find(id string) (*body, error) {
 	s.mu.Lock()
 	if b = s.byID[id]; b == nil && err == nil && s.mayHaveLocked(id) {
 		b, opened = opened, nil
-		s.byID[id], b.slot = b, s.indexLocked(parseID(id), b.onDisk)
+		s.byID[id], b.slot = b, s.indexLocked(parseID(id), b.onDisk, b.dated)
 		b.checked = cmp.Or(s.files.checked[b.slot], b.checked)
 		s.noteOpenLocked(b.useLocked())
 	} else {
@@ -51,12 +52,15 @@ func (s *Store) mayHaveLocked(id string) bool {
 }
 
 // indexLocked returns the slot of a file from an earlier process, and adds it if it is new.
-func (s *Store) indexLocked(id [idBytes]byte, size int64) int32 {
+func (s *Store) indexLocked(id [idBytes]byte, size int64, used time.Time) int32 {
 	if at := s.files.at[id]; at != 0 {
 		return at
 	}
 	s.written.Add(size)
-	return s.files.add(id, size)
+	if now := time.Now(); used.After(now) { // the clock was set back
+		used = now
+	}
+	return s.files.add(id, size, used)
 }
 
 // openFile returns the body of a whole file, which the store does not know yet.

@@ -1,13 +1,13 @@
 package bodies
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io"
 	"io/fs"
 	"os"
 	"slices"
+	"time"
 
 	"github.com/edgecache/edgecache/registry"
 )
@@ -29,12 +29,11 @@ func (s *Store) Load(ctx context.Context) {
 	if !complete {
 		s.Logger.Warn("the files of large bodies cannot be listed", "err", err)
 	}
-	slices.SortFunc(found, func(a, b listed) int { return cmp.Compare(b.used, a.used) })
 	for step := range slices.Chunk(found, stepFiles) {
 		s.mu.Lock()
 		for _, f := range step {
 			if s.byID[slot{id: f.id}.name()] == nil {
-				s.indexLocked(f.id, f.size)
+				s.indexLocked(f.id, f.size, time.Unix(0, f.used))
 			}
 		}
 		s.mu.Unlock()
@@ -111,7 +110,7 @@ func (s *Store) isNeedless(id string, needed func(key registry.Key, id string) b
 }
 
 // removeUnlessHeldSince spares a file that has got a new record while the sweep asked for its records.
-func (s *Store) removeUnlessHeldSince(at int32, holds uint32) {
+func (s *Store) removeUnlessHeldSince(at int32, holds uint16) {
 	s.mu.Lock()
 	var b *body
 	if s.files.isUsed(at) && s.files.slots[at].holds == holds {

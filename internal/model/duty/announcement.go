@@ -22,6 +22,14 @@ type Announcement struct {
 	Disk uint64
 	// Surveyed is the [Table.Roster] under which the node has offered all its responses to their homes.
 	Surveyed uint64
+	// Size is the most bytes that its store may have. 0: its release does not say.
+	Size uint64
+	// Crowded says that its disk has given up or declined a response in use, so that some may have only one copy.
+	Crowded bool
+	// Full says that last copies take nearly all of its room for files.
+	Full bool
+	// Returns says that the node stops, and may soon be back with its disk.
+	Returns bool
 }
 
 // A Duty is a registry or a feed of a member.
@@ -35,6 +43,9 @@ type Duty struct {
 
 	Watches bool // of a registry: the node is configured to watch it, and its type can
 	Whole   bool // of a registry: one watch covers all names, so one node owns them all
+
+	HasHomes bool // of a registry: the members keep its responses for each other
+
 	// Term is another number whenever the node's promises to watch names of the
 	// registry have ended.
 	Term uint64
@@ -51,13 +62,15 @@ func (a *Announcement) Equal(b *Announcement) bool {
 	sameState := a.Draining == b.Draining && a.Starting == b.Starting && a.NewShapes == b.NewShapes && slices.Equal(a.Certificates, b.Certificates)
 	sameParts := slices.Equal(a.Registries, b.Registries) && slices.Equal(a.Feeds, b.Feeds) && slices.Equal(a.Plugins, b.Plugins)
 	sameMirrors := slices.Equal(a.Serves, b.Serves) && a.Disk == b.Disk && a.Surveyed == b.Surveyed
-	return sameState && sameParts && sameMirrors
+	sameDisk := a.Size == b.Size && a.Crowded == b.Crowded && a.Full == b.Full && a.Returns == b.Returns
+	return sameState && sameParts && sameMirrors && sameDisk
 }
 
 // A Member is a node that is heard, with what it has announced.
 type Member struct {
 	ID      uint64
 	Node    string // its name
+	Zone    string // "": it has none
 	Self    bool
 	Synced  bool          // only a synced member works for others
 	Starved bool          // it has lately gone without the processor for a while, and may again

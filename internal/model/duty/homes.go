@@ -6,41 +6,62 @@ import "slices"
 func (m *Member) KeepsCopies() bool { return m.Synced && m.Said != nil && m.Said.Disk != 0 }
 
 // Homes returns the two members that are to keep the response of a name on their disks, or as many as there are.
-// They rank as for [Group.Owner], so the first one is the owner while all are equally able. But who
-// reaches the origin does not count, or each outage would move copies.
-func (g *Group) Homes(name string) []Worker {
+func (g *Group) Homes(name string) []Worker { return g.Ranking(name, 2) }
+
+// Ranking returns up to so many members that keep copies, in the order in which they take the response of a name.
+//
+// They rank as for [Group.Owner], so the first one is the owner while all are equally able. But who reaches the origin
+// does not count, or each outage would move copies. The second is the best one outside the zone of the first, if there is any.
+func (g *Group) Ranking(name string, most int) []Worker {
 	if g == nil {
 		return nil
 	}
-	homes := make([]Worker, 0, 3)
-	for _, w := range g.All {
-		if w.KeepsCopies() {
-			at := len(homes)
-			for at > 0 && Outranks(w.ID, homes[at-1].ID, g.Own.Name, name) {
-				at--
-			}
-			homes = slices.Insert(homes, at, w)
-			homes = homes[:min(len(homes), 2)]
+	ranked := make([]Worker, 0, min(most, len(g.All)))
+	for len(ranked) < most {
+		isLeft := func(w Worker) bool { return w.KeepsCopies() && !slices.Contains(ranked, w) }
+		next, ok := Worker{}, false
+		if len(ranked) == 1 && g.byDisks && ranked[0].Zone != "" {
+			next, ok = g.best(g.All, name, func(w Worker) bool { return isLeft(w) && w.Zone != ranked[0].Zone })
 		}
+		if !ok {
+			next, ok = g.best(g.All, name, isLeft)
+		}
+		if !ok {
+			break
+		}
+		ranked = append(ranked, next)
 	}
-	return homes
+	return ranked
 }
 
-// Outranks reports whether a member ranks higher than another for a name.
-func Outranks(member, other uint64, registry, name string) bool {
-	best := choice{registry: registry, name: name}
-	return member != other && best.offer(other) && best.offer(member)
+// ranksByDisks reports whether sizes and zones count in a group. An older member heeds neither, and all must choose alike.
+func (g *Group) ranksByDisks() bool {
+	return g.Own.HasHomes && !slices.ContainsFunc(g.All, func(w Worker) bool { return w.Said.Size == 0 })
 }
+
+// ByDisks reports the same. g may be nil.
+func (g *Group) ByDisks() bool { return g != nil && g.byDisks }
 
 // Roster returns a digest of the members that keep copies, and of their disks. Members that hear the
 // same have the same one. It is 0 if there are none.
 func (t *Table) Roster() (digest uint64) {
 	for _, m := range t.Members() {
-		if m.KeepsCopies() {
-			digest += Mix(Mix(m.ID) ^ m.Said.Disk)
-		}
+		digest += m.PartOfRoster()
 	}
 	return digest
+}
+
+// PartOfRoster returns what a member adds to [Table.Roster].
+func (m *Member) PartOfRoster() uint64 {
+	if !m.KeepsCopies() {
+		return 0
+	}
+	return Mix(Mix(m.ID) ^ m.Said.Disk)
+}
+
+// Keeps reports whether a member is in the roster.
+func (t *Table) Keeps(id uint64) bool {
+	return slices.ContainsFunc(t.Members(), func(m Member) bool { return m.ID == id && m.KeepsCopies() })
 }
 
 // Surveyed reports whether all members that keep copies have offered theirs under the present roster.

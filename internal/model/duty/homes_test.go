@@ -1,7 +1,9 @@
 package duty_test
 
 import (
+	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/edgecache/edgecache/internal/model/duty"
@@ -23,6 +25,59 @@ func TestTheHomesAreTheOwnerAndItsSuccessor(t *testing.T) {
 		table = duty.Choose(list)
 		if after := table.Registry("r").Homes(name); after[0].ID != homes[1].ID || after[1].ID == homes[0].ID || table.Roster() == roster {
 			t.Fatalf("%s had the homes %d and %d, and has %d and %d", name, homes[0].ID, homes[1].ID, after[0].ID, after[1].ID)
+		}
+	}
+}
+
+// withDisks returns members that have these sizes and zones.
+func withDisks(sizes []uint64, zones string) *duty.Group {
+	var list []duty.Member
+	for i, size := range sizes {
+		said := &duty.Announcement{Disk: 1, Size: size, Registries: []duty.Duty{{Name: "r", Reaches: true, HasHomes: true}}}
+		list = append(list, duty.Member{ID: uint64(i + 1), Self: i == 0, Synced: true, Zone: strings.TrimSpace(zones[i : i+1]), Said: said})
+	}
+	return duty.Choose(list).Registry("r")
+}
+
+func TestHomesFollowTheSizesOfTheDisks(t *testing.T) {
+	g, firsts := withDisks([]uint64{1, 3, 6}, "   "), map[uint64]int{}
+	for i := range 10_000 {
+		name := strconv.Itoa(i)
+		first := g.Homes(name)[0]
+		if owner, _ := g.Owner(name); owner.ID != first.ID {
+			t.Fatalf("%s has the first home %d and the owner %d", name, first.ID, owner.ID)
+		}
+		firsts[first.Said.Size]++
+	}
+	for _, size := range []uint64{1, 3, 6} {
+		if off := firsts[size] - 1000*int(size); off < -150 || off > 150 {
+			t.Errorf("first homes by size: %v", firsts)
+		}
+	}
+}
+
+func TestTwoHomesLieInTwoZones(t *testing.T) {
+	g := withDisks([]uint64{5, 5, 5, 5, 5}, "aabbc")
+	for i := range 1000 {
+		if homes := g.Homes(strconv.Itoa(i)); homes[0].Zone == homes[1].Zone {
+			t.Fatalf("both homes of %d are in zone %s", i, homes[0].Zone)
+		}
+	}
+}
+
+// So an upgrade moves nothing between like members, and no copy before the last older member is gone.
+func TestLikeMembersAndOlderOnesRankAsTheReleaseDoes(t *testing.T) {
+	released := withDisks([]uint64{0, 0, 0, 0}, "    ")
+	for name, g := range map[string]*duty.Group{
+		"like":     withDisks([]uint64{5, 5, 5, 5}, "    "),
+		"one zone": withDisks([]uint64{5, 5, 5, 5}, "aaaa"),
+		"mixed":    withDisks([]uint64{1, 9, 0, 5}, "aabb"),
+	} {
+		for i := range 1000 {
+			got, want := g.Ranking(strconv.Itoa(i), 9), released.Ranking(strconv.Itoa(i), 9)
+			if len(got) != 4 || !slices.EqualFunc(got, want, func(a, b duty.Worker) bool { return a.ID == b.ID }) {
+				t.Fatalf("%s members rank otherwise for %d", name, i)
+			}
 		}
 	}
 }

@@ -20,6 +20,7 @@ type Group struct {
 	Able []Worker
 
 	company bool // see Apart
+	byDisks bool // see ranksByDisks
 }
 
 // A Worker is a member with what it announced about one registry or feed.
@@ -59,6 +60,7 @@ func (t *Table) group(duties func(*Announcement) []Duty) map[string]*Group {
 	}
 	for _, g := range groups {
 		g.Able, g.company = ablest(g.All), g.company || old || len(t.members) == 1
+		g.byDisks = g.ranksByDisks()
 	}
 	return groups
 }
@@ -102,6 +104,26 @@ func (t *Table) Members() []Member {
 		return nil
 	}
 	return t.members
+}
+
+// Own returns this node, or the zero value.
+func (t *Table) Own() Member {
+	for _, m := range t.Members() {
+		if m.Self {
+			return m
+		}
+	}
+	return Member{}
+}
+
+// Named returns the id of the member with a name, or 0.
+func (t *Table) Named(node string) uint64 {
+	for _, m := range t.Members() {
+		if m.Node == node {
+			return m.ID
+		}
+	}
+	return 0
 }
 
 // Registry returns the group of a registry, or nil if this node has not announced
@@ -152,17 +174,26 @@ func (g *Group) Shared() bool {
 // registry, or has another fingerprint and watches it.
 func (g *Group) Apart() bool { return g != nil && !g.company }
 
-func (g *Group) heaviest(among []Worker, name string) (owner Worker, ok bool) {
+func (g *Group) heaviest(among []Worker, name string) (Worker, bool) {
 	if len(among) > 0 && among[0].Whole {
 		name = ""
 	}
+	return g.best(among, name, func(Worker) bool { return true })
+}
+
+// best returns the worker that ranks highest for a name, of those that fit.
+func (g *Group) best(among []Worker, name string, fits func(Worker) bool) (winner Worker, ok bool) {
 	best := choice{registry: g.Own.Name, name: name}
 	for _, w := range among {
-		if best.offer(w.ID) {
-			owner = w
+		var size uint64
+		if g.byDisks {
+			size = w.Said.Size
+		}
+		if fits(w) && best.offerSized(w.ID, size) {
+			winner = w
 		}
 	}
-	return owner, best.id != 0
+	return winner, best.id != 0
 }
 
 // feedKey stands for a feed. No registry has an entry of this name.

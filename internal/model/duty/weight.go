@@ -3,6 +3,7 @@ package duty
 import (
 	"encoding/binary"
 	"hash/fnv"
+	"math"
 )
 
 // A choice finds the owner of a name by rendezvous hashing (Thaler, Ravishankar:
@@ -11,16 +12,30 @@ import (
 type choice struct {
 	registry, name string
 	id, weight     uint64 // of the best node so far; an id of 0: none was offered
+	size           uint64
 }
 
 // offer reports whether a node is the best so far.
-func (c *choice) offer(id uint64) bool {
+func (c *choice) offer(id uint64) bool { return c.offerSized(id, 0) }
+
+// offerSized is offer for nodes that win in proportion to their sizes. Among equal ones, it chooses as offer does.
+func (c *choice) offerSized(id, size uint64) bool {
 	w := weight(id, c.registry, c.name)
-	if c.id != 0 && (w < c.weight || w == c.weight && id > c.id) {
+	loses := w < c.weight || w == c.weight && id > c.id
+	if size != c.size {
+		loses = sized(w, size) < sized(c.weight, c.size)
+	}
+	if c.id != 0 && loses {
 		return false
 	}
-	c.id, c.weight = id, w
+	c.id, c.weight, c.size = id, w, size
 	return true
+}
+
+// sized is the logarithmic method of weighted rendezvous hashing. Processors may round it differently, which changes a choice only in a near tie.
+func sized(weight, size uint64) float64 {
+	uniform := (float64(weight>>12) + 0.5) / (1 << 52)
+	return float64(size) / -math.Log(uniform)
 }
 
 // weight must return the same on all nodes, of all versions.

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -62,6 +63,7 @@ func (s *homesScript) round() {
 		s.pass(time.Minute)
 	}
 	s.some(len(s.net.members), s.replace)
+	s.some(2, s.restartBriefly)
 	s.settle()
 	offers := s.offers.Load()
 	if s.pass(15 * time.Second); s.offers.Load() != offers {
@@ -72,7 +74,12 @@ func (s *homesScript) round() {
 	s.readInOutage()
 }
 
-func (s *homesScript) member() *node { return pick(s.rng, s.net.members) }
+// member returns one that runs.
+func (s *homesScript) member() *node { return pick(s.rng, s.alive()) }
+
+func (s *homesScript) alive() []*node {
+	return slices.DeleteFunc(slices.Clone(s.net.members), func(n *node) bool { return n.running == nil })
+}
 
 // read has a member fetch a new version, and may purge that while it travels.
 func (s *homesScript) read() {
@@ -119,6 +126,21 @@ func (s *homesScript) replace() {
 	})
 }
 
+// restartBriefly has a member miss some responses and purges. It may be back before the others give its place away, or not.
+func (s *homesScript) restartBriefly() {
+	s.settle()
+	away := s.member()
+	member{away.running}.Announce(func(a *duty.Announcement) { a.Returns = true })
+	s.halt(away)
+	s.pass(pick(s.rng, []time.Duration{0, 10 * time.Second, time.Minute}))
+	s.some(6, func() {
+		s.name = pick(s.rng, s.judge.names)
+		s.read()
+		s.pass(10 * latency) // so that no purge covers the next read
+	})
+	s.restart(away)
+}
+
 // settle waits as an operator does.
 func (s *homesScript) settle() {
 	s.pass(10 * latency)
@@ -137,7 +159,7 @@ func (s *homesScript) settle() {
 
 // readInOutage asks one member for what must be there, so that the loans make few further copies. It asks all for what was purged.
 func (s *homesScript) readInOutage() {
-	alive := slices.DeleteFunc(slices.Clone(s.net.members), func(n *node) bool { return n.running == nil })
+	alive := s.alive()
 	for _, name := range s.judge.names {
 		asked := alive
 		if s.seen[name] {

@@ -58,8 +58,8 @@ var homeFaults = []fault{
 		"reply := t.store(ctx, r, asOf)", "if FAULT { asOf = t.position() }; OLD"},
 	{"a new response gets no home", "cache/homes_offer.go",
 		"lag := placement.Lag(e.windows.Serve)", "if FAULT { return }; OLD"},
-	{"a new member is not filled", "cache/homes_offer.go",
-		"return len(p.lanes) == 0", "OLD || FAULT"},
+	{"a new member is not filled", "cache/homes_survey.go",
+		"case since < p.since", "OLD || FAULT"},
 }
 
 const mirrorParts = "cmd/edgecache/internal/mirror/"

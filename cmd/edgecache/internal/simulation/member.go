@@ -24,7 +24,7 @@ func (m member) Announce(change func(*duty.Announcement)) {
 	}
 	m.net.mu.Lock()
 	defer m.net.mu.Unlock()
-	m.said = &next
+	m.said, m.node.returns = &next, next.Returns
 	m.net.chooseLocked()
 }
 
@@ -63,6 +63,9 @@ func (p *process) sendCopy(to *process, a registry.Ask, deliver func(delivery)) 
 	cp, ok := p.Copy(a)
 	ok = ok && cp.Suits(a)
 	cp.Fresh, cp.From, cp.At = cp.Fresh && p.Synced(), p.node.name, time.Now()
+	if ok && cp.Record != nil {
+		p.sent.Add(int64(len(cp.Record.Document)))
+	}
 	p.send(to, func() {
 		asOf, known := to.Began(logged.upto)
 		if ok && known {
@@ -183,6 +186,25 @@ func (m member) OfferTo(ctx context.Context, id uint64, offers []byte) ([]byte, 
 	})
 }
 
+func (m member) SendParcels(ctx context.Context, id uint64, pack func() []byte) ([]byte, error) {
+	logged, read := m.logged(), time.Now() // as in sendCopy
+	offers := pack()
+	return m.call(ctx, id, func(home *process) []byte {
+		m.offers.Add(1)
+		m.sent.Add(int64(len(offers)))
+		if began, known := home.Began(logged.upto); known {
+			return home.TakeParcels(home.ctx, m.node.id, offers, began, read)
+		}
+		return home.TakeOffers(home.ctx, m.node.id, offers)
+	})
+}
+
+func (m member) Returns(id uint64) bool {
+	m.net.mu.Lock()
+	defer m.net.mu.Unlock()
+	return slices.ContainsFunc(m.net.members, func(n *node) bool { return n.id == id && n.returns })
+}
+
 // call has another member answer. It fails when the link breaks, as a call does whose stream ends.
 func (m member) call(ctx context.Context, id uint64, answer func(*process) []byte) ([]byte, error) {
 	peers, replies := m.net.peers(m.process), make(chan []byte, 1)
@@ -210,6 +232,9 @@ func (m member) call(ctx context.Context, id uint64, answer func(*process) []byt
 func (m member) Push(asks []registry.Ask) {
 	for _, peer := range m.net.peers(m.process) {
 		for _, a := range asks {
+			if a.Member != 0 && a.Member != peer.node.id {
+				continue
+			}
 			a.Younger = -1
 			m.sendCopy(peer, a, func(d delivery) {
 				if d.ok {

@@ -114,7 +114,7 @@ func (net *network) chooseLocked() {
 	for _, p := range net.runningLocked() {
 		var members []duty.Member
 		for _, m := range append(net.peersLocked(p), p) {
-			members = append(members, duty.Member{ID: m.node.id, Node: m.node.name, Self: m == p, Synced: m.synced, Said: m.said})
+			members = append(members, duty.Member{ID: m.node.id, Node: m.node.name, Zone: m.node.zone, Self: m == p, Synced: m.synced, Said: m.said})
 		}
 		p.table = duty.Choose(members)
 	}

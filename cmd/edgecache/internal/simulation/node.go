@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"cmp"
 	"context"
 	"math/rand/v2"
 	"sync"
@@ -24,11 +25,18 @@ type node struct {
 	id   uint64 // 0: it is the leaf
 	disk *vfs.MemFS
 	slow atomic.Bool // each read of an entry takes slowRead
-	full atomic.Bool // the disk has no free room
+	full atomic.Bool // the disk has no room for further copies
+	zone string
+
+	// The files of a member that has them. They lie outside its disk, so a crash spares them.
+	bodyDir string
+	room    int64         // for them; 0: as the store says
+	size    registry.Size // of the store; 0: the default
 
 	// The network's lock protects changes of these.
 	running *process // nil: the node is down
 	cut     bool     // the member reaches no other member
+	returns bool     // its last announcement has said so
 }
 
 func (n *node) isLeaf() bool { return n.id == 0 }
@@ -49,12 +57,14 @@ func (s slowStore) Get(key registry.Key) (*registry.Stored, error) {
 	return s.Store.Get(key)
 }
 
-func (s slowStore) Free() (entries, files int64) {
+func (s slowStore) Room() int64 {
 	if s.node.full.Load() {
-		return 0, 0
+		return 1
 	}
-	return s.Store.Free()
+	return cmp.Or(s.node.room, s.Store.Room())
 }
+
+func (s slowStore) Keep() int64 { return s.Room() }
 
 // A process is one run of a node, from its start to its stop.
 type process struct {
@@ -87,7 +97,7 @@ func (w *world) start(n *node) {
 	p := &process{world: w, node: n, inbox: make(chan message, 1<<12), said: &duty.Announcement{}}
 	p.ctx, p.end = context.WithCancel(context.Background())
 	so := store.Defaults()
-	so.Dir, so.FS = "/data", n.disk
+	so.Dir, so.FS, so.MaxBytes = "/data", n.disk, cmp.Or(n.size, so.MaxBytes)
 	var err error
 	p.store, err = store.Open(so)
 	w.must(err)
@@ -96,7 +106,7 @@ func (w *world) start(n *node) {
 		p.proxy = w.newProxy()
 	}
 	o := cache.Defaults()
-	o.Logger = w.logger
+	o.Logger, o.BodyDir = w.logger, n.bodyDir
 	o.Node, o.Store, o.Journal, o.Clock = n.name, slowStore{p.store, n}, p.store, p.store.Clock()
 	if n.isLeaf() {
 		o.Cluster, o.Registries = p.newLeaf(), p.inherited()

@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -47,8 +48,10 @@ var names = []string{"a#", "b#", "c#"}
 type source struct {
 	Kind
 	*registrytest.Fake
-	padding string       // makes each record larger
-	fetches atomic.Int64 // of an origin
+	ttl        time.Duration // of an origin's responses; 0: 10 s
+	shortLived string        // the responses whose names begin with this are too old to be served after a minute; "": none
+	padding    string        // makes each record larger
+	fetches    atomic.Int64  // of an origin
 }
 
 func newSource(k Kind, padding int) *source {
@@ -84,7 +87,7 @@ func (s *source) configured() cache.Registry {
 		r.WarmUpTo = len(names)
 	}
 	if s.can.Exact {
-		r.Kind, r.Source = registry.KindResponse, origin{s.Fake, &s.fetches}
+		r.Kind, r.Source = registry.KindResponse, origin{s}
 	}
 	return r
 }
@@ -94,17 +97,14 @@ func (s *source) query(name string, maxAge time.Duration) *registry.Query {
 }
 
 // An origin gives the records of a registry as HTTP responses.
-type origin struct {
-	registry *registrytest.Fake
-	fetches  *atomic.Int64
-}
+type origin struct{ of *source }
 
-func (o origin) Can() registry.Capabilities { return o.registry.Can() }
+func (o origin) Can() registry.Capabilities { return o.of.Can() }
 
 func (o origin) Lookup(ctx context.Context, name string, _ *registry.Record) (*registry.Record, error) {
-	o.fetches.Add(1)
+	o.of.fetches.Add(1)
 	status, body := http.StatusNotFound, ""
-	rec, err := o.registry.Lookup(ctx, name, nil)
+	rec, err := o.of.Lookup(ctx, name, nil)
 	switch {
 	case err == nil:
 		status, body = http.StatusOK, rec.Instances[0].ID
@@ -112,6 +112,9 @@ func (o origin) Lookup(ctx context.Context, name string, _ *registry.Record) (*r
 		return nil, err
 	}
 	rec = new(mirror.Options).NewRecord(name, status, http.Header{}, []byte(body), 0)
-	rec.Wishes = registry.Freshness{TTL: 10 * time.Second, StaleIfError: registry.Unsaid}
+	rec.Wishes = registry.Freshness{TTL: cmp.Or(o.of.ttl, 10*time.Second), StaleIfError: registry.Unsaid}
+	if o.of.shortLived != "" && strings.HasPrefix(name, o.of.shortLived) {
+		rec.Wishes = registry.Freshness{TTL: time.Second, StaleIfError: time.Minute}
+	}
 	return rec, nil
 }

@@ -1,0 +1,152 @@
+package bodies
+
+import (
+	"math"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/mirror/worth"
+)
+
+// The index remembers the tier of each file, but the facts change without a word. So a file is judged
+// again before it is evicted, and each call of [Store.Trim] judges some others. Nothing here reads the disk.
+
+// reviewFiles is how many files one call of [Store.Trim] judges.
+const reviewFiles = 16 * stepFiles
+
+// A Label is what the cache knows of the record of a file. A zero field leaves that fact as it is.
+type Label struct {
+	Tag        uint32 // see [Options.Judge]
+	Used, Ends time.Time
+}
+
+// Label notes facts of a whole file, and judges it again.
+func (s *Store) Label(id string, l Label) {
+	now := time.Now()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	at := s.files.find(id)
+	if at == 0 {
+		return
+	}
+	file := &s.files.slots[at]
+	if l.Tag != 0 {
+		file.tag = l.Tag
+	}
+	if !l.Ends.IsZero() {
+		file.ends = uint32(min(max(l.Ends.Unix()+1, 1), math.MaxUint32))
+	}
+	if !l.Used.IsZero() {
+		s.files.move(at, file.tier, l.Used)
+	}
+	s.judgeLocked(at, now)
+}
+
+// judgeLocked gives a file its place by the present facts, and reports whether that is another one.
+func (s *Store) judgeLocked(at int32, now time.Time) bool {
+	file := &s.files.slots[at]
+	facts := worth.Facts{Used: time.Unix(0, file.used)}
+	if file.ends != 0 {
+		facts.Ends = time.Unix(int64(file.ends), 0)
+	}
+	if file.tag != 0 && s.Judge != nil {
+		facts = s.Judge(file.tag, facts)
+	}
+	return s.files.move(at, facts.Tier(now), facts.Used)
+}
+
+// useLocked notes that a file is being read.
+func (s *Store) useLocked(at int32, now time.Time) {
+	file := &s.files.slots[at]
+	if s.files.move(at, file.tier, now); file.tier == worth.Dead { // the origin has confirmed its record
+		file.ends = 0
+	}
+	if file.tier <= worth.Forgotten {
+		s.judgeLocked(at, now)
+	}
+}
+
+// RoomFor returns how many more bytes the files can have, if only those go that are worth less than a new copy.
+func (s *Store) RoomFor(tier worth.Tier, used time.Time) int64 {
+	room := s.Room()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	shelves := s.files.shelves()
+	return room - (s.files.bytes - worth.Yielding(&shelves, tier, used)) - max(s.reserved, s.promised)
+}
+
+// BytesOf returns the bytes of the files in a tier.
+func (s *Store) BytesOf(tier worth.Tier) int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.files.tiers[tier].bytes
+}
+
+// Trim evicts the files that are worth least until the others have room, and reports whether they have.
+// It spares those that are being read, because deleting them frees nothing.
+func (s *Store) Trim() bool {
+	s.mu.Lock()
+	s.closeIdleLocked(s.open.Len() - s.MostOpen) // a crowd of readers may have kept more open
+	s.mu.Unlock()
+	s.review(reviewFiles)
+	return s.trimTo(s.Keep())
+}
+
+// ReviewAll judges all files again, for a caller that knows of news for [Options.Judge].
+func (s *Store) ReviewAll() { s.review(math.MaxInt32) }
+
+// review goes on where it has ended, with up to so many slots, and each at most once.
+func (s *Store) review(most int32) {
+	now := time.Now()
+	for seen := int32(0); seen < most; {
+		s.mu.Lock()
+		end := min(s.reviewed+stepFiles, int32(len(s.files.slots)))
+		for at := s.reviewed; at < end; at++ {
+			if s.files.isUsed(at) {
+				s.judgeLocked(at, now)
+			}
+		}
+		seen, most = seen+end-s.reviewed, min(most, int32(len(s.files.slots)))
+		s.reviewed = end % int32(len(s.files.slots))
+		s.mu.Unlock()
+	}
+}
+
+func (s *Store) trimTo(room int64) bool {
+	for {
+		s.mu.Lock()
+		var victim *body
+		over := s.files.bytes+s.reserved > room
+		if over {
+			victim = s.takeOutNextLocked()
+		}
+		s.mu.Unlock()
+		if victim == nil {
+			return !over
+		}
+		s.delete(victim)
+		s.evicted.Add(1)
+	}
+}
+
+// takeOutNextLocked calls takeOutLocked for the first file in the order that nobody reads. It returns nil if there is none.
+func (s *Store) takeOutNextLocked() *body {
+	now := time.Now()
+	for at := s.files.next(); at != 0; at = s.files.next() {
+		if s.judgeLocked(at, now) {
+			continue
+		}
+		if b := s.byID[s.files.slots[at].name()]; b != nil && b.reading.Load() {
+			s.files.unshelve(at)
+			defer s.files.shelve(at)
+			continue
+		}
+		if s.files.slots[at].tier > worth.Forgotten {
+			s.crowded.Store(true)
+		}
+		return s.takeOutLocked(at)
+	}
+	return nil
+}
+
+// IsCrowded reports whether a file in use has been evicted since [New].
+func (s *Store) IsCrowded() bool { return s.crowded.Load() }
