@@ -3247,9 +3247,19 @@ components:
           properties:
             settled: {type: boolean, description: "Nothing is queued, and the member has compared its disk with all live members."}
             queued: {type: integer, minimum: 0, description: Responses that this member has yet to offer to their homes.}
-            without_room: {type: integer, minimum: 0, description: Responses for which a home has no free room. They are not queued.}
+            without_room: {type: integer, minimum: 0, description: Responses that a home has declined for lack of room. They are not queued.}
             received: {type: integer, minimum: 0, description: Responses that this member has received as their home since its start.}
             received_bytes: {type: integer, minimum: 0}
+            hand_over:
+              type: object
+              description: Only of a member that has been told to forget itself, while it gives its responses to the others.
+              required: [responses, done, finished, left]
+              additionalProperties: false
+              properties:
+                responses: {type: integer, minimum: 0, description: Those that it has. 0 while it counts them.}
+                done: {type: integer, minimum: 0}
+                finished: {type: boolean, description: The member ends now.}
+                left: {type: integer, minimum: 0, description: "Once it has finished, the responses that no other member has taken."}
         leaves:
           type: object
           description: The leaves that are connected to this node itself. Missing if it has no port for them.

@@ -99,3 +99,34 @@ func TestATenantsRefusalSparesTheCopyThatAHomeHasForAnother(t *testing.T) {
 		}
 	}
 }
+
+func TestForgetWaitsForTheHandOverAndTellsWhatIsLeft(t *testing.T) {
+	testkit.WithoutRace(t)
+	t.Parallel()
+	const size = 1_000_000 // a disk has room for 12
+	for files, want := range map[int]struct {
+		code int
+		says string
+	}{8: {0, "edge-2 has handed over 8 responses"}, 20: {6, "behind, which no other member has taken"}} {
+		m := startMirrors(t, 2, object{"store": object{"min_free": "0%", "max_bytes": "16MiB"}}, object{"max_body": "8MiB"})
+		m.origin.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("Content-Length", strconv.Itoa(size))
+			fmt.Fprintf(w, "%*s", size, r.URL.Path)
+		})
+		for i := range files {
+			m.read(m.nodes[i%2].url(passing, fmt.Sprint("/", i)))
+			m.awaitHomes(t)
+		}
+		leaver := m.nodes[1]
+		code, out, errs := command(t, "forget", "edge-2", "--address", leaver.admin)
+		if leaver.end(); code != want.code || leaver.code != want.code || !strings.Contains(out+errs, want.says) {
+			t.Errorf("with %d files, the command ends with %d and the node with %d:\n%s%s%s", files, code, leaver.code, out, errs, leaver.log)
+		}
+		m.origin.down()
+		for i := 0; i < files && want.code == 0; i++ {
+			if got := m.read(m.nodes[0].url(passing, fmt.Sprint("/", i))); len(got.body) != size {
+				t.Errorf("file %d is lost: status %d", i, got.status)
+			}
+		}
+	}
+}

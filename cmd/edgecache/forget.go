@@ -23,7 +23,8 @@ func forgetCommand(g *cli.Globals) *cobra.Command {
 		Short: "Remove dead nodes or lost leaves, or make a node leave",
 		Long: "Remove dead nodes from the cluster, by their names or ids: nobody waits for them any more, and they do\n" +
 			"not count in majorities. They must be gone for good: one that comes back joins again.\n" +
-			"The node that is asked itself drains, leaves the cluster and ends, so name it last. One that lives on\n" +
+			"The node that is asked itself drains, leaves the cluster and ends, so name it last. The command waits until\n" +
+			"that node has handed its responses over, and exits with 6 if some are left behind. A node that lives on\n" +
 			"and does not want to go is expelled, see edgecache members expel.\n" +
 			"A name or id that no member has dismisses the lost leaves that have it, with the leaves that were behind them.",
 		Example: "  edgecache forget edge-3 edge-4\n  edgecache forget --failed",
@@ -62,6 +63,9 @@ func forgetNamed(g *cli.Globals, ctx context.Context, c *client.Client, names []
 		}
 		return nil
 	})
+	if len(done) > 0 && asked.Copies != nil {
+		err = errors.Join(err, followHandOver(g, ctx, c, slices.Contains(done, asked.Node)))
+	}
 	if g.Output == "json" && len(done) > 0 {
 		return errors.Join(err, g.PrintJSON(map[string][]string{"forgotten": done}))
 	}

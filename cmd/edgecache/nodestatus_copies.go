@@ -17,6 +17,9 @@ func printCopies(w io.Writer, c *registry.CopiesStatus) {
 		state = "not yet compared with all members"
 	}
 	fmt.Fprintf(w, "copies: %s, %d received (%s)\n", state, c.Received, term.Bytes(c.ReceivedBytes))
+	if h := c.HandOver; h != nil {
+		fmt.Fprintf(w, "handed over: %d of %d responses\n", h.Done, h.Responses)
+	}
 	if c.WithoutRoom > 0 {
 		fmt.Fprintf(w, "copies without room: %d; to keep each response twice, give the members more disk (store.max_bytes)\n", c.WithoutRoom)
 	}

@@ -243,6 +243,7 @@ func TestTheManualHasEveryExitCode(t *testing.T) {
 	meanings := map[string]string{
 		"ExitDone": "done", "ExitFailed": "failed", "ExitUsage": "wrong usage",
 		"ExitNotFound": "not found", "ExitUnconfirmed": "not confirmed", "ExitMissed": "missed a limit",
+		"ExitLeftBehind": "has left its cluster",
 	}
 	manual := map[string]string{}
 	var named, program []string

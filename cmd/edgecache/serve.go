@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"os"
 	"os/signal"
 	"syscall"
@@ -50,5 +51,9 @@ func serve(ctx context.Context, g *cli.Globals, source config.Source) error {
 	defer limit.stop()
 	defer guest.Pace()()
 	o.Budget = limit.setCacheMemory
-	return node.Serve(ctx, o, hangups)
+	err := node.Serve(ctx, o, hangups)
+	if errors.Is(err, node.ErrLeftBehind) {
+		return &cli.ExitError{Code: cli.ExitLeftBehind, Err: err}
+	}
+	return err
 }

@@ -10,6 +10,7 @@ const (
 	ExitNotFound    = 3
 	ExitUnconfirmed = 4 // an invalidation was not confirmed in time, or a refresh still runs
 	ExitMissed      = 5 // a load test missed a limit
+	ExitLeftBehind  = 6 // a member has left with responses that no other has taken
 )
 
 // An ExitError ends the program with another code than ExitFailed. If Err is

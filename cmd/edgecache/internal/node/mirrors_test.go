@@ -114,7 +114,7 @@ func TestAWriteThroughAMirrorEndsWhileTheNodeStops(t *testing.T) {
 	<-came
 	testkit.Until(t, "both are connected", func() bool { return n.mirrors.list()[0].server.Stats().Connections == 2 })
 	began, drained := time.Now(), make(chan error)
-	go func() { drained <- n.drain() }()
+	go func() { drained <- n.drain(t.Context()) }()
 	if _, err := idle.Read(make([]byte, 1)); os.IsTimeout(err) {
 		t.Error("the port has not begun to close")
 	}

@@ -85,23 +85,24 @@ type Node struct {
 	forecasts forecasts
 	fastPaths []registry.FastPath
 
-	metrics  *metrics
-	audit    *audit.Log // nil: it is off
-	heard    heard
-	ending   endingCertificates
-	started  time.Time
-	options  config.NodeOptions
-	policy   registry.Unsynced
-	upstream atomic.Pointer[consul.Upstream] // answers what clients of Consul want beyond lookups; nil: nobody does
-	traffic  *traffic.Ledger
-	names    atomic.Pointer[[]string] // of the registries, in the order of the configuration
-	draining atomic.Bool
-	reloads  reloads
-	patterns namePatterns
-	running  runningSources
-	waivers  unmatched.Patterns[string] // of consul.allow_stale, which no reload changes
-	leaving  func()                     // makes the process end after the node has left the cluster; nil: that is not possible
-	left     atomic.Bool
+	metrics    *metrics
+	audit      *audit.Log // nil: it is off
+	heard      heard
+	ending     endingCertificates
+	started    time.Time
+	options    config.NodeOptions
+	policy     registry.Unsynced
+	upstream   atomic.Pointer[consul.Upstream] // answers what clients of Consul want beyond lookups; nil: nobody does
+	traffic    *traffic.Ledger
+	names      atomic.Pointer[[]string] // of the registries, in the order of the configuration
+	draining   atomic.Bool
+	reloads    reloads
+	patterns   namePatterns
+	running    runningSources
+	waivers    unmatched.Patterns[string] // of consul.allow_stale, which no reload changes
+	handedOver handOverProgress
+	leaving    func() // makes the process end after the node has left the cluster; nil: that is not possible
+	left       atomic.Bool
 
 	freezes           *freeze.Keeper
 	freezesOnCollapse atomic.Bool

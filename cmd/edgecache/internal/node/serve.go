@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"os"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -45,6 +46,7 @@ func Serve(ctx context.Context, o Options, hangups <-chan os.Signal) error {
 	}
 	n.reloads.edits.applied.Store(&text)
 	n.reloads.edits.config.Store(cfg)
+	signalled := ctx
 	ctx, n.leaving = context.WithCancel(ctx)
 	defer n.leaving()
 	if err := n.Open(); err != nil {
@@ -58,8 +60,10 @@ func Serve(ctx context.Context, o Options, hangups <-chan os.Signal) error {
 	n.tellSystemd(daemon.SdNotifyReady)
 	defer n.reassureSystemd(cfg.HTTP.TLS.Cert != "")()
 	n.follow(ctx, hangups)
-	n.tellSystemd(daemon.SdNotifyStopping)
-	err = errors.Join(n.drain(), n.Close())
+	if signalled.Err() != nil { // otherwise systemd would limit the time of a hand-over
+		n.tellSystemd(daemon.SdNotifyStopping)
+	}
+	err = errors.Join(n.drain(signalled), n.Close())
 	if n.nacos != nil {
 		n.nacos.AwaitHandover() // last, so that a supervisor which kills the process meanwhile harms nothing else
 	}
@@ -68,23 +72,26 @@ func Serve(ctx context.Context, o Options, hangups <-chan os.Signal) error {
 }
 
 // drain makes the node report that it is not ready for http.drain, and then lets
-// the requests under way end. A member that will leave hands its responses over meanwhile.
-func (n *Node) drain() error {
+// the requests under way end. A member that will leave hands its responses over meanwhile. That
+// takes as long as it needs, unless signalled has ended.
+func (n *Node) drain(signalled context.Context) error {
 	n.draining.Store(true)
-	n.announce(func(a *duty.Announcement) { a.Draining = true })
+	n.announce(func(a *duty.Announcement) { a.Draining, a.Returns = true, !n.left.Load() })
 	if n.nacos != nil {
 		n.nacos.Drain()
 	}
 	n.mirrors.drain()
 	handingOver, giveUp := context.WithCancel(context.Background())
 	defer giveUp()
-	finishHandOver := n.beginHandOver(handingOver)
+	finishHandOver := sync.OnceValue(n.beginHandOver(handingOver))
 	n.server.Linger(context.Background())
-	defer time.AfterFunc(handOverTimeout, giveUp).Stop()
+	defer context.AfterFunc(signalled, func() { time.AfterFunc(handOverTimeout, giveUp) })()
 	n.mirrors.finish()
 	n.mirrors.close()
-	err := n.server.Close()
-	finishHandOver()
+	if n.left.Load() { // the command follows the hand-over on the admin port
+		_ = finishHandOver()
+	}
+	err := errors.Join(n.server.Close(), finishHandOver())
 	n.leave()
 	return err
 }
