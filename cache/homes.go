@@ -58,7 +58,8 @@ type homes struct {
 	crowded  atomic.Bool
 	resumed  atomic.Bool   // the disk no longer has the progress of the last stop
 	reviewed atomic.Uint64 // the roster under which all files were last judged
-	nextPass atomic.Int64  // the cache time from which tellReads may walk memory
+
+	lastSearch atomic.Pointer[readsSearch] // see tellReads
 
 	mu       sync.Mutex // protects the fields below, and those of plans; it may be taken under the order lock
 	plan     *homePlan
@@ -109,10 +110,11 @@ func (h *homes) resume() {
 		progress = placement.Progress{Seed: rand.Uint64()}
 	}
 	h.mu.Lock()
-	defer h.mu.Unlock()
 	h.progress = progress
+	h.mu.Unlock()
 	h.crowded.CompareAndSwap(false, progress.Crowded)
 	h.resumed.Store(true)
+	h.announceDisk()
 }
 
 // stop writes the progress, after the last entries. h may be nil.
@@ -225,12 +227,12 @@ func (h *homes) needsPlan(table *duty.Table, lasted time.Duration) bool {
 	isAbsent := func(was duty.Member) bool {
 		return was.KeepsCopies() && !slices.ContainsFunc(table.Members(), func(m duty.Member) bool { return m.ID == was.ID && m.Synced })
 	}
-	stillJoins := p.table == nil && len(h.progress.Marks) > 0 && h.progress.Before(table.Roster()) == 0
+	stillJoins := p.table == nil && len(h.progress.Marks) > 0 // it does not hear all that it knew
 	switch {
 	case table.Roster() == p.table.Roster():
 		soon, late := p.overflowed && p.queued() == 0, (p.overflowed || p.gaveUp) && h.now()-p.began >= surveyAgain
 		return p.surveyed && (soon || late)
-	case h.leaving.Load():
+	case h.leaving.Load(), p.table == nil && h.progress.Before(table.Roster()) != 0:
 		return true
 	case stillJoins || slices.ContainsFunc(p.table.Members(), isAbsent):
 		return lasted >= absenceSettles

@@ -127,7 +127,7 @@ func (h *homes) noteStoredLocked(u *upstream, held *entry, r *reply, out outcome
 		t.Holder = h.ownerOf(e.key)
 	}
 	role := h.roleBelow(e.key, t.Holder)
-	if r.surplus {
+	if r.surplus && role == worth.LastCopy {
 		role = worth.ExtraCopy
 	} else if !r.copied && role != worth.LastCopy {
 		role = worth.SentCopy
@@ -239,6 +239,9 @@ func (h *homes) offer(p *homePlan, l *offerLane, tasks []placement.Task) (progre
 			t.PutOff = 0 // a home that does not answer comes back, or leaves the roster
 		}
 		progress = h.heed(p, l, t, reply) || progress
+		if reply == placement.Declined && bodies.IsFiled(lengthOf(t.entry.rec)) && h.bodies.Lacks(t.file) { // it was evicted on its way
+			h.writeAgain(t.Key)
+		}
 	}
 	return progress
 }

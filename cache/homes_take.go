@@ -367,11 +367,7 @@ func (t *taking) awaitDisk(ctx context.Context) placement.Reply {
 	if !t.hasRoom() {
 		return placement.Declined
 	}
-	t.notes.Edit(placement.Tag(t.key), func(n *placement.Note) { n.Unwritten = false })
-	if held := t.mem.peek(t.key); held != nil { // the store does not say what it evicts
-		held.savedIn.Store(0)
-		d.queueWriteAgain(held)
-	}
+	t.writeAgain(t.key)
 	return placement.Later
 }
 

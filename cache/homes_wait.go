@@ -47,7 +47,7 @@ func (c *Cache) AwaitHomes(ctx context.Context) bool {
 	if h == nil {
 		return true
 	}
-	h.tellReads()
+	h.tellReads(readsRestForProbe)
 	return h.surveyed() && h.awaitQueued(ctx) && h.surveyed()
 }
 

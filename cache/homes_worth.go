@@ -120,18 +120,28 @@ func (h *homes) addUse(o *placement.Offer, e *entry) {
 
 func (h *homes) isCrowded() bool { return h.crowded.Load() || h.bodies.IsCrowded() }
 
-// Memory is searched for much-read responses at most every readsEvery, and for one part in readsRest of the time.
-const readsEvery, readsRest = time.Second, 400
+// Memory is searched for much-read responses at most every readsEvery. Between two searches lies a rest for
+// each entry, which is shorter if an operator waits.
+const readsEvery, readsRest, readsRestForProbe = time.Second, 200 * time.Microsecond, 10 * time.Microsecond
+
+type readsSearch struct {
+	ended   time.Duration
+	entries int
+}
 
 // tellReads offers the responses that have become much read, if it matters to some disk. A hit cannot, because it takes no lock.
-func (h *homes) tellReads() {
-	began, next := h.now(), h.nextPass.Load()
+func (h *homes) tellReads(rest time.Duration) {
 	matters := slices.ContainsFunc(h.cluster.Duties().Members(), func(m duty.Member) bool { return m.Said != nil && m.Said.Crowded })
-	if !matters || !h.keepsAny() || int64(began) < next || !h.nextPass.CompareAndSwap(next, math.MaxInt64) {
+	if last := h.lastSearch.Load(); !matters || !h.keepsAny() || last != nil && h.now()-last.ended < rest*time.Duration(last.entries) {
 		return
 	}
-	defer func() { h.nextPass.Store(int64(began + readsRest*(h.now()-began))) }()
+	var search readsSearch
+	defer func() {
+		search.ended = h.now()
+		h.lastSearch.Store(&search)
+	}()
 	for e := range paced(h.mem.allRecords()) {
+		search.entries++
 		if !h.isMuchRead(e) || e.rec.Kind != registry.KindResponse {
 			continue
 		}
@@ -145,7 +155,7 @@ func (h *homes) tellReads() {
 
 func (h *homes) keepTellingReads() {
 	for retry.Sleep(h.ctx, readsEvery) == nil {
-		h.tellReads()
+		h.tellReads(readsRest)
 	}
 }
 
@@ -183,8 +193,8 @@ func lengthOf(rec *registry.Record) int64 {
 	return max(mirror.BodyOf(rec).Length, int64(len(rec.Document)))
 }
 
-// lacksRoomFor reports whether a further copy of a record would displace a better one on disk. One that is borrowed in an outage then
-// yields whatever the lender's rank, or the reads of that outage would replace last copies with second ones. h may be nil.
+// lacksRoomFor reports whether a further copy of a record would displace a better one on disk. One that is borrowed for a client then
+// yields whatever the lender's rank, or the reads of an outage would replace last copies with second ones. h may be nil.
 func (h *homes) lacksRoomFor(rec *registry.Record) bool {
 	return h != nil && h.roomFor(lengthOf(rec), worth.Extra, time.Now()) < lengthOf(rec)+headBytes
 }
@@ -200,4 +210,13 @@ func (h *homes) staysInMemory(s *registry.Stored) bool {
 	}
 	older, err := h.disk.store.Get(s.Key)
 	return err == nil && (older == nil || h.disk.lostFile(older))
+}
+
+// writeAgain queues a response that the disk has lost or left out, if memory has it. The store does not say what it evicts.
+func (h *homes) writeAgain(key registry.Key) {
+	h.notes.Edit(placement.Tag(key), func(n *placement.Note) { n.Unwritten = false })
+	if held := h.mem.peek(key); held != nil {
+		held.savedIn.Store(0)
+		h.disk.queueWriteAgain(held)
+	}
 }

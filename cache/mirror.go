@@ -345,7 +345,7 @@ func (m *mirrorMode) fetch(ctx context.Context, f *flight, h holding) (r reply, 
 	} else {
 		r, asOf = m.route.fetch(ctx, f, h)
 	}
-	if r.copied && r.rec != nil && f.up.seemsDown(m.now()) { // a fresh copy, unlike that of httpLookup.borrow
+	if r.copied && r.rec != nil && f.offer == nil { // see also httpLookup.borrow
 		r.surplus = m.homes.lacksRoomFor(r.rec)
 	}
 	download, err := m.holdBody(ctx, f.up, r.record(h.have), &r)

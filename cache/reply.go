@@ -55,7 +55,7 @@ type reply struct {
 	firsthand    bool // only of a response: it was current after its flight had begun, see outcome
 	forOneClient bool // only of a response: it must not replace the copy that other clients need
 	unread       bool // only of a response: see fills.bringsUnreadList
-	surplus      bool // it was borrowed in an outage, and would displace a better copy on disk
+	surplus      bool // it was borrowed for a client, and would displace a better copy on disk
 
 	parent  *ask.Answer // what the parent of this leaf has said; nil: no parent has
 	pushed  bool        // only of a parent: this leaf has not asked for it

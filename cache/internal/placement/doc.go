@@ -10,7 +10,7 @@
 //
 // A copy is a second or an extra one once a member of higher rank is known to have the response, see [Notes]. Package worth says what
 // that means on a full disk. Only the lower rank yields, so two members never drop a response for each other. What a full disk
-// borrows in an outage yields too, but only until the member tells one of lower rank that it keeps it.
+// borrows for a client yields too, but only until the member tells one of lower rank that it keeps it.
 //
 // News of reads travels in the same offers, so that the homes of a response know it to be in use whoever serves it.
 package placement
