@@ -261,7 +261,9 @@ func (h *homes) beginPlan(table *duty.Table) {
 	defer h.mu.Unlock()
 	h.plan.cancel()
 	h.markLocked()
-	p.since = h.progress.Before(table.Roster())
+	if p.since = h.progress.Before(table.Roster()); p.since == 0 && len(p.lanes) > 0 {
+		h.crowded.Store(false)
+	}
 	for key, l := range h.plan.lanes {
 		for _, t := range l.Urgent() {
 			t.Last = h.leaving.Load()

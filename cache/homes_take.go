@@ -374,7 +374,9 @@ func (t *taking) awaitDisk(ctx context.Context) placement.Reply {
 // onDisk reports whether the disk has the response, and returns the id of its file if that is known.
 func (t *taking) onDisk() (file string, ok bool) {
 	d := t.disk
-	if t.stored && t.held.savedIn.Load() == d.store.Directory() && t.offer.Length < bodies.LeastFiled {
+	justWritten := t.stored && t.held.savedIn.Load() == d.store.Directory()
+	justRead := !t.stored && t.held.disk && t.held.savedIn.Load() == 0 && t.mem.peek(t.key) == nil // see find
+	if (justWritten || justRead) && t.offer.Length < bodies.LeastFiled {
 		return "", true
 	}
 	s, _ := d.store.Get(t.key) // an error counts as no entry

@@ -118,7 +118,13 @@ func (h *homes) addUse(o *placement.Offer, e *entry) {
 	o.Idle, o.MuchRead = time.Since(facts.Used), facts.MuchRead
 }
 
-func (h *homes) isCrowded() bool { return h.crowded.Load() || h.bodies.IsCrowded() }
+// isCrowded is [duty.Announcement.Crowded]. That holds until the members offer all their responses again.
+func (h *homes) isCrowded() bool {
+	if h.bodies.WasCrowded() {
+		h.crowded.Store(true)
+	}
+	return h.crowded.Load()
+}
 
 // Memory is searched for much-read responses at most every readsEvery. Between two searches lies a rest for
 // each entry, which is shorter if an operator waits.

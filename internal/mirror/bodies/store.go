@@ -61,7 +61,7 @@ type Store struct {
 	written, evicted, damaged atomic.Int64
 	warming                   atomic.Bool // see [Store.Warm]
 	failing                   atomic.Bool // the last file could not be written
-	crowded                   atomic.Bool // see [Store.IsCrowded]
+	crowded                   atomic.Bool // see [Store.WasCrowded]
 
 	mu       sync.Mutex         // protects the fields below; never held over a call of the file system
 	byID     map[string]*body   // without the files that are closed

@@ -148,5 +148,5 @@ func (s *Store) takeOutNextLocked() *body {
 	return nil
 }
 
-// IsCrowded reports whether a file in use has been evicted since [New].
-func (s *Store) IsCrowded() bool { return s.crowded.Load() }
+// WasCrowded reports whether a file in use has been evicted since its last call.
+func (s *Store) WasCrowded() bool { return s.crowded.Swap(false) }

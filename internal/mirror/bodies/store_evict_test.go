@@ -85,7 +85,7 @@ func TestOnlyWhatIsWorthLessCountsAsRoom(t *testing.T) {
 				t.Errorf("%+v: room for %d bytes", c, room)
 			}
 		}
-		if s.IsCrowded() || s.add() == "" || !s.IsCrowded() {
+		if s.WasCrowded() || s.add() == "" || !s.WasCrowded() {
 			t.Error("the store is not crowded from its first eviction on")
 		}
 	})

@@ -187,6 +187,7 @@ func (m member) OfferTo(ctx context.Context, id uint64, offers []byte) ([]byte, 
 }
 
 func (m member) SendParcels(ctx context.Context, id uint64, pack func() []byte) ([]byte, error) {
+	time.Sleep(4 * latency)                // behind earlier pushes
 	logged, read := m.logged(), time.Now() // as in sendCopy
 	offers := pack()
 	return m.call(ctx, id, func(home *process) []byte {
