@@ -122,9 +122,10 @@ func (h *homes) stop() {
 	if h == nil || !h.resumed.Load() || !h.keepsAny() {
 		return
 	}
+	crowded := h.isCrowded()
 	h.mu.Lock()
 	h.markLocked()
-	h.progress.Crowded = h.isCrowded()
+	h.progress.Crowded = crowded
 	text := h.progress.Stop(h.disk.store.Now())
 	h.mu.Unlock()
 	if err := h.disk.store.SetIdentity(progressName, text); err != nil {

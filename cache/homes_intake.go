@@ -34,8 +34,8 @@ type intake struct {
 	lackedWith int64 // see homes.idleRoom
 }
 
-// idleRoom returns the bytes that are free, or have responses which are not in use.
-func (h *homes) idleRoom() int64 { return h.bodies.RoomFor(worth.Forgotten, time.Now()) }
+// idleRoom returns the bytes that are free, or have copies which nobody needs.
+func (h *homes) idleRoom() int64 { return h.bodies.RoomFor(worth.Extra, time.Now()) }
 
 func (h *homes) noteLackOfRoom() {
 	in, room := &h.intake, max(h.idleRoom(), 0)
@@ -48,12 +48,12 @@ func (h *homes) noteLackOfRoom() {
 // roomSettles is how long there must be room before the members are asked for the copies that have found none.
 const roomSettles = 30 * time.Second
 
-// regainedRoom reports once that a tenth of the disk has become free since a copy found no room.
+// regainedRoom reports once that a twentieth of the disk has become idle since a copy last found no room, or lost it.
 func (h *homes) regainedRoom() bool {
 	in := &h.intake
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	if !in.lacked || h.now()-in.lackedAt < roomSettles || h.idleRoom()-in.lackedWith <= h.bodies.Room()/10 {
+	if !in.lacked || h.now()-in.lackedAt < roomSettles || h.idleRoom()-in.lackedWith <= h.bodies.Room()/20 {
 		return false
 	}
 	in.lacked = false

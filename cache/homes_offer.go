@@ -239,7 +239,7 @@ func (h *homes) offer(p *homePlan, l *offerLane, tasks []placement.Task) (progre
 			t.PutOff = 0 // a home that does not answer comes back, or leaves the roster
 		}
 		progress = h.heed(p, l, t, reply) || progress
-		if reply == placement.Declined && bodies.IsFiled(lengthOf(t.entry.rec)) && h.bodies.Lacks(t.file) { // it was evicted on its way
+		if reply == placement.Declined && t.Fetched && bodies.IsFiled(lengthOf(t.entry.rec)) && h.bodies.Lacks(t.file) { // it was evicted on its way
 			h.writeAgain(t.Key)
 		}
 	}

@@ -21,7 +21,8 @@ type HomeStats struct {
 	WithoutRoom int    // responses that a home has declined since the members last changed
 	Copied      uint64 // responses that this member has received as their home
 	CopiedBytes uint64
-	HandedOver  int // responses with which [Cache.HandOver] is done, including those without room
+	Crowded     bool // this member has evicted or declined copies of responses in use
+	HandedOver  int  // responses with which [Cache.HandOver] is done, including those without room
 }
 
 // Homes returns the counts.
@@ -36,6 +37,7 @@ func (c *Cache) Homes() HomeStats {
 		s.HandedOver = max(h.plan.found-s.Queued, 0)
 	}
 	h.mu.Unlock()
+	s.Crowded = h.isCrowded()
 	s.Settled = s.Queued == 0 && h.surveyed()
 	return s
 }

@@ -65,13 +65,15 @@ func (h *homes) judge(tag uint32, f worth.Facts) worth.Facts {
 
 // yieldingEntries is for [yieldingStore]: the entries that go after the overdue ones, and before those that [homes.due] orders.
 func (h *homes) yieldingEntries() (groups []func(registry.Key) bool) {
-	h.crowded.Store(true)
 	if !h.keepsAny() {
 		return nil
 	}
 	now := time.Now()
 	for _, tier := range []worth.Tier{worth.Extra, worth.Second} {
 		groups = append(groups, func(key registry.Key) bool {
+			if tier == worth.Second {
+				h.crowded.Store(true)
+			}
 			tag := placement.Tag(key)
 			goes := h.judge(tag, worth.Facts{Used: now}).Tier(now) == tier && !h.isMuchRead(h.mem.peek(key))
 			if goes {
@@ -121,7 +123,7 @@ func (h *homes) addUse(o *placement.Offer, e *entry) {
 // isCrowded is [duty.Announcement.Crowded]. That holds until the members offer all their responses again.
 func (h *homes) isCrowded() bool {
 	if h.bodies.WasCrowded() {
-		h.crowded.Store(true)
+		h.noteLackOfRoom()
 	}
 	return h.crowded.Load()
 }

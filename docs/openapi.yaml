@@ -3250,6 +3250,7 @@ components:
             without_room: {type: integer, minimum: 0, description: Responses that a home has declined for lack of room. They are not queued.}
             received: {type: integer, minimum: 0, description: Responses that this member has received as their home since its start.}
             received_bytes: {type: integer, minimum: 0}
+            crowded: {type: boolean, description: "The member has evicted or declined copies of responses in use, so some may have only one."}
             hand_over:
               type: object
               description: Only of a member that has been told to forget itself, while it gives its responses to the others.

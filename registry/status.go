@@ -46,6 +46,7 @@ type CopiesStatus struct {
 	WithoutRoom   int    `json:"without_room"` // responses that a home has declined for lack of room; they are not queued
 	Received      uint64 `json:"received"`     // as their home, since its start
 	ReceivedBytes uint64 `json:"received_bytes"`
+	Crowded       bool   `json:"crowded,omitempty"` // it has evicted or declined copies of responses in use, so some may have only one
 
 	HandOver *HandOverStatus `json:"hand_over,omitempty"` // nil: the member has not been told to forget itself
 }

@@ -43,7 +43,7 @@ func followHandOver(g *cli.Globals, ctx context.Context, c *client.Client, named
 		case !follows && !named:
 			return nil
 		case time.Since(heard) > handOverSilence && ctx.Err() == nil:
-			return &cli.ExitError{Code: cli.ExitUnconfirmed, Err: fmt.Errorf("the node has not told whether all its responses have moved; its log and its exit code do: %w", err)}
+			return &cli.ExitError{Code: cli.ExitUnconfirmed, Err: errors.New("the node no longer answers, and has not told whether all its responses have moved; its log and its exit code do")}
 		}
 		if retry.Sleep(ctx, handOverPoll) != nil {
 			return &cli.ExitError{Code: cli.ExitUnconfirmed, Err: errors.New("the node goes on handing over; edgecache status shows how far it is")}
@@ -76,7 +76,7 @@ func (b *handOverBar) draw(h *registry.HandOverStatus) {
 		return
 	}
 	filled, tenths := width*h.Done/h.Responses, 10*h.Done/h.Responses
-	line := fmt.Sprintf("[%s%s] %d of %d responses", strings.Repeat("#", filled), strings.Repeat(".", width-filled), h.Done, h.Responses)
+	line := fmt.Sprintf("[%s%s] %d of %d responses offered", strings.Repeat("#", filled), strings.Repeat(".", width-filled), h.Done, h.Responses)
 	switch {
 	case b.redraws:
 		fmt.Fprint(b.to, "\r", line, " ")

@@ -20,6 +20,9 @@ func printCopies(w io.Writer, c *registry.CopiesStatus) {
 	if h := c.HandOver; h != nil {
 		fmt.Fprintf(w, "handed over: %d of %d responses\n", h.Done, h.Responses)
 	}
+	if c.Crowded {
+		fmt.Fprintln(w, "disk crowded: responses in use have lost copies here, so only the much-read ones are sure of two; raise store.max_bytes, or add a member")
+	}
 	if c.WithoutRoom > 0 {
 		fmt.Fprintf(w, "copies without room: %d; to keep each response twice, give the members more disk (store.max_bytes)\n", c.WithoutRoom)
 	}

@@ -12,6 +12,7 @@ func TestTheStatusTellsQueuedCopiesFromThoseWithoutRoom(t *testing.T) {
 		"copies: settled, 5 received": {Settled: true, Received: 5},
 		"copies: 7 queued":            {Queued: 7, WithoutRoom: 3},
 		"copies: not yet compared":    {},
+		"disk crowded: ":              {Settled: true, Crowded: true},
 		"copies without room: 3;":     {Settled: true, WithoutRoom: 3},
 	} {
 		var out strings.Builder

@@ -140,7 +140,7 @@ func (s *Store) takeOutNextLocked() *body {
 			defer s.files.shelve(at)
 			continue
 		}
-		if s.files.slots[at].tier > worth.Forgotten {
+		if s.files.slots[at].tier > worth.Extra {
 			s.crowded.Store(true)
 		}
 		return s.takeOutLocked(at)
@@ -148,5 +148,5 @@ func (s *Store) takeOutNextLocked() *body {
 	return nil
 }
 
-// WasCrowded reports whether a file in use has been evicted since its last call.
+// WasCrowded reports whether a file that the cluster needs has been evicted since its last call.
 func (s *Store) WasCrowded() bool { return s.crowded.Swap(false) }

@@ -26,5 +26,5 @@ func (n *Node) copiesStatus() *registry.CopiesStatus {
 	}
 	h := n.cache.Homes()
 	return &registry.CopiesStatus{Settled: h.Settled, Queued: h.Queued, WithoutRoom: h.WithoutRoom, Received: h.Copied, ReceivedBytes: h.CopiedBytes,
-		HandOver: n.handOverStatus(h.HandedOver)}
+		Crowded: h.Crowded, HandOver: n.handOverStatus(h.HandedOver)}
 }

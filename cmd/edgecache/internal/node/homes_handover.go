@@ -86,8 +86,10 @@ func (n *Node) concludeHandOver(left int) (err error) {
 	case !hasHeirs:
 		left = all
 		err = fmt.Errorf("%w: %d, because no other member can take them", ErrLeftBehind, left)
-	case !homes.Settled:
+	case !homes.Settled && all > 0:
 		left = max(left, all-homes.HandedOver)
+		err = fmt.Errorf("%w: up to %d, because a signal or the loss of the cluster has ended the hand-over; start this node and remove it again", ErrLeftBehind, left)
+	case !homes.Settled:
 		err = fmt.Errorf("%w: the hand-over has ended early, and those that no other member has are lost to the cluster; "+
 			"edgecache forget waits until all have moved, and a longer http.drain gives a signal more time", ErrLeftBehind)
 	case left > 0:
@@ -102,6 +104,9 @@ func (n *Node) concludeHandOver(left int) (err error) {
 	n.handedOver.left.Store(&left)
 	for began := time.Now(); n.left.Load() && !n.handedOver.told.Load() && time.Since(began) < resultWait; {
 		time.Sleep(resultWait / 100)
+	}
+	if n.left.Load() { // another reader may have been first
+		time.Sleep(resultWait / 2)
 	}
 	return err
 }

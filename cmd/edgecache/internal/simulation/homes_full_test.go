@@ -242,6 +242,25 @@ func TestAMemberThatReturnsGetsWhatItHasMissed(t *testing.T) {
 	}
 }
 
+func TestARestartKeepsWhatWasYetToBeOffered(t *testing.T) {
+	withDisks(t, 3, roomy, func(d disks) {
+		var missed []string
+		d.restartCleanly(d.net.members[2], time.Second, func() {
+			for i := range 30 {
+				missed = append(missed, fmt.Sprint("new", i, "#"))
+				d.source.put(missed[i], 1)
+				d.get(d.net.members[i%2], missed[i])
+			}
+			d.pass(5 * time.Second)
+			for _, n := range d.net.members[:2] {
+				d.stop(n, nil)
+				d.start(n)
+			}
+		})
+		d.wantCopies(2, missed)
+	})
+}
+
 func TestCopiesKeepTheirRolesThroughARestart(t *testing.T) {
 	withDisks(t, 3, nil, func(d disks) {
 		first := d.fetch("first", filesAFull, 1)

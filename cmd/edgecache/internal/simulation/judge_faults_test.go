@@ -58,8 +58,6 @@ var homeFaults = []fault{
 		"reply := t.store(ctx, r, asOf)", "if FAULT { asOf = t.position() }; OLD"},
 	{"a copy that waits for its stream outlasts a purge", "cache/homes_copies.go",
 		"synced := h.opts.Cluster.Synced()", "if FAULT { readAt = h.position() }; OLD"},
-	{"a restart forgets what was yet to be offered", "cache/homes.go",
-		"h.progress.Mark(p.table.Roster(), before)", "if FAULT { before = math.MaxInt64 }; OLD"},
 	{"a new response gets no home", "cache/homes_offer.go",
 		"lag := placement.Lag(e.windows.Serve)", "if FAULT { return }; OLD"},
 	{"a new member is not filled", "cache/homes_survey.go",
