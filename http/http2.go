@@ -17,7 +17,7 @@ func (p *port) offersHTTP2() bool { return p == p.server.data && p.server.live.L
 func (p *port) handshakeWithHTTP2(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 	c, err := p.handshakeConfig(hello)
 	if err == nil && p.offersHTTP2() {
-		c = h2.Offer(c)
+		c = h2.Offer(c, p.server.draining.Load())
 	}
 	return c, err
 }
@@ -78,8 +78,10 @@ func (s *streamConn) serve(e *engine) {
 	} else if s.Context().Err() == nil {
 		p.malformed(ctx, err)
 	}
-	if p.server.draining.Load() || !p.offersHTTP2() {
+	if !p.offersHTTP2() {
 		s.GoAway()
+	} else if p.server.draining.Load() {
+		s.LeaveWhenQuiet()
 	}
 	whole = s.writeResponse(b) == nil
 	ctx.Request.Reset()

@@ -25,9 +25,9 @@ import (
 // Protocol is the name of HTTP/2 in ALPN.
 const Protocol = "h2"
 
-// MaxStreams is how many requests a connection may have under way. A stream that the client has
-// reset counts until the port has done with it.
-const MaxStreams = core.MaxStreams
+// MaxStreams is how many requests a connection may have under way. Beside them, the port may
+// still work on MaxAbandoned that were reset.
+const MaxStreams, MaxAbandoned = core.MaxStreams, core.MaxAbandoned
 
 const (
 	// headerSlack lets a head that is too large reach the port, whose refusal names the limit. It
@@ -39,15 +39,25 @@ const (
 
 	linger        = time.Second // for the client to confirm GOAWAY, and to close after it
 	mostDiscarded = 1 << 20     // see [conn.shutDown]
+
+	// quietWithin is how long a connection that is to end may go on taking streams, see [Stream.LeaveWhenQuiet].
+	quietWithin = 2 * time.Second
+	// Uploads are on the move while each uploadStep bytes come in time, of whichever stream.
+	uploadStep = 64 << 10
 )
 
 var errPreface = errors.New("the preface of HTTP/2 expected")
 
 // Offer returns the configuration of a handshake with HTTP/2 as its first choice, if it has HTTP/1.1.
-func Offer(c *tls.Config) *tls.Config {
+// A port that drains gives it as the last one, because only HTTP/1.1 can end a connection with an answer.
+func Offer(c *tls.Config, drains bool) *tls.Config {
 	if slices.Contains(c.NextProtos, "http/1.1") {
+		at := 0
+		if drains {
+			at = len(c.NextProtos)
+		}
 		c = c.Clone()
-		c.NextProtos = append([]string{Protocol}, c.NextProtos...)
+		c.NextProtos = slices.Insert(slices.Clone(c.NextProtos), at, Protocol)
 	}
 	return c
 }
@@ -89,6 +99,10 @@ type conn struct {
 	closed     bool // no further frame is received or sent
 	quietSince time.Time
 	timer      *time.Timer
+
+	toLeaveSince time.Time // see [Stream.LeaveWhenQuiet]; zero: it may stay
+	steps        int64     // of uploads
+	steppedAt    time.Time
 }
 
 // Serve serves a connection whose handshake has chosen [Protocol], and lets the workers call answer for each stream.
@@ -101,7 +115,7 @@ func Serve(serving context.Context, secure net.Conn, l Limits, workers Workers, 
 	c.mu.Lock()
 	c.timer = time.AfterFunc(l.Idle, c.closeIfQuiet)
 	c.unlock()
-	defer context.AfterFunc(serving, c.goAway)()
+	defer context.AfterFunc(serving, c.takeNoMore)()
 
 	why := c.read()
 	told := c.endStreams(why)
@@ -148,7 +162,11 @@ func (c *conn) readFrame(frames core.Reader) error {
 	if c.closed {
 		return net.ErrClosed
 	}
-	return c.core.Receive(frame)
+	err = c.core.Receive(frame)
+	if _, received := c.core.Moved(); received/uploadStep > c.steps {
+		c.steps, c.steppedAt = received/uploadStep, time.Now()
+	}
+	return err
 }
 
 func (c *conn) beginLocked(s *core.Stream) {
@@ -162,6 +180,9 @@ func (c *conn) finish(s *core.Stream) {
 	if s.Finish(); !c.core.Busy() {
 		c.quietSince = time.Now()
 		c.changed.Broadcast()
+	}
+	if !c.toLeaveSince.IsZero() && c.core.Open() == 0 {
+		c.warnLocked()
 	}
 	writes := c.unbegun == 0 && !c.flushing
 	c.flushing = c.flushing || writes
@@ -203,6 +224,18 @@ func (c *conn) flush() {
 	defer c.unlock()
 	c.flushing = false
 	c.changed.Broadcast()
+}
+
+func (c *conn) warnLocked() {
+	if c.core.Warn() {
+		time.AfterFunc(linger, c.goAway)
+	}
+}
+
+func (c *conn) takeNoMore() {
+	c.mu.Lock()
+	defer c.unlock()
+	c.core.TakeNoMore()
 }
 
 // goAway tells the client to send further requests on another connection. It does not wait.

@@ -64,6 +64,7 @@ func compare(t *testing.T, script []byte) {
 func describe(r *http.Request) (h http.Header, body string, ok bool) {
 	sum := crc32.NewIEEE()
 	n, err := io.Copy(sum, r.Body)
+	r.Header.Del("Content-Length") // net/http gives a short body none
 	size, _ := strconv.Atoi(r.URL.Query().Get("size"))
 	body = fmt.Sprintln(r.Method, r.RequestURI, r.Host, n, sum.Sum32(), r.Trailer.Get("Sum"), r.Header) + strings.Repeat("0123456", size/7)
 	h = http.Header{"Date": {"now"}, "Content-Type": {"text/plain"}, "Etag": {strconv.Itoa(size)}, "Set-Cookie": r.Header["Cookie"],

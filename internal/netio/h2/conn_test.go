@@ -142,15 +142,18 @@ func requestOf(t *testing.T, s *h2.Stream) *http.Request {
 
 func TestOnlyHandshakesForHTTPGetTheOffer(t *testing.T) {
 	web, other := &tls.Config{NextProtos: []string{"http/1.1"}}, &tls.Config{NextProtos: []string{"acme-tls/1"}}
-	if got := h2.Offer(web).NextProtos; !slices.Equal(got, []string{"h2", "http/1.1"}) || len(web.NextProtos) != 1 {
+	if got := h2.Offer(web, false).NextProtos; !slices.Equal(got, []string{"h2", "http/1.1"}) || len(web.NextProtos) != 1 {
 		t.Errorf("the offer has %q, and the original %q", got, web.NextProtos)
 	}
-	if got := h2.Offer(other).NextProtos; len(got) != 1 {
+	if got := h2.Offer(web, true).NextProtos; !slices.Equal(got, []string{"http/1.1", "h2"}) {
+		t.Errorf("a port that drains offers %q", got)
+	}
+	if got := h2.Offer(other, false).NextProtos; len(got) != 1 {
 		t.Errorf("a challenge is offered %q", got)
 	}
 }
 
-func TestResetStreamsCountUntilThePortHasDoneWithThem(t *testing.T) {
+func TestResetStreamsBeginOnlyBoundedWork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var running, told atomic.Int32
 		release := make(chan struct{})
@@ -160,12 +163,12 @@ func TestResetStreamsCountUntilThePortHasDoneWithThem(t *testing.T) {
 			told.Add(1)
 			<-release
 		})
-		for range 2 * h2.MaxStreams {
+		for range 2 * h2.MaxAbandoned {
 			_ = c.WriteRSTStream(c.open("GET /", true), http2.ErrCodeCancel)
 		}
 		c.conn.Close()
 		synctest.Wait()
-		if running.Load() != h2.MaxStreams || told.Load() != h2.MaxStreams || c.served.Load() {
+		if running.Load() != h2.MaxAbandoned || told.Load() != h2.MaxAbandoned || !c.away || c.served.Load() {
 			t.Errorf("%d requests run, and %d know of their reset; Serve has returned: %v", running.Load(), told.Load(), c.served.Load())
 		}
 		close(release)
@@ -207,11 +210,11 @@ func TestAStopLetsTheStreamsUnderWayEnd(t *testing.T) {
 		})
 		r := c.get()
 		c.stop()
-		if synctest.Wait(); !c.away || c.served.Load() {
+		if synctest.Wait(); c.away || c.served.Load() {
 			t.Errorf("GOAWAY has come: %v; Serve has returned: %v", c.away, c.served.Load())
 		}
 		time.Sleep(2 * time.Minute)
-		if synctest.Wait(); string(r.body) != "ok" || !r.end || !c.served.Load() {
+		if synctest.Wait(); string(r.body) != "ok" || !r.end || !c.away || !c.served.Load() {
 			t.Errorf("%+v; Serve has returned: %v", r, c.served.Load())
 		}
 	})
@@ -334,4 +337,32 @@ func TestAHeadFarBeyondTheLimitGets431(t *testing.T) {
 			t.Errorf("%+v, and then %+v", r, c.reply(c.last))
 		}
 	})
+}
+
+func TestAConnectionThatIsToLeaveWaitsForAQuietMoment(t *testing.T) {
+	for _, staysBusy := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			c := connect(t, func(s *h2.Stream) {
+				s.LeaveWhenQuiet()
+				time.Sleep(1500 * time.Millisecond)
+				says(ok)(s)
+			})
+			first := c.get()
+			time.Sleep(time.Second)
+			if staysBusy {
+				c.get()
+			}
+			if synctest.Wait(); c.away {
+				t.Error("GOAWAY has come before the answer")
+			}
+			time.Sleep(time.Second)
+			if synctest.Wait(); !first.end || c.away == staysBusy {
+				t.Errorf("busy: %t; GOAWAY has come: %t", staysBusy, c.away)
+			}
+			if c.get(); !c.away {
+				t.Error("a connection that is never quiet stays")
+			}
+			time.Sleep(time.Minute)
+		})
+	}
 }

@@ -17,6 +17,9 @@ import (
 
 const lastChunk = "0\r\n"
 
+// lengthWithin is how long a request without Content-Length waits for the end of a short body. Many applications read no other.
+const lengthWithin = 500 * time.Millisecond
+
 // A Stream is one request and its answer. It implements [net.Conn], until the function that got it returns.
 //
 // Read returns the request as HTTP/1.1. Write takes the answer as HTTP/1.1, with two differences: the first
@@ -37,6 +40,7 @@ type Stream struct {
 	core    *core.Stream
 	changed sync.Cond
 	readBy  time.Time
+	readFor time.Duration   // the longest time that the port has given a read; 0: it has ended the reading
 	ctx     context.Context // nil: nobody has asked for it
 	cancel  context.CancelFunc
 }
@@ -92,8 +96,19 @@ func (s *Stream) Context() context.Context {
 func (s *Stream) GoAway() {
 	s.conn.mu.Lock()
 	defer s.conn.unlock()
-	if s.conn.core.Warn() {
-		time.AfterFunc(linger, s.conn.goAway)
+	s.conn.warnLocked()
+}
+
+// LeaveWhenQuiet is GoAway at the next moment without a stream, because Java's client fails all that are open.
+// If such a moment does not come soon, a later call is GoAway.
+func (s *Stream) LeaveWhenQuiet() {
+	c := s.conn
+	c.mu.Lock()
+	defer c.unlock()
+	if c.toLeaveSince.IsZero() {
+		c.toLeaveSince = time.Now()
+	} else if time.Since(c.toLeaveSince) >= quietWithin {
+		c.warnLocked()
 	}
 }
 
@@ -125,11 +140,28 @@ func (s *Stream) readHead() (head []byte, err error) {
 		if string(first) == lastChunk+"\r\n" {
 			first = nil
 		}
+	} else if s.chunked {
+		if length, known := s.awaitLength(); known {
+			s.chunked = false
+			return fmt.Appendf(s.core.Head, "Content-Length: %d\r\n\r\n", length), nil
+		}
 	}
 	if head = s.core.Head; s.chunked || first != nil {
 		head = append(head, "Transfer-Encoding: chunked\r\n"...)
 	}
 	return append(append(head, "\r\n"...), first...), nil
+}
+
+// awaitLength returns the length of a body that ends soon, and within the first window.
+func (s *Stream) awaitLength() (length int, known bool) {
+	s.conn.mu.Lock()
+	defer s.conn.unlock()
+	for until := time.Now().Add(lengthWithin); ; s.waitLocked(until) {
+		length, known, mayCome := s.core.Sized()
+		if !mayCome || time.Until(until) <= 0 {
+			return length, known
+		}
+	}
 }
 
 // readChunk returns the next part of the body with its frame. It overwrites buffer.
@@ -149,13 +181,21 @@ func (s *Stream) readChunk(buffer []byte) ([]byte, error) {
 func (s *Stream) readBody(b []byte) (int, error) {
 	s.conn.mu.Lock()
 	defer s.conn.unlock()
-	for s.readBy.IsZero() || time.Until(s.readBy) > 0 {
+	for by := s.readByLocked(); by.IsZero() || time.Until(by) > 0; by = s.readByLocked() {
 		if n, err := s.core.TryRead(b); n > 0 || err != nil {
 			return n, err
 		}
-		s.waitLocked(s.readBy)
+		s.waitLocked(by)
 	}
 	return 0, os.ErrDeadlineExceeded
+}
+
+// readByLocked puts the deadline off while other uploads move. The client decides whose turn it is on a slow link.
+func (s *Stream) readByLocked() time.Time {
+	if moving := s.conn.steppedAt.Add(s.readFor); s.readFor > 0 && moving.After(s.readBy) {
+		return moving
+	}
+	return s.readBy
 }
 
 // waitLocked waits for a change, or until a deadline, which may be zero.
@@ -172,11 +212,15 @@ func (s *Stream) wake() {
 	s.changed.Broadcast()
 }
 
-// SetReadDeadline implements [net.Conn].
+// SetReadDeadline implements [net.Conn]. A deadline that lies ahead is put off while the uploads of the connection move.
 func (s *Stream) SetReadDeadline(t time.Time) error {
 	s.conn.mu.Lock()
 	defer s.conn.mu.Unlock()
-	s.readBy = t
+	if left := time.Until(t); left > 0 {
+		s.readBy, s.readFor = t, max(s.readFor, left)
+	} else {
+		s.readBy, s.readFor = t, 0
+	}
 	s.changed.Broadcast()
 	return nil
 }
@@ -196,14 +240,19 @@ func (s *Stream) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// awaitSentLocked resets the stream after a period of its patience in which the client has taken less than a frame.
+// awaitSentLocked resets the stream after a period of its patience in which the client has taken less than a frame of it.
+// A stream that has only waited for its turn goes on, unless the client has taken no frame of any other either.
 func (s *Stream) awaitSentLocked() error {
 	for s.core.Queued() > 0 {
 		goal, deadline := max(s.core.Queued()-core.FrameSize, 0), time.Now().Add(s.patience)
+		before, _ := s.conn.core.Moved()
+		hadWindow := s.core.HasWindow()
 		for s.core.Queued() > 0 && time.Until(deadline) > 0 {
 			s.waitLocked(deadline)
 		}
-		if s.core.Queued() > goal {
+		sent, _ := s.conn.core.Moved()
+		awaitsTurn := (hadWindow || s.core.HasWindow()) && sent-before >= core.FrameSize
+		if s.core.Queued() > goal && !awaitsTurn {
 			s.core.Reset()
 			return os.ErrDeadlineExceeded
 		}

@@ -29,7 +29,8 @@ func TestAStreamReadsAsARequestOfHTTP1(t *testing.T) {
 		{"GET /", nil, []string{""}, "GET /" + host + "\r\n"},
 		{"GET /", nil, []string{"ab"}, "GET /" + host + chunked + "1\r\na\r\n1\r\nb\r\n0\r\n\r\n"},
 		{"PUT /", []string{"content-length: 3"}, []string{"a", "bc"}, "PUT /" + host + "Content-Length: 3\r\n\r\nabc"},
-		{"PUT /", nil, []string{"0123456789", "", "a"}, "PUT /" + host + chunked + "a\r\n0123456789\r\n1\r\na\r\n0\r\n\r\n"},
+		{"PUT /", nil, []string{"0123456789", "", "a"}, "PUT /" + host + "Content-Length: 11\r\n\r\n0123456789a"},
+		{"PUT /", []string{"expect: 100-continue"}, []string{"0123456789", "", "a"}, "PUT /" + host + chunked + "a\r\n0123456789\r\n1\r\na\r\n0\r\n\r\n"},
 		{"OPTIONS *", nil, nil, "OPTIONS *" + host + "\r\n"},
 	} {
 		synctest.Test(t, func(t *testing.T) {

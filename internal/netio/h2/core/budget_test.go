@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/net/http2"
+
+	"github.com/edgecache/edgecache/internal/netio/h2/core"
 )
 
 func TestEachFloodEnds(t *testing.T) {
@@ -46,7 +48,7 @@ func TestEachFloodEnds(t *testing.T) {
 				test.each(p)
 			}
 			pending := p.conn.Pending()
-			if !strings.HasSuffix(p.heard(), "GOAWAY ENHANCE_YOUR_CALM") || pending > 20<<10 || len(p.begun) > 128 {
+			if !strings.HasSuffix(p.heard(), "GOAWAY ENHANCE_YOUR_CALM") || pending > 20<<10 || len(p.begun) > 1+core.MaxAbandoned {
 				t.Errorf("%s: %v after %d frames; %d bytes were pending, and %d requests have begun", name, p.err, p.frames, pending, len(p.begun))
 			}
 		})
@@ -57,12 +59,18 @@ func TestABusyClientIsNoFlood(t *testing.T) {
 	ping := func(p *peer) { _ = p.WritePing(false, [8]byte{}) }
 	confirm := func(p *peer, n uint32) { _, _ = p.WriteWindowUpdate(0, n), p.WriteWindowUpdate(1, n) }
 	for name, step := range map[string]func(*peer){
-		"pings now and then":   func(p *peer) { ping(p); time.Sleep(time.Second / 40) },
-		"confirms each event":  func(p *peer) { p.begun[0].Send([]byte("a")); confirm(p, 1); ping(p) },
-		"pings in its upload":  func(p *peer) { _ = p.WriteData(1, false, make([]byte, 128)); ping(p) },
+		"pings now and then":  func(p *peer) { ping(p); time.Sleep(time.Second / 40) },
+		"confirms each event": func(p *peer) { p.begun[0].Send([]byte("a")); confirm(p, 1); ping(p) },
+		"pings in its upload": func(p *peer) {
+			_ = p.WriteData(1, false, make([]byte, 128))
+			ping(p)
+			_, _ = p.begun[0].TryRead(make([]byte, 128))
+		},
 		"uploads byte by byte": func(p *peer) { _ = p.WriteData(1, false, []byte("a")) },
 		"cancels a lot": func(p *peer) {
 			_, _ = p.WriteWindowUpdate(p.open(true), 1<<20), p.WriteRSTStream(p.last, http2.ErrCodeCancel)
+			p.heard()
+			p.begun[len(p.begun)-1].Finish()
 			ping(p)
 			time.Sleep(time.Second / 40)
 		},

@@ -9,15 +9,16 @@ import (
 	"encoding/binary"
 	"math"
 	"net"
-	"slices"
 
 	"golang.org/x/net/http2"
 )
 
 const (
-	// MaxStreams is how many streams a client may have open, and how many the port answers at once.
-	// A stream that was reset takes one of the port's places until [Stream.Finish].
+	// MaxStreams is how many streams a client may have open.
 	MaxStreams = 128
+	// MaxAbandoned is how many streams the port may still work on after their reset, before the connection takes no further
+	// ones. They hold up no others, so this bounds what a flood of resets can begin.
+	MaxAbandoned = 256
 	// FrameSize is the most that a frame carries, in both directions. Each client must take that much.
 	FrameSize = 16 << 10
 
@@ -43,16 +44,19 @@ type Conn struct {
 	lastID  uint32             // the highest that is not idle
 	streams map[uint32]*Stream // those that are open or half-closed
 	dropped []droppedStream    // the newest that the server has reset
-	running int                // how many the port has
-	waiting []*Stream          // for a place at the port
+	running int                // how many the port has, also after their reset
 	senders []*Stream          // those with bytes to send, in the order of their turns
 
+	sent, received int64 // the bytes of bodies
+
 	inflow        inflow
+	wide          int    // how many streams have wideWindow
 	window        window // for sending
 	initialWindow window // that of a new stream
 
 	greeted bool // the client's first SETTINGS have come
 	warned  bool // see [Conn.Warn]
+	closing bool // see [Conn.TakeNoMore]
 	away    bool // GOAWAY has named the last stream
 }
 
@@ -65,7 +69,6 @@ func New(maxHead int, begin func(*Stream)) *Conn {
 	var settings []byte
 	for _, s := range []http2.Setting{
 		{ID: http2.SettingMaxConcurrentStreams, Val: MaxStreams},
-		{ID: http2.SettingInitialWindowSize, Val: streamWindow},
 		{ID: http2.SettingMaxHeaderListSize, Val: uint32(maxHead)},
 	} {
 		settings = binary.BigEndian.AppendUint16(settings, uint16(s.ID))
@@ -140,6 +143,10 @@ func (c *Conn) receiveFragment(id uint32, fragment []byte, last bool) (useful bo
 }
 
 func (c *Conn) open(id uint32, b *block) {
+	if c.closing || c.running-len(c.streams) >= MaxAbandoned {
+		c.GoAway()
+		return
+	}
 	c.lastID = id
 	switch {
 	case len(c.streams) >= MaxStreams:
@@ -154,15 +161,6 @@ func (c *Conn) open(id uint32, b *block) {
 		} else {
 			c.budget.earnStep()
 		}
-		c.waiting = append(c.waiting, s)
-		c.beginNext()
-	}
-}
-
-func (c *Conn) beginNext() {
-	if c.running < MaxStreams && len(c.waiting) > 0 {
-		s := c.waiting[0]
-		c.waiting = slices.Delete(c.waiting, 0, 1)
 		c.running++
 		c.begin(s)
 	}
@@ -238,6 +236,13 @@ func (c *Conn) GoAway() {
 	}
 }
 
+// TakeNoMore is a GoAway that waits until the streams have ended, or a further one comes. Some clients fail all their open streams at GOAWAY.
+func (c *Conn) TakeNoMore() {
+	if c.closing = true; len(c.streams) == 0 {
+		c.GoAway()
+	}
+}
+
 // Close ends all streams. If why is an error of the protocol, the last frame tells the client, and Close reports true.
 func (c *Conn) Close(why error) (told bool) {
 	c.away = true
@@ -256,6 +261,12 @@ func (c *Conn) Away() bool { return c.away }
 
 // Busy reports whether the port has a stream.
 func (c *Conn) Busy() bool { return c.running > 0 }
+
+// Open returns how many streams the client waits for.
+func (c *Conn) Open() int { return len(c.streams) }
+
+// Moved returns how many bytes of bodies have been sent and received.
+func (c *Conn) Moved() (sent, received int64) { return c.sent, c.received }
 
 // Pending returns how many bytes wait for [Conn.Take].
 func (c *Conn) Pending() int { return c.out.size() }

@@ -10,10 +10,10 @@ import (
 const (
 	defaultWindow = 65535
 
-	// These bound the bytes of uploads that wait in memory. That of a stream is the smaller
-	// one, so that an upload which the origin does not take leaves room for others.
-	streamWindow = 256 << 10
-	connWindow   = 1 << 20
+	// These bound the bytes of uploads that wait in memory. Each stream begins with defaultWindow, and mostWide of those
+	// that the port reads get wideWindow. The connection's window is their sum, so no upload that waits holds up another.
+	wideWindow, mostWide = 256 << 10, 16
+	connWindow           = MaxStreams*defaultWindow + mostWide*(wideWindow-defaultWindow)
 )
 
 // An inflow is the window of the client. Each byte that it takes is freed once, when it is read or discarded.
@@ -49,6 +49,7 @@ func (c *Conn) receiveData(f *http2.DataFrame) (useful bool, err error) {
 		useful = len(f.Data()) > 0
 	}
 	c.budget.earnBytes(kept)
+	c.received += int64(kept)
 	c.inflow.free(size-kept, 0, &c.out)
 	return useful, err
 }
@@ -106,6 +107,7 @@ func (c *Conn) sendInTurns() {
 		s.lastFrame = c.out.frame(http2.FrameData, 0, s.id, s.queued[:n])
 		s.queued, s.window, c.window = s.queued[n:], s.window-window(n), c.window-window(n)
 		c.budget.earnBytes(n)
+		c.sent += int64(n)
 		switch s.turn += n; {
 		case len(s.queued) == 0:
 			c.senders, s.turn, s.queued = slices.Delete(c.senders, i, i+1), 0, nil

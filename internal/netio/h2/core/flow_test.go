@@ -1,6 +1,7 @@
 package core_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -44,25 +45,38 @@ func (p *peer) upload(id uint32, size int) {
 	}
 }
 
-func TestUploadsWaitWithinBothWindows(t *testing.T) {
+func TestAnUploadWaitsWithinItsWindow(t *testing.T) {
 	p := newPeer()
-	p.upload(p.open(false), 256<<10)
+	p.upload(p.open(false), 48<<10)
 	p.hears(t, "")
 	_, _ = p.begun[0].TryRead(make([]byte, 5))
-	p.hears(t, "WINDOW_UPDATE 1 5")
+	p.hears(t, "WINDOW_UPDATE 1 196614")
+	p.upload(1, 208<<10)
 	_ = p.WriteData(1, false, make([]byte, 6))
 	p.hears(t, "RST_STREAM 1 FLOW_CONTROL_ERROR, WINDOW_UPDATE 0 262144")
-	for range 4 {
-		p.upload(p.open(false), 256<<10)
+}
+
+func TestUploadsThatWaitLeaveRoomForEachOther(t *testing.T) {
+	p := newPeer()
+	for i := range core.MaxStreams {
+		id := p.open(false)
+		p.upload(id, 48<<10)
+		_, _ = p.begun[i].TryRead(make([]byte, 1))
+		if widened := strings.Contains(p.heard(), fmt.Sprintf("WINDOW_UPDATE %d 196610", id)); widened != (i < 16) {
+			t.Fatalf("upload %d has a wide window: %t", i, widened)
+		} else if widened {
+			p.upload(id, 192<<10)
+		}
+		_ = p.WriteData(id, false, make([]byte, core.FrameSize-1))
 	}
-	if _ = p.WriteData(p.open(false), false, []byte("a")); !strings.HasSuffix(p.heard(), "GOAWAY FLOW_CONTROL_ERROR") {
-		t.Errorf("beyond 1 MiB: %v", p.err)
+	if got := p.heard(); p.err != nil || strings.Contains(got, "FLOW_CONTROL") {
+		t.Errorf("%v, %s", p.err, got)
 	}
 }
 
 func TestDiscardedBytesReturnToTheWindow(t *testing.T) {
 	for how, discard := range map[string]func(*peer, uint32){
-		"cancelled": func(p *peer, id uint32) { p.upload(id, 64<<10); _ = p.WriteRSTStream(id, http2.ErrCodeCancel) },
+		"cancelled": func(p *peer, id uint32) { p.upload(id, 48<<10); _ = p.WriteRSTStream(id, http2.ErrCodeCancel) },
 		"dropped":   func(p *peer, id uint32) { p.begun[id/2].Finish(); p.upload(id, 64<<10) },
 		"padding": func(p *peer, _ uint32) {
 			for range 256 {

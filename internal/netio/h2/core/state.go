@@ -97,7 +97,7 @@ func (c *Conn) reset(id uint32, code http2.ErrCode) {
 	if s := c.streams[id]; s != nil {
 		s.close(ErrReset)
 	}
-	c.drop(droppedStream{id: id, room: streamWindow})
+	c.drop(droppedStream{id: id, room: wideWindow})
 	c.countReset()
 }
 
@@ -111,7 +111,7 @@ func (c *Conn) drop(d droppedStream) {
 // declineUpload drops a stream whose answer has ended before its request. RST_STREAM stops the upload, but
 // curl 7.88 loses an answer that arrives together with it. So it waits until a PING behind the answer is back.
 func (c *Conn) declineUpload(id uint32) {
-	c.drop(droppedStream{id: id, room: streamWindow, untold: true})
+	c.drop(droppedStream{id: id, room: wideWindow, untold: true})
 	c.ping(id)
 }
 

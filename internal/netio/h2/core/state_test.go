@@ -49,21 +49,19 @@ func TestEachFrameInEachState(t *testing.T) {
 	}
 }
 
-func TestAStreamWaitsForThePlaceOfOneThatWasReset(t *testing.T) {
+func TestAStreamThatWasResetHoldsUpNoOther(t *testing.T) {
 	p := newPeer()
 	for range core.MaxStreams + 1 {
 		p.open(true)
 	}
 	p.hears(t, "RST_STREAM 257 REFUSED_STREAM")
 	_ = p.WriteRSTStream(1, http2.ErrCodeCancel)
-	_ = p.WriteRSTStream(p.open(true), http2.ErrCodeCancel)
-	if p.open(true); len(p.begun) != core.MaxStreams {
+	if p.open(true); len(p.begun) != core.MaxStreams+1 {
 		t.Fatalf("the port has %d streams", len(p.begun))
 	}
-	p.begun[0].Finish()
 	p.begun[core.MaxStreams].Send(answer(1))
 	p.begun[core.MaxStreams].Finish()
-	p.hears(t, "HEADERS 261, DATA 261 1 end")
+	p.hears(t, "HEADERS 259, DATA 259 1 end")
 }
 
 func TestAnUploadIsResetOnlyOnceTheClientHasTheEarlyAnswer(t *testing.T) {

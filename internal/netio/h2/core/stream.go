@@ -29,6 +29,7 @@ type Stream struct {
 	unreceived  int64 // of Content-Length; -1: there is none
 	received    bool  // the request is whole
 	expects     bool  // the client waits for 100 Continue
+	wide        bool  // it has wideWindow
 	hasTrailers bool  // the head has announced some
 
 	answered  bool  // the head was sent
@@ -41,7 +42,7 @@ type Stream struct {
 }
 
 func newStream(c *Conn, id uint32, b *block) *Stream {
-	return &Stream{Request: b.request(), conn: c, id: id, inflow: inflow{room: streamWindow}, window: c.initialWindow,
+	return &Stream{Request: b.request(), conn: c, id: id, inflow: inflow{room: defaultWindow}, window: c.initialWindow,
 		unreceived: b.length, received: b.endsStream, expects: b.expects, hasTrailers: b.announcesTrailers}
 }
 
@@ -92,8 +93,21 @@ func (s *Stream) TryRead(b []byte) (int, error) {
 	}
 	n := s.inbox.read(b)
 	s.conn.inflow.free(n, 0, &s.conn.out)
-	s.free(n)
+	more := 0
+	if !s.wide && !s.received && n > 0 && s.conn.wide < mostWide {
+		s.wide, more = true, wideWindow-defaultWindow
+		s.conn.wide++
+	}
+	s.free(n + more)
 	return n, nil
+}
+
+// Sized returns the length of a body without Content-Length, if all of it waits to be read. mayCome says that more can come without a read.
+func (s *Stream) Sized() (length int, known, mayCome bool) {
+	if s.err != nil || s.hasTrailers {
+		return 0, false, false
+	}
+	return s.inbox.size, s.received, !s.received && !s.expects && s.inflow.room > 0
 }
 
 func (s *Stream) free(n int) {
@@ -165,18 +179,25 @@ func (s *Stream) Finish() {
 			c.declineUpload(s.id)
 		}
 	}
-	c.running--
-	c.beginNext()
+	if c.running--; c.closing {
+		c.TakeNoMore()
+	}
 }
 
 func (s *Stream) close(why error) {
 	c, same := s.conn, func(other *Stream) bool { return other == s }
 	delete(c.streams, s.id)
-	c.waiting, c.senders = slices.DeleteFunc(c.waiting, same), slices.DeleteFunc(c.senders, same)
+	c.senders = slices.DeleteFunc(c.senders, same)
+	if s.wide {
+		c.wide--
+	}
 	c.inflow.free(s.inbox.size, 0, &c.out)
 	s.err, s.inbox, s.queued = why, inbox{}, nil
 	s.notify()
 }
+
+// HasWindow reports whether the client would take more of this stream.
+func (s *Stream) HasWindow() bool { return s.window > 0 }
 
 func (s *Stream) notify() {
 	if s.Watcher != nil {

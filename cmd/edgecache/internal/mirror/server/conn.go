@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"crypto/tls"
 	"errors"
-	"io"
 	"net"
 	"net/http"
 	"os"
@@ -24,9 +23,12 @@ const (
 	writeStep    = 256 << 10
 	writeTimeout = 30 * time.Second
 
-	shortBody = 4 << 10                // is copied behind its head; a longer one is not worth it
-	linger    = 500 * time.Millisecond // how long a client may go on sending after the last answer
+	shortBody = 4 << 10 // is copied behind its head; a longer one is not worth it
 	never     = 24 * 365 * time.Hour
+
+	// After the last answer, a client may go on sending for lingerAtMost, because some read only then. It must
+	// begin within linger, and may then pause for lingerPause.
+	linger, lingerPause, lingerAtMost = 500 * time.Millisecond, 5 * time.Second, 30 * time.Second
 )
 
 // A conn is a client's connection. One goroutine at a time serves it.
@@ -299,10 +301,24 @@ func (c *conn) close() {
 	}
 	if c.closing && c.unread() || c.in != nil && c.in.Buffered() > 0 {
 		// Closing a socket with unread bytes resets it, and the client may lose the answer.
-		if half.CloseWrite() == nil && c.raw.SetReadDeadline(time.Now().Add(linger)) == nil {
-			_, _ = io.Copy(io.Discard, c.raw)
+		if half.CloseWrite() == nil {
+			c.discardRest()
 		}
 	} else if c.wire != c.raw {
 		_ = half.CloseWrite() // the client may be gone
+	}
+}
+
+// discardRest reads until the client has stopped sending. A stop does not wait for that.
+func (c *conn) discardRest() {
+	c.endless.Store(true)
+	rest := make([]byte, 16<<10)
+	for pause, end := linger, time.Now().Add(lingerAtMost); time.Now().Before(end); pause = lingerPause {
+		if c.raw.SetReadDeadline(time.Now().Add(pause)) != nil {
+			return
+		}
+		if _, err := c.raw.Read(rest); err != nil {
+			return
+		}
 	}
 }

@@ -58,7 +58,7 @@ func (p *Port) handshakeConfig(hello *tls.ClientHelloInfo) (*tls.Config, error) 
 	}
 	c.listenTLS = offers[at].security
 	if offersHTTP2(mirrors, p.hostOf(name)) {
-		return h2.Offer(offers[at].config), nil
+		return h2.Offer(offers[at].config, c.server.draining.Load()), nil
 	}
 	return offers[at].config, nil
 }

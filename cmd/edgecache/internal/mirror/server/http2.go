@@ -41,8 +41,10 @@ func (c *conn) serveHTTP2(secure *tls.Conn) {
 	limits := h2.Limits{Header: c.limits.MirrorHeader, Read: c.limits.Read, Write: c.setup.stepTimeout(), Idle: c.limits.Idle}
 	c.stripe = rand.N[uint8](stripes)
 	h2.Serve(c.server.serving, secure, limits, h2.WorkersOf(c.socket, c.port.workers), func(stream *h2.Stream) {
-		if c.server.draining.Load() || c.outdated(host) {
+		if c.outdated(host) {
 			stream.GoAway()
+		} else if c.server.draining.Load() {
+			stream.LeaveWhenQuiet()
 		}
 		c.forStream(stream).serveStream()
 	})

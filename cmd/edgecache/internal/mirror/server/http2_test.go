@@ -7,6 +7,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"reflect"
 	"runtime"
@@ -101,7 +102,7 @@ func TestAStreamGetsWhatHTTP1Gets(t *testing.T) {
 		{status: 200, request: "GET /chunks"},
 		{status: 200, request: "GET /echo", headers: []string{"Cookie: a=1; b=2; c=3", "X-Forwarded-For: 192.0.2.1"}},
 		{200, "POST /echo", func(s string) io.Reader { return strings.NewReader(s) }, "hello", []string{"Expect: 100-continue"}},
-		{200, "POST /echo", ofUnknownLength, "hello", nil},
+		{200, "POST /echo", ofUnknownLength, "hello", []string{"Expect: 100-continue"}}, // otherwise a stream gets a length
 		{413, "POST /echo", ofUnknownLength, "more than ten", nil},
 		{400, "GET /a", ofUnknownLength, "hello", nil},
 		{status: 400, request: "GET /a/../b"},
@@ -279,7 +280,7 @@ func TestADrainAndAReloadEndAConnectionAfterItsStreams(t *testing.T) {
 			t.Errorf("%s: %s", name, r)
 		}
 		n.losesItsConnection()
-		if r := n.askOn(n.connect(true), "GET /a", nil); (r.ProtoMajor == 1) != (name == "http2") {
+		if r := n.askOn(n.connect(true), "GET /a", nil); (r.ProtoMajor == 1) != (name != "listen_tls") {
 			t.Errorf("%s: a new connection has %s", name, r.Proto)
 		}
 	}
@@ -302,7 +303,10 @@ func TestFinishWaitsForStreamsButNotForEvents(t *testing.T) {
 	}()
 	testkit.Until(t, "the origin has both requests", func() bool { return len(n.calls()) == 2 })
 	go func() {
-		testkit.Until(t, "the client has GOAWAY", func() bool { return n.two.Available() == 0 })
+		testkit.Until(t, "the port is closed", func() bool {
+			c, err := net.Dial("tcp", n.Addr())
+			return err != nil || c.Close() != nil
+		})
 		close(release)
 	}()
 	n.Finish(t.Context())

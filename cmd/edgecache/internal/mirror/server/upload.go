@@ -89,7 +89,7 @@ func (u *upload) Read(b []byte) (int, error) {
 	if u.read += int64(n); u.read <= mirror.MaxContent {
 		u.hash.Write(b[:n])
 	}
-	if u.step += n; u.step >= uploadStep {
+	if u.step += n; u.step >= uploadStep || u.waited >= u.patience { // a stream gets more time while others have their turns
 		u.step, u.waited = 0, 0
 	}
 	if err == nil || err == io.EOF {

@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -60,6 +61,23 @@ func TestAVisitorMayPauseAnUploadForTheTimeoutOfAWebsite(t *testing.T) {
 	c := n.dial().send(head("PUT /a", "Content-Length: 4") + "abc")
 	<-time.After(100 * time.Millisecond)
 	if r := c.send("d").reply("PUT"); r.StatusCode != http.StatusOK {
+		t.Error(r)
+	}
+}
+
+func TestAClientThatReadsOnlyAfterItsUploadGetsTheRefusal(t *testing.T) {
+	t.Parallel()
+	const piece, pieces = 64 << 10, 30
+	n := start(t, func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Connection", "close")
+		w.WriteHeader(http.StatusRequestEntityTooLarge)
+	})
+	c := n.dial().send(head("PUT /a", fmt.Sprint("Content-Length: ", piece*pieces)))
+	for range pieces {
+		c.send(strings.Repeat("a", piece))
+		<-time.After(40 * time.Millisecond)
+	}
+	if r := c.reply("PUT"); r.StatusCode != http.StatusRequestEntityTooLarge {
 		t.Error(r)
 	}
 }
