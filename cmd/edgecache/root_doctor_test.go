@@ -269,6 +269,11 @@ func TestDoctorFindsPeersThatAreGoneOrMistaken(t *testing.T) {
 		_, body := two.request("GET", two.base+"/v1/members")
 		return strings.Count(body, `"alive"`) == 2 && strings.Count(body, `"synced":true`) == 2
 	})
+	testkit.Until(t, "both know of all freezes", func() bool {
+		_, ofOne := one.request("GET", one.base+"/readyz")
+		_, ofTwo := two.request("GET", two.base+"/readyz")
+		return !strings.Contains(ofOne+ofTwo, "unsynced")
+	})
 	expectWell(t, second)
 	expectWell(t, first)
 
