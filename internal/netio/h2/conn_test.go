@@ -213,6 +213,7 @@ func TestAStopLetsTheStreamsUnderWayEnd(t *testing.T) {
 		if synctest.Wait(); c.away || c.served.Load() {
 			t.Errorf("GOAWAY has come: %v; Serve has returned: %v", c.away, c.served.Load())
 		}
+		_ = c.WritePing(false, [8]byte{}) // for the race detector, the look above then comes before GOAWAY
 		time.Sleep(2 * time.Minute)
 		if synctest.Wait(); string(r.body) != "ok" || !r.end || !c.away || !c.served.Load() {
 			t.Errorf("%+v; Serve has returned: %v", r, c.served.Load())
