@@ -125,6 +125,12 @@ func (c *client) encode(fields []string) []byte {
 
 func (c *client) get(fields ...string) *reply { return c.reply(c.open("GET /", true, fields...)) }
 
+// sleep shows the race detector that what the test has read so far comes before the next frames.
+func (c *client) sleep(d time.Duration) {
+	_ = c.WritePing(false, [8]byte{})
+	time.Sleep(d)
+}
+
 func says(answer string) func(*h2.Stream) {
 	return func(s *h2.Stream) { _, _ = io.WriteString(s, answer) }
 }
@@ -213,8 +219,7 @@ func TestAStopLetsTheStreamsUnderWayEnd(t *testing.T) {
 		if synctest.Wait(); c.away || c.served.Load() {
 			t.Errorf("GOAWAY has come: %v; Serve has returned: %v", c.away, c.served.Load())
 		}
-		_ = c.WritePing(false, [8]byte{}) // for the race detector, the look above then comes before GOAWAY
-		time.Sleep(2 * time.Minute)
+		c.sleep(2 * time.Minute)
 		if synctest.Wait(); string(r.body) != "ok" || !r.end || !c.away || !c.served.Load() {
 			t.Errorf("%+v; Serve has returned: %v", r, c.served.Load())
 		}
@@ -349,21 +354,21 @@ func TestAConnectionThatIsToLeaveWaitsForAQuietMoment(t *testing.T) {
 				says(ok)(s)
 			})
 			first := c.get()
-			time.Sleep(time.Second)
+			c.sleep(time.Second)
 			if staysBusy {
 				c.get()
 			}
 			if synctest.Wait(); c.away {
 				t.Error("GOAWAY has come before the answer")
 			}
-			time.Sleep(time.Second)
+			c.sleep(time.Second)
 			if synctest.Wait(); !first.end || c.away == staysBusy {
 				t.Errorf("busy: %t; GOAWAY has come: %t", staysBusy, c.away)
 			}
 			if c.get(); !c.away {
 				t.Error("a connection that is never quiet stays")
 			}
-			time.Sleep(time.Minute)
+			c.sleep(time.Minute)
 		})
 	}
 }
