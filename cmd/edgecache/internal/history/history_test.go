@@ -172,6 +172,7 @@ func TestAServiceCostsOneWriteAMinute(t *testing.T) {
 	inBubble(t, 1<<20, func(m *member) {
 		m.set("a", 1)
 		nextMinute()
+		time.Sleep(time.Second / 2) // a count in the middle of a change would write a correction
 		m.set("a", 2)
 		once := m.bytes()
 		for i := range 40 {
