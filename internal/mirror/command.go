@@ -58,7 +58,7 @@ func (e Command) Field() Field {
 			said.Set(name, "1")
 		}
 	}
-	return Field{ttlField, commandPrefix + said.Encode()}
+	return Field{Name: ttlField, Value: commandPrefix + said.Encode()}
 }
 
 func (e *Command) numbers() map[string]*int {
@@ -73,7 +73,7 @@ func (e *Command) flags() map[string]*bool {
 
 // Command is the reverse of [Command.Field]. It does not allocate for a request that has none.
 func (h Fields) Command() Command {
-	at := slices.IndexFunc(h, Field.isCommand)
+	at := slices.IndexFunc(h, isCommand)
 	if at < 0 {
 		return Command{}
 	}
@@ -88,6 +88,6 @@ func (h Fields) Command() Command {
 	return e
 }
 
-func (f Field) isCommand() bool {
+func isCommand(f Field) bool {
 	return f.Name == ttlField && strings.HasPrefix(f.Value, commandPrefix)
 }

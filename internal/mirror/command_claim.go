@@ -73,7 +73,7 @@ func GrantIn(rec *registry.Record) Grant {
 }
 
 // Relayed is like the function [Relayed], for a request that has nothing but the command.
-func (e Command) Relayed() string { return string(e.Field().appendLine(nil)) }
+func (e Command) Relayed() string { return string(appendLine(nil, e.Field())) }
 
 // RelayedCommand is the reverse of [Command.Relayed].
 func RelayedCommand(text string) Command { return parseRelayed("", text).Fields().Command() }

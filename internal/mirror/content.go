@@ -42,7 +42,7 @@ func (o *Options) Queries(method, target string) bool {
 func (h Fields) WithContent(method string, body []byte) Fields {
 	head := []string{method, strings.Join(h.Values("Content-Type"), ", "), strings.Join(h.Values("Content-Encoding"), ", "), ""}
 	h = slices.DeleteFunc(h, func(f Field) bool { return f.Name == contentField })
-	return append(h, Field{contentField, base64.StdEncoding.EncodeToString(append([]byte(strings.Join(head, "\n")), body...))})
+	return append(h, Field{Name: contentField, Value: base64.StdEncoding.EncodeToString(append([]byte(strings.Join(head, "\n")), body...))})
 }
 
 // Content is the reverse of [Fields.WithContent]. It returns nil for the fields of a GET. Fields may come from
@@ -61,4 +61,4 @@ func (h Fields) Content() *Content {
 }
 
 // IsHeader is false for the fields of a [Content], a [Wish] and a [Mark].
-func (f Field) IsHeader() bool { return !strings.HasPrefix(f.Name, ":") }
+func IsHeader(f Field) bool { return !strings.HasPrefix(f.Name, ":") }

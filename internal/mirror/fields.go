@@ -10,7 +10,7 @@ import (
 )
 
 // A Field is one line of a header.
-type Field struct{ Name, Value string }
+type Field = headers.Field
 
 // Fields are the headers of a request or of a stored response, as a hit reads them without allocating.
 // Their names are canonical, and their values have no space at either end.
@@ -44,6 +44,43 @@ func (h Fields) Values(name string) (lines []string) {
 	return lines
 }
 
+// Has reports whether there is a line of a header.
+func (h Fields) Has(name string) bool {
+	return slices.ContainsFunc(h, func(f Field) bool { return f.Name == name })
+}
+
+// Del removes a header, in place.
+func (h *Fields) Del(name string) {
+	*h = slices.DeleteFunc(*h, func(f Field) bool { return f.Name == name })
+}
+
+// Set gives a header one line, which comes last.
+func (h *Fields) Set(f Field) {
+	h.Del(f.Name)
+	*h = append(*h, f)
+}
+
+// FieldsOf returns the lines of a header, sorted by name. Names that spelled has keep that spelling.
+func FieldsOf(h http.Header, spelled Fields) Fields {
+	fields := make(Fields, 0, len(h))
+	for name, lines := range h {
+		for _, line := range lines {
+			fields = append(fields, Field{Name: name, Value: line})
+		}
+	}
+	fields.Sort()
+	for _, like := range spelled {
+		if like.Spelling == 0 {
+			continue
+		}
+		at, _ := slices.BinarySearchFunc(fields, like.Name, func(f Field, name string) int { return strings.Compare(f.Name, name) })
+		for ; at < len(fields) && fields[at].Name == like.Name && fields[at].Spelling == 0; at++ {
+			fields[at].Spelling = like.Spelling
+		}
+	}
+	return fields
+}
+
 // Joined returns the lines of one header as one value, and whether it has any. is selects them.
 // Joined allocates only if there are several.
 func (h Fields) Joined(is func(Field) bool) (string, bool) {
@@ -64,7 +101,7 @@ func (h Fields) Header() http.Header {
 	text.Grow(h.size())
 	header, lines := make(http.Header, len(h)), make([]string, len(h))
 	for i, f := range h {
-		if !f.IsHeader() {
+		if !IsHeader(f) {
 			continue
 		}
 		name := cloneInto(&text, f.Name)
@@ -83,7 +120,7 @@ func (h Fields) Clone() Fields {
 	text.Grow(h.size())
 	copied := make(Fields, len(h))
 	for i, f := range h {
-		copied[i] = Field{cloneInto(&text, f.Name), cloneInto(&text, f.Value)}
+		copied[i] = Field{Name: cloneInto(&text, f.Name), Value: cloneInto(&text, f.Value), Spelling: f.Spelling}
 	}
 	return copied
 }
@@ -125,7 +162,7 @@ func isBefore(a, b string) bool {
 }
 
 // appendLine appends a field in the form in which it is hashed, and sent to other nodes.
-func (f Field) appendLine(dst []byte) []byte {
+func appendLine(dst []byte, f Field) []byte {
 	return append(append(append(append(dst, f.Name...), ':'), f.Value...), '\n')
 }
 

@@ -47,8 +47,8 @@ func TestFieldsAreSortedStablyHoweverMany(t *testing.T) {
 	for range 100 {
 		h := randomFields(random)
 		want := slices.SortedStableFunc(slices.Values(h), func(a, b mirror.Field) int { return strings.Compare(a.Name, b.Name) })
-		if h.Sort(); !slices.Equal(h, want) {
-			t.Fatalf("%q, want %q", h, want)
+		if h.Sort(); !slices.EqualFunc(h, want, mirror.Field.Equal) {
+			t.Fatalf("%v, want %v", h, want)
 		}
 	}
 }

@@ -151,7 +151,7 @@ func setOf(lines ...string) map[string]bool {
 func (o *Options) Unknown(request Fields) (names []string) {
 	for _, f := range request {
 		known := o.isHarmless(f) || slices.Contains(o.Forward, f.Name) || registry.MatchAny(namingNobody, f.Name)
-		if f.IsHeader() && !known && o.RoleOf(f) == RoleHarmless {
+		if IsHeader(f) && !known && o.RoleOf(f) == RoleHarmless {
 			names = append(names, f.Name)
 		}
 	}

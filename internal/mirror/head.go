@@ -62,7 +62,7 @@ func (o *Options) Head(rec *registry.Record) *Head {
 			if !isStored(name) || !httpguts.ValidHeaderFieldValue(line) {
 				return &Head{Why: ReasonForeign}
 			}
-			h.Fields = append(h.Fields, Field{name, line})
+			h.Fields = append(h.Fields, Field{Name: name, Value: line})
 		}
 	}
 	h.ETag, h.Gzip, h.Unkeyed = h.Get("Etag"), isGzip(h.Values("Content-Encoding")), o.unkeyed(h.Values("Vary"))

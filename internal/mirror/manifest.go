@@ -94,7 +94,7 @@ func (o *Options) WithCommonAccept(target string, h Fields) Fields {
 	}
 	h = slices.DeleteFunc(h, func(f Field) bool { return f.Name == "Accept" })
 	if strings.HasSuffix(folder, "/manifests/") {
-		h = append(h, Field{"Accept", anyManifest})
+		h = append(h, Field{Name: "Accept", Value: anyManifest})
 	}
 	return h
 }

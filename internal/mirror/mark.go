@@ -28,23 +28,23 @@ const (
 
 // On returns the field that marks a header.
 func (m Mark) On(f Field) Field {
-	return Field{wishField, string(m) + "=" + f.Name + ":" + url.QueryEscape(f.Value)}
+	return Field{Name: wishField, Value: string(m) + "=" + f.Name + ":" + url.QueryEscape(f.Value)}
 }
 
-// Mark is the reverse of [Mark.On], but leaves the value escaped. For any other field, it returns "" and the field itself.
-func (f Field) Mark() (Mark, Field) {
-	if f.Name != wishField || f.isWish() {
+// MarkOf is the reverse of [Mark.On], but leaves the value escaped. For any other field, it returns "" and the field itself.
+func MarkOf(f Field) (Mark, Field) {
+	if f.Name != wishField || isWish(f) {
 		return "", f
 	}
 	mark, rest, _ := strings.Cut(f.Value, "=")
 	name, value, _ := strings.Cut(rest, ":")
-	return Mark(mark), Field{name, value}
+	return Mark(mark), Field{Name: name, Value: value}
 }
 
 // Marked reports whether a header has a mark.
 func (h Fields) Marked(m Mark, name string) bool {
 	return slices.ContainsFunc(h, func(f Field) bool {
-		mark, of := f.Mark()
+		mark, of := MarkOf(f)
 		return mark == m && of.Name == name
 	})
 }
@@ -56,7 +56,7 @@ func (o *Options) SaysWhoAsks(f Field) bool { return o.isHarmless(f) }
 func (o *Options) ClientCredential(h Fields) string {
 	for _, f := range h {
 		if o.RoleOf(f) == RoleCredential && !h.Marked(MarkLogin, f.Name) {
-			_, header := f.Mark()
+			_, header := MarkOf(f)
 			return header.Name
 		}
 	}
@@ -67,7 +67,7 @@ func (o *Options) ClientCredential(h Fields) string {
 // just these values, also from a fetch that leaves out harmless headers, or for a node that sends others.
 func (o *Options) MarkedHeader(h Fields) (marked http.Header) {
 	for _, f := range h {
-		mark, of := f.Mark()
+		mark, of := MarkOf(f)
 		if mark != MarkSet && mark != MarkMoved {
 			continue
 		}

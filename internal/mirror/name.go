@@ -120,16 +120,16 @@ func (o *Options) appendHidden(dst []byte, h Fields) []byte {
 	for _, f := range h {
 		switch role := o.RoleOf(f); {
 		case f.Name == contentField && h.hasKey():
-			dst = Field{Name: contentField}.appendLine(dst)
+			dst = appendLine(dst, Field{Name: contentField})
 		case role == RoleHashed && f.Name == "Forwarded" && !o.Former:
 			dst = append(appendWithoutAddresses(append(dst, "Forwarded:"...), f.Value), '\n')
 		case f.Name == wishField && strings.HasPrefix(f.Value, string(markIdentity)):
 			withoutKeys, _, _ := strings.Cut(f.Value, ":")
-			dst = Field{f.Name, withoutKeys}.appendLine(dst)
+			dst = appendLine(dst, Field{Name: f.Name, Value: withoutKeys})
 		case role == RoleHashed && slices.Contains(identities, f.Name):
-			dst = Field{f.Name, userOf(f.Value)}.appendLine(dst)
+			dst = appendLine(dst, Field{Name: f.Name, Value: userOf(f.Value)})
 		case role == RoleHashed, role == RoleCredential && !IsCredential(f.Name):
-			dst = f.appendLine(dst)
+			dst = appendLine(dst, f)
 		}
 	}
 	return dst

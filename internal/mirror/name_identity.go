@@ -36,7 +36,7 @@ func (o *Options) WithIdentities(h Fields, known *TokenKeys) Fields {
 			continue
 		}
 		if keys := known.of(token); keys != "" {
-			h = append(h, markIdentity.On(Field{name, keys}))
+			h = append(h, markIdentity.On(Field{Name: name, Value: keys}))
 		}
 	}
 	return h
@@ -46,7 +46,7 @@ func (o *Options) WithIdentities(h Fields, known *TokenKeys) Fields {
 // lacks them, so that a [Negotiation] finds the entries of all tokens that have a key in common.
 func appendTokenKeys(name []byte, h Fields) []byte {
 	for _, f := range h {
-		if mark, of := f.Mark(); mark == markIdentity {
+		if mark, of := MarkOf(f); mark == markIdentity {
 			name = append(append(appendSeparator(name), signedKey+"="...), of.Value...)
 		}
 	}
@@ -65,7 +65,7 @@ func (h Fields) hasKeysOf(name string) bool {
 // Identities returns the names of the headers that [Options.WithIdentities] has marked.
 func (h Fields) Identities() (names []string) {
 	for _, f := range h {
-		if mark, of := f.Mark(); mark == markIdentity {
+		if mark, of := MarkOf(f); mark == markIdentity {
 			names = append(names, of.Name)
 		}
 	}
@@ -121,7 +121,7 @@ func (o *Options) checkIdentityHeaders() error {
 	var plain Options // the keys headers, vary and forward may take a header from a profile's list
 	for _, name := range o.IdentityHeaders {
 		isName := name != "" && !strings.ContainsFunc(name, func(r rune) bool { return r > 'z' || !isUnreserved(byte(r)) })
-		if !isName || plain.RoleOf(Field{name, "any"}) != RoleHashed {
+		if !isName || plain.RoleOf(Field{Name: name, Value: "any"}) != RoleHashed {
 			errs = append(errs, fmt.Errorf("identity_headers: %q: a header that is in the cache key and is no credential expected, like X-Grafana-Id", name))
 		}
 	}

@@ -3,7 +3,6 @@ package mirror
 import (
 	"errors"
 	"io"
-	"net/http"
 )
 
 // ErrSecondHost marks the failures that say nothing of the origin's health.
@@ -17,14 +16,13 @@ func (e NotSentError) Error() string { return string(e) }
 // A Passed is a client's whole request on its way to the origin.
 type Passed struct {
 	Method string
-	Target string      // the path and the query as the client wrote them
-	Header http.Header // as the client wrote it, with canonical names; the sender changes it
-	Fields Fields      // a source's Pass takes these, and its Send takes Header
-	Client string      // the address for X-Forwarded-For; "": the node itself asks
-	Token  string      // the name of the client's token of this node; "": it needs none
-	Body   io.Reader   // nil: none; the sender may still read it after it has returned
-	Length int64       // of Body; -1: unknown
-	Reads  bool        // it changes nothing, although its method is neither GET, HEAD nor OPTIONS
+	Target string    // the path and the query as the client wrote them
+	Fields Fields    // nobody may change them until the response is closed
+	Client string    // the address for X-Forwarded-For; "": the node itself asks
+	Token  string    // the name of the client's token of this node; "": it needs none
+	Body   io.Reader // nil: none; the sender may still read it after it has returned
+	Length int64     // of Body; -1: unknown
+	Reads  bool      // it changes nothing, although its method is neither GET, HEAD nor OPTIONS
 
 	// WebSocket asks the origin to switch to that protocol. The body of a response with status
 	// 101 is then an [io.ReadWriteCloser].

@@ -115,7 +115,7 @@ func (r *Rule) ReplaceFields(response Fields) (set, kept Fields) {
 		name := http.CanonicalHeaderKey(key)
 		response = slices.DeleteFunc(response, func(f Field) bool { return f.Name == name })
 		if value != "" {
-			set = append(set, Field{name, value})
+			set = append(set, Field{Name: name, Value: value})
 		}
 	}
 	set.Sort()

@@ -25,7 +25,7 @@ func SelectionOf(unkeyed []string, h Fields) Selection {
 	for _, name := range unkeyed {
 		for _, f := range h {
 			if f.Name == name {
-				text = f.appendLine(text)
+				text = appendLine(text, f)
 			}
 		}
 	}

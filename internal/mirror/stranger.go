@@ -32,8 +32,8 @@ var ofLinks = setOf("Host X-Forwarded-Host X-Forwarded-Port X-Forwarded-Prefix X
 	"Cf-Visitor Cloudfront-Forwarded-Proto Front-End-Https X-Host X-Original-Host X-Scheme X-Script-Name X-Url-Scheme")
 
 var (
-	ofStranger = Fields{markStranger.On(Field{}), {"Accept-Encoding", "gzip"}, {"User-Agent", "Mozilla/5.0 (compatible; edgecache)"},
-		{"X-Forwarded-For", StrangersAddress}, {"X-Real-Ip", StrangersAddress}}
+	ofStranger = Fields{markStranger.On(Field{}), {Name: "Accept-Encoding", Value: "gzip"}, {Name: "User-Agent", Value: "Mozilla/5.0 (compatible; edgecache)"},
+		{Name: "X-Forwarded-For", Value: StrangersAddress}, {Name: "X-Real-Ip", Value: StrangersAddress}}
 	addressPair = regexp.MustCompile(`(?i)\b(for|by)=[^,;]*`)
 )
 
@@ -49,10 +49,10 @@ func (o *Options) AppendStranger(dst, visitor Fields) (_ Fields, ok bool) {
 		switch {
 		case ofLinks[f.Name]:
 			dst = append(dst, f)
-		case !f.IsHeader(), slices.Contains(o.Vary, f.Name) && !strings.HasPrefix(f.Name, "Accept"):
+		case !IsHeader(f), slices.Contains(o.Vary, f.Name) && !strings.HasPrefix(f.Name, "Accept"):
 			return dst, false
 		case f.Name == "Forwarded" && !hasOnlyAddresses(f.Value):
-			dst = append(dst, Field{f.Name, addressPair.ReplaceAllString(f.Value, "$1="+StrangersAddress)})
+			dst = append(dst, Field{Name: f.Name, Value: addressPair.ReplaceAllString(f.Value, "$1="+StrangersAddress)})
 		}
 	}
 	return append(dst, ofStranger...), true
@@ -69,7 +69,7 @@ func (n *Negotiation) Strangers(base context.Context, e Command) (_ context.Cont
 	if IsAbbreviated(n.name) {
 		target = t.Target
 	}
-	fields, ok := o.AppendStranger(nil, slices.DeleteFunc(slices.Clone(t.fields), Field.isCommand))
+	fields, ok := o.AppendStranger(nil, slices.DeleteFunc(slices.Clone(t.fields), isCommand))
 	if name = o.NameOf(target, fields); !ok || name == "" {
 		return base, "", false
 	}
@@ -98,7 +98,7 @@ func (o *Options) FitOfStrangers(visitor Fields, rec *registry.Record) variant.F
 // AreScripts reports whether a script or a service worker asks, as far as the browser tells.
 func (h Fields) AreScripts() bool {
 	return slices.ContainsFunc(h, func(f Field) bool {
-		return f == Field{"Sec-Fetch-Dest", "empty"} || f.Name == "X-Requested-With" && strings.EqualFold(f.Value, "XMLHttpRequest")
+		return f.Name == "Sec-Fetch-Dest" && f.Value == "empty" || f.Name == "X-Requested-With" && strings.EqualFold(f.Value, "XMLHttpRequest")
 	})
 }
 

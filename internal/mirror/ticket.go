@@ -93,14 +93,14 @@ type ticketKey struct{}
 // copies of the harmless headers, and of those that the name shows or has hashed. The caller must
 // call [Ticket.Take] when the lookup has returned.
 func (o *Options) NewTicket(ctx context.Context, name string, h Fields) (context.Context, *Ticket) {
-	t := &Ticket{name: strings.Clone(name), from: o.Provenance, options: o, former: o.Former, fields: Fields{{"Accept-Encoding", "identity"}}, back: new(privateResult)}
+	t := &Ticket{name: strings.Clone(name), from: o.Provenance, options: o, former: o.Former, fields: Fields{{Name: "Accept-Encoding", Value: "identity"}}, back: new(privateResult)}
 	if h.AcceptsGzip() {
 		t.fields[0].Value = "gzip"
 	}
 	brings := [...]bool{RoleHarmless: true, RoleVary: true, RoleHashed: HasHeaders(name) || IsPrivate(name), RoleCredential: IsPrivate(name), RoleHandled: false}
 	for _, f := range h {
 		if brings[o.RoleOf(f)] {
-			t.fields = append(t.fields, Field{strings.Clone(f.Name), strings.Clone(f.Value)})
+			t.fields = append(t.fields, Field{Name: strings.Clone(f.Name), Value: strings.Clone(f.Value), Spelling: f.Spelling})
 		}
 	}
 	return context.WithValue(ctx, ticketKey{}, t), t
@@ -116,7 +116,7 @@ func (o *Options) WithTicketOfName(ctx context.Context, name string) (_ context.
 	var fields Fields
 	for _, header := range o.Vary {
 		if value := r.Header.Get(header); value != "" {
-			fields = append(fields, Field{header, value})
+			fields = append(fields, Field{Name: header, Value: value})
 		}
 	}
 	ctx, t := o.NewTicket(ctx, name, fields)
@@ -177,7 +177,7 @@ func Relayed(ctx context.Context, name string) string {
 		return t.text(t.fields)
 	}
 	return t.text(slices.DeleteFunc(slices.Clone(t.fields), func(f Field) bool {
-		_, f = f.Mark()
+		_, f = MarkOf(f)
 		return IsCredential(f.Name) || outbound.IsSecretName(f.Name) || t.fields.Marked(MarkMoved, f.Name)
 	}))
 }
@@ -194,20 +194,20 @@ func RelayedToParent(ctx context.Context, name string) string {
 func (t *Ticket) text(fields Fields) string {
 	var text []byte
 	if !t.former {
-		text = Field{Value: namingLine}.appendLine(text)
+		text = appendLine(text, Field{Value: namingLine})
 	}
 	if t.Target != "" {
-		text = Field{Value: t.Target}.appendLine(text)
+		text = appendLine(text, Field{Value: t.Target})
 	}
 	for _, f := range fields {
-		if !f.IsHeader() {
-			text = f.appendLine(text)
+		if !IsHeader(f) {
+			text = appendLine(text, f)
 		}
 	}
-	text = Field{Value: t.from}.appendLine(text)
+	text = appendLine(text, Field{Value: t.from})
 	for _, f := range fields {
-		if f.IsHeader() {
-			text = f.appendLine(text)
+		if IsHeader(f) {
+			text = appendLine(text, f)
 		}
 	}
 	return string(text)
@@ -252,13 +252,13 @@ func parseRelayed(name, text string) *Ticket {
 		case header == "" && value == namingLine:
 			t.former = false
 		case header == "" && slices.Contains([]string{contentField, wishField, ttlField}, ":"+other):
-			t.fields = append(t.fields, Field{":" + other, text})
+			t.fields = append(t.fields, Field{Name: ":" + other, Value: text})
 		case header == "" && CheckTarget(value) == nil:
 			t.Target = value
 		case header == "":
 			t.from = value
 		case httpguts.ValidHeaderFieldName(header) && httpguts.ValidHeaderFieldValue(value):
-			t.fields = append(t.fields, Field{http.CanonicalHeaderKey(header), value})
+			t.fields = append(t.fields, Field{Name: http.CanonicalHeaderKey(header), Value: value})
 		default:
 			return nil
 		}

@@ -35,12 +35,12 @@ func (w *Wish) Fields() Fields {
 	if w.Key != "" {
 		named.Set("key", w.Key)
 	}
-	return Fields{{wishField, named.Encode()}, {ttlField, w.TTLs.String()}}
+	return Fields{{Name: wishField, Value: named.Encode()}, {Name: ttlField, Value: w.TTLs.String()}}
 }
 
 // Wish is the reverse of [Wish.Fields]. It returns nil for a request without a wish.
 func (h Fields) Wish() *Wish {
-	at := slices.IndexFunc(h, Field.isWish)
+	at := slices.IndexFunc(h, isWish)
 	if at < 0 {
 		return nil
 	}
@@ -50,10 +50,10 @@ func (h Fields) Wish() *Wish {
 }
 
 // isWish is false for a [Mark].
-func (f Field) isWish() bool { return f.Name == wishField && strings.HasPrefix(f.Value, "handler=") }
+func isWish(f Field) bool { return f.Name == wishField && strings.HasPrefix(f.Value, "handler=") }
 
 func (h Fields) hasKey() bool {
-	return slices.ContainsFunc(h, func(f Field) bool { return f.isWish() && strings.Contains(f.Value, "&key=") })
+	return slices.ContainsFunc(h, func(f Field) bool { return isWish(f) && strings.Contains(f.Value, "&key=") })
 }
 
 // KeyedTarget returns the target under which the response for a key is stored. It keeps the path, so that
@@ -85,7 +85,7 @@ func TakesTrust(relayed string) bool {
 // That could get around the rules of the other node's token.
 func NamesOtherPath(relayed string) bool {
 	return strings.Contains(relayed, wishField) && slices.ContainsFunc(parseRelayed("", relayed).Fields(), func(f Field) bool {
-		mark, of := f.Mark()
+		mark, of := MarkOf(f)
 		return mark != "" && slices.Contains(OtherPath, http.CanonicalHeaderKey(of.Name))
 	})
 }

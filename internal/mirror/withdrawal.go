@@ -163,23 +163,23 @@ func Withdrawn(key registry.Key) registry.Selector {
 func (o *Options) Describe(ctx context.Context, name string) string {
 	r, err := o.ParseName(name)
 	t := o.TicketOf(ctx, name)
-	if err != nil || r.Private || slices.ContainsFunc(t.Fields(), func(f Field) bool { return !f.IsHeader() && !f.isCommand() }) { // a question may wait for long
+	if err != nil || r.Private || slices.ContainsFunc(t.Fields(), func(f Field) bool { return !IsHeader(f) && !isCommand(f) }) { // a question may wait for long
 		return ""
 	}
-	named, harmless := Field{Value: o.Provenance}.appendLine(nil), []byte("\n")
+	named, harmless := appendLine(nil, Field{Value: o.Provenance}), []byte("\n")
 	for _, header := range o.Vary {
 		if value := r.Header.Get(header); value != "" {
-			named = Field{header, value}.appendLine(named)
+			named = appendLine(named, Field{Name: header, Value: value})
 		}
 	}
 	if t != nil {
 		for _, f := range t.fields {
 			switch o.RoleOf(f) {
 			case RoleHashed:
-				named = f.appendLine(named)
+				named = appendLine(named, f)
 			case RoleHarmless:
-				if f.IsHeader() {
-					harmless = f.appendLine(harmless)
+				if IsHeader(f) {
+					harmless = appendLine(harmless, f)
 				}
 			}
 		}
@@ -205,9 +205,9 @@ func (n *Negotiation) WithVariants(description string) string {
 	if n.ticket == nil || description == "" {
 		return description
 	}
-	text := Field{Value: namingLine}.appendLine(nil)
+	text := appendLine(nil, Field{Value: namingLine})
 	if n.ticket.Target != "" {
-		text = Field{Value: n.ticket.Target}.appendLine(text)
+		text = appendLine(text, Field{Value: n.ticket.Target})
 	}
 	return string(text) + description
 }
@@ -247,7 +247,7 @@ func (n *Negotiation) OtherFormat(name string) (spelling string, differs bool) {
 		return "", false
 	}
 	fields := slices.DeleteFunc(slices.Clone(n.ticket.fields), func(f Field) bool { return f.Name == "Accept" })
-	fields = append(fields, Field{"Accept", theirs.accept})
+	fields = append(fields, Field{Name: "Accept", Value: theirs.accept})
 	other := n.naming[0].AppendName(nil, "/"+strings.TrimSuffix(n.shown.url, "#"), fields)
 	if theirs.head {
 		other = AppendHead(other)

@@ -40,13 +40,8 @@ func (c Credentials) Header() (http.Header, error) {
 	filled := make(map[string]string, len(c.Headers))
 	for name, value := range c.Headers {
 		var err error
-		if filled[name], err = fill(value); err != nil {
-			return nil, fmt.Errorf("headers: %s: %w", name, err)
-		}
-	}
-	for name, value := range c.Headers {
-		if IsSecretName(name) && !Reference.MatchString(value) {
-			remember(HeaderParts(name, value)...)
+		if filled[name], err = FillHeader(name, value); err != nil {
+			return nil, err
 		}
 	}
 	token, err := c.token().Get()
@@ -56,6 +51,20 @@ func (c Credentials) Header() (http.Header, error) {
 	h := http.Header{}
 	Authorize(h, filled, token)
 	return h, nil
+}
+
+// FillHeader returns the value that an entry of the key `headers` has now.
+func FillHeader(name, text string) (string, error) {
+	if Reference.MatchString(text) {
+		var err error
+		if text, err = fill(text); err != nil {
+			return "", fmt.Errorf("headers: %s: %w", name, err)
+		}
+	} else if IsSecretName(name) {
+		remember(HeaderParts(name, text)...)
+	}
+	value, _ := HeaderValue(text)
+	return value, nil
 }
 
 func (c Credentials) token() Secret { return Token("token", "", c.TokenFile) }

@@ -62,24 +62,49 @@ func IsHopByHop(name string) bool { return slices.Contains(hopByHop, name) }
 // IsEndToEnd reports whether a proxy passes the header with this canonical name on, unless Connection names it.
 func IsEndToEnd(name string) bool { return name != "Content-Length" && !IsHopByHop(name) }
 
-// NamesNoHeader reports whether a value of Connection is one of the usual ones, which only say whether the connection lasts.
-func NamesNoHeader(connection string) bool {
+// namesNoHeader reports whether a value of Connection is one of the usual ones, which only say whether the connection lasts.
+func namesNoHeader(connection string) bool {
 	return connection == "keep-alive" || connection == "Keep-Alive" || connection == "close"
 }
 
 // EndToEnd removes the headers that concern one connection, and Content-Length.
 func EndToEnd(h http.Header) {
-	for name := range headers.Members(h["Connection"]...) {
-		if NamesNoHeader(name) { // its canonical form would allocate
+	named := withNamed(nil, h["Connection"]...)
+	for name := range h {
+		if !IsEndToEnd(name) || named[name] {
+			delete(h, name)
+		}
+	}
+}
+
+// AppendEndToEnd appends the fields that [EndToEnd] would leave. dst may be fields[:0].
+func AppendEndToEnd(dst, fields []headers.Field) []headers.Field {
+	var named map[string]bool
+	for _, f := range fields {
+		if f.Name == "Connection" {
+			named = withNamed(named, f.Value)
+		}
+	}
+	for _, f := range fields {
+		if IsEndToEnd(f.Name) && !named[f.Name] {
+			dst = append(dst, f)
+		}
+	}
+	return dst
+}
+
+// withNamed adds the canonical names of the headers that the lines of Connection keep from the next hop. named may be nil.
+func withNamed(named map[string]bool, connection ...string) map[string]bool {
+	for name := range headers.Members(connection...) {
+		if namesNoHeader(name) { // its canonical form would allocate
 			continue
 		}
 		if name = http.CanonicalHeaderKey(name); !slices.Contains(forAllRecipients, name) {
-			delete(h, name)
+			if named == nil {
+				named = map[string]bool{}
+			}
+			named[name] = true
 		}
 	}
-	for name := range h {
-		if !IsEndToEnd(name) {
-			delete(h, name)
-		}
-	}
+	return named
 }

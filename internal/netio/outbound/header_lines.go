@@ -7,11 +7,13 @@ import (
 	"strings"
 
 	"golang.org/x/net/http/httpguts"
+
+	"github.com/edgecache/edgecache/internal/netio/headers"
 )
 
 // appendHeader appends the lines that [http.Header.Write] would write, with less work. They are sorted
-// by name, invalid names are left out, and no value can begin a further line.
-func appendHeader(dst []byte, h http.Header, except ...string) []byte {
+// by name, invalid names are left out, and no value can begin a further line. Names that spelled has keep that spelling.
+func appendHeader(dst []byte, h http.Header, spelled []headers.Field, except ...string) []byte {
 	names := make([]string, 0, 32) // on the stack
 	for name := range h {
 		if httpguts.ValidHeaderFieldName(name) && !slices.Contains(except, name) {
@@ -20,8 +22,10 @@ func appendHeader(dst []byte, h http.Header, except ...string) []byte {
 	}
 	slices.Sort(names)
 	for _, name := range names {
+		f := headers.Field{Name: name, Spelling: headers.SpellingIn(spelled, name)}
 		for _, value := range h[name] {
-			dst = appendLine(dst, name, oneLine(value))
+			f.Value = oneLine(value)
+			dst = appendFields(dst, f)
 		}
 	}
 	return dst
@@ -35,14 +39,10 @@ func oneLine(value string) string {
 }
 
 // appendFields appends the lines of valid fields.
-func appendFields(dst []byte, fields []Field) []byte {
+func appendFields(dst []byte, fields ...headers.Field) []byte {
 	for _, f := range fields {
-		dst = appendLine(dst, f.Name, f.Value)
+		dst = append(f.AppendName(dst), ": "...)
+		dst = append(append(dst, f.Value...), crlf...)
 	}
 	return dst
-}
-
-func appendLine(dst []byte, name, value string) []byte {
-	dst = append(append(dst, name...), ": "...)
-	return append(append(dst, value...), crlf...)
 }

@@ -44,6 +44,9 @@ func NewInline(rest *Pool, origin *url.URL) *Inline {
 	if origin.Scheme == "https" {
 		t.tls, port = cmp.Or(rest.TLSClientConfig.Clone(), &tls.Config{}), "443"
 		t.tls.ServerName, t.tls.NextProtos = cmp.Or(t.tls.ServerName, origin.Hostname()), []string{"h2", "http/1.1"}
+		if rest.multiplexed != nil {
+			t.tls.NextProtos = []string{"http/1.1"}
+		}
 	}
 	t.address = net.JoinHostPort(origin.Hostname(), cmp.Or(origin.Port(), port))
 	ascii, _ := httpguts.PunycodeHostPort(t.address)
@@ -56,7 +59,7 @@ func hasProxy(t *Pool, origin *url.URL) bool {
 	return proxy != nil || err != nil
 }
 
-// ErrDeclined says that a read needs [Inline.RoundTrip].
+// ErrDeclined says that a read needs [Inline.RoundTrip]. It was not sent.
 var ErrDeclined = errors.New("the request needs net/http")
 
 // Relay makes a read without a request or a response of net/http, and never asks for gzip of its own accord.

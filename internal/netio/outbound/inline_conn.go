@@ -72,11 +72,11 @@ func (t *Inline) handshake(ctx context.Context, socket net.Conn) (net.Conn, erro
 	ctx, cancel := context.WithTimeout(ctx, t.rest.TLSHandshakeTimeout)
 	defer cancel()
 	secure := tls.Client(socket, t.tls)
-	if err := secure.HandshakeContext(ctx); err != nil {
-		return nil, err
-	}
-	if secure.ConnectionState().NegotiatedProtocol == "h2" {
+	switch err := secure.HandshakeContext(ctx); {
+	case refusesProtocols(err), err == nil && secure.ConnectionState().NegotiatedProtocol == "h2":
 		return nil, ErrDeclined
+	case err != nil:
+		return nil, err
 	}
 	return secure, nil
 }
@@ -107,16 +107,16 @@ func (c *inlineConn) exchange(ctx context.Context, method string, write headWrit
 func (c *inlineConn) handOver(ctx context.Context, resp *Reply, detach func() bool) error {
 	reusable := !resp.closes && resp.StatusCode >= http.StatusOK
 	switch {
-	case resp.body == http.NoBody:
+	case resp.Body() == http.NoBody:
 	case resp.ContentLength > 0 && resp.ContentLength <= int64(c.in.Buffered()):
-		body, err := arrived(resp.body, resp.ContentLength)
+		body, err := arrived(resp.Body(), resp.ContentLength)
 		if err != nil {
 			return err
 		}
 		resp.SetBody(body)
 	default:
 		_ = c.socket.SetDeadline(time.Time{}) // the next read fails, too
-		resp.SetBody(&inlineBody{from: resp.body, ctx: ctx, conn: c, detach: detach, reusable: reusable})
+		resp.SetBody(&inlineBody{from: resp.Body(), ctx: ctx, conn: c, detach: detach, reusable: reusable})
 		return nil
 	}
 	c.release(detach() && reusable)

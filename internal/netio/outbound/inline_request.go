@@ -9,19 +9,21 @@ import (
 	"strings"
 
 	"golang.org/x/net/http/httpguts"
+
+	"github.com/edgecache/edgecache/internal/netio/headers"
 )
 
 // A Read is a GET or a HEAD without a body.
 type Read struct {
 	Method, Target, Host string
-	Fields               []Field // the caller leaves out Host, and all that fail [IsEndToEnd]
+	Fields               []headers.Field // the caller leaves out Host, and all that fail [IsEndToEnd]
 }
 
 // isUsual reports whether net/http would neither correct nor refuse any part.
 func (r *Read) isUsual() bool {
 	plainHost := httpguts.ValidHostHeader(r.Host) && !strings.Contains(r.Host, "%") // that would begin the zone of an IPv6 address
 	plainTarget := !strings.ContainsFunc(r.Target, func(c rune) bool { return c < ' ' || c == '\x7f' })
-	return plainHost && plainTarget && !slices.ContainsFunc(r.Fields, func(f Field) bool {
+	return plainHost && plainTarget && !slices.ContainsFunc(r.Fields, func(f headers.Field) bool {
 		return !httpguts.ValidHeaderFieldName(f.Name) || !httpguts.ValidHeaderFieldValue(f.Value)
 	})
 }
@@ -30,7 +32,7 @@ func (r *Read) isUsual() bool {
 func (r *Read) appendTo(dst []byte) []byte {
 	dst = append(append(dst, r.Method...), ' ')
 	dst = append(append(dst, r.Target...), " HTTP/1.1\r\n"...)
-	return appendFields(appendLine(dst, "Host", r.Host), r.Fields)
+	return appendFields(appendFields(dst, headers.Field{Name: "Host", Value: r.Host}), r.Fields...)
 }
 
 func (r *Read) write(to *bytes.Buffer) error {
@@ -48,9 +50,9 @@ func writeRequest(to *bytes.Buffer, req *http.Request) error {
 	}
 	head := r.appendTo(to.AvailableBuffer())
 	if agent[0] != "" {
-		head = appendLine(head, "User-Agent", oneLine(agent[0]))
+		head = appendFields(head, headers.Field{Name: "User-Agent", Value: oneLine(agent[0])})
 	}
-	head = appendHeader(head, req.Header, "Host", "User-Agent", "Content-Length", "Transfer-Encoding", "Trailer")
+	head = appendHeader(head, req.Header, nil, "Host", "User-Agent", "Content-Length", "Transfer-Encoding", "Trailer")
 	_, err := to.Write(append(head, crlf...))
 	return err
 }

@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"golang.org/x/net/http/httpguts"
+
+	"github.com/edgecache/edgecache/internal/netio/headers"
 )
 
 // Nearly all responses have a usual head: it has come whole, is strict HTTP/1.1 with a final status, and says
@@ -28,7 +30,7 @@ type responseParser struct {
 // A parsedLine is valid. Each is an allocation of its own, so that a stored value does not keep the rest of its head in memory.
 type parsedLine struct {
 	text string
-	Field
+	headers.Field
 }
 
 // maxUsualFields bounds what a connection remembers.
@@ -85,12 +87,12 @@ func (p *responseParser) parseLines(rest []byte) (usual bool) {
 func parseLine(text string) (_ parsedLine, valid bool) {
 	name, value, found := strings.Cut(text, ":")
 	valid = found && httpguts.ValidHeaderFieldName(name) && httpguts.ValidHeaderFieldValue(value)
-	return parsedLine{text, Field{http.CanonicalHeaderKey(name), textproto.TrimString(value)}}, valid
+	return parsedLine{text, headers.NewField(name, textproto.TrimString(value))}, valid
 }
 
 // frame gives a reply its fields, and sets how its body and its connection end.
 func (p *responseParser) frame(r *Reply, method string) (usual bool) {
-	r.ContentLength, r.fields = -1, make([]Field, 0, len(p.lines))
+	r.ContentLength, r.fields = -1, make([]headers.Field, 0, len(p.lines))
 	framings, usual := 0, true
 	for _, line := range p.lines {
 		switch line.Name {
@@ -101,7 +103,7 @@ func (p *responseParser) frame(r *Reply, method string) (usual bool) {
 			r.chunked, framings, usual = true, framings+1, usual && line.Value == "chunked"
 			continue
 		case "Connection":
-			r.closes, usual = r.closes || line.Value == "close", usual && NamesNoHeader(line.Value)
+			r.closes, usual = r.closes || line.Value == "close", usual && namesNoHeader(line.Value)
 		case "Pragma": // net/http makes a missing Cache-Control from it
 			usual = usual && slices.ContainsFunc(p.lines, func(l parsedLine) bool { return l.Name == "Cache-Control" })
 		case "Trailer":
@@ -110,7 +112,7 @@ func (p *responseParser) frame(r *Reply, method string) (usual bool) {
 		r.fields = append(r.fields, line.Field)
 	}
 	if r.closes {
-		r.fields = slices.DeleteFunc(r.fields, func(f Field) bool { return f.Name == "Connection" })
+		r.fields = slices.DeleteFunc(r.fields, func(f headers.Field) bool { return f.Name == "Connection" })
 	}
 	if mayHaveBody(r, method) {
 		return usual && framings == 1

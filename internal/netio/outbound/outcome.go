@@ -40,7 +40,7 @@ type unconnectedError struct{ error }
 
 func (e unconnectedError) Unwrap() error { return e.error }
 
-func (send SendTo) traced(ctx context.Context, to *Server) (*http.Response, error) {
+func (send SendTo) traced(ctx context.Context, to *Server) (*Reply, error) {
 	var wanted, got atomic.Bool
 	resp, err := send(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GetConn: func(string) { wanted.Store(true) },

@@ -15,7 +15,10 @@ import (
 // If a connection that was idle ends without a response, an [http.Transport] tries the next one, so a request
 // that kills its server's worker kills one for each idle connection. A Pool repeats the request on a new
 // connection instead, because the other idle ones may be dead too.
-type Pool struct{ *http.Transport }
+type Pool struct {
+	*http.Transport
+	multiplexed *multiplexed // see [NewRelayPool]; nil: each server chooses the protocol
+}
 
 type sentKey struct{}
 
@@ -34,11 +37,25 @@ func NewPool(t *http.Transport) *Pool {
 		}
 		return proxy(req)
 	}
-	return &Pool{t}
+	return &Pool{Transport: t}
 }
 
 // RoundTrip implements [http.RoundTripper].
 func (p *Pool) RoundTrip(req *http.Request) (*http.Response, error) {
+	if p.multiplexed != nil {
+		return p.multiplexed.ifNeeded(req, p.send)
+	}
+	return p.send(req)
+}
+
+// CloseIdleConnections closes the connections that are not in use.
+func (p *Pool) CloseIdleConnections() {
+	if p.Transport.CloseIdleConnections(); p.multiplexed != nil {
+		p.multiplexed.CloseIdleConnections()
+	}
+}
+
+func (p *Pool) send(req *http.Request) (*http.Response, error) {
 	switch req.Method {
 	case "", http.MethodGet, http.MethodHead, http.MethodOptions, http.MethodTrace:
 	default:

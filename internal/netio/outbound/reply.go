@@ -2,12 +2,14 @@ package outbound
 
 import (
 	"io"
+	"maps"
 	"net/http"
 	"slices"
-)
 
-// A Field is one line of a header. Its name is canonical.
-type Field struct{ Name, Value string }
+	"golang.org/x/net/http/httpguts"
+
+	"github.com/edgecache/edgecache/internal/netio/headers"
+)
 
 // A Reply is a response on its way through a proxy. A usual head stays the list of fields as which it
 // came, until a caller asks for [Reply.Response]. Any other Reply wraps a response of net/http.
@@ -17,22 +19,45 @@ type Reply struct {
 
 	body            io.ReadCloser
 	status          string
-	fields          []Field
+	fields          []headers.Field // once there is resp, they only say how names are spelled
 	chunked, closes bool
-	resp            *http.Response // it takes the place of fields; nil: the head is a list
+	resp            *http.Response // it takes the place of fields and body; nil: the head is a list
 }
 
 // ReplyOf wraps a response.
 func ReplyOf(resp *http.Response) *Reply {
-	return &Reply{StatusCode: resp.StatusCode, ContentLength: resp.ContentLength, body: resp.Body, closes: resp.Close, resp: resp}
+	return &Reply{StatusCode: resp.StatusCode, ContentLength: resp.ContentLength, closes: resp.Close, resp: resp}
+}
+
+// Replied is [ReplyOf] for the results of a call.
+func Replied(resp *http.Response, err error) (*Reply, error) {
+	if err != nil {
+		return nil, err
+	}
+	return ReplyOf(resp), nil
+}
+
+// Responded is the reverse of [Replied].
+func Responded(r *Reply, err error) (*http.Response, error) {
+	if err != nil {
+		return nil, err
+	}
+	return r.Response(), nil
 }
 
 // Body returns the body, which the caller must close.
-func (r *Reply) Body() io.ReadCloser { return r.body }
+func (r *Reply) Body() io.ReadCloser {
+	if !r.IsList() {
+		return r.resp.Body
+	}
+	return r.body
+}
 
 // SetBody replaces the body.
 func (r *Reply) SetBody(body io.ReadCloser) {
-	if r.body = body; r.resp != nil {
+	if r.IsList() {
+		r.body = body
+	} else {
 		r.resp.Body = body
 	}
 }
@@ -53,21 +78,40 @@ func (r *Reply) Get(name string) string {
 	return ""
 }
 
-// EndToEnd removes the headers that [EndToEnd] does.
+// Del removes a header.
+func (r *Reply) Del(name string) {
+	if r.IsList() {
+		r.fields = slices.DeleteFunc(r.fields, func(f headers.Field) bool { return f.Name == name })
+	} else {
+		delete(r.resp.Header, name)
+	}
+}
+
+// Set gives a header one valid value.
+func (r *Reply) Set(name, value string) {
+	if r.Del(name); r.IsList() {
+		r.fields = append(r.fields, headers.Field{Name: name, Value: value})
+	} else {
+		r.resp.Header[name] = []string{value}
+	}
+}
+
+// EndToEnd removes the headers that [EndToEnd] does, and those with invalid names, which net/http lets in.
 func (r *Reply) EndToEnd() {
 	if r.IsList() {
-		r.fields = slices.DeleteFunc(r.fields, func(f Field) bool { return !IsEndToEnd(f.Name) })
-	} else {
-		EndToEnd(r.resp.Header)
+		r.fields = AppendEndToEnd(r.fields[:0], r.fields)
+		return
 	}
+	EndToEnd(r.resp.Header)
+	maps.DeleteFunc(r.resp.Header, func(name string, _ []string) bool { return !httpguts.ValidHeaderFieldName(name) })
 }
 
 // AppendHeader appends the lines of the header.
 func (r *Reply) AppendHeader(dst []byte) []byte {
 	if !r.IsList() {
-		return appendHeader(dst, r.resp.Header)
+		return appendHeader(dst, r.resp.Header, r.fields)
 	}
-	return appendFields(dst, r.fields)
+	return appendFields(dst, r.fields...)
 }
 
 // Response returns the reply as net/http would have read it. From then on, its header is that of the reply.
@@ -82,7 +126,7 @@ func (r *Reply) Response() *http.Response {
 	return r.resp
 }
 
-func headerOf(fields []Field) http.Header {
+func headerOf(fields []headers.Field) http.Header {
 	h, values := make(http.Header, len(fields)), make([]string, len(fields))
 	for i, f := range fields {
 		if earlier := h[f.Name]; earlier != nil {

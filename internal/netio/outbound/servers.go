@@ -170,13 +170,13 @@ func shareOf(ctx context.Context, servers int) (context.Context, context.CancelF
 // A Send sends a request with this context to the server at a position.
 type Send func(ctx context.Context, at int) (*http.Response, error)
 
-func (send Send) toServer(ctx context.Context, to *Server) (*http.Response, error) {
-	return send(ctx, to.at)
+func (send Send) toServer(ctx context.Context, to *Server) (*Reply, error) {
+	return Replied(send(ctx, to.at))
 }
 
 // Write is [Route.Write] for the servers in their order.
 func (s *Servers) Write(ctx context.Context, send Send) (*http.Response, error) {
-	return s.InOrder().Write(ctx, send.toServer)
+	return Responded(s.InOrder().Write(ctx, send.toServer))
 }
 
 // Read is [Route.Read] for the servers in their order.
@@ -184,7 +184,7 @@ func (s *Servers) Read(ctx context.Context, hold, patience time.Duration, send S
 	if s.count == 1 {
 		return send(ctx, 0)
 	}
-	return s.InOrder().Read(ctx, hold, patience, send.toServer)
+	return Responded(s.InOrder().Read(ctx, hold, patience, send.toServer))
 }
 
 // InOrder returns the route of a request that begins with the server in use, and goes on down the list.

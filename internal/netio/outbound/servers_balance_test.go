@@ -77,19 +77,19 @@ func (f *farm) ask(method string, times int) (answered int) {
 		}
 		return some, nil
 	}
-	send := func(ctx context.Context, to *outbound.Server) (*http.Response, error) {
-		return to.Transport.RoundTrip((&http.Request{Method: method, URL: to.Base}).WithContext(ctx))
+	send := func(ctx context.Context, to *outbound.Server) (*outbound.Reply, error) {
+		return outbound.Replied(to.Transport.RoundTrip((&http.Request{Method: method, URL: to.Base}).WithContext(ctx)))
 	}
 	for range times {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		route := f.Balance(choose)
 		ask := route.Write
 		if method == "GET" {
-			ask = func(ctx context.Context, send outbound.SendTo) (*http.Response, error) {
+			ask = func(ctx context.Context, send outbound.SendTo) (*outbound.Reply, error) {
 				return route.Read(ctx, 0, 10*time.Second, send)
 			}
 		}
-		if outbound.OutcomeOf(ask(ctx, send)) == outbound.Done {
+		if outbound.OutcomeOf(outbound.Responded(ask(ctx, send))) == outbound.Done {
 			answered++
 		}
 		cancel()

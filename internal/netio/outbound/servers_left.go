@@ -116,8 +116,8 @@ func askHead(ctx context.Context, transport http.RoundTripper, base *url.URL, ho
 	if err != nil {
 		return err
 	}
-	closeBody(resp)
-	if isUnavailable(resp) {
+	resp.Body.Close()
+	if isUnavailable(resp.StatusCode) {
 		return fmt.Errorf("status %d", resp.StatusCode)
 	}
 	return nil

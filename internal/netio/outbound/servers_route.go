@@ -31,11 +31,11 @@ type order interface {
 var errNoServer = errors.New("no server is left")
 
 // A SendTo sends a request with this context to a server.
-type SendTo func(ctx context.Context, to *Server) (*http.Response, error)
+type SendTo func(ctx context.Context, to *Server) (*Reply, error)
 
 // Write sends a request that must not arrive twice. It goes on to the next server only if the
 // request was certainly not sent. See [OutcomeOf] for what its results mean.
-func (r Route) Write(ctx context.Context, send SendTo) (*http.Response, error) {
+func (r Route) Write(ctx context.Context, send SendTo) (*Reply, error) {
 	var failed error
 	for {
 		server, none := r.order.next()
@@ -47,7 +47,7 @@ func (r Route) Write(ctx context.Context, send SendTo) (*http.Response, error) {
 		ended(err)
 		r.order.ended(server, err)
 		switch {
-		case err == nil && isUnavailable(resp):
+		case err == nil && isUnavailable(resp.StatusCode):
 			r.order.leave(server)
 			return resp, nil
 		case err == nil:
@@ -67,49 +67,13 @@ func (r Route) Write(ctx context.Context, send SendTo) (*http.Response, error) {
 // may delay a long poll. The silent server can still win (a hedged request), so calls of send overlap.
 //
 // The caller must end ctx when it has read the response.
-func (r Route) Read(ctx context.Context, hold, patience time.Duration, send SendTo) (*http.Response, error) {
-	running := attempts{Route: r, ended: make(chan attempt), cancels: map[*Server]context.CancelFunc{}}
-	defer running.abandon()
-	var unavailable *http.Response
-	var failed, none error
-	var asked time.Duration // when the last server was
-	for first := true; ; first = false {
-		var server *Server
-		if first || ctx.Err() == nil {
-			server, none = running.start(ctx, send)
-		}
-		if len(running.cancels) == 0 {
-			break
-		}
-		var a attempt
-		var ended bool
-		switch left := asked + hold + patience - r.servers.now(); {
-		case server != nil:
-			asked = r.servers.now()
-			a, ended = running.nextUnlessSilent(server, asked, hold+patience)
-		case r.prompt && left > 0: // a service may have a further instance by then
-			a, ended = running.next(time.After(left))
-		default:
-			a, ended = running.next(nil)
-		}
-		switch {
-		case !ended:
-		case a.err != nil:
-			r.blame(ctx, a.server, a.took-hold)
-			failed = after(a.err, failed)
-		case isUnavailable(a.resp):
-			closeBody(unavailable)
-			unavailable = a.resp
-		default:
-			closeBody(unavailable)
-			r.order.use(a.server)
-			return a.resp, nil
-		}
+func (r Route) Read(ctx context.Context, hold, patience time.Duration, send SendTo) (*Reply, error) {
+	server, none := r.order.next()
+	if none != nil {
+		return nil, none
 	}
-	if unavailable != nil {
-		return unavailable, nil
-	}
-	return nil, cmp.Or(failed, none)
+	as := &attempts{Route: r, hold: hold, patience: patience, send: send}
+	return as.begin(ctx, server)
 }
 
 // blame leaves a server that has not answered, unless the client gave it no time.
@@ -120,8 +84,8 @@ func (r Route) blame(ctx context.Context, server *Server, silent time.Duration) 
 	}
 }
 
-func isUnavailable(resp *http.Response) bool {
-	return resp.StatusCode >= http.StatusBadGateway && resp.StatusCode <= http.StatusGatewayTimeout
+func isUnavailable(status int) bool {
+	return status >= http.StatusBadGateway && status <= http.StatusGatewayTimeout
 }
 
 // after adds only the text of earlier errors, because the last one decides whether a write was sent.

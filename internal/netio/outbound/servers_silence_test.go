@@ -35,11 +35,11 @@ func TestLaterReadsGoToTheStandbyOfASilentServerButNotOfASlowOne(t *testing.T) {
 				if !row.polls {
 					route = route.Prompt()
 				}
-				_, err := route.Read(within(t, 30*s), 0, 15*s, func(ctx context.Context, to *outbound.Server) (*http.Response, error) {
+				_, err := route.Read(within(t, 30*s), 0, 15*s, func(ctx context.Context, to *outbound.Server) (*outbound.Reply, error) {
 					if to.Base.Host == "first" && retry.Sleep(ctx, takes) != nil {
 						return nil, ctx.Err()
 					}
-					return &http.Response{StatusCode: 200, Body: http.NoBody}, nil
+					return outbound.ReplyOf(&http.Response{StatusCode: 200, Body: http.NoBody}), nil
 				})
 				if err != nil {
 					t.Error(err)

@@ -19,6 +19,7 @@ import (
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/internal/model/releases"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -27,7 +28,7 @@ import (
 // A refusal of the node's credential is [errBaseRefused], unless the running node reports one too.
 func (p *patient) askOrigin(ctx context.Context, name string, origin *upstream.Source) error {
 	sent := time.Now()
-	resp, err := origin.Send(ctx, mirror.Passed{Method: http.MethodHead, Target: "/"})
+	resp, err := outbound.Responded(origin.Pass(ctx, mirror.Passed{Method: http.MethodHead, Target: "/"}))
 	if err != nil {
 		return err
 	}

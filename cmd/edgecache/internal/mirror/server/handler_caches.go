@@ -289,7 +289,7 @@ func (k *call) isForClientAlone(in *input, e *entryKey) bool {
 	}
 	set, secrets := slices.Concat(k.set, in.order.set), k.secretsIn(e.credentials)
 	return slices.ContainsFunc(k.appendFields(nil, in.order), func(f mirror.Field) bool {
-		isInKey := slices.ContainsFunc(e.credentials, func(own mirror.Field) bool { _, own = own.Mark(); return own.Name == f.Name }) ||
+		isInKey := slices.ContainsFunc(e.credentials, func(own mirror.Field) bool { _, own = mirror.MarkOf(own); return own.Name == f.Name }) ||
 			slices.ContainsFunc(secrets, func(secret string) bool { return hasSecret(f.Value, secret) })
 		return k.isClientCredential(f, set) && !isInKey
 	})

@@ -72,7 +72,7 @@ func (k *call) editsOf(h http.Header) (e edits) {
 		}
 		for _, line := range h[name] {
 			f := setField{Field: mirror.Field{Name: name, Value: trim(line)}}
-			f.copied = slices.Contains(seen, f.Field)
+			f.copied = slices.ContainsFunc(seen, f.Equal)
 			f.passed = isCopy && f.copied && k.setup.SaysWhoAsks(f.Field)
 			f.moved = slices.ContainsFunc(secrets, func(secret string) bool { return hasSecret(f.Value, secret) })
 			if f.moved {
@@ -139,10 +139,10 @@ func hasSecret(value, secret string) bool {
 
 // isClientCredential reports whether a line has a credential that the request has come with, under any name.
 func (a *asker) isClientCredential(f mirror.Field, set []setField) bool {
-	if i := slices.IndexFunc(set, func(s setField) bool { return s.Field == f && (s.moved || s.login.Name != "") }); i >= 0 {
+	if i := slices.IndexFunc(set, func(s setField) bool { return s.Equal(f) && (s.moved || s.login.Name != "") }); i >= 0 {
 		return set[i].moved
 	}
-	return a.setup.RoleOf(f) == mirror.RoleCredential && slices.Contains(a.fields, f)
+	return a.setup.RoleOf(f) == mirror.RoleCredential && slices.ContainsFunc(a.fields, f.Equal)
 }
 
 // appendSet appends the lines that handlers have set on the way of the request. A later handler may have removed some.
@@ -175,7 +175,7 @@ func (s *setup) markOf(f *setField) mirror.Field {
 // withMarks appends to a request's headers the marks of those that are among set.
 func (s *setup) withMarks(fields mirror.Fields, set []setField) mirror.Fields {
 	for i := range set {
-		if mark := s.markOf(&set[i]); mark.Name != "" && slices.Contains(fields, set[i].Field) && !slices.Contains(fields, mark) {
+		if mark := s.markOf(&set[i]); mark.Name != "" && slices.ContainsFunc(fields, set[i].Equal) && !slices.ContainsFunc(fields, mark.Equal) {
 			fields = append(fields, mark)
 		}
 	}
@@ -233,7 +233,7 @@ func (ch *chain) vouchForWorker(client netip.Addr) {
 	for _, f := range r.fields {
 		name := withDashes(f.Name)
 		switch shown := web.ForWorker(name); {
-		case shown == name, slices.ContainsFunc(ch.set, func(s setField) bool { return s.Field == f && !s.copied }):
+		case shown == name, slices.ContainsFunc(ch.set, func(s setField) bool { return s.Equal(f) && !s.copied }):
 			kept = append(kept, f)
 		case shown == web.HeaderClient && name == f.Name:
 			kept = append(kept, mirror.Field{Name: f.Name, Value: asString(ch.room.address)})

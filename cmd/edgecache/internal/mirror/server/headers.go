@@ -79,8 +79,8 @@ func (n *headerNotes) noteValues(o *mirror.Options, fields mirror.Fields) {
 	}
 	defer n.mu.Unlock()
 	for _, field := range fields {
-		_, f := field.Mark()
-		if o.RoleOf(field) != mirror.RoleHashed || !f.IsHeader() || len(f.Name) > longestNoted {
+		_, f := mirror.MarkOf(field)
+		if o.RoleOf(field) != mirror.RoleHashed || !mirror.IsHeader(f) || len(f.Name) > longestNoted {
 			continue
 		}
 		h, value := n.hashedLocked(f.Name), maphash.String(n.seed, f.Value)

@@ -38,7 +38,7 @@ func (v *revocations) credentialDigest(t *transaction) (sum uint64) {
 		return 0
 	}
 	for _, f := range t.request.fields {
-		if f.IsHeader() && t.setup.RoleOf(f) == mirror.RoleCredential {
+		if mirror.IsHeader(f) && t.setup.RoleOf(f) == mirror.RoleCredential {
 			sum += maphash.String(v.seed, f.Value)
 		}
 	}

@@ -72,7 +72,7 @@ func (c *conn) nameAs(target string, naming mirror.Fields) bool {
 // So large cookies do not keep a visitor from a shared entry.
 func (t *transaction) relayedSize() (size int) {
 	for _, f := range t.request.fields {
-		if mirror.IsPrivate(t.query.Name) || f.IsHeader() && t.setup.RoleOf(f) != mirror.RoleCredential {
+		if mirror.IsPrivate(t.query.Name) || mirror.IsHeader(f) && t.setup.RoleOf(f) != mirror.RoleCredential {
 			size += len(f.Name) + len(": \r\n") + len(f.Value)
 		}
 	}

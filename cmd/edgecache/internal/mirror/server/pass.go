@@ -190,7 +190,7 @@ func (c *conn) beginRelayed(resp *outbound.Reply, cacheStatus string) {
 // editHeader changes the header of a reply as the configuration says.
 func (c *conn) editHeader(resp *outbound.Reply) {
 	if c.setup.own { // with the session of the node's credential, a client would have all of its rights
-		delete(resp.Response().Header, "Set-Cookie")
+		resp.Del("Set-Cookie")
 	}
 	if rule := c.setup.Rule(c.request.target); rule.ChangesResponses() {
 		h := resp.Response().Header

@@ -10,14 +10,14 @@ import (
 // origin has meant that for all visitors, and otherwise in place of an error. Such a read has the name of
 // one without cookies. The ticket of that name brings no cookie, so what is made for one is never stored.
 
-// namePublicCopy prepares c.query for a read that has a credential, and reports whether the public copy may answer it.
+// namePublicCopy follows a [conn.nameRead] that has found a credential. It prepares c.query, and reports whether the public copy may answer it.
 func (c *conn) namePublicCopy() bool {
 	r := &c.request
 	takesCopy := r.reads() && c.inner.mode() == web.ModeDefault
-	if !c.setup.Website || !takesCopy || !c.setup.hasOnlyCookies(&c.request) {
+	if !c.setup.Website || !takesCopy || !c.setup.hasOnlyCookies(c.naming) {
 		return false
 	}
-	if c.nameQuery(c.namingFields(), directivesOf(r, c.setup.Rule(r.target)), false) != "" {
+	if c.nameQuery(c.naming, directivesOf(r, c.setup.Rule(r.target)), false) != "" {
 		c.query.Name = ""
 	}
 	return c.query.Name != ""

@@ -65,7 +65,7 @@ func (r *request) readAny(in *bufio.Reader, wait func()) error {
 			return malformed("the name of a header has a space")
 		}
 		if ok {
-			r.fields = append(r.fields, mirror.Field{Name: canonicalize(name), Value: trim(value)})
+			r.fields = append(r.fields, canonicalize(name, trim(value)))
 		}
 	}
 	r.size = len(r.parsed.RawHeaders())
@@ -76,18 +76,18 @@ func (r *request) reset() {
 	r.method, r.target, r.fields, r.length, r.size, r.old = "", "", r.fields[:0], 0, 0, false
 }
 
-// canonicalize rewrites the name of a header in its buffer, as [http.CanonicalHeaderKey] would.
-func canonicalize(name string) string {
-	b, upper := asBytes(name), true
+// canonicalize is [headers.NewField], but rewrites the name in its buffer.
+func canonicalize(name, value string) mirror.Field {
+	f, b, upper := mirror.Field{Name: name, Value: value}, asBytes(name), true
 	for i, c := range b {
 		if upper && 'a' <= c && c <= 'z' {
 			b[i] -= 'a' - 'A'
 		} else if !upper && 'A' <= c && c <= 'Z' {
 			b[i] += 'a' - 'A'
 		}
-		upper = c == '-'
+		f.Spelling, upper = f.Spelling.With(i, c, b[i]), c == '-'
 	}
-	return name
+	return f
 }
 
 // tlsHandshake is the first byte from a client that tries TLS, as container clients do before plain HTTP.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/netio/headers"
 )
 
 // maxPlainHead bounds what readPlain copies before it knows where the head ends.
@@ -29,7 +30,7 @@ func (r *request) readPlain(in *bufio.Reader) bool {
 	}
 	block, host, hosts, logins := rest, "", 0, 0
 	for !strings.HasPrefix(rest, "\r\n") {
-		name := canonicalizePlain(rest)
+		name, spelling := canonicalizePlain(rest)
 		if line, rest, ok = cutPlainLine(rest[len(name):]); !ok || name == "" {
 			return false
 		}
@@ -42,7 +43,7 @@ func (r *request) readPlain(in *bufio.Reader) bool {
 		case "Authorization":
 			logins++
 		}
-		r.fields = append(r.fields, mirror.Field{Name: name, Value: value})
+		r.fields = append(r.fields, mirror.Field{Name: name, Value: value, Spelling: spelling})
 	}
 	if hosts != 1 || host == "" || logins > 1 {
 		return false
@@ -90,18 +91,22 @@ var nameBytes = func() (table struct{ upper, lower [256]byte }) {
 
 // canonicalizePlain is [canonicalize] for the name with which a text begins. It returns "" unless
 // that has only letters, digits and hyphens, and a colon follows.
-func canonicalizePlain(text string) string {
+func canonicalizePlain(text string) (name string, spelling headers.Spelling) {
 	b, wanted := asBytes(text), &nameBytes.upper
 	for i, c := range b {
-		if wanted[c] == 0 {
+		canonical := wanted[c]
+		if canonical == 0 {
 			if c == ':' {
-				return text[:i]
+				return text[:i], spelling
 			}
 			break
 		}
-		if b[i], wanted = wanted[c], &nameBytes.lower; c == '-' {
+		if canonical != c {
+			b[i], spelling = canonical, spelling.With(i, c, canonical)
+		}
+		if wanted = &nameBytes.lower; c == '-' {
 			wanted = &nameBytes.upper
 		}
 	}
-	return ""
+	return "", 0
 }

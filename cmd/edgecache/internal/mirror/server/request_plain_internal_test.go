@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/edgecache/edgecache/internal/mirror"
 )
 
 const plainHead = "GET /a?b HTTP/1.1\r\nhost: a\r\nuSER-agent:  a long \xc3\xa4 value \r\nA:\r\n\r\nGET"
@@ -29,8 +31,9 @@ func readsPlainly(t *testing.T, text string) bool {
 	facts := func(r *request, in *bufio.Reader) [6]any {
 		return [...]any{r.method, r.target, r.length, r.size, r.old, in.Buffered()}
 	}
-	if err != nil || facts(&got, ours) != facts(&want, theirs) || !slices.Equal(got.fields, want.fields) {
-		t.Errorf("%q: %v %q, want %v %q, %v", text, facts(&got, ours), got.fields, facts(&want, theirs), want.fields, err)
+	same := func(a, b mirror.Field) bool { return a.Equal(b) && a.Spelling == b.Spelling }
+	if err != nil || facts(&got, ours) != facts(&want, theirs) || !slices.EqualFunc(got.fields, want.fields, same) {
+		t.Errorf("%q: %v %v, want %v %v, %v", text, facts(&got, ours), got.fields, facts(&want, theirs), want.fields, err)
 	}
 	return true
 }

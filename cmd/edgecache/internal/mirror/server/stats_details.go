@@ -109,12 +109,12 @@ func (m *meter) needsOfResponse(resp *http.Response) (traffic.Settings, bool) {
 		return 0, false
 	}
 	// Only a response that may be served to all as it is can do without the cookies, or users would lose their logins.
-	if m.setup.hasOnlyCookies(&m.request) && !httpguts.HeaderValuesContainsToken(resp.Header["Vary"], "Cookie") {
+	if m.setup.hasOnlyCookies(m.request.fields) && !httpguts.HeaderValuesContainsToken(resp.Header["Vary"], "Cookie") {
 		if kept, ttl := m.try(0, false, status, resp.Header); kept && ttl > 0 {
 			return traffic.DropCookies, true
 		}
 	}
-	if m.setup.Website && m.setup.hasOnlyCookies(&m.request) { // with copies for each cookie, its users would lose the public ones
+	if m.setup.Website && m.setup.hasOnlyCookies(m.request.fields) { // with copies for each cookie, its users would lose the public ones
 		return 0, false
 	}
 	personal := m.setup.First(mirror.RoleCredential, m.request.fields) != ""
@@ -201,25 +201,25 @@ func (m *meter) variantWith(needs traffic.Settings) uint64 {
 func (m *meter) fieldsDigest(chosen func(mirror.Field) bool) (sum uint64) {
 	for _, f := range m.request.fields {
 		if role := m.setup.RoleOf(f); role != mirror.RoleHarmless && role != mirror.RoleHandled && chosen(f) {
-			sum += maphash.Comparable(m.server.headers.seed, f)
+			sum += maphash.Comparable(m.server.headers.seed, [...]string{f.Name, f.Value})
 		}
 	}
 	return sum
 }
 
 // otherCredential returns the name of the first header with a credential that is no cookie, or "".
-func (s *setup) otherCredential(r *request) string {
-	for _, f := range r.fields {
+func (s *setup) otherCredential(fields mirror.Fields) string {
+	for _, f := range fields {
 		if f.Name != "Cookie" && s.RoleOf(f) == mirror.RoleCredential {
-			_, header := f.Mark()
+			_, header := mirror.MarkOf(f)
 			return header.Name
 		}
 	}
 	return ""
 }
 
-func (s *setup) hasOnlyCookies(r *request) bool {
-	return r.get("Cookie") != "" && s.otherCredential(r) == ""
+func (s *setup) hasOnlyCookies(fields mirror.Fields) bool {
+	return fields.Get("Cookie") != "" && s.otherCredential(fields) == ""
 }
 
 // maxCookies bounds the names of cookies that are shown.
@@ -227,8 +227,8 @@ const maxCookies = 4
 
 // credentialNames says where the request has its credential, without any value.
 func (m *meter) credentialNames() string {
-	if !m.setup.hasOnlyCookies(&m.request) {
-		return strings.Clone(m.setup.otherCredential(&m.request))
+	if !m.setup.hasOnlyCookies(m.request.fields) {
+		return strings.Clone(m.setup.otherCredential(m.request.fields))
 	}
 	var names []string
 	for pair := range strings.SplitSeq(m.request.get("Cookie"), ";") {
@@ -269,7 +269,7 @@ func (m *meter) cloneDigest() uint64 {
 	if !wants {
 		return 0
 	}
-	return sum + m.fieldsDigest(mirror.Field.IsHeader)
+	return sum + m.fieldsDigest(mirror.IsHeader)
 }
 
 // maxSampledHeaders bounds the bytes of headers that the sample keeps for one read.
@@ -292,7 +292,7 @@ func (m *meter) sampledHeaders(unkeyed []string) (none traffic.Headers) {
 			continue
 		}
 		fits := len(lines)+len(f.Name)+len(f.Value)+len(":\n") <= maxSampledHeaders
-		if !fits || !f.IsHeader() { // a body, or the mark of a handler, may have a secret
+		if !fits || !mirror.IsHeader(f) { // a body, or the mark of a handler, may have a secret
 			return none
 		}
 		lines = traffic.AppendHeader(lines, f.Name, f.Value)
@@ -315,7 +315,7 @@ func (m *meter) mayFallBackOnStranger() bool {
 	case reasonRequest:
 		return m.query.Name != "" && !m.counted.Unmet
 	}
-	return m.setup.otherCredential(&m.request) == ""
+	return m.setup.otherCredential(m.request.fields) == ""
 }
 
 // describeStrangersCopy tells the forecast what else an outage would look up for a read of a site.

@@ -34,11 +34,11 @@ func (s *setup) newAnonymousRequest(target string, fields mirror.Fields) *anonym
 
 // stranger returns the stranger's request for the URL of the present read, or nil.
 func (c *conn) stranger() *anonymousRequest {
-	fields, ok := c.appendStranger(make(mirror.Fields, 0, 8))
-	if !ok {
+	var ok bool
+	if c.strangers, ok = c.appendStranger(c.strangers[:0]); !ok {
 		return nil
 	}
-	in := c.setup.newAnonymousRequest(c.request.target, fields)
+	in := c.setup.newAnonymousRequest(c.request.target, c.strangers)
 	if in != nil && c.inner != nil && c.inner.asker.server == c.server {
 		in.fetcher = c.inner.asker.handler
 	}
@@ -129,7 +129,7 @@ func (c *conn) isVisit() bool {
 	if !c.setup.hasStranger || !r.reads() || r.opensWebSocket() || c.inner.mode() != web.ModeDefault {
 		return false
 	}
-	return c.setup.otherCredential(&c.request) == "" && !c.setup.Rule(r.target).Pass
+	return c.setup.otherCredential(r.fields) == "" && !c.setup.Rule(r.target).Pass
 }
 
 // strangersCopy tells the forecast the name that an outage would look up, or else why there is none.

@@ -58,6 +58,6 @@ func (s *Server) outsider(in *anonymousRequest) *asker {
 	if in.fields.Get(headerProto) == "https" {
 		a.scheme = "https://"
 	}
-	a.fields = append(slices.DeleteFunc(slices.Clone(in.fields), func(f mirror.Field) bool { return !f.IsHeader() }), mirror.Field{Name: "Accept", Value: mirror.StrangersAccept})
+	a.fields = append(slices.DeleteFunc(slices.Clone(in.fields), func(f mirror.Field) bool { return !mirror.IsHeader(f) }), mirror.Field{Name: "Accept", Value: mirror.StrangersAccept})
 	return a
 }

@@ -21,8 +21,8 @@ type publicPages struct {
 	strangers, shared *anonymousRequest // the requests for the view's own URL; shared may be nil
 }
 
-// addSite gives a view what the stranger needs to find a link to it. shared is [conn.anonymous], or nil if that was not needed yet.
-func (c *conn) addSite(v *stranger.View, strangers, shared *anonymousRequest) {
+// addReferer gives a view the page from which its visitor has come.
+func (c *conn) addReferer(v *stranger.View) {
 	for _, name := range [...]string{"Host", "X-Forwarded-Host"} {
 		if host := c.request.get(name); host != "" {
 			v.Hosts = append(v.Hosts, strings.Clone(host))
@@ -31,6 +31,10 @@ func (c *conn) addSite(v *stranger.View, strangers, shared *anonymousRequest) {
 	if from, err := url.Parse(strings.Clone(c.request.get("Referer"))); err == nil && from.Host != "" {
 		v.Referer = v.Hosts.TargetOf(from)
 	}
+}
+
+// addSite gives a view what the stranger needs to find a link to it. shared is [conn.anonymous], or nil if that was not needed yet.
+func (c *conn) addSite(v *stranger.View, strangers, shared *anonymousRequest) {
 	if shared == nil && v.Referer != "" {
 		shared = c.anonymous()
 	}
@@ -55,7 +59,7 @@ func (p *publicPages) Page(target string) *stranger.View {
 		return nil
 	}
 	held := in.held(p.server.base)
-	return p.server.newView(in, nil, stateOf(&held))
+	return p.server.letVisit(p.server.newView(in, stateOf(&held)), in, nil)
 }
 
 func (p *publicPages) Links(target string) *stranger.Links { return p.linksOf(p.strangers.at(target)) }

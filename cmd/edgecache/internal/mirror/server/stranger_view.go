@@ -85,8 +85,9 @@ func (s *Server) runCommand(ctx context.Context, in *anonymousRequest, e mirror.
 // A view is a visitor's read whose body is still to come.
 type view struct {
 	*stranger.View
-	held *registry.Record // this node's copy of the stranger's; nil: none
-	body *bodySum         // nil: the body does not matter, or goes to a handler
+	request *anonymousRequest // the stranger's
+	held    *registry.Record  // this node's copy of the stranger's; nil: none
+	body    *bodySum          // nil: the body does not matter, or goes to a handler
 }
 
 // viewOf takes each response that is relayed, and alone decides what the node fetches by itself
@@ -113,16 +114,10 @@ func (c *conn) viewOf(resp *http.Response) *view {
 	if has == stranger.Current && kind.IsFile() {
 		return nil
 	}
-	var shared *anonymousRequest
-	if hasCookie && has != stranger.Current {
-		if shared = c.anonymous(); c.isCoveredBy(shared, resp) {
-			return nil
-		}
-	}
-	v := &view{View: s.newView(in, shared, has), held: held.Record}
+	v := &view{View: s.newView(in, has), request: in, held: held.Record}
 	v.Kind, v.Anonymous, v.Visitor = kind, !hasCookie, c.visitorOf(resp, kind)
 	if has == stranger.Missing {
-		c.addSite(v.View, in, shared)
+		c.addReferer(v.View)
 	}
 	if !kind.IsFile() && c.inner == nil {
 		v.body = newBodySum(resp.Header, kind == stranger.Data)
@@ -130,12 +125,17 @@ func (c *conn) viewOf(resp *http.Response) *view {
 	return v
 }
 
-// newView returns a view that the stranger's request may follow. shared is nil, or the request whose entry a refusal concerns too.
-func (s *Server) newView(in, shared *anonymousRequest, has stranger.Copy) *stranger.View {
-	onlyHere := in.setup.leaf && has == stranger.Invalidated // its token may not let it invalidate the parent's copy
-	return &stranger.View{URL: s.digest(in.name), Target: in.target, Copy: has,
-		Claim: func(e mirror.Command) mirror.Grant { return in.claim(s.serving, e) },
-		Run:   func(e mirror.Command, anew bool) stranger.Result { return s.visit(in, shared, e, anew || onlyHere) }}
+// newView returns a view that the stranger's request may follow, once [Server.letVisit] has completed it.
+func (s *Server) newView(in *anonymousRequest, has stranger.Copy) *stranger.View {
+	return &stranger.View{URL: s.digest(in.name), Target: in.target, Copy: has}
+}
+
+// letVisit gives a view its requests. shared is nil, or the one whose entry a refusal concerns too.
+func (s *Server) letVisit(v *stranger.View, in, shared *anonymousRequest) *stranger.View {
+	onlyHere := in.setup.leaf && v.Copy == stranger.Invalidated // its token may not let it invalidate the parent's copy
+	v.Claim = func(e mirror.Command) mirror.Grant { return in.claim(s.serving, e) }
+	v.Run = func(e mirror.Command, anew bool) stranger.Result { return s.visit(in, shared, e, anew || onlyHere) }
+	return v
 }
 
 // fillsSharedEntry begins to fetch the shared entry if that is missing, and the answer to a cookie has shown that all visitors
@@ -243,8 +243,20 @@ func (c *conn) noteView(v *view, resp *http.Response) {
 		}
 		v.Version = mirror.Version(resp.StatusCode, resp.Header, checksum)
 	}
-	v.Changed = v.Command().Outdates(v.held)
-	if s := c.server; s.stranger.Note(v.View) {
+	s := c.server
+	if v.Changed = v.Command().Outdates(v.held); s.stranger.Ignores(v.View) {
+		return
+	}
+	var shared *anonymousRequest
+	if !v.Anonymous && v.Copy != stranger.Current {
+		if shared = c.anonymous(); c.isCoveredBy(shared, resp) {
+			return
+		}
+	}
+	if v.Copy == stranger.Missing {
+		c.addSite(v.View, v.request, shared)
+	}
+	if s.stranger.Note(s.letVisit(v.View, v.request, shared)) {
 		s.start(s.stranger.Work)
 	}
 }

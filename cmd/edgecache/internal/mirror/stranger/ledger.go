@@ -55,12 +55,15 @@ type visitors [threeAddresses]int
 
 // add reports whether it has added the visitor.
 func (vs *visitors) add(visitor int) bool {
-	n := vs.count()
-	isNew := n < len(vs) && !slices.Contains(vs[:], visitor)
+	isNew := vs.isNew(visitor)
 	if isNew {
-		vs[n] = visitor
+		vs[vs.count()] = visitor
 	}
 	return isNew
+}
+
+func (vs *visitors) isNew(visitor int) bool {
+	return vs.count() < len(vs) && !slices.Contains(vs[:], visitor)
 }
 
 func (vs *visitors) count() int {

@@ -3,6 +3,8 @@ package stranger
 import (
 	"cmp"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/mirror"
 )
 
 // A note is what is known of one URL. To lose it costs at most a further visit.
@@ -19,6 +21,15 @@ type note struct {
 	size                     int // of the last view that was queued
 	queued                   bool
 	public                   bool // a visitor without cookies has got it
+}
+
+// ignores reports whether a view tells nothing new of its URL, or comes while that rests.
+func (n *note) ignores(v *View, referer uint64) bool {
+	mayQualify := v.needs != oneView && (n.visitors.isNew(v.Visitor) || referer != n.referer)
+	addsNothing := !mayQualify && mirror.IsSameSize(n.size, v.Size)
+	isRepeated := addsNothing && (n.queued || v.needs != oneView && v.noted.Before(n.unsafeUntil))
+	published := v.Anonymous && !n.public // it may have been refused while only users got it
+	return v.Copy == Current && !v.Changed || isRepeated || v.noted.Before(n.restsUntil) && !published
 }
 
 // maxNotes bounds each of the two generations of notes, which then take about 4 MiB together.

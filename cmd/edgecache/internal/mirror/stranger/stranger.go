@@ -36,9 +36,7 @@ func (s *Stranger) Earn() {
 
 // Note queues a visit if one may be due. If it returns true, the caller must have [Stranger.Work] called.
 func (s *Stranger) Note(v *View) (begin bool) {
-	if v.needs, v.noted = oneView, time.Now(); v.Copy == Missing {
-		v.needs = needOf(v)
-	}
+	v.judge()
 	referer := digest(v.Referer)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -46,13 +44,12 @@ func (s *Stranger) Note(v *View) (begin bool) {
 	if v.seen() > 0 && v.needs == oneView {
 		s.ban.publicPage, s.ban.publicAt = v, now
 	}
-	mayQualify := v.needs != oneView && (n.visitors.add(v.Visitor) || referer != n.referer)
-	addsNothing := !mayQualify && mirror.IsSameSize(n.size, v.Size)
-	isRepeated := addsNothing && (n.queued || v.needs != oneView && now.Before(n.unsafeUntil))
-	published := v.Anonymous && !n.public // it may have been refused while only users got it
-	n.public = n.public || v.Anonymous
+	ignored := n.ignores(v, referer)
+	if n.public = n.public || v.Anonymous; v.needs != oneView {
+		n.visitors.add(v.Visitor)
+	}
 	switch {
-	case v.Copy == Current && !v.Changed, isRepeated, now.Before(n.restsUntil) && !published:
+	case ignored:
 	case v.needs == never:
 		n.lack = LackSecret
 	case now.Before(s.ban.pausesUntil):
@@ -65,6 +62,15 @@ func (s *Stranger) Note(v *View) (begin bool) {
 		begin, s.working = !s.working, true
 	}
 	return begin
+}
+
+// Ignores reports whether a user's view could lead to no visit, which holds for nearly all of them. That needs neither its Site nor a [Stranger.Note].
+func (s *Stranger) Ignores(v *View) bool {
+	v.judge()
+	referer := digest(v.Referer)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return !v.Anonymous && s.urls.of(v.URL).ignores(v, referer)
 }
 
 // Work makes the visits that are queued, until none is left.

@@ -104,3 +104,13 @@ const (
 	Unavailable        // it answers with 5xx, as some rate limiters do too
 	Failed
 )
+
+// judge finds out what a view needs, once.
+func (v *View) judge() {
+	if !v.noted.IsZero() {
+		return
+	}
+	if v.needs, v.noted = oneView, time.Now(); v.Copy == Missing {
+		v.needs = needOf(v)
+	}
+}

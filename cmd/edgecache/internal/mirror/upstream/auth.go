@@ -7,6 +7,7 @@ import (
 	"net/url"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	authentication "github.com/edgecache/edgecache/internal/netio/outbound/login"
 	"github.com/edgecache/edgecache/origin"
 )
@@ -32,16 +33,27 @@ func openAuth(o *mirror.Options, servers []*url.URL) (*authentication.Login, err
 	return authentication.New(section, authentication.Registry{Origins: origins, TLS: o.TLS, Logger: o.Logger.With("registry", o.Name)})
 }
 
-func (s *Source) authorizing(inner http.RoundTripper) http.RoundTripper {
-	if s.auth == nil {
-		return inner
-	}
-	return s.auth.Over(inner)
+// withLogin sends a request with the login of the section `auth`.
+func withLogin(auth *authentication.Login, req *request, next step) (response, error) {
+	reply, err := outbound.Replied(auth.Over(authorized{req.fields, next}).RoundTrip(req.standard()))
+	return response{reply, req}, err
 }
 
-// setBody gives a request its body, with GetBody if all of that is in memory.
-func (s *Source) setBody(req *http.Request, r mirror.Passed) error {
-	req.Body, req.ContentLength = io.NopCloser(r.Body), r.Length
+// authorized takes the requests that have got their login.
+type authorized struct {
+	spelled mirror.Fields
+	next    step
+}
+
+// RoundTrip implements [http.RoundTripper].
+func (a authorized) RoundTrip(req *http.Request) (*http.Response, error) {
+	resp, err := a.next(requestOf(req, a.spelled))
+	return outbound.Responded(resp.Reply, err)
+}
+
+// setBody gives a request its body, with getBody if all of that is in memory.
+func (s *Source) setBody(req *request, r *mirror.Passed) error {
+	req.body, req.length = io.NopCloser(r.Body), r.Length
 	_, inMemory := r.Body.(*bytes.Reader)
 	if !inMemory && (s.auth == nil || r.Length > mostSigned) {
 		return nil
@@ -50,9 +62,9 @@ func (s *Source) setBody(req *http.Request, r mirror.Passed) error {
 	if err != nil {
 		return mirror.NotSentError("the request's body ends too early")
 	}
-	if req.Body = io.NopCloser(io.MultiReader(bytes.NewReader(start), r.Body)); len(start) <= mostSigned {
-		req.ContentLength = int64(len(start))
-		req.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(start)), nil }
+	if req.body = io.NopCloser(io.MultiReader(bytes.NewReader(start), r.Body)); len(start) <= mostSigned {
+		req.length = int64(len(start))
+		req.getBody = func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(start)), nil }
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
 
 // mostBatch bounds a response of Git LFS, which has about 1 KiB for each of at most 100 files.
@@ -16,11 +17,12 @@ var errBatch = errors.New("the response of Git LFS is too long or encoded, and m
 
 // withoutLogin takes the request's Authorization out of a response of Git LFS. Clients then send their own to
 // the links, which works if those lead to the mirror. Otherwise a client's own login stays, and no disk gets it.
-func (s *Source) withoutLogin(sent http.Header, target string, resp *http.Response) error {
+func (s *Source) withoutLogin(sent mirror.Fields, target string, reply *outbound.Reply) error {
 	login := []byte(sent.Get("Authorization"))
-	if len(login) == 0 || !mirror.IsBatch(resp.Header) {
+	if len(login) == 0 || !mirror.IsBatch(reply.Response().Header) {
 		return nil
 	}
+	resp := reply.Response()
 	text, whole := peek(resp, mostBatch)
 	leadsHere := s.options.ReplacesLinks(target) && slices.ContainsFunc(s.options.Links(), func(l mirror.Link) bool {
 		return l.Path == "" && bytes.Contains(text, []byte(l.URL+"/"))
@@ -30,8 +32,9 @@ func (s *Source) withoutLogin(sent http.Header, target string, resp *http.Respon
 	case whole && (s.ownCredential || leadsHere):
 		text = bytes.ReplaceAll(text, login, nil)
 		resp.Body.Close()
-		resp.Body = &body{from: http.NoBody, abort: func() {}, peeked: text}
+		resp.Body = &body{from: http.NoBody, ended: func() {}, peeked: text}
 		resp.ContentLength, resp.TransferEncoding = int64(len(text)), nil
+		reply.ContentLength = resp.ContentLength
 		resp.Header.Del("Content-Encoding")
 	case s.ownCredential:
 		resp.Body.Close()

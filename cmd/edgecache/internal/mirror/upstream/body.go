@@ -3,7 +3,6 @@ package upstream
 import (
 	"bytes"
 	"compress/gzip"
-	"context"
 	"encoding/json"
 	"errors"
 	"io"
@@ -25,7 +24,7 @@ const maxSilence = 5 * time.Minute
 // A body is that of the origin's response.
 type body struct {
 	from    io.ReadCloser
-	abort   context.CancelFunc
+	ended   func()
 	silence *time.Timer
 	err     error
 	peeked  []byte // comes before the rest of from
@@ -52,7 +51,7 @@ func (b *body) Read(p []byte) (n int, err error) {
 		return 0, b.err
 	}
 	if b.silence == nil {
-		b.silence = time.AfterFunc(maxSilence, b.abort)
+		b.silence = time.AfterFunc(maxSilence, func() { b.Close() })
 	} else {
 		b.silence.Reset(maxSilence)
 	}
@@ -65,7 +64,7 @@ func (b *body) Read(p []byte) (n int, err error) {
 }
 
 func (b *body) Close() error {
-	b.abort()
+	b.ended()
 	return b.from.Close()
 }
 

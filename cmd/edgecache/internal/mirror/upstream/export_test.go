@@ -1,10 +1,12 @@
 package upstream
 
 import (
+	"context"
 	"net/http"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -16,8 +18,13 @@ func Judge(strict bool, rule mirror.Rule, status int, h http.Header, now time.Ti
 
 // NoteRefusal notes a 401 for a request with the node's credential, without a connection.
 func (s *Source) NoteRefusal() error {
-	sent := http.Header{}
-	err := s.addConfigured(sent)
-	s.noteRefusal(&http.Request{Header: sent}, &http.Response{StatusCode: http.StatusUnauthorized})
+	req := &request{url: s.base}
+	err := s.addConfigured(&req.fields)
+	s.noteRefusal(req, response{outbound.ReplyOf(&http.Response{StatusCode: http.StatusUnauthorized}), req})
 	return err
+}
+
+// Send is [Source.Pass] with a response of net/http.
+func (s *Source) Send(ctx context.Context, r mirror.Passed) (*http.Response, error) {
+	return outbound.Responded(s.Pass(ctx, r))
 }

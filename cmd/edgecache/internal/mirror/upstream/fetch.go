@@ -122,6 +122,9 @@ func (f *fetch) header() http.Header {
 	return h
 }
 
+// fields returns the lines of a header, with the spelling of the client that has begun the fetch.
+func (f *fetch) fields(h http.Header) mirror.Fields { return mirror.FieldsOf(h, f.ticket.Fields()) }
+
 // answer returns the result of the lookup. It closes the response, or gives it away.
 func (f *fetch) answer(ctx context.Context, resp *http.Response) (*registry.Record, error) {
 	confirmed, redirected := resp.StatusCode == http.StatusNotModified, isOfSecondHost(resp)

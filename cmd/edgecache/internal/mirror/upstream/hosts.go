@@ -6,7 +6,6 @@ import (
 	"encoding/hex"
 	"fmt"
 	"hash/crc32"
-	"io"
 	"maps"
 	"net/http"
 	"net/url"
@@ -39,9 +38,11 @@ func newSecondHosts(o *mirror.Options, timeout *headTimeout) (secondHosts, error
 	config, err := outbound.TLS{CA: o.TLS.CA, CAMode: o.TLS.CAMode}.Config(outbound.CAAdd)
 	pool := func(admit func(host, address string) error) *timedPool {
 		return timeout.pool(func(timeout time.Duration) idleCloser {
-			t := outbound.Transport(outbound.TransportOptions{TLS: config, Admit: admit})
-			t.DisableCompression, t.ResponseHeaderTimeout = true, timeout
-			return outbound.NewPool(t)
+			return outbound.NewRelayPool(func() *http.Transport {
+				t := outbound.Transport(outbound.TransportOptions{TLS: config, Admit: admit})
+				t.DisableCompression, t.ResponseHeaderTimeout = true, timeout
+				return t
+			})
 		})
 	}
 	named, unnamed := pool(nil), &unnamedHosts{log: o.Logger.With("registry", o.Name), warning: rate.Sometimes{Interval: logRefusalAgain}}
@@ -51,53 +52,49 @@ func newSecondHosts(o *mirror.Options, timeout *headTimeout) (secondHosts, error
 
 // follow sends a request that was made for the origin to the host that its target stands for. For a
 // read it also follows the redirects that lead to a second host, and all of a container registry.
-func (s *Source) follow(origin http.RoundTripper, req *http.Request, target string) (resp *http.Response, err error) {
+func (s *Source) follow(origin *servers, req *request, target string) (resp response, err error) {
 	anywhere, first := s.options.IsOfRegistry(target), login{s, origin}
-	if len(s.hosts.Hosts) == 0 && !anywhere || req.Method != http.MethodGet && req.Method != http.MethodHead {
-		return first.RoundTrip(req)
+	if len(s.hosts.Hosts) == 0 && !anywhere || !req.onlyReads() {
+		return first.send(req)
 	}
 	if u := s.hosts.URL(target); u != nil {
 		resp, err = s.hosts.ask(forSecondHost(req, u))
 	} else {
-		resp, err = first.RoundTrip(req)
+		resp, err = first.send(req)
 	}
 	for hops := 0; err == nil; hops++ {
-		to, invalid := resp.Location()
-		if invalid != nil || !mirror.IsRedirect(resp.StatusCode) || !anywhere && !s.hosts.Have(to) {
+		to := resp.location()
+		if to == nil || !mirror.IsRedirect(resp.StatusCode) || !anywhere && !s.hosts.Have(to) {
 			break
 		}
-		if discard(resp); hops == mostRedirects {
-			return nil, fmt.Errorf("%w: more than %d redirects", mirror.ErrSecondHost, mostRedirects)
+		if resp.discard(); hops == mostRedirects {
+			return response{}, fmt.Errorf("%w: more than %d redirects", mirror.ErrSecondHost, mostRedirects)
 		}
 		ask := s.hosts.ask
 		if anywhere {
 			ask = s.askBehindGateway
 		}
-		if anywhere && s.isOrigin(req, to) && resp.Request.URL.Host == s.base.Host {
-			ask = s.askingOrigin(origin, resp.Request)
+		if anywhere && s.isOrigin(req, to) && resp.to.url.Host == s.base.Host {
+			ask = s.askingOrigin(origin, resp.to)
 		} else if to.Scheme != s.base.Scheme && to.Scheme != "https" && !s.hosts.Have(to) && digestIn(target) == "" {
-			return nil, fmt.Errorf("%w: a redirect leaves TLS, and no digest would show a forged answer", mirror.ErrSecondHost)
+			return response{}, fmt.Errorf("%w: a redirect leaves TLS, and no digest would show a forged answer", mirror.ErrSecondHost)
 		}
-		resp, err = followRedirect(ask, req, resp.Header, to)
+		resp, err = followRedirect(ask, req, resp.Response().Header, to)
 	}
 	return resp, err
 }
 
 // isOrigin reports whether a URL that the origin has written in its answer to a request is on one of its servers.
-func (s *Source) isOrigin(answered *http.Request, u *url.URL) bool {
-	return s.reads.have(u) || mirror.ParseHosts([]string{s.base.Scheme + "://" + cmp.Or(answered.Host, s.base.Host)}).Have(u)
+func (s *Source) isOrigin(answered *request, u *url.URL) bool {
+	return s.reads.have(u) || mirror.ParseHosts([]string{s.base.Scheme + "://" + cmp.Or(answered.host, s.base.Host)}).Have(u)
 }
 
 // askingOrigin returns a function that asks the origin with the credentials of an earlier request.
-func (s *Source) askingOrigin(origin http.RoundTripper, earlier *http.Request) func(*http.Request) (*http.Response, error) {
-	return func(req *http.Request) (*http.Response, error) {
-		req.URL.Scheme, req.URL.Host, req.Host = s.base.Scheme, s.base.Host, earlier.Host
-		for name, lines := range earlier.Header {
-			if name == "Authorization" || slices.Contains(s.options.Replaced, name) {
-				req.Header[name] = lines
-			}
-		}
-		return origin.RoundTrip(req)
+func (s *Source) askingOrigin(origin *servers, earlier *request) step {
+	return func(req *request) (response, error) {
+		req.url.Scheme, req.url.Host, req.host = s.base.Scheme, s.base.Host, earlier.host
+		req.replace(earlier.fields, func(name string) bool { return name == "Authorization" || slices.Contains(s.options.Replaced, name) })
+		return origin.send(req)
 	}
 }
 
@@ -107,69 +104,67 @@ var forAnyHost = append([]string{"Accept", "Accept-Encoding", "If-Unmodified-Sin
 
 var withETags = []string{"If-Match", "If-None-Match", "If-Range"}
 
-func forSecondHost(req *http.Request, u *url.URL) *http.Request {
-	h := req.Header.Clone()
-	maps.DeleteFunc(h, func(name string, _ []string) bool { return !slices.Contains(forAnyHost, name) })
-	return (&http.Request{Method: req.Method, URL: u, Header: h}).WithContext(req.Context())
+func forSecondHost(req *request, u *url.URL) *request {
+	fields := slices.DeleteFunc(slices.Clone(req.fields), func(f mirror.Field) bool { return !slices.Contains(forAnyHost, f.Name) })
+	return &request{ctx: req.ctx, method: req.method, url: u, fields: fields}
 }
 
-// RoundTrip asks a host of Options.Hosts wherever it is, and any other only if its address is allowed.
-func (s secondHosts) RoundTrip(req *http.Request) (*http.Response, error) {
-	if s.Have(req.URL) {
-		return s.transport.RoundTrip(req)
+// send asks a host of Options.Hosts wherever it is, and any other only if its address is allowed.
+func (s *secondHosts) send(req *request) (response, error) {
+	if s.Have(req.url) {
+		return req.over(s.transport)
 	}
-	return s.unnamed.RoundTrip(req)
+	return req.over(s.unnamed)
 }
 
-func (s secondHosts) ask(req *http.Request) (*http.Response, error) {
-	return askSecondHost(s.RoundTrip, req)
-}
+func (s *secondHosts) ask(req *request) (response, error) { return askSecondHost(s.send, req) }
 
 // askBehindGateway asks a host to which a container registry has redirected. The origin may be only a gateway, and
 // that host the real registry, which wants a token. The request has no login, so the token is anonymous.
-func (s *Source) askBehindGateway(req *http.Request) (*http.Response, error) {
-	return askSecondHost(login{s, s.hosts}.read, req)
+func (s *Source) askBehindGateway(req *request) (response, error) {
+	return askSecondHost(login{s, &s.hosts}.read, req)
 }
 
-func askSecondHost(send func(*http.Request) (*http.Response, error), req *http.Request) (*http.Response, error) {
+func askSecondHost(send step, req *request) (response, error) {
 	resp, err := send(req)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %s: %w", mirror.ErrSecondHost, req.URL.Host, err)
+		return response{}, fmt.Errorf("%w: %s: %w", mirror.ErrSecondHost, req.url.Host, err)
 	}
 	// A client would take these for the origin's.
-	delete(resp.Header, "Set-Cookie")
-	delete(resp.Header, "Www-Authenticate")
-	if to, err := resp.Location(); err == nil {
-		resp.Header.Set("Location", to.String())
+	resp.Del("Set-Cookie")
+	resp.Del("Www-Authenticate")
+	if to := resp.location(); to != nil {
+		resp.Set("Location", to.String())
 	}
 	return resp, nil
 }
 
 // followRedirect returns the response at the end of a redirect, as one to the first request.
-func followRedirect(ask func(*http.Request) (*http.Response, error), first *http.Request, redirect http.Header, to *url.URL) (*http.Response, error) {
+func followRedirect(ask step, first *request, redirect http.Header, to *url.URL) (response, error) {
 	// The next redirect may lead to another file with an equal ETag. The query has the signature, which always changes.
 	mark := fmt.Sprintf(`@%08x"`, crc32.ChecksumIEEE([]byte(to.Host+to.EscapedPath())))
-	if held := first.Header.Get("If-None-Match"); strings.HasSuffix(held, mark) && !strings.Contains(held, ",") && namesContent(redirect, to) {
-		return &http.Response{StatusCode: http.StatusNotModified, Header: joined(redirect, http.Header{"Etag": {held}}), Body: http.NoBody,
-			Request: forSecondHost(first, to)}, nil
+	if held := first.fields.Get("If-None-Match"); strings.HasSuffix(held, mark) && !strings.Contains(held, ",") && namesContent(redirect, to) {
+		unchanged := &http.Response{StatusCode: http.StatusNotModified, Header: joined(redirect, http.Header{"Etag": {held}}), Body: http.NoBody}
+		return response{outbound.ReplyOf(unchanged), forSecondHost(first, to)}, nil
 	}
 	req := forSecondHost(first, to)
-	for _, name := range withETags {
-		for i, line := range req.Header[name] {
-			req.Header[name][i] = strings.ReplaceAll(line, mark, `"`)
+	for i, f := range req.fields {
+		if slices.Contains(withETags, f.Name) {
+			req.fields[i].Value = strings.ReplaceAll(f.Value, mark, `"`)
 		}
 	}
 	resp, err := ask(req)
 	if err != nil {
-		return nil, err
+		return response{}, err
 	}
-	if name := "Docker-Content-Digest"; redirect[name] == nil && resp.Header[name] != nil { // a gateway does not know where a tag leads
-		redirect[name] = resp.Header[name]
+	file := resp.Response()
+	if name := "Docker-Content-Digest"; redirect[name] == nil && file.Header[name] != nil { // a gateway does not know where a tag leads
+		redirect[name] = file.Header[name]
 	}
-	if open, quoted := strings.CutSuffix(resp.Header.Get("Etag"), `"`); quoted {
-		resp.Header.Set("Etag", open+mark)
+	if open, quoted := strings.CutSuffix(file.Header.Get("Etag"), `"`); quoted {
+		file.Header.Set("Etag", open+mark)
 	}
-	resp.Header = joined(redirect, resp.Header)
+	file.Header = joined(redirect, file.Header)
 	return resp, nil
 }
 
@@ -214,12 +209,4 @@ func describesFile(name string) bool {
 // lifeLeft returns how long a response with these headers is fresh, whatever its status is.
 func lifeLeft(h http.Header) time.Duration {
 	return judge(&mirror.Options{}, "", &mirror.Rule{}, http.StatusOK, h, time.Now()).windows.TTL
-}
-
-// discard reads a short body to its end, so that its connection is used again.
-func discard(resp *http.Response) {
-	if resp.ContentLength > 0 && resp.ContentLength <= maxSideBody {
-		_, _ = io.Copy(io.Discard, resp.Body) // nobody needs it
-	}
-	resp.Body.Close()
 }

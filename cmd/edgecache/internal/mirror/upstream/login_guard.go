@@ -2,7 +2,6 @@ package upstream
 
 import (
 	"fmt"
-	"net/http"
 	"net/url"
 	"path"
 	"regexp"
@@ -24,8 +23,8 @@ var (
 
 // mayReachRealm reports whether a client's request may be one for a token of a container registry.
 // Before the first pull nobody knows the realm, so the origin is asked if the request looks like one.
-func (l login) mayReachRealm(req *http.Request) (bool, error) {
-	asked := req.URL.Path
+func (l login) mayReachRealm(req *request) (bool, error) {
+	asked := req.url.Path
 	if part := repositoryPath.FindStringSubmatch(asked); part != nil { // a repository may have any name
 		asked = part[1]
 	}
@@ -34,7 +33,7 @@ func (l login) mayReachRealm(req *http.Request) (bool, error) {
 		return true, nil
 	case l.options.ContainerRegistry: // no other path needs the login
 		return strings.TrimSuffix(asked, "/_catalog") != plainPath(l.base.Path+"/v2"), nil
-	case l.tokens.realm.Load() == nil && (likeRealm.MatchString(asked) || req.URL.Query().Has("service")):
+	case l.tokens.realm.Load() == nil && (likeRealm.MatchString(asked) || req.url.Query().Has("service")):
 		if err := l.learnRealm(req); err != nil {
 			return false, err
 		}
@@ -44,15 +43,15 @@ func (l login) mayReachRealm(req *http.Request) (bool, error) {
 }
 
 // asksForToken reports whether a request has the form of one to a realm, and names rights.
-func asksForToken(req *http.Request) bool {
-	query := req.URL.Query()
+func asksForToken(req *request) bool {
+	query := req.url.Query()
 	return query.Has("offline_token") || slices.ContainsFunc(query["scope"], registryScope.MatchString)
 }
 
 // learnRealm asks the root of a registry's API for its challenge. Any other origin has none.
-func (l login) learnRealm(req *http.Request) error {
+func (l login) learnRealm(req *request) error {
 	root := l.base.Path + "/v2/"
-	if before, _, found := strings.Cut(req.URL.Path, "/v2/"); found && len(before) < len(l.base.Path) { // address has a path below the root
+	if before, _, found := strings.Cut(req.url.Path, "/v2/"); found && len(before) < len(l.base.Path) { // address has a path below the root
 		root = before + "/v2/"
 	}
 	challenge, err := l.challengeAt(req, root)
@@ -63,14 +62,12 @@ func (l login) learnRealm(req *http.Request) error {
 }
 
 // challengeAt returns the [bearerChallenge] that the root of a registry's API gives to a request without its login.
-func (l login) challengeAt(req *http.Request, root string) (string, error) {
-	anonymous := req.Clone(req.Context())
-	anonymous.Header.Del("Authorization")
-	resp, err := l.askOrigin(req.Context(), anonymous, url.URL{Path: root})
+func (l login) challengeAt(req *request, root string) (string, error) {
+	resp, err := l.askOrigin(req.ctx, req.withAuthorization(""), url.URL{Path: root})
 	if err != nil {
 		return "", err
 	}
-	if discard(resp); mirror.IsFailure(resp.StatusCode) {
+	if resp.discard(); mirror.IsFailure(resp.StatusCode) {
 		return "", fmt.Errorf("status %d for %s, which would tell whether the origin is a container registry", resp.StatusCode, root)
 	}
 	return bearerChallenge(resp), nil

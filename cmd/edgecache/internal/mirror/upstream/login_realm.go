@@ -34,13 +34,13 @@ var errUnknownRealm = errors.New("the realm is not in hosts")
 
 // fetchToken has oras-go answer the challenge to a request. The token is empty if the realm must not be asked, or
 // refuses. Any other failure is an error, because the challenge would withdraw the copy.
-func (s *Source) fetchToken(ctx context.Context, req *http.Request, challenge string) (token, error) {
+func (s *Source) fetchToken(ctx context.Context, req *request, challenge string) (token, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.options.Timeout)
 	defer cancel()
 	if path := realmPath(challenge); path != "" {
 		s.tokens.realm.Store(&path)
 	}
-	t := &realmTransport{source: s, challenged: req, login: req.Header.Get("Authorization"), token: token{challenge: challenge}}
+	t := &realmTransport{source: s, challenged: req, login: req.fields.Get("Authorization"), token: token{challenge: challenge}}
 	client := auth.Client{
 		Client:               &http.Client{Transport: t},
 		Header:               http.Header{"User-Agent": {"edgecache"}},
@@ -72,7 +72,7 @@ func (s *Source) fetchToken(ctx context.Context, req *http.Request, challenge st
 // only replays the origin's part, because oras-go would consume a refusal that the client must get.
 type realmTransport struct {
 	source     *Source
-	challenged *http.Request
+	challenged *request
 	login      string // "": the token is anonymous
 
 	token  token
@@ -87,9 +87,10 @@ func (t *realmTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 		t.token.authorization = req.Header.Get("Authorization")
 		return &http.Response{StatusCode: http.StatusUnauthorized, Header: http.Header{"Www-Authenticate": {t.token.challenge}}, Body: http.NoBody, Request: req}, nil
 	}
-	t.token.ofRegistry = req.URL.Query().Has("service") || asksForToken(req)
-	asked := time.Now()
-	resp, err := t.send(req)
+	question, asked := requestOf(req, nil), time.Now()
+	t.token.ofRegistry = req.URL.Query().Has("service") || asksForToken(question)
+	got, err := t.send(question)
+	resp, err := outbound.Responded(got.Reply, err)
 	if err == errUnknownRealm {
 		return nil, err
 	}
@@ -102,41 +103,39 @@ func (t *realmTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 		return nil, t.err
 	}
 	t.status, t.token.expires = headers.Status(resp), asked.Add(usableFor(answer))
-	resp.Body = io.NopCloser(bytes.NewReader(answer))
+	resp.Body, resp.Request = io.NopCloser(bytes.NewReader(answer)), req
 	return resp, nil
 }
 
 // send gives the login only to the origin and to the hosts of this node's own configuration. A leaf learns its
 // hosts from the parent, and its credential may be a token of that parent.
-func (t *realmTransport) send(req *http.Request) (*http.Response, error) {
+func (t *realmTransport) send(req *request) (response, error) {
 	s := t.source
 	switch anyRealm := t.login == "" && s.options.ContainerRegistry; {
-	case anyRealm && s.isOrigin(t.challenged, req.URL):
-		return s.askOrigin(req.Context(), t.challenged, *req.URL)
-	case anyRealm, t.login == "" && s.hosts.Have(req.URL):
-		return s.hosts.RoundTrip(req)
+	case anyRealm && s.isOrigin(t.challenged, req.url):
+		return s.askOrigin(req.ctx, t.challenged, *req.url)
+	case anyRealm, t.login == "" && s.hosts.Have(req.url):
+		return s.hosts.send(req)
 	case t.login == "" || !t.token.ofRegistry: // other APIs call any text a realm, also their own URL
-	case s.isOrigin(t.challenged, req.URL):
-		return s.askOrigin(req.Context(), t.challenged, *req.URL)
-	case mirror.ParseHosts(s.options.Hosts).Have(req.URL):
-		return s.hosts.transport.RoundTrip(token{authorization: t.login}.on(req))
+	case s.isOrigin(t.challenged, req.url):
+		return s.askOrigin(req.ctx, t.challenged, *req.url)
+	case mirror.ParseHosts(s.options.Hosts).Have(req.url):
+		return req.withAuthorization(t.login).over(s.hosts.transport)
 	default:
-		realm := origin.Of(req.URL) + req.URL.EscapedPath()
+		realm := origin.Of(req.url) + req.url.EscapedPath()
 		if before := s.refusal.realm.Swap(&realm); before == nil && s.options.ContainerRegistry && !s.ownCredential {
 			s.options.Logger.Warn(fmt.Sprintf("clients cannot log in to the registry: add its realm %.200s to hosts", realm), "registry", s.options.Name)
 		}
 	}
-	return nil, errUnknownRealm
+	return response{}, errUnknownRealm
 }
 
 // askOrigin gets a path and a query from the origin, with those headers of a request that the node has added.
-func (s *Source) askOrigin(ctx context.Context, like *http.Request, u url.URL) (*http.Response, error) {
+func (s *Source) askOrigin(ctx context.Context, like *request, u url.URL) (response, error) {
 	u.Scheme, u.Host = s.base.Scheme, s.base.Host
-	h := http.Header{"User-Agent": {"edgecache"}, "Authorization": like.Header["Authorization"]}
-	for name := range s.options.Headers {
-		h.Set(name, like.Header.Get(name))
-	}
-	return s.reads.RoundTrip((&http.Request{Method: http.MethodGet, URL: &u, Host: like.Host, Header: h}).WithContext(ctx))
+	req := &request{ctx: ctx, method: http.MethodGet, url: &u, host: like.host, fields: mirror.Fields{{Name: "User-Agent", Value: "edgecache"}}}
+	req.replace(like.fields, func(name string) bool { return name == "Authorization" || s.configured.Has(name) })
+	return s.reads.send(req)
 }
 
 // usableFor returns how long the token in a realm's answer is used, which oras-go does not tell. The last tenth

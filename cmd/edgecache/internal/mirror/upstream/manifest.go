@@ -5,6 +5,7 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/edgecache/edgecache/internal/mirror"
@@ -15,18 +16,18 @@ const digestHeader = "Docker-Content-Digest"
 // ask makes the request of a fetch. It first checks a held manifest of a container registry with HEAD, because
 // registries count each GET against a quota of pulls, even a conditional one.
 func (s *Source) ask(ctx context.Context, f *fetch) (resp *http.Response, detach func() bool, err error) {
-	target, h := f.request.Target, f.header()
+	target, h := f.request.Target, f.fields(f.header())
 	if f.ticket != nil && f.ticket.Implied != nil {
 		return impliedResponse(f.ticket.Implied), func() bool { return false }, nil
 	}
 	if c := f.content; c != nil {
-		return s.read(ctx, mirror.Passed{Method: c.Method, Target: target, Header: h, Body: bytes.NewReader(c.Body), Length: int64(len(c.Body)), Reads: true})
+		return s.read(ctx, mirror.Passed{Method: c.Method, Target: target, Fields: h, Body: bytes.NewReader(c.Body), Length: int64(len(c.Body)), Reads: true})
 	}
 	if f.request.Head {
-		return s.read(ctx, mirror.Passed{Method: http.MethodHead, Target: target, Header: h})
+		return s.read(ctx, mirror.Passed{Method: http.MethodHead, Target: target, Fields: h})
 	}
 	if f.holdsManifest() {
-		if resp, detach, err = s.read(ctx, mirror.Passed{Method: http.MethodHead, Target: target, Header: h.Clone()}); err != nil {
+		if resp, detach, err = s.read(ctx, mirror.Passed{Method: http.MethodHead, Target: target, Fields: slices.Clone(h)}); err != nil {
 			return nil, nil, err
 		}
 		if resp.StatusCode == http.StatusOK && f.namesHeld(resp.Header) { // not every registry heeds conditions
@@ -39,7 +40,7 @@ func (s *Source) ask(ctx context.Context, f *fetch) (resp *http.Response, detach
 		detach()
 		resp.Body.Close()
 	}
-	return s.read(ctx, mirror.Passed{Method: http.MethodGet, Target: target, Header: h})
+	return s.read(ctx, mirror.Passed{Method: http.MethodGet, Target: target, Fields: h})
 }
 
 func impliedResponse(r *mirror.Implied) *http.Response {

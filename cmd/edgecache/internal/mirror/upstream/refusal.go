@@ -3,6 +3,7 @@ package upstream
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -49,24 +50,23 @@ func (s *Source) Refusal() error {
 
 // noteRefusal notes what a response says of the node's credential, and reports whether that is refused.
 // A 403 for a write says nothing, because the credential may be meant only for reads.
-func (s *Source) noteRefusal(req *http.Request, resp *http.Response) bool {
-	reads := req.Method == http.MethodGet || req.Method == http.MethodHead
+func (s *Source) noteRefusal(req *request, resp response) bool {
 	switch r := s.refusal; {
 	case !s.ownCredential:
-	case resp.Request != nil && resp.Request.URL.Host != s.base.Host: // a second host gets no credential
+	case resp.to.url.Host != s.base.Host: // a second host gets no credential
 	case resp.StatusCode < http.StatusBadRequest:
 		r.Accepted(time.Now())
-		r.forbidden.NoteServed(req.URL.Path)
-	case resp.Request != nil && resp.Request.Header.Get("Authorization") != req.Header.Get("Authorization"): // a realm has accepted the login
-	case !isRefusal(headers.Status(resp)) || !s.onlyOwnCredential(req.Header):
-	case resp.StatusCode == http.StatusUnauthorized, reads && r.forbidden.NoteForbidden(req.URL.Path):
-		s.beginRefusal(req.Header, resp.StatusCode)
+		r.forbidden.NoteServed(req.url.Path)
+	case resp.to.fields.Get("Authorization") != req.fields.Get("Authorization"): // a realm has accepted the login
+	case !isRefusal(headers.Status(resp.Response())) || !s.onlyOwnCredential(req.fields):
+	case resp.StatusCode == http.StatusUnauthorized, req.onlyReads() && r.forbidden.NoteForbidden(req.url.Path):
+		s.beginRefusal(req.fields, resp.StatusCode)
 		return true
 	}
 	return false
 }
 
-func (s *Source) beginRefusal(sent http.Header, status int) {
+func (s *Source) beginRefusal(sent mirror.Fields, status int) {
 	r, now := s.refusal, time.Now()
 	r.status.Store(int32(status))
 	r.Refused(now)
@@ -91,7 +91,7 @@ func (s *Source) followCredential() {
 	if !r.Holds(refusalLasts) && r.of.CompareAndSwap(refused, nil) {
 		return
 	}
-	if h := (http.Header{}); s.addConfigured(h) == nil && s.credentialIn(h) != *refused {
+	if h := (mirror.Fields{}); s.addConfigured(&h) == nil && s.credentialIn(h) != *refused {
 		r.Accepted(now)
 		r.forbidden.Reset()
 	}
@@ -99,32 +99,24 @@ func (s *Source) followCredential() {
 }
 
 // credentialIn returns the values that the configuration has added to the headers of a request.
-func (s *Source) credentialIn(h http.Header) string {
+func (s *Source) credentialIn(h mirror.Fields) string {
 	values := map[string]string{"Authorization": h.Get("Authorization")}
-	for name := range s.options.Headers {
-		values[name] = h.Get(name)
+	for _, f := range s.configured {
+		values[f.Name] = h.Get(f.Name)
 	}
 	return fmt.Sprint(values)
 }
 
 // onlyOwnCredential reports whether a request had a credential of the node, and none of a client.
-func (s *Source) onlyOwnCredential(sent http.Header) bool {
+func (s *Source) onlyOwnCredential(sent mirror.Fields) bool {
 	own := s.options
 	own.Guarded, own.RequireToken = false, false // these add nothing to a request
 	return own.OwnCredential() && !s.hasClientCredential(sent)
 }
 
 // hasClientCredential reports whether a request has a credential of a client in another header than Authorization.
-func (s *Source) hasClientCredential(sent http.Header) bool {
-	others := sent.Clone()
-	others.Del("Authorization")
-	for name := range s.options.Headers {
-		others.Del(name)
-	}
-	for name := range others {
-		if mirror.IsCredential(name) || outbound.IsSecretName(name) {
-			return true
-		}
-	}
-	return false
+func (s *Source) hasClientCredential(sent mirror.Fields) bool {
+	return slices.ContainsFunc(sent, func(f mirror.Field) bool {
+		return f.Name != "Authorization" && !s.configured.Has(f.Name) && (mirror.IsCredential(f.Name) || outbound.IsSecretName(f.Name))
+	})
 }

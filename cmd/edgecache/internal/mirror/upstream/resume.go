@@ -42,7 +42,7 @@ func (s *Source) Resume(ctx context.Context, rec *registry.Record, offset int64,
 	case before == nil:
 		return nil, errNoResume
 	}
-	resp, detach, err := s.read(ctx, mirror.Passed{Method: http.MethodGet, Target: f.request.Target, Header: h})
+	resp, detach, err := s.read(ctx, mirror.Passed{Method: http.MethodGet, Target: f.request.Target, Fields: f.fields(h)})
 	if err != nil {
 		return nil, err
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net"
 	"net/http"
 	"net/url"
@@ -13,23 +12,21 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/net/http/httpguts"
-
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
-// Send passes a request to the origin, once, and follows only redirects to second hosts and to packages outside the base path. It removes the
+// Pass sends a request to the origin, once, and follows only redirects to second hosts and to packages outside the base path. It removes the
 // hop-by-hop headers in both directions, and adds those of the configuration. The
-// response has its length only in ContentLength.
+// reply has its length only in ContentLength.
 //
 // The origin has Options.Timeout for the head of its response, counted from the end of
 // the upload. An error matches [context.DeadlineExceeded] if the origin was too slow,
-// and has neither the target nor a secret. ctx bounds the whole exchange. The caller
-// must close the body, and may do so during a Read. A body that is cut short repeats
+// and has neither the target nor a secret. ctx bounds the whole exchange, and the caller must end it.
+// The caller must close the body, and may do so during a Read. A body that is cut short repeats
 // its error.
-func (s *Source) Send(ctx context.Context, r mirror.Passed) (*http.Response, error) {
+func (s *Source) Pass(ctx context.Context, r mirror.Passed) (*outbound.Reply, error) {
 	if err := mirror.CheckTarget(r.Target); err != nil {
 		return nil, err
 	}
@@ -37,28 +34,31 @@ func (s *Source) Send(ctx context.Context, r mirror.Passed) (*http.Response, err
 	if strings.EqualFold(r.Method, http.MethodTrace) || strings.EqualFold(r.Method, http.MethodConnect) {
 		return nil, fmt.Errorf("a mirror does not forward the method %s", r.Method)
 	}
-	if r.Header == nil {
-		r.Header = http.Header{}
-	}
-	ctx, abort := context.WithCancel(s.withSender(ctx, &r, false))
-	s.forward(&r)
-	return s.roundTrip(ctx, abort, s.passes, r)
+	ctx = s.withSender(ctx, &r, false)
+	r.Fields = s.forwarded(&r)
+	return s.roundTrip(ctx, func() {}, s.passes, &r)
 }
 
-// forward turns the headers of a client into those for the origin. [Source.readOf] does that for a list.
-func (s *Source) forward(r *mirror.Passed) {
-	h, reads := r.Header, r.Reads || r.Method == http.MethodGet || r.Method == http.MethodHead || r.Method == http.MethodOptions
-	mirror.EndToEnd(h)
-	maps.DeleteFunc(h, func(name string, _ []string) bool { return s.withholds(name, reads) })
+// forwarded returns the fields of a client's request for the origin.
+func (s *Source) forwarded(r *mirror.Passed) mirror.Fields {
+	const added = 4 // leaves room for the usual fields of the node
+	reads := r.Reads || r.Method == http.MethodGet || r.Method == http.MethodHead || r.Method == http.MethodOptions
+	fields := mirror.Fields(outbound.AppendEndToEnd(make(mirror.Fields, 0, len(r.Fields)+added), r.Fields))
+	fields = slices.DeleteFunc(fields, func(f mirror.Field) bool { return !mirror.IsHeader(f) || s.withholds(f.Name, reads) })
 	if r.Client != "" {
-		h[forwardedFor] = []string{r.Client}
+		fields.Set(mirror.Field{Name: forwardedFor, Value: r.Client})
 	}
-	maps.Copy(h, s.options.MarkedHeader(r.Fields))
+	setAll(&fields, s.options.MarkedHeader(r.Fields))
 	if r.WebSocket {
-		h["Connection"], h["Upgrade"] = []string{"Upgrade"}, []string{"websocket"}
+		fields = append(fields, mirror.Field{Name: "Connection", Value: "Upgrade"}, mirror.Field{Name: "Upgrade", Value: "websocket"})
 	}
-	if h["User-Agent"] == nil {
-		h["User-Agent"] = []string{""} // or net/http writes its own
+	return fields
+}
+
+// setAll replaces the headers that h has.
+func setAll(fields *mirror.Fields, h http.Header) {
+	if len(h) > 0 {
+		*fields = append(slices.DeleteFunc(*fields, func(f mirror.Field) bool { return h[f.Name] != nil }), mirror.FieldsOf(h, nil)...)
 	}
 }
 
@@ -71,86 +71,90 @@ func (s *Source) withholds(name string, reads bool) bool {
 	return name == "Expect" || isNodesToken || misleads
 }
 
-// roundTrip makes one request. It calls abort, which ends ctx, if it fails, and
-// otherwise at the latest when the body is closed.
-func (s *Source) roundTrip(ctx context.Context, abort context.CancelFunc, transport http.RoundTripper, r mirror.Passed) (resp *http.Response, err error) {
+// roundTrip makes one request, and may change its fields. It calls ended if it fails, and otherwise at the
+// latest when the body is closed.
+func (s *Source) roundTrip(ctx context.Context, ended func(), origin *servers, r *mirror.Passed) (_ *outbound.Reply, err error) {
 	ctx, end := s.options.Trace.Start(ctx, "upstream", registry.Key{Registry: s.options.Name})
 	defer func() {
 		if end(err); err != nil {
-			abort()
+			ended()
 		}
 	}()
 	req, err := s.request(ctx, r)
 	if err != nil {
 		return nil, err
 	}
-	if resp, err = s.reach(transport, req, r.Target); err != nil {
+	resp, err := s.reach(origin, req, r.Target)
+	if err != nil {
 		return nil, withoutSecrets(err)
 	}
-	if err := s.accept(req, resp, &r, abort); err != nil {
+	if err := s.accept(req, resp, r, ended); err != nil {
 		return nil, err
 	}
-	return resp, nil
+	return resp.Reply, nil
 }
 
-// accept turns the origin's response into one for clients. See [Source.acceptRelayed] for those that do without it.
-func (s *Source) accept(req *http.Request, resp *http.Response, r *mirror.Passed, abort context.CancelFunc) error {
+// accept turns the origin's response into one for clients.
+func (s *Source) accept(req *request, resp response, r *mirror.Passed, ended func()) error {
 	if s.options.IsOfRegistry(r.Target) { // Harbor begins a session for each request, which no client of this API needs
-		delete(resp.Header, "Set-Cookie")
+		resp.Del("Set-Cookie")
 	}
-	spendsQuota := tellsOfQuota(resp, abort)
+	spendsQuota := tellsOfQuota(resp.Reply)
 	refusesLogin := !spendsQuota && s.noteRefusal(req, resp) && resp.StatusCode == http.StatusUnauthorized
-	_, switched := resp.Body.(io.ReadWriteCloser)
-	switched = switched && r.WebSocket && strings.EqualFold(resp.Header.Get("Upgrade"), "websocket")
+	_, switched := resp.Body().(io.ReadWriteCloser)
+	switched = switched && r.WebSocket && strings.EqualFold(resp.Get("Upgrade"), "websocket")
 	if resp.StatusCode < http.StatusOK && !switched {
-		resp.Body.Close()
+		resp.Body().Close()
 		return fmt.Errorf("the origin answered with status %d, and a mirror switches to no other protocol than a client's WebSocket", resp.StatusCode)
 	}
-	mirror.EndToEnd(resp.Header)
-	maps.DeleteFunc(resp.Header, func(name string, _ []string) bool { return !httpguts.ValidHeaderFieldName(name) }) // net/http lets spaces in
-	if resp.Header["Date"] == nil {
-		resp.Header["Date"] = []string{time.Now().UTC().Format(http.TimeFormat)}
+	if resp.EndToEnd(); resp.Get("Date") == "" {
+		resp.Set("Date", time.Now().UTC().Format(http.TimeFormat))
 	}
-	s.rebase(resp.Header, req)
-	ofSecondHost := resp.Request != nil && resp.Request.URL.Host != s.base.Host
-	resp.Request = nil // it has the node's secrets
-	if _, arrived := outbound.Arrived(resp.Body); switched || arrived && !ofSecondHost && !refusesLogin {
-		abort() // the transport has let go of the connection, and a WebSocket may be silent for any time
+	s.rebase(resp.Reply, req)
+	if !resp.IsList() {
+		resp.Response().Request = nil // it has the node's secrets
+	}
+	ofSecondHost := resp.to.url.Host != s.base.Host
+	if _, arrived := outbound.Arrived(resp.Body()); switched || arrived && !ofSecondHost && !refusesLogin {
+		ended() // the transport has let go of the connection, and a WebSocket may be silent for any time
 	} else {
-		resp.Body = &body{from: resp.Body, abort: abort, ofSecondHost: ofSecondHost, refusesLogin: refusesLogin, spendsQuota: spendsQuota}
+		resp.SetBody(&body{from: resp.Body(), ended: ended, ofSecondHost: ofSecondHost, refusesLogin: refusesLogin, spendsQuota: spendsQuota})
 	}
 	if r.Method != http.MethodPost || resp.StatusCode != http.StatusOK {
 		return nil
 	}
-	return s.withoutLogin(req.Header, r.Target, resp)
+	return s.withoutLogin(req.fields, r.Target, resp.Reply)
 }
 
 // request returns the request for the origin. Its URL is put together from parts and
 // never parsed, so that no target can name another host.
-func (s *Source) request(ctx context.Context, r mirror.Passed) (*http.Request, error) {
+func (s *Source) request(ctx context.Context, r *mirror.Passed) (*request, error) {
 	path, query, asks := strings.Cut(mirror.Encoded(r.Target), "?")
-	u := s.urlOf(s.base.EscapedPath() + path)
-	u.RawQuery, u.ForceQuery = query, asks
+	req := &request{ctx: ctx, method: r.Method, url: s.urlOf(s.base.EscapedPath() + path), fields: r.Fields}
+	req.url.RawQuery, req.url.ForceQuery = query, asks
 
 	if !s.options.PreserveHost {
-		delete(r.Header, "Host")
-	} else if s.options.Service == nil && slices.ContainsFunc(s.reads.bases, isRoutedByHost) {
+		req.fields.Del("Host")
+	} else if s.routedByHost {
 		return nil, mirror.NotSentError("preserve_host cannot go through HTTP_PROXY; add the origin to NO_PROXY, or give it an address with https://")
 	}
-	if err := s.addConfigured(r.Header); err != nil {
+	if err := s.addConfigured(&req.fields); err != nil {
 		return nil, withoutSecrets(err)
 	}
 	if s.options.Inject != nil {
-		s.options.Inject(ctx, r.Header)
+		traced := http.Header{}
+		s.options.Inject(ctx, traced)
+		setAll(&req.fields, traced)
 	}
-	req := &http.Request{Method: r.Method, URL: u, Host: r.Header.Get("Host"), Header: r.Header}
-	req.Close = slices.ContainsFunc(r.Header["Authorization"], logsConnectionIn)
+	req.host = req.fields.Get("Host")
+	req.fields = slices.DeleteFunc(req.fields, func(f mirror.Field) bool { return f.Name == "Host" || isNoAgent(f) })
+	req.closes = slices.ContainsFunc(req.fields, logsConnectionIn)
 	if r.Body != nil && r.Length != 0 {
 		if err := s.setBody(req, r); err != nil {
 			return nil, err
 		}
 	}
-	return req.WithContext(outbound.WithDials(ctx)), nil
+	return req, nil
 }
 
 // urlOf returns the URL of an escaped path on the origin's host.
@@ -167,40 +171,44 @@ func isRoutedByHost(u *url.URL) bool {
 }
 
 // addConfigured adds the keys `headers` and `token_file`, with the secrets that their files have now.
-func (s *Source) addConfigured(h http.Header) error {
-	if len(s.options.Headers) > 0 {
-		configured, err := outbound.Credentials{Headers: s.options.Headers}.Header()
-		if err != nil {
+func (s *Source) addConfigured(fields *mirror.Fields) (err error) {
+	for _, f := range s.configured {
+		if f.Value, err = outbound.FillHeader(f.Name, f.Value); err != nil {
 			return err
 		}
-		maps.Copy(h, configured)
+		fields.Set(f)
 	}
-	outbound.Authorize(h, nil, s.token.Get())
+	if token := s.token.Get(); token != "" {
+		fields.Set(mirror.Field{Name: "Authorization", Value: "Bearer " + token})
+	}
 	return nil
 }
 
-// logsConnectionIn reports whether a credential may count for all later requests on its
+// logsConnectionIn reports whether a field has a credential that may count for all later requests on its
 // connection. Those would be of other clients.
-func logsConnectionIn(authorization string) bool {
-	scheme, _, _ := strings.Cut(authorization, " ")
+func logsConnectionIn(f mirror.Field) bool {
+	if f.Name != "Authorization" {
+		return false
+	}
+	scheme, _, _ := strings.Cut(f.Value, " ")
 	return strings.EqualFold(scheme, "NTLM") || strings.EqualFold(scheme, "Negotiate") || strings.EqualFold(scheme, "Kerberos")
 }
 
 // rebase takes the address off a redirect. With its host, clients would go past the mirror,
 // and with its path they would ask for that path twice.
-func (s *Source) rebase(h http.Header, req *http.Request) {
-	location := h.Get("Location")
+func (s *Source) rebase(reply *outbound.Reply, req *request) {
+	location := reply.Get("Location")
 	if location == "" {
 		return
 	}
 	scheme, path := s.base.Scheme+"://", s.base.EscapedPath()
 	links := []mirror.Link{{URL: scheme + s.base.Host + path}, {URL: path}}
-	toTLS := s.options.Website && s.base.Scheme == "https" && req.Header.Get("X-Forwarded-Proto") == "http" // a path would make a loop
-	if s.options.PreserveHost && req.Host != "" && !toTLS {
-		links = append(links, mirror.Link{URL: scheme + req.Host + path}, mirror.Link{URL: scheme + withPortOf(s.base, req.Host) + path})
+	toTLS := s.options.Website && s.base.Scheme == "https" && req.fields.Get("X-Forwarded-Proto") == "http" // a path would make a loop
+	if s.options.PreserveHost && req.host != "" && !toTLS {
+		links = append(links, mirror.Link{URL: scheme + req.host + path}, mirror.Link{URL: scheme + withPortOf(s.base, req.host) + path})
 	}
 	if _, below, ok := mirror.CutLink(location, links); ok && mirror.IsPath(below) {
-		h.Set("Location", below)
+		reply.Set("Location", below)
 	}
 }
 

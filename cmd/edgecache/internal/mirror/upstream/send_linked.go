@@ -4,44 +4,45 @@ import (
 	"compress/gzip"
 	"fmt"
 	"io"
-	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
 
 // mostIndex bounds the unpacked bytes in which a link is looked for.
 const mostIndex = 1 << 30
 
 // reach is [Source.follow] that also gets the packages outside the base path to which the origin links or redirects.
-func (s *Source) reach(origin http.RoundTripper, req *http.Request, target string) (*http.Response, error) {
-	if !s.servesPackages() || !onlyReads(req) || s.asksMirror() {
+func (s *Source) reach(origin *servers, req *request, target string) (response, error) {
+	if !s.servesPackages() || !req.onlyReads() || s.asksMirror() {
 		return s.follow(origin, req, target)
 	}
 	file, moved := s.options.LinkedFile(mirror.Encoded(target))
 	if moved {
-		req.URL = s.urlOf(file.Path)
+		req.url = s.urlOf(file.Path)
 		if refusal, linked, err := s.checkLink(origin, req, file.Index); !linked {
 			return refusal, err
 		}
 	}
 	resp, err := s.follow(origin, req, target)
 	for hops := 0; err == nil; hops++ {
-		to, invalid := resp.Location()
-		if invalid != nil || !s.isOrigin(req, to) {
+		to := resp.location()
+		if to == nil || !s.isOrigin(req, to) {
 			break
 		}
 		_, inside := mirror.CutBase(to.EscapedPath(), s.base.EscapedPath())
-		ofOrigin := resp.Request != nil && resp.Request.URL.Host == s.base.Host
+		ofOrigin := resp.to.url.Host == s.base.Host
 		leaves := !inside && ofOrigin && mirror.IsRedirect(resp.StatusCode)
 		if !leaves || hops == mostRedirects || !s.options.MayLeaveBase(target, to.EscapedPath()) {
-			s.spellOut(resp.Header, to, inside, moved || hops > 0)
+			s.spellOut(resp.Reply, to, inside, moved || hops > 0)
 			break
 		}
-		discard(resp)
-		resp, err = followRedirect(s.askingLike(origin, req), req, resp.Header, to)
+		resp.discard()
+		resp, err = followRedirect(s.askingLike(origin, req), req, resp.Response().Header, to)
 	}
 	return resp, err
 }
@@ -58,7 +59,7 @@ func (s *Source) asksMirror() bool {
 
 // spellOut makes a Location on the origin's host a whole URL, in the spelling that [Source.rebase] knows.
 // moved says that the client has asked for another path than the one to which it is relative.
-func (s *Source) spellOut(h http.Header, to *url.URL, inside, moved bool) {
+func (s *Source) spellOut(h *outbound.Reply, to *url.URL, inside, moved bool) {
 	written := h.Get("Location")
 	if staysInFolder := !strings.HasPrefix(written, "/") && !strings.Contains(written, "..") && !strings.Contains(written, "://"); staysInFolder && !moved {
 		return
@@ -70,50 +71,46 @@ func (s *Source) spellOut(h http.Header, to *url.URL, inside, moved bool) {
 }
 
 // askingLike returns a function that asks the origin as the client of an earlier request.
-func (s *Source) askingLike(origin http.RoundTripper, earlier *http.Request) func(*http.Request) (*http.Response, error) {
-	return func(req *http.Request) (*http.Response, error) {
-		req.URL.Scheme, req.URL.Host, req.Host, req.Close = s.base.Scheme, s.base.Host, earlier.Host, earlier.Close
-		h := withoutConditions(earlier.Header)
-		maps.Copy(h, req.Header)
-		req.Header = h
+func (s *Source) askingLike(origin *servers, earlier *request) step {
+	return func(req *request) (response, error) {
+		req.url.Scheme, req.url.Host, req.host, req.closes = s.base.Scheme, s.base.Host, earlier.host, earlier.closes
+		own := req.fields
+		req.fields = slices.DeleteFunc(slices.Clone(earlier.fields), isCondition)
+		req.replace(own, func(string) bool { return true })
 		return s.follow(origin, req, "/")
 	}
 }
 
-func withoutConditions(h http.Header) http.Header {
-	h = h.Clone()
-	maps.DeleteFunc(h, func(name string, _ []string) bool { return name == "Range" || strings.HasPrefix(name, "If-") })
-	return h
-}
+func isCondition(f mirror.Field) bool { return f.Name == "Range" || strings.HasPrefix(f.Name, "If-") }
 
 // checkLink reports whether an index, as the client of a request gets it, links to the URL of that request.
 // Otherwise it returns the answer for that client.
-func (s *Source) checkLink(origin http.RoundTripper, req *http.Request, index string) (refusal *http.Response, linked bool, err error) {
-	read := &http.Request{Method: http.MethodGet, URL: s.urlOf(s.base.EscapedPath() + index), Header: http.Header{"Accept": {"*/*"}, "Accept-Encoding": {"gzip"}}}
-	resp, err := s.askingLike(origin, req)(read.WithContext(req.Context()))
+func (s *Source) checkLink(origin *servers, req *request, index string) (refusal response, linked bool, err error) {
+	resp, err := s.askingLike(origin, req)(&request{ctx: req.ctx, method: http.MethodGet, url: s.urlOf(s.base.EscapedPath() + index),
+		fields: mirror.Fields{{Name: "Accept", Value: "*/*"}, {Name: "Accept-Encoding", Value: "gzip"}}})
 	if err != nil || resp.StatusCode >= http.StatusBadRequest { // a challenge or an outage is that of the file too
 		return resp, false, err
 	}
-	defer discard(resp)
-	var text io.Reader = resp.Body
+	defer resp.discard()
+	var text io.Reader = resp.Body()
 	listsFiles := false
-	if resp.StatusCode == http.StatusOK && mirror.IsGzip(resp.Header) {
+	if resp.StatusCode == http.StatusOK && mirror.IsGzip(resp.Response().Header) {
 		text, err = gzip.NewReader(text)
 	}
 	if resp.StatusCode == http.StatusOK && err == nil {
-		linked, listsFiles, err = s.options.FindLink(io.LimitReader(text, mostIndex), index, req.URL.Path)
+		linked, listsFiles, err = s.options.FindLink(io.LimitReader(text, mostIndex), index, req.url.Path)
 	}
 	if err != nil {
-		return nil, false, fmt.Errorf("%w: the index of a file cannot be read: %w", errOfRequest, err)
+		return response{}, false, fmt.Errorf("%w: the index of a file cannot be read: %w", errOfRequest, err)
 	}
 	if linked {
-		return nil, true, nil
+		return response{}, true, nil
 	}
 	const why = "this file lies outside the mirror's address, and its index does not link to it; a link from the present index expected\n"
-	refusal = &http.Response{StatusCode: http.StatusBadRequest, Request: req, ContentLength: int64(len(why)), Body: io.NopCloser(strings.NewReader(why)),
+	own := &http.Response{StatusCode: http.StatusBadRequest, ContentLength: int64(len(why)), Body: io.NopCloser(strings.NewReader(why)),
 		Header: http.Header{"Content-Type": {"text/plain"}, "Cache-Control": {"no-cache"}}}
 	if listsFiles { // only a true index may withdraw a copy
-		refusal.StatusCode = http.StatusNotFound
+		own.StatusCode = http.StatusNotFound
 	}
-	return refusal, false, nil
+	return response{outbound.ReplyOf(own), req}, false, nil
 }

@@ -18,7 +18,7 @@ import (
 
 func (r *rig) send(method, target, header, body string) (*http.Response, string) {
 	r.t.Helper()
-	resp, err := r.Send(r.t.Context(), mirror.Passed{Method: method, Target: target, Header: headerOf(header), Body: strings.NewReader(body), Length: int64(len(body))})
+	resp, err := r.Send(r.t.Context(), mirror.Passed{Method: method, Target: target, Fields: sent(headerOf(header)), Body: strings.NewReader(body), Length: int64(len(body))})
 	if err != nil {
 		r.t.Fatalf("%s %s: %v", method, target, err)
 	}

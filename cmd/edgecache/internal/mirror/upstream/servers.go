@@ -13,25 +13,26 @@ import (
 
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
+	authentication "github.com/edgecache/edgecache/internal/netio/outbound/login"
 )
 
-// servers is a transport to whichever server of the origin works. Requests are made for the first
+// servers sends requests to whichever server of the origin works. Requests are made for the first
 // base, and responses seem to come from it, so no entry depends on the server that answered.
 type servers struct {
-	list      *outbound.Servers
-	bases     []*url.URL           // of the key `address`; a service has one, which no instance need have
-	equals    []outbound.Candidate // the server of each base; nil for a service
-	service   *service             // nil: the origin is none
-	authorize func(inner http.RoundTripper) http.RoundTripper
-	patience  time.Duration // the silence after which a read also goes to the next server
-	fetches   bool          // no request is a long poll
-	repeats   bool          // each request is a read, and has GetBody if it has a body
+	list     *outbound.Servers
+	bases    []*url.URL            // of the key `address`; a service has one, which no instance need have
+	equals   []outbound.Candidate  // the server of each base; nil for a service
+	service  *service              // nil: the origin is none
+	auth     *authentication.Login // nil: none
+	patience time.Duration         // the silence after which a read also goes to the next server
+	fetches  bool                  // no request is a long poll
+	repeats  bool                  // each request is a read, and has getBody if it has a body
 }
 
 // openServers returns the transport to the origin, for useServers.
 func (s *Source) openServers(bases []*url.URL, config *tls.Config, transport http.RoundTripper) *servers {
 	o := &s.options
-	origin := &servers{list: outbound.NewServers(len(bases)), bases: bases, authorize: s.authorizing}
+	origin := &servers{list: outbound.NewServers(len(bases)), bases: bases, auth: s.auth}
 	if o.Service != nil || o.Balance && len(bases) > 1 {
 		origin.list = outbound.NewBalancedServers()
 	}
@@ -69,31 +70,29 @@ func (s servers) forFetches(repeats bool) *servers {
 	return &s
 }
 
-// RoundTrip implements [http.RoundTripper].
-func (s *servers) RoundTrip(req *http.Request) (*http.Response, error) {
-	ctx := req.Context()
+// send is a [step].
+func (s *servers) send(req *request) (resp response, err error) {
 	if s.service != nil {
-		if err := s.service.refuseLoop(req.Header); err != nil {
-			return nil, err
+		if err := s.service.refuseLoop(req.fields); err != nil {
+			return resp, err
 		}
 	}
-	if onlyReads(req) && len(s.equals) == 1 {
-		outbound.Pace(ctx)
-		return s.authorize(s.equals[0].Transport).RoundTrip(req)
+	if req.onlyReads() && len(s.equals) == 1 { // there is nothing to choose
+		return s.ask(req, s.equals[0].Server)
 	}
-	send := func(ctx context.Context, to *outbound.Server) (*http.Response, error) { return s.send(ctx, req, to) }
-	isPlainRead := onlyReads(req) && req.Body == nil && req.Header["Upgrade"] == nil
-	if isPlainRead && s.service != nil && asksForFile(req) {
-		return s.readFile(ctx, send)
+	attempt := func(ctx context.Context, to *outbound.Server) (*outbound.Reply, error) {
+		return s.attempt(ctx, req, to)
 	}
-	if s.repeats || isPlainRead {
-		return s.route(ctx).Read(ctx, 0, s.patience, send)
+	switch ctx := req.ctx; {
+	case req.isPlainRead() && s.service != nil && asksForFile(req):
+		resp.Reply, err = s.readFile(ctx, attempt)
+	case req.isPlainRead() || s.repeats:
+		resp.Reply, err = s.route(ctx).Read(ctx, 0, s.patience, attempt)
+	default:
+		resp.Reply, err = s.route(ctx).Write(ctx, attempt)
 	}
-	return s.route(ctx).Write(ctx, send)
-}
-
-func onlyReads(req *http.Request) bool {
-	return req.Method == http.MethodGet || req.Method == http.MethodHead
+	resp.to = req
+	return resp, err
 }
 
 func (s *servers) route(ctx context.Context) (r outbound.Route) {
@@ -120,30 +119,44 @@ func (s *servers) usableEquals(usable func(*outbound.Server) bool) (found []outb
 	return found, nil
 }
 
-func (s *servers) send(ctx context.Context, req *http.Request, to *outbound.Server) (*http.Response, error) {
-	out := req.WithContext(ctx)
-	if s.service == nil { // an instance gets the service's name, and a login signs that
-		out.URL = moved(*req.URL, s.bases[0], to.Base)
+// attempt sends a request that was made for the first base to any server.
+func (s *servers) attempt(ctx context.Context, req *request, to *outbound.Server) (*outbound.Reply, error) {
+	out, isFirst := req.withContext(ctx), to.Base == s.bases[0]
+	if s.service == nil && !isFirst { // an instance gets the service's name, and a login signs that
+		out.url = moved(*req.url, s.bases[0], to.Base)
 	}
-	if req.GetBody != nil {
-		out.Body, _ = req.GetBody() // it is in memory
+	if req.getBody != nil {
+		out.body, _ = req.getBody() // it is in memory
 	}
-	to.NoteHost(req.Host)
-	outbound.Pace(ctx)
-	resp, err := s.authorize(to.Transport).RoundTrip(out)
+	to.NoteHost(req.host)
+	resp, err := s.ask(out, to)
 	if err != nil {
 		return nil, withoutSecrets(err) // later, only its text is left
 	}
-	resp.Request = req
-	for _, name := range []string{"Location", "Content-Location"} {
-		if resp.Header[name] == nil || to.Base == s.bases[0] {
+	for _, name := range [...]string{"Location", "Content-Location"} {
+		written := resp.Get(name)
+		if written == "" || isFirst {
 			continue
 		}
-		if link, below, ok := mirror.CutLink(resp.Header.Get(name), s.linksOf(to.Base, req.Host)); ok && mirror.IsPath(below) {
-			resp.Header.Set(name, link.Path+below)
+		if link, below, ok := mirror.CutLink(written, s.linksOf(to.Base, req.host)); ok && mirror.IsPath(below) {
+			resp.Set(name, link.Path+below)
 		}
 	}
-	return resp, nil
+	return resp.Reply, nil
+}
+
+func (s *servers) ask(req *request, to *outbound.Server) (response, error) {
+	if outbound.Pace(req.ctx); s.auth != nil {
+		return withLogin(s.auth, req, func(req *request) (response, error) { return sendTo(req, to) })
+	}
+	return sendTo(req, to)
+}
+
+func sendTo(req *request, to *outbound.Server) (response, error) {
+	if pool, ok := to.Transport.(*timedPool); ok { // see [Source.openServers]
+		return pool.now().(*connections).send(req)
+	}
+	return req.over(to.Transport)
 }
 
 // linksOf returns how a server may spell its own base URL, each with what the first base has in its

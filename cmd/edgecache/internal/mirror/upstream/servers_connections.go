@@ -7,8 +7,10 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
+	"slices"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
 
@@ -30,14 +32,14 @@ func (s *Source) connect(base *url.URL, config *tls.Config, timeout time.Duratio
 	if s.options.Service != nil { // a proxy would connect to the name in Host
 		c.service, c.mark, admit, proxy = s.base.Host, s.reads.service.mark, unlessLinkLocal(admit), nil
 	}
-	pool := func() *outbound.Pool {
+	open := func() *http.Transport {
 		t := outbound.Transport(outbound.TransportOptions{TLS: config, Admit: admit, Pause: timeout})
 		t.Proxy = proxy
 		t.DisableCompression = true // bodies are stored as they came
 		t.ResponseHeaderTimeout = timeout
-		return outbound.NewPool(t)
+		return t
 	}
-	c.reads, c.writes = outbound.NewInline(pool(), base), pool()
+	c.reads, c.writes = outbound.NewInline(outbound.NewRelayPool(open), base), outbound.NewRelayPool(open)
 	c.writes.IdleConnTimeout = writesIdle
 	return c
 }
@@ -52,17 +54,31 @@ func unlessLinkLocal(admit func(host, address string) error) func(host, address 
 	}
 }
 
-// RoundTrip implements [http.RoundTripper].
-func (c *connections) RoundTrip(req *http.Request) (*http.Response, error) {
+// send is the last [step].
+func (c *connections) send(req *request) (resp response, err error) {
+	out := *req
 	if c.service != "" {
-		req = req.Clone(req.Context())
-		req.Header.Add(loopHeader, c.mark)
-		req.URL, req.Host = moved(*req.URL, c.base, c.base), cmp.Or(req.Host, c.service)
+		out.fields = append(slices.Clip(req.fields), mirror.Field{Name: loopHeader, Value: c.mark})
+		out.url, out.host = moved(*req.url, c.base, c.base), cmp.Or(req.host, c.service)
 	}
-	if onlyReads(req) {
-		return c.reads.RoundTrip(req)
+	var transport http.RoundTripper = c.writes
+	if req.onlyReads() {
+		transport = c.reads
 	}
-	return c.writes.RoundTrip(req)
+	if err = outbound.ErrDeclined; req.isPlainRead() && !req.closes {
+		resp.Reply, err = c.reads.Relay(req.ctx, &outbound.Read{Method: out.method, Target: out.url.RequestURI(), Host: out.authority(), Fields: out.fields})
+	}
+	if err == outbound.ErrDeclined {
+		resp.Reply, err = outbound.Replied(transport.RoundTrip(out.spelled()))
+	}
+	resp.to = req
+	return resp, err
+}
+
+// RoundTrip implements [http.RoundTripper], for the checks of servers.
+func (c *connections) RoundTrip(req *http.Request) (*http.Response, error) {
+	resp, err := c.send(requestOf(req, nil))
+	return outbound.Responded(resp.Reply, err)
 }
 
 // CloseIdleConnections closes those that are not in use.

@@ -92,7 +92,7 @@ func TestAServerIsCheckedWithTheHostThatHasFailed(t *testing.T) {
 			w.WriteHeader(http.StatusBadGateway)
 		}
 	})
-	resp, err := r.Send(t.Context(), mirror.Passed{Method: "POST", Target: "/a", Header: http.Header{"Host": {"shop.example"}}})
+	resp, err := r.Send(t.Context(), mirror.Passed{Method: "POST", Target: "/a", Fields: sent(http.Header{"Host": {"shop.example"}})})
 	if err != nil {
 		t.Fatal(err)
 	}

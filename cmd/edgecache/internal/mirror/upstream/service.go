@@ -120,8 +120,8 @@ func (s *service) notSent(predicate string) error {
 }
 
 // refuseLoop returns an error for a request that this service has sent before.
-func (s *service) refuseLoop(h http.Header) error {
-	if !slices.ContainsFunc(h[loopHeader], func(marks string) bool { return strings.Contains(marks, s.mark) }) {
+func (s *service) refuseLoop(h mirror.Fields) error {
+	if !slices.ContainsFunc(h.Values(loopHeader), func(marks string) bool { return strings.Contains(marks, s.mark) }) {
 		return nil
 	}
 	return fmt.Errorf("%w: %w", s.notSent("has an instance that leads back to this mirror; register only the application's servers"), errOfRequest)

@@ -42,21 +42,21 @@ func (s *service) tracked(in *registry.Instance) turnover.Instance {
 }
 
 // asksForFile reports whether a request is for what pages refer to, such as a script or an image.
-func asksForFile(req *http.Request) bool {
-	switch req.Header.Get("Sec-Fetch-Dest") {
+func asksForFile(req *request) bool {
+	switch req.fields.Get("Sec-Fetch-Dest") {
 	case "script", "style", "font", "image":
 		return true
 	case "document", "iframe":
 		return false
 	}
-	return !slices.Contains([]string{"", ".html", ".htm", ".php", ".asp", ".aspx", ".jsp"}, strings.ToLower(path.Ext(req.URL.Path)))
+	return !slices.Contains([]string{"", ".html", ".htm", ".php", ".asp", ".aspx", ".jsp"}, strings.ToLower(path.Ext(req.url.Path)))
 }
 
 // readFile is a read from a service. During a deploy, a page of one version names files that the other
 // version lacks. So the first 404 counts only if no instance of another cohort has the file.
-func (s *servers) readFile(ctx context.Context, send outbound.SendTo) (*http.Response, error) {
+func (s *servers) readFile(ctx context.Context, send outbound.SendTo) (*outbound.Reply, error) {
 	var lacks atomic.Pointer[outbound.Server]
-	noting := func(ctx context.Context, to *outbound.Server) (*http.Response, error) {
+	noting := func(ctx context.Context, to *outbound.Server) (*outbound.Reply, error) {
 		resp, err := send(ctx, to)
 		if err == nil && resp.StatusCode == http.StatusNotFound {
 			lacks.Store(to)
@@ -76,10 +76,10 @@ func (s *servers) readFile(ctx context.Context, send outbound.SendTo) (*http.Res
 			break
 		}
 		if has := resp.StatusCode < http.StatusMultipleChoices || resp.StatusCode == http.StatusNotModified; has && limit.Stop() {
-			first.Body.Close()
+			first.Body().Close()
 			return resp, nil
 		}
-		if resp.Body.Close(); resp.StatusCode != http.StatusNotFound {
+		if resp.Body().Close(); resp.StatusCode != http.StatusNotFound {
 			break
 		}
 	}

@@ -2,7 +2,6 @@ package upstream
 
 import (
 	"context"
-	"net/http"
 	"net/netip"
 	"net/url"
 	"slices"
@@ -59,10 +58,11 @@ func (s *Source) withSender(ctx context.Context, r *mirror.Passed, shared bool) 
 	if service == nil {
 		return ctx
 	}
-	from := sender{Sender: mirror.Sender{Target: r.Target, Fields: fieldsOf(r.Header), Token: r.Token}, zone: service.directory.Zone}
+	from := sender{Sender: mirror.Sender{Target: r.Target, Fields: r.Fields, Token: r.Token}, zone: service.directory.Zone}
 	from.Address, _ = netip.ParseAddr(r.Client) // the node itself has none
 	if shared {
 		from = from.ofKey(&s.options)
+		from.Fields = slices.Clone(r.Fields) // those get the secrets
 	}
 	return context.WithValue(ctx, senderKey{}, &from)
 }
@@ -72,15 +72,6 @@ func (s *service) senderIn(ctx context.Context) *sender {
 		return from
 	}
 	return &sender{zone: s.directory.Zone}
-}
-
-func fieldsOf(h http.Header) (fields mirror.Fields) {
-	for name, lines := range h {
-		for _, line := range lines {
-			fields = append(fields, mirror.Field{Name: name, Value: line})
-		}
-	}
-	return fields
 }
 
 // A comparison has the memory for one call of [Source.Steers].

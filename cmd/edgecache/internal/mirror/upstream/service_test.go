@@ -185,7 +185,7 @@ func TestAnInstanceGetsTheServicesNameAndRedirectsToTheMirror(t *testing.T) {
 	r.expect("the host", strings.Repeat("web.shop/app/a", 4))
 	_, port, _ := net.SplitHostPort(s.Listener.Addr().String())
 	for _, own := range []string{s.URL, "http://web.shop", "http://web.shop:" + port, ""} {
-		resp, err := r.Send(t.Context(), mirror.Passed{Method: "GET", Target: "/a", Header: http.Header{"Lead-To": {own + "/app/b"}}})
+		resp, err := r.Send(t.Context(), mirror.Passed{Method: "GET", Target: "/a", Fields: sent(http.Header{"Lead-To": {own + "/app/b"}})})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -266,7 +266,7 @@ func TestEachLineOfAHeaderChoosesAnInstance(t *testing.T) {
 		return cookies
 	})
 	r.cached.Store(recordOf(r.instance("first", inZone("a=1")), r.instance("both", inZone("a=1; b=2"))))
-	resp, err := r.Send(t.Context(), mirror.Passed{Method: "POST", Target: "/a", Header: http.Header{"Cookie": {"a=1", "b=2"}}})
+	resp, err := r.Send(t.Context(), mirror.Passed{Method: "POST", Target: "/a", Fields: sent(http.Header{"Cookie": {"a=1", "b=2"}})})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -319,7 +319,7 @@ func TestAnInstanceThatLeadsBackToTheMirrorMakesNoLoop(t *testing.T) {
 		if rounds.Add(1) > 10 {
 			return
 		}
-		resp, err := r.Send(req.Context(), mirror.Passed{Method: req.Method, Target: req.RequestURI, Header: req.Header})
+		resp, err := r.Send(req.Context(), mirror.Passed{Method: req.Method, Target: req.RequestURI, Fields: sent(req.Header)})
 		if err != nil {
 			io.WriteString(w, err.Error())
 			return

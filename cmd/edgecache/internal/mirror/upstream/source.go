@@ -7,8 +7,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -17,6 +19,7 @@ import (
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/mirror/stranger"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/bodies"
+	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -26,6 +29,8 @@ type Source struct {
 	options       mirror.Options
 	base          *url.URL
 	ownCredential bool
+	routedByHost  bool          // see [isRoutedByHost]
+	configured    mirror.Fields // the key `headers`
 	token         *outbound.Renewed
 	reads, passes *servers
 	queries       *servers              // for the fetches of a [mirror.Content]
@@ -65,6 +70,10 @@ func NewWithTransport(o mirror.Options, transport http.RoundTripper) (*Source, e
 		return nil, err
 	}
 	s := &Source{options: o, base: bases[0], ownCredential: o.OwnCredential(), token: token, hosts: hosts, timeout: timeout, refusal: new(refusal), tokens: newTokens(), quotas: newQuotas(), auth: auth, ledger: new(stranger.Ledger)}
+	s.routedByHost = o.Service == nil && slices.ContainsFunc(bases, isRoutedByHost)
+	for _, name := range slices.Sorted(maps.Keys(o.Headers)) {
+		s.configured = append(s.configured, headers.NewField(name, o.Headers[name]))
+	}
 	s.useServers(*s.openServers(bases, config, transport))
 	s.identify()
 	return s, nil
@@ -192,7 +201,7 @@ func (s *Source) read(ctx context.Context, r mirror.Passed) (resp *http.Response
 	if r.Reads {
 		through = s.queries
 	}
-	if resp, err = s.roundTrip(exchange, abort, through, r); err != nil {
+	if resp, err = outbound.Responded(s.roundTrip(exchange, abort, through, &r)); err != nil {
 		detach()
 	}
 	return resp, detach, err
