@@ -114,11 +114,11 @@ func (h Fields) Header() http.Header {
 	return header
 }
 
-// Clone returns a copy that shares no memory with h.
+// Clone returns a copy that shares no memory with h, and has room for X-Forwarded-For.
 func (h Fields) Clone() Fields {
 	var text strings.Builder
 	text.Grow(h.size())
-	copied := make(Fields, len(h))
+	copied := make(Fields, len(h), len(h)+1)
 	for i, f := range h {
 		copied[i] = Field{Name: cloneInto(&text, f.Name), Value: cloneInto(&text, f.Value), Spelling: f.Spelling}
 	}

@@ -17,7 +17,7 @@ func (e NotSentError) Error() string { return string(e) }
 type Passed struct {
 	Method string
 	Target string    // the path and the query as the client wrote them
-	Fields Fields    // nobody may change them until the response is closed
+	Fields Fields    // as the client wrote them; the sender changes them
 	Client string    // the address for X-Forwarded-For; "": the node itself asks
 	Token  string    // the name of the client's token of this node; "": it needs none
 	Body   io.Reader // nil: none; the sender may still read it after it has returned

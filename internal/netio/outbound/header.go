@@ -77,20 +77,15 @@ func EndToEnd(h http.Header) {
 	}
 }
 
-// AppendEndToEnd appends the fields that [EndToEnd] would leave. dst may be fields[:0].
-func AppendEndToEnd(dst, fields []headers.Field) []headers.Field {
+// WithoutHopByHop is [EndToEnd] for a list, which it changes in place.
+func WithoutHopByHop(fields []headers.Field) []headers.Field {
 	var named map[string]bool
 	for _, f := range fields {
 		if f.Name == "Connection" {
 			named = withNamed(named, f.Value)
 		}
 	}
-	for _, f := range fields {
-		if IsEndToEnd(f.Name) && !named[f.Name] {
-			dst = append(dst, f)
-		}
-	}
-	return dst
+	return slices.DeleteFunc(fields, func(f headers.Field) bool { return !IsEndToEnd(f.Name) || named[f.Name] })
 }
 
 // withNamed adds the canonical names of the headers that the lines of Connection keep from the next hop. named may be nil.

@@ -99,7 +99,7 @@ func (r *Reply) Set(name, value string) {
 // EndToEnd removes the headers that [EndToEnd] does, and those with invalid names, which net/http lets in.
 func (r *Reply) EndToEnd() {
 	if r.IsList() {
-		r.fields = AppendEndToEnd(r.fields[:0], r.fields)
+		r.fields = WithoutHopByHop(r.fields)
 		return
 	}
 	EndToEnd(r.resp.Header)

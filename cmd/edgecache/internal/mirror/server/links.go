@@ -205,7 +205,7 @@ func (s *setup) passRanged(ctx context.Context, whole mirror.Passed, withheld mi
 		return s.upstream.Pass(ctx, whole)
 	}
 	ranged := whole
-	ranged.Fields = slices.Clip(whole.Fields)
+	ranged.Fields = slices.Clone(whole.Fields)
 	for _, f := range withheld.Clone() {
 		if f.Name == "Range" || f.Name == "If-Range" {
 			ranged.Fields = append(ranged.Fields, f)

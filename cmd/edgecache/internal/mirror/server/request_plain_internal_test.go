@@ -58,3 +58,20 @@ func FuzzPlainRequest(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string) { readsPlainly(t, text) })
 }
+
+func TestARequestKnowsHowItsHeadersWereSpelled(t *testing.T) {
+	for _, method := range []string{"GET", "DELETE"} {
+		var r request
+		in := bufio.NewReader(strings.NewReader(method + " / HTTP/1.1\r\nhost: a\r\nSec-WebSocket-Key: b\r\nDNT: 1\r\n\r\n"))
+		if err := r.read(in, func() {}); err != nil {
+			t.Fatal(err)
+		}
+		var names []byte
+		for _, f := range r.fields.Clone() {
+			names = append(f.AppendName(append(names, f.Name+"="...)), ' ')
+		}
+		if want := "Host=host Sec-Websocket-Key=Sec-WebSocket-Key Dnt=DNT "; string(names) != want {
+			t.Errorf("%s: %s, want %s", method, names, want)
+		}
+	}
+}

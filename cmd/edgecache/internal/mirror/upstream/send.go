@@ -35,24 +35,21 @@ func (s *Source) Pass(ctx context.Context, r mirror.Passed) (*outbound.Reply, er
 		return nil, fmt.Errorf("a mirror does not forward the method %s", r.Method)
 	}
 	ctx = s.withSender(ctx, &r, false)
-	r.Fields = s.forwarded(&r)
+	s.forward(&r)
 	return s.roundTrip(ctx, func() {}, s.passes, &r)
 }
 
-// forwarded returns the fields of a client's request for the origin.
-func (s *Source) forwarded(r *mirror.Passed) mirror.Fields {
-	const added = 4 // leaves room for the usual fields of the node
+// forward turns the fields of a client into those for the origin.
+func (s *Source) forward(r *mirror.Passed) {
 	reads := r.Reads || r.Method == http.MethodGet || r.Method == http.MethodHead || r.Method == http.MethodOptions
-	fields := mirror.Fields(outbound.AppendEndToEnd(make(mirror.Fields, 0, len(r.Fields)+added), r.Fields))
-	fields = slices.DeleteFunc(fields, func(f mirror.Field) bool { return !mirror.IsHeader(f) || s.withholds(f.Name, reads) })
+	marked := s.options.MarkedHeader(r.Fields)
+	r.Fields = slices.DeleteFunc(outbound.WithoutHopByHop(r.Fields), func(f mirror.Field) bool { return !mirror.IsHeader(f) || s.withholds(f.Name, reads) })
 	if r.Client != "" {
-		fields.Set(mirror.Field{Name: forwardedFor, Value: r.Client})
+		r.Fields.Set(mirror.Field{Name: forwardedFor, Value: r.Client})
 	}
-	setAll(&fields, s.options.MarkedHeader(r.Fields))
-	if r.WebSocket {
-		fields = append(fields, mirror.Field{Name: "Connection", Value: "Upgrade"}, mirror.Field{Name: "Upgrade", Value: "websocket"})
+	if setAll(&r.Fields, marked); r.WebSocket {
+		r.Fields = append(r.Fields, mirror.Field{Name: "Connection", Value: "Upgrade"}, mirror.Field{Name: "Upgrade", Value: "websocket"})
 	}
-	return fields
 }
 
 // setAll replaces the headers that h has.

@@ -58,11 +58,10 @@ func (s *Source) withSender(ctx context.Context, r *mirror.Passed, shared bool) 
 	if service == nil {
 		return ctx
 	}
-	from := sender{Sender: mirror.Sender{Target: r.Target, Fields: r.Fields, Token: r.Token}, zone: service.directory.Zone}
+	from := sender{Sender: mirror.Sender{Target: r.Target, Fields: slices.Clone(r.Fields), Token: r.Token}, zone: service.directory.Zone}
 	from.Address, _ = netip.ParseAddr(r.Client) // the node itself has none
 	if shared {
 		from = from.ofKey(&s.options)
-		from.Fields = slices.Clone(r.Fields) // those get the secrets
 	}
 	return context.WithValue(ctx, senderKey{}, &from)
 }
