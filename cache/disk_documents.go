@@ -11,7 +11,7 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// On disk, the record of a response refers to its document if that is long, see [bodies.IsFiled]. A read
+// On disk, the record of a response refers to its document if that is long, see [bodies.Pays]. A read
 // puts the document back. So memory, members and leaves have the record as it was fetched, and a response
 // in memory does not depend on the disk. Without room for a file, the document stays in its record.
 
@@ -64,7 +64,7 @@ func (d *disk) labelConfirmed(w *write) {
 
 // mayFile leaves a confidential document to the store, which erases it in time. rec may be nil.
 func (d *disk) mayFile(key registry.Key, rec *registry.Record) bool {
-	if rec == nil || rec.Kind != registry.KindResponse || !bodies.IsFiled(int64(len(rec.Document))) {
+	if rec == nil || rec.Kind != registry.KindResponse || !bodies.Pays(rec.Document) {
 		return false
 	}
 	u := d.ups.Load().byName[key.Registry]

@@ -1,6 +1,7 @@
 package cache_test
 
 import (
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
@@ -64,6 +65,33 @@ func TestALongDocumentIsAFileOnlyOnDisk(t *testing.T) {
 			t.Error("another record has come back")
 		}
 	})
+}
+
+// noise returns a text that does not pack.
+func noise(size int) string {
+	b := make([]byte, size)
+	rand.NewChaCha8([32]byte{}).Read(b)
+	return string(b)
+}
+
+func TestAPageIsAFileUnlessItPacksWell(t *testing.T) {
+	for body, isFile := range map[string]bool{
+		noise(bodies.LeastFiled - 1): false, noise(bodies.LeastFiled): true, noise(30_000): true,
+		strings.Repeat(noise(10_000), 3): false, strings.Repeat("a", 32<<10): true,
+	} {
+		withFiles(t, func(t *testing.T, c *filingCache) {
+			c.body = body
+			c.origin.has(body)
+			fetched := c.get(page)
+			if got := len(c.stored(page).Document) == 0; got != isFile {
+				t.Errorf("%d bytes are a file: %t", len(body), got)
+			}
+			cache.Squeeze(c.Cache)
+			if read := c.get(page); read == fetched || read.Hash() != fetched.Hash() || len(c.origin.asked()) != 1 {
+				t.Errorf("%d bytes: another record has come back", len(body))
+			}
+		})
+	}
 }
 
 func TestTheSameBytesKeepTheirFileAndOthersReplaceIt(t *testing.T) {

@@ -25,6 +25,9 @@ func (d *disk) spellingsOf(ctx context.Context, u *upstream, url string, withSel
 	if !seeks || d.store.Directory() == 0 {
 		return nil
 	}
+	if s, ok := store.(interface{ LacksPrefix(registry.Key) bool }); ok && s.LacksPrefix(registry.Key{Registry: u.Name, Name: url}) {
+		return nil
+	}
 	var spellings []string
 	done, url := make(chan struct{}), strings.Clone(url)
 	d.order.Lock()

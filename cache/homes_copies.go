@@ -67,18 +67,19 @@ func (h *homes) describe(u *upstream, e *entry) (_ *placement.Offer, file string
 	}
 	rec := cp.Record
 	body := mirror.BodyOf(rec)
+	content := body.ID
 	switch {
 	case body.ID == "":
-		body = mirror.Body{ID: bodies.FileID(e.key, rec.Document), Length: int64(len(rec.Document))}
+		body.Length = int64(len(rec.Document))
+		body.ID, content = bodies.IDsOf(e.key, rec.Document)
 	case body.Length < 0:
 		body.Length, ok = h.bodies.Length(e.key, body.ID)
 	default:
-		ok = h.bodies.Has(e.key, body.ID)
+		content, ok = h.bodies.ContentOf(e.key, body.ID, body.Length)
 	}
 	if !ok {
 		return nil, ""
 	}
-	content := body.ID
 	if validator, _ := mirror.StrongValidator(rec); isLarge(rec) && validator != "" { // each download has an id of its own
 		content = digest(validator)
 	}

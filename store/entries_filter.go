@@ -43,9 +43,20 @@ func (f *keyFilter) place(hash uint64) (word *atomic.Uint64, mask uint64) {
 	return &f.words[hash>>32&uint64(len(f.words)-1)], 1<<(hash&63) | 1<<(hash>>6&63) | 1<<(hash>>12&63) | 1<<(hash>>18&63)
 }
 
-func (f *keyFilter) add(hash uint64) {
-	word, mask := f.place(hash)
-	word.Or(mask)
+// addKey also adds the key's stem, which the variants of a response share.
+func (f *keyFilter) addKey(key []byte) {
+	for _, part := range [...][]byte{key, stemOf(key)} {
+		word, mask := f.place(maphash.Bytes(f.seed, part))
+		word.Or(mask)
+	}
+}
+
+// stemOf returns a key up to and including the first "#", or all of it.
+func stemOf(key []byte) []byte {
+	if at := bytes.IndexByte(key, '#'); at >= 0 {
+		return key[:at+1]
+	}
+	return key
 }
 
 // keyFilters have the keys of a directory's entries, as they are in Pebble.
@@ -60,7 +71,7 @@ func (fs *keyFilters) add(key string) {
 	// In the other order, both loads could miss a filter that is just becoming whole.
 	for _, f := range [...]*keyFilter{fs.next.Load(), fs.whole.Load()} {
 		if f != nil {
-			f.add(maphash.String(f.seed, key))
+			f.addKey([]byte(key))
 		}
 	}
 }
@@ -80,6 +91,13 @@ func (s *Store) Lacks(k registry.Key) bool {
 	var key [256]byte
 	d := s.dir.Load()
 	return d != nil && d.alive() && d.keys.lacks(appendKey(key[:0], familyEntry, k))
+}
+
+// LacksPrefix is [Store.Lacks] for all names that begin with that of a key. It can tell only if that has a "#".
+func (s *Store) LacksPrefix(k registry.Key) bool {
+	var key [256]byte
+	d, stem := s.dir.Load(), stemOf(appendKey(key[:0], familyEntry, k))
+	return d != nil && d.alive() && bytes.HasSuffix(stem, []byte("#")) && d.keys.lacks(stem)
 }
 
 // A keyScan fills the next filter.
@@ -135,7 +153,7 @@ func (s *Store) scanKeys(d *directory, from []byte) (next []byte, err error) {
 			return bytes.Clone(it.Key()), nil
 		}
 		pacer.Step()
-		f.add(maphash.Bytes(f.seed, it.Key()))
+		f.addKey(it.Key())
 		value := it.LazyValue()
 		read += len(it.Key()) + value.Len()
 	}

@@ -83,3 +83,16 @@ func TestFilterHidesNoStoredKey(t *testing.T) {
 		t.Errorf("%d entries are counted, want %d; the new one is hidden: %t", got, want, s.Lacks(testKey("new")))
 	}
 }
+
+func TestFilterKnowsWhichURLsHaveNoVariant(t *testing.T) {
+	t.Parallel()
+	s := mustOpen(t, memOptions(vfs.NewMem()))
+	mustWrite(t, s, []*registry.Stored{stored("early#Accept=a", "a", 1, 1)}, nil)
+	awaitFilter(t, s)
+	mustWrite(t, s, []*registry.Stored{stored("late#Accept=a#b", "a", 1, 1)}, nil)
+	for prefix, want := range map[string]bool{"early#": false, "late#": false, "late#Accept=a#": false, "lat": false, "never#": true, "never#Accept": true} {
+		if got := s.LacksPrefix(testKey(prefix)); got != want {
+			t.Errorf("it lacks %s: %t", prefix, got)
+		}
+	}
+}

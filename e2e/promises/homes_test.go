@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -36,6 +37,12 @@ const (
 
 	firstBody = "first version of "
 )
+
+var mediumBody = sync.OnceValue(func() string {
+	noise := make([]byte, 20<<10)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(noise) // it cannot fail
+	return string(noise)
+})
 
 // An ending is what becomes of a page's first version.
 type ending struct {
@@ -142,6 +149,9 @@ func (r *homesRun) servePage(w http.ResponseWriter, req *http.Request) {
 	if strings.Contains(path, "large") {
 		body += strings.Repeat(" ", 128<<10)
 	}
+	if strings.Contains(path, "medium") { // a file, unless it packs
+		body += " " + mediumBody()
+	}
 	if strings.Contains(path, "ttl") {
 		w.Header().Set("Cache-Control", "max-age=3600")
 	}
@@ -172,7 +182,7 @@ func (r *homesRun) race(victim *node, readers []*node, happen func(*node)) {
 	moment := func() time.Duration { return time.Duration(r.random.Int64N(int64(raceWindow))) }
 	for i := range pagesOfARace {
 		p := &racedPage{ending: endings[i%len(endings)], reader: pick(r.random, readers...), told: pick(r.random, r.judged(victim)...), readAt: moment(), endsIn: moment(),
-			path: fmt.Sprintf("/%s-%s-%d", pick(r.random, "ttl", "plain"), pick(r.random, "small", "small", "large"), len(r.pages))}
+			path: fmt.Sprintf("/%s-%s-%d", pick(r.random, "ttl", "plain"), pick(r.random, "small", "medium", "large"), len(r.pages))}
 		if p.status == 0 {
 			p.reader = p.told
 		}
@@ -217,7 +227,7 @@ func (p *racedPage) get(n *node, cacheControl string, timeout time.Duration) (st
 	}
 	defer res.Body.Close()
 	body, err := io.ReadAll(res.Body)
-	return res.StatusCode, err == nil && strings.TrimSpace(string(body)) == firstBody+p.path
+	return res.StatusCode, err == nil && strings.TrimSpace(strings.TrimSuffix(string(body), mediumBody())) == firstBody+p.path
 }
 
 // outage asks each running member for the pages while the origin is dead.

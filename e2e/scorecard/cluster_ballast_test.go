@@ -13,7 +13,7 @@ const (
 	ballast      = "ballast" // its group
 	ballastTTL   = 1
 	ballastStale = 2 * time.Second // its stale_if_error
-	ballastEntry = 24 * kib        // below the size from which a body gets a file
+	ballastEntry = 15 * kib        // below the size from which a body gets a file
 )
 
 // startFull starts members whose disks are full of ballast. Files are sure of half of a disk,

@@ -1,7 +1,9 @@
 package bodies
 
 import (
+	"bytes"
 	"crypto/sha256"
+	"encoding/binary"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -9,22 +11,41 @@ import (
 	"os"
 	"time"
 
+	"github.com/cespare/xxhash/v2"
+	"github.com/klauspost/compress/s2"
+
 	"github.com/edgecache/edgecache/registry"
 )
 
 // A document is in its record in memory and between nodes. On disk, a longer one is a file that is named
 // after its bytes. So a record with new headers needs no new file, and whoever has the document can find it.
 
-// LeastFiled is the length from which the disk keeps a document as a file. Below that, a file costs more than it saves.
-const LeastFiled = 32 << 10
+const (
+	// LeastFiled is the length from which the disk keeps a document as a file. Among the entries, each compaction would write it again.
+	// Shorter files would waste much of their last block, and ext4 has only one inode for so many bytes.
+	LeastFiled = 16 << 10
+	// From leastHashed on, a file is named by [ContentID], so that nobody has to read it to compare it. A shorter
+	// one is named by a checksum, which takes far less time, and proves nothing.
+	leastHashed = 32 << 10
+)
 
 // cachedFor is how long the page cache is trusted to keep a file that it has, and that is being read.
 const cachedFor = 5 * time.Second
 
 var errNotWritten = errors.New("the file was not written")
 
-// IsFiled reports whether the disk keeps a document of this length as a file.
+// IsFiled reports whether the disk may keep a document of this length as a file.
 func IsFiled(length int64) bool { return length >= LeastFiled && length <= Short }
+
+// Pays reports whether a document is to become a file. Entries are compressed and files are not, so a short text
+// that shrinks below [LeastFiled] stays in its entry, where the disk holds several times as many.
+func Pays(document []byte) bool {
+	if length := int64(len(document)); length >= leastHashed || length < LeastFiled {
+		return IsFiled(length)
+	}
+	packed := s2.EstimateBlockSize(document)
+	return packed < 0 || packed >= LeastFiled
+}
 
 // DocumentID returns an id that all nodes derive from a document. A body belongs to one key, so that counts too.
 func DocumentID(key registry.Key, document []byte) string {
@@ -34,16 +55,55 @@ func DocumentID(key registry.Key, document []byte) string {
 	return hex.EncodeToString(sum.Sum(nil)[:idBytes])
 }
 
-// FileID returns the id of a document's file. It differs from [DocumentID], under which a leaf may still have the download.
-func FileID(key registry.Key, document []byte) string {
+// ContentID returns the id by which members compare a document. It differs from [DocumentID], under which a leaf may still have the download.
+func ContentID(key registry.Key, document []byte) string {
 	return DocumentID(registry.Key{Registry: key.Registry + "\x00", Name: key.Name}, document)
+}
+
+// FileID returns the id of a document's file.
+func FileID(key registry.Key, document []byte) string {
+	if len(document) >= leastHashed {
+		return ContentID(key, document)
+	}
+	checksum := binary.BigEndian.AppendUint64(nil, xxhash.Sum64(document))
+	return DocumentID(registry.Key{Registry: key.Registry + "\x00\x00", Name: key.Name}, checksum)
+}
+
+// IDsOf returns [FileID] and [ContentID].
+func IDsOf(key registry.Key, document []byte) (file, content string) {
+	if file = FileID(key, document); len(document) >= leastHashed {
+		return file, file
+	}
+	return file, ContentID(key, document)
+}
+
+// ContentOf returns the [ContentID] of the document in a whole file, or the id of any other body that the store has.
+// That does not count as a use of the file.
+func (s *Store) ContentOf(key registry.Key, id string, length int64) (content string, ok bool) {
+	if !IsFiled(length) || length >= leastHashed {
+		return id, s.Has(key, id)
+	}
+	b, err := s.find(id)
+	defer b.unuse()
+	if err != nil || !s.Has(key, id) {
+		return "", false
+	}
+	r, err := b.open(false)
+	if err != nil {
+		return "", false
+	}
+	document, err := r.readWhole(length)
+	if file, content := IDsOf(key, document); file == id {
+		return content, err == nil
+	}
+	return id, err == nil // it was a download
 }
 
 // Put returns a hold on a sound file with a document, or nil if there can be none. It waits for the disk without limit.
 func (s *Store) Put(key registry.Key, id string, document []byte) *Download {
 	length := int64(len(document))
 	if old, err := s.Hold(key, id); err == nil {
-		if s.Has(key, id) && s.verify(key, id) == nil {
+		if s.Has(key, id) && s.holds(key, id, document) {
 			return old
 		}
 		old.Release()
@@ -67,6 +127,15 @@ func (s *Store) Put(key registry.Key, id string, document []byte) *Download {
 	return &Download{body: w.body}
 }
 
+// holds reports whether a file is sound, and has a document.
+func (s *Store) holds(key registry.Key, id string, document []byte) bool {
+	if len(document) >= leastHashed {
+		return s.verify(key, id) == nil
+	}
+	has, err := s.Get(key, id, int64(len(document)))
+	return err == nil && bytes.Equal(has, document)
+}
+
 // verify opens the file of a document, and checks it.
 func (s *Store) verify(key registry.Key, id string) error {
 	r, err := s.Open(key, id)
@@ -83,8 +152,13 @@ func (s *Store) Get(key registry.Key, id string, length int64) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	return r.readWhole(length)
+}
+
+// readWhole closes the reader.
+func (r *Reader) readWhole(length int64) ([]byte, error) {
 	defer r.Close()
-	if all, _ := r.Progress(); all != length || !s.Has(key, id) {
+	if all, _ := r.Progress(); all != length || !r.body.store.Has(r.body.key, r.body.id) {
 		return nil, ErrMissing
 	}
 	document := make([]byte, length)

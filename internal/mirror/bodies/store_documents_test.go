@@ -33,3 +33,30 @@ func TestPutReplacesADamagedFileAndLeavesNoneWithoutRoom(t *testing.T) {
 		t.Errorf("%d bytes, %v", len(got), err)
 	}
 }
+
+// Whoever writes a page can give two versions one checksum.
+func TestAShortFileIsUsedAgainOnlyForTheSameBytes(t *testing.T) {
+	s, document := open(t, bodies.Options{Dir: t.TempDir()}), noise(20_000)
+	id := bodies.FileID(key, document)
+	s.Put(key, id, document).Release()
+	s.Put(key, id, document).Release()
+	if s.Put(key, id, append([]byte{document[0] + 1}, document[1:]...)) != nil {
+		t.Error("the file stands for other bytes")
+	}
+}
+
+// Members of all releases compare copies by that id, whether they are in memory or in a file.
+func TestAFileHasTheContentIDOfItsDocument(t *testing.T) {
+	s := open(t, bodies.Options{Dir: t.TempDir()})
+	for _, size := range []int{bodies.LeastFiled, 32<<10 - 1, 32 << 10} {
+		document := noise(size)
+		file, content := bodies.IDsOf(key, document)
+		if _, ok := s.ContentOf(key, file, int64(size)); ok {
+			t.Errorf("%d bytes: a missing file has a content", size)
+		}
+		s.Put(key, file, document).Release()
+		if got, ok := s.ContentOf(key, file, int64(size)); !ok || got != content || content != bodies.ContentID(key, document) {
+			t.Errorf("%d bytes: %s, %t; want %s", size, got, ok, content)
+		}
+	}
+}

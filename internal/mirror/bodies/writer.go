@@ -165,10 +165,13 @@ func (w *writer) write(p []byte) bool {
 }
 
 func (w *writer) create() error {
-	if err := os.MkdirAll(w.store.Dir, 0o770); err != nil {
-		return err
+	const flags = os.O_RDWR | os.O_CREATE | os.O_EXCL
+	file, err := os.OpenFile(w.store.path(w.id), flags, 0o660)
+	if errors.Is(err, os.ErrNotExist) {
+		if err = os.MkdirAll(w.store.Dir, 0o770); err == nil {
+			file, err = os.OpenFile(w.store.path(w.id), flags, 0o660)
+		}
 	}
-	file, err := os.OpenFile(w.store.path(w.id), os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o660)
 	if err != nil {
 		return err
 	}
