@@ -43,6 +43,8 @@ var twins = []*driver{
 	{name: "guard/doors", kind: mirrored, twin: playDoors, compiles: true},
 	{name: "guard/doors-planted", kind: mirrored, twin: playPlantedDoors, compiles: true, only: "one"},
 	{name: "site/private", kind: mirrored, twin: playSite},
+	{name: "streams/http2", kind: mirrored, twin: playStreams, only: "one"},
+	{name: "streams/relay", kind: mirrored, twin: playRelay, only: "one"},
 }
 
 var twinShapes = []*shape{
