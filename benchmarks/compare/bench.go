@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"os"
@@ -238,4 +239,9 @@ func (p *process) stop() error {
 func (b *bench) write(name, text string) (string, error) {
 	path := filepath.Join(b.dir, name)
 	return path, os.WriteFile(path, []byte(text), 0o644)
+}
+
+// writeNew is write for a file that is in use beside others of its kind.
+func (b *bench) writeNew(kind, text string) (string, error) {
+	return b.write(kind+"-"+rand.Text(), text)
 }

@@ -28,7 +28,9 @@ type contest struct {
 
 	twoCores bool // the servers may also use the load's core
 
-	longest time.Duration // bounds -duration; 0: nothing does
+	age time.Duration // for how long lasting servers are loaded before the first round, in turns; 0: for a round
+
+	shortest, longest time.Duration // bound -duration; 0: nothing does
 
 	memory bool // the result also has the peak memory of the servers, which must be lasting
 
@@ -47,12 +49,13 @@ type starter func(context.Context, *bench) (*entrant, error)
 
 // An entrant is a running server and its load.
 type entrant struct {
-	name   string
-	server *process
-	load   func(round int) (generator, error)
-	node   *node // nil: the server is not a node
-	front  front // only of a workload
-	beside bool  // it is the build of -beside, which comes last and is no peer
+	name       string
+	server     *process
+	load       func(round int) (generator, error)
+	otherLoads []func(round int) (generator, error) // of further kinds of clients, which share the turns with load
+	node       *node                                // nil: the server is not a node
+	front      front                                // only of a workload
+	beside     bool                                 // it is the build of -beside, which comes last and is no peer
 
 	// watch is called before a round. It may be nil.
 	watch func() (verdict, error)
@@ -73,10 +76,8 @@ const (
 // measure returns the CPU time of the fastest peer over ours. While the control
 // disagrees, it adds up to as many rounds again.
 func (c contest) measure(ctx context.Context, b *bench) (r result, err error) {
-	if c.longest > 0 {
-		defer func(usual time.Duration) { b.duration = usual }(b.duration)
-		b.duration = min(b.duration, c.longest)
-	}
+	defer func(usual time.Duration) { b.duration = usual }(b.duration)
+	b.duration = max(c.shortest, min(b.duration, cmp.Or(c.longest, b.duration)))
 	r.tolerance = c.tolerance
 	var entrants []*entrant
 	field := &bench{}
@@ -146,7 +147,7 @@ func (c contest) start(ctx context.Context, field *bench) ([]*entrant, error) {
 	entrants[controlSide].name = "control"
 	warmUp := field.duration / 4
 	if c.lasting {
-		warmUp = field.duration
+		warmUp = max(field.duration, c.age/time.Duration(len(entrants)))
 	}
 	_, err := field.takeTurns(ctx, entrants, 0, warmUp)
 	return entrants, err

@@ -71,13 +71,18 @@ func (h http2Hits) enter(b *bench, e *entrant, address string, c certificate, o 
 
 func (h http2Hits) load(b *bench, url string, headers ...string) func(int) (generator, error) {
 	return func(int) (generator, error) {
-		log, err := b.write("h2load.log", "")
-		args := []string{"-c", strconv.Itoa(connections / h.streams), "-m", strconv.Itoa(h.streams), "-D", "1h", "--log-file", log}
-		for _, line := range headers {
-			args = append(args, "-H", line)
-		}
-		return generator{"h2load", "nghttp2-client", append(args, url), func(string) (float64, error) { return answersInLog(log) }}, err
+		return h2load(b, connections/h.streams, h.streams, headers, url)
 	}
+}
+
+// h2load returns a load of a URL, or of "-i" and a file with URLs.
+func h2load(b *bench, conns, streams int, headers []string, urls ...string) (generator, error) {
+	log, err := b.writeNew("h2load.log", "")
+	args := []string{"-c", strconv.Itoa(conns), "-m", strconv.Itoa(streams), "-D", "1h", "--log-file", log}
+	for _, line := range headers {
+		args = append(args, "-H", line)
+	}
+	return generator{"h2load", "nghttp2-client", append(args, urls...), func(string) (float64, error) { return answersInLog(log) }}, err
 }
 
 // answersInLog counts the lines of h2load's log, because an interrupted h2load reports nothing.

@@ -63,11 +63,12 @@ type nginxSetting struct{ name, directives string }
 const keepFilesOpen = "open_file_cache max=10000 inactive=1h; open_file_cache_valid 1h; "
 
 var (
-	nginxPlain      = nginxSetting{"nginx", keepFilesOpen + "output_buffers 1 128k;"}
-	nginxSendfile   = nginxSetting{"nginx, sendfile", keepFilesOpen + "sendfile on;"}
-	nginxNopush     = nginxSetting{"nginx, sendfile, nopush", keepFilesOpen + "sendfile on; tcp_nopush on; sendfile_max_chunk 0;"}
-	nginxReopening  = nginxSetting{"nginx, no open files", ""}
-	nginxUnbuffered = nginxSetting{"nginx, unbuffered", "proxy_buffering off;"}
+	nginxPlain       = nginxSetting{"nginx", keepFilesOpen + "output_buffers 1 128k;"}
+	nginxSendfile    = nginxSetting{"nginx, sendfile", keepFilesOpen + "sendfile on;"}
+	nginxNopush      = nginxSetting{"nginx, sendfile, nopush", keepFilesOpen + "sendfile on; tcp_nopush on; sendfile_max_chunk 0;"}
+	nginxReopening   = nginxSetting{"nginx, no open files", ""}
+	nginxSendingOnce = nginxSetting{"nginx, sendfile, no open files", "sendfile on;"}
+	nginxUnbuffered  = nginxSetting{"nginx, unbuffered", "proxy_buffering off;"}
 )
 
 // startNginx runs nginx and returns its host:port once that accepts connections.

@@ -64,7 +64,17 @@ func pageSections(entries, clients int) []section {
 			{"shipped/tmpfs", "×", "the same with the data on tmpfs", "as `mirror/disk`", ""},
 			{"mirror/miss", "×", "a miss, against nginx", "1 KB", "miss"},
 			{"mirror/pass", "×", "a request that bypasses the cache, against nginx's `proxy_pass`", "1 KB", "pass"},
+			{"mirror/pass-two", "×", "the same for an origin with two servers", "1 KB; the second server is a backup", ""},
 			{"mirror/user", "×", "the same for a user who is logged in, under the profile `site`", "as `mirror/browser`, with a session's cookie", "pass of a site's user"},
+			{"mirror/pass-caddy", "×", "a request that bypasses the cache, against Caddy", "1 KB", ""},
+			{"mirror/pass-traefik", "×", "the same against Traefik", "1 KB", ""},
+			{"mirror/pass-varnish", "×", "the same against Varnish", "1 KB", ""},
+		}},
+		{"A web site", "A web site's traffic, pages of 30 KB", []row{
+			{"site/mix", "×", "80 % hits, 10 % passes and 10 % misses under the profile `site`, against nginx", "30 KB, two browsers, after a minute of that traffic, HTTP/1.1", "mix, nginx"},
+			{"site/mix-http2", "×", "the same over HTTP/2 and TLS", "32 streams on one connection for each browser", "mix over HTTP/2, nginx"},
+			{"site/mix-varnish", "×", "the same over HTTP/1.1, against Varnish", "only the node also stores on disk", "mix, Varnish"},
+			{"site/miss", "×", "a page's miss, against nginx", "30 KB", "miss, nginx"},
 		}},
 		{"Memory", "", []row{
 			{"memory/own", "MiB", "resident memory that a mirror holds itself, against nginx", "after hits among 1 000 responses of 1 KB", ""},

@@ -100,8 +100,10 @@ func peerVersions(ctx context.Context) string {
 	consul, _ := testkit.Find("consul", "usr/bin/consul") // a peer that is missing prints no version
 	etcd, _ := testkit.Find("etcd", "usr/bin/etcd")
 	workerd, _ := findWorkerd()
+	caddy, _ := findCaddy()
+	traefik, _ := findTraefik()
 	for _, p := range [][3]string{
-		{"nginx", "nginx", "-v"}, {"Varnish", "varnishd", "-V"}, {"Redis", "redis-server", "--version"},
+		{"nginx", "nginx", "-v"}, {"Varnish", "varnishd", "-V"}, {"Caddy", caddy, "version"}, {"Traefik", traefik, "version"}, {"Redis", "redis-server", "--version"},
 		{"Consul", consul, "version"}, {"etcd", etcd, "--version"},
 		{"unbound", "unbound", "-V"}, {"dnsmasq", "dnsmasq", "--version"}, {"CoreDNS", "coredns", "-version"}, {"workerd", workerd, "--version"}, {"wrk", "wrk", "-v"},
 	} {

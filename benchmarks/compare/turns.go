@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os/exec"
+	"slices"
 	"syscall"
 	"time"
 
@@ -38,37 +39,42 @@ func (s share) sample(loaded time.Duration) sample {
 // off, such as garbage collection and compaction, counts too.
 func (b *bench) takeTurns(ctx context.Context, entrants []*entrant, round int, duration time.Duration) ([]share, error) {
 	ctx, cancel := context.WithCancel(ctx)
-	var loads []*pausedLoad
+	loads := make([][]*pausedLoad, len(entrants))
 	defer func() {
 		cancel()
-		for _, l := range loads {
+		for _, l := range slices.Concat(loads...) {
 			_ = l.cmd.Wait() // finish has waited already, unless the round failed
 		}
 	}()
-	for _, e := range entrants {
-		g, err := e.load(round)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", e.name, err)
+	for i, e := range entrants {
+		for _, load := range append(slices.Clip(e.otherLoads), e.load) {
+			g, err := load(round)
+			if err != nil {
+				return nil, fmt.Errorf("%s: %w", e.name, err)
+			}
+			l, err := b.startPaused(ctx, g)
+			if err != nil {
+				return nil, err
+			}
+			loads[i] = append(loads[i], l)
 		}
-		l, err := b.startPaused(ctx, g)
-		if err != nil {
-			return nil, err
-		}
-		loads = append(loads, l)
 	}
 	began := awaitIdle(ctx, entrants) // or the node whose metrics were read last would still pay for that
-	for range max(1, duration/turn) {
+	for turns := range max(1, int(duration/turn)) {
 		for _, i := range rand.Perm(len(loads)) {
-			if err := loads[i].run(ctx); err != nil {
+			if err := loads[i][turns%len(loads[i])].run(ctx); err != nil {
 				return nil, err
 			}
 		}
 	}
 	shares := make([]share, len(entrants))
-	for i, l := range loads {
-		var err error
-		if shares[i].answers, err = l.finish(); err != nil {
-			return nil, fmt.Errorf("%s: %w", entrants[i].name, err)
+	for i, own := range loads {
+		for _, l := range own {
+			answers, err := l.finish()
+			if err != nil {
+				return nil, fmt.Errorf("%s: %w", entrants[i].name, err)
+			}
+			shares[i].answers += answers
 		}
 	}
 	for i, ended := range awaitIdle(ctx, entrants) {

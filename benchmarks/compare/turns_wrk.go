@@ -21,7 +21,8 @@ type wrkLoad struct {
 	tokens      func(round int) []string // bearer tokens of equal length; nil: requests have none
 	once        bool                     // no token may be sent twice
 	path        string
-	long        int // the size of answers that outlast a turn, whose parts count; 0: whole answers count
+	paths       []string // of equal length, in place of path and names
+	long        int      // the size of answers that outlast a turn, whose parts count; 0: whole answers count
 }
 
 // entrant returns a server with this load.
@@ -49,6 +50,8 @@ func (w wrkLoad) generator(b *bench, round int) (generator, error) {
 	var width int
 	answers := w.answers
 	switch {
+	case w.paths != nil:
+		values, width, w.path = []byte(strings.Join(w.paths, "")), len(w.paths[0]), nameVerb
 	case w.names != nil:
 		for _, n := range w.names(round) {
 			values = fmt.Appendf(values, nameVerb, n)
@@ -64,7 +67,7 @@ func (w wrkLoad) generator(b *bench, round int) (generator, error) {
 	}
 	args = append(args, w.url)
 	if width > 0 {
-		file, err := b.write("values", string(values))
+		file, err := b.writeNew("values", string(values))
 		if err != nil {
 			return generator{}, err
 		}

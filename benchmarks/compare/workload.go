@@ -23,6 +23,7 @@ type workload struct {
 	closes bool   // each request has a connection of its own
 	conns  int    // 0: the usual number of connections
 	asks   asking
+	spare  bool // the origin has a second server, which takes over if the first fails
 	nginx  []nginxSetting
 }
 
@@ -34,7 +35,7 @@ const (
 	asksAlways
 )
 
-const mirrorRegistry = `  - {name: api, type: http, address: "http://%s", listen: %q, rules: [{path: "` + passedPath + `*", pass: true}]}
+const mirrorRegistry = `  - {name: api, type: http, address: [%s], listen: %q, rules: [{path: "` + passedPath + `*", pass: true}]}
 `
 
 // contest returns the workload's comparison with each setting of nginx.
@@ -89,7 +90,11 @@ func (w workload) nodeFront(ctx context.Context, b *bench) (*node, front, error)
 		memory = "cache: {memory: " + w.memory + "}"
 	}
 	if w.mirror {
-		n, base, err := b.startMirror(ctx, o.address, memory)
+		servers, err := w.serversOf(b, o)
+		if err != nil {
+			return nil, front{}, err
+		}
+		n, base, err := b.startMirrorOf(ctx, servers, memory)
 		return n, front{base, w.folder + crawlFormat, o}, err
 	}
 	n, err := b.startNode(ctx, "lookups", fmt.Sprintf(quickRegistry, o.address), memory)
@@ -99,16 +104,32 @@ func (w workload) nodeFront(ctx context.Context, b *bench) (*node, front, error)
 	return n, front{n.data, "/v1/services/" + crawlFormat + "?view=document", o}, nil
 }
 
+// serversOf returns the addresses of an origin.
+func (w workload) serversOf(b *bench, o *quickOrigin) ([]string, error) {
+	if !w.spare {
+		return []string{o.address}, nil
+	}
+	second, err := b.newQuickOrigin(o.etag)
+	if err != nil {
+		return nil, err
+	}
+	return []string{o.address, second.address}, nil
+}
+
 const mirrorLabel = "mirror"
 
 // startMirror runs a node with a mirror of an origin, and returns the mirror's base URL.
 func (b *bench) startMirror(ctx context.Context, origin string, sections ...string) (*node, string, error) {
+	return b.startMirrorOf(ctx, []string{origin}, sections...)
+}
+
+func (b *bench) startMirrorOf(ctx context.Context, servers []string, sections ...string) (*node, string, error) {
 	ports, err := registrytest.FreePorts(1)
 	if err != nil {
 		return nil, "", err
 	}
 	address := "127.0.0.1:" + ports[0]
-	n, err := b.startNode(ctx, mirrorLabel, fmt.Sprintf(mirrorRegistry, origin, address), sections...)
+	n, err := b.startNode(ctx, mirrorLabel, fmt.Sprintf(mirrorRegistry, `"http://`+strings.Join(servers, `", "http://`)+`"`, address), sections...)
 	return n, "http://" + address, err
 }
 
@@ -118,16 +139,28 @@ func (w workload) startNginx(setting nginxSetting) starter {
 		if err != nil {
 			return nil, err
 		}
-		server, address, err := b.startNginx(ctx, o.address, "", setting.directives)
+		servers, err := w.serversOf(b, o)
 		if err != nil {
 			return nil, err
 		}
-		f := front{"http://" + address, w.folder + crawlFormat, o}
-		e := w.load(b, f).entrant(b, setting.name, server)
-		e.front = f
-		e.watch = func() (verdict, error) { return w.watchOrigin(o), w.cacheFiles(b, server) }
-		return e, w.prepare(ctx, f)
+		upstream := servers[0]
+		for _, spare := range servers[1:] {
+			upstream += "; server " + spare + " backup"
+		}
+		server, address, err := b.startNginx(ctx, upstream, "", setting.directives)
+		if err != nil {
+			return nil, err
+		}
+		return w.enter(ctx, b, setting.name, server, front{"http://" + address, w.folder + crawlFormat, o})
 	}
+}
+
+// enter gives a peer its load, and lets it store the names.
+func (w workload) enter(ctx context.Context, b *bench, name string, server *process, f front) (*entrant, error) {
+	e := w.load(b, f).entrant(b, name, server)
+	e.front = f
+	e.watch = func() (verdict, error) { return w.watchOrigin(f.origin), w.cacheFiles(b, server) }
+	return e, w.prepare(ctx, f)
 }
 
 func (w workload) load(b *bench, f front) wrkLoad {

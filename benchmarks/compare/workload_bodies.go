@@ -13,14 +13,17 @@ import (
 
 // Beside originPath, a quickOrigin has these folders.
 const (
-	passedPath   = "/passed/"   // documents that no server stores
-	packablePath = "/packable/" // 20 KB of JSON, with gzip for clients that take it
-	sitePath     = "/site/"     // the documents as pages of HTML
-	largePath    = "/large/"
-	hugePath     = "/huge/"
+	passedPath      = "/passed/"       // documents that no server stores
+	packablePath    = "/packable/"     // 20 KB of JSON, with gzip for clients that take it
+	sitePath        = "/site/"         // the documents as pages of HTML
+	pagePaths       = "/public/pages/" // pages of 30 KB that do not pack, as if the origin had packed them
+	passedPagePaths = passedPath + "pages/"
+	largePath       = "/large/"
+	hugePath        = "/huge/"
 )
 
 const (
+	pageSize  = 30_000
 	largeSize = 100_000
 	hugeSize  = 100_000_000
 )
@@ -33,6 +36,8 @@ func originBody(folder, name string) []byte {
 		return append(strconv.AppendQuote(append(make([]byte, 0, len(document)+len(name)), before...), name), after...)
 	case packablePath:
 		return packable()
+	case pagePaths, passedPagePaths:
+		return noiseOf(name, pageSize)
 	case largePath:
 		return noiseOf(name, largeSize)
 	case hugePath:
@@ -71,7 +76,7 @@ var packable = sync.OnceValue(func() []byte {
 func writeBody(ctx *fasthttp.RequestCtx, folder string, body []byte) {
 	ctx.SetContentType("application/json")
 	switch folder {
-	case sitePath:
+	case sitePath, pagePaths, passedPagePaths:
 		ctx.SetContentType("text/html")
 	case largePath, hugePath:
 		ctx.SetContentType("application/octet-stream")

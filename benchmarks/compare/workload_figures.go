@@ -34,6 +34,12 @@ const (
 // their memory holds. The documents of all names have ten times 6 MiB.
 const zipfNames = 64_000
 
+// withSpare returns the same workload for an origin with two servers.
+func (w workload) withSpare() workload {
+	w.spare = true
+	return w
+}
+
 // ofMirror returns the same workload for a mirror.
 func (w workload) ofMirror() workload {
 	w.mirror = true
