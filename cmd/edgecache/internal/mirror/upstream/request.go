@@ -90,14 +90,14 @@ func (r *request) replace(from mirror.Fields, wanted func(name string) bool) {
 func (r *request) standard() *http.Request { return r.withHeader(r.fields.Header()) }
 
 // spelled returns the request for a transport of net/http, which writes names as it gets them.
+// All lines of a header have the spelling of the first, because only so they keep their order.
 func (r *request) spelled() *http.Request {
-	h := make(http.Header, len(r.fields)+1)
+	h, names := make(http.Header, len(r.fields)+1), make(map[string]string, len(r.fields))
 	for _, f := range r.fields {
-		name := f.Name
-		if f.Spelling != 0 {
-			name = string(f.AppendName(nil))
+		if names[f.Name] == "" {
+			names[f.Name] = string(f.AppendName(nil))
 		}
-		h[name] = append(h[name], f.Value)
+		h[names[f.Name]] = append(h[names[f.Name]], f.Value)
 	}
 	return r.withHeader(h)
 }

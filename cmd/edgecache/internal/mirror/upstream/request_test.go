@@ -126,6 +126,12 @@ func TestAHeaderKeepsItsSpellingInEachKindOfRequest(t *testing.T) {
 		reply.Body().Close()
 		check(kind)
 	}
+	if _, err := r.Send(t.Context(), mirror.Passed{Method: "DELETE", Target: "/a", Fields: spelled("via: 1|Via: 2")}); err != nil {
+		t.Fatal(err)
+	}
+	if got := <-heads; !strings.Contains(got, "|via: 1|via: 2|") {
+		t.Errorf("the lines of one header have another order: %s", got)
+	}
 	name := r.options.NameOf("/a", spelled(header))
 	ctx, ticket := r.options.NewTicket(t.Context(), name, spelled(header))
 	if _, err := r.Lookup(ctx, name, nil); err != nil || ticket.Take() != nil {
