@@ -36,7 +36,7 @@ func TestTheNamingFieldsGiveTheNameOfAll(t *testing.T) {
 		for range 100 {
 			h := randomFields(random)
 			if got, want := names(o.AppendNaming(nil, h)), names(h); got != want {
-				t.Fatalf("%q: %s, want %s", h, got, want)
+				t.Fatalf("%v: %s, want %s", h, got, want)
 			}
 		}
 	}
@@ -57,7 +57,7 @@ func TestAUsualAcceptIsNamedLikeAnotherSpelling(t *testing.T) {
 	o := options(nil)
 	for _, h := range []mirror.Fields{headers("Accept", "text/css,*/*;q=0.1"), headers("Accept", "*/*;q=0.1, text/css")} {
 		if got := string(o.AppendName(nil, "/a", h)); got != "a#Accept=text%2Fcss,%20*%2F*;q=0.1" {
-			t.Errorf("%q: %s", h, got)
+			t.Errorf("%v: %s", h, got)
 		}
 	}
 	if got := string(o.AppendName(nil, "/a", headers("Accept", "*/*", "Accept", "a/b"))); got != "a#Accept=a%2Fb,%20*%2F*" {

@@ -95,7 +95,7 @@ func FuzzTheHeadersOfAResponse(f *testing.F) {
 		}
 		for _, field := range o.Head(o.NewRecord("a#", 200, h, nil, age)).Fields {
 			if strings.ContainsAny(field.Name+field.Value, "\r\n\x00") || strings.Contains(field.Name, ":") {
-				t.Fatalf("%q has the field %q", text, field)
+				t.Fatalf("%q has the field %v", text, field)
 			}
 		}
 		private := strings.Join(append(h["Cache-Control"], "private"), ", ")
