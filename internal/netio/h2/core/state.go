@@ -62,7 +62,7 @@ func (c *Conn) admit(id uint32, e event) (s *Stream, ok bool, err error) {
 
 func (c *Conn) stateOf(id uint32) (*Stream, state) {
 	switch s := c.streams[id]; {
-	case s != nil && s.received:
+	case s != nil && (s.received || s.abandoned):
 		return s, halfClosed
 	case s != nil:
 		return s, open

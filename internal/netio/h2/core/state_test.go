@@ -78,6 +78,21 @@ func TestAnUploadIsResetOnlyOnceTheClientHasTheEarlyAnswer(t *testing.T) {
 	p.hears(t, "RST_STREAM 1 NO_ERROR")
 }
 
+func TestAnUploadMayEndTooEarlyOnlyAfterItsAnswerHasBegun(t *testing.T) {
+	p := newPeer()
+	answered, other := p.open(false, "content-length: 9"), p.open(false, "content-length: 9")
+	p.begun[0].Send(answer(0))
+	_ = p.WriteData(answered, true, nil)
+	_ = p.WriteData(other, true, nil)
+	p.hears(t, "HEADERS 1, RST_STREAM 3 PROTOCOL_ERROR")
+	if n, err := p.begun[0].TryRead(make([]byte, 9)); n > 0 || err != nil {
+		t.Errorf("the upload seems to end: %d bytes, %v", n, err)
+	}
+	p.begun[0].Send([]byte("rest"))
+	p.begun[0].Finish()
+	p.hears(t, "DATA 1 4 end")
+}
+
 func TestARequestThatCrossesTheWarningIsAnswered(t *testing.T) {
 	p := newPeer()
 	p.conn.Warn()

@@ -28,6 +28,7 @@ type Stream struct {
 	inbox       inbox
 	unreceived  int64 // of Content-Length; -1: there is none
 	received    bool  // the request is whole
+	abandoned   bool  // the client has ended the request early, because it has seen the answer
 	expects     bool  // the client waits for 100 Continue
 	wide        bool  // it has wideWindow
 	hasTrailers bool  // the head has announced some
@@ -52,6 +53,8 @@ func (s *Stream) receiveData(f *http2.DataFrame) int {
 	switch {
 	case !s.inflow.take(int(f.Length)):
 		s.conn.reset(s.id, http2.ErrCodeFlowControl)
+	case s.answered && f.StreamEnded() && int64(len(data)) < s.unreceived: // as curl does; a reset would cost it the rest of the answer
+		s.abandoned = true
 	case !fitsLength(s.unreceived, len(data), f.StreamEnded()):
 		s.conn.reset(s.id, http2.ErrCodeProtocol)
 	default:
@@ -175,7 +178,7 @@ func (s *Stream) Finish() {
 		s.Reset()
 	default:
 		c.out.endStream(s.id, s.lastFrame)
-		if s.close(net.ErrClosed); !s.received {
+		if s.close(net.ErrClosed); !s.received && !s.abandoned {
 			c.declineUpload(s.id)
 		}
 	}

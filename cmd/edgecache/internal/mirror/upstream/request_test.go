@@ -2,6 +2,7 @@ package upstream_test
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"crypto/tls"
 	"encoding/pem"
@@ -163,6 +164,22 @@ func TestAResponseLosesOnlyWhatConcernsItsConnection(t *testing.T) {
 		reply.Body().Close()
 		if got := strings.ReplaceAll(fmt.Sprintf("%d %s%s %v", reply.StatusCode, reply.AppendHeader(nil), body, err), "\r\n", "|"); got != want {
 			t.Errorf("%s:\n got %s\nwant %s", response, got, want)
+		}
+	}
+}
+
+func TestAnAnswerToAnUnreadUploadIsWhole(t *testing.T) {
+	text, upload := strings.Repeat("a", 20_000), make([]byte, 8<<20)
+	url, heads := rawOrigin(t, "413 Too Large|Content-Length: 20000||"+text)
+	r := newRig(t, func(o *mirror.Options) { o.Address = url })
+	for range 20 {
+		resp, err := r.Send(t.Context(), mirror.Passed{Method: "PUT", Target: "/a", Body: io.MultiReader(bytes.NewReader(upload)), Length: int64(len(upload))})
+		if <-heads; err != nil {
+			t.Fatal(err)
+		}
+		got, err := io.ReadAll(resp.Body)
+		if resp.Body.Close(); string(got) != text {
+			t.Fatalf("%d bytes, %v", len(got), err)
 		}
 	}
 }

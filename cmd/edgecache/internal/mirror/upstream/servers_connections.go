@@ -39,7 +39,8 @@ func (s *Source) connect(base *url.URL, config *tls.Config, timeout time.Duratio
 		t.ResponseHeaderTimeout = timeout
 		return t
 	}
-	c.reads, c.writes = outbound.NewInline(outbound.NewRelayPool(open), base), outbound.NewRelayPool(open)
+	c.reads = outbound.NewInline(outbound.NewRelayPool(open), base)
+	c.writes = outbound.NewRelayPool(func() *http.Transport { return outbound.KeepEarlyAnswers(open()) })
 	c.writes.IdleConnTimeout = writesIdle
 	return c
 }
