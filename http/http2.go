@@ -78,9 +78,7 @@ func (s *streamConn) serve(e *engine) {
 	} else if s.Context().Err() == nil {
 		p.malformed(ctx, err)
 	}
-	if !p.offersHTTP2() {
-		s.GoAway()
-	} else if p.server.draining.Load() {
+	if !p.offersHTTP2() || p.server.draining.Load() {
 		s.LeaveWhenQuiet()
 	}
 	whole = s.writeResponse(b) == nil

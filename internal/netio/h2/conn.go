@@ -40,8 +40,6 @@ const (
 	linger        = time.Second // for the client to confirm GOAWAY, and to close after it
 	mostDiscarded = 1 << 20     // see [conn.shutDown]
 
-	// quietWithin is how long a connection that is to end may go on taking streams, see [Stream.LeaveWhenQuiet].
-	quietWithin = 2 * time.Second
 	// Uploads are on the move while each uploadStep bytes come in time, of whichever stream.
 	uploadStep = 64 << 10
 )
@@ -100,9 +98,9 @@ type conn struct {
 	quietSince time.Time
 	timer      *time.Timer
 
-	toLeaveSince time.Time // see [Stream.LeaveWhenQuiet]; zero: it may stay
-	steps        int64     // of uploads
-	steppedAt    time.Time
+	departure *departure // nil: it may stay
+	steps     int64      // of uploads
+	steppedAt time.Time
 }
 
 // Serve serves a connection whose handshake has chosen [Protocol], and lets the workers call answer for each stream.
@@ -177,17 +175,22 @@ func (c *conn) beginLocked(s *core.Stream) {
 // finish takes a stream back from the port. The last of the streams that came together writes for all.
 func (c *conn) finish(s *core.Stream) {
 	c.mu.Lock()
-	if s.Finish(); !c.core.Busy() {
-		c.quietSince = time.Now()
-		c.changed.Broadcast()
-	}
-	if !c.toLeaveSince.IsZero() && c.core.Open() == 0 {
-		c.warnLocked()
+	if c.departure == nil {
+		c.finishLocked(s)
+	} else {
+		c.departure.finish(s)
 	}
 	writes := c.unbegun == 0 && !c.flushing
 	c.flushing = c.flushing || writes
 	if c.unlock(); writes {
 		c.flush()
+	}
+}
+
+func (c *conn) finishLocked(s *core.Stream) {
+	if s.Finish(); !c.core.Busy() {
+		c.quietSince = time.Now()
+		c.changed.Broadcast()
 	}
 }
 

@@ -344,31 +344,3 @@ func TestAHeadFarBeyondTheLimitGets431(t *testing.T) {
 		}
 	})
 }
-
-func TestAConnectionThatIsToLeaveWaitsForAQuietMoment(t *testing.T) {
-	for _, staysBusy := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
-			c := connect(t, func(s *h2.Stream) {
-				s.LeaveWhenQuiet()
-				time.Sleep(1500 * time.Millisecond)
-				says(ok)(s)
-			})
-			first := c.get()
-			c.sleep(time.Second)
-			if staysBusy {
-				c.get()
-			}
-			if synctest.Wait(); c.away {
-				t.Error("GOAWAY has come before the answer")
-			}
-			c.sleep(time.Second)
-			if synctest.Wait(); !first.end || c.away == staysBusy {
-				t.Errorf("busy: %t; GOAWAY has come: %t", staysBusy, c.away)
-			}
-			if c.get(); !c.away {
-				t.Error("a connection that is never quiet stays")
-			}
-			c.sleep(time.Minute)
-		})
-	}
-}

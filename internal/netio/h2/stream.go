@@ -99,15 +99,15 @@ func (s *Stream) GoAway() {
 	s.conn.warnLocked()
 }
 
-// LeaveWhenQuiet is GoAway at the next moment without a stream, because Java's client fails all that are open.
+// LeaveWhenQuiet is GoAway at the next moment without a stream, see [departure].
 // If such a moment does not come soon, a later call is GoAway.
 func (s *Stream) LeaveWhenQuiet() {
 	c := s.conn
 	c.mu.Lock()
 	defer c.unlock()
-	if c.toLeaveSince.IsZero() {
-		c.toLeaveSince = time.Now()
-	} else if time.Since(c.toLeaveSince) >= quietWithin {
+	if c.departure == nil {
+		c.departure = depart(c)
+	} else if c.departure.overdue() {
 		c.warnLocked()
 	}
 }

@@ -41,23 +41,22 @@ func (c *conn) serveHTTP2(secure *tls.Conn) {
 	limits := h2.Limits{Header: c.limits.MirrorHeader, Read: c.limits.Read, Write: c.setup.stepTimeout(), Idle: c.limits.Idle}
 	c.stripe = rand.N[uint8](stripes)
 	h2.Serve(c.server.serving, secure, limits, h2.WorkersOf(c.socket, c.port.workers), func(stream *h2.Stream) {
-		if c.outdated(host) {
+		if mirrors := *c.port.mirrors.Load(); c.outdated(mirrors) {
 			stream.GoAway()
-		} else if c.server.draining.Load() {
+		} else if c.server.draining.Load() || !offersHTTP2(mirrors, host) {
 			stream.LeaveWhenQuiet()
 		}
 		c.forStream(stream).serveStream()
 	})
 }
 
-// outdated reports whether a reload has changed what the handshake of an HTTP/2 connection would get.
-func (c *conn) outdated(host string) bool {
-	mirrors := *c.port.mirrors.Load()
+// outdated reports whether a reload has changed what the handshake of a connection would ask of its client.
+func (c *conn) outdated(mirrors []*Server) bool {
 	fits := func(s *Server) bool { return s.setup.Load().security() == c.listenTLS }
 	if c.server == c.port.unrouted {
-		return !offersHTTP2(mirrors, host) || !slices.ContainsFunc(mirrors, fits)
+		return !slices.ContainsFunc(mirrors, fits)
 	}
-	return !offersHTTP2(mirrors, host) || !fits(c.server)
+	return !fits(c.server)
 }
 
 func (c *conn) forStream(stream *h2.Stream) *conn {
