@@ -2,15 +2,12 @@ package main
 
 import (
 	"bytes"
-	"context"
 	"crypto/tls"
 	"fmt"
 	"io"
 	"net/http"
 	"slices"
 	"strings"
-
-	"github.com/edgecache/edgecache/registry/registrytest"
 )
 
 // profiledReads are the requests of a real client to a mirror with the profile for such clients.
@@ -73,51 +70,12 @@ func (p profiledReads) loggedIn() profiledReads {
 }
 
 func (p profiledReads) contest() contest {
-	c := contest{ours: p.startNode, peers: []starter{p.startNginx(nginxPlain)}, lasting: p.streams > 0 || p.asks == asksAlways}
-	if p.streams == 0 { // sendfile is of no use with TLS
-		c.peers = append(c.peers, p.startNginx(nginxNopush))
+	f := front{profile: p.profile, nginxHTTP: p.nginxHTTP, nginxLocation: p.nginxLocation, http2: p.streams > 0, enter: p.enter}
+	c := contest{ours: f.startNode, peers: []starter{f.startNginx(nginxPlain)}, lasting: f.http2 || p.asks == asksAlways}
+	if !f.http2 { // sendfile is of no use with TLS
+		c.peers = append(c.peers, f.startNginx(nginxNopush))
 	}
 	return c
-}
-
-func (p profiledReads) startNode(ctx context.Context, b *bench) (*entrant, error) {
-	o, c, err := b.originAndCertificate()
-	if err != nil {
-		return nil, err
-	}
-	ports, err := registrytest.FreePorts(1)
-	if err != nil {
-		return nil, err
-	}
-	address := "127.0.0.1:" + ports[0]
-	keys := fmt.Sprintf(`name: origin, type: http, profile: %s, address: "http://%s", listen: %q`, p.profile, o.address, address)
-	if p.streams > 0 {
-		keys += fmt.Sprintf(", listen_tls: {cert: %q, key: %q}", c.file, c.keyFile)
-	}
-	n, err := b.startNode(ctx, p.profile, "  - {"+keys+"}\n")
-	if err != nil {
-		return nil, err
-	}
-	return p.enter(b, &entrant{name: "edgecache", server: n.process, node: n}, address, c, o)
-}
-
-func (p profiledReads) startNginx(setting nginxSetting) starter {
-	return func(ctx context.Context, b *bench) (*entrant, error) {
-		o, c, err := b.originAndCertificate()
-		if err != nil {
-			return nil, err
-		}
-		blocks := nginxBlocks{main: "pcre_jit on;", http: setting.directives + p.nginxHTTP, location: p.nginxLocation}
-		if p.streams > 0 {
-			blocks.listen = "ssl http2"
-			blocks.http += fmt.Sprintf(nginxTLS, c.file, c.keyFile)
-		}
-		server, address, err := b.startNginxWith(ctx, o.address, blocks)
-		if err != nil {
-			return nil, err
-		}
-		return p.enter(b, &entrant{name: setting.name, server: server}, address, c, o)
-	}
 }
 
 // lines returns the headers of a request. Over HTTP/2, a browser sends each cookie in a field of its own.

@@ -11,8 +11,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/edgecache/edgecache/registry/registrytest"
 )
 
 // siteTraffic is what two browsers ask of a web site whose pages have 30 KB. What neither passes nor is new, is a hit.
@@ -68,55 +66,21 @@ func (s siteTraffic) browsers() [][]string {
 	return [][]string{chrome.lines(), other.lines()}
 }
 
+func (s siteTraffic) front() front {
+	return front{profile: "site", keys: `, rules: [{path: "` + passedPath + `*", pass: true}]`,
+		nginxHTTP: pageBuffers + browserHits.nginxHTTP, nginxLocation: browserHits.nginxLocation, http2: s.http2, enter: s.enter}
+}
+
 func (s siteTraffic) against(peers ...starter) contest {
-	return contest{ours: s.startNode, peers: peers, lasting: true, age: siteAge, shortest: siteRound, longest: siteAge / 4}
+	return contest{ours: s.front().startNode, peers: peers, lasting: true, age: siteAge, shortest: siteRound, longest: siteAge / 4}
 }
 
 func (s siteTraffic) againstNginx() contest {
+	nginx := s.front().startNginx
 	if s.http2 { // sendfile is of no use with TLS
-		return s.against(s.startNginx(nginxPlain), s.startNginx(nginxReopening))
+		return s.against(nginx(nginxPlain), nginx(nginxReopening))
 	}
-	return s.against(s.startNginx(nginxSendfile), s.startNginx(nginxSendingOnce))
-}
-
-func (s siteTraffic) startNode(ctx context.Context, b *bench) (*entrant, error) {
-	o, c, err := b.originAndCertificate()
-	if err != nil {
-		return nil, err
-	}
-	ports, err := registrytest.FreePorts(1)
-	if err != nil {
-		return nil, err
-	}
-	address := "127.0.0.1:" + ports[0]
-	keys := fmt.Sprintf(`name: origin, type: http, profile: site, address: "http://%s", listen: %q, rules: [{path: "%s*", pass: true}]`, o.address, address, passedPath)
-	if s.http2 {
-		keys += fmt.Sprintf(", listen_tls: {cert: %q, key: %q}", c.file, c.keyFile)
-	}
-	n, err := b.startNode(ctx, "site", "  - {"+keys+"}\n")
-	if err != nil {
-		return nil, err
-	}
-	return s.enter(b, &entrant{name: "edgecache", server: n.process, node: n}, address, c, o)
-}
-
-func (s siteTraffic) startNginx(setting nginxSetting) starter {
-	return func(ctx context.Context, b *bench) (*entrant, error) {
-		o, c, err := b.originAndCertificate()
-		if err != nil {
-			return nil, err
-		}
-		blocks := nginxBlocks{main: "pcre_jit on;", http: setting.directives + pageBuffers + browserHits.nginxHTTP, location: browserHits.nginxLocation}
-		if s.http2 {
-			blocks.listen = "ssl http2"
-			blocks.http += fmt.Sprintf(nginxTLS, c.file, c.keyFile)
-		}
-		server, address, err := b.startNginxWith(ctx, o.address, blocks)
-		if err != nil {
-			return nil, err
-		}
-		return s.enter(b, &entrant{name: setting.name, server: server}, address, c, o)
-	}
+	return s.against(nginx(nginxSendfile), nginx(nginxSendingOnce))
 }
 
 // pageBuffers let nginx read and write a page at once.
