@@ -252,7 +252,7 @@ func (o Options) Validate() error {
 	}
 	errs = append(errs, o.checkIdentityHeaders())
 	if _, fixed := o.configured("Host"); fixed && o.PreserveHost {
-		errs = append(errs, errors.New("preserve_host: it sends the client's Host, and headers would replace that; one of them expected"))
+		errs = append(errs, errors.New("preserve_host: it sends the client's Host, and headers would replace that; no Host in headers expected, or preserve_host: false, since a profile may turn it on"))
 	}
 	if o.ContainerRegistry && slices.ContainsFunc(o.Addresses, func(a string) bool { return strings.HasSuffix(strings.TrimRight(a, "/"), "/v2") }) {
 		errs = append(errs, errors.New("address: the clients of a container registry add /v2 themselves; the URL without it expected"))
