@@ -70,10 +70,10 @@ func (p profiledReads) loggedIn() profiledReads {
 }
 
 func (p profiledReads) contest() contest {
-	f := front{profile: p.profile, nginxHTTP: p.nginxHTTP, nginxLocation: p.nginxLocation, http2: p.streams > 0, enter: p.enter}
-	c := contest{ours: f.startNode, peers: []starter{f.startNginx(nginxPlain)}, lasting: f.http2 || p.asks == asksAlways}
-	if !f.http2 { // sendfile is of no use with TLS
-		c.peers = append(c.peers, f.startNginx(nginxNopush))
+	j := profileJob{profile: p.profile, nginxHTTP: p.nginxHTTP, nginxLocation: p.nginxLocation, http2: p.streams > 0, enter: p.enter}
+	c := contest{ours: j.startNode, peers: []starter{j.startNginx(nginxPlain)}, lasting: j.http2 || p.asks == asksAlways}
+	if !j.http2 { // sendfile is of no use with TLS
+		c.peers = append(c.peers, j.startNginx(nginxNopush))
 	}
 	return c
 }

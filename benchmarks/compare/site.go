@@ -66,17 +66,17 @@ func (s siteTraffic) browsers() [][]string {
 	return [][]string{chrome.lines(), other.lines()}
 }
 
-func (s siteTraffic) front() front {
-	return front{profile: "site", keys: `, rules: [{path: "` + passedPath + `*", pass: true}]`,
+func (s siteTraffic) job() profileJob {
+	return profileJob{profile: "site", keys: `, rules: [{path: "` + passedPath + `*", pass: true}]`,
 		nginxHTTP: pageBuffers + browserHits.nginxHTTP, nginxLocation: browserHits.nginxLocation, http2: s.http2, enter: s.enter}
 }
 
 func (s siteTraffic) against(peers ...starter) contest {
-	return contest{ours: s.front().startNode, peers: peers, lasting: true, age: siteAge, shortest: siteRound, longest: siteAge / 4}
+	return contest{ours: s.job().startNode, peers: peers, lasting: true, age: siteAge, shortest: siteRound, longest: siteAge / 4}
 }
 
 func (s siteTraffic) againstNginx() contest {
-	nginx := s.front().startNginx
+	nginx := s.job().startNginx
 	if s.http2 { // sendfile is of no use with TLS
 		return s.against(nginx(nginxPlain), nginx(nginxReopening))
 	}
