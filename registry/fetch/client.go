@@ -54,15 +54,13 @@ func New(o Options) (*Client, error) {
 	if o.Plain != nil {
 		t.RegisterProtocol("http", o.Plain)
 	}
+	c := new(Client)
+	t.DialContext = counted(t.DialContext, &c.open)
 	own := newTransport(outbound.NewPool(t), &o, addresses)
-	c := &Client{
-		options: o, addresses: addresses, transport: own,
-		http: http.Client{Transport: own, CheckRedirect: checkRedirect},
-	}
+	c.options, c.addresses, c.transport, c.http = o, addresses, own, http.Client{Transport: own, CheckRedirect: checkRedirect}
 	if o.Wrap != nil {
 		c.http.Transport = o.Wrap(own)
 	}
-	t.DialContext = counted(t.DialContext, &c.open)
 	o.Servers.CheckThrough(own.pool, urlsOf(addresses))
 	return c, nil
 }

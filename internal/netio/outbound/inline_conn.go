@@ -50,7 +50,7 @@ func (s *probedSocket) Read(b []byte) (int, error) {
 }
 
 func (t *Inline) dial(ctx context.Context, drops int) (*inlineConn, error) {
-	tcp, err := t.rest.DialContext(ctx, "tcp", t.address)
+	tcp, err := t.rest.dial(ctx, "tcp", t.address)
 	if err != nil {
 		return nil, err
 	}

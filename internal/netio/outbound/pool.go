@@ -3,6 +3,7 @@ package outbound
 import (
 	"context"
 	"errors"
+	"net"
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
@@ -14,9 +15,10 @@ import (
 //
 // If a connection that was idle ends without a response, an [http.Transport] tries the next one, so a request
 // that kills its server's worker kills one for each idle connection. A Pool repeats the request on a new
-// connection instead, because the other idle ones may be dead too.
+// connection instead, because the other idle ones may be dead too. It also keeps the answer to an upload that was not read.
 type Pool struct {
 	*http.Transport
+	dial        func(ctx context.Context, network, host string) (net.Conn, error)
 	multiplexed *multiplexed // see [NewRelayPool]; nil: each server chooses the protocol
 }
 
@@ -24,8 +26,8 @@ type sentKey struct{}
 
 var errSent = errors.New("the request was sent before")
 
-// NewPool takes over a transport that is unused so far. Its Proxy must not change afterwards, because that
-// is the only hook which can refuse an attempt.
+// NewPool takes over a result of [Transport] that is unused so far. Its DialContext must not change afterwards,
+// nor its Proxy, which is the only hook which can refuse an attempt.
 func NewPool(t *http.Transport) *Pool {
 	proxy := t.Proxy
 	if proxy == nil {
@@ -37,7 +39,9 @@ func NewPool(t *http.Transport) *Pool {
 		}
 		return proxy(req)
 	}
-	return &Pool{Transport: t}
+	p := &Pool{Transport: t, dial: t.DialContext}
+	t.DialContext = p.dialForUploads
+	return p
 }
 
 // RoundTrip implements [http.RoundTripper].

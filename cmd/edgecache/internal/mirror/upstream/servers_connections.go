@@ -40,7 +40,7 @@ func (s *Source) connect(base *url.URL, config *tls.Config, timeout time.Duratio
 		return t
 	}
 	c.reads = outbound.NewInline(outbound.NewRelayPool(open), base)
-	c.writes = outbound.NewRelayPool(func() *http.Transport { return outbound.KeepEarlyAnswers(open()) })
+	c.writes = outbound.NewRelayPool(open)
 	c.writes.IdleConnTimeout = writesIdle
 	return c
 }
