@@ -160,7 +160,11 @@ func (c *conn) readFrame(frames core.Reader) error {
 	if c.closed {
 		return net.ErrClosed
 	}
+	unbegun := c.unbegun
 	err = c.core.Receive(frame)
+	if c.departure != nil && c.unbegun > unbegun {
+		c.departure.begin()
+	}
 	if _, received := c.core.Moved(); received/uploadStep > c.steps {
 		c.steps, c.steppedAt = received/uploadStep, time.Now()
 	}

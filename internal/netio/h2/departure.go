@@ -8,7 +8,7 @@ import (
 
 const (
 	leastHeld = 100 * time.Millisecond // for the requests that are on their way, or about to be sent
-	mostHeld  = time.Second            // for the slowest answer
+	mostHeld  = 500 * time.Millisecond // for the slowest answer
 	// quietWithin is how long a connection that is to end may go on taking streams.
 	quietWithin = 2 * time.Second
 )
@@ -20,9 +20,10 @@ const (
 // the end of each answer. Then each thread comes to wait, and all ends leave together with GOAWAY.
 // The connection's lock protects it.
 type departure struct {
-	conn  *conn
-	since time.Time
-	held  []*core.Stream
+	conn   *conn
+	since  time.Time
+	held   []*core.Stream
+	inVain bool // the client goes on asking, so it does not wait for what is held
 }
 
 func depart(c *conn) *departure {
@@ -35,6 +36,12 @@ func depart(c *conn) *departure {
 		})
 	}
 	return d
+}
+
+// begin is told of each further stream.
+func (d *departure) begin() {
+	d.inVain = time.Since(d.since) >= leastHeld
+	d.proceed()
 }
 
 // finish takes a stream with which the port has done.
@@ -55,7 +62,7 @@ func (d *departure) proceed() {
 	if unanswered == 0 {
 		hold = leastHeld
 	}
-	if time.Since(d.since) < hold {
+	if time.Since(d.since) < hold && !d.inVain {
 		return
 	}
 	for _, s := range d.held {

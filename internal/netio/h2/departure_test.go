@@ -48,7 +48,7 @@ func TestAConnectionThatIsToLeaveWaitsForAQuietMoment(t *testing.T) {
 
 // A thread that got its answer any earlier would have its next request under way at GOAWAY.
 func TestTheLastAnswersEndTogetherWithGoAway(t *testing.T) {
-	for slowest, leavesAfter := range map[string]time.Duration{"0s": 100 * time.Millisecond, "600ms": 650 * time.Millisecond} {
+	for slowest, leavesAfter := range map[string]time.Duration{"0s": 100 * time.Millisecond, "400ms": 450 * time.Millisecond} {
 		synctest.Test(t, func(t *testing.T) {
 			c := connect(t, leavesAndAnswers(t))
 			first := c.get()
@@ -67,17 +67,30 @@ func TestTheLastAnswersEndTogetherWithGoAway(t *testing.T) {
 	}
 }
 
-func TestALongStreamHoldsTheEndsOfOthersOnlyInTheFirstSecond(t *testing.T) {
+func TestALongStreamHoldsTheEndsOfOthersOnlyForHalfASecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := connect(t, leavesAndAnswers(t))
 		long, first := c.get("takes: 10s"), c.get()
-		c.sleep(time.Second)
-		if second := c.get(); !first.end || !second.end || c.away {
-			t.Errorf("%+v, %+v, GOAWAY: %t", first, second, c.away)
+		c.sleep(500 * time.Millisecond)
+		if synctest.Wait(); !first.end || c.away {
+			t.Errorf("%+v, GOAWAY: %t", first, c.away)
 		}
-		c.sleep(9 * time.Second)
+		c.sleep(10 * time.Second)
 		if synctest.Wait(); !long.end || !c.away {
 			t.Errorf("%+v, GOAWAY: %t", long, c.away)
+		}
+		c.sleep(time.Minute)
+	})
+}
+
+func TestAClientThatGoesOnAskingIsNotHeld(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := connect(t, leavesAndAnswers(t))
+		c.get("takes: 10s")
+		first := c.get()
+		c.sleep(100 * time.Millisecond)
+		if second := c.get(); !first.end || !second.end || c.away {
+			t.Errorf("%+v, %+v, GOAWAY: %t", first, second, c.away)
 		}
 		c.sleep(time.Minute)
 	})
