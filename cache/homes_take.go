@@ -386,17 +386,17 @@ func (t *taking) onDisk() (file string, ok bool) {
 	return mirror.BodyOf(s.Record).ID, true
 }
 
-// confirm gives the copy its role. Unless the sender is the better home, it relies on this one, which then tells the other home of new reads.
+// confirm makes the copy a last one, unless the sender is the better home. This one then tells the other home of new reads.
+// An offer lowers no role, because its sender may have the response only in memory. Only the reply Kept speaks of a disk.
 func (t *taking) confirm(file string) {
-	role := t.roleBelow(t.key, t.from)
-	if t.key != t.offer.Key {
-		role = worth.LastCopy
+	if t.key == t.offer.Key && t.roleBelow(t.key, t.from) != worth.LastCopy {
+		return
 	}
 	mayReturn := t.notes.Get(placement.Tag(t.key)).Keeper == uint32(t.from) && !t.cluster.Duties().Keeps(t.from)
 	if !mayReturn { // otherwise the role is void while the sender is away
-		t.setRole(t.key, file, t.from, role)
+		t.setRole(t.key, file, 0, worth.LastCopy)
 	}
-	if t.news && role == worth.LastCopy && !t.stored {
+	if t.news && !t.stored {
 		t.queue(placement.Task{}, t.held)
 	}
 }

@@ -292,3 +292,32 @@ func TestAHandOverDisplacesNoLastCopyAndCountsWhatIsLeft(t *testing.T) {
 		})
 	}
 }
+
+// An offer does not say that the sender's disk has the response, or keeps it.
+func TestAnOfferDemotesNoLastCopy(t *testing.T) {
+	small := func(n *node) {
+		if n.id == 1 {
+			n.room = 3 * (fileBytes + 100)
+		}
+	}
+	withDisks(t, 3, small, func(d disks) {
+		full, others := d.net.members[0], d.net.members[1:]
+		lastCopies := func() int64 {
+			return (others[0].running.Bodies().BytesOf(worth.Last) + others[1].running.Bodies().BytesOf(worth.Last)) / fileBytes
+		}
+		names := d.fetch("file", filesAFull/2, 1)
+		d.stop(full, d.rng) // the others offer it their copies again, and it declines most
+		d.start(full)
+		d.settle()
+		before := lastCopies()
+		for _, name := range names {
+			if _, err := full.running.Lookup(d.t.Context(), d.source.query(name, 0)); err != nil {
+				d.t.Error(err)
+			}
+			d.pass(time.Second)
+		}
+		if d.settle(); lastCopies() < before {
+			d.t.Errorf("the others have %d of their %d last copies", lastCopies(), before)
+		}
+	})
+}
