@@ -35,7 +35,10 @@ func TestOffersKeepTheirForm(t *testing.T) {
 func FuzzOffers(f *testing.F) {
 	f.Add(AppendOffers(nil, someOffers))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		list, _ := ParseOffers(data)
+		list, err := ParseOffers(data)
+		if err != nil {
+			return
+		}
 		if again, err := ParseOffers(AppendOffers(nil, list)); err != nil || !reflect.DeepEqual(again, list) {
 			t.Errorf("%+v became %+v, %v", list, again, err)
 		}
