@@ -10,10 +10,10 @@ import (
 )
 
 // merger merges marks, generations and the numbers that only grow. The greatest
-// value wins. Pebble keeps the merger's name with each directory. So if a
-// program with another format wrote the directory, Pebble refuses to open it,
-// and does not change it.
-var merger = &pebble.Merger{Name: fmt.Sprintf("edgecache.%d", formatVersion), Merge: mergeKey}
+// value wins. Pebble keeps the merger's name with each directory and each table,
+// and refuses to open those with another name. So the name never changes, not
+// even with formatVersion.
+var merger = &pebble.Merger{Name: "edgecache.1", Merge: mergeKey}
 
 func mergeKey(key, value []byte) (pebble.ValueMerger, error) {
 	var m interface {

@@ -1,8 +1,10 @@
 package store
 
 import (
+	"errors"
 	"testing"
 
+	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"pgregory.net/rapid"
 
@@ -29,6 +31,30 @@ func TestOnlyWhatRisesIsMerged(t *testing.T) {
 	}
 	if _, err := merger.Merge(nil, nil); err == nil {
 		t.Error("an empty key is merged")
+	}
+}
+
+// The test spells the name out, since it is a part of each directory that a release has written.
+func TestADirectoryWithTheReleasedNameOfTheMergerOpens(t *testing.T) {
+	o := memOptions(vfs.NewMem())
+	if err := o.FS.MkdirAll(o.Dir, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	released := &pebble.Merger{Name: "edgecache.1", Merge: mergeKey}
+	db, err := openPebble(o.FS, directoryPath(o.Dir, 1), released, o.withDefaults(), hooks{died: func(error) {}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	const format, node = 1, 7
+	err = errors.Join(
+		db.Merge(appendNumberKey(nil, numberFormat), appendNumber(nil, format), pebble.Sync),
+		db.Merge(appendNumberKey(nil, numberNode), appendNumber(nil, node), pebble.Sync),
+		db.Flush(), db.Close())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if s := mustOpen(t, o); s.Directory() != 1 || s.Node() != node {
+		t.Errorf("directory %d, node %x; want 1, %x", s.Directory(), s.Node(), node)
 	}
 }
 
