@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"go/types"
 	"regexp"
 	"strings"
@@ -9,137 +8,106 @@ import (
 	"golang.org/x/exp/apidiff"
 )
 
-// breaks returns the changes after which a program that was written for the
-// old packages does not compile. Each begins with the path of its package.
-func breaks(old, now map[string]*types.Package) []string {
-	moves := findMoves(now)
+// subject matches the name with which a message of apidiff begins, as in "T.Field" or "(*T).Method".
+var subject = regexp.MustCompile(`\w+`)
+
+// breaks returns the changes after which a program that uses the old public packages
+// does not compile. Each begins with the path of its package.
+func breaks(public []string, old, now map[string]*types.Package) []string {
 	var found []string
-	for path, pkg := range old {
+	for path, names := range exposed(public, old) {
 		if now[path] == nil {
 			found = append(found, path+": removed")
 			continue
 		}
-		for _, change := range apidiff.Changes(pkg, now[path]).Changes {
-			if !change.Compatible && !moves.explain(path, change.Message) {
+		for _, change := range apidiff.Changes(old[path], now[path]).Changes {
+			if !change.Compatible && names[subject.FindString(change.Message)] {
 				found = append(found, path+": "+change.Message)
 			}
 		}
-		for _, name := range pkg.Scope().Names() {
-			was, is := pkg.Scope().Lookup(name), now[path].Scope().Lookup(name)
-			if _, isType := was.(*types.TypeName); isType && was.Exported() && moves[path+"."+name] != "" {
-				for _, change := range moves.compare(was.Type(), is.Type()) {
-					found = append(found, path+": "+name+change)
-				}
-			}
-		}
 	}
 	return found
 }
 
-// moves maps the full name of each alias to the type from elsewhere that it
-// stands for. apidiff takes a type that moved and left an alias for a different
-// type, and does not look into it.
-type moves map[string]string
+// A surface has the names that other programs can rely on, by the path of their package.
+type surface map[string]map[string]bool
 
-func findMoves(packages map[string]*types.Package) moves {
-	m := moves{}
-	for path, pkg := range packages {
-		for _, name := range pkg.Scope().Names() {
-			alias, ok := pkg.Scope().Lookup(name).(*types.TypeName)
-			if !ok {
-				continue
-			}
-			switch to := types.Unalias(alias.Type()).(type) {
-			case *types.Basic:
-				m[path+"."+name] = to.String()
-			case *types.Named:
-				if to.Obj().Pkg() != pkg {
-					m[path+"."+name] = to.String()
-				}
+// exposed returns the exported names of the public packages. It adds the types of the
+// module's other packages that these lead to, with their constants.
+func exposed(public []string, packages map[string]*types.Package) surface {
+	s := surface{}
+	for _, path := range public {
+		scope := packages[path].Scope()
+		for _, name := range scope.Names() {
+			if o := scope.Lookup(name); o.Exported() {
+				s.add(o)
 			}
 		}
 	}
-	return m
+	return s
 }
 
-var (
-	changedType = regexp.MustCompile(`: changed from (.+) to (.+)$`)
-	typeName    = regexp.MustCompile(`\w[\w./-]*`)
-	// No other program can import an internal package, so none spells its folder.
-	internalFolder = regexp.MustCompile(`/internal/.*/`)
-)
-
-// explain reports whether a message of apidiff about a package only says that
-// types have moved.
-func (m moves) explain(path, message string) bool {
-	change := changedType.FindStringSubmatch(message)
-	return change != nil && m.resolve(path, change[1]) == m.resolve(path, change[2])
-}
-
-// resolve replaces the aliases in the text of a type. Names without a package
-// belong to the one at path.
-func (m moves) resolve(path, text string) string {
-	return typeName.ReplaceAllStringFunc(text, func(name string) string {
-		if !strings.Contains(name, ".") && types.Universe.Lookup(name) == nil {
-			name = path + "." + name
-		}
-		if to, ok := m[name]; ok {
-			name = to
-		}
-		return internalFolder.ReplaceAllString(name, "/internal/")
-	})
-}
-
-// compare returns what a type has lost or changed since it moved.
-func (m moves) compare(old, now types.Type) (changes []string) {
-	is := members(now)
-	for name, was := range members(old) {
-		if is[name] == "" {
-			changes = append(changes, name+": removed")
-		} else if m.resolve("", was) != m.resolve("", is[name]) {
-			changes = append(changes, fmt.Sprintf("%s: changed from %s to %s", name, was, is[name]))
-		}
+// add takes in a name of the module, and all that its type leads to.
+func (s surface) add(o types.Object) {
+	if o.Pkg() == nil || !strings.HasPrefix(o.Pkg().Path(), module) || s[o.Pkg().Path()][o.Name()] {
+		return
 	}
-	if types.Comparable(old) && !types.Comparable(now) {
-		changes = append(changes, ": old is comparable, new is not")
+	path, scope := o.Pkg().Path(), o.Pkg().Scope()
+	if s[path] == nil {
+		s[path] = map[string]bool{}
 	}
-	return changes
-}
-
-// members returns the types of the exported fields and methods of a type, by
-// ".Name". Unless the type is a struct, which may grow, "" has its definition.
-func members(t types.Type) map[string]string {
-	found := map[string]string{}
-	if s, ok := t.Underlying().(*types.Struct); ok {
-		for field := range s.Fields() {
-			if field.Exported() {
-				found["."+field.Name()] = describe(field.Type())
-			}
-		}
-	} else {
-		found[""] = describe(t.Underlying())
+	s[path][o.Name()] = true
+	s.follow(o.Type())
+	if _, isType := o.(*types.TypeName); !isType {
+		return
 	}
-	for method := range types.NewMethodSet(types.NewPointer(t)).Methods() {
+	s.follow(o.Type().Underlying())
+	for method := range types.NewMethodSet(types.NewPointer(o.Type())).Methods() {
 		if method.Obj().Exported() {
-			found["."+method.Obj().Name()] = describe(method.Type())
+			s.follow(method.Type())
 		}
 	}
-	return found
+	for _, name := range scope.Names() {
+		if c, ok := scope.Lookup(name).(*types.Const); ok && c.Exported() && c.Type() == o.Type() {
+			s.add(c)
+		}
+	}
 }
 
-// describe returns the text of a type. It leaves out the names of a function's
-// parameters, which may change.
-func describe(t types.Type) string {
-	f, ok := t.(*types.Signature)
-	if !ok {
-		return t.String()
-	}
-	unnamed := func(list *types.Tuple) *types.Tuple {
-		var vars []*types.Var
-		for v := range list.Variables() {
-			vars = append(vars, types.NewParam(v.Pos(), v.Pkg(), "", v.Type()))
+// follow takes in the named types of which a type is made, as far as another package can see them.
+func (s surface) follow(t types.Type) {
+	switch t := t.(type) {
+	case *types.Alias:
+		s.add(t.Obj())
+		s.follow(t.Rhs())
+	case *types.Named:
+		s.add(t.Obj())
+		for argument := range t.TypeArgs().Types() {
+			s.follow(argument)
 		}
-		return types.NewTuple(vars...)
+	case *types.Map:
+		s.follow(t.Key())
+		s.follow(t.Elem())
+	case interface{ Elem() types.Type }:
+		s.follow(t.Elem())
+	case *types.Signature:
+		s.follow(t.Params())
+		s.follow(t.Results())
+	case *types.Tuple:
+		for v := range t.Variables() {
+			s.follow(v.Type())
+		}
+	case *types.Struct:
+		for field := range t.Fields() {
+			if field.Exported() || field.Embedded() {
+				s.follow(field.Type())
+			}
+		}
+	case *types.Interface:
+		for method := range t.Methods() {
+			if method.Exported() {
+				s.follow(method.Type())
+			}
+		}
 	}
-	return types.NewSignatureType(nil, nil, nil, unnamed(f.Params()), unnamed(f.Results()), f.Variadic()).String()
 }

@@ -11,24 +11,19 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
-	"strings"
 )
 
-// A target is a set of packages, with the platform that they are built for.
-type target struct{ module, pattern, goos, goarch string }
+// A target is the public packages of one Go module, with the platform that they are built for.
+type target struct {
+	dir, goos, goarch string
+	public            []string
+}
 
 // A listed is what `go list` says about a package.
 type listed struct {
-	ImportPath, Name, Dir string
-	GoFiles               []string
-	ImportMap             map[string]string
-	DepOnly               bool
-}
-
-func (p *listed) importable() bool {
-	return !p.DepOnly && p.Name != "main" && len(p.GoFiles) > 0 &&
-		!slices.Contains(strings.Split(p.ImportPath, "/"), "internal")
+	ImportPath, Dir string
+	GoFiles         []string
+	ImportMap       map[string]string
 }
 
 // A loader reads the declarations of packages from their source. That takes
@@ -39,14 +34,10 @@ type loader struct {
 	checked map[string]*types.Package
 }
 
-// load returns the packages of a target that other modules can import, by path.
-// It returns none if the tree does not have the target's module.
+// load returns the packages of a target and all that they import, by path.
 func load(tree string, t target) (map[string]*types.Package, error) {
-	dir := filepath.Join(tree, t.module)
-	if _, err := os.Stat(dir); os.IsNotExist(err) {
-		return nil, nil
-	}
-	cmd := exec.Command("go", "list", "-deps", "-json=ImportPath,Name,Dir,GoFiles,ImportMap,DepOnly", t.pattern)
+	dir := filepath.Join(tree, t.dir)
+	cmd := exec.Command("go", append([]string{"list", "-deps", "-json=ImportPath,Dir,GoFiles,ImportMap"}, t.public...)...)
 	cmd.Dir, cmd.Stderr = dir, os.Stderr
 	cmd.Env = append(os.Environ(), "GOOS="+t.goos, "GOARCH="+t.goarch, "CGO_ENABLED=0", "GOWORK=off")
 	out, err := cmd.Output()
@@ -54,20 +45,19 @@ func load(tree string, t target) (map[string]*types.Package, error) {
 		return nil, fmt.Errorf("go list in %s: %w", dir, err)
 	}
 	l := loader{token.NewFileSet(), map[string]*listed{}, map[string]*types.Package{"unsafe": types.Unsafe}}
-	packages := map[string]*types.Package{}
 	for decoder := json.NewDecoder(bytes.NewReader(out)); decoder.More(); {
 		p := new(listed)
 		if err := decoder.Decode(p); err != nil {
 			return nil, fmt.Errorf("go list in %s: %w", dir, err)
 		}
-		l.listed[p.ImportPath] = p // go list names each package after its dependencies
-		if p.importable() {
-			if packages[p.ImportPath], err = l.check(p.ImportPath); err != nil {
-				return nil, err
-			}
+		l.listed[p.ImportPath] = p
+	}
+	for _, path := range t.public {
+		if _, err := l.check(path); err != nil {
+			return nil, err
 		}
 	}
-	return packages, nil
+	return l.checked, nil
 }
 
 func (l *loader) check(path string) (*types.Package, error) {

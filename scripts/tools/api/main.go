@@ -1,6 +1,5 @@
-// Command api compares the packages that other programs can import with those
-// of each release. It fails if a program that was written for a release does
-// not compile any more, or if a package became importable by accident.
+// Command api compares the public packages with those of the last release. It
+// fails if a program that was written for that release does not compile any more.
 // scripts/api runs it, with the root of the repository as its argument.
 package main
 
@@ -17,14 +16,25 @@ import (
 
 const module = "github.com/edgecache/edgecache/"
 
-// releases are the commits that programs may be written for.
-var releases = []string{"918ffa7", "08b8249", "019b8db8", "4cdbddcb", "42eff92a", "d343d4fe", "e2d6a81c"}
+// release is the commit of the last release.
+const release = "ae658a94"
 
+// kit has the packages for plugins in Go.
+var kit = []string{
+	module + "pdk/go",
+	module + "pdk/go/adapter",
+	module + "pdk/go/adapter/httpclient",
+	module + "pdk/go/adapter/socket",
+	module + "pdk/go/adapter/stream",
+	module + "pdk/go/handler",
+}
+
+// targets has the packages that the manual offers. All others promise nothing.
 var targets = []target{
-	{".", "./...", "linux", "amd64"},
-	{".", "./pdk/go/...", "wasip1", "wasm"}, // as plugins are built
-	{"client/grpcresolver", "./...", "linux", "amd64"},
-	{"client/micro", "./...", "linux", "amd64"},
+	{".", "linux", "amd64", append([]string{module + "client"}, kit...)},
+	{".", "wasip1", "wasm", kit}, // as plugins are built
+	{"client/grpcresolver", "linux", "amd64", []string{module + "client/grpcresolver"}},
+	{"client/micro", "linux", "amd64", []string{module + "client/micro"}},
 }
 
 // accepted has the findings that are no error.
@@ -48,18 +58,16 @@ func main() {
 	}
 }
 
-// inspect returns a line for each break since a release, and for each
-// importable package that no release has.
+// inspect returns a line for each break since the release.
 func inspect(root string) ([]string, error) {
 	work, err := os.MkdirTemp("", "api-")
 	if err != nil {
 		return nil, err
 	}
 	defer os.RemoveAll(work)
-	for _, release := range releases {
-		if err := checkOut(root, release, filepath.Join(work, release)); err != nil {
-			return nil, err
-		}
+	released := filepath.Join(work, release)
+	if err := checkOut(root, release, released); err != nil {
+		return nil, err
 	}
 	var found []string
 	for _, t := range targets {
@@ -67,22 +75,11 @@ func inspect(root string) ([]string, error) {
 		if err != nil {
 			return nil, err
 		}
-		added := maps.Clone(now)
-		for _, release := range releases {
-			old, err := load(filepath.Join(work, release), t)
-			if err != nil {
-				return nil, fmt.Errorf("%s: %w", release, err)
-			}
-			for _, change := range breaks(old, now) {
-				found = append(found, release+" "+change)
-			}
-			for path := range old {
-				delete(added, path)
-			}
+		old, err := load(released, t)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", release, err)
 		}
-		for path := range added {
-			found = append(found, "new "+path)
-		}
+		found = append(found, breaks(t.public, old, now)...)
 	}
 	return found, nil
 }
@@ -112,21 +109,16 @@ func judge(found []string, accepted string) string {
 		}
 	}
 	unused := maps.Clone(listed)
-	var broken, added []string
+	var broken []string
 	for _, line := range found {
 		line = strings.ReplaceAll(line, module, "")
 		delete(unused, line)
-		switch {
-		case listed[line]:
-		case strings.HasPrefix(line, "new "):
-			added = append(added, line)
-		default:
+		if !listed[line] {
 			broken = append(broken, line)
 		}
 	}
 	const file = "scripts/tools/api/accepted.txt"
-	return section("Programs that were written for these releases do not compile any more. Restore the names:", broken) +
-		section("Other programs can import these packages. Move them below internal/, or list them in "+file+" if they are meant for users:", added) +
+	return section("Programs that were written for the last release do not compile any more. Restore the names:", broken) +
 		section("These lines of "+file+" do not apply any more. Delete them:", slices.Collect(maps.Keys(unused)))
 }
 
