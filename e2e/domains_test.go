@@ -253,24 +253,3 @@ func TestThreeMembersBehindOneNameGetCertificatesAlthoughOneIsDownAtFirst(t *tes
 		t.Errorf("the restarts have cost %d orders", ca.Orders()-orders)
 	}
 }
-
-func TestAMemberOfAReleaseWithoutDomainsIgnoresChallenges(t *testing.T) {
-	testkit.FurtherVersion(t, "the last release without domains")
-	release, err := testkit.BuildRelease(testkit.Release05) // not parallel, since the compiler would stall other tests
-	if err != nil {
-		t.Fatal(err)
-	}
-	door := newFrontDoor(t)
-	ca := acmetest.Start(t, door.plain, ninetyDays, shopDomain)
-	members := startNodes(t, 2, "registries:\n")
-	for _, n := range members {
-		n.stop()
-	}
-	members[0].addSite(door, door.entry(t, "shop", shopDomain)+sectionOf(ca), door)
-	old, _ := startAt(t, release, members[1].config), members[0].again()
-	door.await(t, shopDomain, "shop", &tls.Config{RootCAs: ca.Roots()}, nil)
-	old.isSynced()
-	if log := old.log.String(); strings.Contains(log, "breaks the protocol") || strings.Contains(log, "level=ERROR") {
-		t.Errorf("its log: %s", log)
-	}
-}

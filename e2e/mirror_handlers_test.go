@@ -54,41 +54,13 @@ func TestAJoinInAFleet(t *testing.T) {
 	}
 }
 
-func TestAReleasedLeafLosesAMirrorThatGetsAHandler(t *testing.T) {
-	testkit.FurtherVersion(t, "the last release without handlers")
-	testkit.WithoutRace(t)
-	release, err := testkit.BuildRelease(testkit.Release04)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Parallel() // only now, since the compiler would stall other tests
-	j := newJoining(t)
-	member, sitePort := j.addMember(false), testkit.Address(t)
-	site := j.addLeafOf(program, j.peers, false, object{"leaves": object{"listen": sitePort}})
-	old := []*mirrorNode{j.addLeafOf(release, j.peers, false, nil), j.addLeafOf(release, sitePort, false, nil)}
-	for _, n := range old {
-		j.willAnswer(n, "shop", "/item", http.StatusOK, "cost")
-	}
-	j.reload(member, true)
-	for _, n := range old {
-		j.willAnswer(n, "shop", "/item", http.StatusBadGateway, "has not learned the mirror shop")
-		j.willAnswer(n, "stock", "/count", http.StatusOK, "1")
-	}
-	j.willAnswer(site, "shop", "/item", http.StatusServiceUnavailable, "join")
-
-	member.kill()
-	site.kill()
-	site.node = startAt(t, release, site.config) // It is rolled back, with the disk that this release has written.
-	j.willAnswer(site, "shop", "/item", http.StatusBadGateway, "has not learned the mirror shop")
-}
-
 func TestAWorkerFollowsRedirectsOnlyToWhatItWasGrantedAlsoOnALeaf(t *testing.T) {
 	testkit.WithoutRace(t)
 	t.Parallel()
 	j := newJoining(t)
 	j.script = j.signedScript(`export default { fetch: (request) => fetch("/moved" + new URL(request.url).search) };`)
 	j.origin.HandleFunc("/moved", func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, r.URL.RawQuery, http.StatusFound) })
-	for _, n := range []*mirrorNode{j.addMember(true), j.addLeafOf(program, j.peers, true, nil)} {
+	for _, n := range []*mirrorNode{j.addMember(true), j.addLeaf()} {
 		j.willAnswer(n, "shop", "/?http://stock/item", http.StatusOK, "lamp")
 		j.willAnswer(n, "shop", "/?http://"+j.nodes[0].mirrors["stock"]+"/item", http.StatusBadGateway, "has failed") // its port is no grant
 	}
@@ -118,7 +90,7 @@ func startJoining(t *testing.T) *joining {
 		j.addMember(true)
 	}
 	for range 2 {
-		j.addLeafOf(program, j.peers, true, nil)
+		j.addLeaf()
 	}
 	j.awaitNodes()
 	j.allAnswer(`{"name":"lamp","stock":1}`)
@@ -140,18 +112,17 @@ func (j *joining) addMember(handles bool) *mirrorNode {
 		gossip["peer_listen"], gossip["join"] = testkit.Address(j.t), []string{j.peers}
 	}
 	tokens := []object{{"name": "operator", "sha256": fmt.Sprintf("%x", sha256.Sum256([]byte(operatorsToken))), "scopes": []string{"read", "invalidate"}}}
-	return j.start(program, "registries", object{"type": "http", "rate": 0}, handles, object{"gossip": gossip, "leaves": object{"tokens": []string{"operator"}},
+	return j.start("registries", object{"type": "http", "rate": 0}, handles, object{"gossip": gossip, "leaves": object{"tokens": []string{"operator"}},
 		"http": object{"listen": testkit.Address(j.t), "drain": "0s", "timeout": "30s", "tokens": tokens}})
 }
 
-func (j *joining) addLeafOf(binary, parent string, handles bool, more object) *mirrorNode {
-	config := object{"parent": object{"address": []string{parent}, "token_file": "token"}, "http": object{"listen": testkit.Address(j.t), "drain": "0s", "timeout": "30s"}}
-	maps.Copy(config, more)
-	return j.start(binary, "mirrors", nil, handles, config)
+func (j *joining) addLeaf() *mirrorNode {
+	return j.start("mirrors", nil, true, object{"parent": object{"address": []string{j.peers}, "token_file": "token"},
+		"http": object{"listen": testkit.Address(j.t), "drain": "0s", "timeout": "30s"}})
 }
 
 // start adds both mirrors with some keys to a list of the configuration, and starts the node.
-func (j *joining) start(binary, list string, keys object, handles bool, config object) *mirrorNode {
+func (j *joining) start(list string, keys object, handles bool, config object) *mirrorNode {
 	n := &mirrorNode{mirrors: map[string]string{}}
 	var entries []object
 	for _, name := range []string{"shop", "stock"} {
@@ -164,7 +135,7 @@ func (j *joining) start(binary, list string, keys object, handles bool, config o
 	j.configs[n] = config
 	path := configure(j.t, j.configOf(n, handles))
 	writeFile(j.t, filepath.Join(filepath.Dir(path), "token"), operatorsToken)
-	n.node, j.nodes = startAt(j.t, binary, path), append(j.nodes, n)
+	n.node, j.nodes = startAt(j.t, program, path), append(j.nodes, n)
 	return n
 }
 

@@ -127,11 +127,6 @@ func openListedWASM(r *run) *server { return serveWASM(r, object{}) }
 // seconds.
 func serveWASM(r *run, config object) *server {
 	dir, plugin := r.t.TempDir(), object{"plugin": "builtin:json-over-http"}
-	if r.shape.release == testkit.Release02 { // it has no built-in plugins
-		example, err := filepath.Abs("../../wasm-examples/json-over-http")
-		r.must(err)
-		plugin = object{"plugin": filepath.Join(example, "rust", "json-over-http.wasm"), "manifest": filepath.Join(example, "json-over-http.yaml")}
-	}
 	return serve(r, respondWithRecords, func(w way) object {
 		file := filepath.Join(dir, w.secret[len(w.secret)-1:])
 		testkit.WriteFile(r.t, file, w.secret)

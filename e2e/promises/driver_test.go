@@ -68,7 +68,6 @@ type driver struct {
 	declines   bool // it has a watch, which its configuration turns off
 	login      bool // the server can refuse the nodes' credentials
 	loginLists bool // it then still answers lookups, so leaves see no fault
-	newPlugin  bool // the earlier release cannot run its plugin
 	padded     bool // a node keeps the padding that serve adds to its answers in the shape small
 	longOnly   bool // the driver before it has the same name, and the short TTL
 	handled    bool // a cacheable handler answers for the mirror
@@ -113,7 +112,7 @@ const (
 // type of feed. The times are those of docs/reference/freshness.md.
 var drivers = []*driver{
 	{name: "a2a", registry: "a2a", kind: agent, open: openA2A, fixedNames: true, login: true},
-	{name: "cloudmap", registry: "wasm", kind: service, open: openCloudMap, installs: []string{"moto"}, follows: true, arrival: poll + motoRound, alive: 2 * time.Minute, plainNames: true, newPlugin: true,
+	{name: "cloudmap", registry: "wasm", kind: service, open: openCloudMap, installs: []string{"moto"}, follows: true, arrival: poll + motoRound, alive: 2 * time.Minute, plainNames: true,
 		few: []string{"alike/long/dead+bad+restored"}},
 	{name: "consul", registry: "consul", kind: service, open: openConsul, installs: []string{"consul"}, follows: true, listFollows: true, listPause: time.Second, alive: 2 * time.Minute,
 		also: []string{"slow-leaves/long/unasked+confirmed+forgotten"}},
@@ -121,35 +120,35 @@ var drivers = []*driver{
 		few: []string{"one/short/dead+verify+empty", "alike/long/reload+kill+hard", "behind/long/dead+restored"}},
 	{name: "content", registry: "http", kind: mirrored, open: openMirrored, unlisted: true, content: true,
 		few: []string{"leaves/short/withdrawn"}},
-	{name: "dns", registry: "wasm", kind: service, open: openDNS, installs: []string{"resolvers"}, plainNames: true, unlisted: true, newPlugin: true,
+	{name: "dns", registry: "wasm", kind: service, open: openDNS, installs: []string{"resolvers"}, plainNames: true, unlisted: true,
 		few: []string{"alike/short/hung+dead+kill"}},
-	{name: "docker", registry: "wasm", kind: service, open: openDocker, installs: []string{"docker"}, follows: true, alive: 2 * time.Minute, newPlugin: true,
+	{name: "docker", registry: "wasm", kind: service, open: openDocker, installs: []string{"docker"}, follows: true, alive: 2 * time.Minute,
 		few: []string{"alike/long/dead+kill"}},
 	{name: "etcd", registry: "etcd", kind: service, open: openEtcd, installs: []string{"etcd", "etcd newest"}, follows: true, alive: 20 * time.Second,
 		also: []string{"balanced-leaves/long/unsynced+rebuilt+missed"}},
-	{name: "eureka", registry: "wasm", kind: service, open: openEureka, installs: []string{"eureka"}, follows: true, arrival: poll + eurekaCache, alive: 2 * time.Minute, plainNames: true, newPlugin: true, compiles: true,
+	{name: "eureka", registry: "wasm", kind: service, open: openEureka, installs: []string{"eureka"}, follows: true, arrival: poll + eurekaCache, alive: 2 * time.Minute, plainNames: true, compiles: true,
 		few: []string{"one/long/dead+kill+bad"}},
 	{name: "file", registry: "file", kind: service, open: openFile, follows: true, listFollows: true, alive: 2 * time.Minute, local: true},
 	{name: "handler", registry: "http", kind: mirrored, open: openMirrored, unlisted: true, handled: true, compiles: true,
 		few: []string{"alike/short/dead+kill+hard", "leaves/short/link+leaf+verify"}},
 	{name: "http", registry: "http", kind: mirrored, open: openMirrored, unlisted: true, padded: true,
-		few: []string{"settings/short/dead+kill+hard", "mixed/short/hung+verify+restored", "mixed-0.6/short/hung+verify+restored", "mixed-0.5/short/hung+verify+restored", "mixed-0.4/short/hung+verify+restored", "leaves/short/link+leaf+parent"}},
+		few: []string{"settings/short/dead+kill+hard", "mixed/short/hung+verify+restored", "leaves/short/link+leaf+parent"}},
 	{name: "http", registry: "http", feed: "kafka", kind: mirrored, open: openPurgedMirror, follows: true, longOnly: true, unlisted: true, padded: true,
 		few: []string{"leaves/long/link+dead", "small/long/verify"}},
 	{name: "httpjson", registry: "httpjson", kind: service, open: openHTTPJSON, login: true, padded: true},
 	{name: "httpjson-poll", registry: "httpjson", kind: service, open: openPolledJSON, follows: true, listFollows: true, arrival: poll, alive: 2 * time.Minute, login: true,
-		also: []string{"old-member/long/link+hard", "old-member-0.6/long/link+hard", "old-member-0.5/long/link+hard", "old-member-0.4/long/link+hard", "old-member-0.3/long/link+hard", "mixed-0.3/long/dead+hard"}},
+		also: []string{"old-member/long/link+hard"}},
 	{name: "kafka", registry: "httpjson", feed: "kafka", kind: service, open: openKafka, follows: true, padded: true,
 		also: []string{"small/long/soft"}},
 	{name: "kubernetes", registry: "kubernetes", kind: service, open: openKubernetes, plainNames: true, follows: true, listFollows: true, alive: 80 * time.Second, login: true,
-		also: []string{"old-leaf/long/leaf+link+hard", "old-leaf-0.6/long/leaf+link+hard", "old-leaf-0.5/long/leaf+link+hard", "old-leaf-0.4/long/leaf+link+hard", "old-leaf-0.3/long/leaf+link+hard", "mixed-0.2/long/dead+hard"}},
+		also: []string{"old-leaf/long/leaf+link+hard"}},
 	{name: "mcp", registry: "mcp", kind: mcp, open: openMCP, alive: 2 * poll, vanish: rescan, ownCopy: true, login: true},
 	{name: "merge", registry: "merge", kind: service, open: openMerge, follows: true, listFollows: true, arrival: poll, alive: 2 * time.Minute, login: true},
 	{name: "nacos", registry: "nacos", kind: service, open: openNacos, follows: true, listFollows: true, arrival: poll, alive: 40 * time.Second},
 	{name: "nacos-agent", registry: "nacos", kind: agent, open: openNacosAgents, follows: true, listFollows: true, arrival: poll, alive: 40 * time.Second},
 	{name: "nacos-mcp", registry: "nacos", kind: mcp, open: openNacosServers, follows: true, listFollows: true, arrival: poll, alive: 40 * time.Second},
 	{name: "nats", registry: "httpjson", feed: "nats", kind: service, open: openNATS, installs: []string{"nats"}, follows: true, padded: true},
-	{name: "postgres", registry: "wasm", kind: service, open: openPostgres, installs: []string{"postgres"}, follows: true, alive: 2 * time.Minute, login: true, newPlugin: true, compiles: true,
+	{name: "postgres", registry: "wasm", kind: service, open: openPostgres, installs: []string{"postgres"}, follows: true, alive: 2 * time.Minute, login: true, compiles: true,
 		few: []string{"one/long/dead+refused+restored"}},
 	{name: "redis", registry: "redis", kind: value, open: openRedis, installs: []string{"redis", "redis newest"}, follows: true, login: true},
 	{name: "redis-service", registry: "redis", kind: service, open: openRedis, installs: []string{"redis", "redis newest"}, follows: true, login: true},
@@ -157,11 +156,11 @@ var drivers = []*driver{
 	{name: "wasm", registry: "wasm", kind: service, open: openWASM, fragile: true, follows: true, arrival: poll, alive: 2 * time.Minute, login: true},
 	{name: "wasm-listed", registry: "wasm", kind: service, open: openListedWASM, declines: true, login: true,
 		few: []string{"alike/short/dead+hard"}},
-	{name: "wasm-script", registry: "wasm", kind: service, open: openScript, follows: true, arrival: poll, alive: 2 * time.Minute, login: true, newPlugin: true, compiles: true,
+	{name: "wasm-script", registry: "wasm", kind: service, open: openScript, follows: true, arrival: poll, alive: 2 * time.Minute, login: true, compiles: true,
 		few: []string{"alike/long/dead+hard", "leaves/short/kill+hung"}},
 	{name: "wasm-unpolled", registry: "wasm", kind: service, open: openUnpolledWASM, declines: true, login: true,
 		few: []string{"one/short/mute+dead+refused"}}, // with three faults it begins early, and ends long before the plan
-	{name: "zookeeper", registry: "wasm", kind: service, open: openZooKeeper, installs: []string{"zookeeper"}, follows: true, alive: 2 * time.Minute, login: true, loginLists: true, newPlugin: true,
+	{name: "zookeeper", registry: "wasm", kind: service, open: openZooKeeper, installs: []string{"zookeeper"}, follows: true, alive: 2 * time.Minute, login: true, loginLists: true,
 		few: []string{"alike/long/dead+kill+bad", "one/long/hung+refused+restored"}},
 }
 

@@ -48,7 +48,7 @@ var faults = []*fault{
 	{name: "rebuilt", fits: withNewLeaves, play: (*run).rebuild},
 	{name: "missed", fits: func(d *driver, s *shape) bool { return withNewLeaves(d, s) && d.kind == service }, play: (*run).missHard},
 	{name: "unasked", fits: func(d *driver, s *shape) bool { return withNewLeaves(d, s) && d.kind == service && !d.unlisted }, play: (*run).serveUnasked},
-	{name: "withdrawn", fits: func(d *driver, s *shape) bool { return d.content && s.equal && s.release == "" }, play: (*run).withdraw},
+	{name: "withdrawn", fits: func(d *driver, s *shape) bool { return d.content && s.equal && !s.mixed }, play: (*run).withdraw},
 }
 
 func inCluster(_ *driver, s *shape) bool { return s.cluster }

@@ -40,7 +40,7 @@ var (
 // A lab is what all cases share.
 type lab struct {
 	program, resolver string
-	releases          map[string]func() (string, error) // each returns the program of a commit
+	released          func() (string, error) // returns the program of the last release
 	seed              uint64
 	machine           *machine
 	door              sync.Mutex // is held by the case that begins next
@@ -186,10 +186,7 @@ func install(t *testing.T, cases []scenario) {
 
 func newLab(t *testing.T, cases []scenario) *lab {
 	dir := t.TempDir()
-	l := &lab{program: *program, resolver: filepath.Join(dir, "resolve"), seed: cmp.Or(*seed, 1), releases: map[string]func() (string, error){}}
-	for _, release := range testkit.Releases() {
-		l.releases[release] = sync.OnceValues(func() (string, error) { return buildRelease(release) })
-	}
+	l := &lab{program: *program, resolver: filepath.Join(dir, "resolve"), seed: cmp.Or(*seed, 1), released: sync.OnceValues(buildRelease)}
 	if *seed == 0 && *goOnFor > 0 {
 		l.seed = uint64(time.Now().Unix())
 	}
@@ -204,10 +201,8 @@ func newLab(t *testing.T, cases []scenario) *lab {
 			t.Fatal(err)
 		}
 	}
-	for _, s := range cases {
-		if s.shape.release != "" {
-			_, _ = l.releases[s.shape.release]() // the compiler would stall other cases; those that need it report the error
-		}
+	if slices.ContainsFunc(cases, func(s scenario) bool { return s.shape.mixed }) {
+		_, _ = l.released() // the compiler would stall other cases; those that need it report the error
 	}
 	l.machine = watchMachine(t)
 	return l
@@ -224,15 +219,15 @@ func build(module, pkg, to string) error {
 	return command("go", "build", "-C", module, "-buildvcs=false", "-ldflags=-s -w", "-o", to, pkg)
 }
 
-func buildRelease(release string) (string, error) {
+func buildRelease() (string, error) {
 	if *older != "" {
 		return *older, nil
 	}
-	return testkit.BuildRelease(release)
+	return testkit.BuildRelease(testkit.LastRelease)
 }
 
-func (l *lab) release(t *testing.T, commit string) string {
-	path, err := l.releases[commit]()
+func (l *lab) release(t *testing.T) string {
+	path, err := l.released()
 	if err != nil {
 		testkit.Missing(t, err.Error())
 	}

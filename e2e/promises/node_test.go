@@ -87,7 +87,7 @@ func (r *run) newNode() *node {
 	}
 	program := r.lab.program
 	if n.old {
-		program = r.lab.release(r.t, r.shape.release)
+		program = r.lab.release(r.t)
 	}
 	r.nodes = append(r.nodes, n)
 	n.process = testkit.NewNode(r.t, program, n.data, n.admin)
@@ -138,13 +138,10 @@ func (n *node) configure() {
 	port := object{"listen": n.data, "drain": "0s", "timeout": "3s", "tokens": n.tokens(), "anonymous": r.anonymous()}
 	config := object{
 		"node": object{"name": n.name, "data_dir": "data", "ready_after": "2s"}, "store": object{"min_free": "0%"},
-		"http": port, "admin": object{"listen": n.admin}, "dns": object{"listen": n.dns},
+		"http": port, "admin": object{"listen": n.admin}, "dns": object{"listen": n.dns}, "nacos": object{"listen": n.nacos},
 		"cache": object{"ttl": n.ttl.String(), "negative_ttl": "1s", "recheck": object{"min": "250ms", "max": "1s"},
 			"empty": object{"confirm": 2, "grace": "1s"}},
 		"registries": n.registries(),
-	}
-	if !n.old || r.shape.release != testkit.Release02 {
-		config["nacos"] = object{"listen": n.nacos}
 	}
 	if r.shape == small {
 		config["cache"].(object)["memory"] = smallMemory

@@ -57,7 +57,7 @@ func (s scenario) then(f *fault) scenario {
 func settings() (all []scenario) {
 	for _, d := range drivers {
 		for _, s := range shapes {
-			if d.handled && !s.hasHandlers() || s.fits != nil && !s.fits(d) {
+			if s.fits != nil && !s.fits(d) {
 				continue
 			}
 			if !d.longOnly {

@@ -19,22 +19,22 @@ const (
 
 // These shapes have three members that are alike, a leaf of theirs, and a leaf of that leaf.
 var (
-	fleet = newFleet("leaves", "", func(*node, int) {})
+	fleet = newFleet("leaves", false, func(*node, int) {})
 
-	slowFleet = newFleet("slow-leaves", "", func(n *node, i int) {
+	slowFleet = newFleet("slow-leaves", false, func(n *node, i int) {
 		if i == siteIndex {
 			for _, link := range n.links {
 				link.Slow(slowRate, slowDelay)
 			}
 		}
 	})
-	proxiedFleet = newFleet("proxied-leaves", "", func(n *node, _ int) {
+	proxiedFleet = newFleet("proxied-leaves", false, func(n *node, _ int) {
 		if n.isLeaf() {
 			n.proxy = relay.StartProxy(n.run.t, n.run.address(), proxyLogin, n.linkAddresses()...)
 			n.uplink["proxy"] = "http://" + proxyLogin + "@" + n.proxy.Address
 		}
 	})
-	balancedFleet = newFleet("balanced-leaves", "", func(n *node, i int) {
+	balancedFleet = newFleet("balanced-leaves", false, func(n *node, i int) {
 		if i == siteIndex {
 			n.uplink["address"] = []string{relay.Start(n.run.t, n.run.address(), n.linkAddresses()...).Address}
 		}
@@ -50,8 +50,8 @@ func parentIsOld(n *node, i int) {
 
 func siteIsOld(n *node, i int) { n.old = i == siteIndex }
 
-func newFleet(name, release string, vary func(n *node, i int)) *shape {
-	return &shape{name: name, nodes: 5, cluster: true, equal: true, leaves: true, release: release, unpaired: true, vary: func(n *node, i int) {
+func newFleet(name string, mixed bool, vary func(n *node, i int)) *shape {
+	return &shape{name: name, nodes: 5, cluster: true, equal: true, leaves: true, mixed: mixed, unpaired: true, vary: func(n *node, i int) {
 		var parents []*node
 		switch r := n.run; i {
 		case siteIndex:
@@ -69,7 +69,7 @@ func newFleet(name, release string, vary func(n *node, i int)) *shape {
 
 func withLeaves(_ *driver, s *shape) bool { return s.leaves }
 
-func withNewLeaves(_ *driver, s *shape) bool { return s.leaves && s.release == "" }
+func withNewLeaves(_ *driver, s *shape) bool { return s.leaves && !s.mixed }
 
 func (n *node) linkAddresses() (all []string) {
 	for _, link := range n.links {

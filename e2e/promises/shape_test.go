@@ -5,11 +5,7 @@ package promises_test
 import (
 	"fmt"
 	"net/url"
-	"slices"
 	"time"
-
-	"github.com/edgecache/edgecache/internal/model/releases"
-	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // mostNodes is how many nodes a case has after one has joined.
@@ -20,15 +16,15 @@ type shape struct {
 	name     string
 	nodes    int
 	cluster  bool
-	equal    bool   // the nodes ask the registry the same in the same way, so each can answer for another
-	leaves   bool   // some of the nodes are leaves
-	release  string // the commit that the old nodes run
-	unpaired bool   // the plan has only a few cases of it, and not all pairs
+	equal    bool // the nodes ask the registry the same in the same way, so each can answer for another
+	leaves   bool // some of the nodes are leaves
+	mixed    bool // some of the nodes run the last release
+	unpaired bool // the plan has only a few cases of it, and not all pairs
 	fits     func(d *driver) bool
 	vary     func(n *node, i int) // sets what differs in a node
 }
 
-var shapes = append([]*shape{
+var shapes = []*shape{
 	{name: "one", nodes: 1},
 	{name: "alike", nodes: 3, cluster: true, equal: true},
 	{name: "credentials", nodes: 3, cluster: true, fits: remote, vary: func(n *node, i int) { n.way = i }},
@@ -44,31 +40,9 @@ var shapes = append([]*shape{
 			n.parent, n.ttl = n.run.nodes[0], shortTTL
 		}
 	}},
-	{name: "mixed", nodes: 3, cluster: true, equal: true, release: testkit.LastRelease, vary: secondIsOld},
+	{name: "mixed", nodes: 3, cluster: true, equal: true, mixed: true, vary: secondIsOld},
 	fleet, slowFleet, proxiedFleet, balancedFleet, small,
-	newFleet("old-member", testkit.LastRelease, parentIsOld), newFleet("old-leaf", testkit.LastRelease, siteIsOld),
-}, earlierShapes()...)
-
-// earlierShapes returns the shapes with the releases before the last one. Their names end in the release's number.
-func earlierShapes() (all []*shape) {
-	for _, commit := range testkit.Releases() {
-		number := "-" + releases.Number(commit)
-		mixed := &shape{name: "mixed" + number, nodes: 3, cluster: true, equal: true, release: commit, unpaired: true, vary: secondIsOld}
-		switch commit {
-		case testkit.LastRelease, testkit.Release01:
-		case testkit.Release02: // it has no leaves
-			mixed.fits = inRelease02
-			all = append(all, mixed)
-		default:
-			all = append(all, mixed, newFleet("old-member"+number, commit, parentIsOld), newFleet("old-leaf"+number, commit, siteIsOld))
-		}
-	}
-	return all
-}
-
-// hasHandlers reports whether all nodes of the shape can run handlers.
-func (s *shape) hasHandlers() bool {
-	return !slices.Contains([]string{testkit.Release04, testkit.Release03, testkit.Release02}, s.release)
+	newFleet("old-member", true, parentIsOld), newFleet("old-leaf", true, siteIsOld),
 }
 
 // small is one node whose memory holds about half of the names. So it reads them from
@@ -94,9 +68,6 @@ func (r *run) evicts() {
 func remote(d *driver) bool { return !d.local }
 
 func secondIsOld(n *node, i int) { n.old = i == 1 }
-
-// inRelease02 leaves out what that release lacks: keys, mirrors and built-in plugins.
-func inRelease02(d *driver) bool { return d.kind != keys && d.kind != mirrored && !d.newPlugin }
 
 // colours returns the prefixes under which the registry has each name.
 func (r *run) colours() []string {

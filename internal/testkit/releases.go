@@ -9,12 +9,13 @@ const (
 	Release05 = "42eff92a"
 	Release06 = "d343d4fe"
 	Release07 = "e2d6a81c"
+	Release08 = "ae658a94"
 
-	// LastRelease is the one that the tests of compatibility meet, unless they name another.
-	LastRelease = Release07
+	// LastRelease is the only one with which this build forms a cluster. It opens the data of all.
+	LastRelease = Release08
 )
 
 // Releases returns the commits of all releases, the newest first.
 func Releases() []string {
-	return []string{Release07, Release06, Release05, Release04, Release03, Release02, Release01}
+	return []string{Release08, Release07, Release06, Release05, Release04, Release03, Release02, Release01}
 }
