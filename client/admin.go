@@ -38,7 +38,7 @@ func Names(names ...string) []Key {
 // confirm it.
 type InvalidateOptions struct {
 	Mode    string         // soft, verify (default) or hard
-	Wait    registry.Level // "": local
+	Wait    registry.Level // "": quorum, and an error if that is not reached
 	Timeout time.Duration  // how long to wait, at most 60 s; 0: the node's default
 	Count   bool           // have the node set Matched in the confirmation, which may walk all its entries
 }
@@ -64,7 +64,8 @@ type Confirmation struct {
 
 // Invalidate invalidates what sel covers. If the error is a *Problem of kind
 // "not-durable", the invalidation is in effect, but is not on the node's disk,
-// so a restart may undo it. Invalidate needs the admin port.
+// so a restart may undo it. With the kind "no-majority", it is in effect on that
+// node, and may be lost with it. Invalidate needs the admin port.
 func (c *Client) Invalidate(ctx context.Context, sel Selectors, o InvalidateOptions) (Confirmation, error) {
 	body := struct {
 		Selectors
@@ -73,10 +74,10 @@ func (c *Client) Invalidate(ctx context.Context, sel Selectors, o InvalidateOpti
 		Timeout string         `json:"timeout,omitempty"`
 	}{sel, o.Mode, o.Wait, timeoutText(o.Timeout)}
 	wait := o.Timeout
-	if wait == 0 && (o.Wait == registry.LevelQuorum || o.Wait == registry.LevelAll) {
-		wait = allWait + travelWait
-	} else if wait == 0 && o.Wait == registry.LevelFleet {
+	if wait == 0 && o.Wait == registry.LevelFleet {
 		wait = fleetWait
+	} else if wait == 0 && o.Wait != registry.LevelLocal {
+		wait = allWait + travelWait
 	}
 	k := call{method: http.MethodPost, path: "/v1/invalidate", body: body, wait: wait}
 	if o.Count {

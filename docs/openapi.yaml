@@ -625,14 +625,14 @@ paths:
         content:
           application/json:
             schema: {$ref: "#/components/schemas/Invalidate"}
-            example: {services: [{name: web, registry: consul}], mode: verify, wait: local, timeout: 2s}
+            example: {services: [{name: web, registry: consul}], mode: verify, wait: quorum, timeout: 2s}
       responses:
         "200":
           description: The members that `wait` asks for have confirmed the invalidation.
           headers: *json_headers
           content: {application/json: {schema: {$ref: "#/components/schemas/Confirmation"}}}
         "202":
-          description: This node has applied the invalidation. Other members have not confirmed it in time, but will still get it.
+          description: The request has `wait`, and this node has applied the invalidation. Other members have not confirmed it in time, but will still get it.
           headers:
             Location: {required: true, description: Where the newest state of the invalidation is., schema: {type: string}}
             Cache-Control: {$ref: "#/components/headers/Cache-Control"}
@@ -2694,7 +2694,8 @@ components:
     NotDurable:
       description: |
         `not-durable`: this node has applied the invalidation, but its disk is dead or did not confirm the invalidation
-        within `timeout`. Repeat the request; that is harmless.
+        within `timeout`. `no-majority`: this node has applied an invalidation without `wait`, but no majority of the members has
+        confirmed it within `timeout`. Repeat the request; that is harmless.
       headers:
         Location: {required: true, description: Where the newest state of the invalidation is., schema: {type: string}}
       content: *problem
@@ -2994,7 +2995,7 @@ components:
         wait:
           type: string
           enum: [local, quorum, all, fleet]
-          description: "When to answer. `local`, the default: the invalidation is on this node's disk, if it has one. `quorum`: it is on the disks of a majority. `all`: every member has applied it. `fleet`: no leaf calls anything older fresh, which takes up to `gossip.lease`."
+          description: "When to answer. `local`: the invalidation is on this node's disk, if it has one. `quorum`, the default: it is on the disks of a majority. `all`: every member has applied it. `fleet`: no leaf calls anything older fresh, which takes up to `gossip.lease`."
     Refresh:
       type: object
       additionalProperties: false
@@ -4085,6 +4086,7 @@ components:
             - urn:edgecache:unsynced
             - urn:edgecache:filter-failed
             - urn:edgecache:not-durable
+            - urn:edgecache:no-majority
             - urn:edgecache:registry-timeout
             - urn:edgecache:too-old
             - urn:edgecache:read-only

@@ -1,6 +1,7 @@
 package http
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,7 +31,7 @@ const (
 
 // invalidate answers POST /v1/invalidate.
 func (s *Server) invalidate(c *call) error {
-	b := selectorBody{Mode: registry.ModeVerify, Wait: registry.LevelLocal, anyKey: s.takesAnyKey()}
+	b := selectorBody{Mode: registry.ModeVerify, anyKey: s.takesAnyKey()}
 	fields := b.fields()
 	fields["mode"] = decodeMode(&b.Mode)
 	fields["wait"] = decodeLevel(&b.Wait)
@@ -38,6 +39,8 @@ func (s *Server) invalidate(c *call) error {
 	if err != nil {
 		return err
 	}
+	chosen := b.Wait != ""
+	b.Wait = cmp.Or(b.Wait, registry.LevelQuorum) // only a majority makes an invalidation outlast this node
 	wholeLease := b.Timeout == 0 && b.Wait == registry.LevelFleet
 	if b.Timeout == 0 {
 		b.Timeout = invalidateTimeout
@@ -85,6 +88,10 @@ func (s *Server) invalidate(c *call) error {
 		return err
 	}
 	c.ctx.Response.Header.Set(fasthttp.HeaderLocation, "/v1/invalidations/"+inv.ID())
+	if !chosen { // a caller that has not asked for a wait does not expect 202, and would take it for success
+		return problem.NoMajority.Because("invalidation %s is in force on this node, but no majority of the members has confirmed it within %s, "+
+			"so it may be lost with this node; repeat it once `edgecache status` shows a majority", inv.ID(), b.Timeout)
+	}
 	return s.confirm(c, fasthttp.StatusAccepted, confirmation)
 }
 

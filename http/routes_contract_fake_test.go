@@ -262,7 +262,10 @@ func (f *contractControl) Await(ctx context.Context, id string, level registry.L
 		f.mu.Unlock()
 	}
 	c := registry.Confirmation{ID: id, Members: 2, Confirmed: []string{"edge-1"}, ElapsedMS: 3.2}
-	if level != registry.LevelAll {
+	f.mu.Lock()
+	alone := level != registry.LevelLocal && len(f.invs) > 0 && selects(f.invs[len(f.invs)-1].Selectors, "alone")
+	f.mu.Unlock()
+	if level != registry.LevelAll && !alone {
 		return c, nil
 	}
 	c.Pending = []string{"edge-2"}

@@ -49,7 +49,7 @@ func TestTheDetailedDemoShowsWhatItClaims(t *testing.T) {
 	if code := run(t.Context(), append(demoAnywhere, "--detail", "--exit"), &out, &errs); code != 0 {
 		t.Fatalf("demo --detail --exit = %d: %s\n%s", code, &errs, &out)
 	}
-	wantShown(t, out.String(), "fwd=miss", "; hit; ", "+checkout-", "confirmed by this node", "# it waits only for the node that was asked",
+	wantShown(t, out.String(), "fwd=miss", "; hit; ", "+checkout-", "of 3 members", "# it waits for a majority",
 		"stale-if-error", "curl -si http://127.0.0.1:", " get checkout", "Age: ", "X-Consul-LastContact: ",
 		"dig +short checkout.service.consul SRV @127.0.0.1", ".addr.dc1.consul.", `[{"targets":["10.`)
 }

@@ -98,7 +98,7 @@ func invalidateCommand(g *cli.Globals) *cobra.Command {
 	}
 	flags.add(cmd)
 	cmd.Flags().StringVar(&mode, "mode", "verify", "soft, verify or hard")
-	cmd.Flags().StringVar(&wait, "wait", "local", "until it is confirmed by: local, quorum, all or fleet")
+	cmd.Flags().StringVar(&wait, "wait", "quorum", "until it is confirmed by: local, quorum, all or fleet")
 	cmd.Flags().DurationVar(&timeout, "timeout", 0, "wait at most so long, up to 60s (default 2s, with --wait all 6s, with fleet 6s and the lease; more on a far leaf)")
 	return cmd
 }

@@ -49,7 +49,7 @@ func TestAMemberThatConfirmsAloneIsNotCalledTheWholeCluster(t *testing.T) {
 		"GET /v1/invalidations/a/1/2": {202, `{"id":"a/1/2","members":3,"confirmed":["a"],"pending":["b","c"]}`},
 	})
 	want := "a/1/2 confirmed by this node in 3.2ms, and goes on to the other members\n"
-	if _, out, errs := command(t, node.URL, "invalidate", "web"); out != want {
+	if _, out, errs := command(t, node.URL, "invalidate", "web", "--wait", "local"); out != want {
 		t.Errorf("%q %q, want %q", out, errs, want)
 	}
 }

@@ -33,6 +33,7 @@ var (
 	RateLimited      = Kind{nil, fasthttp.StatusTooManyRequests, "rate-limited", "Too many requests"}
 	SlowClient       = Kind{nil, fasthttp.StatusRequestTimeout, "bad-request", "Request took too long"}
 	Internal         = Kind{nil, fasthttp.StatusInternalServerError, "internal", "Internal error"}
+	NoMajority       = Kind{nil, fasthttp.StatusServiceUnavailable, "no-majority", "Applied, but not confirmed by a majority"}
 	NotFound         = Kind{registry.ErrNotFound, fasthttp.StatusNotFound, "not-found", "No such name"}
 	NoSuchMember     = Kind{nil, fasthttp.StatusNotFound, "not-found", "No such member"}
 	NoSuchPlugin     = Kind{nil, fasthttp.StatusNotFound, "not-found", "No such plugin"}

@@ -42,7 +42,7 @@ const pauses = [30, 70, 200, 400, 800, 1500, ...Array(15).fill(2000)];
 export async function invalidate(selection, what, mode) {
   const made = order(`Invalidate (${mode})`, what);
   try {
-    const { id } = await ask("v1/invalidate", { body: { ...selection, mode } });
+    const { id } = await ask("v1/invalidate", { body: { ...selection, mode, wait: "quorum" } });
     for (const pause of pauses) {
       made.confirmation = /** @type {Confirmation} */ (await ask(`v1/invalidations/${id}`));
       update({});
@@ -81,7 +81,9 @@ function Nodes({ confirmation }) {
   const { members, confirmed, pending } = confirmation;
   const nodes = answers.flatMap(([field, mood, what]) => /** @type {string[]} */ (confirmation[field]).map((name) => ({ name, mood, what })));
   nodes.sort((a, b) => (a.name < b.name ? -1 : 1)); // so that none moves when it confirms
+  const lacksMajority = confirmed.length <= members / 2 || pending.includes("(members)");
   return html`<p>${pending.length > 0 ? `${confirmed.length} of ${plural(members, "member")} confirmed` : members > 1 ? `All ${members} members have it.` : "The node has it."}</p>
+    ${lacksMajority && html`<${Alert}>No majority of the members has it yet, so it may be lost with this node.<//>`}
     <ul class="nodes">${nodes.map(({ name, mood, what }) => html`<li key=${name}><${State} mood=${mood}><${Name}>${name}<//> <small>${what}</small><//></li>`)}</ul>`;
 }
 

@@ -127,7 +127,7 @@ func (t *tour) invalidation(ctx context.Context) error {
 	if err := t.edgecache(ctx, "invalidate", invalidatedService); err != nil {
 		return err
 	}
-	t.say("it waits only for the node that was asked; the others hear of it at the same time, and step 5 waits for them")
+	t.say("it waits for a majority of the nodes; the others hear of it at the same time, and step 5 waits for them")
 	a, err := t.curl(ctx, invalidatedPath)
 	if err != nil {
 		return err
