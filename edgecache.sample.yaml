@@ -1,4 +1,4 @@
-# Every key of edgecache with its default, or a safer value where a comment says so. Unknown keys and wrong values are errors.
+# Every key of edgecache with its default. Unknown keys and wrong values are errors.
 # docs/reference/configuration.md explains the keys, and docs/reference/freshness.md how the times work together.
 #
 # The environment overrides this file (EDGECACHE_HTTP_LISTEN sets http.listen), and `--set http.listen=…` overrides both.
@@ -22,14 +22,12 @@ http:                 # the data port, which answers lookups and changes nothing
   http2: false        # live; with tls, clients may choose HTTP/2
   # live; {name: ci, sha256: "…", scopes: [read], read: ["consul/team-a/*"]}
   tokens: []
-  without_tokens: ""  # live; open or closed; "": open to all until the port has had a token. Set closed along with tokens
+  without_tokens: ""  # live; open or closed; "": open to all until the port has had a token
   faces: [a2a, catalog, consul, mcp, mcp-server, prometheus] # other protocols that the port speaks
   anonymous: []       # those of faces that need no token
   public_url: ""      # how clients reach this node, for links in catalogues
   hosts: []           # names by which clients reach this port; needed behind a proxy on the same machine
-  # live; origins whose web pages may read answers, like https://app.example.com. With the default, [], any page
-  # may read the faces mcp, a2a and catalog
-  cors: [none]
+  cors: []            # live; origins whose web pages may read answers, like https://app.example.com
   max_age: 0s         # live; clients may cache answers for this long
   timeout: 5s         # the longest time that one request waits for registries
   standard_sockets: false  # on Linux, use the sockets of other systems, which take more time and memory
@@ -74,7 +72,7 @@ oidc:                 # tokens that an issuer of OpenID Connect signs, beside th
   algorithms: [RS256, ES256]
   ports: [http, admin] # the ports that accept these tokens, and then need one
   name_claim: sub     # live; the claim that names the caller in the log
-  end_at_expiry: true # live; end watches and blocking requests when their token expires; the default is false
+  end_at_expiry: true # live; end watches and blocking requests when their token expires
   # live; the first role that matches counts: {claim: groups, value: sre, scopes: [admin]}
   roles: []
 

@@ -1951,6 +1951,7 @@ paths:
             Cache-Control: {$ref: "#/components/headers/Cache-Control"}
             ETag: {$ref: "#/components/headers/ETag"}
             X-Content-Type-Options: &nosniff {schema: {type: string, enum: [nosniff]}}
+            Vary: {$ref: "#/components/headers/Vary"}
             Access-Control-Allow-Origin: {$ref: "#/components/headers/Access-Control-Allow-Origin"}
             Access-Control-Expose-Headers: {$ref: "#/components/headers/Access-Control-Expose-Headers"}
           content:
@@ -1969,6 +1970,7 @@ paths:
         "400": &mcp_failed
           description: "What is wrong is in `detail`. After 404 and 503 with `Retry-After`, the node may have the server later."
           headers:
+            Vary: {$ref: "#/components/headers/Vary"}
             Access-Control-Allow-Origin: {$ref: "#/components/headers/Access-Control-Allow-Origin"}
             Access-Control-Expose-Headers: {$ref: "#/components/headers/Access-Control-Expose-Headers"}
           content: &face_problem {application/problem+json: {schema: {$ref: "#/components/schemas/FaceProblem"}}}
@@ -1977,6 +1979,7 @@ paths:
           description: The node holds no MCP server yet.
           headers:
             Retry-After: {$ref: "#/components/headers/Retry-After"}
+            Vary: {$ref: "#/components/headers/Vary"}
             Access-Control-Allow-Origin: {$ref: "#/components/headers/Access-Control-Allow-Origin"}
             Access-Control-Expose-Headers: {$ref: "#/components/headers/Access-Control-Expose-Headers"}
           content: *face_problem
@@ -2033,6 +2036,7 @@ paths:
             Cache-Control: {$ref: "#/components/headers/Cache-Control"}
             ETag: {$ref: "#/components/headers/ETag"}
             X-Content-Type-Options: *nosniff
+            Vary: {$ref: "#/components/headers/Vary"}
             Access-Control-Allow-Origin: {$ref: "#/components/headers/Access-Control-Allow-Origin"}
             Access-Control-Expose-Headers: {$ref: "#/components/headers/Access-Control-Expose-Headers"}
           content: {application/json: {schema: {type: object}}}
@@ -2348,7 +2352,7 @@ components:
       description: gzip, if the client takes it and the body is large.
       schema: {type: string, enum: [gzip]}
     Access-Control-Allow-Origin:
-      description: For origins in `http.cors`.
+      description: For origins in `http.cors`. While that is empty, for the origins of editors in the protocols mcp, a2a and catalog.
       schema: {type: string}
     Access-Control-Expose-Headers:
       description: The headers that pages of these origins may read.
@@ -2418,6 +2422,7 @@ components:
     NoSuchCard:
       description: There is no such name, or a filter hides it.
       headers: &face_failed_headers
+        Vary: {$ref: "#/components/headers/Vary"}
         Access-Control-Allow-Origin: {$ref: "#/components/headers/Access-Control-Allow-Origin"}
         Access-Control-Expose-Headers: {$ref: "#/components/headers/Access-Control-Expose-Headers"}
       content: *face_problem

@@ -179,6 +179,16 @@ func sameHost(origin, host string) bool {
 	return ok && strings.EqualFold(authority, host)
 }
 
+// pageSchemes are those by which a browser loads a page that a stranger has written.
+var pageSchemes = []string{"http", "https", "file", "ftp", "ipfs", "ipns"}
+
+// isProgram reports whether an Origin is that of an installed program, which has a scheme of its own. No web
+// page can choose its scheme, and one without an origin sends null.
+func isProgram(origin string) bool {
+	scheme, _, ok := strings.Cut(origin, "://")
+	return ok && !slices.ContainsFunc(pageSchemes, func(s string) bool { return strings.EqualFold(s, scheme) })
+}
+
 // isJSON reports whether the Content-Type of the request is JSON.
 func isJSON(ctx *fasthttp.RequestCtx) bool {
 	media, _, _ := strings.Cut(asString(ctx.Request.Header.ContentType()), ";")

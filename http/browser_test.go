@@ -158,16 +158,22 @@ func TestAnAnonymousFaceAnswersToNoMadeUpHost(t *testing.T) {
 	}
 }
 
-func TestCORSCanCloseThePublicFaces(t *testing.T) {
+const editor = "vscode-file://vscode-app"
+
+func TestAnEditorReadsThePublicFacesAndNoWebPageDoes(t *testing.T) {
 	t.Parallel()
 	n := openLive(t, func(_ *http.Options, d *http.Deps) { d.Faces = []face.Face{mcp.New("1")} })
 	for _, cors := range [][]string{nil, {"none"}} {
 		n.options.CORS = cors
 		n.reload(t)
 		for _, method := range []string{"GET", "OPTIONS"} {
-			for _, origin := range []string{"https://page.example", "none"} {
+			for _, origin := range []string{editor, "https://page.example", "HTTP://localhost:3000", "ipfs://page", "file://", "null", "none"} {
 				r := ask(t, n.Addr(), method, "/v0.1/servers", "", "Origin: "+origin, "Access-Control-Request-Method: GET")
-				if allowed := r.header["access-control-allow-origin"]; (allowed == "") != (cors != nil) {
+				want := ""
+				if origin == editor && cors == nil {
+					want = editor
+				}
+				if allowed := r.header["access-control-allow-origin"]; allowed != want {
 					t.Errorf("cors %v: %s from %s is allowed for %q", cors, method, origin, allowed)
 				}
 			}

@@ -109,11 +109,7 @@ func (v *visitor) Hold() (allowed context.Context, release func(), err error) {
 	if p.enterWait() != nil {
 		return nil, nil, problem.RateLimited.Because("as many clients wait for changes as http.limits.waiters allows")
 	}
-	t := terms{p, v.credential, v.scope, v.entry.Name, v.entry.Reads.String(), ""}
-	if v.scope == auth.ScopeWrite {
-		t.changes = v.entry.Changes() // a registration ends if its registry is taken from the token
-	}
-	g := p.holdOn(t, v.entry, v.access)
+	g := p.hold(v.credential, v.scope, v.entry, v.access)
 	return g.ctx, func() {
 		g.release()
 		p.leaveWait()

@@ -58,11 +58,15 @@ func faceRoutes(faces []face.Face, o *Options) []route {
 	return append(rows, rest...)
 }
 
-// open lets every web page read the answer of a face, unless http.cors says
-// whose pages may.
+// open lets a program that asks as a browser does, such as VS Code, read the answer of a
+// face, unless http.cors says who may.
 func (c *call) open() {
-	if !c.live.corsAny && len(c.live.cors) == 0 {
-		c.setHeader(fasthttp.HeaderAccessControlAllowOrigin, "*")
+	if len(c.live.cors) > 0 {
+		return
+	}
+	c.vary(fasthttp.HeaderOrigin)
+	if origin := asString(c.ctx.Request.Header.Peek(fasthttp.HeaderOrigin)); isProgram(origin) {
+		c.setHeader(fasthttp.HeaderAccessControlAllowOrigin, origin)
 		c.setHeader(fasthttp.HeaderAccessControlExposeHeaders, exposedHeaders)
 	}
 }

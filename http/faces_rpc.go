@@ -1,8 +1,6 @@
 package http
 
 import (
-	"strings"
-
 	"github.com/valyala/fasthttp"
 
 	"github.com/edgecache/edgecache/http/internal/problem"
@@ -15,8 +13,7 @@ import (
 // not name, whatever the page's host name resolves to.
 func (c *call) JSONBody() ([]byte, error) {
 	origin := asString(c.ctx.Request.Header.Peek(fasthttp.HeaderOrigin))
-	page := origin == "null" || strings.HasPrefix(origin, "http") // programs for the desktop have schemes of their own
-	if page && !c.live.corsAny && !c.live.namesOrigin(origin) {
+	if origin != "" && !isProgram(origin) && !c.live.corsAny && !c.live.namesOrigin(origin) {
 		return nil, problem.Forbidden.Because("a web page of %.100q sent this request: if it may, add its origin to http.cors", origin)
 	}
 	if !isJSON(c.ctx) {

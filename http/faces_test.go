@@ -74,12 +74,12 @@ func TestAFaceAnswersFromTheEngine(t *testing.T) {
 		"/echo/raw/a%2":           {400, "two hexadecimal digits"},
 		"/echo/fail":              {410, "it is gone"},
 	} {
-		r := get(t, s.Addr(), path)
+		r := get(t, s.Addr(), path, "Origin: "+editor)
 		if r.status != want.status || !strings.Contains(r.body, want.body) {
 			t.Errorf("%s: %d %s, want %d with %s", path, r.status, r.body, want.status, want.body)
 		}
-		if r.header["access-control-allow-origin"] != "*" {
-			t.Errorf("%s: web pages may not read it", path)
+		if r.header["access-control-allow-origin"] != editor {
+			t.Errorf("%s: an editor may not read it", path)
 		}
 	}
 	r := get(t, s.Addr(), "/echo/one/web")
@@ -166,16 +166,16 @@ func TestAFaceMayNeedNoToken(t *testing.T) {
 
 // A page on the internet could otherwise read through somebody's browser which
 // services there are inside.
-func TestOnlyPublicFacesAreOpenToWebPages(t *testing.T) {
+func TestOnlyPublicFacesAreOpenToEditors(t *testing.T) {
 	inside := face.Face{Name: "consul", Routes: []face.Route{{Method: "GET", Pattern: "/inside", Serve: func(c face.Call) error {
 		return c.Write(nil, "text/plain", []byte("services"))
 	}}}}
 	s := serve(t, newMemoryEngine(), func(_ *http.Options, d *http.Deps) { d.Faces = []face.Face{echo, inside} })
 	const origin = "access-control-allow-origin"
-	if r := get(t, s.Addr(), "/inside", "Origin: https://evil.example"); r.status != 200 || r.header[origin] != "" {
+	if r := get(t, s.Addr(), "/inside", "Origin: "+editor); r.status != 200 || r.header[origin] != "" {
 		t.Errorf("a face that is not public: %d %v", r.status, r.header)
 	}
-	if r := get(t, s.Addr(), "/echo/fail", "Origin: https://page.example"); r.header[origin] != "*" {
+	if r := get(t, s.Addr(), "/echo/fail", "Origin: "+editor); r.header[origin] != editor {
 		t.Errorf("a public face: %v", r.header)
 	}
 }

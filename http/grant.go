@@ -47,7 +47,11 @@ func (c *call) hold() *grant {
 
 // hold returns the grant of a credential that the tokens in by have let in.
 func (p *port) hold(credential, scope string, token *auth.Principal, by *auth.Snapshot) *grant {
-	return p.holdOn(terms{p, credential, scope, token.Name, token.Reads.String(), ""}, token, by)
+	t := terms{p, credential, scope, token.Name, token.Reads.String(), ""}
+	if scope == auth.ScopeWrite {
+		t.changes = token.Changes() // a registration or a WebSocket ends if its registry is taken from the token
+	}
+	return p.holdOn(t, token, by)
 }
 
 func (p *port) holdOn(t terms, token *auth.Principal, by *auth.Snapshot) *grant {
@@ -136,7 +140,7 @@ func (gs *grants) judgeAll(due func(*grant) bool) {
 // judgeGrants is called after each change of what tokens allow.
 func (s *Server) judgeGrants() { s.grants.judgeAll(func(*grant) bool { return true }) }
 
-// endExpired revokes the grants of expired tokens, if the configuration asks for it.
+// endExpired revokes the grants of expired tokens, unless the configuration lets them go on.
 func (s *Server) endExpired() {
 	if s.data.tokens.Current().EndsAtExpiry() || s.admin.tokens.Current().EndsAtExpiry() {
 		s.grants.judgeAll(func(g *grant) bool { return g.token.Expired() })

@@ -174,7 +174,7 @@ func expiring(t *testing.T) (n *liveNode, expire func()) {
 	return n, func() { expired.Store(true) }
 }
 
-func TestOpenRequestsOutliveTheExpiryButNotTheRole(t *testing.T) {
+func TestWithoutEndAtExpiryOpenRequestsStillEndWithTheRole(t *testing.T) {
 	t.Parallel()
 	n, expire := expiring(t)
 	first := n.openAll(t, bearer+"a.b.c")
@@ -198,12 +198,12 @@ func TestOpenRequestsOutliveTheExpiryButNotTheRole(t *testing.T) {
 	open{first.watches, map[string]*wire{"list": first.blocked["/v1/services"]}}.refused(t, 401)
 }
 
-func TestASettingEndsOpenRequestsAtTheExpiry(t *testing.T) {
+func TestOpenRequestsEndAtTheExpiry(t *testing.T) {
 	t.Parallel()
 	var expired atomic.Bool
 	n := openLive(t, func(o *http.Options, d *http.Deps) {
-		o.Issued = anyReader()
-		o.Issued.EndAtExpiry = true
+		o.Issued = new(http.ClaimsDefaults())
+		o.Issued.Roles = anyReader().Roles
 		d.Verify = func(string) (map[string]any, time.Time, error) {
 			if expired.Swap(true) {
 				return nil, time.Time{}, errors.New("token expired")

@@ -30,7 +30,7 @@ type Options struct {
 	Anonymous      []string            `yaml:"anonymous"`       // those of Faces that need no token
 	PublicURL      string              `yaml:"public_url"`      // the beginning of links to this node
 	Hosts          []string            `yaml:"hosts"`           // values of the header Host that are accepted, besides addresses and localhost
-	CORS           []string            `yaml:"cors"`            // origins whose pages may read the data port; "*": all; "none": not even the public faces
+	CORS           []string            `yaml:"cors"`            // origins whose pages may read the data port; "*": all; "none": not even an editor may read the public faces
 	MaxAge         time.Duration       `yaml:"max_age"`         // how long clients may cache an answer, within its TTL; 0: not at all
 	Timeout        time.Duration       `yaml:"timeout"`         // the time limit for all fetches of one request together
 	Drain          time.Duration       `yaml:"drain"`           // how long the node reports that it is not ready before it closes
@@ -78,7 +78,7 @@ type Claims = auth.Claims
 type Role = auth.Role
 
 // ClaimsDefaults returns the default configuration, in which no token has rights.
-func ClaimsDefaults() Claims { return Claims{Name: "sub"} }
+func ClaimsDefaults() Claims { return Claims{Name: "sub", EndAtExpiry: true} }
 
 // AdminOptions are the section `admin` of the configuration. Start from
 // [AdminDefaults].
@@ -108,7 +108,7 @@ func (o AdminOptions) Guarded() bool {
 	return len(o.Tokens) > 0 || o.Issued != nil || o.WithoutTokens == PortClosed
 }
 
-// corsNone is the entry of Options.CORS with which no web page may read an answer.
+// corsNone is the entry of Options.CORS with which no origin may read an answer, not even an editor's.
 const corsNone = "none"
 
 // Defaults returns the default configuration of the data port.

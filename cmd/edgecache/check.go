@@ -43,7 +43,7 @@ func check(g *cli.Globals, source config.Source) error {
 	for _, w := range append(cfg.UnwritableDirs(), cfg.Unchecked()...) {
 		fmt.Fprintln(g.Stderr, "warning:", w)
 	}
-	for _, note := range append(cfg.SaferValues(), cfg.MissingWriter()...) {
+	for _, note := range cfg.MissingWriter() {
 		fmt.Fprintln(g.Stderr, "note:", note)
 	}
 	if err := node.Check(cfg, g.TrialOptions(source)); err != nil {

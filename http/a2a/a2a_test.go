@@ -41,10 +41,10 @@ func TestACardIsServedByteForByte(t *testing.T) {
 		if r.Status != 200 || r.Body != card || r.Header.Get("Content-Type") != "application/json" {
 			t.Fatalf("%s: %d %v %s", path, r.Status, r.Header, r.Body)
 		}
-		if r.Header.Get("Vary") != "Accept, A2A-Version" {
-			t.Errorf("%s: a cache would mix the media types: Vary is %q", path, r.Header.Get("Vary"))
+		if vary := strings.Join(r.Header.Values("Vary"), ", "); vary != "Origin, Accept, A2A-Version" {
+			t.Errorf("%s: a cache would mix the media types: Vary is %q", path, vary)
 		}
-		if r.Header.Get("Age") == "" || r.Header.Get("Access-Control-Allow-Origin") != "*" {
+		if r.Header.Get("Age") == "" || r.Header.Get("Access-Control-Allow-Origin") != "" {
 			t.Errorf("%s: headers %v", path, r.Header)
 		}
 		if again := n.Get(t, path, "If-None-Match: "+r.Header.Get("ETag")); again.Status != 304 {

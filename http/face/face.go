@@ -41,9 +41,8 @@ import (
 type Face struct {
 	Name   string // in the configuration and in metrics
 	Routes []Route
-	// Public says that any web page may read the answers, as the protocol's own
-	// servers allow it. What tells of services must not be public: a page on the
-	// internet could read it through the browser of somebody who is inside.
+	// Public says that the protocol has clients, such as VS Code, that ask as a browser does. They
+	// may read the answers while http.cors is empty. A web page may only if http.cors names it.
 	Public bool
 	// Rest serves the paths that fit its pattern and for which the node has no
 	// other route. It serves all methods, so it has none. The node checks the

@@ -43,7 +43,7 @@ func TestContract(t *testing.T) {
 		{stale, "/v0.1/servers", 200}, {stale, alpha, 200}, {stale, alpha + "/latest", 200},
 		{empty, "/v0.1/servers", 503}, {empty, alpha, 503}, {empty, alpha + "/latest", 503},
 	} {
-		r := row.node.get(t, row.target)
+		r := row.node.get(t, row.target, "Origin: vscode-file://vscode-app")
 		if r.status != row.status {
 			t.Errorf("%s: %d %s, want %d", row.target, r.status, r.body, row.status)
 		}

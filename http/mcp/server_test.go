@@ -58,7 +58,7 @@ func TestAFreshEntryIsTheRegistrysOwn(t *testing.T) {
 	n := start(t, nil, f)
 	latest, old := entry("io.x/srv", "1.1.0", "active", 2, true), entry("io.x/srv", "1.0.0", "active", 1, false)
 	r := n.get(t, "/v0.1/servers/io.x%2Fsrv/versions/latest")
-	if r.body != latest || r.header.Get("Age") != "0" || r.header.Get("Content-Type") != "application/json" || r.header.Get("Access-Control-Allow-Origin") != "*" {
+	if r.body != latest || r.header.Get("Age") != "0" || r.header.Get("Content-Type") != "application/json" || r.header.Get("Access-Control-Allow-Origin") != "" {
 		t.Errorf("latest: %v %s, want %s", r.header, r.body, latest)
 	}
 	if again := n.get(t, "/v0.1/servers/io.x%2Fsrv/versions/latest", "If-None-Match: "+r.header.Get("ETag")); again.status != 304 {

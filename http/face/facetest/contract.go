@@ -26,6 +26,9 @@ func Contract(t *testing.T, file, face string, rows []Row) {
 	}
 	for _, row := range rows {
 		var headers []string
+		if face != "consul" { // which passes on no request of a browser
+			headers = append(headers, "Origin: vscode-file://vscode-app") // a public face answers an editor with further headers
+		}
 		sent := http.Header{}
 		if name, value, ok := strings.Cut(row.Header, ": "); ok {
 			headers = append(headers, row.Header)

@@ -6,12 +6,10 @@ import (
 	"net"
 	"net/netip"
 	"slices"
-	"strings"
 
 	httpd "github.com/edgecache/edgecache/http"
 	face "github.com/edgecache/edgecache/http/consul"
 	"github.com/edgecache/edgecache/oidc"
-	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/redis"
 	"github.com/edgecache/edgecache/strictyaml"
@@ -97,63 +95,6 @@ func (c *Config) validateReads(m *strictyaml.Mistakes, key string, rules []strin
 			m.Add(key, "%q: there is no such registry%s", rule, hint)
 		}
 	}
-}
-
-// OpenToPages returns the public faces from which any web page can read the records
-// of a registry, although http.cors does not say so.
-func (c *Config) OpenToPages() (faces []string) {
-	if len(c.HTTP.CORS) > 0 {
-		return nil
-	}
-	has := func(kind registry.Kind) bool {
-		return slices.ContainsFunc(c.Registries, func(r Registry) bool { return r.Kind == kind })
-	}
-	agents, servers := has(registry.KindAgent), has(registry.KindMCP)
-	serves := map[string]bool{"a2a": agents, "catalog": agents || servers, "mcp": servers}
-	for _, name := range c.HTTP.Faces {
-		if serves[name] && (!c.HTTP.Guarded() || slices.Contains(c.HTTP.Anonymous, name)) {
-			faces = append(faces, name)
-		}
-	}
-	return faces
-}
-
-// SaferValues names the keys whose default is not their safest value, where that matters
-// to this configuration. Changing those defaults would break setups that work.
-func (c *Config) SaferValues() (notes []string) {
-	const opens = "%s.without_tokens: if the last token is removed, a node without its data directory starts with this port open to all; set it to closed"
-	if len(c.HTTP.Tokens) > 0 && c.HTTP.WithoutTokens == "" {
-		notes = append(notes, fmt.Sprintf(opens, portHTTP))
-	}
-	if len(c.Admin.Tokens) > 0 && c.Admin.WithoutTokens == "" {
-		notes = append(notes, fmt.Sprintf(opens, portAdmin))
-	}
-	if faces := c.OpenToPages(); len(faces) > 0 {
-		notes = append(notes, "http.cors: any web page in a browser that reaches this node may read what it serves as "+
-			strings.Join(faces, ", ")+"; set it to the origins that may, or to [none]")
-	}
-	if c.OIDC.Issuer != "" && !c.OIDC.EndAtExpiry {
-		notes = append(notes, "oidc.end_at_expiry: watches and blocking requests go on after their token has expired; set it to true")
-	}
-	for i := range c.Registries {
-		if f := c.filterThatHides(&c.Registries[i]); f != "" && c.Registries[i].Documents {
-			notes = append(notes, fmt.Sprintf("registries.%s.documents: clients that ask with view=document also get the instances "+
-				"that the filter %s drops; set it to false", c.Registries[i].Name, f))
-		}
-	}
-	return notes
-}
-
-// filterThatHides returns the name of a filter that keeps a registry's instances from some
-// clients even while it fails, or "".
-func (c *Config) filterThatHides(r *Registry) string {
-	for _, f := range c.Filters {
-		protects := f.OnFailure == "closed" && slices.Contains(f.May, guest.MayDrop)
-		if protects && r.Kind == registry.KindService && registry.MatchAny(f.Registries, r.Name) {
-			return f.Name
-		}
-	}
-	return ""
 }
 
 // writeWarnings say who can write values although the operator may not mean that.

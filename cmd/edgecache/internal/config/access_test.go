@@ -23,29 +23,6 @@ func TestMistakesInOIDCNameTheirKey(t *testing.T) {
 	}
 }
 
-func TestFacesThatAnyPageMayReadAreNamed(t *testing.T) {
-	const (
-		servers = "registries: [{name: servers, type: file, path: servers.yaml, kind: mcp}]\n"
-		token   = "tokens: [{name: ci, sha256: f98103e9217f099208569d295c1b276f1821348636c268c854bb2a086e0037cd, scopes: [read]}]"
-	)
-	for text, want := range map[string]string{
-		"registries: [{name: consul, type: consul}]": "",
-		servers:                                             "catalog mcp",
-		servers + "http: {cors: [none]}":                    "",
-		servers + "http: {faces: [a2a, mcp]}":               "mcp",
-		servers + "http: {" + token + "}":                   "",
-		servers + "http: {anonymous: [mcp], " + token + "}": "mcp",
-	} {
-		cfg, _, err := Source{}.Parse([]byte(text))
-		if err != nil {
-			t.Fatalf("%s: %v", text, err)
-		}
-		if got := strings.Join(cfg.OpenToPages(), " "); got != want {
-			t.Errorf("%s: %q, want %q", text, got, want)
-		}
-	}
-}
-
 func TestWritesThatMayNotBeMeantCauseAWarning(t *testing.T) {
 	const writes = "\nregistries: [{name: one, type: consul}, {name: users, type: redis, write: true}]"
 	token := "tokens: [{name: a, scopes: [write], sha256: " + strings.Repeat("a", 64)
@@ -64,42 +41,16 @@ func TestWritesThatMayNotBeMeantCauseAWarning(t *testing.T) {
 	}
 }
 
-func TestDefaultsThatAreNotTheSafestAreNamed(t *testing.T) {
-	const issuer = "oidc: {issuer: \"https://login.example.com\", roles: [{claim: sub, value: jo, scopes: [read]}]"
-	token := "tokens: [{name: a, scopes: [read], sha256: " + strings.Repeat("a", 64) + "}]"
-	const filter = "filters: [{name: t, plugin: 'builtin:tenant', on_failure: closed}]\nregistries: [{name: c, type: consul"
-	for text, want := range map[string]string{
-		filter + "}]":                                   "registries.c.documents",
-		filter + ", documents: false}]":                 "",
-		"http: {" + token + "}":                         "http.without_tokens",
-		"admin: {" + token + "}":                        "admin.without_tokens",
-		"http: {without_tokens: closed, " + token + "}": "",
-		issuer + "}":                                    "oidc.end_at_expiry",
-		issuer + ", end_at_expiry: true}":               "",
-		"registries: [{name: servers, type: file, path: servers.yaml, kind: mcp}]": "http.cors",
-	} {
-		cfg, _, err := Source{}.Parse([]byte(text))
-		if err != nil {
-			t.Fatalf("%s: %v", text, err)
-		}
-		if key, _, _ := strings.Cut(strings.Join(cfg.SaferValues(), ""), ":"); key != want {
-			t.Errorf("%s: %q, want a note about %q", text, cfg.SaferValues(), want)
-		}
-	}
-}
-
 // The guide runs `check` on its own configurations.
-func TestTheExamplesForNewcomersSetTheSafeValues(t *testing.T) {
+func TestTheExamplesForNewcomersAreValid(t *testing.T) {
 	configuration := regexp.MustCompile("(?s)```yaml\n([^`]*registries:\n[^`]*)```")
 	found := 0
 	for _, page := range []string{"connect/from-go-micro", "connect/feed-writes", "connect/nacos-clients#Spring AI Alibaba", "connect/mcp"} {
 		for _, block := range configuration.FindAllStringSubmatch(manualText(t, page), -1) {
 			found++
 			withoutFiles := strings.ReplaceAll(block[1], "password_file:", "password:")
-			if cfg, _, err := (Source{}).Parse([]byte(withoutFiles)); err != nil {
+			if _, _, err := (Source{}).Parse([]byte(withoutFiles)); err != nil {
 				t.Errorf("%s: %v", page, err)
-			} else if notes := cfg.SaferValues(); len(notes) > 0 {
-				t.Errorf("%s: %s", page, notes)
 			}
 		}
 	}

@@ -270,7 +270,7 @@ func TestSampleIsTheDefaults(t *testing.T) {
 	if err != nil || len(warnings) > 0 {
 		t.Fatal(err, warnings)
 	}
-	want, _, err := Source{Sets: []string{"http.cors=[none]", "oidc.end_at_expiry=true"}}.Load() // the sample has the safer values
+	want, _, err := Source{}.Load()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
@@ -202,10 +201,6 @@ func (p *patient) lookAtPorts(_ context.Context, n *doctor.Notes) {
 		ports[i].Apply = p.applyEdits()
 	}
 	doctor.LookAtPorts(n, ports, p.process)
-	if faces := p.cfg.OpenToPages(); len(faces) > 0 {
-		n.Doubt("set http.cors to the origins that may, or to [none]",
-			"http.cors is empty, so any web page in a browser that reaches this node may read what it serves as %s", strings.Join(faces, ", "))
-	}
 }
 
 func (p *patient) lookAtDisk(_ context.Context, n *doctor.Notes) {

@@ -32,7 +32,6 @@ const serverSections = `
 http:
   listen: %[1]q
   tls: {cert: ./node.pem, key: ./node.key}
-  cors: [none] # no web page may read the answers
   without_tokens: closed
   tokens: # "edgecache token new" makes more%[4]s
 
@@ -103,10 +102,8 @@ func parentConfig(h host, tokens Tokens, above uplink) string {
 func leafConfig(above uplink, port int) string {
 	var b strings.Builder
 	b.WriteString(fmt.Sprintf(nodeSection, "") + above.section())
-	if port == DefaultPort {
-		b.WriteString("\nhttp: {cors: [none]}\n")
-	} else {
-		fmt.Fprintf(&b, "\nhttp: {listen: \"127.0.0.1:%d\", cors: [none]}\nadmin: {listen: \"127.0.0.1:%d\"}\n", port+dataPort, port+adminPort)
+	if port != DefaultPort {
+		fmt.Fprintf(&b, "\nhttp: {listen: \"127.0.0.1:%d\"}\nadmin: {listen: \"127.0.0.1:%d\"}\n", port+dataPort, port+adminPort)
 	}
 	return b.String()
 }
