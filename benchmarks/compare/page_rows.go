@@ -49,7 +49,7 @@ func pageSections(entries, clients int) []section {
 			{"mirror/hit", "×", "a hit of a [mirror](../connect/http.md), against nginx's `proxy_cache`", "1 KB", "hit, 1 KB"},
 			{"mirror/http2", "×", "the same over HTTP/2 and TLS, against nginx", "1 KB, 8 streams on each of 8 connections", ""},
 			{"mirror/http2-single", "×", "the same with one request at a time on a connection", "1 KB, 64 connections", ""},
-			{"mirror/browser", "×", "a browser's hit under the profile `site`, against nginx", "1 KB, 14 headers and 4 cookies of analytics and consent, HTTP/1.1", ""},
+			{"mirror/browser", "×", "a browser's hit under the profile `site`, against nginx", "1 KB, 14 headers and 4 cookies of analytics, HTTP/1.1", ""},
 			{"mirror/browser-http2", "×", "the same over HTTP/2 and TLS", "8 streams on each of 8 connections", "browser's hit, HTTP/2"},
 			{"mirror/token", "×", "a hit with a bearer token under the profile `api`, against nginx", "1 KB of JSON, 5 headers", "hit with a token"},
 			{"mirror/no-gzip", "×", "a hit for a client without gzip, against nginx", "20 KB of JSON that the origin can compress", "hit without gzip, 20 KB"},

@@ -42,9 +42,9 @@ var browserHits = profiledReads{
 		"Priority: u=0, i",
 	},
 	cookies: []string{"_ga=GA1.1.1234567890.1760000000", "_ga_ABCDE12345=GS2.1.s1760000000.o3.g1.t1760000300",
-		"_fbp=fb.1.1760000000000.123456789012345678", "cookieconsent_status=allow"},
+		"_fbp=fb.1.1760000000000.123456789012345678", "_gid=GA1.2.1234567890.17"},
 	otherUser: "Cookie: _ga=1; session=1",
-	nginxHTTP: `map $http_cookie $has_session { default 1; "~^(?:(?:_ga|_ga_\w+|_fbp|cookieconsent_\w+)=[^;]*+(?:; )?)*+$" ""; }`,
+	nginxHTTP: `map $http_cookie $has_session { default 1; "~^(?:(?:_ga|_ga_\w+|_fbp|_gid)=[^;]*+(?:; )?)*+$" ""; }`,
 	nginxLocation: `proxy_cache_key $http_host$request_uri;
 		proxy_cache_bypass $has_session $http_authorization; proxy_no_cache $has_session $http_authorization;`,
 }

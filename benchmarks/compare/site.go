@@ -88,7 +88,7 @@ const pageBuffers = "proxy_buffer_size 32k; proxy_buffers 8 32k; proxy_temp_file
 
 // siteVCL does the job of the profile site for these requests.
 const siteVCL = `if (req.url ~ "^` + passedPath + `" || req.http.Authorization ||
-		(req.http.Cookie && req.http.Cookie !~ "^(?:(?:_ga|_ga_\w+|_fbp|cookieconsent_\w+)=[^;]*+(?:; )?)*+$")) { return (pass); }`
+		(req.http.Cookie && req.http.Cookie !~ "^(?:(?:_ga|_ga_\w+|_fbp|_gid)=[^;]*+(?:; )?)*+$")) { return (pass); }`
 
 func (s siteTraffic) startVarnish(ctx context.Context, b *bench) (*entrant, error) {
 	o, c, err := b.originAndCertificate()

@@ -26,31 +26,25 @@ func DirectivesOf(h http.Header) Directives {
 	return d
 }
 
-// AreForAllVisitors reports whether visitors share a response, whatever cookies they have. On a page or its data,
-// s-maxage does not say that: Next.js sends it with the pages that its middleware chooses by a cookie.
+// AreForAllVisitors reports whether visitors share a response, whatever cookies they have. The origin must call it public.
+// For a page or its data that is not enough, because applications also say it of what they give to visitors without a login.
 func (d Directives) AreForAllVisitors(status int, h http.Header) bool {
-	if !d.ForCDNs && d.SMaxAge.Value > 0 && !isFile(h) {
-		d.SMaxAge = headers.Delta{}
-	}
-	return d.AreForSharedCaches(status, h)
+	public := d.Public || httpguts.HeaderValuesContainsToken(h["Cache-Control"], "public")
+	return public && d.lastForAll(status, h) && (isFile(h) || d.ForCDNs || isImmutable(h))
 }
 
-// AreForSharedCaches reports whether the origin has meant a response of a web site for shared caches.
-// Neither public nor max-age says that, because applications put those on personal pages too.
-// A style, a script or a font with Last-Modified is a file, which a browser also goes on using after a login.
+// AreForSharedCaches reports whether the origin has meant a response of a web site for shared caches, although it may set a cookie.
 func (d Directives) AreForSharedCaches(status int, h http.Header) bool {
-	switch {
-	case status != http.StatusOK, d.MayBePersonal(h):
-		return false
-	case d.SMaxAge.Present:
-		return d.SMaxAge.Value > 0
-	case isCodeOrFont(h) && h["Last-Modified"] != nil:
-		return !d.MaxAge.Present || d.MaxAge.Value > 0
-	}
-	return d.MaxAge.Value > 0 && (d.ForCDNs || httpguts.HeaderValuesContainsToken(h["Cache-Control"], "immutable"))
+	return d.AreForAllVisitors(status, h) || d.lastForAll(status, h) && (d.SMaxAge.Present || d.ForCDNs || isImmutable(h))
 }
 
-// MayBePersonal reports whether the origin says that another visitor may get another response.
-func (d Directives) MayBePersonal(h http.Header) bool {
-	return d.AnyPrivate || d.Private || d.NoStore || d.NoCache || httpguts.HeaderValuesContainsToken(h["Vary"], "Cookie")
+// lastForAll reports whether content has a lifetime, and nothing says that another visitor may get other content.
+func (d Directives) lastForAll(status int, h http.Header) bool {
+	personal := d.AnyPrivate || d.Private || d.NoStore || d.NoCache || httpguts.HeaderValuesContainsToken(h["Vary"], "Cookie")
+	lasts := d.SMaxAge.Value > 0 || !d.SMaxAge.Present && d.MaxAge.Value > 0
+	return status == http.StatusOK && lasts && !personal
+}
+
+func isImmutable(h http.Header) bool {
+	return httpguts.HeaderValuesContainsToken(h["Cache-Control"], "immutable")
 }

@@ -16,17 +16,14 @@ http2: true
 timeout: 60s
 # Uploads stream through, so the origin sets their limit.
 max_upload: 1TiB
-# Scripts and CDNs set these for themselves, so the origin makes no page for them.
+# Scripts and CDNs set these for themselves, so the origin makes no page for them. It may for those of consent.
 ignore_cookies: [
   # Google's analytics and advertising
   _ga, _ga_*, _gid, _gat, _gat_*, _gac_*, _gcl_*, __utm*, __gads, __gpi, __eoi,
   # Meta, Microsoft, TikTok, Pinterest, Reddit and Yandex
   _fbp, _fbc, _uetsid, _uetvid, _clck, _clsk, _ttp, _tt_enable_cookie, _pin_unauth, _rdt_uuid, _ym_*,
   # Matomo, Hotjar, Segment, Amplitude, Mixpanel, PostHog, HubSpot, Adobe, Datadog and Sourcebuster
-  _pk_*, _hj*, ajs_*, AMP_*, mp_*_mixpanel, ph_*_posthog, __hs*, hubspotutk, AMCV_*, AMCVS_*, s_cc, s_sq, _dd_s, sbjs_*,
-  # banners that ask for consent
-  OptanonConsent, OptanonAlertBoxClosed, CookieConsent, cookieconsent_*, cookieyes-consent, cookielawinfo-*, viewed_cookie_policy,
-  cmplz_*, borlabs-cookie, didomi_token, _iub_cs-*, euconsent-v2, usprivacy,
+  _pk_*, _hj*, ajs_*, AMP_*, mp_*_mixpanel, ph_*_posthog, __hstc, __hssc, __hssrc, hubspotutk, AMCV_*, AMCVS_*, s_cc, s_sq, _dd_s, sbjs_*,
   # Cloudflare
   __cf_bm, _cfuvid, cf_clearance,
 ]

@@ -21,7 +21,7 @@ type buffers struct {
 	in         *bufio.Reader // nil: no connection has read with them yet
 	grown      bool          // they have held a large head
 	shownToken []byte        // for the fetches of a handler
-	strangers  mirror.Fields // see [conn.strangersImage]
+	strangers  mirror.Fields // see [conn.stranger]
 	naming     mirror.Fields // see [conn.namingFields]
 }
 

@@ -29,13 +29,12 @@ type siteSilence struct {
 
 	mu        sync.Mutex // protects the fields below
 	confirmed time.Time  // when a public page has last failed to come
-	replaced  time.Time  // when a copy last stood in for a page
 }
 
 func (s *siteSilence) noteAnswer() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.confirmed, s.replaced = time.Time{}, time.Time{}
+	s.confirmed = time.Time{}
 }
 
 func (s *siteSilence) confirm() {
@@ -49,19 +48,6 @@ func (s *siteSilence) isConfirmed(length time.Duration) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return length >= silence.Patience && time.Since(s.confirmed) < length
-}
-
-func (s *siteSilence) notePageReplaced() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.replaced = time.Now()
-}
-
-// hasJustFailed reports whether a copy has just stood in for a page, and nobody has got an answer since.
-func (s *siteSilence) hasJustFailed() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return time.Since(s.replaced) < mirror.LeastPatience
 }
 
 // A passWait is the wait of a request for which a copy may stand in. Its times are those of the cache.

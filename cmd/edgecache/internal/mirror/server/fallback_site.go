@@ -81,9 +81,6 @@ func (c *conn) mayOnlyFailForParent(got *found) bool {
 
 // answerInPlace answers with a copy that was made for another, because the origin fails.
 func (c *conn) answerInPlace(stale *registry.Answer) error {
-	if c.request.asksForPage() {
-		c.server.silence.notePageReplaced()
-	}
 	stale.Stale, stale.TTL, stale.Details = true, min(stale.TTL, 0), stale.Details|registry.DetailSIE
 	unkept := *c.setup.headOf(stale.Record) // the browser must ask again for its user's own page
 	for _, lines := range []*string{&unkept.lines, &unkept.unpacked, &unkept.partial, &unkept.unchanged} {

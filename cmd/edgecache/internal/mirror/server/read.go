@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/mirror"
-	"github.com/edgecache/edgecache/internal/mirror/variant"
 	"github.com/edgecache/edgecache/internal/model/ask"
 	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/netio/headers"
@@ -125,9 +124,6 @@ func (c *conn) readOnce() error {
 		return c.pass(why)
 	case onlyCached:
 		return c.readCached()
-	}
-	if image, use := c.strangersImage(); use == variant.AsHit {
-		return c.answer(&image, nil)
 	}
 	if c.passesForRange() {
 		// If the origin cannot be reached from here, another node may reach it.

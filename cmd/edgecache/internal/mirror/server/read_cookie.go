@@ -25,16 +25,8 @@ func (c *conn) namePublicCopy() bool {
 
 // readWithCookie answers a read that [conn.namePublicCopy] has named. For a hit it allocates no memory.
 func (c *conn) readWithCookie(steered bool) error {
-	if !steered {
-		switch image, use := c.strangersImage(); use {
-		case variant.AsHit:
-			return c.answer(&image, nil)
-		case variant.InOutage:
-			return c.answerInPlace(&image)
-		}
-	}
 	got := c.peek()
-	if !steered && c.goesWithoutCookie(&got) {
+	if !steered && !got.final && c.isForAllVisitors(&got) { // it is renewed as for a visitor without cookies
 		got = c.fetch()
 		if got.discard(); got.err == nil && mirror.IsStrangersCopy(got.Record) && c.unfit(got.Record) == "" {
 			return c.answerInPlace(&got.Answer)
@@ -44,16 +36,6 @@ func (c *conn) readWithCookie(steered bool) error {
 		return c.answer(&got.Answer, nil) // the cookies of that exchange would replace the visitor's
 	}
 	return c.passOrFallBack(reasonCredentials)
-}
-
-// goesWithoutCookie reports whether the visitor's own request is likely to bring a response for all visitors. It is
-// then an ordinary miss of the shared entry, in place of a request that passes, and no further fetch of the node's.
-func (c *conn) goesWithoutCookie(held *found) bool {
-	if held.err == nil {
-		return c.isForAllVisitors(held) && !held.final
-	}
-	destination := c.request.get("Sec-Fetch-Dest")
-	return destination == "style" || destination == "script" || destination == "font"
 }
 
 // isForAllVisitors reports whether a shared entry answers a cookie while it is fresh.

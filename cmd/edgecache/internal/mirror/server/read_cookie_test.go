@@ -15,7 +15,8 @@ import (
 
 const (
 	aPage          = "Content-Type: text/html"
-	forAllVisitors = "Cdn-Cache-Control: max-age=3600"
+	forAllVisitors = "Cdn-Cache-Control: public, max-age=3600"
+	isPublic       = "Cache-Control: public, max-age=3600"
 	forCaches      = "Cache-Control: s-maxage=3600"
 	ofFile         = "Last-Modified: Mon, 01 Jan 2024 00:00:00 GMT"
 	ann            = "Cookie: _ga=1; user=ann"
@@ -57,14 +58,11 @@ func TestOnlyCookiesThatCountMakeAPagePersonal(t *testing.T) {
 
 func TestAUserSharesOnlyWhatIsMeantForAllVisitors(t *testing.T) {
 	for headers, shared := range map[string]bool{
-		forCaches + "|" + aPage: false, forCaches + "|Content-Type: application/json": false, forCaches + "|Content-Type: text/x-component": false,
-		forCaches + "|Content-Type: image/png": true, forCaches + "|Content-Type: text/css": true,
-		forAllVisitors: true, "Cache-Control: max-age=3600, immutable": true,
-		"Cache-Control: public, max-age=3600": false, "Cache-Control: s-maxage=0": false, "X-Says: nothing": false,
-		forAllVisitors + "|Vary: Accept, cookie": false, forAllVisitors + ", no-cache": false, forCaches + "|Content-Type: text/css|Cdn-Cache-Control: max-age=0": false,
-		"Cdn-Cache-Control: max-age=3600|Cache-Control: private": false,
-		"Content-Type: text/css|" + ofFile:                       true, "Content-Type: text/javascript": false, aPage + "|" + ofFile: false, "Content-Type: image/png|" + ofFile: false,
-		"Content-Type: text/css|Cache-Control: max-age=0|" + ofFile: false,
+		isPublic + "|Content-Type: image/png": true, isPublic + "|Content-Type: text/css": true, forAllVisitors: true, isPublic + ", immutable": true,
+		isPublic + "|" + aPage: false, isPublic + "|Content-Type: application/json": false, isPublic + ", s-maxage=0|Content-Type: text/css": false,
+		forCaches + "|" + aPage: false, forCaches + "|Content-Type: image/png": false, "Cdn-Cache-Control: max-age=3600": false, forAnHour + ", immutable": false,
+		forAllVisitors + "|Vary: Accept, cookie": false, forAllVisitors + ", no-cache": false, forAllVisitors + "|Cache-Control: private": false,
+		"Content-Type: text/css|" + ofFile: false, "Content-Type: image/png|Etag: \"1\"|" + forAnHour: false, "X-Says: nothing": false,
 	} {
 		n := start(t, personal(strings.Split(headers, "|")...), website, withTTL(time.Hour))
 		n.expectBody("for _ga=1; user=ann", "GET /a", ann)
@@ -79,22 +77,23 @@ func TestAUserSharesOnlyWhatIsMeantForAllVisitors(t *testing.T) {
 	}
 }
 
-func TestAUserFetchesAStyleOnceForAllUnlessItNeedsTheLogin(t *testing.T) {
-	n := start(t, func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == "/guarded.css" && r.Header["Cookie"] == nil {
-			w.WriteHeader(http.StatusForbidden)
+func TestAUserGetsTheirOwnFilesUnlessTheOriginCallsThemPublic(t *testing.T) {
+	for destination, headers := range map[string][]string{
+		"style": {"Content-Type: text/css", ofFile}, "script": {"Content-Type: text/javascript", ofFile, forAnHour}, "image": {"Content-Type: image/png", ofFile, forAnHour},
+	} {
+		n := start(t, personal(headers...), website, func(c *config) { c.mirror.FetchAsStranger = true })
+		n.expectBody("for ", "GET /a", "Sec-Fetch-Dest: "+destination)
+		for _, user := range []string{"user=ann", "user=ann", "user=bob"} {
+			n.expectBody("for "+user, "GET /a", "Cookie: "+user, "Sec-Fetch-Dest: "+destination)
 		}
-		personal("Content-Type: text/css", ofFile)(w, r)
-	}, website, withTTL(time.Hour))
-	for range 2 {
-		n.expectBody("for ", "GET /a.css", ann, "Sec-Fetch-Dest: style")
 	}
-	if calls := len(n.calls()); calls != 1 {
-		t.Errorf("%d calls, want 1", calls)
-	}
-	for range 2 {
-		n.expectBody("for _ga=1; user=ann", "GET /guarded.css", ann, "Sec-Fetch-Dest: style")
-		n.expect(403, "GET /guarded.css")
+}
+
+func TestTheProfileLetsACookieOfConsentReachTheOrigin(t *testing.T) {
+	n := start(t, personal(aPage, forAnHour, "Vary: Cookie"), withProfile("site"))
+	n.expectBody("for ", "GET /a", "Cookie: _ga=1; __hstc=1")
+	for _, refusal := range []string{"usprivacy=1YYN", "cookieconsent_status=deny", "OptanonConsent=none", "__hs_opt_out=yes"} {
+		n.expectBody("for "+refusal, "GET /a", "Cookie: "+refusal)
 	}
 }
 

@@ -23,12 +23,24 @@ var usualHits = []struct {
 		"accept: text/html,application/xhtml+xml,application/xml;q=0.9,image/avif,image/webp,image/apng,*/*;q=0.8,application/signed-exchange;v=b3;q=0.7",
 		"sec-fetch-site: same-origin", "sec-fetch-mode: navigate", "sec-fetch-user: ?1", "sec-fetch-dest: document", "referer: https://www.example.com/",
 		"accept-encoding: gzip, deflate, br, zstd", "accept-language: en-US,en;q=0.9", "priority: u=0, i",
-		"cookie: _ga=GA1.1.1234567890.1760000000; _ga_ABCDE12345=GS2.1.s1760000000.o3.g1.t1760000300; _fbp=fb.1.1760000000000.123456789012345678; cookieconsent_status=allow",
+		"cookie: _ga=GA1.1.1234567890.1760000000; _ga_ABCDE12345=GS2.1.s1760000000.o3.g1.t1760000300; _fbp=fb.1.1760000000000.123456789012345678; _gid=GA1.2.1234567890.17",
 	}},
 	{"token", "api", []string{
 		"user-agent: python-requests/2.32.3", "accept-encoding: gzip, deflate", "accept: application/json", "connection: keep-alive",
 		"authorization: Bearer " + strings.Repeat("t", 40),
 	}},
+}
+
+// withProfile sets the keys of a profile, unless its name is "".
+func withProfile(name string) func(*config) {
+	return func(c *config) {
+		if name == "" {
+			return
+		}
+		if err := yaml.Unmarshal(must(os.ReadFile("../../config/profiles/"+name+".yaml")), &c.mirror); err != nil {
+			panic(err)
+		}
+	}
 }
 
 // repeatedHit starts a mirror with a profile, and returns a function that asks it for a stored response.
@@ -37,14 +49,7 @@ func repeatedHit(t testing.TB, profile string, headers []string) (ask func()) {
 	if profile == "site" {
 		mediaType = "text/html"
 	}
-	n := start(t, answers(strings.Repeat("x", 1000)+"$", forAnHour, `Etag: "1"`, "Content-Type: "+mediaType), func(c *config) {
-		if profile == "" {
-			return
-		}
-		if err := yaml.Unmarshal(must(os.ReadFile("../../config/profiles/"+profile+".yaml")), &c.mirror); err != nil {
-			t.Fatal(err)
-		}
-	})
+	n := start(t, answers(strings.Repeat("x", 1000)+"$", forAnHour, `Etag: "1"`, "Content-Type: "+mediaType), withProfile(profile))
 	c, request, answer := n.dial(), []byte(head("GET /services/name-0000000", headers...)), make([]byte, 4096)
 	c.send(string(request)).reply("GET")
 	if r := c.send(string(request)).reply("GET"); !r.hit() {

@@ -37,8 +37,7 @@ type head struct {
 	whole        bool     // no range is cut from it
 	index        bool     // its rule replaces links in its body
 
-	traits  variant.Traits // only of a web site
-	version uint64         // likewise, see [versionOf]
+	traits variant.Traits // only of a web site
 }
 
 var (
@@ -64,9 +63,6 @@ func (s *setup) headOf(rec *registry.Record) *head {
 	h.archive = h.Packed && isArchive(rec.Key.Name, h.Fields)
 	if s.Website {
 		h.traits = mirror.TraitsOf(rec, &h.Head)
-		if h.traits.Kind == variant.File && len(h.Unkeyed) == 0 {
-			h.version = versionOf(h.Header())
-		}
 	}
 	rule := s.RuleOfName(rec.Key.Name)
 	if target, _, _ := strings.Cut(rec.Key.Name, "#"); s.ReplacesLinks(target) {

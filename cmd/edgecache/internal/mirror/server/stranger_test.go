@@ -19,7 +19,6 @@ import (
 
 const (
 	calledPrivate = "Cache-Control: private, max-age=0"
-	forImage      = "Accept: image/webp,*/*;q=0.8"
 )
 
 func isStrangers(r *http.Request) bool {
@@ -289,46 +288,6 @@ func TestAFileForAllVisitorsIsFetchedOnceMoreAndNotAsAStranger(t *testing.T) {
 	if r := s.expectBody("for ", "GET /a", ann); !r.hit() || s.visits("/a") > 0 {
 		t.Errorf("%s after %d visits", r, s.visits("/a"))
 	}
-}
-
-func TestUsersShareAnImageThatIsTheStrangersToo(t *testing.T) {
-	s := startSite(t, func(w http.ResponseWriter, r *http.Request) {
-		more := map[string]string{"/logo": ofFile, "/me": fmt.Sprintf(`Etag: "%d"`, len(r.Header.Get("Cookie"))), "/chart": "X-Says: nothing"}
-		personal("Content-Type: image/png", forAnHour, more[r.URL.Path])(w, r)
-	})
-	for path, want := range map[string]string{"/logo": "for ", "/me": "for user=bob", "/chart": "for user=bob"} {
-		s.view("GET "+path, ann, forImage)
-		s.expectBody(want, "GET "+path, "Cookie: user=bob", forImage)
-	}
-	if r := s.expect(200, "GET /logo", forImage); !r.hit() {
-		t.Errorf("without a cookie: %s", r)
-	}
-}
-
-func TestTheImagesOfAPageThatHasFailedMakeNoCalls(t *testing.T) {
-	const page = `<img src="/me">`
-	s := startSite(t, func(w http.ResponseWriter, r *http.Request) {
-		switch {
-		case r.URL.Path == "/":
-			answers(page, aPage, calledPrivate)(w, r)
-		case isStrangers(r):
-			personal("Content-Type: image/png", forAnHour, ofFile)(w, r)
-		default:
-			personal("Content-Type: image/png")(w, r)
-		}
-	})
-	s.view("GET /", ann)
-	s.view("GET /me", ann, forImage, "Referer: http://localhost/")
-	s.down.Store(true)
-	testkit.Until(t, "a view costs one call", func() bool {
-		before := len(s.calls())
-		s.expectBody(page, "GET /", ann, "Accept: text/html")
-		s.expectBody("for ", "GET /me", ann, forImage)
-		return len(s.calls()) == before+1
-	})
-	s.down.Store(false)
-	s.expect(200, "GET /", ann)
-	s.expectBody("for _ga=1; user=ann", "GET /me", ann, forImage)
 }
 
 func TestAVisitorGetsTheStrangersCopyFromASilentOrigin(t *testing.T) {

@@ -106,9 +106,6 @@ func (c *conn) viewOf(resp *http.Response) *view {
 		return nil
 	}
 	c.noteAddresses()
-	if hasCookie && mirror.IsImage(resp.Header) {
-		s.stranger.SetVersion(c.imageDigest(), versionOf(resp.Header))
-	}
 	held := in.held(s.base)
 	has := stateOf(&held)
 	if has == stranger.Current && kind.IsFile() {
@@ -213,15 +210,12 @@ func (c *conn) kindOf(resp *http.Response) (stranger.Kind, bool) {
 }
 
 // isCoveredBy reports whether the entry of the visitors without cookies does all that the stranger's copy would.
-func (c *conn) isCoveredBy(shared *anonymousRequest, resp *http.Response) bool {
+func (c *conn) isCoveredBy(shared *anonymousRequest) bool {
 	held := shared.held(c.server.base)
 	if !held.isResponse() {
 		return false
 	}
-	switch h := c.setup.headOf(held.Record); {
-	case c.useOf(held.Record, !held.Stale, true) == variant.Never, !h.Selected(shared.fields):
-		return false
-	case versionOf(resp.Header) != 0 && held.Record.Wishes.TTL > 0: // see [conn.strangersImage]
+	if c.useOf(held.Record, !held.Stale, true) == variant.Never || !c.setup.headOf(held.Record).Selected(shared.fields) {
 		return false
 	}
 	return !held.Stale || held.Age < sharedSuffices && held.Details&registry.DetailInvalidated == 0
@@ -249,7 +243,7 @@ func (c *conn) noteView(v *view, resp *http.Response) {
 	}
 	var shared *anonymousRequest
 	if !v.Anonymous && v.Copy != stranger.Current {
-		if shared = c.anonymous(); c.isCoveredBy(shared, resp) {
+		if shared = c.anonymous(); c.isCoveredBy(shared) {
 			return
 		}
 	}

@@ -10,7 +10,6 @@ import (
 // A note is what is known of one URL. To lose it costs at most a further visit.
 type note struct {
 	visitors                 visitors // at this node
-	version                  uint64
 	restsUntil, doubtedUntil time.Time
 	unsafeUntil              time.Time // the last view has not qualified, and an equal one need not try before this
 	referer                  uint64    // a digest of that of the last view that was queued

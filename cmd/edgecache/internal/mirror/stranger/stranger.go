@@ -202,17 +202,3 @@ const (
 func lackOf(unmet need) string {
 	return [...]string{twoVisitors: LackVisitors, threeAddresses: LackAddresses, onlyLink: LackToken, never: LackSecret}[unmet]
 }
-
-// SetVersion notes a digest of the validator with which the origin has last answered a cookie. 0 means none.
-func (s *Stranger) SetVersion(url, version uint64) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.urls.of(url).version = version
-}
-
-// Version is the reverse of [Stranger.SetVersion]. It does not allocate.
-func (s *Stranger) Version(url uint64) uint64 {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.urls.peek(url).version
-}

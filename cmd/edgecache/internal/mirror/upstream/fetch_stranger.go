@@ -66,10 +66,6 @@ func (f *fetch) examineAsStranger(resp *http.Response, confirmed bool) (verdict,
 		return unkept(why)
 	}
 	v := f.judge(resp)
-	if !redirects && mirror.IsImage(h) && v.why == "" && !v.lastCopy && v.windows.TTL > 0 {
-		v.windows.StaleWhileRevalidate = 0
-		return v, nil // visitors with cookies may come to share it
-	}
 	secrets := secretsOf(resp)
 	isText := redirects || mirror.IsPage(h) || mirror.IsData(h)
 	if !confirmed && (isText || len(secrets) > 0 && strings.HasSuffix(mirror.MediaType(h), "javascript")) {
