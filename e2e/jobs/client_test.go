@@ -7,6 +7,7 @@ import (
 	"context"
 	"encoding/pem"
 	"fmt"
+	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
@@ -95,6 +96,11 @@ func (r *trial) run(c client, s stage, host string) result {
 		r.t.Errorf("%s cannot run: %v", c.program, err)
 		return res
 	}
+	if r.job.balanced {
+		balancer := httptest.NewServer(r.balancerTo(host, s))
+		defer balancer.Close()
+		host = balancer.Listener.Addr().String()
+	}
 	// While the origin works, a client of an API reads everything twice, as CI does.
 	passes := "1"
 	if s == working {
@@ -119,6 +125,20 @@ func (r *trial) run(c client, s stage, host string) result {
 		}
 	}
 	return res
+}
+
+// balancerTo returns a load balancer, which names its client in X-Forwarded-For.
+func (r *trial) balancerTo(host string, s stage) *httputil.ReverseProxy {
+	address := insiderByVPN
+	if s.isOutage() {
+		address = fmt.Sprint("10.0.1.", r.round/roundsOfOutage)
+	}
+	return &httputil.ReverseProxy{
+		Transport: &http.Transport{DialContext: dialerAt(trustedProxy).DialContext, DisableKeepAlives: true, DisableCompression: true},
+		Rewrite: func(req *httputil.ProxyRequest) {
+			req.Out.URL.Scheme, req.Out.URL.Host = "http", host
+			req.Out.Header.Set("X-Forwarded-For", address)
+		}}
 }
 
 // succeeded is how the output of a script ends that has not failed.

@@ -17,7 +17,9 @@ npm install --registry $URL --globalconfig /dev/null --no-audit --no-update-noti
 func npmJobs() []job {
 	j := job{name: "npm", profile: "npm", size: large, publish: publishNpm, clients: []client{{program: "npm", script: npmScript}},
 		nginx: nginxSetup{immutable: `\.tgz$`, links: true}, stored: formerReleases}
-	return []job{j,
+	withoutTTL := j.variant("npm-without-ttl", func(j *job) { j.size, j.asPrinted, j.stored = small, true, nil })
+	return []job{j, withoutTTL,
+		withoutTTL.variant("npm-balancer", func(j *job) { j.balanced = true }),
 		j.variant("npm-shared-cookie", func(j *job) { j.size, j.route, j.serve, j.stored = small, byPrefix, behindCDN, since05 }),
 		j.variant("npm-min-age", func(j *job) {
 			j.size, j.handler, j.publish, j.stored = small, "npm-min-age", publishYoungNpm, nil

@@ -34,7 +34,8 @@ func siteJobs() []job {
 		nginx:    nginxForSites("wordpress_logged_in_|wordpress_sec_|comment_author_|wp-postpass_", ""),
 		varnish:  varnishForSites("wordpress_logged_in_|wordpress_sec_|comment_author_|wp-postpass_"),
 		settings: siteSettings, edits: editWordPress}
-	return []job{wordpress, wordpress.variant("site-django", func(j *job) {
+	withoutTTL := wordpress.variant("site-wordpress-without-ttl", func(j *job) { j.asPrinted, j.varnish, j.edits = true, "", nil })
+	return []job{wordpress, withoutTTL, wordpress.variant("site-django", func(j *job) {
 		j.serve, j.saysTTL = serveShop, true
 		j.clients = []client{browser("django", "visit", always(views("de", "fr", "es")...))}
 		j.shows = showsPage(func(page, language string) string { return page + "@" + language })
@@ -97,8 +98,8 @@ func nginxForSites(sessions, key string) nginxSetup {
 	server {
 		listen LISTEN;
 		proxy_read_timeout 10s; # PHP is slow on a busy machine
-		location ~ ` + staticFiles + `$ { proxy_pass ORIGIN; proxy_cache_key $host$request_uri; }
-		location / { proxy_pass ORIGIN; proxy_cache_key "$host$request_uri|` + key + `"; proxy_cache_bypass $session; proxy_no_cache $session; }
+		location ~ ` + staticFiles + `$ { FOR_LISTS proxy_cache_key $host$request_uri; }
+		location / { FOR_LISTS proxy_cache_key "$host$request_uri|` + key + `"; proxy_cache_bypass $session; proxy_no_cache $session; }
 	}`}
 }
 

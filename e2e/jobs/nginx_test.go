@@ -20,8 +20,8 @@ type nginxSetup struct {
 	whole        string // directives in place of nginxConfig
 }
 
-// nginxConfig sets the TTL itself, whatever the origin's headers say. It follows a redirect, and
-// stores the file under the first URL, because the signature in the second one changes.
+// nginxConfig keeps a response whatever its Cache-Control says, and learns its lifetime from nginxLifetimes. It follows
+// a redirect, and stores the file under the first URL, because the signature in the second one changes.
 const nginxConfig = `
 	proxy_buffer_size 16k;
 	proxy_buffers 8 16k;
@@ -38,18 +38,41 @@ const nginxConfig = `
 		listen LISTEN;
 		SERVER_BLOCK
 		location ^~ /_files/ { proxy_pass FILES/; proxy_set_header Authorization ""; proxy_cache_valid 200 1y; }
-		location ~ "IMMUTABLE" { proxy_pass ORIGIN; proxy_cache_valid 200 1y; error_page 302 307 = @file; }
+		location ~ "IMMUTABLE" { FOR_FILES proxy_cache_valid 200 1y; error_page 302 307 = @file; }
 		location @file { set $target $redirect; proxy_pass $target; proxy_set_header Authorization ""; proxy_cache_valid 200 1y; }
-		location / { proxy_pass ORIGIN; LINKS }
+		location / { FOR_LISTS LINKS }
 	}`
 
 // nginxLinks asks for text that is not compressed, because sub_filter reads no other.
 const nginxLinks = `proxy_set_header Accept-Encoding ""; proxy_set_header Authorization LOGIN;
 	sub_filter_types *; sub_filter_once off; sub_filter ORIGIN http://LISTEN; sub_filter FILES http://LISTEN/_files;`
 
-// nginxWithoutTTL asks the origin each time. If that fails, it looks for its copy, before a server that is not there.
-const nginxWithoutTTL = `proxy_cache_bypass 1; error_page 502 503 504 = @copy; }
-	location @copy { proxy_pass http://NOWHERE; `
+// nginxLifetimes is a second server, which turns the origin's lifetime into X-Accel-Expires. nginx itself would store nothing
+// that is private or has no lifetime. With a time in the past, it stores the response for errors, and revalidates it at each read.
+const nginxLifetimes = `
+	map "$status $upstream_http_cache_control" $file_lifetime {
+		~^(?!200|304|404) "";
+		~no-cache|max-age=0 @1;
+		~s-maxage=(\d+) $1;
+		~max-age=(\d+) $1;
+		default "";
+	}
+	map "$status $file_lifetime" $list_lifetime { "~^(200|304|404) $" @1; default $file_lifetime; }
+	server {
+		listen LIFETIMES;
+		proxy_cache off;
+		proxy_intercept_errors off;
+		proxy_read_timeout 1m;
+		location ~ "IMMUTABLE" { proxy_pass ORIGIN; add_header X-Accel-Expires $file_lifetime always; }
+		location / { proxy_pass ORIGIN; add_header X-Accel-Expires $list_lifetime always; }
+	}`
+
+const (
+	// nginxWithTTL leaves the time to proxy_cache_valid.
+	nginxWithTTL = `proxy_pass ORIGIN;`
+	// nginxObeying serves no expired copy while another request revalidates it.
+	nginxObeying = `proxy_pass http://LIFETIMES; proxy_cache_use_stale error timeout invalid_header http_429 http_500 http_502 http_503 http_504;`
+)
 
 var nginxShape = shape{"nginx", func(r *trial) {
 	j, listen, admin := r.job, testkit.Address(r.t), testkit.Address(r.t)
@@ -57,8 +80,12 @@ var nginxShape = shape{"nginx", func(r *trial) {
 	if j.nginx.links {
 		links = nginxLinks
 	}
+	forFiles, forLists := nginxObeying, nginxWithTTL
+	if j.profile == "images" || j.profile == "git" { // the URLs of their files have a digest
+		forFiles = nginxWithTTL
+	}
 	if j.asPrinted {
-		links += strings.Replace(nginxWithoutTTL, "NOWHERE", testkit.Address(r.t), 1) + links
+		forLists = nginxObeying
 	}
 	switch j.holder {
 	case theNode:
@@ -67,9 +94,10 @@ var nginxShape = shape{"nginx", func(r *trial) {
 	case eachClient:
 		key += "|$http_authorization"
 	}
-	config := strings.NewReplacer("HTTP_BLOCK", j.nginx.http, "SERVER_BLOCK", j.nginx.server, "LINKS", links).Replace(cmp.Or(j.nginx.whole, nginxConfig))
+	config := strings.NewReplacer("HTTP_BLOCK", j.nginx.http, "SERVER_BLOCK", j.nginx.server, "LINKS", links, "FOR_FILES", forFiles, "FOR_LISTS", forLists).
+		Replace(cmp.Or(j.nginx.whole, nginxConfig) + nginxLifetimes)
 	config = strings.NewReplacer("CACHE_KEY", key, "TTL", ttl.String(), "LISTEN", listen, "ADMIN", admin, "LOGIN", login, "IMMUTABLE", cmp.Or(j.nginx.immutable, "^$"),
-		"ORIGIN", r.origin.url, "FILES", r.origin.files, "REALM", r.origin.expand(j.realm)).Replace(config)
+		"LIFETIMES", testkit.Address(r.t), "ORIGIN", r.origin.url, "FILES", r.origin.files, "REALM", r.origin.expand(j.realm)).Replace(config)
 	c := &nginxCache{nginx.New(r.t, r.t.TempDir(), config), r, listen, admin}
 	c.restart(0)
 	r.play(c)

@@ -79,12 +79,14 @@ type origin struct {
 
 	mu           sync.Mutex // protects the fields below
 	calls        calls
+	sent         sentBodies
 	unrepeatable calls // the writes and one-time links of an application, by method and URL
 }
 
 func startOrigin(t testing.TB, j job) *origin {
 	first, second := testkit.Address(t), testkit.Address(t)
-	o := &origin{t: t, job: j, url: "http://" + first, files: "http://" + second, dir: t.TempDir(), password: password, calls: calls{}, unrepeatable: calls{}}
+	o := &origin{t: t, job: j, url: "http://" + first, files: "http://" + second, dir: t.TempDir(), password: password, calls: calls{}, unrepeatable: calls{},
+		sent: sentBodies{firstRound: map[string]int{}}}
 	o.stage.Store(working)
 	var upstream http.Handler = http.HandlerFunc(o.serveFiles)
 	if j.serve != nil {
@@ -124,7 +126,7 @@ func (o *origin) front(upstream http.Handler) http.HandlerFunc {
 			http.Error(w, "no healthy upstream", http.StatusServiceUnavailable)
 			return
 		}
-		upstream.ServeHTTP(w, r)
+		upstream.ServeHTTP(&bodyWatcher{ResponseWriter: w, origin: o, request: r}, r)
 	}
 }
 

@@ -34,9 +34,11 @@ type job struct {
 
 	application *application // nil: the upstream is none
 
-	// asPrinted gives the node the manual's command without a TTL. So nginx asks
-	// the origin for each list too, and both must show a write at once.
+	// asPrinted gives the node the manual's command without a TTL. So nginx has
+	// none either, and both must show a write at once.
 	asPrinted bool
+	// balanced puts a trusted load balancer before the cache. Builds have one address while the origin works, and a new one in each outage.
+	balanced bool
 
 	// shows reports whether a text is right for a read. nil: it must have [job.answer].
 	shows func(text, read string, version int, at stage) bool
@@ -186,7 +188,11 @@ func (r *trial) fill(c cache) {
 		if round > 1 || round == 1 && r.job.writer == nil {
 			expire()
 		}
+		repeated := r.origin.repeatedBodies()
 		got := r.read(c, working, r.job.clients)
+		if round > 1 { // a write may have erased entries before that
+			r.score.bodies += r.origin.repeatedBodies() - repeated
+		}
 		if r.score.fill.add(got); showsAtOnce && got.current < got.answered {
 			r.score.wrong = append(r.score.wrong, fmt.Sprintf("round %d does not show the last write", r.round))
 		}
@@ -278,6 +284,7 @@ func (r *trial) read(c cache, s stage, clients []client) (sum tally) {
 	} else {
 		r.round = roundsOfOutage * (1 + slices.Index(outages, s))
 	}
+	r.origin.beginRound()
 	runs := make([]result, len(clients))
 	address := c.address(s)
 	var all sync.WaitGroup

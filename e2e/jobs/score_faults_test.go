@@ -23,6 +23,7 @@ func TestEachMissedAimFailsAJob(t *testing.T) {
 		"gets 121 calls":         func(s *score) { s.calls = 121 },
 		"gets 241 calls":         func(s *score) { s.outageCalls = 141 },
 		"beside 200 others":      func(s *score) { s.strangerCalls = strangersAllowance + 21 },
+		"1 bodies again":         func(s *score) { s.bodies = 1 },
 		"a crawler":              func(s *score) { s.crawlerCost = crawledPages / 2 },
 		"no forecast":            func(s *score) { s.hasForecast = false },
 		"forecast is 91":         func(s *score) { s.forecast = 91 },

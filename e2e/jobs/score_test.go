@@ -54,6 +54,7 @@ type score struct {
 	calls, outageCalls int   // while the cache fills, and in the outages in which the origin answers
 	logins             int   // those of calls with which further members have got their tokens, as further nginx servers would, or job.challenges
 	spentOn            calls // all of those
+	bodies             int   // those of calls in the steady rounds that have cost a body, where a revalidation would have done
 	strangerCalls      int   // further calls, which the nodes have made as a stranger in all stages
 	crawlerCost        int   // those that a crawler has caused afterwards
 	forecast           float64
@@ -128,6 +129,9 @@ func (s *score) shortfalls(nginx *score, partial bool) (found []string) {
 	} else if all, peer := calls+s.outageCalls, nginx.calls+nginx.outageCalls; float64(all) > maxCalls*float64(peer) {
 		miss("with the outages, the origin gets %d calls, and from nginx %d", all, peer)
 	}
+	if s.bodies > 0 {
+		miss("the origin sends %d bodies again that have a validator", s.bodies)
+	}
 	if others := s.calls + s.outageCalls; s.strangerCalls > strangersAllowance+others/10 {
 		miss("the origin gets %d calls of the stranger, beside %d others", s.strangerCalls, others)
 	}
@@ -142,8 +146,8 @@ func (s *score) shortfalls(nginx *score, partial bool) (found []string) {
 	return found
 }
 
-const tableHead = "| job | cache | reads | silent | failing | quota | refused | kill -9 | wrong | calls | stranger | forecast, % | current, s | MiB | result |\n" +
-	"|---|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|---|\n"
+const tableHead = "| job | cache | reads | silent | failing | quota | refused | kill -9 | wrong | calls | bodies | stranger | forecast, % | current, s | MiB | result |\n" +
+	"|---|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|---|\n"
 
 func table(rows []*row) string {
 	text := tableHead
@@ -152,7 +156,7 @@ func table(rows []*row) string {
 		if r.score != nil {
 			cells = append(cells, r.score.cells()...)
 		} else {
-			cells = append(cells, make([]string, 12)...)
+			cells = append(cells, make([]string, 13)...)
 		}
 		text += tableLine(append(cells, string(r.Verdict))...)
 	}
@@ -171,7 +175,7 @@ func (s *score) cells() []string {
 		got, met := s.outages[at]
 		cells = append(cells, only(met, "%d", got.answered))
 	}
-	return append(cells, fmt.Sprint(len(s.wrong)), only(!s.upgraded, "%d + %d", s.calls, s.outageCalls),
+	return append(cells, fmt.Sprint(len(s.wrong)), only(!s.upgraded, "%d + %d", s.calls, s.outageCalls), only(!s.upgraded, "%d", s.bodies),
 		only(s.strangerCalls+s.crawlerCost > 0, "%d + %d", s.strangerCalls, s.crawlerCost),
 		only(s.hasForecast, "%.0f / %.0f", s.forecast, s.survived()),
 		only(s.isCurrent, "%.0f", s.untilCurrent.Seconds()), only(s.memory > 0, "%d", s.memory/1024))

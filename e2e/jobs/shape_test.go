@@ -258,7 +258,7 @@ func (s *site) configure(n *node, number int) {
 		allow("ci", clientToken, "read")
 	}
 	proxies := ""
-	if j.application != nil {
+	if j.application != nil || j.balanced {
 		proxies = fmt.Sprintf(", trusted_proxies: [%s/32]", trustedProxy)
 	}
 	n.Configure(config + fmt.Sprintf("http: {listen: %q, drain: 0s, tokens: [%s]%s}\n", n.Data, strings.Join(tokens, ", "), proxies))

@@ -21,12 +21,12 @@ const fromStore suite.Verdict = "stored"
 // A storedScore has what the tables and the aims need of nginx or Varnish. The aims use only counts, which do not
 // depend on the machine's speed.
 type storedScore struct {
-	Outages                          map[stage][2]int // the reads, and how many were answered
-	Calls, OutageCalls, MiB, Seconds int
+	Outages                                  map[stage][2]int // the reads, and how many were answered
+	Calls, OutageCalls, Bodies, MiB, Seconds int
 }
 
 func packScore(s *score) storedScore {
-	packed := storedScore{map[stage][2]int{}, s.calls, s.outageCalls, s.memory / 1024, int(s.untilCurrent.Round(time.Second).Seconds())}
+	packed := storedScore{map[stage][2]int{}, s.calls, s.outageCalls, s.bodies, s.memory / 1024, int(s.untilCurrent.Round(time.Second).Seconds())}
 	for at, got := range s.outages {
 		packed.Outages[at] = [2]int{got.reads, got.answered}
 	}
@@ -34,7 +34,7 @@ func packScore(s *score) storedScore {
 }
 
 func (p storedScore) unpack() *score {
-	s := &score{outages: map[stage]tally{}, calls: p.Calls, outageCalls: p.OutageCalls, memory: p.MiB * 1024,
+	s := &score{outages: map[stage]tally{}, calls: p.Calls, outageCalls: p.OutageCalls, bodies: p.Bodies, memory: p.MiB * 1024,
 		untilCurrent: time.Duration(p.Seconds) * time.Second, isCurrent: true}
 	for at, got := range p.Outages {
 		s.outages[at] = tally{reads: got[0], answered: got[1]}
@@ -101,7 +101,7 @@ func versionOfProgram(t testing.TB, name string) string {
 }
 
 func TestAStoredScoreHasTheSameCells(t *testing.T) {
-	s := &score{outages: map[stage]tally{refused: {9, 8, 7}, killed: {9, 6, 5}}, calls: 4, outageCalls: 3, memory: 11_000,
+	s := &score{outages: map[stage]tally{refused: {9, 8, 7}, killed: {9, 6, 5}}, calls: 4, outageCalls: 3, bodies: 2, memory: 11_000,
 		untilCurrent: 1800 * time.Millisecond, isCurrent: true}
 	if got := packScore(s).unpack().cells(); !slices.Equal(got, s.cells()) {
 		t.Errorf("got %q, want %q", got, s.cells())
