@@ -1,0 +1,75 @@
+package e2e_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// changingRegistry returns the section of a registry apps, and a function that gives its service web another instance.
+func changingRegistry(t *testing.T) (section string, put func(id string)) {
+	file := testkit.Files(t, "apps.yaml", "")
+	put = func(id string) {
+		writeFile(t, file, fmt.Sprintf("services: [{name: web, instances: [{id: %s, address: 10.0.0.1, port: 80}]}]\n", id))
+	}
+	put("first")
+	return fmt.Sprintf("registries: [{name: apps, type: file, path: %q, warm: all}]\n", file), put
+}
+
+func (n *node) isFrozenAt(id string) {
+	n.t.Helper()
+	if a := n.get("/v1/services/web"); a.ids() != id || !a.detail("frozen") {
+		n.t.Errorf("want the frozen instance %s: %v", id, a)
+	}
+}
+
+func TestAFreezeOfEachReleaseGoesOnAlsoOnALeaf(t *testing.T) {
+	withEachRelease(t, testkit.Release08, func(t *testing.T, r release) {
+		apps, put := changingRegistry(t)
+		member, leaf := r.startLeaf(t, apps, "")
+		leaf.has("web", "first")
+		member.obeys(asOperator(t, "freeze", "--registry", "apps", "--wait", "fleet")...)
+		put("second")
+		leaf.stop()
+		member.stop()
+
+		leaf = leaf.upgraded()
+		leaf.isFrozenAt("first")
+		member = member.upgraded()
+		leaf.isSynced()
+		if out := member.obeys(asOperator(t, "status")...); !strings.Contains(out, "a freeze serves apps") {
+			t.Errorf("the member has no freeze:\n%s", out)
+		}
+		leaf.isFrozenAt("first")
+		member.obeys(asOperator(t, "unfreeze", "--registry", "apps")...)
+		leaf.has("web", "second")
+	})
+}
+
+func TestAFreezeGoesBackIntoTheHistoryOfEachRelease(t *testing.T) {
+	withEachRelease(t, testkit.Release08, func(t *testing.T, r release) {
+		apps, put := changingRegistry(t)
+		n := r.start(t, loopback+apps)
+		n.has("web", "first")
+		minute := time.Now().Truncate(time.Minute).Add(time.Minute) // a history has only full minutes
+		<-time.After(time.Until(minute))
+		put("second")
+		n.has("web", "second")
+
+		n = n.upgraded()
+		n.has("web", "second")
+		var history registry.ServiceHistory
+		a := n.ask(http.MethodGet, "/v1/service-history?registry=apps", "")
+		if err := json.Unmarshal(a.body, &history); err != nil || history.Since.IsZero() || history.Since.After(minute) {
+			t.Errorf("the history does not reach back to %v: %v", minute, a)
+		}
+		n.obeys("freeze", "--registry", "apps", "--at", minute.UTC().Format("2006-01-02T15:04Z"))
+		n.isFrozenAt("first")
+	})
+}
