@@ -165,6 +165,8 @@ func TestAnAdapterFindsTheValuesThatItHasKeptUnderEachRelease(t *testing.T) {
 		p, module := newPolledRegistry(t), filepath.Join(r.checkOut(t, "plugins/testdata/adapter"), "plugins/testdata/adapter/echo.wasm")
 		n := r.start(t, loopback+fmt.Sprintf("registries: [{name: echo, type: wasm, plugin: %q, config: {url: %q}, allow: [%[2]q], watch: false, timeout: 30s}]\n", module, p.url))
 		n.gives("/v1/services/x-keep:cursor=seventeen", "kept")
+		n.stop()
+		n.losesItsEntries() // the warm-up would look that name up, and keep the value again
 		n.upgraded().gives("/v1/services/x-kept:cursor", "seventeen")
 	})
 }

@@ -69,6 +69,16 @@ func (n *node) upgraded() *node {
 	return startAt(n.t, program, n.config, n.args...)
 }
 
+// losesItsEntries deletes the store of a node that has ended, so that only its other files can answer.
+func (n *node) losesItsEntries() {
+	n.t.Helper()
+	for _, dir := range dirs(n.t, n.dataDir()) {
+		if err := os.RemoveAll(dir); err != nil {
+			n.t.Fatal(err)
+		}
+	}
+}
+
 // succeeds runs a command that must end with code 0, and returns its output.
 func succeeds(t *testing.T, binary string, args ...string) string {
 	t.Helper()
@@ -158,6 +168,7 @@ func TestTheCopyOfAnMCPRegistryOfEachReleaseIsServedInAnOutage(t *testing.T) {
 		n.hasVersion("example/server-0", "1.0.0")
 		n.awaitWritten(1)
 		n.stop()
+		n.losesItsEntries()
 		s.Stop()
 
 		n = n.upgraded()
