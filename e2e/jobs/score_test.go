@@ -129,8 +129,8 @@ func (s *score) shortfalls(nginx *score, partial bool) (found []string) {
 	} else if all, peer := calls+s.outageCalls, nginx.calls+nginx.outageCalls; float64(all) > maxCalls*float64(peer) {
 		miss("with the outages, the origin gets %d calls, and from nginx %d", all, peer)
 	}
-	if s.bodies > 0 {
-		miss("the origin sends %d bodies again that have a validator", s.bodies)
+	if s.bodies > nginx.bodies { // Gitea ignores the conditions of some requests
+		miss("the origin sends %d bodies again that have a validator, and to nginx %d", s.bodies, nginx.bodies)
 	}
 	if others := s.calls + s.outageCalls; s.strangerCalls > strangersAllowance+others/10 {
 		miss("the origin gets %d calls of the stranger, beside %d others", s.strangerCalls, others)
