@@ -102,8 +102,8 @@ func (d *disk) queueWriteLocked(held, e *entry) {
 		d.supersedeLocked(e.key)
 	}
 	switch {
-	case isMarker(e.rec):
-		if held != nil && !isMarker(held.rec) {
+	case staysInMemory(e.rec):
+		if held != nil && !staysInMemory(held.rec) {
 			d.dropReplacedLocked(held)
 		}
 	case e.rec != nil:

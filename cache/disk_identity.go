@@ -39,13 +39,13 @@ func (d *disk) compareIdentities() {
 		d.order.Lock()
 		// The store notes a position only with an entry or an invalidation. If none has followed the
 		// shape, that lies ahead, and all further answers would count as those of an earlier one.
-		if u.hasShape(shape) && since <= d.gens.Position() {
+		if u.hasStoredShape(shape) && since <= d.gens.Position() {
 			u.identitySince = since
 		} else {
 			u.identitySince = d.gens.Next()
 		}
 		d.order.Unlock()
-		same = same && shape == u.shape && since == u.identitySince && slices.Contains(known, u.Name)
+		same = same && shape == u.storedShape() && since == u.identitySince && slices.Contains(known, u.Name)
 	}
 	d.order.Lock()
 	defer d.order.Unlock()
@@ -53,6 +53,19 @@ func (d *disk) compareIdentities() {
 	if same {
 		d.identified = directory
 	}
+}
+
+// storedShape returns the shape as the disk has it. A mirror's has a suffix that releases before 0.9 do not write. So their
+// responses, which have no audience, count as those of another shape, and are revalidated before their next hit.
+func (u *upstream) storedShape() string {
+	if u.can.Exact {
+		return u.shape + "+audience"
+	}
+	return u.shape
+}
+
+func (u *upstream) hasStoredShape(stored string) bool {
+	return stored == u.storedShape() || !u.can.Exact && u.hasShape(stored)
 }
 
 // writeIdentities writes the shape of each registry to a directory,
@@ -71,7 +84,7 @@ func (d *disk) writeIdentities(directory uint32) error {
 		if u.merges() {
 			continue
 		}
-		list = append(list, identity{u.Name, fmt.Sprintf("%s %d", u.shape, u.identitySince)})
+		list = append(list, identity{u.Name, fmt.Sprintf("%s %d", u.storedShape(), u.identitySince)})
 		if !slices.Contains(d.known, u.Name) {
 			d.known = append(d.known, u.Name)
 		}

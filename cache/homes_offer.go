@@ -103,7 +103,7 @@ func isLarge(rec *registry.Record) bool {
 
 // travels reports whether a record, which may be nil, is one for the homes.
 func (u *upstream) travels(rec *registry.Record) bool {
-	if !u.hasHomes() || rec == nil || isMarker(rec) {
+	if !u.hasHomes() || rec == nil || staysInMemory(rec) {
 		return false
 	}
 	return !rec.Wishes.NoStore && !u.local(rec.Key.Name) && !mirror.IsPut(rec.Key.Name)

@@ -59,6 +59,11 @@ func isMarker(rec *registry.Record) bool {
 	return rec != nil && rec.Kind == registry.KindResponse && mirror.Status(rec) == 0
 }
 
+// staysInMemory reports whether a record is a marker, or a response that no outage may serve and that may be a secret. rec may be nil.
+func staysInMemory(rec *registry.Record) bool {
+	return isMarker(rec) || rec != nil && rec.Kind == registry.KindResponse && mirror.AudienceOf(rec).IsNobody()
+}
+
 // shareable reports whether a fetch of an entry may be good for other requests than those
 // that wait for it, as far as its last answer tells. e may be nil.
 func (u *upstream) shareable(name string, e *entry) bool {

@@ -114,8 +114,8 @@ func (o *Options) forwardsByGlob(name string) bool {
 	return !o.Former && slices.ContainsFunc(o.Forward, covers) && traitsOf(name, traitBeyondGlobs) == 0
 }
 
-// GoesByVary reports whether the operator trusts the origin's Vary for all headers.
-func (o *Options) GoesByVary() bool { return !o.Former && slices.Contains(o.Forward, "*") }
+// GoesByVary reports whether a glob in Options.Forward says that the origin's Vary tells if Accept matters.
+func (o *Options) GoesByVary() bool { return o.forwardsByGlob("Accept") }
 
 // matchFold is [registry.Match] without regard to the case of ASCII. It does not allocate.
 func matchFold(glob, name string) bool {

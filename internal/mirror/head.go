@@ -23,9 +23,11 @@ type Head struct {
 	Gzip      bool          // the body is packed with gzip, and with nothing else
 	Packed    bool          // so it is, and the origin may have other bytes for a client without gzip
 	Body      Body
-	Bodiless  bool      // it answers a HEAD
-	Length    int64     // of the body that such an answer announces; -1: unknown
-	Unkeyed   []string  // see [Options.Unkeyed]
+	Bodiless  bool  // it answers a HEAD
+	Length    int64 // of the body that such an answer announces; -1: unknown
+	Audience  Audience
+	Addressed bool      // it goes by address, and its request has named one
+	Unkeyed   []string  // see [Options.SelectedBy]
 	Selection Selection // of the request that has fetched it
 }
 
@@ -35,7 +37,7 @@ type Head struct {
 // origin fails. One that was fetched elsewhere, or with another credential of the
 // node, counts as a marker. So does one that no response could have made, and a last copy whose rule has gone.
 func (o *Options) Head(rec *registry.Record) *Head {
-	h := &Head{Status: Status(rec), Body: BodyOf(rec)}
+	h := &Head{Status: Status(rec), Body: BodyOf(rec), Audience: AudienceOf(rec)}
 	if why, marker := rec.Metadata.Get(whyKey); marker && h.Status == 0 {
 		return &Head{Why: Reason(why)}
 	}
@@ -62,10 +64,14 @@ func (o *Options) Head(rec *registry.Record) *Head {
 			if !isStored(name) || !httpguts.ValidHeaderFieldValue(line) {
 				return &Head{Why: ReasonForeign}
 			}
+			if name == "Vary" && strings.HasPrefix(line, addressesLine) {
+				h.Addressed = true
+				continue
+			}
 			h.Fields = append(h.Fields, Field{Name: name, Value: line})
 		}
 	}
-	h.ETag, h.Gzip, h.Unkeyed = h.Get("Etag"), isGzip(h.Values("Content-Encoding")), o.unkeyed(h.Values("Vary"))
+	h.ETag, h.Gzip, h.Unkeyed = h.Get("Etag"), isGzip(h.Values("Content-Encoding")), o.SelectedBy(h.Values("Vary"), h.Audience)
 	_, always := rec.Metadata.Get(gzipKey)
 	h.Packed = h.Gzip && !always && (len(rec.Document) > 0 || h.Body.ID != "" || h.Bodiless)
 	var said bool

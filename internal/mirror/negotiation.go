@@ -212,7 +212,10 @@ func (n *Negotiation) headOf(rec *registry.Record) *Head {
 		if !named && rec.Key.Name != n.complete(o, AppendSelection(spelling, h.Selection)) {
 			continue
 		}
-		forAnyAgent := n.anyAgent && h.Status == http.StatusOK && slices.Equal(h.Unkeyed, []string{"User-Agent"})
+		forAnyAgent := n.anyAgent && h.Status == http.StatusOK && slices.Equal(o.unkeyed(h.Values("Vary")), []string{"User-Agent"})
+		if h.Audience.GoesByAddress() { // a selection is one digest, in which the address cannot be told from the agent
+			forAnyAgent = forAnyAgent && !h.Addressed && o.AddressesIn(n.ticket.fields) == nil
+		}
 		if h.Status != 0 && (n.anySelection || forAnyAgent || h.Selected(n.ticket.fields)) {
 			return h
 		}
@@ -276,7 +279,7 @@ func (n *Negotiation) IsForOtherTenant(rec *registry.Record) bool {
 func (n *Negotiation) Respelled(base context.Context, other string) (context.Context, string) {
 	t := *n.ticket
 	t.name, t.back = n.complete(t.options, []byte(Spelling(other))), nil
-	t.fields = slices.DeleteFunc(slices.Clone(t.fields), func(f Field) bool { return t.options.RoleOf(f) == RoleHarmless })
+	t.fields = t.options.withoutHarmless(slices.Clone(t.fields))
 	return context.WithValue(base, ticketKey{}, &t), t.name
 }
 

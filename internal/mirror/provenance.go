@@ -81,9 +81,9 @@ func (o *Options) Adopted(rec *registry.Record) *registry.Record {
 // MarkSettings notes in the header for [Options.NewRecord] a digest of the settings that have shaped the response.
 func MarkSettings(header http.Header, digest string) { header[underKey] = []string{digest} }
 
-// MadeUnder reports whether a record is of this origin, and has this digest from [MarkSettings]. It does not allocate.
+// MadeUnder reports whether a record is of this origin, has this digest from [MarkSettings], and has an [Audience]. It does not allocate.
 func (o *Options) MadeUnder(rec *registry.Record, digest string) bool {
 	from, _ := rec.Metadata.Get(fromKey)
 	under, _ := rec.Metadata.Get(underKey)
-	return from == o.Provenance && under == digest
+	return from == o.Provenance && under == digest && AudienceOf(rec) != ""
 }

@@ -25,6 +25,7 @@ const (
 	soleKey     = ":sole"     // see [MarkSoleUser]
 	lastKey     = ":last"     // see [MarkLastCopy]
 	strangerKey = ":stranger" // see [MarkStrangersCopy]
+	audienceKey = ":for"      // see [Options.MarkAudience]
 	lengthKey   = ":length"   // see [MarkBodiless]
 	awayKey     = ":away"     // see [MarkRedirected] and [Moved]
 )

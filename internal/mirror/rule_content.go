@@ -2,7 +2,6 @@ package mirror
 
 import (
 	"reflect"
-	"slices"
 	"strings"
 
 	"github.com/edgecache/edgecache/registry"
@@ -59,19 +58,25 @@ func (o *Options) ContentOf(target string) ContentKind {
 }
 
 // ContentOfName is [Options.ContentOf] for a name.
-func (o *Options) ContentOfName(name string) ContentKind {
-	if len(o.Contents) == 0 || o.Strict || o.RuleOfName(name).Pass {
-		return ContentNone
-	}
-	path := pathOfName(name)
-	for _, r := range o.Contents {
-		// A rule that calls all paths files follows no protocol, so it says nothing about the logins that the server may also have.
-		isBlanket := r.Kind != ContentIndex && strings.Trim(r.Path, "/") == "*"
-		if matchesPath(r.Path, path) && !(isBlanket && mayLogIn(path)) {
-			return r.Kind
+func (o *Options) ContentOfName(name string) ContentKind { return o.contentRule(name).Kind }
+
+func (o *Options) contentRule(name string) ContentRule {
+	if len(o.Contents) > 0 && !o.Strict && !o.RuleOfName(name).Pass {
+		path := pathOfName(name)
+		for _, r := range o.Contents {
+			if matchesPath(r.Path, path) {
+				return r
+			}
 		}
 	}
-	return ContentNone
+	return ContentRule{Kind: ContentNone}
+}
+
+// IsKnownContent reports whether a rule says what this very path holds. One that calls all paths
+// files follows no protocol, so it says nothing about the logins and tickets that the server may also have.
+func (o *Options) IsKnownContent(name string) bool {
+	r := o.contentRule(name)
+	return r.Kind == ContentIndex || r.Kind != ContentNone && strings.Trim(r.Path, "/") != "*"
 }
 
 // MayBeList reports whether a name holds content that may lead to further files.
@@ -82,23 +87,6 @@ func (o *Options) MayBeList(name string) bool {
 // ReplacesLinks reports whether the links in the body for a target must lead to the mirror.
 func (o *Options) ReplacesLinks(target string) bool {
 	return o.Rule(target).ReplaceLinks || o.ContentOf(target) == ContentIndex
-}
-
-// ofLogins are the segments of paths at which servers hand out sessions and tokens.
-var ofLogins = strings.Fields("auth authenticate authorize credentials csrf jwt login logout oauth oauth2 oidc saml session sessions " +
-	"sign_in signin sso token tokens access_token whoami")
-
-func mayLogIn(path string) bool {
-	for rest := Normal(path); rest != ""; { // an iterator would move the path to the heap
-		var segment string
-		segment, rest, _ = strings.Cut(rest, "/")
-		word, ending, _ := strings.Cut(segment, ".")
-		isSearched := ending == "json" // a fetch looks for a token in that body, and Composer names its lists so
-		if !isSearched && slices.ContainsFunc(ofLogins, func(known string) bool { return strings.EqualFold(word, known) }) {
-			return !IsPackage(path)
-		}
-	}
-	return false
 }
 
 var ofPackages = strings.Fields("*.tgz *.gz *.bz2 *.xz *.zst *.tar *.zip *.7z *.whl *.whl.metadata *.egg *.conda *.crate *crates/*/download *.gem " +

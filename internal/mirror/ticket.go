@@ -22,7 +22,9 @@ type Ticket struct {
 	Purpose Purpose  // it stays on this node
 	Visit   Visit    // so does this
 	Implied *Implied // and this; nil: the origin must be asked
-	Target  string   // the client's, if the name has another: [Abbreviated], without its ns, or by digest
+	// BesideProxies says that the node trusts proxies, so other clients may name an address even if this one does not.
+	BesideProxies bool
+	Target        string // the client's, if the name has another: [Abbreviated], without its ns, or by digest
 
 	name    string
 	from    string // the provenance of the port that has let the client in
@@ -154,7 +156,10 @@ func (o *Options) TicketOf(ctx context.Context, name string) *Ticket {
 	case t.former:
 		o = o.formerly()
 	}
-	fields := slices.DeleteFunc(slices.Clone(t.fields), func(f Field) bool { return t.bare && o.RoleOf(f) == RoleHarmless })
+	fields := slices.Clone(t.fields)
+	if t.bare {
+		fields = o.withoutHarmless(fields)
+	}
 	_, checked := o.NewTicket(ctx, name, fields)
 	if HasHeaders(name) && !o.hashes(name, checked.fields) || !checked.fields.hasKeysOf(name) {
 		return nil

@@ -95,7 +95,8 @@ func TraitsOf(rec *registry.Record, h *Head) variant.Traits {
 		return variant.Traits{Kind: variant.Refusal}
 	}
 	_, likeness := versionIn(rec)
-	return variant.Traits{Kind: KindOf(rec), ForAllVisitors: IsForAllVisitors(h.Status, h.Header()), Anonymous: IsStrangersCopy(rec), Likeness: likeness}
+	shareable := h.Audience == ForAll || h.Audience == "" && rec.Wishes.TTL > 0 && !IsStrangersCopy(rec)
+	return variant.Traits{Kind: KindOf(rec), Shareable: shareable, ForAllVisitors: IsForAllVisitors(h.Status, h.Header()), Anonymous: IsStrangersCopy(rec), Likeness: likeness}
 }
 
 // IsPage reports whether a response is HTML.

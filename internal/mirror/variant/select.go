@@ -36,7 +36,8 @@ const (
 // Traits are the facts of a response that depend on no request.
 type Traits struct {
 	Kind           Kind
-	ForAllVisitors bool // the origin has meant it for shared caches, whatever cookies a visitor has
+	Shareable      bool // the origin or the operator has said that any visitor without cookies may get it
+	ForAllVisitors bool // the origin has called it public, whatever cookies a visitor has
 	Anonymous      bool // the stranger has fetched it, and it is kept against its headers
 	Likeness       Likeness
 }

@@ -33,7 +33,7 @@ func TestTwoFirstResponsesInDifferentLanguagesBothStayForAnOutage(t *testing.T) 
 		case <-t.Context().Done():
 		}
 		answers(language, "Vary: Accept-Language", "Cache-Control: max-age=0")(w, r)
-	}, website)
+	}, func(c *config) { c.mirror.Forward = []string{"*"} })
 	languages := []string{"de", "fr"}
 	var clients []*client
 	for i, language := range languages {
@@ -99,7 +99,9 @@ func TestAWithdrawalEndsTheCopiesThatItsRequestWouldGet(t *testing.T) {
 func TestEntriesWithFormerNamesAreFound(t *testing.T) {
 	n, down := startFailing(t, func(w http.ResponseWriter, r *http.Request) {
 		answers("hello", "Cache-Control: "+r.URL.Path[1:])(w, r)
-	}, func(c *config) { c.mirror.Credentials = mirror.CredentialsSeparate })
+	}, func(c *config) {
+		c.mirror.Credentials, c.mirror.Forward = mirror.CredentialsSeparate, []string{"X-Forwarded-For"}
+	})
 	move := func(former bool) {
 		next := *n.setup.Options
 		next.Former, n.setup.Options = former, &next
@@ -109,12 +111,12 @@ func TestEntriesWithFormerNamesAreFound(t *testing.T) {
 		move(!upgraded)
 		down.Store(upgraded)
 		for _, who := range []string{"X-Tenant: 1", "Authorization: Bearer 1"} {
-			for _, request := range []string{"GET /no-cache", "GET /max-age=3600"} {
+			for _, request := range []string{"GET /max-age=0", "GET /max-age=3600"} {
 				n.expectBody("hello", request, who, "Accept: z/z,a/a", "Forwarded: for=192.0.2.1;proto=https")
 			}
 		}
 	}
-	n.expect(503, "GET /no-cache", "Authorization: Bearer 2", "Accept: z/z,a/a", "Forwarded: for=192.0.2.1;proto=https")
+	n.expect(503, "GET /max-age=0", "Authorization: Bearer 2", "Accept: z/z,a/a", "Forwarded: for=192.0.2.1;proto=https")
 }
 
 func TestRedirectsKeepWhatLeadsToACopy(t *testing.T) {

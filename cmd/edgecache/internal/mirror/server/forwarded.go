@@ -26,16 +26,31 @@ func (c *conn) vouch() error {
 	return nil
 }
 
-// fieldsFrom returns the headers of the request for the origin. As in a request that passes, the client
-// cannot make up its address.
+const headerFor = "X-Forwarded-For"
+
+// getsAddress reports whether the origin gets the client's address from the node. As in a request that passes, the client cannot make that up.
+func (t *transaction) getsAddress() bool {
+	return t.setup.Website || t.request.has(headerFor) && !slices.Contains(t.setup.Forward, headerFor)
+}
+
+// fieldsFrom returns the headers of the request for the origin.
 func (t *transaction) fieldsFrom(guest door.Guest) mirror.Fields {
-	const name = "X-Forwarded-For"
-	keeps := !t.request.has(name) || slices.Contains(t.setup.Forward, name)
-	if keeps && !t.setup.Website {
+	if !t.getsAddress() {
 		return t.request.fields
 	}
-	others := slices.DeleteFunc(slices.Clone(t.request.fields), func(f mirror.Field) bool { return f.Name == name })
-	return append(others, mirror.Field{Name: name, Value: guest.ClientIP().String()})
+	fields := slices.Clone(t.request.fields)
+	fields.Set(mirror.Field{Name: headerFor, Value: guest.ClientIP().String()})
+	return fields
 }
 
 func (c *conn) fieldsForOrigin() mirror.Fields { return c.fieldsFrom(c.guest) }
+
+// selectingFields is fieldsForOrigin for a hit. The result is valid until the next call.
+func (c *conn) selectingFields() mirror.Fields {
+	if !c.getsAddress() {
+		return c.request.fields
+	}
+	c.selecting, c.address = append(c.selecting[:0], c.request.fields...), c.guest.ClientIP().AppendTo(c.address[:0])
+	c.selecting.Set(mirror.Field{Name: headerFor, Value: asString(c.address)})
+	return c.selecting
+}

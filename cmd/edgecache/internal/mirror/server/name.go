@@ -93,7 +93,7 @@ func (c *conn) rename(to nameSuffix) bool {
 // selectionOf returns the request's selection among the variants of a response.
 func (c *conn) selectionOf(h *head) mirror.Selection {
 	if slices.Contains(h.Unkeyed, "X-Forwarded-For") {
-		return mirror.SelectionOf(h.Unkeyed, c.fieldsForOrigin())
+		return mirror.SelectionOf(h.Unkeyed, c.selectingFields())
 	}
 	return mirror.SelectionOf(h.Unkeyed, c.request.fields)
 }
@@ -106,9 +106,16 @@ func (c *conn) isForOthers(rec *registry.Record) bool {
 	return varies && rec.Key.Name == c.query.Name && c.selectionOf(h) != h.Selection
 }
 
+// mayComeToShare reports whether a record is another address's only because no fetch has asked the origin as an outsider. The
+// request then fetches under the same name, so that all addresses find the response there if the origin gives it to anybody.
+func (c *conn) mayComeToShare(rec *registry.Record) bool {
+	h := c.setup.headOf(rec)
+	return h.Audience == mirror.ForAddressSoFar && c.isForOthers(rec) && c.setup.AddressesIn(c.request.fields) != nil
+}
+
 // selectOwn renames a request that has found a response for others, and reports whether it did.
 func (c *conn) selectOwn(got *found) bool {
-	if got.err != nil || c.setup.Former || !c.isForOthers(got.Record) {
+	if got.err != nil || c.setup.Former || !c.isForOthers(got.Record) || c.mayComeToShare(got.Record) {
 		return false
 	}
 	own := c.variant

@@ -138,9 +138,7 @@ func (c *conn) readOnce() error {
 	}
 	if !got.final && !c.needsPlain(&got) {
 		c.server.batch.Yield()
-		held := got
 		got = c.fetch()
-		c.server.warnings.noteRestriction(&c.transaction, &held, &got)
 	}
 	if waited := got.Details&registry.DetailVerifyTimeout != 0; c.needsPlain(&got) && !waited {
 		got = c.lookUpPlain(got)
@@ -199,6 +197,10 @@ func (c *conn) peek() found {
 	}
 	if c.selectOwn(&got) {
 		return c.peek()
+	}
+	if got.err == nil && c.mayComeToShare(got.Record) {
+		c.query.MaxAge = 0
+		return got
 	}
 	// A response that has no name of its own would only displace the copy of the others.
 	got.final = got.err == nil && (!got.Stale || c.isForOthers(got.Record)) && !c.outlastsWish(&got)

@@ -59,7 +59,11 @@ func TestContentOutlastsAnOutageWhateverItsHeadersSay(t *testing.T) {
 			if r := n.expect(200, "GET /list"); r.body != version || r.Header["Set-Cookie"] != nil {
 				t.Errorf("%s: while the origin works: %s", said, r)
 			}
-			n.expectBody("1", "GET /v1/a.tgz")
+			if strings.Contains(said, "private") { // no TTL overrules that
+				n.expectBody(version, "GET /v1/a.tgz")
+			} else {
+				n.expectBody("1", "GET /v1/a.tgz")
+			}
 		}
 		if r := n.ask("GET /list", "User-Agent: Mozilla/5.0"); strings.Contains(said, "Cookie") && r.Header["Set-Cookie"] == nil {
 			t.Errorf("a browser gets %s", r)

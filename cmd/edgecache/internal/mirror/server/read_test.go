@@ -106,7 +106,7 @@ func TestEachHeaderReachesTheOriginAndItsClientsKeepTheirCopies(t *testing.T) {
 	c := n.dial() // its buffers are used again
 	for _, outage := range []bool{false, true} {
 		down.Store(outage)
-		for _, request := range []string{"GET /a?no-cache", "GET /a?max-age=3600"} {
+		for _, request := range []string{"GET /a?max-age=0", "GET /a?max-age=3600"} {
 			for header, want := range map[string]string{"x-tenant: a": "a", "X-TENANT: b": "b", "Last-Event-ID: 41": "41", "Via: 1.1 a": ""} {
 				if r := c.send(head(request, header, fmt.Sprint("Traceparent: ", outage))).reply("GET"); r.StatusCode != 200 || r.body != "for "+want {
 					t.Errorf("%s, %s, outage %v: %s", request, header, outage, r)

@@ -65,7 +65,7 @@ func TestAClientWithoutGzipGetsWhatTheOriginWouldSendIt(t *testing.T) {
 func TestInAnOutageAPackedCopyServesClientsWithoutGzip(t *testing.T) {
 	var down atomic.Bool
 	n := start(t, packing(&down))
-	for _, control := range []string{"max-age=3600", "no-cache"} {
+	for _, control := range []string{"max-age=3600", "max-age=0"} {
 		down.Store(false)
 		n.expect(200, "GET /doc?"+control, "Accept-Encoding: gzip")
 		n.expect(200, "GET /a.tgz?"+control, "Accept-Encoding: gzip")

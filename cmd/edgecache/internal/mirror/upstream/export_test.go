@@ -12,7 +12,7 @@ import (
 
 // Judge shows tests the verdict on a response without an origin and its clock.
 func Judge(strict bool, rule mirror.Rule, status int, h http.Header, now time.Time) (mirror.Reason, registry.Freshness, time.Duration) {
-	v := judge(&mirror.Options{Strict: strict}, "", &rule, status, h, now)
+	v := judge(&mirror.Options{Strict: strict}, "", &rule, status, h, now, true)
 	return v.why, v.windows, v.age
 }
 

@@ -21,6 +21,7 @@ import (
 
 // A fetch is one call of [Source.Lookup].
 type fetch struct {
+	source      *Source
 	options     *mirror.Options
 	name        string
 	request     mirror.Request
@@ -34,6 +35,7 @@ type fetch struct {
 	began       time.Time
 	status      int  // by which a failure is judged, once the response has come
 	conditional bool // the request asks whether held is still current
+	seenBefore  bool // the response is the held one once more
 	stranger    bool // see [mirror.Options.AppendStranger]
 	plain       bool // the request accepts no gzip
 }
@@ -58,7 +60,7 @@ func (f *fetch) judge(resp *http.Response) verdict {
 	if f.hasSoleUser() {
 		o = o.ForSoleUser()
 	}
-	return judge(o, f.name, rule, status, resp.Header, time.Now())
+	return judge(o, f.name, rule, status, resp.Header, time.Now(), f.seenBefore || predates(resp.Header, time.Since(f.began)))
 }
 
 func (f *fetch) hasSoleUser() bool {
@@ -115,7 +117,7 @@ func (f *fetch) header() http.Header {
 	}
 	if f.heldHead.ETag != "" {
 		h.Set("If-None-Match", f.heldHead.ETag)
-	} else if modified := mirror.SettledDate(f.held); modified != "" {
+	} else if modified := mirror.SettledDate(f.held); modified != "" && f.source.Keeps(f.held) { // under other settings, the same date may stand for another body
 		h.Set("If-Modified-Since", modified)
 	}
 	f.conditional = h["If-None-Match"] != nil || h["If-Modified-Since"] != nil
@@ -142,6 +144,15 @@ func (f *fetch) answer(ctx context.Context, resp *http.Response) (*registry.Reco
 	if err != nil {
 		f.give(resp)
 		return nil, err
+	}
+	switch {
+	case f.stranger:
+		v.audience = mirror.ForOutsiders
+	case v.why == "" && v.audience == mirror.ForAddressSoFar:
+		v.audience = f.audienceOfContent(ctx, resp, confirmed)
+		if v.audience == mirror.ForOutsiders && resp.StatusCode == http.StatusUnauthorized { // other addresses may need no login
+			v.windows.TTL = 0
+		}
 	}
 	var got content
 	switch {
@@ -181,7 +192,7 @@ func (f *fetch) answer(ctx context.Context, resp *http.Response) (*registry.Reco
 	mirror.MarkSettings(resp.Header, f.settings)
 	mirror.MarkSlow(resp.Header, time.Since(f.began), f.held, confirmed)
 	mirror.MarkTokens(resp.Header, f.ticket.Fields())
-	mirror.MarkSelection(resp.Header, f.selection(resp.Header))
+	f.options.MarkAudience(resp.Header, v.audience, f.ticket.Fields())
 	rec := f.options.NewRecord(f.name, resp.StatusCode, resp.Header, got.document, v.age)
 	if f.wish != nil || f.options.ContainerRegistry { // these add tags to those of the response
 		rec.Tags = f.tags(resp.Header)
@@ -205,6 +216,10 @@ func (f *fetch) examine(resp *http.Response, confirmed bool) (verdict, error) {
 		return verdict{decision: decision{why: mirror.ReasonKeepStored}}, nil
 	}
 	v := f.judge(resp)
+	if v.audience == mirror.ForOneRequest && (confirmed || f.repeatsHeld(resp)) {
+		f.seenBefore = true
+		v = f.judge(resp)
+	}
 	if v.why == "" {
 		v.why = f.unshared(resp.Header)
 	}
@@ -326,13 +341,10 @@ func (f *fetch) unshared(h http.Header) mirror.Reason {
 	return ""
 }
 
-func (f *fetch) selection(h http.Header) mirror.Selection {
-	return mirror.SelectionOf(f.options.Unkeyed(h), f.ticket.Fields())
-}
-
 // variesFreely reports whether a response may depend on more of its request than a record can say.
 func (f *fetch) variesFreely(h http.Header) bool {
-	return slices.Contains(f.options.Unkeyed(h), "*") || f.options.Former && f.selection(h) != mirror.Selection{}
+	unkeyed := f.options.Unkeyed(h)
+	return slices.Contains(unkeyed, "*") || f.options.Former && mirror.SelectionOf(unkeyed, f.ticket.Fields()) != mirror.Selection{}
 }
 
 // variesAnew reports whether a 304 varies by a harmless header that the held response did

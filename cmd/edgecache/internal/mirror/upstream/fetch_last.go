@@ -36,7 +36,7 @@ func (f *fetch) bearsSecret(resp *http.Response) bool {
 func (f *fetch) markLastCopy(h http.Header, confirmed bool) {
 	unknown := f.options.Unknown(f.ticket.Fields())
 	if confirmed {
-		unknown = f.heldHead.Unkeyed
+		unknown = f.options.Unkeyed(f.heldHead.Header())
 	}
 	for _, name := range unknown {
 		if !slices.Contains(f.options.Unkeyed(h), name) {
@@ -50,7 +50,7 @@ func (f *fetch) markLastCopy(h http.Header, confirmed bool) {
 // cookie of the index along for each file, where it would count as a credential, and nothing would be kept.
 // Browsers, and clients that have a session already, keep theirs.
 func (f *fetch) withoutNeedlessCookies(resp *http.Response) *http.Response {
-	if resp.Header["Set-Cookie"] == nil || f.options.ContentOf(f.request.Target) == mirror.ContentNone {
+	if resp.Header["Set-Cookie"] == nil || !f.options.IsKnownContent(f.name) {
 		return resp
 	}
 	sent := f.ticket.Header()

@@ -100,11 +100,11 @@ func (f *fetch) gather(ctx context.Context, download *bodies.Download, unframed 
 
 // checkOf returns the test that the whole body of a response must pass, or nil.
 func (f *fetch) checkOf(resp *http.Response) func(*io.SectionReader) error {
-	switch packed, object := mirror.IsGzip(resp.Header), digestOfObject(f.options, f.name, resp.Header); {
-	case resp.StatusCode == http.StatusOK && object != "":
-		return func(body *io.SectionReader) error { return checkDigest(object, resp.Header, body) }
+	switch packed, object := mirror.IsGzip(resp.Header), digestOfName(f.options, f.name, resp.Header); {
 	case resp.StatusCode == http.StatusOK && f.options.IsOfRegistry(f.request.Target):
 		return f.checkOfRegistry(resp.Header)
+	case resp.StatusCode == http.StatusOK && object != "":
+		return func(body *io.SectionReader) error { return checkDigest(object, resp.Header, body) }
 	case endsWithConnection(resp) && (packed || isJSON(resp.Header)):
 		return func(body *io.SectionReader) error { return provesWhole(body, packed) }
 	case !packed:

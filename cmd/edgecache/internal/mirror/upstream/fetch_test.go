@@ -55,7 +55,7 @@ func TestAResponseThatNobodyMayShareGoesToOneClient(t *testing.T) {
 
 func TestAResponseThatVariesByAHeaderWhichWasNotSentIsStored(t *testing.T) {
 	r := newRig(t, func(o *mirror.Options) { o.Forward = []string{"X-Id"} })
-	r.answer(404, "Vary: X-Id, Referer", "no such thing")
+	r.answer(404, "Vary: X-Id, Referer|Cache-Control: max-age=60", "no such thing")
 	got := r.lookup("a#", "", nil)
 	if got.head.Status != 404 || string(got.rec.Document) != "no such thing" || fmt.Sprint(got.head.Unkeyed) != "[Referer X-Id]" || got.own != nil {
 		t.Errorf("got %+v", got.head)
@@ -134,17 +134,25 @@ func TestOnlyAConditionThatCanTellAChangeIsSent(t *testing.T) {
 	record := func(status int, header string) *registry.Record {
 		return r.options.NewRecord("a#", status, headerOf(header), nil, 0)
 	}
+	fetched := func(header string) *registry.Record {
+		r.answer(200, header, "")
+		return r.lookup("a#", "", nil).rec
+	}
+	const settled = "Last-Modified: " + date + "|Date: Sun, 06 Nov 1994 08:49:38 GMT"
+	older, sameSecond := fetched(settled), fetched("Last-Modified: "+date+"|Date: "+date)
 	foreign := mirror.Options{Address: "http://127.0.0.1:1"}.WithDefaults()
 	r.answer(304, "", "")
 	for what, c := range map[string]struct {
 		have *registry.Record
 		want string
 	}{
-		"an older date":      {record(200, "Last-Modified: "+date+"|Date: Sun, 06 Nov 1994 08:49:38 GMT"), date},
-		"the second of Date": {record(200, "Last-Modified: "+date+"|Date: "+date), ""},
-		"a 404":              {record(404, `Etag: "1"`), ""},
-		"a marker":           {mirror.HitForPass("a#", mirror.ReasonSize), ""},
-		"another origin":     {foreign.NewRecord("a#", 200, headerOf(`Etag: "1"`), nil, 0), ""},
+		"an older date":                {older, date},
+		"the second of Date":           {sameSecond, ""},
+		"a date under other settings":  {record(200, settled), ""},
+		"an ETag under other settings": {record(200, `Etag: "1"`), `"1"`},
+		"a 404":                        {record(404, `Etag: "1"`), ""},
+		"a marker":                     {mirror.HitForPass("a#", mirror.ReasonSize), ""},
+		"another origin":               {foreign.NewRecord("a#", 200, headerOf(`Etag: "1"`), nil, 0), ""},
 	} {
 		got := r.lookup("a#", "", c.have)
 		_, failed := errors.AsType[*registry.UpstreamError](got.err)

@@ -21,37 +21,54 @@ type verdict struct {
 // maxGuess bounds a TTL that is guessed from Last-Modified.
 const maxGuess = 24 * time.Hour
 
-// judge reads the headers of a response that has come now for a name.
-func judge(o *mirror.Options, name string, rule *mirror.Rule, status int, h http.Header, now time.Time) verdict {
+// judge reads the headers of a response that has come now for a name. seenBefore says that it has not been made for its request.
+func judge(o *mirror.Options, name string, rule *mirror.Rule, status int, h http.Header, now time.Time, seenBefore bool) verdict {
 	said := mirror.DirectivesOf(h)
 	cc, expires := said.CacheControl, h["Expires"]
 	if said.ForCDNs {
 		expires = nil
-	}
-	ttl, ruled := rule.TTLOf(status)
-	if !ruled {
-		ttl, ruled = ttlOfContent(o, name, status, h)
-	}
-	if o.Website && (cc.NoStore || cc.NoCache) { // one TTL covers a whole site, and so also its personal pages
-		ttl, ruled = 0, false
 	}
 	sent, dated := mirror.ParseDate(h.Get("Date"))
 	if !dated {
 		sent = now
 	}
 	life, explicit := lifetimeOf(cc, expires, sent)
-	forAll := (cc.Public || cc.SMaxAge.Present) && life > 0 && !cc.NoCache
+	// An origin that lets its own CDN store a private response may rely on that CDN's keys.
+	private := cc.Private || !o.Strict && said.AnyPrivate
+	ttl, ruled := rule.TTLOf(status)
+	if o.Website && (cc.NoStore || cc.NoCache) { // one TTL covers a whole site, and so also its personal pages
+		ttl, ruled = 0, false
+	}
+	var implied bool
+	if !ruled && !o.Website {
+		ttl, implied = ttlOfContent(o, name, rule, status, h, explicit || private || cc.NoStore || cc.NoCache || cc.MustRevalidate)
+	}
+	if modified, ok := mirror.ParseDate(h.Get("Last-Modified")); ok && o.Strict && !explicit {
+		life = min(max(sent.Sub(modified)/10, 0), maxGuess)
+	}
+	forAll := (cc.Public || cc.SMaxAge.Present) && life > 0 && !cc.NoCache && explicit
 	if o.Website { // a page that is public may still have a token for the cookie that it sets
 		forAll = said.AreForSharedCaches(status, h)
 	}
+	revalidates := cc.MustRevalidate || cc.ProxyRevalidate
+	lasts := !cc.NoCache && (life > 0 || !revalidates && cc.StaleWhileRevalidate.Value > 0)
+	if ruled {
+		lasts = ttl > 0
+	}
+	if written := o.StaleWhileRevalidate; written != nil && *written > 0 {
+		lasts = true
+	}
 	v := verdict{decision: decide(facts{
-		// An origin that lets its own CDN store a private response may rely on that CDN's keys.
-		private: cc.Private || !o.Strict && said.AnyPrivate,
+		private: private,
 		session: !forAll && hasSession(h),
 		noStore: cc.NoStore && !cc.MustUnderstand,
+		lasts:   lasts,
+		once:    cc.NoCache || !lasts && (revalidates || private),
 		unfit:   status == http.StatusPartialContent || status > 599 || cc.MustUnderstand && http.StatusText(status) == "",
-		passing: max(life, ttl) == 0 && !cc.Public && !slices.Contains(storedByDefault, status) && !leadsOn(o, status, h),
-		ruled:   ruled, content: isContent(o, name, status, h), oneUser: isOneUser(o, name), ownLogin: o.OwnCredential(),
+		passing: ttl == 0 && (life == 0 || !explicit) && !cc.Public && !slices.Contains(storedByDefault, status) && !leadsOn(o, status, h),
+		ruled:   ruled, implied: implied, content: isContent(o, name, status, h),
+		noTicket:   seenBefore || status >= http.StatusBadRequest || o.IsKnownContent(name),
+		credential: mirror.IsPrivate(name), oneUser: isOneUser(o, name), ownLogin: o.OwnCredential(), website: o.Website,
 	})}
 	if v.why != "" {
 		return v
@@ -60,9 +77,6 @@ func judge(o *mirror.Options, name string, rule *mirror.Rule, status int, h http
 	v.age = ageOf(h)
 	if o.Strict { // otherwise a clock that is wrong would shorten every TTL
 		v.age = max(v.age, min(now.Sub(sent), headers.MaxDelta).Truncate(time.Second))
-		if modified, ok := mirror.ParseDate(h.Get("Last-Modified")); ok && !explicit {
-			life = min(max(sent.Sub(modified)/10, 0), maxGuess)
-		}
 	}
 	left := life - v.age
 	switch {
@@ -86,6 +100,9 @@ func judge(o *mirror.Options, name string, rule *mirror.Rule, status int, h http
 	if mirror.IsFailure(status) {
 		v.windows.StaleIfError = 0
 	}
+	if v.audience.IsNobody() {
+		v.windows = registry.Freshness{}
+	}
 	return v
 }
 
@@ -94,7 +111,7 @@ func judge(o *mirror.Options, name string, rule *mirror.Rule, status int, h http
 func (s *Source) WindowSources(rec *registry.Record) (fresh, served string) {
 	const origin = "the origin's headers"
 	rule := s.options.RuleOfName(rec.Key.Name)
-	_, byContent := ttlOfContent(&s.options, rec.Key.Name, mirror.Status(rec), s.options.Head(rec).Header())
+	_, byContent := ttlOfContent(&s.options, rec.Key.Name, rule, mirror.Status(rec), s.options.Head(rec).Header(), false)
 	switch ttl, ruled := rule.TTLOf(mirror.Status(rec)); {
 	case !ruled && byContent && rec.Wishes.TTL > 0:
 		fresh = "the key content of a rule"
@@ -105,7 +122,11 @@ func (s *Source) WindowSources(rec *registry.Record) (fresh, served string) {
 	case ttl == rec.Wishes.TTL:
 		fresh = "the rule for " + rule.Path
 	}
-	switch {
+	switch audience := mirror.AudienceOf(rec); {
+	case audience == mirror.ForOneRequest:
+		served = origin + ", which forbid its reuse; it may be a ticket until the same bytes come again"
+	case audience == mirror.ForRevalidation:
+		served = origin + ", which do not let visitors share it"
 	case rule.StaleIfError != nil && *rule.StaleIfError == rec.Wishes.StaleIfError:
 		served = "the rule for " + rule.Path
 	case rec.Wishes.StaleIfError >= 0:

@@ -13,15 +13,17 @@ import (
 
 const (
 	challengeTTL = 5 * time.Minute // so long, content that has become public may still ask for a login
-	digestTTL    = 8760 * time.Hour
+	lastingTTL   = 8760 * time.Hour
 )
 
 // ttlOfContent returns the TTL that a response has by what it is, and whether it has one. A rule's TTL comes first.
-func ttlOfContent(o *mirror.Options, name string, status int, h http.Header) (time.Duration, bool) {
+// said tells that the origin has given a lifetime, or has ruled one out.
+func ttlOfContent(o *mirror.Options, name string, rule *mirror.Rule, status int, h http.Header, said bool) (time.Duration, bool) {
 	switch {
-	case status == http.StatusOK && digestOfObject(o, name, h) != "":
-		return digestTTL, true
-	case status == http.StatusUnauthorized && isAnonymous(o, name) && isConstantChallenge(h):
+	case mirror.IsPrivate(name): // only the origin knows whether the credential still holds
+	case status == http.StatusOK && digestOfName(o, name, h) != "":
+		return lastingTTL, true
+	case status == http.StatusUnauthorized && isAnonymous(o) && isConstantChallenge(h):
 		if isContent(o, name, status, h) {
 			return challengeTTL, true
 		}
@@ -29,9 +31,9 @@ func ttlOfContent(o *mirror.Options, name string, status int, h http.Header) (ti
 	return 0, false
 }
 
-// isAnonymous reports whether the origin gets no credential for a name. A container registry gets the node's tokens.
-func isAnonymous(o *mirror.Options, name string) bool {
-	return !mirror.IsPrivate(name) && !o.Lends() && !o.ContainerRegistry
+// isAnonymous reports whether the origin gets no credential of the node. A container registry gets the node's tokens.
+func isAnonymous(o *mirror.Options) bool {
+	return !o.Lends() && !o.ContainerRegistry
 }
 
 // isConstantChallenge is false for schemes such as Digest and Negotiate, whose challenges are made for one client.
@@ -42,17 +44,23 @@ func isConstantChallenge(h http.Header) bool {
 	})
 }
 
-// digestOfObject returns the digest that the body of a file of Git LFS must have, or "". The first API of LFS has a
-// description at the same URL. Elsewhere a hash in a path may be the key of something that changes,
-// as in the cache of a build.
-func digestOfObject(o *mirror.Options, name string, h http.Header) digest.Digest {
+// digestOfName returns the digest that the body of a file must have by its URL, or "". Only three protocols count,
+// because elsewhere a hash in a path may be the key of something that changes, as in the cache of a build.
+func digestOfName(o *mirror.Options, name string, h http.Header) digest.Digest {
 	target, _, _ := strings.Cut(name, "#")
-	path, id, found := strings.Cut(target, "info/lfs/objects/")
-	if !found || strings.Contains(path, "?") || o.ContentOfName(name) != mirror.ContentFile {
+	if strings.Contains(target, "?") || o.ContentOfName(name) != mirror.ContentFile {
 		return ""
 	}
-	if d := digest.Digest("sha256:" + id); d.Validate() == nil && !mirror.IsBatch(h) {
-		return d
+	var d digest.Digest
+	if _, id, ofLFS := strings.Cut(target, "info/lfs/objects/"); ofLFS && !mirror.IsBatch(h) { // its first API has a description at the same URL
+		d = digest.Digest("sha256:" + id)
+	} else if _, id, ofApt := strings.Cut(target, "/by-hash/"); ofApt {
+		d = digest.Digest(strings.Replace(strings.ToLower(id), "/", ":", 1))
+	} else if o.IsOfRegistry("/" + target) {
+		d = digestIn(target)
 	}
-	return ""
+	if d.Validate() != nil {
+		return ""
+	}
+	return d
 }

@@ -16,7 +16,7 @@ type Rules struct{ Options *mirror.Options }
 // WishesOf returns the windows that a stored response would have got under these options.
 func (r Rules) WishesOf(rec *registry.Record) registry.Freshness {
 	head := r.Options.Head(rec)
-	if head.Status == 0 {
+	if head.Status == 0 || head.Audience.IsNobody() {
 		return rec.Wishes
 	}
 	if mirror.IsStrangersCopy(rec) {
@@ -31,10 +31,10 @@ func (r Rules) WishesOf(rec *registry.Record) registry.Freshness {
 	if !dated {
 		came = time.Now()
 	}
-	v := judge(r.Options, rec.Key.Name, rule, head.Status, h, came)
+	v := judge(r.Options, rec.Key.Name, rule, head.Status, h, came, true)
 	disowned := v.why == mirror.ReasonPrivate && mirror.IsConfidential(rec)
 	if v.why != "" && head.Status < http.StatusBadRequest && !disowned { // only a former rule had it stored, so it has no TTL any more
-		v = judge(r.Options, rec.Key.Name, &mirror.Rule{StaleIfError: rule.StaleIfError}, http.StatusOK, http.Header{}, came)
+		v = judge(r.Options, rec.Key.Name, &mirror.Rule{StaleIfError: rule.StaleIfError}, http.StatusOK, http.Header{}, came, true)
 	}
 	if mirror.IsLastCopy(rec) && v.reuse == reuseByHeaders { // the record lacks the cookie that forbade this
 		v.windows.TTL = 0

@@ -208,5 +208,5 @@ func describesFile(name string) bool {
 
 // lifeLeft returns how long a response with these headers is fresh, whatever its status is.
 func lifeLeft(h http.Header) time.Duration {
-	return judge(&mirror.Options{}, "", &mirror.Rule{}, http.StatusOK, h, time.Now()).windows.TTL
+	return judge(&mirror.Options{}, "", &mirror.Rule{}, http.StatusOK, h, time.Now(), true).windows.TTL
 }

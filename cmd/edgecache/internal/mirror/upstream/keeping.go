@@ -9,23 +9,29 @@ import (
 	"github.com/edgecache/edgecache/internal/mirror"
 )
 
-// Two questions are asked of each response. May it be reused while the origin works? The origin's headers
-// and the operator's TTL answer that. May it be kept for an outage? That depends on what it is, and on who
-// has asked. Whatever is kept goes only to those who share its name: all clients without a credential,
-// the clients of the node's login, or one credential.
+// Three questions are asked of each response. May it be reused while the origin works? The origin's headers
+// and the operator's TTL answer that. May it be kept? That depends on what it is, and on who has asked.
+// And who may get it? At most those who share its name: all clients without a credential, the clients
+// of the node's login, or one credential. Its [mirror.Audience] says which of those do.
 
 // facts are all that [decide] needs to know of a response.
 type facts struct {
 	private bool
 	session bool // it sets a cookie for which its body may have been made
 	noStore bool
+	lasts   bool // the origin or the operator gives it a lifetime above 0, and no no-cache ends that
+	once    bool // the origin forbids to reuse it without asking
 	unfit   bool // a part of a body, or a status that no cache may store
 	passing bool // its status is stored only with a TTL, and it has none
 
-	ruled    bool // the operator has set its TTL, or [ttlOfContent] has
-	content  bool // a rule says that it is no secret which is made for each caller
-	oneUser  bool // all who share its name are one user to the origin, see [isOneUser]
-	ownLogin bool // the node logs in, so no client needs the origin's cookies
+	ruled      bool // the operator has set its TTL
+	implied    bool // it has a TTL by what it is, see [ttlOfContent]
+	content    bool // a rule says that it is no secret which is made for each caller
+	noTicket   bool // that is a fact: it is a refusal, predates its request, has come twice, or a protocol names its path
+	credential bool // its name is that of a client's credential
+	oneUser    bool // all who share its name are one user to the origin, see [isOneUser]
+	ownLogin   bool // the node logs in, so no client needs the origin's cookies
+	website    bool
 }
 
 // A reuse says what sets the TTL of a response.
@@ -37,34 +43,49 @@ const (
 	reuseByRule
 )
 
-// A decision answers both questions.
+// A decision answers these questions.
 type decision struct {
 	why      mirror.Reason // it is not kept; "": it is
 	lastCopy bool          // it is kept against its headers
 	reuse    reuse
+	audience mirror.Audience
 }
 
-// decide says whether a response is kept, and whether it is reused. The first case that applies wins.
-func decide(f facts) decision {
+// decide says whether a response is kept, whether it is reused, and who may get it. In each switch, the first case that applies wins.
+func decide(f facts) (d decision) {
 	personal := (f.private || f.session) && !f.oneUser
-	forbidden := personal || f.noStore && !f.ruled
+	d.lastCopy = personal || f.noStore && !f.ruled
 	switch {
 	case personal && !f.content:
 		return decision{why: mirror.ReasonPrivate}
 	case f.unfit:
 		return decision{why: mirror.ReasonStatus}
-	case forbidden && !f.content:
+	case d.lastCopy && !f.content:
 		return decision{why: mirror.ReasonPrivate}
 	case f.passing:
 		return decision{why: mirror.ReasonStatus}
-	case f.ruled:
-		return decision{lastCopy: forbidden, reuse: reuseByRule}
-	case forbidden:
-		return decision{lastCopy: true, reuse: reuseNever}
-	case f.session && !f.ownLogin: // a copy lacks the cookie
-		return decision{reuse: reuseNever}
+	case f.implied, f.ruled && (!f.private || f.oneUser):
+		d.reuse = reuseByRule
+	case d.lastCopy, f.session && !f.ownLogin: // a copy lacks the cookie
+		d.reuse = reuseNever
+	default:
+		d.reuse = reuseByHeaders
 	}
-	return decision{reuse: reuseByHeaders}
+	switch shareable := f.lasts && !f.private && d.reuse != reuseNever && (!d.lastCopy || f.ruled); {
+	case shareable:
+		d.audience = mirror.ForAll
+	case f.website && (f.content || f.oneUser || f.credential): // no profile sets these for a site, so they are the operator's word
+		d.audience = mirror.ForAll
+	case f.website: // each visitor has an address, and the stranger finds out what is public
+		d.audience = mirror.ForRevalidation
+	case (f.once || d.lastCopy) && !f.noTicket && !f.credential && d.reuse != reuseByRule:
+		d.audience = mirror.ForOneRequest
+	case f.content:
+		d.audience = mirror.ForAddressSoFar
+	default:
+		d.audience = mirror.ForAddress
+	}
+	return d
 }
 
 // isOneUser reports whether the mirror is, for a name, the private cache of one user (RFC 9111, section 1).

@@ -7,22 +7,35 @@ import (
 )
 
 func TestDecide(t *testing.T) {
+	const all, address, untried, ticket = mirror.ForAll, mirror.ForAddress, mirror.ForAddressSoFar, mirror.ForOneRequest
+	private := decision{why: mirror.ReasonPrivate}
 	for f, want := range map[facts]decision{
-		{}:                             {reuse: reuseByHeaders},
-		{private: true}:                {why: mirror.ReasonPrivate},
-		{private: true, ruled: true}:   {why: mirror.ReasonPrivate},
-		{private: true, oneUser: true}: {reuse: reuseByHeaders},
-		{private: true, content: true}: {lastCopy: true, reuse: reuseNever},
-		{session: true, content: true}: {lastCopy: true, reuse: reuseNever},
-		{session: true, oneUser: true}: {reuse: reuseNever},
-		{noStore: true, oneUser: true}: {why: mirror.ReasonPrivate},
-		{noStore: true, ruled: true}:   {reuse: reuseByRule},
-		{noStore: true, content: true}: {lastCopy: true, reuse: reuseNever},
+		{}:                             {reuse: reuseByHeaders, audience: address},
+		{lasts: true}:                  {reuse: reuseByHeaders, audience: all},
+		{private: true}:                private,
+		{private: true, ruled: true}:   private,
+		{noStore: true, oneUser: true}: private,
 		{unfit: true, ruled: true}:     {why: mirror.ReasonStatus},
 		{passing: true, content: true}: {why: mirror.ReasonStatus},
 
-		{private: true, content: true, ruled: true}:    {lastCopy: true, reuse: reuseByRule},
-		{session: true, oneUser: true, ownLogin: true}: {reuse: reuseByHeaders},
+		{private: true, lasts: true, oneUser: true}:    {reuse: reuseByHeaders, audience: address},
+		{session: true, lasts: true, oneUser: true}:    {reuse: reuseNever, audience: address},
+		{session: true, oneUser: true, ownLogin: true}: {reuse: reuseByHeaders, audience: address},
+		{noStore: true, ruled: true, lasts: true}:      {reuse: reuseByRule, audience: all},
+
+		{once: true}:                   {reuse: reuseByHeaders, audience: ticket},
+		{once: true, noTicket: true}:   {reuse: reuseByHeaders, audience: address},
+		{once: true, credential: true}: {reuse: reuseByHeaders, audience: address},
+		{noStore: true, content: true}: {lastCopy: true, reuse: reuseNever, audience: ticket},
+
+		{content: true, implied: true}:                                           {reuse: reuseByRule, audience: untried},
+		{content: true, noTicket: true, session: true}:                           {lastCopy: true, reuse: reuseNever, audience: untried},
+		{content: true, noTicket: true, noStore: true, lasts: true}:              {lastCopy: true, reuse: reuseNever, audience: untried},
+		{content: true, noTicket: true, private: true, ruled: true, lasts: true}: {lastCopy: true, reuse: reuseNever, audience: untried},
+
+		{website: true, noTicket: true}:               {reuse: reuseByHeaders, audience: mirror.ForRevalidation},
+		{website: true, lasts: true}:                  {reuse: reuseByHeaders, audience: all},
+		{website: true, private: true, content: true}: {lastCopy: true, reuse: reuseNever, audience: all},
 	} {
 		if got := decide(f); got != want {
 			t.Errorf("%+v: %+v, want %+v", f, got, want)
@@ -40,6 +53,7 @@ func TestContentOnlyAddsLastCopies(t *testing.T) {
 		without := decide(f)
 		f.content = true
 		with := decide(f)
+		with.audience, without.audience = "", ""
 		added := without.why != "" && with.why == ""
 		if without.lastCopy || without.why == "" && with != without || added && (!with.lastCopy || with.reuse == reuseByHeaders) {
 			t.Errorf("%+v: %+v, and without the rule %+v", f, with, without)

@@ -19,7 +19,7 @@ func RecordOfPut(o *mirror.Options, name string, status int, h http.Header, body
 	if h["Cache-Control"] == nil && h["Cdn-Cache-Control"] == nil && h["Expires"] == nil {
 		rule = o.RuleOfName(name)
 	}
-	v := judge(o, name, rule, status, h, time.Now())
+	v := judge(o, name, rule, status, h, time.Now(), true)
 	switch {
 	case h["Set-Cookie"] != nil:
 		return nil, "the response sets a cookie; delete Set-Cookie first"

@@ -53,7 +53,7 @@ func (s *Source) Resume(ctx context.Context, rec *registry.Record, offset int64,
 	switch {
 	case alike && ranged && isRest(resp, offset, head.Body.Length):
 		return resp.Body, nil
-	case alike && isWhole && before != nil && f.mayShare(resp) && f.selection(resp.Header) == head.Selection:
+	case alike && isWhole && before != nil && f.mayShare(resp) && mirror.SelectionOf(s.options.SelectedBy(resp.Header["Vary"], head.Audience), f.ticket.Fields()) == head.Selection:
 		return &continued{ReadCloser: resp.Body, before: before}, nil
 	}
 	resp.Body.Close()
@@ -74,7 +74,7 @@ func isRest(resp *http.Response, offset, length int64) bool {
 func (f *fetch) mayShare(resp *http.Response) bool {
 	rule := f.options.Rule(f.request.Target)
 	rule.DropSetCookies(resp.Header)
-	return judge(f.options, f.name, rule, resp.StatusCode, resp.Header, time.Now()).why == "" && !f.variesFreely(resp.Header)
+	return judge(f.options, f.name, rule, resp.StatusCode, resp.Header, time.Now(), true).why == "" && !f.variesFreely(resp.Header)
 }
 
 // A continued body leaves out its beginning, which must be the bytes of before.

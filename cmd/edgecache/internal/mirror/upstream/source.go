@@ -163,7 +163,7 @@ func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record)
 
 func (s *Source) newFetch(ctx context.Context, name string) (f *fetch, err error) {
 	ticket := s.options.TicketOf(ctx, name)
-	f = &fetch{options: ticket.Naming(&s.options), name: name, ticket: ticket, bodies: bodies.In(ctx), began: time.Now()}
+	f = &fetch{source: s, options: ticket.Naming(&s.options), name: name, ticket: ticket, bodies: bodies.In(ctx), began: time.Now()}
 	f.content, f.wish, f.stranger = ticket.Fields().Content(), ticket.Fields().Wish(), ticket.Fields().AreStrangers()
 	switch f.request, err = s.options.ParseName(name); {
 	case err != nil:
