@@ -21,13 +21,14 @@ import (
 
 // references replaces ${env.NAME} and ${file.PATH} in secrets. It does so while the configuration is
 // read, so that fingerprints and reloads compare the secrets themselves. A reference that leads
-// nowhere is a warning and stays as it is, because it may be a part of a real password.
+// nowhere is a mistake, or its text would be the password, which everybody can guess.
 //
 // A key that names the file of a secret may be one reference as a whole. A variable stays
 // in such a key, and [textfile.ReadSecret] reads it in place of the file.
 type references struct {
 	environ  []string
 	dir      string // where relative paths start
+	mistakes *strictyaml.Mistakes
 	warnings []string
 	failed   []string     // the references that lead nowhere
 	files    []secretFile // those that the node does not read again by itself
@@ -44,8 +45,8 @@ var (
 )
 
 // resolveReferences replaces them in all secrets, and returns warnings.
-func (s Source) resolveReferences(c *Config) []string {
-	r := references{environ: s.Environ, dir: "."}
+func (s Source) resolveReferences(m *strictyaml.Mistakes, c *Config) []string {
+	r := references{environ: s.Environ, dir: ".", mistakes: m}
 	if c.Node.RelativeTo == relativeToFile {
 		r.dir = filepath.Dir(s.File)
 	}
@@ -231,7 +232,7 @@ func (r *references) fill(key, text string, escape func(string) string) string {
 		}
 		secret, err := r.read(part[1], part[2])
 		if err != nil {
-			r.warnings = append(r.warnings, fmt.Sprintf("%s: %v, so the reference to it is sent as it is written", key, err))
+			r.mistakes.Add(key, "%v", err)
 			r.failed = append(r.failed, found)
 			return found
 		}

@@ -50,19 +50,24 @@ filters:
 	}
 }
 
-func TestAReferenceThatLeadsNowhereIsAWarningAndStaysAsItIs(t *testing.T) {
-	for token, want := range map[string]string{
-		"${env.UNSET}":    "registries[0].token: the environment has no variable UNSET, so",
-		"${file./absent}": "/absent",
-		"${CONSUL_TOKEN}": "registries[0].token: ${NAME} is sent as it is written",
+func TestAReferenceThatLeadsNowhereIsAMistake(t *testing.T) {
+	for text, want := range map[string]string{
+		`registries: [{name: a, type: consul, token: "${env.UNSET}"}]`:                         "registries[0].token: the environment has no variable UNSET",
+		`registries: [{name: a, type: consul, token: "${file./absent}"}]`:                      "/absent",
+		`registries: [{name: a, type: consul, address: "http://jo:${env.UNSET}@127.0.0.1:1"}]`: "registries[0].address: the environment has no variable UNSET",
+		`filters: [{name: f, plugin: "builtin:zone-affinity", config: {key: "${env.UNSET}"}}]`: "filters[0].config: the environment has no variable UNSET",
 	} {
-		cfg, warnings := parse(t, `registries: [{name: a, type: consul, token: "`+token+`"}]`, nil, nil)
-		if !slices.ContainsFunc(warnings, func(w string) bool { return strings.Contains(w, want) }) {
-			t.Errorf("%s: %q, want %q", token, warnings, want)
+		if _, _, err := (Source{}).Parse([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %q", text, err, want)
 		}
-		if got := cfg.Registries[0].Options.(*consul.Options).Token; got != token {
-			t.Errorf("%s has become %q", token, got)
-		}
+	}
+}
+
+func TestAVariableOfAShellIsAWarningAndStaysAsItIs(t *testing.T) {
+	cfg, warnings := parse(t, `registries: [{name: a, type: consul, token: "${CONSUL_TOKEN}"}]`, nil, nil)
+	got := cfg.Registries[0].Options.(*consul.Options).Token
+	if got != "${CONSUL_TOKEN}" || !strings.Contains(strings.Join(warnings, "\n"), "registries[0].token: ${NAME} is sent as it is written") {
+		t.Errorf("it has become %q: %q", got, warnings)
 	}
 }
 

@@ -80,7 +80,7 @@ func (s Source) Parse(text []byte) (*Config, []string, error) {
 		cfg.Registries = []Registry{servicesRegistry()}
 	}
 	cfg.spellOutHandlers(m)
-	warnings = append(warnings, s.resolveReferences(cfg)...)
+	warnings = append(warnings, s.resolveReferences(m, cfg)...)
 	warnings = append(warnings, s.resolveProjects(m, cfg)...)
 	cfg.spellOutAddresses(m)
 	cfg.complete(m)
