@@ -248,6 +248,15 @@ func (g *mirrorGuest) pageMay(origin, site string) bool {
 	return strings.Contains(origin, "://") && now.namesOrigin(origin)
 }
 
+func (g *mirrorGuest) ListsHost(host string) bool {
+	gate := g.door.gate
+	if gate == nil || len(gate.hosts) == 0 {
+		return false
+	}
+	host = strings.ToLower(host)
+	return gate.hosts[host] || gate.hosts[hostName(host)]
+}
+
 func (g *mirrorGuest) Reaches(token, mirror string) bool {
 	access := g.door.server.data.tokens.Current()
 	if !access.Guarded() {
@@ -334,7 +343,9 @@ func (g *mirrorGuest) Invalidate(mode registry.Mode, selectors []registry.Select
 		by = "token " + name + " from " + by
 	}
 	if !g.purges() {
-		by = "a write by " + by
+		by = "a write by " + by // what that has changed is the origin's doing, and so not bound by the token's rules
+	} else if _, err := g.door.server.confine(g.token, selectors); err != nil { // it narrows no selector of a mirror
+		return err
 	}
 	g.told = &audit.Entry{Began: time.Now()}
 	return g.door.server.invalidateAll(mode, selectors, by, g.told)

@@ -15,6 +15,7 @@ import (
 	"github.com/edgecache/edgecache/http/internal/auth"
 	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/model/confine"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -191,10 +192,12 @@ func (s *Server) selectors(c *call, b *selectorBody, fields map[string]fieldDeco
 		return nil, err
 	}
 	known := c.knownRegistries()
-	mirrors := slices.DeleteFunc(s.mirrors(), func(name string) bool { return !c.token.MayChange(name) && !slices.Contains(known, name) })
+	mirrors := slices.DeleteFunc(s.mirrors(), func(name string) bool {
+		return !c.token.MayChange(name) && !slices.Contains(known, name) || !c.reads().ReachKeys(name)
+	})
 	selectors, err := b.selectors(known, mirrors, func(name string) bool {
-		// A token with registries is refused all others below, whether they exist or not.
-		return !c.token.MayChange(name) || slices.Contains(s.deps.RegistryNames(), name)
+		// A token with registries or rules is refused all others below, whether they exist or not.
+		return !c.token.MayChange(name) || !c.reads().Reach(name) || slices.Contains(s.deps.RegistryNames(), name)
 	})
 	if err != nil {
 		return nil, err
@@ -202,6 +205,15 @@ func (s *Server) selectors(c *call, b *selectorBody, fields map[string]fieldDeco
 	c.tell().Selectors = audit.Selectors(selectors)
 	if err := c.token.Reaches(selectors); err != nil {
 		return nil, problem.Forbidden.Because("%v", err)
+	}
+	return s.confine(c.token, selectors)
+}
+
+// confine narrows selectors to the names that a token's rules allow, or returns the problem.
+func (s *Server) confine(token *auth.Principal, selectors []registry.Selector) ([]registry.Selector, error) {
+	selectors, err := confine.Registries{Names: s.deps.RegistryNames(), KindOf: s.reader.kindOf}.Selectors(selectors, token.Reads)
+	if err != nil {
+		return nil, problem.Forbidden.Because("token %s: %v", token.Name, err)
 	}
 	return selectors, nil
 }

@@ -42,7 +42,7 @@ func TestErrorsTellNoSecretAndNoNameBeyondTheToken(t *testing.T) {
 	tokens := []http.Token{limited(), hashed("root", "root-secret", nil, "admin")}
 	o.Listen, a.Listen, o.Drain, o.Tokens, a.Tokens = "127.0.0.1:0", "127.0.0.1:0", 0, tokens, tokens
 	s, err := http.New(o, a, http.Deps{
-		Answerer: &registry.Answerer{Engine: c}, Control: c, Ready: c.Ready,
+		Answerer: &registry.Answerer{Engine: c}, Control: c, Ready: c.Ready, RegistryNames: func() []string { return []string{"service"} },
 		Faces: []face.Face{a2a.Face(), mcp.New("1"), consul.New(consul.Defaults())},
 	})
 	if err == nil {

@@ -158,8 +158,7 @@ func TestALimitedTokenReadsNothingElse(t *testing.T) {
 						t.Errorf("%s %s %s shows what the token may not read: %d %s", method, target, body, status, answer)
 					}
 					// What it may not read is as what does not exist.
-					changes := slices.Contains([]string{"/v1/invalidate", "/v1/refresh"}, r.Pattern) // for these, the token's registries count
-					if !strings.Contains(asked, "NAME") && !strings.Contains(asked, "CLOSED") || changes && strings.Contains(asked, "CLOSED") {
+					if !strings.Contains(asked, "NAME") && !strings.Contains(asked, "CLOSED") {
 						continue
 					}
 					absent, nothing := send("limited-secret", "vaunt-1", "closet")
@@ -252,5 +251,20 @@ func TestAStreamForALimitedTokenIsPrivateInBothVersionsOfHTTP(t *testing.T) {
 			t.Errorf("%s: %d %v, %v; want a private answer of no stated length", version, r.status, r.header, err)
 		}
 		w.Close()
+	}
+}
+
+func TestALimitedTokenInvalidatesNothingElse(t *testing.T) {
+	t.Parallel()
+	n := openShelves(t, []http.Token{limited(), hashed("root", "root-secret", nil, "admin")}, "vault-1", "open-1")
+	for _, route := range []string{"/v1/invalidate", "/v1/refresh"} {
+		for body, want := range map[string]int{
+			`{"services":[{"name":"open-1"}]}`: 200, `{"all":true}`: 200,
+			`{"services":[{"name":"vault-1"}]}`: 403, `{"prefixes":["vault"]}`: 403, `{"registry":"closed"}`: 403, `{"tags":["a"]}`: 403,
+		} {
+			if status, answer := askWhole(t, "POST", n.base+route, "limited-secret", body); status != want {
+				t.Errorf("%s %s: %d %s, want %d", route, body, status, answer, want)
+			}
+		}
 	}
 }

@@ -115,3 +115,18 @@ func TestAnApplicationsPurgeKeepsThePageUntilItIsSeenToBeGone(t *testing.T) {
 		}
 	}
 }
+
+func TestATokenPurgesOnlyWhatItsRulesAllow(t *testing.T) {
+	lists := token("lists", "invalidate")
+	lists.Read = []string{"api/list/*"}
+	n := start(t, obedient, func(c *config) { c.http.Tokens = append(c.http.Tokens, lists) })
+	n.outdated()
+	for _, target := range []string{"/a", "/*", "/list*", "/list/../a"} {
+		if r := n.ask("PURGE "+target, bearer("lists")); r.StatusCode < 400 || n.outdated() != "" {
+			t.Errorf("%s: %s", target, r)
+		}
+	}
+	if n.expect(200, "PURGE /list/*", bearer("lists")); n.outdated() != "/list/1 /list/2" {
+		t.Error("it cannot purge what it may read")
+	}
+}
