@@ -63,6 +63,8 @@ type Guest interface {
 	Stream(raw net.Conn, head Head) Guest
 	// FromTrustedProxy reports whether the connection is from one of http.trusted_proxies.
 	FromTrustedProxy() bool
+	// ListsHost reports whether http.hosts has a value of the header Host.
+	ListsHost(host string) bool
 	// Reaches reports whether a token of the data port may read anything of a mirror.
 	Reaches(token, mirror string) bool
 	// Judge returns an error unless the token's rules and the filters allow a name.

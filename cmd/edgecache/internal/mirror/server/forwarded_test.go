@@ -85,3 +85,21 @@ func TestOtherSitesReachAWebsiteUnlessTheNodeLendsACredential(t *testing.T) {
 		t.Errorf("a foreign name for the loopback: %s", rebound)
 	}
 }
+
+func TestAVisitorReachesNoOtherVirtualHost(t *testing.T) {
+	n := start(t, func(w http.ResponseWriter, r *http.Request) { _, _ = w.Write([]byte(r.Host)) }, website, func(c *config) {
+		c.mirror.PreserveHost, c.mirror.ServerNames = true, []string{"www.example.org", "blog.example.org"}
+	})
+	for host, want := range map[string]string{
+		"www.example.org": "www.example.org", "blog.example.org:8443": "blog.example.org:8443",
+		"localhost": "www.example.org", "10.0.0.7:7480": "www.example.org", "[::1]:7480": "www.example.org",
+		"intranet": "", "wiki.internal": "",
+	} {
+		for _, request := range []string{"GET /a", "POST /a", "GET /_mirrors/api/b"} {
+			r := n.dial().send(request + " HTTP/1.1\r\nHost: " + host + "\r\n\r\n").reply("GET")
+			if refused := r.StatusCode == http.StatusMisdirectedRequest; refused != (want == "") || !refused && r.body != want {
+				t.Errorf("%s for %s: %s, want %q", request, host, r, want)
+			}
+		}
+	}
+}

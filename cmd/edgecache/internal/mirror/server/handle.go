@@ -120,6 +120,9 @@ func (c *conn) admit(scope string) error {
 	if scope == door.Invalidate { // its target may be a pattern, which [purge.parse] checks
 		return nil
 	}
+	if err := c.confineHost(); err != nil {
+		return err
+	}
 	r.target = mirror.WithoutSingleDots(r.target)
 	if err := mirror.CheckTarget(r.target); err != nil {
 		return malformed(err.Error())
