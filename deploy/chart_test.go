@@ -64,6 +64,7 @@ func TestTheChartRefusesValuesThatCannotWork(t *testing.T) {
 		{`config.http.listen=":80"`, "config.http.listen: the chart sets this key, so leave it out"},
 		{`pod.volumes=[]`, "pod.volumes: the chart sets this field, so leave it out"},
 		{`mounts=[{"name": "data", "secret": {"secretName": "a"}}]`, "mounts: data: the chart has a volume of this name"},
+		{`leaves.enabled=true,leaves.tokenSecret=a,leaves.tlsSecret=b,config.http.tokens[0].name=app,config.http.tokens[1].name=site`, "name its token in config.leaves.tokens"},
 		{`leaves.enabled=true`, "set leaves.tokenSecret, that token in config.http.tokens, and leaves.tlsSecret"},
 		{`config.registries=[{"name": "npm", "type": "http", "listen": "127.0.0.1:8081"}]`, `mirror npm: listen: a port that other pods reach expected, as in ":8081"`},
 		{`config.registries=[{"name": "npm", "type": "http", "listen": ":7400"}]`, "mirror npm: listen: the node has the ports 7400 to 7403"},

@@ -15,7 +15,7 @@ import (
 type TokenLists struct {
 	HTTP   []Token  `json:"http"`
 	Admin  []Token  `json:"admin"`
-	Leaves []string `json:"leaves"` // the names of those that leaves may use; none: all
+	Leaves []string `json:"leaves"` // the names of those that leaves may use; none: the one named leaf
 	// Successors are the hashes that stand for some of these tokens too, while they are being rotated.
 	Successors []string `json:"successors,omitempty"`
 }

@@ -165,6 +165,12 @@ labels:
 {{- $section := $config.leaves | default dict }}
 {{- if $leaves.tlsSecret }}{{ $_ := set $section "tls" (dict "cert" "/etc/edgecache/leaves-tls/tls.crt" "key" "/etc/edgecache/leaves-tls/tls.key") }}{{ end }}
 {{- if not $leaves.tokenSecret }}{{ $_ := set $section "insecure" true }}{{ end }}
+{{- /* The chart cannot see which token the Secret has, unless there is only one. */}}
+{{- if and $leaves.tokenSecret (not $section.tokens) }}
+{{- $names := list }}{{ range ($config.http | default dict).tokens }}{{ $names = append $names .name }}{{ end }}
+{{- if eq (len $names) 1 }}{{ $_ := set $section "tokens" $names }}
+{{- else if and $names (not (has "leaf" $names)) }}{{ fail "leaves.tokenSecret: name its token in config.leaves.tokens, because no other may connect a leaf" }}{{ end }}
+{{- end }}
 {{- $_ := set $config "leaves" $section }}
 {{- end }}
 {{- $gossip := dict "peer_listen" ":7402" "listen" ":7403" "secret_file" "/etc/edgecache/gossip/secret" }}

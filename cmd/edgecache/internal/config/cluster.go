@@ -89,10 +89,5 @@ func (c *Config) LeafPolicy() link.Policy {
 	p.TLS = cmp.Or(p.TLS, link.TLS{Cert: c.Gossip.TLS.Cert, Key: c.Gossip.TLS.Key})
 	host, _, _ := net.SplitHostPort(cmp.Or(c.Leaves.Listen, c.Gossip.PeerListen))
 	p.Loopback = transport.IsLoopback(host)
-	if c.HTTP.TLS.ClientCA != "" {
-		p.Bypassed = "http.tls.client_ca"
-	} else if len(c.Filters) > 0 {
-		p.Bypassed = "filters"
-	}
 	return p
 }

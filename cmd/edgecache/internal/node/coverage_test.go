@@ -30,7 +30,7 @@ func TestAMemberAndALeafForecastTheirOwnReads(t *testing.T) {
 	ca, token := testkit.NewAuthority(t, "fleet"), filepath.Join(t.TempDir(), "token")
 	cert := ca.Issue(t, "node")
 	testkit.WriteFile(t, token, "the-token-of-leaves")
-	hub := openFleetNode(t, "hub", fmt.Sprintf(`http: {listen: "127.0.0.1:0", drain: 0s, tokens: [{name: leaves, sha256: %x, scopes: [read]}]}
+	hub := openFleetNode(t, "hub", fmt.Sprintf(`http: {listen: "127.0.0.1:0", drain: 0s, tokens: [{name: leaf, sha256: %x, scopes: [read]}]}
 gossip: {peer_listen: %q, tls: {cert: %s, key: %s, ca: %s}}
 registries: [{name: api, type: http, address: %q, listen: "127.0.0.1:0", rules: [{path: /passed, pass: true}]}]
 `, sha256.Sum256([]byte("the-token-of-leaves")), testkit.Address(t), cert.CertFile, cert.KeyFile, ca.CertFile, origin))

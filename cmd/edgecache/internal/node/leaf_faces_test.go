@@ -91,7 +91,7 @@ func TestALeafIsCutOffWhenItsOIDCTokenExpiresAndComesBackWithTheNext(t *testing.
 			t.Fatal(err)
 		}
 	}
-	member := openFleetNode(t, "core", fmt.Sprintf("%s%sregistries: [{name: r, type: file, path: %q}]\n"+
+	member := openFleetNode(t, "core", fmt.Sprintf("%s%sregistries: [{name: r, type: file, path: %q}]\nleaves: {tokens: ['oidc:jo']}\n"+
 		"oidc: {issuer: %q, ports: [http], roles: [{claim: sub, value: jo, scopes: [read, invalidate]}]}\n", openPort, asParent, services, issuer.URL))
 	renew(2 * time.Second)
 	leaf := openFleetNode(t, "shop", fmt.Sprintf("%sparent: {address: [%q], token_file: %q}\n", openPort, member.Addrs().Peer, tokenFile))

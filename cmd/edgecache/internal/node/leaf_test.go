@@ -72,7 +72,7 @@ func TestLeavesOfLeavesAreSeenFromEachMemberAndCutOffWithTheirToken(t *testing.T
 	cert, tokenFile := ca.Issue(t, "node"), filepath.Join(t.TempDir(), "token")
 	testkit.WriteFile(t, tokenFile, "the-token-of-leaves\n")
 	http := func(scopes string) string {
-		return fmt.Sprintf("http: {listen: \"127.0.0.1:0\", tokens: [{name: edge, sha256: %x, scopes: [%s]}]}\n", sha256.Sum256([]byte("the-token-of-leaves")), scopes)
+		return fmt.Sprintf("http: {listen: \"127.0.0.1:0\", tokens: [{name: leaf, sha256: %x, scopes: [%s]}]}\n", sha256.Sum256([]byte("the-token-of-leaves")), scopes)
 	}
 	gossip := func(join string) string {
 		return fmt.Sprintf("gossip: {peer_listen: \"127.0.0.1:0\", join: [%s], tls: {cert: %s, key: %s, ca: %s}}\n", join, cert.CertFile, cert.KeyFile, ca.CertFile)
@@ -89,7 +89,7 @@ func TestLeavesOfLeavesAreSeenFromEachMemberAndCutOffWithTheirToken(t *testing.T
 		for _, l := range fleet.Leaves {
 			got += fmt.Sprintln(l.Name, l.Parent, l.Depth, l.Version, l.Token, l.Synced, l.Problems)
 		}
-		if want := "shop site 2 v-shop edge true []\nsite one 1 v-site edge true []\n"; got != want || len(fleet.Members) != 2 {
+		if want := "shop site 2 v-shop leaf true []\nsite one 1 v-site leaf true []\n"; got != want || len(fleet.Members) != 2 {
 			return fmt.Errorf("%d members and\n%s", len(fleet.Members), got)
 		}
 		return nil
@@ -108,7 +108,7 @@ func TestLeavesOfLeavesAreSeenFromEachMemberAndCutOffWithTheirToken(t *testing.T
 	reload(one, http("read")+gossip(""))
 	testkit.Until(t, "a connection with the new rights", func() bool { return site.leaf.Connects() > 1 })
 	reload(one, http("metrics")+gossip(""))
-	site.awaitProblem(t, "no parent: "+one.Addrs().Peer+": it refuses this leaf: token edge does not have the scope read")
+	site.awaitProblem(t, "no parent: "+one.Addrs().Peer+": it refuses this leaf: token leaf does not have the scope read")
 	shop.awaitProblem(t, "parent site: it is not synced")
 
 	reload(shop, http("read")+parent(two))

@@ -31,7 +31,7 @@ func openMirroredFleet(t *testing.T, keys string) (f mirroredFleet) {
 	cert := ca.Issue(t, "node")
 	testkit.WriteFile(t, token, "the-token-of-leaves")
 	f.member = func(peer, keys string) string {
-		return fmt.Sprintf(`http: {listen: "127.0.0.1:0", drain: 0s, tokens: [{name: leaves, sha256: %x, scopes: [read]}]}
+		return fmt.Sprintf(`http: {listen: "127.0.0.1:0", drain: 0s, tokens: [{name: leaf, sha256: %x, scopes: [read]}]}
 gossip: {peer_listen: %q, listen: "127.0.0.1:0", join: [%q], tls: {cert: %s, key: %s, ca: %s}}
 registries: [{name: api, type: http, listen: "127.0.0.1:0", %s}]
 `, sha256.Sum256([]byte("the-token-of-leaves")), peer, seed, cert.CertFile, cert.KeyFile, ca.CertFile, keys)

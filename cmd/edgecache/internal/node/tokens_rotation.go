@@ -32,19 +32,22 @@ func (n *Node) loadRotations(cfg *config.Config) (err error) {
 
 func configuredTokens(cfg *config.Config) (list []tokens.Token) {
 	sorted := func(texts []string) []string { return slices.Compact(slices.Sorted(slices.Values(texts))) }
-	add := func(section string, t httpd.Token, forLeaves bool) {
+	add := func(section string, t httpd.Token) {
+		forLeaves := section == tokens.HTTP && cfg.Leaves.Admits(t.Name)
+		// Members compare Rights, and one of release 0.8 writes true for each token if leaves.tokens is empty.
+		listed := forLeaves || section == tokens.HTTP && len(cfg.Leaves.Tokens) == 0
 		list = append(list, tokens.Token{
 			Section: section, Name: t.Name, SHA256: strings.ToLower(t.SHA256), ForLeaves: forLeaves,
 			SaveSuccessor: forLeaves && savesSuccessor(cfg, t),
-			Rights:        fmt.Sprintf("%q %q %q %t", sorted(t.Scopes), sorted(t.Registries), sorted(t.Read), forLeaves),
+			Rights:        fmt.Sprintf("%q %q %q %t", sorted(t.Scopes), sorted(t.Registries), sorted(t.Read), listed),
 			Rules:         section == tokens.Admin && slices.Contains(t.Scopes, "admin") && len(t.Read) == 0,
 		})
 	}
 	for _, t := range cfg.HTTP.Tokens {
-		add(tokens.HTTP, t, len(cfg.Leaves.Tokens) == 0 || slices.Contains(cfg.Leaves.Tokens, t.Name))
+		add(tokens.HTTP, t)
 	}
 	for _, t := range cfg.Admin.Tokens {
-		add(tokens.Admin, t, false)
+		add(tokens.Admin, t)
 	}
 	return list
 }

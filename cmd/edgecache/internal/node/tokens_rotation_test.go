@@ -36,12 +36,12 @@ func (f fleetNode) restarted(t *testing.T, without ...string) fleetNode {
 func TestALeafFollowsTheRotationOfItsToken(t *testing.T) {
 	t.Parallel()
 	port, tokenFile := testkit.Ports(t, 1)[0], testkit.Files(t, "token", "first\n")
-	hub := openFleetNode(t, "hub", fmt.Sprintf("http: {listen: \"127.0.0.1:0\", tokens: [{name: edge, sha256: %x, scopes: [read]}]}\n"+
+	hub := openFleetNode(t, "hub", fmt.Sprintf("http: {listen: \"127.0.0.1:0\", tokens: [{name: leaf, sha256: %x, scopes: [read]}]}\n"+
 		"gossip: {peer_listen: \"127.0.0.1:%s\"}\n", sha256.Sum256([]byte("first")), port))
 	below := fmt.Sprintf("http: {listen: \"127.0.0.1:0\"}\nparent: {address: [\"127.0.0.1:%s\"], token_file: %s}\n", port, tokenFile)
 	shop := openFleetNode(t, "shop", below)
 	do := func(action string, force bool) (registry.TokenReport, error) {
-		return hub.rotations.Do(t.Context(), "edge", registry.TokenStep{Action: action, Force: force})
+		return hub.rotations.Do(t.Context(), "leaf", registry.TokenStep{Action: action, Force: force})
 	}
 	await := func(moved, waiting int) {
 		t.Helper()
@@ -123,7 +123,7 @@ func TestASuccessorIsSavedOnlyWhereALeafMayNeedIt(t *testing.T) {
 	} {
 		cfg := config.Defaults()
 		cfg.Leaves.Listen, cfg.Leaves.Max = "127.0.0.1:0", 1
-		cfg.HTTP.Tokens = []httpd.Token{{Name: "edge", SHA256: "9f86", Scopes: []string{"read"}}}
+		cfg.HTTP.Tokens = []httpd.Token{{Name: "leaf", SHA256: "9f86", Scopes: []string{"read"}}}
 		change(cfg)
 		for _, token := range configuredTokens(cfg) {
 			if token.SaveSuccessor != (name == "") {

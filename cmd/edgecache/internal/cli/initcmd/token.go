@@ -101,7 +101,7 @@ func fitsConfig(g *cli.Globals, t httpd.Token) error {
 	if err := cfg.CheckToken(t); err != nil {
 		return fmt.Errorf("%s: %w", g.Config, err)
 	}
-	if only := cfg.Leaves.Tokens; len(only) > 0 && !slices.Contains(only, t.Name) {
+	if takesLeaves := len(cfg.Leaves.Tokens) > 0 || cfg.Clustered() || cfg.Leaves.Listen != ""; takesLeaves && !cfg.Leaves.Admits(t.Name) {
 		fmt.Fprintf(g.Stderr, "note: if the token is for leaves, also add %s to leaves.tokens\n", t.Name)
 	}
 	return nil

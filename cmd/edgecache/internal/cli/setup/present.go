@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/fleet/link"
 	"github.com/edgecache/edgecache/internal/base/durable"
 )
 
@@ -88,7 +89,7 @@ func (o *operator) checkLeafToken(dir string, members Tokens, quote func(string)
 	if len(members.HTTP) == 0 {
 		return nil
 	}
-	forLeaves := slices.DeleteFunc(slices.Clone(members.HTTP), func(t Token) bool { return len(members.Leaves) > 0 && !slices.Contains(members.Leaves, t.Name) })
+	forLeaves := slices.DeleteFunc(slices.Clone(members.HTTP), func(t Token) bool { return !link.LeavesOptions{Tokens: members.Leaves}.Admits(t.Name) })
 	if !members.accept(forLeaves, o.tokens[leafToken]) {
 		file := filepath.Join(dir, OperatorFolder, leafToken)
 		return fmt.Errorf("%s is not in http.tokens of the members, or not for leaves; %s", file, o.leafTokenCure(dir, file, members.HTTP, forLeaves, quote))

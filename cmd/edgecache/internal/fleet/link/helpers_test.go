@@ -56,7 +56,7 @@ func (p *parent) admit(_ netip.Addr, token string) (*door.Pass, error) {
 }
 
 func policy() link.Policy {
-	return link.Policy{LeavesOptions: link.LeavesOptions{Listen: "127.0.0.1:0", Max: 100}, Loopback: true}
+	return link.Policy{LeavesOptions: link.LeavesOptions{Listen: "127.0.0.1:0", Tokens: []string{"edge", "good", "admin", "reader", "secret", "a", "b", "c"}, Max: 100}, Loopback: true}
 }
 
 func openParent(t *testing.T, name string, change ...func(*parent, *link.ParentSetup)) *parent {

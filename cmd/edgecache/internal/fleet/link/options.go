@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -34,10 +35,19 @@ const WarmAll, WarmNone = "all", "none"
 type LeavesOptions struct {
 	Listen   string   `yaml:"listen"` // only on a leaf, since members use gossip.peer_listen
 	TLS      TLS      `yaml:"tls"`
-	Tokens   []string `yaml:"tokens"`    // the names of those that leaves may use; none: all
+	Tokens   []string `yaml:"tokens"`    // the names of those that leaves may use; none: [LeafToken]
 	Max      int      `yaml:"max"`       // 0: the node takes no leaves
 	PerToken int      `yaml:"per_token"` // 0: only Max counts
 	Insecure bool     `yaml:"insecure"`  // take leaves off the loopback although there are no tokens
+}
+
+// LeafToken is the name that edgecache init gives to the token of leaves.
+const LeafToken = "leaf"
+
+// Admits reports whether leaves may use the token with this name. A leaf bypasses the filters, the
+// client certificates and any proxy of the data port, so a token for clients does not do.
+func (o LeavesOptions) Admits(token string) bool {
+	return slices.Contains(o.Tokens, token) || len(o.Tokens) == 0 && token == LeafToken
 }
 
 // TLS names the PEM files of the certificate that a parent shows to leaves.

@@ -47,8 +47,7 @@ type Self struct{ Name, Version, Zone string }
 // A Policy says which leaves a parent takes.
 type Policy struct {
 	LeavesOptions
-	Loopback bool   // only this machine reaches the port
-	Bypassed string // a key that protects the data port besides tokens, and not the port of leaves
+	Loopback bool // only this machine reaches the port
 }
 
 // ParentSetup is what a [Parent] needs.
@@ -209,10 +208,8 @@ func (o *Policy) allows(pass *door.Pass) error {
 	case pass.Anonymous && !o.Loopback && !o.Insecure:
 		return errors.New("it has no http.tokens, and takes no leaves without them; add a token there, or set leaves.insecure")
 	case pass.Anonymous:
-	case len(o.Tokens) > 0 && !slices.Contains(o.Tokens, pass.Token):
+	case !o.Admits(pass.Token):
 		return fmt.Errorf("token %s is not among its leaves.tokens; add it there and run `edgecache reload` on the parent, or give the leaf one of those tokens", pass.Token)
-	case len(o.Tokens) == 0 && o.Bypassed != "":
-		return fmt.Errorf("it has %s, which leaves bypass; to allow that, add token %s to its leaves.tokens", o.Bypassed, pass.Token)
 	}
 	return nil
 }

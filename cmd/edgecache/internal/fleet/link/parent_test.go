@@ -15,10 +15,10 @@ func TestAPolicyEndsAndRefusesTheLeavesThatItExcludes(t *testing.T) {
 		token  string
 		change func(*link.Policy)
 	}{
-		"it has no http.tokens":               {"", func(p *link.Policy) { p.Loopback = false }},
-		"its leaves.max is 0":                 {"edge", func(p *link.Policy) { p.Max = 0 }},
-		"token edge is not among":             {"edge", func(p *link.Policy) { p.Tokens = []string{"other"} }},
-		"it has filters, which leaves bypass": {"edge", func(p *link.Policy) { p.Bypassed = "filters" }},
+		"it has no http.tokens":       {"", func(p *link.Policy) { p.Loopback = false }},
+		"its leaves.max is 0":         {"edge", func(p *link.Policy) { p.Max = 0 }},
+		"token edge is not among":     {"edge", func(p *link.Policy) { p.Tokens = []string{"other"} }},
+		"not among its leaves.tokens": {"edge", func(p *link.Policy) { p.Tokens = nil }},
 	} {
 		p := openParent(t, "core")
 		o := dialing(p.Addr())
