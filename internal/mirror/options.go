@@ -104,6 +104,8 @@ type Options struct {
 	Guarded bool `yaml:"-"`
 	// ParentLends is, on a leaf, [Options.Lends] of its parent.
 	ParentLends bool `yaml:"-"`
+	// ParentSeparates is set on a leaf whose parent has [CredentialsSeparate].
+	ParentSeparates bool `yaml:"-"`
 	// Replaced has the canonical names in Headers. WithDefaults computes it, unless a leaf
 	// has set its parent's.
 	Replaced []string `yaml:"-"`
@@ -205,7 +207,7 @@ func (o *Options) Outbound() outbound.Credentials {
 }
 
 // OwnCredential reports whether the node logs in to the origin for all clients, which
-// RequireToken says of a login by certificate or address.
+// RequireToken says of a login by address.
 // A client's Authorization is then meant for the node, and never reaches the origin.
 func (o *Options) OwnCredential() bool {
 	return o.Credentials != CredentialsSeparate && (o.hasSecretHeader() || o.DemandsToken())
@@ -223,7 +225,13 @@ func (o *Options) hasSecretHeader() bool {
 
 // DemandsToken reports whether clients need a token even on a node that has none.
 func (o *Options) DemandsToken() bool {
-	return o.Token != "" || o.TokenFile != "" || o.Auth != nil || o.Guarded || o.RequireToken
+	return o.Token != "" || o.TokenFile != "" || o.Auth != nil || o.Guarded || o.RequireToken || o.logsInByCertificate()
+}
+
+// logsInByCertificate reports whether the node's client certificate is its login. With CredentialsSeparate, the
+// operator says that the origin judges each client's own credential, as beside a secret header.
+func (o *Options) logsInByCertificate() bool {
+	return o.TLS.Cert != "" && o.Credentials != CredentialsSeparate && !o.ParentSeparates
 }
 
 // configured returns the value that the key `headers` gives to a header.

@@ -43,7 +43,9 @@ type LeafMirror struct {
 func (l *LeafMirror) Options() mirror.Options {
 	return mirror.Options{Name: l.Name, Listen: l.Listen, ListenTLS: l.ListenTLS, Addresses: l.Address, Balance: l.Balance, TokenFile: l.TokenFile,
 		TLS: l.TLS, MaxUpload: l.MaxUpload, ErrorPage: l.ErrorPage, RequireToken: l.RequireToken, ServerNames: l.ServerNames, HTTP2: l.HTTP2,
-		Domains: l.Domains, ListenRedirect: l.ListenRedirect, PurgeFrom: l.PurgeFrom}.WithDefaults()
+		Domains: l.Domains, ListenRedirect: l.ListenRedirect, PurgeFrom: l.PurgeFrom,
+		ParentSeparates: true, // only the port learns better, and decides there whose Authorization goes on
+	}.WithDefaults()
 }
 
 func (l *LeafMirror) fields() []strictyaml.Field { return strictyaml.Fields(reflect.ValueOf(l).Elem()) }
@@ -106,7 +108,11 @@ func (c *Config) validateMirrors(m *strictyaml.Mistakes) {
 			c.checkService(m, at+".address", o.Service)
 		}
 		if o.OwnCredential() && !c.HTTP.Guarded() && !o.IsBackend() {
-			m.Add(at+"."+keyOfLogin(o), needsTokens)
+			key, otherwise := keyOfLogin(o), ""
+			if key == "tls.cert" {
+				otherwise = "; if the certificate gives no rights at the origin, set credentials: separate"
+			}
+			m.Add(at+"."+key, "%s", needsTokens+otherwise)
 		}
 	}
 	c.validateLeafMirrors(m)
@@ -141,6 +147,8 @@ func keyOfLogin(o *mirror.Options) string {
 		return "auth"
 	case o.RequireToken:
 		return "require_token"
+	case o.TLS.Cert != "":
+		return "tls.cert"
 	}
 	return "headers"
 }
@@ -235,17 +243,11 @@ func leadsTo(address, listen string) bool {
 func (c *Config) mirrorWarnings() (warnings []string) {
 	for _, o := range c.MirrorPorts {
 		guarded := o.OwnCredential() || o.ListenTLS.ClientCA != ""
-		// With tokens on the data port, the operator does not trust all who reach the loopback.
-		exposed := offLoopback(o.Listen) || o.TLS.Cert != "" && len(c.HTTP.Tokens) > 0
-		if o.Address == "" || o.IsBackend() || guarded || !exposed || o.AdmitsAnyPage() {
+		if o.Address == "" || o.IsBackend() || guarded || !offLoopback(o.Listen) || o.AdmitsAnyPage() {
 			continue
 		}
-		how, mend := "from this node's address", "listen on the loopback, or set require_token or listen_tls.client_ca"
-		if o.TLS.Cert != "" {
-			how, mend = "with this node's certificate", "set require_token or listen_tls.client_ca"
-		}
-		warnings = append(warnings, fmt.Sprintf("registry %s: whoever reaches %s can read and write at the origin %s, and needs none of http.tokens; "+
-			"%s", o.Name, o.Listen, how, mend))
+		warnings = append(warnings, fmt.Sprintf("registry %s: whoever reaches %s can read and write at the origin from this node's address, and needs none of http.tokens; "+
+			"listen on the loopback, or set require_token or listen_tls.client_ca", o.Name, o.Listen))
 	}
 	return warnings
 }

@@ -59,6 +59,7 @@ type inheritedMirror struct {
 	Handlers          []neededHandler `json:",omitempty"`
 	Earlier           []string        `json:",omitempty"`
 	Private           bool            `json:",omitempty"` // see [mirror.CredentialsPrivate]
+	Separate          bool            `json:",omitempty"` // see [mirror.CredentialsSeparate]
 	StorePrivate      bool            `json:",omitempty"`
 	IgnorePrivate     bool            `json:",omitempty"`
 	ContainerRegistry bool            `json:",omitempty"`
@@ -94,6 +95,7 @@ func (in *inheritedMirror) applyTo(o mirror.Options) *mirror.Options {
 	o.PreserveHost, o.StorePrivate, o.IgnorePrivate, o.ContainerRegistry = in.PreserveHost, in.StorePrivate, in.IgnorePrivate, in.ContainerRegistry
 	o.Website, o.ParentLends, o.IgnoreCookies, o.SessionCookies = in.Website, in.Lends, in.IgnoreCookies, in.SessionCookies
 	o.FetchAsStranger = in.FetchAsStranger
+	o.ParentSeparates = in.Separate
 	if in.Private {
 		o.Credentials = mirror.CredentialsPrivate
 	}
@@ -105,7 +107,7 @@ func inheritedFrom(o *mirror.Options) inheritedMirror {
 	return inheritedMirror{Name: o.Name, Provenance: o.Provenance, Guarded: o.OwnCredential(), Strict: o.Strict,
 		Vary: o.Vary, Forward: o.Forward, Replaced: o.Replaced, Hosts: o.Hosts, Links: o.Links(), Rules: o.Rules, Timeout: o.Timeout,
 		Address: o.Address, ServerNames: o.Names(), PreserveHost: o.PreserveHost, Naming: 3, IdentityHeaders: o.IdentityHeaders,
-		Private: o.Credentials == mirror.CredentialsPrivate, StorePrivate: o.StorePrivate, IgnorePrivate: o.IgnorePrivate,
+		Private: o.Credentials == mirror.CredentialsPrivate, Separate: o.Credentials == mirror.CredentialsSeparate, StorePrivate: o.StorePrivate, IgnorePrivate: o.IgnorePrivate,
 		ContainerRegistry: o.ContainerRegistry, MaxBody: int64(o.MaxBody), Contents: o.Contents, FetchAsStranger: o.FetchAsStranger,
 		Website: o.Website, Lends: (o.Website || len(o.Contents) > 0) && o.Lends(), IgnoreCookies: o.IgnoreCookies, SessionCookies: o.SessionCookies}
 }
@@ -181,9 +183,13 @@ func (n *Node) mirrorFaults() (faults []fault.Fault) {
 		switch in, ok := n.inheritedMirror(p.name); {
 		case !ok:
 			faults = append(faults, fault.Fault{Kind: fault.MirrorUnusable, Subject: p.name, Text: unknownMirror(p.name)})
-		case in.Guarded && p.port != nil && !p.door.Guarded():
+		case p.port == nil || p.door.Guarded():
+		case in.Guarded:
 			faults = append(faults, fault.WithRemedy(fault.MirrorUnusable, p.name,
 				"mirror "+p.name+": the members fetch with a credential of their own, so each client needs a token", "set http.tokens"))
+		case p.server.Guarded():
+			faults = append(faults, fault.WithRemedy(fault.MirrorUnusable, p.name,
+				"mirror "+p.name+": this leaf logs in with its certificate, so each client needs a token", "set http.tokens"))
 		}
 	}
 	return faults

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/fleet/link"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
@@ -112,7 +113,7 @@ func TestALeafServesTheMirrorOfItsParent(t *testing.T) {
 	}
 	peer := testkit.Address(t)
 	member := func(keys string) string {
-		return ports(all, token("reader", "scopes: [read], read: [api]"), token("narrow", "scopes: [read], read: [\"api/a*\"]")) +
+		return ports(all, token("reader", "scopes: [read], read: [api]"), token("narrow", "scopes: [read], read: [\"api/a*\"]")) + "leaves: {tokens: [all, reader, narrow]}\n" +
 			fmt.Sprintf("gossip: {peer_listen: %q, tls: {cert: %s, key: %s, ca: %s}}\n", peer, cert.CertFile, cert.KeyFile, ca.CertFile) +
 			fmt.Sprintf("registries: [{name: other, type: httpjson, address: %q, path: \"/{name}\"}, {name: api, type: http, address: %[1]q, listen: \"127.0.0.1:0\", vary: [Accept-Language], %s}]\n", origin.URL, keys)
 	}
@@ -247,7 +248,7 @@ func TestALeafLearnsTheNamesOfMirrorsAndPreservesHost(t *testing.T) {
 	ca, token, blue := testkit.NewAuthority(t, "fleet"), filepath.Join(t.TempDir(), "token"), originOf(t, "blue")
 	cert, onHub, onLeaf := ca.Issue(t, "node"), testkit.Address(t), testkit.Address(t)
 	testkit.WriteFile(t, token, "the-token-of-leaves")
-	hub := openFleetNode(t, "hub", fmt.Sprintf(`http: {listen: "127.0.0.1:0", drain: 0s, tokens: [{name: leaves, sha256: %x, scopes: [read]}]}
+	hub := openFleetNode(t, "hub", fmt.Sprintf(`http: {listen: "127.0.0.1:0", drain: 0s, tokens: [{name: leaf, sha256: %x, scopes: [read]}]}
 gossip: {peer_listen: %q, tls: {cert: %s, key: %s, ca: %s}}
 registries:
   - {name: app, type: http, address: %q, listen: %q, server_names: [app.example], preserve_host: true, rules: [{path: /passed, pass: true}]}
@@ -261,7 +262,7 @@ mirrors: [{name: app, listen: %q, address: "http://%s/_mirrors/app", server_name
 	leaf.willAnswer(t, "200 blue", "GET /_mirrors/blue/a")
 	c := dialMirror(t, onLeaf)
 	expectBodyAt(t, c, blue+"/a", "blue")
-	for _, url := range []string{"app.example/a", "shop/a", "shop/passed"} {
+	for _, url := range []string{"app.example/a", "shop/a", "app.example/passed"} {
 		expectBodyAt(t, c, "http://"+url, url)
 	}
 	if n := leaf.Status().Mirrors[0].Requests; n["miss"] != 2 || n["pass"] != 1 {
@@ -278,11 +279,11 @@ func TestALeafServesAWebsiteAsItsParentDoes(t *testing.T) {
 	ca, token := testkit.NewAuthority(t, "fleet"), filepath.Join(t.TempDir(), "token")
 	cert := ca.Issue(t, "node")
 	testkit.WriteFile(t, token, "the-token-of-leaves")
-	hub := openFleetNode(t, "hub", fmt.Sprintf(`http: {listen: "127.0.0.1:0", drain: 0s, tokens: [{name: leaves, sha256: %x, scopes: [read]}]}
+	hub := openFleetNode(t, "hub", fmt.Sprintf(`http: {listen: "127.0.0.1:0", drain: 0s, tokens: [{name: leaf, sha256: %x, scopes: [read]}]}
 gossip: {peer_listen: %q, tls: {cert: %s, key: %s, ca: %s}}
 registries:
   - {name: open, type: http, address: %q, listen: "127.0.0.1:0", profile: site}
-  - {name: lent, type: http, address: %[6]q, listen: "127.0.0.1:0", profile: site, tls: {cert: %[3]s, key: %[4]s}}
+  - {name: lent, type: http, address: %[6]q, listen: "127.0.0.1:0", profile: site, credentials: separate, tls: {cert: %[3]s, key: %[4]s}}
 `, sha256.Sum256([]byte("the-token-of-leaves")), testkit.Address(t), cert.CertFile, cert.KeyFile, ca.CertFile, origin.URL))
 	leafOf := func(mirror string) fleetNode {
 		leaf := openFleetNode(t, mirror, fmt.Sprintf(`http: {listen: "127.0.0.1:0", drain: 0s}
@@ -299,4 +300,35 @@ mirrors: [{name: %s, listen: "127.0.0.1:0"}]
 	open.mustAnswer(t, "200 http 127.0.0.1", "GET /a", "Sec-Fetch-Site", "cross-site", "Cookie", "_ga=1", "X-Forwarded-Proto", "https")
 	open.mustAnswer(t, "502 temporarily unavailable", "GET /a", "Cookie", "user=ann")
 	leafOf("lent").mustAnswer(t, "403 http.cors", "GET /a", "Sec-Fetch-Site", "cross-site")
+}
+
+func TestNoClientWithoutATokenUsesACertificateOfTheNode(t *testing.T) {
+	t.Parallel()
+	origin := testkit.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, "as ", r.Header.Get("Authorization")) }))
+	cert := testkit.NewAuthority(t, "origin").Issue(t, "node")
+	lends := fmt.Sprintf("address: %q, tls: {cert: %s, key: %s}", origin.URL, cert.CertFile, cert.KeyFile)
+	withCertificate := "registries: [{name: m, type: http, listen: \"127.0.0.1:0\", " + lends + "}]\n"
+	if _, _, err := (config.Source{File: "edgecache.yaml"}).Parse([]byte(withCertificate)); err == nil || !strings.Contains(err.Error(), "tls.cert: all clients") {
+		t.Errorf("on a node without tokens: %v", err)
+	}
+	member := openFleetNode(t, "member", withToken+withCertificate)
+	member.mustAnswer(t, "401 token", "GET /a")
+	member.mustAnswer(t, "401 token", "DELETE /a")
+
+	hub := openFleetNode(t, "hub", openPort+asParent+fmt.Sprintf(`registries:
+  - {name: plain, type: http, address: %q, listen: "127.0.0.1:0"}
+  - {name: separate, type: http, address: %[1]q, listen: "127.0.0.1:0", credentials: separate}
+`, origin.URL))
+	leafOf := func(mirror string) fleetNode {
+		return openFleetNode(t, mirror, openPort+fmt.Sprintf("parent: {address: [%q]}\nmirrors: [{name: %s, listen: \"127.0.0.1:0\", %s}]\n", hub.Addrs().Peer, mirror, lends))
+	}
+	leafOf("separate").willAnswer(t, "200 as Bearer ann", "GET /a", "Authorization", "Bearer ann")
+	plain := leafOf("plain")
+	testkit.Eventually(t, "the leaf says what it lacks", func() error {
+		if faults := fmt.Sprint(plain.mirrorFaults()); !strings.Contains(faults, "its certificate") {
+			return fmt.Errorf("its faults are %s", faults)
+		}
+		return nil
+	})
+	plain.mustAnswer(t, "401 token", "DELETE /a")
 }

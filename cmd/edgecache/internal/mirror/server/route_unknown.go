@@ -13,7 +13,7 @@ var errUnknownMirror = refuse(http.StatusMisdirectedRequest, "this port has no s
 func (c *conn) unknownMirror() *refusal {
 	var known []string
 	for _, s := range *c.port.mirrors.Load() {
-		if !s.guards(s.setup.Load()) || c.guest.Reaches(c.token(), s.name) {
+		if !s.Guarded() || c.guest.Reaches(c.token(), s.name) {
 			known = append(known, s.name)
 		}
 	}
@@ -22,6 +22,9 @@ func (c *conn) unknownMirror() *refusal {
 	return refuse(http.StatusMisdirectedRequest, "this port has no mirror %.100q; after %s, you may name: %s",
 		name, mirrorsPath, cmp.Or(strings.Join(known, ", "), "none without a token that may read it"))
 }
+
+// Guarded reports whether clients need a token of the node.
+func (s *Server) Guarded() bool { return s.guards(s.setup.Load()) }
 
 // guards reports whether reads need a token.
 func (s *Server) guards(o *setup) bool {
