@@ -55,7 +55,7 @@ admin:                # the admin port: invalidations, status, metrics, profiles
   # live; scopes: read, metrics, invalidate (only in `registries`, if given), admin (everything).
   # {name: ci, sha256: "as edgecache token new prints it", scopes: [invalidate], registries: [consul]}
   tokens: []
-  without_tokens: ""  # live; as in http
+  without_tokens: ""  # live; as in http, but with "" the port takes http.tokens if the data port has some
   hosts: []           # live; names and addresses by which other machines reach this port, besides those in tls.cert
   insecure: false
 
@@ -164,7 +164,7 @@ leaves:               # this node as a parent
   tls:                # the certificate that leaves are shown; without it, that of gossip.tls
     cert: ""
     key: ""
-  tokens: []          # names of the tokens that leaves may use; none: all
+  tokens: []          # names of the tokens that leaves may use; none: the one named leaf
   max: 4096           # 0: the node takes no leaves
   per_token: 0        # 0: no limit
   insecure: false     # take leaves from other machines although there are no http.tokens
@@ -291,7 +291,7 @@ registries:
 #    vary: [Accept]                      # request headers whose values the name of an entry shows
 #    forward: []                         # those that never change a response, such as a request id
 #    credentials: pass                   # or private: entries for each credential
-#    require_token: false                # set it if the origin trusts the node's certificate or address
+#    require_token: false                # set it if the origin trusts the node's address
 #    strict: false
 #    max_body: 1GiB                      # larger responses stream through; by default the disk sets the limit
 #    max_upload: 64MiB

@@ -150,7 +150,7 @@ func startWithAllFaults(t *testing.T) (p *testkit.Process, file, data, admin str
 	ports := testkit.Ports(t, 2)
 	text := fmt.Sprintf(`node: {name: edge-1, data_dir: ""}
 http: {listen: "127.0.0.1:%s", drain: 0s, tokens: [{name: app, sha256: %s, scopes: [read]}]}
-admin: {listen: "127.0.0.1:%s"}
+admin: {listen: "127.0.0.1:%s", without_tokens: open}
 registries:
 `, ports[0], strings.Repeat("ab", 32), ports[1])
 	for _, kind := range faults.RegistryKinds {

@@ -55,11 +55,11 @@ func startChain(t *testing.T) *chain {
 	c.consul.register("payroll", "payroll-1", 8002)
 	c.consul.put("/v1/kv/config/colour", object{"is": "green"})
 	leaf := func(name, parent, more string) *node {
-		config := configure(t, fmt.Sprintf("node: {name: %s}\nadmin: {listen: \"127.0.0.1:0\"}\nparent: {address: [\"127.0.0.1:%s\"], token_file: token}\n%s", name, parent, more))
+		config := configure(t, fmt.Sprintf("node: {name: %s}\nadmin: {listen: \"127.0.0.1:0\", without_tokens: open}\nparent: {address: [\"127.0.0.1:%s\"], token_file: token}\n%s", name, parent, more))
 		writeFile(t, filepath.Join(filepath.Dir(config), "token"), name+"-token\n")
 		return startAt(t, program, config)
 	}
-	c.site = leaf("site", ports[0], fmt.Sprintf("http: {listen: \"127.0.0.1:0\", drain: 0s, tokens: [%s]}\nleaves: {listen: \"127.0.0.1:%s\"}\n", tokenEntry("shop", ""), ports[2]))
+	c.site = leaf("site", ports[0], fmt.Sprintf("http: {listen: \"127.0.0.1:0\", drain: 0s, tokens: [%s]}\nleaves: {listen: \"127.0.0.1:%s\", tokens: [shop]}\n", tokenEntry("shop", ""), ports[2]))
 	c.shop = leaf("shop", ports[2], fmt.Sprintf(`http: {listen: "127.0.0.1:0", drain: 0s, timeout: 30s}
 dns: {listen: %q}
 nacos: {listen: %q}
@@ -82,8 +82,9 @@ filters: [{name: zone, plugin: "builtin:zone-affinity", config: {strict: true}}]
 	c.setValue(1)
 	c.member = start(t, fmt.Sprintf(`node: {name: core}
 http: {listen: "127.0.0.1:0", drain: 0s, tokens: [%s, %s]}
-admin: {listen: "127.0.0.1:0"}
+admin: {listen: "127.0.0.1:0", without_tokens: open}
 gossip: {peer_listen: "127.0.0.1:%s", listen: "127.0.0.1:%s"}
+leaves: {tokens: [site, shop]}
 cache: {ttl: 10m}
 registries:
   - {name: consul, type: consul, address: %q, token: %s, kv: [config/]}

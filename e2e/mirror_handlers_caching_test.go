@@ -42,7 +42,7 @@ func TestALeafThatMayOnlyReadCachesForItsHandlerButCannotMakeItsParentPost(t *te
 	peers, atMember, atLeaf := testkit.Address(t), testkit.Address(t), testkit.Address(t)
 	handlers := []object{{"plugin": testkit.Files(t, "worker.js", cachingWorker), "config": object{"KEY": originsToken}, "bindings": object{"VENDOR": "vendor", "WEB": "services/web"}}}
 	startWith := func(name string, config object, tokens ...object) *node {
-		config["node"], config["store"], config["admin"] = object{"name": name}, object{"min_free": "0%"}, object{"listen": testkit.Address(t)}
+		config["node"], config["store"], config["admin"] = object{"name": name}, object{"min_free": "0%"}, object{"listen": testkit.Address(t), "without_tokens": "open"}
 		config["http"] = object{"listen": testkit.Address(t), "drain": "0s", "tokens": append([]object{}, tokens...)}
 		return start(t, text(config))
 	}

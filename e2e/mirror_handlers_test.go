@@ -131,7 +131,7 @@ func (j *joining) start(list string, keys object, handles bool, config object) *
 		maps.Copy(entries[len(entries)-1], keys)
 	}
 	maps.Copy(config, object{list: entries, "node": object{"name": fmt.Sprint("node-", len(j.nodes)+1), "data_dir": "data"}, "store": object{"min_free": "0%"},
-		"admin": object{"listen": testkit.Address(j.t)}, "plugins": object{"trust": []string{guest.PublicText(j.key)}}})
+		"admin": object{"listen": testkit.Address(j.t), "without_tokens": "open"}, "plugins": object{"trust": []string{guest.PublicText(j.key)}}})
 	j.configs[n] = config
 	path := configure(j.t, j.configOf(n, handles))
 	writeFile(j.t, filepath.Join(filepath.Dir(path), "token"), operatorsToken)

@@ -96,7 +96,7 @@ func startMirrors(t *testing.T, nodes int, sections object, settings ...object) 
 			if i > 0 {
 				gossip["peer_listen"] = testkit.Address(t)
 			}
-			config["gossip"] = gossip
+			config["gossip"], config["leaves"] = gossip, object{"tokens": []string{"operator"}}
 		}
 		m.add(n, config)
 	}
@@ -151,7 +151,7 @@ func (m *mirrored) configuration(name string, n *mirrorNode) object {
 		}
 		registries = append(registries, entry)
 	}
-	return object{"node": object{"name": name}, "store": object{"min_free": "0%"}, "admin": object{"listen": testkit.Address(m.t)}, "registries": registries,
+	return object{"node": object{"name": name}, "store": object{"min_free": "0%"}, "admin": object{"listen": testkit.Address(m.t), "without_tokens": "open"}, "registries": registries,
 		"http": object{"listen": testkit.Address(m.t), "drain": "0s", "timeout": "30s", "tokens": tokens}}
 }
 

@@ -28,8 +28,9 @@ func TestAnyKeyOfRedisWorksOnAMemberAndALeaf(t *testing.T) {
 	ports := testkit.Ports(t, 2)
 	member := start(t, fmt.Sprintf(`node: {name: core}
 http: {listen: "127.0.0.1:0", drain: 0s, timeout: 30s, tokens: [%s]}
-admin: {listen: "127.0.0.1:0"}
+admin: {listen: "127.0.0.1:0", without_tokens: open}
 gossip: {peer_listen: "127.0.0.1:%s", listen: "127.0.0.1:%s"}
+leaves: {tokens: [site]}
 cache: {ttl: 1h, negative_ttl: 1h}
 registries:
   - {name: users, type: redis, address: %q, write: true, list: true, timeout: 30s}
@@ -37,7 +38,7 @@ registries:
 `, strings.Replace(tokenEntry("site", ""), "[read]", "[read, write]", 1), ports[0], ports[1], address, other.URL))
 	config := configure(t, fmt.Sprintf(`node: {name: site}
 http: {listen: "127.0.0.1:0", drain: 0s, timeout: 30s}
-admin: {listen: "127.0.0.1:0"}
+admin: {listen: "127.0.0.1:0", without_tokens: open}
 parent: {address: ["127.0.0.1:%s"], token_file: token}
 `, ports[0]))
 	writeFile(t, filepath.Join(filepath.Dir(config), "token"), "site-token\n")

@@ -4,6 +4,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/edgecache/edgecache/http/internal/auth"
+	"github.com/edgecache/edgecache/http/internal/problem"
 )
 
 // authorize checks whether the caller's token has one of the scopes.
@@ -23,6 +24,9 @@ func (p *port) authorize(c *call, scope string) error {
 	c.token, err = auth.Admit(token, err, scope) // also if it is refused, so that the audit log names it
 	if c.token == auth.Anyone && scope == auth.ScopeAnyone {
 		return p.anonymousGate.Load().check(c.ctx)
+	}
+	if path := p.localTokenFile(); err != nil && path != "" && len(credential) == 0 {
+		return problem.Unauthenticated.Because("the data port demands a token, so this port does too: one of http.tokens, or the one in %s", path)
 	}
 	return err
 }

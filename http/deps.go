@@ -93,6 +93,9 @@ type Deps struct {
 	Faces   []face.Face       // those that Options.Faces may name
 	Trace   registry.Trace    // nil: off
 	Audit   func(audit.Entry) // gets what requests change, or try to change, and keeps no string of it; nil: off
+	// SaveToken writes the token of this process into a file with this name that only the node's user
+	// can read. nil: an admin port without tokens stays open, even if the data port demands one.
+	SaveToken func(name, secret string) (path string, remove func(), err error)
 	// Verify returns the claims of a token of an issuer, and when it expires. The
 	// client gets the text of the error. nil: there is no issuer.
 	Verify func(token string) (claims map[string]any, expires time.Time, err error)

@@ -8,12 +8,16 @@ import (
 	"github.com/edgecache/edgecache/http/internal/auth"
 	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/internal/model/fault"
+	"github.com/edgecache/edgecache/internal/netio/localtoken"
 )
 
 // healthz answers 200 as long as the process can answer.
 func (s *Server) healthz(c *call) error {
 	if err := noParameters(c); err != nil {
 		return err
+	}
+	if path := c.port.localTokenFile(); path != "" {
+		c.setHeader(localtoken.Header, path)
 	}
 	return writeJSON(c, fasthttp.StatusOK, struct {
 		Status string `json:"status"`

@@ -53,6 +53,7 @@ type Server struct {
 	cursors   entryCursors
 	refusals  refusals
 	grants    grants
+	local     localToken
 	views     *face.Views
 
 	toolFinder, skillFinder *finder
@@ -149,7 +150,9 @@ func (s *Server) configure(o Options, a AdminOptions) error {
 }
 
 func (s *Server) setTokens(o Options, a AdminOptions) error {
-	return errors.Join(s.data.setTokens("http", o.Tokens, o.Issued, o.WithoutTokens), s.admin.setTokens("admin", a.Tokens, a.Issued, a.WithoutTokens))
+	err := s.data.setTokens("http", o.Tokens, o.Issued, o.WithoutTokens)
+	tokens, without := s.adminTokens(o, a)
+	return errors.Join(err, s.admin.setTokens("admin", tokens, a.Issued, without))
 }
 
 // setTokens replaces the tokens of a port. section is its part of the configuration.
@@ -161,8 +164,8 @@ func (p *port) setTokens(section string, tokens []Token, claims *Claims, without
 	err := p.tokens.Replace(p.server.inForce(tokens), claims, auth.Issuer{Verify: p.server.verify, Reverify: deps.Reverify}, without)
 	switch {
 	case !p.tokens.Current().Closed():
-	case without == "" && !deps.Durable:
-		deps.Logger.Warn(section + ".tokens: " + auth.PortClosed + "; this node has no disk, so a restart opens it unless you set `without_tokens: closed`")
+	case without == "":
+		deps.Logger.Warn(section + ".tokens: " + auth.PortClosed + "; a start without this node's data directory opens it unless you set `without_tokens: closed`")
 	default:
 		deps.Logger.Warn(section + ".tokens: " + auth.PortClosed)
 	}
@@ -186,6 +189,7 @@ func (s *Server) Open() error {
 		return errors.Join(fmt.Errorf("admin.listen: %w", err), s.data.close())
 	}
 	s.opened = true
+	s.saveLocalToken()
 	s.wg.Go(s.housekeep)
 	s.wg.Go(s.keepHistory)
 	s.wg.Go(s.data.accept)
@@ -242,6 +246,7 @@ func (s *Server) SetLive(o Options, a AdminOptions) error {
 	if err := s.configure(o, a); err != nil {
 		return err
 	}
+	s.saveLocalToken()
 	old := s.options.Limits
 	s.options.Tokens, s.options.Issued, s.options.CORS, s.options.Zones = o.Tokens, o.Issued, o.CORS, o.Zones
 	s.options.Limits, s.options.MaxAge, s.options.TrustedProxies, s.options.HTTP2 = o.Limits, o.MaxAge, o.TrustedProxies, o.HTTP2
@@ -300,6 +305,9 @@ func (s *Server) Close() error {
 	s.draining.Store(true)
 	s.quit()
 	err := errors.Join(s.data.close(), s.admin.close())
+	if s.local.remove != nil {
+		s.local.remove()
+	}
 	for c := range s.conns {
 		c.expire()
 	}

@@ -24,7 +24,7 @@ func TestForgetFollowsAHandOver(t *testing.T) {
 		var asked atomic.Int64
 		admin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			progress := `{"responses":10,"done":5}`
-			if asked.Add(1) > 3 { // the status, the order, and one look
+			if asked.Add(1) > 4 { // the search for a token, the status, the order, and one look
 				progress = c.last
 			}
 			if progress == "" {

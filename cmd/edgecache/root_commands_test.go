@@ -31,6 +31,9 @@ func newFakeNode(t *testing.T, answers map[string]fakeAnswer) *fakeNode {
 	t.Helper()
 	f := &fakeNode{}
 	f.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodHead && r.URL.Path == "/healthz" { // a command without a token looks for the node's
+			return
+		}
 		body, _ := io.ReadAll(r.Body)
 		f.mu.Lock()
 		f.asked = append(f.asked, strings.TrimSpace(r.Method+" "+r.URL.RequestURI()+" "+string(body)))

@@ -28,6 +28,9 @@ type loadedServer struct {
 func newLoadedServer(t *testing.T) *loadedServer {
 	s := &loadedServer{}
 	s.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/healthz" { // a command without a token looks for the node's
+			return
+		}
 		if r.URL.Path == "/v1/coverage" {
 			io.WriteString(w, `{"coverage":[{"registry":"shop","summary":"all would be answered"}]}`)
 			return

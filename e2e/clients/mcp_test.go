@@ -27,7 +27,7 @@ http:
   tokens:
     - {name: reader, sha256: "%[4]x", scopes: [read]}
     - {name: limited, sha256: "%[5]x", scopes: [read], read: [services]}
-admin: {listen: %[3]q}
+admin: {listen: %[3]q, without_tokens: open}
 registries:
   - {name: services, type: file, path: %[1]s/services.json}
   - {name: agents, type: file, kind: agent, path: %[1]s/agents.json, warm: all}

@@ -26,7 +26,7 @@ type object = map[string]any
 
 const (
 	clientToken = "a-token-of-the-clients"
-	leafToken   = "a-token-of-the-leaves"
+	leafToken   = "a-token-of-the-leaf"
 )
 
 // A fleet is three members with their registry, and their leaves.
@@ -94,7 +94,7 @@ func (f *fleet) start(n *node, config object) {
 		tokens = append(tokens, object{"name": token[len("a-token-of-the-"):], "sha256": fmt.Sprintf("%x", sha256.Sum256([]byte(token))), "scopes": []string{"read"}})
 	}
 	config["node"], config["store"] = object{"name": n.name, "data_dir": "data"}, object{"min_free": "0%"}
-	config["http"], config["admin"] = object{"listen": n.data, "tokens": tokens}, object{"listen": n.admin}
+	config["http"], config["admin"] = object{"listen": n.data, "tokens": tokens}, object{"listen": n.admin, "without_tokens": "open"}
 	text, err := json.Marshal(config)
 	if err != nil {
 		f.t.Fatal(err)

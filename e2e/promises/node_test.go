@@ -138,7 +138,7 @@ func (n *node) configure() {
 	port := object{"listen": n.data, "drain": "0s", "timeout": "3s", "tokens": n.tokens(), "anonymous": r.anonymous()}
 	config := object{
 		"node": object{"name": n.name, "data_dir": "data", "ready_after": "2s"}, "store": object{"min_free": "0%"},
-		"http": port, "admin": object{"listen": n.admin}, "dns": object{"listen": n.dns}, "nacos": object{"listen": n.nacos},
+		"http": port, "admin": object{"listen": n.admin, "without_tokens": "open"}, "dns": object{"listen": n.dns}, "nacos": object{"listen": n.nacos},
 		"cache": object{"ttl": n.ttl.String(), "negative_ttl": "1s", "recheck": object{"min": "250ms", "max": "1s"},
 			"empty": object{"confirm": 2, "grace": "1s"}},
 		"registries": n.registries(),

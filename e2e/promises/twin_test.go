@@ -102,7 +102,7 @@ func (r *twinRun) startNodes(sections func(n *node) object) {
 		n := r.newNode()
 		port := object{"listen": n.data, "drain": "0s"}
 		config := object{"node": object{"name": n.name, "data_dir": "data"}, "store": object{"min_free": "0%"},
-			"http": port, "admin": object{"listen": n.admin}}
+			"http": port, "admin": object{"listen": n.admin, "without_tokens": "open"}}
 		if n.token = ""; r.shape.cluster { // leaves need a token, and with it the port demands one of everybody
 			n.token = readerToken
 			port["tokens"] = []object{twinToken("client", readerToken, "read", "write"), twinToken("site", siteToken, "read", "invalidate")}
@@ -115,6 +115,7 @@ func (r *twinRun) startNodes(sections func(n *node) object) {
 		}
 		if r.shape.cluster && !n.isLeaf() {
 			config["gossip"] = object{"peer_listen": n.peer, "advertise": n.peer, "listen": n.gossip, "secret_file": "secret", "join": []string{r.nodes[0].peer}}
+			config["leaves"] = object{"tokens": []string{"site"}}
 		}
 		n.save(with(config, sections(n)))
 		n.start()

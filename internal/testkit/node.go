@@ -41,7 +41,7 @@ func NewNode(t testing.TB, program, data, admin string) *Node {
 // node, http and admin that are missing.
 func (n *Node) Configure(sections string) {
 	n.t.Helper()
-	for _, line := range []string{"node: {data_dir: data}", fmt.Sprintf("http: {listen: %q, drain: 0s}", n.Data), fmt.Sprintf("admin: {listen: %q}", n.Admin)} {
+	for _, line := range []string{"node: {data_dir: data}", fmt.Sprintf("http: {listen: %q, drain: 0s}", n.Data), fmt.Sprintf("admin: {listen: %q, without_tokens: open}", n.Admin)} {
 		if key, _, _ := strings.Cut(line, " "); !strings.Contains("\n"+sections, "\n"+key) {
 			sections = line + "\n" + sections
 		}

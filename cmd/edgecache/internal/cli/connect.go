@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/internal/netio/localtoken"
 )
 
 // Connect returns a client for the node that the flags name.
@@ -11,7 +12,13 @@ func (g *Globals) Connect() (*client.Client, error) {
 	return client.New(g.ClientOptions())
 }
 
+// ClientOptions returns those for the node that the flags name. Without a token, it looks for that of a node on this machine.
 func (g *Globals) ClientOptions() client.Options {
+	if g.Token == "" && IsThisMachine(g.Address) {
+		if config, err := g.TLSConfig(); err == nil { // the client reports the error
+			g.Token, g.tokenFrom = localtoken.Find(g.Address, config)
+		}
+	}
 	return client.Options{Address: g.Address, Token: g.Token, CAFile: g.CA, TLS: g.TLS, UserAgent: "edgecache/" + g.Version}
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"path/filepath"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
 	httpd "github.com/edgecache/edgecache/http"
@@ -50,4 +51,21 @@ func noteGuarded(path string, guarded bool, without string) error {
 		return durable.WriteFile(path, nil)
 	}
 	return nil
+}
+
+// tokenSaver returns [httpd.Deps.SaveToken]. A node whose data directory takes no file uses a temporary one,
+// because its operator needs the commands most then.
+func tokenSaver(dataDir string) func(name, secret string) (string, func(), error) {
+	return func(name, secret string) (string, func(), error) {
+		path, err := filepath.Abs(filepath.Join(dataDir, name))
+		if dataDir != "" && err == nil && os.WriteFile(path, []byte(secret+"\n"), 0o600) == nil {
+			return path, func() { _ = os.Remove(path) }, nil // a token that is left behind opens nothing
+		}
+		dir, err := os.MkdirTemp("", "edgecache-")
+		if err != nil {
+			return "", nil, err
+		}
+		path = filepath.Join(dir, name)
+		return path, func() { _ = os.RemoveAll(dir) }, os.WriteFile(path, []byte(secret+"\n"), 0o600)
+	}
 }

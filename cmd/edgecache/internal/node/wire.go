@@ -101,6 +101,7 @@ func (n *Node) deps() httpd.Deps {
 		Trace:         n.tracing.trace,
 		Logger:        n.log,
 	}
+	d.SaveToken = tokenSaver(n.config.Node.DataDir)
 	if n.audit != nil {
 		d.Audit = n.audit.Add
 	}
