@@ -7,12 +7,12 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/edgecache/edgecache/internal/base/durable"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // PendingWrites keeps a file for each write that is on its way to the origin. A node that is
-// killed before it has invalidated finds the file at its next start. The files are not
-// synced, because that would double the cost of a write, so a power cut may lose them.
+// killed before it has invalidated finds the file at its next start, also after a power cut.
 // The zero value keeps nothing.
 type PendingWrites struct {
 	Dir string
@@ -24,13 +24,17 @@ func (p PendingWrites) Begin(changed []registry.Selector) (end func()) {
 	if p.Dir == "" || len(changed) == 0 {
 		return func() {}
 	}
-	_ = os.Mkdir(p.Dir, 0o700) // it exists, or CreateTemp fails too
+	if os.Mkdir(p.Dir, 0o700) == nil { // otherwise it exists, or CreateTemp fails too
+		durable.SyncDir(filepath.Dir(p.Dir))
+	}
 	file, err := os.CreateTemp(p.Dir, "")
 	if err != nil {
 		return func() {} // the store reports the state of the disk
 	}
 	_ = json.NewEncoder(file).Encode(changed)
+	_ = file.Sync()
 	_ = file.Close()
+	durable.SyncDir(p.Dir)
 	return func() { _ = os.Remove(file.Name()) } // a file that stays causes one needless invalidation
 }
 
