@@ -26,8 +26,8 @@ func (es *entries) endsForAllLocked(u *upstream, held *entry, r *reply) bool {
 		return r.watch == nil && !held.absent() // a watch has told of it already
 	case held.record() == nil, r.evidence.Stale, u.reshaped(held), es.modeOfLocked(held) == registry.ModeHard:
 		return false
-	case u.Kind == registry.KindValue: // values are many, and expire or are invalidated all the time
-		return held.rec.Wishes.Expires <= 0 && es.modeOfLocked(held) == registry.ModeNone
+	case u.Kind == registry.KindValue: // values expire all the time, and each node knows when
+		return held.rec.Wishes.Expires <= 0 || r.received-held.confirmed < held.rec.Wishes.Expires
 	case !u.doubtsEmpty(held):
 		return true
 	}

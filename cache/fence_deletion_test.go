@@ -125,8 +125,8 @@ func TestANewWatchThatMissesANameHasTheRegistryAskedWhy(t *testing.T) {
 	})
 }
 
-func TestOnlyAValueThatHadNoExpiryIsToldAsDeleted(t *testing.T) {
-	for expires, told := range map[time.Duration]int32{0: 1, time.Minute: 0} {
+func TestAValueIsToldAsDeletedUnlessItHasExpired(t *testing.T) {
+	for expires, told := range map[time.Duration]int32{0: 1, time.Minute: 1, time.Second / 2: 0} {
 		synctest.Test(t, func(t *testing.T) {
 			f, cluster := registrytest.NewFake("r"), &loneOwner{}
 			f.Caps = registry.Capabilities{}
