@@ -148,6 +148,9 @@ func (c *Cache) Open() error {
 		if c.mirrors.bodies.Dir != "" {
 			c.disk.spawnLocked(c.disk.sweepBodies)
 		}
+		if !c.IsLeaf() {
+			c.disk.spawnLocked(c.mirrors.keepTraces)
+		}
 		if c.opts.Cluster != nil && !c.IsLeaf() {
 			c.disk.spawnLocked(c.mirrors.keepUnanswered)
 		}

@@ -430,7 +430,7 @@ func (u *upstream) restoreWindows(n *entry) {
 
 // admitLocked puts n, which comes from the disk or its queue, in the place of held.
 func (d *disk) admitLocked(u *upstream, held, n *entry) {
-	d.noteSpellingLocked(held, n.key)
+	d.noteSpellingLocked(held, n)
 	d.mem.putLocked(held, n)
 	if !n.disk { // no fetch follows, which would do this
 		n.due.Store(0)

@@ -38,7 +38,7 @@ func (es *entries) replaceLocked(held, e *entry) {
 	if es.disk != nil {
 		es.disk.queueWriteLocked(held, e)
 	}
-	es.noteSpellingLocked(held, e.key)
+	es.noteSpellingLocked(held, e)
 	es.mem.putLocked(held, e)
 }
 

@@ -131,6 +131,7 @@ func (f *fence) raiseKeyLocked(us *upstreams, s registry.Selector, m registry.Mo
 		f.gens.RaiseKey(key, m, a.PositionTaken())
 		f.fills.voidLocked(key)
 		u.warm.noteChanged(key.Name)
+		u.notePurgeLocked(s, m)
 		e := f.mem.peek(key)
 		if e != nil {
 			e.raise(m)
@@ -169,7 +170,7 @@ func (f *fence) raiseWideLocked(us *upstreams, s registry.Selector, m registry.M
 			return us.covers(s, key, arriving.entry.rec.Tags)
 		}
 		inRegistry := s.Key.Registry == "" || s.Key.Registry == key.Registry
-		return s.Tag != "" && inRegistry || us.covers(s, key, nil)
+		return mayGetTag(key.Name, s.Tag) && inRegistry || us.covers(s, key, nil)
 	})
 	for _, u := range us.all {
 		if s.Key.Registry == "" || s.Key.Registry == u.Name {
@@ -178,6 +179,7 @@ func (f *fence) raiseWideLocked(us *upstreams, s registry.Selector, m registry.M
 			if s.Tag == "" && s.Prefix == "" {
 				u.newestWhole.Store(max(u.newestWhole.Load(), a.PositionTaken()))
 			}
+			u.notePurgeLocked(s, m)
 			if m == registry.ModeHard {
 				u.invalidations.needed = true
 				f.refetchWarmLocked(us, u, s)
@@ -300,9 +302,9 @@ func selectorText(s registry.Selector) string {
 	case s.ByKey():
 		return "name " + s.Key.Name
 	case s.Tag != "":
-		return "tag " + s.Tag
+		return "tag " + shownTag(s.Tag)
 	case s.Prefix != "":
-		return "prefix " + s.Prefix
+		return prefixText(s.Prefix)
 	case s.Key.Registry != "":
 		return "registry " + s.Key.Registry
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/lowprio"
+	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -174,7 +175,7 @@ func anyTag(rec *registry.Record, is func(tag string) bool) bool {
 			return true
 		}
 	}
-	return slices.ContainsFunc(rec.Tags, is)
+	return slices.ContainsFunc(rec.Tags, func(tag string) bool { return !mirror.IsCredentialTag(tag) && is(tag) })
 }
 
 // healthOf returns the fields Health and Healthy of a [registry.RecordSummary].

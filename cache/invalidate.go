@@ -38,6 +38,9 @@ func (c *Cache) Invalidate(ctx context.Context, inv *registry.Invalidation) erro
 // invalidate is Invalidate for a valid invalidation, and returns its position.
 func (c *Cache) invalidate(ctx context.Context, inv *registry.Invalidation) (registry.Position, error) {
 	began := c.now()
+	if len(inv.Versions) == 0 {
+		inv.Selectors = c.withoutSecrets(inv.Selectors)
+	}
 	inv.At = time.Now().UnixMilli()
 	a, directory := c.fence.apply(inv, originSelf)
 	err := c.fence.log(ctx, inv, a, directory)

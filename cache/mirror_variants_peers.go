@@ -202,7 +202,7 @@ func (ms *mirrors) recallVariant(ctx context.Context, u *upstream, a registry.As
 	}
 }
 
-// keepRecalled keeps an entry for the answer to a question, until ctx ends.
+// keepRecalled keeps an entry, which may be nil, for the answer to a question, until ctx ends.
 func (ms *mirrors) keepRecalled(ctx context.Context, a registry.Ask, e *entry, readAt registry.Position) {
 	ms.order.Lock()
 	defer ms.order.Unlock()
@@ -223,8 +223,8 @@ func (ms *mirrors) keepRecalled(ctx context.Context, a registry.Ask, e *entry, r
 func (ms *mirrors) recalledFor(a registry.Ask) *entry {
 	ms.order.Lock()
 	defer ms.order.Unlock()
-	r, ok := ms.recalled[a]
-	if !ok {
+	r := ms.recalled[a]
+	if r.entry == nil {
 		return nil
 	}
 	if held := ms.mem.peek(r.key); held.known() {

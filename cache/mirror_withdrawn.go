@@ -3,6 +3,7 @@ package cache
 import (
 	"context"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -13,7 +14,7 @@ import (
 
 // An origin withdraws a response when it no longer gives it to everybody, see
 // [mirror.Withdraws]. That becomes a hard invalidation, so that it reaches the other
-// variants, the other nodes and the disks. A request for which no member has a copy causes
+// variants, the other nodes and the disks. A request for which no member has a copy or a trace causes
 // none, or each invented URL would cost every node an fsync, and a client that asks for a
 // format which the origin lacks would cost the others their copies.
 
@@ -22,6 +23,10 @@ import (
 func (ms *mirrors) heedWithdrawal(ctx context.Context, f *flight, h holding, r *reply, asOf registry.Position) registry.Position {
 	u, rec := f.up, r.record(h.have)
 	r.forOneClient = r.forOneClient || mirror.Spares(rec, nil)
+	revoked := mirror.RevokedBy(rec)
+	if revoked != nil && r.firsthand {
+		ms.heedRevocation(u, revoked)
+	}
 	if r.copied || rec == nil || !mirror.Withdraws(rec) {
 		return asOf
 	}
@@ -42,7 +47,7 @@ func (ms *mirrors) heedWithdrawal(ctx context.Context, f *flight, h holding, r *
 		r.forOneClient = true
 		return asOf
 	default:
-		if asOf = w.purgeOwn(rec.Tags, asOf); !w.purged[0].ByKey() {
+		if asOf = w.purgeOwn(rec.Tags, asOf); !w.purged[0].ByKey() && len(w.variants.request.URLs()) == 1 {
 			return asOf // the URL covers all names that peers may have
 		}
 	}
@@ -61,7 +66,7 @@ func (ms *mirrors) heedWithdrawal(ctx context.Context, f *flight, h holding, r *
 		if w.isNews && refused {
 			w.checkStrangersCopy(redirected)
 		}
-		if ms.opts.Cluster != nil && !local {
+		if ms.opts.Cluster != nil && !local && revoked == nil {
 			w.setQuestion(u.naming().Describe(ctx, w.key.Name))
 			w.askMembers()
 		}
@@ -171,17 +176,31 @@ func (w *withdrawing) purgeVariants() {
 	vs := w.variants
 	vs.searchDisk(w.ctx, w.now()+w.up.silencePatience())
 	vs.searchMemory()
+	remains := false
 	for _, v := range vs.found {
-		if v.entry.key != w.key && v.confirmed <= w.asked {
-			w.judge(v.rec, mirror.Withdrawn(v.rec.Key))
-		}
+		purged := v.entry.key != w.key && v.confirmed <= w.asked && w.judge(v.rec, mirror.Withdrawn(v.rec.Key))
+		remains = remains || !purged && !mirror.IsNegative(v.rec) && !mirror.Withdraws(v.rec)
 	}
 	vs.found = nil
+	if rec := w.standIn(w.up, w.key.Name); rec != nil && !remains {
+		w.judge(rec, mirror.Withdrawn(rec.Key))
+	}
 }
+
+// maxPurgedByName is how many variants a withdrawal ends one by one. Then it ends their whole URL, since a search finds only so many.
+const maxPurgedByName = 16
 
 // judge purges a selector if the withdrawal ends an older copy, and reports whether the selector is purged.
 func (w *withdrawing) judge(rec *registry.Record, s registry.Selector) bool {
-	if slices.Contains(w.purged, s) {
+	url, _, _ := strings.Cut(rec.Key.Name, "#")
+	whole := registry.Selector{Key: registry.Key{Registry: w.key.Registry}, Prefix: url + "#"}
+	if len(w.purged) >= maxPurgedByName {
+		s = whole
+	}
+	if mirror.IsStandIn(rec) && len(w.purged) > 0 { // leaves have dropped the URL, and the stored refusal is needed in an outage
+		return false
+	}
+	if slices.Contains(w.purged, s) || slices.Contains(w.purged, whole) {
 		return true
 	}
 	switch effect := w.effectOn(rec); {
@@ -220,9 +239,5 @@ func (w *withdrawing) purgeOwn(tags []string, asOf registry.Position) registry.P
 
 func (w *withdrawing) purge(s registry.Selector) registry.Position {
 	w.purged = append(w.purged, s)
-	position, err := w.invalidate(w.ctx, &registry.Invalidation{Mode: registry.ModeHard, Selectors: []registry.Selector{s}, By: "a withdrawal by the origin"})
-	if err != nil {
-		w.opts.Logger.Warn("a response that the origin has deleted may come back after a restart", "registry", w.key.Registry, "err", err)
-	}
-	return position
+	return w.mirrors.purge(s)
 }

@@ -5,6 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/internal/mirror/bodies"
 	"github.com/edgecache/edgecache/registry"
@@ -17,12 +19,17 @@ type mirrors struct {
 	homes      *homes // nil: this node is no member, or has no store
 	shown      shownHeaders
 	invalidate invalidateFunc
+	hashesURLs func() bool // see [Cache.HashURLsWhile]
 
 	borrowing  chan struct{} // see maxBorrowing
 	borrowedAt atomic.Int64  // when a peer last sent a variant
 
-	unanswered unanswered
-	recalled   map[registry.Ask]recalled // the order lock protects it
+	unanswered  unanswered
+	untold      untoldRefusals
+	paced       pacedPurges
+	recalled    map[registry.Ask]recalled   // the order lock protects it
+	credentials map[string]*heldCredentials // by registry; likewise
+	traces      traces
 }
 
 // An invalidateFunc is Cache.invalidate.
@@ -31,6 +38,9 @@ type invalidateFunc func(ctx context.Context, inv *registry.Invalidation) (regis
 func newMirrors(fs *fills, invalidate invalidateFunc) *mirrors {
 	ms := &mirrors{fills: fs, invalidate: invalidate, borrowing: make(chan struct{}, maxBorrowing), recalled: map[registry.Ask]recalled{}}
 	ms.unanswered.changed, ms.unanswered.byMember = newSignal(), map[uint64]*backlog{}
+	ms.untold.tags, ms.credentials = map[refusalsFor]map[string]struct{}{}, map[string]*heldCredentials{}
+	ms.traces.hashes = map[uint64]struct{}{}
+	ms.paced.turns = rate.NewLimiter(pacedPerSecond, pacedBurst)
 	ms.bodies = newBodies(&fs.opts, fs.disk, ms.loseBody)
 	if fs.disk != nil {
 		fs.disk.bodies = ms.bodies

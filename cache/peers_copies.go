@@ -97,6 +97,8 @@ func (u *upstream) justSwept(e *entry, v freshness.Verdict) bool {
 // Recall brings the entry of a key from the disk into memory, where [Cache.Copy] finds it until ctx ends.
 func (c *Cache) Recall(ctx context.Context, a registry.Ask) {
 	switch u := c.peers.sameRegistry(a); {
+	case a.Withdrawn && a.Name == refusedName:
+		c.mirrors.hearOfRefusals(a)
 	case a.Withdrawn:
 		c.mirrors.recallWithdrawn(ctx, a)
 	case u == nil:

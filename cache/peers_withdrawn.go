@@ -66,14 +66,30 @@ func (ms *mirrors) oldestWithdrawn(ctx context.Context, a registry.Ask, fromDisk
 // recallWithdrawn reads from the disk what copyOfWithdrawn needs.
 func (ms *mirrors) recallWithdrawn(ctx context.Context, a registry.Ask) {
 	position := ms.position()
-	if e := ms.oldestWithdrawn(ctx, a, true); e != nil {
-		ms.keepRecalled(ctx, a, e, position)
+	ms.keepRecalled(ctx, a, ms.oldestWithdrawn(ctx, a, true), position)
+}
+
+// hasSearched reports whether recallWithdrawn has ended for a question.
+func (ms *mirrors) hasSearched(a registry.Ask) bool {
+	ms.order.Lock()
+	defer ms.order.Unlock()
+	_, has := ms.recalled[a]
+	return has
+}
+
+// copyOfTrace answers a question for which this node has no copy, if the question is also for variants.
+func (ms *mirrors) copyOfTrace(u *upstream, names []string, description string) (cp registry.Copy, ok bool) {
+	for _, name := range names {
+		if rec := ms.standIn(u, name); rec != nil && mirror.HasTicket(u.naming().WithDescribed(ms.ctx, name, description), name) {
+			return registry.Copy{Entry: registry.Entry{Key: rec.Key, Record: rec}, Age: traceAge}, true
+		}
 	}
+	return cp, false
 }
 
 // copyOfWithdrawn answers a question with [registry.Ask.Withdrawn]. The copy has no body.
 func (ms *mirrors) copyOfWithdrawn(a registry.Ask) (cp registry.Copy, ok bool) {
-	_, names := ms.namesOfWithdrawn(a)
+	u, names := ms.namesOfWithdrawn(a)
 	ms.order.Lock()
 	for _, name := range names { // before the entries, so that a flight which ends meanwhile shows as one of the two
 		key := registry.Key{Registry: a.Registry, Name: name}
@@ -83,6 +99,9 @@ func (ms *mirrors) copyOfWithdrawn(a registry.Ask) (cp registry.Copy, ok bool) {
 	}
 	ms.order.Unlock()
 	e := ms.oldestWithdrawn(ms.ctx, a, false)
+	if e == nil && !ok && ms.hasSearched(a) {
+		return ms.copyOfTrace(u, names, a.Headers)
+	}
 	if e == nil {
 		return cp, ok
 	}

@@ -106,9 +106,9 @@ func (w *withdrawing) askMember(cluster memberCluster, member uint64) (settled b
 	defer w.mu.Unlock()
 	for _, cp := range copies {
 		s := mirror.Withdrawn(cp.Key)
-		if own := mirror.Withdrawn(w.key); own.ByKey() {
+		if own := mirror.Withdrawn(w.key); own.ByKey() && !mirror.IsStandIn(cp.Record) {
 			s = registry.Selector{Key: cp.Key}
-		} else if strings.HasPrefix(cp.Key.Name, own.Prefix) {
+		} else if !own.ByKey() && strings.HasPrefix(cp.Key.Name, own.Prefix) {
 			s = own
 		}
 		switch {

@@ -21,12 +21,17 @@ type spellings struct {
 // leastSweep is how many names are added at least between two sweeps.
 const leastSweep = 1024
 
-// noteSpellingLocked notes a key that is about to get into memory, in place of held.
-func (c *core) noteSpellingLocked(held *entry, key registry.Key) {
+// noteSpellingLocked notes an entry that is about to get into memory, in place of held.
+func (c *core) noteSpellingLocked(held, e *entry) {
+	key := e.key
+	u := c.ups.Load().byName[key.Registry]
+	if u != nil && u.mirror != nil {
+		u.mirror.noteCredentialLocked(key, e.rec, e.mode())
+		u.mirror.noteTraceLocked(u, e)
+	}
 	if held != nil {
 		return
 	}
-	u := c.ups.Load().byName[key.Registry]
 	if u != nil && u.mirror != nil {
 		u.mirror.shown.note(key.Name)
 	}
@@ -124,7 +129,10 @@ func (us *upstreams) spellAlike(prefix string, key registry.Key) (string, string
 	case u.can.FoldCase:
 		return strings.ToLower(prefix), strings.ToLower(key.Name)
 	case u.can.Exact:
-		if mirror.IsAbbreviated(key.Name) {
+		if mirror.MayBeHashedURL(prefix) && !strings.HasPrefix(key.Name, prefix) {
+			return prefix, string(mirror.AppendHashedURL(nil, mirror.AppendNormal(nil, key.Name)))
+		}
+		if mirror.IsAbbreviated(key.Name) && !strings.HasPrefix(mirror.Normal(key.Name), mirror.Normal(prefix)) {
 			prefix = mirror.OtherPrefix(prefix)
 		}
 		if !strings.HasPrefix(key.Name, prefix) {
@@ -141,7 +149,7 @@ func (f *fence) raiseRespelledLocked(u *upstream, s registry.Selector, m registr
 	switch {
 	case u.can.FoldCase:
 		others = []string{strings.ToLower(s.Prefix)}
-	case u.can.Exact:
+	case u.can.Exact && !mirror.MayBeHashedURL(s.Prefix):
 		abbreviated := mirror.OtherPrefix(s.Prefix)
 		others = []string{abbreviated, mirror.Normal(s.Prefix), mirror.Normal(abbreviated)}
 	}

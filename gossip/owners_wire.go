@@ -12,7 +12,7 @@ import (
 // 5. The first byte is the kind. Numbers are varints. Strings and lists are
 // preceded by their length.
 //
-//	announcement = bits (1 draining, 2 new shapes, 4 starting, 8 crowded, 16 returns, 32 full), list of duties (registries), list of duties (feeds), list of plugins,
+//	announcement = bits (1 draining, 2 new shapes, 4 starting, 8 crowded, 16 returns, 32 full, 64 hashed URLs), list of duties (registries), list of duties (feeds), list of plugins,
 //	               list of texts (certificates that end), which 019b8db8 leaves out;
 //	               from minor 10 on: list of texts (mirrors that it serves), disk, surveyed; from minor 11 on: size
 //	duty         = name, fingerprint, bits (1 reaches, 2 watches, 4 whole, 8 follows, 16 has homes), term, trouble
@@ -81,7 +81,7 @@ func appendPair(dst []byte, a, b string) []byte { return wire.AppendText(wire.Ap
 func readText(r *wire.Reader) string { return r.Text(r.Left()) }
 
 func appendAnnouncement(dst []byte, a *duty.Announcement) []byte {
-	dst = append(dst, kindAnnouncement, packBits(a.Draining, a.NewShapes, a.Starting, a.Crowded, a.Returns, a.Full))
+	dst = append(dst, kindAnnouncement, packBits(a.Draining, a.NewShapes, a.Starting, a.Crowded, a.Returns, a.Full, a.HashedURLs))
 	dst = appendList(appendList(dst, a.Registries, appendDuty), a.Feeds, appendDuty)
 	dst = appendList(dst, a.Plugins, func(dst []byte, p duty.Plugin) []byte { return appendPair(dst, p.Name, p.Fingerprint) })
 	dst = appendList(appendList(dst, a.Certificates, wire.AppendText), a.Serves, wire.AppendText)
@@ -121,7 +121,7 @@ func parseDutyFrame(data []byte) (frame any, err error) {
 	switch kind {
 	case kindAnnouncement:
 		a := &duty.Announcement{}
-		unpackBits(r.Byte(), &a.Draining, &a.NewShapes, &a.Starting, &a.Crowded, &a.Returns, &a.Full)
+		unpackBits(r.Byte(), &a.Draining, &a.NewShapes, &a.Starting, &a.Crowded, &a.Returns, &a.Full, &a.HashedURLs)
 		a.Registries, a.Feeds = readList(&r, "registries", leastDuty, readDuty), readList(&r, "feeds", leastDuty, readDuty)
 		a.Plugins = readList(&r, "plugins", leastPlugin, func(r *wire.Reader) duty.Plugin {
 			return duty.Plugin{Name: readText(r), Fingerprint: readText(r)}

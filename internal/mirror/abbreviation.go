@@ -15,9 +15,12 @@ import (
 // leastAbbreviated is the length below which a query stays as it is. So most purges need no [OtherPrefix].
 const leastAbbreviated = 128
 
-// Abbreviated returns a target in the form for names that cannot have it as it is. That is the target
-// itself if it has a secret, because signed URLs are seldom asked for twice, and must not outlast their end.
+// Abbreviated returns a target in the form for names that cannot have it as it is. Of a target with a secret,
+// that is only what [AppendConcealed] makes, because long signed URLs are seldom asked for twice, and must not outlast their end.
 func Abbreviated(target string) string {
+	if HasSecret(target) {
+		return string(AppendConcealed(nil, target))
+	}
 	path, query, asks := strings.Cut(target, "?")
 	if len(target) < leastAbbreviated && !strings.Contains(target, "//") || Shown(target) != target {
 		return target
@@ -38,7 +41,7 @@ func withoutSpaces(target string) string {
 	if !IsAbbreviated(target) {
 		return target
 	}
-	return strings.ReplaceAll(strings.ReplaceAll(target, " /", "/"), "? ", "?")
+	return strings.ReplaceAll(strings.ReplaceAll(strings.ReplaceAll(target, " /", "/"), "? ", "?"), "= ", "=")
 }
 
 // IsAbbreviated reports whether a name, or a prefix of names, has an [Abbreviated] target.
@@ -55,6 +58,9 @@ func OtherPrefix(prefix string) string {
 		return path[1:] + "?ns=" // see [Options.Former] and [CutNamespace]
 	case whole:
 		return Abbreviated(url)[1:] + "#" + variant
+	case HasSecret(url):
+		before, _ := beforeSecret(url)
+		return before[1:]
 	case asks:
 		return withoutEmptySegments(path)[1:] + "? "
 	}

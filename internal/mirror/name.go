@@ -53,7 +53,8 @@ func (o *Options) AppendName(dst []byte, target string, h Fields) []byte {
 // NameOf returns the whole name of a request without a credential, or "" if it can have none. It sorts h.
 func (o *Options) NameOf(target string, h Fields) string {
 	name := string(o.AppendDigest(o.AppendName(make([]byte, 0, 256), target, h), h))
-	if registry.CheckName(name) != nil {
+	switch fits, hasSecret := registry.CheckName(name) == nil, HasSecret(target); {
+	case hasSecret && fits && !o.PlainSecrets, !hasSecret && !fits:
 		name = string(o.AppendDigest(o.AppendName(nil, Abbreviated(target), h), h))
 	}
 	if registry.CheckName(name) != nil {

@@ -73,6 +73,8 @@ func Negotiate(ctx context.Context, name string, o *Options) *Negotiation {
 	n.anyAgent = n.naming[0].ContentOfName(name) == ContentIndex
 	if rest, ns := CutNamespace(n.ticket.Target); ns != "" && rest+"#" == "/"+n.shown.url {
 		n.urls = append(n.urls, n.ticket.Target[1:]+"#")
+	} else if HasSecret(n.ticket.Target) && Abbreviated(n.ticket.Target)+"#" == "/"+n.shown.url { // as releases up to 0.8 have stored it
+		n.urls = append(n.urls, n.ticket.Target[1:]+"#")
 	}
 	return n
 }

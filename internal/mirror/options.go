@@ -118,6 +118,8 @@ type Options struct {
 	Former bool `yaml:"-"`
 	// HeadsAsGets is set on a leaf whose parent knows no [AppendHead].
 	HeadsAsGets bool `yaml:"-"`
+	// PlainSecrets is set on a leaf whose parent knows no [AppendConcealed].
+	PlainSecrets bool `yaml:"-"`
 	// Signer completes the names of requests with a credential. Only a mirror's port has one.
 	Signer *Signer `yaml:"-"`
 

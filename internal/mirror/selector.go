@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -89,7 +88,7 @@ func (o *Options) Changed(target, host string, response http.Header) (list []reg
 		}
 	}
 	for _, target := range targets {
-		for _, s := range o.withoutSecrets(target) {
+		for _, s := range o.selectorsOf(target) {
 			add(s, nil)
 		}
 	}
@@ -99,9 +98,8 @@ func (o *Options) Changed(target, host string, response http.Header) (list []reg
 	return list
 }
 
-// withoutSecrets returns selectors that cover a target, and end before any secret in its query,
-// because selectors reach the disks of all nodes.
-func (o *Options) withoutSecrets(target string) []registry.Selector {
+// selectorsOf returns selectors that cover a target.
+func (o *Options) selectorsOf(target string) []registry.Selector {
 	exact, err := URLSelector(o.Name, target)
 	if err != nil { // nothing is stored for a URL that has no selector
 		return nil
@@ -111,29 +109,8 @@ func (o *Options) withoutSecrets(target string) []registry.Selector {
 	if path, _, asks := strings.Cut(exact.Prefix, "?"); asks && o.Rule("/"+path).Pass {
 		return []registry.Selector{{Key: exact.Key, Prefix: path + "?"}, {Key: exact.Key, Prefix: path + "#"}}
 	}
-	stored, _ := o.Respelled(exact) // the cache can respell only whole URLs
-	exact.Prefix, stored.Prefix = beforeSecret(exact.Prefix), beforeSecret(stored.Prefix)
+	stored, _ := o.Respelled(exact) // the cache cannot respell a URL that lacks its secrets
 	return []registry.Selector{exact, stored}
-}
-
-// shortestKey is the length from which the parameter "key" counts as a secret. A shorter value
-// names what is written, and such a write must not purge the responses for all other keys.
-const shortestKey = 16
-
-// beforeSecret cuts the prefix of a [URLSelector] before the first value that is named like a secret.
-func beforeSecret(prefix string) string {
-	path, query, _ := strings.Cut(strings.TrimSuffix(prefix, "#"), "?")
-	at := len(path + "?")
-	for pair := range strings.SplitSeq(query, "&") {
-		key, value, _ := strings.Cut(pair, "=")
-		name, _ := url.QueryUnescape(key)
-		isSecret := outbound.IsSecretName(name) || outbound.IsSecretSetting(name) && len(value) >= shortestKey
-		if isSecret && value != "" {
-			return prefix[:at+len(key+"=")]
-		}
-		at += len(pair + "&")
-	}
-	return prefix
 }
 
 // resolve returns the target that a link in the response to another target means, or

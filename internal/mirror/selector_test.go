@@ -54,14 +54,14 @@ func TestAWriteChangesItsURLItsLinksAndThePrefixesOfItsRule(t *testing.T) {
 		{"/a", "/hook?code=S", "a# hook? hook#"},
 		{"/a?id=1&access%5Ftoken=S&sig=S", "/b?X-Amz-Signature=S", "a?id=1&access%5Ftoken= b?X-Amz-Signature="},
 		{"/?token=S", "#top", "?token="},
-		{"/a?token=&key=colour", "/b?key=0123456789abcdef", "a?token=&key=colour# b?key="},
+		{"/a?token=&key=colour", "/b?key=0123456789abcdef", "a?token=&key= b?key="},
 		{"/a", "/sorted?token=S&id=1", "a# sorted?token= sorted?id=1&token="},
 		{"/a", "/dropped?token=S", "a# dropped?token= dropped#"},
 	} {
 		for _, header := range []string{"Location", "Content-Location"} {
 			var got []string
 			for _, s := range o.Changed(c[0], "mirror.example", http.Header{header: {c[1]}}) {
-				got = append(got, s.Prefix)
+				got = append(got, mirror.WithoutSecrets(s, false)[0].Prefix)
 			}
 			if strings.Join(got, " ") != c[2] {
 				t.Errorf("%s with %s: %s changes %q, want %q", c[0], header, c[1], got, c[2])

@@ -2,7 +2,6 @@ package mirror
 
 import (
 	"errors"
-	"net/url"
 	"strings"
 
 	"github.com/edgecache/edgecache/internal/netio/outbound"
@@ -108,6 +107,9 @@ const hidden = "[not shown]"
 // Shown returns a name, or a prefix of names, for people and logs. It hides the values of the
 // parameters that are named like secrets, and a digest against which one could try passwords.
 func Shown(name string) string {
+	if strings.HasPrefix(name, hashedURL) {
+		return hidden
+	}
 	if at := commonDigestAt(name); at >= 0 && at < len(name) {
 		name = name[:at] + hidden
 	}
@@ -118,9 +120,7 @@ func Shown(name string) string {
 	query, _, _ := strings.Cut(rest, "#")
 	pairs := strings.Split(query, "&")
 	for i, pair := range pairs {
-		key, value, _ := strings.Cut(pair, "=")
-		// Google's APIs call their secret "key".
-		if decoded, _ := url.QueryUnescape(key); value != "" && outbound.IsSecretSetting(decoded) {
+		if key, _, _ := strings.Cut(pair, "="); hasSecret(pair) {
 			pairs[i] = key + "=" + hidden
 		}
 	}
@@ -130,6 +130,9 @@ func Shown(name string) string {
 // BeforeOpenSecret cuts a prefix of names that ends within a value which [Shown] hides. Whoever
 // could search by such prefixes would find the value letter by letter.
 func BeforeOpenSecret(prefix string) string {
+	if strings.HasPrefix(prefix, hashedURL) {
+		return prefix
+	}
 	if at := commonDigestAt(prefix); at >= 0 {
 		return prefix[:at]
 	}

@@ -17,7 +17,10 @@
 // No type here is safe for concurrent use. The cache holds its order lock.
 package generation
 
-import "github.com/edgecache/edgecache/registry"
+import (
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/registry"
+)
 
 // These bound the generations of single keys, and those of tags and prefixes.
 const (
@@ -43,6 +46,7 @@ type Table struct {
 	keys                  keyGenerations
 	tags, prefixes, whole map[scope]*registry.Generation
 	prefixLengths         map[int]int                    // how many prefixes there are of each length
+	hashedLengths         map[int]int                    // the same for those that are compared with [mirror.AppendHashedURL]
 	anyTag                map[string]registry.Generation // of all tags together, by registry
 
 	appendNormal     func(dst []byte, k registry.Key) []byte
@@ -57,7 +61,7 @@ func NewTable(position registry.Position, appendNormal func(dst []byte, k regist
 		position: position, appendNormal: appendNormal, maxKeys: maxKeyGenerations, maxWide: maxWideGenerations,
 		keys: newKeyGenerations(),
 		tags: map[scope]*registry.Generation{}, prefixes: map[scope]*registry.Generation{}, whole: map[scope]*registry.Generation{},
-		prefixLengths: map[int]int{}, anyTag: map[string]registry.Generation{},
+		prefixLengths: map[int]int{}, hashedLengths: map[int]int{}, anyTag: map[string]registry.Generation{},
 	}
 }
 
@@ -90,13 +94,14 @@ func (t *Table) RaiseWide(s registry.Selector, m registry.Mode, position registr
 	switch {
 	case s.Tag != "":
 		table, at.text = t.tags, s.Tag
-		all := t.anyTag[at.registry]
-		all.Raise(m, position)
-		t.anyTag[at.registry] = all
+		if all := t.anyTag[at.registry]; !mirror.IsCredentialTag(s.Tag) { // no page is published with that
+			all.Raise(m, position)
+			t.anyTag[at.registry] = all
+		}
 	case s.Prefix != "":
 		table, at.text = t.prefixes, s.Prefix
 		if t.prefixes[at] == nil {
-			t.prefixLengths[len(s.Prefix)]++
+			t.countPrefix(s.Prefix, 1)
 		}
 	}
 	gen := table[at]
@@ -105,6 +110,17 @@ func (t *Table) RaiseWide(s registry.Selector, m registry.Mode, position registr
 		table[at] = gen
 	}
 	gen.Raise(m, position)
+}
+
+func (t *Table) countPrefix(prefix string, more int) {
+	count := func(lengths map[int]int) {
+		if lengths[len(prefix)] += more; lengths[len(prefix)] == 0 {
+			delete(lengths, len(prefix))
+		}
+	}
+	if count(t.prefixLengths); mirror.MayBeHashedURL(prefix) {
+		count(t.hashedLengths)
+	}
 }
 
 // ModeSince returns the strictest mode of the invalidations above asOf that are
@@ -118,6 +134,7 @@ func (t *Table) ModeSince(k registry.Key, tags []string, asOf registry.Position)
 		for _, tag := range tags {
 			m = max(m, modeSince(t.tags[scope{"", tag}], asOf), modeSince(t.tags[scope{k.Registry, tag}], asOf))
 		}
+		m = max(m, modeSince(t.tags[scope{k.Registry, mirror.NameTag(k.Name)}], asOf))
 	}
 	t.eachPrefix(k, func(gen *registry.Generation) { m = max(m, gen.ModeSince(asOf)) })
 	return m
@@ -160,6 +177,18 @@ func (t *Table) eachPrefix(k registry.Key, visit func(*registry.Generation)) {
 				if gen := t.prefixes[scope{in, string(t.normal[:n])}]; gen != nil {
 					visit(gen)
 				}
+			}
+		}
+	}
+	if len(t.hashedLengths) == 0 {
+		return
+	}
+	end := len(t.normal)
+	t.normal = mirror.AppendHashedURL(t.normal, t.normal)
+	for n := range t.hashedLengths {
+		if end+n <= len(t.normal) {
+			if gen := t.prefixes[scope{k.Registry, string(t.normal[end : end+n])}]; gen != nil {
+				visit(gen)
 			}
 		}
 	}
@@ -222,7 +251,7 @@ func (t *Table) CopyWide(upTo registry.Position) *Table {
 		if gen.Newest() <= upTo {
 			copied := *gen
 			old.prefixes[at] = &copied
-			old.prefixLengths[len(at.text)]++
+			old.countPrefix(at.text, 1)
 		}
 	}
 	return old
@@ -251,6 +280,7 @@ func (t *Table) WideGeneration(k registry.Key, tags []string) (marks registry.Ge
 		add(t.tags[scope{"", tag}])
 		add(t.tags[scope{k.Registry, tag}])
 	}
+	add(t.tags[scope{k.Registry, mirror.NameTag(k.Name)}])
 	t.eachPrefix(k, add)
 	return marks
 }
@@ -277,9 +307,7 @@ func (t *Table) forgetWide(upTo registry.Position) registry.Generation {
 		if gen.Newest() <= upTo {
 			delete(t.prefixes, at)
 			forgotten.Merge(*gen)
-			if t.prefixLengths[len(at.text)]--; t.prefixLengths[len(at.text)] == 0 {
-				delete(t.prefixLengths, len(at.text))
-			}
+			t.countPrefix(at.text, -1)
 		}
 	}
 	raised := forgotten.Lifted(t.Next())

@@ -17,6 +17,7 @@ const (
 	Written                   // a write has succeeded
 	Deleted                   // a write has, and the origin says that the resource is gone
 	Unconfirmed               // a write may have happened
+	Revoked                   // 401 for a client's credential, which is no challenge of a container registry
 )
 
 // A Relation says how the request for a stored response differs from the one that has got an answer.
@@ -29,6 +30,7 @@ const (
 	OtherFormat                   // by Accept, or as a HEAD does from a GET
 	OtherAudience                 // it is a public copy, and the answer was for a visitor of a web site alone
 	OtherTenant                   // by the host, or by a header that may say who asks
+	OtherURL                      // by its URL; it has the same credential
 )
 
 // A Held is a stored response that is older than an answer.
@@ -57,6 +59,10 @@ const (
 func Apply(got Answer, held Held) Effect {
 	isElsewhere := got == MovedFile || got == Moved && held.FromStorage
 	switch {
+	case got == Revoked && held.Relation != OtherTenant && held.Relation != OtherAudience:
+		return Purge
+	case got == Revoked, held.Relation == OtherURL:
+		return Keep
 	case got == Unconfirmed, got == Written && held.StaysUsable:
 		return Outdate
 	case got == Written, got == Deleted:

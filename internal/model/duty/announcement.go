@@ -30,6 +30,8 @@ type Announcement struct {
 	Full bool
 	// Returns says that the node stops, and may soon be back with its disk.
 	Returns bool
+	// HashedURLs says that the node, and the leaves that are connected to it, understand invalidations with the digests of URLs.
+	HashedURLs bool
 }
 
 // A Duty is a registry or a feed of a member.
@@ -63,7 +65,7 @@ func (a *Announcement) Equal(b *Announcement) bool {
 	sameParts := slices.Equal(a.Registries, b.Registries) && slices.Equal(a.Feeds, b.Feeds) && slices.Equal(a.Plugins, b.Plugins)
 	sameMirrors := slices.Equal(a.Serves, b.Serves) && a.Disk == b.Disk && a.Surveyed == b.Surveyed
 	sameDisk := a.Size == b.Size && a.Crowded == b.Crowded && a.Full == b.Full && a.Returns == b.Returns
-	return sameState && sameParts && sameMirrors && sameDisk
+	return sameState && a.HashedURLs == b.HashedURLs && sameParts && sameMirrors && sameDisk
 }
 
 // A Member is a node that is heard, with what it has announced.

@@ -28,6 +28,7 @@ type inheritedConfig struct {
 	Keys       []consul.KeyStore     `json:",omitempty"`
 	Nacoses    []nacosface.Place     `json:",omitempty"` // the registries of type nacos
 	Mirrors    []inheritedMirror     `json:",omitempty"`
+	HashedURLs bool                  `json:",omitempty"` // see [Node.mayHashURLs]
 	// Handled and Profiled have some mirrors on the wire and on disk, where the releases that would serve
 	// them wrongly overlook them, see [inheritedMirror.needs]. In memory they are among the others.
 	Handled  newerMirrors `json:",omitzero"`
@@ -101,7 +102,7 @@ func (n *Node) exportConfig(rights *link.Rights) []byte {
 	if whole == nil || whole.awaitsCluster() || n.mayLackHandler(whole.Mirrors) {
 		return nil
 	}
-	h := inheritedConfig{Policy: whole.Policy, Registries: n.cache.Bequeath(rights.Reads)}
+	h := inheritedConfig{Policy: whole.Policy, Registries: n.cache.Bequeath(rights.Reads), HashedURLs: n.mayHashURLs()}
 	known := map[string]*cache.Inherited{}
 	for i := range h.Registries {
 		known[h.Registries[i].Name] = &h.Registries[i]

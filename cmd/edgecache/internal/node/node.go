@@ -126,7 +126,8 @@ type Node struct {
 
 	reloading    sync.Mutex // held during a reload, so that there is one at a time; protects the fields below
 	config       *config.Config
-	sources      sources       // the cache closes those of registries, and mirrors those of a leaf
+	sources      sources // the cache closes those of registries, and mirrors those of a leaf
+	hashedURLs   hashedURLs
 	formerShapes bool          // see [Node.followOlderMembers]
 	planned      *handlerPlan  // of the last change
 	peerHandlers []handlerFact // see [lackedFacts]
@@ -285,6 +286,7 @@ func (n *Node) Open() error {
 	if n.copiesUp != nil {
 		n.copiesUp.Open(n.cache)
 	}
+	n.cache.HashURLsWhile(n.mayHashURLs)
 	if err := n.cache.Open(); err != nil {
 		return err
 	}
@@ -293,6 +295,7 @@ func (n *Node) Open() error {
 		return err
 	}
 	n.openRollouts()
+	n.followHashedURLs()
 	if n.gossip != nil {
 		n.announce(func(a *duty.Announcement) { a.NewShapes = true })
 		if err := n.gossip.Open(n.cache); err != nil {

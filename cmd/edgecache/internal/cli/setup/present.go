@@ -97,7 +97,7 @@ func (o *operator) checkLeafToken(dir string, members Tokens, quote func(string)
 	for _, t := range forLeaves {
 		beyond := slices.DeleteFunc(slices.Clone(members.Mirrors), t.invalidates)
 		if len(beyond) > 0 && accepts([]Token{t}, o.tokens[leafToken]) {
-			r.Warnings = append(r.Warnings, fmt.Sprintf("a write through these leaves to the mirrors %s invalidates only that leaf; "+
+			r.Warnings = append(r.Warnings, fmt.Sprintf("a PURGE through these leaves to the mirrors %s invalidates only that leaf; "+
 				"give token %s the scope invalidate and these registries on all members, and reload them", list(beyond), t.Name))
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/fleet/lease/core"
 	"github.com/edgecache/edgecache/gossip/protocol"
+	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -21,7 +22,7 @@ func (l *Leaf) Submit(inv *registry.Invalidation, position registry.Position) {
 	defer l.p.mu.Unlock()
 	l.disk.noteOwn(r.ID.EpochID)
 	refusal := ""
-	if l.conn != nil { // so the caller learns it at once
+	if l.conn != nil && mirror.Witnessed(inv) == registry.ModeNone { // so the caller learns it at once
 		if err := allowed(l.conn.Rights(), inv); err != nil {
 			refusal = "at the parent, " + err.Error()
 		}
@@ -46,6 +47,9 @@ func (l *Leaf) Await(ctx context.Context, inv *registry.Invalidation, level regi
 	}
 	for id := idOf(inv); ; {
 		l.p.mu.Lock()
+		if level != registry.LevelLocal && l.conn != nil && !l.conn.Rights().Invalidate { // the parent confirms no more to such a token
+			level = registry.LevelQuorum
+		}
 		r, known := l.core.Want(id, level)
 		over := !known || r.Refusal != "" || r.Reaches(level)
 		if !over && l.waiters[id] == nil {

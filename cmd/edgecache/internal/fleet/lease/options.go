@@ -15,6 +15,7 @@ type Cache interface {
 	Invalidate(ctx context.Context, inv *registry.Invalidation) error
 	Await(ctx context.Context, id string, level registry.Level) (registry.Confirmation, error)
 	Visible(s registry.Selector, reads *registry.Reads) (registry.Selector, bool)
+	KindOf(registryName string) registry.Kind
 	Tellable(inv *registry.Invalidation) []registry.Selector
 
 	Receive(list []registry.Received) (log func(ctx context.Context) error)

@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/fleet/lease/core"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/fleet/link"
 	"github.com/edgecache/edgecache/gossip/protocol"
+	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -22,7 +24,8 @@ type Parent struct {
 	stop  context.CancelFunc
 	wg    sync.WaitGroup
 
-	ledgerSaved uint64 // see [core.Log.LedgerChanges]
+	ledgerSaved uint64       // see [core.Log.LedgerChanges]
+	older       atomic.Int32 // counts the children for which [child.isOlder] holds
 
 	mu         sync.Mutex // protects the fields below, and those of the Member or Leaf that has this Parent
 	core       *core.Parent
@@ -104,6 +107,9 @@ func (p *Parent) Connected(conn *link.Conn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	c := &child{Conn: conn, parent: p}
+	if c.isOlder() {
+		p.older.Add(1)
+	}
 	c.state, p.children[conn] = p.core.Connect(c, conn.Rights().Reads.String()), c
 }
 
@@ -112,6 +118,9 @@ func (p *Parent) Ended(conn *link.Conn, _ error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	c := p.children[conn]
+	if c.isOlder() {
+		p.older.Add(-1)
+	}
 	p.core.Disconnect(c.state)
 	c.state = nil
 	delete(p.children, conn)
@@ -155,8 +164,13 @@ func (p *Parent) Stamp(conn *link.Conn) uint64 {
 	return p.core.Stamp(p.now(), c.state)
 }
 
+// HasOlderLeaves reports whether a leaf is connected that does not understand the digests of URLs.
+func (p *Parent) HasOlderLeaves() bool { return p.older.Load() > 0 }
+
+func (c *child) isOlder() bool { return c.Peer().Minor < link.MinorOfHashedURLs }
+
 func (c *child) Send(f core.Frame) {
-	if c.Rights().Reads != nil {
+	if c.Rights().Reads != nil || c.isOlder() {
 		f = c.visible(f)
 	}
 	c.Conn.Send(c.packed(core.AppendFrame(nil, f)))
@@ -181,6 +195,12 @@ func (c *child) packed(frame []byte) []byte {
 // visible returns a frame without the names, tags and prefixes that the leaf may not see.
 func (c *child) visible(f core.Frame) core.Frame {
 	show := func(s registry.Selector) (registry.Selector, bool) {
+		if c.isOlder() && mirror.MayBeHashedURL(s.Prefix) { // it was away when the others began to send those
+			if s == mirror.WriteMark(s.Key.Registry) {
+				return s, false
+			}
+			s = registry.Selector{Key: s.Key, All: s.Key.Registry == ""}
+		}
 		return c.parent.cache.Visible(s, c.Rights().Reads)
 	}
 	switch f := f.(type) {

@@ -36,10 +36,13 @@ func (l load) refuses(size int, most load) bool {
 const paceBytes = 256 << 10
 
 // A pace spreads the backlog of leaves over time.
-type pace struct{ small, large *rate.Limiter }
+type pace struct {
+	small, large *rate.Limiter
+	witnessed    *rate.Limiter // of tokens that may not invalidate, which must not use up the turns of others
+}
 
 func newPace() pace {
-	return pace{rate.NewLimiter(paceBytes, link.MaxFrameUp), rate.NewLimiter(paceBytes, link.MaxFrameUp)}
+	return pace{rate.NewLimiter(paceBytes, link.MaxFrameUp), rate.NewLimiter(paceBytes, link.MaxFrameUp), rate.NewLimiter(paceBytes/16, link.MaxFrameUp)}
 }
 
 func (p pace) wait(ctx context.Context, size int) error {
@@ -81,16 +84,21 @@ func (p *Parent) replyLocked(c *child, f core.Frame) {
 
 // issue makes a leaf's invalidation one of this node, and waits for a majority.
 func (p *Parent) issue(ctx context.Context, c *child, r core.Request) core.Answer {
-	// A token that may not invalidate must not use up the turns of others.
-	if c.Rights().Invalidate && p.pace.wait(ctx, len(r.Raw)) != nil {
-		return core.Answer{Outcome: core.Busy}
-	}
 	asked, err := registry.ParseInvalidation(r.Raw)
 	if err != nil {
 		return refusal(err)
 	}
 	inv := &registry.Invalidation{Mode: asked.Mode, Selectors: asked.Selectors, By: "leaf " + c.Peer().Name}
-	if err = errors.Join(wellFormed(inv), allowed(c.Rights(), inv)); err == nil {
+	denied, busy := allowed(c.Rights(), inv), error(nil)
+	if mode := mirror.Witnessed(inv); denied != nil && mode != registry.ModeNone && p.readsMirror(c, inv.Selectors[0].Key.Registry) {
+		inv.Mode, denied, busy = mode, nil, p.pace.witnessed.WaitN(ctx, len(r.Raw))
+	} else if c.Rights().Invalidate {
+		busy = p.pace.wait(ctx, len(r.Raw))
+	}
+	if busy != nil {
+		return core.Answer{Outcome: core.Busy}
+	}
+	if err = errors.Join(wellFormed(inv), denied); err == nil {
 		// Other members may log what this node's disk does not.
 		if err = p.cache.Invalidate(p.ctx, inv); errors.Is(err, registry.ErrNotDurable) {
 			err = nil
@@ -102,13 +110,23 @@ func (p *Parent) issue(ctx context.Context, c *child, r core.Request) core.Answe
 	p.mu.Lock()
 	p.replyLocked(c, core.Taken{Number: r.Number, ID: inv.ID()})
 	p.mu.Unlock()
-	return p.await(ctx, c, inv.ID(), registry.LevelQuorum)
+	return p.confirmed(ctx, inv.ID(), registry.LevelQuorum)
+}
+
+// readsMirror reports whether a registry is a mirror that a leaf may read.
+func (p *Parent) readsMirror(c *child, name string) bool {
+	_, reads := p.cache.Visible(registry.Selector{Key: registry.Key{Registry: name}}, c.Rights().Reads)
+	return reads && p.cache.KindOf(name) == registry.KindResponse
 }
 
 func (p *Parent) await(ctx context.Context, c *child, id string, level registry.Level) core.Answer {
 	if !c.Rights().Invalidate || !slices.Contains([]registry.Level{registry.LevelQuorum, registry.LevelAll, registry.LevelFleet}, level) {
 		return refusal(fmt.Errorf("token %s cannot wait for %.20q", c.Rights().Token, level))
 	}
+	return p.confirmed(ctx, id, level)
+}
+
+func (p *Parent) confirmed(ctx context.Context, id string, level registry.Level) core.Answer {
 	confirmation, err := p.cache.Await(ctx, id, level)
 	switch {
 	case err == nil:
@@ -162,7 +180,7 @@ func describe(inv *registry.Invalidation) string {
 	case s.ByKey():
 		text = fmt.Sprintf("service %.200q", mirror.Shown(s.Key.Name))
 	case s.Tag != "":
-		text = fmt.Sprintf("tag %.200q", s.Tag)
+		text = fmt.Sprintf("tag %.200q", mirror.ShownTag(s.Tag))
 	case s.Prefix != "":
 		text = fmt.Sprintf("prefix %.200q", mirror.Shown(s.Prefix))
 	}

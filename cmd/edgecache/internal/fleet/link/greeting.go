@@ -16,7 +16,10 @@ import (
 const Protocol = "edgecache-leaf/1"
 
 // Minor is the version of [Protocol] that this node speaks. Both ends say theirs in the greeting.
-const Minor = MinorOfFreezes
+const Minor = MinorOfHashedURLs
+
+// MinorOfHashedURLs is the first version whose leaf understands an invalidation with the digests of a URL.
+const MinorOfHashedURLs = 7
 
 // MinorOfFreezes is the first version that passes freezes on.
 const MinorOfFreezes = 6

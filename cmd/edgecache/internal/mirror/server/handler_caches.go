@@ -55,7 +55,11 @@ func (a *asker) cachedOf(r *web.Request) (_ *cached, target string, err error) {
 	target, host = mirror.Encoded(target), strings.ToLower(cmp.Or(host, mirror.WithoutUsualPort(a.shownHost())))
 	owner := keyOf(append(appendText(appendText(appendText(nil, a.handler.Name), r.Caching.Cache), target), rest...))
 	c := &cached{host: host, chosen: r.Caching.Key != "", status: r.Caching.Status, header: r.Caching.Header, tags: r.Caching.Tags}
-	for _, form := range []string{mirror.Abbreviated(target), target} {
+	forms := []string{mirror.Abbreviated(target), target}
+	if mirror.HasSecret(target) {
+		forms = forms[:1]
+	}
+	for _, form := range forms {
 		prefix := form[1:] + "#" + mirror.PutKey + hex.EncodeToString(owner[:16])
 		if leavesRoom := len(prefix)+maxVariantSize <= registry.MaxName; registry.CheckName(prefix) == nil && (leavesRoom || c.prefix == "") {
 			c.prefix = prefix

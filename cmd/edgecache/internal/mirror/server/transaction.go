@@ -10,6 +10,7 @@ import (
 type transaction struct {
 	request request
 	scratch []byte
+	hashed  []byte     // see [mirror.AppendConcealed]
 	target  []byte     // of a request that has named its mirror in the target
 	set     []setField // see [chain.appendSet]
 
