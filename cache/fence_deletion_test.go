@@ -126,7 +126,7 @@ func TestANewWatchThatMissesANameHasTheRegistryAskedWhy(t *testing.T) {
 }
 
 func TestAValueIsToldAsDeletedUnlessItHasExpired(t *testing.T) {
-	for expires, told := range map[time.Duration]int32{0: 1, time.Minute: 1, time.Second / 2: 0} {
+	for expires, told := range map[time.Duration]int32{0: 1, time.Minute: 1, time.Millisecond: 0} {
 		synctest.Test(t, func(t *testing.T) {
 			f, cluster := registrytest.NewFake("r"), &loneOwner{}
 			f.Caps = registry.Capabilities{}
