@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -64,7 +65,7 @@ func TestTheChartRefusesValuesThatCannotWork(t *testing.T) {
 		{`config.http.listen=":80"`, "config.http.listen: the chart sets this key, so leave it out"},
 		{`pod.volumes=[]`, "pod.volumes: the chart sets this field, so leave it out"},
 		{`mounts=[{"name": "data", "secret": {"secretName": "a"}}]`, "mounts: data: the chart has a volume of this name"},
-		{`leaves.enabled=true,leaves.tokenSecret=a,leaves.tlsSecret=b,config.http.tokens[0].name=app,config.http.tokens[1].name=site`, "name its token in config.leaves.tokens"},
+		{`leaves={"enabled": true, "tokenSecret": "a", "tlsSecret": "b"},config.http.tokens=[{"name": "app"}, {"name": "site"}]`, "name its token in config.leaves.tokens"},
 		{`leaves.enabled=true`, "set leaves.tokenSecret, that token in config.http.tokens, and leaves.tlsSecret"},
 		{`config.registries=[{"name": "npm", "type": "http", "listen": "127.0.0.1:8081"}]`, `mirror npm: listen: a port that other pods reach expected, as in ":8081"`},
 		{`config.registries=[{"name": "npm", "type": "http", "listen": ":7400"}]`, "mirror npm: listen: the node has the ports 7400 to 7403"},
@@ -366,5 +367,13 @@ func TestOnlyMembersWhoseClientsHaveAnotherNodeWaitForCopies(t *testing.T) {
 		if got := strings.Count(manifests, "Edgecache-Copied"); err != nil || got != want {
 			t.Errorf("%s: %d probes wait, want %d (%v)", args, got, want, err)
 		}
+	}
+}
+
+func TestTheOnlyTokenIsThatOfTheLeaves(t *testing.T) {
+	t.Parallel()
+	manifests, err := render(t, slices.Concat(withLeaves, []string{"--set", "config.http.tokens[0].name=branch"})...)
+	if err != nil || !regexp.MustCompile(`tokens:\s+- branch\n`).MatchString(manifests) {
+		t.Errorf("leaves.tokens lacks it: %v\n%s", err, manifests)
 	}
 }
