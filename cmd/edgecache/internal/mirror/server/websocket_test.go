@@ -81,3 +81,21 @@ func TestAWebSocketNeedsTheRightToWrite(t *testing.T) {
 	open := start(t, switching("websocket", make(chan struct{}, 1)), func(c *config) { c.http.CORS = []string{"*"} })
 	open.expect(403, "GET /short", append(handshake, "Origin: https://page.example")...)
 }
+
+func TestAWebSocketEndsWhenItsTokenLosesTheMirror(t *testing.T) {
+	n := start(t, switching("websocket", make(chan struct{}, 1)), func(c *config) {
+		c.mirror.RequireToken, c.http.Tokens = true, []httpd.Token{token("writer", "write")}
+	})
+	c := n.dial().send(head("GET /a", append(handshake, bearer("writer"))...))
+	if r := c.begin("GET"); r.StatusCode != http.StatusSwitchingProtocols {
+		t.Fatal(r.Status)
+	}
+	c.hears("hello\n")
+	n.config.http.Tokens[0].Registries = []string{"other"}
+	if err := n.ports.SetLive(n.config.http, adminOptions()); err != nil {
+		t.Fatal(err)
+	}
+	if !c.ended() {
+		t.Error("the WebSocket goes on")
+	}
+}
