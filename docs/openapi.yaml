@@ -943,7 +943,7 @@ paths:
       tags: [inspect]
       operationId: tokens
       summary: The tokens that the node accepts, by their hashes
-      description: An admin port without tokens answers 403, because a weak token can be guessed from its hash.
+      description: An admin port that is open to all answers 403, because a weak token can be guessed from its hash.
       security: [{token: [admin]}]
       responses:
         "200":
@@ -983,7 +983,7 @@ paths:
       summary: Have all members accept a successor of a token too, and hand it to their leaves
       description: |
         Until the rotation is finished, a repeated request returns the same successor, or gets 400 if that is `forgotten`.
-        An admin port without tokens answers 403, also to `finish` and `revoke`.
+        An admin port that is open to all answers 403, also to `finish` and `revoke`.
       security: [{token: [admin]}]
       requestBody:
         content:
@@ -2147,7 +2147,7 @@ components:
       scheme: bearer
       description: |
         Needed if the port has tokens. The scopes are `read`, `write`, `metrics`, `invalidate` (also for refreshes; a token may limit
-        it to some registries) and `admin`, which allows everything. One of the scopes listed at a route is enough.
+        it to some registries, and its rules limit it to some names) and `admin`, which allows everything. One of the scopes listed at a route is enough.
 
   parameters:
     name:
