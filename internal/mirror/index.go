@@ -12,6 +12,7 @@ import (
 type View struct {
 	Base string // the mirror's URL
 	Told string // the prefix of a proxy, if the origin knows it and may have added it to its links
+	JSON bool   // the index is JSON, whose texts stay as they are
 }
 
 // An index resolves the references in one response of [ContentIndex], as a client of the origin would.
@@ -43,7 +44,7 @@ func (o *Options) RelinkIndex(body io.Reader, packed bool, target string, v View
 	v.Told = strings.Clone(v.Told)
 	spelled, _ := spellings(x.links, v.Base)
 	hidesSignatures := strings.HasPrefix(v.Base, "http://") && strings.HasSuffix(x.url.Path, "/index.json")
-	return newReplacer(body, packed, longestReference, func(text []byte, at, end int) (int, int, string) {
+	find := func(text []byte, at, end int) (int, int, string) {
 		for ; at < end; at++ {
 			if hidesSignatures && isSignaturesType(text, at) {
 				return at, 1, "HttpsOnlyR"
@@ -63,7 +64,11 @@ func (o *Options) RelinkIndex(body io.Reader, packed bool, target string, v View
 			}
 		}
 		return end, 0, ""
-	})
+	}
+	if v.JSON {
+		return newJSONReplacer(body, packed, find)
+	}
+	return newReplacer(body, packed, longestReference, find)
 }
 
 // isSignaturesType finds the resource of a NuGet feed that lists its certificates. Clients refuse the whole feed if that

@@ -21,7 +21,9 @@ type replacer struct {
 	packed  bool // from is still to be unpacked
 	find    finder
 	longest int  // how many bytes find sees after its range
+	byLines bool // find needs nothing beyond the end of a line, so a stream of lines is not held back
 	binary  bool // the body is no text, whatever its type says
+	changed bool // something was replaced
 
 	in     []byte // was read, and may begin with a part of a link
 	sent   int    // so many bytes at the start of in are only there to be looked back at
@@ -89,6 +91,9 @@ func (r *replacer) advance() {
 	r.in = r.in[:len(r.in)+n]
 	r.binary = r.binary || bytes.IndexByte(r.in, 0) >= 0
 	end := max(len(r.in)-r.longest, 0)
+	if r.byLines {
+		end += bytes.LastIndexByte(r.in[end:], '\n') + 1
+	}
 	if r.err == io.EOF {
 		end = len(r.in)
 	}
@@ -100,7 +105,7 @@ func (r *replacer) advance() {
 		}
 		r.write(r.in[done:at])
 		r.write([]byte(with))
-		done = at + length
+		done, r.changed = at+length, true
 	}
 	end = max(end, done)
 	r.write(r.in[done:end])
@@ -113,6 +118,9 @@ func (r *replacer) advance() {
 
 func (r *replacer) write(b []byte) { _, _ = r.to.Write(b) } // writing to memory does not fail
 
+// afterBase has the bytes that may follow a base URL.
+const afterBase = "/\\?#\"'<> \t\r\n"
+
 // CutLink returns the first of links with which a text begins, and what follows it. A longer host or
 // segment is another one. It decides for bodies and headers alike.
 func CutLink[T string | []byte](text T, links []Link) (found Link, rest T, ok bool) {
@@ -120,7 +128,7 @@ func CutLink[T string | []byte](text T, links []Link) (found Link, rest T, ok bo
 		if len(text) < len(l.URL) || string(text[:len(l.URL)]) != l.URL {
 			continue
 		}
-		if rest = text[len(l.URL):]; len(rest) == 0 || strings.IndexByte("/\\?#\"'<> \t\r\n", rest[0]) >= 0 {
+		if rest = text[len(l.URL):]; len(rest) == 0 || strings.IndexByte(afterBase, rest[0]) >= 0 {
 			return l, rest, true
 		}
 	}

@@ -36,6 +36,7 @@ type Rule struct {
 	SortParameters  bool                     `yaml:"sort_parameters,omitempty" json:",omitempty"`
 	ResponseHeaders map[string]string        `yaml:"response_headers,omitempty" json:",omitempty"` // "" removes one
 	ReplaceLinks    bool                     `yaml:"replace_links,omitempty" json:",omitempty"`    // see [Options.Links]
+	OnlyJSON        bool                     `yaml:"only_json,omitempty" json:",omitempty"`        // ReplaceLinks spares the formats whose links no write gets back
 	CachePost       bool                     `yaml:"cache_post,omitempty" json:",omitempty"`       // a POST is a read, see [Content]
 
 	Content ContentKind `yaml:"content,omitempty" json:"-"` // [Options.WithDefaults] moves it to Options.Contents

@@ -86,6 +86,9 @@ func (r *Registry) applyProfile(m *strictyaml.Mistakes, at string, o *MirrorOpti
 	keepLinks := func(i int, replaced mirror.Rule) {
 		if replaced.ReplaceLinks && !m.IsSet(fmt.Sprintf("%s.rules[%d].replace_links", at, i)) {
 			own[i].ReplaceLinks = true
+			if !m.IsSet(fmt.Sprintf("%s.rules[%d].only_json", at, i)) {
+				own[i].OnlyJSON = replaced.OnlyJSON
+			}
 		}
 	}
 	for i, narrow := range own {

@@ -197,3 +197,12 @@ func TestNoProfileGivesATTLToANameThatMayChange(t *testing.T) {
 		}
 	}
 }
+
+func TestTheProfileOfAnAPIReplacesLinksOnlyInJSON(t *testing.T) {
+	r, _ := mustParseMirror(t, `profile: api, rules: [{path: "/timed/*", ttl: 1m}, {path: "/pages/*", replace_links: true}]`)
+	for target, want := range map[string]bool{"/a": true, "/timed/a": true, "/pages/a": false} {
+		if rule := r.Mirror().Rule(target); !rule.ReplaceLinks || rule.OnlyJSON != want {
+			t.Errorf("%s: %+v", target, rule)
+		}
+	}
+}

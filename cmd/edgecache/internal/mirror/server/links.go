@@ -6,7 +6,6 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"hash/crc32"
-	"io"
 	"net/http"
 	"path"
 	"regexp"
@@ -228,8 +227,9 @@ func (l *relinking) relinks() bool {
 	return false
 }
 
-// relinkIndexHead makes the head that has begun true of a body with the client's links, and reports whether that has gzip.
-func (l *relinking) relinkIndexHead() (packed bool) {
+// relinkIndexHead makes the head that has begun true of a body with the client's links, and reports whether that has gzip, and is JSON.
+func (l *relinking) relinkIndexHead() (packed, json bool) {
+	contentType := ""
 	l.indexHead, l.response.out = append(l.indexHead[:0], l.response.out...), l.response.out[:0]
 	for line := range strings.Lines(asString(l.indexHead)) {
 		switch name, value, _ := strings.Cut(strings.TrimSuffix(line, "\r\n"), ": "); {
@@ -237,19 +237,21 @@ func (l *relinking) relinkIndexHead() (packed bool) {
 			l.response.out = append(append(append(l.response.out, line[:len(line)-len("\"\r\n")]...), l.mark...), "\r\n"...)
 		case name != "Etag" && !slices.Contains(ofIndexBytes, name):
 			l.response.out, packed = append(l.response.out, line...), packed || name == "Content-Encoding" // an index has no other than gzip
+			if sameName(name, "Content-Type") {
+				contentType = value
+			}
 		}
 	}
 	l.response.line("Vary", ofProxies)
-	return packed
+	return packed, holdsJSON(l.request.target, contentType)
 }
 
 // isIndex reports whether a response is JSON, HTML or YAML, and nothing says that clients check its bytes.
 func (s *setup) isIndex(target string, h http.Header) bool {
 	file, _, _ := strings.Cut(target, "?")
 	mediaType, _, _ := strings.Cut(strings.ToLower(h.Get("Content-Type")), ";")
-	text := slices.ContainsFunc([]string{"json", "html", "yaml", "yml"}, func(format string) bool {
-		return strings.HasSuffix(trim(mediaType), format) || path.Ext(file) == "."+format
-	})
+	format := formatOf(target, mediaType)
+	text := format == "json" || format != "" && (!s.Rule(target).OnlyJSON || s.ContentOf(target) == mirror.ContentIndex)
 	readable := h["Content-Encoding"] == nil || mirror.IsGzip(h)
 	archive := path.Ext(file) == ".gz" || path.Ext(file) == ".tgz"
 	directives := strings.ToLower(strings.Join(h["Cache-Control"], ","))
@@ -259,36 +261,32 @@ func (s *setup) isIndex(target string, h http.Header) bool {
 	forbidden := strings.Contains(directives, "no-transform") && !needsLinks
 	namesBytes := hasDigest.MatchString(file) && !private
 	signed := h["Signature"] != nil || h["Docker-Content-Digest"] != nil
-	manifest := strings.Contains(mediaType, "/vnd.oci.") || strings.Contains(mediaType, "/vnd.docker.")
-	return text && readable && !archive && !forbidden && !signed && !manifest && !namesBytes
+	return text && readable && !archive && !forbidden && !signed && !isManifest(mediaType) && !namesBytes
 }
 
-// maxRestored bounds the body of a write whose links are restored, because it is held in memory.
-const maxRestored = 1 << 20
+var linkedFormats = []string{"json", "html", "yaml", "yml"}
 
-// provesBytes matches the names of headers with a digest or a signature of the body.
-var provesBytes = regexp.MustCompile(`(?i)digest|md5|sha\d|checksum|signature`)
+// formatOf returns the one of linkedFormats that a body's type names, or else its path, or "". Reads and writes must agree on it.
+func formatOf(target, contentType string) string {
+	mediaType, _, _ := strings.Cut(contentType, ";")
+	mediaType = trim(mediaType)
+	for _, format := range linkedFormats {
+		if sameName(mediaType[max(len(mediaType)-len(format), 0):], format) {
+			return format
+		}
+	}
+	file, _, _ := strings.Cut(target, "?")
+	if ending := strings.TrimPrefix(path.Ext(file), "."); slices.Contains(linkedFormats, ending) {
+		return ending
+	}
+	return ""
+}
 
-// restoreLinks gives the origin its own URLs in the JSON of a write. A client that reads a document, changes it and writes
-// it back would otherwise leave those of the mirror there.
-func (l *relinking) restoreLinks(takeContent func(maxSize int64) (whole bool, err error)) error {
-	r := &l.request
-	kind, _, _ := strings.Cut(r.get("Content-Type"), ";")
-	fixed := slices.ContainsFunc(r.fields, func(f mirror.Field) bool { return f.Name == "Content-Encoding" || provesBytes.MatchString(f.Name) })
-	if l.base == "" || l.setup.PreserveHost || r.length <= 0 || fixed || !strings.HasSuffix(trim(kind), "json") {
-		return nil
-	}
-	if whole, err := takeContent(maxRestored); !whole {
-		return err
-	}
-	var back []mirror.Link
-	for _, link := range l.setup.Links() {
-		back = append(back, mirror.Link{URL: l.base + link.Path, Path: link.URL})
-	}
-	slices.SortStableFunc(back, func(a, b mirror.Link) int { return len(b.URL) - len(a.URL) })  // second hosts lie below the mirror's root
-	l.content, _ = io.ReadAll(mirror.ReplaceLinks(bytes.NewReader(l.content), false, back, "")) // reading memory does not fail
-	r.length = int64(len(l.content))
-	return nil
+func holdsJSON(target, contentType string) bool { return formatOf(target, contentType) == "json" }
+
+// isManifest reports whether a type is that of a container image's JSON, which is known by its digest.
+func isManifest(contentType string) bool {
+	return strings.Contains(contentType, "/vnd.oci.") || strings.Contains(contentType, "/vnd.docker.")
 }
 
 // relinkHead makes the references in the head that has begun lead to the mirror as this client knows it.

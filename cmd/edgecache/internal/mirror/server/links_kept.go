@@ -77,8 +77,9 @@ func (l *relinking) relinked(s *Server, body io.Reader, length int64) (_ io.Read
 	if l.response.status != http.StatusNotModified && length == 0 {
 		return body, length, func() {}, true
 	}
-	packed, kept, store := l.relinkIndexHead(), l.kept.Value(), l.setup.bodies
-	replace := func() io.Reader { return l.replacing(body, packed) }
+	packed, json := l.relinkIndexHead()
+	kept, store := l.kept.Value(), l.setup.bodies
+	replace := func() io.Reader { return l.replacing(body, packed, json) }
 	if kept == nil || length > store.Cached/rewrittenPart || !rewind(body) {
 		return replace(), -1, func() {}, true
 	}
@@ -96,12 +97,14 @@ func (l *relinking) relinked(s *Server, body io.Reader, length int64) (_ io.Read
 }
 
 // replacing returns a reader of a body with the client's links.
-func (l *relinking) replacing(body io.Reader, packed bool) io.Reader {
-	r := &l.request
-	if !r.reads() || l.setup.ContentOf(r.target) != mirror.ContentIndex {
-		return mirror.ReplaceLinks(body, packed, l.replacedLinks(), l.base)
+func (l *relinking) replacing(body io.Reader, packed, json bool) io.Reader {
+	switch r := &l.request; {
+	case r.reads() && l.setup.ContentOf(r.target) == mirror.ContentIndex:
+		return l.setup.RelinkIndex(body, packed, r.target, mirror.View{Base: l.base, Told: l.told, JSON: json})
+	case json:
+		return l.setup.jsonLinks.Replace(body, packed, r.target, l.base, r.reads())
 	}
-	return l.setup.RelinkIndex(body, packed, r.target, mirror.View{Base: l.base, Told: l.told})
+	return mirror.ReplaceLinks(body, packed, l.replacedLinks(), l.base)
 }
 
 // rewind goes to the start of a stored body. It returns false unless all of the body is there.

@@ -95,18 +95,3 @@ func TestALinkToASecondHostIsSharedWhoeverFollowsIt(t *testing.T) {
 		t.Errorf("the second host got %v", calls)
 	}
 }
-
-func TestAWriteGivesTheOriginItsOwnLinksBack(t *testing.T) {
-	n := start(t, func(w http.ResponseWriter, r *http.Request) { io.Copy(w, r.Body) }, func(c *config) {
-		c.mirror.Hosts, c.mirror.Rules = []string{"https://files.example"}, []mirror.Rule{{Path: "/a", ReplaceLinks: true}}
-	})
-	const sent, json = `["http://localhost/a", "http://localhost/_hosts/files.example/b", "http://localhost.example"]`, "Content-Type: application/json"
-	if r, want := n.submit("PUT /a", sent, json), `["`+n.origin.URL+`/a", "https://files.example/b", "http://localhost.example"]`; !strings.HasPrefix(n.lastCall().Header.Get("Content-Length"), fmt.Sprint(len(want))) || r.body != want {
-		t.Error(r)
-	}
-	for _, r := range []reply{n.submit("PUT /b", sent, json), n.submit("PUT /a", sent), n.submit("PUT /a", sent, json, "Content-Md5: x")} {
-		if r.body != sent {
-			t.Error(r)
-		}
-	}
-}

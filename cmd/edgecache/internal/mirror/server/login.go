@@ -145,7 +145,7 @@ func (c *conn) verifyLogin() error {
 	exchange, abort := context.WithCancel(allowed)
 	defer abort()
 	defer time.AfterFunc(mirror.LeastPatience, abort).Stop()
-	if resp, err := c.forward(exchange); err == nil {
+	if resp, err := c.forward(exchange, c.passed()); err == nil {
 		defer resp.Body().Close()
 		if mirror.IsRefusal(resp.StatusCode) && !fails(resp) {
 			c.countPass(reasonCredentials, resp)

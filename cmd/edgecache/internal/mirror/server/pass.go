@@ -28,7 +28,7 @@ func (c *conn) pass(why mirror.Reason) error {
 	if err := c.beginUpload(); err != nil {
 		return err
 	}
-	resp, err := c.forward(allowed)
+	resp, err := c.forward(allowed, c.passed())
 	if err != nil {
 		return c.unanswered(err, "")
 	}
@@ -66,9 +66,9 @@ func (c *conn) endUpload() {
 	}
 }
 
-func (c *conn) forward(ctx context.Context) (*outbound.Reply, error) {
+func (c *conn) forward(ctx context.Context, r mirror.Passed) (*outbound.Reply, error) {
 	c.setup.shared.Pace(ctx, c.guest.ClientIP(), !c.request.reads() && !c.queries())
-	return c.sendToOrigin(ctx, c.passed())
+	return c.sendToOrigin(ctx, r)
 }
 
 // sendToOrigin also reports the result, unless the client or a second host has caused it.

@@ -91,7 +91,8 @@ type setup struct {
 	serial        uint64 // differs between any two of the process
 	leaf          bool
 	backend       bool
-	replacesLinks bool // some rule does
+	replacesLinks bool              // some rule does
+	jsonLinks     *mirror.JSONLinks // nil unless it does
 	logsAccess    bool
 	own           bool // the node logs in to the origin for all clients
 	demandsToken  bool // even if the node has no tokens
@@ -180,6 +181,9 @@ func (s *Server) Move(to Setup) {
 		next.linksText += outbound.Identity(next.Contents, next.Lends())
 	}
 	next.replacesLinks = hasIndexes || slices.ContainsFunc(next.Rules, func(r mirror.Rule) bool { return r.ReplaceLinks })
+	if next.replacesLinks {
+		next.jsonLinks = next.NewJSONLinks()
+	}
 	next.sites, next.serial = next.Sites(), setups.Add(1)
 	next.handlers, next.needs, next.mirror, next.results = to.Handlers, to.Needs, to.Mirror, to.Results
 	next.refusal, next.backend, next.cache, next.prefixes = to.Refusal, to.Backend, to.Cache, to.Prefixes

@@ -48,7 +48,7 @@ func (m *meter) newIndexScan(h *head, stored io.Reader, limit int64) *indexScan 
 	if s.relinked = &s.unpacked; h.index {
 		m.request.target = strings.Clone(m.request.target)
 		hostless := relinking{transaction: m.transaction, base: ".", told: m.links.told}
-		s.relinked = hostless.replacing(s.relinked, false)
+		s.relinked = hostless.replacing(s.relinked, false, false)
 	}
 	return s
 }

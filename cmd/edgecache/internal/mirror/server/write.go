@@ -29,7 +29,9 @@ func (c *conn) write() error {
 	if err := c.beginUpload(); err != nil {
 		return err
 	}
-	if err := c.relinking.restoreLinks(c.takeContent); err != nil {
+	request, links := c.passed(), restoring{relinking: &c.relinking}
+	defer links.close()
+	if err := links.restore(allowed, &request); err != nil {
 		return err
 	}
 	expected := c.changed(nil)
@@ -43,7 +45,7 @@ func (c *conn) write() error {
 	defer cancel()
 	patience := c.setup.Timeout
 	stop := context.AfterFunc(allowed, func() { time.AfterFunc(patience, cancel) })
-	reply, err := c.forward(ctx)
+	reply, err := c.forward(ctx, request)
 	stop()
 	if err != nil {
 		_, notSent := errors.AsType[mirror.NotSentError](err)
@@ -58,7 +60,7 @@ func (c *conn) write() error {
 	defer context.AfterFunc(allowed, cancel)()
 	status, mode := resp.StatusCode, c.modeAfter(resp)
 	changed := mode != registry.ModeNone
-	if changed && c.unread() { // the origin answers while it still takes the body, so it may apply that later
+	if changed && (c.unread() || links.isLong()) { // the origin answers while it still takes the body, so it may apply that later
 		defer c.invalidate(mode, resp.Header)
 	}
 	if !changed || c.invalidate(mode, resp.Header) {

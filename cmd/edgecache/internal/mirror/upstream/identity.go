@@ -3,6 +3,7 @@ package upstream
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/bodies"
@@ -19,6 +20,10 @@ func (s *Source) identify() {
 	o := &s.options
 	maxBody := cmp.Or(o.MaxBody, bodies.Short) // the default of 019b8db8, whose entries and members must still match
 	digest := func(provenance string, rules []mirror.Rule) string {
+		rules = slices.Clone(rules)
+		for i := range rules {
+			rules[i].OnlyJSON = false // links are replaced on the way to the client, so it shapes no record
+		}
 		id := outbound.Identity(provenance, s.Resolved(), s.token.Last(), o.Vary, o.Forward, o.Credentials, o.Strict, maxBody, rules)
 		add := func(used bool, setting any) { // so that a new key changes no released digest
 			if used {

@@ -1,0 +1,158 @@
+package mirror
+
+import (
+	"bytes"
+	"hash/maphash"
+	"io"
+	"slices"
+	"strings"
+	"sync/atomic"
+)
+
+// JSONLinks replaces the links in JSON on its way to a client, and restores them in a write. It is safe for concurrent use.
+//
+// Several URLs may reach a client as one: those of equal servers, and the mirror's own if the origin has stored that.
+// So JSONLinks remembers where a document had another base URL than the usual one, for the next write to its path.
+type JSONLinks struct {
+	links []Link
+	usual int // which of links the origin writes for itself, or [asWritten]
+
+	seed maphash.Seed
+	// unusual has the hash of a link's place, whose low bits say what the origin had there. A new one may displace another.
+	unusual [1 << 12]atomic.Uint64
+}
+
+const (
+	asWritten  = -1 // in place of an index of links: the origin has the mirror's URL too
+	choiceBits = 1<<16 - 1
+)
+
+// NewJSONLinks returns one for [Options.Links].
+func (o *Options) NewJSONLinks() *JSONLinks {
+	j := &JSONLinks{links: o.Links(), seed: maphash.MakeSeed()}
+	host, isConfigured := o.configured("Host")
+	j.usual = slices.IndexFunc(j.links, func(l Link) bool {
+		return l.Path == "" && (!isConfigured || strings.Contains(l.URL+"/", "://"+host+"/"))
+	})
+	if o.PreserveHost { // the origin knows itself by the mirror's name
+		j.usual = asWritten
+	}
+	return j
+}
+
+// Replace is [ReplaceLinks] for the JSON at a target. The links to second hosts stay unless withHosts is set.
+func (j *JSONLinks) Replace(body io.Reader, packed bool, target, base string, withHosts bool) io.Reader {
+	path := pathOfTarget(target)
+	return newJSONReplacer(body, packed, eachBase(func(text []byte, at int) (int, string) {
+		for i, l := range j.links {
+			if length := baseLength(text[at:], l.URL); length > 0 && (withHosts || l.Path == "") {
+				j.note(j.placeOf(path, text, at, length, l.Path), i, l.Path != "" || i == j.usual)
+				return length, base + l.Path
+			}
+		}
+		if length, below, usual := j.cutMirror(text[at:], base); length > 0 {
+			j.note(j.placeOf(path, text, at, length, below), asWritten, usual == asWritten)
+		}
+		return 0, ""
+	}))
+}
+
+// Restore undoes [JSONLinks.Replace] in the body of a write. It holds a fixed amount of memory.
+func (j *JSONLinks) Restore(body io.Reader, packed bool, target, base string) io.Reader {
+	return newJSONReplacer(body, packed, j.restorer(target, base))
+}
+
+// NeedsRestoring reads an unpacked body until it is known whether [JSONLinks.Restore] would change it.
+func (j *JSONLinks) NeedsRestoring(body io.Reader, target, base string) (bool, error) {
+	r := newJSONReplacer(body, false, j.restorer(target, base))
+	for r.err == nil && !r.changed {
+		r.advance()
+		r.out.Reset()
+	}
+	if r.changed || r.err == io.EOF {
+		return r.changed, nil
+	}
+	return false, r.err
+}
+
+func (j *JSONLinks) restorer(target, base string) finder {
+	path := pathOfTarget(target)
+	return eachBase(func(text []byte, at int) (int, string) {
+		length, below, choice := j.cutMirror(text[at:], base)
+		if length == 0 {
+			return 0, ""
+		}
+		place := j.placeOf(path, text, at, length, below)
+		if noted := j.slot(place).Load(); noted&^choiceBits == place {
+			choice = int(noted&choiceBits) + asWritten
+		}
+		if choice == asWritten || choice >= len(j.links) {
+			return 0, ""
+		}
+		return length, j.links[choice].URL
+	})
+}
+
+// cutMirror returns the length of the mirror's URL at the start of a text, or 0. That includes the path of a second host,
+// which is below. usual is the link that it stands for.
+func (j *JSONLinks) cutMirror(text []byte, base string) (length int, below string, usual int) {
+	if length, usual = baseLength(text, base), j.usual; length == 0 {
+		return 0, "", usual
+	}
+	root := length
+	for i, l := range j.links {
+		if more := baseLength(text[root:], l.Path); more > 0 && len(l.Path) > len(below) {
+			length, below, usual = root+more, l.Path, i
+		}
+	}
+	return length, below, usual
+}
+
+// placeOf identifies a link by its document, its field and its path on the mirror. Its base URL has length bytes at an offset of text.
+func (j *JSONLinks) placeOf(path string, text []byte, at, length int, below string) uint64 {
+	var h maphash.Hash
+	h.SetSeed(j.seed)
+	rest, isURL := urlInString(text[at+length:])
+	maphash.WriteComparable(&h, isURL) // a text is never replaced, and must not pass for the bare base URL
+	for _, part := range [...][]byte{[]byte(path), keyBefore(text[max(at-lookBehind, 0):at]), []byte(below), rest} {
+		_, _ = h.Write(part) // a hash does not fail
+		_ = h.WriteByte(0)
+	}
+	return h.Sum64() &^ choiceBits
+}
+
+func (j *JSONLinks) slot(place uint64) *atomic.Uint64 {
+	return &j.unusual[place/(choiceBits+1)%uint64(len(j.unusual))]
+}
+
+func (j *JSONLinks) note(place uint64, choice int, isUsual bool) {
+	if slot := j.slot(place); !isUsual {
+		slot.Store(place | uint64(choice-asWritten))
+	} else if noted := slot.Load(); noted&^choiceBits == place {
+		slot.CompareAndSwap(noted, 0)
+	}
+}
+
+// eachBase returns a finder that asks replace wherever a base URL may begin. A replacement escapes its slashes as the body does.
+func eachBase(replace func(text []byte, at int) (length int, with string)) finder {
+	return func(text []byte, at, end int) (int, int, string) {
+		for ; at < end; at++ {
+			if text[at] != 'h' && text[at] != '\\' {
+				continue
+			}
+			if length, with := replace(text, at); length > 0 {
+				if bytes.Contains(text[at:at+length], []byte(`\/`)) {
+					with = strings.ReplaceAll(with, "/", `\/`)
+				}
+				return at, length, with
+			}
+		}
+		return end, 0, ""
+	}
+}
+
+// pathOfTarget returns a copy, because a body may be read after its request has ended.
+func pathOfTarget(target string) string {
+	path, _, _ := strings.Cut(target, "?")
+	return strings.Clone(path)
+}

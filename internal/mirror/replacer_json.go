@@ -1,0 +1,110 @@
+package mirror
+
+import (
+	"bytes"
+	"io"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+)
+
+// In JSON, only a string that is a URL counts as a link. A text that mentions a URL stays as it is in both
+// directions. So the mirror's address in a client's comment is known to be the client's own word.
+
+// longestTool bounds what may precede the scheme of a link, as "git+" and "sparse+" do.
+const longestTool = 16
+
+// newJSONReplacer shows find the links of a body, and what lies outside of its strings.
+func newJSONReplacer(body io.Reader, packed bool, find finder) *replacer {
+	var opened, inString, escaped bool
+	r := newReplacer(body, packed, longestTool+longestReference, func(text []byte, at, end int) (int, int, string) {
+		for at < end {
+			if opened {
+				opened = false
+				scheme := at + toolLength(text[at:])
+				if from, length, with := find(text, scheme, min(scheme+1, len(text))); length > 0 {
+					if _, isURL := urlInString(text[scheme:]); isURL {
+						return from, length, with
+					}
+				}
+			}
+			if inString {
+				for ; at < end && inString; at++ {
+					inString, escaped = escaped || text[at] != '"', !escaped && text[at] == '\\'
+				}
+				continue
+			}
+			quote := end
+			if ahead := bytes.IndexByte(text[at:end], '"'); ahead >= 0 {
+				quote = at + ahead
+			}
+			if from, length, with := find(text, at, quote); length > 0 {
+				return from, length, with
+			}
+			at, opened, inString = quote+1, quote < end, quote < end
+		}
+		return end, 0, ""
+	})
+	r.byLines = true
+	return r
+}
+
+// toolLength returns the length of a word and its plus at the start of a string, or 0.
+func toolLength(text []byte) int {
+	for at := 0; at < min(len(text), longestTool-len(`\u002b`)); at++ {
+		if b, size := nextInString(text[at:]); b == '+' {
+			return at + size
+		} else if b < 'a' || b > 'z' {
+			break
+		}
+	}
+	return 0
+}
+
+// urlInString returns the rest of a string without its escapes, and whether that is free of blanks.
+// Characters beyond ASCII are left out, because each client spells them in its own way.
+func urlInString(text []byte) (url []byte, ok bool) {
+	for at := 0; at < min(len(text), longestReference) && text[at] != '"'; {
+		b, size := nextInString(text[at:])
+		if at += size; b <= ' ' {
+			return nil, false
+		} else if b < utf8.RuneSelf {
+			url = append(url, b)
+		}
+	}
+	return url, true
+}
+
+// nextInString decodes the first byte or escape of a text. An escape beyond ASCII gives [utf8.RuneSelf].
+func nextInString(text []byte) (b byte, size int) {
+	switch {
+	case text[0] != '\\' || len(text) < len(`\n`):
+		return text[0], 1
+	case text[1] == 'u' && len(text) >= len(`\u0000`):
+		code, _ := strconv.ParseUint(string(text[2:6]), 16, 16) // 0 if it is invalid
+		return byte(min(code, utf8.RuneSelf)), len(`\u0000`)
+	}
+	if at := strings.IndexByte("bfnrt", text[1]); at >= 0 {
+		return "\b\f\n\r\t"[at], len(`\n`)
+	}
+	return text[1], len(`\n`)
+}
+
+// baseLength returns how many bytes at the start of a text spell a base URL, with any escapes, or 0. It is [CutLink] for JSON.
+func baseLength(text []byte, base string) (length int) {
+	for i := range len(base) {
+		if length == len(text) {
+			return 0
+		}
+		b, size := nextInString(text[length:])
+		if length += size; b != base[i] {
+			return 0
+		}
+	}
+	if length < len(text) {
+		if b, _ := nextInString(text[length:]); strings.IndexByte(afterBase, b) < 0 {
+			return 0
+		}
+	}
+	return length
+}
