@@ -46,10 +46,10 @@ func TestDocumentsNameWhatIsThere(t *testing.T) {
 var earlierRelease = regexp.MustCompile(`(?i)\b(releases?|(nodes?|members?|leaf|leaves|peers?) (of|(that )?runs?))( up to| before| since)? 0\.\d+\b` +
 	`|\b0\.\d+ or (older|earlier)\b|\b(since|until|before) 0\.\d+[,.]\s`)
 
-// The manual describes the present program. Whoever upgrades finds all differences in two pages.
+// The manual describes the present program. Whoever upgrades finds all differences in the changelog and two pages.
 func TestOnlyThePagesOnUpgradesSayWhatEarlierReleasesDo(t *testing.T) {
 	testkit.WithoutRace(t)
-	homes := []string{"docs/operate/upgrade.md", "docs/reference/versions.md"}
+	homes := []string{"CHANGELOG.md", "docs/operate/upgrade.md", "docs/reference/versions.md"}
 	method := []string{"CONTRIBUTING.md", "docs/develop/TESTING.md"} // they say which releases the tests run
 	for name, text := range textFiles(t) {
 		if filepath.Ext(name) != ".md" || slices.Contains(method, name) {
