@@ -10,6 +10,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/model/ask"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -71,6 +72,7 @@ func (ms *mirrors) noteCredentialLocked(key registry.Key, rec *registry.Record, 
 	for _, tag := range rec.Tags {
 		if mirror.IsCredentialTag(tag) {
 			held.hashes[maphash.String(credentialSeed, tag)] = struct{}{}
+			ms.addTraceLocked(traceHash(key.Registry, tag)) // a leaf may keep the entry for longer
 		}
 	}
 }
@@ -80,7 +82,7 @@ func (ms *mirrors) forgetCredentialLocked(registryName, tag string) bool {
 	held, hash := ms.credentialsLocked(registryName), maphash.String(credentialSeed, tag)
 	_, had := held.hashes[hash]
 	delete(held.hashes, hash)
-	return had
+	return ms.endTraceLocked(registryName, tag) || had
 }
 
 // mayGetTag reports whether a fetch of a name may bring a tag, which may be "". So a revocation voids no shared fetch.
@@ -142,13 +144,22 @@ func (ms *mirrors) scanStoredCredentials(u *upstream) {
 // passed the cache. It returns once this node no longer serves them.
 func (c *Cache) Revoke(registryName, tag string) {
 	if u := c.ups.Load().byName[registryName]; u != nil && u.mirror != nil {
-		c.mirrors.heedRevocation(u, []string{tag})
+		if tags := []string{tag}; !c.mirrors.endCredentials(u, tags, true) {
+			c.mirrors.passOnRefusals(u, tags)
+		}
 	}
 }
 
-// heedRevocation takes the tags of one credential.
+// heedRevocation takes the tags of a credential that a fetch has seen refused. The parent of a leaf has seen that too.
 func (ms *mirrors) heedRevocation(u *upstream, tags []string) {
-	if ms.endCredentials(u, tags, true) || ms.opts.Cluster == nil || u.heir != nil {
+	if !ms.endCredentials(u, tags, true) && u.heir == nil {
+		ms.passOnRefusals(u, tags)
+	}
+}
+
+// passOnRefusals has the other members told, or the parent of a leaf.
+func (ms *mirrors) passOnRefusals(u *upstream, tags []string) {
+	if ms.opts.Cluster == nil {
 		return
 	}
 	for _, member := range ms.members().Others() {
@@ -195,31 +206,45 @@ func (ms *mirrors) endCredentials(u *upstream, tags []string, together bool) boo
 	return end()
 }
 
-// hearOfRefusals is the other end of tellOfRefusals.
-func (ms *mirrors) hearOfRefusals(a registry.Ask) {
-	if u := ms.ups.Load().byName[a.Registry]; u != nil && u.mirror != nil {
-		ms.endCredentials(u, slices.DeleteFunc(strings.Fields(a.Headers), func(tag string) bool { return !mirror.IsCredentialTag(tag) }), false)
+// hearOfRefusals is the other end of tellOfRefusals. What a leaf has told goes on to the other nodes.
+func (ms *mirrors) hearOfRefusals(registryName, text string, fromLeaf bool) {
+	u := ms.ups.Load().byName[registryName]
+	if u == nil || u.mirror == nil {
+		return
+	}
+	tags := slices.DeleteFunc(strings.Fields(text), func(tag string) bool { return !mirror.IsCredentialTag(tag) })
+	if ms.endCredentials(u, tags, false); fromLeaf {
+		ms.passOnRefusals(u, tags)
 	}
 }
 
 // tellOfRefusals sends a member its tags, until none is left or it has left the cluster.
 func (ms *mirrors) tellOfRefusals(to refusalsFor) {
-	for cluster := ms.members(); ; {
+	for {
 		tags := ms.untold.take(to, maxToldAtOnce)
 		if len(tags) == 0 {
 			return
 		}
-		a := registry.Ask{Key: registry.Key{Registry: to.registry, Name: refusedName}, Younger: -1, Any: true, Withdrawn: true, Headers: strings.Join(tags, " ")}
-		ctx, cancel := context.WithTimeout(ms.ctx, scanPatience+peersPatience)
-		_, answered := cluster.CopiesOf(ctx, to.member, a)
-		cancel()
-		if !answered && slices.Contains(cluster.Others(), to.member) {
+		if !ms.sendRefusals(to, strings.Join(tags, " ")) && slices.Contains(ms.members().Others(), to.member) {
 			ms.untold.add(to, tags)
 		}
 		if retry.Sleep(ms.ctx, tellPause) != nil {
 			return
 		}
 	}
+}
+
+// sendRefusals reports whether the member, or the parent of a leaf, has answered.
+func (ms *mirrors) sendRefusals(to refusalsFor, text string) (answered bool) {
+	ctx, cancel := context.WithTimeout(ms.ctx, scanPatience+travelPatience)
+	defer cancel()
+	key := registry.Key{Registry: to.registry, Name: refusedName}
+	if parent, isLeaf := ms.opts.Cluster.(parentCluster); isLeaf {
+		_, err := parent.Ask(ctx, ask.Question{Key: key, Patience: scanPatience, Headers: text})
+		return err == nil
+	}
+	_, answered = ms.members().CopiesOf(ctx, to.member, registry.Ask{Key: key, Younger: -1, Any: true, Withdrawn: true, Headers: text})
+	return answered
 }
 
 // untoldRefusals are the tags that wait for a member, or for this node's scan.

@@ -26,7 +26,7 @@ const (
 	traceAge = 365 * 24 * time.Hour
 )
 
-// traces have the hashes of what [mirror.TraceOf] returns. The order lock protects them.
+// traces have the hashes of what [mirror.TraceOf] returns, and of the tags of credentials. The order lock protects them.
 type traces struct {
 	hashes  map[uint64]struct{}
 	changed bool // since they were written
@@ -74,9 +74,16 @@ func (u *upstream) notePurgeLocked(s registry.Selector, m registry.Mode) {
 		ms.forgetCredentialLocked(u.Name, s.Tag)
 		return
 	}
-	before := len(ms.traces.hashes)
-	delete(ms.traces.hashes, traceHash(u.Name, cmp.Or(s.Key.Name, s.Prefix)))
-	ms.traces.changed = ms.traces.changed || len(ms.traces.hashes) < before
+	ms.endTraceLocked(u.Name, cmp.Or(s.Key.Name, s.Prefix))
+}
+
+// endTraceLocked reports whether there was a trace.
+func (ms *mirrors) endTraceLocked(registryName, name string) bool {
+	hash := traceHash(registryName, name)
+	_, had := ms.traces.hashes[hash]
+	delete(ms.traces.hashes, hash)
+	ms.traces.changed = ms.traces.changed || had
+	return had
 }
 
 // standIn returns a record for the copies of a request that may exist although no search finds them, or nil.

@@ -40,6 +40,12 @@ func (c *Cache) Tell(hear func(ask.News)) {
 func (c *Cache) Prepare(ctx context.Context, q ask.Question, reads *registry.Reads, wait bool) (read func() ask.Answer) {
 	u, patterns := c.asParent.askedFor(q.Key, reads)
 	switch {
+	case u != nil && u.mirror != nil && q.Name == refusedName:
+		if !wait {
+			return nil
+		}
+		c.mirrors.hearOfRefusals(u.Name, q.Headers, true)
+		return failing(q.Key, ask.Failure{Cause: ask.Failed})
 	case u == nil || u.shapeForLeaves() != q.Shape:
 		return failing(q.Key, ask.Failure{Cause: ask.Overrun})
 	case q.Name == "" && !u.can.List, u.personal(q.Name) && !u.hasCredential(ctx, &q), !q.Writes && mirror.TakesTrust(q.Headers),

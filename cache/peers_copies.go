@@ -98,7 +98,7 @@ func (u *upstream) justSwept(e *entry, v freshness.Verdict) bool {
 func (c *Cache) Recall(ctx context.Context, a registry.Ask) {
 	switch u := c.peers.sameRegistry(a); {
 	case a.Withdrawn && a.Name == refusedName:
-		c.mirrors.hearOfRefusals(a)
+		c.mirrors.hearOfRefusals(a.Registry, a.Headers, false)
 	case a.Withdrawn:
 		c.mirrors.recallWithdrawn(ctx, a)
 	case u == nil:

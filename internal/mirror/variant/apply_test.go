@@ -35,6 +35,9 @@ func TestWhatAnAnswerDoesToOtherResponses(t *testing.T) {
 		held v.Held
 		want v.Effect
 	}{
+		"a 401 ends its credential's other URLs":   {v.Revoked, v.Held{Relation: v.OtherURL}, v.Purge},
+		"a 401 leaves other credentials":           {v.Revoked, v.Held{Relation: v.OtherTenant}, v.Keep},
+		"any other refusal leaves other URLs":      {v.Refused, v.Held{Relation: v.OtherURL}, v.Keep},
 		"a 404 purges no refusal":                  {v.Gone, v.Held{Kind: v.Refusal}, v.Keep},
 		"a late list leaves the one that was read": {v.Unread, v.Held{OnlyInOutage: true}, v.Prevail},
 		"a late list replaces a 404":               {v.Unread, v.Held{Kind: v.Refusal, OnlyInOutage: true}, v.Keep},
