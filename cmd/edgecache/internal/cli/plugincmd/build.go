@@ -61,9 +61,10 @@ var toolchains = []toolchain{
 	}, hasTarget, nil},
 	{"C", ".c", []string{"clang", "clang-14"}, "Debian packages clang and lld", func(program string, b *pluginBuild) ([]string, []string) {
 		// With -O2 alone, clang runs wasm-opt if it is installed, and that
-		// would change the module.
+		// would change the module. The stack lies lowest, as rustc puts it by itself,
+		// so that an overflow traps and does not overwrite the static data.
 		return []string{program, "--target=wasm32", "-Xclang", "-O2", "-ffreestanding", "-nostdlib", "-mbulk-memory", "-Wall", "-I", filepath.Join(b.kit, "c"),
-			"-Wl,--no-entry", "-Wl,-z,stack-size=65536", "-Wl,--strip-all", "-o", b.module, b.source}, nil
+			"-Wl,--no-entry", "-Wl,--stack-first", "-Wl,-z,stack-size=65536", "-Wl,--strip-all", "-o", b.module, b.source}, nil
 	}, nil, nil},
 	{"AssemblyScript", ".ts", []string{asc}, "npm install assemblyscript, in the plugin's folder or --global", func(program string, b *pluginBuild) ([]string, []string) {
 		return []string{program, b.source, "-o", b.module, "-Ospeed", "--noAssert", "--runtime", "stub", "--exportStart", "_initialize", "--use", "abort=" + b.abort()}, nil
