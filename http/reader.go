@@ -90,14 +90,15 @@ func (r reader) judgeServer(ctx context.Context, tools *registry.Query, by calle
 	if server.Vary != "" && server.Vary != out.Vary {
 		out.Vary = strings.TrimPrefix(out.Vary+", "+server.Vary, ", ")
 	}
-	if errors.Is(err, registry.ErrDenied) || errors.Is(err, registry.ErrFilterFailed) {
-		return err
+	if errors.Is(err, registry.ErrNotFound) || errors.Is(err, registry.ErrNoRegistry) || !errors.Is(err, registry.ErrFilterFailed) && !r.denies("") {
+		return nil
 	}
-	return nil
+	return err // also if the server cannot be had, since a filter might deny it
 }
 
-func (r reader) document(by caller, rec *registry.Record, version int) (document []byte, mediaType string, unfiltered []string, err error) {
-	document, mediaType, unfiltered, err = r.answerer.Rewritten(by, rec, version)
+// document returns a document as the caller may see it. picks are as for [registry.Answerer.RewrittenWith].
+func (r reader) document(by caller, rec *registry.Record, version int, picks ...int32) (document []byte, mediaType string, unfiltered []string, err error) {
+	document, mediaType, unfiltered, err = r.answerer.RewrittenWith(by, rec, version, picks)
 	if err != nil {
 		return nil, "", nil, readableError(err, by.reads())
 	}

@@ -1,10 +1,12 @@
 package http
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/edgecache/edgecache/internal/model/paging"
 	"github.com/edgecache/edgecache/registry"
@@ -52,57 +54,30 @@ func (r reader) absence(q *registry.Query, out *registry.Result) (err error) {
 	return err
 }
 
-// admit asks the filters that may deny about a name, and fetches nothing. They see the
-// record that the node holds, or else one that has only the name.
+// admit asks the filters that may deny about a name. They see the record that the node holds, or has to load.
 func (r reader) admit(ctx context.Context, key registry.Key, kind registry.Kind, by caller, out *registry.Result) error {
-	if out.Filters = out.Filters[:0]; kind != registry.KindTools && registry.Deniers(r.filters(), key) == nil {
-		return nil
+	return r.admitSubject(ctx, r.subjectOf(ctx, key, kind), by, out)
+}
+
+func (r reader) admitSubject(ctx context.Context, s subject, by caller, out *registry.Result) error {
+	if err := r.admitRecord(s.rec, by, out); err != nil || s.rec.Kind != registry.KindTools {
+		return cmp.Or(err, readableError(s.lack, by.reads()))
 	}
-	var rec *registry.Record
-	if key.Name != "" {
-		rec = r.held(ctx, key, kind)
-	}
-	if rec == nil {
-		rec = registry.StandIn(key, kind)
-	}
-	if err := r.admitRecord(rec, by, out); err != nil || kind != registry.KindTools {
-		return err
-	}
-	return r.judgeServer(ctx, &registry.Query{OnlyCached: true}, by, out)
+	return r.judgeServer(ctx, &registry.Query{}, by, out)
 }
 
 func (r reader) admitRecord(rec *registry.Record, by caller, out *registry.Result) error {
 	return readableError(registry.Judge(registry.Deniers(r.filters(), rec.Key), by, rec, &everyInstance, out), by.reads())
 }
 
-// held returns the record in memory or on the disk, or nil.
-func (r reader) held(ctx context.Context, key registry.Key, kind registry.Kind) *registry.Record {
-	if engine, ok := r.answerer.Engine.(concealer); ok {
-		if rec := engine.Peek(key); rec != nil {
-			return rec
-		}
-	}
-	q := registry.Query{Registry: key.Registry, Name: key.Name, Kind: kind, MaxAge: -1, OnlyCached: true, Aside: true}
-	a, _ := r.answerer.Engine.Lookup(ctx, &q) // any error says that there is none
-	return a.Record
-}
-
 // admitWrite asks the filters about a request that changes a name in a registry. A key
 // without a name stands for a request that concerns none.
 func (r reader) admitWrite(ctx context.Context, key registry.Key, by caller) error {
-	kind := r.kindOf(key.Registry)
-	switch {
-	case key.Name == "":
+	if key.Name == "" {
 		return r.refusal(ctx, key.Registry, by)
-	case registry.Deniers(r.filters(), key) != nil && !hasOnlyAName(kind) && registry.CheckName(key.Name) == nil:
-		// A filter may judge by the instances, so the node should hold them.
-		_, _ = r.answerer.Engine.Lookup(ctx, &registry.Query{Registry: key.Registry, Name: key.Name, Kind: kind, MaxAge: -1, Aside: true})
 	}
-	return r.admit(ctx, key, kind, by, &registry.Result{})
+	return r.admitSubject(ctx, r.currentSubject(ctx, key, r.kindOf(key.Registry)), by, &registry.Result{})
 }
-
-// hasOnlyAName reports whether the records of a kind have nothing else to judge them by.
-func hasOnlyAName(kind registry.Kind) bool { return kind == registry.KindValue || kind.Closed() }
 
 // refusal returns the error of a filter that refuses the caller whatever it asks for, as
 // a check of tokens does. To find that out, it asks about a record without a name.
@@ -131,6 +106,12 @@ func (r reader) admittedNames(ctx context.Context, q registry.NamesQuery, by cal
 	a.Complete = true
 	survey := registry.NewSurvey(ctx)
 	defer survey.End()
+	loading := ctx
+	if end, ok := ctx.Deadline(); ok { // a registry that hangs must leave time to judge the records that the node holds
+		var cancel context.CancelFunc
+		loading, cancel = context.WithTimeout(ctx, time.Until(end)/2)
+		defer cancel()
+	}
 	asker := &lister{by, survey}
 	limit, first := q.Limit, q.After == ""
 	q.Limit = max(limit+1, maxLimit) // most names may be denied
@@ -144,7 +125,7 @@ func (r reader) admittedNames(ctx context.Context, q registry.NamesQuery, by cal
 		}
 		a.Index, a.Age = max(a.Index, r.listIndex(q.Registry, page.Index)), max(a.Age, page.Age)
 		a.Stale, a.Complete = a.Stale || page.Stale, a.Complete && page.Complete
-		if r.admitRows(ctx, page.Rows, limit, asker, &a); a.More {
+		if r.admitRows(loading, page.Rows, limit, asker, &a); a.More {
 			break
 		}
 	}
@@ -166,11 +147,17 @@ func (r reader) admittedNames(ctx context.Context, q registry.NamesQuery, by cal
 // admitRows adds rows until another would follow a full page, or the survey is over.
 func (r reader) admitRows(ctx context.Context, rows []registry.NameRow, limit int, by *lister, a *admission) {
 	var out registry.Result
-	for _, row := range rows {
+	var subjects []subject
+	for i, row := range rows {
 		if a.More = by.survey.Over(); a.More {
 			return
 		}
-		err := r.admit(ctx, registry.Key{Registry: row.Registry, Name: row.Name}, row.Kind, by, &out)
+		if len(subjects) == 0 {
+			subjects = r.subjectsOf(ctx, rows[i:min(i+batchWorkers, i+limit+1, len(rows))], by)
+		}
+		s := subjects[0]
+		subjects = subjects[1:]
+		err := r.admitSubject(ctx, s, by, &out)
 		if len(out.Vary) > len(a.vary) {
 			a.vary = out.Vary
 		}
@@ -181,8 +168,10 @@ func (r reader) admitRows(ctx context.Context, rows []registry.NameRow, limit in
 		case err != nil && by.survey.Over(): // the next page begins before this name
 			a.failed, a.More = registry.ErrFilterFailed, true
 			return
-		case err != nil:
+		case errors.Is(err, registry.ErrFilterFailed):
 			a.failed, a.Complete = registry.ErrFilterFailed, false // err has the name
+		case err != nil:
+			a.failed, a.Complete = registry.ErrRegistryFailed, false
 		case len(a.Rows) == limit:
 			a.More = true
 			return

@@ -2,6 +2,7 @@ package http_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"regexp"
 	"strings"
@@ -91,15 +92,29 @@ func (n *denyingNode) listed(t *testing.T, limit int) string {
 	}
 }
 
-func TestAListLacksDeniedNamesAndFetchesNothing(t *testing.T) {
+func TestAListLoadsOnlyTheRecordsThatMayShowANameToBeDenied(t *testing.T) {
 	n := openDenying(t, "api", "db", "web")
 	for i := range 2500 {
 		n.put(fmt.Sprint("secret", i), "a")
 	}
 	n.put("zz", "vault")
-	get(t, n.addr, "/v1/services/zz", withKey)
-	if got, want := n.listed(t, 1)+", "+n.listed(t, 3), "api | db | web, api db web"; got != want || n.fetches.Load() != 1 {
-		t.Errorf("%q after %d fetches, want %q after 1", got, n.fetches.Load(), want)
+	if got, want := n.listed(t, 1)+", "+n.listed(t, 3), "api | db | web, api db web"; got != want || n.fetches.Load() != 4 {
+		t.Errorf("%q after %d fetches, want %q after 4", got, n.fetches.Load(), want)
+	}
+	n.change(t, "db", "vault")
+	if got := n.listed(t, 3); got != "api web" {
+		t.Errorf("%q after db has moved into the vault", got)
+	}
+}
+
+func TestAListLacksANameWhoseRecordCannotBeJudged(t *testing.T) {
+	n := openDenying(t, "web")
+	n.Set(registry.KindService, "unread", func() *registry.Record {
+		return &registry.Record{Wishes: registry.NoWishes, Flaws: []registry.Flaw{{Err: errors.New("unreadable")}}}
+	})
+	page := get(t, n.addr, "/v1/services?kind=service", withKey).json(t)
+	if got := fmt.Sprint(page["services"]); strings.Contains(got, "unread") || !strings.Contains(got, "web") || page["complete"] != false {
+		t.Errorf("the page is %v", page)
 	}
 }
 

@@ -132,7 +132,7 @@ func (r *results) lookOne(ctx context.Context, query *registry.Query, one *item)
 	var version int
 	if version, one.err = versionOf(one.result.Record, query.Select.Version); one.err == nil {
 		var unfiltered []string
-		one.doc, one.media, unfiltered, one.err = r.server.reader.document(r.attrs, one.result.Record, version)
+		one.doc, one.media, unfiltered, one.err = r.server.reader.document(r.attrs, one.result.Record, version, one.result.Selection.Picks...)
 		for _, name := range unfiltered {
 			if !slices.Contains(one.result.Unfiltered(), name) {
 				one.result.Filters = append(one.result.Filters, registry.FilterOutcome{Filter: name, Outcome: "skipped"})

@@ -349,8 +349,10 @@ func (w *stream) keepsSecret(name string, err error) bool {
 	if !ok || len(lookup.Registries) == 0 || errors.Is(err, registry.ErrNotFound) {
 		return true
 	}
+	ctx, cancel := context.WithTimeout(w.ctx, recordPatience)
+	defer cancel()
 	return slices.ContainsFunc(lookup.Registries, func(o registry.Outcome) bool {
-		return r.admit(w.ctx, registry.Key{Registry: o.Registry, Name: name}, r.kindOf(o.Registry), w.attrs, &registry.Result{}) != nil
+		return r.admit(ctx, registry.Key{Registry: o.Registry, Name: name}, r.kindOf(o.Registry), w.attrs, &registry.Result{}) != nil
 	})
 }
 

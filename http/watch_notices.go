@@ -88,9 +88,11 @@ func (a *admittedNotices) Take(buf []registry.Notice) (notices []registry.Notice
 		return all, token, reset
 	}
 	by, notices := a.by.rezoned(a.server), all[:0]
+	ctx, cancel := context.WithTimeout(a.server.base, recordPatience)
+	defer cancel()
 	var wholes []registry.Notice
 	for _, n := range all {
-		denied, byName := a.judge(n.Selector.Key, by)
+		denied, byName := a.judge(ctx, n.Selector.Key, by)
 		whole := registry.Notice{Selector: registry.Selector{Key: registry.Key{Registry: n.Selector.Key.Registry}}, Mode: n.Mode}
 		switch {
 		case !denied:
@@ -104,7 +106,7 @@ func (a *admittedNotices) Take(buf []registry.Notice) (notices []registry.Notice
 
 // judge reports whether a filter denies a name, and whether its record can play no part in
 // that. A key without a registry stands for the name in each.
-func (a *admittedNotices) judge(key registry.Key, by caller) (denied, byName bool) {
+func (a *admittedNotices) judge(ctx context.Context, key registry.Key, by caller) (denied, byName bool) {
 	if key.Name == "" {
 		return false, false
 	}
@@ -115,7 +117,7 @@ func (a *admittedNotices) judge(key registry.Key, by caller) (denied, byName boo
 	for _, in := range registries {
 		kind := r.kindOf(in)
 		var out registry.Result
-		if err := r.admit(a.server.base, registry.Key{Registry: in, Name: key.Name}, kind, by, &out); err != nil {
+		if err := r.admit(ctx, registry.Key{Registry: in, Name: key.Name}, kind, by, &out); err != nil {
 			lasting := errors.Is(err, registry.ErrDenied) && !out.Selection.Unsteady
 			return true, lasting && key.Registry != "" && hasOnlyAName(kind)
 		}

@@ -214,7 +214,7 @@ func (a *Answerer) Answer(ctx context.Context, q *Query, attrs Attrs, out *Resul
 	if a.Filters == nil {
 		return nil
 	}
-	return out.filter(a.Filters(), attrs)
+	return out.filter(a.Filters(), attrs, false)
 }
 
 // Judge is [Answerer.Answer] for a sealed record that the caller has already. It runs
@@ -222,7 +222,7 @@ func (a *Answerer) Answer(ctx context.Context, q *Query, attrs Attrs, out *Resul
 func Judge(filters []NamedFilter, attrs Attrs, rec *Record, s *Select, out *Result) error {
 	out.Answer, out.Filters, out.Vary, out.Private = Answer{Record: rec, Kind: rec.Kind}, out.Filters[:0], "", false
 	s.Apply(rec, &out.Selection)
-	return out.filter(filters, attrs)
+	return out.filter(filters, attrs, false)
 }
 
 // StandIn returns the record that filters judge if there is none to show them.
@@ -246,28 +246,25 @@ func Deniers(filters []NamedFilter, key Key) []NamedFilter {
 	return nil
 }
 
-// filter runs the filters that cover the record.
+// filter runs the filters that cover the record, or only those of them that do more than prefer.
 //
 // A filter that never denies has nothing to decide if no instance is selected, as for a value
 // or the request to a mirror. It is then asked only if its final verdict would spare the request
 // a later filter's denial. If it fails there, that filter decides, so nothing gets past it.
-func (r *Result) filter(filters []NamedFilter, attrs Attrs) error {
+func (r *Result) filter(filters []NamedFilter, attrs Attrs, withoutPreferences bool) error {
 	for i := range filters {
 		f := &filters[i]
-		if !f.covers(r.Record.Key) {
+		if !f.covers(r.Record.Key) || withoutPreferences && f.OnlyPrefers && !f.NeverDrops {
 			continue
 		}
 		idle := f.NeverDenies && r.Selection.Len(r.Record) == 0
-		if idle && (f.NeverFinal || Deniers(filters[i+1:], r.Record.Key) == nil) {
+		spared := idle && (f.NeverFinal || Deniers(filters[i+1:], r.Record.Key) == nil)
+		if !spared || len(r.Record.Instances) > 0 { // the document depends on the filter even if no instance is selected
+			r.varyBy(f)
+		}
+		if spared {
 			continue
 		}
-		if f.Varies != "" {
-			if r.Vary != "" {
-				r.Vary += ", "
-			}
-			r.Vary += f.Varies
-		}
-		r.Private = r.Private || f.Private
 		err := f.Filter.Filter(attrs, r.Record, &r.Selection)
 		if next := r.Selection.Reweighted; next != nil {
 			r.original, r.Record, r.Selection.Reweighted = r.Original(), next, nil
@@ -294,4 +291,14 @@ func (r *Result) filter(filters []NamedFilter, attrs Attrs) error {
 		}
 	}
 	return nil
+}
+
+func (r *Result) varyBy(f *NamedFilter) {
+	if f.Varies != "" {
+		if r.Vary != "" {
+			r.Vary += ", "
+		}
+		r.Vary += f.Varies
+	}
+	r.Private = r.Private || f.Private
 }

@@ -144,7 +144,7 @@ func TestWithoutInstancesOnlyFiltersThatMayDenyDecide(t *testing.T) {
 		for _, rec := range []*registry.Record{value, sealed(full(), 7)} {
 			var out registry.Result
 			err := registry.Judge(test.filters, test.attrs, rec, &registry.Select{Zone: "nowhere"}, &out)
-			if !errors.Is(err, test.want) || (out.Vary != "") != test.asked {
+			if !errors.Is(err, test.want) || (out.Vary != "") != (test.asked || len(rec.Instances) > 0) {
 				t.Errorf("%s, %d instances: %v and Vary %q, want %v", test.name, len(rec.Instances), err, out.Vary, test.want)
 			}
 		}

@@ -2,6 +2,7 @@ package registry
 
 import (
 	"errors"
+	"slices"
 	"strings"
 )
 
@@ -12,10 +13,10 @@ const OwnDocument = -1
 // Document returns a document as the request may see it, with its media type:
 // that of rec.Versions[version] or, for [OwnDocument], that of the record. Every
 // protocol gets the documents that it serves from here, because filters may
-// rewrite them. Nobody may change the bytes. Without a filter that rewrites,
-// they are those of the registry, and Document allocates nothing. If there is no
-// document, the error matches [ErrNoDocument]. attrs may be nil if there are no
-// filters.
+// hide instances in them, or rewrite them. Nobody may change the bytes. Without such
+// a filter, they are those of the registry, and Document allocates nothing. If there is
+// no document, the error matches [ErrNoDocument], as does [ErrHiddenDocument]. attrs may be
+// nil if there are no filters.
 func (a *Answerer) Document(attrs Attrs, rec *Record, version int) (doc []byte, mediaType string, err error) {
 	doc, mediaType, _, err = a.Rewritten(attrs, rec, version)
 	return doc, mediaType, err
@@ -24,6 +25,12 @@ func (a *Answerer) Document(attrs Attrs, rec *Record, version int) (doc []byte, 
 // Rewritten is [Answerer.Document], and also returns the filters that have failed,
 // so that the document goes out without them.
 func (a *Answerer) Rewritten(attrs Attrs, rec *Record, version int) (doc []byte, mediaType string, unfiltered []string, err error) {
+	return a.RewrittenWith(attrs, rec, version, nil)
+}
+
+// RewrittenWith is [Answerer.Rewritten] for an answer that also names the instances which the
+// filters have picked. The document has at least those.
+func (a *Answerer) RewrittenWith(attrs Attrs, rec *Record, version int, picks []int32) (doc []byte, mediaType string, unfiltered []string, err error) {
 	doc, mediaType = rec.documentOf(version)
 	if doc == nil {
 		return nil, "", nil, &LookupError{Name: strings.Clone(rec.Key.Name), Err: ErrNoDocument}
@@ -32,6 +39,16 @@ func (a *Answerer) Rewritten(attrs Attrs, rec *Record, version int) (doc []byte,
 		return doc, mediaType, nil, nil
 	}
 	filters := a.Filters()
+	hidden, unfiltered, err := hiddenOf(filters, attrs, rec, picks)
+	if err != nil {
+		return nil, "", nil, err
+	}
+	if len(hidden) > 0 && version == OwnDocument {
+		if shorter := rec.documentWithout(hidden); shorter != nil {
+			doc, hidden = shorter, nil
+		}
+	}
+	before := doc
 	for i := range filters {
 		f := &filters[i]
 		if f.Rewriter == nil || !f.covers(rec.Key) {
@@ -43,9 +60,12 @@ func (a *Answerer) Rewritten(attrs Attrs, rec *Record, version int) (doc []byte,
 			doc = next
 		case f.FailClosed, errors.Is(err, ErrFilterFailed):
 			return nil, "", nil, &LookupError{Name: strings.Clone(rec.Key.Name), Err: errors.Join(ErrFilterFailed, err)}
-		default:
+		case !slices.Contains(unfiltered, f.Name):
 			unfiltered = append(unfiltered, f.Name)
 		}
+	}
+	if !rec.isRemoved(hidden, before, doc) {
+		return nil, "", nil, &LookupError{Name: strings.Clone(rec.Key.Name), Err: ErrHiddenDocument}
 	}
 	return doc, mediaType, unfiltered, nil
 }

@@ -109,6 +109,7 @@ type NamedFilter struct {
 	NeverDrops  bool
 	NeverFinal  bool // it never returns ErrFinal or ErrMinKeepFinal
 	FallsBack   bool // a verdict that leaves no instance is ignored, so clients can get past it
+	OnlyPrefers bool // what it drops is no secret, so documents keep that
 }
 
 func isHurried(attrs Attrs) bool {

@@ -52,7 +52,7 @@ func TestInAnOutageListsHaveWhatTheNodeHolds(t *testing.T) {
 		})
 		n.Set(registry.KindService, "web", at("10.0.0.1"))
 		n.Set(registry.KindService, "db", at("10.0.0.2"))
-		n.Get(t, "/v1/services")
+		n.Get(t, "/v1/services?prefix=w") // with a filter, a list loads the records of its names
 		n.Get(t, "/v1/services/web")
 		n.Break(registry.KindService, errors.New("down"))
 		for path, want := range lists {

@@ -130,12 +130,21 @@ func (w *walk) look(keys []registry.Key) {
 		}
 		w.found = true
 		rec := f.Result.Record
-		versions = w.versions(versions[:0], rec)
+		versions = slices.DeleteFunc(w.versions(versions[:0], rec), func(version int) bool { return w.isHidden(rec, version) })
 		slices.SortFunc(versions, func(a, b int) int { return strings.Compare(rec.Versions[a].Version, rec.Versions[b].Version) })
 		for _, i := range versions {
 			w.rows = append(w.rows, row{f.Result.Answer, i})
 		}
 	}
+}
+
+// isHidden reports whether an entry may have remotes that a filter hides.
+func (w *walk) isHidden(rec *registry.Record, version int) bool {
+	if c, ok := w.call.(face.FilteredCall); !ok || c.Screening(rec.Key.Registry) == registry.ScreensNothing {
+		return false
+	}
+	_, _, err := w.call.Document(rec, version)
+	return errors.Is(err, registry.ErrHiddenDocument)
 }
 
 // include lets the page be as old as its oldest part.
@@ -175,7 +184,8 @@ func (w *walk) mayTell(f face.Found) bool {
 	}
 	lookup, ok := errors.AsType[*registry.LookupError](f.Err)
 	return ok && len(lookup.Registries) > 0 && !slices.ContainsFunc(lookup.Registries, func(o registry.Outcome) bool {
-		return c.Admit(registry.Key{Registry: o.Registry, Name: f.Key.Name}) != nil
+		err := c.Admit(registry.Key{Registry: o.Registry, Name: f.Key.Name}) // it also fails for want of the record
+		return errors.Is(err, registry.ErrDenied) || errors.Is(err, registry.ErrFilterFailed)
 	})
 }
 

@@ -260,3 +260,34 @@ func (unreadable) Can() registry.Capabilities { return registry.Capabilities{Lis
 func (unreadable) Lookup(context.Context, string, *registry.Record) (*registry.Record, error) {
 	return nil, &registry.UpstreamError{Status: 403, Err: errors.New("refused")}
 }
+
+func TestNoEntryShowsARemoteThatAFilterHides(t *testing.T) {
+	t.Parallel()
+	f := registrytest.NewFake("a")
+	for _, name := range []string{"open", "secret"} {
+		e, err := serverjson.Parse([]byte(`{"server": {"name": "io.x/` + name + `", "version": "1.0.0", "remotes": [{"type": "sse", "url": "https://` + name + `.example/sse"}]}}`))
+		if err != nil {
+			t.Fatal(err)
+		}
+		f.PutRecord(serverjson.Record(e.Name, []serverjson.Element{e}))
+	}
+	hide := registry.FilterFunc(func(_ registry.Attrs, rec *registry.Record, sel *registry.Selection) error {
+		if rec.Instances[0].Main().Address == "secret.example" {
+			*sel = registry.Selection{}
+		}
+		return nil
+	})
+	n := start(t, func(_ *cache.Options, _ *http.Options, d *http.Deps) {
+		d.Answerer.Filters = func() []registry.NamedFilter {
+			return []registry.NamedFilter{{Name: "hide", Filter: hide, NeverDenies: true}}
+		}
+	}, f)
+	for path, want := range map[string]int{
+		"/v0.1/servers": 200, "/v0.1/servers?search=secret": 200, "/v0.1/servers/io.x%2Fopen/versions/latest": 200,
+		"/v0.1/servers/io.x%2Fsecret/versions": 404, "/v0.1/servers/io.x%2Fsecret/versions/latest": 404, "/v1/services/io.x%2Fsecret?view=document": 404,
+	} {
+		if r := n.get(t, path); r.status != want || strings.Contains(r.body, "secret.example") {
+			t.Errorf("%s: %+v; want %d", path, r, want)
+		}
+	}
+}

@@ -68,7 +68,7 @@ func TestASelectionThatFailsGetsTheVerdictAboutAll(t *testing.T) {
 
 func TestARequestThatFailsARewriteGetsThePlainDocument(t *testing.T) {
 	f, a, engine := touchy(t, "open")
-	engine.rec = documented(`{}`, 3)
+	engine.rec = documented(`{}`, 0)
 	for range 10 {
 		if doc, _, unfiltered, err := a.Rewritten(inMood("trap"), engine.rec, registry.OwnDocument); string(doc) != "{}" || unfiltered != nil {
 			t.Fatalf("%s without %v, %v", doc, unfiltered, err)

@@ -40,7 +40,11 @@ func (c *Changes) Refuse(name string, why error) {
 
 // candidate identifies a module with the options that decide what it answers.
 func (o *Options) candidate(m *guest.Module) guest.Candidate {
-	settings, _ := json.Marshal([]any{o.Config, o.MinKeep, o.Registries, o.Services}) // Validate has checked the only value that could fail
+	minKeep := o.MinKeep
+	if o.keepUnset { // refusals are stored under a digest of this, in which 1 stands for the default
+		minKeep = 1
+	}
+	settings, _ := json.Marshal([]any{o.Config, minKeep, o.Registries, o.Services}) // Validate has checked the only value that could fail
 	return guest.Candidate{Source: o.source(), Module: m, Settings: string(settings)}
 }
 

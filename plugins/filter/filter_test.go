@@ -20,8 +20,8 @@ func TestAZoneFilterDropsOrReorders(t *testing.T) {
 		{"strict, in a", true, "a", nil, []int32{0, 3, 6}},
 		{"strict, in c", true, "c", nil, []int32{2, 5}},
 		{"strict, of a selection", true, "a", []int32{6, 5, 4, 3}, []int32{6, 3}},
-		{"strict, where there are none", true, "z", nil, []int32{0, 1, 2, 3, 4, 5, 6}},
-		{"strict, no zone", true, "", nil, []int32{0, 1, 2, 3, 4, 5, 6}},
+		{"strict, where there are none", true, "z", nil, nil},
+		{"strict, no zone", true, "", nil, nil},
 		{"in b", false, "b", nil, []int32{1, 4, 0, 2, 3, 5, 6}},
 		{"of a selection", false, "c", []int32{6, 5, 4, 3, 2}, []int32{5, 2, 6, 4, 3}},
 	} {
@@ -57,7 +57,7 @@ func TestAFilterOverManyInstances(t *testing.T) {
 						others = append(others, i)
 					}
 				}
-				if !strict || len(in) == 0 {
+				if !strict {
 					in = append(in, others...)
 				}
 				for _, room := range []int{0, max(0, n-1), n} {

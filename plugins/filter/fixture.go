@@ -215,7 +215,7 @@ func (f *Fixture) Run(m *guest.Module, logger *slog.Logger) []error {
 // Results starts the filter and runs all cases. Each runs twice with the same instance,
 // which reveals a filter that one call leaves in a wrong state.
 func (f *Fixture) Results(m *guest.Module, logger *slog.Logger) []guest.Result {
-	o := Options{MinKeep: Defaults().MinKeep, May: m.Manifest.May, keepUnset: true}
+	o := Options{Config: f.Config, May: m.Manifest.May, keepUnset: true}
 	if f.least = o.least(&m.Manifest); f.MinKeep != nil {
 		f.least = *f.MinKeep
 	}

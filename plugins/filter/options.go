@@ -31,7 +31,7 @@ type Options struct {
 	Bindings   map[string]string `yaml:"bindings,omitempty"` // of a handler: the registries that it may read, by the names that it knows them by
 	May        []guest.May       `yaml:"may"`                // what the filter is allowed to do
 	MinKeep    int               `yaml:"min_keep"`           // if a verdict leaves fewer instances, the answer has all
-	OnFailure  string            `yaml:"on_failure"`         // open: answer unfiltered; closed: answer 503; "": see failsClosed; a filter that may deny must set it
+	OnFailure  string            `yaml:"on_failure"`         // open: answer unfiltered; closed: answer 503; "": see failsClosed
 	Pool       int               `yaml:"pool"`               // the greatest number of instances; 0: four for each CPU
 
 	OnlyHandler bool                   `yaml:"-"` // the entry is one of a mirror's `handlers`
@@ -47,7 +47,7 @@ type Options struct {
 func Defaults() Options {
 	return Options{
 		Registries: registry.Strings{"*"}, Services: registry.Strings{"*"},
-		May: []guest.May{guest.MayDrop, guest.MayReorder}, MinKeep: 1,
+		May: []guest.May{guest.MayDrop, guest.MayReorder},
 	}
 }
 
@@ -62,26 +62,23 @@ func (o *Options) Choose(texts map[string]string) ([]strictyaml.Field, error) {
 	return strictyaml.Fields(reflect.ValueOf(o).Elem()), nil
 }
 
-// fallbackABIs are those whose modules may rely on a default min_keep of 1, and on failing open.
-var fallbackABIs = []string{"1.0", "1.1", "1.2", "1.3"}
+// onlyPrefers reports whether neither the manifest nor the options say that the filter hides anything.
+func (o *Options) onlyPrefers(m *guest.Manifest) bool {
+	return m.OnlyPrefers(o.Config) && !o.protects()
+}
 
-// least returns how many instances a verdict must leave. A client can bring about a
-// verdict that leaves none, so by default that does not give it all instances.
+// least returns how many instances a verdict must leave. A client can bring about a verdict
+// that leaves none, so by default that gives it all instances only if they are no secret.
 func (o *Options) least(m *guest.Manifest) int {
-	if o.keepUnset && (o.protects() || !slices.Contains(fallbackABIs, m.ABI)) {
-		return 0
+	if o.keepUnset && o.onlyPrefers(m) && slices.Contains(m.May, guest.MayDrop) {
+		return 1
 	}
 	return o.MinKeep
 }
 
-// failsClosed reports whether requests are refused while the filter fails. A filter that drops
-// instances by what a client sends may fail because the client has left that out. So by
-// default, this does not give the client all instances.
+// failsClosed reports whether requests are refused while the filter fails.
 func (o *Options) failsClosed(m *guest.Manifest) bool {
-	if o.OnFailure != "" || slices.Contains(fallbackABIs, m.ABI) {
-		return o.OnFailure == "closed"
-	}
-	return slices.Contains(m.May, guest.MayDrop) && len(m.Needs.Headers)+len(m.Needs.Query) > 0
+	return o.OnFailure != "open" && !o.onlyPrefers(m)
 }
 
 // protects reports whether the options say that clients must not get past the filter.
@@ -93,13 +90,7 @@ func (o *Options) protects() bool {
 func (o *Options) Validate() error {
 	errs := []error{guest.CheckName(o.Name), o.source().Validate(), guest.CheckMay(o.May)}
 	add := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
-	switch o.OnFailure {
-	case "open", "closed":
-	case "":
-		if slices.Contains(o.May, guest.MayDeny) {
-			add("on_failure: a filter that may deny needs a word on what is answered while it fails: open (unfiltered) or closed (503)")
-		}
-	default:
+	if !slices.Contains([]string{"", "open", "closed"}, o.OnFailure) {
 		add("on_failure: %q: open or closed expected", o.OnFailure)
 	}
 	if o.MinKeep < 0 {
@@ -129,7 +120,7 @@ func (o *Options) suitHandler() error {
 	if len(o.May) > 0 && !slices.Equal(o.May, Defaults().May) {
 		errs = append(errs, errors.New("may: the plugin is a handler, which may give any response; leave the key out"))
 	}
-	if o.MinKeep != Defaults().MinKeep {
+	if o.MinKeep > 1 { // 0.8 prints 1 as the default
 		errs = append(errs, errors.New("min_keep: the plugin is a handler, which drops no instances; leave the key out"))
 	}
 	if o.OnFailure == "open" {

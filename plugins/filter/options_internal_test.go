@@ -16,25 +16,36 @@ func readOptions(t *testing.T, text string) *Options {
 	return o
 }
 
-func TestOnlyAnEarlyFilterThatFailsOpenFallsBackUnasked(t *testing.T) {
+func TestOnlyAFilterThatPrefersFallsBackAndFailsOpenUnasked(t *testing.T) {
 	for _, c := range []struct {
-		text, abi string
-		want      int
+		options, manifest string
+		least             int
+		closed            bool
 	}{
-		{"{name: f}", "1.3", 1},
-		{"{name: f}", "1.4", 0},
-		{"{min_keep: }", "1.4", 0},
-		{"{on_failure: closed}", "1.0", 0},
-		{"{on_failure: open, may: [drop, deny]}", "1.0", 0},
-		{"{on_failure: closed, min_keep: 1}", "1.4", 1},
-		{"{min_keep: 0}", "1.0", 0},
+		{"{name: f}", "may: [drop]", 0, true},
+		{"{min_keep: }", "may: [drop], hides: true", 0, true},
+		{"{may: [deny]}", "may: [deny]", 0, true},
+		{"{min_keep: 1, on_failure: open}", "may: [drop]", 1, false},
+		{"{name: f}", "may: [reorder]", 0, false},
+		{"{name: f}", "may: [drop], hides: false", 1, false},
+		{"{min_keep: 0}", "may: [drop], hides: false", 0, false},
+		{"{on_failure: closed}", "may: [drop], hides: false", 0, true},
+		{"{config: {strict: false}}", "may: [drop], settings: [strict], hides: config.strict", 1, false},
+		{"{config: {strict: true}}", "may: [drop], settings: [strict], hides: config.strict", 0, true},
 	} {
-		if got := readOptions(t, c.text).least(&guest.Manifest{ABI: c.abi}); got != c.want {
-			t.Errorf("%s with ABI %s: min_keep is %d, want %d", c.text, c.abi, got, c.want)
+		m, err := guest.ParseManifest([]byte(`{name: f, kind: filter, abi: "1.0", ` + c.manifest + "}"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		o := readOptions(t, c.options)
+		if least, closed := o.least(m), o.failsClosed(m); least != c.least || closed != c.closed {
+			t.Errorf("%s with %s: min_keep %d, closed %t; want %d, %t", c.options, c.manifest, least, closed, c.least, c.closed)
 		}
 	}
-	if o := Defaults(); o.least(&guest.Manifest{ABI: "1.4"}) != 1 {
-		t.Error("the MinKeep of a program does not count")
+	for _, wrong := range []string{"may: [drop], hides: no", "may: [drop], hides: config.strict", "may: [deny], hides: false"} {
+		if _, err := guest.ParseManifest([]byte(`{name: f, kind: filter, abi: "1.0", ` + wrong + "}")); err == nil {
+			t.Errorf("a manifest with %s is valid", wrong)
+		}
 	}
 	if readOptions(t, "{on_failure: open}").same(readOptions(t, "{on_failure: closed}")) {
 		t.Error("a filter that begins to fail closed keeps its generation, and so its fallback")

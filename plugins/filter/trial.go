@@ -36,7 +36,7 @@ type Outcome struct {
 // everything that its manifest asks for. The caller closes the trial.
 func NewTrial(m *guest.Module, config map[string]any, interpreted bool, logger *slog.Logger) (*Trial, error) {
 	o := Defaults()
-	o.Name, o.Config, o.Pool, o.MinKeep, o.interpreted = m.Manifest.Name, config, 1, 0, interpreted
+	o.Name, o.Config, o.Pool, o.interpreted = m.Manifest.Name, config, 1, interpreted
 	g, err := newGeneration(&o, m, logger, &guest.Stats{})
 	if err != nil {
 		return nil, err

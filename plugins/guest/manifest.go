@@ -26,8 +26,9 @@ type Manifest struct {
 	Settings []string `yaml:"settings"` // the keys that the plugin's configuration may have; none: any
 
 	// These are for filters. A handler may have Needs.Headers.
-	Needs Needs `yaml:"needs"`
-	May   []May `yaml:"may"`
+	Needs Needs  `yaml:"needs"`
+	May   []May  `yaml:"may"`
+	Hides string `yaml:"hides"` // true; false if it only prefers; or config.KEY if it hides only with that setting; "": true
 
 	// These are for adapters.
 	HTTP []string `yaml:"http"` // origins that the plugin must reach; *: all that the operator allows
@@ -176,7 +177,35 @@ func (m *Manifest) validate() error {
 	default:
 		errs = append(errs, m.validateFilter(), m.Limits.validate(filterPages, MostFuel))
 	}
-	return errors.Join(append(errs, m.since(minor))...)
+	return errors.Join(append(errs, m.validateHides(), m.since(minor))...)
+}
+
+// hidesBySetting begins a value of Hides that names a setting.
+const hidesBySetting = "config."
+
+func (m *Manifest) validateHides() error {
+	setting, bySetting := strings.CutPrefix(m.Hides, hidesBySetting)
+	switch {
+	case m.Hides == "":
+	case m.Kind != KindFilter:
+		return errors.New("hides: of filters only")
+	case m.Hides == "true":
+	case bySetting && !slices.Contains(m.Settings, setting): // a misspelled key would turn the protection off
+		return fmt.Errorf("hides: %s: a key that is listed in settings expected", m.Hides)
+	case !bySetting && m.Hides != "false":
+		return fmt.Errorf("hides: %q: true, false or %sKEY expected", m.Hides, hidesBySetting)
+	case slices.Contains(m.May, MayDeny) || slices.Contains(m.May, MayRewrite):
+		return fmt.Errorf("hides: %s: a filter that may deny or rewrite always hides; leave the key out", m.Hides)
+	}
+	return nil
+}
+
+// OnlyPrefers reports whether a filter with this configuration keeps nothing secret from clients.
+func (m *Manifest) OnlyPrefers(config map[string]any) bool {
+	if setting, ok := strings.CutPrefix(m.Hides, hidesBySetting); ok {
+		return config[setting] == nil || config[setting] == false
+	}
+	return m.Hides == "false" || !slices.ContainsFunc(m.May, func(may May) bool { return may != MayReorder })
 }
 
 // minor returns the second number of a valid manifest's ABI.

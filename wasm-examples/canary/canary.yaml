@@ -5,4 +5,5 @@ kind: filter
 abi: "1.0"
 needs: {headers: [x-canary, x-user-id], attrs: [client.ip], meta: [canary]}
 may: [drop]
+hides: false
 settings: [percent, by]

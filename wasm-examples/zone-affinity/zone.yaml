@@ -5,4 +5,5 @@ kind: filter
 abi: "1.0"
 needs: {attrs: [client.zone]}
 may: [drop, reorder]
+hides: config.strict
 settings: [strict]

@@ -161,11 +161,7 @@ func grantsOf(asked []guest.May) string {
 	if !slices.ContainsFunc(asked, func(may guest.May) bool { return !slices.Contains(usual, may) }) {
 		return ""
 	}
-	keys := ", may: [" + guest.Joined(asked) + "]"
-	if slices.Contains(asked, guest.MayDeny) {
-		keys += ", on_failure: closed"
-	}
-	return keys
+	return ", may: [" + guest.Joined(asked) + "]"
 }
 
 func prefixed(prefix string, list []string) []string {

@@ -97,7 +97,9 @@ func versionIndex(rec *registry.Record, version string) int {
 // readDocument decodes a document as the caller may see it.
 func (c *call) readDocument(rec *registry.Record, version int, into any) error {
 	doc, err := c.Document(rec, version)
-	if errors.Is(err, registry.ErrNoDocument) { // its usual status would say that the name does not exist
+	if errors.Is(err, registry.ErrHiddenDocument) {
+		return registry.ErrNotFound
+	} else if errors.Is(err, registry.ErrNoDocument) { // its usual status would say that the name does not exist
 		return refuse(http.StatusNotImplemented, "the registry %s has no document of %.200q; documents: true expected", rec.Key.Registry, rec.Key.Name)
 	} else if err != nil {
 		return err

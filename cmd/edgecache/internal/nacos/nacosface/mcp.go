@@ -193,10 +193,13 @@ func (c *call) allServers(namespace string, wanted func(name string) bool) (all 
 func (c *call) listedServer(namespace, name string) (_ *registry.Record, err error) {
 	defer c.server.guard(&err)
 	rec, err := c.findServer(mcpQuery{NamespaceID: namespace, McpName: name})
-	if err == nil && !unversioned(rec) && c.offered(rec, "") < 0 {
+	if err != nil {
+		return nil, err
+	}
+	if _, err := c.Document(rec, registry.OwnDocument); errors.Is(err, registry.ErrHiddenDocument) || !unversioned(rec) && c.offered(rec, "") < 0 {
 		return nil, registry.ErrNotFound
 	}
-	return rec, err
+	return rec, nil
 }
 
 // readServer returns a version of a server, or the latest.
