@@ -15,6 +15,7 @@ import (
 	"github.com/tetratelabs/wazero/api"
 
 	"github.com/edgecache/edgecache/internal/plugin/script"
+	"github.com/edgecache/edgecache/internal/plugin/web"
 	"github.com/edgecache/edgecache/origin"
 )
 
@@ -101,6 +102,10 @@ func newScriptFile(m *Module, text, engine []byte) *scriptFile {
 		"file": file, "worker": worker, "classic": classic, "env": env, "rewrites": slices.Contains(m.Manifest.May, MayRewrite),
 		"headers": list(needs.Headers), "query": list(needs.Query), "attrs": list(needs.Attrs), "record": list(needs.Record),
 		"priorities": slices.Contains(needs.Instance, FieldPriority),
+	}
+	if worker {
+		names := slices.AppendSeq(slices.Sorted(maps.Keys(web.CloudflareFields)), maps.Values(web.CloudflareFields))
+		about["cf"] = map[string]any{"fields": web.CloudflareFields, "shown": script.OnlyShown(text, slices.DeleteFunc(names, func(name string) bool { return name == "" }))}
 	}
 	return &scriptFile{
 		file: file, text: module, worker: worker, about: about, engine: fmt.Sprintf("%x", sha256.Sum256(engine)),

@@ -55,14 +55,14 @@ func TestOnlyAScriptWithoutAManifestHasTheDefaultsOfWorkers(t *testing.T) {
 		{`(Promise.reject(new Error("lost")), new Response("fine"))`, "<fine>", "nothing awaits it"},
 		{`(fetch("/", {method: "POST"}), new Response("fine"))`, "<fine>", "before a write was sent"},
 		{`new Response([typeof self, typeof navigator])`, "<object,object>", "<undefined,undefined>"},
-		{`new Response([r.headers.get("cf-connecting-ip"), r.headers.get("cf-ipcountry"), ...r.headers.keys()])`, "<192.0.2.1,,cf-connecting-ip,edgecache-client,x-forwarded-proto,x-real-ip>", "<forged,XX,cf-"},
+		{`new Response([r.headers.get("cf-connecting-ip"), r.headers.get("cf-ray"), ...r.headers.keys()])`, "<192.0.2.1,,cf-connecting-ip,edgecache-client,x-forwarded-proto,x-real-ip>", "<forged,XX,cf-"},
 		{`new Response([Object.fromEntries(r.headers)["cf-connecting-ip"], r.headers.get("x-forwarded-for"), r.headers.get("x-forwarded-proto")])`, "<192.0.2.1,192.0.2.1,http>", "<forged,,https>"},
 	}
 	code := `export default {fetch: (r) => all[r.url.split("/").pop().length](r)}; const all = [`
 	for _, c := range cases {
 		code += "(r) => " + c[0] + ",\n"
 	}
-	header := http.Header{"Cf-Connecting-Ip": {"forged"}, "Cf-Ipcountry": {"XX"}, "X-Forwarded-Proto": {"https"}, web.HeaderClient: {"192.0.2.1"}}
+	header := http.Header{"Cf-Connecting-Ip": {"forged"}, "Cf-Ray": {"XX"}, "X-Forwarded-Proto": {"https"}, web.HeaderClient: {"192.0.2.1"}}
 	for i, h := range []*handler.Handler{startWorker(t, code+"]"), mustScript(t, code+"]")} {
 		for n, c := range cases {
 			client := &scriptClient{path: "/" + strings.Repeat("x", n), header: header, answer: redirects}
@@ -96,10 +96,29 @@ export default {fetch() { try { total({}) } catch (error) { console.error("faile
 	expectParts(t, "the log", logOf(h), "/cart failed: app.ts:2:1: TypeError…; from total (app.ts:3:1); from fetch (app.ts:4:1)\n")
 }
 
-func TestAWorkerThatAsksForTheCountryIsWarnedOnce(t *testing.T) {
+func TestAWorkerThatDecidesByTheCountryFailsWithoutIt(t *testing.T) {
+	for _, read := range []string{`request.cf.country`, `request.cf?.country ?? ""`, `request.headers.get("CF-IPCountry")`, `new Headers(request.headers).get("cf-ipcountry")`} {
+		h := startWorker(t, `export default {fetch(request, env, ctx) {
+			ctx.passThroughOnException();
+			let country;
+			try { country = `+read+` } catch {}
+			console.log(country);
+			return new Response(country === "AQ" ? "blocked" : "welcome");
+		}}`)
+		for country, want := range map[string]string{"AQ": "<blocked>", "DE": "<welcome>", "": "error: …could admit anybody"} {
+			client := &scriptClient{path: "/" + country, header: http.Header{}}
+			if country != "" {
+				client.header.Set("Cf-Ipcountry", country)
+			}
+			expectParts(t, read+" from "+country, client.ask(t.Context(), h), want)
+		}
+	}
+}
+
+func TestAWorkerThatOnlyShowsTheCountryIsWarnedOnce(t *testing.T) {
 	h := startWorker(t, `export default {fetch: (request) => new Response(request.cf.country + " " + request.cf.country + request.cf.asn)}`)
 	expectParts(t, "the answer", (&scriptClient{path: "/"}).ask(t.Context(), h), "<undefined undefinedundefined>")
-	if log := logOf(h); strings.Count(log, "request.cf.country is undefined") != 1 || !strings.Contains(log, "request.cf.asn") {
+	if log := logOf(h); strings.Count(log, "request.cf.country is missing") != 1 || !strings.Contains(log, "request.cf.asn") {
 		t.Errorf("the log has %q", log)
 	}
 }

@@ -91,7 +91,7 @@ Object.assign(globalThis, {
 const warnOfSchedule = () => host.log(WARN, "the node only answers requests, and never runs `scheduled`");
 
 export function start() {
-  if (about.worker) worker();
+  if (about.worker) worker().failWith(failForLack);
   if (about.env) {
     bind();
     env = host.require("kit/env.js").provide(config, failForLack, sharedContext.waitUntil);

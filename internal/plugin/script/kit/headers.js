@@ -85,6 +85,12 @@ export let linesOf;
  */
 export let editsIn;
 
+/** @type {((name: string) => void) | undefined} */
+let onAbsent;
+
+/** @param {(name: string) => void} judge hears of each header that `get` misses among the client's, and may throw */
+export const whenAbsent = (judge) => void (onAbsent = judge);
+
 /** The handle of a handler's client. */
 export const CLIENT = 1;
 
@@ -186,7 +192,9 @@ export class Headers {
   /** @param {string} name */
   get(name) {
     const key = checkedName(name), lines = this.#lines(key);
-    return lines.length > 0 ? joined(key, lines) : null;
+    if (lines.length > 0) return joined(key, lines);
+    if (onAbsent && this.#base?.handle === CLIENT) onAbsent(key);
+    return null;
   }
 
   /** @type {(visit: (value: string, name: string, headers: Headers) => void, self?: unknown) => void} */

@@ -1,6 +1,9 @@
 // What only a Worker finds: names by which libraries choose their code, and Cloudflare's departures from the standards.
+import { cf } from "./cf.js";
 import { Headers } from "./headers.js";
 import { messageIn, Request } from "./request.js";
+
+export { failWith } from "./cf.js";
 
 Object.assign(globalThis, {
   self: globalThis,
@@ -9,20 +12,6 @@ Object.assign(globalThis, {
 });
 
 for (const name of ["assert", "clear", "count", "countReset", "group", "groupCollapsed", "groupEnd"]) Reflect.set(console, name, () => {});
-
-/**
- * The node knows nothing of what Cloudflare puts here. An error would break the many Workers that only log
- * these. But one that decides by them then blocks nobody, so its operator must hear of that.
- */
-const unknown = new Set(["asn", "asOrganization", "botManagement", "city", "clientTrustScore", "colo", "continent", "country", "httpProtocol", "isEUCountry", "latitude",
-  "longitude", "metroCode", "postalCode", "region", "regionCode", "timezone", "tlsCipher", "tlsClientAuth", "tlsVersion", "verifiedBotCategory"]);
-
-const cf = new Proxy(Object.freeze({}), {
-  get(empty, name) {
-    if (typeof name === "string" && unknown.delete(name)) console.warn(`request.cf.${name} is undefined, since the node does not know that of a client`);
-    return Reflect.get(empty, name);
-  },
-});
 
 Object.defineProperty(Request.prototype, "cf", { get() { return messageIn(this)?.options.cf ?? cf; }, configurable: true });
 

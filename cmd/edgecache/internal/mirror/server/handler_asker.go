@@ -51,7 +51,7 @@ func (ch *chain) newAsker(s *Server, guest door.Guest, token string, at endpoint
 		ch.room = new(room)
 	}
 	if ch.set = ch.appendSet(ch.set[:0]); ch.handler.Worker {
-		ch.vouchForWorker(guest.ClientIP())
+		ch.vouchForWorker(guest.ClientIP(), guest.FromTrustedProxy())
 	}
 	a := &ch.room.asker
 	*a = asker{server: s, setup: ch.setup, handler: ch.handler, above: ch.above(), guest: guest, token: token,

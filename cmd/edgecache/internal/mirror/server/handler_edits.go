@@ -226,14 +226,15 @@ func (ch *chain) hasSoleUser() (logsIn bool) {
 
 // vouchForWorker gives a request the headers that Cloudflare would have set, in place of those that the client has sent.
 // The origin then gets the true ones, however the Worker passes the request on. What an earlier handler has set stays.
-func (ch *chain) vouchForWorker(client netip.Addr) {
+func (ch *chain) vouchForWorker(client netip.Addr, trustedProxy bool) {
 	r := &ch.request
 	ch.room.address = client.AppendTo(ch.room.address[:0])
 	kept := r.fields[:0]
 	for _, f := range r.fields {
 		name := withDashes(f.Name)
+		forged := web.IsLocation(name) && (!trustedProxy || name != f.Name)
 		switch shown := web.ForWorker(name); {
-		case shown == name, slices.ContainsFunc(ch.set, func(s setField) bool { return s.Equal(f) && !s.copied }):
+		case shown == name && !forged, slices.ContainsFunc(ch.set, func(s setField) bool { return s.Equal(f) && !s.copied }):
 			kept = append(kept, f)
 		case shown == web.HeaderClient && name == f.Name:
 			kept = append(kept, mirror.Field{Name: f.Name, Value: asString(ch.room.address)})

@@ -24,3 +24,15 @@ func TestNoClientForgesThePlatformsHeadersBehindAWorker(t *testing.T) {
 		}
 	}
 }
+
+func TestAWorkerGetsTheLocationOnlyFromATrustedProxy(t *testing.T) {
+	for proxy, want := range map[string]string{"127.0.0.1": "AQ", "192.0.2.1": ""} {
+		worker := cacheable(func(g guest) *web.Response {
+			return text(g.header("Cf-Ipcountry") + g.header("Cf_region") + g.header("Cf-Access-Authenticated-User-Email"))
+		}).named("worker")
+		worker.Worker = true
+		n := start(t, echoesPath, func(c *config) { c.http.TrustedProxies = []string{proxy} })
+		n.run(worker)
+		n.expectText(want, "GET /a", "CF-IPCountry: AQ", "CF_Region: forged", "Cf-Access-Authenticated-User-Email: ann")
+	}
+}
