@@ -122,6 +122,8 @@ type Overrides struct {
 	Idle                 *time.Duration  `yaml:"idle,omitempty"`
 	Recheck              *Recheck        `yaml:"recheck,omitempty"`
 	Empty                *Empty          `yaml:"empty,omitempty"`
+
+	StaleIfErrorImplied bool `yaml:"-" json:",omitempty"` // the operator has not written it, so it counts for no guard
 }
 
 func (o Overrides) over(p Policy) Policy {

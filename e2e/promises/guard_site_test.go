@@ -83,8 +83,8 @@ func startGuardedSite(r *twinRun, guard, page string) *guardedSite {
 		n.process.WriteFile("page.js", page)
 		handlers := []object{{"plugin": "./guard.js", "bindings": object{"LOGINS": "logins", "SESSIONS": "sessions"}}, {"plugin": "./page.js"}}
 		return r.guardedSections(n, handlers, pages,
-			object{"name": "logins", "type": "http", "address": r.way(0).url(), "ttl": longTTL.String()},
-			object{"name": "sessions", "type": "httpjson", "kind": value, "address": r.way(0).url(), "path": "/{name}", "ttl": longTTL.String()})
+			object{"name": "logins", "type": "http", "address": r.way(0).url(), "ttl": longTTL.String(), "stale_if_error": "24h"},
+			object{"name": "sessions", "type": "httpjson", "kind": value, "address": r.way(0).url(), "path": "/{name}", "ttl": longTTL.String(), "stale_if_error": "24h"})
 	})
 	r.next()
 	return &guardedSite{twinRun: r, ended: 1}

@@ -104,6 +104,7 @@ var texts = map[Cause]string{
 	"parent":      "the leaf had no entry, and got no answer by way of a parent",
 	"filter":      "a filter sends the client to other instances than those that the entries are from",
 	"proxy":       "the node only forwards such requests",
+	"guard":       "a guard admits nobody by a stale response, unless its mirror or rule has `stale_if_error`",
 	"handler":     "the handler fails already",
 }
 

@@ -87,6 +87,9 @@ const ReasonProxy = "proxy"
 // ReasonHandler is why a read fails whose handler has failed although its fetches have not.
 const ReasonHandler = "handler"
 
+// ReasonGuard is why the copy for a guard's fetch does not count in an outage.
+const ReasonGuard = "guard"
+
 // A Client is who asks, and in which protocol. Its strings are kept, so they must not change.
 type Client struct {
 	Address netip.Addr

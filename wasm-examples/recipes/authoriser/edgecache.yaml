@@ -18,4 +18,4 @@ registries:
     listen: 127.0.0.1:8082
     credentials: private
     stale_while_revalidate: 0s
-    rules: [{path: "/*", ttl: 10s, stale_if_error: 0s}]
+    rules: [{path: "/*", ttl: 10s}]

@@ -123,7 +123,9 @@ func (c *Config) complete(m *strictyaml.Mistakes) {
 	for i := range c.Registries {
 		o := &c.Registries[i].Overrides
 		at := fmt.Sprintf("registries[%d]", i)
+		written := o.StaleIfError != nil
 		c.Registries[i].completeMirror(m, at)
+		o.StaleIfErrorImplied = !written && o.StaleIfError != nil
 		inherit(m, at+".recheck", o.Recheck, &c.Cache.Recheck)
 		inherit(m, at+".empty", o.Empty, &c.Cache.Empty)
 		// Mirrors have rules of their own. Each name of tools is another server, whose timeout must not count against all.

@@ -21,7 +21,8 @@ import (
 //   - handler_hosts.go finds the mirror for a URL of an origin.
 //   - handler_wish.go, handler_caches.go and handler_binding.go have the fetches that say more than HTTP does.
 //   - handler_result.go makes a response of its result, and handler_send.go sends that.
-//   - handler_verdict.go lets the request go on if the handler has only admitted it, unless that may be revoked.
+//   - handler_verdict.go lets the request go on if the handler has only admitted it.
+//   - handler_stale.go lets no request in by an input that may be revoked.
 //   - handler_handshake.go says what becomes of the handshake of a WebSocket.
 //   - handler_background.go bounds what it does after its response.
 //   - handler_count.go gives the request its one outcome.

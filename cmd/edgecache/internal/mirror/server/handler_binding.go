@@ -33,6 +33,8 @@ type Cache interface {
 	Time() time.Duration
 	// CheckName returns an error if a registry cannot have a name.
 	CheckName(key registry.Key) error
+	// AllowsStale reports whether the operator has written a stale_if_error for a registry.
+	AllowsStale(registryName string) bool
 	// MayLackInvalidations reports whether the node is not synced.
 	MayLackInvalidations() bool
 	// AwaitFirstSync waits briefly for a member that has just started, and reports whether it is synced.
@@ -107,11 +109,32 @@ func (a *asker) lookUpBound(ctx context.Context, o *order, onlyCached bool) (*in
 		}
 		got, absent = registry.Answer{Hit: true, Stale: true, Age: age, Details: registry.DetailSIE | got.Details&registry.DetailUnsynced}, true
 	}
-	in := &input{order: o, record: got.Record, standing: standingOf(&head{}, &got), unsynced: isUnsyncedCopy(&got), counted: traffic.Request{Outcome: traffic.Local}}
+	return a.boundInput(o, &got, absent), nil
+}
+
+func (a *asker) boundInput(o *order, got *registry.Answer, absent bool) *input {
+	in := &input{order: o, record: got.Record, standing: standingOf(&head{}, got), unsynced: isUnsyncedCopy(got), counted: traffic.Request{Outcome: traffic.Local}}
+	in.doubtful = got.Stale && !a.setup.allowsStale(o.mirror, o.bound.record.Name)
 	if in.identity = keyOf(nil); !absent {
 		in.identity = keyOf(binary.BigEndian.AppendUint64(nil, got.Record.Hash()))
 	}
-	return in, nil
+	return in
+}
+
+// confirmBound waits for the registry's word on a stale input, and returns the new input. It returns nil if
+// the registry gives none, or has failed already.
+func (a *asker) confirmBound(ctx context.Context, in *input) *input {
+	if in.answer.Details&(registry.DetailSIE|registry.DetailUnsynced) != 0 {
+		return nil
+	}
+	b := in.order.bound
+	got, err := a.setup.cache.Lookup(ctx, &registry.Query{Registry: b.record.Registry, Name: b.record.Name, Kind: b.kind, Timeout: a.setup.Timeout, Attrs: a.guest})
+	absent := errors.Is(err, registry.ErrNotFound) && !got.Kind.Closed()
+	if err != nil && !absent {
+		return nil
+	}
+	got.Stale = false
+	return a.boundInput(in.order, &got, absent)
 }
 
 // lookUpConfirmed asks the registry first while the node is not synced, as a mirror asks its origin. A handler would
@@ -135,6 +158,11 @@ func (s *setup) lookUpConfirmed(ctx context.Context, q *registry.Query) (registr
 // readBound answers with the value, with 404 if there is none, or with 502 if the node cannot know.
 func (k *call) readBound(ctx context.Context, o *order) (*input, error) {
 	in, err := k.lookUpBound(ctx, o, k.trial)
+	if k.isStaleCheck(in) && !k.trial {
+		if in = k.confirmBound(ctx, in); in == nil {
+			err = registry.ErrRegistryFailed
+		}
+	}
 	k.countBound(o, in, err)
 	var value []byte
 	found := false
@@ -146,7 +174,7 @@ func (k *call) readBound(ctx context.Context, o *order) (*input, error) {
 		return nil, web.ErrNotTried
 	case err != nil: // its text may have an address or a part of a value, and handlers pass such texts on
 		in = &input{order: o, standing: standing{outcome: traffic.Error}, counted: traffic.Request{Outcome: traffic.Local}}
-		in.respond(http.StatusBadGateway, []byte("the registry "+o.mirror+" gave no answer, and the node has nothing cached; `edgecache status` says why"))
+		in.respond(http.StatusBadGateway, []byte("the registry "+o.mirror+" gave no answer, and the node has nothing cached that it may use; `edgecache status` says why"))
 	case found:
 		in.respond(http.StatusOK, value)
 	default:

@@ -156,6 +156,9 @@ func (k *call) Begin(r *web.Request) (*web.Response, web.Rest) {
 	if k.fetches.Add(1) > web.MostFetches {
 		err = fmt.Errorf("%w: at most %d fetches for one request", web.ErrTooMany, web.MostFetches)
 	}
+	if err == nil {
+		err = k.checkWrite(o)
+	}
 	at, in := k.beginFetch(o, err)
 	if err != nil {
 		return nil, func(context.Context) (*web.Response, error) { return nil, err }
@@ -226,7 +229,7 @@ func (k *call) confirm(known recalled) bool {
 	}
 	fetching.Wait()
 	same := slices.EqualFunc(k.ready, known.inputs, func(now, old *input) bool { return now != nil && now.identity == old.identity })
-	if r := known.result; same && !r.expired() && r.holdFor(k.ready) && r.hasBodyIn(k.ready) {
+	if r := known.result; same && !r.expired() && r.holdFor(k.ready) && r.hasBodyIn(k.ready) && k.mayRepeat(r) {
 		return true
 	}
 	k.idle.Reset(k.setup.Timeout)

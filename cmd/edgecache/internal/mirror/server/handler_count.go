@@ -43,8 +43,16 @@ func (a *asker) countBound(o *order, in *input, err error) {
 // detailedFetches returns the fetches that stand for the request in the forecast, or nil if it stands for itself. An admitted
 // request needs those of its guards besides its own copy. Of too many it keeps those that have fared worst.
 func (ch *chain) detailedFetches() []traffic.Request {
-	all := appendFetches(append([]traffic.Request(nil), ch.guardFetches...), ch.inputs)
-	if own := ch.counted; all != nil && ch.handler == nil {
+	all := slices.Clone(ch.guardFetches)
+	for i := range all {
+		if fetch := &all[i]; fetch.Reason == "" && !ch.setup.allowsStale(fetch.Source, fetch.Name) {
+			fetch.Outcome, fetch.Reason = traffic.Pass, traffic.ReasonGuard
+		}
+	}
+	if all = appendFetches(all, ch.inputs); len(all) == 0 {
+		return nil
+	}
+	if own := ch.counted; ch.handler == nil {
 		own.Name, own.Details = strings.Clone(own.Name), new(*own.Details)
 		all = appendFetches(all, []*input{{counted: own}})
 	}

@@ -110,7 +110,7 @@ func TestTheReadOfABindingCountsForItsRegistryAndShowsNoKey(t *testing.T) {
 		lasting := registry.NoWishes
 		lasting.TTL = time.Hour
 		values.PutRecord(&registry.Record{Key: registry.Key{Name: "s:secret"}, Document: []byte("ann"), Wishes: lasting})
-		n := start(t, echoesPath, s.on("api"), bindsTo(values, registry.KindValue, "values/s:*"))
+		n := start(t, echoesPath, s.on("api"), bindsTo(values, registry.KindValue, "values/s:*"), func(c *config) { c.registries[0].Overrides.StaleIfError = new(24 * time.Hour) })
 		ledger := n.ports.Mirror("api", n.config.mirror.Listen).Traffic()
 		ledger.Add("values")
 		for _, key := range []string{"secret", "secret", "secret", "absent", "absent"} {

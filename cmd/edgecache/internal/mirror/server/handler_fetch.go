@@ -48,9 +48,13 @@ type input struct {
 	head     *head // nil unless the body is all of the record's, as it is stored
 	record   *registry.Record
 	private  bool
-	unsynced bool // see [isUnsyncedCopy]
 	counted  traffic.Request
 	conn     *conn // of a fetch that was only looked at, until it is released
+
+	unsynced     bool // see [isUnsyncedCopy]
+	revalidating bool // see [isRevalidating]
+	doubtful     bool // see handler_stale.go
+	keyed        bool // of a doubtful one: a credential is a part of its entry's name
 
 	askedStale atomic.Bool // the handler has
 }

@@ -45,7 +45,7 @@ func (c *conn) handOverStored(h *head, a *registry.Answer) error {
 			whole = nil
 		}
 	}
-	in.head, in.record, in.answer.TTL = whole, a.Record, a.TTL
+	in.head, in.record, in.answer.TTL, in.revalidating = whole, a.Record, a.TTL, isRevalidating(a)
 	c.beginStored(h.Status, h.lines, h, a)
 	c.handOver(body)
 	return nil
@@ -85,7 +85,7 @@ func (c *conn) handOver(body *web.Body) {
 	if in.outcome = c.counted.Outcome; in.outcome >= traffic.Pass || admitted || c.inner.mode() != web.ModeDefault { // it may have begun with a record
 		in.identity = key{}
 	}
-	in.unsynced = in.unsynced || anyUnsynced(c.chain.inputs) // those of a further handler
+	c.noteDoubt(in)
 	in.age, _ = headers.DeltaSeconds(h.Get("Age"))
 	if lines := h["Cache-Status"]; len(lines) > 0 { // the earlier ones are the origin's
 		if in.status, h["Cache-Status"] = lines[len(lines)-1], lines[:len(lines)-1]; len(lines) == 1 {

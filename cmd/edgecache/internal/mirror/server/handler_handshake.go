@@ -35,7 +35,7 @@ func (ch *chain) takeHandshake(k *call, made *web.Result) bool {
 	}
 	inputs := inputsOf(k.end())
 	at := slices.IndexFunc(inputs, func(in *input) bool { return in.Body == made.Body && k.passesHandshake(in.order) })
-	if at < 0 {
+	if at < 0 || !k.mayAdmitBy(inputs) {
 		return false
 	}
 	v := &verdict{edits: inputs[at].order.edits}

@@ -167,8 +167,8 @@ func (ch *chain) recall(a *asker) (known recalled) {
 	if ch.setup.results == nil {
 		return known
 	}
-	// In this order, a member that becomes synced meanwhile cannot walk a tree from before a purge that it had missed.
-	mayLackPurge := ch.setup.guardsNeedSync() && ch.setup.cache.MayLackInvalidations()
+	// In this order, a node that becomes synced meanwhile cannot walk a tree from before a purge that it had missed.
+	mayLackPurge := ch.setup.cache.MayLackInvalidations()
 	a.purgedAt = ch.setup.cache.PurgedAt(a.server.name)
 	if known = ch.walk(a, ch.root(a, a.target)); known.result == nil {
 		known.release()

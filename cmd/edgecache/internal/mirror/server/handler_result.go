@@ -73,6 +73,9 @@ func (ch *chain) takeResult(k *call, made *web.Result) (_ *result, streamed *htt
 			return nil, nil, ch.failed(k, err)
 		}
 	}
+	if k.restsOnStaleCheck(made.Status, r.passed(inputs), inputs) {
+		return nil, nil, ch.refuseDoubtful(inputs)
+	}
 	packs := k.gzip && worthPacking(made, r.own, inputs)
 	if packs && r.own != nil {
 		r.own.Document = pack(r.own.Document)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/mirror/server"
+	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/plugin/web"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
@@ -44,11 +45,12 @@ func TestAnUnsyncedMemberAdmitsOnlyByWhatTheUpstreamConfirms(t *testing.T) {
 		"value":           func(g guest, user string) bool { return g.read("B", user) == "200 valid" },
 		"absence":         func(g guest, user string) bool { return g.read("B", "blocked-"+user) == "404 " },
 	} {
-		all.Go(func() { t.Run(name, func(t *testing.T) { cutOffAGuard(t, permits) }) })
+		all.Go(func() { t.Run(name, func(t *testing.T) { cutOffAGuard(t, permits, false) }) })
+		all.Go(func() { t.Run(name+" with stale_if_error", func(t *testing.T) { cutOffAGuard(t, permits, true) }) })
 	}
 }
 
-func cutOffAGuard(t *testing.T, permits func(g guest, user string) bool) {
+func cutOffAGuard(t *testing.T, permits func(g guest, user string) bool, allowsStale bool) {
 	var revoked, down atomic.Bool
 	origin := func(w http.ResponseWriter, r *http.Request) {
 		switch {
@@ -75,7 +77,15 @@ func cutOffAGuard(t *testing.T, permits func(g guest, user string) bool) {
 	}}
 	editor := cacheable(func(g guest) *web.Response { return text(strings.ToUpper(textOf(g.forward()))) })
 	n := start(t, origin, peers.join, withMirror("auth"), withMirror("edited"), editor.on("edited"),
-		guard.on("api", "auth", "edited"), bindsTo(values, registry.KindValue, "values"))
+		guard.on("api", "auth", "edited"), bindsTo(values, registry.KindValue, "values"), func(c *config) {
+			if allowsStale {
+				c.registries[0].Overrides.StaleIfError = new(2 * time.Hour)
+				for i := range c.others {
+					c.others[i].Rules = []mirror.Rule{{Path: "/*", StaleIfError: new(time.Hour)}}
+				}
+			}
+		})
+	byStale := map[bool]int{true: 200, false: 503}[allowsStale]
 	const page, ann, bob = "GET " + api + "/page", "X-User: ann", "X-User: bob"
 	n.expect(200, page, ann)
 	n.expect(200, page, bob)
@@ -97,12 +107,12 @@ func cutOffAGuard(t *testing.T, permits func(g guest, user string) bool) {
 	n.expectText("made", page, ann, "X-Answer: 1")
 
 	peers.cutOff.Store(false)
-	n.expect(200, page, ann)
+	n.expect(byStale, page, ann)
 
 	peers.cutOff.Store(true)
 	n.setup.Leaf = true
 	n.Server.Move(n.setup)
-	n.expect(200, page, ann)
+	n.expect(byStale, page, ann)
 }
 
 func TestAnUnsyncedMemberRunsAGuardWithoutInputsEachTime(t *testing.T) {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/plugin/web"
-	"github.com/edgecache/edgecache/registry"
 )
 
 // A guard is a handler that admits a request instead of answering it. The request then goes on to the next handler,
@@ -53,8 +52,8 @@ func (ch *chain) takeVerdict(k *call, made *web.Result) error {
 		v.vary = string(appendLine([]byte(v.vary), "Vary", line))
 	}
 	inputs := inputsOf(trace)
-	if ch.setup.guardsNeedSync() && anyUnsynced(inputs) {
-		return refuse(http.StatusServiceUnavailable, "this node is not synced with its cluster, and no upstream has confirmed what the guard %q has read; ask another node", ch.handler.Name)
+	if !k.mayAdmitBy(inputs) {
+		return ch.refuseDoubtful(inputs)
 	}
 	r := &result{verdict: v, terms: k.termsOf(made, inputs)}
 	why := whyNotKept(k, made, &r.terms, trace, sawBody)
@@ -116,20 +115,4 @@ func (ch *chain) describeAdmissions(h *responseHead) {
 		}
 		h.out = append(h.out, a.vary...)
 	}
-}
-
-// A member that is not synced may lack a revocation that the cluster has acknowledged. So it uses no kept verdict, and
-// asks the upstream for each input. If it gets only its own copy, a handler may answer with that, but not admit by it.
-
-// guardsNeedSync is false on a leaf. The clients of a member can ask another one. A leaf loses its lease and its
-// upstream with the same link, so it would lock its site out in the very outage for which it is there.
-func (s *setup) guardsNeedSync() bool { return !s.leaf }
-
-// isUnsyncedCopy reports whether an answer may be purged on other nodes, and the upstream has not confirmed it.
-func isUnsyncedCopy(a *registry.Answer) bool {
-	return a.Stale && a.Details&registry.DetailUnsynced != 0
-}
-
-func anyUnsynced(inputs []*input) bool {
-	return slices.ContainsFunc(inputs, func(in *input) bool { return in.unsynced })
 }

@@ -243,7 +243,7 @@ func TestAVerdictEndsWithANewVersionAndWithItsInputs(t *testing.T) {
 	expectRuns("after a purge", 401, 2)
 }
 
-func TestAVerdictIsKeptWhileTheOriginConfirmsItsInputOrFails(t *testing.T) {
+func TestAVerdictIsKeptWhileTheOriginConfirmsItsInput(t *testing.T) {
 	var answer atomic.Int64
 	answer.Store(http.StatusOK)
 	s := &script{run: func(g guest) *web.Response {
@@ -260,7 +260,7 @@ func TestAVerdictIsKeptWhileTheOriginConfirmsItsInputOrFails(t *testing.T) {
 			echoesPath(w, r)
 		}
 	}, s.on("api"))
-	for _, status := range []int64{200, 304, 503} {
+	for _, status := range []int64{200, 304} {
 		answer.Store(status)
 		if r := n.dial().send(head("PUT /a", "Content-Length: 1") + "b").reply("PUT"); r.body != "/ab" || s.runs.Load() != 1 {
 			t.Errorf("with %d: %s after %d runs", status, r, s.runs.Load())
