@@ -30,7 +30,7 @@ type Options struct {
 	Allow      registry.Strings  `yaml:"allow"`              // of a handler: the names of further mirrors that it may fetch from
 	Bindings   map[string]string `yaml:"bindings,omitempty"` // of a handler: the registries that it may read, by the names that it knows them by
 	May        []guest.May       `yaml:"may"`                // what the filter is allowed to do
-	MinKeep    int               `yaml:"min_keep"`           // if a verdict leaves fewer instances, the answer has all
+	MinKeep    int               `yaml:"min_keep,omitempty"` // if a verdict leaves fewer instances, the answer has all
 	OnFailure  string            `yaml:"on_failure"`         // open: answer unfiltered; closed: answer 503; "": see failsClosed
 	Pool       int               `yaml:"pool"`               // the greatest number of instances; 0: four for each CPU
 

@@ -34,7 +34,7 @@ func TestKeysThatDoNotSuitTheKindOfAnEntryAreRefused(t *testing.T) {
 	}
 	for keys, want := range map[string]string{
 		"name: f, " + handler + "may: [drop]":                  "may: the plugin is a handler",
-		"name: f, " + handler + "min_keep: 0":                  "min_keep: the plugin is a handler",
+		"name: f, " + handler + "min_keep: 2":                  "min_keep: the plugin is a handler",
 		"name: f, " + handler + "on_failure: open":             "always fails closed",
 		"name: f, " + handler + "allow: [apis]":                `"apis" is no mirror of this node; some of [api] expected`,
 		"name: f, " + handler + "registries: [\"web*\"]":       "[web*] matches none; this node has [api]",

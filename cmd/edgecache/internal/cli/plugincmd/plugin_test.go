@@ -38,7 +38,7 @@ func TestCommandsTakeABuiltInPlugin(t *testing.T) {
 		t.Fatal(err)
 	}
 	for want, args := range map[string][]string{
-		"  - {name: tenant, plugin: builtin:tenant, may: [drop, deny], on_failure: closed}\n": {"inspect", "builtin:tenant"},
+		"  - {name: tenant, plugin: builtin:tenant, may: [drop, deny]}\n": {"inspect", "builtin:tenant"},
 		"  - {name: zone, plugin: builtin:zone-affinity}\n":                                   {"inspect", "builtin:zone-affinity"},
 		"type: wasm, plugin: builtin:npm, ":                                                   {"inspect", "builtin:npm"},
 		"its settings: edgecache plugin inspect --readme builtin:canary\n":                    {"inspect", "builtin:canary"},
@@ -112,7 +112,7 @@ cases:
 // what a node would do.
 func TestAFixtureKnowsMinKeep(t *testing.T) {
 	const service = "service: {name: web, instances: [{id: a, address: 10.0.0.1, port: 80}, {id: b, address: 10.0.0.2, port: 80}]}\ncases: [{name: nobody, keep: %s}]\n"
-	const manifest = "{name: none, kind: filter, abi: '1.0', may: [drop]}"
+	const manifest = "{name: none, kind: filter, abi: '1.0', may: [drop], hides: false}"
 	none := []string{"test", "../../../../../plugins/testdata/hostile/verdict-none.wasm", "--manifest", testkit.Files(t, "none.yaml", manifest), "--large", "0", "--fixtures"}
 	for text, want := range map[string]string{
 		fmt.Sprintf(service, "[a, b]"):                 "1 fixture, 1 case",
