@@ -213,9 +213,9 @@ filters:
 #    services: ["*"]     # globs
 #    config: {strict: true}
 #    allow: []           # of a handler: further mirrors that it may fetch from
-#    may: [drop, reorder]  # or deny, which needs on_failure
-#    min_keep: 1         # a verdict that leaves fewer instances is ignored; the default depends on the filter
-#    on_failure: open    # while the filter fails: open answers unfiltered, closed answers 503
+#    may: [drop, reorder]  # and deny, rewrite
+#    min_keep: 0         # a verdict that leaves fewer instances is ignored; 1 for a filter that only prefers
+#    on_failure: closed  # while the filter fails: closed answers 503, open answers unfiltered
 #    pool: 0             # instances of the module at most; 0: four for each processor
 
 # Live. Only on a leaf: the ports for mirrors of its parent. See docs/connect/http.md.

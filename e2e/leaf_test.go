@@ -63,7 +63,7 @@ func startChain(t *testing.T) *chain {
 	c.shop = leaf("shop", ports[2], fmt.Sprintf(`http: {listen: "127.0.0.1:0", drain: 0s, timeout: 30s}
 dns: {listen: %q}
 nacos: {listen: %q}
-filters: [{name: zone, plugin: "builtin:zone-affinity", config: {strict: true}}]
+filters: [{name: zone, plugin: "builtin:zone-affinity", config: {strict: true}, min_keep: 1}]
 `, c.dns, c.nacos))
 	for _, path := range []string{"/readyz", "/v1/services/web", "/v1/services"} {
 		if a := c.shop.get(path); a.status != http.StatusServiceUnavailable {

@@ -27,7 +27,7 @@ const overviewConfig = `registries:
       fields: {host_port: /addr, zone: /az, health: /up}
       health_values: {"true": passing, "false": critical}
 filters:
-  - {name: zone, plugin: builtin:zone-affinity, registries: [inventory], config: {strict: true}}
+  - {name: zone, plugin: builtin:zone-affinity, registries: [inventory], config: {strict: true}, min_keep: 1}
 `
 
 const joinScript = `/* edgecache {name: join, kind: handler} */
