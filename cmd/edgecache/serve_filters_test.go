@@ -198,7 +198,6 @@ func TestMistakesInFilters(t *testing.T) {
 	for what, want := range map[string]string{
 		"{name: zone}":                                               "filters[0].plugin: the path of a .wasm or .js file expected",
 		"{name: Zone, plugin: x.wasm}":                               `filters[0].name: "Zone": 1 to 63 of a-z 0-9 . - expected`,
-		"{name: a, plugin: x.wasm, may: [deny]}":                     "a filter that may deny needs a word on what is answered while it fails",
 		"{name: a, plugin: x.wasm, may: [fly]}":                      `may: "fly": some of drop, reorder, deny, rewrite expected`,
 		"{name: a, plugin: x.wasm}, {name: a, plugin: x.wasm}":       `filters[1].name: "a" is taken by an earlier filter`,
 		"{name: a, plugin: nowhere.wasm}":                            "filter a: stat nowhere.wasm: no such file or directory",

@@ -53,6 +53,10 @@ func TestTheManualHasACommandForEachProfile(t *testing.T) {
 func TestAProfileIsOnlyItsKeys(t *testing.T) {
 	profiled, _ := mustParseMirror(t, "profile: apt")
 	written, _ := mustParseMirror(t, `forward: ["*"], stale_if_error: 8760h, rules: [{path: "*.deb", ttl: 8760h}, {path: "*/by-hash/*", ttl: 8760h}]`)
+	if !profiled.StaleIfErrorImplied || written.StaleIfErrorImplied {
+		t.Error("guards would take the stale_if_error of a profile for the operator's, or the reverse")
+	}
+	profiled.StaleIfErrorImplied = false
 	if profiled.Shape() != written.Shape() || !reflect.DeepEqual(profiled.CacheOptions(), written.CacheOptions()) {
 		t.Errorf("the profile has %+v", profiled.Mirror())
 	}

@@ -38,10 +38,10 @@ func TestCommandsTakeABuiltInPlugin(t *testing.T) {
 		t.Fatal(err)
 	}
 	for want, args := range map[string][]string{
-		"  - {name: tenant, plugin: builtin:tenant, may: [drop, deny]}\n": {"inspect", "builtin:tenant"},
-		"  - {name: zone, plugin: builtin:zone-affinity}\n":                                   {"inspect", "builtin:zone-affinity"},
-		"type: wasm, plugin: builtin:npm, ":                                                   {"inspect", "builtin:npm"},
-		"its settings: edgecache plugin inspect --readme builtin:canary\n":                    {"inspect", "builtin:canary"},
+		"  - {name: tenant, plugin: builtin:tenant, may: [drop, deny]}\n":  {"inspect", "builtin:tenant"},
+		"  - {name: zone, plugin: builtin:zone-affinity}\n":                {"inspect", "builtin:zone-affinity"},
+		"type: wasm, plugin: builtin:npm, ":                                {"inspect", "builtin:npm"},
+		"its settings: edgecache plugin inspect --readme builtin:canary\n": {"inspect", "builtin:canary"},
 		"health_values":                                   {"inspect", "--readme", "builtin:json-over-http"},
 		"ok      tests/deny.yaml ":                        {"test", "builtin:tenant"},
 		"ok      tests/lookup.yaml ":                      {"test", "builtin:npm"},
