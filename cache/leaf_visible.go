@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/edgecache/edgecache/internal/model/confine"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -48,6 +49,15 @@ func (us *upstreams) mayCover(s registry.Selector, reads *registry.Reads) bool {
 			return mayBegin(p, s.Prefix) || u.can.FoldCase && mayBegin(strings.ToLower(p), strings.ToLower(s.Prefix))
 		})
 	})
+}
+
+// Confine returns what a leaf with these rules may invalidate of some selectors, or why it may not.
+func (c *Cache) Confine(selectors []registry.Selector, reads *registry.Reads) ([]registry.Selector, error) {
+	in := confine.Registries{KindOf: c.KindOf}
+	for _, u := range c.ups.Load().all {
+		in.Names = append(in.Names, u.Name)
+	}
+	return in.Selectors(selectors, reads)
 }
 
 // Tellable returns the selectors of a peer's invalidation of which leaves may hear, as clients may.

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -220,4 +221,21 @@ func TestTheIndexOfALeafsCatalogMovesWithAPortInConsul(t *testing.T) {
 		consul.Put(consultest.Instance{ID: "db", Name: "db", Port: port})
 		testkit.Until(t, "another index", func() bool { return index() > was })
 	}
+}
+
+func TestALeafInvalidatesOnlyWhatItsTokenMayRead(t *testing.T) {
+	t.Parallel()
+	services := testkit.Files(t, "services.yaml", "services: []\n")
+	member := openFleetNode(t, "core", fmt.Sprintf(`http: {listen: "127.0.0.1:0", drain: 0s, tokens: [{name: leaf, sha256: %x, scopes: [read, invalidate], read: ["r/shop-*"]}]}
+%sregistries: [{name: r, type: file, path: %q}]
+`, sha256.Sum256([]byte("of-the-leaf")), asParent, services))
+	leaf := openFleetNode(t, "shop", fmt.Sprintf("%sparent: {address: [%q], token_file: %q}\n", openPort, member.Addrs().Peer, testkit.Files(t, "token", "of-the-leaf")))
+	testkit.Until(t, "a synced leaf", leaf.synced)
+	if got := answerOf(t, leaf.Addrs().Admin, "/v1/invalidate", `{"services": [{"name": "payroll"}], "wait": "quorum"}`); !strings.Contains(got, "its rules allow none") {
+		t.Errorf("another name: %s", got)
+	}
+	if got := answerOf(t, leaf.Addrs().Admin, "/v1/invalidate", `{"all": true, "wait": "quorum"}`); got[0] != '2' {
+		t.Errorf("all: %s", got)
+	}
+	member.awaitAudit(t, `"what":"invalidate","who":"leaf".*prefix ..shop-.. in ..r`)
 }

@@ -15,6 +15,7 @@ type Cache interface {
 	Invalidate(ctx context.Context, inv *registry.Invalidation) error
 	Await(ctx context.Context, id string, level registry.Level) (registry.Confirmation, error)
 	Visible(s registry.Selector, reads *registry.Reads) (registry.Selector, bool)
+	Confine(selectors []registry.Selector, reads *registry.Reads) ([]registry.Selector, error)
 	KindOf(registryName string) registry.Kind
 	Tellable(inv *registry.Invalidation) []registry.Selector
 

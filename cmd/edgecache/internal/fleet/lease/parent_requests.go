@@ -99,6 +99,9 @@ func (p *Parent) issue(ctx context.Context, c *child, r core.Request) core.Answe
 		return core.Answer{Outcome: core.Busy}
 	}
 	if err = errors.Join(wellFormed(inv), denied); err == nil {
+		err = p.confine(c.Rights(), inv)
+	}
+	if err == nil {
 		// Other members may log what this node's disk does not.
 		if err = p.cache.Invalidate(p.ctx, inv); errors.Is(err, registry.ErrNotDurable) {
 			err = nil
@@ -111,6 +114,16 @@ func (p *Parent) issue(ctx context.Context, c *child, r core.Request) core.Answe
 	p.replyLocked(c, core.Taken{Number: r.Number, ID: inv.ID()})
 	p.mu.Unlock()
 	return p.confirmed(ctx, inv.ID(), registry.LevelQuorum)
+}
+
+// confine narrows an invalidation to what the leaf's token may read. Each parent above does the same with its own leaf's.
+func (p *Parent) confine(may *link.Rights, inv *registry.Invalidation) error {
+	selectors, err := p.cache.Confine(inv.Selectors, may.Reads)
+	if err != nil {
+		return fmt.Errorf("token %s: %w", may.Token, err)
+	}
+	inv.Selectors = selectors
+	return nil
 }
 
 // readsMirror reports whether a registry is a mirror that a leaf may read.

@@ -142,7 +142,7 @@ func TestAFullOutboxCostsNoLeaseOnASlowLink(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			m, l, random := openMember(t, newJournal(1), core.DefaultLease), openLeaf(t, nil), rand.NewChaCha8([32]byte{})
 			// The records of these requests come down without their text, as for a token with rules.
-			rights := reading(t, "a/team/*")
+			rights := reading(t, "a")
 			rights.Invalidate = true
 			l.connectSlowly(t, m.Parent, rights)
 			pass(10 * time.Second)
