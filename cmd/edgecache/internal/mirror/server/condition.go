@@ -75,6 +75,11 @@ func rangeOf(r *request, h *head, size int64) (from, to int64, ok bool) {
 	if len(lines) != 1 || r.method != http.MethodGet || h.Status != http.StatusOK || h.whole || size <= 0 {
 		return 0, 0, false
 	}
+	// Where gzip belongs to the transfer, some origins count the packed bytes, some the plain ones, and nginx sends the whole
+	// body. Only that is right for every client. Bytes that a client without gzip has got packed are the resource itself.
+	if h.Packed || h.unstored && h.Gzip && r.fields.AcceptsGzip() {
+		return 0, 0, false
+	}
 	// A part of other bytes than those that the client has would corrupt its file.
 	if same, said := r.first("If-Range"); said && (same == "" || same != opaque(same) || same != h.ETag && same != h.lastModified) {
 		return 0, 0, false
@@ -97,6 +102,7 @@ func headOfOwn(resp *http.Response) *head {
 	header := resp.Header
 	h := &head{Head: mirror.Head{Status: resp.StatusCode, ETag: header.Get("Etag")}, lastModified: header.Get("Last-Modified"), whole: header["Content-Range"] != nil}
 	h.Modified, _ = mirror.ParseDate(h.lastModified)
+	h.Gzip, h.unstored = mirror.IsGzip(header), true
 	return h
 }
 

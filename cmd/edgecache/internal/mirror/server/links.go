@@ -211,11 +211,21 @@ func (s *setup) passRanged(ctx context.Context, whole mirror.Passed, withheld mi
 		}
 	}
 	resp, err := s.upstream.Pass(ctx, ranged)
-	if err != nil || resp.StatusCode != http.StatusPartialContent || !s.isIndex(whole.Target, resp.Response().Header) {
-		return resp, err
+	if err != nil {
+		return nil, err
+	}
+	// These two answers lack the type of the body. An index may end later for the client than it does at the origin.
+	isPart, header := resp.StatusCode == http.StatusPartialContent, resp.Response().Header
+	untyped := resp.StatusCode == http.StatusRequestedRangeNotSatisfiable || isPart && mirror.MediaType(header) == "multipart/byteranges"
+	if !untyped && (!isPart || !s.isIndex(whole.Target, header)) {
+		return resp, nil
+	}
+	all, err := s.upstream.Pass(ctx, whole)
+	if err == nil && untyped && all.StatusCode == http.StatusOK && !s.isIndex(whole.Target, all.Response().Header) {
+		resp, all = all, resp
 	}
 	resp.Body().Close()
-	return s.upstream.Pass(ctx, whole)
+	return all, err
 }
 
 // relinks reports whether the body of the answer that has begun must go through [relinking.relinked].

@@ -235,33 +235,6 @@ func (c *conn) lookUp(ctx context.Context, purpose mirror.Purpose) (got found) {
 	return got
 }
 
-// needsPlain reports whether the origin has packed a response for another client, and this one
-// takes no gzip. The origin may give it the same bytes, or others with another ETag.
-func (c *conn) needsPlain(got *found) bool {
-	return got.err == nil && c.setup.headOf(got.Record).Packed && !c.request.fields.AcceptsGzip()
-}
-
-// lookUpPlain looks up the variant without gzip. If that cannot be had, it returns to the
-// packed response, which [conn.answer] unpacks.
-func (c *conn) lookUpPlain(packed found) found {
-	before := c.variant
-	if c.rename(before.withoutGzip()) {
-		plain := c.peek()
-		if !plain.final {
-			plain = c.fetch()
-		}
-		if plain.err == nil {
-			packed.discard()
-			return plain
-		}
-		plain.discard()
-	}
-	if c.rename(before); packed.final {
-		return packed
-	}
-	return c.fetch()
-}
-
 // deliver answers with the result of a lookup.
 func (c *conn) deliver(got *found) error {
 	o, a, err := c.setup, &got.Answer, got.err

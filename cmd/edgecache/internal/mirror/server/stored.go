@@ -33,6 +33,8 @@ type head struct {
 	file         *hotFile // nil: the document is too short
 	detours      *detours // nil: it can have none
 	archive      bool     // gzip seems to be a part of the resource, and not of its transfer
+	negotiated   bool     // the origin says that gzip belongs to the transfer
+	unstored     bool     // no record says whether it does
 	ofHandler    bool     // it is a result's, and not a record's
 	whole        bool     // no range is cut from it
 	index        bool     // its rule replaces links in its body
@@ -84,6 +86,9 @@ func (h *head) writeLines(rule *mirror.Rule) {
 	})
 	fields = slices.DeleteFunc(fields, func(f mirror.Field) bool { return mirror.IsPerExchange(f.Name) })
 	if h.Packed {
+		if h.negotiated = lists(fields, "Vary", "Accept-Encoding") || opaque(h.ETag) != h.ETag; h.negotiated { // see [rangeOf]
+			fields = slices.DeleteFunc(fields, func(f mirror.Field) bool { return f.Name == "Accept-Ranges" })
+		}
 		if !h.archive && !lists(fields, "Vary", "Accept-Encoding") { // caches in front of the mirror must know that not all clients get gzip
 			fields = append(fields, mirror.Field{Name: "Vary", Value: "Accept-Encoding"})
 			fields.Sort()
