@@ -151,7 +151,7 @@ func (vs *variants) ranked() (list []storedVariant) {
 	own := slices.IndexFunc(vs.found, isOwn)
 	for i, c := range vs.found {
 		all[i] = variant.Stored{Traits: vs.request.TraitsOf(c.rec), Fit: c.fit, Age: now - c.confirmed, Fresh: c.fresh,
-			Type: mirror.TypeOf(c.rec), Own: isOwn(c), Unsure: vs.mayHaveAppeared(c.entry)}
+			Type: mirror.TypeOf(c.rec), Preference: vs.request.Preference(c.rec), Own: isOwn(c), Unsure: vs.mayHaveAppeared(c.entry)}
 		all[i].LikeOwn = own >= 0 && own != i && mirror.SameVersion(vs.found[own].rec, c.rec)
 	}
 	for _, choice := range variant.Select(vs.visit.Request, all) {

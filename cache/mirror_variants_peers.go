@@ -19,7 +19,7 @@ const betterCopyWithin = 300 * time.Millisecond
 // large record which only its disk has.
 const variantTimeout = time.Second
 
-// searchPeers asks each peer for its newest variant and for the stranger's copy, unless this node has one that is
+// searchPeers asks each peer for its best variant and for the stranger's copy, unless this node has one that is
 // as new. The search ends early when needless is closed.
 func (vs *variants) searchPeers(ctx context.Context, needless <-chan struct{}) {
 	u := vs.up
@@ -80,7 +80,9 @@ func (vs *variants) questions(ctx context.Context) []registry.Ask {
 	}
 	all := []registry.Ask{question(ctx, vs.key.Name, func(v storedVariant) bool { return v.fit == variant.FitExactly })}
 	if vs.strangers != "" {
-		all = append(all, question(vs.forStrangers, vs.strangers, func(storedVariant) bool { return true }))
+		// A browser prefers an older page to newer data.
+		isAsGood := func(v storedVariant) bool { return v.fit == variant.FitExactly || mirror.KindOf(v.rec) != variant.Data }
+		all = append(all, question(vs.forStrangers, vs.strangers, isAsGood))
 	}
 	return all
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"mime"
 	"slices"
 	"strconv"
@@ -98,8 +99,10 @@ func SameAccept(a, b []string) bool {
 type mediaRange struct {
 	kind, subtype string
 	parameters    map[string]string // without q and charset
-	refused       bool              // its q is 0
+	quality       int               // its q in thousandths; 0: it is refused
 }
+
+const fullQuality = 1000
 
 // parseRange makes of an invalid text a range that matches only itself.
 func parseRange(text string) mediaRange {
@@ -108,10 +111,11 @@ func parseRange(text string) mediaRange {
 		name, _, _ = strings.Cut(strings.ToLower(text), ";")
 		parameters = map[string]string{"": text}
 	}
-	r := mediaRange{parameters: parameters}
+	r := mediaRange{parameters: parameters, quality: fullQuality}
 	r.kind, r.subtype, _ = strings.Cut(name, "/")
-	q, err := strconv.ParseFloat(parameters["q"], 64)
-	r.refused = err == nil && q == 0
+	if q, err := strconv.ParseFloat(parameters["q"], 64); err == nil && q >= 0 && q < 1 {
+		r.quality = int(math.Ceil(q * fullQuality))
+	}
 	delete(parameters, "q")
 	delete(parameters, "charset")
 	return r
@@ -156,7 +160,7 @@ func (r mediaRange) match(t mediaRange) int {
 func (r mediaRange) selects(t mediaRange) bool {
 	format := func(subtype string) string { return subtype[strings.LastIndexByte(subtype, '+')+1:] }
 	switch vendor := strings.Contains(r.subtype, "."); {
-	case r.refused || !vendor && len(r.parameters) == 0:
+	case r.quality == 0 || !vendor && len(r.parameters) == 0:
 		return false
 	case r.subtype == "*", r.subtype == "", vendor && !strings.Contains(r.subtype, "+"): // it leaves the format open
 		return true
@@ -174,18 +178,29 @@ func parseAccept(value string) (a accept) {
 	return a
 }
 
-// match returns how closely the request names a type that it accepts. The closest range decides.
-func (a accept) match(t mediaRange) int {
-	closest, refused := matchNone, false
+// judge returns how closely the request names a type, and with which quality. The closest range decides.
+func (a accept) judge(t mediaRange) (closest, quality int) {
 	for _, r := range a {
 		if m := r.match(t); m > closest {
-			closest, refused = m, r.refused
+			closest, quality = m, r.quality
 		}
 	}
-	if refused {
-		return matchNone
+	return closest, quality
+}
+
+// match returns how closely the request names a type that it accepts.
+func (a accept) match(t mediaRange) int {
+	if closest, quality := a.judge(t); quality > 0 {
+		return closest
 	}
-	return closest
+	return matchNone
+}
+
+// Preference returns [variant.Stored.Preference]. Of two types with the same q, one that the
+// request names comes before one that only a wildcard covers.
+func (n *Negotiation) Preference(rec *registry.Record) int {
+	closest, quality := parseAccept(n.shown.accept).judge(parseRange(cmp.Or(rec.MediaType, "application/octet-stream")))
+	return quality*matchParameters + min(closest, matchType)
 }
 
 func (a accept) selectors(t mediaRange) accept {

@@ -45,13 +45,14 @@ type Traits struct {
 // A Stored is a response that is young enough for an outage, and that no purge has erased.
 type Stored struct {
 	Traits
-	Fit     Fit
-	Age     time.Duration
-	Fresh   bool
-	Type    string // equal for responses with the same status and media type
-	Own     bool   // it has the request's own key
-	LikeOwn bool   // it is the same version as that one
-	Unsure  bool   // it is a 404, and a purge of tags since then may stand for a page that has appeared
+	Fit        Fit
+	Preference int // of the request's Accept for its media type; a greater one is better
+	Age        time.Duration
+	Fresh      bool
+	Type       string // equal for responses with the same status and media type
+	Own        bool   // it has the request's own key
+	LikeOwn    bool   // it is the same version as that one
+	Unsure     bool   // it is a 404, and a purge of tags since then may stand for a page that has appeared
 }
 
 // A Use says when a response may answer a request.
@@ -92,6 +93,7 @@ type Choice struct {
 //
 // The newest is best, unless the request's own key has the same version. A response to an equal request shows
 // what the origin chooses: content rules out other types and languages, and a refusal or a redirect all that is older.
+// Without such content, the client's preference ranks before age.
 func Select(r Request, all []Stored) (list []Choice) {
 	for at := range all {
 		if use := UseOf(r, &all[at]); use != Never {
@@ -99,18 +101,38 @@ func Select(r Request, all []Stored) (list []Choice) {
 		}
 	}
 	slices.SortStableFunc(list, func(a, b Choice) int { return cmp.Compare(all[a.At].Age, all[b.At].Age) })
-	if i := slices.IndexFunc(list, func(c Choice) bool { return all[c.At].Fit == FitExactly }); i >= 0 {
-		if exact := &all[list[i].At]; exact.Kind == Refusal || exact.Kind == Redirect {
-			list = list[:i+1]
-		} else {
-			list = slices.DeleteFunc(list, func(c Choice) bool { return exact.rulesOut(&all[c.At]) })
-		}
+	switch i := slices.IndexFunc(list, func(c Choice) bool { return all[c.At].Fit == FitExactly }); {
+	case i < 0:
+		sortByPreference(list, all)
+	case all[list[i].At].Kind == Refusal || all[list[i].At].Kind == Redirect:
+		list = list[:i+1]
+		sortByPreference(list[:i], all)
+	default:
+		exact := &all[list[i].At]
+		list = slices.DeleteFunc(list, func(c Choice) bool { return exact.rulesOut(&all[c.At]) })
 	}
 	list = slices.DeleteFunc(list, func(c Choice) bool { return all[c.At].Unsure })
 	if own := slices.IndexFunc(list, func(c Choice) bool { return all[c.At].Own }); own > 0 && all[list[0].At].LikeOwn {
 		return list[own:]
 	}
 	return list
+}
+
+// sortByPreference keeps the order of equals. The type of a redirect or an error says nothing, so these rank with the best content.
+func sortByPreference(list []Choice, all []Stored) {
+	best := 0
+	for _, c := range list {
+		if s := &all[c.At]; s.Kind.IsContent() {
+			best = max(best, s.Preference)
+		}
+	}
+	rank := func(c Choice) int {
+		if s := &all[c.At]; s.Kind.IsContent() {
+			return s.Preference
+		}
+		return best
+	}
+	slices.SortStableFunc(list, func(a, b Choice) int { return cmp.Compare(rank(b), rank(a)) })
 }
 
 func (s *Stored) rulesOut(other *Stored) bool {
