@@ -28,6 +28,10 @@ type Cache interface {
 	Lookup(ctx context.Context, q *registry.Query) (registry.Answer, error)
 	// Claim asks whether the stranger may fetch a URL.
 	Claim(ctx context.Context, q *registry.Query) mirror.Grant
+	// Revoke ends the entries with the tag of a credential.
+	Revoke(registryName, tag string)
+	// OfWrite returns the selectors for what a write has changed, as they may reach a disk.
+	OfWrite(changed []registry.Selector) []registry.Selector
 	// Silence returns the meter of an origin, which counts by Time.
 	Silence(registryName string) *silence.Meter
 	Time() time.Duration

@@ -36,15 +36,16 @@ func TestA401ReachesAllEntriesOfItsCredential(t *testing.T) {
 	}
 }
 
-func TestARegistrysChallengeOrARefusedWriteRevokesNothing(t *testing.T) {
+func TestARegistrysChallengeRevokesNothing(t *testing.T) {
 	n, say := startSaying(t, forPackages, func(c *config) { c.mirror.Credentials = mirror.CredentialsPrivate })
 	say(utterance{200, forAnHour, "good"})
 	n.expect(200, "GET /a.tgz", bearer("ann"))
 	say(utterance{401, `Www-Authenticate: Bearer realm="https://auth.example/token",scope="repository:b:pull"`, "no"})
 	n.expect(401, "GET /v2/b/tags/list", bearer("ann"))
-	say(utterance{401, "", "no"})
-	n.submit("PUT /b", "{}", bearer("ann"))
 	if r := n.ask("GET /a.tgz", bearer("ann")); !r.hit() {
 		t.Errorf("got %s", r)
 	}
+	say(utterance{401, `Www-Authenticate: Bearer realm="https://api.example",error="invalid_token"`, "no"})
+	n.expect(401, "GET /b", bearer("ann"))
+	n.expect(401, "GET /a.tgz", bearer("ann"))
 }

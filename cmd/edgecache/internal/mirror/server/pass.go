@@ -86,6 +86,7 @@ func (c *conn) sendToOrigin(ctx context.Context, r mirror.Passed) (*outbound.Rep
 		c.setup.shared.Report(ctx, path, nil, err)
 	default:
 		c.setup.shared.ReportStatus(path, resp.StatusCode)
+		c.heedRevocation(resp)
 	}
 	return resp, err
 }

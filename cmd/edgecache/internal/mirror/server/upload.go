@@ -36,6 +36,7 @@ type upload struct {
 	step   int
 	waited time.Duration // for this step
 	read   int64
+	push   []byte       // the beginning of a push of git; nil: the body is none
 	hash   maphash.Hash // of a body that could be part of a name
 }
 
@@ -43,6 +44,9 @@ func newUpload(c *conn, most int64) *upload {
 	u := &upload{conn: c, most: most, left: c.request.length, patience: c.limits.Read, limit: "http.limits.read"}
 	if c.setup.visitorsPause > u.patience {
 		u.patience, u.limit = c.setup.visitorsPause, "the mirror's timeout"
+	}
+	if mirror.IsPush(c.request.fields) {
+		u.push = []byte{}
 	}
 	u.hash.SetSeed(c.server.headers.seed)
 	switch {
@@ -89,6 +93,9 @@ func (u *upload) Read(b []byte) (int, error) {
 	if u.read += int64(n); u.read <= mirror.MaxContent {
 		u.hash.Write(b[:n])
 	}
+	if u.push != nil && len(u.push) < mirror.PushHead {
+		u.push = append(u.push, b[:n]...)
+	}
 	if u.step += n; u.step >= uploadStep || u.waited >= u.patience { // a stream gets more time while others have their turns
 		u.step, u.waited = 0, 0
 	}
@@ -104,6 +111,19 @@ func (u *upload) Read(b []byte) (int, error) {
 	}
 	u.failure.Store(failure)
 	return 0, failure
+}
+
+// mayRewrite reports whether the body is a push that may take commits out of a history. u may be nil.
+func (u *upload) mayRewrite() bool {
+	if u == nil {
+		return false
+	}
+	if !u.whole.Load() { // the transport may hold the lock while it waits for the client
+		return mirror.IsPush(u.conn.request.fields)
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return u.push != nil && !mirror.PushOnlyAdds(u.push)
 }
 
 func (u *upload) readLocked(b []byte) (int, error) {

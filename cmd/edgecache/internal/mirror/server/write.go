@@ -38,7 +38,7 @@ func (c *conn) write() error {
 	if len(expected) == 0 { // its method or its rule says that it only reads
 		c.counted.Writes, c.counted.Reason = false, traffic.ReasonMethod
 	}
-	defer c.setup.pending.Begin(expected)()
+	defer c.setup.pending.Begin(c.setup.cache.OfWrite(expected))()
 	// The origin goes on when the client leaves, and an invalidation before its answer
 	// would come too early.
 	ctx, cancel := context.WithCancel(c.server.base)
@@ -96,7 +96,7 @@ func (c *conn) onlyAdds(response http.Header) bool {
 	}
 	switch c.setup.ContentOf(c.request.target) {
 	case mirror.ContentHistory:
-		return true
+		return !c.upload.mayRewrite()
 	case mirror.ContentIndex:
 		return c.changedByNPM(c.request.target) == nil && !slices.ContainsFunc(c.changed(response), c.mayCoverFile)
 	}
@@ -137,7 +137,7 @@ func (c *conn) invalidate(mode registry.Mode, response http.Header) bool {
 	if len(changed) == 0 {
 		return false
 	}
-	_ = c.guest.Invalidate(mode, changed) // the write has happened, even if a node is dead
+	_ = c.guest.Invalidate(mode, c.setup.cache.OfWrite(changed)) // the write has happened, even if a node is dead
 	return true
 }
 
