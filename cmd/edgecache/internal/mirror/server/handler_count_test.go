@@ -119,7 +119,7 @@ func TestTheReadOfABindingCountsForItsRegistryAndShowsNoKey(t *testing.T) {
 		values.SetError(errors.New("down"))
 		n.invalidateName(registry.ModeVerify, "values", "s:secret")
 		n.expect(200, "GET /", "X-Key: secret")
-		n.expect(200, "GET /", "X-Key: new-secret")
+		n.ask("GET /", "X-Key: new-secret") // the read fails, so a guard does not admit
 		if got := ledger.Counts("values"); got != (traffic.Counts{traffic.Miss: 1, traffic.Hit: 2, traffic.Negative: 2, traffic.Stale: 1, traffic.Error: 1}) {
 			t.Errorf("%s: %v", name, got.ByName())
 		}

@@ -74,6 +74,24 @@ func (k *call) mayAdmitBy(inputs []*input) bool {
 	})
 }
 
+// lacksInput reports whether a read has got no answer. A guard that takes that for "not on the block list" would admit
+// anybody in an outage. If the guard's work goes on, a fetch without a response may be a part of that.
+func lacksInput(trace []read, goesOn bool) bool {
+	return slices.ContainsFunc(trace, func(r read) bool {
+		switch {
+		case r.order == nil || !r.order.reads():
+			return false
+		case r.input == nil:
+			return !goesOn
+		}
+		return r.input.Status >= http.StatusInternalServerError || r.input.Status == http.StatusTooManyRequests
+	})
+}
+
+func (o *order) reads() bool {
+	return o.method == http.MethodGet || o.method == http.MethodHead || o.posts
+}
+
 // isStaleCheck reports whether an input is doubtful, and may be the upstream's word on the client's credential.
 // The response for the client's own URL is only that credential's entry, which outlasts an outage.
 func (a *asker) isStaleCheck(in *input) bool {
@@ -109,7 +127,7 @@ var errStaleCheck = fmt.Errorf("%w: no upstream has confirmed an earlier fetch w
 
 // checkWrite returns an error for a write that follows such an input, since no refusal of the result would undo it.
 func (k *call) checkWrite(o *order) error {
-	if o.method == http.MethodGet || o.method == http.MethodHead || o.posts {
+	if o.reads() {
 		return nil
 	}
 	k.mu.Lock()

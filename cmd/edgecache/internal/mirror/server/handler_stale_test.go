@@ -91,6 +91,18 @@ func TestAStaleCheckLetsNobodyInUnlessTheOperatorHasAllowedIt(t *testing.T) {
 	}
 }
 
+func TestAGuardThatOverlooksAFailedReadAdmitsNobody(t *testing.T) {
+	origin := &authoriser{}
+	careless := &script{run: func(g guest) *web.Response {
+		g.get("/" + g.header("X-User") + "/check")
+		return admit(time.Hour)
+	}}
+	n := start(t, origin.serve, careless.on("api"))
+	n.expect(200, "GET /page", "X-User: ann")
+	origin.down.Store(true)
+	n.expect(503, "GET /page", "X-User: bob")
+}
+
 func TestNoWriteFollowsAStaleCheck(t *testing.T) {
 	origin := &authoriser{}
 	writes := &script{run: func(g guest) *web.Response {

@@ -52,6 +52,10 @@ func (ch *chain) takeVerdict(k *call, made *web.Result) error {
 		v.vary = string(appendLine([]byte(v.vary), "Vary", line))
 	}
 	inputs := inputsOf(trace)
+	if lacksInput(trace, made.Done != nil) {
+		ch.inputs = inputs
+		return refuse(http.StatusServiceUnavailable, "the guard %q has admitted this request although one of its reads got no answer; `edgecache plugin logs %s` says which", ch.handler.Name, ch.handler.Name)
+	}
 	if !k.mayAdmitBy(inputs) {
 		return ch.refuseDoubtful(inputs)
 	}
