@@ -89,7 +89,7 @@ func (l *httpLookup) answer(ctx context.Context, f *found) {
 	case l.verdict.State == freshness.Fresh && l.young():
 		l.serveHeld(now, 0, f)
 	case l.serveArriving(now, f):
-	case q.OnlyCached && l.verdict.Servable() && l.young():
+	case q.OnlyCached && (l.verdict.Servable() || q.Tentative && l.onlyRevalidates()) && l.young():
 		l.serveHeld(now, 0, f)
 	case q.OnlyCached:
 		f.notCached(u, q)
@@ -139,6 +139,11 @@ func (l *httpLookup) reevaluate() time.Duration {
 		l.verdict = l.evaluate(l.u, l.held, now)
 	}
 	return now
+}
+
+// onlyRevalidates reports whether the entry is for no outage. A caller that will ask again still learns from it how its URL varies.
+func (l *httpLookup) onlyRevalidates() bool {
+	return l.held.record() != nil && mirror.AudienceOf(l.held.rec).IsNobody() && l.held.mode() < registry.ModeHard
 }
 
 func (l *httpLookup) young() bool { return l.verdict.Within(l.q.MaxAge) }

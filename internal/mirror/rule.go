@@ -30,6 +30,7 @@ type Rule struct {
 
 	// The JSON of rules is a part of a mirror's identity, so a key counts only where it is used.
 	StatusTTL       map[string]time.Duration `yaml:"status_ttl,omitempty" json:",omitempty"`      // of the other statuses
+	Immutable       bool                     `yaml:"immutable,omitempty" json:",omitempty"`       // a name never changes, so a response is fresh for long unless the origin says otherwise
 	IgnoreNoCache   bool                     `yaml:"ignore_no_cache,omitempty" json:",omitempty"` // clients cannot ask for a newer response
 	DropCookies     registry.Strings         `yaml:"drop_cookies,omitempty" json:",omitempty"`    // globs of names, in both directions
 	DropParameters  registry.Strings         `yaml:"drop_parameters,omitempty" json:",omitempty"` // globs of names
@@ -149,6 +150,9 @@ func (o *Options) checkRules(rules []Rule) error {
 		}
 		if r.Pass && (len(r.StatusTTL) > 0 || r.IgnoreNoCache) {
 			bad("pass: nothing is stored, so status_ttl and ignore_no_cache have no effect; one of them expected")
+		}
+		if r.Immutable && (r.Pass || r.TTL != nil) {
+			bad("immutable: it has no effect beside ttl or pass; one of them expected")
 		}
 		if r.CachePost && r.Pass {
 			bad("pass: nothing is stored, so cache_post has no effect; for a POST that only reads, invalidate: none expected")

@@ -56,7 +56,7 @@ func withTTL(rules []mirror.Rule, ttl time.Duration) []mirror.Rule {
 		rules = append(rules, all)
 	}
 	for i := range rules {
-		if rules[i].TTL == nil && !rules[i].Pass && !rules[i].SaysOnlyContent() {
+		if rules[i].TTL == nil && !rules[i].Pass && !rules[i].Immutable && !rules[i].SaysOnlyContent() {
 			rules[i].TTL = &ttl
 		}
 	}

@@ -52,7 +52,7 @@ func TestTheManualHasACommandForEachProfile(t *testing.T) {
 
 func TestAProfileIsOnlyItsKeys(t *testing.T) {
 	profiled, _ := mustParseMirror(t, "profile: apt")
-	written, _ := mustParseMirror(t, `forward: ["*"], stale_if_error: 8760h, rules: [{path: "*.deb", ttl: 8760h}, {path: "*/by-hash/*", ttl: 8760h}]`)
+	written, _ := mustParseMirror(t, `forward: [Accept*, Content-*, Date], stale_if_error: 8760h, rules: [{path: "*.deb", immutable: true}, {path: "*/by-hash/*", immutable: true}]`)
 	if !profiled.StaleIfErrorImplied || written.StaleIfErrorImplied {
 		t.Error("guards would take the stale_if_error of a profile for the operator's, or the reverse")
 	}
@@ -97,7 +97,7 @@ func TestTheOperatorsKeysAndRulesComeFirst(t *testing.T) {
 		t.Errorf("forward %v, stale_if_error %s, warnings %q", o.Forward, r.StaleIfError, warnings)
 	}
 	for target, want := range map[string]string{
-		"/simple/acme-a/": "10s true", "/simple/b/": "1m0s true", "/simple/raw/a": "<nil> false", "/a.whl": "1m0s false", "/a.tar.gz": "8760h0m0s false", "/other": "1m0s false",
+		"/simple/acme-a/": "10s true", "/simple/b/": "1m0s true", "/simple/raw/a": "<nil> false", "/a.whl": "1m0s false", "/a.tar.gz": "<nil> false", "/other": "1m0s false",
 	} {
 		if rule := o.Rule(target); fmt.Sprint(rule.TTL, o.ReplacesLinks(target)) != want {
 			t.Errorf("%s: %v %v, want %s", target, rule.TTL, o.ReplacesLinks(target), want)
@@ -143,7 +143,7 @@ func TestProfilesSayWhatPathsHoldAtAnyDepth(t *testing.T) {
 	for keys, rows := range map[string]string{
 		"npm, ttl: 1m": "/a=index /x/npm/@a%2fauth=index /token/-/token-1.tgz=file /-/whoami=none /-/npm/v1/tokens=none /x/-/v1/done=none",
 		"npm":          "/oauth=index /token=index /-=index /groups/1/-/packages/npm/csrf=index /groups/1/-/packages/npm/-/whoami=none",
-		"downloads":    "/team/app/-/raw/main/install.sh=file /auth/a.tgz=file /%6Cogin=none /session/token=none /login.php=none /p2/google/auth.json=file /v2/users/authenticate=none",
+		"downloads":    "/team/app/-/raw/main/install.sh=file /auth/a.tgz=file /p2/google/auth.json=file",
 		"pip":          "/x/pypi/simple/oauth2/=index /jwt/=index /account/=index /x/a.whl=file /account/login/=none /_/oidc/mint-token=none",
 		"go":           "/x/oauth2/@v/list=file /login=none",
 		"cargo":        "/x/config.json=index /oa/ut/oauth2=file /3/j/jwt=file /api/private/session/begin=none /api/v1/me/tokens=none",

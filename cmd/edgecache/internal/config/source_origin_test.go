@@ -22,7 +22,7 @@ func TestTheFlagsOfAnOriginSetItsKeys(t *testing.T) {
 	}
 	o := cfg.Registries[0].Mirror()
 	if got := fmt.Sprintln(o.Hosts, o.Headers, o.Credentials, o.Forward, o.RequireToken, cfg.Registries[0].StaleIfError); got !=
-		"[https://a.example https://b.example] map[X-Api-Key:${env.OF_THE_NODE} X-Team:a, b] private [*] true 1h0m0s\n" {
+		"[https://a.example https://b.example] map[X-Api-Key:${env.OF_THE_NODE} X-Team:a, b] private [Accept* Content-* Date] true 1h0m0s\n" {
 		t.Error(got)
 	}
 	if got, want := fmt.Sprint(cfg.HTTP.Tokens), fmt.Sprintf("[{clients %x [read] [] [origin]}]", sha256.Sum256([]byte("the-clients-secret"))); got != want {

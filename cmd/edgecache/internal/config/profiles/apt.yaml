@@ -1,16 +1,17 @@
 # A repository of Debian packages.
 # Advised for: */dists/* *.deb
 
-# The packages are public, so clients share an entry although their headers differ, unless Vary names the header.
-forward: ["*"]
+# Its clients send these, which name no user, so the origin's Vary decides. Any header that the node does not know stays in the cache key.
+forward: [Accept*, Content-*, Date]
 # A build needs last year's lists and files as much as today's.
 stale_if_error: 8760h
 rules:
   # A package never changes, and neither does a list under its hash. All other lists are as fresh as the origin says.
-  - {path: "*.deb", ttl: 8760h}
-  - {path: "*/by-hash/*", ttl: 8760h}
+  - {path: "*.deb", immutable: true}
+  - {path: "*/by-hash/*", immutable: true}
   # These outlast an outage, even if the origin calls them private.
   - {path: "*/dists/*", content: file}
+  - {path: "*/by-hash/*", content: file}
   - {path: "*/pool/*", content: file}
   - {path: "*.deb", content: file}
   - {path: "*Release", content: file}

@@ -1,8 +1,8 @@
 # A sparse index of crates.
 # Advised for: *.crate */crates/*/download
 
-# The packages are public, so clients share an entry although their headers differ, unless Vary names the header.
-forward: ["*"]
+# Its clients send these, which name no user, so the origin's Vary decides. Any header that the node does not know stays in the cache key.
+forward: [Accept*, Content-*, Date]
 # A build needs last year's lists and files as much as today's.
 stale_if_error: 8760h
 # Uploads stream through, so the origin sets their limit.
@@ -11,8 +11,8 @@ rules:
   # It says by a whole URL where the crates are.
   - {path: /config.json, replace_links: true}
   # A published crate never changes.
-  - {path: "*/download", ttl: 8760h}
-  - {path: "*.crate", ttl: 8760h}
+  - {path: "*/download", immutable: true}
+  - {path: "*.crate", immutable: true}
   # These outlast an outage, even if the origin calls them private.
   - {path: "*/config.json", content: index}
   - {path: "*/download", content: file}

@@ -1,14 +1,14 @@
 # A proxy of Go modules.
 # Advised for: */@v/* */@latest
 
-# The packages are public, so clients share an entry although their headers differ, unless Vary names the header.
-forward: ["*"]
+# Its clients send these, which name no user, so the origin's Vary decides. Any header that the node does not know stays in the cache key.
+forward: [Accept*, Content-*, Date]
 # A build needs last year's lists and files as much as today's.
 stale_if_error: 8760h
 rules:
   # A version of a module never changes.
-  - {path: "*.zip", ttl: 8760h}
-  - {path: "*.mod", ttl: 8760h}
+  - {path: "*.zip", immutable: true}
+  - {path: "*.mod", immutable: true}
   # These outlast an outage, even if the origin calls them private.
   - {path: "*/@v/*", content: file}
   - {path: "*/@latest", content: file}

@@ -1,8 +1,8 @@
 # A repository of Helm charts.
 # Advised for: /index.yaml
 
-# The packages are public, so clients share an entry although their headers differ, unless Vary names the header.
-forward: ["*"]
+# Its clients send these, which name no user, so the origin's Vary decides. Any header that the node does not know stays in the cache key.
+forward: [Accept*, Content-*, Date]
 # A build needs last year's lists and files as much as today's.
 stale_if_error: 8760h
 # Uploads stream through, so the origin sets their limit.
@@ -10,9 +10,7 @@ max_upload: 1TiB
 rules:
   # It links to the charts by whole URLs.
   - {path: /index.yaml, replace_links: true}
-  # A version of a chart never changes.
-  - {path: "*.tgz", ttl: 8760h}
-  # These outlast an outage, even if the origin calls them private.
+  # These outlast an outage, even if the origin calls them private. They have no TTL, because a publisher may replace a chart.
   - {path: "*/index.yaml", content: index}
   - {path: "*.tgz", content: file}
   - {path: "*.prov", content: file}

@@ -3,16 +3,16 @@
 
 # The node fetches the tokens and follows the redirects, so all clients share its entries.
 container_registry: true
-# Clients share an entry although their headers differ, unless Vary names the header.
-forward: ["*"]
+# Its clients send these, which name no user, so the origin's Vary decides. Any header that the node does not know stays in the cache key.
+forward: [Accept*, Content-*, Date]
 # A rollback needs last year's image as much as today's.
 stale_if_error: 8760h
 # Uploads stream through, so the origin sets their limit.
 max_upload: 1TiB
 rules:
   # A digest names its content. A tag can move, so it is revalidated.
-  - {path: "*/blobs/sha256:*", ttl: 8760h}
-  - {path: "*/manifests/sha256:*", ttl: 8760h}
+  - {path: "*/blobs/sha256:*", immutable: true}
+  - {path: "*/manifests/sha256:*", immutable: true}
   # These outlast an outage, even if the origin says no-store.
   - {path: "*/manifests/*", content: file}
   - {path: "*/blobs/sha256:*", content: file}

@@ -1,15 +1,15 @@
 # A hub of models, for huggingface_hub.
 # Advised for: /api/resolve-cache/* */resolve/main/*
 
-# The packages are public, so clients share an entry although their headers differ, unless Vary names the header.
-forward: ["*"]
+# Its clients send these, which name no user, so the origin's Vary decides. Any header that the node does not know stays in the cache key.
+forward: [Accept*, Content-*, Date]
 # A build needs last year's lists and files as much as today's.
 stale_if_error: 8760h
 # Uploads stream through, so the origin sets their limit.
 max_upload: 1TiB
 rules:
   # These paths name a commit. A branch such as main can move, so its files are revalidated.
-  - {path: "/api/resolve-cache/*", ttl: 8760h}
+  - {path: "/api/resolve-cache/*", immutable: true}
   # The hub hands out tokens here.
   - {path: "*/xet-*-token/*", content: none}
   - {path: "*/jwt", content: none}

@@ -1,15 +1,15 @@
 # An npm registry.
 # Advised for: */-/*.tgz /@*%2f* /@*%2F*
 
-# The packages are public, so clients share an entry although their headers differ, unless Vary names the header.
-forward: ["*"]
+# Its clients send these, which name no user, so the origin's Vary decides. Any header that the node does not know stays in the cache key.
+forward: [Accept*, Content-*, Date, Npm-*, X-Fetch-Attempts]
 # A build needs last year's lists and files as much as today's.
 stale_if_error: 8760h
 # Uploads stream through, so the origin sets their limit.
 max_upload: 1TiB
 rules:
   # A published version never changes.
-  - {path: "*.tgz", ttl: 8760h}
+  - {path: "*.tgz", immutable: true}
   # Each install asks for advisories by POST, and would wait for a silent origin.
   - {path: "*/-/npm/v1/security/*", cache_post: true}
   # The list of a package's versions links to them by whole URLs.

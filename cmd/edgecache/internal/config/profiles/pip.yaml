@@ -1,8 +1,8 @@
 # A Python package index, for pip and uv.
 # Advised for: /simple/* *.whl *.whl.metadata
 
-# The packages are public, so clients share an entry although their headers differ, unless Vary names the header.
-forward: ["*"]
+# Its clients send these, which name no user, so the origin's Vary decides. Any header that the node does not know stays in the cache key.
+forward: [Accept*, Content-*, Date]
 # A build needs last year's lists and files as much as today's.
 stale_if_error: 8760h
 # Uploads stream through, so the origin sets their limit.
@@ -11,9 +11,9 @@ rules:
   # The index links to its files by whole URLs.
   - {path: "/simple/*", replace_links: true}
   # A published file never changes.
-  - {path: "*.whl", ttl: 8760h}
-  - {path: "*.metadata", ttl: 8760h}
-  - {path: "*.tar.gz", ttl: 8760h}
+  - {path: "*.whl", immutable: true}
+  - {path: "*.metadata", immutable: true}
+  - {path: "*.tar.gz", immutable: true}
   # These outlast an outage, even if the origin calls them private.
   - {path: "*.whl", content: file}
   - {path: "*.metadata", content: file}

@@ -22,8 +22,6 @@ type buffers struct {
 	grown      bool          // they have held a large head
 	shownToken []byte        // for the fetches of a handler
 	strangers  mirror.Fields // see [conn.stranger]
-	selecting  mirror.Fields // see [conn.selectingFields]
-	address    []byte        // likewise
 	naming     mirror.Fields // see [conn.namingFields]
 }
 

@@ -33,24 +33,22 @@ func (t *transaction) getsAddress() bool {
 	return t.setup.Website || t.request.has(headerFor) && !slices.Contains(t.setup.Forward, headerFor)
 }
 
-// fieldsFrom returns the headers of the request for the origin.
-func (t *transaction) fieldsFrom(guest door.Guest) mirror.Fields {
-	if !t.getsAddress() {
-		return t.request.fields
-	}
-	fields := slices.Clone(t.request.fields)
-	fields.Set(mirror.Field{Name: headerFor, Value: guest.ClientIP().String()})
-	return fields
-}
-
-func (c *conn) fieldsForOrigin() mirror.Fields { return c.fieldsFrom(c.guest) }
-
-// selectingFields is fieldsForOrigin for a hit. The result is valid until the next call.
-func (c *conn) selectingFields() mirror.Fields {
+// fieldsForOrigin returns the headers of the request for the origin.
+func (c *conn) fieldsForOrigin() mirror.Fields {
 	if !c.getsAddress() {
 		return c.request.fields
 	}
-	c.selecting, c.address = append(c.selecting[:0], c.request.fields...), c.guest.ClientIP().AppendTo(c.address[:0])
-	c.selecting.Set(mirror.Field{Name: headerFor, Value: asString(c.address)})
-	return c.selecting
+	fields := slices.Clone(c.request.fields)
+	fields.Set(mirror.Field{Name: headerFor, Value: c.guest.ClientIP().String()})
+	return fields
+}
+
+// selectingFields is [conn.fieldsForOrigin] for a hit. The result is valid until the next call.
+func (t *transaction) selectingFields(guest door.Guest) mirror.Fields {
+	if !t.getsAddress() {
+		return t.request.fields
+	}
+	t.selecting, t.address = append(t.selecting[:0], t.request.fields...), guest.ClientIP().AppendTo(t.address[:0])
+	t.selecting.Set(mirror.Field{Name: headerFor, Value: asString(t.address)})
+	return t.selecting
 }

@@ -97,7 +97,7 @@ func (c *conn) rename(to nameSuffix) bool {
 // selectionOf returns the request's selection among the variants of a response.
 func (c *conn) selectionOf(h *head) mirror.Selection {
 	if slices.Contains(h.Unkeyed, "X-Forwarded-For") {
-		return mirror.SelectionOf(h.Unkeyed, c.selectingFields())
+		return mirror.SelectionOf(h.Unkeyed, c.selectingFields(c.guest))
 	}
 	return mirror.SelectionOf(h.Unkeyed, c.request.fields)
 }

@@ -15,7 +15,7 @@ func byVary(c *config) { c.mirror.Forward = []string{"*"} }
 
 func TestEachValueOfAHeaderInVaryHasItsOwnCopy(t *testing.T) {
 	for _, header := range []string{"Referer", "X-Tenant"} {
-		for lifetime, calls := range map[string]int{"max-age=3600": 3, "max-age=0": 6} {
+		for lifetime, calls := range map[string]int{"max-age=3600": 3, "no-cache": 6} {
 			n, down := startFailing(t, func(w http.ResponseWriter, r *http.Request) {
 				if r.Header.Get("If-None-Match") != "" { // all variants have one ETag
 					w.WriteHeader(http.StatusNotModified)

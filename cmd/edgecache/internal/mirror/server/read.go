@@ -224,7 +224,7 @@ func (c *conn) lookUp(ctx context.Context, purpose mirror.Purpose) (got found) {
 	q := &registry.Query{Name: strings.Clone(c.query.Name), MaxAge: c.query.MaxAge, Private: c.query.Private,
 		Timeout: c.setup.Timeout, Aside: purpose != mirror.ToAnswer}
 	ctx, ticket := c.setup.NewTicket(ctx, q.Name, c.fieldsForOrigin())
-	ticket.Purpose, ticket.Visit = purpose, c.visit()
+	ticket.Purpose, ticket.Visit, ticket.BesideProxies = purpose, c.visit(), c.setup.trustsProxies
 	if mirror.IsAbbreviated(q.Name) || c.inner.isKeyed() {
 		ticket.Target = strings.Clone(c.request.target)
 	} else if ns := c.route.namespace; ns != "" {
@@ -351,7 +351,7 @@ func directivesOf(r *request, rule *mirror.Rule) requestDirectives {
 	for _, line := range lines {
 		cc.Add(asString(line))
 	}
-	if len(lines) == 0 && rule.TTL == nil { // git has only this way to ask for its branches as they are now
+	if len(lines) == 0 && rule.TTL == nil && !rule.Immutable { // git has only this way to ask for its branches as they are now
 		cc.NoCache = r.lists("Pragma", "no-cache")
 	}
 	d := requestDirectives{maxAge: -1, noStore: cc.NoStore, onlyCached: cc.OnlyIfCached}

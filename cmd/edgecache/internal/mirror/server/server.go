@@ -48,7 +48,8 @@ type Setup struct {
 	Leaf     bool          // the cache asks a parent, and not the origin
 	Backend  bool          // the mirror has no port, so only the handlers that were granted it reach it, and need no token
 
-	LogsAccess bool // the log gets a line for each request
+	TrustsProxies bool // see [mirror.Ticket.BesideProxies]
+	LogsAccess    bool // the log gets a line for each request
 
 	Handlers func() []web.Named        // those of the node that run now; may be nil
 	Needs    []string                  // the names of the handlers without which the mirror answers nobody
@@ -94,6 +95,7 @@ type setup struct {
 	replacesLinks bool              // some rule does
 	jsonLinks     *mirror.JSONLinks // nil unless it does
 	logsAccess    bool
+	trustsProxies bool
 	own           bool // the node logs in to the origin for all clients
 	demandsToken  bool // even if the node has no tokens
 	anyPage       bool // see [mirror.Options.AdmitsAnyPage]
@@ -187,7 +189,7 @@ func (s *Server) Move(to Setup) {
 	next.sites, next.serial = next.Sites(), setups.Add(1)
 	next.handlers, next.needs, next.mirror, next.results = to.Handlers, to.Needs, to.Mirror, to.Results
 	next.refusal, next.backend, next.cache, next.prefixes = to.Refusal, to.Backend, to.Cache, to.Prefixes
-	next.peerLacksLogins = to.PeerLacksLogins
+	next.peerLacksLogins, next.trustsProxies = to.PeerLacksLogins, to.TrustsProxies
 	if next.prefixes == nil {
 		next.prefixes = func(string) []string { return nil }
 	}

@@ -283,7 +283,7 @@ func (m *meter) sampledHeaders(unkeyed []string) (none traffic.Headers) {
 	}
 	fields, lines := m.request.fields, make([]byte, 0, maxSampledHeaders) // it stays on the stack
 	if slices.Contains(unkeyed, "X-Forwarded-For") {
-		fields = m.fieldsFrom(m.guest)
+		fields = m.selectingFields(m.guest)
 	}
 	for _, f := range fields {
 		role := m.setup.RoleOf(f)

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -21,6 +22,9 @@ type transaction struct {
 	upload  *upload         // nil: nobody has begun to read a body
 	content []byte          // what [conn.takeContent] has read of that body
 	counted traffic.Request // each part adds what it knows
+
+	selecting mirror.Fields // see [transaction.selectingFields]
+	address   []byte        // likewise
 }
 
 // judged returns the name of [appendJudged], which aliases t.scratch.

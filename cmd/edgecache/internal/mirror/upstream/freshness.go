@@ -114,7 +114,7 @@ func (s *Source) WindowSources(rec *registry.Record) (fresh, served string) {
 	_, byContent := ttlOfContent(&s.options, rec.Key.Name, rule, mirror.Status(rec), s.options.Head(rec).Header(), false)
 	switch ttl, ruled := rule.TTLOf(mirror.Status(rec)); {
 	case !ruled && byContent && rec.Wishes.TTL > 0:
-		fresh = "the key content of a rule"
+		fresh = "the key content or immutable of a rule"
 	case !ruled && rec.Wishes.TTL <= 0:
 		fresh = origin + ", which allow no TTL; a rule can set one"
 	case !ruled:

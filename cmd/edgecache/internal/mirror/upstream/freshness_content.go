@@ -21,7 +21,7 @@ const (
 func ttlOfContent(o *mirror.Options, name string, rule *mirror.Rule, status int, h http.Header, said bool) (time.Duration, bool) {
 	switch {
 	case mirror.IsPrivate(name): // only the origin knows whether the credential still holds
-	case status == http.StatusOK && digestOfName(o, name, h) != "":
+	case status == http.StatusOK && (rule.Immutable && !said || digestOfName(o, name, h) != ""):
 		return lastingTTL, true
 	case status == http.StatusUnauthorized && isAnonymous(o) && isConstantChallenge(h):
 		if isContent(o, name, status, h) {
