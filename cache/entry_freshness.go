@@ -100,6 +100,9 @@ func (u *upstream) readFacts(f *freshness.Facts, e *entry, now time.Duration) {
 	}
 	if u.can.Exact && e.rec != nil {
 		f.Reconfigured, f.MustRevalidate = u.reshaped(e), e.rec.Wishes.StaleIfError == 0
+		if rules := u.rules(); rules != nil && rules.Disowns(e.rec) {
+			f.Reconfigured, f.MustRevalidate = true, true
+		}
 		if u.awaitsFeed(e) {
 			f.Windows = u.freshness.Windows(u.presentBasis(e))
 		}

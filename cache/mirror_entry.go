@@ -112,6 +112,8 @@ func (d *disk) onlyConfirmsLocked(held, e *entry) bool {
 type Rules interface {
 	// WishesOf returns the wishes that a response would have if it were fetched under these rules.
 	WishesOf(rec *registry.Record) registry.Freshness
+	// Disowns reports whether a former login of the node has fetched a response. Each hit calls it.
+	Disowns(rec *registry.Record) bool
 }
 
 // A keeper is a source that knows which of its responses a change of the configuration does not concern.
@@ -121,8 +123,8 @@ type keeper interface {
 
 // rules returns those of a mirror's source, or what a leaf has learned of them, or nil.
 func (u *upstream) rules() Rules {
-	if rules, ok := u.Source.(Rules); ok {
-		return rules
+	if u.ownRules != nil {
+		return u.ownRules
 	}
 	return u.Rules
 }

@@ -14,6 +14,8 @@ import (
 // listRules say that page is a list, and leave all wishes as they are.
 type listRules struct{}
 
+func (listRules) Disowns(*registry.Record) bool { return false }
+
 func (listRules) WishesOf(rec *registry.Record) registry.Freshness { return rec.Wishes }
 
 func (listRules) MayBeList(name string) bool { return name == page }

@@ -54,6 +54,7 @@ func (ms *mirrors) newMode(u *upstream) *mirrorMode {
 	m := &mirrorMode{mirrors: ms}
 	u.mode, u.mirror = m, m
 	u.keeper, _ = u.Source.(keeper)
+	u.ownRules, _ = u.Source.(Rules)
 	if u.Overrides.RefreshAhead == nil { // an origin expects no request that no client has made
 		u.policy.RefreshAhead = 0
 	}

@@ -14,6 +14,8 @@ import (
 // boundRule is a rule that sets stale_if_error for all paths.
 type boundRule time.Duration
 
+func (boundRule) Disowns(*registry.Record) bool { return false }
+
 func (b boundRule) WishesOf(*registry.Record) registry.Freshness {
 	return registry.Freshness{StaleIfError: time.Duration(b)}
 }

@@ -66,7 +66,8 @@ type upstream struct {
 	// newestWhole is the same for the invalidations that cover all of its names.
 	newestWhole atomicPosition
 
-	keeper keeper // nil: a change of the shape concerns all entries
+	ownRules Rules  // those of a mirror's source; nil: it has none
+	keeper   keeper // nil: a change of the shape concerns all entries
 
 	// identitySince is the position at which the registry got its present
 	// identity. Revisions of older records cannot be compared with those of the

@@ -36,10 +36,13 @@ type Lineage struct {
 	Former  []string `json:"former,omitempty"` // the last to leave comes last
 	// Previous are the servers of the origin before this one. An operator comes back to them after a mistake.
 	Previous []string `json:"previous,omitempty"`
+	// FirstLogin is [Logins.First].
+	FirstLogin string `json:"first_login,omitempty"`
 }
 
 // Then returns the lineage after a change to these options.
 func (l Lineage) Then(o *Options) (next Lineage) {
+	next.FirstLogin = l.FirstLogin
 	for _, server := range o.Servers() {
 		next.Present = append(next.Present, o.provenanceAt(server))
 	}

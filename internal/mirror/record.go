@@ -26,6 +26,7 @@ const (
 	lastKey     = ":last"     // see [MarkLastCopy]
 	strangerKey = ":stranger" // see [MarkStrangersCopy]
 	audienceKey = ":for"      // see [Options.MarkAudience]
+	loginKey    = ":login"    // see [Logins.Mark]
 	lengthKey   = ":length"   // see [MarkBodiless]
 	awayKey     = ":away"     // see [MarkRedirected] and [Moved]
 )

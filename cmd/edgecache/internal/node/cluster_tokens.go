@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/mirror/upstream"
 	"github.com/edgecache/edgecache/internal/base/retry"
 )
 
@@ -14,11 +15,15 @@ const tokenFilesEvery = 2 * time.Second // the time between two looks at the tok
 
 // followTokenFiles keeps the node's fingerprints in step with the tokens that its adapters send.
 // Otherwise a member that starts after a token was renewed would share no records with the others.
+// It also lets each mirror notice that it has another login.
 func (n *Node) followTokenFiles() {
 	ctx, stop := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() {
 		for seen := ""; retry.Sleep(ctx, tokenFilesEvery) == nil; {
+			if n.readLogins(); n.gossip == nil {
+				continue
+			}
 			var err error
 			if seen, err = n.renewScopes(seen); err != nil {
 				n.log.Warn("members with a renewed token may not share records with this one until a reload", "err", err)
@@ -26,6 +31,23 @@ func (n *Node) followTokenFiles() {
 		}
 	})
 	n.onClose(func() { stop(); running.Wait() })
+}
+
+// readLogins tells the leaves if a mirror has another login, since they serve its responses too.
+func (n *Node) readLogins() {
+	n.reloading.Lock()
+	defer n.reloading.Unlock()
+	changed := false
+	for _, r := range n.config.Registries {
+		if origin, ok := n.sources[r.Name].Adapter.(*upstream.Source); ok && origin.ReadLogin(n.mirrors.lineages.firstLogin(r.Name)) {
+			n.log.Info("the mirror has another login, so each of its entries is served again once the origin has confirmed it", "registry", r.Name)
+			changed = true
+		}
+	}
+	if changed {
+		n.inherited.Store(n.inheritedOf(n.config))
+		n.tellLeaves()
+	}
 }
 
 // renewScopes changes the fingerprints of the registries whose tokens have changed. seen is

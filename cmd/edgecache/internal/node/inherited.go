@@ -130,12 +130,20 @@ func (n *Node) exportConfig(rights *link.Rights) []byte {
 	return text
 }
 
+// loginsOf returns those of a mirror. Any other registry has none.
+func (h *inheritedConfig) loginsOf(name string) (none mirror.Logins) {
+	if i := slices.IndexFunc(h.Mirrors, func(m inheritedMirror) bool { return m.Name == name }); i >= 0 {
+		return h.Mirrors[i].Logins
+	}
+	return none
+}
+
 func (h *inheritedConfig) registries() (list []cache.Registry) {
 	for _, in := range h.Registries {
 		r := in.Registry()
 		if i := slices.IndexFunc(h.Mirrors, func(m inheritedMirror) bool { return m.Name == in.Name }); i >= 0 {
 			m := &h.Mirrors[i]
-			r.Rules = upstream.Rules{Options: m.applyTo(mirror.Options{})}
+			r.Rules = upstream.Rules{Options: m.applyTo(mirror.Options{}), Logins: m.Logins}
 		}
 		list = append(list, r)
 	}

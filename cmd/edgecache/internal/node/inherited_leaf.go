@@ -147,7 +147,7 @@ func (n *Node) useInheritedLocked(h *inheritedConfig) error {
 	regs := h.registries()
 	if old := n.inherited.Load(); old != nil {
 		for i, in := range h.Registries {
-			if at := slices.IndexFunc(old.Registries, func(was cache.Inherited) bool { return reflect.DeepEqual(was, in) }); at >= 0 {
+			if at := slices.IndexFunc(old.Registries, func(was cache.Inherited) bool { return reflect.DeepEqual(was, in) }); at >= 0 && old.loginsOf(in.Name) == h.loginsOf(in.Name) {
 				regs[i] = n.importer.running[at]
 				regs[i].KeepSource = true
 			}

@@ -57,6 +57,7 @@ type inheritedMirror struct {
 	Contents          []mirror.ContentRule `json:",omitempty"`
 	Timeout           time.Duration
 	Handlers          []neededHandler `json:",omitempty"`
+	Logins            mirror.Logins   `json:",omitzero"`
 	Earlier           []string        `json:",omitempty"`
 	Private           bool            `json:",omitempty"` // see [mirror.CredentialsPrivate]
 	Separate          bool            `json:",omitempty"` // see [mirror.CredentialsSeparate]
@@ -117,6 +118,7 @@ func (n *Node) inheritedMirrors(c *config.Config) (list []inheritedMirror) {
 		if o := c.Registries[i].Mirror(); o != nil {
 			in := inheritedFrom(o)
 			in.Earlier, in.Handlers, in.unheard = n.mirrors.lineages.earlier(o), n.neededBy(o.Name), n.awaitsHandlers(o.Name)
+			in.Logins, _ = upstream.LoginsOf(o, n.mirrors.lineages.firstLogin(o.Name)) // the source reports a file that it cannot read
 			list = append(list, in)
 		}
 	}

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"encoding/json"
 	"log/slog"
 	"maps"
@@ -10,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/mirror/upstream"
 	"github.com/edgecache/edgecache/internal/base/durable"
 	"github.com/edgecache/edgecache/internal/mirror"
 )
@@ -40,6 +42,13 @@ func (l *lineages) earlier(o *mirror.Options) []string {
 	return l.byMirror[o.Name].Then(o).Earlier()
 }
 
+// firstLogin returns [mirror.Logins.First] of a mirror, or "" if none of its configurations has taken effect.
+func (l *lineages) firstLogin(name string) string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.byMirror[name].FirstLogin
+}
+
 // advance notes that a configuration has taken effect.
 func (l *lineages) advance(cfg *config.Config, log *slog.Logger) {
 	l.mu.Lock()
@@ -47,13 +56,18 @@ func (l *lineages) advance(cfg *config.Config, log *slog.Logger) {
 	next := map[string]mirror.Lineage{}
 	for i := range cfg.Registries {
 		if o := cfg.Registries[i].Mirror(); o != nil {
-			if next[o.Name] = l.byMirror[o.Name].Then(o); !next[o.Name].Continues(l.byMirror[o.Name]) {
+			lineage := l.byMirror[o.Name].Then(o)
+			logins, _ := upstream.LoginsOf(o, lineage.FirstLogin) // after an error, the next reload tries again
+			lineage.FirstLogin = cmp.Or(lineage.FirstLogin, logins.First)
+			if next[o.Name] = lineage; !lineage.Continues(l.byMirror[o.Name]) {
 				log.Warn("the mirror has another origin or login than before, so its entries are not served, not even in an outage; "+
 					"if only its servers have changed, keep one of the old ones in address for one reload", "registry", o.Name)
 			}
 		}
 	}
-	same := maps.EqualFunc(next, l.byMirror, func(a, b mirror.Lineage) bool { return slices.Equal(a.Present, b.Present) })
+	same := maps.EqualFunc(next, l.byMirror, func(a, b mirror.Lineage) bool {
+		return slices.Equal(a.Present, b.Present) && a.FirstLogin == b.FirstLogin
+	})
 	if l.byMirror = next; same || l.path == "" {
 		return
 	}

@@ -349,8 +349,8 @@ func (n *Node) Open() error {
 	n.followDownloads(n.undownloaded)
 	if n.gossip != nil {
 		n.followOlderMembers()
-		n.followTokenFiles()
 	}
+	n.followTokenFiles()
 	return nil
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/mirror/upstream"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/plugins/adapter"
 	"github.com/edgecache/edgecache/registry"
@@ -98,6 +99,9 @@ func (n *Node) openSource(cfg *config.Config, r *config.Registry) (source, error
 	a, err := openAdapter(r, p)
 	if err != nil {
 		return source{}, fmt.Errorf("registry %s: %w", r.Name, err)
+	}
+	if origin, ok := a.(*upstream.Source); ok {
+		origin.ReadLogin(n.mirrors.lineages.firstLogin(r.Name))
 	}
 	s := source{Adapter: a, identity: a.Identity(), scope: r.Scope(a, cfg.Cache.Policy, thisMachine)}
 	var files []string

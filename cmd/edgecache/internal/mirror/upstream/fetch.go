@@ -25,6 +25,7 @@ type fetch struct {
 	options     *mirror.Options
 	name        string
 	request     mirror.Request
+	logins      mirror.Logins    // as they were before the request was sent
 	settings    string           // see [mirror.MarkSettings]
 	content     *mirror.Content  // nil: the request is a GET
 	wish        *mirror.Wish     // nil: no handler has said how to cache the response
@@ -117,7 +118,7 @@ func (f *fetch) header() http.Header {
 	}
 	if f.heldHead.ETag != "" {
 		h.Set("If-None-Match", f.heldHead.ETag)
-	} else if modified := mirror.SettledDate(f.held); modified != "" && f.source.Keeps(f.held) { // under other settings, the same date may stand for another body
+	} else if modified := mirror.SettledDate(f.held); modified != "" && f.source.Keeps(f.held) && !f.logins.Disowns(f.held) { // under other settings, the same date may stand for another body
 		h.Set("If-Modified-Since", modified)
 	}
 	f.conditional = h["If-None-Match"] != nil || h["If-Modified-Since"] != nil
@@ -190,6 +191,7 @@ func (f *fetch) answer(ctx context.Context, resp *http.Response) (*registry.Reco
 	}
 	f.nameDigest(resp, got.document)
 	mirror.MarkSettings(resp.Header, f.settings)
+	f.logins.Mark(resp.Header)
 	mirror.MarkSlow(resp.Header, time.Since(f.began), f.held, confirmed)
 	mirror.MarkTokens(resp.Header, f.ticket.Fields())
 	f.options.MarkAudience(resp.Header, v.audience, f.ticket.Fields())

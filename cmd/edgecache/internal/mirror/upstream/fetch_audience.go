@@ -63,7 +63,7 @@ func beginsWith(resp *http.Response, start []byte) bool {
 // addresses, and would lose it in an outage. So the origin is asked, once for each version, what it gives an outsider.
 func (f *fetch) audienceOfContent(ctx context.Context, resp *http.Response, confirmed bool) mirror.Audience {
 	var before mirror.Audience
-	if f.held != nil {
+	if f.held != nil && !f.logins.Disowns(f.held) {
 		before = f.heldHead.Audience
 	}
 	wasTried := before == mirror.ForOutsiders || before == mirror.ForAddress

@@ -11,7 +11,10 @@ import (
 )
 
 // Rules judges stored responses by the options of a mirror. A leaf has these without a [Source].
-type Rules struct{ Options *mirror.Options }
+type Rules struct {
+	Options *mirror.Options
+	Logins  mirror.Logins
+}
 
 // WishesOf returns the windows that a stored response would have got under these options.
 func (r Rules) WishesOf(rec *registry.Record) registry.Freshness {
@@ -45,7 +48,7 @@ func (r Rules) WishesOf(rec *registry.Record) registry.Freshness {
 
 // WishesOf is [Rules.WishesOf], for the cache.
 func (s *Source) WishesOf(rec *registry.Record) registry.Freshness {
-	return Rules{&s.options}.WishesOf(rec)
+	return Rules{Options: &s.options}.WishesOf(rec)
 }
 
 // Proves is [mirror.Options.Proves], for the cache.

@@ -12,6 +12,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	authentication "github.com/edgecache/edgecache/internal/netio/outbound/login"
@@ -38,6 +39,7 @@ type Source struct {
 	hosts         secondHosts
 	timeout       *headTimeout
 	identity      string
+	logins        *atomic.Pointer[mirror.Logins]
 	settings      map[*mirror.Rule]string // see [Source.identify]
 	refusal       *refusal
 	tokens        *tokens
@@ -76,6 +78,9 @@ func NewWithTransport(o mirror.Options, transport http.RoundTripper) (*Source, e
 	}
 	s.useServers(*s.openServers(bases, config, transport))
 	s.identify()
+	s.logins = new(atomic.Pointer[mirror.Logins])
+	s.logins.Store(&mirror.Logins{})
+	s.ReadLogin("")
 	return s, nil
 }
 
@@ -163,7 +168,7 @@ func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record)
 
 func (s *Source) newFetch(ctx context.Context, name string) (f *fetch, err error) {
 	ticket := s.options.TicketOf(ctx, name)
-	f = &fetch{source: s, options: ticket.Naming(&s.options), name: name, ticket: ticket, bodies: bodies.In(ctx), began: time.Now()}
+	f = &fetch{source: s, logins: s.Logins(), options: ticket.Naming(&s.options), name: name, ticket: ticket, bodies: bodies.In(ctx), began: time.Now()}
 	f.content, f.wish, f.stranger = ticket.Fields().Content(), ticket.Fields().Wish(), ticket.Fields().AreStrangers()
 	switch f.request, err = s.options.ParseName(name); {
 	case err != nil:
