@@ -79,7 +79,7 @@ func (fs *fills) askLedger(u *upstream, key registry.Key, c mirror.Claim) mirror
 			return mirror.Grant(answer.Failure.Status)
 		}
 	}
-	return u.grant(key.Name, c)
+	return u.grant(c)
 }
 
 // grantToPeer is the other end of askLedger. ok is false if the question is no claim.
@@ -87,14 +87,14 @@ func (u *upstream) grantToPeer(a registry.Ask) (answer registry.OriginFailure, o
 	if _, isClaim := mirror.ClaimedName(a.Name); !isClaim || a.Headers == "" {
 		return answer, false
 	}
-	return registry.OriginFailure{Status: int(u.grant(a.Name, mirror.RelayedCommand(a.Headers).Claim))}, true
+	return registry.OriginFailure{Status: int(u.grant(mirror.RelayedCommand(a.Headers).Claim))}, true
 }
 
-func (u *upstream) grant(name string, c mirror.Claim) mirror.Grant {
+func (u *upstream) grant(c mirror.Claim) mirror.Grant {
 	if ledger, ok := u.Source.(interface {
-		Grant(name string, c mirror.Claim) mirror.Grant
+		Grant(c mirror.Claim) mirror.Grant
 	}); ok {
-		return ledger.Grant(name, c)
+		return ledger.Grant(c)
 	}
 	return 0
 }

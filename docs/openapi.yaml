@@ -3297,7 +3297,7 @@ components:
               fetches: {type: object, additionalProperties: {type: integer, minimum: 0}, description: "Those of handlers, by outcome. They are not among `requests`."}
               missing_vary: {type: array, items: {type: string}, description: "Request headers by which responses vary, and which `vary` lacks."}
               credential_headers: {type: array, items: {type: string}, description: "Request headers for which reads have bypassed the cache, because they are named like secrets."}
-              stranger_banned: {type: boolean, description: "The origin of a web site refuses or limits the node's stranger, and not the visitors."}
+              stranger_banned: {type: boolean, description: "The origin of a web site limits the node's stranger, and not the visitors."}
               changing_headers: {type: array, items: {type: string}, description: "Request headers that are part of names, and have a new value in each request."}
               warnings: {type: array, items: {type: string}, description: "Signs that an outage would serve other pages of a web site than its origin does, each with its remedy. For people."}
               refused_purges: {type: array, items: {type: string}, description: "The last PURGE requests that were refused or widened, each with its remedy. For people."}

@@ -16,7 +16,7 @@ type MirrorStatus struct {
 	ChangingHeaders []string `json:"changing_headers,omitempty"`
 	// AdvisedProfile is the profile whose clients send such requests, if the mirror lacks its settings.
 	AdvisedProfile string `json:"advised_profile,omitempty"`
-	// StrangerBanned says that the origin of a web site refuses or limits the node's stranger, and not the visitors.
+	// StrangerBanned says that the origin of a web site limits the node's stranger, and not the visitors.
 	StrangerBanned bool `json:"stranger_banned,omitempty"`
 	// RefusedPurges tells people of the last PURGE requests that were refused or widened, and of the remedy.
 	RefusedPurges []string `json:"refused_purges,omitempty"`

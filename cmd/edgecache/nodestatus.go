@@ -172,7 +172,7 @@ func printMirrors(w io.Writer, mirrors []registry.MirrorStatus) {
 			printRequests(w, "mirror "+term.Clean(m.Name)+": fetches of handlers", m.Fetches)
 		}
 		if m.StrangerBanned {
-			term.WriteWrapped(w, term.Clean("mirror "+m.Name+": the origin refuses or limits the node's stranger, so pages get no new copies for an outage; "+
+			term.WriteWrapped(w, term.Clean("mirror "+m.Name+": the origin limits the node's stranger, so pages get no new copies for an outage; "+
 				"if the site is not for everybody, set fetch_as_stranger: false"))
 		}
 		say := func(format string, headers []string) {

@@ -77,11 +77,7 @@ func playSite(r *twinRun) {
 		})
 	}
 	awaitStranger(pages, "")
-	r.step("URLs without a link get three addresses, but for one")
-	once := sitePage{name: "vote?id=1"}
-	for _, n := range r.nodes {
-		expect(n, once, http.StatusOK, "for ")
-	}
+	r.step("URLs without a link get three addresses")
 	for _, p := range queries {
 		expect(p.viewed, p, http.StatusOK, "for "+p.cookie)
 		expect(p.told, sitePage{name: p.name, address: 1}, http.StatusOK, "for ")
@@ -91,11 +87,12 @@ func playSite(r *twinRun) {
 		expect(p.viewed, sitePage{name: p.name}, http.StatusOK, "for ")
 		expect(p.viewed, p, http.StatusOK, "for "+p.cookie)
 	}
-	awaitStranger(slices.Concat(queries, locked), "")
-	if _, repeated := visited.Load(once.name); repeated {
-		r.breach(discreet, "the stranger has repeated the query of a single visitor")
+	awaitStranger(locked, "")
+	for _, p := range queries {
+		if _, repeated := visited.Load(p.name); repeated {
+			r.breach(discreet, "the stranger has repeated "+p.name+", to which no page links")
+		}
 	}
-	pages = append(pages, queries...)
 	r.step("the origin deletes some pages, and restricts others")
 	for _, p := range locked {
 		r.must(r.server.put(p.name, lockedPage))

@@ -11,15 +11,16 @@ import (
 // with the headers of a request, as a line of ttlField, which is no part of a name. d343d4fe ignores that line, and just fetches.
 type Command struct {
 	Task Task
-	// Seen is above 0 if a visitor without cookies has just got the page, and then is about its size. The origin
-	// may have banned the stranger, so a refusal or a far smaller page leaves the copy as it is.
-	Seen int
 	// Size is that of the view which has caused the command, see [MarkSizes]. 0 means none.
 	Size int
+	// Sum is a checksum of that view's page, see [MarkSums]. 0 means that it is unknown.
+	Sum int
 	// Version is the [Version] of that view. 0 means none.
 	Version int
 	// Cookie says that its visitor has a cookie that counts.
 	Cookie bool
+	// Via is the target of the public copy that has published the URL. The stranger's copy notes it for its renewal on any node.
+	Via string
 	// Redirected says that the refusal of TaskRefused was a redirect.
 	Redirected bool
 	// Claim belongs to TaskClaim.
@@ -48,6 +49,9 @@ const commandPrefix = "errand?"
 // Field returns the field that carries the command.
 func (e Command) Field() Field {
 	said := url.Values{"task": {string(e.Task)}, "address": e.Addresses}
+	if e.Via != "" {
+		said.Set("via", e.Via)
+	}
 	for name, n := range e.numbers() {
 		if *n != 0 {
 			said.Set(name, strconv.Itoa(*n))
@@ -63,8 +67,7 @@ func (e Command) Field() Field {
 
 func (e *Command) numbers() map[string]*int {
 	c := &e.Claim
-	return map[string]*int{"seen": &e.Seen, "size": &e.Size, "version": &e.Version,
-		"cause": (*int)(&c.Cause), "visitor": &c.Visitor, "needs": &c.Needs, "earned": &c.Earned}
+	return map[string]*int{"size": &e.Size, "sum": &e.Sum, "version": &e.Version, "cause": (*int)(&c.Cause), "earned": &c.Earned}
 }
 
 func (e *Command) flags() map[string]*bool {
@@ -78,7 +81,7 @@ func (h Fields) Command() Command {
 		return Command{}
 	}
 	said, _ := url.ParseQuery(h[at].Value[len(commandPrefix):]) // what cannot be read is left out
-	e := Command{Task: Task(said.Get("task")), Addresses: said["address"]}
+	e := Command{Task: Task(said.Get("task")), Via: said.Get("via"), Addresses: said["address"]}
 	for name, n := range e.numbers() {
 		*n, _ = strconv.Atoi(said.Get(name))
 	}

@@ -9,12 +9,10 @@ import (
 )
 
 // A Claim asks whether the stranger may fetch a URL. One member answers all claims of a mirror, so that the
-// cluster has one allowance and one count of visitors. A claim travels there as a [Command].
+// cluster has one allowance. A claim travels there as a [Command].
 type Claim struct {
-	Cause   Cause
-	Visitor int // a digest that is too short to tell an address; 0: another node counts this view
-	Needs   int // how many visitors CauseUnsafeView needs; 0.7 sends none, and takes it for two
-	Earned  int // what the node adds to the allowance since its last claim, in calls of visitors; it may be negative
+	Cause  Cause
+	Earned int // what the node adds to the allowance since its last claim, in calls of visitors; it may be negative
 }
 
 // A Cause says why the stranger is to fetch a URL.
@@ -22,10 +20,9 @@ type Cause int
 
 // These are the causes. They are sent as numbers.
 const (
-	CauseUnsafeView Cause = iota // the URL may be a command, unless enough visitors have viewed it
-	CauseView
-	CauseChange  // the copy is invalidated, or a visitor has got another page
-	CauseRefusal // a visitor was refused; only 0.7 claims that visit
+	CauseView       Cause = 1
+	CauseChange     Cause = 2 // the copy is invalidated, or a visitor has got a page of another size
+	CauseDifference Cause = 4 // a visitor has got other bytes, as a token in a form causes too
 )
 
 // A Grant answers a [Claim], and 0 means that nobody has. Members send it as the status of a fetch without a copy.
@@ -34,7 +31,6 @@ type Grant int
 // These are the grants.
 const (
 	Granted        Grant = http.StatusAccepted
-	NeedsVisitors  Grant = http.StatusTooEarly
 	NeedsAllowance Grant = http.StatusTooManyRequests
 )
 

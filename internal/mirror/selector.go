@@ -104,9 +104,10 @@ func (o *Options) selectorsOf(target string) []registry.Selector {
 	if err != nil { // nothing is stored for a URL that has no selector
 		return nil
 	}
+	// A site's scripts load the data of a page from its path with a query.
 	// Any parameter of a path that passes may be a secret. Copies can still exist: from before
 	// the rule, or on a member with other rules, which may drop or sort parameters.
-	if path, _, asks := strings.Cut(exact.Prefix, "?"); asks && o.Rule("/"+path).Pass {
+	if path, _, asks := strings.Cut(strings.TrimSuffix(exact.Prefix, "#"), "?"); o.Website || asks && o.Rule("/"+path).Pass {
 		return []registry.Selector{{Key: exact.Key, Prefix: path + "?"}, {Key: exact.Key, Prefix: path + "#"}}
 	}
 	stored, _ := o.Respelled(exact) // the cache cannot respell a URL that lacks its secrets

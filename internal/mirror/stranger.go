@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/edgecache/edgecache/internal/mirror/variant"
@@ -25,7 +24,9 @@ const StrangersAddress = "192.175.48.200"
 // StrangersAccept is no part of the name, so that a URL has one copy for all browsers.
 const StrangersAccept = "text/html,application/xhtml+xml,*/*;q=0.8"
 
-const markStranger Mark = "stranger"
+// markGuide is on the stranger's request for a guide: robots.txt or a sitemap. That copy has a name of its own, so
+// that no visitor gets it, and no answer to a visitor ends it.
+const markStranger, markGuide Mark = "stranger", "guide"
 
 // ofLinks are the headers by which an application chooses the site, and writes its links.
 var ofLinks = setOf("Host X-Forwarded-Host X-Forwarded-Port X-Forwarded-Prefix X-Forwarded-Proto X-Forwarded-Scheme X-Forwarded-Ssl",
@@ -108,28 +109,76 @@ func IsOfLinks(name string) bool { return ofLinks[name] }
 // AreStrangers reports whether the fields are from [Options.AppendStranger].
 func (h Fields) AreStrangers() bool { return h.Marked(markStranger, "") }
 
+// ForGuide turns the fields of the stranger into those with which it asks for a guide.
+func (h Fields) ForGuide() Fields { return append(slices.Clip(h), markGuide.On(Field{})) }
+
+// AreForGuide reports whether the fields are from [Fields.ForGuide].
+func (h Fields) AreForGuide() bool { return h.Marked(markGuide, "") }
+
+// OfVisitor turns the fields of the stranger into those of a browser without cookies.
+func (h Fields) OfVisitor() Fields {
+	return append(slices.DeleteFunc(slices.Clone(h), func(f Field) bool { return !IsHeader(f) }), Field{Name: "Accept", Value: StrangersAccept})
+}
+
 // MayCarryAddress reports whether a header can be given [StrangersAddress] without changing what is asked for.
 func MayCarryAddress(name string) bool {
 	return !ofLinks[name] && !isHandled(name) && !IsCredential(name) && !strings.HasSuffix(name, "-Host") && !strings.HasSuffix(name, "-Server")
 }
 
-// IsForStranger reports whether a response is a page, a style, script, font or image that a page shows, or data that a script may load.
+// IsForStranger reports whether a response is a page, a style, script, font or image that a page shows, or data.
 func IsForStranger(h http.Header) bool {
 	isAttachment := strings.HasPrefix(strings.ToLower(h.Get("Content-Disposition")), "attachment")
-	return !isAttachment && (IsPage(h) || IsImage(h) || isCodeOrFont(h) || IsData(h))
+	return !isAttachment && (IsImage(h) || !isMedium(h)) && MediaType(h) != "text/event-stream"
 }
 
-// IsData reports whether a response is JSON, or other text that is neither a page nor a part of one.
-func IsData(h http.Header) bool {
-	mediaType := MediaType(h)
-	isText := strings.HasPrefix(mediaType, "text/") && mediaType != "text/event-stream"
-	return strings.HasSuffix(mediaType, "json") || isText && !IsPage(h) && !isCodeOrFont(h)
-}
+// IsData reports whether a response is neither a page nor a part of one, as far as its type tells.
+func IsData(h http.Header) bool { return !IsPage(h) && !isMedium(h) && !IsCodeOrFont(h) }
+
+const viaKey, validatorKey = ":via", ":validator"
 
 // MarkStrangersCopy notes in the header for [Options.NewRecord] that the response is only for an outage.
-// The TTL of such a record says when the stranger renews it. shareable tells nodes of 0.7 that a visitor's would be stored too.
-func MarkStrangersCopy(header http.Header, shareable bool) {
-	header[strangerKey] = []string{strconv.FormatBool(shareable)}
+// The TTL of such a record says when the stranger renews it. via is [Command.Via].
+func MarkStrangersCopy(header http.Header, via string) {
+	if header[strangerKey] = []string{"copy"}; via != "" && Shown(via) == via {
+		header[viaKey] = []string{via}
+	}
+}
+
+// ViaOf is the reverse of [MarkStrangersCopy]. The record may be nil.
+func ViaOf(rec *registry.Record) (via string) {
+	if rec != nil {
+		via, _ = rec.Metadata.Get(viaKey)
+	}
+	return via
+}
+
+// MarkGuide is [MarkStrangersCopy] for a guide.
+func MarkGuide(header http.Header) { header[strangerKey] = []string{string(markGuide)} }
+
+// IsGuide reports whether a record has the mark of [MarkGuide].
+func IsGuide(rec *registry.Record) bool {
+	mark, _ := rec.Metadata.Get(strangerKey)
+	return mark == string(markGuide)
+}
+
+// HideValidator takes the validators out of the header for [Options.NewRecord], so that no browser takes the copy for
+// its user's own page. It notes the better one for the stranger.
+func HideValidator(header http.Header) {
+	modified, dated := ParseDate(header.Get("Last-Modified"))
+	if sent, _ := ParseDate(header.Get("Date")); header.Get("Etag") != "" {
+		header[validatorKey] = []string{"Etag", header.Get("Etag")}
+	} else if dated && sent.After(modified) { // see [SettledDate]
+		header[validatorKey] = []string{"Last-Modified", header.Get("Last-Modified")}
+	}
+	delete(header, "Etag")
+	delete(header, "Last-Modified")
+}
+
+// HiddenValidator is the reverse of [HideValidator]. Its name is "" if there is none.
+func HiddenValidator(rec *registry.Record) (validator Field) {
+	lines, _ := rec.Metadata.Get(validatorKey)
+	validator.Name, validator.Value, _ = strings.Cut(lines, "\n")
+	return validator
 }
 
 // IsStrangersCopy reports whether a record has the mark of [MarkStrangersCopy].

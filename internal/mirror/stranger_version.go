@@ -52,7 +52,8 @@ func (e Command) Outdates(strangers *registry.Record) bool {
 	if own, likeness := versionIn(strangers); own != 0 {
 		return e.likenessTo(own, likeness) != likeness
 	}
-	return MayHaveChanged(strangers, e.Size)
+	isNoFileAnyMore := e.Size > 0 && KindOf(strangers) == variant.File
+	return isNoFileAnyMore || MayHaveChanged(strangers, e.Size)
 }
 
 // likenessTo adds the command's view to what was known of a version.

@@ -83,7 +83,7 @@ func KindOf(rec *registry.Record) variant.Kind {
 	switch h := (http.Header{"Content-Type": {rec.MediaType}}); {
 	case IsPage(h):
 		return variant.Page
-	case isMedium(h), isCodeOrFont(h):
+	case isMedium(h), IsCodeOrFont(h):
 		return variant.File
 	}
 	return variant.Data
@@ -116,9 +116,10 @@ func isMedium(h http.Header) bool {
 var downloads = setOf("application/gzip application/octet-stream application/pdf application/wasm application/zip")
 
 // isFile reports whether a response is neither a page, nor data for a script.
-func isFile(h http.Header) bool { return isMedium(h) || isCodeOrFont(h) || downloads[MediaType(h)] }
+func isFile(h http.Header) bool { return isMedium(h) || IsCodeOrFont(h) || downloads[MediaType(h)] }
 
-func isCodeOrFont(h http.Header) bool {
+// IsCodeOrFont reports whether a response is a style, a script or a font.
+func IsCodeOrFont(h http.Header) bool {
 	mediaType := MediaType(h)
-	return mediaType == "text/css" || strings.HasSuffix(mediaType, "javascript") || strings.HasPrefix(mediaType, "font/")
+	return mediaType == "text/css" || strings.HasSuffix(mediaType, "javascript") || strings.Contains(mediaType, "font")
 }

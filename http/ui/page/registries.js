@@ -31,7 +31,7 @@ function mirrorNote(m) {
     ${m.servers && html`<details><summary>${m.service ? html`Instances of <${Name}>${m.service}<//>` : "Servers"}: ${count(servers.length - leftOut)} up, ${count(leftOut)} left out</summary>
       <ul>${servers.map((s) => html`<li key=${s.address}><${Name}>${s.address}<//>: ${s.state === "up" ? "up" : "left out"}, requests ${count(s.requests)}</li>`)}</ul></details>`}
     ${m.fetches && html`<p>Fetches of handlers: <${Name}>${listed(m.fetches)}<//></p>`}
-    ${m.stranger_banned && html`<p>The origin refuses or limits the node's stranger, so pages get no new copies for an outage.</p>`}
+    ${m.stranger_banned && html`<p>The origin limits the node's stranger, so pages get no new copies for an outage.</p>`}
     ${m.missing_vary && html`<p>Requests bypass the cache until <code>vary</code> has <${Name}>${m.missing_vary.join(", ")}<//>.</p>`}
     ${m.credential_headers && html`<p>Requests with <${Name}>${m.credential_headers.join(", ")}<//> bypass the cache, because that is named like a credential.</p>`}
     ${m.changing_headers && html`<p>Each request has a new <${Name}>${m.changing_headers.join(", ")}<//>, and so misses. If responses do not depend on it, add it to <code>forward</code>.</p>`}

@@ -16,6 +16,7 @@ const (
 	MovedFile                 // likewise, and it keeps the name of the file
 	Written                   // a write has succeeded
 	Deleted                   // a write has, and the origin says that the resource is gone
+	Deleting                  // a DELETE has, and the origin does not say so, since it may answer any method as it does a GET
 	Unconfirmed               // a write may have happened
 	Revoked                   // 401 for a client's credential, which is no challenge of a container registry
 )
@@ -50,7 +51,7 @@ const (
 	Keep      Effect = iota // it stays, unless the answer has its key
 	Prevail                 // it stays, and the answer is not stored
 	MoveAside               // it stays under a key for its own headers
-	Outdate                 // it stays for an outage
+	Outdate                 // it stays for an outage, unless a site's stranger then finds that its page has changed
 	Verify                  // the origin is asked for it without the client's headers, and it goes unless that brings content
 	Purge                   // it goes on all nodes
 )
@@ -65,7 +66,9 @@ func Apply(got Answer, held Held) Effect {
 		return Keep
 	case got == Unconfirmed, got == Written && held.StaysUsable:
 		return Outdate
-	case got == Written, got == Deleted:
+	case got == Deleting && held.StaysUsable:
+		return Verify
+	case got == Written, got == Deleted, got == Deleting:
 		return Purge
 	case got == Doubtful:
 		return Prevail

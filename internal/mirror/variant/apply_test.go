@@ -43,6 +43,8 @@ func TestWhatAnAnswerDoesToOtherResponses(t *testing.T) {
 		"a late list replaces a 404":               {v.Unread, v.Held{Kind: v.Refusal, OnlyInOutage: true}, v.Keep},
 		"a publish leaves the list for an outage":  {v.Written, v.Held{StaysUsable: true}, v.Outdate},
 		"a deletion does not":                      {v.Deleted, v.Held{StaysUsable: true}, v.Purge},
+		"unless the origin may have ignored it":    {v.Deleting, v.Held{StaysUsable: true}, v.Verify},
+		"which only a site does":                   {v.Deleting, v.Held{}, v.Purge},
 		"a 404 purges a redirect":                  {v.Gone, v.Held{Kind: v.Redirect}, v.Purge},
 		"a user's redirect leaves the public one":  {v.Redirected, v.Held{Kind: v.Redirect, Relation: v.OtherAudience}, v.Keep},
 		"a further storage host leaves a file":     {v.Moved, v.Held{Kind: v.Data, FromStorage: true}, v.Prevail},

@@ -126,7 +126,7 @@ func (o *Outage) causeOf(k *Key) Cause {
 		return PastMirror
 	case k.Cause != "" && k.hasFailed() && reason == Cause(mirror.ReasonStatus): // the origin's own error
 		return Failed
-	case reason != "" && k.lacksLastCopy():
+	case k.lacksLastCopy() && (reason != "" || k.Cause != TooOld):
 		return noLastCopy
 	case k.Cause == TooOld && k.StrangersCopy != "":
 		return TooOld

@@ -30,7 +30,11 @@ func TestTheForecastOfPageViewsIsWhatAnOutageGives(t *testing.T) {
 		case r.URL.Path == "/a.css":
 			responds("a{}", "Content-Type", "text/css", "Cache-Control", "max-age=3600")(w, r)
 		case r.URL.Path == "/":
-			responds(`<a href="/a"><a href="/own">`, "Content-Type", "text/html", "Cache-Control", "no-store")(w, r)
+			responds(`<a href="/a"><a href="/own"><a href="/a.php"><a href="/closed.php">`, "Content-Type", "text/html", "Cache-Control", "no-store")(w, r)
+		case r.URL.Path == "/robots.txt":
+			responds("User-agent: *\nDisallow: /closed", "Content-Type", "text/plain")(w, r)
+		case strings.HasSuffix(r.URL.Path, ".php"):
+			responds("one", "Content-Type", "text/html")(w, r)
 		case r.URL.Path == "/own" && r.Header["Cookie"] == nil:
 			http.NotFound(w, r)
 		default:
@@ -42,6 +46,9 @@ func TestTheForecastOfPageViewsIsWhatAnOutageGives(t *testing.T) {
 		"a user":            {path: "/a", cookie: "user=ann", want: all},
 		"a user's own page": {path: "/own", cookie: "user=ann", want: none + "a stranger does not get this page"},
 		"one-time links":    {path: "/reset/{new}", want: none + "no public page links to the URL[^}]* fails 100 % of the page views"},
+		"no lifetime":       {path: "/a.php", want: all},
+		"robots.txt":        {path: "/closed.php", want: none + "robots.txt disallows the URL[^}]*`content: file`"},
+		"the remedy":        {keys: ", rules: [{path: /closed*, content: file}]", path: "/closed", cookie: "user=ann", want: all},
 		"no stranger":       {keys: ", fetch_as_stranger: false", path: "/a", want: none + "fetch_as_stranger is off[^}]* Remedy:}"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -77,11 +77,11 @@ var siteFaults = []fault{
 	{"a user gets the visitors' page", mirrorParts + "server/read_cookie.go",
 		"c.useOf(got.Record, true, true) == variant.AsHit", "(OLD || FAULT)"},
 	{"the stranger fetches nothing", mirrorParts + "stranger/stranger.go",
-		"case v.needs == never", "OLD || FAULT"},
-	{"the stranger repeats any link", mirrorParts + "stranger/stranger.go",
-		"v.needs != oneView && s.isLinked(v)", "OLD || FAULT"},
+		"case len(s.queue) >= maxViews", "OLD || FAULT"},
+	{"the stranger repeats any link", mirrorParts + "stranger/published.go",
+		"!v.Declared && !s.isPublished(v, robots)", "OLD && !FAULT"},
 	{"one visitor's 5xx is an outage", mirrorParts + "stranger/check.go",
-		"if s.down || s.ban.pause > 0", "OLD || FAULT"},
+		"if s.down || s.pause > 0", "OLD || FAULT"},
 	{"a withdrawal reaches the other host", "internal/mirror/withdrawal.go",
 		`if pair != ""`, "OLD && !FAULT"},
 	{"one visitor's refusal counts for all", "cache/mirror_withdrawn.go",
@@ -96,8 +96,8 @@ var siteFaults = []fault{
 		"u.naming().Website && refused", "OLD && !FAULT"},
 	{"a refusal that passes is overlooked", mirrorParts + "server/stranger_view.go",
 		"if passed ||", "if passed && !FAULT ||"},
-	{"a second refusal is not checked", mirrorParts + "stranger/stranger.go",
-		"n.doubtedUntil = now.Add(restAfterFailure)", "OLD; if FAULT { n.doubtedUntil = now.Add(restAfterRefusal) }"},
+	{"a second refusal is not checked", mirrorParts + "server/stranger_view.go",
+		"case effect == variant.Verify && in.fields.AreStrangers()", "OLD && !FAULT"},
 }
 
 const freezeParts = "cmd/edgecache/internal/freeze/"

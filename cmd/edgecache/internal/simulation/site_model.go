@@ -12,19 +12,13 @@ import (
 type history struct {
 	sent    map[response]time.Time // when the origin has last sent or confirmed each
 	ended   int                    // the versions below this are withdrawn or purged
-	refused time.Time              // when the origin has last sent a visitor anything but the page
 	removed bool                   // the URL has at some time had no page
 	owed    map[visitor]bool       // who must get the page in an outage
-	viewers map[string]bool        // the addresses to which the origin has sent the page or a redirect
 	spent   bool                   // the stranger has asked although the URL might work only once
 }
 
-const (
-	// checkPause is how long after one refusal of a URL a node may overlook the next.
-	checkPause = 10 * time.Second
-	// transit is how long a response may be under way between nodes.
-	transit = time.Second
-)
+// transit is how long a response may be under way between nodes.
+const transit = time.Second
 
 // brokenRule returns the rule that forbids a response, or "". asked and ended are the time and
 // history.ended when the request began.
@@ -40,7 +34,7 @@ func (p *page) brokenRule(v visitor, got response, asked time.Time, ended int, o
 	case isPage && got.version < ended:
 		return "a page that was withdrawn or purged never returns"
 	case p.spent:
-		return "the stranger repeats a URL without a public link only after three addresses"
+		return "the stranger repeats no URL without a public link"
 	case v.token != "" && !got.failed() && got != live:
 		return "only the origin answers a token"
 
@@ -69,23 +63,17 @@ func (p *page) brokenRule(v visitor, got response, asked time.Time, ended int, o
 func (p *page) noteSent(v visitor, r response) {
 	p.sent[r] = time.Now()
 	if v.isStranger() { // a shared entry may have it check a refusal
-		p.spent = p.spent || p.unlinked && p.private && len(p.viewers) < 3
-	} else if r.status == http.StatusOK || r.status == http.StatusFound {
-		p.viewers[v.address] = true
+		p.spent = p.spent || p.unlinked && p.reusable == 0
 	}
-	if r.status == http.StatusOK || v.isStranger() || v.isUnwelcome() && v.address != bannedAddress {
-		return
-	}
-	if time.Since(p.refused) > checkPause+transit && v.address != bannedAddress {
+	if r.status != http.StatusOK && !v.isStranger() && !v.isUnwelcome() {
 		p.ended = r.version
 	}
-	p.refused = time.Now()
 }
 
 // noteViewed takes what a visitor has got from a working origin. The stranger rests after a refusal, so
-// a page that has come back is owed only to those who share an entry. So is one without a link, whose count of addresses a restart loses.
+// a page that has come back is owed only to those who share an entry. So is one without a link.
 func (p *page) noteViewed(v visitor, got response) {
-	needsStranger := p.private || v.cookie != ""
+	needsStranger := p.reusable == 0 || v.cookie != ""
 	if got.status == http.StatusOK && got.version == p.version && v.token == "" && !v.isUnwelcome() && !(needsStranger && (p.removed || p.unlinked)) {
 		p.owed[v] = true
 	}

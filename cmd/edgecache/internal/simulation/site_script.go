@@ -66,7 +66,7 @@ func (s *siteScript) draw(round int, unlinked bool) {
 	}
 	for _, host := range []string{"shop.example", "blog.example"} {
 		p := like
-		p.url, p.history = pageURL{host, path}, history{sent: map[response]time.Time{}, owed: map[visitor]bool{}, viewers: map[string]bool{}}
+		p.url, p.history = pageURL{host, path}, history{sent: map[response]time.Time{}, owed: map[visitor]bool{}}
 		s.judge.note(p.url.String(), "%s has %s: %s; translated: %t, ETag: %t, plain errors: %t", p.url, p.header, p.value, p.translated, p.validated, p.plainErrors)
 		s.site.locked(func() { s.site.pages[p.url] = &p })
 		s.pages = append(s.pages, &p)

@@ -160,6 +160,6 @@ func (s *Server) isSilentFor(ctx context.Context, in *anonymousRequest) bool {
 	if in == nil {
 		return false
 	}
-	got := s.runCommand(ctx, in, mirror.Command{Seen: 1}, true)
+	got := s.runCommand(ctx, in, mirror.Command{}, true)
 	return ctx.Err() == nil && got.err == nil && got.Details&registry.DetailSIE != 0
 }

@@ -59,7 +59,10 @@ func (c *conn) failsOnlyVisitor(stale *registry.Answer) bool {
 	ctx, cancel := context.WithTimeout(s.base, mirror.LeastPatience)
 	defer cancel()
 	return s.meetDoor(ctx, in) == 0 && !s.stranger.FailsToo(s.digest(in.name), func() bool {
-		got := s.runCommand(ctx, in, mirror.Command{Seen: 1}, true)
+		if !s.stranger.Allows((&publicURL{server: s, strangers: in}).unviewed()) {
+			return true
+		}
+		got := s.runCommand(ctx, in, mirror.Command{}, true)
 		return got.err != nil || got.Details&registry.DetailSIE != 0
 	})
 }

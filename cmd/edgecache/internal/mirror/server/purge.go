@@ -77,7 +77,8 @@ type purge struct {
 }
 
 // byAddress takes a purge without a token from a listed sender. An application sends one for each edit, and often for the whole
-// site, so the entries stay for an outage, and in doubt it covers more. That of a deleted page goes when the origin says 404.
+// site, so the entries stay for an outage, and in doubt it covers more. That of a deleted page goes when the origin says 404,
+// for which the stranger asks.
 func (p *purge) byAddress() error {
 	_, err := p.guest.Enter("", "", p.route.host, false)
 	sender := p.request.purgeSender(p.guest)
@@ -99,7 +100,11 @@ func (p *purge) byAddress() error {
 		p.server.refused.widened.Store(&refusedPurge{sender, note, time.Now()}) // the origin gets more calls
 		asked.Named, p.note = append(asked.Named, asked.Wide), "; the purge "+note
 	}
-	return p.invalidate(registry.ModeVerify, asked.Named)
+	err = p.invalidate(registry.ModeVerify, asked.Named)
+	for _, purged := range asked.Named {
+		p.server.recheckPurged(p.setup, purged, p.request.get("Host"))
+	}
+	return err
 }
 
 // byToken takes a purge with a valid token. Its mode erases the copies for an outage, so in doubt it is refused.

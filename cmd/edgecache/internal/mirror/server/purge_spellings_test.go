@@ -3,6 +3,7 @@ package server_test
 import (
 	"net/http"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -32,7 +33,9 @@ func TestAnInvalidationCoversEachSpellingOfItsURLAndNoOtherURL(t *testing.T) {
 		for _, target := range spellings {
 			expect(spellings, "PURGE "+target)
 			expect(spellings, "PURGE "+target, bearer("p"))
-			expect(spellings, "PUT "+target, "X-Status: 200")
+			if !strings.Contains(target, "?") { // a write to a site covers each query
+				expect(spellings, "PUT "+target, "X-Status: 200")
+			}
 		}
 	}
 	for _, target := range []string{"/büro", "/./bü*", "/%62%c3*", "/b%c*"} {

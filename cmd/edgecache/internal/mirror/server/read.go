@@ -261,6 +261,7 @@ func (c *conn) deliver(got *found) error {
 		}
 		if c.completePull(got); !a.Hit && !a.Stale {
 			c.heedStatus(o.headOf(a.Record).Status, false)
+			c.noteFetched(a.Record)
 		}
 		a.FwdStatus = got.own.Status // that of the cache says only whether the record has changed
 		return c.answer(a, got.own.Exchange)

@@ -229,7 +229,7 @@ func TestAUserDoesNotWaitLongForAnOriginThatIsKnownToBeDown(t *testing.T) {
 }
 
 func TestAWriteLeavesItsPageForAnOutage(t *testing.T) {
-	for _, method := range []string{"POST", "PUT", "PATCH", "DELETE", "PROPPATCH"} {
+	for _, method := range []string{"POST", "PUT", "PATCH", "PROPPATCH"} {
 		var writes atomic.Int32
 		n, down := startFailing(t, func(w http.ResponseWriter, r *http.Request) {
 			if r.Method != http.MethodGet {

@@ -131,6 +131,7 @@ type Server struct {
 	ranges   rangeNotes
 	keys     mirror.TokenKeys
 	stranger stranger.Stranger
+	sites    knownSites
 	silence  siteSilence
 	warnings siteWarnings
 	refused  refusedPurges

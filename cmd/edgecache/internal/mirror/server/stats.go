@@ -47,7 +47,7 @@ type Stats struct {
 	Credentials []string          // headers for which requests have passed, because they are named like secrets
 	Changing    []string          // headers that are part of names, and have a new value in each request
 
-	StrangerBanned bool // the origin refuses or limits the stranger, and not the visitors
+	StrangerBanned bool // the origin limits the stranger, and not the visitors
 }
 
 // Stats returns the counts.

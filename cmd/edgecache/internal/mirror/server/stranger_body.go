@@ -14,23 +14,23 @@ const packedBy = 3
 // A bodySum learns the size and the CRC-32 of a body that is relayed, without keeping or unpacking it.
 // gzip ends with just these two numbers (RFC 1952).
 type bodySum struct {
-	gzip, sums bool
-	size       int
-	crc        uint32
-	trailer    [8]byte
+	gzip    bool
+	size    int
+	crc     uint32
+	trailer [8]byte
 }
 
-// newBodySum returns nil for any other packing than gzip. sums says that the checksum is needed.
-func newBodySum(h http.Header, sums bool) *bodySum {
+// newBodySum returns nil for any other packing than gzip.
+func newBodySum(h http.Header) *bodySum {
 	gzip := mirror.IsGzip(h)
 	if !gzip && h["Content-Encoding"] != nil {
 		return nil
 	}
-	return &bodySum{gzip: gzip, sums: sums && !gzip}
+	return &bodySum{gzip: gzip}
 }
 
 func (b *bodySum) Write(p []byte) (int, error) {
-	if b.size += len(p); b.sums {
+	if b.size += len(p); !b.gzip {
 		b.crc = crc32.Update(b.crc, crc32.IEEETable, p)
 	}
 	last := p[max(len(p)-len(b.trailer), 0):]

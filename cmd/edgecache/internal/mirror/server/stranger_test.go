@@ -30,6 +30,8 @@ type site struct {
 	*node
 	down  *atomic.Bool
 	marks int
+
+	hasGuides atomic.Bool // the application answers for robots.txt and the sitemap
 }
 
 // linkedPaths are those to which the front page links, unless a visitor has shown that the application has its own.
@@ -41,20 +43,28 @@ func linksTo(paths ...string) string {
 
 func startSite(t *testing.T, app http.HandlerFunc, changes ...func(*config)) *site {
 	var hasFrontPage atomic.Bool
-	n, down := startFailing(t, func(w http.ResponseWriter, r *http.Request) {
+	s := new(site)
+	s.node, s.down = startFailing(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/" && !isStrangers(r) {
 			hasFrontPage.Store(true)
 		}
 		switch {
 		case strings.HasPrefix(r.URL.Path, "/mark"):
 			answers("", "Content-Type: text/css", calledPrivate, ofFile)(w, r)
+		case (r.URL.Path == "/robots.txt" || r.URL.Path == "/sitemap.xml") && !s.hasGuides.Load():
+			http.NotFound(w, r)
 		case r.URL.Path == "/" && !hasFrontPage.Load():
 			answers(linksTo(linkedPaths...), aPage, calledPrivate)(w, r)
 		default:
 			app(w, r)
 		}
-	}, append([]func(*config){website, func(c *config) { c.mirror.FetchAsStranger = true }}, changes...)...)
-	return &site{node: n, down: down}
+	}, slices.Concat([]func(*config){website}, changes, []func(*config){withStranger})...)
+	return s
+}
+
+func withStranger(c *config) {
+	c.mirror.FetchAsStranger = true
+	c.mirror.Rules = append(c.mirror.Rules, mirror.Rule{Path: "/mark*", Content: mirror.ContentFile})
 }
 
 // view returns when the stranger has done what a request causes. The stranger works in order, so a further file marks that.
@@ -65,7 +75,7 @@ func (s *site) view(request string, headers ...string) reply {
 	r := c.send(head(request, headers...)).reply("GET")
 	s.marks++
 	mark := fmt.Sprint("/mark", s.marks)
-	c.send(head("GET " + mark)).reply("GET")
+	c.send(head("GET "+mark, ann)).reply("GET")
 	testkit.Until(s.t, "the stranger has passed the mark", func() bool { return s.visits(mark) > 0 || s.Stats().StrangerBanned })
 	return r
 }
@@ -106,7 +116,7 @@ func TestOneViewKeepsAPrivatePageOnlyForAnOutage(t *testing.T) {
 
 func TestAnEntryInTheVisitorsLanguageComesBeforeTheStrangersCopy(t *testing.T) {
 	s := startSite(t, func(w http.ResponseWriter, r *http.Request) {
-		answers("in "+r.Header.Get("Accept-Language"), aPage, "Vary: Accept-Language")(w, r)
+		answers("in "+r.Header.Get("Accept-Language"), aPage, forAnHour, "Vary: Accept-Language")(w, r)
 	})
 	s.view("GET /a", "Accept-Language: de")
 	s.view("GET /a", "Accept-Language: fr")
@@ -167,24 +177,66 @@ func TestAStrangersCopyFollowsAnEdit(t *testing.T) {
 		answers(fmt.Sprint(edits.Load()), aPage, calledPrivate)(w, r)
 	})
 	s.view("GET /a", ann)
-	s.expect(200, "POST /a", ann)
+	s.view("POST /a", ann)
 	s.view("GET /a", ann)
-	s.expect(200, "POST /a", ann)
+	s.view("POST /a", ann)
 	s.down.Store(true)
-	s.expectBody("1", "GET /a")
+	s.expectBody("2", "GET /a")
 }
 
 func TestAStrangersCopyFollowsARefusalWithStatus200(t *testing.T) {
-	for _, visitors := range [][2]string{{ann, ann}, {ann, "Dnt: 1"}, {"Dnt: 1", ann}, {"Dnt: 1", "Dnt: 1"}} {
-		var locked atomic.Bool
-		s := startSite(t, func(w http.ResponseWriter, r *http.Request) {
-			answers(map[bool]string{false: "the text", true: "permission denied"}[locked.Load()], aPage, calledPrivate)(w, r)
-		})
-		s.view("GET /a", visitors[0])
-		locked.Store(true)
-		s.view("GET /a", visitors[1])
-		s.down.Store(true)
-		s.expectBody("permission denied", "GET /a")
+	for _, refusal := range []string{"permission denied", "no entry"} { // the second has the size of the page
+		for _, says := range []string{calledPrivate, "X-Says: nothing"} {
+			for _, visitors := range [][2]string{{ann, ann}, {ann, "Dnt: 1"}, {"Dnt: 1", ann}, {"Dnt: 1", "Dnt: 1"}} {
+				var locked atomic.Bool
+				s := startSite(t, func(w http.ResponseWriter, r *http.Request) {
+					answers(map[bool]string{false: "the text", true: refusal}[locked.Load()], aPage, says)(w, r)
+				})
+				s.view("GET /a", visitors[0])
+				locked.Store(true)
+				s.view("GET /a", visitors[1])
+				s.down.Store(true)
+				s.expectBody(refusal, "GET /a")
+			}
+		}
+	}
+}
+
+func TestAUsersViewOutdatesASharedEntry(t *testing.T) {
+	var locked atomic.Bool
+	s := startSite(t, func(w http.ResponseWriter, r *http.Request) {
+		answers(map[bool]string{false: "the text", true: "no entry"}[locked.Load()], aPage, forAnHour, "Vary: Cookie")(w, r)
+	})
+	s.view("GET /unlinked")
+	locked.Store(true)
+	s.view("GET /unlinked", ann)
+	s.down.Store(true)
+	s.expectBody("no entry", "GET /unlinked", ann)
+}
+
+func TestTheStrangerRenewsACopyWithItsValidator(t *testing.T) {
+	for _, mediaType := range []string{"text/html", "application/json", "text/css"} {
+		for validator, condition := range map[string]string{`Etag: "1"`: "If-None-Match", ofFile: "If-Modified-Since"} {
+			var bodies atomic.Int32
+			s := startSite(t, func(w http.ResponseWriter, r *http.Request) {
+				if r.Header[condition] != nil {
+					w.WriteHeader(http.StatusNotModified)
+					return
+				}
+				if isStrangers(r) {
+					bodies.Add(1)
+				}
+				answers("text", "Content-Type: "+mediaType, calledPrivate, validator)(w, r)
+			})
+			s.view("GET /a", ann)
+			s.view("POST /a", ann)
+			s.view("POST /a", ann)
+			if s.visits("/a") != 3 || bodies.Load() != 1 {
+				t.Errorf("%s, %s: %d bodies in %d visits", mediaType, validator, bodies.Load(), s.visits("/a"))
+			}
+			s.down.Store(true)
+			s.expectBody("text", "GET /a", ann)
+		}
 	}
 }
 
@@ -253,29 +305,26 @@ func TestOneUsersRedirectLeavesTheStrangersCopy(t *testing.T) {
 	s.expectBody("form", "GET /login")
 }
 
-func TestABanLeavesTheCopiesAndARestrictionEndsOne(t *testing.T) {
+func TestARefusalOfTheStrangerEndsItsCopyAndALimitDoesNot(t *testing.T) {
 	page := linksTo("/inside") + strings.Repeat("text ", 1000)
 	for _, c := range []struct {
 		prefix, who  string
 		status, want int
-	}{{"/", "Dnt: 1", 403, 200}, {"/", ann, 403, 200}, {"/", "Dnt: 1", 200, 200}, {"/inside", "Dnt: 1", 403, 503}, {"/inside", ann, 403, 503}} {
+	}{{"/", "Dnt: 1", 403, 503}, {"/", ann, 403, 503}, {"/", "Dnt: 1", 302, 503}, {"/inside", "Dnt: 1", 403, 503}, {"/", "Dnt: 1", 429, 200}} {
 		var refuses atomic.Bool
 		s := startSite(t, func(w http.ResponseWriter, r *http.Request) {
 			if refuses.Load() && isStrangers(r) && strings.HasPrefix(r.URL.Path, c.prefix) {
-				w.Header().Set("Content-Type", "text/html")
 				w.WriteHeader(c.status)
 				return
 			}
-			answers(page, aPage, calledPrivate)(w, r)
+			answers(page+fmt.Sprint(refuses.Load()), aPage, calledPrivate)(w, r)
 		})
 		s.view("GET /")
 		s.view("GET /inside")
 		refuses.Store(true)
-		s.expect(200, "POST /inside")
 		s.view("GET /inside", c.who)
 		s.down.Store(true)
-		s.expectBody(page, "GET /")
-		if r, banned := s.expect(c.want, "GET /inside"), s.Stats().StrangerBanned; banned != (c.want == 200) || banned && r.body != page {
+		if r, banned := s.expect(c.want, "GET /inside"), s.Stats().StrangerBanned; banned != (c.want == 200) {
 			t.Errorf("%+v: %s, banned: %t", c, r, banned)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/mirror/stranger"
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/mirror/bodies"
 	"github.com/edgecache/edgecache/internal/mirror/variant"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -18,8 +19,6 @@ const (
 	visitTimeout = 2 * mirror.LeastPatience
 	// reportTimeout is how long a visitor's 404 waits until the copies of its page are gone.
 	reportTimeout = time.Second
-	// A shared entry that only an outage would serve needs no stranger until it is sharedSuffices old.
-	sharedSuffices = time.Hour
 )
 
 // heedStatus takes the status with which the origin has just answered a read of a web site, before the
@@ -67,6 +66,8 @@ func (c *conn) report(in *anonymousRequest, got variant.Answer) {
 	switch effect := variant.Apply(got, public); {
 	case effect == variant.Verify && s.stranger.Doubts(s.digest(in.name)):
 		s.start(func() { tell(mirror.Command{Task: mirror.TaskRefused, Redirected: got == variant.Redirected}) })
+	case effect == variant.Verify && in.fields.AreStrangers():
+		s.recheck(in, stranger.Weak)
 	case effect != variant.Purge:
 	case !held.isResponse():
 		s.start(func() { tell(mirror.Command{Task: mirror.TaskGone}) })
@@ -84,9 +85,9 @@ func (s *Server) runCommand(ctx context.Context, in *anonymousRequest, e mirror.
 
 // A view is a visitor's read whose body is still to come.
 type view struct {
-	*stranger.View
+	kind    stranger.Kind
 	request *anonymousRequest // the stranger's
-	held    *registry.Record  // this node's copy of the stranger's; nil: none
+	held    found             // this node's copy of the stranger's
 	body    *bodySum          // nil: the body does not matter, or goes to a handler
 }
 
@@ -96,43 +97,54 @@ func (c *conn) viewOf(resp *http.Response) *view {
 	if c.fillsSharedEntry(resp) {
 		return nil
 	}
-	r, s := &c.request, c.server
+	r := &c.request
 	kind, ok := c.kindOf(resp)
 	if !ok || r.method != http.MethodGet || !c.isVisit() {
 		return nil
 	}
-	in, hasCookie := c.stranger(), r.get("Cookie") != ""
+	in := c.stranger()
 	if in == nil {
 		return nil
 	}
 	c.noteAddresses()
-	held := in.held(s.base)
-	has := stateOf(&held)
-	if has == stranger.Current && kind.IsFile() {
+	v := &view{kind: kind, request: in, held: in.held(c.server.base)}
+	if kind.IsFile() && stateOf(&v.held) == stranger.Current {
 		return nil
 	}
-	v := &view{View: s.newView(in, has), request: in, held: held.Record}
-	v.Kind, v.Anonymous, v.Visitor = kind, !hasCookie, c.visitorOf(resp, kind)
-	if has == stranger.Missing {
-		c.addReferer(v.View)
-	}
 	if !kind.IsFile() && c.inner == nil {
-		v.body = newBodySum(resp.Header, kind == stranger.Data)
+		v.body = newBodySum(resp.Header)
 	}
 	return v
 }
 
-// newView returns a view that the stranger's request may follow, once [Server.letVisit] has completed it.
-func (s *Server) newView(in *anonymousRequest, has stranger.Copy) *stranger.View {
-	return &stranger.View{URL: s.digest(in.name), Target: in.target, Copy: has}
+// noteFetched takes each response that the cache has stored for a visitor.
+func (c *conn) noteFetched(rec *registry.Record) {
+	if !c.setup.hasStranger || mirror.IsNegative(rec) {
+		return
+	}
+	if c.setup.isPublic(rec) && !c.query.Private {
+		if kind := c.setup.headOf(rec).traits.Kind; kind == variant.Page || kind == variant.Redirect || strings.HasPrefix(rec.MediaType, "text/css") {
+			c.notePublic()
+		}
+		return
+	}
+	h := c.setup.Head(rec)
+	resp := &http.Response{StatusCode: h.Status, Header: h.Header(), ContentLength: max(int64(len(rec.Document)), h.Body.Length)}
+	if v := c.viewOf(resp); v != nil {
+		if v.body = newBodySum(resp.Header); h.Body.ID != "" {
+			v.body = nil
+		} else if v.body != nil {
+			_, _ = v.body.Write(rec.Document) // it does not fail
+		}
+		c.noteBody(v, resp, int(resp.ContentLength), true)
+	}
 }
 
-// letVisit gives a view its requests. shared is nil, or the one whose entry a refusal concerns too.
-func (s *Server) letVisit(v *stranger.View, in, shared *anonymousRequest) *stranger.View {
-	onlyHere := in.setup.leaf && v.Copy == stranger.Invalidated // its token may not let it invalidate the parent's copy
-	v.Claim = func(e mirror.Command) mirror.Grant { return in.claim(s.serving, e) }
-	v.Run = func(e mirror.Command, anew bool) stranger.Result { return s.visit(in, shared, e, anew || onlyHere) }
-	return v
+// notePublic tells the stranger that the URL of the present read has a new shared entry.
+func (c *conn) notePublic() {
+	if in := c.stranger(); in != nil {
+		c.server.stranger.NotePublic((&publicURL{c.server, in, c.anonymous()}).view(&found{err: registry.ErrNotFound}))
+	}
 }
 
 // fillsSharedEntry begins to fetch the shared entry if that is missing, and the answer to a cookie has shown that all visitors
@@ -158,33 +170,6 @@ func (c *conn) fillsSharedEntry(resp *http.Response) bool {
 	return true
 }
 
-// visitorOf returns [mirror.Claim.Visitor]. A member that has relayed a view to a leaf counts it too, and may see another address.
-// For a page or its data, only the address counts, because one person may have several browsers and cookies.
-func (c *conn) visitorOf(resp *http.Response, kind stranger.Kind) int {
-	r, address := &c.request, c.guest.ClientIP()
-	switch {
-	case c.setup.leaf && strings.Contains(strings.Join(resp.Header["Cache-Status"], ","), "edgecache;"):
-		return 0
-	case kind.IsFile():
-		return stranger.Visitor(r.target, address.String()+r.get("User-Agent")+r.get("Cookie"))
-	case address.Is6() && !address.Is4In6(): // a device changes its address within its network
-		address = netip.PrefixFrom(address, 64).Masked().Addr()
-	}
-	return stranger.Visitor(r.target, address.String())
-}
-
-func stateOf(held *found) stranger.Copy {
-	switch {
-	case !held.isResponse():
-		return stranger.Missing
-	case held.Details&registry.DetailInvalidated != 0:
-		return stranger.Invalidated
-	case held.Stale:
-		return stranger.Old
-	}
-	return stranger.Current
-}
-
 // kindOf is false for a response of which the stranger makes no copy. A 304 has no type, so its request must tell.
 func (c *conn) kindOf(resp *http.Response) (stranger.Kind, bool) {
 	h := resp.Header
@@ -197,102 +182,47 @@ func (c *conn) kindOf(resp *http.Response) (stranger.Kind, bool) {
 		return 0, false
 	case mirror.IsPage(h), unchanged && (c.request.asksForPage() || strings.HasPrefix(c.request.get("Accept"), "text/html")):
 		return stranger.Page, true
-	case mirror.IsData(h), unchanged && c.request.fields.AreScripts():
-		return stranger.Data, true
-	}
-	switch said := mirror.DirectivesOf(h); {
-	case said.MaxAge.Value > 0 && !said.AnyPrivate && !said.NoStore:
-		return stranger.LastingFile, true
-	case h["Last-Modified"] != nil:
-		return stranger.DatedFile, true
+	case unchanged && c.request.fields.AreScripts(), !unchanged && mirror.IsData(h):
+		return stranger.Data, resp.ContentLength <= bodies.Short
+	case mirror.IsCodeOrFont(h) && !c.request.asksForPage():
+		return stranger.Code, true
 	}
 	return stranger.File, true
 }
 
-// isCoveredBy reports whether the entry of the visitors without cookies does all that the stranger's copy would.
-func (c *conn) isCoveredBy(shared *anonymousRequest) bool {
-	held := shared.held(c.server.base)
-	if !held.isResponse() {
-		return false
-	}
-	if c.useOf(held.Record, !held.Stale, true) == variant.Never || !c.setup.headOf(held.Record).Selected(shared.fields) {
-		return false
-	}
-	return !held.Stale || held.Age < sharedSuffices && held.Details&registry.DetailInvalidated == 0
-}
-
 // noteView follows the answer, whose body is then known.
-func (c *conn) noteView(v *view, resp *http.Response) {
-	isWhole := !c.broken && resp.StatusCode == http.StatusOK
-	switch {
-	case v.Kind == stranger.Page && isWhole:
-		v.Version, v.Size = mirror.OtherVersion, v.body.unpackedSize(resp.Header, c.sent)
-	case v.Kind != stranger.Data:
-	case mirror.IsRedirect(resp.StatusCode), resp.Header["Etag"] != nil:
-		v.Version = mirror.Version(resp.StatusCode, resp.Header, 0)
+func (c *conn) noteView(v *view, resp *http.Response) { c.noteBody(v, resp, c.sent, !c.broken) }
+
+func (c *conn) noteBody(v *view, resp *http.Response, size int, isWhole bool) {
+	got := mirror.Command{Cookie: c.request.get("Cookie") != ""}
+	checksum, known := v.body.checksum()
+	switch isWhole = isWhole && resp.StatusCode == http.StatusOK; {
+	case v.kind == stranger.Page && isWhole:
+		got.Version, got.Size, got.Sum = mirror.OtherVersion, v.body.unpackedSize(resp.Header, size), int(checksum>>1)
+	case v.kind != stranger.Data:
+	case mirror.IsRedirect(resp.StatusCode), resp.Header["Etag"] != nil, known && isWhole:
+		got.Version = mirror.Version(resp.StatusCode, resp.Header, checksum)
 	default:
-		checksum, known := v.body.checksum()
-		if !known || !isWhole {
-			return
-		}
-		v.Version = mirror.Version(resp.StatusCode, resp.Header, checksum)
-	}
-	s := c.server
-	if v.Changed = v.Command().Outdates(v.held); s.stranger.Ignores(v.View) {
 		return
 	}
-	var shared *anonymousRequest
-	if !v.Anonymous && v.Copy != stranger.Current {
-		if shared = c.anonymous(); c.isCoveredBy(shared) {
-			return
-		}
+	changed, differs := got.Outdates(v.held.Record), got.Differs(v.held.Record)
+	if stateOf(&v.held) == stranger.Current && !changed && !differs { // that holds for nearly all views
+		return
 	}
-	if v.Copy == stranger.Missing {
-		c.addSite(v.View, v.request, shared)
+	p := &publicURL{c.server, v.request, c.anonymous()}
+	if v.kind.IsFile() && c.isCoveredBy(p.shared) {
+		return
 	}
-	if s.stranger.Note(s.letVisit(v.View, v.request, shared)) {
-		s.start(s.stranger.Work)
-	}
+	due := p.view(&v.held)
+	due.Kind, due.Got, due.Referer, due.Changed, due.Differs = v.kind, got, c.refererOf(due), changed, differs
+	p.Note(due)
 }
 
-// visit implements [stranger.View.Run].
-func (s *Server) visit(in, shared *anonymousRequest, e mirror.Command, anew bool) stranger.Result {
-	ctx, cancel := context.WithTimeout(s.serving, visitTimeout)
-	defer cancel()
-	if ctx.Err() != nil {
-		return stranger.Failed
-	}
-	if e.Task == mirror.TaskFetch {
-		switch status := s.meetDoor(ctx, in); {
-		case mirror.IsFailure(status):
-			return stranger.Failed
-		case status != 0: // a copy may be older than the guard
-			s.runCommand(ctx, in, mirror.Command{Task: mirror.TaskGone}, true)
-			return stranger.Refused
-		}
-	}
-	switch got := s.runCommand(ctx, in, e, anew); {
-	case got.FwdStatus == http.StatusTooManyRequests:
-		return stranger.Limited
-	case mirror.IsFailure(got.FwdStatus):
-		return stranger.Unavailable
-	case got.err != nil, got.Details&registry.DetailSIE != 0:
-		return stranger.Failed
-	case mirror.Why(got.Record) == mirror.ReasonKeepStored:
-		return stranger.Doubtful
-	case !got.isResponse():
-		if held := shared.held(ctx); held.isResponse() && !e.ComparesVersions() { // other data is no refusal
-			s.runCommand(ctx, shared, mirror.Command{Task: mirror.TaskRefused}, true)
-		}
-		return stranger.Refused
-	case !anew && e.Outdates(got.Record): // the disk or another node had a copy from before the view
-		return s.visit(in, shared, e, true)
-	case !anew && (got.Hit || got.Age > visitTimeout):
-		return stranger.Found
-	case !e.Cookie && mirror.IsNothingLike(got.Record, e.Size):
-		noteSighting(&s.warnings.unlike, in.target)
-	}
-	return stranger.Fetched
+// isCoveredBy reports whether the fresh entry of the visitors without cookies does all that the stranger's copy of a file would.
+// A user's page needs that copy all the same, because only it can show that the page has changed.
+func (c *conn) isCoveredBy(shared *anonymousRequest) bool {
+	held := shared.held(c.server.base)
+	return held.isResponse() && !held.Stale && c.setup.isPublic(held.Record) && c.setup.headOf(held.Record).Selected(shared.fields)
 }
 
 // noteAddresses notes the headers in which a trusted proxy sends the visitor's address.

@@ -10,6 +10,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/mirror/stranger"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/variant"
 	"github.com/edgecache/edgecache/internal/model/traffic"
@@ -66,6 +67,9 @@ func (c *conn) write() error {
 	if !changed || c.invalidate(mode, resp.Header) {
 		c.audit(status)
 	}
+	if mode == registry.ModeVerify && len(expected) > 0 && c.request.method != http.MethodDelete {
+		c.server.recheck(c.stranger(), stranger.Weak)
+	}
 	c.meter().countWrite(resp)
 	c.relay(reply, "edgecache; fwd=method")
 	return nil
@@ -79,11 +83,15 @@ func (c *conn) modeAfter(resp *http.Response) registry.Mode {
 		got = variant.Unconfirmed
 	case status >= http.StatusBadRequest:
 		return registry.ModeNone
-	case c.request.method == http.MethodDelete && status == http.StatusNoContent:
+	case c.request.method != http.MethodDelete:
+	case status == http.StatusNoContent, status == http.StatusAccepted: // no check would show a deletion that comes later
 		got = variant.Deleted
+	default:
+		got = variant.Deleting
 	}
 	// Any visitor of a web site may send any method to a page, and PHP answers them all as it does a GET.
-	if variant.Apply(got, variant.Held{StaysUsable: c.setup.Website || c.onlyAdds(resp.Header)}) == variant.Outdate {
+	effect := variant.Apply(got, variant.Held{StaysUsable: c.setup.Website || c.onlyAdds(resp.Header)})
+	if effect == variant.Outdate || effect == variant.Verify && c.stillHasPage() {
 		return registry.ModeVerify
 	}
 	return registry.ModeHard

@@ -23,7 +23,7 @@ type check struct {
 // would only hear the firewall, so each failure counts then.
 func (s *Stranger) FailsToo(url uint64, fetch func() (fails bool)) bool {
 	s.mu.Lock()
-	if s.down || s.ban.pause > 0 {
+	if s.down || s.pause > 0 {
 		s.mu.Unlock()
 		return true
 	}

@@ -35,7 +35,7 @@ func TestVisitorsShareACheckAndAnOutageSparesIt(t *testing.T) {
 		if fails = false; s.FailsToo(2, fetch) {
 			t.Error("the outage has outlasted an answer")
 		}
-		if s.pause(); !s.FailsToo(3, fetch) {
+		if s.pause = firstPause; !s.FailsToo(3, fetch) {
 			t.Error("a banned stranger keeps visitors from their copies")
 		}
 	})

@@ -2,64 +2,163 @@ package stranger
 
 import (
 	"io"
+	"iter"
+	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 
 	"golang.org/x/net/html"
+
+	"github.com/edgecache/edgecache/internal/mirror"
 )
 
-// Links say where a public page leads. They take eight bytes for each link.
+// agent is the stranger's name in robots.txt, in a meta tag and in X-Robots-Tag.
+const agent = "edgecache"
+
+// Links say what a public copy names. They take eight bytes for each link.
 type Links struct {
-	digests  []uint64 // sorted
-	Redirect *url.URL // nil: the response is a page
+	followed []uint64 // sorted; a crawler may follow these
+	embedded []uint64 // sorted; a browser loads these with the page, whatever it says to crawlers
+	redirect *url.URL // nil: none that a crawler may follow
+
+	// Only a guide has these.
+	robots   *robots
+	sitemaps []*url.URL // those to which an index leads
 }
 
-// LinksOf reads the HTML of a target. A page that breaks off has the links before that.
-func LinksOf(target string, page io.Reader) *Links {
-	links := new(Links)
+// LinksOf reads the response for a target. A body that breaks off has the links before that.
+func LinksOf(target string, status int, h http.Header, body io.Reader) *Links {
 	base, err := url.ParseRequestURI(target)
-	if err != nil {
-		return links
+	r := &linkReader{Links: new(Links), base: base, nofollow: slices.ContainsFunc(h["X-Robots-Tag"], saysNofollow)}
+	switch {
+	case err != nil:
+	case mirror.IsRedirect(status):
+		r.redirect = r.add(&r.followed, h.Get("Location"))
+	case mirror.IsPage(h):
+		r.readPage(body)
+	case mirror.MediaType(h) == "text/css":
+		style, _ := io.ReadAll(body) // a part has links too
+		r.readStyle(string(style))
 	}
-	for z := html.NewTokenizer(page); z.Next() != html.ErrorToken; {
-		tag, more := z.TagName()
-		for more {
-			var key, value []byte
-			if key, value, more = z.TagAttr(); string(key) != "href" && string(key) != "src" {
-				continue
-			}
-			switch to, err := base.Parse(strings.TrimSpace(string(value))); {
-			case err != nil:
-			case string(tag) == "base":
-				base = to
-			default:
-				links.digests = append(links.digests, digestOfLink(to.Host, to.RequestURI()))
-			}
+	if r.nofollow {
+		r.followed, r.redirect = nil, nil
+	}
+	return r.sorted()
+}
+
+func (l *Links) sorted() *Links {
+	for _, list := range []*[]uint64{&l.followed, &l.embedded} {
+		slices.Sort(*list)
+		*list = slices.Clone(slices.Compact(*list))
+	}
+	return l
+}
+
+// names reports whether the links lead to the URL of a view. A page is no part of another, so only a link leads to it.
+func (l *Links) names(v *View) bool {
+	for link := range v.Hosts.spellings(v.Target) {
+		_, followed := slices.BinarySearch(l.followed, link)
+		_, embedded := slices.BinarySearch(l.embedded, link)
+		if followed || embedded && v.Kind != Page {
+			return true
 		}
 	}
-	slices.Sort(links.digests)
-	links.digests = slices.Clone(slices.Compact(links.digests))
-	return links
+	return false
 }
 
-// LinksOfRedirect returns those of a target that redirects to a location.
-func LinksOfRedirect(target, location string) *Links {
-	base, err := url.ParseRequestURI(target)
-	if err != nil {
-		return new(Links)
+// A linkReader collects the links of one response.
+type linkReader struct {
+	*Links
+	base     *url.URL
+	nofollow bool // the response says so of all its links
+}
+
+// add returns nil if the link is no URL.
+func (r *linkReader) add(list *[]uint64, link string) *url.URL {
+	to, err := r.base.Parse(strings.TrimSpace(link))
+	if err != nil || to.Opaque != "" || link == "" {
+		return nil
 	}
-	to, _ := base.Parse(location) // nil leads nowhere
-	return &Links{Redirect: to}
+	*list = append(*list, digestOfLink(to.Host, to.RequestURI()))
+	return to
 }
 
-// has reports whether the page links to a target of a site. l may be nil.
-func (l *Links) has(site Hosts, target string) bool {
-	return l != nil && slices.ContainsFunc(append(Hosts{""}, site...), func(host string) bool {
-		_, found := slices.BinarySearch(l.digests, digestOfLink(host, target))
-		return found
-	})
+func (r *linkReader) readPage(page io.Reader) {
+	for z := html.NewTokenizer(page); z.Next() != html.ErrorToken; {
+		switch tag := z.Token(); {
+		case tag.Type != html.StartTagToken && tag.Type != html.SelfClosingTagToken:
+		case tag.Data == "style" && z.Next() == html.TextToken:
+			r.readStyle(string(z.Text()))
+		default:
+			r.readTag(tag)
+		}
+	}
 }
+
+func (r *linkReader) readTag(tag html.Token) {
+	get := func(key string) string {
+		if at := slices.IndexFunc(tag.Attr, func(a html.Attribute) bool { return a.Key == key }); at >= 0 {
+			return strings.ToLower(tag.Attr[at].Val)
+		}
+		return ""
+	}
+	rel := strings.Fields(get("rel"))
+	isRel := func(kinds ...string) bool {
+		return slices.ContainsFunc(rel, func(kind string) bool { return slices.Contains(kinds, kind) })
+	}
+	if name := get("name"); tag.Data == "meta" && (name == "robots" || name == agent) {
+		r.nofollow = r.nofollow || saysNofollow(get("content"))
+	}
+	for _, a := range tag.Attr {
+		switch key := strings.TrimPrefix(a.Key, "data-"); { // scripts that load images lazily use that prefix
+		case isRel("nofollow", "ugc", "sponsored"):
+		case a.Key == "href" && tag.Data == "base":
+			if to, err := r.base.Parse(strings.TrimSpace(a.Val)); err == nil {
+				r.base = to
+			}
+		case a.Key == "href" && (tag.Data == "a" || tag.Data == "area" || tag.Data == "link" && !isRel(embeddingRels...)):
+			r.add(&r.followed, a.Val)
+		case a.Key == "src" && (tag.Data == "iframe" || tag.Data == "frame" || tag.Data == "turbo-frame"):
+			r.add(&r.followed, a.Val)
+		case a.Key == "href", a.Key == "xlink:href", key == "src", key == "poster", a.Key == "data" && tag.Data == "object":
+			r.add(&r.embedded, a.Val)
+		case key == "srcset", key == "imagesrcset":
+			for _, candidate := range ofSrcset.FindAllStringSubmatch(a.Val, -1) {
+				r.add(&r.embedded, candidate[1])
+			}
+		case a.Key == "style":
+			r.readStyle(a.Val)
+		}
+	}
+}
+
+var (
+	embeddingRels = strings.Fields("stylesheet icon apple-touch-icon mask-icon manifest preload modulepreload")
+	// A URL in a srcset may have commas, but not at its end.
+	ofSrcset = regexp.MustCompile(`([^\s,](?:\S*[^\s,])?)(?:,|\s[^,]*|$)`)
+	ofStyle  = regexp.MustCompile(`(?i)(?:url\(|@import|image-set\()\s*(?:"([^"]*)"|'([^']*)')|url\(\s*([^\s)]+)`)
+)
+
+func (r *linkReader) readStyle(style string) {
+	for _, found := range ofStyle.FindAllStringSubmatch(style, -1) {
+		r.add(&r.embedded, found[1]+found[2]+found[3])
+	}
+}
+
+// saysNofollow reads a meta tag's content or a line of X-Robots-Tag, which may begin with the name of one crawler.
+func saysNofollow(rules string) bool {
+	rules = strings.ToLower(rules)
+	if name, rest, named := strings.Cut(rules, ":"); named && !strings.ContainsAny(name, ", ") && !slices.Contains(rulesWithValues, name) {
+		if rules = rest; name != agent {
+			return false
+		}
+	}
+	return strings.Contains(rules, "nofollow") || slices.Contains(strings.Split(strings.ReplaceAll(rules, " ", ""), ","), "none")
+}
+
+var rulesWithValues = strings.Fields("max-snippet max-image-preview max-video-preview unavailable_after")
 
 // digestOfLink ignores percent-encoding, since browsers and net/url encode different characters.
 func digestOfLink(host, target string) uint64 {
@@ -83,29 +182,15 @@ func (site Hosts) TargetOf(to *url.URL) string {
 	return to.RequestURI()
 }
 
-// isLinked reports whether the public pages lead to the URL of a view: the front page, or the page from which the visitor has come.
-// Any crawler would follow such a link too. The stranger fetches the front page for that, also behind one redirect.
-func (s *Stranger) isLinked(v *View) bool {
-	const maxPages = 2
-	for target, pages := "/", 0; target != ""; pages++ {
-		if target == v.Target {
-			return true
-		}
-		front := v.Site.Page(target)
-		if front == nil || pages == maxPages {
-			break
-		}
-		s.renew(front)
-		links := v.Site.Links(target)
-		if links.has(v.Hosts, v.Target) {
-			return true
-		}
-		if target = ""; links != nil {
-			target = v.Hosts.TargetOf(links.Redirect)
+// spellings yields the digest of each link that leads to a target of the site.
+func (site Hosts) spellings(target string) iter.Seq[uint64] {
+	return func(yield func(uint64) bool) {
+		for _, host := range append(Hosts{""}, site...) {
+			if !yield(digestOfLink(host, target)) {
+				return
+			}
 		}
 	}
-	if v.Referer == "" {
-		return false
-	}
-	return v.Site.Links(v.Referer).has(v.Hosts, v.Target) || v.Site.SharedLinks(v.Referer).has(v.Hosts, v.Target)
 }
+
+func (site Hosts) key() uint64 { return digest(strings.Join(site, " ")) }

@@ -3,38 +3,82 @@ package stranger
 import (
 	"cmp"
 	"time"
-
-	"github.com/edgecache/edgecache/internal/mirror"
 )
 
 // A note is what is known of one URL. To lose it costs at most a further visit.
 type note struct {
-	visitors                 visitors // at this node
-	restsUntil, doubtedUntil time.Time
-	unsafeUntil              time.Time // the last view has not qualified, and an equal one need not try before this
-	referer                  uint64    // a digest of that of the last view that was queued
-	check                    *check
-	lack                     string
-	failures                 uint8
-	changes                  changes
-	size                     int // of the last view that was queued
-	queued                   bool
-	public                   bool // a visitor without cookies has got it
+	restsUntil, doubtedUntil      time.Time
+	fetchedAt                     time.Time // when the last visit that has brought a copy began
+	queued                        uint64    // the [View.gist] of the last view in the queue; 0: there is none
+	unproven                      uint64    // that of the last one whose URL was not published
+	unprovenUntil                 time.Time
+	check                         *check
+	lack                          string
+	changes, differences, rumours backoff
+	failures                      uint8
+	public                        bool // a visitor without cookies had got it when the stranger was refused
 }
 
 // ignores reports whether a view tells nothing new of its URL, or comes while that rests.
-func (n *note) ignores(v *View, referer uint64) bool {
-	mayQualify := v.needs != oneView && (n.visitors.isNew(v.Visitor) || referer != n.referer)
-	addsNothing := !mayQualify && mirror.IsSameSize(n.size, v.Size)
-	isRepeated := addsNothing && (n.queued || v.needs != oneView && v.noted.Before(n.unsafeUntil))
-	published := v.Anonymous && !n.public // it may have been refused while only users got it
-	return v.Copy == Current && !v.Changed || isRepeated || v.noted.Before(n.restsUntil) && !published
+func (n *note) ignores(v *View, now time.Time) bool {
+	switch gist := v.gist(); {
+	case gist == n.queued, v.overdue && n.fetchedAt.After(v.noted):
+		return true
+	case v.isSuspect():
+		return false
+	case v.Copy == Current, gist == n.unproven && now.Before(n.unprovenUntil) && v.retries == 0:
+		return true
+	}
+	return n.rests(v, now)
 }
 
-// maxNotes bounds each of the two generations of notes, which then take about 4 MiB together.
-const maxNotes = 8 << 10
+// rests reports whether a view comes too soon after a visit that has brought no copy.
+func (n *note) rests(v *View, now time.Time) bool {
+	nowPublic := !v.Got.Cookie && !n.public && n.lack == LackRefused // it was refused while only users got it
+	return now.Before(n.restsUntil) && !nowPublic && !v.isSuspect()
+}
 
-// notes have the URLs that were viewed lately.
+// promptVisits is how many suspicions cause a visit without any pause. Each kind of visitor
+// may seem to bring one, see [mirror.MarkSizes], and those must not hide a deletion.
+const promptVisits = 4
+
+// A backoff spaces the visits to a page that seems to change all the time.
+type backoff struct {
+	last    time.Time
+	count   int
+	awaited *View // the last one that waits for the end of the pause; nil: none
+}
+
+// backoffOf keeps the kinds of suspicion apart, so that neither a token in a form nor one user's refusal delays a larger change.
+func (n *note) backoffOf(v *View) *backoff {
+	switch {
+	case v.Rumour != Viewed:
+		return &n.rumours
+	case v.Changed:
+		return &n.changes
+	}
+	return &n.differences
+}
+
+// next returns when the pause ends.
+func (b *backoff) next() time.Time {
+	if b.count < promptVisits {
+		return time.Time{}
+	}
+	return b.last.Add(min(time.Second<<(2*min(b.count-promptVisits, 5)), restAfterRefusal))
+}
+
+func (b *backoff) take(now time.Time) {
+	if now.Sub(b.last) > longestPause {
+		b.count = 0
+	}
+	b.last, b.count = now, b.count+1
+}
+
+// These bound each of the two generations of notes, which then take about 4 MiB together.
+const maxNotes, maxSources = 8 << 10, 64 << 10
+
+// notes have the URLs that were seen lately.
 type notes[T any] struct{ young, old map[uint64]*T }
 
 func (ns *notes[T]) peek(url uint64) (none T) {
@@ -50,9 +94,13 @@ func (ns *notes[T]) of(url uint64) *T {
 		return n
 	}
 	n := ns.peek(url)
-	if ns.young == nil || len(ns.young) == maxNotes {
+	ns.put(url, &n, maxNotes)
+	return &n
+}
+
+func (ns *notes[T]) put(url uint64, n *T, most int) {
+	if ns.young == nil || len(ns.young) == most {
 		ns.young, ns.old = map[uint64]*T{}, ns.young
 	}
-	ns.young[url] = &n
-	return &n
+	ns.young[url] = n
 }

@@ -96,7 +96,7 @@ func (f *fetch) header() http.Header {
 		h["Accept"] = []string{strings.Join(own, ", ")} // the origin may go by the client's order
 	}
 	if f.stranger {
-		h.Set("Accept", mirror.StrangersAccept)
+		f.askAsStranger(h)
 	}
 	if f.stranger || h["X-Forwarded-For"] == nil && f.options.HasStranger() {
 		f.addStrangersAddress(h)

@@ -2,6 +2,7 @@ package upstream
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"errors"
 	"hash/crc32"
@@ -26,8 +27,11 @@ import (
 const (
 	// strangerRenews is the age at which a view has the stranger's copy fetched again.
 	strangerRenews = time.Hour
+	// guideLasts is how long the last robots.txt counts while it cannot be reached (RFC 9309, section 2.3.1.4).
+	guideLasts = 30 * 24 * time.Hour
 	// A page is far smaller than a visitor's, as a challenge for bots is, if that is farSmaller times as large.
-	farSmaller = 4
+	// One of less than leastPage says nothing by its size.
+	farSmaller, leastPage = 4, 2 << 10
 	// leastSession is the length from which the value of a cookie counts as a secret.
 	leastSession = 16
 )
@@ -45,6 +49,20 @@ func (f *fetch) addStrangersAddress(h http.Header) {
 	}
 }
 
+// askAsStranger completes the stranger's request.
+func (f *fetch) askAsStranger(h http.Header) {
+	h.Set("Accept", mirror.StrangersAccept)
+	if f.held == nil || f.heldHead.Status != http.StatusOK {
+		return
+	}
+	switch validator := mirror.HiddenValidator(f.held); validator.Name {
+	case "Etag":
+		h.Set("If-None-Match", validator.Value)
+	case "Last-Modified":
+		h.Set("If-Modified-Since", validator.Value)
+	}
+}
+
 // examineAsStranger is [fetch.examine] for the stranger. It makes the response fit for everybody.
 func (f *fetch) examineAsStranger(resp *http.Response, confirmed bool) (verdict, error) {
 	h, command := resp.Header, f.ticket.Fields().Command()
@@ -57,19 +75,18 @@ func (f *fetch) examineAsStranger(resp *http.Response, confirmed bool) (verdict,
 	switch {
 	case mirror.Fails(resp):
 		return verdict{}, f.strangersFailure(errFailsStranger)
-	case refused && command.Seen > 0:
-		return unkept(mirror.ReasonKeepStored)
+	case f.ticket.Fields().AreForGuide():
+		return f.takeGuide(resp, confirmed)
 	case refused:
 		return unkept(mirror.ReasonStatus)
 	}
 	if why := f.unshared(h); why != "" {
 		return unkept(why)
 	}
-	v := f.judge(resp)
 	secrets := secretsOf(resp)
 	isText := redirects || mirror.IsPage(h) || mirror.IsData(h)
-	if !confirmed && (isText || len(secrets) > 0 && strings.HasSuffix(mirror.MediaType(h), "javascript")) {
-		if why, err := f.takeText(resp, command, secrets); why != "" || err != nil {
+	if isText || !confirmed && len(secrets) > 0 && strings.HasSuffix(mirror.MediaType(h), "javascript") {
+		if why, err := f.takeText(resp, command, secrets, confirmed); why != "" || err != nil {
 			return verdict{decision: decision{why: why}}, err
 		}
 	}
@@ -78,8 +95,30 @@ func (f *fetch) examineAsStranger(resp *http.Response, confirmed bool) (verdict,
 		return slices.Contains(ofCaching, name) || slices.ContainsFunc(secrets, repeats)
 	})
 	h.Set("Cache-Control", "no-store")
-	mirror.MarkStrangersCopy(h, v.why == "")
+	mirror.MarkStrangersCopy(h, cmp.Or(command.Via, mirror.ViaOf(f.held)))
 	return verdict{windows: windowsOfStranger(f.options.Rule(f.request.Target))}, nil
+}
+
+// takeGuide keeps the beginning of robots.txt or a sitemap as it was sent. If the site has no such file, the copy is empty.
+func (f *fetch) takeGuide(resp *http.Response, confirmed bool) (verdict, error) {
+	h, body, err := resp.Header, []byte(nil), error(nil)
+	switch status := resp.StatusCode; {
+	case confirmed, mirror.IsRedirect(status):
+	case status == http.StatusOK:
+		body, err = io.ReadAll(io.LimitReader(resp.Body, bodies.Short))
+	case status >= http.StatusInternalServerError, f.held != nil && (status == http.StatusUnauthorized || status == http.StatusForbidden):
+		err = errFailsStranger // a ban must not lift the rules
+	default:
+		resp.StatusCode = http.StatusOK
+		clear(h)
+	}
+	if err != nil {
+		return verdict{}, f.strangersFailure(err)
+	}
+	maps.DeleteFunc(h, func(name string, _ []string) bool { return !slices.Contains(ofGuide, name) })
+	setBody(resp, body)
+	mirror.MarkGuide(h)
+	return verdict{windows: windowsOfGuide}, nil
 }
 
 // leadsToFrontPage reports whether a redirect says where the links of the site begin. It is kept for that although
@@ -89,27 +128,44 @@ func (f *fetch) leadsToFrontPage() bool {
 }
 
 // takeText reads the whole body, compares it with the visitor's, and blanks the secrets. It returns why the response is not kept, or "".
-func (f *fetch) takeText(resp *http.Response, command mirror.Command, secrets []string) (mirror.Reason, error) {
+func (f *fetch) takeText(resp *http.Response, command mirror.Command, secrets []string, confirmed bool) (mirror.Reason, error) {
 	h := resp.Header
-	text, whole := peek(resp, bodies.Short)
-	switch mayBeCut := endsWithConnection(resp) && !mirror.IsGzip(h) && !endOfPage.Match(text); {
+	text, whole := f.textOf(resp, confirmed)
+	checksum := crc32.ChecksumIEEE(text)
+	switch mayBeCut := !confirmed && endsWithConnection(resp) && !mirror.IsGzip(h) && !endOfPage.Match(text); {
 	case !whole:
 		return "", f.strangersFailure(errNotWhole)
 	case mirror.IsRedirect(resp.StatusCode):
 	case mayBeCut:
 		return "", f.strangersFailure(errNotWhole)
-	case len(text)*farSmaller < command.Seen:
-		return mirror.ReasonKeepStored, nil
+	case !command.Cookie && command.Size >= leastPage && len(text)*farSmaller < command.Size:
+		return mirror.ReasonStatus, nil
 	case !mirror.IsData(h):
 		mirror.MarkSizes(h, len(text), command.Size, f.held)
-	case command.MarkVersion(h, mirror.Version(resp.StatusCode, h, crc32.ChecksumIEEE(text)), f.held) > variant.LikeNobodys:
-	case command.Version == 0: // no view was there to compare, so this says nothing against the copy
-		return mirror.ReasonKeepStored, nil
-	default:
+		mirror.MarkSums(h, int(checksum>>1), command.Sum, f.held)
+	case command.MarkVersion(h, mirror.Version(resp.StatusCode, h, checksum), f.held) == variant.LikeNobodys:
 		return mirror.ReasonStatus, nil
 	}
 	replaceBody(resp, text, secrets)
 	return "", nil
+}
+
+// textOf returns the unpacked body. After a 304 that is the held one, and the response gets its validator back.
+func (f *fetch) textOf(resp *http.Response, confirmed bool) (text []byte, whole bool) {
+	if !confirmed {
+		return peek(resp, bodies.Short)
+	}
+	if validator := mirror.HiddenValidator(f.held); validator.Name != "" {
+		resp.Header.Set(validator.Name, validator.Value)
+	}
+	if !f.heldHead.Gzip {
+		return f.held.Document, true
+	}
+	unpacked, err := gzip.NewReader(bytes.NewReader(f.held.Document))
+	if err == nil {
+		text, err = io.ReadAll(unpacked)
+	}
+	return text, err == nil
 }
 
 // strangersFailure is neither repeated nor makes visitors pause, because the origin may only dislike the stranger.
@@ -122,6 +178,10 @@ var (
 	errNotWhole      = errors.New("the page has broken off, or is too large for a stranger's copy")
 
 	ofCaching = []string{"Cdn-Cache-Control", "Expires", "Surrogate-Control", "X-Accel-Expires"}
+	ofGuide   = []string{"Date", "Etag", "Last-Modified", "Location"}
+
+	windowsOfGuide = registry.Freshness{TTL: strangerRenews, StaleIfError: guideLasts}
+
 	endOfPage = regexp.MustCompile(`(?i)</html>`)
 	// ofToken finds a token within a cookie that also has its signature.
 	ofToken = regexp.MustCompile(`[\w-]{16,}`)
@@ -166,11 +226,14 @@ func replaceBody(resp *http.Response, text []byte, secrets []string) {
 		_ = z.Close()
 		text = packed.Bytes()
 	}
-	// Without validators, no browser takes the copy for its user's own page either.
+	mirror.HideValidator(resp.Header)
 	maps.DeleteFunc(resp.Header, func(name string, _ []string) bool {
-		return name == "Last-Modified" || name != "Content-Encoding" && slices.Contains(ofBytes, name)
+		return name != "Content-Encoding" && slices.Contains(ofBytes, name)
 	})
-	text = bytes.Clone(text) // it may lie in the buffer of the connection
+	setBody(resp, bytes.Clone(text)) // it may lie in the buffer of the connection
+}
+
+func setBody(resp *http.Response, body []byte) {
 	resp.Body.Close()
-	resp.Body, resp.ContentLength = io.NopCloser(bytes.NewReader(text)), int64(len(text))
+	resp.Body, resp.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
 }

@@ -22,6 +22,9 @@ func (r Rules) WishesOf(rec *registry.Record) registry.Freshness {
 	if head.Status == 0 || head.Audience.IsNobody() {
 		return rec.Wishes
 	}
+	if mirror.IsGuide(rec) {
+		return windowsOfGuide
+	}
 	if mirror.IsStrangersCopy(rec) {
 		return windowsOfStranger(r.Options.RuleOfName(rec.Key.Name))
 	}

@@ -110,7 +110,7 @@ func (s *Source) Resolved() []string { return s.options.Outbound().Resolved() }
 func (s *Source) Naming() *mirror.Options { return &s.options }
 
 // Grant answers a stranger's claim, for the cache.
-func (s *Source) Grant(name string, c mirror.Claim) mirror.Grant { return s.ledger.Grant(name, c) }
+func (s *Source) Grant(c mirror.Claim) mirror.Grant { return s.ledger.Grant(c) }
 
 // Close closes idle connections. Running requests end with their contexts and bodies.
 func (s *Source) Close() error {
@@ -181,7 +181,7 @@ func (s *Source) newFetch(ctx context.Context, name string) (f *fetch, err error
 		return nil, errors.New("this node does not fetch as a stranger")
 	case f.content != nil && !f.onlyReads():
 		return nil, errors.New("no rule says that this request only reads")
-	case s.options.Rule(f.request.Target).Pass:
+	case s.options.Rule(f.request.Target).Pass && !(f.stranger && ticket.Fields().AreForGuide()):
 		return nil, errors.New("a rule says that this request bypasses the cache")
 	case f.wish != nil && f.wish.Key != "":
 		if keyed := mirror.KeyedTarget(ticket.Target, f.wish.Key); !strings.HasPrefix("/"+name, keyed+"#") && !strings.HasPrefix("/"+name, mirror.Abbreviated(keyed)+"#") {
