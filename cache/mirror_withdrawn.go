@@ -112,7 +112,9 @@ type withdrawing struct {
 	variants *variants
 	question registry.Ask // for the other members
 
-	mu     sync.Mutex // protects the fields below once the members are asked
+	// turn protects the fields below once the members are asked. Its holder may ask the origin, and
+	// simulated time would stand still while another goroutine waits for a mutex.
+	turn   chan struct{}
 	purged []registry.Selector
 	spared map[registry.Key]bool // copies that the origin still gives
 }
@@ -120,7 +122,7 @@ type withdrawing struct {
 // newWithdrawing is for the request whose ticket is in ctx.
 func (ms *mirrors) newWithdrawing(ctx context.Context, u *upstream, key registry.Key, asked time.Duration, says mirror.Withdrawal) *withdrawing {
 	return &withdrawing{mirrors: ms, up: u, key: key, asked: asked, says: says, variants: ms.siblingsOf(ctx, u, key.Name),
-		general: func() bool { return true }, spared: map[registry.Key]bool{}}
+		general: func() bool { return true }, turn: make(chan struct{}, 1), spared: map[registry.Key]bool{}}
 }
 
 // doubt has the request repeated in bare before the refusal costs a copy.

@@ -102,8 +102,8 @@ func (w *withdrawing) askMember(cluster memberCluster, member uint64) (settled b
 	ctx, cancel := context.WithTimeout(w.ctx, max(w.up.silencePatience(), peersPatience))
 	defer cancel()
 	copies, settled := cluster.CopiesOf(ctx, member, w.question)
-	w.mu.Lock()
-	defer w.mu.Unlock()
+	w.turn <- struct{}{}
+	defer func() { <-w.turn }()
 	for _, cp := range copies {
 		s := mirror.Withdrawn(cp.Key)
 		if own := mirror.Withdrawn(w.key); own.ByKey() && !mirror.IsStandIn(cp.Record) {
