@@ -20,6 +20,9 @@ func EndToEnd(h http.Header) { outbound.EndToEnd(h) }
 // [http.ParseTime] it refuses further spaces and missing digits, because an invalid
 // Expires means that the response has expired.
 func ParseDate(s string) (time.Time, bool) {
+	if s == "" { // most headers are missing, and each failed parse allocates
+		return time.Time{}, false
+	}
 	if t, err := time.Parse(http.TimeFormat, s); err == nil && string(t.AppendFormat(make([]byte, 0, len(http.TimeFormat)), http.TimeFormat)) == s {
 		return t, true // nearly all dates are like that, and need no copies
 	}

@@ -11,7 +11,7 @@ import (
 // and for how long that would be fresh. It judges only the head.
 func Try(o mirror.Options, name string, rule *mirror.Rule, status int, h http.Header) (kept bool, ttl time.Duration) {
 	o.Former = false // those names need a ticket, and the question is about the present ones
-	v := judge(&o, name, rule, status, h, time.Now(), false)
+	v := judge(&o, name, rule, status, h, time.Now(), predates(h, 0))
 	stored := v.why == "" && (&fetch{options: &o}).unshared(h) == ""
 	return stored && (v.windows.TTL > 0 || v.windows.StaleIfError != 0), v.windows.TTL
 }
