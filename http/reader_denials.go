@@ -95,6 +95,7 @@ type admission struct {
 	vary       string
 	failed     error  // why a name is missing that the caller may be allowed to see
 	refusedIn  string // a registry in which a name was refused, and not hidden
+	loading    bool   // a registry has just given a record
 }
 
 // admittedNames returns a page of the names that no filter denies.
@@ -156,7 +157,7 @@ func (r reader) admitRows(ctx context.Context, rows []registry.NameRow, limit in
 			subjects = r.subjectsOf(ctx, rows[i:min(i+batchWorkers, i+limit+1, len(rows))], by)
 		}
 		s := subjects[0]
-		subjects = subjects[1:]
+		subjects, a.loading = subjects[1:], a.loading || s.fetched
 		err := r.admitSubject(ctx, s, by, &out)
 		if len(out.Vary) > len(a.vary) {
 			a.vary = out.Vary
@@ -170,6 +171,9 @@ func (r reader) admitRows(ctx context.Context, rows []registry.NameRow, limit in
 			return
 		case errors.Is(err, registry.ErrFilterFailed):
 			a.failed, a.Complete = registry.ErrFilterFailed, false // err has the name
+		case errors.Is(err, registry.ErrRateLimited), err != nil && a.loading && ctx.Err() != nil: // the registry works, so the next page can have the name
+			a.failed, a.More = registry.ErrNotReady, true
+			return
 		case err != nil:
 			a.failed, a.Complete = registry.ErrRegistryFailed, false
 		case len(a.Rows) == limit:

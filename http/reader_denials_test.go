@@ -15,6 +15,7 @@ import (
 	"github.com/edgecache/edgecache/http/face"
 	"github.com/edgecache/edgecache/http/face/facetest"
 	"github.com/edgecache/edgecache/http/prometheus"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -115,6 +116,25 @@ func TestAListLacksANameWhoseRecordCannotBeJudged(t *testing.T) {
 	page := get(t, n.addr, "/v1/services?kind=service", withKey).json(t)
 	if got := fmt.Sprint(page["services"]); strings.Contains(got, "unread") || !strings.Contains(got, "web") || page["complete"] != false {
 		t.Errorf("the page is %v", page)
+	}
+}
+
+func TestAPageEndsBeforeANameThatIsStillToBeLoaded(t *testing.T) {
+	testkit.Costly(t)
+	slow := registrytest.NewFake("slow")
+	slow.Caps = registry.Capabilities{List: true}
+	for i := range 50 {
+		slow.Put(fmt.Sprint("web", i), registry.Instance{ID: "i", Endpoints: []registry.Endpoint{{Address: "10.0.0.1", Port: 80}}})
+	}
+	n := facetest.Serve(t, nil, func(c *cache.Options, _ *http.Options, a *registry.Answerer) {
+		c.Registries = []cache.Registry{{Name: "slow", Type: "fake", Kind: registry.KindService, Source: slow, Rate: 5}}
+		a.Filters = func() []registry.NamedFilter {
+			return []registry.NamedFilter{{Name: "f", Filter: registry.FilterFunc(denyingFilter)}}
+		}
+	})
+	page := get(t, strings.TrimPrefix(n.URL, "http://"), "/v1/services?kind=service", withKey).json(t)
+	if page["complete"] == false || page["services"] == nil && page["type"] != "urn:edgecache:not-ready" {
+		t.Errorf("the page is %v; want one without a gap, or a request to retry", page)
 	}
 }
 

@@ -16,6 +16,8 @@ import (
 type subject struct {
 	rec  *registry.Record // a stand-in if there is none, or if it cannot be had
 	lack error            // why it cannot be had, or was not worth loading
+
+	fetched bool // its registry has just answered
 }
 
 // recordPatience is how long a watch waits for the records of names that it would tell of.
@@ -43,7 +45,7 @@ func (r reader) currentSubject(ctx context.Context, key registry.Key, kind regis
 	if r.needsRecord(key, kind) {
 		var a registry.Answer
 		if a, err = r.answerer.Engine.Lookup(ctx, &registry.Query{Registry: key.Registry, Name: key.Name, Kind: kind, MaxAge: -1, Aside: true}); err == nil {
-			return subject{rec: a.Record}
+			return subject{rec: a.Record, fetched: !a.Hit && !a.Stale}
 		}
 	}
 	if s.rec, _ = r.held(ctx, key, kind); s.rec == nil {
