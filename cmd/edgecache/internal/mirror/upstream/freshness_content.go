@@ -47,11 +47,12 @@ func isConstantChallenge(h http.Header) bool {
 // digestOfName returns the digest that the body of a file must have by its URL, or "". Only three protocols count,
 // because elsewhere a hash in a path may be the key of something that changes, as in the cache of a build.
 func digestOfName(o *mirror.Options, name string, h http.Header) digest.Digest {
-	target, _, _ := strings.Cut(name, "#")
-	if strings.Contains(target, "?") || o.ContentOfName(name) != mirror.ContentFile {
+	asked, _, _ := strings.Cut(name, "#")
+	if strings.Contains(asked, "?") || o.ContentOfName(name) != mirror.ContentFile {
 		return ""
 	}
 	var d digest.Digest
+	target := strings.Clone(asked)                                                             // the name stays on the stack
 	if _, id, ofLFS := strings.Cut(target, "info/lfs/objects/"); ofLFS && !mirror.IsBatch(h) { // its first API has a description at the same URL
 		d = digest.Digest("sha256:" + id)
 	} else if _, id, ofApt := strings.Cut(target, "/by-hash/"); ofApt {
