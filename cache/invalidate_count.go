@@ -13,6 +13,7 @@ func (c *Cache) Matching(selectors []registry.Selector, reads *registry.Reads) i
 	if c.opts.Respell != nil {
 		selectors = append(slices.Clip(selectors), c.opts.Respell(selectors)...)
 	}
+	selectors = c.withoutSecrets(selectors)
 	found := map[registry.Key]bool{}
 	for _, s := range selectors {
 		for e := range c.mem.covered(us, s) {

@@ -106,7 +106,7 @@ func TestNoAnswerTellsWhetherAPartOfASecretIsRight(t *testing.T) {
 	for _, args := range []string{"--prefix /a?api_key=s3", "--prefix /a?api_key=no", "--url /a?api_key=no*", "--registry origin"} {
 		_, out, errs := command(t, s.base, strings.Fields("refresh -o json "+args)...)
 		_, report := s.request("GET", s.base+"/v1/report")
-		if shown := "a?api_key=[not shown]"; !strings.Contains(out, shown) || !strings.Contains(report, shown) {
+		if strings.Contains(out+report, "api_key") || !strings.Contains(report, `"services":[]`) { // only a client has the secret to fetch it with
 			t.Errorf("refresh %s: %s%s\nand then the report: %s", args, out, errs, report)
 		}
 	}

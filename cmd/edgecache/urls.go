@@ -79,6 +79,11 @@ func explainURL(g *cli.Globals, ctx context.Context, c *client.Client, mirrors [
 		return fmt.Errorf("%s: %w", mirror.Shown(target), err)
 	}
 	rows, err := responsesOf(ctx, c, mirrors, client.EntriesQuery{Prefix: of.Prefix, Explain: true})
+	if other := mirror.OtherPrefix(of.Prefix); err == nil && other != of.Prefix { // its name may have a digest
+		var more []registry.EntryRow
+		more, err = responsesOf(ctx, c, mirrors, client.EntriesQuery{Prefix: other, Explain: true})
+		rows = append(rows, more...)
+	}
 	if err != nil {
 		return err
 	}

@@ -69,6 +69,7 @@ type inheritedMirror struct {
 	Lends             bool            `json:",omitempty"` // only of a web site, or with Contents
 	IgnoreCookies     []string        `json:",omitempty"`
 	SessionCookies    []string        `json:",omitempty"`
+	HidesSecrets      bool            `json:",omitempty"` // see [mirror.Options.PlainSecrets]
 	MaxBody           int64           `json:",omitempty"`
 
 	unheard bool // this member is new, so Handlers may lack those of its cluster
@@ -95,7 +96,7 @@ func (in *inheritedMirror) applyTo(o mirror.Options) *mirror.Options {
 	o.ParentAddress, o.ServerNames = in.Address, slices.Concat(o.ServerNames, in.ServerNames)
 	o.PreserveHost, o.StorePrivate, o.IgnorePrivate, o.ContainerRegistry = in.PreserveHost, in.StorePrivate, in.IgnorePrivate, in.ContainerRegistry
 	o.Website, o.ParentLends, o.IgnoreCookies, o.SessionCookies = in.Website, in.Lends, in.IgnoreCookies, in.SessionCookies
-	o.FetchAsStranger = in.FetchAsStranger
+	o.FetchAsStranger, o.PlainSecrets = in.FetchAsStranger, !in.HidesSecrets
 	o.ParentSeparates = in.Separate
 	if in.Private {
 		o.Credentials = mirror.CredentialsPrivate
@@ -105,7 +106,7 @@ func (in *inheritedMirror) applyTo(o mirror.Options) *mirror.Options {
 
 // inheritedFrom returns what a leaf learns of a member's options. It is the reverse of applyTo.
 func inheritedFrom(o *mirror.Options) inheritedMirror {
-	return inheritedMirror{Name: o.Name, Provenance: o.Provenance, Guarded: o.OwnCredential(), Strict: o.Strict,
+	return inheritedMirror{Name: o.Name, Provenance: o.Provenance, Guarded: o.OwnCredential(), Strict: o.Strict, HidesSecrets: true,
 		Vary: o.Vary, Forward: o.Forward, Replaced: o.Replaced, Hosts: o.Hosts, Links: o.Links(), Rules: o.Rules, Timeout: o.Timeout,
 		Address: o.Address, ServerNames: o.Names(), PreserveHost: o.PreserveHost, Naming: 3, IdentityHeaders: o.IdentityHeaders,
 		Private: o.Credentials == mirror.CredentialsPrivate, Separate: o.Credentials == mirror.CredentialsSeparate, StorePrivate: o.StorePrivate, IgnorePrivate: o.IgnorePrivate,

@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/internal/mirror"
-	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 func TestA401ReachesAllEntriesOfItsCredential(t *testing.T) {
@@ -23,15 +22,17 @@ func TestA401ReachesAllEntriesOfItsCredential(t *testing.T) {
 			n.expect(200, "GET /a.tgz", bob)
 
 			say(unavailable)
-			n.expect(502, "GET /b.tgz", ann)
+			n.expect(503, "GET /b.tgz", ann)
 			n.expect(504, "GET /b.tgz", ann, "Cache-Control: only-if-cached")
 
 			say(good)
 			n.expect(200, "GET /c.tgz", ann)
-			// So soon after the 401, a request that is held up between two readings of the clock asks again.
-			testkit.Until(t, "a hit after the origin has confirmed the entry", func() bool { return n.ask("GET /c.tgz", ann).hit() })
+			if r := n.ask("GET /c.tgz", ann); !r.hit() {
+				t.Errorf("after the origin has accepted the credential again: %s", r)
+			}
 			say(unavailable)
-			n.expect(200, "GET /b.tgz", ann)
+			n.expect(503, "GET /b.tgz", ann)
+			n.expect(200, "GET /b.tgz", bob)
 		}
 	}
 }

@@ -159,7 +159,11 @@ func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record)
 	if f.status = f.statusOf(resp); !f.options.IsVisitorsLimit(resp.StatusCode) && !f.stranger { // those quotas are not of all visitors
 		s.noteQuota(f, resp)
 	}
+	revoked := f.request.Private && !isOfSecondHost(resp) && s.options.Revokes(f.request.Target, resp.StatusCode, resp.Header)
 	rec, err := f.answer(ctx, resp)
+	if rec != nil && f.request.Private {
+		rec = mirror.WithCredential(rec, s.options.CredentialTag(f.ticket.Fields()), revoked)
+	}
 	if _, said := errors.AsType[*registry.UpstreamError](err); err == nil || said || errors.Is(err, registry.ErrNotModified) {
 		return rec, err
 	}
