@@ -110,7 +110,11 @@ func (l *httpLookup) answer(ctx context.Context, f *found) {
 
 // fetchSoon begins a flight with the headers in ctx, unless one is under way.
 func (l *httpLookup) fetchSoon(ctx context.Context) {
-	renewal, _, _ := l.fills.join(ctx, l.u, l.q.Name, wanted{seen: l.held, private: l.q.Private, try: l.try})
+	w := wanted{seen: l.held, private: l.q.Private, try: l.try}
+	if l.q.MaxAge == 0 && mirror.PurposeOf(ctx, l.q.Name) == mirror.ToPrefetch { // the fresh copy of an owner or a parent will not do
+		w.notBefore = max(l.now(), 1)
+	}
+	renewal, _, _ := l.fills.join(ctx, l.u, l.q.Name, w)
 	l.fills.leave(renewal)
 }
 

@@ -19,7 +19,7 @@ const (
 	underKey    = ":under" // see [MarkSettings]
 	whyKey      = ":why"   // only of a marker, and beside bodyKey or selectionKey
 	bodyKey     = ":body"  // see [WithBody]
-	gzipKey     = ":gzip"  // see [MarkAlwaysGzip]
+	gzipKey     = ":gzip"  // see [MarkAlwaysGzip] and [MarkNeverGzip]
 	tookKey     = ":took"  // see [MarkSlow]
 	took304Key  = ":took304"
 	soleKey     = ":sole"     // see [MarkSoleUser]

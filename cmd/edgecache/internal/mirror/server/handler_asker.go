@@ -244,7 +244,7 @@ func (a *asker) appendFields(dst mirror.Fields, o *order) mirror.Fields {
 	if i := slices.IndexFunc(dst, func(f mirror.Field) bool { return f.Name == "If-Match" }); i >= 0 {
 		dst[i].Value = viaMark.ReplaceAllString(dst[i].Value, `"`) // the origin knows only its own ETags
 	}
-	if a.gzip {
+	if a.gzip && !dst.Has("Range") { // a handler counts the plain bytes
 		dst = append(dst, mirror.Field{Name: "Accept-Encoding", Value: "gzip"})
 	}
 	return dst

@@ -135,6 +135,7 @@ func (c *conn) peekForFetch(onlyMemory bool) (got found, ok bool) {
 		}
 		got = c.peek()
 	}
+	c.fetchGzipSoon(&got)
 	return got, got.err == nil && c.unfit(got.Record) == ""
 }
 

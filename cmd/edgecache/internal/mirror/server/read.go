@@ -152,6 +152,7 @@ func (c *conn) readOnce() error {
 		c.setup = next
 		return c.readOnce()
 	}
+	c.fetchGzipSoon(&got)
 	return c.deliver(&got)
 }
 

@@ -38,7 +38,7 @@ func (c *conn) lookUpAlias() (got found, ok bool) {
 		return found{}, false
 	}
 	h := c.setup.headOf(got.Record)
-	return got, c.selectionOf(h) == h.Selection
+	return got, c.selectionOf(h) == h.Selection && !c.missesGzip(got.Record)
 }
 
 // noteAlias takes the result of each lookup that may have fetched.

@@ -2,12 +2,15 @@ package server
 
 import (
 	"net/http"
+	"sync/atomic"
+	"time"
 
 	"github.com/edgecache/edgecache/internal/model/traffic"
+	"github.com/edgecache/edgecache/registry"
 )
 
 // A request's name has the response in the coding that its first client has asked for. If that is gzip, the
-// clients without gzip get a second entry.
+// clients without gzip get a second entry. Otherwise the first client with gzip has the entry fetched again.
 
 // needsPlain reports whether the request needs the origin's answer for a client without gzip, because
 // the response is packed. That may have the same bytes, or others with another ETag.
@@ -43,4 +46,32 @@ func (c *conn) lookUpPlain(packed found) found {
 		return packed
 	}
 	return c.fetch()
+}
+
+// missesGzip reports whether the client takes gzip, and the origin has not been asked for that.
+func (c *conn) missesGzip(rec *registry.Record) bool {
+	return c.setup.headOf(rec).lacksGzip && c.request.fields.AcceptsGzip()
+}
+
+// gzipPause keeps hits from asking again and again while the origin fails, or a node that cannot tell its answer fetches for this one.
+const gzipPause = 10 * time.Second
+
+// gzipTries has a stamp for each name that was lately fetched for its gzip. A name may lose its slot to another.
+type gzipTries [1 << 12]atomic.Uint64
+
+// fetchGzipSoon follows a lookup. If that is a hit which lacks gzip, it begins a fetch for the clients to come.
+func (c *conn) fetchGzipSoon(got *found) {
+	isHit := got.err == nil && got.Hit && !got.Stale && c.request.method == http.MethodGet
+	if !isHit || !c.missesGzip(got.Record) || c.inner != nil && c.inner.asker.trial {
+		return
+	}
+	name, tries := c.server.digest(c.query.Name), &c.server.gzipTries
+	slot, stamp := &tries[name%uint64(len(tries))], name+uint64(c.setup.cache.Time()/gzipPause)
+	if last := slot.Load(); last == stamp || !slot.CompareAndSwap(last, stamp) {
+		return
+	}
+	maxAge := c.query.MaxAge
+	c.query.MaxAge = 0
+	c.fetchSoon()
+	c.query.MaxAge = maxAge
 }

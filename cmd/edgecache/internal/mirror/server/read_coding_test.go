@@ -10,6 +10,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/plugin/web"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 const withGzip = "Accept-Encoding: gzip, deflate"
@@ -106,5 +107,73 @@ func TestTheOriginDoesNotSayWhereAnIndexEnds(t *testing.T) {
 			t.Errorf("%s: %s", ranges, r)
 		}
 		n.expect(ofFile, "GET /a?zip", ranges)
+	}
+}
+
+func TestTheFirstClientDoesNotTakeGzipFromTheOthers(t *testing.T) {
+	for name, change := range map[string]func(*config){
+		"plain": func(*config) {}, "a handler": cacheable(addsHeader).on("api"), "by Vary": func(c *config) { c.mirror.Forward = []string{"*"} },
+	} {
+		n := start(t, packingOnTheFly(new(atomic.Bool), plain), change)
+		for _, query := range []string{"Cache-Control=max-age=3600", "Cache-Control=no-cache", "Cache-Control=max-age=3600&Content-Type=a/b&Vary=Accept-Encoding"} {
+			request, accept := "GET /a?"+query, "Accept: */*"
+			if n.expect(200, request, accept); name == "by Vary" {
+				accept = "Accept: text/html,*/*"
+			}
+			testkit.Until(t, name+": gzip for "+query, func() bool { return n.expect(200, request, withGzip, accept).Header["Content-Encoding"] != nil })
+			if r := n.expect(200, request, accept); r.body != plain {
+				t.Errorf("%s, %s, without gzip: %s", name, query, r)
+			}
+			if r := n.expect(200, request, withGzip, accept); gunzipped(r.body) != plain {
+				t.Errorf("%s, %s, with gzip again: %s", name, query, r)
+			}
+		}
+	}
+}
+
+func TestAnOriginWithoutGzipSendsABodyForThatOnlyOnce(t *testing.T) {
+	var bodies atomic.Int32
+	n := start(t, func(w http.ResponseWriter, r *http.Request) {
+		if w.Header().Set("Etag", `"1"`); r.Header["If-None-Match"] == nil {
+			bodies.Add(1)
+		}
+		http.ServeContent(w, r, r.URL.Path, time.Time{}, strings.NewReader(plain))
+	})
+	for path, want := range map[string]int32{"/a.html": 2, "/a.png": 1, "/a.whl": 1} {
+		for range 3 {
+			n.expect(200, "GET "+path)
+			n.expect(200, "GET "+path, withGzip)
+		}
+		if got := bodies.Swap(0); got != want {
+			t.Errorf("%s: %d bodies, want %d", path, got, want)
+		}
+	}
+}
+
+func TestAHitWithoutGzipWaitsForNoOrigin(t *testing.T) {
+	var silent atomic.Bool
+	asked := make(chan struct{}, 10)
+	n := start(t, func(w http.ResponseWriter, r *http.Request) {
+		if silent.Load() {
+			asked <- struct{}{}
+			<-r.Context().Done()
+		}
+		answers(plain, forAnHour)(w, r)
+	})
+	n.expect(200, "GET /a")
+	silent.Store(true)
+	n.expect(200, "GET /a", withGzip)
+	<-asked
+	if r := n.expect(200, "GET /a", withGzip); !r.hit() || r.body != plain || len(n.calls()) != 2 {
+		t.Errorf("%s, after %d calls", r, len(n.calls()))
+	}
+}
+
+func TestAHandlersOwnRangeCountsPlainBytes(t *testing.T) {
+	n := start(t, packingOnTheFly(new(atomic.Bool), plain), cacheable(func(g guest) *web.Response {
+		return text(textOf(g.send(web.Request{URL: "/whole", Header: http.Header{"Range": {"bytes=1-2"}}})))
+	}).on("api"))
+	if r := n.expect(200, "GET /a", withGzip); r.body != plain[1:3] {
+		t.Error(r)
 	}
 }

@@ -33,6 +33,7 @@ func (c *conn) readWithCookie(steered bool) error {
 		}
 	}
 	if !steered && c.isForAllVisitors(&got) {
+		c.fetchGzipSoon(&got)
 		return c.answer(&got.Answer, nil) // the cookies of that exchange would replace the visitor's
 	}
 	return c.passOrFallBack(reasonCredentials)

@@ -142,6 +142,8 @@ type Server struct {
 
 	revoked revocations
 
+	gzipTries gzipTries
+
 	ofMembers mirror.Refusal        // only on a leaf
 	forbidden mirror.ForbiddenPaths // likewise
 	rewriting sync.Mutex            // lets one rewritten body be read into memory at a time

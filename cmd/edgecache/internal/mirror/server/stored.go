@@ -33,6 +33,7 @@ type head struct {
 	file         *hotFile // nil: the document is too short
 	detours      *detours // nil: it can have none
 	archive      bool     // gzip seems to be a part of the resource, and not of its transfer
+	lacksGzip    bool     // see [mirror.Options.LacksGzip]
 	negotiated   bool     // the origin says that gzip belongs to the transfer
 	unstored     bool     // no record says whether it does
 	ofHandler    bool     // it is a result's, and not a record's
@@ -62,7 +63,7 @@ func (s *setup) headOf(rec *registry.Record) *head {
 		h.spillID, h.file = bodies.NewID(), new(hotFile)
 	}
 	h.detours = s.detoursFor(rec.Key.Name, h)
-	h.archive = h.Packed && isArchive(rec.Key.Name, h.Fields)
+	h.archive, h.lacksGzip = h.Packed && isArchive(rec.Key.Name, h.Fields), s.LacksGzip(rec, &h.Head)
 	if s.Website {
 		h.traits = mirror.TraitsOf(rec, &h.Head)
 	}

@@ -116,6 +116,9 @@ func (f *fetch) header() http.Header {
 	if f.held == nil || f.request.Head || f.heldHead.Status != http.StatusOK || f.plain && f.heldHead.Packed {
 		return h
 	}
+	if !f.plain && f.ticket.Fields().AcceptsGzip() && f.options.LacksGzip(f.held, f.heldHead) { // a 304 would keep the plain bytes
+		return h
+	}
 	if f.heldHead.ETag != "" {
 		h.Set("If-None-Match", f.heldHead.ETag)
 	} else if modified := mirror.SettledDate(f.held); modified != "" && f.source.Keeps(f.held) && !f.logins.Disowns(f.held) { // under other settings, the same date may stand for another body
@@ -179,6 +182,8 @@ func (f *fetch) answer(ctx context.Context, resp *http.Response) (*registry.Reco
 	}
 	if f.alwaysGzip(resp.Header, got) {
 		mirror.MarkAlwaysGzip(resp.Header)
+	} else if f.neverGzip(resp.Header, got, confirmed) {
+		mirror.MarkNeverGzip(resp.Header)
 	}
 	if v.lastCopy {
 		f.markLastCopy(resp.Header, confirmed)
@@ -295,6 +300,13 @@ func (f *fetch) alwaysGzip(h http.Header, got content) bool {
 	before := f.held != nil && f.heldHead.Gzip && !f.heldHead.Packed
 	same := before && got.body == f.heldHead.Body && bytes.Equal(got.document, f.held.Document)
 	return mirror.IsGzip(h) && (f.plain || same)
+}
+
+// neverGzip reports whether the origin has sent these plain bytes to a client with gzip.
+func (f *fetch) neverGzip(h http.Header, got content, confirmed bool) bool {
+	before := f.held != nil && mirror.IsNeverGzip(f.held)
+	same := before && got.body == f.heldHead.Body && bytes.Equal(got.document, f.held.Document)
+	return h["Content-Encoding"] == nil && (!f.plain && !confirmed || same)
 }
 
 // ofBytes are the headers that describe the held bytes, which a 304 does not change.
