@@ -188,7 +188,7 @@ func (f forecast) judgeFacts(rec *registry.Record, facts freshness.Facts, since 
 	}
 	switch servable := v.Servable() && !isNew; {
 	case found.Cause != "":
-	case isNew && !hadLapsed:
+	case isNew && !hadLapsed && !staysInMemory(rec):
 		found.Cause = coverage.New
 	case ofStranger && v.Age > servedUpTo:
 		found.Cause = coverage.TooOld
@@ -202,6 +202,10 @@ func (f forecast) judgeFacts(rec *registry.Record, facts freshness.Facts, since 
 		found.Cause = coverage.Purged
 	case by == "expiry":
 		found.Cause = coverage.Ended
+	case isResponse && mirror.AudienceOf(rec) == mirror.ForOneRequest:
+		found.Cause = coverage.Ticket
+	case isResponse && mirror.AudienceOf(rec) == mirror.ForRevalidation:
+		found.Cause = coverage.Unshared
 	case isResponse && rec.Wishes.StaleIfError >= 0:
 		found.Cause = coverage.Forbidden
 	default:

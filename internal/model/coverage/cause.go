@@ -22,6 +22,8 @@ const (
 	Purged    Cause = "purged"
 	TooOld    Cause = "too_old"
 	Forbidden Cause = "forbidden"
+	Ticket    Cause = "ticket"
+	Unshared  Cause = "unshared"
 	Ended     Cause = "ended"
 	NoStore   Cause = "no_store"
 	MaxAge    Cause = "max_age"
@@ -40,6 +42,7 @@ const (
 	noRoom             Cause = "no_room"
 	changingQuery      Cause = "changing_query"
 	changingHeader     Cause = "changing_header"
+	changingAddress    Cause = "changing_address"
 	changingCredential Cause = "changing_credential"
 
 	noTTL    Cause = "no_ttl"
@@ -64,6 +67,8 @@ var texts = map[Cause]string{
 	Purged:    "the entry was invalidated, and nobody has fetched it since",
 	TooOld:    "the entry is older than an outage allows",
 	Forbidden: "the origin or a rule limits how long the entry may be served",
+	Ticket:    "the response forbids its reuse, and may be a ticket, since it has not come twice",
+	Unshared:  "the site's response has no lifetime, so it may be meant for some visitors only",
 	Ended:     "the value has expired in its registry",
 	NoStore:   "the registry says no-store or private",
 	MaxAge:    "the client demands a newer answer than the entry, as with max_age",
@@ -76,6 +81,7 @@ var texts = map[Cause]string{
 	noRoom:             "no entry was left, and the node is short of room",
 	changingQuery:      "the query is new, and only other queries were cached",
 	changingHeader:     "a request header or the body is new, and only other values were cached",
+	changingAddress:    "the address in X-Forwarded-For is new, and a response that is not shareable stays with its address",
 	changingCredential: "the credential or a header beside it is new, and only others had an entry",
 
 	noTTL:    "the response has no TTL, so each read asks the origin",
@@ -163,11 +169,23 @@ func (o *Outage) unlessList(k *Key, cause Cause) Cause {
 // lacksLastCopy reports whether the reads fail for want of a stranger's copy that is not going to come.
 func (k *Key) lacksLastCopy() bool { return k.fails() && k.Cause != New && k.whyNoCopy != "" }
 
+// namesAddress reports whether the key is that of one address among several.
+func (k *Key) namesAddress() bool {
+	for name := range k.Headers.All() {
+		if name == "X-Forwarded-For" {
+			return mirror.UpToSelection(k.Name) != ""
+		}
+	}
+	return false
+}
+
 // whatIsNew names the part of a request that no read before the moment had.
 func (o *Outage) whatIsNew(k *Key) Cause {
 	t := traitsOf(&k.newest)
 	url, _, _ := strings.Cut(k.Name, "#")
 	switch knownURL := o.history[t.url].before; {
+	case knownURL && k.namesAddress():
+		return changingAddress
 	case knownURL && mirror.IsPrivate(k.Name):
 		return changingCredential
 	case knownURL && mirror.HasHeaders(k.Name):
