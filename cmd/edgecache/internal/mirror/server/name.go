@@ -33,9 +33,6 @@ func (c *conn) namingFields() mirror.Fields {
 
 // setNameFrom is setName for a caller that has [conn.namingFields].
 func (c *conn) setNameFrom(naming mirror.Fields) bool {
-	if c.query.Private {
-		c.server.revoked.demandNewer(&c.transaction)
-	}
 	target := c.request.target
 	if c.inner.isKeyed() {
 		target = mirror.KeyedTarget(target, c.inner.wished().wish.Key)

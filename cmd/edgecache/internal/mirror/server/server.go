@@ -140,8 +140,6 @@ type Server struct {
 
 	lingering atomic.Int32 // handlers' calls that go on after their responses
 
-	revoked revocations
-
 	gzipTries gzipTries
 
 	ofMembers mirror.Refusal        // only on a leaf
@@ -164,7 +162,7 @@ type Server struct {
 // New returns the server for the registry with this name.
 func New(name string, d door.Mirror, to Setup, log *slog.Logger) *Server {
 	s := &Server{name: name, path: mirrorsPath + name, door: d, log: log}
-	s.headers.seed, s.revoked.seed = maphash.MakeSeed(), maphash.MakeSeed()
+	s.headers.seed = maphash.MakeSeed()
 	s.base, s.stop = context.WithCancel(context.Background())
 	s.serving, s.quit = context.WithCancel(s.base)
 	s.workers = workers.New(&s.running, s.serving.Done())

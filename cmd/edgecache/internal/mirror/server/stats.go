@@ -153,12 +153,6 @@ func (m *meter) setDetails(describe func(*traffic.Details)) {
 // countStored counts an answer from a record.
 func (c *conn) countStored(h *head, a *registry.Answer) {
 	c.counted.Reason = "" // a pass may have failed before
-	if !a.Hit && !a.Stale {
-		c.server.revoked.noteLogin(&c.transaction, h.Status, func() string {
-			challenge, _ := a.Record.Metadata.Get("Www-Authenticate")
-			return challenge
-		})
-	}
 	m := c.meter()
 	describe := func(d *traffic.Details) { m.describeStored(d, h, a.Record) }
 	m.count(outcomeOf(a), describe, func() []string { return h.Unkeyed }, func() { m.noteStoredDetour(h, a.Record) })
@@ -174,7 +168,6 @@ func (c *conn) countPass(why mirror.Reason, resp *outbound.Reply) {
 	if why == mirror.ReasonVary && c.setup.Former { // otherwise `vary` would not help
 		c.noteUnkeyed(unkeyed())
 	}
-	c.server.revoked.noteLogin(&c.transaction, resp.StatusCode, func() string { return resp.Response().Header.Get("Www-Authenticate") })
 	c.counted.Reason = string(why)
 	c.counted.Unmet = c.counted.Unmet || resp.StatusCode == http.StatusPreconditionFailed
 	m := c.meter()

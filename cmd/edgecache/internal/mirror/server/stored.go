@@ -158,9 +158,6 @@ func lists(fields []mirror.Field, name, word string) bool {
 // answer answers from a record that is not [conn.unfit]. exchange is
 // [mirror.Own.Exchange].
 func (c *conn) answer(a *registry.Answer, exchange http.Header) error {
-	if c.server.revoked.isBarred(&c.transaction, a) {
-		return refuse(http.StatusBadGateway, "mirror %q got no answer from its origin, which has last refused this credential with status 401", c.server.name)
-	}
 	if c.inner != nil {
 		c.inner.input.unsynced = isUnsyncedCopy(a)
 	}
