@@ -26,7 +26,6 @@ type application struct {
 	files    string            // one for the paths at which nginx ignores all cookies
 	flags    []string          // of the node, besides the manual's
 	purges   bool              // it sends PURGE after each change
-	unnamed  bool              // a click loads a URL that no page names, so the rare page needs three people
 	lasts    bool              // only a write through the cache ends the TTL of its pages
 }
 
@@ -76,8 +75,6 @@ func (a application) reads(round int) []string {
 	reads := []string{"visitor.home", "visitor.edited", "regular.home", "regular.edited", "alice.home", "alice.edited", "bob.home", "bob.edited"}
 	restricted := []string{"alice.private", "visitor.office", "regular.office"}
 	switch {
-	case round == 2 && a.unnamed:
-		return append(append(reads, restricted...), "regular.rare", "alice.rare", "bob.rare")
 	case round == 2:
 		return append(append(reads, restricted...), "bob.rare")
 	case round <= applicationRounds:

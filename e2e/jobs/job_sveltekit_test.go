@@ -10,7 +10,9 @@ import (
 
 // svelteKitJobs has a site whose pages after the first come as data, from URLs that no page names, such as /edited/__data.json.
 func svelteKitJobs() []job {
-	site := application{name: "sveltekit", start: startSvelteKit, sessions: "session=", files: "^/_app/", pages: smallSitePages, unnamed: true}
+	site := application{name: "sveltekit", start: startSvelteKit, sessions: "session=", files: "^/_app/", pages: smallSitePages}
+	// The operator calls that data public, but not that of the office's page or of a user's.
+	site.flags = []string{"--set", `registries.origin.rules=[{path: "/office/*", content: none}, {path: "/private/*", content: none}, {path: "*/__data.json", content: file}]`}
 	return []job{site.job("site-sveltekit", "leaf")}
 }
 
