@@ -171,9 +171,12 @@ func (k *Key) lacksLastCopy() bool { return k.fails() && k.Cause != New && k.why
 
 // namesAddress reports whether the key is that of one address among several.
 func (k *Key) namesAddress() bool {
+	if !k.Headers.Known() || mirror.UpToSelection(k.Name) == "" {
+		return false
+	}
 	for name := range k.Headers.All() {
 		if name == "X-Forwarded-For" {
-			return mirror.UpToSelection(k.Name) != ""
+			return true
 		}
 	}
 	return false
