@@ -78,6 +78,7 @@ func HeldOf(rec *registry.Record, relation variant.Relation) variant.Held {
 	if rec != nil {
 		_, fromStorage := rec.Metadata.Get(awayKey)
 		held.FromStorage = fromStorage || namesContent(rec.Key.Name)
+		held.Unserved = AudienceOf(rec) == ForRevalidation
 	}
 	return held
 }

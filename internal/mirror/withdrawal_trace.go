@@ -27,9 +27,9 @@ func TraceName(name string) string {
 	return name[:min(len(target)+len("#"), len(name))]
 }
 
-// TraceOf returns the [TraceName] of content. It returns "" for any other record, and if a refusal under that name may be for another tenant.
+// TraceOf returns the [TraceName] of content that an outage may serve. It returns "" for any other record, and if a refusal under that name may be for another tenant.
 func TraceOf(rec *registry.Record) string {
-	if Status(rec) != http.StatusOK || IsPut(rec.Key.Name) {
+	if Status(rec) != http.StatusOK || IsPut(rec.Key.Name) || AudienceOf(rec) == ForRevalidation {
 		return ""
 	}
 	vary, _ := rec.Metadata.Get("Vary")

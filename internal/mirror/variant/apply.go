@@ -40,6 +40,7 @@ type Held struct {
 	Relation     Relation
 	FromStorage  bool // it has come from a storage host, or its URL is its digest
 	OnlyInOutage bool // it has no TTL
+	Unserved     bool // no client gets it unless the origin has just confirmed it
 	StaysUsable  bool // a write does not spoil it for an outage: it is a web site's, or a list to which the write only adds
 }
 
@@ -77,6 +78,8 @@ func Apply(got Answer, held Held) Effect {
 	case got == Content && held.Relation == OtherHeaders:
 		return MoveAside
 	case got == Content, got == Unread, held.Kind == Refusal, held.Relation == OtherTenant:
+		return Keep
+	case held.Unserved: // a check would only repeat a URL that may act
 		return Keep
 	case got == Redirected && held.Kind == Redirect: // or each repetition would be a purge
 		return Keep

@@ -3,6 +3,7 @@ package server_test
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"sync/atomic"
 	"testing"
 
@@ -40,11 +41,9 @@ func TestAPageThatAWriteOrAPurgeHasEndedDoesNotReturn(t *testing.T) {
 				ended.Store(true)
 				s.view(c.request)
 				s.down.Store(true)
-				for _, who := range []string{ann, "Dnt: 1"} {
-					if r := s.ask("GET /a", who); r.body == "the text" {
-						t.Errorf("%s, %+v, then %d: %s", says, c, read, r)
-					}
-				}
+				testkit.Until(t, fmt.Sprintf("%s, %+v, then %d ends the copies", says, c, read), func() bool { // other variants go in the background
+					return s.ask("GET /a").body != "the text" && s.ask("GET /a", ann).body != "the text"
+				})
 			}
 		}
 	}
@@ -128,6 +127,21 @@ func TestAFormOutdatesItsPathWithAnyQuery(t *testing.T) {
 			if r := s.expect(200, "GET "+target); r.hit() == want {
 				t.Errorf("after %s, %s gives %s", form, target, r)
 			}
+		}
+	}
+}
+
+func TestNoRefusalHasAURLWithoutAPublicCopyRepeated(t *testing.T) {
+	for _, c := range []struct {
+		who    string
+		status int
+	}{{"Dnt: 1", 403}, {"Dnt: 1", 410}, {ann, 404}} {
+		s, ended := startEnding(t, "X-Says: nothing", 200, c.status)
+		s.view("GET /mailed")
+		ended.Store(true)
+		s.view("GET /mailed", c.who)
+		if calls := slices.DeleteFunc(s.calls(), func(r *http.Request) bool { return r.RequestURI != "/mailed" }); len(calls) != 2 {
+			t.Errorf("%+v: %d calls for two views", c, len(calls))
 		}
 	}
 }
