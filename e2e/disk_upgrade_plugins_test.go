@@ -51,6 +51,15 @@ func unpacked(t *testing.T, path string) string {
 func TestTheCompiledExamplesOfEachReleasePassTheirFixtures(t *testing.T) {
 	withEachRelease(t, testkit.Release01, func(t *testing.T, r release) {
 		examples := filepath.Join(r.checkOut(t, "wasm-examples"), "wasm-examples")
+		// This filter relies on getting all instances back if it drops all. So it takes the changelog's step for filters that only prefer.
+		canary := filepath.Join(examples, "canary", "canary.yaml")
+		manifest, err := os.ReadFile(canary)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !strings.Contains(string(manifest), "hides:") {
+			writeFile(t, canary, string(manifest)+"hides: false\n")
+		}
 		plain, _ := filepath.Glob(examples + "/*/*/*.wasm") // the patterns are valid
 		packed, _ := filepath.Glob(examples + "/*/*/*.wasm.zst")
 		if len(plain) == 0 {

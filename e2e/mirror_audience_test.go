@@ -86,7 +86,11 @@ func TestTheEntriesOfEachReleaseAreRevalidatedBeforeTheirNextHit(t *testing.T) {
 			}
 			fmt.Fprint(w, r.URL.Path)
 		})
-		n := r.start(t, loopback+fmt.Sprintf("registries: [{name: shop, type: http, profile: site, fetch_as_stranger: false, address: \"http://%s\", listen: %q}, "+
+		noStranger := ""
+		if r.since(testkit.Release07) {
+			noStranger = "fetch_as_stranger: false, "
+		}
+		n := r.start(t, loopback+fmt.Sprintf("registries: [{name: shop, type: http, profile: site, "+noStranger+"address: \"http://%s\", listen: %q}, "+
 			"{name: api, type: http, address: \"http://%[1]s\", listen: %[3]q}]\n", m.origin.address, site, api))
 		for _, url := range []string{site + "/intranet", site + "/public", api + "/intranet", api + "/public"} {
 			m.read("http://" + url)
