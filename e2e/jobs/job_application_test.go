@@ -54,6 +54,8 @@ func applicationJobs() []job {
 	forge := application{name: "gitea", start: startGiteaSite, sessions: "i_like_gitea=", files: "^/(assets|avatars)/",
 		pages: map[string]string{"home": "/alice/site", "edited": "/alice/site/wiki/Edited", "rare": "/alice/site/issues/1",
 			"deleted": "/alice/site/issues/2", "private": "/alice/private/issues/1", "office": "/alice/site/issues/3"}}
+	// Gitea says nofollow of the README's link to the wiki, so the operator calls that public.
+	forge.flags = []string{"--set", `registries.origin.rules=[{path: "/alice/site/wiki/*", content: file}]`}
 	next := application{name: "nextjs", start: startNextJS, sessions: "session=", files: "^/_next/", lasts: true, pages: smallSitePages}
 	return []job{wiki.job("site-mediawiki", "node"), cdn.job("site-mediawiki-cdn", "member"), forge.job("site-gitea", "leaf"), next.job("site-nextjs", "node")}
 }

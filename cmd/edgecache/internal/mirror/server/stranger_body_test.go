@@ -62,3 +62,18 @@ func TestARedirectIsKeptForThoseWhoHaveGotTheSame(t *testing.T) {
 	}
 	s.expect(503, "GET /2", ann)
 }
+
+func TestNewSharedDataOutdatesTheCopyThatUsersGet(t *testing.T) {
+	var deleted atomic.Bool
+	s := startSite(t, func(w http.ResponseWriter, r *http.Request) {
+		answers(map[bool]string{false: "the text", true: "deleted"}[deleted.Load()], "Content-Type: application/json", forAnHour)(w, r)
+	})
+	s.view("GET /1", ann)
+	deleted.Store(true)
+	s.view("GET /1")
+	if s.view("GET /2"); s.visits("/2") > 0 {
+		t.Error("shared data has caused a visit")
+	}
+	s.down.Store(true)
+	s.expect(503, "GET /1", ann)
+}

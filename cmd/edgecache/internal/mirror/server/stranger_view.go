@@ -88,6 +88,7 @@ type view struct {
 	kind    stranger.Kind
 	request *anonymousRequest // the stranger's
 	held    found             // this node's copy of the stranger's
+	covered bool              // see [stranger.View.Covered]
 	body    *bodySum          // nil: the body does not matter, or goes to a handler
 }
 
@@ -122,8 +123,9 @@ func (c *conn) noteFetched(rec *registry.Record) {
 	if !c.setup.hasStranger || mirror.IsNegative(rec) {
 		return
 	}
-	if c.setup.isPublic(rec) && !c.query.Private {
-		if kind := c.setup.headOf(rec).traits.Kind; kind == variant.Page || kind == variant.Redirect || strings.HasPrefix(rec.MediaType, "text/css") {
+	traits, isPublic := c.setup.headOf(rec).traits, c.setup.isPublic(rec) && !c.query.Private
+	if isPublic && (traits.Kind != variant.Data || traits.ForAllVisitors) {
+		if traits.Kind == variant.Page || traits.Kind == variant.Redirect || strings.HasPrefix(rec.MediaType, "text/css") {
 			c.notePublic()
 		}
 		return
@@ -136,6 +138,7 @@ func (c *conn) noteFetched(rec *registry.Record) {
 		} else if v.body != nil {
 			_, _ = v.body.Write(rec.Document) // it does not fail
 		}
+		v.covered = isPublic // users do not get such data, so it does not outrank the stranger's copy
 		c.noteBody(v, resp, int(resp.ContentLength), true)
 	}
 }
@@ -215,6 +218,7 @@ func (c *conn) noteBody(v *view, resp *http.Response, size int, isWhole bool) {
 	}
 	due := p.view(&v.held)
 	due.Kind, due.Got, due.Referer, due.Changed, due.Differs = v.kind, got, c.refererOf(due), changed, differs
+	due.Covered = v.covered
 	p.Note(due)
 }
 

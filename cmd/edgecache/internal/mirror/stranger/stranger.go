@@ -148,6 +148,8 @@ func (s *Stranger) follow(v *View) {
 			v.Verify()
 		}
 		return
+	case v.Covered && !v.Changed:
+		return
 	case v.Copy == Current && !v.isSuspect():
 		s.NotePublic(v)
 		s.setLack(v, "")

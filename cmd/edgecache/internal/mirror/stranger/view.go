@@ -42,6 +42,7 @@ type View struct {
 	Kind     Kind
 	Declared bool           // a rule says that the URL is public
 	Got      mirror.Command // what the stranger's fetch must know of the visitor's response
+	Covered  bool           // the view has left a shared entry, so it only ends a copy that it contradicts
 	Rumour   Rumour
 	Blind    bool // the node is a leaf, which finds only its own copies
 
