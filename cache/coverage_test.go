@@ -75,6 +75,8 @@ func TestTheForecastOfAResponseIsWhatTheOutageGives(t *testing.T) {
 		"at a peer":       {do: borrowerOf, forecast: "24h0m0s", got: "one stale"},
 		"private":         {do: becomes(func(s *originState) { s.body = "" }), forecast: "private", got: "pass"},
 		"withdrawn":       {do: becomes(func(s *originState) { s.body, s.status = "gone", http.StatusNotFound }), forecast: "absent", got: "gone stale"},
+		"a ticket":        {do: becomes(func(s *originState) { s.body, s.wishes, s.only = "two", registry.Freshness{}, mirror.ForOneRequest }), forecast: "ticket", got: "error"},
+		"of a site":       {do: becomes(func(s *originState) { s.body, s.wishes, s.only = "two", registry.Freshness{}, mirror.ForRevalidation }), forecast: "unshared", got: "error"},
 		"must revalidate": {do: becomes(func(s *originState) { s.body, s.wishes.StaleIfError = "two", 0 }), forecast: "forbidden", got: "error"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -34,6 +34,7 @@ type originState struct {
 	wishes registry.Freshness
 	err    error
 	takes  time.Duration
+	only   mirror.Audience // "": the record has none
 }
 
 type ticketKey struct{}
@@ -69,6 +70,9 @@ func (o *httpOrigin) Lookup(ctx context.Context, name string, have *registry.Rec
 		header.Set("Cache-Control", "max-age=0, private")
 	}
 	mirror.MarkSlow(header, s.takes, have, false)
+	if s.only != "" {
+		new(mirror.Options).MarkAudience(header, s.only, nil)
+	}
 	rec := new(mirror.Options).NewRecord(name, cmp.Or(s.status, http.StatusOK), header, []byte(s.body), 0)
 	rec.Wishes = s.wishes
 	return rec, nil

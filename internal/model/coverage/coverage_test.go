@@ -126,6 +126,17 @@ func TestAGroupSaysWhatWasNewAndAdvisesOnlyWhatWouldHaveHelped(t *testing.T) {
 	}
 }
 
+func TestANewAddressIsNamedAsTheCause(t *testing.T) {
+	reads := readsOf(100, func(i int) string { return fmt.Sprintf("file#:vary=%032d", i) })
+	for i := range reads {
+		headers := traffic.InternHeaders(traffic.AppendHeader(nil, "X-Forwarded-For", fmt.Sprint("10.0.0.", i)))
+		reads[i].Details, reads[i].Headers = &traffic.Details{Content: 1}, headers
+	}
+	if got := forecast(reads).Groups[0]; got.Cause != "changing_address" || got.Remedy != coverage.Remedy(traffic.Forward) {
+		t.Errorf("got %+v", got)
+	}
+}
+
 func TestTheRepeatsWithinOneJobEarnNoAdvice(t *testing.T) {
 	for jobs, want := range map[int]traffic.Settings{1: traffic.SeparateCredentials, 10: 0} {
 		reads := readsOf(100, func(i int) string { return fmt.Sprint(i % 2) })

@@ -90,6 +90,7 @@ func TestDownloadsFromBeforeTheUpgradeServeAnOutageAndAreRevalidated(t *testing.
 			w.WriteHeader(http.StatusServiceUnavailable)
 		}
 		w.Header().Set("Cache-Control", r.URL.Query().Get("says"))
+		w.Header().Set("Last-Modified", "Mon, 01 Jan 2024 00:00:00 GMT")
 		fmt.Fprint(w, version.Load())
 	}))
 	with := func(rules string) string {

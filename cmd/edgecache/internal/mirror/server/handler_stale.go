@@ -79,7 +79,7 @@ func (k *call) mayAdmitBy(inputs []*input) bool {
 func lacksInput(trace []read, goesOn bool) bool {
 	return slices.ContainsFunc(trace, func(r read) bool {
 		switch {
-		case r.order == nil || !r.order.reads():
+		case r.order == nil || !r.order.reads() || r.order.cached != nil: // a miss of the Cache API has the status 504, and is an answer
 			return false
 		case r.input == nil:
 			return !goesOn
