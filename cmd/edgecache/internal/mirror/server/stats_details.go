@@ -149,7 +149,7 @@ func (m *meter) lacksContentRule(status int, h http.Header) bool {
 func (m *meter) try(changes traffic.Settings, personal bool, status int, h http.Header) (kept bool, ttl time.Duration) {
 	o, rule, name := m.setup.Options, *m.setup.Rule(m.request.target), m.request.target[1:]+"#"
 	o.StorePrivate = o.StorePrivate || changes&(traffic.StorePrivate|traffic.PrivateCredentials) != 0
-	if changes&traffic.ContentFile != 0 { // this glob leaves out tickets, and comes after any rule that says none
+	if changes&traffic.ContentFile != 0 { // this glob comes after any rule that says none
 		o.Contents = append(slices.Clip(o.Contents), mirror.ContentRule{Path: "*", Kind: mirror.ContentFile})
 	}
 	switch {
