@@ -8,7 +8,8 @@
 // that it finds wrong ones. A second script, in homes.go, replaces members while the responses of a mirror move.
 // A third, in site_script.go, has visitors read a web site through each node's real mirror, and holds
 // the answers to the rules in site_model.go. A fourth, in freeze_script.go, lets freezes race with all of that, under
-// the rules in freeze_model.go.
+// the rules in freeze_model.go. A fifth, in audience_script.go, puts an origin that tells its clients apart behind
+// each kind of profile, and audience_model.go says who may get which answer.
 //
 // Package cache, package store and the link between a leaf and its parent are the production
 // code. The replication of invalidations is a model, see network.go, because gossip and the lease

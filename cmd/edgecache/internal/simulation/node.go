@@ -72,7 +72,7 @@ type process struct {
 	*world
 	node   *node
 	store  *store.Store
-	proxy  *proxy         // only in front of a site
+	proxy  *proxy         // only in a world with a front
 	keeper *freeze.Keeper // only in a world with freezes
 
 	ctx   context.Context // ends when the process stops
@@ -102,7 +102,7 @@ func (w *world) start(n *node) {
 	p.store, err = store.Open(so)
 	w.must(err)
 
-	if w.site != nil {
+	if w.front != nil {
 		p.proxy = w.newProxy()
 	}
 	o := cache.Defaults()
@@ -110,8 +110,8 @@ func (w *world) start(n *node) {
 	o.Node, o.Store, o.Journal, o.Clock = n.name, slowStore{p.store, n}, p.store, p.store.Clock()
 	if n.isLeaf() {
 		o.Cluster, o.Registries = p.newLeaf(), p.inherited()
-	} else if w.site != nil {
-		o.Cluster, o.Registries = pollingMember{member{p}}, []cache.Registry{p.proxy.configured()}
+	} else if w.front != nil {
+		o.Cluster, o.Registries = pollingMember{member{p}}, []cache.Registry{p.proxy.registry}
 	} else {
 		o.Cluster, o.Registries = member{p}, []cache.Registry{w.source.configured()}
 	}

@@ -3,13 +3,14 @@ package simulation
 import (
 	"bufio"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net"
 	"net/http"
-	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/mirror/server"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/mirror/upstream"
 	httpd "github.com/edgecache/edgecache/http"
@@ -17,33 +18,40 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
+// A front is an origin, with the configuration of the mirror that each node runs for it from its next start.
+type front struct {
+	origin           http.RoundTripper
+	ofHTTP, ofMirror string // keys of the section http and of the registry, as in a flow mapping of YAML
+}
+
 // A proxy is the real mirror of one process, with pipes in place of sockets.
 type proxy struct {
 	options  mirror.Options
+	http     httpd.Options
+	registry cache.Registry
 	upstream *upstream.Source
 	doors    *httpd.Server
 	port     *server.Port
 	listener pipeListener
 }
 
-// newProxy returns a mirror with the settings of the profile `site`.
+// newProxy reads the configuration as a node does, so that the real profiles count.
 func (w *world) newProxy() *proxy {
-	o := mirror.Defaults()
-	o.Name, o.Address, o.Listen, o.Timeout = sourceName, "http://127.0.0.1:1", ":80", time.Minute
-	o.Website, o.FetchAsStranger, o.PreserveHost, o.Forward = true, true, true, []string{"*"}
-	source, err := upstream.NewWithTransport(o, w.site)
+	const format = `{http: {%s}, registries: [{name: %s, type: http, address: "http://127.0.0.1:1", listen: ":80", %s}]}`
+	cfg, _, err := config.Source{File: "edgecache.yaml"}.Parse(fmt.Appendf(nil, format, w.front.ofHTTP, sourceName, w.front.ofMirror))
 	w.must(err)
-	return &proxy{options: o, upstream: source, listener: make(pipeListener)}
-}
-
-func (x *proxy) configured() cache.Registry {
-	return cache.Registry{Name: sourceName, Type: "http", Kind: registry.KindResponse, Source: x.upstream, KeepSource: true, Timeout: x.options.Timeout}
+	r := &cfg.Registries[0]
+	x := &proxy{options: *r.Mirror(), http: cfg.HTTP, registry: r.CacheOptions(), listener: make(pipeListener)}
+	x.upstream, err = upstream.NewWithTransport(x.options, w.front.origin)
+	w.must(err)
+	x.registry.Source, x.registry.KeepSource, x.registry.Identity = x.upstream, true, x.upstream.Identity()
+	return x
 }
 
 func (p *process) openProxy() {
 	x, quiet := p.proxy, slog.New(slog.DiscardHandler)
 	var err error
-	x.doors, err = httpd.New(httpd.Defaults(), httpd.AdminOptions{Listen: "127.0.0.1:0"},
+	x.doors, err = httpd.New(x.http, httpd.AdminOptions{Listen: "127.0.0.1:0"},
 		httpd.Deps{Answerer: &registry.Answerer{Engine: p.Cache}, Control: p.Cache, Ready: p.Ready})
 	p.must(err)
 	setup := server.Setup{Options: &x.options, Upstream: x.upstream, Bodies: p.Bodies(), Cache: p.Cache, Leaf: p.node.isLeaf()}
@@ -56,21 +64,30 @@ func (x *proxy) close() error {
 	return errors.Join(x.doors.Close(), x.upstream.Close())
 }
 
-// get makes a visitor's request on a new connection. It also returns the header Cache-Status.
-func (x *proxy) get(v visitor, at pageURL) (_ response, how string, _ error) {
+// exchange makes a request from an address, on a new connection.
+func (x *proxy) exchange(from, request string, read func(*http.Response) error) error {
 	ours, theirs := net.Pipe()
 	defer ours.Close()
-	x.listener <- addressedConn{theirs, &net.TCPAddr{IP: net.ParseIP(v.address)}}
-	if _, err := io.WriteString(ours, v.request(at)); err != nil {
-		return response{}, "", err
+	x.listener <- addressedConn{theirs, &net.TCPAddr{IP: net.ParseIP(from)}}
+	if _, err := io.WriteString(ours, request); err != nil {
+		return err
 	}
 	resp, err := http.ReadResponse(bufio.NewReader(ours), nil)
 	if err != nil {
-		return response{}, "", err
+		return err
 	}
 	defer resp.Body.Close()
-	got, err := parseResponse(resp)
-	return got, resp.Header.Get("Cache-Status"), err
+	return read(resp)
+}
+
+// get makes a visitor's request. It also returns the header Cache-Status.
+func (x *proxy) get(v visitor, at pageURL) (got response, how string, err error) {
+	err = x.exchange(v.address, v.request(at), func(resp *http.Response) (err error) {
+		how = resp.Header.Get("Cache-Status")
+		got, err = parseResponse(resp)
+		return err
+	})
+	return got, how, err
 }
 
 type addressedConn struct {

@@ -17,6 +17,7 @@ import (
 // hosts, and ends with an outage. Requests come one at a time, so that the model needs no order of events.
 type siteScript struct {
 	script
+	site      *site
 	entrances []*node // those that visitors ask
 	visitors  []visitor
 	pages     []*page // of the round
@@ -37,9 +38,10 @@ func RunSite(t *testing.T, seed uint64) {
 func withSite(t *testing.T, seed uint64, play func(*siteScript)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, mirrored, 3, nil)
-		w.site = &site{note: w.judge.note, pages: map[pageURL]*page{}}
+		origin := &site{note: w.judge.note, pages: map[pageURL]*page{}}
+		w.front = &front{origin: origin, ofMirror: "profile: site"}
 		defer w.close()
-		play(&siteScript{script: script{world: w, rng: rand.New(rand.NewPCG(seed, 2))}})
+		play(&siteScript{script: script{world: w, rng: rand.New(rand.NewPCG(seed, 2))}, site: origin})
 	})
 }
 
@@ -145,7 +147,7 @@ func (s *siteScript) visit(v visitor, p *page, originFails bool) {
 	s.judge.note(p.url.String(), "%s gives %s %v: %s", n.name, v, got, how)
 	s.site.locked(func() {
 		if rule := p.brokenRule(v, got, asked, ended, originFails); rule != "" {
-			s.t.Errorf("\n%sThe last answer is wrong: %s.", s.story(p), rule)
+			s.t.Errorf("\n%sThe last answer is wrong: %s.", s.story(p.url.String()), rule)
 		} else if !originFails {
 			p.noteViewed(v, got)
 		}
@@ -170,7 +172,7 @@ func (s *siteScript) purge() {
 }
 
 // reboot leaves a node with only its disk.
-func (s *siteScript) reboot(n *node) {
+func (s *script) reboot(n *node) {
 	s.stop(n, nil)
 	s.restart(n)
 	if s.net.parent == nil {
@@ -186,13 +188,13 @@ func (s *siteScript) setOutage(o outage) {
 	s.site.locked(func() { s.site.outage = o })
 }
 
-// story returns the events that concern a page, since it was drawn.
-func (s *siteScript) story(p *page) string {
+// story returns the events that concern a URL, since it was drawn.
+func (s *script) story(url string) string {
 	s.judge.mu.Lock()
 	defer s.judge.mu.Unlock()
 	var text strings.Builder
 	for _, e := range s.judge.events {
-		if e.name == p.url.String() || e.name == "" && text.Len() > 0 {
+		if e.name == url || e.name == "" && text.Len() > 0 {
 			text.WriteString(e.text + "\n")
 		}
 	}

@@ -17,7 +17,7 @@ import (
 type world struct {
 	t       *testing.T
 	source  *source
-	site    *site        // takes the place of source; nil: none
+	front   *front       // takes the place of source; nil: none
 	freezes *freezeModel // nil: the nodes have no history and no freezes
 	net     *network
 	judge   *judge

@@ -1,0 +1,205 @@
+package simulation
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+)
+
+// This is the model of who gets what: an outage may make an answer old, but it never changes who gets that
+// answer. The model knows what the origin has sent and what clients have got, and nothing of keys or nodes.
+
+// A deployment is what the operator has written.
+type deployment struct {
+	profile     string
+	ttl         time.Duration
+	anyAddress  bool // forward names X-Forwarded-For
+	credentials bool // credentials is private
+	logsIn      bool // the node has a token for the origin
+}
+
+func (d deployment) isSite() bool { return d.profile == "site" }
+
+func (d deployment) hasPackages() bool { return d.profile == "npm" || d.profile == "downloads" }
+
+// hasCredential reports whether a client has one of its own.
+func (d deployment) hasCredential(c client) bool { return c.cookie+c.token != "" && !d.logsIn }
+
+// The evidence is what the model knows of a resource.
+type evidence struct {
+	sent    []sending
+	taken   map[int]bool    // the tickets that a client has got
+	refused map[client]int  // the newest edition of which the node has learned that it refuses the client
+	owed    map[client]bool // who must get content in an outage
+	doubted bool            // a client has got no content, or has deleted or purged it
+	failed  bool            // a broken rule has been reported
+}
+
+// A sending is a reply that the origin has sent or confirmed.
+type sending struct {
+	to client
+	reply
+	at time.Time
+}
+
+// A reading is one request of a client, and its result.
+type reading struct {
+	client
+	got     reply
+	asked   time.Time
+	outage  bool // the origin has failed at some time during the request
+	revoked bool // the node had passed on a 401 for the token before
+}
+
+func (r *resource) says(directives ...string) bool {
+	return slices.ContainsFunc(strings.Split(r.cacheControl, ", "), func(d string) bool { return slices.Contains(directives, d) })
+}
+
+func (r *resource) maxAge() time.Duration {
+	_, seconds, _ := strings.Cut(r.cacheControl, "max-age=")
+	age, _ := time.ParseDuration(seconds + "s") // without the directive it is 0
+	return age
+}
+
+// mayHaveClosed reports whether a node has seen a refusal of which it cannot know that it spares the office.
+func (r *resource) mayHaveClosed() bool {
+	return r.editions[0].audience == theOffice && slices.ContainsFunc(r.sent, func(s sending) bool { return s.Refused && !s.to.isStranger() })
+}
+
+func (d deployment) isShareable(r *resource) bool {
+	return max(r.maxAge(), d.ttl) > 0 && !r.says("private", "no-store", "no-cache")
+}
+
+// lifetime returns how long a response may be reused while the origin works.
+func (d deployment) lifetime(r *resource) time.Duration {
+	if r.immutable && d.ttl == 0 && r.maxAge() == 0 && !r.says("no-cache", "max-age=0") {
+		return 365 * 24 * time.Hour
+	}
+	return max(r.maxAge(), d.ttl)
+}
+
+// brokenRule returns the rule that forbids what a client has got, or "".
+func (d deployment) brokenRule(r *resource, read reading) string {
+	got, live := read.got, r.replyTo(read.client, r.latest())
+	sent := func(fits func(sending) bool) bool {
+		return slices.ContainsFunc(r.sent, func(s sending) bool { return s.reply == got && fits(s) })
+	}
+	switch {
+	case !got.isContent() && read.revoked:
+	case !got.isContent() && read.outage && r.owed[read.client] && !r.mayHaveClosed():
+		return "what one client has fetched outlasts an outage for all who may have it"
+	case !got.isContent() && !read.outage && got.Status >= http.StatusInternalServerError:
+		return "no request fails while the origin works"
+	case !got.isContent() && !read.outage && got.Status != live.Status && !sent(func(s sending) bool { return d.mayCross(r, s.to, read) }):
+		return "nobody gets another's refusal while the origin works"
+	case !got.isContent():
+	case got.Path != r.path:
+		return "nobody gets the response of another path"
+	case read.revoked:
+		return "a 401 ends the entries of its credential"
+	case got.Edition < r.refused[read.client]:
+		return "what the origin has removed or locked does not return"
+	case got.Ticket > 0 && !sent(func(s sending) bool { return d.mayHaveTicket(r, s, read) }):
+		return "a ticket is served once, to the client that has asked for it"
+	case got.Ticket == 0 && got != r.replyTo(read.client, got.Edition) && !sent(func(s sending) bool { return d.mayCross(r, s.to, read) }):
+		return "an answer reaches another client only on the origin's word"
+	case !read.outage && !sent(func(s sending) bool { return read.asked.Sub(s.at) <= d.lifetime(r)+transit }):
+		return "a working origin is asked once the lifetime has ended"
+	}
+	return ""
+}
+
+// mayCross reports whether a reader may have what was made for a client, although the origin has something else for that reader.
+func (d deployment) mayCross(r *resource, from client, read reading) bool {
+	to := read.client
+	if d.isSite() && read.outage && from.cookie+from.tenant == "" { // any visitor could ask without these
+		to.cookie, to.tenant = "", ""
+	}
+	if from.isStranger() && (d.isSite() && read.outage || d.hasPackages()) {
+		to.address = from.address
+	}
+	shared := d.isShareable(r) || d.ttl > 0 && !r.says("private")
+	unsaid := func(header string) bool {
+		return !r.varies || !strings.Contains(varyOf[r.editions[read.got.Edition].audience], header)
+	}
+	if (shared || d.anyAddress) && unsaid("X-Forwarded-For") {
+		to.address = from.address
+	}
+	if shared && d.isSite() && unsaid("X-Tenant-Id") { // a site forwards all headers
+		to.tenant = from.tenant
+	}
+	if shared && r.says("public") && unsaid("Cookie") {
+		to.cookie = from.cookie
+	}
+	return to == from
+}
+
+func (d deployment) mayHaveTicket(r *resource, s sending, read reading) bool {
+	isStrangersCopy := d.isSite() && read.outage && s.to.isStranger()
+	isWidened := d.ttl > 0 && !r.says("private")
+	return s.to == read.client && !r.taken[s.Ticket] || (d.hasCredential(s.to) || isStrangersCopy || isWidened) && d.mayCross(r, s.to, read)
+}
+
+// isRude reports whether the stranger has asked for a URL that may act, or work only once. A shareable one does
+// neither. If robots.txt disallows it, the node may only check whether its entry must go.
+func (d deployment) isRude(r *resource) bool {
+	uninvited := r.editions[0].audience == eachRequest
+	if d.isSite() {
+		isHarmless := d.isShareable(r) && (r.publication != disallowed || r.doubted)
+		uninvited = !r.publication.invitesCrawlers() && !isHarmless
+	}
+	return uninvited && slices.ContainsFunc(r.sent, func(s sending) bool { return s.to.isStranger() })
+}
+
+// learn takes a reading from a working origin, once the nodes have had time to act on it.
+func (d deployment) learn(r *resource, read reading, all []client) {
+	for _, c := range all {
+		switch {
+		case read.got.Refused && d.refusesToo(r, read, c):
+			r.refused[c] = read.got.Edition
+		case read.got.isContent() && d.owes(r, read.client, c):
+			r.owed[c] = true
+		}
+	}
+}
+
+// refusesToo reports whether a refusal shows the node that a client may no longer have what was public.
+func (d deployment) refusesToo(r *resource, read reading, c client) bool {
+	witness, edition := read.client, read.got.Edition
+	hasOwn := slices.ContainsFunc(r.sent, func(s sending) bool { return s.to == c && s.isContent() })
+	switch {
+	case !r.replyTo(c, edition).Refused:
+		return false
+	case d.isSite():
+		return witness.tenant == ""
+	case c != witness && hasOwn && r.editions[edition].audience == theOffice: // the node cannot know where the office ends
+		return false
+	}
+	witness.address = c.address
+	return c == witness
+}
+
+// owes reports whether a client must get in an outage what a reader has got.
+func (d deployment) owes(r *resource, reader, c client) bool {
+	first := r.editions[0].audience
+	if first == eachRequest || r.editions[r.latest()].audience != first || r.replyTo(c, 0).Refused {
+		return false
+	}
+	isPublic := first == everybody || first == allButOne
+	isAnonymous := func(c client) bool { return c.tenant == "" && !d.hasCredential(c) }
+	isNoTicket := !r.says("private", "no-store", "no-cache", "must-revalidate") || r.dated || d.profile == "npm"
+	switch {
+	case isPublic && d.isShareable(r) && isAnonymous(reader) && isAnonymous(c):
+		return true
+	case d.isSite():
+		return isPublic && r.publication.invitesCrawlers() && reader.tenant+reader.token+c.tenant+c.token == ""
+	case isPublic && d.hasPackages() && isAnonymous(reader) && isAnonymous(c):
+		return isNoTicket
+	case c != reader || !isPublic && (d.isShareable(r) || d.anyAddress) || r.says("no-store"): // another's answer may have replaced it
+		return false
+	case d.hasCredential(c):
+		return d.profile == "api" || d.credentials
+	}
+	return isNoTicket && (!r.says("private") || d.logsIn)
+}
