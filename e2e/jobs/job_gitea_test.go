@@ -31,7 +31,7 @@ func giteaJobs(g *gitea) (all []job) {
 			case "gitea-maven-own-login":
 				// Maven asks for the list, three POMs and three jars without its login first. nginx refuses every
 				// such request itself, and so would also refuse a public package. A node asks once for each URL.
-				j.challenges = 7
+				j.extraCalls = 7
 			}
 			all = append(all, j)
 		}

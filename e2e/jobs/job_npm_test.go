@@ -19,7 +19,8 @@ func npmJobs() []job {
 		nginx: nginxSetup{immutable: `\.tgz$`, links: true}, stored: formerReleases}
 	withoutTTL := j.variant("npm-without-ttl", func(j *job) { j.size, j.asPrinted, j.stored = small, true, nil })
 	return []job{j, withoutTTL,
-		withoutTTL.variant("npm-balancer", func(j *job) { j.balanced = true }),
+		// A node asks whether an outsider gets each of two lists and two packages. nginx would also share those of the office.
+		withoutTTL.variant("npm-balancer", func(j *job) { j.balanced, j.extraCalls = true, 4 }),
 		j.variant("npm-shared-cookie", func(j *job) { j.size, j.route, j.serve, j.stored = small, byPrefix, behindCDN, since05 }),
 		j.variant("npm-min-age", func(j *job) {
 			j.size, j.handler, j.publish, j.stored = small, "npm-min-age", publishYoungNpm, nil

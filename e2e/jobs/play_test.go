@@ -57,7 +57,7 @@ type job struct {
 	route  route
 	direct bool // a leaf needs its own way to the origin, for requests that may pass
 
-	challenges int // calls beyond the budget, whose 401 nginx makes up without asking the origin
+	extraCalls int // beyond the budget: with these a node asks the origin what nginx takes for granted
 
 	handler string // the recipe whose script runs on each node
 
@@ -201,7 +201,7 @@ func (r *trial) fill(c cache) {
 		r.t.Fatalf("no read is answered while the origin works: %q", slices.Concat(r.notes, r.score.wrong))
 	}
 	r.score.calls = r.score.spentOn.add(r.origin.takeCalls())
-	r.score.logins = r.job.challenges
+	r.score.logins = r.job.extraCalls
 	if nodes, ok := c.(*site); ok && r.job.realm != "" {
 		_, realm, _ := strings.Cut(r.job.realm, ".example")
 		tokens := r.score.spentOn[fmt.Sprintf("%s: GET %s", working, realm)]
