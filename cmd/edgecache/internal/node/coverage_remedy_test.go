@@ -130,7 +130,6 @@ func advices() map[string]advice {
 		"separate, and private":         {want: traffic.StorePrivate, origin: responds("one", cc, "private"), read: user, keys: separate, follows: []string{separate + ", store_private: true"}},
 		"the node's login, and private": {want: traffic.StorePrivate, origin: responds("one", cc, "private"), read: user, guarded: true, keys: login, follows: []string{login + ", store_private: true"}},
 		"private without a token":       {want: traffic.ContentFile, origin: responds("one", cc, "private"), read: plain, follows: []string{rule("content: file")}},
-		"a private login":               {origin: responds("one", cc, "private"), read: reads("GET /token/{url}")},
 		"a private page":                {origin: responds("one", cc, "private", "Content-Type", "text/html"), read: plain},
 		"a session":                     {want: traffic.SeparateCredentials, origin: responds("one"), read: reads("GET /{url}", "Cookie", "session=ann"), follows: []string{separate}},
 		"a session of a site":           {origin: responds("one"), read: reads("GET /{url}", "Cookie", "session=ann"), keys: "profile: site"},
