@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httputil"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -75,6 +76,7 @@ type origin struct {
 	stage           atomic.Value
 	version, probes atomic.Int64
 	leaked          sync.Map     // descriptions of credentials and pages that came to the wrong place
+	usersFiles      atomic.Int64 // those of the calls while it works that ask with a cookie for a style, a script, a font or an image
 	strangers       atomic.Int64 // the calls that a node has made as a stranger, which are not among calls
 
 	mu           sync.Mutex // protects the fields below
@@ -158,6 +160,10 @@ func (o *origin) count(r *http.Request) {
 			o.leaked.Store("the node has sent a cookie as a stranger, for "+r.URL.Path, true)
 		}
 		return
+	}
+	isFile := slices.Contains([]string{"style", "script", "font", "image"}, r.Header.Get("Sec-Fetch-Dest"))
+	if isFile && r.Header["Cookie"] != nil && o.is(working) {
+		o.usersFiles.Add(1)
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -52,7 +52,7 @@ type score struct {
 	// upgraded says that another program has filled the cache, so that the fields below are empty.
 	upgraded           bool
 	calls, outageCalls int   // while the cache fills, and in the outages in which the origin answers
-	logins             int   // those of calls with which further members have got their tokens, as further nginx servers would, or job.extraCalls
+	logins             int   // those of calls with which further members have got their tokens, as further nginx servers would, or job.extraCalls, or origin.usersFiles
 	spentOn            calls // all of those
 	bodies             int   // those of calls in the steady rounds that have cost a body, where a revalidation would have done
 	strangerCalls      int   // further calls, which the nodes have made as a stranger in all stages
