@@ -145,7 +145,7 @@ func (w *withdrawing) effectOn(rec *registry.Record) variant.Effect {
 	}
 	request, relation := w.variants.request, variant.OtherHeaders
 	switch _, otherFormat := request.OtherFormat(rec.Key.Name); {
-	case request.IsForOtherTenant(rec):
+	case request.IsForOtherTenant(rec), w.says.Forbids && request.IsForInsiders(rec):
 		relation = variant.OtherTenant
 	case otherFormat:
 		relation = variant.OtherFormat

@@ -276,6 +276,16 @@ func (n *Negotiation) IsForOtherTenant(rec *registry.Record) bool {
 	return h.Selection != Selection{} && slices.ContainsFunc(h.Unkeyed, mayNameTenant)
 }
 
+// IsForInsiders reports whether a record is content for another address, which the origin is known not to give to everybody.
+func (n *Negotiation) IsForInsiders(rec *registry.Record) bool {
+	if !n.IsForOthers(rec) {
+		return false
+	}
+	o := n.naming[0]
+	h := o.Head(rec)
+	return h.Audience == ForAddress && o.ContentOfName(rec.Key.Name) != ContentNone && o.unkeyed(h.Values("Vary")) == nil
+}
+
 // Respelled returns the name of the request with the Accept of another name, and a copy of base
 // in which that can be fetched for no client. The other name must fit.
 func (n *Negotiation) Respelled(base context.Context, other string) (context.Context, string) {

@@ -30,7 +30,7 @@ type Rule struct {
 
 	// The JSON of rules is a part of a mirror's identity, so a key counts only where it is used.
 	StatusTTL       map[string]time.Duration `yaml:"status_ttl,omitempty" json:",omitempty"`      // of the other statuses
-	Immutable       bool                     `yaml:"immutable,omitempty" json:",omitempty"`       // a name never changes, so a response is fresh for long unless the origin says otherwise
+	Immutable       bool                     `yaml:"immutable,omitempty" json:",omitempty"`       // a name never changes, so a response has a TTL even if the origin gives none
 	IgnoreNoCache   bool                     `yaml:"ignore_no_cache,omitempty" json:",omitempty"` // clients cannot ask for a newer response
 	DropCookies     registry.Strings         `yaml:"drop_cookies,omitempty" json:",omitempty"`    // globs of names, in both directions
 	DropParameters  registry.Strings         `yaml:"drop_parameters,omitempty" json:",omitempty"` // globs of names

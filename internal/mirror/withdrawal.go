@@ -21,12 +21,15 @@ type Withdrawal struct {
 	Redirects bool `json:"redirects,omitempty"`
 	Moved     bool `json:"moved,omitempty"` // see [Moved]
 	SameFile  bool `json:"same_file,omitempty"`
+	Forbids   bool `json:"forbids,omitempty"` // the status is 403, as for a rule about addresses
 }
 
 // WithdrawalOf returns what a record says.
 func WithdrawalOf(rec *registry.Record) Withdrawal {
 	sameFile, away := rec.Metadata.Get(awayKey)
-	return Withdrawal{Redirects: redirects(rec), Moved: away && Status(rec) == 0, SameFile: sameFile == "true"}
+	refused, _ := rec.Metadata.Get(refusedKey)
+	return Withdrawal{Redirects: redirects(rec), Moved: away && Status(rec) == 0, SameFile: sameFile == "true",
+		Forbids: Status(rec) == http.StatusForbidden || refused == "403"}
 }
 
 // Answer returns what the origin has said, as far as that matters for the responses to other requests of the same kind.
@@ -91,7 +94,7 @@ const refusedKey = ":refused"
 // HitForPassOf is [HitForPass] for a response with this status.
 func HitForPassOf(name string, why Reason, status int) *registry.Record {
 	marker := HitForPass(name, why)
-	if why == ReasonPrivate && (IsRefusal(status) || IsRedirect(status)) {
+	if why == ReasonPrivate && (IsRefusal(status) || IsRedirect(status)) || why == ReasonStatus && status == http.StatusForbidden {
 		marker.Metadata = registry.MetadataOf(map[string]string{whyKey: string(why), refusedKey: strconv.Itoa(status)})
 	}
 	return marker

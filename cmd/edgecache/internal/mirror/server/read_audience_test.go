@@ -119,6 +119,28 @@ func TestAPackageThatAnOutsiderGetsOutlastsAnOutageForAllAddresses(t *testing.T)
 	}
 }
 
+func TestAnOutsidersRefusalLeavesTheOfficeItsPackage(t *testing.T) {
+	var checks atomic.Int32
+	n, down := startFailing(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/mark.tgz" && r.Header.Get("X-Forwarded-For") == mirror.StrangersAddress {
+			checks.Add(1)
+		}
+		if r.URL.Path == "/mark.tgz" && checks.Load() <= 1 && r.Header.Get("X-Forwarded-For") != "203.0.113.9" {
+			answers("public")(w, r)
+			return
+		}
+		forOffice("X-Forwarded-For", answers("code"))(w, r)
+	}, withProfile("helm"), behindBalancer)
+	n.expectBody("code", "GET /a.tgz", fromOffice)
+	n.expectBody("public", "GET /mark.tgz", fromOffice)
+	n.expect(403, "GET /a.tgz", fromOutside)
+	n.expect(403, "GET /mark.tgz", fromOutside) // a later withdrawal, which does end its copy
+	testkit.Until(t, "the check of the public package", func() bool { return checks.Load() > 1 })
+	down.Store(true)
+	n.expectBody("code", "GET /a.tgz", fromOffice)
+	n.expect(503, "GET /a.tgz", fromAfar)
+}
+
 func TestAListThatDiffersForAnOutsiderIsNotShared(t *testing.T) {
 	n, down := startFailing(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.Header["If-Modified-Since"] != nil {

@@ -13,7 +13,9 @@ import (
 
 const (
 	challengeTTL = 5 * time.Minute // so long, content that has become public may still ask for a login
-	lastingTTL   = 8760 * time.Hour
+	digestTTL    = 8760 * time.Hour
+	// A protocol may say that a name never changes, but private indexes still lock, remove and replace packages.
+	immutableTTL = time.Hour
 )
 
 // ttlOfContent returns the TTL that a response has by what it is, and whether it has one. A rule's TTL comes first.
@@ -21,8 +23,10 @@ const (
 func ttlOfContent(o *mirror.Options, name string, rule *mirror.Rule, status int, h http.Header, said bool) (time.Duration, bool) {
 	switch {
 	case mirror.IsPrivate(name): // only the origin knows whether the credential still holds
-	case status == http.StatusOK && (rule.Immutable && !said || digestOfName(o, name, h) != ""):
-		return lastingTTL, true
+	case status == http.StatusOK && digestOfName(o, name, h) != "":
+		return digestTTL, true
+	case status == http.StatusOK && rule.Immutable && !said:
+		return immutableTTL, true
 	case status == http.StatusUnauthorized && isAnonymous(o) && isConstantChallenge(h):
 		if isContent(o, name, status, h) {
 			return challengeTTL, true
