@@ -3,6 +3,7 @@ package server_test
 import (
 	"crypto/sha256"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/edgecache/edgecache/internal/mirror"
@@ -20,5 +21,20 @@ func TestAFileOfLFSIsFreshIfItMatchesItsDigest(t *testing.T) {
 		if r := n.expectText("right", "GET "+target); r.hit() != hit {
 			t.Errorf("%s: %s", target, r)
 		}
+	}
+}
+
+func TestADigestConfirmsTheFileOfALoginWithoutItsBody(t *testing.T) {
+	n, say := startSaying(t, withProfile("git"), func(c *config) { c.mirror.Credentials = mirror.CredentialsPrivate })
+	request, login := fmt.Sprintf("GET /a.git/info/lfs/objects/%x", sha256.Sum256([]byte("right"))), "Authorization: Bearer ann"
+	say(utterance{200, "Cache-Control: private", "right"})
+	n.expectBody("right", request, login)
+	say(utterance{200, "Cache-Control: private", "wrong"}) // nobody reads that
+	if r := n.expectBody("right", request, login); !strings.Contains(r.Header.Get("Cache-Status"), "fwd-status=304") {
+		t.Errorf("not confirmed: %s", r)
+	}
+	say(utterance{200, "Cache-Control: private", "please log in"})
+	if r := n.ask(request, login); strings.Contains(r.Header.Get("Cache-Status"), "fwd-status=304") {
+		t.Errorf("another page has confirmed the file: %s", r)
 	}
 }

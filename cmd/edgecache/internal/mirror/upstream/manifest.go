@@ -40,7 +40,18 @@ func (s *Source) ask(ctx context.Context, f *fetch) (resp *http.Response, detach
 		detach()
 		resp.Body.Close()
 	}
-	return s.read(ctx, mirror.Passed{Method: http.MethodGet, Target: target, Fields: h})
+	resp, detach, err = s.read(ctx, mirror.Passed{Method: http.MethodGet, Target: target, Fields: h})
+	if err == nil && f.holdsProven(resp) { // so the body stays unread
+		resp.StatusCode, f.conditional = http.StatusNotModified, true
+	}
+	return resp, detach, err
+}
+
+// holdsProven reports whether the digest in the URL says that a response has the held bytes. Many stores of such files
+// send no validator. The length tells the file from a page that asks for a login.
+func (f *fetch) holdsProven(resp *http.Response) bool {
+	return f.held != nil && f.heldHead.Status == http.StatusOK && resp.StatusCode == http.StatusOK &&
+		digestOfName(f.options, f.name, resp.Header) != "" && resp.ContentLength == f.merged(nil).ContentLength
 }
 
 func impliedResponse(r *mirror.Implied) *http.Response {
