@@ -83,12 +83,11 @@ func imageJobs() []job {
 		}),
 		private, gateway,
 		private.variant("images-ecr-own-login", func(j *job) {
-			j.holder, j.extraCalls = eachClient, 10 // see below; here, each of the four blobs has a redirect too
+			j.holder = eachClient
 			j.nginx.server += nginxChallenge
 		}),
 		harborJob.variant("images-harbor-own-login", func(j *job) {
 			j.holder, j.login, j.clients, j.late = eachClient, basicLogin, []client{skopeo}, nil
-			j.extraCalls = 6 // two rounds ask whether the login still holds for a manifest and its blobs, which nginx takes for granted
 		}),
 		hub.variant("images-shared-ns", func(j *job) { j.size, j.route, j.clients, j.late = small, byOrigin, []client{containerd}, nil }),
 		hub.variant("images-shared-host", func(j *job) { j.size, j.route, j.late = small, byHost, nil }),

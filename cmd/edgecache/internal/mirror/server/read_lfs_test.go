@@ -3,7 +3,9 @@ package server_test
 import (
 	"crypto/sha256"
 	"fmt"
+	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/edgecache/edgecache/internal/mirror"
@@ -36,5 +38,21 @@ func TestADigestConfirmsTheFileOfALoginWithoutItsBody(t *testing.T) {
 	say(utterance{200, "Cache-Control: private", "please log in"})
 	if r := n.ask(request, login); strings.Contains(r.Header.Get("Cache-Status"), "fwd-status=304") {
 		t.Errorf("another page has confirmed the file: %s", r)
+	}
+}
+
+func TestAHeadConfirmsTheBlobOfALogin(t *testing.T) {
+	var gets atomic.Int32
+	n := start(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodGet {
+			gets.Add(1)
+		}
+		answers("layer", "Content-Length: 5")(w, r)
+	}, withProfile("images"), func(c *config) { c.mirror.Credentials = mirror.CredentialsPrivate })
+	for range 3 {
+		n.expectBody("layer", fmt.Sprintf("GET /v2/a/blobs/sha256:%x", sha256.Sum256([]byte("layer"))), "X-Api-Key: ann")
+	}
+	if gets.Load() != 1 {
+		t.Errorf("the origin has sent the blob %d times", gets.Load())
 	}
 }

@@ -13,8 +13,8 @@ import (
 
 const digestHeader = "Docker-Content-Digest"
 
-// ask makes the request of a fetch. It first checks a held manifest of a container registry with HEAD, because
-// registries count each GET against a quota of pulls, even a conditional one.
+// ask makes the request of a fetch. It first checks a held manifest or blob of a container registry with HEAD, because
+// registries count each GET of a manifest against a quota of pulls, even a conditional one, and some ignore conditions.
 func (s *Source) ask(ctx context.Context, f *fetch) (resp *http.Response, detach func() bool, err error) {
 	target, h := f.request.Target, f.fields(f.header())
 	if f.ticket != nil && f.ticket.Implied != nil {
@@ -26,11 +26,11 @@ func (s *Source) ask(ctx context.Context, f *fetch) (resp *http.Response, detach
 	if f.request.Head {
 		return s.read(ctx, mirror.Passed{Method: http.MethodHead, Target: target, Fields: h})
 	}
-	if f.holdsManifest() {
+	if f.isConfirmedByHead() {
 		if resp, detach, err = s.read(ctx, mirror.Passed{Method: http.MethodHead, Target: target, Fields: slices.Clone(h)}); err != nil {
 			return nil, nil, err
 		}
-		if resp.StatusCode == http.StatusOK && f.namesHeld(resp.Header) { // not every registry heeds conditions
+		if resp.StatusCode == http.StatusOK && f.namesHeld(resp.Header) || f.holdsProven(resp) {
 			resp.StatusCode, f.conditional = http.StatusNotModified, true
 		}
 		if resp.StatusCode == http.StatusNotModified || mirror.Fails(resp) {
@@ -58,20 +58,23 @@ func impliedResponse(r *mirror.Implied) *http.Response {
 	return &http.Response{StatusCode: http.StatusOK, Header: r.Header.Clone(), ContentLength: int64(len(r.Body)), Body: io.NopCloser(bytes.NewReader(r.Body))}
 }
 
-// holdsManifest reports whether the held response is a manifest that a HEAD can confirm.
-func (f *fetch) holdsManifest() bool {
+// isConfirmedByHead reports whether the held response is a manifest or a blob that a HEAD can confirm.
+func (f *fetch) isConfirmedByHead() bool {
 	if f.held == nil || f.heldHead.Status != http.StatusOK || f.plain && f.heldHead.Packed {
 		return false
 	}
 	path, _, _ := strings.Cut(f.request.Target, "?")
 	part := repositoryPath.FindStringSubmatch(path)
+	if part != nil && part[3] == "blobs" {
+		return digestOfName(f.options, f.name, nil) != ""
+	}
 	return part != nil && part[3] == "manifests" && (f.heldHead.ETag != "" || f.heldHead.Get(digestHeader) != "")
 }
 
-// namesHeld reports whether these headers describe the held manifest.
+// namesHeld reports whether these headers describe the held manifest or blob.
 func (f *fetch) namesHeld(h http.Header) bool {
 	if digest := f.heldHead.Get(digestHeader); digest != "" {
 		return h.Get(digestHeader) == digest
 	}
-	return h.Get("Etag") == f.heldHead.ETag
+	return f.heldHead.ETag != "" && h.Get("Etag") == f.heldHead.ETag
 }
