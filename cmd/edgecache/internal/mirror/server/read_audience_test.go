@@ -289,3 +289,22 @@ func TestAHitOfOneAddressAllocatesNothing(t *testing.T) {
 		t.Errorf("%d allocations, %d calls", least, len(n.calls()))
 	}
 }
+
+func TestAPackageFetchedInItsFirstSecondCostsOneMoreBody(t *testing.T) {
+	var bodies atomic.Int32
+	published := time.Now().UTC().Add(-time.Second)
+	n := start(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.Header["If-Modified-Since"] != nil {
+			w.WriteHeader(http.StatusNotModified)
+			return
+		}
+		sent := published.Add(time.Duration(bodies.Add(1)-1) * time.Second)
+		answers("code", "Cache-Control: private", "Last-Modified: "+published.Format(http.TimeFormat), "Date: "+sent.Format(http.TimeFormat))(w, r)
+	}, withProfile("go"))
+	for range 4 {
+		n.expectBody("code", "GET /a/@v/v1.zip")
+	}
+	if bodies.Load() != 2 {
+		t.Errorf("the origin has sent %d bodies", bodies.Load())
+	}
+}

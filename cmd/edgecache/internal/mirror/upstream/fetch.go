@@ -378,6 +378,9 @@ func (f *fetch) repeats(rec *registry.Record) bool {
 	if f.held == nil || rec.Wishes.TTL != 0 || rec.Wishes != f.held.Wishes || !bytes.Equal(rec.Document, f.held.Document) {
 		return false
 	}
+	if mirror.SettledDate(rec) != mirror.SettledDate(f.held) { // only the later Date makes Last-Modified a validator
+		return false
+	}
 	lasting := func(m registry.Metadata) registry.Metadata {
 		return slices.DeleteFunc(slices.Clone(m), func(p registry.Pair) bool {
 			return p.Key == "Expires" || p.Key == ":age" || mirror.IsPerExchange(p.Key)
