@@ -2,7 +2,7 @@
 # Advised for: /api/resolve-cache/* */resolve/main/*
 
 # Its clients send these, which name no user, so the origin's Vary decides. Any header that the node does not know stays in the cache key.
-forward: [Accept*, Content-*, Date]
+forward: [Accept*, Content-*, Date, X-Hf-Download-Counter]
 # A build needs last year's lists and files as much as today's.
 stale_if_error: 8760h
 # Uploads stream through, so the origin sets their limit.
