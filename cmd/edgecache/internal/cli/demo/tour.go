@@ -61,7 +61,7 @@ func (t *tour) admin() string { return "http://" + t.nodes[0].Addrs().Admin }
 func (t *tour) run(ctx context.Context) error {
 	defer t.http.CloseIdleConnections()
 	fmt.Fprintf(t.out, "Three nodes run in front of a made-up registry with %d services, which %s.\n", len(fleetServices), t.about)
-	fmt.Fprintf(t.out, "All answers below are real, and all commands can be copied. The nodes' configuration:\n\n%s", indent(t.shared))
+	fmt.Fprintf(t.out, "All answers below are real, and all commands can be copied. The nodes' configuration:\n%s", indent(t.shared))
 	if err := t.gather(ctx); err != nil {
 		return fmt.Errorf("the nodes do not find each other: %w", err)
 	}
