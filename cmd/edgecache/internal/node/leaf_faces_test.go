@@ -103,7 +103,7 @@ func TestALeafIsCutOffWhenItsOIDCTokenExpiresAndComesBackWithTheNext(t *testing.
 	awaitMatch(t, "it refuses this leaf: .*expired", func() string { return leaf.Status().Parent.Problem })
 	member.awaitAudit(t, `"what":"leaf-connect".*"via":"leaf".*expired`)
 
-	if got := answerOf(t, leaf.Addrs().Admin, "/v1/invalidate", `{"services": [{"name": "web"}]}`); got[0] != '2' || leaf.Status().Parent.Outbox != 1 {
+	if got := answerOf(t, leaf.Addrs().Admin, "/v1/invalidate", `{"services": [{"name": "web"}], "wait": "local"}`); got[0] != '2' || leaf.Status().Parent.Outbox != 1 {
 		t.Errorf("%s, and the status has %+v", got, leaf.Status().Parent)
 	}
 	renew(time.Hour)

@@ -69,7 +69,7 @@ func TestALeafKeepsItsOutboxOnDiskAndIsOutwaitedWhenItIsCutOff(t *testing.T) {
 	member := openFleetNode(t, "member", noTokens+"gossip: {peer_listen: \"127.0.0.1:0\", lease: 5s}\n")
 	nowhere, near := fmt.Sprintf("parent: {address: [%q]}\n", testkit.Address(t)), fmt.Sprintf("parent: {address: [%q]}\n", member.Addrs().Peer)
 	leaf := openFleetNode(t, "leaf", noTokens+nowhere)
-	if c := leaf.invalidate(t, client.InvalidateOptions{}); !c.Done || !slices.Equal(c.Pending, []string{registry.PendingMembers}) {
+	if c := leaf.invalidate(t, client.InvalidateOptions{Wait: registry.LevelLocal}); !c.Done || !slices.Equal(c.Pending, []string{registry.PendingMembers}) {
 		t.Errorf("without a parent: %+v", c)
 	}
 

@@ -19,7 +19,7 @@ func TestEachMemberSeesACertificateThatEndsUntilItsFileIsReplaced(t *testing.T) 
 	})
 	address := "127.0.0.1:" + testkit.Ports(t, 1)[0]
 	one := openFleetNode(t, "one", fmt.Sprintf("%sgossip: {peer_listen: %q, join: [%[2]q]}\n"+
-		"registries: [{name: api, type: http, address: \"https://127.0.0.1:1\", listen: \"127.0.0.1:0\", tls: {cert: %s, key: %s}}]\n",
+		"registries: [{name: api, type: http, address: \"https://127.0.0.1:1\", listen: \"127.0.0.1:0\", credentials: separate, tls: {cert: %s, key: %s}}]\n",
 		openPort, address, ending.CertFile, ending.KeyFile))
 	want := "certificate " + ending.CertFile + " (registries.api.tls.cert) expires on "
 	testkit.Eventually(t, "a single member with no other fault", func() error {

@@ -174,6 +174,9 @@ func TestInAnOutageAUserGetsThePublicPageAndNoOtherData(t *testing.T) {
 	}
 }
 
+// expiredPage is shareable, so a site keeps it for an outage.
+var expiredPage = personal(aPage, "Cache-Control: max-age=1", "Age: 5")
+
 func TestAUserWaitsForASlowPageButNotForASilentOrigin(t *testing.T) {
 	for name, silent := range map[string]bool{"slow": false, "silent": true} {
 		t.Run(name, func(t *testing.T) {
@@ -195,7 +198,7 @@ func TestAUserWaitsForASlowPageButNotForASilentOrigin(t *testing.T) {
 					<-checked
 					<-time.After(time.Second) // in which the node must not give up
 				}
-				personal(aPage)(w, r)
+				expiredPage(w, r)
 			}, website, func(c *config) { c.mirror.Timeout = time.Hour })
 			n.expect(200, "GET /a")
 			n.expectBody(map[bool]string{true: "for ", false: "for _ga=1; user=ann"}[silent], "GET /a", ann)
@@ -217,7 +220,7 @@ func TestAUserDoesNotWaitLongForAnOriginThatIsKnownToBeDown(t *testing.T) {
 		case down.Load():
 			panic(http.ErrAbortHandler)
 		}
-		personal(aPage)(w, r)
+		expiredPage(w, r)
 	}, website)
 	n.expect(200, "GET /a")
 	n.expectBody("for _ga=1; user=ann", "GET /a", ann)
