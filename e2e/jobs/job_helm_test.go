@@ -6,7 +6,8 @@ import "fmt"
 
 func helmJobs() []job {
 	helm := client{program: "helm/bin/helm", script: `$PROGRAM repo add edge $URL; $PROGRAM pull --untar edge/demo; mv demo/payload got`}
-	return []job{{name: "helm", profile: "helm", size: large, publish: publishChart, clients: []client{helm}, nginx: nginxSetup{links: true}, stored: formerReleases}}
+	// A chart may be replaced under its name, so a node revalidates it in the two last rounds. nginx keeps it for a year.
+	return []job{{name: "helm", profile: "helm", size: large, publish: publishChart, clients: []client{helm}, nginx: nginxSetup{links: true}, stored: formerReleases, extraCalls: 2}}
 }
 
 func chartOf(e edition) string {

@@ -36,6 +36,9 @@ func (o *origin) noteBody(r *http.Request, h http.Header) {
 	if r.Method != http.MethodGet || validator == "" || o.job.profile == "site" && (isPersonal || isStranger(r)) {
 		return
 	}
+	if validator == h.Get("Date") { // that date would hide another change within its second
+		return
+	}
 	key := fmt.Sprintln(r.URL, r.Header["Accept"], r.Header["Accept-Encoding"], r.Header["Authorization"], validator)
 	o.mu.Lock()
 	defer o.mu.Unlock()

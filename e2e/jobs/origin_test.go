@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httputil"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -76,19 +77,19 @@ type origin struct {
 	stage           atomic.Value
 	version, probes atomic.Int64
 	leaked          sync.Map     // descriptions of credentials and pages that came to the wrong place
-	usersFiles      atomic.Int64 // those of the calls while it works that ask with a cookie for a style, a script, a font or an image
 	strangers       atomic.Int64 // the calls that a node has made as a stranger, which are not among calls
 
 	mu           sync.Mutex // protects the fields below
 	calls        calls
 	sent         sentBodies
+	loginsFiles  calls // by path
 	unrepeatable calls // the writes and one-time links of an application, by method and URL
 }
 
 func startOrigin(t testing.TB, j job) *origin {
 	first, second := testkit.Address(t), testkit.Address(t)
 	o := &origin{t: t, job: j, url: "http://" + first, files: "http://" + second, dir: t.TempDir(), password: password, calls: calls{}, unrepeatable: calls{},
-		sent: sentBodies{firstRound: map[string]int{}}}
+		loginsFiles: calls{}, sent: sentBodies{firstRound: map[string]int{}}}
 	o.stage.Store(working)
 	var upstream http.Handler = http.HandlerFunc(o.serveFiles)
 	if j.serve != nil {
@@ -162,12 +163,28 @@ func (o *origin) count(r *http.Request) {
 		return
 	}
 	isFile := slices.Contains([]string{"style", "script", "font", "image"}, r.Header.Get("Sec-Fetch-Dest"))
-	if isFile && r.Header["Cookie"] != nil && o.is(working) {
-		o.usersFiles.Add(1)
-	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.calls[fmt.Sprintf("%s: %s %.70s", o.stage.Load(), r.Method, r.URL.Path)]++
+	request := fmt.Sprintf("%s %.70s", r.Method, r.URL.Path)
+	if isFile && r.Header["Cookie"] != nil {
+		request = recheck
+	} else if o.isLoginsFile(r) {
+		if o.loginsFiles[r.URL.Path]++; o.loginsFiles[r.URL.Path] > 1 {
+			request = recheck
+		}
+	}
+	o.calls[fmt.Sprintf("%s: %s", o.stage.Load(), request)]++
+}
+
+// recheck stands among the calls for those with which a node asks what a user's cookie or login gets for a file.
+const recheck = "a file for a user"
+
+// isLoginsFile reports whether a client with its own login asks for a file that never changes.
+func (o *origin) isLoginsFile(r *http.Request) bool {
+	if o.job.holder != eachClient || o.job.nginx.immutable == "" {
+		return false
+	}
+	return o.isSecondHost(r) || r.Header["Authorization"] != nil && regexp.MustCompile(o.job.nginx.immutable).MatchString(r.URL.Path)
 }
 
 // takeCalls returns the calls since it was last asked.

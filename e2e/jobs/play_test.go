@@ -201,7 +201,7 @@ func (r *trial) fill(c cache) {
 		r.t.Fatalf("no read is answered while the origin works: %q", slices.Concat(r.notes, r.score.wrong))
 	}
 	r.score.calls = r.score.spentOn.add(r.origin.takeCalls())
-	r.score.logins = r.job.extraCalls + int(r.origin.usersFiles.Load()) // nginx answers those without their cookies
+	r.score.logins = r.job.extraCalls
 	if nodes, ok := c.(*site); ok && r.job.realm != "" {
 		_, realm, _ := strings.Cut(r.job.realm, ".example")
 		tokens := r.score.spentOn[fmt.Sprintf("%s: GET %s", working, realm)]

@@ -52,7 +52,7 @@ type score struct {
 	// upgraded says that another program has filled the cache, so that the fields below are empty.
 	upgraded           bool
 	calls, outageCalls int   // while the cache fills, and in the outages in which the origin answers
-	logins             int   // those of calls with which further members have got their tokens, as further nginx servers would, or job.extraCalls, or origin.usersFiles
+	logins             int   // those of calls with which further members have got their tokens, as further nginx servers would, or job.extraCalls
 	spentOn            calls // all of those
 	bodies             int   // those of calls in the steady rounds that have cost a body, where a revalidation would have done
 	strangerCalls      int   // further calls, which the nodes have made as a stranger in all stages
@@ -105,6 +105,9 @@ func headsBeforeGets(c calls) (urls int) {
 	return urls
 }
 
+// rechecks are the price of asking the origin who gets a file. nginx ignores the cookie, and never checks the login again.
+func (c calls) rechecks(s stage) int { return c[string(s)+": "+recheck] }
+
 // shortfalls names each aim that a node misses. Unless the job is partial, it must answer even the reads that nginx loses.
 func (s *score) shortfalls(nginx *score, partial bool) (found []string) {
 	miss := func(format string, args ...any) { found = append(found, fmt.Sprintf(format, args...)) }
@@ -123,10 +126,10 @@ func (s *score) shortfalls(nginx *score, partial bool) (found []string) {
 	if s.upgraded {
 		return found
 	}
-	calls := s.calls - s.logins - headsBeforeGets(s.spentOn)
+	calls := s.calls - s.logins - headsBeforeGets(s.spentOn) - s.spentOn.rechecks(working)
 	if float64(calls) > maxCalls*float64(nginx.calls) {
 		miss("the working origin gets %d calls, and from nginx %d", s.calls, nginx.calls)
-	} else if all, peer := calls+s.outageCalls, nginx.calls+nginx.outageCalls; float64(all) > maxCalls*float64(peer) {
+	} else if all, peer := calls+s.outageCalls-s.spentOn.rechecks(failing), nginx.calls+nginx.outageCalls; float64(all) > maxCalls*float64(peer) {
 		miss("with the outages, the origin gets %d calls, and from nginx %d", all, peer)
 	}
 	if s.bodies > nginx.bodies { // Gitea ignores the conditions of some requests
