@@ -403,12 +403,20 @@ func (*mirrorMode) noteResult(_ *flight, r *reply) { r.firsthand = r.err == nil 
 func (m *mirrorMode) store(ctx context.Context, f *flight, h holding, r reply, asOf registry.Position) outcome {
 	asOf = m.heedWithdrawal(ctx, f, h, &r, asOf)
 	forgetReport(f, &r)
-	m.moveAside(ctx, f, r.rec)
+	seen := m.mem.peek(f.key)
+	m.moveAside(ctx, f, r.rec, seen)
 	r.unread = m.bringsUnreadList(f, &r) // now, because a client that reads a growing body has left the flight too
 	if f.download != nil {
 		return m.followBody(ctx, f, h, r, asOf, f.download)
 	}
-	out := m.storeReply(f, r, h.have, asOf, m.storeLocked)
+	var replaced *entry
+	out := m.storeReply(f, r, h.have, asOf, func(u *upstream, f *flight, held *entry, r reply, have *registry.Record, asOf registry.Position) outcome {
+		replaced = held
+		return m.storeLocked(u, f, held, r, have, asOf)
+	})
+	if replaced != seen { // a flight for a third variant has ended meanwhile
+		m.moveAside(ctx, f, r.rec, replaced)
+	}
 	m.giveOwner(f, h, out)
 	return out
 }

@@ -165,8 +165,8 @@ func (vs *variants) ranked() (list []storedVariant) {
 // moveAside keeps the variant that a flight's response displaces, under the name of its own selection. Otherwise a peer
 // that knows no response of a URL, or a leaf that has another variant under that name, would cost this node a copy by asking in another language.
 // A large body belongs to its name, and cannot move.
-func (ms *mirrors) moveAside(ctx context.Context, f *flight, arriving *registry.Record) {
-	u, held := f.up, ms.mem.peek(f.key)
+func (ms *mirrors) moveAside(ctx context.Context, f *flight, arriving *registry.Record, held *entry) {
+	u := f.up
 	if u.personal(f.key.Name) || u.naming() == nil || !mirror.Displaces(arriving, held.record()) {
 		return
 	}
