@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -40,6 +42,10 @@ func limited(s registry.Source, perSecond float64) cache.Registry {
 // flood asks for invented names until the test ends, as many at the same time
 // as 40 connections do that each send a batch.
 func flood(t *testing.T, c *cache.Cache, client func(i int) string) (stop func()) {
+	if testkit.Race { // so many timers crash the detector on two threads, see CONTRIBUTING.md
+		before := runtime.GOMAXPROCS(1)
+		t.Cleanup(func() { runtime.GOMAXPROCS(before) })
+	}
 	ctx, cancel := context.WithCancel(t.Context())
 	var asking sync.WaitGroup
 	var invented atomic.Int64
