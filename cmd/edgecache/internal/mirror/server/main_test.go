@@ -37,7 +37,8 @@ import (
 
 func TestMain(m *testing.M) {
 	testkit.MostlyWaiting()
-	goleak.VerifyTestMain(m)
+	// The first answer of a data port starts fasthttp's clock, which never ends.
+	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.updateServerDate.func1"))
 }
 
 // A config is what a test may change of its node.
