@@ -15,10 +15,10 @@ import (
 
 var mentionsCloudflare = regexp.MustCompile(`(?i)\bcf\b`)
 
-// OnlyShown returns those of some names whose values a script reads only to log them, or to put them into a message. A name
-// is that of a property of any object, or of a header in lower case. A script that cannot be parsed has none.
-func OnlyShown(text []byte, names []string) []string {
-	shown := []string{}
+// OnlyShown returns those of some names that a script reads, each with whether it only logs the value, or puts it into a message.
+// A name is that of a property of any object, or of a header in lower case. A script that cannot be parsed has none.
+func OnlyShown(text []byte, names []string) map[string]bool {
+	shown := map[string]bool{}
 	if !mentionsCloudflare.Match(text) {
 		return shown
 	}
@@ -28,10 +28,9 @@ func OnlyShown(text []byte, names []string) []string {
 	}
 	f := &flow{names: names, reads: map[string][]*place{}, uses: map[*js.Var][]*place{}, followed: map[*js.Var]bool{}}
 	js.Walk(f, tree)
-	for _, name := range names {
-		if clear(f.followed); len(f.reads[name]) > 0 && f.allShown(f.reads[name]) {
-			shown = append(shown, name)
-		}
+	for name, places := range f.reads {
+		clear(f.followed)
+		shown[name] = f.allShown(places)
 	}
 	return shown
 }

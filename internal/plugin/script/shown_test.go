@@ -31,8 +31,8 @@ func TestOnlyAValueThatDecidesNothingIsShown(t *testing.T) {
 		`console.log(r.cf.country`: false,
 	} {
 		shown := script.OnlyShown([]byte("export default {async fetch(r) { "+code+" }}"), []string{"country", "cf-ipcountry"})
-		if len(shown) > 0 != want {
-			t.Errorf("%s: shown are %q", code, shown)
+		if (shown["country"] || shown["cf-ipcountry"]) != want {
+			t.Errorf("%s: shown are %v", code, shown)
 		}
 	}
 }

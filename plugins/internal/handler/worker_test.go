@@ -97,7 +97,8 @@ export default {fetch() { try { total({}) } catch (error) { console.error("faile
 }
 
 func TestAWorkerThatDecidesByTheCountryFailsWithoutIt(t *testing.T) {
-	for _, read := range []string{`request.cf.country`, `request.cf?.country ?? ""`, `request.headers.get("CF-IPCountry")`, `new Headers(request.headers).get("cf-ipcountry")`} {
+	for _, read := range []string{`request.cf.country`, `request.cf?.country ?? ""`, `request.headers.get("CF-IPCountry")`, `new Headers(request.headers).get("cf-ipcountry")`,
+		`({...request.cf}).country`, `Object.assign({}, request.cf).country`, `JSON.parse(JSON.stringify(request.cf)).country`} {
 		h := startWorker(t, `export default {fetch(request, env, ctx) {
 			ctx.passThroughOnException();
 			let country;
@@ -112,6 +113,17 @@ func TestAWorkerThatDecidesByTheCountryFailsWithoutIt(t *testing.T) {
 			}
 			expectParts(t, read+" from "+country, client.ask(t.Context(), h), want)
 		}
+	}
+}
+
+func TestAFetchThatIsMadeOfTheRequestNeedsNoCountry(t *testing.T) {
+	h := startWorker(t, `export default {async fetch(request) {
+		if (request.method === "PUT" && request.cf.country === "AQ") return new Response("blocked");
+		await fetch("/a", request);
+		return new Response("fetched") }}`)
+	expectParts(t, "the answer", (&scriptClient{path: "/"}).ask(t.Context(), h), "<fetched>")
+	if log := logOf(h); strings.Contains(log, "country") {
+		t.Errorf("the log has %q", log)
 	}
 }
 

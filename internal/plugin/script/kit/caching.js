@@ -19,15 +19,14 @@ const unsupported = new Map([
   ["resolveOverride", "fetch from a mirror of that host"],
 ]);
 
-/** Unknown options join it once they are logged. Cloudflare takes any, so they are no error. */
-const quiet = new Set([...honoured, ...harmless]);
+/** Unknown options join it once they are logged. Cloudflare takes any, so they are no error. A fetch that is made of a request has the fields of its `cf`. */
+const quiet = new Set([...honoured, ...harmless, ...Object.keys(about.cf?.fields ?? {})]);
 const MOST_QUIET = 100;
 
 /** @param {Record<string, unknown>} cf */
 function checkOptions(cf) {
   for (const name of Object.keys(cf)) {
-    const isOff = (cf[name] ?? false) === false || (name === "grpcWeb" && cf[name] === "passthrough");
-    if (isOff || quiet.has(name)) continue;
+    if (quiet.has(name) || (cf[name] ?? false) === false || (name === "grpcWeb" && cf[name] === "passthrough")) continue;
     if (unsupported.has(name)) throw new TypeError(`cf.${name} is not supported; ${unsupported.get(name)}`);
     if (quiet.size === MOST_QUIET) continue;
     quiet.add(name);

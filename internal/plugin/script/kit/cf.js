@@ -26,7 +26,7 @@ export const failWith = (failure) => void (fail = failure);
 function judge(field, name, what) {
   if (waived.has(field)) return;
   const why = fields[field] ? `no proxy in http.trusted_proxies has sent ${fields[field]}` : "the node does not know that of a client";
-  if (!shown.includes(name) && !Reflect.get(current ?? {}, "answered")) {
+  if (!shown[name] && !Reflect.get(current ?? {}, "answered")) {
     fail(new ReferenceError(`${what} is missing, since ${why}, so a check against it could admit anybody; if it may be missing, set config: {${setting(field)}: null}`));
   }
   if (!warned.has(what)) host.log(WARN, `${what} is missing, since ${why}`);
@@ -38,8 +38,15 @@ whenAbsent((header) => {
   if (field) judge(field, header, `the header ${header}`);
 });
 
-/** It lists no fields, since a fetch that is made of the request would take them for its options. */
-export const cf = new Proxy(Object.freeze({}), {
+/** A copy reads all listed fields, and a cached result depends on each one that is read. So only those that the script names are listed. */
+const listed = Object.keys(fields).filter((field) => Object.hasOwn(shown, field));
+
+export const cf = new Proxy({}, {
+  ownKeys: () => listed,
+  getOwnPropertyDescriptor: (_, name) => (listed.includes(String(name)) ? { enumerable: true, configurable: true } : undefined),
+  set: () => false,
+  defineProperty: () => false,
+  preventExtensions: () => false,
   get(empty, name) {
     if (typeof name !== "string" || !Object.hasOwn(fields, name)) return Reflect.get(empty, name);
     const value = fields[name] && current ? host.httpHeader(CLIENT, fields[name]) : undefined;
