@@ -23,7 +23,7 @@ func (o *Options) CredentialTag(h Fields) string {
 	if isCookie := func(f Field) bool { return f.Name == "Cookie" }; slices.ContainsFunc(credentials, func(f Field) bool { return !isCookie(f) }) {
 		credentials = slices.DeleteFunc(credentials, isCookie)
 	}
-	if len(credentials) == 0 || o.Credentials == CredentialsPass {
+	if len(credentials) == 0 || o.Credentials == CredentialsPass && !o.ParentSeparates {
 		return ""
 	}
 	common := *o

@@ -118,13 +118,18 @@ func TestA401EndsItsCredentialOnNodesThatHaveNotSeenIt(t *testing.T) {
 
 func TestA401ThatOnlyALeafHasSeenEndsTheMembersEntries(t *testing.T) {
 	t.Parallel()
-	origin := newChangingOrigin(t)
-	f := openMirroredFleet(t, fmt.Sprintf("address: %q, credentials: private", origin.URL))
-	f.leadLeafTo(t, origin.URL)
-	f.second.mustAnswer(t, "200 v0", "GET /a", "Authorization", "ann")
-	origin.refuse("ann", http.StatusUnauthorized)
-	f.leaf.mustAnswer(t, "401 no", "POST /other", "Authorization", "ann")
-	f.second.willAnswer(t, "401 no", "GET /a", "Authorization", "ann")
+	for credentials, request := range map[string]string{"private": "POST /other", "separate": "GET /other"} {
+		t.Run(credentials, func(t *testing.T) {
+			t.Parallel()
+			origin := newChangingOrigin(t)
+			f := openMirroredFleet(t, fmt.Sprintf("address: %q, credentials: %s", origin.URL, credentials))
+			f.leadLeafTo(t, origin.URL)
+			f.second.mustAnswer(t, "200 v0", "GET /a", "Authorization", "ann")
+			origin.refuse("ann", http.StatusUnauthorized)
+			f.leaf.mustAnswer(t, "401 no", request, "Authorization", "ann")
+			f.second.willAnswer(t, "401 no", "GET /a", "Authorization", "ann")
+		})
+	}
 }
 
 func TestAPushThatRewritesAHistoryLeavesNothingForAnOutage(t *testing.T) {
