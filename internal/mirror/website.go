@@ -119,7 +119,10 @@ var downloads = setOf("application/gzip application/octet-stream application/pdf
 func isFile(h http.Header) bool { return isMedium(h) || IsCodeOrFont(h) || downloads[MediaType(h)] }
 
 // IsCodeOrFont reports whether a response is a style, a script or a font.
-func IsCodeOrFont(h http.Header) bool {
+func IsCodeOrFont(h http.Header) bool { return IsCode(h) || strings.Contains(MediaType(h), "font") }
+
+// IsCode reports whether a response is a style or a script.
+func IsCode(h http.Header) bool {
 	mediaType := MediaType(h)
-	return mediaType == "text/css" || strings.HasSuffix(mediaType, "javascript") || strings.Contains(mediaType, "font")
+	return mediaType == "text/css" || strings.HasSuffix(mediaType, "javascript")
 }

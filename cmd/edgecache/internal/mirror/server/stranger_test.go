@@ -155,16 +155,18 @@ func TestANodeThatTheOriginTrustsIsNoStranger(t *testing.T) {
 
 func TestAStrangersCopyHasNothingOfItsSession(t *testing.T) {
 	const secret = "c2Vzc2lvbi1vZi1hLXN0cmFuZ2Vy"
-	s := startSite(t, func(w http.ResponseWriter, r *http.Request) {
-		answers("", aPage, "Content-Encoding: gzip", "X-Csrf: "+secret, "Set-Cookie: csrf=s%3A"+secret+".signed; Path=/")(w, r)
-		z := gzip.NewWriter(w)
-		_, _ = io.WriteString(z, `<input value="`+secret+`">`)
-		_ = z.Close()
-	})
-	s.view("GET /a", "Accept-Encoding: gzip")
-	s.down.Store(true)
-	if r := s.expectBody(`<input value="">`, "GET /a"); strings.Contains(r.String(), secret) {
-		t.Error(r)
+	for _, kind := range []string{aPage, "Content-Type: text/javascript", "Content-Type: text/css"} {
+		s := startSite(t, func(w http.ResponseWriter, r *http.Request) {
+			answers("", kind, "Content-Encoding: gzip", "X-Csrf: "+secret, "Set-Cookie: csrf=s%3A"+secret+".signed; Path=/")(w, r)
+			z := gzip.NewWriter(w)
+			_, _ = io.WriteString(z, `<input value="`+secret+`">`)
+			_ = z.Close()
+		})
+		s.view("GET /", "Accept-Encoding: gzip")
+		s.down.Store(true)
+		if r := s.expectBody(`<input value="">`, "GET /"); strings.Contains(r.String(), secret) {
+			t.Errorf("%s: %s", kind, r)
+		}
 	}
 }
 

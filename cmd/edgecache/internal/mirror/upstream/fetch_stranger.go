@@ -85,7 +85,7 @@ func (f *fetch) examineAsStranger(resp *http.Response, confirmed bool) (verdict,
 	}
 	secrets := secretsOf(resp)
 	isText := redirects || mirror.IsPage(h) || mirror.IsData(h)
-	if isText || !confirmed && len(secrets) > 0 && strings.HasSuffix(mirror.MediaType(h), "javascript") {
+	if isText || !confirmed && len(secrets) > 0 && mirror.IsCode(h) {
 		if why, err := f.takeText(resp, command, secrets, confirmed); why != "" || err != nil {
 			return verdict{decision: decision{why: why}}, err
 		}
