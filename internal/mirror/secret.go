@@ -48,6 +48,18 @@ func beforeSecret(target string) (_ string, ok bool) {
 	return target, false
 }
 
+// SecretsOf returns the decoded values in the query of a target that are named like secrets.
+func SecretsOf(target string) (secrets []string) {
+	_, query, _ := strings.Cut(target, "?")
+	for pair := range strings.SplitSeq(query, "&") {
+		if _, value, _ := strings.Cut(pair, "="); hasSecret(pair) {
+			decoded, _ := url.QueryUnescape(value)
+			secrets = append(secrets, cmp.Or(decoded, value))
+		}
+	}
+	return secrets
+}
+
 // HasSecret reports whether a target differs from what [AppendConcealed] makes of it.
 func HasSecret(target string) bool {
 	_, has := beforeSecret(target)

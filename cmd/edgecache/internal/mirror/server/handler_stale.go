@@ -110,11 +110,15 @@ func (a *asker) carriesCredential(o *order, keyed bool) bool {
 		return true
 	}
 	sent := o.target + " " + string(o.content)
+	for _, f := range o.set {
+		sent += " " + f.Value
+	}
 	if plain, err := url.QueryUnescape(sent); err == nil {
 		sent += " " + plain
 	}
 	words := strings.FieldsFunc(sent, func(r rune) bool { return strings.ContainsRune(` /?&=:"`, r) })
-	return slices.ContainsFunc(a.secretsIn(a.fields), func(secret string) bool { return hasSecret(sent, secret) || slices.Contains(words, secret) })
+	secrets := append(a.secretsIn(a.fields), mirror.SecretsOf(a.target)...)
+	return slices.ContainsFunc(secrets, func(secret string) bool { return hasSecret(sent, secret) || slices.Contains(words, secret) })
 }
 
 // restsOnStaleCheck reports whether a result may give the client something because of such an input. It does

@@ -91,6 +91,29 @@ func TestAStaleCheckLetsNobodyInUnlessTheOperatorHasAllowedIt(t *testing.T) {
 	}
 }
 
+func TestAStaleCheckOfATokenFromTheQueryLetsNobodyIn(t *testing.T) {
+	for name, check := range map[string]web.Request{
+		"in the query": {URL: "/check?t=open%2Fsesame"},
+		"in a header":  {URL: "/check", Header: http.Header{"X-Visitor": {"open/sesame"}}},
+	} {
+		origin := &authoriser{}
+		checks := &script{run: func(g guest) *web.Response {
+			if g.send(check).Status != http.StatusOK {
+				return refusal()
+			}
+			return text("secret")
+		}}
+		n := start(t, origin.serve, checks.on("api"))
+		n.expect(200, "GET /page?access_token=open%2Fsesame")
+		origin.down.Store(true)
+		for target, want := range map[string]int{"/page?access_token=open%2Fsesame": 503, "/page?word=open%2Fsesame": 200} {
+			if r := n.ask("GET " + target); r.StatusCode != want {
+				t.Errorf("%s, %s: %s; want %d", name, target, r, want)
+			}
+		}
+	}
+}
+
 func TestAGuardThatOverlooksAFailedReadAdmitsNobody(t *testing.T) {
 	origin := &authoriser{}
 	careless := &script{run: func(g guest) *web.Response {
