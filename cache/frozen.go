@@ -280,7 +280,7 @@ func (c *Cache) withFrozen(u *upstream, names []string, page *registry.NamesPage
 	if len(added) == 0 {
 		return names
 	}
-	page.Stale, added = true, append(added, names...)
+	page.Frozen, added = true, append(added, names...)
 	slices.Sort(added)
 	return u.oneSpellingEach(added)
 }

@@ -61,6 +61,7 @@ func (c *Cache) Names(ctx context.Context, q *registry.NamesQuery) (registry.Nam
 	if len(order) > 0 && !loaded { // no registry of that kind: the list is empty and complete
 		return registry.NamesPage{}, registry.ErrNotReady
 	}
+	page.Stale, page.Frozen = page.Stale || page.Frozen, page.Frozen && !page.Stale
 	if q.Reads != nil {
 		page.Index = c.views.index(q, page.Index, listed)
 	}

@@ -190,8 +190,9 @@ func (w *worker) ask(name, tag string, fetch bool) error {
 }
 
 const (
-	staleTTL = 30 // is what RFC 8767 says for stale answers
-	doubtTTL = 1  // is the most for an answer that the node is about to replace
+	staleTTL  = 30 // is what RFC 8767 says for stale answers
+	frozenTTL = 5  // is the most for a frozen answer, so that the end of a freeze soon reaches clients
+	doubtTTL  = 1  // is the most for an answer that the node is about to replace
 )
 
 // ttlOf returns how long a client may keep an answer, and marks the reply if that is
@@ -201,7 +202,9 @@ func (w *worker) ttlOf(a *registry.Answer) uint32 {
 	ttl := min(w.s.ttl, uint32(max(a.TTL, 0)/time.Second))
 	if a.Stale {
 		ttl, w.r.explains = staleTTL, explainStale
-		if inDoubt(a.Details) {
+		if !a.Lags() {
+			ttl = min(w.s.ttl, frozenTTL)
+		} else if inDoubt(a.Details) {
 			ttl = min(w.s.ttl, doubtTTL)
 		}
 		if a.Bound > 0 {

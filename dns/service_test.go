@@ -133,3 +133,22 @@ func TestANameWithASlashIsAHitToo(t *testing.T) {
 		return len(w.Answer(buffer, raw)) > 0 && testing.AllocsPerRun(100, func() { w.Answer(buffer, raw) }) == 0
 	})
 }
+
+func TestAFreezeDoesNotLengthenATTL(t *testing.T) {
+	for setting, want := range map[time.Duration]uint32{0: 0, 2 * time.Second: 2, 5 * time.Second: 5, time.Hour: 5} {
+		var answerer *registry.Answerer
+		n := start(t, func(o *dns.Options, _ *cache.Options) { o.TTL, answerer = setting, o.Answerer })
+		n.from.Put("web", instance("a", "10.0.0.1", 80))
+		a, err := answerer.Engine.Lookup(t.Context(), &registry.Query{Name: "web", MaxAge: -1, Timeout: testkit.Patience})
+		if err != nil {
+			t.Fatal(err)
+		}
+		answerer.Engine.(*cache.Cache).Freeze("r", []*registry.Entry{{Key: a.Record.Key, Record: a.Record, Verified: time.Now().UnixMilli()}})
+		for _, name := range []string{"web.service.consul", "host-a.node.consul"} {
+			m := n.ask(t, "udp", name, miekg.TypeA, withEDNS)
+			if describe(m) != "10.0.0.1" || m.Answer[0].Header().Ttl != want || explains(m) != miekg.ExtendedErrorCodeStaleAnswer {
+				t.Errorf("%s with dns.ttl %s: a stale answer with the TTL %d expected:\n%v", name, setting, want, m)
+			}
+		}
+	}
+}

@@ -1715,7 +1715,7 @@ paths:
         - &consul_tag {name: tag, in: query, description: "Only instances with this tag. If repeated, with all of them.", schema: {type: string}}
         - &consul_filter {name: filter, in: query, description: "An expression in Consul's language over the fields of the answer. Its patterns may compile to 1024 steps. A filter that takes longer than `http.timeout` is refused.", schema: {type: string, maxLength: 4096}}
         - &consul_meta {name: node-meta, in: query, description: "`key:value` in the metadata of the node. May be repeated.", schema: {type: string}}
-        - &consul_max_stale {name: max_stale, in: query, description: "Such as `5s`. A stale answer that is older gets status 500, unless the request has `cached`.", schema: {type: string}}
+        - &consul_max_stale {name: max_stale, in: query, description: "Such as `5s`. A stale answer that is older gets status 500, unless it is frozen or the request has `cached`.", schema: {type: string}}
         - &consul_dc {name: dc, in: query, description: "The node's datacenter, or one that a registry covers. With `consul.proxy`, Consul answers for others.", schema: {type: string}}
       responses:
         "200":

@@ -47,6 +47,13 @@ type Answer struct {
 	original *Record // see Result.Original; nil: no filter has replaced Record
 }
 
+// Lags reports whether the answer is stale because the node may lack a newer one. A frozen answer is stale
+// too, but on a node that is synced it is the one that clients are meant to get. So a protocol that has rules for
+// an outage asks this, and tells of the age by Stale.
+func (a *Answer) Lags() bool {
+	return a.Stale && a.Details&(DetailFrozen|DetailUnsynced) != DetailFrozen
+}
+
 // Forward says why a registry was asked, in the words of RFC 9211.
 type Forward uint8
 
@@ -117,7 +124,11 @@ type NamesPage struct {
 	Stale    bool
 	Complete bool // every registry in question listed its names
 	More     bool // names follow the last row
+	Frozen   bool // it is stale only because a freeze adds names
 }
+
+// Lags is [Answer.Lags] for a page.
+func (p *NamesPage) Lags() bool { return p.Stale && !p.Frozen }
 
 // A NameRow is one name. Registry is the first registry, in configured order,
 // that lists the name.

@@ -122,16 +122,16 @@ func (a *api) all(c face.Call, q query, route string, begin func(listing) face.B
 		}
 	}
 	v, err := face.ViewOf(c, wanted)
-	if wait := q.patienceFor(v.Index, &v.From); err == nil && wait > 0 {
+	if wait := q.patienceFor(v.Index, &v.Live); err == nil && wait > 0 {
 		v, err = awaitView(c, wanted, v, wait)
 	}
-	if err == nil && q.isAhead(v.Index, &v.From) {
+	if err == nil && q.isAhead(v.Index, &v.Live) {
 		err = blocking.ErrBehind
 	}
 	if err != nil {
 		return v, failure(err)
 	}
-	return v, q.tolerates(&v.From)
+	return v, q.tolerates(&v.Live)
 }
 
 // awaitView waits until a view has another index than known. If lists are all that

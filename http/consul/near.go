@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"slices"
 
+	"github.com/edgecache/edgecache/http/face"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -13,10 +14,13 @@ import (
 // machines for the parameter near. Only the order comes from Consul, so a blocking query
 // waits at the node, and takes none of Consul's few connections. If Consul does not tell
 // it, the order stays.
-func (a *api) nearestFirst(elements [][]byte, of *registry.Result, near string) [][]byte {
+func (a *api) nearestFirst(c face.Call, elements [][]byte, of *registry.Result, near string) [][]byte {
 	u, key := a.upstream(), of.Record.Key
-	consulKnows := u != nil && key.Registry == u.Registry && !of.Stale
+	consulKnows := u != nil && key.Registry == u.Registry && !of.Lags()
 	if !consulKnows || len(elements) < 2 {
+		return elements
+	}
+	if of.Stale && seemsDown(c, u) { // a frozen answer does not show that
 		return elements
 	}
 	if name, _ := u.Name(key.Name); name != key.Name { // Consul has another name for the service

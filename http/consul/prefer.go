@@ -21,7 +21,7 @@ func (a *api) preferConsul(c face.Call, q *query) (answered bool, err error) {
 		return false, nil
 	}
 	try := &attempt{Call: c, final: q.hasConsulsAnswer()}
-	if list, err := c.Names(&registry.NamesQuery{Registry: u.Registry, Kind: registry.KindService, Limit: 1}); err != nil || list.Stale {
+	if seemsDown(c, u) {
 		try.hurried = !try.final
 	}
 	if err := a.forward(try, u); err == nil || try.final && try.sent {
@@ -31,6 +31,12 @@ func (a *api) preferConsul(c face.Call, q *query) (answered bool, err error) {
 		q.wait = min(q.wait, pollPause) // so that the client soon notices that Consul is back
 	}
 	return false, nil
+}
+
+// seemsDown reports whether the node lacks a current list of Consul's services.
+func seemsDown(c face.Call, u *Upstream) bool {
+	list, err := c.Names(&registry.NamesQuery{Registry: u.Registry, Kind: registry.KindService, Limit: 1})
+	return err != nil || list.Lags()
 }
 
 // hasConsulsAnswer reports whether the client's index comes from Consul. Some clients

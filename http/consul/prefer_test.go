@@ -143,7 +143,10 @@ func TestNearSortsAsConsulDoes(t *testing.T) {
 		_, _ = io.WriteString(w, `[{"Node":"c"},{"Node":"new"},{"Node":"b"}]`)
 	}, nil)
 	machines := regexp.MustCompile(`"Node":"(.)"`)
-	for _, route := range []string{"health/service", "catalog/service", "health/checks"} {
+	for i, route := range []string{"health/service", "catalog/service", "health/checks", "health/service"} {
+		if i == 3 {
+			freeze(t, n, "web")
+		}
 		for near, want := range map[string]string{"": "abc", "_agent": "cba", "fails": "abc"} {
 			got := ""
 			for _, match := range machines.FindAllStringSubmatch(n.Get(t, "/v1/"+route+"/web?index=1&wait=1ms&near="+near).Body, -1) {

@@ -83,9 +83,10 @@ func (q *query) staleness(c face.Call) (err error) {
 	return nil
 }
 
-// tolerates returns an error if an answer is staler than the client allows.
+// tolerates returns an error if an answer is staler than the client allows. Many clients send max_stale with each
+// read, so the limit does not hold for frozen services: these clients would get nothing for as long as a freeze lasts.
 func (q *query) tolerates(a *registry.Answer) error {
-	if q.maxStale > 0 && a.Stale && a.Age > q.maxStale {
+	if q.maxStale > 0 && a.Lags() && a.Age > q.maxStale {
 		return refuse(http.StatusInternalServerError, "the registry last confirmed this answer %s ago, and max_stale is %s", a.Age.Round(time.Millisecond), q.maxStale)
 	}
 	return nil

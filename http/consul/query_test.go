@@ -15,6 +15,7 @@ import (
 	"github.com/edgecache/edgecache/http/face"
 	"github.com/edgecache/edgecache/http/face/facetest"
 	"github.com/edgecache/edgecache/internal/model/datacenter"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -99,6 +100,45 @@ func TestWhoKnowsOfAnAbsenceFromAnotherNodeWaits(t *testing.T) {
 		r := n.Get(t, fmt.Sprint("/v1/health/service/none?wait=1m&index=", index))
 		if got := r.Header.Get("X-Consul-Index"); (got == fmt.Sprint(index)) != waits || (waited.Swap(0) >= int64(time.Minute)) != waits {
 			t.Errorf("a client that knows %d gets %s; want it to wait: %t", index, got, waits)
+		}
+	}
+}
+
+// freeze freezes a service as it is now, with the age of an hour.
+func freeze(t *testing.T, n *facetest.Node, name string) {
+	t.Helper()
+	a, err := n.Cache.Lookup(t.Context(), &registry.Query{Name: name, Kind: registry.KindService, MaxAge: -1, Timeout: testkit.Patience})
+	if err != nil {
+		t.Fatal(err)
+	}
+	n.Cache.Freeze("service", []*registry.Entry{{Key: a.Record.Key, Record: a.Record, Verified: time.Now().Add(-time.Hour).UnixMilli()}})
+}
+
+func TestAFreezeIsNoOutage(t *testing.T) {
+	n := facetest.Serve(t, faces(), nil)
+	n.Set(registry.KindService, "web", at("10.0.0.1"))
+	n.Set(registry.KindService, "db", at("10.0.0.2"))
+	freeze(t, n, "web")
+	lists := []string{"/v1/catalog/services", "/v1/health/state/any"}
+	for _, path := range append([]string{"/v1/health/service/web", "/v1/catalog/service/web", "/v1/services/web"}, lists...) {
+		queries := []string{"?stale&max_stale=1ns", "?wait=1ms&index=9000000000000123"}
+		if path == "/v1/services/web" {
+			queries = queries[1:]
+		}
+		for _, query := range queries {
+			if r := n.Get(t, path+query); r.Status != 200 || !strings.Contains(r.Body, "web") {
+				t.Errorf("%s%s: %d %s", path, query, r.Status, r.Body)
+			}
+		}
+	}
+
+	n.Break(registry.KindService, errors.New("down"))
+	n.Cache.Apply(&registry.Invalidation{Mode: registry.ModeVerify, Selectors: []registry.Selector{{All: true}}})
+	for _, path := range lists {
+		for query, want := range map[string]int{"?max_stale=1ns": 500, "?max_stale=50m": 200} {
+			if r := n.Get(t, path+query); r.Status != want {
+				t.Errorf("%s%s with an outage of the other service: %d %s", path, query, r.Status, r.Body)
+			}
 		}
 	}
 }

@@ -117,7 +117,7 @@ func (a *api) service(c face.Call, by narrowing, write func(e *elements, picked 
 		return failure(err)
 	}
 	if q.near != "" {
-		picked = a.nearestFirst(picked, out, q.near)
+		picked = a.nearestFirst(c, picked, out, q.near)
 	}
 	body, err := write(e, picked, q)
 	if err != nil {

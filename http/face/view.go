@@ -58,6 +58,7 @@ type View struct {
 	Body   Body
 	Index  uint64          // moves when the content does; the bits that are a hash of it are equal on all nodes
 	From   registry.Answer // as old and as stale as the worst part; a view that may lack something is stale
+	Live   registry.Answer // the same without the parts that a freeze serves, see [registry.Answer.Lags]
 	Lack   error           // why it may lack something; nil: it does not
 	Listed bool            // lists of names were all that it took
 }
@@ -85,6 +86,7 @@ const (
 type survey struct {
 	Gaps
 	from     registry.Answer
+	live     registry.Answer
 	fresh    time.Duration // for how long all parts stay fresh
 	left     time.Duration // for how long all parts may be served
 	index    uint64        // the highest of all parts
@@ -127,7 +129,7 @@ func (w *walk) run() error {
 	if err != nil {
 		return err
 	}
-	outage := w.from.Stale
+	outage := w.live.Stale
 	w.call.Select(w.query.Select)
 	if err := w.lookUp(slices.DeleteFunc(keys, w.takeListed), outage); err != nil {
 		return err
@@ -136,7 +138,7 @@ func (w *walk) run() error {
 		w.takeGaps(&List{Lack: w.unreadable})
 	}
 	if w.Lack != nil {
-		w.include(0, true)
+		w.include(0, true, true)
 		w.from.Details |= registry.DetailPartial
 	}
 	if w.services == 0 {
@@ -174,8 +176,11 @@ func (e namelessError) Error() string {
 
 func (e namelessError) Unwrap() error { return e.error }
 
-// include lets the view be as old and as stale as one of its parts.
-func (s *survey) include(age time.Duration, stale bool) {
+// include lets the view be as old and as stale as one of its parts. lags is false for a stale part only if it is frozen.
+func (s *survey) include(age time.Duration, stale, lags bool) {
+	if stale == lags {
+		s.live.Age, s.live.Stale = max(s.live.Age, age), s.live.Stale || lags
+	}
 	s.from.Age = max(s.from.Age, age)
 	if stale {
 		s.from.Stale, s.from.TTL, s.fresh = true, -time.Second, 0
@@ -200,7 +205,7 @@ func (w *walk) keys() (keys []registry.Key, err error) {
 				return nil, ErrUnlisted
 			}
 			w.index = max(w.index, page.Index)
-			w.include(page.Age, page.Stale)
+			w.include(page.Age, page.Stale, page.Lags())
 			keys = slices.Grow(keys, len(page.Rows))
 			for _, row := range page.Rows {
 				keys = append(keys, registry.Key{Registry: row.Registry, Name: row.Name})
@@ -290,7 +295,7 @@ func (w *walk) take(found []Found, outage bool) error {
 		w.note(f.Key, out.Index)
 		w.records.add(out.Original().Hash())
 		w.selected.add(out.Selection.Tag(out.Record))
-		w.include(out.Age, out.Stale)
+		w.include(out.Age, out.Stale, out.Lags())
 		if out.Bound > 0 && out.Age <= out.Bound { // a watch may keep a service fresh beyond that
 			w.left = min(w.left, out.Bound-out.Age)
 		}

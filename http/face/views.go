@@ -184,7 +184,8 @@ func (s *viewState) now() (View, error) {
 		return View{}, IncompleteError{errExpired}
 	}
 	v := s.View
-	v.From.Age += time.Since(s.began)
+	passed := time.Since(s.began)
+	v.From.Age, v.Live.Age = v.From.Age+passed, v.Live.Age+passed
 	return v, nil
 }
 
@@ -233,7 +234,7 @@ func (vs *Views) update(start walk, found *surveyed, last *viewState, leastIndex
 	}
 	next.built, next.records, next.selected, next.fresh = true, w.records, w.selected, w.fresh
 	next.left = w.left
-	next.From, next.Lack, next.Listed = w.from, w.Lack, w.lookups == 0 && w.services > 0
+	next.From, next.Live, next.Lack, next.Listed = w.from, w.live, w.Lack, w.lookups == 0 && w.services > 0
 	return &next, nil
 }
 

@@ -3,6 +3,7 @@
 //
 // Such a query waits as if nothing had changed, and then fails, so that its client keeps what it has.
 // An answer that the registry confirms always goes out, so a real reset of the index holds nobody up.
+// So does a frozen one, which is meant to go back.
 package blocking
 
 import (
@@ -17,5 +18,5 @@ var ErrBehind = fmt.Errorf("%w: your index is newer than this node's copy, which
 // Behind reports whether an answer with the index own may be older than what a client has. alike
 // says that both indexes stand for the same content.
 func Behind(a *registry.Answer, own, clients uint64, alike bool) bool {
-	return a.Stale && clients > own && !alike
+	return a.Lags() && clients > own && !alike
 }
