@@ -94,7 +94,7 @@ func (c *Cache) invalidateWritten(ctx context.Context, u *upstream, name string)
 	g.names = slices.DeleteFunc(g.names, func(s registry.Selector) bool {
 		return s.Key.Registry != u.Name && c.ups.Load().byName[s.Key.Registry] == nil
 	})
-	inv := &registry.Invalidation{Mode: registry.ModeHard, Selectors: g.names, By: "a write"}
+	inv := &registry.Invalidation{Mode: registry.ModeHard, Selectors: g.names, By: "a write", Automatic: true}
 	g.err = c.Invalidate(ctx, inv)
 	close(g.logged)
 	// A failed disk does not fail the write: the marks are put there later, and after a restart no entry on it is fresh.

@@ -182,7 +182,7 @@ func (c *call) Replaced(changed []registry.Selector) {
 func (s *Server) invalidateAll(mode registry.Mode, changed []registry.Selector, by string, e *audit.Entry) error {
 	ctx, cancel := context.WithTimeout(s.base, allTimeout+s.travel())
 	defer cancel()
-	inv := &registry.Invalidation{Mode: mode, Selectors: slices.Clone(changed), At: time.Now().UnixMilli(), By: by}
+	inv := &registry.Invalidation{Mode: mode, Selectors: slices.Clone(changed), At: time.Now().UnixMilli(), By: by, Automatic: true}
 	err := s.deps.Control.Invalidate(ctx, inv)
 	e.Selectors, e.Mode, e.Wait, e.ID = audit.Selectors(changed), inv.Mode.String(), string(registry.LevelAll), inv.ID()
 	if err == nil || errors.Is(err, registry.ErrNotDurable) {

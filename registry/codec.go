@@ -203,6 +203,10 @@ func AppendInvalidation(dst []byte, inv *Invalidation) []byte {
 		dst = binary.AppendUvarint(dst, v.Order)
 		dst = appendText(dst, v.Token)
 	}
+	if inv.Automatic && inv.Mode == ModeHard {
+		// Release 0.8 refuses further bytes. It reads this as a time before all frozen records, and so thaws none.
+		return binary.AppendVarint(dst, -inv.At)
+	}
 	return binary.AppendVarint(dst, inv.At)
 }
 
@@ -255,7 +259,9 @@ func ParseInvalidation(data []byte) (*Invalidation, error) {
 	for range d.count(3) {
 		inv.Versions = append(inv.Versions, d.revision())
 	}
-	inv.At = d.varint()
+	if inv.At = d.varint(); inv.At < 0 && inv.Mode == ModeHard {
+		inv.At, inv.Automatic = -inv.At, true
+	}
 	switch {
 	case d.err != nil:
 	case d.pos != len(d.text):

@@ -275,3 +275,12 @@ func FuzzParseInvalidation(f *testing.F) {
 		}
 	})
 }
+
+func TestAHardInvalidationStaysAutomaticBetweenNodes(t *testing.T) {
+	for _, isAutomatic := range []bool{false, true} {
+		inv := &registry.Invalidation{Mode: registry.ModeHard, Selectors: []registry.Selector{{All: true}}, At: 1800000000000, Automatic: isAutomatic}
+		if got, err := registry.ParseInvalidation(registry.AppendInvalidation(nil, inv)); err != nil || !reflect.DeepEqual(got, inv) {
+			t.Errorf("got %+v, %v; want %+v", got, err, inv)
+		}
+	}
+}

@@ -88,6 +88,10 @@ type Invalidation struct {
 	Versions           []Revision // the revisions that a watch saw, one for each selector; nil if it came from no watch
 	At                 int64      // Unix ms, for people
 	By                 string     // for people: the client or feed that caused it; the binary form leaves it out
+
+	// Automatic says that a write through a node or a feed has caused it, and no operator. It then tells what the
+	// registry has now, so it ends no freeze and erases no history. The binary form has it only with ModeHard and a time.
+	Automatic bool
 }
 
 // ID returns the invalidation's id. Clients should not interpret it.

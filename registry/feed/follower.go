@@ -186,7 +186,7 @@ func split(list []registry.Change) (parts [][]registry.Change) {
 
 // learn makes an invalidation of some changes, which are all hard or all not.
 func (f *Follower) learn(ctx context.Context, list []registry.Change) error {
-	inv := &registry.Invalidation{Mode: f.o.Mode, Selectors: make([]registry.Selector, len(list)), By: "feed " + f.o.Name}
+	inv := &registry.Invalidation{Mode: f.o.Mode, Selectors: make([]registry.Selector, len(list)), By: "feed " + f.o.Name, Automatic: true}
 	if list[0].Hard {
 		inv.Mode = registry.ModeHard
 	}

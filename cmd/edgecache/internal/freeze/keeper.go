@@ -336,7 +336,7 @@ func (k *Keeper) Invalidated(inv *registry.Invalidation) {
 	if mark := cache.MarkOf(inv); mark != "" && k.Members != nil {
 		k.heardOf(mark)
 	}
-	if inv.Mode != registry.ModeHard || len(inv.Versions) > 0 { // A watch's word is the registry's, which may be the damage.
+	if inv.Mode != registry.ModeHard || len(inv.Versions) > 0 || inv.Automatic { // These tell what the registry has, which may be the damage.
 		return
 	}
 	var selectors []registry.Selector

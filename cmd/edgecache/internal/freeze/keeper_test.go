@@ -269,3 +269,15 @@ func TestLaterFreezesDoNotBringTheDamageBack(t *testing.T) {
 		}
 	})
 }
+
+func TestAWriteEndsNoFreezeAndErasesNoHistory(t *testing.T) {
+	collapsed(t, func(t *testing.T, n *node, before time.Time) {
+		n.freeze(registry.FreezeRequest{At: before})
+		web := []registry.Selector{{Key: registry.Key{Registry: "r", Name: "web"}}}
+		must(t, n.cache.Invalidate(t.Context(), &registry.Invalidation{Mode: registry.ModeHard, Selectors: web, Automatic: true}))
+		n.want("web", -1, "10 frozen")
+		time.Sleep(time.Second)
+		n.freeze(registry.FreezeRequest{At: before})
+		n.want("web", -1, "10 frozen")
+	})
+}

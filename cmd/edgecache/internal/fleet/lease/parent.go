@@ -226,7 +226,7 @@ func mapped(r protocol.Record, inv *registry.Invalidation, show func(registry.Se
 		if n := len(shown.Selectors); !ok || !s.ByKey() && n > 0 && shown.Selectors[n-1] == s {
 			continue
 		}
-		shown.Selectors, shown.At = append(shown.Selectors, s), inv.At
+		shown.Selectors, shown.At, shown.Automatic = append(shown.Selectors, s), inv.At, inv.Automatic
 		if inv.Versions == nil {
 			continue
 		}

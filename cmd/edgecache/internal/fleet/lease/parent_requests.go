@@ -88,7 +88,7 @@ func (p *Parent) issue(ctx context.Context, c *child, r core.Request) core.Answe
 	if err != nil {
 		return refusal(err)
 	}
-	inv := &registry.Invalidation{Mode: asked.Mode, Selectors: asked.Selectors, By: "leaf " + c.Peer().Name}
+	inv := &registry.Invalidation{Mode: asked.Mode, Selectors: asked.Selectors, By: "leaf " + c.Peer().Name, Automatic: asked.Automatic}
 	denied, busy := allowed(c.Rights(), inv), error(nil)
 	if mode := mirror.Witnessed(inv); denied != nil && mode != registry.ModeNone && p.readsMirror(c, inv.Selectors[0].Key.Registry) {
 		inv.Mode, denied, busy = mode, nil, p.pace.witnessed.WaitN(ctx, len(r.Raw))
