@@ -131,10 +131,11 @@ func (l *layer) lift(n *frozenName, f *found) {
 	f.rec = lifted
 }
 
-// Freeze makes these the frozen records of a registry, in place of the former ones. Entry.Verified gives their ages.
+// Freeze makes these the frozen records of a registry, in place of the former ones whose names in lower case
+// begin with prefix. Entry.Verified gives their ages.
 // Clients hear of each name that this changes. The first call for a registry also raises the indexes of all its other
 // names, which may have been frozen before a restart.
-func (c *Cache) Freeze(registryName string, records []*registry.Entry) {
+func (c *Cache) Freeze(registryName, prefix string, records []*registry.Entry) {
 	u := c.ups.Load().byName[registryName]
 	if u == nil {
 		return
@@ -143,8 +144,9 @@ func (c *Cache) Freeze(registryName string, records []*registry.Entry) {
 	defer c.frozen.changing.Unlock()
 	after := &floor{index: c.clock.Next(0)}
 	old, next := c.frozen.layerOf(u.Name), &layer{names: make(map[string]*frozenName, len(records)), others: after}
+	isReplaced := func(name string) bool { return strings.HasPrefix(strings.ToLower(name), prefix) }
 	if old != nil {
-		next.names, next.others = maps.Clone(old.names), old.others
+		next.names, next.others, next.listed = maps.Clone(old.names), old.others, slices.DeleteFunc(slices.Clone(old.listed), isReplaced)
 	}
 	var changed []string
 	wanted := make(map[string]bool, len(records))
@@ -163,7 +165,7 @@ func (c *Cache) Freeze(registryName string, records []*registry.Entry) {
 		}
 	}
 	for name, n := range next.names {
-		if rec := n.record(); rec != nil && !wanted[name] {
+		if rec := n.record(); rec != nil && isReplaced(name) && !wanted[name] {
 			changed = append(changed, rec.Key.Name)
 			c.thaw(n, after)
 		}

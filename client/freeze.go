@@ -25,7 +25,7 @@ func (c *Client) ServiceHistory(ctx context.Context, registryName, service strin
 
 // Freeze makes all nodes serve services as they were at a time. If a node does not confirm that in time, the
 // report is not Done, and the freeze holds all the same. A *Problem of kind "bad-request" says why nothing was
-// done. Freeze needs the admin port of a member.
+// done, and one of kind "not-durable" that a restart may forget the freeze. Freeze needs the admin port of a member.
 func (c *Client) Freeze(ctx context.Context, r registry.FreezeRequest) (registry.FreezeReport, error) {
 	return c.changeFreezes(ctx, "/v1/freeze", r)
 }
@@ -33,6 +33,11 @@ func (c *Client) Freeze(ctx context.Context, r registry.FreezeRequest) (registry
 // Unfreeze ends the freezes in a scope, and is otherwise like [Client.Freeze].
 func (c *Client) Unfreeze(ctx context.Context, scope registry.FreezeScope, wait registry.Level) (registry.FreezeReport, error) {
 	return c.changeFreezes(ctx, "/v1/unfreeze", registry.FreezeRequest{FreezeScope: scope, Wait: wait})
+}
+
+// PreviewUnfreeze reports what [Client.Unfreeze] would change, and changes nothing.
+func (c *Client) PreviewUnfreeze(ctx context.Context, scope registry.FreezeScope) (registry.FreezeReport, error) {
+	return c.changeFreezes(ctx, "/v1/unfreeze", registry.FreezeRequest{FreezeScope: scope, DryRun: true})
 }
 
 func (c *Client) changeFreezes(ctx context.Context, path string, r registry.FreezeRequest) (registry.FreezeReport, error) {

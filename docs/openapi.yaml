@@ -766,6 +766,9 @@ paths:
         "403": {$ref: "#/components/responses/Forbidden"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/MediaType"}
+        "503":
+          description: "`not-durable`: the command holds, but this node's disk does not have it. Repeat it once the disk is well."
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/unfreeze:
     servers: *admin
     post:
@@ -3059,6 +3062,7 @@ components:
         service: &freeze_service {type: string, description: Only this name.}
         wait: &freeze_wait {type: string, enum: [local, quorum, all, fleet], description: "As for an invalidation, but the default is `all`."}
         timeout: &freeze_timeout {type: string, description: "By default 30s, and longer with `wait: fleet`."}
+        dry_run: &freeze_dry_run {type: boolean, description: Only report what would change.}
     FreezeRequest:
       type: object
       additionalProperties: false
@@ -3072,7 +3076,7 @@ components:
         for: {type: string, description: "Until the freeze ends by itself. By default 1h, at most 168h."}
         extend: {type: boolean, description: "Take the records that are frozen now, in place of those at a time."}
         force: {type: boolean, description: The freeze may outlast `stale_if_error`.}
-        dry_run: {type: boolean, description: Only report what would change.}
+        dry_run: *freeze_dry_run
     Freeze:
       type: object
       required: [id, registry, at, oldest, until, services, healthy]

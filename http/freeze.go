@@ -60,7 +60,7 @@ func (s *Server) freeze(c *call) error {
 			}
 			return nil
 		}),
-		"for": decodeDuration(&r.For, registry.LongestFreeze), "extend": decodeBool(&r.Extend), "force": decodeBool(&r.Force), "dry_run": decodeBool(&r.DryRun),
+		"for": decodeDuration(&r.For, registry.LongestFreeze), "extend": decodeBool(&r.Extend), "force": decodeBool(&r.Force),
 	})
 }
 
@@ -73,7 +73,7 @@ func (s *Server) unfreeze(c *call) error {
 func (s *Server) changeFreezes(c *call, r *registry.FreezeRequest, do func(Freezes, context.Context, registry.FreezeRequest) (registry.FreezeReport, error), fields map[string]fieldDecoder) error {
 	var timeout time.Duration
 	fields["registry"], fields["prefix"], fields["service"] = decodeString(&r.Registry), decodeString(&r.Prefix), decodeString(&r.Service)
-	fields["wait"], fields["timeout"] = decodeLevel(&r.Wait), decodeDuration(&timeout, leaseTimeout)
+	fields["wait"], fields["timeout"], fields["dry_run"] = decodeLevel(&r.Wait), decodeDuration(&timeout, leaseTimeout), decodeBool(&r.DryRun)
 	if err := noParameters(c); err != nil {
 		return err
 	}

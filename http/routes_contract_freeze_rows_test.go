@@ -28,6 +28,9 @@ func (f contractFreezes) Freeze(ctx context.Context, r registry.FreezeRequest) (
 
 func (f contractFreezes) Unfreeze(_ context.Context, r registry.FreezeRequest) (registry.FreezeReport, error) {
 	_, err := f.ServiceHistory(r.FreezeScope)
+	if r.Service == "disk" && !r.DryRun {
+		err = fmt.Errorf("%w: no space left", registry.ErrNotDurable)
+	}
 	return registry.FreezeReport{Members: 2, Confirmed: []string{"edge-1"}, Done: r.Wait != registry.LevelFleet}, err
 }
 
@@ -37,6 +40,8 @@ func freezeRows(target string) []contractRow {
 		{at: "open/admin", target: target, header: jsonType, body: body, status: 200, match: `"confirmed":["edge-1"],"fenced":[],"pending":[]`},
 		{at: "open/admin", target: target, header: jsonType, body: `{"wait":"fleet","service":"web","timeout":"1s"}`, status: 202, match: `"done":false`},
 		{at: "open/admin", target: target, header: jsonType, body: `{"registry":"nomad"}`, status: 400, word: "bad-request", match: `consul expected`},
+		{at: "open/admin", target: target, header: jsonType, body: `{"service":"disk"}`, status: 503, word: "not-durable"},
+		{at: "open/admin", target: target, header: jsonType, body: `{"service":"disk","dry_run":true}`, status: 200},
 		{at: "open/admin", target: target, header: "Content-Type: text/plain", body: body, status: 415, word: "media-type"},
 		{at: "open/admin", target: target, header: jsonType, body: strings.Repeat(" ", 65<<10), status: 413, word: "too-large"},
 		{at: "open/data", target: target, header: jsonType, body: body, status: 404, word: "no-such-route"},

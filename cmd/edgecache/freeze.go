@@ -24,6 +24,7 @@ func addFreezeFlags(cmd *cobra.Command, r *registry.FreezeRequest) {
 	flags.StringVar(&r.Registry, "registry", "", "the registry (default: the only one with services)")
 	flags.StringVar(&r.Prefix, "prefix", "", "only the names that begin so")
 	flags.StringVar((*string)(&r.Wait), "wait", "all", "until it is confirmed by: local, quorum, all or fleet")
+	flags.BoolVar(&r.DryRun, "dry-run", false, "only print what would change")
 }
 
 func freezeCommand(g *cli.Globals) *cobra.Command {
@@ -66,7 +67,6 @@ func freezeCommand(g *cli.Globals) *cobra.Command {
 	cmd.Flags().DurationVar(&r.For, "for", registry.DefaultFreeze, "until it ends by itself")
 	cmd.Flags().BoolVar(&r.Extend, "extend", false, "keep what is frozen now for a further time")
 	cmd.Flags().BoolVar(&r.Force, "force", false, "let it outlast stale_if_error")
-	cmd.Flags().BoolVar(&r.DryRun, "dry-run", false, "only print what would change")
 	return cmd
 }
 
@@ -76,16 +76,21 @@ func unfreezeCommand(g *cli.Globals) *cobra.Command {
 		Use:        "unfreeze [NAME]",
 		SuggestFor: []string{"thaw", "unpin"},
 		Short:      "End a freeze, and serve what the registry says",
-		Example:    "  edgecache unfreeze --registry consul\n  edgecache unfreeze --registry consul web",
+		Example:    "  edgecache unfreeze --registry consul --dry-run\n  edgecache unfreeze --registry consul\n  edgecache unfreeze --registry consul web",
 		Args:       term.Args(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			r.Service = cmp.Or(args...)
-			return g.Ask(func(c *client.Client) error {
-				report, err := c.Unfreeze(cmd.Context(), r.FreezeScope, r.Wait)
+			return g.Ask(func(c *client.Client) (err error) {
+				var report registry.FreezeReport
+				if r.DryRun {
+					report, err = c.PreviewUnfreeze(cmd.Context(), r.FreezeScope)
+				} else {
+					report, err = c.Unfreeze(cmd.Context(), r.FreezeScope, r.Wait)
+				}
 				if err != nil {
 					return err
 				}
-				return printFreeze(g, &report, false)
+				return printFreeze(g, &report, r.DryRun)
 			})
 		},
 	}
@@ -151,12 +156,18 @@ func printFreeze(g *cli.Globals, r *registry.FreezeReport, isDryRun bool) error 
 		return errors.Join(g.PrintJSON(r), unconfirmed)
 	}
 	line, changed := "unfrozen", term.Plural(r.Changed, "service")+" changed"
+	if isDryRun {
+		line, changed = "would be unfrozen", term.Plural(r.Changed, "service")+" would change"
+	}
 	if f := r.Freeze; f != nil {
 		line = fmt.Sprintf("%s frozen as of %s until %s", f.FreezeScope, minuteText(f.At), endText(f.Until))
 		changed = fmt.Sprintf("%d of %s went back; the oldest record has the age %s", r.Changed, term.Plural(f.Services, "service"), term.Duration(time.Since(f.Oldest).Round(time.Second)))
 	}
 	if isDryRun {
 		fmt.Fprintln(g.Stdout, term.Clean(strings.NewReplacer(" frozen as of", " would be frozen as of", "went back", "would go back").Replace(line+"; "+changed)))
+		if r.Note != "" {
+			fmt.Fprintln(g.Stdout, term.Clean(r.Note))
+		}
 		return printChanges(g.Stdout, r)
 	}
 	line += fmt.Sprintf(", on %d of %s", len(r.Confirmed), term.Plural(r.Members, "member"))
@@ -180,12 +191,14 @@ func printChanges(w io.Writer, r *registry.FreezeReport) error {
 		return nil
 	}
 	table := term.NewTable("SERVICE", "HEALTHY NOW", "HEALTHY THEN")
-	for _, c := range r.Changes {
-		now := "none"
-		if c.Before >= 0 {
-			now = strconv.Itoa(c.Before)
+	healthy := func(count int) string {
+		if count < 0 {
+			return "none"
 		}
-		table.Row(c.Name, now, strconv.Itoa(c.After))
+		return strconv.Itoa(count)
+	}
+	for _, c := range r.Changes {
+		table.Row(c.Name, healthy(c.Before), healthy(c.After))
 	}
 	if more := r.Changed - len(r.Changes); more > 0 {
 		table.Row(fmt.Sprintf("and %d more", more), "", "")

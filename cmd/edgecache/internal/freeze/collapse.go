@@ -70,7 +70,7 @@ func flagsOf(s registry.FreezeScope) string {
 }
 
 // byCollapse is the author of the freezes that a member makes by itself.
-func (k *Keeper) byCollapse() string { return "history.freeze_on_collapse of " + k.Node }
+func (k *Keeper) byCollapse() string { return automaticBy + k.Node }
 
 // AnswerCollapses freezes each registry that has collapsed since the last command for it, and ends
 // such a freeze of this member once nine tenths of the instances are back.
@@ -89,7 +89,7 @@ func (k *Keeper) AnswerCollapses(ctx context.Context, audit func(what string, r 
 	for _, c := range k.Collapses() {
 		scope := registry.FreezeScope{Registry: c.Registry}
 		k.mu.Lock()
-		last := k.state.ends[scope.Selector()].Command
+		last := k.state.lastFor(c.Registry)
 		k.mu.Unlock()
 		if timeOf(last).Before(c.At) {
 			run("freeze", k.Freeze, registry.FreezeRequest{FreezeScope: scope, At: c.At})

@@ -3,7 +3,6 @@ package freeze
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -109,10 +108,9 @@ func (k *Keeper) Freeze(ctx context.Context, r registry.FreezeRequest) (report r
 		report.Done = true
 		return report, nil
 	}
-	k.commit(r.FreezeScope, &f, &snapshot{entries, pack(entries)})
-	k.Logger.Warn("freeze: services are frozen", "scope", f.FreezeScope.String(), "at", f.At, "until", f.Until, "changed", report.Changed, "by", f.By)
-	k.spread(ctx, f.ID, r.Wait, &report)
-	return report, nil
+	id := k.commit(&r, &f, &snapshot{entries, pack(entries)})
+	err = k.confirm(ctx, id, r.Wait, &report)
+	return report, err
 }
 
 // choose returns the records of a snapshot. Without a time, names that are frozen keep their records, because the
@@ -264,19 +262,26 @@ func (k *Keeper) Unfreeze(ctx context.Context, r registry.FreezeRequest) (report
 		return report, err
 	}
 	frozen, at, _ := k.frozenIn(r.FreezeScope)
-	id := k.commit(r.FreezeScope, nil, nil)
+	current, _, _ := k.own(r.FreezeScope, time.Time{}) // a disk that cannot be read must not keep a freeze from ending
+	after := map[string]*registry.Record{}
+	for _, e := range current {
+		after[e.Name] = e.Record
+	}
 	for _, e := range frozen {
-		noteChange(&report, e.Name, e.Record, k.cache.Served(e.Key))
+		noteChange(&report, e.Name, e.Record, after[e.Name])
 	}
 	if c, isCollapsed := k.History.Collapse(r.Registry); len(frozen) == 0 {
 		report.Note = fmt.Sprintf("this member had nothing frozen in %s", r.FreezeScope)
+	} else if isCollapsed && r.DryRun {
+		report.Note = fmt.Sprintf("the registry still has only %d of %d healthy instances", c.Now, c.Before)
 	} else if isCollapsed {
 		report.Note = fmt.Sprintf("the registry still has only %d of %d healthy instances; to go back: edgecache freeze%s --at %s",
 			c.Now, c.Before, flagsOf(r.FreezeScope), at.UTC().Format(MinuteLayout))
 	}
-	k.Logger.Info("freeze: services are no longer frozen", "scope", r.FreezeScope.String(), "changed", report.Changed, "by", r.By)
-	k.spread(ctx, id, r.Wait, &report)
-	return report, nil
+	if report.Done = r.DryRun; !r.DryRun {
+		err = k.confirm(ctx, k.commit(&r, nil, nil), r.Wait, &report)
+	}
+	return report, err
 }
 
 // The id of a command is its time in Unix ms, and random bits that tell the commands of two members apart.
@@ -284,96 +289,92 @@ const randomBits = 16
 
 func timeOf(command uint64) time.Time { return time.UnixMilli(int64(command >> randomBits)) }
 
-// commit ends the earlier freezes in a scope, adds f unless that is nil, and returns the id of this command.
-func (k *Keeper) commit(scope registry.FreezeScope, f *registry.Freeze, s *snapshot) (id uint64) {
+// commit ends the earlier freezes in the scope of r, adds f unless that is nil, and returns the id of this command.
+func (k *Keeper) commit(r *registry.FreezeRequest, f *registry.Freeze, s *snapshot) (id uint64) {
 	if k.Members != nil && k.Members.Synced() {
 		k.members.askAll() // so that the id is above that of each confirmed command, whatever the clocks say
 	}
 	k.mu.Lock()
-	now := time.Now()
-	id = max(uint64(now.UnixMilli()), k.state.newest()>>randomBits+1)<<randomBits | rand.Uint64N(1<<randomBits)
-	e := end{Command: id, Thawed: id, Keep: now.Add(registry.LongestFreeze + time.Hour).UnixMilli()}
+	defer k.mu.Unlock()
+	now, next := time.Now(), k.state.clone()
+	id = max(uint64(now.UnixMilli()), next.newest()>>randomBits+1)<<randomBits | rand.Uint64N(1<<randomBits)
 	if f != nil {
-		f.ID, e.Thawed = id, 0
-		k.state.freezes[id], k.snapshots[id] = *f, s
+		f.ID, k.snapshots[id] = id, s
 	}
-	k.state.addEnd(scope.Selector(), e)
-	k.installLocked()
-	k.mu.Unlock()
-	if err := k.save(); err != nil { // Other members may still store it.
-		k.Logger.Error("freeze: the command is in force, but not on this disk", "err", err)
-	}
+	next.addCommand(id, r, f, now.Add(registry.LongestFreeze+time.Hour))
+	k.installLocked(next)
 	return id
 }
 
-// spread brings a command to the other nodes, and waits for them as far as a level demands, or until ctx ends.
-func (k *Keeper) spread(ctx context.Context, id uint64, level registry.Level, report *registry.FreezeReport) {
-	level, peers := cmp.Or(level, registry.LevelAll), k.peers()
-	report.Members, report.Confirmed = 1+len(peers), []string{k.Node}
-	if k.Members == nil {
-		report.Done = true
-		return
+// confirmEvery is how often a command looks which members follow it.
+const confirmEvery = 10 * time.Millisecond
+
+// confirm waits until a command is on this disk, and for the other nodes as far as a level demands, or until ctx ends.
+func (k *Keeper) confirm(ctx context.Context, id uint64, level registry.Level, report *registry.FreezeReport) error {
+	level, peers, marked := cmp.Or(level, registry.LevelAll), k.peers(), make(chan string, 1)
+	report.Members, report.Confirmed, report.Done = 1+len(peers), []string{k.Node}, true
+	if k.Members != nil {
+		k.spawn(func() { marked <- k.mark(id) }) // it goes on if the caller leaves
 	}
-	told, marked := k.announce(id, peers)
-	var isSettled bool
-	var fenced []string
-	for waiting := len(peers); level != registry.LevelLocal && ctx.Err() == nil; {
-		hasMajority := 2*(len(report.Confirmed)+len(report.Older)) > report.Members
-		isHeard := func(p duty.Peer) bool {
-			return slices.Contains(slices.Concat(report.Confirmed, report.Older, fenced), p.Name)
-		}
-		isWhole := isSettled && !slices.ContainsFunc(peers, func(p duty.Peer) bool { return !isHeard(p) })
-		if report.Done = isWhole || level == registry.LevelQuorum && hasMajority && isSettled; report.Done || waiting == 0 && marked == nil {
-			break
-		}
+	if err := k.sync(k.ctx); err != nil {
+		return fmt.Errorf("the command is in force: %w; a restart may forget it: repeat it once the disk is well", err)
+	}
+	if k.Members == nil {
+		return nil
+	}
+	isSettled, fenced := level == registry.LevelLocal, []string(nil)
+	if !isSettled {
 		select {
 		case <-ctx.Done():
-		case got := <-told:
-			if waiting--; got.err == nil {
-				report.Confirmed = append(report.Confirmed, got.peer.Name)
-			} else if errors.Is(got.err, errOlder) {
-				report.Older = append(report.Older, got.peer.Name)
-			}
 		case mark := <-marked:
 			c, err := k.cache.Await(ctx, mark, level)
-			isSettled, fenced, marked = err == nil, c.Fenced, nil
+			isSettled, fenced = err == nil, c.Fenced
 		}
 	}
+	for {
+		k.tally(id, peers, fenced, report)
+		hasQuorum := level == registry.LevelQuorum && 2*(len(report.Confirmed)+len(report.Older)) > report.Members
+		report.Done = isSettled && (level == registry.LevelLocal || hasQuorum || len(report.Pending) == 0)
+		if report.Done || !isSettled || retry.Sleep(ctx, confirmEvery) != nil {
+			break
+		}
+	}
+	k.awaitLeaves(ctx, peers, level, report)
+	return nil
+}
+
+// tally notes in a report how far each member is with a command.
+func (k *Keeper) tally(id uint64, peers []duty.Peer, fenced []string, report *registry.FreezeReport) {
+	report.Confirmed, report.Older, report.Fenced, report.Pending = []string{k.Node}, nil, nil, nil
 	for _, p := range peers {
-		switch {
-		case slices.Contains(report.Confirmed, p.Name), slices.Contains(report.Older, p.Name):
+		switch follows, isOlder := k.members.follows(p, id); {
+		case follows && isOlder:
+			report.Older = append(report.Older, p.Name)
+		case follows:
+			report.Confirmed = append(report.Confirmed, p.Name)
 		case slices.Contains(fenced, p.Name):
 			report.Fenced = append(report.Fenced, p.Name)
 		default:
 			report.Pending = append(report.Pending, p.Name)
 		}
 	}
-	report.Done = report.Done || level == registry.LevelLocal
-	k.awaitLeaves(ctx, peers, level, report)
 }
 
 // markAfter is how long a mark waits for the members to fetch a snapshot. Those that get the mark first are behind meanwhile.
 const markAfter = 3 * time.Second
 
-// announce tells all members of a command, and then marks it. It goes on if the caller leaves.
-func (k *Keeper) announce(id uint64, peers []duty.Peer) (told <-chan reply, marked <-chan string) {
-	replies, mark, allTold := make(chan reply, len(peers)), make(chan string, 1), make(chan struct{})
-	k.spawn(func() {
-		defer close(allTold)
-		each(peers, func(p duty.Peer) (answer, error) {
-			replies <- reply{peer: p, err: k.members.tell(k.ctx, p)}
-			return answer{}, nil
-		})
-	})
-	k.spawn(func() {
-		select {
-		case <-allTold:
-		case <-time.After(markAfter):
-		}
-		invalidation, _ := k.cache.Mark(k.ctx, strconv.FormatUint(id, 10)) // one that is not on this disk still reaches the others
-		mark <- invalidation
-	})
-	return replies, mark
+// mark logs and replicates a command as an invalidation, and returns the id of that.
+func (k *Keeper) mark(id uint64) string {
+	ctx, cancel := context.WithTimeout(k.ctx, markAfter)
+	defer cancel()
+	isFetching := func(p duty.Peer) bool {
+		follows, _ := k.members.follows(p, id)
+		return p.Connected && !follows
+	}
+	for slices.ContainsFunc(k.peers(), isFetching) && retry.Sleep(ctx, confirmEvery) == nil {
+	}
+	invalidation, _ := k.cache.Mark(k.ctx, strconv.FormatUint(id, 10)) // one that is not on this disk still reaches the others
+	return invalidation
 }
 
 // leavesWithin is how long a command waits for the connected leaves, unless its level is fleet.

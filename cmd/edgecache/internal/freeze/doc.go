@@ -8,9 +8,10 @@
 // The state is a set of freezes and of ends (state.go), and members merge their states in any order. An end takes
 // names out: those of the earlier freezes in its scope, or the records that a hard invalidation has covered. A
 // freeze replaces the earlier ones within its scope, and lies over wider ones. Their ids give all nodes one order.
+// An automatic freeze lies below those of operators, and neither its start nor its end touches them.
 //
-// A node stores a snapshot before the state that names it, and replaces that at once. So a crash leaves a whole
-// freeze or none.
+// Each freeze with its snapshot, and each end, is a record in the store (records.go). The records of one command
+// are one batch, so a crash leaves all of it or nothing. A member confirms a command once that batch is durable.
 //
 // # Being synced
 //
@@ -18,7 +19,8 @@
 // as an invalidation, which gives the command the guarantees and the levels of one. A member that hears of a mark whose
 // command it lacks is behind, as it is after its start: it calls no service fresh until it has asked a majority.
 //
-// Each node applies hard invalidations to its own state too, so they hold as soon as they are confirmed.
+// Each node applies an operator's hard invalidation to its own state too, and stores the end ahead of the invalidation.
+// So it holds as soon as it is confirmed.
 //
 // # Leaves
 //

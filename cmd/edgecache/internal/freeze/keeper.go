@@ -1,10 +1,7 @@
 package freeze
 
 import (
-	"cmp"
 	"context"
-	"errors"
-	"io/fs"
 	"log/slog"
 	"maps"
 	"slices"
@@ -13,11 +10,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/history"
+	"github.com/edgecache/edgecache/http/audit"
 	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/store"
 )
 
 // Cache is the cache over whose answers a freeze lies.
@@ -25,19 +22,19 @@ type Cache = *cache.Cache
 
 // Options configure a Keeper.
 type Options struct {
-	Node    string
-	FS      vfs.FS // nil: the node has no disk
-	Dir     string
-	History *history.History // nil on a leaf
-	Members Members          // nil on a leaf, and on a node that is alone
-	Logger  *slog.Logger
+	Node      string
+	Store     *store.Store     // nil: the node has no disk
+	FormerDir string           // where release 0.8 has kept its freezes
+	History   *history.History // nil on a leaf
+	Members   Members          // nil on a leaf, and on a node that is alone
+	Logger    *slog.Logger
+	Audit     *audit.Log // may be nil
 }
 
 // A Keeper has the freezes of one node, and keeps its cache in step with them.
 type Keeper struct {
 	Options
 	cache Cache
-	disk  disk
 	wake  chan struct{} // of run
 	ctx   context.Context
 	stop  context.CancelFunc
@@ -48,15 +45,14 @@ type Keeper struct {
 	leaf    leaf
 
 	adopting chan struct{} // allows one new state from elsewhere at a time, so that a snapshot is fetched once
-	saving   sync.Mutex    // protects the files, and is taken before mu
 
 	mu        sync.Mutex // protects the fields below
 	state     state
 	version   version // of state; without a text, that has changed since
 	snapshots map[uint64]*snapshot
-	onDisk    map[uint64]bool // the snapshots that were written
-	savedAs   uint64          // the digest of the state on disk
-	saved     chan struct{}   // closed after the next save
+	sizes     map[uint64]int // what each snapshot costs the cache
+	stored    state          // what the store has got
+	refused   error          // why the store has not got the rest; nil: it has
 	charged   int
 	layered   map[string]bool // the registries for which the cache has got a layer
 	recent    []selectedEnd   // the last hard invalidations, which a freeze on its way may not consider
@@ -66,21 +62,20 @@ type Keeper struct {
 
 // New returns a keeper that must be opened before its cache is.
 func New(o Options) *Keeper {
-	k := &Keeper{Options: o, disk: disk{o.FS, o.Dir}, wake: make(chan struct{}, 1), adopting: make(chan struct{}, 1), state: newState(), snapshots: map[uint64]*snapshot{},
-		onDisk: map[uint64]bool{}, saved: make(chan struct{}), layered: map[string]bool{}}
+	k := &Keeper{Options: o, wake: make(chan struct{}, 1), adopting: make(chan struct{}, 1), state: newState(), stored: newState(),
+		snapshots: map[uint64]*snapshot{}, sizes: map[uint64]int{}, layered: map[string]bool{}}
 	k.ctx, k.stop = context.WithCancel(context.Background())
 	k.members.init(k)
 	k.parent.init(k)
 	k.leaf.init(k)
-	k.savedAs = k.state.version().Digest
 	return k
 }
 
 // Open lays the freezes on the disk over the cache. The caller must close the keeper.
 func (k *Keeper) Open(c Cache) {
 	k.cache = c
-	if err := k.restore(); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		k.Logger.Error("freeze: the files cannot be read, so this node freezes only what other nodes tell it", "err", err)
+	if k.Store != nil {
+		k.restore()
 	}
 	k.wg.Go(k.run)
 	if k.Members != nil {
@@ -95,32 +90,12 @@ func (k *Keeper) Follow() {
 	}
 }
 
-func (k *Keeper) restore() error {
-	text, err := k.disk.read(stateFile)
-	if err != nil {
-		return err
-	}
-	return k.adopt(text, false, func(id uint64) ([]byte, error) {
-		k.mu.Lock()
-		k.onDisk[id] = true
-		k.mu.Unlock()
-		packed, err := k.disk.read(snapshotFile(id))
-		if err != nil {
-			err = errors.New(err.Error()) // this one must exist
-		}
-		return packed, err
-	})
-}
-
-// Close ends the keeper's work, and saves its state. The connections of leaves must have ended.
+// Close ends the keeper's work. The connections of leaves must have ended.
 func (k *Keeper) Close() {
 	k.mu.Lock()
 	k.stop()
 	k.mu.Unlock()
 	k.wg.Wait()
-	if k.cache != nil {
-		_ = k.save() // run has logged a failing disk
-	}
 }
 
 // spawn runs f beside the caller, unless the keeper is closed.
@@ -139,17 +114,13 @@ func signal(c chan struct{}) {
 	}
 }
 
-// run ends freezes on time, and saves and passes on each change.
+// run ends freezes on time, and passes on each change. It passes on those of hard invalidations only once a
+// second, since each node applies these itself.
 func (k *Keeper) run() {
-	failing := false
 	for {
 		var due <-chan time.Time
-		pause, err := k.expire(), k.save()
-		if err != nil && !failing {
-			k.Logger.Error("freeze: the disk does not have the freezes, so a restart may forget them", "err", err)
-		}
-		if failing = err != nil; failing || pause > 0 {
-			due = time.After(min(cmp.Or(pause, time.Second), time.Second)) // the machine may sleep, or its clock jump
+		if pause := k.expire(); pause > 0 {
+			due = time.After(min(pause, time.Second)) // the machine may sleep, or its clock jump
 		}
 		k.parent.tell()
 		signal(k.members.wake)
@@ -167,7 +138,9 @@ func (k *Keeper) expire() (pause time.Duration) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if slices.ContainsFunc(k.state.inOrder(), func(f registry.Freeze) bool { return !time.Now().Before(f.Until) }) {
-		k.installLocked()
+		k.installLocked(k.state.clone())
+	} else if k.refused != nil {
+		k.storeLocked()
 	}
 	for _, f := range k.state.freezes {
 		if left := max(time.Until(f.Until), time.Millisecond); pause == 0 || left < pause {
@@ -190,40 +163,9 @@ func (k *Keeper) currentLocked() version {
 	return k.version
 }
 
-// save makes the disk have the state, and only its snapshots.
-func (k *Keeper) save() (err error) {
-	k.saving.Lock()
-	defer k.saving.Unlock()
-	k.mu.Lock()
-	v, snapshots, onDisk, saved, isSame := k.currentLocked(), maps.Clone(k.snapshots), maps.Clone(k.onDisk), k.saved, k.savedAs == k.version.Digest
-	k.saved = make(chan struct{})
-	k.mu.Unlock()
-	defer close(saved)
-	if isSame {
-		return nil
-	}
-	names, written := map[string]bool{stateFile: true}, map[uint64]bool{}
-	for id, s := range snapshots {
-		if names[snapshotFile(id)], written[id] = true, true; !onDisk[id] {
-			err = errors.Join(err, k.disk.write(snapshotFile(id), s.packed))
-		}
-	}
-	if err == nil {
-		err = k.disk.write(stateFile, v.text)
-	}
-	if err != nil {
-		return err
-	}
-	k.disk.keepOnly(names)
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.savedAs, k.onDisk = v.Digest, written
-	return nil
-}
-
 // adopt merges an encoded state into the node's, once it has all its snapshots. With replaces, the node
 // keeps of its own state only what hard invalidations have taken out.
-func (k *Keeper) adopt(text []byte, replaces bool, fetch func(id uint64) ([]byte, error)) error {
+func (k *Keeper) adopt(text []byte, replaces bool, read func(id uint64) ([]byte, error)) error {
 	theirs, err := parseState(text)
 	if err != nil {
 		return err
@@ -245,23 +187,26 @@ func (k *Keeper) adopt(text []byte, replaces bool, fetch func(id uint64) ([]byte
 	k.mu.Unlock()
 	fetched := map[uint64]*snapshot{}
 	for _, f := range lacking {
-		s := &snapshot{}
-		if s.packed, err = fetch(f.ID); err == nil {
-			s.entries, err = unpack(s.packed, f.Registry, k.share)
-		}
-		if err != nil {
+		if fetched[f.ID], err = k.fetch(&f, read); err != nil {
 			return err
 		}
-		fetched[f.ID] = s
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	maps.Copy(k.snapshots, fetched)
 	if next := mergedLocked(); !maps.Equal(next.ends, k.state.ends) || len(fetched) > 0 || len(next.freezes) != len(k.state.freezes) {
-		k.state = next
-		k.installLocked()
+		k.installLocked(next)
 	}
 	return nil
+}
+
+// fetch returns the snapshot of a freeze, whose binary form comes from read.
+func (k *Keeper) fetch(f *registry.Freeze, read func(id uint64) ([]byte, error)) (s *snapshot, err error) {
+	s = &snapshot{}
+	if s.packed, err = read(f.ID); err == nil {
+		s.entries, err = unpack(s.packed, f.Registry, k.share)
+	}
+	return s, err
 }
 
 // share returns the record in the cache's memory if that has the same content, since most names of a snapshot have not changed.
@@ -275,38 +220,76 @@ func (k *Keeper) share(rec *registry.Record) *registry.Record {
 // bytesOfName is about what the cache needs for a frozen name, apart from its record.
 const bytesOfName = 500
 
-// installLocked gives the cache the records that the state leaves frozen.
-func (k *Keeper) installLocked() {
+// installLocked makes next the state, at the cost of the names that this may change.
+func (k *Keeper) installLocked(next state) {
+	next.prune(time.Now())
+	k.layLocked(next, k.state.changesTo(next))
+}
+
+// layLocked makes next the state, and gives the cache the frozen records whose names begin with a prefix in lower case.
+func (k *Keeper) layLocked(next state, prefix string) {
+	before := k.state
+	k.state = next
 	k.state.prune(time.Now())
-	maps.DeleteFunc(k.snapshots, func(id uint64, _ *snapshot) bool { return k.state.freezes[id].ID == 0 })
-	ends, layers, size := k.state.index(), map[string][]*registry.Entry{}, 0
+	for _, f := range before.inOrder() {
+		if _, goesOn := next.freezes[f.ID]; !goesOn {
+			k.noteFreeze(&f, false)
+		}
+	}
+	maps.DeleteFunc(k.snapshots, func(id uint64, _ *snapshot) bool { return next.freezes[id].ID == 0 })
+	maps.DeleteFunc(k.sizes, func(id uint64, _ int) bool { return next.freezes[id].ID == 0 || prefix == "" })
+	ends, layers, thawed, size := next.index(), map[string][]*registry.Entry{}, map[registry.Selector]bool{}, 0
 	for _, e := range k.recent {
 		ends.add(e)
 	}
-	for of, e := range k.state.ends { // these may have been frozen before a restart
+	for of, e := range next.ends { // these may have been frozen before a restart
 		if e.Command != 0 {
 			k.layered[of.Key.Registry] = true
 		}
 	}
-	for _, f := range k.state.inOrder() {
-		k.layered[f.Registry], size = true, size+len(k.snapshots[f.ID].packed)
+	for _, f := range next.inOrder() {
+		_, isKnown := before.freezes[f.ID]
+		if !isKnown {
+			k.noteFreeze(&f, true)
+		}
+		k.layered[f.Registry], size = true, size+k.sizeLocked(f.ID)
 		for _, e := range k.snapshots[f.ID].entries {
-			if size += bytesOfName; k.cache.Peek(e.Key) != e.Record {
-				size += e.Record.Size()
+			if !strings.HasPrefix(strings.ToLower(e.Name), prefix) {
+				continue
 			}
-			if out := ends.find(k.cache, &f, e); out == nil {
+			switch out := ends.find(k.cache, &f, e); {
+			case out == nil:
 				layers[f.Registry] = append(layers[f.Registry], e)
-			} else if out.Keep == 0 { // a recent one, of which other nodes must learn too
-				k.state.addEnd(out.Of, end{Purged: out.Purged, Keep: f.Until.UnixMilli()})
+			case out.Keep == 0: // a recent one, of which other nodes must learn too
+				next.addEnd(out.Of, end{Purged: out.Purged, Keep: f.Until.UnixMilli()})
+			case isKnown && !before.ends[out.Of].takesOut(&f, e.Verified):
+				thawed[out.Of] = true
 			}
 		}
 	}
+	k.storeLocked()
 	for name := range k.layered {
-		k.cache.Freeze(name, layers[name])
+		k.cache.Freeze(name, prefix, layers[name])
 	}
+	k.noteThawed(slices.Collect(maps.Keys(thawed)))
 	k.cache.Charge(size - k.charged)
 	k.charged, k.version = size, version{}
 	signal(k.wake)
+}
+
+// sizeLocked returns the memory that a snapshot needs. The store has a copy of its binary form.
+func (k *Keeper) sizeLocked(id uint64) int {
+	size, isKnown := k.sizes[id]
+	if !isKnown {
+		size = 2 * len(k.snapshots[id].packed)
+		for _, e := range k.snapshots[id].entries {
+			if size += bytesOfName; k.cache.Peek(e.Key) != e.Record {
+				size += e.Record.Size()
+			}
+		}
+		k.sizes[id] = size
+	}
+	return size
 }
 
 // Refresh lays the freezes over the cache again, after its registries have changed.
@@ -314,11 +297,11 @@ func (k *Keeper) Refresh() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.cache != nil && len(k.state.freezes) > 0 {
-		k.installLocked()
+		k.layLocked(k.state.clone(), "")
 	}
 }
 
-// Freezes returns those that are in force, the newest first.
+// Freezes returns those that are in force, the uppermost first.
 func (k *Keeper) Freezes() []registry.Freeze {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -328,7 +311,6 @@ func (k *Keeper) Freezes() []registry.Freeze {
 const (
 	recentFor  = 2 * time.Minute // longer than a freeze needs from its snapshot to the last member
 	mostRecent = 4096
-	saveWait   = 200 * time.Millisecond // of a hard invalidation, for a slow disk
 )
 
 // Invalidated implements cache.Options.Invalidated.
@@ -349,20 +331,19 @@ func (k *Keeper) Invalidated(inv *registry.Invalidation) {
 	if len(selectors) > 0 && k.History != nil {
 		k.History.Purge(selectors)
 	}
-	// One without a time stands for invalidations that the node has missed. Other nodes tell what those have taken out.
-	if len(selectors) == 0 || inv.At == 0 {
-		return
-	}
-	if saved := k.takeOut(selectors, inv.At, inv.Seq == 0); saved != nil {
-		select {
-		case <-saved:
-		case <-time.After(saveWait):
-		}
+	switch {
+	case len(selectors) == 0:
+	case inv.At != 0:
+		k.takeOut(selectors, inv.At, inv.Seq == 0)
+	case k.Members != nil && len(k.Freezes()) > 0:
+		// One without a time stands for invalidations that the node has missed. Other nodes know what those have taken out.
+		k.fallBehind()
+		signal(k.members.wake)
 	}
 }
 
-// takeOut applies a hard invalidation. If that changes the state, the result is closed once the disk has it.
-func (k *Keeper) takeOut(selectors []registry.Selector, at int64, isOwn bool) (saved <-chan struct{}) {
+// takeOut applies a hard invalidation. What it takes out is on the disk as soon as the invalidation is.
+func (k *Keeper) takeOut(selectors []registry.Selector, at int64, isOwn bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	e := end{Purged: at}
@@ -371,6 +352,7 @@ func (k *Keeper) takeOut(selectors []registry.Selector, at int64, isOwn bool) (s
 			e.Purged = max(e.Purged, f.At.UnixMilli())
 		}
 	}
+	var thawed []registry.Selector
 	for _, s := range selectors {
 		for len(k.recent) >= mostRecent || len(k.recent) > 0 && time.Since(time.UnixMilli(k.recent[0].Purged)) > recentFor {
 			k.recent = k.recent[1:]
@@ -380,13 +362,16 @@ func (k *Keeper) takeOut(selectors []registry.Selector, at int64, isOwn bool) (s
 			continue
 		}
 		k.state.addEnd(s, e)
-		k.version, saved = version{}, k.saved
-		if slices.ContainsFunc(k.state.inOrder(), func(f registry.Freeze) bool { return contains(s, f.FreezeScope) }) {
-			k.installLocked()
-		}
-		signal(k.wake)
+		k.storeEndLocked(s)
+		k.version, thawed = version{}, append(thawed, s)
 	}
-	return saved
+	k.noteThawed(thawed)
+	isEmptied := func(f registry.Freeze) bool {
+		return slices.ContainsFunc(thawed, func(s registry.Selector) bool { return contains(s, f.FreezeScope) })
+	}
+	if slices.ContainsFunc(k.state.inOrder(), isEmptied) {
+		k.installLocked(k.state.clone())
+	}
 }
 
 func (k *Keeper) heardOf(mark string) {

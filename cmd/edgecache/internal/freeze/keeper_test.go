@@ -1,7 +1,6 @@
 package freeze_test
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -16,8 +15,10 @@ import (
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/fleet/link"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/freeze"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/history"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
+	"github.com/edgecache/edgecache/store"
 )
 
 // A node has no gossip. Package simulation has whole clusters.
@@ -26,9 +27,15 @@ type node struct {
 	t      *testing.T
 	cache  *cache.Cache
 	source *registrytest.Fake
+	disk   *vfs.MemFS
+	log    *testkit.Buffer
 }
 
 var whole = registry.FreezeScope{Registry: "r"}
+
+func only(name string) registry.FreezeScope {
+	return registry.FreezeScope{Registry: "r", Service: name}
+}
 
 func must(t *testing.T, err error) {
 	t.Helper()
@@ -37,12 +44,28 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func start(t *testing.T, disk vfs.FS, isLeaf bool) *node { return startWith(t, disk, isLeaf, nil) }
+func start(t *testing.T, disk *vfs.MemFS, isLeaf bool) *node {
+	return startWith(t, disk, isLeaf, freeze.Options{})
+}
 
-func startWith(t *testing.T, disk vfs.FS, isLeaf bool, members freeze.Members) *node {
-	n, quiet := &node{t: t, source: registrytest.NewFake("r")}, slog.New(slog.DiscardHandler)
+// crashed returns the node that starts with what this one's disk has synced.
+func (n *node) crashed() *node { return start(n.t, n.disk.CrashClone(vfs.CrashCloneCfg{}), false) }
+
+func openStore(t *testing.T, disk vfs.FS) *store.Store {
+	o := store.Defaults()
+	o.Dir, o.FS, o.Logger = "/data", disk, slog.New(slog.DiscardHandler)
+	s, err := store.Open(o)
+	must(t, err)
+	t.Cleanup(func() { must(t, s.Close()) })
+	return s
+}
+
+func startWith(t *testing.T, disk *vfs.MemFS, isLeaf bool, o freeze.Options) *node {
+	n, quiet := &node{t: t, source: registrytest.NewFake("r"), disk: disk, log: &testkit.Buffer{}}, slog.New(slog.DiscardHandler)
 	n.source.Caps = registry.Capabilities{Watch: true, WatchAll: true, List: true, WatchList: true, Interval: 2 * n.source.Alive}
-	o, of := freeze.Options{Node: "one", FS: disk, Dir: "/freezes", Members: members, Logger: quiet}, cache.Defaults()
+	o.Node, o.Store, o.Logger = "one", openStore(t, disk), slog.New(slog.NewTextHandler(n.log, nil))
+	of := cache.Defaults()
+	of.Journal = o.Store
 	if !isLeaf {
 		o.History = history.New(history.Options{FS: disk, Dir: "/history", Keep: time.Hour, Room: func(int64) int64 { return 1 << 20 }, Logger: quiet})
 		of.Replaced = o.History.Replaced
@@ -67,7 +90,7 @@ func startWith(t *testing.T, disk vfs.FS, isLeaf bool, members freeze.Members) *
 // collapsed runs a test on a node whose services web and payroll had ten instances each at a minute. Now, web has one.
 func collapsed(t *testing.T, test func(t *testing.T, n *node, before time.Time)) {
 	synctest.Test(t, func(t *testing.T) {
-		n := start(t, vfs.NewMem(), false)
+		n := start(t, vfs.NewCrashableMem(), false)
 		n.put("web", 10)
 		n.put("payroll", 10)
 		before := time.Now().Truncate(time.Minute).Add(time.Minute)
@@ -109,6 +132,18 @@ func (n *node) freeze(r registry.FreezeRequest) registry.FreezeReport {
 	report, err := n.Freeze(n.t.Context(), r)
 	must(n.t, err)
 	return report
+}
+
+func (n *node) unfreeze(r registry.FreezeRequest) registry.FreezeReport {
+	n.t.Helper()
+	report, err := n.Unfreeze(n.t.Context(), r)
+	must(n.t, err)
+	return report
+}
+
+func (n *node) purge(s registry.Selector) {
+	n.t.Helper()
+	must(n.t, n.cache.Invalidate(n.t.Context(), &registry.Invalidation{Mode: registry.ModeHard, Selectors: []registry.Selector{s}}))
 }
 
 func (n *node) faults() (text string) {
@@ -221,34 +256,12 @@ func TestALeafWithRulesLearnsNoOtherName(t *testing.T) {
 		time.Sleep(time.Second)
 		leaf.want("web", -1, "10 frozen")
 		leaf.want("payroll", -1, "0")
-		state, err := disk.Open("/freezes/state.json")
-		must(t, err)
-		var text bytes.Buffer
-		_, err = text.ReadFrom(state)
-		if must(t, errors.Join(err, state.Close())); strings.Contains(text.String(), "payroll") {
-			t.Errorf("the leaf's disk has %s", &text)
+		if text := fmt.Sprint(leaf.Store.Notes("")); strings.Contains(text, "payroll") {
+			t.Errorf("the leaf's disk has %q", text)
 		}
-		must(t, n.cache.Invalidate(t.Context(), &registry.Invalidation{Mode: registry.ModeHard, Selectors: []registry.Selector{{Prefix: "w"}}}))
-		time.Sleep(time.Second)
+		n.purge(registry.Selector{Prefix: "w"})
+		time.Sleep(2 * time.Second)
 		leaf.want("web", -1, "0")
-	})
-}
-
-func TestADamagedSnapshotFreezesNothing(t *testing.T) {
-	collapsed(t, func(t *testing.T, n *node, before time.Time) {
-		id := n.freeze(registry.FreezeRequest{At: before}).Freeze.ID
-		for _, want := range []string{"10 frozen", "0"} {
-			disk := vfs.NewMem()
-			_, err := vfs.Clone(n.FS, disk, "/freezes", "/freezes")
-			must(t, err)
-			if want == "0" {
-				file, err := disk.OpenReadWrite(fmt.Sprint("/freezes/", id, ".snapshot"), vfs.WriteCategoryUnspecified)
-				must(t, err)
-				_, err = file.WriteAt([]byte("damage"), 40)
-				must(t, errors.Join(err, file.Close()))
-			}
-			start(t, disk, false).want("web", -1, want)
-		}
 	})
 }
 
@@ -279,5 +292,60 @@ func TestAWriteEndsNoFreezeAndErasesNoHistory(t *testing.T) {
 		time.Sleep(time.Second)
 		n.freeze(registry.FreezeRequest{At: before})
 		n.want("web", -1, "10 frozen")
+	})
+}
+
+func TestNothingAutomaticTouchesTheFreezeOfAnOperator(t *testing.T) {
+	collapsed(t, func(t *testing.T, n *node, _ time.Time) {
+		reads, err := registry.ParseReads([]string{"r/web", "r/payroll"})
+		must(t, err)
+		leaf, peer := start(t, vfs.NewMem(), true), link.Peer{Minor: link.Minor}
+		defer link.Pipe(link.PipeOptions{Parent: n.ForLeaves(), Leaf: leaf.ForParent(), ParentPeer: peer, LeafPeer: peer, Rights: link.Rights{Reads: reads}}).Close()
+		answer := func() {
+			n.AnswerCollapses(t.Context(), func(string, registry.FreezeRequest) {})
+			time.Sleep(time.Second)
+		}
+		n.freeze(registry.FreezeRequest{FreezeScope: only("web")})
+		answer()
+		for _, n := range []*node{n, leaf, n.crashed()} {
+			n.want("web", -1, "1 frozen")
+			n.want("payroll", -1, "10 frozen")
+		}
+		n.put("web", 19)
+		answer()
+		for _, n := range []*node{n, leaf, n.crashed()} {
+			n.want("web", -1, "1 frozen")
+			n.want("payroll", -1, "0")
+		}
+	})
+}
+
+func TestADryRunOfAnEndTellsWhatTheEndDoes(t *testing.T) {
+	collapsed(t, func(t *testing.T, n *node, before time.Time) {
+		n.freeze(registry.FreezeRequest{At: before})
+		for _, isDryRun := range []bool{true, false} {
+			n.want("web", -1, "10 frozen")
+			if report := n.unfreeze(registry.FreezeRequest{DryRun: isDryRun}); !report.Done || fmt.Sprint(report.Changes) != "[{payroll 10 -1} {web 10 1}]" {
+				t.Errorf("dry run %v: %+v", isDryRun, report)
+			}
+		}
+		n.want("web", -1, "1")
+	})
+}
+
+func TestACommandForSomeNamesLeavesTheOthersAsTheyAre(t *testing.T) {
+	collapsed(t, func(t *testing.T, n *node, before time.Time) {
+		n.freeze(registry.FreezeRequest{At: before})
+		n.put("Pay", 2)
+		n.freeze(registry.FreezeRequest{FreezeScope: only("Pay"), For: time.Minute})
+		for _, want := range []string{"2 frozen", "2"} {
+			n.want("Pay", -1, want)
+			n.want("payroll", -1, "10 frozen")
+			n.want("web", -1, "10 frozen")
+			if page, err := n.cache.Names(t.Context(), &registry.NamesQuery{Registry: "r", Limit: 10}); len(page.Rows) != 3 {
+				t.Errorf("the list is %+v, %v", page, err)
+			}
+			time.Sleep(2 * time.Minute)
+		}
 	})
 }

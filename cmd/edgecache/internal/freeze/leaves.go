@@ -25,6 +25,8 @@ const (
 	kindReport                                 // goes up
 )
 
+const stateFile = "state.json"
+
 // news say which state a parent has. They tell a leaf with rules nothing but that something has changed.
 type news struct {
 	version
@@ -204,7 +206,11 @@ func (p *parent) stateFor(reads *registry.Reads) []byte {
 			}
 		}
 		if len(entries) > 0 {
-			shown.freezes[f.ID] = registry.Freeze{ID: f.ID, FreezeScope: registry.FreezeScope{Registry: f.Registry}, At: f.At, Oldest: f.Oldest, Until: f.Until, Services: len(entries)}
+			by := ""
+			if isAutomatic(f.By) {
+				by = automaticBy + "a member"
+			}
+			shown.freezes[f.ID] = registry.Freeze{By: by, ID: f.ID, FreezeScope: registry.FreezeScope{Registry: f.Registry}, At: f.At, Oldest: f.Oldest, Until: f.Until, Services: len(entries)}
 		}
 	}
 	return shown.encode()
@@ -342,5 +348,8 @@ func (l *leaf) take(ctx context.Context, up *uplink) error {
 	if err != nil {
 		return err
 	}
-	return l.adopt(text, true, func(id uint64) ([]byte, error) { return read(strconv.FormatUint(id, 10)) })
+	if err = l.adopt(text, true, func(id uint64) ([]byte, error) { return read(strconv.FormatUint(id, 10)) }); err == nil {
+		_ = l.sync(ctx) // a leaf whose disk fails follows all the same, and is not synced after a restart
+	}
+	return err
 }

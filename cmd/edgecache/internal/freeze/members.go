@@ -77,8 +77,14 @@ type members struct {
 
 	talk   sync.Mutex // protects the fields below
 	loans  map[uint64]loan
-	agreed map[uint64]uint64 // by member: the digest of a state that it is known to have, or to ignore
-	busy   map[uint64]bool   // it is being told
+	agreed map[uint64]agreement // by member
+	busy   map[uint64]bool      // it is being told
+}
+
+// An agreement is the last state that a member has confirmed.
+type agreement struct {
+	digest, newest uint64
+	isOlder        bool // it ignores the state, and asks after its upgrade
 }
 
 type loan struct {
@@ -87,7 +93,7 @@ type loan struct {
 }
 
 func (m *members) init(k *Keeper) {
-	m.Keeper, m.wake, m.loans, m.agreed, m.busy = k, make(chan struct{}, 1), map[uint64]loan{}, map[uint64]uint64{}, map[uint64]bool{}
+	m.Keeper, m.wake, m.loans, m.agreed, m.busy = k, make(chan struct{}, 1), map[uint64]loan{}, map[uint64]agreement{}, map[uint64]bool{}
 }
 
 // run catches up while the member is behind, and tells each other member of a state that it may lack.
@@ -142,32 +148,35 @@ func (m *members) tellAll() (isOpen bool) {
 	defer m.talk.Unlock()
 	maps.DeleteFunc(m.loans, func(_ uint64, l loan) bool { return time.Now().After(l.until) })
 	for _, p := range peers {
-		if v.Newest == 0 || m.agreed[p.ID] == v.Digest {
+		if v.Newest == 0 || m.agreed[p.ID].digest == v.Digest {
 			continue
 		}
 		if isOpen = true; p.Connected && !m.busy[p.ID] {
 			m.busy[p.ID] = true
-			m.wg.Go(func() {
-				_ = m.tell(m.ctx, p) // the next round tries again
-				m.talk.Lock()
-				defer m.talk.Unlock()
-				delete(m.busy, p.ID)
-			})
+			m.wg.Go(func() { m.tell(p, v) })
 		}
 	}
 	return isOpen || len(m.loans) > 0
 }
 
-// tell returns once a member has this one's state on its disk, and serves by it.
-func (m *members) tell(ctx context.Context, p duty.Peer) error {
-	digest := m.current().Digest
-	_, err := m.call(ctx, workWithin, p, request{Step: stepTell, Digest: digest})
-	if err == nil || errors.Is(err, errOlder) { // An older one asks after its upgrade.
-		m.talk.Lock()
-		defer m.talk.Unlock()
-		m.agreed[p.ID] = digest
+// tell returns once a member has this one's state on its disk, and serves by it. After a failure, the next round tries again.
+func (m *members) tell(p duty.Peer, v version) {
+	_, err := m.call(m.ctx, workWithin, p, request{Step: stepTell, Digest: v.Digest})
+	m.talk.Lock()
+	defer m.talk.Unlock()
+	delete(m.busy, p.ID)
+	if isOlder := errors.Is(err, errOlder); err == nil || isOlder {
+		m.agreed[p.ID] = agreement{v.Digest, v.Newest, isOlder}
+		signal(m.wake) // the state may have changed meanwhile
 	}
-	return err
+}
+
+// follows reports whether a member has confirmed a command of this one.
+func (m *members) follows(p duty.Peer, command uint64) (follows, isOlder bool) {
+	m.talk.Lock()
+	defer m.talk.Unlock()
+	a := m.agreed[p.ID]
+	return a.newest >= command, a.isOlder
 }
 
 type reply struct {
@@ -254,7 +263,7 @@ func (m *members) serve(ctx context.Context, from uint64, r request) (a answer, 
 			}
 		}
 		m.parent.tell()
-		return answer{}, errors.Join(err, m.save())
+		return answer{}, errors.Join(err, m.sync(ctx))
 	case stepState:
 		a.data = m.current().text
 	case stepSnapshot:

@@ -11,6 +11,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/freeze"
 	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -38,7 +39,9 @@ func (p *partner) Call(ctx context.Context, _ uint64, request []byte) ([]byte, e
 func TestALargeHistoryAndItsSnapshotTravelInPieces(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		taker, holder := &partner{}, &partner{}
-		taker.node, holder.node = startWith(t, vfs.NewMem(), false, holder), startWith(t, vfs.NewMem(), false, taker)
+		taker.node, holder.node = startWith(t, vfs.NewMem(), false, freeze.Options{Members: holder}), startWith(t, vfs.NewMem(), false, freeze.Options{Members: taker})
+		taker.Follow()
+		holder.Follow()
 		const services = 40
 		for i := range services {
 			var list []registry.Instance
@@ -58,5 +61,27 @@ func TestALargeHistoryAndItsSnapshotTravelInPieces(t *testing.T) {
 		if taker.pieces.Load() < 3 || holder.pieces.Load() < 3 {
 			t.Errorf("the history had %d pieces, and the snapshot %d", holder.pieces.Load(), taker.pieces.Load())
 		}
+	})
+}
+
+func TestAMemberWhoseDiskFailsFollowsButDoesNotConfirm(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		taker, sick := &partner{}, &partner{}
+		taker.node, sick.node = startWith(t, vfs.NewMem(), false, freeze.Options{Members: sick}), startWith(t, vfs.NewMem(), false, freeze.Options{Members: taker})
+		taker.Follow()
+		sick.Follow()
+		taker.put("web", 3)
+		run := func(isDone bool) {
+			t.Helper()
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			if report, err := taker.Freeze(ctx, registry.FreezeRequest{}); err != nil || report.Done != isDone || (len(report.Pending) == 0) != isDone {
+				t.Errorf("got %+v, %v; want done %v", report, err, isDone)
+			}
+			sick.want("web", -1, "3 frozen")
+		}
+		run(true)
+		must(t, sick.Store.Close())
+		run(false)
 	})
 }

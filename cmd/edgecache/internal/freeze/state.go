@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -54,12 +55,86 @@ func (s state) prune(now time.Time) {
 	maps.DeleteFunc(s.ends, func(_ registry.Selector, e end) bool { return e.Keep <= now.UnixMilli() })
 	maps.DeleteFunc(s.freezes, func(_ uint64, f registry.Freeze) bool {
 		for of, e := range s.ends {
-			if contains(of, f.FreezeScope) && (f.ID < e.Command || e.takesOut(&f, f.At.UnixMilli())) {
+			isOwn := isAutomatic(f.By) && of == automaticOf(f.Registry)
+			if isOwn && f.ID < e.Command || contains(of, f.FreezeScope) && (f.ID < e.Command || e.takesOut(&f, f.At.UnixMilli())) {
 				return true
 			}
 		}
 		return !f.Until.After(now)
 	})
+}
+
+// automaticBy begins the author of each freeze that a member makes by itself. No other field outlasts a way through release 0.8.
+const automaticBy = "history.freeze_on_collapse of "
+
+func isAutomatic(by string) bool { return strings.HasPrefix(by, automaticBy) }
+
+// automaticOf returns the selector of a registry's automatic commands. It contains no scope, so they end no operator's freeze.
+func automaticOf(registryName string) registry.Selector {
+	return registry.Selector{Key: registry.Key{Registry: registryName}, Tag: "/automatic"}
+}
+
+// addCommand adds a command: the freeze f or, if that is nil, the end of those in the scope of r.
+func (s state) addCommand(id uint64, r *registry.FreezeRequest, f *registry.Freeze, keep time.Time) {
+	of, e := r.Selector(), end{Command: id, Keep: keep.UnixMilli()}
+	switch {
+	case f != nil:
+		s.freezes[id] = *f
+	case !isAutomatic(r.By):
+		e.Thawed = id
+	default:
+		// Release 0.8 ignores the end below. So an ordinary one covers the oldest freezes, as far as they are automatic.
+		for _, id := range slices.Sorted(maps.Keys(s.freezes)) {
+			if f := s.freezes[id]; f.Registry == r.Registry && isAutomatic(f.By) {
+				s.addEnd(of, end{Command: id + 1, Keep: e.Keep})
+			} else if f.Registry == r.Registry {
+				break
+			}
+		}
+	}
+	if isAutomatic(r.By) {
+		of = automaticOf(r.Registry)
+	}
+	s.addEnd(of, e)
+}
+
+// lastFor returns the id of the last command for a whole registry.
+func (s state) lastFor(registryName string) uint64 {
+	return max(s.ends[registry.Selector{Key: registry.Key{Registry: registryName}}].Command, s.ends[automaticOf(registryName)].Command)
+}
+
+// changesTo returns a prefix in lower case of all names that next may freeze otherwise.
+func (s state) changesTo(next state) (prefix string) {
+	changed := slices.Collect(differing(s.ends, next.ends))
+	for id := range differing(s.freezes, next.freezes) {
+		changed = append(changed, cmp.Or(s.freezes[id].FreezeScope, next.freezes[id].FreezeScope).Selector())
+	}
+	for i, of := range changed {
+		name := strings.ToLower(cmp.Or(of.Key.Name, of.Prefix))
+		if i == 0 {
+			prefix = name
+		}
+		for !strings.HasPrefix(name, prefix) {
+			prefix = prefix[:len(prefix)-1]
+		}
+	}
+	return prefix
+}
+
+// differing yields each key that has another value in b than in a, or is only in one of them.
+func differing[K, V comparable](a, b map[K]V) iter.Seq[K] {
+	return func(yield func(K) bool) {
+		for key, value := range a {
+			if other, ok := b[key]; (!ok || other != value) && !yield(key) {
+				return
+			}
+		}
+		for key := range b {
+			if _, ok := a[key]; !ok && !yield(key) {
+				return
+			}
+		}
+	}
 }
 
 // contains reports whether a selector certainly covers all names of a scope.
@@ -88,9 +163,17 @@ func (s state) has(command uint64) bool {
 	return false
 }
 
-// inOrder returns the freezes, the newest first.
+// inOrder returns the freezes, the uppermost first: those of operators lie over automatic ones, and newer over older ones.
 func (s state) inOrder() []registry.Freeze {
-	return slices.SortedFunc(maps.Values(s.freezes), func(a, b registry.Freeze) int { return cmp.Compare(b.ID, a.ID) })
+	return slices.SortedFunc(maps.Values(s.freezes), func(a, b registry.Freeze) int {
+		switch {
+		case isAutomatic(a.By) == isAutomatic(b.By):
+			return cmp.Compare(b.ID, a.ID)
+		case isAutomatic(a.By):
+			return 1
+		}
+		return -1
+	})
 }
 
 // An endIndex finds the ends that may cover a name. Its key is the name in lower case, and "" for wide selectors.

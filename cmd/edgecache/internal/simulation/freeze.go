@@ -16,7 +16,7 @@ import (
 
 // newKeeper gives a process its freezes, and a member its history, as a node does.
 func (p *process) newKeeper(of *cache.Options) {
-	o := freeze.Options{Node: p.node.name, FS: p.node.disk, Dir: "/freezes", Logger: slog.New(slog.DiscardHandler)}
+	o := freeze.Options{Node: p.node.name, Store: p.store, Logger: slog.New(slog.DiscardHandler)}
 	if !p.node.isLeaf() {
 		o.History = former.New(former.Options{FS: p.node.disk, Dir: "/history", Keep: time.Hour, Room: func(int64) int64 { return 1 << 30 }, Logger: o.Logger})
 		m := callingMember{member{p}}
