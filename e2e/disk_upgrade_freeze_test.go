@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -49,6 +51,63 @@ func TestAFreezeOfEachReleaseGoesOnAlsoOnALeaf(t *testing.T) {
 		leaf.isFrozenAt("first")
 		member.obeys(asOperator(t, "unfreeze", "--registry", "apps")...)
 		leaf.has("web", "second")
+	})
+}
+
+func TestAFreezeOutlastsARollingUpgradeFromTheLastRelease(t *testing.T) {
+	withEachRelease(t, testkit.LastRelease, func(t *testing.T, r release) {
+		apps, put := changingRegistry(t)
+		peers := []string{testkit.Address(t), testkit.Address(t), testkit.Address(t)}
+		var members []*node
+		for i, peer := range peers {
+			members = append(members, r.start(t, strings.Replace(loopback, "edge-1", fmt.Sprint("edge-", i+1), 1)+apps+
+				fmt.Sprintf("gossip: {peer_listen: %q, listen: %q, join: [%q, %q]}\n", peer, testkit.Address(t), peers[0], peers[1])))
+		}
+		inStep := func() {
+			for _, n := range members {
+				n.isSynced()
+				n.sees(len(peers))
+			}
+		}
+		allHave := func(id string) {
+			for _, n := range members {
+				n.has("web", id)
+			}
+		}
+		areFrozenAt := func(id string) {
+			t.Helper()
+			for _, n := range members {
+				n.awaits("the freeze has come", "/v1/services/web", func(a *answer) bool { return a.ids() == id && a.detail("frozen") })
+			}
+		}
+		inStep()
+		frozen := "first"
+		allHave(frozen)
+		members[0].obeys("freeze", "--registry", "apps")
+		areFrozenAt(frozen)
+		for i := range members {
+			next := fmt.Sprint("after-", i)
+			put(next)
+			members[i] = members[i].upgraded()
+			members[i].isFrozenAt(frozen)
+			if _, err := os.Stat(filepath.Join(members[i].dataDir(), "freezes")); !os.IsNotExist(err) {
+				t.Errorf("the release's folder is still there: %v", err)
+			}
+			inStep()
+			areFrozenAt(frozen)
+
+			// The programs take turns, so each command goes from the older to the newer one, and the other way.
+			members[2*i%3].obeys("unfreeze", "--registry", "apps")
+			allHave(next)
+			members[2-2*i%3].obeys("freeze", "--registry", "apps")
+			frozen = next
+			areFrozenAt(frozen)
+		}
+		put("last")
+		for _, n := range members {
+			n.kill()
+		}
+		members[0].upgraded().isFrozenAt(frozen)
 	})
 }
 

@@ -45,6 +45,8 @@ var twins = []*driver{
 	{name: "site/private", kind: mirrored, twin: playSite},
 	{name: "streams/http2", kind: mirrored, twin: playStreams, only: "one"},
 	{name: "streams/relay", kind: mirrored, twin: playRelay, only: "one"},
+	{name: "freeze/restarts", twin: playFreezeRestarts, only: "cluster"},
+	{name: "freeze/full-disks", twin: playFreezeDisks},
 }
 
 var twinShapes = []*shape{
