@@ -69,7 +69,7 @@ type learner struct {
 	err  error
 	told [][]registry.Selector
 	said []string // documents
-	hard []string // names
+	hard []string // names, if they thaw nothing
 }
 
 func (l *learner) Learn(_ context.Context, inv *registry.Invalidation, records []*registry.Record) error {
@@ -77,7 +77,7 @@ func (l *learner) Learn(_ context.Context, inv *registry.Invalidation, records [
 	defer l.mu.Unlock()
 	l.told = append(l.told, inv.Selectors)
 	for _, s := range inv.Selectors {
-		if inv.Mode == registry.ModeHard {
+		if inv.Mode == registry.ModeHard && inv.Automatic {
 			l.hard = append(l.hard, s.Key.Name)
 		}
 	}

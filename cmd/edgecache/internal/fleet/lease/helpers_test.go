@@ -180,6 +180,9 @@ func (s *spy) note(inv *registry.Invalidation) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	text := inv.Mode.String()
+	if inv.Automatic {
+		text += " automatic"
+	}
 	for _, sel := range inv.Selectors {
 		text += " " + sel.Key.Registry + "/" + sel.Key.Name + sel.Tag + sel.Prefix
 	}

@@ -52,6 +52,20 @@ func TestALeafHearsOnlyOfWhatItsTokenMayRead(t *testing.T) {
 	})
 }
 
+func TestAWriteStaysAutomaticOnItsWayUpAndDown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, writer, limited := openMember(t, newJournal(1), term), openLeaf(t, nil), openLeaf(t, nil)
+		writer.connect(t, m.Parent, mayAll)
+		limited.connect(t, m.Parent, reading(t, "a/web"))
+		limited.cache.forget()
+		if err := writer.cache.Invalidate(t.Context(), &registry.Invalidation{Mode: registry.ModeHard, Selectors: []registry.Selector{named("a/web"), named("a/db")}, Automatic: true}); err != nil {
+			t.Fatal(err)
+		}
+		pass(3 * delay)
+		limited.cache.saw(t, "hard automatic a/web")
+	})
+}
+
 func TestASlowLeafIsDroppedAndCatchesUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, l := openMember(t, newJournal(1), term), openLeaf(t, nil)
