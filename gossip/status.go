@@ -30,7 +30,7 @@ func (n *Node) Members(ctx context.Context) []registry.MemberStatus {
 		}
 		for _, v := range views {
 			hello := hellos[v.ID]
-			list = append(list, registry.MemberStatus{ID: v.ID.String(), Name: v.Name, State: stateOf(v, alive[v.ID]), Address: v.Address,
+			list = append(list, registry.MemberStatus{ID: v.ID.String(), Name: v.Name, State: stateOf(v, alive[v.ID]), Address: cmp.Or(v.Address, hello.Address),
 				Zone: hello.Zone, Version: releases.Number(hello.Version), Synced: v.Synced, Lag: v.Lag,
 				DelayMS: float64(v.Delay) / float64(protocol.Millisecond), Problem: wrong[v.ID]})
 		}

@@ -14,7 +14,7 @@ type Member struct {
 	Expelled bool   // it is out for ever
 	Key      bool   // this is no node but a key that an expelled member knew, see barred, or the floor
 	Name     string
-	Address  string // host:port of its peer streams
+	Address  string // host:port of its peer streams; "": it is at an address that another row has, see listedAddress
 }
 
 // Counts reports whether the member counts in majorities: it has entered, and

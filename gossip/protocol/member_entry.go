@@ -9,6 +9,7 @@ type entry struct {
 	seq     uint64 // the sequence of its entry's record in this epoch; 0: none
 
 	succeeded bool // it has been synced without any [Core.Predecessors]
+	returned  bool // it was known before it came to its present address, see listedAddress
 }
 
 // enter takes the next step of this node's entry, if that is possible.
@@ -38,15 +39,15 @@ func (c *Core) enter() {
 // moved reports whether the members know this node by an old name or address.
 func (c *Core) moved() bool {
 	me := c.members[c.config.Self.Node]
-	return me.Name != c.config.Self.Name || me.Address != c.config.Self.Address
+	return me.Name != c.config.Self.Name || me.Address != c.listedAddress()
 }
 
 // issueEntry issues the record of this node's entry. With in, the node has
 // entered at once, because it begins a cluster or had entered before.
 func (c *Core) issueEntry(in bool) {
 	self := c.config.Self
-	c.entry.pending = true
-	c.do(Issue{Member{ID: self.Node, Entry: c.nextEntry(), In: in, Name: self.Name, Address: self.Address}})
+	c.entry.pending, c.entry.returned = true, c.hasReturned()
+	c.do(Issue{Member{ID: self.Node, Entry: c.nextEntry(), In: in, Name: self.Name, Address: c.listedAddress()}})
 }
 
 // others returns the members that have entered, without this node.

@@ -6,7 +6,7 @@ import (
 )
 
 // Replaced returns a member that the caller should [Forget] now, because it does not
-// answer and a newer member has its address.
+// answer and a new member has entered at its address.
 //
 // The member may be alive all the same, beyond a partition or at another address.
 // Forgetting one live member is safe, since each majority without it shares a node with
@@ -40,4 +40,24 @@ func (c *Core) firstReplaced() (old Member, successors []Member) {
 		oldest[m.Address] = m
 	}
 	return Member{}, nil
+}
+
+// listedAddress returns the address for this node's row. Only a new member takes an
+// address over. A known one that returns at another's address, as pods do, lists none
+// until that other member has moved too, or is out. So no node of any version finds
+// anybody replaced. Peers still reach it, since they dial the other's address.
+func (c *Core) listedAddress() string {
+	self := c.config.Self
+	claims := func(m Member) bool { return m.ID != self.Node && !m.Out && m.Address == self.Address }
+	if c.hasReturned() && slices.ContainsFunc(c.allMembers(), claims) {
+		return ""
+	}
+	return self.Address
+}
+
+// hasReturned reports whether this node was a member before it came to its address.
+// That stays true once it is listed there, because it may hear of another's claim late.
+func (c *Core) hasReturned() bool {
+	me, known := c.members[c.config.Self.Node]
+	return c.entry.returned || known && (me.Out || me.Address != c.config.Self.Address)
 }

@@ -95,3 +95,32 @@ func TestTheNextReplacedMemberWaitsUntilAMajorityKnowsOfTheLast(t *testing.T) {
 		t.Errorf("it names %s, want the second", n.replaced())
 	}
 }
+
+func TestAKnownMemberThatReturnsAtAnothersAddressReplacesNobody(t *testing.T) {
+	for _, left := range []bool{false, true} {
+		members := []protocol.Member{row(1, 1), row(2, 2), row(3, 3), row(4, 4)}
+		members[3].Out = left
+		c := newCluster(t)
+		start := func(id protocol.NodeID, at string) *node {
+			n := c.start(id, protocol.Config{Members: members})
+			n.step(protocol.Moved{Address: at})
+			c.connectAll(n)
+			return n
+		}
+		witness := start(1, members[0].Address)
+		start(2, members[1].Address)
+		start(4, members[2].Address)
+		c.run(10 * second)
+		mustBeSynced(t, c.nodes...)
+		for _, n := range c.nodes {
+			if old := n.replaced(); old != 0 {
+				t.Errorf("after leaving %t: node %s names %s", left, n.self.Node, old)
+			}
+		}
+		start(3, members[3].Address)
+		c.run(3 * second)
+		if got := witness.core.Members(); got[2].Address != members[3].Address || got[3].Address != members[2].Address {
+			t.Errorf("after leaving %t, the two have not swapped their addresses: %+v", left, got)
+		}
+	}
+}
