@@ -23,8 +23,13 @@ var update = flag.Bool("update", false, "write the manifests anew from the chart
 // render returns what the chart makes of some values, or what Helm says against them.
 func render(t *testing.T, args ...string) (manifests string, err error) {
 	t.Helper()
+	return renderRelease(t, "edgecache", args...)
+}
+
+func renderRelease(t *testing.T, release string, args ...string) (manifests string, err error) {
+	t.Helper()
 	helm := exec.Command(filepath.Join(registrytest.Installed(t, "helm"), "bin/helm"),
-		append([]string{"template", "edgecache", "chart", "--namespace", "default", "--kube-version", "1.34.0"}, args...)...)
+		append([]string{"template", release, "chart", "--namespace", "default", "--kube-version", "1.34.0"}, args...)...)
 	home := t.TempDir() // Helm must not read the user's plugins and clusters
 	helm.Env = []string{"HOME=" + home, "KUBECONFIG=" + filepath.Join(home, "none")}
 	var out, errs bytes.Buffer

@@ -47,3 +47,17 @@ func TestTheUsualValuesReachOnlyTheirObjects(t *testing.T) {
 		}
 	}
 }
+
+func TestEachReleaseHasAKeyOfItsOwn(t *testing.T) {
+	t.Parallel()
+	for _, row := range []struct{ release, value, want string }{
+		{"edgecache", "replicas=3", "edgecache-gossip"},
+		{"edgecache-2", "kind=DaemonSet", "edgecache-2-gossip"},
+		{"shop", "replicas=3", "shop-edgecache-gossip"},
+		{"shop", "gossipSecret=edgecache-gossip", "edgecache-gossip"},
+	} {
+		if manifests, err := renderRelease(t, row.release, "--set", row.value); err != nil || !strings.Contains(manifests, "secretName: "+row.want+",") {
+			t.Errorf("%+v: the manifests lack that Secret: %v", row, err)
+		}
+	}
+}

@@ -14,8 +14,9 @@ config:
   registries:
     - {name: kubernetes, type: kubernetes}
 
-# The Secret with the key of the cluster, in the entry "secret".
-gossipSecret: edgecache-gossip
+# The Secret with the key of the cluster, in the entry "secret". Each release needs its own.
+# The default is the name of the StatefulSet or DaemonSet, followed by "-gossip".
+gossipSecret: ""
 
 # A Secret of the type kubernetes.io/tls, for both ports.
 tlsSecret: ""

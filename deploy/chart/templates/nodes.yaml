@@ -168,7 +168,7 @@ spec:
           {{- end }}
         {{- if not .Parent }}
         - name: gossip
-          secret: {secretName: {{ .Values.gossipSecret }}, defaultMode: 0440}
+          secret: {secretName: {{ .Values.gossipSecret | default (printf "%s-gossip" $name) }}, defaultMode: 0440}
         {{- else if $leaves.tokenSecret }}
         - name: leaves-token
           secret: {secretName: {{ $leaves.tokenSecret }}, defaultMode: 0440}
