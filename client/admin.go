@@ -181,6 +181,18 @@ func (c *Client) Expel(ctx context.Context, member string) error {
 	return c.removeMember(ctx, member, "expel", "expelled")
 }
 
+// Join makes one cluster of the node's and another, given the gossip.peer_listen of
+// one of its members. It returns once the node is synced with the members of both.
+func (c *Client) Join(ctx context.Context, address string) error {
+	body := struct {
+		Address string `json:"address"`
+	}{address}
+	return c.change(ctx, call{path: "/v1/members/join", body: body, wait: joinWait}, "joined")
+}
+
+// joinWait is how long a node waits for two clusters to be synced.
+const joinWait = 20 * time.Second
+
 func (c *Client) removeMember(ctx context.Context, member, how, done string) error {
 	return c.change(ctx, call{path: "/v1/members/" + url.PathEscape(member) + "/" + how}, done)
 }
@@ -214,7 +226,9 @@ func (c *Client) Plugins(ctx context.Context) ([]registry.PluginStatus, error) {
 // change asks for a change that the node confirms with the field done. The status alone
 // proves nothing, because some servers answer 200 to every request.
 func (c *Client) change(ctx context.Context, k call, done string) error {
-	k.method, k.body = http.MethodPost, struct{}{}
+	if k.method = http.MethodPost; k.body == nil {
+		k.body = struct{}{}
+	}
 	var fields map[string]any
 	a, err := c.call(ctx, k, &fields)
 	if err == nil && fields[done] == nil {

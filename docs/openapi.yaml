@@ -871,6 +871,42 @@ paths:
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+  /v1/members/join:
+    servers: *admin
+    post:
+      tags: [change]
+      operationId: join
+      summary: Make one cluster of this node's and another
+      description: |
+        Two established clusters unite only by this request. It waits up to 20 s until the node is synced with the members of both.
+        All members then count towards one majority, dead ones too. The request can be repeated, and cannot be undone.
+      security: [{}, {token: [admin]}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [address]
+              additionalProperties: false
+              properties:
+                address: {type: string, description: The `gossip.peer_listen` of a member of the other cluster.}
+      responses:
+        "200":
+          description: The two nodes are synced members of one cluster.
+          headers: *json_headers
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [joined]
+                additionalProperties: false
+                properties: {joined: {type: string}}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/MediaType"}
   /v1/members/{name}/expel:
     servers: *admin
     post:

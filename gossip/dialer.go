@@ -54,7 +54,7 @@ func (d *dialer) redial() {
 		}
 		all := len(missing) == 0 && d.metSeeds()
 		silent := len(d.silentSeeds())
-		d.post(protocol.Searched{All: all, Refused: d.refused(silent), Silent: silent})
+		d.post(protocol.Searched{All: all, Refused: d.refused(silent), Silent: silent, Seeking: d.seeking()})
 		select {
 		case <-tick.C:
 		case <-d.ctx.Done():

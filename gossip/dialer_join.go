@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/gossip/protocol"
 	"github.com/edgecache/edgecache/internal/base/retry"
 )
 
@@ -42,6 +43,33 @@ func (n *Node) joinsOnlyItself() bool {
 		mayBeOther := found == nil || len(*found) == 0 || slices.ContainsFunc(*found, isOther)
 		return mayBeOther && s.address != n.opts.Advertise
 	})
+}
+
+// looksNowhere reports whether each address in gossip.join is known to be this node's own.
+// Such a node is one at which the others look for their cluster.
+func (n *Node) looksNowhere() bool {
+	silent, _ := n.countSeeds(func(id protocol.NodeID) bool { return id == n.self() })
+	return silent == 0
+}
+
+// seeking reports whether this node and its fellow members answer at no more than half of the
+// addresses in gossip.join.
+func (n *Node) seeking() bool {
+	silent, all := n.countSeeds(func(id protocol.NodeID) bool { return id == n.self() || n.members.has(id) })
+	return silent > 0 && 2*silent >= all
+}
+
+// countSeeds returns at how many addresses in gossip.join none of some nodes answers, and how many
+// addresses there are.
+func (n *Node) countSeeds(wanted func(protocol.NodeID) bool) (silent, all int) {
+	answers := func(address string) bool {
+		return address == n.reachedAt() || slices.ContainsFunc(n.peers.at(address, n.self()), wanted)
+	}
+	all = len(n.seedsWithout(func(string) bool { return false }))
+	if slices.Contains(n.opts.Join, n.reachedAt()) {
+		all++ // seedsWithout never returns it
+	}
+	return len(n.seedsWithout(answers)), all
 }
 
 // seek dials the addresses of a seed until the node is closed.
@@ -101,9 +129,13 @@ func (d *dialer) metSeeds() bool {
 }
 
 // silentSeeds returns the addresses in gossip.join at which this node has met nobody.
-// Of a host with IPv4 and IPv6, it counts the family in which fewer are silent,
-// because a node may listen on only one.
-func (n *Node) silentSeeds() (silent []string) {
+func (n *Node) silentSeeds() []string {
+	return n.seedsWithout(func(address string) bool { return n.peers.hasAddress(address, n.self) })
+}
+
+// seedsWithout returns the addresses in gossip.join that give no answer. Of a host with IPv4
+// and IPv6, it counts the family in which fewer are silent, because a node may listen on only one.
+func (n *Node) seedsWithout(answers func(address string) bool) (silent []string) {
 	for _, s := range n.seeds {
 		found := s.found.Load()
 		switch {
@@ -111,19 +143,19 @@ func (n *Node) silentSeeds() (silent []string) {
 		case found == nil:
 			silent = append(silent, s.address)
 		default:
-			silent = append(silent, n.silentAmong(*found)...)
+			silent = append(silent, silentAmong(*found, answers)...)
 		}
 	}
 	slices.Sort(silent)
 	return slices.Compact(silent)
 }
 
-func (n *Node) silentAmong(addresses []string) []string {
+func silentAmong(addresses []string, answers func(string) bool) []string {
 	byFamily := map[bool][]string{}
 	for _, address := range addresses {
 		v6 := strings.HasPrefix(address, "[")
 		silent := byFamily[v6]
-		if !n.peers.hasAddress(address, n.self) {
+		if !answers(address) {
 			silent = append(silent, address)
 		}
 		byFamily[v6] = silent

@@ -2,12 +2,16 @@ package gossip
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/edgecache/edgecache/gossip/protocol"
 	"github.com/edgecache/edgecache/gossip/transport"
+	"github.com/edgecache/edgecache/internal/model/fault"
+	"github.com/edgecache/edgecache/registry"
 )
 
 const (
@@ -18,8 +22,7 @@ const (
 	strangerKept = time.Minute
 )
 
-// strangers has the nodes of other clusters that this node has met because one
-// of them took over the address of a member, or cannot merge with this cluster yet.
+// strangers has the nodes of other clusters that this node has met and refused.
 type strangers struct {
 	mu  sync.Mutex         // protects met
 	met map[string]meeting // by the address that this node dialed, or else by the one that the stranger gives
@@ -28,7 +31,10 @@ type strangers struct {
 // A meeting describes the streams with one stranger.
 type meeting struct {
 	id          protocol.NodeID
+	name        string
+	address     string // the one that it gives
 	gossip      string // the address of its mesh
+	why         protocol.Reason
 	first, last time.Time
 	logged      bool
 }
@@ -36,7 +42,7 @@ type meeting struct {
 // note notes a stranger, and reports whether to log it. That is so once, and
 // only if it stays a stranger: a new member may answer at the address of an old
 // one a moment before this node hears of it.
-func (s *strangers) note(address string, h protocol.Hello) (log bool) {
+func (s *strangers) note(address string, h protocol.Hello, why protocol.Reason) (m meeting, log bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
@@ -49,9 +55,24 @@ func (s *strangers) note(address string, h protocol.Hello) (log bool) {
 		m = meeting{id: h.Node, first: now}
 	}
 	log = !m.logged && now.Sub(m.first) >= strangerFor
-	m.gossip, m.last, m.logged = h.Gossip, now, m.logged || log
+	m.name, m.address, m.gossip, m.why = h.Name, h.Address, h.Gossip, why
+	m.last, m.logged = now, m.logged || log
 	s.met[address] = m
-	return log
+	return m, log
+}
+
+// lasting returns the strangers that were logged, and are still met.
+func (s *strangers) lasting() (list []meeting) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, m := range s.met {
+		again := slices.ContainsFunc(list, func(other meeting) bool { return other.id == m.id })
+		if m.logged && time.Since(m.last) < refusedFor && !again {
+			list = append(list, m)
+		}
+	}
+	slices.SortFunc(list, func(a, b meeting) int { return cmp.Compare(a.address, b.address) })
+	return list
 }
 
 // at reports whether a stranger has just answered at an address.
@@ -77,13 +98,32 @@ func (s *strangers) gossipingAt(address string) (id protocol.NodeID, ok bool) {
 // noteStranger notes that the peer of a stream is of another cluster.
 func (d *driver) noteStranger(s *transport.Stream, why protocol.Reason) {
 	of, ok := d.peers.of(s)
-	address := cmp.Or(s.Address(), of.hello.Address)
-	if !ok || !d.strangers.note(address, of.hello) {
+	if !ok {
 		return
 	}
-	advice := "it has this cluster's key or CA, so give each cluster its own, or a gossip.label"
-	if why == protocol.ReasonStranded {
-		advice = "if the unsynced one is left from before a rebuild, run there: " + forgetFailed
+	d.union.noteRefusal(s.Address(), why)
+	address := cmp.Or(s.Address(), of.hello.Address)
+	if m, log := d.strangers.note(address, of.hello, why); log {
+		d.log.Warn("gossip: a node of another cluster is refused; "+d.strangerRemedy(m), "node", m.name, "address", address, "because", why.String())
 	}
-	d.log.Warn("gossip: a node of another cluster is ignored; "+advice, "node", of.hello.Name, "address", address, "because", why.String())
 }
+
+// strangerFaults returns a fault for each node of another cluster that this node keeps refusing.
+func (n *Node) strangerFaults() (list []registry.Fault) {
+	for _, m := range n.strangers.lasting() {
+		if !n.members.has(m.id) {
+			list = append(list, fault.WithRemedy(fault.ClusterDegraded, "",
+				fmt.Sprintf("peer %s at %s is of another cluster, and is refused", m.name, m.address), n.strangerRemedy(m)))
+		}
+	}
+	return list
+}
+
+func (n *Node) strangerRemedy(m meeting) string {
+	if m.why == protocol.ReasonStranded {
+		return strandedRemedy
+	}
+	return "correct gossip.join, and give each cluster its own key; or to make one cluster of the two, run `" + n.command("edgecache members join "+m.address) + "`"
+}
+
+const strandedRemedy = "start the dead members of the unsynced cluster, or if they are gone for good, run there: " + forgetFailed

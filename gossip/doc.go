@@ -13,6 +13,7 @@
 //     goroutine uses.
 //   - dialer opens streams to members, and to the addresses in gossip.join.
 //     Only the latter may lead to nodes that are not members yet.
+//   - union joins another cluster when an operator says so.
 //   - peers says which nodes are at the other ends of streams, and members says
 //     who belongs to the cluster.
 //   - mesh spreads invalidations by memberlist gossip. An invalidation that

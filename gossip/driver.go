@@ -36,6 +36,7 @@ type driver struct {
 	announcements announcements
 
 	standingMoved bool // synced has changed in this step
+	beganEmpty    bool // the present core began without members
 	expelled      bool // it was logged that this node is expelled
 	silence       silence
 	replaced      protocol.Member // the last one that forgetReplaced forgot

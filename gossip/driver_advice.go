@@ -40,11 +40,14 @@ const (
 
 // forgetCommand returns the command that makes this node forget the failed
 // members.
-func (n *Node) forgetCommand() string {
+func (n *Node) forgetCommand() string { return n.command(forgetFailed) }
+
+// command returns a command with the flags by which it reaches this node.
+func (n *Node) command(words string) string {
 	if n.opts.Flags == nil {
-		return forgetFailed
+		return words
 	}
-	return forgetFailed + n.opts.Flags()
+	return words + n.opts.Flags()
 }
 
 // blockers returns the names of the failed members if there is no majority with

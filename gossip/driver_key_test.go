@@ -88,9 +88,9 @@ func TestGroupsThatUniteAgreeOnOneKey(t *testing.T) {
 	if bytes.Equal(agree(t, a...), agree(t, b...)) {
 		t.Fatal("two clusters have one key")
 	}
-	b[1].stop()
-	b[1].options.Join = []string{a[0].node.Address()}
-	b[1].start()
+	if err := b[1].join(a[0].node.Address()); err != nil {
+		t.Fatal(err)
+	}
 	agree(t, append(a, b...)...)
 }
 

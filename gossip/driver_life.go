@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"fmt"
+	"math/rand/v2"
 
 	"github.com/edgecache/edgecache/gossip/protocol"
 )
@@ -21,10 +22,11 @@ func (d *driver) begin() error {
 		d.log.Error("gossip: the list of members on disk cannot be read: this node starts without it", "err", err)
 	}
 	d.life++
-	d.identity = d.hello()
+	d.identity, d.beganEmpty = d.hello(), len(members) == 0
 	d.forgetUnlogged()
 	config := protocol.Config{Self: d.identity, Join: len(d.opts.Join) > 0, Expect: d.opts.Expect, Silent: len(d.opts.Join),
-		Alone: protocol.Time(d.opts.ReadyAfter), Raise: protocol.Time(d.opts.RaiseEvery), Marks: marks, Members: members}
+		Alone: protocol.Time(d.opts.ReadyAfter), Raise: protocol.Time(d.opts.RaiseEvery), Marks: marks, Members: members,
+		Cluster: protocol.NodeID(rand.Uint64() | 1)}
 	if d.readsFolds() {
 		config.FoldAt, config.Folds = foldAt, folds
 	}

@@ -22,7 +22,10 @@ func (d *driver) openStream(conn protocol.Conn, s *transport.Stream, said, heard
 		e.Keys = keyring.IDs([][]byte{s.PublicKey()})
 		d.noteCertified(heard.Node, e.Keys)
 	}
-	e.Redialed = e.Dialed && !d.joins(s.Address())
+	e.Ordered = e.Dialed && d.union.isOrderedAt(s.Address())
+	e.Redialed = e.Dialed && !e.Ordered && !d.joins(s.Address())
+	waitsToBeFound := d.beganEmpty && d.looksNowhere()
+	e.Unsought = !d.joins(s.Address()) && !d.joins(heard.Address) && !waitsToBeFound
 	switch {
 	case heard.Number == 0:
 	case e.Dialed:
@@ -51,7 +54,7 @@ func (d *driver) closeStream(e protocol.Close) {
 		return
 	}
 	d.dropStream(e.Conn)
-	if e.Reason == protocol.ReasonStranger || e.Reason == protocol.ReasonStranded {
+	if e.Reason == protocol.ReasonStranger || e.Reason == protocol.ReasonStranded || e.Reason == protocol.ReasonForeign {
 		d.noteStranger(s, e.Reason)
 		s.Close()
 		return

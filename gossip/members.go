@@ -25,15 +25,17 @@ type members struct {
 func (m *members) set(list []protocol.Member) {
 	names := make(map[protocol.NodeID]string, len(list))
 	var expelled []byte
+	hasExpelled := false
 	for _, one := range list {
 		if names[one.ID] = one.Name; one.Expelled {
 			expelled = binary.BigEndian.AppendUint64(expelled, uint64(one.ID))
+			hasExpelled = hasExpelled || !one.Key
 		}
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.list, m.names, m.described = list, names, described{}
-	m.hasExpelled, m.expelledSum = len(expelled) > 0, sha256.Sum256(expelled)
+	m.hasExpelled, m.expelledSum = hasExpelled, sha256.Sum256(expelled)
 }
 
 // expelledDigest returns a digest that is the same on nodes that know of the

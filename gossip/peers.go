@@ -104,6 +104,29 @@ func (p *peers) hasAddress(address string, self func() protocol.NodeID) bool {
 	return ok && (p.nodes[id] > 0 || id == self())
 }
 
+// at returns the nodes that may be at an address: those that are connected and give it as their
+// own, and the one that last answered there, if that is connected or this node itself.
+func (p *peers) at(address string, self protocol.NodeID) (list []protocol.NodeID) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, of := range p.byStream {
+		if of.hello.Address == address {
+			list = append(list, of.hello.Node)
+		}
+	}
+	if id, ok := p.answered[address]; ok && (p.nodes[id] > 0 || id == self) {
+		list = append(list, id)
+	}
+	return list
+}
+
+// answeredAt returns the node that last answered at an address that was dialed.
+func (p *peers) answeredAt(address string) protocol.NodeID {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.answered[address]
+}
+
 // connectedTo reports whether a stream leads to a node.
 func (p *peers) connectedTo(id protocol.NodeID) bool {
 	p.mu.Lock()

@@ -54,6 +54,7 @@ type Deps struct {
 	Fleet         func(ctx context.Context, q registry.FleetQuery) registry.Fleet                                  // nil: it is empty
 	Forget        func(ctx context.Context, member string) error                                                   // removes a dead member; nil: the node has no cluster
 	Expel         func(ctx context.Context, member string) error                                                   // removes a member, even if it is alive; nil: the node has no cluster
+	Join          func(ctx context.Context, address string) error                                                  // unites with the cluster at an address; nil: the node has no cluster
 	Keyring       func(ctx context.Context) (registry.KeyringReport, error)                                        // nil: the node has no cluster
 	Rotate        func(ctx context.Context, step registry.KeyringStep, key string) (registry.KeyringReport, error) // nil: the node has no cluster
 	Tokens        func() TokenLists                                                                                // nil: there are none

@@ -57,3 +57,35 @@ func (s *Server) removeMember(c *call, done string, remove func(ctx context.Cont
 	s.logChange(c, "member "+done, "member", name)
 	return writeJSON(c, fasthttp.StatusOK, map[string]string{done: name})
 }
+
+const joinTimeout = 20 * time.Second
+
+// joinCluster answers POST /v1/members/join.
+func (s *Server) joinCluster(c *call) error {
+	if err := noParameters(c); err != nil {
+		return err
+	}
+	body, err := jsonBody(c)
+	if err != nil {
+		return err
+	}
+	var address string
+	if err := decodeObject(body, "", map[string]fieldDecoder{"address": decodeString(&address)}); err != nil {
+		return err
+	}
+	if address == "" {
+		return problem.BadRequest("address", "address: host:port of a member of the other cluster expected")
+	}
+	if s.deps.Join == nil {
+		return problem.BadRequest("", "this node has no section gossip, so it can join no cluster")
+	}
+	c.tell().Detail = harmless(address)
+	ctx, cancel := context.WithTimeout(s.base, joinTimeout)
+	defer cancel()
+	if err := s.deps.Join(ctx, address); err != nil {
+		s.logChange(c, "cluster not joined", "address", address, "error", err)
+		return problem.BadRequest("", "%v", err)
+	}
+	s.logChange(c, "cluster joined", "address", address)
+	return writeJSON(c, fasthttp.StatusOK, map[string]string{"joined": address})
+}

@@ -55,6 +55,7 @@ var adminRoutes = []route{
 	{"GET", "/v1/status", auth.ScopeRead, classAdmin, (*Server).status},
 	{"GET", "/v1/members", auth.ScopeRead, classAdmin, (*Server).members},
 	{"GET", "/v1/fleet", auth.ScopeRead, classAdmin, (*Server).fleet},
+	{"POST", "/v1/members/join", auth.ScopeAdmin, classAdmin, (*Server).joinCluster},
 	{"POST", "/v1/members/{name}/forget", auth.ScopeAdmin, classAdmin, (*Server).forgetMember},
 	{"POST", "/v1/members/{name}/expel", auth.ScopeAdmin, classAdmin, (*Server).expelMember},
 	{"GET", "/v1/tokens", auth.ScopeAdmin, classAdmin, (*Server).listTokens},

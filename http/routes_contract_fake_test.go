@@ -393,6 +393,12 @@ func (n *contractNode) deps() http.Deps {
 		Forget:   n.forget,
 		Rollouts: contractRollouts{},
 		Freezes:  contractFreezes{},
+		Join: func(_ context.Context, address string) error {
+			if address != "b-1:7402" {
+				return errors.New("connection refused")
+			}
+			return nil
+		},
 		Expel: func(ctx context.Context, name string) error {
 			if name == "edge-1" {
 				return errors.New("edge-1 is this node itself: ask another to expel it")

@@ -19,7 +19,7 @@ import (
 func membersCommand(g *cli.Globals) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "members",
-		Short:   "List the members and the leaves, or expel a member",
+		Short:   "List the members and the leaves, expel a member, or join a cluster",
 		Example: "  edgecache members --address 10.0.0.1:7401",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -53,7 +53,7 @@ func membersCommand(g *cli.Globals) *cobra.Command {
 			})
 		},
 	}
-	cmd.AddCommand(leavesCommand(g), expelCommand(g))
+	cmd.AddCommand(leavesCommand(g), expelCommand(g), joinCommand(g))
 	return cmd
 }
 
@@ -123,6 +123,31 @@ func expelCommand(g *cli.Globals) *cobra.Command {
 					return g.PrintJSON(map[string]string{"expelled": args[0]})
 				}
 				fmt.Fprintln(g.Stdout, term.Clean(args[0])+" is expelled; if there is a gossip.secret_file, change its key: see edgecache keyring --help")
+				return nil
+			})
+		},
+	}
+}
+
+func joinCommand(g *cli.Globals) *cobra.Command {
+	return &cobra.Command{
+		Use:   "join HOST:PORT",
+		Short: "Make one cluster of this node's and another",
+		Long: "Make one cluster of this node's and another. HOST:PORT is the gossip.peer_listen of a member of the\n" +
+			"other cluster, which needs the same key, CA and label. All members of both then count towards\n" +
+			"one majority, dead ones too, and get each other's invalidations. No command undoes that.\n" +
+			"A new node needs no command: it joins through gossip.join.",
+		Example: "  edgecache members join edge-1:7402",
+		Args:    term.Args(cobra.ExactArgs(1)),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return g.Ask(func(c *client.Client) error {
+				if err := c.Join(cmd.Context(), args[0]); err != nil {
+					return err
+				}
+				if g.Output == "json" {
+					return g.PrintJSON(map[string]string{"joined": args[0]})
+				}
+				fmt.Fprintln(g.Stdout, "this node and "+term.Clean(args[0])+" are synced members of one cluster")
 				return nil
 			})
 		},

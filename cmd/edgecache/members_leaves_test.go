@@ -41,7 +41,7 @@ func TestTheCommandsTellOfLeavesAndTheirParents(t *testing.T) {
 	if _, _, errs := command(t, leaf.base, "members", "leaves"); !strings.Contains(errs, "this node is a leaf") {
 		t.Errorf("a leaf lists no leaves, and says %q", errs)
 	}
-	for _, args := range []string{"forget --failed", "forget edge-1", "members expel edge-1", "keyring list"} {
+	for _, args := range []string{"forget --failed", "forget edge-1", "members expel edge-1", "members join 127.0.0.1:1", "keyring list"} {
 		expectRun(t, cli.ExitFailed, "this node is a leaf", append(strings.Fields(args), "--address", leaf.base)...)
 	}
 	_, found := diagnose(t, leafOf(ports["ADMIN"]))

@@ -28,6 +28,7 @@ func TestMembersCommands(t *testing.T) {
 	}{
 		{[]string{"members", "expel", "test"}, cli.ExitFailed, "test is this node itself: ask another to expel it"},
 		{[]string{"members", "expel", "nobody"}, cli.ExitNotFound, `there is no member "nobody"`},
+		{[]string{"members", "join", "nowhere"}, cli.ExitFailed, "host:port of a member of the other cluster expected"},
 		{[]string{"members", "expel"}, cli.ExitUsage, "arg"},
 		{[]string{"forget", "nobody"}, cli.ExitNotFound, `there is no member "nobody"`},
 		{[]string{"forget", "nobody", "neither"}, cli.ExitNotFound, `there is no member "neither"`},

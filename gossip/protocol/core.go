@@ -41,6 +41,10 @@ type Config struct {
 	Marks   []Mark   // what the journal has logged
 	Members []Member // as they were last saved
 
+	// Cluster is a random id for the cluster, which this node uses if that has none yet.
+	// With 0, it gives none, as older nodes do.
+	Cluster NodeID
+
 	// KeepRows is how many rows of members that are out stay when older ones are
 	// dropped; 0: 32.
 	KeepRows int
@@ -80,6 +84,7 @@ type Core struct {
 	expelled       bool     // a member was expelled since closeExpelled last ran
 	expelling      []Expel  // members whose keys are not barred yet
 	roster         roster
+	formation      formation
 
 	peers map[Conn]*peer
 	// Sorted by Conn, so that runs can be repeated. Each change makes a copy,
@@ -120,7 +125,7 @@ func New(now Time, config Config) *Core {
 		epochs: map[EpochID]*epoch{}, withHoles: map[EpochID]*epoch{}, withAside: map[EpochID]*epoch{},
 		members: map[NodeID]Member{}, partings: partings{of: map[NodeID]*parting{}},
 		peers: map[Conn]*peer{}, streams: map[NodeID]*peer{}, nodes: map[NodeID]*node{},
-		reach: reach{unreached: map[*node]bool{}}}
+		reach: reach{unreached: map[*node]bool{}}, formation: formation{seeking: config.Join}}
 	for _, m := range config.Marks {
 		e := c.epoch(m.EpochID)
 		e.start, e.hard, e.newest = m.Start, m.Hard, m.Newest
@@ -197,6 +202,7 @@ func (c *Core) Step(now Time, e Event) []Effect {
 		if e.Refused {
 			c.lastRefused = c.now
 		}
+		c.noteSeeking(e.Seeking)
 	case Show:
 		c.show(c.peers[e.Conn])
 	case Moved:
@@ -260,6 +266,7 @@ func (c *Core) afterStep() {
 	c.continueExpelling()
 	c.closeExpelled()
 	c.enter()
+	c.establish()
 	c.continueLeaving()
 	c.renewReach()
 	c.answerWaits()

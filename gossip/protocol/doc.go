@@ -87,16 +87,13 @@
 // but their confirmations do not. A node enters once a majority of the members
 // that it was shown have logged its entry, and it has what they had logged by
 // then. So every majority that forms without the newcomer contains a member
-// that knows of it. When nodes with different lists of members meet, they merge
-// the lists. Nodes of two clusters meet only if one looks for a cluster at the
-// other's address. A node that dials a member and finds a stranger hangs up. So
-// does one whose majority the dead members of an unsynced stranger would take.
-// Nodes that wait for others to begin a cluster introduce their peers to each
-// other, so all meet even if they know only one address.
+// that knows of it. When nodes of one cluster meet, they merge their lists of
+// members. Nodes that wait for others to begin a cluster introduce their peers to
+// each other, so all meet even if they know only one address.
 //
-// The core forgets no member for its silence. But it names one whose address a
-// newer member has taken, see [Core.Replaced]. [Core.Predecessors] says when the
-// next member may be replaced.
+// The core forgets no member for its silence. But it names one at whose address a
+// new member has entered, see [Core.Replaced]. A known member that moves replaces
+// nobody. [Core.Predecessors] says when the next member may be replaced.
 //
 // A member that is out because another node said so may not know that yet, and
 // may still be synced. [LevelAll] waits for such a member until a majority
@@ -111,6 +108,17 @@
 // so the expelled node cannot come back as a new one. For one id, being
 // expelled or barred wins over everything else that is said of it. So the order
 // in which nodes hear of these changes does not matter.
+//
+// # Clusters
+//
+// Two lists are of one cluster if they have a member or the cluster's own row in
+// common. A node takes the list of another cluster only if it has none or its own
+// is still forming, and only from a node at which it looks for its cluster. So
+// nodes that were started together and have begun two clusters end up in one.
+// A cluster is established once its members have found each other at most of the
+// addresses at which they look, or after formFor. From then on only an operator's
+// order makes a member take such a list. Even then it hangs up if the dead members
+// of an unsynced cluster would take the majority from the other.
 //
 // # Files
 //

@@ -28,6 +28,8 @@ type (
 		Peer     Hello
 		Dialed   bool     // this node dialed the peer
 		Redialed bool     // it dialed the address of a member, and not one at which it looks for a cluster
+		Unsought bool     // this node looks for its cluster elsewhere, so the peer's is not that one
+		Ordered  bool     // an operator has told this node to unite with the peer's cluster
 		Number   uint64   // the number of the hello that the node which dialed said on this stream; 0: one of the two says no numbers
 		Keys     []NodeID // the ids of the keys that both ends have; empty: this node uses no keys
 	}
@@ -85,10 +87,11 @@ type (
 	// address at which this node looks is connected. Refused says that a node
 	// answers at one of them, but does not let this node in, or is not let in by
 	// this node. Silent is at how many of the addresses that it was given it has
-	// met nobody.
+	// met nobody. Seeking says that it and its fellow members answer at no more
+	// than half of these addresses.
 	Searched struct {
-		All, Refused bool
-		Silent       int
+		All, Refused, Seeking bool
+		Silent                int
 	}
 
 	// Show asks the core to send a peer what this node has logged since the

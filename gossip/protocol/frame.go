@@ -4,7 +4,7 @@ package protocol
 // other: older nodes skip what a newer minor version adds.
 const (
 	Major = 1
-	Minor = 11
+	Minor = 12
 )
 
 // A Hello is the first message on a stream, in both directions.
@@ -93,6 +93,10 @@ type Goodbye struct {
 	Members []Member // those on its disk, with which its next life begins
 }
 
+// A Seeking says whether the sender still looks for most of its cluster, see [Searched].
+// Until the first one, it does not. It exists since minor version 12.
+type Seeking struct{ Still bool }
+
 // A Refused says why the sender closes the stream.
 type Refused struct{ Reason Reason }
 
@@ -105,6 +109,7 @@ func (Introduction) frame() {}
 func (Fence) frame()        {}
 func (Starved) frame()      {}
 func (Goodbye) frame()      {}
+func (Seeking) frame()      {}
 
 // A Reason says why a stream was refused.
 type Reason uint8
@@ -121,8 +126,9 @@ const (
 	ReasonSilent                      // nothing arrived from the node for too long
 	ReasonExpelled                    // the node was expelled
 	ReasonBarred                      // the node is no member, and all its keys are barred
-	ReasonStranger                    // the node is of another cluster, and neither end wants to join the other; never sent
+	ReasonStranger                    // the node is unknown, and answers at the address of a member; never sent
 	ReasonStranded                    // the node is of another cluster, and a merge could cost the majority; never sent
+	ReasonForeign                     // the node is of another cluster, which this one does not look for; never sent
 )
 
 func (r Reason) String() string {
@@ -149,6 +155,8 @@ func (r Reason) String() string {
 		return "an address of a dead member is in use again, in the other cluster"
 	case ReasonStranded:
 		return "one of the two clusters is unsynced, and its dead members would take the majority from the other"
+	case ReasonForeign:
+		return "two clusters unite only by a command"
 	}
 	return "unknown"
 }

@@ -22,7 +22,8 @@ func (c *Core) receiveGoodbye(p *peer, g Goodbye) {
 		return
 	}
 	// With other members on its disk, the next life could be synced by a majority that shares no node with ours.
-	if !c.members[p.hello.Node].Counts() || !slices.Equal(g.Members, c.allMembers()) {
+	theirs, own := slices.DeleteFunc(slices.Clone(g.Members), Member.isCluster), slices.DeleteFunc(c.Members(), Member.isCluster)
+	if !c.members[p.hello.Node].Counts() || !slices.Equal(theirs, own) {
 		return
 	}
 	if i, absent := slices.BinarySearch(c.absences.members, p.hello.Node); !absent {

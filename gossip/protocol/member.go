@@ -2,7 +2,7 @@ package protocol
 
 import "slices"
 
-// A Member is one node of the cluster, or a barred key. If two nodes have
+// A Member is one node of the cluster, a barred key or the cluster. If two nodes have
 // different states of a member, the one with the greater Entry is right. If
 // their Entry is the same, In and Out are true if they are true in either
 // state. Expelled and Key stay true in any case.
@@ -12,7 +12,7 @@ type Member struct {
 	In       bool   // it has entered, and counts in majorities
 	Out      bool   // it left, was forgotten or was expelled
 	Expelled bool   // it is out for ever
-	Key      bool   // this is no node but a key that an expelled member knew, see barred, or the floor
+	Key      bool   // this is no node but a key that an expelled member knew, see barred, or the floor, or the cluster
 	Name     string
 	Address  string // host:port of its peer streams; "": it is at an address that another row has, see listedAddress
 }
@@ -88,6 +88,9 @@ func (c *Core) mergeMember(m Member) {
 	}
 	c.members[m.ID] = n
 	c.membersVersion++
+	if n.isCluster() {
+		return // no majority changes, so absences go on
+	}
 	c.absences = absences{since: c.now}
 	c.tally.valid, c.recheckSynced, c.partings.changed = false, true, true
 	switch {
@@ -106,6 +109,7 @@ func (c *Core) mergeMember(m Member) {
 
 // issuedChange takes over a change of a member that this node has issued.
 func (c *Core) issuedChange(r Record) {
+	hadCluster := c.currentFormation().stage != unattached
 	c.mergeMember(*r.Change)
 	if r.Change.ID != c.config.Self.Node {
 		return
@@ -116,6 +120,9 @@ func (c *Core) issuedChange(r Record) {
 		c.leave.seq = r.ID.Seq
 	case r.Change.In:
 		c.entry.done, c.recheckSynced = true, true
+		if !hadCluster {
+			c.beginCluster()
+		}
 	default:
 		c.entry.seq = r.ID.Seq
 		for _, n := range c.nodes {

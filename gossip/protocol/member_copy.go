@@ -20,7 +20,7 @@ func MayBeCopy(id NodeID, name string, members []Member) (keep []Member, may boo
 	switch {
 	case me.Name == name, me.Expelled, !me.Out && !alone:
 		return members, false
-	case len(members) == 1:
+	case !slices.ContainsFunc(members, func(m Member) bool { return m.ID != id && !m.isCluster() }):
 		return nil, true // the original may run on, and must not hear that it is out
 	}
 	keep = slices.Clone(members)

@@ -30,6 +30,10 @@ type peer struct {
 	rival     *peer  // a stream from the same id and another epoch; it takes over if this one is silent
 	challenge uint64 // the beacon that this stream has to answer
 
+	sought, ordered      bool // see [Connected]
+	gathered             bool // neither end had a cluster at its first state
+	seeking, toldSeeking bool // the last [Seeking] that was received, and sent
+
 	screened bool // it waits for its first state, see screen
 	twin     bool // the other end has this node's id
 }

@@ -8,7 +8,8 @@ import (
 // connect begins to use a new stream, or refuses it, or lets it wait.
 func (c *Core) connect(e Connected) {
 	self := c.config.Self
-	p := &peer{conn: e.Conn, hello: e.Peer, dialed: e.Dialed, number: e.Number, receivedAt: c.now, keys: e.Keys}
+	p := &peer{conn: e.Conn, hello: e.Peer, dialed: e.Dialed, number: e.Number, receivedAt: c.now, keys: e.Keys,
+		sought: !e.Unsought, ordered: e.Ordered}
 	c.peers[e.Conn] = p
 	i, _ := slices.BinarySearchFunc(c.peersInOrder, p.conn, byConn)
 	c.peersInOrder = slices.Insert(slices.Clone(c.peersInOrder), i, p)
@@ -23,7 +24,7 @@ func (c *Core) connect(e Connected) {
 	case c.closeBarred(p):
 	case e.Peer.Node == self.Node:
 		c.meetTwin(p)
-	case !known && !e.Dialed && e.Peer.Minor < avoidsStrangers:
+	case !known && c.mustScreen(e.Peer):
 		p.screened = true
 	default:
 		c.use(p)
@@ -100,6 +101,7 @@ func (c *Core) accept(p *peer) {
 	p.accepted, p.receivedAt = true, c.now
 	c.streams[p.hello.Node] = p
 	c.tellStarved(p)
+	c.tellSeeking(p)
 	c.sendState(p, true)
 }
 

@@ -43,6 +43,8 @@ func (c *Core) receive(p *peer, f Frame) {
 		c.receiveGoodbye(p, f)
 	case Starved:
 		p.starvedUntil = c.now + f.For
+	case Seeking:
+		p.seeking = f.Still
 	case Pulled:
 		c.receivePulled(p, f)
 	}
@@ -77,8 +79,7 @@ func (c *Core) receiveState(p *peer, s State) {
 		c.close(p, ReasonProtocol)
 		return
 	}
-	if !p.receivedFull && c.mergeWaits(s) {
-		c.closeStranger(p, ReasonStranded)
+	if !c.admitList(p, s) {
 		return
 	}
 	if s.Full {
@@ -104,6 +105,7 @@ func (c *Core) receiveState(p *peer, s State) {
 	}
 	c.noteConfirmed(p.hello.Node, n)
 	n.terms = s.Terms // before inheritHolds reads them
+	hadCluster := c.currentFormation().stage != unattached
 	c.mergeMembers(s.Members)
 	if len(s.Members) > 0 {
 		c.notePartings(p.hello.Node, s.Members)
@@ -132,6 +134,9 @@ func (c *Core) receiveState(p *peer, s State) {
 	c.updateReached(n)
 	if s.Beacon != 0 {
 		c.sendState(p, c.now-p.askedAt >= askAlong)
+	}
+	if !hadCluster && c.currentFormation().stage != unattached {
+		c.sendStates(false) // before any record, see admitList
 	}
 }
 

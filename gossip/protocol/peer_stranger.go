@@ -2,9 +2,8 @@ package protocol
 
 import "slices"
 
-// avoidsStrangers is the first minor version whose nodes close the stream when
-// they dial a member and find a stranger.
-const avoidsStrangers = 5
+// keepsApart is the first minor version whose nodes refuse the list of another cluster.
+const keepsApart = 12
 
 // closeStranger closes a stream to a node of another cluster. It sends no
 // reason, since an older node would log that at each of its tries.
@@ -13,45 +12,60 @@ func (c *Core) closeStranger(p *peer, why Reason) {
 	c.disconnect(p.conn)
 }
 
-// screen judges an unknown, older node that has dialed this one, by its first
-// state. Such a node unites with whoever answers, so it is shown nothing before.
+// mustScreen reports whether an unknown node is to be shown nothing before its first
+// state. An older node takes any list, and would then have members in common with this one.
+func (c *Core) mustScreen(h Hello) bool {
+	return h.Minor < min(c.config.Self.Minor, keepsApart) && c.currentFormation().stage != unattached
+}
+
+// screen judges a node that was shown nothing, by its first state.
 func (c *Core) screen(p *peer, s State) {
-	p.screened = false
-	if c.mistakenBy(s.Members) {
-		c.closeStranger(p, ReasonStranger)
-	} else {
+	if p.screened = false; c.admitList(p, s) {
 		c.use(p)
 	}
 }
 
-// mistakenBy reports whether a node with these members has dialed one of them,
-// and has found this node instead. That member may also be this node's former
-// self, if this node has its name and no other cluster.
-func (c *Core) mistakenBy(members []Member) (mistaken bool) {
-	self := c.config.Self
-	for _, m := range members {
-		if _, known := c.members[m.ID]; known && !m.Key || m.ID == self.Node {
-			return false
-		}
-		if !m.Out && m.Address == self.Address && (m.Name != self.Name || len(c.others()) > 0) {
-			mistaken = true
-		}
+// admitList reports whether this node may take over the members of a state, and closes
+// the stream otherwise. Each list is judged, because two nodes may meet without a
+// cluster and then find different ones. For the same reason, a node shows its first list
+// before it sends a record: the record of its entry would give the two a member in common.
+//
+// It is enough that one end takes the other's list. Then the two have members in
+// common, and their next stream completes the union.
+func (c *Core) admitList(p *peer, s State) bool {
+	if _, known := c.members[p.hello.Node]; known {
+		return true
 	}
-	return mistaken
+	theirs, own := stageOf(s.Members), c.currentFormation().stage
+	if !p.receivedFull {
+		p.gathered = theirs == unattached && own == unattached
+	}
+	wanted := p.sought || p.gathered || c.wasIntroduced(p.hello.Node)
+	switch {
+	case theirs == unattached, c.sharesCluster(s.Members):
+		return true
+	case !p.ordered && (own == established || !wanted):
+		c.closeStranger(p, ReasonForeign)
+	case c.mergeWaits(s):
+		c.closeStranger(p, ReasonStranded)
+	default:
+		return true
+	}
+	return false
 }
 
-// mergeWaits reports whether a peer's first state is that of another cluster, and one
-// of the two could take the majority from the other. If only one end sees that and the
-// other merges the lists, the two have a member in common, and their next stream
-// completes the merge.
-func (c *Core) mergeWaits(s State) bool {
-	common := func(m Member) bool {
+// sharesCluster reports whether a list is of this node's cluster. Two clusters may have
+// barred the same key, and all have the same floor.
+func (c *Core) sharesCluster(list []Member) bool {
+	return slices.ContainsFunc(list, func(m Member) bool {
 		_, known := c.members[m.ID]
-		return known && !m.Key
-	}
-	if slices.ContainsFunc(s.Members, common) {
-		return false
-	}
+		return known && (!m.Key || m.isCluster())
+	})
+}
+
+// mergeWaits reports whether this node's cluster or that of a state could take the
+// majority from the other.
+func (c *Core) mergeWaits(s State) bool {
 	own := c.allMembers()
 	theirsWould := s.Unsynced && outvotes(s.Members, s.Entered, own)
 	oursWould := !c.isSynced() && outvotes(own, c.entry.done, s.Members)

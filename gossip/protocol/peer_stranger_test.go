@@ -6,32 +6,61 @@ import (
 	"github.com/edgecache/edgecache/gossip/protocol"
 )
 
-func TestOnlyJoiningUnitesWithAStranger(t *testing.T) {
-	const here = "edge-0:7402"
+func TestOnlyAnOrderUnitesAnEstablishedClusterWithAnother(t *testing.T) {
 	own := protocol.Member{ID: 70, Entry: 1, In: true, Name: "other", Address: "other:7402"}
-	dead := protocol.Member{ID: 71, Entry: 1, In: true, Name: "edge-0", Address: here}
 	common := protocol.Member{ID: 2, Entry: 1, In: true, Name: "edge-1", Address: "edge-1:7402"}
+	const older = 11
 	for name, row := range map[string]struct {
-		connected protocol.Connected
-		minor     uint16
-		members   []protocol.Member
-		unites    bool
+		connected     protocol.Connected
+		minor         uint16
+		members       []protocol.Member
+		shown, unites bool
 	}{
-		"dialed as a member":            {protocol.Connected{Dialed: true, Redialed: true}, 5, []protocol.Member{own}, false},
-		"dialed to join":                {protocol.Connected{Dialed: true}, 5, []protocol.Member{own}, true},
-		"it joins":                      {protocol.Connected{}, 5, []protocol.Member{own, dead}, true},
-		"an older one joins":            {protocol.Connected{}, 4, []protocol.Member{own}, true},
-		"an older one dials its member": {protocol.Connected{}, 4, []protocol.Member{own, dead}, false},
-		"an older one of this cluster":  {protocol.Connected{}, 4, []protocol.Member{common, own, dead}, true},
+		"dialed as a member":           {protocol.Connected{Dialed: true, Redialed: true}, protocol.Minor, []protocol.Member{own}, false, false},
+		"dialed to join":               {protocol.Connected{Dialed: true}, protocol.Minor, []protocol.Member{own}, true, false},
+		"it dials":                     {protocol.Connected{}, protocol.Minor, []protocol.Member{own}, true, false},
+		"dialed by an order":           {protocol.Connected{Dialed: true, Ordered: true}, protocol.Minor, []protocol.Member{own}, true, true},
+		"it has had an order":          {protocol.Connected{}, protocol.Minor, []protocol.Member{common, own}, true, true},
+		"an older one dials":           {protocol.Connected{}, older, []protocol.Member{own}, false, false},
+		"an older one is dialed":       {protocol.Connected{Dialed: true}, older, []protocol.Member{own}, false, false},
+		"an older one, by an order":    {protocol.Connected{Dialed: true, Ordered: true}, older, []protocol.Member{own}, true, true},
+		"an older one that is new":     {protocol.Connected{}, older, nil, true, false},
+		"an older one of this cluster": {protocol.Connected{}, older, []protocol.Member{common, own}, true, true},
 	} {
 		c := newCrowd(2)
 		e := row.connected
 		e.Conn, e.Peer = 9, protocol.Hello{Major: protocol.Major, Minor: row.minor, Node: own.ID, Epoch: 1}
 		shown := c.step(e)
 		shown += c.step(protocol.Received{Conn: 9, Frame: protocol.State{Full: true, Entered: true, Members: row.members}})
-		if united := len(c.core.Members()) > 3; united != row.unites || (shown > 0) != row.unites {
+		if united := len(c.core.Members()) > 3; united != row.unites || (shown > 0) != row.shown {
 			t.Errorf("%s: united %t, and was shown %d states", name, united, shown)
 		}
+	}
+}
+
+func TestANewNodeTakesOnlyAClusterThatItLooksFor(t *testing.T) {
+	for _, unsought := range []bool{false, true} {
+		n := newCluster(t).start(1, protocol.Config{Join: true, Alone: protocol.Forever})
+		n.step(protocol.Connected{Conn: 9, Unsought: unsought, Peer: protocol.Hello{Major: protocol.Major, Minor: protocol.Minor, Node: 70, Epoch: 1}})
+		n.step(protocol.Received{Conn: 9, Frame: protocol.State{Full: true, Entered: true, Members: []protocol.Member{row(70, 1)}}})
+		if got := n.core.Members(); (len(got) == 0) != unsought {
+			t.Errorf("unsought %t: %+v", unsought, got)
+		}
+	}
+}
+
+func TestTwoNewNodesThatFindDifferentClustersDoNotUniteThem(t *testing.T) {
+	c := newCluster(t)
+	a, b := c.start(1, protocol.Config{Members: []protocol.Member{row(1, 1)}}), c.start(2, protocol.Config{Members: []protocol.Member{row(2, 1)}})
+	config := protocol.Config{Join: true, Alone: protocol.Forever}
+	newA, newB := c.start(3, config), c.start(4, config)
+	c.connect(newA, newB)
+	c.run(second)
+	c.connect(newA, a)
+	c.connect(newB, b)
+	c.run(3 * second)
+	for _, n := range c.nodes {
+		mustList(t, n, map[string]int{"alive": 2})
 	}
 }
 
@@ -47,7 +76,7 @@ func TestAnUnsyncedStrangerUnitesOnlyIfTheMajorityHolds(t *testing.T) {
 			members = append(members, protocol.Member{ID: 71 + i, Entry: 1, In: true})
 		}
 		n := all[0]
-		n.step(protocol.Connected{Conn: c.conns + 2, Peer: protocol.Hello{Major: protocol.Major, Minor: protocol.Minor, Node: 70, Epoch: 1}})
+		n.step(protocol.Connected{Conn: c.conns + 2, Ordered: true, Peer: protocol.Hello{Major: protocol.Major, Minor: protocol.Minor, Node: 70, Epoch: 1}})
 		n.step(protocol.Received{Conn: c.conns + 2, Frame: protocol.State{Full: true, Entered: row.entered, Unsynced: row.unsynced, Members: members}})
 		if united := len(n.core.Members()) > 3; united != row.unites {
 			t.Errorf("%+v: united %t", row, united)

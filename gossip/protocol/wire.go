@@ -25,6 +25,7 @@ import (
 //	fence   = origin, epoch, sequence, list of nodes
 //	starved = for, in nanoseconds
 //	goodbye = list of members
+//	seeking = still (1 byte)
 //	mark    = origin, epoch, start, hard, list of ranges
 //	range   = from, to
 //
@@ -45,6 +46,7 @@ const (
 	kindFence
 	kindStarved
 	kindGoodbye
+	kindSeeking
 )
 
 const (
@@ -144,6 +146,8 @@ func AppendFrame(dst []byte, f Frame) []byte {
 		return binary.AppendUvarint(append(dst, kindStarved), uint64(f.For))
 	case Goodbye:
 		return appendMembers(append(dst, kindGoodbye), f.Members)
+	case Seeking:
+		return append(dst, kindSeeking, bit(1, f.Still))
 	}
 	panic(fmt.Sprintf("protocol: a frame %T has no binary form", f))
 }
@@ -174,6 +178,8 @@ func ParseFrame(data []byte) (Frame, error) {
 		f = Starved{Time(min(d.Uvarint(), uint64(starvedFor)))}
 	case kindGoodbye:
 		f = Goodbye{d.members()}
+	case kindSeeking:
+		f = Seeking{d.Byte() != 0}
 	}
 	if d.Err != nil {
 		return nil, d.Failed(fmt.Sprintf("frame of kind %d", kind))

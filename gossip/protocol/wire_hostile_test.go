@@ -13,7 +13,7 @@ import (
 
 func TestNewerMinorVersionsAreUnderstood(t *testing.T) {
 	for kind := range 256 {
-		known := kind >= 1 && kind <= 9
+		known := kind >= 1 && kind <= 10
 		if f, err := protocol.ParseFrame([]byte{byte(kind), 0xff, 0xff}); !known && (f != nil || err != nil) {
 			t.Errorf("kind %d is read as %v, %v; it should be skipped", kind, f, err)
 		}

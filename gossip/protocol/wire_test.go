@@ -70,6 +70,7 @@ func forms() []form {
 		frameForm("fence", protocol.Fence{Upto: id, Absent: []protocol.NodeID{1, id.Origin}}),
 		frameForm("starved", protocol.Starved{For: 45 * protocol.Second}),
 		frameForm("goodbye", protocol.Goodbye{Members: members}),
+		frameForm("seeking", protocol.Seeking{Still: true}),
 		recordForm("change", records[1]),
 		recordForm("change-expelled", change(id, protocol.Member{ID: 3, Entry: 2, In: true, Out: true, Expelled: true, Name: "edge-3", Address: "10.0.0.3:7946"})),
 		recordForm("change-barred", change(id, protocol.Member{ID: 4, Out: true, Expelled: true, Key: true, Name: "key-4"})),

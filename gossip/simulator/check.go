@@ -27,7 +27,7 @@ func (s *sim) work() {
 	}
 	s.after(s.upTo(20*protocol.Millisecond), s.work)
 	n := s.nodes[s.rng.IntN(len(s.nodes))]
-	if !n.up || n.paused {
+	if !n.up || n.paused || n.apart {
 		return
 	}
 	name := fmt.Sprintf("service-%d", s.rng.IntN(names))
@@ -200,7 +200,7 @@ func (s *sim) audit() {
 	})
 	s.checkHealthy()
 	for _, n := range s.nodes {
-		if !n.up || !s.trusted(n) || n.paused {
+		if s.checkApart(n); !n.up || !s.trusted(n) || n.paused || n.apart {
 			continue
 		}
 		s.checkOut(n)

@@ -10,7 +10,8 @@
 // each name ends up with an owner that can do the work. absences.go checks that
 // nobody waits for a member that has long been away. replacements.go gives
 // the addresses of members to new nodes, and rolling.go replaces members as fast as
-// their probes allow. stops.go stops members cleanly.
+// their probes allow. stops.go stops members cleanly. shuffles.go restarts nodes at each
+// other's addresses, and neighbours.go runs a second cluster beside the first.
 //
 // No fault makes a wall clock jump, because the cores do not use one. A core
 // knows only a time that never goes back, and it never reads the time of other

@@ -8,8 +8,8 @@ const recovery = 5 * protocol.Second
 // onlySickness reports whether nothing in this run excuses a healthy member for
 // being unsynced.
 func (s *sim) onlySickness() bool {
-	comeAndGo := s.Replacements || s.Rolling || s.Stops
-	oneIsAway := s.Absences || comeAndGo || s.CutOff || s.Stranded > 0
+	comeAndGo := s.Replacements || s.Rolling || s.Stops || s.Shuffles
+	oneIsAway := s.Absences || comeAndGo || s.CutOff || s.Stranded+s.Rivals > 0
 	return s.Faults&^(SickMembers|RegistryCuts|PeerCopies|Versions) == 0 && s.Nodes >= 3 && !oneIsAway
 }
 

@@ -45,8 +45,9 @@ type stream struct {
 
 const mostStuck = 200 // how many frames wait on a cut link before the stream drops the next
 
-// dial connects two nodes, unless they cannot reach each other.
-func (s *sim) dial(from, to *node) {
+// dial connects two nodes, unless they cannot reach each other. With ordered, an operator
+// wants their clusters to unite.
+func (s *sim) dial(from, to *node, ordered bool) {
 	if from == to && s.chance(90) {
 		return
 	}
@@ -67,9 +68,10 @@ func (s *sim) dial(from, to *node) {
 		a.peer = b
 		from.streams[a.number], to.streams[b.number] = a, b
 		hello := from.hello()
-		from.step(protocol.Connected{Conn: a.number, Peer: to.hello(), Dialed: true, Redialed: !s.joins(to), Keys: keys})
+		from.step(protocol.Connected{Conn: a.number, Peer: to.hello(), Dialed: true, Redialed: !from.joins(to) && !ordered,
+			Unsought: !from.seeks(to), Ordered: ordered, Keys: keys})
 		if to.up && to.life == b.life {
-			to.step(protocol.Connected{Conn: b.number, Peer: hello, Keys: keys})
+			to.step(protocol.Connected{Conn: b.number, Peer: hello, Unsought: !to.seeks(from), Keys: keys})
 		}
 	})
 }
@@ -102,10 +104,13 @@ func (s *sim) send(a *stream, f protocol.Frame) {
 
 // written returns a frame as the node's program would write it. An older
 // program does not say which records may be hard, who was expelled, and whether
-// it is synced or leaving. It sends no fences, and does not say that it is starved:
-// the result is nil.
+// it is synced or leaving. It sends no fences, and does not say that it is starved or
+// seeking: the result is nil.
 func (n *node) written(f protocol.Frame) protocol.Frame {
 	if _, starved := f.(protocol.Starved); starved && n.older {
+		return nil
+	}
+	if _, seeking := f.(protocol.Seeking); seeking && n.older {
 		return nil
 	}
 	if _, fence := f.(protocol.Fence); fence && (n.older || n.s.Break == BreakFenceUntold) {

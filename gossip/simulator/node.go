@@ -21,6 +21,7 @@ type node struct {
 
 	stalled protocol.Time // until then, it does not learn what is on disk
 	older   bool          // it runs an older program
+	apart   bool          // it is not of the first cluster, whose clients are simulated
 
 	up, paused   bool
 	held         []func()          // events that came while it was paused
@@ -59,7 +60,7 @@ type batch struct {
 }
 
 func (s *sim) addNode() *node {
-	n := &node{s: s, number: len(s.nodes), name: fmt.Sprintf("edge-%d", len(s.nodes)+1), address: fmt.Sprint(len(s.nodes)),
+	n := &node{s: s, number: len(s.nodes), name: fmt.Sprintf("edge-%d", len(s.nodes)+1), address: firstAddress(len(s.nodes)),
 		rate: 1 + (s.rng.Float64()-0.5)/50, offset: s.upTo(1000 * protocol.Second)}
 	n.disk = newDisk(protocol.NodeID(s.rng.Uint64()))
 	n.older = s.Faults&Versions != 0 && s.chance(50)
@@ -137,7 +138,7 @@ func (n *node) redial() {
 	}
 	to := map[*node]bool{}
 	for _, seed := range n.s.nodes {
-		if !seed.gone && seed != n && (n.s.joins(seed) || n.toMeet(seed)) {
+		if !seed.gone && seed != n && (n.joins(seed) || n.toMeet(seed)) {
 			to[seed] = true
 		}
 	}
@@ -152,10 +153,10 @@ func (n *node) redial() {
 		delete(to, a.peer.from)
 	}
 	delete(to, n) // it may be in the list of members
-	n.step(protocol.Searched{All: len(to) == 0, Silent: len(to)})
+	n.step(protocol.Searched{All: len(to) == 0, Silent: len(to), Seeking: n.seeking()})
 	for _, o := range n.s.nodes {
 		if to[o] {
-			n.s.dial(n, o)
+			n.s.dial(n, o, n.s.Break == BreakUniteAlways)
 		}
 	}
 }

@@ -53,10 +53,11 @@ func (n *node) begin() {
 	n.streams, n.synced = map[protocol.Conn]*stream{}, 0
 	n.cache.before(n.disk)
 	n.knownMembers = n.disk.members
-	config := protocol.Config{Self: n.hello(), Join: true, Alone: n.s.alone(), KeepRows: 1, Expect: n.s.Expect,
+	config := protocol.Config{Self: n.hello(), Join: true, Alone: n.s.alone(), KeepRows: 1, Expect: n.expects(),
 		Marks: n.disk.marks(), Members: slices.Clone(n.disk.members)}
 	if !n.older {
 		config.FoldAt, config.KeepFolds, config.Folds = foldAt, keptFolds, n.disk.folds()
+		config.Cluster = protocol.NodeID(protocol.Mix(n.epoch))
 	}
 	core, instead, lost := n.core.Successor(n.clock(), config)
 	n.core = core

@@ -22,7 +22,7 @@ func (s *sim) forget(n *node) bool {
 func (s *sim) operate() {
 	s.after(s.upTo(3*protocol.Second), s.operate)
 	o := s.nodes[s.rng.IntN(len(s.nodes))]
-	handsOff := s.Stranded > 0 || s.Replacements || s.Rolling
+	handsOff := s.Stranded > 0 || s.Shuffles || s.Replacements || s.Rolling
 	waits := handsOff && !s.calm
 	if !o.up || o.paused || waits {
 		return
@@ -37,6 +37,7 @@ func (s *sim) operate() {
 		}
 	}
 	s.police(o)
+	s.unite(o)
 	for _, id := range o.members() {
 		if !alive[id] {
 			s.trace("%s is told to forget %s", o.name, id)

@@ -81,6 +81,9 @@ func (n *node) forgetReplaced() {
 	}
 	s.trace("%s forgets %s, which is replaced", n.name, old.Name)
 	s.result.Faults["replaced"]++
+	if s.Shuffles {
+		s.violated("%s forgets %s, though no node is new", n.name, old.Name)
+	}
 	n.step(protocol.Forget{Node: old.ID})
 	if s.Break == BreakReplaceAll {
 		for _, o := range s.replaced {

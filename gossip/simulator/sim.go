@@ -22,6 +22,14 @@ type Options struct {
 	// Stranded is the number of dead members on the disk of one more node, which is
 	// left from another cluster. Nobody forgets them until the faults end.
 	Stranded int
+	// Neighbours is the size of a second cluster with the same key. When the faults end,
+	// an operator unites the two.
+	Neighbours int
+	// Rivals are further nodes that look where the others do, but are cut off from them until
+	// the faults end. Each side expects only its own nodes, and so begins a cluster.
+	Rivals int
+	// Shuffles restarts some nodes at each other's addresses, besides the Faults.
+	Shuffles bool
 	// Absences takes one member after the other away for long, besides the Faults.
 	Absences bool
 	// Replacements starts new nodes at the addresses of members, besides the Faults. Some
@@ -60,6 +68,7 @@ const (
 	BreakProbeEarly             // a successor passes its probe while its predecessor counts
 	BreakGoodbyeUntold          // a node stops without a goodbye
 	BreakGoodbyeLate            // a goodbye counts although its sender has started again
+	BreakUniteAlways            // a node unites with any cluster that it dials
 )
 
 // A Result says what happened in a run.
@@ -133,6 +142,7 @@ func Run(o Options) Result {
 	for range o.Nodes {
 		s.addNode()
 	}
+	s.addSecondCluster()
 	if o.CutOff {
 		s.cutOffFirst()
 	}
@@ -154,6 +164,9 @@ func Run(o Options) Result {
 	if o.Replacements {
 		s.after(quiet, s.makeReplacements)
 	}
+	if o.Shuffles {
+		s.after(quiet, s.makeShuffles)
+	}
 	if o.Rolling {
 		s.after(quiet, func() { s.roll(o.Nodes, s.now) })
 	}
@@ -173,6 +186,7 @@ func Run(o Options) Result {
 	}
 	if len(s.result.Violations) == 0 {
 		s.checkHealed()
+		s.checkUnited()
 		s.checkOwners()
 	}
 	return s.result

@@ -111,6 +111,7 @@ func (n *Node) deps() httpd.Deps {
 	d.Tokens, d.InForce, d.Ended, d.TokenStep = n.tokens, n.rotations.InForce, n.rotations.Ended, n.rotations.Do
 	if n.gossip != nil {
 		d.Forget, d.Expel, d.Keyring, d.Rotate = n.forget, n.gossip.Expel, n.gossip.Keyring, n.gossip.Rotate
+		d.Join = n.gossip.Join
 	} else if n.config.IsLeaf() {
 		referToMembers(&d)
 	}
@@ -121,7 +122,7 @@ func (n *Node) deps() httpd.Deps {
 func referToMembers(d *httpd.Deps) {
 	err := errors.New("this node is a leaf, which manages neither members nor keys: ask a member")
 	d.Forget = func(context.Context, string) error { return err }
-	d.Expel = d.Forget
+	d.Expel, d.Join = d.Forget, d.Forget
 	d.Keyring = func(context.Context) (registry.KeyringReport, error) { return registry.KeyringReport{}, err }
 	d.Rotate = func(context.Context, registry.KeyringStep, string) (registry.KeyringReport, error) {
 		return registry.KeyringReport{}, err
