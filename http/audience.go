@@ -62,7 +62,7 @@ func (w *stream) joins() bool {
 	} else {
 		w.sub.Close() // the other stream hears of all further changes
 	}
-	a.seats[t], t.audience = struct{}{}, a
+	a.seats[t], t.audience, t.conn.pinned = struct{}{}, a, nil
 	t.found = t.conn.onGone(t.gone)
 	return true
 }
@@ -153,6 +153,7 @@ func (a *audience) apart(t *seat, rest []byte) {
 	s, w := a.port.server, *a.stream
 	w.to.Resume = s.reader.resumable(&w.to, w.token)
 	w.sub = s.reader.subscribe(w.to, w.attrs)
+	w.footprint = t.conn.footprintOf(w.sub)
 	w.names, w.failed, w.sent = nil, map[string]bool{}, map[string]told{}
 	w.withheld, w.unsteady, w.asking = map[string]bool{}, map[string]bool{}, nil
 	w.audience, w.seat, w.judged.conn = nil, &seat{conn: t.conn, end: t.end}, t.conn

@@ -39,6 +39,7 @@ type conn struct {
 	once    sync.Once
 	failed  error // of a write
 	connState
+	stallState
 }
 
 func (p *port) newConn(raw net.Conn, addr netip.Addr, owner *clientlimit.Client, e *engine) *conn {
@@ -105,6 +106,7 @@ func (c *conn) Read(b []byte) (int, error) {
 	n, err := c.read(b)
 	if n > 0 {
 		c.begun, c.between = true, false
+		c.received += n
 	}
 	return n, err
 }
@@ -144,7 +146,11 @@ func (c *conn) read(b []byte) (int, error) {
 }
 
 func (c *conn) receive(b []byte) (int, error) {
-	if c.socket == nil || !c.between {
+	c.pinned = nil // the last answer has left
+	switch {
+	case !c.between && !c.silent:
+		return c.readRest(b)
+	case c.socket == nil || !c.between:
 		return c.Conn.Read(b)
 	}
 	n, err := c.socket.TryRead(b)
@@ -160,6 +166,7 @@ func (c *conn) hear(b []byte) (int, error) {
 	n, err := c.receive(b)
 	if n > 0 {
 		c.silent, c.wanted = false, time.Now().Add(c.engine.ReadTimeout)
+		c.forgetRequest()
 	}
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		err = io.EOF
@@ -170,7 +177,11 @@ func (c *conn) hear(b []byte) (int, error) {
 // Write writes nothing after a write has failed. A client that wakes up after its
 // deadline would take the end of a stream for the rest of what was cut off.
 func (c *conn) Write(b []byte) (n int, err error) {
-	if c.failed == nil {
+	switch {
+	case c.failed != nil:
+	case c.pinned != nil && c.rest == nil: // the pieces of a rest come here themselves
+		n, c.failed = c.writePinned(b, c.write)
+	default:
 		n, c.failed = c.write(b)
 	}
 	return n, c.failed

@@ -51,7 +51,11 @@ func noteState(served net.Conn, state fasthttp.ConnState) {
 	}
 }
 
-func (c *conn) setBetween(idle bool) { c.between = idle || !c.begun }
+func (c *conn) setBetween(idle bool) {
+	if c.between = idle || !c.begun; idle {
+		c.forgetRequest()
+	}
+}
 
 // pause returns the error that makes fasthttp return between two requests, and give back its buffers.
 func (c *conn) pause() error {

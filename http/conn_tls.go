@@ -24,6 +24,7 @@ func newSecureConn(under *conn, config *tls.Config) *secureConn {
 }
 
 func (s *secureConn) Read(b []byte) (int, error) {
+	s.under.awaited = len(b)
 	n, err := s.Conn.Read(b)
 	switch {
 	case !errors.Is(err, socket.ErrWouldBlock):

@@ -87,6 +87,6 @@ func (c *crowd) ask() {
 		lowprio.ForEach(&s.fanOuts, maps.Keys(members), (*parked).again)
 		return
 	}
-	lowprio.ForEach(&s.fanOuts, maps.Keys(members), func(m *parked) { m.answer(own.answer) })
+	lowprio.ForEach(&s.fanOuts, maps.Keys(members), func(m *parked) { m.answer(own.answer, len(members)) })
 	lowprio.ForEach(&s.fanOuts, maps.Keys(members), (*parked).goOn)
 }

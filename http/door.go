@@ -45,7 +45,10 @@ func (d *sideDoor) Traffic() *traffic.Ledger { return d.server.deps.Traffic }
 
 func (d *sideDoor) Limits() door.Limits {
 	l := &d.server.live.Load().limits
-	return door.Limits{Header: int(l.Header), MirrorHeader: int(cmp.Or(l.MirrorHeader, l.Header)), Body: int(l.Body), Read: l.Read, Idle: l.Idle}
+	return door.Limits{
+		Header: int(l.Header), MirrorHeader: int(cmp.Or(l.MirrorHeader, l.Header)), Body: int(l.Body), Read: l.Read, Idle: l.Idle,
+		Stalls: d.server.stalls,
+	}
 }
 
 func (d *sideDoor) TLS(o door.TLS, protocol string) (*tls.Config, error) {

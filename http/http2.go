@@ -29,7 +29,7 @@ func (p *port) serveHTTP2(served net.Conn) error {
 	c.http2.Store(true)
 	secure.carrier.Conn = c.Conn // the state of c is not made for a reader beside a writer
 	limitUnsent(c.Conn)          // or a short answer would wait behind megabytes of a long one
-	limits := h2.Limits{Header: e.ReadBufferSize, Read: e.ReadTimeout, Write: writeTimeout, Idle: e.IdleTimeout}
+	limits := h2.Limits{Header: e.ReadBufferSize, Read: e.ReadTimeout, Write: writeTimeout, Idle: e.IdleTimeout, Stalls: p.server.stalls}
 	h2.Serve(p.server.serving, secure.Conn, limits, h2.WorkersOf(c.socket, p.server.streamWorkers), func(s *h2.Stream) {
 		stream := &streamConn{Stream: s, secure: secure.Conn, under: conn{Conn: s, port: p, addr: c.addr, client: c.client}}
 		stream.serve(e)
@@ -40,13 +40,32 @@ func (p *port) serveHTTP2(served net.Conn) error {
 // A streamConn is a stream of HTTP/2 as the connection of a request.
 type streamConn struct {
 	*h2.Stream
-	secure *tls.Conn
-	under  conn // tells who the client is; it is not counted, and fasthttp never serves it
+	secure  *tls.Conn
+	hasHead bool
+	under   conn // tells who the client is; it is not counted, and fasthttp never serves it
 }
 
 // Handshake and ConnectionState let fasthttp see that the request came with TLS.
 func (s *streamConn) Handshake() error                     { return nil }
 func (s *streamConn) ConnectionState() tls.ConnectionState { return s.secure.ConnectionState() }
+
+// Read counts the client while the body is awaited. The connection has done that for the head.
+func (s *streamConn) Read(b []byte) (n int, err error) {
+	if s.hasHead {
+		n, err = s.under.readRest(b)
+	} else {
+		n, err = s.Stream.Read(b)
+	}
+	s.under.received += n
+	return n, err
+}
+
+func (s *streamConn) Write(b []byte) (int, error) {
+	if s.under.pinned != nil {
+		return s.under.writePinned(b, s.Stream.Write)
+	}
+	return s.Stream.Write(b)
+}
 
 // streamBuffers go from one stream to the next.
 type streamBuffers struct {
@@ -92,6 +111,7 @@ func (s *streamConn) readRequest(b *streamBuffers, e *engine) error {
 	if err := b.ctx.Request.Header.Read(b.in); err != nil {
 		return err
 	}
+	s.hasHead, s.under.awaited = true, e.ReadBufferSize
 	return b.ctx.Request.ContinueReadBody(b.in, e.MaxRequestBodySize, false)
 }
 
@@ -112,5 +132,5 @@ func (s *streamConn) writeResponse(b *streamBuffers) error {
 	if _, err := s.Write(b.out); err != nil || together || headOnly {
 		return err
 	}
-	return r.BodyWriteTo(s.Stream)
+	return r.BodyWriteTo(s)
 }

@@ -68,8 +68,8 @@ func (m *parked) again() {
 }
 
 // answer sends the answer, as far as the client takes it at once. If the node could not ask
-// itself, the connection ends.
-func (m *parked) answer(text []byte) {
+// itself, the connection ends. So many clients share the text.
+func (m *parked) answer(text []byte, sharers int) {
 	const line = "HTTP/1.1 200"
 	c := m.conn
 	if len(text) < len(line) {
@@ -81,6 +81,8 @@ func (m *parked) answer(text []byte) {
 	c.port.server.shards[0].count(m.class, status)
 	m.count(m.crowd.outcome)
 	if sent := c.tryWrite(text); sent < len(text) {
+		share := len(text) / sharers
+		c.pinned = func() int { return share }
 		c.sendLater(onePiece(asString(text[sent:])))
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/edgecache/edgecache/internal/base/lowprio"
 	"github.com/edgecache/edgecache/internal/base/workers"
 	"github.com/edgecache/edgecache/internal/model/expr"
+	"github.com/edgecache/edgecache/internal/netio/stall"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -42,7 +43,8 @@ type Server struct {
 	lookups   *queue        // blocking requests that were woken by a change
 	watches   *queue        // watches that were woken by a change: they do not wait for further ones
 	builders  builders
-	buffers   *sync.Pool // of event writers
+	buffers   *sync.Pool    // of event writers
+	stalls    *stall.Budget // of the clients of all ports, also behind doors
 	present   presence
 	tick      time.Duration // between two rounds of housekeep; tests shorten it
 	askEvery  atomic.Int64  // ns between two looks at unsteady verdicts, which tests set; 0: retryEvery
@@ -100,6 +102,7 @@ func New(o Options, a AdminOptions, d Deps) (*Server, error) {
 		turns: newTurns(), buffers: newBuffers(), searching: make(chan struct{}, 1), cursors: newEntryCursors(),
 	}
 	s.crowds.byQuestion, s.audiences.byQuestion = map[question]*crowd{}, map[question]*audience{}
+	s.stalls = newStallBudget(s.reader.answerer.Engine)
 	s.views = face.NewViews(s.reader.answerer)
 	s.toolFinder = newFinder(registry.KindTools, toolsearch.ReadTools, s.reader.answerer)
 	s.skillFinder = newFinder(registry.KindAgent, toolsearch.ReadSkills, s.reader.answerer)

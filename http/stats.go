@@ -72,10 +72,12 @@ type Stats struct {
 	Malformed   uint64 // requests that could not be read, or that checkShape refused; each closed its connection
 	Limited     uint64 // requests that were answered with status 429
 	Refused     uint64 // connections that were refused because there were too many
+	Dropped     uint64 // clients that stalled, and lost their connections when the budget for that was spent
 	Panics      uint64 // handlers that panicked; the client got status 500
 	Connections int64  // connections that are open now, on both ports
 	Waiters     int64  // lookups and watches that wait for changes now
 	Watches     int64  // watches that are open now
+	Stalled     int    // the bytes that count against that budget now
 
 	DataCertificate, AdminCertificate time.Time // when the certificate of the port ends; zero: no TLS
 }
@@ -116,6 +118,7 @@ func (s *Server) Stats() Stats {
 		Waiters:     s.data.waiters.Load() + s.admin.waiters.Load(), Watches: s.counters.watches.Load(),
 		DataCertificate: s.data.certificateEnd(), AdminCertificate: s.admin.certificateEnd(),
 	}
+	out.Stalled, out.Dropped = s.stalls.Stats()
 	for c := range classes {
 		for status := range 6 {
 			var n uint64

@@ -41,6 +41,8 @@ type stream struct {
 	asking   <-chan time.Time // says when they are looked up again; nil: there are none
 	moves    uint64           // of the filters' verdicts, before they were last looked up
 
+	footprint *footprint
+
 	question question
 	seat     *seat     // of the client, if others may send its events
 	audience *audience // whose events these are; nil: those of one client
@@ -408,8 +410,17 @@ func (w *stream) send(e event, id string) {
 			delete(w.sent, e.name)
 		}
 	}
+	w.noteFootprint()
 	w.event(e.kind, id, e.data)
 	if w.audience != nil && len(w.audience.events) > mostUnsent {
 		w.flush()
 	}
+}
+
+func (w *stream) noteFootprint() {
+	names := len(w.to.Names) + len(w.names) + len(w.sent) + len(w.failed) + len(w.withheld) + len(w.unsteady)
+	if w.to.Prefix != nil && w.token == "" {
+		names += maxLimit // a page of the list
+	}
+	w.footprint.names.Store(int64(names))
 }

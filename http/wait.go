@@ -92,6 +92,9 @@ func (s *Server) await(ctx context.Context, c *call, to registry.Subscribe, look
 		if c.waitsWithOthers(to, g) {
 			return errAway
 		}
+		if from != nil {
+			from.pinned = pinsBlocks
+		}
 		defer c.port.leaveWait()
 		defer c.waits(to)()
 	}

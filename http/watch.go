@@ -67,10 +67,11 @@ func (s *Server) streamOf(c *call, ctx context.Context, g *grant, to registry.Su
 		if c.port != s.admin {
 			notices = &admittedNotices{notices, s, c.fix()}
 		}
+		size := connOf(c.ctx).footprintOf(nil)
 		return func(out *eventWriter) bool {
 			defer end()
 			defer notices.Close()
-			s.sendNotices(ctx, out, notices, filters, may)
+			s.sendNotices(ctx, out, notices, filters, may, size)
 			return false
 		}
 	}
@@ -80,6 +81,7 @@ func (s *Server) streamOf(c *call, ctx context.Context, g *grant, to registry.Su
 		sub: s.reader.subscribe(to, c), failed: map[string]bool{}, sent: map[string]told{},
 		withheld: map[string]bool{}, unsteady: map[string]bool{},
 	}
+	w.footprint = connOf(c.ctx).footprintOf(w.sub)
 	w.query.Select.Tags = slices.Clone(w.query.Select.Tags)
 	if q, ok := c.question(g); ok {
 		w.question, w.seat = q.without("Last-Event-Id"), &seat{conn: connOf(c.ctx), end: end}

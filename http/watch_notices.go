@@ -23,7 +23,7 @@ const (
 // sendNotices sends what may have changed, until ctx ends or the server
 // closes. It fetches nothing, so it is cheap for the node, and an event
 // is on its way before anybody has asked for the new answer.
-func (s *Server) sendNotices(ctx context.Context, out *eventWriter, from registry.Notices, filters *filterSet, may *registry.Reads) {
+func (s *Server) sendNotices(ctx context.Context, out *eventWriter, from registry.Notices, filters *filterSet, may *registry.Reads, size *footprint) {
 	look := time.NewTicker(lookEvery)
 	defer look.Stop()
 	out.write("retry: 1000\n\n")
@@ -40,6 +40,7 @@ func (s *Server) sendNotices(ctx context.Context, out *eventWriter, from registr
 			return
 		}
 		notices, token = taken, suffix.id(token)
+		size.names.Store(int64(cap(notices)))
 		whole := from.Synced()
 		if reset || missed || synced && !whole {
 			out.event("reset", "", onePiece("{}"))

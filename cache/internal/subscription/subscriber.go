@@ -65,6 +65,13 @@ func (s *Subscriber) Take(buf []string) (names []string, token string, reset boo
 	return buf, s.hub.tokenLocked(), reset
 }
 
+// Pending returns how many names Take would return.
+func (s *Subscriber) Pending() int {
+	s.hub.mu.Lock()
+	defer s.hub.mu.Unlock()
+	return len(s.pending)
+}
+
 // Close implements [registry.Subscription].
 func (s *Subscriber) Close() { s.hub.remove(s) }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/model/traffic"
+	"github.com/edgecache/edgecache/internal/netio/stall"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -52,6 +53,7 @@ type Limits struct {
 	Header, Body int
 	MirrorHeader int // Header, if the key is 0
 	Read, Idle   time.Duration
+	Stalls       *stall.Budget // has no key; all ports share it
 }
 
 // A Request is what the door needs to know of one.

@@ -20,6 +20,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/netio/h2/core"
 	"github.com/edgecache/edgecache/internal/netio/socket"
+	"github.com/edgecache/edgecache/internal/netio/stall"
 )
 
 // Protocol is the name of HTTP/2 in ALPN.
@@ -60,12 +61,13 @@ func Offer(c *tls.Config, drains bool) *tls.Config {
 	return c
 }
 
-// Limits are those of a connection. All must be above 0.
+// Limits are those of a connection. All numbers must be above 0.
 type Limits struct {
 	Header int           // the bytes of a head that the port takes
 	Read   time.Duration // until the client's preface
 	Write  time.Duration // in which the client must take a frame of a stream, and a batch of the connection
 	Idle   time.Duration // without a stream
+	Stalls *stall.Budget // counts the heads that have not come whole; the port counts the bodies
 }
 
 // Workers run jobs that may block. If they begin them in order, as a socket's do, the answers
@@ -87,6 +89,7 @@ type conn struct {
 	workers  Workers
 	answer   func(*Stream)
 	flushJob func()
+	head     *stall.Client // of the reader, between the frames of a head; otherwise nil
 
 	mu         sync.Mutex // protects the fields below, and the streams
 	changed    sync.Cond  // a batch has left, or a stream was finished
@@ -147,7 +150,7 @@ func (c *conn) read() error {
 }
 
 func (c *conn) readFrame(frames core.Reader) error {
-	frame, err := frames.Next()
+	frame, err := c.nextFrame(frames)
 	if err != nil {
 		return err
 	}
@@ -169,6 +172,19 @@ func (c *conn) readFrame(frames core.Reader) error {
 		c.steps, c.steppedAt = received/uploadStep, time.Now()
 	}
 	return err
+}
+
+// nextFrame counts the client while it owes the rest of a head, which may take twice its limit before it is decoded.
+func (c *conn) nextFrame(frames core.Reader) (http2.Frame, error) {
+	c.head.Wait(2 * (c.limits.Header + headerSlack))
+	frame, err := frames.Next()
+	c.head.Done(0)
+	if part, ok := frame.(interface{ HeadersEnded() bool }); !ok || part.HeadersEnded() {
+		c.head = nil
+	} else if c.head == nil {
+		c.head = c.limits.Stalls.Client(c.wire)
+	}
+	return frame, err
 }
 
 func (c *conn) beginLocked(s *core.Stream) {

@@ -185,9 +185,19 @@ func (s *Stream) readBody(b []byte) (int, error) {
 		if n, err := s.core.TryRead(b); n > 0 || err != nil {
 			return n, err
 		}
-		s.waitLocked(by)
+		s.awaitBodyLocked(by)
 	}
 	return 0, os.ErrDeadlineExceeded
+}
+
+// awaitBodyLocked counts the client if even the head waits for the body, because the port has seen no request yet.
+func (s *Stream) awaitBodyLocked(deadline time.Time) {
+	if !s.asked {
+		client := s.conn.limits.Stalls.Client(s)
+		client.Wait(s.conn.limits.Header + len(s.core.Head))
+		defer client.Done(0)
+	}
+	s.waitLocked(deadline)
 }
 
 // readByLocked puts the deadline off while other uploads move. The client decides whose turn it is on a slow link.

@@ -88,6 +88,8 @@ func httpFamilies() []family {
 		one("edgecache_http_malformed_total", counter, "Requests that could not be read.", func(s *snapshot) float64 { return float64(s.http.Malformed) }),
 		one("edgecache_http_limited_total", counter, "Requests answered 429.", func(s *snapshot) float64 { return float64(s.http.Limited) }),
 		one("edgecache_http_refused_total", counter, "Connections refused by a limit.", func(s *snapshot) float64 { return float64(s.http.Refused) }),
+		one("edgecache_http_stalled_bytes", gauge, "Memory of the clients that keep the node waiting, on all ports.", func(s *snapshot) float64 { return float64(s.http.Stalled) }),
+		one("edgecache_http_dropped_total", counter, "Stalled clients that lost their connections, because together they held too much memory.", func(s *snapshot) float64 { return float64(s.http.Dropped) }),
 		one("edgecache_http_panics_total", counter, "Requests that hit a defect.", func(s *snapshot) float64 { return float64(s.http.Panics) }),
 		one("edgecache_http_connections", gauge, "Open connections of both ports.", func(s *snapshot) float64 { return float64(s.http.Connections) }),
 		one("edgecache_http_waiters", gauge, "Blocking lookups and watches.", func(s *snapshot) float64 { return float64(s.http.Waiters) }),

@@ -45,11 +45,12 @@ type Port struct {
 
 // NewPort returns a port that owns a listener, and does nothing until [Port.Serve] is called.
 func NewPort(l net.Listener, d door.Door, respond Responder, log *slog.Logger) *Port {
-	p, limits := &Port{listener: d.Limit(l), respond: respond}, d.Limits()
+	p, limits := &Port{respond: respond}, d.Limits()
 	p.server = &http.Server{
 		Handler: http.HandlerFunc(p.answer), ReadTimeout: limits.Read, WriteTimeout: answerLimit, MaxHeaderBytes: limits.MirrorHeader,
 		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelWarn),
 	}
+	p.listener = limits.Stalls.Listen(d.Limit(l), p.server)
 	p.server.SetKeepAlivesEnabled(false) // the client's next request goes to another port
 	return p
 }

@@ -76,7 +76,7 @@ func newConn(p *Port, raw net.Conn) *conn {
 	}
 	c := &conn{port: p, server: s, listenTLS: first.security(), raw: raw, wire: raw, limits: s.door.Limits()}
 	c.limits.Read, c.limits.Idle = cmp.Or(c.limits.Read, never), cmp.Or(c.limits.Idle, never)
-	c.source = source{raw, c}
+	c.source = source{Conn: raw, of: c}
 	if c.listenTLS.secure {
 		c.wire = tls.Server(&c.source, p.tls)
 	}
@@ -121,9 +121,11 @@ func (c *conn) serve() (quiet bool) {
 	defer c.survive()
 	if secure, ok := c.wire.(*tls.Conn); ok && !c.awaiting {
 		c.idle.Store(true)
+		c.source.expect(owed{keeps: mostHandshake, usual: true})
 		if c.raw.SetDeadline(time.Now().Add(c.limits.Read)) != nil || secure.HandshakeContext(c.server.base) != nil {
 			return false
 		}
+		c.source.expect(owed{})
 		if secure.ConnectionState().NegotiatedProtocol == h2.Protocol {
 			c.serveHTTP2(secure)
 			return false
@@ -161,12 +163,18 @@ func (c *conn) serveRequest() bool {
 
 // readHead reads the head of a request within the limits of its size and time.
 func (c *conn) readHead() error {
+	if !c.isStream { // whose connection has counted its head
+		c.source.expect(owed{buffers: 2 * c.in.Size()}) // with the room for the parser's copy
+		defer c.source.expect(owed{})
+	}
 	err := c.request.read(c.in, func() { c.readUntil(time.Now().Add(c.limits.Read)) })
 	for errors.Is(err, bufio.ErrBufferFull) {
 		if c.in.Size() >= c.limits.MirrorHeader {
 			return headTooLarge(c.limits)
 		}
-		c.grow()
+		if c.grow(); !c.isStream {
+			c.source.owed.buffers = 2 * c.in.Size()
+		}
 		err = c.request.read(c.in, func() {}) // the first deadline holds for the whole head
 	}
 	if errors.Is(err, os.ErrDeadlineExceeded) {
@@ -208,19 +216,6 @@ func (c *conn) await() error {
 		c.idle.Store(false)
 	}
 	return err
-}
-
-// A source is a connection's socket. It does not wait for a request if the connection can be parked.
-type source struct {
-	net.Conn
-	of *conn
-}
-
-func (s *source) Read(b []byte) (int, error) {
-	if s.of.socket != nil && s.of.awaiting {
-		return s.of.socket.TryRead(b)
-	}
-	return s.Conn.Read(b)
 }
 
 // readUntil sets the deadline for reading, unless that would move it by little.

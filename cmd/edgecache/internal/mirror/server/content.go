@@ -58,6 +58,7 @@ func (c *conn) takeContent(most int64) (whole bool, err error) {
 		return false, nil
 	}
 	if err = c.beginUpload(); err == nil && c.upload != nil {
+		c.upload.keep(int(most))
 		c.content, err = io.ReadAll(io.LimitReader(c.upload, most+1))
 	}
 	if whole = err == nil && int64(len(c.content)) <= most; whole {

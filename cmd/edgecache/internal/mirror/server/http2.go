@@ -38,7 +38,7 @@ func (c *conn) serveHTTP2(secure *tls.Conn) {
 	c.endless.Store(true) // a stop waits for its streams
 	c.setup = c.server.setup.Load()
 	_ = c.raw.SetDeadline(time.Time{}) // the next read fails, too
-	limits := h2.Limits{Header: c.limits.MirrorHeader, Read: c.limits.Read, Write: c.setup.stepTimeout(), Idle: c.limits.Idle}
+	limits := h2.Limits{Header: c.limits.MirrorHeader, Read: c.limits.Read, Write: c.setup.stepTimeout(), Idle: c.limits.Idle, Stalls: c.limits.Stalls}
 	c.stripe = rand.N[uint8](stripes)
 	h2.Serve(c.server.serving, secure, limits, h2.WorkersOf(c.socket, c.port.workers), func(stream *h2.Stream) {
 		if mirrors := *c.port.mirrors.Load(); c.outdated(mirrors) {
@@ -61,7 +61,7 @@ func (c *conn) outdated(mirrors []*Server) bool {
 
 func (c *conn) forStream(stream *h2.Stream) *conn {
 	s := &conn{port: c.port, server: c.server, listenTLS: c.listenTLS, limits: c.limits, raw: stream, isStream: true, stripe: c.stripe}
-	s.source = source{stream, s}
+	s.source = source{Conn: stream, of: s}
 	s.wire = &s.source // it differs from raw, as with TLS
 	s.guest = c.guest.Stream(stream, &s.shown)
 	return s

@@ -50,6 +50,7 @@ func (r *restoring) restore(ctx context.Context, write *mirror.Passed) error {
 	}
 
 	// Many origins take no chunks, and a body without links must keep its bytes, even if it is packed.
+	r.upload.keep(spoolMemory)
 	sent, err := r.spool(write.Body)
 	if err != nil {
 		return err

@@ -18,6 +18,9 @@ import (
 // origin takes nothing does not count.
 const uploadStep = 64 << 10
 
+// uploadBuffers are those of the transport that takes a body to the origin.
+const uploadBuffers = 64 << 10
+
 // An upload is the body of a request. The transport to the origin reads it in a goroutine
 // of its own, and may go on after the response has come.
 type upload struct {
@@ -36,6 +39,7 @@ type upload struct {
 	step   int
 	waited time.Duration // for this step
 	read   int64
+	keeps  int          // how much of the body its reader holds in memory
 	push   []byte       // the beginning of a push of git; nil: the body is none
 	hash   maphash.Hash // of a body that could be part of a name
 }
@@ -88,7 +92,11 @@ func (u *upload) Read(b []byte) (int, error) {
 	if u.detached.Load() { // the line above may have undone the deadline of detach
 		return 0, errDetached
 	}
+	// A body that only passes, or no longer grows in memory, may take as long as it likes while it moves.
+	source := &u.conn.source
+	source.owed = owed{buffers: uploadBuffers + u.conn.in.Size(), keeps: u.keeps, usual: u.read >= int64(u.keeps)}
 	n, err := u.readLocked(b)
+	source.owed = owed{}
 	u.waited += time.Since(began)
 	if u.read += int64(n); u.read <= mirror.MaxContent {
 		u.hash.Write(b[:n])
@@ -167,6 +175,15 @@ func unexpected(err error) error {
 		return io.ErrUnexpectedEOF
 	}
 	return err
+}
+
+// keep says that the reader holds up to so many bytes of the body in memory. u may be nil.
+func (u *upload) keep(bytes int) {
+	if u != nil {
+		u.mu.Lock()
+		defer u.mu.Unlock()
+		u.keeps = max(u.keeps, bytes)
+	}
 }
 
 // putBack makes a body that was read to its end readable once more.

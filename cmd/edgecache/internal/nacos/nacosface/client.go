@@ -18,12 +18,15 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/netio/stall"
 	"github.com/edgecache/edgecache/registry/nacos/rpc"
 )
 
 const (
 	sendTimeout = 30 * time.Second // for which a client may take nothing before it loses its connection
 	resetTime   = 3 * time.Second  // for a client to open a new connection before it loses the old one
+
+	queuedBytes = 128 << 10 // that gRPC holds for a connection before a message has to wait
 )
 
 var errEnded = refuse(codeUnregistered, "the connection has ended")
@@ -47,8 +50,9 @@ type client struct {
 	goSDK   goSDK
 	waits   *rate.Limiter // of the writes whose answers wait for their invalidation
 
-	sending sync.Mutex // protects stream, and its sending side
+	sending sync.Mutex // protects stream, its sending side, and stalls
 	stream  grpc.ServerStream
+	stalls  *stall.Client
 
 	follower follower
 
@@ -77,6 +81,7 @@ func (l *listener) Accept() (net.Conn, error) {
 	cl.rights, cl.follower = map[string]*right{}, follower{client: cl, wake: make(chan struct{}, 1), subs: map[service]*subscription{}}
 	cl.waits, cl.linked = rate.NewLimiter(rate.Every(waitsEvery), waitsInARow), make(chan struct{})
 	cl.ctx, cl.cancel = context.WithCancel(s.base)
+	cl.stalls = s.door.Limits().Stalls.Client(cl)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.clients[ends(raw.LocalAddr(), raw.RemoteAddr())] = cl
@@ -187,6 +192,9 @@ func (cl *client) send(p *rpc.Payload) {
 	cl.sending.Lock()
 	defer cl.sending.Unlock()
 	defer time.AfterFunc(sendTimeout, cl.end).Stop()
+	cl.stalls.Restart()
+	cl.stalls.WaitLong(func() int { return queuedBytes + mostLooks*2*len(p.Body) }) // each look that waits has its instances, and their message
+	defer cl.stalls.Done(0)
 	if cl.ctx.Err() == nil && cl.stream.SendMsg(p) != nil {
 		cl.end()
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/nacos/nacosface"
 	httpd "github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/internal/netio/stall/stalltest"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -132,6 +133,24 @@ func TestAClientThatReadsNothingHoldsUpNobodyAndGetsTheLastState(t *testing.T) {
 		must(t, err)
 		last = summary(p.Body, nil)
 	}
+}
+
+func TestAClientThatReadsNothingSharesTheBudgetForStalls(t *testing.T) {
+	t.Parallel()
+	n := start(t, setup{})
+	n.following("")
+	budget := n.port.Door("test", "", false).Limits().Stalls
+	change := 1
+	testkit.Until(t, "the client counts", func() bool {
+		change++
+		in := at(change%200 + 2)
+		in.Metadata = registry.MetadataOf(map[string]string{"filling": strings.Repeat("x", 50_000)})
+		n.fakes["r"].Put("web", in)
+		held, _ := budget.Stats()
+		return held > 0
+	})
+	stalltest.Overrun(t, budget, 50_000)
+	testkit.Until(t, "its place is free", func() bool { return n.port.Stats().Waiters == 0 })
 }
 
 func TestSubscriptionsAreBounded(t *testing.T) {

@@ -90,11 +90,11 @@ func (s *Server) Open() error {
 	if err != nil {
 		return fmt.Errorf("nacos.listen: %w", err)
 	}
-	s.addr, s.webTLS, web = web.Addr().String(), webTLS, s.door.Limit(web)
+	s.addr, s.webTLS, s.web, s.rpc = web.Addr().String(), webTLS, s.newWeb(), s.newRPC(rpcTLS)
+	web = s.door.Limits().Stalls.Listen(s.door.Limit(web), s.web)
 	if webTLS != nil {
 		web = tls.NewListener(web, webTLS)
 	}
-	s.web, s.rpc = s.newWeb(), s.newRPC(rpcTLS)
 	// Both return an error only when they are closed, or the system takes their socket.
 	s.running.Go(func() { _ = s.web.Serve(web) })
 	s.running.Go(func() { _ = s.rpc.Serve(&listener{s.door.Limit(calls), s}) })
