@@ -197,7 +197,9 @@ func expectAnAlertForEachFault(t *testing.T) {
 		series, value, _ := strings.Cut(cmp.Or(row.series, "up 1"), " ")
 		tests = append(tests, object{
 			"name": kind, "interval": "4m",
-			"input_series": []object{{"series": seriesOfFault(sampleFault(kind)), "values": "1x4"}, {"series": series, "values": value + "x4"}},
+			"input_series": []object{
+				{"series": seriesOfFault(sampleFault(kind)), "values": "1x4"}, {"series": series, "values": value + "x4"}, {"series": `edgecache_node_info{node="a"}`, "values": "1x4"},
+			},
 			"promql_expr_test": []object{{
 				"expr": `count by (alertname) (ALERTS{alertstate="firing"})`, "eval_time": "16m",
 				"exp_samples": []object{{"labels": `{alertname="Edgecache` + row.alert + `"}`, "value": 1}},

@@ -44,7 +44,7 @@ func (s FreezeScope) String() string {
 type FreezeRequest struct {
 	FreezeScope
 	At     time.Time     // its seconds do not count; zero: now
-	For    time.Duration // 0: DefaultFreeze
+	For    time.Duration // 0: DefaultFreeze, or less if stale_if_error demands that
 	Extend bool          // take the records that are frozen now, in place of those at a time
 	Force  bool          // the freeze may outlast stale_if_error
 	DryRun bool

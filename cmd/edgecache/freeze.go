@@ -15,6 +15,7 @@ import (
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/freeze"
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -44,6 +45,9 @@ func freezeCommand(g *cli.Globals) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if r.For <= 0 {
 				return term.Usage(cmd, fmt.Errorf("--for %s: a time such as 30m expected", r.For))
+			}
+			if !cmd.Flags().Changed("for") {
+				r.For = 0 // the member fits it to stale_if_error
 			}
 			if r.Service = cmp.Or(args...); cmd.Flags().Changed("at") {
 				if r.At, err = parseAt(at, time.Now()); err != nil {
@@ -90,6 +94,7 @@ func unfreezeCommand(g *cli.Globals) *cobra.Command {
 				if err != nil {
 					return err
 				}
+				report.Note = fault.WithFlags(report.Note, g.Given)
 				return printFreeze(g, &report, r.DryRun)
 			})
 		},

@@ -51,6 +51,7 @@ func statusCommand(g *cli.Globals) *cobra.Command {
 				if g.Output == "json" {
 					return g.PrintJSON(report.NodeState{NodeStatus: status, Registries: registries, Plugins: plugins, Coverage: forecasts})
 				}
+				fault.SetFlags(&status, g.Given) // the node knows only those for its own machine
 				printStatus(g.Stdout, status)
 				if err := printRegistries(g.Stdout, &status, registries); err != nil {
 					return err

@@ -59,7 +59,7 @@ func TestAScrapeShowsEveryMetric(t *testing.T) {
 			}
 		}
 	}
-	for _, want := range []string{"go_goroutines ", "process_open_fds ", `edgecache_node_info{node="edge-1"`, "edgecache_http_request_seconds_bucket"} {
+	for _, want := range []string{"go_goroutines ", "process_open_fds ", `edgecache_node_info{flags=`, `node="edge-1"`, "edgecache_http_request_seconds_bucket"} {
 		if !strings.Contains(body, want) {
 			t.Errorf("%s is missing", want)
 		}

@@ -1,4 +1,5 @@
 # Alerts for Prometheus. The manual says what to do about each: docs/guide/09-monitoring.md
+# The label flags has what a command on the machine of a node needs to reach that node.
 groups:
   - name: edgecache
     rules:
@@ -32,17 +33,26 @@ groups:
         annotations:
           summary: >-
             The registry {{ $labels.registry }} has lost over half of its healthy instances. If they still run, serve them again with this command on
-            any member: edgecache freeze --registry {{ $labels.registry }} --at {{ $labels.at }}
+            a member: `edgecache freeze --registry {{ $labels.registry }} --at {{ $labels.at }}{{ $labels.flags }}`
       - alert: EdgecacheFrozen
-        expr: max without (instance) (edgecache_node_fault{kind="frozen"})
+        # Only a member takes these commands, and only a leaf has the last metric.
+        expr: >-
+          max without (instance) (edgecache_node_fault{kind="frozen"} * ignoring (kind, subject, node, version, flags) group_left (flags) edgecache_node_info
+          unless on (job, instance) edgecache_parent_missing)
         labels: {severity: warning}
         annotations:
-          summary: "Services of {{ $labels.subject }} are frozen. Once edgecache history shows that the registry is right, run: edgecache unfreeze --registry {{ $labels.subject }}"
+          summary: >-
+            Services of {{ $labels.subject }} are frozen. Once `edgecache history --registry {{ $labels.subject }}{{ $labels.flags }}` on a member shows
+            that the registry is right, run `edgecache unfreeze --registry {{ $labels.subject }}{{ $labels.flags }}`
       - alert: EdgecacheFreezeEnds
-        expr: max without (instance) (edgecache_node_fault{kind="freeze_ends"})
+        expr: >-
+          max without (instance) (edgecache_node_fault{kind="freeze_ends"} * ignoring (kind, subject, node, version, flags) group_left (flags) edgecache_node_info
+          unless on (job, instance) edgecache_parent_missing)
         labels: {severity: critical}
         annotations:
-          summary: "A freeze ends within ten minutes. If the registry is still wrong, run: edgecache freeze --registry {{ $labels.subject }} --extend"
+          summary: >-
+            A freeze ends within ten minutes. If the registry is still wrong, prolong it on a member, even beyond stale_if_error:
+            `edgecache freeze --registry {{ $labels.subject }} --extend --force{{ $labels.flags }}`
       - alert: EdgecacheServicesLeftOut
         expr: edgecache_registry_left_out > 0
         for: 10m
@@ -141,11 +151,11 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses the new module of the plugin {{ $labels.plugin }}, and runs the old one"
       - alert: EdgecacheCertificateEnds
-        expr: edgecache_node_certificates_ending > 0
+        expr: (edgecache_node_certificates_ending > 0) * ignoring (node, version, flags) group_left (flags) edgecache_node_info
         for: 10m
         labels: {severity: critical}
         annotations:
-          summary: "A certificate of {{ $labels.instance }} expires soon, or has expired; edgecache members names it"
+          summary: "A certificate of {{ $labels.instance }} expires soon, or has expired; `edgecache status{{ $labels.flags }}` there names it"
       - alert: EdgecacheTokenIssuerDown
         expr: edgecache_node_oidc_failing == 1
         for: 10m
@@ -162,11 +172,12 @@ groups:
         expr: >-
           edgecache_node_fault{kind!~"(registry|feed)_(down|refuses)|left_out|registry_collapsed|frozen|freeze_ends|store_(down|slow|full)",
           kind!~"unsynced|no_parent|member_down|filter_failing|certificate_ends|oidc_failing|reload_refused"}
-          unless ignoring (kind) edgecache_node_fault{kind="registry_down"}
+          * ignoring (kind, subject, node, version, flags) group_left (flags) edgecache_node_info
+          unless ignoring (kind, flags) edgecache_node_fault{kind="registry_down"}
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has the fault {{ $labels.kind }}; edgecache status says more"
+          summary: "{{ $labels.instance }} has the fault {{ $labels.kind }}; `edgecache status{{ $labels.flags }}` there says more"
       - alert: EdgecacheDefect
         expr: increase(edgecache_http_panics_total[1h]) > 0 or increase(edgecache_cache_samples_total{result="violated"}[1h]) > 0
         labels: {severity: critical}

@@ -41,6 +41,7 @@ tests:
       - {series: 'edgecache_node_fault{instance="edge-1",kind="registry_polled",subject="consul"}', values: '1x20'}
       - {series: 'edgecache_node_fault{instance="edge-1",kind="registry_polled",subject="dead"}', values: '1x20'}
       - {series: 'edgecache_node_fault{instance="edge-1",kind="registry_down",subject="dead"}', values: '1x20'}
+      - {series: 'edgecache_node_info{instance="edge-1",node="edge-1",version="1",flags=" --config /a.yaml"}', values: '1x20'}
     alert_rule_test:
       - {eval_time: 1m30s, alertname: EdgecacheCredentialRefused}
       - eval_time: 2m30s
@@ -52,8 +53,8 @@ tests:
       - eval_time: 16m
         alertname: EdgecacheFault
         exp_alerts:
-          - exp_labels: {instance: edge-1, kind: registry_polled, subject: consul, severity: warning}
-            exp_annotations: {summary: "edge-1 has the fault registry_polled; edgecache status says more"}
+          - exp_labels: {flags: " --config /a.yaml", instance: edge-1, kind: registry_polled, subject: consul, severity: warning}
+            exp_annotations: {summary: "edge-1 has the fault registry_polled; `edgecache status --config /a.yaml` there says more"}
   - interval: 1m
     input_series:
       - {series: 'edgecache_registry_up{instance="edge-1",registry="few"}', values: '1x9'}
@@ -186,13 +187,14 @@ tests:
   - interval: 1m
     input_series:
       - {series: 'edgecache_node_certificates_ending{instance="edge-1"}', values: '0 1x19'}
+      - {series: 'edgecache_node_info{instance="edge-1",node="edge-1",version="1",flags=" --config /a.yaml"}', values: '1x20'}
     alert_rule_test:
       - {eval_time: 10m30s, alertname: EdgecacheCertificateEnds}
       - eval_time: 12m
         alertname: EdgecacheCertificateEnds
         exp_alerts:
-          - exp_labels: {instance: edge-1, severity: critical}
-            exp_annotations: {summary: "A certificate of edge-1 expires soon, or has expired; edgecache members names it"}
+          - exp_labels: {flags: " --config /a.yaml", instance: edge-1, severity: critical}
+            exp_annotations: {summary: "A certificate of edge-1 expires soon, or has expired; `edgecache status --config /a.yaml` there names it"}
   - interval: 1m
     input_series:
       - {series: 'edgecache_audit_lost_total{instance="edge-1"}', values: '0 0 0 7x9'}
@@ -227,8 +229,12 @@ tests:
   - interval: 1m # one alert for all members
     input_series:
       - {series: 'edgecache_registry_collapsed{instance="edge-1",registry="consul"}', values: '0 stale'}
-      - {series: 'edgecache_registry_collapsed{instance="edge-1",registry="consul",at="2027-01-04T12:02Z"}', values: '_ 1 stale'}
-      - {series: 'edgecache_registry_collapsed{instance="edge-2",registry="consul",at="2027-01-04T12:02Z"}', values: '_ 1 stale'}
+      - {series: 'edgecache_registry_collapsed{instance="edge-1",registry="consul",at="2027-01-04T12:02Z",flags=" --config /a.yaml"}', values: '_ 1 stale'}
+      - {series: 'edgecache_registry_collapsed{instance="edge-2",registry="consul",at="2027-01-04T12:02Z",flags=" --config /a.yaml"}', values: '_ 1 stale'}
+      - {series: 'edgecache_node_info{instance="edge-1",node="edge-1",version="1",flags=" --config /a.yaml"}', values: '1x20'}
+      - {series: 'edgecache_node_info{instance="leaf",node="leaf",version="1",flags=" --config /leaf.yaml"}', values: '1x20'}
+      - {series: 'edgecache_parent_missing{instance="leaf"}', values: '0x20'}
+      - {series: 'edgecache_node_fault{instance="leaf",kind="frozen",subject="consul"}', values: '_ _ 1 stale'}
       - {series: 'edgecache_node_fault{instance="edge-1",kind="frozen",subject="consul"}', values: '_ _ 1 stale'}
       - {series: 'edgecache_node_fault{instance="edge-1",kind="freeze_ends",subject="consul"}', values: '_ _ _ 1 stale'}
     alert_rule_test:
@@ -236,21 +242,21 @@ tests:
       - eval_time: 1m30s
         alertname: EdgecacheRegistryCollapsed
         exp_alerts:
-          - exp_labels: {registry: consul, at: "2027-01-04T12:02Z", severity: critical}
+          - exp_labels: {flags: " --config /a.yaml", registry: consul, at: "2027-01-04T12:02Z", severity: critical}
             exp_annotations:
-              summary: "The registry consul has lost over half of its healthy instances. If they still run, serve them again with this command on any member: edgecache freeze --registry consul --at 2027-01-04T12:02Z"
+              summary: "The registry consul has lost over half of its healthy instances. If they still run, serve them again with this command on a member: `edgecache freeze --registry consul --at 2027-01-04T12:02Z --config /a.yaml`"
       - {eval_time: 1m30s, alertname: EdgecacheFrozen}
       - eval_time: 2m30s
         alertname: EdgecacheFrozen
         exp_alerts:
-          - exp_labels: {kind: frozen, subject: consul, severity: warning}
-            exp_annotations: {summary: "Services of consul are frozen. Once edgecache history shows that the registry is right, run: edgecache unfreeze --registry consul"}
+          - exp_labels: {flags: " --config /a.yaml", kind: frozen, subject: consul, severity: warning}
+            exp_annotations: {summary: "Services of consul are frozen. Once `edgecache history --registry consul --config /a.yaml` on a member shows that the registry is right, run `edgecache unfreeze --registry consul --config /a.yaml`"}
       - {eval_time: 2m30s, alertname: EdgecacheFreezeEnds}
       - eval_time: 3m30s
         alertname: EdgecacheFreezeEnds
         exp_alerts:
-          - exp_labels: {kind: freeze_ends, subject: consul, severity: critical}
-            exp_annotations: {summary: "A freeze ends within ten minutes. If the registry is still wrong, run: edgecache freeze --registry consul --extend"}
+          - exp_labels: {flags: " --config /a.yaml", kind: freeze_ends, subject: consul, severity: critical}
+            exp_annotations: {summary: "A freeze ends within ten minutes. If the registry is still wrong, prolong it on a member, even beyond stale_if_error: `edgecache freeze --registry consul --extend --force --config /a.yaml`"}
   - interval: 15s # a node dies during an outage
     input_series:
       - {series: 'up{job="edgecache",instance="edge-1"}', values: '1x5 0x20'}

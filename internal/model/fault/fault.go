@@ -150,7 +150,7 @@ func WithRemedy(kind Kind, subject, what, remedy string) Fault {
 // quote the reason, which may have settings or the paths of requests.
 func OfOutdatedPlugin(name string) Fault {
 	return WithRemedy(PluginOutdated, name, "plugin "+name+": the node runs an older version than that of its file",
-		"run edgecache reload, which loads the file or says why not")
+		"run `edgecache reload`, which loads the file or says why not")
 }
 
 // What returns the text of a fault for a view that shows the remedy beside it.

@@ -30,26 +30,40 @@ func (k *Keeper) Collapses() (list []history.Collapse) {
 	return list
 }
 
-// Command returns what undoes a collapse, without the flags that name a node.
-func Command(c history.Collapse) string {
-	return fmt.Sprintf("edgecache freeze --registry %s --at %s", c.Registry, c.At.Format(MinuteLayout))
+// ForceFor returns " --force" if the command that undoes a collapse needs that, or soon will.
+func (k *Keeper) ForceFor(c history.Collapse) string {
+	return k.force(c.Registry, c.At, registry.DefaultFreeze/2)
+}
+
+// force returns " --force" if stale_if_error leaves less than so much time to a record.
+func (k *Keeper) force(registryName string, confirmed time.Time, needed time.Duration) string {
+	if bound, err := k.cache.ServiceBound(registryName); err == nil && time.Since(confirmed)+needed > bound {
+		return " --force"
+	}
+	return ""
+}
+
+// command returns what undoes a collapse.
+func (k *Keeper) command(c history.Collapse) string {
+	return "edgecache freeze --registry " + c.Registry + " --at " + c.At.Format(MinuteLayout) + k.ForceFor(c)
 }
 
 // warnBefore is how long before its end a freeze calls for attention.
 const warnBefore = 10 * time.Minute
 
-// Faults returns the collapses and the freezes. flags returns what a command on this machine needs to reach the node.
-func (k *Keeper) Faults(flags func() string) (faults []fault.Fault) {
+// Faults returns the collapses and the freezes.
+func (k *Keeper) Faults() (faults []fault.Fault) {
 	for _, c := range k.Collapses() {
 		what := fmt.Sprintf("registry %s has lost over half of its healthy instances: %d at %s, and %d now", c.Registry, c.Before, c.At.Format("15:04 MST"), c.Now)
-		faults = append(faults, fault.WithRemedy(fault.RegistryCollapsed, c.Registry, what, "if they still run, serve them again with `"+Command(c)+flags()+"`"))
+		faults = append(faults, fault.WithRemedy(fault.RegistryCollapsed, c.Registry, what, "if they still run, serve them again with `"+k.command(c)+"`"))
 	}
 	for _, f := range k.Freezes() {
-		kind, remedy := fault.Frozen, "when `edgecache history` shows that the registry is right, run `edgecache unfreeze"+flagsOf(f.FreezeScope)
+		kind, remedy := fault.Frozen, "when `edgecache history --registry "+f.Registry+"` shows that the registry is right, run `edgecache unfreeze"+flagsOf(f.FreezeScope)
 		if time.Until(f.Until) < warnBefore {
 			kind, remedy = fault.FreezeEnds, "if the registry is still wrong, run `edgecache freeze"+flagsOf(f.FreezeScope)+" --extend"
+			remedy += k.force(f.Registry, f.Oldest, warnBefore+registry.DefaultFreeze)
 		}
-		if remedy += flags() + "`"; k.History == nil {
+		if remedy += "`"; k.History == nil {
 			remedy = "a member can end or extend that"
 		}
 		what := fmt.Sprintf("a freeze serves %s as of %s until %s", f.FreezeScope, f.At.UTC().Format("15:04 MST"), f.Until.UTC().Format("15:04 MST"))

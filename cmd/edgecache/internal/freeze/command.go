@@ -78,6 +78,7 @@ func (k *Keeper) ServiceHistory(scope registry.FreezeScope) (h registry.ServiceH
 // freeze holds, and the report says who has yet to follow.
 func (k *Keeper) Freeze(ctx context.Context, r registry.FreezeRequest) (report registry.FreezeReport, err error) {
 	bound, err := k.check(&r.FreezeScope)
+	mayShorten := r.For == 0 && !r.Force && !r.Extend
 	r.At, r.For = r.At.Truncate(time.Minute), cmp.Or(r.For, registry.DefaultFreeze)
 	switch {
 	case err != nil:
@@ -95,6 +96,9 @@ func (k *Keeper) Freeze(ctx context.Context, r registry.FreezeRequest) (report r
 	}
 	if err != nil {
 		return report, err
+	}
+	if mayShorten {
+		entries, report.Note = fit(&r, entries, bound)
 	}
 	f, err := k.describe(&r, entries, bound)
 	if err != nil {
@@ -275,8 +279,8 @@ func (k *Keeper) Unfreeze(ctx context.Context, r registry.FreezeRequest) (report
 	} else if isCollapsed && r.DryRun {
 		report.Note = fmt.Sprintf("the registry still has only %d of %d healthy instances", c.Now, c.Before)
 	} else if isCollapsed {
-		report.Note = fmt.Sprintf("the registry still has only %d of %d healthy instances; to go back: edgecache freeze%s --at %s",
-			c.Now, c.Before, flagsOf(r.FreezeScope), at.UTC().Format(MinuteLayout))
+		report.Note = fmt.Sprintf("the registry still has only %d of %d healthy instances; to go back: `edgecache freeze%s --at %s%s`",
+			c.Now, c.Before, flagsOf(r.FreezeScope), at.UTC().Format(MinuteLayout), k.force(r.Registry, at, registry.DefaultFreeze/2))
 	}
 	if report.Done = r.DryRun; !r.DryRun {
 		err = k.confirm(ctx, k.commit(&r, nil, nil), r.Wait, &report)

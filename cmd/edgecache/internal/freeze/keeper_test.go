@@ -147,7 +147,7 @@ func (n *node) purge(s registry.Selector) {
 }
 
 func (n *node) faults() (text string) {
-	for _, f := range n.Faults(func() string { return " --config x" }) {
+	for _, f := range n.Faults() {
 		text += string(f.Kind) + ": " + f.Remedy
 	}
 	return text
@@ -201,7 +201,7 @@ func TestTheFaultsLeadFromACollapseToTheEndOfItsFreeze(t *testing.T) {
 	collapsed(t, func(t *testing.T, n *node, before time.Time) {
 		step := func(kind, command string) {
 			t.Helper()
-			if got := n.faults(); !strings.HasPrefix(got, kind+": ") || !strings.HasSuffix(got, command+" --config x`") {
+			if got := n.faults(); !strings.HasPrefix(got, kind+": ") || !strings.HasSuffix(got, command+"`") {
 				t.Errorf("got %q, want %s and %s", got, kind, command)
 			}
 		}
@@ -275,7 +275,7 @@ func TestLaterFreezesDoNotBringTheDamageBack(t *testing.T) {
 		if f := n.freeze(registry.FreezeRequest{Extend: true}).Freeze; !f.Until.Equal(long.Until) || len(n.Freezes()) != 1 {
 			t.Errorf("it ended at %s, and now there are %+v", long.Until, n.Freezes())
 		}
-		for _, want := range []string{"only 1 of 20 healthy instances; to go back: edgecache freeze --registry r --at 2000-01-01T00:01Z", "nothing frozen in r"} {
+		for _, want := range []string{"only 1 of 20 healthy instances; to go back: `edgecache freeze --registry r --at 2000-01-01T00:01Z`", "nothing frozen in r"} {
 			if report, err := n.Unfreeze(t.Context(), registry.FreezeRequest{}); !strings.HasSuffix(report.Note, want) {
 				t.Errorf("got %q, %v; want %s", report.Note, err, want)
 			}

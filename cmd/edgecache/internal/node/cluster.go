@@ -32,7 +32,10 @@ func (n *Node) newGossip(cfg *config.Config) (*gossip.Node, error) {
 }
 
 // flags returns what a command on this machine needs to reach the node.
-func (n *Node) flags() string { return n.source.Flags(n.server.AdminAddr()) }
+func (n *Node) flags() string {
+	admin, _ := n.adminAddr.Load().(string)
+	return n.source.Flags(admin)
+}
 
 const membersLimit = time.Second // the time limit for listing the members
 

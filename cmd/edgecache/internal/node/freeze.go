@@ -84,14 +84,15 @@ func (n *Node) followFreezes() {
 }
 
 func freezeFamilies() []family {
-	return []family{{"edgecache_registry_collapsed", gauge, "1 while a registry lacks over half of the healthy instances that it had `at` a minute, and is not frozen.", []string{"registry", "at"},
+	return []family{{"edgecache_registry_collapsed", gauge, "1 while a registry lacks over half of the healthy instances that it had `at` a minute, and is not frozen. `flags` has what `freeze` needs beside these two.", []string{"registry", "at", "flags"},
 		func(s *snapshot, e emit) {
-			minutes := map[string]string{}
+			minutes, flags := map[string]string{}, map[string]string{}
 			for _, c := range s.node.freezes.Collapses() {
 				minutes[c.Registry] = c.At.Format(freeze.MinuteLayout)
+				flags[c.Registry] = s.node.freezes.ForceFor(c) + s.node.flags()
 			}
 			for _, name := range s.node.cache.ServiceRegistries() {
-				e(truth(minutes[name] != ""), name, minutes[name])
+				e(truth(minutes[name] != ""), name, minutes[name], flags[name])
 			}
 		}}}
 }

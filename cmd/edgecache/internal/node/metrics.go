@@ -114,7 +114,9 @@ func auditFamilies() []family {
 
 func nodeFamilies() []family {
 	return []family{
-		{"edgecache_node_info", gauge, "Always 1, with the name and the version of the node.", []string{"node", "version"}, func(s *snapshot, e emit) { e(1, s.node.options.Name, s.node.version) }},
+		{"edgecache_node_info", gauge, "Always 1, with the name and the version of the node, and the flags with which a command on its machine reaches it.", []string{"node", "version", "flags"}, func(s *snapshot, e emit) {
+			e(1, s.node.options.Name, s.node.version, s.node.flags())
+		}},
 		one("edgecache_node_ready", gauge, "1 while `/readyz` answers 200.", func(s *snapshot) float64 { return truth(s.ready) }),
 		{"edgecache_node_fault", gauge, "1 for each present fault.", []string{"kind", "subject"}, func(s *snapshot, e emit) {
 			for id := range byID(s.faults) {

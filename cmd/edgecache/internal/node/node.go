@@ -96,6 +96,7 @@ type Node struct {
 	traffic    *traffic.Ledger
 	names      atomic.Pointer[[]string] // of the registries, in the order of the configuration
 	draining   atomic.Bool
+	adminAddr  atomic.Value // a string, once the port is open; remedies are written before that too
 	reloads    reloads
 	patterns   namePatterns
 	running    runningSources
@@ -342,6 +343,7 @@ func (n *Node) Open() error {
 	if err := explainListen(n.server.Open()); err != nil {
 		return err
 	}
+	n.adminAddr.Store(n.server.AdminAddr())
 	n.audit.Open() // not before, because another node that has these ports may write to the same file
 	n.reloading.Lock()
 	n.noteGuardedPorts(n.config)

@@ -33,10 +33,10 @@ func load(s config.Source) (text []byte, cfg *config.Config, warnings []string, 
 func (r *reloads) faults() (faults []fault.Fault) {
 	if r.lastRefused.Load() {
 		faults = append(faults, fault.WithRemedy(fault.ReloadRefused, "",
-			"the last reload was refused, so the node runs its former configuration", "run edgecache reload, which says why"))
+			"the last reload was refused, so the node runs its former configuration", "run `edgecache reload`, which says why"))
 	}
 	if keys := r.edits.outdatedSecrets(); keys != "" {
-		faults = append(faults, fault.WithRemedy(fault.SecretOutdated, "", "the file of a secret has changed, and the node still uses the former one for "+keys, "run edgecache reload"))
+		faults = append(faults, fault.WithRemedy(fault.SecretOutdated, "", "the file of a secret has changed, and the node still uses the former one for "+keys, "run `edgecache reload`"))
 	}
 	return faults
 }

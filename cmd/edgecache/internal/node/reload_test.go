@@ -106,7 +106,7 @@ func TestTheStatusTellsOfASecretThatOnlyAReloadReadsAgain(t *testing.T) {
 `, file, address)
 	n.reloadWith(t, text)
 	testkit.WriteFile(t, file, "hush-2")
-	if got := told(); !strings.Contains(got, "the former one for registries[0].address; run edgecache reload") || strings.Contains(got, "hush") {
+	if got := told(); !strings.Contains(got, "the former one for registries[0].address; run `edgecache reload") || strings.Contains(got, "hush") {
 		t.Errorf("the status has %q", got)
 	}
 	if n.reloadWith(t, text); strings.Contains(told(), "reload") {

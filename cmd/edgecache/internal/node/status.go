@@ -38,6 +38,7 @@ func (n *Node) Status() registry.NodeStatus {
 		s.Nacos = &clients
 	}
 	s.Outages = n.outages(&s)
+	fault.SetFlags(&s, n.flags())
 	return s
 }
 
@@ -77,7 +78,7 @@ func (n *Node) ready() (ready bool, faults []fault.Fault) {
 	if n.disk != nil {
 		faults = append(faults, n.disk.Faults()...)
 	}
-	faults = slices.Concat(faults, n.audit.Faults(), n.certificateFaults(), n.reloads.faults(), n.freezes.Faults(n.flags), n.given)
+	faults = slices.Concat(faults, n.audit.Faults(), n.certificateFaults(), n.reloads.faults(), n.freezes.Faults(), n.given)
 	if n.gossip != nil {
 		faults = append(faults, n.gossip.Faults()...)
 		ready = ready && (n.policy != registry.UnsyncedRefuse || n.gossip.Synced()) && !n.isJoining() && !n.awaitsCertificate()
@@ -90,6 +91,7 @@ func (n *Node) ready() (ready bool, faults []fault.Fault) {
 		faults = append(faults, fault.New(fault.Unsynced, "", "unsynced"))
 	}
 	for i, f := range faults {
+		f = fault.Flagged(f, n.flags())
 		faults[i].Text, faults[i].Remedy = outbound.Redact(f.Text), outbound.Redact(f.Remedy)
 	}
 	return ready && !n.draining.Load(), faults

@@ -2,19 +2,23 @@ package term
 
 import (
 	"io"
+	"regexp"
 	"strings"
 )
 
+// words matches what has no break within it. A command in backticks is one word, so that it can be pasted.
+var words = regexp.MustCompile("\\S*`edgecache [^`]*`\\S*|\\S+")
+
 // Wrap breaks a text into lines of at most this number of columns. 0 means that
 // there is no limit. It breaks within a word only if the word is longer than a
-// line.
+// line. A command stays whole however long it is.
 func Wrap(text string, columns int) []string {
 	if columns <= 0 || Width(text) <= columns {
 		return []string{text}
 	}
 	var lines []string
 	line := ""
-	for _, word := range strings.Fields(text) {
+	for _, word := range words.FindAllString(text, -1) {
 		if line != "" && Width(line)+1+Width(word) <= columns {
 			line += " " + word
 			continue
@@ -22,7 +26,7 @@ func Wrap(text string, columns int) []string {
 		if line != "" {
 			lines = append(lines, line)
 		}
-		for Width(word) > columns {
+		for Width(word) > columns && !strings.Contains(word, " ") {
 			first := CutWidth(word, columns)
 			lines, word = append(lines, first), word[len(first):]
 		}

@@ -43,3 +43,10 @@ func TestColumnsAlign(t *testing.T) {
 		}
 	}
 }
+
+func TestWrapKeepsACommandWhole(t *testing.T) {
+	want := []string{"to end it,", "run", "`edgecache unfreeze --registry a`,", "and wait"}
+	if got := Wrap(strings.Join(want, " "), 12); !slices.Equal(got, want) {
+		t.Errorf("got %q", got)
+	}
+}
