@@ -3109,7 +3109,7 @@ components:
         wait: *freeze_wait
         timeout: *freeze_timeout
         at: {type: string, format: date-time, description: "As of when; the seconds do not count. By default now."}
-        for: {type: string, description: "Until the freeze ends by itself. By default 1h, at most 168h."}
+        for: {type: string, description: "Until the freeze ends by itself. By default 1h, or less if `stale_if_error` demands that; at most 168h."}
         extend: {type: boolean, description: "Take the records that are frozen now, in place of those at a time."}
         force: {type: boolean, description: The freeze may outlast `stale_if_error`.}
         dry_run: *freeze_dry_run

@@ -12,6 +12,7 @@ import (
 	"github.com/edgecache/edgecache/client"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/internal/model/releases"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -75,6 +76,7 @@ func printWaiting(g *cli.Globals, ctx context.Context, c *client.Client) error {
 		return cli.NotAdminPort(c.Address(), "it does not answer with the status of a node")
 	}
 	fmt.Fprintln(g.Stdout, term.Clean(s.Node)+" is not a member yet")
+	fault.SetFlags(&s, g.Given)
 	printDegraded(g.Stdout, s)
 	return nil
 }
@@ -87,6 +89,7 @@ func printOutsider(g *cli.Globals, ctx context.Context, c *client.Client, member
 		return nil // the list was the answer
 	}
 	fmt.Fprintln(g.Stdout, "\n"+term.Clean(s.Node)+" is not a member now")
+	fault.SetFlags(&s, g.Given)
 	printDegraded(g.Stdout, s)
 	return nil
 }
