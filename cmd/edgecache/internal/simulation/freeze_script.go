@@ -201,8 +201,8 @@ func (s *freezeScript) race(orders ...order) {
 			}
 			report, err := do(ctx, o.request)
 			s.judge.note("", "%s reports done %v, fenced %v, pending %v, error %v", p.node.name, report.Done, report.Fenced, report.Pending, err)
-			if err == nil {
-				commands[i], confirmed[i] = o.command, report.Done && p.ctx.Err() == nil
+			if err == nil || errors.Is(err, registry.ErrNotDurable) { // the latter is in force, and may be lost
+				commands[i], confirmed[i] = o.command, err == nil && report.Done && p.ctx.Err() == nil
 			}
 		})
 	}
