@@ -73,6 +73,9 @@ func (s *Store) enqueueLocked(o *op, number uint32) (*directory, error) {
 	}
 	if len(d.queue) >= maxQueued {
 		err := fmt.Errorf("%d changes wait for a disk that does not answer", len(d.queue))
+		if cause := s.room.awaited(); cause != nil {
+			err = fmt.Errorf("%d changes wait for room: %w", len(d.queue), cause)
+		}
 		s.failDirectory(d, err)
 		return nil, fmt.Errorf("%w: %w", errDead, err)
 	}
@@ -167,6 +170,12 @@ func (s *Store) commitLoop(d *directory) {
 			s.failDirectory(d, fmt.Errorf("commit: %v", p))
 		}
 	}()
+	if d.unfinished != nil {
+		if err := s.finishOpening(d); err != nil {
+			s.failDirectory(d, err)
+			return
+		}
+	}
 	r := newRound(s, d)
 	defer r.endFind()
 	var ops []*op

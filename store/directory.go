@@ -22,8 +22,14 @@ import (
 type directory struct {
 	number uint32
 	path   string
-	db     *pebble.DB
-	epoch  uint64 // the epoch of the invalidations that are appended while it is in use
+	db     *pebble.DB // until writable is closed, only a read that [readings] knows of may use it
+	epoch  uint64     // the epoch of the invalidations that are appended while it is in use
+
+	files      *holdingFS
+	keeps      atomic.Bool                // it has data to lose, so its writes wait for the end of a shortage
+	short      chan struct{}              // holds one token once a write has waited
+	unfinished func() (*pebble.DB, error) // see open_readonly.go; nil: db was writable from the start
+	writable   chan struct{}              // closed once it is in use, and db is writable
 
 	opening  sync.WaitGroup // goroutines that read it before it is in use, see within
 	once     sync.Once
@@ -46,6 +52,7 @@ func newDirectory(number uint32, path string) *directory {
 	return &directory{
 		number: number, path: path, epoch: rand.Uint64(),
 		dead: make(chan struct{}), done: make(chan struct{}), wake: make(chan struct{}, 1),
+		short: make(chan struct{}, 1), writable: make(chan struct{}),
 	}
 }
 
@@ -59,7 +66,7 @@ func (d *directory) alive() bool {
 }
 
 // A data directory holds the file lockName, the directories store-000001,
-// store-000002 and so on, and the ballast. For each directory that broke there
+// store-000002 and so on, and the ballasts. For each directory that broke there
 // is a note, such as store-000001.broken.
 const (
 	lockName        = "LOCK"

@@ -37,7 +37,7 @@ func shut(disk vfs.FS, dir string, log *slog.Logger) {
 	sticky := info.Mode()&fs.ModeSticky != 0 // like /tmp, which is for all users
 	alone := !sticky
 	for _, e := range entries {
-		if _, _, numbered := parseDirectory(e.Name()); numbered || e.Name() == lockName || e.Name() == ballastName {
+		if _, _, numbered := parseDirectory(e.Name()); numbered || slices.Contains([]string{lockName, ballastName, inodeBallastName}, e.Name()) {
 			errs = append(errs, shutOne(filepath.Join(dir, e.Name())))
 		} else if !slices.Contains(besides, e.Name()) {
 			alone = false

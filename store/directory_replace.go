@@ -202,6 +202,10 @@ func (s *Store) replaceDead() {
 			return
 		case d = <-s.deaths:
 		}
+		if d != nil && isShortage(d.reason) { // a fresh directory would lose what is sound
+			s.log.Error("store: the directory is kept as it is: restart the node once there is room", "directory", d.path, "err", d.reason)
+			continue
+		}
 		if d != nil {
 			s.noteWhy(d)
 		}

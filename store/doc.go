@@ -5,8 +5,9 @@
 // [Open] opens a [Store]. The source files begin with the name of their part:
 // commit (the committer), entries, invalidations and journal, directory and
 // salvage (what happens when a directory breaks), sweep (expiry and eviction),
-// pebble (how the engine is set up and guarded), keys and values (the binary
-// forms), scratch (a file for the cache, which is no format).
+// filesystem (blocks and inodes), pebble (how the engine is set up and guarded),
+// keys and values (the binary forms), scratch (a file for the cache, which is no
+// format).
 //
 // # One committer
 //
@@ -65,4 +66,8 @@
 // leaves it as it is, writes a note with the reason beside it, and begins the
 // next number. It cannot use the same directory again, because the process may
 // still have files of it open.
+//
+// A shortage breaks no directory. Writes wait for room, and a directory that
+// cannot be written at the start is read meanwhile. One that dies of a shortage
+// all the same gets no note and no successor, so the next process opens it.
 package store

@@ -62,6 +62,7 @@ func (s *Store) findNewest() (number uint32, broken bool, err error) {
 	go func() {
 		var f found
 		if f.err = s.lockDataDirectory(); f.err == nil {
+			s.room.noteFileSystem()
 			f.number, f.broken, f.err = newest(s.opts.FS, s.opts.Dir)
 		}
 		done <- f
@@ -110,6 +111,11 @@ func (s *Store) openNewest(number uint32, broken bool) {
 	var reason error
 	if number > 0 && !broken {
 		if reason = s.openDirectory(number); reason == nil {
+			return
+		}
+		if isShortage(reason) {
+			s.restore(s.salvage(number))
+			s.notBegun(brokenDirectory(s.opts.Dir, number, reason), reason)
 			return
 		}
 		s.log.Error("store: the directory cannot be used and is kept aside", "directory", directoryPath(s.opts.Dir, number), "err", reason)
@@ -166,7 +172,7 @@ func syncParents(fs vfs.FS, dir string) error {
 // notBegun notes that Open could take no directory into use. broken is the one
 // that it tried, if there was one.
 func (s *Store) notBegun(broken *directory, err error) {
-	s.log.Error("store: no directory can be used, trying again", "err", err)
+	s.log.Error("store: no directory can be used", "err", err)
 	s.failed.Store(&err)
 	s.replaceDirectory(broken)
 }
@@ -176,7 +182,12 @@ func (s *Store) openDirectory(number uint32) error {
 	d := newDirectory(number, directoryPath(s.opts.Dir, number))
 	var c contents
 	var err error
-	if d.db, err = s.openPebble(d); err != nil {
+	d.keeps.Store(true)
+	d.db, err = s.openPebble(d)
+	if opening, ok := errors.AsType[unfinished](err); ok {
+		err = s.openReadOnly(d, opening)
+	}
+	if err != nil {
 		return err
 	}
 	if err = d.within(s.opts.patience, func() (err error) { c, err = readContents(d.db); return err }); err == nil {
@@ -229,11 +240,14 @@ func (s *Store) openPebble(d *directory) (*pebble.DB, error) {
 	if err := s.lockDataDirectory(); err != nil {
 		return nil, err
 	}
-	return openPebble(s.opts.FS, d.path, merger, s.opts, hooks{
+	d.files = &holdingFS{FS: s.opts.FS}
+	return openPebble(d.files, d.path, merger, s.opts, hooks{
 		died:     func(err error) { s.failDirectory(d, err) },
 		corrupt:  func(err error) { s.failDirectory(d, fmt.Errorf("corrupt: %w", err)) },
 		slow:     s.noteSlow,
 		full:     s.room.diskFull,
+		outlast:  func(err error, write func() error) error { return s.outlast(d, err, write) },
+		short:    d.short,
 		counters: &s.engine, cache: s.cache,
 	})
 }
@@ -267,6 +281,7 @@ func (s *Store) restore(c contents) {
 // only, so that nothing later is durable before that.
 func (s *Store) takeIntoUse(d *directory, c contents) {
 	d.committed.init(s.opts, c)
+	d.keeps.Store(true)
 	s.mu.Lock()
 	first := &op{sync: true, add: s.missingLocked(c), done: make(chan error, 1)}
 	s.epoch, s.seq = d.epoch, 0
@@ -275,12 +290,18 @@ func (s *Store) takeIntoUse(d *directory, c contents) {
 		old.queue = nil
 	}
 	s.mu.Unlock()
+	if d.unfinished == nil {
+		close(d.writable)
+	}
 	go s.commitLoop(d)
 	if !d.alive() {
 		s.replaceDirectory(d)
 		return
 	}
 	s.log.Info("store: open", "directory", d.path)
+	if d.unfinished != nil {
+		return
+	}
 	// This op also reserves indexes, so wait for it. If the disk stalls, it is
 	// better to continue without them.
 	_ = s.waitDurable(s.ctx, d, first)

@@ -26,6 +26,9 @@ type hooks struct {
 	corrupt func(error)                        // the DB returned other data than was written
 	full    func()                             // the disk is full; the failed write waits for this, and is tried once more
 
+	outlast func(err error, write func() error) error // see [Store.outlast]; unlike the others it blocks; nil: no write waits
+	short   <-chan struct{}                           // gets a value when outlast waits; may be nil
+
 	counters *engineCounters // nil: not counted
 	cache    *pebble.Cache   // of blocks, shared by all directories of a Store; nil: Pebble makes one
 }
@@ -99,8 +102,8 @@ func engineOptions(fs vfs.FS, m *pebble.Merger, most registry.Size) *pebble.Opti
 
 // openPebble opens the directory at path, or makes one if nothing is there. It
 // returns if the disk hangs, and a directory that opens later is
-// closed again. After an error, or once hooks.died was called, this process
-// must not use the directory any more.
+// closed again. After an error that is no [unfinished], or once hooks.died was
+// called, this process must not use the directory any more.
 func openPebble(fs vfs.FS, path string, m *pebble.Merger, o Options, h hooks) (*pebble.DB, error) {
 	dead := make(chan error, 1)
 	died := h.died
@@ -128,22 +131,28 @@ func openPebble(fs vfs.FS, path string, m *pebble.Merger, o Options, h hooks) (*
 			}
 		}
 	}()
+	var await func(hangs, short <-chan struct{}) (*pebble.DB, error)
+	await = func(hangs, short <-chan struct{}) (*pebble.DB, error) {
+		select {
+		case r := <-done:
+			if r.err != nil {
+				return nil, plain{r.err}
+			}
+			return r.db, nil
+		case err := <-dead:
+			close(given)
+			return nil, err
+		case <-hangs:
+			close(given)
+			died(errOpenTooLong)
+			return nil, errOpenTooLong
+		case <-short:
+			return nil, unfinished{func() (*pebble.DB, error) { return await(nil, nil) }}
+		}
+	}
 	hangs, stop := o.patience.limit()
 	defer stop()
-	select {
-	case r := <-done:
-		if r.err != nil {
-			return nil, plain{r.err}
-		}
-		return r.db, nil
-	case err := <-dead:
-		close(given)
-		return nil, err
-	case <-hangs:
-		close(given)
-		died(errOpenTooLong)
-		return nil, errOpenTooLong
-	}
+	return await(hangs, h.short)
 }
 
 // openGuarded opens a directory on the caller's goroutine. If the disk hangs,
@@ -167,7 +176,7 @@ func openGuarded(fs vfs.FS, path string, m *pebble.Merger, o Options, h hooks) (
 		}
 		h.slow(i.Duration, i.OpType.String()+" of "+fs.PathBase(i.Path))
 	})
-	guard := &guardFS{FS: unchecked, checked: checked, monitor: monitor, died: h.died}
+	guard := &guardFS{FS: unchecked, checked: checked, monitor: monitor, died: h.died, outlast: h.outlast}
 	defer func() {
 		if err != nil {
 			monitor.Close()
@@ -196,6 +205,7 @@ func openGuarded(fs vfs.FS, path string, m *pebble.Merger, o Options, h hooks) (
 	}
 	if err == nil {
 		guard.armed.Store(true)
+		guard.open.Store(true)
 	}
 	return db, err
 }

@@ -18,6 +18,9 @@ import (
 // held. So guardFS blocks the goroutine whose write failed here, where it holds
 // few locks, and reports that the directory is dead.
 //
+// A write that fails for a shortage has not harmed the file, so it waits until it
+// succeeds. An fsync cannot: the system may have dropped what it could not write.
+//
 // Writes of tables may fail. Pebble tries them again at once and for ever, so
 // guardFS returns each such error only after a pause.
 type guardFS struct {
@@ -26,7 +29,9 @@ type guardFS struct {
 	monitor io.Closer   // of the health checks
 	died    func(error) // see hooks
 	armed   atomic.Bool // false while a directory opens: errors are returned, and opening fails
+	open    atomic.Bool // Pebble has opened the directory
 	tables  tablePacer
+	outlast func(err error, write func() error) error // see hooks
 
 	mu     sync.RWMutex // held for reading during calls of checked, but not during calls of its files
 	closed bool         // the directory's lock was released; a health check that begins now would never end
@@ -36,6 +41,16 @@ const tableErrorPause = 200 * time.Millisecond
 
 func isTable(name string) bool {
 	return strings.HasSuffix(name, ".sst") || strings.HasSuffix(name, ".blob")
+}
+
+// patiently calls an operation that may be repeated, and then failed. A compaction does not wait, because
+// its failure frees its tables. But a directory does not open without those of its WAL.
+func (g *guardFS) patiently(op, name string, do func() error) error {
+	err := do()
+	if mayWait := g.outlast != nil && !(isTable(name) && g.open.Load()); err != nil && mayWait {
+		err = g.outlast(err, do)
+	}
+	return g.failed(op, name, err)
 }
 
 // failed handles the result of an operation that Pebble relies on.
@@ -98,31 +113,42 @@ func (g *guardFS) Create(name string, c vfs.DiskWriteCategory) (f vfs.File, err 
 			return nil, g.failed("fsync", name, err)
 		}
 	}
-	err = g.timed(func(fs vfs.FS) error { f, err = fs.Create(name, c); return err })
-	return g.file(f, name, g.failed("create", name, err))
+	err = g.patiently("create", name, func() error {
+		return g.timed(func(fs vfs.FS) error { f, err = fs.Create(name, c); return err })
+	})
+	return g.file(f, name, err)
 }
 
 func (g *guardFS) ReuseForWrite(oldname, newname string, c vfs.DiskWriteCategory) (f vfs.File, err error) {
-	err = g.timed(func(fs vfs.FS) error { f, err = fs.ReuseForWrite(oldname, newname, c); return err })
-	return g.file(f, newname, g.failed("reuse", newname, err))
+	err = g.patiently("reuse", newname, func() error {
+		if err != nil {
+			if _, gone := g.FS.Stat(oldname); isNotExist(gone) { // the last try has renamed the file, and could not open it
+				oldname = newname
+			}
+		}
+		return g.timed(func(fs vfs.FS) error { f, err = fs.ReuseForWrite(oldname, newname, c); return err })
+	})
+	return g.file(f, newname, err)
 }
 
 func (g *guardFS) Remove(name string) error {
 	return g.timed(func(fs vfs.FS) error { return fs.Remove(name) })
 }
 
-func (g *guardFS) OpenDir(name string) (vfs.File, error) {
-	f, err := g.FS.OpenDir(name)
-	return g.file(f, name, g.failed("open", name, err))
+func (g *guardFS) OpenDir(name string) (f vfs.File, err error) {
+	err = g.patiently("open", name, func() error { f, err = g.FS.OpenDir(name); return err })
+	return g.file(f, name, err)
 }
 
-func (g *guardFS) List(name string) ([]string, error) {
-	names, err := g.FS.List(name)
-	return names, g.failed("list", name, err)
+func (g *guardFS) List(name string) (names []string, err error) {
+	err = g.patiently("list", name, func() error { names, err = g.FS.List(name); return err })
+	return names, err
 }
 
 func (g *guardFS) Rename(oldname, newname string) error {
-	return g.failed("rename", newname, g.timed(func(fs vfs.FS) error { return fs.Rename(oldname, newname) }))
+	return g.patiently("rename", newname, func() error {
+		return g.timed(func(fs vfs.FS) error { return fs.Rename(oldname, newname) })
+	})
 }
 
 func (g *guardFS) file(f vfs.File, name string, err error) (vfs.File, error) {
@@ -141,14 +167,18 @@ type guardFile struct {
 	g    *guardFS
 }
 
-func (f *guardFile) Write(p []byte) (int, error) {
-	n, err := f.File.Write(p)
-	return n, f.g.failed("write", f.name, err)
+func (f *guardFile) Write(p []byte) (n int, err error) {
+	err = f.g.patiently("write", f.name, func() error {
+		more, err := f.File.Write(p[n:])
+		n += more
+		return err
+	})
+	return n, err
 }
 
-func (f *guardFile) WriteAt(p []byte, off int64) (int, error) {
-	n, err := f.File.WriteAt(p, off)
-	return n, f.g.failed("write", f.name, err)
+func (f *guardFile) WriteAt(p []byte, off int64) (n int, err error) {
+	err = f.g.patiently("write", f.name, func() error { n, err = f.File.WriteAt(p, off); return err })
+	return n, err
 }
 
 func (f *guardFile) Sync() error { return f.g.failed("fsync", f.name, f.File.Sync()) }

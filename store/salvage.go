@@ -99,17 +99,21 @@ func readReadOnly(fs vfs.FS, path string) (c contents, opened bool, err error) {
 	if err := intact(fs, path); err != nil {
 		return contents{}, false, err
 	}
-	opts := engineOptions(fs, merger, 0)
-	opts.ReadOnly = true
-	opts.DisableConsistencyCheck = true // it would fail for any bad table, even for one with nothing to salvage
-	opts.Logger = quiet{}
-	opts.EventListener = &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) {}}
-	db, err := pebble.Open(path, opts)
+	db, err := pebble.Open(path, readOnlyOptions(fs))
 	if err != nil {
 		return contents{}, false, err
 	}
 	c, err = readContents(db)
 	return c, true, errors.Join(err, closePebble(db))
+}
+
+func readOnlyOptions(fs vfs.FS) *pebble.Options {
+	opts := engineOptions(fs, merger, 0)
+	opts.ReadOnly = true
+	opts.DisableConsistencyCheck = true // it would fail for any bad table, even for one with nothing to salvage
+	opts.Logger = quiet{}
+	opts.EventListener = &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) {}}
+	return opts
 }
 
 // recovered turns a panic into an error. Pebble reports some corruptions with a

@@ -111,6 +111,9 @@ func (s *Store) Headroom() (limit uint64, tight bool) {
 
 // slow returns what stalls, or "" if nothing does.
 func (s *Store) slow(d *directory) string {
+	if s.room.awaited() != nil { // the disk is full, and says so
+		return ""
+	}
 	if lasts := s.stalled(d); lasts > 0 {
 		text := fmt.Sprintf("a commit takes %s", lasts.Round(100*time.Millisecond))
 		if w := s.lastSlow.Load(); w != nil && s.elapsed()-w.at < lasts {
@@ -199,6 +202,18 @@ func (r *readings) ended() <-chan struct{} {
 		r.none = none
 	}
 	return none
+}
+
+// whileNone calls f at a moment when no read is under way, and none can begin.
+func (r *readings) whileNone(f func()) {
+	for called := false; !called; {
+		<-r.ended()
+		r.mu.Lock()
+		if called = len(r.began) == 0; called {
+			f()
+		}
+		r.mu.Unlock()
+	}
 }
 
 // oldest returns when the oldest read under way began, or 0 if there is none.

@@ -199,10 +199,9 @@ func TestADirectoryThatDiesIsReplaced(t *testing.T) {
 		rule        func(errorfs.Op) error // must also fail each fresh directory, or the store is dead only for a moment
 		flush       bool                   // the fault has an effect only when memory is flushed
 	}{
-		{"no space for the WAL", "no space", failing(syscall.ENOSPC, ".log"), false},
 		{"the WAL cannot be written", "input/output", failing(syscall.EIO, ".log", errorfs.OpFileWrite), false},
 		{"fsync of the WAL fails", "input/output", failing(syscall.EIO, ".log", syncs()...), false},
-		{"no space for the next WAL", "no space", failing(syscall.ENOSPC, ".log", errorfs.OpCreate, errorfs.OpReuseForWrite), true},
+		{"the next WAL cannot be made", "input/output", failing(syscall.EIO, ".log", errorfs.OpCreate, errorfs.OpReuseForWrite), true},
 		{"the MANIFEST cannot be written", "input/output", failing(syscall.EIO, "MANIFEST", errorfs.OpFileWrite), true},
 		{"fsync of the MANIFEST fails", "input/output", failing(syscall.EIO, "MANIFEST", syncs()...), true},
 		{"fsync of the directory fails", "input/output", failing(syscall.EIO, "store-", syncs()...), true},

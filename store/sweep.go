@@ -97,6 +97,11 @@ func (s *Store) closeDead(d *directory, swept <-chan struct{}) {
 
 // sweep sweeps a directory until it dies or the store is closed.
 func (s *Store) sweep(d *directory) {
+	select {
+	case <-d.writable:
+	case <-d.dead:
+		return
+	}
 	var expiry, marks time.Duration // the time since the last sweep for expired entries, and for marks
 	seen := map[registry.Key]registry.Position{}
 	var all review

@@ -9,6 +9,11 @@ func (s *Store) Erase(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	select {
+	case <-d.writable:
+	default:
+		return errFull
+	}
 	defer s.endRead(d, &err)
 	if err := d.db.Compact(ctx, []byte{familyEntry}, []byte{familyExpiry + 1}, false); ctx.Err() == nil {
 		return err

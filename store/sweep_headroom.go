@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"runtime"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -45,34 +46,43 @@ type headroom struct {
 	min registry.Share // the share of the file system that must be free
 	log *slog.Logger
 
+	measure  func() fileSystem
 	failing  rarely          // limits how often failures are logged
 	closing  <-chan struct{} // closed when the store is
 	regained chan struct{}   // see [Store.Regained]
 
-	mu       sync.Mutex   // protects the fields below; never held over a call of fs
-	used     uint64       // bytes of the directory in use
-	entries  uint64       // of those, about how many an eviction could free; only measured while space is short
-	sharer   func() int64 // see [Store.ShareWith]; nil: there is none
-	beside   uint64       // bytes of its files
-	usage    vfs.DiskUsage
-	noSpace  bool      // a write has failed for lack of space since the last check
-	reason   string    // why no entries may be written; "": they may
-	ballast  bool      // the ballast exists
-	shortage *shortage // nil: none
+	mu           sync.Mutex   // protects the fields below; never held over a call of fs
+	used         uint64       // bytes of the directory in use
+	entries      uint64       // of those, about how many an eviction could free; only measured while space is short
+	sharer       func() int64 // see [Store.ShareWith]; nil: there is none
+	beside       uint64       // bytes of its files
+	usage        vfs.DiskUsage
+	system       fileSystem
+	waiting      int       // writes that wait for the end of a shortage
+	cause        error     // why the last of them does
+	noSpace      bool      // a write has failed for lack of space since the last check
+	reason       string    // why no entries may be written; "": they may
+	ballast      bool      // the ballast exists
+	inodeBallast bool      // so does that of inodes
+	shortage     *shortage // nil: none
 }
 
 func newHeadroom(o Options) *headroom {
-	return &headroom{fs: o.FS, dir: o.Dir, max: uint64(o.MaxBytes), min: o.MinFree, log: o.Logger, regained: make(chan struct{}, 1)}
+	return &headroom{fs: o.FS, dir: o.Dir, max: uint64(o.MaxBytes), min: o.MinFree, log: o.Logger, measure: fileSystemOf(o.FS, o.Dir), regained: make(chan struct{}, 1)}
 }
 
 // diskFull is called when a write has failed for lack of space. It deletes the
-// ballast.
+// ballasts.
 func (h *headroom) diskFull() {
 	h.mu.Lock()
 	news := h.reason == ""
-	h.noSpace, h.ballast = true, false
+	hadInodes := h.system.inodes > 0
+	h.noSpace, h.ballast, h.inodeBallast = true, false, false
 	h.reason = "no space left on the disk"
 	h.mu.Unlock()
+	if hadInodes {
+		_ = h.fs.RemoveAll(h.inodeBallastPath()) // what keeps this from being deleted also keeps the other, which is logged
+	}
 	switch err := h.fs.Remove(h.ballastPath()); {
 	case err == nil:
 		h.log.Warn("store: the disk is full: the reserve file is deleted, to make room for invalidations", "dir", h.dir)
@@ -92,6 +102,7 @@ func (h *headroom) check(number uint32) {
 		used = directoryBytes(h.fs, directoryPath(h.dir, number))
 	}
 	beside := h.besideNow()
+	h.noteFileSystem()
 	usage, err := h.fs.GetDiskUsage(h.dir)
 	if err != nil && !errors.Is(err, vfs.ErrUnsupported) && h.failing.now() {
 		h.log.Warn("store: the free space of the disk cannot be measured", "err", err)
@@ -104,6 +115,8 @@ func (h *headroom) check(number uint32) {
 	h.used, h.beside, h.usage, h.noSpace = used, beside, usage, false
 	h.reason = h.judgeLocked(failed)
 	reason, make := h.reason, h.reason == "" && !h.ballast && usage.TotalBytes > 0 && h.missingLocked()+2*h.ballastSizeLocked() <= usage.AvailBytes
+	makeInodes := reason == "" && !h.inodeBallast && h.system.fitsInodeBallast()
+	h.inodeBallast = h.inodeBallast || makeInodes
 	h.mu.Unlock()
 	switch {
 	case before == "" && reason != "":
@@ -115,6 +128,68 @@ func (h *headroom) check(number uint32) {
 	if make {
 		h.makeBallast()
 	}
+	if makeInodes {
+		if err := makeInodeBallast(h.fs, h.inodeBallastPath()); err != nil {
+			h.log.Warn("store: the reserve of inodes for a full disk cannot be made", "err", err)
+		}
+	}
+}
+
+func (h *headroom) noteFileSystem() {
+	system := h.measure()
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.system = system
+}
+
+// shortageRetry is how often a write that waits for room is tried again.
+const shortageRetry = 100 * time.Millisecond
+
+// outlast repeats a write of d as long as it fails for a shortage, and returns its last error. It gives up
+// when d dies or the store closes. Meanwhile the store counts as full, and bodies give way if that helps.
+func (s *Store) outlast(d *directory, err error, write func() error) error {
+	if errors.Is(err, syscall.EDQUOT) { // Pebble does this only for ENOSPC
+		s.room.diskFull()
+		err = write()
+	}
+	if !isShortage(err) || !d.keeps.Load() {
+		return err
+	}
+	defer s.room.await(err)()
+	select {
+	case d.short <- struct{}{}:
+	default:
+	}
+	for isShortage(err) && d.alive() && s.pause(shortageRetry) {
+		err = write()
+	}
+	return err
+}
+
+// await notes a write that waits, until end is called.
+func (h *headroom) await(cause error) (end func()) {
+	h.mu.Lock()
+	h.waiting, h.cause = h.waiting+1, cause
+	h.reason = h.judgeLocked(true)
+	h.mu.Unlock()
+	if h.failing.now() {
+		h.log.Warn("store: writes wait until there is room, so invalidations are not confirmed", "err", cause)
+	}
+	return func() {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		h.waiting--
+	}
+}
+
+// awaited returns why writes wait, or nil if none does.
+func (h *headroom) awaited() error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.waiting == 0 {
+		return nil
+	}
+	return h.cause
 }
 
 // judgeLocked returns why the disk counts as full, or "" if it does not.
@@ -127,6 +202,10 @@ func (h *headroom) judgeLocked(failed bool) string {
 	big := h.used > h.below(fullAbove) || h.reason != "" && h.used > h.below(fullUntil)
 	low := h.usage.TotalBytes > 0 && (h.usage.AvailBytes < least || (h.reason != "" || failed) && h.usage.AvailBytes < enough)
 	switch {
+	case h.waiting > 0:
+		return fmt.Sprintf("invalidations wait for room too: %v", h.cause)
+	case h.system.lacksInodes(h.reason != ""):
+		return fmt.Sprintf("%d of %d inodes are free", h.system.freeInodes, h.system.inodes)
 	case big:
 		return fmt.Sprintf("%s used of max_bytes %s, and compactions need the rest", registry.Size(h.used), registry.Size(h.max))
 	case low && failed:
@@ -233,6 +312,8 @@ func (h *headroom) deficitLocked(freed uint64) uint64 {
 
 func (h *headroom) ballastPath() string { return h.fs.PathJoin(h.dir, ballastName) }
 
+func (h *headroom) inodeBallastPath() string { return h.fs.PathJoin(h.dir, inodeBallastName) }
+
 // ballastSizeLocked returns the bytes of the ballast.
 func (h *headroom) ballastSizeLocked() uint64 {
 	return min(ballastBytes, uint64(ballastShare*float64(h.usage.TotalBytes)))
@@ -283,7 +364,7 @@ func (h *headroom) fill(f vfs.File, size uint64) error {
 	return f.Sync()
 }
 
-// directoryBytes returns the size of the files in a directory. It leaves out
+// directoryBytes returns the space that the files in a directory take. It leaves out
 // files that disappear meanwhile.
 func directoryBytes(fs vfs.FS, path string) uint64 {
 	names, err := fs.List(path)
@@ -293,7 +374,7 @@ func directoryBytes(fs vfs.FS, path string) uint64 {
 	var n uint64
 	for _, name := range names {
 		if info, err := fs.Stat(fs.PathJoin(path, name)); err == nil {
-			n += uint64(max(info.Size(), 0))
+			n += uint64(max(spaceOf(info), 0))
 		}
 	}
 	return n

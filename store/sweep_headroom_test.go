@@ -149,3 +149,32 @@ func TestOnlyTheDefaultReserveIsCapped(t *testing.T) {
 		t.Errorf("reserves of %d, %d and %d MiB", small/mib, capped/mib, own/mib)
 	}
 }
+
+func TestADiskWithoutInodesIsFull(t *testing.T) {
+	t.Parallel()
+	h, mem := newTestHeadroom(t)
+	system := fileSystem{inodes: 1000}
+	h.measure = func() fileSystem { return system }
+	for _, c := range []struct {
+		free, spare int64 // the reserve is 128
+		full        bool
+	}{{500, 372, false}, {64, -64, false}, {63, -65, true}, {70, -58, true}, {80, -48, false}} {
+		system.freeInodes = c.free
+		h.check(1)
+		if full, spare := strings.Contains(h.full(), "inodes"), (&Store{room: h}).SpareInodes(); full != c.full || spare != c.spare {
+			t.Errorf("%d inodes free: full %q, %d spare; want %+v", c.free, h.full(), spare, c)
+		}
+	}
+	reserved := func() int {
+		names, _ := mem.List(h.inodeBallastPath())
+		return len(names)
+	}
+	before := reserved()
+	if h.diskFull(); before != inodeBallastFiles || reserved() != 0 {
+		t.Errorf("%d inodes are reserved before a write fails, and %d after", before, reserved())
+	}
+	system.freeInodes = 500
+	if h.check(1); reserved() != inodeBallastFiles {
+		t.Errorf("%d inodes are reserved once there are enough", reserved())
+	}
+}
