@@ -122,6 +122,7 @@ func (c *Cache) setRegistries(us *upstreams, o *Options) {
 	c.receipts.fitLocked()
 	us.inherited = c.IsLeaf()
 	c.ups.Store(us)
+	c.disk.doubtBodies()
 	c.mem.changes.Add(1)
 }
 

@@ -173,6 +173,7 @@ func (d *disk) enqueueLocked(k registry.Key, e *entry, confirmedAt time.Duration
 		d.pending[k] = w
 		d.queue = append(d.queue, w)
 	}
+	d.orphanUnless(w.entry.record(), e)
 	d.bytes -= w.bytes
 	w.entry, w.confirmedAt, w.bytes, w.onDisk = e, confirmedAt, 0, false
 	if e != nil {

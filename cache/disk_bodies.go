@@ -28,6 +28,12 @@ type sharer interface {
 	Room() int64
 }
 
+// A fileSystemStore is a [Store] that knows the file system on which the files of bodies lie.
+type fileSystemStore interface {
+	BlockSize() int64
+	SpareInodes() int64
+}
+
 // newBodies returns the store of bodies. It keeps files only beside entries on disk.
 func newBodies(o *Options, d *disk, lost func(key registry.Key, id string)) *bodies.Store {
 	with := bodies.Options{Lost: lost, Logger: o.Logger, Memory: bodiesMemory + int64(o.Memory)/4, Cached: int64(o.Memory)}
@@ -35,6 +41,13 @@ func newBodies(o *Options, d *disk, lost func(key registry.Key, id string)) *bod
 		return bodies.New(with)
 	}
 	with.Dir, with.Queued = o.BodyDir, d.queuedBytes
+	with.Needed = func(key registry.Key, id string) bool {
+		needed, _ := d.needsBody(key, id)
+		return needed
+	}
+	if s, ok := o.Store.(fileSystemStore); ok {
+		with.Block, with.Inodes = s.BlockSize(), s.SpareInodes
+	}
 	shared, shares := o.Store.(sharer)
 	if shares {
 		with.Room = shared.Room
@@ -64,6 +77,30 @@ func (d *disk) unwrittenBytes() int64 {
 	d.order.Lock()
 	defer d.order.Unlock()
 	return int64(d.bytes + d.batchBytes)
+}
+
+// noteInvalidation follows one that selects entries of u. d may be nil.
+func (d *disk) noteInvalidation(u *upstream, m registry.Mode) {
+	if u.mirror != nil && m == registry.ModeHard {
+		d.doubtBodies()
+	}
+}
+
+// doubtBodies follows a change that takes entries away without naming their files. d may be nil.
+func (d *disk) doubtBodies() {
+	if d != nil && d.bodies != nil {
+		d.bodies.Doubt()
+	}
+}
+
+// orphanUnless tells the file of a record's body that it has no entry, unless e refers to it. Both may be nil.
+func (d *disk) orphanUnless(rec *registry.Record, e *entry) {
+	if rec == nil || rec.Kind != registry.KindResponse {
+		return
+	}
+	if id := mirror.BodyOf(rec).ID; id != "" && !refers(e, id) {
+		d.bodies.Orphan(id)
+	}
 }
 
 // sweepBodies keeps the files of bodies within their room, scrubs them, and deletes those that no entry needs.

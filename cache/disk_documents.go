@@ -8,6 +8,7 @@ import (
 	"github.com/edgecache/edgecache/cache/internal/placement"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/bodies"
+	"github.com/edgecache/edgecache/internal/mirror/worth"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -18,14 +19,22 @@ import (
 // writeBatch writes the files of a batch, and then its records.
 func (d *disk) writeBatch(b *batch) error {
 	b.put = slices.DeleteFunc(b.put, d.homes.staysInMemory)
+	var replaced, added []string // files
 	toPut := b.put
 	for _, w := range b.writes {
+		if w.entry == nil {
+			replaced = appendOther(replaced, d.storedFile(w.key), "")
+			continue
+		}
 		if len(toPut) == 0 || toPut[0].Key != w.key {
 			d.labelConfirmed(w)
 			continue
 		}
 		s := toPut[0]
 		toPut = toPut[1:]
+		if s.Record == nil || s.Record.Kind != registry.KindResponse {
+			continue
+		}
 		if d.mayFile(s.Key, s.Record) {
 			id := bodies.FileID(s.Key, s.Record.Document)
 			if file := d.bodies.Put(s.Key, id, s.Record.Document); file != nil {
@@ -34,8 +43,43 @@ func (d *disk) writeBatch(b *batch) error {
 			}
 		}
 		d.label(s.Record, w.entry, d.timeOf(w.entry.lastUse()))
+		old, file := d.storedFile(s.Key), mirror.BodyOf(s.Record).ID
+		replaced, added = appendOther(replaced, old, file), appendOther(added, file, old)
 	}
-	return d.store.Write(b.directory, b.put, b.confirm, b.del)
+	err := d.store.Write(b.directory, b.put, b.confirm, b.del)
+	orphans := replaced
+	if err != nil {
+		orphans = added
+	} else if s, ok := d.store.(interface{ StartSync() }); ok && len(replaced) > 0 && d.bodies.RoomFor(worth.Orphaned, time.Time{}) < batchBytes {
+		s.StartSync() // the next batch evicts these files, and a kill must not bring back their records
+	}
+	for _, id := range orphans {
+		d.bodies.Orphan(id)
+	}
+	return err
+}
+
+// appendOther appends an id that is neither empty nor the same as another.
+func appendOther(ids []string, id, other string) []string {
+	if id == "" || id == other {
+		return ids
+	}
+	return append(ids, id)
+}
+
+// storedFile returns the id of the file to which the disk's record of a key refers, or "". A new key costs no read.
+func (d *disk) storedFile(key registry.Key) string {
+	if u := d.ups.Load().byName[key.Registry]; u == nil || u.mirror == nil || d.bodies.Dir == "" {
+		return ""
+	}
+	if s, ok := d.store.(filteredStore); ok && s.Lacks(key) {
+		return ""
+	}
+	s, _ := d.store.Get(key) // the sweep finds what an error hides
+	if s == nil {
+		return ""
+	}
+	return mirror.BodyOf(s.Record).ID
 }
 
 // label tells the file to which a record refers, if it does, about its entry. used may be zero.

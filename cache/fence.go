@@ -81,6 +81,7 @@ func (f *fence) apply(inv *registry.Invalidation, from origin) (a registry.Appli
 			if us.selects(s, u) {
 				u.list.noteInvalidation(position, inv.Mode)
 				u.invalidations.note(position, f.now())
+				f.disk.noteInvalidation(u, inv.Mode)
 			}
 		}
 	}

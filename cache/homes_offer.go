@@ -127,14 +127,23 @@ func (h *homes) noteStoredLocked(u *upstream, held *entry, r *reply, out outcome
 		t.Holder = h.ownerOf(e.key)
 	}
 	role := h.roleBelow(e.key, t.Holder)
-	if r.surplus && role == worth.LastCopy {
-		role = worth.ExtraCopy
-	} else if !r.copied && role != worth.LastCopy {
+	// A new version keeps the role of a last copy. Its lender may have it only in memory, on a disk that is too full
+	// to keep it for long, or as an extra copy because of this one.
+	tag := placement.Tag(e.key)
+	inMemory := held.record() != nil && held.mode() != registry.ModeHard
+	hadCopy := (r.replaces || inMemory) && !h.notes.Get(tag).Unwritten
+	offers := !r.copied || role == worth.LastCopy
+	switch {
+	case hadCopy && h.judge(tag, worth.Facts{}).Role == worth.LastCopy:
+		role = worth.LastCopy
+	case r.surplus && role == worth.LastCopy:
+		role, offers = worth.ExtraCopy, false
+	case !r.copied && role != worth.LastCopy:
 		role = worth.SentCopy
 	}
-	h.notes.Edit(placement.Tag(e.key), func(n *placement.Note) { n.Unwritten = r.surplus })
+	h.notes.Edit(tag, func(n *placement.Note) { n.Unwritten = r.surplus && role != worth.LastCopy })
 	h.setRole(e.key, file, t.Holder, role)
-	if !r.copied || role == worth.LastCopy {
+	if offers {
 		h.queue(t, e)
 	}
 }

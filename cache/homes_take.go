@@ -256,6 +256,9 @@ func (t *taking) keep(ctx context.Context, cp registry.Copy, asOf registry.Posit
 		r.from = ""
 	}
 	reply := t.store(ctx, r, asOf)
+	if !t.stored {
+		t.disk.orphanUnless(r.rec, t.held)
+	}
 	if reply == placement.Kept && need == placement.Whole {
 		t.intake.copied.Add(1)
 		t.intake.bytes.Add(uint64(o.Length))
@@ -329,6 +332,7 @@ func (t *taking) store(ctx context.Context, r reply, asOf registry.Position) pla
 	}
 	var out outcome
 	if wanted := !overtaken && !displaces && !t.retiredLocked(u); wanted && r.err == nil && ctx.Err() == nil {
+		r.replaces = usable && found.rec != nil
 		out = t.storeCopyLocked(u, t.key, held, r, asOf)
 	}
 	t.order.Unlock()

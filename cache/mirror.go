@@ -484,6 +484,7 @@ func (via memberRoute) previewLocked(f *flight, held *entry, r *reply, asOf regi
 
 func (via memberRoute) storeLocked(u *upstream, f *flight, held *entry, r reply, have *registry.Record, asOf registry.Position) outcome {
 	out := via.entries.storeLocked(u, f.key, held, r, have, asOf)
+	r.replaces = have != nil
 	via.homes.noteStoredLocked(u, held, &r, out)
 	return out
 }

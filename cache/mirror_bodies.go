@@ -122,6 +122,9 @@ func (m *mirrorMode) storeWhenWhole(f *flight, h holding, r reply, asOf registry
 	defer download.Release()
 	r = m.awaitBody(m.ctx, f.up, r, h.have, download)
 	out := m.storeReply(f, r, h.have, asOf, m.storeLocked)
+	if m.disk != nil && !out.stored {
+		m.disk.orphanUnless(r.rec, nil)
+	}
 	m.giveOwner(f, h, out)
 	return out
 }

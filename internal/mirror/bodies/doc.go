@@ -21,6 +21,7 @@
 // and for a large one which blocks were found right. checks.go says how long readers trust that.
 //
 // Only the cache knows which files a record still refers to. It tells [Store.Sweep], so there are
-// no reference counts to lose in a crash. Files are not synced: their checksums show what a power
+// no reference counts to lose in a crash. It also says which files may have lost their record, and an eviction
+// asks about those before it takes another, see [Store.Orphan] and [Store.Doubt]. Files are not synced: their checksums show what a power
 // cut has left of them.
 package bodies

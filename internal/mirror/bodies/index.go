@@ -22,13 +22,15 @@ type index struct {
 
 type slot struct {
 	id    [idBytes]byte
-	size  int64
+	size  int64  // in whole blocks
 	used  int64  // Unix ns
 	ends  uint32 // Unix s; 0: not known
 	tag   uint32 // see [Options.Judge]; 0: not known
 	place int32  // in its tier
 	holds uint16 // how often the file was held, see [Store.Sweep]
 	tier  worth.Tier
+
+	orphaned bool // see [Store.Orphan]
 }
 
 // A tier is a heap of slots, whose top is the least recently used file.

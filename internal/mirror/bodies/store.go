@@ -34,6 +34,14 @@ type Options struct {
 	Lost   func(key registry.Key, id string) // hears of a body that was wanted, and is missing or damaged; may be nil
 	Logger *slog.Logger                      // nil: discard
 
+	// Block is the unit in which the file system gives space to files; 0: a byte.
+	Block int64
+	// Inodes returns how many more files there may be, which is negative if some should go; nil: any number.
+	Inodes func() int64
+
+	// Needed reports whether an entry refers to a file. An eviction calls it without a lock; nil: all files are needed.
+	Needed func(key registry.Key, id string) bool
+
 	// Judge adds what the cluster knows to the facts of a file with a [Label]. It must not wait, or call the store; nil: there is no cluster.
 	Judge func(tag uint32, facts worth.Facts) worth.Facts
 
@@ -68,8 +76,10 @@ type Store struct {
 	unfiled  map[*body]struct{} // the bodies that are no whole files
 	open     list.List          // of the other bodies, the least recently used first
 	files    *index
-	swept    int32 // the slot at which the sweep is
-	reviewed int32 // the same for Store.review
+	swept    cursor
+	doubted  cursor    // the sweep has looked at each file since [Store.Doubt] when it has come this far
+	searched time.Time // see [Store.searchLocked]
+	reviewed int32     // the slot at which Store.review is
 	scrubbed scrubCursor
 	reserved int64 // the bytes of the files that are not, or no longer, in the index
 	promised int64 // the sizes that downloads of known length will reach
@@ -81,9 +91,16 @@ type Store struct {
 func New(o Options) *Store {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	o.Memory = cmp.Or(o.Memory, math.MaxInt64-o.Cached)
+	o.Block = max(o.Block, 1)
 	o.MostOpen = cmp.Or(o.MostOpen, spareDescriptors())
 	if o.Room == nil {
 		o.Room = func() int64 { return math.MaxInt64 }
+	}
+	if o.Inodes == nil {
+		o.Inodes = func() int64 { return math.MaxInt64 }
+	}
+	if o.Needed == nil {
+		o.Needed = func(registry.Key, string) bool { return true }
 	}
 	if o.Keep == nil {
 		o.Keep = o.Room
@@ -112,6 +129,9 @@ func IsID(text string) bool {
 }
 
 func (s *Store) path(id string) string { return filepath.Join(s.Dir, id) }
+
+// space returns what a file of this size takes on the disk.
+func (s *Store) space(size int64) int64 { return size + (s.Block-size%s.Block)%s.Block }
 
 // Open returns a reader of a body that is whole or arriving. The caller must close it.
 func (s *Store) Open(key registry.Key, id string) (r *Reader, err error) {
@@ -212,7 +232,7 @@ func (s *Store) Largest(lengthKnown bool) int64 {
 // admit reports whether a file of this size has room beside those of the other downloads. Otherwise they would
 // displace all older files, and then each other. It evicts nothing, because the bytes may never come.
 func (s *Store) admit(b *body, size int64) bool {
-	room := s.Room()
+	room, size := s.Room(), s.space(size)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.promised+size > room {
@@ -224,7 +244,7 @@ func (s *Store) admit(b *body, size int64) bool {
 
 // reserve lets a download have a file of this size, and evicts other files for it.
 func (s *Store) reserve(b *body, size int64) bool {
-	room := s.Room()
+	room, size := s.Room(), s.space(size)
 	s.mu.Lock()
 	more := size - b.charged
 	fits := s.reserved+more <= room
@@ -247,7 +267,7 @@ func (s *Store) keep(b *body, size int64) {
 		s.files.remove(stale)
 	}
 	b.charged, b.dated = 0, time.Now()
-	b.slot = s.files.add(parseID(b.id), size, b.dated)
+	b.slot = s.files.add(parseID(b.id), s.space(size), b.dated)
 	s.noteOpenLocked(b)
 }
 
@@ -303,7 +323,7 @@ func (s *Store) delete(b *body) {
 
 // free gives back the room of a body that was removed, and has no reader any more.
 func (s *Store) free(b *body, written int64) {
-	s.written.Add(-written)
+	s.written.Add(-s.space(written))
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.reserved, b.charged = s.reserved-b.charged, 0
@@ -339,7 +359,7 @@ func (s *Store) noteWrite(err error) {
 // Stats describe the files.
 type Stats struct {
 	Files            int   // that are whole
-	Bytes            int64 // on the disk, also of downloads and of deleted files that are still being read
+	Bytes            int64 // of their blocks, also of downloads and of deleted files that are still being read
 	Evicted, Damaged int64 // since New
 }
 

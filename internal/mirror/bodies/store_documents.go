@@ -108,6 +108,9 @@ func (s *Store) Put(key registry.Key, id string, document []byte) *Download {
 		}
 		old.Release()
 	}
+	if s.Inodes() <= 0 { // in its record, the document needs no inode, and displaces no file
+		return nil
+	}
 	w := &writer{body: newBody(s, key, id, length), in: Incoming{Length: length}}
 	w.holds, w.released = 1, true // its readers have a record already, and must not wait until the disk has one
 	s.mu.Lock()

@@ -8,7 +8,7 @@ import (
 )
 
 // The index remembers the tier of each file, but the facts change without a word. So a file is judged
-// again before it is evicted, and each call of [Store.Trim] judges some others. Nothing here reads the disk.
+// again before it is evicted, and each call of [Store.Trim] judges some others. Judging does not read the disk.
 
 // reviewFiles is how many files one call of [Store.Trim] judges.
 const reviewFiles = 16 * stepFiles
@@ -34,6 +34,7 @@ func (s *Store) Label(id string, l Label) {
 	}
 	if !l.Ends.IsZero() {
 		file.ends = uint32(min(max(l.Ends.Unix()+1, 1), math.MaxUint32))
+		file.orphaned = false
 	}
 	if !l.Used.IsZero() {
 		s.files.move(at, file.tier, l.Used)
@@ -41,10 +42,24 @@ func (s *Store) Label(id string, l Label) {
 	s.judgeLocked(at, now)
 }
 
+// Orphan says that a file has probably lost its entry. It counts as free room from now on, and is evicted
+// first, unless [Options.Needed] then finds an entry, or a [Label] with an end tells of one.
+func (s *Store) Orphan(id string) { s.setOrphaned(id, true) }
+
+func (s *Store) setOrphaned(id string, is bool) {
+	now := time.Now()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if at := s.files.find(id); at != 0 {
+		s.files.slots[at].orphaned = is
+		s.judgeLocked(at, now)
+	}
+}
+
 // judgeLocked gives a file its place by the present facts, and reports whether that is another one.
 func (s *Store) judgeLocked(at int32, now time.Time) bool {
 	file := &s.files.slots[at]
-	facts := worth.Facts{Used: time.Unix(0, file.used)}
+	facts := worth.Facts{Used: time.Unix(0, file.used), Orphaned: file.orphaned}
 	if file.ends != 0 {
 		facts.Ends = time.Unix(int64(file.ends), 0)
 	}
@@ -88,6 +103,7 @@ func (s *Store) Trim() bool {
 	s.closeIdleLocked(s.open.Len() - s.MostOpen) // a crowd of readers may have kept more open
 	s.mu.Unlock()
 	s.review(reviewFiles)
+	s.freeInodes(0)
 	return s.trimTo(s.Keep())
 }
 
@@ -112,40 +128,65 @@ func (s *Store) review(most int32) {
 }
 
 func (s *Store) trimTo(room int64) bool {
-	for {
-		s.mu.Lock()
-		var victim *body
-		over := s.files.bytes+s.reserved > room
-		if over {
-			victim = s.takeOutNextLocked()
-		}
-		s.mu.Unlock()
-		if victim == nil {
-			return !over
-		}
-		s.delete(victim)
-		s.evicted.Add(1)
-	}
+	return s.evictWhile(func() bool { return s.files.bytes+s.reserved > room })
 }
 
-// takeOutNextLocked calls takeOutLocked for the first file in the order that nobody reads. It returns nil if there is none.
-func (s *Store) takeOutNextLocked() *body {
+// freeInodes evicts files until so many can be added, and reports whether they can. If other programs have
+// taken more inodes than that would free, it evicts none.
+func (s *Store) freeInodes(wanted int64) bool {
+	spare := s.Inodes()
+	if spare >= wanted {
+		return true
+	}
+	most := s.Stats().Files - int(wanted-spare)
+	return most >= 0 && s.evictWhile(func() bool { return len(s.files.at) > most })
+}
+
+// evictWhile deletes files as long as there is a lack of room, and reports whether that has ended.
+func (s *Store) evictWhile(lacksLocked func() bool) bool {
+	began := time.Now()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for looked := 0; lacksLocked(); {
+		at := s.nextLocked()
+		switch file := s.files.slots[at]; {
+		case at == 0:
+			return false
+		case file.orphaned:
+			s.mu.Unlock()
+			s.sweepFile(at, file, s.Needed)
+			s.setOrphaned(file.name(), false)
+			s.mu.Lock()
+		case (looked < leastSearched || time.Since(began) < searchPatience) && s.searchLocked():
+			looked++
+		default:
+			if file.tier > worth.Extra {
+				s.crowded.Store(true)
+			}
+			victim := s.takeOutLocked(at)
+			s.mu.Unlock()
+			s.delete(victim)
+			s.evicted.Add(1)
+			s.mu.Lock()
+		}
+	}
+	return true
+}
+
+// nextLocked returns the slot of the first file in the order that nobody reads, or 0.
+func (s *Store) nextLocked() int32 {
 	now := time.Now()
 	for at := s.files.next(); at != 0; at = s.files.next() {
 		if s.judgeLocked(at, now) {
 			continue
 		}
-		if b := s.byID[s.files.slots[at].name()]; b != nil && b.reading.Load() {
-			s.files.unshelve(at)
-			defer s.files.shelve(at)
-			continue
+		if b := s.byID[s.files.slots[at].name()]; b == nil || !b.reading.Load() {
+			return at
 		}
-		if s.files.slots[at].tier > worth.Extra {
-			s.crowded.Store(true)
-		}
-		return s.takeOutLocked(at)
+		s.files.unshelve(at)
+		defer s.files.shelve(at)
 	}
-	return nil
+	return 0
 }
 
 // WasCrowded reports whether a file that the cluster needs has been evicted since its last call.

@@ -1,12 +1,14 @@
 package bodies_test
 
 import (
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/mirror/bodies"
 	"github.com/edgecache/edgecache/internal/mirror/worth"
+	"github.com/edgecache/edgecache/registry"
 )
 
 // shelf has three files of 1 000 bytes, the oldest first, and no room for a fourth. Their tags are 1 to 3.
@@ -89,4 +91,92 @@ func TestOnlyWhatIsWorthLessCountsAsRoom(t *testing.T) {
 			t.Error("the store is not crowded from its first eviction on")
 		}
 	})
+}
+
+// fullStore has room for ten files, and has them. The oldest comes first. Entries need the files that are not in gone.
+func fullStore(t *testing.T, o bodies.Options) (s *bodies.Store, ids []string, gone map[string]bool) {
+	gone = map[string]bool{}
+	o.Dir, o.Block, o.Room = t.TempDir(), 4096, func() int64 { return 10 * 4096 }
+	o.Needed = func(_ registry.Key, id string) bool { return !gone[id] }
+	s = open(t, o)
+	for i := range 10 {
+		ids = append(ids, put(t, s, noise(100)))
+		s.Label(ids[i], bodies.Label{Used: time.Now().Add(time.Duration(i-60) * time.Minute)})
+	}
+	return s, ids, gone
+}
+
+func wantEvicted(t *testing.T, s *bodies.Store, ids []string, want ...int) {
+	t.Helper()
+	for i, id := range ids {
+		if s.Has(key, id) == slices.Contains(want, i) {
+			t.Errorf("file %d is there: %t; want all but %v", i, s.Has(key, id), want)
+		}
+	}
+}
+
+func TestAnOrphanGoesFirstUnlessItHasAnEntry(t *testing.T) {
+	s, ids, gone := fullStore(t, bodies.Options{})
+	gone[ids[8]] = true
+	s.Orphan(ids[7])
+	s.Orphan(ids[8])
+	if room := s.RoomFor(worth.Second, time.Now()); room != 2*4096 {
+		t.Errorf("a second copy has room for %d bytes, want that of the orphans", room)
+	}
+	put(t, s, noise(100))
+	wantEvicted(t, s, ids, 8)
+	put(t, s, noise(100))
+	wantEvicted(t, s, ids, 0, 8)
+}
+
+func TestAfterAPurgeAnEvictionFindsTheFilesWithoutEntries(t *testing.T) {
+	s, ids, gone := fullStore(t, bodies.Options{})
+	gone[ids[4]], gone[ids[9]] = true, true
+	s.Doubt()
+	put(t, s, noise(100))
+	put(t, s, noise(100))
+	wantEvicted(t, s, ids, 4, 9)
+	put(t, s, noise(100))
+	wantEvicted(t, s, ids, 0, 4, 9)
+}
+
+func TestFilesCountInWholeBlocks(t *testing.T) {
+	o := bodies.Options{Dir: t.TempDir(), Block: 4096}
+	s := open(t, o)
+	put(t, s, noise(4096)) // its trailer needs a further block
+	put(t, s, noise(100))
+	again := open(t, o)
+	again.Load(t.Context())
+	for _, s := range []*bodies.Store{s, again} {
+		if got := s.Stats().Bytes; got != 3*4096 {
+			t.Errorf("%d bytes, want three blocks", got)
+		}
+		if s.Sweep(func(registry.Key, string) bool { return false }); s.Stats().Bytes != 0 {
+			t.Errorf("without files: %+v", s.Stats())
+		}
+	}
+}
+
+func TestFilesLeaveTheReserveOfInodes(t *testing.T) {
+	var s *bodies.Store
+	inodes := 10
+	s, ids, _ := fullStore(t, bodies.Options{Inodes: func() int64 {
+		if s == nil {
+			return 1
+		}
+		return int64(inodes - s.Stats().Files)
+	}})
+	s.Room = func() int64 { return 1 << 30 }
+	if s.Put(key, bodies.NewID(), noise(bodies.LeastFiled)) != nil {
+		t.Error("a document has got a file, although its record could keep it")
+	}
+	wantEvicted(t, s, ids)
+	put(t, s, noise(100))
+	wantEvicted(t, s, ids, 0)
+	inodes = 8
+	s.Trim()
+	wantEvicted(t, s, ids, 0, 1, 2)
+	inodes = -1 // no eviction would restore the reserve
+	s.Trim()
+	wantEvicted(t, s, ids, 0, 1, 2)
 }

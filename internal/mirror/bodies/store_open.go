@@ -56,6 +56,7 @@ func (s *Store) indexLocked(id [idBytes]byte, size int64, used time.Time) int32 
 	if at := s.files.at[id]; at != 0 {
 		return at
 	}
+	size = s.space(size)
 	s.written.Add(size)
 	if now := time.Now(); used.After(now) { // the clock was set back
 		used = now

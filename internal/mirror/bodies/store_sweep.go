@@ -38,6 +38,9 @@ func (s *Store) Load(ctx context.Context) {
 		}
 		s.mu.Unlock()
 	}
+	if len(found) > 0 { // a crash, or a purge just before the stop, leaves files without entries
+		s.Doubt()
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.loaded = complete
@@ -76,20 +79,68 @@ func (s *Store) Sweep(needed func(key registry.Key, id string) bool) (more bool)
 	defer pacer.End()
 	for range stepFiles {
 		pacer.Step()
-		s.mu.Lock()
-		if s.swept++; int(s.swept) >= len(s.files.slots) {
-			s.swept = 0
-		}
-		at := s.swept
-		file, used := s.files.slots[at], s.files.isUsed(at)
-		s.mu.Unlock()
-		if at == 0 {
+		if !s.sweepNext(needed) {
 			return false
 		}
-		if used && s.isNeedless(file.name(), needed) {
-			s.removeUnlessHeldSince(at, file.holds)
-		}
 	}
+	return true
+}
+
+// A cursor has the slot at which the sweep is in its low half, and above that the number of its laps.
+type cursor int64
+
+const lap cursor = 1 << 32
+
+// sweepNext sweeps one slot, or reports that the lap has ended.
+func (s *Store) sweepNext(needed func(key registry.Key, id string) bool) (more bool) {
+	s.mu.Lock()
+	if s.swept++; int(s.swept%lap) >= len(s.files.slots) {
+		s.swept += lap - s.swept%lap
+	}
+	at := int32(s.swept % lap)
+	file, used := s.files.slots[at], s.files.isUsed(at)
+	s.mu.Unlock()
+	if used {
+		s.sweepFile(at, file, needed)
+	}
+	return at != 0
+}
+
+func (s *Store) sweepFile(at int32, file slot, needed func(key registry.Key, id string) bool) {
+	if s.isNeedless(file.name(), needed) {
+		s.removeUnlessHeldSince(at, file.holds)
+	}
+}
+
+// Doubt says that any file may have lost its entry, as after a purge. Until the sweep has been
+// round, an eviction goes on with the sweep before it takes a file. Doubt does not wait.
+func (s *Store) Doubt() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.doubted = s.swept + lap
+}
+
+const (
+	// A client may wait for an eviction. So one of them sweeps leastSearched files, and more only for searchPatience.
+	leastSearched, searchPatience = 64, 250 * time.Millisecond
+	// Purges may never end. So all evictions together sweep for searchBurst, and then for one part in searchRest of the time.
+	searchBurst, searchRest = 10 * time.Second, 50
+)
+
+// searchLocked sweeps one slot for an eviction, and reports whether that was due. It releases the lock meanwhile.
+// s.searched is when the searches so far will have had their rest.
+func (s *Store) searchLocked() bool {
+	began := time.Now()
+	if s.swept >= s.doubted || s.searched.Sub(began) > searchRest*searchBurst {
+		return false
+	}
+	s.mu.Unlock()
+	s.sweepNext(s.Needed)
+	s.mu.Lock()
+	if s.searched.Before(began) {
+		s.searched = began
+	}
+	s.searched = s.searched.Add(searchRest * time.Since(began))
 	return true
 }
 

@@ -146,7 +146,7 @@ func (w *writer) makeRoom(size int64) bool {
 	} else {
 		fits = size <= w.store.Largest(false)
 	}
-	return fits && w.store.reserve(w.body, fileSize(w.key, w.reserved))
+	return fits && w.store.reserve(w.body, fileSize(w.key, w.reserved)) && (w.file != nil || w.store.freeInodes(1))
 }
 
 // write adds to the file what memory has and p, and reports whether it could.
@@ -194,7 +194,7 @@ func (w *writer) append(p []byte) error {
 			sums, w.sum = append(sums, w.sum), 0
 		}
 	}
-	w.store.written.Add(int64(len(p)))
+	w.store.written.Add(w.store.space(filed) - w.store.space(w.filed))
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.sums, w.filed, w.onDisk, w.tail, w.grown = sums, filed, filed, nil, time.Now()
@@ -241,7 +241,7 @@ func (w *writer) finish() error {
 		w.store.noteWrite(err)
 		return ErrTooLarge
 	}
-	w.store.written.Add(int64(len(rest)))
+	w.store.written.Add(w.store.space(w.filed+int64(len(rest))) - w.store.space(w.filed))
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.sums, w.onDisk = sums, w.filed+int64(len(rest))

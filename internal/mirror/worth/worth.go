@@ -1,7 +1,7 @@
 // Package worth says in which order responses leave a full disk. It has no clock.
 //
 // The facts of a copy give its [Tier]. Within a tier, the copy that was used longest ago goes first. On a lone
-// node each copy is a last one, so the order is: what cannot be served, and then the least recently used.
+// node each copy is a last one, so the order is: what no entry needs, what cannot be served, and then the least recently used.
 package worth
 
 import "time"
@@ -21,6 +21,7 @@ type Facts struct {
 	Ends     time.Time // from then on it is too old to be served; zero: not known
 	MuchRead bool      // on some member, when it was used
 	Role     Role
+	Orphaned bool // its entry has got another body, or was never stored
 }
 
 // A Role says how much the cluster relies on a copy.
@@ -39,8 +40,9 @@ type Tier uint8
 
 // The tiers. [Next] says in which order the last three go.
 const (
-	Dead      Tier = iota // it cannot be served
-	Forgotten             // it is not in use
+	Orphaned  Tier = iota
+	Dead           // it cannot be served
+	Forgotten      // it is not in use
 	Extra
 	Second
 	Sent
@@ -56,6 +58,8 @@ func (f Facts) Tier(now time.Time) Tier {
 	idle := now.Sub(f.Used)
 	muchRead := f.MuchRead && idle < MuchReadFor
 	switch {
+	case f.Orphaned:
+		return Orphaned
 	case !f.Ends.IsZero() && now.After(f.Ends):
 		return Dead
 	case idle > InUseFor:
@@ -85,7 +89,7 @@ type Shelf struct {
 // Much-read responses outrank the others as long as they take at most half of the room. Beyond that they lose their
 // second copies, and then their privilege. Otherwise they would keep out whatever is about to become much read.
 func Next(shelves *[Tiers]Shelf) (_ Tier, ok bool) {
-	for t := Dead; t < Last; t++ {
+	for t := Orphaned; t < Last; t++ {
 		if shelves[t].Bytes > 0 {
 			return t, true
 		}
@@ -105,7 +109,7 @@ func Next(shelves *[Tiers]Shelf) (_ Tier, ok bool) {
 // Yielding returns the bytes of the copies that are worth less than one which was used at some time, and belongs
 // to a tier up to Last. Last copies in use are never among them: to move one must not cost another.
 func Yielding(shelves *[Tiers]Shelf, to Tier, used time.Time) (bytes int64) {
-	for t := Dead; t <= min(to, Second); t++ {
+	for t := Orphaned; t <= min(to, Second); t++ {
 		if t < to || shelves[t].Oldest.Before(used) {
 			bytes += shelves[t].Bytes
 		}

@@ -294,7 +294,12 @@ func TestAHandOverDisplacesNoLastCopyAndCountsWhatIsLeft(t *testing.T) {
 }
 
 // An offer does not say that the sender's disk has the response, or keeps it.
-func TestAnOfferDemotesNoLastCopy(t *testing.T) {
+func TestAnOfferDemotesNoLastCopy(t *testing.T) { keepsLastCopies(t, 1) }
+
+func TestANewVersionDemotesNoLastCopy(t *testing.T) { keepsLastCopies(t, 2) }
+
+// keepsLastCopies has a member with a full disk fetch a version of responses whose version 1 the others keep.
+func keepsLastCopies(t *testing.T, version int) {
 	small := func(n *node) {
 		if n.id == 1 {
 			n.room = 3 * (fileBytes + 100)
@@ -311,6 +316,7 @@ func TestAnOfferDemotesNoLastCopy(t *testing.T) {
 		d.settle()
 		before := lastCopies()
 		for _, name := range names {
+			d.source.put(name, version)
 			if _, err := full.running.Lookup(d.t.Context(), d.source.query(name, 0)); err != nil {
 				d.t.Error(err)
 			}
@@ -319,5 +325,33 @@ func TestAnOfferDemotesNoLastCopy(t *testing.T) {
 		if d.settle(); lastCopies() < before {
 			d.t.Errorf("the others have %d of their %d last copies", lastCopies(), before)
 		}
+	})
+}
+
+func TestReplacedBodiesDisplaceNoCopy(t *testing.T) {
+	withDisks(t, 3, nil, func(d disks) {
+		steady := d.fetch("steady", filesAFull, 1)
+		for version := range filesAFull { // faster than a sweep comes round
+			for i := range 4 {
+				name := fmt.Sprint("changing", i, "#")
+				d.source.put(name, version+1)
+				if _, err := d.net.members[0].running.Lookup(d.t.Context(), d.source.query(name, 0)); err != nil {
+					d.t.Error(err)
+				}
+			}
+			d.pass(50 * time.Millisecond)
+		}
+		d.settle()
+		d.wantCopies(2, steady)
+	})
+}
+
+func TestPurgedBodiesDisplaceNoCopy(t *testing.T) {
+	withDisks(t, 3, nil, func(d disks) {
+		steady, purged := d.fetch("steady", filesAFull/2, 1), d.fetch("purged", filesAFull*3/4, 1)
+		inv := &registry.Invalidation{Mode: registry.ModeHard, Selectors: []registry.Selector{{Key: registry.Key{Registry: sourceName}, Prefix: "purged"}}}
+		d.must(d.net.members[0].running.Invalidate(d.t.Context(), inv))
+		d.fetch("new", len(purged), 1)
+		d.wantCopies(2, steady)
 	})
 }
