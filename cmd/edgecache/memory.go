@@ -7,6 +7,7 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"sync"
+	"time"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
 )
@@ -20,21 +21,25 @@ const (
 	baseMemory = 160 << 20
 	// runtimeMemory is about what Go needs to manage a heap.
 	runtimeMemory = 32 << 20
-	// A small heap would be collected many times a second. So it may have garbageFloor
-	// bytes of garbage, but no more than mostPercent of its live data.
+	// A small heap would be collected many times a second. So it may have the garbage of
+	// collectEvery, but no more than garbageFloor bytes, or mostPercent of its live data.
+	collectEvery              = time.Second
 	garbageFloor              = 112 << 20
 	usualPercent, mostPercent = 100, 400
 )
 
 // A memoryLimit makes Go collect garbage early when the process nears its budget, or
 // the memory that it may use. Otherwise Go lets the heap double, and the system kills
-// the node for garbage. Far below the budget, it makes Go collect late.
+// the node for garbage. Far below the budget, it lets a busy node collect late.
 type memoryLimit struct {
 	mu      sync.Mutex // protects the fields below
 	off     bool
 	system  uint64 // Go's share of the machine or the cgroup
 	budget  uint64 // 0: there is none
 	percent int    // what has replaced GOGC; 0: nothing
+
+	adjusted  time.Time
+	allocated uint64 // by the process until then
 }
 
 // heedMemoryLimit keeps Go's limit up to date until stop. The variable GOMEMLIMIT wins.
@@ -82,10 +87,12 @@ func (l *memoryLimit) adjust() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !l.off {
-		inUse := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"}, {Name: "/memory/classes/heap/unused:bytes"}}
+		inUse := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"}, {Name: "/memory/classes/heap/unused:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
 		metrics.Read(inUse)
 		debug.SetMemoryLimit(int64(l.limitFor(inUse[0].Value.Uint64(), inUse[1].Value.Uint64()+inUse[2].Value.Uint64())))
-		l.setPercentLocked(percentFor(inUse[0].Value.Uint64()))
+		now, allocated := time.Now(), inUse[3].Value.Uint64()
+		l.setPercentLocked(percentFor(inUse[0].Value.Uint64(), allocated-l.allocated, now.Sub(l.adjusted)))
+		l.adjusted, l.allocated = now, allocated
 	}
 	return !l.off
 }
@@ -97,11 +104,12 @@ func (l *memoryLimit) setPercentLocked(percent int) {
 	}
 }
 
-// percentFor returns by how much a live heap may grow. It moves in steps, because each
-// change stops the world.
-func percentFor(live uint64) int {
+// percentFor returns by how much a live heap may grow, if the process has just allocated so
+// many bytes in some time. It moves in steps, because each change stops the world.
+func percentFor(live, allocated uint64, within time.Duration) int {
 	const step = 25
-	percent := 100 * garbageFloor / max(live, 1) / step * step
+	garbage := min(float64(allocated)*float64(collectEvery)/float64(max(within, 1)), garbageFloor)
+	percent := 100 * uint64(garbage) / max(live, 1) / step * step
 	return int(min(max(percent, usualPercent), mostPercent))
 }
 

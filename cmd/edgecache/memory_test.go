@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"testing"
+	"time"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
 	"github.com/edgecache/edgecache/internal/testkit"
@@ -65,8 +66,16 @@ func TestTheBudgetGivesWayToLiveData(t *testing.T) {
 
 func TestASmallHeapMayHaveMoreGarbage(t *testing.T) {
 	for live, want := range map[uint64]int{0: 400, 10: 400, 56: 200, 88: 125, 112: 100, 4000: 100} {
-		if got := percentFor(live << 20); got != want {
+		if got := percentFor(live<<20, 20<<20, time.Millisecond); got != want {
 			t.Errorf("%d MiB are live: the heap may grow by %d %%, want %d", live, got, want)
+		}
+	}
+}
+
+func TestAQuietNodeKeepsLittleGarbage(t *testing.T) {
+	for perSecond, want := range map[uint64]int{0: 100, 20: 100, 40: 200, 80: 400, 1000: 400} {
+		if got := percentFor(20<<20, 10*perSecond<<20, 10*time.Second); got != want {
+			t.Errorf("%d MiB a second: a heap of 20 MiB may grow by %d %%, want %d", perSecond, got, want)
 		}
 	}
 }
