@@ -78,7 +78,9 @@ func (h *headroom) diskFull() {
 	news := h.reason == ""
 	hadInodes := h.system.inodes > 0
 	h.noSpace, h.ballast, h.inodeBallast = true, false, false
-	h.reason = "no space left on the disk"
+	if h.waiting == 0 { // otherwise the reason says more
+		h.reason = "no space left on the disk"
+	}
 	h.mu.Unlock()
 	if hadInodes {
 		_ = h.fs.RemoveAll(h.inodeBallastPath()) // what keeps this from being deleted also keeps the other, which is logged
@@ -173,7 +175,7 @@ func (h *headroom) await(cause error) (end func()) {
 	h.reason = h.judgeLocked(true)
 	h.mu.Unlock()
 	if h.failing.now() {
-		h.log.Warn("store: writes wait until there is room, so invalidations are not confirmed", "err", cause)
+		h.log.Warn("store: writes wait until there is room, so invalidations are not confirmed", "err", plain{cause})
 	}
 	return func() {
 		h.mu.Lock()
