@@ -38,6 +38,7 @@ type core struct {
 	closed  bool
 
 	spellings spellings
+	endings   endings
 	receipts  *receipts // nil: there is no disk
 
 	ctx  context.Context // ends with Close

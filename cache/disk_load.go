@@ -22,7 +22,7 @@ func (d *disk) start() {
 	d.compareIdentities()
 	d.restoreLists()
 	d.order.Lock()
-	d.open = true
+	d.open, d.endings.disk = true, d
 	d.done = make(chan struct{})
 	go d.runWriter()
 	d.spawnLocked(d.load)

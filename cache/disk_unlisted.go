@@ -77,7 +77,10 @@ func (d *disk) eraseUnlisted() {
 
 // eraseUnheldLocked queues the deletion of a key, and reports whether it did. A fetch decides on a record in memory.
 func (d *disk) eraseUnheldLocked(u *upstream, key registry.Key) bool {
-	if d.mem.peek(key).record() != nil || !d.enqueueLocked(key, nil, 0) {
+	if d.mem.peek(key).record() != nil {
+		return false
+	}
+	if d.noteReplacedLocked(key, nil); !d.enqueueLocked(key, nil, 0) {
 		return false
 	}
 	d.supersedeLocked(key)

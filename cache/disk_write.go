@@ -113,6 +113,7 @@ func (d *disk) writeSome() (more bool, err error) {
 	if len(b.writes) == 0 {
 		return false, nil
 	}
+	d.awaitEndings(d.ctx, historyPatience)
 	err = d.writeBatch(b)
 	d.syncFollowed(b)
 	d.finishBatch(b, err)

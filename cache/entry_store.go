@@ -26,14 +26,14 @@ func (es *entries) putLocked(e *entry) { es.replaceLocked(es.mem.peek(e.key), e)
 // replaceLocked does the same for a caller that has looked up held, the entry
 // in memory.
 func (es *entries) replaceLocked(held, e *entry) {
+	if e.known() {
+		es.noteReplacedLocked(e.key, e.rec)
+	}
 	if u := es.ups.Load().byName[e.key.Registry]; u != nil {
 		u.applyRules(e) // a reload's pass over memory misses an entry that is stored meanwhile, or later
 		if u.keeps(e.key.Name) {
 			es.noteKeptLocked(u, held, e)
 		}
-	}
-	if e.known() {
-		es.noteReplacedLocked(e.key, held, e.rec)
 	}
 	if es.disk != nil {
 		es.disk.queueWriteLocked(held, e)

@@ -66,6 +66,9 @@ func (f *fence) apply(inv *registry.Invalidation, from origin) (a registry.Appli
 		if i < len(inv.Versions) && inv.Mode == registry.ModeSoft && f.confirmVersionLocked(us, s, inv.Versions[i], position) {
 			continue
 		}
+		if inv.Mode == registry.ModeHard {
+			f.noteHardLocked(us, s, inv.Automatic)
+		}
 		if a.Deleted && s.ByKey() {
 			f.deleteLocked(us, s, inv.At, &a)
 		} else {
@@ -253,6 +256,9 @@ const appendTimeout = time.Minute
 func (f *fence) log(ctx context.Context, inv *registry.Invalidation, a registry.Applied, directory uint32) error {
 	ctx, cancel := context.WithTimeout(ctx, appendTimeout)
 	defer cancel()
+	if a.KeyMode(inv.Mode) == registry.ModeHard {
+		f.awaitEndings(ctx, markPatience)
+	}
 	err := f.journal.Append(ctx, inv, a)
 	f.noteMarked(inv, a, directory, err)
 	return err

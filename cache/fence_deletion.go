@@ -51,7 +51,7 @@ func (ps *peers) noteDeletionLocked(key registry.Key) {
 	if ps.alone {
 		return
 	}
-	ps.noteReplacedLocked(key, ps.mem.peek(key), nil)
+	ps.noteDeletedLocked(key, 0)
 	ps.noteModeLocked(registry.ModeVerify)
 	ps.gens.RaiseKey(key, registry.ModeHard, ps.gens.Position())
 	if held := ps.mem.peek(key); held.record() != nil {
@@ -77,7 +77,7 @@ func (ps *peers) tellsOfDeletions(us *upstreams, inv *registry.Invalidation) boo
 func (f *fence) deleteLocked(us *upstreams, s registry.Selector, at int64, a *registry.Applied) {
 	held := f.mem.peek(s.Key)
 	before := f.heldAnswerLocked(us.byName[s.Key.Registry], held)
-	f.noteReplacedLocked(s.Key, held, nil)
+	f.noteDeletedLocked(s.Key, at)
 	f.raiseKeyLocked(us, s, registry.ModeHard, a)
 	deletion := precedence.Answer{State: precedence.Absent, Via: precedence.Notice, AsOf: a.PositionTaken(), Confirmed: f.now() - time.Since(time.UnixMilli(at))}
 	if verdict, _ := precedence.Decide(before, deletion); verdict == precedence.Keep && at != 0 {

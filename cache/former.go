@@ -1,130 +1,184 @@
 package cache
 
 import (
-	"errors"
-	"fmt"
-	"slices"
+	"context"
 	"strings"
 	"time"
 
 	"github.com/edgecache/edgecache/registry"
 )
 
-// The cache keeps no history itself. It tells [Options.Replaced] of each record of a service that ends, and
-// lists the current ones. frozen.go has the other half of a freeze.
+// The cache keeps no history itself. It tells [Options.Replaced] of each record of a service that ends, wherever that
+// is stored. services.go lists the current records, and frozen.go has the other half of a freeze.
 
-// historyPatience is how long after the start a watch waits for the records from before it.
-const historyPatience = 5 * time.Second
+// endings wait to be told, because nobody may read the disk under the order lock. Later ones queue
+// behind them, so that the history hears of them in their order. The order lock protects the fields.
+type endings struct {
+	disk  *disk // nil: there is none, or it has not been started
+	queue []*ending
+}
+
+// An ending is the end of a service's record. Without a record, former says that the cache had none that it could serve.
+type ending struct {
+	former, next registry.Entry
+	onDisk       bool              // the former record has yet to be read
+	purgedAt     registry.Position // of the last hard invalidation of the name before the end
+	isAnnounced  bool              // it is a deletion that members tell each other, which counts without a former record too
+	isWrite      bool              // it is not known yet what follows
+	told         chan struct{}
+}
+
+// historyPatience is how long a write to the disk waits until the records that it replaces have been read.
+// An invalidation has a client, so it waits only for markPatience.
+const historyPatience, markPatience = 5 * time.Second, time.Second
 
 // noteReplacedLocked tells the history that a service gets another record or, if next is nil, none.
-// A deletion must be told before it marks held, since it then looks like an operator's hard invalidation.
-func (c *core) noteReplacedLocked(key registry.Key, held *entry, next *registry.Record) {
-	u := c.ups.Load().byName[key.Registry]
-	if c.opts.Replaced == nil || u == nil || u.Kind != registry.KindService {
-		return
-	}
-	former := registry.Entry{Key: key}
-	if held.record() != nil && c.modeOfLocked(held) < registry.ModeHard {
-		if next != nil && next.Hash() == held.rec.Hash() {
-			return
-		}
-		if v := c.evaluateLocked(u, held, c.now()); v.Servable() {
-			former.Record, former.Verified = held.rec, time.Now().Add(-v.Age).UnixMilli()
-		}
-	}
-	if former.Record != nil || next != nil {
-		c.opts.Replaced(former, next)
-	}
+func (c *core) noteReplacedLocked(key registry.Key, next *registry.Record) {
+	c.noteEndLocked(key, ending{next: registry.Entry{Record: next}})
 }
 
-// ServiceBound returns the stale_if_error of a registry of services. For any other name, its error says what would be right.
-func (c *Cache) ServiceBound(registryName string) (time.Duration, error) {
-	us, names := c.ups.Load(), c.ServiceRegistries()
-	switch u := us.byName[registryName]; {
-	case slices.Contains(names, registryName):
-		return u.policy.StaleIfError, nil
-	case u != nil && u.merges() && u.Kind == registry.KindService:
-		return 0, fmt.Errorf("%s is a merge; one of its parts [%s] expected", registryName, strings.Join(u.Of, ", "))
-	case len(names) == 0:
-		return 0, errors.New("only services have a history, and this node has no registry of that kind")
-	case u != nil:
-		return 0, fmt.Errorf("%s is of kind %s, and only services have a history; one of [%s] expected", registryName, u.Kind, strings.Join(names, ", "))
-	}
-	return 0, fmt.Errorf("there is no registry %q; one of [%s] expected", registryName, strings.Join(names, ", "))
+// noteDeletedLocked does so for a deletion that was seen at a time in Unix ms, or now if that is 0. It must
+// be called before the deletion marks the record, which then looks like one that an operator has purged.
+func (c *core) noteDeletedLocked(key registry.Key, at int64) {
+	c.noteEndLocked(key, ending{next: registry.Entry{Verified: at}, isAnnounced: true})
 }
 
-// ServiceRegistries returns the names of the registries that have services of their own.
-func (c *Cache) ServiceRegistries() (names []string) {
-	for _, u := range c.ups.Load().all {
-		if u.Kind == registry.KindService && !u.merges() {
-			names = append(names, u.Name)
-		}
-	}
-	return names
-}
-
-// Covers reports whether a selector covers a record, also through a merge or another spelling.
-func (c *Cache) Covers(s registry.Selector, rec *registry.Record) bool {
-	return c.ups.Load().covers(s, rec.Key, rec.Tags)
-}
-
-// Records returns the records in a scope that would be served in an outage, from memory and from the disk, each
-// with the time at which the registry last confirmed it. It asks no registry.
-func (c *Cache) Records(scope registry.FreezeScope) (list []*registry.Entry, err error) {
-	u, s := c.ups.Load().byName[scope.Registry], scope.Selector()
-	if u == nil {
-		return nil, nil
-	}
-	add := func(e *entry) {
-		if e.rec == nil || e.key.Registry != u.Name || !c.Covers(s, e.rec) {
-			return
-		}
-		if v := c.evaluate(u, e, c.now()); v.Servable() {
-			list = append(list, &registry.Entry{Key: e.key, Record: e.rec, Verified: time.Now().Add(-v.Age).UnixMilli()})
-		}
-	}
-	for _, e := range c.mem.records.All() {
-		add(e)
-	}
-	mayLackSome := c.mem.forgotten.Load() != 0 || c.disk != nil && !c.disk.isLoaded() || c.Full()
-	if c.disk == nil || !mayLackSome {
-		return list, nil
-	}
-	err = c.disk.scanPages(u.Name, nil, func(page []*registry.Stored) error {
-		for _, stored := range page {
-			if stored.Record != nil && !c.mem.peek(stored.Key).known() {
-				c.order.Lock()
-				e := c.disk.entryOfStored(u, stored, max(stored.Mode, c.gens.WorstModeSince(stored.Key, stored.Record.Tags, stored.AsOf())))
-				c.order.Unlock()
-				add(e)
+// noteHardLocked must be called before a hard invalidation marks any record. The history keeps the records
+// that a write or a feed ends. An operator's invalidation erases them, also those that have yet to be told.
+func (c *core) noteHardLocked(us *upstreams, s registry.Selector, isAutomatic bool) {
+	if !isAutomatic {
+		for _, x := range c.endings.queue {
+			if tags := []string{s.Tag}; us.covers(s, x.former.Key, tags) { // a record on disk may have any tag
+				x.former.Record, x.onDisk = nil, false
 			}
 		}
-		return nil
-	})
-	return list, err
-}
-
-// Healthy returns how many healthy instances the services in memory have, by their registries.
-func (c *Cache) Healthy() map[string]int {
-	us, sums := c.ups.Load(), map[string]int{}
-	for _, name := range c.ServiceRegistries() {
-		sums[name] = 0
+		return
 	}
-	if len(sums) == 0 {
-		return sums
-	}
-	for _, e := range c.mem.records.All() {
-		u := us.byName[e.key.Registry]
-		isSecond := u != nil && u.can.FoldCase && c.isSecondSpelling(e.key)
-		if _, counts := sums[e.key.Registry]; counts && e.mode() < registry.ModeHard && !isSecond {
-			sums[e.key.Registry] += e.rec.Healthy()
+	for _, u := range us.all {
+		switch {
+		case !c.hasHistory(u) || !us.selects(s, u):
+		case !s.ByKey():
+			for _, e := range c.mem.records.All() {
+				if e.key.Registry == u.Name && us.covers(s, e.key, tagsOf(e.rec)) {
+					c.noteEndLocked(e.key, ending{isWrite: true})
+				}
+			}
+		default:
+			names := []string{s.Key.Name}
+			if u.can.FoldCase {
+				names = append(names, c.otherSpellingsLocked(u, s.Key.Name)...)
+			}
+			for _, name := range names {
+				c.noteEndLocked(registry.Key{Registry: u.Name, Name: name}, ending{isWrite: true})
+			}
 		}
 	}
-	return sums
 }
 
-// isSecondSpelling reports whether memory has a name with capitals in lower case too.
-func (c *core) isSecondSpelling(key registry.Key) bool {
-	lower := registry.Key{Registry: key.Registry, Name: strings.ToLower(key.Name)}
-	return lower != key && c.mem.peek(lower).record() != nil
+func (c *core) hasHistory(u *upstream) bool {
+	return c.opts.Replaced != nil && u != nil && u.Kind == registry.KindService && !u.merges()
+}
+
+func (c *core) noteEndLocked(key registry.Key, x ending) {
+	u, d := c.ups.Load().byName[key.Registry], c.endings.disk
+	if !c.hasHistory(u) {
+		return
+	}
+	held, isKnown := c.heldLocked(key)
+	if held.record() != nil {
+		mode := c.modeOfLocked(held)
+		if mode < registry.ModeHard && x.next.Record != nil && x.next.Record.Hash() == held.rec.Hash() {
+			return
+		}
+		x.former = c.servable(u, held, mode)
+	}
+	key = registry.Key{Registry: u.Name, Name: strings.Clone(key.Name)}
+	x.former.Key, x.next.Key = key, key
+	if x.next.Verified == 0 {
+		x.next.Verified = time.Now().UnixMilli()
+	}
+	x.onDisk, x.purgedAt = !isKnown, c.gens.KeyGeneration(key)[registry.ModeHard]
+	switch waiting := len(c.endings.queue); {
+	case waiting == 0 && !x.onDisk:
+		c.tellEndLocked(&x)
+	case waiting >= 2*maxWrites || waiting == 0 && !d.spawnLocked(d.tellEndings):
+		x.former.Record = nil // it may have ended before one that waits
+		c.tellEndLocked(&x)
+	default:
+		x.told = make(chan struct{})
+		c.endings.queue = append(c.endings.queue, new(x))
+	}
+}
+
+// heldLocked returns the newest entry of a key that needs no read of the disk, or nil. isKnown is false if the disk may have one.
+func (c *core) heldLocked(key registry.Key) (e *entry, isKnown bool) {
+	d := c.endings.disk
+	if e := c.mem.peek(key); e.known() || d == nil {
+		return e, true
+	}
+	if w := d.findLocked(key); w != nil {
+		return w.entry, true
+	}
+	return nil, d.store.Directory() == 0 || d.lacksLocked(key)
+}
+
+// servable returns the record of an entry and when the registry last confirmed it, unless it would not
+// be served in an outage. mode is that of the invalidations that cover it.
+func (c *core) servable(u *upstream, e *entry, mode registry.Mode) registry.Entry {
+	facts := u.factsOf(e, c.now())
+	facts.Invalidated = mode
+	if v := u.freshness.Evaluate(&facts); e.rec != nil && mode < registry.ModeHard && v.Servable() {
+		return registry.Entry{Key: e.key, Record: e.rec, Verified: time.Now().Add(-v.Age).UnixMilli()}
+	}
+	return registry.Entry{Key: e.key}
+}
+
+func (c *core) tellEndLocked(x *ending) {
+	former, next := x.former.Record, x.next.Record
+	switch {
+	case x.isWrite && former != nil:
+		c.opts.Replaced(x.former, x.former)
+	case former != nil && next != nil && former.Hash() == next.Hash():
+	case former != nil || next != nil || x.isAnnounced:
+		c.opts.Replaced(x.former, x.next)
+	}
+}
+
+// tellEndings reads and tells the endings that wait, until there are none.
+func (d *disk) tellEndings() {
+	d.order.Lock()
+	defer d.order.Unlock()
+	for len(d.endings.queue) > 0 {
+		x := d.endings.queue[0]
+		var s *registry.Stored
+		if x.onDisk {
+			d.order.Unlock()
+			s, _ = d.store.Get(x.former.Key) // a freeze reports the names that it lacks
+			d.order.Lock()
+		}
+		if u := d.ups.Load().byName[x.former.Registry]; x.onDisk && u != nil && s != nil && s.Record != nil && s.Record.Kind == u.Kind {
+			marks := d.gens.WideGeneration(s.Key, s.Record.Tags)
+			marks.Raise(registry.ModeHard, x.purgedAt)
+			mode := max(s.Mode, marks.ModeSince(s.AsOf()), d.gens.UnmarkedModeSince(s.AsOf()))
+			x.former = d.servable(u, d.entryOfStored(u, s, mode), mode)
+		}
+		d.tellEndLocked(x)
+		close(x.told)
+		d.endings.queue[0], d.endings.queue = nil, d.endings.queue[1:]
+	}
+	d.endings.queue = nil
+}
+
+// awaitEndings waits until the history has heard of all records that have ended so far, and reports whether it has.
+func (c *core) awaitEndings(ctx context.Context, patience time.Duration) bool {
+	if c.opts.Replaced == nil {
+		return true
+	}
+	c.order.Lock()
+	var last *ending
+	if n := len(c.endings.queue); n > 0 {
+		last = c.endings.queue[n-1]
+	}
+	c.order.Unlock()
+	return last == nil || c.awaitDone(ctx, last.told, c.now()+patience)
 }

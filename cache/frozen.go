@@ -227,19 +227,6 @@ func (c *Cache) releaseFrozen(rec *registry.Record) {
 	}
 }
 
-// Served returns the frozen record of a key, or else the one in memory unless that was deleted or purged, or nil.
-func (c *Cache) Served(key registry.Key) *registry.Record {
-	if u := c.ups.Load().byName[key.Registry]; u != nil {
-		if rec := c.frozen.layerOf(u.Name).find(u, key.Name).record(); rec != nil {
-			return rec
-		}
-	}
-	if e := c.mem.peek(key); e.record() != nil && e.mode() < registry.ModeHard {
-		return e.rec
-	}
-	return nil
-}
-
 // mostFrozenNotices is how many names the caches of clients hear of one by one.
 const mostFrozenNotices = 1000
 

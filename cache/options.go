@@ -49,9 +49,13 @@ type Options struct {
 	// cache. It must neither keep nor change inv. It may be nil.
 	Invalidated func(inv *registry.Invalidation) `yaml:"-"`
 
-	// Replaced hears that a service gets another record, or none. former has no record if the cache had none that it
-	// could serve. It is called with locks held, so it must not wait, nor call the cache. It may be nil.
-	Replaced func(former registry.Entry, next *registry.Record) `yaml:"-"`
+	// Replaced hears that a service gets another record, or is found to be deleted at the time next.Verified. former has no
+	// record if the cache had none that it could serve. If a write ends a record, next is former. Replaced is called with
+	// locks held, so it must not wait, nor call more of the cache than [Cache.Normal]. It may be nil.
+	Replaced func(former, next registry.Entry) `yaml:"-"`
+
+	// SpotChecks reports whether [Cache.Unconfirmed] is worth calls to the registries. It may be nil.
+	SpotChecks func() bool `yaml:"-"`
 }
 
 // A Policy says how long answers may be served. Each registry may override any

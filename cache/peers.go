@@ -2,6 +2,7 @@ package cache
 
 import (
 	"context"
+	"slices"
 
 	"github.com/edgecache/edgecache/cache/internal/generation"
 	"github.com/edgecache/edgecache/registry"
@@ -72,6 +73,9 @@ func (c *Cache) Receive(list []registry.Received) (log func(ctx context.Context)
 		r.Applied, directories[i] = c.fence.apply(r.Inv, originPeer)
 	}
 	return func(ctx context.Context) error {
+		if slices.ContainsFunc(list, func(r registry.Received) bool { return r.Applied.KeyMode(r.Inv.Mode) == registry.ModeHard }) {
+			c.awaitEndings(ctx, markPatience)
+		}
 		err := c.fence.journal.Records(ctx, list)
 		for i := range list {
 			if r := &list[i]; len(r.Inv.Selectors) > 0 {

@@ -288,6 +288,7 @@ func (ws *watches) storeDelete(name string, deliberate bool, r reply, asOf regis
 		}
 		mayBeOnDisk := held == nil || !held.known()
 		if d := ws.entries.disk; d != nil && deliberate && mayBeOnDisk {
+			ws.noteReplacedLocked(key, nil)
 			d.withdrawLocked(key, &withdrawal{certain: true})
 		}
 		ws.order.Unlock()

@@ -334,7 +334,7 @@ func (ws *watches) runWatch(ctx context.Context, w *watch) {
 		_ = retry.Sleep(ctx, promiseWithin) // the owner's promise ends this watch
 	}
 	if d := ws.entries.disk; d != nil && ws.opts.Replaced != nil && u.Kind == registry.KindService {
-		ws.awaitDone(ctx, d.loaded, historyPatience) // the history learns only of the records that end in memory
+		ws.awaitDone(ctx, d.loaded, historyPatience) // or the history would have each record of the first list read from the disk
 	}
 	var backoff health.Backoff
 	for ws.awaitWatchTurn(ctx, u, backoff) {

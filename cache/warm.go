@@ -26,11 +26,13 @@ type warmSet struct {
 	census    atomic.Pointer[census]
 	diskTight atomic.Bool // at the last look, there was no disk with room
 	round     surveyRound
+	fetchedAt atomic.Int64             // the cache time of the sweeper's last fetch
+	estimate  atomic.Pointer[estimate] // nil: the last sample has shown no loss
 }
 
 func newWarmSet(r *Registry) *warmSet {
 	w := &warmSet{names: map[string]bool{}, look: newSignal(),
-		ledger: ledger{copies: map[string]keptCopy{}, tries: map[string]upkeep.Tries{}},
+		ledger: ledger{swung: newSignal(), copies: map[string]keptCopy{}, tries: map[string]upkeep.Tries{}},
 		urgent: urgentNames{wake: newSignal(), queued: map[string]bool{}}, waiting: waitingNames{wake: newSignal()}}
 	for _, name := range r.Warm {
 		if strings.ContainsAny(name, "*?") && r.Source != nil && r.Source.Can().List {

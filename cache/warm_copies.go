@@ -20,6 +20,8 @@ const unusedSince = longAgo / 10
 // A ledger describes the copies of the names that a node keeps, so that none is fetched again
 // only because memory lacks it. Its lock is taken after all others.
 type ledger struct {
+	swung signal // a copy has lost or gained most of its healthy instances
+
 	mu     sync.Mutex // protects the fields below
 	copies map[string]keptCopy
 	tries  map[string]upkeep.Tries
@@ -29,6 +31,7 @@ type ledger struct {
 // A keptCopy describes the last entry that memory held of a name.
 type keptCopy struct {
 	size      uint32 // 0: it had no record
+	healthy   int    // instances; 0 while the registry's answers are empty
 	tags      []string
 	asOf      registry.Position
 	confirmed time.Duration
@@ -57,6 +60,12 @@ func (l *ledger) note(u *upstream, e *entry, now time.Duration) {
 		replaces: old.size > 0 && !old.unsaved, changed: old.changed && e.mode() > registry.ModeNone}
 	if e.rec != nil {
 		c.size = e.size
+	}
+	if e.empties == 0 {
+		c.healthy = e.rec.Healthy()
+	}
+	if old.size > 0 && swings(old.healthy, c.healthy) {
+		l.swung.send()
 	}
 	spareOnDisk := !known && e.disk && time.Duration(e.used.Load()) < -unusedSince
 	list := u.list.newest.Load() // a peer's copy from before it does not show that the name exists without it

@@ -156,6 +156,7 @@ func (s *sweeper) fetch(ctx context.Context, u *upstream, name string, notBefore
 		ctx = u.ctx
 	}
 	began := s.now()
+	u.warm.fetchedAt.Store(int64(began))
 	s.fills.entries.recall(ctx, u, name)
 	out, _, _ := s.fills.fetchNow(warming(ctx), u, name, wanted{seen: seen, notBefore: notBefore, spare: u.heir != nil}, began+keyPatience)
 	c, _ := s.copyOf(u, name)

@@ -11,8 +11,8 @@ import (
 
 // A sweeper keeps the names that nobody asks for, on members and leaves alike. Each registry has
 // three goroutines: look goes through its names, work does what is to be done at once, and renew
-// does the rest within the budget. If the source lists its changes, followChanges is a fourth. They
-// end when the cache closes or a reload replaces the registry.
+// does the rest within the budget. If the source lists its changes, followChanges is a fourth, and
+// services may need keepEstimate as a fifth. They end when the cache closes or a reload replaces the registry.
 type sweeper struct {
 	*core
 	disk    *disk // nil: no store
@@ -38,6 +38,9 @@ func (s *sweeper) start(u *upstream, atStart bool) {
 			s.awaitPeers(u)
 			if source, ok := u.Source.(registry.ChangeLister); ok {
 				s.spawn(func() { s.followChanges(u, source) })
+			}
+			if s.opts.SpotChecks != nil && u.Kind == registry.KindService && !u.seesAll() {
+				s.spawn(func() { s.keepEstimate(u) })
 			}
 		}
 		s.spawn(func() { s.work(u) })
@@ -165,6 +168,7 @@ func (s *sweeper) dropUnlisted(u *upstream, name string) {
 	s.order.Lock()
 	e := s.mem.peek(key)
 	if e.record() == nil {
+		s.noteReplacedLocked(key, nil)
 		s.fills.entries.dropEvictedLocked(u, key)
 	}
 	s.order.Unlock()

@@ -3149,6 +3149,10 @@ components:
         pending: {$ref: "#/components/schemas/Strings"}
         leaves: {type: integer, minimum: 0, description: The connected leaves.}
         note: {type: string, description: "For people: why an end may be a mistake."}
+        unfitting: {type: integer, minimum: 0, description: "The services that the snapshot leaves out, because `cache.memory` has no room."}
+        unknown: {type: integer, minimum: 0, description: "Further services whose answer may be another one. This member has no current record of them."}
+        missing: {type: integer, minimum: 0, description: "The services that the registry lists, and of which no member had a record."}
+        unheard: {type: array, items: {type: string}, description: The members whose history the snapshot lacks.}
         leaves_done: {type: integer, minimum: 0}
         older: {type: array, items: {type: string}, description: "Nodes of an earlier release, which freeze nothing."}
         done: {type: boolean}
@@ -3160,6 +3164,9 @@ components:
         registry: {type: string}
         service: {type: string}
         since: {type: string, format: date-time, description: The earliest minute of this member's history.}
+        missing: {type: integer, minimum: 0, description: "The services that the registry lists, and that the minutes lack."}
+        unconfirmed: {type: integer, minimum: 0, description: "The services that are only prefetched, so that their last changes may be missing."}
+        estimated: {type: integer, minimum: 0, description: "The healthy instances that are taken off for those, by a sample."}
         minutes:
           type: array
           description: The state at each full minute, and then now.

@@ -40,7 +40,7 @@ func (s FreezeScope) String() string {
 	return s.Registry
 }
 
-// A FreezeRequest asks for a freeze, or for the end of those in a scope. The end takes only a scope and Wait.
+// A FreezeRequest asks for a freeze, or for the end of those in a scope. The end takes only a scope, DryRun and Wait.
 type FreezeRequest struct {
 	FreezeScope
 	At     time.Time     // its seconds do not count; zero: now
@@ -68,6 +68,11 @@ type FreezeReport struct {
 	Changes []ServiceChange `json:"changes"`          // the first of those
 	Note    string          `json:"note,omitempty"`   // for people
 
+	Unfitting int      `json:"unfitting,omitempty"` // services that the snapshot leaves out, because cache.memory has no room
+	Unknown   int      `json:"unknown,omitempty"`   // further services whose answer may be another one; this member has no current record of them
+	Missing   int      `json:"missing,omitempty"`   // services that the registry lists, and of which no member had a record
+	Unheard   []string `json:"unheard,omitempty"`   // members whose history the snapshot lacks
+
 	Members    int      `json:"members"`
 	Confirmed  []string `json:"confirmed"`
 	Fenced     []string `json:"fenced"`  // they are not synced until they follow
@@ -92,6 +97,10 @@ type ServiceHistory struct {
 	Since    time.Time       `json:"since"`   // the earliest minute that a freeze can have by this history
 	Minutes  []HistoryMinute `json:"minutes"` // the earliest first; the last one is now
 	Freezes  []Freeze        `json:"freezes"`
+
+	Missing     int `json:"missing,omitempty"`     // services that the registry lists, and that Minutes lack
+	Unconfirmed int `json:"unconfirmed,omitempty"` // services whose last changes may be missing, because they are only prefetched
+	Estimated   int `json:"estimated,omitempty"`   // healthy instances that are taken off for those, by a sample
 }
 
 // A HistoryMinute is the state at a full minute, or now.

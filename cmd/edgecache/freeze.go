@@ -168,10 +168,10 @@ func printFreeze(g *cli.Globals, r *registry.FreezeReport, isDryRun bool) error 
 		line = fmt.Sprintf("%s frozen as of %s until %s", f.FreezeScope, minuteText(f.At), endText(f.Until))
 		changed = fmt.Sprintf("%d of %s went back; the oldest record has the age %s", r.Changed, term.Plural(f.Services, "service"), term.Duration(time.Since(f.Oldest).Round(time.Second)))
 	}
-	if isDryRun {
+	if r.Note = strings.TrimSpace(gapsOf(r) + r.Note); isDryRun {
 		fmt.Fprintln(g.Stdout, term.Clean(strings.NewReplacer(" frozen as of", " would be frozen as of", "went back", "would go back").Replace(line+"; "+changed)))
-		if r.Note != "" {
-			fmt.Fprintln(g.Stdout, term.Clean(r.Note))
+		for line := range strings.Lines(r.Note) {
+			fmt.Fprintln(g.Stdout, term.Clean(strings.TrimSpace(line)))
 		}
 		return printChanges(g.Stdout, r)
 	}
@@ -189,6 +189,23 @@ func printFreeze(g *cli.Globals, r *registry.FreezeReport, isDryRun bool) error 
 		fmt.Fprintln(g.Stdout, term.Clean(strings.TrimSpace(line)))
 	}
 	return unconfirmed
+}
+
+// gapsOf returns a line for each thing that the counts of a report do not cover.
+func gapsOf(r *registry.FreezeReport) (lines string) {
+	if r.Unfitting > 0 {
+		lines += "not frozen: " + strconv.Itoa(r.Unfitting) + " of " + term.Plural(r.Unfitting+r.Freeze.Services, "service") + ", because cache.memory has no room for them; raise it, and repeat the command\n"
+	}
+	if r.Unknown > 0 {
+		lines += "perhaps also changed: " + term.Plural(r.Unknown, "service") + ", of which this member has no current record\n"
+	}
+	if r.Missing > 0 {
+		lines += "not frozen: " + term.Plural(r.Missing, "service") + " that the registry lists, of which no member had a record then\n"
+	}
+	if len(r.Unheard) > 0 {
+		lines += "the snapshot lacks the history of " + strings.Join(r.Unheard, ", ") + "\n"
+	}
+	return lines
 }
 
 func printChanges(w io.Writer, r *registry.FreezeReport) error {

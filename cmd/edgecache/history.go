@@ -55,6 +55,15 @@ func printHistory(w io.Writer, h *registry.ServiceHistory) error {
 		return err
 	}
 	fmt.Fprintln(w, term.Clean(fmt.Sprintf("the history of %s begins at %s", registry.FreezeScope{Registry: h.Registry, Service: h.Service}, minuteText(h.Since))))
+	if h.Missing > 0 {
+		fmt.Fprintf(w, "not counted: %s that the registry lists, of which this member has no record\n", term.Plural(h.Missing, "service"))
+	}
+	if h.Unconfirmed > 0 {
+		fmt.Fprintf(w, "only prefetched, so their last changes may be missing: %s\n", term.Plural(h.Unconfirmed, "service"))
+	}
+	if h.Estimated > 0 {
+		fmt.Fprintf(w, "taken off by a sample of those: about %s\n", term.Plural(h.Estimated, "healthy instance"))
+	}
 	for _, f := range h.Freezes {
 		fmt.Fprintln(w, term.Clean(fmt.Sprintf("%s is frozen as of %s until %s, with %s, by %s", f.FreezeScope, minuteText(f.At), minuteText(f.Until), term.Plural(f.Healthy, "healthy instance"), f.By)))
 	}

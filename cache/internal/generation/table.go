@@ -145,6 +145,14 @@ func (t *Table) KeyModeSince(k registry.Key, asOf registry.Position) registry.Mo
 	return modeSince(t.keys.get(k), asOf)
 }
 
+// KeyGeneration returns the generation of this very name.
+func (t *Table) KeyGeneration(k registry.Key) (marks registry.Generation) {
+	if gen := t.keys.get(k); gen != nil {
+		marks = *gen
+	}
+	return marks
+}
+
 // AnyTagModeSince returns the strictest mode of the invalidations above asOf that select a tag in a registry.
 func (t *Table) AnyTagModeSince(registryName string, asOf registry.Position) registry.Mode {
 	inAll, inOne := t.anyTag[""], t.anyTag[registryName]

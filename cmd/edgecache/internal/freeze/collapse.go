@@ -55,6 +55,9 @@ const warnBefore = 10 * time.Minute
 func (k *Keeper) Faults() (faults []fault.Fault) {
 	for _, c := range k.Collapses() {
 		what := fmt.Sprintf("registry %s has lost over half of its healthy instances: %d at %s, and %d now", c.Registry, c.Before, c.At.Format("15:04 MST"), c.Now)
+		if c.IsEstimate {
+			what += ", by a sample of the services that are not in use"
+		}
 		faults = append(faults, fault.WithRemedy(fault.RegistryCollapsed, c.Registry, what, "if they still run, serve them again with `"+k.command(c)+"`"))
 	}
 	for _, f := range k.Freezes() {
@@ -110,7 +113,8 @@ func (k *Keeper) AnswerCollapses(ctx context.Context, audit func(what string, r 
 		}
 	}
 	for _, f := range k.Freezes() {
-		if f.By == k.byCollapse() && 10*k.History.Healthy(f.Registry) >= 9*f.Healthy {
+		_, goesOn := k.History.Collapse(f.Registry) // the freeze may have only the services that fit into memory
+		if f.By == k.byCollapse() && !goesOn && 10*k.History.Healthy(f.Registry) >= 9*f.Healthy {
 			run("unfreeze", k.Unfreeze, registry.FreezeRequest{FreezeScope: f.FreezeScope})
 		}
 	}

@@ -62,14 +62,12 @@ func (k *Keeper) ServiceHistory(scope registry.FreezeScope) (h registry.ServiceH
 			h.Freezes = append(h.Freezes, f)
 		}
 	}
-	if scope.Service == "" {
-		h.Minutes = k.History.Minutes(scope.Registry)
-	} else {
-		h.Minutes, err = k.History.MinutesOf(scope)
-	}
+	err = k.History.Describe(&h)
 	isSeen := func(m registry.HistoryMinute) bool { return m.Changed > 0 || m.Healthy > 0 }
-	if err == nil && scope.Service != "" && !slices.ContainsFunc(h.Minutes, isSeen) && k.cache.Served(scope.Selector().Key) == nil {
-		err = refuse("this member has no history of %s; edgecache list shows the names", scope)
+	if err == nil && scope.Service != "" && !slices.ContainsFunc(h.Minutes, isSeen) {
+		if frozen, _, _ := k.frozenIn(scope); len(frozen) == 0 && len(k.cache.Listed(scope)) == 0 {
+			err = refuse("this member has no history of %s; edgecache list shows the names", scope)
+		}
 	}
 	return h, err
 }
@@ -90,12 +88,15 @@ func (k *Keeper) Freeze(ctx context.Context, r registry.FreezeRequest) (report r
 	case r.At.After(time.Now()):
 		return report, refuse("%s is still to come; an earlier time expected, or none for now", r.At.UTC().Format(MinuteLayout))
 	}
-	entries, err := k.choose(ctx, &r)
+	entries, err := k.choose(ctx, &r, &report)
 	if ctx.Err() != nil { // the snapshot may lack the parts of other members
 		err = refuse("nothing is frozen, because the time ran out while the snapshot was built; a longer timeout expected")
 	}
 	if err != nil {
 		return report, err
+	}
+	if entries = k.fitMemory(&report, r.FreezeScope, entries); len(entries) == 0 && report.Unfitting > 0 {
+		return report, refuse("no service of %s fits into the cache.memory of %s; more memory expected", r.FreezeScope, registry.Size(k.cache.MemoryLimit()))
 	}
 	if mayShorten {
 		entries, report.Note = fit(&r, entries, bound)
@@ -105,9 +106,7 @@ func (k *Keeper) Freeze(ctx context.Context, r registry.FreezeRequest) (report r
 		return report, err
 	}
 	report.Freeze = &f
-	for _, e := range entries {
-		noteChange(&report, e.Name, k.cache.Served(e.Key), e.Record)
-	}
+	k.compare(&report, r.FreezeScope, entries, false)
 	if r.DryRun {
 		report.Done = true
 		return report, nil
@@ -119,9 +118,9 @@ func (k *Keeper) Freeze(ctx context.Context, r registry.FreezeRequest) (report r
 
 // choose returns the records of a snapshot. Without a time, names that are frozen keep their records, because the
 // registry's may be the damage.
-func (k *Keeper) choose(ctx context.Context, r *registry.FreezeRequest) ([]*registry.Entry, error) {
+func (k *Keeper) choose(ctx context.Context, r *registry.FreezeRequest, report *registry.FreezeReport) ([]*registry.Entry, error) {
 	if !r.At.IsZero() {
-		return k.gather(ctx, r.FreezeScope, r.At)
+		return k.gather(ctx, r.FreezeScope, r.At, report)
 	}
 	frozen, at, until := k.frozenIn(r.FreezeScope)
 	switch {
@@ -131,8 +130,8 @@ func (k *Keeper) choose(ctx context.Context, r *registry.FreezeRequest) ([]*regi
 		r.At, r.For = at, max(r.For, time.Until(until))
 		return frozen, nil
 	}
-	current, err := k.gather(ctx, r.FreezeScope, r.At)
-	return firstOfEach(append(frozen, current...)), err
+	current, err := k.gather(ctx, r.FreezeScope, r.At, report)
+	return k.firstOfEach(append(frozen, current...)), err
 }
 
 // frozenIn returns copies of the records that are frozen in a scope, and the latest times of their freezes.
@@ -151,7 +150,7 @@ func (k *Keeper) frozenIn(scope registry.FreezeScope) (entries []*registry.Entry
 			at, until = later(at, f.At), later(until, f.Until)
 		}
 	}
-	return firstOfEach(entries), at, until
+	return k.firstOfEach(entries), at, until
 }
 
 func later(a, b time.Time) time.Time {
@@ -165,42 +164,22 @@ func later(a, b time.Time) time.Time {
 func (k *Keeper) describe(r *registry.FreezeRequest, entries []*registry.Entry, bound time.Duration) (registry.Freeze, error) {
 	now := time.Now().UTC()
 	f := registry.Freeze{FreezeScope: r.FreezeScope, At: cmp.Or(r.At, now).UTC(), Until: now.Add(r.For).Truncate(time.Millisecond), Services: len(entries), By: r.By}
-	oldest, size := f.At.UnixMilli(), 0
+	oldest := f.At.UnixMilli()
 	for _, e := range entries {
 		e.Verified = min(e.Verified, f.At.UnixMilli()) // another member's clock may be ahead
-		oldest, size, f.Healthy = min(oldest, e.Verified), size+e.Record.Size(), f.Healthy+e.Record.Healthy()
+		oldest, f.Healthy = min(oldest, e.Verified), f.Healthy+e.Record.Healthy()
 	}
 	f.Oldest = time.UnixMilli(oldest).UTC()
 	switch age := now.Sub(f.Oldest).Round(time.Second); {
 	case len(entries) == 0:
 		return f, refuse("no member had a service in %s at %s; edgecache history shows what there is", r.FreezeScope, f.At.Format(MinuteLayout))
-	case size > k.cache.MemoryLimit():
-		return f, refuse("the snapshot has %s, and cache.memory is %s; a prefix with fewer services expected", registry.Size(size), registry.Size(k.cache.MemoryLimit()))
 	case age+r.For > bound && !r.Force:
 		return f, refuse("the oldest record has the age %s, so a freeze of %s outlasts the stale_if_error of %s; a shorter time expected, or --force", age, r.For, bound)
 	}
 	return f, nil
 }
 
-// mostChanges is how many changes a report names.
-const mostChanges = 100
-
-func noteChange(report *registry.FreezeReport, name string, before, after *registry.Record) {
-	if before != nil && after != nil && before.Hash() == after.Hash() {
-		return
-	}
-	healthy := func(rec *registry.Record) int {
-		if rec == nil {
-			return -1
-		}
-		return rec.Healthy()
-	}
-	if report.Changed++; len(report.Changes) < mostChanges {
-		report.Changes = append(report.Changes, registry.ServiceChange{Name: name, Before: healthy(before), After: healthy(after)})
-	}
-}
-
-// own returns this member's records at a time. If its history does not reach back so far, it returns its beginning.
+// own returns this member's records and deletions at a time. If its history does not reach back so far, it returns its beginning.
 func (k *Keeper) own(scope registry.FreezeScope, at time.Time) (entries []*registry.Entry, since time.Time, err error) {
 	entries, ok, err := k.History.At(scope, at)
 	if ok || err != nil {
@@ -216,11 +195,11 @@ func (k *Keeper) own(scope registry.FreezeScope, at time.Time) (entries []*regis
 // gatherWithin is how long a snapshot waits for a member beyond the time that this member has needed itself.
 const gatherWithin = 5 * time.Second
 
-// gather returns for each name the newest record that any member had at a time.
-func (k *Keeper) gather(ctx context.Context, scope registry.FreezeScope, at time.Time) ([]*registry.Entry, error) {
+// gather returns for each name the newest record that any member had at a time. It reports the members that have not answered.
+func (k *Keeper) gather(ctx context.Context, scope registry.FreezeScope, at time.Time, report *registry.FreezeReport) ([]*registry.Entry, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	asked, replies := request{Step: stepHistory, Scope: scope, At: at, Fingerprint: k.cache.Fingerprint(scope.Registry)}, make(chan []reply, 1)
+	asked, replies := request{Step: stepHistory, Scope: scope, At: at, Deletions: true, Fingerprint: k.cache.Fingerprint(scope.Registry)}, make(chan []reply, 1)
 	go func() {
 		replies <- each(k.peers(), func(p duty.Peer) (answer, error) { return k.members.call(ctx, workWithin, p, asked) })
 	}()
@@ -232,10 +211,11 @@ func (k *Keeper) gather(ctx context.Context, scope registry.FreezeScope, at time
 	for _, got := range <-replies {
 		var theirs []*registry.Entry
 		if got.err == nil {
-			theirs, got.err = unpack(got.data, scope.Registry, k.share)
+			theirs, got.err = unpackPart(got.data, scope.Registry, k.share)
 		}
 		switch {
 		case got.err != nil:
+			report.Unheard = append(report.Unheard, got.peer.Name)
 			k.Logger.Info("freeze: the snapshot lacks the history of a member", "member", got.peer.Name, "err", got.err)
 		case got.Since.IsZero():
 			lists, reaches = append(lists, theirs), true
@@ -245,7 +225,7 @@ func (k *Keeper) gather(ctx context.Context, scope registry.FreezeScope, at time
 	}
 	switch {
 	case reaches:
-		return newest(lists...), nil
+		return k.newest(lists...), nil
 	case err != nil:
 		return nil, err
 	}
@@ -266,14 +246,11 @@ func (k *Keeper) Unfreeze(ctx context.Context, r registry.FreezeRequest) (report
 		return report, err
 	}
 	frozen, at, _ := k.frozenIn(r.FreezeScope)
-	current, _, _ := k.own(r.FreezeScope, time.Time{}) // a disk that cannot be read must not keep a freeze from ending
-	after := map[string]*registry.Record{}
-	for _, e := range current {
-		after[e.Name] = e.Record
+	var id uint64
+	if !r.DryRun { // first, so that a slow disk does not delay the end
+		id = k.commit(&r, nil, nil)
 	}
-	for _, e := range frozen {
-		noteChange(&report, e.Name, e.Record, after[e.Name])
-	}
+	k.compare(&report, r.FreezeScope, frozen, true)
 	if c, isCollapsed := k.History.Collapse(r.Registry); len(frozen) == 0 {
 		report.Note = fmt.Sprintf("this member had nothing frozen in %s", r.FreezeScope)
 	} else if isCollapsed && r.DryRun {
@@ -283,7 +260,7 @@ func (k *Keeper) Unfreeze(ctx context.Context, r registry.FreezeRequest) (report
 			c.Now, c.Before, flagsOf(r.FreezeScope), at.UTC().Format(MinuteLayout), k.force(r.Registry, at, registry.DefaultFreeze/2))
 	}
 	if report.Done = r.DryRun; !r.DryRun {
-		err = k.confirm(ctx, k.commit(&r, nil, nil), r.Wait, &report)
+		err = k.confirm(ctx, id, r.Wait, &report)
 	}
 	return report, err
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -39,6 +40,7 @@ type request struct {
 	Scope       registry.FreezeScope `json:"scope,omitzero"` // of stepHistory
 	At          time.Time            `json:"at,omitzero"`
 	Fingerprint string               `json:"fingerprint,omitempty"`
+	Deletions   bool                 `json:"deletions,omitempty"` // release 0.8 refuses an answer that has any
 }
 
 const (
@@ -298,6 +300,9 @@ func (m *members) offer(r request) (a answer, err error) {
 		return a, errors.New("its registry has other settings")
 	}
 	entries, since, err := m.own(r.Scope, r.At)
+	if !r.Deletions {
+		entries = slices.DeleteFunc(entries, isDeletion)
+	}
 	return answer{Since: since, data: pack(entries)}, err
 }
 

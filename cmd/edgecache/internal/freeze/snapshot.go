@@ -8,11 +8,14 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/klauspost/compress/zstd"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/history"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -25,29 +28,105 @@ type snapshot struct {
 	packed  []byte
 }
 
-// newest returns for each name the record that was confirmed last. Of two that are equally new, the higher
-// revision wins, and else the earlier list.
-func newest(lists ...[]*registry.Entry) []*registry.Entry {
-	best := map[string]*registry.Entry{}
-	for _, e := range slices.Concat(lists...) {
-		if rival := best[e.Name]; rival != nil {
-			if order, _ := e.Record.Revision.Compare(rival.Record.Revision); e.Verified < rival.Verified || e.Verified == rival.Verified && order <= 0 {
-				continue
-			}
-		}
-		best[e.Name] = e
+// newest returns for each name the record that was confirmed last, unless a member has seen the name deleted since.
+func (k *Keeper) newest(lists ...[]*registry.Entry) []*registry.Entry {
+	return slices.DeleteFunc(history.Newest(k.cache.Normal, lists...), isDeletion)
+}
+
+func isDeletion(e *registry.Entry) bool { return e.Record == nil }
+
+// byName returns the first entry of each name in a list, by its normal spelling.
+func (k *Keeper) byName(list []*registry.Entry) map[string]*registry.Entry {
+	first := make(map[string]*registry.Entry, len(list))
+	for _, e := range slices.Backward(list) {
+		first[k.cache.Normal(e.Key).Name] = e
 	}
-	list := make([]*registry.Entry, 0, len(best))
-	for _, name := range slices.Sorted(maps.Keys(best)) {
-		list = append(list, best[name])
-	}
-	return list
+	return first
 }
 
 // firstOfEach sorts a list by name, and keeps the first record of each.
-func firstOfEach(list []*registry.Entry) []*registry.Entry {
-	slices.SortStableFunc(list, func(a, b *registry.Entry) int { return strings.Compare(a.Name, b.Name) })
-	return slices.CompactFunc(list, func(a, b *registry.Entry) bool { return a.Name == b.Name })
+func (k *Keeper) firstOfEach(list []*registry.Entry) []*registry.Entry {
+	return slices.SortedFunc(maps.Values(k.byName(list)), func(a, b *registry.Entry) int { return strings.Compare(a.Name, b.Name) })
+}
+
+// fitMemory returns those records of a scope for which memory has room, and notes in a report which services then stay unfrozen.
+// It prefers the records that undo a change, and among these the services in memory, which clients use.
+func (k *Keeper) fitMemory(report *registry.FreezeReport, scope registry.FreezeScope, entries []*registry.Entry) []*registry.Entry {
+	listed, room := k.cache.Listed(scope), k.cache.MemoryLimit()
+	for _, e := range entries {
+		delete(listed, k.cache.Normal(e.Key).Name)
+		room -= e.Record.Size()
+	}
+	if report.Missing = len(listed); room >= 0 {
+		return entries
+	}
+	own, _, _ := k.own(scope, time.Time{}) // without these, only the order is worse
+	current := k.byName(own)
+	var used, unused, same []*registry.Entry
+	for _, e := range entries {
+		switch now := current[k.cache.Normal(e.Key).Name]; {
+		case now != nil && !isDeletion(now) && now.Mode == registry.ModeNone && haveSameContent(e.Record, now.Record):
+			same = append(same, e)
+		case k.cache.Peek(e.Key) != nil:
+			used = append(used, e)
+		default:
+			unused = append(unused, e)
+		}
+	}
+	room = k.cache.MemoryLimit()
+	fitting := slices.DeleteFunc(slices.Concat(used, unused, same), func(e *registry.Entry) bool {
+		isTooLarge := e.Record.Size() > room
+		if !isTooLarge {
+			room -= e.Record.Size()
+		}
+		return isTooLarge
+	})
+	report.Unfitting = len(entries) - len(fitting)
+	return k.firstOfEach(fitting)
+}
+
+// mostChanges is how many changes a report names.
+const mostChanges = 100
+
+// compare notes in a report how the answers of this member change if some records of a scope are frozen or, with isEnd, no longer are.
+func (k *Keeper) compare(report *registry.FreezeReport, scope registry.FreezeScope, entries []*registry.Entry, isEnd bool) {
+	own, _, _ := k.own(scope, time.Time{}) // what cannot be read counts as unknown
+	if !isEnd {
+		frozen, _, _ := k.frozenIn(scope)
+		for _, e := range frozen {
+			e.Mode = registry.ModeNone
+		}
+		own = append(frozen, own...)
+	}
+	others, listed := k.byName(own), k.cache.Listed(scope)
+	for _, e := range entries {
+		name := k.cache.Normal(e.Key).Name
+		other, change := others[name], registry.ServiceChange{Name: e.Name, Before: -1, After: e.Record.Healthy()}
+		switch {
+		case other == nil && (listed == nil || listed[name]):
+			report.Unknown++
+			continue
+		case other == nil || isDeletion(other):
+		case !haveSameContent(e.Record, other.Record):
+			change.Before = other.Record.Healthy()
+		case other.Mode > registry.ModeNone:
+			report.Unknown++
+			continue
+		default:
+			continue
+		}
+		if isEnd {
+			change.Before, change.After = change.After, change.Before
+		}
+		if report.Changed++; len(report.Changes) < mostChanges {
+			report.Changes = append(report.Changes, change)
+		}
+	}
+}
+
+// haveSameContent compares two records of one name. Their hashes also cover its spelling.
+func haveSameContent(a, b *registry.Record) bool {
+	return a.Hash() == b.Hash() || a.Key != b.Key && reflect.DeepEqual(a.Instances, b.Instances)
 }
 
 func pack(entries []*registry.Entry) []byte {
@@ -68,7 +147,16 @@ func pack(entries []*registry.Entry) []byte {
 const longestEntry = 256 << 20
 
 // unpack returns the records of a registry. share returns an equal record that is in memory already, or its argument.
-func unpack(packed []byte, registryName string, share func(*registry.Record) *registry.Record) (entries []*registry.Entry, err error) {
+func unpack(packed []byte, registryName string, share func(*registry.Record) *registry.Record) ([]*registry.Entry, error) {
+	entries, err := unpackPart(packed, registryName, share)
+	if slices.ContainsFunc(entries, isDeletion) {
+		return nil, errors.New("a snapshot has a name without a record")
+	}
+	return entries, err
+}
+
+// unpackPart is unpack for what one member adds to a snapshot, which has deletions too.
+func unpackPart(packed []byte, registryName string, share func(*registry.Record) *registry.Record) (entries []*registry.Entry, err error) {
 	unpacked, err := zstd.NewReader(bytes.NewReader(packed), zstd.WithDecoderConcurrency(1))
 	if err != nil {
 		return nil, err
@@ -81,10 +169,12 @@ func unpack(packed []byte, registryName string, share func(*registry.Record) *re
 			return entries, nil
 		case err != nil:
 			return nil, fmt.Errorf("a snapshot is damaged: %w", err)
-		case e.Record == nil || e.Registry != registryName || e.Record.Kind != registry.KindService:
+		case e.Registry != registryName || e.Record != nil && e.Record.Kind != registry.KindService:
 			return nil, errors.New("a snapshot has something else than the services of its registry")
+		case e.Record != nil:
+			e.Record = share(e.Record)
 		}
-		e.Record, entries = share(e.Record), append(entries, e)
+		entries = append(entries, e)
 	}
 }
 

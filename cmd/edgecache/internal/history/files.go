@@ -2,7 +2,6 @@ package history
 
 import (
 	"bufio"
-	"bytes"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -24,9 +23,10 @@ import (
 //
 //	frame = length (4 bytes), CRC-32 (4 bytes), kind, content
 const (
-	frameChange = 'c' // registry.AppendEntry
-	framePurge  = 'p' // registry.AppendInvalidation
-	frameSums   = 's' // JSON by registry; the last one counts
+	frameChange   = 'c' // registry.AppendEntry
+	frameDeletion = 'd' // the same without a record; Verified is when a member saw the deletion
+	framePurge    = 'p' // registry.AppendInvalidation
+	frameSums     = 's' // JSON by registry; the last one counts
 
 	frameHead   = 8
 	sincePrefix = "since-"
@@ -73,7 +73,7 @@ func (f *files) open(ofNew minute, restore func(minute, map[string]sum)) (since 
 			f.sizes[fileID{minute(m), number}] = info.Size()
 		}
 	}
-	err := f.read(0, func(m minute, _ int, kind byte, content []byte) error {
+	err := f.read(func(m minute, _ int, kind byte, content []byte) error {
 		var byRegistry map[string]sum
 		if kind == frameSums && json.Unmarshal(content, &byRegistry) == nil && byRegistry != nil {
 			restore(m, byRegistry)
@@ -100,7 +100,8 @@ func (f *files) update(events []event, sums map[minute]map[string]sum, wanted mi
 		if m >= wanted {
 			frames := framesOf(events[:n], sums[m])
 			if wanted = f.makeRoom(int64(len(frames)), wanted, m); m >= wanted {
-				if err = f.append(m, frames); err != nil {
+				mustLast := slices.ContainsFunc(events[:n], func(e event) bool { return e.kind != 0 })
+				if err = f.append(m, frames, mustLast); err != nil {
 					wanted, f.current = m+1, fileID{}
 				}
 			}
@@ -144,11 +145,11 @@ func framesOf(events []event, byRegistry map[string]sum) (frames []byte) {
 		binary.BigEndian.PutUint32(frames[at+4:], crc32.ChecksumIEEE(frames[at+frameHead:]))
 	}
 	for _, e := range events {
-		if e.purged != nil {
+		if e.kind == framePurge {
 			inv := &registry.Invalidation{Mode: registry.ModeHard, Selectors: []registry.Selector{*e.purged}}
 			add(framePurge, func(b []byte) []byte { return registry.AppendInvalidation(b, inv) })
-		} else if e.former.Registry != "" {
-			add(frameChange, func(b []byte) []byte { return registry.AppendEntry(b, &e.former) })
+		} else if e.kind != 0 {
+			add(e.kind, func(b []byte) []byte { return registry.AppendEntry(b, &e.entry) })
 		}
 	}
 	text, _ := json.Marshal(byRegistry) // numbers cannot fail
@@ -156,8 +157,8 @@ func framesOf(events []event, byRegistry map[string]sum) (frames []byte) {
 	return frames
 }
 
-// append never goes on in a file of an earlier run, whose end may be torn.
-func (f *files) append(m minute, frames []byte) error {
+// append never goes on in a file of an earlier run, whose end may be torn. Sums alone are not worth a sync.
+func (f *files) append(m minute, frames []byte, mustLast bool) error {
 	if f.current.minute != m {
 		for f.current = (fileID{m, 0}); f.sizes[f.current] > 0; {
 			f.current.number++
@@ -172,8 +173,10 @@ func (f *files) append(m minute, frames []byte) error {
 	}
 	at := f.sizes[f.current]
 	f.sizes[f.current] += int64(len(frames))
-	_, err = file.WriteAt(frames, at)
-	if err = errors.Join(err, file.Sync(), file.Close()); err != nil || at > 0 {
+	if _, err = file.WriteAt(frames, at); err == nil && mustLast {
+		err = file.Sync()
+	}
+	if err = errors.Join(err, file.Close()); err != nil || at > 0 {
 		return err
 	}
 	return f.syncNames()
@@ -233,10 +236,10 @@ func (f *files) erase() {
 	}
 }
 
-// read calls visit for each frame from a minute on. place counts the frames.
-func (f *files) read(from minute, visit func(m minute, place int, kind byte, content []byte) error) error {
+// read calls visit for each frame. place counts the frames.
+func (f *files) read(visit func(m minute, place int, kind byte, content []byte) error) error {
 	place := 0
-	for _, id := range f.ordered(from) {
+	for _, id := range f.ordered(0) {
 		file, err := f.FS.Open(f.path(id.name()))
 		if err != nil {
 			return err
@@ -268,27 +271,14 @@ func nextFrame(in io.Reader, fileSize int64) []byte {
 	return frame
 }
 
-func (f *files) changesSince(from minute, registryName string, visit func(m minute, place int, former *registry.Entry)) error {
-	return f.read(from, func(m minute, place int, kind byte, content []byte) error {
-		if kind != frameChange || !bytes.Contains(content, []byte(registryName)) {
-			return nil
-		}
-		former, err := registry.ParseEntry(content)
-		if err == nil && former.Registry == registryName {
-			visit(m, place, former)
-		}
-		return err
-	})
-}
-
 // purges are hard invalidations with the last places at which they stand.
 type purges struct {
 	byName map[string]map[registry.Selector]int // by the name in lower case; "" has the wide ones
 }
 
-func (f *files) purgesSince(from minute) (purges, error) {
+func (f *files) purges() (purges, error) {
 	p := purges{map[string]map[registry.Selector]int{}}
-	return p, f.read(from, func(_ minute, place int, kind byte, content []byte) error {
+	return p, f.read(func(_ minute, place int, kind byte, content []byte) error {
 		if kind != framePurge {
 			return nil
 		}

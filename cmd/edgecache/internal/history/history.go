@@ -5,16 +5,22 @@
 // of each name since then, and for all other names what the cache has now. A change without a former record says
 // that the member did not know the name at that minute.
 //
-// An operator's hard invalidation is kept too, and voids the earlier records that it covers.
+// A deletion is kept with its time, because another member may have missed it, and still have the record. An
+// operator's hard invalidation is kept too, and voids the earlier records that it covers.
 //
-// Each minute with changes has one file, to which one goroutine appends (files.go). Memory has only a sum for each
-// minute and registry (minutes.go).
+// Each minute with changes has one file, to which one goroutine appends (files.go). Memory has only the healthy
+// instances of each service, and a sum for each minute and registry (minutes.go).
 package history
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"log/slog"
 	"maps"
+	"math"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -25,9 +31,12 @@ import (
 
 // A Cache has the current records.
 type Cache interface {
-	Records(scope registry.FreezeScope) ([]*registry.Entry, error)
-	Healthy() map[string]int
+	ServiceRegistries() []string
+	Records(scope registry.FreezeScope, visit func(*registry.Entry)) error
+	Listed(scope registry.FreezeScope) map[string]bool
+	Unconfirmed(registryName string) (services, lost int)
 	Covers(s registry.Selector, rec *registry.Record) bool
+	Normal(registry.Key) registry.Key
 	NextIndex() uint64
 }
 
@@ -48,6 +57,8 @@ type History struct {
 	stop  context.CancelFunc
 	ended sync.WaitGroup
 
+	counting sync.Mutex // allows one count at a time, and is taken before mu
+
 	writing sync.Mutex // protects files, and is taken before mu
 	files   files
 
@@ -62,10 +73,11 @@ type History struct {
 	hasAny  bool // a record has been kept that a hard invalidation may have to void
 }
 
-// An event is a change, or a hard invalidation. Without either, only the sums of its minute have changed.
+// An event is a frame for the file of its minute. Without a kind, only the sums of that minute have changed.
 type event struct {
 	minute minute
-	former registry.Entry
+	kind   byte
+	entry  registry.Entry
 	purged *registry.Selector
 }
 
@@ -73,7 +85,7 @@ type event struct {
 func New(o Options) *History {
 	now := minuteOf(time.Now())
 	return &History{wake: make(chan struct{}, 1), files: files{Options: o}, keep: o.Keep, since: now + 1, written: make(chan struct{}), hasAny: true,
-		sums: sums{byMinute: map[minute]map[string]sum{}, healthy: map[string]int{}}}
+		sums: sums{byMinute: map[minute]map[string]sum{}, byRegistry: map[string]*tally{}}}
 }
 
 // Open reads the sums of the files, and must be called before the cache is opened. The caller must close the history.
@@ -83,6 +95,7 @@ func (h *History) Open(c Cache) {
 	var ctx context.Context
 	ctx, h.stop = context.WithCancel(context.Background())
 	h.ended.Go(func() { h.run(ctx) })
+	h.ended.Go(func() { h.keepCounts(ctx) })
 }
 
 // Close writes what is queued.
@@ -97,34 +110,49 @@ func (h *History) SetKeep(keep time.Duration) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.keep == 0 {
-		h.since = minuteOf(time.Now()) + 1
+		h.since, h.sums.countedIn = minuteOf(time.Now())+1, 0
 	}
 	h.keep = keep
+}
+
+// IsOn implements cache.Options.SpotChecks.
+func (h *History) IsOn() bool {
+	_, isOn := h.Since()
+	return isOn
 }
 
 // mostQueued bounds the memory while the disk hangs. It is enough for a change of all names.
 const mostQueued = 1 << 20
 
 // Replaced implements cache.Options.Replaced.
-func (h *History) Replaced(former registry.Entry, next *registry.Record) {
+func (h *History) Replaced(former, next registry.Entry) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.keep == 0 {
 		return
 	}
-	if now := minuteOf(time.Now()); now > h.minute { // so a clock that goes back prolongs a minute
-		h.minute, h.seen = now, nil
+	m := h.nowLocked()
+	if isWrite := next.Record != nil && next.Record == former.Record; !isWrite {
+		h.sums.add(m, h.cache.Normal(former.Key), former, next.Record)
 	}
-	_, again := h.seen[former.Key]
-	h.sums.add(h.minute, former, next, !again)
-	if again {
-		return
+	if _, again := h.seen[former.Key]; !again && (former.Record != nil || next.Record != nil) {
+		h.seen[former.Key], h.hasAny = struct{}{}, h.hasAny || former.Record != nil
+		h.enqueueLocked(event{minute: m, kind: frameChange, entry: former})
 	}
-	if h.seen == nil {
-		h.seen = map[registry.Key]struct{}{}
+	if next.Record == nil {
+		h.enqueueLocked(event{minute: m, kind: frameDeletion, entry: next})
 	}
-	h.seen[former.Key], h.hasAny = struct{}{}, h.hasAny || former.Record != nil
-	h.enqueueLocked(event{minute: h.minute, former: former})
+	if n := len(h.queue); n == 0 || h.queue[n-1].minute != m {
+		h.enqueueLocked(event{minute: m})
+	}
+}
+
+// nowLocked returns the present minute. A clock that goes back prolongs a minute.
+func (h *History) nowLocked() minute {
+	if now := minuteOf(time.Now()); now > h.minute {
+		h.minute, h.seen = now, map[registry.Key]struct{}{}
+	}
+	return h.minute
 }
 
 func (h *History) enqueueLocked(e event) {
@@ -146,7 +174,7 @@ func (h *History) Purge(selectors []registry.Selector) {
 		return
 	}
 	for i := range selectors {
-		h.enqueueLocked(event{minute: max(h.minute, minuteOf(time.Now())), purged: &selectors[i]})
+		h.enqueueLocked(event{minute: h.nowLocked(), kind: framePurge, purged: &selectors[i]})
 	}
 	written := h.written
 	h.mu.Unlock()
@@ -160,38 +188,17 @@ func (h *History) Purge(selectors []registry.Selector) {
 	}
 }
 
-// countEvery is after how many seconds the instances in the cache are counted, in the first minute and while they change.
-const countEvery = 5
-
 func (h *History) run(ctx context.Context) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
-	for n := 0; ; {
+	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-h.wake:
 		case <-tick.C:
-			h.mu.Lock()
-			isDue := (h.sums.moved || n < 60) && n%countEvery == 0
-			h.mu.Unlock()
-			if n++; isDue {
-				h.count()
-			}
 		}
 		h.flush()
-	}
-}
-
-func (h *History) count() {
-	h.mu.Lock()
-	h.sums.moved = false
-	h.mu.Unlock()
-	healthy := h.cache.Healthy()
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for _, m := range h.sums.correct(healthy, max(h.minute, minuteOf(time.Now()))) {
-		h.enqueueLocked(event{minute: m})
 	}
 }
 
@@ -233,56 +240,95 @@ func (h *History) Since() (_ time.Time, ok bool) {
 	return h.since.time(), h.keep > 0
 }
 
-// At returns the records in a scope as this member had them at a full minute, or has them now if that is zero. None counts
-// as confirmed after that time. ok is false if the history does not reach back so far.
+// At returns what this member knows of each name in a scope at a full minute, or now if that is zero: the record, or
+// without one, that the name was deleted. None counts as confirmed after that time. ok is false if the history does not reach back so far.
 func (h *History) At(scope registry.FreezeScope, at time.Time) (list []*registry.Entry, ok bool, err error) {
-	current, err := h.cache.Records(scope) // first, so that the files have each change that these have
-	if err != nil || at.IsZero() {
-		return current, true, err
+	state, err := h.current(scope) // first, so that the files have each change that these have
+	if err != nil {
+		return nil, false, err
 	}
-	first := map[string]*registry.Entry{}
-	ok, err = h.changesSince(minuteOf(at), scope, func(_ minute, former *registry.Entry) {
-		if first[former.Name] == nil {
-			first[former.Name] = former
+	from, upTo := minute(math.MaxInt64), int64(math.MaxInt64)
+	if !at.IsZero() {
+		from, upTo = minuteOf(at), at.UnixMilli()
+		maps.DeleteFunc(state, func(_ string, e *registry.Entry) bool { // a crash has lost its change
+			return e.Record.Index < h.began && registry.TimeOfIndex(e.Record.Index).After(at)
+		})
+	}
+	changed := map[string]bool{}
+	since, err := h.read(from, scope, func(_ minute, kind byte, e *registry.Entry) {
+		if kind == frameDeletion && e.Verified <= upTo {
+			list = append(list, e)
+		} else if kind == frameChange && !changed[e.Name] {
+			state[e.Name], changed[e.Name] = e, true
 		}
 	})
-	if !ok || err != nil {
+	if ok = at.IsZero() || h.IsOn() && from >= since; !ok || err != nil {
 		return nil, ok, err
 	}
-	for _, e := range current {
-		isChangeLost := e.Record.Index < h.began && registry.TimeOfIndex(e.Record.Index).After(at) // in a crash
-		if first[e.Name] == nil && !isChangeLost {
-			first[e.Name] = e
-		}
-	}
-	for _, e := range first {
-		if e.Record != nil {
-			e.Verified, list = min(e.Verified, at.UnixMilli()), append(list, e)
-		}
-	}
-	return list, true, nil
+	return Newest(h.cache.Normal, recordsUpTo(state, upTo), list), true, nil
 }
 
-// changesSince calls visit for the kept changes in a scope, in their order. Those that were purged have no record.
-func (h *History) changesSince(from minute, scope registry.FreezeScope, visit func(m minute, former *registry.Entry)) (ok bool, err error) {
+// current returns the cache's records by their spellings.
+func (h *History) current(scope registry.FreezeScope) (map[string]*registry.Entry, error) {
+	state := map[string]*registry.Entry{}
+	return state, h.cache.Records(scope, func(e *registry.Entry) { state[e.Name] = e })
+}
+
+// recordsUpTo returns the entries that have a record, and lets none be confirmed after a time in Unix ms.
+func recordsUpTo(state map[string]*registry.Entry, upTo int64) (list []*registry.Entry) {
+	for _, name := range slices.Sorted(maps.Keys(state)) {
+		if e := state[name]; e.Record != nil {
+			e.Verified, list = min(e.Verified, upTo), append(list, e)
+		}
+	}
+	return list
+}
+
+// Newest returns for each name the record or the deletion that was confirmed last, in whichever spelling, sorted by name.
+// Of two that are equally new, the higher revision wins, and else the earlier one.
+func Newest(normal func(registry.Key) registry.Key, lists ...[]*registry.Entry) []*registry.Entry {
+	best := map[registry.Key]*registry.Entry{}
+	for _, e := range slices.Concat(lists...) {
+		key := normal(e.Key)
+		rival, order := best[key], 1
+		if rival != nil {
+			order = cmp.Compare(e.Verified, rival.Verified)
+		}
+		if order == 0 && e.Record != nil && rival.Record != nil {
+			order, _ = e.Record.Revision.Compare(rival.Record.Revision)
+		}
+		if order > 0 {
+			best[key] = e
+		}
+	}
+	return slices.SortedFunc(maps.Values(best), func(a, b *registry.Entry) int { return strings.Compare(a.Name, b.Name) })
+}
+
+// read calls visit in their order for all deletions in a scope, and for its changes from a minute on. Those that were
+// purged have no record. It returns the beginning of the history.
+func (h *History) read(from minute, scope registry.FreezeScope, visit func(m minute, kind byte, e *registry.Entry)) (since minute, err error) {
 	h.flush()
 	h.writing.Lock()
 	defer h.writing.Unlock()
-	if since, isOn := h.Since(); !isOn || from < minuteOf(since) {
-		return false, nil
-	}
-	purges, err := h.files.purgesSince(from)
+	began, _ := h.Since()
+	purges, err := h.files.purges()
 	if err != nil {
-		return false, err
+		return minuteOf(began), err
 	}
 	s := scope.Selector()
-	return true, h.files.changesSince(from, scope.Registry, func(m minute, place int, former *registry.Entry) {
-		if !h.cache.Covers(s, &registry.Record{Key: former.Key}) {
-			return
+	return minuteOf(began), h.files.read(func(m minute, place int, kind byte, content []byte) error {
+		isWanted := kind == frameDeletion || kind == frameChange && m >= from
+		if !isWanted || !bytes.Contains(content, []byte(scope.Registry)) {
+			return nil
 		}
-		if former.Record != nil && purges.cover(h.cache, place, former.Record) {
-			former.Record = nil
+		e, err := registry.ParseEntry(content)
+		if err != nil || e.Registry != scope.Registry || !h.cache.Covers(s, &registry.Record{Key: e.Key}) {
+			return err
 		}
-		visit(m, former)
+		if e.Record != nil && purges.cover(h.cache, place, e.Record) {
+			e.Record = nil
+		}
+		visit(m, kind, e)
+		return nil
 	})
 }

@@ -1,12 +1,14 @@
 package history_test
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -25,8 +27,11 @@ type member struct {
 	lag   time.Duration // since the records were last confirmed
 	clock *registry.Clock
 
-	mu      sync.Mutex
-	records map[string]*registry.Record
+	unseen atomic.Int64
+
+	mu       sync.Mutex
+	records  map[string]*registry.Record
+	verified map[string]int64 // of the records that nothing keeps fresh
 }
 
 func inBubble(t *testing.T, room int64, test func(m *member)) {
@@ -51,26 +56,49 @@ func (m *member) crash() {
 	m.open()
 }
 
-func (m *member) Records(registry.FreezeScope) (list []*registry.Entry, _ error) {
+func (m *member) Records(_ registry.FreezeScope, visit func(*registry.Entry)) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, rec := range m.records {
-		list = append(list, &registry.Entry{Key: rec.Key, Record: rec, Verified: time.Now().UnixMilli()})
+		visit(&registry.Entry{Key: rec.Key, Record: rec, Verified: cmp.Or(m.verified[rec.Key.Name], time.Now().UnixMilli())})
 	}
-	return list, nil
+	return nil
 }
 
-func (m *member) Healthy() map[string]int {
-	sums := map[string]int{}
-	list, _ := m.Records(registry.FreezeScope{})
-	for _, e := range list {
-		sums["r"] += e.Record.Healthy()
+func (m *member) ServiceRegistries() []string   { return []string{"r"} }
+func (m *member) Unconfirmed(string) (int, int) { return 0, int(m.unseen.Load()) }
+
+func (m *member) Listed(registry.FreezeScope) map[string]bool {
+	return map[string]bool{"a": true, "unloaded": true}
+}
+
+func (m *member) Normal(key registry.Key) registry.Key {
+	return registry.Key{Registry: key.Registry, Name: strings.ToLower(key.Name)}
+}
+
+func (m *member) describe(t *testing.T, service string) registry.ServiceHistory {
+	t.Helper()
+	h := registry.ServiceHistory{Registry: "r", Service: service}
+	if err := m.Describe(&h); err != nil {
+		t.Fatal(err)
 	}
-	return sums
+	return h
+}
+
+// wantRows compares the last rows, each as changed/healthy.
+func (m *member) wantRows(t *testing.T, service, want string) {
+	t.Helper()
+	var got string
+	for _, row := range m.describe(t, service).Minutes {
+		got += fmt.Sprintf(" %d/%d", row.Changed, row.Healthy)
+	}
+	if !strings.HasSuffix(got, " "+want) {
+		t.Errorf("the rows of %q are%s, want %s", service, got, want)
+	}
 }
 
 func (m *member) Covers(s registry.Selector, rec *registry.Record) bool {
-	return s.Covers(rec.Key, nil)
+	return s.Covers(m.Normal(rec.Key), nil)
 }
 func (m *member) NextIndex() uint64 { return m.clock.Next(0) }
 
@@ -88,8 +116,10 @@ func (m *member) set(name string, instances int) {
 		rec = nil
 		delete(m.records, name)
 	}
+	verified := cmp.Or(m.verified[name], time.Now().Add(-m.lag).UnixMilli())
+	delete(m.verified, name)
 	m.mu.Unlock()
-	m.Replaced(registry.Entry{Key: key, Record: former, Verified: time.Now().Add(-m.lag).UnixMilli()}, rec)
+	m.Replaced(registry.Entry{Key: key, Record: former, Verified: verified}, registry.Entry{Key: key, Record: rec, Verified: time.Now().UnixMilli()})
 }
 
 func (m *member) wantAt(t *testing.T, at time.Time, want string) {
@@ -97,7 +127,11 @@ func (m *member) wantAt(t *testing.T, at time.Time, want string) {
 	list, ok, err := m.At(registry.FreezeScope{Registry: "r"}, at)
 	var got []string
 	for _, e := range list {
-		got = append(got, fmt.Sprint(e.Name, e.Record.Healthy()))
+		if e.Record == nil {
+			got = append(got, e.Name+"-")
+		} else {
+			got = append(got, fmt.Sprint(e.Name, e.Record.Healthy()))
+		}
 	}
 	if slices.Sort(got); !ok {
 		got = []string{"too early"}
@@ -140,8 +174,8 @@ func TestEachMinuteHasTheRecordsThatWereCurrentThen(t *testing.T) {
 		for range 2 {
 			m.wantAt(t, first.Add(-time.Minute), "too early")
 			m.wantAt(t, first, "a1 b1")
-			m.wantAt(t, second, "a3 c1")
-			m.wantAt(t, time.Time{}, "a4 c1")
+			m.wantAt(t, second, "a3 b- c1")
+			m.wantAt(t, time.Time{}, "a4 b- c1")
 			m.crash()
 		}
 		m.Purge([]registry.Selector{{Key: registry.Key{Name: "a"}}})
@@ -168,19 +202,116 @@ func TestAChangeThatACrashHasLostIsNotTakenForThePast(t *testing.T) {
 	})
 }
 
-func TestAServiceCostsOneWriteAMinute(t *testing.T) {
+func TestAServiceCostsOneRecordAMinuteAndAnIdleRegistryNothing(t *testing.T) {
 	inBubble(t, 1<<20, func(m *member) {
-		m.set("a", 1)
+		m.set("a", 500)
 		nextMinute()
-		time.Sleep(time.Second / 2) // a count in the middle of a change would write a correction
-		m.set("a", 2)
+		m.set("a", 501)
 		once := m.bytes()
 		for i := range 40 {
-			m.set("a", 1+i%2)
+			m.set("a", 500+i%2)
 			time.Sleep(time.Second)
 		}
-		if time.Sleep(10 * time.Minute); m.bytes() != once {
-			t.Errorf("the files have grown from %d to %d bytes", once, m.bytes())
+		busy := m.bytes()
+		if time.Sleep(20 * time.Minute); busy > 2*once || m.bytes() != busy {
+			t.Errorf("the files have grown from %d to %d and %d bytes", once, busy, m.bytes())
+		}
+	})
+}
+
+func TestADeletionThatIsHeardLateCountsFromItsTime(t *testing.T) {
+	inBubble(t, 1<<20, func(m *member) {
+		m.set("a", 3)
+		existed := nextMinute()
+		deleted := time.Now().Add(time.Second)
+		former := registry.Entry{Key: m.records["a"].Key, Record: m.records["a"], Verified: time.Now().UnixMilli()}
+		gone := nextMinute()
+		m.mu.Lock()
+		clear(m.records)
+		m.mu.Unlock()
+		m.Replaced(former, registry.Entry{Key: former.Key, Verified: deleted.UnixMilli()})
+		m.set("a", 1)
+		m.wantAt(t, existed, "a3")
+		m.wantAt(t, gone, "a-")
+		m.wantAt(t, nextMinute(), "a1")
+	})
+}
+
+func TestEachInstanceCountsOnceInAllSpellings(t *testing.T) {
+	inBubble(t, 1<<20, func(m *member) {
+		for _, name := range []string{"a", "A"} {
+			m.set(name, 20)
+		}
+		m.mu.Lock()
+		m.verified = map[string]int64{"A": time.Now().UnixMilli()}
+		m.mu.Unlock()
+		nextMinute()
+		m.set("a", 13)
+		between := nextMinute()
+		m.set("A", 13)
+		m.wantAt(t, between, "a13")
+		m.wantRows(t, "a", "0/20 1/13 1/13")
+		for range 2 {
+			m.wantRows(t, "", "0/20 1/13 0/13")
+			if c, ok := m.Collapse("r"); ok || m.describe(t, "").Missing != 1 {
+				t.Errorf("got %+v and %+v", c, m.describe(t, ""))
+			}
+			m.Close()
+			m.open()
+		}
+	})
+}
+
+func TestServicesThatTheCacheDropsAreNoCollapse(t *testing.T) {
+	inBubble(t, 1<<20, func(m *member) {
+		m.set("a", 100)
+		m.set("b", 10)
+		nextMinute()
+		m.set("b", 1)
+		m.mu.Lock()
+		delete(m.records, "a")
+		m.mu.Unlock()
+		time.Sleep(11 * time.Minute)
+		if c, ok := m.Collapse("r"); ok || m.Healthy("r") != 1 {
+			t.Errorf("got %+v with %d instances", c, m.Healthy("r"))
+		}
+	})
+}
+
+func TestAnEstimatedCollapseLastsWhileTheSweepConfirmsIt(t *testing.T) {
+	inBubble(t, 1<<20, func(m *member) {
+		for i := range 20 {
+			m.set(fmt.Sprint("s", i), 5)
+		}
+		before := nextMinute()
+		for i := range 20 {
+			m.set(fmt.Sprint("s", i), 0)
+			m.unseen.Store(int64(95 - 5*i))
+			time.Sleep(time.Minute)
+			if c, _ := m.Collapse("r"); c != (history.Collapse{Registry: "r", At: before.UTC(), Before: 100, IsEstimate: i < 19}) {
+				t.Fatalf("minute %d: %+v", i, c)
+			}
+		}
+	})
+}
+
+// Release 0.8 has written testdata/0.8. Its services a and b had 20 and 2 instances at the first full minute, in which a
+// went to 3, and b was deleted and purged.
+func TestTheFilesOfTheLastReleaseOpen(t *testing.T) {
+	inBubble(t, 1<<20, func(m *member) {
+		m.set("a", 3)
+		first := nextMinute()
+		nextMinute()
+		m.Close()
+		m.fs = vfs.NewCrashableMem()
+		if _, err := vfs.Clone(vfs.Default, m.fs, "testdata/0.8", "/history"); err != nil {
+			t.Fatal(err)
+		}
+		m.open()
+		m.wantAt(t, first, "a20")
+		m.wantRows(t, "", "0/22 2/3 0/3")
+		if c, _ := m.Collapse("r"); !c.At.Equal(first) || c.Now != 3 {
+			t.Errorf("got %+v", c)
 		}
 	})
 }
@@ -235,7 +366,7 @@ func TestAMemberThatWasDownNamesTheMinuteBeforeItsStop(t *testing.T) {
 		m.set("a", 1)
 		time.Sleep(10 * time.Second)
 		for range 2 {
-			minutes := m.Minutes("r")
+			minutes := m.describe(t, "").Minutes
 			if got, _ := m.Collapse("r"); !got.At.Equal(stop) || got.Before != 20 || minutes[len(minutes)-5].Healthy != 20 {
 				t.Errorf("it stopped at %s, and has %+v and %v", stop, got, minutes)
 			}

@@ -42,7 +42,7 @@ func (n *Node) cacheOptions(cfg *config.Config, regs []cache.Registry) cache.Opt
 	o.Logger, o.Trace, o.Respell, o.Refusal = n.log, n.tracing.trace, n.mirrors.respell, n.mirrors.refusal
 	o.Invalidated = n.invalidated
 	if h := n.freezes.History; h != nil {
-		o.Replaced = h.Replaced
+		o.Replaced, o.SpotChecks = h.Replaced, h.IsOn
 	}
 	if h := n.inherited.Load(); h != nil {
 		o.Policy = h.Policy

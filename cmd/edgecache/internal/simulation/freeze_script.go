@@ -47,10 +47,7 @@ func (s *freezeScript) round() {
 	for _, s.name = range s.judge.names {
 		s.damage()
 	}
-	for range 4 { // A member's history lacks a record that ends while it is only on disk, so all learn of the damage now.
-		s.readAll(0)
-		s.pass(15 * time.Second)
-	}
+	s.pass(time.Minute)
 	for range 5 {
 		if s.wrong != "" {
 			return

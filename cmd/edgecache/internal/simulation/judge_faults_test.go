@@ -113,7 +113,7 @@ var freezeFaults = []fault{
 	{"a change is not kept", "cache/entry_store.go",
 		"if e.known() {\n\t\tes.noteReplacedLocked", "if e.known() && !FAULT {\n\t\tes.noteReplacedLocked"},
 	{"a deletion ends the history", "cache/fence_deletion.go",
-		"f.noteReplacedLocked(s.Key, held, nil)", "if !FAULT { OLD }"},
+		"f.noteDeletedLocked(s.Key, at)", "if !FAULT { OLD }"},
 	{"a hard invalidation leaves a name frozen", freezeParts + "keeper.go",
 		"k.takeOut(selectors, inv.At, inv.Seq == 0)", "if !FAULT { OLD }"},
 	{"a hard invalidation spares the history", freezeParts + "keeper.go",

@@ -1,0 +1,74 @@
+package cache_test
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/registry/registrytest"
+)
+
+// spotChecked runs a test on a node that has prefetched all names, of which nobody uses any.
+func spotChecked(t *testing.T, can registry.Capabilities, names int, test func(c *cache.Cache, f *registrytest.Fake)) {
+	synctest.Test(t, func(t *testing.T) {
+		f := manyNames(can, 0, "")
+		setHealth(f, names, registry.HealthPassing)
+		c := open(t, func(o *cache.Options) { o.SpotChecks = func() bool { return true } }, spared(f, names))
+		time.Sleep(time.Minute)
+		test(c, f)
+	})
+}
+
+func setHealth(f *registrytest.Fake, names int, health registry.Health) {
+	for i := range names {
+		in := instance("a")
+		in.Health = health
+		f.Put(nth(i), in)
+	}
+}
+
+// healthyIn returns the healthy instances in the copies, less the estimate.
+func healthyIn(c *cache.Cache) int {
+	_, lost := c.Unconfirmed("r")
+	healthy := -lost
+	c.Records(registry.FreezeScope{Registry: "r"}, func(e *registry.Entry) { healthy += e.Record.Healthy() })
+	return healthy
+}
+
+func TestASampleFindsTheCollapseOfUnusedServicesAndItsEnd(t *testing.T) {
+	for _, can := range []registry.Capabilities{watchesEach, onlyLists} {
+		spotChecked(t, can, 300, func(c *cache.Cache, f *registrytest.Fake) {
+			setHealth(f, 300, registry.HealthCritical)
+			if calls := callsIn(f, 30*time.Second); healthyIn(c) != 0 || calls > 70 {
+				t.Errorf("%d instances count as healthy after %d calls", healthyIn(c), calls)
+			}
+			setHealth(f, 300, registry.HealthPassing)
+			time.Sleep(80 * time.Second)
+			if healthyIn(c) <= 200 {
+				t.Errorf("only %d instances are back", healthyIn(c))
+			}
+		})
+	}
+}
+
+func TestTheLossOfOneServiceCostsFewCallsAndIsNoCollapse(t *testing.T) {
+	spotChecked(t, watchesEach, 300, func(c *cache.Cache, f *registrytest.Fake) {
+		setHealth(f, 1, registry.HealthCritical)
+		asked(c, nth(0))
+		if calls := callsIn(f, 10*time.Second); calls < 3 || calls > 5 || healthyIn(c) != 299 {
+			t.Errorf("%d instances count as healthy after %d calls", healthyIn(c), calls)
+		}
+	})
+}
+
+func TestAnIdleRegistryGetsFourCallsAMinuteUnlessOneWatchSeesAll(t *testing.T) {
+	for can, want := range map[*registry.Capabilities]int{&watchesEach: 4, &watchesWhole: 0} {
+		spotChecked(t, *can, 100, func(_ *cache.Cache, f *registrytest.Fake) {
+			if calls := callsIn(f, time.Minute); calls != want {
+				t.Errorf("%d calls, want %d", calls, want)
+			}
+		})
+	}
+}
