@@ -45,6 +45,8 @@ type deployment struct {
 	members  int // 0: one node without a cluster
 	warmRate int // 0: the default
 	stalls   bool
+	// idlesFirst puts the changes after the idle minute. Otherwise its renewals may find them, and write them to the disk.
+	idlesFirst bool
 }
 
 // A trial is a deployment while it runs.
@@ -71,12 +73,19 @@ func (d deployment) play(t testing.TB, p program) (s score) {
 	aged, stopClients := time.After(*ageing), r.startClients()
 	defer stopClients()
 	s.start = r.awaitLoad()
-	s.change = r.changeUnused()
-	r.change(r.services[1])
+	change := func() {
+		s.change = r.changeUnused()
+		r.change(r.services[1])
+	}
+	if !d.idlesFirst {
+		change()
+	}
 	if d.waitsForSweep() && !*quick {
 		<-aged
 	}
-	r.countIdle(&s)
+	if r.countIdle(&s); d.idlesFirst {
+		change()
+	}
 	r.countOutage(&s)
 	stopClients()
 

@@ -44,7 +44,7 @@ func registryRows() (rows []row) {
 		{registryType: consul, names: 300, members: 3, stalls: true},
 		{registryType: nacos, names: 300, members: 3, stalls: true},
 		{registryType: httpjson, names: 1000, members: 3},
-		{registryType: httpjson, names: 300},
+		{registryType: httpjson, names: 300, idlesFirst: true},
 		{registryType: plugin, names: 1000},
 	}
 	for _, names := range []int{100, 1000, 10_000} {
