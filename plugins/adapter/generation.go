@@ -74,7 +74,7 @@ func newGeneration(o *Options, m *guest.Module, out *sender, k *keep, logger *sl
 		return nil, err
 	}
 	g = &generation{options: o, out: out, kept: k, whole: shared.NewSnapshot[state](noState)}
-	g.poller.gen = g
+	g.poller.gen, g.pages.parsers = g, make(chan struct{}, mostParsers)
 	run := guest.ProgramOptions{Name: o.Name, Config: o.Config, Interpreted: o.interpreted, Calls: hostCalls, Logger: logger, Stats: s, Secrets: out.known}
 	if g.Program, err = guest.NewProgram(m, run); err != nil {
 		return nil, err

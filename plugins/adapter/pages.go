@@ -27,6 +27,7 @@ const (
 type pages struct {
 	bulkRequests
 	throttle throttle
+	parsers  chan struct{} // a semaphore, see awaitParser
 
 	mu    sync.Mutex // protects the fields below, and those of the slots
 	slots map[digest]*slot
@@ -59,6 +60,29 @@ type reading struct {
 	shared   int           // how many of them got another call's response
 	newest   time.Time     // when the last response was asked for
 	waited   time.Duration // for responses
+}
+
+// A guest that parses all names for each lookup keeps several times their size. So a burst of such lookups
+// takes turns in mostParsers instances. A lookup waits no longer than parserPatience, or a quarter of its
+// time, because the others may be waiting for a slow registry.
+const mostParsers, parserPatience = 4, time.Second
+
+// awaitParser waits for a turn if each lookup downloads all names. The caller must call done.
+func (p *pages) awaitParser(ctx context.Context) (done func()) {
+	if !p.forAll.Load() {
+		return func() {}
+	}
+	patience := parserPatience
+	if deadline, ok := ctx.Deadline(); ok {
+		patience = min(patience, time.Until(deadline)/4)
+	}
+	select {
+	case p.parsers <- struct{}{}:
+		return func() { <-p.parsers }
+	case <-time.After(patience):
+	case <-ctx.Done():
+	}
+	return func() {}
 }
 
 // slot returns the slot of a request, or nil if there are too many.
