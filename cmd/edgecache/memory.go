@@ -22,8 +22,9 @@ const (
 	// runtimeMemory is about what Go needs to manage a heap.
 	runtimeMemory = 32 << 20
 	// A small heap would be collected many times a second. So it may have the garbage of
-	// collectEvery, but no more than garbageFloor bytes, or mostPercent of its live data.
-	collectEvery              = time.Second
+	// a second, but no more than garbageFloor bytes, or mostPercent of its live data. That
+	// rate is a moving average over rateWindow, since a short burst gains nothing from it.
+	rateWindow                = 8 * time.Second
 	garbageFloor              = 112 << 20
 	usualPercent, mostPercent = 100, 400
 )
@@ -39,7 +40,8 @@ type memoryLimit struct {
 	percent int    // what has replaced GOGC; 0: nothing
 
 	adjusted  time.Time
-	allocated uint64 // by the process until then
+	allocated uint64  // by the process until then
+	rate      float64 // bytes a second
 }
 
 // heedMemoryLimit keeps Go's limit up to date until stop. The variable GOMEMLIMIT wins.
@@ -91,7 +93,8 @@ func (l *memoryLimit) adjust() bool {
 		metrics.Read(inUse)
 		debug.SetMemoryLimit(int64(l.limitFor(inUse[0].Value.Uint64(), inUse[1].Value.Uint64()+inUse[2].Value.Uint64())))
 		now, allocated := time.Now(), inUse[3].Value.Uint64()
-		l.setPercentLocked(percentFor(inUse[0].Value.Uint64(), allocated-l.allocated, now.Sub(l.adjusted)))
+		l.rate = averageRate(l.rate, allocated-l.allocated, now.Sub(l.adjusted))
+		l.setPercentLocked(percentFor(inUse[0].Value.Uint64(), l.rate))
 		l.adjusted, l.allocated = now, allocated
 	}
 	return !l.off
@@ -104,12 +107,17 @@ func (l *memoryLimit) setPercentLocked(percent int) {
 	}
 }
 
-// percentFor returns by how much a live heap may grow, if the process has just allocated so
-// many bytes in some time. It moves in steps, because each change stops the world.
-func percentFor(live, allocated uint64, within time.Duration) int {
+// averageRate adds to a moving average the bytes that were allocated within some time.
+func averageRate(rate float64, allocated uint64, within time.Duration) float64 {
+	window := max(within, rateWindow)
+	return (rate*(window-within).Seconds() + float64(allocated)) / window.Seconds()
+}
+
+// percentFor returns by how much a live heap may grow, if the process allocates so many bytes
+// a second. It moves in steps, because each change stops the world.
+func percentFor(live uint64, rate float64) int {
 	const step = 25
-	garbage := min(float64(allocated)*float64(collectEvery)/float64(max(within, 1)), garbageFloor)
-	percent := 100 * uint64(garbage) / max(live, 1) / step * step
+	percent := 100 * uint64(min(rate, garbageFloor)) / max(live, 1) / step * step
 	return int(min(max(percent, usualPercent), mostPercent))
 }
 

@@ -66,7 +66,7 @@ func TestTheBudgetGivesWayToLiveData(t *testing.T) {
 
 func TestASmallHeapMayHaveMoreGarbage(t *testing.T) {
 	for live, want := range map[uint64]int{0: 400, 10: 400, 56: 200, 88: 125, 112: 100, 4000: 100} {
-		if got := percentFor(live<<20, 20<<20, time.Millisecond); got != want {
+		if got := percentFor(live<<20, 1<<30); got != want {
 			t.Errorf("%d MiB are live: the heap may grow by %d %%, want %d", live, got, want)
 		}
 	}
@@ -74,8 +74,18 @@ func TestASmallHeapMayHaveMoreGarbage(t *testing.T) {
 
 func TestAQuietNodeKeepsLittleGarbage(t *testing.T) {
 	for perSecond, want := range map[uint64]int{0: 100, 20: 100, 40: 200, 80: 400, 1000: 400} {
-		if got := percentFor(20<<20, 10*perSecond<<20, 10*time.Second); got != want {
+		if got := percentFor(20<<20, averageRate(1<<30, 10*perSecond<<20, 10*time.Second)); got != want {
 			t.Errorf("%d MiB a second: a heap of 20 MiB may grow by %d %%, want %d", perSecond, got, want)
+		}
+	}
+}
+
+func TestOnlyALastingLoadGetsMoreGarbage(t *testing.T) {
+	var rate float64
+	for second := range 10 {
+		rate = averageRate(rate, 150<<20, time.Second)
+		if got := percentFor(20<<20, rate); second == 0 && got != usualPercent || second == 9 && got != mostPercent {
+			t.Errorf("after %d s of load, the heap may grow by %d %%", second+1, got)
 		}
 	}
 }
