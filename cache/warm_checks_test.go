@@ -16,7 +16,7 @@ func spotChecked(t *testing.T, can registry.Capabilities, names int, test func(c
 		f := manyNames(can, 0, "")
 		setHealth(f, names, registry.HealthPassing)
 		c := open(t, func(o *cache.Options) { o.SpotChecks = func() bool { return true } }, spared(f, names))
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute + 7*time.Second) // between two renewals
 		test(c, f)
 	})
 }
