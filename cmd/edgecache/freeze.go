@@ -166,7 +166,7 @@ func printFreeze(g *cli.Globals, r *registry.FreezeReport, isDryRun bool) error 
 	}
 	if f := r.Freeze; f != nil {
 		line = fmt.Sprintf("%s frozen as of %s until %s", f.FreezeScope, minuteText(f.At), endText(f.Until))
-		changed = fmt.Sprintf("%d of %s went back; the oldest record has the age %s", r.Changed, term.Plural(f.Services, "service"), term.Duration(time.Since(f.Oldest).Round(time.Second)))
+		changed = fmt.Sprintf("%d of %s went back; the oldest record has the age %s", r.Changed, term.Plural(f.Services+r.Unfitting, "service"), term.Duration(time.Since(f.Oldest).Round(time.Second)))
 	}
 	if r.Note = strings.TrimSpace(gapsOf(r) + r.Note); isDryRun {
 		fmt.Fprintln(g.Stdout, term.Clean(strings.NewReplacer(" frozen as of", " would be frozen as of", "went back", "would go back").Replace(line+"; "+changed)))
@@ -194,7 +194,7 @@ func printFreeze(g *cli.Globals, r *registry.FreezeReport, isDryRun bool) error 
 // gapsOf returns a line for each thing that the counts of a report do not cover.
 func gapsOf(r *registry.FreezeReport) (lines string) {
 	if r.Unfitting > 0 {
-		lines += "not frozen: " + strconv.Itoa(r.Unfitting) + " of " + term.Plural(r.Unfitting+r.Freeze.Services, "service") + ", because cache.memory has no room for them; raise it, and repeat the command\n"
+		lines += "not frozen: " + term.Plural(r.Unfitting, "service") + ", because cache.memory has no room for them; raise it, and repeat the command\n"
 	}
 	if r.Unknown > 0 {
 		lines += "perhaps also changed: " + term.Plural(r.Unknown, "service") + ", of which this member has no current record\n"
