@@ -127,7 +127,7 @@ var freezeFaults = []fault{
 	{"a leaf trusts its state", freezeParts + "leaves.go",
 		"n.IsBehind || n.Newest > l.current().Newest", "(OLD) && !FAULT"},
 	{"an end leaves its records frozen", "cache/frozen.go",
-		"rec != nil && !wanted[name]", "OLD && !FAULT"},
+		"isReplaced(name) && !wanted[name]", "OLD && !FAULT"},
 	{"an end leaves the index low", "cache/frozen.go",
 		"if least == nil ||", "OLD FAULT ||"},
 }
