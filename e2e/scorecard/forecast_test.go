@@ -5,7 +5,6 @@ package scorecard_test
 import (
 	"encoding/json"
 	"fmt"
-	"math"
 	"net/http"
 	"testing"
 
@@ -13,7 +12,7 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// maxForecastError is in percentage points, and holds for every row.
+// maxForecastError is in percentage points.
 const maxForecastError = 10
 
 // A forecast is what a node has said just before the outage, and what the outage then gave.
@@ -29,11 +28,12 @@ func (f forecast) String() string {
 }
 
 // isWrong also holds for a forecast that is missing, or is made without reads.
-func (f forecast) isWrong() bool {
+func (f forecast) isWrong(margin int) bool {
 	if f.said.reads == 0 || f.got.reads == 0 {
 		return f.said.reads != f.got.reads
 	}
-	return math.Abs(f.said.percent()-f.got.percent()) > maxForecastError
+	surplus := f.got.percent() - f.said.percent()
+	return surplus < -maxForecastError || surplus > float64(maxForecastError+margin)
 }
 
 // askForecast adds up what the nodes expect of their reads, and of all names. nginx and old releases say nothing.

@@ -57,7 +57,8 @@ func (u users) play(t testing.TB, p program) (s score) {
 
 	o.withdraw(leaving)
 	r.inTurn(stageJobs, leaving)
-	o.change(changing) // the cache does not see this version before the outage
+	<-time.After(grace) // the node checks the copies of other addresses
+	o.change(changing)  // the cache does not see this version before the outage
 	o.takeCost()
 
 	if u.unused > 0 {

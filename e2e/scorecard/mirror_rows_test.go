@@ -5,6 +5,7 @@ package scorecard_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -54,18 +55,32 @@ func apiBudget(unanswered int) budget {
 	return budget{unanswered: unanswered, start: cost{72, 40 * kib}, change: cost{4, 4 * kib}, recovery: cost{5, 4 * kib}}
 }
 
+// addressBudget is for jobs that each have an address of their own. A response without a TTL stays with its address, so
+// each job costs its body, and lacks it in an outage. The forecast's reads have two such responses, and those of the outage one.
+func addressBudget() budget {
+	b := apiBudget(stageJobs)
+	b.start.bytes, b.forecastMargin = b.start.calls*kib, 10
+	return b
+}
+
 func browserRows() (rows []row) {
 	shop := api("public, max-age=3600")
 	for _, b := range balancers {
-		rows = append(rows, row{"browsers, " + b.name, b.quick, users{resources: shop, client: browsers(b.added...)}.play, apiBudget(0)})
+		budget := apiBudget(0) // the node trusts no proxy, so it replaces X-Forwarded-For
+		if strings.Contains(strings.Join(b.added, "\n"), "{ip}") {
+			budget = addressBudget()
+		}
+		rows = append(rows, row{"browsers, " + b.name, b.quick, users{resources: shop, client: browsers(b.added...)}.play, budget})
 	}
+	anyAddress := users{resources: shop, client: browsers("X-Real-Ip: {ip}"), setting: "forward: [X-Real-Ip]"}
 	// An origin may answer by language without saying so, and so the defaults share nothing between languages.
 	french := users{resources: shop, client: browsers(), stranger: true, other: sends("Accept: */*", "Accept-Language: fr-FR,fr;q=0.9", "X-Forwarded-Proto: https")}
 	// These headers have their own row, because a cache that refuses them would hide what the balancers do.
 	pages := users{resources: shop, client: browsers("Sec-Fetch-Site: same-origin", "Sec-Fetch-Mode: cors", "Sec-Fetch-Dest: empty")}
 	return append(rows,
 		row{"browsers, a new language", false, french.play, apiBudget(18)},
-		row{"browsers, with Sec-Fetch", false, pages.play, apiBudget(0)})
+		row{"browsers, with Sec-Fetch", false, pages.play, apiBudget(0)},
+		row{"browsers, with forward", true, anyAddress.play, apiBudget(0)})
 }
 
 // apiRows have origins that answer by a header, and leave it out of Vary.
