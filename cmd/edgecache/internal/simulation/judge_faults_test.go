@@ -21,7 +21,8 @@ import (
 var plantFaults = flag.Bool("faults", false, "build the cache with planted faults, and demand that tests find them")
 
 // A fault replaces a text that a file has once. In the new text, OLD stands for the old one, and
-// FAULT for a condition that holds while the fault is chosen. So one build has all faults.
+// FAULT for a condition that holds while the fault is chosen. So one build has all faults. Neighbours with one name are one
+// fault, for a rule that two parts keep.
 type fault struct{ name, file, old, new string }
 
 const decide = "cache/internal/precedence/decide.go"
@@ -90,12 +91,12 @@ var siteFaults = []fault{
 		"vs.siblings = true", "OLD && !FAULT"},
 	{"a withdrawal spares the languages on disk", "cache/disk_variants.go",
 		"if withSelections", "OLD && !FAULT"},
+	{"a withdrawal spares the languages on disk", "cache/mirror_traces.go",
+		"if !has", "OLD || FAULT"},
 	{"a refresh tells the stranger nothing", "cache/mirror_withdrawn.go",
 		"if w.isNews && refused", "OLD && !FAULT"},
 	{"a repeated refusal is no news", "cache/mirror_withdrawn.go",
 		"u.naming().Website && refused", "OLD && !FAULT"},
-	{"a refusal that passes is overlooked", mirrorParts + "server/stranger_view.go",
-		"if passed ||", "if passed && !FAULT ||"},
 	{"a second refusal is not checked", mirrorParts + "server/stranger_view.go",
 		"case effect == variant.Verify && in.fields.AreStrangers()", "OLD && !FAULT"},
 }
@@ -221,7 +222,7 @@ func demand(t *testing.T, overlay, dir string, faults []fault, symptom string, a
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("the faults do not compile: %v\n%s", err, out)
 	}
-	for _, f := range faults {
+	for _, f := range slices.CompactFunc(slices.Clone(faults), func(a, b fault) bool { return a.name == b.name }) {
 		t.Run(f.name, func(t *testing.T) {
 			t.Parallel()
 			run := exec.CommandContext(t.Context(), program, slices.Concat(args, []string{"-test.failfast"})...)

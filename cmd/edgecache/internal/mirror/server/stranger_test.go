@@ -153,6 +153,21 @@ func TestANodeThatTheOriginTrustsIsNoStranger(t *testing.T) {
 	}
 }
 
+func TestWithoutAStrangerA404ThatPassesEndsTheSharedPage(t *testing.T) {
+	var removed atomic.Bool
+	n := start(t, func(w http.ResponseWriter, r *http.Request) {
+		if removed.Load() {
+			http.NotFound(w, r)
+			return
+		}
+		answers("the page", aPage, forAnHour)(w, r)
+	}, website, func(c *config) { c.mirror.FetchAsStranger = false })
+	n.expect(200, "GET /a")
+	removed.Store(true)
+	n.expect(404, "GET /a", "Range: items=0-9") // only the origin can answer that
+	testkit.Until(t, "the page has gone", func() bool { return n.ask("GET /a").StatusCode == http.StatusNotFound })
+}
+
 func TestAStrangersCopyHasNothingOfItsSession(t *testing.T) {
 	const secret = "c2Vzc2lvbi1vZi1hLXN0cmFuZ2Vy"
 	for _, kind := range []string{aPage, "Content-Type: text/javascript", "Content-Type: text/css"} {
