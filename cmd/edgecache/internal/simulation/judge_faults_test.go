@@ -69,8 +69,8 @@ const mirrorParts = "cmd/edgecache/internal/mirror/"
 
 // siteFaults are found by the model of a web site.
 var siteFaults = []fault{
-	{"a private page is shared", mirrorParts + "upstream/keeping.go",
-		"(f.private || f.session) && !f.oneUser", "OLD && !FAULT"},
+	{"a private page is shared", mirrorParts + "upstream/freshness.go",
+		"cc.Private || !o.Strict && said.AnyPrivate", "(OLD) && !FAULT"},
 	{"hosts share their entries", "internal/mirror/name.go",
 		"case f.Name == contentField && h.hasKey():", `case FAULT && f.Name == "Host": ; OLD`},
 	{"languages share their entries", "internal/mirror/selection.go",
