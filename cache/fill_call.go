@@ -47,7 +47,12 @@ func (fs *fills) askOwnerOrSource(ctx context.Context, f *flight, h holding, ask
 	}
 	purged := h.invalidated == registry.ModeHard // a write may show that the registry is back
 	if !purged && f.up.health.Status(fs.now()).Lost && fs.peers.ownerReaches(f.up, f.key.Name) {
-		return fs.askOwnerOnly(ctx, f, h, f.up.unreached())
+		r, asOf, copied = fs.askOwnerOnly(ctx, f, h, f.up.unreached())
+		if copied || !f.insists || !f.up.can.Exact {
+			return r, asOf, copied
+		}
+		r, asOf = askSource(ctx, f, h.have) // the owner hands on no response that is for one client
+		return r, asOf, false
 	}
 	if f.up.polled {
 		return fs.askPollingOwner(ctx, f, h)

@@ -48,6 +48,7 @@ type httpLookup struct {
 
 	try      bool          // it has got a try for its copy, see [health.Try]
 	flight   *flight       // the last one that it has joined; nil: none
+	joined   bool          // another lookup has begun that one
 	compared time.Duration // for how long its own comparison holds; 0: it has made none
 }
 
@@ -187,7 +188,7 @@ func (l *httpLookup) answerFromFlight(ctx context.Context, now time.Duration, f 
 			l.fills.leave(flight)
 			continue
 		}
-		l.flight = flight
+		l.flight, l.joined = flight, joined
 		ended := l.await(ctx, flight, f)
 		l.fills.leave(flight)
 		switch {
@@ -403,8 +404,8 @@ func (*mirrorMode) noteResult(_ *flight, r *reply) { r.firsthand = r.err == nil 
 func (m *mirrorMode) store(ctx context.Context, f *flight, h holding, r reply, asOf registry.Position) outcome {
 	asOf = m.heedWithdrawal(ctx, f, h, &r, asOf)
 	forgetReport(f, &r)
-	seen := m.mem.peek(f.key)
-	m.moveAside(ctx, f, r.rec, seen)
+	seen, arriving := m.mem.peek(f.key), r.record(h.have)
+	m.moveAside(ctx, f, arriving, seen)
 	r.unread = m.bringsUnreadList(f, &r) // now, because a client that reads a growing body has left the flight too
 	if f.download != nil {
 		return m.followBody(ctx, f, h, r, asOf, f.download)
@@ -415,7 +416,7 @@ func (m *mirrorMode) store(ctx context.Context, f *flight, h holding, r reply, a
 		return m.storeLocked(u, f, held, r, have, asOf)
 	})
 	if replaced != seen { // a flight for a third variant has ended meanwhile
-		m.moveAside(ctx, f, r.rec, replaced)
+		m.moveAside(ctx, f, arriving, replaced)
 	}
 	m.giveOwner(f, h, out)
 	return out

@@ -47,7 +47,9 @@ func (l *httpLookup) copies(ctx context.Context) (ranked []storedVariant, cutSho
 		fetched = l.flight.done
 	}
 	if l.u.heir != nil {
-		vs.searchParent(ctx, l.flight == nil, l.until, fetched)
+		// Another's flight brings only a copy that fits its headers.
+		lacksOwn := l.joined && len(vs.ranked()) == 0 && mirror.HasTicket(ctx, l.q.Name)
+		vs.searchParent(ctx, lacksOwn || l.flight == nil && vs.visit != (mirror.Visit{}), l.until, fetched)
 	} else {
 		vs.searchPeers(ctx, fetched)
 	}

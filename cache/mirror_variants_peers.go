@@ -96,14 +96,14 @@ func cancelOn(ctx context.Context, needless <-chan struct{}, cancel func()) {
 	}
 }
 
-// searchParent is searchPeers for a visitor of a web site at a leaf. ownToo is false if a fetch asks for the request's own name anyway.
+// searchParent is searchPeers at a leaf. It asks for the stranger's copy, and with ownToo for one of the request's own name.
 func (vs *variants) searchParent(ctx context.Context, ownToo bool, until time.Duration, needless <-chan struct{}) {
 	var asked []*flight
 	ask := func(ctx context.Context, name string) {
 		f, _, _ := vs.join(ctx, vs.up, name, wanted{notBefore: max(vs.now(), 1), until: until, seen: mustFetch, own: true, hidden: true, insists: true})
 		asked = append(asked, f)
 	}
-	if ownToo && vs.visit != (mirror.Visit{}) {
+	if ownToo {
 		ask(vs.request.OnlyCopy(ctx), vs.key.Name)
 	}
 	if vs.strangers != "" {

@@ -210,10 +210,20 @@ func (w *withdrawing) judge(rec *registry.Record, s registry.Selector) bool {
 		return false
 	case effect == variant.Verify && !w.refuses(rec):
 		w.spared[rec.Key] = true
+		w.dropMarker()
 		return false
 	}
 	w.purge(s)
 	return true
+}
+
+// dropMarker forgets a refusal that was only for one client. In an outage it would outrank the older copies of peers.
+func (w *withdrawing) dropMarker() {
+	w.order.Lock()
+	defer w.order.Unlock()
+	if isMarker(w.mem.peek(w.key).record()) {
+		w.mem.drop(w.key)
+	}
 }
 
 // refuses carries out [variant.Verify]. A copy for another Accept or method needs a request of its own.

@@ -94,6 +94,9 @@ const refusedKey = ":refused"
 // HitForPassOf is [HitForPass] for a response with this status.
 func HitForPassOf(name string, why Reason, status int) *registry.Record {
 	marker := HitForPass(name, why)
+	if IsRefusal(status) { // it may be for one client, and the next one's content must be stored
+		marker.Wishes.TTL = 0
+	}
 	if why == ReasonPrivate && (IsRefusal(status) || IsRedirect(status)) || why == ReasonStatus && status == http.StatusForbidden {
 		marker.Metadata = registry.MetadataOf(map[string]string{whyKey: string(why), refusedKey: strconv.Itoa(status)})
 	}

@@ -56,6 +56,10 @@ func (r *resource) says(directives ...string) bool {
 	return slices.ContainsFunc(strings.Split(r.cacheControl, ", "), func(d string) bool { return slices.Contains(directives, d) })
 }
 
+func (r *resource) forbidsReuse() bool {
+	return r.says("private", "no-store", "no-cache", "must-revalidate")
+}
+
 func (r *resource) maxAge() time.Duration {
 	_, seconds, _ := strings.Cut(r.cacheControl, "max-age=")
 	age, _ := time.ParseDuration(seconds + "s") // without the directive it is 0
@@ -113,8 +117,10 @@ func (d deployment) brokenRule(r *resource, read reading) string {
 // mayCross reports whether a reader may have what was made for a client, although the origin has something else for that reader.
 func (d deployment) mayCross(r *resource, from client, read reading) bool {
 	to := read.client
-	if d.isSite() && read.outage && from.cookie+from.tenant == "" { // any visitor could ask without these
-		to.cookie, to.tenant = "", ""
+	if d.isSite() && read.outage && from.cookie == "" { // any visitor could ask without these
+		if to.cookie = ""; from.tenant == "" {
+			to.tenant = ""
+		}
 	}
 	if from.isStranger() && (d.isSite() && read.outage || d.hasPackages()) {
 		to.address = from.address
@@ -188,7 +194,7 @@ func (d deployment) owes(r *resource, reader, c client) bool {
 	}
 	isPublic := first == everybody || first == allButOne
 	isAnonymous := func(c client) bool { return c.tenant == "" && !d.hasCredential(c) }
-	isNoTicket := !r.says("private", "no-store", "no-cache", "must-revalidate") || r.dated || d.profile == "npm"
+	isNoTicket := !r.forbidsReuse() || r.dated && r.latest() == 0 || d.profile == "npm" // a later edition may be as new as its request
 	switch {
 	case isPublic && d.isShareable(r) && isAnonymous(reader) && isAnonymous(c):
 		return true

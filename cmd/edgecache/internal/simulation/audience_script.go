@@ -191,7 +191,9 @@ func (s *audienceScript) crowd() (some []client) {
 }
 
 func (s *audienceScript) change(r *resource, e edition) {
-	e.modified = time.Now()
+	if e.modified = time.Now(); r.forbidsReuse() && !s.isSite() && s.profile != "npm" { // the new edition may look like a ticket
+		clear(r.owed)
+	}
 	s.judge.note(r.path, "edition %d is for %s", r.latest()+1, e.audience)
 	s.origin.locked(func() { r.editions = append(r.editions, e) })
 }
@@ -255,7 +257,11 @@ func (s *audienceScript) cutOff() {
 		s.judge.note("", "the origin %s", how)
 		s.origin.locked(func() { s.origin.outage = how })
 	})
-	s.read(r, true, s.crowd())
+	for _, read := range s.read(r, true, s.crowd()) {
+		if !read.got.isContent() && read.got.Status < http.StatusInternalServerError { // no node can find out whom else the origin refuses
+			clear(r.owed)
+		}
+	}
 	s.pass(settled)
 	if s.chance(30) {
 		for _, n := range s.entrances {
