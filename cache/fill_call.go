@@ -47,12 +47,7 @@ func (fs *fills) askOwnerOrSource(ctx context.Context, f *flight, h holding, ask
 	}
 	purged := h.invalidated == registry.ModeHard // a write may show that the registry is back
 	if !purged && f.up.health.Status(fs.now()).Lost && fs.peers.ownerReaches(f.up, f.key.Name) {
-		r, asOf, copied = fs.askOwnerOnly(ctx, f, h, f.up.unreached())
-		if copied || !f.insists || !f.up.can.Exact {
-			return r, asOf, copied
-		}
-		r, asOf = askSource(ctx, f, h.have) // the owner hands on no response that is for one client
-		return r, asOf, false
+		return fs.askOwnerOnly(ctx, f, h, f.up.unreached())
 	}
 	if f.up.polled {
 		return fs.askPollingOwner(ctx, f, h)
@@ -89,6 +84,8 @@ func (fs *fills) askOwnerOrSource(ctx context.Context, f *flight, h holding, ask
 	return own, ownAsOf, false
 }
 
+var errOwnerLacks = errors.New("not asked, and the node that owns the name has no answer")
+
 // askOwnerOnly fetches from a registry that this node has lost. A call of its own
 // would hang, and hold up the lookups that share the flight.
 func (fs *fills) askOwnerOnly(ctx context.Context, f *flight, h holding, why string) (r reply, asOf registry.Position, copied bool) {
@@ -96,7 +93,7 @@ func (fs *fills) askOwnerOnly(ctx context.Context, f *flight, h holding, why str
 	if copied {
 		return r, asOf, true
 	}
-	err := fmt.Errorf("not asked, and the node that owns the name has no answer: %s", why)
+	err := fmt.Errorf("%w: %s", errOwnerLacks, why)
 	return reply{asked: fs.now(), err: &registry.UpstreamError{Registry: f.up.Name, Err: err, Harmless: true}}, f.asOf, false
 }
 

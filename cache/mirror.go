@@ -461,6 +461,9 @@ func (via memberRoute) fetch(ctx context.Context, f *flight, h holding) (reply, 
 		}
 		return via.askSource(ctx, f, have)
 	})
+	if r.err != nil && errors.Is(r.err, errOwnerLacks) && f.insists { // the owner hands on no response that is for one client
+		r, asOf = via.askSource(ctx, f, h.have)
+	}
 	unreached := r.err != nil && !r.err.NameOnly
 	if unreached && !via.wouldGoUnread(f) && via.mayFailOver(ctx, f, r.err) {
 		other, known, ok := via.askFailoverOwner(ctx, f, h)
