@@ -102,7 +102,7 @@ func (r *run) spend() {
 	tokens := []object{token("reader", readerToken, "*"), token("tenant", tenantToken, "r/s39*", "r/"+longName)}
 	start := func(timeout time.Duration) {
 		n.save(object{"node": object{"name": n.name, "data_dir": "data"}, "store": object{"min_free": "0%"},
-			"http": object{"listen": n.data, "drain": "0s", "timeout": timeout.String(), "tokens": tokens}, "admin": object{"listen": n.admin},
+			"http": object{"listen": n.data, "drain": "0s", "timeout": timeout.String(), "tokens": tokens}, "admin": object{"listen": n.admin, "without_tokens": "open"},
 			"dns": object{"listen": n.dns}, "cache": object{"memory": fmt.Sprint(cacheMemory>>20, "MiB")}, "registries": registries})
 		n.start()
 	}
