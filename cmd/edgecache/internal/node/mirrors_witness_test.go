@@ -240,6 +240,19 @@ func TestARemovalReachesALeafsCopyThatNoMemberHas(t *testing.T) {
 	f.leaf.willAnswer(t, "404 no", "GET /a", "Accept", "text/plain")
 }
 
+func TestARemovalReachesALanguageThatOnlyTheDiskHas(t *testing.T) {
+	t.Parallel()
+	origin := newChangingOrigin(t)
+	n := openFleetNode(t, "alone", openPort+fmt.Sprintf(`registries: [{name: api, type: http, address: %q, listen: "127.0.0.1:0", forward: [Accept-Language]}]`, origin.URL))
+	for _, language := range []string{"en", "de"} {
+		n.mustAnswer(t, "200 v0", "GET /a", "Accept-Language", language)
+	}
+	n = n.restarted(t)
+	origin.refuse("/a", http.StatusNotFound)
+	n.mustAnswer(t, "404 no", "GET /a", "Accept-Language", "fr")
+	n.willAnswer(t, "404 no", "GET /a", "Accept-Language", "de")
+}
+
 func TestARemovalReachesAllOfVeryManyVariants(t *testing.T) {
 	t.Parallel()
 	origin := newChangingOrigin(t)

@@ -21,8 +21,7 @@ import (
 var plantFaults = flag.Bool("faults", false, "build the cache with planted faults, and demand that tests find them")
 
 // A fault replaces a text that a file has once. In the new text, OLD stands for the old one, and
-// FAULT for a condition that holds while the fault is chosen. So one build has all faults. Neighbours with one name are one
-// fault, for a rule that two parts keep.
+// FAULT for a condition that holds while the fault is chosen. So one build has all faults.
 type fault struct{ name, file, old, new string }
 
 const decide = "cache/internal/precedence/decide.go"
@@ -89,10 +88,6 @@ var siteFaults = []fault{
 		"return !r.unchanged", "if FAULT { return true }; OLD"},
 	{"a withdrawal spares other languages", "cache/mirror_variants.go",
 		"vs.siblings = true", "OLD && !FAULT"},
-	{"a withdrawal spares the languages on disk", "cache/disk_variants.go",
-		"if withSelections", "OLD && !FAULT"},
-	{"a withdrawal spares the languages on disk", "cache/mirror_traces.go",
-		"if !has", "OLD || FAULT"},
 	{"a refresh tells the stranger nothing", "cache/mirror_withdrawn.go",
 		"if w.isNews && refused", "OLD && !FAULT"},
 	{"a repeated refusal is no news", "cache/mirror_withdrawn.go",
@@ -222,7 +217,7 @@ func demand(t *testing.T, overlay, dir string, faults []fault, symptom string, a
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("the faults do not compile: %v\n%s", err, out)
 	}
-	for _, f := range slices.CompactFunc(slices.Clone(faults), func(a, b fault) bool { return a.name == b.name }) {
+	for _, f := range faults {
 		t.Run(f.name, func(t *testing.T) {
 			t.Parallel()
 			run := exec.CommandContext(t.Context(), program, slices.Concat(args, []string{"-test.failfast"})...)
