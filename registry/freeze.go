@@ -79,7 +79,7 @@ type FreezeReport struct {
 	Pending    []string `json:"pending"` // they have not confirmed in time; see also [PendingLeaves]
 	Leaves     int      `json:"leaves"`  // that are connected
 	LeavesDone int      `json:"leaves_done"`
-	Older      []string `json:"older"` // members and leaves of an earlier release, which freeze nothing
+	Older      []string `json:"older"` // always empty; /v1 loses no field
 	Done       bool     `json:"done"`  // the request's level was reached
 }
 

@@ -182,9 +182,6 @@ func printFreeze(g *cli.Globals, r *registry.FreezeReport, isDryRun bool) error 
 	if line += "; " + changed; len(r.Fenced) > 0 {
 		line += "; fenced: " + strings.Join(r.Fenced, ", ")
 	}
-	if len(r.Older) > 0 && r.Freeze != nil {
-		line += "\nnot frozen, because they run an earlier release: " + term.Clean(strings.Join(r.Older, ", ")) + "; nor are the leaves below them"
-	}
 	for line := range strings.Lines(line + "\n" + r.Note) {
 		fmt.Fprintln(g.Stdout, term.Clean(strings.TrimSpace(line)))
 	}

@@ -314,7 +314,7 @@ func (k *Keeper) confirm(ctx context.Context, id uint64, level registry.Level, r
 	}
 	for {
 		k.tally(id, peers, fenced, report)
-		hasQuorum := level == registry.LevelQuorum && 2*(len(report.Confirmed)+len(report.Older)) > report.Members
+		hasQuorum := level == registry.LevelQuorum && 2*len(report.Confirmed) > report.Members
 		report.Done = isSettled && (level == registry.LevelLocal || hasQuorum || len(report.Pending) == 0)
 		if report.Done || !isSettled || retry.Sleep(ctx, confirmEvery) != nil {
 			break
@@ -326,12 +326,10 @@ func (k *Keeper) confirm(ctx context.Context, id uint64, level registry.Level, r
 
 // tally notes in a report how far each member is with a command.
 func (k *Keeper) tally(id uint64, peers []duty.Peer, fenced []string, report *registry.FreezeReport) {
-	report.Confirmed, report.Older, report.Fenced, report.Pending = []string{k.Node}, nil, nil, nil
+	report.Confirmed, report.Fenced, report.Pending = []string{k.Node}, nil, nil
 	for _, p := range peers {
-		switch follows, isOlder := k.members.follows(p, id); {
-		case follows && isOlder:
-			report.Older = append(report.Older, p.Name)
-		case follows:
+		switch {
+		case k.members.follows(p, id):
 			report.Confirmed = append(report.Confirmed, p.Name)
 		case slices.Contains(fenced, p.Name):
 			report.Fenced = append(report.Fenced, p.Name)
@@ -348,10 +346,7 @@ const markAfter = 3 * time.Second
 func (k *Keeper) mark(id uint64) string {
 	ctx, cancel := context.WithTimeout(k.ctx, markAfter)
 	defer cancel()
-	isFetching := func(p duty.Peer) bool {
-		follows, _ := k.members.follows(p, id)
-		return p.Connected && !follows
-	}
+	isFetching := func(p duty.Peer) bool { return p.Connected && !k.members.follows(p, id) }
 	for slices.ContainsFunc(k.peers(), isFetching) && retry.Sleep(ctx, confirmEvery) == nil {
 	}
 	invalidation, _ := k.cache.Mark(k.ctx, strconv.FormatUint(id, 10)) // one that is not on this disk still reaches the others
@@ -371,12 +366,12 @@ func (k *Keeper) awaitLeaves(ctx context.Context, peers []duty.Peer, level regis
 		}) {
 			all.add(got.Leaves)
 		}
-		isDone := all.Done+len(all.Older) >= all.Leaves
+		isDone := all.Done >= all.Leaves
 		waits := level == registry.LevelFleet || level == registry.LevelAll && time.Since(began) < leavesWithin
 		if !isDone && waits && retry.Sleep(ctx, 50*time.Millisecond) == nil {
 			continue
 		}
-		report.Leaves, report.LeavesDone, report.Older = all.Leaves, all.Done, append(report.Older, all.Older...)
+		report.Leaves, report.LeavesDone = all.Leaves, all.Done
 		if level == registry.LevelFleet && (!isDone || !report.Done && len(report.Pending) == 0) {
 			report.Done, report.Pending = false, append(report.Pending, registry.PendingLeaves)
 		}

@@ -41,18 +41,11 @@ type report struct {
 
 // A tally counts the leaves below a node.
 type tally struct {
-	Leaves int      `json:"leaves"`
-	Done   int      `json:"done"`            // those that have the node's last command
-	Older  []string `json:"older,omitempty"` // those of an earlier release; their own leaves do not count
+	Leaves int `json:"leaves"`
+	Done   int `json:"done"` // those that have the node's last command
 }
 
-// mostOlder bounds a frame, and what a leaf can make its parent keep.
-const mostOlder = 1000
-
-func (t *tally) add(other tally) {
-	t.Leaves, t.Done, t.Older = t.Leaves+other.Leaves, t.Done+other.Done, append(t.Older, other.Older...)
-	t.Older = t.Older[:min(len(t.Older), mostOlder)]
-}
+func (t *tally) add(other tally) { t.Leaves, t.Done = t.Leaves+other.Leaves, t.Done+other.Done }
 
 func frameOf(kind byte, v any) []byte {
 	text, _ := json.Marshal(v) // these types cannot fail
@@ -68,7 +61,7 @@ type parent struct {
 }
 
 type child struct {
-	files  *transfer.Mux // nil: it is of an earlier release
+	files  *transfer.Mux
 	report report
 }
 
@@ -90,10 +83,8 @@ func (p *parent) tellLocked() {
 		return
 	}
 	p.told = frame
-	for conn, c := range p.leaves {
-		if c.files != nil {
-			conn.Send(frame)
-		}
+	for conn := range p.leaves {
+		conn.Send(frame)
 	}
 	signal(p.leaf.wake)
 }
@@ -102,14 +93,10 @@ func (p *parent) count() (t tally) {
 	p.telling.Lock()
 	defer p.telling.Unlock()
 	newest := p.current().Newest
-	for conn, c := range p.leaves {
-		switch below := c.report.Below; {
-		case c.files == nil:
-			t.add(tally{Leaves: 1, Older: []string{conn.Peer().Name}})
-		case c.report.Newest < newest:
-			t.add(tally{Leaves: 1 + below.Leaves, Older: below.Older})
-		default:
-			t.add(tally{1 + below.Leaves, 1 + below.Done, below.Older})
+	for _, c := range p.leaves {
+		below := c.report.Below
+		if t.Leaves += 1 + below.Leaves; c.report.Newest >= newest {
+			t.Done += 1 + below.Done
 		}
 	}
 	return t
@@ -119,18 +106,14 @@ func (p *parent) count() (t tally) {
 func (p *parent) Connected(conn *link.Conn) {
 	p.telling.Lock()
 	defer p.telling.Unlock()
-	c := &child{}
-	if conn.Peer().Minor >= link.MinorOfFreezes {
-		o := conn.Transfers(link.Bodies, link.KindSnapshots, func(f func()) { go f() })
-		o.Open = func(r transfer.Request) (io.ReadCloser, error) {
-			data, err := p.fileFor(r.ID, conn.Rights().Reads)
-			return io.NopCloser(bytes.NewReader(data)), err
-		}
-		c.files = transfer.New(o)
-		p.tellLocked()
-		conn.Send(p.told)
+	o := conn.Transfers(link.Bodies, link.KindSnapshots, func(f func()) { go f() })
+	o.Open = func(r transfer.Request) (io.ReadCloser, error) {
+		data, err := p.fileFor(r.ID, conn.Rights().Reads)
+		return io.NopCloser(bytes.NewReader(data)), err
 	}
-	p.leaves[conn] = c
+	p.tellLocked()
+	conn.Send(p.told)
+	p.leaves[conn] = &child{files: transfer.New(o)}
 	signal(p.leaf.wake)
 }
 
@@ -141,7 +124,7 @@ func (p *parent) Received(conn *link.Conn, frame []byte) {
 	p.telling.Unlock()
 	var err error
 	switch {
-	case c == nil || c.files == nil:
+	case c == nil:
 	case frame[0] == link.KindSnapshots:
 		err = c.files.Receive(frame)
 	case frame[0] == kindReport:
@@ -161,7 +144,7 @@ func (p *parent) Received(conn *link.Conn, frame []byte) {
 func (p *parent) Ended(conn *link.Conn, _ error) {
 	p.telling.Lock()
 	defer p.telling.Unlock()
-	if c := p.leaves[conn]; c != nil && c.files != nil {
+	if c := p.leaves[conn]; c != nil {
 		c.files.Close()
 	}
 	delete(p.leaves, conn)
@@ -222,7 +205,7 @@ type leaf struct {
 	wake chan struct{}
 
 	hearing sync.Mutex // protects the fields below, and is taken before Keeper.mu
-	uplink  *uplink    // nil: there is none with freezes
+	uplink  *uplink    // nil: there is none
 }
 
 type uplink struct {
@@ -236,13 +219,8 @@ func (l *leaf) init(k *Keeper) { l.Keeper, l.wake = k, make(chan struct{}, 1) }
 // ForParent returns the handler for the connection to the node's parent.
 func (k *Keeper) ForParent() link.Handler { return &k.leaf }
 
-// Connected implements [link.Handler]. Below a parent of an earlier release, a leaf keeps its freezes until their ends.
+// Connected implements [link.Handler].
 func (l *leaf) Connected(conn *link.Conn) {
-	if conn.Peer().Minor < link.MinorOfFreezes {
-		setbacks, _ := l.lag()
-		l.catchUp(setbacks)
-		return
-	}
 	up := &uplink{conn: conn, files: transfer.New(conn.Transfers(link.Small, link.KindSnapshots, func(f func()) { go f() }))}
 	l.hearing.Lock()
 	l.uplink = up

@@ -69,9 +69,6 @@ const (
 	workWithin = time.Minute     // for one that builds or fetches a snapshot
 )
 
-// errOlder says that a member runs a release without freezes.
-var errOlder = errors.New("it runs an earlier release")
-
 // members is the part of a keeper that talks to other members.
 type members struct {
 	*Keeper
@@ -86,7 +83,6 @@ type members struct {
 // An agreement is the last state that a member has confirmed.
 type agreement struct {
 	digest, newest uint64
-	isOlder        bool // it ignores the state, and asks after its upgrade
 }
 
 type loan struct {
@@ -129,7 +125,7 @@ func (m *members) askAll() bool {
 			got.err = m.adoptFrom(got.peer, got.data)
 			isWhole = isWhole && got.err == nil
 		}
-		if got.err == nil || errors.Is(got.err, errOlder) {
+		if got.err == nil {
 			heard++
 		}
 	}
@@ -167,18 +163,17 @@ func (m *members) tell(p duty.Peer, v version) {
 	m.talk.Lock()
 	defer m.talk.Unlock()
 	delete(m.busy, p.ID)
-	if isOlder := errors.Is(err, errOlder); err == nil || isOlder {
-		m.agreed[p.ID] = agreement{v.Digest, v.Newest, isOlder}
+	if err == nil {
+		m.agreed[p.ID] = agreement{v.Digest, v.Newest}
 		signal(m.wake) // the state may have changed meanwhile
 	}
 }
 
 // follows reports whether a member has confirmed a command of this one.
-func (m *members) follows(p duty.Peer, command uint64) (follows, isOlder bool) {
+func (m *members) follows(p duty.Peer, command uint64) bool {
 	m.talk.Lock()
 	defer m.talk.Unlock()
-	a := m.agreed[p.ID]
-	return a.newest >= command, a.isOlder
+	return m.agreed[p.ID].newest >= command
 }
 
 type reply struct {
@@ -213,9 +208,6 @@ func (m *members) call(ctx context.Context, limit time.Duration, p duty.Peer, r 
 }
 
 func (m *members) callOnce(ctx context.Context, limit time.Duration, p duty.Peer, r request) (a answer, err error) {
-	if p.TooOld {
-		return a, errOlder
-	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	text, _ := json.Marshal(r) // its types cannot fail
@@ -224,7 +216,7 @@ func (m *members) callOnce(ctx context.Context, limit time.Duration, p duty.Peer
 		return a, err
 	}
 	if len(got) == 0 || got[0] != callkind.Freezes {
-		return a, errOlder
+		return a, errors.New("its answer is not about freezes")
 	}
 	head, data, _ := bytes.Cut(got[1:], []byte("\n"))
 	if err = json.Unmarshal(head, &a); err == nil && a.Error != "" {
