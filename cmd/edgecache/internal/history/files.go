@@ -2,6 +2,7 @@ package history
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -19,7 +20,7 @@ import (
 )
 
 // The folder has a file for each minute with changes and each run of the node, named MINUTE-NUMBER, and an
-// empty one named since-MINUTE. A file is a row of frames, and ends at the first that is damaged:
+// empty one named since-MINUTE. A file is a row of frames, and ends at the first that is empty or damaged:
 //
 //	frame = length (4 bytes), CRC-32 (4 bytes), kind, content
 const (
@@ -48,7 +49,20 @@ type files struct {
 	since   minute // as the folder says it; 0: it does not
 	current fileID // zero: this run has written none
 	failing bool
+
+	waiting []*batch // what the files lack, the oldest first
+	purging batch    // the purges among that, as far as the files lack them too
 }
+
+// A batch has frames of one minute that are still to be written.
+type batch struct {
+	minute minute
+	frames []byte
+	sums   map[string]sum
+}
+
+// mostWaiting is how many bytes of changes wait in memory for a full disk. Purges may take as much again.
+const mostWaiting = 8 << 20
 
 func (f *files) path(name string) string { return f.FS.PathJoin(f.Dir, name) }
 
@@ -86,78 +100,118 @@ func (f *files) open(ofNew minute, restore func(minute, map[string]sum)) (since 
 	return f.since, len(f.sizes) > 0
 }
 
-// update appends events and the sums of their minutes, and removes the minutes before wanted. It returns the
-// beginning of the history, which is later if there is no room, or a write has failed.
-func (f *files) update(events []event, sums map[minute]map[string]sum, wanted minute) minute {
+// update appends events and the sums of their minutes, and removes the minutes before wanted. What the disk does not
+// take waits in memory. update returns the beginning of the history, which is later if the files outgrow their room,
+// and whether a change was lost.
+func (f *files) update(events []event, sums map[minute]map[string]sum, wanted minute) (since minute, hasLost bool) {
+	hasGap, held := f.failing, 0
+	for _, b := range f.waiting {
+		held += len(b.frames)
+	}
+	for _, e := range events {
+		if n := len(f.waiting); n == 0 || f.waiting[n-1].minute != e.minute {
+			f.waiting = append(f.waiting, &batch{minute: e.minute})
+		}
+		b, frame := f.waiting[len(f.waiting)-1], frameOf(&e)
+		if b.sums = sums[e.minute]; e.kind == framePurge {
+			f.purging.minute, f.purging.frames = e.minute, append(f.purging.frames, frame...)
+		}
+		b.frames, held = append(b.frames, frame...), held+len(frame)
+	}
 	var err error
-	hasGap := f.failing
-	for len(events) > 0 {
-		m := events[0].minute
-		n := slices.IndexFunc(events, func(e event) bool { return e.minute != m })
-		if n < 0 {
-			n = len(events)
+	for len(f.waiting) > 0 {
+		b := f.waiting[0]
+		text, _ := json.Marshal(b.sums) // numbers cannot fail
+		frames := appendFrame(b.frames, frameSums, text)
+		if b.minute >= wanted {
+			wanted = f.makeRoom(int64(len(frames)+frameHead), wanted, b.minute)
 		}
-		if m >= wanted {
-			frames := framesOf(events[:n], sums[m])
-			if wanted = f.makeRoom(int64(len(frames)), wanted, m); m >= wanted {
-				mustLast := slices.ContainsFunc(events[:n], func(e event) bool { return e.kind != 0 })
-				if err = f.append(m, frames, mustLast); err != nil {
-					wanted, f.current = m+1, fileID{}
-				}
-			}
+		if b.minute < wanted {
+			hasGap = true
+		} else if f.Spare != nil && f.Spare() < int64(len(frames)) {
+			err = errNoSpace
+		} else {
+			err = f.append(b.minute, frames, len(b.frames) > 0)
 		}
-		events, hasGap = events[n:], hasGap || m < wanted
+		if err != nil {
+			break
+		}
+		f.waiting[0], f.waiting, held = nil, f.waiting[1:], held-len(b.frames)
+	}
+	for _, b := range slices.Backward(f.waiting) {
+		if held > mostWaiting {
+			cut := b.shed(held - mostWaiting)
+			held, hasLost = held-cut, hasLost || cut > 0
+		}
+	}
+	if held > 2*mostWaiting {
+		wanted, hasGap, f.waiting = f.waiting[len(f.waiting)-1].minute+1, true, nil
+	}
+	// A purge goes ahead of the changes that wait, and may use the store's reserve, as its invalidation does.
+	if p := &f.purging; len(f.waiting) == 0 || p.minute < wanted || f.append(p.minute, p.frames, true) == nil {
+		*p = batch{}
 	}
 	err = errors.Join(err, f.dropBefore(wanted, hasGap))
 	if err != nil && !f.failing {
-		f.Logger.Warn("history: it cannot be written, so it begins anew", "err", err)
+		f.Logger.Warn("history: it cannot be written, so its changes wait in memory", "err", err)
 	}
 	f.failing = err != nil
-	return wanted
+	return wanted, hasLost
+}
+
+var errNoSpace = errors.New("the disk has no space to spare")
+
+// shed removes the last frames but purges, until so many bytes or all such frames are gone. It returns the bytes that are.
+func (b *batch) shed(excess int) int {
+	size, kept := len(b.frames), b.frames[:0]
+	for rest := b.frames; len(rest) > 0; {
+		n := frameHead + int(binary.BigEndian.Uint32(rest))
+		if rest[frameHead] == framePurge || len(kept)+n <= size-excess {
+			kept = append(kept, rest[:n]...)
+		}
+		rest = rest[n:]
+	}
+	b.frames = bytes.Clone(kept)
+	return size - len(kept)
 }
 
 // makeRoom returns the earliest minute from wanted on with which more bytes for the minute m fit.
 func (f *files) makeRoom(more int64, wanted, m minute) minute {
-	var used, kept int64
-	for id, size := range f.sizes {
-		if used += size; id.minute >= wanted {
-			kept += size
-		}
+	ids := f.ordered(wanted)
+	for _, id := range ids {
+		more += f.sizes[id]
 	}
-	room := f.Room(used)
-	for _, id := range f.ordered(wanted) {
-		if kept+more <= room {
+	for _, id := range ids {
+		if more <= f.Room {
 			return wanted
 		}
-		kept, wanted = kept-f.sizes[id], id.minute+1
+		more, wanted = more-f.sizes[id], id.minute+1
 	}
-	if kept+more > room {
+	if more > f.Room {
 		return m + 1
 	}
 	return wanted
 }
 
-func framesOf(events []event, byRegistry map[string]sum) (frames []byte) {
-	add := func(kind byte, appendContent func([]byte) []byte) {
-		at := len(frames)
-		frames = appendContent(append(append(frames, make([]byte, frameHead)...), kind))
-		binary.BigEndian.PutUint32(frames[at:], uint32(len(frames)-at-frameHead))
-		binary.BigEndian.PutUint32(frames[at+4:], crc32.ChecksumIEEE(frames[at+frameHead:]))
+func frameOf(e *event) []byte {
+	switch e.kind {
+	case 0:
+		return nil
+	case framePurge:
+		inv := &registry.Invalidation{Mode: registry.ModeHard, Selectors: []registry.Selector{*e.purged}}
+		return appendFrame(nil, e.kind, registry.AppendInvalidation(nil, inv))
 	}
-	for _, e := range events {
-		if e.kind == framePurge {
-			inv := &registry.Invalidation{Mode: registry.ModeHard, Selectors: []registry.Selector{*e.purged}}
-			add(framePurge, func(b []byte) []byte { return registry.AppendInvalidation(b, inv) })
-		} else if e.kind != 0 {
-			add(e.kind, func(b []byte) []byte { return registry.AppendEntry(b, &e.entry) })
-		}
-	}
-	text, _ := json.Marshal(byRegistry) // numbers cannot fail
-	add(frameSums, func(b []byte) []byte { return append(b, text...) })
-	return frames
+	return appendFrame(nil, e.kind, registry.AppendEntry(nil, &e.entry))
+}
+
+func appendFrame(frames []byte, kind byte, content []byte) []byte {
+	frames = binary.BigEndian.AppendUint32(frames, uint32(1+len(content)))
+	frames = binary.BigEndian.AppendUint32(frames, crc32.Update(crc32.ChecksumIEEE([]byte{kind}), crc32.IEEETable, content))
+	return append(append(frames, kind), content...)
 }
 
 // append never goes on in a file of an earlier run, whose end may be torn. Sums alone are not worth a sync.
+// Each write ends with an empty frame, which hides what a failed one has left, and which the next one replaces.
 func (f *files) append(m minute, frames []byte, mustLast bool) error {
 	if f.current.minute != m {
 		for f.current = (fileID{m, 0}); f.sizes[f.current] > 0; {
@@ -171,15 +225,19 @@ func (f *files) append(m minute, frames []byte, mustLast bool) error {
 	if err != nil {
 		return err
 	}
-	at := f.sizes[f.current]
-	f.sizes[f.current] += int64(len(frames))
+	size := f.sizes[f.current]
+	at, frames := max(size-frameHead, 0), append(frames, make([]byte, frameHead)...)
 	if _, err = file.WriteAt(frames, at); err == nil && mustLast {
 		err = file.Sync()
 	}
-	if err = errors.Join(err, file.Close()); err != nil || at > 0 {
-		return err
+	if err = errors.Join(err, file.Close()); err == nil && at == 0 {
+		err = f.syncNames()
 	}
-	return f.syncNames()
+	if err == nil {
+		size = at + int64(len(frames))
+	}
+	f.sizes[f.current] = size
+	return err
 }
 
 // syncNames makes it durable which files there are. A lost hard invalidation would let a record come back.
@@ -196,10 +254,12 @@ func (f *files) syncNames() (err error) {
 
 // dropBefore notes the new beginning first, so that a crash leaves no history with a gap. If only time has
 // passed and no file goes, the folder's beginning is still true, so an idle node writes nothing.
+// While the files lack a purge, the folder names a beginning after it, so that no crash brings its records back.
 func (f *files) dropBefore(since minute, hasGap bool) (err error) {
 	old := slices.DeleteFunc(f.ordered(0), func(id fileID) bool { return id.minute >= since })
-	if since != f.since && (f.since == 0 || hasGap || len(old) > 0) {
-		if err = f.noteSince(since); err != nil {
+	noted := max(since, f.purging.minute+1)
+	if noted != f.since && (f.since == 0 || hasGap || len(old) > 0 || noted > since || noted < f.since) {
+		if err = f.noteSince(noted); err != nil {
 			return err
 		}
 	}
@@ -214,6 +274,10 @@ func (f *files) dropBefore(since minute, hasGap bool) (err error) {
 
 func (f *files) noteSince(since minute) error {
 	nameOf := func(m minute) string { return f.path(sincePrefix + strconv.FormatInt(int64(m), 10)) }
+	if f.FS.Rename(nameOf(f.since), nameOf(since)) == nil { // this needs no space and no inode
+		f.since = since
+		return f.syncNames()
+	}
 	if err := f.FS.MkdirAll(f.Dir, 0o700); err != nil {
 		return err
 	}
@@ -228,6 +292,7 @@ func (f *files) noteSince(since minute) error {
 
 // erase removes the whole history, so that the next one does not take the time between for one without changes.
 func (f *files) erase() {
+	f.waiting, f.purging = nil, batch{}
 	if f.since != 0 || len(f.sizes) > 0 {
 		if err := f.FS.RemoveAll(f.Dir); err != nil {
 			f.Logger.Warn("history: it is off, and its files cannot be removed", "err", err)
@@ -236,20 +301,28 @@ func (f *files) erase() {
 	}
 }
 
-// read calls visit for each frame. place counts the frames.
+// read calls visit for each frame, also for those that wait. place counts the frames.
 func (f *files) read(visit func(m minute, place int, kind byte, content []byte) error) error {
 	place := 0
+	readFrom := func(m minute, in io.Reader, size int64) (err error) {
+		for frame := nextFrame(in, size); frame != nil && err == nil; frame = nextFrame(in, size) {
+			place++
+			err = visit(m, place, frame[0], frame[1:])
+		}
+		return err
+	}
 	for _, id := range f.ordered(0) {
 		file, err := f.FS.Open(f.path(id.name()))
 		if err != nil {
 			return err
 		}
-		in := bufio.NewReaderSize(file, 64<<10)
-		for frame := nextFrame(in, f.sizes[id]); frame != nil && err == nil; frame = nextFrame(in, f.sizes[id]) {
-			place++
-			err = visit(id.minute, place, frame[0], frame[1:])
+		in := bufio.NewReaderSize(io.LimitReader(file, f.sizes[id]), 64<<10)
+		if err = errors.Join(readFrom(id.minute, in, f.sizes[id]), file.Close()); err != nil {
+			return err
 		}
-		if err = errors.Join(err, file.Close()); err != nil {
+	}
+	for _, b := range f.waiting {
+		if err := readFrom(b.minute, bytes.NewReader(b.frames), int64(len(b.frames))); err != nil {
 			return err
 		}
 	}

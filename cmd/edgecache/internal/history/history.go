@@ -22,6 +22,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -44,15 +45,16 @@ type Cache interface {
 type Options struct {
 	FS     vfs.FS
 	Dir    string
-	Keep   time.Duration          // 0: there is no history
-	Room   func(used int64) int64 // how many bytes the files may have
+	Keep   time.Duration // 0: there is no history
+	Room   int64         // how many bytes the files may have
+	Spare  func() int64  // how many more bytes the disk can take now; nil: enough
 	Logger *slog.Logger
 }
 
 // A History is that of one member. It is safe for concurrent use.
 type History struct {
 	cache Cache
-	began uint64 // records with a lower index are from an earlier run
+	doubt atomic.Uint64 // the change to a record with a lower index may be lost, by a crash or a long shortage
 	wake  chan struct{}
 	stop  context.CancelFunc
 	ended sync.WaitGroup
@@ -90,7 +92,8 @@ func New(o Options) *History {
 
 // Open reads the sums of the files, and must be called before the cache is opened. The caller must close the history.
 func (h *History) Open(c Cache) {
-	h.cache, h.began = c, c.NextIndex()
+	h.cache = c
+	h.doubt.Store(c.NextIndex())
 	h.since, h.hasAny = h.files.open(h.since, h.sums.restore)
 	var ctx context.Context
 	ctx, h.stop = context.WithCancel(context.Background())
@@ -218,18 +221,19 @@ func (h *History) flush() {
 	h.queue, h.written = nil, make(chan struct{})
 	h.mu.Unlock()
 
+	hasLost := false
 	if isOff {
 		h.files.erase()
 		since = now + 1
-	} else {
-		since = h.files.update(queue, changed, since)
+	} else if since, hasLost = h.files.update(queue, changed, since); hasLost {
+		h.doubt.Store(h.cache.NextIndex())
 	}
 	close(written)
 
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.since = max(h.since, since)
-	h.hasAny = h.hasAny && (len(h.files.sizes) > 0 || len(h.queue) > 0)
+	h.hasAny = h.hasAny && (len(h.files.sizes) > 0 || len(h.files.waiting) > 0 || len(h.queue) > 0)
 	maps.DeleteFunc(h.sums.byMinute, func(m minute, _ map[string]sum) bool { return m < h.since })
 }
 
@@ -250,9 +254,6 @@ func (h *History) At(scope registry.FreezeScope, at time.Time) (list []*registry
 	from, upTo := minute(math.MaxInt64), int64(math.MaxInt64)
 	if !at.IsZero() {
 		from, upTo = minuteOf(at), at.UnixMilli()
-		maps.DeleteFunc(state, func(_ string, e *registry.Entry) bool { // a crash has lost its change
-			return e.Record.Index < h.began && registry.TimeOfIndex(e.Record.Index).After(at)
-		})
 	}
 	changed := map[string]bool{}
 	since, err := h.read(from, scope, func(_ minute, kind byte, e *registry.Entry) {
@@ -265,6 +266,9 @@ func (h *History) At(scope registry.FreezeScope, at time.Time) (list []*registry
 	if ok = at.IsZero() || h.IsOn() && from >= since; !ok || err != nil {
 		return nil, ok, err
 	}
+	maps.DeleteFunc(state, func(_ string, e *registry.Entry) bool { // it is newer, and the change to it is lost
+		return e.Record != nil && e.Record.Index < h.doubt.Load() && registry.TimeOfIndex(e.Record.Index).UnixMilli() > upTo
+	})
 	return Newest(h.cache.Normal, recordsUpTo(state, upTo), list), true, nil
 }
 

@@ -9,11 +9,13 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/history"
 	"github.com/edgecache/edgecache/registry"
@@ -27,7 +29,9 @@ type member struct {
 	lag   time.Duration // since the records were last confirmed
 	clock *registry.Clock
 
-	unseen atomic.Int64
+	unseen  atomic.Int64
+	isShort atomic.Bool // the store needs the rest of the disk
+	isFull  atomic.Bool // writes fail
 
 	mu       sync.Mutex
 	records  map[string]*registry.Record
@@ -45,8 +49,23 @@ func inBubble(t *testing.T, room int64, test func(m *member)) {
 }
 
 func (m *member) open() {
-	m.History = history.New(history.Options{FS: m.fs, Dir: "/history", Keep: time.Hour, Room: func(int64) int64 { return m.room }, Logger: slog.New(slog.DiscardHandler)})
+	m.History = history.New(history.Options{FS: errorfs.Wrap(m.fs, errorfs.InjectorFunc(m.refuse)), Dir: "/history", Keep: time.Hour, Room: m.room, Spare: m.spare,
+		Logger: slog.New(slog.DiscardHandler)})
 	m.Open(m)
+}
+
+func (m *member) spare() int64 {
+	if m.isShort.Load() {
+		return -1 << 20
+	}
+	return 1 << 30
+}
+
+func (m *member) refuse(op errorfs.Op) error {
+	if m.isFull.Load() && (op.Kind == errorfs.OpCreate || op.Kind == errorfs.OpFileWriteAt) {
+		return syscall.ENOSPC
+	}
+	return nil
 }
 
 func (m *member) crash() {
@@ -328,6 +347,80 @@ func TestAFullHistoryDropsItsOldestMinutes(t *testing.T) {
 		}
 		m.wantAt(t, minutes[0], "too early")
 		m.wantAt(t, minutes[28], "a1")
+	})
+}
+
+func TestAShortageLosesNoHistory(t *testing.T) {
+	for _, failsWrites := range []bool{false, true} {
+		inBubble(t, 1<<20, func(m *member) {
+			m.set("a", 9)
+			m.set("b", 9)
+			m.set("c", 9)
+			first := nextMinute()
+			m.set("a", 1)
+			m.set("c", 1)
+			second := nextMinute()
+			m.isShort.Store(!failsWrites)
+			m.isFull.Store(failsWrites)
+			m.set("b", 0)
+			m.Purge([]registry.Selector{{Key: registry.Key{Name: "c"}}})
+			nextMinute()
+			for range 2 {
+				m.wantAt(t, first, "a9 b9")
+				m.wantAt(t, second, "a1 b9 c1")
+				if c, _ := m.Collapse("r"); c.Before != 27 {
+					t.Errorf("the collapse is %+v", c)
+				}
+				m.isShort.Store(false)
+				m.isFull.Store(false)
+				time.Sleep(2 * time.Second)
+				m.crash()
+				time.Sleep(2 * time.Second)
+			}
+		})
+	}
+}
+
+func TestAPurgeOnAFullDiskOutlastsACrash(t *testing.T) {
+	for failsWrites, want := range map[bool]string{false: "b9", true: "too early"} {
+		inBubble(t, 1<<20, func(m *member) {
+			m.set("a", 9)
+			m.set("b", 9)
+			before := nextMinute()
+			m.set("a", 1)
+			m.set("b", 1)
+			time.Sleep(2 * time.Second)
+			m.isShort.Store(true)
+			m.isFull.Store(failsWrites)
+			m.Purge([]registry.Selector{{Key: registry.Key{Name: "a"}}})
+			m.crash()
+			m.wantAt(t, before, want)
+		})
+	}
+}
+
+func TestChangesThatFindNoMemoryCostOnlyTheirOwnNames(t *testing.T) {
+	inBubble(t, 1<<30, func(m *member) {
+		m.set("a", 9)
+		m.set("b", 2000)
+		before := nextMinute()
+		m.set("a", 1)
+		time.Sleep(2 * time.Second)
+		m.isShort.Store(true)
+		for i := range 9 {
+			key := registry.Key{Registry: "other", Name: fmt.Sprint(i)}
+			rec := &registry.Record{Key: key, Kind: registry.KindService, Document: make([]byte, 1<<20-1<<10)}
+			rec.Seal(m.NextIndex())
+			m.Replaced(registry.Entry{Key: key, Record: rec}, registry.Entry{Key: key})
+		}
+		m.set("b", 2)
+		nextMinute()
+		m.isShort.Store(false)
+		if written := m.bytes(); written > 8<<20+1<<12 {
+			t.Errorf("%d bytes have waited", written)
+		}
+		m.set("b", 1)
+		m.wantAt(t, before, "a9")
 	})
 }
 

@@ -22,12 +22,11 @@ const historyPart = 10
 // newFreezes makes the history and the keeper of freezes, which the cache tells of its changes.
 func (n *Node) newFreezes(cfg *config.Config) {
 	o := freeze.Options{Node: cfg.Node.Name, Store: n.disk, Logger: n.log, Audit: n.audit}
-	of := history.Options{FS: vfs.NewMem(), Dir: "history", Keep: cfg.History.Keep, Logger: n.log,
-		Room: func(int64) int64 { return int64(cfg.Cache.Memory) / historyPart }}
+	of := history.Options{FS: vfs.NewMem(), Dir: "history", Keep: cfg.History.Keep, Logger: n.log, Room: int64(cfg.Cache.Memory) / historyPart}
 	if n.disk != nil {
 		o.FormerDir = filepath.Join(cfg.Node.DataDir, "freezes")
 		of.FS, of.Dir = vfs.Default, filepath.Join(cfg.Node.DataDir, "history")
-		of.Room = func(used int64) int64 { return min(int64(cfg.Store.MaxBytes)/historyPart, used+n.disk.Spare()) }
+		of.Room, of.Spare = int64(cfg.Store.MaxBytes)/historyPart, n.disk.Spare
 	}
 	if !cfg.IsLeaf() {
 		o.History = history.New(of)
