@@ -68,7 +68,7 @@ type bodyOwner struct {
 }
 
 func (p *bodyOwner) Fetch(ctx context.Context, a registry.Ask) (registry.Copy, registry.Position, bool) {
-	if a.Bodies = true; p.silent && p.asked.Add(1) == 1 {
+	if p.silent && p.asked.Add(1) == 1 {
 		return registry.Copy{}, 0, false
 	}
 	return p.cacheOwner.Fetch(ctx, a)

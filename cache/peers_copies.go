@@ -46,7 +46,7 @@ func (c *Cache) wholeCopy(a registry.Ask) (cp registry.Copy, ok bool) {
 	if cp, ok = c.copyFor(a, u, c.mem.peek(a.Key)); ok && cp.Suits(a) || !u.can.Exact {
 		return cp, ok
 	}
-	if !a.Bodies || a.Any { // two members that asked everybody could each go on with the other's download
+	if a.Any { // two members that asked everybody could each go on with the other's download
 		return cp, ok
 	}
 	if arriving, usable := c.copyOf(u, c.mirrors.offering(a.Key)); usable {

@@ -10,12 +10,8 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-const (
-	// kindBodies is the kind of the frames of package transfer. They bypass the driver.
-	kindBodies = 0x78
-	// knowsBodies is the first minor version whose nodes read bodies from each other.
-	knowsBodies = 8
-)
+// kindBodies is the kind of the frames of package transfer. They bypass the driver.
+const kindBodies = 0x78
 
 // holdingBodies is a [Local] whose records may refer to bodies. Closing a body ends a Read.
 type holdingBodies interface {
@@ -40,7 +36,7 @@ func (n *Node) OpenBody(ctx context.Context, from string, key registry.Key, id s
 func (d *driver) bodiesOf(name string) (list []*transfer.Mux) {
 	for conn, s := range d.streams {
 		id, ready := d.core.Peer(conn)
-		if !ready || d.members.nameOf(id) != name || d.peers.minorOf(id) < knowsBodies {
+		if !ready || d.members.nameOf(id) != name {
 			continue
 		}
 		if of, ok := d.peers.of(s); ok {

@@ -69,10 +69,6 @@ func TestAMemberReadsBodiesFromAnother(t *testing.T) {
 			t.Errorf("%s has the body %s", ask[0], ask[1])
 		}
 	}
-	reads.node.TakePeersFor(7)
-	if _, err := reads.node.OpenBody(t.Context(), "edge-2", bodyKey, "0f", 0); err == nil {
-		t.Error("a member of an earlier release is asked")
-	}
 }
 
 func TestABodyFailsWhenItsHolderStops(t *testing.T) {

@@ -16,8 +16,8 @@ import (
 //
 //	call  = kind, number (8 bytes), request
 //	reply = kind, number (8 bytes), answer; an empty answer says that the node is busy
-//	offers = as call, for the cache; since minor version 10
-//	parcels = kind, number (8 bytes), read (8 bytes; as of a copy), offers with copies; since minor version 11
+//	offers = as call, for the cache
+//	parcels = kind, number (8 bytes), read (8 bytes; as of a copy), offers with copies
 const (
 	kindCall = 0x68 + iota
 	kindCallReply
@@ -26,7 +26,6 @@ const (
 )
 
 const (
-	takesCalls  = 6 // the first minor version
 	callHead    = 1 + 8
 	longestCall = 1 << 20
 	mostServed  = 64 // calls that a node works on at once
@@ -63,11 +62,10 @@ func (n *Node) Serve(answer func(ctx context.Context, from uint64, request []byt
 
 // Peers returns the other members, also those that are away.
 func (n *Node) Peers() (list []duty.Peer) {
-	self, hellos := n.self(), n.peers.allHellos()
+	self := n.self()
 	for _, m := range n.members.staying() {
-		if hello, met := hellos[m.ID]; m.ID != self {
-			list = append(list, duty.Peer{ID: uint64(m.ID), Name: m.Name, Connected: n.peers.connectedTo(m.ID), Minor: hello.Minor,
-				TooOld: met && hello.Major == protocol.Major && hello.Minor < takesCalls})
+		if m.ID != self {
+			list = append(list, duty.Peer{ID: uint64(m.ID), Name: m.Name, Connected: n.peers.connectedTo(m.ID)})
 		}
 	}
 	return list

@@ -24,7 +24,7 @@ func TestACallGetsItsAnswerOrEndsWithItsStream(t *testing.T) {
 	var id uint64
 	testkit.Eventually(t, "a member answers", func() error {
 		peers := a.node.Peers()
-		if len(peers) != 1 || peers[0].Name != "edge-2" || peers[0].TooOld || !peers[0].Connected {
+		if len(peers) != 1 || peers[0].Name != "edge-2" || !peers[0].Connected {
 			return fmt.Errorf("peers: %+v", peers)
 		}
 		id = peers[0].ID

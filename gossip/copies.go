@@ -21,10 +21,6 @@ const (
 	mostAnswers   = 64                    // to one question; further ones are dropped
 )
 
-// sparesNewURLs is the first minor version whose owners leave the first fetch of a mirror's URL to
-// the node that asks. An earlier one fetches it, and so uses up a URL that works only once.
-const sparesNewURLs = 8
-
 // Owns implements cache.Cluster.
 func (n *Node) Owns(k registry.Key) bool {
 	owner := n.owner(k)
@@ -37,8 +33,7 @@ func (n *Node) Fetch(ctx context.Context, a registry.Ask) (cp registry.Copy, beg
 	if of == 0 {
 		of = n.peerToAsk(a.Owner)
 	}
-	newURL := a.Headers != "" && a.Younger < 0
-	if !a.Any && (of == 0 || newURL && n.peers.minorOf(of) < sparesNewURLs) {
+	if !a.Any && of == 0 {
 		return cp, 0, false
 	}
 	since := time.Now()

@@ -22,7 +22,7 @@ const (
 
 // A peerClock gives a lower bound of the time on a peer's clock.
 type peerClock struct {
-	stamp   protocol.Time // on the peer's clock; 0: the peer sends no stamps
+	stamp   protocol.Time // on the peer's clock; 0: no stamp has arrived yet
 	arrived protocol.Time // on this node's clock
 }
 

@@ -165,23 +165,6 @@ func TestAHedgedQuestionWaitsForAnOwnerThatIsLate(t *testing.T) {
 	})
 }
 
-func TestAnOwnerOfAnEarlierReleaseIsNotAskedForANewURL(t *testing.T) {
-	t.Parallel()
-	all := cluster(t, "edge-1", "edge-2")
-	mustOwn(t, all)
-	m, key := all[0], registry.Key{Registry: "r", Name: "web"}
-	a := registry.Ask{Key: key, Owner: key, Source: m.cache.Fingerprint("r"), Younger: -1, Headers: "Via:a\n"}
-	gets := func(want bool) func() bool {
-		return func() bool { _, _, ok := m.node.Fetch(t.Context(), a); return ok == want }
-	}
-	testkit.Until(t, "a copy from an owner of this release", gets(true))
-	testkit.Until(t, "none from an earlier one", func() bool {
-		m.node.TakePeersFor(7)                        // a new stream would undo that
-		first, second := gets(false)(), gets(false)() // one question may be lost by chance
-		return first && second
-	})
-}
-
 // TestNoCopyIsOlderThanAnInvalidation changes, invalidates and reads on many
 // nodes at once. Once all nodes have confirmed a version, nobody may read an
 // older one.

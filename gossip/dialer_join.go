@@ -176,7 +176,7 @@ func (n *Node) met() int { return n.peers.others(n.self()) + 1 }
 func (n *Node) refused(silent int) bool {
 	attached, unattached := n.unreached.byNodes()
 	outnumbered := unattached && n.met() <= silent
-	return attached || outnumbered || n.refusals.ofThis() != ""
+	return attached || outnumbered || n.refusals.ofThis() != "" || len(n.outdated.recent()) > 0
 }
 
 // resolve returns all addresses of a host. If they cannot be looked up, it

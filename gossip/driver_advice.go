@@ -17,6 +17,9 @@ func (d *driver) needsOperator() string {
 	if d.Synced() || time.Since(d.start)-d.syncedLog.lostAt < startWithin || d.members.expelled(d.self()) {
 		return ""
 	}
+	if old := d.outdated.recent(); len(old) > 0 { // it runs, so it must not be forgotten
+		return old[0].String() + ": " + outdatedRemedy
+	}
 	if text := d.expecting(); text != "" {
 		return text
 	}

@@ -228,18 +228,17 @@ func (n *Node) fill(ctx context.Context, a registry.Ask) (bool, registry.OriginF
 }
 
 // push sends the fresh copies of some keys to all peers, or to [registry.Ask.Member]. A peer that gets none has
-// the invalidation of the key nevertheless, and asks. A peer that sends no
-// stamps is of a version that could not tell the age of a pushed copy.
+// the invalidation of the key nevertheless, and asks. Before its first
+// stamp, a peer could not tell the age of a pushed copy.
 func (d *driver) push(asks []registry.Ask) {
 	for conn, l := range d.links {
 		peer, ready := d.core.Peer(conn)
 		if !ready || l.clock.stamp == 0 {
 			continue
 		}
-		bodies := d.peers.minorOf(peer) >= knowsBodies
 		for _, a := range asks {
 			if (a.Member == 0 || a.Member == uint64(peer)) && len(l.pushes) < mostWaiting {
-				a.Younger, a.Any, a.Bodies, a.Member = -1, false, bodies, 0
+				a.Younger, a.Any, a.Member = -1, false, 0
 				l.pushes = append(l.pushes, outgoing{kind: kindPush, ask: a})
 			}
 		}

@@ -44,7 +44,6 @@ func (d *driver) receiveCopyFrame(conn protocol.Conn, data []byte) {
 		err = d.receiveCopy(l, &arrivingCopy{copyFrame: f, peer: peer, wanted: ready})
 	case !ready:
 	case f.kind == kindAsk:
-		f.ask.Bodies = d.peers.minorOf(peer) >= knowsBodies
 		d.answerPeer(l, f.number, f.ask)
 	case f.kind == kindFilling:
 		d.questions.pass(f.number, conn, copyAnswer{filling: true})
@@ -132,16 +131,10 @@ func (d *driver) receivePiece(l *link, f copyFrame) error {
 	return nil
 }
 
-// knowsDeletions is the first minor version whose nodes drop a record when a member tells of its deletion.
-const knowsDeletions = 9
-
 // deliver gives a whole copy to the cache if it was pushed, and otherwise to the
 // caller that asked for it.
 func (d *driver) deliver(l *link, c *arrivingCopy) {
 	c.copy.From = d.members.nameOf(c.peer)
-	if c.copy.Mode == registry.ModeVerify && d.peers.minorOf(c.peer) < knowsDeletions {
-		c.began = 0 // what has invalidated it may be a deletion, which that peer has logged but not heeded
-	}
 	answer := copyAnswer{peer: c.peer, copy: c.copy, began: c.began, read: c.read}
 	switch {
 	case !c.wanted:

@@ -86,19 +86,3 @@ func TestALongCopyIsJudgedAtItsHead(t *testing.T) {
 		t.Error("the caller still waits for a copy that was withdrawn")
 	}
 }
-
-func TestAnInvalidatedCopyOfAnEarlierReleaseConsidersNoInvalidation(t *testing.T) {
-	for _, row := range []struct {
-		minor uint16
-		mode  registry.Mode
-		want  registry.Position
-	}{{8, registry.ModeVerify, 0}, {8, registry.ModeNone, 5}, {protocol.Minor, registry.ModeVerify, 5}} {
-		d, local := receiver(t)
-		local.position, d.peers.hellos[7] = 5, protocol.Hello{Minor: row.minor}
-		frame := copyFrame{kind: kindCopy, read: 1, copy: registry.Copy{Entry: registry.Entry{Mode: row.mode}}}
-		d.receiveCopy(&link{}, &arrivingCopy{copyFrame: frame, peer: 7, wanted: true})
-		if len(local.positions) != 1 || local.positions[0] != row.want {
-			t.Errorf("%+v: offered at %v", row, local.positions)
-		}
-	}
-}

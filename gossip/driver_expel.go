@@ -54,10 +54,6 @@ func (n *Node) barredCertificate() string {
 	return "an expelled member has the key in gossip.tls.key, so no node can join with it: give each node a certificate with a new key"
 }
 
-// knowsExpulsions is the first minor version of the protocol whose nodes know
-// of expulsions.
-const knowsExpulsions = 3
-
 // expelledText tells operators what has happened to this node, and what to do.
 const expelledText = "this node was expelled from the cluster and gets nothing from the members any more; " + expelledRemedy
 

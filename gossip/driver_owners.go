@@ -38,8 +38,7 @@ func (d *driver) noteOwners() {
 		if !ready || !known {
 			continue
 		}
-		announces := of.hello.Minor >= announcesDuties
-		if announces && a.told[conn] != own {
+		if a.told[conn] != own {
 			if frame == nil {
 				frame = appendAnnouncement(nil, own)
 			}
@@ -47,7 +46,7 @@ func (d *driver) noteOwners() {
 				a.told[conn] = own
 			}
 		}
-		if said := a.heard[conn]; said != nil || !announces {
+		if said := a.heard[conn]; said != nil {
 			members = append(members, member(id, of.hello.Name, of.hello.Zone, said))
 		}
 	}

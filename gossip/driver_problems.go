@@ -24,14 +24,11 @@ func (d *driver) noteProblems() {
 			named[m.Name]++
 		}
 	}
-	hellos := d.peers.allHellos()
 	for id, m := range here {
 		if named[m.Name] > 1 {
 			found[id] = "another member has this name: give each its own node.name"
 		} else if text := d.keyProblem(id, here); text != "" {
 			found[id] = text
-		} else if id != d.self() && d.members.anyExpelled() && hellos[id].Minor < knowsExpulsions {
-			found[id] = "its version does not support expulsions and lets expelled nodes in: update it"
 		}
 	}
 	if text := d.needsOperator(); text != "" {

@@ -26,12 +26,8 @@ func (d *driver) openStream(conn protocol.Conn, s *transport.Stream, said, heard
 	e.Redialed = e.Dialed && !e.Ordered && !d.joins(s.Address())
 	waitsToBeFound := d.beganEmpty && d.looksNowhere()
 	e.Unsought = !d.joins(s.Address()) && !d.joins(heard.Address) && !waitsToBeFound
-	switch {
-	case heard.Number == 0:
-	case e.Dialed:
+	if e.Number = heard.Number; e.Dialed {
 		e.Number = said.Number
-	default:
-		e.Number = heard.Number
 	}
 	d.streams[conn] = s
 	d.openLink(conn, s)

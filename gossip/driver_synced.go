@@ -84,6 +84,9 @@ func (l *syncedLog) note(now time.Duration, synced bool) (log bool, unlogged int
 
 // explain is whyUnsynced for this node, with a command that reaches it.
 func (d *driver) explain() (because, remedy string) {
+	if old := d.outdated.recent(); len(old) > 0 {
+		return old[0].String(), "On every member, " + outdatedRemedy + "."
+	}
 	if text := d.expecting(); text != "" {
 		because, _, _ = strings.Cut(text, ": ")
 		if d.unreached.failsWith(transport.ErrKeys) {

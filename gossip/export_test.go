@@ -18,16 +18,6 @@ func (n *Node) MessageOf(r protocol.Record) []byte {
 	return appendMessage(nil, r, longestSent-len(n.opts.Label))
 }
 
-// TakePeersFor makes the node believe that its peers speak this minor version.
-func (n *Node) TakePeersFor(minor uint16) {
-	n.peers.mu.Lock()
-	defer n.peers.mu.Unlock()
-	for id, hello := range n.peers.hellos {
-		hello.Minor = minor
-		n.peers.hellos[id] = hello
-	}
-}
-
 // Met returns how many other nodes the mesh knows.
 func (n *Node) Met() int { return n.mesh.Load().others() }
 

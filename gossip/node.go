@@ -48,6 +48,7 @@ type Node struct {
 
 	expects   atomic.Int64 // see [protocol.Core.Expects]
 	strangers strangers
+	outdated  outdated
 	union     union
 	refusals  refusals
 	unreached unreached

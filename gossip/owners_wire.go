@@ -8,13 +8,13 @@ import (
 	"github.com/edgecache/edgecache/internal/netio/wire"
 )
 
-// The binary form of the frames about duties, which exist since minor version
-// 5. The first byte is the kind. Numbers are varints. Strings and lists are
+// The binary form of the frames about duties.
+// The first byte is the kind. Numbers are varints. Strings and lists are
 // preceded by their length.
 //
 //	announcement = bits (1 draining, 2 new shapes, 4 starting, 8 crowded, 16 returns, 32 full, 64 hashed URLs), list of duties (registries), list of duties (feeds), list of plugins,
-//	               list of texts (certificates that end), which 019b8db8 leaves out;
-//	               from minor 10 on: list of texts (mirrors that it serves), disk, surveyed; from minor 11 on: size
+//	               list of texts (certificates that end),
+//	               list of texts (mirrors that it serves), disk, surveyed, size
 //	duty         = name, fingerprint, bits (1 reaches, 2 watches, 4 whole, 8 follows, 16 has homes), term, trouble
 //	plugin       = name, fingerprint
 //	request      = registry, fingerprint, list of names
@@ -29,9 +29,6 @@ const (
 
 	kindDutiesEnd
 )
-
-// announcesDuties is the first minor version that has these frames.
-const announcesDuties = 5
 
 // The fewest bytes that an element of a list can take.
 const (

@@ -175,13 +175,6 @@ func (p *peers) allHellos() map[protocol.NodeID]protocol.Hello {
 	return maps.Clone(p.hellos)
 }
 
-// minorOf returns the minor version of a node's protocol, or 0 if that is not known.
-func (p *peers) minorOf(id protocol.NodeID) uint16 {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.hellos[id].Minor
-}
-
 // localHosts returns this machine's address on each stream to another node.
 func (p *peers) localHosts(self protocol.NodeID) (list []netip.Addr) {
 	p.mu.Lock()

@@ -90,9 +90,14 @@ func (n *Node) Faults() (list []registry.Fault) {
 		list = append(list, *f)
 	}
 	add(fault.ClusterDegraded, n.outsiderProblem(), n.refusals.ofThis())
+	isOutdated := map[string]bool{}
+	for _, old := range n.outdated.recent() {
+		isOutdated[old.hello.Node.String()] = true
+		list = append(list, fault.WithRemedy(fault.ClusterDegraded, "", old.String(), outdatedRemedy))
+	}
 	refused := n.unreached.refused()
 	add(fault.ClusterDegraded, refused...)
-	if len(refused) == 0 && !n.peers.met(n.self()) && !n.joinsOnlyItself() {
+	if len(refused) == 0 && len(isOutdated) == 0 && !n.peers.met(n.self()) && !n.joinsOnlyItself() {
 		add(fault.Alone, "no other node answers at the addresses of gossip.join: "+strings.Join(n.opts.Join, ", "))
 	}
 	list = append(list, n.strangerFaults()...)
@@ -104,7 +109,7 @@ func (n *Node) Faults() (list []registry.Fault) {
 	ctx, cancel := context.WithTimeout(n.ctx, time.Second)
 	defer cancel()
 	for _, m := range n.Members(ctx) {
-		if m.State == "failed" || m.State == "suspect" {
+		if (m.State == "failed" || m.State == "suspect") && !isOutdated[m.ID] {
 			down := fault.New(fault.MemberDown, m.Name, "member %s does not answer", m.Name)
 			down.Remedy = "start it, or repair the network to it; if it is gone for good, run `edgecache forget " + m.Name + "`"
 			list = append(list, down)

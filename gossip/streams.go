@@ -28,6 +28,11 @@ func (n *Node) streamOpened(s *transport.Stream) {
 		s.Close()
 		return
 	}
+	if hello.Major == protocol.Major && hello.Minor < protocol.LeastMinor {
+		n.refuseOutdated(s, hello)
+		return
+	}
+	n.outdated.upgraded(hello)
 	conn := n.peers.add(s, hello, n.newBodies(s))
 	n.onDriver(func(d *driver) { d.openStream(conn, s, said, hello) })
 	n.address.lookAgain()

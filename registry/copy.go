@@ -47,7 +47,6 @@ type Ask struct {
 	Younger time.Duration // the copy must be younger than this; below 0: any fresh copy will do
 	Any     bool          // a copy of any peer will do, even a stale one
 	Headers string        // those of the request to a mirror that the name lacks; "": none
-	Bodies  bool          // the node that gets the copy can read bodies from this one; one of 019b8db8 cannot
 
 	// Withdrawn, with Any, says that the origin of a mirror has withdrawn the response to the
 	// request that Headers describe. A peer answers whatever its fingerprint is, and under its

@@ -70,13 +70,13 @@
 // after a change of the members, the absent one may be synced by a node that has
 // just left, or that has just entered without the record.
 //
-// Silence towards the origin alone proves nothing, and older nodes send no fences.
+// Silence towards the origin alone proves nothing.
 // Without fences of a majority, the origin waits for fenceAfter with each record.
 //
 // A member that stops cleanly gives up being synced, and then sends a [Goodbye]. No
 // earlier answer can make it synced after that, so the receiver finds it absent at
 // once. Fences of a majority are still needed, because the member may be back already,
-// and its first beacon ends the absence. Older nodes skip the goodbye. The leases of
+// and its first beacon ends the absence. The leases of
 // the member's leaves run on, so [Contacts] ignore it too.
 //
 // # Members

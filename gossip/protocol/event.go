@@ -30,7 +30,7 @@ type (
 		Redialed bool     // it dialed the address of a member, and not one at which it looks for a cluster
 		Unsought bool     // this node looks for its cluster elsewhere, so the peer's is not that one
 		Ordered  bool     // an operator has told this node to unite with the peer's cluster
-		Number   uint64   // the number of the hello that the node which dialed said on this stream; 0: one of the two says no numbers
+		Number   uint64   // the number of the hello that the node which dialed said on this stream
 		Keys     []NodeID // the ids of the keys that both ends have; empty: this node uses no keys
 	}
 

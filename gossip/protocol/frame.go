@@ -1,10 +1,14 @@
 package protocol
 
-// The version of the protocol. Nodes of one major version understand each
-// other: older nodes skip what a newer minor version adds.
+// The version of the protocol. From LeastMinor on, nodes of one major version
+// understand each other: older nodes skip what a newer minor version adds.
 const (
 	Major = 1
 	Minor = 12
+
+	// LeastMinor is the minor version of release 0.8. The caller refuses older nodes,
+	// so a core never meets one.
+	LeastMinor = 11
 )
 
 // A Hello is the first message on a stream, in both directions.
@@ -38,13 +42,13 @@ type State struct {
 	Echo     uint64 // the newest beacon that the sender got from the receiver
 	Full     bool   // the first state on this stream, or after an overflow: Marks are complete
 	Entered  bool   // the sender counts itself among the members
-	Unsynced bool   // the sender says that it is not synced; since minor version 5
+	Unsynced bool   // the sender says that it is not synced
 	Leaving  bool   // the sender is leaving the cluster, or waits for its turn to do so
 	Frozen   bool   // the sender takes no more records, because it is leaving
 	Folds    bool   // the sender reads folds
-	Marks    []Mark // those that changed since the last state on this stream; Newest is sent since minor version 2
+	Marks    []Mark // those that changed since the last state on this stream
 	Members  []Member
-	Terms    Terms // zero: the sender has no leaves, or is of an older version
+	Terms    Terms // zero: the sender has no leaves
 }
 
 // A Pull requests records of an epoch.
@@ -64,7 +68,7 @@ type Pulled struct {
 }
 
 // An Introduction names the other nodes to which a node without a cluster is
-// connected. It exists since minor version 7.
+// connected.
 type Introduction struct{ Nodes []Contact }
 
 // A Contact says where a node takes streams.
@@ -75,20 +79,17 @@ type Contact struct {
 
 // A Fence tells an origin that the sender has logged its records up to Upto, and by
 // then had got no beacon from the Absent members for fenceAfter, or since their [Goodbye].
-// It exists since minor version 8.
 type Fence struct {
 	Upto   RecordID
 	Absent []NodeID
 }
 
-// A Starved says that the sender has stood still lately, and may do so again. It exists
-// since minor version 9.
+// A Starved says that the sender has stood still lately, and may do so again.
 type Starved struct {
 	For Time // how long the sender counts as starved from now on
 }
 
-// A Goodbye says that the sender will never be synced again in this epoch. It exists
-// since minor version 10.
+// A Goodbye says that the sender will never be synced again in this epoch.
 type Goodbye struct {
 	Members []Member // those on its disk, with which its next life begins
 }

@@ -74,7 +74,7 @@ func TestWhoWaitsForAnOlderNodesStateBeginsNoCluster(t *testing.T) {
 	c := newCluster(t)
 	n := c.start(1, protocol.Config{Join: true, Alone: protocol.Forever})
 	c.run(5 * second)
-	n.step(protocol.Connected{Conn: 9, Peer: protocol.Hello{Major: protocol.Major, Minor: 4, Node: 2, Epoch: 1}})
+	n.step(protocol.Connected{Conn: 9, Peer: protocol.Hello{Major: protocol.Major, Minor: protocol.LeastMinor, Node: 2, Epoch: 1}})
 	n.step(protocol.Searched{All: true})
 	if c.run(second); n.until != 0 {
 		t.Errorf("synced until %d in a cluster of its own", n.until)

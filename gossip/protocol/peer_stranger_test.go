@@ -9,7 +9,7 @@ import (
 func TestOnlyAnOrderUnitesAnEstablishedClusterWithAnother(t *testing.T) {
 	own := protocol.Member{ID: 70, Entry: 1, In: true, Name: "other", Address: "other:7402"}
 	common := protocol.Member{ID: 2, Entry: 1, In: true, Name: "edge-1", Address: "edge-1:7402"}
-	const older = 11
+	const older = protocol.LeastMinor
 	for name, row := range map[string]struct {
 		connected     protocol.Connected
 		minor         uint16

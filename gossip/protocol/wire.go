@@ -16,7 +16,7 @@ import (
 //	frame   = kind (1 byte), then one of
 //	records = list of records
 //	state   = bits (1 full, 2 entered, 4 newest, 8 unsynced, 16 leaving, 32 frozen, 128 folds),
-//	          beacon, echo, list of marks, list of members; with bit 4, from minor 2 on: newest of each mark;
+//	          beacon, echo, list of marks, list of members, newest of each mark;
 //	          with bit 64: offer and hold of the lease, in nanoseconds
 //	pull    = origin, epoch, range
 //	pulled  = origin, epoch, range, start, hard, list of records
@@ -52,7 +52,7 @@ const (
 const (
 	bitFull = 1 << iota
 	bitEntered
-	bitNewest
+	bitNewest // always set, since release 0.8 reads the newest of each mark only then
 	bitUnsynced
 	bitLeaving
 	bitFrozen
@@ -96,7 +96,8 @@ func AppendHello(dst []byte, h Hello) []byte {
 }
 
 // ParseHello reads the binary form of a hello. If the major version is newer,
-// it reads only the version.
+// it reads only the version. It reads the forms below [LeastMinor] too, so that a
+// refusal can name the node.
 func ParseHello(data []byte) (Hello, error) {
 	d := decode(data)
 	h := Hello{Major: d.Uint16(), Minor: d.Uint16()}
@@ -221,11 +222,7 @@ func (d *decoder) state() State {
 	}
 	s.Members = d.members()
 	for i := range s.Marks {
-		if m := &s.Marks[i]; bits&bitNewest != 0 {
-			m.Newest = d.seq("newest", 0)
-		} else {
-			m.Newest = m.Logged.Max() // an older node does not say, so any record may be hard
-		}
+		s.Marks[i].Newest = d.seq("newest", 0)
 	}
 	if bits&bitTerms != 0 {
 		s.Terms = Terms{Offer: d.lease(), Hold: d.lease()}

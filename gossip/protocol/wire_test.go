@@ -110,18 +110,6 @@ func TestBinaryFormsAreGolden(t *testing.T) {
 	}
 }
 
-func TestAStateOfMinorVersion1MayBeHardToItsEnd(t *testing.T) {
-	data, err := os.ReadFile(filepath.Join("testdata", "state.v1"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	f, err := protocol.ParseFrame(data)
-	s, ok := f.(protocol.State)
-	if err != nil || !ok || len(s.Marks) != 2 || s.Marks[0].Newest != 6000 || s.Marks[1].Newest != 0 {
-		t.Errorf("%+v, %v; want two marks, the newest 6000 and 0", f, err)
-	}
-}
-
 func TestRoundTrips(t *testing.T) {
 	for seed := range uint64(3000) {
 		g := generator{rand.New(rand.NewPCG(seed, 1))}

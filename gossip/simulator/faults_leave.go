@@ -7,7 +7,7 @@ func (s *sim) terminate(length protocol.Time) (hit bool) {
 	share := []float64{30, 60, 100}[s.rng.IntN(3)]
 	forGood := s.upNodes() - 3
 	for _, n := range s.nodes {
-		if !n.up || n.gone || n.older || n.dead || !s.chance(share) {
+		if !n.up || n.gone || n.dead || !s.chance(share) {
 			continue
 		}
 		hit, n.away = true, 1+s.upTo(length)

@@ -37,13 +37,8 @@ func (s *sim) noteFold(r protocol.Record) {
 	s.written[r.ID], s.folded[r.ID.EpochID] = r.Raw, all
 }
 
-// applyFold applies a fold. An older node invalidates everything. Any other must
-// have all that the fold stands for.
+// applyFold applies a fold. The node must have all that the fold stands for.
 func (n *node) applyFold(r protocol.Record) {
-	if n.older {
-		n.cache.raiseAll([]protocol.Adoption{{EpochID: r.ID.EpochID, Upto: 1}})
-		n.noteReplaced(r.ID.EpochID, n.cache.position)
-	}
 	for id, upto := range n.s.folded[r.ID.EpochID] {
 		if last := (protocol.RecordID{EpochID: id, Seq: upto}); !n.has(last) {
 			n.s.violated("%s logs the fold %s without all that it stands for", n.name, r.ID)

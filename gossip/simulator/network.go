@@ -1,8 +1,6 @@
 package simulator
 
 import (
-	"slices"
-
 	"github.com/edgecache/edgecache/gossip/protocol"
 	"github.com/edgecache/edgecache/internal/model/duty"
 )
@@ -91,9 +89,6 @@ func (s *sim) send(a *stream, f protocol.Frame) {
 	if f = a.from.written(s.coded(f)); f == nil {
 		return
 	}
-	if _, goodbye := f.(protocol.Goodbye); goodbye && b.from.older {
-		return // it skips the frame
-	}
 	arrive := func() {
 		if n := b.from; n.up && n.life == b.life && !b.closed && !a.lost {
 			n.step(protocol.Received{Conn: b.number, Frame: f})
@@ -102,33 +97,20 @@ func (s *sim) send(a *stream, f protocol.Frame) {
 	s.transmit(a, arrive)
 }
 
-// written returns a frame as the node's program would write it. An older
-// program does not say which records may be hard, who was expelled, and whether
-// it is synced or leaving. It sends no fences, and does not say that it is starved or
-// seeking: the result is nil.
+// written returns a frame as the node's program would write it. Release 0.8 does
+// not say that it is seeking: the result is nil.
 func (n *node) written(f protocol.Frame) protocol.Frame {
-	if _, starved := f.(protocol.Starved); starved && n.older {
-		return nil
-	}
 	if _, seeking := f.(protocol.Seeking); seeking && n.older {
 		return nil
 	}
-	if _, fence := f.(protocol.Fence); fence && (n.older || n.s.Break == BreakFenceUntold) {
+	if _, fence := f.(protocol.Fence); fence && n.s.Break == BreakFenceUntold {
 		return nil
 	}
 	state, ok := f.(protocol.State)
-	if !ok || !n.older && n.s.Break != BreakUnsyncedUntold {
+	if !ok || n.s.Break != BreakUnsyncedUntold {
 		return f
 	}
-	state.Leaving, state.Frozen = false, false
-	state.Unsynced, state.Marks = false, slices.Clone(state.Marks)
-	for i := range state.Marks {
-		state.Marks[i].Newest = state.Marks[i].Logged.Max()
-	}
-	state.Members = slices.Clone(state.Members)
-	for i := range state.Members {
-		state.Members[i].Expelled, state.Members[i].Key = false, false
-	}
+	state.Unsynced = false
 	return state
 }
 

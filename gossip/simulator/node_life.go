@@ -54,9 +54,8 @@ func (n *node) begin() {
 	n.cache.before(n.disk)
 	n.knownMembers = n.disk.members
 	config := protocol.Config{Self: n.hello(), Join: true, Alone: n.s.alone(), KeepRows: 1, Expect: n.expects(),
-		Marks: n.disk.marks(), Members: slices.Clone(n.disk.members)}
+		Marks: n.disk.marks(), Members: slices.Clone(n.disk.members), FoldAt: foldAt, KeepFolds: keptFolds, Folds: n.disk.folds()}
 	if !n.older {
-		config.FoldAt, config.KeepFolds, config.Folds = foldAt, keptFolds, n.disk.folds()
 		config.Cluster = protocol.NodeID(protocol.Mix(n.epoch))
 	}
 	core, instead, lost := n.core.Successor(n.clock(), config)

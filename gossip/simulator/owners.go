@@ -37,7 +37,7 @@ func (s *sim) cutRegistry(n *node) {
 // announce tells the peers what this node can do, if they have not heard it.
 func (n *node) announce() {
 	s, a := n.s, &n.registry
-	if n.paused || n.older || s.Faults&RegistryCuts == 0 {
+	if n.paused || s.Faults&RegistryCuts == 0 {
 		return
 	}
 	reaches := !a.lost || s.Break == BreakReachUntold
@@ -119,9 +119,8 @@ func (s *sim) checkOwners() {
 	}
 }
 
-// isWorker reports whether a node is healthy, and new enough to announce what it
-// can do.
-func (s *sim) isWorker(n *node) bool { return n.up && !n.gone && !n.older && n != s.sick }
+// isWorker reports whether a node is healthy.
+func (s *sim) isWorker(n *node) bool { return n.up && !n.gone && n != s.sick }
 
 // unfit says why a node must not be an owner for another one any more, or
 // returns "".

@@ -69,10 +69,10 @@ func (n *node) move() {
 	}
 }
 
-// forgetReplaced does what the caller of a core has to do. Older programs do not.
+// forgetReplaced does what the caller of a core has to do.
 func (n *node) forgetReplaced() {
 	s := n.s
-	if n.older || n.paused {
+	if n.paused {
 		return
 	}
 	old, ok := n.core.Replaced()

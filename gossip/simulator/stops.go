@@ -32,14 +32,14 @@ func (s *sim) makeStops() {
 	s.after(away, func() { s.boot(n) })
 }
 
-// stop ends a process as SIGTERM does. Older programs say no goodbye.
+// stop ends a process as SIGTERM does.
 func (s *sim) stop(n *node) {
 	s.trace("%s stops", n.name)
 	n.flush(len(n.pending))
-	if !n.older && s.Break != BreakGoodbyeUntold {
+	if s.Break != BreakGoodbyeUntold {
 		n.step(protocol.Stop{})
 	}
-	if !n.older && s.Break == BreakNothing && n.synced > n.clock() {
+	if s.Break == BreakNothing && n.synced > n.clock() {
 		s.violated("%s is synced after its goodbye", n.name)
 	}
 	for _, a := range n.inOrder() {

@@ -5,6 +5,4 @@ type Peer struct {
 	ID        uint64
 	Name      string
 	Connected bool
-	TooOld    bool   // its release takes no calls
-	Minor     uint16 // of its protocol; 0: not known
 }

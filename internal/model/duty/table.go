@@ -44,11 +44,9 @@ func (t *Table) group(duties func(*Announcement) []Duty) map[string]*Group {
 			groups[own.Name] = &Group{Own: own}
 		}
 	}
-	old := false
 	for i := range t.members {
 		m := &t.members[i]
 		if m.Said == nil {
-			old = true
 			continue
 		}
 		list := duties(m.Said)
@@ -59,7 +57,7 @@ func (t *Table) group(duties func(*Announcement) []Duty) map[string]*Group {
 		}
 	}
 	for _, g := range groups {
-		g.Able, g.company = ablest(g.All), g.company || old || len(t.members) == 1
+		g.Able, g.company = ablest(g.All), g.company || len(t.members) == 1
 		g.byDisks = g.ranksByDisks()
 	}
 	return groups
@@ -207,16 +205,11 @@ func (g *Group) NextReader(reader Worker) (w Worker, ok bool) { return g.success
 
 // KeepsPlace reports whether this node is the one that tells the broker how far
 // a feed was read. A feed's name has one place, but may have several readers:
-// during a hand-over, with different fingerprints, and beside a member that is
-// too old to announce anything.
+// during a hand-over, and with different fingerprints.
 func (t *Table) KeepsPlace(feed string) bool {
 	var readers []Worker
-	old, oldReads := choice{registry: feed, name: feedKey}, false
 	for i := range t.Members() {
 		m := &t.members[i]
-		if m.Synced && old.offer(m.ID) {
-			oldReads = m.Said == nil
-		}
 		if m.Synced && m.Said != nil {
 			if j := slices.IndexFunc(m.Said.Feeds, func(d Duty) bool { return d.Name == feed }); j >= 0 {
 				readers = append(readers, Worker{m, &m.Said.Feeds[j]})
@@ -224,13 +217,12 @@ func (t *Table) KeepsPlace(feed string) bool {
 		}
 	}
 	keeper, ok := (&Group{Own: Duty{Name: feed}, Able: ablest(readers)}).Reader()
-	return !oldReads && (!ok || keeper.Self)
+	return !ok || keeper.Self
 }
 
 // OwnerAmongAll returns the owner of a name among all synced members, whatever
-// they announce, or 0 if there are none. Members that announce nothing choose
-// like this. If the result is able, [Group.Owner] returns it too, so such
-// members can rely on it as they always did.
+// they announce, or 0 if there are none. If the result is able,
+// [Group.Owner] returns it too.
 func (t *Table) OwnerAmongAll(registry, name string) uint64 {
 	best := choice{registry: registry, name: name}
 	for _, m := range t.Members() {

@@ -23,7 +23,6 @@ func members() (list []duty.Member) {
 func TestOnlyAbleMembersOwnAndOnlyTheNamesOfTheOthersMove(t *testing.T) {
 	for name, change := range map[string]func(*duty.Member){
 		"unsynced":            func(m *duty.Member) { m.Synced = false },
-		"too old":             func(m *duty.Member) { m.Said = nil },
 		"draining":            func(m *duty.Member) { m.Said.Draining = true },
 		"another name":        func(m *duty.Member) { m.Said.Registries[0].Name = "renamed" },
 		"another fingerprint": func(m *duty.Member) { m.Said.Registries[0].Fingerprint = "g" },
@@ -68,7 +67,7 @@ func TestOneMemberKeepsThePlaceOfAFeed(t *testing.T) {
 		for self := range 4 {
 			list := members()
 			list[0].Self, list[self].Self = false, true
-			if change(list); list[self].Said != nil && duty.Choose(list).KeepsPlace("r") {
+			if change(list); duty.Choose(list).KeepsPlace("r") {
 				ids = append(ids, list[self].ID)
 			}
 		}
@@ -79,8 +78,5 @@ func TestOneMemberKeepsThePlaceOfAFeed(t *testing.T) {
 	}
 	if got := keepers(func(l []duty.Member) { l[reader].Said.Feeds[0].Reaches = false }); len(got) != 1 || got[0] == reader+1 {
 		t.Errorf("when the reader is cut off: %v", got)
-	}
-	if got := keepers(func(l []duty.Member) { l[reader].Said = nil }); len(got) != 0 {
-		t.Errorf("beside an old reader: %v", got)
 	}
 }

@@ -85,7 +85,7 @@ func (c *challenges) callAll(ctx context.Context, message call) (holders []uint6
 	var calling sync.WaitGroup
 	var mu sync.Mutex // protects holders
 	for _, p := range c.cluster.Peers() {
-		if !p.Connected || p.TooOld {
+		if !p.Connected {
 			continue
 		}
 		calling.Go(func() {

@@ -63,7 +63,7 @@ func (n *Node) mirrorSetups(cfg *config.Config, opened sources) (setups []server
 	handlers := func() []web.Named { return n.handlers(plan) }
 	for _, o := range cfg.MirrorPorts {
 		s := server.Setup{Options: o, Leaf: cfg.IsLeaf(), LogsAccess: cfg.Log.Access, Uncached: n.patterns.try, Handlers: handlers, Mirror: n.mirrors.server,
-			Backend: o.IsBackend(), TrustsProxies: len(cfg.HTTP.TrustedProxies) > 0, Prefixes: n.prefixesOf, PeerLacksLogins: n.peerLacksLogins}
+			Backend: o.IsBackend(), TrustsProxies: len(cfg.HTTP.TrustedProxies) > 0, Prefixes: n.prefixesOf}
 		if origin, ok := opened[o.Name].Adapter.(*upstream.Source); ok {
 			s.Upstream, s.Shared = origin, n.shared(opened, o.Name)
 			if origin.Naming().Service != nil {
@@ -75,20 +75,6 @@ func (n *Node) mirrorSetups(cfg *config.Config, opened sources) (setups []server
 		setups = append(setups, s)
 	}
 	return setups
-}
-
-// peerLacksLogins is [server.Setup.PeerLacksLogins].
-func (n *Node) peerLacksLogins() bool {
-	const minorOfLogins = 10
-	if n.gossip == nil {
-		return false
-	}
-	for _, p := range n.gossip.Peers() {
-		if p.Connected && p.Minor < minorOfLogins {
-			return true
-		}
-	}
-	return false
 }
 
 // prefixesOf is [server.Setup.Prefixes].

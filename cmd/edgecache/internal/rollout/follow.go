@@ -80,7 +80,7 @@ func (m *Member) lookSoon() {
 }
 
 func (m *Member) reachable() []Peer {
-	return slices.DeleteFunc(m.peers(), func(p Peer) bool { return !p.Connected || p.TooOld })
+	return slices.DeleteFunc(m.peers(), func(p Peer) bool { return !p.Connected })
 }
 
 func (m *Member) allWanted() map[string]wanted {

@@ -36,21 +36,21 @@ type node struct {
 	name, dir string
 	member    *rollout.Member
 
-	down, old, alone, unmanaged bool
-	refuses                     string // a module for which it lacks a grant
-	doubts                      string // a module that its trial refuses
-	slow                        bool   // calls take time to reach it
-	strict                      bool   // it refuses lookups while it is not synced
-	scriptless                  bool   // its release runs no scripts
-	adapter                     bool
-	compiles                    time.Duration // how long Run takes
-	stages                      time.Duration // how long Stage takes, also within Run
-	compiling                   *registry.Compilation
-	module                      string
-	counts                      registry.PluginCounts
-	found                       rollout.Recheck
-	recheckTakes                time.Duration
-	losses                      []registry.PluginLoss // nil: its release measures none
+	down, alone, unmanaged bool
+	refuses                string // a module for which it lacks a grant
+	doubts                 string // a module that its trial refuses
+	slow                   bool   // calls take time to reach it
+	strict                 bool   // it refuses lookups while it is not synced
+	scriptless             bool   // its release runs no scripts
+	adapter                bool
+	compiles               time.Duration // how long Run takes
+	stages                 time.Duration // how long Stage takes, also within Run
+	compiling              *registry.Compilation
+	module                 string
+	counts                 registry.PluginCounts
+	found                  rollout.Recheck
+	recheckTakes           time.Duration
+	losses                 []registry.PluginLoss // nil: its release measures none
 }
 
 func inCluster(t *testing.T, test func(c *cluster, a, b, d *node)) {
@@ -122,7 +122,7 @@ func (n *node) Peers() (list []rollout.Peer) {
 	defer n.mu.Unlock()
 	for _, p := range n.nodes {
 		if p != n && !n.alone {
-			list = append(list, rollout.Peer{ID: p.id, Name: p.name, Connected: !p.down && !n.down, TooOld: p.old})
+			list = append(list, rollout.Peer{ID: p.id, Name: p.name, Connected: !p.down && !n.down})
 		}
 	}
 	return list

@@ -39,7 +39,7 @@ func (m *Member) heardEnough(peers []Peer, answered map[uint64]bool) bool {
 	}
 	heard := 1
 	for _, p := range peers {
-		if answered[p.ID] || p.TooOld {
+		if answered[p.ID] {
 			heard++
 		} else if p.Connected {
 			return false

@@ -42,11 +42,7 @@ func TestNothingChangesBeforeAllNodesAgree(t *testing.T) {
 			t.Error("the trial of another version counts")
 		}
 		a.roll("wrong", ask{After: tried.ID}, "refused: a: it loses all names")
-		c.set(func() { d.old = true })
-		if _, err := a.begin("v1", ask{}); err == nil || !strings.Contains(err.Error(), "member d: it runs a release") {
-			t.Errorf("among released nodes: %v", err)
-		}
-		c.set(func() { d.old, d.down, b.down = false, true, true })
+		c.set(func() { d.down, b.down = true, true })
 		a.roll("v1", ask{}, "refused: 1 of 3 members answer")
 		c.set(func() { a.alone = true })
 		if _, err := a.begin("v1", ask{}); err == nil || !strings.Contains(err.Error(), "has not joined") {

@@ -14,8 +14,6 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-var errTooOld = errors.New("it runs a release of edgecache without rollouts")
-
 // members returns all members by name, this one included.
 func (m *Member) members() []Peer {
 	list := append(m.peers(), Peer{ID: self, Name: m.options.Node, Connected: true})
@@ -79,9 +77,6 @@ func (m *Member) newRun(q registry.RolloutRequest) (*run, error) {
 		r.version = r.files.version()
 	}
 	for _, p := range m.members() {
-		if p.TooOld {
-			return nil, fmt.Errorf("member %s: %w; upgrade all members first", p.Name, errTooOld)
-		}
 		r.parts = append(r.parts, &part{Peer: p, report: registry.RolloutNode{Name: p.Name, State: registry.NodeWaiting}})
 	}
 	return r, nil

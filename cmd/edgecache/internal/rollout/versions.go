@@ -13,10 +13,7 @@ func (m *Member) Versions(ctx context.Context) []registry.PluginVersion {
 	members := m.members()
 	lists := make([][]registry.PluginVersion, len(members))
 	each(members, func(i int, p Peer) {
-		a, err := answer{}, errTooOld
-		if !p.TooOld {
-			a, err = m.call(ctx, p.ID, briefLimit, request{Step: stepVersions})
-		}
+		a, err := m.call(ctx, p.ID, briefLimit, request{Step: stepVersions})
 		if lists[i] = a.Versions; err != nil {
 			lists[i] = []registry.PluginVersion{{Node: p.Name, Error: err.Error()}}
 		}

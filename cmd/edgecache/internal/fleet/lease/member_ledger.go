@@ -45,7 +45,7 @@ func (m *Member) keepLedger() {
 		case <-ask.C:
 		}
 		for _, p := range m.cluster.Peers() {
-			if takesCalls := p.Connected && !p.TooOld; takesCalls && !asked[p.ID] {
+			if p.Connected && !asked[p.ID] {
 				asked[p.ID] = m.completeLedger(p.ID)
 			}
 		}

@@ -181,7 +181,7 @@ func (w *rollWait) ask(ctx context.Context, peers []rollout.Peer) map[uint64]*ro
 	theirs := make([]*rollAnswer, len(peers))
 	var wg sync.WaitGroup
 	for i, p := range peers {
-		if absent := time.Duration(own.Contacts.Unheard[protocol.NodeID(p.ID)]) >= absentAfter; absent || p.TooOld {
+		if absent := time.Duration(own.Contacts.Unheard[protocol.NodeID(p.ID)]) >= absentAfter; absent {
 			continue
 		}
 		question, _ := json.Marshal(rollQuestion{w.record, w.calls[p.ID]})

@@ -35,7 +35,7 @@ func (p *Parent) copyBooks() {
 	var asked sync.WaitGroup
 	present := map[uint64]bool{}
 	for _, m := range p.setup.Members.Peers() {
-		if present[m.ID] = hasCensus(m); present[m.ID] {
+		if present[m.ID] = m.Connected; present[m.ID] {
 			asked.Go(func() { p.copyBook(m.ID) })
 		}
 	}

@@ -75,7 +75,7 @@ func (p *Parent) askCensuses(ctx context.Context, call censusCall) (answers []ce
 		asked sync.WaitGroup
 	)
 	for _, m := range p.setup.Members.Peers() {
-		if !hasCensus(m) {
+		if !m.Connected {
 			continue
 		}
 		asked.Go(func() {
@@ -92,8 +92,6 @@ func (p *Parent) askCensuses(ctx context.Context, call censusCall) (answers []ce
 	asked.Wait()
 	return answers, silent
 }
-
-func hasCensus(m rollout.Peer) bool { return m.Connected && !m.TooOld }
 
 func (p *Parent) askCensus(ctx context.Context, member uint64, call censusCall) (a censusAnswer, ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, censusLimit)

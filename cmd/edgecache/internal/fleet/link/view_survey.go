@@ -287,7 +287,7 @@ func (p *Parent) surveyCluster(ctx context.Context, q registry.FleetQuery, silen
 	down := question{q, viewLimit - askLimit}
 	if p.setup.Above == nil {
 		for _, m := range p.setup.Members.Peers() {
-			if isSilent := func(other rollout.Peer) bool { return other.ID == m.ID }; !m.TooOld && !slices.ContainsFunc(silent, isSilent) {
+			if isSilent := func(other rollout.Peer) bool { return other.ID == m.ID }; !slices.ContainsFunc(silent, isSilent) {
 				asked.Go(func() { take(m.Name, p.askMember(ctx, m.ID, down)) })
 			}
 		}

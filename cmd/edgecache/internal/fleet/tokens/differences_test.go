@@ -37,10 +37,9 @@ func TestAMemberWithOtherTokensIsNamed(t *testing.T) {
 func TestOnlyADifferenceThatOutlastsAReloadIsAFinding(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, "a", "b", "c")
-		c.members.Store("o", &member{name: "o"})
 		expect := func(want string) {
 			t.Helper()
-			if got := c.at("a").Finding(0) + c.at("a").Finding('b') + c.at("a").Finding('c') + c.at("a").Finding('o'); got != want {
+			if got := c.at("a").Finding(0) + c.at("a").Finding('b') + c.at("a").Finding('c'); got != want {
 				t.Errorf("%q, want %q", got, want)
 			}
 		}
@@ -54,11 +53,6 @@ func TestOnlyADifferenceThatOutlastsAReloadIsAFinding(t *testing.T) {
 		c.at("b").Configure([]Token{token(Admin, "admin", "of b")})
 		pass(reloadsTake + time.Second)
 		expect("lacks token leaf of http.tokens, unlike a, c")
-		c.at("a").do(registry.TokenRotate, "leaf")
-		c.at("a").refuses("leaf", registry.TokenStep{Action: registry.TokenFinish}, "the release of member o")
-		if report := c.at("a").do(registry.TokenRevoke, "leaf"); report.Done || report.Members[3].Error != errTooOld.Error() {
-			t.Errorf("a member of an older release confirms: %+v", report)
-		}
 	})
 }
 

@@ -23,7 +23,7 @@ const (
 	mostLeaves  = 100 // that one member names
 )
 
-var errTooOld = errors.New("its release cannot rotate or revoke tokens; upgrade it, or change its configuration")
+var errOtherCall = errors.New("the message is not about tokens")
 
 // A message is a call between members, and also its answer.
 type message struct {
@@ -62,7 +62,7 @@ func (m *message) encode() []byte {
 // Answer serves the call of another member. It returns nil if the call is not for this package.
 func (k *Keeper) Answer(from uint64, request []byte) []byte {
 	call, err := k.take(from, request)
-	if errors.Is(err, errTooOld) {
+	if errors.Is(err, errOtherCall) {
 		return nil
 	}
 	s := k.now.Load()
@@ -80,7 +80,7 @@ func (k *Keeper) Answer(from uint64, request []byte) []byte {
 func (k *Keeper) take(from uint64, text []byte) (m message, err error) {
 	text, ours := bytes.CutPrefix(text, []byte{callkind.Tokens})
 	if !ours {
-		return m, errTooOld
+		return m, errOtherCall
 	}
 	if err := json.Unmarshal(text, &m); err != nil {
 		return message{}, err
@@ -126,9 +126,6 @@ func (k *Keeper) addLeaves(m *message, token string, differs bool) {
 
 // exchange gives a member the node's record, and takes the member's.
 func (k *Keeper) exchange(ctx context.Context, with rollout.Peer, about string) (message, error) {
-	if with.TooOld {
-		return message{}, errTooOld
-	}
 	ctx, cancel := context.WithTimeout(ctx, callLimit)
 	defer cancel()
 	call := k.message(k.now.Load())
@@ -188,9 +185,7 @@ func (k *Keeper) inform(ctx context.Context, p rollout.Peer, h *heard) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	h.calling, h.due = false, time.Now().Add(repeatAfter)
-	if errors.Is(err, errTooOld) {
-		h.prints = nil
-	} else if err != nil {
+	if err != nil {
 		h.due = time.Now().Add(retryAfter)
 	}
 }

@@ -91,8 +91,6 @@ func (m *member) Call(_ context.Context, id uint64, request []byte) ([]byte, err
 	switch other := m.cluster.at(string(rune(id))); {
 	case other.down:
 		return nil, errors.New("no connection")
-	case other.Keeper == nil:
-		return []byte(`{"error":"the request: invalid character"}`), nil
 	default:
 		return other.Answer(uint64(m.name[0]), request), nil
 	}

@@ -74,11 +74,6 @@ func whoWaits(report *registry.TokenReport) error {
 	if report.Waiting > 0 {
 		return fmt.Errorf("connected leaves still need the old token (%d); its status names them, and --force locks them out", report.Waiting)
 	}
-	for _, m := range report.Members {
-		if m.Error == errTooOld.Error() {
-			return fmt.Errorf("the release of member %s cannot give its leaves the new token; upgrade it first, or give --force", m.Name)
-		}
-	}
 	return nil
 }
 

@@ -95,7 +95,6 @@ func (c *conn) answerPing() {
 	case c.setup.ClientsLogIn():
 		status, challenge = http.StatusUnauthorized, mirror.BasicChallenge
 	case !c.setup.loginIsOptional() || loggedIn:
-	case c.setup.peerLacksLogins != nil && c.setup.peerLacksLogins(): // a balancer may send the rest of an anonymous pull there
 	case root != "" && strings.HasPrefix(c.request.get("User-Agent"), "docker/"):
 		status, challenge = http.StatusUnauthorized, `Bearer realm="`+root+`",service="`+realmService+`"`
 	default:

@@ -59,9 +59,6 @@ type Setup struct {
 	Cache    Cache
 	Prefixes func(in string) []string // those of a registry with the keys of Consul, or nil; it may be nil too
 
-	// PeerLacksLogins reports whether another member knows no optional logins to a container registry. It may be nil.
-	PeerLacksLogins func() bool
-
 	// Uncached is told the path, as filters see it, of each request that passes or that one denies. It may be nil.
 	Uncached func(registry.Key)
 }
@@ -107,7 +104,6 @@ type setup struct {
 	aliases       aliases
 	snapshots     registry.Owner // keeps the parsed keys with each record of Consul's
 
-	peerLacksLogins func() bool
 }
 
 var setups atomic.Uint64
@@ -190,7 +186,7 @@ func (s *Server) Move(to Setup) {
 	next.sites, next.serial = next.Sites(), setups.Add(1)
 	next.handlers, next.needs, next.mirror, next.results = to.Handlers, to.Needs, to.Mirror, to.Results
 	next.refusal, next.backend, next.cache, next.prefixes = to.Refusal, to.Backend, to.Cache, to.Prefixes
-	next.peerLacksLogins, next.trustsProxies = to.PeerLacksLogins, to.TrustsProxies
+	next.trustsProxies = to.TrustsProxies
 	if next.prefixes == nil {
 		next.prefixes = func(string) []string { return nil }
 	}
