@@ -29,7 +29,7 @@ func (o Options) transport() (*transport.Transport, error) {
 	}
 	peers, err := transport.New(transport.Options{
 		Listen: o.PeerListen, Label: o.Label, Insecure: o.Insecure, Logger: log,
-		TLS: transport.TLS(o.TLS), Keys: keys.ForStreams,
+		TLS: transport.TLS(o.TLS), Keys: keys.Keys,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("gossip: %w", err)

@@ -98,7 +98,7 @@ func (n *Node) Open(local Local) error {
 	n.transport, err = transport.New(transport.Options{
 		Listen: n.opts.PeerListen, Label: n.opts.Label, Insecure: n.opts.Insecure, Logger: n.log,
 		TLS:  transport.TLS(n.opts.TLS),
-		Keys: n.keys.ForStreams, Hello: n.sayHello, Guests: n.opts.Guests, Unattached: n.members.noneCounts,
+		Keys: n.keys.Keys, Hello: n.sayHello, Guests: n.opts.Guests, Unattached: n.members.noneCounts,
 		Opened: n.streamOpened, Received: n.received, Overflowed: n.overflowed, Closed: n.streamClosed,
 	})
 	if err != nil {

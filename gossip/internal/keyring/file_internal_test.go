@@ -73,18 +73,6 @@ func TestCommentsOutliveARotation(t *testing.T) {
 	}
 }
 
-// An older node with the same file takes a byte order mark for a part of the
-// key.
-func TestAnOlderNodeWhoseFileHasAMarkIsLetIn(t *testing.T) {
-	k, err := Open(writeSecretFile(t, "\ufeff"+oneKey), "", nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got := texts(k.ForStreams()); !slices.Equal(got, []string{oneKey, "\ufeff" + oneKey}) {
-		t.Errorf("%q", got)
-	}
-}
-
 func texts(keys [][]byte) (list []string) {
 	for _, key := range keys {
 		list = append(list, string(key))

@@ -25,8 +25,7 @@ const (
 
 const meshKeyText = "edgecache gossip v1"
 
-// byteOrderMark is what some editors write at the beginning of a file. Older
-// nodes take it for a part of the first key.
+// byteOrderMark is what some editors write at the beginning of a file.
 const byteOrderMark = "\uFEFF"
 
 // MeshKey derives a key of the length that memberlist's cipher needs from a
@@ -44,8 +43,8 @@ func Fingerprint(key []byte) string {
 }
 
 // IDs returns the ids by which the protocol knows keys. They do not depend
-// on a byte order mark before the key, which an older node takes for a part of
-// the key.
+// on a byte order mark before the key. Lists of members store the ids of barred
+// keys, so that must not change.
 func IDs(keys [][]byte) (ids []protocol.NodeID) {
 	for _, key := range keys {
 		sum := sha256.Sum256(bytes.TrimPrefix(key, []byte(byteOrderMark)))

@@ -111,17 +111,6 @@ func (k *Ring) Keys() [][]byte {
 	return k.keys
 }
 
-// ForStreams returns the keys with which a peer is let in. Each key also counts
-// with a byte order mark before it, so that an older node with the same file is
-// let in.
-func (k *Ring) ForStreams() [][]byte {
-	keys := slices.Clone(k.Keys())
-	for _, key := range keys {
-		keys = append(keys, append([]byte(byteOrderMark), key...))
-	}
-	return keys
-}
-
 // Fingerprints returns the names of the keys, the one in use first.
 func (k *Ring) Fingerprints() []string {
 	list := []string{}
