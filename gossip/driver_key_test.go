@@ -7,14 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/edgecache/edgecache/gossip"
 	"github.com/edgecache/edgecache/internal/testkit"
-	"github.com/edgecache/edgecache/registry/registrytest"
 )
 
 // certified returns a change of options that gives each node a certificate of
@@ -113,27 +111,5 @@ func TestAnExpelledMemberKeepsNoGossipKeyThatWorks(t *testing.T) {
 	key := agree(t, all[:2]...)
 	if slices.ContainsFunc(all[2].node.AgreedKeys(), func(k []byte) bool { return bytes.Equal(k, key) }) {
 		t.Error("the expelled node has the new key")
-	}
-}
-
-func TestANodeWithCertificatesStartsThoughItsGossipPortIsTaken(t *testing.T) {
-	t.Parallel()
-	taken, err := net.ListenPacket("udp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer taken.Close()
-	certify, said := certified(t), &logBuffer{}
-	a := clusterWith(t, certify, "edge-1")[0]
-	b := newMember(t, "edge-2", registrytest.NewFake("r"), func(o *gossip.Options) {
-		certify(o)
-		o.Join, o.Listen = []string{a.node.Address()}, taken.LocalAddr().String()
-		o.Logger = slog.New(slog.NewTextHandler(said, nil))
-	})
-	b.start()
-	agree(t, a, b)
-	b.mustBeWell()
-	if text := said.String(); strings.Count(text, "gossip.listen cannot be used") != 1 {
-		t.Errorf("said once? %s", text)
 	}
 }

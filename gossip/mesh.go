@@ -67,24 +67,13 @@ const (
 	leaveTimeout  = 200 * time.Millisecond
 )
 
-// startMesh starts the mesh, if the node is to have one. A node with only
-// certificates starts even if it cannot listen at gossip.listen, because
-// earlier versions did not need that port. It takes any free port then, of
-// which peers are told.
+// startMesh starts the mesh, if the node is to have one.
 func (n *Node) startMesh() error {
 	if n.opts.Listen == "" {
 		return nil
 	}
 	m, err := n.openMesh(n.opts.Listen)
-	if err != nil && n.agreed != nil {
-		host, _, _ := net.SplitHostPort(n.opts.Listen)
-		var again error
-		if m, again = n.openMesh(net.JoinHostPort(host, "0")); again != nil {
-			n.log.Warn("gossip: gossip.listen cannot be used: this node works with its streams alone", "err", err)
-			return nil
-		}
-		n.log.Warn("gossip: gossip.listen cannot be used: this node gossips on another port", "at", m.at, "err", err)
-	} else if err != nil {
+	if err != nil {
 		return err
 	}
 	n.mesh.Store(m)

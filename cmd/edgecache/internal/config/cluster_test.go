@@ -30,10 +30,6 @@ func TestMemberlistListensWhereItMay(t *testing.T) {
 			t.Errorf("%s: listens at %q, want %q", text, cfg.Gossip.Listen, want)
 		}
 	}
-	taken := fmt.Sprintf("node: {data_dir: %s}\nadmin: {listen: \"127.0.0.1:7403\"}\ngossip: {tls: {cert: c.pem, key: k.pem, ca: ca.pem}}\n", dir)
-	if cfg, _ := parse(t, taken, nil, nil); cfg.Gossip.Listen != ":0" {
-		t.Errorf("beside an admin port 7403: listens at %q, want any free port", cfg.Gossip.Listen)
-	}
 	if cfg, _ := parse(t, "", nil, nil); cfg.Gossip.Listen != "" || cfg.Clustered() {
 		t.Errorf("a node without gossip: %+v", cfg.Gossip)
 	}

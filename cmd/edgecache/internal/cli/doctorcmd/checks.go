@@ -188,7 +188,7 @@ func portsOf(c *config.Config) []doctor.Port {
 	}
 	if c.Clustered() {
 		ports = append(ports, doctor.Port{Key: "gossip.peer_listen", Address: c.Gossip.PeerListen, TCP: true})
-		if c.Gossip.Listen != "" && !c.Gossip.AgreesOnKey() { // such a node takes another port if it has to
+		if c.Gossip.Listen != "" {
 			ports = append(ports, doctor.Port{Key: "gossip.listen", Address: c.Gossip.Listen, TCP: true, UDP: true})
 		}
 	}
