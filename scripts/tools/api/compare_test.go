@@ -76,19 +76,3 @@ func TestOnlyThePublicPackagesAndWhatTheyExposeCanBreak(t *testing.T) {
 		})
 	}
 }
-
-func TestOnlyListedFindingsAreAccepted(t *testing.T) {
-	const list = "# a comment\n\nclient: F: removed\n"
-	found := []string{module + "client: F: removed"}
-	if report := judge(found, list); report != "" {
-		t.Errorf("all findings are listed, and the report is:\n%s", report)
-	}
-	for want, report := range map[string]string{
-		"Restore the names:\n\tclient: G: removed\n": judge(append(found[:1:1], "client: G: removed"), list),
-		"Delete them:\n\tclient: F: removed\n":       judge(nil, list),
-	} {
-		if !strings.HasSuffix(report, want) || strings.Count(report, "\t") != 1 {
-			t.Errorf("report %q, want only %q", report, want)
-		}
-	}
-}

@@ -4,9 +4,7 @@
 package main
 
 import (
-	_ "embed"
 	"fmt"
-	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -37,11 +35,6 @@ var targets = []target{
 	{"client/micro", "linux", "amd64", []string{module + "client/micro"}},
 }
 
-// accepted has the findings that are no error.
-//
-//go:embed accepted.txt
-var accepted string
-
 func main() {
 	if len(os.Args) != 2 {
 		fmt.Fprintln(os.Stderr, "usage: api ROOT")
@@ -52,8 +45,12 @@ func main() {
 		fmt.Fprintln(os.Stderr, "api:", err)
 		os.Exit(1)
 	}
-	if report := judge(found, accepted); report != "" {
-		fmt.Print(report)
+	if len(found) > 0 {
+		slices.Sort(found)
+		fmt.Println("Programs that were written for the last release do not compile any more. Restore the names:")
+		for _, line := range slices.Compact(found) {
+			fmt.Println("\t" + strings.ReplaceAll(line, module, ""))
+		}
 		os.Exit(1)
 	}
 }
@@ -97,35 +94,4 @@ func checkOut(root, commit, dir string) error {
 		return fmt.Errorf("unpacking the release %s: %w: %s", commit, err, out)
 	}
 	return nil
-}
-
-// judge returns the report about the findings that are not accepted, and about
-// the accepted ones that were not found. It is empty if all is well.
-func judge(found []string, accepted string) string {
-	listed := map[string]bool{}
-	for line := range strings.Lines(accepted) {
-		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
-			listed[line] = true
-		}
-	}
-	unused := maps.Clone(listed)
-	var broken []string
-	for _, line := range found {
-		line = strings.ReplaceAll(line, module, "")
-		delete(unused, line)
-		if !listed[line] {
-			broken = append(broken, line)
-		}
-	}
-	const file = "scripts/tools/api/accepted.txt"
-	return section("Programs that were written for the last release do not compile any more. Restore the names:", broken) +
-		section("These lines of "+file+" do not apply any more. Delete them:", slices.Collect(maps.Keys(unused)))
-}
-
-func section(title string, lines []string) string {
-	if len(lines) == 0 {
-		return ""
-	}
-	slices.Sort(lines)
-	return title + "\n\t" + strings.Join(slices.Compact(lines), "\n\t") + "\n"
 }
