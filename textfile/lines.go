@@ -29,15 +29,6 @@ func EachLine(text []byte) iter.Seq[Line] {
 // Windows (CR LF) and of old Macs (CR). [Read] leaves them as they are, because
 // signatures and keys depend on each byte.
 func LineFeeds(text []byte) []byte {
-	if bytes.IndexByte(text, '\r') < 0 {
-		return text
-	}
-	out := make([]byte, 0, len(text))
-	for {
-		line, rest, found := bytes.Cut(text, []byte("\r"))
-		if out = append(out, line...); !found {
-			return out
-		}
-		out, text = append(out, '\n'), bytes.TrimPrefix(rest, []byte("\n"))
-	}
+	text = bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n"))
+	return bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
 }

@@ -45,10 +45,7 @@ func ReadPEM(path string) ([]byte, error) {
 	if isDER(data) {
 		return nil, fmt.Errorf("%s: in binary form (DER); PEM expected, which begins with -----BEGIN", path)
 	}
-	if text, err := Decode(data); err == nil {
-		return text, nil
-	}
-	return data, nil // there may be anything around the PEM blocks
+	return Decode(data), nil
 }
 
 // isDER reports whether data is an ASN.1 sequence of more than 127 bytes.

@@ -42,11 +42,7 @@ func TestASecretIsTheSameInAllSpellings(t *testing.T) {
 		}
 		before, behind := around[s.IntN(len(around))], around[s.IntN(3)]
 		read := func(secret string) (string, error) {
-			text, err := textfile.Decode(s.File(before + secret + behind))
-			if err != nil {
-				return "", err
-			}
-			return textfile.ParseSecret(text)
+			return textfile.ParseSecret(textfile.Decode(s.File(before + secret + behind)))
 		}
 		if got, err := read(string(secret)); got != string(secret) || err != nil {
 			t.Fatalf("seed %d: %q between %q and %q is read as %q, %v", seed, string(secret), before, behind, got, err)

@@ -125,10 +125,7 @@ func readKey(stdin io.Reader, path string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("the key: %w", err)
 	}
-	if text, err = textfile.Decode(text); err != nil {
-		return "", fmt.Errorf("%s: %w", from, err)
-	}
-	key, err := textfile.ParseSecret(text)
+	key, err := textfile.ParseSecret(textfile.Decode(text))
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", from, err)
 	}

@@ -156,10 +156,7 @@ func parseSignature(text []byte) (said string, signature []byte) {
 	if len(text) == ed25519.SignatureSize {
 		return "", text
 	}
-	if decoded, err := textfile.Decode(text); err == nil {
-		text = decoded
-	}
-	encoded := strings.ReplaceAll(string(text), "\r\n", "\n")
+	encoded := string(textfile.LineFeeds(textfile.Decode(text)))
 	if lines := strings.SplitAfterN(encoded, "\n", 4); len(lines) == 4 && lines[0] == signedForm+"\n" {
 		said, encoded = strings.Join(lines[:3], ""), lines[3]
 	}

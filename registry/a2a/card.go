@@ -113,7 +113,7 @@ func (s *Source) record(a *agent, shown, base string, card []byte) (*registry.Re
 	if err != nil {
 		return nil, errors.New("its URL is not understood")
 	}
-	rec, err := agentcard.RecordAt(a.name, textfile.Lenient(card), at)
+	rec, err := agentcard.RecordAt(a.name, textfile.Decode(card), at)
 	if err != nil {
 		return nil, err
 	}

@@ -148,7 +148,7 @@ func (w *walk) ask(ctx context.Context, d *document) {
 	case err != nil:
 		d.err = w.source.ofOne(d.at, err)
 	default:
-		entries, flaws, err := parseCatalogue(textfile.Lenient(resp.Body))
+		entries, flaws, err := parseCatalogue(textfile.Decode(resp.Body))
 		if err != nil {
 			d.err = w.source.ofOne(d.at, fmt.Errorf("%s: %w", d.at.shown(), err))
 			break

@@ -35,11 +35,7 @@ func spell(t *testing.T, want string, said any) {
 		if seed%3 == 0 {
 			text = s.JSON(said)
 		}
-		data, err := textfile.Decode(s.File(text))
-		if err != nil {
-			t.Fatalf("seed %d: %v:\n%s", seed, err, text)
-		}
-		records, err := file.Parse(data, file.FormatAuto)
+		records, err := file.Parse(textfile.Decode(s.File(text)), file.FormatAuto)
 		if err != nil || len(records) != 1 || records[0].Key.Name != "web" {
 			t.Fatalf("seed %d: %d records, %v:\n%s", seed, len(records), err, text)
 		}

@@ -73,7 +73,7 @@ func (s Speller) File(text string) []byte {
 		return []byte(text)
 	}
 	var data []byte
-	for _, unit := range utf16.Encode([]rune(text)) {
+	for _, unit := range utf16.Encode([]rune("\ufeff" + strings.TrimPrefix(text, "\ufeff"))) {
 		data = order.AppendUint16(data, unit)
 	}
 	return data

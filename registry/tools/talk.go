@@ -130,7 +130,7 @@ func (t *talk) receive(ctx context.Context, res *http.Response, id string) (*mes
 		if err != nil {
 			return nil, err
 		}
-		m, err := parseMessage(textfile.Lenient(data))
+		m, err := parseMessage(textfile.Decode(data))
 		if err == nil && !m.answers(id) {
 			err = errors.New("the answer belongs to another request")
 		}

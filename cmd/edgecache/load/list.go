@@ -93,24 +93,22 @@ func (l *List) open() error {
 	}
 	l.text = io.NewSectionReader(l.file, 0, info.Size())
 	if !info.Mode().IsRegular() {
-		if err := l.hold(l.file, func(b []byte) ([]byte, error) { return b, nil }); err != nil {
+		if err := l.hold(l.file, func(b []byte) []byte { return b }); err != nil {
 			return err
 		}
 	}
-	head := make([]byte, 4)
-	n, _ := l.text.ReadAt(head, 0) // the survey meets the same error
-	head = head[:n]
-	l.zipped = bytes.HasPrefix(head, []byte("\x1f\x8b"))
-	if l.zipped || bytes.HasPrefix(head, []byte{0, 0}) { // the reader skips zeros
-		return nil
+	head := make([]byte, 2)
+	_, _ = l.text.ReadAt(head, 0) // the survey meets the same error
+	switch string(head) {
+	case "\x1f\x8b":
+		l.zipped = true
+	case "\xff\xfe", "\xfe\xff":
+		return l.hold(l.text, textfile.Decode)
 	}
-	if text, err := textfile.Decode(head); err == nil && string(text) == strings.TrimPrefix(string(head), byteOrderMark) {
-		return nil
-	}
-	return l.hold(l.text, textfile.Decode)
+	return nil
 }
 
-func (l *List) hold(from io.Reader, decode func([]byte) ([]byte, error)) error {
+func (l *List) hold(from io.Reader, decode func([]byte) []byte) error {
 	text, err := io.ReadAll(io.LimitReader(from, textfile.MaxBytes+1))
 	if err != nil {
 		return err
@@ -118,9 +116,9 @@ func (l *List) hold(from io.Reader, decode func([]byte) ([]byte, error)) error {
 	if len(text) > textfile.MaxBytes {
 		return fmt.Errorf("more than %d MiB: a regular file in UTF-8 expected, plain or with gzip", textfile.MaxBytes>>20)
 	}
-	text, err = decode(text)
+	text = decode(text)
 	l.text = io.NewSectionReader(bytes.NewReader(text), 0, int64(len(text)))
-	return err
+	return nil
 }
 
 // read returns a reader at the first line.

@@ -90,7 +90,7 @@ func TestListsAreReadInEachFormat(t *testing.T) {
 func TestAListThatCannotBeSentIsRefused(t *testing.T) {
 	two := ownLog + "\nlevel=INFO msg=request mirror=n method=GET path=/n status=200"
 	for text, want := range map[string]string{
-		"": "no request", "web\n": "line 1", nginxLine(0, "PUT /a"): "--writes", two: "m, n: --mirror", zipped("/a\n/b\n")[:20]: "unexpected EOF", "PK\x03\x04": "zip",
+		"": "no request", "web\n": "line 1", nginxLine(0, "PUT /a"): "--writes", two: "m, n: --mirror", zipped("/a\n/b\n")[:20]: "unexpected EOF", "PK\x03\x04": "no request to send",
 		`[{"url":"/a"}]`: "one object a line", "PUT /a": "only with --writes", "/a\n/b\n" + nginxLine(0, "GET /c"): "one or the other",
 	} {
 		if _, err := openText(t, text, ListOptions{}); err == nil || !strings.Contains(err.Error(), want) {

@@ -29,10 +29,10 @@ func readKeys(path string) (f keyFile, err error) {
 	if err != nil {
 		return f, err
 	}
-	text, err := textfile.Decode(data)
-	isText := err == nil
+	text := textfile.Decode(data)
+	isText := !bytes.ContainsAny(text, "\x00\uFFFD") // the latter also matches what is not UTF-8
 	if !isText {
-		text = data // random bytes are good keys, too
+		text = data // random bytes are good keys too, even if they begin like a byte order mark
 	}
 	lines := textfile.Lines(text)
 	for _, line := range lines {

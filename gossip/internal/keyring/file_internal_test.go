@@ -42,6 +42,8 @@ func TestASecretFileIsReadAsPeopleSaveIt(t *testing.T) {
 		otherKey + "\n#x\n" + oneKey: {otherKey, oneKey},
 		"#only-line-0123456789":      {"#only-line-0123456789"},
 		random:                       {random},
+		"\xff\xfe\x01\xd8" + random:  {"\xff\xfe\x01\xd8" + random},
+		"k\x00" + random:             {"k\x00" + random},
 	} {
 		f, err := readKeys(writeSecretFile(t, text))
 		if got := texts(f.keys); err != nil || !slices.Equal(got, want) {

@@ -80,7 +80,7 @@ var kitImport = regexp.MustCompile(`"[^"\s]*/pdk/go\b`)
 // kitSum returns a sum that ignores what git on Windows does to a text, and the name of the
 // plugin's Go module. Marks on disk have such sums, so this must not change.
 func kitSum(text []byte) string {
-	text = kitImport.ReplaceAll(textfile.LineFeeds(textfile.Lenient(text)), []byte(`"pdk/go`))
+	text = kitImport.ReplaceAll(textfile.LineFeeds(textfile.Decode(text)), []byte(`"pdk/go`))
 	sum := sha256.Sum256(text)
 	return fmt.Sprintf("%x", sum[:8])
 }
