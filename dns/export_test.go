@@ -49,16 +49,6 @@ func ExpireLists(s *Server) {
 	}
 }
 
-// Joined returns how many queries wait for the exchange of another with a resolver.
-func Joined(s *Server) (n int) {
-	s.resolvers.mu.Lock()
-	defer s.resolvers.mu.Unlock()
-	for _, f := range s.resolvers.flights {
-		n += f.users - 1
-	}
-	return n
-}
-
 // InDoubt reports whether a stale answer gets the short TTL.
 var InDoubt = inDoubt
 

@@ -5,7 +5,8 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
-	"sync"
+
+	"golang.org/x/sync/singleflight"
 
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
@@ -25,22 +26,11 @@ type forwarder struct {
 	places  chan struct{} // has an element for each query over UDP that waits
 
 	unanswered unanswered
-
-	mu      sync.Mutex // protects flights
-	flights map[flightKey]*flight
-}
-
-type flightKey struct{ network, query string }
-
-// A flight is a query under way.
-type flight struct {
-	done  chan struct{} // closed once reply is set
-	reply []byte        // nil: no server answered
-	users int           // how many queries wait for it; forwarder.mu protects this
+	flights    singleflight.Group // by network and query
 }
 
 func newForwarder(s *Server, servers []string) *forwarder {
-	return &forwarder{s: s, servers: servers, list: outbound.NewServers(len(servers)), places: make(chan struct{}, mostForwarded), flights: map[flightKey]*flight{}}
+	return &forwarder{s: s, servers: servers, list: outbound.NewServers(len(servers)), places: make(chan struct{}, mostForwarded)}
 }
 
 // forwarderFor returns who must answer a query with this outcome, or nil.
@@ -123,26 +113,10 @@ func option(options []byte, code uint16) []byte {
 // share returns the answer to a query whose question ends at end, or nil. Other
 // callers may get the same bytes.
 func (f *forwarder) share(network string, query []byte, end, limit int) []byte {
-	key := flightKey{network, string(query)}
-	f.mu.Lock()
-	under := f.flights[key]
-	if under == nil {
-		under = &flight{done: make(chan struct{})}
-		f.flights[key] = under
-	}
-	under.users++
-	joins := under.users > 1
-	f.mu.Unlock()
-	if joins {
-		<-under.done
-		return under.reply
-	}
-	under.reply = f.ask(&exchange{network: network, query: query, end: end, limit: limit})
-	f.mu.Lock()
-	delete(f.flights, key)
-	f.mu.Unlock()
-	close(under.done)
-	return under.reply
+	reply, _, _ := f.flights.Do(network+string(query), func() (any, error) {
+		return f.ask(&exchange{network: network, query: query, end: end, limit: limit}), nil
+	})
+	return reply.([]byte)
 }
 
 // ask asks the servers in turn, and returns the first answer. One that fails or

@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"regexp"
+	"runtime/pprof"
+	"strings"
 	"testing"
 	"time"
 
@@ -81,10 +84,12 @@ func TestNonsenseOfAResolverIsNoAnswer(t *testing.T) {
 	}
 }
 
+// joinsAFlight matches the stack of a query that waits for the exchange of another.
+var joinsAFlight = regexp.MustCompile(`WaitGroup\)\.Wait\(.*\n.*\n.*singleflight`)
+
 // The other forwarder changes what dnsmasq or unbound would change. It answers the
-// first query only once that has come back to the node.
+// first query only once that has come back to the node. The test looks at all goroutines, so it runs alone.
 func TestALoopOfForwardersEndsAfterOneRound(t *testing.T) {
-	t.Parallel()
 	queries, release := make(chan *miekg.Msg, 2), make(chan struct{})
 	other := serveDNS(t, func(w miekg.ResponseWriter, q *miekg.Msg) {
 		queries <- q.Copy()
@@ -104,7 +109,11 @@ func TestALoopOfForwardersEndsAfterOneRound(t *testing.T) {
 	if err := back.WriteMsg(again); err != nil {
 		t.Fatal(err)
 	}
-	testkit.Until(t, "it waits for the first", func() bool { return dns.Joined(n.server) == 1 })
+	testkit.Until(t, "it waits for the first", func() bool {
+		var stacks strings.Builder
+		_ = pprof.Lookup("goroutine").WriteTo(&stacks, 2) // a builder takes all
+		return joinsAFlight.MatchString(stacks.String())
+	})
 	close(release)
 	if got := nextReply(t, first); got != "192.0.2.1 from 127.0.0.1" {
 		t.Errorf("the first client got %s", got)

@@ -2,6 +2,7 @@ package http
 
 import (
 	"bytes"
+	"encoding/hex"
 	"fmt"
 	"slices"
 	"strings"
@@ -125,7 +126,7 @@ func (c *call) setPath(registry, last []byte) error {
 
 // decode decodes percent-encoded text. It copies the text only if necessary. In
 // any case, the string is valid only until the call ends. If query is set, +
-// means a space.
+// means a space. Package url would allocate for each escape, also in a hit.
 func (c *call) decode(raw []byte, query bool) (string, error) {
 	if bytes.IndexByte(raw, '%') < 0 && (!query || bytes.IndexByte(raw, '+') < 0) {
 		return asString(raw), nil
@@ -138,10 +139,10 @@ func (c *call) decode(raw []byte, query bool) (string, error) {
 	for i := 0; i < len(raw); i++ {
 		switch b := raw[i]; {
 		case b == '%':
-			if i+2 >= len(raw) || unhex(raw[i+1]) < 0 || unhex(raw[i+2]) < 0 {
+			var err error
+			if out, err = hex.AppendDecode(out, raw[i+1:min(i+3, len(raw))]); err != nil || i+1 == len(raw) {
 				return "", fmt.Errorf("%q at byte %d: two hexadecimal digits expected after %%", raw[i:min(i+3, len(raw))], i)
 			}
-			out = append(out, byte(unhex(raw[i+1])<<4|unhex(raw[i+2])))
 			i += 2
 		case b == '+' && query:
 			out = append(out, ' ')
@@ -151,16 +152,4 @@ func (c *call) decode(raw []byte, query bool) (string, error) {
 	}
 	c.scratch = c.scratch[:len(c.scratch)+len(out)]
 	return asString(out), nil
-}
-
-func unhex(b byte) int {
-	switch {
-	case b >= '0' && b <= '9':
-		return int(b - '0')
-	case b >= 'a' && b <= 'f':
-		return int(b-'a') + 10
-	case b >= 'A' && b <= 'F':
-		return int(b-'A') + 10
-	}
-	return -1
 }

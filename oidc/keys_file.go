@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 
 	"github.com/go-jose/go-jose/v4"
+
+	"github.com/edgecache/edgecache/internal/base/durable"
 )
 
 // kept is the content of the file with the keys.
@@ -61,20 +63,8 @@ func (k *keys) keep(set *keySet) error {
 	if err != nil {
 		return err
 	}
-	dir := filepath.Dir(k.options.File)
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := os.MkdirAll(filepath.Dir(k.options.File), 0o700); err != nil {
 		return err
 	}
-	f, err := os.CreateTemp(dir, filepath.Base(k.options.File)+".*")
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(text)
-	if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
-		err = os.Rename(f.Name(), k.options.File)
-	}
-	if err != nil {
-		return errors.Join(err, os.Remove(f.Name()))
-	}
-	return nil
+	return durable.WriteFile(k.options.File, text)
 }

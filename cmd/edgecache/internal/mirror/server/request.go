@@ -275,15 +275,7 @@ func (r *request) dropHopByHop() {
 
 func sameName(a, b string) bool { return len(a) == len(b) && strings.EqualFold(a, b) }
 
-func trim(s string) string {
-	for s != "" && (s[0] == ' ' || s[0] == '\t') {
-		s = s[1:]
-	}
-	for s != "" && (s[len(s)-1] == ' ' || s[len(s)-1] == '\t') {
-		s = s[:len(s)-1]
-	}
-	return s
-}
+func trim(s string) string { return strings.Trim(s, " \t") }
 
 // asString returns b as a string without a copy. The string changes if b does.
 func asString(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
