@@ -262,7 +262,7 @@ func everyCommand(t *testing.T, n *node, out io.Writer) {
 		"tools": {{}, {"web"}, {"--rank", "web"}}, "version": {{}}, "help": {{}}, "completion": {{"bash"}}, "plugin": {{"inspect", "../wasm-examples/json-over-http/rust/json-over-http.wasm"}},
 		"serve":  {{"--config", n.config}}, // fails, because the node uses these ports and this directory
 		"reload": {{}}, "token": {{"new", "ci", "--config", n.config}},
-		"init":  {{"127.0.0.2", "--dir", t.TempDir(), "--config", n.config}},
+		"init":  {{"127.0.0.2", "--dir", t.TempDir(), "--shared", n.config}},
 		"audit": {{auditOf(n)}, {auditOf(n), "-o", "json"}},
 		"load":  {{"--for", "1s", "--rate", "20", "--names", "2"}},
 		"demo":  nil, // runs a node of its own, which has none of these secrets

@@ -79,6 +79,6 @@ func TestEveryCommandAcceptsConfig(t *testing.T) {
 	expectRun(t, cli.ExitDone, "edgecache", "--config", "none.yaml", "version")
 	expectRun(t, cli.ExitDone, "complete", "completion", "bash", "--config", "none.yaml")
 	expectRun(t, cli.ExitUsage, "did you mean serve --config?", "--config", "none.yaml")
-	expectRun(t, cli.ExitUsage, "none.yaml is ignored", "plugin", "record", "--config", "none.yaml")
+	expectRun(t, cli.ExitUsage, "what to record?", "plugin", "record", "--config", "none.yaml")
 	expectRun(t, cli.ExitFailed, "none.yaml", "members", "leaves", "--config", "none.yaml")
 }

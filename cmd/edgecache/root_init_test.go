@@ -13,13 +13,14 @@ func TestInitWritesFoldersThatPassTheCheckWhereverTheyAre(t *testing.T) {
 	config := testkit.Files(t, "registries.yaml", "# ours\nregistries: [{name: own, type: file, path: '*.json'}, {name: c, type: consul, address: 'http://127.0.0.1:1', token_file: c.token}]",
 		"web.json", `{"services": []}`, "c.token", "the-token-of-consul", "json.yaml", `{"cache": {"memory": "77MiB"}}`)
 	t.Chdir(t.TempDir())
-	said := expectRun(t, 0, "sudo cp -rb edge-1.example/. /etc/edgecache", "init", "edge-1.example", "10.0.0.2", "--shared", config)
+	said := expectRun(t, 0, "sudo cp -rb edge-1.example/. /etc/edgecache", "init", "edge-1.example", "10.0.0.2", "--shared", config,
+		"--config", filepath.Join(filepath.Dir(config), "json.yaml")) // a script may pass that to any command
 	const like = "--like=cluster/10.0.0.2/edgecache.yaml"
 	expectRun(t, 0, "wrote", "init", "--role", "leaf", "branches", like)
 	expectRun(t, 1, "is not in admin.tokens", "init", "edge-9", "--like", "cluster/branches/edgecache.yaml")
 	said += expectRun(t, 0, "https://[fd00::3]:7400", "init", "fd00::3", like)
 	said += expectRun(t, 0, "do not apply to leaves", "init", "--role", "parent", "site-1", like)
-	said += expectRun(t, 0, "any number of machines", "init", "--role", "leaf", "shops", "--parent", "site-1", "--config", filepath.Join(filepath.Dir(config), "json.yaml"))
+	said += expectRun(t, 0, "any number of machines", "init", "--role", "leaf", "shops", "--parent", "site-1", "--shared", filepath.Join(filepath.Dir(config), "json.yaml"))
 	expectRun(t, 1, "leaves have no certificate", "init", "--renew", "shops")
 	said += expectRun(t, 0, "Wrote 4 certificates", "init", "--renew")
 	for folder, wants := range map[string][]string{
@@ -51,7 +52,7 @@ func TestInitWritesFoldersThatPassTheCheckWhereverTheyAre(t *testing.T) {
 func TestInitLetsLeavesInvalidateOnlyTheMirrors(t *testing.T) {
 	config := testkit.Files(t, "registries.yaml", "registries: [{name: c, type: consul}, {name: api, type: http, address: 'http://127.0.0.1:1', listen: '127.0.0.1:8081'}]")
 	t.Chdir(t.TempDir())
-	expectRun(t, 0, "", "init", "edge-1.example", "--config", config)
+	expectRun(t, 0, "", "init", "edge-1.example", "--shared", config)
 	expectRun(t, 0, "", "init", "--role", "parent", "site-1", "--like=cluster/edge-1.example/edgecache.yaml")
 	expectRun(t, 0, "invalidates only the mirrors", "init", "--role", "leaf", "shops", "--like=cluster/edge-1.example/edgecache.yaml")
 	for _, folder := range []string{"edge-1.example", "site-1"} {
@@ -67,7 +68,7 @@ func TestInitGivesNodesOnOneMachineTheirOwnAddresses(t *testing.T) {
   listen: 127.0.0.1:808 # stays a comment
 registries: [{name: api, type: http, address: 'http://127.0.0.1:1', listen: '127.0.0.1:8081'}]`)
 	t.Chdir(t.TempDir())
-	expectRun(t, 0, "the address of its node", "init", "127.0.0.2", "127.0.0.3", "--config", config)
+	expectRun(t, 0, "the address of its node", "init", "127.0.0.2", "127.0.0.3", "--shared", config)
 	expectRun(t, 0, "the address of its node", "init", "127.0.0.4", "--like=cluster/127.0.0.2/edgecache.yaml")
 	for _, host := range []string{"127.0.0.2", "127.0.0.3", "127.0.0.4"} {
 		text, err := os.ReadFile(filepath.Join("cluster", host, "edgecache.yaml"))
@@ -95,7 +96,7 @@ func TestASharedMirrorCanHaveTheCertificateOfEachNode(t *testing.T) {
 func TestInitAndCheckSayThatNoTokenMayWrite(t *testing.T) {
 	config := testkit.Files(t, "registries.yaml", "consul: {proxy: on}\nregistries: [{name: c, type: consul}, {name: users, type: redis, write: true}, {name: pages, type: redis}]")
 	t.Chdir(t.TempDir())
-	for _, command := range [][]string{{"init", "edge-1.example", "--config", config}, {"check", "--config", "cluster/edge-1.example/edgecache.yaml"}} {
+	for _, command := range [][]string{{"init", "edge-1.example", "--shared", config}, {"check", "--config", "cluster/edge-1.example/edgecache.yaml"}} {
 		said := expectRun(t, 0, "--scope write --registry users", command...)
 		if !strings.Contains(said, "--scope write --registry c\n") || strings.Contains(said, "--registry pages") {
 			t.Errorf("%s says: %s", command[0], said)
@@ -124,7 +125,7 @@ func TestInitRefusesWhatCouldNotWork(t *testing.T) {
 	expectRun(t, 1, "no cluster in cluster", "init", "--renew", "--config", "none.yaml")
 	expectRun(t, 2, "member, leaf or parent expected", "init", "edge-1", "--role", "boss")
 	expectRun(t, 2, "--port 65534", "init", "edge-1", "--port", "65534")
-	expectRun(t, 1, "rename that file", "init", "edge-1", "--config", testkit.Files(t, "edgecache.yaml", "registries: [{name: a, type: file, path: ./edgecache.yaml}]"))
+	expectRun(t, 1, "rename that file", "init", "edge-1", "--shared", testkit.Files(t, "edgecache.yaml", "registries: [{name: a, type: file, path: ./edgecache.yaml}]"))
 	for text, want := range map[string]string{
 		"http: {cors: [none]}": "init writes the section http itself",
 		"cache: {tll: 1s}":     "did you mean ttl?",
@@ -135,9 +136,9 @@ func TestInitRefusesWhatCouldNotWork(t *testing.T) {
 		"registries: [{name: a, type: http, listen: ':7480', token_file: /only/on/the/host}]": "address: missing",
 		"filters: [{name: f, plugin: ./c.yaml}]":                                              "has written nothing",
 	} {
-		expectRun(t, 1, want, "init", "edge-1", "--config", testkit.Files(t, "c.yaml", text))
+		expectRun(t, 1, want, "init", "edge-1", "--shared", testkit.Files(t, "c.yaml", text))
 	}
-	expectRun(t, 1, "a leaf has no registries", "init", "--role", "leaf", "shops", "--config", testkit.Files(t, "c.yaml", "registries: []"))
+	expectRun(t, 1, "a leaf has no registries", "init", "--role", "leaf", "shops", "--shared", testkit.Files(t, "c.yaml", "registries: []"))
 	if left, err := os.ReadDir("."); err != nil || len(left) > 0 {
 		t.Errorf("init leaves %v, %v", left, err)
 	}

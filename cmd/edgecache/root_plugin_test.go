@@ -17,7 +17,7 @@ func TestWhatIsRecordedOfARegistryIsAFixture(t *testing.T) {
 	defer server.Close()
 	authority := testkit.Files(t, "ca.pem", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})))
 	fixture := filepath.Join(filepath.Dir(authority), "recorded.yaml")
-	args := []string{"record", echoModule, "--allow", server.URL, "--config", `{"url": "` + server.URL + `"}`, "--lookup", "web,db", "--list", "--poll", "-o", fixture}
+	args := []string{"record", echoModule, "--allow", server.URL, "--settings", `{"url": "` + server.URL + `"}`, "--config", "node.json", "--lookup", "web,db", "--list", "--poll", "-o", fixture}
 	if code, out, errs := plugin(t, args...); code != 0 || !strings.Contains(errs, "lookup web failed, and the fixture expects that: ") || !strings.Contains(errs, "certificate") {
 		t.Errorf("without its authority: %d %s\n%s", code, out, errs)
 	}

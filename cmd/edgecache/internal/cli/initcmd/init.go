@@ -61,8 +61,6 @@ func Command(g *cli.Globals) *cobra.Command {
 	flags := c.Flags()
 	flags.StringVar(&f.dir, "dir", cli.DefaultDir, "directory for the folders")
 	flags.StringVar(&f.file, "shared", "", "file with sections for all these nodes, such as registries (default: those of the first members)")
-	flags.StringVar(&f.file, "config", "", "another name of --shared")
-	flags.Lookup("config").Hidden = true
 	flags.StringVar(&f.role, "role", string(setup.Member), "member, leaf, or parent: a leaf that takes leaves")
 	flags.StringSliceVar(&f.plan.Parents, "parent", nil, "HOST or HOST:PORT that these leaves dial; repeatable (default: the members)")
 	flags.StringVar(&f.plan.Site, "site", "", "a parent of the site that is behind --parent, if that is a load balancer")

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"time"
@@ -22,7 +21,6 @@ import (
 type recorder struct {
 	files     pluginFiles
 	config    string
-	byAlias   bool // --config has set config
 	allow     []string
 	secrets   map[string]string
 	reveal    map[string]string
@@ -45,9 +43,6 @@ func pluginRecordCommand(std streams) *cobra.Command {
 		Example: "  edgecache plugin record shop --settings '{\"url\": \"http://127.0.0.1:8080\"}' --allow http://127.0.0.1:8080 --lookup web",
 		Args:    term.Args(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if r.byAlias && cmd.Flags().Changed("settings") {
-				fmt.Fprintln(std.err, "warning: --config is another name of --settings, and the last one counts, so the earlier value is ignored")
-			}
 			cases := r.cases()
 			if len(cases) == 0 {
 				return term.Usage(cmd, errors.New("what to record? --lookup NAME, --list, --poll or --watch DURATION expected"))
@@ -58,15 +53,6 @@ func pluginRecordCommand(std streams) *cobra.Command {
 	r.files.flags(c, false)
 	r.files.remoteFlags(c)
 	c.Flags().StringVar(&r.config, "settings", "{}", "the plugin's settings, as `JSON`")
-	c.Flags().Func("config", "another name of --settings", func(text string) error {
-		if ext := filepath.Ext(text); ext == ".yaml" || ext == ".yml" { // scripts pass a node's file to all commands
-			fmt.Fprintf(std.err, "warning: --config %s is ignored; give the plugin's settings with --settings, as JSON\n", text)
-		} else {
-			r.config, r.byAlias = text, true
-		}
-		return nil
-	})
-	c.Flags().Lookup("config").Hidden = true
 	c.Flags().StringArrayVar(&r.allow, "allow", nil, "an origin, a socket or names in the DNS that it may reach; repeatable")
 	c.Flags().StringArrayVar(&r.resolvers, "resolver", nil, "a DNS server for its queries; repeatable (default: the system's)")
 	c.Flags().StringToStringVar(&r.via, "via", nil, "ORIGIN=PATH, for HTTP over a Unix socket; repeatable")
