@@ -27,9 +27,6 @@ type Reserve struct {
 	Refusal    error // only of a mirror: see Options.Refusal
 }
 
-// OriginFails reports whether the origin of a mirror fails or refuses requests.
-func (r *Reserve) OriginFails() bool { return r.Status != 0 || r.Unanswered || r.Refusal != nil }
-
 // Add counts the records of another registry too.
 func (r *Reserve) Add(other Reserve) {
 	r.Uncounted = r.Uncounted || other.Uncounted

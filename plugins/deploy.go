@@ -75,12 +75,6 @@ func (h *Host) RecheckFilter(ctx context.Context, former filter.Options) (uint64
 // them needs no server.
 func (h *Host) Spare(sources []guest.Source) { h.cache.Spare(sources) }
 
-// RunsBinary reports whether a plugin runs the binary that a source has, whatever its manifest.
-func (h *Host) RunsBinary(s guest.Source) bool {
-	m, err := h.cache.Load(s.Plugin, s.Manifest, s.SHA256)
-	return err == nil && h.runs(s, m)
-}
-
 func (h *Host) runs(s guest.Source, m *guest.Module) bool {
 	return slices.ContainsFunc(h.Status(), func(p registry.PluginStatus) bool {
 		return EntryKind(p.Kind) == s.Kind && p.Name == s.Name && p.SHA256 == m.SHA256

@@ -9,7 +9,6 @@ import (
 
 	"github.com/edgecache/edgecache/plugins/adapter"
 	"github.com/edgecache/edgecache/plugins/guest"
-	"github.com/edgecache/edgecache/registry"
 )
 
 // Compare tries the new versions of the plan's filters, and those of adapters with
@@ -65,29 +64,4 @@ func (p *Plan) Try(ctx context.Context, adapters []adapter.Options, held guest.H
 		}
 	}
 	return errors.Join(errs...)
-}
-
-// ReloadAfterTrial is [Host.Reload] for a version that passes [Plan.Try].
-func (h *Host) ReloadAfterTrial(ctx context.Context, name string, held guest.Held) error {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	changes, err := h.filters.PrepareOne(name)
-	var adapters []adapter.Options
-	if o, ok := h.adapters.Options(name); ok && errors.Is(err, registry.ErrNotFound) {
-		adapters = append(adapters, o)
-		changes, err = h.filters.Unchanged(), nil
-	}
-	if err != nil {
-		return err
-	}
-	if err = (&Plan{h, changes}).Try(ctx, adapters, held); err == nil && adapters != nil {
-		err = h.adapters.Reload(name)
-	}
-	if err != nil {
-		changes.Abandon()
-		return err
-	}
-	changes.Commit()
-	h.prune()
-	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/plugins/filter"
+	"github.com/edgecache/edgecache/plugins/guest"
 )
 
 // handlerEntry returns a handler whose function has this body.
@@ -53,7 +54,7 @@ func (c *clientCall) Sample() web.Sample {
 
 func hostOf(t *testing.T, o filter.Options) *plugins.Host {
 	testkit.WithoutRace(t) // one goroutine compiles the engine, ten times as slowly
-	h, err := plugins.NewHost([]filter.Options{o}, plugins.HostOptions{Options: plugins.Defaults()})
+	h, err := plugins.NewHost([]filter.Options{o}, plugins.HostOptions{Options: guest.Defaults()})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -244,9 +244,14 @@ func TestARefusedVersionDoesNotRunAfterARestart(t *testing.T) {
 	refuse()
 	start(bad, good, why).Close()
 	h := start(bad, good, why)
-	if err := h.ReloadAfterTrial(t.Context(), "f", holdsNothing{}); err == nil {
+	plan, err := h.PrepareReload("f")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := plan.Try(t.Context(), nil, holdsNothing{}); err == nil {
 		t.Error("a trial without names has lifted the refusal")
 	}
+	plan.Abandon()
 	if err := h.Reload("f"); err != nil {
 		t.Fatal(err)
 	}

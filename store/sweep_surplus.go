@@ -6,24 +6,8 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// A Surplus tells which entries another node keeps too.
-type Surplus = interface {
-	HasSurplus() bool
-	// GiveUp reports whether an entry is one of these. It is then about to be deleted.
-	GiveUp(registry.Key) bool
-}
-
-// EvictFirst makes each eviction take the surplus next after the entries that are overdue, in the usual order.
-func (s *Store) EvictFirst(surplus Surplus) {
-	s.EvictInTurn(func() []func(registry.Key) bool {
-		if !surplus.HasSurplus() {
-			return nil
-		}
-		return []func(registry.Key) bool{surplus.GiveUp}
-	})
-}
-
-// EvictInTurn is [Store.EvictFirst] for several groups of entries, each given by its [Surplus.GiveUp].
+// EvictInTurn makes each eviction take several groups of entries next after those that are overdue, such as the
+// entries that another node keeps too. A group reports whether it has an entry, which is then about to be deleted.
 // An eviction calls groups only if the overdue entries were not enough.
 func (s *Store) EvictInTurn(groups func() []func(registry.Key) bool) { s.surplus.Store(&groups) }
 

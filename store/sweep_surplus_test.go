@@ -8,12 +8,6 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-type surplusName string
-
-func (surplusName) HasSurplus() bool { return true }
-
-func (s surplusName) GiveUp(k registry.Key) bool { return k.Name == string(s) }
-
 func TestAnEvictionTakesTheOverdueThenTheSurplusAndThenTheOldest(t *testing.T) {
 	t.Parallel()
 	s := openJudged(t)
@@ -21,7 +15,9 @@ func TestAnEvictionTakesTheOverdueThenTheSurplusAndThenTheOldest(t *testing.T) {
 		mustWrite(t, s, []*registry.Stored{expiring(fmt.Sprint(i), time.Duration(i+1)*time.Minute, 10)}, nil)
 	}
 	mustWrite(t, s, []*registry.Stored{expiring("overdue", -time.Minute, 10)}, nil)
-	s.EvictFirst(surplusName("2"))
+	s.EvictInTurn(func() []func(registry.Key) bool {
+		return []func(registry.Key) bool{func(k registry.Key) bool { return k.Name == "2" }}
+	})
 	for i, name := range []string{"overdue", "2", "0"} {
 		if _, err := s.evictBytes(s.dir.Load(), 1, false); err != nil {
 			t.Fatal(err)

@@ -187,9 +187,6 @@ func (c *Chain) Status() (list []registry.PluginStatus) {
 	return list
 }
 
-// Degraded returns the texts of [Chain.Faults].
-func (c *Chain) Degraded() (lines []string) { return fault.Texts(c.Faults()) }
-
 // Faults returns one for each filter whose breaker is open, for each handler that fails, and for each
 // of either that runs an older version than that of its file.
 func (c *Chain) Faults() (list []registry.Fault) {

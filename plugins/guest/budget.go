@@ -74,18 +74,8 @@ func (i *Instance) fund(fuel int32, work time.Duration) {
 	i.give()
 }
 
-// CallWithin calls an export of the guest, with the fuel that the manifest asks
-// for, if it does. The call must end before ctx does. CallWithin returns the guest's
-// code, and the fuel that was used. After an error, which is a [*Failure], the
-// instance must not be used again.
-func (i *Instance) CallWithin(ctx context.Context, f api.Function) (code int32, spent int64, err error) {
-	var used Usage
-	code, err = i.Step(ctx, f, &used)
-	return code, used.Fuel, err
-}
-
 // Renew gives the call under way all its fuel again, and returns how much it had used.
-// Only a host function may call it, during [Instance.CallWithin].
+// Only a host function may call it, during [Instance.Step].
 func (i *Instance) Renew() (spent int64) {
 	b := &i.budget
 	spent = i.Spent()

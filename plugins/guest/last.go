@@ -37,7 +37,7 @@ func (s *Source) from() []byte {
 	return []byte(path + "\n" + s.Manifest + "\n")
 }
 
-// KeepLast keeps a module that runs, so that [Cache.Last] finds it.
+// KeepLast keeps a module that runs, so that a later start finds it.
 func (c *Cache) KeepLast(s Source, m *Module) {
 	files := m.files
 	if m.files = nil; files == nil {
@@ -82,10 +82,8 @@ func (c *Cache) writeLast(dir string, files map[string][]byte) error {
 	return os.Rename(work, dir)
 }
 
-// Last loads the module that a plugin ran last. If there is none, or the
-// configuration now names another path, it returns [fs.ErrNotExist].
-func (c *Cache) Last(s Source) (*Module, error) { return c.last(s, false) }
-
+// last loads the module that a plugin ran last. It returns [fs.ErrNotExist] if there is none or,
+// without anyPath, if the configuration now names another path.
 func (c *Cache) last(s Source, anyPath bool) (*Module, error) {
 	c.mu.Lock()
 	dir := filepath.Join(c.dir+lastSuffix, s.entry())

@@ -32,7 +32,6 @@ type Stats struct {
 	mu       sync.Mutex // protects the fields below
 	failures map[string]uint64
 	last     *Failure
-	lastAt   time.Time
 	pools    []Counter // the pools of filters, which count their own calls
 }
 
@@ -96,7 +95,7 @@ func (s *Stats) Failed(f *Failure) uint64 {
 	if s.failures == nil {
 		s.failures = map[string]uint64{}
 	}
-	s.last, s.lastAt = f, time.Now()
+	s.last = f
 	s.failures[f.Kind]++
 	return s.failures[f.Kind]
 }
@@ -110,17 +109,6 @@ func (s *Stats) Well() {
 
 // Failing reports whether the last call failed.
 func (s *Stats) Failing() bool { return s.row.Load() != 0 }
-
-// Since returns how long ago the last failure was. ok is false if it was not of
-// this kind.
-func (s *Stats) Since(kind string) (ago time.Duration, ok bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.last == nil || s.last.Kind != kind {
-		return 0, false
-	}
-	return time.Since(s.lastAt), true
-}
 
 // A striped counter has several parts, so that processors do not wait for each
 // other when they count.

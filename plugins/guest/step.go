@@ -31,8 +31,9 @@ func (u *Usage) Exhausted(m *Module) error {
 	return Fail("deadline", fmt.Errorf("it has not ended after %s of work in %d steps: look for an endless loop, or do less in one call", (callWork+u.Granted).Round(workShown), u.Steps))
 }
 
-// Step is like [Instance.CallWithin] for one step of a call that may wait between its steps.
-// It adds to used.
+// Step calls an export of the guest, as one step of a call that may wait between its steps. The call has
+// the fuel that the manifest asks for, if it does, and must end before ctx does. Step adds to used, and
+// returns the guest's code. After an error, which is a [*Failure], the instance must not be used again.
 func (i *Instance) Step(ctx context.Context, f api.Function, used *Usage) (code int32, err error) {
 	i.forget()
 	if used.Steps++; used.Steps == 1 {
