@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/internal/model/watch"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -158,7 +159,7 @@ func TestOnlyTheRegistrysWordMakesAWatchedEntryYounger(t *testing.T) {
 		s.says("a", registry.Evidence{Asked: time.Now(), Relayed: true, Stale: true})
 		s.emits(registry.Event{Kind: registry.EventAlive})
 		beginsWith(t, "r: a stale age=0s")(cached(c, "web"))
-		if _, degraded := c.Ready(); !strings.Contains(strings.Join(degraded, ""), "already stale") {
+		if _, degraded := c.Ready(); !strings.Contains(strings.Join(fault.Texts(degraded), ""), "already stale") {
 			t.Errorf("degraded: %q; want the stale answer", degraded)
 		}
 		s.says("a", registry.Evidence{})

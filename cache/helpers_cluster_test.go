@@ -16,6 +16,7 @@ import (
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
@@ -143,7 +144,7 @@ func askedTwice(c *cache.Cache, name string) (registry.Answer, error) {
 
 func (m *mate) degraded() string {
 	_, list := m.Ready()
-	return strings.Join(list, "; ")
+	return strings.Join(fault.Texts(list), "; ")
 }
 
 func (m *mate) others() (list []*mate) {

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/health"
-	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -292,8 +291,8 @@ func (c *Cache) Report() (registry.Report, bool) {
 	return l.reportOf(n), true
 }
 
-// Ready returns [Cache.Loaded], and the texts of [Cache.Faults].
-func (c *Cache) Ready() (ready bool, degraded []string) { return c.Loaded(), fault.Texts(c.Faults()) }
+// Ready returns [Cache.Loaded], and [Cache.Faults].
+func (c *Cache) Ready() (ready bool, faults []registry.Fault) { return c.Loaded(), c.Faults() }
 
 // Loaded reports whether the first load has ended, or Options.ReadyAfter has passed.
 func (c *Cache) Loaded() (ready bool) {

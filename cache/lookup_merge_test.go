@@ -34,7 +34,7 @@ func TestAMergeHasNoMoreInstancesThanAnyRegistry(t *testing.T) {
 			t.Errorf("from %s to %s, want those of the first registry and then of the second", first, last)
 		}
 		_, degraded := c.Ready()
-		if len(degraded) != 1 || !strings.Contains(degraded[0], "registry both") || !strings.Contains(degraded[0], "the last 10000") {
+		if len(degraded) != 1 || !strings.Contains(degraded[0].Text, "registry both") || !strings.Contains(degraded[0].Text, "the last 10000") {
 			t.Errorf("degraded: %q", degraded)
 		}
 		parts[1].Put("web", instance("x"))

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -88,7 +89,7 @@ func TestTheLastAnswerAndTheBeginningOfAnOutageOutlastReloads(t *testing.T) {
 		}
 		expectDown := func(duration string) {
 			t.Helper()
-			if _, got := c.Ready(); !strings.Contains(strings.Join(got, "; "), "registry r down "+duration) {
+			if _, got := c.Ready(); !strings.Contains(strings.Join(fault.Texts(got), "; "), "registry r down "+duration) {
 				t.Errorf("%q, want an outage of %s", got, duration)
 			}
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -96,7 +97,7 @@ func TestASingleNodeShortensFreshnessWhenItsWatchEnds(t *testing.T) {
 				end(f)
 				time.Sleep(15 * time.Second)
 				_, degraded := c.Ready()
-				if a, err := cached(c, "web"); a.TTL > 5*time.Second || !strings.Contains(strings.Join(degraded, ";"), "watch for changes does not work") {
+				if a, err := cached(c, "web"); a.TTL > 5*time.Second || !strings.Contains(strings.Join(fault.Texts(degraded), ";"), "watch for changes does not work") {
 					t.Errorf("%s, fresh for %s; degraded: %q", describe(a, err), a.TTL, degraded)
 				}
 			})
@@ -250,7 +251,7 @@ func TestFreshnessIsWholeAgainIfALookupEndsTheOutageBeforeTheWatchDoes(t *testin
 			c.Lookup(t.Context(), now("web"))
 			time.Sleep(20 * time.Second)
 		}
-		if _, degraded := c.Ready(); !strings.Contains(strings.Join(degraded, ";"), "watch for changes does not work") {
+		if _, degraded := c.Ready(); !strings.Contains(strings.Join(fault.Texts(degraded), ";"), "watch for changes does not work") {
 			t.Fatalf("in the outage, degraded is %q", degraded)
 		}
 		mend()

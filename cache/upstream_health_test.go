@@ -185,7 +185,7 @@ func TestOneRequestWithoutAnAnswerIsReportedUntilTheOriginAnswersOrIsDown(t *tes
 			t.Helper()
 			synctest.Wait()
 			ready, degraded := c.Ready()
-			if s := c.Registries()[0]; s.State != state || !ready || !strings.HasSuffix(strings.Join(degraded, ""), why) {
+			if s := c.Registries()[0]; s.State != state || !ready || !strings.HasSuffix(strings.Join(fault.Texts(degraded), ""), why) {
 				t.Fatalf("the mirror is %s, want %s; ready: %t; degraded: %q, want %q", s.State, state, ready, degraded, why)
 			}
 		}

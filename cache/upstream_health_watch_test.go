@@ -25,7 +25,7 @@ func TestAWatchThatBreaksIsToldAtOnceUntilItRunsAgain(t *testing.T) {
 		synctest.Wait()
 		ready, degraded := c.Ready()
 		if s := c.Registries()[0]; !ready || s.State != "degraded" || !strings.Contains(s.LastError, "service:read") ||
-			len(degraded) != 1 || !strings.Contains(degraded[0], "registry r: a token with service:read") {
+			len(degraded) != 1 || !strings.Contains(degraded[0].Text, "registry r: a token with service:read") {
 			t.Errorf("ready %v, degraded %q, %+v", ready, degraded, s)
 		}
 		f.SetError(nil)

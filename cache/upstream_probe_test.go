@@ -70,7 +70,7 @@ func TestAnOutageCountsFromItsFirstFailureAndHasAReason(t *testing.T) {
 		f.SetError(errIO)
 		c.Lookup(t.Context(), now("web"))
 		time.Sleep(10 * time.Second)
-		if _, degraded := c.Ready(); len(degraded) != 1 || degraded[0] != "registry r down 10s: "+errIO.Error() {
+		if _, degraded := c.Ready(); len(degraded) != 1 || degraded[0].Text != "registry r down 10s: "+errIO.Error() {
 			t.Errorf("degraded is %q", degraded)
 		}
 	})

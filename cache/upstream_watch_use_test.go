@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/internal/model/watch"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -55,7 +56,7 @@ func TestAListDoesNotCountAsUseOfItsNames(t *testing.T) {
 				t.Errorf("after %+v, the source is told the opposite", step)
 			}
 		}
-		if _, got := c.Ready(); !slices.ContainsFunc(got, func(why string) bool { return strings.Contains(why, "take turns") }) {
+		if _, got := c.Ready(); !slices.ContainsFunc(fault.Texts(got), func(why string) bool { return strings.Contains(why, "take turns") }) {
 			t.Errorf("degraded: %q", got)
 		}
 	})

@@ -25,7 +25,7 @@ func TestEveryChangeIsAudited(t *testing.T) {
 	a.Tokens = []Token{{Name: "root", SHA256: hex.EncodeToString(sum[:]), Scopes: []string{auth.ScopeAdmin}}}
 	s, err := New(o, a, Deps{
 		Answerer: &registry.Answerer{Engine: &oneRecord{}}, Control: noControl{},
-		Ready: func() (bool, []string) { return true, nil },
+		Ready: func() (bool, []registry.Fault) { return true, nil },
 		Audit: func(e audit.Entry) {
 			mu.Lock()
 			defer mu.Unlock()

@@ -60,13 +60,12 @@ type Deps struct {
 	Tokens        func() TokenLists                                                                                // nil: there are none
 	Coverage      func() []registry.Coverage                                                                       // nil: there is no forecast
 	Registries    func() []registry.RegistryStatus
-	Ready         func() (ready bool, degraded []string)
-	Faults        func() (ready bool, faults []registry.Fault) // replaces Ready; nil: /readyz has only the texts
-	Plugins       func() []registry.PluginStatus               // nil: there are none
-	ReloadPlugin  func(name string) error                      // returns registry.ErrNotFound if there is no such plugin; nil: there are none
-	Reload        func(ctx context.Context) error              // reads the configuration again; after an error, the old one stays
-	Rollouts      Rollouts                                     // nil: there are no plugins
-	Freezes       Freezes                                      // nil: the node has none
+	Ready         func() (ready bool, faults []registry.Fault)
+	Plugins       func() []registry.PluginStatus  // nil: there are none
+	ReloadPlugin  func(name string) error         // returns registry.ErrNotFound if there is no such plugin; nil: there are none
+	Reload        func(ctx context.Context) error // reads the configuration again; after an error, the old one stays
+	Rollouts      Rollouts                        // nil: there are no plugins
+	Freezes       Freezes                         // nil: the node has none
 	// Copied reports whether no response has to move to or from this member; nil: none has.
 	Copied func() bool
 	// CopiesQueued returns how many responses this member has yet to offer to their homes; nil: that is unknown.
@@ -149,7 +148,7 @@ func (d Deps) validate() error {
 	for _, f := range []struct {
 		name  string
 		isNil bool
-	}{{"Answerer", d.Answerer == nil}, {"Control", d.Control == nil}, {"Ready", d.Ready == nil && d.Faults == nil}} {
+	}{{"Answerer", d.Answerer == nil}, {"Control", d.Control == nil}, {"Ready", d.Ready == nil}} {
 		if f.isNil {
 			errs = append(errs, errors.New(f.name+" required"))
 		}

@@ -44,7 +44,7 @@ func (s *Server) readyz(c *call) error {
 	if once != "" && once != "once" {
 		return problem.BadRequest(headerCopied, "%s: %q: once expected", headerCopied, once)
 	}
-	ready, faults := s.readiness()
+	ready, faults := s.deps.Ready()
 	var copied *bool // nil: the caller has not asked
 	if c.has("copied") {
 		copied = new(s.deps.Copied())
@@ -67,9 +67,6 @@ func (s *Server) readyz(c *call) error {
 	if len(faults) > 0 && !s.mayReadStatus(c) {
 		degraded, faults = fault.Summaries(faults), nil
 	}
-	if s.deps.Faults == nil { // they were only inferred from texts
-		faults = nil
-	}
 	status := fasthttp.StatusOK
 	if !ready {
 		status = fasthttp.StatusServiceUnavailable
@@ -81,14 +78,6 @@ func (s *Server) readyz(c *call) error {
 		Degraded []string      `json:"degraded"`
 		Faults   []fault.Fault `json:"faults,omitempty"`
 	}{ready, copied, queued, orEmpty(degraded), faults})
-}
-
-func (s *Server) readiness() (ready bool, faults []fault.Fault) {
-	if s.deps.Faults != nil {
-		return s.deps.Faults()
-	}
-	ready, degraded := s.deps.Ready()
-	return ready, fault.Parse(degraded, false)
 }
 
 // mayReadStatus reports whether the caller may read all names on its port, and would

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -33,7 +34,7 @@ func TestOnlyAProbeThatAsksForCopiesWaitsForThem(t *testing.T) {
 		o.Listen, a.Listen, o.Drain = "127.0.0.1:0", "127.0.0.1:0", 0
 		s, err := http.New(o, a, http.Deps{
 			Answerer: &registry.Answerer{Engine: newMemoryEngine()}, Control: struct{ http.Control }{},
-			Ready:  func() (bool, []string) { return true, row.faults },
+			Ready:  func() (bool, []registry.Fault) { return true, fault.FromTexts(fault.Unsynced, row.faults) },
 			Copied: func() bool { return row.copied }, CopiedOnce: func(bool) bool { return row.once },
 			CopiesQueued: func() int { return 7 },
 		})

@@ -5,14 +5,17 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/registry"
 )
 
 func TestReadinessHasReasonsOnlyForWhoMayReadTheStatus(t *testing.T) {
 	t.Parallel()
-	reasons := []string{
-		"registry payroll down 3s: 10.0.0.9", "registry pay down: x", "registry files: payroll is down", "feed payroll down: x",
-		"store full: /payroll", "member payroll does not answer", "unsynced", "a new reason about payroll",
+	reasons := []registry.Fault{
+		{Kind: fault.RegistryDown, Text: "registry payroll down 3s: 10.0.0.9"}, {Kind: fault.RegistryDown, Text: "registry pay down: x"},
+		{Kind: fault.RegistryDegraded, Text: "registry files: payroll is down"}, {Kind: fault.FeedDown, Text: "feed payroll down: x"},
+		{Kind: fault.StoreFull, Text: "store full: /payroll"}, {Kind: fault.MemberDegraded, Text: "member payroll does not answer"},
+		{Kind: fault.Unsynced, Text: "unsynced"}, {Kind: fault.Other, Text: "a new reason about payroll"},
 	}
 	const kinds = `"degraded":["registry down","registry degraded","feed down","store full","cluster degraded","unsynced","other"]}`
 	reader := hashed("reader", "reader-secret", nil, "read")
@@ -38,7 +41,7 @@ func TestReadinessHasReasonsOnlyForWhoMayReadTheStatus(t *testing.T) {
 		o.Listen, a.Listen, o.Drain, o.Tokens, a.Tokens = "127.0.0.1:0", "127.0.0.1:0", 0, row.data, row.admin
 		s, err := http.New(o, a, http.Deps{
 			Answerer: &registry.Answerer{Engine: newMemoryEngine()}, Control: struct{ http.Control }{},
-			Ready: func() (bool, []string) { return true, reasons },
+			Ready: func() (bool, []registry.Fault) { return true, reasons },
 		})
 		if err == nil {
 			err = s.Open()
@@ -48,7 +51,7 @@ func TestReadinessHasReasonsOnlyForWhoMayReadTheStatus(t *testing.T) {
 		}
 		for address, full := range map[string]bool{s.Addr(): row.onData, s.AdminAddr(): row.onAdmin} {
 			status, answer := askWhole(t, "GET", "http://"+address+"/readyz", row.secret, "")
-			if status != 200 || strings.Contains(answer, reasons[0]) != full || strings.Contains(answer, kinds) == full {
+			if status != 200 || strings.Contains(answer, reasons[0].Text) != full || strings.Contains(answer, kinds) == full {
 				t.Errorf("%+v, admin port %t: %s", row, address == s.AdminAddr(), answer)
 			}
 		}

@@ -251,7 +251,7 @@ func serve(t testing.TB, e *memoryEngine, change func(*http.Options, *http.Deps)
 	d := http.Deps{
 		Answerer: &registry.Answerer{Engine: e}, Control: idleControl{},
 		RegistryNames: func() []string { return []string{"file"} },
-		Ready:         func() (bool, []string) { return true, nil },
+		Ready:         func() (bool, []registry.Fault) { return true, nil },
 	}
 	if change != nil {
 		change(&o, &d)

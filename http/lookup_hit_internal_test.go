@@ -52,7 +52,7 @@ func hitPort(tb testing.TB, stale bool) *port {
 	}
 	s, err := New(Defaults(), AdminDefaults(), Deps{
 		Answerer: &registry.Answerer{Engine: &oneRecord{answer: a}}, Control: noControl{},
-		Ready: func() (bool, []string) { return true, nil }, Faces: []face.Face{documents},
+		Ready: func() (bool, []registry.Fault) { return true, nil }, Faces: []face.Face{documents},
 	})
 	if err != nil {
 		tb.Fatal(err)

@@ -442,11 +442,11 @@ func (n *contractNode) deps() http.Deps {
 				{Name: "file", Type: "file", Kind: registry.KindService, State: "down", Breaker: "open", LastError: "gone", NextTry: &now},
 			}
 		},
-		Ready: func() (bool, []string) {
+		Ready: func() (bool, []registry.Fault) {
 			if n.ready.Load() {
 				return true, nil
 			}
-			return false, []string{"loading"}
+			return false, []registry.Fault{{Kind: "loading", Text: "loading"}}
 		},
 		Reload: func(ctx context.Context) error {
 			if _, limited := ctx.Deadline(); limited {

@@ -246,7 +246,7 @@ var contractFaults = []contractRow{
 	{at: "open/data", target: "/healthz?x=1", status: 400, word: "bad-request"},
 	{at: "open/data", target: "/readyz", status: 200, match: `{"ready":true,"degraded":[]}`},
 	{at: "tokens/admin", target: "/readyz", status: 200},
-	{at: "cold/data", target: "/readyz", status: 503, match: `{"ready":false,"degraded":["loading"]}`},
+	{at: "cold/data", target: "/readyz", status: 503, match: `{"ready":false,"degraded":["loading"],"faults":[{"kind":"loading","text":"loading"}]}`},
 	{at: "open/data", target: "/readyz?synced=true", status: 200},
 	{at: "open/data", target: "/readyz?copied=true", status: 200},
 	{at: "open/data", target: "/readyz", header: "Edgecache-Copied: once", status: 200},

@@ -32,7 +32,7 @@ func followHandOver(g *cli.Globals, ctx context.Context, c *client.Client, named
 	for heard, follows := time.Now(), false; ; {
 		s, err := c.Status(ctx)
 		switch {
-		case err == nil && (s.Copies == nil || s.Copies.HandOver == nil): // it stays, or its release does not tell
+		case err == nil && (s.Copies == nil || s.Copies.HandOver == nil): // it stays
 			return nil
 		case err == nil && s.Copies.HandOver.Finished:
 			bar.end()

@@ -44,7 +44,7 @@ func statusCommand(g *cli.Globals) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				forecasts, err := report.AskCoverage(cmd.Context(), c)
+				forecasts, err := c.Coverage(cmd.Context())
 				if err != nil {
 					return err
 				}
@@ -125,7 +125,7 @@ func printRegistries(w io.Writer, s *registry.NodeStatus, registries []registry.
 		if r.Breaker == "closed" {
 			r.Breaker = ""
 		}
-		requests, hitRatio, errors := requestsFor(s, r.Name).cells()
+		requests, hitRatio, errors := requestCounts(s.Requests[r.Name]).cells()
 		t.Row(r.Name, r.Type, string(r.Kind), r.State, r.Breaker, requests, hitRatio, errors, strconv.Itoa(r.Services), strconv.Itoa(r.Watch.Live),
 			strconv.FormatUint(r.Calls, 10), strconv.FormatUint(r.Failures, 10), last, problem)
 	}
@@ -253,7 +253,7 @@ func printDegraded(w io.Writer, s registry.NodeStatus) {
 	if u := s.Unsynced; u != nil {
 		term.WriteWrapped(w, term.Clean(fmt.Sprintf("degraded: unsynced, because %s. Clients get %s. %s", u.Because, u.ClientsGet, u.Remedy)))
 	}
-	for _, f := range fault.OfNode(&s) {
+	for _, f := range s.Faults {
 		if !explainsUnsynced(s.Unsynced, f) {
 			term.WriteWrapped(w, "degraded: "+term.Clean(faultLine(f, s.Outages)))
 		}

@@ -12,11 +12,8 @@ import (
 // requestCounts are numbers of requests by outcome.
 type requestCounts map[string]uint64
 
-// allRequests sums up the registries. A node of an earlier release counts only its lookups.
+// allRequests sums up the registries.
 func allRequests(s *registry.NodeStatus) requestCounts {
-	if l := s.Lookups; s.Requests == nil {
-		return requestCounts{"hit": l.Hits, "stale": l.Stale, "miss": l.Misses, "negative": l.Negative, "error": l.Errors}
-	}
 	all := requestCounts{}
 	for _, counts := range s.Requests {
 		for outcome, n := range counts {
@@ -24,16 +21,6 @@ func allRequests(s *registry.NodeStatus) requestCounts {
 		}
 	}
 	return all
-}
-
-// requestsFor returns those for one registry. A node of an earlier release counts them only for mirrors.
-func requestsFor(s *registry.NodeStatus, name string) requestCounts {
-	for _, m := range s.Mirrors {
-		if m.Name == name {
-			return m.Requests
-		}
-	}
-	return s.Requests[name]
 }
 
 func (c requestCounts) misses() uint64 { return c["miss"] + c["revalidated"] }

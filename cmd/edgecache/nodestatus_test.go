@@ -72,7 +72,7 @@ func TestABrokenInstanceIsSeenThoughNothingElseChanged(t *testing.T) {
 
 func TestStatusCountsOneThingAsOne(t *testing.T) {
 	node := newFakeNode(t, map[string]fakeAnswer{
-		"GET /v1/status":     {200, `{"node":"edge-1","version":"1.0","ready":true,"memory":{"entries":1},"lookups":{"hits":1,"stale":1,"misses":1,"negative":1,"errors":1}}`},
+		"GET /v1/status":     {200, `{"node":"edge-1","version":"1.0","ready":true,"memory":{"entries":1},"requests":{"a":{"hit":1,"stale":1,"miss":1,"negative":1,"error":1}}}`},
 		"GET /v1/registries": {200, `{"registries":[]}`},
 		"GET /v1/plugins":    {200, `{"plugins":[]}`},
 	})

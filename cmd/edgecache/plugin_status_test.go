@@ -11,8 +11,9 @@ func TestThePluginsOfANodeAndTheirFailures(t *testing.T) {
 	node := newFakeNode(t, map[string]fakeAnswer{
 		"GET /v1/plugins": {200, `{"plugins":[{"name":"zone","kind":"filter","plugin":"zone 1.1","sha256":"0123456789abcdef","state":"failing",
 			"generation":2,"calls":900,"failures":{"trap":70,"fuel":1},"running":{"calls":200,"failed":3,"own":3,"unfiltered":2},"unfiltered":7,"recent_failures":[
-			{"at":"2026-01-02T03:04:05Z","count":2,"kind":"trap","service":"billing","plugin":"zone 1.0","sha256":"fedcba9876543210","error":"no port"}]},
-			{"name":"old","kind":"filter","generation":1,"calls":10,"failures":{"trap":1}}]}`},
+			{"at":"2026-01-02T03:04:05Z","count":2,"kind":"trap","service":"billing","plugin":"zone 1.0","sha256":"fedcba9876543210","error":"no port"}]}]}`},
+		"GET /v1/plugin-versions":  {200, `{"versions":[]}`},
+		"GET /v1/fleet":            {200, `{}`},
 		"GET /v1/explanations/web": {200, `{"name":"web","outcome":"fresh","filters":[{"filter":"zone","outcome":"applied","dropped":["w1","w3"],"reordered":true}]}`},
 	})
 	for _, row := range []struct {
@@ -21,7 +22,6 @@ func TestThePluginsOfANodeAndTheirFailures(t *testing.T) {
 		want string
 	}{
 		{"plugin list", 0, "zone filter zone 1.1 0123456789ab failing 200 3 (1.5%) 2"},
-		{"plugin list", 0, "10 1 (10.0%)"},
 		{"plugin list --builtin", 0, "tenant filter c Shows each tenant"},
 		{"plugin failures zone", 0, "2026-01-02T03:04:05Z 2 billing zone 1.0 fedcba987654 trap no port"},
 		{"plugin failures other", cli.ExitNotFound, `the node runs no plugin "other"`},

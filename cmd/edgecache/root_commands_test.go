@@ -39,7 +39,9 @@ func newFakeNode(t *testing.T, answers map[string]fakeAnswer) *fakeNode {
 		f.asked = append(f.asked, strings.TrimSpace(r.Method+" "+r.URL.RequestURI()+" "+string(body)))
 		f.mu.Unlock()
 		a, ok := answers[r.Method+" "+r.URL.Path]
-		if !ok {
+		if !ok && r.URL.Path == "/v1/coverage" { // each status asks for it
+			a = fakeAnswer{200, `{"coverage":[]}`}
+		} else if !ok {
 			a = fakeAnswer{404, `{"type":"urn:edgecache:no-such-route","detail":"no such route"}`}
 		}
 		if a.status >= 400 {
@@ -259,7 +261,7 @@ func (c *cancelAt) Write(p []byte) (int, error) {
 
 func TestTopShowsOneFrame(t *testing.T) {
 	node := newFakeNode(t, map[string]fakeAnswer{
-		"GET /v1/status":     {200, `{"node":"edge-1","version":"1.0","uptime_ms":61000,"ready":true,"degraded":["registry consul down 12m"],"synced":true,"memory":{"entries":2,"bytes":3500,"limit":268435456},"lookups":{"hits":10}}`},
+		"GET /v1/status":     {200, `{"node":"edge-1","version":"1.0","uptime_ms":61000,"ready":true,"faults":[{"kind":"registry_down","text":"registry consul down 12m"}],"synced":true,"memory":{"entries":2,"bytes":3500,"limit":268435456},"requests":{"other":{"hit":10}}}`},
 		"GET /v1/registries": {200, `{"registries":[{"name":"consul","type":"consul","kind":"service","state":"down","breaker":"open","watch":{"live":0},"services":2,"last_error":"connection\n refused","calls":7,"failures":5}]}`},
 		"GET /v1/entries":    {200, `{"entries":[{"name":"cold","registry":"consul","state":"stale","tier":"memory","age_ms":9000,"ttl_ms":-4000,"bytes":900,"hits":1},{"name":"web","registry":"consul","state":"fresh","tier":"memory","age_ms":412,"ttl_ms":29000,"bytes":900,"hits":9}]}`},
 	})

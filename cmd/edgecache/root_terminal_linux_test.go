@@ -51,7 +51,7 @@ func openTerminal(t *testing.T, columns, rows uint16, screen io.Writer) (termina
 func longNode(t *testing.T) *fakeNode {
 	entries := strings.Repeat(`{"name":"web","registry":"consul","state":"fresh","tier":"memory"},`, 99)
 	return newFakeNode(t, map[string]fakeAnswer{
-		"GET /v1/status": {200, `{"node":"edge-1","version":"1.0","ready":true,"degraded":["` + longReason + `"]}`},
+		"GET /v1/status": {200, `{"node":"edge-1","version":"1.0","ready":true,"faults":[{"text":"` + longReason + `"}]}`},
 		"GET /v1/registries": {200, `{"registries":[{"name":"consul","type":"consul","kind":"service","state":"down","breaker":"open",
 			"last_error":"registry consul: https://10.0.0.1:8501: dial tcp 10.0.0.1:8501: connect: ` + longReason + `"}]}`},
 		"GET /v1/plugins": {200, `{"plugins":[]}`},

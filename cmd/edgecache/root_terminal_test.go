@@ -39,7 +39,7 @@ func TestNothingThatIsShownCommandsATerminal(t *testing.T) {
 	node := newFakeNode(t, map[string]fakeAnswer{
 		"GET /v1/services/web": answer(`{"age_ms":1,"stale":false,"name":"BAD","registry":"BAD","kind":"BAD","index":1,"instances":[{"id":"BAD","address":"BAD","zone":"BAD","version":"BAD","health":"BAD","tags":["BAD"]}],"versions":[{"version":"BAD","status":"BAD","labels":["BAD"]}]}`),
 		"GET /v1/services":     answer(`{"services":[{"name":"BAD","registry":"BAD","kind":"BAD"}],"complete":true}`),
-		"GET /v1/status":       answer(`{"node":"BAD","version":"BAD","degraded":["BAD"],"store":{"state":"BAD","error":"BAD"}}`),
+		"GET /v1/status":       answer(`{"node":"BAD","version":"BAD","faults":[{"text":"BAD"}],"store":{"state":"BAD","error":"BAD"}}`),
 		"GET /v1/registries":   answer(`{"registries":[{"name":"BAD","type":"BAD","kind":"BAD","state":"down","breaker":"BAD","last_error":"BAD","left_out":2,"flaws":["BAD"]}]}`),
 		"GET /v1/plugins":      answer(`{"plugins":[{"name":"BAD","kind":"BAD","plugin":"BAD","sha256":"BAD","state":"BAD","error":"BAD"}]}`),
 		"GET /v1/entries":      answer(`{"entries":[{"name":"BAD","registry":"BAD","state":"BAD","tier":"BAD"}]}`),

@@ -33,25 +33,3 @@ func TestAnErrorWithoutATypeHasItsCauseAlsoInPlainWords(t *testing.T) {
 		}
 	}
 }
-
-func TestTheLinesOfOlderNodesHaveTheirKinds(t *testing.T) {
-	for line, want := range map[string]fault.Fault{
-		"registry a down 12m":                           {Kind: fault.RegistryDown, Subject: "a"},
-		"registry a down: HTTP status 401":              {Kind: fault.RegistryDown, Subject: "a", Cause: fault.Credential},
-		"registry a: b is down":                         {Kind: fault.RegistryDegraded, Subject: "a"},
-		"feed f down: x":                                {Kind: fault.FeedDown, Subject: "f"},
-		"the last reload was refused; run it again":     {Kind: fault.ReloadRefused, Remedy: "run it again"},
-		"audit log: full; lines that wait: 1":           {Kind: fault.AuditFailing},
-		"an invalidation did not reach the members: x":  {Kind: fault.NotPassedOn},
-		"this leaf has not learned the mirror api":      {Kind: fault.MirrorUnusable},
-		"this node was expelled from the cluster":       {Kind: fault.Expelled},
-		"this node is new, and begins no cluster":       {Kind: fault.ClusterDegraded},
-		"it has no key in common with a node that runs": {Kind: fault.ClusterDegraded},
-		"something new":                                 {Kind: fault.Other},
-	} {
-		want.Text = line
-		if got := fault.Parse([]string{line}, false)[0]; got != want {
-			t.Errorf("%+v, want %+v", got, want)
-		}
-	}
-}

@@ -90,7 +90,7 @@ func (n *Node) deps() httpd.Deps {
 		ForcePlugin:   func(name string) error { return n.reloadPlugin(name, true) },
 		Rollouts:      n.rollouts,
 		Freezes:       n.freezes,
-		Faults:        n.ready,
+		Ready:         n.ready,
 		Copied:        n.copied,
 		CopiesQueued:  func() int { return n.cache.Homes().Queued },
 		CopiedOnce:    n.copiedOnce,

@@ -149,9 +149,6 @@ func RollbackCommand(g *cli.Globals) *cobra.Command {
 // rollOut starts a rollout, and returns its last report.
 func rollOut(g *cli.Globals, ctx context.Context, c *client.Client, r registry.RolloutRequest) (registry.Rollout, error) {
 	report, err := c.StartRollout(ctx, r)
-	if p, ok := errors.AsType[*client.Problem](err); ok && p.Parameter == "max_loss" { // the command has checked its value
-		return report, errors.New("nothing changed: the node's release does not measure losses, so it cannot apply --max-loss: upgrade it, or leave that flag out")
-	}
 	if err != nil {
 		return report, err
 	}

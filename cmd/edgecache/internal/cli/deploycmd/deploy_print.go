@@ -206,9 +206,7 @@ func printResult(g *cli.Globals, r *registry.Rollout, text string) error {
 // printMemberVersions prints what each member runs, if that says more than the node's own list.
 func printMemberVersions(ctx context.Context, w io.Writer, c *client.Client) error {
 	versions, err := c.PluginVersions(ctx)
-	if p, ok := errors.AsType[*client.Problem](err); ok && p.Kind() == "no-such-route" {
-		return nil // the node is of an older release
-	} else if err != nil {
+	if err != nil {
 		return err
 	}
 	if !slices.ContainsFunc(versions, func(v registry.PluginVersion) bool {

@@ -2,7 +2,6 @@ package deploycmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -22,11 +21,7 @@ import (
 
 // leafTotals returns the fleet with as few rows as the node allows.
 func leafTotals(ctx context.Context, c *client.Client) (registry.Fleet, error) {
-	fleet, err := c.Fleet(ctx, registry.FleetQuery{Limit: 1})
-	if p, ok := errors.AsType[*client.Problem](err); ok && p.Kind() == "no-such-route" {
-		return fleet, nil // the node is of an older release
-	}
-	return fleet, err
+	return c.Fleet(ctx, registry.FleetQuery{Limit: 1})
 }
 
 // printLeafVersions prints a row for all leaves that say the same of a filter.

@@ -13,7 +13,6 @@ import (
 	"github.com/edgecache/edgecache/client"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/plugincmd"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/report"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -62,9 +61,6 @@ func printVersions(w io.Writer, plugins []registry.PluginStatus) error {
 	t := term.NewTable("PLUGIN", "KIND", "RUNS", "SHA256", "STATE", "CALLS", "FAILED", "UNFILTERED")
 	for _, p := range plugins {
 		n := p.Running
-		if n.Calls == 0 && n.Failed == 0 && p.Generation <= 1 { // an older node has only the totals
-			n.Calls, n.Failed, n.Unfiltered = p.Calls, report.FailuresOf(&p), p.Unfiltered
-		}
 		share := 100 * float64(n.Failed) / float64(max(n.Calls, n.Failed, 1))
 		t.Row(p.Name, p.Kind, p.Plugin, fmt.Sprintf("%.12s", p.SHA256), p.State, strconv.FormatUint(n.Calls, 10),
 			fmt.Sprintf("%d (%.1f%%)", n.Failed, share), strconv.FormatUint(n.Unfiltered, 10))

@@ -35,7 +35,7 @@ func (p *patient) lookAtNode(_ context.Context, n *doctor.Notes) {
 		}
 		n.Saw("%s runs, %s, up %s", s.Node, state, term.Short(time.Duration(s.UptimeMS)*time.Millisecond))
 		p.lookForOtherRegistries(n)
-		for _, f := range fault.OfNode(&s.NodeStatus) {
+		for _, f := range s.Faults {
 			noteFault(n, f)
 		}
 	case p.frozen:
@@ -97,7 +97,7 @@ func (p *patient) faults(subject string, kinds ...fault.Kind) []fault.Fault {
 	if p.running == nil {
 		return nil
 	}
-	return fault.Select(fault.OfNode(&p.running.NodeStatus), subject, kinds...)
+	return fault.Select(p.running.Faults, subject, kinds...)
 }
 
 // lookAtSecrets looks at the files that the configuration names for secrets.
@@ -138,7 +138,7 @@ func (p *patient) lookAtCertificates(_ context.Context, n *doctor.Notes) {
 		}
 	}
 	for _, m := range p.members {
-		for _, f := range fault.Parse(m.Certificates.List(), false) {
+		for _, f := range fault.FromTexts(fault.CertificateEnds, m.Certificates.List()) {
 			if m.Name != p.cfg.Node.Name {
 				n.Wrong(f.Remedy, "member %s: %s", m.Name, fault.What(f))
 			}

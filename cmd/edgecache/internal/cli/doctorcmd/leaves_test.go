@@ -11,13 +11,13 @@ import (
 )
 
 func TestDoctorFailsForLostAndKnownLeavesButNotForStrangers(t *testing.T) {
-	small := []string{"registry apps down: no answer", "too small; raise cache.memory"}
+	small := append(fault.FromTexts(fault.Other, []string{"too small; raise cache.memory"}), fault.Fault{Kind: fault.RegistryDown, Text: "registry apps down"})
 	fleet := &registry.Fleet{
 		Totals:  registry.FleetTotals{Leaves: 2},
 		Awaited: []registry.LostLeaf{{Name: "far"}},
 		Lost:    []registry.LostLeaf{{Name: "site", Forget: "site", Behind: 2}},
 		Refused: []registry.RefusedLeaf{{Name: "shop", Known: true, Remedy: "raise that"}, {Remedy: "put one"}},
-		Leaves:  []registry.LeafStatus{{Name: "a", Problems: small}, {Name: "b", Problems: append(small, "certificate x ends; renew it")}},
+		Leaves:  []registry.LeafStatus{{Name: "a", Faults: small}, {Name: "b", Faults: append(small, fault.Fault{Kind: fault.CertificateEnds, Text: "certificate x ends; renew it", Remedy: "renew it"})}},
 	}
 	n := &doctor.Notes{}
 	noteLeaves(n, fleet, " --config f")

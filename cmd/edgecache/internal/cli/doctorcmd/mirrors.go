@@ -18,7 +18,6 @@ import (
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/mirror/upstream"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/model/fault"
-	"github.com/edgecache/edgecache/internal/model/releases"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -109,16 +108,6 @@ func (p *patient) lookAtMirrors(ctx context.Context, g *cli.Globals, n *doctor.N
 		}
 		n.Saw("%s %s", m.Name, report.Reach(&m))
 	}
-	p.lookForOldMembers(n)
-}
-
-// lookForOldMembers names the members that cannot have a mirror. They announce no registries.
-func (p *patient) lookForOldMembers(n *doctor.Notes) {
-	for _, m := range p.members {
-		if m.State == "alive" && m.Duties == nil && m.Name != p.running.Node {
-			n.Doubt("upgrade it, and give it the same mirrors", "member %s (%s) is too old for mirrors, and refuses an invalidation that names one", m.Name, releases.Number(m.Version))
-		}
-	}
 }
 
 // reads returns how many requests of a mirror could have been answered from the cache.
@@ -134,7 +123,7 @@ func explainPass(reason string) (because, mend string) {
 	case "credentials":
 		return "they have Authorization, Cookie or a header that is named like a secret", "no credential has been seen to come again, or its responses may not be cached; " + see
 	case "vary":
-		return "the responses have Vary: *, or a parent is of an earlier release", "have the origin name the headers in Vary, or upgrade the parent"
+		return "the responses have Vary: *", "have the origin name the headers in Vary"
 	case "private":
 		return "the responses have private, no-store or a session cookie", see
 	case "size":

@@ -52,7 +52,7 @@ func forecast(g *cli.Globals, ctx context.Context, f *loadFlags, r *load.Result,
 	err := errOtherMachine
 	if mayKnow(g, f) {
 		err = g.Ask(func(c *client.Client) (err error) {
-			list, err = report.AskCoverage(ctx, c)
+			list, err = c.Coverage(ctx)
 			return err
 		})
 	}

@@ -2,13 +2,10 @@ package report
 
 import (
 	"cmp"
-	"context"
-	"errors"
 	"fmt"
 	"io"
 	"strings"
 
-	"github.com/edgecache/edgecache/client"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/internal/model/coverage"
 	"github.com/edgecache/edgecache/registry"
@@ -16,15 +13,6 @@ import (
 
 // maxGroups bounds the groups of a source in text. JSON has all.
 const maxGroups = 5
-
-// AskCoverage returns nothing for a node of a release without forecasts.
-func AskCoverage(ctx context.Context, c *client.Client) ([]registry.Coverage, error) {
-	list, err := c.Coverage(ctx)
-	if errors.Is(err, client.ErrNotFound) {
-		return nil, nil
-	}
-	return list, err
-}
 
 func PrintCoverage(w io.Writer, list []registry.Coverage, leaf bool) {
 	say := func(format string, args ...any) { term.WriteWrapped(w, term.Clean(fmt.Sprintf(format, args...))) }

@@ -107,7 +107,7 @@ func TestAPushEndsTheFaultOfALeafWhoseQuestionsHaveAllFailed(t *testing.T) {
 		f.SetError(errors.New("refused"))
 		leaf := leafOf(m)
 		leaf.says("registry failed", "other")
-		if _, faults := leaf.Ready(); len(faults) != 1 || !strings.Contains(faults[0], "the parent") {
+		if _, faults := leaf.Ready(); len(faults) != 1 || !strings.Contains(faults[0].Text, "the parent") {
 			t.Errorf("before the push: %q", faults)
 		}
 		a, _, _ := m.Held(registry.Key{Registry: "r", Name: "web"}, nil)

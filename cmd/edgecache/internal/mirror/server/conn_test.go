@@ -50,7 +50,7 @@ func (flood) Pass(_ context.Context, r mirror.Passed) (*outbound.Reply, error) {
 func TestSlowClientsGoOnAndThoseThatCrawlLoseTheirConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ports := must(httpd.New(httpd.Defaults(), adminOptions(), httpd.Deps{
-			Answerer: &registry.Answerer{}, Control: control{}, Ready: func() (bool, []string) { return true, nil },
+			Answerer: &registry.Answerer{}, Control: control{}, Ready: func() (bool, []registry.Fault) { return true, nil },
 		}))
 		defer ports.Close()
 		options, l := mirror.Defaults(), pipes{came: make(chan net.Conn)}
