@@ -60,11 +60,6 @@ func (vs *variants) searchPeers(ctx context.Context, needless <-chan struct{}) {
 		asking.Go(func() { ask(a) })
 	}
 	asking.Wait()
-	if former := vs.request.FormerName(); !hasCopy && former != vs.key.Name { // a peer of 4cdbddcb knows no other
-		a := questions[0]
-		a.Name, a.Headers = former, ""
-		ask(a)
-	}
 	vs.cutShort = vs.cutShort || ctx.Err() != nil
 }
 

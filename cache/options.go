@@ -236,9 +236,6 @@ type Registry struct {
 	// FormerShape is the Shape that an earlier version has for the same options, if that
 	// differs. Entries on disk count under either.
 	FormerShape string
-	// ShareAsFormer gives the registry the fingerprint of FormerShape, so that nodes of that
-	// version share records with this one.
-	ShareAsFormer bool
 
 	// KeepSource tells [Cache.Reload] that Source is the one which the registry of this
 	// name has already, so the cache does not close it. If nothing else has changed either,

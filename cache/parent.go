@@ -92,9 +92,6 @@ func (c *Cache) Prepare(ctx context.Context, q ask.Question, reads *registry.Rea
 	}
 	var f found
 	c.lookupOne(ctx, u, &query, now, until, &f)
-	if q.NeedsTTL && wait && f.rec != nil && !f.stale && u.lacksTTL(f.entry) { // a second lookup has the name watched
-		c.lookupOne(ctx, u, &query, c.now(), until, &f)
-	}
 	if !wait && (f.class == classDown || f.stale) {
 		return nil // an invalidation has just come
 	}
@@ -102,20 +99,10 @@ func (c *Cache) Prepare(ctx context.Context, q ask.Question, reads *registry.Rea
 	if renews && f.entry != nil && !c.lasts(u, f.entry, c.now()) {
 		c.asParent.awaitRenewal(ctx, u, f.entry, until)
 	}
-	if wait && q.Bodies && u.can.Exact {
+	if wait && u.can.Exact {
 		c.asParent.releaseDocument(q, &f)
 	}
-	var short *registry.Record
-	if wait && !q.Bodies && u.lacksBody(f.entry.record()) {
-		short = c.mirrors.shortRecord(ctx, f.entry.rec, until)
-	}
-	return func() ask.Answer {
-		a := c.asParent.answerLeaf(u, q, &f)
-		if short != nil && a.Record == f.entry.rec {
-			a.Record = short
-		}
-		return a
-	}
+	return func() ask.Answer { return c.asParent.answerLeaf(u, q, &f) }
 }
 
 // validRecord returns the record in memory of a name that no invalidation covers, or nil.

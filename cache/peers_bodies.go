@@ -146,20 +146,3 @@ func (ms *mirrors) peersBody(ctx context.Context, f *flight, h holding, r *reply
 	}
 	return other, asOf, download
 }
-
-// shortRecord returns a record with its body inside, for a leaf of 019b8db8, which would take the
-// reference for a marker. It returns nil unless the body is short, and whole by the given cache time.
-func (ms *mirrors) shortRecord(ctx context.Context, rec *registry.Record, until time.Duration) *registry.Record {
-	download, err := ms.bodies.Hold(rec.Key, mirror.BodyOf(rec).ID)
-	if err != nil {
-		return nil
-	}
-	defer download.Release()
-	if done, _ := download.Gather(ctx, until-ms.now(), false); !done {
-		return nil
-	}
-	if document, _ := download.Wait(ctx); document != nil {
-		return withDocument(rec, document)
-	}
-	return nil
-}

@@ -166,17 +166,13 @@ func TestMaxBodyAlsoBoundsWhatComesFromTheOwner(t *testing.T) {
 	})
 }
 
-func TestALeafOfTheReleaseGetsASlowBodyInItsRecord(t *testing.T) {
+func TestALeafGetsAReferenceToASlowBody(t *testing.T) {
 	withOwner(t, &dripping{}, false, func(t *testing.T, _, parent *cache.Cache, sender *io.PipeWriter) {
-		q := ask.Question{Key: registry.Key{Registry: "m", Name: "a#"}, Shape: parent.Bequeath(nil)[0].Shape, Patience: time.Minute, Bodies: true}
+		q := ask.Question{Key: registry.Key{Registry: "m", Name: "a#"}, Shape: parent.Bequeath(nil)[0].Shape, Patience: time.Minute}
 		if a := parent.Prepare(t.Context(), q, nil, true)(); mirror.BodyOf(a.Record).ID == "" {
-			t.Errorf("a new leaf gets %+v", a)
+			t.Errorf("the leaf gets %+v", a)
 		}
-		time.AfterFunc(time.Second, func() { finish(sender) })
-		q.Bodies = false
-		if a := parent.Prepare(t.Context(), q, nil, true)(); a.Record == nil || string(a.Record.Document) != "first second" {
-			t.Errorf("an old leaf gets %+v", a)
-		}
+		finish(sender)
 	})
 }
 

@@ -144,7 +144,6 @@ func (c *Cache) Fill(ctx context.Context, a registry.Ask) bool {
 func (c *Cache) FillOrFail(ctx context.Context, a registry.Ask) (ok bool, failure registry.OriginFailure) {
 	u := c.peers.sameRegistry(a)
 	if u == nil || c.ctx.Err() != nil {
-		c.followForReleased(a)
 		return false, failure
 	}
 	if a.Home {
@@ -184,24 +183,6 @@ func (c *Cache) FillOrFail(ctx context.Context, a registry.Ask) (ok bool, failur
 		failure = registry.OriginFailure{Status: err.Status, RetryAfter: err.RetryAfter}
 	}
 	return f.out.err == nil, failure
-}
-
-// followForReleased has a name watched for a node of 08b8249. Such a node gets
-// no copies, since its `ask` is unknown. But it leaves the watching to the node
-// that it takes for the owner, and only a name that is in use is watched.
-func (c *Cache) followForReleased(a registry.Ask) {
-	u := c.ups.Load().byName[a.Registry]
-	if !u.mayHold(a.Name) || u.released != a.Source || !u.watched() {
-		return
-	}
-	c.spawn(func() {
-		out, _, _ := c.fills.fetchNow(c.ctx, u, a.Name, wanted{used: true}, c.now()+u.fillBudget())
-		if e := out.entry; e.record() != nil { // the node keeps its own answer for a TTL, so it does not come back in time
-			e.used.Store(int64(c.now()))
-			e.flags.Or(visited | revisited)
-			c.watches.watchName(u, e)
-		}
-	})
 }
 
 // unsuitable returns the value of wanted.seen with which join fetches a key

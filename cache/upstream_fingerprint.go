@@ -34,9 +34,7 @@ func digestsOf(r *Registry) digests {
 	}
 	shapeWith := func(options string) string { return digest(r.Type, r.Identity, string(r.Kind), ask, options) }
 	d := digests{shape: shapeWith(r.Shape), formerShape: shapeWith(cmp.Or(r.FormerShape, r.Shape)), released: digest(r.Type, r.Identity)}
-	if d.fingerprint = digest(d.shape, names, r.Scope); r.ShareAsFormer {
-		d.fingerprint = digest(d.formerShape, names, r.Scope)
-	}
+	d.fingerprint = digest(d.shape, names, r.Scope)
 	return d
 }
 

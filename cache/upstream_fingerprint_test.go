@@ -82,7 +82,7 @@ func TestOnlyANodeThatShapesRecordsAlikeGivesAndTakesCopies(t *testing.T) {
 	}
 }
 
-// releasedFingerprint is what 08b8249 stores and sends for unwatched("r", …).
+// releasedFingerprint is what 08b8249 stores for unwatched("r", …).
 const releasedFingerprint = "8fcdf703b6c74cdd9e72c76a02def115"
 
 func TestAnEntryOfAFormerShapeIsKeptButNeverConfirmed(t *testing.T) {
@@ -151,23 +151,6 @@ func TestTheReleaseAndThisVersionReadEachOthersLists(t *testing.T) {
 			t.Errorf("the list of 08b8249 is %q, %v", got, err)
 		}
 		closeCache(t, c)
-	})
-}
-
-func TestANodeOfTheReleaseGetsNoCopyButIsToldOfChanges(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f, cluster := fill(each("r")), &teller{}
-		c := open(t, func(o *cache.Options) { o.Cluster = cluster }, watched("r", f))
-		ask := registry.Ask{Key: registry.Key{Registry: "r", Name: "web"}, Source: releasedFingerprint, Younger: -1}
-		c.Fill(t.Context(), ask)
-		cluster.take()
-		if _, ok := c.Copy(ask); ok {
-			t.Error("it gets a copy, although its ask is unknown")
-		}
-		f.Put("web", instance("b"))
-		if told := cluster.take(); !strings.Contains(told, "web@") {
-			t.Errorf("told %s", told)
-		}
 	})
 }
 
@@ -248,7 +231,7 @@ func TestClientsHearNoNameThatOnlyAnotherRegistryOfTheSameNameHas(t *testing.T) 
 	})
 }
 
-func TestTheDiskAndPeersOfAnEarlierVersionKnowARegistryByItsFormerShape(t *testing.T) {
+func TestTheDiskOfAnEarlierVersionKnowsARegistryByItsFormerShape(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source, s := closing("r"), newMapStore()
 		r := unwatched("r", source.Fake)
@@ -262,10 +245,6 @@ func TestTheDiskAndPeersOfAnEarlierVersionKnowARegistryByItsFormerShape(t *testi
 		c = openOver(t, s, nil, r)
 		if _, err := c.Lookup(t.Context(), now("web")); err != nil || source.have.Load() != 1 || c.Fingerprint("r") == former {
 			t.Errorf("%v; the registry was asked to confirm %d entries, want 1 under a new fingerprint", err, source.have.Load())
-		}
-		r.KeepSource, r.ShareAsFormer = true, true
-		if err := c.Reload([]cache.Registry{r}, cache.Defaults()); err != nil || c.Fingerprint("r") != former {
-			t.Errorf("%v; the fingerprint is %s, want %s", err, c.Fingerprint("r"), former)
 		}
 		if a, err := c.Lookup(t.Context(), query("web")); err != nil || !a.Hit || a.Stale {
 			t.Errorf("%s, want a fresh hit", describe(a, err))

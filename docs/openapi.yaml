@@ -3154,7 +3154,7 @@ components:
         missing: {type: integer, minimum: 0, description: "The services that the registry lists, and of which no member had a record."}
         unheard: {type: array, items: {type: string}, description: The members whose history the snapshot lacks.}
         leaves_done: {type: integer, minimum: 0}
-        older: {type: array, items: {type: string}, description: "Nodes of an earlier release, which freeze nothing."}
+        older: {type: array, items: {type: string}, description: "Always empty."}
         done: {type: boolean}
     ServiceHistory:
       type: object
@@ -3285,7 +3285,7 @@ components:
             address: {type: string}
             version: {type: string}
             chain: {type: array, items: {type: string}, description: "The nodes above this one, the member first."}
-            cluster: {type: string, description: An id that only release 0.3 compares. Missing until the leaf has had a parent.}
+            cluster: {type: string, description: An id that no node compares. Missing until the leaf has had a parent.}
             token: {type: string, description: The name of the leaf's token.}
             since_ms: {type: integer, minimum: 0, description: "How long the leaf has been connected, or not."}
             round_trip_ms: {type: number, minimum: 0}
@@ -3319,7 +3319,12 @@ components:
           description: The leaves that are connected to this node itself. Missing if it has no port for them.
           required: [connected, synced, limit]
           additionalProperties: false
-          properties: {connected: {type: integer}, synced: {type: integer}, limit: {type: integer, description: "`leaves.max`."}}
+          properties:
+            connected: {type: integer}
+            synced: {type: integer}
+            limit: {type: integer, description: "`leaves.max`."}
+            refused: {type: integer, description: "The leaves that this node has refused within the last minute, apart from strangers."}
+            reason: {type: string, description: Why it has refused the first of them.}
         nacos:
           type: object
           description: The clients of Nacos. Missing without `nacos.listen`.

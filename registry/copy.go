@@ -71,7 +71,7 @@ func (c *Copy) Suits(a Ask) bool {
 }
 
 // Negotiates reports whether a asks for the newest response that fits the request in Headers,
-// whatever its name is. A node of 4cdbddcb answers only with that of the name itself.
+// whatever its name is.
 func (a Ask) Negotiates() bool { return a.Any && a.Headers != "" && !a.Withdrawn }
 
 // An OriginFailure is the answer of a mirror's origin that cannot serve just now. Status 0 says that there is none.

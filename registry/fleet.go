@@ -9,7 +9,7 @@ type ParentStatus struct {
 	Address     string   `json:"address,omitempty"`
 	Version     string   `json:"version,omitempty"`
 	Chain       []string `json:"chain,omitempty"`   // the member first, the parent last
-	Cluster     string   `json:"cluster,omitempty"` // an ID that only release 019b8db8 compares
+	Cluster     string   `json:"cluster,omitempty"` // an ID that nobody compares; "" until the leaf has had a parent
 	Token       string   `json:"token,omitempty"`   // its name
 	SinceMS     int64    `json:"since_ms"`          // how long it has been connected, or not
 	RoundTripMS float64  `json:"round_trip_ms"`
@@ -23,6 +23,9 @@ type LeavesStatus struct {
 	Connected int `json:"connected"`
 	Synced    int `json:"synced"`
 	Limit     int `json:"limit"`
+	// Refused counts the known leaves that the node has turned away within the last minute. Reason is that of the first.
+	Refused int    `json:"refused,omitempty"`
+	Reason  string `json:"reason,omitempty"`
 }
 
 // MostFleetRows is the greatest FleetQuery.Limit.

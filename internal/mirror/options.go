@@ -113,11 +113,8 @@ type Options struct {
 	ParentLinks []Link `yaml:"-"`
 	// ParentAddress is, on a leaf, the Address of its parent.
 	ParentAddress string `yaml:"-"`
-	// Former names requests as 4cdbddcb does. That is how its entries are found, how its nodes
-	// are answered, and how a leaf asks such a parent.
+	// Former names requests as 4cdbddcb does. That is how the entries that it has stored are found.
 	Former bool `yaml:"-"`
-	// HeadsAsGets is set on a leaf whose parent knows no [AppendHead].
-	HeadsAsGets bool `yaml:"-"`
 	// PlainSecrets is set on a leaf whose parent knows no [AppendConcealed].
 	PlainSecrets bool `yaml:"-"`
 	// Signer completes the names of requests with a credential. Only a mirror's port has one.

@@ -13,7 +13,7 @@ type Announcement struct {
 	Plugins    []Plugin // plugins, filters and whatever else should be the same on all nodes
 	Draining   bool     // the node is about to stop, so others should take its work
 	Starting   bool     // its readiness probe has kept clients away since its start
-	NewShapes  bool     // its fingerprints can leave out fallback_ttl, which those of 019b8db8 cannot
+	NewShapes  bool     // always set, because a member of 0.8 would otherwise change its fingerprints
 
 	Certificates []string // those that end soon, for operators
 	Serves       []string // the mirrors for which it knows its cluster to need no handler but those in Plugins

@@ -30,7 +30,7 @@ func (n *Node) pluginFingerprints() (list []duty.Plugin) {
 	}
 	for _, r := range n.registries(n.config, n.sources) {
 		if r.Type == "merge" {
-			list = append(list, duty.Plugin{Name: "registry " + r.Name, Fingerprint: outbound.Identity(r.Kind, r.Services, sharedShape(&r))})
+			list = append(list, duty.Plugin{Name: "registry " + r.Name, Fingerprint: outbound.Identity(r.Kind, r.Services, r.Shape)})
 		}
 	}
 	return append(list, handlerFingerprints(n.plugins.Handlers(), n.config.MirrorNames())...)

@@ -21,7 +21,7 @@ func purgeFeeds(purges []redis.Purge, r cache.Registry) (list []openFeed, err er
 			return nil, err
 		}
 		o := feed.Options{Name: fmt.Sprintf("%s.purge%d", r.Name, i+1), Registry: p.Registry, Mode: registry.ModeVerify,
-			Fingerprint: outbound.Identity(r.Identity, sharedShape(&r), r.Scope, p), Feed: purgeFeed{r.Source.(registry.Feed), mapper}}
+			Fingerprint: outbound.Identity(r.Identity, r.Shape, r.Scope, p), Feed: purgeFeed{r.Source.(registry.Feed), mapper}}
 		section := fmt.Sprintf("registries.%s.purges[%d]", r.Name, i)
 		list = append(list, openFeed{Options: o, source: r.Source, unmatched: func() []registry.Unmatched { return within(section, mapper.Unmatched()) }})
 	}

@@ -29,46 +29,11 @@ type inheritedConfig struct {
 	Nacoses    []nacosface.Place     `json:",omitempty"` // the registries of type nacos
 	Mirrors    []inheritedMirror     `json:",omitempty"`
 	HashedURLs bool                  `json:",omitempty"` // see [Node.mayHashURLs]
-	// Handled and Profiled have some mirrors on the wire and on disk, where the releases that would serve
-	// them wrongly overlook them, see [inheritedMirror.needs]. In memory they are among the others.
-	Handled  newerMirrors `json:",omitzero"`
-	Profiled newerMirrors `json:",omitzero"`
-}
-
-type newerMirrors struct {
-	Registries []cache.Inherited
-	Mirrors    []inheritedMirror
-}
-
-// needs is [inheritedMirror.needs] for any registry. h may be nil.
-func (h *inheritedConfig) needs(name string) int {
-	if h != nil {
-		if i := slices.IndexFunc(h.Mirrors, func(m inheritedMirror) bool { return m.Name == name }); i >= 0 {
-			return h.Mirrors[i].needs()
-		}
-	}
-	return 0
 }
 
 // awaitsCluster reports whether h is that of a new member, which refuses its mirrors.
 func (h *inheritedConfig) awaitsCluster() bool {
 	return slices.ContainsFunc(h.Mirrors, func(m inheritedMirror) bool { return m.unheard })
-}
-
-// setApart takes the mirrors that need a minor version of the link out of the lists of h, which it changes in place.
-func (h *inheritedConfig) setApart(minor int) (apart newerMirrors) {
-	h.Registries, apart.Registries = split(h.Registries, func(in cache.Inherited) bool { return h.needs(in.Name) == minor })
-	h.Mirrors, apart.Mirrors = split(h.Mirrors, func(m inheritedMirror) bool { return m.needs() == minor })
-	return apart
-}
-
-func split[T any](list []T, isApart func(T) bool) (others, apart []T) {
-	for _, item := range list {
-		if isApart(item) {
-			apart = append(apart, item)
-		}
-	}
-	return slices.DeleteFunc(list, isApart), apart
 }
 
 // inheritedOf returns the parts that do not change between two reloads, for all leaves.
@@ -79,8 +44,7 @@ func (n *Node) inheritedOf(c *config.Config) *inheritedConfig {
 
 // newCopiesDown returns what answers the questions of this node's leaves.
 func (n *Node) newCopiesDown() *copies.Parent {
-	p := copies.NewParent(copies.ParentOptions{Cache: n.cache, Stamp: n.leaseDown().Stamp, Heritage: n.exportConfig,
-		Needs: func(name string) int { return n.inherited.Load().needs(name) }})
+	p := copies.NewParent(copies.ParentOptions{Cache: n.cache, Stamp: n.leaseDown().Stamp, Heritage: n.exportConfig})
 	n.copiesDown.Store(p)
 	n.onClose(p.Close)
 	return p
@@ -124,8 +88,6 @@ func (n *Node) exportConfig(rights *link.Rights) []byte {
 	}
 	h.Nacoses = slices.DeleteFunc(slices.Clone(whole.Nacoses), func(p nacosface.Place) bool { return known[p.Registry] == nil })
 	h.Mirrors = slices.DeleteFunc(slices.Clone(whole.Mirrors), func(m inheritedMirror) bool { return known[m.Name] == nil })
-	h.Handled = h.setApart(link.MinorOfHandlers)
-	h.Profiled = h.setApart(link.MinorOfProfiles)
 	text, _ := json.Marshal(h) // it has only types that can be encoded
 	return text
 }

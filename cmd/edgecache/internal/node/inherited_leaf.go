@@ -64,12 +64,20 @@ func (n *Node) readInherited(cfg *config.Config) ([]cache.Registry, *inheritedCo
 // parse returns an inherited configuration that the cache will take.
 func (im *importer) parse(text []byte) (*inheritedConfig, error) {
 	h := &inheritedConfig{Policy: cache.Defaults().Policy}
-	if err := json.Unmarshal(text, h); err != nil {
+	// A parent of 0.8 sends some mirrors in lists of their own, and the disks of 0.5 to 0.8 have them so.
+	type apart struct {
+		Registries []cache.Inherited
+		Mirrors    []inheritedMirror
+	}
+	whole := struct {
+		*inheritedConfig
+		Handled, Profiled apart
+	}{inheritedConfig: h}
+	if err := json.Unmarshal(text, &whole); err != nil {
 		return nil, err
 	}
-	h.Registries = slices.Concat(h.Registries, h.Handled.Registries, h.Profiled.Registries)
-	h.Mirrors = slices.Concat(h.Mirrors, h.Handled.Mirrors, h.Profiled.Mirrors)
-	h.Handled, h.Profiled = newerMirrors{}, newerMirrors{}
+	h.Registries = slices.Concat(h.Registries, whole.Handled.Registries, whole.Profiled.Registries)
+	h.Mirrors = slices.Concat(h.Mirrors, whole.Handled.Mirrors, whole.Profiled.Mirrors)
 	for i, in := range h.Registries {
 		if im.cold {
 			h.Registries[i] = in.Cold()

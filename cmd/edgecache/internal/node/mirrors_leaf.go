@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/fleet/link"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/mirror/server"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/mirror/upstream"
 	"github.com/edgecache/edgecache/internal/mirror"
@@ -45,7 +44,7 @@ type inheritedMirror struct {
 	Guarded           bool `json:",omitempty"`
 	Strict            bool `json:",omitempty"`
 	Vary, Forward     []string
-	Naming            int           `json:",omitempty"` // 0: see [mirror.Options.Former]; below 3: see [mirror.Options.HeadsAsGets]
+	Naming            int           `json:",omitempty"` // always 3, which a leaf of 0.8 needs; 0 on an old disk, see [mirror.Options.Former]
 	Replaced          []string      `json:",omitempty"`
 	IdentityHeaders   []string      `json:",omitempty"`
 	Hosts             []string      `json:",omitempty"`
@@ -75,23 +74,12 @@ type inheritedMirror struct {
 	unheard bool // this member is new, so Handlers may lack those of its cluster
 }
 
-// needs returns the oldest [link.Minor] of a leaf that serves the mirror as its members do.
-func (in *inheritedMirror) needs() int {
-	switch {
-	case in.StorePrivate, in.IgnorePrivate, in.ContainerRegistry, in.Website, slices.ContainsFunc(in.Rules, func(r mirror.Rule) bool { return r.CachePost || r.InvalidatesSiblings() }):
-		return link.MinorOfProfiles
-	case len(in.Handlers) > 0:
-		return link.MinorOfHandlers
-	}
-	return 0
-}
-
 // applyTo returns a leaf's own options with what it has learned. With `credentials: separate` on the
 // members, it passes each credential, because only one node can make sense of such a name.
 func (in *inheritedMirror) applyTo(o mirror.Options) *mirror.Options {
 	o.Provenance, o.Earlier, o.Guarded, o.Strict, o.Vary, o.Forward = in.Provenance, in.Earlier, in.Guarded, in.Strict, in.Vary, in.Forward
 	o.Replaced, o.Rules, o.Timeout, o.Former = in.Replaced, in.Rules, in.Timeout, in.Naming == 0
-	o.IdentityHeaders, o.HeadsAsGets = in.IdentityHeaders, in.Naming < 3
+	o.IdentityHeaders = in.IdentityHeaders
 	o.Contents, o.Hosts, o.ParentLinks, o.MaxBody = in.Contents, in.Hosts, in.Links, registry.Size(in.MaxBody)
 	o.ParentAddress, o.ServerNames = in.Address, slices.Concat(o.ServerNames, in.ServerNames)
 	o.PreserveHost, o.StorePrivate, o.IgnorePrivate, o.ContainerRegistry = in.PreserveHost, in.StorePrivate, in.IgnorePrivate, in.ContainerRegistry

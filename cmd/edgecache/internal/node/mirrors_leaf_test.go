@@ -12,7 +12,6 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/fleet/link"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
@@ -292,9 +291,6 @@ mirrors: [{name: %s, listen: "127.0.0.1:0"}]
 `, hub.Addrs().Peer, token, ca.CertFile, mirror))
 		leaf.willAnswer(t, "200 http 127.0.0.1", "GET /a")
 		return leaf
-	}
-	if inherited := hub.inherited.Load(); inherited.needs("open") != link.MinorOfProfiles {
-		t.Error("a released leaf would get the site, and leave its forwarded headers to clients")
 	}
 	open := leafOf("open")
 	open.mustAnswer(t, "200 http 127.0.0.1", "GET /a", "Sec-Fetch-Site", "cross-site", "Cookie", "_ga=1", "X-Forwarded-Proto", "https")

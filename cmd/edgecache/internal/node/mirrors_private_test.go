@@ -2,7 +2,6 @@ package node
 
 import (
 	"crypto/sha256"
-	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -12,7 +11,6 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/fleet/link"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/model/ask"
 	"github.com/edgecache/edgecache/internal/testkit"
@@ -123,20 +121,6 @@ func TestALeafGetsACredentialsCopyOnlyWithThatCredential(t *testing.T) {
 	}
 	if _, pushed, _ := n.cache.Held(registry.Key{Registry: "api", Name: name}, all); pushed {
 		t.Error("the copy would be pushed to a leaf")
-	}
-}
-
-func TestAReleasedLeafOverlooksTheMirrorsThatItWouldServeWrongly(t *testing.T) {
-	t.Parallel()
-	entry := func(profile string) string {
-		return fmt.Sprintf(`{name: %s, type: http, address: "http://127.0.0.1:1", listen: %q, profile: %[1]s}`, profile, testkit.Address(t))
-	}
-	n := openFleetNode(t, "alone", openPort+fmt.Sprintf("registries: [%s, %s, %s, %s]", entry("api"), entry("apt"), entry("images"),
-		strings.Replace(entry("prometheus"), "}", ", credentials: pass}", 1)))
-	all, _ := registry.ParseReads([]string{"api", "apt", "images", "prometheus"})
-	var released struct{ Registries, Mirrors []struct{ Name string } }
-	if err := json.Unmarshal(n.exportConfig(&link.Rights{Reads: all}), &released); err != nil || fmt.Sprint(released) != "{[{apt}] [{apt}]}" {
-		t.Errorf("it learns %v, %v", released, err)
 	}
 }
 

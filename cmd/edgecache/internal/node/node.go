@@ -129,7 +129,6 @@ type Node struct {
 	config       *config.Config
 	sources      sources // the cache closes those of registries, and mirrors those of a leaf
 	hashedURLs   hashedURLs
-	formerShapes bool          // see [Node.followOlderMembers]
 	planned      *handlerPlan  // of the last change
 	peerHandlers []handlerFact // see [lackedFacts]
 	vouched      []string      // see [afterVouching]
@@ -349,9 +348,6 @@ func (n *Node) Open() error {
 	n.noteGuardedPorts(n.config)
 	n.reloading.Unlock()
 	n.followDownloads(n.undownloaded)
-	if n.gossip != nil {
-		n.followOlderMembers()
-	}
 	n.followTokenFiles()
 	return nil
 }

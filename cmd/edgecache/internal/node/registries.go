@@ -175,9 +175,6 @@ func (n *Node) registries(cfg *config.Config, opened sources) (regs []cache.Regi
 		regs = append(regs, reg)
 	}
 	config.InheritShapes(cfg, regs)
-	for i := range regs {
-		regs[i].ShareAsFormer = n.formerShapes && regs[i].FormerShape != regs[i].Shape
-	}
 	return regs
 }
 
@@ -231,10 +228,17 @@ func thisMachine(namespace string) string {
 	return string(boot) + id
 }
 
-// sharedShape returns the shape by which other members know a registry.
-func sharedShape(r *cache.Registry) string {
-	if r.ShareAsFormer {
-		return r.FormerShape
+// useFingerprints gives the cache, the feeds and the other members the fingerprints that
+// follow from the running sources. The caller holds n.reloading.
+func (n *Node) useFingerprints(running sources) error {
+	feeds, err := n.openFeeds(n.config, n.registries(n.config, running))
+	if err != nil {
+		return err
 	}
-	return r.Shape
+	if err := n.useSources(n.config, running); err != nil {
+		return err
+	}
+	n.startFeeds(feeds)
+	n.announcePlugins()
+	return nil
 }

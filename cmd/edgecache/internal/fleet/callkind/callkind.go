@@ -2,14 +2,13 @@
 // channel for their calls, and a node gives each call to the package that its kind belongs to.
 package callkind
 
-// The calls of package rollout begin with a brace. A node of 019b8db8 knows those, ClusterIDs and View.
+// The calls of package rollout begin with a brace. A node of 0.8 answers 'L', so that letter is not free.
 const (
-	Challenge  = 'A'
-	Census     = 'C'
-	Freezes    = 'F'
-	Ledger     = 'H'
-	ClusterIDs = 'L'
-	Roll       = 'R'
-	Tokens     = 'T'
-	View       = 'V'
+	Challenge = 'A'
+	Census    = 'C'
+	Freezes   = 'F'
+	Ledger    = 'H'
+	Roll      = 'R'
+	Tokens    = 'T'
+	View      = 'V'
 )

@@ -109,7 +109,7 @@ func (b *Book) Depart(via any, id string, isParent bool, how Ending, seen time.T
 	if l := b.lines[id]; l != nil && (l.via == via || how == Stopped) {
 		l.Ending, l.Seen = how, seen
 		b.setLocked(l, state)
-		l.awaited = how != Stopped && !l.Legacy // a leaf that moves has its next parent by now, and keeps its ID
+		l.awaited = how != Stopped // a leaf that moves has its next parent by now, and keeps its ID
 	}
 }
 
@@ -118,18 +118,6 @@ func (b *Book) Knows(ids ...string) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return slices.ContainsFunc(ids, func(id string) bool { return b.lines[id] != nil })
-}
-
-// HasLegacy reports whether a leaf of an older release is connected, whose own leaves no book has.
-func (b *Book) HasLegacy() bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for _, l := range b.lines {
-		if l.Legacy && l.State == Connected {
-			return true
-		}
-	}
-	return false
 }
 
 // Changes returns the first entries that have changed after a cursor, and the next cursor. A leaf

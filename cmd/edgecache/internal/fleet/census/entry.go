@@ -25,7 +25,6 @@ type Entry struct {
 	Heir   string `json:"heir,omitempty"`   // the ID of the process that has taken its place
 	Behind string `json:"behind,omitempty"` // the ID of the leaf above it with which it goes, or has gone
 	Turn   uint64 `json:"turn,omitempty"`   // the leaf's count of its connections, which orders what parents say
-	Legacy bool   `json:"legacy,omitempty"` // its release has no IDs, so this one stands for a connection
 
 	Name    string `json:"name"`
 	Parent  string `json:"parent"`

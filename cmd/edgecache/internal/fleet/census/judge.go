@@ -76,29 +76,13 @@ func (b *Book) Absent() (entries []Entry) {
 type Evidence struct {
 	// Of two members that miss the same leaf, the senior one keeps it. Own has the facts of this book.
 	Own, Seniors, Juniors []Entry
-	// Connected has all leaves of the cluster, if some are in no book because a node above them is too old.
-	Connected []registry.LeafStatus
-}
-
-// unlisted returns the names of the connected leaves of which there is no fact.
-func unlisted(connected []registry.LeafStatus, facts []Entry) map[string]bool {
-	listed, names := map[[2]string]bool{}, map[string]bool{}
-	for _, f := range facts {
-		if f.State == Connected {
-			listed[[2]string{f.Name, f.Address}] = true
-		}
-	}
-	for _, l := range connected {
-		names[l.Name] = names[l.Name] || !listed[[2]string{l.Name, l.Address}]
-	}
-	return names
 }
 
 // Settle stops missing those of the asked leaves that the evidence accounts for. It returns the
 // lost ones among them that are back.
 func (b *Book) Settle(asked []Entry, ev Evidence) (back []Entry) {
 	facts := slices.Concat(ev.Own, ev.Seniors, ev.Juniors)
-	byID, byHeir, elsewhere := map[string][]Entry{}, map[string][]Entry{}, unlisted(ev.Connected, facts)
+	byID, byHeir := map[string][]Entry{}, map[string][]Entry{}
 	for _, f := range facts {
 		byID[f.ID], byHeir[f.Heir] = append(byID[f.ID], f), append(byHeir[f.Heir], f)
 	}
@@ -121,9 +105,9 @@ func (b *Book) Settle(asked []Entry, ev Evidence) (back []Entry) {
 			l.Heir = facts[heir].ID
 			byHeir[l.Heir] = append(byHeir[l.Heir], l.Entry)
 			b.setLocked(l, Ended)
-		case elsewhere[l.Name], l.yields(ev.Seniors, true), l.yields(ev.Juniors, false):
+		case l.yields(ev.Seniors, true), l.yields(ev.Juniors, false):
 			b.setLocked(l, Ceded)
-			shown = shown && (elsewhere[l.Name] || slices.ContainsFunc(byID[l.ID], func(f Entry) bool { return f.State == Connected }))
+			shown = shown && slices.ContainsFunc(byID[l.ID], func(f Entry) bool { return f.State == Connected })
 		default:
 			continue
 		}
@@ -134,12 +118,8 @@ func (b *Book) Settle(asked []Entry, ev Evidence) (back []Entry) {
 	return back
 }
 
-// precedes reports whether another process may have taken the place of this one. An older
-// leaf gets a new ID when it moves, and connects to its next parent before it leaves the last.
+// precedes reports whether another process may have taken the place of this one.
 func (l *line) precedes(f *Entry) bool {
-	if l.Legacy {
-		return f.ID != l.ID && f.Since.After(l.Since)
-	}
 	return f.ID != l.ID && f.Started.After(l.Seen)
 }
 

@@ -9,14 +9,12 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/fleet/census"
-	"github.com/edgecache/edgecache/registry"
 )
 
 // A cluster has the books of two members, the senior one first.
 type cluster struct {
-	books    [2]census.Book
-	unlisted []registry.LeafStatus
-	logged   int
+	books  [2]census.Book
+	logged int
 }
 
 // start returns the entry of a new process, whose name is its ID without the digits.
@@ -46,7 +44,7 @@ func (c *cluster) run(d time.Duration) string {
 	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(time.Second) {
 		for i := range c.books {
 			b, absent := &c.books[i], c.books[i].Absent()
-			ev, other := census.Evidence{Own: b.Facts(census.About(absent)), Connected: c.unlisted}, c.books[1-i].Facts(census.About(absent))
+			ev, other := census.Evidence{Own: b.Facts(census.About(absent))}, c.books[1-i].Facts(census.About(absent))
 			if ev.Juniors = other; i == 1 {
 				ev.Seniors, ev.Juniors = other, nil
 			}
@@ -88,10 +86,6 @@ func TestWhoIsLost(t *testing.T) {
 			c.connect(0, a)(census.Broke)
 			c.connect(1, a)(census.Broke)
 		}, "a1+0", 1},
-		"a leaf that moves below an older node": {func(c *cluster) {
-			c.connect(0, start("a1", ""))(census.Broke)
-			c.unlisted = []registry.LeafStatus{{Name: "a"}}
-		}, "", 0},
 		"a lost leaf that is restarted": {func(c *cluster) {
 			c.connect(0, start("a1", ""))(census.Broke)
 			c.run(time.Minute)

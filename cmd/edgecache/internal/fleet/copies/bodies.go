@@ -26,9 +26,6 @@ func (l *Leaf) OpenBody(ctx context.Context, _ string, key registry.Key, id stri
 		if err != nil {
 			return nil, err
 		}
-		if s.conn.Peer().Legacy() {
-			return nil, ask.ErrNoBody
-		}
 		done := s.conn.Expect()
 		body, err := s.bodies.Open(ctx, transfer.Request{Key: key, ID: id, Offset: offset})
 		if done(); errors.Is(err, transfer.ErrNoBody) {

@@ -104,15 +104,3 @@ func TestALeafGetsTheBodyOfAResponseThatItsParentHasReplacedSince(t *testing.T) 
 		pass(5 * time.Second)
 	})
 }
-
-func TestALeafOfAnEarlierReleaseGetsTheBodyInTheRecord(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		o, leaf := new(origin), orphan(t)
-		o.change(20_000)
-		leaf.minor = 0
-		leaf.connect(o.member(t))
-		if a, _ := leaf.page(); !bytes.Equal(a.Record.Document, *o.body.Load()) {
-			t.Errorf("%d bytes", len(a.Record.Document))
-		}
-	})
-}

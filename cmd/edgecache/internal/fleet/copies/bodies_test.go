@@ -80,17 +80,6 @@ func TestABodyEndsWithTheLeafsRights(t *testing.T) {
 	})
 }
 
-func TestAParentOfAnEarlierReleaseIsNotAskedForBodies(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		above, _ := holding(t)
-		leaf := orphan(t)
-		defer link.Pipe(link.PipeOptions{Parent: above.parent, Leaf: leaf.Leaf}).Close()
-		if _, err := leaf.Leaf.OpenBody(t.Context(), "", bodyKey, "0f", 7); !errors.Is(err, ask.ErrNoBody) {
-			t.Error(err)
-		}
-	})
-}
-
 // A referringCache answers with a record whose body it does not have.
 type referringCache struct{ copies.ParentCache }
 

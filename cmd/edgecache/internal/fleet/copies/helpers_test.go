@@ -32,7 +32,6 @@ type node struct {
 	t      *testing.T
 	parent *copies.Parent
 	policy atomic.Pointer[cache.Policy]
-	needs  atomic.Int32 // the minor version of the link that all its registries need
 
 	*copies.Leaf               // nil on a member
 	lacksFrom    atomic.Uint64 // the position of the first invalidation that the parent lacks; 0: none
@@ -41,8 +40,7 @@ type node struct {
 	heard        atomic.Int64 // news
 	line         *link.Line
 	frames       frameCount
-	rate, minor  int                  // of the next connection
-	parentMinor  int                  // likewise
+	rate         int                  // of the next connection
 	delay        time.Duration        // of its next link; 0: oneWay
 	roundTrip    atomic.Int64         // to the member
 	own          func(*cache.Options) // what a leaf sets itself; may be nil
@@ -82,7 +80,6 @@ func (n *node) open(o cache.Options) *node {
 	}
 	n.policy.Store(&o.Policy)
 	n.parent = copies.NewParent(copies.ParentOptions{Cache: n.Cache, Stamp: func(*link.Conn) uint64 { return 0 },
-		Needs: func(string) int { return int(n.needs.Load()) },
 		Heritage: func(r *link.Rights) []byte {
 			text, _ := json.Marshal(heritage{*n.policy.Load(), n.Bequeath(r.Reads)}) // these types always can be
 			return text
@@ -121,7 +118,6 @@ func (leafCluster) Await(context.Context, *registry.Invalidation, registry.Level
 func orphan(t *testing.T) *node { return (&node{t: t}).asLeaf() }
 
 func (n *node) asLeaf() *node {
-	n.minor, n.parentMinor = link.Minor, link.Minor
 	n.Leaf = copies.NewLeaf(copies.LeafOptions{Inherit: n.inherit, Position: func(uint64) (registry.Position, bool) {
 		if first := n.lacksFrom.Load(); first != 0 {
 			return registry.Position(first - 1), true
@@ -172,7 +168,7 @@ func (n *node) dial(parent *node, rules ...string) {
 		n.line.Close()
 	}
 	n.line = link.Pipe(link.PipeOptions{Parent: counting{parent.parent, &n.frames}, Leaf: recording{n.Leaf, &n.frames}, Delay: cmp.Or(n.delay, oneWay),
-		Rate: n.rate, ParentPeer: link.Peer{Name: "above", Minor: n.parentMinor}, LeafPeer: link.Peer{Minor: n.minor},
+		Rate: n.rate, ParentPeer: link.Peer{Name: "above", Minor: link.Minor}, LeafPeer: link.Peer{Minor: link.Minor},
 		Rights: link.Rights{Reads: reads}})
 	n.t.Cleanup(n.line.Close)
 	n.roundTrip.Store(int64(2*n.delay) + parent.roundTrip.Load())

@@ -71,7 +71,6 @@ type session struct {
 	timer    *time.Timer
 
 	// Only the calls of a handler use these.
-	pieces []byte
 	order  uint64
 	recent recent
 }
@@ -93,7 +92,6 @@ func (l *Leaf) Open(c LeafCache) { l.cache, l.lostAt = c, time.Now() }
 // Ask returns the parent's answer, however long the link takes for it. If the connection ends
 // meanwhile, it asks the next parent.
 func (l *Leaf) Ask(ctx context.Context, q ask.Question) (ask.Answer, error) {
-	q.Bodies = true
 	if q.Warms {
 		select {
 		case l.warming <- struct{}{}:
@@ -106,12 +104,6 @@ func (l *Leaf) Ask(ctx context.Context, q ask.Question) (ask.Answer, error) {
 		s, err := l.awaitSession(ctx)
 		if err != nil {
 			return ask.Answer{}, err
-		}
-		if q.Through != "" && s.conn.Peer().Legacy() {
-			return ask.Answer{}, errors.ErrUnsupported
-		}
-		if s.conn.Peer().Minor < link.MinorOfBatches {
-			q.Batch = 0
 		}
 		if a, err := l.askOn(ctx, s, q); err != errEnded {
 			return a, err
@@ -179,7 +171,7 @@ func (l *Leaf) send(s *session, q ask.Question, answer chan ask.Answer) {
 	s.waiting[s.lastID] = waiter{answer, q.Own}
 	if !q.Renews || q.Headers != "" {
 		head := []byte{kindQuestions}
-		if q.Headers != "" && !s.conn.Peer().Legacy() {
+		if q.Headers != "" {
 			head = wire.AppendText([]byte{kindRequest}, q.Headers)
 		}
 		s.conn.SendIn(link.Small, appendQuestion(appendTimes(head, l.cache.Time()), &question{s.lastID, q}))
@@ -233,16 +225,6 @@ func (l *Leaf) Ended(*link.Conn, error) {
 // Received implements [link.Handler].
 func (l *Leaf) Received(c *link.Conn, frame []byte) {
 	s, kind, body := l.reading, frame[0], frame[1:]
-	if kind == kindPiece || s.pieces != nil {
-		if len(s.pieces)+len(body) > link.MaxMessage {
-			c.Close(errGarbled)
-			return
-		}
-		if s.pieces = append(s.pieces, body...); kind == kindPiece {
-			return
-		}
-		body, s.pieces = s.pieces, nil
-	}
 	var err error
 	switch {
 	case kind == link.KindBodies:

@@ -7,7 +7,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/fleet/link"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -29,25 +28,22 @@ func (d *downloadable) Download(context.Context) (registry.SourceFunc, error) {
 	return d.Fake.Lookup, nil
 }
 
-func TestALeafTellsItsParentOfABatchIfThatUnderstands(t *testing.T) {
-	for minor, want := range map[int]int64{link.MinorOfBatches: 4, link.MinorOfBatches - 1: 50} {
-		synctest.Test(t, func(t *testing.T) {
-			names := numbered(50)
-			source := &downloadable{Fake: fake(names...)}
-			r := polled("r", source.Fake)
-			r.Source = source
-			leaf := orphan(t)
-			leaf.parentMinor = minor
-			leaf.connect(member(t, nil, r))
-			ctx := leaf.Survey(t.Context(), make([]registry.Key, len(names)), time.Now(), time.Minute)
-			for _, name := range names {
-				if _, err := leaf.Lookup(ctx, &registry.Query{Name: name, MaxAge: -1, Aside: true}); err != nil {
-					t.Fatal(err)
-				}
+func TestALeafTellsItsParentOfABatch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		names := numbered(50)
+		source := &downloadable{Fake: fake(names...)}
+		r := polled("r", source.Fake)
+		r.Source = source
+		leaf := orphan(t)
+		leaf.connect(member(t, nil, r))
+		ctx := leaf.Survey(t.Context(), make([]registry.Key, len(names)), time.Now(), time.Minute)
+		for _, name := range names {
+			if _, err := leaf.Lookup(ctx, &registry.Query{Name: name, MaxAge: -1, Aside: true}); err != nil {
+				t.Fatal(err)
 			}
-			if got := source.lookups.Load(); got != want {
-				t.Errorf("a parent with the link 1.%d makes %d lookups, want %d", minor, got, want)
-			}
-		})
-	}
+		}
+		if got := source.lookups.Load(); got != 4 {
+			t.Errorf("the parent makes %d lookups, want 4", got)
+		}
+	})
 }

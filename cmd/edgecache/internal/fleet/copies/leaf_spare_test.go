@@ -5,7 +5,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/fleet/link"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -45,20 +44,4 @@ func TestAParentWatchesOnlyWhatTheClientsOfLeavesComeBackFor(t *testing.T) {
 			watches(3)
 		})
 	}
-}
-
-func TestAnOlderLeafGetsATTLWithItsFirstAnswer(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f := fake("web")
-		f.Caps.WatchAll, f.Caps.WatchList = false, false
-		f.SetDelay(200 * time.Millisecond)
-		leaf := orphan(t)
-		leaf.minor = link.MinorOfProfiles
-		leaf.connect(member(t, nil, watched("r", f)))
-		a := leaf.says("a", "web")
-		pass(time.Second)
-		if a.TTL <= 0 || f.Watches() != 1 {
-			t.Errorf("a TTL of %v, and %d watches", a.TTL, f.Watches())
-		}
-	})
 }

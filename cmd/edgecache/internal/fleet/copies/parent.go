@@ -29,8 +29,6 @@ type ParentOptions struct {
 	// Heritage returns what a leaf with these rights must know of the registries, or nil if this
 	// node does not know yet. The parent calls it again after [Parent.Reloaded].
 	Heritage func(*link.Rights) []byte
-	// Needs returns the oldest [link.Minor] of a leaf that may get a registry. It may be nil.
-	Needs func(registry string) int
 }
 
 // A Parent answers the questions of leaves, and pushes changes to them. It is a [link.Handler].

@@ -76,15 +76,8 @@ func (c *child) answer(at core.Anchor, questions []question) error {
 		if q.Batch != 0 {
 			q.Batch = at.ToParent(q.Batch)
 		}
-		q.Bodies = q.Bodies && !c.conn.Peer().Legacy()
-		q.NeedsTTL = c.conn.Peer().Minor < link.MinorOfSpares
 		q.Writes = rights.Write && rights.Reaches(q.Registry)
 		j := job{id: q.id, key: q.Key, anchor: at, renews: q.Renews, based: q.Have != 0}
-		if c.withholds(q.Key) {
-			j.read = func() ask.Answer { return withheld(q.Key) }
-			ready = append(ready, j)
-			continue
-		}
 		if j.read = o.Cache.Prepare(ctx, q.Question, rights.Reads, false); j.read != nil {
 			ready = append(ready, j)
 			continue
@@ -99,17 +92,6 @@ func (c *child) answer(at core.Anchor, questions []question) error {
 	}
 	c.enqueue(ready...)
 	return nil
-}
-
-// withholds reports whether a key is of a mirror that the leaf would serve wrongly.
-func (c *child) withholds(key registry.Key) bool {
-	needs := c.parent.opts.Needs
-	return needs != nil && int(c.conn.Peer().Minor) < needs(key.Registry)
-}
-
-// withheld is the answer about a registry that a reload has removed, which is how the leaf sees it.
-func withheld(key registry.Key) ask.Answer {
-	return ask.Answer{Key: key, Failure: &ask.Failure{Cause: ask.Overrun}}
 }
 
 // admit counts the questions, and notes what they are about before their answers are read.

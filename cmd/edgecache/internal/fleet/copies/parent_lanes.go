@@ -51,7 +51,7 @@ type lane struct {
 // laneFor returns the lane of a job that has so many bytes.
 func (c *child) laneFor(j *job, size int) link.Lane {
 	switch {
-	case c.conn.Peer().Legacy(), size <= mostSmall && !j.renews:
+	case size <= mostSmall && !j.renews:
 		return link.Small
 	case size <= mostSmall:
 		return link.Later

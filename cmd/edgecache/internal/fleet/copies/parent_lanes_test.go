@@ -130,20 +130,3 @@ func TestARecordThatChangesFasterThanItCrossesNeitherStarvesNorPilesUp(t *testin
 		asking.Wait()
 	})
 }
-
-func TestALegacyLeafGetsLongRecordsInPiecesAndWhole(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f := fake()
-		f.PutRecord(crowd(80))
-		leaf := orphan(t)
-		leaf.minor = 0
-		leaf.connect(member(t, nil, watched("r", f)))
-		leaf.hasPort(80)
-		before := leaf.line.Bytes()
-		f.PutRecord(crowd(81))
-		pass(time.Second)
-		if leaf.hasPort(81); leaf.line.Bytes()-before < 200*160 {
-			t.Errorf("%d bytes", leaf.line.Bytes()-before)
-		}
-	})
-}

@@ -100,10 +100,7 @@ func (c *child) gather(m *message, l link.Lane, j job) {
 // read returns the item of a job, and whether the leaf may hear of it. News becomes the record that
 // has changed, if memory holds it.
 func (c *child) read(j *job) (it item, may bool) {
-	if it.id = j.id; c.withholds(j.key) { // a handler may have been added since the question
-		it.answer = withheld(j.key)
-		return it, !j.isNews()
-	}
+	it.id = j.id
 	if j.isNews() {
 		held := false
 		if may = j.key.Registry == ""; !may {
@@ -116,9 +113,7 @@ func (c *child) read(j *job) (it item, may bool) {
 		it.answer = j.read()
 	}
 	a := &it.answer
-	if c.conn.Peer().Legacy() {
-		a.Settled = 0
-	} else if cache, holds := c.parent.opts.Cache.(holdingBodies); holds {
+	if cache, holds := c.parent.opts.Cache.(holdingBodies); holds {
 		a.Record = cache.Referring(a.Record)
 	}
 	if a.Confirmed, a.Carried = j.anchor.ToLeaf(a.Confirmed, a.Carried); j.based && isBase(a.Record) {
@@ -130,7 +125,7 @@ func (c *child) read(j *job) (it item, may bool) {
 // noteSent notes which record the leaf will have after an item.
 func (c *child) noteSent(it *item) {
 	a := &it.answer
-	if c.conn.Peer().Legacy() || it.news != nil || a.Failure != nil {
+	if it.news != nil || a.Failure != nil {
 		return
 	}
 	rec := a.Record
@@ -171,17 +166,5 @@ func sizeOfList(a *ask.Answer) (size int) {
 	return size
 }
 
-// deliver returns when a frame has left. The link of a legacy leaf takes no long frame.
-func (c *child) deliver(l link.Lane, frame []byte) {
-	if !c.conn.Peer().Legacy() {
-		c.conn.Deliver(l, c.conn.Pack(frame))
-		return
-	}
-	kind, body := frame[0], frame[1:]
-	for ; len(body) > 2*link.Piece; body = body[link.Piece:] {
-		if !c.conn.Deliver(l, append([]byte{kindPiece}, body[:link.Piece]...)) {
-			return
-		}
-	}
-	c.conn.Deliver(l, append([]byte{kind}, body...))
-}
+// deliver returns when a frame has left.
+func (c *child) deliver(l link.Lane, frame []byte) { c.conn.Deliver(l, c.conn.Pack(frame)) }

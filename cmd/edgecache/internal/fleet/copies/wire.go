@@ -16,7 +16,7 @@ import (
 // These are the kinds of frames. Bodies travel in frames of [link.KindBodies].
 const (
 	kindQuestions = link.FirstCopies + iota // the leaf's time, then questions
-	kindPiece                               // with a legacy peer: a part of a long message, whose last frame has its real kind
+	_                                       // releases before 0.8 have used this number
 	kindHeritage                            // what [ParentOptions.Heritage] returns
 	kindAnswers                             // a stamp, then answers and news
 	kindRequest                             // the headers of a question, and then the same as kindQuestions for that one
@@ -49,12 +49,12 @@ const (
 	flagRenews
 	flagSince // without it, the question's time is Batch
 	flagAnyKey
-	flagBodies
+	flagBodies // always set, because a parent of 0.8 would otherwise put bodies into the records
 	flagWarms
 	flagProof
 	flagThrough
 
-	flagSpare = flagProof // in a question with a name, where a parent of 4cdbddcb ignores it
+	flagSpare = flagProof // in a question with a name
 )
 
 // These are the flags of an item.
@@ -91,7 +91,7 @@ func appendTimes(b []byte, times ...time.Duration) []byte {
 func appendQuestion(b []byte, q *question) []byte {
 	b = binary.AppendUvarint(b, q.id)
 	b = append(b, flag(flagHolds, q.Holds)|flag(flagRenews, q.Renews)|flag(flagSince, q.Since != 0)|
-		flag(flagAnyKey, q.AnyKey)|flag(flagBodies, q.Bodies)|flag(flagWarms, q.Warms)|
+		flag(flagAnyKey, q.AnyKey)|flagBodies|flag(flagWarms, q.Warms)|
 		flag(flagProof, q.Proof)|flag(flagSpare, q.Spare)|flag(flagThrough, q.Through != ""))
 	b = wire.AppendText(wire.AppendText(wire.AppendText(b, q.Registry), q.Name), q.Shape)
 	if q.Through != "" {
@@ -112,7 +112,7 @@ func parseQuestions(body []byte) (sent time.Duration, list []question, err error
 		q := question{id: r.Uvarint()}
 		flags := r.Byte()
 		q.Holds, q.Renews, q.Warms = flags&flagHolds != 0, flags&flagRenews != 0, flags&flagWarms != 0
-		q.AnyKey, q.Bodies = flags&flagAnyKey != 0, flags&flagBodies != 0
+		q.AnyKey = flags&flagAnyKey != 0
 		q.Registry, q.Name, q.Shape = r.Text(longestLabel), r.Text(registry.MaxKeyName), r.Text(longestLabel)
 		q.Proof, q.Spare = flags&flagProof != 0 && q.Name == "", flags&flagSpare != 0 && q.Name != ""
 		if flags&flagThrough != 0 {

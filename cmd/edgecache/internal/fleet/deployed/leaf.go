@@ -24,18 +24,14 @@ type session struct {
 	told  bool // only the calls of a handler use it
 }
 
-// NewLeaf returns a leaf that gives inherit what [Store.ForLeaves] has returned, or nil if the
-// parent's release passes no versions on. pushed is false for the first call of a connection.
-// An error ends the connection.
+// NewLeaf returns a leaf that gives inherit what [Store.ForLeaves] has returned. pushed is false
+// for the first call of a connection. An error ends the connection.
 func NewLeaf(inherit func(versions []byte, pushed bool) error) *Leaf { return &Leaf{inherit: inherit} }
 
 // Connected implements [link.Handler].
 func (l *Leaf) Connected(conn *link.Conn) {
 	s := &session{conn: conn, files: transfer.New(conn.Transfers(link.Small, link.KindModules, func(f func()) { go f() }))}
 	l.current.Store(s)
-	if conn.Peer().Legacy() {
-		l.hear(s, nil)
-	}
 }
 
 // Received implements [link.Handler].
@@ -66,13 +62,9 @@ func (l *Leaf) Open(ctx context.Context, file string) (io.ReadCloser, error) {
 	if s == nil {
 		return nil, ask.ErrNoParent
 	}
-	parent := s.conn.Peer()
-	if parent.Legacy() {
-		return nil, fmt.Errorf("%s runs a release that passes no plugins on", parent.Name)
-	}
 	body, err := s.files.Open(ctx, transfer.Request{ID: file})
 	if errors.Is(err, transfer.ErrNoBody) {
-		return nil, fmt.Errorf("%s does not have them", parent.Name)
+		return nil, fmt.Errorf("%s does not have them", s.conn.Peer().Name)
 	}
 	return body, err
 }

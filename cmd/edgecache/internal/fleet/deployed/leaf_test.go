@@ -93,17 +93,6 @@ func TestALeafHearsEachChangeOnce(t *testing.T) {
 	})
 }
 
-func TestAnOlderReleaseGetsNoFrameAndSendsNone(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		p := connect(t, link.PipeOptions{})
-		p.tell("one")
-		p.hasHeard(t, `"" false`)
-		if _, err := p.leaf.Open(t.Context(), "module"); err == nil {
-			t.Error("the leaf has asked for a file")
-		}
-	})
-}
-
 func TestOtherFramesOvertakeTheLargestModule(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const delay = 50 * time.Millisecond

@@ -53,9 +53,6 @@ func (p *Parent) tellLocked() {
 
 // Connected implements [link.Handler].
 func (p *Parent) Connected(conn *link.Conn) {
-	if conn.Peer().Legacy() {
-		return
-	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.tellLocked(); p.frame != nil {

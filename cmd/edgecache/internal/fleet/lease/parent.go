@@ -178,9 +178,6 @@ func (c *child) Send(f core.Frame) {
 
 // packed compresses a frame once for all leaves that get it in a row.
 func (c *child) packed(frame []byte) []byte {
-	if c.Peer().Legacy() {
-		return frame
-	}
 	last := &c.parent.lastPacked
 	if bytes.Equal(frame, last.plain) {
 		return last.packed

@@ -2,6 +2,7 @@ package lease_test
 
 import (
 	"context"
+	"encoding/hex"
 	"errors"
 	"math/rand/v2"
 	"strings"
@@ -72,10 +73,10 @@ func TestASlowLeafIsDroppedAndCatchesUp(t *testing.T) {
 		line := l.connect(t, m.Parent, mayAll)
 		l.cache.saw(t, "verify everything")
 		line.Stall(true)
-		for range 200 { // which fill the line
-			m.cache.send(t, registry.ModeSoft, named("a/web"))
-			synctest.Wait()
-		}
+		noise := make([]byte, 64<<10) // it fills the line, although frames are compressed
+		rand.NewChaCha8([32]byte{}).Read(noise)
+		m.cache.send(t, registry.ModeSoft, registry.Selector{Tag: hex.EncodeToString(noise)})
+		synctest.Wait()
 		for range 12 { // more than a log keeps
 			m.cache.send(t, registry.ModeHard, registry.Selector{Tag: strings.Repeat("x", 1<<20)})
 			synctest.Wait()

@@ -63,7 +63,7 @@ func (t *teller) tellRefusals(c *Conn, below *Parent) {
 // tell is called at each tick, and with 0 before the farewell.
 func (u *uplink) tell(tick int) {
 	below := u.leaf.below.Load()
-	if below == nil || u.conn.Peer().Legacy() {
+	if below == nil {
 		return
 	}
 	u.telling.Lock()

@@ -20,7 +20,6 @@ const (
 	censusLimit = 2500 * time.Millisecond
 	askedAtOnce = 200
 	saveAgain   = 5 * time.Minute // the file says when connected leaves were last seen
-	listAgain   = 10 * time.Second
 )
 
 // A censusCall is a member's request to the census of another one. It has one of the fields.
@@ -39,14 +38,13 @@ type censusAnswer struct {
 	Awaited   []registry.LostLeaf `json:"awaited,omitempty"`
 	Next      uint64              `json:"next,omitempty"` // of a bookmark
 	Dismissed bool                `json:"dismissed,omitempty"`
-	HasLegacy bool                `json:"has_legacy,omitempty"`
 }
 
 func (p *Parent) answerCensus(call censusCall) censusAnswer {
 	a := censusAnswer{news: news{Now: time.Now()}, Book: p.self.ID}
 	switch {
 	case call.Facts != nil:
-		a.Entries, a.HasLegacy = p.book.Facts(*call.Facts), p.book.HasLegacy()
+		a.Entries = p.book.Facts(*call.Facts)
 	case call.Absent:
 		a.Lost, a.Awaited, a.Refused = p.book.Lost(), p.book.Awaited(), p.refusedBelow()
 	case call.Copy != nil && call.Copy.Book == p.self.ID:
@@ -100,7 +98,6 @@ func (p *Parent) askCensus(ctx context.Context, member uint64, call censusCall) 
 	if err != nil || json.Unmarshal(text, &a) != nil {
 		return a, false
 	}
-	a.HasLegacy = a.HasLegacy || a.Now.IsZero()
 	for _, rows := range [][]registry.LostLeaf{a.Lost, a.Awaited} {
 		for i := range rows {
 			rows[i].LastSeen = rows[i].LastSeen.Add(time.Since(a.Now))
@@ -158,12 +155,12 @@ func (p *Parent) censusVersion() uint64 { return p.book.Version() + p.copies.ver
 
 // keepCensus trims the census, and on a member also judges and saves it.
 func (p *Parent) keepCensus() {
-	var saved, listed time.Time
+	var saved time.Time
 	var version uint64
 	for work := 0; retry.Sleep(p.ctx, censusEvery+time.Duration(work)*time.Millisecond) == nil; {
 		if work = 0; p.setup.Above == nil {
 			p.copyBooks()
-			work = p.judge(&listed)
+			work = p.judge()
 		}
 		if now := p.censusVersion(); now != version || now > 0 && time.Since(saved) > saveAgain {
 			p.book.Trim()
@@ -174,22 +171,14 @@ func (p *Parent) keepCensus() {
 }
 
 // judge asks the other members about the leaves that this one misses, and returns their number.
-// listed is when it last looked for the leaves that no census has.
-func (p *Parent) judge(listed *time.Time) int {
+func (p *Parent) judge() int {
 	began, absent := time.Now(), p.book.Absent()
 	isSure := len(absent) > 0 && p.setup.Members.Synced() // else the leaves may be with the majority
-	var unlisted []registry.LeafStatus
 	for some := range slices.Chunk(absent, askedAtOnce) {
 		q := census.About(some)
 		answers, silent := p.askCensuses(p.ctx, censusCall{Facts: &q})
-		ev, hasLegacy := evidenceOf(answers)
-		if hasLegacy && time.Since(*listed) >= listAgain {
-			unlisted, *listed = p.allLeaves(), time.Now()
-		}
-		ev.Connected = unlisted
-		seesAll := !hasLegacy || listed.After(began)
-		isSure = isSure && len(silent) == 0 && seesAll
-		for _, e := range p.book.Settle(some, ev) {
+		isSure = isSure && len(silent) == 0
+		for _, e := range p.book.Settle(some, evidenceOf(answers)) {
 			p.logBack(e)
 		}
 	}
@@ -210,9 +199,8 @@ func (p *Parent) forgetCommand(l *registry.LostLeaf) string {
 	return command
 }
 
-func evidenceOf(answers []censusAnswer) (ev census.Evidence, hasLegacy bool) {
+func evidenceOf(answers []censusAnswer) (ev census.Evidence) {
 	for _, a := range answers {
-		hasLegacy = hasLegacy || a.HasLegacy
 		switch cmp.Compare(a.Book, answers[0].Book) {
 		case 0:
 			ev.Own = a.Entries
@@ -222,17 +210,5 @@ func evidenceOf(answers []censusAnswer) (ev census.Evidence, hasLegacy bool) {
 			ev.Juniors = append(ev.Juniors, a.Entries...)
 		}
 	}
-	return ev, hasLegacy
-}
-
-// allLeaves returns the connected leaves of the cluster, including those below older nodes.
-func (p *Parent) allLeaves() (leaves []registry.LeafStatus) {
-	for q := (registry.FleetQuery{Limit: registry.MostFleetRows}); len(leaves) < mostCounted; {
-		all, _ := p.surveyCluster(p.ctx, q, nil)
-		if leaves = append(leaves, all.Leaves...); all.next() <= q.After {
-			break
-		}
-		q.After = all.next()
-	}
-	return leaves
+	return ev
 }

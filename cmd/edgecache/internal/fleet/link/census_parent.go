@@ -1,6 +1,7 @@
 package link
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -27,15 +28,11 @@ func censusID(said string) string {
 
 // entryOf returns the entry of a leaf that has just greeted.
 func (p *Parent) entryOf(s *session, says process) census.Entry {
-	e := census.Entry{
-		ID: censusID(says.ID), Former: censusID(says.Former), Turn: says.Turn, State: census.Connected,
+	return census.Entry{
+		ID: censusID(cmp.Or(says.ID, s.id)), Former: censusID(says.Former), Turn: says.Turn, State: census.Connected,
 		Name: s.peer.Name, Parent: p.setup.Name, Address: s.peer.Address, Version: s.peer.Version,
 		Started: s.since.Add(-max(says.Age, 0)), Since: s.since, Seen: s.since,
 	}
-	if says.ID == "" {
-		e.ID, e.Legacy = censusID(s.id), true
-	}
-	return e
 }
 
 // arrive notes that a leaf has opened its stream.
@@ -63,8 +60,6 @@ func (p *Parent) depart(s *session, err error) {
 		return
 	case errors.Is(err, errSilent):
 		how = census.Silent
-	case s.entry.Legacy && !said.IsParent: // it has no farewell, and most that close their socket stop in order
-		how = census.Stopped
 	}
 	p.book.Depart(s, s.entry.ID, s.hasLeaves.Load(), how, s.socket.lastRead())
 	if how == census.Stopped && p.setup.Above == nil {

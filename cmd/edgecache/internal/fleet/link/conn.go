@@ -15,7 +15,7 @@ import (
 const (
 	MaxFrame   = 4 << 20 // from a parent
 	MaxFrameUp = 1 << 20 // from a leaf
-	// MaxMessage takes the place of MaxFrame in [Conn.Deliver], unless the leaf is [Peer.Legacy].
+	// MaxMessage takes the place of MaxFrame in [Conn.Deliver].
 	MaxMessage = 512 << 20
 	// Piece is a good size for the pieces of something long that can wait.
 	Piece = 32 << 10
@@ -70,7 +70,7 @@ type Conn struct {
 
 // newConn returns a parent's end if longest is [MaxFrame], and otherwise a leaf's.
 func newConn(w wire, peer Peer, rights Rights, longest int) *Conn {
-	c := &Conn{wire: w, peer: peer, rights: rights, longest: longest, waiting: newSchedule(peer)}
+	c := &Conn{wire: w, peer: peer, rights: rights, longest: longest, waiting: newSchedule()}
 	if c.arriving.longest = MaxMessage; longest == MaxFrame {
 		c.arriving.longest = MaxFrameUp
 	}
@@ -132,7 +132,7 @@ func (c *Conn) deliver(ctx context.Context, l Lane, frame []byte) bool {
 }
 
 func (c *Conn) longestMessage() int {
-	if c.longest == MaxFrame && !c.peer.Legacy() {
+	if c.longest == MaxFrame {
 		return MaxMessage
 	}
 	return c.longest

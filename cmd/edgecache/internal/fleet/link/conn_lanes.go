@@ -8,7 +8,7 @@ import (
 
 // A Lane keeps its frames in order. Frames of different lanes overtake each other, because a long
 // frame leaves in parts. But no frame overtakes an [Urgent] one, which the stamps of package lease
-// rely on. A [Peer.Legacy] gets all frames whole, and in the order in which they were queued.
+// rely on.
 type Lane uint8
 
 // These are the lanes, by falling share of a busy link.
@@ -72,7 +72,7 @@ type lane struct {
 
 // A schedule decides what a connection sends next, by weighted fair queueing. It keeps the queues
 // of the network short with a pace, whose pieces are the bytes between two frames of kindMark.
-// Its zero value is that of a legacy peer.
+// Its zero value has no pace and one lane, for the last frame of a connection.
 type schedule struct {
 	lanes         [Lanes]lane
 	frames, bytes int
@@ -85,8 +85,8 @@ type schedule struct {
 	spared   int // the bytes that have left since the pace had room
 }
 
-func newSchedule(to Peer) schedule {
-	return schedule{paced: !to.Legacy(), pace: transfer.NewPace(firstWindow)}
+func newSchedule() schedule {
+	return schedule{paced: true, pace: transfer.NewPace(firstWindow)}
 }
 
 func (s *schedule) lane(l Lane) *lane {

@@ -84,44 +84,42 @@ func TestLongFramesFillALinkAndKeepNoShortOneWaitingForASecond(t *testing.T) {
 }
 
 func TestFramesKeepTheOrderOfTheirLaneAndOvertakeNoUrgentOne(t *testing.T) {
-	for _, peer := range []link.Peer{current, {}} {
-		synctest.Test(t, func(t *testing.T) {
-			var leaf recorder
-			l := link.Pipe(link.PipeOptions{Parent: link.Split{}, Leaf: &leaf, LeafPeer: peer, Rate: 100_000, Delay: 20 * time.Millisecond})
-			defer l.Close()
-			random := rand.New(rand.NewPCG(1, 2))
-			var sent [][]byte
-			for i := range 400 {
-				lane := link.Lane(random.IntN(int(link.Lanes)))
-				frame := binary.BigEndian.AppendUint16([]byte{link.FirstLease, byte(lane)}, uint16(i))
-				frame = append(frame, bytes.Repeat([]byte{byte(i)}, random.IntN(1<<random.IntN(16)))...)
-				if sent = append(sent, frame); i%3 == 0 {
-					frame = l.AtParent.Pack(frame)
-				}
-				l.AtParent.SendIn(lane, frame)
-				time.Sleep(time.Duration(random.IntN(10)) * time.Millisecond)
+	synctest.Test(t, func(t *testing.T) {
+		var leaf recorder
+		l := link.Pipe(link.PipeOptions{Parent: link.Split{}, Leaf: &leaf, LeafPeer: current, Rate: 100_000, Delay: 20 * time.Millisecond})
+		defer l.Close()
+		random := rand.New(rand.NewPCG(1, 2))
+		var sent [][]byte
+		for i := range 400 {
+			lane := link.Lane(random.IntN(int(link.Lanes)))
+			frame := binary.BigEndian.AppendUint16([]byte{link.FirstLease, byte(lane)}, uint16(i))
+			frame = append(frame, bytes.Repeat([]byte{byte(i)}, random.IntN(1<<random.IntN(16)))...)
+			if sent = append(sent, frame); i%3 == 0 {
+				frame = l.AtParent.Pack(frame)
 			}
-			time.Sleep(time.Minute)
-			_, frames, _ := leaf.seen()
-			var newest [link.Lanes]int
-			newestOfAll, overtaken := 0, 0
-			for _, f := range frames {
-				lane, i := link.Lane(f[1]), int(binary.BigEndian.Uint16([]byte(f[2:4])))
-				if f != string(sent[i]) || i < newest[lane] {
-					t.Fatalf("frame %d has changed, or follows %d of its lane", i, newest[lane])
-				}
-				if i < newestOfAll && (lane == link.Urgent || peer.Legacy()) {
-					t.Fatalf("frame %d of lane %d follows %d", i, lane, newestOfAll)
-				} else if i < newestOfAll {
-					overtaken++
-				}
-				newest[lane], newestOfAll = i, max(newestOfAll, i)
+			l.AtParent.SendIn(lane, frame)
+			time.Sleep(time.Duration(random.IntN(10)) * time.Millisecond)
+		}
+		time.Sleep(time.Minute)
+		_, frames, _ := leaf.seen()
+		var newest [link.Lanes]int
+		newestOfAll, overtaken := 0, 0
+		for _, f := range frames {
+			lane, i := link.Lane(f[1]), int(binary.BigEndian.Uint16([]byte(f[2:4])))
+			if f != string(sent[i]) || i < newest[lane] {
+				t.Fatalf("frame %d has changed, or follows %d of its lane", i, newest[lane])
 			}
-			if len(frames) != len(sent) || overtaken == 0 && !peer.Legacy() {
-				t.Errorf("%d of %d frames, of which %d were overtaken", len(frames), len(sent), overtaken)
+			if i < newestOfAll && lane == link.Urgent {
+				t.Fatalf("frame %d of lane %d follows %d", i, lane, newestOfAll)
+			} else if i < newestOfAll {
+				overtaken++
 			}
-		})
-	}
+			newest[lane], newestOfAll = i, max(newestOfAll, i)
+		}
+		if len(frames) != len(sent) || overtaken == 0 {
+			t.Errorf("%d of %d frames, of which %d were overtaken", len(frames), len(sent), overtaken)
+		}
+	})
 }
 
 func TestNoLaneStarves(t *testing.T) {

@@ -51,7 +51,7 @@ func (c *Conn) Pack(frame []byte) []byte {
 
 // Packs reports whether so many bytes are worth compressing for the other end.
 func (c *Conn) Packs(size int) bool {
-	if c.peer.Legacy() || size < leastPacked {
+	if size < leastPacked {
 		return false
 	}
 	c.mu.Lock()

@@ -21,7 +21,7 @@ func announcing(size uint64, frame []byte) []byte {
 	return append(binary.AppendUvarint([]byte{kindPacked}, size), frame[1+n:]...)
 }
 
-func TestOnlyWhatShrinksIsCompressedAndNotForALegacyPeer(t *testing.T) {
+func TestOnlyWhatShrinksIsCompressed(t *testing.T) {
 	text, noise := bytes.Repeat([]byte("A text. "), 1000), make([]byte, 8000)
 	rand.NewChaCha8([32]byte{}).Read(noise)
 	if got := len(packed(text)); got > 100 {
@@ -31,9 +31,6 @@ func TestOnlyWhatShrinksIsCompressedAndNotForALegacyPeer(t *testing.T) {
 		if !bytes.Equal(packed(frame), frame) {
 			t.Errorf("a frame of %d bytes has changed", len(frame))
 		}
-	}
-	if !bytes.Equal(newConn(nil, Peer{}, Rights{}, MaxFrame).Pack(text), text) {
-		t.Error("a legacy peer gets a compressed frame")
 	}
 }
 
@@ -67,8 +64,8 @@ func TestAFrameThatUnpacksBeyondItsLimitEndsTheConnection(t *testing.T) {
 			if row.up {
 				from = l.AtLeaf
 			}
-			for _, frame := range row.frames {
-				from.Send(frame)
+			if err := from.wire.send(row.frames); err != nil { // Send would cut the long ones into parts
+				t.Fatal(err)
 			}
 			time.Sleep(time.Minute)
 			l.Close()

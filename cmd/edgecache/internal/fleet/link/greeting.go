@@ -3,6 +3,7 @@ package link
 import (
 	"encoding/binary"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -21,19 +22,13 @@ const Minor = MinorOfHashedURLs
 // MinorOfHashedURLs is the first version whose leaf understands an invalidation with the digests of a URL.
 const MinorOfHashedURLs = 7
 
-// MinorOfFreezes is the first version that passes freezes on.
-const MinorOfFreezes = 6
+// oldestMinor is the version of release 0.8. Each end refuses a peer below it.
+const oldestMinor = 6
 
-// MinorOfBatches is the first version whose parent can be told that a question is one of many.
-const MinorOfBatches = 5
-
-// MinorOfSpares is the first version whose leaf takes an answer that nobody watches, and that has no TTL, as current.
-const MinorOfSpares = 4
-
-// A leaf below these versions would serve some mirrors wrongly, and so does not get them.
-const (
-	MinorOfHandlers = 2 // it would leave out their handlers
-	MinorOfProfiles = 3 // it would purge for a POST that reads, and know nothing of private copies or of container registries
+// The leaf shows both texts, so they name the end that is too old.
+var (
+	errOldLeaf   = errors.New("the leaf's release is too old: upgrade to 0.8 first; install 0.8 on the leaf, and restart it")
+	errOldParent = errors.New("the parent's release is too old: upgrade to 0.8 first")
 )
 
 // MaxDepth is how many leaves may be in a row below a member. Each uses up a part of
@@ -74,7 +69,7 @@ type welcome struct {
 
 // A place says where a parent is in the fleet.
 type place struct {
-	Cluster []string `json:"cluster,omitempty"` // see released.go; none: it has never been part of one
+	Cluster []string `json:"cluster,omitempty"` // see cluster_ids.go; none: it has never been part of one
 	Chain   []hop    `json:"chain,omitempty"`   // the parent is the last
 	Good    bool     `json:"good,omitempty"`    // it is connected up to a member, synced, and does not stop
 	CutOff  string   `json:"cut_off,omitempty"` // the name of the leaf in the chain that has no parent

@@ -59,7 +59,7 @@ type Leaf struct {
 
 	mu       sync.Mutex // protects the fields below
 	options  ParentOptions
-	cluster  []string // see released.go; none: it has never had a parent
+	cluster  []string // see cluster_ids.go; none: it has never had a parent
 	rights   *Rights  // of the last connection
 	current  *uplink  // nil: there is none
 	waitsFor []hop    // the chain of a parent that has never reached a cluster either

@@ -45,7 +45,7 @@ func (o *offer) open() (err error) {
 	if _, err := o.conn.Write([]byte{0}); err != nil {
 		return explain(err, o.target)
 	}
-	if o.client, o.stream, err = openStream(o.conn, windowFor(o.welcome)); err != nil {
+	if o.client, o.stream, err = openStream(o.conn); err != nil {
 		return errors.New("it broke off the connection")
 	}
 	return nil
@@ -134,6 +134,9 @@ func (o *offer) greet(self Self, kept *successors) error {
 // consider returns why a welcome will not do.
 func (l *Leaf) consider(o *offer) (err error) {
 	w := &o.welcome
+	if w.Refused == "" && w.Minor < oldestMinor { // a stranger is refused without a version
+		return errOldParent
+	}
 	w.Name, w.Version, w.Place = plain(w.Name, maxName), releases.Number(plain(w.Version, maxName)), w.Place.cleaned()
 	if len(w.Place.Cluster) == 0 && len(w.Place.Chain) > 0 {
 		// Leaves that all wait for each other find their ring by passing this on.

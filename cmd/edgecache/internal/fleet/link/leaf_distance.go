@@ -17,7 +17,7 @@ func (l *Leaf) RoundTrip() time.Duration {
 	return time.Duration(l.toMember.Load())
 }
 
-// noteRoundTrip adds up a ping's time and the parent's own round trip, which a pong of 019b8db8 lacks.
+// noteRoundTrip adds up a ping's time and the parent's own round trip.
 func (l *Leaf) noteRoundTrip(ping time.Duration, pong []byte) {
 	above, _ := binary.Uvarint(pong)
 	l.toMember.Store(int64(min(ping+time.Duration(min(above, uint64(longestRoundTrip))), longestRoundTrip)))

@@ -26,7 +26,7 @@ func TestALeafThatStopsDeliversWhatWaitsButDoesNotWaitForADeadParent(t *testing.
 			defer l.Close()
 			l.Stall(stalled)
 			for range 100 {
-				l.AtLeaf.Send(append([]byte{FirstLease}, make([]byte, Piece)...))
+				l.AtLeaf.Send(append([]byte{FirstLease}, make([]byte, 1000)...))
 			}
 			began := time.Now()
 			l.AtLeaf.leave()

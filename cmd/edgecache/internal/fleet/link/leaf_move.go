@@ -167,7 +167,7 @@ func (u *uplink) scout(frame []byte) {
 // isPeer reports whether an offer is of another parent, which would serve the leaf as well as this one, and counts its leaves.
 func (u *uplink) isPeer(o *offer) bool {
 	near := o.trip <= u.leaf.trip()*3/2+asNear && len(o.welcome.Place.Chain) <= len(u.place.Load().Chain)
-	counts := o.welcome.Minor > 0 && o.welcome.Leaves >= 0
+	counts := o.welcome.Leaves >= 0
 	sameRights := reflect.DeepEqual(o.rights.saved(), u.conn.Rights().saved()) // others would cost the cache
 	alike := u.isOther(o) && o.isGood() && sameRights
 	return near && counts && alike

@@ -52,7 +52,7 @@ func TestAParentThatDoesNotKnowLeavesIsCalledOlder(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer old.Close()
-	openLeaf(t, "leaf", dialing(old.Addr().String())).awaitProblem(t, "upgrade it if it is an older edgecache")
+	openLeaf(t, "leaf", dialing(old.Addr().String())).awaitProblem(t, "upgrade to 0.8 first")
 }
 
 func TestALeafTakesMembersThatItHasNeverMet(t *testing.T) {

@@ -48,7 +48,7 @@ func (s *successors) load() {
 	}
 }
 
-// addTo completes a hello that has the file's token. A parent of 019b8db8 reads only that one.
+// addTo completes a hello that has the file's token.
 func (s *successors) addTo(h hello) hello {
 	s.mu.Lock()
 	defer s.mu.Unlock()

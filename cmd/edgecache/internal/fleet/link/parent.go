@@ -2,6 +2,7 @@ package link
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/tls"
@@ -224,13 +225,18 @@ func (p *Parent) connected() (list []*session) {
 	return slices.DeleteFunc(list, func(s *session) bool { return s.conn == nil })
 }
 
-// Status counts the leaves that are connected.
+// Status counts the leaves that are connected, and the refused ones apart from strangers.
 func (p *Parent) Status() registry.LeavesStatus {
 	status := registry.LeavesStatus{Limit: p.policy.Load().Max}
 	for _, s := range p.connected() {
 		status.Connected++
 		if s.said.Load().Synced {
 			status.Synced++
+		}
+	}
+	for _, r := range p.refusals.rows.Rows() {
+		if r.Known {
+			status.Refused, status.Reason = status.Refused+1, cmp.Or(status.Reason, r.Reason)
 		}
 	}
 	return status
@@ -274,9 +280,6 @@ func (p *Parent) watch() {
 // Answer serves the call of another member. It returns nil if the call is not for
 // this package.
 func (p *Parent) Answer(ctx context.Context, request []byte) []byte {
-	if rest, ok := bytes.CutPrefix(request, []byte{callkind.ClusterIDs}); ok {
-		return p.ids.answer(rest)
-	}
 	if rest, ok := bytes.CutPrefix(request, []byte{callkind.Census}); ok {
 		var call censusCall
 		_ = json.Unmarshal(rest, &call) // what is left of it still has an answer

@@ -177,6 +177,9 @@ func (p *Parent) admit(s *session, from netip.Addr, token string) (w welcome, er
 		pass.Audit(s.peer.Name, "leaf-connect", "", err)
 		return w, err
 	}
+	if s.peer.Minor < oldestMinor {
+		return w, errOldLeaf
+	}
 	w = welcome{Name: p.setup.Name, Version: p.setup.Version, Minor: Minor}
 	w.Place, s.most = p.place()
 	switch {

@@ -44,7 +44,7 @@ func (sp *spreader) sweep(leaves []*session, members int) {
 	if sp.leaves < 2 || now.Before(sp.due) {
 		return
 	}
-	leaves = slices.DeleteFunc(leaves, func(s *session) bool { return s.peer.Legacy() || !rested(s) })
+	leaves = slices.DeleteFunc(leaves, func(s *session) bool { return !rested(s) })
 	slices.SortFunc(leaves, func(a, b *session) int { return a.scouted.Compare(b.scouted) })
 	for i, s := range leaves[:min(len(leaves), 1+sp.leaves/scoutShare)] {
 		s.scouted, sp.scouts = now, append(sp.scouts, s)

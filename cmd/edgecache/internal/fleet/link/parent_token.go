@@ -82,7 +82,7 @@ func (p *Parent) OfferSuccessors() {
 }
 
 func (p *Parent) offerSuccessor(s *session) {
-	if p.setup.Rotations == nil || s.peer.Legacy() {
+	if p.setup.Rotations == nil {
 		return
 	}
 	c := &s.credential
@@ -138,8 +138,6 @@ func (p *Parent) whyOldToken(s *session) string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch _, old := p.setup.Rotations.Successor(c.token); {
-	case old && s.peer.Legacy():
-		return "its release cannot take a token; upgrade it, or write the new one into its token_file"
 	case old:
 		return "it has not confirmed the new token yet"
 	case c.forgets:

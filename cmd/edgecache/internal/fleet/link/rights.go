@@ -20,9 +20,6 @@ type Peer struct {
 	Chain   []string
 }
 
-// Legacy reports whether the peer is of release 019b8db8, which knows no frame of a later [Minor].
-func (p Peer) Legacy() bool { return p.Minor == 0 }
-
 // Rights say what a leaf may do. They never change: when the token's rights do, or
 // those of a leaf above, the connection ends. Both ends know them.
 type Rights struct {

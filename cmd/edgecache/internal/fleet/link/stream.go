@@ -26,17 +26,9 @@ const (
 
 // These are gRPC's windows. A static one turns off the pings with which gRPC would find a size.
 const (
-	window     = 256 << 10
-	wideWindow = 16 << 20
+	window     = 256 << 10 // for the frames from a leaf
+	wideWindow = 16 << 20  // for those from a parent, which its pace holds back
 )
-
-// windowFor returns the window for the frames from a parent. It is all that holds back one without a pace.
-func windowFor(parent welcome) int32 {
-	if parent.Minor > 0 {
-		return wideWindow
-	}
-	return window
-}
 
 // A socket counts its reads and writes. Whole frames would not do as signs of life,
 // because a long one takes its time on a slow network.
@@ -149,7 +141,7 @@ func newServer(serve func(grpc.ServerStream) error) *grpc.Server {
 }
 
 // openStream opens the stream of a leaf on a connection. The caller closes the client.
-func openStream(conn net.Conn, window int32) (*grpc.ClientConn, grpc.ClientStream, error) {
+func openStream(conn net.Conn) (*grpc.ClientConn, grpc.ClientStream, error) {
 	var used atomic.Bool
 	client, err := grpc.NewClient("passthrough:///parent",
 		grpc.WithTransportCredentials(greeted{}),
@@ -160,7 +152,7 @@ func openStream(conn net.Conn, window int32) (*grpc.ClientConn, grpc.ClientStrea
 			return conn, nil
 		}),
 		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(framecodec.Codec{MaxFrames: packFrames}), grpc.MaxCallRecvMsgSize(MaxFrame+overhead)),
-		grpc.WithStaticStreamWindowSize(window), grpc.WithStaticConnWindowSize(window), grpc.WithReadBufferSize(0),
+		grpc.WithStaticStreamWindowSize(wideWindow), grpc.WithStaticConnWindowSize(wideWindow), grpc.WithReadBufferSize(0),
 		grpc.WithIdleTimeout(0), grpc.WithDisableRetry(), grpc.WithDisableServiceConfig(),
 	)
 	if err != nil {

@@ -31,7 +31,7 @@ type Report struct {
 	Stops    bool     `json:"stops,omitempty"` // it is the last one, and the leaf will not be missed
 
 	Plugins []registry.LeafPlugin `json:"plugins,omitempty"`
-	Faults  []registry.Fault      `json:"faults,omitempty"` // Problems as values, which older nodes neither send nor read
+	Faults  []registry.Fault      `json:"faults,omitempty"` // Problems as values
 }
 
 // clean cuts a report down to what every parent hears. If it is still too long, the texts stand for the faults.

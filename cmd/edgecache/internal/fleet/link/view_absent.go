@@ -26,7 +26,7 @@ func (p *Parent) addAbsent(ctx context.Context, f *registry.Fleet, q *registry.F
 		return was
 	}
 	lost = slices.DeleteFunc(append(lost, p.copies.rowsOf(silent)...), isListed)
-	awaited = p.stillAwaited(ctx, slices.DeleteFunc(awaited, isListed), f.Leaves)
+	awaited = p.stillAwaited(ctx, slices.DeleteFunc(awaited, isListed))
 	refused = p.stillOut(ctx, census.First(registry.MostFleetRows, refused))
 	f.Totals.Lost, f.Totals.Refused = len(lost), len(refused)
 	f.Lost, f.Awaited = p.firstLost(q, lost), p.firstLost(q, awaited)
@@ -55,8 +55,8 @@ func (p *Parent) firstLost(q *registry.FleetQuery, all []registry.LostLeaf) (fir
 	return first
 }
 
-// stillAwaited leaves out the leaves that have just moved. Below an older node, only their names tell that.
-func (p *Parent) stillAwaited(ctx context.Context, rows []registry.LostLeaf, listed []registry.LeafStatus) []registry.LostLeaf {
+// stillAwaited leaves out the leaves that have just moved.
+func (p *Parent) stillAwaited(ctx context.Context, rows []registry.LostLeaf) []registry.LostLeaf {
 	if len(rows) == 0 {
 		return nil
 	}
@@ -69,8 +69,7 @@ func (p *Parent) stillAwaited(ctx context.Context, rows []registry.LostLeaf, lis
 	for _, a := range answers {
 		rows = slices.DeleteFunc(rows, func(l registry.LostLeaf) bool {
 			isBack := func(e census.Entry) bool { return e.State == census.Connected && (e.ID == l.ID || e.Former == l.ID) }
-			isNamesake := func(other registry.LeafStatus) bool { return other.Name == l.Name }
-			return slices.ContainsFunc(a.Entries, isBack) || a.HasLegacy && slices.ContainsFunc(listed, isNamesake)
+			return slices.ContainsFunc(a.Entries, isBack)
 		})
 	}
 	return rows

@@ -31,9 +31,6 @@ func cleanPlugins(said []registry.LeafPlugin) (list []registry.LeafPlugin) {
 
 // addPlugins counts the filters of a leaf that is connected to this node.
 func (p *page) addPlugins(s *session) {
-	if s.peer.Legacy() {
-		return
-	}
 	p.Totals.TellPlugins++
 	for _, plugin := range s.said.Load().Plugins {
 		p.group(registry.LeafPluginGroup{LeafPlugin: plugin, Leaves: 1, Names: []string{s.peer.Name}})

@@ -6,9 +6,6 @@ func (u *uplink) ownReport() Report {
 	r := u.leaf.setup.Report()
 	r.IsParent = u.leaf.below.Load() != nil
 	r.clean()
-	if u.conn.Peer().Legacy() { // it would drop so long a report
-		r.Plugins, r.Faults = nil, nil
-	}
 	return r
 }
 

@@ -225,7 +225,7 @@ func (s *session) row(parent string, below *registry.FleetTotals) registry.LeafS
 	}
 	if s.isSilent() {
 		silent := fault.New(fault.Other, "", "it does not answer; this is what it said last")
-		if len(l.Faults) == len(l.Problems) { // an older leaf sends only texts
+		if len(l.Faults) == len(l.Problems) { // a long report has only the texts
 			l.Faults = cleanFaults(append([]registry.Fault{silent}, l.Faults...))
 		}
 		l.Problems = cleanProblems(append([]string{silent.Text}, l.Problems...))

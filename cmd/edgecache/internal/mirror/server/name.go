@@ -133,7 +133,7 @@ func (c *conn) renameAsHead(got *found) bool {
 		h := c.setup.headOf(got.Record)
 		hasEntry = h.Status == http.StatusOK && (h.ETag != "" || h.lastModified != "")
 	}
-	if c.request.method != http.MethodHead || hasEntry || c.setup.HeadsAsGets || mirror.IsManifest(c.request.target) {
+	if c.request.method != http.MethodHead || hasEntry || mirror.IsManifest(c.request.target) {
 		return false
 	}
 	return c.rename(nameSuffix{head: true})

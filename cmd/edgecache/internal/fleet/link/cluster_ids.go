@@ -1,15 +1,13 @@
 package link
 
 import (
-	"encoding/json"
 	"log/slog"
 	"slices"
 	"sync"
 )
 
-// This file is only for release 019b8db8. A leaf of that release refuses a parent that shows
-// none of the cluster IDs that the leaf remembers, and its members exchange these IDs. Later
-// nodes judge nobody by them. They only pass them on, and keep them on disk for a rollback.
+// Nobody compares cluster IDs. Having one says that a node has once been part of a cluster: a leaf
+// refuses a parent that shows none, and a member that has stored one admits leaves while it is not synced.
 
 const (
 	mostIDs = 16
@@ -39,27 +37,10 @@ func mergeIDs(have, more []string) []string {
 // shown returns the IDs that leaves get. A member that has never been in a cluster has none.
 func (c *clusterIDs) shown(synced bool) []string {
 	c.mu.Lock()
-	ids := c.ids
-	c.mu.Unlock()
-	if !synced && len(ids) == 0 {
-		return nil
-	}
-	return c.learn(nil)
-}
-
-func (c *clusterIDs) learn(ids []string) []string {
-	c.mu.Lock()
 	defer c.mu.Unlock()
-	if all := mergeIDs(append([]string{commonID}, c.ids...), ids); !slices.Equal(all, c.ids) {
-		c.ids = all
-		save(c.file, all, c.log)
+	if isMember := synced || len(c.ids) > 0; isMember && !slices.Contains(c.ids, commonID) {
+		c.ids = []string{commonID}
+		save(c.file, c.ids, c.log)
 	}
 	return c.ids
-}
-
-// answer serves the call of another member.
-func (c *clusterIDs) answer(request []byte) []byte {
-	var ids []string
-	_ = json.Unmarshal(request, &ids) // without them, the caller still learns ours
-	return withJSON(nil, c.learn(ids))
 }
