@@ -314,6 +314,21 @@ func TestAnEstimatedCollapseLastsWhileTheSweepConfirmsIt(t *testing.T) {
 	})
 }
 
+func TestALossThatIsConfirmedDoesNotCountTwice(t *testing.T) {
+	inBubble(t, 1<<20, func(m *member) {
+		m.set("a", 40)
+		m.set("b", 40)
+		nextMinute()
+		m.unseen.Store(60)
+		time.Sleep(1500 * time.Millisecond)
+		m.set("a", 10)
+		m.unseen.Store(30)
+		if c, _ := m.Collapse("r"); c.Before != 80 || c.Now != 20 || !c.IsEstimate {
+			t.Errorf("got %+v", c)
+		}
+	})
+}
+
 // Release 0.8 has written testdata/0.8. Its services a and b had 20 and 2 instances at the first full minute, in which a
 // went to 3, and b was deleted and purged.
 func TestTheFilesOfTheLastReleaseOpen(t *testing.T) {

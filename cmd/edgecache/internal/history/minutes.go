@@ -126,15 +126,22 @@ func (h *History) keepCounts(ctx context.Context) {
 	for retry.Sleep(ctx, time.Second) == nil {
 		_ = h.count() // the next round tries again
 		for _, name := range h.cache.ServiceRegistries() {
-			_, lost := h.cache.Unconfirmed(name)
-			h.mu.Lock()
-			if t := h.sums.tallyOf(name); lost != t.unseen {
-				h.sums.update(h.nowLocked(), name, func(of *sum) { of.unseen += lost - t.unseen })
-				t.unseen = lost
-			}
-			h.mu.Unlock()
+			h.followEstimate(name)
 		}
 	}
+}
+
+// followEstimate takes over the cache's estimate, and returns how many services are only prefetched. Whoever tells a count calls
+// it first: each copy that is renewed moves its loss from the estimate to the tally, so an older estimate has that loss twice.
+func (h *History) followEstimate(registryName string) (unconfirmed int) {
+	unconfirmed, lost := h.cache.Unconfirmed(registryName)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if t := h.sums.tallyOf(registryName); lost != t.unseen {
+		h.sums.update(h.nowLocked(), registryName, func(of *sum) { of.unseen += lost - t.unseen })
+		t.unseen = lost
+	}
+	return unconfirmed
 }
 
 // count sets the tallies to what the cache has stored, if that is due. Services that change meanwhile stay as they were told.
@@ -186,7 +193,7 @@ func (h *History) Describe(to *registry.ServiceHistory) error {
 		return err
 	}
 	listed := h.cache.Listed(scope)
-	to.Unconfirmed, _ = h.cache.Unconfirmed(scope.Registry)
+	to.Unconfirmed = h.followEstimate(scope.Registry)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	t := h.sums.tallyOf(scope.Registry)
@@ -247,6 +254,7 @@ func rows(since minute, healthy int, undo func(minute) (healthy, changed int)) [
 
 // Healthy returns about how many healthy instances a registry has now.
 func (h *History) Healthy(registryName string) int {
+	h.followEstimate(registryName)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.sums.healthy(registryName)
@@ -267,6 +275,7 @@ const (
 
 // Collapse returns the collapse of a registry that the history has, if the instances are not back.
 func (h *History) Collapse(registryName string) (c Collapse, ok bool) {
+	h.followEstimate(registryName)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.sums.countedIn == 0 { // the changes so far may be those of only a few of its services
