@@ -2,6 +2,7 @@ package cache
 
 import (
 	"context"
+	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -192,17 +193,10 @@ func (c *Cache) Thaw(s registry.Selector, upTo int64) (some bool) {
 	us := c.ups.Load()
 	for _, u := range us.all {
 		l := c.frozen.layerOf(u.Name)
-		if l == nil || !us.selects(s, u) {
-			continue
-		}
-		candidates := l.names
-		if s.ByKey() {
-			candidates = map[string]*frozenName{"": l.find(u, s.Key.Name)}
-		}
 		var changed []string
 		after := &floor{index: c.clock.Next(0)}
-		for _, n := range candidates {
-			if rec := n.record(); rec != nil && n.confirmed <= upTo && (s.ByKey() || c.Covers(s, rec)) {
+		for n, rec := range l.covered(us, u, s) {
+			if n.confirmed <= upTo {
 				changed = append(changed, rec.Key.Name)
 				c.thaw(n, after)
 			}
@@ -214,6 +208,24 @@ func (c *Cache) Thaw(s registry.Selector, upTo int64) (some bool) {
 		}
 	}
 	return some
+}
+
+// covered yields the frozen names that a selector covers, with their records. l may be nil.
+func (l *layer) covered(us *upstreams, u *upstream, s registry.Selector) iter.Seq2[*frozenName, *registry.Record] {
+	return func(yield func(*frozenName, *registry.Record) bool) {
+		if l == nil || !us.selects(s, u) {
+			return
+		}
+		candidates := l.names
+		if s.ByKey() {
+			candidates = map[string]*frozenName{"": l.find(u, s.Key.Name)}
+		}
+		for _, n := range candidates {
+			if rec := n.record(); rec != nil && (s.ByKey() || us.covers(s, rec.Key, rec.Tags)) && !yield(n, rec) {
+				return
+			}
+		}
+	}
 }
 
 func (c *Cache) thaw(n *frozenName, after *floor) {

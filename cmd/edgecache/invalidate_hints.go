@@ -45,7 +45,7 @@ func hintAtSyntax(sel client.Selectors) string {
 }
 
 // hintAtNoMatch says what may have been meant by selectors that have matched nothing. It judges by the
-// first name or URL, and asks only for what the node has cached. If that fails, there is no hint.
+// first name or URL, and asks only for what the node has cached, and for its list. If that fails, there is no hint.
 func hintAtNoMatch(ctx context.Context, c *client.Client, sel client.Selectors) string {
 	switch hint := hintAtSyntax(sel); {
 	case hint != "":
@@ -75,10 +75,16 @@ func hintAtName(ctx context.Context, c *client.Client, within, name string) stri
 		}
 	}
 	cached := cachedNames(ctx, c, client.EntriesQuery{Registry: within, Limit: maxComparedNames})
-	if near := suggest.Nearest(name, cached); near != "" && near != name {
+	if near := suggest.Nearest(name, cached); near != "" && near != name && !isListed(ctx, c, within, name) {
 		return "did you mean " + config.QuoteForShell(near) + "?"
 	}
 	return ""
+}
+
+// isListed reports whether a name exists, though memory may lack it.
+func isListed(ctx context.Context, c *client.Client, within, name string) bool {
+	page, _ := c.ListPage(ctx, client.ListQuery{Registry: within, Prefix: name, Limit: 1}) // without a list, the name may be mistyped
+	return len(page.Services) > 0 && page.Services[0].Name == name
 }
 
 func hintAtURL(ctx context.Context, c *client.Client, within, url string) string {
