@@ -14,6 +14,7 @@ import (
 type extras struct {
 	values  *registry.Budget
 	charged atomic.Int64 // see Cache.Charge
+	frozen  atomic.Int64 // see Cache.ChargeFrozen
 
 	// otter tells these bytes only under its lock.
 	records atomic.Int64 // of the entries that have a record
@@ -32,11 +33,20 @@ const (
 func (x *extras) bytes() uint64 { return uint64(max(x.values.Bytes()+x.beside(), 0)) }
 
 // beside returns the bytes of all extras but derived values.
-func (x *extras) beside() int64 { return x.charged.Load() }
+func (x *extras) beside() int64 { return x.charged.Load() + x.frozen.Load() }
 
 // Charge implements [registry.Charger].
 func (c *Cache) Charge(bytes int) {
 	c.mem.extras.charged.Add(int64(bytes))
+	c.mem.balance()
+}
+
+// FrozenLimit returns how many bytes all freezes together may take, so that the memory keeps to its limit.
+func (c *Cache) FrozenLimit() int { return c.MemoryLimit() / 4 * 3 }
+
+// ChargeFrozen sets the bytes that all freezes take.
+func (c *Cache) ChargeFrozen(bytes int) {
+	c.mem.extras.frozen.Store(int64(bytes))
 	c.mem.balance()
 }
 
@@ -98,7 +108,7 @@ func (m *memory) cedeLocked() {
 }
 
 // toCede returns how many bytes records must leave to extras, which is half of their
-// share at most. Extras first get what is unused of the other shares.
+// share at most, or seven eighths during a freeze. Extras first get what is unused of the other shares.
 func (m *memory) toCede() int64 {
 	x, limit := &m.extras, int64(m.limit.Load())
 	unused := max(limit-x.recordShare.Load()-x.others.Load(), 0)
@@ -106,6 +116,9 @@ func (m *memory) toCede() int64 {
 	ceded, step := x.ceded.Load(), max(limit/cededSteps, 1)
 	if need > ceded || need < ceded-2*step {
 		ceded = (max(need, 0) + step - 1) / step * step
+	}
+	if x.frozen.Load() > 0 {
+		return min(ceded, x.recordShare.Load()/8*7)
 	}
 	return min(ceded, x.recordShare.Load()/2)
 }

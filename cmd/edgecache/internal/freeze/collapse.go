@@ -17,7 +17,7 @@ func (k *Keeper) Collapses() (list []history.Collapse) {
 	if k.History == nil {
 		return nil
 	}
-	freezes := k.Freezes()
+	freezes := k.inForce()
 	for _, name := range k.cache.ServiceRegistries() {
 		c, ok := k.History.Collapse(name)
 		hides := func(f registry.Freeze) bool {
@@ -48,19 +48,25 @@ func (k *Keeper) command(c history.Collapse) string {
 	return "edgecache freeze --registry " + c.Registry + " --at " + c.At.Format(MinuteLayout) + k.ForceFor(c)
 }
 
+// remainder says how many healthy instances a collapse has left, and how the member knows.
+func remainder(c history.Collapse) string {
+	if c.IsEstimate {
+		return fmt.Sprintf("estimates from a sample that about %d are left", c.Now)
+	}
+	return fmt.Sprintf("counts %d now", c.Now)
+}
+
 // warnBefore is how long before its end a freeze calls for attention.
 const warnBefore = 10 * time.Minute
 
 // Faults returns the collapses and the freezes.
 func (k *Keeper) Faults() (faults []fault.Fault) {
 	for _, c := range k.Collapses() {
-		what := fmt.Sprintf("registry %s has lost over half of its healthy instances: %d at %s, and %d now", c.Registry, c.Before, c.At.Format("15:04 MST"), c.Now)
-		if c.IsEstimate {
-			what += ", by a sample of the services that are not in use"
-		}
+		what := fmt.Sprintf("registry %s has lost over half of its healthy instances: this member knew of %d at %s, and %s",
+			c.Registry, c.Before, c.At.Format("15:04 MST"), remainder(c))
 		faults = append(faults, fault.WithRemedy(fault.RegistryCollapsed, c.Registry, what, "if they still run, serve them again with `"+k.command(c)+"`"))
 	}
-	for _, f := range k.Freezes() {
+	for _, f := range k.inForce() {
 		kind, remedy := fault.Frozen, "when `edgecache history --registry "+f.Registry+"` shows that the registry is right, run `edgecache unfreeze"+flagsOf(f.FreezeScope)
 		if time.Until(f.Until) < warnBefore {
 			kind, remedy = fault.FreezeEnds, "if the registry is still wrong, run `edgecache freeze"+flagsOf(f.FreezeScope)+" --extend"
@@ -112,7 +118,7 @@ func (k *Keeper) AnswerCollapses(ctx context.Context, audit func(what string, r 
 			run("freeze", k.Freeze, registry.FreezeRequest{FreezeScope: scope, At: c.At})
 		}
 	}
-	for _, f := range k.Freezes() {
+	for _, f := range k.inForce() {
 		_, goesOn := k.History.Collapse(f.Registry) // the freeze may have only the services that fit into memory
 		if f.By == k.byCollapse() && !goesOn && 10*k.History.Healthy(f.Registry) >= 9*f.Healthy {
 			run("unfreeze", k.Unfreeze, registry.FreezeRequest{FreezeScope: f.FreezeScope})

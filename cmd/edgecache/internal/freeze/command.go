@@ -95,8 +95,9 @@ func (k *Keeper) Freeze(ctx context.Context, r registry.FreezeRequest) (report r
 	if err != nil {
 		return report, err
 	}
-	if entries = k.fitMemory(&report, r.FreezeScope, entries); len(entries) == 0 && report.Unfitting > 0 {
-		return report, refuse("no service of %s fits into the cache.memory of %s; more memory expected", r.FreezeScope, registry.Size(k.cache.MemoryLimit()))
+	report.Missing = k.missing(r.FreezeScope, entries)
+	if entries = k.fitMemory(&report, &r, entries); len(entries) == 0 && report.Unfitting > 0 {
+		return report, refuse("no service of %s fits into the cache.memory of %s, which all freezes share; more memory expected, or narrower freezes", r.FreezeScope, registry.Size(k.cache.MemoryLimit()))
 	}
 	if mayShorten {
 		entries, report.Note = fit(&r, entries, bound)
@@ -253,11 +254,15 @@ func (k *Keeper) Unfreeze(ctx context.Context, r registry.FreezeRequest) (report
 	k.compare(&report, r.FreezeScope, frozen, true)
 	if c, isCollapsed := k.History.Collapse(r.Registry); len(frozen) == 0 {
 		report.Note = fmt.Sprintf("this member had nothing frozen in %s", r.FreezeScope)
-	} else if isCollapsed && r.DryRun {
-		report.Note = fmt.Sprintf("the registry still has only %d of %d healthy instances", c.Now, c.Before)
 	} else if isCollapsed {
-		report.Note = fmt.Sprintf("the registry still has only %d of %d healthy instances; to go back: `edgecache freeze%s --at %s%s`",
-			c.Now, c.Before, flagsOf(r.FreezeScope), at.UTC().Format(MinuteLayout), k.force(r.Registry, at, registry.DefaultFreeze/2))
+		about := ""
+		if c.IsEstimate {
+			about = "an estimated "
+		}
+		if report.Note = fmt.Sprintf("the registry still has only %s%d of %d healthy instances", about, c.Now, c.Before); !r.DryRun {
+			report.Note += fmt.Sprintf("; to go back: `edgecache freeze%s --at %s%s`",
+				flagsOf(r.FreezeScope), at.UTC().Format(MinuteLayout), k.force(r.Registry, at, registry.DefaultFreeze/2))
+		}
 	}
 	if report.Done = r.DryRun; !r.DryRun {
 		err = k.confirm(ctx, id, r.Wait, &report)

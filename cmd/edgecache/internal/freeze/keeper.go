@@ -50,10 +50,9 @@ type Keeper struct {
 	state     state
 	version   version // of state; without a text, that has changed since
 	snapshots map[uint64]*snapshot
-	sizes     map[uint64]int // what each snapshot costs the cache
-	stored    state          // what the store has got
-	refused   error          // why the store has not got the rest; nil: it has
-	charged   int
+	sizes     map[uint64]int  // what each snapshot costs the cache
+	stored    state           // what the store has got
+	refused   error           // why the store has not got the rest; nil: it has
 	layered   map[string]bool // the registries for which the cache has got a layer
 	recent    []selectedEnd   // the last hard invalidations, which a freeze on its way may not consider
 	caughtUp  func()          // nil: the node is not behind
@@ -272,16 +271,16 @@ func (k *Keeper) layLocked(next state, prefix string) {
 		k.cache.Freeze(name, prefix, layers[name])
 	}
 	k.noteThawed(slices.Collect(maps.Keys(thawed)))
-	k.cache.Charge(size - k.charged)
-	k.charged, k.version = size, version{}
+	k.cache.ChargeFrozen(size)
+	k.version = version{}
 	signal(k.wake)
 }
 
-// sizeLocked returns the memory that a snapshot needs. The store has a copy of its binary form.
+// sizeLocked returns the memory that a snapshot needs.
 func (k *Keeper) sizeLocked(id uint64) int {
 	size, isKnown := k.sizes[id]
 	if !isKnown {
-		size = 2 * len(k.snapshots[id].packed)
+		size = len(k.snapshots[id].packed)
 		for _, e := range k.snapshots[id].entries {
 			if size += bytesOfName; k.cache.Peek(e.Key) != e.Record {
 				size += e.Record.Size()
@@ -301,8 +300,25 @@ func (k *Keeper) Refresh() {
 	}
 }
 
-// Freezes returns those that are in force, the uppermost first.
+// Freezes returns those that are in force, the uppermost first. Their counts lack the names that were taken out.
 func (k *Keeper) Freezes() []registry.Freeze {
+	k.mu.Lock()
+	list, snapshots, ends := k.state.inOrder(), maps.Clone(k.snapshots), k.state.index()
+	k.mu.Unlock()
+	for i := range list {
+		f := &list[i]
+		f.Services, f.Healthy = 0, 0
+		for _, e := range snapshots[f.ID].entries {
+			if ends.find(k.cache, f, e) == nil {
+				f.Services, f.Healthy = f.Services+1, f.Healthy+e.Record.Healthy()
+			}
+		}
+	}
+	return list
+}
+
+// inForce is Freezes with the counts of their beginnings, which costs nothing for each name.
+func (k *Keeper) inForce() []registry.Freeze {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.state.inOrder()
@@ -335,7 +351,7 @@ func (k *Keeper) Invalidated(inv *registry.Invalidation) {
 	case len(selectors) == 0:
 	case inv.At != 0:
 		k.takeOut(selectors, inv.At, inv.Seq == 0)
-	case k.Members != nil && len(k.Freezes()) > 0:
+	case k.Members != nil && len(k.inForce()) > 0:
 		// One without a time stands for invalidations that the node has missed. Other nodes know what those have taken out.
 		k.fallBehind()
 		signal(k.members.wake)

@@ -349,3 +349,20 @@ func TestACommandForSomeNamesLeavesTheOthersAsTheyAre(t *testing.T) {
 		}
 	})
 }
+
+func TestAPurgeMatchesAFrozenNameAndLowersTheCountsOfItsFreeze(t *testing.T) {
+	collapsed(t, func(t *testing.T, n *node, before time.Time) {
+		n.freeze(registry.FreezeRequest{At: before})
+		payroll := only("payroll").Selector()
+		for _, s := range []registry.Selector{payroll, {Prefix: "pay"}, {Prefix: "w"}} {
+			if matched := n.cache.Matching([]registry.Selector{s}, nil); matched != 1 {
+				t.Errorf("%+v matches %d", s, matched)
+			}
+		}
+		n.purge(payroll)
+		h, err := n.ServiceHistory(whole)
+		if must(t, err); h.Freezes[0].Services != 1 || h.Freezes[0].Healthy != 10 {
+			t.Errorf("the history has %+v", h.Freezes)
+		}
+	})
+}

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"unsafe"
 
 	"github.com/edgecache/edgecache/registry"
 )
@@ -30,6 +31,9 @@ func endText(of registry.Selector, e end) string {
 	return string(state{ends: map[registry.Selector]end{of: e}}.encode())
 }
 
+// viewOf returns a part of a record without a copy, since the store keeps all its notes in memory.
+func viewOf(text string) []byte { return unsafe.Slice(unsafe.StringData(text), len(text)) }
+
 // storeLocked gives the store the records that it lacks, in one batch. If that is refused, run tries again.
 func (k *Keeper) storeLocked() {
 	if k.Store == nil {
@@ -39,7 +43,9 @@ func (k *Keeper) storeLocked() {
 	for id := range differing(k.stored.freezes, k.state.freezes) {
 		records[freezeRecord(id)] = ""
 		if f, ok := k.state.freezes[id]; ok {
-			records[freezeRecord(id)] = string(state{freezes: map[uint64]registry.Freeze{id: f}}.encode()) + "\n" + string(k.snapshots[id].packed)
+			s := k.snapshots[id]
+			record := string(state{freezes: map[uint64]registry.Freeze{id: f}}.encode()) + "\n" + string(s.packed)
+			records[freezeRecord(id)], k.snapshots[id] = record, &snapshot{s.entries, viewOf(record[len(record)-len(s.packed):])}
 		}
 	}
 	for of := range differing(k.stored.ends, k.state.ends) {
@@ -80,7 +86,7 @@ func (k *Keeper) restore() {
 	k.mu.Lock()
 	for name, record := range k.Store.Notes(recordPrefix) {
 		text, packed, _ := strings.Cut(record, "\n")
-		if k.loadLocked([]byte(text), func(uint64) ([]byte, error) { return []byte(packed), nil }) != nil {
+		if k.loadLocked([]byte(text), func(uint64) ([]byte, error) { return viewOf(packed), nil }) != nil {
 			_ = k.Store.SetNotes(map[string]string{name: ""}) // so that its loss is told once
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"math"
 	"reflect"
 	"slices"
 	"strings"
@@ -25,7 +26,7 @@ import (
 //	snapshot = for each record: length (uvarint), registry.AppendEntry
 type snapshot struct {
 	entries []*registry.Entry // sorted by name
-	packed  []byte
+	packed  []byte            // it may be a part of the store's record, so nobody may write to it
 }
 
 // newest returns for each name the record that was confirmed last, unless a member has seen the name deleted since.
@@ -49,18 +50,58 @@ func (k *Keeper) firstOfEach(list []*registry.Entry) []*registry.Entry {
 	return slices.SortedFunc(maps.Values(k.byName(list)), func(a, b *registry.Entry) int { return strings.Compare(a.Name, b.Name) })
 }
 
-// fitMemory returns those records of a scope for which memory has room, and notes in a report which services then stay unfrozen.
-// It prefers the records that undo a change, and among these the services in memory, which clients use.
-func (k *Keeper) fitMemory(report *registry.FreezeReport, scope registry.FreezeScope, entries []*registry.Entry) []*registry.Entry {
-	listed, room := k.cache.Listed(scope), k.cache.MemoryLimit()
+// missing returns how many services in a scope the registry lists, and a snapshot lacks.
+func (k *Keeper) missing(scope registry.FreezeScope, entries []*registry.Entry) int {
+	listed := k.cache.Listed(scope)
 	for _, e := range entries {
 		delete(listed, k.cache.Normal(e.Key).Name)
-		room -= e.Record.Size()
 	}
-	if report.Missing = len(listed); room >= 0 {
+	if len(listed) > 0 { // A member hears of a deletion before it gets the next list.
+		own, _, _ := k.own(scope, time.Time{}) // without these, the list counts
+		for _, e := range own {
+			if isDeletion(e) {
+				delete(listed, k.cache.Normal(e.Key).Name)
+			}
+		}
+	}
+	return len(listed)
+}
+
+// costOf returns the memory that frozen records need on a node that shares none of them with its cache.
+func costOf(entries ...*registry.Entry) (bytes int) {
+	for _, e := range entries {
+		bytes += bytesOfName + e.Record.Size()
+	}
+	return bytes
+}
+
+// roomFor returns the memory that the freezes which outlast a request leave to its records. An eighth stays free for the binary
+// form, and so that a later freeze of a few services fits. A request has at least the room of those that it replaces.
+func (k *Keeper) roomFor(r *registry.FreezeRequest) int {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	now, next := time.Now(), k.state.clone()
+	next.addCommand(math.MaxUint64, r, &registry.Freeze{}, now.Add(time.Hour))
+	next.prune(now)
+	free, replaced := k.cache.FrozenLimit(), 0
+	for id := range k.state.freezes {
+		if s := k.snapshots[id]; next.freezes[id].ID != 0 {
+			free -= len(s.packed) + costOf(s.entries...)
+		} else {
+			replaced += costOf(s.entries...)
+		}
+	}
+	return max(free/8*7, replaced)
+}
+
+// fitMemory returns those records of a request for which memory has room, and notes in a report how many stay unfrozen.
+// It prefers the records that undo a change, and among these the services in memory, which clients use.
+func (k *Keeper) fitMemory(report *registry.FreezeReport, r *registry.FreezeRequest, entries []*registry.Entry) []*registry.Entry {
+	room := k.roomFor(r)
+	if costOf(entries...) <= room {
 		return entries
 	}
-	own, _, _ := k.own(scope, time.Time{}) // without these, only the order is worse
+	own, _, _ := k.own(r.FreezeScope, time.Time{}) // without these, only the order is worse
 	current := k.byName(own)
 	var used, unused, same []*registry.Entry
 	for _, e := range entries {
@@ -73,11 +114,10 @@ func (k *Keeper) fitMemory(report *registry.FreezeReport, scope registry.FreezeS
 			unused = append(unused, e)
 		}
 	}
-	room = k.cache.MemoryLimit()
 	fitting := slices.DeleteFunc(slices.Concat(used, unused, same), func(e *registry.Entry) bool {
-		isTooLarge := e.Record.Size() > room
+		isTooLarge := costOf(e) > room
 		if !isTooLarge {
-			room -= e.Record.Size()
+			room -= costOf(e)
 		}
 		return isTooLarge
 	})

@@ -98,3 +98,46 @@ func TestAFreezeThatExceedsTheMemoryTakesTheChangedServicesFirst(t *testing.T) {
 		taker.want("s9", -1, "500 frozen")
 	})
 }
+
+func TestAllFreezesTogetherKeepToTheMemory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, of := start(t, vfs.NewMem(), false), cache.Defaults()
+		of.Memory, of.StaleIfError = 1<<20, 3*time.Hour
+		of.Registries = []cache.Registry{{Name: "r", Type: "fake", Kind: registry.KindService, Source: n.source, Watch: true}}
+		must(t, n.cache.Reload(of.Registries, of))
+		setAll := func(instances int) {
+			for i := range 80 {
+				n.put(fmt.Sprint("ab"[i%2:][:1], i), instances)
+			}
+		}
+		setAll(60)
+		time.Sleep(time.Minute)
+		at := time.Now()
+		setAll(59)
+		first := n.freeze(registry.FreezeRequest{FreezeScope: registry.FreezeScope{Prefix: "a"}, At: at})
+		second := n.freeze(registry.FreezeRequest{FreezeScope: registry.FreezeScope{Prefix: "b"}, At: at})
+		setAll(58)
+		if m := n.cache.Memory(); m.Bytes > 1<<20 || second.Unfitting <= first.Unfitting {
+			t.Errorf("%+v, with %d and %d services left out", m, first.Unfitting, second.Unfitting)
+		}
+		if r := n.freeze(registry.FreezeRequest{FreezeScope: first.Freeze.FreezeScope, Extend: true}); r.Freeze.Services != first.Freeze.Services {
+			t.Errorf("%d of %d services are extended", r.Freeze.Services, first.Freeze.Services)
+		}
+	})
+}
+
+func TestADeletedServiceIsNotMissingThoughTheListHasIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := start(t, vfs.NewMem(), false)
+		n.put("web", 2)
+		n.put("old", 2)
+		time.Sleep(time.Minute)
+		n.source.SetError(errors.New("unreachable"))
+		old := registry.Key{Registry: "r", Name: "old"}
+		must(t, n.cache.Invalidate(t.Context(), &registry.Invalidation{Mode: registry.ModeHard, Selectors: []registry.Selector{{Key: old}}, Automatic: true}))
+		n.History.Replaced(registry.Entry{Key: old}, registry.Entry{Key: old, Verified: time.Now().UnixMilli()})
+		if r := n.freeze(registry.FreezeRequest{}); r.Missing != 0 || r.Freeze.Services != 1 || !n.cache.Listed(whole)["old"] {
+			t.Errorf("got %+v with the list %v", r, n.cache.Listed(whole))
+		}
+	})
+}
