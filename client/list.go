@@ -25,6 +25,7 @@ type ListPage struct {
 	Index    uint64             `json:"index"` // when the list last changed
 	AgeMS    int64              `json:"age_ms"`
 	Stale    bool               `json:"stale"`
+	Frozen   bool               `json:"frozen,omitempty"` // it is stale only because a freeze adds names
 	Complete bool               `json:"complete"`         // false: a registry cannot list its names, or has not done so yet
 	Cursor   string             `json:"cursor,omitempty"` // for the next page; "": this is the last one
 }

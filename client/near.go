@@ -99,7 +99,7 @@ func OpenNear[T any](addresses string, o NearOptions) (*Near[T], error) {
 func (n *Near[T]) Get(ctx context.Context, name string) (value T, fresh Freshness, err error) {
 	h, age, stale, err := n.near.get(ctx, name)
 	if h != nil {
-		fresh = h.freshness(age, stale)
+		fresh = n.near.freshness(h, age, stale)
 	}
 	switch {
 	case err != nil:

@@ -32,6 +32,7 @@ type askedFor struct {
 
 	AgeMS    *int64   `json:"age_ms"` // earlier releases tell none for an absence
 	Stale    bool     `json:"stale"`
+	Frozen   bool     `json:"frozen"`
 	Registry string   `json:"registry"`
 	Index    uint64   `json:"index"`
 	Tags     []string `json:"tags"`
@@ -98,7 +99,7 @@ func (n *near) requestFrom(ctx context.Context, c *Client, body any, others bool
 // hold returns what is to be kept of an answer. It returns an error if that says
 // nothing about the name, for example because the registry is down.
 func (n *near) hold(a *askedFor, f *fetch, asked time.Duration) (*held, error) {
-	h := &held{raw: a.Document, index: a.Index, registry: a.Registry, tags: a.Tags, fetched: f.sent, epoch: f.epoch}
+	h := &held{raw: a.Document, index: a.Index, registry: a.Registry, tags: a.Tags, fetched: f.sent, epoch: f.epoch, frozen: a.Frozen}
 	h.again.Store(int64(asked + quietFor))
 	if a.Problem != nil {
 		a.Problem.Status = a.Status

@@ -33,6 +33,7 @@ type held struct {
 	ends      time.Duration // only if limited: it is not served from then on, not even as stale
 	limited   bool          // the registry has set such an end
 	stale     bool          // the node has called it stale
+	frozen    bool          // and has given a freeze as the only reason
 	own       bool          // this process has set it, and no node has answered since
 
 	echoIn uint64 // the epoch in which the report of that write is still to come; near.mu protects it
@@ -49,8 +50,9 @@ func (h *held) outdate() {
 	h.again.Store(0)
 }
 
-func (h *held) freshness(age time.Duration, stale bool) Freshness {
-	return Freshness{Age: max(age, 0), Stale: stale, Index: h.index, Registry: h.registry}
+func (n *near) freshness(h *held, age time.Duration, stale bool) Freshness {
+	frozen := h.frozen && h.epoch != 0 && h.epoch == n.live.Load() && !h.changed.Load()
+	return Freshness{Age: max(age, 0), Stale: stale, Frozen: frozen, Index: h.index, Registry: h.registry}
 }
 
 // A valueKind says how the values of one type are made and kept.

@@ -46,7 +46,7 @@ func (n *Near[T]) Exists(ctx context.Context, name string) (bool, Freshness, err
 	if h == nil {
 		return false, Freshness{}, err
 	}
-	return !errors.Is(err, ErrNotFound), h.freshness(age, stale), nil
+	return !errors.Is(err, ErrNotFound), n.near.freshness(h, age, stale), nil
 }
 
 // writing is what this process is writing to one name. near.mu protects it.

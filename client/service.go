@@ -70,6 +70,7 @@ type Version struct {
 type Freshness struct {
 	Age         time.Duration // since the registry last confirmed the answer
 	Stale       bool
+	Frozen      bool   // only from a Near: the value is stale only because an operator has frozen it, and a node will report the end of that
 	CacheStatus string // the header, RFC 9211: "edgecache; hit; ttl=12"
 	ETag        string // names the content; the same on all nodes
 	Index       uint64

@@ -2840,6 +2840,7 @@ components:
         index: {type: integer, minimum: 0}
         age_ms: {type: integer, minimum: 0}
         stale: {type: boolean}
+        frozen: {type: boolean, description: The list is stale only because a freeze adds names.}
         complete: {type: boolean, description: "false: a registry cannot list its names, or has not done so yet. The list has only the names that the node has seen. If the registry has failed, the list is stale, and as old as its oldest entry."}
         cursor: {type: string, description: For the next page. The last page has none.}
     Tools:
@@ -2998,6 +2999,7 @@ components:
               problem: {$ref: "#/components/schemas/Problem"}
               unfiltered: {type: array, items: {type: string}, description: "The filters that failed, so that the result goes out without them."}
               ttl_ms: {type: integer, minimum: 1, description: How much longer the answer is fresh. Left out if it is not.}
+              frozen: {type: boolean, description: The answer is stale only because it is frozen.}
               grace_ms: {type: integer, minimum: 0, description: For how long after ttl_ms the registry allows the use of the answer as a stale one. Left out if it sets no limit.}
               document: {description: "With `view=document`: the registry's own bytes, which are JSON."}
               document_base64: {type: string, description: "The same if they are something else than JSON, have spaces around it, or are nested more than 100 levels deep."}

@@ -215,6 +215,9 @@ func appendPage(dst []byte, q *registry.NamesQuery, page *registry.NamesPage) []
 	dst = strconv.AppendUint(append(dst, `],"index":`...), page.Index, 10)
 	dst = strconv.AppendInt(append(dst, `,"age_ms":`...), max(page.Age.Milliseconds(), 0), 10)
 	dst = strconv.AppendBool(append(dst, `,"stale":`...), page.Stale)
+	if page.Frozen {
+		dst = append(dst, `,"frozen":true`...)
+	}
 	dst = strconv.AppendBool(append(dst, `,"complete":`...), page.Complete)
 	if page.More && len(page.Rows) > 0 {
 		dst = append(dst, `,"cursor":"`...)

@@ -23,6 +23,9 @@ func (o *item) pieces(yield func(string) bool) bool {
 	if left := o.result.TTL.Milliseconds(); left > 0 {
 		end = `,"ttl_ms":` + strconv.FormatInt(left, 10) + "}"
 	}
+	if o.result.Stale && !o.result.Lags() {
+		end = `,"frozen":true` + end
+	}
 	if o.result.Limited {
 		end = `,"grace_ms":` + strconv.FormatInt(max(o.result.Left-max(o.result.TTL, 0), 0).Milliseconds(), 10) + end
 	}

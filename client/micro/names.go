@@ -153,8 +153,8 @@ func askNodeForNames(ctx context.Context, o client.Options, in string, need list
 		for _, row := range page.Services {
 			list.names = append(list.names, row.Name)
 		}
-		list.stale = list.stale || page.Stale
-		list.complete = list.complete && page.Complete && !page.Stale && page.Age() <= time.Since(need.heard)
+		list.stale = list.stale || lags(page)
+		list.complete = list.complete && page.Complete && !lags(page) && page.Age() <= time.Since(need.heard)
 		if page.Cursor == "" || page.Cursor == q.Cursor {
 			return list, nil
 		}
@@ -162,9 +162,12 @@ func askNodeForNames(ctx context.Context, o client.Options, in string, need list
 	}
 }
 
+// lags reports whether the node may lack a newer list. A freeze is no such outage.
+func lags(page client.ListPage) bool { return page.Stale && !page.Frozen }
+
 func askForPage(ctx context.Context, c *client.Client, q client.ListQuery, patient bool) (client.ListPage, error) {
 	page, err := c.ListPage(ctx, q)
-	for try := 1; err == nil && page.Stale && patient && try < staleTries; try++ {
+	for try := 1; err == nil && lags(page) && patient && try < staleTries; try++ {
 		time.Sleep(stalePause)
 		page, err = c.ListPage(ctx, q)
 	}

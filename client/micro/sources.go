@@ -25,8 +25,8 @@ type answer struct {
 	*snapshot // has no entries if there is no such service; nil if err is set
 	err       error
 	age       time.Duration // since the registry confirmed it
-	stale     bool
-	unwatched bool // nobody will report its next change
+	stale     bool          // a newer one may exist; a freeze does not count, because it is meant to hide that one
+	unwatched bool          // nobody will report its next change
 }
 
 // sources choose between the nodes and the wrapped registry. The nodes come first, and
@@ -145,7 +145,7 @@ func (s *sources) fromNodes(ctx context.Context, name string) answer {
 			return answer{err: err}
 		}
 	}
-	return answer{snapshot: d.only(name), age: fresh.Age, stale: fresh.Stale}
+	return answer{snapshot: d.only(name), age: fresh.Age, stale: fresh.Stale && !fresh.Frozen}
 }
 
 // list returns the names from the nodes, or from the wrapped registry if the nodes have

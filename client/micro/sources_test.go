@@ -6,7 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgecache/edgecache/client"
 	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/registry"
 )
 
 func TestTheWrappedRegistryStandsInUntilANodeIsBack(t *testing.T) {
@@ -35,6 +37,39 @@ func TestTheWrappedRegistryStandsInUntilANodeIsBack(t *testing.T) {
 	testkit.Eventually(t, "only the node watches etcd", etcd.hasWatches(1))
 	register(t, etcd, serviceOf("other", "1", 2))
 	testkit.Eventually(t, "the node reports changes", has(started, "other", serviceOf("other", "1", 1, 2)))
+}
+
+func TestAFreezeIsNoOutage(t *testing.T) {
+	t.Parallel()
+	etcd, greeter, other := startEtcd(t), serviceOf("greeter", "1", 1, 2), serviceOf("other", "1", 1)
+	register(t, etcd, greeter, other)
+	n := startBefore(t, etcd, "")
+	running := open(t, etcd, n.Data)
+	must(t, has(running, "greeter", greeter)())
+	admin, err := client.New(client.Options{Address: n.Admin})
+	must(t, err)
+	defer admin.Close()
+	reader, err := client.New(client.Options{Address: n.Data})
+	must(t, err)
+	defer reader.Close()
+	_, err = admin.Freeze(t.Context(), registry.FreezeRequest{})
+	must(t, err)
+	must(t, etcd.Deregister(greeter))
+	_, err = admin.Invalidate(t.Context(), client.Selectors{Registry: "etcd"}, client.InvalidateOptions{Mode: "verify"}) // so that the node believes the deletion at once
+	must(t, err)
+	testkit.Eventually(t, "only the freeze lists the service", func() error {
+		if page, err := reader.ListPage(t.Context(), client.ListQuery{}); !page.Frozen {
+			return fmt.Errorf("the list is %+v, %v", page, err)
+		}
+		return nil
+	})
+	started := open(t, etcd, n.Data)
+	testkit.Eventually(t, "the list has the frozen service", lists(started, greeter, other))
+	must(t, has(started, "greeter", greeter)())
+
+	_, err = admin.Unfreeze(t.Context(), registry.FreezeScope{}, "")
+	must(t, err)
+	testkit.Eventually(t, "the freeze has ended", has(started, "greeter"))
 }
 
 func TestWhatTheWrappedRegistryHasDeletedStaysGoneWhenItFails(t *testing.T) {
