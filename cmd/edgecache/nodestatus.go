@@ -89,6 +89,9 @@ func printStatus(w io.Writer, s registry.NodeStatus) {
 	if l := s.Leaves; l != nil && l.Connected > 0 {
 		fmt.Fprintf(w, "leaves: %d connected to this node, %d synced, at most %d\n", l.Connected, l.Synced, l.Limit)
 	}
+	if l := s.Leaves; l != nil && l.Refused > 0 {
+		fmt.Fprintf(w, "leaves: %d refused, which `edgecache members` lists: %s\n", l.Refused, term.Clean(l.Reason))
+	}
 	fmt.Fprintf(w, "memory: %s, %s of %s\n", term.Plural(s.Memory.Entries, "entry"), term.Bytes(s.Memory.Bytes), term.Bytes(s.Memory.Limit))
 	if s.Store != nil {
 		fmt.Fprintf(w, "store: %s, %s, %s of %s, %s in the journal\n", term.Clean(s.Store.State), term.Plural(int(s.Store.Entries), "entry"),
