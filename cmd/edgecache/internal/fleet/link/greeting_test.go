@@ -62,7 +62,7 @@ func TestAParentRefusesALeafBeforeRelease08(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		welcome, err := exchange(conn, `{"name":"shop","token":"edge"`+minor+`}`)
+		welcome, err := exchange(conn, `{"name":"shop"`+minor+`}`)
 		if conn.Close(); err != nil || strings.Contains(welcome, `"refused"`) != isRefused {
 			t.Errorf("%q gets %s, %v", minor, welcome, err)
 		}

@@ -114,7 +114,8 @@ func (p *Parent) greet(raw *socket, from netip.Addr) bool {
 	w, err := p.admit(s, from, s.credential.choose(&h, p.setup.Rotations))
 	if err != nil {
 		if !h.Scouts || s.pass == nil {
-			p.refuse(from, &h, s.pass != nil && !s.pass.Anonymous, err)
+			isKnown := s.pass != nil && !s.pass.Anonymous || errors.Is(err, errOldLeaf) // only its release keeps that one out
+			p.refuse(from, &h, isKnown, err)
 		}
 		w.Refused = err.Error()
 		_ = writeGreeting(conn, w) // the connection ends either way
