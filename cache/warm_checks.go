@@ -23,6 +23,8 @@ const (
 	spotCheckSize  = 32
 	// A sample ends early once at most a third of it has swung, not counting its first leastSpotCheck copies.
 	leastSpotCheck = 3
+	// lossCounts is for how long the loss that a copy shows is taken for its part in a collapse, so that no estimate adds another.
+	lossCounts = time.Hour
 )
 
 // An estimate is the share of the healthy instances that are gone, among the copies from before a cache time.
@@ -89,7 +91,7 @@ func (s *sweeper) spotCheck(u *upstream) (isWhole bool) {
 			return false // an outage says nothing about the instances
 		}
 		now, _ := u.warm.copyOf(c.name)
-		if c.healthy > 0 {
+		if c.healthy > 0 && !c.hasLost {
 			lost, weighed = lost+max(1-float64(now.healthy)/float64(c.healthy), 0), weighed+1
 		}
 		if swings(c.healthy, now.healthy) {
@@ -115,19 +117,20 @@ func (s *sweeper) spotCheck(u *upstream) (isWhole bool) {
 type spareCopy struct {
 	name    string
 	healthy int
+	hasLost bool // see lossCounts
 	rank    float64
 }
 
 // unconfirmed returns the copies from before a cache time that nothing keeps fresh, their healthy instances, and those of all copies.
 func (c *core) unconfirmed(u *upstream, before time.Duration) (copies []spareCopy, healthy, ofAll int) {
+	now := c.now()
 	u.warm.mu.Lock()
 	for name, kept := range u.warm.copies {
 		if ofAll += kept.healthy; kept.size > 0 && kept.confirmed < before {
-			copies = append(copies, spareCopy{name: name, healthy: kept.healthy})
+			copies = append(copies, spareCopy{name: name, healthy: kept.healthy, hasLost: kept.lostAt != 0 && now-kept.lostAt < lossCounts})
 		}
 	}
 	u.warm.mu.Unlock()
-	now := c.now()
 	copies = slices.DeleteFunc(copies, func(kept spareCopy) bool {
 		e := c.mem.peek(registry.Key{Registry: u.Name, Name: kept.name})
 		isFollowed := e != nil && (e.confirmedLive(now) || c.inUse(u, e, now))
@@ -154,7 +157,12 @@ func (c *core) unseenLoss(u *upstream) int {
 	if e == nil {
 		return 0
 	}
-	_, healthy, _ := c.unconfirmed(u, e.before)
+	copies, healthy, _ := c.unconfirmed(u, e.before)
+	for _, kept := range copies {
+		if kept.hasLost {
+			healthy -= kept.healthy
+		}
+	}
 	return int(max(e.share, 0) * float64(healthy))
 }
 

@@ -1,6 +1,7 @@
 package cache_test
 
 import (
+	"context"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -51,6 +52,35 @@ func TestASampleFindsTheCollapseOfUnusedServicesAndItsEnd(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestASampleAddsNoLossToCopiesThatShowTheirs(t *testing.T) {
+	const names = 300
+	spotChecked(t, onlyLists, names, func(c *cache.Cache, f *registrytest.Fake) {
+		renew := func(from, to int) {
+			for i := from; i < to; i++ {
+				_, _ = c.Lookup(context.Background(), &registry.Query{Registry: "r", Name: nth(i), Timeout: time.Second})
+			}
+		}
+		for i := range names {
+			f.Put(nth(i), instance("a"), instance("b"), instance("c"), instance("d"))
+		}
+		renew(0, names)
+		time.Sleep(3 * time.Minute)
+		setHealth(f, names, registry.HealthPassing)
+		renew(0, names/3)
+		time.Sleep(3 * time.Minute)
+		for began := time.Now(); ; time.Sleep(time.Second) { // a sample may end early by chance
+			if _, lost := c.Unconfirmed("r"); lost > 0 {
+				break
+			} else if time.Since(began) > 2*time.Minute {
+				t.Fatal("there is no estimate")
+			}
+		}
+		if renew(names/3, names); healthyIn(c) != names {
+			t.Errorf("%d instances count as healthy, want %d", healthyIn(c), names)
+		}
+	})
 }
 
 func TestTheLossOfOneServiceCostsFewCallsAndIsNoCollapse(t *testing.T) {

@@ -38,6 +38,7 @@ type keptCopy struct {
 	due       time.Duration // when its rest ends
 	soundAt   time.Duration // when nothing but its age was last seen to speak against it
 	listedAt  time.Duration // when the list last had the name; never: the name exists without that
+	lostAt    time.Duration // when it lost most of its healthy instances, if it has had as many since; else 0
 	changed   bool          // there has been word of a change to this very name since
 	replaces  bool          // the disk had a copy before this one
 	unsaved   bool          // the disk does not have it
@@ -66,6 +67,11 @@ func (l *ledger) note(u *upstream, e *entry, now time.Duration) {
 	}
 	if old.size > 0 && swings(old.healthy, c.healthy) {
 		l.swung.send()
+	}
+	if c.healthy == old.healthy {
+		c.lostAt = old.lostAt
+	} else if 2*c.healthy < old.healthy {
+		c.lostAt = now
 	}
 	spareOnDisk := !known && e.disk && time.Duration(e.used.Load()) < -unusedSince
 	list := u.list.newest.Load() // a peer's copy from before it does not show that the name exists without it
