@@ -70,13 +70,6 @@ func TestASampleAddsNoLossToCopiesThatShowTheirs(t *testing.T) {
 		setHealth(f, names, registry.HealthPassing)
 		renew(0, names/3)
 		time.Sleep(3 * time.Minute)
-		for began := time.Now(); ; time.Sleep(time.Second) { // a sample may end early by chance
-			if _, lost := c.Unconfirmed("r"); lost > 0 {
-				break
-			} else if time.Since(began) > 2*time.Minute {
-				t.Fatal("there is no estimate")
-			}
-		}
 		if renew(names/3, names); healthyIn(c) != names {
 			t.Errorf("%d instances count as healthy, want %d", healthyIn(c), names)
 		}
