@@ -93,12 +93,12 @@ fuzz: ## run each fuzz target for FUZZTIME (10s)
 	scripts/fuzz $(FUZZTIME)
 
 torture: ## crash, starve and damage disks under nodes, then simulated clusters and fleets, then real ones, each for FOR (60s), then WRITES (100000) crossing writes to Redis, writes through nodes that are killed, users who share mirrors, and nodes that follow a Kafka that dies; SEED=… repeats what one did
-	$(GO) test ./torture -count=1 -v -timeout 24h -for=$(FOR) -seed=$(SEED)
+	$(GO) test ./e2e/torture -count=1 -v -timeout 24h -for=$(FOR) -seed=$(SEED)
 	$(GO) test ./gossip/simulator -count=1 -v -timeout 24h -run 'TestSeeds|Deliberate|OneAddress' -foundings=5000 -for=$(FOR) -seed=$(SEED)
-	$(GO) test ./cmd/edgecache/internal/fleet/lease/simulator -count=1 -v -timeout 24h -run 'Fleets|TenThousand' -seeds=500 -large
-	$(GO) test ./cmd/edgecache/internal/simulation -count=1 -timeout 24h -seeds=1000 -seed=$(SEED)
+	$(GO) test ./fleet/lease/simulator -count=1 -v -timeout 24h -run 'Fleets|TenThousand' -seeds=500 -large
+	$(GO) test ./e2e/simulation -count=1 -timeout 24h -seeds=1000 -seed=$(SEED)
 	$(GO) test ./cache -count=1 -v -timeout 24h -run 'TestModel|NoStaleSet' -model-steps=10000 -schedules=20000 -seed=$(SEED)
-	$(GO) test ./cmd/edgecache/internal/mirror/server -count=1 -v -run ConstantMemory -body=1073741824
+	$(GO) test ./mirror/server -count=1 -v -run ConstantMemory -body=1073741824
 	EDGECACHE_TEST_SERVERS=installed $(GO) test ./e2e -count=1 -v -timeout 24h -run 'ByFiveNodes|APartitionUnder|ARolling' -cluster.for=$(FOR) -cluster.seed=$(SEED) -cluster.apart=$(FOR)
 	scripts/install/redis
 	EDGECACHE_TEST_SERVERS=installed $(GO) test ./e2e -count=1 -v -timeout 24h -run Drifts -feed.writes=$(WRITES) -cluster.seed=$(SEED)

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/edgecache/edgecache/boottime"
 	"github.com/edgecache/edgecache/cache/internal/generation"
 	"github.com/edgecache/edgecache/cache/internal/subscription"
+	"github.com/edgecache/edgecache/internal/base/boottime"
 	"github.com/edgecache/edgecache/internal/base/workers"
 	"github.com/edgecache/edgecache/registry"
 )

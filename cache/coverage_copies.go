@@ -5,11 +5,11 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/coverage"
 	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/cache/internal/precedence"
-	"github.com/edgecache/edgecache/internal/mirror"
-	"github.com/edgecache/edgecache/internal/model/coverage"
 	"github.com/edgecache/edgecache/internal/model/traffic"
+	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
 

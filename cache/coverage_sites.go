@@ -4,11 +4,11 @@ import (
 	"context"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/coverage"
 	"github.com/edgecache/edgecache/cache/internal/freshness"
-	"github.com/edgecache/edgecache/internal/mirror"
-	"github.com/edgecache/edgecache/internal/mirror/variant"
-	"github.com/edgecache/edgecache/internal/model/coverage"
 	"github.com/edgecache/edgecache/internal/model/traffic"
+	"github.com/edgecache/edgecache/mirror"
+	"github.com/edgecache/edgecache/mirror/variant"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache/internal/scratch"
 	"github.com/edgecache/edgecache/internal/base/workers"
-	"github.com/edgecache/edgecache/internal/mirror/bodies"
+	"github.com/edgecache/edgecache/mirror/bodies"
 	"github.com/edgecache/edgecache/registry"
 )
 

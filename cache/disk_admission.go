@@ -4,7 +4,7 @@ import (
 	"hash/maphash"
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
-	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
 

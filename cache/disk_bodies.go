@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/mirror"
-	"github.com/edgecache/edgecache/internal/mirror/bodies"
+	"github.com/edgecache/edgecache/mirror"
+	"github.com/edgecache/edgecache/mirror/bodies"
 	"github.com/edgecache/edgecache/registry"
 )
 

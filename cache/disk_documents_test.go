@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
-	"github.com/edgecache/edgecache/internal/mirror"
-	"github.com/edgecache/edgecache/internal/mirror/bodies"
+	"github.com/edgecache/edgecache/mirror"
+	"github.com/edgecache/edgecache/mirror/bodies"
 	"github.com/edgecache/edgecache/registry"
 )
 

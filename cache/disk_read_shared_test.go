@@ -69,7 +69,7 @@ func TestNameThatNobodyHasIsReadFromDiskOnce(t *testing.T) {
 // A random run found this bug. This command repeats the runs, but only one in
 // many shows it:
 //
-//	go test ./torture -run TestThreeEngines -seed=1784515314138791824 -for=10m
+//	go test ./e2e/torture -run TestThreeEngines -seed=1784515314138791824 -for=10m
 func TestWhatAFetchFoundOnDiskIsFoundThereAgainWhenMemoryLostIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := tagged()

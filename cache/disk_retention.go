@@ -5,8 +5,8 @@ import (
 
 	"github.com/edgecache/edgecache/cache/internal/placement"
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/mirror"
-	"github.com/edgecache/edgecache/internal/mirror/worth"
+	"github.com/edgecache/edgecache/mirror"
+	"github.com/edgecache/edgecache/mirror/worth"
 	"github.com/edgecache/edgecache/registry"
 )
 

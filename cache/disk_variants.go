@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -16,8 +16,8 @@ import (
 
 	"github.com/edgecache/edgecache/cache/internal/placement"
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/mirror/worth"
 	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/mirror/worth"
 )
 
 // Each response of a mirror has two homes; package placement has the model. This file follows the members. homes_offer.go

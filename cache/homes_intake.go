@@ -9,8 +9,8 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"github.com/edgecache/edgecache/internal/mirror/bodies"
-	"github.com/edgecache/edgecache/internal/mirror/worth"
+	"github.com/edgecache/edgecache/mirror/bodies"
+	"github.com/edgecache/edgecache/mirror/worth"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/lowprio"
-	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -12,8 +12,8 @@ import (
 	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/cache/internal/precedence"
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/model/ask"
+	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
 

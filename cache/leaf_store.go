@@ -8,7 +8,7 @@ import (
 	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/cache/internal/precedence"
-	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
 

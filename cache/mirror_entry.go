@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/precedence"
-	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/model/ask"
+	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
 

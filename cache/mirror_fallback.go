@@ -8,8 +8,8 @@ import (
 	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/internal/base/silence"
-	"github.com/edgecache/edgecache/internal/mirror"
-	"github.com/edgecache/edgecache/internal/mirror/variant"
+	"github.com/edgecache/edgecache/mirror"
+	"github.com/edgecache/edgecache/mirror/variant"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/mirror"
 )
 
 const (

@@ -16,8 +16,8 @@ import (
 
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -4,8 +4,8 @@ import (
 	"net/http"
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
-	"github.com/edgecache/edgecache/internal/mirror"
-	"github.com/edgecache/edgecache/internal/mirror/variant"
+	"github.com/edgecache/edgecache/mirror"
+	"github.com/edgecache/edgecache/mirror/variant"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/mirror"
-	"github.com/edgecache/edgecache/internal/mirror/variant"
+	"github.com/edgecache/edgecache/mirror"
+	"github.com/edgecache/edgecache/mirror/variant"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -5,9 +5,9 @@ import (
 	"io"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/mirror"
-	"github.com/edgecache/edgecache/internal/mirror/bodies"
 	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/mirror"
+	"github.com/edgecache/edgecache/mirror/bodies"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -5,8 +5,8 @@ import (
 	"context"
 	"slices"
 
-	"github.com/edgecache/edgecache/internal/mirror"
-	"github.com/edgecache/edgecache/internal/mirror/variant"
+	"github.com/edgecache/edgecache/mirror"
+	"github.com/edgecache/edgecache/mirror/variant"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -7,7 +7,7 @@ import (
 	"github.com/edgecache/edgecache/cache/internal/precedence"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/base/silence"
-	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
 

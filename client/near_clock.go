@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/edgecache/edgecache/boottime"
+	"github.com/edgecache/edgecache/internal/base/boottime"
 )
 
 const (

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgecache/edgecache/http/oidc/oidctest"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/internal/testkit/acmetest"
-	"github.com/edgecache/edgecache/oidc/oidctest"
 )
 
 // accepts reports whether a token may read from the node's data port.

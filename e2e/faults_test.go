@@ -141,7 +141,7 @@ func TestEachKindOfFaultReachesEachView(t *testing.T) {
 // faulty builds a node that reports the faults which it is given, once, and returns its path.
 var faulty = sync.OnceValues(func() (string, error) {
 	path := program + "-faulty"
-	return path, testkit.BuildNode(path, "./internal/node/testdata/faulty")
+	return path, testkit.BuildNode(path, "../../node/testdata/faulty")
 })
 
 // startWithAllFaults runs a node whose data port alone has tokens.

@@ -10,10 +10,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/edgecache/edgecache/boottime"
 	"github.com/edgecache/edgecache/gossip/internal/keyring"
 	"github.com/edgecache/edgecache/gossip/protocol"
 	"github.com/edgecache/edgecache/gossip/transport"
+	"github.com/edgecache/edgecache/internal/base/boottime"
 	"github.com/edgecache/edgecache/registry"
 )
 

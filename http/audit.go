@@ -7,7 +7,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/edgecache/edgecache/http/audit"
-	"github.com/edgecache/edgecache/textfile"
+	"github.com/edgecache/edgecache/internal/base/textfile"
 )
 
 // tell returns what the audit log will say of the request, so that a handler can

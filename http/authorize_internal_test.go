@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/http/internal/auth"
-	"github.com/edgecache/edgecache/oidc"
-	"github.com/edgecache/edgecache/oidc/oidctest"
+	"github.com/edgecache/edgecache/http/oidc"
+	"github.com/edgecache/edgecache/http/oidc/oidctest"
 )
 
 // guardedPort returns a port that answers with hits, and header lines with a hashed

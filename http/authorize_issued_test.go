@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/http"
-	"github.com/edgecache/edgecache/oidc"
-	"github.com/edgecache/edgecache/oidc/oidctest"
+	"github.com/edgecache/edgecache/http/oidc"
+	"github.com/edgecache/edgecache/http/oidc/oidctest"
 )
 
 // openIssued starts a server whose ports accept the tokens of an issuer, besides

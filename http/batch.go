@@ -1,8 +1,8 @@
 package http
 
 import (
+	"github.com/edgecache/edgecache/http/internal/expr"
 	"github.com/edgecache/edgecache/http/internal/problem"
-	"github.com/edgecache/edgecache/internal/model/expr"
 	"github.com/edgecache/edgecache/registry"
 )
 

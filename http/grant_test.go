@@ -13,9 +13,9 @@ import (
 
 	"github.com/edgecache/edgecache/http"
 	"github.com/edgecache/edgecache/http/face"
+	"github.com/edgecache/edgecache/http/oidc"
+	"github.com/edgecache/edgecache/http/oidc/oidctest"
 	"github.com/edgecache/edgecache/internal/testkit"
-	"github.com/edgecache/edgecache/oidc"
-	"github.com/edgecache/edgecache/oidc/oidctest"
 )
 
 func TestOpenRequestsEndWithTheirToken(t *testing.T) {

@@ -1,7 +1,7 @@
 package http
 
 import (
-	"github.com/edgecache/edgecache/internal/model/expr"
+	"github.com/edgecache/edgecache/http/internal/expr"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
+	"github.com/edgecache/edgecache/http/internal/expr"
 	"github.com/edgecache/edgecache/internal/base/lowprio"
-	"github.com/edgecache/edgecache/internal/model/expr"
 )
 
 const (

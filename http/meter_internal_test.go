@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/model/expr"
+	"github.com/edgecache/edgecache/http/internal/expr"
 )
 
 func TestHalfAJudgementIsNotRemembered(t *testing.T) {

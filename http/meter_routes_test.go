@@ -175,7 +175,7 @@ func TestOnEveryRouteAFilterEndsWithItsTime(t *testing.T) {
 // the test that uses it cannot be parallel.
 func evaluating() bool {
 	stacks := make([]byte, 1<<20)
-	return strings.Contains(string(stacks[:runtime.Stack(stacks, true)]), "edgecache/internal/model/expr.")
+	return strings.Contains(string(stacks[:runtime.Stack(stacks, true)]), "edgecache/http/internal/expr.")
 }
 
 // All requests wait before the costly instances come. Then the node shares the work

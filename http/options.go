@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/http/internal/auth"
+	"github.com/edgecache/edgecache/internal/base/textfile"
 	"github.com/edgecache/edgecache/internal/model/addresses"
 	"github.com/edgecache/edgecache/registry"
-	"github.com/edgecache/edgecache/textfile"
 )
 
 // Options are the section `http` of the configuration, which is about the data

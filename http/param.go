@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/http/internal/expr"
 	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/internal/base/suggest"
 	"github.com/edgecache/edgecache/internal/base/units"
-	"github.com/edgecache/edgecache/internal/model/expr"
 	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/registry"
 )

@@ -11,7 +11,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/edgecache/edgecache/http/internal/problem"
-	"github.com/edgecache/edgecache/internal/plugin/loss"
+	"github.com/edgecache/edgecache/internal/model/loss"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -14,11 +14,11 @@ import (
 
 	"github.com/edgecache/edgecache/http/face"
 	"github.com/edgecache/edgecache/http/internal/auth"
+	"github.com/edgecache/edgecache/http/internal/expr"
 	"github.com/edgecache/edgecache/http/internal/readers"
 	"github.com/edgecache/edgecache/http/internal/toolsearch"
 	"github.com/edgecache/edgecache/internal/base/lowprio"
 	"github.com/edgecache/edgecache/internal/base/workers"
-	"github.com/edgecache/edgecache/internal/model/expr"
 	"github.com/edgecache/edgecache/internal/netio/stall"
 	"github.com/edgecache/edgecache/registry"
 )

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/http/internal/blocking"
 	"github.com/edgecache/edgecache/http/internal/problem"
-	"github.com/edgecache/edgecache/internal/model/blocking"
 	"github.com/edgecache/edgecache/registry"
 )
 

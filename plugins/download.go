@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/edgecache/edgecache/internal/plugin/artifact"
 	"github.com/edgecache/edgecache/plugins/adapter"
+	"github.com/edgecache/edgecache/plugins/artifact"
 	"github.com/edgecache/edgecache/plugins/guest"
 )
 

@@ -5,9 +5,9 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/edgecache/edgecache/internal/plugin/builtin"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/plugins"
+	"github.com/edgecache/edgecache/plugins/builtin"
 	"github.com/edgecache/edgecache/plugins/guest"
 )
 

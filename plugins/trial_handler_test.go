@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/edgecache/edgecache/internal/plugin/loss"
-	"github.com/edgecache/edgecache/internal/plugin/web"
+	"github.com/edgecache/edgecache/internal/model/loss"
+	"github.com/edgecache/edgecache/internal/model/web"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/plugins/filter"

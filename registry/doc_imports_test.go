@@ -110,7 +110,7 @@ func mayImport(pkg, dep string) bool {
 	case dep == "docs": // the OpenAPI file
 		return pkg == "http"
 	case dep == "wasm-examples": // the files of the built-in plugins
-		return pkg == "internal/plugin/builtin"
+		return pkg == "plugins/builtin"
 	case row == "internal":
 		return dep == "registry" || slices.Contains(tools, dep)
 	}
@@ -168,10 +168,10 @@ func TestRulesOfImports(t *testing.T) {
 		{"http/internal/auth", "http/internal/problem", true}, {"http/internal/problem", "http/internal/auth", false}, {"http/mcp", "http/internal/auth", false},
 		{"http/mcp", "registry/serverjson", true}, {"http/mcp", "registry/mcp", false}, {"registry/nacos", "registry/agentcard", true},
 		{"registry/mcp/mcptest", "registry/registrytest", true}, {"registry/mcp", "registry/registrytest", false},
-		{"cache", "internal/base/retry", true}, {"registry", "internal/base/retry", false}, {"internal/base/retry", "cache", false}, {"internal/model/expr", "registry", true},
+		{"cache", "internal/base/retry", true}, {"registry", "internal/base/retry", false}, {"internal/base/retry", "cache", false}, {"http/internal/expr", "registry", true},
 		{program + "node", "http", true}, {"http", program + "node", false}, {"cache", program + "mirror/server", false}, {"cache", "internal/testkit", false},
-		{program + "mirror/server", "internal/mirror", true}, {program + "mirror/server", "cache", false}, {program + "fleet/link", program + "config", false},
-		{"internal/plugin/builtin", "wasm-examples", true}, {"plugins/guest", "wasm-examples", false},
+		{program + "mirror/server", "mirror", true}, {program + "mirror/server", "cache", false}, {program + "fleet/link", program + "config", false},
+		{"plugins/builtin", "wasm-examples", true}, {"plugins/guest", "wasm-examples", false},
 		{"cache", "cache/internal/health", true}, {"cache/internal/health", "cache", false}, {"cache/internal/ratelimit", "http", false},
 		{"cache/internal/generation", "registry", true}, {"cache/internal/subscription", "cache", false},
 		{"client", "registry", true}, {"client", "cache", false}, {"client/grpcresolver", "client", true}, {"client/grpcresolver", "internal/base/retry", false},

@@ -17,9 +17,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
 	"github.com/edgecache/edgecache/http/audit"
+	"github.com/edgecache/edgecache/internal/base/term"
+	"github.com/edgecache/edgecache/node/config"
 )
 
 // An auditReader reads the files of an audit log, and keeps the lines that the

@@ -11,8 +11,8 @@ import (
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/demo"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
+	"github.com/edgecache/edgecache/internal/base/term"
+	"github.com/edgecache/edgecache/node/config"
 )
 
 func demoCommand(g *cli.Globals) *cobra.Command {

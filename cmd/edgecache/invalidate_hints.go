@@ -9,10 +9,10 @@ import (
 
 	"github.com/edgecache/edgecache/client"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/base/suggest"
-	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/base/term"
+	"github.com/edgecache/edgecache/mirror"
+	"github.com/edgecache/edgecache/node/config"
 )
 
 // maxComparedNames is among how many cached names the nearest to a mistyped one is sought.

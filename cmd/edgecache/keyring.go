@@ -14,10 +14,10 @@ import (
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/report"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/setup"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/gossip"
+	"github.com/edgecache/edgecache/internal/base/term"
+	"github.com/edgecache/edgecache/internal/base/textfile"
 	"github.com/edgecache/edgecache/registry"
-	"github.com/edgecache/edgecache/textfile"
 )
 
 func keyringCommand(g *cli.Globals) *cobra.Command {

@@ -3,8 +3,8 @@
 // Command edgecache runs a node, and is also the client for running nodes.
 //
 // root.go has the commands that there are. A small command has a file here, and a large one a
-// package below internal/cli, which itself has what they share. The node is in internal/node, and
-// its configuration in internal/config. memory.go decides when Go collects garbage.
+// package below internal/cli, which itself has what they share. memory.go decides when Go
+// collects garbage.
 package main
 
 import (
@@ -14,7 +14,7 @@ import (
 	"os/signal"
 	"syscall"
 
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/mirror/upstream"
+	"github.com/edgecache/edgecache/mirror/upstream"
 )
 
 func main() {

@@ -7,7 +7,7 @@ import (
 	"strconv"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/report"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/internal/base/term"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/doctor"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/doctor"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 

@@ -5,7 +5,7 @@ import (
 	"io"
 	"strconv"
 
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/internal/base/term"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/doctorcmd"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/initcmd"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/loadcmd"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/internal/base/term"
 )
 
 func rootCommand(g *cli.Globals) *cobra.Command {

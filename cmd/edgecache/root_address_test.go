@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/node/config"
 )
 
 // TestATokenDoesNotLeaveTheMachineUnencrypted checks the URL that a command

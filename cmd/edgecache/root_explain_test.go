@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
+	"github.com/edgecache/edgecache/node/config"
 )
 
 func TestWhatATokenMayNotSaysWhatWouldHelp(t *testing.T) {

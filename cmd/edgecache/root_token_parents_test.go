@@ -9,9 +9,9 @@ import (
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/setup"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/node"
 	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/node"
+	"github.com/edgecache/edgecache/node/config"
 )
 
 // openBesideOthers is runNode without its search for goroutines, which would find those of the other nodes.

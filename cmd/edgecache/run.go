@@ -7,7 +7,7 @@ import (
 	"io"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/internal/base/term"
 )
 
 // run runs a command until it ends or ctx does, and returns the exit code.

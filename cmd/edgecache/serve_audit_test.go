@@ -12,9 +12,9 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
 	"github.com/edgecache/edgecache/http/audit"
 	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/node/config"
 )
 
 // auditOf returns the entries in an audit log as the command prints them, without

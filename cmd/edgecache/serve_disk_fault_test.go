@@ -17,8 +17,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/edgecache/edgecache/client"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/node/config"
 )
 
 // A faultyDisk is a disk on which fsync of the write-ahead log fails or hangs.

@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/edgecache/edgecache/internal/plugin/artifact"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/internal/testkit/ociregistry"
+	"github.com/edgecache/edgecache/plugins/artifact"
 	"github.com/edgecache/edgecache/plugins/guest"
 )
 

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/fleet/lease"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/fleet/link"
+	"github.com/edgecache/edgecache/fleet/lease"
+	"github.com/edgecache/edgecache/fleet/link"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 

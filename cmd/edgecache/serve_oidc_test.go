@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgecache/edgecache/http/oidc/oidctest"
 	"github.com/edgecache/edgecache/internal/testkit"
-	"github.com/edgecache/edgecache/oidc/oidctest"
 )
 
 // oidcNode is the configuration of a node whose admin port accepts the tokens of an

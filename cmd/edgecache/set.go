@@ -10,7 +10,7 @@ import (
 
 	"github.com/edgecache/edgecache/client"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/internal/base/term"
 )
 
 const writeExitCodes = "Exit code 4 says that the outcome is unknown, or that not all nodes have confirmed the write.\n" +

@@ -9,7 +9,7 @@ import (
 
 	"github.com/edgecache/edgecache/client"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/internal/base/term"
 )
 
 func toolsCommand(g *cli.Globals) *cobra.Command {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
+	"github.com/edgecache/edgecache/node/config"
 )
 
 func TestExplainAndInvalidateNameTheHandlerOfAURL(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 
 	"github.com/edgecache/edgecache/client"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/internal/base/term"
 )
 
 func watchCommand(g *cli.Globals) *cobra.Command {

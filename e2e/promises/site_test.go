@@ -14,9 +14,9 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/internal/testkit/relay"
+	"github.com/edgecache/edgecache/mirror"
 )
 
 // A sitePage is viewed once at one node. Then the origin gives it a status, which one visitor gets at another.

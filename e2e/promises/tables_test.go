@@ -15,7 +15,7 @@ import (
 )
 
 func TestEveryTypeOfRegistryAndFeedHasADriver(t *testing.T) {
-	types, err := os.ReadFile("../../cmd/edgecache/internal/config/testdata/types.txt")
+	types, err := os.ReadFile("../../node/config/testdata/types.txt")
 	if err != nil {
 		t.Fatal(err)
 	}

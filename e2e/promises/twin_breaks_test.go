@@ -22,7 +22,7 @@ var breaks = []struct {
 	name, file, after, statement string
 	twin, symptom                string // the case that must fail, and a pattern for what it reports
 }{
-	{"a mirror drops If-Match from writes", "cmd/edgecache/internal/mirror/server/pass.go",
+	{"a mirror drops If-Match from writes", "mirror/server/pass.go",
 		"Reads: c.queries()}", `if !r.reads() { delete(whole.Header, "If-Match") }`,
 		"twin/http-transitions/one", `"If-Match".*\s+directly: 412 .*\s+through edge-1: 200 `},
 	{"an origin that is back waits out the back-off", "cache/internal/health/admit.go",

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/http/face"
-	"github.com/edgecache/edgecache/internal/model/blocking"
+	"github.com/edgecache/edgecache/http/internal/blocking"
 	"github.com/edgecache/edgecache/registry"
 )
 

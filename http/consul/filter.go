@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/go-bexpr/grammar"
 
 	"github.com/edgecache/edgecache/http/face"
-	"github.com/edgecache/edgecache/internal/model/expr"
+	"github.com/edgecache/edgecache/http/internal/expr"
 )
 
 // An expression is the filter of one request.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/go-bexpr/grammar"
 
-	"github.com/edgecache/edgecache/internal/model/expr"
+	"github.com/edgecache/edgecache/http/internal/expr"
 )
 
 // A walk evaluates a filter for one item. In Consul's language, a selector leads

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/go-bexpr"
 
-	"github.com/edgecache/edgecache/internal/model/expr"
+	"github.com/edgecache/edgecache/http/internal/expr"
 )
 
 // FuzzChangesOf looks for requests that the face cannot read, though Consul may.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/model/blocking"
+	"github.com/edgecache/edgecache/http/internal/blocking"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/edgecache/edgecache/http/face"
-	"github.com/edgecache/edgecache/internal/model/blocking"
+	"github.com/edgecache/edgecache/http/internal/blocking"
 	"github.com/edgecache/edgecache/internal/model/consulkv"
 	"github.com/edgecache/edgecache/registry"
 )

@@ -5,7 +5,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/edgecache/edgecache/internal/model/blocking"
+	"github.com/edgecache/edgecache/http/internal/blocking"
 	"github.com/edgecache/edgecache/internal/model/consulkv"
 	"github.com/edgecache/edgecache/registry"
 )

@@ -16,8 +16,8 @@ import (
 	"github.com/tetratelabs/wazero/api"
 	"golang.org/x/time/rate"
 
+	"github.com/edgecache/edgecache/internal/netio/origin"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
-	"github.com/edgecache/edgecache/origin"
 	"github.com/edgecache/edgecache/plugins/guest"
 )
 

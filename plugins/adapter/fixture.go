@@ -12,9 +12,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/base/strictyaml"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
-	"github.com/edgecache/edgecache/strictyaml"
 )
 
 // A Fixture is a test of an adapter. It has a configuration, the answers of the

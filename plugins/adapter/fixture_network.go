@@ -10,7 +10,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/edgecache/edgecache/origin"
+	"github.com/edgecache/edgecache/internal/netio/origin"
 )
 
 // A Socket is one connection. If several have the same URL, they are used in their order,

@@ -15,8 +15,8 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/edgecache/edgecache/internal/netio/origin"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
-	"github.com/edgecache/edgecache/origin"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/plugins/internal/calls"
 	"github.com/edgecache/edgecache/registry"

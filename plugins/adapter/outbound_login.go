@@ -4,9 +4,9 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/edgecache/edgecache/internal/netio/origin"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/internal/netio/outbound/login"
-	"github.com/edgecache/edgecache/origin"
 )
 
 // Auth says how the host logs in for the plugin: by OAuth2 or by SigV4.

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgecache/edgecache/internal/netio/origin"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
-	"github.com/edgecache/edgecache/origin"
 	"github.com/edgecache/edgecache/plugins/guest"
 )
 

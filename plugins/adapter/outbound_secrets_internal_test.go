@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/edgecache/edgecache/origin"
+	"github.com/edgecache/edgecache/internal/base/strictyaml"
+	"github.com/edgecache/edgecache/internal/netio/origin"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
-	"github.com/edgecache/edgecache/strictyaml"
 )
 
 // These tests only build requests, and send none.

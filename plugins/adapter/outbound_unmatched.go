@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/edgecache/edgecache/internal/model/unmatched"
-	"github.com/edgecache/edgecache/origin"
+	"github.com/edgecache/edgecache/internal/netio/origin"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -5,7 +5,7 @@ import (
 	"net"
 	"net/http"
 
-	"github.com/edgecache/edgecache/origin"
+	"github.com/edgecache/edgecache/internal/netio/origin"
 )
 
 // divert makes a transport connect to a Unix socket for each origin of via. The

@@ -11,9 +11,9 @@ import (
 	"os"
 	"slices"
 
-	"github.com/edgecache/edgecache/internal/plugin/recording"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/plugins/internal/calls"
+	"github.com/edgecache/edgecache/plugins/recording"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/internal/netio/outbound"
-	"github.com/edgecache/edgecache/internal/plugin/recording"
+	"github.com/edgecache/edgecache/plugins/recording"
 )
 
 // secretsOf returns the secrets in a request, as far as their names show them.

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/edgecache/edgecache/internal/base/textfile"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
-	"github.com/edgecache/edgecache/textfile"
 )
 
 // roots returns a function for the authorities that the host trusts with these settings, as PEM.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/edgecache/edgecache/internal/plugin/recording"
 	"github.com/edgecache/edgecache/plugins/adapter"
+	"github.com/edgecache/edgecache/plugins/recording"
 )
 
 func TestARecordingRepeatsRandomBytes(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/plugin/artifact"
+	"github.com/edgecache/edgecache/plugins/artifact"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
 )

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/edgecache/edgecache/internal/plugin/recording"
 	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/plugins/adapter"
 	"github.com/edgecache/edgecache/plugins/guest"
+	"github.com/edgecache/edgecache/plugins/recording"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 
 	"github.com/edgecache/edgecache/internal/model/fault"
-	"github.com/edgecache/edgecache/internal/plugin/web"
+	"github.com/edgecache/edgecache/internal/model/web"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
 )

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/edgecache/edgecache/internal/base/strictyaml"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
-	"github.com/edgecache/edgecache/strictyaml"
 )
 
 // A Fixture is a test of a filter. It has a configuration, a service, and some

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/plugin/web"
+	"github.com/edgecache/edgecache/internal/model/web"
 )
 
 // reads are the [samples] of a handler. Half of the places are chosen by the status and the

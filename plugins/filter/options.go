@@ -9,12 +9,12 @@ import (
 	"runtime"
 	"slices"
 
+	"github.com/edgecache/edgecache/internal/base/strictyaml"
+	"github.com/edgecache/edgecache/internal/model/web"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
-	"github.com/edgecache/edgecache/internal/plugin/artifact"
-	"github.com/edgecache/edgecache/internal/plugin/web"
+	"github.com/edgecache/edgecache/plugins/artifact"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
-	"github.com/edgecache/edgecache/strictyaml"
 )
 
 // Options are one entry of the list `filters` in the configuration.

@@ -3,8 +3,8 @@ package filter
 import (
 	"testing"
 
+	"github.com/edgecache/edgecache/internal/base/strictyaml"
 	"github.com/edgecache/edgecache/plugins/guest"
-	"github.com/edgecache/edgecache/strictyaml"
 )
 
 func readOptions(t *testing.T, text string) *Options {

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/netio/outbound"
-	"github.com/edgecache/edgecache/internal/plugin/recording"
 	"github.com/edgecache/edgecache/plugins/guest"
+	"github.com/edgecache/edgecache/plugins/recording"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/model/loss"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
-	"github.com/edgecache/edgecache/internal/plugin/loss"
 	"github.com/edgecache/edgecache/registry"
 )
 

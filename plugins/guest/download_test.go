@@ -12,9 +12,9 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/edgecache/edgecache/internal/plugin/artifact"
 	"github.com/edgecache/edgecache/internal/testkit/ociregistry"
 	"github.com/edgecache/edgecache/plugins"
+	"github.com/edgecache/edgecache/plugins/artifact"
 	"github.com/edgecache/edgecache/plugins/filter"
 	"github.com/edgecache/edgecache/plugins/guest"
 )

@@ -8,8 +8,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/edgecache/edgecache/internal/plugin/artifact"
-	"github.com/edgecache/edgecache/internal/plugin/builtin"
+	"github.com/edgecache/edgecache/plugins/artifact"
+	"github.com/edgecache/edgecache/plugins/builtin"
 )
 
 // For each plugin, the last module that ran is kept in a directory beside the

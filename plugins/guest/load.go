@@ -6,9 +6,9 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/edgecache/edgecache/internal/plugin/artifact"
-	"github.com/edgecache/edgecache/internal/plugin/builtin"
-	"github.com/edgecache/edgecache/internal/plugin/script"
+	"github.com/edgecache/edgecache/plugins/artifact"
+	"github.com/edgecache/edgecache/plugins/builtin"
+	"github.com/edgecache/edgecache/plugins/script"
 )
 
 // Load reads the module or script at a path, and its manifest. If manifest is "", that is

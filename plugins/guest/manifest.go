@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/edgecache/edgecache/internal/plugin/artifact"
-	"github.com/edgecache/edgecache/origin"
-	"github.com/edgecache/edgecache/strictyaml"
+	"github.com/edgecache/edgecache/internal/base/strictyaml"
+	"github.com/edgecache/edgecache/internal/netio/origin"
+	"github.com/edgecache/edgecache/plugins/artifact"
 )
 
 // A Manifest describes a plugin. It is in a file beside the module, for example

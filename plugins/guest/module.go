@@ -11,7 +11,7 @@ import (
 
 	"github.com/tetratelabs/wazero"
 
-	"github.com/edgecache/edgecache/internal/plugin/builtin"
+	"github.com/edgecache/edgecache/plugins/builtin"
 	"github.com/edgecache/edgecache/plugins/fuel"
 	"github.com/edgecache/edgecache/registry"
 )

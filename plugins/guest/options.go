@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/edgecache/edgecache/internal/plugin/artifact"
+	"github.com/edgecache/edgecache/plugins/artifact"
 )
 
 // Options are the section `plugins` of the configuration. They say which

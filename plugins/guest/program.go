@@ -11,7 +11,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/edgecache/edgecache/internal/netio/outbound"
-	"github.com/edgecache/edgecache/internal/plugin/script"
+	"github.com/edgecache/edgecache/plugins/script"
 )
 
 // A Program is a module with its configuration, compiled, so that instances can

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/plugin/recording"
+	"github.com/edgecache/edgecache/internal/base/strictyaml"
+	"github.com/edgecache/edgecache/plugins/recording"
 	"github.com/edgecache/edgecache/registry"
-	"github.com/edgecache/edgecache/strictyaml"
 )
 
 // mostReplayed is how many bytes the replays of one plugin may keep in memory together.

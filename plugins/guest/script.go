@@ -14,9 +14,9 @@ import (
 
 	"github.com/tetratelabs/wazero/api"
 
-	"github.com/edgecache/edgecache/internal/plugin/script"
-	"github.com/edgecache/edgecache/internal/plugin/web"
-	"github.com/edgecache/edgecache/origin"
+	"github.com/edgecache/edgecache/internal/model/web"
+	"github.com/edgecache/edgecache/internal/netio/origin"
+	"github.com/edgecache/edgecache/plugins/script"
 )
 
 // A plugin in JavaScript is loaded, signed and shipped like a module, with its text in place

@@ -9,9 +9,9 @@ import (
 	"os"
 	"strings"
 
-	"github.com/edgecache/edgecache/internal/plugin/artifact"
-	"github.com/edgecache/edgecache/internal/plugin/builtin"
-	"github.com/edgecache/edgecache/textfile"
+	"github.com/edgecache/edgecache/internal/base/textfile"
+	"github.com/edgecache/edgecache/plugins/artifact"
+	"github.com/edgecache/edgecache/plugins/builtin"
 )
 
 func publicKey(text string) (ed25519.PublicKey, error) {

@@ -3,7 +3,7 @@ package guest
 import (
 	"errors"
 
-	"github.com/edgecache/edgecache/internal/plugin/artifact"
+	"github.com/edgecache/edgecache/plugins/artifact"
 )
 
 // CheckTrusted returns an error unless a trusted key has signed the module at a path and

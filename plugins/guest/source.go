@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/edgecache/edgecache/internal/plugin/builtin"
+	"github.com/edgecache/edgecache/plugins/builtin"
 )
 
 // A Source says where the configuration finds a plugin's module.

@@ -12,11 +12,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/base/textfile"
 	"github.com/edgecache/edgecache/internal/model/cardversion"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/agentcard"
 	"github.com/edgecache/edgecache/registry/fetch"
-	"github.com/edgecache/edgecache/textfile"
 )
 
 const (

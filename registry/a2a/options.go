@@ -22,10 +22,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/base/textfile"
+	"github.com/edgecache/edgecache/internal/netio/origin"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
-	"github.com/edgecache/edgecache/origin"
 	"github.com/edgecache/edgecache/registry"
-	"github.com/edgecache/edgecache/textfile"
 )
 
 const defaultPoll = 5 * time.Minute

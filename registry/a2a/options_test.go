@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgecache/edgecache/internal/base/strictyaml"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/a2a"
-	"github.com/edgecache/edgecache/strictyaml"
 )
 
 func TestAgentsInAConfiguration(t *testing.T) {

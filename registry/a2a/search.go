@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgecache/edgecache/origin"
+	"github.com/edgecache/edgecache/internal/netio/origin"
 	"github.com/edgecache/edgecache/registry"
 )
 

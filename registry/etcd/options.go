@@ -11,11 +11,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/base/textfile"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/fetch"
 	"github.com/edgecache/edgecache/registry/jsonfields"
-	"github.com/edgecache/edgecache/textfile"
 )
 
 const (

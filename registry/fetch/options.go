@@ -16,9 +16,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/base/textfile"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
-	"github.com/edgecache/edgecache/textfile"
 )
 
 const defaultMaxBytes = 32 << 20

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/base/textfile"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/targets"
-	"github.com/edgecache/edgecache/textfile"
 )
 
 // believe is how long a file that was written in place must stay unchanged

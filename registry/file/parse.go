@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"regexp"
 
+	"github.com/edgecache/edgecache/internal/base/strictyaml"
+	"github.com/edgecache/edgecache/internal/base/textfile"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/targets"
-	"github.com/edgecache/edgecache/strictyaml"
-	"github.com/edgecache/edgecache/textfile"
 )
 
 var errEmpty = errors.New("the file is empty; write services: [] if no services are meant")

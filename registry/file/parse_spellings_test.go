@@ -5,10 +5,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgecache/edgecache/internal/base/textfile"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/file"
 	"github.com/edgecache/edgecache/registry/registrytest"
-	"github.com/edgecache/edgecache/textfile"
 )
 
 func TestAServiceIsTheSameInAllSpellings(t *testing.T) {

@@ -9,11 +9,11 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/edgecache/edgecache/internal/base/strictyaml"
+	"github.com/edgecache/edgecache/internal/base/textfile"
 	"github.com/edgecache/edgecache/internal/model/mcpconfig"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/serverjson"
-	"github.com/edgecache/edgecache/strictyaml"
-	"github.com/edgecache/edgecache/textfile"
 )
 
 var (

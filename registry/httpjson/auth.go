@@ -5,9 +5,9 @@ import (
 	"net/http"
 	"net/url"
 
+	"github.com/edgecache/edgecache/internal/netio/origin"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/internal/netio/outbound/login"
-	"github.com/edgecache/edgecache/origin"
 )
 
 // checkAuth returns the mistakes in the section auth, and beside it.

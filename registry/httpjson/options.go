@@ -17,12 +17,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/base/textfile"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/internal/netio/outbound/login"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/fetch"
 	"github.com/edgecache/edgecache/registry/jsonfields"
-	"github.com/edgecache/edgecache/textfile"
 )
 
 // formatPrometheus is the value of Format for Prometheus' HTTP service

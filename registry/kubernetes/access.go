@@ -12,8 +12,8 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/edgecache/edgecache/internal/base/textfile"
 	"github.com/edgecache/edgecache/registry/fetch"
-	"github.com/edgecache/edgecache/textfile"
 )
 
 // An access says where the API of a cluster is, and how to log in there.

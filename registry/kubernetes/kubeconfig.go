@@ -16,8 +16,8 @@ import (
 
 	"github.com/goccy/go-yaml"
 
-	"github.com/edgecache/edgecache/strictyaml"
-	"github.com/edgecache/edgecache/textfile"
+	"github.com/edgecache/edgecache/internal/base/strictyaml"
+	"github.com/edgecache/edgecache/internal/base/textfile"
 )
 
 // A kubeconfig is what the source reads of such files. They have further fields,

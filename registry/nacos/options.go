@@ -13,10 +13,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/base/textfile"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/fetch"
-	"github.com/edgecache/edgecache/textfile"
 )
 
 const (

@@ -12,8 +12,8 @@ import (
 	"go.yaml.in/yaml/v2"
 	"pgregory.net/rapid"
 
+	"github.com/edgecache/edgecache/internal/base/strictyaml"
 	"github.com/edgecache/edgecache/registry/targets"
-	"github.com/edgecache/edgecache/strictyaml"
 )
 
 // prometheus reads target groups with the library and into the types that

@@ -6,10 +6,10 @@ import (
 	"encoding/json"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/base/textfile"
 	"github.com/edgecache/edgecache/internal/model/nacosmeta"
 	"github.com/edgecache/edgecache/internal/model/watch"
 	"github.com/edgecache/edgecache/registry"
-	"github.com/edgecache/edgecache/textfile"
 )
 
 // describedTTL is how long the tools that a registry describes are fresh. Reading them

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/edgecache/edgecache/origin"
+	"github.com/edgecache/edgecache/internal/netio/origin"
 )
 
 // A way is how a talk with a server begins.

@@ -31,8 +31,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/netio/origin"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
-	"github.com/edgecache/edgecache/origin"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -4,7 +4,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/edgecache/edgecache/origin"
+	"github.com/edgecache/edgecache/internal/netio/origin"
 )
 
 // shares reports whether readers may see a list that the server at u calls private.

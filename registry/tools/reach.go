@@ -7,8 +7,8 @@ import (
 	"net/netip"
 	"net/url"
 
+	"github.com/edgecache/edgecache/internal/netio/origin"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
-	"github.com/edgecache/edgecache/origin"
 )
 
 // A reach has the HTTP clients. Servers that the operator names are asked

@@ -13,10 +13,10 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/base/textfile"
 	"github.com/edgecache/edgecache/internal/netio/headers"
+	"github.com/edgecache/edgecache/internal/netio/origin"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
-	"github.com/edgecache/edgecache/origin"
-	"github.com/edgecache/edgecache/textfile"
 )
 
 // These are the protocol versions that the client asks for. From the first on,

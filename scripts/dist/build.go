@@ -64,7 +64,7 @@ func (r *release) writeNotices(b *build) error {
 	seen := map[string]bool{}
 	beside := []string{
 		"Go " + strings.TrimPrefix(runtime.Version(), "go") + "\t" + goroot,
-		"the JavaScript engine\t" + filepath.Join(r.repository, "internal", "plugin", "script"),
+		"the JavaScript engine\t" + filepath.Join(r.repository, "plugins", "script"),
 	}
 	for _, line := range append(beside, strings.Split(modules, "\n")...) {
 		name, dir, ok := strings.Cut(line, "\t")

@@ -64,7 +64,7 @@ func (r *release) contents(b *build) (files.Contents, error) {
 		{Source: b.program, Destination: "/usr/bin/edgecache", FileInfo: &files.ContentFileInfo{Mode: 0o755}},
 		{Source: "files/edgecache.yaml", Destination: "/etc/edgecache/edgecache.yaml", Type: files.TypeConfigNoReplace,
 			FileInfo: &files.ContentFileInfo{Mode: 0o640}}, // it may hold secrets; the scripts give it to the group of the service
-		{Source: filepath.Join(r.repository, "cmd/edgecache/internal/node/services.sample.yaml"), Destination: "/etc/edgecache/services.yaml", Type: files.TypeConfigNoReplace},
+		{Source: filepath.Join(r.repository, "node/services.sample.yaml"), Destination: "/etc/edgecache/services.yaml", Type: files.TypeConfigNoReplace},
 		{Source: "files/edgecache.service", Destination: "/usr/lib/systemd/system/edgecache.service"},
 		{Source: "files/sysusers.conf", Destination: "/usr/lib/sysusers.d/edgecache.conf"},
 		{Source: filepath.Join(r.repository, "LICENSE"), Destination: doc + "copyright"},

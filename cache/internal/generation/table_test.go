@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/cache/internal/generation"
-	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/mirror/worth"
+	"github.com/edgecache/edgecache/mirror/worth"
 )
 
 // A Note is what a member has heard about its copy of a response. Without one, the copy is a last one, and only its own uses count.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/edgecache/edgecache/gossip/transport"
 	"github.com/edgecache/edgecache/internal/base/durable"
-	"github.com/edgecache/edgecache/textfile"
+	"github.com/edgecache/edgecache/internal/base/textfile"
 )
 
 // A keyFile is what secret_file holds.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/edgecache/edgecache/internal/base/textfile"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
-	"github.com/edgecache/edgecache/textfile"
 )
 
 // isDescription reports whether a value is a server.json, or an entry with one. It has a

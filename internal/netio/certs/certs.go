@@ -15,7 +15,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/edgecache/edgecache/textfile"
+	"github.com/edgecache/edgecache/internal/base/textfile"
 )
 
 // Options name the PEM files, and say how they are followed.

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/edgecache/edgecache/textfile"
+	"github.com/edgecache/edgecache/internal/base/textfile"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/edgecache/edgecache/textfile"
+	"github.com/edgecache/edgecache/internal/base/textfile"
 )
 
 // Header has the path of the file in the admin port's answer to /healthz.

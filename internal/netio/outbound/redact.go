@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/edgecache/edgecache/textfile"
+	"github.com/edgecache/edgecache/internal/base/textfile"
 )
 
 // Masked stands for a secret in a text.

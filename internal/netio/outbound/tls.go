@@ -7,8 +7,8 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/edgecache/edgecache/internal/base/textfile"
 	"github.com/edgecache/edgecache/internal/netio/certs"
-	"github.com/edgecache/edgecache/textfile"
 )
 
 // TLS is the section `tls` of a registry or a feed. All its keys are optional.

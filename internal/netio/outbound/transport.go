@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/edgecache/edgecache/origin"
+	"github.com/edgecache/edgecache/internal/netio/origin"
 )
 
 const (

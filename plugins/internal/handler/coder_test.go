@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/edgecache/edgecache/internal/plugin/web"
+	"github.com/edgecache/edgecache/internal/model/web"
 	"github.com/edgecache/edgecache/plugins/internal/handler"
 )
 

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/edgecache/edgecache/internal/plugin/web"
+	"github.com/edgecache/edgecache/internal/model/web"
 )
 
 // A hitClient has only /hit in memory, and nothing else to give.

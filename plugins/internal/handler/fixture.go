@@ -15,8 +15,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/base/strictyaml"
 	"github.com/edgecache/edgecache/plugins/guest"
-	"github.com/edgecache/edgecache/strictyaml"
 )
 
 const (

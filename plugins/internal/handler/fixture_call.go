@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/plugin/web"
+	"github.com/edgecache/edgecache/internal/model/web"
 )
 
 // A fixtureCall plays the client and the mirrors of a case. It implements [web.Call].

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/plugin/web"
+	"github.com/edgecache/edgecache/internal/model/web"
 	"github.com/edgecache/edgecache/plugins/guest"
 )
 

@@ -15,7 +15,7 @@ import (
 	"testing/iotest"
 	"testing/synctest"
 
-	"github.com/edgecache/edgecache/internal/plugin/web"
+	"github.com/edgecache/edgecache/internal/model/web"
 	"github.com/edgecache/edgecache/plugins/internal/handler"
 )
 

@@ -16,8 +16,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/model/web"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
-	"github.com/edgecache/edgecache/internal/plugin/web"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/plugins/internal/calls"
 	"github.com/edgecache/edgecache/registry"

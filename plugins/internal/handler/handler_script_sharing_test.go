@@ -11,12 +11,12 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/edgecache/edgecache/internal/plugin/web"
+	"github.com/edgecache/edgecache/internal/model/web"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/plugins/internal/handler"
 )
 
-const scriptsWithLibraries = "../../../internal/plugin/script/testdata/libraries/"
+const scriptsWithLibraries = "../../../plugins/script/testdata/libraries/"
 
 // overlap asks for ann, and while her fetch of /first is under way, for bob. It answers that
 // fetch once bob has fetched /here. leave makes ann leave instead.

@@ -15,7 +15,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/edgecache/edgecache/internal/plugin/web"
+	"github.com/edgecache/edgecache/internal/model/web"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/plugins/internal/handler"

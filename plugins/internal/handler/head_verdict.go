@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/plugin/web"
+	"github.com/edgecache/edgecache/internal/model/web"
 )
 
 // admit stands in place of the status if the guest lets the request go on.

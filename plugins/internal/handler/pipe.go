@@ -6,7 +6,7 @@ import (
 	"io"
 	"sync"
 
-	"github.com/edgecache/edgecache/internal/plugin/web"
+	"github.com/edgecache/edgecache/internal/model/web"
 	"github.com/edgecache/edgecache/plugins/internal/calls"
 )
 

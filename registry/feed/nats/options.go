@@ -11,11 +11,11 @@ import (
 
 	"github.com/nats-io/nkeys"
 
+	"github.com/edgecache/edgecache/internal/base/textfile"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/feed"
 	"github.com/edgecache/edgecache/registry/fetch"
-	"github.com/edgecache/edgecache/textfile"
 )
 
 // Options configure a Feed. The tagged fields are keys of the feed's

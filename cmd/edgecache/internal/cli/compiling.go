@@ -6,10 +6,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/node"
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/base/term"
+	"github.com/edgecache/edgecache/node"
+	"github.com/edgecache/edgecache/node/config"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/node/config"
 )
 
 func TestACommandTellsOnceOfEachCompilationThatKeepsItWaiting(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/client"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/internal/base/term"
 	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 )

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/edgecache/edgecache/internal/base/textfile"
 	"github.com/edgecache/edgecache/internal/base/units"
-	"github.com/edgecache/edgecache/textfile"
 )
 
 // WidenDurations lets the flags of a command and of all below it take the durations that keys take, such as 7d.

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/internal/base/suggest"
+	"github.com/edgecache/edgecache/internal/base/term"
 )
 
 // NoCommand returns an error for a command that does not exist. It suggests

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/origin"
+	"github.com/edgecache/edgecache/internal/netio/origin"
 )
 
 // An issuer numbers its tokens, which last 100 s.

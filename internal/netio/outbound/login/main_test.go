@@ -11,9 +11,9 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/edgecache/edgecache/internal/netio/origin"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/internal/netio/outbound/login"
-	"github.com/edgecache/edgecache/origin"
 )
 
 func TestMain(m *testing.M) {

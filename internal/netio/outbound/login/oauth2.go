@@ -14,8 +14,8 @@ import (
 	"golang.org/x/oauth2/clientcredentials"
 
 	"github.com/edgecache/edgecache/internal/model/fault"
+	"github.com/edgecache/edgecache/internal/netio/origin"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
-	"github.com/edgecache/edgecache/origin"
 	"github.com/edgecache/edgecache/registry"
 )
 

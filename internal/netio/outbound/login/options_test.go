@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgecache/edgecache/internal/base/strictyaml"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/internal/netio/outbound/login"
-	"github.com/edgecache/edgecache/strictyaml"
 )
 
 func TestMistakesNameTheirKeys(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/edgecache/edgecache/textfile"
+	"github.com/edgecache/edgecache/internal/base/textfile"
 )
 
 // read returns the keys of a source that needs no request.

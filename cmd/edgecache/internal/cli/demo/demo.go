@@ -14,8 +14,8 @@ import (
 	"sync"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/scratch"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/node"
+	"github.com/edgecache/edgecache/internal/base/term"
+	"github.com/edgecache/edgecache/node"
 )
 
 // The first node listens here, unless the ports are taken.

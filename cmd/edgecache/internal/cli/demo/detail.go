@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/client"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/internal/base/term"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/consul/consultest"
 )

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/node"
+	"github.com/edgecache/edgecache/internal/base/term"
+	"github.com/edgecache/edgecache/node"
 )
 
 const overviewConfig = `registries:

@@ -16,10 +16,10 @@ import (
 	"github.com/edgecache/edgecache/client"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/plugincmd"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/plugin/artifact"
-	"github.com/edgecache/edgecache/internal/plugin/loss"
+	"github.com/edgecache/edgecache/internal/base/term"
+	"github.com/edgecache/edgecache/internal/model/loss"
+	"github.com/edgecache/edgecache/plugins/artifact"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/edgecache/edgecache/client"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/internal/base/term"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -12,10 +12,10 @@ import (
 	"github.com/edgecache/edgecache/client"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/report"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/rollout"
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/base/term"
 	"github.com/edgecache/edgecache/plugins/guest"
+	"github.com/edgecache/edgecache/plugins/rollout"
 	"github.com/edgecache/edgecache/registry"
 )
 

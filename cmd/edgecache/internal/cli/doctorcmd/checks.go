@@ -12,13 +12,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/doctor"
 	httpd "github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/internal/base/term"
 	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/internal/netio/certs"
+	"github.com/edgecache/edgecache/node/config"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
+	"github.com/edgecache/edgecache/node/config"
 )
 
 func TestAPortThatMirrorsShareIsLookedAtOnce(t *testing.T) {

@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/doctor"
+	"github.com/edgecache/edgecache/node/config"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/consul"
 )

@@ -7,11 +7,11 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/edgecache/edgecache/cache/coverage"
 	"github.com/edgecache/edgecache/client"
-	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/doctor"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/report"
-	"github.com/edgecache/edgecache/internal/model/coverage"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -3,7 +3,7 @@ package doctorcmd
 import (
 	"testing"
 
-	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/doctor"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -3,9 +3,9 @@ package doctorcmd
 import (
 	"context"
 
-	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/node"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/doctor"
+	"github.com/edgecache/edgecache/node"
+	"github.com/edgecache/edgecache/node/config"
 	"github.com/edgecache/edgecache/registry"
 )
 

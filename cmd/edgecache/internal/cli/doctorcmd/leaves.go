@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/client"
-	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/doctor"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/report"
 	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/registry"

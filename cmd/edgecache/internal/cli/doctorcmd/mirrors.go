@@ -12,13 +12,13 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/client"
-	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/doctor"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/report"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/mirror/upstream"
-	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
+	"github.com/edgecache/edgecache/mirror"
+	"github.com/edgecache/edgecache/mirror/upstream"
 	"github.com/edgecache/edgecache/registry"
 )
 

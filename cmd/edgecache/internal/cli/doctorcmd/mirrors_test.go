@@ -6,12 +6,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/doctor"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/report"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/node"
 	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/node"
+	"github.com/edgecache/edgecache/node/config"
 	"github.com/edgecache/edgecache/registry"
 )
 

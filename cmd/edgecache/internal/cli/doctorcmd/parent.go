@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/node"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/doctor"
+	"github.com/edgecache/edgecache/node"
 )
 
 // parentsLimit is enough for a greeting over a round trip of some seconds.

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/doctor"
 	"github.com/edgecache/edgecache/gossip"
 	"github.com/edgecache/edgecache/gossip/transport"
+	"github.com/edgecache/edgecache/internal/base/term"
 	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/registry"
 )

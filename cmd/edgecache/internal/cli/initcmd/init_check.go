@@ -10,8 +10,8 @@ import (
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/setup"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/node"
+	"github.com/edgecache/edgecache/node"
+	"github.com/edgecache/edgecache/node/config"
 )
 
 var (

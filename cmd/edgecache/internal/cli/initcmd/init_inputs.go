@@ -13,10 +13,10 @@ import (
 	"github.com/bmatcuk/doublestar/v4"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/setup"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/project"
-	"github.com/edgecache/edgecache/internal/plugin/artifact"
-	"github.com/edgecache/edgecache/textfile"
+	"github.com/edgecache/edgecache/internal/base/textfile"
+	"github.com/edgecache/edgecache/node/config"
+	"github.com/edgecache/edgecache/plugins/artifact"
+	"github.com/edgecache/edgecache/plugins/project"
 )
 
 // addFiles adds the files in dir that a node reads for an input, and no others: a signing key or

@@ -14,10 +14,10 @@ import (
 	"github.com/edgecache/edgecache/client"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/setup"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
 	"github.com/edgecache/edgecache/gossip"
 	httpd "github.com/edgecache/edgecache/http"
-	"github.com/edgecache/edgecache/textfile"
+	"github.com/edgecache/edgecache/internal/base/textfile"
+	"github.com/edgecache/edgecache/node/config"
 )
 
 // presentTokens returns the tokens that the members accept now. Operators change

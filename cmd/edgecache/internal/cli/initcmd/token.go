@@ -11,9 +11,9 @@ import (
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/setup"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/config"
 	httpd "github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/internal/base/term"
+	"github.com/edgecache/edgecache/node/config"
 )
 
 func TokenCommand(g *cli.Globals) *cobra.Command {

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
-	"github.com/edgecache/edgecache/cmd/edgecache/load"
+	"github.com/edgecache/edgecache/internal/base/term"
+	"github.com/edgecache/edgecache/internal/load"
 )
 
 // absentLoadFlags says what replaces the flags of curl and oha that `load` lacks.

@@ -15,9 +15,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
-	"github.com/edgecache/edgecache/cmd/edgecache/load"
+	"github.com/edgecache/edgecache/internal/base/term"
 	"github.com/edgecache/edgecache/internal/base/units"
+	"github.com/edgecache/edgecache/internal/load"
 )
 
 // mostNames is the greatest number of names that a load test asks for.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
-	"github.com/edgecache/edgecache/cmd/edgecache/load"
+	"github.com/edgecache/edgecache/internal/load"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 

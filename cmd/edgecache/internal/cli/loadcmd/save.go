@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/edgecache/edgecache/cmd/edgecache/load"
+	"github.com/edgecache/edgecache/internal/load"
 )
 
 // save writes the files that were asked for.

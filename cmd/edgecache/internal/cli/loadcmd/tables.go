@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
-	"github.com/edgecache/edgecache/cmd/edgecache/load"
+	"github.com/edgecache/edgecache/internal/base/term"
+	"github.com/edgecache/edgecache/internal/load"
 )
 
 func oldestText(f *load.Figures) string {

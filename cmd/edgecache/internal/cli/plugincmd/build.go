@@ -15,14 +15,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/project"
-	"github.com/edgecache/edgecache/internal/plugin/artifact"
-	"github.com/edgecache/edgecache/internal/plugin/builtin"
-	"github.com/edgecache/edgecache/internal/plugin/script"
+	"github.com/edgecache/edgecache/internal/base/term"
+	"github.com/edgecache/edgecache/internal/base/textfile"
+	"github.com/edgecache/edgecache/plugins/artifact"
+	"github.com/edgecache/edgecache/plugins/builtin"
 	"github.com/edgecache/edgecache/plugins/fuel"
 	"github.com/edgecache/edgecache/plugins/guest"
-	"github.com/edgecache/edgecache/textfile"
+	"github.com/edgecache/edgecache/plugins/project"
+	"github.com/edgecache/edgecache/plugins/script"
 )
 
 // A toolchain builds plugins in one language.

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/project"
-	"github.com/edgecache/edgecache/internal/plugin/script"
+	"github.com/edgecache/edgecache/plugins/project"
+	"github.com/edgecache/edgecache/plugins/script"
 )
 
 // bundler makes one script of TypeScript and of what a script imports. It is a part of this program.

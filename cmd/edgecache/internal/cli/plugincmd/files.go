@@ -11,14 +11,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/scratch"
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/project"
-	"github.com/edgecache/edgecache/internal/plugin/artifact"
-	"github.com/edgecache/edgecache/internal/plugin/builtin"
-	"github.com/edgecache/edgecache/internal/plugin/script"
 	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/plugins/adapter"
+	"github.com/edgecache/edgecache/plugins/artifact"
+	"github.com/edgecache/edgecache/plugins/builtin"
 	"github.com/edgecache/edgecache/plugins/filter"
 	"github.com/edgecache/edgecache/plugins/guest"
+	"github.com/edgecache/edgecache/plugins/project"
+	"github.com/edgecache/edgecache/plugins/script"
 )
 
 // A pluginFiles says where a plugin's manifest and fixtures are.

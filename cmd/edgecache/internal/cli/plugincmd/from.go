@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/edgecache/edgecache/internal/plugin/builtin"
 	"github.com/edgecache/edgecache/pdk"
+	"github.com/edgecache/edgecache/plugins/builtin"
 )
 
 // follow makes the plan that of a copy of a built-in plugin. given reports whether

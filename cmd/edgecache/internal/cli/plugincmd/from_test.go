@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/edgecache/edgecache/internal/plugin/builtin"
 	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/plugins/builtin"
 )
 
 // eachCopy copies each example in each of its languages to a folder outside of the

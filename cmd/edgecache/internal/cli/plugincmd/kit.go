@@ -18,9 +18,9 @@ import (
 
 	"github.com/goccy/go-yaml"
 
+	"github.com/edgecache/edgecache/internal/base/textfile"
 	"github.com/edgecache/edgecache/internal/model/releases"
 	"github.com/edgecache/edgecache/pdk"
-	"github.com/edgecache/edgecache/textfile"
 )
 
 // These are paths in a plugin's folder.

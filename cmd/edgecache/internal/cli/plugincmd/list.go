@@ -6,8 +6,8 @@ import (
 	"io"
 	"strings"
 
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
-	"github.com/edgecache/edgecache/internal/plugin/builtin"
+	"github.com/edgecache/edgecache/internal/base/term"
+	"github.com/edgecache/edgecache/plugins/builtin"
 )
 
 // ListBuiltin prints the plugins that are built into this program. output is table or json.

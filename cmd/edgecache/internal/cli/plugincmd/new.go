@@ -14,9 +14,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
-	"github.com/edgecache/edgecache/internal/plugin/builtin"
+	"github.com/edgecache/edgecache/internal/base/term"
 	"github.com/edgecache/edgecache/pdk"
+	"github.com/edgecache/edgecache/plugins/builtin"
 )
 
 // A pluginPlan describes the plugin to create.

@@ -11,10 +11,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/internal/base/strictyaml"
+	"github.com/edgecache/edgecache/internal/base/term"
 	"github.com/edgecache/edgecache/plugins/adapter"
 	"github.com/edgecache/edgecache/plugins/guest"
-	"github.com/edgecache/edgecache/strictyaml"
 )
 
 // A recorder has the flags of `plugin record`.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/edgecache/edgecache/internal/plugin/artifact"
+	"github.com/edgecache/edgecache/plugins/artifact"
 )
 
 // A Remote has the flags of a command that reaches an OCI registry or a URL.

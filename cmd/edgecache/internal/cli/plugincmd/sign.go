@@ -13,9 +13,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/internal/base/term"
+	"github.com/edgecache/edgecache/internal/base/textfile"
 	"github.com/edgecache/edgecache/plugins/guest"
-	"github.com/edgecache/edgecache/textfile"
 )
 
 // pemKey is the type of the PEM block with a private key (RFC 5958). openssl

@@ -15,8 +15,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
-	"github.com/edgecache/edgecache/internal/plugin/script"
+	"github.com/edgecache/edgecache/internal/base/term"
+	"github.com/edgecache/edgecache/plugins/script"
 )
 
 // A watch builds and tests a plugin after each save.

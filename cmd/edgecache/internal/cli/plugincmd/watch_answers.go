@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
-	"github.com/edgecache/edgecache/internal/plugin/recording"
-	"github.com/edgecache/edgecache/strictyaml"
+	"github.com/edgecache/edgecache/internal/base/strictyaml"
+	"github.com/edgecache/edgecache/internal/base/term"
+	"github.com/edgecache/edgecache/plugins/recording"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/project"
-	"github.com/edgecache/edgecache/internal/plugin/script"
+	"github.com/edgecache/edgecache/plugins/project"
+	"github.com/edgecache/edgecache/plugins/script"
 )
 
 // A watch looks at the files again and again. Events of the system would need a case for

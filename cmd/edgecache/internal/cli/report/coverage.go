@@ -6,8 +6,8 @@ import (
 	"io"
 	"strings"
 
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
-	"github.com/edgecache/edgecache/internal/model/coverage"
+	"github.com/edgecache/edgecache/cache/coverage"
+	"github.com/edgecache/edgecache/internal/base/term"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/internal/base/term"
 	"github.com/edgecache/edgecache/registry"
 )
 

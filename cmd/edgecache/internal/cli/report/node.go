@@ -7,8 +7,8 @@ import (
 	"io"
 	"slices"
 
+	"github.com/edgecache/edgecache/cache/coverage"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
-	"github.com/edgecache/edgecache/internal/model/coverage"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/setup"
-	"github.com/edgecache/edgecache/textfile"
+	"github.com/edgecache/edgecache/internal/base/textfile"
 )
 
 func plan(role setup.Role, hosts ...string) setup.Plan {

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/fleet/link"
+	"github.com/edgecache/edgecache/fleet/link"
 	"github.com/edgecache/edgecache/internal/base/durable"
 )
 

@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/internal/base/durable"
+	"github.com/edgecache/edgecache/internal/base/textfile"
 	"github.com/edgecache/edgecache/registry"
-	"github.com/edgecache/edgecache/textfile"
 )
 
 // nextSuffix ends the name of the file that has the successor of a token during a rotation.

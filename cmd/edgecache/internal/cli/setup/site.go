@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/edgecache/edgecache/internal/base/textfile"
 	"github.com/edgecache/edgecache/internal/netio/certs"
-	"github.com/edgecache/edgecache/textfile"
 )
 
 // The certificates of all members have one name in common, and so have those of a site's parents.

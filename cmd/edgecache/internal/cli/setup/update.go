@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/internal/base/durable"
+	"github.com/edgecache/edgecache/internal/base/textfile"
 	"github.com/edgecache/edgecache/registry"
-	"github.com/edgecache/edgecache/textfile"
 )
 
 // HasCluster reports whether init has written a cluster into a directory.

@@ -1,0 +1,9 @@
+package simulation_test
+
+import (
+	"testing"
+
+	"github.com/edgecache/edgecache/e2e/simulation"
+)
+
+func TestAllSyncedNodesFollowEachFreeze(t *testing.T) { eachSeed(t, *seeds, simulation.RunFreezes) }

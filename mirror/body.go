@@ -1,0 +1,67 @@
+package mirror
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/edgecache/edgecache/mirror/bodies"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// A Body refers to a body that is not in its record, because it is large or still arriving.
+// Package bodies has it.
+type Body struct {
+	ID     string // "": the record has its body
+	Length int64  // as the origin has announced it; -1: it has not
+}
+
+// WithBody returns a copy of a record that refers to its body. The copy is not sealed.
+//
+// It has the status only beside the reference, and a reason. So 019b8db8 takes it for a marker,
+// and not for a response without content.
+func WithBody(rec *registry.Record, b Body) *registry.Record {
+	meta := maps.Collect(rec.Metadata.All())
+	setContent(meta, bodyKey, fmt.Sprint(Status(rec), " ", b.ID, " ", b.Length))
+	meta[whyKey] = string(ReasonSize)
+	return rewritten(rec, meta, nil)
+}
+
+// WithDocument is the reverse of [WithBody].
+func WithDocument(rec *registry.Record, document []byte) *registry.Record {
+	meta := maps.Collect(rec.Metadata.All())
+	setContent(meta, statusKey, strconv.Itoa(Status(rec)))
+	return rewritten(rec, meta, document)
+}
+
+// rewritten shares nothing that sealing changes.
+func rewritten(rec *registry.Record, meta map[string]string, document []byte) *registry.Record {
+	return &registry.Record{Key: rec.Key, Kind: rec.Kind, Metadata: registry.MetadataOf(meta), Document: document,
+		MediaType: rec.MediaType, Tags: slices.Clone(rec.Tags), Wishes: rec.Wishes}
+}
+
+// BodyOf returns the body to which a record refers. rec may be nil.
+func BodyOf(rec *registry.Record) Body {
+	if rec == nil {
+		return Body{}
+	}
+	_, b := bodyOf(rec)
+	return b
+}
+
+// bodyOf returns nothing for a reference that is invalid, which leaves a marker.
+func bodyOf(rec *registry.Record) (status string, b Body) {
+	text, ok := content(rec, bodyKey)
+	if !ok {
+		return "", Body{}
+	}
+	status, text, _ = strings.Cut(text, " ")
+	id, text, _ := strings.Cut(text, " ")
+	length, err := strconv.ParseInt(text, 10, 64)
+	if err != nil || length < -1 || !bodies.IsID(id) {
+		return "", Body{}
+	}
+	return status, Body{id, length}
+}

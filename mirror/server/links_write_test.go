@@ -1,0 +1,156 @@
+package server_test
+
+import (
+	"compress/gzip"
+	"compress/zlib"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/edgecache/edgecache/mirror"
+)
+
+const asJSON = "Content-Type: application/json"
+
+// A documentStore is an origin that keeps what is put, with its type.
+type documentStore struct {
+	*node
+	documents sync.Map
+}
+
+func storingDocuments(t *testing.T, changes ...func(*config)) *documentStore {
+	s := new(documentStore)
+	s.node = start(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodGet {
+			answers(s.at(r.URL.Path), "Content-Type: application/"+r.URL.RawQuery)(w, r)
+		} else if body, err := io.ReadAll(r.Body); err == nil {
+			s.documents.Store(r.URL.Path, string(body))
+		}
+	}, append([]func(*config){func(c *config) {
+		c.mirror.Hosts, c.mirror.Rules = []string{"https://files.example"}, []mirror.Rule{{Path: "/docs/*", ReplaceLinks: true, OnlyJSON: true}}
+	}}, changes...)...)
+	return s
+}
+
+func (s *documentStore) at(path string) string {
+	document, _ := s.documents.Load(path)
+	text, _ := document.(string)
+	return text
+}
+
+func (s *documentStore) putInChunks(path, body string, headers ...string) reply {
+	c := s.dial()
+	defer c.Close()
+	return c.send(head("PUT "+path, append(headers, "Transfer-Encoding: chunked")...) + fmt.Sprintf("%x\r\n%s\r\n0\r\n\r\n", len(body), body)).reply("PUT")
+}
+
+func gzipped(text string) string {
+	var b strings.Builder
+	z := must(gzip.NewWriterLevel(&b, gzip.NoCompression)) // so a long text stays long
+	z.Name = "sent"
+	must(io.WriteString(z, text))
+	must(0, z.Close())
+	return b.String()
+}
+
+func gunzipped(body string) string {
+	return string(must(io.ReadAll(must(gzip.NewReader(strings.NewReader(body))))))
+}
+
+func TestAWriteOfAnyLengthGivesTheOriginItsOwnLinksBack(t *testing.T) {
+	s := storingDocuments(t)
+	for _, size := range []int{1, 1<<20 + 1<<17} {
+		document := func(origin, files string) string {
+			return fmt.Sprintf(`["%s/a", "%s", "%s/b", "http://localhost.example"]`, origin, strings.Repeat("x", size), files)
+		}
+		sent, want := document("http://localhost", "http://localhost/_hosts/files.example"), document(s.origin.URL, "https://files.example")
+		if r := s.submit("PUT /docs/a", sent, asJSON); s.at("/docs/a") != want || s.lastCall().ContentLength != int64(len(want)) {
+			t.Errorf("%d bytes with a length: %s, length %d", size, r, s.lastCall().ContentLength)
+		}
+		if r := s.putInChunks("/docs/b", sent, "Content-Type: application/merge-patch+JSON; charset=utf-8"); s.at("/docs/b") != want {
+			t.Errorf("%d bytes in chunks: %s", size, r)
+		}
+		if r := s.submit("PUT /docs/c", gzipped(sent), asJSON, "Content-Encoding: gzip"); gunzipped(s.at("/docs/c")) != want || s.lastCall().ContentLength < 0 {
+			t.Errorf("%d bytes with gzip: %s", size, r)
+		}
+		if r := s.putInChunks("/docs/d.json", gzipped(sent), "Content-Encoding: GZIP"); gunzipped(s.at("/docs/d.json")) != want {
+			t.Errorf("%d bytes of a file with gzip in chunks: %s", size, r)
+		}
+	}
+}
+
+func TestAWriteThatTheDiskCannotHoldIsRestoredInChunks(t *testing.T) {
+	s := storingDocuments(t, func(c *config) { c.disk = 16 << 20 })
+	text := strings.Repeat("x", int(s.cache.Bodies().Largest(false))+2<<20)
+	sent := `["` + text + `", "http://localhost/a"]`
+	if r := s.submit("PUT /docs/a", sent, asJSON); s.at("/docs/a") != `["`+text+`", "`+s.origin.URL+`/a"]` || s.lastCall().ContentLength >= 0 {
+		t.Errorf("%s, length %d", r, s.lastCall().ContentLength)
+	}
+	if r := s.submit("PUT /docs/b", sent, asJSON, "Content-Md5: x"); r.StatusCode != http.StatusRequestEntityTooLarge || s.at("/docs/b") != "" {
+		t.Errorf("with a digest: %s", r)
+	}
+}
+
+func TestAWriteWhoseLinksCannotBeRestoredIsRefused(t *testing.T) {
+	s := storingDocuments(t)
+	const linked = `{"url": "http://localhost/a"}`
+	var deflated strings.Builder
+	z := zlib.NewWriter(&deflated)
+	must(io.WriteString(z, linked))
+	must(0, z.Close())
+	for _, tc := range []struct {
+		body, header string
+		status       int
+	}{
+		{linked, "Content-Digest: sha-256=:x:", 422}, {linked, "X-Hub-Signature-256: x", 422}, {linked, "Content-Range: bytes 0-28/99", 422},
+		{deflated.String(), "Content-Encoding: deflate", 422}, {"?", "Content-Encoding: br", 415},
+		{gzipped(gzipped(linked)), "Content-Encoding: gzip, gzip", 415}, {linked, "Content-Encoding: gzip", 400},
+		{strings.TrimSuffix(gzipped(linked), "\x00"), "Content-Encoding: gzip", 400},
+	} {
+		for _, r := range []reply{s.submit("PUT /docs/a", tc.body, asJSON, tc.header), s.putInChunks("/docs/a", tc.body, asJSON, tc.header)} {
+			if r.StatusCode != tc.status || len(s.calls()) > 0 {
+				t.Fatalf("%s: %s, and %d calls", tc.header, r, len(s.calls()))
+			}
+		}
+	}
+}
+
+func TestOtherWritesKeepTheirBytes(t *testing.T) {
+	s := storingDocuments(t)
+	const linked = `["http://localhost/a"]`
+	for _, tc := range [][]string{
+		{"/other", linked, asJSON}, {"/docs/a", linked}, {"/docs/a", linked, "Content-Type: text/yaml", "Content-Encoding: br"},
+		{"/docs/a", linked, "Content-Type: application/vnd.oci.image.manifest.v1+json"},
+		{"/docs/a", `["a"]`, asJSON, "Content-Md5: x"}, {"/docs/a", gzipped(`["a"]`), asJSON, "Content-Encoding: gzip"},
+		{"/docs/a", `{"comment": "see http://localhost/a", "title": "http://localhost/a is down"}`, asJSON, "Signature: x"},
+	} {
+		if r := s.submit("PUT "+tc[0], tc[1], tc[2:]...); s.at(tc[0]) != tc[1] || s.lastCall().ContentLength != int64(len(tc[1])) {
+			t.Errorf("%q: %s; the origin has %q", tc, r, s.at(tc[0]))
+		}
+	}
+}
+
+func TestADocumentThatIsWrittenBackStaysAsItWas(t *testing.T) {
+	for name, change := range map[string]func(*config){
+		"plain":         func(*config) {},
+		"another Host":  func(c *config) { c.mirror.Headers = map[string]string{"Host": "api.example"} },
+		"preserve_host": func(c *config) { c.mirror.PreserveHost = true },
+	} {
+		s := storingDocuments(t, change)
+		document := strings.ReplaceAll(`{"url": "ORIGIN/a", "proxy": "http://localhost/a", "self": "http://api.example/a", "file": "https://files.example/b",`+
+			`"text": "ORIGIN/a has moved to http://localhost/a"}`, "ORIGIN", s.origin.URL)
+		for _, format := range []string{"json", "yaml", "html"} {
+			s.documents.Store("/docs/a", document)
+			read := s.expect(200, "GET /docs/a?"+format).body
+			if strings.Contains(read, `"url": "http://localhost/a"`) != (format == "json") {
+				t.Errorf("%s, %s: the client reads %s", name, format, read)
+			}
+			if s.submit("PUT /docs/a", read, "Content-Type: application/"+format); s.at("/docs/a") != document {
+				t.Errorf("%s, %s: the origin has %s", name, format, s.at("/docs/a"))
+			}
+		}
+	}
+}

@@ -1,0 +1,135 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/mirror/bodies"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// errBodyLost says that a record's body cannot be read, and nothing was sent. The cache has
+// heard of it, so another lookup fetches the response.
+var errBodyLost = errors.New("the body of the record is gone")
+
+// answerFromBodies answers from a record whose body is a file, or is still arriving.
+func (c *conn) answerFromBodies(h *head, a *registry.Answer) error {
+	body, err := c.setup.bodies.Open(a.Record.Key, h.Body.ID)
+	if err != nil {
+		return errBodyLost
+	}
+	defer body.Close()
+	length, there := body.Progress()
+	if there != length { // the client waits for the origin, like one whose request passes
+		allowed, release, err := c.hold()
+		if err != nil {
+			return err
+		}
+		defer release()
+		defer context.AfterFunc(allowed, func() { body.Close() })()
+	}
+	unpacks, p := c.request.mustUnpack(h), part{to: length, size: length}
+	if !unpacks {
+		p = partOf(&c.request, h, length)
+	}
+	if c.request.method != http.MethodHead && body.Start(p.from, p.to) != nil {
+		return errBodyLost
+	}
+	if unpacks {
+		return c.unpack(h, a, body)
+	}
+	c.beginPart(p, h, a)
+	c.sendPart(body, p)
+	return nil
+}
+
+func (c *conn) sendPart(body *bodies.Reader, p part) {
+	switch {
+	case p.size < 0 || c.relinking.relinks(): // then no range was asked for
+		c.stream(body, p.size)
+	case c.inner != nil:
+		c.stream(io.LimitReader(body, p.to-p.from), p.to-p.from)
+	default:
+		c.sendFrom(body, p.to-p.from)
+	}
+}
+
+// sendFrom is stream for a known length.
+func (c *conn) sendFrom(body *bodies.Reader, length int64) {
+	if !c.endHead(length) {
+		length = 0
+	}
+	if all, there := body.Progress(); length == 0 || there != all {
+		c.send(nil)
+	}
+	if _, err := c.sendSpans(body, length); err != nil {
+		c.broken = true
+	}
+}
+
+// sendSpans sends c.out, and the next bytes of a body. Without TLS, the kernel copies from the file to the socket.
+func (c *conn) sendSpans(body *bodies.Reader, length int64) (sent int64, err error) {
+	kernel := newFileSender(c)
+	defer kernel.close()
+	for sent < length && err == nil && !c.broken {
+		var span bodies.Span
+		switch span, err = body.Next(length - sent); {
+		case err != nil:
+			span.Length = 0
+		case span.File == nil:
+			c.send(span.Data)
+		case kernel != nil:
+			span.Length, err = kernel.send(span)
+		default:
+			span.Length, err = c.copySpan(span)
+		}
+		sent += span.Length
+	}
+	return sent, err
+}
+
+func (c *conn) copySpan(span bodies.Span) (sent int64, err error) {
+	piece := pieces.Get().(*[pieceSize]byte)
+	defer pieces.Put(piece)
+	for sent < span.Length && err == nil && !c.broken {
+		var n int
+		n, err = span.File.ReadAt(piece[:min(pieceSize, span.Length-sent)], span.At+sent)
+		c.send(piece[:n])
+		sent += int64(n)
+	}
+	return sent, err
+}
+
+// hasRangeSoon reports whether the part that a request wants of a record's body is there, or nearly. It waits
+// for a download that is about to get there.
+func (c *conn) hasRangeSoon(h *head, key registry.Key) bool {
+	if h.Body.ID == "" {
+		return true
+	}
+	body, err := c.setup.bodies.Open(key, h.Body.ID)
+	if err != nil {
+		return false
+	}
+	defer body.Close()
+	length, first := body.Progress()
+	if length < 0 {
+		return false
+	}
+	// Download managers ask for several parts at once. If each passed, the origin would send the body twice.
+	const patience, glances = 2 * time.Second, 10
+	needed := partOf(&c.request, h, length).from - bodies.Short
+	for n, there := int64(1), first; there < needed; n++ {
+		c.server.batch.Yield()
+		if retry.Sleep(c.server.base, patience/glances) != nil {
+			return false
+		}
+		if _, there = body.Progress(); (there-first)*glances < (needed-first)*n { // too slow to arrive in time
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,160 @@
+package upstream
+
+import (
+	"bytes"
+	"compress/gzip"
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/netio/outbound"
+	"github.com/edgecache/edgecache/mirror"
+	"github.com/edgecache/edgecache/mirror/bodies"
+)
+
+// maxSilence is how long one Read of a body may wait. A server notices only at its
+// next write that a client has left, so a silent origin would hold both connections
+// for ever. Event streams send signs of life far more often.
+const maxSilence = 5 * time.Minute
+
+// A body is that of the origin's response.
+type body struct {
+	from    io.ReadCloser
+	ended   func()
+	silence *time.Timer
+	err     error
+	peeked  []byte // comes before the rest of from
+
+	ofSecondHost bool
+	refusesLogin bool
+	spendsQuota  bool // see [tellsOfQuota]
+}
+
+// TellsOfOutage is for [mirror.Fails].
+func (b *body) TellsOfOutage() bool { return b.refusesLogin || b.spendsQuota }
+
+func isOfSecondHost(resp *http.Response) bool {
+	b, ok := resp.Body.(*body)
+	return ok && b.ofSecondHost
+}
+
+func (b *body) Read(p []byte) (n int, err error) {
+	if n = copy(p, b.peeked); n > 0 {
+		b.peeked = b.peeked[n:]
+		return n, nil
+	}
+	if b.err != nil {
+		return 0, b.err
+	}
+	if b.silence == nil {
+		b.silence = time.AfterFunc(maxSilence, func() { b.Close() })
+	} else {
+		b.silence.Reset(maxSilence)
+	}
+	n, b.err = b.from.Read(p)
+	b.silence.Stop()
+	if b.err != nil && b.err != io.EOF {
+		b.err = withoutSecrets(b.err)
+	}
+	return n, b.err
+}
+
+func (b *body) Close() error {
+	b.ended()
+	return b.from.Close()
+}
+
+// endsWithConnection reports whether nothing but the end of the connection marks the end
+// of a body. An origin that dies then looks like one that has finished.
+func endsWithConnection(resp *http.Response) bool {
+	return resp.ProtoMajor == 1 && resp.ContentLength < 0 && len(resp.TransferEncoding) == 0
+}
+
+var errCut = errors.New("the body ends in the middle")
+
+func isJSON(h http.Header) bool {
+	return h["Content-Encoding"] == nil && (mirror.MediaType(h) == "application/json" || strings.HasSuffix(mirror.MediaType(h), "+json"))
+}
+
+// provesWhole returns nil if a body of gzip or JSON shows by itself that it is whole, [errCut] if
+// it shows the opposite, and otherwise [bodies.ErrUnproven].
+func provesWhole(body io.Reader, packed bool) error {
+	prove := isOneJSON
+	if packed {
+		prove = unpacks
+	}
+	switch whole, err := prove(body); {
+	case err != nil:
+		return errCut
+	case !whole:
+		return bodies.ErrUnproven
+	}
+	return nil
+}
+
+// isOneJSON reports whether a body is one value of JSON, and fails if it is the beginning of one.
+func isOneJSON(body io.Reader) (bool, error) {
+	values := json.NewDecoder(body)
+	err := values.Decode(new(json.RawMessage))
+	if err == io.EOF || err == io.ErrUnexpectedEOF {
+		return false, err
+	}
+	return err == nil && values.Decode(new(json.RawMessage)) == io.EOF, nil
+}
+
+// isCutGzip reports whether a body begins as gzip, and ends too early.
+func isCutGzip(body *io.SectionReader) bool {
+	var magic [2]byte
+	if _, err := body.ReadAt(magic[:], 0); err != nil || magic != [2]byte{0x1f, 0x8b} {
+		return false
+	}
+	_, err := unpacks(body)
+	return errors.Is(err, io.ErrUnexpectedEOF)
+}
+
+// unpacks reports whether gzip unpacks to its end. It gives up on a very large result.
+func unpacks(body io.Reader) (bool, error) {
+	const mostUnpacked = 256 << 20
+	z, err := gzip.NewReader(body)
+	if err != nil {
+		return false, err
+	}
+	if _, err = io.CopyN(io.Discard, z, mostUnpacked); err == io.EOF {
+		return true, nil
+	}
+	return false, err
+}
+
+// peek returns the unpacked body of a response if that has at most so many bytes. The response keeps its body.
+func peek(resp *http.Response, most int64) (plain []byte, whole bool) {
+	if resp.ContentLength > most {
+		return nil, false
+	}
+	return peekStart(resp, most)
+}
+
+// peekStart is like [peek], but returns the beginning of a longer body.
+func peekStart(resp *http.Response, most int64) (plain []byte, whole bool) {
+	packed := mirror.IsGzip(resp.Header)
+	if resp.StatusCode == http.StatusPartialContent || !packed && resp.Header["Content-Encoding"] != nil {
+		return nil, false
+	}
+	plain, whole = outbound.Arrived(resp.Body)
+	var err error
+	if b, ok := resp.Body.(*body); ok { // see [Source.accept]
+		plain, err = io.ReadAll(io.LimitReader(b, most+1))
+		b.peeked, whole = slices.Concat(plain, b.peeked), err == nil && int64(len(plain)) <= most
+	}
+	if packed {
+		var z io.Reader
+		if z, err = gzip.NewReader(bytes.NewReader(plain)); err != nil {
+			return nil, false
+		}
+		plain, err = io.ReadAll(io.LimitReader(z, most+1))
+	}
+	return plain[:min(int64(len(plain)), most)], whole && err == nil && int64(len(plain)) <= most
+}

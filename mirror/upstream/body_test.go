@@ -1,0 +1,127 @@
+package upstream_test
+
+import (
+	"bytes"
+	"compress/gzip"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/edgecache/edgecache/mirror"
+	"github.com/edgecache/edgecache/registry"
+)
+
+func TestHalfABodyIsNeverStored(t *testing.T) {
+	var packed bytes.Buffer
+	z := gzip.NewWriter(&packed)
+	z.Write([]byte("whole"))
+	z.Close()
+	const json, zipped = "Content-Type: application/a+json\r\n\r\n", "Content-Encoding: gzip\r\n\r\n"
+	r := newRig(t, nil)
+	for rest, want := range map[string]string{
+		"Content-Length: 9\r\n\r\nhalf":                    "error",
+		"Transfer-Encoding: chunked\r\n\r\n4\r\nhalf\r\n":  "error",
+		"Content-Length: 4\r\nContent-Length: 2\r\n\r\nab": "error",
+
+		"Content-Length: 20\r\n" + zipped + packed.String()[:20]: "error",
+
+		json:                           "error",
+		json + `{"a": [1`:              "error",
+		json + `{"a": [1]}`:            "stored",
+		json + "{}\n{}\n":              "200 {}\n{}\n",
+		zipped + packed.String()[:20]:  "error",
+		zipped + packed.String():       "stored",
+		"\r\nnothing marks the end of": "200 nothing marks the end of",
+	} {
+		r.answerRaw("HTTP/1.1 200 OK\r\nConnection: close\r\n" + rest)
+		got := r.lookup("a#", "", nil)
+		is := got.ownBody()
+		if got.err != nil && got.own == nil {
+			is = "error"
+		} else if got.head.Status != 0 {
+			is = "stored"
+		}
+		if is != want {
+			t.Errorf("%q: got %q, want %q", rest, is, want)
+		}
+	}
+}
+
+func TestALargeBodyStreamsOnAfterTheLookup(t *testing.T) {
+	r := newRig(t, func(o *mirror.Options) { o.MaxBody = 4 })
+	for _, length := range []string{"", "9"} {
+		rest := make(chan string)
+		r.handle(func(w http.ResponseWriter, _ *http.Request) {
+			if length != "" {
+				w.Header().Set("Content-Length", length)
+			}
+			io.WriteString(w, "12345")
+			w.(http.Flusher).Flush()
+			io.WriteString(w, <-rest)
+		})
+		got := r.lookup("a#", "", nil)
+		rest <- "6789"
+		if own := got.ownBody(); got.head.Why != mirror.ReasonSize || own != "200 123456789" {
+			t.Errorf("with the length %q the cache got %+v, and the client %s", length, got.head, own)
+		}
+	}
+	r.answer(200, "", "1234")
+	if got := r.lookup("a#", "", nil); string(got.rec.Document) != "1234" {
+		t.Errorf("a body of max_body: %+v", got.head)
+	}
+}
+
+func TestALargeBodyThatIsCutShortRepeatsItsError(t *testing.T) {
+	r := newRig(t, func(o *mirror.Options) { o.MaxBody = 4 })
+	r.answerRaw("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n6\r\n123456\r\n")
+	got := r.lookup("a#", "", nil)
+	for range 2 {
+		if own := got.ownBody(); !strings.Contains(own, "unexpected EOF") {
+			t.Errorf("the client got %s", own)
+		}
+	}
+}
+
+func TestAStreamThatNobodyReadsIsClosed(t *testing.T) {
+	r, left := newRig(t, nil), make(chan bool)
+	r.handle(func(w http.ResponseWriter, req *http.Request) {
+		w.Header().Set("Content-Type", "text/event-stream")
+		w.(http.Flusher).Flush()
+		<-req.Context().Done()
+		left <- true
+	})
+	if _, err := r.Lookup(t.Context(), "a#", nil); err != nil {
+		t.Fatal(err)
+	}
+	<-left
+
+	got := r.lookup("a#", "", nil)
+	go got.own.Body.Close()
+	if _, err := got.own.Body.Read(make([]byte, 1)); err == nil || err == io.EOF {
+		t.Errorf("a Read during Close: %v", err)
+	}
+	<-left
+}
+
+func TestABodyThatCameWithItsHeadIsCheckedLikeAnyOther(t *testing.T) {
+	var packed bytes.Buffer
+	z := gzip.NewWriter(&packed)
+	z.Write([]byte("a"))
+	z.Close()
+	r := newRig(t, func(o *mirror.Options) { o.MaxBody = registry.Size(packed.Len()) })
+	lookUp := func(body string) result {
+		r.answerRaw(fmt.Sprintf("HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Encoding: gzip\r\nContent-Length: %d\r\n\r\n%s", len(body), body))
+		return r.lookup("a#", "", nil)
+	}
+	if got := lookUp(packed.String()); got.err != nil || string(got.rec.Document) != packed.String() {
+		t.Errorf("whole: %+v", got)
+	}
+	if got := lookUp(packed.String()[:packed.Len()-1]); got.err == nil {
+		t.Errorf("half of gzip: %+v", got)
+	}
+	if got := lookUp(packed.String() + "a"); got.head.Why != mirror.ReasonSize || got.ownBody() != "200 "+packed.String()+"a" {
+		t.Errorf("above max_body: %+v", got)
+	}
+}

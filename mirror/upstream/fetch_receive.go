@@ -1,0 +1,131 @@
+package upstream
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"time"
+
+	"github.com/edgecache/edgecache/mirror"
+	"github.com/edgecache/edgecache/mirror/bodies"
+)
+
+const (
+	// A short body streams if it takes longer than gathering. The wait is longer if there is a copy, which
+	// the client gets if the body breaks off until then, and if only a whole body can be stored.
+	gathering, longGathering = 250 * time.Millisecond, time.Second
+
+	// mostInMemory bounds what max_body lets a record have that cannot refer to a file.
+	mostInMemory = 32 << 20
+)
+
+// A content is the body of a response in one of the two forms that a record can have.
+type content struct {
+	document []byte
+	body     mirror.Body
+}
+
+// receive takes over the body of a response, and returns it when it is whole, large or slow. If it
+// cannot be stored, receive says why, and the response still has it. fresh says that later
+// clients may join.
+func (f *fetch) receive(ctx context.Context, resp *http.Response, fresh bool) (content, mirror.Reason, error) {
+	store := f.bodies
+	if store == nil {
+		store = bodies.New(bodies.Options{})
+	}
+	in, unframed := f.incoming(store, resp, fresh), endsWithConnection(resp)
+	tooLarge := in.Most > 0 && in.Length > in.Most || in.Length > in.InMemory && in.Length > store.Largest(true)
+	switch {
+	case tooLarge:
+		return content{}, mirror.ReasonSize, nil
+	case unframed && in.Check == nil:
+		return content{}, mirror.ReasonStream, nil
+	}
+	download, err := store.Begin(in)
+	if err != nil {
+		return content{}, "", err
+	}
+	document, err := f.gather(ctx, download, unframed)
+	if err == nil && document == nil {
+		download.Release() // the cache takes a hold of its own
+		return content{body: mirror.Body{ID: in.ID, Length: in.Length}}, "", nil
+	}
+	defer download.Drop()
+	why := mirror.ReasonSize
+	if errors.Is(err, bodies.ErrUnproven) {
+		why = mirror.ReasonStream
+	} else if !errors.Is(err, bodies.ErrTooLarge) {
+		return content{document: document}, "", err
+	}
+	rest, err := download.Open()
+	if err != nil {
+		return content{}, "", err
+	}
+	resp.Body = rest
+	return content{}, why, nil
+}
+
+func (f *fetch) incoming(store *bodies.Store, resp *http.Response, fresh bool) bodies.Incoming {
+	in := bodies.Incoming{Key: f.key(), ID: bodies.NewID(), Body: resp.Body, Length: resp.ContentLength,
+		Most: int64(f.options.MaxBody), InMemory: bodies.Short, Timeout: f.options.Timeout, Fresh: fresh, Check: f.checkOf(resp)}
+	if unframed := endsWithConnection(resp); unframed || store.Dir == "" {
+		in.Most = min(cmp.Or(in.Most, bodies.Short), mostInMemory)
+		in.InMemory = in.Most
+	}
+	return in
+}
+
+// gather returns a short body that comes quickly, or nil for one that the cache must follow. A body whose
+// end nothing marks gets no record until it has proved whole, or other nodes would keep what may be a half.
+func (f *fetch) gather(ctx context.Context, download *bodies.Download, unframed bool) ([]byte, error) {
+	patience := gathering
+	switch {
+	case f.bodies == nil:
+		patience = f.options.Timeout
+	case f.held != nil || unframed:
+		patience = longGathering
+	}
+	switch done, err := download.Gather(ctx, patience, f.held != nil); {
+	case done:
+		return download.Wait(context.WithoutCancel(ctx))
+	case err == nil && unframed:
+		return nil, bodies.ErrUnproven
+	default:
+		return nil, err
+	}
+}
+
+// checkOf returns the test that the whole body of a response must pass, or nil.
+func (f *fetch) checkOf(resp *http.Response) func(*io.SectionReader) error {
+	switch packed, object := mirror.IsGzip(resp.Header), digestOfName(f.options, f.name, resp.Header); {
+	case resp.StatusCode == http.StatusOK && f.options.IsOfRegistry(f.request.Target):
+		return f.checkOfRegistry(resp.Header)
+	case resp.StatusCode == http.StatusOK && object != "":
+		return func(body *io.SectionReader) error { return checkDigest(object, resp.Header, body) }
+	case endsWithConnection(resp) && (packed || isJSON(resp.Header)):
+		return func(body *io.SectionReader) error { return provesWhole(body, packed) }
+	case !packed:
+		return nil
+	}
+	// A proxy in front of the origin may have framed a body that broke off, and most
+	// clients take half of gzip for all of it.
+	return func(body *io.SectionReader) error {
+		if !f.holds(body) && isCutGzip(body) {
+			return errCut
+		}
+		return nil
+	}
+}
+
+// holds reports whether the held record has these bytes, which were checked before.
+func (f *fetch) holds(body *io.SectionReader) bool {
+	if f.held == nil || int64(len(f.held.Document)) != body.Size() {
+		return false
+	}
+	data := make([]byte, body.Size())
+	_, err := body.ReadAt(data, 0)
+	return err == nil && bytes.Equal(data, f.held.Document)
+}

@@ -1,0 +1,89 @@
+package node
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+
+	"github.com/coreos/go-systemd/v22/daemon"
+
+	"github.com/edgecache/edgecache/internal/model/fault"
+	"github.com/edgecache/edgecache/node/config"
+	"github.com/edgecache/edgecache/plugins"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// reloads has the outcomes of the reloads of the configuration.
+type reloads struct {
+	done, refused atomic.Uint64
+	lastRefused   atomic.Bool
+	edits         edits
+	former        formerHandlers // those that a reload may not simply drop
+}
+
+// load is [config.Source.Load], and also returns the text of the file.
+func load(s config.Source) (text []byte, cfg *config.Config, warnings []string, err error) {
+	if text, err = s.Read(); err == nil {
+		cfg, warnings, err = s.Parse(text)
+	}
+	return text, cfg, warnings, err
+}
+
+// faults does not quote the error, which may have lines of the file.
+func (r *reloads) faults() (faults []fault.Fault) {
+	if r.lastRefused.Load() {
+		faults = append(faults, fault.WithRemedy(fault.ReloadRefused, "",
+			"the last reload was refused, so the node runs its former configuration", "run `edgecache reload`, which says why"))
+	}
+	if keys := r.edits.outdatedSecrets(); keys != "" {
+		faults = append(faults, fault.WithRemedy(fault.SecretOutdated, "", "the file of a secret has changed, and the node still uses the former one for "+keys, "run `edgecache reload`"))
+	}
+	return faults
+}
+
+// reload reads the configuration again, and applies it as a whole. If it
+// returns an error, nothing has changed.
+func (n *Node) reload(ctx context.Context) error { return n.reloadAll(ctx, false) }
+
+// reloadAll is reload. With force, new versions of plugins take over without a trial.
+func (n *Node) reloadAll(ctx context.Context, force bool) error {
+	n.reloading.Lock()
+	defer n.reloading.Unlock()
+	n.tellSystemd(reloadingState())
+	defer n.tellSystemd(daemon.SdNotifyReady)
+	old := n.config
+	text, cfg, warnings, err := load(n.source)
+	if err == nil {
+		err = config.RefuseChanges(old, cfg)
+	}
+	if err == nil {
+		err = n.apply(ctx, change{via: viaReload, config: cfg, modules: n.deployed(), try: !force})
+	}
+	n.reloads.lastRefused.Store(err != nil)
+	if err != nil {
+		n.reloads.refused.Add(1)
+		return err
+	}
+	n.reloads.edits.applied.Store(&text)
+	n.reloads.edits.config.Store(cfg)
+	n.followReload(old, cfg)
+	for _, w := range warnings {
+		n.log.Warn(w)
+	}
+	n.reloads.done.Add(1)
+	return nil
+}
+
+// reloadPlugin makes a plugin run the module that is now at its path. If that
+// is an adapter, its records may be different now, and it may support other
+// things. So its registry is replaced, and its entries are fetched again.
+func (n *Node) reloadPlugin(name string, force bool) error {
+	n.reloading.Lock()
+	defer n.reloading.Unlock()
+	running := n.plugins.Status() // Filters come first, so one wins over an adapter with its name.
+	i := slices.IndexFunc(running, func(p registry.PluginStatus) bool { return p.Name == name })
+	if i < 0 {
+		return registry.ErrNotFound
+	}
+	return n.apply(context.Background(), change{via: viaReload, config: n.config, modules: n.deployed(), only: pluginID{plugins.EntryKind(running[i].Kind), name}, try: !force})
+}
