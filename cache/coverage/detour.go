@@ -10,12 +10,6 @@ import (
 // mostHosts bounds the hosts that a group names.
 const mostHosts = 4
 
-// ShortenAddress is the remedy for a [traffic.Detour] with Outside.
-const ShortenAddress = "the node's login goes only to paths below `address` (`--origin`), so shorten that until it includes the files, and move the rest to the clients' URL"
-
-// DeclareIndex is the remedy for a [traffic.Detour] with LacksRule.
-const DeclareIndex = "if clients check no signature or digest of the list, set `content: index` in a rule for its path"
-
 // lastingDetours returns the indices of the reads whose list may still send clients past the mirror. They count even if they
 // lie before the span: a client may keep a list for long, and the node sees none of the downloads that follow from it.
 func lastingDetours(reads []traffic.Read) map[int]bool {
@@ -64,10 +58,10 @@ func (o *Outage) describeDetours(group []*demand) (text, remedy string) {
 		}
 	}
 	if lacksRule {
-		remedies = append(remedies, DeclareIndex)
+		remedies = append(remedies, traffic.DeclareIndex)
 	}
 	if outside {
-		remedies = append(remedies, ShortenAddress)
+		remedies = append(remedies, traffic.ShortenAddress)
 	}
 	if unlisted != nil {
 		remedies = append(remedies, "if the origin keeps its files there, add "+someOf(unlisted)+" to `hosts` (`--hosts`)")

@@ -17,7 +17,7 @@ import (
 	"github.com/edgecache/edgecache/fleet/lease"
 	"github.com/edgecache/edgecache/fleet/link"
 	"github.com/edgecache/edgecache/gossip/protocol"
-	"github.com/edgecache/edgecache/plugins/rollout"
+	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -304,9 +304,9 @@ func join(members ...*member) {
 	}
 }
 
-func (m *member) Peers() (list []rollout.Peer) {
+func (m *member) Peers() (list []duty.Peer) {
 	for _, p := range m.others() {
-		list = append(list, rollout.Peer{ID: p.id, Name: fmt.Sprint("core-", p.id), Connected: true})
+		list = append(list, duty.Peer{ID: p.id, Name: fmt.Sprint("core-", p.id), Connected: true})
 	}
 	return list
 }

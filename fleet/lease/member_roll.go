@@ -13,7 +13,7 @@ import (
 	"github.com/edgecache/edgecache/gossip/callkind"
 	"github.com/edgecache/edgecache/gossip/protocol"
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/plugins/rollout"
+	"github.com/edgecache/edgecache/internal/model/duty"
 )
 
 const (
@@ -33,7 +33,7 @@ const (
 
 // A Cluster has the other members.
 type Cluster interface {
-	Peers() []rollout.Peer
+	Peers() []duty.Peer
 	Call(ctx context.Context, member uint64, request []byte) ([]byte, error)
 	Contacts(ctx context.Context) protocol.Contacts
 }
@@ -171,7 +171,7 @@ func (w *rollWait) poll(ctx context.Context) {
 }
 
 // ask returns the answers that have come, by member.
-func (w *rollWait) ask(ctx context.Context, peers []rollout.Peer) map[uint64]*rollAnswer {
+func (w *rollWait) ask(ctx context.Context, peers []duty.Peer) map[uint64]*rollAnswer {
 	own := w.answer(ctx, rollQuestion{w.record, w.calls[0]})
 	if own == nil {
 		return nil
@@ -206,7 +206,7 @@ func (w *rollWait) ask(ctx context.Context, peers []rollout.Peer) map[uint64]*ro
 	return answers
 }
 
-func nameOf(peers []rollout.Peer, id protocol.NodeID) string {
+func nameOf(peers []duty.Peer, id protocol.NodeID) string {
 	for _, p := range peers {
 		if p.ID == uint64(id) {
 			return p.Name

@@ -11,7 +11,7 @@ import (
 	"github.com/edgecache/edgecache/fleet/census"
 	"github.com/edgecache/edgecache/gossip/callkind"
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/plugins/rollout"
+	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -63,7 +63,7 @@ func (p *Parent) answerCensus(call censusCall) censusAnswer {
 }
 
 // askCensuses returns the answers of this node, which comes first, and of the other members that are connected.
-func (p *Parent) askCensuses(ctx context.Context, call censusCall) (answers []censusAnswer, silent []rollout.Peer) {
+func (p *Parent) askCensuses(ctx context.Context, call censusCall) (answers []censusAnswer, silent []duty.Peer) {
 	answers = []censusAnswer{p.answerCensus(call)}
 	if p.setup.Above != nil {
 		return answers, nil

@@ -13,9 +13,9 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/fleet/link"
+	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/internal/netio/door"
 	"github.com/edgecache/edgecache/internal/testkit"
-	"github.com/edgecache/edgecache/plugins/rollout"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -32,9 +32,9 @@ type parent struct {
 
 func (p *parent) Synced() bool { return !p.unsynced.Load() }
 
-func (p *parent) Peers() (list []rollout.Peer) {
+func (p *parent) Peers() (list []duty.Peer) {
 	for id := range p.peers.Range {
-		list = append(list, rollout.Peer{ID: id.(uint64), Name: fmt.Sprint("member-", id), Connected: true})
+		list = append(list, duty.Peer{ID: id.(uint64), Name: fmt.Sprint("member-", id), Connected: true})
 	}
 	return list
 }

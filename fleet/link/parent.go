@@ -23,9 +23,9 @@ import (
 	"github.com/edgecache/edgecache/fleet/census"
 	"github.com/edgecache/edgecache/gossip/callkind"
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/internal/netio/door"
-	"github.com/edgecache/edgecache/plugins/rollout"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -37,7 +37,7 @@ const (
 
 // Members are the other members of a parent's cluster.
 type Members interface {
-	Peers() []rollout.Peer
+	Peers() []duty.Peer
 	Call(ctx context.Context, member uint64, request []byte) ([]byte, error)
 	Synced() bool
 }

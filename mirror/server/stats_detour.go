@@ -9,7 +9,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/edgecache/edgecache/cache/coverage"
 	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/mirror/linkscan"
@@ -208,10 +207,10 @@ func (s *Server) logDetour(d *traffic.Detour) {
 	}
 	text := "a link or a redirect sends clients past the mirror, so their downloads are not cached"
 	if d.LacksRule {
-		text += "; " + coverage.DeclareIndex
+		text += "; " + traffic.DeclareIndex
 	}
 	if d.Outside {
-		text += "; " + coverage.ShortenAddress
+		text += "; " + traffic.ShortenAddress
 	}
 	if d.Unlisted {
 		text += "; if the origin keeps its files on this host, add it to `hosts` (--hosts)"

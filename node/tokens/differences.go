@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/model/duty"
-	"github.com/edgecache/edgecache/plugins/rollout"
 )
 
 const (
@@ -85,7 +84,7 @@ type described struct {
 }
 
 // compare renews the findings, and logs the new ones.
-func (k *Keeper) compare(peers []rollout.Peer) {
+func (k *Keeper) compare(peers []duty.Peer) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	s := k.now.Load()

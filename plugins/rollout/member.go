@@ -15,12 +15,9 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// A Peer is another member of the cluster.
-type Peer = duty.Peer
-
 // A Cluster carries calls to other members, whose [Member.Serve] answers them.
 type Cluster interface {
-	Peers() []Peer
+	Peers() []duty.Peer
 	Synced() bool
 	Call(ctx context.Context, member uint64, request []byte) ([]byte, error)
 }
@@ -197,7 +194,7 @@ func (m *Member) spawn(f func()) bool {
 	return true
 }
 
-func (m *Member) peers() []Peer {
+func (m *Member) peers() []duty.Peer {
 	if m.cluster == nil {
 		return nil
 	}

@@ -14,6 +14,12 @@ type Detour struct {
 	LacksRule bool   // the list's links stay as they are, because no rule calls it an index
 }
 
+// ShortenAddress is the remedy for a [Detour] with Outside.
+const ShortenAddress = "the node's login goes only to paths below `address` (`--origin`), so shorten that until it includes the files, and move the rest to the clients' URL"
+
+// DeclareIndex is the remedy for a [Detour] with LacksRule.
+const DeclareIndex = "if clients check no signature or digest of the list, set `content: index` in a rule for its path"
+
 // A Scan is a search for a detour that goes on after its request was counted. It is safe for concurrent use.
 type Scan struct {
 	found atomic.Pointer[Detour]
