@@ -67,7 +67,7 @@ func (c checkout) base(target string) (string, error) {
 }
 
 // changedTests returns the test functions of the working tree that are new since a commit, and
-// then those whose text has changed. Their packages are folders. A move within a package is no change.
+// then those whose text has changed. Their packages are folders. A move is no change.
 func (c checkout) changedTests(base string) ([]test, error) {
 	const pattern = "*_test.go"
 	tracked, err := c.git("diff", "--name-only", "--no-renames", "-z", base, "--", pattern)
@@ -85,6 +85,13 @@ func (c checkout) changedTests(base string) ([]test, error) {
 		maps.Copy(before, testFunctions(name, old))
 		maps.Copy(now, testFunctions(name, string(text)))
 	}
+	left := map[string]bool{} // the texts of tests that have left their packages
+	for t, text := range before {
+		if now[t] == "" {
+			left[text] = true
+		}
+	}
+	maps.DeleteFunc(now, func(_ test, text string) bool { return left[text] })
 	var added, changed []test
 	for _, t := range slices.SortedFunc(maps.Keys(now), func(a, b test) int { return strings.Compare(a.String(), b.String()) }) {
 		if before[t] == "" {
