@@ -1,12 +1,17 @@
 package cache
 
 import (
+	"context"
+	"fmt"
 	"hash/maphash"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/scratch"
+	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/base/workers"
 	"github.com/edgecache/edgecache/mirror/bodies"
 	"github.com/edgecache/edgecache/registry"
@@ -66,10 +71,10 @@ type disk struct {
 	known      []string                   // names of the registries of which the disk may have entries
 	marks      unmarked
 	lacking    lacking
-	kept       *scratch.Ring // see disk_kept.go; nil: no read is kept
+	kept       *scratch.Ring // see disk_receipts.go; nil: no read is kept
 	doorkeeper doorkeeper
 
-	unlisted map[registry.Key]time.Duration // since when a list lacks each key, see disk_unlisted.go
+	unlisted map[registry.Key]time.Duration // since when a list lacks each key, see disk_load.go
 }
 
 // A write is the newest change of a key that is not on disk yet.
@@ -301,6 +306,312 @@ func (d *disk) scanPages(registryName string, begin func(), do func([]*registry.
 		after = page[len(page)-1].Name
 		if err := d.ctx.Err(); err != nil {
 			return err
+		}
+	}
+}
+
+// registriesName is the key under which the store keeps the names of all
+// registries of which the disk may have entries. No registry can have this
+// name, because it has a slash.
+const registriesName = "/registries"
+
+// compareIdentities finds out which registries are no longer those that the
+// entries on disk came from. Revisions of different registries cannot be
+// compared, so it gives each of these a new identitySince.
+//
+// That includes all registries after an upgrade from 08b8249 and on the way
+// back, because that release does not note the whole shape. Their entries stay,
+// and each is fetched in full once.
+func (d *disk) compareIdentities() {
+	directory := d.store.Directory()
+	same := directory != 0
+	var known []string
+	if names, err := d.store.Identity(registriesName); err == nil && names != "" {
+		known = strings.Split(names, ",")
+	}
+	for _, u := range d.ups.Load().all {
+		if u.merges() {
+			continue
+		}
+		was, err := d.store.Identity(u.Name)
+		shape, since := "", registry.Position(0)
+		if err == nil {
+			fmt.Sscanf(was, "%s %d", &shape, &since)
+		}
+		d.order.Lock()
+		// The store notes a position only with an entry or an invalidation. If none has followed the
+		// shape, that lies ahead, and all further answers would count as those of an earlier one.
+		if u.hasStoredShape(shape) && since <= d.gens.Position() {
+			u.identitySince = since
+		} else {
+			u.identitySince = d.gens.Next()
+		}
+		d.order.Unlock()
+		same = same && shape == u.storedShape() && since == u.identitySince && slices.Contains(known, u.Name)
+	}
+	d.order.Lock()
+	defer d.order.Unlock()
+	d.known = known
+	if same {
+		d.identified = directory
+	}
+}
+
+// storedShape returns the shape as the disk has it. A mirror's has a suffix that releases before 0.9 do not write. So their
+// responses, which have no audience, count as those of another shape, and are revalidated before their next hit.
+func (u *upstream) storedShape() string {
+	if u.can.Exact {
+		return u.shape + "+audience"
+	}
+	return u.shape
+}
+
+func (u *upstream) hasStoredShape(stored string) bool {
+	return stored == u.storedShape() || !u.can.Exact && u.hasShape(stored)
+}
+
+// writeIdentities writes the shape of each registry to a directory,
+// unless it has them. That is done before any entry is written there, and again
+// after a reload. Each shape is followed by identitySince.
+func (d *disk) writeIdentities(directory uint32) error {
+	type identity struct{ name, text string }
+	d.order.Lock()
+	if d.identified == directory {
+		d.order.Unlock()
+		return nil
+	}
+	d.identified = directory
+	list := []identity{{}}
+	for _, u := range d.ups.Load().all {
+		if u.merges() {
+			continue
+		}
+		list = append(list, identity{u.Name, fmt.Sprintf("%s %d", u.storedShape(), u.identitySince)})
+		if !slices.Contains(d.known, u.Name) {
+			d.known = append(d.known, u.Name)
+		}
+	}
+	list[0] = identity{registriesName, strings.Join(d.known, ",")}
+	d.order.Unlock()
+	for _, i := range list {
+		if err := d.store.SetIdentity(i.name, i.text); err != nil {
+			d.writeIdentitiesAgain()
+			return err
+		}
+	}
+	return nil
+}
+
+// writeIdentitiesAgain makes the writer write the identities again.
+func (d *disk) writeIdentitiesAgain() {
+	d.order.Lock()
+	d.identified = 0
+	d.order.Unlock()
+	d.wakeWriter()
+}
+
+// registriesChanged is called after a reload. It deletes the entries of
+// registries that are gone, both those that wait to be written and those on
+// disk, and has the identities written again.
+func (d *disk) registriesChanged() {
+	us := d.ups.Load()
+	d.order.Lock()
+	for k, w := range d.pending {
+		if us.byName[k.Registry] == nil {
+			d.bytes -= w.bytes
+			w.entry, w.bytes = nil, 0
+		}
+	}
+	if d.open {
+		d.spawnLocked(d.deleteGoneRegistries)
+	}
+	d.order.Unlock()
+	d.writeIdentitiesAgain()
+}
+
+// deleteGoneRegistries deletes the entries on disk of registries that are gone.
+// Invalidations of single names no longer mark these entries, so they must not
+// be there if the registry comes back after a restart.
+func (d *disk) deleteGoneRegistries() {
+	d.awaitBatch(d.ctx)
+	d.order.Lock()
+	known := slices.Clone(d.known)
+	d.order.Unlock()
+	deleted := false
+	for _, name := range known {
+		if u := d.ups.Load().byName[name]; u != nil {
+			if u.Kind == registry.KindKeys || u.heir != nil && len(u.heir.Within) > 0 {
+				some, err := d.deleteUncovered(u)
+				if deleted = deleted || some; err != nil {
+					d.warn("entries that the node may no longer hold not deleted from disk", err)
+				}
+			}
+			continue
+		}
+		deleted = true
+		if err := d.deleteRegistry(name); err != nil {
+			d.warn("entries of a removed registry not deleted from disk", err)
+			continue
+		}
+		d.order.Lock()
+		if d.ups.Load().byName[name] == nil {
+			d.known = slices.DeleteFunc(d.known, func(n string) bool { return n == name })
+		}
+		d.order.Unlock()
+		d.writeIdentitiesAgain()
+	}
+	if deleted {
+		d.erase()
+	}
+}
+
+func (d *disk) deleteRegistry(name string) error {
+	return d.scanPages(name, nil, func(page []*registry.Stored) error {
+		if d.ups.Load().byName[name] != nil {
+			return fmt.Errorf("registry %s is configured again", name)
+		}
+		directory := d.store.Directory()
+		var keys []registry.Key
+		for _, s := range page {
+			keys = append(keys, registry.Key{Registry: name, Name: s.Name})
+		}
+		if len(keys) == 0 || directory == 0 {
+			return nil
+		}
+		d.stats.deleted.Add(uint64(len(keys)))
+		return d.store.Write(directory, nil, nil, keys)
+	})
+}
+
+// A moment is one moment on two clocks: cache time, and the store's wall clock.
+// With it, ages in memory become times on disk, and back. The store's clock
+// never goes back, so an entry is never younger after a restart than before, in
+// whole milliseconds.
+type moment struct {
+	cache time.Duration
+	wall  int64 // Unix ms, from Store.Now
+}
+
+// moment reads the clocks again if the goroutine was held up between them, since
+// that time would be missing from an age.
+func (d *disk) moment() (m moment) {
+	for range 3 {
+		if m = (moment{d.now(), d.store.Now()}); d.now()-m.cache < time.Millisecond {
+			break
+		}
+	}
+	return m
+}
+
+// origin returns the wall clock's time at cache time 0.
+func (m moment) origin() time.Duration { return time.Duration(m.wall)*time.Millisecond - m.cache }
+
+// ms returns the wall clock's time at a cache time. It rounds down, so that no
+// age shrinks.
+func (m moment) ms(at time.Duration) int64 {
+	return m.wall - (m.cache - at + time.Millisecond - 1).Milliseconds()
+}
+
+// longAgo bounds ages, so that nothing overflows.
+const longAgo = 100 * 365 * 24 * time.Hour
+
+// at returns the cache time at a time of the wall clock. If that is in the
+// future, it returns the present.
+func (m moment) at(ms int64) time.Duration {
+	age := longAgo
+	if ms > m.wall-longAgo.Milliseconds() {
+		age = time.Duration(max(m.wall-ms, 0)) * time.Millisecond
+	}
+	return m.cache - age
+}
+
+// timeOf returns the time of this process at a cache time.
+func (c *core) timeOf(at time.Duration) time.Time { return time.Now().Add(max(at, -longAgo) - c.now()) }
+
+// used returns when the entry was last used in Unix ms, or 0 if that is not
+// known.
+func (m moment) used(e *entry) int64 {
+	at := time.Duration(e.used.Load())
+	if at <= m.cache-longAgo {
+		return 0
+	}
+	return m.ms(at)
+}
+
+// stored returns an entry in the form in which the store keeps it. confirmedAt
+// is the cache time at which the entry was last confirmed.
+func (m moment) stored(e *entry, confirmedAt time.Duration) registry.Stored {
+	verified := m.ms(confirmedAt)
+	return registry.Stored{
+		Entry: registry.Entry{Key: e.key, Record: e.rec, Began: uint64(e.asOf), Verified: verified, Empties: empties(e), Mode: e.mode()},
+		Used:  m.used(e), Flags: storedFlags(e), Expires: m.due(e, verified),
+	}
+}
+
+func (m moment) confirmation(e *entry, confirmedAt time.Duration) registry.Confirmed {
+	verified := m.ms(confirmedAt)
+	return registry.Confirmed{Key: e.key, Index: e.rec.Index, Began: uint64(e.asOf), Verified: verified, Empties: empties(e),
+		Mode: e.mode(), Flags: storedFlags(e), Used: m.used(e), Expires: m.due(e, verified)}
+}
+
+func empties(e *entry) uint8 { return uint8(min(e.empties, 255)) }
+
+// storedFlags returns the facts of an entry that must outlast a restart. Only a response
+// is fresh after one, so only there does it matter what else speaks against that.
+func storedFlags(e *entry) (flags registry.EntryFlags) {
+	if e.partial {
+		flags |= registry.EntryPartial
+	}
+	if e.flags.Load()&spare != 0 {
+		flags |= registry.EntrySpare
+	}
+	if e.rec.Kind != registry.KindResponse {
+		return flags
+	}
+	if e.calledStale {
+		flags |= registry.EntryStale
+	}
+	if e.windows.Fresh < e.rec.Wishes.TTL {
+		flags |= registry.EntryShortened
+	}
+	return flags
+}
+
+// An eraser is a [Store] that can remove the bytes of deleted entries from its files.
+type eraser interface {
+	Erase(ctx context.Context) error
+}
+
+// deleteUncovered deletes the entries on disk that a registry no longer covers, and returns once
+// the writer has done that. A leaf would not hear of their invalidations, and keys hold secrets.
+func (d *disk) deleteUncovered(u *upstream) (deleted bool, err error) {
+	var keys []registry.Key
+	err = d.scanPages(u.Name, nil, func(page []*registry.Stored) error {
+		d.order.Lock()
+		defer d.order.Unlock()
+		for _, s := range page {
+			if key := (registry.Key{Registry: u.Name, Name: s.Name}); !d.retiredLocked(u) && !u.covers("", s.Name) {
+				d.supersedeLocked(key)
+				d.enqueueLocked(key, nil, 0)
+				keys = append(keys, key)
+			}
+		}
+		return nil
+	})
+	deleted = len(keys) > 0
+	for len(keys) > 0 && retry.Sleep(d.ctx, 100*time.Millisecond) == nil {
+		d.order.Lock()
+		keys = slices.DeleteFunc(keys, func(k registry.Key) bool { return d.findLocked(k) == nil })
+		d.order.Unlock()
+	}
+	return deleted, err
+}
+
+// erase has the store rewrite its files, which a quiet node would never do.
+func (d *disk) erase() {
+	if store, ok := d.store.(eraser); ok {
+		if err := store.Erase(d.ctx); err != nil && d.ctx.Err() == nil {
+			d.warn("deleted entries not erased from the files", err)
 		}
 	}
 }

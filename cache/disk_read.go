@@ -2,11 +2,14 @@ package cache
 
 import (
 	"context"
+	"hash/maphash"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/cache/internal/precedence"
+	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -470,4 +473,167 @@ func (d *disk) putBackLocked(w *write) *entry {
 	}
 	e.flags.Or(replaced) // so that the writer notes in n, too, that the record is on disk
 	return n
+}
+
+// A response costs the origin a download, so its lookup waits longer for the disk than that of a record.
+const (
+	// A lookup waits for up to busyTimeout, as long as some read ends within each busyGap.
+	busyTimeout, busyGap = 5 * time.Second, 500 * time.Millisecond
+	// After busyGap, maxDetours of the waiting lookups at a time ask the origin instead. So a quick
+	// origin empties the queue, and a node that is itself overloaded takes on few downloads.
+	maxDetours = 6
+)
+
+// lookupResponse is lookup for a response that the origin can give too. If detour is set, the
+// caller must call endDetour once the origin has answered.
+func (d *disk) lookupResponse(ctx context.Context, u *upstream, q *registry.Query, until time.Duration) (e *entry, answer diskAnswer, detour bool) {
+	if d == nil {
+		return nil, diskUnasked, false
+	}
+	began := d.now()
+	until = min(until, began+max(diskPatience, min(busyTimeout, u.Timeout/4)))
+	r, e, answer := d.startLookup(u, q.Name, until, takesAnyFresh(q))
+	if r == nil {
+		return e, answer, false
+	}
+	ended := false
+	for !ended && !detour {
+		now, next := d.now(), min(until, d.hangsAt(r))
+		switch {
+		case now >= next:
+			ended = true
+		case now < began+busyGap:
+			ended, detour = d.awaitRead(ctx, r, nil, min(next, began+busyGap))
+		default:
+			ended, detour = d.awaitRead(ctx, r, d.detours, next)
+		}
+	}
+	e, answer = d.resultOf(r)
+	return e, answer, detour
+}
+
+// awaitRead waits until the given cache time, or for a place in a semaphore, which may be nil.
+func (d *disk) awaitRead(ctx context.Context, r *diskRead, places chan<- struct{}, until time.Duration) (ended, placed bool) {
+	timer := time.NewTimer(until - d.now())
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return false, false
+	case places <- struct{}{}:
+		return false, true
+	case <-r.done:
+	case <-ctx.Done():
+	case <-d.ctx.Done():
+	}
+	return true, false
+}
+
+func (d *disk) endDetour() { <-d.detours }
+
+// hangsAt returns the cache time from which the disk is not only busy, unless another read ends first.
+func (d *disk) hangsAt(r *diskRead) time.Duration {
+	d.order.Lock()
+	defer d.order.Unlock()
+	return max(r.started+diskPatience, d.lastTimely+busyGap)
+}
+
+// A full memory would soon evict an entry that is rarely asked for, and to admit it costs as much as
+// to read it. So such an entry only answers its lookup, as if it had been evicted at once.
+
+// A doorkeeper has hashes of the keys that were lately left on disk. Each new one overwrites another.
+type doorkeeper struct {
+	seed   maphash.Seed
+	hashes []uint32
+}
+
+// A doorkeeper has a hash for so many bytes of memory. That is about one for every five entries.
+const bytesPerHash = 32 << 10
+
+// slotLocked returns the slot of a key, and the hash that stands for the key there.
+func (dk *doorkeeper) slotLocked(k registry.Key, memory uint64) (*uint32, uint32) {
+	if n := int(memory/bytesPerHash) + 1; len(dk.hashes) != n {
+		*dk = doorkeeper{maphash.MakeSeed(), make([]uint32, n)}
+	}
+	hash := maphash.Comparable(dk.seed, k)
+	return &dk.hashes[hash>>32*uint64(len(dk.hashes))>>32], uint32(hash)
+}
+
+// takesAnyFresh reports whether a fresh entry is the end of a lookup.
+func takesAnyFresh(q *registry.Query) bool { return q.MaxAge < 0 && !q.Aside }
+
+// staysOnDiskLocked reports whether n, which has come from there for one lookup, is left out of memory.
+// Whatever the node may have to renew is admitted, and so is a body that may turn out to be lost.
+func (d *disk) staysOnDiskLocked(u *upstream, n *entry) bool {
+	if d.mem.hasRoom(n.size) {
+		return false
+	}
+	mayBeRenewed := u.missesNews() || u.keeps(n.key.Name)
+	hasBodyFile := u.can.Exact && mirror.BodyOf(n.rec).ID != ""
+	if mayBeRenewed || hasBodyFile {
+		return false
+	}
+	slot, hash := d.doorkeeper.slotLocked(n.key, d.mem.limit.Load())
+	if *slot == hash {
+		return false
+	}
+	*slot = hash
+	var facts freshness.Facts
+	u.readFacts(&facts, n, d.now())
+	v := u.freshness.Evaluate(&facts)
+	return v.State == freshness.Fresh && v.TTL > u.ahead(n.windows.Fresh) && !d.subs.Follows(n.key)
+}
+
+// admitLeft brings an entry into memory that a lookup has just left on disk. d may be nil.
+func (d *disk) admitLeft(u *upstream, name string) {
+	if d == nil {
+		return
+	}
+	d.order.Lock()
+	slot, hash := d.doorkeeper.slotLocked(registry.Key{Registry: u.Name, Name: name}, d.mem.limit.Load())
+	left := *slot == hash
+	d.order.Unlock()
+	if left {
+		d.lookup(d.ctx, u, name, false, d.now()+diskPatience)
+	}
+}
+
+// lacking has the hashes of some keys that reads have lately not found on disk, and of
+// which no change was queued since. A caller that first asks only the cache, and then
+// looks up the name again, so searches the disk once. The filter of a store cannot take
+// its place: that lets some keys through, and is not there at the start.
+type lacking struct {
+	seed   maphash.Seed
+	hashes [1024]uint64
+}
+
+func (l *lacking) slot(k registry.Key) (slot *uint64, hash uint64) {
+	hash = maphash.Comparable(l.seed, k)
+	return &l.hashes[hash%uint64(len(l.hashes))], hash
+}
+
+func (l *lacking) hasLocked(k registry.Key) bool {
+	slot, hash := l.slot(k)
+	return *slot == hash
+}
+
+func (l *lacking) addLocked(k registry.Key) {
+	slot, hash := l.slot(k)
+	*slot = hash
+}
+
+func (l *lacking) removeLocked(k registry.Key) {
+	if slot, hash := l.slot(k); *slot == hash {
+		*slot = 0
+	}
+}
+
+// A filteredStore is a [Store] that knows of most keys without a search that it lacks them.
+type filteredStore interface {
+	Lacks(k registry.Key) bool
+}
+
+// lacksLocked reports whether the disk surely has no entry of a key. A change may be queued.
+func (d *disk) lacksLocked(k registry.Key) bool {
+	s, ok := d.store.(filteredStore)
+	return ok && s.Lacks(k) || d.lacking.hasLocked(k)
 }

@@ -1,10 +1,13 @@
 package cache
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/upkeep"
+	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -322,5 +325,268 @@ func (d *disk) awaitBatch(ctx context.Context) {
 	select {
 	case <-over:
 	case <-ctx.Done():
+	}
+}
+
+const (
+	// backfillEvery is the time between two passes over memory. An idle store syncs
+	// just as often for its clock, so one sync serves both.
+	backfillEvery = 20 * time.Second
+	// backfillAge is how much greater the age of an entry may be on disk than
+	// in memory.
+	backfillAge = 30 * time.Second
+	// A pass pauses for backfillPause each time it has queued backfillKeys
+	// keys.
+	backfillKeys  = 100
+	backfillPause = 50 * time.Millisecond
+)
+
+// backfill regularly queues the entries in memory that the disk lacks. These
+// are writes that were dropped or failed, all entries after the store began a
+// fresh directory or got over a shortage of space, and entries that a watch
+// confirmed, since a watch queues no write for that.
+func (d *disk) backfill() {
+	for d.awaitBackfill() {
+		noted := 0
+		for e := range paced(d.mem.allRecords()) {
+			if !d.queueWriteAgain(e) {
+				continue
+			}
+			if noted++; noted%backfillKeys == 0 && retry.Sleep(d.ctx, backfillPause) != nil {
+				return
+			}
+		}
+	}
+}
+
+// awaitBackfill waits until a pass is due, and returns false if the cache closes first.
+func (d *disk) awaitBackfill() bool {
+	every := backfillEvery
+	for _, u := range d.ups.Load().all {
+		every = u.diskLag(every)
+	}
+	due := time.NewTimer(every)
+	defer due.Stop()
+	select {
+	case <-due.C:
+	case <-d.drained:
+	case <-d.ctx.Done():
+	}
+	return d.ctx.Err() == nil
+}
+
+// noteRoomLocked begins a pass once the queue that has overflowed is written.
+func (d *disk) noteRoomLocked() {
+	if !d.overflowed || len(d.queue) > 0 {
+		return
+	}
+	d.overflowed = false
+	d.wakeBackfill()
+}
+
+func (d *disk) wakeBackfill() {
+	select {
+	case d.drained <- struct{}{}:
+	default: // a pass is due already
+	}
+}
+
+// regained returns the channel on which the store tells that it has room again for
+// entries that it evicted. It is nil if the store tells nothing.
+func (d *disk) regained() <-chan struct{} {
+	if s, ok := d.store.(interface{ Regained() <-chan struct{} }); ok {
+		return s.Regained()
+	}
+	return nil
+}
+
+// forgetSaved takes back all notes that the disk has a record, since the store does not
+// say which ones it evicted, and begins a pass. Only the writer may call it: a batch under
+// way would note entries as saved that it has only confirmed.
+func (d *disk) forgetSaved() {
+	d.order.Lock()
+	d.dropAllKeptLocked() // their entries would count as saved
+	d.order.Unlock()
+	for k := range d.mem.records.Keys() {
+		d.order.Lock() // an entry that replaces another one takes over its note
+		if e := d.mem.peek(k); e != nil {
+			e.savedIn.Store(0)
+		}
+		d.order.Unlock()
+	}
+	for _, u := range d.ups.Load().all {
+		u.warm.noteUnsaved()
+	}
+	d.wakeBackfill()
+}
+
+// queueWriteAgain queues an entry in memory if lacks says so. It reports
+// whether it queued the entry.
+func (d *disk) queueWriteAgain(e *entry) bool {
+	u := d.ups.Load().byName[e.key.Registry]
+	if u == nil || !d.lacks(e, d.lagOf(u, e)) {
+		return false
+	}
+	d.order.Lock()
+	defer d.order.Unlock()
+	if d.mem.peek(e.key) != e || d.findLocked(e.key) != nil {
+		return false
+	}
+	if d.fullLocked(e) {
+		d.overflowed = true
+		return false
+	}
+	return d.enqueueLocked(e.key, e, e.confirmedAt())
+}
+
+// lagOf returns how much older an entry may be on disk than in memory.
+func (d *disk) lagOf(u *upstream, e *entry) time.Duration {
+	lag := u.diskLag(backfillAge)
+	if e.watch != nil && u.keeps(e.key.Name) && !d.inUseAt(e.key, e, d.now()) {
+		return max(lag, upkeep.Rest(e.windows.Serve))
+	}
+	return lag
+}
+
+// leftToBackfillLocked reports whether e only confirms held, a kept name, and can wait for the next
+// pass. Each write of its own would cost a page and an fsync.
+func (d *disk) leftToBackfillLocked(held, e *entry) bool {
+	u := d.ups.Load().byName[e.key.Registry]
+	mayBeEvicted := d.mem.forgotten.Load() > 0
+	if u == nil || !u.keeps(e.key.Name) || mayBeEvicted {
+		return false
+	}
+	lasts := e.windows.Ends == 0 && upkeep.Rest(e.windows.Serve) > 2*backfillAge
+	plain := held.staleReasons == &noReasons && e.empties == 0 && max(d.modeOfLocked(held), e.mode()) == registry.ModeNone
+	return lasts && plain && e.savedIn.Load() == d.store.Directory()
+}
+
+// lacks reports whether an entry should be written to the directory in use:
+// because the directory does not have it, or because the entry's age there is
+// greater by more than older.
+func (d *disk) lacks(e *entry, older time.Duration) bool {
+	directory := d.store.Directory()
+	switch {
+	case directory == 0 || e.rec == nil || e.rec.Wishes.NoStore || isMarker(e.rec):
+		return false
+	case e.savedIn.Load() == directory:
+		return e.confirmedAt()-time.Duration(e.savedAt.Load()) > older
+	}
+	return e.flags.Load()&erased == 0 && !e.pastBound(d.now())
+}
+
+// diskLag returns how much older something may be on disk than in memory. With a low
+// bound on ages that is less than most, or a restart in an outage would find it expired.
+func (u *upstream) diskLag(most time.Duration) time.Duration {
+	return min(most, max(u.freshness.Bounded(forever)/8, time.Second))
+}
+
+// unmarked are the invalidations of single keys whose marks may not be on disk
+// yet. An entry that is read from disk may lack these marks. If the tables of
+// generations have forgotten such an invalidation too, only the floor can tell
+// that it may cover the entry: see disk.judgeStoredLocked.
+type unmarked struct {
+	underWay []registry.Position // positions of the appends to the journal that are under way, in rising order
+	failed   []failedMarks       // marks that an append failed to put on disk, by position; the writer puts them there
+	keys     int                 // how many keys failed has
+	stuck    registry.Position   // the lowest position of the marks for which failed had no room; 0: none
+	stuckIn  uint32              // the directory that lacks the marks at stuck
+}
+
+type failedMarks struct {
+	keys      []registry.Key
+	mode      registry.Mode
+	position  registry.Position
+	directory uint32 // the one in use when the append began; only this one lacks the marks
+}
+
+// maxFailedKeys bounds the keys that unmarked remembers for the writer.
+const maxFailedKeys = 65536
+
+// appendingLocked notes that an append to the journal begins.
+func (m *unmarked) appendingLocked(position registry.Position) {
+	m.underWay = append(m.underWay, position)
+}
+
+// appendedLocked notes that an append has ended, with the error err. After an
+// error, the marks may still reach the disk. But nobody can tell, so the writer
+// puts them there again.
+func (m *unmarked) appendedLocked(a registry.Applied, mode registry.Mode, directory uint32, err error) {
+	position := a.PositionTaken()
+	if i, ok := slices.BinarySearch(m.underWay, position); ok {
+		m.underWay = slices.Delete(m.underWay, i, i+1)
+	}
+	switch {
+	case err == nil || directory == 0:
+	case m.keys+len(a.Keys) > maxFailedKeys:
+		if m.stuckIn != directory || position < m.stuck {
+			m.stuck, m.stuckIn = position, directory
+		}
+	default:
+		i, _ := slices.BinarySearchFunc(m.failed, position, func(f failedMarks, p registry.Position) int { return cmp.Compare(f.position, p) })
+		m.failed = slices.Insert(m.failed, i, failedMarks{a.Keys, mode, position, directory})
+		m.keys += len(a.Keys)
+	}
+}
+
+// knownUpToLocked returns the greatest position, but none above the given one,
+// up to which the disk has the marks of all invalidations of single keys.
+func (m *unmarked) knownUpToLocked(position registry.Position) registry.Position {
+	if len(m.underWay) > 0 {
+		position = min(position, m.underWay[0]-1)
+	}
+	if len(m.failed) > 0 {
+		position = min(position, m.failed[0].position-1)
+	}
+	if m.stuck > 0 {
+		position = min(position, m.stuck-1)
+	}
+	return position
+}
+
+// removeLocked removes marks that the writer has put on disk. Nobody else
+// removes any from failed, apart from releaseLocked.
+func (m *unmarked) removeLocked(put failedMarks) {
+	i := slices.IndexFunc(m.failed, func(f failedMarks) bool { return f.position == put.position })
+	if i == 0 {
+		m.failed = m.failed[1:]
+	} else {
+		m.failed = slices.Delete(m.failed, i, i+1)
+	}
+	m.keys -= len(put.keys)
+}
+
+// releaseLocked forgets the marks that only other directories lack.
+func (m *unmarked) releaseLocked(directory uint32) {
+	m.failed = slices.DeleteFunc(m.failed, func(f failedMarks) bool {
+		if f.directory != directory {
+			m.keys -= len(f.keys)
+		}
+		return f.directory != directory
+	})
+	if m.stuckIn != directory {
+		m.stuck = 0
+	}
+}
+
+// markFailed puts the marks on disk that appends failed to put there.
+func (d *disk) markFailed(directory uint32) error {
+	for {
+		d.order.Lock()
+		d.marks.releaseLocked(directory)
+		var next failedMarks
+		if len(d.marks.failed) > 0 {
+			next = d.marks.failed[0]
+		}
+		d.order.Unlock()
+		if next.keys == nil {
+			return nil
+		}
+		if err := d.store.Mark(next.keys, next.mode, next.position); err != nil {
+			return err
+		}
+		d.order.Lock()
+		d.marks.removeLocked(next)
+		d.order.Unlock()
 	}
 }

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/cache/internal/precedence"
 	"github.com/edgecache/edgecache/internal/model/addresses"
+	"github.com/edgecache/edgecache/internal/model/ask"
 	"github.com/edgecache/edgecache/internal/model/consulkv"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -449,3 +451,235 @@ func (es *entries) passLocked(u *upstream, held, n *entry, r *reply) {
 		es.notices.changed(n.key, 0)
 	}
 }
+
+// This file gathers the facts of entries and replies. Package precedence decides which of them wins.
+
+// decideLocked compares a reply that considers the invalidations up to asOf with held, which may be
+// nil. have is the record that the registry was asked to confirm.
+func (c *core) decideLocked(u *upstream, key registry.Key, held *entry, r *reply, have *registry.Record, asOf registry.Position) (precedence.Verdict, precedence.Reason) {
+	mine, arriving := c.heldAnswerLocked(u, held), c.arrivingAnswerLocked(key, r, have, asOf)
+	fromMember := r.via == precedence.Owner || r.via == precedence.Peer
+	if fromMember && r.rec != nil && mine.State == precedence.Unknown { // memory may have evicted a newer spare copy
+		kept, _ := u.warm.copyOf(key.Name)
+		if kept.size > 0 && !kept.unsaved && c.opts.Store != nil && kept.confirmed != arriving.Confirmed {
+			mine = precedence.Answer{State: precedence.Record, Via: precedence.Disk, Confirmed: kept.confirmed}
+		}
+	}
+	return precedence.Decide(mine, arriving)
+}
+
+// heldAnswerLocked returns the facts of an entry, which may be nil.
+func (c *core) heldAnswerLocked(u *upstream, e *entry) (a precedence.Answer) {
+	if u == nil || e.record() == nil && !e.denied() { // a reload may have removed the registry
+		return a
+	}
+	a.Mode, a.Confirmed = c.modeOfLocked(e), e.confirmed
+	if e.known() {
+		arrival := e.arrival()
+		a.AsOf, a.Confirmed, a.Turn = e.asOf, e.confirmedAt(), precedence.Turn{Connection: arrival.Connection, Order: arrival.Order}
+	}
+	if e.rec == nil {
+		a.State, a.Usable = precedence.Absent, !u.reshaped(e)
+		return a
+	}
+	now := c.now()
+	a.State, a.Content, a.Partial = precedence.Record, e.rec.Hash(), e.partial
+	a.Usable = !u.reshaped(e) && c.survivesOutageLocked(u, e, now)
+	// A registry that stays behind for so long was reset, and one may have been since a left-over was stored.
+	staysBehind := e.behindSince > 0 && now-e.behindSince >= u.policy.Empty.Grace
+	if !staysBehind && !u.reshaped(e) && !e.leftOver(now) {
+		a.Revision = e.rec.Revision
+	}
+	return a
+}
+
+// arrivingAnswerLocked returns the facts of a reply.
+func (c *core) arrivingAnswerLocked(key registry.Key, r *reply, have *registry.Record, asOf registry.Position) precedence.Answer {
+	rec := r.record(have)
+	a := precedence.Answer{Via: r.way(), Turn: r.turn, AsOf: asOf, Confirmed: r.confirmedAt(), Partial: r.evidence.Partial, Since: r.since,
+		Firsthand: r.firsthand, Mode: max(r.mode, c.gens.WorstModeSince(key, tagsOf(rec), asOf))}
+	switch {
+	case r.err != nil:
+	case rec == nil:
+		a.State = precedence.Absent
+	case r.unchanged:
+		a.State, a.Revision, a.Content = precedence.Record, rec.Revision, rec.Hash()
+	default:
+		a.State, a.Revision, a.Content = precedence.Record, rec.Revision, r.hash
+	}
+	if a.Via == precedence.Origin { // the order of the requests counts, however old the origin calls its response
+		a.Confirmed = r.asked
+	}
+	return a
+}
+
+// way returns how a reply has come.
+func (r *reply) way() precedence.Via {
+	switch {
+	case r.via != precedence.Source:
+		return r.via
+	case r.watch != nil:
+		return precedence.Watch
+	case r.learned:
+		return precedence.Feed
+	case r.evidence.Relayed && r.aged():
+		return precedence.Relay
+	case r.latest:
+		return precedence.Latest
+	}
+	return precedence.Source
+}
+
+// mayBorrow reports whether a peer's copy may stand in for an answer that the registry has not given.
+func (c *core) mayBorrow(u *upstream, key registry.Key, r *reply, asOf registry.Position) bool {
+	c.order.Lock()
+	defer c.order.Unlock()
+	_, why := c.decideLocked(u, key, c.mem.peek(key), r, nil, asOf)
+	return why != precedence.Purged && why != precedence.Deleted
+}
+
+// A reply is the result of asking a registry, or a peer, for a key.
+type reply struct {
+	rec        *registry.Record
+	hash       uint64 // of the content of rec, see setKey
+	absent     bool
+	deliberate bool                // only if absent: the name was deleted on purpose, so no second answer must confirm that
+	excluded   bool                // only if absent: the registry cannot have the name, and was not asked
+	watch      *watch              // the watch that brought the reply; nil: a fetch did
+	unchanged  bool                // the registry confirmed the record that it was asked about
+	wishes     *registry.Freshness // only if unchanged: the freshness that the registry asks for from now on; nil: the same as before
+	err        *registry.UpstreamError
+	noNewer    *registry.UpstreamError // why the answer is from the source's copy, although a newer one was asked for
+	asked      time.Duration           // when the call began
+	age        time.Duration           // how old the answer was already when the registry gave it
+	evidence   registry.Evidence
+	received   time.Duration
+	retries    int
+	try        bool          // the call was a try, see [health.Try]
+	latest     bool          // the call asked for the registry's latest state, see [registry.ReadThrough]
+	ownChange  bool          // nothing has invalidated the entry that is held but the change that this reply itself tells of
+	searched   bool          // the disk has nothing of the key
+	copied     bool          // a peer gave its copy, and asked is when the registry had confirmed that
+	mode       registry.Mode // the strictest invalidation that covers it although its position does not show that, such as one on the peer
+
+	heldFor time.Duration // only if copied: for how long the peer has had a copy
+	idle    time.Duration // only if copied to a home: for how long nobody has used the response
+	before  *entry        // what the node had of the key when the fetch began; nil: nothing
+
+	from        string // only if copied: the name of the peer
+	provisional bool   // only if copied: the entry is provisional on the peer
+	learned     bool   // a feed brought the record, and the registry has not confirmed it
+
+	proved *freshness.Relay // see upstream.provedWindows; nil: no watch proves the reply
+
+	used   bool // a client has waited for it
+	spare  bool // it is the spare copy of another node
+	spared bool // it has cost the registry no call, see [registry.Spare]
+
+	since time.Duration   // a caller wants an answer that the registry has confirmed since then; 0: none does
+	via   precedence.Via  // what the mode or the sender knows of its way, see reply.way
+	turn  precedence.Turn // only of a parent
+	final bool            // it is believed at once, even if it repeats a record that was invalidated
+
+	firsthand    bool // only of a response: it was current after its flight had begun, see outcome
+	forOneClient bool // only of a response: it must not replace the copy that other clients need
+	unread       bool // only of a response: see fills.bringsUnreadList
+	replaces     bool // this node has a record of the name, perhaps only on disk
+	surplus      bool // it was borrowed for a client, and would displace a better copy on disk
+
+	parent  *ask.Answer // what the parent of this leaf has said; nil: no parent has
+	pushed  bool        // only of a parent: this leaf has not asked for it
+	awaited bool        // only of a parent: it has had its time to get a better answer
+	lapsed  bool        // only of a parent: this leaf was not synced when it came
+	tooOld  bool        // only of a parent: a caller wants a newer answer
+}
+
+// seal seals the record under a key, but leaves its index to entries.indexedLocked.
+// That takes time, so it must be done before the caller takes the order lock.
+func (r *reply) seal(u *upstream, key registry.Key) {
+	r.setKey(u, key)
+	if r.rec != nil && !r.copied {
+		r.rec.SealHashed(0, r.hash)
+	}
+}
+
+// setKey gives the record its key, and hashes its content.
+func (r *reply) setKey(u *upstream, key registry.Key) {
+	if r.rec != nil && !r.copied {
+		r.rec.Key, r.rec.Kind = key, u.Kind
+		r.hash = r.rec.ContentHash()
+	}
+}
+
+// record returns the record that a reply has or confirms, or nil.
+func (r *reply) record(have *registry.Record) *registry.Record {
+	if r.unchanged {
+		return have
+	}
+	return r.rec
+}
+
+// isCurrent reports whether a reply was fresh when it was given. e is its entry.
+func (r *reply) isCurrent(e *entry, ttl time.Duration) bool {
+	return r.age <= ttl && (!r.copied || r.received-e.confirmed <= ttl)
+}
+
+// confirmedAt returns the cache time at which the registry confirmed the reply.
+func (r *reply) confirmedAt() time.Duration { return r.asked - r.age }
+
+// aged reports whether the reply is anything less than the registry's own word
+// of this moment.
+func (r *reply) aged() bool { return r.age > 0 || r.evidence.Stale }
+
+// setAge sets the evidence of a reply, and its age at r.asked. now is the cache
+// time.
+func (r *reply) setAge(e registry.Evidence, now time.Duration) {
+	r.evidence = e
+	if !e.Asked.IsZero() {
+		r.age = max(r.asked-(now-e.Age()), 0)
+	}
+}
+
+// relay returns what a cache in between, or the owner, has said of an old reply that it calls fresh, or nil.
+func (r *reply) relay() *freshness.Relay {
+	e := &r.evidence
+	if r.age == 0 || !e.Relayed || e.Stale {
+		return r.proved
+	}
+	relay := &freshness.Relay{Age: r.received - r.confirmedAt()}
+	if !e.Until.IsZero() {
+		relay.Fresh = e.Until.Sub(e.Asked)
+	}
+	return relay
+}
+
+// repeats reports whether a record has the revision of the one that is held.
+func repeats(rec *registry.Record, held *entry) bool {
+	if rec == nil || held.record() == nil {
+		return false
+	}
+	return rec.Revision == held.rec.Revision && rec.Revision != (registry.Revision{})
+}
+
+func (r *reply) provenance() *provenance {
+	switch {
+	case r.copied:
+		return &provenance{means: "peer", peer: r.from}
+	case r.learned:
+		return &byFeed
+	case r.excluded:
+		return &byExclusion
+	case r.watch != nil:
+		return &byWatch
+	case r.evidence.Relayed:
+		return &byRelay
+	case r.age > 0:
+		return &byAdapterCopy
+	case r.unchanged:
+		return &byNotModified
+	}
+	return &byFetch
+}
+
+// fromOwnCopy reports whether the source has answered from a copy that it keeps.
+func (r *reply) fromOwnCopy() bool { return r.age > 0 && !r.evidence.Relayed }

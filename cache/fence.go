@@ -2,10 +2,12 @@ package cache
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/generation"
+	"github.com/edgecache/edgecache/cache/internal/precedence"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -439,3 +441,156 @@ func (f *fence) markRegistry(name string, old *generation.Table) error {
 		return nil
 	})
 }
+
+// An absence lives only in memory, because clients can invent names. But the deletion of a record
+// must outlast restarts and evictions, and reach the nodes that are away. So the member that ends a
+// record logs an invalidation, and each node treats the name as after a hard one: no earlier record
+// comes back from memory, disk, a peer or a parent.
+//
+// The invalidation itself is a change with the mode verify. A node that has missed hard invalidations
+// which no journal keeps any more must drop all its entries, and a registry that deletes many names
+// would bring that about for each node that is away for long.
+
+// endsForAllLocked reports whether an absence that is about to replace held is a deletion of which
+// the other nodes have yet to hear. They do not wait for Policy.Empty again, so it is not enough
+// that this node had no reason to. held may be nil.
+func (es *entries) endsForAllLocked(u *upstream, held *entry, r *reply) bool {
+	switch {
+	case r.deliberate:
+		return r.watch == nil && !held.absent() // a watch has told of it already
+	case held.record() == nil, r.evidence.Stale, u.reshaped(held), es.modeOfLocked(held) == registry.ModeHard:
+		return false
+	case u.Kind == registry.KindValue: // values expire all the time, and each node knows when
+		return held.rec.Wishes.Expires <= 0 || r.received-held.confirmed < held.rec.Wishes.Expires
+	case !u.doubtsEmpty(held):
+		return true
+	}
+	announced := es.gens.KeyModeSince(held.key, held.asOf) >= registry.ModeVerify
+	return announced || u.graceOver(held, r.received)
+}
+
+// tellDeletionLocked logs that r has ended the record of a key, and returns the position of r from
+// now on. The deletion must not cover r itself, so r takes the mode of what has covered it so far.
+func (es *entries) tellDeletionLocked(key registry.Key, r *reply, asOf registry.Position) registry.Position {
+	if es.opts.Cluster == nil {
+		return asOf
+	}
+	r.mode = max(r.mode, es.gens.WorstModeSince(key, tagsOf(r.rec), asOf))
+	es.tell(key, nil, asOf, registry.ModeVerify)
+	return es.gens.Position()
+}
+
+// noteDeletionLocked makes a deletion of the change that has just taken its position.
+func (ps *peers) noteDeletionLocked(key registry.Key) {
+	if ps.alone {
+		return
+	}
+	ps.noteDeletedLocked(key, 0)
+	ps.noteModeLocked(registry.ModeVerify)
+	ps.gens.RaiseKey(key, registry.ModeHard, ps.gens.Position())
+	if held := ps.mem.peek(key); held.record() != nil {
+		held.raise(registry.ModeHard)
+	}
+}
+
+// tellsOfDeletions reports whether an invalidation is a member's word of names that this node's
+// registries have deleted. Word of another registry with the same name is at most a hint.
+func (ps *peers) tellsOfDeletions(us *upstreams, inv *registry.Invalidation) bool {
+	if len(inv.Versions) == 0 || inv.Mode != registry.ModeVerify {
+		return false
+	}
+	return !slices.ContainsFunc(inv.Selectors, func(s registry.Selector) bool {
+		u := us.byName[s.Key.Registry]
+		return u != nil && ps.differsAtOrigin(u, inv) && !ps.foreignChange(u, inv)
+	})
+}
+
+// deleteLocked applies a member's word that it has seen a name deleted at a time in Unix ms. After a
+// partition that word comes late, and an outage must not take a name that was created again. The
+// clocks only spare such a record, which counts as invalidated all the same.
+func (f *fence) deleteLocked(us *upstreams, s registry.Selector, at int64, a *registry.Applied) {
+	held := f.mem.peek(s.Key)
+	before := f.heldAnswerLocked(us.byName[s.Key.Registry], held)
+	f.noteDeletedLocked(s.Key, at)
+	f.raiseKeyLocked(us, s, registry.ModeHard, a)
+	deletion := precedence.Answer{State: precedence.Absent, Via: precedence.Notice, AsOf: a.PositionTaken(), Confirmed: f.now() - time.Since(time.UnixMilli(at))}
+	if verdict, _ := precedence.Decide(before, deletion); verdict == precedence.Keep && at != 0 {
+		n := held.clone()
+		n.asOf = a.PositionTaken()
+		n.mark.Store(uint32(max(before.Mode, registry.ModeVerify)))
+		f.entries.replaceLocked(held, n)
+	}
+}
+
+// A hard invalidation ends the copy that an outage would be served from, and each write causes
+// one. So the cache gets a new copy at once, without waiting for a lookup.
+
+// justRead is how long after a lookup of a value the report of an earlier change may still arrive.
+const justRead = time.Second
+
+// refetchLocked has an entry fetched again that a hard invalidation covers. e may be nil.
+func (f *fence) refetchLocked(u *upstream, e *entry) {
+	if now := f.now(); e != nil && u.wantsCopy(e, now) {
+		f.fills.refresher.advanceLocked(e, now+leastPause, now)
+	}
+}
+
+// refetchWarmLocked does so for the names of the option warm that a wide selector covers. The sweeper
+// finds those that come from the list. Finding the other entries would take a walk through all of them.
+func (f *fence) refetchWarmLocked(us *upstreams, u *upstream, s registry.Selector) {
+	if u.heir != nil || u.warmsList() { // a registry's rate is not to be spent on spare copies at each invalidation
+		u.lookSoon()
+	}
+	for name := range u.warm.names {
+		if e := f.mem.peek(registry.Key{Registry: u.Name, Name: name}); e != nil && us.covers(s, e.key, tagsOf(e.rec)) {
+			f.refetchLocked(u, e)
+		}
+	}
+}
+
+// awaitsNewName reports whether a name without a record is to be fetched at the word of its change. It
+// may have been created, and without a watch the node would learn that only from the next list.
+func (u *upstream) awaitsNewName(name string) bool {
+	return u.warmsList() && !u.can.Watch && u.pins(name) && u.covers(u.Kind, name)
+}
+
+// wantsCopy reports whether an entry's record is worth replacing before a lookup asks for it.
+// Values are many and are written often, so only one that is to be always fresh is, or one that
+// may have had the change already.
+func (u *upstream) wantsCopy(e *entry, now time.Duration) bool {
+	unused := now - time.Duration(e.used.Load())
+	switch {
+	case e.rec == nil || u.can.Exact:
+		return false
+	case u.Kind == registry.KindValue:
+		return u.pins(e.key.Name) || unused < justRead
+	}
+	return u.keeps(e.key.Name) || u.watched() && unused < u.policy.Idle
+}
+
+// purgedSinceFailure reports whether a hard invalidation of a name has come since a failing
+// registry was last asked. It may stand for a write, and so for a registry that is back. With
+// nothing left to serve, the registry is then asked despite the breaker and the back-off. e may
+// be nil.
+func (c *core) purgedSinceFailure(u *upstream, name string, e *entry) bool {
+	if !u.pauses(e) {
+		return false
+	}
+	c.order.Lock()
+	defer c.order.Unlock()
+	return c.purgedSinceFailureLocked(u, name, e)
+}
+
+func (c *core) purgedSinceFailureLocked(u *upstream, name string, e *entry) bool {
+	failedAt := u.health.Status(c.now()).FailedAt
+	var mode registry.Mode
+	if e == nil {
+		mode = c.gens.ModeSince(registry.Key{Registry: u.Name, Name: name}, nil, 0)
+	} else {
+		mode, failedAt = c.modeOfLocked(e), max(failedAt, e.failedAt)
+	}
+	return mode == registry.ModeHard && u.invalidations.newest() > failedAt
+}
+
+// pauses reports whether failures may keep the registry from being asked for e, which may be nil.
+func (u *upstream) pauses(e *entry) bool { return u.health.Open() || e != nil && e.fails > 0 }

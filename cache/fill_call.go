@@ -5,9 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"runtime/debug"
+	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/cache/internal/health"
+	"github.com/edgecache/edgecache/cache/internal/precedence"
 	"github.com/edgecache/edgecache/cache/internal/ratelimit"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	shared "github.com/edgecache/edgecache/internal/model/watch"
@@ -327,4 +331,316 @@ func callSource[T any](c *core, u *upstream, call func() (T, error)) (out T, err
 		}
 	}()
 	return call()
+}
+
+// A batch is many lookups that were all wanted from one moment on: those of a list of all services, or
+// of a warm-up. Any state of the registry since that moment will do for them, so one download can
+// answer them all. But a batch does not know how many of its names need a call. So it asks for single
+// names until these calls have cost as much as a download would, and only then begins one.
+//
+// A download is only a shortcut. A flight that it cannot answer goes on to the owner or the registry.
+
+// A downloader is a source that can read all its records at once.
+type downloader interface {
+	// BreakEven returns how many lookups cost the registry as much as a download, or 0 if there can be none now.
+	BreakEven() int
+	// Download returns a source that makes no calls. Any error of that source other than
+	// [registry.ErrNotModified] means that the registry must be asked for the name.
+	Download(ctx context.Context) (registry.SourceFunc, error)
+}
+
+const (
+	// downloadKept is how long memory holds a download for the rest of its batch.
+	downloadKept = 10 * time.Second
+	// mostDownloads may run at a time, because a list cannot use that of a warm-up which began before it.
+	mostDownloads = 2
+)
+
+// A download is one call of [downloader.Download].
+type download struct {
+	asked  time.Duration
+	done   chan struct{}
+	source registry.SourceFunc // set before done is closed; nil: it has failed
+
+	triedAt atomic.Int64 // the cache time of the last call that would show a hang of the registry
+}
+
+// downloads are what the batches of one registry share.
+type downloads struct {
+	mu       sync.Mutex // protects the fields below
+	newest   *download  // nil: none is kept
+	running  int
+	calls    int           // how many calls for single names batches have made in a row
+	calledAt time.Duration // when they made the last one
+}
+
+type batchKey struct{}
+
+// inBatch returns the context for the lookups of a batch that began at a cache time.
+func inBatch(ctx context.Context, began time.Duration) context.Context {
+	return context.WithValue(ctx, batchKey{}, began)
+}
+
+// A batchFlight is the part of a flight that concerns its batch.
+type batchFlight struct {
+	singled   chan struct{} // closed when a caller outside of a batch joins; nil: the flight is in none
+	isSingled bool          // the order lock protects it
+}
+
+// batchOf returns when the batch of a context began, if there is one.
+func batchOf(ctx context.Context) (began time.Duration, ok bool) {
+	began, ok = ctx.Value(batchKey{}).(time.Duration)
+	return began, ok
+}
+
+// batch is batchOf for a flight. One that needs the registry's latest state is in no batch.
+func (f *flight) batch(ctx context.Context) (began time.Duration, ok bool) {
+	began, ok = batchOf(ctx)
+	return began, ok && !registry.IsReadThrough(ctx) && f.since.Load() == 0
+}
+
+// countBatchCall notes that a flight asks the registry for its name, and begins a download if that pays off.
+func (fs *fills) countBatchCall(ctx context.Context, f *flight) {
+	u, now := f.up, fs.now()
+	source, downloads := u.Source.(downloader)
+	began, ok := f.batch(ctx)
+	if !downloads || !ok || u.fails(now) || !u.reaches() {
+		return
+	}
+	d := u.downloads.count(began, now, source.BreakEven())
+	if d != nil && !fs.spawn(func() { fs.runDownload(u, source, d) }) {
+		close(d.done)
+	}
+}
+
+// count notes a call of a batch, and returns the download that the caller must run, or nil.
+func (ds *downloads) count(began, now time.Duration, breakEven int) *download {
+	ds.mu.Lock()
+	defer ds.mu.Unlock()
+	hasOne := ds.newest != nil && ds.newest.asked >= began // which lacks this name
+	if breakEven == 0 || hasOne {
+		return nil
+	}
+	if ds.calledAt < began {
+		ds.calls = 0
+	}
+	if ds.calls, ds.calledAt = ds.calls+1, now; ds.calls < breakEven || ds.running == mostDownloads {
+		return nil
+	}
+	ds.running++
+	ds.calls, ds.newest = 0, &download{asked: now, done: make(chan struct{})}
+	ds.newest.triedAt.Store(int64(now))
+	return ds.newest
+}
+
+// runDownload makes a download, and frees it after a while. A failure says nothing about the
+// registry's health, because an operator may have blocked only this call.
+func (fs *fills) runDownload(u *upstream, source downloader, d *download) {
+	ticket := ratelimit.TicketFor(anyPeer) // clients wait for it, so it must not queue behind the watches
+	ctx := u.pacingAll(u.ctx, &ticket)
+	d.source, _ = callSource(fs.core, u, func() (registry.SourceFunc, error) { return source.Download(ctx) }) // the source logs why
+	ds := &u.downloads
+	ds.mu.Lock()
+	ds.running--
+	ds.mu.Unlock()
+	close(d.done)
+
+	_ = retry.Sleep(u.ctx, downloadKept) // at the end it is freed too
+	ds.mu.Lock()
+	defer ds.mu.Unlock()
+	if ds.newest == d {
+		ds.newest = nil
+	}
+}
+
+// awaitDownload returns a download that began within the flight's batch, or nil. The flight waits
+// even if its callers do not, or a slow download would be in vain, and their next try no better.
+// But the registry may hang, so once in each timeout one flight asks it instead.
+func (fs *fills) awaitDownload(ctx context.Context, f *flight) *download {
+	began, ok := f.batch(ctx)
+	if !ok {
+		return nil
+	}
+	u := f.up
+	d := u.downloads.since(began)
+	if d == nil {
+		return nil
+	}
+	for {
+		select {
+		case <-d.done:
+			return d
+		case <-f.singled:
+			return nil
+		case <-ctx.Done():
+			return nil
+		case <-time.After(u.Timeout / 2):
+		}
+		now, tried := fs.now(), d.triedAt.Load()
+		triesNext := now-time.Duration(tried) >= u.Timeout && d.triedAt.CompareAndSwap(tried, int64(now))
+		if triesNext || u.fails(now) {
+			return nil
+		}
+	}
+}
+
+// since returns the download that began at a cache time or later, or nil.
+func (ds *downloads) since(began time.Duration) *download {
+	ds.mu.Lock()
+	defer ds.mu.Unlock()
+	if ds.newest == nil || ds.newest.asked < began {
+		return nil
+	}
+	return ds.newest
+}
+
+// noteCallerLocked ends the wait for a download if a caller joins who wants only this name.
+func (f *flight) noteCallerLocked(ctx context.Context) {
+	if _, ok := batchOf(ctx); !ok && f.singled != nil && !f.isSingled {
+		f.isSingled = true
+		close(f.singled)
+	}
+}
+
+// askDownload answers a flight from the download of its batch, if it can. The reply is as old as the download.
+func (fs *fills) askDownload(ctx context.Context, f *flight, have *registry.Record) (r reply, ok bool) {
+	u, d := f.up, fs.awaitDownload(ctx, f)
+	if d == nil || d.source == nil {
+		return r, false
+	}
+	if held := fs.mem.peek(f.key); held.known() && held.confirmedAt() > d.asked { // or an answer would go back
+		return r, false
+	}
+	rec, err := callSource(fs.core, u, func() (*registry.Record, error) { return d.source(ctx, u.upstreamName(f.key.Name), have) })
+	now := fs.now()
+	r = reply{asked: now, received: now, age: now - d.asked, spared: true}
+	switch {
+	case errors.Is(err, registry.ErrNotModified) && have != nil:
+		r.unchanged = true
+	case err == nil && rec != nil && u.check(rec) == nil:
+		r.rec = rec
+	default:
+		return r, false
+	}
+	u.mode.noteResult(f, &r)
+	fs.stats.countFill(&r)
+	return r, true
+}
+
+// An answer may be old when it comes, because an adapter or a cache in between has kept it.
+
+// renewIfOld is the part of askSource that follows the first reply.
+func (fs *fills) renewIfOld(ctx context.Context, f *flight, have *registry.Record, r reply) (reply, registry.Position) {
+	if r.err != nil {
+		return r, f.asOf
+	}
+	if !r.aged() {
+		return r, fs.place(f.up, &r, f.asOf)
+	}
+	v := fs.assess(f, &r, have)
+	relayHasTried := r.evidence.Relayed && (r.evidence.Stale || registry.IsReadThrough(ctx))
+	if v.again && !relayHasTried {
+		latest := fs.askWithRetries(fs.readThrough(ctx, f.up, v.since), f, have)
+		switch {
+		case latest.err == nil && !latest.aged():
+			return latest, fs.place(f.up, &latest, f.asOf)
+		case latest.err == nil:
+			r, v = latest, fs.assess(f, &latest, have)
+		case v.useless != nil:
+			return latest, f.asOf
+		default:
+			r.noNewer = latest.err
+		}
+	}
+	if v.useless != nil {
+		return reply{asked: r.asked, received: r.received, retries: r.retries,
+			err: &registry.UpstreamError{Registry: f.up.Name, Err: v.useless}}, f.asOf
+	}
+	return r, v.asOf
+}
+
+// An assessment says what an answer is good for that was old when it came.
+type assessment struct {
+	asOf    registry.Position
+	again   bool          // a newer answer is wanted
+	since   time.Duration // that is one from after this cache time, and after the newest invalidation
+	useless error         // why the answer may not be served at all
+}
+
+func (fs *fills) assess(f *flight, r *reply, have *registry.Record) (v assessment) {
+	u, rec := f.up, r.record(have)
+	var mode registry.Mode
+	if u.polled {
+		r.setKey(u, f.key)
+	}
+	fs.order.Lock()
+	v.asOf, mode = fs.asOfLocked(u, f.key, tagsOf(rec), r, f.asOf)
+	held := fs.mem.peek(f.key)
+	confirmedSince := repeats(rec, held) && fs.modeOfLocked(held) == registry.ModeNone
+	if mode > registry.ModeNone && r.evidence.Relayed && confirmedSince {
+		v.asOf, mode = f.asOf, registry.ModeNone // the registry has said the same since the invalidation
+	}
+	_, why := fs.decideLocked(u, f.key, held, r, have, v.asOf)
+	fs.order.Unlock()
+	age := r.received - r.confirmedAt()
+	v.since = max(time.Duration(f.since.Load()), u.pollMustFollow(held, r))
+	v.again = v.since != 0 && v.since > r.confirmedAt()
+	if mode > registry.ModeNone {
+		v.again, v.since = true, max(v.since, fs.changedBy(f))
+	}
+	w := u.watchOf(f.key.Name)
+	live := w != nil && w.confirmsReply(r) && w.live(r.received)
+	windows := u.freshness.Windows(u.basisOfReply(f.key.Name, r, rec))
+	facts := freshness.Facts{Windows: windows, Age: age, Watched: live, Failing: true}
+	if live {
+		facts.Age = min(age, r.received-w.lastHeard())
+	}
+	tooOld := !u.freshness.AllowsRelayed(facts.Age)
+	if rec != nil {
+		tooOld = !u.freshness.Evaluate(&facts).Servable()
+	}
+	unproven := rec == nil && !u.proves(r, age, windows.Fresh)
+	outlived := !live && age > windows.Fresh && !u.keepsItselfYoung(age)
+	if outlived || tooOld || unproven {
+		v.again, v.since = true, max(v.since, r.received-windows.Fresh/2)
+	}
+	switch {
+	case mode == registry.ModeHard:
+		v.useless = errors.New("its answer is from before a hard invalidation")
+	case unproven:
+		v.useless = errUnproven
+	case tooOld:
+		v.useless = fmt.Errorf("its answer is %s old, which is more than stale_if_error allows", age.Round(time.Second))
+	case why == precedence.ConfirmedLater, why == precedence.Deleted:
+		v.again, v.useless = true, errors.New("a cache in between answers with an older state than the one that is held")
+	}
+	return v
+}
+
+// keepsItselfYoung reports whether the source renews a copy of this age by itself, as often as it can.
+func (u *upstream) keepsItselfYoung(age time.Duration) bool {
+	return u.can.Replica || u.polled && u.watched() && age <= listInterval
+}
+
+// errUnproven takes the place of an absence that rests on something stale. A
+// parent node leaves out of its lists what it cannot get, and a copy lacks what
+// was added during an outage.
+var errUnproven = errors.New("the name is missing from an old replica, or from a stale or partial answer of a cache in between, so it may exist")
+
+// proves reports whether an absence of this age and TTL counts. The copy of a
+// replica proves one for as long as a list of names would, also after a restart.
+func (u *upstream) proves(r *reply, age, ttl time.Duration) bool {
+	if !u.can.Replica || r.evidence.Stale && r.evidence.Relayed {
+		return !r.evidence.Stale
+	}
+	return age <= max(2*u.can.Interval, listInterval, ttl)
+}
+
+// readThrough returns a context for a call that needs what the registry has
+// since its newest invalidation, and since the given cache time.
+func (c *core) readThrough(ctx context.Context, u *upstream, since time.Duration) context.Context {
+	c.order.Lock()
+	since = max(since, u.invalidations.newest())
+	c.order.Unlock()
+	return registry.ReadThroughSince(ctx, time.Now().Add(since-c.now()))
 }

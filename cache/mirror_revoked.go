@@ -1,12 +1,18 @@
 package cache
 
 import (
+	"cmp"
 	"context"
+	"encoding/binary"
+	"hash/fnv"
 	"hash/maphash"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
 	"time"
+
+	"golang.org/x/time/rate"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/model/ask"
@@ -292,4 +298,237 @@ func (all *untoldRefusals) take(to refusalsFor, most int) (tags []string) {
 		delete(all.tags, to)
 	}
 	return tags
+}
+
+// Any client of a mirror can cause some hard invalidations again and again. These are paced,
+// and those that wait for their turn share one record of the journal.
+const (
+	pacedPerSecond = 1
+	pacedBurst     = 100
+	// maxPacedSelectors keeps a record small enough for the link to a leaf's parent.
+	maxPacedSelectors = 1024
+)
+
+type pacedPurges struct {
+	turns *rate.Limiter
+
+	mu      sync.Mutex // protects the fields below
+	waiting map[registry.Selector]struct{}
+	done    chan struct{} // is closed once waiting is invalidated; nil: nothing waits
+}
+
+// purgePaced returns once the selectors are invalidated with hard, which takes up to a second longer in a flood.
+func (ms *mirrors) purgePaced(selectors []registry.Selector) {
+	if len(selectors) == 0 {
+		return
+	}
+	p := &ms.paced
+	p.mu.Lock()
+	leads := p.done == nil
+	if leads {
+		p.waiting, p.done = map[registry.Selector]struct{}{}, make(chan struct{})
+	}
+	for _, s := range selectors {
+		p.waiting[s] = struct{}{}
+	}
+	done := p.done
+	p.mu.Unlock()
+	if !leads {
+		<-done
+		return
+	}
+	defer close(done)
+	_ = p.turns.Wait(ms.ctx) // a node that closes must still log them
+	p.mu.Lock()
+	all := slices.Collect(maps.Keys(p.waiting))
+	p.waiting, p.done = nil, nil
+	p.mu.Unlock()
+	for some := range slices.Chunk(all, maxPacedSelectors) {
+		ms.purge(some...)
+	}
+}
+
+// purge invalidates with hard what an origin has withdrawn.
+func (ms *mirrors) purge(selectors ...registry.Selector) registry.Position {
+	position, err := ms.invalidate(ms.ctx, &registry.Invalidation{Mode: registry.ModeHard, Selectors: selectors, By: "a withdrawal by the origin"})
+	if err != nil {
+		ms.opts.Logger.Warn("a response that the origin has deleted may come back after a restart", "registry", selectors[0].Key.Registry, "err", err)
+	}
+	return position
+}
+
+// An invalidation reaches the disks of all nodes, so its selectors leave out the secrets of URLs.
+
+// HashURLsWhile sets the function that tells whether all nodes understand [mirror.WithHashedURLs]. Without
+// one, they do not. It must be called before [Cache.Open].
+func (c *Cache) HashURLsWhile(understood func() bool) { c.mirrors.hashesURLs = understood }
+
+func (ms *mirrors) mayHashURLs() bool { return ms.hashesURLs != nil && ms.hashesURLs() }
+
+// withoutSecrets returns selectors that cover at least as much. It does not change its argument.
+func (c *Cache) withoutSecrets(selectors []registry.Selector) (list []registry.Selector) {
+	hasMirror := slices.ContainsFunc(c.ups.Load().all, func(u *upstream) bool { return u.mirror != nil })
+	if !hasMirror {
+		return selectors
+	}
+	mayHash := c.mirrors.mayHashURLs()
+	for _, s := range selectors {
+		switch {
+		case c.isMirror(s.Key.Registry):
+			list = append(list, mirror.WithoutSecrets(s, mayHash)...)
+		case s.Key.Registry == "" && !s.ByKey(): // it covers other registries too, whose names have no digests
+			list = append(list, mirror.WithoutSecrets(s, false)...)
+		default:
+			list = append(list, s)
+		}
+	}
+	return list
+}
+
+// OfWrite returns the selectors for what a write through a mirror has changed, as they may reach a disk.
+func (c *Cache) OfWrite(changed []registry.Selector) []registry.Selector {
+	if c.mirrors.mayHashURLs() {
+		changed = mirror.WithHashedURLs(changed)
+	}
+	if changed = c.withoutSecrets(changed); c.IsLeaf() && len(changed) > 0 {
+		changed = append(slices.Clip(changed), mirror.WriteMark(changed[0].Key.Registry))
+	}
+	return changed
+}
+
+func shownTag(tag string) string { return mirror.ShownTag(tag) }
+
+// prefixText names the selector of a prefix for people.
+func prefixText(prefix string) string {
+	if mirror.MayBeHashedURL(prefix) {
+		return "its URL"
+	}
+	return "prefix " + prefix
+}
+
+// A withdrawal becomes an invalidation only for a URL that has had content, because clients can invent others. But no
+// search finds the copy of a leaf, that of a member which is away, or each of very many variants. So a member
+// keeps a trace of all content that it has held, and a trace stands in for such copies until one invalidation ends it.
+
+const (
+	// tracesKey is the key under which the store keeps the traces, see listKey.
+	tracesKey = "/traces"
+	// tracesEvery is how often they are written.
+	tracesEvery = 2 * time.Minute
+	// A node keeps one trace for so many bytes of its memory, which takes about a thirtieth of that.
+	memoryPerTrace = 512
+	maxTraces      = 1 << 20
+	// traceAge makes a trace older than any withdrawal.
+	traceAge = 365 * 24 * time.Hour
+)
+
+// traces have the hashes of what [mirror.TraceOf] returns, and of the tags of credentials. The order lock protects them.
+type traces struct {
+	hashes  map[uint64]struct{}
+	changed bool // since they were written
+}
+
+func traceHash(registryName, name string) uint64 {
+	h := fnv.New64a() // it must be the same after a restart
+	h.Write([]byte(registryName))
+	h.Write([]byte{0})
+	h.Write([]byte(name))
+	return h.Sum64()
+}
+
+func (ms *mirrors) addTraceLocked(hash uint64) {
+	t := &ms.traces
+	if _, has := t.hashes[hash]; has {
+		return
+	}
+	if len(t.hashes) >= min(int(ms.mem.limit.Load())/memoryPerTrace, maxTraces) {
+		for other := range t.hashes { // a random one
+			delete(t.hashes, other)
+			break
+		}
+	}
+	t.hashes[hash], t.changed = struct{}{}, true
+}
+
+// noteTraceLocked notes an entry that is about to get into memory.
+func (ms *mirrors) noteTraceLocked(u *upstream, e *entry) {
+	if u.heir != nil || e.rec == nil || e.mode() == registry.ModeHard {
+		return
+	}
+	if name := mirror.TraceOf(e.rec); name != "" {
+		ms.addTraceLocked(traceHash(u.Name, name))
+	}
+}
+
+// notePurgeLocked follows an invalidation. A hard one ends the trace of its name or URL, and the note of its credential.
+func (u *upstream) notePurgeLocked(s registry.Selector, m registry.Mode) {
+	ms := u.mirror
+	if ms == nil || m != registry.ModeHard {
+		return
+	}
+	if s.Tag != "" {
+		ms.forgetCredentialLocked(u.Name, s.Tag)
+		return
+	}
+	ms.endTraceLocked(u.Name, cmp.Or(s.Key.Name, s.Prefix))
+}
+
+// endTraceLocked reports whether there was a trace.
+func (ms *mirrors) endTraceLocked(registryName, name string) bool {
+	hash := traceHash(registryName, name)
+	_, had := ms.traces.hashes[hash]
+	delete(ms.traces.hashes, hash)
+	ms.traces.changed = ms.traces.changed || had
+	return had
+}
+
+// standIn returns a record for the copies of a request that may exist although no search finds them, or nil.
+func (ms *mirrors) standIn(u *upstream, name string) *registry.Record {
+	trace := mirror.TraceName(name)
+	ms.order.Lock()
+	_, has := ms.traces.hashes[traceHash(u.Name, trace)]
+	ms.order.Unlock()
+	if !has {
+		return nil
+	}
+	return u.naming().StandIn(registry.Key{Registry: u.Name, Name: trace})
+}
+
+// keepTraces reads the traces from before the restart. Then it writes them now and then, and when the disk closes.
+func (ms *mirrors) keepTraces() {
+	d := ms.disk
+	kept, _ := d.store.Identity(tracesKey) // a store that fails has none
+	ms.order.Lock()
+	changed := ms.traces.changed
+	for data := []byte(kept); len(data) >= 8; data = data[8:] {
+		ms.addTraceLocked(binary.BigEndian.Uint64(data))
+	}
+	ms.traces.changed = changed
+	ms.order.Unlock()
+	tick := time.NewTicker(tracesEvery)
+	defer tick.Stop()
+	for closing := false; !closing; {
+		select {
+		case <-tick.C:
+		case <-d.quit:
+			closing = true
+		}
+		if data, changed := ms.encodeTraces(); changed {
+			if err := d.store.SetIdentity(tracesKey, string(data)); err != nil {
+				d.warn("traces of responses not written to disk", err)
+			}
+		}
+	}
+}
+
+func (ms *mirrors) encodeTraces() (data []byte, changed bool) {
+	ms.order.Lock()
+	defer ms.order.Unlock()
+	if changed, ms.traces.changed = ms.traces.changed, false; changed {
+		data = make([]byte, 0, 8*len(ms.traces.hashes))
+		for hash := range ms.traces.hashes {
+			data = binary.BigEndian.AppendUint64(data, hash)
+		}
+	}
+	return data, changed
 }

@@ -2,8 +2,10 @@ package cache
 
 import (
 	"context"
+	"iter"
 	"net/http"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
@@ -183,4 +185,242 @@ func (ms *mirrors) moveAside(ctx context.Context, f *flight, arriving *registry.
 	if r.err == nil {
 		ms.takeOffer(u, name, &offer{u, r, held.asOf})
 	}
+}
+
+// betterCopyWithin is how long a search goes on that has a copy already, so a disk or a peer that
+// hangs costs no more.
+const betterCopyWithin = 300 * time.Millisecond
+
+// variantTimeout is how long such a search waits for a copy that a peer has announced. That may be a
+// large record which only its disk has.
+const variantTimeout = time.Second
+
+// searchPeers asks each peer for its best variant and for the stranger's copy, unless this node has one that is
+// as new. The search ends early when needless is closed.
+func (vs *variants) searchPeers(ctx context.Context, needless <-chan struct{}) {
+	u := vs.up
+	if vs.peers.alone || u.private() || u.local(vs.key.Name) {
+		return
+	}
+	questions, hasCopy := vs.questions(ctx), len(vs.ranked()) > 0
+	client := ctx
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), u.Timeout+maxLookup)
+	defer cancel()
+	go cancelOn(ctx, needless, cancel)
+	patience := betterCopyWithin
+	if !hasCopy {
+		defer vs.awaitTurn(client, needless)()
+		patience = min(promisedWithin, max(u.Timeout, variantTimeout))
+	}
+	enough := time.AfterFunc(patience, cancel)
+	defer enough.Stop()
+	var mu sync.Mutex // protects vs and hasCopy while the peers are asked
+	ask := func(a registry.Ask) {
+		for cp, asOf := range vs.eachCopy(ctx, a) {
+			mu.Lock()
+			switch isComing := cp.Key.Name == ""; {
+			case isComing && hasCopy:
+				enough.Reset(variantTimeout)
+			case isComing:
+				enough.Reset(promisedWithin)
+			case vs.addCopy(cp, asOf):
+				hasCopy = true
+				vs.borrowedAt.Store(int64(vs.now()))
+				enough.Reset(betterCopyWithin)
+			}
+			mu.Unlock()
+		}
+	}
+	var asking sync.WaitGroup
+	for _, a := range questions {
+		asking.Go(func() { ask(a) })
+	}
+	asking.Wait()
+	vs.cutShort = vs.cutShort || ctx.Err() != nil
+}
+
+// questions returns those for the peers. The first is for the request's own name.
+func (vs *variants) questions(ctx context.Context) []registry.Ask {
+	question := func(ctx context.Context, name string, isAsGood func(storedVariant) bool) registry.Ask {
+		a := registry.Ask{Key: registry.Key{Registry: vs.up.Name, Name: name}, Source: vs.up.fingerprint, Younger: -1, Any: true, Brief: vs.brief}
+		a.Headers = vs.up.tellOfSilence(mirror.Relayed(ctx, name), vs.now())
+		if best := vs.ranked(); len(best) > 0 && isAsGood(best[0]) {
+			a.Younger = vs.now() - best[0].confirmed
+		}
+		return a
+	}
+	all := []registry.Ask{question(ctx, vs.key.Name, func(v storedVariant) bool { return v.fit == variant.FitExactly })}
+	if vs.strangers != "" {
+		// A browser prefers an older page to newer data.
+		isAsGood := func(v storedVariant) bool { return v.fit == variant.FitExactly || mirror.KindOf(v.rec) != variant.Data }
+		all = append(all, question(vs.forStrangers, vs.strangers, isAsGood))
+	}
+	return all
+}
+
+// cancelOn calls cancel when needless is closed, unless ctx ends first.
+func cancelOn(ctx context.Context, needless <-chan struct{}, cancel func()) {
+	select {
+	case <-needless:
+		cancel()
+	case <-ctx.Done():
+	}
+}
+
+// searchParent is searchPeers at a leaf. It asks for the stranger's copy, and with ownToo for one of the request's own name.
+func (vs *variants) searchParent(ctx context.Context, ownToo bool, until time.Duration, needless <-chan struct{}) {
+	var asked []*flight
+	ask := func(ctx context.Context, name string) {
+		f, _, _ := vs.join(ctx, vs.up, name, wanted{notBefore: max(vs.now(), 1), until: until, seen: mustFetch, own: true, hidden: true, insists: true})
+		asked = append(asked, f)
+	}
+	if ownToo {
+		ask(vs.request.OnlyCopy(ctx), vs.key.Name)
+	}
+	if vs.strangers != "" {
+		ask(vs.forStrangers, vs.strangers)
+	}
+	if len(vs.ranked()) > 0 {
+		until = min(until, vs.now()+variantTimeout+vs.afterParent(vs.up))
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go cancelOn(ctx, needless, cancel)
+	for _, f := range asked {
+		if vs.await(ctx, f, until) {
+			vs.add(f.out.entry)
+		} else {
+			vs.cutShort = true
+		}
+		vs.leave(f)
+	}
+}
+
+// maxBorrowing bounds the requests without a copy that ask the peers at once. In a burst, all their
+// copies would come too late, or leave a peer's memory before they are sent.
+const maxBorrowing = 8
+
+// promisedWithin is how long a request without a copy waits for a peer's next word.
+const promisedWithin = 2 * mirror.LeastPatience
+
+// awaitTurn waits only while peers deliver, so that one that hangs causes no long queue.
+func (vs *variants) awaitTurn(ctx context.Context, needless <-chan struct{}) (done func()) {
+	for began := vs.now(); ctx.Err() == nil; {
+		select {
+		case vs.borrowing <- struct{}{}:
+			return func() { <-vs.borrowing }
+		case <-time.After(variantTimeout):
+		case <-needless:
+			return func() {}
+		case <-ctx.Done():
+		}
+		now, borrowed := vs.now(), time.Duration(vs.borrowedAt.Load())
+		if now-max(borrowed, began) > promisedWithin || now-began > vs.up.Timeout {
+			break
+		}
+	}
+	return func() {}
+}
+
+// addCopy reports whether a peer's copy fits, and may be served here.
+func (vs *variants) addCopy(cp registry.Copy, asOf registry.Position) bool {
+	if cp.Record == nil || cp.Key.Registry != vs.up.Name {
+		return false
+	}
+	r := vs.peers.replyFromCopy(vs.up, cp)
+	fit := vs.request.Fit(cp.Record)
+	usable := r.err == nil && vs.up.takes(&r, true) && vs.mayBorrow(vs.up, cp.Key, &r, asOf)
+	if !usable || fit == variant.FitNone {
+		return false
+	}
+	r.evidence.Stale = false // its age tells that, and the mark would count as a failure of the origin
+	vs.found = append(vs.found, storedVariant{rec: r.rec, confirmed: r.confirmedAt(), fit: fit, offer: &offer{vs.up, r, asOf}})
+	return true
+}
+
+// A pollingCluster is a [Cluster] that tells the positions of all peers' copies.
+type pollingCluster interface {
+	EachCopy(ctx context.Context, a registry.Ask) iter.Seq2[registry.Copy, registry.Position]
+}
+
+func (vs *variants) eachCopy(ctx context.Context, a registry.Ask) iter.Seq2[registry.Copy, registry.Position] {
+	if all, ok := vs.opts.Cluster.(pollingCluster); ok {
+		return all.EachCopy(ctx, a)
+	}
+	return func(yield func(registry.Copy, registry.Position) bool) {
+		if cp, asOf, ok := vs.opts.Cluster.Fetch(ctx, a); ok {
+			yield(cp, asOf)
+		}
+	}
+}
+
+// A recalled entry waits to be sent to a peer. A full memory admits no entry that was used only once.
+type recalled struct {
+	*entry
+	readAt registry.Position
+	askers int
+}
+
+// recallVariant reads from the disk what copyOfVariant needs.
+func (ms *mirrors) recallVariant(ctx context.Context, u *upstream, a registry.Ask) {
+	patience, position := u.Timeout, ms.position()
+	vs := ms.variantsOf(mirror.WithRelayed(ctx, a.Name, a.Headers), u, a.Name)
+	vs.searchMemory()
+	if len(vs.found) > 0 { // that copy must be in time if the disk hangs
+		patience = variantTimeout / 2
+	}
+	vs.searchDisk(ctx, ms.now()+patience)
+	if ranked := vs.ranked(); len(ranked) > 0 {
+		ms.keepRecalled(ctx, a, ranked[0].entry, position)
+	}
+}
+
+// keepRecalled keeps an entry, which may be nil, for the answer to a question, until ctx ends.
+func (ms *mirrors) keepRecalled(ctx context.Context, a registry.Ask, e *entry, readAt registry.Position) {
+	ms.order.Lock()
+	defer ms.order.Unlock()
+	ms.recalled[a] = recalled{entry: e, readAt: readAt, askers: ms.recalled[a].askers + 1}
+	context.AfterFunc(ctx, func() {
+		ms.order.Lock()
+		defer ms.order.Unlock()
+		r := ms.recalled[a]
+		r.askers--
+		ms.recalled[a] = r
+		if r.askers == 0 {
+			delete(ms.recalled, a)
+		}
+	})
+}
+
+// recalledFor returns the entry that was read for a question, or the one that memory has instead, or nil.
+func (ms *mirrors) recalledFor(a registry.Ask) *entry {
+	ms.order.Lock()
+	defer ms.order.Unlock()
+	r := ms.recalled[a]
+	if r.entry == nil {
+		return nil
+	}
+	if held := ms.mem.peek(r.key); held.known() {
+		return held
+	}
+	r.raise(ms.gens.WorstModeSince(r.key, r.rec.Tags, r.readAt))
+	return r.entry
+}
+
+// copyOfVariant returns the best variant in memory for a peer's request that the origin does not answer.
+func (ms *mirrors) copyOfVariant(u *upstream, a registry.Ask) (cp registry.Copy, ok bool) {
+	u.hearOfSilence(a.Headers, ms.now())
+	vs := ms.variantsOf(mirror.WithRelayed(ms.ctx, a.Name, a.Headers), u, a.Name)
+	vs.add(ms.recalledFor(a))
+	vs.searchMemory()
+	ranked := vs.ranked()
+	if len(ranked) == 0 {
+		return cp, false
+	}
+	e := u.forOtherNodes(ranked[0].entry)
+	cp.Entry, cp.Age = registry.Entry{Key: e.key, Record: e.rec, Mode: e.mode()}, ms.now()-e.confirmedAt()
+	if cp.HeldFor = ms.now() - e.since; u.reshaped(e) || e.calledStale {
+		cp.Mode = max(cp.Mode, registry.ModeVerify)
+	}
+	return cp, a.Younger < 0 || cp.Age < a.Younger
 }

@@ -1,12 +1,16 @@
 package cache
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/mirror/variant"
 	"github.com/edgecache/edgecache/registry"
@@ -252,4 +256,418 @@ func (w *withdrawing) purgeOwn(tags []string, asOf registry.Position) registry.P
 func (w *withdrawing) purge(s registry.Selector) registry.Position {
 	w.purged = append(w.purged, s)
 	return w.mirrors.purge(s)
+}
+
+// namesOfWithdrawn returns this node's names for a request whose withdrawal a peer has seen.
+// Members whose settings differ have different names for one request.
+func (ms *mirrors) namesOfWithdrawn(a registry.Ask) (*upstream, []string) {
+	u := ms.ups.Load().byName[a.Registry]
+	if !u.mayHold(a.Name) {
+		return nil, nil
+	}
+	names := u.naming()
+	if names == nil {
+		return nil, nil
+	}
+	if a.Headers == "" && ms.peers.sameRegistry(a) != nil { // the peer has restarted, and lost the headers
+		return u, []string{a.Name}
+	}
+	return u, names.NamesOf(a.Name, a.Headers)
+}
+
+// oldestWithdrawn returns the entry that a peer's withdrawal most surely ends, or nil. That is the
+// oldest one for an equal request, or else for another Accept. Memory is searched, and with fromDisk the disk too.
+func (ms *mirrors) oldestWithdrawn(ctx context.Context, a registry.Ask, fromDisk bool) *entry {
+	u, names := ms.namesOfWithdrawn(a)
+	recalled := ms.recalledFor(a)
+	var found []storedVariant
+	for _, name := range names {
+		vs := ms.siblingsOf(u.naming().WithDescribed(ctx, name, a.Headers), u, name)
+		own := ms.mem.peek(vs.key)
+		if fromDisk {
+			own, _ = ms.disk.lookup(ctx, u, name, true, ms.now()+u.Timeout)
+			vs.searchDisk(ctx, ms.now()+u.Timeout)
+		}
+		if !own.known() && recalled != nil && recalled.key == vs.key {
+			own = recalled
+		}
+		vs.add(recalled)
+		vs.searchMemory()
+		found = append(found, vs.found...)
+		if own.record() != nil { // however old it is, since the bound on ages may be raised
+			found = append(found, storedVariant{rec: own.rec, confirmed: own.confirmedAt(), fit: variant.FitExactly, entry: own})
+		}
+	}
+	ms.order.Lock()
+	defer ms.order.Unlock()
+	found = slices.DeleteFunc(found, func(v storedVariant) bool {
+		return mirror.IsNegative(v.rec) || ms.modeOfLocked(v.entry) == registry.ModeHard
+	})
+	if len(found) == 0 {
+		return nil
+	}
+	return slices.MinFunc(found, func(a, b storedVariant) int {
+		return cmp.Or(cmp.Compare(b.fit, a.fit), cmp.Compare(a.confirmed, b.confirmed))
+	}).entry
+}
+
+// recallWithdrawn reads from the disk what copyOfWithdrawn needs.
+func (ms *mirrors) recallWithdrawn(ctx context.Context, a registry.Ask) {
+	position := ms.position()
+	ms.keepRecalled(ctx, a, ms.oldestWithdrawn(ctx, a, true), position)
+}
+
+// hasSearched reports whether recallWithdrawn has ended for a question.
+func (ms *mirrors) hasSearched(a registry.Ask) bool {
+	ms.order.Lock()
+	defer ms.order.Unlock()
+	_, has := ms.recalled[a]
+	return has
+}
+
+// copyOfTrace answers a question for which this node has no copy, if the question is also for variants.
+func (ms *mirrors) copyOfTrace(u *upstream, names []string, description string) (cp registry.Copy, ok bool) {
+	for _, name := range names {
+		if rec := ms.standIn(u, name); rec != nil && mirror.HasTicket(u.naming().WithDescribed(ms.ctx, name, description), name) {
+			return registry.Copy{Entry: registry.Entry{Key: rec.Key, Record: rec}, Age: traceAge}, true
+		}
+	}
+	return cp, false
+}
+
+// copyOfWithdrawn answers a question with [registry.Ask.Withdrawn]. The copy has no body.
+func (ms *mirrors) copyOfWithdrawn(a registry.Ask) (cp registry.Copy, ok bool) {
+	u, names := ms.namesOfWithdrawn(a)
+	ms.order.Lock()
+	for _, name := range names { // before the entries, so that a flight which ends meanwhile shows as one of the two
+		key := registry.Key{Registry: a.Registry, Name: name}
+		if f := ms.flights[key]; f != nil {
+			cp, ok = registry.Copy{Entry: registry.Entry{Key: key}, Age: ms.now() - f.started}, true
+		}
+	}
+	ms.order.Unlock()
+	e := ms.oldestWithdrawn(ms.ctx, a, false)
+	if e == nil && !ok && ms.hasSearched(a) {
+		return ms.copyOfTrace(u, names, a.Headers)
+	}
+	if e == nil {
+		return cp, ok
+	}
+	return registry.Copy{Entry: registry.Entry{Key: e.key, Record: withDocument(e.rec, nil)}, Age: ms.now() - e.confirmedAt()}, true
+}
+
+// A node that sees a withdrawal asks each member whether it has a copy, until that member answers.
+// To purge on suspicion would turn every 404 into a write while one member is away, and would
+// remove the stored 404s and redirects, which clients need in an outage.
+
+const (
+	// maxUnansweredBytes bounds the withdrawals that wait for one member.
+	maxUnansweredBytes = 16 << 20
+	withdrawingBytes   = 2 << 10 // of one, without its name and headers
+	unansweredPause    = 100 * time.Millisecond
+	// unansweredAfter is when a question that is still under way joins the backlog, and so reaches the disk.
+	unansweredAfter = 500 * time.Millisecond
+	// maxAskedAtOnce questions to a member that is back let their purges share an fsync.
+	maxAskedAtOnce = 64
+)
+
+// A memberCluster is a [Cluster] that tells a member without a copy from one that does not answer.
+type memberCluster interface {
+	Others() []uint64
+	CopiesOf(ctx context.Context, member uint64, a registry.Ask) (list []registry.PeerCopy, answered bool)
+}
+
+// asOneMember makes a memberCluster of any other [Cluster].
+type asOneMember struct{ Cluster }
+
+func (asOneMember) Others() []uint64 { return []uint64{0} }
+
+func (c asOneMember) CopiesOf(ctx context.Context, _ uint64, a registry.Ask) ([]registry.PeerCopy, bool) {
+	list := c.Copies(ctx, a)
+	return list, ctx.Err() == nil
+}
+
+// unanswered has the withdrawals about which members must be asked again.
+type unanswered struct {
+	changed signal // a question is new, or a backlog has ended; to ask a settled one again does no harm
+
+	mu       sync.Mutex          // protects byMember and its values
+	byMember map[uint64]*backlog // each has a goroutine in drain
+}
+
+type backlog struct {
+	waiting    map[backlogKey]*withdrawing
+	bytes      int
+	overflowed bool
+}
+
+// A repeated refusal does not ask for variants, so it does not replace the first one.
+type backlogKey struct {
+	registry.Key
+	isNews bool
+}
+
+func (ms *mirrors) members() memberCluster {
+	if cluster, ok := ms.opts.Cluster.(memberCluster); ok {
+		return cluster
+	}
+	return asOneMember{ms.opts.Cluster}
+}
+
+func (w *withdrawing) askMembers() {
+	cluster := w.members()
+	for _, member := range cluster.Others() {
+		w.spawn(func() {
+			late := time.AfterFunc(unansweredAfter, func() { w.askLater(member) })
+			settled := w.askMember(cluster, member)
+			if late.Stop() && !settled {
+				w.askLater(member)
+			}
+		})
+	}
+}
+
+func (w *withdrawing) askLater(member uint64) {
+	ms := w.mirrors
+	if ms.unanswered.add(member, w) {
+		ms.spawn(func() { ms.unanswered.drain(ms.ctx, ms.members(), member) })
+	}
+}
+
+func (w *withdrawing) askAllLater(cluster memberCluster) {
+	for _, member := range cluster.Others() {
+		w.askLater(member)
+	}
+}
+
+// askMember purges the older copy that a member names, and reports whether no question to it is left.
+func (w *withdrawing) askMember(cluster memberCluster, member uint64) (settled bool) {
+	ctx, cancel := context.WithTimeout(w.ctx, max(w.up.silencePatience(), peersPatience))
+	defer cancel()
+	copies, settled := cluster.CopiesOf(ctx, member, w.question)
+	w.turn <- struct{}{}
+	defer func() { <-w.turn }()
+	for _, cp := range copies {
+		s := mirror.Withdrawn(cp.Key)
+		if own := mirror.Withdrawn(w.key); own.ByKey() && !mirror.IsStandIn(cp.Record) {
+			s = registry.Selector{Key: cp.Key}
+		} else if !own.ByKey() && strings.HasPrefix(cp.Key.Name, own.Prefix) {
+			s = own
+		}
+		switch {
+		case w.now()-cp.CurrentAge() > w.asked:
+		case cp.Record == nil: // an earlier fetch may yet bring a copy
+			settled = false
+		case w.judge(cp.Record, s) && s.ByKey(): // the member may have further variants
+			settled = false
+		}
+	}
+	return settled
+}
+
+func (w *withdrawing) size() int {
+	return withdrawingBytes + 3*(len(w.key.Name)+len(w.question.Headers))
+}
+
+// add reports whether it has begun the member's backlog, which the caller must then drain.
+func (all *unanswered) add(member uint64, w *withdrawing) (first bool) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	b := all.byMember[member]
+	if b == nil {
+		b, first = &backlog{waiting: map[backlogKey]*withdrawing{}}, true
+		all.byMember[member] = b
+	}
+	key := backlogKey{w.key, w.isNews}
+	isNew := b.waiting[key] == nil
+	b.remove(key)
+	switch {
+	case b.bytes < maxUnansweredBytes:
+		b.waiting[key] = w
+		b.bytes += w.size()
+		if isNew {
+			all.changed.send()
+		}
+	case !b.overflowed:
+		b.overflowed = true
+		w.opts.Logger.Warn("a member has been away for so long that it may still have responses that the origin has deleted; invalidate the mirror if that matters", "registry", w.key.Registry)
+	}
+	return first
+}
+
+// awaits reports whether a member has yet to answer a question.
+func (all *unanswered) awaits(member uint64) bool {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	return all.byMember[member] != nil
+}
+
+func (b *backlog) remove(key backlogKey) {
+	if w := b.waiting[key]; w != nil {
+		delete(b.waiting, key)
+		b.bytes -= w.size()
+	}
+}
+
+// drain asks a member until its backlog is empty, or it has left the cluster.
+func (all *unanswered) drain(ctx context.Context, cluster memberCluster, member uint64) {
+	for atOnce := 1; ctx.Err() == nil; {
+		batch := all.pick(member, atOnce)
+		if len(batch) == 0 {
+			return
+		}
+		stays := slices.Contains(cluster.Others(), member)
+		var asking sync.WaitGroup
+		var progress atomic.Bool
+		for _, w := range batch {
+			asking.Go(func() {
+				if !stays { // it may have given its copy to a home that had answered before
+					w.askAllLater(cluster)
+				}
+				if !stays || w.askMember(cluster, member) {
+					all.settle(member, w)
+					progress.Store(true)
+				}
+			})
+		}
+		asking.Wait()
+		atOnce = maxAskedAtOnce
+		if !progress.Load() {
+			atOnce = 1
+			_ = retry.Sleep(ctx, unansweredPause) // the loop notices the end too
+		}
+	}
+}
+
+// pick returns random withdrawals, so that none holds up the others. If it returns none, the backlog has ended.
+func (all *unanswered) pick(member uint64, most int) (batch []*withdrawing) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	for _, w := range all.byMember[member].waiting {
+		if len(batch) == most {
+			break
+		}
+		batch = append(batch, w)
+	}
+	if len(batch) == 0 {
+		delete(all.byMember, member)
+		all.changed.send()
+	}
+	return batch
+}
+
+func (all *unanswered) settle(member uint64, w *withdrawing) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	b, key := all.byMember[member], backlogKey{w.key, w.isNews}
+	if b.waiting[key] == w {
+		b.remove(key)
+	}
+}
+
+// The questions that wait for a member are on disk too, so that they outlast a restart. They lose the
+// client's headers there, because any of those may be a secret.
+
+// unansweredKey is the key under which the store keeps the questions, see listKey.
+const unansweredKey = "/withdrawals"
+
+// A keptQuestion is a withdrawing as the disk has it.
+type keptQuestion struct {
+	Member     uint64 `json:"member"`
+	Registry   string `json:"registry"`
+	Provenance string `json:"provenance"`
+	Name       string `json:"name"`
+	Asked      int64  `json:"asked"` // Unix ms
+	IsNews     bool   `json:"news,omitempty"`
+	mirror.Withdrawal
+}
+
+// keepUnanswered asks the questions from before the restart again. Then it writes those that wait
+// until the disk closes, and once more then, when no question is under way.
+func (ms *mirrors) keepUnanswered() {
+	d := ms.disk
+	kept, _ := d.store.Identity(unansweredKey) // a store that fails has no questions
+	if kept != "" && !ms.restoreUnanswered(kept) {
+		return
+	}
+	for closing := false; !closing; {
+		select {
+		case <-ms.unanswered.changed:
+		case <-d.quit:
+			closing = true
+		}
+		text := ms.unanswered.encode(d.moment())
+		if text == kept {
+			continue
+		}
+		kept = text
+		err := d.store.SetIdentity(unansweredKey, text)
+		if err != nil {
+			d.warn("deletions for absent members not written to disk", err)
+		}
+		_ = retry.Sleep(d.ctx, unansweredPause) // each write has all questions, so a burst shares one
+	}
+}
+
+// encode returns the questions, or "" if there are none.
+func (all *unanswered) encode(m moment) string {
+	var list []keptQuestion
+	all.mu.Lock()
+	for member, b := range all.byMember {
+		for _, w := range b.waiting {
+			if hasSecret := w.up.shown(w.key.Name) != w.key.Name; !hasSecret {
+				list = append(list, keptQuestion{member, w.key.Registry, w.up.naming().Provenance, w.key.Name, m.ms(w.asked), w.isNews, w.says})
+			}
+		}
+	}
+	all.mu.Unlock()
+	if len(list) == 0 {
+		return ""
+	}
+	data, _ := json.Marshal(list) // it has only texts and numbers
+	return string(data)
+}
+
+// restoreUnanswered waits until the node knows its members. It reports false if the cache closes first.
+func (ms *mirrors) restoreUnanswered(text string) bool {
+	for len(ms.members().Others()) == 0 && !ms.synced() {
+		if retry.Sleep(ms.ctx, unansweredPause) != nil {
+			return false
+		}
+	}
+	var list []keptQuestion
+	err := json.Unmarshal([]byte(text), &list)
+	if err != nil {
+		ms.disk.warn("deletions for absent members not read from disk", err)
+	}
+	m := ms.disk.moment()
+	for _, q := range list {
+		if w := ms.withdrawingOf(q, m); w != nil {
+			w.askLater(q.Member)
+		}
+	}
+	ms.unanswered.changed.send()
+	return true
+}
+
+// withdrawingOf returns nil if the node no longer asks the origin that has withdrawn the response.
+func (ms *mirrors) withdrawingOf(q keptQuestion, m moment) *withdrawing {
+	u := ms.ups.Load().byName[q.Registry]
+	if !u.mayHold(q.Name) {
+		return nil
+	}
+	names := u.naming()
+	if names == nil || names.Provenance != q.Provenance && !slices.Contains(names.Earlier, q.Provenance) {
+		return nil
+	}
+	ctx, whole := names.WithTicketOfName(u.ctx, q.Name)
+	w := ms.newWithdrawing(ctx, u, registry.Key{Registry: u.Name, Name: q.Name}, m.at(q.Asked), q.Withdrawal)
+	w.isNews = q.IsNews
+	description := ""
+	if whole {
+		w.doubt(ctx)
+		description = names.Describe(ctx, q.Name)
+	}
+	w.setQuestion(description)
+	return w
 }

@@ -2,9 +2,13 @@ package cache
 
 import (
 	"context"
+	"iter"
 	"slices"
 	"strings"
+	"sync"
 	"time"
+
+	"github.com/cespare/xxhash/v2"
 
 	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/registry"
@@ -239,4 +243,97 @@ func (c *core) noteNamesChanged(u *upstream) {
 	u.list.changedIndex = c.clock.Next(0)
 	u.list.mu.Unlock()
 	c.subs.NotifyList(u.Name)
+}
+
+// nameViews give lists an index of their own for callers who may read only some
+// names. With that of the whole list, such a caller would learn when any other name
+// comes or goes.
+type nameViews struct {
+	clock *registry.Clock
+
+	mu   sync.Mutex // protects seen
+	seen map[nameView]nameState
+}
+
+// mostViews bounds how many views are remembered. One that was forgotten gets a new
+// index, so that its callers look at the list once more.
+const mostViews = 1024
+
+// A nameView is a list as some callers see it.
+type nameView struct {
+	reads, registry string
+	kind            registry.Kind
+}
+
+// A nameState is the index of a view, with the hash of its names and the index that
+// the whole lists had then.
+type nameState struct{ whole, hash, index uint64 }
+
+// listedNames are the names that one registry lists for a query.
+type listedNames struct {
+	u     *upstream
+	names []string
+}
+
+// index returns the index of the view that q asks for. whole is that of the lists
+// which it is a part of. Only if that has changed, the names are looked through.
+func (v *nameViews) index(q *registry.NamesQuery, whole uint64, lists []listedNames) uint64 {
+	key := nameView{q.Reads.String(), q.Registry, q.Kind}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	state, known := v.seen[key]
+	if known && whole <= state.whole {
+		return state.index
+	}
+	h := xxhash.New()
+	for _, list := range lists {
+		for _, name := range list.names {
+			if list.u.covers("", name) && q.Reads.Allow(list.u.Name, name) {
+				_, _ = h.WriteString(list.u.Name + "\x00" + name + "\x00") // a hash takes everything
+			}
+		}
+	}
+	if hash := h.Sum64(); !known || hash != state.hash {
+		state.hash, state.index = hash, v.clock.Next(hash)
+	}
+	state.whole = whole
+	if len(v.seen) >= mostViews {
+		clear(v.seen)
+	}
+	v.seen[key] = state
+	return state.index
+}
+
+// KnownNames yields the keys that a registry has listed or whose record is in memory, some of them
+// twice, and for each whether its registry ignores case. It asks no registry.
+func (c *Cache) KnownNames() iter.Seq2[registry.Key, bool] {
+	return func(yield func(registry.Key, bool) bool) {
+		ups := c.ups.Load()
+		merges := slices.DeleteFunc(slices.Clone(ups.all), func(u *upstream) bool { return !u.merges() })
+		yieldAll := func(u *upstream, name string) bool {
+			for _, m := range merges {
+				if slices.Contains(m.parts, u) && !yield(registry.Key{Registry: m.Name, Name: name}, u.can.FoldCase) {
+					return false
+				}
+			}
+			return yield(registry.Key{Registry: u.Name, Name: name}, u.can.FoldCase)
+		}
+		for _, u := range ups.all {
+			list := u.list.newest.Load()
+			if list == nil {
+				continue
+			}
+			for _, name := range list.names {
+				if !yieldAll(u, name) {
+					return
+				}
+			}
+		}
+		for e := range c.mem.all() {
+			u := ups.byName[e.key.Registry]
+			if u != nil && e.rec != nil && !yieldAll(u, e.key.Name) {
+				return
+			}
+		}
+	}
 }

@@ -3,14 +3,17 @@ package cache
 import (
 	"context"
 	"errors"
+	"io"
 	"slices"
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/cache/internal/loans"
+	"github.com/edgecache/edgecache/cache/internal/upkeep"
 	"github.com/edgecache/edgecache/internal/model/ask"
 	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/mirror"
+	"github.com/edgecache/edgecache/mirror/bodies"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -243,7 +246,7 @@ func (p *parent) firsthandLocked(u *upstream, f *found) bool {
 		return false
 	case u.can.Exact: // a later response was made for another request
 		return !f.hit && !f.stale
-	default: // a later write must not fail the leaf's lookup, see records_overtaken.go
+	default: // a later write must not fail the leaf's lookup, see records.go
 		return max(e.mode(), p.gens.WorstModeSince(e.key, tagsOf(e.rec), e.asOf)) == registry.ModeHard
 	}
 }
@@ -345,4 +348,169 @@ func (p *parent) listForLeaf(u *upstream, q ask.Question, patterns []string) ask
 		a.Names, a.Tags = nil, nil
 	}
 	return a
+}
+
+// A long body that is in its record goes to a leaf like one that is a file: the answer refers to it.
+// So it streams to the leaf's clients, and crosses the link only if one of them wants it. Its id is a
+// hash, by which a leaf that has the body needs only the new headers.
+
+const (
+	// leastReferred is the length from which a body is worth the round trip that asks for it.
+	leastReferred = 16 << 10
+	// Loans may keep a quarter of Options.Memory, or leastLent bytes if that is more.
+	leastLent = 16 << 20
+)
+
+// documentID returns the id by which leaves read the body in a record, or "" if they get it with the
+// record. rec may be nil.
+func documentID(rec *registry.Record) string {
+	isResponse := rec != nil && rec.Kind == registry.KindResponse
+	if !isResponse || len(rec.Document) < leastReferred || len(rec.Document) > bodies.Short {
+		return ""
+	}
+	return bodies.DocumentID(rec.Key, rec.Document)
+}
+
+// Referring returns a record as a leaf gets it that can read bodies. rec may be nil.
+func (c *Cache) Referring(rec *registry.Record) *registry.Record {
+	id := documentID(rec)
+	if id == "" || !c.asParent.lend(id, rec) && c.InMemory(rec.Key) != rec {
+		return rec
+	}
+	return referTo(id, rec)
+}
+
+func (p *parent) lend(id string, rec *registry.Record) bool {
+	return p.loans.Lend(id, rec, max(int(p.mem.limit.Load()/4), leastLent))
+}
+
+// releaseDocument makes what a lookup has found refer to its body, which becomes a loan or else a file.
+// The answers to a burst wait for the link, and would all keep bodies for which memory has no room.
+func (p *parent) releaseDocument(q ask.Question, f *found) {
+	rec := f.entry.record()
+	if rec != nil && rec.Key != q.Key {
+		rec = mirror.Renamed(rec, q.Name)
+	}
+	if q.Have == recordDigest(rec) {
+		return
+	}
+	id := documentID(rec)
+	if id != "" && (p.lend(id, rec) || p.mirrors.bodies.Park(q.Key, id, rec.Document, mostPatience)) {
+		f.entry, f.rec = f.entry.clone(), referTo(id, rec)
+		f.entry.rec = f.rec
+	}
+}
+
+func referTo(id string, rec *registry.Record) *registry.Record {
+	head := mirror.WithBody(rec, mirror.Body{ID: id, Length: int64(len(rec.Document))})
+	head.Seal(rec.Index)
+	return head
+}
+
+// withHeldDocument is the reverse of [Cache.Referring], if held has the body. Both may be nil.
+func withHeldDocument(rec, held *registry.Record) *registry.Record {
+	if id := mirror.BodyOf(rec).ID; id != "" && id == documentID(held) {
+		return withDocument(rec, held.Document)
+	}
+	return rec
+}
+
+// openDocument returns a body to which [Cache.Referring] has referred, or nil.
+func (p *parent) openDocument(key registry.Key, id string, offset int64) io.ReadCloser {
+	rec := p.loans.Collect(id)
+	if rec == nil {
+		if rec = p.mem.peek(key).record(); rec == nil || documentID(rec) != id {
+			return nil
+		}
+	}
+	if rec.Key != key || offset < 0 || offset > int64(len(rec.Document)) {
+		return nil
+	}
+	body, _ := p.mirrors.bodies.OpenDocument(rec.Document, offset) // without memory it is missing, and the leaf's request passes
+	return body
+}
+
+// A leaf keeps the names that its parent does, and gets the parent's own copies of them. So its
+// sweep costs the registry nothing, and makes no name count as in use.
+
+// prepareSpare is Prepare for a name that both nodes keep as a spare copy.
+func (p *parent) prepareSpare(ctx context.Context, u *upstream, q ask.Question, wait bool, until time.Duration) func() ask.Answer {
+	cp, e := p.sweeper.copyOf(u, q.Name)
+	fetches := p.fetchesForLeaf(u, &cp, q) && !u.backingOff(e, p.now())
+	if !wait && (fetches || !e.known()) {
+		return nil
+	}
+	if !e.known() {
+		e = p.entries.recall(ctx, u, q.Name)
+	}
+	f := &found{class: classFound}
+	if fetches {
+		out, _, _ := p.fetchNow(ctx, u, q.Name, wanted{seen: e, spare: q.Spare && u.heir != nil}, until)
+		if out.entry.known() {
+			e = out.entry
+		}
+	}
+	if e == nil || !p.evaluate(u, e, p.now()).Servable() {
+		return failing(q.Key, ask.Failure{Cause: ask.Busy})
+	}
+	f.entry = e
+	p.entries.shed(u, e)
+	return func() ask.Answer { return p.answerLeaf(u, q, f) }
+}
+
+// fetchesForLeaf reports whether a leaf has to get more than the copy that this node has. A leaf
+// of 4cdbddcb would ask for an old one again and again.
+func (p *parent) fetchesForLeaf(u *upstream, cp *upkeep.Copy, q ask.Question) bool {
+	switch {
+	case q.Spare && u.heir == nil:
+		return cp.State == upkeep.Changed || p.sweeper.sweepOf(u).LoadsAtOnce(cp)
+	case cp.State == upkeep.Held:
+		askedLately := q.Spare && p.now() < cp.Fetched+u.rest()/2
+		swept := q.Spare && u.sparesAll() // the members' copy may be no younger
+		return p.now() >= cp.Due-u.rest()/2 && !askedLately && !swept
+	}
+	return cp.State != upkeep.Settled
+}
+
+// rests reports whether an entry is stale only because it is a spare copy. A leaf sees that by its
+// age, and would take the word "stale" for an outage.
+func (p *parent) rests(u *upstream, e *entry, v freshness.Verdict, now time.Duration) bool {
+	onlyOld := v.Reason == freshness.PastTTL || v.Reason == freshness.FromDisk
+	isSpare := u.spares(e.key.Name) || u.lacksTTL(e)
+	if !onlyOld || !isSpare || e.flags.Load()&woken != 0 {
+		return false
+	}
+	return p.synced() && !u.failing(e) && !p.inUse(u, e, now)
+}
+
+// prepareRun is Prepare for a run, see leaf_refresh.go. It causes no call to a registry.
+func (p *parent) prepareRun(ctx context.Context, u *upstream, q ask.Question, patterns []string) func() ask.Answer {
+	if u.heir != nil {
+		p.leaf.confirmRun(ctx, u, q.Name, q.Through)
+	}
+	return func() ask.Answer {
+		differs := failing(q.Key, ask.Failure{Cause: ask.Overrun})
+		out := ask.Answer{Key: q.Key, Shape: q.Shape, Same: true, Confirmed: forever}
+		sum, end := uint64(0), time.Duration(forever)
+		for _, e := range p.heldRun(u, q.Name, q.Through) {
+			if !registry.MatchAny(patterns, e.key.Name) {
+				continue
+			}
+			if u.heir == nil { // a client of the leaf reads it
+				e.countMiss(p.now())
+			}
+			a := p.answerLeaf(u, ask.Question{Key: e.key}, &found{class: classFound})
+			stale := a.Stale || a.Confirmed+a.Fresh <= p.now()
+			if a.Record == nil || stale || a.Partial {
+				return differs()
+			}
+			sum, end = mixRecord(sum, a.Record), min(end, a.Confirmed+a.Fresh)
+			out.Confirmed, out.Carried = min(out.Confirmed, a.Confirmed), max(out.Carried, a.Carried)
+		}
+		if sum != q.Have || end == forever {
+			return differs()
+		}
+		out.Fresh = end - out.Confirmed
+		return out
+	}
 }

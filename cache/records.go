@@ -3,10 +3,12 @@ package cache
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/cache/internal/health"
+	"github.com/edgecache/edgecache/cache/internal/precedence"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -348,4 +350,283 @@ func (m *recordMode) answerMissInPause(u *upstream, q *registry.Query, e *entry,
 		m.startFetch(u, q.Name, wanted{seen: mustFetch, try: true})
 	}
 	return gate, true
+}
+
+// answerStale answers from an entry that is not fresh, but may be served.
+// Depending on its state, it waits for a fetch first, lets one run in the
+// background, or starts none.
+func (m *recordMode) answerStale(ctx context.Context, u *upstream, q *registry.Query, e *entry, v freshness.Verdict, now, until time.Duration, f *found) {
+	switch {
+	case q.OnlyCached && e.windows.Ended(v.Age) && !u.failing(e):
+		f.notCached(u, q)
+		return
+	case q.OnlyCached:
+		f.serveStale(e, v, now, 0)
+		return
+	case e.empties > 0 && now < e.nextTry && e.mode() == registry.ModeNone:
+		f.serveStale(e, v, now, 0) // the refresher asks again when Policy.Empty says so
+		return
+	case e.unsynced && u.backingOff(e, now):
+		f.serveStale(e, v, now, 0)
+		return
+	}
+	if gate := m.admit(u, q, true, u.backoffOf(e), now); gate != health.Go {
+		m.answerStaleInPause(ctx, u, q, e, v, gate, now, until, f)
+		return
+	}
+	wait := until
+	if e.flags.Load()&woken != 0 && e.mode() <= registry.ModeSoft && !e.windows.Ended(v.Age) {
+		wait = min(until, now+m.confirmWait(u, v, now))
+	} else if v.State == freshness.Stale {
+		wait = min(until, now+m.verifyWait(u))
+		if u.policy.Verify == 0 || e.mode() == registry.ModeSoft {
+			m.fetchSoon(u, e.key.Name, e)
+			f.serveStale(e, v, now, registry.DetailSWR)
+			return
+		}
+	} else if u.standsIn(e, now) {
+		wait = min(until, now+m.verifyWait(u))
+	}
+	waiting, stop := m.unlessSilent(ctx, u, e, now, wait)
+	defer stop()
+	out, collapsed, ended := m.fetchNow(waiting, u, e.key.Name, wanted{seen: e, used: !f.atRest, client: clientOf(q), until: until}, wait)
+	if !ended && out.err == nil {
+		u.noteWait(health.Waited{Since: now}, m.now())
+	}
+	late := !ended || isLate(out.err)
+	switch {
+	case ended && out.err == nil && m.answerFromFetch(u, out, f):
+		f.collapsed, f.fwd = collapsed, registry.ForwardStale
+	case !late:
+		m.fallBack(u, e, now-v.Age, registry.DetailSIE, out.err, f)
+	case v.State == freshness.Stale:
+		m.fallBack(u, e, now-v.Age, registry.DetailSWR|registry.DetailVerifyTimeout, out.err, f)
+	default:
+		m.fallBack(u, e, now-v.Age, registry.DetailSIE|registry.DetailVerifyTimeout, out.err, f)
+	}
+}
+
+// answerStaleInPause answers from e while its name or its registry fails. Only a lookup that looks for
+// the registry's return waits for a fetch, and only briefly.
+func (m *recordMode) answerStaleInPause(ctx context.Context, u *upstream, q *registry.Query, e *entry, v freshness.Verdict, gate health.Gate, now, until time.Duration, f *found) {
+	w := wanted{seen: mustFetch, try: gate.Tries()}
+	switch {
+	case gate == health.Hold:
+		if !u.backingOff(e, now) && m.peers.asksOwner(u, e.key.Name) { // the owner's breaker may allow a call
+			m.startFetch(u, e.key.Name, w)
+		}
+	case gate == health.TryBehind || e.mode() == registry.ModeSoft:
+		m.startFetch(u, e.key.Name, w)
+	default:
+		w.used, w.client, w.until = !f.atRest, clientOf(q), until
+		out, collapsed, ended := m.fetchNow(ctx, u, e.key.Name, w, min(until, now+m.verifyWait(u)))
+		if ended && out.err == nil && m.answerFromFetch(u, out, f) {
+			f.collapsed, f.fwd = collapsed, registry.ForwardStale
+			return
+		}
+		m.fallBack(u, e, now-v.Age, registry.DetailSIE, out.err, f)
+		return
+	}
+	f.serveStale(e, v, now, registry.DetailSIE)
+}
+
+// fallBack answers from e after a fetch that brought nothing in time. It looks
+// at the state of e again, since a hard invalidation may have come meanwhile. The
+// age still counts from confirmed, because a watch that has replaced e meanwhile
+// confirms only the new entry.
+func (m *recordMode) fallBack(u *upstream, e *entry, confirmed time.Duration, d registry.Details, err *registry.UpstreamError, f *found) {
+	now := m.now()
+	m.updateMark(u, e)
+	facts := u.factsOf(e, now)
+	facts.Age, facts.Watched = max(facts.Age, now-confirmed), false
+	facts.Failing = u.failing(e) || err != nil && !isLate(err)
+	// A value that has expired needs a registry that fails or hangs. A caller in a
+	// hurry, or a rate that is used up, is not enough.
+	permitted := !facts.Ended(facts.Age) || facts.Failing
+	if !permitted && err == nil {
+		permitted = m.fetchHangs(u, e.key)
+	}
+	switch v := u.freshness.Evaluate(&facts); {
+	case v.Servable() && permitted:
+		f.serveStale(e, v, now, d)
+	case err != nil:
+		f.fail(err, err.RetryAfter)
+	case e.mode() < registry.ModeHard:
+		f.fail(u.tooSlow(), 0)
+	default:
+		f.fail(&registry.UpstreamError{Registry: u.Name, Err: errOverrun}, 0)
+	}
+}
+
+// fetchHangs reports whether the flight of a key has outlasted the registry's timeout.
+func (m *recordMode) fetchHangs(u *upstream, key registry.Key) bool {
+	m.order.Lock()
+	defer m.order.Unlock()
+	f := m.flights[key]
+	return f != nil && m.now()-f.started >= u.Timeout
+}
+
+// confirmWithin is how long a lookup waits for the confirmation of a spare copy that it may serve
+// meanwhile. The copy may be minutes old, so Policy.Verify would be too short for a far registry.
+const confirmWithin = time.Second
+
+// lacksTTL reports whether e is a spare copy that has no TTL, because nobody would hear of a change.
+// A leaf sees that only by the windows that its parent gives.
+func (u *upstream) lacksTTL(e *entry) bool {
+	return u.hasTTLs && e.rec != nil && e.windows.Fresh == 0
+}
+
+// wake notes a lookup of an entry that may not be fresh. If that was a spare copy, lookups wait for
+// its confirmation from now on.
+func (c *core) wake(u *upstream, q *registry.Query, e *entry, now time.Duration) {
+	rested := u.sparesAll() && u.spares(e.key.Name) && !c.inUse(u, e, now)
+	if rested || u.lacksTTL(e) {
+		e.flags.Or(woken)
+	}
+	e.forgetVisits(u, now)
+	if !q.Tentative { // the same client will ask again at once
+		e.countVisit()
+	}
+	e.used.Store(int64(now))
+}
+
+// confirmWait returns how long they do.
+func (m *recordMode) confirmWait(u *upstream, v freshness.Verdict, now time.Duration) time.Duration {
+	switch {
+	case m.seemsDown(u, now):
+		return m.verifyWait(u)
+	case v.State == freshness.Fallback:
+		return maxLookup
+	case u.policy.Verify == 0:
+		return 0
+	}
+	return max(confirmWithin+m.travel(), m.verifyWait(u))
+}
+
+// answerGlance answers from a spare copy if the node itself only looks through what it holds, and
+// reports whether it did. One such reading must not have every name watched.
+func (c *core) answerGlance(u *upstream, q *registry.Query, e *entry, v freshness.Verdict, f *found) bool {
+	usable := v.Servable() && v.Within(q.MaxAge) && !e.windows.Ended(v.Age)
+	atRest := u.lacksTTL(e) || c.isSpare(u, e, c.now())
+	if !q.OnlyCached || !usable || !atRest {
+		return false
+	}
+	f.serve(e, v)
+	f.hit, f.stale = true, v.State != freshness.Fresh
+	return true
+}
+
+func (m *recordMode) scan(_ context.Context, u *upstream, q *registry.Query, e *entry, v freshness.Verdict, _, _ time.Duration) (f found, ok bool) {
+	ok = m.answerGlance(u, q, e, v, &f)
+	return f, ok
+}
+
+// A lookup passes the registries that lack its name before it reaches the one that has it, and asks
+// all parts of a merge. One that hangs must not hold up the names of the others. So the lookup waits
+// only briefly for it, and goes on with a partial answer while the fetch continues.
+//
+// A registry that is only slow may have the name, and would win. It is passed over only if it has
+// denied the name before, if its calls fail, or if a poll takes longer than clients wait.
+
+// missUntil returns the cache time until which a lookup waits for a registry of which it has no answer.
+// e is the entry that memory has, or nil, and until is the end of the lookup's own time.
+func (m *recordMode) missUntil(ctx context.Context, u *upstream, q *registry.Query, e *entry, now, until time.Duration) time.Duration {
+	others := m.ups.Load().besides(u, q)
+	if len(others) == 0 || e.record() != nil || u.listed(q.Name) {
+		return until
+	}
+	denied := q.MaxAge < 0 && u.hasDenied(e)
+	outlastsClients := u.polled && u.health.Silence.Length(now) >= health.ClientPatience
+	wait := m.verifyWait(u)
+	switch {
+	case u.fails(now), outlastsClients, denied && m.seemsDown(u, now):
+	case denied:
+		wait = max(wait, confirmWithin+m.travel())
+	default:
+		return until
+	}
+	if now+wait < until && slices.ContainsFunc(others, func(other *upstream) bool { return m.canAnswer(ctx, other, q.Name, now, until) }) {
+		return now + wait
+	}
+	return until
+}
+
+// hasDenied reports whether the registry lacked a name when the node last heard of it, and no
+// invalidation has come since. e is the name's entry, or nil if the list lacks the name.
+func (u *upstream) hasDenied(e *entry) bool {
+	if e.denied() {
+		return e.mode() == registry.ModeNone
+	}
+	s := u.list.newest.Load()
+	return s != nil && !s.partial && !s.reshaped && u.list.current()
+}
+
+// canAnswer reports whether the node has a record of a name in a registry, or will probably get one.
+func (m *recordMode) canAnswer(ctx context.Context, u *upstream, name string, now, until time.Duration) bool {
+	if u.listed(name) && !m.seemsDown(u, now) {
+		return true
+	}
+	e := m.mem.peek(registry.Key{Registry: u.Name, Name: name})
+	if e == nil && !u.lacks(name, now) {
+		e, _ = m.disk.lookup(ctx, u, name, false, until)
+	}
+	return e.record() != nil && m.evaluate(u, e, now).Servable()
+}
+
+// besides returns the registries that can answer a lookup while u is down: the other parts of
+// its merge, and the registries after it.
+func (us *upstreams) besides(u *upstream, q *registry.Query) (others []*upstream) {
+	order, _ := us.named(q.Registry, q.Reads) // a reload may have removed it
+	i := slices.IndexFunc(order, func(o *upstream) bool { return o == u || o.has(u) })
+	if i < 0 {
+		return nil
+	}
+	if order = order[i:]; order[0].FailOnDown {
+		order = order[:1]
+	}
+	for _, o := range order {
+		if !o.answers(q) || q.Registry == "" && !o.joins(q.Kind) {
+			continue
+		}
+		for _, part := range o.listers() {
+			if part != u && part.covers("", q.Name) {
+				others = append(others, part)
+			}
+		}
+	}
+	return others
+}
+
+// Each write is a hard invalidation, and a counter or a busy service may change faster than it can
+// be fetched. Its lookups would never end if they took no answer that an invalidation has overtaken.
+// So from its second flight on, a lookup takes such an answer, as stale. The lookup began before
+// the change, so the registry itself could have given it the same. The answer is not stored.
+//
+// A mirror must not send a request twice, so there the first flight counts: see outcome.firsthand.
+
+// purgedInFlightLocked reports whether a hard invalidation covers a reply, and came after the flight began.
+func (m *recordMode) purgedInFlightLocked(u *upstream, f *flight, r *reply, have *registry.Record, asOf registry.Position) bool {
+	_, why := m.decideLocked(u, f.key, nil, r, have, asOf)
+	return why == precedence.Purged && asOf >= f.asOf
+}
+
+// unstoredLocked returns the outcome of a reply that no later lookup may get.
+func (m *recordMode) unstoredLocked(key registry.Key, held *entry, r *reply, have *registry.Record, asOf registry.Position) outcome {
+	n := &entry{staleReasons: &noReasons, key: key, asOf: asOf, confirmed: r.confirmedAt(), by: r.provenance()}
+	switch {
+	case r.absent:
+		n.index = m.clock.Next(0)
+	case r.unchanged:
+		n.rec, n.index = have, have.Index
+	default:
+		n.rec = m.entries.indexedLocked(held, *r)
+		n.index = n.rec.Index
+	}
+	n.raise(registry.ModeHard)
+	return outcome{result: "failed", overtaken: n}
+}
+
+// timelyLocked reports whether no hard invalidation covers what a flight has stored. e may be nil.
+func (m *recordMode) timelyLocked(e *entry) bool {
+	return e != nil && m.modeOfLocked(e) < registry.ModeHard
 }

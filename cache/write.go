@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/edgecache/edgecache/registry"
 )
@@ -173,4 +175,171 @@ func (w *writeCounters) count(err error) {
 
 func (w *writeCounters) stats() WriteStats {
 	return WriteStats{w.done.Load(), w.conflict.Load(), w.refused.Load(), w.failed.Load(), w.unknown.Load(), w.unconfirmed.Load()}
+}
+
+const (
+	// cutOffAfter is how long a write has to lack a majority before later writes stop
+	// waiting. A leaf finds another parent in less.
+	cutOffAfter = 5 * time.Second
+	probeEvery  = time.Second
+)
+
+var errCutOff = fmt.Errorf("no majority of the members has confirmed a write for more than %s: %w", cutOffAfter, context.DeadlineExceeded)
+
+// A cutOff is a time in which no write of this node has reached a majority.
+type cutOff struct {
+	mu      sync.Mutex // protects the fields below
+	since   time.Duration
+	probe   string // the id of a recent write, whose confirmation ends that time; "": the node is not cut off
+	probeAt time.Duration
+}
+
+// AwaitWrite waits until all members have the invalidation of a write, or are fenced.
+// A node that is cut off waits only once. Later calls fail at once with
+// [context.DeadlineExceeded], until a majority confirms again.
+func (c *Cache) AwaitWrite(ctx context.Context, id string) (registry.Confirmation, error) {
+	began := c.now()
+	if probe, since := c.cutOff.read(); probe != "" {
+		if !c.lacksMajority(probe) {
+			c.cutOff.end(probe)
+		} else if began-since >= cutOffAfter {
+			c.cutOff.note(id, began)
+			conf, _ := c.Confirmation(id)
+			return conf, errCutOff
+		}
+	}
+	conf, err := c.Await(ctx, id, registry.LevelAll)
+	if err != nil && c.lacksMajority(id) {
+		c.cutOff.note(id, began)
+	}
+	return conf, err
+}
+
+// lacksMajority reports whether an invalidation is still on its way to a majority.
+func (c *Cache) lacksMajority(id string) bool {
+	conf, known := c.Confirmation(id)
+	lacks := len(conf.Confirmed) <= conf.Members/2 || slices.Contains(conf.Pending, registry.PendingMembers)
+	return known && lacks && conf.Refused == ""
+}
+
+func (o *cutOff) read() (probe string, since time.Duration) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.probe, o.since
+}
+
+// note notes a write without a majority. The probe changes, because one invalidation
+// may be lost for good, but not so often that no confirmation can arrive.
+func (o *cutOff) note(id string, began time.Duration) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.probe == "" {
+		o.since = began
+	} else if began-o.probeAt < probeEvery {
+		return
+	}
+	o.probe, o.probeAt = id, began
+}
+
+func (o *cutOff) end(probe string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.probe == probe {
+		o.probe = ""
+	}
+}
+
+// These bound the names in one invalidation, as the API does.
+const (
+	mostGrouped      = 1000
+	mostGroupedBytes = mostGrouped * registry.MaxName
+)
+
+// A writeGroup has the writes that share one invalidation, and so one fsync on each
+// node and one record between them. The write that begins a group invalidates for all.
+type writeGroup struct {
+	names  []registry.Selector // writeGroups.mu protects it while the group is open
+	bytes  int                 // of names; the same holds
+	logged chan struct{}       // closed once this node's journal has answered
+	done   chan struct{}       // closed after the fields below are set
+
+	confirmation registry.Confirmation
+	err          error
+}
+
+// writeGroups are those of one registry. A group stays open until the one before it is
+// logged, so a write that is alone waits for nobody.
+type writeGroups struct {
+	mu   sync.Mutex  // protects the fields below
+	last *writeGroup // nil: there was no write yet
+	open bool        // further writes may join last
+}
+
+// join adds keys to a group. If that begins with them, first is set, and before
+// is the group to wait for, or nil.
+func (gs *writeGroups) join(keys []registry.Selector) (g, before *writeGroup, first bool) {
+	gs.mu.Lock()
+	defer gs.mu.Unlock()
+	if first = !gs.open || len(gs.last.names)+len(keys) > mostGrouped || gs.last.bytes > mostGroupedBytes; first {
+		before = gs.last
+		gs.last, gs.open = &writeGroup{logged: make(chan struct{}), done: make(chan struct{})}, true
+	}
+	gs.last.names = append(gs.last.names, keys...)
+	for _, s := range keys {
+		gs.last.bytes += len(s.Key.Name)
+	}
+	return gs.last, before, first
+}
+
+func (gs *writeGroups) close(g *writeGroup) {
+	gs.mu.Lock()
+	defer gs.mu.Unlock()
+	gs.open = gs.open && gs.last != g
+}
+
+// keysOf returns the keys under which lookups reach a value of u: its own, and those in
+// other registries on the same server.
+func (us *upstreams) keysOf(u *upstream, name string) []registry.Selector {
+	keys := []registry.Selector{{Key: registry.Key{Registry: u.Name, Name: name}}}
+	asked := u.upstreamName(name)
+	for _, o := range us.all {
+		w, ok := o.Source.(registry.Writer)
+		if !ok || o.Name == u.Name || !w.Holds(asked) || !w.Shares(u.Source.(registry.Writer)) {
+			continue
+		}
+		if local, ok := o.localName(asked); ok {
+			keys = append(keys, registry.Selector{Key: registry.Key{Registry: o.Name, Name: local}})
+		}
+	}
+	return keys
+}
+
+// invalidateWritten invalidates a name, and waits for all nodes until the context of
+// the group's first write ends.
+func (c *Cache) invalidateWritten(ctx context.Context, u *upstream, name string) (registry.Confirmation, error) {
+	g, before, first := u.writes.join(c.ups.Load().keysOf(u, name))
+	if !first {
+		<-g.done
+		return g.confirmation, g.err
+	}
+	defer close(g.done)
+	if before != nil {
+		select {
+		case <-before.logged:
+		case <-ctx.Done():
+		}
+	}
+	u.writes.close(g)
+	// A registry that a reload has removed meanwhile would fail the invalidation of all.
+	g.names = slices.DeleteFunc(g.names, func(s registry.Selector) bool {
+		return s.Key.Registry != u.Name && c.ups.Load().byName[s.Key.Registry] == nil
+	})
+	inv := &registry.Invalidation{Mode: registry.ModeHard, Selectors: g.names, By: "a write", Automatic: true}
+	g.err = c.Invalidate(ctx, inv)
+	close(g.logged)
+	// A failed disk does not fail the write: the marks are put there later, and after a restart no entry on it is fresh.
+	if g.err == nil || errors.Is(g.err, registry.ErrNotDurable) {
+		g.confirmation, g.err = c.AwaitWrite(ctx, inv.ID())
+	}
+	return g.confirmation, g.err
 }

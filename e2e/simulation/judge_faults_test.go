@@ -36,7 +36,7 @@ var simulatedFaults = []fault{
 		"n.noteUse(u, held, &r)\n\tn.ownReasons()", "if FAULT && n.rec != nil { n = &entry{staleReasons: &noReasons, key: key, size: charge(key, nil)}; es.disk.enqueueLocked(key, nil, 0) }; OLD"},
 	{"the disk escapes invalidations", "cache/disk_read.go",
 		"m = max(s.Mode, d.gens.ModeSince(s.Key, s.Record.Tags, s.AsOf()))", "OLD; if FAULT { m = s.Mode }"},
-	{"a deletion only asks to verify", "cache/fence_deletion.go",
+	{"a deletion only asks to verify", "cache/fence.go",
 		"f.raiseKeyLocked(us, s, registry.ModeHard, a)", "if FAULT { f.raiseKeyLocked(us, s, registry.ModeVerify, a) } else { OLD }"},
 	{"the disk undoes a deletion", decide,
 		"case arriving.Via == Disk", "OLD && !FAULT"},
@@ -54,13 +54,13 @@ var simulatedFaults = []fault{
 
 // homeFaults are found by the script for homes.
 var homeFaults = []fault{
-	{"a late copy undoes a purge", "cache/homes_take.go",
+	{"a late copy undoes a purge", "cache/mirror_homes_take.go",
 		"reply := t.store(ctx, r, asOf)", "if FAULT { asOf = t.position() }; OLD"},
-	{"a copy that waits for its stream outlasts a purge", "cache/homes_copies.go",
+	{"a copy that waits for its stream outlasts a purge", "cache/mirror_homes.go",
 		"synced := h.opts.Cluster.Synced()", "if FAULT { readAt = h.position() }; OLD"},
-	{"a new response gets no home", "cache/homes_offer.go",
+	{"a new response gets no home", "cache/mirror_homes_offer.go",
 		"lag := placement.Lag(e.windows.Serve)", "if FAULT { return }; OLD"},
-	{"a new member is not filled", "cache/homes_survey.go",
+	{"a new member is not filled", "cache/mirror_homes.go",
 		"case since < p.since", "OLD || FAULT"},
 }
 
@@ -104,7 +104,7 @@ var freezeFaults = []fault{
 		"func (k *Keeper) expire() (pause time.Duration) {", "OLD if FAULT { return 0 };"},
 	{"a change is not kept", "cache/entry_store.go",
 		"if e.known() {\n\t\tes.noteReplacedLocked", "if e.known() && !FAULT {\n\t\tes.noteReplacedLocked"},
-	{"a deletion ends the history", "cache/fence_deletion.go",
+	{"a deletion ends the history", "cache/fence.go",
 		"f.noteDeletedLocked(s.Key, at)", "if !FAULT { OLD }"},
 	{"a hard invalidation leaves a name frozen", "node/freeze/keeper.go",
 		"k.takeOut(selectors, inv.At, inv.Seq == 0)", "if !FAULT { OLD }"},
@@ -118,9 +118,9 @@ var freezeFaults = []fault{
 		"if !has {", "if !has && !FAULT {"},
 	{"a leaf trusts its state", "node/freeze/leaves.go",
 		"n.IsBehind || n.Newest > l.current().Newest", "(OLD) && !FAULT"},
-	{"an end leaves its records frozen", "cache/frozen.go",
+	{"an end leaves its records frozen", "cache/freeze.go",
 		"isReplaced(name) && !wanted[name]", "OLD && !FAULT"},
-	{"an end leaves the index low", "cache/frozen.go",
+	{"an end leaves the index low", "cache/freeze.go",
 		"if least == nil ||", "OLD FAULT ||"},
 }
 

@@ -1,0 +1,662 @@
+package cache
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/edgecache/edgecache/registry"
+)
+
+// Frozen records lie over the answers that clients get. Below them, entries, watches, peers and leaves go on
+// as if nothing were frozen, so the end of a freeze costs no call. The cache does not know why a record is
+// frozen, or for how long: whoever calls [Cache.Freeze] decides that.
+
+// A frozen has the layers of a cache.
+type frozen struct {
+	layers atomic.Pointer[map[string]*layer] // by registry; nil: nothing has ever been frozen
+	behind atomic.Pointer[catchingUp]        // nil: the layers are those of the cluster
+
+	changing sync.Mutex // allows one change at a time
+}
+
+// A layer has the names of one registry that are frozen or have been. Its map and its list never change.
+type layer struct {
+	names  map[string]*frozenName // by their normal spellings
+	listed []string               // the names that were frozen when the layer was made, sorted
+	others *floor                 // of the names that the map lacks; nil: they need none
+	index  atomic.Uint64          // of the list of names
+}
+
+type frozenName struct {
+	rec       atomic.Pointer[registry.Record] // nil: it is no longer frozen
+	confirmed int64                           // Unix ms
+	since     time.Duration                   // the same in cache time, so that a hit reads no second clock
+	floor     atomic.Pointer[floor]           // set before rec is cleared
+}
+
+// A floor is the least index of an answer after a freeze, which is above that of the frozen one.
+type floor struct {
+	index  uint64
+	copies registry.Owner // keeps with a record its copy under the index
+}
+
+func (fr *frozen) layerOf(registryName string) *layer {
+	if all := fr.layers.Load(); all != nil {
+		return (*all)[registryName]
+	}
+	return nil
+}
+
+func (l *layer) find(u *upstream, name string) *frozenName {
+	if l == nil {
+		return nil
+	}
+	return l.names[u.normal(name)]
+}
+
+func (n *frozenName) record() *registry.Record {
+	if n == nil {
+		return nil
+	}
+	return n.rec.Load()
+}
+
+func (u *upstream) normal(name string) string {
+	if u.can.FoldCase {
+		return strings.ToLower(name)
+	}
+	return name
+}
+
+// ownAgeKey marks the context of a lookup whose MaxAge is the node's, and not the client's.
+type ownAgeKey struct{}
+
+// ownAge returns the context in which the node may give q a MaxAge, without getting past a freeze.
+func ownAge(ctx context.Context, q *registry.Query) context.Context {
+	if q.MaxAge >= 0 {
+		return ctx
+	}
+	return context.WithValue(ctx, ownAgeKey{}, true)
+}
+
+// lookupServed is lookupOne for a client.
+func (c *Cache) lookupServed(ctx context.Context, u *upstream, q *registry.Query, now, until time.Duration, f *found) {
+	if u.Kind != registry.KindService {
+		c.lookupOne(ctx, u, q, now, until, f)
+		return
+	}
+	isBehind := c.awaitLayers(ctx, until)
+	l := c.frozen.layerOf(u.Name)
+	n := l.find(u, q.Name)
+	if rec := n.record(); rec != nil && allowsFrozen(ctx, q, n.age(now)) {
+		c.lookupOne(ctx, u, q, now, now, f) // it does not wait, but the name stays in use
+		age := n.age(now)
+		*f = found{class: classFound, rec: rec, index: rec.Index, age: age, ttl: -max(age, time.Second), stale: true, hit: true, details: registry.DetailFrozen}
+	} else if c.lookupOne(ctx, u, q, now, until, f); l != nil {
+		l.lift(n, f)
+	}
+	if isBehind {
+		f.stale, f.ttl, f.details = true, min(f.ttl, 0), f.details|registry.DetailUnsynced
+	}
+}
+
+func (n *frozenName) age(now time.Duration) time.Duration { return max(now-n.since, 0) }
+
+// allowsFrozen is false for a read that only the registry may answer.
+func allowsFrozen(ctx context.Context, q *registry.Query, age time.Duration) bool {
+	return !q.Unfrozen && (q.MaxAge < 0 || age < q.MaxAge || ctx.Value(ownAgeKey{}) != nil)
+}
+
+// lift raises the index of an answer to its floor. n may be nil.
+func (l *layer) lift(n *frozenName, f *found) {
+	least := l.others
+	if n != nil {
+		least = n.floor.Load()
+	}
+	if least == nil || f.class == classDown || f.index >= least.index {
+		return
+	}
+	if f.index = least.index; f.rec == nil {
+		return
+	}
+	lifted, ok := f.rec.Derived(&least.copies).(*registry.Record)
+	if !ok {
+		lifted = f.rec.Derive(&least.copies, f.rec.WithIndex(least.index)).(*registry.Record)
+	}
+	f.rec = lifted
+}
+
+// Freeze makes these the frozen records of a registry, in place of the former ones whose names in lower case
+// begin with prefix. Entry.Verified gives their ages.
+// Clients hear of each name that this changes. The first call for a registry also raises the indexes of all its other
+// names, which may have been frozen before a restart.
+func (c *Cache) Freeze(registryName, prefix string, records []*registry.Entry) {
+	u := c.ups.Load().byName[registryName]
+	if u == nil {
+		return
+	}
+	c.frozen.changing.Lock()
+	defer c.frozen.changing.Unlock()
+	after := &floor{index: c.clock.Next(0)}
+	old, next := c.frozen.layerOf(u.Name), &layer{names: make(map[string]*frozenName, len(records)), others: after}
+	isReplaced := func(name string) bool { return strings.HasPrefix(strings.ToLower(name), prefix) }
+	if old != nil {
+		next.names, next.others, next.listed = maps.Clone(old.names), old.others, slices.DeleteFunc(slices.Clone(old.listed), isReplaced)
+	}
+	var changed []string
+	wanted := make(map[string]bool, len(records))
+	for _, e := range records {
+		name := u.normal(e.Name)
+		if wanted[name] {
+			continue
+		}
+		wanted[name], next.listed = true, append(next.listed, e.Name)
+		if n := next.names[name]; n.record() == nil || n.record().Hash() != e.Record.Hash() || n.confirmed != e.Verified {
+			c.releaseFrozen(n.record())
+			n = &frozenName{confirmed: e.Verified, since: c.now() - time.Since(time.UnixMilli(e.Verified))}
+			n.rec.Store(e.Record.WithIndex(after.index))
+			c.mem.extras.values.Hold(n.record())
+			next.names[name], changed = n, append(changed, e.Name)
+		}
+	}
+	for name, n := range next.names {
+		if rec := n.record(); rec != nil && isReplaced(name) && !wanted[name] {
+			changed = append(changed, rec.Key.Name)
+			c.thaw(n, after)
+		}
+	}
+	if old != nil && len(changed) == 0 {
+		return
+	}
+	slices.Sort(next.listed)
+	all := map[string]*layer{}
+	if former := c.frozen.layers.Load(); former != nil {
+		all = maps.Clone(*former)
+	}
+	all[u.Name] = next
+	next.index.Store(after.index)
+	c.frozen.layers.Store(&all)
+	c.tellFrozen(u, changed)
+}
+
+// Thaw takes out the frozen records that a selector covers and that were confirmed up to a time in Unix ms.
+// It reports whether there were any.
+func (c *Cache) Thaw(s registry.Selector, upTo int64) (some bool) {
+	c.frozen.changing.Lock()
+	defer c.frozen.changing.Unlock()
+	us := c.ups.Load()
+	for _, u := range us.all {
+		l := c.frozen.layerOf(u.Name)
+		var changed []string
+		after := &floor{index: c.clock.Next(0)}
+		for n, rec := range l.covered(us, u, s) {
+			if n.confirmed <= upTo {
+				changed = append(changed, rec.Key.Name)
+				c.thaw(n, after)
+			}
+		}
+		if len(changed) > 0 {
+			some = true
+			l.index.Store(after.index)
+			c.tellFrozen(u, changed)
+		}
+	}
+	return some
+}
+
+// covered yields the frozen names that a selector covers, with their records. l may be nil.
+func (l *layer) covered(us *upstreams, u *upstream, s registry.Selector) iter.Seq2[*frozenName, *registry.Record] {
+	return func(yield func(*frozenName, *registry.Record) bool) {
+		if l == nil || !us.selects(s, u) {
+			return
+		}
+		candidates := l.names
+		if s.ByKey() {
+			candidates = map[string]*frozenName{"": l.find(u, s.Key.Name)}
+		}
+		for _, n := range candidates {
+			if rec := n.record(); rec != nil && (s.ByKey() || us.covers(s, rec.Key, rec.Tags)) && !yield(n, rec) {
+				return
+			}
+		}
+	}
+}
+
+func (c *Cache) thaw(n *frozenName, after *floor) {
+	n.floor.Store(after)
+	c.releaseFrozen(n.rec.Swap(nil))
+}
+
+func (c *Cache) releaseFrozen(rec *registry.Record) {
+	if rec != nil {
+		c.mem.extras.values.Release(rec)
+	}
+}
+
+// mostFrozenNotices is how many names the caches of clients hear of one by one.
+const mostFrozenNotices = 1000
+
+// tellFrozen wakes the clients that follow these names. Leaves hear of a freeze in another way.
+func (c *Cache) tellFrozen(u *upstream, names []string) {
+	c.mem.changes.Add(1)
+	isMany := len(names) > mostFrozenNotices || u.can.FoldCase // a client may have any spelling
+	if isMany {
+		c.notices.add(registry.Notice{Selector: registry.Selector{Key: registry.Key{Registry: u.Name}}, Mode: registry.ModeVerify})
+	}
+	told := make(map[string]bool, len(names))
+	for _, name := range names {
+		key := registry.Key{Registry: u.Name, Name: name}
+		told[u.normal(name)] = true
+		if c.subs.Notify(key); !isMany {
+			c.notices.add(registry.Notice{Selector: registry.Selector{Key: key}, Mode: registry.ModeVerify})
+		}
+	}
+	if u.can.FoldCase {
+		c.subs.NotifyCovered(func(only map[string]bool, name string) bool {
+			return (only == nil || only[u.Name]) && told[u.normal(name)]
+		})
+	}
+	c.subs.NotifyList(u.Name)
+}
+
+// withFrozen adds the frozen names of a registry to the sorted ones that it lists, and includes them in the page.
+func (c *Cache) withFrozen(u *upstream, names []string, page *registry.NamesPage) []string {
+	l := c.frozen.layerOf(u.Name)
+	if l == nil || u.Kind != registry.KindService {
+		return names
+	}
+	page.Index = max(page.Index, l.index.Load())
+	var added []string
+	for _, name := range l.listed {
+		if _, isListed := slices.BinarySearch(names, name); !isListed && l.find(u, name).record() != nil {
+			added = append(added, name)
+		}
+	}
+	if len(added) == 0 {
+		return names
+	}
+	page.Frozen, added = true, append(added, names...)
+	slices.Sort(added)
+	return u.oneSpellingEach(added)
+}
+
+// A catchingUp is a time in which the cluster may have other frozen records than this node.
+type catchingUp struct {
+	done  chan struct{}
+	until atomic.Int64 // the cache time up to which lookups wait; 0: none has come yet
+}
+
+// catchUpWait covers a few round trips, which are enough unless a snapshot has to come.
+const catchUpWait = 500 * time.Millisecond
+
+// FallBehind says that the cluster may have frozen or thawed names which this node has not. Until the result is called,
+// answers about services are those of a node that is not synced. There must be one such call at a time.
+func (c *Cache) FallBehind() (caughtUp func()) {
+	behind := &catchingUp{done: make(chan struct{})}
+	c.frozen.behind.Store(behind)
+	return func() {
+		c.frozen.behind.Store(nil)
+		close(behind.done)
+		c.mem.changes.Add(1)
+	}
+}
+
+// awaitLayers reports whether the node is still behind after a short wait.
+func (c *Cache) awaitLayers(ctx context.Context, until time.Duration) bool {
+	behind := c.frozen.behind.Load()
+	if behind == nil || !c.synced() {
+		return false
+	}
+	behind.until.CompareAndSwap(0, int64(c.now()+catchUpWait))
+	return !c.awaitDone(ctx, behind.done, min(until, time.Duration(behind.until.Load())))
+}
+
+// markRegistry is the registry of a mark. No registry's name has a slash.
+const markRegistry = "/freeze"
+
+// Mark logs and replicates a text as an invalidation that covers nothing, and returns its id for [Cache.Await]. So each
+// node that is synced has heard of it, through [Options.Invalidated] and [MarkOf]. Earlier releases ignore it.
+func (c *Cache) Mark(ctx context.Context, text string) (id string, err error) {
+	inv := &registry.Invalidation{Mode: registry.ModeSoft, Selectors: []registry.Selector{{Key: registry.Key{Registry: markRegistry, Name: text}}}}
+	_, err = c.invalidate(ctx, inv)
+	return inv.ID(), err
+}
+
+// MarkOf returns the text of an invalidation from [Cache.Mark], or "".
+func MarkOf(inv *registry.Invalidation) string {
+	if len(inv.Selectors) == 1 && inv.Selectors[0].Key.Registry == markRegistry {
+		return inv.Selectors[0].Key.Name
+	}
+	return ""
+}
+
+// The cache keeps no history itself. It tells [Options.Replaced] of each record of a service that ends, wherever that
+// is stored. freeze.go lists the current records, and freeze.go has the other half of a freeze.
+
+// endings wait to be told, because nobody may read the disk under the order lock. Later ones queue
+// behind them, so that the history hears of them in their order. The order lock protects the fields.
+type endings struct {
+	disk  *disk // nil: there is none, or it has not been started
+	queue []*ending
+}
+
+// An ending is the end of a service's record. Without a record, former says that the cache had none that it could serve.
+type ending struct {
+	former, next registry.Entry
+	onDisk       bool              // the former record has yet to be read
+	purgedAt     registry.Position // of the last hard invalidation of the name before the end
+	isAnnounced  bool              // it is a deletion that members tell each other, which counts without a former record too
+	isWrite      bool              // it is not known yet what follows
+	told         chan struct{}
+}
+
+// historyPatience is how long a write to the disk waits until the records that it replaces have been read.
+// An invalidation has a client, so it waits only for markPatience.
+const historyPatience, markPatience = 5 * time.Second, time.Second
+
+// noteReplacedLocked tells the history that a service gets another record or, if next is nil, none.
+func (c *core) noteReplacedLocked(key registry.Key, next *registry.Record) {
+	c.noteEndLocked(key, ending{next: registry.Entry{Record: next}})
+}
+
+// noteDeletedLocked does so for a deletion that was seen at a time in Unix ms, or now if that is 0. It must
+// be called before the deletion marks the record, which then looks like one that an operator has purged.
+func (c *core) noteDeletedLocked(key registry.Key, at int64) {
+	c.noteEndLocked(key, ending{next: registry.Entry{Verified: at}, isAnnounced: true})
+}
+
+// noteHardLocked must be called before a hard invalidation marks any record. The history keeps the records
+// that a write or a feed ends. An operator's invalidation erases them, also those that have yet to be told.
+func (c *core) noteHardLocked(us *upstreams, s registry.Selector, isAutomatic bool) {
+	if !isAutomatic {
+		for _, x := range c.endings.queue {
+			if tags := []string{s.Tag}; us.covers(s, x.former.Key, tags) { // a record on disk may have any tag
+				x.former.Record, x.onDisk = nil, false
+			}
+		}
+		return
+	}
+	for _, u := range us.all {
+		switch {
+		case !c.hasHistory(u) || !us.selects(s, u):
+		case !s.ByKey():
+			for _, e := range c.mem.records.All() {
+				if e.key.Registry == u.Name && us.covers(s, e.key, tagsOf(e.rec)) {
+					c.noteEndLocked(e.key, ending{isWrite: true})
+				}
+			}
+		default:
+			names := []string{s.Key.Name}
+			if u.can.FoldCase {
+				names = append(names, c.otherSpellingsLocked(u, s.Key.Name)...)
+			}
+			for _, name := range names {
+				c.noteEndLocked(registry.Key{Registry: u.Name, Name: name}, ending{isWrite: true})
+			}
+		}
+	}
+}
+
+func (c *core) hasHistory(u *upstream) bool {
+	return c.opts.Replaced != nil && u != nil && u.Kind == registry.KindService && !u.merges()
+}
+
+func (c *core) noteEndLocked(key registry.Key, x ending) {
+	u, d := c.ups.Load().byName[key.Registry], c.endings.disk
+	if !c.hasHistory(u) {
+		return
+	}
+	held, isKnown := c.heldLocked(key)
+	if held.record() != nil {
+		mode := c.modeOfLocked(held)
+		if mode < registry.ModeHard && x.next.Record != nil && x.next.Record.Hash() == held.rec.Hash() {
+			return
+		}
+		x.former = c.servable(u, held, mode)
+	}
+	key = registry.Key{Registry: u.Name, Name: strings.Clone(key.Name)}
+	x.former.Key, x.next.Key = key, key
+	if x.next.Verified == 0 {
+		x.next.Verified = time.Now().UnixMilli()
+	}
+	x.onDisk, x.purgedAt = !isKnown, c.gens.KeyGeneration(key)[registry.ModeHard]
+	switch waiting := len(c.endings.queue); {
+	case waiting == 0 && !x.onDisk:
+		c.tellEndLocked(&x)
+	case waiting >= 2*maxWrites || waiting == 0 && !d.spawnLocked(d.tellEndings):
+		x.former.Record = nil // it may have ended before one that waits
+		c.tellEndLocked(&x)
+	default:
+		x.told = make(chan struct{})
+		c.endings.queue = append(c.endings.queue, new(x))
+	}
+}
+
+// heldLocked returns the newest entry of a key that needs no read of the disk, or nil. isKnown is false if the disk may have one.
+func (c *core) heldLocked(key registry.Key) (e *entry, isKnown bool) {
+	d := c.endings.disk
+	if e := c.mem.peek(key); e.known() || d == nil {
+		return e, true
+	}
+	if w := d.findLocked(key); w != nil {
+		return w.entry, true
+	}
+	return nil, d.store.Directory() == 0 || d.lacksLocked(key)
+}
+
+// servable returns the record of an entry and when the registry last confirmed it, unless it would not
+// be served in an outage. mode is that of the invalidations that cover it.
+func (c *core) servable(u *upstream, e *entry, mode registry.Mode) registry.Entry {
+	facts := u.factsOf(e, c.now())
+	facts.Invalidated = mode
+	if v := u.freshness.Evaluate(&facts); e.rec != nil && mode < registry.ModeHard && v.Servable() {
+		return registry.Entry{Key: e.key, Record: e.rec, Verified: time.Now().Add(-v.Age).UnixMilli()}
+	}
+	return registry.Entry{Key: e.key}
+}
+
+func (c *core) tellEndLocked(x *ending) {
+	former, next := x.former.Record, x.next.Record
+	switch {
+	case x.isWrite && former != nil:
+		c.opts.Replaced(x.former, x.former)
+	case former != nil && next != nil && former.Hash() == next.Hash():
+	case former != nil || next != nil || x.isAnnounced:
+		c.opts.Replaced(x.former, x.next)
+	}
+}
+
+// tellEndings reads and tells the endings that wait, until there are none.
+func (d *disk) tellEndings() {
+	d.order.Lock()
+	defer d.order.Unlock()
+	for len(d.endings.queue) > 0 {
+		x := d.endings.queue[0]
+		var s *registry.Stored
+		if x.onDisk {
+			d.order.Unlock()
+			s, _ = d.store.Get(x.former.Key) // a freeze reports the names that it lacks
+			d.order.Lock()
+		}
+		if u := d.ups.Load().byName[x.former.Registry]; x.onDisk && u != nil && s != nil && s.Record != nil && s.Record.Kind == u.Kind {
+			marks := d.gens.WideGeneration(s.Key, s.Record.Tags)
+			marks.Raise(registry.ModeHard, x.purgedAt)
+			mode := max(s.Mode, marks.ModeSince(s.AsOf()), d.gens.UnmarkedModeSince(s.AsOf()))
+			x.former = d.servable(u, d.entryOfStored(u, s, mode), mode)
+		}
+		d.tellEndLocked(x)
+		close(x.told)
+		d.endings.queue[0], d.endings.queue = nil, d.endings.queue[1:]
+	}
+	d.endings.queue = nil
+}
+
+// awaitEndings waits until the history has heard of all records that have ended so far, and reports whether it has.
+func (c *core) awaitEndings(ctx context.Context, patience time.Duration) bool {
+	if c.opts.Replaced == nil {
+		return true
+	}
+	c.order.Lock()
+	var last *ending
+	if n := len(c.endings.queue); n > 0 {
+		last = c.endings.queue[n-1]
+	}
+	c.order.Unlock()
+	return last == nil || c.awaitDone(ctx, last.told, c.now()+patience)
+}
+
+// This file tells the history and the freezes which services the cache has, in memory or on disk.
+
+// ServiceBound returns the stale_if_error of a registry of services. For any other name, its error says what would be right.
+func (c *Cache) ServiceBound(registryName string) (time.Duration, error) {
+	us, names := c.ups.Load(), c.ServiceRegistries()
+	switch u := us.byName[registryName]; {
+	case slices.Contains(names, registryName):
+		return u.policy.StaleIfError, nil
+	case u != nil && u.merges() && u.Kind == registry.KindService:
+		return 0, fmt.Errorf("%s is a merge; one of its parts [%s] expected", registryName, strings.Join(u.Of, ", "))
+	case len(names) == 0:
+		return 0, errors.New("only services have a history, and this node has no registry of that kind")
+	case u != nil:
+		return 0, fmt.Errorf("%s is of kind %s, and only services have a history; one of [%s] expected", registryName, u.Kind, strings.Join(names, ", "))
+	}
+	return 0, fmt.Errorf("there is no registry %q; one of [%s] expected", registryName, strings.Join(names, ", "))
+}
+
+// ServiceRegistries returns the names of the registries that have services of their own.
+func (c *Cache) ServiceRegistries() (names []string) {
+	for _, u := range c.ups.Load().all {
+		if u.Kind == registry.KindService && !u.merges() {
+			names = append(names, u.Name)
+		}
+	}
+	return names
+}
+
+// Covers reports whether a selector covers a record, also through a merge or another spelling.
+func (c *Cache) Covers(s registry.Selector, rec *registry.Record) bool {
+	return c.ups.Load().covers(s, rec.Key, rec.Tags)
+}
+
+// Normal returns the spelling of a key that all its spellings have in common.
+func (c *Cache) Normal(key registry.Key) registry.Key {
+	if u := c.ups.Load().byName[key.Registry]; u != nil {
+		key.Name = u.normal(key.Name)
+	}
+	return key
+}
+
+// Listed returns the normal spellings of the names in a scope that the registry's last list has, or nil without a list. It asks no registry.
+func (c *Cache) Listed(scope registry.FreezeScope) map[string]bool {
+	us, s := c.ups.Load(), scope.Selector()
+	u := us.byName[scope.Registry]
+	if u == nil || u.list.newest.Load() == nil {
+		return nil
+	}
+	names := map[string]bool{}
+	for _, name := range u.list.newest.Load().names {
+		if us.covers(s, registry.Key{Registry: u.Name, Name: name}, nil) && u.covers(u.Kind, name) {
+			names[u.normal(name)] = true
+		}
+	}
+	return names
+}
+
+var errEndingsWait = errors.New("the disk is too slow to give the records that have just changed")
+
+// Records calls visit for the records in a scope that would be served in an outage, each with the time at which the
+// registry last confirmed it, and with the mode soft if the registry may have another one by now. It asks no
+// registry. When it returns, [Options.Replaced] has heard of all records before these.
+func (c *Cache) Records(scope registry.FreezeScope, visit func(*registry.Entry)) error {
+	us, s := c.ups.Load(), scope.Selector()
+	u, seen := us.byName[scope.Registry], map[string]bool{}
+	if u == nil {
+		return nil
+	}
+	add := func(key registry.Key, held *entry, stored *registry.Stored) {
+		if key.Registry != u.Name || seen[key.Name] || !us.covers(s, key, nil) {
+			return
+		}
+		e, mode := c.newest(u, key, held, stored)
+		if e == nil {
+			return
+		}
+		found := c.servable(u, e, mode)
+		isFollowed := u.seesAll() || e.confirmedLive(c.now()) || c.now()-e.confirmedAt() <= u.policy.TTL
+		if seen[key.Name] = true; !isFollowed || mode > registry.ModeNone {
+			found.Mode = registry.ModeSoft
+		}
+		if found.Record != nil {
+			visit(&found)
+		}
+	}
+	c.order.Lock()
+	d := c.endings.disk
+	c.order.Unlock()
+	var err error
+	switch {
+	case d == nil && c.disk != nil:
+		return errClosed
+	case s.ByKey() && !u.can.FoldCase:
+		var stored *registry.Stored
+		if add(s.Key, nil, nil); len(seen) == 0 && d != nil && d.store.Directory() != 0 {
+			stored, err = d.store.Get(s.Key)
+			add(s.Key, nil, stored)
+		}
+	default:
+		// In this order, an entry that is evicted and written meanwhile is found at a later step.
+		for key, e := range c.mem.records.All() {
+			add(key, e, nil)
+		}
+		if d == nil || d.store.Directory() == 0 {
+			break
+		}
+		c.order.Lock()
+		queued := slices.AppendSeq(slices.Collect(maps.Values(d.pending)), maps.Values(d.writing))
+		entries := make([]*entry, len(queued))
+		for i, w := range queued {
+			entries[i] = w.entry
+		}
+		c.order.Unlock()
+		for i, w := range queued {
+			add(w.key, entries[i], nil)
+		}
+		err = d.scanPages(u.Name, nil, func(page []*registry.Stored) error {
+			for _, stored := range page {
+				add(stored.Key, nil, stored)
+			}
+			return nil
+		})
+	}
+	if err == nil && !c.awaitEndings(c.ctx, historyPatience) {
+		err = errEndingsWait
+	}
+	return err
+}
+
+// newest returns the entry of a key, and the mode of the invalidations that cover it. If only the
+// disk knows of the key now, it takes what the caller has found before. Both may be nil.
+func (c *Cache) newest(u *upstream, key registry.Key, held *entry, s *registry.Stored) (*entry, registry.Mode) {
+	c.order.Lock()
+	defer c.order.Unlock()
+	e, isKnown := c.heldLocked(key)
+	if !isKnown {
+		e = held
+	}
+	switch {
+	case e.known():
+		return e, c.modeOfLocked(e)
+	case isKnown || s == nil || s.Record == nil:
+		return nil, registry.ModeNone
+	}
+	mode, _ := c.disk.judgeStoredLocked(u, s, c.gens.Position())
+	return c.disk.entryOfStored(u, s, mode), mode
+}

@@ -1,0 +1,505 @@
+package cache
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/edgecache/edgecache/cache/internal/placement"
+	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/mirror"
+	"github.com/edgecache/edgecache/mirror/bodies"
+	"github.com/edgecache/edgecache/mirror/worth"
+	"github.com/edgecache/edgecache/registry"
+)
+
+const (
+	// queueBytes bounds the memory of all queues. A survey leaves half of it to new responses.
+	queueBytes = 16 << 20
+	// offerGather lets the responses of a burst share a call, and bounds how often one that keeps changing is sent.
+	offerGather = 50 * time.Millisecond
+	// If a home says Later, a response is offered again for offerPatience. A call that has ended no task is followed by offerPause.
+	offerPatience, offerPause = 10 * time.Second, 500 * time.Millisecond
+	// A call may take offerTimeout, and the time for its bodies at slowestLink bytes a second.
+	offerTimeout, slowestLink = time.Minute, 256 << 10
+	// parcelBytes bounds the parcels of one call, in case the responses have grown since they were queued.
+	parcelBytes = 512 << 10
+)
+
+// An offerLane offers responses to one home. Large bodies have their own, so that they hold up no others.
+// So have the second copies of files, which would delay the word that a first one is safe.
+type offerLane struct {
+	laneKey
+	placement.Queue
+	takesParcels bool
+	wake         signal
+}
+
+type laneKey struct {
+	home          uint64
+	large, second bool
+}
+
+func (p *homePlan) queued() (n int) {
+	for _, l := range p.lanes {
+		n += l.Len()
+	}
+	return n
+}
+
+func (p *homePlan) bytes() (n int) {
+	for _, l := range p.lanes {
+		n += l.Bytes()
+	}
+	return n
+}
+
+func (p *homePlan) hasUpTo(ticket uint64) bool {
+	for _, l := range p.lanes {
+		if l.HasUpTo(ticket) {
+			return true
+		}
+	}
+	return false
+}
+
+func (p *homePlan) waits(key registry.Key) bool {
+	for _, l := range p.lanes {
+		if l.Waits(key) {
+			return true
+		}
+	}
+	return false
+}
+
+// add queues a task for the next home of its name after some member, and reports whether there is one. 0 stands for none.
+// A member that leaves goes on to the others.
+func (p *homePlan) add(t placement.Task, large bool, after uint64) bool {
+	most := 2
+	if after != 0 && !p.table.Keeps(p.table.Own().ID) {
+		most = len(p.table.Members())
+	}
+	ranking := p.table.Registry(t.Registry).Ranking(t.Name, most)
+	passed := slices.IndexFunc(ranking, func(m duty.Worker) bool { return m.ID == after })
+	for _, home := range ranking[passed+1:] {
+		if !home.Self {
+			l := p.lanes[laneKey{home.ID, large, ranking[0].Self && (large || t.Size >= bodies.LeastFiled)}]
+			t.Whole = t.Whole && t.Holder != home.ID
+			l.Add(t)
+			l.wake.send()
+			return true
+		}
+	}
+	return false
+}
+
+// isLarge reports whether the body of a record travels apart from it. The record may be one of the disk.
+func isLarge(rec *registry.Record) bool {
+	body := mirror.BodyOf(rec)
+	return body.ID != "" && !bodies.IsFiled(body.Length)
+}
+
+// travels reports whether a record, which may be nil, is one for the homes.
+func (u *upstream) travels(rec *registry.Record) bool {
+	if !u.hasHomes() || rec == nil || staysInMemory(rec) {
+		return false
+	}
+	return !rec.Wishes.NoStore && !u.local(rec.Key.Name) && !mirror.IsPut(rec.Key.Name)
+}
+
+// noteStoredLocked follows each reply that a member has stored in place of held. h may be nil.
+func (h *homes) noteStoredLocked(u *upstream, held *entry, r *reply, out outcome) {
+	e := out.entry
+	if h == nil || !out.stored || r.err != nil || !u.travels(e.record()) {
+		return
+	}
+	lag := placement.Lag(e.windows.Serve)
+	if out.result == "unchanged" && held.mode() == registry.ModeNone && held.confirmed/lag == e.confirmed/lag {
+		return
+	}
+	file, table := mirror.BodyOf(e.rec).ID, h.cluster.Duties()
+	t := placement.Task{Whole: out.result != "unchanged", Fetched: !r.copied && !r.unchanged && u.shareable(e.key.Name, e)}
+	if r.copied {
+		t.Holder = table.Named(r.from)
+	} else if t.Fetched && !held.known() { // see giveOwner
+		t.Holder = h.ownerOf(e.key)
+	}
+	role := h.roleBelow(e.key, t.Holder)
+	// A new version keeps the role of a last copy. Its lender may have it only in memory, on a disk that is too full
+	// to keep it for long, or as an extra copy because of this one.
+	tag := placement.Tag(e.key)
+	inMemory := held.record() != nil && held.mode() != registry.ModeHard
+	hadCopy := (r.replaces || inMemory) && !h.notes.Get(tag).Unwritten
+	offers := !r.copied || role == worth.LastCopy
+	switch {
+	case hadCopy && h.judge(tag, worth.Facts{}).Role == worth.LastCopy:
+		role = worth.LastCopy
+	case r.surplus && role == worth.LastCopy:
+		role, offers = worth.ExtraCopy, false
+	case !r.copied && role != worth.LastCopy:
+		role = worth.SentCopy
+	}
+	h.notes.Edit(tag, func(n *placement.Note) { n.Unwritten = r.surplus && role != worth.LastCopy })
+	h.setRole(e.key, file, t.Holder, role)
+	if offers {
+		h.queue(t, e)
+	}
+}
+
+// queue has a response offered soon. h may be nil.
+func (h *homes) queue(t placement.Task, e *entry) {
+	if h == nil || !h.ups.Load().byName[e.key.Registry].travels(e.rec) {
+		return
+	}
+	t.Key, t.Since = e.key, h.disk.moment().ms(e.lastUse())-markSlack
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.progress.Reopen(t.Since)
+	h.addLocked(h.plan, t, e.rec)
+}
+
+func (h *homes) addLocked(p *homePlan, t placement.Task, rec *registry.Record) {
+	h.homeless.Remove(t.Key)
+	if p.bytes() >= queueBytes {
+		p.overflowed, p.unplaced = true, min(p.unplaced, t.Since)
+		return
+	}
+	h.tickets++
+	t.Ticket, t.Size, t.Last = h.tickets, int(min(lengthOf(rec), bodies.Short))+headBytes, h.leaving.Load()
+	p.add(t, isLarge(rec), 0)
+}
+
+// runLane offers what is queued for a home, until the plan ends.
+func (h *homes) runLane(p *homePlan, l *offerLane) {
+	most := placement.FewOffers
+	if l.large {
+		most = 1
+	} else if l.takesParcels {
+		most = placement.MostOffers
+	}
+	for pause := time.Duration(0); retry.Sleep(p.ctx, pause) == nil; {
+		h.mu.Lock()
+		tasks := l.Next(most)
+		drained := l.IsDrained()
+		h.mu.Unlock()
+		switch {
+		case len(tasks) == 0:
+			l.wake.wait(p.ctx)
+			pause = offerGather
+		case !h.offer(p, l, tasks):
+			pause = offerPause
+		case drained && !l.large:
+			pause = offerGather
+		default:
+			pause = 0
+		}
+	}
+}
+
+// An offering is a task in a call.
+type offering struct {
+	placement.Task
+	entry *entry
+	file  string // the id that a file of its body has
+}
+
+// offer makes one call, and reports whether that has ended any task.
+func (h *homes) offer(p *homePlan, l *offerLane, tasks []placement.Task) (progress bool) {
+	offered, offers := make([]offering, 0, len(tasks)), make([]placement.Offer, 0, len(tasks))
+	timeout, room := offerTimeout, parcelBytes
+	readAt, began := h.position(), h.now()
+	for _, t := range tasks {
+		u := h.ups.Load().byName[t.Registry]
+		e := h.find(u, t.Key)
+		o, file := h.describe(u, e)
+		if o == nil {
+			continue
+		}
+		h.addUse(o, e)
+		o.Fetched, o.Last = t.Fetched, t.Last
+		if short := l.takesParcels && o.Length <= placement.ShortBody && mirror.BodyOf(e.rec).ID == ""; short && !t.Whole {
+			o.CanSend = true
+		} else if short && e.rec.Size() <= room {
+			o.Parcel = h.parcelOf(u, e)
+			room -= len(o.Parcel.Entry)
+		}
+		offered, offers = append(offered, offering{t, e, file}), append(offers, *o)
+		timeout += time.Duration(o.Length/slowestLink) * time.Second
+	}
+	if len(offers) == 0 {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(p.ctx, timeout)
+	defer cancel()
+	var replies []byte
+	var err error
+	if l.takesParcels {
+		replies, err = h.cluster.SendParcels(ctx, l.home, func() []byte { return h.pack(offered, offers, readAt, h.now()-began) })
+	} else {
+		replies, err = h.cluster.OfferTo(ctx, l.home, placement.AppendOffers(nil, offers))
+	}
+	for i, t := range offered {
+		reply := placement.Later
+		if err == nil && len(replies) == len(offered) {
+			reply, t.PutOff = placement.Reply(replies[i]), cmp.Or(t.PutOff, h.now())
+		} else {
+			t.PutOff = 0 // a home that does not answer comes back, or leaves the roster
+		}
+		progress = h.heed(p, l, t, reply) || progress
+		if reply == placement.Declined && t.Fetched && bodies.IsFiled(lengthOf(t.entry.rec)) && h.bodies.Lacks(t.file) { // it was evicted on its way
+			h.writeAgain(t.Key)
+		}
+	}
+	return progress
+}
+
+// heed acts on a home's reply, and reports whether the task has got on.
+func (h *homes) heed(p *homePlan, l *offerLane, o offering, reply placement.Reply) (progress bool) {
+	t, role := o.Task, h.roleBelow(o.Key, l.home)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	switch {
+	case reply == placement.Kept:
+		if p == h.plan && !p.waits(t.Key) { // otherwise this member may have a newer version by now
+			h.setRole(t.Key, o.file, l.home, role)
+		}
+		return true
+	case reply == placement.Declined:
+	case reply == placement.Send && !t.Whole:
+		t.Whole, t.Cold, t.PutOff = true, false, 0
+		l.Add(t)
+		return true
+	case t.PutOff == 0 || h.now()-t.PutOff < offerPatience:
+		l.Add(t)
+		return false
+	default:
+		p.gaveUp, p.unplaced = true, min(p.unplaced, t.Since)
+	}
+	h.setRole(t.Key, o.file, 0, worth.LastCopy)
+	t.PutOff, t.Last = 0, true
+	if role != worth.LastCopy { // the ranking alone would give this copy the wrong role
+		p.unplaced = min(p.unplaced, t.Since)
+	}
+	if !p.add(t, l.large, l.home) {
+		h.homeless.Add(t.Key)
+	}
+	return true
+}
+
+// Package worth says what leaves a full disk first. This file gives it the facts of the cluster: which copies
+// another member has, and which responses are read elsewhere.
+
+// A yieldingStore is a [Store] that tells its size, and can evict some entries before others.
+type yieldingStore interface {
+	MaxBytes() uint64
+	EvictInTurn(groups func() []func(registry.Key) bool)
+}
+
+// roleAmong returns the role of this member's copy if one of its homes that fits a condition has the response.
+func roleAmong(homes []duty.Worker, has func(duty.Worker) bool) worth.Role {
+	own := slices.IndexFunc(homes, func(m duty.Worker) bool { return m.Self })
+	switch other := slices.IndexFunc(homes, has); {
+	case other < 0 || own >= 0 && own <= other:
+		return worth.LastCopy
+	case own >= 0:
+		return worth.SecondCopy
+	}
+	return worth.ExtraCopy
+}
+
+// roleBelow returns the role of this member's copy if a certain other one has the response.
+func (h *homes) roleBelow(key registry.Key, member uint64) worth.Role {
+	return roleAmong(h.cluster.Duties().Registry(key.Registry).Homes(key.Name), func(m duty.Worker) bool { return m.ID == member })
+}
+
+// setRole notes the role that a copy has because of a member. A file that is yet to be written is judged then, see disk.label.
+func (h *homes) setRole(key registry.Key, file string, keeper uint64, role worth.Role) {
+	if role == worth.LastCopy {
+		keeper = 0
+	}
+	tag := placement.Tag(key)
+	h.notes.Edit(tag, func(n *placement.Note) { n.Keeper, n.Role = uint32(keeper), role })
+	h.bodies.Label(file, bodies.Label{Tag: tag})
+}
+
+// judge is [bodies.Options.Judge]. A copy is a last one again as soon as its keeper is gone.
+func (h *homes) judge(tag uint32, f worth.Facts) worth.Facts {
+	n := h.notes.Get(tag)
+	if f.MuchRead = f.MuchRead || n.MuchRead && time.Since(n.Read()) < worth.MuchReadFor; n.Read().After(f.Used) {
+		f.Used = n.Read()
+	}
+	keeps := func(m duty.Member) bool { return uint32(m.ID) == n.Keeper && m.KeepsCopies() }
+	if n.Role != worth.LastCopy && slices.ContainsFunc(h.cluster.Duties().Members(), keeps) {
+		f.Role = n.Role
+	}
+	return f
+}
+
+// yieldingEntries is for [yieldingStore]: the entries that go after the overdue ones, and before those that [homes.due] orders.
+func (h *homes) yieldingEntries() (groups []func(registry.Key) bool) {
+	if !h.keepsAny() {
+		return nil
+	}
+	now := time.Now()
+	for _, tier := range []worth.Tier{worth.Extra, worth.Second} {
+		groups = append(groups, func(key registry.Key) bool {
+			if tier == worth.Second {
+				h.crowded.Store(true)
+			}
+			tag := placement.Tag(key)
+			goes := h.judge(tag, worth.Facts{Used: now}).Tier(now) == tier && !h.isMuchRead(h.mem.peek(key))
+			if goes {
+				h.notes.Edit(tag, func(n *placement.Note) { *n = placement.Note{} })
+			}
+			return goes
+		})
+	}
+	return groups
+}
+
+// due returns the place of an entry in the order of the store, given the one by its own uses. h may be nil.
+func (h *homes) due(e *entry, at moment, own int64) int64 {
+	const step = 10 * 60 * 1000 // ms; the store goes round in circles if an answer changes whenever it asks
+	if h == nil || e.rec.Kind != registry.KindResponse || e.pastBound(at.cache) {
+		return own
+	}
+	now := time.Now()
+	facts := h.judge(placement.Tag(e.key), h.factsOf(e))
+	afterAllNew := (at.wall/step+1)*step + dueAfter.Milliseconds()
+	switch facts.Tier(now) {
+	case worth.MuchReadLast:
+		return afterAllNew + step/10
+	case worth.MuchReadSecond:
+		return afterAllNew
+	}
+	readElsewhere := h.notes.Get(placement.Tag(e.key)).Read().Add(dueAfter).UnixMilli()
+	return max(own, min(readElsewhere, at.ms(e.confirmedAt())+e.windows.Serve.Milliseconds()))
+}
+
+// factsOf returns what this member itself knows of an entry.
+func (h *homes) factsOf(e *entry) worth.Facts {
+	return worth.Facts{Used: h.timeOf(e.lastUse()), MuchRead: h.isMuchRead(e)}
+}
+
+// isMuchRead counts the reads since an entry came into memory. e may be nil.
+func (h *homes) isMuchRead(e *entry) bool {
+	return e != nil && e.hits.Load()+uint64(e.misses.Load()) >= worth.MuchReads && h.now()-time.Duration(e.used.Load()) < useLag
+}
+
+// addUse tells a home how much the response of an entry is read.
+func (h *homes) addUse(o *placement.Offer, e *entry) {
+	facts := h.judge(placement.Tag(e.key), h.factsOf(e))
+	o.Idle, o.MuchRead = time.Since(facts.Used), facts.MuchRead
+}
+
+// isCrowded is [duty.Announcement.Crowded]. That holds until the members offer all their responses again.
+func (h *homes) isCrowded() bool {
+	if h.bodies.WasCrowded() {
+		h.noteLackOfRoom()
+	}
+	return h.crowded.Load()
+}
+
+// Memory is searched for much-read responses at most every readsEvery. Between two searches lies a rest for
+// each entry, which is shorter if an operator waits.
+const readsEvery, readsRest, readsRestForProbe = time.Second, 200 * time.Microsecond, 10 * time.Microsecond
+
+type readsSearch struct {
+	ended   time.Duration
+	entries int
+}
+
+// tellReads offers the responses that have become much read, if it matters to some disk. A hit cannot, because it takes no lock.
+func (h *homes) tellReads(rest time.Duration) {
+	matters := slices.ContainsFunc(h.cluster.Duties().Members(), func(m duty.Member) bool { return m.Said != nil && m.Said.Crowded })
+	if last := h.lastSearch.Load(); !matters || !h.keepsAny() || last != nil && h.now()-last.ended < rest*time.Duration(last.entries) {
+		return
+	}
+	var search readsSearch
+	defer func() {
+		search.ended = h.now()
+		h.lastSearch.Store(&search)
+	}()
+	for e := range paced(h.mem.allRecords()) {
+		search.entries++
+		if !h.isMuchRead(e) || e.rec.Kind != registry.KindResponse {
+			continue
+		}
+		news, used := false, h.timeOf(e.lastUse())
+		h.notes.Edit(placement.Tag(e.key), func(n *placement.Note) { news = n.Hear(used, true, used) })
+		if news {
+			h.queue(placement.Task{}, e)
+		}
+	}
+}
+
+func (h *homes) keepTellingReads() {
+	for retry.Sleep(h.ctx, readsEvery) == nil {
+		h.tellReads(readsRest)
+	}
+}
+
+// roomFor returns the bytes that there are for bodies of some length, if they displace only what is worth less than a
+// copy of a tier. Entries that have their half of the disk displace only each other, and the worst goes first anyway.
+func (h *homes) roomFor(length int64, tier worth.Tier, used time.Time) int64 {
+	if amongEntries := length < bodies.LeastFiled && h.bodies.Room() <= int64(h.size/2); amongEntries || h.size == 0 {
+		return math.MaxInt64 / 2
+	}
+	return h.bodies.RoomFor(tier, used) - h.disk.unwrittenBytes()
+}
+
+// isFull reports whether the copies that must stay would take more than seven eighths of the room for files, with so many further bytes.
+// The rest is for the downloads of this member's own clients.
+func (h *homes) isFull(more int64) bool {
+	return h.bodies.RoomFor(worth.Last, time.Now())-more < h.bodies.Room()/8
+}
+
+// passesOn reports whether this member leaves the file of a response to the second home, because only that has room.
+// With few and large files, chance ranks many more of them first at one member than at another. h may be nil.
+func (h *homes) passesOn(key registry.Key, length int64) bool {
+	if h == nil || length < bodies.LeastFiled {
+		return false
+	}
+	homes := h.cluster.Duties().Registry(key.Registry).Homes(key.Name)
+	hasDeputy := len(homes) == 2 && homes[0].Self && homes[1].Said.Size != 0 && !homes[1].Said.Full
+	return hasDeputy && h.isFull(length+h.disk.unwrittenBytes())
+}
+
+// lengthOf returns the length of the body of a record, as far as it is known. rec may be nil.
+func lengthOf(rec *registry.Record) int64 {
+	if rec == nil {
+		return 0
+	}
+	return max(mirror.BodyOf(rec).Length, int64(len(rec.Document)))
+}
+
+// lacksRoomFor reports whether a further copy of a record would displace a better one on disk. One that is borrowed for a client then
+// yields whatever the lender's rank, or the reads of an outage would replace last copies with second ones. h may be nil.
+func (h *homes) lacksRoomFor(rec *registry.Record) bool {
+	return h != nil && h.roomFor(lengthOf(rec), worth.Extra, time.Now()) < lengthOf(rec)+headBytes
+}
+
+// staysInMemory reports whether the disk is to leave out such a record, as if it had evicted it at once. It is
+// written all the same if it has to end an older response, or if its body is a file already. h may be nil.
+func (h *homes) staysInMemory(s *registry.Stored) bool {
+	if h == nil || !h.notes.Get(placement.Tag(s.Key)).Unwritten || !h.ups.Load().byName[s.Registry].travels(s.Record) {
+		return false
+	}
+	if mirror.Withdraws(s.Record) || mirror.BodyOf(s.Record).ID != "" {
+		return false
+	}
+	older, err := h.disk.store.Get(s.Key)
+	return err == nil && (older == nil || h.disk.lostFile(older))
+}
+
+// writeAgain queues a response that the disk has lost or left out, if memory has it. The store does not say what it evicts.
+func (h *homes) writeAgain(key registry.Key) {
+	h.notes.Edit(placement.Tag(key), func(n *placement.Note) { n.Unwritten = false })
+	if held := h.mem.peek(key); held != nil {
+		held.savedIn.Store(0)
+		h.disk.queueWriteAgain(held)
+	}
+}

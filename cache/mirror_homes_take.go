@@ -1,0 +1,473 @@
+package cache
+
+import (
+	"context"
+	"io"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"github.com/edgecache/edgecache/cache/internal/placement"
+	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/mirror"
+	"github.com/edgecache/edgecache/mirror/bodies"
+	"github.com/edgecache/edgecache/mirror/worth"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// TakeOffers borrows from a member those of its offers that this one lacks and has room for. It returns the replies
+// once the copies are on disk, or nil if the member is to try again.
+func (c *Cache) TakeOffers(ctx context.Context, member uint64, data []byte) []byte {
+	return c.mirrors.homes.takeCall(ctx, homeCall{from: member}, data)
+}
+
+// TakeParcels is [Cache.TakeOffers] for offers that may bring their copies. began is as for [Cache.Offer], and read as [registry.Copy.At].
+func (c *Cache) TakeParcels(ctx context.Context, member uint64, data []byte, began registry.Position, read time.Time) []byte {
+	return c.mirrors.homes.takeCall(ctx, homeCall{from: member, hasParcels: true, asOf: began, read: read}, data)
+}
+
+// A homeCall is what the offers of one call have in common.
+type homeCall struct {
+	from       uint64
+	hasParcels bool
+	asOf       registry.Position
+	read       time.Time
+}
+
+// takeCall may be called on nil.
+func (h *homes) takeCall(ctx context.Context, call homeCall, data []byte) []byte {
+	offers, err := placement.ParseOffers(data)
+	if h == nil || err != nil || h.leaving.Load() || h.unanswered.awaits(call.from) { // that member may have what the origin has withdrawn
+		return nil
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(h.ctx, cancel)()
+	replies := make(chan []byte, 1)
+	h.order.Lock()
+	h.disk.spawnLocked(func() { replies <- h.takeAll(ctx, call, offers) })
+	h.order.Unlock()
+	select {
+	case list := <-replies:
+		return list
+	case <-ctx.Done():
+		return nil
+	}
+}
+
+// takeAll stores all copies before it waits for the disk, so that they share its commits.
+func (h *homes) takeAll(ctx context.Context, call homeCall, offers []placement.Offer) []byte {
+	if roster := h.cluster.Duties().Roster(); h.reviewed.Swap(roster) != roster { // second copies may have become last ones
+		h.bodies.ReviewAll()
+	}
+	list := make([]taking, len(offers))
+	var borrowing sync.WaitGroup
+	for i := range list {
+		list[i] = taking{homes: h, homeCall: call, offer: &offers[i], key: offers[i].Key}
+		list[i].begin(ctx, &borrowing)
+	}
+	borrowing.Wait()
+	replies := make([]byte, len(list))
+	for i := range list {
+		t := &list[i]
+		if t.reply == placement.Kept {
+			t.reply = t.awaitDisk(ctx)
+		}
+		replies[i] = byte(t.reply)
+	}
+	return replies
+}
+
+// A taking is a home's work on one offer.
+type taking struct {
+	*homes
+	homeCall
+	offer *placement.Offer
+	key   registry.Key // under which this member keeps the response
+	up    *upstream
+
+	reply  placement.Reply
+	held   *entry // what it keeps of the response
+	stored bool   // this taking has stored that
+	news   bool   // see [placement.Note.Hear]
+}
+
+// begin sets the reply, or has one of borrowing set it.
+func (t *taking) begin(ctx context.Context, borrowing *sync.WaitGroup) {
+	var need placement.Need
+	switch need, t.reply = t.decide(ctx); {
+	case need == placement.Nothing:
+		return
+	case t.hasParcels && len(t.offer.Parcel.Entry) > 0:
+		t.reply = t.unpack(ctx)
+		return
+	case t.hasParcels && t.offer.CanSend && need == placement.Whole:
+		t.reply = placement.Send
+		return
+	}
+	turns := t.intake.small
+	if t.offer.Length > bodies.Short {
+		turns = t.intake.large
+	}
+	select {
+	case turns <- struct{}{}:
+		borrowing.Go(func() {
+			t.reply = t.borrow(ctx, need)
+			<-turns
+		})
+	case <-ctx.Done():
+	}
+}
+
+// decide returns what this member wants of the offer, and the reply if it does not get that.
+func (t *taking) decide(ctx context.Context) (placement.Need, placement.Reply) {
+	o := t.offer
+	t.up = t.peers.sameRegistry(registry.Ask{Key: o.Key, Source: o.Source})
+	if !t.up.hasHomes() {
+		return placement.Nothing, placement.Declined
+	}
+	if arriving := t.offering(t.key); arriving != nil && !t.awaitOwnDownload(ctx, arriving) {
+		return placement.Nothing, placement.Later
+	}
+	t.held = t.find(t.up, t.key)
+	own, _ := t.describe(t.up, t.held)
+	if own != nil && placement.AreVariants(*own, *o) { // as in moveAside
+		t.key.Name = mirror.NameOfSelection(o.Name, o.Selection)
+		if registry.CheckName(t.key.Name) != nil || o.Length > bodies.Short {
+			return placement.Nothing, placement.Declined
+		}
+		t.held = t.find(t.up, t.key)
+		own, _ = t.describe(t.up, t.held)
+	}
+	lag, read := forever, time.Now().Add(-o.Idle)
+	used := read
+	if own != nil {
+		lag, used = placement.Lag(t.held.windows.Serve), t.timeOf(t.held.lastUse())
+	}
+	t.notes.Edit(placement.Tag(t.key), func(n *placement.Note) { t.news = n.Hear(read, o.MuchRead, used) })
+	switch need := placement.Decide(own, *o, lag); {
+	case need == placement.Nothing:
+		return need, placement.Kept
+	case need == placement.Purge:
+		return placement.Nothing, placement.Later
+	case !t.mayKeep() || own == nil && !t.hasRoom():
+		return placement.Nothing, placement.Declined
+	default:
+		return need, placement.Later
+	}
+}
+
+// hasRoom reports whether the copy is worth what it would displace. Others will look for a new response at its owner, so that is.
+func (t *taking) hasRoom() bool {
+	o, now := t.offer, time.Now()
+	facts := worth.Facts{Used: now.Add(-o.Idle), MuchRead: o.MuchRead, Role: t.roleBelow(o.Key, t.from)}
+	tier := facts.Tier(now)
+	switch {
+	case tier > worth.Last:
+		return true
+	case t.passesOn(o.Key, o.Length), tier < worth.Last && o.Length >= bodies.LeastFiled && t.isFull(o.Length):
+	case o.Fetched && t.peers.owns(t.up, o.Name), t.roomFor(o.Length, tier, facts.Used) >= o.Length+headBytes:
+		return true
+	}
+	t.noteLackOfRoom()
+	return false
+}
+
+// awaitOwnDownload keeps a long download from using up the patience of the sender. It reports whether that has ended.
+func (t *taking) awaitOwnDownload(ctx context.Context, arriving *entry) bool {
+	for t.offer.Length > bodies.Short && t.offering(t.key) == arriving {
+		if retry.Sleep(ctx, homesPoll) != nil {
+			break
+		}
+	}
+	return t.offering(t.key) == nil
+}
+
+// mayKeep reports whether this member's own settings allow a body of the offered length.
+func (t *taking) mayKeep() bool {
+	most := max(bodies.Short, t.bodies.Largest(true))
+	if origin, ok := t.up.Source.(bodySource); ok && origin.MaxBody() > 0 {
+		most = min(most, origin.MaxBody())
+	}
+	return t.offer.Length <= most
+}
+
+// awaitTurn keeps to the rate of the intake, and reports whether ctx has left time for that.
+func (t *taking) awaitTurn(ctx context.Context, need placement.Need) bool {
+	bytes := t.offer.Length
+	if need == placement.Head {
+		bytes = 0
+	}
+	return t.intake.pace.WaitN(ctx, int(min(max(bytes, leastPaced), intakeBurst))) == nil
+}
+
+// unpack stores the copy that has come with the offer.
+func (t *taking) unpack(ctx context.Context) placement.Reply {
+	p := &t.offer.Parcel
+	e, err := registry.ParseEntry(p.Entry)
+	if err != nil || !t.awaitTurn(ctx, placement.Whole) {
+		return placement.Later
+	}
+	cp := registry.Copy{Entry: *e, Age: t.offer.Age, At: t.read, HeldFor: p.HeldFor, Fresh: p.Fresh, Provisional: p.Provisional}
+	for _, m := range t.cluster.Duties().Members() {
+		if m.ID == t.from {
+			cp.From = m.Node
+		}
+	}
+	return t.keep(ctx, cp, t.asOf, placement.Whole)
+}
+
+// borrow gets the copy, or only its head, and stores it.
+func (t *taking) borrow(ctx context.Context, need placement.Need) placement.Reply {
+	if !t.awaitTurn(ctx, need) {
+		return placement.Later
+	}
+	o := t.offer
+	asking, cancel := context.WithTimeout(ctx, promisedWithin)
+	defer cancel()
+	cp, asOf, ok := t.opts.Cluster.Fetch(asking, registry.Ask{Key: o.Key, Source: o.Source, Younger: -1, Any: true, Home: true, Member: t.from, Brief: need == placement.Head})
+	if !ok {
+		return placement.Later
+	}
+	return t.keep(ctx, cp, asOf, need)
+}
+
+// keep stores a copy, once it has the body.
+func (t *taking) keep(ctx context.Context, cp registry.Copy, asOf registry.Position, need placement.Need) placement.Reply {
+	u, o := t.up, t.offer
+	if cp.Key != o.Key || cp.Record == nil || !t.complete(ctx, &cp, need) {
+		return placement.Later
+	}
+	r := t.peers.replyFromCopy(u, cp)
+	if r.err != nil {
+		return placement.Declined
+	}
+	if r.evidence.Stale && u.outlived(t.key.Name, &r) == 0 { // its age does not tell that
+		r.mode = registry.ModeVerify
+	}
+	r.idle, r.evidence.Stale = o.Idle, false // as in addCopy
+	if mirror.BodyOf(r.rec).ID != "" {
+		download, err := t.download(ctx, &r)
+		if err != nil {
+			return placement.Later
+		}
+		defer download.Release()
+		r = t.awaitBody(ctx, u, r, nil, download)
+	}
+	if t.key != o.Key { // the sender lacks this name, and so is no better home for it
+		r.from = ""
+	}
+	reply := t.store(ctx, r, asOf)
+	if !t.stored {
+		t.disk.orphanUnless(r.rec, t.held)
+	}
+	if reply == placement.Kept && need == placement.Whole {
+		t.intake.copied.Add(1)
+		t.intake.bytes.Add(uint64(o.Length))
+	}
+	return reply
+}
+
+// complete gives a copy this member's name for it, and a mere head this member's body. It reports whether the
+// copy is still what was offered. A short one may be a later version, or one that keeps changing would never be taken.
+func (t *taking) complete(ctx context.Context, cp *registry.Copy, need placement.Need) bool {
+	rec, o := cp.Record, t.offer
+	if rec.Index != o.Index && (need == placement.Head || isLarge(rec)) {
+		return false
+	}
+	if mirror.SelectionText(rec) != o.Selection || mirror.Withdraws(rec) != o.Withdraws {
+		return false
+	}
+	body := rec
+	if need == placement.Head {
+		held, _ := t.disk.lookup(ctx, t.up, t.key.Name, true, t.now()+t.up.Timeout)
+		if own, _ := t.describe(t.up, held); own == nil || own.Content != o.Content {
+			return false
+		}
+		body = held.rec
+	} else if t.key == o.Key {
+		return true
+	}
+	cp.Key, cp.Record = t.key, mirror.WithDocument(rec, body.Document)
+	if file := mirror.BodyOf(body); file.ID != "" {
+		cp.Record = mirror.WithBody(rec, file)
+	}
+	cp.Record.Key = t.key
+	cp.Record.Seal(rec.Index)
+	return true
+}
+
+// download returns a hold on the body to which a reply refers. Without a client, it never goes on from the origin.
+func (t *taking) download(ctx context.Context, r *reply) (*bodies.Download, error) {
+	id := mirror.BodyOf(r.rec).ID
+	own, err := t.bodies.Hold(t.key, id)
+	if err == nil {
+		return own, nil
+	}
+	from := t.newTransfer(ctx, t.up, r.rec, r, 0)
+	from.body, err = from.open(ctx)
+	if err != nil {
+		from.cancel()
+		return nil, err
+	}
+	paced := pacedBody{from, from.ctx, t.intake.pace, func() bool { return t.bodies.IsUnread(id) }}
+	return t.bodies.Begin(bodies.Incoming{Key: t.key, ID: id, Body: paced, Length: t.offer.Length, Timeout: t.up.Timeout})
+}
+
+// store stores a copy that counts as fetched at asOf, unless an invalidation or a later answer has overtaken it.
+func (t *taking) store(ctx context.Context, r reply, asOf registry.Position) placement.Reply {
+	u, found := t.up, t.find(t.up, t.key)
+	lostBody := u.lacksBody(found.record())
+	t.order.Lock()
+	held := t.mem.peek(t.key)
+	if lostBody {
+		found.raise(registry.ModeHard) // as in loseBody
+	}
+	if held.known() {
+		found = held
+	}
+	usable := found.known() && !u.reshaped(found) && t.modeOfLocked(found) < registry.ModeHard
+	displaces := usable && !found.pastBound(t.now()) && mirror.Displaces(r.rec, found.rec) // another variant has come meanwhile
+	overtaken := usable && !displaces && found.confirmedAt() >= r.confirmedAt()
+	if f := t.flights[t.key]; f != nil {
+		asOf = min(asOf, f.asOf) // so that the origin's answer replaces the copy
+	}
+	var out outcome
+	if wanted := !overtaken && !displaces && !t.retiredLocked(u); wanted && r.err == nil && ctx.Err() == nil {
+		r.replaces = usable && found.rec != nil
+		out = t.storeCopyLocked(u, t.key, held, r, asOf)
+	}
+	t.order.Unlock()
+	switch {
+	case overtaken && isMarker(found.rec):
+		return placement.Declined
+	case overtaken:
+		t.held = found
+		return placement.Kept
+	case !out.stored:
+		return placement.Later
+	}
+	t.held, t.stored = out.entry, true
+	t.shown.note(t.key.Name)
+	t.announce(u, t.key, held, out)
+	return placement.Kept
+}
+
+// awaitDisk follows Kept, and returns the reply once the response is written. The sender may give up its copy on this word.
+func (t *taking) awaitDisk(ctx context.Context) placement.Reply {
+	d := t.disk
+	queued := func() *write {
+		d.order.Lock()
+		defer d.order.Unlock()
+		return d.findLocked(t.key)
+	}
+	for w := queued(); w != nil && queued() == w; {
+		if retry.Sleep(ctx, homesPoll) != nil {
+			return placement.Later
+		}
+	}
+	if file, written := t.onDisk(); written {
+		t.confirm(file)
+		return placement.Kept
+	}
+	if !t.hasRoom() {
+		return placement.Declined
+	}
+	t.writeAgain(t.key)
+	return placement.Later
+}
+
+// onDisk reports whether the disk has the response, and returns the id of its file if that is known.
+func (t *taking) onDisk() (file string, ok bool) {
+	d := t.disk
+	justWritten := t.stored && t.held.savedIn.Load() == d.store.Directory()
+	justRead := !t.stored && t.held.disk && t.held.savedIn.Load() == 0 && t.mem.peek(t.key) == nil // see find
+	if (justWritten || justRead) && t.offer.Length < bodies.LeastFiled {
+		return "", true
+	}
+	s, _ := d.store.Get(t.key) // an error counts as no entry
+	if s == nil || d.lostFile(s) {
+		return "", false
+	}
+	return mirror.BodyOf(s.Record).ID, true
+}
+
+// confirm makes the copy a last one, unless the sender is the better home. This one then tells the other home of new reads.
+// An offer lowers no role, because its sender may have the response only in memory. Only the reply Kept speaks of a disk.
+func (t *taking) confirm(file string) {
+	if t.key == t.offer.Key && t.roleBelow(t.key, t.from) != worth.LastCopy {
+		return
+	}
+	mayReturn := t.notes.Get(placement.Tag(t.key)).Keeper == uint32(t.from) && !t.cluster.Duties().Keeps(t.from)
+	if !mayReturn { // otherwise the role is void while the sender is away
+		t.setRole(t.key, file, 0, worth.LastCopy)
+	}
+	if t.news && !t.stored {
+		t.queue(placement.Task{}, t.held)
+	}
+}
+
+const (
+	// A home receives intakeRate bytes a second. A copy counts as at least leastPaced, for the work that it is.
+	intakeRate, intakeBurst, leastPaced = 32 << 20, bodies.Short, 4 << 10
+	// It works on so many copies at once. A small one is in memory meanwhile.
+	smallAtOnce, largeAtOnce = 4, 2
+	// headBytes is about the room that a response takes beside its body.
+	headBytes = 1 << 10
+)
+
+// An intake bounds the rate and the memory of the copies that a home receives.
+type intake struct {
+	pace          *rate.Limiter
+	small, large  chan struct{} // semaphores
+	copied, bytes atomic.Uint64
+
+	mu         sync.Mutex // protects the fields below
+	lacked     bool       // a copy has found no room
+	lackedAt   time.Duration
+	lackedWith int64 // see homes.idleRoom
+}
+
+// idleRoom returns the bytes that are free, or have copies which nobody needs.
+func (h *homes) idleRoom() int64 { return h.bodies.RoomFor(worth.Extra, time.Now()) }
+
+func (h *homes) noteLackOfRoom() {
+	in, room := &h.intake, max(h.idleRoom(), 0)
+	h.crowded.Store(true)
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.lacked, in.lackedAt, in.lackedWith = true, h.now(), room
+}
+
+// roomSettles is how long there must be room before the members are asked for the copies that have found none.
+const roomSettles = 30 * time.Second
+
+// regainedRoom reports once that a twentieth of the disk has become idle since a copy last found no room, or lost it.
+func (h *homes) regainedRoom() bool {
+	in := &h.intake
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if !in.lacked || h.now()-in.lackedAt < roomSettles || h.idleRoom()-in.lackedWith <= h.bodies.Room()/20 {
+		return false
+	}
+	in.lacked = false
+	return true
+}
+
+// A pacedBody keeps to the rate of the intake, unless a client has begun to read along.
+type pacedBody struct {
+	io.ReadCloser
+	ctx    context.Context
+	pace   *rate.Limiter
+	unread func() bool
+}
+
+func (b pacedBody) Read(p []byte) (int, error) {
+	n, err := b.ReadCloser.Read(p)
+	if b.unread() {
+		_ = b.pace.WaitN(b.ctx, min(n, intakeBurst)) // if ctx has ended, the next read fails
+	}
+	return n, err
+}
