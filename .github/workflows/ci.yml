@@ -3,13 +3,16 @@ name: CI
 on:
   push:
     branches: [main]
+    tags: ["v*"]
   pull_request:
+  schedule:
+    - cron: "17 2 * * *"
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
@@ -18,9 +21,10 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [check, race, servers, long]
+        # The stage long takes hours, so it runs only at night and for a release.
+        stage: ${{ fromJSON((github.event_name == 'schedule' || github.ref_type == 'tag') && '["check", "race", "servers", "long"]' || '["check", "race", "servers"]') }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 360
     # The tests install servers from Debian 12, and make namespaces and mounts as root.
     # They also wait for orphans to end, which needs an init process.
     container:
@@ -54,7 +58,7 @@ jobs:
 
   tiers:
     needs: stage
-    if: ${{ !cancelled() }}
+    if: ${{ !cancelled() && (github.event_name == 'schedule' || github.ref_type == 'tag') }}
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     container: golang:1.26-bookworm
