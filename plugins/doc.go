@@ -12,7 +12,7 @@
 //     is an entry of `filters`, so package filter loads, replaces and tries it.
 //
 // All run their modules with package guest. Package fuel makes a module count
-// the instructions that it runs, so that they can be limited. Package origin
+// the instructions that it runs, so that they can be limited. Package allowlist
 // decides where the HTTP requests of an adapter may go. docs/extend/plugin-abi.md
 // specifies the interface between host and guest, byte by byte.
 //

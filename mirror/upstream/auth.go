@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/edgecache/edgecache/internal/netio/origin"
+	"github.com/edgecache/edgecache/internal/netio/allowlist"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	authentication "github.com/edgecache/edgecache/internal/netio/outbound/login"
 	"github.com/edgecache/edgecache/mirror"
@@ -24,9 +24,9 @@ func openAuth(o *mirror.Options, servers []*url.URL) (*authentication.Login, err
 	}
 	var texts []string
 	for _, server := range servers {
-		texts = append(texts, origin.Of(server))
+		texts = append(texts, allowlist.Of(server))
 	}
-	origins, err := origin.ParseList("address", texts)
+	origins, err := allowlist.ParseList("address", texts)
 	if err != nil {
 		return nil, err
 	}

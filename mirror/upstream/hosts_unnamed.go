@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"github.com/edgecache/edgecache/internal/netio/origin"
+	"github.com/edgecache/edgecache/internal/netio/allowlist"
 )
 
 // unnamedHosts asks the hosts to which a container registry sends the node, and which the operator has
@@ -42,9 +42,9 @@ func distanceOf(addr netip.Addr) distance {
 	switch {
 	case addr.Unmap().IsLoopback():
 		return loopback
-	case origin.IsPublic(addr):
+	case allowlist.IsPublic(addr):
 		return public
-	case origin.IsPrivate(addr):
+	case allowlist.IsPrivate(addr):
 		return private
 	}
 	return special

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/netio/origin"
+	"github.com/edgecache/edgecache/internal/netio/allowlist"
 
 	"golang.org/x/net/http/httpguts"
 	"oras.land/oras-go/v2/registry/remote/auth"
@@ -122,7 +122,7 @@ func (t *realmTransport) send(req *request) (response, error) {
 	case mirror.ParseHosts(s.options.Hosts).Have(req.url):
 		return req.withAuthorization(t.login).over(s.hosts.transport)
 	default:
-		realm := origin.Of(req.url) + req.url.EscapedPath()
+		realm := allowlist.Of(req.url) + req.url.EscapedPath()
 		if before := s.refusal.realm.Swap(&realm); before == nil && s.options.ContainerRegistry && !s.ownCredential {
 			s.options.Logger.Warn(fmt.Sprintf("clients cannot log in to the registry: add its realm %.200s to hosts", realm), "registry", s.options.Name)
 		}

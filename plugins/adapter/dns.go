@@ -16,7 +16,7 @@ import (
 	"github.com/tetratelabs/wazero/api"
 	"golang.org/x/time/rate"
 
-	"github.com/edgecache/edgecache/internal/netio/origin"
+	"github.com/edgecache/edgecache/internal/netio/allowlist"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/plugins/guest"
 )
@@ -115,7 +115,7 @@ func (o *sender) allowName(name string) error {
 	var err error
 	switch {
 	case !o.manifest.DNS:
-		err = origin.Denial("the DNS is not among what its manifest wants: dns: true would")
+		err = allowlist.Denial("the DNS is not among what its manifest wants: dns: true would")
 	case o.network != nil:
 		err = o.network.AllowName(name)
 	}

@@ -2,7 +2,7 @@
 // [Adapter] is a [registry.Source]. It also lists names and watches changes, if
 // its module can.
 //
-// An adapter asks its registry over HTTP, sockets or the DNS. Package origin
+// An adapter asks its registry over HTTP, sockets or the DNS. Package allowlist
 // decides what it may reach. The host puts secrets into headers, so the guest
 // need not see them. An adapter can also keep values on this node, in a file of its
 // own.

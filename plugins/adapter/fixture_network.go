@@ -10,7 +10,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/edgecache/edgecache/internal/netio/origin"
+	"github.com/edgecache/edgecache/internal/netio/allowlist"
 )
 
 // A Socket is one connection. If several have the same URL, they are used in their order,
@@ -63,7 +63,7 @@ func checkPause(after time.Duration) error {
 }
 
 func (s *Socket) read() error {
-	u, err := origin.ParseSocket(s.Open)
+	u, err := allowlist.ParseSocket(s.Open)
 	if err != nil {
 		return fmt.Errorf("open: %w", err)
 	}

@@ -17,7 +17,7 @@ import (
 
 // A host that is not granted must not be reached, however its address is
 // written. The test only uses its own server. Other addresses are tested in
-// package origin, without connections.
+// package allowlist, without connections.
 func TestHostsThatAreNotGranted(t *testing.T) {
 	t.Parallel()
 	var reached atomic.Int64

@@ -12,7 +12,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/edgecache/edgecache/internal/netio/origin"
+	"github.com/edgecache/edgecache/internal/netio/allowlist"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
@@ -41,7 +41,7 @@ func (i *instance) tellHTTP(head string, began time.Time, e *exchange, err error
 	line, _, _ := strings.Cut(head, "\n")
 	asked, target, _ := strings.Cut(line, " ")
 	if u, err := url.Parse(target); err == nil && u.Host != "" {
-		asked += " " + origin.Of(u) + u.EscapedPath() + i.out.maskQuery(u.RawQuery)
+		asked += " " + allowlist.Of(u) + u.EscapedPath() + i.out.maskQuery(u.RawQuery)
 	}
 	status := ""
 	if e != nil {

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/netio/origin"
+	"github.com/edgecache/edgecache/internal/netio/allowlist"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
@@ -80,9 +80,9 @@ func (o *Options) Validate() error {
 			add("resolvers[%d]: %w", i, err)
 		}
 	}
-	granted, _, err := origin.ParseAllow("allow", o.Allow)
+	granted, _, err := allowlist.ParseAllow("allow", o.Allow)
 	if err == nil {
-		_, err = origin.ParseVia("via", o.Via, granted)
+		_, err = allowlist.ParseVia("via", o.Via, granted)
 	}
 	errs = append(errs, err)
 	for _, name := range slices.Sorted(maps.Keys(o.Secrets)) {
@@ -90,7 +90,7 @@ func (o *Options) Validate() error {
 		if s.File == "" {
 			add("secrets.%s.file: the path of a file expected", name)
 		}
-		if _, err := origin.ParseList("secrets."+name+".to", s.To); err != nil {
+		if _, err := allowlist.ParseList("secrets."+name+".to", s.To); err != nil {
 			errs = append(errs, err)
 		}
 		if len(s.To) == 0 && !s.Reveal && len(granted) > 1 {

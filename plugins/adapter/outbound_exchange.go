@@ -15,7 +15,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/edgecache/edgecache/internal/netio/origin"
+	"github.com/edgecache/edgecache/internal/netio/allowlist"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/plugins/internal/calls"
@@ -165,7 +165,7 @@ func (o *sender) coded(ctx context.Context, err error) error {
 	if e, ok := errors.AsType[*httpError](err); ok {
 		return &httpError{e.code, err}
 	}
-	if _, denied := errors.AsType[origin.Denial](err); denied {
+	if _, denied := errors.AsType[allowlist.Denial](err); denied {
 		o.stats.Denied.Add(1)
 		return &httpError{guest.CodeDenied, err}
 	}

@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/net/dns/dnsmessage"
 
-	"github.com/edgecache/edgecache/internal/netio/origin"
+	"github.com/edgecache/edgecache/internal/netio/allowlist"
 	"github.com/edgecache/edgecache/plugins/guest"
 )
 
@@ -73,7 +73,7 @@ func TestNamesThatRebind(t *testing.T) {
 		return []netip.Addr{netip.MustParseAddr("127.0.0.1")}
 	})
 	ask := func(allow ...string) error {
-		out, err := newSender(&guest.Manifest{HTTP: []string{origin.Any}}, &Options{Allow: allow}, &guest.Stats{})
+		out, err := newSender(&guest.Manifest{HTTP: []string{allowlist.Any}}, &Options{Allow: allow}, &guest.Stats{})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/edgecache/edgecache/internal/netio/origin"
+	"github.com/edgecache/edgecache/internal/netio/allowlist"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/internal/netio/outbound/login"
 )
@@ -14,7 +14,7 @@ type Auth = login.Options
 
 func (o *Options) checkAuth() error {
 	err := o.Auth.Validate(outbound.TLS(o.TLS))
-	if granted, _, _ := origin.ParseAllow("allow", o.Allow); o.Auth.Given() && len(o.Auth.To) == 0 && len(granted) > 1 {
+	if granted, _, _ := allowlist.ParseAllow("allow", o.Allow); o.Auth.Given() && len(o.Auth.To) == 0 && len(granted) > 1 {
 		err = errors.Join(err, fmt.Errorf("auth.to: allow has %d origins; those that get the credentials expected", len(granted)))
 	}
 	return err
@@ -23,7 +23,7 @@ func (o *Options) checkAuth() error {
 // logIn puts the login, if there is one, before the transport. So nothing that sees the
 // guest's requests and answers, such as a recording, sees the credentials. The server
 // that issues them needs no entry in allow, which would open it to the guest.
-func (o *sender) logIn(options *Options, granted []origin.Grant) (err error) {
+func (o *sender) logIn(options *Options, granted []allowlist.Grant) (err error) {
 	if !options.Auth.Given() {
 		return nil
 	}

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/internal/base/strictyaml"
-	"github.com/edgecache/edgecache/internal/netio/origin"
+	"github.com/edgecache/edgecache/internal/netio/allowlist"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -28,7 +28,7 @@ func secretFile(t *testing.T, text string) string {
 func senderWith(t *testing.T, secrets map[string]Secret) *sender {
 	t.Helper()
 	o := &Options{Allow: registry.Strings{registryOrigin, otherOrigin}, Secrets: secrets}
-	out, err := newSender(&guest.Manifest{HTTP: []string{origin.Any}}, o, &guest.Stats{})
+	out, err := newSender(&guest.Manifest{HTTP: []string{allowlist.Any}}, o, &guest.Stats{})
 	if err != nil {
 		t.Fatal(err)
 	}

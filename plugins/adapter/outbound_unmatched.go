@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/edgecache/edgecache/internal/model/unmatched"
-	"github.com/edgecache/edgecache/internal/netio/origin"
+	"github.com/edgecache/edgecache/internal/netio/allowlist"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -23,7 +23,7 @@ func (a *Adapter) UnmatchedOptions() []registry.Unmatched {
 	}
 	for _, name := range slices.Sorted(maps.Keys(a.options.Secrets)) {
 		if len(a.options.Secrets[name].To) > 0 {
-			list = append(list, unmatched.Values("secrets."+name+".to", origin.Unused(out.secrets[name].to))...)
+			list = append(list, unmatched.Values("secrets."+name+".to", allowlist.Unused(out.secrets[name].to))...)
 		}
 	}
 	return list

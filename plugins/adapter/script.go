@@ -14,7 +14,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/edgecache/edgecache/internal/netio/origin"
+	"github.com/edgecache/edgecache/internal/netio/allowlist"
 )
 
 // A script answers a guest's requests as a fixture says. Only the goroutine that runs the
@@ -75,7 +75,7 @@ func errorOf(outcome string) error {
 	case "timeout":
 		return context.DeadlineExceeded
 	case "denied":
-		return origin.Denial("denied, says the fixture")
+		return allowlist.Denial("denied, says the fixture")
 	}
 	return nil
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/tetratelabs/wazero/api"
 
-	"github.com/edgecache/edgecache/internal/netio/origin"
+	"github.com/edgecache/edgecache/internal/netio/allowlist"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/plugins/internal/descriptor"
 )
@@ -46,7 +46,7 @@ func (i *instance) sockets() int {
 
 func (i *instance) openSocket(stack []uint64) {
 	c := i.call
-	u, err := origin.ParseSocket(string(i.Bytes(stack[0], min(uint64(uint32(stack[1])), maxHead))))
+	u, err := allowlist.ParseSocket(string(i.Bytes(stack[0], min(uint64(uint32(stack[1])), maxHead))))
 	switch {
 	case err != nil:
 		err = &httpError{guest.CodeInvalid, fmt.Errorf("sock_open: %w", err)}
@@ -99,14 +99,14 @@ func (i *instance) secureSocket(stack []uint64) {
 		return
 	}
 	s, ok := d.Stream().(*socket)
-	if !ok || s.url.Scheme != origin.TCP {
+	if !ok || s.url.Scheme != allowlist.TCP {
 		stack[0] = i.call.code(&httpError{guest.CodeInvalid, errors.New("sock_tls: a socket of tcp:// without TLS expected")})
 		return
 	}
 	i.Charge(connectFuel)
 	ctx, cancel := within(i.call.ctx, milliseconds(stack[1]))
 	defer cancel()
-	u, began := &url.URL{Scheme: origin.TLS, Host: s.url.Host}, time.Now()
+	u, began := &url.URL{Scheme: allowlist.TLS, Host: s.url.Host}, time.Now()
 	err := d.Upgrade(func() { _ = s.SetReadDeadline(time.Unix(1, 0)) }, func() (io.ReadWriteCloser, error) {
 		_ = s.SetReadDeadline(time.Time{})
 		conn, err := i.out.secure(ctx, s.Conn, u)

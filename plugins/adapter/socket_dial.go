@@ -10,18 +10,18 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/edgecache/edgecache/internal/netio/origin"
+	"github.com/edgecache/edgecache/internal/netio/allowlist"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/plugins/guest"
 )
 
 // checkNetwork returns an error if a manifest asks for sockets or the DNS, and the
 // configuration grants nothing of that.
-func checkNetwork(m *guest.Manifest, n *origin.Network) error {
+func checkNetwork(m *guest.Manifest, n *allowlist.Network) error {
 	var errs []error
 	if len(m.Sockets) > 0 && !n.GrantsSockets(m.Sockets) {
 		entry := m.Sockets[0] + "://HOST:PORT"
-		if m.Sockets[0] == origin.Unix {
+		if m.Sockets[0] == allowlist.Unix {
 			entry = "unix:///PATH"
 		}
 		errs = append(errs, fmt.Errorf("its manifest asks for sockets, which the configuration does not grant: allow: [%q] would", entry))
@@ -37,7 +37,7 @@ func (o *sender) allowSocket(u *url.URL) error {
 	var err error
 	switch {
 	case !slices.Contains(o.manifest.Sockets, u.Scheme):
-		err = origin.Denial(fmt.Sprintf("%s is not among what its manifest wants: sockets: [%s] would", u, u.Scheme))
+		err = allowlist.Denial(fmt.Sprintf("%s is not among what its manifest wants: sockets: [%s] would", u, u.Scheme))
 	case o.network != nil:
 		err = o.network.AllowSocket(u)
 	}
@@ -57,7 +57,7 @@ func (o *sender) denied(err error) error {
 func (o *sender) connect(ctx context.Context, u *url.URL) (net.Conn, error) {
 	o.stats.Requests.Add(1)
 	conn, err := o.dial(ctx, u)
-	if err == nil && u.Scheme == origin.TLS {
+	if err == nil && u.Scheme == allowlist.TLS {
 		conn, err = o.secure(ctx, conn, u)
 	}
 	if err != nil {
@@ -70,7 +70,7 @@ func (o *sender) connect(ctx context.Context, u *url.URL) (net.Conn, error) {
 // A nil resolver is that of the system.
 func (o *sender) dialer(resolver *net.Resolver) func(context.Context, *url.URL) (net.Conn, error) {
 	return func(ctx context.Context, u *url.URL) (net.Conn, error) {
-		if u.Scheme == origin.Unix {
+		if u.Scheme == allowlist.Unix {
 			return new(net.Dialer).DialContext(ctx, "unix", u.Path)
 		}
 		admit := func(_, address string) error { return o.network.AllowAddress(u, address) }

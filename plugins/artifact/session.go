@@ -19,7 +19,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/base/textfile"
-	"github.com/edgecache/edgecache/internal/netio/origin"
+	"github.com/edgecache/edgecache/internal/netio/allowlist"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
 
@@ -106,7 +106,7 @@ func newSession(source string, o Options) (*session, error) {
 		return nil, err
 	}
 	// Only the source's own host sees the client certificate, and not the target of a redirect.
-	own, err := origin.ParseList("host", []string{"https://" + p.host})
+	own, err := allowlist.ParseList("host", []string{"https://" + p.host})
 	if err != nil {
 		return nil, err
 	}

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/internal/base/strictyaml"
-	"github.com/edgecache/edgecache/internal/netio/origin"
+	"github.com/edgecache/edgecache/internal/netio/allowlist"
 	"github.com/edgecache/edgecache/plugins/artifact"
 )
 
@@ -302,15 +302,15 @@ func (m *Manifest) validateAdapter() error {
 		errs = append(errs, errors.New("needs, may, limits.fuel_per_instance: of filters only"))
 	}
 	for _, kind := range m.Sockets {
-		if kind != origin.TCP && kind != origin.TLS && kind != origin.Unix {
+		if kind != allowlist.TCP && kind != allowlist.TLS && kind != allowlist.Unix {
 			errs = append(errs, fmt.Errorf("sockets: %q: some of tcp, tls, unix expected; the operator's allow names the hosts", kind))
 		}
 	}
 	for i, text := range m.HTTP {
-		if text == origin.Any {
+		if text == allowlist.Any {
 			continue
 		}
-		if _, err := origin.Parse(text); err != nil {
+		if _, err := allowlist.Parse(text); err != nil {
 			errs = append(errs, fmt.Errorf("http[%d]: %w", i, err))
 		} else if len(strings.Fields(text)) > 1 {
 			errs = append(errs, fmt.Errorf("http[%d]: %q: networks are granted by the operator's allow; an origin expected", i, text))

@@ -15,7 +15,7 @@ import (
 	"github.com/tetratelabs/wazero/api"
 
 	"github.com/edgecache/edgecache/internal/model/web"
-	"github.com/edgecache/edgecache/internal/netio/origin"
+	"github.com/edgecache/edgecache/internal/netio/allowlist"
 	"github.com/edgecache/edgecache/plugins/script"
 )
 
@@ -69,7 +69,7 @@ func parseManifestOf(file, text []byte) (*Manifest, error) {
 	case slices.Contains(m.Needs.Attrs, AttrZoneHash):
 		return nil, errors.New("needs.attrs: " + AttrZoneHash + ": a script compares texts; " + AttrZone + " expected")
 	case m.Kind == KindAdapter && m.HTTP == nil:
-		m.HTTP = []string{origin.Any}
+		m.HTTP = []string{allowlist.Any}
 	case m.Kind == KindFilter:
 		m.Needs.Meta, m.Needs.Instance = nil, slices.Clone(fields) // a script gets whole instances
 		if m.minor() < 7 {                                         // such a script may use the name for a number of its own, as a key for sorting

@@ -5,7 +5,7 @@
 // A [Source] fetches one card per lookup. Which agents exist is decided by the
 // configuration and by the catalogues, so an agent without a card is out of
 // order, not absent. Catalogues are read again every Poll. Whatever a catalogue
-// names is fetched under the rules of package origin, and whatever the operator
+// names is fetched under the rules of package allowlist, and whatever the operator
 // names is fetched wherever it is.
 package a2a
 
@@ -23,7 +23,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/textfile"
-	"github.com/edgecache/edgecache/internal/netio/origin"
+	"github.com/edgecache/edgecache/internal/netio/allowlist"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -103,7 +103,7 @@ func (o Options) withDefaults() Options {
 func (o Options) Validate() error {
 	_, agentsErr := o.agents()
 	_, catalogsErr := o.catalogs()
-	_, allowErr := origin.ParseList("allow", o.Allow)
+	_, allowErr := allowlist.ParseList("allow", o.Allow)
 	_, tlsErr := o.TLS.load()
 	errs := []error{agentsErr, catalogsErr, allowErr, tlsErr}
 	if len(o.Agents) == 0 && len(o.Catalogs) == 0 {

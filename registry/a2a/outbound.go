@@ -9,7 +9,7 @@ import (
 	"net/url"
 
 	"github.com/edgecache/edgecache/internal/base/textfile"
-	"github.com/edgecache/edgecache/internal/netio/origin"
+	"github.com/edgecache/edgecache/internal/netio/allowlist"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/fetch"
@@ -44,13 +44,13 @@ func (p place) shown() string {
 // operator named go there directly. All others are checked, also those that
 // follow a redirect.
 type transports struct {
-	rules   *origin.Rules
+	rules   *allowlist.Rules
 	direct  *outbound.Pool
 	guarded *outbound.ThirdParty
 }
 
 func newTransports(o *Options) (*transports, error) {
-	granted, err := origin.ParseList("allow", o.Allow)
+	granted, err := allowlist.ParseList("allow", o.Allow)
 	if err != nil {
 		return nil, err
 	}
@@ -58,7 +58,7 @@ func newTransports(o *Options) (*transports, error) {
 	if err != nil {
 		return nil, err
 	}
-	rules := origin.Public(granted)
+	rules := allowlist.Public(granted)
 	return &transports{
 		rules:   rules,
 		direct:  outbound.NewPool(outbound.Transport(outbound.TransportOptions{TLS: cfg, Conns: maxConns})),
@@ -81,7 +81,7 @@ type route struct {
 
 // RoundTrip implements [http.RoundTripper].
 func (r *route) RoundTrip(req *http.Request) (*http.Response, error) {
-	home := origin.Same(req.URL, r.from.url)
+	home := allowlist.Same(req.URL, r.from.url)
 	req = req.Clone(req.Context())
 	if r.left = r.left || !home; r.left {
 		req.Header.Del("Authorization")

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/netio/origin"
+	"github.com/edgecache/edgecache/internal/netio/allowlist"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -176,7 +176,7 @@ func isAbsence(up *registry.UpstreamError) bool {
 // servers answer a path that they do not know with 401, 403, a web page or a redirect
 // to a login, so these are no outages.
 func isOutage(up *registry.UpstreamError) bool {
-	_, denied := errors.AsType[origin.Denial](up)
+	_, denied := errors.AsType[allowlist.Denial](up)
 	if _, other := errors.AsType[noCard](up); denied || other {
 		return false
 	}

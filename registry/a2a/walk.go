@@ -12,7 +12,7 @@ import (
 	"github.com/edgecache/edgecache/internal/base/textfile"
 	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/internal/model/watch"
-	"github.com/edgecache/edgecache/internal/netio/origin"
+	"github.com/edgecache/edgecache/internal/netio/allowlist"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/fetch"
@@ -174,7 +174,7 @@ func (w *walk) present(documents []*document, depth int) []*document {
 		current = current || d.err == nil
 	}
 	for _, d := range documents {
-		_, denied := errors.AsType[origin.Denial](d.err)
+		_, denied := errors.AsType[allowlist.Denial](d.err)
 		switch {
 		case current && d.absent():
 			continue

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/edgecache/edgecache/internal/netio/origin"
+	"github.com/edgecache/edgecache/internal/netio/allowlist"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/internal/netio/outbound/login"
 )
@@ -35,14 +35,14 @@ func (o *Options) checkAuth() error {
 }
 
 // origins returns those of the addresses that can be read.
-func (o *Options) origins() ([]origin.Grant, error) {
+func (o *Options) origins() ([]allowlist.Grant, error) {
 	var list []string
 	for _, address := range o.Address {
 		if u, err := url.Parse(address); err == nil && u.Host != "" {
-			list = append(list, origin.Of(u))
+			list = append(list, allowlist.Of(u))
 		}
 	}
-	return origin.ParseList("address", list)
+	return allowlist.ParseList("address", list)
 }
 
 func (o *Options) login() (*login.Login, error) {

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/netio/origin"
+	"github.com/edgecache/edgecache/internal/netio/allowlist"
 )
 
 // A way is how a talk with a server begins.
@@ -259,7 +259,7 @@ func (t *talk) listen(ctx context.Context) error {
 			continue
 		}
 		to, err := res.Request.URL.Parse(string(ev.data))
-		if err != nil || origin.Of(to) != origin.Of(res.Request.URL) {
+		if err != nil || allowlist.Of(to) != allowlist.Of(res.Request.URL) {
 			return fmt.Errorf("the server wants requests at another place, which is refused: %s", excerpt(t.withoutEcho(string(ev.data))))
 		}
 		t.url = to.String()

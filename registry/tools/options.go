@@ -31,7 +31,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/netio/origin"
+	"github.com/edgecache/edgecache/internal/netio/allowlist"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -119,7 +119,7 @@ func (o *Options) Validate() error {
 			bad("servers[%d].%w", i, err)
 		}
 	}
-	if _, err := origin.ParseList("allow", o.Allow); err != nil {
+	if _, err := allowlist.ParseList("allow", o.Allow); err != nil {
 		errs = append(errs, err)
 	}
 	if len(o.Allow) > 0 && o.From == "" {

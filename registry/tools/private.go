@@ -4,7 +4,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/edgecache/edgecache/internal/netio/origin"
+	"github.com/edgecache/edgecache/internal/netio/allowlist"
 )
 
 // shares reports whether readers may see a list that the server at u calls private.
@@ -16,7 +16,7 @@ func (s *Source) shares(to *target, u *url.URL) bool {
 func (s *Source) sendsCredential(to *target, u *url.URL) bool {
 	certificate := s.options.TLS.Cert != ""
 	if to.listed { // the registry shows its URL to readers, too
-		return certificate && origin.Covered(s.reach.grants, u)
+		return certificate && allowlist.Covered(s.reach.grants, u)
 	}
 	return certificate || to.TokenFile != "" || len(to.Headers) > 0 || u.RawQuery != "" ||
 		len(to.secretSegments(strings.Split(u.Path, "/"))) > 0

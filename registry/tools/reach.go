@@ -7,7 +7,7 @@ import (
 	"net/netip"
 	"net/url"
 
-	"github.com/edgecache/edgecache/internal/netio/origin"
+	"github.com/edgecache/edgecache/internal/netio/allowlist"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
 
@@ -17,8 +17,8 @@ import (
 type reach struct {
 	named  *http.Client
 	listed *http.Client
-	grants []origin.Grant
-	rules  *origin.Rules // of the same grants
+	grants []allowlist.Grant
+	rules  *allowlist.Rules // of the same grants
 }
 
 const maxRedirects = 3
@@ -26,10 +26,10 @@ const maxRedirects = 3
 func newReach(o *Options) (*reach, error) {
 	r := &reach{}
 	var err error
-	if r.grants, err = origin.ParseList("allow", o.Allow); err != nil {
+	if r.grants, err = allowlist.ParseList("allow", o.Allow); err != nil {
 		return nil, err
 	}
-	if r.rules, err = origin.NewRules(nil, r.grants); err != nil {
+	if r.rules, err = allowlist.NewRules(nil, r.grants); err != nil {
 		return nil, err
 	}
 	cfg, err := o.TLS.load()
@@ -49,8 +49,8 @@ func (r *reach) client(u *url.URL, listed bool) (*http.Client, error) {
 	switch {
 	case !listed:
 		return r.named, nil
-	case u.Scheme != "https" && !origin.Covered(r.grants, u):
-		return nil, origin.Denial(fmt.Sprintf("a registry names %s, which is not https; allow: [%q] would let it be asked", origin.Of(u), origin.Of(u)))
+	case u.Scheme != "https" && !allowlist.Covered(r.grants, u):
+		return nil, allowlist.Denial(fmt.Sprintf("a registry names %s, which is not https; allow: [%q] would let it be asked", allowlist.Of(u), allowlist.Of(u)))
 	}
 	return r.listed, nil
 }
@@ -60,12 +60,12 @@ func (r *reach) client(u *url.URL, listed bool) (*http.Client, error) {
 func (r *reach) checkAddress(dialled, at string) error {
 	addr, err := netip.ParseAddrPort(at)
 	if err != nil {
-		return origin.Denial(fmt.Sprintf("address %s is not understood", at))
+		return allowlist.Denial(fmt.Sprintf("address %s is not understood", at))
 	}
-	if origin.IsPublic(addr.Addr()) || r.rules.AllowAddress(dialled, at) == nil {
+	if allowlist.IsPublic(addr.Addr()) || r.rules.AllowAddress(dialled, at) == nil {
 		return nil
 	}
-	return origin.Denial(fmt.Sprintf("a registry names %s, which is at the address %s that is not public; an entry of allow with this network would let it be asked", dialled, addr.Addr()))
+	return allowlist.Denial(fmt.Sprintf("a registry names %s, which is at the address %s that is not public; an entry of allow with this network would let it be asked", dialled, addr.Addr()))
 }
 
 // close closes idle connections.
@@ -83,8 +83,8 @@ func checkRedirect(req *http.Request, via []*http.Request) error {
 	switch {
 	case len(via) > maxRedirects:
 		return fmt.Errorf("%w: more than %d in a row", errRedirect, maxRedirects)
-	case origin.Of(req.URL) != origin.Of(first.URL):
-		return fmt.Errorf("%w: it leads from %s to %s; give the server's new URL", errRedirect, origin.Of(first.URL), origin.Of(req.URL))
+	case allowlist.Of(req.URL) != allowlist.Of(first.URL):
+		return fmt.Errorf("%w: it leads from %s to %s; give the server's new URL", errRedirect, allowlist.Of(first.URL), allowlist.Of(req.URL))
 	case req.Method != first.Method:
 		return fmt.Errorf("%w: it turns %s into %s; give the URL that it leads to", errRedirect, first.Method, req.Method)
 	}

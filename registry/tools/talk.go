@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/textfile"
+	"github.com/edgecache/edgecache/internal/netio/allowlist"
 	"github.com/edgecache/edgecache/internal/netio/headers"
-	"github.com/edgecache/edgecache/internal/netio/origin"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
 
@@ -219,7 +219,7 @@ func (t *talk) do(req *http.Request) (*http.Response, error) {
 		if u, ok := errors.AsType[*url.Error](err); ok {
 			err = u.Err
 		}
-		return nil, fmt.Errorf("%s: %w", origin.Of(req.URL), err)
+		return nil, fmt.Errorf("%s: %w", allowlist.Of(req.URL), err)
 	}
 	if res.StatusCode/100 == 2 {
 		return res, nil

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/netio/origin"
+	"github.com/edgecache/edgecache/internal/netio/allowlist"
 )
 
 const (
@@ -114,13 +114,13 @@ func (o TransportOptions) dial(ctx context.Context, network, host string) (net.C
 // operator has granted. Otherwise whoever writes the catalogue could learn who the
 // node is, and could have it log in wherever its certificate is accepted.
 type ThirdParty struct {
-	grants          []origin.Grant
+	grants          []allowlist.Grant
 	granted, others *Pool
 }
 
 // NewThirdParty returns a transport for the grants of the key `allow`. o must have
 // TLS and Admit.
-func NewThirdParty(o TransportOptions, grants []origin.Grant) *ThirdParty {
+func NewThirdParty(o TransportOptions, grants []allowlist.Grant) *ThirdParty {
 	t := &ThirdParty{grants: grants, granted: NewPool(Transport(o))}
 	o.TLS = &tls.Config{MinVersion: o.TLS.MinVersion, RootCAs: o.TLS.RootCAs}
 	t.others = NewPool(Transport(o))
@@ -129,7 +129,7 @@ func NewThirdParty(o TransportOptions, grants []origin.Grant) *ThirdParty {
 
 // RoundTrip implements [http.RoundTripper].
 func (t *ThirdParty) RoundTrip(req *http.Request) (*http.Response, error) {
-	if origin.Covered(t.grants, req.URL) {
+	if allowlist.Covered(t.grants, req.URL) {
 		return t.granted.RoundTrip(req)
 	}
 	return t.others.RoundTrip(req)

@@ -10,7 +10,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/edgecache/edgecache/internal/netio/origin"
+	"github.com/edgecache/edgecache/internal/netio/allowlist"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
@@ -38,7 +38,7 @@ func TestOnlyGrantedOriginsSeeTheClientCertificate(t *testing.T) {
 	node := ca.Issue(t, "node")
 	granted, other, denied := whoAsks(t, ca), whoAsks(t, ca), whoAsks(t, ca)
 	cfg, tlsErr := outbound.TLS{CA: ca.CertFile, Cert: node.CertFile, Key: node.KeyFile, ServerName: "localhost"}.Config(outbound.CAReplace)
-	grants, allowErr := origin.ParseList("allow", []string{granted, denied})
+	grants, allowErr := allowlist.ParseList("allow", []string{granted, denied})
 	if err := errors.Join(tlsErr, allowErr); err != nil {
 		t.Fatal(err)
 	}

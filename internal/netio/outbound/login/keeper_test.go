@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/netio/origin"
+	"github.com/edgecache/edgecache/internal/netio/allowlist"
 )
 
 // An issuer numbers its tokens, which last 100 s.
@@ -136,7 +136,7 @@ func TestAnExpiredTokenProvesNoAbsence(t *testing.T) {
 			i.expect(t, 0, "1")
 			i.down.Store(true)
 			time.Sleep(time.Hour)
-			to, _ := origin.ParseList("to", []string{"https://registry.test"})
+			to, _ := allowlist.ParseList("to", []string{"https://registry.test"})
 			l := &Login{to: to, method: OAuth2{}, keeper: i.keeper}
 			answer, err := l.Over(answering(status)).RoundTrip(httptest.NewRequest(http.MethodGet, "https://registry.test/web", nil))
 			got := fmt.Sprint(err)

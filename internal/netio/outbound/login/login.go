@@ -10,14 +10,14 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/netio/origin"
+	"github.com/edgecache/edgecache/internal/netio/allowlist"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // A Registry is what a login needs to know of its registry.
 type Registry struct {
-	Origins []origin.Grant // get the credentials, unless the options name some
+	Origins []allowlist.Grant // get the credentials, unless the options name some
 	TLS     outbound.TLS
 	// Connect has the proxy for the servers that issue credentials. The login sets its TLS.
 	Connect outbound.TransportOptions
@@ -47,13 +47,13 @@ func newClient(o outbound.TransportOptions) *http.Client {
 
 // A Login has the credentials of one registry. It is safe for concurrent use.
 type Login struct {
-	to     []origin.Grant
+	to     []allowlist.Grant
 	method method
 	keeper *keeper
 }
 
 // Unused returns the origins that get the credentials, and that no request has gone to.
-func (l *Login) Unused() []string { return origin.Unused(l.to) }
+func (l *Login) Unused() []string { return allowlist.Unused(l.to) }
 
 // New returns a login for options that are given. It opens no connection: the first
 // request logs in. The caller closes it.
@@ -64,7 +64,7 @@ func New(o Options, r Registry) (*Login, error) {
 	l := &Login{to: r.Origins, method: o.SigV4}
 	var err error
 	if len(o.To) > 0 {
-		l.to, _ = origin.ParseList("auth.to", o.To) // Validate has read them
+		l.to, _ = allowlist.ParseList("auth.to", o.To) // Validate has read them
 	}
 	r.Connect.TLS = &tls.Config{MinVersion: tls.VersionTLS12}
 	if given(o.OAuth2) {
@@ -107,7 +107,7 @@ var errRedirect = errors.New("auth: the registry redirects, and credentials foll
 // RoundTrip implements [http.RoundTripper]. If the registry refuses the credentials, it
 // repeats the request once with new ones, unless it has a body without GetBody.
 func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
-	if !origin.Covered(t.to, r.URL) {
+	if !allowlist.Covered(t.to, r.URL) {
 		return t.inner.RoundTrip(r)
 	}
 	if r.Body != nil && !streams(r) {

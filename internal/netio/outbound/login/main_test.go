@@ -11,7 +11,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/edgecache/edgecache/internal/netio/origin"
+	"github.com/edgecache/edgecache/internal/netio/allowlist"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/internal/netio/outbound/login"
 )
@@ -43,7 +43,7 @@ func file(t *testing.T, text string) string {
 // open returns a client that logs in for one origin.
 func open(t *testing.T, o login.Options, to string, tls outbound.TLS) *http.Client {
 	t.Helper()
-	origins, err := origin.ParseList("to", []string{to})
+	origins, err := allowlist.ParseList("to", []string{to})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/oauth2/clientcredentials"
 
 	"github.com/edgecache/edgecache/internal/model/fault"
-	"github.com/edgecache/edgecache/internal/netio/origin"
+	"github.com/edgecache/edgecache/internal/netio/allowlist"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -132,5 +132,5 @@ func failedAt(target string, err error) error {
 		err = inURL.Err
 	}
 	u, _ := url.Parse(target) // checkURL has read it
-	return fmt.Errorf("login at %s: %w", origin.Of(u), err)
+	return fmt.Errorf("login at %s: %w", allowlist.Of(u), err)
 }

@@ -12,7 +12,7 @@ import (
 	"net/url"
 	"reflect"
 
-	"github.com/edgecache/edgecache/internal/netio/origin"
+	"github.com/edgecache/edgecache/internal/netio/allowlist"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -33,7 +33,7 @@ func (o Options) Given() bool { return given(o) }
 // and the variables that the options name, and opens no connection. tls is the
 // registry's section.
 func (o Options) Validate(tls outbound.TLS) error {
-	_, err := origin.ParseList("auth.to", o.To)
+	_, err := allowlist.ParseList("auth.to", o.To)
 	switch {
 	case !o.Given():
 		return nil

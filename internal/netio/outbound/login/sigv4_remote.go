@@ -19,7 +19,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 	"github.com/aws/smithy-go"
 
-	"github.com/edgecache/edgecache/internal/netio/origin"
+	"github.com/edgecache/edgecache/internal/netio/allowlist"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
 
@@ -42,8 +42,8 @@ type keyServer struct {
 
 // Do refuses each request for another server, whatever address the SDK may fall back on.
 func (k *keyServer) Do(r *http.Request) (answer *http.Response, err error) {
-	if own, _ := url.Parse(k.target); origin.Of(r.URL) != origin.Of(own) { // checkURL has read it
-		k.err = fmt.Errorf("a request for %s was not sent", origin.Of(r.URL))
+	if own, _ := url.Parse(k.target); allowlist.Of(r.URL) != allowlist.Of(own) { // checkURL has read it
+		k.err = fmt.Errorf("a request for %s was not sent", allowlist.Of(r.URL))
 	} else if answer, k.err = k.client.Do(r); k.err == nil {
 		k.status, answer.Body = answer.StatusCode, http.MaxBytesReader(nil, answer.Body, maxAnswer)
 	}

@@ -1,4 +1,4 @@
-package origin
+package allowlist
 
 import (
 	"net/url"

@@ -1,4 +1,4 @@
-package origin_test
+package allowlist_test
 
 import (
 	"cmp"
@@ -6,18 +6,18 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/edgecache/edgecache/internal/netio/origin"
+	"github.com/edgecache/edgecache/internal/netio/allowlist"
 )
 
 func TestAnOriginWithRoutesAllowsNothingElse(t *testing.T) {
-	granted, _, err := origin.ParseAllow("allow", []string{
+	granted, _, err := allowlist.ParseAllow("allow", []string{
 		"GET http://a.test/list", "GET http://a.test/v1/* 10.0.0.0/8", "POST http://a.test/login", "http://a.test", "http://*.test",
 		"https://a.test:80", "GET http://*.wide.test/*",
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	rules, err := origin.NewRules([]string{origin.Any}, granted)
+	rules, err := allowlist.NewRules([]string{allowlist.Any}, granted)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -33,7 +33,7 @@ func TestAnOriginWithRoutesAllowsNothingElse(t *testing.T) {
 				req.Header.Set(header, "x")
 			}
 			err = cmp.Or(rules.AllowRequest(req.URL), rules.AllowRoute(req))
-			if _, denied := err.(origin.Denial); denied == (want == "") || denied && !strings.Contains(err.Error(), want) {
+			if _, denied := err.(allowlist.Denial); denied == (want == "") || denied && !strings.Contains(err.Error(), want) {
 				t.Errorf("%s: %v, want %q", text, err, want)
 			}
 		}
@@ -69,11 +69,11 @@ func TestRoutesThatAreRefused(t *testing.T) {
 		"http://a/x":             "a path needs a method",
 		"http://a/x 10.0.0.0/8 ": "a path needs a method",
 	} {
-		if _, _, err := origin.ParseAllow("allow", []string{text}); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hush") {
+		if _, _, err := allowlist.ParseAllow("allow", []string{text}); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hush") {
 			t.Errorf("%s: %v, want %s", text, err, want)
 		}
 	}
-	if _, err := origin.Parse("GET http://a/x"); err == nil {
+	if _, err := allowlist.Parse("GET http://a/x"); err == nil {
 		t.Error("Parse takes a route, which catalogues would not check")
 	}
 }

@@ -1,4 +1,4 @@
-package origin_test
+package allowlist_test
 
 import (
 	"testing"

@@ -1,4 +1,4 @@
-// Package origin decides where HTTP requests may go that somebody else than the
+// Package allowlist decides where HTTP requests may go that somebody else than the
 // operator chooses, such as those of a plugin. It opens no connections itself.
 //
 // A [Grant] is an entry of the operator's list `allow`. It names an origin, and
@@ -14,4 +14,4 @@
 // checks, and [Via] names the origins that are Unix sockets.
 //
 // A [Network] makes the same checks for a plugin's sockets and DNS queries.
-package origin
+package allowlist

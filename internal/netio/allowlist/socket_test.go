@@ -1,14 +1,14 @@
-package origin_test
+package allowlist_test
 
 import (
 	"strings"
 	"testing"
 
-	"github.com/edgecache/edgecache/internal/netio/origin"
+	"github.com/edgecache/edgecache/internal/netio/allowlist"
 )
 
 func TestASocketNeedsItsGrantAndItsAddress(t *testing.T) {
-	grants, n, err := origin.ParseAllow("allow", []string{
+	grants, n, err := allowlist.ParseAllow("allow", []string{
 		"http://web.test:80 10.0.0.0/8", "tcp://zk.test:2181 10.0.0.0/8", "tls://db.test:5432 10.1.0.0/16", "tcp://db.test:5432 10.2.0.0/16",
 		"tls://*.safe.test:1", "tcp://127.0.0.1:7", "unix:///run/a b.sock",
 	})
@@ -30,7 +30,7 @@ func TestASocketNeedsItsGrantAndItsAddress(t *testing.T) {
 		{"unix:///run/a b.sock", "", ""},
 		{"unix:///run/other.sock", "", `allow: ["unix:///run/other.sock"] would`},
 	} {
-		u, err := origin.ParseSocket(c.socket)
+		u, err := allowlist.ParseSocket(c.socket)
 		if err == nil {
 			err = n.AllowSocket(u)
 		}
@@ -46,14 +46,14 @@ func TestASocketNeedsItsGrantAndItsAddress(t *testing.T) {
 func TestWrongEntriesForSocketsAndNamesAreRefused(t *testing.T) {
 	for _, entry := range []string{"tcp://zk", "tcp://zk:1/path", "tcp://u:hidden@zk:1", "tls://zk:1 10.0.0.0", "tcp://z*k:1", "tcp:zk:1",
 		"unix://run/a", "unix:///run/../a", "dns:", "dns://a.test", "dns:a.*.test", "dns:a.test 10.0.0.0/8"} {
-		if _, _, err := origin.ParseAllow("allow", []string{entry}); err == nil || !strings.HasPrefix(err.Error(), "allow[0]: ") || strings.Contains(err.Error(), "hidden") {
+		if _, _, err := allowlist.ParseAllow("allow", []string{entry}); err == nil || !strings.HasPrefix(err.Error(), "allow[0]: ") || strings.Contains(err.Error(), "hidden") {
 			t.Errorf("%s: %v", entry, err)
 		}
 	}
 }
 
 func TestANameNeedsItsGrant(t *testing.T) {
-	_, n, err := origin.ParseAllow("allow", []string{"dns:*.Corp.test.", "dns:one.test"})
+	_, n, err := allowlist.ParseAllow("allow", []string{"dns:*.Corp.test.", "dns:one.test"})
 	if err != nil {
 		t.Fatal(err)
 	}
