@@ -157,7 +157,7 @@ func (n *Node) takeOver(ctx context.Context, c *change, opened sources) error {
 	if !c.whole() {
 		return n.reloadCache(cfg, opened)
 	}
-	var places *nacosface.Places
+	var places *nacos.Places
 	through, err := n.newUpstream(cfg, opened)
 	if err == nil {
 		places, err = n.nacosPlaces(cfg, opened)

@@ -26,7 +26,7 @@ type inheritedConfig struct {
 	Home       string                // see Config.HomeRegistry
 	Consuls    []datacenter.Registry `json:",omitempty"`
 	Keys       []consul.KeyStore     `json:",omitempty"`
-	Nacoses    []nacosface.Place     `json:",omitempty"` // the registries of type nacos
+	Nacoses    []nacos.Place         `json:",omitempty"` // the registries of type nacos
 	Mirrors    []inheritedMirror     `json:",omitempty"`
 	HashedURLs bool                  `json:",omitempty"` // see [Node.mayHashURLs]
 }
@@ -39,7 +39,7 @@ func (h *inheritedConfig) awaitsCluster() bool {
 // inheritedOf returns the parts that do not change between two reloads, for all leaves.
 func (n *Node) inheritedOf(c *config.Config) *inheritedConfig {
 	return &inheritedConfig{Policy: c.Cache.Policy, Keys: c.KeyStores(), Mirrors: n.inheritedMirrors(c),
-		Nacoses: slices.DeleteFunc(placesOf(c), func(p nacosface.Place) bool { return !p.Nacos })}
+		Nacoses: slices.DeleteFunc(placesOf(c), func(p nacos.Place) bool { return !p.Nacos })}
 }
 
 // newCopiesDown returns what answers the questions of this node's leaves.
@@ -86,7 +86,7 @@ func (n *Node) exportConfig(rights *link.Rights) []byte {
 			h.Keys = append(h.Keys, keys)
 		}
 	}
-	h.Nacoses = slices.DeleteFunc(slices.Clone(whole.Nacoses), func(p nacosface.Place) bool { return known[p.Registry] == nil })
+	h.Nacoses = slices.DeleteFunc(slices.Clone(whole.Nacoses), func(p nacos.Place) bool { return known[p.Registry] == nil })
 	h.Mirrors = slices.DeleteFunc(slices.Clone(whole.Mirrors), func(m inheritedMirror) bool { return known[m.Name] == nil })
 	text, _ := json.Marshal(h) // it has only types that can be encoded
 	return text
@@ -113,14 +113,14 @@ func (h *inheritedConfig) registries() (list []cache.Registry) {
 }
 
 // places returns where clients of Nacos find the registries of a leaf.
-func (h *inheritedConfig) places(o nacosface.Options) *nacosface.Places {
-	p := &nacosface.Places{Leaf: true, Unknown: len(h.Registries) == 0}
+func (h *inheritedConfig) places(o nacos.Options) *nacos.Places {
+	p := &nacos.Places{Leaf: true, Unknown: len(h.Registries) == 0}
 	for _, in := range h.Registries {
 		if in.Kind.Closed() {
 			continue
 		}
-		place := nacosface.Place{Registry: in.Name, Kind: in.Kind, Namespace: o.Namespace, Group: o.Group, FailOnDown: in.FailOnDown}
-		if i := slices.IndexFunc(h.Nacoses, func(p nacosface.Place) bool { return p.Registry == in.Name }); i >= 0 {
+		place := nacos.Place{Registry: in.Name, Kind: in.Kind, Namespace: o.Namespace, Group: o.Group, FailOnDown: in.FailOnDown}
+		if i := slices.IndexFunc(h.Nacoses, func(p nacos.Place) bool { return p.Registry == in.Name }); i >= 0 {
 			place = h.Nacoses[i]
 		}
 		p.Registries = append(p.Registries, place)

@@ -25,7 +25,7 @@ import (
 type importer struct {
 	file       string // "": the leaf has no disk
 	datacenter string
-	nacos      nacosface.Options
+	nacos      nacos.Options
 	cold       bool                      // the leaf keeps nothing warm
 	uplink     atomic.Pointer[link.Leaf] // the cache is older
 	learned    atomic.Bool               // the cache and all ports have an inherited configuration

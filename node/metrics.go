@@ -50,7 +50,7 @@ type snapshot struct {
 	plugins    []registry.PluginStatus
 	http       httpd.Stats
 	dns        dns.Stats
-	nacos      nacosface.Stats
+	nacos      nacos.Stats
 	mirrors    map[string]server.Stats
 	ready      bool
 	faults     []registry.Fault
@@ -151,7 +151,7 @@ func (s *snapshot) certificateEnds() map[string]time.Time {
 		"admin":   s.http.AdminCertificate,
 		"peers":   endOf(n.gossip, (*gossip.Node).CertificateEnd),
 		"leaves":  endOf(n.parent, (*link.Parent).CertificateEnd),
-		"nacos":   endOf(n.nacos, (*nacosface.Server).CertificateEnd),
+		"nacos":   endOf(n.nacos, (*nacos.Server).CertificateEnd),
 		"mirrors": n.mirrors.certificateEnd(),
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"os"
 	"slices"
 
-	"github.com/edgecache/edgecache/http/nacos"
+	httpnacos "github.com/edgecache/edgecache/http/nacos"
 	"github.com/edgecache/edgecache/http/nacos/kept"
 	"github.com/edgecache/edgecache/node/config"
 	"github.com/edgecache/edgecache/registry"
@@ -35,7 +35,7 @@ func (n *Node) newNacos(cfg *config.Config) error {
 		store = kept.Open(dir, mirrorKey(cfg.Node.DataDir, n.log), places.Proxy.KeepFor, n.log)
 		n.onClose(store.Close)
 	}
-	n.nacos = nacosface.New(o, n.server.Door("nacos", o.Listen, o.TLS.Cert != ""), places, store, n.log)
+	n.nacos = httpnacos.New(o, n.server.Door("nacos", o.Listen, o.TLS.Cert != ""), places, store, n.log)
 	n.onClose(n.nacos.Close)
 	return nil
 }
@@ -49,8 +49,8 @@ func (n *Node) tellNacos(inv *registry.Invalidation) {
 
 // nacosPlaces returns where clients of Nacos find the registries, and who gets
 // their other requests.
-func (n *Node) nacosPlaces(c *config.Config, opened sources) (*nacosface.Places, error) {
-	p := &nacosface.Places{Registries: placesOf(c)}
+func (n *Node) nacosPlaces(c *config.Config, opened sources) (*httpnacos.Places, error) {
+	p := &httpnacos.Places{Registries: placesOf(c)}
 	r, err := c.ProxiedNacos()
 	if r == nil || err != nil {
 		return p, err
@@ -60,12 +60,12 @@ func (n *Node) nacosPlaces(c *config.Config, opened sources) (*nacosface.Places,
 	if err != nil {
 		return nil, err
 	}
-	var addresses []nacosface.Address
+	var addresses []httpnacos.Address
 	for _, s := range servers {
-		addresses = append(addresses, nacosface.Address(s))
+		addresses = append(addresses, httpnacos.Address(s))
 	}
 	secure, err := o.TLS.Config()
-	p.Proxy, p.Proxied = nacosface.NewUpstream(addresses, secure, n.shared(opened, r.Name)), r.Name
+	p.Proxy, p.Proxied = httpnacos.NewUpstream(addresses, secure, n.shared(opened, r.Name)), r.Name
 	p.Proxy.Sharing, p.Proxy.KeepFor = sharingSecrets(c), *cmp.Or(r.StaleIfError, &c.Cache.StaleIfError)
 	for _, other := range c.Registries {
 		if of, ok := other.Options.(*nacos.Options); ok && slices.Equal(of.Address, o.Address) {
@@ -75,14 +75,14 @@ func (n *Node) nacosPlaces(c *config.Config, opened sources) (*nacosface.Places,
 	return p, err
 }
 
-func placesOf(c *config.Config) (places []nacosface.Place) {
+func placesOf(c *config.Config) (places []httpnacos.Place) {
 	for _, r := range c.Registries {
 		if r.Kind.Closed() {
 			continue
 		}
-		place := nacosface.Place{Registry: r.Name, Kind: r.Kind, Namespace: c.Nacos.Namespace, Group: c.Nacos.Group, FailOnDown: r.OnDown == "fail"}
+		place := httpnacos.Place{Registry: r.Name, Kind: r.Kind, Namespace: c.Nacos.Namespace, Group: c.Nacos.Group, FailOnDown: r.OnDown == "fail"}
 		if o, ok := r.Options.(*nacos.Options); ok {
-			place.Namespace, place.Group, place.Nacos = o.Namespace, cmp.Or(o.Group, nacosface.AllGroups), true
+			place.Namespace, place.Group, place.Nacos = o.Namespace, cmp.Or(o.Group, httpnacos.AllGroups), true
 		}
 		places = append(places, place)
 	}

@@ -76,8 +76,8 @@ type Node struct {
 	plugins  *plugins.Host
 	verifier *oidc.Verifier // nil: there is no issuer
 	server   *httpd.Server
-	dns      *dns.Server       // nil: it is off
-	nacos    *nacosface.Server // nil: it is off
+	dns      *dns.Server   // nil: it is off
+	nacos    *nacos.Server // nil: it is off
 	mirrors  mirrors
 	mirrored []server.Setup // the mirrors to serve once the node is open
 

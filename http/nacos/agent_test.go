@@ -1,4 +1,4 @@
-package nacosface_test
+package nacos_test
 
 import (
 	"bytes"
@@ -21,7 +21,7 @@ import (
 // catalogs starts a node with the registries nacos and other of a kind, which hold these records.
 func catalogs(t *testing.T, kind registry.Kind, s setup, ofNacos, others []*registry.Record) *node {
 	t.Helper()
-	s.places = append(s.places, nacosface.Place{Registry: "nacos", Kind: kind, Nacos: true}, nacosface.Place{Registry: "other", Kind: kind})
+	s.places = append(s.places, nacos.Place{Registry: "nacos", Kind: kind, Nacos: true}, nacos.Place{Registry: "other", Kind: kind})
 	if s.sources == nil {
 		s.sources = map[string]registry.Source{}
 	}

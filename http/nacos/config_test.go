@@ -1,4 +1,4 @@
-package nacosface_test
+package nacos_test
 
 import (
 	"encoding/json"
@@ -21,7 +21,7 @@ import (
 // A keeper is a node that keeps configurations, with a Nacos whose answers the test sets.
 type keeper struct {
 	*node
-	nacos  []nacosface.Address
+	nacos  []nacos.Address
 	answer atomic.Pointer[http.HandlerFunc]
 }
 

@@ -1,4 +1,4 @@
-// Package nacosface serves the clients of Nacos, over HTTP on one port and over gRPC
+// Package nacos serves the clients of Nacos, over HTTP on one port and over gRPC
 // on that port plus 1000.
 //
 // [requests] has what clients ask over gRPC, and [routes] what they ask over HTTP. A
@@ -13,4 +13,4 @@
 //
 // Configurations are no records of the cache, because only their readers' credentials can
 // fetch them. Package kept has their last copies, and [call.keyOf] decides who gets one.
-package nacosface
+package nacos

@@ -1,4 +1,4 @@
-package nacosface_test
+package nacos_test
 
 import (
 	"errors"
@@ -53,7 +53,7 @@ func TestAnOutageIsNotPushed(t *testing.T) {
 	c.subscribes("unknown", "SubscribeServiceResponse 502")
 	must(t, n.cache.Invalidate(t.Context(), &registry.Invalidation{Mode: registry.ModeHard, Selectors: []registry.Selector{{Key: registry.Key{Name: "web"}}}}))
 	c.queries("web", "QueryServiceResponse 502")
-	n.Move(&nacosface.Places{Registries: n.places}) // which makes it look at all subscriptions
+	n.Move(&nacos.Places{Registries: n.places}) // which makes it look at all subscriptions
 	testkit.Until(t, "the node looks again", func() bool { return n.cache.Lookups().Errors >= 3 })
 	c.gets("SubscribeServiceRequest", object{"serviceName": "unknown", "subscribe": false}, "")
 	r.Put("web", at(2))
@@ -108,10 +108,10 @@ func TestFiltersAreThoseOfNow(t *testing.T) {
 
 func TestASubscriptionFollowsItsRegistryThroughAReload(t *testing.T) {
 	t.Parallel()
-	n := start(t, setup{places: []nacosface.Place{place("r", "", "DEFAULT_GROUP"), place("next", "prod", "DEFAULT_GROUP")}})
+	n := start(t, setup{places: []nacos.Place{place("r", "", "DEFAULT_GROUP"), place("next", "prod", "DEFAULT_GROUP")}})
 	n.fakes["next"].Put("web", at(2))
 	c := n.following("")
-	n.Move(&nacosface.Places{Registries: []nacosface.Place{place("r", "old", "DEFAULT_GROUP"), place("next", "", "DEFAULT_GROUP")}})
+	n.Move(&nacos.Places{Registries: []nacos.Place{place("r", "old", "DEFAULT_GROUP"), place("next", "", "DEFAULT_GROUP")}})
 	c.hears("web 2")
 	n.fakes["next"].Put("web", at(3))
 	c.hears("web 3")
@@ -155,7 +155,7 @@ func TestAClientThatReadsNothingSharesTheBudgetForStalls(t *testing.T) {
 
 func TestSubscriptionsAreBounded(t *testing.T) {
 	t.Parallel()
-	n := start(t, setup{change: func(o *httpd.Options, _ *nacosface.Options) { o.Limits.Waiters = 1 }})
+	n := start(t, setup{change: func(o *httpd.Options, _ *nacos.Options) { o.Limits.Waiters = 1 }})
 	n.fakes["r"].Put("web", at(1))
 	c := n.dial("")
 	for i := range 1000 {

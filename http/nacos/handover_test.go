@@ -1,11 +1,11 @@
-package nacosface_test
+package nacos_test
 
 import (
 	"testing"
 	"time"
 
 	httpd "github.com/edgecache/edgecache/http"
-	"github.com/edgecache/edgecache/http/nacos"
+	httpnacos "github.com/edgecache/edgecache/http/nacos"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry/nacos/nacostest"
 )
@@ -14,7 +14,7 @@ func TestTheInstanceOfAPythonClientOutlastsANodeThatStops(t *testing.T) {
 	testkit.Costly(t)
 	t.Parallel()
 	nacos := startNacos(t, withWriter)
-	n := start(t, setup{proxy: nacos, change: func(_ *httpd.Options, o *nacosface.Options) { o.Handover = time.Hour }})
+	n := start(t, setup{proxy: nacos, change: func(_ *httpd.Options, o *httpnacos.Options) { o.Handover = time.Hour }})
 	defer nacos.Close() // which ends the handover
 	raw, err := nacostest.DialAs(patiently(t), "Nacos-Python-Client:v3.2.0", n.Addr(), nacostest.WriterToken, nil)
 	must(t, err)

@@ -1,4 +1,4 @@
-package nacosface_test
+package nacos_test
 
 import (
 	"cmp"
@@ -39,7 +39,7 @@ type object = map[string]any
 
 // A setup says what a node has beside the defaults.
 type setup struct {
-	places  []nacosface.Place          // nil: the registry r, with the services of public and DEFAULT_GROUP
+	places  []nacos.Place              // nil: the registry r, with the services of public and DEFAULT_GROUP
 	sources map[string]registry.Source // by registry; a missing one is a fake
 	// fill puts services into the fakes before the node starts. Without it they have neither a list
 	// nor a watch of all names, which would prove a name absent until the node hears that it was put.
@@ -49,15 +49,15 @@ type setup struct {
 	tokens []httpd.Token
 	grace  time.Duration // empty.grace; 0: the default
 	maxAge time.Duration // ttl and stale_if_error; 0: the defaults
-	change func(*httpd.Options, *nacosface.Options)
+	change func(*httpd.Options, *nacos.Options)
 }
 
 // A node is the face with a real data port and a real cache.
 type node struct {
-	*nacosface.Server
+	*nacos.Server
 	t       *testing.T
 	fakes   map[string]*registrytest.Fake
-	places  []nacosface.Place
+	places  []nacos.Place
 	cache   *cache.Cache
 	port    *httpd.Server
 	options httpd.Options
@@ -87,19 +87,19 @@ func must(t testing.TB, err error) {
 	}
 }
 
-func place(name, namespace, group string) nacosface.Place {
-	return nacosface.Place{Registry: name, Kind: registry.KindService, Namespace: namespace, Group: group}
+func place(name, namespace, group string) nacos.Place {
+	return nacos.Place{Registry: name, Kind: registry.KindService, Namespace: namespace, Group: group}
 }
 
 func start(t *testing.T, s setup) *node {
 	t.Helper()
 	n := &node{t: t, fakes: map[string]*registrytest.Fake{}, places: s.places, options: httpd.Defaults()}
 	if n.places == nil {
-		n.places = []nacosface.Place{place("r", "public", "DEFAULT_GROUP")}
+		n.places = []nacos.Place{place("r", "public", "DEFAULT_GROUP")}
 	}
 	n.openCache(s)
 	n.filters.Store(new([]registry.NamedFilter))
-	o := nacosface.Defaults()
+	o := nacos.Defaults()
 	o.Listen, n.options.Tokens = "127.0.0.1:0", s.tokens
 	if s.change != nil {
 		s.change(&n.options, &o)
@@ -111,7 +111,7 @@ func start(t *testing.T, s setup) *node {
 	})
 	must(t, err)
 	t.Cleanup(func() { must(t, n.port.Close()) })
-	n.Server = nacosface.New(o, n.port.Door("nacos", o.Listen, o.TLS.Cert != ""), &nacosface.Places{Registries: n.places, Proxy: upstream(s.proxy), Proxied: "r"}, s.kept, slog.Default())
+	n.Server = nacos.New(o, n.port.Door("nacos", o.Listen, o.TLS.Cert != ""), &nacos.Places{Registries: n.places, Proxy: upstream(s.proxy), Proxied: "r"}, s.kept, slog.Default())
 	must(t, n.Open())
 	t.Cleanup(func() {
 		n.Close()
@@ -155,35 +155,35 @@ func (n *node) openCache(s setup) {
 	must(n.t, n.cache.Open())
 }
 
-func upstream(s *nacostest.Server) *nacosface.Upstream {
+func upstream(s *nacostest.Server) *nacos.Upstream {
 	if s == nil {
 		return nil
 	}
 	return upstreamSharing(s, outbound.Shared{})
 }
 
-func upstreamSharing(s *nacostest.Server, shared outbound.Shared) *nacosface.Upstream {
-	both := nacosface.Options{Listen: strings.TrimPrefix(s.Address(), "http://")}.Addresses()
-	u := nacosface.NewUpstream([]nacosface.Address{{URL: s.Address() + "/nacos", GRPC: both[1]}}, nil, shared).Within(testkit.Patience)
+func upstreamSharing(s *nacostest.Server, shared outbound.Shared) *nacos.Upstream {
+	both := nacos.Options{Listen: strings.TrimPrefix(s.Address(), "http://")}.Addresses()
+	u := nacos.NewUpstream([]nacos.Address{{URL: s.Address() + "/nacos", GRPC: both[1]}}, nil, shared).Within(testkit.Patience)
 	u.Registries, u.KeepFor = []string{"r", "nacos"}, time.Hour
 	return u
 }
 
 // passTo gives the node a Nacos whose servers speak only HTTP.
-func (n *node) passTo(servers ...http.HandlerFunc) (all []nacosface.Address) {
+func (n *node) passTo(servers ...http.HandlerFunc) (all []nacos.Address) {
 	for _, handler := range servers {
 		web := httptest.NewServer(handler)
 		n.t.Cleanup(web.Close)
-		all = append(all, nacosface.Address{URL: web.URL})
+		all = append(all, nacos.Address{URL: web.URL})
 	}
 	n.passWithin(testkit.Patience, all)
 	return all
 }
 
-func (n *node) passWithin(patience time.Duration, to []nacosface.Address) {
-	u := nacosface.NewUpstream(to, nil, outbound.Shared{}).Within(patience)
+func (n *node) passWithin(patience time.Duration, to []nacos.Address) {
+	u := nacos.NewUpstream(to, nil, outbound.Shared{}).Within(patience)
 	u.Registries, u.KeepFor = []string{"r"}, time.Hour
-	n.Move(&nacosface.Places{Registries: n.places, Proxy: u, Proxied: "r"})
+	n.Move(&nacos.Places{Registries: n.places, Proxy: u, Proxied: "r"})
 }
 
 func (n *node) audit(e audit.Entry) {

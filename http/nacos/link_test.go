@@ -1,10 +1,10 @@
-package nacosface_test
+package nacos_test
 
 import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/edgecache/edgecache/http/nacos"
+	httpnacos "github.com/edgecache/edgecache/http/nacos"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry/nacos/nacostest"
@@ -36,7 +36,7 @@ func TestAFailedLinkIsReportedToTheHealthOfNacos(t *testing.T) {
 	n := start(t, setup{proxy: nacos})
 	var reported atomic.Bool
 	u := upstreamSharing(nacos, outbound.Shared{PingFailed: func() { reported.Store(true) }})
-	n.Move(&nacosface.Places{Registries: n.places, Proxy: u, Proxied: "r"})
+	n.Move(&httpnacos.Places{Registries: n.places, Proxy: u, Proxied: "r"})
 	must(t, nacos.Break(nacostest.Refuse))
 	n.following(nacostest.WriterToken).gets("InstanceRequest", registration, "InstanceResponse 503")
 	testkit.Until(t, "a report", reported.Load)
@@ -48,7 +48,7 @@ func TestANewLinkIsReportedToTheHealthOfNacos(t *testing.T) {
 	n := start(t, setup{proxy: nacos})
 	var reported atomic.Bool
 	u := upstreamSharing(nacos, outbound.Shared{Connected: func() { reported.Store(true) }})
-	n.Move(&nacosface.Places{Registries: n.places, Proxy: u, Proxied: "r"})
+	n.Move(&httpnacos.Places{Registries: n.places, Proxy: u, Proxied: "r"})
 	n.registered(nacostest.WriterToken)
 	testkit.Until(t, "a report", reported.Load)
 }

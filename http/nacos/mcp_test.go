@@ -1,4 +1,4 @@
-package nacosface_test
+package nacos_test
 
 import (
 	"encoding/json"
@@ -59,7 +59,7 @@ func (n *node) listed(query string, headers ...string) string {
 
 func TestServersOfOtherRegistriesGetTheFormOfNacos(t *testing.T) {
 	tools := holding("tools", &registry.Record{Key: registry.Key{Name: "a/remote"}, Document: []byte(`{"tools":[{"name":"t"}]}`), Wishes: registry.NoWishes})
-	s := setup{places: []nacosface.Place{{Registry: "tools", Kind: registry.KindTools}}, sources: map[string]registry.Source{"tools": tools}}
+	s := setup{places: []nacos.Place{{Registry: "tools", Kind: registry.KindTools}}, sources: map[string]registry.Source{"tools": tools}}
 	n := catalogs(t, registry.KindMCP, s, nil, []*registry.Record{
 		serverOf(t, "a/remote", inner, withdrawn, `"remotes":[{"type":"sse","url":"https://s/sse"},{"type":"streamable-http","url":"https://{tenant}/mcp"},
 			{"type":"streamable-http","url":"https://a/mcp?x=1"},{"type":"streamable-http","url":"http://[::1]/mcp?x=1"},{"type":"streamable-http","url":"https://a/other"}]`),

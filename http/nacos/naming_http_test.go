@@ -1,4 +1,4 @@
-package nacosface_test
+package nacos_test
 
 import (
 	"errors"

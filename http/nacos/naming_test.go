@@ -1,4 +1,4 @@
-package nacosface_test
+package nacos_test
 
 import (
 	"encoding/json"
@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/edgecache/edgecache/http/nacos"
+	httpnacos "github.com/edgecache/edgecache/http/nacos"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/nacos"
@@ -38,9 +38,9 @@ func TestInstancesOfANacosStayAsTheyWereRegistered(t *testing.T) {
 	server.Put(nacostest.Service{Group: "SHOP", Name: "web"}, want...)
 	source, err := nacos.New(nacos.Options{Address: registry.Strings{server.Address()}, Documents: true})
 	must(t, err)
-	p := place("r", "", nacosface.AllGroups)
+	p := place("r", "", httpnacos.AllGroups)
 	p.Nacos = true
-	n := start(t, setup{places: []nacosface.Place{p}, sources: map[string]registry.Source{"r": source}})
+	n := start(t, setup{places: []httpnacos.Place{p}, sources: map[string]registry.Source{"r": source}})
 	c := n.dial("")
 	if got := c.hosts(object{"groupName": "SHOP", "serviceName": "web"}); !reflect.DeepEqual(got, want) {
 		t.Errorf("%+v, want %+v", got, want)
@@ -104,7 +104,7 @@ func TestListsHavePages(t *testing.T) {
 
 func TestInAnOutageTheLastListOfNacosSaysWhatIsAbsent(t *testing.T) {
 	t.Parallel()
-	places := []nacosface.Place{place("r", "", "DEFAULT_GROUP"), place("other", "", "DEFAULT_GROUP")}
+	places := []httpnacos.Place{place("r", "", "DEFAULT_GROUP"), place("other", "", "DEFAULT_GROUP")}
 	places[0].Nacos = true
 	n := start(t, setup{places: places, fill: func(fakes map[string]*registrytest.Fake) { fakes["r"].Put("web", at(1)) }})
 	c := n.dial("")
@@ -146,7 +146,7 @@ func TestASlowNacosProvesNoAbsence(t *testing.T) {
 	t.Parallel()
 	p := place("r", "", "DEFAULT_GROUP")
 	p.Nacos = true
-	n := start(t, setup{places: []nacosface.Place{p}, fill: func(fakes map[string]*registrytest.Fake) { fakes["r"].Put("web", at(1)) }})
+	n := start(t, setup{places: []httpnacos.Place{p}, fill: func(fakes map[string]*registrytest.Fake) { fakes["r"].Put("web", at(1)) }})
 	c, late := n.dial(""), &registry.UpstreamError{Timeout: true, Err: errors.New("late")}
 	c.lists(object{"pageSize": 9}, "{1 [web]}")
 	n.fakes["r"].SetError(late)
@@ -161,7 +161,7 @@ func TestAListBeyondTheBoundOnAgeProvesNoAbsence(t *testing.T) {
 	t.Parallel()
 	p := place("r", "", "DEFAULT_GROUP")
 	p.Nacos = true
-	n := start(t, setup{places: []nacosface.Place{p}, maxAge: time.Second, fill: func(fakes map[string]*registrytest.Fake) { fakes["r"].Put("web", at(1)) }})
+	n := start(t, setup{places: []httpnacos.Place{p}, maxAge: time.Second, fill: func(fakes map[string]*registrytest.Fake) { fakes["r"].Put("web", at(1)) }})
 	c := n.dial("")
 	c.lists(object{"pageSize": 9}, "{1 [web]}")
 	n.fakes["r"].SetError(errors.New("dead"))

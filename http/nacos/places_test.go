@@ -1,4 +1,4 @@
-package nacosface_test
+package nacos_test
 
 import (
 	"errors"
@@ -10,8 +10,8 @@ import (
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
 
-func threePlaces() []nacosface.Place {
-	return []nacosface.Place{place("all", "", nacosface.AllGroups), place("prod", "prod", "DEFAULT_GROUP"), place("other", "public", "DEFAULT_GROUP")}
+func threePlaces() []nacos.Place {
+	return []nacos.Place{place("all", "", nacos.AllGroups), place("prod", "prod", "DEFAULT_GROUP"), place("other", "public", "DEFAULT_GROUP")}
 }
 
 func TestANamespaceAndAGroupChooseTheRegistries(t *testing.T) {
@@ -56,7 +56,7 @@ func TestARegistryThatIsDownProvesNoAbsence(t *testing.T) {
 	}
 	strict := threePlaces()
 	strict[0].FailOnDown = true
-	n.Move(&nacosface.Places{Registries: strict})
+	n.Move(&nacos.Places{Registries: strict})
 	c.queries("db", "QueryServiceResponse 502")
 }
 

@@ -1,4 +1,4 @@
-package nacosface
+package nacos
 
 import (
 	"context"

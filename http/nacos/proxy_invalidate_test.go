@@ -1,4 +1,4 @@
-package nacosface_test
+package nacos_test
 
 import (
 	"context"
@@ -49,7 +49,7 @@ func startLagging(t *testing.T, kind registry.Kind, held func() *registry.Record
 	source, p := &lagging{}, place("r", "", "DEFAULT_GROUP")
 	p.Kind, p.Nacos = kind, true
 	source.answers(func() (*registry.Record, error) { return held(), nil })
-	n := start(t, setup{places: []nacosface.Place{p}, sources: map[string]registry.Source{"r": source}, grace: time.Hour,
+	n := start(t, setup{places: []nacos.Place{p}, sources: map[string]registry.Source{"r": source}, grace: time.Hour,
 		proxy: startNacos(t, nacostest.Options{Major: 3})})
 	n.serves()
 	return n, source
@@ -158,7 +158,7 @@ func TestADeletedMCPServerIsGone(t *testing.T) {
 			t.Parallel()
 			p := place("r", "", "")
 			p.Kind, p.Nacos = registry.KindMCP, true
-			n := start(t, setup{places: []nacosface.Place{p}, proxy: startNacos(t, nacostest.Options{Major: 3}), grace: time.Hour,
+			n := start(t, setup{places: []nacos.Place{p}, proxy: startNacos(t, nacostest.Options{Major: 3}), grace: time.Hour,
 				fill: func(fakes map[string]*registrytest.Fake) {
 					fakes["r"].Caps.Watch, fakes["r"].Caps.WatchList = false, false
 					fakes["r"].PutRecord(serverOf(t, "web", inner+ownFields+`{"id":"seven"}`))
@@ -178,7 +178,7 @@ func TestAWriteCountsIfNacosDiesBeforeItShows(t *testing.T) {
 	t.Parallel()
 	for _, method := range []string{"DELETE", "PUT"} {
 		n, source := startLagging(t, registry.KindService, func() *registry.Record { return web(at(1), at(2)) })
-		n.Move(&nacosface.Places{Registries: n.places, Proxy: upstream(startNacos(t, nacostest.Options{Major: 3})).Within(0), Proxied: "r"})
+		n.Move(&nacos.Places{Registries: n.places, Proxy: upstream(startNacos(t, nacostest.Options{Major: 3})).Within(0), Proxied: "r"})
 		source.answers(dead)
 		n.send(method, "/nacos/v2/ns/instance?serviceName=web&ip=192.0.2.1&port=80", "")
 		testkit.Until(t, "the instance is gone after "+method, func() bool { return n.serves() == "nothing" })
@@ -239,7 +239,7 @@ func TestAFirstReleaseEndsTheAbsence(t *testing.T) {
 	source, p := &lagging{}, place("r", "", "")
 	p.Kind = registry.KindMCP
 	source.answers(func() (*registry.Record, error) { return nil, registry.ErrNotFound })
-	n := start(t, setup{places: []nacosface.Place{p}, sources: map[string]registry.Source{"r": source}, proxy: startNacos(t, nacostest.Options{Major: 3})})
+	n := start(t, setup{places: []nacos.Place{p}, sources: map[string]registry.Source{"r": source}, proxy: startNacos(t, nacostest.Options{Major: 3})})
 	n.serves()
 	source.answers(func() (*registry.Record, error) {
 		if n.invalidations.Load() < 2 {

@@ -1,18 +1,18 @@
-package nacosface_test
+package nacos_test
 
 import (
 	"encoding/json"
 	"testing"
 
 	httpd "github.com/edgecache/edgecache/http"
-	"github.com/edgecache/edgecache/http/nacos"
+	httpnacos "github.com/edgecache/edgecache/http/nacos"
 	"github.com/edgecache/edgecache/registry/nacos/nacostest"
 )
 
 func TestATokenWithRulesRegistersOnlyWhatItMayRead(t *testing.T) {
 	t.Parallel()
 	nacos := startNacos(t, withWriter)
-	n := start(t, setup{proxy: nacos, places: []nacosface.Place{place("r", "", nacosface.AllGroups), place("other", "", "H")},
+	n := start(t, setup{proxy: nacos, places: []httpnacos.Place{place("r", "", httpnacos.AllGroups), place("other", "", "H")},
 		tokens: []httpd.Token{token("shop", "read write", "r/G@@orders*", "other")}})
 	const secret = "shop-secret:" + nacostest.WriterToken
 	n.logsIn("shop-secret:pass:word", secret+" 18000")

@@ -1,4 +1,4 @@
-package nacosface_test
+package nacos_test
 
 import (
 	"fmt"
@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	httpd "github.com/edgecache/edgecache/http"
-	"github.com/edgecache/edgecache/http/nacos"
+	httpnacos "github.com/edgecache/edgecache/http/nacos"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry/nacos/nacostest"
 )
@@ -91,7 +91,7 @@ func TestAClientHasToConnectAnewWhenNacosHasForgottenIt(t *testing.T) {
 	reader.hears("web 2")
 	must(t, nacos.Break(nacostest.None))
 	moved := n.registered(nacostest.WriterToken)
-	n.Move(&nacosface.Places{Registries: n.places, Proxy: upstream(startNacos(t, withWriter))})
+	n.Move(&httpnacos.Places{Registries: n.places, Proxy: upstream(startNacos(t, withWriter))})
 	moved.hears("ConnectResetRequest")
 	writer.hears("the end")
 }

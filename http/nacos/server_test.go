@@ -1,4 +1,4 @@
-package nacosface_test
+package nacos_test
 
 import (
 	"crypto/tls"
@@ -26,7 +26,7 @@ func TestBothPortsSpeakTLS(t *testing.T) {
 	t.Parallel()
 	ca := testkit.NewAuthority(t, "ca")
 	own, client := ca.Issue(t, "node"), ca.Issue(t, "client")
-	n := start(t, setup{change: func(_ *httpd.Options, o *nacosface.Options) {
+	n := start(t, setup{change: func(_ *httpd.Options, o *nacos.Options) {
 		o.TLS = door.TLS{Cert: own.CertFile, Key: own.KeyFile, ClientCA: ca.CertFile}
 	}})
 	known := &tls.Config{RootCAs: ca.Pool(), Certificates: []tls.Certificate{client.TLS}}
@@ -45,7 +45,7 @@ func TestBothPortsSpeakTLS(t *testing.T) {
 func TestTheLimitsOfTheDataPortHold(t *testing.T) {
 	t.Parallel()
 	for _, limit := range []func(*httpd.Limits){func(l *httpd.Limits) { l.Connections = 1 }, func(l *httpd.Limits) { l.PerIP = 1 }} {
-		n := start(t, setup{change: func(o *httpd.Options, _ *nacosface.Options) { limit(&o.Limits) }})
+		n := start(t, setup{change: func(o *httpd.Options, _ *nacos.Options) { limit(&o.Limits) }})
 		c := n.dial("")
 		if n.admits(nil) {
 			t.Error("a second connection is accepted")
@@ -53,7 +53,7 @@ func TestTheLimitsOfTheDataPortHold(t *testing.T) {
 		c.Close()
 		testkit.Until(t, "the place is free", func() bool { return n.admits(nil) })
 	}
-	c := start(t, setup{change: func(o *httpd.Options, _ *nacosface.Options) { o.Limits.RequestsPerSecond, o.Limits.Body = 1, 2000 }}).dial("")
+	c := start(t, setup{change: func(o *httpd.Options, _ *nacos.Options) { o.Limits.RequestsPerSecond, o.Limits.Body = 1, 2000 }}).dial("")
 	testkit.Until(t, "the rate is used up", func() bool {
 		return summary(c.Ask("ServiceQueryRequest", object{"serviceName": "web"})) == "QueryServiceResponse 429"
 	})

@@ -41,7 +41,7 @@ type Config struct {
 	OIDC       OIDCOptions        `yaml:"oidc"`
 	Consul     face.Options       `yaml:"consul"`
 	DNS        dns.Options        `yaml:"dns"`
-	Nacos      nacosface.Options  `yaml:"nacos"`
+	Nacos      nacos.Options      `yaml:"nacos"`
 	ACME       acme.Options       `yaml:"acme"`
 	Gossip     gossip.Options     `yaml:"gossip"`
 	Parent     link.ParentOptions `yaml:"parent"`
@@ -100,7 +100,7 @@ func Defaults() *Config {
 		OIDC:    defaultOIDC(),
 		Consul:  face.Options{Proxy: face.ProxyOff}, // without a datacenter, which Consul then names
 		DNS:     dns.Defaults(),
-		Nacos:   nacosface.Defaults(),
+		Nacos:   nacos.Defaults(),
 		ACME:    acme.Defaults(),
 		Gossip:  gossip.Defaults(),
 		Parent:  link.ParentDefaults(),

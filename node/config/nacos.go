@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	httpd "github.com/edgecache/edgecache/http"
-	"github.com/edgecache/edgecache/http/nacos"
+	httpnacos "github.com/edgecache/edgecache/http/nacos"
 	"github.com/edgecache/edgecache/internal/base/strictyaml"
 	"github.com/edgecache/edgecache/registry/nacos"
 )
@@ -15,7 +15,7 @@ import (
 // One Nacos may be several registries, because each has one kind and one namespace.
 func (c *Config) ProxiedNacos() (*Registry, error) {
 	name := c.Nacos.Proxy
-	if name == nacosface.ProxyOff {
+	if name == httpnacos.ProxyOff {
 		return nil, nil //nolint:nilnil // there is none
 	}
 	if c.IsLeaf() {
@@ -26,7 +26,7 @@ func (c *Config) ProxiedNacos() (*Registry, error) {
 		r := &c.Registries[i]
 		o, ok := r.Options.(*nacos.Options)
 		switch {
-		case !ok || name != nacosface.ProxyOn && name != r.Name:
+		case !ok || name != httpnacos.ProxyOn && name != r.Name:
 		case found == nil:
 			found = r
 		case !slices.Equal(o.Address, found.Options.(*nacos.Options).Address):
@@ -34,7 +34,7 @@ func (c *Config) ProxiedNacos() (*Registry, error) {
 		}
 	}
 	switch {
-	case found == nil && name == nacosface.ProxyOn:
+	case found == nil && name == httpnacos.ProxyOn:
 		return nil, errors.New("on: there is no registry of type nacos")
 	case found == nil:
 		return nil, fmt.Errorf("%q: off, on, or the name of a registry of type nacos expected", name)
