@@ -27,7 +27,7 @@ func (n *Node) openParent(cfg *config.Config) (err error) {
 	switch {
 	case n.gossip != nil:
 		o.Members, o.File = n.gossip, cfg.InDataDir("cluster.json")
-		o.Census, o.Flags = cfg.InDataDir("leaves.json"), n.flags
+		o.Roster, o.Flags = cfg.InDataDir("leaves.json"), n.flags
 	case n.leaf != nil && cfg.Leaves.Listen != "":
 		o.Above = n.leaf
 	default:

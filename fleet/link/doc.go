@@ -30,7 +30,7 @@
 // The view of the fleet is a query that goes down the tree, and pages that are merged
 // on their way up. While nobody asks, leaves report only when their state changes. A
 // parent waits for the page of a site as long as that site answers at all. The files
-// census_*.go feed package census, which knows the leaves that are lost or refused.
+// roster_*.go feed package roster, which knows the leaves that are lost or refused.
 //
 // parent.go decides which leaves a parent takes, leaf_search.go which parent a leaf takes, and
 // leaf_move.go when it takes another.

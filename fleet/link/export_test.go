@@ -5,13 +5,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgecache/edgecache/fleet/census"
+	"github.com/edgecache/edgecache/fleet/roster"
 )
 
-// States returns what the census has of the leaves with these names.
+// States returns what the roster has of the leaves with these names.
 func (p *Parent) States(names ...string) string {
 	var states []string
-	for _, e := range p.book.Facts(census.Question{Names: names}) {
+	for _, e := range p.book.Facts(roster.Question{Names: names}) {
 		states = append(states, e.Name+":"+string(e.State))
 	}
 	slices.Sort(states)

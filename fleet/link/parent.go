@@ -20,7 +20,7 @@ import (
 	"golang.org/x/time/rate"
 	"google.golang.org/grpc"
 
-	"github.com/edgecache/edgecache/fleet/census"
+	"github.com/edgecache/edgecache/fleet/roster"
 	"github.com/edgecache/edgecache/gossip/callkind"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/model/duty"
@@ -66,7 +66,7 @@ type ParentSetup struct {
 	File    string // keeps the IDs of the cluster
 	Above   *Leaf
 
-	Census string        // the file in which a member keeps its leaves; "": none
+	Roster string        // the file in which a member keeps its leaves; "": none
 	Flags  func() string // what a command needs to reach this node; nil: nothing
 }
 
@@ -83,7 +83,7 @@ type Parent struct {
 	greeters     greeters
 	refusals     refusals
 	surveys      surveys
-	book         census.Book
+	book         roster.Book
 	copies       bookCopies
 	saving       sync.Mutex // held while the book is written; protects the field below
 	savedVersion uint64
@@ -106,7 +106,7 @@ func OpenParent(o ParentSetup) (*Parent, error) {
 	p.policy.Store(&o.Policy)
 	p.refusals.lines, p.refusals.strangers = rate.NewLimiter(0.1, 10), rate.NewLimiter(0.1, 10)
 	p.copies.of = map[uint64]*bookCopy{}
-	p.loadCensus()
+	p.loadRoster()
 	if err := errors.Join(load(o.File, &p.ids.ids), p.loadCertificate(o.Policy.TLS)); err != nil {
 		return nil, err
 	}
@@ -120,7 +120,7 @@ func OpenParent(o ParentSetup) (*Parent, error) {
 	p.server, p.handover = newServer(p.serveStream), handover{make(chan net.Conn), p.ctx}
 	p.wg.Go(func() { _ = p.server.Serve(p.handover) }) // it fails only when the parent closes
 	p.wg.Go(p.watch)
-	p.wg.Go(p.keepCensus)
+	p.wg.Go(p.keepRoster)
 	if p.listener != nil {
 		p.wg.Go(p.accept)
 	}
@@ -187,7 +187,7 @@ func (p *Parent) Close() {
 	}
 	p.server.Stop()
 	p.wg.Wait()
-	p.saveCensus(true)
+	p.saveRoster(true)
 }
 
 // SetPolicy applies a policy, also to the leaves that are connected. Lower limits
@@ -280,10 +280,10 @@ func (p *Parent) watch() {
 // Answer serves the call of another member. It returns nil if the call is not for
 // this package.
 func (p *Parent) Answer(ctx context.Context, request []byte) []byte {
-	if rest, ok := bytes.CutPrefix(request, []byte{callkind.Census}); ok {
-		var call censusCall
+	if rest, ok := bytes.CutPrefix(request, []byte{callkind.Roster}); ok {
+		var call rosterCall
 		_ = json.Unmarshal(rest, &call) // what is left of it still has an answer
-		return withJSON(nil, p.answerCensus(call))
+		return withJSON(nil, p.answerRoster(call))
 	}
 	if rest, ok := bytes.CutPrefix(request, []byte{callkind.View}); ok {
 		return p.answerQuestion(ctx, nil, rest)

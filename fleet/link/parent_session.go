@@ -18,7 +18,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/peer"
 
-	"github.com/edgecache/edgecache/fleet/census"
+	"github.com/edgecache/edgecache/fleet/roster"
 	"github.com/edgecache/edgecache/internal/model/releases"
 	"github.com/edgecache/edgecache/internal/netio/door"
 )
@@ -48,7 +48,7 @@ type session struct {
 	opened chan struct{} // closed when conn is set
 	conn   *Conn         // set once, under Parent.mu
 	quiet  quiet         // only for Parent.watch
-	entry  census.Entry
+	entry  roster.Entry
 
 	scouted time.Time // see spreader
 
@@ -59,7 +59,7 @@ type session struct {
 	asked     atomic.Pointer[round] // the one that waits for this leaf
 	roundTrip atomic.Int64
 	hasLeaves atomic.Bool                      // it has sent news of some
-	refused   atomic.Pointer[[]census.Refusal] // by it, or below it
+	refused   atomic.Pointer[[]roster.Refusal] // by it, or below it
 }
 
 // Serve takes a connection of which nothing has been read. It does not wait.

@@ -7,15 +7,15 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/edgecache/edgecache/fleet/census"
+	"github.com/edgecache/edgecache/fleet/roster"
 	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // addAbsent adds the lost, the awaited and the refused leaves in the members' answers to a fleet.
-func (p *Parent) addAbsent(ctx context.Context, f *registry.Fleet, q *registry.FleetQuery, answers []censusAnswer, silent []duty.Peer) {
+func (p *Parent) addAbsent(ctx context.Context, f *registry.Fleet, q *registry.FleetQuery, answers []rosterAnswer, silent []duty.Peer) {
 	var lost, awaited []registry.LostLeaf
-	var refused []census.Refusal
+	var refused []roster.Refusal
 	for _, a := range answers {
 		lost, awaited, refused = append(lost, a.Lost...), append(awaited, a.Awaited...), append(refused, a.Refused...)
 	}
@@ -27,7 +27,7 @@ func (p *Parent) addAbsent(ctx context.Context, f *registry.Fleet, q *registry.F
 	}
 	lost = slices.DeleteFunc(append(lost, p.copies.rowsOf(silent)...), isListed)
 	awaited = p.stillAwaited(ctx, slices.DeleteFunc(awaited, isListed))
-	refused = p.stillOut(ctx, census.First(registry.MostFleetRows, refused))
+	refused = p.stillOut(ctx, roster.First(registry.MostFleetRows, refused))
 	f.Totals.Lost, f.Totals.Refused = len(lost), len(refused)
 	f.Lost, f.Awaited = p.firstLost(q, lost), p.firstLost(q, awaited)
 	for _, r := range refused {
@@ -60,15 +60,15 @@ func (p *Parent) stillAwaited(ctx context.Context, rows []registry.LostLeaf) []r
 	if len(rows) == 0 {
 		return nil
 	}
-	var q census.Question
+	var q roster.Question
 	rows = rows[:min(len(rows), registry.MostFleetRows)]
 	for _, l := range rows {
 		q.IDs = append(q.IDs, l.ID)
 	}
-	answers, _ := p.askCensuses(ctx, censusCall{Facts: &q})
+	answers, _ := p.askRosters(ctx, rosterCall{Facts: &q})
 	for _, a := range answers {
 		rows = slices.DeleteFunc(rows, func(l registry.LostLeaf) bool {
-			isBack := func(e census.Entry) bool { return e.State == census.Connected && (e.ID == l.ID || e.Former == l.ID) }
+			isBack := func(e roster.Entry) bool { return e.State == roster.Connected && (e.ID == l.ID || e.Former == l.ID) }
 			return slices.ContainsFunc(a.Entries, isBack)
 		})
 	}
@@ -77,17 +77,17 @@ func (p *Parent) stillAwaited(ctx context.Context, rows []registry.LostLeaf) []r
 
 // stillOut leaves out the leaves that another member has taken. A leaf that several parents refuse
 // for the same reason gets one row.
-func (p *Parent) stillOut(ctx context.Context, rows []census.Refusal) (out []census.Refusal) {
+func (p *Parent) stillOut(ctx context.Context, rows []roster.Refusal) (out []roster.Refusal) {
 	if len(rows) == 0 {
 		return nil
 	}
-	q := census.AboutRefused(rows)
-	answers, _ := p.askCensuses(ctx, censusCall{Facts: &q})
+	q := roster.AboutRefused(rows)
+	answers, _ := p.askRosters(ctx, rosterCall{Facts: &q})
 	for _, a := range answers {
-		rows = census.StillOut(rows, a.Entries)
+		rows = roster.StillOut(rows, a.Entries)
 	}
 	for _, r := range rows {
-		isTwin := func(other census.Refusal) bool {
+		isTwin := func(other roster.Refusal) bool {
 			return other.Name == r.Name && other.Address == r.Address && other.Reason == r.Reason
 		}
 		if !slices.ContainsFunc(out, isTwin) {

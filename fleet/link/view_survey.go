@@ -248,7 +248,7 @@ func (p *Parent) answerQuestion(ctx context.Context, head, text []byte) []byte {
 func (p *Parent) View(ctx context.Context, q registry.FleetQuery, members []registry.MemberStatus) registry.Fleet {
 	ctx, cancel := context.WithTimeout(ctx, viewLimit)
 	defer cancel()
-	answers, silent := p.askCensuses(ctx, censusCall{Absent: q.After == ""}) // it also finds the members that hang
+	answers, silent := p.askRosters(ctx, rosterCall{Absent: q.After == ""}) // it also finds the members that hang
 	all, below := &page{}, map[string]registry.FleetTotals{}
 	if !q.Absent {
 		all, below = p.surveyCluster(ctx, q, silent)

@@ -5,7 +5,7 @@ package callkind
 // The calls of package rollout begin with a brace. A node of 0.8 answers 'L', so that letter is not free.
 const (
 	Challenge = 'A'
-	Census    = 'C'
+	Roster    = 'C'
 	Freezes   = 'F'
 	Ledger    = 'H'
 	Roll      = 'R'

@@ -10,15 +10,15 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgecache/edgecache/fleet/census"
+	"github.com/edgecache/edgecache/fleet/roster"
 )
 
 const idBytes = 12
 
 var errSilent = errors.New("the leaf has fallen silent")
 
-// censusID returns the ID under which a process is shown. Whoever has read that cannot pass as the process.
-func censusID(said string) string {
+// rosterID returns the ID under which a process is shown. Whoever has read that cannot pass as the process.
+func rosterID(said string) string {
 	if said == "" {
 		return ""
 	}
@@ -27,9 +27,9 @@ func censusID(said string) string {
 }
 
 // entryOf returns the entry of a leaf that has just greeted.
-func (p *Parent) entryOf(s *session, says process) census.Entry {
-	return census.Entry{
-		ID: censusID(cmp.Or(says.ID, s.id)), Former: censusID(says.Former), Turn: says.Turn, State: census.Connected,
+func (p *Parent) entryOf(s *session, says process) roster.Entry {
+	return roster.Entry{
+		ID: rosterID(cmp.Or(says.ID, s.id)), Former: rosterID(says.Former), Turn: says.Turn, State: roster.Connected,
 		Name: s.peer.Name, Parent: p.setup.Name, Address: s.peer.Address, Version: s.peer.Version,
 		Started: s.since.Add(-max(says.Age, 0)), Since: s.since, Seen: s.since,
 	}
@@ -42,32 +42,32 @@ func (p *Parent) arrive(s *session) {
 	p.note(s, s.entry)
 }
 
-func (p *Parent) note(s *session, e census.Entry) {
-	if wasLost := p.book.Note(s, e); wasLost && e.State == census.Connected {
+func (p *Parent) note(s *session, e roster.Entry) {
+	if wasLost := p.book.Note(s, e); wasLost && e.State == roster.Connected {
 		p.logBack(e)
 	}
 }
 
-func (p *Parent) logBack(e census.Entry) { p.setup.Logger.Info("lost leaf is back", "leaf", e.Name) }
+func (p *Parent) logBack(e roster.Entry) { p.setup.Logger.Info("lost leaf is back", "leaf", e.Name) }
 
 // depart notes the end of a leaf's stream.
 func (p *Parent) depart(s *session, err error) {
-	said, how := s.said.Load(), census.Broke
+	said, how := s.said.Load(), roster.Broke
 	switch {
 	case said.Stops, strings.HasSuffix(err.Error(), errStops.Error()): // the report may have been stuck behind other frames
-		how = census.Stopped
+		how = roster.Stopped
 	case p.setup.Above != nil && p.setup.Draining(): // the member misses these leaves together with this node
 		return
 	case errors.Is(err, errSilent):
-		how = census.Silent
+		how = roster.Silent
 	}
 	p.book.Depart(s, s.entry.ID, s.hasLeaves.Load(), how, s.socket.lastRead())
-	if how == census.Stopped && p.setup.Above == nil {
+	if how == roster.Stopped && p.setup.Above == nil {
 		p.keepFarewell(s.entry.ID)
 	}
 }
 
-// hearNews takes a part of the census of a leaf that is a parent.
+// hearNews takes a part of the roster of a leaf that is a parent.
 func (p *Parent) hearNews(s *session, text []byte) {
 	var n news
 	if json.Unmarshal(text, &n) != nil {
@@ -76,10 +76,10 @@ func (p *Parent) hearNews(s *session, text []byte) {
 	n.clean(newsEntries, newsRefusals)
 	s.hasLeaves.Store(true)
 	for _, e := range n.Entries {
-		if e.State == census.Connected {
+		if e.State == roster.Connected {
 			e.Behind = s.entry.ID
 		}
-		if isVerdict := e.State == census.Lost || e.State == census.Ceded; e.ID != s.entry.ID && !isVerdict {
+		if isVerdict := e.State == roster.Lost || e.State == roster.Ceded; e.ID != s.entry.ID && !isVerdict {
 			p.note(s, e)
 		}
 	}
@@ -97,11 +97,11 @@ func (p *Parent) hearNews(s *session, text []byte) {
 // clean bounds what another node has said, and moves its times to this node's clock.
 func (n *news) clean(mostEntries, mostRefusals int) {
 	by := time.Since(n.Now)
-	n.Entries = slices.DeleteFunc(n.Entries[:min(len(n.Entries), mostEntries)], func(e census.Entry) bool { return !e.IsValid() })
+	n.Entries = slices.DeleteFunc(n.Entries[:min(len(n.Entries), mostEntries)], func(e roster.Entry) bool { return !e.IsValid() })
 	for i := range n.Entries {
 		e := &n.Entries[i]
 		e.Shift(by)
-		cleanAll(idBytes, &e.ID, &e.Former, &e.Heir, &e.Behind, (*string)(&e.Ending))
+		cleanAll(idBytes, &e.ID, &e.Former, &e.Successor, &e.Behind, (*string)(&e.Ending))
 		cleanAll(maxName, &e.Name, &e.Parent, &e.Address, &e.Token, &e.Version)
 	}
 	n.Refused = n.Refused[:min(len(n.Refused), mostRefusals)]

@@ -35,7 +35,7 @@ func awaitAbsent(t *testing.T, p *parent, want string) {
 func TestAMemberMissesASiteThroughARestartUntilAnotherMemberDismissesIt(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "leaves.json")
-	keeping := func(_ *parent, o *link.ParentSetup) { o.Census = file }
+	keeping := func(_ *parent, o *link.ParentSetup) { o.Roster = file }
 	far := openParent(t, "member-1", keeping)
 	site := newLeaf(t, "site", dialing(far.Addr()))
 	atSite := openParent(t, "site", below(site))
@@ -44,7 +44,7 @@ func TestAMemberMissesASiteThroughARestartUntilAnotherMemberDismissesIt(t *testi
 	scaled := openLeaf(t, "scaled", dialing(atSite.Addr()))
 	states := func(want string) {
 		t.Helper()
-		testkit.Eventually(t, "the census", func() error {
+		testkit.Eventually(t, "the roster", func() error {
 			if got := far.States("scaled", "shop", "site"); got != want {
 				return fmt.Errorf("got %s, want %s", got, want)
 			}

@@ -1,4 +1,4 @@
-package census_test
+package roster_test
 
 import (
 	"fmt"
@@ -6,17 +6,17 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/edgecache/edgecache/fleet/census"
+	"github.com/edgecache/edgecache/fleet/roster"
 	"github.com/edgecache/edgecache/registry"
 )
 
-func refusal(name, address string, known bool) census.Refusal {
-	return census.Refusal{ID: name + "1", RefusedLeaf: registry.RefusedLeaf{Name: name, Address: address, Known: known, Reason: fmt.Sprint(known)}}
+func refusal(name, address string, known bool) roster.Refusal {
+	return roster.Refusal{ID: name + "1", RefusedLeaf: registry.RefusedLeaf{Name: name, Address: address, Known: known, Reason: fmt.Sprint(known)}}
 }
 
 func TestStrangersPushNoRowOutAndTakeNoRoomOfKnownLeaves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var all census.Refusals
+		var all roster.Refusals
 		all.Note(refusal("new", "10.0.0.1", false))
 		time.Sleep(time.Second)
 		for i := range 5000 {
@@ -24,7 +24,7 @@ func TestStrangersPushNoRowOutAndTakeNoRoomOfKnownLeaves(t *testing.T) {
 		}
 		all.Note(refusal("shop", "10.0.0.1", true))
 		all.Note(refusal("shop", "10.0.0.1", false))
-		rows := census.First(500, all.Rows())
+		rows := roster.First(500, all.Rows())
 		if got := fmt.Sprint(len(rows), rows[0].Name, rows[0].Reason, rows[1].Name); got != "129shoptruenew" {
 			t.Errorf("got %s", got)
 		}
@@ -42,15 +42,15 @@ func TestARowGoesWhenItsLeafGetsInButNotWhenItsCloneDoes(t *testing.T) {
 	r.LastTry = time.Now()
 	before, after := r.LastTry.Add(-time.Hour), r.LastTry.Add(time.Second)
 	for name, row := range map[string]struct {
-		fact census.Entry
+		fact roster.Entry
 		rows int
 	}{
-		"it is connected elsewhere": {census.Entry{ID: "shop1", Name: "shop", State: census.Connected, Since: before}, 0},
-		"it was connected":          {census.Entry{ID: "shop1", Name: "shop", State: census.Lost, Since: before}, 1},
-		"it is restarted":           {census.Entry{ID: "shop2", Name: "shop", State: census.Connected, Started: after, Since: after}, 0},
-		"its clone moves":           {census.Entry{ID: "shop2", Name: "shop", State: census.Connected, Started: before, Since: after}, 1},
+		"it is connected elsewhere": {roster.Entry{ID: "shop1", Name: "shop", State: roster.Connected, Since: before}, 0},
+		"it was connected":          {roster.Entry{ID: "shop1", Name: "shop", State: roster.Lost, Since: before}, 1},
+		"it is restarted":           {roster.Entry{ID: "shop2", Name: "shop", State: roster.Connected, Started: after, Since: after}, 0},
+		"its clone moves":           {roster.Entry{ID: "shop2", Name: "shop", State: roster.Connected, Started: before, Since: after}, 1},
 	} {
-		if got := len(census.StillOut([]census.Refusal{r}, []census.Entry{row.fact})); got != row.rows {
+		if got := len(roster.StillOut([]roster.Refusal{r}, []roster.Entry{row.fact})); got != row.rows {
 			t.Errorf("%s: %d rows", name, got)
 		}
 	}
@@ -59,12 +59,12 @@ func TestARowGoesWhenItsLeafGetsInButNotWhenItsCloneDoes(t *testing.T) {
 func TestARowIsNotOfAConnectedLeafAndBeginsWhenItsLeafLastWent(t *testing.T) {
 	r, now := refusal("shop", "10.0.0.1", false), time.Now()
 	r.ID, r.Since, r.LastTry = "", now.Add(-time.Minute), now
-	fact := census.Entry{ID: "shop1", Name: "shop", Address: "10.0.0.1:5", State: census.Connected, Since: now.Add(-30 * time.Second)}
-	if rows := census.StillOut([]census.Refusal{r}, []census.Entry{fact}); len(rows) > 0 {
+	fact := roster.Entry{ID: "shop1", Name: "shop", Address: "10.0.0.1:5", State: roster.Connected, Since: now.Add(-30 * time.Second)}
+	if rows := roster.StillOut([]roster.Refusal{r}, []roster.Entry{fact}); len(rows) > 0 {
 		t.Errorf("while it is connected: %v", rows)
 	}
-	fact.State, fact.Seen = census.Gone, now.Add(-14*time.Second)
-	if rows := census.StillOut([]census.Refusal{r}, []census.Entry{fact}); len(rows) != 1 || !rows[0].Since.Equal(fact.Seen) {
+	fact.State, fact.Seen = roster.Gone, now.Add(-14*time.Second)
+	if rows := roster.StillOut([]roster.Refusal{r}, []roster.Entry{fact}); len(rows) != 1 || !rows[0].Since.Equal(fact.Seen) {
 		t.Errorf("after it went: %v", rows)
 	}
 }

@@ -15,7 +15,7 @@ func TestAMemberMissesTheLeavesOfAnotherThatHasGoneOrLostItsDisk(t *testing.T) {
 		t.Run(fate, func(t *testing.T) {
 			t.Parallel()
 			file := filepath.Join(t.TempDir(), "leaves.json")
-			keeping := func(_ *parent, o *link.ParentSetup) { o.Census = file }
+			keeping := func(_ *parent, o *link.ParentSetup) { o.Roster = file }
 			far, near := openParent(t, "member-1"), openParent(t, "near", keeping)
 			site := newLeaf(t, "site", dialing(far.Addr()))
 			atSite := openParent(t, "site", below(site))

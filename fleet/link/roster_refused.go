@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"github.com/edgecache/edgecache/fleet/census"
+	"github.com/edgecache/edgecache/fleet/roster"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -25,7 +25,7 @@ var errDistrust = errors.New("the leaf does not trust this parent's certificate;
 // refusals count what went wrong with leaves, and keep the log short.
 type refusals struct {
 	total, slow      atomic.Uint64
-	rows             census.Refusals
+	rows             roster.Refusals
 	lines, strangers *rate.Limiter // strangers must not use up the lines of known leaves
 }
 
@@ -49,20 +49,20 @@ func nameIn(protocols []string) string {
 func (p *Parent) refuse(from netip.Addr, h *hello, isValid bool, err error) {
 	p.refusals.total.Add(1)
 	reason, remedy, _ := strings.Cut(err.Error(), "; ")
-	r := census.Refusal{ID: censusID(h.Process.ID), RefusedLeaf: registry.RefusedLeaf{
+	r := roster.Refusal{ID: rosterID(h.Process.ID), RefusedLeaf: registry.RefusedLeaf{
 		Name: plain(h.Name, maxName), Parent: p.setup.Name, Address: from.String(), Reason: plain(reason, maxReason/2),
 		Remedy: plain(cmp.Or(remedy, "run `edgecache doctor` on the leaf and on this parent"), maxReason/2),
 	}}
 	if len(h.Token) >= shortestToken && strings.Contains(h.Name, h.Token[:min(len(h.Token), maxName)]) {
 		r.Name = "(its token)"
 	}
-	r.Known = isValid || p.book.Knows(r.ID, censusID(h.Process.Former))
+	r.Known = isValid || p.book.Knows(r.ID, rosterID(h.Process.Former))
 	if p.refusals.rows.Note(r) {
 		p.logRefusal(r)
 	}
 }
 
-func (p *Parent) logRefusal(r census.Refusal) {
+func (p *Parent) logRefusal(r roster.Refusal) {
 	lines := p.refusals.strangers
 	if r.Known {
 		lines = p.refusals.lines
@@ -79,15 +79,15 @@ func (p *Parent) warn(text string, args ...any) {
 }
 
 // refusedBelow returns the leaves that this node or a parent below it refuses, and that are not connected below it.
-func (p *Parent) refusedBelow() []census.Refusal {
+func (p *Parent) refusedBelow() []roster.Refusal {
 	rows := p.refusals.rows.Rows()
 	for _, s := range p.connected() {
 		if theirs := s.refused.Load(); theirs != nil {
-			rows = slices.Concat(census.First(mostRefused, rows), *theirs)
+			rows = slices.Concat(roster.First(mostRefused, rows), *theirs)
 		}
 	}
-	if rows = census.First(mostRefused, rows); len(rows) == 0 {
+	if rows = roster.First(mostRefused, rows); len(rows) == 0 {
 		return nil
 	}
-	return census.StillOut(rows, p.book.Facts(census.AboutRefused(rows)))
+	return roster.StillOut(rows, p.book.Facts(roster.AboutRefused(rows)))
 }

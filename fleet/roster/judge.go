@@ -1,4 +1,4 @@
-package census
+package roster
 
 import (
 	"cmp"
@@ -82,9 +82,9 @@ type Evidence struct {
 // lost ones among them that are back.
 func (b *Book) Settle(asked []Entry, ev Evidence) (back []Entry) {
 	facts := slices.Concat(ev.Own, ev.Seniors, ev.Juniors)
-	byID, byHeir := map[string][]Entry{}, map[string][]Entry{}
+	byID, bySuccessor := map[string][]Entry{}, map[string][]Entry{}
 	for _, f := range facts {
-		byID[f.ID], byHeir[f.Heir] = append(byID[f.ID], f), append(byHeir[f.Heir], f)
+		byID[f.ID], bySuccessor[f.Successor] = append(byID[f.ID], f), append(bySuccessor[f.Successor], f)
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -94,16 +94,16 @@ func (b *Book) Settle(asked []Entry, ev Evidence) (back []Entry) {
 			continue
 		}
 		shown := isShown(l)
-		heir := slices.IndexFunc(facts, func(f Entry) bool {
+		successor := slices.IndexFunc(facts, func(f Entry) bool {
 			if f.Former != l.ID && f.Name != l.Name || !l.precedes(&f) {
 				return false
 			}
-			return f.Former == l.ID || !slices.ContainsFunc(slices.Concat(byID[f.Former], byHeir[f.ID]), l.ranBeside)
+			return f.Former == l.ID || !slices.ContainsFunc(slices.Concat(byID[f.Former], bySuccessor[f.ID]), l.ranBeside)
 		})
 		switch {
-		case heir >= 0:
-			l.Heir = facts[heir].ID
-			byHeir[l.Heir] = append(byHeir[l.Heir], l.Entry)
+		case successor >= 0:
+			l.Successor = facts[successor].ID
+			bySuccessor[l.Successor] = append(bySuccessor[l.Successor], l.Entry)
 			b.setLocked(l, Ended)
 		case l.yields(ev.Seniors, true), l.yields(ev.Juniors, false):
 			b.setLocked(l, Ceded)

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/edgecache/edgecache/fleet/census"
+	"github.com/edgecache/edgecache/fleet/roster"
 	"github.com/edgecache/edgecache/gossip/callkind"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/model/duty"
@@ -16,22 +16,22 @@ import (
 )
 
 const (
-	censusEvery = time.Second // and a millisecond for each entry that was saved or asked about
-	censusLimit = 2500 * time.Millisecond
+	rosterEvery = time.Second // and a millisecond for each entry that was saved or asked about
+	rosterLimit = 2500 * time.Millisecond
 	askedAtOnce = 200
 	saveAgain   = 5 * time.Minute // the file says when connected leaves were last seen
 )
 
-// A censusCall is a member's request to the census of another one. It has one of the fields.
-type censusCall struct {
-	Facts   *census.Question `json:"facts,omitempty"`
+// A rosterCall is a member's request to the roster of another one. It has one of the fields.
+type rosterCall struct {
+	Facts   *roster.Question `json:"facts,omitempty"`
 	Absent  bool             `json:"absent,omitempty"`
 	Dismiss string           `json:"dismiss,omitempty"`
 	Copy    *bookmark        `json:"copy,omitempty"`
 	Stopped *news            `json:"stopped,omitempty"`
 }
 
-type censusAnswer struct {
+type rosterAnswer struct {
 	news
 	Book      string              `json:"book"` // orders the members
 	Lost      []registry.LostLeaf `json:"lost,omitempty"`
@@ -40,8 +40,8 @@ type censusAnswer struct {
 	Dismissed bool                `json:"dismissed,omitempty"`
 }
 
-func (p *Parent) answerCensus(call censusCall) censusAnswer {
-	a := censusAnswer{news: news{Now: time.Now()}, Book: p.self.ID}
+func (p *Parent) answerRoster(call rosterCall) rosterAnswer {
+	a := rosterAnswer{news: news{Now: time.Now()}, Book: p.self.ID}
 	switch {
 	case call.Facts != nil:
 		a.Entries = p.book.Facts(*call.Facts)
@@ -57,14 +57,14 @@ func (p *Parent) answerCensus(call censusCall) censusAnswer {
 	case call.Dismiss != "":
 		p.book.Adopt(p.copies.lost()) // their member may hang, or be killed next
 		a.Dismissed = p.book.Dismiss(call.Dismiss)
-		p.saveCensus(false)
+		p.saveRoster(false)
 	}
 	return a
 }
 
-// askCensuses returns the answers of this node, which comes first, and of the other members that are connected.
-func (p *Parent) askCensuses(ctx context.Context, call censusCall) (answers []censusAnswer, silent []duty.Peer) {
-	answers = []censusAnswer{p.answerCensus(call)}
+// askRosters returns the answers of this node, which comes first, and of the other members that are connected.
+func (p *Parent) askRosters(ctx context.Context, call rosterCall) (answers []rosterAnswer, silent []duty.Peer) {
+	answers = []rosterAnswer{p.answerRoster(call)}
 	if p.setup.Above != nil {
 		return answers, nil
 	}
@@ -77,7 +77,7 @@ func (p *Parent) askCensuses(ctx context.Context, call censusCall) (answers []ce
 			continue
 		}
 		asked.Go(func() {
-			a, ok := p.askCensus(ctx, m.ID, call)
+			a, ok := p.askRoster(ctx, m.ID, call)
 			mu.Lock()
 			defer mu.Unlock()
 			if ok {
@@ -91,10 +91,10 @@ func (p *Parent) askCensuses(ctx context.Context, call censusCall) (answers []ce
 	return answers, silent
 }
 
-func (p *Parent) askCensus(ctx context.Context, member uint64, call censusCall) (a censusAnswer, ok bool) {
-	ctx, cancel := context.WithTimeout(ctx, censusLimit)
+func (p *Parent) askRoster(ctx context.Context, member uint64, call rosterCall) (a rosterAnswer, ok bool) {
+	ctx, cancel := context.WithTimeout(ctx, rosterLimit)
 	defer cancel()
-	text, err := p.setup.Members.Call(ctx, member, withJSON([]byte{callkind.Census}, call))
+	text, err := p.setup.Members.Call(ctx, member, withJSON([]byte{callkind.Roster}, call))
 	if err != nil || json.Unmarshal(text, &a) != nil {
 		return a, false
 	}
@@ -103,69 +103,69 @@ func (p *Parent) askCensus(ctx context.Context, member uint64, call censusCall) 
 			rows[i].LastSeen = rows[i].LastSeen.Add(time.Since(a.Now))
 		}
 	}
-	a.clean(census.MostFacts, mostRefused)
+	a.clean(roster.MostFacts, mostRefused)
 	return a, true
 }
 
 // keepFarewell sees that nobody misses a leaf that has stopped in order, even if this member is killed next.
 func (p *Parent) keepFarewell(id string) {
-	stopped := slices.DeleteFunc(p.book.Facts(census.Question{IDs: []string{id}}), func(e census.Entry) bool { return e.State != census.Ended })
+	stopped := slices.DeleteFunc(p.book.Facts(roster.Question{IDs: []string{id}}), func(e roster.Entry) bool { return e.State != roster.Ended })
 	if len(stopped) > 0 {
-		p.wg.Go(func() { p.askCensuses(p.ctx, censusCall{Stopped: &news{Now: time.Now(), Entries: stopped}}) })
+		p.wg.Go(func() { p.askRosters(p.ctx, rosterCall{Stopped: &news{Now: time.Now(), Entries: stopped}}) })
 	}
-	p.saveCensus(false)
+	p.saveRoster(false)
 }
 
 // Dismiss makes all members forget the lost leaves with a name or an ID, and reports whether there were any.
 func (p *Parent) Dismiss(ctx context.Context, leaf string) bool {
-	answers, _ := p.askCensuses(ctx, censusCall{Dismiss: leaf})
-	return slices.ContainsFunc(answers, func(a censusAnswer) bool { return a.Dismissed })
+	answers, _ := p.askRosters(ctx, rosterCall{Dismiss: leaf})
+	return slices.ContainsFunc(answers, func(a rosterAnswer) bool { return a.Dismissed })
 }
 
 // Lost counts the lost leaves and sites that this member keeps. Each has one keeper.
 func (p *Parent) Lost() int { return len(p.book.Lost()) }
 
-// loadCensus reads what the member's last process knew. Without that it only misses fewer leaves.
-func (p *Parent) loadCensus() {
-	var entries []census.Entry
-	if err := load(p.setup.Census, &entries); err != nil {
+// loadRoster reads what the member's last process knew. Without that it only misses fewer leaves.
+func (p *Parent) loadRoster() {
+	var entries []roster.Entry
+	if err := load(p.setup.Roster, &entries); err != nil {
 		p.setup.Logger.Warn("the leaves that were lost before the restart are forgotten", "err", err)
 	}
 	p.book.Adopt(entries)
 }
 
-// saveCensus writes the book and the copies if they have changed, or anyway if they are not empty.
-func (p *Parent) saveCensus(anyway bool) (entries int) {
-	if p.setup.Census == "" {
+// saveRoster writes the book and the copies if they have changed, or anyway if they are not empty.
+func (p *Parent) saveRoster(anyway bool) (entries int) {
+	if p.setup.Roster == "" {
 		return 0
 	}
-	needed := p.censusVersion()
+	needed := p.rosterVersion()
 	p.saving.Lock()
 	defer p.saving.Unlock()
 	if needed == 0 || p.savedVersion >= needed && !anyway {
 		return 0
 	}
-	p.savedVersion = p.censusVersion()
+	p.savedVersion = p.rosterVersion()
 	saved := append(p.book.Saved(time.Now()), p.copies.saved()...)
-	save(p.setup.Census, saved, p.setup.Logger)
+	save(p.setup.Roster, saved, p.setup.Logger)
 	return len(saved)
 }
 
-func (p *Parent) censusVersion() uint64 { return p.book.Version() + p.copies.version() }
+func (p *Parent) rosterVersion() uint64 { return p.book.Version() + p.copies.version() }
 
-// keepCensus trims the census, and on a member also judges and saves it.
-func (p *Parent) keepCensus() {
+// keepRoster trims the roster, and on a member also judges and saves it.
+func (p *Parent) keepRoster() {
 	var saved time.Time
 	var version uint64
-	for work := 0; retry.Sleep(p.ctx, censusEvery+time.Duration(work)*time.Millisecond) == nil; {
+	for work := 0; retry.Sleep(p.ctx, rosterEvery+time.Duration(work)*time.Millisecond) == nil; {
 		if work = 0; p.setup.Above == nil {
 			p.copyBooks()
 			work = p.judge()
 		}
-		if now := p.censusVersion(); now != version || now > 0 && time.Since(saved) > saveAgain {
+		if now := p.rosterVersion(); now != version || now > 0 && time.Since(saved) > saveAgain {
 			p.book.Trim()
 			version, saved = now, time.Now()
-			work += p.saveCensus(true)
+			work += p.saveRoster(true)
 		}
 	}
 }
@@ -175,8 +175,8 @@ func (p *Parent) judge() int {
 	began, absent := time.Now(), p.book.Absent()
 	isSure := len(absent) > 0 && p.setup.Members.Synced() // else the leaves may be with the majority
 	for some := range slices.Chunk(absent, askedAtOnce) {
-		q := census.About(some)
-		answers, silent := p.askCensuses(p.ctx, censusCall{Facts: &q})
+		q := roster.About(some)
+		answers, silent := p.askRosters(p.ctx, rosterCall{Facts: &q})
 		isSure = isSure && len(silent) == 0
 		for _, e := range p.book.Settle(some, evidenceOf(answers)) {
 			p.logBack(e)
@@ -199,7 +199,7 @@ func (p *Parent) forgetCommand(l *registry.LostLeaf) string {
 	return command
 }
 
-func evidenceOf(answers []censusAnswer) (ev census.Evidence) {
+func evidenceOf(answers []rosterAnswer) (ev roster.Evidence) {
 	for _, a := range answers {
 		switch cmp.Compare(a.Book, answers[0].Book) {
 		case 0:

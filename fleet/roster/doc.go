@@ -1,4 +1,4 @@
-// Package census knows which leaves should be there, and which are refused. It has no sockets,
+// Package roster knows which leaves should be there, and which are refused. It has no sockets,
 // files or goroutines. No promise about freshness depends on it.
 //
 // Each parent has a [Book] with an [Entry] for each process of a leaf below it, at any depth.
@@ -19,4 +19,4 @@
 // row makes room for another.
 //
 // book.go notes who comes and goes, judge.go decides who is lost, and refusals.go who is refused.
-package census
+package roster

@@ -3,7 +3,7 @@ package link
 import (
 	"time"
 
-	"github.com/edgecache/edgecache/fleet/census"
+	"github.com/edgecache/edgecache/fleet/roster"
 )
 
 const (
@@ -29,14 +29,14 @@ func (l *Leaf) process() process {
 	return process{ID: l.self.ID, Former: l.former, Turn: l.connects.Load(), Age: time.Since(l.started)}
 }
 
-// news are a part of one parent's census, for another node.
+// news are a part of one parent's roster, for another node.
 type news struct {
-	Now     time.Time        `json:"now"` // by the sender's clock; zero: the sender is too old to have a census
-	Entries []census.Entry   `json:"entries,omitempty"`
-	Refused []census.Refusal `json:"refused,omitzero"` // nil: as before
+	Now     time.Time        `json:"now"` // by the sender's clock; zero: the sender is too old to have a roster
+	Entries []roster.Entry   `json:"entries,omitempty"`
+	Refused []roster.Refusal `json:"refused,omitzero"` // nil: as before
 }
 
-// A teller passes the census of a leaf that is a parent up one connection.
+// A teller passes the roster of a leaf that is a parent up one connection.
 type teller struct {
 	cursor  uint64
 	refused bool // the parent has rows of refusals
@@ -45,7 +45,7 @@ type teller struct {
 // tellChanges sends what has changed in the book, as far as the connection has room.
 func (t *teller) tellChanges(c *Conn, below *Parent) {
 	for c.HasRoom() {
-		var entries []census.Entry
+		var entries []roster.Entry
 		if entries, t.cursor = below.book.Changes(t.cursor, newsEntries); len(entries) == 0 {
 			return
 		}
@@ -54,9 +54,9 @@ func (t *teller) tellChanges(c *Conn, below *Parent) {
 }
 
 func (t *teller) tellRefusals(c *Conn, below *Parent) {
-	if rows := census.First(newsRefusals, below.refusedBelow()); len(rows) > 0 || t.refused {
+	if rows := roster.First(newsRefusals, below.refusedBelow()); len(rows) > 0 || t.refused {
 		t.refused = len(rows) > 0
-		c.Send(withJSON([]byte{kindNews}, news{Now: time.Now(), Refused: append([]census.Refusal{}, rows...)}))
+		c.Send(withJSON([]byte{kindNews}, news{Now: time.Now(), Refused: append([]roster.Refusal{}, rows...)}))
 	}
 }
 

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/edgecache/edgecache/fleet/census"
+	"github.com/edgecache/edgecache/fleet/roster"
 	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -16,9 +16,9 @@ type bookmark struct {
 	After uint64 `json:"after"`
 }
 
-// A bookCopy is the census of another member.
+// A bookCopy is the roster of another member.
 type bookCopy struct {
-	census.Book
+	roster.Book
 	mark  bookmark
 	heard time.Time
 }
@@ -57,7 +57,7 @@ func (p *Parent) copyBook(member uint64) {
 		mark = c.mark
 	}
 	p.copies.mu.Unlock()
-	a, ok := p.askCensus(p.ctx, member, censusCall{Copy: &mark})
+	a, ok := p.askRoster(p.ctx, member, rosterCall{Copy: &mark})
 	if !ok {
 		return
 	}
@@ -88,7 +88,7 @@ func (all *bookCopies) version() uint64 {
 	return all.changes
 }
 
-func (all *bookCopies) saved() (entries []census.Entry) {
+func (all *bookCopies) saved() (entries []roster.Entry) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	for _, c := range all.of {
@@ -98,8 +98,8 @@ func (all *bookCopies) saved() (entries []census.Entry) {
 }
 
 // lost returns the entries of the leaves that other members have lost.
-func (all *bookCopies) lost() []census.Entry {
-	return slices.DeleteFunc(all.saved(), func(e census.Entry) bool { return e.State != census.Lost })
+func (all *bookCopies) lost() []roster.Entry {
+	return slices.DeleteFunc(all.saved(), func(e roster.Entry) bool { return e.State != roster.Lost })
 }
 
 // rowsOf returns the lost leaves of members that hang.

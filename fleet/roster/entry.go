@@ -1,4 +1,4 @@
-package census
+package roster
 
 import (
 	"regexp"
@@ -14,17 +14,17 @@ const (
 	Connected State = "connected"
 	Gone      State = "gone"  // it may have moved to another parent
 	Lost      State = "lost"  // only on members
-	Ended     State = "ended" // it has stopped in order, has an heir, or was dismissed
+	Ended     State = "ended" // it has stopped in order, has a successor, or was dismissed
 	Ceded     State = "ceded" // another member knows better; only the copies of this book are told
 )
 
 // An Entry is one process of a leaf.
 type Entry struct {
-	ID     string `json:"id"`
-	Former string `json:"former,omitempty"` // the ID of the last process with its data directory
-	Heir   string `json:"heir,omitempty"`   // the ID of the process that has taken its place
-	Behind string `json:"behind,omitempty"` // the ID of the leaf above it with which it goes, or has gone
-	Turn   uint64 `json:"turn,omitempty"`   // the leaf's count of its connections, which orders what parents say
+	ID        string `json:"id"`
+	Former    string `json:"former,omitempty"` // the ID of the last process with its data directory
+	Successor string `json:"heir,omitempty"`   // the ID of the process that has taken its place
+	Behind    string `json:"behind,omitempty"` // the ID of the leaf above it with which it goes, or has gone
+	Turn      uint64 `json:"turn,omitempty"`   // the leaf's count of its connections, which orders what parents say
 
 	Name    string `json:"name"`
 	Parent  string `json:"parent"`
