@@ -27,7 +27,7 @@ const (
 
 // A link has what concerns copies on one stream. Frames about copies wait here
 // until the stream has room, because the stream's queue is for invalidations and
-// beacons. An entry is read only when its turn has come.
+// heartbeats. An entry is read only when its turn has come.
 type link struct {
 	conn   protocol.Conn
 	stream *transport.Stream

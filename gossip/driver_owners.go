@@ -11,7 +11,7 @@ import (
 
 // announcements has what was said on each stream. An announcement is sent when
 // it changes, and holds as long as its stream lives and its sender answers
-// beacons. So the beacons renew all leases, and an idle cluster sends nothing
+// heartbeats. So the heartbeats renew all leases, and an idle cluster sends nothing
 // more.
 type announcements struct {
 	heard map[protocol.Conn]*duty.Announcement

@@ -22,7 +22,7 @@ import (
 type memberBroadcast = memberlist.Broadcast
 
 // A mesh is this node's part in memberlist: a second path for invalidations, a
-// failure detector beside the beacons on streams, and an address book. Nothing
+// failure detector beside the heartbeats on streams, and an address book. Nothing
 // depends on what it says. Only streams decide who is a member and what is
 // confirmed.
 type mesh struct {

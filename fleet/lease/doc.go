@@ -12,7 +12,7 @@
 //     them to all leaves.
 //  2. A leaf applies the records and passes them on to its own leaves. It saves its marks
 //     only when the records are on disk.
-//  3. A leaf sends a beacon every few seconds. The parent's answer follows its records, and
+//  3. A leaf sends a heartbeat every few seconds. The parent's answer follows its records, and
 //     says for how long the parent itself is synced.
 //  4. For wait=fleet, each member calls the roll of its leaves, and the member that has
 //     the caller adds up what remains (member_roll.go).

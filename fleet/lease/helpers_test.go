@@ -253,7 +253,7 @@ type member struct {
 	began  time.Duration
 	peers  atomic.Pointer[[]*member]
 	mute   atomic.Bool  // it answers no calls
-	deadAt atomic.Int64 // when it sent its last beacon; 0: it is alive
+	deadAt atomic.Int64 // when it sent its last heartbeat; 0: it is alive
 	cache  *spy
 	stop   func()
 }

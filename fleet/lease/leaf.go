@@ -100,7 +100,7 @@ func (l *Leaf) Position(stamp uint64) (asOf registry.Position, ok bool) {
 
 type wire struct{ *link.Conn }
 
-// Send lets beacons and questions overtake a backlog of requests.
+// Send lets heartbeats and questions overtake a backlog of requests.
 func (w wire) Send(f core.Frame) {
 	lane := link.Urgent
 	if r, ok := f.(core.Request); ok && len(r.Raw) > core.MostSmall {
@@ -178,7 +178,7 @@ func (l *Leaf) Received(c *link.Conn, frame []byte) {
 	}
 }
 
-// tick sends beacons, and logs when the leaf becomes synced or unsynced.
+// tick sends heartbeats, and logs when the leaf becomes synced or unsynced.
 func (l *Leaf) tick() {
 	timer := time.NewTimer(0)
 	defer timer.Stop()

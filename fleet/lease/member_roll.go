@@ -138,7 +138,7 @@ func (m *Member) leasesEnd(t time.Duration) time.Duration {
 //
 // Leases that no answer knows of come from a member that does not answer, from an earlier process or
 // from a former member. A member renews its moment only with the answers of a majority, so one of
-// a majority that answers here has had its last beacon.
+// a majority that answers here has had its last heartbeat.
 func (w *rollWait) poll(ctx context.Context) {
 	peers := w.cluster.Peers()
 	answers := w.ask(ctx, peers)

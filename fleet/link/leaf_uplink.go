@@ -11,7 +11,7 @@ import (
 	"github.com/edgecache/edgecache/internal/base/retry"
 )
 
-// These are counted in ticks. With the default lease, a leaf sends a beacon before a ping is
+// These are counted in ticks. With the default lease, a leaf sends a heartbeat before a ping is
 // due, and the parent answers it. Pings in between would double what idle leaves cost a parent.
 const (
 	pingAfter    = 7 // without a byte in one of the directions

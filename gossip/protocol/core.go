@@ -3,13 +3,13 @@ package protocol
 // Durations and limits of the protocol. Its guarantees depend only on
 // reachWindow and fenceAfter.
 const (
-	beaconEvery = Second
-	askAlong    = beaconEvery / 2    // a reply carries a beacon of its own if the last one is this old, which saves the next
-	checkEach   = Millisecond / 20   // for each stream, checkStreams waits so long before it runs again
-	silentAfter = 2500 * Millisecond // a stream on which nothing arrived is closed, but see silenceLimit
-	heardWithin = 3 * Second
+	heartbeatEvery = Second
+	askAlong       = heartbeatEvery / 2 // a reply carries a heartbeat of its own if the last one is this old, which saves the next
+	checkEach      = Millisecond / 20   // for each stream, checkStreams waits so long before it runs again
+	silentAfter    = 2500 * Millisecond // a stream on which nothing arrived is closed, but see silenceLimit
+	heardWithin    = 3 * Second
 
-	// A node is synced for reachWindow after it sent the beacons by which it
+	// A node is synced for reachWindow after it sent the heartbeats by which it
 	// reached a majority, measured by its own clock. The origin of a record
 	// waits for fenceAfter, measured by the origin's clock. The difference is
 	// how far two clocks may drift apart in that time.
@@ -89,10 +89,10 @@ type Core struct {
 	peers map[Conn]*peer
 	// Sorted by Conn, so that runs can be repeated. Each change makes a copy,
 	// because loops over the list close streams.
-	peersInOrder []*peer
-	streams      map[NodeID]*peer // the stream in use with each node
-	nodes        map[NodeID]*node // all that have sent something
-	lastBeacon   uint64
+	peersInOrder  []*peer
+	streams       map[NodeID]*peer // the stream in use with each node
+	nodes         map[NodeID]*node // all that have sent something
+	lastHeartbeat uint64
 
 	entry         entry
 	searched      bool // all addresses that could know of a cluster are connected
@@ -222,7 +222,7 @@ func (c *Core) Step(now Time, e Event) []Effect {
 
 func (c *Core) do(e Effect) { c.effects = append(c.effects, e) }
 
-// Rests reports whether nothing is due soon but beacons, which may be late.
+// Rests reports whether nothing is due soon but heartbeats, which may be late.
 func (c *Core) Rests() bool {
 	return c.entry.done && c.leave.stage == staying && len(c.withHoles) == 0 && len(c.waits.list) == 0
 }
@@ -242,14 +242,14 @@ func (c *Core) tick() {
 	c.waits.recheck = c.waits.recheck || c.waits.timed
 }
 
-// checkStreams closes silent streams and sends beacons on the others.
+// checkStreams closes silent streams and sends heartbeats on the others.
 func (c *Core) checkStreams() {
 	c.streamsChecked = c.now
 	for _, p := range c.peersInOrder {
 		switch {
 		case c.now-p.receivedAt > c.silenceLimit(p):
 			c.close(p, ReasonSilent)
-		case p.accepted && c.now-p.askedAt >= beaconEvery:
+		case p.accepted && c.now-p.askedAt >= heartbeatEvery:
 			c.sendState(p, true)
 		}
 	}

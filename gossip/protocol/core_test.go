@@ -71,10 +71,10 @@ func TestNodeThatIsCutOffKnows(t *testing.T) {
 	for range 50 {
 		c.run(100 * millisecond)
 		if a.until > asked+3800*millisecond {
-			t.Fatalf("synced until %d, %d after the last beacon that was answered", a.until, a.until-asked)
+			t.Fatalf("synced until %d, %d after the last heartbeat that was answered", a.until, a.until-asked)
 		}
 		if c.now < asked+2*second && a.until <= c.now {
-			t.Errorf("not synced any more %d after the last beacon", c.now-asked)
+			t.Errorf("not synced any more %d after the last heartbeat", c.now-asked)
 		}
 	}
 	c.cut = false

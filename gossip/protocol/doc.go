@@ -40,10 +40,10 @@
 //
 // # Synced
 //
-// A state may carry a beacon, which is a number that the receiver echoes in its
-// next state. A node that receives the echo of its own beacon knows that the
-// peer sent this state after the beacon, so the state shows everything that the
-// peer had logged when the beacon was sent. Once the node has all of that too,
+// A state may carry a heartbeat, which is a nonce that the receiver echoes in its
+// next state. A node that receives the echo of its own heartbeat knows that the
+// peer sent this state after the heartbeat, so the state shows everything that the
+// peer had logged when the heartbeat was sent. Once the node has all of that too,
 // it has reached the peer as of that moment.
 //
 // A node is synced while it has reached a majority as of less than
@@ -56,8 +56,8 @@
 // # Absent members
 //
 // The origin need not wait for fenceAfter if that time has passed already. A node
-// finds a member absent if it has got no beacon from the member for fenceAfter. By
-// then its answers to earlier beacons have expired, and each later answer shows
+// finds a member absent if it has got no heartbeat from the member for fenceAfter. By
+// then its answers to earlier heartbeats have expired, and each later answer shows
 // what it has logged now. So it cannot help the member to be synced without any
 // record that it has now. It says that in a [Fence] when it confirms a record. The
 // statement stays true, whenever it arrives and whatever the member does later.
@@ -66,7 +66,7 @@
 //
 // For the absent member, that is as if the majority had confirmed the record
 // fenceAfter earlier. Two things could make a difference, and both start the count
-// again. After a start, a node does not know which beacons it answered before. And
+// again. After a start, a node does not know which heartbeats it answered before. And
 // after a change of the members, the absent one may be synced by a node that has
 // just left, or that has just entered without the record.
 //
@@ -76,7 +76,7 @@
 // A member that stops cleanly gives up being synced, and then sends a [Goodbye]. No
 // earlier answer can make it synced after that, so the receiver finds it absent at
 // once. Fences of a majority are still needed, because the member may be back already,
-// and its first beacon ends the absence. The leases of
+// and its first heartbeat ends the absence. The leases of
 // the member's leaves run on, so [Contacts] ignore it too.
 //
 // # Members

@@ -5,7 +5,7 @@ import "slices"
 // absences say which members can no longer be synced by an answer of this node.
 type absences struct {
 	since   Time     // when this core began, or the members last changed
-	members []NodeID // those that have said goodbye, or sent no beacon for fenceAfter, all of it after since; sorted
+	members []NodeID // those that have said goodbye, or sent no heartbeat for fenceAfter, all of it after since; sorted
 }
 
 // isSteady reports whether this core has had the same members for fenceAfter.
@@ -20,12 +20,12 @@ func (c *Core) findAbsent() {
 	for _, m := range c.allMembers() {
 		n := c.nodes[m.ID]
 		_, already := slices.BinarySearch(c.absences.members, m.ID)
-		silent := already || n == nil || c.now-n.beaconAt >= fenceAfter
+		silent := already || n == nil || c.now-n.heartbeatAt >= fenceAfter
 		if silent && !m.Out && m.ID != c.config.Self.Node {
 			absent = append(absent, m.ID)
 		}
 	}
-	if len(absent) > len(c.absences.members) { // only noteBeacon and mergeMember end an absence
+	if len(absent) > len(c.absences.members) { // only noteHeartbeat and mergeMember end an absence
 		c.setAbsent(absent)
 	}
 }
@@ -41,10 +41,10 @@ func (c *Core) setAbsent(absent []NodeID) {
 	}
 }
 
-// noteBeacon is called before this node answers a beacon, which may make its
+// noteHeartbeat is called before this node answers a heartbeat, which may make its
 // sender synced.
-func (c *Core) noteBeacon(p *peer) {
-	p.node.beaconAt = c.now
+func (c *Core) noteHeartbeat(p *peer) {
+	p.node.heartbeatAt = c.now
 	if i, absent := slices.BinarySearch(c.absences.members, p.hello.Node); absent {
 		// Frames that were sent share the old list.
 		c.absences.members = slices.Delete(slices.Clone(c.absences.members), i, i+1)
@@ -55,7 +55,7 @@ func (c *Core) noteBeacon(p *peer) {
 type Contacts struct {
 	Self    NodeID
 	Steady  Time            // since this core began, or the members last changed; it knows nothing of the time before
-	Unheard map[NodeID]Time // since the last beacon of each other member, and at most Steady
+	Unheard map[NodeID]Time // since the last heartbeat of each other member, and at most Steady
 }
 
 // Contacts returns them at a time that is not before the last step.
@@ -67,7 +67,7 @@ func (c *Core) Contacts(now Time) Contacts {
 		}
 		all.Unheard[m.ID] = all.Steady
 		if n := c.nodes[m.ID]; n != nil {
-			all.Unheard[m.ID] = min(all.Steady, now-n.beaconAt)
+			all.Unheard[m.ID] = min(all.Steady, now-n.heartbeatAt)
 		}
 	}
 	return all

@@ -50,7 +50,7 @@ func TestAGoodbyeDoesNotFenceTheNextLife(t *testing.T) {
 	c.hangUp(back)
 	mustBeSynced(t, back)
 	nodes[1].step(protocol.Connected{Conn: 100, Peer: old.self})
-	for _, late := range []protocol.Frame{protocol.State{Full: true, Entered: true, Beacon: 1}, protocol.Goodbye{Members: members}} {
+	for _, late := range []protocol.Frame{protocol.State{Full: true, Entered: true, Heartbeat: 1}, protocol.Goodbye{Members: members}} {
 		nodes[1].step(protocol.Received{Conn: 100, Frame: late})
 	}
 	if r, ok := nodes[0].writes(); ok {

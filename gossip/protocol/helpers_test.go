@@ -30,7 +30,7 @@ type node struct {
 	holds   bool // nothing is logged until release is called
 	held    []protocol.Event
 	until   protocol.Time // until when it is synced
-	asked   protocol.Time // when it last sent a beacon
+	asked   protocol.Time // when it last sent a heartbeat
 	effects []protocol.Effect
 
 	stopped bool // it takes no step until wake is called
@@ -139,7 +139,7 @@ func (n *node) do(e protocol.Effect) {
 }
 
 func (n *node) send(e protocol.Send) {
-	if state, ok := e.Frame.(protocol.State); ok && state.Beacon != 0 {
+	if state, ok := e.Frame.(protocol.State); ok && state.Heartbeat != 0 {
 		n.asked = n.c.now
 	}
 	arrive := n.streams[e.Conn]
@@ -212,12 +212,12 @@ func sent[F protocol.Frame](n *node) (none F, ok bool) {
 // A crowd is one core that has entered, and its peers. The test sends what the
 // peers say, one event at a time.
 type crowd struct {
-	core   *protocol.Core
-	now    protocol.Time
-	synced protocol.Time
-	asked  []uint64 // the newest beacon that the core sent to each peer
-	beacon uint64   // the newest beacon that a peer sent
-	conns  int      // counts the peers that connected later
+	core      *protocol.Core
+	now       protocol.Time
+	synced    protocol.Time
+	asked     []uint64 // the newest heartbeat that the core sent to each peer
+	heartbeat uint64   // the newest heartbeat that a peer sent
+	conns     int      // counts the peers that connected later
 }
 
 func newCrowd(peers int) *crowd {
@@ -251,8 +251,8 @@ func (c *crowd) take(e protocol.Effect) (states int) {
 	switch e := e.(type) {
 	case protocol.Send:
 		if s, ok := e.Frame.(protocol.State); ok {
-			if s.Beacon != 0 && int(e.Conn) <= len(c.asked) {
-				c.asked[e.Conn-1] = s.Beacon
+			if s.Heartbeat != 0 && int(e.Conn) <= len(c.asked) {
+				c.asked[e.Conn-1] = s.Heartbeat
 			}
 			return 1
 		}
@@ -262,14 +262,14 @@ func (c *crowd) take(e protocol.Effect) (states int) {
 	return 0
 }
 
-// state makes a peer send a state, which answers the last beacon that the peer
+// state makes a peer send a state, which answers the last heartbeat that the peer
 // got.
 func (c *crowd) state(peer int, s protocol.State) (answers int) {
 	s.Entered, s.Echo = true, c.asked[peer]
 	return c.step(protocol.Received{Conn: protocol.Conn(peer + 1), Frame: s})
 }
 
-// next makes the next peer send a beacon. Each peer sends one a second, and the
+// next makes the next peer send a heartbeat. Each peer sends one a second, and the
 // core's clock ticks meanwhile.
 func (c *crowd) next(i int) {
 	before := c.now / (10 * millisecond)
@@ -277,8 +277,8 @@ func (c *crowd) next(i int) {
 	if c.now/(10*millisecond) > before {
 		c.step(protocol.Tick{})
 	}
-	c.beacon++
-	c.state(i%len(c.asked), protocol.State{Beacon: c.beacon})
+	c.heartbeat++
+	c.state(i%len(c.asked), protocol.State{Heartbeat: c.heartbeat})
 }
 
 // several returns nodes with the ids from 1 on, which are members and are all

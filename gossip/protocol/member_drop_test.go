@@ -69,7 +69,7 @@ func TestAnOlderNodeThatEntersBelowTheFloorIsToldToEnterAgain(t *testing.T) {
 	entering := row(7, 1)
 	entering.In = false
 	a.step(protocol.Connected{Conn: 99, Peer: protocol.Hello{Major: protocol.Major, Minor: protocol.LeastMinor, Node: 7, Epoch: 1}})
-	a.step(protocol.Received{Conn: 99, Frame: protocol.State{Full: true, Beacon: 1, Members: []protocol.Member{row(1, 1), entering}}})
+	a.step(protocol.Received{Conn: 99, Frame: protocol.State{Full: true, Heartbeat: 1, Members: []protocol.Member{row(1, 1), entering}}})
 	state, _ := sent[protocol.State](a)
 	if !slices.ContainsFunc(state.Members, func(m protocol.Member) bool { return m.ID == 7 && m.Out && m.Entry > state.Members[0].Entry }) {
 		t.Errorf("it is shown %+v", state.Members)

@@ -160,8 +160,8 @@ func TestANewNameIsToldOnceSynced(t *testing.T) {
 			case protocol.Synced:
 				c.synced = e.Until
 			case protocol.Send:
-				if s, ok := e.Frame.(protocol.State); ok && s.Beacon != 0 {
-					c.asked[e.Conn-1] = s.Beacon
+				if s, ok := e.Frame.(protocol.State); ok && s.Heartbeat != 0 {
+					c.asked[e.Conn-1] = s.Heartbeat
 				}
 			}
 		}

@@ -11,10 +11,10 @@ type node struct {
 	confirmed   uint64           // it has logged all records of this node's present epoch up to this one
 	member      bool             // it is in the roster
 	in          bool             // it is in the roster, and counts in majorities
-	heard       Time             // when the newest beacon that it answered was sent; 0: never
+	heard       Time             // when the newest heartbeat that it answered was sent; 0: never
 	asked       Time             // as heard, but only for answers in which it said that it has entered
 	reached     Time             // this node has everything that the other one had logged at this time; 0: never
-	beaconAt    Time             // when its last beacon arrived; 0: never
+	heartbeatAt Time             // when its last heartbeat arrived; 0: never
 	fence       Fence            // the last that it sent about this node's records
 	goal        *goal            // the records that are missing before reached can advance
 	pulled      Time             // when it was last asked for records, if it has sent none since; 0: it has

@@ -14,10 +14,10 @@ type peer struct {
 
 	starvedUntil Time // see [Starved]
 
-	askedAt Time     // when the last beacon was sent
-	beacons []beacon // the last ones sent, oldest first
-	echo    uint64   // the newest beacon received
-	echoed  bool     // the peer has answered a beacon of this stream
+	askedAt    Time        // when the last heartbeat was sent
+	heartbeats []heartbeat // the last ones sent, oldest first
+	echo       uint64      // the newest heartbeat received
+	echoed     bool        // the peer has answered a heartbeat of this stream
 
 	sentFull     bool   // a full state was sent
 	sentChanges  uint64 // marks were sent up to the change with this number
@@ -28,7 +28,7 @@ type peer struct {
 	introduced []Contact // by its last Introduction
 
 	rival     *peer  // a stream from the same id and another epoch; it takes over if this one is silent
-	challenge uint64 // the beacon that this stream has to answer
+	challenge uint64 // the heartbeat that this stream has to answer
 
 	sought, ordered      bool // see [Connected]
 	gathered             bool // neither end had a cluster at its first state
@@ -38,12 +38,12 @@ type peer struct {
 	twin     bool // the other end has this node's id
 }
 
-type beacon struct {
+type heartbeat struct {
 	number uint64
 	time   Time
 }
 
-const beaconsKept = 16
+const heartbeatsKept = 16
 
 // sendAllAgain makes the next state a full one, and makes it due.
 func (p *peer) sendAllAgain() {
@@ -52,7 +52,7 @@ func (p *peer) sendAllAgain() {
 }
 
 // sendState shows a peer what changed since the last state on this stream. With
-// ask, the state carries a beacon, which the peer has to answer.
+// ask, the state carries a heartbeat, which the peer has to answer.
 func (c *Core) sendState(p *peer, ask bool) {
 	if c.founding() && !p.sentFull {
 		return // it would take this node for one without a cluster
@@ -64,12 +64,12 @@ func (c *Core) sendState(p *peer, ask bool) {
 		Leaving: c.leave.underWay(), Frozen: c.leave.frozen(), Marks: c.marks(p.sentChanges)}
 	s.Terms, s.Folds = c.terms, c.readsFolds()
 	if ask {
-		c.lastBeacon++
-		s.Beacon, p.askedAt = c.lastBeacon, c.now
-		if len(p.beacons) == beaconsKept {
-			p.beacons = slices.Delete(p.beacons, 0, 1)
+		c.lastHeartbeat++
+		s.Heartbeat, p.askedAt = c.lastHeartbeat, c.now
+		if len(p.heartbeats) == heartbeatsKept {
+			p.heartbeats = slices.Delete(p.heartbeats, 0, 1)
 		}
-		p.beacons = append(p.beacons, beacon{c.lastBeacon, c.now})
+		p.heartbeats = append(p.heartbeats, heartbeat{c.lastHeartbeat, c.now})
 	}
 	if p.sentMembers != c.membersVersion+1 {
 		p.sentMembers = c.membersVersion + 1
@@ -79,7 +79,7 @@ func (c *Core) sendState(p *peer, ask bool) {
 	c.do(Send{p.conn, s})
 }
 
-// sendStates sends all peers a state, with ask one that carries a beacon.
+// sendStates sends all peers a state, with ask one that carries a heartbeat.
 func (c *Core) sendStates(ask bool) {
 	for _, p := range c.peersInOrder {
 		if p.accepted {

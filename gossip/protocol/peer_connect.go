@@ -72,10 +72,10 @@ func (c *Core) replaces(p, old *peer) bool {
 
 func byConn(p *peer, conn Conn) int { return cmp.Compare(p.conn, conn) }
 
-// contest makes a stream answer a beacon. If it is silent instead, it is closed
+// contest makes a stream answer a heartbeat. If it is silent instead, it is closed
 // like any other, and its rival takes its place. It gets no less time than others: the
 // rival may run on a copy of the disk of a node that is only slow.
-func (c *Core) contest(p, rival *peer) { p.rival, p.challenge = rival, c.lastBeacon+1 }
+func (c *Core) contest(p, rival *peer) { p.rival, p.challenge = rival, c.lastHeartbeat+1 }
 
 // meetTwin handles a peer that has this node's id and another epoch. One of the
 // two must take another id. If only one is synced, it keeps the id. Otherwise

@@ -119,20 +119,20 @@ func (c *Core) receiveState(p *peer, s State) {
 		c.mergeMember(m)
 	}
 	n.readsFolds = s.Folds
-	if s.Beacon != 0 {
-		c.noteBeacon(p)
+	if s.Heartbeat != 0 {
+		c.noteHeartbeat(p)
 	}
-	p.echo = max(p.echo, s.Beacon)
-	if i := slices.IndexFunc(p.beacons, func(b beacon) bool { return b.number == s.Echo }); s.Echo != 0 && i >= 0 {
-		n.heard, p.echoed = max(n.heard, p.beacons[i].time), true
+	p.echo = max(p.echo, s.Heartbeat)
+	if i := slices.IndexFunc(p.heartbeats, func(b heartbeat) bool { return b.number == s.Echo }); s.Echo != 0 && i >= 0 {
+		n.heard, p.echoed = max(n.heard, p.heartbeats[i].time), true
 		if s.Entered {
 			n.asked = n.heard
 		}
-		p.beacons = slices.Delete(p.beacons, 0, i)
+		p.heartbeats = slices.Delete(p.heartbeats, 0, i)
 	}
 	c.admit(n)
 	c.updateReached(n)
-	if s.Beacon != 0 {
+	if s.Heartbeat != 0 {
 		c.sendState(p, c.now-p.askedAt >= askAlong)
 	}
 	if !hadCluster && c.currentFormation().stage != unattached {

@@ -68,7 +68,7 @@ func showing(from, to uint64) protocol.State {
 	return protocol.State{Marks: []protocol.Mark{{EpochID: sickEpoch, Start: 1, Logged: protocol.Ranges{{From: from, To: to}}}}}
 }
 
-// pass lets time pass in which only some peers answer beacons, and returns the
+// pass lets time pass in which only some peers answer heartbeats, and returns the
 // effects of the ticks.
 func (c *crowd) pass(span protocol.Time, answering ...int) (effects []protocol.Effect) {
 	for end := c.now + span; c.now < end; {

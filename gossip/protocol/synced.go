@@ -124,7 +124,7 @@ func (c *Core) isSynced() bool { return c.synced > c.now }
 
 // tellSynced tells the caller until when the node is synced. While the node is
 // synced, an extension may wait until the next tick: each frame may answer a
-// beacon, and in a large cluster it takes longer to find the majority than to
+// heartbeat, and in a large cluster it takes longer to find the majority than to
 // handle a frame.
 func (c *Core) tellSynced() {
 	over := c.synced > 0 && c.synced <= c.now
@@ -195,10 +195,10 @@ func (c *Core) noteShrinking() {
 	}
 }
 
-// renewReach sends beacons at once if a member went out, and the regular ones
+// renewReach sends heartbeats at once if a member went out, and the regular ones
 // might come too late.
 func (c *Core) renewReach() {
-	if c.reach.due && c.entry.done && !c.leave.frozen() && c.reach.before-c.now < 2*beaconEvery {
+	if c.reach.due && c.entry.done && !c.leave.frozen() && c.reach.before-c.now < 2*heartbeatEvery {
 		c.sendStates(true)
 	}
 	c.reach.due = false

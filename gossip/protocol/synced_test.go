@@ -25,7 +25,7 @@ func TestSyncedAsOfTheMajority(t *testing.T) {
 			t.Errorf("%d peers: without a majority synced until %d ms, want %d", peers, c.synced/millisecond, want/millisecond)
 		}
 		c.now += 10 * millisecond
-		c.state(need, protocol.State{}) // it answers a beacon that is at most a second old
+		c.state(need, protocol.State{}) // it answers a heartbeat that is at most a second old
 		c.step(protocol.Tick{})
 		if c.synced <= first+4*second {
 			t.Errorf("%d peers: with a majority synced until %d ms", peers, c.synced/millisecond)

@@ -6,7 +6,7 @@ import "slices"
 type MemberView struct {
 	Member
 	Self   bool
-	Heard  bool   // it answers beacons
+	Heard  bool   // it answers heartbeats
 	Synced bool   // this node: it is synced; another: it answers, has entered, and does not say that it is unsynced
 	Lag    uint64 // how many records it has not logged that this node has
 	Delay  Time   // how long it took to log a record from this node, when that was last measured
@@ -67,7 +67,7 @@ func (c *Core) lag(n *node) (records uint64) {
 	return records
 }
 
-// hears reports whether a node has answered a recent beacon.
+// hears reports whether a node has answered a recent heartbeat.
 func (c *Core) hears(n *node) bool { return n.heard > 0 && c.now-n.heard <= heardWithin }
 
 // takesForSynced reports whether another node counts as synced. One that reaches

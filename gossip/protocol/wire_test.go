@@ -59,7 +59,7 @@ func forms() []form {
 		helloForm("hello-minor-4", protocol.Hello{Major: 1, Minor: 4, Node: id.Origin, Epoch: id.Epoch, Name: "edge-1", Address: "10.0.0.1:7946",
 			Gossip: "10.0.0.1:7947", Zone: "eu-1a", Version: "1.2.3", Number: 300}),
 		frameForm("records", protocol.Records{Records: records}),
-		frameForm("state-minor-2", protocol.State{Beacon: 300, Echo: 299, Full: true, Entered: true, Members: members, Marks: []protocol.Mark{
+		frameForm("state-minor-2", protocol.State{Heartbeat: 300, Echo: 299, Full: true, Entered: true, Members: members, Marks: []protocol.Mark{
 			{EpochID: id.EpochID, Start: 5, Hard: 3, Logged: protocol.Ranges{{From: 1, To: 1000}, {From: 1002, To: 1002}, {From: 5000, To: 6000}}, Newest: 900},
 			{EpochID: protocol.EpochID{Origin: 1, Epoch: 2}, Start: 1},
 		}}),
@@ -215,7 +215,7 @@ func (g generator) frame() protocol.Frame {
 	case 0:
 		return protocol.Records{Records: g.records()}
 	case 1:
-		return protocol.State{Beacon: g.number(), Echo: g.number(), Full: g.bool(), Entered: g.bool(), Marks: g.marks(), Members: g.members()}
+		return protocol.State{Heartbeat: g.number(), Echo: g.number(), Full: g.bool(), Entered: g.bool(), Marks: g.marks(), Members: g.members()}
 	case 2:
 		return protocol.Pull{EpochID: g.epoch(), Range: g.span()}
 	case 3:

@@ -4,7 +4,7 @@ import "github.com/edgecache/edgecache/gossip/protocol"
 
 const (
 	// noticedWithin is how long the others may wait for a member that is gone. One
-	// that only hears nothing sends beacons until it closes its streams.
+	// that only hears nothing sends heartbeats until it closes its streams.
 	noticedWithin = 7500 * protocol.Millisecond
 	// usualWait is longer than an invalidation takes among healthy members.
 	usualWait = protocol.Second

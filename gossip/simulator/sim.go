@@ -63,7 +63,7 @@ const (
 	BreakOneFingerprint         // all nodes announce the same fingerprint
 	BreakUnsyncedUntold         // a node does not tell its peers that it is unsynced
 	BreakFenceUntold            // a node does not tell origins which members are absent
-	BreakFenceAll               // a node calls members absent whose beacons it answers
+	BreakFenceAll               // a node calls members absent whose heartbeats it answers
 	BreakReplaceAll             // a node forgets all replaced members at once
 	BreakProbeEarly             // a successor passes its probe while its predecessor counts
 	BreakGoodbyeUntold          // a node stops without a goodbye

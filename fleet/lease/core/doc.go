@@ -21,9 +21,9 @@
 // # The lease
 //
 // A member knows a moment as of which it has every record of a majority. It lets
-// leaves be synced until one lease after that moment. A leaf sends a [Beacon], and the
+// leaves be synced until one lease after that moment. A leaf sends a [Heartbeat], and the
 // parent answers behind its records how long it may be synced itself. The leaf counts
-// that from when it sent the beacon. So the time never grows on the way down, and a
+// that from when it sent the heartbeat. So the time never grows on the way down, and a
 // ring of leaves runs out of it. [Term] makes that hold while members' settings differ.
 //
 // # The roll call

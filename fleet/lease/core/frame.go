@@ -24,8 +24,8 @@ type (
 	// A Hello is the first frame of a leaf, and its answer to [Again].
 	Hello struct{ Marks Marks }
 
-	// A Beacon asks for a [Grant].
-	Beacon struct{ Number uint64 }
+	// A Heartbeat asks for a [Grant], which echoes its number as a nonce.
+	Heartbeat struct{ Number uint64 }
 
 	// A Request asks the parent to issue an invalidation. The parent sends [Taken], and
 	// an [Answer] when a majority has the invalidation.
@@ -71,7 +71,7 @@ type (
 
 	// A Grant has the parent's [Standing] as durations from when it was sent.
 	Grant struct {
-		Beacon           uint64
+		Heartbeat        uint64
 		Age, Left, Lease time.Duration // all 0: the parent has no lease
 	}
 
@@ -106,7 +106,7 @@ const (
 // The kinds of frames are in the range that package link leaves to this protocol.
 const (
 	kindHello = iota + 32
-	kindBeacon
+	kindHeartbeat
 	kindRequest
 	kindWait
 	kindWelcome
@@ -129,13 +129,13 @@ func (RollCall) kind() byte     { return kindRollCall }
 func (Present) kind() byte      { return kindPresent }
 func (Resignation) kind() byte  { return kindResignation }
 
-func (Hello) kind() byte   { return kindHello }
-func (Beacon) kind() byte  { return kindBeacon }
-func (Request) kind() byte { return kindRequest }
-func (Wait) kind() byte    { return kindWait }
-func (Welcome) kind() byte { return kindWelcome }
-func (Again) kind() byte   { return kindAgain }
-func (Records) kind() byte { return kindRecords }
-func (Grant) kind() byte   { return kindGrant }
-func (Taken) kind() byte   { return kindTaken }
-func (Answer) kind() byte  { return kindAnswer }
+func (Hello) kind() byte     { return kindHello }
+func (Heartbeat) kind() byte { return kindHeartbeat }
+func (Request) kind() byte   { return kindRequest }
+func (Wait) kind() byte      { return kindWait }
+func (Welcome) kind() byte   { return kindWelcome }
+func (Again) kind() byte     { return kindAgain }
+func (Records) kind() byte   { return kindRecords }
+func (Grant) kind() byte     { return kindGrant }
+func (Taken) kind() byte     { return kindTaken }
+func (Answer) kind() byte    { return kindAnswer }

@@ -34,7 +34,7 @@ type Leaf struct {
 	welcomedAt time.Duration
 	rejoined   bool // a welcome has come since the last lease
 	places     places
-	beacons    beacons
+	heartbeats heartbeats
 	outbox     outbox
 	presence   presence
 	resigned   bool
@@ -61,7 +61,7 @@ func (l *Leaf) CaughtUp() bool { return l.caughtUp }
 // Connected begins a connection to a parent.
 func (l *Leaf) Connected(now time.Duration, w Wire) {
 	l.wire, l.places = w, places{}
-	l.beacons.connected(now)
+	l.heartbeats.connected(now)
 	l.retireTicket(now)
 	l.hello(now)
 	l.sendRequests()
@@ -76,7 +76,7 @@ func (l *Leaf) Disconnected() {
 func (l *Leaf) hello(now time.Duration) {
 	l.welcomed = false
 	l.wire.Send(Hello{l.log.Marks()})
-	l.sendBeacon(now)
+	l.sendHeartbeat(now)
 }
 
 // Received handles a frame of the parent, which is nil if its kind is unknown. After

@@ -40,15 +40,15 @@ func TestARecordThatNoMajorityHasHoldsCopiesBackOnlyUntilTheParentProvesThat(t *
 func TestALeafLeavesAParentThatRenewsNothingBeforeItsLeaseEnds(t *testing.T) {
 	p, l := core.NewParent(limits), core.NewLeaf(&host{}, limits, core.Marks{})
 	p.Begin(1, nil, nil)
-	c, now, beacons := connect(time.Second, p, l), time.Second, 0
-	for ; now < time.Minute; now, beacons = l.Due(now), beacons+1 {
+	c, now, heartbeats := connect(time.Second, p, l), time.Second, 0
+	for ; now < time.Minute; now, heartbeats = l.Due(now), heartbeats+1 {
 		p.Stand(core.Granted(now-time.Second, core.DefaultLease))
 		if c.talk(now); l.Starves(now) {
 			t.Fatalf("it starves at %s", now)
 		}
 	}
-	if beacons > 20 {
-		t.Errorf("%d beacons in a minute", beacons)
+	if heartbeats > 20 {
+		t.Errorf("%d heartbeats in a minute", heartbeats)
 	}
 	for c.talk(now); !l.Starves(now) && now < time.Hour; c.talk(now) {
 		now = l.Due(now)

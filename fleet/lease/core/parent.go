@@ -52,10 +52,10 @@ type Child struct {
 
 // A held frame waits until the records below an index have been sent.
 type held struct {
-	below    uint64
-	frame    Frame // nil: the grant of standing for beacon
-	standing Standing
-	beacon   uint64
+	below     uint64
+	frame     Frame // nil: the grant of standing for heartbeat
+	standing  Standing
+	heartbeat uint64
 }
 
 // NewParent returns the parent's part of a member. It welcomes no leaf before
@@ -145,10 +145,10 @@ func (p *Parent) Receive(now time.Duration, c *Child, f Frame) {
 	switch f := f.(type) {
 	case Hello:
 		p.welcome(c, f.Marks)
-	case Beacon:
+	case Heartbeat:
 		if c.welcomed && !c.granting {
 			c.granting = true
-			c.held = append(c.held, held{below: p.log.end(), standing: p.standing, beacon: f.Number})
+			c.held = append(c.held, held{below: p.log.end(), standing: p.standing, heartbeat: f.Number})
 			c.attendance.noteGrant(now, p.standing)
 		}
 	case Introduction:
@@ -236,9 +236,9 @@ func (p *Parent) nextRecords(c *Child) (list []protocol.Record) {
 func (h held) grant(now time.Duration) Grant {
 	s := h.standing
 	if s.Until <= now {
-		return Grant{Beacon: h.beacon}
+		return Grant{Heartbeat: h.heartbeat}
 	}
-	return Grant{Beacon: h.beacon, Age: max(now-s.Moment, 0), Left: s.Until - now, Lease: s.Lease}
+	return Grant{Heartbeat: h.heartbeat, Age: max(now-s.Moment, 0), Left: s.Until - now, Lease: s.Lease}
 }
 
 // Behind reports whether records wait for room on a leaf's wire.

@@ -28,7 +28,7 @@ func AppendFrame(dst []byte, f Frame) []byte {
 	switch f := f.(type) {
 	case Hello:
 		return AppendMarks(dst, f.Marks)
-	case Beacon:
+	case Heartbeat:
 		return binary.AppendUvarint(dst, f.Number)
 	case Request:
 		return appendBytes(binary.AppendUvarint(dst, f.Number), f.Raw)
@@ -42,7 +42,7 @@ func AppendFrame(dst []byte, f Frame) []byte {
 			dst = appendBytes(dst, r.Raw)
 		}
 	case Grant:
-		dst = binary.AppendUvarint(dst, f.Beacon)
+		dst = binary.AppendUvarint(dst, f.Heartbeat)
 		for _, d := range []time.Duration{f.Age + time.Microsecond - 1, f.Left, f.Lease} { // the age is rounded up
 			dst = binary.AppendUvarint(dst, uint64(d/time.Microsecond))
 		}
@@ -70,8 +70,8 @@ func ParseFrame(data []byte) (Frame, error) {
 	switch kind {
 	case kindHello:
 		f = Hello{d.marks()}
-	case kindBeacon:
-		f = Beacon{d.Uvarint()}
+	case kindHeartbeat:
+		f = Heartbeat{d.Uvarint()}
 	case kindRequest:
 		f = Request{d.Uvarint(), d.bytes()}
 	case kindWait:

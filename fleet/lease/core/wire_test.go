@@ -15,9 +15,9 @@ func frames() []core.Frame {
 		List: []core.Mark{{EpochID: registry.EpochID{Origin: 1, Epoch: 2}, Has: protocol.Ranges{{From: 1, To: 4}, {From: 9, To: 9}}, Hard: 3}}}
 	r := record(2, 5, registry.ModeHard)
 	return []core.Frame{
-		core.Hello{Marks: marks}, core.Beacon{Number: 3}, core.Request{Number: 1, Raw: r.Raw}, core.Wait{Number: 1, Level: registry.LevelFleet, ID: "1/2/3"},
+		core.Hello{Marks: marks}, core.Heartbeat{Number: 3}, core.Request{Number: 1, Raw: r.Raw}, core.Wait{Number: 1, Level: registry.LevelFleet, ID: "1/2/3"},
 		core.Welcome{Raise: registry.ModeHard, Adopt: &marks, Ahead: marks.List}, core.Again{}, core.Records{List: []protocol.Record{r}},
-		core.Grant{Beacon: 3, Age: time.Second, Left: 2 * time.Second, Lease: time.Minute}, core.Taken{Number: 1, ID: "1/2/3"},
+		core.Grant{Heartbeat: 3, Age: time.Second, Left: 2 * time.Second, Lease: time.Minute}, core.Taken{Number: 1, ID: "1/2/3"},
 		core.Answer{Number: 1, Outcome: core.Refused, Reason: "no", Confirmation: registry.Confirmation{Members: 3, Confirmed: []string{"a"}, Fenced: []string{"b"}, Pending: []string{"c"}, WaitedFor: "d"}},
 		core.Introduction{Ticket: 7}, core.RollCall{}, core.Resignation{},
 		core.Present{Tally: core.Tally{Open: []core.Open{{Ticket: 7, Left: time.Second}}, Settled: []core.Ticket{8, 9}}},

@@ -7,7 +7,7 @@ import (
 	"github.com/edgecache/edgecache/gossip/protocol"
 )
 
-// If half of the time until the next beacon is over, an answer carries a beacon
+// If half of the time until the next heartbeat is over, an answer carries a heartbeat
 // as well. That saves a frame.
 func TestAnAnswerAsksAlong(t *testing.T) {
 	c := newCrowd(1)
@@ -16,9 +16,9 @@ func TestAnAnswerAsksAlong(t *testing.T) {
 		asks  bool
 	}{{100 * millisecond, false}, {200 * millisecond, false}, {300 * millisecond, true}, {100 * millisecond, false}, {500 * millisecond, true}} {
 		c.now += row.after
-		c.beacon++
+		c.heartbeat++
 		before := c.asked[0]
-		if n := c.state(0, protocol.State{Beacon: c.beacon}); n != 1 || (c.asked[0] != before) != row.asks {
+		if n := c.state(0, protocol.State{Heartbeat: c.heartbeat}); n != 1 || (c.asked[0] != before) != row.asks {
 			t.Errorf("%d ms on: %d answers, asks %t; want one, %t", row.after/millisecond, n, c.asked[0] != before, row.asks)
 		}
 		if n := c.state(0, protocol.State{}); n != 0 {
@@ -27,9 +27,9 @@ func TestAnAnswerAsksAlong(t *testing.T) {
 	}
 }
 
-// The number of allocations for a beacon is small and does not depend on the
+// The number of allocations for a heartbeat is small and does not depend on the
 // number of peers.
-func TestABeaconCostsAlikeAmongMany(t *testing.T) {
+func TestAHeartbeatCostsAlikeAmongMany(t *testing.T) {
 	const peers = 500
 	c := newCrowd(peers)
 	i := 0
@@ -45,9 +45,9 @@ func TestABeaconCostsAlikeAmongMany(t *testing.T) {
 	}
 }
 
-// BenchmarkBeacon measures one exchange of beacons with one peer. The core and
-// each of its peers send a beacon every second.
-func BenchmarkBeacon(b *testing.B) {
+// BenchmarkHeartbeat measures one exchange of heartbeats with one peer. The core and
+// each of its peers send a heartbeat every second.
+func BenchmarkHeartbeat(b *testing.B) {
 	for _, peers := range []int{2, 64, 255, 1023} {
 		b.Run(fmt.Sprint(peers), func(b *testing.B) {
 			c := newCrowd(peers)
