@@ -11,7 +11,7 @@ import (
 	"github.com/edgecache/edgecache/cache/internal/placement"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/mirror"
-	"github.com/edgecache/edgecache/mirror/worth"
+	"github.com/edgecache/edgecache/mirror/eviction"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -373,7 +373,7 @@ func (d *disk) eraseUnheldLocked(u *upstream, key registry.Key) bool {
 // dueAfter is how long after its last use or confirmation an entry is due at the latest, see
 // [registry.Stored]. The store's index has an item for each write until then, so it must not
 // grow with stale_if_error.
-const dueAfter = worth.InUseFor
+const dueAfter = eviction.InUseFor
 
 // A judgedStore is a [Store] that asks before it deletes an entry.
 type judgedStore interface {

@@ -12,7 +12,7 @@ import (
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/mirror/bodies"
-	"github.com/edgecache/edgecache/mirror/worth"
+	"github.com/edgecache/edgecache/mirror/eviction"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -217,7 +217,7 @@ func (d *disk) writeBatch(b *batch) error {
 	orphans := replaced
 	if err != nil {
 		orphans = added
-	} else if s, ok := d.store.(interface{ StartSync() }); ok && len(replaced) > 0 && d.bodies.RoomFor(worth.Orphaned, time.Time{}) < batchBytes {
+	} else if s, ok := d.store.(interface{ StartSync() }); ok && len(replaced) > 0 && d.bodies.RoomFor(eviction.Orphaned, time.Time{}) < batchBytes {
 		s.StartSync() // the next batch evicts these files, and a kill must not bring back their records
 	}
 	for _, id := range orphans {

@@ -20,7 +20,7 @@ import (
 	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/mirror/bodies"
-	"github.com/edgecache/edgecache/mirror/worth"
+	"github.com/edgecache/edgecache/mirror/eviction"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -193,7 +193,7 @@ func (h *homes) announceDisk() {
 		surveyed = h.plan.table.Roster()
 	}
 	h.mu.Unlock()
-	crowded, full := h.isCrowded(), h.isFull(-h.bodies.BytesOf(worth.Sent))
+	crowded, full := h.isCrowded(), h.isFull(-h.bodies.BytesOf(eviction.Sent))
 	h.cluster.Announce(func(a *duty.Announcement) { a.Disk, a.Surveyed, a.Crowded, a.Full = disk, surveyed, crowded, full })
 }
 

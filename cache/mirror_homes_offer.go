@@ -12,7 +12,7 @@ import (
 	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/mirror/bodies"
-	"github.com/edgecache/edgecache/mirror/worth"
+	"github.com/edgecache/edgecache/mirror/eviction"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -133,16 +133,16 @@ func (h *homes) noteStoredLocked(u *upstream, held *entry, r *reply, out outcome
 	tag := placement.Tag(e.key)
 	inMemory := held.record() != nil && held.mode() != registry.ModeHard
 	hadCopy := (r.replaces || inMemory) && !h.notes.Get(tag).Unwritten
-	offers := !r.copied || role == worth.LastCopy
+	offers := !r.copied || role == eviction.LastCopy
 	switch {
-	case hadCopy && h.judge(tag, worth.Facts{}).Role == worth.LastCopy:
-		role = worth.LastCopy
-	case r.surplus && role == worth.LastCopy:
-		role, offers = worth.ExtraCopy, false
-	case !r.copied && role != worth.LastCopy:
-		role = worth.SentCopy
+	case hadCopy && h.judge(tag, eviction.Facts{}).Role == eviction.LastCopy:
+		role = eviction.LastCopy
+	case r.surplus && role == eviction.LastCopy:
+		role, offers = eviction.ExtraCopy, false
+	case !r.copied && role != eviction.LastCopy:
+		role = eviction.SentCopy
 	}
-	h.notes.Edit(tag, func(n *placement.Note) { n.Unwritten = r.surplus && role != worth.LastCopy })
+	h.notes.Edit(tag, func(n *placement.Note) { n.Unwritten = r.surplus && role != eviction.LastCopy })
 	h.setRole(e.key, file, t.Holder, role)
 	if offers {
 		h.queue(t, e)
@@ -278,9 +278,9 @@ func (h *homes) heed(p *homePlan, l *offerLane, o offering, reply placement.Repl
 	default:
 		p.gaveUp, p.unplaced = true, min(p.unplaced, t.Since)
 	}
-	h.setRole(t.Key, o.file, 0, worth.LastCopy)
+	h.setRole(t.Key, o.file, 0, eviction.LastCopy)
 	t.PutOff, t.Last = 0, true
-	if role != worth.LastCopy { // the ranking alone would give this copy the wrong role
+	if role != eviction.LastCopy { // the ranking alone would give this copy the wrong role
 		p.unplaced = min(p.unplaced, t.Since)
 	}
 	if !p.add(t, l.large, l.home) {
@@ -289,7 +289,7 @@ func (h *homes) heed(p *homePlan, l *offerLane, o offering, reply placement.Repl
 	return true
 }
 
-// Package worth says what leaves a full disk first. This file gives it the facts of the cluster: which copies
+// Package eviction says what leaves a full disk first. This file gives it the facts of the cluster: which copies
 // another member has, and which responses are read elsewhere.
 
 // A yieldingStore is a [Store] that tells its size, and can evict some entries before others.
@@ -299,25 +299,25 @@ type yieldingStore interface {
 }
 
 // roleAmong returns the role of this member's copy if one of its homes that fits a condition has the response.
-func roleAmong(homes []duty.Worker, has func(duty.Worker) bool) worth.Role {
+func roleAmong(homes []duty.Worker, has func(duty.Worker) bool) eviction.Role {
 	own := slices.IndexFunc(homes, func(m duty.Worker) bool { return m.Self })
 	switch other := slices.IndexFunc(homes, has); {
 	case other < 0 || own >= 0 && own <= other:
-		return worth.LastCopy
+		return eviction.LastCopy
 	case own >= 0:
-		return worth.SecondCopy
+		return eviction.SecondCopy
 	}
-	return worth.ExtraCopy
+	return eviction.ExtraCopy
 }
 
 // roleBelow returns the role of this member's copy if a certain other one has the response.
-func (h *homes) roleBelow(key registry.Key, member uint64) worth.Role {
+func (h *homes) roleBelow(key registry.Key, member uint64) eviction.Role {
 	return roleAmong(h.cluster.Duties().Registry(key.Registry).Homes(key.Name), func(m duty.Worker) bool { return m.ID == member })
 }
 
 // setRole notes the role that a copy has because of a member. A file that is yet to be written is judged then, see disk.label.
-func (h *homes) setRole(key registry.Key, file string, keeper uint64, role worth.Role) {
-	if role == worth.LastCopy {
+func (h *homes) setRole(key registry.Key, file string, keeper uint64, role eviction.Role) {
+	if role == eviction.LastCopy {
 		keeper = 0
 	}
 	tag := placement.Tag(key)
@@ -326,13 +326,13 @@ func (h *homes) setRole(key registry.Key, file string, keeper uint64, role worth
 }
 
 // judge is [bodies.Options.Judge]. A copy is a last one again as soon as its keeper is gone.
-func (h *homes) judge(tag uint32, f worth.Facts) worth.Facts {
+func (h *homes) judge(tag uint32, f eviction.Facts) eviction.Facts {
 	n := h.notes.Get(tag)
-	if f.MuchRead = f.MuchRead || n.MuchRead && time.Since(n.Read()) < worth.MuchReadFor; n.Read().After(f.Used) {
+	if f.MuchRead = f.MuchRead || n.MuchRead && time.Since(n.Read()) < eviction.MuchReadFor; n.Read().After(f.Used) {
 		f.Used = n.Read()
 	}
 	keeps := func(m duty.Member) bool { return uint32(m.ID) == n.Keeper && m.KeepsCopies() }
-	if n.Role != worth.LastCopy && slices.ContainsFunc(h.cluster.Duties().Members(), keeps) {
+	if n.Role != eviction.LastCopy && slices.ContainsFunc(h.cluster.Duties().Members(), keeps) {
 		f.Role = n.Role
 	}
 	return f
@@ -344,13 +344,13 @@ func (h *homes) yieldingEntries() (groups []func(registry.Key) bool) {
 		return nil
 	}
 	now := time.Now()
-	for _, tier := range []worth.Tier{worth.Extra, worth.Second} {
+	for _, tier := range []eviction.Tier{eviction.Extra, eviction.Second} {
 		groups = append(groups, func(key registry.Key) bool {
-			if tier == worth.Second {
+			if tier == eviction.Second {
 				h.crowded.Store(true)
 			}
 			tag := placement.Tag(key)
-			goes := h.judge(tag, worth.Facts{Used: now}).Tier(now) == tier && !h.isMuchRead(h.mem.peek(key))
+			goes := h.judge(tag, eviction.Facts{Used: now}).Tier(now) == tier && !h.isMuchRead(h.mem.peek(key))
 			if goes {
 				h.notes.Edit(tag, func(n *placement.Note) { *n = placement.Note{} })
 			}
@@ -370,9 +370,9 @@ func (h *homes) due(e *entry, at moment, own int64) int64 {
 	facts := h.judge(placement.Tag(e.key), h.factsOf(e))
 	afterAllNew := (at.wall/step+1)*step + dueAfter.Milliseconds()
 	switch facts.Tier(now) {
-	case worth.MuchReadLast:
+	case eviction.MuchReadLast:
 		return afterAllNew + step/10
-	case worth.MuchReadSecond:
+	case eviction.MuchReadSecond:
 		return afterAllNew
 	}
 	readElsewhere := h.notes.Get(placement.Tag(e.key)).Read().Add(dueAfter).UnixMilli()
@@ -380,13 +380,13 @@ func (h *homes) due(e *entry, at moment, own int64) int64 {
 }
 
 // factsOf returns what this member itself knows of an entry.
-func (h *homes) factsOf(e *entry) worth.Facts {
-	return worth.Facts{Used: h.timeOf(e.lastUse()), MuchRead: h.isMuchRead(e)}
+func (h *homes) factsOf(e *entry) eviction.Facts {
+	return eviction.Facts{Used: h.timeOf(e.lastUse()), MuchRead: h.isMuchRead(e)}
 }
 
 // isMuchRead counts the reads since an entry came into memory. e may be nil.
 func (h *homes) isMuchRead(e *entry) bool {
-	return e != nil && e.hits.Load()+uint64(e.misses.Load()) >= worth.MuchReads && h.now()-time.Duration(e.used.Load()) < useLag
+	return e != nil && e.hits.Load()+uint64(e.misses.Load()) >= eviction.MuchReads && h.now()-time.Duration(e.used.Load()) < useLag
 }
 
 // addUse tells a home how much the response of an entry is read.
@@ -444,7 +444,7 @@ func (h *homes) keepTellingReads() {
 
 // roomFor returns the bytes that there are for bodies of some length, if they displace only what is worth less than a
 // copy of a tier. Entries that have their half of the disk displace only each other, and the worst goes first anyway.
-func (h *homes) roomFor(length int64, tier worth.Tier, used time.Time) int64 {
+func (h *homes) roomFor(length int64, tier eviction.Tier, used time.Time) int64 {
 	if amongEntries := length < bodies.LeastFiled && h.bodies.Room() <= int64(h.size/2); amongEntries || h.size == 0 {
 		return math.MaxInt64 / 2
 	}
@@ -454,7 +454,7 @@ func (h *homes) roomFor(length int64, tier worth.Tier, used time.Time) int64 {
 // isFull reports whether the copies that must stay would take more than seven eighths of the room for files, with so many further bytes.
 // The rest is for the downloads of this member's own clients.
 func (h *homes) isFull(more int64) bool {
-	return h.bodies.RoomFor(worth.Last, time.Now())-more < h.bodies.Room()/8
+	return h.bodies.RoomFor(eviction.Last, time.Now())-more < h.bodies.Room()/8
 }
 
 // passesOn reports whether this member leaves the file of a response to the second home, because only that has room.
@@ -479,7 +479,7 @@ func lengthOf(rec *registry.Record) int64 {
 // lacksRoomFor reports whether a further copy of a record would displace a better one on disk. One that is borrowed for a client then
 // yields whatever the lender's rank, or the reads of an outage would replace last copies with second ones. h may be nil.
 func (h *homes) lacksRoomFor(rec *registry.Record) bool {
-	return h != nil && h.roomFor(lengthOf(rec), worth.Extra, time.Now()) < lengthOf(rec)+headBytes
+	return h != nil && h.roomFor(lengthOf(rec), eviction.Extra, time.Now()) < lengthOf(rec)+headBytes
 }
 
 // staysInMemory reports whether the disk is to leave out such a record, as if it had evicted it at once. It is

@@ -13,7 +13,7 @@ import (
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/mirror/bodies"
-	"github.com/edgecache/edgecache/mirror/worth"
+	"github.com/edgecache/edgecache/mirror/eviction"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -162,12 +162,12 @@ func (t *taking) decide(ctx context.Context) (placement.Need, placement.Reply) {
 // hasRoom reports whether the copy is worth what it would displace. Others will look for a new response at its owner, so that is.
 func (t *taking) hasRoom() bool {
 	o, now := t.offer, time.Now()
-	facts := worth.Facts{Used: now.Add(-o.Idle), MuchRead: o.MuchRead, Role: t.roleBelow(o.Key, t.from)}
+	facts := eviction.Facts{Used: now.Add(-o.Idle), MuchRead: o.MuchRead, Role: t.roleBelow(o.Key, t.from)}
 	tier := facts.Tier(now)
 	switch {
-	case tier > worth.Last:
+	case tier > eviction.Last:
 		return true
-	case t.passesOn(o.Key, o.Length), tier < worth.Last && o.Length >= bodies.LeastFiled && t.isFull(o.Length):
+	case t.passesOn(o.Key, o.Length), tier < eviction.Last && o.Length >= bodies.LeastFiled && t.isFull(o.Length):
 	case o.Fetched && t.peers.owns(t.up, o.Name), t.roomFor(o.Length, tier, facts.Used) >= o.Length+headBytes:
 		return true
 	}
@@ -397,12 +397,12 @@ func (t *taking) onDisk() (file string, ok bool) {
 // confirm makes the copy a last one, unless the sender is the better home. This one then tells the other home of new reads.
 // An offer lowers no role, because its sender may have the response only in memory. Only the reply Kept speaks of a disk.
 func (t *taking) confirm(file string) {
-	if t.key == t.offer.Key && t.roleBelow(t.key, t.from) != worth.LastCopy {
+	if t.key == t.offer.Key && t.roleBelow(t.key, t.from) != eviction.LastCopy {
 		return
 	}
 	mayReturn := t.notes.Get(placement.Tag(t.key)).Keeper == uint32(t.from) && !t.cluster.Duties().Keeps(t.from)
 	if !mayReturn { // otherwise the role is void while the sender is away
-		t.setRole(t.key, file, 0, worth.LastCopy)
+		t.setRole(t.key, file, 0, eviction.LastCopy)
 	}
 	if t.news && !t.stored {
 		t.queue(placement.Task{}, t.held)
@@ -431,7 +431,7 @@ type intake struct {
 }
 
 // idleRoom returns the bytes that are free, or have copies which nobody needs.
-func (h *homes) idleRoom() int64 { return h.bodies.RoomFor(worth.Extra, time.Now()) }
+func (h *homes) idleRoom() int64 { return h.bodies.RoomFor(eviction.Extra, time.Now()) }
 
 func (h *homes) noteLackOfRoom() {
 	in, room := &h.intake, max(h.idleRoom(), 0)

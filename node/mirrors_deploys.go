@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/durable"
-	"github.com/edgecache/edgecache/mirror/turnover"
+	"github.com/edgecache/edgecache/mirror/deploydetect"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -21,24 +21,24 @@ type deploys struct {
 	saved []byte // only invalidateReplaced uses it
 
 	mu       sync.Mutex // protects byMirror
-	byMirror map[string]*turnover.Tracker
+	byMirror map[string]*deploydetect.Tracker
 }
 
 // trackerOf returns the tracker of a mirror. A damaged file counts as none, which only hides a deploy during the restart.
-func (n *Node) trackerOf(name string) *turnover.Tracker {
+func (n *Node) trackerOf(name string) *deploydetect.Tracker {
 	d := &n.mirrors.deploys
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.byMirror == nil {
-		d.byMirror = map[string]*turnover.Tracker{}
+		d.byMirror = map[string]*deploydetect.Tracker{}
 	}
 	if d.byMirror[name] == nil {
-		var states map[string]turnover.State
+		var states map[string]deploydetect.State
 		if n.options.DataDir != "" {
 			text, _ := os.ReadFile(filepath.Join(n.options.DataDir, instancesFile))
 			_ = json.Unmarshal(text, &states)
 		}
-		d.byMirror[name] = turnover.New(states[name], func() uint64 { return uint64(n.cache.PurgedAt(name)) })
+		d.byMirror[name] = deploydetect.New(states[name], func() uint64 { return uint64(n.cache.PurgedAt(name)) })
 	}
 	return d.byMirror[name]
 }
@@ -46,7 +46,7 @@ func (n *Node) trackerOf(name string) *turnover.Tracker {
 // invalidateReplaced invalidates the mirrors whose instances have all been replaced. The mode is verify, because
 // an old page names files that are gone, but is better than none in an outage. A leaf hears of it from its parent.
 func (n *Node) invalidateReplaced(ctx context.Context) {
-	states := map[string]turnover.State{}
+	states := map[string]deploydetect.State{}
 	for name := range n.serviceOrigins() {
 		tracker := n.trackerOf(name)
 		if tracker.Replaced(time.Now()) && n.importer == nil {
@@ -63,7 +63,7 @@ func (n *Node) invalidateReplaced(ctx context.Context) {
 	}
 }
 
-func (n *Node) saveInstances(states map[string]turnover.State) {
+func (n *Node) saveInstances(states map[string]deploydetect.State) {
 	d := &n.mirrors.deploys
 	text, _ := json.Marshal(states) // it has only strings and numbers
 	if bytes.Equal(text, d.saved) {

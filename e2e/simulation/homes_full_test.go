@@ -13,7 +13,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/mirror"
-	"github.com/edgecache/edgecache/mirror/worth"
+	"github.com/edgecache/edgecache/mirror/eviction"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -137,7 +137,7 @@ func TestSecondCopiesDisplaceWhatCannotBeServed(t *testing.T) {
 func TestSecondCopiesDisplaceOnlyWhatNobodyHasReadForLong(t *testing.T) {
 	withDisks(t, 3, nil, func(d disks) {
 		old := d.fetch("old", 2*filesAFull, 1)
-		d.sleepStopped(worth.InUseFor - 20*time.Minute)
+		d.sleepStopped(eviction.InUseFor - 20*time.Minute)
 		d.get(d.net.members[0], old[0])
 		d.get(d.net.members[1], old[1])
 		d.pass(30 * time.Minute)
@@ -308,7 +308,7 @@ func keepsLastCopies(t *testing.T, version int) {
 	withDisks(t, 3, small, func(d disks) {
 		full, others := d.net.members[0], d.net.members[1:]
 		lastCopies := func() int64 {
-			return (others[0].running.Bodies().BytesOf(worth.Last) + others[1].running.Bodies().BytesOf(worth.Last)) / fileBytes
+			return (others[0].running.Bodies().BytesOf(eviction.Last) + others[1].running.Bodies().BytesOf(eviction.Last)) / fileBytes
 		}
 		names := d.fetch("file", filesAFull/2, 1)
 		d.stop(full, d.rng) // the others offer it their copies again, and it declines most

@@ -5,17 +5,17 @@ import (
 	"encoding/hex"
 	"time"
 
-	"github.com/edgecache/edgecache/mirror/worth"
+	"github.com/edgecache/edgecache/mirror/eviction"
 )
 
-// An index has the whole files in the order of their worth. Apart from the checks, it holds no pointers and
+// An index has the whole files in the order of their eviction priority. Apart from the checks, it holds no pointers and
 // about 90 bytes for each file, so that a million of them cost the garbage collector nothing.
 type index struct {
 	at     map[[idBytes]byte]int32
 	slots  []slot // slots[0] stands for no file
 	unused []int32
 	bytes  int64
-	tiers  [worth.Tiers]tier
+	tiers  [eviction.Tiers]tier
 
 	checked map[int32]*checks // by slot, of the files above Short that have been open
 }
@@ -28,7 +28,7 @@ type slot struct {
 	tag   uint32 // see [Options.Judge]; 0: not known
 	place int32  // in its tier
 	holds uint16 // how often the file was held, see [Store.Sweep]
-	tier  worth.Tier
+	tier  eviction.Tier
 
 	orphaned bool // see [Store.Orphan]
 }
@@ -94,14 +94,14 @@ func (x *index) add(id [idBytes]byte, size int64, used time.Time) (at int32) {
 	} else {
 		at, x.slots = int32(len(x.slots)), append(x.slots, slot{})
 	}
-	x.at[id], x.slots[at] = at, slot{id: id, size: size, used: used.UnixNano(), holds: x.slots[at].holds + 1, tier: worth.Last}
+	x.at[id], x.slots[at] = at, slot{id: id, size: size, used: used.UnixNano(), holds: x.slots[at].holds + 1, tier: eviction.Last}
 	x.bytes += size
 	x.shelve(at)
 	return at
 }
 
 // move gives a file another place in the order, and reports whether that differs.
-func (x *index) move(at int32, to worth.Tier, used time.Time) bool {
+func (x *index) move(at int32, to eviction.Tier, used time.Time) bool {
 	s := &x.slots[at]
 	switch {
 	case s.tier != to:
@@ -130,10 +130,10 @@ func (x *index) isUsed(at int32) bool { return at != 0 && x.at[x.slots[at].id] =
 func (x *index) shelve(at int32)   { heap.Push(&x.tiers[x.slots[at].tier], at) }
 func (x *index) unshelve(at int32) { heap.Remove(&x.tiers[x.slots[at].tier], int(x.slots[at].place)) }
 
-func (x *index) shelves() (all [worth.Tiers]worth.Shelf) {
+func (x *index) shelves() (all [eviction.Tiers]eviction.Shelf) {
 	for i := range x.tiers {
 		if t := &x.tiers[i]; t.Len() > 0 {
-			all[i] = worth.Shelf{Bytes: max(t.bytes, 1), Oldest: time.Unix(0, t.slot(0).used)} // a crash may leave empty files
+			all[i] = eviction.Shelf{Bytes: max(t.bytes, 1), Oldest: time.Unix(0, t.slot(0).used)} // a crash may leave empty files
 		}
 	}
 	return all
@@ -142,7 +142,7 @@ func (x *index) shelves() (all [worth.Tiers]worth.Shelf) {
 // next returns the slot of the file that goes first, or 0.
 func (x *index) next() int32 {
 	shelves := x.shelves()
-	if t, ok := worth.Next(&shelves); ok {
+	if t, ok := eviction.Next(&shelves); ok {
 		return x.tiers[t].heap[0]
 	}
 	return 0

@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/lowprio"
-	"github.com/edgecache/edgecache/mirror/worth"
+	"github.com/edgecache/edgecache/mirror/eviction"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -43,7 +43,7 @@ type Options struct {
 	Needed func(key registry.Key, id string) bool
 
 	// Judge adds what the cluster knows to the facts of a file with a [Label]. It must not wait, or call the store; nil: there is no cluster.
-	Judge func(tag uint32, facts worth.Facts) worth.Facts
+	Judge func(tag uint32, facts eviction.Facts) eviction.Facts
 
 	// Memory is the budget of the bodies in memory that arrive or are being sent; 0: unlimited.
 	Memory int64

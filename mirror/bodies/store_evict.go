@@ -4,7 +4,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/edgecache/edgecache/mirror/worth"
+	"github.com/edgecache/edgecache/mirror/eviction"
 )
 
 // The index remembers the tier of each file, but the facts change without a word. So a file is judged
@@ -59,7 +59,7 @@ func (s *Store) setOrphaned(id string, is bool) {
 // judgeLocked gives a file its place by the present facts, and reports whether that is another one.
 func (s *Store) judgeLocked(at int32, now time.Time) bool {
 	file := &s.files.slots[at]
-	facts := worth.Facts{Used: time.Unix(0, file.used), Orphaned: file.orphaned}
+	facts := eviction.Facts{Used: time.Unix(0, file.used), Orphaned: file.orphaned}
 	if file.ends != 0 {
 		facts.Ends = time.Unix(int64(file.ends), 0)
 	}
@@ -72,31 +72,31 @@ func (s *Store) judgeLocked(at int32, now time.Time) bool {
 // useLocked notes that a file is being read.
 func (s *Store) useLocked(at int32, now time.Time) {
 	file := &s.files.slots[at]
-	if s.files.move(at, file.tier, now); file.tier == worth.Dead { // the origin has confirmed its record
+	if s.files.move(at, file.tier, now); file.tier == eviction.Dead { // the origin has confirmed its record
 		file.ends = 0
 	}
-	if file.tier <= worth.Forgotten {
+	if file.tier <= eviction.Forgotten {
 		s.judgeLocked(at, now)
 	}
 }
 
-// RoomFor returns how many more bytes the files can have, if only those go that are worth less than a new copy.
-func (s *Store) RoomFor(tier worth.Tier, used time.Time) int64 {
+// RoomFor returns how many more bytes the files can have, if only those go that have a lower priority than a new copy.
+func (s *Store) RoomFor(tier eviction.Tier, used time.Time) int64 {
 	room := s.Room()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	shelves := s.files.shelves()
-	return room - (s.files.bytes - worth.Yielding(&shelves, tier, used)) - max(s.reserved, s.promised)
+	return room - (s.files.bytes - eviction.Yielding(&shelves, tier, used)) - max(s.reserved, s.promised)
 }
 
 // BytesOf returns the bytes of the files in a tier.
-func (s *Store) BytesOf(tier worth.Tier) int64 {
+func (s *Store) BytesOf(tier eviction.Tier) int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.files.tiers[tier].bytes
 }
 
-// Trim evicts the files that are worth least until the others have room, and reports whether they have.
+// Trim evicts the files with the lowest priority until the others have room, and reports whether they have.
 // It spares those that are being read, because deleting them frees nothing.
 func (s *Store) Trim() bool {
 	s.mu.Lock()
@@ -160,7 +160,7 @@ func (s *Store) evictWhile(lacksLocked func() bool) bool {
 		case (looked < leastSearched || time.Since(began) < searchPatience) && s.searchLocked():
 			looked++
 		default:
-			if file.tier > worth.Extra {
+			if file.tier > eviction.Extra {
 				s.crowded.Store(true)
 			}
 			victim := s.takeOutLocked(at)

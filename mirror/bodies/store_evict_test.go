@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/mirror/bodies"
-	"github.com/edgecache/edgecache/mirror/worth"
+	"github.com/edgecache/edgecache/mirror/eviction"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -15,12 +15,12 @@ import (
 type shelf struct {
 	*bodies.Store
 	ids   []string
-	roles [4]worth.Role
+	roles [4]eviction.Role
 }
 
 func newShelf(t *testing.T) *shelf {
 	s := &shelf{}
-	s.Store = open(t, bodies.Options{Dir: t.TempDir(), Room: func() int64 { return 3900 }, Judge: func(tag uint32, f worth.Facts) worth.Facts {
+	s.Store = open(t, bodies.Options{Dir: t.TempDir(), Room: func() int64 { return 3900 }, Judge: func(tag uint32, f eviction.Facts) eviction.Facts {
 		f.Role = s.roles[tag]
 		return f
 	}})
@@ -38,25 +38,25 @@ func (s *shelf) add() (id string) {
 	return id
 }
 
-func (s *shelf) yield(i int, role worth.Role) {
+func (s *shelf) yield(i int, role eviction.Role) {
 	s.roles[i+1] = role
 	s.Label(s.ids[i], bodies.Label{})
 }
 
-func TestTheFileThatIsWorthLeastGoesFirst(t *testing.T) {
+func TestTheFileWithTheLowestPriorityGoesFirst(t *testing.T) {
 	for name, c := range map[string]struct {
 		given func(s *shelf)
 		order []int
 	}{
 		"the least recently used": {func(s *shelf) { time.Sleep(time.Second); must(s.Get(key, s.ids[0], 1000)) }, []int{1, 2, 0}},
-		"extra, then second":      {func(s *shelf) { s.yield(1, worth.SecondCopy); s.yield(2, worth.ExtraCopy) }, []int{2, 1, 0}},
-		"its keeper is gone":      {func(s *shelf) { s.yield(2, worth.SecondCopy); s.roles[3] = worth.LastCopy }, []int{0, 1, 2}},
+		"extra, then second":      {func(s *shelf) { s.yield(1, eviction.SecondCopy); s.yield(2, eviction.ExtraCopy) }, []int{2, 1, 0}},
+		"its keeper is gone":      {func(s *shelf) { s.yield(2, eviction.SecondCopy); s.roles[3] = eviction.LastCopy }, []int{0, 1, 2}},
 		"forgotten before second": {func(s *shelf) {
-			s.yield(1, worth.SecondCopy)
-			s.Label(s.ids[2], bodies.Label{Used: time.Now().Add(-2 * worth.InUseFor)})
+			s.yield(1, eviction.SecondCopy)
+			s.Label(s.ids[2], bodies.Label{Used: time.Now().Add(-2 * eviction.InUseFor)})
 		}, []int{2, 1, 0}},
 		"it has become too old": {func(s *shelf) {
-			s.yield(1, worth.ExtraCopy)
+			s.yield(1, eviction.ExtraCopy)
 			s.Label(s.ids[2], bodies.Label{Ends: time.Now().Add(time.Minute)})
 			time.Sleep(2 * time.Minute)
 			s.Trim()
@@ -74,15 +74,15 @@ func TestTheFileThatIsWorthLeastGoesFirst(t *testing.T) {
 	}
 }
 
-func TestOnlyWhatIsWorthLessCountsAsRoom(t *testing.T) {
+func TestOnlyALowerPriorityCountsAsRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newShelf(t)
-		s.yield(1, worth.SecondCopy)
+		s.yield(1, eviction.SecondCopy)
 		for _, c := range []struct {
-			tier worth.Tier
+			tier eviction.Tier
 			idle time.Duration
 			fits bool
-		}{{worth.Last, time.Hour, true}, {worth.Second, 0, true}, {worth.Second, time.Hour, false}, {worth.Extra, 0, false}} {
+		}{{eviction.Last, time.Hour, true}, {eviction.Second, 0, true}, {eviction.Second, time.Hour, false}, {eviction.Extra, 0, false}} {
 			if room := s.RoomFor(c.tier, time.Now().Add(-c.idle)); room >= 1000 != c.fits || room >= 2000 {
 				t.Errorf("%+v: room for %d bytes", c, room)
 			}
@@ -120,7 +120,7 @@ func TestAnOrphanGoesFirstUnlessItHasAnEntry(t *testing.T) {
 	gone[ids[8]] = true
 	s.Orphan(ids[7])
 	s.Orphan(ids[8])
-	if room := s.RoomFor(worth.Second, time.Now()); room != 2*4096 {
+	if room := s.RoomFor(eviction.Second, time.Now()); room != 2*4096 {
 		t.Errorf("a second copy has room for %d bytes, want that of the orphans", room)
 	}
 	put(t, s, noise(100))

@@ -20,7 +20,7 @@ import (
 	"github.com/edgecache/edgecache/internal/model/addresses"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/mirror"
-	"github.com/edgecache/edgecache/mirror/turnover"
+	"github.com/edgecache/edgecache/mirror/deploydetect"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -45,7 +45,7 @@ type service struct {
 	log       *slog.Logger
 	list      *outbound.Servers
 	open      func(base *url.URL) http.RoundTripper
-	tracker   atomic.Pointer[turnover.Tracker] // nil: nobody follows its deploys
+	tracker   atomic.Pointer[deploydetect.Tracker] // nil: nobody follows its deploys
 
 	replacing sync.Mutex                // makes list and last change together
 	last      atomic.Pointer[instances] // nil: there was no lookup
@@ -55,7 +55,7 @@ type service struct {
 type instances struct {
 	record  *registry.Record   // nil: the lookup has failed
 	servers []*outbound.Server // for each instance of record; nil: it can get no request
-	listed  []turnover.Instance
+	listed  []deploydetect.Instance
 	problem error // why none can; nil: one can
 }
 

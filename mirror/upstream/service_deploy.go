@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/netio/outbound"
-	"github.com/edgecache/edgecache/mirror/turnover"
+	"github.com/edgecache/edgecache/mirror/deploydetect"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -18,7 +18,7 @@ import (
 const secondAskShare = 20
 
 // Track gives the origin, which must be a service, the tracker of its deploys. That outlasts a reload.
-func (s *Source) Track(t *turnover.Tracker) { s.reads.service.tracker.Store(t) }
+func (s *Source) Track(t *deploydetect.Tracker) { s.reads.service.tracker.Store(t) }
 
 // observeLocked shows the tracker the present instances.
 func (s *service) observeLocked() {
@@ -28,7 +28,7 @@ func (s *service) observeLocked() {
 }
 
 // listedIn returns the instances that get requests, or would if they were healthy.
-func (s *service) listedIn(rec *registry.Record) (listed []turnover.Instance) {
+func (s *service) listedIn(rec *registry.Record) (listed []deploydetect.Instance) {
 	for _, at := range s.selectedIn(rec, registry.HealthCritical) {
 		if in := &rec.Instances[at]; s.baseOf(in) != nil {
 			listed = append(listed, s.tracked(in))
@@ -37,8 +37,8 @@ func (s *service) listedIn(rec *registry.Record) (listed []turnover.Instance) {
 	return listed
 }
 
-func (s *service) tracked(in *registry.Instance) turnover.Instance {
-	return turnover.Instance{Key: in.ID + " " + s.baseOf(in).Host + " " + in.Version, Version: in.Version, Healthy: in.Health.Within(registry.HealthWarning)}
+func (s *service) tracked(in *registry.Instance) deploydetect.Instance {
+	return deploydetect.Instance{Key: in.ID + " " + s.baseOf(in).Host + " " + in.Version, Version: in.Version, Healthy: in.Health.Within(registry.HealthWarning)}
 }
 
 // asksForFile reports whether a request is for what pages refer to, such as a script or an image.
@@ -90,7 +90,7 @@ func (s *servers) readFile(ctx context.Context, send outbound.SendTo) (*outbound
 // still see all instances, or they would turn to a canary whose files are not for this sender.
 func (s *service) unlike(asked []*outbound.Server, from *sender) outbound.Choice {
 	known, tracker, chosen := s.last.Load(), s.tracker.Load(), false
-	instanceOf := func(server *outbound.Server) (gone turnover.Instance) {
+	instanceOf := func(server *outbound.Server) (gone deploydetect.Instance) {
 		if at := slices.Index(known.servers, server); at >= 0 {
 			return s.tracked(&known.record.Instances[at])
 		}

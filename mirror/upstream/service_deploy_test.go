@@ -9,13 +9,13 @@ import (
 
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/mirror"
-	"github.com/edgecache/edgecache/mirror/turnover"
+	"github.com/edgecache/edgecache/mirror/deploydetect"
 	"github.com/edgecache/edgecache/registry"
 )
 
 func TestDuringADeployAMissingFileIsAskedOfAnotherInstance(t *testing.T) {
 	r := newServiceRig(t, "service://web", func(o *mirror.Options) { o.Timeout = time.Hour })
-	r.Track(turnover.New(turnover.State{}, func() uint64 { return 0 }))
+	r.Track(deploydetect.New(deploydetect.State{}, func() uint64 { return 0 }))
 	var calls atomic.Int32
 	having := func(id, prefix string) registry.Instance {
 		s := testkit.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {

@@ -8,7 +8,7 @@
 //
 //	holder ── offer ──► first home ── offer ──► second home
 //
-// A copy is a second or an extra one once a member of higher rank is known to have the response, see [Notes]. Package worth says what
+// A copy is a second or an extra one once a member of higher rank is known to have the response, see [Notes]. Package eviction says what
 // that means on a full disk. Only the lower rank yields, so two members never drop a response for each other. What a full disk
 // borrows for a client yields too, but only until the member tells one of lower rank that it keeps it.
 //

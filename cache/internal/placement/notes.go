@@ -4,13 +4,13 @@ import (
 	"sync"
 	"time"
 
-	"github.com/edgecache/edgecache/mirror/worth"
+	"github.com/edgecache/edgecache/mirror/eviction"
 )
 
 // A Note is what a member has heard about its copy of a response. Without one, the copy is a last one, and only its own uses count.
 type Note struct {
-	Keeper uint32     // the low bits of the id of a member that has the response
-	Role   worth.Role // holds while that member keeps copies
+	Keeper uint32        // the low bits of the id of a member that has the response
+	Role   eviction.Role // holds while that member keeps copies
 
 	// Unwritten says that the copy was borrowed for a client, and would displace a better one on disk.
 	Unwritten bool
@@ -28,7 +28,7 @@ func (n *Note) Hear(read time.Time, muchRead bool, own time.Time) (news bool) {
 	later := read.Sub(n.Read()) > leastNews
 	news = muchRead && (later || !n.MuchRead) || later && read.Sub(own) > leastNews
 	if news {
-		n.MuchRead = muchRead || n.MuchRead && read.Sub(n.Read()) < worth.MuchReadFor/2
+		n.MuchRead = muchRead || n.MuchRead && read.Sub(n.Read()) < eviction.MuchReadFor/2
 		n.read = max(n.read, uint32(max(read.Unix(), 0)))
 	}
 	return news

@@ -1,10 +1,10 @@
-// Package turnover tells a deploy from the other changes in the instances of a service. It has no clock.
+// Package deploydetect tells a deploy from the other changes in the instances of a service. It has no clock.
 //
 // Registries do not announce a deploy, and many know no versions. So instances that begin to serve at about the
 // same time, and with the same version, count as one cohort. When the oldest cohort has gone and another one serves,
 // all instances that the service once had are replaced, whether at once or one by one. Instances that are added
 // and taken away again, or that fail and return, leave the oldest cohort in place.
-package turnover
+package deploydetect
 
 import (
 	"maps"

@@ -1,18 +1,18 @@
-package turnover_test
+package deploydetect_test
 
 import (
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/edgecache/edgecache/mirror/turnover"
+	"github.com/edgecache/edgecache/mirror/deploydetect"
 )
 
 // instances reads words such as a, a2 with a version, and -a for one that is not healthy.
-func instances(text string) (list []turnover.Instance) {
+func instances(text string) (list []deploydetect.Instance) {
 	for word := range strings.FieldsSeq(text) {
 		key, fails := strings.CutPrefix(word, "-")
-		list = append(list, turnover.Instance{Key: key, Version: key[1:], Healthy: !fails})
+		list = append(list, deploydetect.Instance{Key: key, Version: key[1:], Healthy: !fails})
 	}
 	return list
 }
@@ -38,10 +38,10 @@ func TestOnlyAReplacementOfAllInstancesInvalidates(t *testing.T) {
 		"a flap after a deploy":    "a, b c!, b, c, b c…",
 	} {
 		never := func() uint64 { return 0 }
-		tracker, now := turnover.New(turnover.State{}, never), time.Unix(0, 0)
+		tracker, now := deploydetect.New(deploydetect.State{}, never), time.Unix(0, 0)
 		for i, step := range strings.Split(steps, ", ") {
 			if step == "restart" {
-				tracker = turnover.New(tracker.State(), never)
+				tracker = deploydetect.New(tracker.State(), never)
 				continue
 			}
 			got, end := 0, now.Add(20*time.Second)
@@ -63,8 +63,8 @@ func TestOnlyAReplacementOfAllInstancesInvalidates(t *testing.T) {
 func TestOneInvalidationCountsForAllMembersThatHaveSeenTheDeploy(t *testing.T) {
 	var purges uint64
 	now := time.Unix(0, 0)
-	member := func() *turnover.Tracker {
-		m := turnover.New(turnover.State{}, func() uint64 { return purges })
+	member := func() *deploydetect.Tracker {
+		m := deploydetect.New(deploydetect.State{}, func() uint64 { return purges })
 		m.Observe(now, instances("a"))
 		return m
 	}
@@ -78,7 +78,7 @@ func TestOneInvalidationCountsForAllMembersThatHaveSeenTheDeploy(t *testing.T) {
 }
 
 func TestInstancesOfOneVersionDifferOnlyForAWhile(t *testing.T) {
-	tracker, now, all := turnover.New(turnover.State{}, func() uint64 { return 0 }), time.Unix(0, 0), instances("a b c d2")
+	tracker, now, all := deploydetect.New(deploydetect.State{}, func() uint64 { return 0 }), time.Unix(0, 0), instances("a b c d2")
 	tracker.Observe(now, all[:2])
 	tracker.Observe(now, all)
 	for i, want := range [][2]bool{{false, false}, {true, false}, {true, true}} {

@@ -1,8 +1,8 @@
-// Package worth says in which order responses leave a full disk. It has no clock.
+// Package eviction gives responses their eviction priority, the order in which they leave a full disk. It has no clock.
 //
 // The facts of a copy give its [Tier]. Within a tier, the copy that was used longest ago goes first. On a lone
 // node each copy is a last one, so the order is: what no entry needs, what cannot be served, and then the least recently used.
-package worth
+package eviction
 
 import "time"
 
@@ -35,7 +35,7 @@ const (
 	SentCopy               // it was sent to a home, which has yet to confirm that
 )
 
-// A Tier is a group of copies of like worth.
+// A Tier is a group of copies with the same priority.
 type Tier uint8
 
 // The tiers. [Next] says in which order the last three go.
@@ -106,7 +106,7 @@ func Next(shelves *[Tiers]Shelf) (_ Tier, ok bool) {
 	return MuchReadLast, true
 }
 
-// Yielding returns the bytes of the copies that are worth less than one which was used at some time, and belongs
+// Yielding returns the bytes of the copies that have a lower priority than one which was used at some time, and belongs
 // to a tier up to Last. Last copies in use are never among them: to move one must not cost another.
 func Yielding(shelves *[Tiers]Shelf, to Tier, used time.Time) (bytes int64) {
 	for t := Orphaned; t <= min(to, Second); t++ {
