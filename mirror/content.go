@@ -60,5 +60,5 @@ func (h Fields) Content() *Content {
 	return &Content{Method: string(parts[0]), Type: string(parts[1]), Encoding: string(parts[2]), Body: parts[3]}
 }
 
-// IsHeader is false for the fields of a [Content], a [Wish] and a [Mark].
+// IsHeader is false for the fields of a [Content], a [CacheDirective] and a [Mark].
 func IsHeader(f Field) bool { return !strings.HasPrefix(f.Name, ":") }

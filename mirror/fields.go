@@ -184,9 +184,9 @@ func (o *Options) RoleOf(f Field) Role {
 	switch {
 	case slices.Contains(o.Vary, name):
 		return RoleVary
-	case name == wishField && strings.HasPrefix(f.Value, string(MarkMoved)):
+	case name == directiveField && strings.HasPrefix(f.Value, string(MarkMoved)):
 		return RoleCredential
-	case name == "Host" && o.PreserveHost, name == contentField, name == wishField:
+	case name == "Host" && o.PreserveHost, name == contentField, name == directiveField:
 		return RoleHashed
 	case name == ttlField:
 		return RoleHarmless

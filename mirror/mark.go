@@ -12,7 +12,7 @@ import (
 )
 
 // A Mark says of a header what its name does not: that a handler has set it, and from what. It travels beside
-// that header as a further line of wishField, which d343d4fe hashes and relays too:
+// that header as a further line of directiveField, which d343d4fe hashes and relays too:
 //
 //	X-Team: red
 //	:wish: set=X-Team:red
@@ -28,12 +28,12 @@ const (
 
 // On returns the field that marks a header.
 func (m Mark) On(f Field) Field {
-	return Field{Name: wishField, Value: string(m) + "=" + f.Name + ":" + url.QueryEscape(f.Value)}
+	return Field{Name: directiveField, Value: string(m) + "=" + f.Name + ":" + url.QueryEscape(f.Value)}
 }
 
 // MarkOf is the reverse of [Mark.On], but leaves the value escaped. For any other field, it returns "" and the field itself.
 func MarkOf(f Field) (Mark, Field) {
-	if f.Name != wishField || isWish(f) {
+	if f.Name != directiveField || isDirective(f) {
 		return "", f
 	}
 	mark, rest, _ := strings.Cut(f.Value, "=")

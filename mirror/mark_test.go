@@ -24,8 +24,8 @@ func TestTheOriginGetsTheHeaderThatANameHasByItsMark(t *testing.T) {
 	if !mirror.NamesOtherPath(relayed) {
 		t.Error("a parent would not notice the other path")
 	}
-	if mirror.TakesTrust(relayed) || fields.Wish() != nil {
-		t.Error("a mark counts as a wish")
+	if mirror.TakesTrust(relayed) || fields.CacheDirective() != nil {
+		t.Error("a mark counts as a directive")
 	}
 }
 

@@ -124,7 +124,7 @@ func (o *Options) appendHidden(dst []byte, h Fields) []byte {
 			dst = appendLine(dst, Field{Name: contentField})
 		case role == RoleHashed && f.Name == "Forwarded" && !o.Former:
 			dst = append(appendWithoutAddresses(append(dst, "Forwarded:"...), f.Value), '\n')
-		case f.Name == wishField && strings.HasPrefix(f.Value, string(markIdentity)):
+		case f.Name == directiveField && strings.HasPrefix(f.Value, string(markIdentity)):
 			withoutKeys, _, _ := strings.Cut(f.Value, ":")
 			dst = appendLine(dst, Field{Name: f.Name, Value: withoutKeys})
 		case role == RoleHashed && slices.Contains(identities, f.Name):

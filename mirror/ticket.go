@@ -256,7 +256,7 @@ func parseRelayed(name, text string) *Ticket {
 		switch other, text, _ := strings.Cut(value, ":"); {
 		case header == "" && value == namingLine:
 			t.former = false
-		case header == "" && slices.Contains([]string{contentField, wishField, ttlField}, ":"+other):
+		case header == "" && slices.Contains([]string{contentField, directiveField, ttlField}, ":"+other):
 			t.fields = append(t.fields, Field{Name: ":" + other, Value: text})
 		case header == "" && CheckTarget(value) == nil:
 			t.Target = value

@@ -146,7 +146,7 @@ func (l *Leaf) run() {
 		}
 		return pauses.After(failures)
 	}
-	for w := (wish{wanted: (*offer).isGood, settles: true, stagger: stagger}); l.ctx.Err() == nil; {
+	for w := (goal{wanted: (*offer).isGood, settles: true, stagger: stagger}); l.ctx.Err() == nil; {
 		for next := l.seek(l.ctx, w, pause, l.failed); next != nil; {
 			began := time.Now()
 			w.last = next.target

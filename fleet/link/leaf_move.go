@@ -93,7 +93,7 @@ func (u *uplink) seek(ctx context.Context, after time.Duration, wanted func(*off
 		leaves := within(u.from.welcome.Leaves, 8*crowd)
 		return min(usual+usual*time.Duration(leaves)/crowd, retry.Jitter(pauses.Max, pauses.Jitter))
 	}
-	w := wish{wanted: func(o *offer) bool { return o.isGood() && wanted(o) }, last: u.from.target, stagger: stagger}
+	w := goal{wanted: func(o *offer) bool { return o.isGood() && wanted(o) }, last: u.from.target, stagger: stagger}
 	return u.leaf.seek(ctx, w, pause, func(error) {})
 }
 
@@ -151,7 +151,7 @@ func (u *uplink) scout(frame []byte) {
 		if retry.Sleep(u.conn.ctx, retry.Jitter(scoutWithin, 1)) != nil || u.getsBody() {
 			return
 		}
-		w := wish{wanted: func(*offer) bool { return true }, last: u.from.target, stagger: slowSearch + (greetingTrips+1)*u.leaf.trip(), scouts: true}
+		w := goal{wanted: func(*offer) bool { return true }, last: u.from.target, stagger: slowSearch + (greetingTrips+1)*u.leaf.trip(), scouts: true}
 		o := u.leaf.search(u.conn.ctx, w).offer
 		if o == nil {
 			return

@@ -17,8 +17,8 @@ const (
 	mostReasons = 3
 )
 
-// A wish says what a search is for.
-type wish struct {
+// A goal says what a search is for.
+type goal struct {
 	wanted  func(*offer) bool
 	settles bool          // for another parent, if none is wanted
 	last    target        // that was used last; zero: none
@@ -56,7 +56,7 @@ func (s *steps) discard() {
 // seek searches again and again, each time after a pause, until it has found a parent or ctx ends.
 // A search that hangs does not hold up the next one for long, which a balancer may give another
 // parent. Yet it goes on, because the link may just be slow.
-func (l *Leaf) seek(ctx context.Context, w wish, pause func() time.Duration, failed func(error)) *offer {
+func (l *Leaf) seek(ctx context.Context, w goal, pause func() time.Duration, failed func(error)) *offer {
 	searches := steps{outcomes: make(chan outcome)}
 	defer searches.discard()
 	ctx, cancel := context.WithCancel(ctx)
@@ -89,7 +89,7 @@ func (l *Leaf) seek(ctx context.Context, w wish, pause func() time.Duration, fai
 // A search tries each target once. It does so in random order, each a little after the one before,
 // so that neither a parent nor a name server that hangs holds up the others.
 type search struct {
-	wish
+	goal
 	steps
 	leaf    *Leaf
 	options ParentOptions
@@ -100,9 +100,9 @@ type search struct {
 	reasons []string
 }
 
-func (l *Leaf) search(ctx context.Context, w wish) outcome {
+func (l *Leaf) search(ctx context.Context, w goal) outcome {
 	l.mu.Lock()
-	s := &search{wish: w, steps: steps{outcomes: make(chan outcome)}, leaf: l, options: l.options}
+	s := &search{goal: w, steps: steps{outcomes: make(chan outcome)}, leaf: l, options: l.options}
 	l.mu.Unlock()
 	defer s.discard()
 	ctx, cancel := context.WithCancel(ctx)

@@ -13,7 +13,7 @@ import (
 // queries reports whether the request is a read with a body. It judges the target as [conn.admit] will leave it.
 func (t *transaction) queries() bool {
 	r := &t.request
-	return t.inner.wished().posts || !r.reads() && t.setup.Queries(r.method, mirror.Encoded(mirror.WithoutSingleDots(r.target)))
+	return t.inner.caching().posts || !r.reads() && t.setup.Queries(r.method, mirror.Encoded(mirror.WithoutSingleDots(r.target)))
 }
 
 // readWithContent answers a read whose body is a part of its name. One with a longer body passes.

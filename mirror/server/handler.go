@@ -19,7 +19,7 @@ import (
 //   - handler_fetch.go answers its fetches, each as a request on a connection without a socket.
 //   - handler_edits.go tells the headers that it has set from those of the client, and has those of a Worker.
 //   - handler_hosts.go finds the mirror for a URL of an origin.
-//   - handler_wish.go, handler_caches.go and handler_binding.go have the fetches that say more than HTTP does.
+//   - handler_directive.go, handler_caches.go and handler_binding.go have the fetches that say more than HTTP does.
 //   - handler_result.go makes a response of its result, and handler_send.go sends that.
 //   - handler_verdict.go lets the request go on if the handler has only admitted it.
 //   - handler_stale.go lets no request in by an input that may be revoked.
@@ -90,7 +90,7 @@ func (c *conn) meetHandlers() error {
 		}
 	}
 	err := c.rewrite()
-	c.chain.addWish()
+	c.chain.addDirective()
 	return err
 }
 

@@ -61,7 +61,7 @@ func (ch *chain) newAsker(s *Server, guest door.Guest, token string, at endpoint
 		a.method = http.MethodGet
 	}
 	if ch.inner != nil {
-		a.token, a.fetches, a.purges = ch.inner.asker.token, ch.inner.asker.fetches, ch.inner.wished().purges
+		a.token, a.fetches, a.purges = ch.inner.asker.token, ch.inner.asker.fetches, ch.inner.caching().purges
 	}
 	if a.scheme, a.host = at.schemeAndHost(); !isPlainHost(a.host) {
 		return nil, noHost()
@@ -129,7 +129,7 @@ type order struct {
 	edits
 	id key
 
-	wished
+	caching
 	bound  *bound  // nil unless it reads a registry that is no mirror
 	cached *cached // nil unless it uses the Cache API
 }
@@ -160,7 +160,7 @@ func (a *asker) orderOf(r *web.Request, e edits) (o *order, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if o.wished, err = a.wishedOf(r); err == nil {
+	if o.caching, err = a.cachingOf(r); err == nil {
 		err = checkHeader(r.Header)
 	}
 	if err != nil {

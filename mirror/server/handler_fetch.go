@@ -113,7 +113,7 @@ func (c *conn) release() {
 
 // wantsAll reports whether a fetch asks for a whole response.
 func (t *transaction) wantsAll() bool {
-	named := t.request.method == http.MethodGet || t.inner.wished().content != nil
+	named := t.request.method == http.MethodGet || t.inner.caching().content != nil
 	return named && !slices.ContainsFunc(t.request.fields, func(f mirror.Field) bool { return narrows(f.Name) })
 }
 

@@ -100,7 +100,7 @@ func (c *conn) handOver(body *web.Body) {
 	}
 	hasCredential := c.setup.First(mirror.RoleCredential, c.request.fields) != ""
 	in.private = c.guarded || admitted || hasCredential && c.chain.handler == nil // a handler's Cache-Control says whether it has used it
-	in.Response = web.Response{Status: c.status, Header: h, Body: body, Staleness: in, Warning: c.chain.whyWishUnmet()}
+	in.Response = web.Response{Status: c.status, Header: h, Body: body, Staleness: in, Warning: c.chain.whyDirectiveUnmet()}
 	if c.inner.handed != nil {
 		close(c.inner.handed)
 	}

@@ -70,7 +70,7 @@ func (s step) size() int {
 	if o := s.order; o != nil {
 		size += int(unsafe.Sizeof(*o)) + len(o.target) + o.edits.size()
 		for _, f := range o.fields {
-			size += 2 * len(f.Value) // the wish has them too
+			size += 2 * len(f.Value) // the directive has them too
 		}
 		size += len(o.content)
 	}

@@ -280,7 +280,7 @@ func TestAHandlerBehindAGuardKeepsOneResultForAllTokens(t *testing.T) {
 	n.expect(401, "GET /both")
 }
 
-func TestAFetchThatAGuardAdmitsIsPrivateAndKeepsItsWish(t *testing.T) {
+func TestAFetchThatAGuardAdmitsIsPrivateAndKeepsItsDirective(t *testing.T) {
 	outer := cacheable(func(g guest) *web.Response {
 		return text(textOf(g.send(web.Request{URL: "/a?secret", Inherits: true, Caching: &web.Caching{TTLs: anHour, Key: "k"}})))
 	})

@@ -35,7 +35,7 @@ func (c *conn) namingFields() mirror.Fields {
 func (c *conn) setNameFrom(naming mirror.Fields) bool {
 	target := c.request.target
 	if c.inner.isKeyed() {
-		target = mirror.KeyedTarget(target, c.inner.wished().wish.Key)
+		target = mirror.KeyedTarget(target, c.inner.caching().directive.Key)
 	}
 	if mirror.HasSecret(target) { // the plain name must fit too, see [mirror.Abbreviated]
 		c.hashed = mirror.AppendConcealed(c.hashed[:0], target)

@@ -204,7 +204,7 @@ func (c *conn) peek() found {
 		return got
 	}
 	// A response that has no name of its own would only displace the copy of the others.
-	got.final = got.err == nil && (!got.Stale || c.isForOthers(got.Record)) && !c.outlastsWish(&got)
+	got.final = got.err == nil && (!got.Stale || c.isForOthers(got.Record)) && !c.outlastsDirective(&got)
 	return got
 }
 

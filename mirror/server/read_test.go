@@ -241,9 +241,9 @@ func TestAClientMayAskForANewerResponseButGetsTheCopyIfTheOriginFails(t *testing
 	n.expect(504, "GET /a", "Cache-Control: only-if-cached")
 	n.expect(200, "GET /a")
 	n.expect(200, "GET /a", "Cache-Control: only-if-cached")
-	for _, wish := range []string{"max-age=0", "no-cache", "no-store", "max-age=0, max-age=600", "max-age=soon", "no-cache; max-age=600"} {
-		if r := n.expect(200, "GET /a", "Cache-Control: "+wish); r.hit() {
-			t.Errorf("%s has not reached the origin: %s", wish, r)
+	for _, directive := range []string{"max-age=0", "no-cache", "no-store", "max-age=0, max-age=600", "max-age=soon", "no-cache; max-age=600"} {
+		if r := n.expect(200, "GET /a", "Cache-Control: "+directive); r.hit() {
+			t.Errorf("%s has not reached the origin: %s", directive, r)
 		}
 	}
 	if s := n.Stats(); s.Requests["revalidated"] != 6 {

@@ -136,7 +136,7 @@ func (c *conn) changed(response http.Header) []registry.Selector {
 	if len(changed) > 0 {
 		changed = append(changed, c.changedByNPM(target)...)
 	}
-	return c.chain.withWishes(changed)
+	return c.chain.withDirected(changed)
 }
 
 // invalidate invalidates what a write has changed, and reports whether there is any.

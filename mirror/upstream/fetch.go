@@ -25,12 +25,12 @@ type fetch struct {
 	options     *mirror.Options
 	name        string
 	request     mirror.Request
-	logins      mirror.Logins    // as they were before the request was sent
-	settings    string           // see [mirror.MarkSettings]
-	content     *mirror.Content  // nil: the request is a GET
-	wish        *mirror.Wish     // nil: no handler has said how to cache the response
-	ticket      *mirror.Ticket   // nil: no client of this node has begun the fetch
-	held        *registry.Record // nil: the cache has no response of this origin
+	logins      mirror.Logins          // as they were before the request was sent
+	settings    string                 // see [mirror.MarkSettings]
+	content     *mirror.Content        // nil: the request is a GET
+	directive   *mirror.CacheDirective // nil: no handler has said how to cache the response
+	ticket      *mirror.Ticket         // nil: no client of this node has begun the fetch
+	held        *registry.Record       // nil: the cache has no response of this origin
 	heldHead    *mirror.Head
 	bodies      *bodies.Store // nil: the caller is no cache, and can take only a body in a record
 	began       time.Time
@@ -43,14 +43,14 @@ type fetch struct {
 
 // onlyReads reports whether a rule or a handler says that of a request with a content.
 func (f *fetch) onlyReads() bool {
-	return f.options.Queries(f.content.Method, f.request.Target) || f.wish != nil && f.content.Method == http.MethodPost
+	return f.options.Queries(f.content.Method, f.request.Target) || f.directive != nil && f.content.Method == http.MethodPost
 }
 
 // judge gives a handler's TTL the place of the rule's.
 func (f *fetch) judge(resp *http.Response) verdict {
 	rule, status := f.options.Rule(f.request.Target), resp.StatusCode
-	if f.wish != nil {
-		switch ttl, said := f.wish.TTLs.Of(status); {
+	if f.directive != nil {
+		switch ttl, said := f.directive.TTLs.Of(status); {
 		case said && ttl < 0:
 			return verdict{decision: decision{why: mirror.ReasonStatus}}
 		case said:
@@ -74,8 +74,8 @@ func (f *fetch) tags(h http.Header) []string {
 	if tag := f.options.ManifestTag(f.request.Target, h.Get(digestHeader)); tag != "" {
 		tags = withTags(tags, []string{tag})
 	}
-	if f.wish != nil {
-		tags = withTags(tags, f.wish.Tags)
+	if f.directive != nil {
+		tags = withTags(tags, f.directive.Tags)
 	}
 	return tags
 }
@@ -201,7 +201,7 @@ func (f *fetch) answer(ctx context.Context, resp *http.Response) (*registry.Reco
 	mirror.MarkTokens(resp.Header, f.ticket.Fields())
 	f.options.MarkAudience(resp.Header, v.audience, f.ticket.Fields())
 	rec := f.options.NewRecord(f.name, resp.StatusCode, resp.Header, got.document, v.age)
-	if f.wish != nil || f.options.ContainerRegistry { // these add tags to those of the response
+	if f.directive != nil || f.options.ContainerRegistry { // these add tags to those of the response
 		rec.Tags = f.tags(resp.Header)
 	}
 	if got.body.ID != "" {

@@ -173,7 +173,7 @@ func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record)
 func (s *Source) newFetch(ctx context.Context, name string) (f *fetch, err error) {
 	ticket := s.options.TicketOf(ctx, name)
 	f = &fetch{source: s, logins: s.Logins(), options: ticket.Naming(&s.options), name: name, ticket: ticket, bodies: bodies.In(ctx), began: time.Now()}
-	f.content, f.wish, f.stranger = ticket.Fields().Content(), ticket.Fields().Wish(), ticket.Fields().AreStrangers()
+	f.content, f.directive, f.stranger = ticket.Fields().Content(), ticket.Fields().CacheDirective(), ticket.Fields().AreStrangers()
 	switch f.request, err = s.options.ParseName(name); {
 	case err != nil:
 		return nil, err
@@ -187,8 +187,8 @@ func (s *Source) newFetch(ctx context.Context, name string) (f *fetch, err error
 		return nil, errors.New("no rule says that this request only reads")
 	case s.options.Rule(f.request.Target).Pass && !(f.stranger && ticket.Fields().AreForGuide()):
 		return nil, errors.New("a rule says that this request bypasses the cache")
-	case f.wish != nil && f.wish.Key != "":
-		if keyed := mirror.KeyedTarget(ticket.Target, f.wish.Key); !strings.HasPrefix("/"+name, keyed+"#") && !strings.HasPrefix("/"+name, mirror.Abbreviated(keyed)+"#") {
+	case f.directive != nil && f.directive.Key != "":
+		if keyed := mirror.KeyedTarget(ticket.Target, f.directive.Key); !strings.HasPrefix("/"+name, keyed+"#") && !strings.HasPrefix("/"+name, mirror.Abbreviated(keyed)+"#") {
 			return nil, errors.New("only a request for its path can fetch this key")
 		}
 		f.request.Target = ticket.Target

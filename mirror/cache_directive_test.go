@@ -16,27 +16,27 @@ func nameAndTicket(o *mirror.Options, fields mirror.Fields) (name, relayed strin
 	return name, mirror.RelayedToParent(ctx, name)
 }
 
-func TestAWishReachesAnotherNodeAndNoOrigin(t *testing.T) {
+func TestACacheDirectiveReachesAnotherNodeAndNoOrigin(t *testing.T) {
 	o := mirror.Defaults().WithDefaults()
 	ttls, _ := mirror.ParseTTLs("200-299=5 404=-1")
-	wish := &mirror.Wish{Handler: "h", Key: "a\n&key=b", Tags: []string{"x y", "z"}, TTLs: ttls}
-	name, relayed := nameAndTicket(&o, wish.Fields().WithContent(http.MethodPost, []byte("body")))
+	directive := &mirror.CacheDirective{Handler: "h", Key: "a\n&key=b", Tags: []string{"x y", "z"}, TTLs: ttls}
+	name, relayed := nameAndTicket(&o, directive.Fields().WithContent(http.MethodPost, []byte("body")))
 	ticket := o.TicketOf(mirror.WithRelayed(t.Context(), name, relayed), name)
-	if got := ticket.Fields().Wish(); !reflect.DeepEqual(got, wish) || string(ticket.Fields().Content().Body) != "body" {
+	if got := ticket.Fields().CacheDirective(); !reflect.DeepEqual(got, directive) || string(ticket.Fields().Content().Body) != "body" {
 		t.Errorf("the other node has %+v", got)
 	}
 	if h := ticket.Header(); len(h) != 1 {
 		t.Errorf("the origin would get %v", h)
 	}
 	ordinary, _ := nameAndTicket(&o, nil)
-	if forged := o.TicketOf(mirror.WithRelayed(t.Context(), ordinary, relayed), ordinary); forged.Fields().Wish() != nil {
-		t.Error("another node has given a wish to the name of all clients")
+	if forged := o.TicketOf(mirror.WithRelayed(t.Context(), ordinary, relayed), ordinary); forged.Fields().CacheDirective() != nil {
+		t.Error("another node has given a directive to the name of all clients")
 	}
 }
 
 func TestOnlyAKeyOrAPostTakesTrust(t *testing.T) {
 	o := mirror.Defaults().WithDefaults()
-	tagged, keyed := &mirror.Wish{Handler: "h", Tags: []string{"&key=a"}}, &mirror.Wish{Handler: "h", Key: "a"}
+	tagged, keyed := &mirror.CacheDirective{Handler: "h", Tags: []string{"&key=a"}}, &mirror.CacheDirective{Handler: "h", Key: "a"}
 	for i, c := range []struct {
 		fields mirror.Fields
 		want   bool

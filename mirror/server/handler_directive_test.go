@@ -32,7 +32,7 @@ func (o *counter) serve(w http.ResponseWriter, r *http.Request) {
 
 func withPurger(c *config) { c.http.Tokens = append(c.http.Tokens, token("p", "invalidate")) }
 
-// forwardsWith passes each request on with a wish.
+// forwardsWith passes each request on with a directive.
 func forwardsWith(c web.Caching) func(guest) *web.Response {
 	return func(g guest) *web.Response {
 		return g.send(web.Request{Method: g.Method(), URL: g.URL(), Inherits: true, Body: g.Body(), Caching: &c})
@@ -107,15 +107,15 @@ func TestANegativeTTLStoresNothing(t *testing.T) {
 	}
 }
 
-func TestAWishReachesNoOtherReader(t *testing.T) {
+func TestACacheDirectiveReachesNoOtherReader(t *testing.T) {
 	var origin counter
-	n, wish := start(t, origin.serve), web.Caching{TTLs: anHour, Key: "k"}
-	n.run(cacheable(forwardsWith(wish)).named("first"))
+	n, directive := start(t, origin.serve), web.Caching{TTLs: anHour, Key: "k"}
+	n.run(cacheable(forwardsWith(directive)).named("first"))
 	n.expectText("1 /a?x=1", "GET /a?x=1")
 	n.expectText("1 /a?x=1", "GET /a?x=2")
 	n.expectText("2 /b?x=1", "GET /b?x=1")
 	n.expectText("3 /a?x=1", "GET /a?x=1", "X-Forwarded-Host: other")
-	n.run(cacheable(forwardsWith(wish)).named("second"))
+	n.run(cacheable(forwardsWith(directive)).named("second"))
 	n.expectText("4 /a?x=2", "GET /a?x=2")
 	n.run()
 	n.expectText("5 /a", "GET /a")
@@ -199,7 +199,7 @@ func TestAWritePurgesItsTagsInPlaceOfItsURL(t *testing.T) {
 	n.expectText("2 /graphqlb", "GET /", "X-Type: b")
 }
 
-func TestAWishThatMakesNoSenseFailsTheFetch(t *testing.T) {
+func TestACacheDirectiveThatMakesNoSenseFailsTheFetch(t *testing.T) {
 	for _, wrong := range []web.Caching{{TTLs: "soon"}, {Tags: []string{""}}, {Tags: make([]string, 129)}, {Purge: []string{"a"}}} {
 		n := start(t, echoesPath, cacheable(forwardsWith(wrong)).on("api"))
 		if n.expect(502, "GET /a"); len(n.calls()) > 0 {

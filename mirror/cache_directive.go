@@ -11,49 +11,51 @@ import (
 )
 
 // A handler may say how its fetch is to be cached. That travels among the fields of the request, as a
-// [Content] does. wishField counts as a hashed header, so the entry has a name that no client and no other
+// [Content] does. directiveField counts as a hashed header, so the entry has a name that no client and no other
 // handler gets. ttlField counts as a harmless one, so a new TTL finds the old entries.
 const (
-	wishField = ":wish"
-	ttlField  = ":ttl"
+	directiveField = ":wish"
+	ttlField       = ":ttl"
 )
 
 // MostTags bounds the tags of a record, and those of one purge.
 const MostTags = 128
 
-// A Wish is what a handler says about the caching of a read.
-type Wish struct {
+// A CacheDirective is what a handler says about the caching of a read.
+type CacheDirective struct {
 	Handler string
 	Key     string // stands for the query and the body; "": these count themselves
 	Tags    []string
 	TTLs    TTLs
 }
 
-// Fields returns what a request with this wish has beyond its headers.
-func (w *Wish) Fields() Fields {
+// Fields returns what a request with this directive has beyond its headers.
+func (w *CacheDirective) Fields() Fields {
 	named := url.Values{"handler": {w.Handler}, "tag": slices.Compact(slices.Sorted(slices.Values(w.Tags)))}
 	if w.Key != "" {
 		named.Set("key", w.Key)
 	}
-	return Fields{{Name: wishField, Value: named.Encode()}, {Name: ttlField, Value: w.TTLs.String()}}
+	return Fields{{Name: directiveField, Value: named.Encode()}, {Name: ttlField, Value: w.TTLs.String()}}
 }
 
-// Wish is the reverse of [Wish.Fields]. It returns nil for a request without a wish.
-func (h Fields) Wish() *Wish {
-	at := slices.IndexFunc(h, isWish)
+// CacheDirective is the reverse of [CacheDirective.Fields]. It returns nil for a request without a directive.
+func (h Fields) CacheDirective() *CacheDirective {
+	at := slices.IndexFunc(h, isDirective)
 	if at < 0 {
 		return nil
 	}
 	named, _ := url.ParseQuery(h[at].Value) // a wrong one has a name of its own, which no handler asks for
 	ttls, _ := ParseTTLs(strings.Join(h.Values(ttlField), " "))
-	return &Wish{Handler: named.Get("handler"), Key: named.Get("key"), Tags: named["tag"], TTLs: ttls}
+	return &CacheDirective{Handler: named.Get("handler"), Key: named.Get("key"), Tags: named["tag"], TTLs: ttls}
 }
 
-// isWish is false for a [Mark].
-func isWish(f Field) bool { return f.Name == wishField && strings.HasPrefix(f.Value, "handler=") }
+// isDirective is false for a [Mark].
+func isDirective(f Field) bool {
+	return f.Name == directiveField && strings.HasPrefix(f.Value, "handler=")
+}
 
 func (h Fields) hasKey() bool {
-	return slices.ContainsFunc(h, func(f Field) bool { return isWish(f) && strings.Contains(f.Value, "&key=") })
+	return slices.ContainsFunc(h, func(f Field) bool { return isDirective(f) && strings.Contains(f.Value, "&key=") })
 }
 
 // KeyedTarget returns the target under which the response for a key is stored. It keeps the path, so that
@@ -73,18 +75,18 @@ func KeyedTarget(target, key string) string {
 // other node: that a POST only reads, or that two requests with one key get the same response. Whoever
 // may say so can write at the origin, or choose what that handler gets on all nodes.
 func TakesTrust(relayed string) bool {
-	if !strings.Contains(relayed, wishField) {
+	if !strings.Contains(relayed, directiveField) {
 		return false
 	}
 	fields := parseRelayed("", relayed).Fields()
-	wish := fields.Wish()
-	return wish != nil && (wish.Key != "" || fields.hasKey() || fields.Content() != nil)
+	directive := fields.CacheDirective()
+	return directive != nil && (directive.Key != "" || fields.hasKey() || fields.Content() != nil)
 }
 
 // NamesOtherPath reports whether a fetch with these [Relayed] headers tells the origin one of [OtherPath].
 // That could get around the rules of the other node's token.
 func NamesOtherPath(relayed string) bool {
-	return strings.Contains(relayed, wishField) && slices.ContainsFunc(parseRelayed("", relayed).Fields(), func(f Field) bool {
+	return strings.Contains(relayed, directiveField) && slices.ContainsFunc(parseRelayed("", relayed).Fields(), func(f Field) bool {
 		mark, of := MarkOf(f)
 		return mark != "" && slices.Contains(OtherPath, http.CanonicalHeaderKey(of.Name))
 	})

@@ -16,21 +16,21 @@ import (
 )
 
 // A handler may give a fetch a TTL, a key and tags. The fetch then is a read like any other, under a name that
-// has the [mirror.Wish]. So its entry is on disk, shared, purged and served in an outage.
+// has the [mirror.CacheDirective]. So its entry is on disk, shared, purged and served in an outage.
 
-// A wished is the part of an order that says how it is cached.
-type wished struct {
-	mode    web.Mode
-	wish    *mirror.Wish  // nil: as the mirror says
-	fields  mirror.Fields // those of wish
-	posts   bool          // it is a POST that only reads
-	content []byte        // the body of that; nil: it is too long for a name
-	purges  []string      // the tags that a write changes
-	key     string        // that of a write, which changes the entries with this key too
+// A caching is the part of an order that says how it is cached.
+type caching struct {
+	mode      web.Mode
+	directive *mirror.CacheDirective // nil: as the mirror says
+	fields    mirror.Fields          // those of directive
+	posts     bool                   // it is a POST that only reads
+	content   []byte                 // the body of that; nil: it is too long for a name
+	purges    []string               // the tags that a write changes
+	key       string                 // that of a write, which changes the entries with this key too
 }
 
-// wishedOf checks what a handler says about the caching of a fetch.
-func (a *asker) wishedOf(r *web.Request) (w wished, err error) {
+// cachingOf checks what a handler says about the caching of a fetch.
+func (a *asker) cachingOf(r *web.Request) (w caching, err error) {
 	said := r.Caching
 	if headers.ParseCacheControl(r.Header["Cache-Control"]).NoStore { // from a client, that is only a request to revalidate
 		w.mode = web.ModeNoStore
@@ -59,8 +59,8 @@ func (a *asker) wishedOf(r *web.Request) (w wished, err error) {
 	}
 	saysMore := ttls != nil || said.Key != "" || said.Tags != nil
 	if w.posts || reads && saysMore {
-		w.wish = &mirror.Wish{Handler: a.handler.Name, Key: said.Key, Tags: said.Tags, TTLs: ttls}
-		w.fields = w.wish.Fields()
+		w.directive = &mirror.CacheDirective{Handler: a.handler.Name, Key: said.Key, Tags: said.Tags, TTLs: ttls}
+		w.fields = w.directive.Fields()
 	} else {
 		w.key = said.Key
 	}
@@ -90,22 +90,22 @@ func contentOf(body *web.Body) ([]byte, error) {
 	return append([]byte{}, content...), nil
 }
 
-// wished returns the zero value if in is nil, as it is for a client's request. The next methods take nil too.
-func (in *inner) wished() *wished {
+// caching returns the zero value if in is nil, as it is for a client's request. The next methods take nil too.
+func (in *inner) caching() *caching {
 	if in == nil {
-		return &noWish
+		return &defaultCaching
 	}
-	return &in.input.order.wished
+	return &in.input.order.caching
 }
 
-var noWish wished
+var defaultCaching caching
 
 // mode returns the strictest that a fetch has been given on its way through handlers.
 func (in *inner) mode() web.Mode {
 	if in == nil {
 		return web.ModeDefault
 	}
-	return max(in.wished().mode, in.asker.mode)
+	return max(in.caching().mode, in.asker.mode)
 }
 
 // lacksConfirmation reports whether a lookup has fallen back on a copy that the fetch does not take.
@@ -115,13 +115,13 @@ func (in *inner) lacksConfirmation(a *registry.Answer) bool {
 
 // needsParentsTrust reports whether this is a leaf's fetch that its parent may refuse, see [mirror.TakesTrust].
 func (t *transaction) needsParentsTrust() bool {
-	return t.setup.leaf && (t.inner.isKeyed() || t.inner.wished().posts)
+	return t.setup.leaf && (t.inner.isKeyed() || t.inner.caching().posts)
 }
 
-// whyWishUnmet returns the [web.Response.Warning] of a fetch that has been answered.
-func (ch *chain) whyWishUnmet() string {
+// whyDirectiveUnmet returns the [web.Response.Warning] of a fetch that has been answered.
+func (ch *chain) whyDirectiveUnmet() string {
 	switch {
-	case ch.inner.wished().wish != nil && ch.handler != nil:
+	case ch.inner.caching().directive != nil && ch.handler != nil:
 		return "the TTL, the key and the tags of a fetch do not count, because a further handler answers it; give them to the fetch of that handler"
 	case ch.needsParentsTrust() && ch.counted.Reason == string(reasonParent):
 		return "a fetch with a key or a POST is not cached, because no parent has answered it; a parent does so only if the leaf's token has the scope write"
@@ -132,37 +132,37 @@ func (ch *chain) whyWishUnmet() string {
 	return ""
 }
 
-// admitFetch is [conn.admit] for a fetch. A further handler does not learn of a wish, since its answer is no entry.
+// admitFetch is [conn.admit] for a fetch. A further handler does not learn of a directive, since its answer is no entry.
 func (c *conn) admitFetch(scope string) error {
 	err := c.admit(scope)
 	if err == nil && c.chain.handler == nil {
-		c.chain.addWish()
+		c.chain.addDirective()
 	}
 	return err
 }
 
-// addWish puts among the headers of a request what its handlers have said of it.
-func (ch *chain) addWish() {
+// addDirective puts among the headers of a request what its handlers have said of it.
+func (ch *chain) addDirective() {
 	ch.addMarks()
-	r, w := &ch.request, ch.inner.wished()
+	r, w := &ch.request, ch.inner.caching()
 	if r.fields = append(r.fields, w.fields...); w.content != nil {
 		r.fields = r.fields.WithContent(r.method, w.content)
 	}
 }
 
 func (in *inner) isKeyed() bool {
-	wish := in.wished().wish
-	return wish != nil && wish.Key != ""
+	directive := in.caching().directive
+	return directive != nil && directive.Key != ""
 }
 
-// outlastsWish reports whether a fresh copy is older than the TTL of this fetch, because an earlier one had a longer
+// outlastsDirective reports whether a fresh copy is older than the TTL of this fetch, because an earlier one had a longer
 // TTL. The request then asks for a newer response.
-func (t *transaction) outlastsWish(got *found) bool {
-	wish := t.inner.wished().wish
-	if wish == nil || got.Stale {
+func (t *transaction) outlastsDirective(got *found) bool {
+	directive := t.inner.caching().directive
+	if directive == nil || got.Stale {
 		return false
 	}
-	ttl, said := wish.TTLs.Of(t.setup.headOf(got.Record).Status)
+	ttl, said := directive.TTLs.Of(t.setup.headOf(got.Record).Status)
 	if !said || got.Age <= ttl || mirror.Status(got.Record) == 0 {
 		return false
 	}
@@ -170,10 +170,10 @@ func (t *transaction) outlastsWish(got *found) bool {
 	return true
 }
 
-// withWishes adds to what a write changes the entries with its key. If its handler has named tags, they replace its
+// withDirected adds to what a write changes the entries with its key. If its handler has named tags, they replace its
 // URL. They also count at the mirrors of the handlers above, which have what those have put.
-func (ch *chain) withWishes(changed []registry.Selector) []registry.Selector {
-	w := ch.inner.wished()
+func (ch *chain) withDirected(changed []registry.Selector) []registry.Selector {
+	w := ch.inner.caching()
 	own, _ := mirror.URLSelector(ch.setup.Name, ch.request.target) // changed has none either if that fails
 	if w.key != "" && slices.Contains(changed, own) {
 		if keyed, err := mirror.URLSelector(ch.setup.Name, mirror.KeyedTarget(strings.Clone(ch.request.target), w.key)); err == nil {
