@@ -50,7 +50,7 @@ func AnswerOf(rec *registry.Record) variant.Answer {
 	_, refused := rec.Metadata.Get(refusedKey)
 	switch w := WithdrawalOf(rec); {
 	case Why(rec) == ReasonKeepStored:
-		return variant.Doubtful
+		return variant.Suspect
 	case w.Moved:
 		return w.Answer()
 	case !Withdraws(rec):
@@ -118,7 +118,7 @@ func Moved(name string, why Reason, sameFile bool) *registry.Record {
 }
 
 // Spares reports whether held, which has the name of a record, prevails over that. Both may be nil: if a
-// doubt were stored, it would outrank the older copy of a peer.
+// suspect response were stored, it would outrank the older copy of a peer.
 func Spares(rec, held *registry.Record) bool {
 	if rec == nil || Status(rec) != 0 { // a response of the same name always replaces
 		return false

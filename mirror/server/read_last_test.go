@@ -97,7 +97,7 @@ func TestNoGlobMakesContentOfWhatIsMadeForOneCaller(t *testing.T) {
 	}
 }
 
-func TestAGoodCopyDoesNotGiveWayToADoubtfulAnswer(t *testing.T) {
+func TestAGoodCopyDoesNotGiveWayToASuspectResponse(t *testing.T) {
 	const html, json, page = "Content-Type: text/html", "Content-Type: application/json", "<!DOCTYPE html><p>Back soon"
 	var packed bytes.Buffer
 	z := gzip.NewWriter(&packed)
@@ -140,7 +140,7 @@ func TestAGoodCopyDoesNotGiveWayToADoubtfulAnswer(t *testing.T) {
 	}
 }
 
-func TestADoubtfulFirstAnswerGoesToItsClientAndIsNotStored(t *testing.T) {
+func TestASuspectFirstResponseGoesToItsClientAndIsNotStored(t *testing.T) {
 	const page = "<html>Back soon"
 	for _, target := range []string{"GET /v1/a.tgz", "GET /v1/SHA256SUMS", "GET /index.json"} {
 		n, say := startSaying(t, forPackages)

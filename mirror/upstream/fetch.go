@@ -236,11 +236,11 @@ func (f *fetch) examine(resp *http.Response, confirmed bool) (verdict, error) {
 	if v.why == mirror.ReasonStream {
 		return v, nil
 	}
-	switch d := f.doubtOf(resp, v.why == ""); {
+	switch d := f.suspicionOf(resp, v.why == ""); {
 	case d == noPackage:
 		f.status = 0 // as for a body that breaks off
 		return v, f.failure(resp, "the origin sends an empty body or a page of HTML in place of a package")
-	case d == doubtful && !confirmed:
+	case d == suspect && !confirmed:
 		v.why = mirror.ReasonKeepStored
 	case v.lastCopy && f.bearsSecret(resp):
 		v.why = mirror.ReasonPrivate

@@ -7,7 +7,7 @@ type Answer uint8
 const (
 	Content     Answer = iota // it takes the place of what has its key
 	Unread                    // a list without a TTL that has come after its client had left
-	Doubtful                  // it is not what its path holds, as a maintenance page is not
+	Suspect                   // it is not what its path holds, as a maintenance page is not
 	Private                   // content that is not for everybody
 	Gone                      // 404 or 410
 	Refused                   // 401, 403, 451, or another status that ends content
@@ -71,7 +71,7 @@ func Apply(got Answer, held Held) Effect {
 		return Verify
 	case got == Written, got == Deleted, got == Deleting:
 		return Purge
-	case got == Doubtful:
+	case got == Suspect:
 		return Prevail
 	case got == Unread && held.Kind.IsContent() && held.OnlyInOutage: // nobody has fetched the files of the new list
 		return Prevail

@@ -13,7 +13,7 @@ func TestWhatAnAnswerDoesToAPage(t *testing.T) {
 		v.Unread:      {v.Keep, v.Keep, v.Keep, v.Keep, v.Keep},
 		v.Written:     {v.Purge, v.Purge, v.Purge, v.Purge, v.Purge},
 		v.Unconfirmed: {v.Outdate, v.Outdate, v.Outdate, v.Outdate, v.Outdate},
-		v.Doubtful:    {v.Prevail, v.Prevail, v.Prevail, v.Prevail, v.Prevail},
+		v.Suspect:     {v.Prevail, v.Prevail, v.Prevail, v.Prevail, v.Prevail},
 		v.Private:     {v.Purge, v.Verify, v.Verify, v.Keep, v.Keep},
 		v.Gone:        {v.Purge, v.Verify, v.Verify, v.Purge, v.Keep},
 		v.Refused:     {v.Purge, v.Verify, v.Verify, v.Verify, v.Keep},

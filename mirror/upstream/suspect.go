@@ -15,57 +15,57 @@ import (
 // A maintenance page, a captive proxy or a broken gateway answers in the origin's name, often with status 200.
 // Where a rule says that a path holds content, the node can tell, and a good copy does not give way.
 
-// A doubt says how far a response is from what its path holds.
-type doubt uint8
+// A suspicion says how far a response is from what its path holds.
+type suspicion uint8
 
 const (
-	noDoubt   doubt = iota
-	unlikely        // it is stored, but is fresh for unlikelyTTL at most
-	doubtful        // only its client gets it, and the copy stays
-	noPackage       // it counts as a failure of the origin, so the client gets the copy
+	noSuspicion suspicion = iota
+	unlikely              // it is stored, but is fresh for unlikelyTTL at most
+	suspect               // only its client gets it, and the copy stays
+	noPackage             // it counts as a failure of the origin, so the client gets the copy
 )
 
 const unlikelyTTL = time.Minute
 
-// doubtOf judges a response that is no failure. stored says whether its headers would have it stored.
-func (f *fetch) doubtOf(resp *http.Response, stored bool) doubt {
+// suspicionOf judges a response that is no failure. stored says whether its headers would have it stored.
+func (f *fetch) suspicionOf(resp *http.Response, stored bool) suspicion {
 	kind := f.options.ContentOf(f.request.Target)
 	hasCopy := f.held != nil && f.heldHead.Status == http.StatusOK
 	switch status := resp.StatusCode; {
 	case kind == mirror.ContentNone:
-		return noDoubt
+		return noSuspicion
 	case saysNothing(status) && (hasCopy || !stored):
-		return doubtful
+		return suspect
 	case status != http.StatusOK, f.options.IsOfRegistry(f.request.Target): // see [fetch.checkOfRegistry]
-		return noDoubt
+		return noSuspicion
 	}
 	asked, _, _ := strings.Cut(f.request.Target, "?")
 	mediaType := mirror.MediaType(resp.Header)
 	isPackage := kind == mirror.ContentFile && mirror.IsPackage(asked)
 	switch {
 	case f.request.Head && isPackage && isHTML(mediaType): // no body shows what that is
-		return doubtful
+		return suspect
 	case f.request.Head:
-		return noDoubt
+		return noSuspicion
 	case isPackage:
 		if start, _ := peekStart(resp, sniffed); isEmpty(resp) || beginsPage(start, mediaType) {
 			return noPackage
 		}
-		return noDoubt
+		return noSuspicion
 	}
 	void := !hasValidator(resp.Header) && isEmpty(resp)
 	hadText := hasCopy && (len(f.held.Document) > 0 || f.heldHead.Body.ID != "")
 	switch {
 	case hasCopy && f.changesType(resp.Header):
-		return doubtful
+		return suspect
 	case isHTML(mediaType) && f.isStrayPage(resp, kind, asked): // even without a copy, since another member may have one
-		return doubtful
+		return suspect
 	case void && mediaType != "text/plain" && (hadText || kind == mirror.ContentIndex): // Go's list of versions may be empty
-		return doubtful
+		return suspect
 	case void && kind == mirror.ContentFile:
 		return unlikely
 	}
-	return noDoubt
+	return noSuspicion
 }
 
 // isStrayPage reports whether what the origin calls HTML is a page, and not one that the client has asked for.
