@@ -404,7 +404,7 @@ func (m *mirrorMode) callAdapter(ctx context.Context, f *flight, have *registry.
 func (*mirrorMode) noteResult(_ *flight, r *reply) { r.firsthand = r.err == nil }
 
 func (m *mirrorMode) store(ctx context.Context, f *flight, h holding, r reply, asOf registry.Position) outcome {
-	asOf = m.heedWithdrawal(ctx, f, h, &r, asOf)
+	asOf = m.applyImplicitPurge(ctx, f, h, &r, asOf)
 	forgetReport(f, &r)
 	seen, arriving := m.mem.peek(f.key), r.record(h.have)
 	m.moveAside(ctx, f, arriving, seen)

@@ -364,7 +364,7 @@ func (h *homes) describe(u *upstream, e *entry) (_ *placement.Offer, file string
 		Content: fmt.Sprint(mirror.Status(rec), " ", body.Length, " ", content),
 		Head:    digest(header("Location"), header("Vary"), header("Cache-Control"), rec.MediaType, digest(rec.Tags...)),
 		Vary:    digest(header("Vary")), Selection: mirror.SelectionText(rec),
-		Invalidated: cp.Mode != registry.ModeNone, Withdraws: mirror.Withdraws(rec),
+		Invalidated: cp.Mode != registry.ModeNone, ImpliesPurge: mirror.ImpliesPurge(rec),
 	}, body.ID
 }
 

@@ -488,7 +488,7 @@ func (h *homes) staysInMemory(s *registry.Stored) bool {
 	if h == nil || !h.notes.Get(placement.Tag(s.Key)).Unwritten || !h.ups.Load().byName[s.Registry].travels(s.Record) {
 		return false
 	}
-	if mirror.Withdraws(s.Record) || mirror.BodyOf(s.Record).ID != "" {
+	if mirror.ImpliesPurge(s.Record) || mirror.BodyOf(s.Record).ID != "" {
 		return false
 	}
 	older, err := h.disk.store.Get(s.Key)

@@ -277,7 +277,7 @@ func (t *taking) complete(ctx context.Context, cp *registry.Copy, need placement
 	if rec.Index != o.Index && (need == placement.Head || isLarge(rec)) {
 		return false
 	}
-	if mirror.SelectionText(rec) != o.Selection || mirror.Withdraws(rec) != o.Withdraws {
+	if mirror.SelectionText(rec) != o.Selection || mirror.ImpliesPurge(rec) != o.ImpliesPurge {
 		return false
 	}
 	body := rec

@@ -249,7 +249,7 @@ func (ms *mirrors) sendRefusals(to refusalsFor, text string) (answered bool) {
 		_, err := parent.Ask(ctx, ask.Question{Key: key, Patience: scanPatience, Headers: text})
 		return err == nil
 	}
-	_, answered = ms.members().CopiesOf(ctx, to.member, registry.Ask{Key: key, Younger: -1, Any: true, Withdrawn: true, Headers: text})
+	_, answered = ms.members().CopiesOf(ctx, to.member, registry.Ask{Key: key, Younger: -1, Any: true, ImplicitPurge: true, Headers: text})
 	return answered
 }
 
@@ -406,7 +406,7 @@ func prefixText(prefix string) string {
 	return "prefix " + prefix
 }
 
-// A withdrawal becomes an invalidation only for a URL that has had content, because clients can invent others. But no
+// An implicit purge becomes an invalidation only for a URL that has had content, because clients can invent others. But no
 // search finds the copy of a leaf, that of a member which is away, or each of very many variants. So a member
 // keeps a trace of all content that it has held, and a trace stands in for such copies until one invalidation ends it.
 
@@ -418,7 +418,7 @@ const (
 	// A node keeps one trace for so many bytes of its memory, which takes about a thirtieth of that.
 	memoryPerTrace = 512
 	maxTraces      = 1 << 20
-	// traceAge makes a trace older than any withdrawal.
+	// traceAge makes a trace older than any implicit purge.
 	traceAge = 365 * 24 * time.Hour
 )
 

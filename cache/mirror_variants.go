@@ -54,7 +54,7 @@ func (ms *mirrors) fallbacksOf(ctx context.Context, u *upstream, name string) *v
 	return vs
 }
 
-// siblingsOf is variantsOf for the responses that a withdrawal concerns.
+// siblingsOf is variantsOf for the responses that an implicit purge concerns.
 func (ms *mirrors) siblingsOf(ctx context.Context, u *upstream, name string) *variants {
 	vs := ms.variantsOf(ctx, u, name)
 	vs.siblings = true

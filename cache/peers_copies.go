@@ -30,8 +30,8 @@ func (c *Cache) Copy(a registry.Ask) (cp registry.Copy, ok bool) {
 }
 
 func (c *Cache) wholeCopy(a registry.Ask) (cp registry.Copy, ok bool) {
-	if a.Withdrawn {
-		return c.mirrors.copyOfWithdrawn(a)
+	if a.ImplicitPurge {
+		return c.mirrors.copyToPurge(a)
 	}
 	u := c.peers.sameRegistry(a)
 	if u == nil {
@@ -97,10 +97,10 @@ func (u *upstream) justSwept(e *entry, v freshness.Verdict) bool {
 // Recall brings the entry of a key from the disk into memory, where [Cache.Copy] finds it until ctx ends.
 func (c *Cache) Recall(ctx context.Context, a registry.Ask) {
 	switch u := c.peers.sameRegistry(a); {
-	case a.Withdrawn && a.Name == refusedName:
+	case a.ImplicitPurge && a.Name == refusedName:
 		c.mirrors.hearOfRefusals(a.Registry, a.Headers, false)
-	case a.Withdrawn:
-		c.mirrors.recallWithdrawn(ctx, a)
+	case a.ImplicitPurge:
+		c.mirrors.recallToPurge(ctx, a)
 	case u == nil:
 	case a.Home:
 		c.mirrors.recallAtHome(ctx, u, a)

@@ -90,7 +90,7 @@ func (n *Node) fetchFrom(ctx context.Context, of protocol.NodeID, a registry.Ask
 
 // questionFor returns a question for the copy of a record.
 func questionFor(a registry.Ask) *question {
-	return &question{ofAll: a.Any && !a.OwnerOnly && a.Member == 0, withdrawn: a.Withdrawn, frame: func(number uint64) []byte { return appendAsk(nil, number, a) }}
+	return &question{ofAll: a.Any && !a.OwnerOnly && a.Member == 0, purges: a.ImplicitPurge, frame: func(number uint64) []byte { return appendAsk(nil, number, a) }}
 }
 
 // begin sends a question. The caller must call done when it no longer waits for

@@ -46,7 +46,7 @@ func TestAStreamThatEndsIsNotTakenForAPeerWithoutACopy(t *testing.T) {
 		t.Error("the question was not repeated on the next stream")
 	}
 
-	a.Withdrawn = true
+	a.ImplicitPurge = true
 	id := asker.node.Others()[0]
 	answers := func() bool {
 		_, answered := asker.node.CopiesOf(ctx, id, a)

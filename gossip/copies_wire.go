@@ -16,7 +16,7 @@ import (
 // and entries are preceded by their length.
 //
 //	ask     = number, bits (1 any), younger (ns, plus one; 0: any age), source, registry, name;
-//	          from minor 8 on: bit 2 (withdrawn), and the headers of a request to a mirror;
+//	          from minor 8 on: bit 2 (implicit purge), and the headers of a request to a mirror;
 //	          from minor 9 on: bit 4 (brief); from minor 10 on: bit 8 (home)
 //	filling = number
 //	none    = number; from minor 9 on: the origin's status and pause (ns), if that has failed
@@ -50,13 +50,13 @@ const (
 )
 
 const (
-	bitAny         = 1
-	bitWithdrawn   = 2
-	bitBrief       = 4
-	bitHome        = 8
-	bitFresh       = 2
-	bitProvisional = 4
-	bitProved      = 8
+	bitAny           = 1
+	bitImplicitPurge = 2
+	bitBrief         = 4
+	bitHome          = 8
+	bitFresh         = 2
+	bitProvisional   = 4
+	bitProved        = 8
 )
 
 // aboutCopies reports whether a frame is of one of the kinds above.
@@ -80,8 +80,8 @@ func appendAsk(dst []byte, number uint64, a registry.Ask) []byte {
 	if a.Any {
 		bits = bitAny
 	}
-	if a.Withdrawn {
-		bits |= bitWithdrawn
+	if a.ImplicitPurge {
+		bits |= bitImplicitPurge
 	}
 	if a.Brief {
 		bits |= bitBrief
@@ -154,7 +154,7 @@ func parseCopyFrame(data []byte) (f copyFrame, err error) {
 	switch f.kind {
 	case kindAsk:
 		bits := r.Byte()
-		f.ask.Any, f.ask.Withdrawn, f.ask.Brief = bits&bitAny != 0, bits&bitWithdrawn != 0, bits&bitBrief != 0
+		f.ask.Any, f.ask.ImplicitPurge, f.ask.Brief = bits&bitAny != 0, bits&bitImplicitPurge != 0, bits&bitBrief != 0
 		f.ask.Home, f.ask.Younger = bits&bitHome != 0, readDuration(&r)-1
 		if f.ask.Source, f.ask.Key = readKey(&r); r.Left() > 0 {
 			f.ask.Headers = r.Text(r.Left())

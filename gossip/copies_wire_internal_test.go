@@ -20,7 +20,7 @@ func copyFrames() [][]byte {
 	ask := registry.Ask{Key: k, Source: "print"}
 	return [][]byte{
 		appendAsk(nil, 1, registry.Ask{Key: k, Source: "print", Younger: -1}),
-		appendAsk(nil, 1<<60, registry.Ask{Key: k, Source: "print", Younger: time.Minute, Any: true, Withdrawn: true}),
+		appendAsk(nil, 1<<60, registry.Ask{Key: k, Source: "print", Younger: time.Minute, Any: true, ImplicitPurge: true}),
 		appendFilling(nil, 2), appendNone(nil, 3),
 		appendCopy(nil, &copyFrame{kind: kindCopy, number: 4, ask: ask, copy: full, read: 9}),
 		appendCopy(nil, &copyFrame{kind: kindPush, ask: ask, copy: registry.Copy{Entry: registry.Entry{Key: k}}}),
@@ -97,7 +97,7 @@ func TestACopySaysLastHowLongItIsHeld(t *testing.T) {
 	if got, err := parseCopyFrame(data); err != nil || got.copy.HeldFor != time.Hour || !bytes.HasPrefix(data, released) {
 		t.Errorf("%x gives %+v, %v", data, got, err)
 	}
-	if got, err := parseCopyFrame(appendAsk(nil, 1, registry.Ask{Key: k, Any: true, Brief: true})); err != nil || !got.ask.Brief || got.ask.Withdrawn {
+	if got, err := parseCopyFrame(appendAsk(nil, 1, registry.Ask{Key: k, Any: true, Brief: true})); err != nil || !got.ask.Brief || got.ask.ImplicitPurge {
 		t.Errorf("a brief question gives %+v, %v", got, err)
 	}
 }

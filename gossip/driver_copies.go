@@ -43,10 +43,10 @@ type question struct {
 	ofAll bool
 	list  *arrivingList // nil: the question is for a record
 
-	only      []protocol.NodeID // with ofAll, no other peers are asked; nil: all are
-	withdrawn bool              // see [registry.Ask]; a copy that must be ignored counts as lost
-	patient   bool              // a client has no other source for its response
-	missed    []protocol.NodeID // the peers for which a patient question is to be repeated; read this only after answers is closed
+	only    []protocol.NodeID // with ofAll, no other peers are asked; nil: all are
+	purges  bool              // see [registry.Ask]; a copy that must be ignored counts as lost
+	patient bool              // a client has no other source for its response
+	missed  []protocol.NodeID // the peers for which a patient question is to be repeated; read this only after answers is closed
 
 	conns   map[protocol.Conn]protocol.NodeID // the streams of peers that have not answered
 	sent    bool                              // to some peer; read this only after answers is closed
@@ -158,7 +158,7 @@ func (d *driver) answerPeer(l *link, number uint64, a registry.Ask) {
 	_, recalls := d.local.(recalling)
 	if diskMayHaveNewer := a.Negotiates() && recalls && d.questions.fills < mostFills; !diskMayHaveNewer {
 		cp, ok := d.local.Copy(a)
-		onlyFetches := a.Withdrawn && cp.Record == nil && recalls // the disk may have a copy, too
+		onlyFetches := a.ImplicitPurge && cp.Record == nil && recalls // the disk may have a copy, too
 		if ok && cp.Suits(a) && !onlyFetches {
 			d.sendSoon(l, outgoing{kind: kindCopy, number: number, ask: a, skipsDisk: recalls}) // memory may evict it meanwhile
 			return
@@ -170,7 +170,7 @@ func (d *driver) answerPeer(l *link, number uint64, a registry.Ask) {
 // answerLater answers a peer's question after a fetch, or a read from disk.
 func (d *driver) answerLater(l *link, number uint64, a registry.Ask) {
 	disk, recalls := d.local.(recalling)
-	if a.Withdrawn && d.questions.fills >= mostFills {
+	if a.ImplicitPurge && d.questions.fills >= mostFills {
 		return // the peer asks again, unless it hears that there is no copy
 	}
 	helps := a.Any && recalls || !a.Any && d.Synced()

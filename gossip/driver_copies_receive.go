@@ -74,7 +74,7 @@ func (d *driver) receiveCopy(l *link, c *arrivingCopy) error {
 	if c.wanted = c.wanted && c.read != 0; c.wanted { // otherwise its age is unknown
 		c.began, c.wanted = d.judgeCopy(l, c.peer)
 	}
-	if q != nil && q.withdrawn && !c.wanted {
+	if q != nil && q.purges && !c.wanted {
 		q.lost = true
 	}
 	if c.kind != kindHead {

@@ -159,7 +159,7 @@ func (d *driver) sendCopy(l *link, o outgoing) bool {
 	if f.copy, ok = d.local.Copy(o.ask); !ok || !f.copy.Suits(o.ask) {
 		return false
 	}
-	f.ask.Key = f.copy.Key // it differs only for a withdrawal and a negotiation
+	f.ask.Key = f.copy.Key // it differs only for an implicit purge and a negotiation
 	f.copy.Fresh = f.copy.Fresh && d.Synced()
 	if rec := f.copy.Record; rec != nil && rec.Size() > 2*pieceBytes {
 		if f.read == 0 || !o.hasTurn && l.longBytes >= d.roomFor(rec) { // a peer without stamps knows no pieces

@@ -37,5 +37,5 @@
 //
 // A write passes. The server then invalidates its URL on all nodes, before the client has
 // its answer. selector.go says which names that covers. The cache does the same for a response
-// that the origin withdraws, see [Withdraws].
+// that the origin withdraws, see [ImpliesPurge].
 package mirror

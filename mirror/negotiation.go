@@ -199,7 +199,7 @@ func (n *Negotiation) Fit(rec *registry.Record) variant.Fit {
 	return variant.FitInOutage
 }
 
-// FitOfSibling is Fit for a withdrawal, which also concerns the other languages and methods of a URL, but no other host or tenant.
+// FitOfSibling is Fit for an implicit purge, which also concerns the other languages and methods of a URL, but no other host or tenant.
 func (n *Negotiation) FitOfSibling(rec *registry.Record) variant.Fit {
 	wide := *n
 	wide.anySelection, wide.anyMethod = !n.IsForOtherTenant(rec), true

@@ -51,7 +51,7 @@ type Ask struct {
 	// Withdrawn, with Any, says that the origin of a mirror has withdrawn the response to the
 	// request that Headers describe. A peer answers whatever its fingerprint is, and under its
 	// own name for the request. A copy without a record stands for a fetch that is under way.
-	Withdrawn bool
+	ImplicitPurge bool
 
 	// Brief, with Any, says that the copy of a response will not be served, and so needs no body.
 	Brief bool
@@ -72,7 +72,7 @@ func (c *Copy) Suits(a Ask) bool {
 
 // Negotiates reports whether a asks for the newest response that fits the request in Headers,
 // whatever its name is.
-func (a Ask) Negotiates() bool { return a.Any && a.Headers != "" && !a.Withdrawn }
+func (a Ask) Negotiates() bool { return a.Any && a.Headers != "" && !a.ImplicitPurge }
 
 // An OriginFailure is the answer of a mirror's origin that cannot serve just now. Status 0 says that there is none.
 type OriginFailure struct {

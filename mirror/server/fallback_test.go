@@ -70,7 +70,7 @@ func TestInAnOutageAnotherAcceptGetsTheNewestCopyOfItsTenant(t *testing.T) {
 	}
 }
 
-func TestAWithdrawalEndsTheCopiesThatItsRequestWouldGet(t *testing.T) {
+func TestAnImplicitPurgeEndsTheCopiesThatItsRequestWouldGet(t *testing.T) {
 	var gone atomic.Bool
 	var answered atomic.Int32
 	n, down := startFailing(t, func(w http.ResponseWriter, r *http.Request) {

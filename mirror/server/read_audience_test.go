@@ -134,7 +134,7 @@ func TestAnOutsidersRefusalLeavesTheOfficeItsPackage(t *testing.T) {
 	n.expectBody("code", "GET /a.tgz", fromOffice)
 	n.expectBody("public", "GET /mark.tgz", fromOffice)
 	n.expect(403, "GET /a.tgz", fromOutside)
-	n.expect(403, "GET /mark.tgz", fromOutside) // a later withdrawal, which does end its copy
+	n.expect(403, "GET /mark.tgz", fromOutside) // a later implicit purge, which does end its copy
 	testkit.Until(t, "the check of the public package", func() bool { return checks.Load() > 1 })
 	down.Store(true)
 	n.expectBody("code", "GET /a.tgz", fromOffice)

@@ -10,7 +10,7 @@ const (
 	Nothing Need = iota // its own copy is as good
 	Head                // it has the body, but the other copy has a newer head, or was confirmed much later
 	Whole
-	Purge // its own copy must be purged first, or its leaves would never hear of the withdrawal
+	Purge // its own copy must be purged first, or its leaves would never hear of the implicit purge
 )
 
 // Decide compares an offer with the home's own copy, which may be nil. lag is from [Lag].
@@ -20,7 +20,7 @@ func Decide(own *Offer, offered Offer, lag time.Duration) Need {
 		return Whole
 	case own.Age <= offered.Age:
 		return Nothing
-	case offered.Withdraws && !own.Withdraws:
+	case offered.ImpliesPurge && !own.ImpliesPurge:
 		return Purge
 	case own.Content != offered.Content:
 		return Whole

@@ -20,9 +20,9 @@ func TestDecide(t *testing.T) {
 		"the same, confirmed much later":   {&Offer{Age: lag}, Offer{}, Head},
 		"the same, after an invalidation":  {&Offer{Age: 1, Invalidated: true}, Offer{}, Head},
 		"a redirect to another place":      {&Offer{Head: "a", Age: 1}, Offer{Head: "b"}, Head},
-		"a 404 for content that it has":    {&Offer{Content: "a", Age: 1}, Offer{Withdraws: true}, Purge},
-		"content from before its own 404":  {&Offer{Withdraws: true}, Offer{Content: "a", Age: 1}, Nothing},
-		"content that was published since": {&Offer{Withdraws: true, Age: 1}, Offer{Content: "a"}, Whole},
+		"a 404 for content that it has":    {&Offer{Content: "a", Age: 1}, Offer{ImpliesPurge: true}, Purge},
+		"content from before its own 404":  {&Offer{ImpliesPurge: true}, Offer{Content: "a", Age: 1}, Nothing},
+		"content that was published since": {&Offer{ImpliesPurge: true, Age: 1}, Offer{Content: "a"}, Whole},
 	} {
 		if got := Decide(c.own, c.offered, lag); got != c.want {
 			t.Errorf("%s: need %d, want %d", name, got, c.want)

@@ -20,10 +20,10 @@ type Offer struct {
 	Length    int64  // of the body
 	Age       time.Duration
 
-	Invalidated bool // it must be confirmed, but may be served in an outage
-	Withdraws   bool // it says that the origin gives no content
-	Fetched     bool // see [Task]
-	Last        bool // see [Task]
+	Invalidated  bool // it must be confirmed, but may be served in an outage
+	ImpliesPurge bool // it says that the origin gives no content
+	Fetched      bool // see [Task]
+	Last         bool // see [Task]
 
 	// A member of 0.7 says none of these.
 	Idle     time.Duration // since it was last used
@@ -58,7 +58,7 @@ const MostOffers, FewOffers = 512, 64
 
 // flags returns the bits of an offer, the lowest first.
 func (o *Offer) flags() []*bool {
-	return []*bool{&o.Invalidated, &o.Withdraws, &o.Fetched, &o.Last, &o.MuchRead, &o.CanSend, &o.Parcel.Fresh, &o.Parcel.Provisional}
+	return []*bool{&o.Invalidated, &o.ImpliesPurge, &o.Fetched, &o.Last, &o.MuchRead, &o.CanSend, &o.Parcel.Fresh, &o.Parcel.Provisional}
 }
 
 func (o *Offer) texts() []*string {

@@ -10,7 +10,7 @@ import (
 
 var someOffers = []Offer{
 	{Key: registry.Key{Registry: "r", Name: "a#"}, Source: "f", Index: 7, Content: "c", Head: "h", Vary: "v", Selection: "s", Length: 5, Age: 3, Invalidated: true},
-	{Withdraws: true, Fetched: true, Last: true},
+	{ImpliesPurge: true, Fetched: true, Last: true},
 }
 
 func TestOffersKeepTheirForm(t *testing.T) {

@@ -11,29 +11,29 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// Withdraws reports whether a record says that the origin gives no content for its name, or
+// ImpliesPurge reports whether a record says that the origin gives no content for its name, or
 // not to everybody. An older copy must then not be served, even during an outage.
-func Withdraws(rec *registry.Record) bool { return refuses(rec) || redirects(rec) }
+func ImpliesPurge(rec *registry.Record) bool { return refuses(rec) || redirects(rec) }
 
-// A Withdrawal is what a record that [Withdraws] says about older ones. It has no header of the
+// An ImplicitPurge is what a record for which [ImpliesPurge] holds says about older ones. It has no header of the
 // response, so it may be kept for long, and on disk.
-type Withdrawal struct {
+type ImplicitPurge struct {
 	Redirects bool `json:"redirects,omitempty"`
 	Moved     bool `json:"moved,omitempty"` // see [Moved]
 	SameFile  bool `json:"same_file,omitempty"`
 	Forbids   bool `json:"forbids,omitempty"` // the status is 403, as for a rule about addresses
 }
 
-// WithdrawalOf returns what a record says.
-func WithdrawalOf(rec *registry.Record) Withdrawal {
+// ImplicitPurgeOf returns what a record says.
+func ImplicitPurgeOf(rec *registry.Record) ImplicitPurge {
 	sameFile, away := rec.Metadata.Get(awayKey)
 	refused, _ := rec.Metadata.Get(refusedKey)
-	return Withdrawal{Redirects: redirects(rec), Moved: away && Status(rec) == 0, SameFile: sameFile == "true",
+	return ImplicitPurge{Redirects: redirects(rec), Moved: away && Status(rec) == 0, SameFile: sameFile == "true",
 		Forbids: Status(rec) == http.StatusForbidden || refused == "403"}
 }
 
 // Answer returns what the origin has said, as far as that matters for the responses to other requests of the same kind.
-func (w Withdrawal) Answer() variant.Answer {
+func (w ImplicitPurge) Answer() variant.Answer {
 	switch {
 	case w.Redirects:
 		return variant.Redirected
@@ -48,12 +48,12 @@ func (w Withdrawal) Answer() variant.Answer {
 // AnswerOf returns what the origin has said with a record.
 func AnswerOf(rec *registry.Record) variant.Answer {
 	_, refused := rec.Metadata.Get(refusedKey)
-	switch w := WithdrawalOf(rec); {
+	switch w := ImplicitPurgeOf(rec); {
 	case Why(rec) == ReasonKeepStored:
 		return variant.Suspect
 	case w.Moved:
 		return w.Answer()
-	case !Withdraws(rec):
+	case !ImpliesPurge(rec):
 		return variant.Content
 	case Why(rec) == ReasonPrivate && !refused:
 		return variant.Private
@@ -106,7 +106,7 @@ func HitForPassOf(name string, why Reason, status int) *registry.Record {
 // WasRedirect reports whether a record is a redirect, or the marker for one.
 func WasRedirect(rec *registry.Record) bool {
 	refused, _ := rec.Metadata.Get(refusedKey)
-	return redirects(rec) || WithdrawalOf(rec).Moved || strings.HasPrefix(refused, "3")
+	return redirects(rec) || ImplicitPurgeOf(rec).Moved || strings.HasPrefix(refused, "3")
 }
 
 // Moved returns the marker for a temporary redirect to a host that the mirror does not ask. sameFile
@@ -150,10 +150,10 @@ func IsRedirect(status int) bool {
 	return false
 }
 
-// Withdrawn returns what the withdrawal of a name covers. That is the URL with all its
+// ImplicitPurgeScope returns what the implicit purge of a name covers. That is the URL with all its
 // variants, if the name only chooses a format or a language. Another header may say who
-// asks, as that of a tenant does, and then the withdrawal covers only the name. So does that of a HEAD.
-func Withdrawn(key registry.Key) registry.Selector {
+// asks, as that of a tenant does, and then the implicit purge covers only the name. So does that of a HEAD.
+func ImplicitPurgeScope(key registry.Key) registry.Selector {
 	target, pairs, _ := strings.Cut(key.Name, "#")
 	for pair := range strings.SplitSeq(pairs, "&") {
 		if pair != "" && !strings.HasPrefix(pair, "Accept") {

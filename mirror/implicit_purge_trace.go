@@ -43,7 +43,7 @@ func TraceOf(rec *registry.Record) string {
 	return TraceName(rec.Key.Name)
 }
 
-// StandIn returns a record that a withdrawal judges in place of the content with a [TraceName]. Nobody stores or serves it.
+// StandIn returns a record that an implicit purge judges in place of the content with a [TraceName]. Nobody stores or serves it.
 func (o *Options) StandIn(key registry.Key) *registry.Record {
 	rec := o.NewRecord(key.Name, http.StatusOK, http.Header{standInKey: {"trace"}}, nil, 0)
 	rec.Key, rec.Kind = key, registry.KindResponse

@@ -94,7 +94,7 @@ func (o *refusingOrigin) get(ctx context.Context, c *cache.Cache, target, accept
 	return response(ctx, c, request(name))
 }
 
-func TestAWithdrawalReachesAMemberThatWasAwayAndHasOtherSettings(t *testing.T) {
+func TestAnImplicitPurgeReachesAMemberThatWasAwayAndHasOtherSettings(t *testing.T) {
 	const json, alsoXML = "application/json", "application/json, text/xml"
 	for name, row := range map[string]struct {
 		target, accept, refused string
@@ -149,7 +149,7 @@ func TestAWithdrawalReachesAMemberThatWasAwayAndHasOtherSettings(t *testing.T) {
 	}
 }
 
-func TestAWithdrawalForATenantOutlastsACrashWithoutItsSecrets(t *testing.T) {
+func TestAnImplicitPurgeForATenantOutlastsACrashWithoutItsSecrets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const json = "application/json"
 		blue, green := mirror.Field{Name: "X-Tenant", Value: "blue"}, mirror.Field{Name: "X-Tenant", Value: "green"}
@@ -190,7 +190,7 @@ func TestAWithdrawalForATenantOutlastsACrashWithoutItsSecrets(t *testing.T) {
 	})
 }
 
-func TestManyWithdrawalsReachTheDiskAndAReturningMemberWithinASecond(t *testing.T) {
+func TestManyImplicitPurgesReachTheDiskAndAReturningMemberWithinASecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const json, count = "application/json", 1500
 		before := &refusingOrigin{httpOrigin: newOrigin(0), options: mirror.Options{Vary: []string{"Accept"}}, refused: "nothing"}

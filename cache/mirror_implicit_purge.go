@@ -17,26 +17,26 @@ import (
 )
 
 // An origin withdraws a response when it no longer gives it to everybody, see
-// [mirror.Withdraws]. That becomes a hard invalidation, so that it reaches the other
+// [mirror.ImpliesPurge]. That is an implicit purge. It becomes a hard invalidation, so that it reaches the other
 // variants, the other nodes and the disks. A request for which no member has a copy or a trace causes
 // none, or each invented URL would cost every node an fsync, and a client that asks for a
 // format which the origin lacks would cost the others their copies.
 
-// heedWithdrawal acts on the reply of a flight before that is stored, and returns the
+// applyImplicitPurge acts on the reply of a flight before that is stored, and returns the
 // reply's position.
-func (ms *mirrors) heedWithdrawal(ctx context.Context, f *flight, h holding, r *reply, asOf registry.Position) registry.Position {
+func (ms *mirrors) applyImplicitPurge(ctx context.Context, f *flight, h holding, r *reply, asOf registry.Position) registry.Position {
 	u, rec := f.up, r.record(h.have)
 	r.forOneClient = r.forOneClient || mirror.Spares(rec, nil)
 	revoked := mirror.RevokedBy(rec)
 	if revoked != nil && r.firsthand {
 		ms.heedRevocation(u, revoked)
 	}
-	if r.copied || rec == nil || !mirror.Withdraws(rec) {
+	if r.copied || rec == nil || !mirror.ImpliesPurge(rec) {
 		return asOf
 	}
-	says := mirror.WithdrawalOf(rec)
+	says := mirror.ImplicitPurgeOf(rec)
 	says.Redirects = says.Redirects || f.client.Fields().Command().Redirected
-	w := ms.newWithdrawing(ctx, u, f.key, r.asked, says)
+	w := ms.newImplicitPurge(ctx, u, f.key, r.asked, says)
 	if bare, doubtful := mirror.WithoutHarmless(u.ctx, ctx, f.key.Name); doubtful {
 		w.doubt(bare)
 	}
@@ -62,7 +62,7 @@ func (ms *mirrors) heedWithdrawal(ctx context.Context, f *flight, h holding, r *
 		return variant.Apply(mirror.AnswerOf(rec), variant.Held{Kind: variant.Page, Relation: variant.OtherAudience}) == variant.Verify
 	}
 	refused, redirected := endsPublicCopy(rec), mirror.WasRedirect(rec)
-	w.isNews = held == nil || !mirror.Withdraws(held) || u.naming().Website && refused && (!endsPublicCopy(held) || w.isDueAgain())
+	w.isNews = held == nil || !mirror.ImpliesPurge(held) || u.naming().Website && refused && (!endsPublicCopy(held) || w.isDueAgain())
 	ms.spawn(func() { // it must not read rec, which the flight is about to seal
 		if w.isNews {
 			w.purgeVariants()
@@ -100,17 +100,17 @@ func (ms *mirrors) refusesEverybody(bare context.Context, u *upstream, name stri
 	shared := &flight{up: u, key: registry.Key{Registry: u.Name, Name: name}, insists: true}
 	shared.until.Store(int64(ms.now() + u.fillBudget()))
 	r := ms.askOnce(bare, shared, have)
-	return !r.unchanged && (r.rec == nil || mirror.Withdraws(r.rec))
+	return !r.unchanged && (r.rec == nil || mirror.ImpliesPurge(r.rec))
 }
 
-// A withdrawing is the work on one response that withdraws. It may outlive the flight by far, so it
+// An implicitPurge is the work on one response that implies a purge. It may outlive the flight by far, so it
 // does not keep the response.
-type withdrawing struct {
+type implicitPurge struct {
 	*mirrors
 	up       *upstream
 	key      registry.Key
 	asked    time.Duration // the cache time of the request; later copies stay
-	says     mirror.Withdrawal
+	says     mirror.ImplicitPurge
 	general  func() bool // the refusal is not only that of one client; this may ask the origin
 	isNews   bool        // this node had not seen the refusal before
 	variants *variants
@@ -123,27 +123,27 @@ type withdrawing struct {
 	spared map[registry.Key]bool // copies that the origin still gives
 }
 
-// newWithdrawing is for the request whose ticket is in ctx.
-func (ms *mirrors) newWithdrawing(ctx context.Context, u *upstream, key registry.Key, asked time.Duration, says mirror.Withdrawal) *withdrawing {
-	return &withdrawing{mirrors: ms, up: u, key: key, asked: asked, says: says, variants: ms.siblingsOf(ctx, u, key.Name),
+// newImplicitPurge is for the request whose ticket is in ctx.
+func (ms *mirrors) newImplicitPurge(ctx context.Context, u *upstream, key registry.Key, asked time.Duration, says mirror.ImplicitPurge) *implicitPurge {
+	return &implicitPurge{mirrors: ms, up: u, key: key, asked: asked, says: says, variants: ms.siblingsOf(ctx, u, key.Name),
 		general: func() bool { return true }, turn: make(chan struct{}, 1), spared: map[registry.Key]bool{}}
 }
 
 // doubt has the request repeated in bare before the refusal costs a copy.
-func (w *withdrawing) doubt(bare context.Context) {
+func (w *implicitPurge) doubt(bare context.Context) {
 	w.general = sync.OnceValue(func() bool { return w.refusesEverybody(bare, w.up, w.key.Name, nil) })
 }
 
 // setQuestion takes what [mirror.Options.Describe] has returned. With "", the members look only at the key.
-func (w *withdrawing) setQuestion(description string) {
+func (w *implicitPurge) setQuestion(description string) {
 	if w.isNews {
 		description = w.variants.request.WithVariants(description)
 	}
-	w.question = registry.Ask{Key: w.key, Source: w.up.fingerprint, Younger: -1, Any: true, Withdrawn: true, Headers: description}
+	w.question = registry.Ask{Key: w.key, Source: w.up.fingerprint, Younger: -1, Any: true, ImplicitPurge: true, Headers: description}
 }
 
-// effectOn returns what the withdrawal does to an older response, which may be nil.
-func (w *withdrawing) effectOn(rec *registry.Record) variant.Effect {
+// effectOn returns what the implicit purge does to an older response, which may be nil.
+func (w *implicitPurge) effectOn(rec *registry.Record) variant.Effect {
 	if rec == nil {
 		return variant.Keep
 	}
@@ -163,14 +163,14 @@ func (w *withdrawing) effectOn(rec *registry.Record) variant.Effect {
 const recheckEvery = 10 * time.Second
 
 // isDueAgain compares periods, because each repetition renews the stored refusal.
-func (w *withdrawing) isDueAgain() bool {
+func (w *implicitPurge) isDueAgain() bool {
 	last := w.mem.peek(w.key)
 	return last == nil || last.confirmedAt()/recheckEvery != w.asked/recheckEvery
 }
 
 // checkStrangersCopy ends that copy on all nodes, if there is one and the origin refuses the stranger too.
 // The server does so only for an answer that a visitor has waited for.
-func (w *withdrawing) checkStrangersCopy(redirected bool) {
+func (w *implicitPurge) checkStrangersCopy(redirected bool) {
 	if ctx, name, ok := w.variants.request.Strangers(w.up.ctx, mirror.Command{Task: mirror.TaskRefused, Redirected: redirected}); ok {
 		report, _, _ := w.join(ctx, w.up, name, wanted{seen: mustFetch, own: true, hidden: true, insists: true})
 		w.leave(report)
@@ -178,26 +178,26 @@ func (w *withdrawing) checkStrangersCopy(redirected bool) {
 }
 
 // purgeVariants invalidates this node's older copies that the request would get in an outage, in any language.
-func (w *withdrawing) purgeVariants() {
+func (w *implicitPurge) purgeVariants() {
 	vs := w.variants
 	vs.searchDisk(w.ctx, w.now()+w.up.silencePatience())
 	vs.searchMemory()
 	remains := false
 	for _, v := range vs.found {
-		purged := v.entry.key != w.key && v.confirmed <= w.asked && w.judge(v.rec, mirror.Withdrawn(v.rec.Key))
-		remains = remains || !purged && !mirror.IsNegative(v.rec) && !mirror.Withdraws(v.rec)
+		purged := v.entry.key != w.key && v.confirmed <= w.asked && w.judge(v.rec, mirror.ImplicitPurgeScope(v.rec.Key))
+		remains = remains || !purged && !mirror.IsNegative(v.rec) && !mirror.ImpliesPurge(v.rec)
 	}
 	vs.found = nil
 	if rec := w.standIn(w.up, w.key.Name); rec != nil && !remains {
-		w.judge(rec, mirror.Withdrawn(rec.Key))
+		w.judge(rec, mirror.ImplicitPurgeScope(rec.Key))
 	}
 }
 
-// maxPurgedByName is how many variants a withdrawal ends one by one. Then it ends their whole URL, since a search finds only so many.
+// maxPurgedByName is how many variants an implicit purge ends one by one. Then it ends their whole URL, since a search finds only so many.
 const maxPurgedByName = 16
 
-// judge purges a selector if the withdrawal ends an older copy, and reports whether the selector is purged.
-func (w *withdrawing) judge(rec *registry.Record, s registry.Selector) bool {
+// judge purges a selector if the implicit purge ends an older copy, and reports whether the selector is purged.
+func (w *implicitPurge) judge(rec *registry.Record, s registry.Selector) bool {
 	url, _, _ := strings.Cut(rec.Key.Name, "#")
 	whole := registry.Selector{Key: registry.Key{Registry: w.key.Registry}, Prefix: url + "#"}
 	if len(w.purged) >= maxPurgedByName {
@@ -222,7 +222,7 @@ func (w *withdrawing) judge(rec *registry.Record, s registry.Selector) bool {
 }
 
 // dropMarker forgets a refusal that was only for one client. In an outage it would outrank the older copies of peers.
-func (w *withdrawing) dropMarker() {
+func (w *implicitPurge) dropMarker() {
 	w.order.Lock()
 	defer w.order.Unlock()
 	if isMarker(w.mem.peek(w.key).record()) {
@@ -231,7 +231,7 @@ func (w *withdrawing) dropMarker() {
 }
 
 // refuses carries out [variant.Verify]. A copy for another Accept or method needs a request of its own.
-func (w *withdrawing) refuses(rec *registry.Record) bool {
+func (w *implicitPurge) refuses(rec *registry.Record) bool {
 	spelling, differs := w.variants.request.OtherFormat(rec.Key.Name)
 	if !differs {
 		return w.general()
@@ -240,27 +240,27 @@ func (w *withdrawing) refuses(rec *registry.Record) bool {
 	return w.refusesEverybody(bare, w.up, name, rec)
 }
 
-// purgeOwn invalidates what the withdrawal covers by this node's name. asOf and tags are those
+// purgeOwn invalidates what the implicit purge covers by this node's name. asOf and tags are those
 // of the response. It returns a position at which the response is not covered too, unless
 // another invalidation covers it.
-func (w *withdrawing) purgeOwn(tags []string, asOf registry.Position) registry.Position {
+func (w *implicitPurge) purgeOwn(tags []string, asOf registry.Position) registry.Position {
 	w.order.Lock()
 	before, covered := w.gens.Position(), w.gens.WorstModeSince(w.key, tags, asOf) > registry.ModeNone
 	w.order.Unlock()
-	if position := w.purge(mirror.Withdrawn(w.key)); !covered && position == before+1 {
+	if position := w.purge(mirror.ImplicitPurgeScope(w.key)); !covered && position == before+1 {
 		return position
 	}
 	return asOf
 }
 
-func (w *withdrawing) purge(s registry.Selector) registry.Position {
+func (w *implicitPurge) purge(s registry.Selector) registry.Position {
 	w.purged = append(w.purged, s)
 	return w.mirrors.purge(s)
 }
 
-// namesOfWithdrawn returns this node's names for a request whose withdrawal a peer has seen.
+// namesToPurge returns this node's names for a request whose implicit purge a peer has seen.
 // Members whose settings differ have different names for one request.
-func (ms *mirrors) namesOfWithdrawn(a registry.Ask) (*upstream, []string) {
+func (ms *mirrors) namesToPurge(a registry.Ask) (*upstream, []string) {
 	u := ms.ups.Load().byName[a.Registry]
 	if !u.mayHold(a.Name) {
 		return nil, nil
@@ -275,10 +275,10 @@ func (ms *mirrors) namesOfWithdrawn(a registry.Ask) (*upstream, []string) {
 	return u, names.NamesOf(a.Name, a.Headers)
 }
 
-// oldestWithdrawn returns the entry that a peer's withdrawal most surely ends, or nil. That is the
+// oldestToPurge returns the entry that a peer's implicit purge most surely ends, or nil. That is the
 // oldest one for an equal request, or else for another Accept. Memory is searched, and with fromDisk the disk too.
-func (ms *mirrors) oldestWithdrawn(ctx context.Context, a registry.Ask, fromDisk bool) *entry {
-	u, names := ms.namesOfWithdrawn(a)
+func (ms *mirrors) oldestToPurge(ctx context.Context, a registry.Ask, fromDisk bool) *entry {
+	u, names := ms.namesToPurge(a)
 	recalled := ms.recalledFor(a)
 	var found []storedVariant
 	for _, name := range names {
@@ -311,13 +311,13 @@ func (ms *mirrors) oldestWithdrawn(ctx context.Context, a registry.Ask, fromDisk
 	}).entry
 }
 
-// recallWithdrawn reads from the disk what copyOfWithdrawn needs.
-func (ms *mirrors) recallWithdrawn(ctx context.Context, a registry.Ask) {
+// recallToPurge reads from the disk what copyToPurge needs.
+func (ms *mirrors) recallToPurge(ctx context.Context, a registry.Ask) {
 	position := ms.position()
-	ms.keepRecalled(ctx, a, ms.oldestWithdrawn(ctx, a, true), position)
+	ms.keepRecalled(ctx, a, ms.oldestToPurge(ctx, a, true), position)
 }
 
-// hasSearched reports whether recallWithdrawn has ended for a question.
+// hasSearched reports whether recallToPurge has ended for a question.
 func (ms *mirrors) hasSearched(a registry.Ask) bool {
 	ms.order.Lock()
 	defer ms.order.Unlock()
@@ -335,9 +335,9 @@ func (ms *mirrors) copyOfTrace(u *upstream, names []string, description string) 
 	return cp, false
 }
 
-// copyOfWithdrawn answers a question with [registry.Ask.Withdrawn]. The copy has no body.
-func (ms *mirrors) copyOfWithdrawn(a registry.Ask) (cp registry.Copy, ok bool) {
-	u, names := ms.namesOfWithdrawn(a)
+// copyToPurge answers a question with [registry.Ask.ImplicitPurge]. The copy has no body.
+func (ms *mirrors) copyToPurge(a registry.Ask) (cp registry.Copy, ok bool) {
+	u, names := ms.namesToPurge(a)
 	ms.order.Lock()
 	for _, name := range names { // before the entries, so that a flight which ends meanwhile shows as one of the two
 		key := registry.Key{Registry: a.Registry, Name: name}
@@ -346,7 +346,7 @@ func (ms *mirrors) copyOfWithdrawn(a registry.Ask) (cp registry.Copy, ok bool) {
 		}
 	}
 	ms.order.Unlock()
-	e := ms.oldestWithdrawn(ms.ctx, a, false)
+	e := ms.oldestToPurge(ms.ctx, a, false)
 	if e == nil && !ok && ms.hasSearched(a) {
 		return ms.copyOfTrace(u, names, a.Headers)
 	}
@@ -356,14 +356,14 @@ func (ms *mirrors) copyOfWithdrawn(a registry.Ask) (cp registry.Copy, ok bool) {
 	return registry.Copy{Entry: registry.Entry{Key: e.key, Record: withDocument(e.rec, nil)}, Age: ms.now() - e.confirmedAt()}, true
 }
 
-// A node that sees a withdrawal asks each member whether it has a copy, until that member answers.
+// A node that sees an implicit purge asks each member whether it has a copy, until that member answers.
 // To purge on suspicion would turn every 404 into a write while one member is away, and would
 // remove the stored 404s and redirects, which clients need in an outage.
 
 const (
-	// maxUnansweredBytes bounds the withdrawals that wait for one member.
+	// maxUnansweredBytes bounds the implicit purges that wait for one member.
 	maxUnansweredBytes = 16 << 20
-	withdrawingBytes   = 2 << 10 // of one, without its name and headers
+	implicitPurgeBytes = 2 << 10 // of one, without its name and headers
 	unansweredPause    = 100 * time.Millisecond
 	// unansweredAfter is when a question that is still under way joins the backlog, and so reaches the disk.
 	unansweredAfter = 500 * time.Millisecond
@@ -387,7 +387,7 @@ func (c asOneMember) CopiesOf(ctx context.Context, _ uint64, a registry.Ask) ([]
 	return list, ctx.Err() == nil
 }
 
-// unanswered has the withdrawals about which members must be asked again.
+// unanswered has the implicit purges about which members must be asked again.
 type unanswered struct {
 	changed signal // a question is new, or a backlog has ended; to ask a settled one again does no harm
 
@@ -396,7 +396,7 @@ type unanswered struct {
 }
 
 type backlog struct {
-	waiting    map[backlogKey]*withdrawing
+	waiting    map[backlogKey]*implicitPurge
 	bytes      int
 	overflowed bool
 }
@@ -414,7 +414,7 @@ func (ms *mirrors) members() memberCluster {
 	return asOneMember{ms.opts.Cluster}
 }
 
-func (w *withdrawing) askMembers() {
+func (w *implicitPurge) askMembers() {
 	cluster := w.members()
 	for _, member := range cluster.Others() {
 		w.spawn(func() {
@@ -427,29 +427,29 @@ func (w *withdrawing) askMembers() {
 	}
 }
 
-func (w *withdrawing) askLater(member uint64) {
+func (w *implicitPurge) askLater(member uint64) {
 	ms := w.mirrors
 	if ms.unanswered.add(member, w) {
 		ms.spawn(func() { ms.unanswered.drain(ms.ctx, ms.members(), member) })
 	}
 }
 
-func (w *withdrawing) askAllLater(cluster memberCluster) {
+func (w *implicitPurge) askAllLater(cluster memberCluster) {
 	for _, member := range cluster.Others() {
 		w.askLater(member)
 	}
 }
 
 // askMember purges the older copy that a member names, and reports whether no question to it is left.
-func (w *withdrawing) askMember(cluster memberCluster, member uint64) (settled bool) {
+func (w *implicitPurge) askMember(cluster memberCluster, member uint64) (settled bool) {
 	ctx, cancel := context.WithTimeout(w.ctx, max(w.up.silencePatience(), peersPatience))
 	defer cancel()
 	copies, settled := cluster.CopiesOf(ctx, member, w.question)
 	w.turn <- struct{}{}
 	defer func() { <-w.turn }()
 	for _, cp := range copies {
-		s := mirror.Withdrawn(cp.Key)
-		if own := mirror.Withdrawn(w.key); own.ByKey() && !mirror.IsStandIn(cp.Record) {
+		s := mirror.ImplicitPurgeScope(cp.Key)
+		if own := mirror.ImplicitPurgeScope(w.key); own.ByKey() && !mirror.IsStandIn(cp.Record) {
 			s = registry.Selector{Key: cp.Key}
 		} else if !own.ByKey() && strings.HasPrefix(cp.Key.Name, own.Prefix) {
 			s = own
@@ -465,17 +465,17 @@ func (w *withdrawing) askMember(cluster memberCluster, member uint64) (settled b
 	return settled
 }
 
-func (w *withdrawing) size() int {
-	return withdrawingBytes + 3*(len(w.key.Name)+len(w.question.Headers))
+func (w *implicitPurge) size() int {
+	return implicitPurgeBytes + 3*(len(w.key.Name)+len(w.question.Headers))
 }
 
 // add reports whether it has begun the member's backlog, which the caller must then drain.
-func (all *unanswered) add(member uint64, w *withdrawing) (first bool) {
+func (all *unanswered) add(member uint64, w *implicitPurge) (first bool) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	b := all.byMember[member]
 	if b == nil {
-		b, first = &backlog{waiting: map[backlogKey]*withdrawing{}}, true
+		b, first = &backlog{waiting: map[backlogKey]*implicitPurge{}}, true
 		all.byMember[member] = b
 	}
 	key := backlogKey{w.key, w.isNews}
@@ -539,8 +539,8 @@ func (all *unanswered) drain(ctx context.Context, cluster memberCluster, member 
 	}
 }
 
-// pick returns random withdrawals, so that none holds up the others. If it returns none, the backlog has ended.
-func (all *unanswered) pick(member uint64, most int) (batch []*withdrawing) {
+// pick returns random implicit purges, so that none holds up the others. If it returns none, the backlog has ended.
+func (all *unanswered) pick(member uint64, most int) (batch []*implicitPurge) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	for _, w := range all.byMember[member].waiting {
@@ -556,7 +556,7 @@ func (all *unanswered) pick(member uint64, most int) (batch []*withdrawing) {
 	return batch
 }
 
-func (all *unanswered) settle(member uint64, w *withdrawing) {
+func (all *unanswered) settle(member uint64, w *implicitPurge) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	b, key := all.byMember[member], backlogKey{w.key, w.isNews}
@@ -571,7 +571,7 @@ func (all *unanswered) settle(member uint64, w *withdrawing) {
 // unansweredKey is the key under which the store keeps the questions, see listKey.
 const unansweredKey = "/withdrawals"
 
-// A keptQuestion is a withdrawing as the disk has it.
+// A keptQuestion is an implicitPurge as the disk has it.
 type keptQuestion struct {
 	Member     uint64 `json:"member"`
 	Registry   string `json:"registry"`
@@ -579,7 +579,7 @@ type keptQuestion struct {
 	Name       string `json:"name"`
 	Asked      int64  `json:"asked"` // Unix ms
 	IsNews     bool   `json:"news,omitempty"`
-	mirror.Withdrawal
+	mirror.ImplicitPurge
 }
 
 // keepUnanswered asks the questions from before the restart again. Then it writes those that wait
@@ -642,7 +642,7 @@ func (ms *mirrors) restoreUnanswered(text string) bool {
 	}
 	m := ms.disk.moment()
 	for _, q := range list {
-		if w := ms.withdrawingOf(q, m); w != nil {
+		if w := ms.implicitPurgeOf(q, m); w != nil {
 			w.askLater(q.Member)
 		}
 	}
@@ -650,8 +650,8 @@ func (ms *mirrors) restoreUnanswered(text string) bool {
 	return true
 }
 
-// withdrawingOf returns nil if the node no longer asks the origin that has withdrawn the response.
-func (ms *mirrors) withdrawingOf(q keptQuestion, m moment) *withdrawing {
+// implicitPurgeOf returns nil if the node no longer asks the origin that has withdrawn the response.
+func (ms *mirrors) implicitPurgeOf(q keptQuestion, m moment) *implicitPurge {
 	u := ms.ups.Load().byName[q.Registry]
 	if !u.mayHold(q.Name) {
 		return nil
@@ -661,7 +661,7 @@ func (ms *mirrors) withdrawingOf(q keptQuestion, m moment) *withdrawing {
 		return nil
 	}
 	ctx, whole := names.WithTicketOfName(u.ctx, q.Name)
-	w := ms.newWithdrawing(ctx, u, registry.Key{Registry: u.Name, Name: q.Name}, m.at(q.Asked), q.Withdrawal)
+	w := ms.newImplicitPurge(ctx, u, registry.Key{Registry: u.Name, Name: q.Name}, m.at(q.Asked), q.ImplicitPurge)
 	w.isNews = q.IsNews
 	description := ""
 	if whole {
