@@ -59,7 +59,7 @@ func TestOwnerGivesAPeerAnEvictedEntryThatSuitsIt(t *testing.T) {
 
 func TestParentGivesALeafAnEvictedEntry(t *testing.T) {
 	withEvicted(t, "fresh", 0, func(t *testing.T, c *crowded) {
-		q := ask.Question{Key: evictedKey, Shape: cache.ShapeForLeaves(c.Cache, "r"), Patience: time.Second}
+		q := ask.Question{Key: evictedKey, Shape: cache.ShapeForLeaves(c.Cache, "r"), Timeout: time.Second}
 		if a := c.Prepare(t.Context(), q, nil, true)(); a.Record == nil || a.Stale {
 			t.Errorf("%+v, want a fresh record", a)
 		}

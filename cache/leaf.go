@@ -29,7 +29,7 @@ type parentCluster interface {
 }
 
 const (
-	// mostPatience bounds how long a parent works on one question.
+	// mostDoublings bounds how long a parent works on one question.
 	mostPatience = time.Minute
 	// travelPatience is the time that a mirror's client gives a question and its answer besides.
 	travelPatience = 5 * time.Second
@@ -169,7 +169,7 @@ func (l *leaf) newExchange(ctx context.Context, f *flight, h holding) exchange {
 
 // question returns the question of a leaf that holds nothing of a key. ctx may have a ticket.
 func (u *upstream) question(ctx context.Context, key registry.Key) ask.Question {
-	return ask.Question{Key: key, Shape: u.heir.Shape, Patience: u.fillBudget(), AnyKey: u.can.AnyKey,
+	return ask.Question{Key: key, Shape: u.heir.Shape, Timeout: u.fillBudget(), AnyKey: u.can.AnyKey,
 		Headers: mirror.RelayedToParent(ctx, key.Name), Own: mirror.Recipient(ctx, key.Name)}
 }
 
@@ -184,7 +184,7 @@ func (x *exchange) nextQuestion() ask.Question {
 		q.Renews, q.Warms = false, false
 	}
 	q.Have = recordDigest(x.have)
-	q.Patience = min(max(time.Duration(f.until.Load())-x.now(), f.up.fillBudget()), mostPatience)
+	q.Timeout = min(max(time.Duration(f.until.Load())-x.now(), f.up.fillBudget()), mostPatience)
 	return *q
 }
 

@@ -186,7 +186,7 @@ func (l *httpLookup) answerFromFlight(ctx context.Context, now time.Duration, f 
 	w.own = w.hidden || (l.q.MaxAge == 0 || !l.held.reusable()) && !probes
 	for {
 		flight, joined, fits := l.fills.join(ctx, l.u, l.q.Name, w)
-		if joined && l.now()-flight.started >= mirror.LeastPatience && l.giveUp(flight) {
+		if joined && l.now()-flight.started >= mirror.LeastFallbackTimeout && l.giveUp(flight) {
 			l.fills.leave(flight)
 			continue
 		}
@@ -253,7 +253,7 @@ func (l *httpLookup) await(ctx context.Context, flight *flight, f *found) (ended
 		if now >= next {
 			next = now + step
 		}
-		hangs := now-flight.started >= min(step, mirror.LeastPatience+l.grace) && l.originHangs()
+		hangs := now-flight.started >= min(step, mirror.LeastFallbackTimeout+l.grace) && l.originHangs()
 		hopeless := over || hangs || now-flight.started >= l.u.Timeout
 		if !hopeless && now < due(now) {
 			continue
@@ -547,7 +547,7 @@ func (ms *mirrors) newMode(u *upstream) *mirrorMode {
 	return m
 }
 
-// silencePatience is [health.SilencePatience] for the timeout of u.
+// silenceTimeout is [health.SilencePatience] for the timeout of u.
 func (u *upstream) silencePatience() time.Duration { return health.SilencePatience(u.Timeout) }
 
 // knownReusable reports whether this node or a peer has seen a TTL on a response.

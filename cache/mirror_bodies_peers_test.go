@@ -168,7 +168,7 @@ func TestMaxBodyAlsoBoundsWhatComesFromTheOwner(t *testing.T) {
 
 func TestALeafGetsAReferenceToASlowBody(t *testing.T) {
 	withOwner(t, &dripping{}, false, func(t *testing.T, _, parent *cache.Cache, sender *io.PipeWriter) {
-		q := ask.Question{Key: registry.Key{Registry: "m", Name: "a#"}, Shape: parent.Bequeath(nil)[0].Shape, Patience: time.Minute}
+		q := ask.Question{Key: registry.Key{Registry: "m", Name: "a#"}, Shape: parent.Bequeath(nil)[0].Shape, Timeout: time.Minute}
 		if a := parent.Prepare(t.Context(), q, nil, true)(); mirror.BodyOf(a.Record).ID == "" {
 			t.Errorf("the leaf gets %+v", a)
 		}

@@ -181,7 +181,7 @@ func TestALeafGetsAMirrorOnlyAsAWholeAndNothingPersonal(t *testing.T) {
 		for rule, want := range map[string]bool{"m": true, "m/*": true, "m/p*": false, "*": false, "other": false} {
 			reads, _ := registry.ParseReads([]string{rule})
 			gets := func(name string) bool {
-				q := ask.Question{Key: registry.Key{Registry: "m", Name: name}, Shape: shape, Patience: time.Second}
+				q := ask.Question{Key: registry.Key{Registry: "m", Name: name}, Shape: shape, Timeout: time.Second}
 				pushed, _, _ := c.Held(q.Key, reads)
 				return c.Prepare(t.Context(), q, reads, true)().Record != nil || pushed.Record != nil
 			}

@@ -65,12 +65,12 @@ func (l *httpLookup) copies(ctx context.Context) (ranked []storedVariant, cutSho
 
 // waitFor returns the wait for a flight, after which the client gets a copy. That is nil before it was searched for.
 func (l *httpLookup) waitFor(f *flight, best *registry.Record) silence.Wait {
-	patience, usual := mirror.LeastPatience, time.Duration(0)
+	patience, usual := mirror.LeastFallbackTimeout, time.Duration(0)
 	if best != nil {
-		patience, usual = mirror.Patience(best), mirror.UsualDuration(best)
+		patience, usual = mirror.FallbackTimeout(best), mirror.UsualDuration(best)
 	}
 	more := l.afterParent(l.u)
-	return silence.Wait{Began: f.started, Patience: patience + min(more, l.grace), Brief: silence.Brief(usual) + more}
+	return silence.Wait{Began: f.started, Timeout: patience + min(more, l.grace), Brief: silence.Brief(usual) + more}
 }
 
 // A comparison is a search of the disk and the peers for a newer variant, whose result holds for a time.
@@ -238,10 +238,10 @@ func (l *httpLookup) bypass(ctx context.Context, overdue *flight) {
 		return
 	}
 	now := l.now()
-	if now-overdue.started < min(mirror.LeastPatience, l.u.Timeout) && !l.originHangs() { // a brief wait must not add calls
+	if now-overdue.started < min(mirror.LeastFallbackTimeout, l.u.Timeout) && !l.originHangs() { // a brief wait must not add calls
 		return
 	}
-	switch silent := now-l.u.health.Status(now).AnsweredAt >= mirror.LeastPatience; {
+	switch silent := now-l.u.health.Status(now).AnsweredAt >= mirror.LeastFallbackTimeout; {
 	case l.giveUp(overdue):
 		l.fetchSoon(ctx)
 	case silent && l.u.health.TakeTry(now, l.held.backoff()).Tries():

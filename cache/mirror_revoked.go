@@ -246,7 +246,7 @@ func (ms *mirrors) sendRefusals(to refusalsFor, text string) (answered bool) {
 	defer cancel()
 	key := registry.Key{Registry: to.registry, Name: refusedName}
 	if parent, isLeaf := ms.opts.Cluster.(parentCluster); isLeaf {
-		_, err := parent.Ask(ctx, ask.Question{Key: key, Patience: scanPatience, Headers: text})
+		_, err := parent.Ask(ctx, ask.Question{Key: key, Timeout: scanPatience, Headers: text})
 		return err == nil
 	}
 	_, answered = ms.members().CopiesOf(ctx, to.member, registry.Ask{Key: key, Younger: -1, Any: true, ImplicitPurge: true, Headers: text})

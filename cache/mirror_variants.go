@@ -301,7 +301,7 @@ func (vs *variants) searchParent(ctx context.Context, ownToo bool, until time.Du
 const maxBorrowing = 8
 
 // promisedWithin is how long a request without a copy waits for a peer's next word.
-const promisedWithin = 2 * mirror.LeastPatience
+const promisedWithin = 2 * mirror.LeastFallbackTimeout
 
 // awaitTurn waits only while peers deliver, so that one that hangs causes no long queue.
 func (vs *variants) awaitTurn(ctx context.Context, needless <-chan struct{}) (done func()) {

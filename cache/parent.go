@@ -64,7 +64,7 @@ func (c *Cache) Prepare(ctx context.Context, q ask.Question, reads *registry.Rea
 		return nil
 	}
 	now := c.now()
-	until := now + min(q.Patience, mostPatience)
+	until := now + min(q.Timeout, mostPatience)
 	if q.Batch != 0 {
 		ctx = inBatch(ctx, q.Batch)
 	}
@@ -293,7 +293,7 @@ func failureOf(f *found) *ask.Failure {
 
 // prepareList is Prepare for the list of a registry.
 func (p *parent) prepareList(ctx context.Context, u *upstream, q ask.Question, patterns []string) func() ask.Answer {
-	until := p.now() + min(q.Patience, mostPatience)
+	until := p.now() + min(q.Timeout, mostPatience)
 	if q.Proof {
 		u.needProof(p.now())
 	}

@@ -24,7 +24,7 @@ func TestOnlyTheBodiesOfABurstWaitForALeafInFiles(t *testing.T) {
 			var waiting []func() ask.Answer
 			for i := range step.atOnce {
 				key := registry.Key{Registry: "m", Name: fmt.Sprint(round, "/", i, "#")}
-				waiting = append(waiting, c.Prepare(t.Context(), ask.Question{Key: key, Shape: c.Bequeath(nil)[0].Shape, Patience: time.Minute}, nil, true))
+				waiting = append(waiting, c.Prepare(t.Context(), ask.Question{Key: key, Shape: c.Bequeath(nil)[0].Shape, Timeout: time.Minute}, nil, true))
 			}
 			cache.Squeeze(c)
 			time.Sleep(10 * time.Second)

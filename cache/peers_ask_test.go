@@ -70,7 +70,7 @@ func TestOnlyRenewalsAndLeavesGiveTheOwnerMoreTime(t *testing.T) {
 		invalidate(t, c, registry.ModeVerify, registry.Selector{All: true})
 		expect(0, 0)
 
-		q := ask.Question{Key: registry.Key{Registry: "r", Name: "db"}, Shape: c.Bequeath(nil)[0].Shape, Patience: time.Second}
+		q := ask.Question{Key: registry.Key{Registry: "r", Name: "db"}, Shape: c.Bequeath(nil)[0].Shape, Timeout: time.Second}
 		if c.Prepare(t.Context(), q, nil, true); <-given != 500*time.Millisecond {
 			t.Error("the question of a leaf gives the owner no more time than a lookup")
 		}

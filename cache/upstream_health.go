@@ -382,7 +382,7 @@ func (m *recordMode) unlessSilent(ctx context.Context, u *upstream, e *entry, no
 		return ctx, func() {}
 	}
 	meter := &u.health.Silence
-	w := silence.Wait{Began: now, Patience: max(until-now, silence.Patience), Brief: silence.Brief(meter.Usual()) + m.afterParent(u)}
+	w := silence.Wait{Began: now, Timeout: max(until-now, silence.DefaultTimeout), Brief: silence.Brief(meter.Usual()) + m.afterParent(u)}
 	waiting, cancel := context.WithCancel(ctx)
 	timer := time.AfterFunc(w.Brief, func() {
 		for pause := meter.Next(m.now(), w); pause > 0; pause = meter.Next(m.now(), w) {
@@ -400,7 +400,7 @@ func (m *recordMode) unlessSilent(ctx context.Context, u *upstream, e *entry, no
 // tellOfSilence returns the headers of a search for copies. That goes to all members when the first client
 // has waited in vain, so it spares each of them the same wait.
 func (u *upstream) tellOfSilence(relayed string, now time.Duration) string {
-	if u.health.Silence.Length(now) < silence.Patience {
+	if u.health.Silence.Length(now) < silence.DefaultTimeout {
 		return relayed
 	}
 	return mirror.WithSilence(relayed)
@@ -409,7 +409,7 @@ func (u *upstream) tellOfSilence(relayed string, now time.Duration) string {
 // hearOfSilence takes the headers of a peer's search.
 func (u *upstream) hearOfSilence(relayed string, now time.Duration) {
 	if mirror.TellsOfSilence(relayed) {
-		u.health.Silence.Hint(now, silence.Patience)
+		u.health.Silence.Hint(now, silence.DefaultTimeout)
 	}
 }
 

@@ -31,8 +31,8 @@ func Check(cfg *config.Config, o Options) error {
 	return cfg.Gossip.Check()
 }
 
-// checkPatience bounds the reading of a registry's files.
-const checkPatience = 30 * time.Second
+// checkTimeout bounds the reading of a registry's files.
+const checkTimeout = 30 * time.Second
 
 // UnreadableFiles returns a warning for each registry of files that cannot read them all. The node
 // would start, because somebody may write or mend a file later.
@@ -40,7 +40,7 @@ func UnreadableFiles(cfg *config.Config) (warnings []string) {
 	if _, err := os.Stat(config.ServicesFile); err != nil && cfg.UsesServicesFile() {
 		return nil // the node writes a sample
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), checkPatience)
+	ctx, cancel := context.WithTimeout(context.Background(), checkTimeout)
 	defer cancel()
 	for i := range cfg.Registries {
 		if r := &cfg.Registries[i]; r.Type == "file" {

@@ -18,9 +18,9 @@ import (
 )
 
 const (
-	// datacenterPatience is how long a starting node waits for names that it does
+	// datacenterTimeout is how long a starting node waits for names that it does
 	// not remember. Some clients ask for the datacenter only once.
-	datacenterPatience = time.Second
+	datacenterTimeout = time.Second
 	// datacenterRecheck is how often the node asks again, because another Consul may
 	// have taken over the address.
 	datacenterRecheck = 10 * time.Minute

@@ -17,9 +17,9 @@ import (
 // downloadPauses are between the attempts to download a plugin for a node's start.
 var downloadPauses = retry.Backoff{Min: time.Second, Max: 30 * time.Second, Jitter: 0.25}
 
-// startPatiently is [Node.startDeployed]. It starts again while the server of a plugin may
+// startWithRetries is [Node.startDeployed]. It starts again while the server of a plugin may
 // come back, for as long as one download may take.
-func (n *Node) startPatiently(cfg *config.Config, kind string, start func(*config.Config) error) error {
+func (n *Node) startWithRetries(cfg *config.Config, kind string, start func(*config.Config) error) error {
 	end := time.Now().Add(cfg.Plugins.Download.Time())
 	for failures := 1; ; failures++ {
 		err := n.startDeployed(cfg, kind, start)

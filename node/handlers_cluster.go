@@ -32,9 +32,9 @@ import (
 const (
 	peerHandlersEvery = time.Second           // the time between two looks at the others' handlers
 	firstLookEvery    = 20 * time.Millisecond // the same for a new member, whose clients wait
-	// joinPatience is how long a member that is new, or has dropped a handler, keeps its ports closed.
+	// joinTimeout is how long a member that is new, or has dropped a handler, keeps its ports closed.
 	// That usually suffices to enter a cluster, so clients that ignore /readyz get no refusal.
-	joinPatience = 2 * time.Second
+	joinTimeout = 2 * time.Second
 
 	neededHandlersFile = "needed-handlers.json"
 
@@ -320,7 +320,7 @@ func (n *Node) followPeerHandlers() {
 		return n.inherited.Load().awaitsCluster() || slices.ContainsFunc(mirrors, n.reloads.former.refuses)
 	}
 	look(ctx)
-	for began := time.Now(); awaitsOthers() && time.Since(began) < joinPatience; look(ctx) {
+	for began := time.Now(); awaitsOthers() && time.Since(began) < joinTimeout; look(ctx) {
 		time.Sleep(firstLookEvery)
 	}
 	patient = false

@@ -111,7 +111,7 @@ func TestALeafGetsACredentialsCopyOnlyWithThatCredential(t *testing.T) {
 	all, _ := registry.ParseReads([]string{"api"})
 	for sent, gets := range map[string]bool{"ann": true, "bob": false, "": false} {
 		ctx, _ := o.NewTicket(t.Context(), name, mirror.Fields{{Name: "Authorization", Value: sent}})
-		q := ask.Question{Key: registry.Key{Registry: "api", Name: name}, Shape: n.cache.Bequeath(all)[0].Shape, Patience: testkit.Patience, Headers: mirror.RelayedToParent(ctx, name)}
+		q := ask.Question{Key: registry.Key{Registry: "api", Name: name}, Shape: n.cache.Bequeath(all)[0].Shape, Timeout: testkit.Patience, Headers: mirror.RelayedToParent(ctx, name)}
 		if a := n.cache.Prepare(t.Context(), q, all, true)(); a.Record != nil != gets {
 			t.Errorf("with the credential %q: %+v", sent, a)
 		}

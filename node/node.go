@@ -177,7 +177,7 @@ func (n *Node) newBase(cfg *config.Config) (err error) {
 	if err := n.loadRollouts(cfg); err != nil {
 		return err
 	}
-	err = n.startPatiently(cfg, guest.KindFilter, func(cfg *config.Config) (err error) {
+	err = n.startWithRetries(cfg, guest.KindFilter, func(cfg *config.Config) (err error) {
 		o := n.pluginOptions(cfg)
 		o.Download.Once = true // a plugin that has a last copy starts at once
 		n.plugins, err = plugins.NewHost(cfg.Filters, o)
@@ -195,7 +195,7 @@ func (n *Node) newBase(cfg *config.Config) (err error) {
 func (n *Node) newEngine(cfg *config.Config) error {
 	n.mirrors.lineages.read(n.options.DataDir)
 	var opened sources
-	err := n.startPatiently(cfg, guest.KindAdapter, func(cfg *config.Config) (err error) {
+	err := n.startWithRetries(cfg, guest.KindAdapter, func(cfg *config.Config) (err error) {
 		opened, err = n.openSources(cfg)
 		return err
 	})
@@ -316,7 +316,7 @@ func (n *Node) Open() error {
 	}
 	select {
 	case <-named:
-	case <-time.After(datacenterPatience):
+	case <-time.After(datacenterTimeout):
 	}
 	n.awaitPlugins()
 	if n.dns != nil {

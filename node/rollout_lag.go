@@ -57,12 +57,12 @@ func (r refusal) Rewrite(registry.Attrs, *registry.Record, int, []byte) ([]byte,
 	return nil, r.err
 }
 
-// lagPatience is how long a starting node keeps its ports closed while a plugin lags. That
+// lagTimeout is how long a starting node keeps its ports closed while a plugin lags. That
 // usually ends within a round trip, and the first clients would be refused for nothing.
-const lagPatience = time.Second
+const lagTimeout = time.Second
 
 func (n *Node) awaitPlugins() {
-	for began := time.Now(); len(n.rollouts.Lags()) > 0 && time.Since(began) < lagPatience; {
-		time.Sleep(lagPatience / 100)
+	for began := time.Now(); len(n.rollouts.Lags()) > 0 && time.Since(began) < lagTimeout; {
+		time.Sleep(lagTimeout / 100)
 	}
 }

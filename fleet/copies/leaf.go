@@ -37,8 +37,8 @@ const (
 	// reconnectWithin is how long after the start, or after the end of a connection, questions
 	// wait for the next one. After that they fail at once.
 	reconnectWithin = 2 * time.Second
-	// silencePatience is how long a parent may send nothing, besides the patience of a question.
-	silencePatience = 10 * time.Second
+	// silenceTimeout is how long a parent may send nothing, besides the timeout of a question.
+	silenceTimeout = 10 * time.Second
 )
 
 // A Leaf asks the parent for the cache. It is a [link.Handler], and with the leaf of package
@@ -116,7 +116,7 @@ var errEnded = errors.New("the connection has ended")
 
 func (l *Leaf) askOn(ctx context.Context, s *session, q ask.Question) (ask.Answer, error) {
 	defer s.conn.Expect()()
-	silence, progress := time.NewTicker(q.Patience+silencePatience), s.conn.Progress()
+	silence, progress := time.NewTicker(q.Timeout+silenceTimeout), s.conn.Progress()
 	defer silence.Stop()
 	slots, answer := s.slots, make(chan ask.Answer, 1)
 	var err error

@@ -37,7 +37,7 @@ func noisy(name, id string, bytes int) *registry.Record {
 func (n *node) question(parent *node, name string, renews bool) (ask.Answer, time.Duration) {
 	began := time.Now()
 	a, err := n.Ask(n.t.Context(), ask.Question{Key: registry.Key{Registry: "r", Name: name}, Shape: parent.Bequeath(nil)[0].Shape,
-		Renews: renews, Patience: time.Minute})
+		Renews: renews, Timeout: time.Minute})
 	if err != nil || a.Record == nil {
 		n.t.Errorf("%s: %+v, %v", name, a, err)
 	}

@@ -135,7 +135,7 @@ func TestALeafGetsNothingThatItsTokenMayNotRead(t *testing.T) {
 
 		shape := m.Bequeath(nil)[0].Shape
 		for _, key := range []registry.Key{{Registry: "r", Name: "secret"}, {Registry: "hidden", Name: "team/web"}, {Registry: "hidden"}} {
-			if a, err := site.Ask(context.Background(), ask.Question{Key: key, Shape: shape, Patience: time.Second}); err != nil || a.Failure == nil {
+			if a, err := site.Ask(context.Background(), ask.Question{Key: key, Shape: shape, Timeout: time.Second}); err != nil || a.Failure == nil {
 				t.Errorf("a leaf that asks for %s anyway gets %+v, %v", key, a, err)
 			}
 		}
@@ -274,7 +274,7 @@ func TestALeafThatAsksTooMuchAtOnceIsDropped(t *testing.T) {
 		m := member(t, nil, polled("r", f))
 		leaf := leafOf(m)
 		for _, name := range numbered(copies.Window + 1) {
-			leaf.line.AtLeaf.Send(copies.QuestionFrame(ask.Question{Key: registry.Key{Registry: "r", Name: name}, Shape: m.Bequeath(nil)[0].Shape, Patience: time.Minute}))
+			leaf.line.AtLeaf.Send(copies.QuestionFrame(ask.Question{Key: registry.Key{Registry: "r", Name: name}, Shape: m.Bequeath(nil)[0].Shape, Timeout: time.Minute}))
 		}
 		pass(3 * oneWay)
 		if err := context.Cause(leaf.line.AtParent.Context()); !errors.Is(err, copies.ErrTooMany) {

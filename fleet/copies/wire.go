@@ -97,7 +97,7 @@ func appendQuestion(b []byte, q *question) []byte {
 	if q.Through != "" {
 		b = wire.AppendText(b, q.Through)
 	}
-	return appendTimes(binary.AppendUvarint(b, q.Have), cmp.Or(q.Since, q.Batch), q.Patience)
+	return appendTimes(binary.AppendUvarint(b, q.Have), cmp.Or(q.Since, q.Batch), q.Timeout)
 }
 
 // longestLabel bounds the name of a registry and a shape.
@@ -118,7 +118,7 @@ func parseQuestions(body []byte) (sent time.Duration, list []question, err error
 		if flags&flagThrough != 0 {
 			q.Through = r.Text(registry.MaxKeyName)
 		}
-		q.Have, q.Since, q.Patience = r.Uvarint(), readTime(&r), readTime(&r)
+		q.Have, q.Since, q.Timeout = r.Uvarint(), readTime(&r), readTime(&r)
 		if flags&flagSince == 0 {
 			q.Since, q.Batch = 0, q.Since
 		}

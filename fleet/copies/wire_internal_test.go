@@ -13,7 +13,7 @@ import (
 var web = registry.Key{Registry: "r", Name: "web"}
 
 func FuzzQuestions(f *testing.F) {
-	f.Add(QuestionFrame(ask.Question{Key: web, Shape: "s", Have: 7, Holds: true, Since: -time.Second, Patience: time.Second})[1:])
+	f.Add(QuestionFrame(ask.Question{Key: web, Shape: "s", Have: 7, Holds: true, Since: -time.Second, Timeout: time.Second})[1:])
 	f.Fuzz(func(t *testing.T, body []byte) {
 		if _, list, err := parseRequest(body); err == nil && len(list) != 1 {
 			t.Errorf("a request has %d questions", len(list))

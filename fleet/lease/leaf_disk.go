@@ -19,7 +19,7 @@ import (
 const (
 	saveEvery     = time.Second
 	truncateEvery = time.Minute // for the parent's records
-	writePatience = time.Minute
+	writeTimeout  = time.Minute
 	mostLater     = 64
 )
 
@@ -135,7 +135,7 @@ func (d *disk) beginWrites() {
 	w := d.writes
 	for _, write := range d.later {
 		w.Go(func() {
-			ctx, cancel := context.WithTimeout(context.Background(), writePatience)
+			ctx, cancel := context.WithTimeout(context.Background(), writeTimeout)
 			defer cancel()
 			if write(ctx) != nil {
 				w.failed.Store(true)

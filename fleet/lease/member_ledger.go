@@ -15,8 +15,8 @@ import (
 // asks for their ledgers, or else its leaves would lose everything in place of these records.
 
 const (
-	askEvery     = time.Second
-	callPatience = 10 * time.Second
+	askEvery    = time.Second
+	callTimeout = 10 * time.Second
 )
 
 func (m *Member) answerLedger() []byte {
@@ -60,7 +60,7 @@ func (m *Member) completeLedger(peer uint64) bool {
 	if !lacks {
 		return true
 	}
-	ctx, cancel := context.WithTimeout(m.ctx, callPatience)
+	ctx, cancel := context.WithTimeout(m.ctx, callTimeout)
 	defer cancel()
 	answer, err := m.cluster.Call(ctx, peer, []byte{callkind.Ledger})
 	if text, ok := bytes.CutPrefix(answer, []byte{callkind.Ledger}); ok { // an earlier release answers otherwise

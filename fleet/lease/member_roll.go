@@ -21,7 +21,7 @@ const (
 	// returns so much too late at most. They answer at once, and keep nothing for it.
 	pollShare               = 8
 	pollSoonest, pollLatest = 2 * time.Millisecond, time.Second
-	pollPatience            = time.Second
+	pollTimeout             = time.Second
 	// absentAfter is the silence after which a member is not asked, because it may hang.
 	absentAfter = 4 * time.Second
 
@@ -176,7 +176,7 @@ func (w *rollWait) ask(ctx context.Context, peers []duty.Peer) map[uint64]*rollA
 	if own == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, min(pollPatience, w.ends-w.now()))
+	ctx, cancel := context.WithTimeout(ctx, min(pollTimeout, w.ends-w.now()))
 	defer cancel()
 	theirs := make([]*rollAnswer, len(peers))
 	var wg sync.WaitGroup

@@ -36,7 +36,7 @@ var (
 const MaxDepth = 4
 
 const (
-	patience    = 10 * time.Second // for each step of a greeting, which takes one or two round trips
+	stepTimeout = 10 * time.Second // for each step of a greeting, which takes one or two round trips
 	maxGreeting = 256 << 10        // bytes, mostly for the rules of tokens
 	maxHello    = 32 << 10
 )

@@ -41,7 +41,7 @@ func (o *offer) open() (err error) {
 	if o.client != nil {
 		return nil
 	}
-	defer time.AfterFunc(patience, func() { o.socket.Close() }).Stop()
+	defer time.AfterFunc(stepTimeout, func() { o.socket.Close() }).Stop()
 	if _, err := o.conn.Write([]byte{0}); err != nil {
 		return explain(err, o.target)
 	}
@@ -115,7 +115,7 @@ func (l *Leaf) dial(ctx context.Context, options ParentOptions, t target, scouts
 // greet sends the token only to a parent whose certificate and protocol are right.
 func (o *offer) greet(self Self, kept *successors) error {
 	defer o.conn.SetDeadline(time.Time{})
-	_ = o.conn.SetDeadline(time.Now().Add(patience)) // it fails only if the connection is closed, and then so does the rest
+	_ = o.conn.SetDeadline(time.Now().Add(stepTimeout)) // it fails only if the connection is closed, and then so does the rest
 	if err := o.conn.Handshake(); err != nil {
 		return err
 	}
@@ -124,7 +124,7 @@ func (o *offer) greet(self Self, kept *successors) error {
 	}
 	sent := time.Now()
 	defer func() { o.trip = time.Since(sent) }()
-	_ = o.conn.SetDeadline(sent.Add(patience))
+	_ = o.conn.SetDeadline(sent.Add(stepTimeout))
 	if err := writeGreeting(o.conn, kept.addTo(hello{Name: self.Name, Version: self.Version, Zone: self.Zone, Token: o.token, Minor: Minor, Process: o.process, Scouts: o.scouts})); err != nil {
 		return err
 	}

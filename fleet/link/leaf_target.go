@@ -35,7 +35,7 @@ func (o ParentOptions) ways(name string) (ways []func(context.Context) outcome) 
 }
 
 func resolve(ctx context.Context, name string) (o outcome) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	host, port, _ := net.SplitHostPort(name)
 	addrs, err := net.DefaultResolver.LookupHost(ctx, host)
@@ -67,7 +67,7 @@ type dialer func(ctx context.Context, network, address string) (net.Conn, error)
 
 // connect returns a connection on which nothing was said to the parent yet.
 func (t target) connect(ctx context.Context, dial dialer) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	if t.proxy == nil {
 		conn, err := dial(ctx, "tcp", t.address)

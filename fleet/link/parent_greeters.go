@@ -10,7 +10,7 @@ import (
 
 const (
 	maxGreeters = 512
-	dawdles     = patience / 2
+	dawdles     = stepTimeout / 2
 )
 
 // greeters are the connections that have shown no token yet. One address may be that of a balancer

@@ -86,7 +86,7 @@ func (p *Parent) Serve(raw net.Conn) {
 func (p *Parent) greet(raw *socket, from netip.Addr) bool {
 	ctx, cancel := context.WithCancel(p.ctx)
 	defer cancel()
-	late := time.AfterFunc(patience, cancel)
+	late := time.AfterFunc(stepTimeout, cancel)
 	defer late.Stop()
 	defer context.AfterFunc(ctx, func() { raw.Close() })()
 	var protocols []string
@@ -125,7 +125,7 @@ func (p *Parent) greet(raw *socket, from netip.Addr) bool {
 		p.refuse(from, &h, true, err)
 	}
 	p.greeters.leave(raw)
-	late.Reset(patience)
+	late.Reset(stepTimeout)
 	if writeGreeting(conn, w) == nil && p.awaitStream(ctx, conn, s) {
 		return true
 	}

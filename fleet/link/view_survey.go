@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	viewLimit   = 9 * time.Second // for the whole fleet, just below a client's patience; each node passes on less than it has
+	viewLimit   = 9 * time.Second // for the whole fleet, just below a client's timeout; each node passes on less than it has
 	overdue     = 4 * time.Second // a leaf that owes a report for so long is not waited for
 	askEvery    = 2 * time.Second // at most, however many look
 	askLimit    = 500 * time.Millisecond

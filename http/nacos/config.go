@@ -54,7 +54,7 @@ func (c *call) readConfig(ctx context.Context, q configRequest, ask askNacos) (*
 		return ask(ctx)
 	}
 	fetched := c.server.detach(func(ctx context.Context) (*reply, error) { return c.fetchConfig(ctx, q, key, ask) })
-	late := time.After(c.places.Proxy.patience(ctx))
+	late := time.After(c.places.Proxy.fallbackTimeout(ctx))
 	for {
 		select {
 		case <-ctx.Done():

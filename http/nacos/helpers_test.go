@@ -180,8 +180,8 @@ func (n *node) passTo(servers ...http.HandlerFunc) (all []nacos.Address) {
 	return all
 }
 
-func (n *node) passWithin(patience time.Duration, to []nacos.Address) {
-	u := nacos.NewUpstream(to, nil, outbound.Shared{}).Within(patience)
+func (n *node) passWithin(timeout time.Duration, to []nacos.Address) {
+	u := nacos.NewUpstream(to, nil, outbound.Shared{}).Within(timeout)
 	u.Registries, u.KeepFor = []string{"r"}, time.Hour
 	n.Move(&nacos.Places{Registries: n.places, Proxy: u, Proxied: "r"})
 }

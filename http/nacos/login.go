@@ -70,14 +70,14 @@ func lacksLogin(a *reply) bool {
 func (c *call) awaitLogin(path, user string) *reply {
 	u, began := c.places.Proxy, time.Now()
 	patient := !u.silent.Load() && began.After(c.lastLogin(user).End)
-	patience := u.timeout
+	timeout := u.timeout
 	if patient {
-		patience *= silentAfter
+		timeout *= silentAfter
 	}
 	select {
 	case r := <-c.server.detach(func(ctx context.Context) (*reply, error) { return c.logIn(ctx, path, user) }):
 		return r.reply
-	case <-time.After(patience):
+	case <-time.After(timeout):
 	case <-c.ctx.Done():
 	}
 	if patient && time.Since(began) >= u.timeout {

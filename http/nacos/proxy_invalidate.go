@@ -76,11 +76,11 @@ func (c *call) invalidate(w *write, began time.Time) {
 	if len(keys) == 0 {
 		return
 	}
-	patience := c.places.Proxy.timeout
+	timeout := c.places.Proxy.timeout
 	if w.released { // a client whose time runs out repeats its request, and Nacos refuses a second release
-		patience /= 2
+		timeout /= 2
 	}
-	c.await(began.Add(patience), func() { c.invalidateUntilShown(w, keys) })
+	c.await(began.Add(timeout), func() { c.invalidateUntilShown(w, keys) })
 }
 
 // await runs an invalidation, which goes on after the deadline.

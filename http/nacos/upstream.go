@@ -20,10 +20,10 @@ const (
 	// passTimeout is how long Nacos may take for a client that names no deadline.
 	passTimeout = 30 * time.Second
 
-	// clientPatience is a little less than the 3 s for which most clients wait.
-	clientPatience = 2500 * time.Millisecond
+	// clientTimeout is a little less than the 3 s for which most clients wait.
+	clientTimeout = 2500 * time.Millisecond
 
-	// silentAfter is how many times clientPatience a connection or a login may take,
+	// silentAfter is how many times clientTimeout a connection or a login may take,
 	// before Nacos counts as silent and not as slow.
 	silentAfter = 6
 )
@@ -38,7 +38,7 @@ type Upstream struct {
 	// KeepFor is the greatest age of a kept configuration.
 	KeepFor time.Duration
 
-	timeout time.Duration // clientPatience; tests change it
+	timeout time.Duration // clientTimeout; tests change it
 	web     *outbound.Pool
 	shared  outbound.Shared
 	silent  atomic.Bool  // the last connection or login got no answer in time
@@ -55,7 +55,7 @@ type Address struct {
 // NewUpstream returns a Nacos with at least one server.
 func NewUpstream(servers []Address, secure *tls.Config, shared outbound.Shared) *Upstream {
 	shared.Servers = cmp.Or(shared.Servers, outbound.NewServers(len(servers)))
-	return &Upstream{Servers: servers, TLS: secure, timeout: clientPatience, shared: shared,
+	return &Upstream{Servers: servers, TLS: secure, timeout: clientTimeout, shared: shared,
 		web: outbound.NewPool(outbound.Transport(outbound.TransportOptions{TLS: secure}))}
 }
 
@@ -76,8 +76,8 @@ func (u *Upstream) identity() string {
 	return strings.Join(all, " ")
 }
 
-// patience returns how long a client that could get a copy waits for Nacos.
-func (u *Upstream) patience(ctx context.Context) time.Duration {
+// fallbackTimeout returns how long a client that could get a copy waits for Nacos.
+func (u *Upstream) fallbackTimeout(ctx context.Context) time.Duration {
 	if deadline, ok := ctx.Deadline(); ok {
 		return min(time.Until(deadline)*5/6, 2*u.timeout)
 	}

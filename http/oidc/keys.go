@@ -18,9 +18,9 @@ import (
 )
 
 const (
-	renewEvery = 10 * time.Minute // a key that the issuer has withdrawn is valid for that long
-	retryEvery = 15 * time.Second // after a failure
-	patience   = 2 * time.Second  // how long a token with an unknown key waits for the issuer
+	renewEvery        = 10 * time.Minute // a key that the issuer has withdrawn is valid for that long
+	retryEvery        = 15 * time.Second // after a failure
+	unknownKeyTimeout = 2 * time.Second  // how long a token with an unknown key waits for the issuer
 
 	// Tokens with unknown keys make the node ask the issuer before its time. Anybody
 	// can invent such tokens, so there are few of these requests.

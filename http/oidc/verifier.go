@@ -60,7 +60,7 @@ func (v *Verifier) Close() { v.keys.close() }
 // for the issuer if the token is signed with a key that is not known yet. Numbers
 // are float64, or json.Number from 2^53 on.
 func (v *Verifier) Verify(token string) (claims map[string]any, expires time.Time, err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), unknownKeyTimeout)
 	defer cancel()
 	verified, err := v.tokens.Verify(ctx, token)
 	if err != nil {

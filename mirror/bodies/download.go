@@ -196,16 +196,16 @@ func (d *Download) Silence() time.Duration {
 }
 
 // Gather waits for a short body that comes quickly, and reports whether the download is done. It gives up
-// when the body becomes a file, and when the patience is over. With untilAlive it then
+// when the body becomes a file, and when the timeout is over. With untilAlive it then
 // waits for a further byte, so that a sender which has fallen silent fails with ctx.
-func (d *Download) Gather(ctx context.Context, patience time.Duration, untilAlive bool) (done bool, err error) {
-	b, deadline := d.body, time.Now().Add(patience)
+func (d *Download) Gather(ctx context.Context, timeout time.Duration, untilAlive bool) (done bool, err error) {
+	b, deadline := d.body, time.Now().Add(timeout)
 	wake := func() {
 		b.mu.Lock()
 		defer b.mu.Unlock()
 		b.changed.Broadcast()
 	}
-	defer time.AfterFunc(patience, wake).Stop()
+	defer time.AfterFunc(timeout, wake).Stop()
 	defer context.AfterFunc(ctx, wake)()
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -157,7 +157,7 @@ func (s *Store) evictWhile(lacksLocked func() bool) bool {
 			s.sweepFile(at, file, s.Needed)
 			s.setOrphaned(file.name(), false)
 			s.mu.Lock()
-		case (looked < leastSearched || time.Since(began) < searchPatience) && s.searchLocked():
+		case (looked < leastSearched || time.Since(began) < searchTimeout) && s.searchLocked():
 			looked++
 		default:
 			if file.tier > eviction.Extra {

@@ -14,10 +14,10 @@ import (
 )
 
 const (
-	// memoryPatience is how long a download without a file waits for memory. Fast clients give it back by then.
-	memoryPatience = time.Second
-	// spillPatience keeps a disk that hangs from holding up the senders of documents.
-	spillPatience = 2 * time.Second
+	// memoryTimeout is how long a download without a file waits for memory. Fast clients give it back by then.
+	memoryTimeout = time.Second
+	// spillTimeout keeps a disk that hangs from holding up the senders of documents.
+	spillTimeout = 2 * time.Second
 )
 
 // ErrNoMemory says that slow readers have all the memory for bodies, and that the disk cannot help.
@@ -87,7 +87,7 @@ func (s *Store) writeOut(key registry.Key, id string, document []byte) *Download
 	if err != nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), spillPatience)
+	ctx, cancel := context.WithTimeout(context.Background(), spillTimeout)
 	defer cancel()
 	if _, err := download.Wait(ctx); err != nil {
 		download.Drop()

@@ -121,8 +121,8 @@ func (s *Store) Doubt() {
 }
 
 const (
-	// A client may wait for an eviction. So one of them sweeps leastSearched files, and more only for searchPatience.
-	leastSearched, searchPatience = 64, 250 * time.Millisecond
+	// A client may wait for an eviction. So one of them sweeps leastSearched files, and more only for searchTimeout.
+	leastSearched, searchTimeout = 64, 250 * time.Millisecond
 	// Purges may never end. So all evictions together sweep for searchBurst, and then for one part in searchRest of the time.
 	searchBurst, searchRest = 10 * time.Second, 50
 )

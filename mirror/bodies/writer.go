@@ -73,7 +73,7 @@ func (w *writer) add(p []byte) error {
 		return nil
 	case w.makeRoom(size) && w.write(p):
 		return nil
-	case w.growTail(least, memoryPatience):
+	case w.growTail(least, memoryTimeout):
 		w.addInMemory(p)
 		return nil
 	}
@@ -82,7 +82,7 @@ func (w *writer) add(p []byte) error {
 }
 
 // growTail reports whether the body may be in memory at this size, and then makes room for it.
-func (w *writer) growTail(size int64, patience time.Duration) bool {
+func (w *writer) growTail(size int64, timeout time.Duration) bool {
 	most := cmp.Or(w.in.InMemory, Short)
 	switch {
 	case size > most || w.file != nil:
@@ -91,7 +91,7 @@ func (w *writer) growTail(size int64, patience time.Duration) bool {
 		return true
 	case size > Tiny:
 		size = min(max(size, int64(cap(w.tail))*3/2), most)
-		if !w.count(size, patience) {
+		if !w.count(size, timeout) {
 			return false
 		}
 	default:
@@ -104,15 +104,15 @@ func (w *writer) growTail(size int64, patience time.Duration) bool {
 }
 
 // count reports whether the budget lets the body have this many bytes.
-func (w *writer) count(size int64, patience time.Duration) bool {
+func (w *writer) count(size int64, timeout time.Duration) bool {
 	s, more := w.store, size-w.counted
 	limit := s.Memory
-	if patience == 0 { // a file has not been tried yet
+	if timeout == 0 { // a file has not been tried yet
 		limit -= s.Queued()
 	}
 	if !s.budget.take(more, limit) {
 		s.dropLingering()
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		ctx, cancel := context.WithTimeout(context.Background(), timeout)
 		defer cancel()
 		if !s.budget.await(ctx, more, limit) && !s.budget.take(more, limit) {
 			return false

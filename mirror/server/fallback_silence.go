@@ -47,7 +47,7 @@ func (s *siteSilence) confirm() {
 func (s *siteSilence) isConfirmed(length time.Duration) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return length >= silence.Patience && time.Since(s.confirmed) < length
+	return length >= silence.DefaultTimeout && time.Since(s.confirmed) < length
 }
 
 // A passWait is the wait of a request for which a copy may stand in. Its times are those of the cache.
@@ -58,23 +58,23 @@ type passWait struct {
 }
 
 // sleep returns true when the wait is over, or false if ctx ends first.
-func (w passWait) sleep(ctx context.Context, patience, usual time.Duration) bool {
+func (w passWait) sleep(ctx context.Context, timeout, usual time.Duration) bool {
 	for {
-		pause := w.meter.Next(w.now(), silence.Wait{Began: w.began, Patience: patience, Brief: silence.Brief(usual)})
+		pause := w.meter.Next(w.now(), silence.Wait{Began: w.began, Timeout: timeout, Brief: silence.Brief(usual)})
 		if pause == 0 || retry.Sleep(ctx, pause) != nil {
 			return ctx.Err() == nil
 		}
 	}
 }
 
-// watchSilence calls abort once the patience for a copy is over. stop then returns that copy.
+// watchSilence calls abort once the timeout for a copy is over. stop then returns that copy.
 func (c *conn) watchSilence(ctx context.Context, ofUser bool, abort func()) (stop func() *registry.Answer) {
 	cache := c.setup.cache
 	w := passWait{meter: cache.Silence(c.setup.Name), now: cache.Time, began: cache.Time()}
 	// An aborted request cannot show that the origin is back. If those that wait only briefly kept the
 	// silence from lapsing, an origin that has come back slower would never be heard again. So in a
 	// silence only the tries count, see [conn.sendOrTry].
-	counts := w.meter.Length(w.began) < silence.Patience
+	counts := w.meter.Length(w.began) < silence.DefaultTimeout
 	call := w.meter.Begin(w.began)
 	waiting, cancel := context.WithCancel(ctx)
 	result := make(chan *registry.Answer, 1)
@@ -112,10 +112,10 @@ func (c *conn) awaitCopy(ctx context.Context, ofUser bool, w passWait) (stale *r
 		stale = c.staleIfError(ctx, mirror.ToFallBackIfDown)
 	}
 	if stale == nil {
-		if !w.sleep(ctx, mirror.LeastPatience, 0) {
+		if !w.sleep(ctx, mirror.LeastFallbackTimeout, 0) {
 			return nil
 		}
-		if stale = c.staleIfError(ctx, mirror.ToFallBack); stale == nil || !w.sleep(ctx, mirror.Patience(stale.Record), mirror.UsualDuration(stale.Record)) {
+		if stale = c.staleIfError(ctx, mirror.ToFallBack); stale == nil || !w.sleep(ctx, mirror.FallbackTimeout(stale.Record), mirror.UsualDuration(stale.Record)) {
 			return nil
 		}
 	}

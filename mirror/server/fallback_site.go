@@ -56,7 +56,7 @@ func (c *conn) failsOnlyVisitor(stale *registry.Answer) bool {
 	if in == nil || !c.isVisit() || !c.needsOutage(stale) {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(s.base, mirror.LeastPatience)
+	ctx, cancel := context.WithTimeout(s.base, mirror.LeastFallbackTimeout)
 	defer cancel()
 	return s.meetDoor(ctx, in) == 0 && !s.stranger.FailsToo(s.digest(in.name), func() bool {
 		if !s.stranger.Allows((&publicURL{server: s, strangers: in}).unviewed()) {

@@ -13,7 +13,7 @@ import (
 // lapsing, and ends it if the origin is back but slow. So no client has to wait long again to find that out.
 func (c *conn) sendOrTry(ctx context.Context, r mirror.Passed) (*outbound.Reply, error) {
 	s, meter, now := c.server, c.setup.cache.Silence(c.setup.Name), c.setup.cache.Time
-	mayTry := r.Body == nil && ctx.Err() == nil && meter.Length(now()) >= silence.Patience
+	mayTry := r.Body == nil && ctx.Err() == nil && meter.Length(now()) >= silence.DefaultTimeout
 	if !mayTry || !s.silence.passing.CompareAndSwap(false, true) {
 		return c.sendToOrigin(ctx, r)
 	}

@@ -25,7 +25,7 @@ func TestAReadThatPassesInASilenceGoesOnAsATry(t *testing.T) {
 	meter := n.cache.Silence("api")
 	lastsAnHour := func() bool { return meter.Length(n.cache.Time()+time.Hour) > 0 }
 
-	first := meter.Begin(n.cache.Time() - silence.Patience)
+	first := meter.Begin(n.cache.Time() - silence.DefaultTimeout)
 	n.expectBody("lo", "GET /a", "Range: bytes=-2", "Accept: text/*")
 	testkit.Until(t, "its call", func() bool { return len(n.calls()) == 2 })
 	if meter.Forget(first); !lastsAnHour() {
@@ -34,6 +34,6 @@ func TestAReadThatPassesInASilenceGoesOnAsATry(t *testing.T) {
 	close(back)
 	testkit.Until(t, "the late answer ends the silence", func() bool { return !lastsAnHour() })
 
-	meter.Begin(n.cache.Time() - silence.Patience)
+	meter.Begin(n.cache.Time() - silence.DefaultTimeout)
 	n.expectBody("hello", "GET /without-a-copy", "Range: bytes=-2")
 }

@@ -143,7 +143,7 @@ func (c *conn) verifyLogin() error {
 	defer release()
 	exchange, abort := context.WithCancel(allowed)
 	defer abort()
-	defer time.AfterFunc(mirror.LeastPatience, abort).Stop()
+	defer time.AfterFunc(mirror.LeastFallbackTimeout, abort).Stop()
 	if resp, err := c.forward(exchange, c.passed()); err == nil {
 		defer resp.Body().Close()
 		if mirror.IsRefusal(resp.StatusCode) && !fails(resp) {

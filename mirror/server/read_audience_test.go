@@ -70,7 +70,7 @@ func TestWhatIsNotShareableStaysWithItsAddress(t *testing.T) {
 func TestTheOriginOrTheOperatorLetsAddressesShare(t *testing.T) {
 	for says, change := range map[string]func(*config){
 		forAnHour:     func(*config) {},
-		"X-Has: ttl":  withTTL(mirror.LeastPatience),
+		"X-Has: ttl":  withTTL(mirror.LeastFallbackTimeout),
 		"X-Has: name": func(c *config) { c.mirror.Forward = []string{"X-Forwarded-For"} },
 	} {
 		n, down := startFailing(t, answers("a", says), change, behindBalancer)

@@ -215,7 +215,7 @@ func TestAUserDoesNotWaitLongForAnOriginThatIsKnownToBeDown(t *testing.T) {
 		case r.Header["Cookie"] != nil:
 			select {
 			case <-r.Context().Done():
-			case <-time.After(mirror.LeastPatience / 2):
+			case <-time.After(mirror.LeastFallbackTimeout / 2):
 			}
 		case down.Load():
 			panic(http.ErrAbortHandler)

@@ -17,7 +17,7 @@ import (
 const fewUnsent = 128 << 10
 
 // openSender returns a sender whose client has this long, and a file of 64 MiB.
-func openSender(t *testing.T, standard bool, patience time.Duration) (*fileSender, net.Conn, *os.File) {
+func openSender(t *testing.T, standard bool, timeout time.Duration) (*fileSender, net.Conn, *os.File) {
 	check := func(err error) {
 		if t.Helper(); err != nil {
 			t.Fatal(err)
@@ -36,7 +36,7 @@ func openSender(t *testing.T, standard bool, patience time.Duration) (*fileSende
 	check(err)
 	t.Cleanup(func() { _, _, _ = client.Close(), raw.Close(), file.Close() })
 	check(file.Truncate(64 << 20))
-	check(raw.SetWriteDeadline(time.Now().Add(patience)))
+	check(raw.SetWriteDeadline(time.Now().Add(timeout)))
 	s := newFileSender(&conn{buffers: &buffers{responseHead: responseHead{out: []byte("head")}}, server: &Server{}, raw: raw, wire: raw, writeSet: time.Now().Add(never)})
 	s.swapLowWater(fewUnsent)
 	return s, client, file

@@ -120,11 +120,11 @@ func (c *conn) hasRangeSoon(h *head, key registry.Key) bool {
 		return false
 	}
 	// Download managers ask for several parts at once. If each passed, the origin would send the body twice.
-	const patience, glances = 2 * time.Second, 10
+	const timeout, glances = 2 * time.Second, 10
 	needed := partOf(&c.request, h, length).from - bodies.Short
 	for n, there := int64(1), first; there < needed; n++ {
 		c.server.batch.Yield()
-		if retry.Sleep(c.server.base, patience/glances) != nil {
+		if retry.Sleep(c.server.base, timeout/glances) != nil {
 			return false
 		}
 		if _, there = body.Progress(); (there-first)*glances < (needed-first)*n { // too slow to arrive in time

@@ -87,7 +87,7 @@ func (c *conn) stillHasPage() bool {
 	select {
 	case has := <-confirmed:
 		return has
-	case <-time.After(mirror.LeastPatience):
+	case <-time.After(mirror.LeastFallbackTimeout):
 		return false
 	}
 }

@@ -381,7 +381,7 @@ func TestOnlyTheFirstVisitorWaitsLongForASilentOrigin(t *testing.T) {
 	var silent atomic.Bool
 	s := startSite(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.Header["Cookie"] != nil {
-			<-time.After(mirror.LeastPatience / 2)
+			<-time.After(mirror.LeastFallbackTimeout / 2)
 		} else if silent.Load() {
 			<-t.Context().Done()
 		}

@@ -16,7 +16,7 @@ import (
 
 const (
 	// visitTimeout is how long a visit may hold up the next ones. Its fetch goes on.
-	visitTimeout = 2 * mirror.LeastPatience
+	visitTimeout = 2 * mirror.LeastFallbackTimeout
 	// reportTimeout is how long a visitor's 404 waits until the copies of its page are gone.
 	reportTimeout = time.Second
 )

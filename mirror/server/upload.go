@@ -14,7 +14,7 @@ import (
 	"github.com/edgecache/edgecache/mirror"
 )
 
-// uploadStep is how much of a body must come within [upload.patience]. Time in which the
+// uploadStep is how much of a body must come within [upload.timeout]. Time in which the
 // origin takes nothing does not count.
 const uploadStep = 64 << 10
 
@@ -26,8 +26,8 @@ const uploadBuffers = 64 << 10
 type upload struct {
 	conn     *conn
 	most     int64
-	patience time.Duration
-	limit    string      // the key that sets patience
+	timeout  time.Duration
+	limit    string      // the key that sets timeout
 	whole    atomic.Bool // it was read to its end, so what follows is the next request
 	detached atomic.Bool
 	failure  atomic.Pointer[refusal]
@@ -45,9 +45,9 @@ type upload struct {
 }
 
 func newUpload(c *conn, most int64) *upload {
-	u := &upload{conn: c, most: most, left: c.request.length, patience: c.limits.Read, limit: "http.limits.read"}
-	if c.setup.visitorsPause > u.patience {
-		u.patience, u.limit = c.setup.visitorsPause, "the mirror's timeout"
+	u := &upload{conn: c, most: most, left: c.request.length, timeout: c.limits.Read, limit: "http.limits.read"}
+	if c.setup.visitorsPause > u.timeout {
+		u.timeout, u.limit = c.setup.visitorsPause, "the mirror's timeout"
 	}
 	if mirror.IsPush(c.request.fields) {
 		u.push = []byte{}
@@ -88,7 +88,7 @@ func (u *upload) Read(b []byte) (int, error) {
 		return 0, errDetached
 	}
 	began := time.Now()
-	u.conn.readUntil(began.Add(u.patience - u.waited))
+	u.conn.readUntil(began.Add(u.timeout - u.waited))
 	if u.detached.Load() { // the line above may have undone the deadline of detach
 		return 0, errDetached
 	}
@@ -104,7 +104,7 @@ func (u *upload) Read(b []byte) (int, error) {
 	if u.push != nil && len(u.push) < mirror.PushHead {
 		u.push = append(u.push, b[:n]...)
 	}
-	if u.step += n; u.step >= uploadStep || u.waited >= u.patience { // a stream gets more time while others have their turns
+	if u.step += n; u.step >= uploadStep || u.waited >= u.timeout { // a stream gets more time while others have their turns
 		u.step, u.waited = 0, 0
 	}
 	if err == nil || err == io.EOF {
@@ -113,7 +113,7 @@ func (u *upload) Read(b []byte) (int, error) {
 	}
 	failure, ok := errors.AsType[*refusal](err)
 	if errors.Is(err, os.ErrDeadlineExceeded) {
-		failure = refuse(http.StatusRequestTimeout, "less than 64KiB of the body came within the %s of %s", u.patience, u.limit)
+		failure = refuse(http.StatusRequestTimeout, "less than 64KiB of the body came within the %s of %s", u.timeout, u.limit)
 	} else if !ok {
 		failure = malformed("the body ends too early, or its chunks are not HTTP/1.1")
 	}

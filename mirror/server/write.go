@@ -44,8 +44,8 @@ func (c *conn) write() error {
 	// would come too early.
 	ctx, cancel := context.WithCancel(c.server.base)
 	defer cancel()
-	patience := c.setup.Timeout
-	stop := context.AfterFunc(allowed, func() { time.AfterFunc(patience, cancel) })
+	timeout := c.setup.Timeout
+	stop := context.AfterFunc(allowed, func() { time.AfterFunc(timeout, cancel) })
 	reply, err := c.forward(ctx, request)
 	stop()
 	if err != nil {

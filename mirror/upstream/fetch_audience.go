@@ -16,8 +16,8 @@ import (
 // A response that is not shareable gets a wider audience only by a fact. This file finds those facts: that
 // the response is older than its request, that it comes a second time, and that an outsider gets it too.
 
-// outsiderPatience bounds how long a client waits for the outsider's answer.
-const outsiderPatience = 2 * time.Second
+// outsiderTimeout bounds how long a client waits for the outsider's answer.
+const outsiderTimeout = 2 * time.Second
 
 // predates reports whether a response was last modified before its request was sent. Both dates are by the
 // origin's clock, and have whole seconds.
@@ -97,7 +97,7 @@ func (f *fetch) askAsOutsider(ctx context.Context, own *http.Response, confirmed
 		h.Set("If-Modified-Since", modified)
 	}
 	r.Fields = f.fields(h).AsOutsiders()
-	ctx, cancel := context.WithTimeout(ctx, outsiderPatience)
+	ctx, cancel := context.WithTimeout(ctx, outsiderTimeout)
 	defer cancel()
 	theirs, _, err := f.source.read(ctx, r)
 	if err != nil {

@@ -81,14 +81,14 @@ func (f *fetch) incoming(store *bodies.Store, resp *http.Response, fresh bool) b
 // gather returns a short body that comes quickly, or nil for one that the cache must follow. A body whose
 // end nothing marks gets no record until it has proved whole, or other nodes would keep what may be a half.
 func (f *fetch) gather(ctx context.Context, download *bodies.Download, unframed bool) ([]byte, error) {
-	patience := gathering
+	timeout := gathering
 	switch {
 	case f.bodies == nil:
-		patience = f.options.Timeout
+		timeout = f.options.Timeout
 	case f.held != nil || unframed:
-		patience = longGathering
+		timeout = longGathering
 	}
-	switch done, err := download.Gather(ctx, patience, f.held != nil); {
+	switch done, err := download.Gather(ctx, timeout, f.held != nil); {
 	case done:
 		return download.Wait(context.WithoutCancel(ctx))
 	case err == nil && unframed:

@@ -19,14 +19,14 @@ import (
 // servers sends requests to whichever server of the origin works. Requests are made for the first
 // base, and responses seem to come from it, so no entry depends on the server that answered.
 type servers struct {
-	list     *outbound.Servers
-	bases    []*url.URL            // of the key `address`; a service has one, which no instance need have
-	equals   []outbound.Candidate  // the server of each base; nil for a service
-	service  *service              // nil: the origin is none
-	auth     *authentication.Login // nil: none
-	patience time.Duration         // the silence after which a read also goes to the next server
-	fetches  bool                  // no request is a long poll
-	repeats  bool                  // each request is a read, and has getBody if it has a body
+	list    *outbound.Servers
+	bases   []*url.URL            // of the key `address`; a service has one, which no instance need have
+	equals  []outbound.Candidate  // the server of each base; nil for a service
+	service *service              // nil: the origin is none
+	auth    *authentication.Login // nil: none
+	timeout time.Duration         // the silence after which a read also goes to the next server
+	fetches bool                  // no request is a long poll
+	repeats bool                  // each request is a read, and has getBody if it has a body
 }
 
 // openServers returns the transport to the origin, for useServers.
@@ -56,7 +56,7 @@ func (s *Source) openServers(bases []*url.URL, config *tls.Config, transport htt
 
 // useServers sets the transports of s. A read that passes may be a long poll, so each server gets the whole time.
 func (s *Source) useServers(origin servers) {
-	origin.patience = s.options.Timeout
+	origin.timeout = s.options.Timeout
 	s.passes, s.reads, s.queries = &origin, origin.forFetches(false), origin.forFetches(true)
 }
 
@@ -66,7 +66,7 @@ func (s servers) forFetches(repeats bool) *servers {
 	if s.service != nil || s.list.Balanced() && sharing > outbound.MostReached {
 		sharing = outbound.MostReached
 	}
-	s.patience, s.fetches, s.repeats = s.patience/time.Duration(sharing), true, repeats
+	s.timeout, s.fetches, s.repeats = s.timeout/time.Duration(sharing), true, repeats
 	return &s
 }
 
@@ -87,7 +87,7 @@ func (s *servers) send(req *request) (resp response, err error) {
 	case req.isPlainRead() && s.service != nil && asksForFile(req):
 		resp.Reply, err = s.readFile(ctx, attempt)
 	case req.isPlainRead() || s.repeats:
-		resp.Reply, err = s.route(ctx).Read(ctx, 0, s.patience, attempt)
+		resp.Reply, err = s.route(ctx).Read(ctx, 0, s.timeout, attempt)
 	default:
 		resp.Reply, err = s.route(ctx).Write(ctx, attempt)
 	}

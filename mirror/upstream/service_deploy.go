@@ -63,7 +63,7 @@ func (s *servers) readFile(ctx context.Context, send outbound.SendTo) (*outbound
 		}
 		return resp, err
 	}
-	first, err := s.route(ctx).Read(ctx, 0, s.patience, noting)
+	first, err := s.route(ctx).Read(ctx, 0, s.timeout, noting)
 	if err != nil || first.StatusCode != http.StatusNotFound {
 		return first, err
 	}
@@ -71,7 +71,7 @@ func (s *servers) readFile(ctx context.Context, send outbound.SendTo) (*outbound
 	limit := time.AfterFunc(s.service.timeout/secondAskShare, giveUp)
 	defer limit.Stop()
 	for asked := []*outbound.Server{lacks.Load()}; len(asked) < outbound.MostReached; asked = append(asked, lacks.Load()) {
-		resp, err := s.list.Balance(s.service.unlike(asked, s.service.senderIn(ctx))).Read(ctx, 0, s.patience, noting)
+		resp, err := s.list.Balance(s.service.unlike(asked, s.service.senderIn(ctx))).Read(ctx, 0, s.timeout, noting)
 		if err != nil {
 			break
 		}

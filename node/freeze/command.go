@@ -206,8 +206,8 @@ func (k *Keeper) gather(ctx context.Context, scope registry.FreezeScope, at time
 	}()
 	began := time.Now()
 	own, since, err := k.own(scope, at)
-	patience := time.AfterFunc(gatherWithin+10*time.Since(began), cancel)
-	defer patience.Stop()
+	timeout := time.AfterFunc(gatherWithin+10*time.Since(began), cancel)
+	defer timeout.Stop()
 	lists, reaches := [][]*registry.Entry{own}, err == nil && since.IsZero()
 	for _, got := range <-replies {
 		var theirs []*registry.Entry

@@ -17,8 +17,8 @@ const (
 
 	heartbeatsKept = 32
 	// leastRenewal is more than a lease creeps forward by delays that vary.
-	leastRenewal = time.Second / 4
-	mostPatience = 3 // doublings
+	leastRenewal  = time.Second / 4
+	mostDoublings = 3
 )
 
 type heartbeats struct {
@@ -118,6 +118,6 @@ func (l *Leaf) Tick(now time.Duration) {
 // nothing and the lease is about to end. If that does not help, it takes longer each time.
 func (l *Leaf) Starves(now time.Duration) bool {
 	lease := cmp.Or(l.standing.Lease, DefaultLease)
-	patience := (max(lease/2, 3*time.Second) + l.heartbeats.far()) << min(max(l.heartbeats.fruitless-1, 0), mostPatience)
-	return l.wire != nil && now-l.heartbeats.renewedAt > patience && l.standing.Until-now < lease/4
+	timeout := (max(lease/2, 3*time.Second) + l.heartbeats.far()) << min(max(l.heartbeats.fruitless-1, 0), mostDoublings)
+	return l.wire != nil && now-l.heartbeats.renewedAt > timeout && l.standing.Until-now < lease/4
 }

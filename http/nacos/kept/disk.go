@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// diskPatience is how long a change waits for the disk. Clients of Nacos give up after 3 s.
-	diskPatience = 300 * time.Millisecond
+	// diskTimeout is how long a change waits for the disk. Clients of Nacos give up after 3 s.
+	diskTimeout = 300 * time.Millisecond
 
 	expireEvery = time.Minute
 
@@ -47,7 +47,7 @@ func (s *Store) change(edit func()) {
 		if err := s.flush(); err != nil {
 			s.log.Warn(unsaved, "err", err)
 		}
-	case <-time.After(diskPatience):
+	case <-time.After(diskTimeout):
 	}
 }
 

@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// Patience is the wait for an upstream that is not known to be slow.
-	Patience = 5 * time.Second
+	// DefaultTimeout is the wait for an upstream that is not known to be slow.
+	DefaultTimeout = 5 * time.Second
 	// Noticeable is how long a call must have waited to count against the upstream after it has ended.
 	// It is below a second, at which impatient clients give up.
 	Noticeable = 900 * time.Millisecond
@@ -136,16 +136,16 @@ func Brief(usual time.Duration) time.Duration { return max(1500*time.Millisecond
 
 // A Wait is that of somebody who has something else to turn to.
 type Wait struct {
-	Began    time.Duration
-	Patience time.Duration // it ends when it has lasted so long, or the silence has
-	Brief    time.Duration // but no silence ends it sooner than this, see [Brief]
+	Began   time.Duration
+	Timeout time.Duration // it ends when it has lasted so long, or the silence has
+	Brief   time.Duration // but no silence ends it sooner than this, see [Brief]
 }
 
 // Next returns how long to sleep before asking again, or 0 if the wait is over.
 func (m *Meter) Next(now time.Duration, w Wait) time.Duration {
 	waited := now - w.Began
-	if least := min(w.Brief, w.Patience); waited < least {
+	if least := min(w.Brief, w.Timeout); waited < least {
 		return least - waited
 	}
-	return min(max(w.Patience-max(waited, m.Length(now)), 0), Recheck)
+	return min(max(w.Timeout-max(waited, m.Length(now)), 0), Recheck)
 }

@@ -8,7 +8,7 @@ import (
 )
 
 func TestAWaitCountsFromTheStartOfTheSilence(t *testing.T) {
-	const s, now, brief, whole = time.Second, 100 * time.Second, 1500 * time.Millisecond, silence.Patience
+	const s, now, brief, whole = time.Second, 100 * time.Second, 1500 * time.Millisecond, silence.DefaultTimeout
 	type meter = *silence.Meter
 	inVain := func(m meter, from, to time.Duration) { m.Unanswered(now+to, m.Begin(now+from)) }
 	for _, row := range []struct {
@@ -36,7 +36,7 @@ func TestAWaitCountsFromTheStartOfTheSilence(t *testing.T) {
 	} {
 		var m silence.Meter
 		row.before(&m)
-		w, end := silence.Wait{Began: m.Begin(now).Began, Patience: whole, Brief: silence.Brief(m.Usual())}, now
+		w, end := silence.Wait{Began: m.Begin(now).Began, Timeout: whole, Brief: silence.Brief(m.Usual())}, now
 		for m.Next(end, w) > 0 {
 			end += m.Next(end, w)
 		}

@@ -21,18 +21,18 @@ var ErrNoBody = errors.New("the parent does not have the body")
 // A Question asks for the entry of a key, or for the list of a registry if it has no name.
 type Question struct {
 	registry.Key
-	Shape    string        // of the registry, as the parent has described it
-	Have     uint64        // a digest of the record or list that the leaf has; 0: none
-	Holds    bool          // the leaf has something to serve meanwhile, so it gains nothing from a stale answer
-	Renews   bool          // no client waits
-	Warms    bool          // the leaf only keeps the name warm, so it is not in use; Renews is set too
-	Spare    bool          // with Warms: the parent's spare copy will do, however old it is; without one the answer is Busy
-	AnyKey   bool          // the leaf can read the names of any keys
-	Writes   bool          // the leaf may write to the registry; it is not sent
-	Proof    bool          // lookups on the leaf rely on the list to prove absences
-	Since    time.Duration // the registry must have confirmed the answer since then; 0: any will do
-	Patience time.Duration // how long the parent may take
-	Headers  string        // those of the request to a mirror that the name lacks; "": none
+	Shape   string        // of the registry, as the parent has described it
+	Have    uint64        // a digest of the record or list that the leaf has; 0: none
+	Holds   bool          // the leaf has something to serve meanwhile, so it gains nothing from a stale answer
+	Renews  bool          // no client waits
+	Warms   bool          // the leaf only keeps the name warm, so it is not in use; Renews is set too
+	Spare   bool          // with Warms: the parent's spare copy will do, however old it is; without one the answer is Busy
+	AnyKey  bool          // the leaf can read the names of any keys
+	Writes  bool          // the leaf may write to the registry; it is not sent
+	Proof   bool          // lookups on the leaf rely on the list to prove absences
+	Since   time.Duration // the registry must have confirmed the answer since then; 0: any will do
+	Timeout time.Duration // how long the parent may take
+	Headers string        // those of the request to a mirror that the name lacks; "": none
 
 	// Batch is when the leaf began to want many names, of which this is one. The parent may then answer
 	// from a download of all names that is no older. It is 0 for a single name, and counts only without Since.

@@ -44,7 +44,7 @@ func (r Route) hedgeIn(server *Server, began, patience time.Duration) time.Durat
 	if !r.prompt || usual == 0 {
 		return left
 	}
-	pause := server.silence.Next(now, silence.Wait{Began: began, Patience: max(silence.Patience, 2*usual), Brief: silence.Brief(usual)})
+	pause := server.silence.Next(now, silence.Wait{Began: began, Timeout: max(silence.DefaultTimeout, 2*usual), Brief: silence.Brief(usual)})
 	if pause == 0 {
 		before := server.silence.Length(now) - (now - began) // negative if the server has answered another since
 		if before >= silence.Noticeable || before > -silence.Noticeable && r.servers.isLeft(server) {

@@ -9,7 +9,7 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-func TestPatienceFollowsTheLastWholeResponseAndTheLast304(t *testing.T) {
+func TestTheFallbackTimeoutFollowsTheLastWholeResponseAndTheLast304(t *testing.T) {
 	var rec *registry.Record
 	for i, step := range []struct {
 		whole      bool
@@ -19,7 +19,7 @@ func TestPatienceFollowsTheLastWholeResponseAndTheLast304(t *testing.T) {
 		header := http.Header{}
 		mirror.MarkSlow(header, step.took*time.Second, rec, !step.whole)
 		rec = options(nil).NewRecord("a#", 200, header, nil, 0)
-		if got := mirror.Patience(rec); got != step.want*time.Second {
+		if got := mirror.FallbackTimeout(rec); got != step.want*time.Second {
 			t.Errorf("step %d: %s, want %d s", i, got, step.want)
 		}
 	}

@@ -12,17 +12,17 @@ import (
 )
 
 const (
-	// LeastPatience is how long a client waits for the head of a response although there is a copy.
+	// LeastFallbackTimeout is how long a client waits for the head of a response although there is a copy.
 	// That leaves time for several requests within the 15 s after which pip and Docker give up.
-	LeastPatience = silence.Patience
-	// patienceFactor is how many times slower than before a URL may be.
-	patienceFactor = 4
+	LeastFallbackTimeout = silence.DefaultTimeout
+	// slowdownFactor is how many times slower than before a URL may be.
+	slowdownFactor = 4
 	// firstAtMost bounds the time of a first fetch, so that its copy comes within those 15 s.
 	firstAtMost = 3 * time.Second
 )
 
 // MarkSlow notes in the header for [Options.NewRecord] how long the origin has taken, if that matters
-// for [Patience]. In the record, the time outlasts a restart and reaches other nodes.
+// for [FallbackTimeout]. In the record, the time outlasts a restart and reaches other nodes.
 //
 // held is the former record, or nil. If a 304 has confirmed it, its own time stays, because the next
 // whole response may be as slow as the last. A fetch that has hung through an outage says nothing about
@@ -40,14 +40,14 @@ func MarkSlow(header http.Header, took time.Duration, held *registry.Record, con
 		}
 		key = took304Key
 	}
-	if patienceFactor*took > LeastPatience {
+	if slowdownFactor*took > LeastFallbackTimeout {
 		header[key] = []string{strconv.Itoa(int((took + time.Second - 1) / time.Second))}
 	}
 }
 
-// Patience returns how long a client waits for the origin before it gets this copy.
-func Patience(rec *registry.Record) time.Duration {
-	return max(LeastPatience, patienceFactor*UsualDuration(rec))
+// FallbackTimeout returns how long a client waits for the origin before it gets this copy.
+func FallbackTimeout(rec *registry.Record) time.Duration {
+	return max(LeastFallbackTimeout, slowdownFactor*UsualDuration(rec))
 }
 
 // UsualDuration returns how long the origin takes for the URL of a copy, or 0 if that is not slow.
@@ -77,7 +77,7 @@ func AsSlowAs(rec, later *registry.Record) *registry.Record {
 // know it takes it for the provenance, which a later line replaces.
 const silenceLine = ":silent\n"
 
-// WithSilence adds to the result of [Relayed] that the origin has been silent for [LeastPatience].
+// WithSilence adds to the result of [Relayed] that the origin has been silent for [LeastFallbackTimeout].
 func WithSilence(relayed string) string {
 	if relayed == "" { // the line alone would make a ticket
 		return ""
