@@ -152,7 +152,7 @@ func (u *uplink) received(c *Conn, frame []byte) {
 	case kindAsk:
 		u.report(kindAnswer)
 	case kindQuery:
-		if below := u.leaf.below.Load(); below != nil && len(body) >= 8 && u.questions.Load() < mostSurveys {
+		if below := u.leaf.below.Load(); below != nil && len(body) >= 8 && u.questions.Load() < mostFanOuts {
 			u.questions.Add(1)
 			u.helpers.Go(func() {
 				defer u.questions.Add(-1)

@@ -82,7 +82,7 @@ type Parent struct {
 	handover     handover
 	greeters     greeters
 	refusals     refusals
-	surveys      surveys
+	fanOuts      fanOuts
 	book         roster.Book
 	copies       bookCopies
 	saving       sync.Mutex // held while the book is written; protects the field below

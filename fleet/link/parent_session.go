@@ -331,6 +331,6 @@ func (p *Parent) received(s *session, frame []byte) {
 	case kindToken:
 		p.switchToken(s, frame[1:])
 	case kindPage:
-		p.surveys.deliver(s, frame[1:])
+		p.fanOuts.deliver(s, frame[1:])
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-func TestASurveyWaitsForASiteThatIsFarAwayButOnlyOnceForOneThatHangs(t *testing.T) {
+func TestAFanOutWaitsForASiteThatIsFarAwayButOnlyOnceForOneThatHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := Pipe(PipeOptions{Parent: Split{}, Leaf: Split{}})
 		defer l.Close()
@@ -21,14 +21,14 @@ func TestASurveyWaitsForASiteThatIsFarAwayButOnlyOnceForOneThatHangs(t *testing.
 		expect := func(want string) {
 			t.Helper()
 			began := time.Now()
-			got := p.survey(t.Context(), question{registry.FleetQuery{Limit: 9}, viewLimit})
+			got := p.fanOut(t.Context(), question{registry.FleetQuery{Limit: 9}, viewLimit})
 			if got := fmt.Sprint(time.Since(began), got.Totals.Leaves, got.Totals.Problems, got.Missing); got != want {
 				t.Errorf("got %s, want %s", got, want)
 			}
 		}
 		time.AfterFunc(2500*time.Millisecond, site.settle)
 		time.AfterFunc(5*time.Second, func() {
-			p.surveys.deliver(site, withJSON(binary.BigEndian.AppendUint64(nil, 1), page{Totals: registry.FleetTotals{Leaves: 3}}))
+			p.fanOuts.deliver(site, withJSON(binary.BigEndian.AppendUint64(nil, 1), page{Totals: registry.FleetTotals{Leaves: 3}}))
 		})
 		expect("5s 4 0 []")
 		expect("4.5s 1 1 [site]")

@@ -20,7 +20,7 @@ const (
 	overdue     = 4 * time.Second // a leaf that owes a report for so long is not waited for
 	askEvery    = 2 * time.Second // at most, however many look
 	askLimit    = 500 * time.Millisecond
-	mostSurveys = 16
+	mostFanOuts = 16
 	maxReport   = 24 << 10
 )
 
@@ -77,8 +77,8 @@ func (s *session) settle() {
 	}
 }
 
-// A survey is a query that waits for the pages of the leaves that are parents.
-type survey struct {
+// A fanOut is a query that waits for the pages of the leaves that are parents.
+type fanOut struct {
 	query   *registry.FleetQuery
 	page    page
 	waiting map[*session]struct{}
@@ -86,17 +86,17 @@ type survey struct {
 	done    chan struct{}
 }
 
-// surveys are what a parent has under way while somebody looks at the fleet.
-type surveys struct {
-	mu      sync.Mutex // protects the fields below, and each survey in running
+// fanOuts are what a parent has under way while somebody looks at the fleet.
+type fanOuts struct {
+	mu      sync.Mutex // protects the fields below, and each query in running
 	round   *round
 	number  uint64
-	running map[uint64]*survey
+	running map[uint64]*fanOut
 }
 
 // refresh has the leaves report, unless they have just done so. A leaf that still owes
 // a report is not asked again.
-func (ss *surveys) refresh(ctx context.Context, leaves []*session) {
+func (ss *fanOuts) refresh(ctx context.Context, leaves []*session) {
 	ss.mu.Lock()
 	r := ss.round
 	if r == nil || time.Since(r.began) >= askEvery {
@@ -122,8 +122,8 @@ func (ss *surveys) refresh(ctx context.Context, leaves []*session) {
 }
 
 // ask passes a question on to those leaves that are parents, and waits for their pages.
-func (ss *surveys) ask(ctx context.Context, q question, leaves []*session) *survey {
-	v := &survey{query: &q.Query, waiting: map[*session]struct{}{}, below: map[*session]*registry.FleetTotals{}, done: make(chan struct{})}
+func (ss *fanOuts) ask(ctx context.Context, q question, leaves []*session) *fanOut {
+	v := &fanOut{query: &q.Query, waiting: map[*session]struct{}{}, below: map[*session]*registry.FleetTotals{}, done: make(chan struct{})}
 	for _, s := range leaves {
 		if s.said.Load().IsParent {
 			v.waiting[s] = struct{}{}
@@ -131,11 +131,11 @@ func (ss *surveys) ask(ctx context.Context, q question, leaves []*session) *surv
 	}
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
-	if len(v.waiting) == 0 || len(ss.running) >= mostSurveys {
+	if len(v.waiting) == 0 || len(ss.running) >= mostFanOuts {
 		return v
 	}
 	if ss.number++; ss.running == nil {
-		ss.running = map[uint64]*survey{}
+		ss.running = map[uint64]*fanOut{}
 	}
 	number := ss.number
 	ss.running[number] = v
@@ -158,7 +158,7 @@ func (ss *surveys) ask(ctx context.Context, q question, leaves []*session) *surv
 }
 
 // mayGrow reports whether a page is still worth waiting for.
-func (v *survey) mayGrow() bool {
+func (v *fanOut) mayGrow() bool {
 	for s := range v.waiting {
 		if s.conn.Context().Err() == nil && !s.isSilent() {
 			return true
@@ -169,7 +169,7 @@ func (v *survey) mayGrow() bool {
 
 // deliver takes the page of a leaf, if somebody waits for it. Pages are decoded one
 // at a time, because one may take many times its length in memory.
-func (ss *surveys) deliver(s *session, body []byte) {
+func (ss *fanOuts) deliver(s *session, body []byte) {
 	if len(body) < 8 {
 		return
 	}
@@ -193,15 +193,15 @@ func (ss *surveys) deliver(s *session, body []byte) {
 	}
 }
 
-// survey returns the page of the leaves below this node.
-func (p *Parent) survey(ctx context.Context, q question) *page {
+// fanOut returns the page of the leaves below this node.
+func (p *Parent) fanOut(ctx context.Context, q question) *page {
 	q.Query.Limit = max(within(q.Query.Limit, registry.MostFleetRows), 1)
 	ctx, cancel := context.WithTimeout(ctx, min(q.Within, viewLimit))
 	defer cancel()
 	leaves := p.connected()
 	var refreshed sync.WaitGroup
-	refreshed.Go(func() { p.surveys.refresh(ctx, leaves) })
-	v := p.surveys.ask(ctx, question{q.Query, q.Within * 3 / 4}, leaves)
+	refreshed.Go(func() { p.fanOuts.refresh(ctx, leaves) })
+	v := p.fanOuts.ask(ctx, question{q.Query, q.Within * 3 / 4}, leaves)
 	refreshed.Wait()
 	for _, s := range leaves {
 		if _, silent := v.waiting[s]; silent {
@@ -240,7 +240,7 @@ func (s *session) row(parent string, below *registry.FleetTotals) registry.LeafS
 func (p *Parent) answerQuestion(ctx context.Context, head, text []byte) []byte {
 	var q question
 	_ = json.Unmarshal(text, &q) // what is left of it still has an answer
-	return withJSON(head, p.survey(ctx, q))
+	return withJSON(head, p.fanOut(ctx, q))
 }
 
 // View returns the leaves of the whole cluster, or on a leaf those below it. members are
@@ -251,7 +251,7 @@ func (p *Parent) View(ctx context.Context, q registry.FleetQuery, members []regi
 	answers, silent := p.askRosters(ctx, rosterCall{Absent: q.After == ""}) // it also finds the members that hang
 	all, below := &page{}, map[string]registry.FleetTotals{}
 	if !q.Absent {
-		all, below = p.surveyCluster(ctx, q, silent)
+		all, below = p.fanOutToMembers(ctx, q, silent)
 	}
 	for _, m := range silent {
 		all.miss(m.Name)
@@ -266,8 +266,8 @@ func (p *Parent) View(ctx context.Context, q registry.FleetQuery, members []regi
 	return fleet
 }
 
-// surveyCluster returns a page of the connected leaves, and the totals below each member. It does not ask the silent ones.
-func (p *Parent) surveyCluster(ctx context.Context, q registry.FleetQuery, silent []duty.Peer) (all *page, below map[string]registry.FleetTotals) {
+// fanOutToMembers returns a page of the connected leaves, and the totals below each member. It does not ask the silent ones.
+func (p *Parent) fanOutToMembers(ctx context.Context, q registry.FleetQuery, silent []duty.Peer) (all *page, below map[string]registry.FleetTotals) {
 	ctx, cancel := context.WithTimeout(ctx, viewLimit)
 	defer cancel()
 	var (
@@ -292,7 +292,7 @@ func (p *Parent) surveyCluster(ctx context.Context, q registry.FleetQuery, silen
 			}
 		}
 	}
-	take(p.setup.Name, p.survey(ctx, down))
+	take(p.setup.Name, p.fanOut(ctx, down))
 	asked.Wait()
 	all.trim(&q)
 	all.sortPlugins()
