@@ -38,14 +38,14 @@ func (o *Options) LinkedFile(target string) (LinkedFile, bool) {
 func (o *Options) MayLeaveBase(target, file string) bool {
 	hasBase := strings.Count(cmp.Or(o.ParentAddress, o.Address), "/") > len("//")
 	isPackage := CheckTarget(file) == nil && (IsPackage(packageOf(file)) || isCrate(file))
-	return hasBase && !o.Lends() && isPackage && o.ContentOf(target) == ContentFile
+	return hasBase && !o.Authenticates() && isPackage && o.ContentOf(target) == ContentFile
 }
 
 // IsBeyondLogin reports whether the node logs in to the host of a URL, but only for other paths.
 func (o *Options) IsBeyondLogin(u *url.URL) bool {
 	x := o.newIndex("/")
 	_, served := x.pathOf(destination{url: u})
-	return o.Lends() && x.isAtOrigin(u) && !served
+	return o.Authenticates() && x.isAtOrigin(u) && !served
 }
 
 // packageOf takes off the endings that pip and Helm add to a link, to get a file that describes the package.

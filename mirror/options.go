@@ -102,8 +102,8 @@ type Options struct {
 	Earlier []string `yaml:"-"`
 	// Guarded is set on a leaf whose parent has [Options.OwnCredential].
 	Guarded bool `yaml:"-"`
-	// ParentLends is, on a leaf, [Options.Lends] of its parent.
-	ParentLends bool `yaml:"-"`
+	// ParentAuthenticates is, on a leaf, [Options.Authenticates] of its parent.
+	ParentAuthenticates bool `yaml:"-"`
 	// ParentSeparates is set on a leaf whose parent has [CredentialsSeparate].
 	ParentSeparates bool `yaml:"-"`
 	// Replaced has the canonical names in Headers. WithDefaults computes it, unless a leaf

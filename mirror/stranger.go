@@ -40,7 +40,7 @@ var (
 
 // HasStranger reports whether the mirror keeps a stranger's copies. Whom the origin trusts is no stranger.
 func (o *Options) HasStranger() bool {
-	return o.FetchAsStranger && o.Website && !o.Strict && !o.Lends()
+	return o.FetchAsStranger && o.Website && !o.Strict && !o.Authenticates()
 }
 
 // AppendStranger appends the headers with which a stranger asks for the URL of a visitor's request. ok is false if a handler

@@ -12,21 +12,21 @@ import (
 // A mirror's defaults guard a private API against web pages. With Options.Website, its clients are the
 // browsers of strangers, and the origin is an application that expects a reverse proxy in front of it.
 
-// Lends reports whether the origin trusts the node, by a secret or a certificate.
-func (o *Options) Lends() bool {
-	return o.OwnCredential() || o.hasSecretHeader() || o.TLS.Cert != "" || o.ParentLends
+// Authenticates reports whether the origin trusts the node, by a secret or a certificate.
+func (o *Options) Authenticates() bool {
+	return o.OwnCredential() || o.hasSecretHeader() || o.TLS.Cert != "" || o.ParentAuthenticates
 }
 
 // IsVisitorsLimit reports whether a status only tells one visitor to slow down. If the origin
 // trusts the node, all visitors may have one quota.
 func (o *Options) IsVisitorsLimit(status int) bool {
-	return status == http.StatusTooManyRequests && o.Website && !o.Lends()
+	return status == http.StatusTooManyRequests && o.Website && !o.Authenticates()
 }
 
 // AdmitsAnyPage reports whether the origin judges the links and forms of other sites. It cannot do that
 // if their requests get a right at the node, of which it does not know.
 func (o *Options) AdmitsAnyPage() bool {
-	return o.Website && !o.Lends() && o.ListenTLS.ClientCA == ""
+	return o.Website && !o.Authenticates() && o.ListenTLS.ClientCA == ""
 }
 
 var (

@@ -65,7 +65,7 @@ type inheritedMirror struct {
 	ContainerRegistry bool            `json:",omitempty"`
 	Website           bool            `json:",omitempty"`
 	FetchAsStranger   bool            `json:",omitempty"`
-	Lends             bool            `json:",omitempty"` // only of a web site, or with Contents
+	Authenticates     bool            `json:"Lends,omitempty"` // only of a web site, or with Contents
 	IgnoreCookies     []string        `json:",omitempty"`
 	SessionCookies    []string        `json:",omitempty"`
 	HidesSecrets      bool            `json:",omitempty"` // see [mirror.Options.PlainSecrets]
@@ -83,7 +83,7 @@ func (in *inheritedMirror) applyTo(o mirror.Options) *mirror.Options {
 	o.Contents, o.Hosts, o.ParentLinks, o.MaxBody = in.Contents, in.Hosts, in.Links, registry.Size(in.MaxBody)
 	o.ParentAddress, o.ServerNames = in.Address, slices.Concat(o.ServerNames, in.ServerNames)
 	o.PreserveHost, o.StorePrivate, o.IgnorePrivate, o.ContainerRegistry = in.PreserveHost, in.StorePrivate, in.IgnorePrivate, in.ContainerRegistry
-	o.Website, o.ParentLends, o.IgnoreCookies, o.SessionCookies = in.Website, in.Lends, in.IgnoreCookies, in.SessionCookies
+	o.Website, o.ParentAuthenticates, o.IgnoreCookies, o.SessionCookies = in.Website, in.Authenticates, in.IgnoreCookies, in.SessionCookies
 	o.FetchAsStranger, o.PlainSecrets = in.FetchAsStranger, !in.HidesSecrets
 	o.ParentSeparates = in.Separate
 	if in.Private {
@@ -99,7 +99,7 @@ func inheritedFrom(o *mirror.Options) inheritedMirror {
 		Address: o.Address, ServerNames: o.Names(), PreserveHost: o.PreserveHost, Naming: 3, IdentityHeaders: o.IdentityHeaders,
 		Private: o.Credentials == mirror.CredentialsPrivate, Separate: o.Credentials == mirror.CredentialsSeparate, StorePrivate: o.StorePrivate, IgnorePrivate: o.IgnorePrivate,
 		ContainerRegistry: o.ContainerRegistry, MaxBody: int64(o.MaxBody), Contents: o.Contents, FetchAsStranger: o.FetchAsStranger,
-		Website: o.Website, Lends: (o.Website || len(o.Contents) > 0) && o.Lends(), IgnoreCookies: o.IgnoreCookies, SessionCookies: o.SessionCookies}
+		Website: o.Website, Authenticates: (o.Website || len(o.Contents) > 0) && o.Authenticates(), IgnoreCookies: o.IgnoreCookies, SessionCookies: o.SessionCookies}
 }
 
 func (n *Node) inheritedMirrors(c *config.Config) (list []inheritedMirror) {

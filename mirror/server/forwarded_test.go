@@ -68,7 +68,7 @@ func TestOtherSitesReachAWebsiteUnlessTheNodeLendsACredential(t *testing.T) {
 		"a token":       {func(c *config) { c.mirror.Token = "of-the-node" }, 403},
 		"its address":   {func(c *config) { c.mirror.RequireToken = true }, 403},
 		"a certificate": {func(c *config) { c.mirror.TLS.Cert, c.mirror.TLS.Key = pair.CertFile, pair.KeyFile }, 403},
-		"a parent's":    {func(c *config) { c.mirror.ParentLends = true }, 403},
+		"a parent's":    {func(c *config) { c.mirror.ParentAuthenticates = true }, 403},
 		"a key beside it": {func(c *config) {
 			c.mirror.Credentials, c.mirror.Headers = "separate", map[string]string{"X-Api-Key": "k"}
 		}, 403},

@@ -144,8 +144,8 @@ func (c *conn) runHandler(a *asker, known recalled) error {
 		return err
 	}
 	if c.upload != nil {
-		k.loan = &loan{upload: c.upload}
-		k.body = web.StreamOf(k.loan, c.request.length, false)
+		k.uploadHandle = &uploadHandle{upload: c.upload}
+		k.body = web.StreamOf(k.uploadHandle, c.request.length, false)
 	}
 	result, err := c.chain.handler.Handle(k.ctx, k)
 	for errors.Is(err, web.ErrOver) && c.chain.chooseAgain(k.ctx) {

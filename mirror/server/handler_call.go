@@ -25,11 +25,11 @@ var errIdle = fmt.Errorf("the handler has neither answered nor fetched in time: 
 type call struct {
 	*asker // detached
 
-	ctx    context.Context // ends the fetches, and their bodies
-	cancel context.CancelCauseFunc
-	body   *web.Body // reads from loan
-	loan   *loan
-	began  time.Time
+	ctx          context.Context // ends the fetches, and their bodies
+	cancel       context.CancelCauseFunc
+	body         *web.Body // reads from uploadHandle
+	uploadHandle *uploadHandle
+	began        time.Time
 
 	background <-chan struct{} // see [web.Result.Done]
 

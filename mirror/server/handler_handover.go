@@ -60,17 +60,17 @@ func (c *conn) handOverStream(body io.Reader, length int64) {
 		c.handOver(web.BodyOf(nil, false))
 		return
 	}
-	c.handOver(web.StreamOf(lent{body, c.inner.cancel}, length, c.saysGzip()))
+	c.handOver(web.StreamOf(bodyHandle{body, c.inner.cancel}, length, c.saysGzip()))
 	<-c.inner.ctx.Done()
 }
 
-// A lent is a body that its owner closes.
-type lent struct {
+// A bodyHandle is a body that its owner closes.
+type bodyHandle struct {
 	io.Reader
 	giveBack func()
 }
 
-func (l lent) Close() error {
+func (l bodyHandle) Close() error {
 	l.giveBack()
 	return nil
 }

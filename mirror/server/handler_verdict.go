@@ -70,17 +70,17 @@ func (ch *chain) takeVerdict(k *call, made *web.Result) error {
 
 var errBodySpent = errors.New("it has passed the request's body on, or read only a part, so the request cannot go on; let it read the whole body or none")
 
-// takeUploadBack ends the loan of the request's body, and reports whether the handler has looked at the body.
+// takeUploadBack takes the request's body from the handler, and reports whether the handler has looked at the body.
 func (k *call) takeUploadBack() (seen bool, err error) {
 	if k.body == nil {
 		return false, nil
 	}
 	seen = k.body.Touched()
 	switch sent, stream, err := k.body.Take(); {
-	case err != nil, stream != nil && !k.loan.end():
+	case err != nil, stream != nil && !k.uploadHandle.end():
 		return seen, errBodySpent
 	case stream == nil:
-		k.loan.putBack(sent)
+		k.uploadHandle.putBack(sent)
 	}
 	return seen, nil
 }

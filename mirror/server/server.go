@@ -177,7 +177,7 @@ func (s *Server) Move(to Setup) {
 	next.originLinks = slices.DeleteFunc(slices.Clone(next.links), func(l mirror.Link) bool { return l.Path != "" })
 	hasIndexes := slices.ContainsFunc(next.Contents, func(r mirror.ContentRule) bool { return r.Kind == mirror.ContentIndex })
 	if hasIndexes { // these decide on further links
-		next.linksText += outbound.Identity(next.Contents, next.Lends())
+		next.linksText += outbound.Identity(next.Contents, next.Authenticates())
 	}
 	next.replacesLinks = hasIndexes || slices.ContainsFunc(next.Rules, func(r mirror.Rule) bool { return r.ReplaceLinks })
 	if next.replacesLinks {

@@ -204,19 +204,19 @@ func (u *upload) detach() {
 	u.conn.readSet = time.Time{}
 }
 
-// A loan is an upload in the hands of a handler. Any goroutine may close it, also after the request.
-type loan struct {
+// An uploadHandle is an upload in the hands of a handler. Any goroutine may close it, also after the request.
+type uploadHandle struct {
 	*upload
 	over sync.Once
 }
 
-func (l *loan) Close() error {
+func (l *uploadHandle) Close() error {
 	l.over.Do(l.detach)
 	return nil
 }
 
 // end takes the upload back, so that Close does nothing. It returns false if that comes too late.
-func (l *loan) end() (open bool) {
+func (l *uploadHandle) end() (open bool) {
 	l.over.Do(func() { open = true })
 	return open
 }

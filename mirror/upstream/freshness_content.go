@@ -37,7 +37,7 @@ func ttlOfContent(o *mirror.Options, name string, rule *mirror.Rule, status int,
 
 // isAnonymous reports whether the origin gets no credential of the node. A container registry gets the node's tokens.
 func isAnonymous(o *mirror.Options) bool {
-	return !o.Lends() && !o.ContainerRegistry
+	return !o.Authenticates() && !o.ContainerRegistry
 }
 
 // isConstantChallenge is false for schemes such as Digest and Negotiate, whose challenges are made for one client.

@@ -26,7 +26,7 @@ func (s *Source) ReadLogin(first string) (changed bool) {
 // LoginsOf reads the login of a mirror. Its digest leaves out what changes when the node renews it: the tokens of
 // OAuth2 and of registries, and a certificate's key and dates.
 func LoginsOf(o *mirror.Options, first string) (none mirror.Logins, err error) {
-	if !o.Lends() {
+	if !o.Authenticates() {
 		return none, nil
 	}
 	token, err := outbound.Token("token", o.Token, o.TokenFile).Get()

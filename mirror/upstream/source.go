@@ -91,7 +91,7 @@ func (s *Source) WithInherited(o *mirror.Options) *Source {
 	next.hosts.Hosts = mirror.ParseHosts(o.Hosts)
 	next.options.PreserveHost, next.options.ContainerRegistry, next.options.Credentials = o.PreserveHost, o.ContainerRegistry, o.Credentials
 	next.options.Website, next.options.Timeout = o.Website, cmp.Or(o.Timeout, s.options.Timeout)
-	next.options.Contents, next.options.ParentLinks, next.options.ParentLends = o.Contents, o.ParentLinks, o.ParentLends
+	next.options.Contents, next.options.ParentLinks, next.options.ParentAuthenticates = o.Contents, o.ParentLinks, o.ParentAuthenticates
 	next.timeout.set(next.options.Timeout)
 	next.useServers(*s.passes)
 	return &next

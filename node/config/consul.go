@@ -72,7 +72,7 @@ func (c *Config) ProxiedConsul() (*Registry, error) {
 func (c *Config) validateProxy(m *strictyaml.Mistakes) {
 	r, err := c.ProxiedConsul()
 	if err == nil && r != nil {
-		err = lendsNothing(r)
+		err = needsNoCredentials(r)
 	}
 	if err != nil {
 		m.Add("consul.proxy", "%s", err)
@@ -89,10 +89,10 @@ func (c *Config) validateConsulAddresses(m *strictyaml.Mistakes) {
 	}
 }
 
-// lendsNothing returns an error if the node needs credentials for a connection to
+// needsNoCredentials returns an error if the node needs credentials for a connection to
 // a registry. Everybody who sends requests through the node would have them then.
 // The registry's token is another matter, because the node can leave it out.
-func lendsNothing(r *Registry) error {
+func needsNoCredentials(r *Registry) error {
 	o := r.Options.(*consul.Options)
 	if o.TLS.Cert != "" {
 		return fmt.Errorf("registry %s has tls.cert, which would speak for every client; a registry without a certificate of its own expected", r.Name)

@@ -29,12 +29,12 @@ type Members interface {
 //	call   = kind, JSON of a request
 //	answer = kind, JSON of an answer, LF, a piece of its data
 //
-// Data that is longer than a piece stays with the member as a loan, and further calls read the rest.
+// Data that is longer than a piece is pinned on the member, and further calls read the rest.
 type request struct {
 	Step string `json:"step"`
 
 	Digest uint64 `json:"digest,omitempty"` // of stepTell
-	ID     uint64 `json:"id,omitempty"`     // of a freeze or a loan
+	ID     uint64 `json:"id,omitempty"`     // of a freeze or a pin
 	Offset int    `json:"offset,omitempty"`
 
 	Scope       registry.FreezeScope `json:"scope,omitzero"` // of stepHistory
@@ -56,7 +56,7 @@ type answer struct {
 	Error  string    `json:"error,omitempty"`
 	Since  time.Time `json:"since,omitzero"` // set if the history does not reach back far enough
 	Leaves tally     `json:"leaves,omitzero"`
-	Loan   uint64    `json:"loan,omitempty"`
+	Pin    uint64    `json:"loan,omitempty"`
 	Size   int       `json:"size,omitempty"`
 
 	data []byte
@@ -64,7 +64,7 @@ type answer struct {
 
 const (
 	pieceBytes = 512 << 10
-	loanFor    = time.Minute
+	pinFor     = time.Minute
 	askWithin  = 2 * time.Second // for a call that takes no work
 	workWithin = time.Minute     // for one that builds or fetches a snapshot
 )
@@ -75,7 +75,7 @@ type members struct {
 	wake chan struct{}
 
 	talk   sync.Mutex // protects the fields below
-	loans  map[uint64]loan
+	pins   map[uint64]pin
 	agreed map[uint64]agreement // by member
 	busy   map[uint64]bool      // it is being told
 }
@@ -85,13 +85,13 @@ type agreement struct {
 	digest, newest uint64
 }
 
-type loan struct {
+type pin struct {
 	data  []byte
 	until time.Time
 }
 
 func (m *members) init(k *Keeper) {
-	m.Keeper, m.wake, m.loans, m.agreed, m.busy = k, make(chan struct{}, 1), map[uint64]loan{}, map[uint64]agreement{}, map[uint64]bool{}
+	m.Keeper, m.wake, m.pins, m.agreed, m.busy = k, make(chan struct{}, 1), map[uint64]pin{}, map[uint64]agreement{}, map[uint64]bool{}
 }
 
 // run catches up while the member is behind, and tells each other member of a state that it may lack.
@@ -139,12 +139,12 @@ func (m *members) adoptFrom(p duty.Peer, text []byte) error {
 	})
 }
 
-// tellAll reports whether something is left to do, which is to tell a member or to end a loan.
+// tellAll reports whether something is left to do, which is to tell a member or to end a pin.
 func (m *members) tellAll() (isOpen bool) {
 	v, peers := m.current(), m.Members.Peers()
 	m.talk.Lock()
 	defer m.talk.Unlock()
-	maps.DeleteFunc(m.loans, func(_ uint64, l loan) bool { return time.Now().After(l.until) })
+	maps.DeleteFunc(m.pins, func(_ uint64, l pin) bool { return time.Now().After(l.until) })
 	for _, p := range peers {
 		if v.Newest == 0 || m.agreed[p.ID].digest == v.Digest {
 			continue
@@ -154,7 +154,7 @@ func (m *members) tellAll() (isOpen bool) {
 			m.wg.Go(func() { m.tell(p, v) })
 		}
 	}
-	return isOpen || len(m.loans) > 0
+	return isOpen || len(m.pins) > 0
 }
 
 // tell returns once a member has this one's state on its disk, and serves by it. After a failure, the next round tries again.
@@ -201,7 +201,7 @@ func (m *members) call(ctx context.Context, limit time.Duration, p duty.Peer, r 
 	a, err := m.callOnce(ctx, limit, p, r)
 	for err == nil && len(a.data) < a.Size {
 		var next answer
-		next, err = m.callOnce(ctx, workWithin, p, request{Step: stepRead, ID: a.Loan, Offset: len(a.data)})
+		next, err = m.callOnce(ctx, workWithin, p, request{Step: stepRead, ID: a.Pin, Offset: len(a.data)})
 		a.data = append(a.data, next.data...)
 	}
 	return a, err
@@ -241,7 +241,7 @@ func (k *Keeper) Answer(ctx context.Context, from uint64, call []byte) []byte {
 		a = answer{Error: err.Error()}
 	}
 	if len(a.data) > pieceBytes {
-		a.Loan, a.Size, a.data = k.members.lend(a.data), len(a.data), a.data[:pieceBytes]
+		a.Pin, a.Size, a.data = k.members.addPin(a.data), len(a.data), a.data[:pieceBytes]
 	}
 	head, _ := json.Marshal(a) // its types cannot fail
 	return append(append(append([]byte{callkind.Freezes}, head...), '\n'), a.data...)
@@ -271,7 +271,7 @@ func (m *members) serve(ctx context.Context, from uint64, r request) (a answer, 
 	case stepLeaves:
 		a.Leaves = m.parent.count()
 	case stepRead:
-		a.data, err = m.readLoan(r.ID, r.Offset)
+		a.data, err = m.readPinned(r.ID, r.Offset)
 	default:
 		err = fmt.Errorf("the step %.20q is unknown", r.Step)
 	}
@@ -298,25 +298,25 @@ func (m *members) offer(r request) (a answer, err error) {
 	return answer{Since: since, data: pack(entries)}, err
 }
 
-func (m *members) lend(data []byte) (id uint64) {
+func (m *members) addPin(data []byte) (id uint64) {
 	id = rand.Uint64() | 1
 	m.talk.Lock()
 	defer m.talk.Unlock()
-	m.loans[id] = loan{data, time.Now().Add(loanFor)}
+	m.pins[id] = pin{data, time.Now().Add(pinFor)}
 	signal(m.wake)
 	return id
 }
 
-func (m *members) readLoan(id uint64, offset int) ([]byte, error) {
+func (m *members) readPinned(id uint64, offset int) ([]byte, error) {
 	m.talk.Lock()
 	defer m.talk.Unlock()
-	l := m.loans[id]
+	l := m.pins[id]
 	if offset < 0 || offset >= len(l.data) {
 		return nil, errors.New("the transfer has taken too long")
 	}
 	end := min(offset+pieceBytes, len(l.data))
-	if m.loans[id] = (loan{l.data, time.Now().Add(loanFor)}); end == len(l.data) {
-		delete(m.loans, id)
+	if m.pins[id] = (pin{l.data, time.Now().Add(pinFor)}); end == len(l.data) {
+		delete(m.pins, id)
 	}
 	return l.data[offset:end], nil
 }
