@@ -99,7 +99,7 @@ func (c *call) through(name string, serve func(face.Call) error) error {
 }
 
 // With the following methods, a call implements [face.Call].
-var _ face.ReadThroughCall = (*call)(nil)
+var _ face.Call = (*call)(nil)
 
 // Method implements [face.Call].
 func (c *call) Method() string { return string(c.ctx.Method()) }
@@ -178,7 +178,7 @@ func (c *call) LookupAll(kind registry.Kind, keys []registry.Key) []face.Found {
 	return c.lookupAll(c.port.server.base, keys)
 }
 
-// ReadThrough implements [face.ReadThroughCall].
+// ReadThrough implements [face.Call].
 func (c *call) ReadThrough(kind registry.Kind, keys []registry.Key) []face.Found {
 	c.faceQuery(kind)
 	c.query.MaxAge, c.hasReadThrough = 0, true
@@ -259,7 +259,7 @@ func (c *call) Names(q *registry.NamesQuery) (registry.NamesPage, error) {
 	return c.namesPage(c.port.server.base, q)
 }
 
-// ReadNamesThrough implements [face.ReadThroughCall].
+// ReadNamesThrough implements [face.Call].
 func (c *call) ReadNamesThrough(q *registry.NamesQuery) (registry.NamesPage, error) {
 	return c.namesPage(registry.ReadThrough(c.port.server.base), q)
 }

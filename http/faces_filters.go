@@ -3,18 +3,15 @@ package http
 import (
 	"context"
 
-	"github.com/edgecache/edgecache/http/face"
 	"github.com/edgecache/edgecache/registry"
 )
 
-var _ face.FilteredCall = (*call)(nil)
-
-// Screening implements [face.FilteredCall].
+// Screening implements [face.Call].
 func (c *call) Screening(in string) registry.Screening {
 	return registry.ScreeningOf(c.port.server.filters(), in)
 }
 
-// Admit implements [face.FilteredCall].
+// Admit implements [face.Call].
 func (c *call) Admit(key registry.Key) error {
 	s := c.port.server
 	ctx, cancel := context.WithTimeout(s.base, s.timeout)

@@ -1,13 +1,8 @@
 package http
 
-import (
-	"github.com/edgecache/edgecache/http/face"
-	"github.com/edgecache/edgecache/registry"
-)
+import "github.com/edgecache/edgecache/registry"
 
-var _ face.KeysCall = (*call)(nil)
-
-// AuthorizeRead implements [face.KeysCall].
+// AuthorizeRead implements [face.Call].
 func (c *call) AuthorizeRead() error {
 	if c.late == "" {
 		return nil
@@ -15,7 +10,7 @@ func (c *call) AuthorizeRead() error {
 	return c.port.authorize(c, c.late)
 }
 
-// Reads implements [face.KeysCall].
+// Reads implements [face.Call].
 func (c *call) Reads() *registry.Reads { return c.reads() }
 
 // readsOf returns the rules that the engine applies to names of a kind. No parameter

@@ -9,8 +9,7 @@ import (
 // With the following methods, a call serves a face whose requests and errors are in
 // the bodies, as those of an MCP server are.
 
-// JSONBody returns the body of the request. It refuses a web page that http.cors does
-// not name, whatever the page's host name resolves to.
+// JSONBody implements [face.Call].
 func (c *call) JSONBody() ([]byte, error) {
 	origin := asString(c.ctx.Request.Header.Peek(fasthttp.HeaderOrigin))
 	if origin != "" && !isProgram(origin) && !c.live.corsAny && !c.live.namesOrigin(origin) {
@@ -22,7 +21,7 @@ func (c *call) JSONBody() ([]byte, error) {
 	return c.ctx.PostBody(), nil
 }
 
-// Respond answers with a body that nobody may keep.
+// Respond implements [face.Call].
 func (c *call) Respond(status int, mediaType string, body []byte) {
 	c.setHeader(headerCacheControl, "no-store")
 	c.setHeader(fasthttp.HeaderXContentTypeOptions, "nosniff")
@@ -31,7 +30,7 @@ func (c *call) Respond(status int, mediaType string, body []byte) {
 	c.ctx.Response.SetBodyRaw(body)
 }
 
-// Explain returns what the native API would tell this caller of an error.
+// Explain implements [face.Call].
 func (c *call) Explain(err error) string {
 	p := problem.Of(err)
 	if p.Status == fasthttp.StatusInternalServerError && !chosen(err) {
@@ -40,5 +39,5 @@ func (c *call) Explain(err error) string {
 	return p.Detail
 }
 
-// Hides reports whether a filter hides an MCP server, and so its tools.
+// Hides implements [face.Call].
 func (c *call) Hides(server string) bool { return c.port.server.hides(c, server) }

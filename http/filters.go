@@ -138,8 +138,7 @@ func (fs *filterSet) raise(a *registry.Answer) {
 	}
 }
 
-// FiltersIndex returns the index of the last change of a filter, or 0. It is not part
-// of [face.Call], which other programs may implement.
+// FiltersIndex implements [face.Call].
 func (c *call) FiltersIndex() uint64 { return c.port.server.reader.filterSet.Load().index() }
 
 func (fs *filterSet) index() uint64 {

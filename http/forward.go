@@ -76,7 +76,7 @@ func (c *call) Forward(send func(*http.Request) (*http.Response, error)) error {
 	return nil
 }
 
-// CheckWrite implements [face.TokenCall].
+// CheckWrite implements [face.Call].
 func (c *call) CheckWrite(registry string) error { return c.token.CheckWrite(registry) }
 
 func (c *call) fromPage() bool {
@@ -172,7 +172,7 @@ func (c *call) Invalidate(changed []registry.Selector) {
 	_ = c.port.server.invalidateAll(registry.ModeVerify, changed, "a write by "+c.author(), c.tell()) // the write has happened all the same
 }
 
-// Replaced implements [face.ReplacingCall].
+// Replaced implements [face.Call].
 func (c *call) Replaced(changed []registry.Selector) {
 	_ = c.port.server.invalidateAll(registry.ModeHard, changed, "a write by "+c.author(), c.tell())
 }

@@ -23,8 +23,7 @@ func (j *judgement) Match(rec *registry.Record, i int) bool { return j.filter.Ma
 // Text implements [registry.Expr].
 func (j *judgement) Text() string { return j.filter.Text() }
 
-// Meter begins the budget for a filter that a face evaluates itself. It is not
-// part of [face.Call], which other programs may implement.
+// Meter implements [face.Call].
 func (c *call) Meter() expr.Meter {
 	s, from := c.port.server, connOf(c.ctx)
 	ctx := s.base

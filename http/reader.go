@@ -226,7 +226,7 @@ func (c *call) registryNames() []string {
 	return names
 }
 
-// MayRead implements [face.TokenCall].
+// MayRead implements [face.Call].
 func (c *call) MayRead(registry string) bool { return c.reads().Reach(registry) }
 
 // knownRegistries returns the registries that an error may name: those that the token may

@@ -8,8 +8,7 @@ import (
 	"github.com/edgecache/edgecache/http/face"
 )
 
-// Audience returns with whom the request shares views of all services. It is not
-// part of [face.Call], which other programs may implement.
+// Audience implements [face.Call].
 func (c *call) Audience() face.Audience {
 	c.noteView(false) // a view that is kept needs no lookup
 	s := c.port.server

@@ -58,28 +58,26 @@ func checkModes(c face.Call) error {
 // for this text, and then ask for the newest answer that the node has.
 const fromMemory = "consistent: this node answers from memory"
 
-// through returns the call as one that can read through to the registries. A leaf
-// cannot, because its parent would not ask the leader.
-func (a *api) through(c face.Call) (face.ReadThroughCall, error) {
+// checkConsistent refuses a consistent read that the node cannot pass on to the registries. A
+// leaf cannot, because its parent would not ask the leader.
+func (a *api) checkConsistent(c face.Call) error {
 	if err := checkModes(c); err != nil {
-		return nil, err
+		return err
 	}
-	through, ok := c.(face.ReadThroughCall)
-	if !ok || a.Leaf {
-		return nil, refuse(http.StatusBadRequest, "%s; leave that out, ask Consul or a member, or set consul.allow_stale", fromMemory)
+	if a.Leaf {
+		return refuse(http.StatusBadRequest, "%s; leave that out, ask Consul or a member, or set consul.allow_stale", fromMemory)
 	}
-	return through, nil
+	return nil
 }
 
 // readThrough has the node fetch the latest state of a name from the first of these
 // registries that has it, so that the lookups which follow are consistent.
 func (a *api) readThrough(c face.Call, kind registry.Kind, from []string, name string) error {
-	through, err := a.through(c)
-	if err != nil {
+	if err := a.checkConsistent(c); err != nil {
 		return err
 	}
 	for _, in := range from {
-		switch f := through.ReadThrough(kind, []registry.Key{{Registry: in, Name: name}})[0]; {
+		switch f := c.ReadThrough(kind, []registry.Key{{Registry: in, Name: name}})[0]; {
 		case errors.Is(f.Err, registry.ErrNotFound):
 		case errors.Is(f.Err, registry.ErrDenied):
 			return failure(f.Err)
@@ -100,13 +98,12 @@ const readAtOnce = 64
 
 // readAllThrough does the same for all that a view is made of.
 func (a *api) readAllThrough(c face.Call, view *face.ViewQuery) error {
-	through, err := a.through(c)
-	if err != nil {
+	if err := a.checkConsistent(c); err != nil {
 		return err
 	}
 	var keys []registry.Key
 	for _, in := range view.From {
-		for page, err := range paging.Names(registry.NamesQuery{Registry: in, Kind: registry.KindService, Listed: true}, through.ReadNamesThrough) {
+		for page, err := range paging.Names(registry.NamesQuery{Registry: in, Kind: registry.KindService, Listed: true}, c.ReadNamesThrough) {
 			if err != nil {
 				return inconsistent(err)
 			}
@@ -119,7 +116,7 @@ func (a *api) readAllThrough(c face.Call, view *face.ViewQuery) error {
 		return nil
 	}
 	for some := range slices.Chunk(keys, readAtOnce) {
-		if list, err := face.NewList(through.ReadThrough(registry.KindService, some), false); err != nil || list.Lack != nil {
+		if list, err := face.NewList(c.ReadThrough(registry.KindService, some), false); err != nil || list.Lack != nil {
 			return inconsistent(cmp.Or(err, list.Lack))
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"reflect"
 	"regexp"
-	"time"
 
 	"github.com/hashicorp/go-bexpr/grammar"
 
@@ -36,18 +35,6 @@ func parseFilter(c face.Call, text string) (*expression, error) {
 	return &expression{tree: tree, ofMachine: machineFields.MatchString(text), call: c}, nil
 }
 
-// fallbackTimeout is the time for a filter if the call has no meter. Those of
-// package http have one.
-const fallbackTimeout = 5 * time.Second
-
-// meterOf begins the budget of a request.
-func meterOf(c face.Call) expr.Meter {
-	if metered, ok := c.(interface{ Meter() expr.Meter }); ok {
-		return metered.Meter()
-	}
-	return expr.Timeout(fallbackTimeout)
-}
-
 // bytesPerStep is how much JSON counts as one step when it is decoded.
 const bytesPerStep = 256
 
@@ -62,7 +49,7 @@ func filter[T any](q query, items [][]byte) ([][]byte, error) {
 		if err := checkFields(e.tree, reflect.TypeFor[T]()); err != nil {
 			return nil, refuse(http.StatusBadRequest, "Failed to evaluate filter: %v", err)
 		}
-		e.meter = meterOf(e.call)
+		e.meter = e.call.Meter()
 	}
 	defer e.meter.Pause()
 	kept := [][]byte{}

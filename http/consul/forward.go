@@ -28,9 +28,9 @@ func (a *api) rest(c face.Call) error {
 	family, _, _ := strings.Cut(c.Name(), "/")
 	u := a.upstream()
 	reads := c.Method() == http.MethodGet || c.Method() == http.MethodHead || c.Method() == http.MethodOptions
-	if keys, ok := c.(face.KeysCall); ok && family == "kv" {
+	if family == "kv" {
 		if q, cached := a.cachedKeys(c); cached {
-			return a.keyOrForward(keys, &q, u)
+			return a.keyOrForward(c, &q, u)
 		}
 	}
 	switch {
@@ -182,10 +182,9 @@ func (a *api) forward(c face.Call, u *Upstream) error {
 // invalidate tells the nodes of a write that has ended with this response or error. The old
 // answers stay for an outage only if they may still be true.
 func (u *Upstream) invalidate(c face.Call, req *http.Request, changed []registry.Selector, resp *http.Response, err error) {
-	replacing, canReplace := c.(face.ReplacingCall)
 	switch outcome := outbound.OutcomeOf(resp, err); {
-	case outcome == outbound.Done && canReplace && u.certain(req, changed):
-		replacing.Replaced(changed)
+	case outcome == outbound.Done && u.certain(req, changed):
+		c.Replaced(changed)
 	case outcome == outbound.Done, outcome == outbound.Unknown:
 		c.Invalidate(changed)
 	}

@@ -14,22 +14,17 @@ import (
 // A screen applies the filters to one request that Consul answers.
 type screen struct {
 	call    face.Call
-	filters face.FilteredCall // nil: the call has none
 	u       *Upstream
 	level   registry.Screening
 	foreign bool // the request is about a part of Consul that the registry of u does not read
 }
 
 func (a *api) screenOf(c face.Call, u *Upstream) *screen {
-	s := &screen{call: c, u: u}
-	if s.filters, _ = c.(face.FilteredCall); s.filters == nil {
-		return s
-	}
-	s.level = s.filters.Screening(u.Registry)
+	s := &screen{call: c, u: u, level: c.Screening(u.Registry)}
 	if dc := byDatacenter.of(c); dc != "" && dc != a.Datacenters().Of(u.Registry) {
 		s.foreign = true
 		for _, in := range a.Datacenters().Registries(dc) {
-			s.level = max(s.level, s.filters.Screening(in))
+			s.level = max(s.level, c.Screening(in))
 		}
 	}
 	s.foreign = s.foreign || foreignPartition(c) != ""
@@ -88,10 +83,7 @@ func (s *screen) checkChanges(changed []registry.Selector) error {
 }
 
 func (s *screen) admit(key registry.Key) error {
-	if s.filters == nil {
-		return nil
-	}
-	switch err := s.filters.Admit(key); {
+	switch err := s.call.Admit(key); {
 	case err == nil:
 		return nil
 	case registry.Hidden(err):

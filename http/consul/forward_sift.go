@@ -61,8 +61,8 @@ func (s *screen) hiddenOf(named []mention) (map[mention]bool, error) {
 	s.call.Select(registry.Select{Health: registry.HealthMaintenance})
 	hidden := map[mention]bool{}
 	unknown, err := s.judge(s.call.LookupAll(registry.KindService, slices.Collect(maps.Keys(byKey))), byKey, hidden)
-	if through, ok := s.call.(face.ReadThroughCall); ok && err == nil && len(unknown) > 0 { // they may have just registered
-		_, err = s.judge(through.ReadThrough(registry.KindService, unknown), byKey, hidden)
+	if err == nil && len(unknown) > 0 { // they may have just registered
+		_, err = s.judge(s.call.ReadThrough(registry.KindService, unknown), byKey, hidden)
 	}
 	maps.DeleteFunc(hidden, func(_ mention, is bool) bool { return !is })
 	return hidden, err

@@ -4,7 +4,6 @@ import (
 	"reflect"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/hashicorp/go-bexpr"
 
@@ -25,6 +24,11 @@ func FuzzChangesOf(f *testing.F) {
 		}
 	})
 }
+
+// An unlimited meter never ends an evaluation.
+type unlimited struct{ expr.Meter }
+
+func (unlimited) Spend(int) error { return nil }
 
 // FuzzFilters looks for filters that go-bexpr understands otherwise.
 func FuzzFilters(f *testing.F) {
@@ -50,7 +54,7 @@ func FuzzFilters(f *testing.F) {
 		if err != nil || unknown != nil || strings.Contains(text, `"/`) { // go-bexpr drops the slash at the beginning of a value
 			return
 		}
-		got, err := walk{expr.Timeout(time.Hour), reflect.ValueOf(item), nil}.holds(tree)
+		got, err := walk{unlimited{}, reflect.ValueOf(item), nil}.holds(tree)
 		if want, failed := other.Evaluate(item); failed == nil && (err != nil || got != want) {
 			t.Errorf("%q says %t, %v; go-bexpr says %t", text, got, err, want)
 		}

@@ -96,7 +96,7 @@ func (a *api) means(c face.Call, s *KeyStore) bool {
 
 // keyOrForward answers a read of cached keys, unless a Consul behind the node knows
 // better. u may be nil.
-func (a *api) keyOrForward(c face.KeysCall, q *keyQuery, u *Upstream) error {
+func (a *api) keyOrForward(c face.Call, q *keyQuery, u *Upstream) error {
 	if u == nil || !q.consistent && !q.wider {
 		return a.key(c, q)
 	}
@@ -112,7 +112,7 @@ func (a *api) keyOrForward(c face.KeysCall, q *keyQuery, u *Upstream) error {
 
 // key answers a read of cached keys. It waits for a change if the client knows
 // their present state.
-func (a *api) key(c face.KeysCall, q *keyQuery) error {
+func (a *api) key(c face.Call, q *keyQuery) error {
 	if err := c.AuthorizeRead(); err != nil {
 		return err
 	}
@@ -168,13 +168,13 @@ func keyFailure(err error) error {
 }
 
 // permitted reports whether the caller may read the key, or may ask for the list.
-func (q *keyQuery) permitted(c face.KeysCall) bool {
+func (q *keyQuery) permitted(c face.Call) bool {
 	may, in := c.Reads(), q.record.Registry
 	return may.ReachKeys(in) && (q.lists() || may.AllowKey(in, q.key))
 }
 
 // viewKeys returns the keys that the client asks for and may read.
-func (a *api) viewKeys(c face.KeysCall, q *keyQuery) (keyView, error) {
+func (a *api) viewKeys(c face.Call, q *keyQuery) (keyView, error) {
 	may, in := c.Reads(), q.record.Registry
 	if !q.permitted(c) {
 		return keyView{}, refuse(http.StatusForbidden, "Permission denied: the token may read only some names; for keys it needs a rule such as %s/PREFIX*", in)

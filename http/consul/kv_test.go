@@ -83,7 +83,7 @@ type kvNode struct {
 
 // An awaiting call leaves its wait to the test.
 type awaiting struct {
-	face.KeysCall
+	face.Call
 	n *kvNode
 }
 
@@ -104,7 +104,7 @@ func serveKeys(t *testing.T, src registry.Source, change func(*httpd.Options)) *
 		}
 	}})
 	serve := f.Rest.Serve
-	f.Rest.Serve = func(c face.Call) error { return serve(awaiting{c.(face.KeysCall), n}) }
+	f.Rest.Serve = func(c face.Call) error { return serve(awaiting{c, n}) }
 	n.Node = facetest.Serve(t, []face.Face{f}, func(co *cache.Options, ho *httpd.Options, _ *registry.Answerer) {
 		co.Registries = append(co.Registries, cache.Registry{Name: "consul.kv", Kind: registry.KindKeys, Source: src},
 			cache.Registry{Name: "far.kv", Kind: registry.KindKeys, Source: newKVStore("far")})

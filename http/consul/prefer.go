@@ -50,7 +50,7 @@ func (a *api) hasAllThatTheNodeHas(c face.Call, u *Upstream) bool {
 	if dc := byDatacenter.of(c); !u.Sole || dc != "" && dc != a.Datacenters().Of(u.Registry) {
 		return false
 	}
-	if member, ok := c.(interface{ Audience() face.Audience }); !ok || member.Audience().Filtered {
+	if c.Audience().Filtered {
 		return false
 	}
 	header, _ := c.Header("X-Consul-Token")

@@ -51,9 +51,7 @@ func (a *api) read(c face.Call) (q query, err error) {
 	if err := q.block(c); err != nil {
 		return q, err
 	}
-	if f, ok := c.(interface{ FiltersIndex() uint64 }); ok {
-		q.refiltered = f.FiltersIndex()
-	}
+	q.refiltered = c.FiltersIndex()
 	if err := q.staleness(c); err != nil {
 		return q, err
 	}

@@ -11,7 +11,7 @@ import (
 // node does not answer for it, or the caller may read none of them.
 func (a *api) registriesOf(c face.Call, datacenter string) []string {
 	from := a.Datacenters().Registries(datacenter)
-	if token, ok := c.(face.TokenCall); ok && !slices.Contains(from, "") && !slices.ContainsFunc(from, token.MayRead) {
+	if !slices.Contains(from, "") && !slices.ContainsFunc(from, c.MayRead) {
 		return nil
 	}
 	return from
@@ -25,14 +25,10 @@ func (a *api) datacentersOf(c face.Call) []string {
 // checkWrite refuses a write whose token is limited to other registries. The registry of
 // the keys is enough for a write of keys.
 func (u *Upstream) checkWrite(c face.Call) error {
-	token, ok := c.(face.TokenCall)
-	if !ok {
-		return nil
-	}
 	for _, s := range u.KeyStores {
-		if s.Consul == u.Registry && strings.HasPrefix(c.Name(), "kv/") && token.CheckWrite(s.Registry) == nil {
+		if s.Consul == u.Registry && strings.HasPrefix(c.Name(), "kv/") && c.CheckWrite(s.Registry) == nil {
 			return nil
 		}
 	}
-	return token.CheckWrite(u.Registry)
+	return c.CheckWrite(u.Registry)
 }

@@ -151,15 +151,15 @@ func (w *walk) run() error {
 // refusal returns the error of a filter that refuses the caller altogether, who would take
 // an empty view for the truth.
 func (w *walk) refusal() error {
-	if c, ok := w.call.(FilteredCall); ok && w.refused != "" {
-		return c.Admit(registry.Key{Registry: w.refused})
+	if w.refused != "" {
+		return w.call.Admit(registry.Key{Registry: w.refused})
 	}
 	return nil
 }
 
 // discreet returns why a service is missing, without its name if a filter may hide that.
 func (w *walk) discreet(lack error) error {
-	if c, ok := w.call.(FilteredCall); ok && c.Screening("") == registry.ScreensNames {
+	if w.call.Screening("") == registry.ScreensNames {
 		return namelessError{lack}
 	}
 	return lack

@@ -19,7 +19,12 @@ type pagedCall struct {
 	pages  []int
 }
 
-func (*pagedCall) Select(registry.Select) {}
+func (*pagedCall) Select(registry.Select)              {}
+func (*pagedCall) Screening(string) registry.Screening { return registry.ScreensNothing }
+
+func (*pagedCall) Audience() face.Audience {
+	return face.Audience{Views: face.NewViews(&registry.Answerer{}), Filtered: true}
+}
 
 func (c *pagedCall) LookupAll(_ registry.Kind, keys []registry.Key) []face.Found {
 	c.pages = append(c.pages, len(keys))

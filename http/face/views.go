@@ -39,14 +39,10 @@ type Audience struct {
 	Index    uint64 // of the last change of a filter
 }
 
-// ViewOf returns the present state of a view. Calls of package http share views. Any
-// other call gets one of its own.
+// ViewOf returns the present state of a view, which the call shares with its [Audience].
 func ViewOf(c Call, q *ViewQuery) (View, error) {
-	if member, ok := c.(interface{ Audience() Audience }); ok {
-		a := member.Audience()
-		return a.Views.get(c, q, &a)
-	}
-	return NewViews(&registry.Answerer{}).get(c, q, &Audience{Filtered: true})
+	a := c.Audience()
+	return a.Views.get(c, q, &a)
 }
 
 // KeyOf joins texts so that no other list of texts gives the same key.

@@ -140,7 +140,7 @@ func (w *walk) look(keys []registry.Key) {
 
 // isHidden reports whether an entry may have remotes that a filter hides.
 func (w *walk) isHidden(rec *registry.Record, version int) bool {
-	if c, ok := w.call.(face.FilteredCall); !ok || c.Screening(rec.Key.Registry) == registry.ScreensNothing {
+	if w.call.Screening(rec.Key.Registry) == registry.ScreensNothing {
 		return false
 	}
 	_, _, err := w.call.Document(rec, version)
@@ -175,16 +175,12 @@ func (w *walk) mayTell(f face.Found) bool {
 	if w.search == "" && w.after.name == "" {
 		return true
 	}
-	c, ok := w.call.(face.FilteredCall)
-	if !ok {
-		return false
-	}
-	if c.Screening("") < registry.ScreensNames {
+	if w.call.Screening("") < registry.ScreensNames {
 		return true
 	}
 	lookup, ok := errors.AsType[*registry.LookupError](f.Err)
 	return ok && len(lookup.Registries) > 0 && !slices.ContainsFunc(lookup.Registries, func(o registry.Outcome) bool {
-		err := c.Admit(registry.Key{Registry: o.Registry, Name: f.Key.Name}) // it also fails for want of the record
+		err := w.call.Admit(registry.Key{Registry: o.Registry, Name: f.Key.Name}) // it also fails for want of the record
 		return errors.Is(err, registry.ErrDenied) || errors.Is(err, registry.ErrFilterFailed)
 	})
 }

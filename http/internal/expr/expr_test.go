@@ -6,8 +6,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/hashicorp/go-bexpr/grammar"
 
@@ -60,10 +58,10 @@ func TestVerdictsAreComputedOnceAndOnlyKeptWhole(t *testing.T) {
 		t.Fatal(err)
 	}
 	rec := testRecord(100)
-	if x.Match(rec, 1, &budget{Timeout(time.Hour), 50}) {
+	if x.Match(rec, 1, &budget{unlimited{}, 50}) {
 		t.Error("half an evaluation has a result")
 	}
-	m := &budget{Timeout(time.Hour), 100}
+	m := &budget{unlimited{}, 100}
 	for i := range rec.Instances {
 		if got, want := x.Match(rec, i, m), i%3 == 1; got != want {
 			t.Fatalf("instance %d: %t, want %t", i, got, want)
@@ -71,17 +69,12 @@ func TestVerdictsAreComputedOnceAndOnlyKeptWhole(t *testing.T) {
 	}
 }
 
-func TestATimeoutEndsWorkAndWaits(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		m, lock := Timeout(time.Second), make(chan struct{}, 1)
-		if err := errors.Join(m.Spend(1), m.Acquire(lock)); err != nil {
-			t.Fatal(err)
-		}
-		if m.Acquire(lock) == nil || m.Spend(1) == nil {
-			t.Error("the meter goes on after its time")
-		}
-	})
-}
+// An unlimited meter never ends an evaluation.
+type unlimited struct{}
+
+func (unlimited) Spend(int) error                    { return nil }
+func (unlimited) Pause()                             {}
+func (unlimited) Acquire(lock chan<- struct{}) error { lock <- struct{}{}; return nil }
 
 func TestExprErrorsSayWhereAndWhatIsRight(t *testing.T) {
 	for text, want := range map[string]string{
@@ -151,7 +144,7 @@ func TestExprMatches(t *testing.T) {
 		}
 		got := ""
 		for i := range rec.Instances {
-			got += map[bool]string{true: "1", false: "0"}[x.Match(rec, i, Timeout(time.Hour))]
+			got += map[bool]string{true: "1", false: "0"}[x.Match(rec, i, unlimited{})]
 		}
 		if got != want {
 			t.Errorf("%s: %s, want %s", text, got, want)
@@ -178,7 +171,7 @@ func TestExprCacheIsBoundedAndSafe(t *testing.T) {
 				}
 				rec := records[(i+g)%len(records)]
 				for j := range rec.Instances {
-					if x.Match(rec, j, Timeout(time.Hour)) != (rec.Instances[j].Zone == "eu-1a") {
+					if x.Match(rec, j, unlimited{}) != (rec.Instances[j].Zone == "eu-1a") {
 						t.Errorf("%s: instance %d is judged wrong", text, j)
 					}
 				}

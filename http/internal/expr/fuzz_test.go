@@ -59,7 +59,7 @@ func FuzzExpr(f *testing.F) {
 		for i := range rec.Instances {
 			in := &rec.Instances[i]
 			want, err := theirs.Evaluate(viewOf(in))
-			if got := (&evaluation{meter: Timeout(time.Hour)}).holds(x.tree, in, nil); err == nil && got != want {
+			if got := (&evaluation{meter: unlimited{}}).holds(x.tree, in, nil); err == nil && got != want {
 				t.Errorf("%q says %t of instance %d, go-bexpr says %t", text, got, i, want)
 			}
 		}

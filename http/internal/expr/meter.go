@@ -22,30 +22,3 @@ type Meter interface {
 func TooSlow(limit time.Duration) error {
 	return fmt.Errorf("judging the instances took longer than %s; use a simpler expression", limit)
 }
-
-// Timeout returns a Meter that only looks at the clock, for a request that has no
-// Meter of its own.
-func Timeout(limit time.Duration) Meter { return &timeout{limit, time.Now().Add(limit)} }
-
-type timeout struct {
-	limit time.Duration
-	until time.Time
-}
-
-func (t *timeout) Spend(int) error {
-	if time.Until(t.until) <= 0 {
-		return TooSlow(t.limit)
-	}
-	return nil
-}
-
-func (*timeout) Pause() {}
-
-func (t *timeout) Acquire(lock chan<- struct{}) error {
-	select {
-	case lock <- struct{}{}:
-		return nil
-	case <-time.After(time.Until(t.until)):
-		return TooSlow(t.limit)
-	}
-}

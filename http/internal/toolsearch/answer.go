@@ -1,7 +1,6 @@
 package toolsearch
 
-// A Searcher searches what one caller may read. Calls of package http are Searchers.
-// A limit of 0 means the default.
+// A Searcher searches what one caller may read. A limit of 0 means the default.
 type Searcher interface {
 	SearchTools(query string, limit int) (Tools, error)
 	SearchSkills(query string, limit int) (Skills, error)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/edgecache/edgecache/http/face"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -60,7 +61,7 @@ func (s *server) note(format string, args ...any) {
 }
 
 // describeServer joins a server's entry with its tools. Either is enough for an answer.
-func describeServer(c call, in serverQuestion) (server, error) {
+func describeServer(c face.Call, in serverQuestion) (server, error) {
 	if err := checkName(in.Name); err != nil {
 		return server{}, err
 	}
@@ -97,7 +98,7 @@ func describeServer(c call, in serverQuestion) (server, error) {
 }
 
 // read decodes the document of the server's record of a kind, as the caller may see it.
-func (s *server) read(c call, kind registry.Kind, into any) (*registry.Result, error) {
+func (s *server) read(c face.Call, kind registry.Kind, into any) (*registry.Result, error) {
 	out, err := c.Lookup(kind, "", s.Name)
 	if err != nil {
 		return nil, err
@@ -114,7 +115,7 @@ func (s *server) read(c call, kind registry.Kind, into any) (*registry.Result, e
 	return out, nil
 }
 
-func (s *server) readEntry(c call) error {
+func (s *server) readEntry(c face.Call) error {
 	var entry struct {
 		Server struct {
 			Title, Description, Version string
@@ -136,7 +137,7 @@ func (s *server) readEntry(c call) error {
 }
 
 // readTools returns nil without an error for a list that is private.
-func (s *server) readTools(c call) ([]tool, error) {
+func (s *server) readTools(c face.Call) ([]tool, error) {
 	var list struct {
 		Server struct {
 			Title, Description, Version string

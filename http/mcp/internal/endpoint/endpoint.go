@@ -8,7 +8,6 @@ package endpoint
 import (
 	"bytes"
 	"context"
-	"errors"
 	"net/http"
 	"strings"
 	"sync"
@@ -16,23 +15,12 @@ import (
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
 	"github.com/edgecache/edgecache/http/face"
-	"github.com/edgecache/edgecache/http/internal/toolsearch"
 )
-
-// A call is a request to the data port, with what this face needs beyond the others.
-type call interface {
-	face.Call
-	toolsearch.Searcher
-	JSONBody() ([]byte, error)
-	Respond(status int, mediaType string, body []byte)
-	Explain(err error) string
-	Hides(server string) bool
-}
 
 // An exchange is one request and its answer. The SDK runs a tool in a goroutine of its
 // own, and has ended that when ServeHTTP returns.
 type exchange struct {
-	call     call
+	call     face.Call
 	panicked any // in that goroutine
 
 	status int
@@ -60,16 +48,10 @@ func New(version string) func(face.Call) error {
 			DisableLocalhostProtection: true, MaxRequestBodyBytes: -1,
 		})
 	})
-	return func(c face.Call) error {
-		full, ok := c.(call)
-		if !ok {
-			return errors.New("the MCP server needs a call of package http")
-		}
-		return serve(full, handler())
-	}
+	return func(c face.Call) error { return serve(c, handler()) }
 }
 
-func serve(c call, handler http.Handler) error {
+func serve(c face.Call, handler http.Handler) error {
 	body, err := c.JSONBody()
 	if err != nil {
 		return err

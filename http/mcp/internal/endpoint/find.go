@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/edgecache/edgecache/http/face"
 	"github.com/edgecache/edgecache/http/internal/toolsearch"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -77,7 +78,7 @@ type foundTool struct {
 	freshness
 }
 
-func findTool(c call, in search) (foundTools, error) {
+func findTool(c face.Call, in search) (foundTools, error) {
 	if err := in.check(); err != nil {
 		return foundTools{}, err
 	}
@@ -116,7 +117,7 @@ const (
 	skillsRead = 1000 // so that an agent with many fitting skills crowds out no other
 )
 
-func findAgent(c call, in search) (foundAgents, error) {
+func findAgent(c face.Call, in search) (foundAgents, error) {
 	if err := in.check(); err != nil {
 		return foundAgents{}, err
 	}

@@ -3,6 +3,7 @@ package endpoint
 import (
 	"errors"
 
+	"github.com/edgecache/edgecache/http/face"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -57,7 +58,7 @@ type instance struct {
 // mostTags limits the tags of an instance, in bytes. Proxies keep whole configurations there.
 const mostTags = 256
 
-func lookupService(c call, in serviceQuestion) (service, error) {
+func lookupService(c face.Call, in serviceQuestion) (service, error) {
 	if err := checkName(in.Name); err != nil {
 		return service{}, err
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/modelcontextprotocol/go-sdk/jsonrpc"
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
+	"github.com/edgecache/edgecache/http/face"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -57,7 +58,7 @@ type refusal struct{ error }
 
 func refuse(format string, args ...any) error { return refusal{fmt.Errorf(format, args...)} }
 
-func add[In, Out any](b *toolbox, s spec, run func(call, In) (Out, error)) {
+func add[In, Out any](b *toolbox, s spec, run func(face.Call, In) (Out, error)) {
 	var properties map[string]json.RawMessage
 	if err := json.Unmarshal([]byte(s.properties), &properties); err != nil {
 		panic(err)
