@@ -248,7 +248,5 @@ func (v *view) keep(found *machines) {
 	if old := v.nodes.last.Swap(found); old != nil {
 		more -= old.size
 	}
-	if engine, ok := v.s.o.Answerer.Engine.(registry.Charger); ok {
-		engine.Charge(more)
-	}
+	v.s.o.Answerer.Engine.Charge(more)
 }

@@ -24,7 +24,7 @@ func TestEveryChangeIsAudited(t *testing.T) {
 	sum := sha256.Sum256([]byte("secret"))
 	a.Tokens = []Token{{Name: "root", SHA256: hex.EncodeToString(sum[:]), Scopes: []string{auth.ScopeAdmin}}}
 	s, err := New(o, a, Deps{
-		Answerer: &registry.Answerer{Engine: &oneRecord{}}, Control: noControl{},
+		Answerer: &registry.Answerer{Engine: &oneRecord{}}, Control: IdleCache(),
 		Ready: func() (bool, []registry.Fault) { return true, nil },
 		Audit: func(e audit.Entry) {
 			mu.Lock()

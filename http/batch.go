@@ -60,7 +60,7 @@ func (s *Server) parseBatch(raw []byte, views []view) (*batchBody, error) {
 	fields := map[string]fieldDecoder{
 		"services": func(raw []byte, path string) error {
 			given = true
-			return decodeArray(maxBatch, appendKey(&b.keys, s.takesAnyKey()))(raw, path)
+			return decodeArray(maxBatch, appendKey(&b.keys, s.deps.Control.TakesAnyKey()))(raw, path)
 		},
 		"tag": func(raw []byte, path string) error {
 			add := func(raw []byte, path string) error {

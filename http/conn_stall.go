@@ -4,21 +4,15 @@ import (
 	"errors"
 	"sync/atomic"
 
-	"github.com/edgecache/edgecache/http/face"
 	"github.com/edgecache/edgecache/internal/netio/socket"
 	"github.com/edgecache/edgecache/internal/netio/stall"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // newStallBudget returns the budget of all ports, which follows cache.memory.
-func newStallBudget(engine registry.Engine) *stall.Budget {
+func newStallBudget(cache Control) *stall.Budget {
 	const least, shareOfMemory = 32 << 20, 4
-	return stall.NewBudget(func() int {
-		if e, ok := engine.(face.Engine); ok {
-			return least + e.MemoryLimit()/shareOfMemory
-		}
-		return least
-	})
+	return stall.NewBudget(func() int { return least + cache.MemoryLimit()/shareOfMemory })
 }
 
 // stallState is what a connection needs to count against that budget. It belongs to whoever reads or writes.
@@ -77,8 +71,8 @@ func pinsBlocks() int { return writeBlock }
 
 // A footprint estimates the memory of one watch. Any goroutine may read it.
 type footprint struct {
-	names   atomic.Int64               // that the watch remembers
-	pending interface{ Pending() int } // the changes that it has not taken; may be nil
+	names atomic.Int64          // that the watch remembers
+	sub   registry.Subscription // has the changes that it has not taken; may be nil
 }
 
 const (
@@ -88,8 +82,7 @@ const (
 
 // footprintOf lets a client count while it does not read the events of a watch. sub and c may be nil.
 func (c *conn) footprintOf(sub registry.Subscription) *footprint {
-	f := new(footprint)
-	f.pending, _ = sub.(interface{ Pending() int })
+	f := &footprint{sub: sub}
 	if c != nil {
 		c.pinned = f.bytes
 		limitUnsent(c.Conn) // or the kernel would hold megabytes before a write waits
@@ -99,8 +92,8 @@ func (c *conn) footprintOf(sub registry.Subscription) *footprint {
 
 func (f *footprint) bytes() int {
 	names := int(f.names.Load())
-	if f.pending != nil {
-		names += f.pending.Pending()
+	if f.sub != nil {
+		names += f.sub.Pending()
 	}
 	return watchBytes + names*nameBytes
 }

@@ -13,35 +13,12 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// Control is what the server needs from the cache besides lookups.
-type Control interface {
-	registry.Sink
-	// Notices returns what may have changed of all that to follows.
-	Notices(to registry.Subscribe) registry.Notices
-	// Await waits until an invalidation has reached a level, and returns which
-	// nodes have confirmed it. If ctx ends first, it returns them with the
-	// error of ctx.
-	Await(ctx context.Context, id string, level registry.Level) (registry.Confirmation, error)
-	// Confirmation returns them without waiting. It returns false if the id is
-	// not known.
-	Confirmation(id string) (registry.Confirmation, bool)
-	// Refresh fetches the services that the selectors cover. If ctx ends first,
-	// the refresh goes on, and the report says that it is running.
-	Refresh(ctx context.Context, selectors []registry.Selector) (registry.Report, error)
-	// Report returns the report of the load or refresh that runs, or of the
-	// last one.
-	Report() (registry.Report, bool)
-	// Entries returns one page of the cached entries, and whether there are
-	// more.
-	Entries(q registry.EntriesQuery) (rows []registry.EntryRow, more bool)
-}
-
 // Deps are the functions and values that the server gets from the program. All
 // must be set, except for those whose comment says what nil means, and
 // RegistryNames. The server calls the functions from many goroutines.
 type Deps struct {
 	Answerer      *registry.Answerer
-	Control       Control
+	Control       Control // the same cache as Answerer.Engine
 	Node, Version string
 	Zone          string          // the zone of clients whose zone is not known otherwise
 	Durable       bool            // the node has a disk, and invalidations that Control.Invalidate returns without an error are on it

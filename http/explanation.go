@@ -13,11 +13,6 @@ import (
 
 var explanationParameters = parameterSet{once: []string{"registry", "kind", "max_age"}, filtered: true}
 
-// An explainer is a [Control] that can say what it holds of a name.
-type explainer interface {
-	Explain(q *registry.Query, last string) []registry.Account
-}
-
 // explain answers GET /v1/explanations/{name}. It makes the lookup, and says why
 // its answer is as it is. An absence and a failure are explained too, with
 // status 200.

@@ -1,6 +1,12 @@
 package http
 
-import "time"
+import (
+	"context"
+	"time"
+
+	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/registry"
+)
 
 // SetTick sets how often the server looks for clients that are gone, before it is open.
 func (s *Server) SetTick(d time.Duration) { s.tick = d }
@@ -28,3 +34,18 @@ func (s *Server) Grants() int {
 
 // SetAskEvery sets how often those who wait ask about unsteady verdicts.
 func (s *Server) SetAskEvery(d time.Duration) { s.askEvery.Store(int64(d)) }
+
+// IdleCache returns a real cache whose one registry, file, has no names. Fakes embed it for
+// all that their tests are not about. It is not open, so nobody needs to close it.
+func IdleCache() *cache.Cache {
+	o := cache.Defaults()
+	o.Registries = []cache.Registry{{Name: "file", Kind: registry.KindService, Source: registry.SourceFunc(
+		func(context.Context, string, *registry.Record) (*registry.Record, error) {
+			return nil, registry.ErrNotFound
+		})}}
+	c, err := cache.New(o)
+	if err != nil {
+		panic(err)
+	}
+	return c
+}

@@ -233,23 +233,14 @@ func (c *call) lookupAll(ctx context.Context, keys []registry.Key) []face.Found 
 	return found
 }
 
-// A surveyEngine is an engine that may be a leaf.
-type surveyEngine interface {
-	Survey(ctx context.Context, keys []registry.Key, began time.Time, patience time.Duration) context.Context
-}
-
 // surveying returns the context for a page of keys or names. All pages of an answer share one
 // timeout for renewals, of which a tenth is left for writing it.
 func (c *call) surveying(ctx context.Context, keys []registry.Key) context.Context {
 	s := c.port.server
-	engine, ok := s.reader.answerer.Engine.(surveyEngine)
-	if !ok {
-		return ctx
-	}
 	if c.firstPageAt.IsZero() {
 		c.firstPageAt = time.Now()
 	}
-	return engine.Survey(ctx, keys, c.firstPageAt, s.timeout-s.timeout/10)
+	return s.deps.Control.Survey(ctx, keys, c.firstPageAt, s.timeout-s.timeout/10)
 }
 
 var errPanicked = problem.Internal.Because("the error is in the log")

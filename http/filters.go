@@ -48,9 +48,6 @@ const mostChanges = 32
 // [registry.Clock].
 const contentBits = 1<<12 - 1
 
-// An indexer is an engine that returns an index above all that it has given out.
-type indexer interface{ NextIndex() uint64 }
-
 // FiltersChanged must be called after the filters may have changed. If they have,
 // watches send their services again, and blocking requests for the names that these
 // filters cover return with a higher index.
@@ -76,7 +73,7 @@ func (r reader) renewFilters(rezoned bool) {
 	if len(changed) == 0 {
 		return
 	}
-	index := r.nextIndex()
+	index := r.control.NextIndex()
 	for _, f := range changed {
 		next.note(filterChange{f.registries, f.services, index})
 	}

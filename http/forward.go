@@ -186,7 +186,7 @@ func (s *Server) invalidateAll(mode registry.Mode, changed []registry.Selector, 
 	err := s.deps.Control.Invalidate(ctx, inv)
 	e.Selectors, e.Mode, e.Wait, e.ID = audit.Selectors(changed), inv.Mode.String(), string(registry.LevelAll), inv.ID()
 	if err == nil || errors.Is(err, registry.ErrNotDurable) {
-		c, late := s.awaitWrite(ctx, inv.ID())
+		c, late := s.deps.Control.AwaitWrite(ctx, inv.ID())
 		// A fenced member calls nothing fresh, but may still serve a copy that must not be served at all.
 		if late == nil && mode == registry.ModeHard && len(c.Fenced) > 0 {
 			late = fmt.Errorf("%s has not confirmed: %w", strings.Join(c.Fenced, ", "), context.DeadlineExceeded)
@@ -197,16 +197,4 @@ func (s *Server) invalidateAll(mode registry.Mode, changed []registry.Selector, 
 		s.deps.Logger.Warn("not all nodes know of a change yet", "selectors", describe(inv.Selectors), "error", err)
 	}
 	return err
-}
-
-// A writeAwaiter is a [Control] that does not wait with each write while the node is cut off.
-type writeAwaiter interface {
-	AwaitWrite(ctx context.Context, id string) (registry.Confirmation, error)
-}
-
-func (s *Server) awaitWrite(ctx context.Context, id string) (registry.Confirmation, error) {
-	if w, ok := s.deps.Control.(writeAwaiter); ok {
-		return w.AwaitWrite(ctx, id)
-	}
-	return s.deps.Control.Await(ctx, id, registry.LevelAll)
 }

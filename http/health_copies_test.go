@@ -33,7 +33,7 @@ func TestOnlyAProbeThatAsksForCopiesWaitsForThem(t *testing.T) {
 		o, a := http.Defaults(), http.AdminDefaults()
 		o.Listen, a.Listen, o.Drain = "127.0.0.1:0", "127.0.0.1:0", 0
 		s, err := http.New(o, a, http.Deps{
-			Answerer: &registry.Answerer{Engine: newMemoryEngine()}, Control: struct{ http.Control }{},
+			Answerer: &registry.Answerer{Engine: newMemoryEngine()}, Control: http.IdleCache(),
 			Ready:  func() (bool, []registry.Fault) { return true, fault.FromTexts(fault.Unsynced, row.faults) },
 			Copied: func() bool { return row.copied }, CopiedOnce: func(bool) bool { return row.once },
 			CopiesQueued: func() int { return 7 },

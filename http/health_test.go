@@ -40,7 +40,7 @@ func TestReadinessHasReasonsOnlyForWhoMayReadTheStatus(t *testing.T) {
 		o, a := http.Defaults(), http.AdminDefaults()
 		o.Listen, a.Listen, o.Drain, o.Tokens, a.Tokens = "127.0.0.1:0", "127.0.0.1:0", 0, row.data, row.admin
 		s, err := http.New(o, a, http.Deps{
-			Answerer: &registry.Answerer{Engine: newMemoryEngine()}, Control: struct{ http.Control }{},
+			Answerer: &registry.Answerer{Engine: newMemoryEngine()}, Control: http.IdleCache(),
 			Ready: func() (bool, []registry.Fault) { return true, reasons },
 		})
 		if err == nil {

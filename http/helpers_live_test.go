@@ -16,7 +16,7 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// A ruledEngine applies the rules of tokens to lookups, and gives out indexes.
+// A ruledEngine applies the rules of tokens to lookups.
 type ruledEngine struct{ *memoryEngine }
 
 func (e ruledEngine) Lookup(ctx context.Context, q *registry.Query) (registry.Answer, error) {
@@ -25,8 +25,6 @@ func (e ruledEngine) Lookup(ctx context.Context, q *registry.Query) (registry.An
 	}
 	return e.memoryEngine.Lookup(ctx, q)
 }
-
-func (e ruledEngine) NextIndex() uint64 { return e.clock.Next(0) }
 
 // A liveNode has the services web and db, and options that a test reloads.
 type liveNode struct {
@@ -43,7 +41,7 @@ func openLive(t *testing.T, change func(*http.Options, *http.Deps)) *liveNode {
 	n.engine.set("web", "a", "b")
 	n.engine.set("db", "a", "b")
 	n.Server = serve(t, n.engine, func(o *http.Options, d *http.Deps) {
-		notices := &switched{}
+		notices := &switched{Control: n.engine}
 		notices.on.Store(true)
 		d.Answerer.Engine, d.Control, d.Faces = ruledEngine{n.engine}, notices, []face.Face{consul.New(consul.Defaults())}
 		d.Logger = slog.New(slog.NewTextHandler(&n.log, nil))

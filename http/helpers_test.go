@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/http"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
@@ -21,7 +22,9 @@ import (
 // A memoryEngine is an engine without registries. Tests set its records.
 // Lookup, Names and Subscribe behave as their interface promises.
 type memoryEngine struct {
+	*cache.Cache
 	reloads atomic.Int32 // of the list
+	edition atomic.Uint64
 
 	mu      sync.Mutex // protects the fields below
 	clock   *registry.Clock
@@ -39,10 +42,15 @@ type memoryEngine struct {
 
 func newMemoryEngine() *memoryEngine {
 	return &memoryEngine{
-		clock: registry.NewClock(nil, 0), records: map[string]*registry.Record{}, failing: map[string]error{},
+		Cache: http.IdleCache(), clock: registry.NewClock(nil, 0), records: map[string]*registry.Record{}, failing: map[string]error{},
 		index: map[string]uint64{}, subs: map[*memorySub]struct{}{}, list: 1,
 	}
 }
+
+func (e *memoryEngine) NextIndex() uint64 { return e.clock.Next(0) }
+
+// Edition changes with each call, so that each view shows what the test has set.
+func (e *memoryEngine) Edition() uint64 { return e.edition.Add(1) }
 
 // set stores a service with one instance in each zone.
 func (e *memoryEngine) set(name string, zones ...string) {
@@ -219,6 +227,12 @@ func (s *memorySub) Take(buf []string) ([]string, string, bool) {
 	return buf, strconv.Itoa(len(s.engine.log)), reset
 }
 
+func (s *memorySub) Pending() int {
+	s.engine.mu.Lock()
+	defer s.engine.mu.Unlock()
+	return len(s.pending)
+}
+
 func (s *memorySub) Close() {
 	s.engine.mu.Lock()
 	defer s.engine.mu.Unlock()
@@ -238,9 +252,6 @@ func (e *memoryEngine) resetAll() {
 	}
 }
 
-// idleControl is for tests that do not use the admin port.
-type idleControl struct{ http.Control }
-
 // serve starts a server with this engine. change may edit the options, or be
 // nil.
 func serve(t testing.TB, e *memoryEngine, change func(*http.Options, *http.Deps)) *http.Server {
@@ -249,7 +260,7 @@ func serve(t testing.TB, e *memoryEngine, change func(*http.Options, *http.Deps)
 	o.Listen, a.Listen, o.Drain = "127.0.0.1:0", "127.0.0.1:0", 0
 	o.Limits.Read = testkit.Patience
 	d := http.Deps{
-		Answerer: &registry.Answerer{Engine: e}, Control: idleControl{},
+		Answerer: &registry.Answerer{Engine: e}, Control: e,
 		RegistryNames: func() []string { return []string{"file"} },
 		Ready:         func() (bool, []registry.Fault) { return true, nil },
 	}

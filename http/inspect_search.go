@@ -23,11 +23,6 @@ const (
 	maxEntryWords = 8
 )
 
-// An entrySearcher is a [Control] that can search its entries.
-type entrySearcher interface {
-	SearchEntries(ctx context.Context, q registry.EntrySearch) registry.FoundEntries
-}
-
 var entrySearchParameters = parameterSet{once: []string{"q", "registry", "state", "health", "sort", "offset", "limit"}}
 
 // searchEntries answers GET /v1/entries/search. Each search passes over all of
@@ -56,12 +51,8 @@ func (s *Server) searchEntries(c *call) error {
 }
 
 func (r reader) searchEntries(ctx context.Context, q registry.EntrySearch, by caller) registry.FoundEntries {
-	x, ok := r.control.(entrySearcher)
-	if !ok {
-		return registry.FoundEntries{Entries: []registry.FoundEntry{}}
-	}
 	q.Reads = by.reads()
-	return x.SearchEntries(ctx, q)
+	return r.control.SearchEntries(ctx, q)
 }
 
 func (c *call) entrySearch() (registry.EntrySearch, error) {

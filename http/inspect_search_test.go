@@ -23,7 +23,7 @@ func TestOnlyAdministratorsSearchBehindFilters(t *testing.T) {
 	a.Tokens = []http.Token{hashed("reader", "read-secret", nil, "read"), hashed("root", "root-secret", nil, "admin")}
 	s, err := http.New(o, a, http.Deps{
 		Answerer: &registry.Answerer{Engine: newMemoryEngine(), Filters: func() []registry.NamedFilter { return []registry.NamedFilter{{Name: "f"}} }},
-		Control:  echoingSearch{}, Ready: func() (bool, []registry.Fault) { return true, nil },
+		Control:  echoingSearch{http.IdleCache()}, Ready: func() (bool, []registry.Fault) { return true, nil },
 	})
 	if err == nil {
 		err = s.Open()

@@ -32,7 +32,7 @@ const (
 
 // invalidate answers POST /v1/invalidate.
 func (s *Server) invalidate(c *call) error {
-	b := selectorBody{Mode: registry.ModeVerify, anyKey: s.takesAnyKey()}
+	b := selectorBody{Mode: registry.ModeVerify, anyKey: s.deps.Control.TakesAnyKey()}
 	fields := b.fields()
 	fields["mode"] = decodeMode(&b.Mode)
 	fields["wait"] = decodeLevel(&b.Wait)
@@ -96,22 +96,9 @@ func (s *Server) invalidate(c *call) error {
 	return s.confirm(c, fasthttp.StatusAccepted, confirmation)
 }
 
-// A distant is a [Control] that may be that of a leaf.
-type distant interface{ RoundTrip() time.Duration }
-
 // travel is what a leaf adds to the default waits for members: a round trip each for the majority and
 // for all, and one to spare. Clients allow 30 s for it.
-func (s *Server) travel() time.Duration {
-	if leaf, can := s.deps.Control.(distant); can {
-		return 3 * leaf.RoundTrip()
-	}
-	return 0
-}
-
-// A counter is a [Control] that can say what an invalidation would cover.
-type counter interface {
-	Matching(selectors []registry.Selector, reads *registry.Reads) int
-}
+func (s *Server) travel() time.Duration { return 3 * s.deps.Control.RoundTrip() }
 
 // matching counts only for a caller who asks, because that may walk all entries, and who may
 // read, because the count tells which names exist. It does not count for a part of a secret.
@@ -120,8 +107,8 @@ func (s *Server) matching(c *call, selectors []registry.Selector) *int {
 		return nil
 	}
 	prefer, _ := c.Header("Prefer")
-	if cache, can := s.deps.Control.(counter); can && strings.Contains(prefer, "count") && c.token.Allows(auth.ScopeRead) {
-		return new(cache.Matching(selectors, c.reads()))
+	if strings.Contains(prefer, "count") && c.token.Allows(auth.ScopeRead) {
+		return new(s.deps.Control.Matching(selectors, c.reads()))
 	}
 	return nil
 }

@@ -51,7 +51,7 @@ func hitPort(tb testing.TB, stale bool) *port {
 		a.Stale, a.TTL, a.Details = true, -40*time.Second, registry.DetailSIE
 	}
 	s, err := New(Defaults(), AdminDefaults(), Deps{
-		Answerer: &registry.Answerer{Engine: &oneRecord{answer: a}}, Control: noControl{},
+		Answerer: &registry.Answerer{Engine: &oneRecord{answer: a}}, Control: IdleCache(),
 		Ready: func() (bool, []registry.Fault) { return true, nil }, Faces: []face.Face{documents},
 	})
 	if err != nil {
@@ -69,8 +69,6 @@ var documents = face.Face{Name: "a2a", Routes: []face.Route{{Method: "GET", Patt
 	}
 	return c.WriteDocument(out, -1, "")
 }}}}
-
-type noControl struct{ Control }
 
 // request returns a context with a parsed request.
 func request(tb testing.TB, lines ...string) *fasthttp.RequestCtx {

@@ -54,7 +54,7 @@ func TestManyShortEvaluationsEndWithTheClient(t *testing.T) {
 }
 
 func TestRepeatedTagsCountOnce(t *testing.T) {
-	b, err := new(Server).parseBatch([]byte(`{"services":[],"tag":["a","b","a","a"]}`), nil)
+	b, err := (&Server{deps: Deps{Control: IdleCache()}}).parseBatch([]byte(`{"services":[],"tag":["a","b","a","a"]}`), nil)
 	if err != nil || len(b.query.Select.Tags) != 2 {
 		t.Errorf("%+v, %v, want two tags", b, err)
 	}

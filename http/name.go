@@ -2,15 +2,12 @@ package http
 
 import "github.com/edgecache/edgecache/registry"
 
-// A keyTaker is a Control that may have registries which take any key.
-type keyTaker interface{ TakesAnyKey() bool }
-
 // nameOf returns the name that a client means, or why no registry of this node can have it.
 func (s *Server) nameOf(text string) (string, error) {
 	if registry.CheckName(text) == nil {
 		return text, nil
 	}
-	return nameOf(text, s.takesAnyKey())
+	return nameOf(text, s.deps.Control.TakesAnyKey())
 }
 
 func nameOf(text string, anyKey bool) (string, error) {
@@ -23,12 +20,7 @@ func nameOf(text string, anyKey bool) (string, error) {
 
 // keyToName turns the key in the path of a value into its name.
 func (s *Server) keyToName(c *call) {
-	if name := registry.NameOfKey(c.name); name != c.name && s.takesAnyKey() {
+	if name := registry.NameOfKey(c.name); name != c.name && s.deps.Control.TakesAnyKey() {
 		c.name = name
 	}
-}
-
-func (s *Server) takesAnyKey() bool {
-	t, ok := s.deps.Control.(keyTaker)
-	return ok && t.TakesAnyKey()
 }

@@ -25,21 +25,13 @@ type reader struct {
 	answerer  *registry.Answerer
 	control   Control
 	filterSet *atomic.Pointer[filterSet] // only holders of Server.mu change it
-	nextIndex func() uint64
-	observes  bool // it reports each call of a filter, so it asks each only once
+	observes  bool                       // it reports each call of a filter, so it asks each only once
 }
 
 func newReader(answerer *registry.Answerer, control Control) reader {
 	r := reader{answerer: answerer, control: control, filterSet: new(atomic.Pointer[filterSet])}
 	r.filterSet.Store(&filterSet{replaced: make(chan struct{})})
-	if engine, ok := answerer.Engine.(indexer); ok {
-		r.nextIndex = engine.NextIndex
-		r.renewFilters(false) // records on the disk may have been served with other filters
-		return r
-	}
-	clock := registry.NewClock(nil, 0)
-	r.nextIndex = func() uint64 { return clock.Next(0) }
-	r.filterSet.Load().filters = statesOf(r.filters())
+	r.renewFilters(false) // records on the disk may have been served with other filters
 	return r
 }
 
@@ -117,20 +109,8 @@ func (r reader) subscribe(to registry.Subscribe, by caller) registry.Subscriptio
 	return r.answerer.Engine.Subscribe(to)
 }
 
-// respelled reports whether a key is only another spelling of a listed name, as
-// anybody can make one by asking a registry that ignores case.
-func (r reader) respelled(key registry.Key) bool {
-	engine, ok := r.answerer.Engine.(interface{ Respelled(registry.Key) bool })
-	return ok && engine.Respelled(key)
-}
-
 // kindOf returns the kind of a registry, which decides which rules count for it.
-func (r reader) kindOf(name string) registry.Kind {
-	if engine, ok := r.answerer.Engine.(interface{ KindOf(string) registry.Kind }); ok {
-		return engine.KindOf(name)
-	}
-	return ""
-}
+func (r reader) kindOf(name string) registry.Kind { return r.control.KindOf(name) }
 
 func (r reader) allows(may *registry.Reads, in, name string) bool {
 	return may.AllowIn(r.kindOf(in), in, name)
@@ -144,15 +124,11 @@ func (r reader) notices(to registry.Subscribe, by caller) registry.Notices {
 // explain returns what the node holds of the name in q. found is the record that
 // the lookup gave, or nil.
 func (r reader) explain(q *registry.Query, found *registry.Record, by caller) []registry.Account {
-	x, ok := r.control.(explainer)
-	if !ok {
-		return []registry.Account{}
-	}
 	q.Reads = by.reads()
 	if found == nil {
-		return x.Explain(q, "")
+		return r.control.Explain(q, "")
 	}
-	return x.Explain(q, found.Key.Registry)
+	return r.control.Explain(q, found.Key.Registry)
 }
 
 // entries returns a page of cached entries. For a caller who may read only some, it

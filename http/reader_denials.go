@@ -5,18 +5,11 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/model/paging"
 	"github.com/edgecache/edgecache/registry"
 )
-
-// A concealer is an engine that helps to keep names from callers. The cache is one.
-type concealer interface {
-	Peek(key registry.Key) *registry.Record
-	Absence(q *registry.Query) (registry.Answer, error)
-}
 
 var everyInstance = registry.Select{Health: registry.HealthMaintenance}
 
@@ -46,11 +39,7 @@ func (withoutParameters) Query(string) (string, bool) { return "", false }
 // absence replaces a result with that for a name that does not exist.
 func (r reader) absence(q *registry.Query, out *registry.Result) (err error) {
 	out.Filters = out.Filters[:0]
-	if engine, ok := r.answerer.Engine.(concealer); ok {
-		out.Answer, err = engine.Absence(q)
-	} else {
-		out.Answer, err = registry.Answer{Hit: true, Details: registry.DetailNegative}, &registry.LookupError{Name: strings.Clone(q.Name), Err: registry.ErrNotFound}
-	}
+	out.Answer, err = r.control.Absence(q)
 	return err
 }
 

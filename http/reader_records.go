@@ -88,8 +88,5 @@ func (r reader) held(ctx context.Context, key registry.Key, kind registry.Kind) 
 	if a, err := r.answerer.Engine.Lookup(context.WithoutCancel(ctx), &q); err == nil {
 		return a.Record, !a.Stale
 	}
-	if engine, ok := r.answerer.Engine.(concealer); ok {
-		return engine.Peek(key), false
-	}
-	return nil, false
+	return r.control.Peek(key), false
 }

@@ -17,7 +17,7 @@ const refreshTimeout = 30 * time.Second
 // refresh answers POST /v1/refresh. The status is 202 if the refresh has not
 // ended when the client's time is up.
 func (s *Server) refresh(c *call) error {
-	b := selectorBody{Timeout: refreshTimeout, anyKey: s.takesAnyKey()}
+	b := selectorBody{Timeout: refreshTimeout, anyKey: s.deps.Control.TakesAnyKey()}
 	selectors, err := s.selectors(c, &b, b.fields())
 	if err != nil {
 		return err

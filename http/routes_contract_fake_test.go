@@ -22,6 +22,7 @@ const contractIndex = 890211220766725
 // A contractEngine is an engine in which each name stands for one kind of
 // answer.
 type contractEngine struct {
+	registry.Engine
 	record   *registry.Record // the answer for "web"
 	bare     *registry.Record // the answer for "bare", which has no instances and no document
 	weather  *registry.Record // the answer for "weather", an MCP server with tools, and an agent with skills
@@ -40,6 +41,7 @@ func newContractEngine() *contractEngine {
 		}
 	}
 	e := &contractEngine{
+		Engine: http.IdleCache(),
 		record: &registry.Record{
 			Key: registry.Key{Registry: "consul", Name: "web"}, Kind: registry.KindService,
 			Revision: registry.Revision{Order: 1532},
@@ -164,6 +166,7 @@ type contractSilence struct{}
 
 func (contractSilence) Resumed() bool         { return false }
 func (contractSilence) Wake() <-chan struct{} { return nil }
+func (contractSilence) Pending() int          { return 0 }
 func (contractSilence) Close()                {}
 func (contractSilence) Take(buf []string) ([]string, string, bool) {
 	return buf, "t1", false
@@ -192,6 +195,9 @@ func contractFilters() []registry.NamedFilter {
 // A contractControl answers by name, like a contractEngine. It remembers how it
 // was called.
 type contractControl struct {
+	http.Control
+	edition atomic.Uint64
+
 	mu   sync.Mutex // protects the fields below
 	invs []*registry.Invalidation
 	refs [][]registry.Selector
@@ -247,6 +253,16 @@ func (f *contractControl) last() *registry.Invalidation {
 		return nil
 	}
 	return f.invs[len(f.invs)-1]
+}
+
+// NextIndex is below contractIndex, as if the filters were older than all records.
+func (f *contractControl) NextIndex() uint64 { return 4096 }
+
+// Edition changes with each call, so that no row gets the view of an earlier one.
+func (f *contractControl) Edition() uint64 { return f.edition.Add(1) }
+
+func (f *contractControl) AwaitWrite(ctx context.Context, id string) (registry.Confirmation, error) {
+	return f.Await(ctx, id, registry.LevelAll)
 }
 
 func (f *contractControl) Upsert(context.Context, *registry.Record) error { return nil }
@@ -366,7 +382,7 @@ func (b *syncBuffer) String() string {
 }
 
 func newContractNode() *contractNode {
-	n := &contractNode{engine: newContractEngine(), control: &contractControl{}}
+	n := &contractNode{engine: newContractEngine(), control: &contractControl{Control: http.IdleCache()}}
 	n.ready.Store(true)
 	n.metrics.Store(8 << 10)
 	return n

@@ -25,9 +25,9 @@ const (
 
 // A finder has what the ranked searches of one kind of records share.
 type finder struct {
-	kind     registry.Kind
-	corpus   *toolsearch.Corpus
-	answerer *registry.Answerer
+	kind   registry.Kind
+	corpus *toolsearch.Corpus
+	engine face.Engine
 
 	mu      sync.Mutex                 // protects the fields below
 	surveys map[string]*survey         // by audience
@@ -55,24 +55,17 @@ type surveyed struct {
 	stale bool
 }
 
-func newFinder(kind registry.Kind, read toolsearch.Reader, a *registry.Answerer) *finder {
-	return &finder{kind: kind, corpus: toolsearch.NewCorpus(read), answerer: a, surveys: map[string]*survey{}, late: map[registry.Key]time.Time{}}
-}
-
-// engine returns nil if the engine is only a [registry.Engine].
-func (f *finder) engine() face.Engine {
-	e, _ := f.answerer.Engine.(face.Engine)
-	return e
+func newFinder(kind registry.Kind, read toolsearch.Reader, engine face.Engine) *finder {
+	return &finder{kind: kind, corpus: toolsearch.NewCorpus(read), engine: engine, surveys: map[string]*survey{}, late: map[registry.Key]time.Time{}}
 }
 
 // surveyFor returns what the caller may search. As with [face.Views], callers with the
 // same rights share a survey until anything changes, unless there are filters.
 func (f *finder) surveyFor(c *call) (*survey, error) {
-	e := f.engine()
-	if e == nil || len(c.port.server.filters()) > 0 {
+	if len(c.port.server.filters()) > 0 {
 		return f.survey(c)
 	}
-	audience, edition := c.Audience().Key, e.Edition()
+	audience, edition := c.Audience().Key, f.engine.Edition()
 	f.mu.Lock()
 	v := f.surveys[audience]
 	f.mu.Unlock()
@@ -134,7 +127,7 @@ func (f *finder) survey(c *call) (*survey, error) {
 		c.vary(w.vary)
 	}
 	v := w.survey
-	v.selection = f.corpus.Select(w.documents, f.engine())
+	v.selection = f.corpus.Select(w.documents, f.engine)
 	return &v, nil
 }
 
@@ -228,7 +221,7 @@ func (f *finder) await(c *call, missing []registry.Key) (came bool) {
 
 // sweep forgets what no search has needed lately.
 func (f *finder) sweep(now time.Time) {
-	f.corpus.Sweep(now, f.engine())
+	f.corpus.Sweep(now, f.engine)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	clear(f.surveys)

@@ -130,7 +130,7 @@ func (p *port) handle(c *call) error {
 	}
 	path, search := splitTarget(c.ctx.Request.Header.RequestURI())
 	c.search = search
-	if len(path) > maxPath && !p.server.takesAnyKey() { // the limit of the headers bounds a long key
+	if len(path) > maxPath && !p.server.deps.Control.TakesAnyKey() { // the limit of the headers bounds a long key
 		return problem.PathTooLong.Because("the path has %d bytes, the most is %d", len(path), maxPath).Closing()
 	}
 	if p == p.server.data && (c.live.corsAny || len(c.live.cors) > 0) {

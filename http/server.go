@@ -102,10 +102,10 @@ func New(o Options, a AdminOptions, d Deps) (*Server, error) {
 		turns: newTurns(), buffers: newBuffers(), searching: make(chan struct{}, 1), cursors: newEntryCursors(),
 	}
 	s.crowds.byQuestion, s.audiences.byQuestion = map[question]*crowd{}, map[question]*audience{}
-	s.stalls = newStallBudget(s.reader.answerer.Engine)
-	s.views = face.NewViews(s.reader.answerer)
-	s.toolFinder = newFinder(registry.KindTools, toolsearch.ReadTools, s.reader.answerer)
-	s.skillFinder = newFinder(registry.KindAgent, toolsearch.ReadSkills, s.reader.answerer)
+	s.stalls = newStallBudget(d.Control)
+	s.views = face.NewViews(d.Control)
+	s.toolFinder = newFinder(registry.KindTools, toolsearch.ReadTools, d.Control)
+	s.skillFinder = newFinder(registry.KindAgent, toolsearch.ReadSkills, d.Control)
 	s.grants.byTerms, s.refusals.byWho = map[terms]*grant{}, map[string]*refused{}
 	s.lookups, s.watches = &queue{turns: s.turns, wg: &s.wg}, &queue{turns: s.turns, wg: &s.wg}
 	s.calls.New = func() any {

@@ -162,7 +162,7 @@ func TestCloseEndsRequestsThatHang(t *testing.T) {
 func TestPortTakenIsAnError(t *testing.T) {
 	first := serve(t, newMemoryEngine(), nil)
 	o, a := http.Defaults(), http.AdminDefaults()
-	d := http.Deps{Answerer: &registry.Answerer{Engine: newMemoryEngine()}, Control: idleControl{}, Ready: func() (bool, []registry.Fault) { return true, nil }}
+	d := http.Deps{Answerer: &registry.Answerer{Engine: newMemoryEngine()}, Control: http.IdleCache(), Ready: func() (bool, []registry.Fault) { return true, nil }}
 	for _, c := range []struct{ data, admin, section string }{
 		{first.Addr(), "127.0.0.1:0", "http.listen"}, {"127.0.0.1:0", first.Addr(), "admin.listen"},
 	} {

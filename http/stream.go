@@ -314,7 +314,7 @@ func (w *stream) look(name string) event {
 	w.server.builders.build(&result.Answer)
 	e := event{name: name, index: result.Index, unsteady: result.Selection.Unsteady}
 	e.denied, e.secret = errors.Is(err, registry.ErrDenied), err != nil && w.keepsSecret(name, err)
-	e.respelled = err == nil && w.to.Prefix != nil && w.server.reader.respelled(result.Record.Key) && !slices.Contains(w.to.Names, name)
+	e.respelled = err == nil && w.to.Prefix != nil && w.server.reader.control.Respelled(result.Record.Key) && !slices.Contains(w.to.Names, name)
 	switch {
 	case err == nil && (result.Selection.Len(result.Record) > 0 || len(result.Record.Instances) == 0):
 		e.kind = eventUpsert

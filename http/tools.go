@@ -118,7 +118,7 @@ func (t *toolSearch) scope() *registry.NamesQuery {
 // awaitParent gives a leaf a moment to get the lists of a page. A member keeps them warm,
 // but a leaf may be new, or keep nothing warm.
 func (s *Server) awaitParent(c *call, t *toolSearch) {
-	if e, ok := s.reader.answerer.Engine.(interface{ IsLeaf() bool }); !ok || !e.IsLeaf() {
+	if !s.deps.Control.IsLeaf() {
 		return
 	}
 	var missing []registry.Key

@@ -39,7 +39,7 @@ func serveTools(t testing.TB, servers, tools registry.Source, filters ...registr
 		t.Fatal(err)
 	}
 	s := serve(t, nil, func(_ *http.Options, d *http.Deps) {
-		d.Answerer = &registry.Answerer{Engine: c, Filters: func() []registry.NamedFilter { return filters }}
+		d.Answerer, d.Control = &registry.Answerer{Engine: c, Filters: func() []registry.NamedFilter { return filters }}, c
 	})
 	t.Cleanup(func() { _ = c.Close() })
 	return c, s

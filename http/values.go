@@ -15,11 +15,6 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// A writer is a Control that passes writes on to registries.
-type writer interface {
-	Write(ctx context.Context, q *registry.WriteQuery) (registry.Written, error)
-}
-
 // valueTimeout bounds a write together with its invalidation. It leaves allTimeout
 // after the usual timeout of a registry, and ends before clients give up.
 const valueTimeout = 2*time.Second + allTimeout
@@ -133,14 +128,10 @@ func hashesOf(list string) ([]uint64, error) {
 // write does not depend on the request's connection, because the invalidation must
 // follow the write even if the client has hung up.
 func (s *Server) write(c *call, q *registry.WriteQuery) error {
-	w, ok := s.deps.Control.(writer)
-	if !ok {
-		return registry.ErrReadOnly
-	}
 	ctx, cancel := context.WithTimeout(s.base, valueTimeout)
 	defer cancel()
 	q.Admit = func(key registry.Key) error { return s.reader.admitWrite(ctx, key, c) }
-	out, err := w.Write(ctx, q)
+	out, err := s.deps.Control.Write(ctx, q)
 	conf := out.Confirmation
 	c.outcome.Source = out.Registry
 	if out.Registry != "" {

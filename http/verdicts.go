@@ -103,7 +103,9 @@ func (r reader) noteVerdict(fs *filterSet, q *registry.Query, by caller, out *re
 			fs.moves.Add(1)
 		}
 		// Consul's clients go on waiting if the contentBits are the same.
-		next := func(above uint64) uint64 { return r.nextIndex()&^contentBits | (max(above, out.Index)+2)&contentBits }
+		next := func(above uint64) uint64 {
+			return r.control.NextIndex()&^contentBits | (max(above, out.Index)+2)&contentBits
+		}
 		if last = kept.replace(key, now, next); last.differs(got) {
 			return // it has been overtaken, and must not get the index of its successor
 		}

@@ -27,8 +27,9 @@ func (s *switched) Take(buf []registry.Notice) ([]registry.Notice, string, bool)
 // A node that may lack invalidations must not let its clients believe that they
 // hear of all changes.
 func TestNamesAreOnlySyncedIfTheNodeIs(t *testing.T) {
-	control := &switched{wake: make(chan struct{})}
-	s := serve(t, newMemoryEngine(), func(_ *http.Options, d *http.Deps) { d.Control = control })
+	e := newMemoryEngine()
+	control := &switched{Control: e, wake: make(chan struct{})}
+	s := serve(t, e, func(_ *http.Options, d *http.Deps) { d.Control = control })
 	f := follow(t, s.Addr(), "/v1/watch?prefix=&view=names")
 	f.expect("reset")
 	for range 3 {

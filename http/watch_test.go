@@ -119,7 +119,7 @@ func (respellingEngine) Respelled(key registry.Key) bool {
 func TestAWatchOfAPrefixHasAnotherSpellingOnlyIfItNamesThat(t *testing.T) {
 	e := newMemoryEngine()
 	e.set("pAY", "a")
-	s := serve(t, e, func(_ *http.Options, d *http.Deps) { d.Answerer.Engine = respellingEngine{e} })
+	s := serve(t, e, func(_ *http.Options, d *http.Deps) { d.Control = respellingEngine{e} })
 	f := follow(t, s.Addr(), "/v1/watch?service=pAY&prefix=p")
 	f.expect("reset", "upsert pAY", "synced")
 	e.set("pAy", "a")

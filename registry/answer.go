@@ -17,6 +17,7 @@ type Engine interface {
 	Names(ctx context.Context, q *NamesQuery) (NamesPage, error)
 	// Subscribe follows changes. The caller must close the subscription.
 	Subscribe(s Subscribe) Subscription
+	Charger
 }
 
 // An Answer is a record with its freshness and the way in which the engine got
@@ -165,6 +166,8 @@ type Subscription interface {
 	// which another subscription can resume. If reset is true, too much has
 	// changed, and the caller must list all names again.
 	Take(buf []string) (names []string, token string, reset bool)
+	// Pending returns how many names Take would return.
+	Pending() int
 	// Close ends the subscription.
 	Close()
 }

@@ -7,7 +7,7 @@ import (
 	"unsafe"
 )
 
-// A Charger is an engine whose memory also pays for what others keep beside
+// A Charger lets the memory of an engine also pay for what others keep beside
 // records, such as a view of all services.
 type Charger interface {
 	// Charge adds bytes to the memory in use, or returns them if the number is

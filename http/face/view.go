@@ -114,7 +114,7 @@ type walk struct {
 	survey
 	call     Call
 	query    *ViewQuery
-	engine   Engine  // may be nil
+	engine   Engine
 	filtered bool    // filters judge the lookups
 	builder  Builder // nil: the walk only surveys
 	known    []Found // what the survey has held, which needs no second lookup
@@ -222,7 +222,7 @@ func (w *walk) keys() (keys []registry.Key, err error) {
 // takeListed takes a service from its registry's list, and reports whether that
 // was enough.
 func (w *walk) takeListed(key registry.Key) bool {
-	if !w.query.Tags || w.filtered || w.engine == nil {
+	if !w.query.Tags || w.filtered {
 		return false
 	}
 	tags, index, ok := w.engine.ListedTags(key)
@@ -330,7 +330,7 @@ func (w *walk) takeGaps(list *List) {
 // incomplete returns the error of a view that is still loading. If memory is
 // full, each try evicts what the last one has loaded.
 func (w *walk) incomplete(err error) error {
-	if w.engine != nil && w.engine.Full() {
+	if w.engine.Full() {
 		err = fmt.Errorf("cache.memory is too small to hold all services, so raise it: %w", err)
 	}
 	return IncompleteError{err}

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/http/face"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -23,7 +24,11 @@ func (*pagedCall) Select(registry.Select)              {}
 func (*pagedCall) Screening(string) registry.Screening { return registry.ScreensNothing }
 
 func (*pagedCall) Audience() face.Audience {
-	return face.Audience{Views: face.NewViews(&registry.Answerer{}), Filtered: true}
+	engine, err := cache.New(cache.Defaults())
+	if err != nil {
+		panic(err)
+	}
+	return face.Audience{Views: face.NewViews(engine), Filtered: true}
 }
 
 func (c *pagedCall) LookupAll(_ registry.Kind, keys []registry.Key) []face.Found {

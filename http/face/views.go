@@ -14,7 +14,7 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// An Engine can do what views need beyond [registry.Engine]. The cache is one.
+// An Engine is what views need from the cache.
 type Engine interface {
 	registry.Charger
 	// Edition returns a number that changes when any answer may have changed or gone
@@ -58,7 +58,6 @@ const (
 	buildsAtOnce  = 2
 	shareOfMemory = 4    // views keep at most this part of cache.memory
 	viewOverhead  = 1024 // bytes of a view apart from its key and its body
-	defaultMemory = 64 << 20
 	// costlyWait is how long a build with an expression or with filters waits for a place. A
 	// slow one keeps its place for seconds, and takes turns with others anyway.
 	costlyWait = time.Second
@@ -80,7 +79,7 @@ const (
 // Equal requests that come meanwhile share the next survey. Only under filters,
 // whose verdicts may depend on anything, each request makes its own.
 type Views struct {
-	answerer       *registry.Answerer
+	engine         Engine
 	builds, costly chan struct{} // places for builds
 
 	mu    sync.Mutex // protects the fields below, and those of each kept view that say so
@@ -116,14 +115,8 @@ type viewState struct {
 }
 
 // NewViews returns the views of a server.
-func NewViews(a *registry.Answerer) *Views {
-	return &Views{answerer: a, byKey: map[string]*kept{}, builds: make(chan struct{}, buildsAtOnce), costly: make(chan struct{}, buildsAtOnce)}
-}
-
-// engine returns nil if the engine is only a [registry.Engine].
-func (vs *Views) engine() Engine {
-	e, _ := vs.answerer.Engine.(Engine)
-	return e
+func NewViews(engine Engine) *Views {
+	return &Views{engine: engine, byKey: map[string]*kept{}, builds: make(chan struct{}, buildsAtOnce), costly: make(chan struct{}, buildsAtOnce)}
 }
 
 func (vs *Views) get(c Call, q *ViewQuery, a *Audience) (View, error) {
@@ -135,7 +128,7 @@ func (vs *Views) get(c Call, q *ViewQuery, a *Audience) (View, error) {
 	if last := k.state.Load(); shares && vs.holds(last) {
 		return last.now()
 	}
-	start := walk{call: c, query: q, engine: vs.engine(), filtered: a.Filtered}
+	start := walk{call: c, query: q, engine: vs.engine, filtered: a.Filtered}
 	var early *surveyed
 	if a.Filtered { // a filter may be slow, and must not hold up the others
 		early = surveyOf(start)
@@ -162,8 +155,7 @@ func (vs *Views) get(c Call, q *ViewQuery, a *Audience) (View, error) {
 
 // holds reports whether a survey would find the same again.
 func (vs *Views) holds(s *viewState) bool {
-	e := vs.engine()
-	return e != nil && s.fresh > 0 && time.Since(s.began) < s.fresh && e.Edition() == s.edition
+	return s.fresh > 0 && time.Since(s.began) < s.fresh && vs.engine.Edition() == s.edition
 }
 
 // expired reports whether a part has become too old since the survey began.
@@ -194,10 +186,7 @@ type surveyed struct {
 }
 
 func surveyOf(w walk) *surveyed {
-	s := &surveyed{walk: w, began: time.Now()}
-	if w.engine != nil {
-		s.edition = w.engine.Edition()
-	}
+	s := &surveyed{walk: w, began: time.Now(), edition: w.engine.Edition()}
 	s.err = s.run()
 	return s
 }
@@ -275,11 +264,7 @@ func (vs *Views) acquire(key string) *kept {
 
 // release charges what a view has grown by, and drops idle views beyond the limit.
 func (vs *Views) release(k *kept) {
-	limit := defaultMemory
-	if e := vs.engine(); e != nil {
-		limit = e.MemoryLimit()
-	}
-	limit /= shareOfMemory
+	limit := vs.engine.MemoryLimit() / shareOfMemory
 	vs.mu.Lock()
 	defer vs.mu.Unlock()
 	if k.users--; k.users > 0 {
@@ -316,7 +301,7 @@ func (vs *Views) dropLocked(due func(*kept) bool) {
 func (vs *Views) chargeLocked(k *kept, size int) {
 	more := size - k.size
 	k.size, vs.bytes = size, vs.bytes+more
-	if e := vs.engine(); e != nil && more != 0 {
-		e.Charge(more)
+	if more != 0 {
+		vs.engine.Charge(more)
 	}
 }

@@ -33,10 +33,15 @@ func (b *addressList) Finish(*face.Gaps) (face.Body, uint64, error) {
 
 // withView starts a node with the services db and web, which serves a view at /view.
 func withView(t *testing.T, change func(*cache.Options, *httpd.Options, *registry.Answerer)) (n *facetest.Node, builds *atomic.Int64) {
+	return withViewFor(t, func(c face.Call) face.Call { return c }, change)
+}
+
+// withViewFor is withView for a face that wraps its calls.
+func withViewFor(t *testing.T, wrap func(face.Call) face.Call, change func(*cache.Options, *httpd.Options, *registry.Answerer)) (n *facetest.Node, builds *atomic.Int64) {
 	builds = new(atomic.Int64)
 	serve := func(c face.Call) error {
 		padding, _ := c.Query("padding")
-		v, err := face.ViewOf(c, &face.ViewQuery{Key: padding, From: []string{""}, New: func() face.Builder {
+		v, err := face.ViewOf(wrap(c), &face.ViewQuery{Key: padding, From: []string{""}, New: func() face.Builder {
 			builds.Add(1)
 			return &addressList{[]byte(strings.Repeat(padding, 10_000))}
 		}})
@@ -104,13 +109,26 @@ func (e *countingEngine) Lookup(ctx context.Context, q *registry.Query) (registr
 	return e.Cache.Lookup(ctx, q)
 }
 
+// A viewingCall gets its views from those of the test.
+type viewingCall struct {
+	face.Call
+	views *face.Views
+}
+
+func (c viewingCall) Audience() face.Audience {
+	a := c.Call.Audience()
+	a.Views = c.views
+	return a
+}
+
 func TestOnlyAFreshViewOfTheSameEditionNeedsNoLookups(t *testing.T) {
 	var answerer *registry.Answerer
-	n, _ := withView(t, func(o *cache.Options, _ *httpd.Options, a *registry.Answerer) {
+	engine := new(countingEngine)
+	views := face.NewViews(engine)
+	n, _ := withViewFor(t, func(c face.Call) face.Call { return viewingCall{c, views} }, func(o *cache.Options, _ *httpd.Options, a *registry.Answerer) {
 		answerer, o.Policy.TTL = a, 2*testkit.Patience
 	})
-	engine := &countingEngine{Cache: n.Cache}
-	answerer.Engine = engine
+	engine.Cache, answerer.Engine = n.Cache, engine
 	askTwice := func(wantStale bool, wantLookups uint64) {
 		t.Helper()
 		for range 2 {

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/edgecache/edgecache/cache"
 	httpd "github.com/edgecache/edgecache/http"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/internal/testkit"
@@ -49,8 +50,9 @@ func (flood) Pass(_ context.Context, r mirror.Passed) (*outbound.Reply, error) {
 
 func TestSlowClientsGoOnAndThoseThatCrawlLoseTheirConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
+		engine := must(cache.New(cache.Defaults()))
 		ports := must(httpd.New(httpd.Defaults(), adminOptions(), httpd.Deps{
-			Answerer: &registry.Answerer{}, Control: control{}, Ready: func() (bool, []registry.Fault) { return true, nil },
+			Answerer: &registry.Answerer{Engine: engine}, Control: engine, Ready: func() (bool, []registry.Fault) { return true, nil },
 		}))
 		defer ports.Close()
 		options, l := mirror.Defaults(), pipes{came: make(chan net.Conn)}

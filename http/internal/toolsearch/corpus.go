@@ -46,7 +46,6 @@ type Memory interface {
 
 const (
 	shareOfMemory = 2 // a corpus takes at most this part of the memory
-	defaultMemory = 256 << 20
 	keptIdle      = 15 * time.Minute
 	partOverhead  = int(unsafe.Sizeof(part{})) + 128 // with its place in the map
 )
@@ -73,12 +72,8 @@ func NewCorpus(read Reader) *Corpus {
 
 // Select indexes the documents that are new or have changed, and returns a selection
 // of exactly these documents. Their keys must differ. It keeps none of their bytes.
-// m may be nil.
 func (c *Corpus) Select(documents []Document, m Memory) *Selection {
-	limit := defaultMemory / shareOfMemory
-	if m != nil {
-		limit = m.MemoryLimit() / shareOfMemory
-	}
+	limit := m.MemoryLimit() / shareOfMemory
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	defer c.chargeLocked(m)
@@ -201,7 +196,7 @@ func (c *Corpus) tidyLocked() {
 func (c *Corpus) sizeLocked() int { return c.bytes + c.postings.bytes }
 
 func (c *Corpus) chargeLocked(m Memory) {
-	if more := c.sizeLocked() - c.charged; m != nil && more != 0 {
+	if more := c.sizeLocked() - c.charged; more != 0 {
 		c.charged += more
 		m.Charge(more)
 	}

@@ -30,7 +30,7 @@ func server(name string, tools ...string) toolsearch.Document {
 }
 
 func selectTools(documents ...toolsearch.Document) *toolsearch.Selection {
-	return toolsearch.NewCorpus(toolsearch.ReadTools).Select(documents, nil)
+	return toolsearch.NewCorpus(toolsearch.ReadTools).Select(documents, plenty())
 }
 
 func names(hits []toolsearch.Hit) string {
@@ -44,15 +44,17 @@ func names(hits []toolsearch.Hit) string {
 // memory is only charged under the lock of its corpus.
 type memory struct{ limit, charged int }
 
+func plenty() *memory { return &memory{limit: 256 << 20} }
+
 func (m *memory) Charge(bytes int) { m.charged += bytes }
 func (m *memory) MemoryLimit() int { return m.limit }
 
 func TestOtherDocumentsHaveNoInfluence(t *testing.T) {
 	own := []toolsearch.Document{server("a", "pay: Pays a salary", "list: Lists all"), server("b", "list: Lists all", "plan: Plans a merger")}
 	shared := toolsearch.NewCorpus(toolsearch.ReadTools)
-	shared.Select([]toolsearch.Document{server("secret", "merger: The merger of salaries, at length", "list"), own[1]}, nil)
-	among, alone := shared.Select(own, nil), selectTools(own...)
-	shared.Select([]toolsearch.Document{server("later", "merger: salary")}, nil)
+	shared.Select([]toolsearch.Document{server("secret", "merger: The merger of salaries, at length", "list"), own[1]}, plenty())
+	among, alone := shared.Select(own, plenty()), selectTools(own...)
+	shared.Select([]toolsearch.Document{server("later", "merger: salary")}, plenty())
 	for _, query := range []string{"salary merger", "merger", "list", "secret"} {
 		if got, want := among.Search(query, 3), alone.Search(query, 3); !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: %+v, and in a corpus of their own %+v", query, got, want)
@@ -149,7 +151,7 @@ func TestSearchesGoOnWhileDocumentsChange(t *testing.T) {
 		callers.Go(func() {
 			for i := range 20 {
 				name := fmt.Sprintf("t%d_%d", caller, i)
-				s := c.Select([]toolsearch.Document{server("a", name+": Digs"), server("b", "drill: Digs and then drills a deep hole")}, nil)
+				s := c.Select([]toolsearch.Document{server("a", name+": Digs"), server("b", "drill: Digs and then drills a deep hole")}, plenty())
 				if got := names(s.Search("dig", 5)); got != name+" drill" {
 					t.Errorf("%q, want %s and drill", got, name)
 				}

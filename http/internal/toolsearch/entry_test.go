@@ -28,7 +28,7 @@ func FuzzSearch(f *testing.F) {
 	f.Add(`{"name":"É","skills":[{"id":"a-","tags":["'s"]}]}`, "İ\xff-ー")
 	f.Fuzz(func(t *testing.T, content, query string) {
 		for _, read := range []toolsearch.Reader{toolsearch.ReadTools, toolsearch.ReadSkills} {
-			hits := toolsearch.NewCorpus(read).Select([]toolsearch.Document{document("a", content)}, nil).Search(query, 2)
+			hits := toolsearch.NewCorpus(read).Select([]toolsearch.Document{document("a", content)}, plenty()).Search(query, 2)
 			if len(hits) > 2 || len(hits) == 2 && !(hits[0].Score >= hits[1].Score) {
 				t.Errorf("%+v", hits)
 			}

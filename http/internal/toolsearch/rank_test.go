@@ -52,8 +52,8 @@ func TestALimitCutsTheSameOrder(t *testing.T) {
 		all = append(all, server(fmt.Sprint("s", i), fmt.Sprintf("t%d: Digs%s", i, strings.Repeat(" deep", i*7%5))))
 	}
 	c := toolsearch.NewCorpus(toolsearch.ReadTools)
-	c.Select(all[30:], nil) // so that the order of the index is another one
-	s := c.Select(all, nil)
+	c.Select(all[30:], plenty()) // so that the order of the index is another one
+	s := c.Select(all, plenty())
 	whole := s.Search("dig", 1000)
 	if len(whole) != 60 || names(whole[:3]) != "t0 t5 t10" {
 		t.Fatalf("found %s", names(whole))
