@@ -23,6 +23,7 @@ import (
 type from string
 
 func (f from) ClientIP() netip.Addr       { return netip.MustParseAddr(string(f)) }
+func (from) ClientToken() string          { return "" }
 func (from) ClientZone() string           { return "" }
 func (from) Header(string) (string, bool) { return "", false }
 func (from) Query(string) (string, bool)  { return "", false }

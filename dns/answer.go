@@ -53,6 +53,7 @@ type client struct {
 func (c *client) Header(string) (string, bool) { return "", false }
 func (c *client) Query(string) (string, bool)  { return "", false }
 func (c *client) ClientIP() netip.Addr         { return c.addr }
+func (c *client) ClientToken() string          { return "" }
 func (c *client) Hurried() bool                { return c.hurried }
 
 func (c *client) ClientZone() string {

@@ -116,7 +116,7 @@ func asString(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b
 // asBytes returns s as bytes without a copy. They must not be changed.
 func asBytes(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) }
 
-// With the following five methods, a call implements [registry.TokenAttrs]:
+// With the following five methods, a call implements [registry.Attrs]:
 // these are the attributes that filters can read.
 
 // Header returns all lines of a header as one value. It allocates only if there are several.

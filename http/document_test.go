@@ -64,7 +64,7 @@ type tokenWriter struct{}
 func (tokenWriter) Filter(registry.Attrs, *registry.Record, *registry.Selection) error { return nil }
 
 func (tokenWriter) Rewrite(attrs registry.Attrs, _ *registry.Record, _ int, doc []byte) ([]byte, error) {
-	if name := attrs.(registry.TokenAttrs).ClientToken(); name != "" {
+	if name := attrs.ClientToken(); name != "" {
 		return []byte(`"` + name + `"`), nil
 	}
 	return doc, nil

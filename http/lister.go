@@ -15,22 +15,6 @@ type lister struct {
 func (s *lister) Survey() *registry.Survey { return s.survey }
 func (s *lister) Done() <-chan struct{}    { return s.survey.Done() }
 
-// NetworkZone implements [registry.ZoneAttrs].
-func (s *lister) NetworkZone() string {
-	if a, ok := s.caller.(registry.ZoneAttrs); ok {
-		return a.NetworkZone()
-	}
-	return ""
-}
-
-// HeaderNames implements [registry.ListedAttrs].
-func (s *lister) HeaderNames() []string {
-	if a, ok := s.caller.(registry.ListedAttrs); ok {
-		return a.HeaderNames()
-	}
-	return nil
-}
-
 // Done implements [registry.EndingAttrs].
 func (c *call) Done() <-chan struct{} { return c.port.server.base.Done() }
 

@@ -14,7 +14,8 @@ import (
 
 // A caller is who asks, for filters and for the rules of its token.
 type caller interface {
-	registry.TokenAttrs
+	registry.ZoneAttrs
+	registry.ListedAttrs
 	// reads returns what the caller may read; nil: all.
 	reads() *registry.Reads
 }

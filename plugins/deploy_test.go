@@ -25,6 +25,7 @@ type tenantRequest string
 func (r tenantRequest) Header(name string) (string, bool) { return string(r), name == "x-tenant" }
 func (tenantRequest) Query(string) (string, bool)         { return "", false }
 func (tenantRequest) ClientIP() netip.Addr                { return netip.Addr{} }
+func (tenantRequest) ClientToken() string                 { return "" }
 func (tenantRequest) ClientZone() string                  { return "" }
 
 func managedFilter(t *testing.T, first filter.Options) (h *plugins.Host, request func()) {

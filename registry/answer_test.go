@@ -27,6 +27,7 @@ type attrs struct{ zone string }
 func (a attrs) Header(string) (string, bool) { return "", false }
 func (a attrs) Query(string) (string, bool)  { return "", false }
 func (a attrs) ClientIP() netip.Addr         { return netip.Addr{} }
+func (a attrs) ClientToken() string          { return "" }
 func (a attrs) ClientZone() string           { return a.zone }
 
 // sameZone drops instances outside of the client's zone.

@@ -39,12 +39,7 @@ type Attrs interface {
 	Query(name string) (string, bool)
 	ClientIP() netip.Addr
 	ClientZone() string
-}
-
-// TokenAttrs are Attrs that know the name of the client's token. It is "" if the
-// client needs none.
-type TokenAttrs interface {
-	Attrs
+	// ClientToken returns the name of the client's token, or "" if the client needs none.
 	ClientToken() string
 }
 

@@ -90,7 +90,7 @@ func TestFiltersAreThoseOfNow(t *testing.T) {
 	n := start(t, setup{tokens: []httpd.Token{token("app", "read")}})
 	c := n.following("app-secret")
 	n.setFilter("deny", func(a registry.Attrs, _ *registry.Record, _ *registry.Selection) error {
-		if secret, has := a.Header("accessToken"); has || a.(registry.TokenAttrs).ClientToken() != "app" || !a.ClientIP().IsLoopback() {
+		if secret, has := a.Header("accessToken"); has || a.ClientToken() != "app" || !a.ClientIP().IsLoopback() {
 			t.Errorf("a filter sees %q and %+v", secret, a)
 		}
 		return &registry.Deny{Reason: "no"}

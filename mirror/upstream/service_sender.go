@@ -15,7 +15,7 @@ import (
 // A copy is for all who have its cache key. So the filters choose the instance for a fetch by that key
 // alone, and a client for whom they would choose otherwise neither makes nor gets a fresh copy.
 
-// A sender implements [registry.TokenAttrs].
+// A sender implements [registry.Attrs].
 type sender struct {
 	mirror.Sender
 	zone    string

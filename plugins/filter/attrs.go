@@ -70,9 +70,7 @@ func (s *slot) text(attrs registry.Attrs) (text string, ok bool) {
 	case slotQuery:
 		return attrs.Query(s.name)
 	case slotToken:
-		if a, ok := attrs.(registry.TokenAttrs); ok {
-			text = a.ClientToken()
-		}
+		text = attrs.ClientToken()
 	default:
 		text = attrs.ClientZone()
 	}
@@ -161,4 +159,5 @@ type nothing struct{}
 func (nothing) Header(string) (string, bool) { return "", false }
 func (nothing) Query(string) (string, bool)  { return "", false }
 func (nothing) ClientIP() netip.Addr         { return netip.Addr{} }
+func (nothing) ClientToken() string          { return "" }
 func (nothing) ClientZone() string           { return "" }

@@ -201,13 +201,6 @@ func plainOf(attrs registry.Attrs) registry.Attrs {
 func (plainAttrs) Header(string) (string, bool) { return "", false }
 func (plainAttrs) Query(string) (string, bool)  { return "", false }
 
-func (p plainAttrs) ClientToken() string {
-	if a, ok := p.Attrs.(registry.TokenAttrs); ok {
-		return a.ClientToken()
-	}
-	return ""
-}
-
 func (p plainAttrs) ClientZone() string {
 	if a, ok := p.Attrs.(registry.ZoneAttrs); ok {
 		return a.NetworkZone()

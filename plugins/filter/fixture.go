@@ -86,7 +86,7 @@ func (c *Case) ClientIP() netip.Addr { return c.addr }
 // ClientZone returns the client's zone.
 func (c *Case) ClientZone() string { return c.Zone }
 
-// ClientToken returns the name of the client's token, for [registry.TokenAttrs].
+// ClientToken returns the name of the client's token, for [registry.Attrs].
 func (c *Case) ClientToken() string { return c.Token }
 
 // ReadFixture reads a fixture from a YAML file.

@@ -43,7 +43,8 @@ func (z zoned) Query(string) (string, bool) { return "", false }
 
 func (z zoned) ClientIP() netip.Addr { return netip.Addr{} }
 
-func (z zoned) ClientZone() string { return string(z) }
+func (z zoned) ClientToken() string { return "" }
+func (z zoned) ClientZone() string  { return string(z) }
 
 // addressed has the attributes of a request from an address, with long headers.
 type addressed struct {

@@ -30,7 +30,8 @@ func (r *request) Query(name string) (string, bool) { v, ok := r.query[name]; re
 
 func (r *request) ClientIP() netip.Addr { return r.ip }
 
-func (r *request) ClientZone() string { return r.zone }
+func (r *request) ClientToken() string { return "" }
+func (r *request) ClientZone() string  { return r.zone }
 
 // sealed returns a sealed record of n instances, which are in the zones a, b
 // and c in turn.

@@ -53,7 +53,7 @@ func claim[T any](places []samplePlace[T], hash uint64) *samplePlace[T] {
 	return nil
 }
 
-// A sample is a copy of a request. It implements [registry.TokenAttrs].
+// A sample is a copy of a request. It implements [registry.Attrs].
 type sample struct {
 	key     registry.Key
 	values  map[slot]string // the zone is under slotZone

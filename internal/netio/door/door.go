@@ -72,7 +72,7 @@ type Request struct {
 
 // A Caller is a request that was let in. Several goroutines may use it, for any time.
 type Caller interface {
-	registry.TokenAttrs
+	registry.Attrs
 
 	// Limited reports whether the token may read only some names.
 	Limited() bool

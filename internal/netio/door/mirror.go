@@ -43,7 +43,7 @@ type Head interface {
 // A Guest is one connection to a mirror. One goroutine uses it, for one request after
 // the other. It copies the strings that it keeps. [Door.Explain] knows its errors.
 type Guest interface {
-	registry.TokenAttrs
+	registry.Attrs
 
 	// Move counts the connection for another mirror of the same node, whose guest it then
 	// is. It returns false if that mirror has too many.
