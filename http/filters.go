@@ -86,10 +86,7 @@ func (r reader) renewFilters(rezoned bool) {
 func statesOf(filters []registry.NamedFilter) []filterState {
 	states := make([]filterState, len(filters))
 	for i, f := range filters {
-		states[i] = filterState{name: f.Name, registries: f.Registries, services: f.Services, failClosed: f.FailClosed, private: f.Private}
-		if plugin, ok := f.Filter.(interface{ Status() registry.PluginStatus }); ok {
-			states[i].generation = plugin.Status().Generation
-		}
+		states[i] = filterState{name: f.Name, generation: f.Generation, registries: f.Registries, services: f.Services, failClosed: f.FailClosed, private: f.Private}
 	}
 	return states
 }

@@ -28,10 +28,6 @@ func (f zoneFilter) Filter(attrs registry.Attrs, rec *registry.Record, sel *regi
 	return nil
 }
 
-func (f zoneFilter) Status() registry.PluginStatus {
-	return registry.PluginStatus{Generation: f.generation}
-}
-
 // openFiltered returns a node, and a function that replaces its filters.
 func openFiltered(t *testing.T, first ...registry.NamedFilter) (*liveNode, func(...registry.NamedFilter)) {
 	var filters atomic.Pointer[[]registry.NamedFilter]
@@ -47,7 +43,7 @@ func openFiltered(t *testing.T, first ...registry.NamedFilter) (*liveNode, func(
 }
 
 func forWeb(f zoneFilter) registry.NamedFilter {
-	return registry.NamedFilter{Name: "zone", Filter: f, Services: []string{"web"}, Private: f.zone == ""}
+	return registry.NamedFilter{Name: "zone", Filter: f, Generation: f.generation, Services: []string{"web"}, Private: f.zone == ""}
 }
 
 func (n *liveNode) indexOf(t *testing.T, name string) uint64 {

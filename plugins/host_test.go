@@ -41,6 +41,7 @@ func TestAnAbandonedPlanChangesNothing(t *testing.T) {
 		}
 		return sel.Len(rec)
 	}
+	first := h.Filters()[0].Generation
 	exposed := lax
 	exposed.Config = map[string]any{"keys": []any{"${env.UNSET}"}}
 	if _, err := h.Prepare([]filter.Options{exposed}); err == nil || !strings.Contains(err.Error(), "config.keys: the plugin would get the text ${env.UNSET}") {
@@ -66,6 +67,9 @@ func TestAnAbandonedPlanChangesNothing(t *testing.T) {
 	p.Commit()
 	if n := left(); n != 3 {
 		t.Errorf("after the plan took effect %d instances are left, want all 3", n)
+	}
+	if now := h.Filters()[0].Generation; now != first+1 {
+		t.Errorf("the generation went from %d to %d, want one step for the one plan that took effect", first, now)
 	}
 }
 

@@ -93,6 +93,7 @@ type NamedFilter struct {
 	Name       string
 	Filter     Filter
 	Rewriter   Rewriter // nil: it changes no documents
+	Generation int      // changes when another version takes the place of the filter
 	Registries []string // globs; nil: all
 	Services   []string // globs; nil: all
 	FailClosed bool     // an error of the filter fails the request; otherwise the answer goes out without the filter

@@ -151,7 +151,7 @@ func (c *Chain) publish() {
 			handlers = append(handlers, h.named(&f.options))
 			continue
 		}
-		n := registry.NamedFilter{Name: f.name, Filter: f}
+		n := registry.NamedFilter{Name: f.name, Filter: f, Generation: f.generations}
 		n.Registries, n.Services = f.options.Registries, f.options.Services
 		g := f.current.Load()
 		n.FailClosed, n.OnlyPrefers = !g.failsOpen.Load(), f.options.onlyPrefers(&g.Module.Manifest)
