@@ -19,7 +19,7 @@ func (a *api) services(c face.Call) error {
 	if err != nil {
 		return err
 	}
-	return a.answerAll(c, q, "services", func(l listing) face.Builder { return &serviceList{l, map[string][]string{}} })
+	return a.answerAll(c, q, "services", func(l listing) face.Builder { return newServiceList(l) })
 }
 
 // state answers GET /v1/health/state/{name}.
@@ -104,7 +104,7 @@ func (a *api) all(c face.Call, q query, route string, begin func(listing) face.B
 	expression, _ := c.Query("filter")
 	wanted := &face.ViewQuery{
 		Key: face.KeyOf("consul", route, a.Datacenters().Local(), face.KeyOf(meta...), expression), From: q.from,
-		Select: registry.Select{Health: registry.HealthMaintenance}, Costly: q.filter != nil, Tags: route == "services" && !q.narrowed(),
+		Select: registry.Select{Health: registry.HealthMaintenance}, Costly: q.filter != nil,
 		Hash: registrationHash,
 		New: func() face.Builder {
 			if q.filter != nil {
@@ -112,6 +112,9 @@ func (a *api) all(c face.Call, q query, route string, begin func(listing) face.B
 			}
 			return begin(listing{a, &q})
 		},
+	}
+	if route == "services" && !q.narrowed() {
+		wanted.NewTags = func() face.TagBuilder { return newServiceList(listing{a, &q}) }
 	}
 	if strings.HasPrefix(route, "state/") {
 		wanted.Hash = (*registry.Record).Hash

@@ -124,6 +124,8 @@ type serviceList struct {
 	tags map[string][]string
 }
 
+func newServiceList(l listing) *serviceList { return &serviceList{l, map[string][]string{}} }
+
 func (b *serviceList) AddTags(name string, tags []string) {
 	kept := make([]string, len(tags))
 	for i, tag := range tags {

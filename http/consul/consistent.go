@@ -112,7 +112,7 @@ func (a *api) readAllThrough(c face.Call, view *face.ViewQuery) error {
 			}
 		}
 	}
-	if view.Tags { // Consul's list has them
+	if view.NewTags != nil { // Consul's list has them
 		return nil
 	}
 	for some := range slices.Chunk(keys, readAtOnce) {

@@ -24,9 +24,9 @@ type ViewQuery struct {
 	Select registry.Select
 	Costly bool // the builder runs a client's expression, for which other views must not wait
 	New    func() Builder
-	// Tags says that the builder needs only names and tags. It is then a
-	// [TagBuilder], and gets them from the registry's own list where that has them.
-	Tags bool
+	// NewTags takes the place of New if the body needs only names and tags. The builder
+	// gets them from the registry's own list where that has them.
+	NewTags func() TagBuilder
 	// Hash returns a hash of what moves the index although the body may not show it.
 	// If it is nil, only the body counts.
 	Hash func(*registry.Record) uint64
@@ -115,9 +115,10 @@ type walk struct {
 	call     Call
 	query    *ViewQuery
 	engine   Engine
-	filtered bool    // filters judge the lookups
-	builder  Builder // nil: the walk only surveys
-	known    []Found // what the survey has held, which needs no second lookup
+	filtered bool       // filters judge the lookups
+	builder  Builder    // nil: the walk only surveys
+	tags     TagBuilder // the same builder, if the query has NewTags
+	known    []Found    // what the survey has held, which needs no second lookup
 
 	unreadable error // see List
 }
@@ -222,7 +223,7 @@ func (w *walk) keys() (keys []registry.Key, err error) {
 // takeListed takes a service from its registry's list, and reports whether that
 // was enough.
 func (w *walk) takeListed(key registry.Key) bool {
-	if !w.query.Tags || w.filtered {
+	if w.query.NewTags == nil || w.filtered {
 		return false
 	}
 	tags, index, ok := w.engine.ListedTags(key)
@@ -231,8 +232,8 @@ func (w *walk) takeListed(key registry.Key) bool {
 	}
 	w.note(key, index)
 	w.listed = max(w.listed, index)
-	if w.builder != nil {
-		w.builder.(TagBuilder).AddTags(key.Name, tags)
+	if w.tags != nil {
+		w.tags.AddTags(key.Name, tags)
 	}
 	return true
 }

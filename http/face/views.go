@@ -234,7 +234,12 @@ func (vs *Views) build(w *walk) (body Body, content uint64, err error) {
 		defer func() { <-places }()
 	case <-impatient:
 	}
-	w.builder = w.query.New()
+	if w.query.NewTags != nil {
+		w.tags = w.query.NewTags()
+		w.builder = w.tags
+	} else {
+		w.builder = w.query.New()
+	}
 	if err := w.run(); err != nil {
 		return Body{}, 0, err
 	}
