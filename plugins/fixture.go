@@ -15,6 +15,11 @@ type Test interface {
 	// Run runs all cases. It returns an error for each result that was not
 	// expected.
 	Run(m *guest.Module, logger *slog.Logger) []error
+	// Results runs all cases, and returns what each gave.
+	Results(m *guest.Module, logger *slog.Logger) []guest.Result
+	// RunLarge runs them again with n instances or objects. size says what was tried, and
+	// is "" if the fixture has nothing to enlarge.
+	RunLarge(m *guest.Module, n int, logger *slog.Logger) (size string, err error)
 	Place() string // the path of the fixture's file
 	Len() int      // the number of cases
 }

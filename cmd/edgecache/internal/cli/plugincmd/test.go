@@ -28,13 +28,6 @@ func newPluginTest(std streams) *pluginTest {
 	return &pluginTest{std: std, files: pluginFiles{compiled: userCode(std)}, large: 5000}
 }
 
-// A fixture is what the tests of all kinds can do beyond [plugins.Test].
-type fixture interface {
-	plugins.Test
-	Results(*guest.Module, *slog.Logger) []guest.Result
-	RunLarge(*guest.Module, int, *slog.Logger) (size string, err error)
-}
-
 func pluginTestCommand(std streams) *cobra.Command {
 	t, watching := newPluginTest(std), false
 	c := &cobra.Command{
@@ -88,7 +81,7 @@ func (t *pluginTest) run(w io.Writer, path string) (testRun, error) {
 	defer m.Keep()()
 	run, failed, cases := testRun{module: m.Path}, 0, 0
 	for _, test := range tests {
-		results, passed := t.runFixture(w, m, test.(fixture))
+		results, passed := t.runFixture(w, m, test)
 		run.fixtures = append(run.fixtures, fixtureRun{test.Place(), results})
 		cases += test.Len()
 		if !passed {
@@ -102,7 +95,7 @@ func (t *pluginTest) run(w io.Writer, path string) (testRun, error) {
 	return run, nil
 }
 
-func (t *pluginTest) runFixture(w io.Writer, m *guest.Module, f fixture) (results []guest.Result, passed bool) {
+func (t *pluginTest) runFixture(w io.Writer, m *guest.Module, f plugins.Test) (results []guest.Result, passed bool) {
 	results = f.Results(m, pluginLogger(t.std, t.verbose))
 	if errs := guest.Wrongs(results); len(errs) > 0 {
 		printErrors(w, "FAILED", f.Place(), errs...)
