@@ -52,11 +52,7 @@ func (s namedStore) asked(writes ...feed.Write) []feed.Write {
 
 func (s namedStore) Check(w feed.Write) error { return s.store.Check(s.asked(w)[0]) }
 
-func (s namedStore) Announce(ctx context.Context) {
-	if a, ok := s.store.(feed.Announcer); ok {
-		a.Announce(ctx)
-	}
-}
+func (s namedStore) Announce(ctx context.Context) { s.store.Announce(ctx) }
 
 func (s namedStore) Apply(ctx context.Context, writes []feed.Write) ([]feed.Outcome, error) {
 	return s.store.Apply(ctx, s.asked(writes...))

@@ -18,11 +18,8 @@ type Store interface {
 	// Overtaken reports for each write whether a later message has been applied
 	// to its name.
 	Overtaken(ctx context.Context, writes []Write) ([]bool, error)
-}
-
-// An Announcer is a Store that tells other writers of the feed, so that they take part in
-// the order. A [Writer] calls Announce often, also while there are no messages.
-type Announcer interface {
+	// Announce tells other writers of the feed, so that they take part in the order. A
+	// [Writer] calls it often, also while there are no messages.
 	Announce(ctx context.Context)
 }
 

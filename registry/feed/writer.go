@@ -54,9 +54,7 @@ var errTooOld = errors.New("it is older than the history that the registry keeps
 // has the names that may have changed, also after an error. publish is not called
 // without a topic for results.
 func (w *Writer) Write(ctx context.Context, messages []Message, publish func(context.Context, []Result) error, debts Debts) (registry.Batch, error) {
-	if a, ok := w.store.(Announcer); ok {
-		a.Announce(ctx)
-	}
+	w.store.Announce(ctx)
 	b, writes, from := w.plan(messages)
 	if len(writes) == 0 {
 		return b, nil

@@ -31,6 +31,8 @@ func (s *store) Apply(_ context.Context, writes []feed.Write) (outcomes []feed.O
 	return outcomes, nil
 }
 
+func (*store) Announce(context.Context) {}
+
 func (*store) Overtaken(_ context.Context, writes []feed.Write) ([]bool, error) {
 	return make([]bool, len(writes)), nil
 }

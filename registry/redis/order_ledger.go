@@ -85,7 +85,7 @@ if redis.call('TTL', KEYS[1]) < tonumber(ARGV[1]) then redis.pcall('EXPIRE', KEY
 // announceEvery is well below the shortest history.
 const announceEvery = 5 * time.Second
 
-// Announce implements [feed.Announcer].
+// Announce implements [feed.Store].
 func (o *order) Announce(ctx context.Context) {
 	if time.Now().UnixNano() < o.announced.Load() {
 		return

@@ -21,7 +21,7 @@ func TestStampsExpireAndStillKeepOlderWritesOut(t *testing.T) {
 		allowWrites(t, s)
 		src := s.open(func(o *redis.Options) { asUser(o); writable(o) })
 		store := src.Ordered(time.Hour)
-		store.(feed.Announcer).Announce(t.Context())
+		store.Announce(t.Context())
 		apply(t, store, feed.Current, at(5, "user:1", ""))
 		if n := s.do("EVAL", withoutTTL, "0"); n != "0" || s.do("DBSIZE") != "4" {
 			t.Errorf("%s of %s keys have no TTL, or too short a one", n, s.do("DBSIZE"))
@@ -53,7 +53,7 @@ func TestTheStampsAndTheUserOfAnEarlierReleaseGoOnWorking(t *testing.T) {
 func TestAWriteTakesPartInTheOrderOfAFeedThatItsNodeLacks(t *testing.T) {
 	s := start(t)
 	store := s.open(func(o *redis.Options) { o.Prefix = registry.Strings{"user:"} }).Ordered(time.Hour)
-	store.(feed.Announcer).Announce(t.Context())
+	store.Announce(t.Context())
 	other := s.open(func(o *redis.Options) { writable(o); o.Timeout = deadline })
 	if err := change(other, "team:1", registry.Write{Delete: true}); err != nil || s.do("DBSIZE") != "1" {
 		t.Errorf("a write outside of the feed's prefix: %v; %s keys", err, s.do("DBSIZE"))

@@ -61,6 +61,8 @@ func (s *store) Apply(_ context.Context, writes []feed.Write) (outcomes []feed.O
 	return outcomes, err
 }
 
+func (*store) Announce(context.Context) {}
+
 func (s *store) Overtaken(_ context.Context, writes []feed.Write) (overtaken []bool, err error) {
 	s.with(func() {
 		err = s.down
