@@ -84,15 +84,15 @@ func (r *Registry) fields() []strictyaml.Field {
 // usedFields returns the keys that have an effect for the entry's type.
 func (r *Registry) usedFields() (used []strictyaml.Field) {
 	for _, f := range r.fields() {
-		if r.Offers(f.Key) {
+		if r.offers(f.Key) {
 			used = append(used, f)
 		}
 	}
 	return used
 }
 
-// Offers implements [strictyaml.Offerer].
-func (r *Registry) Offers(key string) bool { return r.Type != "http" || notForMirrors[key] == "" }
+// offers reports whether an entry of this type may have a key.
+func (r *Registry) offers(key string) bool { return r.Type != "http" || notForMirrors[key] == "" }
 
 // Choose implements [strictyaml.Chooser]. The type of an entry decides which
 // keys it may have.
@@ -107,7 +107,11 @@ func (r *Registry) Choose(texts map[string]string) ([]strictyaml.Field, error) {
 		return nil, fmt.Errorf("type: %s", unknownType(texts["type"], types))
 	}
 	*r = defaultRegistry(texts["type"], kind, registry.Kind(texts["kind"]))
-	return r.fields(), nil
+	fields := r.fields()
+	for i := range fields {
+		fields[i].Refused = !r.offers(fields[i].Key)
+	}
+	return fields, nil
 }
 
 // Validate returns all mistakes in the keys that all types have.

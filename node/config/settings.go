@@ -86,7 +86,7 @@ func (c *Config) Keys() []string {
 	for _, l := range c.settings() {
 		refuses := func(r Registry) bool {
 			key, ok := strings.CutPrefix(l.path, "registries."+r.Name+".")
-			return ok && !r.Offers(key)
+			return ok && !r.offers(key)
 		}
 		if !slices.ContainsFunc(c.Registries, refuses) {
 			keys = append(keys, l.path)

@@ -20,12 +20,6 @@ type Chooser interface {
 	Choose(texts map[string]string) ([]Field, error)
 }
 
-// An Offerer is a [Chooser] that reads some keys only to say why it refuses them. The
-// message about an unknown key names only those that it offers.
-type Offerer interface {
-	Offers(key string) bool
-}
-
 // A Defaulter is a struct that has defaults of its own, wherever it occurs, for
 // example in a list.
 type Defaulter interface {
@@ -131,7 +125,7 @@ func (d *decoder) value(n *node, v reflect.Value, path string) {
 	case IsScalar(v.Type()):
 		d.scalar(n, v, path)
 	case v.Kind() == reflect.Struct:
-		d.object(n, path, Fields(v), nil)
+		d.object(n, path, Fields(v))
 	case v.Kind() == reflect.Slice:
 		d.list(n, v, path)
 	case v.Kind() == reflect.Map:
@@ -156,8 +150,8 @@ func (d *decoder) into(n *node, to any) error {
 }
 
 // object reads a mapping into the given fields, which may be of several
-// structs. offerer may be nil.
-func (d *decoder) object(n *node, path string, fields []Field, offerer Offerer) {
+// structs.
+func (d *decoder) object(n *node, path string, fields []Field) {
 	if n.kind != kindMap {
 		d.mistakes.at(path, n.position, "keys and values expected, found %s", n.describe())
 		return
@@ -174,7 +168,7 @@ func (d *decoder) object(n *node, path string, fields []Field, offerer Offerer) 
 		case path == "" && slices.Contains(d.mistakes.Later, p.key):
 			d.mistakes.at(p.key, p.position, "not in this version")
 		default:
-			offered := slices.DeleteFunc(slices.Clone(fields), func(f Field) bool { return offerer != nil && !offerer.Offers(f.Key) })
+			offered := slices.DeleteFunc(slices.Clone(fields), func(f Field) bool { return f.Refused })
 			known := inSections(p.key, offered)
 			if known == nil {
 				for _, f := range offered {
@@ -214,8 +208,7 @@ func (d *decoder) choose(n *node, dst Chooser, path string) {
 		d.mistakes.Section(path, err)
 		return
 	}
-	offerer, _ := dst.(Offerer)
-	d.object(n, path, fields, offerer)
+	d.object(n, path, fields)
 }
 
 func (d *decoder) list(n *node, v reflect.Value, path string) {
@@ -265,6 +258,9 @@ type Field struct {
 	Key   string
 	Value reflect.Value
 	Quiet bool // left out of listings while it is empty
+	// Refused says that a [Chooser] reads the key only to say why it refuses it. The message
+	// about an unknown key does not name it.
+	Refused bool
 }
 
 // Fields returns the tagged fields of a struct, including those of inlined
@@ -278,7 +274,7 @@ func Fields(v reflect.Value) []Field {
 		case strings.Contains(options, "inline"):
 			out = append(out, Fields(v.Field(i))...)
 		case key != "":
-			out = append(out, Field{key, v.Field(i), strings.Contains(options, "omitempty")})
+			out = append(out, Field{Key: key, Value: v.Field(i), Quiet: strings.Contains(options, "omitempty")})
 		}
 	}
 	return out
