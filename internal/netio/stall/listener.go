@@ -2,6 +2,7 @@ package stall
 
 import (
 	"context"
+	"crypto/tls"
 	"io"
 	"net"
 	"net/http"
@@ -56,7 +57,7 @@ type conn struct {
 }
 
 func connBelow(served net.Conn) *conn {
-	if secure, ok := served.(interface{ NetConn() net.Conn }); ok {
+	if secure, ok := served.(*tls.Conn); ok {
 		served = secure.NetConn()
 	}
 	return served.(*conn)
