@@ -13,19 +13,41 @@
 // registries of that datacenter answer. Names that only Consul knows are passed on
 // to it, or refused.
 //
-// An answer says what the node knows. In an outage it has a TTL of 30 s (RFC 8767).
-// NXDOMAIN means that every registry said no. If nobody can know at the moment,
+// # What an answer says
+//
+// The server keeps no records. It looks each service up in the cache, through the same
+// [registry.Answerer] as the data port, so filters apply. They see the client's address
+// and zone, but no header and no token.
+//
+// An answer says what the node knows. Its TTL is at most the freshness that the record has
+// left. In an outage it is 30 s (RFC 8767), but never more than the record may still be
+// served. NXDOMAIN means that every registry said no. If nobody can know at the moment,
 // the answer is SERVFAIL. Unlike in Consul, a service without a healthy instance is
 // NOERROR, because after NXDOMAIN resolvers may take all names below it for missing
 // (RFC 8020).
 //
-// Most queries are answered on the goroutine that reads the socket: socket.go
-// reads them, question.go parses them, name.go finds out what they ask for,
-// service.go and nodes.go look that up, and reply.go writes the answer. None of
-// these allocates; x/net does for the client's address. A query for which a
-// registry or another server (forward.go) must be asked gets a goroutine of its own.
+// # A query
 //
-// service.go also decides which service a name means, and the TTL of the answer. The
-// weights of SRV records come from package weights, and package datacenter says what the
-// name of a datacenter means.
+//  1. socket.go reads it over UDP, or server.go over TCP, and question.go parses it.
+//  2. name.go finds out what the name stands for. Package datacenter says which
+//     registries the name of a datacenter means.
+//  3. service.go decides which service is meant, looks it up, and chooses the TTL. DNS
+//     ignores case and registries may not, so spellings.go keeps the names that have
+//     capitals. Registries have no lookup for a machine, so nodes.go finds it in the services.
+//  4. instances.go writes the records from a layout that is made once for each record of
+//     the cache (layout.go), and reply.go has the wire format. The weights of SRV records
+//     come from package weights.
+//
+// A worker (answer.go) takes a query through these steps, and keeps its buffers for the
+// next one. Over UDP, it first tries on the goroutine that reads the socket, where it asks
+// no registry and waits for no slow filter. Such an answer from memory allocates nothing,
+// except in x/net for the client's address. Any other query is answered again on a
+// goroutine of its own, which may wait.
+//
+// # Other names
+//
+// forward.go passes names outside the domains on to the resolvers in Options.Forward, but
+// only for the networks that guests.go allows, so that the node is no open resolver. It
+// passes names that only Consul knows on to Options.Consul, unless Consul's answer could
+// show what a filter hides. Equal queries share one exchange.
 package dns

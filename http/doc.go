@@ -3,57 +3,63 @@
 // the same, and also has the routes for operators. Importers call the package httpd,
 // so that nobody takes it for net/http.
 //
+// The package decides who may ask, and how an answer is written. What the answer is,
+// and how fresh, the cache decides: a [registry.Engine] for lookups, and [Control] for
+// all else. [Deps] has what the server gets from the other parts of the node.
+//
+// # A request
+//
+//  1. A port accepts the connection (port.go, conn.go). fasthttp reads its requests, and
+//     http2.go hands on each stream of HTTP/2 as one such request.
+//  2. serve.go checks the form of the request and the limits, finds the route in the table
+//     of routes.go, and checks the token for the route's scope.
+//  3. The route's handler gets the request as a call (call.go). Most files are named
+//     after the routes that they answer. The handler reads the parameters into a
+//     [registry.Query].
+//  4. reader.go adds what the token may read, and asks the cache. Handlers read records
+//     only through it, so none can forget the token's rules. The request's selection and
+//     the filters then choose the instances. A name that a filter hides looks like one
+//     that does not exist (reader_denials.go).
+//  5. write.go writes the answer from fragments that are built once for each record, so
+//     only the age and the staleness are made for each request. A hit allocates nothing.
+//
+// A write takes the same way up to values.go, which hands a [registry.WriteQuery] to the
+// cache. From then on nothing depends on the client's connection, because the
+// invalidation must follow the write even if the client hangs up.
+//
+// # Requests that stay open
+//
+// Thousands of clients may wait for the same change. crowd.go coalesces equal long polls:
+// their connections wait without a handler, and the node makes the request once for all
+// of them. audience.go does the same for equal watches, whose events stream.go sends.
+//
+// Each open request holds a grant (grant.go). When tokens or keys change, the grant is
+// judged again, and revoked unless its credential still allows the same. When filters
+// change, filters.go raises the indexes of the names that they cover, so that clients get
+// the new verdicts. Long work, such as a client's filter expression (meter.go), runs in
+// turns (turns.go), so that it cannot hold up hits.
+//
+// # Other protocols
+//
+// A face is the frontend for another protocol, such as Consul's API. It lives in a package
+// of its own, and sees a request only as a [face.Call], which faces.go implements with the
+// same reader. forward.go lets another server answer for a face.
+//
 // Mirrors and the server for Nacos's clients serve HTTP on listeners of their own.
 // They and the parents of leaves use the tokens of the data port through package door,
 // which door.go and door_*.go implement. The first two also get its limits and filters.
-//
-// # Files
-//
-//   - routes.go has all routes. Most other files are named after the routes that
-//     they answer.
-//   - serve.go does what comes before each handler: it checks the form of the
-//     request, the limits and the token.
-//   - reader.go is the only way from a request to the cache, and applies what the
-//     token may read. reader_errors.go and health.go decide what errors and
-//     /readyz tell a caller with limited rights.
-//   - grant.go judges open requests again when tokens or keys change, and filters.go
-//     makes them look again when filters do.
-//   - write.go writes the answer to a lookup. pieces.go writes long answers without
-//     a copy for each client.
-//   - stream.go sends the events of a watch.
-//   - crowd.go lets clients with the same request wait for one answer, and
-//     audience.go lets them watch one stream.
-//   - port.go accepts connections.
-//   - conn.go is a client's connection, and conn_state.go has the few ways to take
-//     it from fasthttp and give it back.
-//   - http2.go gives each stream of HTTP/2 to serve.go.
-//   - forward.go lets another server answer, for a face.
-//   - meter.go limits what the parameter filter may cost, on all routes.
-//   - search_survey.go finds the records that a caller may search.
 //
 // Below internal, auth checks tokens, problem maps errors to status codes, clientlimit
 // limits each client, readers finds out who reads a service, and toolsearch ranks
 // tools and skills. Package audit writes the audit log, and package ui has the dashboard.
 // Package oidc checks OIDC tokens, and this package decides what they allow.
 //
-// # A lookup
-//
-// A handler reads the name and the parameters into a [registry.Query], adds what the
-// token may read, and asks the cache. The selection of the request and the filters then
-// choose the instances. The answer is written from fragments that are built once for each
-// record, so only the age and the staleness are made for each request.
-//
-// # A write
-//
-// values.go checks the scope, refuses web pages, and hands a [registry.WriteQuery] to
-// the cache. From then on nothing depends on the client's connection, because the
-// invalidation must follow the write even if the client hangs up.
-//
 // # fasthttp
 //
 // A *fasthttp.RequestCtx, and every slice that it returns, is used again for another
 // request once the handler has returned. So none leaves this package, and none serves
-// as a context.
+// as a context. conn_state.go has the few ways to take a connection from fasthttp and
+// give it back.
 //
 // # Tests
 //
