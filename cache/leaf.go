@@ -29,7 +29,7 @@ type parentCluster interface {
 }
 
 const (
-	// mostDoublings bounds how long a parent works on one question.
+	// mostPatience bounds how long a parent works on one question.
 	mostPatience = time.Minute
 	// travelPatience is the time that a mirror's client gives a question and its answer besides.
 	travelPatience = 5 * time.Second

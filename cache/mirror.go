@@ -547,7 +547,7 @@ func (ms *mirrors) newMode(u *upstream) *mirrorMode {
 	return m
 }
 
-// silenceTimeout is [health.SilencePatience] for the timeout of u.
+// silencePatience is [health.SilencePatience] for the timeout of u.
 func (u *upstream) silencePatience() time.Duration { return health.SilencePatience(u.Timeout) }
 
 // knownReusable reports whether this node or a peer has seen a TTL on a response.
