@@ -15,7 +15,9 @@ import (
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
-func budgetOf(s *http.Server) *stall.Budget { return s.Door("test", "", false).Limits().Stalls }
+func budgetOf(s *http.Server) *stall.Budget {
+	return s.AccessControl("test", "", false).Limits().Stalls
+}
 
 func waitsForEver(o *http.Options) { o.Limits.Read = 0 }
 

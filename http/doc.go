@@ -46,8 +46,8 @@
 // same reader. forward.go lets another server answer for a face.
 //
 // Mirrors and the server for Nacos's clients serve HTTP on listeners of their own.
-// They and the parents of leaves use the tokens of the data port through package door,
-// which door.go and door_*.go implement. The first two also get its limits and filters.
+// They and the parents of leaves use the tokens of the data port through package access,
+// which access.go and access_*.go implement. The first two also get its limits and filters.
 //
 // Below internal, auth checks tokens, problem maps errors to status codes, clientlimit
 // limits each client, readers finds out who reads a service, and toolsearch ranks

@@ -44,7 +44,7 @@ type Server struct {
 	watches   *queue        // watches that were woken by a change: they do not wait for further ones
 	builders  builders
 	buffers   *sync.Pool    // of event writers
-	stalls    *stall.Budget // of the clients of all ports, also behind doors
+	stalls    *stall.Budget // of the clients of all ports, also those of other servers
 	present   presence
 	tick      time.Duration // between two rounds of housekeep; tests shorten it
 	askEvery  atomic.Int64  // ns between two looks at unsteady verdicts, which tests set; 0: retryEvery

@@ -15,7 +15,7 @@
 //
 // # A request
 //
-//  1. Package server checks the framing and the target. Through door.Mirror it applies
+//  1. Package server checks the framing and the target. Through access.Mirror it applies
 //     the limits, tokens and filters of the data port.
 //  2. It builds the name. A request that no name can stand for passes.
 //  3. It looks the name up with the kind "response", which no other port can ask for.

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/textfile"
-	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/access"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -59,7 +59,7 @@ type Options struct {
 	SessionCookies registry.Strings `yaml:"session_cookies,omitempty"` // globs of the only ones that do; empty: all others
 
 	Listen      string           `yaml:"listen"`
-	ListenTLS   door.TLS         `yaml:"listen_tls,omitempty"`
+	ListenTLS   access.TLS       `yaml:"listen_tls,omitempty"`
 	HTTP2       bool             `yaml:"http2,omitempty"`        // with TLS, clients may choose HTTP/2
 	ServerNames registry.Strings `yaml:"server_names,omitempty"` // further hosts by which requests choose the mirror
 	PurgeFrom   registry.Strings `yaml:"purge_from,omitempty"`   // addresses and networks whose PURGE needs no token
@@ -343,7 +343,7 @@ func checkListenAddress(key, address, example string) error {
 
 // IsBackend reports whether the mirror has no port. Only the handlers that were granted it reach it then.
 func (o *Options) IsBackend() bool {
-	return o.Listen == "" && o.ListenTLS == door.TLS{} && len(o.ServerNames) == 0 && !o.HTTP2
+	return o.Listen == "" && o.ListenTLS == access.TLS{} && len(o.ServerNames) == 0 && !o.HTTP2
 }
 
 func (o *Options) checkListener() error {
@@ -351,7 +351,7 @@ func (o *Options) checkListener() error {
 	if !o.IsBackend() {
 		errs = append(errs, checkListenAddress("listen", o.Listen, "127.0.0.1:8081"))
 	}
-	if t := o.ListenTLS; t != (door.TLS{}) && (t.Cert == "" || t.Key == "") {
+	if t := o.ListenTLS; t != (access.TLS{}) && (t.Cert == "" || t.Key == "") {
 		errs = append(errs, errors.New("listen_tls: both cert and key expected"))
 	}
 	return errors.Join(append(errs, o.checkPurgeFrom())...)

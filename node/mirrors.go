@@ -17,8 +17,8 @@ import (
 
 	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/model/web"
+	"github.com/edgecache/edgecache/internal/netio/access"
 	"github.com/edgecache/edgecache/internal/netio/certs"
-	"github.com/edgecache/edgecache/internal/netio/door"
 	"github.com/edgecache/edgecache/internal/netio/socket"
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/mirror/server"
@@ -50,7 +50,7 @@ type mirrors struct {
 // gets a new one.
 type mirrorPort struct {
 	name, listen string
-	door         door.Mirror
+	control      access.Mirror
 	port         *server.Port // mirrors with the same listen have the same; nil: it is a backend
 	server       *server.Server
 	tls          atomic.Pointer[tls.Config] // that of listen_tls; nil: none
@@ -169,7 +169,7 @@ func (n *Node) prepareMirror(s *server.Setup, old []*mirrorPort) (_ *mirrorPort,
 		s.Key = n.mirrors.key
 	}
 	s.Pending, s.Bodies, s.Results, s.Cache = n.pendingWrites(), n.cache.Bodies(), n.mirrors.results, n.cache
-	p := &mirrorPort{name: o.Name, listen: o.Listen, door: n.server.Mirror(o.Name, o.Listen)}
+	p := &mirrorPort{name: o.Name, listen: o.Listen, control: n.server.Mirror(o.Name, o.Listen)}
 	for _, was := range old {
 		if was.listen == p.listen && was.name == p.name {
 			p = was
@@ -182,7 +182,7 @@ func (n *Node) prepareMirror(s *server.Setup, old []*mirrorPort) (_ *mirrorPort,
 	if o.OrdersCertificates() {
 		s.TLS = n.orderedTLS(o)
 	} else if o.HasTLS() {
-		if s.TLS, err = p.door.TLS(o.ListenTLS, "http/1.1"); err != nil {
+		if s.TLS, err = p.control.TLS(o.ListenTLS, "http/1.1"); err != nil {
 			return nil, fmt.Errorf("%s.listen_tls: %w", at, err)
 		}
 	}
@@ -194,7 +194,7 @@ func (n *Node) prepareMirror(s *server.Setup, old []*mirrorPort) (_ *mirrorPort,
 		p.port = server.NewPort(l, n.server.Mirror("", o.Listen), n.log)
 	}
 	if p.server == nil {
-		p.server = server.New(o.Name, p.door, n.completed(*s), n.log)
+		p.server = server.New(o.Name, p.control, n.completed(*s), n.log)
 	}
 	return p, nil
 }

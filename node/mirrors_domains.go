@@ -57,7 +57,7 @@ func (n *Node) prepareRedirects(setups []server.Setup, secure []*mirrorPort) (re
 		if err != nil {
 			return next, err
 		}
-		next[address] = redirect.NewPort(l, n.server.Door("redirect", address, true), n.mirrors.keeper.Response, n.log)
+		next[address] = redirect.NewPort(l, n.server.AccessControl("redirect", address, true), n.mirrors.keeper.Response, n.log)
 	}
 	return next, nil
 }

@@ -174,7 +174,7 @@ func (n *Node) mirrorFaults() (faults []fault.Fault) {
 		switch in, ok := n.inheritedMirror(p.name); {
 		case !ok:
 			faults = append(faults, fault.Fault{Kind: fault.MirrorUnusable, Subject: p.name, Text: unknownMirror(p.name)})
-		case p.port == nil || p.door.Guarded():
+		case p.port == nil || p.control.Guarded():
 		case in.Guarded:
 			faults = append(faults, fault.WithRemedy(fault.MirrorUnusable, p.name,
 				"mirror "+p.name+": the members fetch with a credential of their own, so each client needs a token", "set http.tokens"))

@@ -35,7 +35,7 @@ func (n *Node) newNacos(cfg *config.Config) error {
 		store = kept.Open(dir, mirrorKey(cfg.Node.DataDir, n.log), places.Proxy.KeepFor, n.log)
 		n.onClose(store.Close)
 	}
-	n.nacos = httpnacos.New(o, n.server.Door("nacos", o.Listen, o.TLS.Cert != ""), places, store, n.log)
+	n.nacos = httpnacos.New(o, n.server.AccessControl("nacos", o.Listen, o.TLS.Cert != ""), places, store, n.log)
 	n.onClose(n.nacos.Close)
 	return nil
 }

@@ -30,7 +30,7 @@ type proxy struct {
 	http     httpd.Options
 	registry cache.Registry
 	upstream *upstream.Source
-	doors    *httpd.Server
+	ports    *httpd.Server
 	port     *server.Port
 	listener pipeListener
 }
@@ -51,17 +51,17 @@ func (w *world) newProxy() *proxy {
 func (p *process) openProxy() {
 	x, quiet := p.proxy, slog.New(slog.DiscardHandler)
 	var err error
-	x.doors, err = httpd.New(x.http, httpd.AdminOptions{Listen: "127.0.0.1:0"},
+	x.ports, err = httpd.New(x.http, httpd.AdminOptions{Listen: "127.0.0.1:0"},
 		httpd.Deps{Answerer: &registry.Answerer{Engine: p.Cache}, Control: p.Cache, Ready: p.Ready})
 	p.must(err)
 	setup := server.Setup{Options: &x.options, Upstream: x.upstream, Bodies: p.Bodies(), Cache: p.Cache, Leaf: p.node.isLeaf()}
-	x.port = server.NewPort(x.listener, x.doors.Mirror("", x.options.Listen), quiet)
-	x.port.Serve(server.New(sourceName, x.doors.Mirror(sourceName, x.options.Listen), setup, quiet))
+	x.port = server.NewPort(x.listener, x.ports.Mirror("", x.options.Listen), quiet)
+	x.port.Serve(server.New(sourceName, x.ports.Mirror(sourceName, x.options.Listen), setup, quiet))
 }
 
 func (x *proxy) close() error {
 	x.port.Close()
-	return errors.Join(x.doors.Close(), x.upstream.Close())
+	return errors.Join(x.ports.Close(), x.upstream.Close())
 }
 
 // exchange makes a request from an address, on a new connection.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/edgecache/edgecache/fleet/link"
 	"github.com/edgecache/edgecache/internal/model/duty"
-	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/access"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -44,12 +44,12 @@ func (p *parent) Call(ctx context.Context, id uint64, request []byte) ([]byte, e
 	return other.(*parent).Answer(ctx, request), nil
 }
 
-func (p *parent) admit(_ netip.Addr, token string) (*door.Pass, error) {
+func (p *parent) admit(_ netip.Addr, token string) (*access.Pass, error) {
 	p.tokens.Store(token, true)
 	if strings.HasPrefix(token, "bad") {
 		return nil, errors.New("no such token")
 	}
-	return &door.Pass{
+	return &access.Pass{
 		Token: token, Anonymous: token == "", Invalidate: token == "admin", Reads: p.reads,
 		Allowed: context.Background(), Release: func() {}, Audit: func(_, _, _ string, _ error) {},
 	}, nil

@@ -24,8 +24,8 @@ import (
 	"github.com/edgecache/edgecache/gossip/callkind"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/netio/access"
 	"github.com/edgecache/edgecache/internal/netio/certs"
-	"github.com/edgecache/edgecache/internal/netio/door"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -56,7 +56,7 @@ type ParentSetup struct {
 	Self
 	Policy    Policy // its Listen and TLS count for the parent's whole life
 	Handler   Handler
-	Admit     func(from netip.Addr, token string) (*door.Pass, error)
+	Admit     func(from netip.Addr, token string) (*access.Pass, error)
 	Rotations Rotations // nil: no token is ever replaced
 	Draining  func() bool
 	Logger    *slog.Logger
@@ -202,7 +202,7 @@ func (p *Parent) SetPolicy(policy Policy) {
 }
 
 // allows returns why a leaf with a valid token is not taken. The leaf is told.
-func (o *Policy) allows(pass *door.Pass) error {
+func (o *Policy) allows(pass *access.Pass) error {
 	switch {
 	case o.Max == 0:
 		return errors.New("it takes no leaves, since its leaves.max is 0; raise that and run `edgecache reload` on the parent, or take it out of parent.address")

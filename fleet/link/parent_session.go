@@ -20,7 +20,7 @@ import (
 
 	"github.com/edgecache/edgecache/fleet/roster"
 	"github.com/edgecache/edgecache/internal/model/releases"
-	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/access"
 )
 
 // maxSessions bounds those of one leaf, which greets several addresses at a time.
@@ -42,7 +42,7 @@ type session struct {
 	zone   string
 	since  time.Time
 	socket *socket
-	pass   *door.Pass
+	pass   *access.Pass
 	rights Rights
 	most   *Rights       // those of the parent, which rights are within
 	opened chan struct{} // closed when conn is set

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/access"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -65,7 +65,7 @@ func (p *Parent) guard(s *session) (stop func()) {
 	}
 }
 
-func (p *Parent) endWith(s *session, pass *door.Pass) (stop func() bool) {
+func (p *Parent) endWith(s *session, pass *access.Pass) (stop func() bool) {
 	return context.AfterFunc(pass.Allowed, func() {
 		if p.setup.Draining() { // the end of the data port ends all passes
 			s.conn.Close(errors.New("it stops"))
@@ -118,7 +118,7 @@ func (p *Parent) switchToken(s *session, text []byte) {
 	c.token, c.forgets, c.offered = c.offered, taken.Forgets, ""
 }
 
-func rightsOf(pass *door.Pass) savedRights {
+func rightsOf(pass *access.Pass) savedRights {
 	return savedRights{Token: pass.Token, Invalidate: pass.Invalidate, Write: pass.Write, Registries: pass.Registries, Reads: []string{pass.Reads.String()}}
 }
 

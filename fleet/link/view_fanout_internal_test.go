@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/access"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -15,7 +15,7 @@ func TestAFanOutWaitsForASiteThatIsFarAwayButOnlyOnceForOneThatHangs(t *testing.
 	synctest.Test(t, func(t *testing.T) {
 		l := Pipe(PipeOptions{Parent: Split{}, Leaf: Split{}})
 		defer l.Close()
-		site := &session{conn: l.AtParent, pass: &door.Pass{}, peer: Peer{Name: "site"}}
+		site := &session{conn: l.AtParent, pass: &access.Pass{}, peer: Peer{Name: "site"}}
 		site.said.Store(&Report{Synced: true, IsParent: true})
 		p := &Parent{sessions: map[leafID][]*session{{}: {site}}}
 		expect := func(want string) {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/model/addresses"
 	"github.com/edgecache/edgecache/internal/model/nacosmeta"
-	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/access"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -73,7 +73,7 @@ func (c *call) unchanged(out *registry.Result) bool {
 // cardOfNacos lets Nacos answer a request for a card that the node does not hold.
 func (c *call) cardOfNacos(request fields) (fields, error) {
 	c.notePassing("QueryAgentCardRequest")
-	a, err := c.forward(c.ctx, payload("QueryAgentCardRequest", request), door.Read)
+	a, err := c.forward(c.ctx, payload("QueryAgentCardRequest", request), access.Read)
 	if err != nil {
 		return nil, err
 	}

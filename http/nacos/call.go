@@ -10,12 +10,12 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/internal/model/traffic"
-	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/access"
 )
 
 // A call is one request whose token was checked.
 type call struct {
-	door.Caller
+	access.Caller
 	ctx    context.Context
 	server *Server
 	places *Places
@@ -53,17 +53,17 @@ func decode(body []byte, into any) error {
 const secretEnd = ":"
 
 // admit checks the secret of a request, which is a password or an access token.
-func (s *Server) admit(ctx context.Context, r door.Request, secret string) (*call, error) {
+func (s *Server) admit(ctx context.Context, r access.Request, secret string) (*call, error) {
 	c := &call{ctx: ctx, server: s, places: s.places.Load(), theirs: secret, tally: ctx.Value(tallyKey{}).(*tally)}
-	if s.door.Guarded() {
+	if s.control.Guarded() {
 		c.ours, c.theirs, _ = strings.Cut(secret, secretEnd)
 	}
-	if r.Token = c.ours; r.Scope == door.Write {
+	if r.Token = c.ours; r.Scope == access.Write {
 		r.Registry = c.places.Proxied
 	}
 	var err error
-	c.Caller, err = s.door.Admit(r)
-	c.tally.request = traffic.Request{Client: traffic.Client{Address: r.From, Way: "nacos"}, Writes: r.Scope == door.Write}
+	c.Caller, err = s.control.Admit(r)
+	c.tally.request = traffic.Request{Client: traffic.Client{Address: r.From, Way: "nacos"}, Writes: r.Scope == access.Write}
 	if err == nil {
 		c.tally.request.Token = c.ClientToken()
 	}
@@ -87,7 +87,7 @@ func (s *Server) explain(err error) (code int, message string) {
 	if r, ok := errors.AsType[*refusal](err); ok {
 		return r.code, "edgecache: " + r.message
 	}
-	code, message = s.door.Explain(err)
+	code, message = s.control.Explain(err)
 	if code == http.StatusUnauthorized { // clients log in again only after 403
 		return http.StatusForbidden, "edgecache: a valid token of the node is needed: log in with any user, and the password TOKEN or TOKEN:NACOS_PASSWORD"
 	}

@@ -81,7 +81,7 @@ func (l *listener) Accept() (net.Conn, error) {
 	cl.rights, cl.follower = map[string]*right{}, follower{client: cl, wake: make(chan struct{}, 1), subs: map[service]*subscription{}}
 	cl.waits, cl.linked = rate.NewLimiter(rate.Every(waitsEvery), waitsInARow), make(chan struct{})
 	cl.ctx, cl.cancel = context.WithCancel(s.base)
-	cl.stalls = s.door.Limits().Stalls.Client(cl)
+	cl.stalls = s.control.Limits().Stalls.Client(cl)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.clients[ends(raw.LocalAddr(), raw.RemoteAddr())] = cl

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/model/traffic"
-	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/access"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/nacos/rpc"
 )
@@ -34,7 +34,7 @@ type askNacos func(ctx context.Context) (*reply, error)
 
 func (c *call) overRPC(p *rpc.Payload) askNacos {
 	return func(ctx context.Context) (*reply, error) {
-		a, err := c.forward(ctx, p, door.Read)
+		a, err := c.forward(ctx, p, access.Read)
 		if err != nil {
 			return nil, err
 		}

@@ -188,7 +188,7 @@ func TestAListenerHasItsCopyRenewed(t *testing.T) {
 func TestTheForecastLearnsUntilWhenAConfigurationIsKept(t *testing.T) {
 	t.Parallel()
 	k := startKeeper(t)
-	ledger := k.port.Door("nacos", "127.0.0.1:0", false).Traffic()
+	ledger := k.port.AccessControl("nacos", "127.0.0.1:0", false).Traffic()
 	ledger.Add("r")
 	expect := func(want traffic.Outcome, kept bool) {
 		t.Helper()

@@ -2,7 +2,7 @@
 // on that port plus 1000.
 //
 // [requests] has what clients ask over gRPC, and [routes] what they ask over HTTP. A
-// handler gets a [call], whose token was checked by the door (package door), and
+// handler gets a [call], whose token was checked by package access, and
 // looks up through it. [Places] say which registries a namespace and a group mean.
 //
 // A [client] is one connection over gRPC. Its [follower] pushes the services to which

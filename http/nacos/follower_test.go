@@ -139,7 +139,7 @@ func TestAClientThatReadsNothingSharesTheBudgetForStalls(t *testing.T) {
 	t.Parallel()
 	n := start(t, setup{})
 	n.following("")
-	budget := n.port.Door("test", "", false).Limits().Stalls
+	budget := n.port.AccessControl("test", "", false).Limits().Stalls
 	change := 1
 	testkit.Until(t, "the client counts", func() bool {
 		change++

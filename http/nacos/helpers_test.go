@@ -111,7 +111,7 @@ func start(t *testing.T, s setup) *node {
 	})
 	must(t, err)
 	t.Cleanup(func() { must(t, n.port.Close()) })
-	n.Server = nacos.New(o, n.port.Door("nacos", o.Listen, o.TLS.Cert != ""), &nacos.Places{Registries: n.places, Proxy: upstream(s.proxy), Proxied: "r"}, s.kept, slog.Default())
+	n.Server = nacos.New(o, n.port.AccessControl("nacos", o.Listen, o.TLS.Cert != ""), &nacos.Places{Registries: n.places, Proxy: upstream(s.proxy), Proxied: "r"}, s.kept, slog.Default())
 	must(t, n.Open())
 	t.Cleanup(func() {
 		n.Close()

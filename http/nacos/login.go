@@ -27,7 +27,7 @@ type session struct {
 // is, because nothing else is valid on every node and after a restart. If Nacos gives
 // no token of its own, the client can read all the same, and soon logs in again.
 func (c *call) login(r *http.Request) (any, error) {
-	s, guarded := session{TokenTTL: tokenLife, Username: r.Form.Get("username")}, c.server.door.Guarded()
+	s, guarded := session{TokenTTL: tokenLife, Username: r.Form.Get("username")}, c.server.control.Guarded()
 	if _, err := c.proxy(); err == nil && c.theirs != "" {
 		switch a := c.awaitLogin(strings.TrimPrefix(r.URL.Path, contextPath), s.Username); {
 		case a == nil:

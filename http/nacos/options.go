@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/access"
 )
 
 // These values of Options.Proxy are not names of registries.
@@ -23,11 +23,11 @@ const rpcOffset = 1000
 
 // Options are the section `nacos` of the configuration.
 type Options struct {
-	Listen    string   `yaml:"listen"` // host:port of HTTP; "": there is no server
-	TLS       door.TLS `yaml:"tls"`
-	Namespace string   `yaml:"namespace"` // of the registries that are no Nacos
-	Group     string   `yaml:"group"`     // of their services
-	Proxy     string   `yaml:"proxy"`     // off, on, or the name of a registry
+	Listen    string     `yaml:"listen"` // host:port of HTTP; "": there is no server
+	TLS       access.TLS `yaml:"tls"`
+	Namespace string     `yaml:"namespace"` // of the registries that are no Nacos
+	Group     string     `yaml:"group"`     // of their services
+	Proxy     string     `yaml:"proxy"`     // off, on, or the name of a registry
 
 	KeepConfigs bool          `yaml:"keep_configs"` // for an outage
 	Handover    time.Duration `yaml:"handover"`     // how long after Drain the instances of clients may stay in Nacos

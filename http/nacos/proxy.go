@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/access"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry/nacos/rpc"
 )
@@ -79,11 +79,11 @@ func (c *call) forward(ctx context.Context, p *rpc.Payload, scope string) (*rpc.
 	if p.Kind == "SubscribeServiceRequest" {
 		l.subscriber.Store(c)
 	}
-	u.shared.Pace(ctx, c.ClientIP(), scope == door.Write)
+	u.shared.Pace(ctx, c.ClientIP(), scope == access.Write)
 	a, err := l.ask(ctx, forNacos(p, c.theirs))
 	u.shared.Report(ctx, p.Kind, &http.Response{StatusCode: http.StatusOK}, err) // any answer shows that Nacos is there
 	if err != nil {
-		if scope == door.Write {
+		if scope == access.Write {
 			c.doubt(writeOf(p).subject)
 		}
 		return nil, errUnanswered
@@ -96,7 +96,7 @@ func (c *call) forward(ctx context.Context, p *rpc.Payload, scope string) (*rpc.
 		c.renew(func() []renewal { return c.renewalsOfRPC(p) })
 	case p.Kind == "ConfigPublishRequest", p.Kind == "ConfigRemoveRequest":
 		c.supersedeConfig(configOfRPC(p), p.Kind == "ConfigRemoveRequest", began)
-	case scope == door.Write:
+	case scope == access.Write:
 		w := writeOf(p)
 		l.follow(&w)
 		c.invalidate(&w, began)

@@ -9,20 +9,20 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/access"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // passed has the routes that Nacos answers, and of which the node knows what they touch, with the scope that each needs.
 var passed = map[string]string{
-	"POST /v1/ns/instance": door.Write, "PUT /v1/ns/instance": door.Write, "DELETE /v1/ns/instance": door.Write, "PUT /v1/ns/instance/beat": door.Write,
-	"POST /v2/ns/instance": door.Write, "PUT /v2/ns/instance": door.Write, "DELETE /v2/ns/instance": door.Write, "PUT /v2/ns/instance/beat": door.Write,
-	"POST /v3/client/ns/instance": door.Write, "DELETE /v3/client/ns/instance": door.Write,
-	"POST /v3/admin/ai/mcp": door.Write, "DELETE /v3/admin/ai/mcp": door.Write,
+	"POST /v1/ns/instance": access.Write, "PUT /v1/ns/instance": access.Write, "DELETE /v1/ns/instance": access.Write, "PUT /v1/ns/instance/beat": access.Write,
+	"POST /v2/ns/instance": access.Write, "PUT /v2/ns/instance": access.Write, "DELETE /v2/ns/instance": access.Write, "PUT /v2/ns/instance/beat": access.Write,
+	"POST /v3/client/ns/instance": access.Write, "DELETE /v3/client/ns/instance": access.Write,
+	"POST /v3/admin/ai/mcp": access.Write, "DELETE /v3/admin/ai/mcp": access.Write,
 
-	"GET /v1/cs/configs": door.Read, "POST /v1/cs/configs/listener": door.Read, "POST /v1/cs/configs": door.Write, "DELETE /v1/cs/configs": door.Write,
-	"GET /v2/cs/config": door.Read, "POST /v2/cs/config": door.Write, "DELETE /v2/cs/config": door.Write,
-	"GET /v3/client/cs/config": door.Read,
+	"GET /v1/cs/configs": access.Read, "POST /v1/cs/configs/listener": access.Read, "POST /v1/cs/configs": access.Write, "DELETE /v1/cs/configs": access.Write,
+	"GET /v2/cs/config": access.Read, "POST /v2/cs/config": access.Write, "DELETE /v2/cs/config": access.Write,
+	"GET /v3/client/cs/config": access.Read,
 }
 
 // otherReads and otherWrites match the further routes of applications. Only callers that no rule or filter
@@ -38,9 +38,9 @@ var (
 func scopeOf(route string) string {
 	switch {
 	case otherReads.MatchString(route):
-		return door.Read
+		return access.Read
 	case otherWrites.MatchString(route):
-		return door.Write
+		return access.Write
 	}
 	return passed[route]
 }
@@ -48,7 +48,7 @@ func scopeOf(route string) string {
 // passHTTP lets Nacos answer a request over HTTP.
 func (s *Server) passHTTP(w http.ResponseWriter, r *http.Request, path, scope string) error {
 	asks, f := asked(r, scope), r.Form
-	if scope == door.Write && !strings.HasSuffix(path, "/beat") && f.Get("heartBeat") != "true" {
+	if scope == access.Write && !strings.HasSuffix(path, "/beat") && f.Get("heartBeat") != "true" {
 		asks.Writes = wordsOf(r.Method, path, f.Get("namespaceId"), f.Get("tenant"), f.Get("groupName"), f.Get("group"), f.Get("serviceName"), f.Get("dataId"), f.Get("mcpName"), f.Get("agentName"))
 	}
 	c, err := s.admit(r.Context(), asks, secretOf(r))
@@ -86,7 +86,7 @@ func (c *call) relay(w http.ResponseWriter, r *http.Request, path, scope string)
 	defer cancel()
 	defer context.AfterFunc(allowed, cancel)()
 	var a *reply
-	if out := c.outgoing(r, path); scope == door.Write {
+	if out := c.outgoing(r, path); scope == access.Write {
 		a, err = c.relayWrite(ctx, r, out)
 	} else {
 		a, err = c.relayRead(ctx, out)
@@ -147,7 +147,7 @@ func (c *call) relayWrite(ctx context.Context, r *http.Request, out *webRequest)
 func (c *call) outgoing(r *http.Request, path string) *webRequest {
 	out := &webRequest{method: r.Method, path: path, header: endToEnd(r.Header), query: r.URL.Query(), form: maps.Clone(r.PostForm)}
 	out.header.Set("X-Forwarded-For", c.ClientIP().String())
-	if !c.server.door.Guarded() {
+	if !c.server.control.Guarded() {
 		return out
 	}
 	for _, part := range []map[string][]string{out.header, out.query, out.form} {

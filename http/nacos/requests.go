@@ -9,7 +9,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/model/traffic"
-	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/access"
 	"github.com/edgecache/edgecache/registry/nacos/rpc"
 )
 
@@ -35,25 +35,25 @@ type request struct {
 }
 
 var requests = map[string]request{
-	"ServiceQueryRequest":     {"QueryServiceResponse", door.Read, (*call).query},
-	"ServiceListRequest":      {"ServiceListResponse", door.Read, (*call).list},
-	"SubscribeServiceRequest": {"SubscribeServiceResponse", door.Read, (*call).subscribe},
-	"QueryAgentCardRequest":   {"QueryAgentCardResponse", door.Read, (*call).agentCard},
-	"QueryMcpServerRequest":   {"QueryMcpServerResponse", door.Read, (*call).mcpServer},
+	"ServiceQueryRequest":     {"QueryServiceResponse", access.Read, (*call).query},
+	"ServiceListRequest":      {"ServiceListResponse", access.Read, (*call).list},
+	"SubscribeServiceRequest": {"SubscribeServiceResponse", access.Read, (*call).subscribe},
+	"QueryAgentCardRequest":   {"QueryAgentCardResponse", access.Read, (*call).agentCard},
+	"QueryMcpServerRequest":   {"QueryMcpServerResponse", access.Read, (*call).mcpServer},
 
-	"InstanceRequest":           {"InstanceResponse", door.Write, nil},
-	"BatchInstanceRequest":      {"BatchInstanceResponse", door.Write, nil},
-	"PersistentInstanceRequest": {"InstanceResponse", door.Write, nil},
-	"ReleaseAgentCardRequest":   {"ReleaseAgentCardResponse", door.Write, nil},
-	"AgentEndpointRequest":      {"AgentEndpointResponse", door.Write, nil},
-	"BatchAgentEndpointRequest": {"AgentEndpointResponse", door.Write, nil},
-	"ReleaseMcpServerRequest":   {"ReleaseMcpServerResponse", door.Write, nil},
-	"McpServerEndpointRequest":  {"McpServerEndpointResponse", door.Write, nil},
-	"QueryPromptRequest":        {"QueryPromptResponse", door.Read, nil},
-	"ConfigQueryRequest":        {"ConfigQueryResponse", door.Read, nil},
-	"ConfigBatchListenRequest":  {"ConfigChangeBatchListenResponse", door.Read, nil},
-	"ConfigPublishRequest":      {"ConfigPublishResponse", door.Write, nil},
-	"ConfigRemoveRequest":       {"ConfigRemoveResponse", door.Write, nil},
+	"InstanceRequest":           {"InstanceResponse", access.Write, nil},
+	"BatchInstanceRequest":      {"BatchInstanceResponse", access.Write, nil},
+	"PersistentInstanceRequest": {"InstanceResponse", access.Write, nil},
+	"ReleaseAgentCardRequest":   {"ReleaseAgentCardResponse", access.Write, nil},
+	"AgentEndpointRequest":      {"AgentEndpointResponse", access.Write, nil},
+	"BatchAgentEndpointRequest": {"AgentEndpointResponse", access.Write, nil},
+	"ReleaseMcpServerRequest":   {"ReleaseMcpServerResponse", access.Write, nil},
+	"McpServerEndpointRequest":  {"McpServerEndpointResponse", access.Write, nil},
+	"QueryPromptRequest":        {"QueryPromptResponse", access.Read, nil},
+	"ConfigQueryRequest":        {"ConfigQueryResponse", access.Read, nil},
+	"ConfigBatchListenRequest":  {"ConfigChangeBatchListenResponse", access.Read, nil},
+	"ConfigPublishRequest":      {"ConfigPublishResponse", access.Write, nil},
+	"ConfigRemoveRequest":       {"ConfigRemoveResponse", access.Write, nil},
 }
 
 // answer answers one request over gRPC.
@@ -75,7 +75,7 @@ func (cl *client) answer(ctx context.Context, p *rpc.Payload) *rpc.Payload {
 		cl.goSDK.checksHealth()
 		return success("HealthCheckResponse", fields{})
 	case !known:
-		s.door.Traffic().Count(&traffic.Request{Outcome: traffic.Refused})
+		s.control.Traffic().Count(&traffic.Request{Outcome: traffic.Refused})
 		return s.failure("ErrorResponse", refuse(codeNoHandler, "%.100s is not served; send it to Nacos itself", p.Kind))
 	}
 	ctx, t := withTally(ctx)
@@ -95,14 +95,14 @@ func (cl *client) answer(ctx context.Context, p *rpc.Payload) *rpc.Payload {
 
 func (cl *client) serve(ctx context.Context, r request, p *rpc.Payload) (_ *rpc.Payload, err error) {
 	defer cl.server.guard(&err)
-	asks, secret := door.Request{From: cl.from, Scope: r.scope, Headers: map[string]string{}}, ""
+	asks, secret := access.Request{From: cl.from, Scope: r.scope, Headers: map[string]string{}}, ""
 	for name, value := range p.Headers {
 		forFilters(asks.Headers, name, value)
 		if strings.EqualFold(name, accessToken) {
 			secret = value
 		}
 	}
-	if r.scope == door.Write {
+	if r.scope == access.Write {
 		asks.Writes = written(p)
 	}
 	c, err := cl.server.admit(ctx, asks, secret)

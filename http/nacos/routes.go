@@ -8,7 +8,7 @@ import (
 	"net/netip"
 	"strings"
 
-	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/access"
 	"github.com/edgecache/edgecache/internal/netio/headers"
 )
 
@@ -67,7 +67,7 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) (err error) {
 		return refuse(http.StatusForbidden, "a web page sent this request, and this port is for programs")
 	}
 	path := strings.TrimPrefix(r.URL.Path, contextPath)
-	serve, scope := routes[r.Method+" "+path], door.Read
+	serve, scope := routes[r.Method+" "+path], access.Read
 	if serve == nil {
 		scope = scopeOf(r.Method + " " + path)
 	}
@@ -81,7 +81,7 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) (err error) {
 	if serve == nil {
 		return s.passHTTP(w, r, path, scope)
 	}
-	c, err := s.admit(r.Context(), asked(r, door.Read), secretOf(r))
+	c, err := s.admit(r.Context(), asked(r, access.Read), secretOf(r))
 	if err != nil {
 		return err
 	}
@@ -96,8 +96,8 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) (err error) {
 	return writeJSON(w, http.StatusOK, body)
 }
 
-func asked(r *http.Request, scope string) door.Request {
-	asks := door.Request{From: addrOf(r.RemoteAddr), Scope: scope, Host: r.Host, Headers: map[string]string{}}
+func asked(r *http.Request, scope string) access.Request {
+	asks := access.Request{From: addrOf(r.RemoteAddr), Scope: scope, Host: r.Host, Headers: map[string]string{}}
 	for name, values := range r.Header {
 		forFilters(asks.Headers, name, headers.Join(name, values))
 	}

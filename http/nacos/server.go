@@ -23,8 +23,8 @@ import (
 	"google.golang.org/grpc/keepalive"
 
 	"github.com/edgecache/edgecache/http/nacos/kept"
+	"github.com/edgecache/edgecache/internal/netio/access"
 	"github.com/edgecache/edgecache/internal/netio/certs"
-	"github.com/edgecache/edgecache/internal/netio/door"
 	"github.com/edgecache/edgecache/registry/nacos/rpc"
 )
 
@@ -42,7 +42,7 @@ const (
 // A Server has the two ports.
 type Server struct {
 	options  Options
-	door     door.Door
+	control  access.Control
 	log      *slog.Logger
 	webTLS   *tls.Config // nil: the ports have no TLS, or are not open
 	places   atomic.Pointer[Places]
@@ -66,8 +66,8 @@ type Server struct {
 }
 
 // New returns a server. It does nothing until [Server.Open] is called. store may be nil.
-func New(o Options, d door.Door, p *Places, store *kept.Store, log *slog.Logger) *Server {
-	s := &Server{options: o, door: d, log: log, clients: map[string]*client{}, kept: store, refused: map[netip.Addr]time.Time{}}
+func New(o Options, d access.Control, p *Places, store *kept.Store, log *slog.Logger) *Server {
+	s := &Server{options: o, control: d, log: log, clients: map[string]*client{}, kept: store, refused: map[netip.Addr]time.Time{}}
 	s.base, s.stop = context.WithCancel(context.Background())
 	s.places.Store(p)
 	return s
@@ -79,8 +79,8 @@ func (s *Server) Open() error {
 	var webTLS, rpcTLS *tls.Config
 	if o := s.options.TLS; o.Cert != "" {
 		var err error
-		if webTLS, err = s.door.TLS(o, "http/1.1"); err == nil {
-			rpcTLS, err = s.door.TLS(o, "h2")
+		if webTLS, err = s.control.TLS(o, "http/1.1"); err == nil {
+			rpcTLS, err = s.control.TLS(o, "h2")
 		}
 		if err != nil {
 			return fmt.Errorf("nacos.tls: %w", err)
@@ -91,13 +91,13 @@ func (s *Server) Open() error {
 		return fmt.Errorf("nacos.listen: %w", err)
 	}
 	s.addr, s.webTLS, s.web, s.rpc = web.Addr().String(), webTLS, s.newWeb(), s.newRPC(rpcTLS)
-	web = s.door.Limits().Stalls.Listen(s.door.Limit(web), s.web)
+	web = s.control.Limits().Stalls.Listen(s.control.Limit(web), s.web)
 	if webTLS != nil {
 		web = tls.NewListener(web, webTLS)
 	}
 	// Both return an error only when they are closed, or the system takes their socket.
 	s.running.Go(func() { _ = s.web.Serve(web) })
-	s.running.Go(func() { _ = s.rpc.Serve(&listener{s.door.Limit(calls), s}) })
+	s.running.Go(func() { _ = s.rpc.Serve(&listener{s.control.Limit(calls), s}) })
 	return nil
 }
 
@@ -123,7 +123,7 @@ func listen(address string) (web, calls net.Listener, err error) {
 }
 
 func (s *Server) newWeb() *http.Server {
-	l := s.door.Limits()
+	l := s.control.Limits()
 	return &http.Server{
 		Handler: s, MaxHeaderBytes: l.Header, ReadTimeout: l.Read, IdleTimeout: l.Idle,
 		WriteTimeout: longestAnswer + sendTimeout,
@@ -133,7 +133,7 @@ func (s *Server) newWeb() *http.Server {
 }
 
 func (s *Server) newRPC(secure *tls.Config) *grpc.Server {
-	l := s.door.Limits()
+	l := s.control.Limits()
 	options := []grpc.ServerOption{
 		grpc.ForceServerCodec(rpc.Codec{}), grpc.WaitForHandlers(true), grpc.ConnectionTimeout(silence),
 		grpc.MaxConcurrentStreams(mostStreams), grpc.MaxRecvMsgSize(s.mostBody()), grpc.MaxHeaderListSize(uint32(l.Header)),
@@ -152,7 +152,7 @@ func (s *Server) newRPC(secure *tls.Config) *grpc.Server {
 }
 
 // mostBody returns the size of the greatest request.
-func (s *Server) mostBody() int { return cmp.Or(s.door.Limits().Body, mostMessage) }
+func (s *Server) mostBody() int { return cmp.Or(s.control.Limits().Body, mostMessage) }
 
 // Addr returns the address of HTTP, or "" before Open.
 func (s *Server) Addr() string { return s.addr }

@@ -8,7 +8,7 @@ import (
 
 	httpd "github.com/edgecache/edgecache/http"
 	"github.com/edgecache/edgecache/http/nacos"
-	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/access"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry/nacos/nacostest"
 )
@@ -27,7 +27,7 @@ func TestBothPortsSpeakTLS(t *testing.T) {
 	ca := testkit.NewAuthority(t, "ca")
 	own, client := ca.Issue(t, "node"), ca.Issue(t, "client")
 	n := start(t, setup{change: func(_ *httpd.Options, o *nacos.Options) {
-		o.TLS = door.TLS{Cert: own.CertFile, Key: own.KeyFile, ClientCA: ca.CertFile}
+		o.TLS = access.TLS{Cert: own.CertFile, Key: own.KeyFile, ClientCA: ca.CertFile}
 	}})
 	known := &tls.Config{RootCAs: ca.Pool(), Certificates: []tls.Certificate{client.TLS}}
 	if !n.admits(known) || n.admits(&tls.Config{RootCAs: ca.Pool()}) || n.admits(nil) {

@@ -78,6 +78,6 @@ func (s *Server) count(ctx context.Context, t *tally, code int) {
 		default:
 			r.Settle(code)
 		}
-		s.door.Traffic().Count(r)
+		s.control.Traffic().Count(r)
 	})
 }

@@ -16,7 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/access"
 )
 
 const (
@@ -44,7 +44,7 @@ type Port struct {
 }
 
 // NewPort returns a port that owns a listener, and does nothing until [Port.Serve] is called.
-func NewPort(l net.Listener, d door.Door, respond Responder, log *slog.Logger) *Port {
+func NewPort(l net.Listener, d access.Control, respond Responder, log *slog.Logger) *Port {
 	p, limits := &Port{respond: respond}, d.Limits()
 	p.server = &http.Server{
 		Handler: http.HandlerFunc(p.answer), ReadTimeout: limits.Read, WriteTimeout: answerLimit, MaxHeaderBytes: limits.MirrorHeader,

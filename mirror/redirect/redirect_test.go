@@ -14,19 +14,19 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/access"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/mirror/redirect"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// openDoor has no limits.
-type openDoor struct{ door.Door }
+// noLimits has no limits.
+type noLimits struct{ access.Control }
 
-func (openDoor) Limit(l net.Listener) net.Listener { return l }
+func (noLimits) Limit(l net.Listener) net.Listener { return l }
 
-func (openDoor) Limits() door.Limits { return door.Limits{Header: 8 << 10, MirrorHeader: 40 << 10} }
+func (noLimits) Limits() access.Limits { return access.Limits{Header: 8 << 10, MirrorHeader: 40 << 10} }
 
 // ask returns the status of a request, and its Location, its body, or the reason for an error page.
 func ask(t *testing.T, address, line, host string) string {
@@ -55,7 +55,7 @@ func TestARequestGoesToHTTPSUnlessItIsAChallenge(t *testing.T) {
 		t.Fatal(err)
 	}
 	respond := func(_ context.Context, token string) string { return map[string]string{"known": "response"}[token] }
-	p := redirect.NewPort(l, openDoor{}, respond, slog.New(slog.DiscardHandler))
+	p := redirect.NewPort(l, noLimits{}, respond, slog.New(slog.DiscardHandler))
 	defer p.Close()
 	has, lacks := func() bool { return true }, func() bool { return false }
 	p.Serve(map[string]redirect.Site{

@@ -14,7 +14,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/model/web"
-	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/access"
 	"github.com/edgecache/edgecache/mirror"
 )
 
@@ -37,12 +37,12 @@ func refuse(status int, format string, args ...any) *refusal {
 
 func malformed(why string) *refusal { return refuse(http.StatusBadRequest, "%s", why) }
 
-// explain returns the refusal for an error of this package or of the door.
+// explain returns the refusal for an error of this package or of the access control.
 func (s *Server) explain(err error) *refusal {
 	if why, ok := errors.AsType[*refusal](err); ok {
 		return why
 	}
-	status, detail := s.door.Explain(err)
+	status, detail := s.control.Explain(err)
 	return refuse(status, "%s", detail)
 }
 
@@ -142,7 +142,7 @@ func (h *responseHead) WriteString(s string) (int, error) { return h.Write(asByt
 func (c *conn) endHead(length int64) (withBody bool) {
 	c.relinking.relinkHead(c)
 	lowerMetadata(c.out)
-	if c.route.host == door.HostShared || c.route.secondHost { // such a page must not pass for one of the origin that Host names
+	if c.route.host == access.HostShared || c.route.secondHost { // such a page must not pass for one of the origin that Host names
 		c.line("Content-Security-Policy", "sandbox")
 	}
 	switch withBody = c.hasBody(); {

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/model/traffic"
-	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/access"
 	"github.com/edgecache/edgecache/internal/netio/h2"
 	"github.com/edgecache/edgecache/internal/netio/socket"
 )
@@ -43,8 +43,8 @@ type conn struct {
 	source  source
 	unpark  func()
 	shown   struct{ *request } // to the guest, which outlasts the buffers
-	guest   door.Guest         // nil: the connection is beyond the limits
-	limits  door.Limits
+	guest   access.Guest       // nil: the connection is beyond the limits
+	limits  access.Limits
 	idle    atomic.Bool // it waits for a request
 	endless atomic.Bool // it sends an event stream, or is a WebSocket
 
@@ -74,14 +74,14 @@ func newConn(p *Port, raw net.Conn) *conn {
 	if len(mirrors) > 1 {
 		s = p.unrouted
 	}
-	c := &conn{port: p, server: s, listenTLS: first.security(), raw: raw, wire: raw, limits: s.door.Limits()}
+	c := &conn{port: p, server: s, listenTLS: first.security(), raw: raw, wire: raw, limits: s.control.Limits()}
 	c.limits.Read, c.limits.Idle = cmp.Or(c.limits.Read, never), cmp.Or(c.limits.Idle, never)
 	c.source = source{Conn: raw, of: c}
 	if c.listenTLS.secure {
 		c.wire = tls.Server(&c.source, p.tls)
 	}
 	c.socket, _ = raw.(*socket.Conn)
-	c.guest = s.door.Connect(raw, c.listenTLS.secure, &c.shown)
+	c.guest = s.control.Connect(raw, c.listenTLS.secure, &c.shown)
 	return c
 }
 
@@ -183,7 +183,7 @@ func (c *conn) readHead() error {
 	return err
 }
 
-func headTooLarge(limits door.Limits) *refusal {
+func headTooLarge(limits access.Limits) *refusal {
 	key := "mirror_header"
 	if limits.MirrorHeader == limits.Header {
 		key = "header"

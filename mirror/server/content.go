@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/access"
 	"github.com/edgecache/edgecache/mirror"
 )
 
@@ -22,7 +22,7 @@ func (c *conn) readWithContent() error {
 	defer c.endUpload()
 	whole, err := c.takeContent(r.fields.MostContent())
 	if err == nil && c.guarded && mirror.AsksToUpload(r.target, c.content) {
-		_, err = c.guest.Enter(string(c.shownToken), door.Write, c.route.host, c.setup.anyPage)
+		_, err = c.guest.Enter(string(c.shownToken), access.Write, c.route.host, c.setup.anyPage)
 	}
 	if err != nil {
 		return err

@@ -58,7 +58,7 @@ func (c *conn) failsOnlyVisitor(stale *registry.Answer) bool {
 	}
 	ctx, cancel := context.WithTimeout(s.base, mirror.LeastFallbackTimeout)
 	defer cancel()
-	return s.meetDoor(ctx, in) == 0 && !s.stranger.FailsToo(s.digest(in.name), func() bool {
+	return s.checkAdmission(ctx, in) == 0 && !s.stranger.FailsToo(s.digest(in.name), func() bool {
 		if !s.stranger.Allows((&publicURL{server: s, strangers: in}).unviewed()) {
 			return true
 		}

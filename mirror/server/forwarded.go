@@ -3,7 +3,7 @@ package server
 import (
 	"slices"
 
-	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/access"
 	"github.com/edgecache/edgecache/mirror"
 )
 
@@ -44,7 +44,7 @@ func (c *conn) fieldsForOrigin() mirror.Fields {
 }
 
 // selectingFields is [conn.fieldsForOrigin] for a hit. The result is valid until the next call.
-func (t *transaction) selectingFields(guest door.Guest) mirror.Fields {
+func (t *transaction) selectingFields(guest access.Guest) mirror.Fields {
 	if !t.getsAddress() {
 		return t.request.fields
 	}

@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/edgecache/edgecache/internal/model/traffic"
-	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/access"
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -18,7 +18,7 @@ import (
 // handle answers a request whose head was read.
 func (c *conn) handle() {
 	scope := c.scope()
-	if scope == door.Invalidate && c.token() == "" {
+	if scope == access.Invalidate && c.token() == "" {
 		c.purgeByAddress()
 		return
 	}
@@ -30,11 +30,11 @@ func (t *transaction) scope() string {
 	switch r := &t.request; {
 	case r.opensWebSocket(): // its messages may change anything
 	case r.reads() || r.method == http.MethodOptions || t.queries():
-		return door.Read
+		return access.Read
 	case t.purges():
-		return door.Invalidate
+		return access.Invalidate
 	}
-	return door.Write
+	return access.Write
 }
 
 // answerAdmitted answers a request for which [conn.admit] has returned err.
@@ -44,7 +44,7 @@ func (c *conn) answerAdmitted(scope string, err error) {
 	}
 	switch r := &c.request; {
 	case err != nil, c.chain.handler != nil:
-	case scope == door.Write && r.opensWebSocket():
+	case scope == access.Write && r.opensWebSocket():
 		err = c.pass(reasonRequest)
 	case r.reads() && r.signsMoreThanItsURL():
 		err = c.pass(reasonCredentials)
@@ -54,17 +54,17 @@ func (c *conn) answerAdmitted(scope string, err error) {
 		err = c.readRegistry()
 	case r.reads():
 		err = c.readWithinBudget()
-	case scope == door.Read && c.queries():
+	case scope == access.Read && c.queries():
 		err = c.readWithContent()
-	case scope == door.Read:
+	case scope == access.Read:
 		err = c.pass(reasonRequest)
-	case scope == door.Write:
+	case scope == access.Write:
 		err = c.write()
 	default:
 		err = c.answerPurge((*purge).byToken)
 	}
 	if err == nil {
-		if c.counted.Reason != "" || scope == door.Write {
+		if c.counted.Reason != "" || scope == access.Write {
 			c.noteUncached()
 		}
 		return
@@ -74,7 +74,7 @@ func (c *conn) answerAdmitted(scope string, err error) {
 		why.outcome = traffic.Denied
 		c.noteUncached()
 	}
-	if scope != door.Read {
+	if scope != access.Read {
 		c.audit(why.status)
 	}
 	c.fail(why)
@@ -84,9 +84,9 @@ func (c *conn) answerAdmitted(scope string, err error) {
 // has no token of the node. Unless it has a handler, its target and cookies are those that the origin gets.
 func (c *conn) admit(scope string) error {
 	r := &c.request
-	c.guarded, c.chain.handler, c.counted.Writes = c.server.guards(c.setup), nil, scope != door.Read
+	c.guarded, c.chain.handler, c.counted.Writes = c.server.guards(c.setup), nil, scope != access.Read
 	needed := ""
-	if c.guarded || scope == door.Invalidate {
+	if c.guarded || scope == access.Invalidate {
 		needed = scope
 	}
 	if c.setup.loginIsOptional() {
@@ -117,7 +117,7 @@ func (c *conn) admit(scope string) error {
 			return err
 		}
 	}
-	if scope == door.Invalidate { // its target may be a pattern, which [purge.parse] checks
+	if scope == access.Invalidate { // its target may be a pattern, which [purge.parse] checks
 		return nil
 	}
 	if err := c.confineHost(); err != nil {
@@ -178,7 +178,7 @@ func (c *conn) token() string {
 	return password
 }
 
-// hold is [door.Guest.Hold] for the request.
+// hold is [access.Guest.Hold] for the request.
 func (c *conn) hold() (allowed context.Context, release func(), err error) {
 	if c.inner != nil {
 		return c.guest.Hold(c.inner.ctx)

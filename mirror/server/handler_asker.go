@@ -10,7 +10,7 @@ import (
 	"golang.org/x/net/http/httpguts"
 
 	"github.com/edgecache/edgecache/internal/model/web"
-	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/access"
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -23,7 +23,7 @@ type asker struct {
 	above   []running
 	fetches *atomic.Int32 // of the client's request; nil unless it or an asker above is detached
 
-	guest          door.Guest
+	guest          access.Guest
 	token          string // the one that the client has shown to the node
 	method, target string
 	fields         mirror.Fields
@@ -41,7 +41,7 @@ type asker struct {
 }
 
 // newAsker also prepares the links in the head of the answer.
-func (ch *chain) newAsker(s *Server, guest door.Guest, token string, at endpoint) (*asker, error) {
+func (ch *chain) newAsker(s *Server, guest access.Guest, token string, at endpoint) (*asker, error) {
 	r := &ch.request
 	handshake := r.opensWebSocket()
 	if r.dropHopByHop(); handshake {
@@ -80,7 +80,7 @@ func (a *asker) detached() *asker {
 	for _, s := range []*string{&d.token, &d.method, &d.target, &d.host, &d.prefix, &d.route.namespace} {
 		*s = strings.Clone(*s)
 	}
-	d.guest, d.fields, d.set = a.guest.Fork(a.server.door, nil, nil), a.fields.Clone(), slices.Clone(a.set)
+	d.guest, d.fields, d.set = a.guest.Fork(a.server.control, nil, nil), a.fields.Clone(), slices.Clone(a.set)
 	if d.fetches == nil {
 		d.fetches = new(atomic.Int32)
 	}

@@ -23,7 +23,7 @@ import (
 // neither the client's token nor a filter has a say. Such a read is an input like a fetch: a kept result
 // holds while the record is the same.
 
-// A Cache is that of the node, for what a handler reads and stores past the doors of the mirrors.
+// A Cache is that of the node, for what a handler reads and stores past the access control of the mirrors.
 type Cache interface {
 	Lookup(ctx context.Context, q *registry.Query) (registry.Answer, error)
 	// Claim asks whether the stranger may fetch a URL.

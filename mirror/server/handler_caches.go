@@ -228,7 +228,7 @@ func (k *call) deleteCached(o *order) error {
 	if o.cached.prefix == "" {
 		return nil
 	}
-	err := k.guest.Fork(k.server.door, nil, nil).Invalidate(registry.ModeHard, []registry.Selector{{Key: registry.Key{Registry: k.server.name}, Prefix: o.cached.prefix}})
+	err := k.guest.Fork(k.server.control, nil, nil).Invalidate(registry.ModeHard, []registry.Selector{{Key: registry.Key{Registry: k.server.name}, Prefix: o.cached.prefix}})
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.position = new(k.setup.cache.Position())

@@ -37,7 +37,7 @@ func (a *asker) countBound(o *order, in *input, err error) {
 	r.Warms = slices.ContainsFunc(a.fields, func(f mirror.Field) bool {
 		return f.Name == "Cache-Control" && strings.Contains(f.Value, headers.Warming)
 	})
-	a.server.door.Traffic().Count(&r)
+	a.server.control.Traffic().Count(&r)
 }
 
 // detailedFetches returns the fetches that stand for the request in the forecast, or nil if it stands for itself. An admitted

@@ -18,7 +18,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/model/web"
-	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/access"
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -30,7 +30,7 @@ import (
 type inner struct {
 	asker *asker
 	input input
-	guest door.Guest // that of the conn
+	guest access.Guest // that of the conn
 
 	// The other fields are set only if the answer may take time.
 	ctx    context.Context // ends when nobody wants the answer or its body any more
@@ -79,7 +79,7 @@ func (a *asker) open(o *order, in *inner) (*conn, error) {
 		}
 	}
 	c := innerConns.Get().(*conn)
-	in.asker, in.input.order, in.guest = a, o, a.guest.Fork(to.door, &c.shown, in.guest)
+	in.asker, in.input.order, in.guest = a, o, a.guest.Fork(to.control, &c.shown, in.guest)
 	c.server, c.setup, c.guest, c.inner, c.route = to, to.setup.Load(), in.guest, in, a.route
 	if to != a.server {
 		c.route.namespace = ""

@@ -103,7 +103,7 @@ func echoesPath(w http.ResponseWriter, r *http.Request) {
 
 func (r reply) kept() bool { return strings.HasSuffix(r.how(), "edgecache-handler; hit") }
 
-func TestAHandlerSeesNoRequestThatTheDoorRefuses(t *testing.T) {
+func TestAHandlerSeesNoRequestThatAccessControlRefuses(t *testing.T) {
 	s := cacheable(func(g guest) *web.Response {
 		return text("token:" + g.header("Authorization") + g.header(web.HeaderToken))
 	})

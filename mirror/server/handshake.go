@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/access"
 	"github.com/edgecache/edgecache/internal/netio/h2"
 )
 
@@ -20,7 +20,7 @@ const (
 // own, or a client could shake hands with one that demands no certificate, and then choose one that does.
 type security struct {
 	secure bool
-	files  door.TLS
+	files  access.TLS
 }
 
 func (s *setup) security() security { return security{s.tls != nil, s.ListenTLS} }

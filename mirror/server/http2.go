@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/access"
 	"github.com/edgecache/edgecache/internal/netio/h2"
 )
 
@@ -87,5 +87,5 @@ func (c *conn) serveStream() {
 // needsHTTP1 reports whether a stream names a mirror without HTTP/2 by its host. A browser does so
 // if the certificate of an open connection covers that host too.
 func (c *conn) needsHTTP1(to *Server) bool {
-	return c.isStream && c.route.host == door.HostConfigured && to != c.port.unrouted && !to.setup.Load().HTTP2
+	return c.isStream && c.route.host == access.HostConfigured && to != c.port.unrouted && !to.setup.Load().HTTP2
 }

@@ -15,7 +15,7 @@ import (
 	"weak"
 
 	"github.com/edgecache/edgecache/internal/model/traffic"
-	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/access"
 	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/mirror"
@@ -82,7 +82,7 @@ func noHost() *refusal {
 
 // addProxyPrefix adds to the route the path below which a trusted proxy serves the port. Each of several
 // proxies names its own part.
-func (l *relinking) addProxyPrefix(guest door.Guest, replacesLinks bool) error {
+func (l *relinking) addProxyPrefix(guest access.Guest, replacesLinks bool) error {
 	const name = "X-Forwarded-Prefix"
 	r := &l.request
 	if !r.has(name) || l.route.proxy || !guest.FromTrustedProxy() {

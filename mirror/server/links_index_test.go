@@ -69,7 +69,7 @@ func TestTheNodesLoginFollowsNoLinkOutOfTheBasePath(t *testing.T) {
 	n := indexed(t, func(c *config) {
 		c.mirror.Token, c.http.Tokens = "of-the-node", append(c.http.Tokens, token("ci", "read"))
 	})
-	ledger := n.ports.Door("api", "127.0.0.1:0", false).Traffic()
+	ledger := n.ports.AccessControl("api", "127.0.0.1:0", false).Traffic()
 	ledger.Add("api")
 	if r := n.expect(200, "GET /a/", bearer("ci")); !strings.Contains(r.body, n.origin.URL+"/files/a.whl") {
 		t.Error(r)

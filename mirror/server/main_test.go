@@ -58,7 +58,7 @@ type config struct {
 	await      func(ctx context.Context) (registry.Confirmation, error) // stands for the other nodes; nil: there are none
 }
 
-// A node has the mirror api, with a real cache and the door of a real data port.
+// A node has the mirror api, with a real cache and the access control of a real data port.
 type node struct {
 	*server.Server
 	*server.Port

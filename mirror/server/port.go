@@ -15,7 +15,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/base/workers"
-	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/access"
 	"github.com/edgecache/edgecache/mirror"
 )
 
@@ -34,9 +34,9 @@ type Port struct {
 	uncovered *rate.Limiter // of the log of the names that no certificate covers
 }
 
-// NewPort returns a port that owns a listener, and does nothing until [Port.Serve] is called. The door
+// NewPort returns a port that owns a listener, and does nothing until [Port.Serve] is called. The control
 // counts the connections that have chosen no mirror.
-func NewPort(l net.Listener, d door.Mirror, log *slog.Logger) *Port {
+func NewPort(l net.Listener, d access.Mirror, log *slog.Logger) *Port {
 	p := &Port{listener: l, unrouted: New("", d, Setup{Options: &mirror.Options{}}, log)}
 	p.tls = &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: p.handshakeConfig}
 	p.uncovered = rate.NewLimiter(rate.Every(logUncoveredAgain), logUncoveredAtOnce)

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/model/traffic"
-	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/access"
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -68,7 +68,7 @@ func (c *conn) answerPurge(carryOut func(*purge) error) error {
 type purge struct {
 	server  *Server
 	setup   *setup
-	guest   door.Guest
+	guest   access.Guest
 	request *request
 	route   route
 
@@ -150,7 +150,7 @@ func (p *purge) invalidate(mode registry.Mode, selectors []registry.Selector) er
 // purgeSender returns the address from which a request has set out, or the zero value if that is in doubt.
 // A proxy often has a listed address, such as the loopback, and must not lend it to its visitors. So a request
 // with any sign of a proxy has a sender only if trusted proxies vouch for the whole of its way.
-func (r *request) purgeSender(guest door.Guest) netip.Addr {
+func (r *request) purgeSender(guest access.Guest) netip.Addr {
 	client := guest.ClientIP()
 	if !slices.ContainsFunc(r.fields, func(f mirror.Field) bool { return f.Name == "Via" || mirror.IsForwarded(f.Name) }) {
 		return client
@@ -166,7 +166,7 @@ func (r *request) purgeSender(guest door.Guest) netip.Addr {
 // read from raw. It reads no further request, and closes raw.
 func (s *Server) ServePurge(raw net.Conn, r *http.Request) {
 	c := &conn{server: s, raw: raw, wire: raw}
-	if c.guest = s.door.Connect(raw, false, &c.shown); c.guest == nil {
+	if c.guest = s.control.Connect(raw, false, &c.shown); c.guest == nil {
 		c.turnAway()
 		return
 	}
@@ -178,7 +178,7 @@ func (s *Server) ServePurge(raw net.Conn, r *http.Request) {
 	defer s.remove(c)
 	c.takeBuffers()
 	defer c.recycle()
-	c.setup, c.route, c.closing = s.setup.Load(), route{host: door.HostConfigured}, true
+	c.setup, c.route, c.closing = s.setup.Load(), route{host: access.HostConfigured}, true
 	c.request.method, c.request.target, c.request.length = r.Method, mirror.TargetOf(r.RequestURI), r.ContentLength
 	c.request.fields = append(c.request.fields, mirror.Field{Name: "Host", Value: r.Host})
 	for name, lines := range r.Header {

@@ -17,7 +17,7 @@ import (
 const headerMethod = "Edgecache-Method"
 
 // A request is the head of a connection's present request. Its strings alias buffers that
-// the next request overwrites. It implements door.Head.
+// the next request overwrites. It implements access.Head.
 type request struct {
 	parsed fasthttp.RequestHeader
 	plain  []byte // see [request.readPlain]

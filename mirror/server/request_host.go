@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/access"
 )
 
 // lowerHost rewrites Host in its buffer, so that all spellings of a host share their entries. The origin
@@ -37,7 +37,7 @@ func (c *conn) confineHost() error {
 	case slices.ContainsFunc(o.Domains, isName), slices.ContainsFunc(o.ServerNames, isName), c.guest.ListsHost(host):
 	case isAddress(name):
 		c.request.replace("Host", o.Names()[0])
-	case c.route.host != door.HostConfigured:
+	case c.route.host != access.HostConfigured:
 		return refuse(http.StatusMisdirectedRequest, "Host %.100q is none of this mirror's names; to serve it, add it to server_names", host)
 	}
 	return nil

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/access"
 	"github.com/edgecache/edgecache/mirror"
 )
 
@@ -15,7 +15,7 @@ const mirrorsPath = "/_mirrors/"
 
 // A route says how a request has chosen its mirror.
 type route struct {
-	host       door.HostMatch
+	host       access.HostMatch
 	prefix     string   // what the client must put before a path of the mirror to come here again
 	proxy      bool     // the client takes the port for a forward proxy
 	secondHost bool     // the target stands for a URL on one
@@ -32,9 +32,9 @@ func (c *conn) chooseMirror() {
 		why = c.moveTo(to)
 	}
 	if why != nil {
-		c.route = route{host: door.HostConfigured, refusal: why} // no entry in http.hosts would help
-		if why == errUnknownMirror {                             // its answer has names, which no foreign page may read
-			c.route.host = door.HostShared
+		c.route = route{host: access.HostConfigured, refusal: why} // no entry in http.hosts would help
+		if why == errUnknownMirror {                               // its answer has names, which no foreign page may read
+			c.route.host = access.HostShared
 		}
 		if len(mirrors) > 1 {
 			_ = c.moveTo(c.port.unrouted) // otherwise the refusal counts for the last mirror
@@ -52,7 +52,7 @@ func (t *transaction) find(mirrors []*Server) (*Server, *refusal) {
 	ofHost := named(mirrors, host, true)
 	if ofHost != nil && ofHost.setup.Load().Website { // no link may take the site's cookies to another origin
 		t.cutName([]*Server{ofHost})
-		t.route.host = door.HostConfigured
+		t.route.host = access.HostConfigured
 		return ofHost, nil
 	}
 	to := t.cutName(mirrors)
@@ -72,15 +72,15 @@ func (t *transaction) find(mirrors []*Server) (*Server, *refusal) {
 	}
 	switch {
 	case ofHost != nil && (to == nil || to == ofHost):
-		t.route.host = door.HostConfigured
+		t.route.host = access.HostConfigured
 		return ofHost, nil
 	case lone:
 		return mirrors[0], nil
 	case to != nil:
-		t.route.host, t.route.prefix = door.HostShared, to.path
+		t.route.host, t.route.prefix = access.HostShared, to.path
 		return to, nil
 	case len(registries) == 1:
-		t.route.host = door.HostShared
+		t.route.host = access.HostShared
 		return registries[0], nil
 	case strings.HasPrefix(r.target, mirrorsPath):
 		return nil, errUnknownMirror
@@ -164,7 +164,7 @@ func (t *transaction) findAsProxy(mirrors []*Server) (*Server, *refusal) {
 		}
 	}
 	r.replace("Host", host)
-	t.route = route{host: door.HostConfigured, prefix: site.Path, proxy: true}
+	t.route = route{host: access.HostConfigured, prefix: site.Path, proxy: true}
 	return to, nil
 }
 
@@ -242,7 +242,7 @@ func (c *conn) moveTo(to *Server) (why *refusal) {
 		why = refuse(http.StatusMisdirectedRequest, "this connection has HTTP/2, and the mirror lacks http2; connect again, with the mirror's name")
 	case !to.add(c):
 		why = refuse(http.StatusServiceUnavailable, "the mirror %s has stopped", to.name)
-	case !c.guest.Move(to.door):
+	case !c.guest.Move(to.control):
 		to.remove(c)
 		why = tooManyConnections()
 	default:

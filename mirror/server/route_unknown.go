@@ -28,5 +28,5 @@ func (s *Server) Guarded() bool { return s.guards(s.setup.Load()) }
 
 // guards reports whether reads need a token.
 func (s *Server) guards(o *setup) bool {
-	return !o.backend && (o.demandsToken || o.own && s.door.Guarded())
+	return !o.backend && (o.demandsToken || o.own && s.control.Guarded())
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/edgecache/edgecache/internal/base/workers"
 	"github.com/edgecache/edgecache/internal/model/unmatched"
 	"github.com/edgecache/edgecache/internal/model/web"
-	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/access"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/mirror/bodies"
@@ -119,7 +119,7 @@ func (s *setup) retire() {
 type Server struct {
 	name     string
 	path     string // chooses the mirror whatever Host is
-	door     door.Mirror
+	control  access.Mirror
 	log      *slog.Logger
 	setup    atomic.Pointer[setup]
 	counts   counts
@@ -156,8 +156,8 @@ type Server struct {
 }
 
 // New returns the server for the registry with this name.
-func New(name string, d door.Mirror, to Setup, log *slog.Logger) *Server {
-	s := &Server{name: name, path: mirrorsPath + name, door: d, log: log}
+func New(name string, d access.Mirror, to Setup, log *slog.Logger) *Server {
+	s := &Server{name: name, path: mirrorsPath + name, control: d, log: log}
 	s.headers.seed = maphash.MakeSeed()
 	s.base, s.stop = context.WithCancel(context.Background())
 	s.serving, s.quit = context.WithCancel(s.base)
@@ -208,7 +208,7 @@ func (s *Server) Move(to Setup) {
 		old.retire()
 		s.headers.forgetMended(&next.Options)
 		if cachingOf(&old.Options) != cachingOf(&next.Options) { // or the forecast would advise what has just been set
-			s.door.Traffic().Forget(s.name)
+			s.control.Traffic().Forget(s.name)
 		}
 	}
 }

@@ -13,7 +13,9 @@ import (
 	"github.com/edgecache/edgecache/internal/netio/stall/stalltest"
 )
 
-func (n *node) stalls() *stall.Budget { return n.ports.Door("test", "", false).Limits().Stalls }
+func (n *node) stalls() *stall.Budget {
+	return n.ports.AccessControl("test", "", false).Limits().Stalls
+}
 
 func TestHalfSentRequestsShareTheBudgetForStalls(t *testing.T) {
 	t.Parallel()

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/edgecache/edgecache/internal/model/traffic"
-	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/access"
 	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/mirror"
@@ -53,7 +53,7 @@ type Stats struct {
 // Stats returns the counts.
 func (s *Server) Stats() Stats {
 	n := &s.counts
-	all := Stats{Requests: s.door.Traffic().Counts(s.name).ByName(), Passed: map[string]uint64{}, Bytes: n.bytes.Load()}
+	all := Stats{Requests: s.control.Traffic().Counts(s.name).ByName(), Passed: map[string]uint64{}, Bytes: n.bytes.Load()}
 	if fetches := n.fetches.Counts(); fetches != (traffic.Counts{}) {
 		all.Fetches = fetches.ByName()
 	}
@@ -71,7 +71,7 @@ func (s *Server) Stats() Stats {
 type meter struct {
 	*transaction
 	server *Server
-	guest  door.Guest // nil: the connection is turned away
+	guest  access.Guest // nil: the connection is turned away
 	links  *relinking
 	chain  *chain
 	visit  siteVisit
@@ -113,7 +113,7 @@ func (m *meter) count(o traffic.Outcome, describe func(*traffic.Details), unkeye
 		r.Client = traffic.Client{Address: m.guest.ClientIP(), Token: m.guest.ClientToken(), Way: "mirror"}
 	}
 	r.Warms = strings.Contains(m.request.get("Cache-Control"), headers.Warming)
-	m.server.door.Traffic().CountDescribed(r, func() {
+	m.server.control.Traffic().CountDescribed(r, func() {
 		r.Headers, r.Page = m.sampledHeaders(unkeyed()), m.viewsPage()
 		sampled()
 		m.setDetails(describe)

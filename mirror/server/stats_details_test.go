@@ -12,7 +12,7 @@ func TestTheForecastLearnsTheNamesOfCredentialsAndNoValue(t *testing.T) {
 		"Cookie: hush":                          "Cookie",
 	} {
 		n := start(t, answers("one"))
-		ledger := n.ports.Door("api", "127.0.0.1:0", false).Traffic()
+		ledger := n.ports.AccessControl("api", "127.0.0.1:0", false).Traffic()
 		ledger.Add("api")
 		n.expect(200, "GET /a", header)
 		if got := ledger.Sample("api").Reads[0].Detail(); got.Credential != want || !got.Private {

@@ -41,7 +41,7 @@ func TestTheForecastLearnsWhereAnIndexSendsClientsForItsFiles(t *testing.T) {
 			c.mirror.Hosts, c.mirror.ServerNames = []string{"https://listed.example"}, []string{"mirror.example"}
 			c.mirror.Rules = []mirror.Rule{{Path: "*", ReplaceLinks: true, Content: mirror.ContentIndex}}
 		})
-		ledger := n.ports.Door("api", "127.0.0.1:0", false).Traffic()
+		ledger := n.ports.AccessControl("api", "127.0.0.1:0", false).Traffic()
 		ledger.Add("api")
 		for _, request := range []string{"GET /plain", "GET /plain", "GET /packed"} {
 			n.expect(200, request, "Accept-Encoding: gzip")

@@ -7,7 +7,7 @@ import (
 
 func TestTheSampleKeepsOnlyTheHeadersThatChooseACopy(t *testing.T) {
 	n := start(t, answers("one", aPage, "Vary: Dnt, Cookie"), website)
-	ledger := n.ports.Door("api", "127.0.0.1:0", false).Traffic()
+	ledger := n.ports.AccessControl("api", "127.0.0.1:0", false).Traffic()
 	ledger.Add("api")
 	n.expect(200, "GET /a", "Dnt: 1", "Referer: /hush", ann)
 	got := maps.Collect(ledger.Sample("api").Reads[0].Headers.All())

@@ -19,7 +19,7 @@ func startIndex(t *testing.T, origin http.HandlerFunc) (*node, func() traffic.Re
 	n := start(t, origin, withDisk, func(c *config) {
 		c.mirror.Rules = []mirror.Rule{{Path: "*", ReplaceLinks: true, Content: mirror.ContentIndex}}
 	})
-	ledger := n.ports.Door("api", "127.0.0.1:0", false).Traffic()
+	ledger := n.ports.AccessControl("api", "127.0.0.1:0", false).Traffic()
 	ledger.Add("api")
 	return n, func() traffic.Read { return ledger.Sample("api").Reads[0] }
 }

@@ -179,7 +179,7 @@ func (p *publicURL) Run(e mirror.Command, anew bool) stranger.Result {
 		return stranger.Failed
 	}
 	if e.Task == mirror.TaskFetch {
-		switch status := s.meetDoor(ctx, in); {
+		switch status := s.checkAdmission(ctx, in); {
 		case mirror.IsFailure(status):
 			return stranger.Failed
 		case status == http.StatusOK && in.fields.AreForGuide(): // the handler most likely passes on the origin's

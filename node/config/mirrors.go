@@ -10,7 +10,7 @@ import (
 
 	httpd "github.com/edgecache/edgecache/http"
 	"github.com/edgecache/edgecache/internal/base/strictyaml"
-	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/access"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/registry"
@@ -20,7 +20,7 @@ import (
 type LeafMirror struct {
 	Name      string           `yaml:"name"` // of the parent's registry
 	Listen    string           `yaml:"listen"`
-	ListenTLS door.TLS         `yaml:"listen_tls,omitempty"`
+	ListenTLS access.TLS       `yaml:"listen_tls,omitempty"`
 	HTTP2     bool             `yaml:"http2,omitempty"`
 	Address   registry.Strings `yaml:"address,omitempty"` // of the origin, or of a member's mirror; empty: no request passes
 	Balance   bool             `yaml:"balance,omitempty"`

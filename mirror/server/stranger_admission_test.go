@@ -26,10 +26,10 @@ func TestTheStrangerPassesGuardsAndFiltersAsAnOutsider(t *testing.T) {
 		}
 		return nil
 	})
-	for name, door := range map[string]func(*config){"guard": guard.on("api"), "filter": func(c *config) { c.filters = []registry.NamedFilter{{Filter: filter}} }} {
+	for name, control := range map[string]func(*config){"guard": guard.on("api"), "filter": func(c *config) { c.filters = []registry.NamedFilter{{Filter: filter}} }} {
 		for _, story := range []string{"open", "closed", "closed later"} {
 			closed.Store(story == "closed")
-			s := startSite(t, personal(aPage, calledPrivate), door)
+			s := startSite(t, personal(aPage, calledPrivate), control)
 			s.view("GET /a", ann)
 			if story == "closed later" {
 				closed.Store(true)

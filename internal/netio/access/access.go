@@ -1,7 +1,7 @@
-// Package door is the seam between package http and a server that has listeners
+// Package access is the access control between package http and a server that has listeners
 // of its own. Through it, the clients of that server get the tokens, limits, zones,
 // filters and audit log of the data port. Neither side imports the other.
-package door
+package access
 
 import (
 	"context"
@@ -21,8 +21,8 @@ const (
 	Write = "write"
 )
 
-// A Door lets the clients of one protocol in.
-type Door interface {
+// A Control lets the clients of one protocol in.
+type Control interface {
 	// Limit returns a listener that closes the connections beyond the limits.
 	Limit(l net.Listener) net.Listener
 	// Limits returns those that the server has to apply itself.
@@ -36,7 +36,7 @@ type Door interface {
 	// Traffic returns the ledger in which the server must count each request.
 	Traffic() *traffic.Ledger
 	// Explain returns the HTTP status and the words that a client gets for an error
-	// of the door or of a caller.
+	// of the control or of a caller.
 	Explain(err error) (status int, detail string)
 }
 
@@ -56,13 +56,13 @@ type Limits struct {
 	Stalls       *stall.Budget // has no key; all ports share it
 }
 
-// A Request is what the door needs to know of one.
+// A Request is what a [Control] needs to know of one.
 type Request struct {
 	From    netip.Addr
 	Token   string
 	Scope   string
 	Host    string            // the header of HTTP; "": no browser speaks the protocol
-	Headers map[string]string // for filters, with names in lower case; the door keeps the map
+	Headers map[string]string // for filters, with names in lower case; the control keeps the map
 	// Registry is where a request with the scope [Write] goes; "": nowhere.
 	Registry string
 	// Writes says what the request wants to change, without secrets. If it is not

@@ -19,7 +19,7 @@ import (
 	"github.com/edgecache/edgecache/http/internal/clientlimit"
 	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/http/internal/readers"
-	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/access"
 	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/registry"
@@ -27,9 +27,9 @@ import (
 
 const viaMirror = "mirror"
 
-// A mirrorDoor implements [door.Mirror].
-type mirrorDoor struct {
-	*sideDoor
+// A mirrorControl implements [access.Mirror].
+type mirrorControl struct {
+	*accessControl
 	registry string
 	names    bareNames
 	pages    *browserGate // for requests of web pages, also where others need no gate
@@ -37,34 +37,34 @@ type mirrorDoor struct {
 
 // Mirror returns the way in for the clients of a registry that is a mirror, and listens
 // on this address.
-func (s *Server) Mirror(registry, listen string) door.Mirror {
+func (s *Server) Mirror(registry, listen string) access.Mirror {
 	s.deps.Traffic.Add(registry)
-	d := s.Door(viaMirror, listen, false).(*sideDoor)
+	d := s.AccessControl(viaMirror, listen, false).(*accessControl)
 	pages := cmp.Or(d.gate, s.newDataGate(Options{Listen: "127.0.0.1:0"}))
-	return &mirrorDoor{sideDoor: d, pages: pages, registry: registry, names: bareNames{seed: maphash.MakeSeed()}}
+	return &mirrorControl{accessControl: d, pages: pages, registry: registry, names: bareNames{seed: maphash.MakeSeed()}}
 }
 
-func (d *mirrorDoor) Connect(raw net.Conn, secure bool, head door.Head) door.Guest {
+func (d *mirrorControl) Connect(raw net.Conn, secure bool, head access.Head) access.Guest {
 	owner := d.connect(raw)
 	if owner == nil {
 		return nil
 	}
 	limitUnsent(raw)
-	return &mirrorGuest{Head: head, door: d, raw: raw, secure: secure, peer: addrOf(raw.RemoteAddr()), owner: owner}
+	return &mirrorGuest{Head: head, control: d, raw: raw, secure: secure, peer: addrOf(raw.RemoteAddr()), owner: owner}
 }
 
-func (d *mirrorDoor) Outsider(address netip.Addr) door.Guest {
-	return &mirrorGuest{door: d, peer: address, client: address, token: auth.Anyone}
+func (d *mirrorControl) Outsider(address netip.Addr) access.Guest {
+	return &mirrorGuest{control: d, peer: address, client: address, token: auth.Anyone}
 }
 
-// A mirrorGuest implements [door.Guest].
+// A mirrorGuest implements [access.Guest].
 type mirrorGuest struct {
-	door.Head
-	door   *mirrorDoor
-	raw    net.Conn // nil: it is a fork
-	secure bool
-	peer   netip.Addr
-	owner  *clientlimit.Client
+	access.Head
+	control *mirrorControl
+	raw     net.Conn // nil: it is a fork
+	secure  bool
+	peer    netip.Addr
+	owner   *clientlimit.Client
 
 	// The other fields are those of the present request.
 	client     netip.Addr
@@ -84,31 +84,31 @@ type judgedName struct {
 
 var judgedNames = sync.Pool{New: func() any { return new(judgedName) }}
 
-func (g *mirrorGuest) Close() { g.door.disconnect(g.owner) }
+func (g *mirrorGuest) Close() { g.control.disconnect(g.owner) }
 
-func (g *mirrorGuest) Move(to door.Mirror) bool {
-	next := to.(*mirrorDoor)
+func (g *mirrorGuest) Move(to access.Mirror) bool {
+	next := to.(*mirrorControl)
 	if !next.addConn() {
 		return false
 	}
-	g.door.conns.Add(-1)
-	g.door = next
+	g.control.conns.Add(-1)
+	g.control = next
 	return true
 }
 
-func (g *mirrorGuest) Fork(to door.Mirror, head door.Head, spare door.Guest) door.Guest {
+func (g *mirrorGuest) Fork(to access.Mirror, head access.Head, spare access.Guest) access.Guest {
 	fork, ok := spare.(*mirrorGuest)
 	if !ok {
 		fork = new(mirrorGuest)
 	}
-	*fork = mirrorGuest{Head: head, door: to.(*mirrorDoor), peer: g.peer, client: g.client, token: g.token}
+	*fork = mirrorGuest{Head: head, control: to.(*mirrorControl), peer: g.peer, client: g.client, token: g.token}
 	return fork
 }
 
 func (g *mirrorGuest) ClientIP() netip.Addr { return g.client }
 
 func (g *mirrorGuest) FromTrustedProxy() bool {
-	return g.door.server.live.Load().trusts(g.peer)
+	return g.control.server.live.Load().trusts(g.peer)
 }
 
 func (g *mirrorGuest) ClientZone() string {
@@ -118,7 +118,7 @@ func (g *mirrorGuest) ClientZone() string {
 	return g.NetworkZone()
 }
 
-func (g *mirrorGuest) NetworkZone() string { return g.door.server.ZoneOf(g.client) }
+func (g *mirrorGuest) NetworkZone() string { return g.control.server.ZoneOf(g.client) }
 
 func (g *mirrorGuest) ClientToken() string {
 	if g.token == nil || g.token == auth.Anyone {
@@ -127,8 +127,8 @@ func (g *mirrorGuest) ClientToken() string {
 	return g.token.Name
 }
 
-func (g *mirrorGuest) Enter(token, scope string, host door.HostMatch, anyPage bool) (own bool, err error) {
-	s := g.door.server
+func (g *mirrorGuest) Enter(token, scope string, host access.HostMatch, anyPage bool) (own bool, err error) {
+	s := g.control.server
 	g.port, g.scope, g.access, g.token, g.told = s.data, scope, s.data.tokens.Current(), nil, nil
 	if err := g.arrive(); err != nil {
 		return false, err
@@ -139,7 +139,7 @@ func (g *mirrorGuest) Enter(token, scope string, host door.HostMatch, anyPage bo
 	if g.token = auth.Anyone; token != "" {
 		own = g.access.Has(asBytes(token)) || s.admin.tokens.Current().Has(asBytes(token))
 	}
-	return own, g.checkSender(host, anyPage && host != door.HostShared)
+	return own, g.checkSender(host, anyPage && host != access.HostShared)
 }
 
 // arrive finds the client of a request, and counts that against its rate.
@@ -147,7 +147,7 @@ func (g *mirrorGuest) arrive() error {
 	if g.raw == nil {
 		return nil
 	}
-	s := g.door.server
+	s := g.control.server
 	now, owner := s.live.Load(), g.owner
 	if g.client = g.peer; now.trusts(g.peer) {
 		g.client = now.behind(g.peer, g.PeekAll(fasthttp.HeaderXForwardedFor))
@@ -166,7 +166,7 @@ func (g *mirrorGuest) arrive() error {
 // authorize checks a token for the request's scope. For a purge, the tokens of the admin port count too.
 func (g *mirrorGuest) authorize(token string) error {
 	err := g.check(token)
-	admin := g.door.server.admin
+	admin := g.control.server.admin
 	if err == nil || g.scope != auth.ScopeInvalidate || !admin.tokens.Guarded() {
 		return err
 	}
@@ -193,27 +193,27 @@ func (g *mirrorGuest) check(token string) error {
 	if g.scope == auth.ScopeRead {
 		return nil
 	}
-	return g.token.CheckWrite(g.door.registry)
+	return g.token.CheckWrite(g.control.registry)
 }
 
 // checkSender refuses the web pages that are neither the mirror's own nor allowed by http.cors. After
 // DNS rebinding a foreign page looks like an own one, so its Host must be known. As on the data port, a
 // token or a certificate shows that no page has made up Host, unless http.hosts is set. With anyPage, a
 // page counts as any other client.
-func (g *mirrorGuest) checkSender(match door.HostMatch, anyPage bool) error {
+func (g *mirrorGuest) checkSender(match access.HostMatch, anyPage bool) error {
 	if g.raw == nil {
 		return nil
 	}
 	origin, _ := g.Header(fasthttp.HeaderOrigin)
 	host, _ := g.Header(fasthttp.HeaderHost)
-	gate := g.door.gate
+	gate := g.control.gate
 	if site, _ := g.Header("Sec-Fetch-Site"); !anyPage && headers.FromPage(origin, site) && !g.pageMay(origin, site) {
-		if match == door.HostShared || !isSameOrigin(origin, site, host, g.secure) {
+		if match == access.HostShared || !isSameOrigin(origin, site, host, g.secure) {
 			return problem.Forbidden.Because("a web page sent this request: if it may, add its origin to http.cors, where * allows only reads")
 		}
-		gate = g.door.pages
+		gate = g.control.pages
 	}
-	if gate == nil || match == door.HostConfigured {
+	if gate == nil || match == access.HostConfigured {
 		return nil
 	}
 	if proven := len(gate.hosts) == 0 && (g.secure || g.token != auth.Anyone); proven || gate.knows(host) {
@@ -234,7 +234,7 @@ func isSameOrigin(origin, site, host string, secure bool) bool {
 // pageMay reports whether http.cors allows a page's request. The origin's own headers then tell
 // the browser whether the page may read the response.
 func (g *mirrorGuest) pageMay(origin, site string) bool {
-	now := g.door.server.live.Load()
+	now := g.control.server.live.Load()
 	method, _ := g.Header("Edgecache-Method")
 	_, upgrades := g.Header(fasthttp.HeaderUpgrade) // a WebSocket can write
 	reads := !upgrades && slices.Contains([]string{fasthttp.MethodGet, fasthttp.MethodHead, fasthttp.MethodOptions}, method)
@@ -249,7 +249,7 @@ func (g *mirrorGuest) pageMay(origin, site string) bool {
 }
 
 func (g *mirrorGuest) ListsHost(host string) bool {
-	gate := g.door.gate
+	gate := g.control.gate
 	if gate == nil || len(gate.hosts) == 0 {
 		return false
 	}
@@ -258,17 +258,17 @@ func (g *mirrorGuest) ListsHost(host string) bool {
 }
 
 func (g *mirrorGuest) Reaches(token, mirror string) bool {
-	access := g.door.server.data.tokens.Current()
-	if !access.Guarded() {
+	tokens := g.control.server.data.tokens.Current()
+	if !tokens.Guarded() {
 		return false
 	}
-	found, err := access.Check([]byte("Bearer " + token))
+	found, err := tokens.Check([]byte("Bearer " + token))
 	reader, err := auth.Admit(found, err, auth.ScopeRead)
 	return err == nil && reader.Reads.ReachIn(registry.KindResponse, mirror)
 }
 
 func (g *mirrorGuest) Judge(name string) error {
-	s, in := g.door.server, g.door.registry
+	s, in := g.control.server, g.control.registry
 	if !g.token.Reads.AllowIn(registry.KindResponse, in, name) {
 		return problem.Forbidden.Because("the rules of token %s do not allow %s/%.200s", g.token.Name, in, name)
 	}
@@ -276,7 +276,7 @@ func (g *mirrorGuest) Judge(name string) error {
 	if registry.Deniers(s.reader.filters(), registry.Key{Registry: in, Name: name}) == nil {
 		return nil
 	}
-	judge := registry.Answerer{Engine: &g.door.names, Filters: s.reader.answerer.Filters}
+	judge := registry.Answerer{Engine: &g.control.names, Filters: s.reader.answerer.Filters}
 	j := judgedNames.Get().(*judgedName)
 	j.query = registry.Query{Registry: in, Name: name}
 	err := judge.Answer(s.base, &j.query, g, &j.verdict)
@@ -306,12 +306,12 @@ func (b *bareNames) Lookup(_ context.Context, q *registry.Query) (registry.Answe
 }
 
 func (g *mirrorGuest) Lookup(ctx context.Context, q *registry.Query) (registry.Answer, error) {
-	q.Registry, q.Kind, q.Attrs = g.door.registry, registry.KindResponse, g
-	return g.door.server.reader.answerer.Engine.Lookup(ctx, q)
+	q.Registry, q.Kind, q.Attrs = g.control.registry, registry.KindResponse, g
+	return g.control.server.reader.answerer.Engine.Lookup(ctx, q)
 }
 
 func (g *mirrorGuest) Hold(ctx context.Context) (allowed context.Context, release func(), err error) {
-	s := g.door.server
+	s := g.control.server
 	if s.data.enterWait() != nil {
 		return nil, nil, problem.RateLimited.Because("as many requests wait as http.limits.waiters allows")
 	}
@@ -344,11 +344,11 @@ func (g *mirrorGuest) Invalidate(mode registry.Mode, selectors []registry.Select
 	}
 	if !g.purges() {
 		by = "a write by " + by // what that has changed is the origin's doing, and so not bound by the token's rules
-	} else if _, err := g.door.server.confine(g.token, selectors); err != nil { // it narrows no selector of a mirror
+	} else if _, err := g.control.server.confine(g.token, selectors); err != nil { // it narrows no selector of a mirror
 		return err
 	}
 	g.told = &audit.Entry{Began: time.Now()}
-	return g.door.server.invalidateAll(mode, selectors, by, g.told)
+	return g.control.server.invalidateAll(mode, selectors, by, g.told)
 }
 
 // purges is also true of a purge that needs no token, and so has no scope.
@@ -361,7 +361,7 @@ func (g *mirrorGuest) purges() bool {
 }
 
 func (g *mirrorGuest) Audit(what, request string, status int) {
-	s := g.door.server
+	s := g.control.server
 	if s.deps.Audit == nil {
 		return
 	}
@@ -383,7 +383,7 @@ func (g *mirrorGuest) Audit(what, request string, status int) {
 		of.Tag, of.Prefix = harmless(of.Tag), harmless(of.Prefix)
 	}
 	agent, _ := g.Header(fasthttp.HeaderUserAgent)
-	e.What, e.From, e.Via, e.Name = what, g.client.String(), viaMirror, g.door.registry
+	e.What, e.From, e.Via, e.Name = what, g.client.String(), viaMirror, g.control.registry
 	e.Request, e.Agent, e.Status = harmless(request), harmless(strings.Clone(agent)), status
 	s.deps.Audit(*e)
 }

@@ -9,18 +9,18 @@ import (
 	"sync/atomic"
 
 	"github.com/edgecache/edgecache/internal/model/web"
-	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/access"
 	"github.com/edgecache/edgecache/mirror"
 )
 
-// The stranger enters by the front door. An origin may rely on the filters and guards in front of it, and show
+// The stranger is admitted like any visitor. An origin may rely on the filters and guards in front of it, and show
 // everything to a request that names no user. So the stranger's request meets them as that of any outsider
 // does, and it goes to the cache only if they admit it.
 
 var strangersAddress = netip.MustParseAddr(mirror.StrangersAddress)
 
-// meetDoor returns 0 if filters and guards admit the stranger's request, and otherwise the status of their answer.
-func (s *Server) meetDoor(ctx context.Context, in *anonymousRequest) (status int) {
+// checkAdmission returns 0 if filters and guards admit the stranger's request, and otherwise the status of their answer.
+func (s *Server) checkAdmission(ctx context.Context, in *anonymousRequest) (status int) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	fetch := &inner{ctx: ctx, cancel: cancel, handed: make(chan struct{})}
@@ -37,7 +37,7 @@ func (s *Server) meetDoor(ctx context.Context, in *anonymousRequest) (status int
 		case <-ctx.Done():
 		}
 	}()
-	_, err = c.guest.Enter("", "", door.HostConfigured, true)
+	_, err = c.guest.Enter("", "", access.HostConfigured, true)
 	if path := c.judged(in.target); err == nil {
 		err = cmp.Or(c.guest.Judge(path), c.chain.choose(path))
 	}
@@ -53,7 +53,7 @@ func (s *Server) meetDoor(ctx context.Context, in *anonymousRequest) (status int
 // outsider returns the stranger in the role of a handler that fetches, because such a fetch needs no socket. As a trial, it is not
 // counted. If a handler's fetch has been the view, the stranger takes that handler's place, which would only fetch again.
 func (s *Server) outsider(in *anonymousRequest) *asker {
-	a := &asker{server: s, setup: in.setup, handler: cmp.Or(in.fetcher, new(web.Named)), guest: s.door.Outsider(strangersAddress),
+	a := &asker{server: s, setup: in.setup, handler: cmp.Or(in.fetcher, new(web.Named)), guest: s.control.Outsider(strangersAddress),
 		fetches: new(atomic.Int32), trial: true, gzip: true, scheme: "http://", host: cmp.Or(in.fields.Get("Host"), s.name)}
 	if in.fields.Get(headerProto) == "https" {
 		a.scheme = "https://"

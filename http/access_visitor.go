@@ -15,7 +15,7 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// A visitor is a request that came through a [sideDoor]. It implements door.Caller.
+// A visitor is a request that came through an [accessControl]. It implements access.Caller.
 type visitor struct {
 	*fixedAttrs
 	server                 *Server

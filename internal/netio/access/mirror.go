@@ -1,4 +1,4 @@
-package door
+package access
 
 import (
 	"context"
@@ -11,10 +11,10 @@ import (
 // Invalidate is the scope of a purge.
 const Invalidate = "invalidate"
 
-// A Mirror is the door of one mirror. Unlike [Door.Admit], it lets a request in without
+// A Mirror is the access control of one mirror. Unlike [Control.Admit], it lets a request in without
 // allocating memory.
 type Mirror interface {
-	Door
+	Control
 	// Connect counts a connection, whose present request is always in head. It returns
 	// nil if the connection is beyond the limits.
 	Connect(raw net.Conn, secure bool, head Head) Guest
@@ -41,7 +41,7 @@ type Head interface {
 }
 
 // A Guest is one connection to a mirror. One goroutine uses it, for one request after
-// the other. It copies the strings that it keeps. [Door.Explain] knows its errors.
+// the other. It copies the strings that it keeps. [Control.Explain] knows its errors.
 type Guest interface {
 	registry.Attrs
 

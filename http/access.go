@@ -15,43 +15,43 @@ import (
 	"github.com/edgecache/edgecache/http/internal/clientlimit"
 	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/internal/model/traffic"
-	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/access"
 )
 
-// A sideDoor implements [door.Door].
-type sideDoor struct {
+// An accessControl implements [access.Control].
+type accessControl struct {
 	server *Server
 	way    string
 	gate   *browserGate // for callers without a token; nil: none
 	conns  atomic.Int64
 }
 
-// Door returns the way in for the clients of another server of this program. way
+// AccessControl returns the way in for the clients of another server of this program. way
 // names its protocol. listen and secure say where it listens, and whether with TLS.
-func (s *Server) Door(way, listen string, secure bool) door.Door {
+func (s *Server) AccessControl(way, listen string, secure bool) access.Control {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	o := Options{Listen: listen, Hosts: s.options.Hosts}
-	d := &sideDoor{server: s, way: way}
+	d := &accessControl{server: s, way: way}
 	if !secure || len(o.Hosts) > 0 {
 		d.gate = s.newDataGate(o)
 	}
 	return d
 }
 
-func (d *sideDoor) Guarded() bool { return d.server.data.tokens.Guarded() }
+func (d *accessControl) Guarded() bool { return d.server.data.tokens.Guarded() }
 
-func (d *sideDoor) Traffic() *traffic.Ledger { return d.server.deps.Traffic }
+func (d *accessControl) Traffic() *traffic.Ledger { return d.server.deps.Traffic }
 
-func (d *sideDoor) Limits() door.Limits {
+func (d *accessControl) Limits() access.Limits {
 	l := &d.server.live.Load().limits
-	return door.Limits{
+	return access.Limits{
 		Header: int(l.Header), MirrorHeader: int(cmp.Or(l.MirrorHeader, l.Header)), Body: int(l.Body), Read: l.Read, Idle: l.Idle,
 		Stalls: d.server.stalls,
 	}
 }
 
-func (d *sideDoor) TLS(o door.TLS, protocol string) (*tls.Config, error) {
+func (d *accessControl) TLS(o access.TLS, protocol string) (*tls.Config, error) {
 	p := &port{}
 	if err := p.loadCertificate(TLSOptions(o), d.server.deps.Logger); err != nil {
 		return nil, err
@@ -66,7 +66,7 @@ func (d *sideDoor) TLS(o door.TLS, protocol string) (*tls.Config, error) {
 	return p.tls, nil
 }
 
-func (d *sideDoor) Explain(err error) (status int, detail string) {
+func (d *accessControl) Explain(err error) (status int, detail string) {
 	p := problem.Of(err)
 	if p.Status == fasthttp.StatusTooManyRequests {
 		d.server.counters.limited.Add(1)
@@ -74,7 +74,7 @@ func (d *sideDoor) Explain(err error) (status int, detail string) {
 	return p.Status, p.Detail
 }
 
-func (d *sideDoor) Admit(r door.Request) (door.Caller, error) {
+func (d *accessControl) Admit(r access.Request) (access.Caller, error) {
 	s, p := d.server, d.server.data
 	if most := s.live.Load().limits.RequestsPerSecond; most > 0 && !p.clients.Get(r.From).Allow() {
 		return nil, problem.RateLimited.Because("more than %d requests a second from your address", most)
@@ -102,13 +102,13 @@ func (d *sideDoor) Admit(r door.Request) (door.Caller, error) {
 	return v, nil
 }
 
-// Limit counts the connections of all listeners of the door together, and those of
+// Limit counts the connections of all listeners of the server together, and those of
 // one address together with the data port's.
-func (d *sideDoor) Limit(l net.Listener) net.Listener { return &limitedListener{l, d} }
+func (d *accessControl) Limit(l net.Listener) net.Listener { return &limitedListener{l, d} }
 
 type limitedListener struct {
 	net.Listener
-	door *sideDoor
+	control *accessControl
 }
 
 func (l *limitedListener) Accept() (net.Conn, error) {
@@ -117,15 +117,15 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		if owner := l.door.connect(raw); owner != nil {
-			return &countedConn{raw, sync.OnceFunc(func() { l.door.disconnect(owner) })}, nil
+		if owner := l.control.connect(raw); owner != nil {
+			return &countedConn{raw, sync.OnceFunc(func() { l.control.disconnect(owner) })}, nil
 		}
 		_ = raw.Close() // nothing was written
 	}
 }
 
 // connect counts a connection. It returns nil if that is beyond the limits.
-func (d *sideDoor) connect(raw net.Conn) *clientlimit.Client {
+func (d *accessControl) connect(raw net.Conn) *clientlimit.Client {
 	s := d.server
 	limits := &s.live.Load().limits
 	if d.addConn() {
@@ -138,8 +138,8 @@ func (d *sideDoor) connect(raw net.Conn) *clientlimit.Client {
 	return nil
 }
 
-// addConn counts a connection for the door alone, unless that has too many.
-func (d *sideDoor) addConn() bool {
+// addConn counts a connection for this server alone, unless that has too many.
+func (d *accessControl) addConn() bool {
 	most := d.server.live.Load().limits.Connections
 	if n := d.conns.Add(1); most == 0 || n <= int64(most) {
 		return true
@@ -149,7 +149,7 @@ func (d *sideDoor) addConn() bool {
 	return false
 }
 
-func (d *sideDoor) disconnect(owner *clientlimit.Client) {
+func (d *accessControl) disconnect(owner *clientlimit.Client) {
 	d.server.data.clients.Disconnect(owner)
 	d.conns.Add(-1)
 }

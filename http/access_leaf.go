@@ -11,16 +11,16 @@ import (
 	"github.com/edgecache/edgecache/http/audit"
 	"github.com/edgecache/edgecache/http/internal/auth"
 	"github.com/edgecache/edgecache/http/internal/problem"
-	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/access"
 )
 
 const viaLeaf = "leaf"
 
 // AdmitLeaf checks the token of a leaf against those of the data port. The leaf may be
 // told the error. The caller must release the pass.
-func (s *Server) AdmitLeaf(from netip.Addr, secret string) (*door.Pass, error) {
-	credential, access := "Bearer "+secret, s.data.tokens.Current()
-	token, err := access.Check([]byte(credential))
+func (s *Server) AdmitLeaf(from netip.Addr, secret string) (*access.Pass, error) {
+	credential, tokens := "Bearer "+secret, s.data.tokens.Current()
+	token, err := tokens.Check([]byte(credential))
 	if token, err = auth.Admit(token, err, auth.ScopeRead); err != nil {
 		detail := problem.Of(err).Detail
 		if ended := s.deps.Ended(secret); ended != nil {
@@ -31,12 +31,12 @@ func (s *Server) AdmitLeaf(from netip.Addr, secret string) (*door.Pass, error) {
 		s.auditLeaf(token, from, "", "leaf-connect", "", errors.New(detail))
 		return nil, errors.New(detail)
 	}
-	g := s.data.holdOn(terms{s.data, credential, auth.ScopeRead, token.Name, token.Reads.String(), token.Changes()}, token, access)
+	g := s.data.holdOn(terms{s.data, credential, auth.ScopeRead, token.Name, token.Reads.String(), token.Changes()}, token, tokens)
 	allowed, end := g.ctx, context.CancelFunc(func() {})
 	if !token.Expires.IsZero() { // whatever oidc.end_at_expiry says, because this connection would never end
 		allowed, end = context.WithDeadline(g.ctx, token.Expires)
 	}
-	return &door.Pass{
+	return &access.Pass{
 		Token: token.Name, Anonymous: token == auth.Anyone, Registries: token.Registries, Reads: token.Reads,
 		// A leaf without a token gets no more than a caller without one.
 		Invalidate: token.Allows(auth.ScopeInvalidate) && (token != auth.Anyone || !s.admin.tokens.Guarded()), Write: token.Allows(auth.ScopeWrite),
