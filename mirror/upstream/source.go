@@ -1,5 +1,3 @@
-// Package upstream is the side of a mirror that asks the origin. Its [Source] turns
-// names into requests and responses into records, and sends the requests that pass.
 package upstream
 
 import (

@@ -1,7 +1,9 @@
 // Package freeze makes all nodes serve services as they were, while their registry is up and wrong.
 //
 // The member that takes a command asks all members for their histories, and builds one snapshot (snapshot.go).
-// Its [Keeper] then adds the freeze to its state, and lays the snapshot over its cache.
+// Its [Keeper] then adds the freeze to its state, and lays the snapshot over its cache. The cache consults it in
+// lookupServed, just before the filters. Entries and watches go on below it, so the end of a freeze costs no call.
+// Only an operator's command, an operator's hard invalidation or the expiry ends an operator's freeze.
 //
 // # The state
 //
@@ -12,6 +14,7 @@
 //
 // Each freeze with its snapshot, and each end, is a record in the store (records.go). The records of one command
 // are one batch, so a crash leaves all of it or nothing. A member confirms a command once that batch is durable.
+// These records may use the disk's reserve, as invalidations do.
 //
 // # Being synced
 //
