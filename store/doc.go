@@ -2,12 +2,11 @@
 // node is warm after a restart. It must never make a node worse: a disk that is
 // full, slow or broken costs only what is on it.
 //
-// [Open] opens a [Store]. The source files begin with the name of their part:
-// commit (the committer), entries, invalidations and journal, directory and
-// salvage (what happens when a directory breaks), sweep (expiry and eviction),
-// filesystem (blocks and inodes), pebble (how the engine is set up and guarded),
-// keys and values (the binary forms), scratch (a file for the cache, which is no
-// format).
+// [Open] opens a [Store]. It is the cache's Store and Journal and the cluster's
+// log, and it keeps the notes of other parts. The source files begin with the
+// name of their part: commit, entries, invalidations and journal, sweep (expiry
+// and eviction), directory and salvage (when a directory breaks), pebble (how
+// the engine is set up and guarded), keys and values (the binary forms).
 //
 // # One committer
 //
@@ -17,7 +16,9 @@
 // fsync. If a commit hangs or fails, that stops the committer's goroutine and
 // not a caller's. A caller gets its answer when its batch is written or the
 // directory dies. For an invalidation it also gets an answer when the disk
-// stalls. The invalidation may then still become durable.
+// stalls. The invalidation may then still become durable. Entries are synced
+// half a second after they are written, and nobody waits for that. Reads do not
+// go through the committer.
 //
 // # What is kept
 //
@@ -33,7 +34,7 @@
 //	g kind registry 0 text         the generation of a tag, a prefix, a registry or everything
 //	l origin(8) epoch(8) seq(8)    an invalidation, as received, and its position here
 //	w origin(8) epoch(8)           the state of an epoch: which of its invalidations are kept
-//	i registry                     the registry's identity
+//	i registry                     the registry's identity, or a note if the name begins with a slash
 //	n name                         numbers: position, clock, wall, node, format, entries
 //
 // A confirmation has a key of its own, because a typical entry is confirmed far
@@ -50,14 +51,17 @@
 // position or index first raises the bound, far enough for many more. After a
 // restart, the store continues at the bound.
 //
-// # Formats
-//
 // A program reads what all older programs wrote. It gives up a directory whose
-// format it does not know. The lists in the expiry index and packed entries
-// were added before the first release, without another format number. A program
-// from before that takes a list for an entry that does not exist, and deletes
-// it. It cannot read packed entries either. To go back to such a program, begin
-// with an empty data directory.
+// format it does not know.
+//
+// # Space
+//
+// An entry that is due stays until its space is needed, unless the cache says
+// that it must be erased, see [Store.JudgeBy]. Near max_bytes or min_free, the
+// sweep evicts entries, beginning with those that are due first. If that is not
+// enough, the store refuses entries and still takes invalidations. The files of
+// large bodies count against the same limits, see [Store.ShareWith]. The scratch
+// file uses space that both leave, and ends with the process.
 //
 // # Directories
 //
