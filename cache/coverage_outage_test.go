@@ -52,7 +52,7 @@ func registryDrill(t *testing.T) *drill {
 func (d *drill) alone() { d.nodes = []*cache.Cache{open(d.t, nil, d.source)} }
 
 // withDisk loses all of its memory every minute.
-func (d *drill) withDisk(s *mapStore) {
+func (d *drill) withDisk(s *testStore) {
 	c := openOver(d.t, s, nil, d.source)
 	d.t.Cleanup(func() { c.Close() })
 	d.nodes, d.each = []*cache.Cache{c}, func(i int) {
@@ -134,9 +134,9 @@ func TestTheForecastIsNearTheOutage(t *testing.T) {
 		"alone":         (*drill).alone,
 		"members":       (*drill).asMembers,
 		"a leaf":        (*drill).asLeaf,
-		"little memory": func(d *drill) { d.withDisk(newMapStore()) },
+		"little memory": func(d *drill) { d.withDisk(newStore(d.t)) },
 		"after a restart": func(d *drill) {
-			s := newMapStore()
+			s := newStore(d.t)
 			d.withDisk(s)
 			d.read(4000)
 			closeCache(d.t, d.nodes[0])

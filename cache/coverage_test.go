@@ -103,7 +103,7 @@ func TestTheForecastFindsAVariantThatFits(t *testing.T) {
 
 func TestTheForecastReadsTheDiskAndLeavesMemoryAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, web := newMapStore(), traffic.Request{Name: "web"}
+		s, web := newStore(t), traffic.Request{Name: "web"}
 		c := openOver(t, s, nil, unwatched("r", tagged()), cache.Registry{Name: "m", Kind: registry.KindService, Of: []string{"r"}})
 		defer closeCache(t, c)
 		c.Lookup(t.Context(), query("web"))

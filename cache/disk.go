@@ -1,7 +1,6 @@
 package cache
 
 import (
-	"context"
 	"fmt"
 	"hash/maphash"
 	"slices"
@@ -577,11 +576,6 @@ func storedFlags(e *entry) (flags registry.EntryFlags) {
 	return flags
 }
 
-// An eraser is a [Store] that can remove the bytes of deleted entries from its files.
-type eraser interface {
-	Erase(ctx context.Context) error
-}
-
 // deleteUncovered deletes the entries on disk that a registry no longer covers, and returns once
 // the writer has done that. A leaf would not hear of their invalidations, and keys hold secrets.
 func (d *disk) deleteUncovered(u *upstream) (deleted bool, err error) {
@@ -609,9 +603,7 @@ func (d *disk) deleteUncovered(u *upstream) (deleted bool, err error) {
 
 // erase has the store rewrite its files, which a quiet node would never do.
 func (d *disk) erase() {
-	if store, ok := d.store.(eraser); ok {
-		if err := store.Erase(d.ctx); err != nil && d.ctx.Err() == nil {
-			d.warn("deleted entries not erased from the files", err)
-		}
+	if err := d.store.Erase(d.ctx); err != nil && d.ctx.Err() == nil {
+		d.warn("deleted entries not erased from the files", err)
 	}
 }

@@ -12,13 +12,13 @@ import (
 
 // An erasingStore says which names it had at each erasure.
 type erasingStore struct {
-	*mapStore
+	*testStore
 	erased chan string
 }
 
-func (s erasingStore) Erase(context.Context) error {
+func (s erasingStore) Erase(ctx context.Context) error {
 	s.erased <- s.names()
-	return nil
+	return s.testStore.Erase(ctx)
 }
 
 func TestKeysThatAreNoLongerCachedAreErased(t *testing.T) {
@@ -30,8 +30,8 @@ func TestKeysThatAreNoLongerCachedAreErased(t *testing.T) {
 			r.Kind, r.Services = registry.KindKeys, prefixes
 			return r
 		}
-		s := erasingStore{newMapStore(), make(chan string, 8)}
-		c := openOver(t, s.mapStore, func(o *cache.Options) { o.Store = s }, keys("config", "secrets"))
+		s := erasingStore{newStore(t), make(chan string, 8)}
+		c := openOver(t, s.testStore, func(o *cache.Options) { o.Store = s }, keys("config", "secrets"))
 		defer closeCache(t, c)
 		for _, name := range []string{"config", "secrets"} {
 			if _, err := c.Lookup(t.Context(), &registry.Query{Registry: "r", Kind: registry.KindKeys, Name: name, MaxAge: -1}); err != nil {

@@ -15,7 +15,7 @@ import (
 
 func TestEntriesOfAnotherRegistryAreNotCompared(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f, s := tagged(), newMapStore()
+		f, s := tagged(), newStore(t)
 		for range 50 {
 			f.Put("web", instance("old")) // a high revision
 		}
@@ -55,7 +55,7 @@ func TestEntriesOfAnotherRegistryAreNotCompared(t *testing.T) {
 
 func TestReloadTellsTheDiskOfAnotherRegistry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f, s := tagged(), newMapStore()
+		f, s := tagged(), newStore(t)
 		for range 50 {
 			f.Put("web", instance("old"))
 		}
@@ -88,7 +88,7 @@ func TestReloadTellsTheDiskOfAnotherRegistry(t *testing.T) {
 func TestEntriesOfARegistryThatIsGoneLeaveTheDisk(t *testing.T) {
 	for _, restart := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			f, g, s := tagged(), tagged(), newMapStore()
+			f, g, s := tagged(), tagged(), newStore(t)
 			both := []cache.Registry{unwatched("r", f), unwatched("gone", g)}
 			c := openOver(t, s, nil, both...)
 			for _, name := range []string{"r", "gone"} {
@@ -126,7 +126,7 @@ func TestEntriesOfARegistryThatIsGoneLeaveTheDisk(t *testing.T) {
 // The disk notes which source its entries came from.
 func TestAReplacedRegistryIsAnotherOnDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, was, now := newMapStore(), closing("r"), closing("r")
+		s, was, now := newStore(t), closing("r"), closing("r")
 		r := unwatched("r", was.Fake)
 		r.Source, r.Identity = was, "one"
 		c := openOver(t, s, nil, r)
@@ -152,7 +152,7 @@ func TestTheKeysOfARemovedPrefixLeaveTheDisk(t *testing.T) {
 		source := registry.SourceFunc(func(context.Context, string, *registry.Record) (*registry.Record, error) {
 			return &registry.Record{Document: []byte("[]"), Wishes: registry.NoWishes}, nil
 		})
-		s := newMapStore()
+		s := newStore(t)
 		for _, prefixes := range [][]string{{"a...", "b..."}, {"a..."}} {
 			c := openOver(t, s, nil, cache.Registry{Name: "r", Kind: registry.KindKeys, Source: source, Services: prefixes, Warm: prefixes})
 			time.Sleep(time.Minute)

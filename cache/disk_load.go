@@ -375,17 +375,8 @@ func (d *disk) eraseUnheldLocked(u *upstream, key registry.Key) bool {
 // grow with stale_if_error.
 const dueAfter = eviction.InUseFor
 
-// A judgedStore is a [Store] that asks before it deletes an entry.
-type judgedStore interface {
-	JudgeBy(func(e *registry.Stored) (due int64, erase bool))
-}
-
 // review has the store judge all entries by the present settings.
-func (d *disk) review() {
-	if s, ok := d.store.(judgedStore); ok {
-		s.JudgeBy(d.retain)
-	}
-}
+func (d *disk) review() { d.store.JudgeBy(d.retain) }
 
 // confidential reports whether the record of a name may hold secrets, and so is erased as soon
 // as it is too old to be served.
@@ -410,7 +401,7 @@ func (m moment) due(e *entry, verified int64) int64 {
 	return min(verified+e.windows.Serve.Milliseconds(), max(verified, m.used(e))+dueAfter.Milliseconds())
 }
 
-// retain answers a [judgedStore].
+// retain is the judge of [Store.JudgeBy].
 func (d *disk) retain(s *registry.Stored) (due int64, erase bool) {
 	d.order.Lock()
 	defer d.order.Unlock()
@@ -435,6 +426,8 @@ func (d *disk) retain(s *registry.Stored) (due int64, erase bool) {
 	case !unwanted && !d.lostFile(s):
 		return due, false
 	case d.findLocked(s.Key) != nil: // that may be only a confirmation, which needs the entry
+		return at.wall + writePause.Milliseconds(), false
+	case d.hasHistory(u) && len(d.endings.queue) > 0: // the history may have yet to read the record
 		return at.wall + writePause.Milliseconds(), false
 	case held != nil:
 		held.savedIn.Store(0)

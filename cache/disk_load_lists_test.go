@@ -24,7 +24,7 @@ func TestAListSurvivesARestartDuringAnOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := tagged()
 		f.Put("api", instance("a"))
-		s, r := newMapStore(), unwatched("r", f)
+		s, r := newStore(t), unwatched("r", f)
 		r.WarmWatched = true
 		c := openOver(t, s, nil, r)
 		want, _, err := names(t, c)
@@ -69,7 +69,7 @@ func TestAListSurvivesARestartDuringAnOutage(t *testing.T) {
 
 func TestANodeWithItsListOnDiskIsReadyWhileTheRegistryIsDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f, s := fill(registrytest.NewFake("r")), newMapStore()
+		f, s := fill(registrytest.NewFake("r")), newStore(t)
 		r := unwatched("r", f)
 		r.WarmAll = true
 		c := openOver(t, s, nil, r)

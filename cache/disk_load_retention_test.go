@@ -12,26 +12,19 @@ import (
 
 const year = 8760 * time.Hour
 
-// A judgedStore lets a test ask what a store would.
-type judgedStore struct {
-	*mapStore
-	judge func(*registry.Stored) (int64, bool)
-}
-
-func (s *judgedStore) JudgeBy(judge func(*registry.Stored) (int64, bool)) { s.judge = judge }
-
-func (s *judgedStore) verdict(t *testing.T, registryName, name string) (dueIn time.Duration, erase bool) {
+// verdict asks the judge about an entry, as the store does when the entry is due.
+func (s *testStore) verdict(t *testing.T, registryName, name string) (dueIn time.Duration, erase bool) {
 	t.Helper()
 	synctest.Wait()
-	e, err := s.Get(registry.Key{Registry: registryName, Name: name})
+	e := s.stored(registry.Key{Registry: registryName, Name: name})
 	if e == nil {
-		t.Fatalf("%s is not on the disk: %v", name, err)
+		t.Fatalf("%s is not on the disk", name)
 	}
 	due, erase := s.judge(e)
 	return time.Duration(due-s.Now()) * time.Millisecond, erase
 }
 
-func (s *mapStore) putsOf(k registry.Key) int {
+func (s *testStore) putsOf(k registry.Key) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.puts[k]
@@ -43,7 +36,7 @@ func bound(d time.Duration) func(*cache.Options) {
 
 func TestOnlyConfidentialEntriesAreErasedAndByThePresentBound(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &judgedStore{mapStore: newMapStore()}
+		s := newStore(t)
 		start := func(d time.Duration) *cache.Cache {
 			values := unwatched("v", fill(registrytest.NewFake("v")))
 			values.Kind = registry.KindValue
@@ -60,6 +53,7 @@ func TestOnlyConfidentialEntriesAreErasedAndByThePresentBound(t *testing.T) {
 			c.Lookup(t.Context(), q)
 		}
 		closeCache(t, c)
+		s.check(s.Close()) // the node is down, so nothing sweeps
 		time.Sleep(7 * 24 * time.Hour)
 		for _, d := range []time.Duration{year, time.Hour} {
 			c = start(d)
@@ -75,7 +69,7 @@ func TestOnlyConfidentialEntriesAreErasedAndByThePresentBound(t *testing.T) {
 
 func TestAPurgedCopyIsErasedAndItsSuccessorIsWrittenWhole(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &judgedStore{mapStore: newMapStore()}
+		s := newStore(t)
 		c := openOver(t, s, bound(year), mirrorOf(newOrigin(year)))
 		defer closeCache(t, c)
 		response(t.Context(), c, request(page))
@@ -94,7 +88,7 @@ func TestAPurgedCopyIsErasedAndItsSuccessorIsWrittenWhole(t *testing.T) {
 
 func TestTheDiskHearsOfTheUseOfAResponseThatStaysFresh(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newMapStore()
+		s := newStore(t)
 		for range 2 { // the second cache reads it from the disk
 			c := openOver(t, s, bound(year), mirrorOf(newOrigin(year)))
 			for range 2 {

@@ -13,15 +13,18 @@ import (
 )
 
 // used fills a store with n0 to n99. Of these, n0 to n9 were looked up lately.
-func used(t *testing.T) (*mapStore, *registrytest.Fake) {
+func used(t *testing.T) (*testStore, *registrytest.Fake) {
 	t.Helper()
-	f, s := registrytest.NewFake("r"), newMapStore()
+	f, s := registrytest.NewFake("r"), newStore(t)
 	c := openOver(t, s, nil, unwatched("r", f))
 	for i := range 100 {
 		f.Put(fmt.Sprint("n", i), instance("a"))
 		c.Lookup(t.Context(), query(fmt.Sprint("n", i)))
 	}
+	closeCache(t, c)
+	s.check(s.Close()) // its timers would make these hours costly
 	time.Sleep(3 * time.Hour)
+	c = openOver(t, s, nil, unwatched("r", f))
 	for i := range 10 {
 		c.Lookup(t.Context(), query(fmt.Sprint("n", i)))
 	}
@@ -121,7 +124,7 @@ func TestDiskThatHangsHoldsUpNoStart(t *testing.T) {
 
 func TestRestartLoadsNoMoreThanMemoryHolds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f, s := registrytest.NewFake("r"), newMapStore()
+		f, s := registrytest.NewFake("r"), newStore(t)
 		c := openOver(t, s, nil, unwatched("r", f))
 		for i := range 4000 {
 			rec := &registry.Record{Key: registry.Key{Registry: "r", Name: fmt.Sprintf("n%04d", i)}, Instances: []registry.Instance{instance("a")}, Wishes: registry.NoWishes}

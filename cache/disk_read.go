@@ -627,13 +627,7 @@ func (l *lacking) removeLocked(k registry.Key) {
 	}
 }
 
-// A filteredStore is a [Store] that knows of most keys without a search that it lacks them.
-type filteredStore interface {
-	Lacks(k registry.Key) bool
-}
-
 // lacksLocked reports whether the disk surely has no entry of a key. A change may be queued.
 func (d *disk) lacksLocked(k registry.Key) bool {
-	s, ok := d.store.(filteredStore)
-	return ok && s.Lacks(k) || d.lacking.hasLocked(k)
+	return d.store.Lacks(k) || d.lacking.hasLocked(k)
 }

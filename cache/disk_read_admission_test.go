@@ -33,7 +33,7 @@ func TestFullMemoryAdmitsOnlyWhatIsAskedForAgainOrMayNeedRenewal(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := openSmall(t, newMapStore())
+				c := openSmall(t, newStore(t))
 				defer closeCache(t, c)
 				upsertMany(t, c, "r", 10, "a")
 				cache.Squeeze(c)
@@ -58,7 +58,7 @@ func TestFullMemoryAdmitsOnlyWhatIsAskedForAgainOrMayNeedRenewal(t *testing.T) {
 
 func TestHitsFromDiskStayWithinTheMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newMapStore()
+		store := newStore(t)
 		c := openSmall(t, store)
 		defer closeCache(t, c)
 		upsertMany(t, c, "r", tightNames, "a")

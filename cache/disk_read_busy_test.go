@@ -26,9 +26,9 @@ func inBurst(do func(name string)) {
 }
 
 // withBusyDisk runs a test with a cache whose fresh responses are only on a disk that needs 100 ms for each.
-func withBusyDisk(t *testing.T, test func(*testing.T, *cache.Cache, *mapStore, *httpOrigin)) {
+func withBusyDisk(t *testing.T, test func(*testing.T, *cache.Cache, *testStore, *httpOrigin)) {
 	synctest.Test(t, func(t *testing.T) {
-		s, o := newMapStore(), newOrigin(time.Hour)
+		s, o := newStore(t), newOrigin(time.Hour)
 		c := openOver(t, s, nil, mirrorOf(o))
 		defer closeCache(t, c)
 		mustGet(t, c, page, "one")
@@ -40,14 +40,14 @@ func withBusyDisk(t *testing.T, test func(*testing.T, *cache.Cache, *mapStore, *
 		o.asked()
 		s.mu.Lock()
 		clear(s.calls)
-		s.hold = func(_ string, _ registry.Key, do func()) { time.Sleep(100 * time.Millisecond); do() }
+		s.hold = func(_ string, do func()) { time.Sleep(100 * time.Millisecond); do() }
 		s.mu.Unlock()
 		test(t, c, s, o)
 	})
 }
 
 func TestAQuickOriginEmptiesTheQueueOfABusyDisk(t *testing.T) {
-	withBusyDisk(t, func(t *testing.T, c *cache.Cache, _ *mapStore, o *httpOrigin) {
+	withBusyDisk(t, func(t *testing.T, c *cache.Cache, _ *testStore, o *httpOrigin) {
 		began := time.Now()
 		o.needs(time.Millisecond)
 		inBurst(func(name string) { response(t.Context(), c, request(name)) })
@@ -58,7 +58,7 @@ func TestAQuickOriginEmptiesTheQueueOfABusyDisk(t *testing.T) {
 }
 
 func TestABusyDiskCostsASlowOriginFewDownloads(t *testing.T) {
-	withBusyDisk(t, func(t *testing.T, c *cache.Cache, _ *mapStore, o *httpOrigin) {
+	withBusyDisk(t, func(t *testing.T, c *cache.Cache, _ *testStore, o *httpOrigin) {
 		o.needs(4 * time.Second)
 		inBurst(func(name string) { response(t.Context(), c, request(name)) })
 		if asked := o.asked(); len(asked) > 6 {
@@ -68,7 +68,7 @@ func TestABusyDiskCostsASlowOriginFewDownloads(t *testing.T) {
 }
 
 func TestADiskThatHangsHoldsUpOnlyTheFirstResponse(t *testing.T) {
-	withBusyDisk(t, func(t *testing.T, c *cache.Cache, s *mapStore, _ *httpOrigin) {
+	withBusyDisk(t, func(t *testing.T, c *cache.Cache, s *testStore, _ *httpOrigin) {
 		defer s.stop("get")()
 		mustGet(t, c, "1#", "one after 500ms")
 		mustGet(t, c, "2#", "one after 25ms")
@@ -76,7 +76,7 @@ func TestADiskThatHangsHoldsUpOnlyTheFirstResponse(t *testing.T) {
 }
 
 func TestAbandonedReadsHoldUpNoClient(t *testing.T) {
-	withBusyDisk(t, func(t *testing.T, c *cache.Cache, _ *mapStore, _ *httpOrigin) {
+	withBusyDisk(t, func(t *testing.T, c *cache.Cache, _ *testStore, _ *httpOrigin) {
 		inBurst(func(name string) {
 			c.Fill(t.Context(), registry.Ask{Key: registry.Key{Registry: "m", Name: name}, Source: c.Fingerprint("m"), Younger: -1})
 		})
@@ -99,7 +99,7 @@ func (s *stallingCluster) Fetch(ctx context.Context, a registry.Ask) (cp registr
 }
 
 func TestABurstInAnOutageWaitsForABusyPeer(t *testing.T) {
-	withBusyDisk(t, func(t *testing.T, peer *cache.Cache, _ *mapStore, o *httpOrigin) {
+	withBusyDisk(t, func(t *testing.T, peer *cache.Cache, _ *testStore, o *httpOrigin) {
 		cluster := &stallingCluster{lendingCluster{recordingCluster: recordingCluster{synced: true}, peer: peer}}
 		cluster.self = open(t, func(o *cache.Options) { o.Cluster = cluster }, mirrorOf(o))
 		o.failsWith(errRefused)
@@ -112,7 +112,7 @@ func TestABurstInAnOutageWaitsForABusyPeer(t *testing.T) {
 }
 
 func TestReadingAResponseDoesNotWriteItAgain(t *testing.T) {
-	withBusyDisk(t, func(t *testing.T, c *cache.Cache, s *mapStore, _ *httpOrigin) {
+	withBusyDisk(t, func(t *testing.T, c *cache.Cache, s *testStore, _ *httpOrigin) {
 		defer s.stop("write")()
 		mustGet(t, c, "unsaved#", "one")
 		cache.Squeeze(c)
@@ -127,7 +127,7 @@ func TestReadingAResponseDoesNotWriteItAgain(t *testing.T) {
 
 func TestBodiesThatWaitForTheDiskCountTowardsTheBudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, o, body := newMapStore(), newOrigin(time.Hour), strings.Repeat("a", 2_000_000)
+		s, o, body := newStore(t), newOrigin(time.Hour), strings.Repeat("a", 2_000_000)
 		o.has(body)
 		c := openOver(t, s, func(o *cache.Options) { o.Memory, o.BodyDir = 8<<20, t.TempDir() }, mirrorOf(o))
 		defer closeCache(t, c)

@@ -27,17 +27,13 @@ func TestDiskIsSearchedAgainOnlyAfterAWrite(t *testing.T) {
 }
 
 // A filteringStore knows exactly which keys it lacks.
-type filteringStore struct{ *mapStore }
+type filteringStore struct{ *testStore }
 
-func (s filteringStore) Lacks(k registry.Key) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.kept[k] == nil
-}
+func (s filteringStore) Lacks(k registry.Key) bool { return s.stored(k) == nil }
 
 func TestDiskIsNotSearchedForWhatItsFilterLacks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newMapStore()
+		s := newStore(t)
 		c := openOver(t, s, func(o *cache.Options) { o.Store = filteringStore{s} }, unwatched("r", tagged()))
 		defer closeCache(t, c)
 		release := s.stop("write")

@@ -17,7 +17,7 @@ import (
 func TestWhatWaitsToBeWrittenIsFoundWithoutARead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := tagged()
-		s := newMapStore()
+		s := newStore(t)
 		c := openOver(t, s, nil, unwatched("r", f))
 		release := s.stop("write")
 		c.Lookup(t.Context(), query("web"))
@@ -101,7 +101,7 @@ func TestWhatAFetchFoundOnDiskIsFoundThereAgainWhenMemoryLostIt(t *testing.T) {
 func TestLiveListProvesAbsenceWithoutARead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := tagged()
-		s := newMapStore()
+		s := newStore(t)
 		c := openOver(t, s, nil, watched("r", f))
 		synctest.Wait()
 		if _, err := c.Lookup(t.Context(), query("nobody")); !errors.Is(err, registry.ErrNotFound) {
@@ -206,7 +206,7 @@ func TestEntryOfAnotherKindIsNotServed(t *testing.T) {
 
 func TestManyNamesAreReadAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f, s := registrytest.NewFake("r"), newMapStore()
+		f, s := registrytest.NewFake("r"), newStore(t)
 		c := openOver(t, s, nil, unwatched("r", f))
 		const names = 1000
 		for i := range names {
@@ -220,7 +220,7 @@ func TestManyNamesAreReadAtOnce(t *testing.T) {
 		time.Sleep(time.Minute)
 		s.mu.Lock()
 		reading, most := 0, 0
-		s.hold = func(_ string, _ registry.Key, do func()) {
+		s.hold = func(_ string, do func()) {
 			s.mu.Lock()
 			reading++
 			most = max(most, reading)

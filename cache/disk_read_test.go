@@ -15,9 +15,9 @@ import (
 
 // onDisk returns a store that has the name web, and a function that opens a
 // cache with this store.
-func onDisk(t *testing.T, f *registrytest.Fake, change func(*cache.Options)) (*mapStore, func() *cache.Cache) {
+func onDisk(t *testing.T, f *registrytest.Fake, change func(*cache.Options)) (*testStore, func() *cache.Cache) {
 	t.Helper()
-	s := newMapStore()
+	s := newStore(t)
 	start := func() *cache.Cache { return openOver(t, s, change, unwatched("r", f)) }
 	c := start()
 	if _, err := c.Lookup(t.Context(), query("web")); err != nil {
@@ -38,20 +38,20 @@ var everySelector = []registry.Selector{web, {Key: registry.Key{Registry: "r", N
 // invalidation came: in memory, on disk, just being read, or on the disk of a
 // node that was down.
 func TestInvalidationCoversWhatIsOnDisk(t *testing.T) {
-	when := map[string]func(t *testing.T, s *mapStore, start func() *cache.Cache, invalidate func(*cache.Cache)) (*cache.Cache, func()){
-		"in memory, then evicted": func(t *testing.T, _ *mapStore, start func() *cache.Cache, invalidate func(*cache.Cache)) (*cache.Cache, func()) {
+	when := map[string]func(t *testing.T, s *testStore, start func() *cache.Cache, invalidate func(*cache.Cache)) (*cache.Cache, func()){
+		"in memory, then evicted": func(t *testing.T, _ *testStore, start func() *cache.Cache, invalidate func(*cache.Cache)) (*cache.Cache, func()) {
 			c := start()
 			cached(c, "web")
 			invalidate(c)
 			cache.Squeeze(c)
 			return c, nil
 		},
-		"on disk only": func(_ *testing.T, _ *mapStore, start func() *cache.Cache, invalidate func(*cache.Cache)) (*cache.Cache, func()) {
+		"on disk only": func(_ *testing.T, _ *testStore, start func() *cache.Cache, invalidate func(*cache.Cache)) (*cache.Cache, func()) {
 			c := start()
 			invalidate(c)
 			return c, nil
 		},
-		"being read": func(t *testing.T, s *mapStore, start func() *cache.Cache, invalidate func(*cache.Cache)) (*cache.Cache, func()) {
+		"being read": func(t *testing.T, s *testStore, start func() *cache.Cache, invalidate func(*cache.Cache)) (*cache.Cache, func()) {
 			c := start()
 			release := s.stop("get")
 			go cached(c, "web")
@@ -62,7 +62,7 @@ func TestInvalidationCoversWhatIsOnDisk(t *testing.T) {
 			invalidate(c)
 			return c, release
 		},
-		"before a restart": func(t *testing.T, _ *mapStore, start func() *cache.Cache, invalidate func(*cache.Cache)) (*cache.Cache, func()) {
+		"before a restart": func(t *testing.T, _ *testStore, start func() *cache.Cache, invalidate func(*cache.Cache)) (*cache.Cache, func()) {
 			c := start()
 			invalidate(c)
 			closeCache(t, c)
@@ -75,7 +75,7 @@ func TestInvalidationCoversWhatIsOnDisk(t *testing.T) {
 				t.Run(fmt.Sprintf("%s/%s %+v", what, mode, sel), func(t *testing.T) {
 					synctest.Test(t, func(t *testing.T) {
 						f := tagged()
-						s := newMapStore()
+						s := newStore(t)
 						start := func() *cache.Cache {
 							return openOver(t, s, nil, unwatched("r", f), cache.Registry{Name: "m", Kind: registry.KindService, Of: []string{"r"}})
 						}
@@ -265,7 +265,7 @@ func TestARecordThatIsGoneDoesNotComeBackFromDisk(t *testing.T) {
 			cache.Squeeze(c)
 			return nil, registry.ErrNotFound
 		})
-		s := newMapStore()
+		s := newStore(t)
 		c = openOver(t, s, nil, unwatched("r", source))
 		if a, err := c.Lookup(t.Context(), query("web")); err != nil || ids(a) != "a" {
 			t.Fatal(describe(a, err))

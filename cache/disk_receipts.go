@@ -330,13 +330,6 @@ func (c *core) redeemLocked(u *upstream, n *entry, r receipt) {
 // it stands in for the store for as long as the kernel caches it. It is judged like a read that has
 // taken very long, and goes when a change of its key is queued.
 
-// A scratchStore is a [Store] that has room for a scratch file.
-type scratchStore interface {
-	scratch.File
-	// ScratchBytes returns how large the file may be, or 0 if there can be none now.
-	ScratchBytes() int64
-}
-
 const (
 	keptIndexPart = 8  // the index takes at most this part of the memory,
 	keptPerIndex  = 64 // and has a byte for so many bytes of the file
@@ -366,16 +359,15 @@ var keptRoom = sync.Pool{New: func() any { return new([2 * mostKept]byte) }}
 // ringLocked returns the ring in which a read may be kept, or nil. A cache that has never evicted
 // anything keeps nothing.
 func (d *disk) ringLocked() *scratch.Ring {
-	store, ok := d.store.(scratchStore)
-	if !ok || d.mem.forgotten.Load() == 0 {
+	if d.mem.forgotten.Load() == 0 {
 		return nil
 	}
-	size := store.ScratchBytes()
+	size := d.store.ScratchBytes()
 	if size == 0 {
 		return nil
 	}
 	if d.kept == nil {
-		ring, err := scratch.New(store, size, min(int64(d.mem.limit.Load()/keptIndexPart), size/keptPerIndex))
+		ring, err := scratch.New(d.store, size, min(int64(d.mem.limit.Load()/keptIndexPart), size/keptPerIndex))
 		if err != nil {
 			return nil // the program may use only approved modes of encryption
 		}

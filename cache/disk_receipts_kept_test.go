@@ -86,7 +86,7 @@ func typical(name string) *registry.Record {
 
 // A stuckScratch is a store whose scratch file hangs until free is closed.
 type stuckScratch struct {
-	*mapStore
+	*testStore
 	free chan struct{}
 }
 
@@ -94,7 +94,7 @@ func (s stuckScratch) WriteScratch([]byte, int64) { <-s.free }
 
 func TestScratchFileThatHangsHoldsUpNoLookup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := stuckScratch{newMapStore(), make(chan struct{})}
+		s := stuckScratch{newStore(t), make(chan struct{})}
 		c := openOver(t, s, func(o *cache.Options) { o.TTL = time.Hour }, unwatched("r", registrytest.NewFake("r")))
 		defer closeCache(t, c)
 		defer close(s.free)
@@ -119,7 +119,7 @@ func (s looseFilter) Lacks(k registry.Key) bool { return s.exact.Load() && s.fil
 
 func TestKeptReadIsNotFreshAfterNewsOfWhatTheStoreHasEvicted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := looseFilter{filteringStore{newMapStore()}, new(atomic.Bool)}
+		s := looseFilter{filteringStore{newStore(t)}, new(atomic.Bool)}
 		c := openOver(t, s, func(o *cache.Options) { o.TTL = time.Hour }, unwatched("r", registrytest.NewFake("r")))
 		defer closeCache(t, c)
 		time.Sleep(time.Second)

@@ -21,12 +21,12 @@ type crowded struct {
 	*cache.Cache
 	t     *testing.T
 	fake  *registrytest.Fake
-	store *mapStore
+	store *testStore
 	list  []cache.Registry
 }
 
 func newCrowded(t *testing.T, can registry.Capabilities) *crowded {
-	c := &crowded{t: t, fake: tagged(), store: newMapStore()}
+	c := &crowded{t: t, fake: tagged(), store: newStore(t)}
 	c.fake.Caps = can
 	c.list = []cache.Registry{watched("r", c.fake)}
 	c.Cache = openOver(t, c.store, func(o *cache.Options) { o.TTL, o.Jitter = time.Hour, 0.5 }, c.list...)
@@ -174,7 +174,7 @@ func freshOf(c *cache.Cache, names int) map[string]int {
 
 const tightMemory, tightNames = 1 << 20, 5000 // twice as many names as receipts fit
 
-func openSmall(t *testing.T, store *mapStore) *cache.Cache {
+func openSmall(t *testing.T, store *testStore) *cache.Cache {
 	c := openOver(t, store, func(o *cache.Options) { o.Memory, o.TTL = tightMemory, time.Hour }, unwatched("r", registrytest.NewFake("r")))
 	time.Sleep(time.Second)
 	return c
@@ -182,7 +182,7 @@ func openSmall(t *testing.T, store *mapStore) *cache.Cache {
 
 func TestAnyNumberOfEvictedEntriesComesBackFresh(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := openSmall(t, newMapStore())
+		c := openSmall(t, newStore(t))
 		defer closeCache(t, c)
 		upsertMany(t, c, "r", tightNames, "a")
 		for i := range tightNames {
@@ -214,7 +214,7 @@ func (s *changingSource) Lookup(ctx context.Context, name string, have *registry
 
 func TestOlderCopyIsNotFreshOnceItsReceiptHasFoundNoRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newMapStore()
+		store := newStore(t)
 		source := &changingSource{madeSource: madeSource{}}
 		c := openOver(t, store, func(o *cache.Options) { o.Memory, o.TTL = tightMemory, time.Hour }, unwatched("r", source))
 		defer closeCache(t, c)
@@ -250,7 +250,7 @@ func TestOlderCopyIsNotFreshOnceItsReceiptHasFoundNoRoom(t *testing.T) {
 func TestCopyFromBeforeARestartIsNotFresh(t *testing.T) {
 	for _, step := range []time.Duration{-time.Hour, 0, time.Minute} {
 		synctest.Test(t, func(t *testing.T) {
-			store := newMapStore()
+			store := newStore(t)
 			c := openSmall(t, store)
 			upsertMany(t, c, "r", 10, "a")
 			closeCache(t, c)
@@ -341,7 +341,7 @@ func TestFreshAnswerIsTheLastThatTheRegistryGave(t *testing.T) {
 
 func TestResponseIsNotFreshIfANewerOneWasNotWritten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o, store := newOrigin(time.Hour), newMapStore()
+		o, store := newOrigin(time.Hour), newStore(t)
 		c := openOver(t, store, nil, mirrorOf(o))
 		defer closeCache(t, c)
 		o.has("old")

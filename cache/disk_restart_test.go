@@ -17,13 +17,11 @@ func TestCloseDoesNotWaitForADiskThatHangs(t *testing.T) {
 			f := tagged()
 			s, start := onDisk(t, f, nil)
 			if what == "identity" {
-				s.mu.Lock()
-				clear(s.identities)
-				s.mu.Unlock()
+				s.check(s.SetIdentity("r", ""))
 			}
 			release := s.stop(what)
 			o := cache.Defaults()
-			o.Store, o.Journal = s, s
+			s.attach(&o)
 			r := unwatched("r", f)
 			r.WarmAll = true
 			o.Registries = []cache.Registry{r}
@@ -51,7 +49,7 @@ func TestCloseDoesNotWaitForADiskThatHangs(t *testing.T) {
 
 func TestCleanRestartKeepsTheAgeOfWhatIsInUse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newMapStore()
+		s := newStore(t)
 		f := tagged()
 		c := openOver(t, s, nil, watched("r", f))
 		c.Lookup(t.Context(), query("web"))
@@ -97,7 +95,7 @@ func TestUncleanRestartMakesNothingYounger(t *testing.T) {
 
 func TestALowBoundAndOneThatIsRaisedHoldAcrossARestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, f := newMapStore(), fill(registrytest.NewFake("r"))
+		s, f := newStore(t), fill(registrytest.NewFake("r"))
 		c := openOver(t, s, func(o *cache.Options) { o.StaleIfError = 24 * time.Second }, watched("r", f))
 		defer c.Close()
 		c.Lookup(t.Context(), query("web"))

@@ -90,7 +90,7 @@ func TestNoStaleSetWithADisk(t *testing.T) {
 func diskSchedules(t *testing.T, change func(*cache.Cache, *steppedStore, *rand.Rand)) {
 	s := newSeed(t)
 	synctest.Test(t, func(t *testing.T) {
-		r, disk := &steppedRegistry{}, newSteppedStore()
+		r, disk := &steppedRegistry{}, newSteppedStore(t)
 		source := registry.SourceFunc(func(ctx context.Context, name string, _ *registry.Record) (*registry.Record, error) {
 			v, err := r.lookup(ctx)
 			if err != nil {

@@ -47,7 +47,7 @@ func (d *disk) runWriter() {
 	defer close(d.done)
 	defer d.writeRest()
 	due := d.now() - ungathered*gatherFor // when the next batch is due, if batches are written steadily
-	regained := d.regained()
+	regained := d.store.Regained()
 	for {
 		select {
 		case <-d.wake:
@@ -130,8 +130,8 @@ func (d *disk) writeSome() (more bool, err error) {
 // syncFollowed has a batch synced at once if clients watch one of its changes. A kill would otherwise
 // lose it, and most watchers do not tell the restarted node what they have, so they would go back.
 func (d *disk) syncFollowed(b *batch) {
-	if s, ok := d.store.(interface{ StartSync() }); ok && slices.ContainsFunc(b.writes, func(w *write) bool { return w.followed }) {
-		s.StartSync()
+	if slices.ContainsFunc(b.writes, func(w *write) bool { return w.followed }) {
+		d.store.StartSync()
 	}
 }
 
@@ -145,14 +145,6 @@ func (d *disk) dropWaiting() {
 	d.marks.releaseLocked(0)
 }
 
-// batchLimit returns the bytes at which a batch is full. A small store wants small batches.
-func (d *disk) batchLimit() uint64 {
-	if s, ok := d.store.(interface{ BatchBytes() uint64 }); ok {
-		return min(s.BatchBytes(), batchBytes)
-	}
-	return batchBytes
-}
-
 // takeBatch takes changes off the queue and converts them to a batch. more
 // reports whether the queue has further ones.
 func (d *disk) takeBatch(directory uint32) (b *batch, more bool) {
@@ -164,7 +156,7 @@ func (d *disk) takeBatch(directory uint32) (b *batch, more bool) {
 	}
 	at := d.moment()
 	d.receipts.noteMomentLocked(at)
-	n, size, most := 0, uint64(0), d.batchLimit()
+	n, size, most := 0, uint64(0), min(d.store.BatchBytes(), batchBytes)
 	for n < len(d.queue) && n < batchKeys {
 		if n > 0 && size+d.queue[n].bytes > most {
 			break // the store would keep so large a batch in memory, beside its memtables
@@ -389,15 +381,6 @@ func (d *disk) wakeBackfill() {
 	case d.drained <- struct{}{}:
 	default: // a pass is due already
 	}
-}
-
-// regained returns the channel on which the store tells that it has room again for
-// entries that it evicted. It is nil if the store tells nothing.
-func (d *disk) regained() <-chan struct{} {
-	if s, ok := d.store.(interface{ Regained() <-chan struct{} }); ok {
-		return s.Regained()
-	}
-	return nil
 }
 
 // forgetSaved takes back all notes that the disk has a record, since the store does not

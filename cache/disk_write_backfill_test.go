@@ -12,11 +12,11 @@ import (
 
 // A shortStore can lose its entries to a shortage of space.
 type shortStore struct {
-	*mapStore
+	*testStore
 	regained chan struct{}
 }
 
-func newShortStore() shortStore { return shortStore{newMapStore(), make(chan struct{}, 1)} }
+func newShortStore(t *testing.T) shortStore { return shortStore{newStore(t), make(chan struct{}, 1)} }
 
 func (s shortStore) Regained() <-chan struct{} { return s.regained }
 
@@ -38,7 +38,7 @@ func TestWhatAShortageEvictedIsWrittenAgainOnce(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s, f := newShortStore(), registrytest.NewFake("r")
+				s, f := newShortStore(t), registrytest.NewFake("r")
 				f.Put("web", instance("a"))
 				c := openOver(t, s, func(o *cache.Options) { o.TTL = time.Hour }, of(f))
 				defer closeCache(t, c)
@@ -58,8 +58,8 @@ func TestWhatAShortageEvictedIsWrittenAgainOnce(t *testing.T) {
 
 func TestALeafFetchesAgainWhatOnlyItsDiskHadBeforeAShortage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newShortStore()
-		smallLeaf(t, s, s.mapStore)
+		s := newShortStore(t)
+		smallLeaf(t, s, s.testStore)
 		s.evictAll(t)
 		time.Sleep(5 * time.Minute)
 		for i := range keptNames {

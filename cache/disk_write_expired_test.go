@@ -14,7 +14,7 @@ import (
 // The store deletes expired entries, but memory may still have their records.
 func TestWhatExpiredOnDiskIsWrittenAnew(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, f := newMapStore(), registrytest.NewFake("r")
+		s, f := newStore(t), registrytest.NewFake("r")
 		f.Put("web", instance("a"))
 		c := openOver(t, s, func(o *cache.Options) { o.StaleIfError = 10 * time.Minute }, unwatched("r", f))
 		defer closeCache(t, c)
@@ -23,9 +23,7 @@ func TestWhatExpiredOnDiskIsWrittenAnew(t *testing.T) {
 		look()
 		f.SetError(errors.New("down"))
 		time.Sleep(11 * time.Minute)
-		s.mu.Lock()
-		delete(s.kept, key)
-		s.mu.Unlock()
+		s.evict(key)
 		f.SetError(nil)
 		time.Sleep(time.Minute)
 		look()

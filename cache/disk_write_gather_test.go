@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
-	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
 
@@ -17,7 +16,7 @@ import (
 func TestCloseWhileTheWriterGathersIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const names = 8000
-		s := newMapStore()
+		s := newStore(t)
 		f := registrytest.NewFake("r")
 		for i := range names {
 			f.Put(fmt.Sprint("n", i), instance("a"))
@@ -34,7 +33,7 @@ func TestCloseWhileTheWriterGathersIsBounded(t *testing.T) {
 			c.Lookup(t.Context(), query(fmt.Sprint("n", i)))
 		}
 		s.mu.Lock()
-		s.hold = func(what string, _ registry.Key, do func()) {
+		s.hold = func(what string, do func()) {
 			if what == "write" {
 				time.Sleep(time.Second)
 			}
@@ -72,7 +71,7 @@ func TestWhatIsReplacedWhileItIsWrittenIsNotWrittenAgain(t *testing.T) {
 	for name, replaced := range replace {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s, f := newMapStore(), registrytest.NewFake("r")
+				s, f := newStore(t), registrytest.NewFake("r")
 				f.Put("web", instance("a"))
 				c := openOver(t, s, nil, unwatched("r", f))
 				release := s.stop("write")
@@ -98,14 +97,14 @@ func TestWhatIsReplacedWhileItIsWrittenIsNotWrittenAgain(t *testing.T) {
 	}
 }
 
-type smallStore struct{ *mapStore }
+type smallStore struct{ *testStore }
 
 func (smallStore) BatchBytes() uint64 { return 1 }
 
 func TestASmallStoreGetsSmallBatches(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const names = 200
-		s, f := newMapStore(), registrytest.NewFake("r")
+		s, f := newStore(t), registrytest.NewFake("r")
 		c := openOver(t, s, func(o *cache.Options) { o.Store = smallStore{s} }, unwatched("r", f))
 		defer closeCache(t, c)
 		for i := range names {

@@ -54,11 +54,9 @@ func TestForgottenInvalidationCoversWhatTheDiskDoesNotKnowOf(t *testing.T) {
 				cache.Squeeze(c)
 				coveredAnswer(t, c, mode) // the mark on disk tells
 				if mode == registry.ModeVerify {
-					s.mu.Lock()
 					if got := s.stored(registry.Key{Registry: "r", Name: "web"}); got.Mode != mode {
 						t.Errorf("on disk it is marked %s", got.Mode)
 					}
-					s.mu.Unlock()
 				}
 				closeCache(t, c)
 			})
@@ -96,7 +94,7 @@ func TestInvalidationThatTheDiskDidNotTakeIsForgottenWithItsDirectory(t *testing
 
 func TestInvalidationWaitsForTheJournalForABoundedTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &patientJournal{newMapStore()}
+		s := &patientJournal{newStore(t)}
 		c := openOver(t, s, nil, unwatched("r", tagged()))
 		began := time.Now()
 		err := c.Invalidate(context.Background(), &registry.Invalidation{Mode: registry.ModeHard, Selectors: []registry.Selector{web}})
@@ -108,7 +106,7 @@ func TestInvalidationWaitsForTheJournalForABoundedTime(t *testing.T) {
 }
 
 // A patientJournal appends nothing, and returns when the caller's time is up.
-type patientJournal struct{ *mapStore }
+type patientJournal struct{ *testStore }
 
 func (j *patientJournal) Append(ctx context.Context, _ *registry.Invalidation, _ registry.Applied) error {
 	<-ctx.Done()

@@ -19,7 +19,7 @@ import (
 
 func TestInventedNamesAreNeverWritten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newMapStore()
+		s := newStore(t)
 		f := registrytest.NewFake("r")
 		c := openOver(t, s, nil, unwatched("r", f))
 		writes := s.called("write")
@@ -42,7 +42,7 @@ func TestInventedNamesAreNeverWritten(t *testing.T) {
 
 func TestConfirmationIsNotAWholeWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newMapStore()
+		s := newStore(t)
 		f := tagged()
 		c := openOver(t, s, func(o *cache.Options) { o.TTL = time.Second }, unwatched("r", f))
 		for range 5 {
@@ -74,7 +74,7 @@ func TestConfirmationIsNotAWholeWrite(t *testing.T) {
 
 func TestConfirmedAbsenceDeletesTheRecordOnDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newMapStore()
+		s := newStore(t)
 		f := tagged()
 		c := openOver(t, s, func(o *cache.Options) { o.TTL = time.Second; o.Empty.Grace = 0; o.Empty.Confirm = 2 }, unwatched("r", f))
 		c.Lookup(t.Context(), query("web"))
@@ -103,7 +103,7 @@ func TestConfirmedAbsenceDeletesTheRecordOnDisk(t *testing.T) {
 
 func TestRecordThatMayNotBeStoredIsNotWritten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newMapStore()
+		s := newStore(t)
 		f := registrytest.NewFake("r")
 		wishes := registry.NoWishes
 		wishes.NoStore = true
@@ -127,7 +127,7 @@ func TestRecordThatMayNotBeStoredIsNotWritten(t *testing.T) {
 func TestWhatWaitsToBeWrittenIsBounded(t *testing.T) {
 	testkit.WithoutRace(t)
 	synctest.Test(t, func(t *testing.T) {
-		s := newMapStore()
+		s := newStore(t)
 		f := registrytest.NewFake("r")
 		const names = 150
 		for i := range names {
@@ -154,7 +154,7 @@ func TestWhatWaitsToBeWrittenIsBounded(t *testing.T) {
 func TestTooManyKeysWaitingAreDropped(t *testing.T) {
 	testkit.WithoutRace(t)
 	synctest.Test(t, func(t *testing.T) {
-		s := newMapStore()
+		s := newStore(t)
 		c := openOver(t, s, nil, unwatched("r", registrytest.NewFake("r")))
 		release := s.stop("write")
 		for i := range 67_000 {
@@ -173,7 +173,7 @@ func TestTooManyKeysWaitingAreDropped(t *testing.T) {
 
 func TestFreshDirectoryGetsAllThatIsInMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newMapStore()
+		s := newStore(t)
 		f := registrytest.NewFake("r")
 		for i := range 500 {
 			f.Put(fmt.Sprint("n", i), instance("a"))
@@ -199,10 +199,8 @@ func TestFreshDirectoryGetsAllThatIsInMemory(t *testing.T) {
 		if conf, ok := c.Confirmation(n7.ID()); !ok || len(conf.Confirmed) > 0 || len(conf.Pending) != 1 {
 			t.Errorf("%+v: want this node pending", conf)
 		}
+		s.check(s.Store.SetIdentity("r", ""))
 		s.renew(2)
-		s.mu.Lock()
-		clear(s.identities)
-		s.mu.Unlock()
 		time.Sleep(time.Second)
 		if got := len(strings.Fields(s.names())); got > 100 {
 			t.Errorf("%d entries written at once", got)
@@ -229,7 +227,7 @@ func TestFreshDirectoryGetsAllThatIsInMemory(t *testing.T) {
 // ago.
 func TestWhatMayHaveMadeRoomOnDiskIsWrittenAnew(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newMapStore()
+		s := newStore(t)
 		c := openOver(t, s, nil, unwatched("r", tagged()))
 		c.Lookup(t.Context(), query("web"))
 		time.Sleep(2 * time.Hour)
@@ -245,16 +243,14 @@ func TestWhatMayHaveMadeRoomOnDiskIsWrittenAnew(t *testing.T) {
 
 func TestSignsOfLifeOfAWatchReachTheDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newMapStore()
+		s := newStore(t)
 		f := tagged()
 		c := openOver(t, s, func(o *cache.Options) { o.StaleIfError = 10 * time.Minute }, watched("r", f))
 		c.Lookup(t.Context(), query("web"))
 		time.Sleep(20 * time.Minute)
-		s.mu.Lock()
-		kept := s.kept[registry.Key{Registry: "r", Name: "web"}]
+		kept := s.stored(registry.Key{Registry: "r", Name: "web"})
 		age := time.Duration(time.Now().UnixMilli()-kept.Verified) * time.Millisecond
 		left := kept.Expires - time.Now().UnixMilli()
-		s.mu.Unlock()
 		if age > 2*time.Minute || left <= 0 {
 			t.Errorf("an entry that a watch keeps fresh is %s old on disk, and expires in %dms", age, left)
 		}
@@ -264,7 +260,7 @@ func TestSignsOfLifeOfAWatchReachTheDisk(t *testing.T) {
 
 func TestFullDiskCostsNoLookup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newMapStore()
+		s := newStore(t)
 		f := tagged()
 		var log bytes.Buffer
 		c := openOver(t, s, func(o *cache.Options) {
@@ -295,7 +291,7 @@ func TestFullDiskCostsNoLookup(t *testing.T) {
 
 func TestChangesShareBatches(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newMapStore()
+		s := newStore(t)
 		c := openOver(t, s, nil, unwatched("r", registrytest.NewFake("r")))
 		for i := range 1000 { // one a millisecond
 			key := registry.Key{Registry: "r", Name: fmt.Sprint("n", i)}
@@ -313,7 +309,7 @@ func TestChangesShareBatches(t *testing.T) {
 }
 
 type syncCountingStore struct {
-	*mapStore
+	*testStore
 	syncs atomic.Int64
 }
 
@@ -321,8 +317,8 @@ func (s *syncCountingStore) StartSync() { s.syncs.Add(1) }
 
 func TestOnlyAChangeThatAClientWatchesIsSyncedAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, f := &syncCountingStore{mapStore: newMapStore()}, registrytest.NewFake("r")
-		c := openOver(t, s.mapStore, func(o *cache.Options) { o.Store, o.TTL = s, time.Second }, unwatched("r", f))
+		s, f := &syncCountingStore{testStore: newStore(t)}, registrytest.NewFake("r")
+		c := openOver(t, s.testStore, func(o *cache.Options) { o.Store, o.TTL = s, time.Second }, unwatched("r", f))
 		defer closeCache(t, c)
 		deploy := func(id string, want int64) {
 			t.Helper()

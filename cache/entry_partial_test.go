@@ -53,7 +53,7 @@ func TestAWatchThatSeesAPartialAnswerNeitherReplacesNorRenewsTheWholeOne(t *test
 
 func TestAPartialAnswerIsStillPartialAfterARestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		disk, s := newMapStore(), newRelay(registry.Capabilities{})
+		disk, s := newStore(t), newRelay(registry.Capabilities{})
 		c := openOver(t, disk, nil, unwatched("r", s))
 		s.says("a", partialAnswer())
 		beginsWith(t, "r: a stale age=0s partial")(c.Lookup(t.Context(), query("web")))

@@ -17,13 +17,13 @@ func noStore() registry.Freshness {
 
 func TestAnAnswerThatIsNotStoredEndsTheOldOneEverywhere(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, disk, cluster := new(scripted).gives("old", registry.NoWishes), newMapStore(), &teller{}
+		s, disk, cluster := new(scripted).gives("old", registry.NoWishes), newStore(t), &teller{}
 		c := openOver(t, disk, func(o *cache.Options) { o.Cluster = cluster }, unwatched("r", s))
 		defer closeCache(t, c)
 		key := registry.Key{Registry: "r", Name: "web"}
 		wantAnswer(t, c, query("web"), "old")
 		time.Sleep(time.Second)
-		if held(disk, key) == nil {
+		if disk.stored(key) == nil {
 			t.Fatal("the old answer is not on disk")
 		}
 		s.gives("new", noStore())
@@ -35,7 +35,7 @@ func TestAnAnswerThatIsNotStoredEndsTheOldOneEverywhere(t *testing.T) {
 		if a := wantAnswer(t, c, query("web"), "new"); a.Index != first.Index || a.TTL != 0 || a.Hit {
 			t.Errorf("index %d after %d, fresh for %s, hit %t; want the same index, and nothing to keep", a.Index, first.Index, a.TTL, a.Hit)
 		}
-		if held(disk, key) != nil || cluster.strictest() != registry.ModeNone {
+		if disk.stored(key) != nil || cluster.strictest() != registry.ModeNone {
 			t.Error("the disk still has an answer, or the other nodes were told twice")
 		}
 		s.errs(errIO)
@@ -80,11 +80,4 @@ func TestWhatWasWithdrawnOnPurposeIsBelievedAtOnceOnAllNodes(t *testing.T) {
 			}
 		})
 	}
-}
-
-// held returns what a store has of a key, while the cache may write to it.
-func held(s *mapStore, key registry.Key) *registry.Stored {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.stored(key)
 }

@@ -40,7 +40,7 @@ func wantAccounts(t *testing.T, c *cache.Cache, q *registry.Query, want string) 
 
 func TestAnExplanationFollowsTheLifeOfAnEntry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f, disk := fill(registrytest.NewFake("r")), newMapStore()
+		f, disk := fill(registrytest.NewFake("r")), newStore(t)
 		c := openOver(t, disk, nil, unwatched("r", f))
 		wantAccounts(t, c, query("web"), "r fresh by fetch for 30000ms by ttl")
 		wantAccounts(t, c, query("none"), "r absent by fetch for 5000ms by negative_ttl")

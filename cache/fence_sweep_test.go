@@ -51,12 +51,12 @@ func TestFullTableForgetsNoInvalidationOfWhatIsOnDisk(t *testing.T) {
 			synctest.Wait() // until the sweep has ended, or the disk holds it up
 		}
 	}
-	places := map[string]func(t *testing.T, c *cache.Cache, s *mapStore){
-		"on disk": func(t *testing.T, c *cache.Cache, s *mapStore) {
+	places := map[string]func(t *testing.T, c *cache.Cache, s *testStore){
+		"on disk": func(t *testing.T, c *cache.Cache, s *testStore) {
 			cache.Squeeze(c)
 			fill(t, c)
 		},
-		"waiting to be written": func(t *testing.T, c *cache.Cache, s *mapStore) {
+		"waiting to be written": func(t *testing.T, c *cache.Cache, s *testStore) {
 			release := s.stop("write")
 			c.Refresh(t.Context(), []registry.Selector{{Key: registry.Key{Name: "first"}}}) // is being written
 			c.Refresh(t.Context(), []registry.Selector{{Key: registry.Key{Name: "late"}}})  // waits
@@ -66,7 +66,7 @@ func TestFullTableForgetsNoInvalidationOfWhatIsOnDisk(t *testing.T) {
 			synctest.Wait()
 			release()
 		},
-		"being written": func(t *testing.T, c *cache.Cache, s *mapStore) {
+		"being written": func(t *testing.T, c *cache.Cache, s *testStore) {
 			release := s.stop("write")
 			c.Refresh(t.Context(), []registry.Selector{{Key: registry.Key{Name: "late"}}})
 			invalidate(t, c, registry.ModeHard, registry.Selector{Tag: "y"}, registry.Selector{Prefix: "late"})
@@ -75,7 +75,7 @@ func TestFullTableForgetsNoInvalidationOfWhatIsOnDisk(t *testing.T) {
 			synctest.Wait()
 			release()
 		},
-		"being read": func(t *testing.T, c *cache.Cache, s *mapStore) {
+		"being read": func(t *testing.T, c *cache.Cache, s *testStore) {
 			cache.Squeeze(c)
 			release := s.stopDone("get")
 			go cached(c, "web")
@@ -95,7 +95,7 @@ func TestFullTableForgetsNoInvalidationOfWhatIsOnDisk(t *testing.T) {
 				for _, name := range []string{"first", "late"} {
 					f.PutRecord(&registry.Record{Key: registry.Key{Name: name}, Instances: []registry.Instance{instance("a")}, Tags: []string{"y"}, Wishes: registry.NoWishes})
 				}
-				s := newMapStore()
+				s := newStore(t)
 				c := openOver(t, s, nil, unwatched("r", f))
 				cache.Forget(c, 1000, 4)
 				c.Lookup(t.Context(), query("web"))
@@ -115,8 +115,10 @@ func TestFullTableForgetsNoInvalidationOfWhatIsOnDisk(t *testing.T) {
 							t.Errorf("%s: %s after a hard invalidation", name, describe(a, err))
 						}
 					}
-					if left := len(s.wide); left > 10 && !strings.HasPrefix(what, "waiting") && !strings.HasSuffix(what, "written") {
-						t.Errorf("%d generations left on disk", left)
+					left := map[registry.Selector]bool{}
+					s.check(s.Generations(func(wide registry.Selector, _ registry.Mode, _ registry.Position) { left[wide] = true }))
+					if len(left) > 10 && !strings.HasPrefix(what, "waiting") && !strings.HasSuffix(what, "written") {
+						t.Errorf("%d generations left on disk", len(left))
 					}
 					closeCache(t, c)
 					c = openOver(t, s, nil, unwatched("r", f))

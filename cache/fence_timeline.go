@@ -188,15 +188,6 @@ func (c *core) changedBy(f *flight) time.Duration {
 // marks, and the timeline. That is written soon after it changed. What it lacks
 // counts as having come at the start.
 
-// A markKeeper is a Store that has the marks of keys also without their entries.
-type markKeeper interface {
-	// Marks calls yield for the marks of a registry, until it returns false.
-	Marks(registryName string, yield func(name string, mark registry.Generation) bool) error
-	// KeepMarks keeps a registry's marks above a position, although they cover
-	// no entry.
-	KeepMarks(registryName string, above registry.Position)
-}
-
 // mostMarks is how many marks of one registry are read at the start.
 const mostMarks = 16384
 
@@ -227,12 +218,11 @@ func (d *disk) restoreTimelines() {
 }
 
 func (d *disk) restoreMarks(u *upstream) {
-	keeper, ok := d.store.(markKeeper)
-	if !ok || d.store.Directory() == 0 {
+	if d.store.Directory() == 0 {
 		return
 	}
 	read := 0
-	err := keeper.Marks(u.Name, func(name string, mark registry.Generation) bool {
+	err := d.store.Marks(u.Name, func(name string, mark registry.Generation) bool {
 		d.order.Lock()
 		defer d.order.Unlock()
 		for m := registry.ModeSoft; m <= registry.ModeHard; m++ {
@@ -268,13 +258,11 @@ func (d *disk) keepTimeline(u *upstream, kept map[string]keptTimeline) error {
 	if !t.needed && !u.can.Replica {
 		return nil
 	}
-	if keeper, ok := d.store.(markKeeper); ok {
-		above := t.asOf(u.horizon(m.cache), upTo)
-		if u.can.Replica && t.copy.stamp != 0 {
-			above = t.copy.asOf
-		}
-		keeper.KeepMarks(u.Name, above)
+	above := t.asOf(u.horizon(m.cache), upTo)
+	if u.can.Replica && t.copy.stamp != 0 {
+		above = t.copy.asOf
 	}
+	d.store.KeepMarks(u.Name, above)
 	now := keptTimeline{t.changes, skew.Round(time.Second)}
 	if last, ok := kept[u.Name]; ok && last == now {
 		return nil

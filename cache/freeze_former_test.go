@@ -116,3 +116,22 @@ func TestTheHistoryHearsOfARecordThatOnlyTheDiskHas(t *testing.T) {
 		})
 	}
 }
+
+func TestTheSweepLeavesARecordUntilTheHistoryHasReadIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, f := used(t)
+		var h endingLog
+		c := openOver(t, s, h.listen, unwatched("r", f))
+		defer closeCache(t, c)
+		time.Sleep(time.Minute) // the store's first review is over
+		release := s.stop("get")
+		go c.Invalidate(context.Background(), &registry.Invalidation{Mode: registry.ModeHard, Selectors: []registry.Selector{{Key: registry.Key{Name: "n50"}}}, Automatic: true})
+		if _, erase := s.verdict(t, "r", "n50"); erase {
+			t.Error("it is erased before the history has read it")
+		}
+		release()
+		if _, erase := s.verdict(t, "r", "n50"); !erase {
+			t.Error("it stays after the history has read it")
+		}
+	})
+}

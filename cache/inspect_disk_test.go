@@ -14,9 +14,9 @@ import (
 
 // shelved returns a cache with two registries. Each has the names n00 to n49 on
 // disk, and some of them are in memory, too.
-func shelved(t *testing.T) (*cache.Cache, *mapStore) {
+func shelved(t *testing.T) (*cache.Cache, *testStore) {
 	t.Helper()
-	s := newMapStore()
+	s := newStore(t)
 	list := []cache.Registry{}
 	for _, name := range []string{"r", "s"} {
 		list = append(list, unwatched(name, registrytest.NewFake(name)))

@@ -59,7 +59,7 @@ func TestAWalkLooksAtEachEntryOnceOrTwice(t *testing.T) {
 
 func TestAWalkThroughTheDiskReadsEachEntryAFewTimes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newMapStore()
+		s := newStore(t)
 		const entries, registries = 2000, 20
 		var list []cache.Registry
 		for i := range registries {
@@ -92,7 +92,7 @@ func TestAWalkIsStableWhileEntriesComeAndGo(t *testing.T) {
 				r := unwatched("r", registrytest.NewFake("r"))
 				var c *cache.Cache
 				if disk {
-					c = openOver(t, newMapStore(), nil, r)
+					c = openOver(t, newStore(t), nil, r)
 					defer closeCache(t, c)
 				} else {
 					c = open(t, nil, r)

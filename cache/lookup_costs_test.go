@@ -27,7 +27,7 @@ func TestEachPathOfALookupKeepsToItsCosts(t *testing.T) {
 	}
 	synctest.Test(t, func(t *testing.T) {
 		const names = 200
-		source, store := madeSource{}, newMapStore()
+		source, store := madeSource{}, newStore(t)
 		queries := make([]*registry.Query, names)
 		for i := range queries {
 			queries[i] = query(fmt.Sprint("web", i))

@@ -14,10 +14,10 @@ import (
 // evictedBetween returns a function that waits, evicts everything, and then reports whether a lookup
 // finds web, which has just vanished.
 func evictedBetween(t *testing.T) (*registrytest.Fake, func(pause time.Duration) (found bool)) {
-	f, store := registrytest.NewFake("r"), newMapStore()
+	f, store := registrytest.NewFake("r"), newStore(t)
 	f.Caps = registry.Capabilities{}
 	f.Put("web", instance("a"))
-	c := open(t, func(o *cache.Options) { o.Store, o.Journal = store, store }, unwatched("r", f))
+	c := open(t, store.attach, unwatched("r", f))
 	wantAnswer(t, c, query("web"), "a")
 	time.Sleep(2 * time.Minute)
 	f.Vanish("web")

@@ -29,18 +29,6 @@ const (
 	writeHangs = 2 * time.Second
 )
 
-// A sharer is a [Store] whose limit also covers the files of bodies.
-type sharer interface {
-	ShareWith(used func() int64)
-	Room() int64
-}
-
-// A fileSystemStore is a [Store] that knows the file system on which the files of bodies lie.
-type fileSystemStore interface {
-	BlockSize() int64
-	SpareInodes() int64
-}
-
 // newBodies returns the store of bodies. It keeps files only beside entries on disk.
 func newBodies(o *Options, d *disk, lost func(key registry.Key, id string)) *bodies.Store {
 	with := bodies.Options{Lost: lost, Logger: o.Logger, Memory: bodiesMemory + int64(o.Memory)/4, Cached: int64(o.Memory)}
@@ -52,20 +40,10 @@ func newBodies(o *Options, d *disk, lost func(key registry.Key, id string)) *bod
 		needed, _ := d.needsBody(key, id)
 		return needed
 	}
-	if s, ok := o.Store.(fileSystemStore); ok {
-		with.Block, with.Inodes = s.BlockSize(), s.SpareInodes
-	}
-	shared, shares := o.Store.(sharer)
-	if shares {
-		with.Room = shared.Room
-	}
-	if s, ok := o.Store.(interface{ Keep() int64 }); ok {
-		with.Keep = s.Keep
-	}
+	with.Block, with.Inodes = d.store.BlockSize(), d.store.SpareInodes
+	with.Room, with.Keep = d.store.Room, d.store.Keep
 	store := bodies.New(with)
-	if shares {
-		shared.ShareWith(func() int64 { return store.Stats().Bytes })
-	}
+	d.store.ShareWith(func() int64 { return store.Stats().Bytes })
 	return store
 }
 
@@ -217,8 +195,8 @@ func (d *disk) writeBatch(b *batch) error {
 	orphans := replaced
 	if err != nil {
 		orphans = added
-	} else if s, ok := d.store.(interface{ StartSync() }); ok && len(replaced) > 0 && d.bodies.RoomFor(eviction.Orphaned, time.Time{}) < batchBytes {
-		s.StartSync() // the next batch evicts these files, and a kill must not bring back their records
+	} else if len(replaced) > 0 && d.bodies.RoomFor(eviction.Orphaned, time.Time{}) < batchBytes {
+		d.store.StartSync() // the next batch evicts these files, and a kill must not bring back their records
 	}
 	for _, id := range orphans {
 		d.bodies.Orphan(id)
@@ -239,7 +217,7 @@ func (d *disk) storedFile(key registry.Key) string {
 	if u := d.ups.Load().byName[key.Registry]; u == nil || u.mirror == nil || d.bodies.Dir == "" {
 		return ""
 	}
-	if s, ok := d.store.(filteredStore); ok && s.Lacks(key) {
+	if d.store.Lacks(key) {
 		return ""
 	}
 	s, _ := d.store.Get(key) // the sweep finds what an error hides
@@ -447,22 +425,10 @@ func (l *httpLookup) serveHead(now time.Duration, f *found) bool {
 	return true
 }
 
-// A seekingStore is a [Store] that can tell the names of its entries without reading them.
-type seekingStore interface {
-	FirstName(from registry.Key) (string, error)
-}
-
 // spellingsOf returns each [mirror.Spelling] that the disk has of a URL, or nil if the disk has not
 // answered by the given cache time. withSelections adds each [mirror.UpToSelection]. d may be nil.
 func (d *disk) spellingsOf(ctx context.Context, u *upstream, url string, withSelections bool, until time.Duration) []string {
-	if d == nil {
-		return nil
-	}
-	store, seeks := d.store.(seekingStore)
-	if !seeks || d.store.Directory() == 0 {
-		return nil
-	}
-	if s, ok := store.(interface{ LacksPrefix(registry.Key) bool }); ok && s.LacksPrefix(registry.Key{Registry: u.Name, Name: url}) {
+	if d == nil || d.store.Directory() == 0 || d.store.LacksPrefix(registry.Key{Registry: u.Name, Name: url}) {
 		return nil
 	}
 	var spellings []string
@@ -474,9 +440,9 @@ func (d *disk) spellingsOf(ctx context.Context, u *upstream, url string, withSel
 		d.readers.Go(func() {
 			defer d.seeks.Add(-1)
 			defer close(done)
-			spellings = d.seekSpellings(store, registry.Key{Registry: u.Name, Name: url})
+			spellings = d.seekSpellings(registry.Key{Registry: u.Name, Name: url})
 			if withSelections {
-				spellings = append(spellings, d.seekSelections(store, u.Name, spellings)...)
+				spellings = append(spellings, d.seekSelections(u.Name, spellings)...)
 			}
 		})
 	}
@@ -488,9 +454,9 @@ func (d *disk) spellingsOf(ctx context.Context, u *upstream, url string, withSel
 }
 
 // seekSpellings jumps over the digests, of which a URL has one for each tenant.
-func (d *disk) seekSpellings(store seekingStore, url registry.Key) (spellings []string) {
+func (d *disk) seekSpellings(url registry.Key) (spellings []string) {
 	for from := url; len(spellings) < maxShown; {
-		name, err := store.FirstName(from)
+		name, err := d.store.FirstName(from)
 		if err != nil {
 			d.warn("entries not read from disk", err)
 		}
@@ -508,10 +474,10 @@ func (d *disk) seekSpellings(store seekingStore, url registry.Key) (spellings []
 // maxSelections bounds the work for one withdrawal, because clients can invent languages.
 const maxSelections = 256
 
-func (d *disk) seekSelections(store seekingStore, registryName string, spellings []string) (list []string) {
+func (d *disk) seekSelections(registryName string, spellings []string) (list []string) {
 	for _, spelling := range spellings {
 		for from := string(mirror.AppendSelection([]byte(spelling), mirror.Selection{})); len(list) < maxSelections; {
-			name, err := store.FirstName(registry.Key{Registry: registryName, Name: from})
+			name, err := d.store.FirstName(registry.Key{Registry: registryName, Name: from})
 			if err != nil {
 				d.warn("entries not read from disk", err)
 			}

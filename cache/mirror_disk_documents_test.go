@@ -15,18 +15,18 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// A filingCache has a mirror whose responses are fresh for a day, and long enough for a file.
+// A filingCache has a mirror whose responses are fresh for two hours, and long enough for a file.
 type filingCache struct {
 	*cache.Cache
 	t      *testing.T
-	store  *judgedStore
+	store  *testStore
 	origin *httpOrigin
 	body   string
 }
 
 func withFiles(t *testing.T, test func(*testing.T, *filingCache)) {
 	synctest.Test(t, func(t *testing.T) {
-		c := &filingCache{t: t, store: &judgedStore{mapStore: newMapStore()}, origin: newOrigin(24 * time.Hour), body: strings.Repeat("a", 300_000)}
+		c := &filingCache{t: t, store: newStore(t), origin: newOrigin(2 * time.Hour), body: strings.Repeat("a", 300_000)}
 		c.origin.has(c.body)
 		c.Cache = openOver(t, c.store, func(o *cache.Options) { o.Memory, o.BodyDir = 1<<20, t.TempDir() }, mirrorOf(c.origin))
 		defer closeCache(t, c.Cache)

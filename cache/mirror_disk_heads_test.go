@@ -82,7 +82,7 @@ func TestAHeadGivesWayToWhatHasHappenedSince(t *testing.T) {
 		"a purge of the key": {purge(registry.ModeHard, ofPage), "nothing"},
 		"a soft purge":       {purge(registry.ModeSoft, ofPage), "stale"},
 		"a purge of all":     {purge(registry.ModeHard, registry.Selector{All: true}), "nothing"},
-		"the end of the TTL": {func(*filingCache) { time.Sleep(25 * time.Hour) }, "stale"},
+		"the end of the TTL": {func(*filingCache) { time.Sleep(121 * time.Minute) }, "stale"},
 		"a new directory":    {func(c *filingCache) { c.store.renew(2) }, "nothing"},
 		"a lost file": {func(c *filingCache) {
 			os.Remove(c.fileOf(page))

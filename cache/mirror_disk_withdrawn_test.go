@@ -32,7 +32,7 @@ func TestAWithdrawnRecordLeavesASlowDisk(t *testing.T) {
 		} {
 			t.Run(when+"/"+name, func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
-					s, source, during := newMapStore(), new(scripted).gives("old", registry.NoWishes), func() {}
+					s, source, during := newStore(t), new(scripted).gives("old", registry.NoWishes), func() {}
 					node := openOver(t, s, nil, unwatched("r", registry.SourceFunc(func(ctx context.Context, name string, have *registry.Record) (*registry.Record, error) {
 						during()
 						return source.Lookup(ctx, name, have)
@@ -93,7 +93,7 @@ func TestARecordThatIsBackStaysOnDisk(t *testing.T) {
 
 func TestARecordLeavesTheDiskIfAWatchSeesTheDeletionOfItsEvictedName(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, f := newMapStore(), tagged()
+		s, f := newStore(t), tagged()
 		c := openOver(t, s, nil, watched("r", f))
 		if a, err := asked(c, "web"); err != nil {
 			t.Fatal(describe(a, err))
@@ -112,10 +112,10 @@ func TestARecordLeavesTheDiskIfAWatchSeesTheDeletionOfItsEvictedName(t *testing.
 }
 
 // A fullStore refuses to put entries, and does all else.
-type fullStore struct{ *mapStore }
+type fullStore struct{ *testStore }
 
 func (s fullStore) Write(directory uint32, put []*registry.Stored, confirm []registry.Confirmed, del []registry.Key) error {
-	if err := s.mapStore.Write(directory, nil, confirm, del); err != nil || len(put) == 0 {
+	if err := s.testStore.Write(directory, nil, confirm, del); err != nil || len(put) == 0 {
 		return err
 	}
 	return syscall.ENOSPC
@@ -123,7 +123,7 @@ func (s fullStore) Write(directory uint32, put []*registry.Stored, confirm []reg
 
 func TestAFullDiskKeepsOldCopiesButNoneThatTheOriginHasRefusedSince(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, o := newMapStore(), newOrigin(0)
+		s, o := newStore(t), newOrigin(0)
 		c := openOver(t, s, nil, mirrorOf(o))
 		response(t.Context(), c, request(personal))
 		closeCache(t, c)

@@ -28,7 +28,7 @@ func TestWhatAResponseIsGoodForAfterAChangeOfTheConfiguration(t *testing.T) {
 		for _, how := range []string{"reload", "restart", "reload and restart"} {
 			t.Run(tc.what+"/"+how, func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
-					s, o := newMapStore(), newOrigin(time.Hour)
+					s, o := newStore(t), newOrigin(time.Hour)
 					r := mirrorOf(o)
 					c := openOver(t, s, nil, r)
 					defer func() { c.Close() }()
@@ -55,7 +55,7 @@ func TestWhatAResponseIsGoodForAfterAChangeOfTheConfiguration(t *testing.T) {
 
 func TestConfirmationsWithoutATTLStayOffTheDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, o := newMapStore(), newOrigin(0)
+		s, o := newStore(t), newOrigin(0)
 		c := openOver(t, s, nil, mirrorOf(o))
 		defer func() { c.Close() }()
 		for range 200 {
@@ -78,7 +78,7 @@ func TestConfirmationsWithoutATTLStayOffTheDisk(t *testing.T) {
 
 func TestAMarkerEndsTheCopyInMemoryAndOnDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, o := newMapStore(), newOrigin(0)
+		s, o := newStore(t), newOrigin(0)
 		c := openOver(t, s, nil, mirrorOf(o))
 		defer func() { c.Close() }()
 		mustGet(t, c, page, "one")
@@ -195,7 +195,7 @@ func TestALeafGetsAMirrorOnlyAsAWholeAndNothingPersonal(t *testing.T) {
 
 func TestAResponseOnDiskIsListedAsALookupGetsIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, o := newMapStore(), newOrigin(time.Hour)
+		s, o := newStore(t), newOrigin(time.Hour)
 		c := openOver(t, s, nil, mirrorOf(o))
 		mustGet(t, c, page, "one")
 		closeCache(t, c)
@@ -213,7 +213,7 @@ func TestAResponseOnDiskIsListedAsALookupGetsIt(t *testing.T) {
 
 func TestAResponseFromDiskIsFreshOnlyOnceItsFeedIsAlive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, o := newMapStore(), newOrigin(time.Hour)
+		s, o := newStore(t), newOrigin(time.Hour)
 		c := openOver(t, s, nil, mirrorOf(o))
 		mustGet(t, c, page, "one")
 		closeCache(t, c)
@@ -233,7 +233,7 @@ func TestAResponseFromDiskIsFreshOnlyOnceItsFeedIsAlive(t *testing.T) {
 
 func TestAResponseThatIsEvictedDuringItsFetchStillOutlastsTheOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, o := newMapStore(), newOrigin(time.Second)
+		s, o := newStore(t), newOrigin(time.Second)
 		c := openOver(t, s, nil, mirrorOf(o))
 		defer c.Close()
 		mustGet(t, c, page, "one")

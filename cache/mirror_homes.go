@@ -98,10 +98,8 @@ func newHomes(ms *mirrors) *homes {
 	h.intake.pace = rate.NewLimiter(intakeRate, intakeBurst)
 	h.intake.small, h.intake.large = make(chan struct{}, smallAtOnce), make(chan struct{}, largeAtOnce)
 	ms.disk.homes, ms.bodies.Judge = h, h.judge
-	if s, ok := ms.disk.store.(yieldingStore); ok {
-		h.size = s.MaxBytes()
-		s.EvictInTurn(h.yieldingEntries)
-	}
+	h.size = ms.disk.store.MaxBytes()
+	ms.disk.store.EvictInTurn(h.yieldingEntries)
 	return h
 }
 

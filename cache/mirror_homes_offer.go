@@ -292,12 +292,6 @@ func (h *homes) heed(p *homePlan, l *offerLane, o offering, reply placement.Repl
 // Package eviction says what leaves a full disk first. This file gives it the facts of the cluster: which copies
 // another member has, and which responses are read elsewhere.
 
-// A yieldingStore is a [Store] that tells its size, and can evict some entries before others.
-type yieldingStore interface {
-	MaxBytes() uint64
-	EvictInTurn(groups func() []func(registry.Key) bool)
-}
-
 // roleAmong returns the role of this member's copy if one of its homes that fits a condition has the response.
 func roleAmong(homes []duty.Worker, has func(duty.Worker) bool) eviction.Role {
 	own := slices.IndexFunc(homes, func(m duty.Worker) bool { return m.Self })

@@ -110,10 +110,10 @@ func TestAnImplicitPurgeReachesAMemberThatWasAwayAndHasOtherSettings(t *testing.
 			synctest.Test(t, func(t *testing.T) {
 				before := &refusingOrigin{httpOrigin: newOrigin(0), options: mirror.Options{Vary: []string{"Accept", "X-Zone"}}, refused: "nothing"}
 				after := &refusingOrigin{httpOrigin: newOrigin(0), options: mirror.Options{Vary: []string{"Accept"}}, refused: row.refused}
-				holder := openOver(t, newMapStore(), nil, before.mirror())
+				holder := openOver(t, newStore(t), nil, before.mirror())
 				defer closeCache(t, holder)
 				cluster := &pausingCluster{recordingCluster: recordingCluster{synced: true}, peer: holder}
-				disk, joined := newMapStore(), func(o *cache.Options) { o.Cluster = cluster }
+				disk, joined := newStore(t), func(o *cache.Options) { o.Cluster = cluster }
 				witness := openOver(t, disk, joined, after.mirror())
 				defer func() { closeCache(t, witness) }()
 				before.get(t.Context(), holder, "/page", json)
@@ -155,7 +155,7 @@ func TestAnImplicitPurgeForATenantOutlastsACrashWithoutItsSecrets(t *testing.T) 
 		blue, green := mirror.Field{Name: "X-Tenant", Value: "blue"}, mirror.Field{Name: "X-Tenant", Value: "green"}
 		before := &refusingOrigin{httpOrigin: newOrigin(0), options: mirror.Options{Vary: []string{"Accept"}}, refused: "nothing"}
 		after := &refusingOrigin{httpOrigin: newOrigin(0), options: before.options, refused: "page"}
-		holder := openOver(t, newMapStore(), nil, before.mirror())
+		holder := openOver(t, newStore(t), nil, before.mirror())
 		defer closeCache(t, holder)
 		before.get(t.Context(), holder, "/page", json, blue)
 		before.get(t.Context(), holder, "/page", json, green)
@@ -164,7 +164,7 @@ func TestAnImplicitPurgeForATenantOutlastsACrashWithoutItsSecrets(t *testing.T) 
 
 		cluster := &pausingCluster{recordingCluster: recordingCluster{synced: true}, peer: holder}
 		cluster.away.Store(true)
-		disk, joined := newMapStore(), func(o *cache.Options) { o.Cluster = cluster }
+		disk, joined := newStore(t), func(o *cache.Options) { o.Cluster = cluster }
 		witness := openOver(t, disk, joined, after.mirror())
 		after.get(t.Context(), witness, "/page", json, blue)
 		after.get(t.Context(), witness, "/page?access_token=sesame", json)
@@ -175,7 +175,7 @@ func TestAnImplicitPurgeForATenantOutlastsACrashWithoutItsSecrets(t *testing.T) 
 		}
 		closeCache(t, witness)
 
-		crashed := newMapStore()
+		crashed := newStore(t)
 		if err := crashed.SetIdentity("/withdrawals", kept); err != nil {
 			t.Fatal(err)
 		}
@@ -198,7 +198,7 @@ func TestManyImplicitPurgesReachTheDiskAndAReturningMemberWithinASecond(t *testi
 		holder := open(t, nil, before.mirror())
 		cluster := &pausingCluster{recordingCluster: recordingCluster{synced: true}, peer: holder}
 		cluster.frozen.Store(true)
-		disk, joined := newMapStore(), func(o *cache.Options) { o.Cluster = cluster }
+		disk, joined := newStore(t), func(o *cache.Options) { o.Cluster = cluster }
 		witness := openOver(t, disk, joined, after.mirror())
 		for i := range count {
 			after.get(t.Context(), witness, fmt.Sprint("/page/", i), json)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
+	"github.com/edgecache/edgecache/cache/internal/scratch"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -267,6 +268,28 @@ type Store interface {
 	// Scan calls yield for the stored entries of a registry whose names are
 	// above after, in byte order, until yield returns false.
 	Scan(registryName, after string, yield func(*registry.Stored) bool) error
+	// FirstName returns the least name in a registry that is not below
+	// from.Name, or "". It reads no entry.
+	FirstName(from registry.Key) (string, error)
+	// Lacks reports whether the store surely has no entry of a key. It never
+	// waits for the disk, and false says nothing.
+	Lacks(k registry.Key) bool
+	// LacksPrefix is Lacks for all names that begin with k.Name.
+	LacksPrefix(k registry.Key) bool
+	// BatchBytes returns how large a batch of Write should be at most.
+	BatchBytes() uint64
+	// StartSync begins to make all that was written durable, and does not wait.
+	StartSync()
+	// Erase removes the bytes of deleted entries from the files.
+	Erase(ctx context.Context) error
+
+	// Marks calls yield for the marks of a registry, also those that cover no
+	// entry, until yield returns false.
+	Marks(registryName string, yield func(name string, mark registry.Generation) bool) error
+	// KeepMarks keeps a registry's marks above a position, although they cover
+	// no entry.
+	KeepMarks(registryName string, above registry.Position)
+
 	// Directory returns the number of the directory in use, which is 1 or more,
 	// or 0 if there is none. What was written to a directory with another
 	// number is lost.
@@ -279,6 +302,40 @@ type Store interface {
 	// time that it had noted before the restart. So no entry is younger after a
 	// restart than before.
 	Now() int64
+
+	// MaxBytes returns the limit that entries and the files of bodies share.
+	MaxBytes() uint64
+	// Headroom returns that limit, and whether the store evicts entries that
+	// are not overdue, or is about to.
+	Headroom() (limit uint64, tight bool)
+	// JudgeBy makes the store ask before it deletes an entry, and about all
+	// entries soon. The answer is the entry's new Expires, and whether it must
+	// be erased. Other entries stay until their space is needed.
+	JudgeBy(judge func(e *registry.Stored) (due int64, erase bool))
+	// EvictInTurn names the groups of entries that an eviction takes, in order,
+	// after those that are overdue.
+	EvictInTurn(groups func() []func(registry.Key) bool)
+	// Regained returns a channel that gets a value when there is room again for
+	// entries that were evicted for lack of free space.
+	Regained() <-chan struct{}
+
+	// ShareWith makes the store count the files of bodies against its limits.
+	// used returns their bytes.
+	ShareWith(used func() int64)
+	// Room returns how many bytes those files may have in all if one is to be
+	// added, and Keep how many if none is.
+	Room() int64
+	Keep() int64
+	// BlockSize returns the unit in which the file system gives them space.
+	BlockSize() int64
+	// SpareInodes returns how many more files there may be. It is negative if
+	// some should go.
+	SpareInodes() int64
+
+	// ScratchBytes returns how large the scratch file may be, or 0 if there can
+	// be none now.
+	ScratchBytes() int64
+	scratch.File
 }
 
 // A Journal keeps invalidations on disk. Only the cache writes to it.

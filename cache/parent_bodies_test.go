@@ -18,7 +18,7 @@ func TestOnlyTheBodiesOfABurstWaitForALeafInFiles(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o, body := newOrigin(time.Hour), strings.Repeat("a", 2_000_000)
 		o.has(body)
-		c := openOver(t, newMapStore(), func(o *cache.Options) { o.Memory, o.BodyDir = 8<<20, t.TempDir() }, mirrorOf(o))
+		c := openOver(t, newStore(t), func(o *cache.Options) { o.Memory, o.BodyDir = 8<<20, t.TempDir() }, mirrorOf(o))
 		defer closeCache(t, c)
 		for round, step := range []struct{ atOnce, files int }{{7, 7}, {9, 7 + 9 + 2}} { // each record on disk has a file, too
 			var waiting []func() ask.Answer

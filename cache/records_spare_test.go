@@ -73,8 +73,8 @@ func TestTheSecondLookupIsCurrentAndBeginsTheWatch(t *testing.T) {
 
 func TestARestartWatchesOnlyTheNamesThatClientsCameBackFor(t *testing.T) {
 	withAndWithoutList(t, func(t *testing.T, f *registrytest.Fake, r cache.Registry) {
-		store := newMapStore()
-		onDisk := func(o *cache.Options) { o.Store, o.Journal = store, store }
+		store := newStore(t)
+		onDisk := store.attach
 		c := open(t, onDisk, r)
 		askedTwice(c, nth(0))
 		for i := 1; i < 10; i++ {

@@ -42,7 +42,7 @@ func (s *varied) Lookup(ctx context.Context, name string, _ *registry.Record) (*
 type life struct {
 	t      *testing.T
 	random *rand.Rand
-	store  *mapStore
+	store  *testStore
 	cache  *cache.Cache
 	r      cache.Registry
 	policy cache.Policy
@@ -80,7 +80,7 @@ func forLives(t *testing.T, check func(*life)) {
 		t.Run(name, func(t *testing.T) {
 			for i := range uint64(25) {
 				synctest.Test(t, func(t *testing.T) {
-					l := &life{t: t, random: rand.New(rand.NewPCG(seed, i)), store: newMapStore(), fake: registrytest.NewFake("r"),
+					l := &life{t: t, random: rand.New(rand.NewPCG(seed, i)), store: newStore(t), fake: registrytest.NewFake("r"),
 						origin: newOrigin(0), varied: &varied{wishes: registry.NoWishes}, policy: cache.Defaults().Policy}
 					l.r = unwatched("r", l.fake)
 					setUp(l)

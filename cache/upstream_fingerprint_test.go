@@ -88,7 +88,7 @@ const releasedFingerprint = "8fcdf703b6c74cdd9e72c76a02def115"
 func TestAnEntryOfAFormerShapeIsKeptButNeverConfirmed(t *testing.T) {
 	for _, how := range []string{"reload", "restart", "upgrade"} {
 		synctest.Test(t, func(t *testing.T) {
-			s, green := newMapStore(), asking("green-{name}", down)
+			s, green := newStore(t), asking("green-{name}", down)
 			c := openOver(t, s, nil, asking("blue-{name}", oneETag))
 			c.Lookup(t.Context(), query("web"))
 			if how != "reload" {
@@ -122,7 +122,7 @@ func TestAnEntryOfAFormerShapeIsKeptButNeverConfirmed(t *testing.T) {
 
 func TestTheReleaseAndThisVersionReadEachOthersLists(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f, s := tagged(), newMapStore()
+		f, s := tagged(), newStore(t)
 		start := func(ask string) *cache.Cache {
 			r := asking(ask, f)
 			r.WarmWatched = true
@@ -233,7 +233,7 @@ func TestClientsHearNoNameThatOnlyAnotherRegistryOfTheSameNameHas(t *testing.T) 
 
 func TestTheDiskOfAnEarlierVersionKnowsARegistryByItsFormerShape(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		source, s := closing("r"), newMapStore()
+		source, s := closing("r"), newStore(t)
 		r := unwatched("r", source.Fake)
 		r.Source, r.Shape = source, "former"
 		c := openOver(t, s, nil, r)

@@ -361,26 +361,18 @@ func (l *ledger) inherit(old *ledger) {
 // on their way to the disk, where an outage finds them.
 const warmFill = 0.9
 
-// A boundedStore is a [Store] that evicts entries near its limit.
-type boundedStore interface {
-	Headroom() (limit uint64, tight bool)
-}
-
 // hasRoom reports whether a record of this size may be added although nobody asks for it.
 func (m *memory) hasRoom(size uint32) bool {
 	x := &m.extras
 	return float64(x.records.Load()+int64(size)) < warmFill*float64(x.recordShare.Load()-x.ceded.Load())
 }
 
-// headroom is that of a [boundedStore]. d may be nil.
+// headroom is [Store.Headroom]. d may be nil.
 func (d *disk) headroom() (limit uint64, tight bool) {
 	if d == nil || d.store.Directory() == 0 {
 		return 0, true
 	}
-	if s, ok := d.store.(boundedStore); ok {
-		return s.Headroom()
-	}
-	return 0, false
+	return d.store.Headroom()
 }
 
 // shed takes a spare copy out of a memory that is short, if the disk has it.

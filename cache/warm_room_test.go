@@ -53,7 +53,7 @@ func (p *nearParent) Ask(ctx context.Context, q ask.Question) (ask.Answer, error
 	return a, nil
 }
 
-type tightStore struct{ *mapStore }
+type tightStore struct{ *testStore }
 
 func (tightStore) Headroom() (uint64, bool) { return 1 << 20, true }
 
@@ -78,7 +78,7 @@ func smallLeaf(t *testing.T, store cache.Store, journal cache.Journal) (*cache.C
 
 func TestASmallLeafKeepsOnDiskWhatMemoryHasNoRoomFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newMapStore()
+		store := newStore(t)
 		leaf, p := smallLeaf(t, store, store)
 		if _, degraded := leaf.Ready(); !strings.Contains(fmt.Sprint(degraded), "only the disk has them") {
 			t.Errorf("degraded: %q", degraded)
@@ -102,7 +102,7 @@ func TestASmallLeafKeepsOnDiskWhatMemoryHasNoRoomFor(t *testing.T) {
 
 func TestALeafWithASmallStoreSaysSoAndDoesNotFetchAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newMapStore()
+		store := newStore(t)
 		leaf, p := smallLeaf(t, tightStore{store}, store)
 		time.Sleep(10 * time.Minute)
 		if _, degraded := leaf.Ready(); !strings.Contains(fmt.Sprint(degraded), "store.max_bytes") || p.records.Load() != keptNames {
@@ -120,11 +120,11 @@ func TestAPeersCopyReplacesAnEvictedOneOnlyIfItIsNewer(t *testing.T) {
 		{age: 0, want: "peer"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			f, store := registrytest.NewFake("r"), newMapStore()
+			f, store := registrytest.NewFake("r"), newStore(t)
 			f.Put("web", instance("own"))
 			r := unwatched("r", f)
 			r.WarmUpTo = 10
-			c := open(t, func(o *cache.Options) { o.Store, o.Journal = store, store }, r)
+			c := open(t, store.attach, r)
 			time.Sleep(5 * time.Second)
 			synctest.Wait()
 			cache.Squeeze(c)

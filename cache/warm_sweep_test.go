@@ -187,8 +187,8 @@ func TestOnlyAChangeOfItsOwnHasASpareCopyFetchedBeyondTheBudget(t *testing.T) {
 func TestSpareCopiesBeyondMemoryStayOnDiskAndOutlastARestart(t *testing.T) {
 	eachWayToFollow(t, func(t *testing.T, can registry.Capabilities) {
 		const names = 100
-		store, before, after := newMapStore(), strings.Repeat("a", 20<<10), strings.Repeat("b", 20<<10)
-		small := func(o *cache.Options) { o.Memory, o.Store, o.Journal = 1<<20, store, store }
+		store, before, after := newStore(t), strings.Repeat("a", 20<<10), strings.Repeat("b", 20<<10)
+		small := func(o *cache.Options) { o.Memory = 1 << 20; store.attach(o) }
 		f := fill(manyNames(can, 0, ""))
 		c := open(t, small, spared(f, 2*names))
 		asked(c, "web")
@@ -214,9 +214,9 @@ func TestSpareCopiesBeyondMemoryStayOnDiskAndOutlastARestart(t *testing.T) {
 func TestAWarmNameKeepsItsWatchWhenOnlyTheDiskHasIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const names = 100
-		store, after := newMapStore(), strings.Repeat("b", 20<<10)
+		store, after := newStore(t), strings.Repeat("b", 20<<10)
 		f := manyNames(watchesEach, names, strings.Repeat("a", 20<<10))
-		c := open(t, func(o *cache.Options) { o.Memory, o.Store, o.Journal = 1<<20, store, store }, warmed(f))
+		c := open(t, func(o *cache.Options) { o.Memory = 1 << 20; store.attach(o) }, warmed(f))
 		time.Sleep(2 * time.Minute)
 		putNames(f, names, after)
 		time.Sleep(time.Second)
@@ -268,8 +268,8 @@ func TestMembersShareOneBudgetAndGiveANewMemberTheirCopies(t *testing.T) {
 
 func TestAListFromDiskHasOneSpellingOfEachName(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newMapStore()
-		onDisk := func(o *cache.Options) { o.Store, o.Journal = store, store }
+		store := newStore(t)
+		onDisk := store.attach
 		f := manyNames(registry.Capabilities{List: true, FoldCase: true}, 0, "")
 		f.Put("Billing", instance("a"))
 		c := open(t, onDisk, spared(f, 10))
@@ -370,8 +370,8 @@ func TestADeletedNameDoesNotComeBackFromTheDisk(t *testing.T) {
 	} {
 		t.Run(how, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				store, id := newMapStore(), strings.Repeat("a", 20<<10)
-				small := func(o *cache.Options) { o.Memory, o.Store, o.Journal = 1<<20, store, store }
+				store, id := newStore(t), strings.Repeat("a", 20<<10)
+				small := func(o *cache.Options) { o.Memory = 1 << 20; store.attach(o) }
 				f := fill(manyNames(onlyLists, names, id))
 				c := open(t, small, spared(f, 2*names))
 				time.Sleep(10 * time.Second)
@@ -392,8 +392,8 @@ func TestADeletedNameDoesNotComeBackFromTheDisk(t *testing.T) {
 func TestACopyOnDiskEndsWithItsPlaceInTheListAlsoAcrossARestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const names = 100
-		store, id := newMapStore(), strings.Repeat("a", 20<<10)
-		small := func(o *cache.Options) { o.Memory, o.Store, o.Journal = 1<<20, store, store }
+		store, id := newStore(t), strings.Repeat("a", 20<<10)
+		small := func(o *cache.Options) { o.Memory = 1 << 20; store.attach(o) }
 		f := fill(manyNames(watchesEach, names, id))
 		c := open(t, small, spared(f, 2*names))
 		time.Sleep(10 * time.Second)
@@ -416,8 +416,8 @@ func TestACopyOnDiskEndsWithItsPlaceInTheListAlsoAcrossARestart(t *testing.T) {
 
 func TestAPeersWordOfADeletionReachesAnEntryThatOnlyTheDiskHas(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, f := newMapStore(), manyNames(onlyLists, 2, "a")
-		onDisk := func(o *cache.Options) { o.Store, o.Journal = store, store }
+		store, f := newStore(t), manyNames(onlyLists, 2, "a")
+		onDisk := store.attach
 		c := open(t, onDisk, unwatched("r", f))
 		asked(c, nth(0))
 		asked(c, nth(1))

@@ -12,19 +12,17 @@ import (
 )
 
 // count returns how often a key was put, confirmed and deleted.
-func (s *mapStore) count(name string) (puts, confirms, deletes int) {
+func (s *testStore) count(name string) (puts, confirms, deletes int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	k := registry.Key{Registry: "r", Name: name}
 	return s.puts[k], s.confirms[k], s.deletes[k]
 }
 
-// names returns the stored names of registry r.
-func (s *mapStore) names() string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+// names returns the stored names of all registries.
+func (s *testStore) names() string {
 	var names []string
-	for k := range s.kept {
+	for _, k := range s.keys() {
 		names = append(names, k.Name)
 	}
 	slices.Sort(names)
@@ -32,7 +30,7 @@ func (s *mapStore) names() string {
 }
 
 // called returns how many calls of a kind have begun.
-func (s *mapStore) called(what string) int {
+func (s *testStore) called(what string) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.calls[what]
@@ -40,17 +38,17 @@ func (s *mapStore) called(what string) int {
 
 // stop makes calls of a kind wait before they do anything, until release is
 // called.
-func (s *mapStore) stop(what string) (release func()) { return s.stopAt(what, false) }
+func (s *testStore) stop(what string) (release func()) { return s.stopAt(what, false) }
 
 // stopDone makes them wait after they have done their work, but before they
 // return.
-func (s *mapStore) stopDone(what string) (release func()) { return s.stopAt(what, true) }
+func (s *testStore) stopDone(what string) (release func()) { return s.stopAt(what, true) }
 
-func (s *mapStore) stopAt(what string, done bool) (release func()) {
+func (s *testStore) stopAt(what string, done bool) (release func()) {
 	gate := make(chan struct{})
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.hold = func(w string, _ registry.Key, do func()) {
+	s.hold = func(w string, do func()) {
 		if w == what && !done {
 			<-gate
 		}
@@ -68,7 +66,7 @@ func (s *mapStore) stopAt(what string, done bool) (release func()) {
 }
 
 // breakDown makes calls of a kind fail with err. With nil they work again.
-func (s *mapStore) breakDown(what string, err error) {
+func (s *testStore) breakDown(what string, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.fail = func(w string) error {
@@ -79,18 +77,18 @@ func (s *mapStore) breakDown(what string, err error) {
 	}
 }
 
-// A steppedStore stops each call of a mapStore twice, before it does its work
+// A steppedStore stops each call of a testStore twice, before it does its work
 // and before it returns. The test decides which call goes on.
 type steppedStore struct {
-	*mapStore
+	*testStore
 	mu   sync.Mutex // protects the fields below
 	held []chan struct{}
 	free bool // calls no longer stop
 }
 
-func newSteppedStore() *steppedStore {
-	s := &steppedStore{mapStore: newMapStore()}
-	s.hold = func(_ string, _ registry.Key, do func()) {
+func newSteppedStore(t testing.TB) *steppedStore {
+	s := &steppedStore{testStore: newStore(t)}
+	s.hold = func(_ string, do func()) {
 		s.wait()
 		do()
 		s.wait()
@@ -144,12 +142,13 @@ func (s *steppedStore) idle() bool {
 func openOver(t testing.TB, s interface {
 	cache.Store
 	cache.Journal
-	Clock() *registry.Clock
+	attach(*cache.Options)
 }, change func(*cache.Options), list ...cache.Registry) *cache.Cache {
 	t.Helper()
 	o := cache.Defaults()
 	o.Jitter = 0
-	o.Store, o.Journal, o.Clock = s, s, s.Clock()
+	s.attach(&o)
+	o.Store, o.Journal = s, s // s may wrap the testStore
 	o.Registries = list
 	if change != nil {
 		change(&o)
