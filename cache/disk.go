@@ -318,9 +318,8 @@ const registriesName = "/registries"
 // entries on disk came from. Revisions of different registries cannot be
 // compared, so it gives each of these a new identitySince.
 //
-// That includes all registries after an upgrade from 08b8249 and on the way
-// back, because that release does not note the whole shape. Their entries stay,
-// and each is fetched in full once.
+// That includes all registries after an upgrade from 0.2, because that release
+// has not stored the whole shape. Their entries stay, and each is fetched in full once.
 func (d *disk) compareIdentities() {
 	directory := d.store.Directory()
 	same := directory != 0

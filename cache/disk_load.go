@@ -276,7 +276,7 @@ func (d *disk) restoreLists() {
 		if err != nil || !ok || !u.can.List || u.merges() {
 			continue
 		}
-		released, at, shape := "", int64(0), u.shape // 08b8249 neither writes nor reads the shape
+		released, at, shape := "", int64(0), u.shape // a list that 0.2 has stored has no shape
 		if n, _ := fmt.Sscanf(head, "%s %d %s", &released, &at, &shape); n < 2 || released != u.released || !u.hasShape(shape) {
 			continue
 		}

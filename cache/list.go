@@ -473,7 +473,7 @@ func (u *upstream) listRevision(s *nameSnapshot) uint32 {
 
 // ListedTags returns the tags that a registry's list of names gives a service, and
 // the index of the last change of that list's tags or revision. ok is false unless the
-// tags are as new as the list, which may have come from the disk or an older peer. The caller
+// tags are as new as the list, which may have come from the disk or a peer without them. The caller
 // must not change them.
 func (c *Cache) ListedTags(key registry.Key) (tags []string, index uint64, ok bool) {
 	if u := c.ups.Load().byName[key.Registry]; u != nil && c.frozen.layerOf(u.Name).find(u, key.Name).record() != nil {

@@ -234,7 +234,7 @@ type Registry struct {
 	FailOnDown  bool            // on_down: fail; a lookup ends here if the registry is down
 	Overrides   Overrides
 
-	// FormerShape is the Shape that an earlier version has for the same options, if that
+	// FormerShape is the Shape that release 0.3 has stored for the same options, if that
 	// differs. Entries on disk count under either.
 	FormerShape string
 

@@ -458,8 +458,7 @@ func (p *parent) prepareSpare(ctx context.Context, u *upstream, q ask.Question, 
 	return func() ask.Answer { return p.answerLeaf(u, q, f) }
 }
 
-// fetchesForLeaf reports whether a leaf has to get more than the copy that this node has. A leaf
-// of 4cdbddcb would ask for an old one again and again.
+// fetchesForLeaf reports whether a leaf has to get more than the copy that this node has.
 func (p *parent) fetchesForLeaf(u *upstream, cp *upkeep.Copy, q ask.Question) bool {
 	switch {
 	case q.Spare && u.heir == nil:

@@ -143,7 +143,7 @@ func (us *upstreams) spellAlike(prefix string, key registry.Key) (string, string
 }
 
 // raiseRespelledLocked raises a prefix again if a registry spells names otherwise: in lower case, or as a
-// mirror does. Each node derives these prefixes itself, so an invalidation travels as older nodes expect it.
+// mirror does. Each node derives these prefixes itself, so an invalidation travels and is stored without them.
 func (f *fence) raiseRespelledLocked(u *upstream, s registry.Selector, m registry.Mode, a *registry.Applied) {
 	var others []string
 	switch {

@@ -458,13 +458,13 @@ type digests struct {
 	// shape covers everything that decides which record a name gets. The
 	// registry cannot confirm an entry that was fetched under another shape.
 	shape string
-	// formerShape is what an earlier version has stored in place of shape. Mostly they are equal.
+	// formerShape is what release 0.3 has stored in place of shape. Mostly they are equal.
 	formerShape string
 	// fingerprint also covers what may differ between nodes of the same shape.
 	// Only nodes with the same fingerprint work for each other.
 	fingerprint string
-	// released is what 08b8249 has in place of both. It lacks `ask` and other
-	// options, so it does not prove that two records have the same shape.
+	// released is what 0.2 has in place of both, and each stored list begins with it. It lacks `ask`
+	// and other options, so it does not prove that two records have the same shape.
 	released string
 }
 

@@ -82,7 +82,7 @@ func TestOnlyANodeThatShapesRecordsAlikeGivesAndTakesCopies(t *testing.T) {
 	}
 }
 
-// releasedFingerprint is what 08b8249 stores for unwatched("r", …).
+// releasedFingerprint is what release 0.2 stores for unwatched("r", …).
 const releasedFingerprint = "8fcdf703b6c74cdd9e72c76a02def115"
 
 func TestAnEntryOfAFormerShapeIsKeptButNeverConfirmed(t *testing.T) {
@@ -137,7 +137,7 @@ func TestTheReleaseAndThisVersionReadEachOthersLists(t *testing.T) {
 		var fingerprint string
 		var at int64
 		if _, err := fmt.Sscanf(head, "%s %d", &fingerprint, &at); err != nil || fingerprint != releasedFingerprint {
-			t.Fatalf("08b8249 cannot read %q: %v", head, err)
+			t.Fatalf("release 0.2 cannot read %q: %v", head, err)
 		}
 		f.SetError(errors.New("down"))
 		c = start("w{name}")
@@ -148,7 +148,7 @@ func TestTheReleaseAndThisVersionReadEachOthersLists(t *testing.T) {
 		s.SetIdentity("/names/r", fmt.Sprintf("%s %d\n%s", fingerprint, at, rest))
 		c = start("")
 		if got, _, err := names(t, c); err != nil || got != "web " {
-			t.Errorf("the list of 08b8249 is %q, %v", got, err)
+			t.Errorf("the list of release 0.2 is %q, %v", got, err)
 		}
 		closeCache(t, c)
 	})

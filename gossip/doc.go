@@ -47,10 +47,10 @@
 //
 // Each epoch that has issued a record costs a mark: about 25 bytes on each new
 // stream, and 150 bytes of memory for each peer. All marks must fit into one frame,
-// which holds about 1.3 million, or 170 000 on older nodes. So the members fold the
-// marks of foldAt ended epochs, while all are connected and none is an older node,
+// which holds about 1.3 million. So the members fold the
+// marks of foldAt ended epochs, while all are connected,
 // and keep the last 16 folds. A fold invalidates nothing on a node that has all its
-// records. Any other node, and each older one, invalidates everything for it. A disk
+// records. Any other node invalidates everything for it. A disk
 // from before the oldest fold makes all members do that once, because they cannot
 // tell its marks from records that they have missed.
 //

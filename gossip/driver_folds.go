@@ -9,7 +9,7 @@ import (
 const foldAt = 256
 
 // A node reads folds only if its Log, its Local and its Follower have these methods
-// beyond their interfaces. Otherwise it behaves like an older node.
+// beyond their interfaces. Otherwise it takes a fold for an invalidation.
 type (
 	foldingLog interface {
 		DropEpochs(list []registry.EpochState) error

@@ -20,8 +20,8 @@ type Body struct {
 
 // WithBody returns a copy of a record that refers to its body. The copy is not sealed.
 //
-// It has the status only beside the reference, and a reason. So 019b8db8 takes it for a marker,
-// and not for a response without content.
+// It has the status only beside the reference, and a reason, because disks and nodes
+// of 0.8 have such records in that form.
 func WithBody(rec *registry.Record, b Body) *registry.Record {
 	meta := maps.Collect(rec.Metadata.All())
 	setContent(meta, bodyKey, fmt.Sprint(Status(rec), " ", b.ID, " ", b.Length))

@@ -8,7 +8,7 @@ import (
 )
 
 // A Command asks another node, or this node's cache, for more than the fetch of a web site's response. Between nodes it travels
-// with the headers of a request, as a line of ttlField, which is no part of a name. d343d4fe ignores that line, and just fetches.
+// with the headers of a request, as a line of ttlField, which is no part of a name.
 type Command struct {
 	Task Task
 	// Size is that of the view which has caused the command, see [MarkSizes]. 0 means none.

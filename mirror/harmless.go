@@ -33,7 +33,7 @@ var harmless = setOf(
 var harmlessPrefixes = []string{"Sec-Ch-Ua", "Sec-Fetch-", "Pacote-", "Discoveryidentity-",
 	"Ot-Tracer-", "Sw8", "Uberctx-", "X-B3-", "X-Datadog-", "X-Instana-", "X-Newrelic-"}
 
-// newlyHarmless are those that 4cdbddcb has in its names, see [Options.Former].
+// newlyHarmless are those that release 0.4 has in the names of its entries, see [Options.Former].
 var newlyHarmless = setOf(
 	// NuGet, aria2, Grafana, and the SDKs of clouds
 	"X-Nuget-Session-Id Want-Digest X-Ms-Date X-Ms-Return-Client-Request-Id X-Ms-Correlation-Request-Id X-Ms-Useragent",

@@ -84,7 +84,7 @@ type Link struct{ URL, Path string }
 // gets the client's credential.
 func (o *Options) Links() (links []Link) {
 	links = slices.Clone(o.ParentLinks)
-	if len(links) == 0 && o.ParentAddress != "" { // a parent of 42eff92a tells them only for a rule with ReplaceLinks
+	if len(links) == 0 && o.ParentAddress != "" { // what a leaf has stored from a parent of 0.5 may lack them
 		links = append(links, Link{URL: o.ParentAddress})
 	}
 	if origin, err := url.Parse(o.Address); err == nil && o.Address != "" {

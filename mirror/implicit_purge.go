@@ -207,7 +207,7 @@ func (o *Options) NamesOf(name, description string) (names []string) {
 }
 
 // WithVariants returns a description that also asks for the copies which the request would get in an
-// outage. A node of 4cdbddcb never asks for those, and would purge them without asking the origin.
+// outage.
 func (n *Negotiation) WithVariants(description string) string {
 	if n.ticket == nil || description == "" {
 		return description

@@ -12,7 +12,7 @@ import (
 )
 
 // A Mark says of a header what its name does not: that a handler has set it, and from what. It travels beside
-// that header as a further line of directiveField, which d343d4fe hashes and relays too:
+// that header as a further line of directiveField, so it is hashed and relayed with the request:
 //
 //	X-Team: red
 //	:wish: set=X-Team:red

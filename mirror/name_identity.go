@@ -19,7 +19,7 @@ import (
 // so a record notes the one that has fetched it, and any other gets that record only in an outage.
 //
 // The port that takes the request decides this, and says so with a mark. A node that does not
-// set the mark, such as one of d343d4fe, has a name for each token, and never asks for a user's.
+// set the mark has a name for each token, and never asks for a user's.
 
 const markIdentity Mark = "identity"
 

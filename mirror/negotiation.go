@@ -14,7 +14,7 @@ import (
 )
 
 // A Negotiation finds the stored responses of a URL that fit one request, for [variant.Select].
-// They may differ from it in Accept and in gzip, in how 4cdbddcb has spelled their names, and for a HEAD in the method. They
+// They may differ from it in Accept and in gzip, in how release 0.4 has spelled their names, and for a HEAD in the method. They
 // never differ in a header that the name has hashed, nor in a credential or the signer of a token.
 type Negotiation struct {
 	name   string
@@ -152,7 +152,7 @@ func (n *Negotiation) SelectedName(rec *registry.Record) string {
 	return n.complete(o, AppendSelection([]byte(Spelling(n.name)), o.Head(rec).Selection))
 }
 
-// FormerName returns the name that 4cdbddcb has for the request.
+// FormerName returns the name under which release 0.4 has stored the response.
 func (n *Negotiation) FormerName() string {
 	if n.ticket == nil {
 		return n.name

@@ -113,9 +113,9 @@ type Options struct {
 	ParentLinks []Link `yaml:"-"`
 	// ParentAddress is, on a leaf, the Address of its parent.
 	ParentAddress string `yaml:"-"`
-	// Former names requests as 4cdbddcb does. That is how the entries that it has stored are found.
+	// Former names requests as release 0.4 does. That is how the entries that it has stored are found.
 	Former bool `yaml:"-"`
-	// PlainSecrets is set on a leaf whose parent knows no [AppendConcealed].
+	// PlainSecrets is set on a leaf whose parent is of 0.8, which knows no [AppendConcealed].
 	PlainSecrets bool `yaml:"-"`
 	// Signer completes the names of requests with a credential. Only a mirror's port has one.
 	Signer *Signer `yaml:"-"`

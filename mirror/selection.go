@@ -100,8 +100,7 @@ func (o *Options) selectionIn(rec *registry.Record) (Selection, bool) {
 }
 
 // setContent sets statusKey or bodyKey in a record's metadata, in place of the other. A record with a
-// selection has them under other keys, and a reason. So 4cdbddcb takes it for a marker, and not for
-// a response to all clients.
+// selection has them under other keys, and a reason, because disks and nodes of 0.8 have it in that form.
 func setContent(meta map[string]string, key, value string) {
 	for _, old := range []string{statusKey, bodyKey, selectionKey + statusKey, selectionKey + bodyKey, whyKey} {
 		delete(meta, old)

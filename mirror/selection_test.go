@@ -17,7 +17,7 @@ func TestARecordWithASelectionIsAMarkerForEarlierReleases(t *testing.T) {
 	for _, rec := range []*registry.Record{inline, filed, mirror.WithDocument(filed, []byte("a"))} {
 		_, hasStatus := rec.Metadata.Get(":status")
 		if _, hasBody := rec.Metadata.Get(":body"); hasStatus || hasBody || mirror.Why(rec) == "" {
-			t.Errorf("4cdbddcb would serve %v", rec.Metadata)
+			t.Errorf("it looks like a response to all clients: %v", rec.Metadata)
 		}
 		if h := o.Head(rec); h.Status != 200 || !h.Selected(request) || h.Selected(nil) || (h.Body.ID != "") != (rec == filed) {
 			t.Errorf("%v is read as %+v", rec.Metadata, h)

@@ -15,7 +15,7 @@ import (
 // private page is never kept. The node fetches the URL once more as a stranger, who has none of these, and
 // keeps that response for an outage whatever its headers say.
 //
-// The stranger's request has a [Mark], so its name is one that no client and no node of d343d4fe asks for.
+// The stranger's request has a [Mark], so its name is one that no client asks for.
 
 // StrangersAddress counts as public and is nobody's: it lies in the network of AS112 (RFC 7534). Some
 // libraries take the addresses for documentation as private ones.

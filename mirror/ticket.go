@@ -242,7 +242,7 @@ func WithRelayedFor(ctx context.Context, name, text string, give func(*http.Resp
 	}
 }
 
-// namingLine says that a ticket's name is not a former one. 4cdbddcb heeds only the last line without a name.
+// namingLine says that a ticket's name is not a former one. Without it, the receiver asks for the name that release 0.4 has stored.
 const namingLine = "naming=2"
 
 // parseRelayed returns nil if the text is empty or invalid. The last line without a name has the provenance.

@@ -214,7 +214,7 @@ func (n *Node) readPeerHandlers(cfg *config.Config) []handlerFact {
 }
 
 // readLackedFacts returns the facts that a member lacked before its restart. A disk without that
-// file is new, unless it has been in a cluster of an older release, or has served a mirror alone.
+// file is new, unless a release without that file has had it in a cluster, or has served a mirror alone.
 func (n *Node) readLackedFacts(cfg *config.Config) (lacked []handlerFact) {
 	if !cfg.Clustered() || n.disk == nil {
 		return nil

@@ -45,7 +45,7 @@ func NewMember(o MemberOptions) *Member {
 	var offer, hold time.Duration
 	if _, err := fmt.Sscanf(m.saved, "%d %d", &offer, &hold); err != nil {
 		offer, hold = o.Lease, o.Lease
-		// A member of an older version counts with the default, so the others may have granted that.
+		// The release that wrote this disk stored no term and counted with the default, so the others may have granted that.
 		if members, _ := o.Journal.Identity("/members"); members != "" {
 			offer, hold = core.DefaultLease, core.DefaultLease
 		}

@@ -63,7 +63,7 @@ func (m *Member) completeLedger(peer uint64) bool {
 	ctx, cancel := context.WithTimeout(m.ctx, callTimeout)
 	defer cancel()
 	answer, err := m.cluster.Call(ctx, peer, []byte{callkind.Ledger})
-	if text, ok := bytes.CutPrefix(answer, []byte{callkind.Ledger}); ok { // an earlier release answers otherwise
+	if text, ok := bytes.CutPrefix(answer, []byte{callkind.Ledger}); ok {
 		pages, _ := core.ParseLedger(text)
 		pages = pages.Mapped(func(s registry.Selector) (registry.Selector, bool) { return m.tellable(peer, s), true })
 		m.mu.Lock()

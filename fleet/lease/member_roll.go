@@ -196,7 +196,7 @@ func (w *rollWait) ask(ctx context.Context, peers []duty.Peer) map[uint64]*rollA
 	wg.Wait()
 	answers := map[uint64]*rollAnswer{0: own}
 	for i, a := range theirs {
-		if a != nil && a.Call != 0 { // a member of 019b8db8 answers with an error of package rollout
+		if a != nil && a.Call != 0 { // calls count from 1, so this is an answer to one
 			answers[peers[i].ID] = a
 		}
 	}

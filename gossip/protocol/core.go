@@ -42,7 +42,7 @@ type Config struct {
 	Members []Member // as they were last saved
 
 	// Cluster is a random id for the cluster, which this node uses if that has none yet.
-	// With 0, it gives none, as older nodes do.
+	// With 0, it gives none, as release 0.8 does.
 	Cluster NodeID
 
 	// KeepRows is how many rows of members that are out stay when older ones are
@@ -50,7 +50,7 @@ type Config struct {
 	KeepRows int
 
 	// FoldAt is how many ended epochs make a [Fold]. With 0, the node takes folds for
-	// invalidations as older nodes do, and no peer makes one.
+	// invalidations, and no peer makes one.
 	FoldAt    int
 	KeepFolds int      // older folds are folded in turn; 0: 16
 	Folds     []Record // those in the journal

@@ -149,7 +149,7 @@ func (c *Core) forgetDropped(n *node, marks []Mark) {
 }
 
 // missesDropped reports whether a peer may take this node's disk for restored only
-// because marks were dropped. An older member would have prevented the fold.
+// because marks were dropped. A member that reads no folds would have prevented the fold.
 func (c *Core) missesDropped(p *peer) bool {
 	m, listed := c.members[p.hello.Node]
 	return len(c.folds.logged) > 0 && (p.node == nil || !p.node.readsFolds) && (!listed || m.Out)

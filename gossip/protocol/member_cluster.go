@@ -11,7 +11,7 @@ const clusterName = "cluster"
 // formFor is how long a cluster forms at most, counted by each member from its own start.
 const formFor = 600 * Second
 
-// clusterRow looks like a barred key, so that older nodes keep it, hide it and pass it on.
+// clusterRow looks like a barred key, so that nodes of 0.8 keep it, hide it and pass it on.
 func clusterRow(id NodeID) Member {
 	return Member{ID: id, Out: true, Expelled: true, Key: true, Name: clusterName}
 }
@@ -27,7 +27,7 @@ const (
 	established              // it unites with another only by an order
 )
 
-// stageOf returns the stage of a list. Older nodes begin a cluster without its row,
+// stageOf returns the stage of a list. Releases up to 0.8 begin a cluster without its row,
 // and such a cluster is established.
 func stageOf(list []Member) stage {
 	switch {
@@ -68,7 +68,7 @@ func (c *Core) beginCluster() {
 }
 
 // establish ends the forming of the cluster when it is time. It also gives a cluster
-// of older nodes its row. If several members do that at once, it has several.
+// from 0.8 or before its row. If several members do that at once, it has several.
 func (c *Core) establish() {
 	f := c.currentFormation()
 	done := f.stage == established && f.hasRow

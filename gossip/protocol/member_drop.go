@@ -11,7 +11,7 @@ const floorID NodeID = 0 // the lowest, so that the floor comes first in a list
 
 const keptRows = 32
 
-// floorRow looks like a key, so that older nodes hide it and pass it on.
+// floorRow looks like a key, because disks and nodes of 0.8 have it in that form.
 func floorRow(floor uint64) Member {
 	return Member{ID: floorID, Entry: floor, Out: true, Key: true, Name: "dropped-rows"}
 }
@@ -31,7 +31,7 @@ func (c *Core) nextEntry() (entry uint64) {
 
 // raiseFloor drops the oldest rows of members that are out, if there are more
 // than twice as many as are to be kept. It waits until every member has moved its
-// own Entry above them. A dead or older member does not, so nothing is dropped
+// own Entry above them. A dead member does not, so nothing is dropped
 // while the cluster has one from that time.
 func (c *Core) raiseFloor() {
 	var out []uint64
@@ -76,8 +76,7 @@ func (c *Core) dropRows() {
 }
 
 // lift handles a row that the floor stands for. If its node is connected, it is
-// shown as out just above the floor, and so enters anew. An older node, which
-// knows no floor, would otherwise take itself for a member.
+// shown as out just above the floor, and so enters anew.
 func (c *Core) lift(m Member) {
 	if _, known := c.members[m.ID]; !known && !m.Out && c.streams[m.ID] != nil {
 		m.Entry, m.Out = c.members[floorID].Entry+1, true

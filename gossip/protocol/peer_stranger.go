@@ -6,14 +6,14 @@ import "slices"
 const keepsApart = 12
 
 // closeStranger closes a stream to a node of another cluster. It sends no
-// reason, since an older node would log that at each of its tries.
+// reason, since a node of 0.8 would log that at each of its tries.
 func (c *Core) closeStranger(p *peer, why Reason) {
 	c.do(Close{Conn: p.conn, Reason: why})
 	c.disconnect(p.conn)
 }
 
 // mustScreen reports whether an unknown node is to be shown nothing before its first
-// state. An older node takes any list, and would then have members in common with this one.
+// state. A node of 0.8 takes any list, and would then have members in common with this one.
 func (c *Core) mustScreen(h Hello) bool {
 	return h.Minor < min(c.config.Self.Minor, keepsApart) && c.currentFormation().stage != unattached
 }

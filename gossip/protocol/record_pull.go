@@ -107,8 +107,8 @@ func (c *Core) offer(p *peer, e *epoch, hole Range) (Range, bool) {
 }
 
 // answerPull has the journal answer a pull, or calls folded records truncated. The
-// journal forgets their epoch, and an older node that was shown its mark does not
-// learn from the fold that they are gone.
+// journal forgets their epoch, and a node that was shown its mark may ask for them
+// before it has the fold.
 func (c *Core) answerPull(p *peer, f Pull) {
 	if !c.isNamedByFold(f.EpochID, Ranges{{f.From, f.From}}) {
 		c.do(Serve{Conn: p.conn, EpochID: f.EpochID, Range: f.Range, Most: pullMost})

@@ -14,8 +14,8 @@ import (
 //	folded = origin, epoch, last sequence, last one that may be hard
 //
 // Its origin is [registry.FoldOrigin], and its epoch is a hash of the rest. Its mode
-// is the strictest that it stands for. Older nodes do not know the version, so they
-// invalidate everything in that mode, and pass the record on.
+// is the strictest that it stands for. A node that reads no folds
+// invalidates everything in that mode, and passes the record on.
 const (
 	foldVersion = 0x80
 	leastFolded = 2*8 + 2

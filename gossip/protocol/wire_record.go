@@ -17,8 +17,7 @@ import (
 //
 // The header of a record and the fields of a change stay as they are, and newer
 // versions add fields behind them. Package registry defines the rest of an
-// invalidation. Older versions know only the first two bits of a member: they
-// take an expelled member for one that left, and let it in again.
+// invalidation.
 const (
 	recordVersion  = 1
 	membersVersion = 1

@@ -29,7 +29,7 @@ const (
 	welcome    = 0
 	otherLabel = 1
 	noKey      = 2
-	noCluster  = 3 // 019b8db8 neither sends nor reads it
+	noCluster  = 3
 
 	nonceSize = 32
 	proofText = "edgecache peer v1"

@@ -99,7 +99,7 @@ func (s *Stream) LocalAddr() net.Addr { return s.local }
 func (s *Stream) Send(frame []byte) bool { return s.send(frame, MaxFrame) }
 
 // SendWhole is like Send, for a frame that cannot be divided and may have up to
-// 32 MiB. An older node ends the stream if the frame is longer than MaxFrame.
+// 32 MiB.
 func (s *Stream) SendWhole(frame []byte) bool { return s.send(frame, maxWhole) }
 
 // weight returns what a frame takes of the queue. A longer one must leave room

@@ -286,7 +286,7 @@ func (c *conn) deliver(got *found) error {
 	return c.unanswered(err, ", and no cached response may be served")
 }
 
-// mayBeNewToParent reports whether the name has headers or a handler's login, which a parent of an earlier release does not take.
+// mayBeNewToParent reports whether the name has headers or a handler's login, which a parent may refuse.
 func (c *conn) mayBeNewToParent() bool {
 	return mirror.HasHeaders(c.query.Name) || c.query.Private && c.setup.ClientCredential(c.request.fields) == ""
 }

@@ -284,7 +284,7 @@ func (r *Registry) keys() (Registry, bool) {
 // Shape returns the value of cache.Registry.Shape.
 func (r *Registry) Shape() string { return digestOf(r.Type, r.shapingOptions(), notInShape) }
 
-// FormerShape returns the shape as 019b8db8 has it, on disk and in fingerprints.
+// FormerShape returns the shape as release 0.3 has stored it.
 func (r *Registry) FormerShape() string {
 	except := slices.DeleteFunc(slices.Clone(notInShape), func(key string) bool { return key == "fallback_ttl" })
 	return digestOf(r.Type, r.shapingOptions(), except)
@@ -335,7 +335,7 @@ func (r *Registry) Scope(src registry.Source, policy cache.Policy, machine func(
 	}
 	if r.Type == "redis" { // its records carry windows that are derived from these
 		scope["windows"] = []any{policy.TTL, policy.StaleWhileRevalidate, policy.StaleIfError}
-		// A node of 019b8db8 must not work for this one: it reports no changes of some keys, and no deletion as hard.
+		// Release 0.8 has this in its digest, and shares only with nodes that have the same.
 		scope["keys"] = "any"
 	}
 	return outbound.Identity(scope)

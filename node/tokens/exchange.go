@@ -29,8 +29,8 @@ var errOtherCall = errors.New("the message is not about tokens")
 type message struct {
 	Record record           `json:"record,omitempty"`
 	Prints map[string]print `json:"prints,omitempty"`
-	// Volatile has the successors that no leaf needs. A member of 4cdbddcb would write them to
-	// its disk if they were in Record.
+	// Volatile has the successors that no leaf needs. Members of 0.8 send them apart from
+	// Record, so the field stays.
 	Volatile record `json:"volatile,omitempty"`
 
 	About   string               `json:"about,omitempty"` // in a call: the name of a token whose leaves the caller wants

@@ -43,7 +43,7 @@ func (k *Keeper) Do(ctx context.Context, name string, step registry.TokenStep) (
 	if err != nil {
 		return registry.TokenReport{}, err
 	}
-	if step.Action == registry.TokenRotate { // the other members may all be of an older release
+	if step.Action == registry.TokenRotate { // the survey may have reached no other member
 		k.trust()
 	}
 	if len(change) > 0 {

@@ -120,7 +120,7 @@ func TestOnlyASuccessorForLeavesReachesDisks(t *testing.T) {
 				t.Errorf("%s stores the successor for admins: %t, for leaves: %t", m.name, m.stores(admin), m.stores(leaf))
 			}
 			if sent := fmt.Sprint(m.message(m.now.Load()).Record); strings.Contains(sent, admin) || !strings.Contains(sent, leaf) {
-				t.Errorf("a member of 4cdbddcb would store %s", sent)
+				t.Errorf("the record must have the successor for leaves, and no other: %s", sent)
 			}
 			c.stop(m.name)
 		}
@@ -145,7 +145,7 @@ func TestAStartAndAReloadEraseSuccessorsThatNoLeafNeeds(t *testing.T) {
 		a := c.at("a")
 		admin, leaf := a.do(registry.TokenRotate, "admin").Token, a.do(registry.TokenRotate, "leaf").Token
 		c.stop("a")
-		released, _ := json.Marshal(a.now.Load().record) // as 4cdbddcb writes it
+		released, _ := json.Marshal(a.now.Load().record) // as release 0.4 writes it
 		if err := os.WriteFile(a.file, released, 0o600); err != nil {
 			t.Fatal(err)
 		}

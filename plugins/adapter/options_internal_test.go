@@ -8,7 +8,7 @@ import (
 )
 
 // With another identity, an adapter loses the values that it has kept on disk.
-// These values are those of the release 08b8249.
+// These values are those of release 0.2.
 func TestIdentitiesAreThoseOfTheRelease(t *testing.T) {
 	full := Options{
 		Config: map[string]any{"url": "https://a.test", "n": 1}, Allow: registry.Strings{"https://a.test"},

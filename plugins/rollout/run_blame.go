@@ -34,7 +34,7 @@ func (r *run) judgeLocked(ctx context.Context, p *part) {
 	if r.asked.Observe == 0 || !rose(without(now, p.excused), p.usual) {
 		return
 	}
-	a, err := r.await(ctx, p, changeLimit, request{Step: stepRecheck}) // an earlier release refuses the step
+	a, err := r.await(ctx, p, changeLimit, request{Step: stepRecheck})
 	if ctx.Err() != nil {
 		return
 	}

@@ -42,7 +42,7 @@ type (
 		ID     string
 	}
 
-	// An Introduction follows the first [Hello]. A leaf of 019b8db8 sends none, and answers no [RollCall].
+	// An Introduction follows the first [Hello]. Until it has come, the leaf's ticket is 0, which no answer settles.
 	Introduction struct{ Ticket Ticket }
 
 	// Present answers a [RollCall]: the leaf has the records on its disk. The tally is about its own leaves.

@@ -14,8 +14,7 @@ import (
 // ErrNoParent is why a question has got no answer, and will get none.
 var ErrNoParent = errors.New("this leaf is connected to no parent")
 
-// ErrNoBody says that a parent answers, but will not send the body to which its record refers. One
-// of 019b8db8 hands on such records of newer nodes, and takes them for markers.
+// ErrNoBody says that a parent answers, but will not send the body to which its record refers.
 var ErrNoBody = errors.New("the parent does not have the body")
 
 // A Question asks for the entry of a key, or for the list of a registry if it has no name.
@@ -58,7 +57,7 @@ type Answer struct {
 	Names  []string         // of a list, in byte order
 	Tags   map[string][]string
 	// Revision is a hash of the revision of a list, which may change while Same is set.
-	// It is 0 if the registry has none, or the parent is of an earlier release.
+	// It is 0 if the registry has none.
 	Revision uint32
 
 	Confirmed time.Duration // when the registry last confirmed it, at the latest

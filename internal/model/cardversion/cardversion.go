@@ -1,5 +1,5 @@
 // Package cardversion keeps both cards of an agent that has one for A2A 0.3 and one for 1.0. The
-// older is the record's own document, which nodes of earlier releases serve to all clients.
+// older is the record's own document, so a record with a single card has the same form.
 package cardversion
 
 import (

@@ -22,7 +22,7 @@ type Announcement struct {
 	Disk uint64
 	// Surveyed is the [Table.Roster] under which the node has offered all its responses to their homes.
 	Surveyed uint64
-	// Size is the most bytes that its store may have. 0: its release does not say.
+	// Size is the most bytes that its store may have. 0: it has no disk.
 	Size uint64
 	// Crowded says that its disk has given up or declined a response in use, so that some may have only one copy.
 	Crowded bool

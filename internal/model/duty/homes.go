@@ -34,7 +34,8 @@ func (g *Group) Ranking(name string, most int) []Worker {
 	return ranked
 }
 
-// ranksByDisks reports whether sizes and zones count in a group. An older member heeds neither, and all must choose alike.
+// ranksByDisks reports whether sizes and zones count in a group. A member without a disk has no size,
+// and all must choose alike, also those of 0.8.
 func (g *Group) ranksByDisks() bool {
 	return g.Own.HasHomes && !slices.ContainsFunc(g.All, func(w Worker) bool { return w.Said.Size == 0 })
 }

@@ -53,7 +53,7 @@ func toolsWith(s tools.Server, tls tools.TLS) tools.Options {
 
 // Identities are on disk. With another one, a node must verify all entries after
 // an upgrade, and a registry of type mcp is scanned again for hours. These values
-// are those of the release 08b8249.
+// are those of release 0.2.
 func TestIdentitiesAreThoseOfTheRelease(t *testing.T) {
 	inFolderWithFiles(t)
 	at, headers := registry.Strings{"https://127.0.0.1:1"}, map[string]string{"X-Key": "<k>"}
