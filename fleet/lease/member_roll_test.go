@@ -6,7 +6,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/edgecache/edgecache/fleet/lease/core"
 	"github.com/edgecache/edgecache/fleet/link"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -30,17 +29,6 @@ func openFleet(t *testing.T) *fleet {
 	f.withinSite = f.shop.connect(t, f.site.Parent(), mayAll)
 	pass(2 * term)
 	return f
-}
-
-// legacy drops the frames that release 019b8db8 neither sends nor knows.
-type legacy struct{ link.Handler }
-
-func (l legacy) Received(c *link.Conn, frame []byte) {
-	switch f, _ := core.ParseFrame(frame); f.(type) {
-	case core.Introduction, core.Present:
-	default:
-		l.Handler.Received(c, frame)
-	}
 }
 
 func TestAWaitForTheFleetEndsWhenNoLeafCanCallAnOlderAnswerFresh(t *testing.T) {
@@ -73,11 +61,6 @@ func TestAWaitForTheFleetEndsWhenNoLeafCanCallAnOlderAnswerFresh(t *testing.T) {
 			f.site.Resign()
 			pass(delay)
 			f.toSite.Close()
-		}, leaves},
-		"a leaf is of 019b8db8": {func(f *fleet) {
-			old := openLeaf(f.T, nil)
-			f.Cleanup(link.Pipe(link.PipeOptions{Parent: legacy{f.site.Parent()}, Leaf: old.Leaf, Rights: mayAll}).Close)
-			pass(time.Second)
 		}, leaves},
 		"a member does not say": {func(f *fleet) { f.toSite.Close(); f.members[2].mute.Store(true) }, unknown},
 		"a member has died":     {func(f *fleet) { f.kill(2); pass(5 * time.Second) }, unknown},

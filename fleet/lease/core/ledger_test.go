@@ -108,13 +108,12 @@ func TestOtherRulesCostALeafOnlyWhatItHasMissed(t *testing.T) {
 	}
 }
 
-func TestAWelcomeIsHardForALeafThatReadsNoLedger(t *testing.T) {
+func TestOnlyTheModeAtTheEndOfAWelcomeCounts(t *testing.T) {
 	w := core.Welcome{Raise: registry.ModeVerify, Ledger: core.Ledger{core.PageOf(hard(1, 5, key("apps", "web"))[0])}}
 	w.Ledger[0].Missed = 5
 	data := core.AppendFrame(nil, w)
-	for end, want := range map[int]core.Welcome{len(data): w, 4: {Raise: registry.ModeHard}} {
-		if got, err := core.ParseFrame(data[:end]); err != nil || !reflect.DeepEqual(got, want) {
-			t.Errorf("%d bytes: %+v, %v", end, got, err)
-		}
+	data[1] = byte(registry.ModeHard) // as a parent of 0.8 sends it
+	if got, err := core.ParseFrame(data); err != nil || !reflect.DeepEqual(got, w) {
+		t.Errorf("got %+v, %v", got, err)
 	}
 }

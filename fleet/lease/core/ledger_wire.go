@@ -70,14 +70,9 @@ func (d *decoder) lines() (list []Line) {
 	return list
 }
 
-// A leaf of release 019b8db8 reads no further than Adopt. So the mode at the start of a welcome
-// stands for the ledger too, and the true one comes with the ledger at the end.
+// A welcome begins with a byte that means nothing, because release 0.8 skips one there.
 func appendWelcome(dst []byte, w Welcome) []byte {
-	withoutLedger := w.Raise
-	if len(w.Ledger.Missed()) > 0 {
-		withoutLedger = registry.ModeHard
-	}
-	dst = appendBool(appendList(append(dst, byte(withoutLedger)), w.Ahead), w.Adopt != nil)
+	dst = appendBool(appendList(append(dst, 0), w.Ahead), w.Adopt != nil)
 	if w.Adopt != nil {
 		dst = AppendMarks(dst, *w.Adopt)
 	}
@@ -85,12 +80,11 @@ func appendWelcome(dst []byte, w Welcome) []byte {
 }
 
 func (d *decoder) welcome() Welcome {
-	w := Welcome{Raise: min(registry.Mode(d.Byte()), registry.ModeHard), Ahead: d.list()}
+	d.Byte()
+	w := Welcome{Ahead: d.list()}
 	if d.Byte() != 0 {
 		w.Adopt = new(d.marks())
 	}
-	if d.Left() > 0 {
-		w.Raise, w.Ledger = min(registry.Mode(d.Byte()), registry.ModeHard), d.ledger()
-	}
+	w.Raise, w.Ledger = min(registry.Mode(d.Byte()), registry.ModeHard), d.ledger()
 	return w
 }

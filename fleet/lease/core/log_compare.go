@@ -39,9 +39,6 @@ func (l *Log) compare(leaf Marks, scope uint64) (w Welcome, send set) {
 			w.Ledger[i].Known = p.Known.Minus(send[p.EpochID])
 		}
 	}
-	if sharesNothing(leaf, w) { // a leaf of release 019b8db8 does not see that for itself
-		w.Raise = max(w.Raise, registry.ModeVerify)
-	}
 	return w, send
 }
 

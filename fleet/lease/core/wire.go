@@ -197,9 +197,7 @@ func (d *decoder) texts() (list []string) {
 
 func (d *decoder) confirmation() registry.Confirmation {
 	c := registry.Confirmation{Members: int(d.upto(1 << 20)), Confirmed: d.texts(), Fenced: d.texts(), Pending: d.texts()}
-	if d.Left() > 0 { // a parent of 019b8db8 ends here
-		c.WaitedFor = d.Text(mostText)
-	}
+	c.WaitedFor = d.Text(mostText)
 	return c
 }
 
