@@ -180,21 +180,17 @@ func (u *upstream) ownerLacks(name string, now time.Duration) bool {
 func (ls *lists) followOwner(u *upstream) {
 	var held *namesCopy
 	var renewAt time.Duration
-	var unable promiser // a member of release 0.7, which would call the registry for each request
 	for o := &u.ownersWatch; retry.Sleep(u.ctx, pollPeerEvery) == nil; {
 		owner, now := o.promise.Load(), ls.now()
 		switch {
 		case owner == nil:
 			held = nil
-		case *owner == unable, o.proof(now) != nil && now < renewAt:
+		case o.proof(now) != nil && now < renewAt:
 			continue
 		default:
 			cp := ls.copyNames(u, *owner, held)
 			if cp == nil {
 				continue
-			}
-			if cp.until == 0 {
-				unable = *owner
 			}
 			held, renewAt = cp, now+renewNamesEvery
 		}
@@ -218,9 +214,7 @@ func (ls *lists) copyNames(u *upstream, owner promiser, held *namesCopy) *namesC
 	list, asOf, ok := ls.cluster.FetchList(ctx, owner.id, r)
 	cp := &namesCopy{from: owner, asOf: asOf, confirmed: asked - list.Age, until: asked + list.Watched}
 	switch {
-	case ok && list.Watched <= 0:
-		return new(namesCopy)
-	case !ok, !list.Fresh, list.Same && held == nil:
+	case !ok, list.Watched <= 0, !list.Fresh, list.Same && held == nil:
 		return nil
 	case list.Same:
 		cp.folded, cp.digest, cp.index = held.folded, held.digest, held.index

@@ -30,8 +30,6 @@ import (
 // A homeCluster is a [Cluster] whose members can offer each other responses. Its Fetch and Push heed [registry.Ask.Member].
 type homeCluster interface {
 	dutyCluster
-	// OfferTo returns what [Cache.TakeOffers] returns on a member.
-	OfferTo(ctx context.Context, member uint64, offers []byte) ([]byte, error)
 	// SendParcels returns what [Cache.TakeParcels] returns on a member. It calls pack when it would call [Cache.Copy].
 	SendParcels(ctx context.Context, member uint64, pack func() []byte) ([]byte, error)
 	// Returns reports whether the last word of a member was [duty.Announcement.Returns].
@@ -250,7 +248,7 @@ func (h *homes) beginPlan(table *duty.Table) {
 	for _, m := range table.Members() {
 		if m.KeepsCopies() && !m.Self {
 			for _, key := range []laneKey{{m.ID, false, false}, {m.ID, false, true}, {m.ID, true, false}, {m.ID, true, true}} {
-				p.lanes[key] = &offerLane{laneKey: key, takesParcels: m.Said.Size != 0, wake: newSignal()}
+				p.lanes[key] = &offerLane{laneKey: key, wake: newSignal()}
 			}
 		}
 	}

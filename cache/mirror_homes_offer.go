@@ -34,8 +34,7 @@ const (
 type offerLane struct {
 	laneKey
 	placement.Queue
-	takesParcels bool
-	wake         signal
+	wake signal
 }
 
 type laneKey struct {
@@ -174,11 +173,9 @@ func (h *homes) addLocked(p *homePlan, t placement.Task, rec *registry.Record) {
 
 // runLane offers what is queued for a home, until the plan ends.
 func (h *homes) runLane(p *homePlan, l *offerLane) {
-	most := placement.FewOffers
+	most := placement.MostOffers
 	if l.large {
 		most = 1
-	} else if l.takesParcels {
-		most = placement.MostOffers
 	}
 	for pause := time.Duration(0); retry.Sleep(p.ctx, pause) == nil; {
 		h.mu.Lock()
@@ -220,7 +217,7 @@ func (h *homes) offer(p *homePlan, l *offerLane, tasks []placement.Task) (progre
 		}
 		h.addUse(o, e)
 		o.Fetched, o.Last = t.Fetched, t.Last
-		if short := l.takesParcels && o.Length <= placement.ShortBody && mirror.BodyOf(e.rec).ID == ""; short && !t.Whole {
+		if short := o.Length <= placement.ShortBody && mirror.BodyOf(e.rec).ID == ""; short && !t.Whole {
 			o.CanSend = true
 		} else if short && e.rec.Size() <= room {
 			o.Parcel = h.parcelOf(u, e)
@@ -234,13 +231,7 @@ func (h *homes) offer(p *homePlan, l *offerLane, tasks []placement.Task) (progre
 	}
 	ctx, cancel := context.WithTimeout(p.ctx, timeout)
 	defer cancel()
-	var replies []byte
-	var err error
-	if l.takesParcels {
-		replies, err = h.cluster.SendParcels(ctx, l.home, func() []byte { return h.pack(offered, offers, readAt, h.now()-began) })
-	} else {
-		replies, err = h.cluster.OfferTo(ctx, l.home, placement.AppendOffers(nil, offers))
-	}
+	replies, err := h.cluster.SendParcels(ctx, l.home, func() []byte { return h.pack(offered, offers, readAt, h.now()-began) })
 	for i, t := range offered {
 		reply := placement.Later
 		if err == nil && len(replies) == len(offered) {
@@ -458,7 +449,7 @@ func (h *homes) passesOn(key registry.Key, length int64) bool {
 		return false
 	}
 	homes := h.cluster.Duties().Registry(key.Registry).Homes(key.Name)
-	hasDeputy := len(homes) == 2 && homes[0].Self && homes[1].Said.Size != 0 && !homes[1].Said.Full
+	hasDeputy := len(homes) == 2 && homes[0].Self && !homes[1].Said.Full
 	return hasDeputy && h.isFull(length+h.disk.unwrittenBytes())
 }
 

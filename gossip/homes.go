@@ -16,12 +16,7 @@ type hosting interface {
 	TakeParcels(ctx context.Context, member uint64, offers []byte, began registry.Position, read time.Time) []byte
 }
 
-// OfferTo is [Node.Call] for the cache of a member that has announced its disk.
-func (n *Node) OfferTo(ctx context.Context, member uint64, offers []byte) ([]byte, error) {
-	return n.call(ctx, kindOffers, member, offers)
-}
-
-// SendParcels is [Node.OfferTo] for offers with copies, and for a member that has announced its size. They wait behind
+// SendParcels is [Node.Call] for offers to the cache of a member, which may bring their copies. They wait behind
 // earlier pushes. When their turn has come, pack must leave out each copy that is invalidated by then. It must not wait.
 func (n *Node) SendParcels(ctx context.Context, member uint64, pack func() []byte) ([]byte, error) {
 	return n.awaitCall(ctx, func(d *driver, number uint64) {

@@ -179,13 +179,6 @@ func (m pollingMember) EachCopy(ctx context.Context, a registry.Ask) iter.Seq2[r
 	}
 }
 
-func (m member) OfferTo(ctx context.Context, id uint64, offers []byte) ([]byte, error) {
-	return m.call(ctx, id, func(home *process) []byte {
-		m.offers.Add(1)
-		return home.TakeOffers(home.ctx, m.node.id, offers)
-	})
-}
-
 func (m member) SendParcels(ctx context.Context, id uint64, pack func() []byte) ([]byte, error) {
 	time.Sleep(4 * latency)                // behind earlier pushes
 	logged, read := m.logged(), time.Now() // as in sendCopy

@@ -53,8 +53,8 @@ const (
 	Send                  // it wants the Parcel
 )
 
-// MostOffers bounds a list of offers. A member of 0.7 takes no more than FewOffers.
-const MostOffers, FewOffers = 512, 64
+// MostOffers bounds a list of offers.
+const MostOffers = 512
 
 // flags returns the bits of an offer, the lowest first.
 func (o *Offer) flags() []*bool {
