@@ -625,7 +625,7 @@ func (c *Cache) IsRedundant(ctx context.Context) bool {
 		return false
 	}
 	mayLack := func(m duty.Member) bool {
-		return m.Said == nil || m.Said.Size == 0 || m.Said.Crowded || m.Said.Returns && !m.Self
+		return m.Said.Size == 0 || m.Said.Crowded || m.Said.Returns && !m.Self
 	}
 	return h.hasHeirs() && c.Homes().WithoutRoom == 0 && !slices.ContainsFunc(h.cluster.Duties().Members(), mayLack)
 }

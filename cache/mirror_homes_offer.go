@@ -399,7 +399,7 @@ type readsSearch struct {
 
 // tellReads offers the responses that have become much read, if it matters to some disk. A hit cannot, because it takes no lock.
 func (h *homes) tellReads(rest time.Duration) {
-	matters := slices.ContainsFunc(h.cluster.Duties().Members(), func(m duty.Member) bool { return m.Said != nil && m.Said.Crowded })
+	matters := slices.ContainsFunc(h.cluster.Duties().Members(), func(m duty.Member) bool { return m.Said.Crowded })
 	if last := h.lastSearch.Load(); !matters || !h.keepsAny() || last != nil && h.now()-last.ended < rest*time.Duration(last.entries) {
 		return
 	}

@@ -14,7 +14,7 @@ import (
 func withDuties(list []registry.MemberStatus, heard []duty.Member) []registry.MemberStatus {
 	said, own := map[string]*duty.Announcement{}, new(duty.Announcement)
 	for _, m := range heard {
-		if said[protocol.NodeID(m.ID).String()] = m.Said; m.Self && m.Said != nil {
+		if said[protocol.NodeID(m.ID).String()] = m.Said; m.Self {
 			own = m.Said
 		}
 	}

@@ -31,9 +31,7 @@ func (n *Node) mayHashURLs() bool {
 	}
 	heard := &n.hashedURLs.understood
 	for _, m := range n.gossip.Duties().Members() {
-		if m.Said != nil {
-			heard.Store(m.ID, m.Said.HashedURLs)
-		}
+		heard.Store(m.ID, m.Said.HashedURLs)
 	}
 	others := n.gossip.Others()
 	knowsMembers := len(others) > 0 || n.gossip.Synced()

@@ -135,10 +135,7 @@ func (f handlerFact) votes(members ...handlerChains) (count int) {
 // isWitness reports whether another member can show that the cluster has given up a fact. A node
 // that has only just come, while the members with the handler are down, cannot.
 func (f handlerFact) isWitness(m duty.Member) bool {
-	if m.Self || m.Said == nil {
-		return false
-	}
-	return m.Synced || slices.Contains(m.Said.Serves, f.Mirror)
+	return !m.Self && (m.Synced || slices.Contains(m.Said.Serves, f.Mirror))
 }
 
 // addTo changes a chain so that the fact holds.
@@ -165,9 +162,9 @@ func lackedFacts(members []duty.Member, before []handlerFact) []handlerFact {
 	var own handlerChains
 	var peers []handlerChains
 	for _, m := range members {
-		if m.Said != nil && m.Self {
+		if m.Self {
 			own = announcedChains(m.Said)
-		} else if m.Said != nil {
+		} else {
 			peers = append(peers, announcedChains(m.Said))
 		}
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 // membersWith takes words like login:a/*+b,join, of which the first is this member. A dash has no
-// handler, and "old" announces nothing.
+// handler.
 func membersWith(words string) (members []duty.Member) {
 	for i, word := range strings.Fields(words) {
 		var handlers []web.Named
@@ -24,9 +24,7 @@ func membersWith(words string) (members []duty.Member) {
 			}
 		}
 		m := duty.Member{Self: i == 0, Synced: true}
-		if word != "old" {
-			m.Said = &duty.Announcement{Registries: []duty.Duty{{Name: "api"}}, Plugins: append(handlerFingerprints(handlers, []string{"api"}), duty.Plugin{Name: "plugin zone"})}
-		}
+		m.Said = &duty.Announcement{Registries: []duty.Duty{{Name: "api"}}, Plugins: append(handlerFingerprints(handlers, []string{"api"}), duty.Plugin{Name: "plugin zone"})}
 		members = append(members, m)
 	}
 	return members
@@ -39,7 +37,7 @@ func TestAMemberNeedsTheHandlersPathsAndOrderOfMostMembers(t *testing.T) {
 		"- h -":                "",
 		"h h -":                "",
 		"- h":                  "",
-		"- h h old":            "",
+		"- h h -":              "",
 		"- h,x h,y":            "[{h [*]}]",
 		"- h:a h:b":            "[{h []}]",
 		"h:a h:a+b h:b+a":      "[{h [a b]}]",
@@ -74,7 +72,7 @@ func TestANewMemberHasNoVoteAgainstTheHandlersOfTheOthers(t *testing.T) {
 func TestAMemberNeedsAHandlerUntilItHearsThatNobodyHasIt(t *testing.T) {
 	before := lackedFacts(membersWith("- h h"), nil)
 	for members, needs := range map[string]bool{
-		"": true, "-": true, "- h": true, "- old old": true, "- h -": true, "h:a h": true, "- -": false, "h h": false, "h:a h:a": false,
+		"": true, "-": true, "- h": true, "- h -": true, "h:a h": true, "- -": false, "h h": false, "h:a h:a": false,
 	} {
 		if got := lackedFacts(membersWith(members), before); len(got) > 0 != needs {
 			t.Errorf("%q: %v", members, got)

@@ -60,8 +60,6 @@ func (v *handlerVote) givesUp(f handlerFact) bool {
 	with, without := v.silent, 1
 	for _, m := range v.peers {
 		switch {
-		case m.Said == nil: // its release has no handlers
-			without++
 		case announcedChains(m.Said).holds(f):
 			with++
 		case slices.ContainsFunc(m.Said.Registries, func(d duty.Duty) bool { return d.Name == f.Mirror }):

@@ -30,7 +30,6 @@ func TestAMemberGivesUpAHandlerOnlyWithMostMembers(t *testing.T) {
 		{"h", "- h", 1, true},
 		{"h", "- -", 1, false},
 		{"h", "- - h", 0, false},
-		{"h", "- old h", 0, false},
 		{"h", "- - h", 2, true},
 	} {
 		members := membersWith(row.members)

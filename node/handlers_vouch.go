@@ -30,7 +30,7 @@ func (n *Node) servedMirrors() (names []string) {
 func afterVouching(heard []duty.Member, own handlerChains, lacked []handlerFact, vouched []string) ([]handlerFact, []string) {
 	lacked, vouched = slices.Clone(lacked), slices.Clone(vouched)
 	for _, m := range heard {
-		if !m.Self && m.Said != nil {
+		if !m.Self {
 			lacked, vouched = append(lacked, announcedChains(m.Said).facts()...), append(vouched, m.Said.Serves...)
 		}
 	}

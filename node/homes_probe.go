@@ -77,8 +77,7 @@ func (f startFacts) endsWait() (over bool, early string) {
 
 func (f startFacts) othersServing() (count int) {
 	for _, m := range f.heard {
-		away := m.Said != nil && (m.Said.Starting || m.Said.Draining)
-		if !m.Self && !away {
+		if !m.Self && !m.Said.Starting && !m.Said.Draining {
 			count++
 		}
 	}

@@ -23,7 +23,7 @@ func TestAMemberWaitsForItsCopiesOnlyWhileOthersServe(t *testing.T) {
 		startFacts
 		over bool
 	}{
-		"copies move":                   {startFacts{synced: true, alive: 3, heard: with(serving, nil), uptime: time.Minute}, false},
+		"copies move":                   {startFacts{synced: true, alive: 3, heard: with(serving, serving), uptime: time.Minute}, false},
 		"copies move between two":       {startFacts{synced: true, alive: 2, heard: with(serving)}, false},
 		"copies have settled":           {startFacts{synced: true, alive: 3, heard: with(serving, serving), settled: true}, true},
 		"copies take too long":          {startFacts{synced: true, alive: 3, heard: with(serving, serving), uptime: copiesWaitLimit}, true},
@@ -44,7 +44,7 @@ func TestTheWaitForCopiesIsAnnouncedAndNeverBeginsAgain(t *testing.T) {
 	t.Parallel()
 	first, second := openTwoHomes(t, originOf(t, "red"))
 	hearsOfAStart := func() bool {
-		return slices.ContainsFunc(first.gossip.Duties().Members(), func(m duty.Member) bool { return m.Said != nil && m.Said.Starting })
+		return slices.ContainsFunc(first.gossip.Duties().Members(), func(m duty.Member) bool { return m.Said.Starting })
 	}
 	probe := func(target string, header ...string) bool {
 		got, _ := exchange(second.Addrs().HTTP, "GET "+target, header...)

@@ -76,7 +76,7 @@ type Member struct {
 	Self    bool
 	Synced  bool          // only a synced member works for others
 	Starved bool          // it has lately gone without the processor for a while, and may again
-	Said    *Announcement // nil: its version is too old to announce anything
+	Said    *Announcement // never nil
 }
 
 // A Request asks the owner of some names to watch them. The name "" stands for

@@ -14,9 +14,9 @@ const mostNamed = 4
 
 // Findings returns, by the id of a member, what it cannot reach and where its
 // configuration differs from that of most others. The texts have nothing but
-// names. Members that announce nothing are left out.
+// names.
 func Findings(members []Member) map[uint64]string {
-	members = slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return m.Said == nil })
+	members = slices.Clone(members)
 	slices.SortStableFunc(members, func(a, b Member) int { return cmp.Compare(a.Node, b.Node) })
 	found := make([][]string, len(members))
 	prints := map[string][]string{} // of each part, by member; "": the member lacks it
@@ -123,7 +123,7 @@ func joinSome(list []string, separator string) string {
 // fingerprint than the given one.
 func (t *Table) Differs(member uint64, registry, fingerprint string) bool {
 	for _, m := range t.Members() {
-		if m.ID == member && m.Said != nil {
+		if m.ID == member {
 			return slices.ContainsFunc(m.Said.Registries, func(d Duty) bool { return d.Name == registry && d.Fingerprint != fingerprint })
 		}
 	}

@@ -10,17 +10,14 @@ import (
 
 // configured returns members a, b, c and so on with the ids 1, 2, 3. Each text has
 // the registries of one member as NAME=FINGERPRINT, with ! before those that it
-// cannot reach. "old" is a member that announces nothing.
+// cannot reach.
 func configured(texts ...string) (members []duty.Member) {
 	for i, text := range texts {
-		m := duty.Member{ID: uint64(i + 1), Node: string(rune('a' + i))}
-		if text != "old" {
-			m.Said = &duty.Announcement{}
-			for field := range strings.FieldsSeq(text) {
-				field, cut := strings.CutPrefix(field, "!")
-				name, fingerprint, _ := strings.Cut(field, "=")
-				m.Said.Registries = append(m.Said.Registries, duty.Duty{Name: name, Fingerprint: fingerprint, Reaches: !cut})
-			}
+		m := duty.Member{ID: uint64(i + 1), Node: string(rune('a' + i)), Said: &duty.Announcement{}}
+		for field := range strings.FieldsSeq(text) {
+			field, cut := strings.CutPrefix(field, "!")
+			name, fingerprint, _ := strings.Cut(field, "=")
+			m.Said.Registries = append(m.Said.Registries, duty.Duty{Name: name, Fingerprint: fingerprint, Reaches: !cut})
 		}
 		members = append(members, m)
 	}
@@ -32,7 +29,7 @@ func TestFindingsNameTheMembersThatDiffer(t *testing.T) {
 		members []string
 		want    map[uint64]string
 	}{
-		{[]string{"r=1", "r=1", "old"}, nil},
+		{[]string{"r=1", "r=1"}, nil},
 		{[]string{"r=2", "r=1", "r=1"}, map[uint64]string{1: "registry r differs from b, c"}},
 		{[]string{"r=1", "r=2"}, map[uint64]string{1: "registry r differs from b", 2: "registry r differs from a"}},
 		{[]string{"r=1", "r=2", "r=3"}, map[uint64]string{1: "registry r differs from b, c", 2: "registry r differs from a, c", 3: "registry r differs from a, b"}},

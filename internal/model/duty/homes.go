@@ -3,7 +3,7 @@ package duty
 import "slices"
 
 // KeepsCopies reports whether a member can be a home.
-func (m *Member) KeepsCopies() bool { return m.Synced && m.Said != nil && m.Said.Disk != 0 }
+func (m *Member) KeepsCopies() bool { return m.Synced && m.Said.Disk != 0 }
 
 // Homes returns the two members that are to keep the response of a name on their disks, or as many as there are.
 func (g *Group) Homes(name string) []Worker { return g.Ranking(name, 2) }

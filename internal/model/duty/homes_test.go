@@ -20,7 +20,7 @@ func TestTheHomesAreTheOwnerAndItsSuccessor(t *testing.T) {
 		if owner, _ := table.Registry("r").Owner(name); len(homes) != 2 || homes[0].ID != owner.ID {
 			t.Fatalf("%s has the homes %+v and the owner %d", name, homes, owner.ID)
 		}
-		homes[0].Said.Disk = 0 // as a member does that leaves, or is of an earlier release
+		homes[0].Said.Disk = 0 // as a member does that leaves
 		homes[1].Reaches = false
 		table = duty.Choose(list)
 		if after := table.Registry("r").Homes(name); after[0].ID != homes[1].ID || after[1].ID == homes[0].ID || table.Roster() == roster {
@@ -65,8 +65,8 @@ func TestTwoHomesLieInTwoZones(t *testing.T) {
 	}
 }
 
-// So an upgrade moves nothing between like members, and no copy before the last older member is gone.
-func TestLikeMembersAndOlderOnesRankAsTheReleaseDoes(t *testing.T) {
+// Sizes and zones move nothing between like members, and count only if all members have a disk.
+func TestLikeMembersAndThoseBesideOneWithoutADiskRankByTheirIDs(t *testing.T) {
 	released := withDisks([]uint64{0, 0, 0, 0}, "    ")
 	for name, g := range map[string]*duty.Group{
 		"like":     withDisks([]uint64{5, 5, 5, 5}, "    "),

@@ -39,16 +39,13 @@ func Choose(members []Member) *Table {
 
 func (t *Table) group(duties func(*Announcement) []Duty) map[string]*Group {
 	groups := map[string]*Group{}
-	if i := slices.IndexFunc(t.members, func(m Member) bool { return m.Self && m.Said != nil }); i >= 0 {
+	if i := slices.IndexFunc(t.members, func(m Member) bool { return m.Self }); i >= 0 {
 		for _, own := range duties(t.members[i].Said) {
 			groups[own.Name] = &Group{Own: own}
 		}
 	}
 	for i := range t.members {
 		m := &t.members[i]
-		if m.Said == nil {
-			continue
-		}
 		list := duties(m.Said)
 		for j := range list {
 			if g := groups[list[j].Name]; g != nil {
@@ -210,7 +207,7 @@ func (t *Table) KeepsPlace(feed string) bool {
 	var readers []Worker
 	for i := range t.Members() {
 		m := &t.members[i]
-		if m.Synced && m.Said != nil {
+		if m.Synced {
 			if j := slices.IndexFunc(m.Said.Feeds, func(d Duty) bool { return d.Name == feed }); j >= 0 {
 				readers = append(readers, Worker{m, &m.Said.Feeds[j]})
 			}
