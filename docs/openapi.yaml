@@ -3602,7 +3602,7 @@ components:
         versions: {type: object, additionalProperties: {type: integer}, description: "Beyond 16 versions, the rest is `other`."}
         lost: {type: integer, minimum: 0, description: "Lost leaves and sites. Only on the first page, and not in `below`."}
         refused: {type: integer, minimum: 0, description: "Refused leaves, likewise."}
-        tell_plugins: {type: integer, minimum: 0, description: "Leaves whose filters are known. The others, or nodes above them, run an older release. Not in `below`."}
+        tell_plugins: {type: integer, minimum: 0, description: "Leaves whose filters are known. Not in `below`."}
         plugins:
           type: array
           description: "The leaves that say the same of a filter, in at most 48 groups. Not in `below`."

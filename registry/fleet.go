@@ -99,7 +99,7 @@ type FleetTotals struct {
 	Lost        int               `json:"lost,omitempty"`
 	Refused     int               `json:"refused,omitempty"`
 	Plugins     []LeafPluginGroup `json:"plugins,omitempty"`
-	TellPlugins int               `json:"tell_plugins,omitempty"` // the leaves of which the filters are known; the others, or a node above them, run an older release
+	TellPlugins int               `json:"tell_plugins,omitempty"` // the leaves of which the filters are known
 }
 
 // A LeafPlugin says which version of a filter a leaf runs.

@@ -48,9 +48,6 @@ func printLeafVersions(ctx context.Context, w io.Writer, c *client.Client) error
 
 // unknownLeaves describes the leaves whose filters the fleet's groups leave out.
 func unknownLeaves(fleet *registry.Fleet) (lines []string) {
-	if n := fleet.Totals.Leaves - fleet.Totals.TellPlugins; n > 0 {
-		lines = append(lines, fmt.Sprintf("not known for %d of %d leaves: they, or nodes on the way to them, run an older release; a leaf at or below one needs its own deploy", n, fleet.Totals.Leaves))
-	}
 	if len(fleet.Missing) > 0 {
 		lines = append(lines, "not known for the leaves below "+strings.Join(fleet.Missing, ", ")+", which did not answer")
 	}
