@@ -169,7 +169,7 @@ func (l *leaf) newExchange(ctx context.Context, f *flight, h holding) exchange {
 
 // question returns the question of a leaf that holds nothing of a key. ctx may have a ticket.
 func (u *upstream) question(ctx context.Context, key registry.Key) ask.Question {
-	return ask.Question{Key: key, Shape: u.heir.Shape, Timeout: u.fillBudget(), AnyKey: u.can.AnyKey,
+	return ask.Question{Key: key, Shape: u.heir.Shape, Timeout: u.fillBudget(),
 		Headers: mirror.RelayedToParent(ctx, key.Name), Own: mirror.Recipient(ctx, key.Name)}
 }
 

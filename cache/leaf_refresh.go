@@ -457,7 +457,7 @@ func (l *leaf) loadList(u *upstream, done chan struct{}, _ listCall) {
 // askParentForList asks once. If it brings no fresh list, it returns the pause before the next try.
 func (l *leaf) askParentForList(u *upstream, news uint64) (pause time.Duration) {
 	held := u.list.newest.Load()
-	q := ask.Question{Shape: u.heir.Shape, Holds: held != nil, AnyKey: u.can.AnyKey, Timeout: min(u.fillBudget(), mostPatience)}
+	q := ask.Question{Shape: u.heir.Shape, Holds: held != nil, Timeout: min(u.fillBudget(), mostPatience)}
 	q.Registry = u.Name
 	if held != nil && held.copy != nil {
 		q.Have = held.copy.digest

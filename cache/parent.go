@@ -332,7 +332,7 @@ func (p *parent) listForLeaf(u *upstream, q ask.Question, patterns []string) ask
 		a.Serve = age + proves
 	}
 	a.Names = slices.DeleteFunc(slices.Clone(p.lists.withoutDeleted(u, s)), func(name string) bool {
-		return !registry.MatchAny(patterns, name) || !q.AnyKey && registry.NeedsAnyKey(name)
+		return !registry.MatchAny(patterns, name)
 	})
 	for _, name := range a.Names {
 		tags, _, ok := p.lists.tagsOf(registry.Key{Registry: u.Name, Name: name})

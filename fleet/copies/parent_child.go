@@ -26,7 +26,6 @@ type child struct {
 	lanes    [link.Lanes]lane
 	claims   map[registry.Key][]job // see parent_lanes.go
 	asked    *interest              // nil: the leaf has asked for nothing
-	anyKey   bool                   // see ask.Question
 	anchor   core.Anchor            // of the newest questions
 }
 
@@ -41,9 +40,7 @@ func (c *child) reloaded() {
 func (c *child) hear(n ask.News, hash uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	readable := c.anyKey || !registry.NeedsAnyKey(n.Name) // asked may also have what the leaf has never asked for
-	wanted := c.asked != nil && (n.Registry == "" || c.asked.has(hash))
-	if readable && wanted {
+	if c.asked != nil && (n.Registry == "" || c.asked.has(hash)) {
 		c.addNewsLocked(n)
 	}
 }
@@ -105,7 +102,6 @@ func (c *child) admit(at core.Anchor, questions []question) error {
 		c.asked = new(interest)
 	}
 	for _, q := range questions {
-		c.anyKey = c.anyKey || q.AnyKey
 		c.asked.add(c.parent.hash(ask.News{Key: q.Key, List: q.Name == ""}))
 		c.asked.add(c.parent.hash(ask.News{Key: registry.Key{Registry: q.Registry}}))
 	}

@@ -47,8 +47,8 @@ type item struct {
 const (
 	flagHolds = 1 << iota
 	flagRenews
-	flagSince // without it, the question's time is Batch
-	flagAnyKey
+	flagSince  // without it, the question's time is Batch
+	flagAnyKey // always set, because a parent of 0.8 would otherwise leave out the names of any keys
 	flagBodies // always set, because a parent of 0.8 would otherwise put bodies into the records
 	flagWarms
 	flagProof
@@ -91,7 +91,7 @@ func appendTimes(b []byte, times ...time.Duration) []byte {
 func appendQuestion(b []byte, q *question) []byte {
 	b = binary.AppendUvarint(b, q.id)
 	b = append(b, flag(flagHolds, q.Holds)|flag(flagRenews, q.Renews)|flag(flagSince, q.Since != 0)|
-		flag(flagAnyKey, q.AnyKey)|flagBodies|flag(flagWarms, q.Warms)|
+		flagAnyKey|flagBodies|flag(flagWarms, q.Warms)|
 		flag(flagProof, q.Proof)|flag(flagSpare, q.Spare)|flag(flagThrough, q.Through != ""))
 	b = wire.AppendText(wire.AppendText(wire.AppendText(b, q.Registry), q.Name), q.Shape)
 	if q.Through != "" {
@@ -112,7 +112,6 @@ func parseQuestions(body []byte) (sent time.Duration, list []question, err error
 		q := question{id: r.Uvarint()}
 		flags := r.Byte()
 		q.Holds, q.Renews, q.Warms = flags&flagHolds != 0, flags&flagRenews != 0, flags&flagWarms != 0
-		q.AnyKey = flags&flagAnyKey != 0
 		q.Registry, q.Name, q.Shape = r.Text(longestLabel), r.Text(registry.MaxKeyName), r.Text(longestLabel)
 		q.Proof, q.Spare = flags&flagProof != 0 && q.Name == "", flags&flagSpare != 0 && q.Name != ""
 		if flags&flagThrough != 0 {

@@ -26,7 +26,6 @@ type Question struct {
 	Renews  bool          // no client waits
 	Warms   bool          // the leaf only keeps the name warm, so it is not in use; Renews is set too
 	Spare   bool          // with Warms: the parent's spare copy will do, however old it is; without one the answer is Busy
-	AnyKey  bool          // the leaf can read the names of any keys
 	Writes  bool          // the leaf may write to the registry; it is not sent
 	Proof   bool          // lookups on the leaf rely on the list to prove absences
 	Since   time.Duration // the registry must have confirmed the answer since then; 0: any will do
