@@ -29,6 +29,16 @@ func BuildNode(path string, flags ...string) error {
 	return build(root, path, flags...)
 }
 
+// Program is [BuildNode] for one test, and returns the path.
+func Program(t testing.TB) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "edgecache")
+	if err := BuildNode(path); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
 // build builds the node of a source tree with the settings of this repository.
 func build(source, path string, flags ...string) error {
 	root, err := findRoot()

@@ -5,7 +5,7 @@
 //   - [NewAuthority] makes certificates.
 //   - [Installed] finds a real server, [Ports] gives it ports, and [Start] runs it.
 //     [StartConsul] does all three for Consul.
-//   - [BuildNode] builds the program.
+//   - [BuildNode] builds the program, a [Node] runs it, and a [Cluster] connects nodes.
 //
 // The package imports only the standard library, so every test may import it.
 package testkit

@@ -13,7 +13,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // A spy is a test that notes how it ends, and does not pass that on.
 type spy struct {
 	testing.TB
-	end      string // "", or "fatal: " or "skip: " and the message
+	end      string // "", or "error: ", "fatal: " or "skip: " and the message
 	logged   string
 	cleanups []func()
 }
@@ -39,6 +39,7 @@ func (s *spy) stop(end string) {
 
 func (s *spy) Fatal(args ...any)                 { s.stop("fatal: " + fmt.Sprint(args...)) }
 func (s *spy) Fatalf(format string, args ...any) { s.Fatal(fmt.Sprintf(format, args...)) }
+func (s *spy) Errorf(format string, args ...any) { s.end = "error: " + fmt.Sprintf(format, args...) }
 func (s *spy) Skip(args ...any)                  { s.stop("skip: " + fmt.Sprint(args...)) }
 func (s *spy) Skipf(format string, args ...any)  { s.Skip(fmt.Sprintf(format, args...)) }
 func (s *spy) Logf(format string, args ...any)   { s.logged += fmt.Sprintf(format, args...) }

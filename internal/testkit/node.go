@@ -2,10 +2,15 @@ package testkit
 
 import (
 	"cmp"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -19,7 +24,19 @@ const NodeConfig = "edgecache.yaml"
 type Node struct {
 	*Process
 	Data, Admin string // host and port
+
+	// These are for a node of a [Cluster]. A test may change them before it configures the nodes.
+	Name       string
+	Peer       string   // where it listens for members and leaves
+	Advertised string   // where the other members reach Peer; "": directly
+	Parents    []string // the addresses that a leaf dials; nil: the node is a member
+
+	gossip  string   // where memberlist listens
+	cluster *Cluster // nil: the node is alone
 }
+
+// A Section is a configuration, or a part of one.
+type Section = map[string]any
 
 // StartNode runs a node with these sections, see [Node.Configure], and waits until it is ready.
 func StartNode(t testing.TB, program, sections string) *Node {
@@ -34,19 +51,58 @@ func StartNode(t testing.TB, program, sections string) *Node {
 // NewNode returns a node that has no configuration, and has not been started.
 func NewNode(t testing.TB, program, data, admin string) *Node {
 	t.Helper()
-	return &Node{NewProcess(t, program, "serve", "--config", NodeConfig), data, admin}
+	return &Node{Process: NewProcess(t, program, "serve", "--config", NodeConfig), Data: data, Admin: admin}
+}
+
+// sections returns what gives the node its name, its disk, its ports and its place in a cluster.
+func (n *Node) sections() map[string]Section {
+	config := map[string]Section{
+		"node":  {"data_dir": "data"},
+		"http":  {"listen": n.Data, "drain": "0s"},
+		"admin": {"listen": n.Admin, "without_tokens": "open"},
+	}
+	if n.cluster != nil {
+		config["node"]["name"] = n.Name
+		n.cluster.connect(n, config)
+	}
+	return config
 }
 
 // Configure writes a configuration in YAML's block style. It adds those of the sections
-// node, http and admin that are missing.
+// node, http and admin that are missing, and in a [Cluster] also gossip or parent.
 func (n *Node) Configure(sections string) {
 	n.t.Helper()
-	for _, line := range []string{"node: {data_dir: data}", fmt.Sprintf("http: {listen: %q, drain: 0s}", n.Data), fmt.Sprintf("admin: {listen: %q, without_tokens: open}", n.Admin)} {
-		if key, _, _ := strings.Cut(line, " "); !strings.Contains("\n"+sections, "\n"+key) {
-			sections = line + "\n" + sections
+	own := n.sections()
+	for _, name := range slices.Sorted(maps.Keys(own)) {
+		if !strings.Contains("\n"+sections, "\n"+name+":") {
+			sections = name + ": " + n.encode(own[name]) + "\n" + sections
 		}
 	}
 	n.WriteFile(NodeConfig, sections)
+}
+
+// Save writes a configuration as JSON. Unlike [Node.Configure], it also adds the missing keys
+// to those sections if the configuration has them.
+func (n *Node) Save(config Section) {
+	n.t.Helper()
+	all := Section{}
+	maps.Copy(all, config)
+	for name, section := range n.sections() {
+		if given, found := config[name]; found {
+			maps.Copy(section, given.(Section))
+		}
+		all[name] = section
+	}
+	n.WriteFile(NodeConfig, n.encode(all))
+}
+
+func (n *Node) encode(s Section) string {
+	n.t.Helper()
+	text, err := json.Marshal(s)
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	return string(text)
 }
 
 // WriteFile replaces a file in the node's directory.
@@ -59,6 +115,30 @@ func (n *Node) WriteFile(name, text string) {
 func (n *Node) SetClock(ahead time.Duration) {
 	n.t.Helper()
 	n.WriteFile(WallOffset, fmt.Sprint(int(ahead.Seconds())))
+}
+
+var servingLine = regexp.MustCompile(`msg=serving .*http=(\S+) admin=(\S+)`)
+
+// Serving returns the addresses of the first start in a node's log, if the node has begun to serve.
+func Serving(log string) (data, admin string, found bool) {
+	if line := servingLine.FindStringSubmatch(log); line != nil {
+		return line[1], line[2], true
+	}
+	return "", "", false
+}
+
+// AwaitServing waits until the node listens after its first start, and sets Data and Admin from its
+// log. So the configuration may leave the ports to the system.
+func (n *Node) AwaitServing() {
+	n.t.Helper()
+	n.Await("the node serves", func() error {
+		data, admin, found := Serving(n.Output())
+		if !found {
+			return errors.New("no such line in its log")
+		}
+		n.Data, n.Admin = data, admin
+		return nil
+	})
 }
 
 // AwaitReady waits until the node wants traffic.

@@ -8,7 +8,9 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 )
 
 // shownOfLog is how many bytes from the end of a log a failed test shows.
@@ -18,15 +20,21 @@ const shownOfLog = 3000
 // when the test ends, and a test that fails shows the end of its output. It has no
 // goroutine, so a test that looks for leaks may restart it.
 type Process struct {
-	// Args and Env may be changed before each start. Env has none of the user's
-	// variables but PATH, because they could lead the program to other servers.
+	// Program, Args and Env may be changed before each start. Env has none of the user's
+	// variables but PATH, because they could lead the program to other servers. If it is
+	// nil, the program gets all of them.
+	Program   string
 	Args, Env []string
-	// Dir is the program's working directory and its home. It lasts until the test ends.
+	// Dir is the program's working directory. At first, it is also its home, and lasts
+	// until the test ends.
 	Dir string
+	// Detached lets the program outlive a test that panics. It is for packages in which
+	// a test ends its thread, because Linux would kill all that the thread has ever started.
+	Detached bool
 
-	t    testing.TB
-	path string
-	cmd  *exec.Cmd // nil before the first start and after Kill
+	t   testing.TB
+	log string    // the file with the output
+	cmd *exec.Cmd // nil before the first start, and after Kill or Wait
 }
 
 // Start runs a program until the test ends.
@@ -42,31 +50,33 @@ func Start(t testing.TB, path string, args ...string) *Process {
 func NewProcess(t testing.TB, path string, args ...string) *Process {
 	t.Helper()
 	dir := t.TempDir()
-	p := &Process{Args: args, Env: []string{"HOME=" + dir, "PATH=" + os.Getenv("PATH")}, Dir: dir, t: t, path: path}
+	p := &Process{Program: path, Args: args, Env: []string{"HOME=" + dir, "PATH=" + os.Getenv("PATH")}, Dir: dir, t: t, log: filepath.Join(dir, "output.log")}
 	t.Cleanup(func() {
 		p.Kill()
 		if t.Failed() {
 			text := p.Output()
-			t.Logf("the output of %s ends with:\n%s", filepath.Base(path), text[max(0, len(text)-shownOfLog):])
+			t.Logf("the output of %s ends with:\n%s", filepath.Base(p.Program), text[max(0, len(text)-shownOfLog):])
 		}
 	})
 	return p
 }
 
-// Start starts the program for the first time, or again after Kill.
+// Start starts the program for the first time, or again after Kill or Wait.
 func (p *Process) Start() {
 	p.t.Helper()
 	if p.cmd != nil {
-		p.t.Fatalf("%s is started twice: call Kill first", p.path)
+		p.t.Fatalf("%s is started twice: call Kill first", p.Program)
 	}
-	log, err := os.OpenFile(p.logFile(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	log, err := os.OpenFile(p.log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		p.t.Fatal(err)
 	}
 	defer log.Close()
-	cmd := exec.Command(p.path, p.Args...)
+	cmd := exec.Command(p.Program, p.Args...)
 	cmd.Env, cmd.Dir, cmd.Stdout, cmd.Stderr = p.Env, p.Dir, log, log
-	endWithParent(cmd)
+	if !p.Detached {
+		endWithParent(cmd)
+	}
 	if err := cmd.Start(); err != nil {
 		p.t.Fatal(err)
 	}
@@ -78,7 +88,7 @@ func (p *Process) Await(what string, check func() error) {
 	p.t.Helper()
 	Eventually(p.t, what, func() error {
 		if !p.Running() {
-			p.t.Fatalf("%s: %s is not running", what, filepath.Base(p.path))
+			p.t.Fatalf("%s: %s is not running", what, filepath.Base(p.Program))
 		}
 		return check()
 	})
@@ -115,11 +125,37 @@ func (p *Process) Kill() {
 	}
 }
 
-// Signal sends a signal to the running program.
+// Wait waits until the program ends, and returns its exit code, which is -1 after a fatal signal.
+func (p *Process) Wait() (code int) {
+	p.t.Helper()
+	cmd := p.cmd
+	if cmd == nil {
+		p.t.Fatalf("waiting for %s, which is not started", filepath.Base(p.Program))
+	}
+	hangs := time.AfterFunc(Patience, func() { _ = cmd.Process.Kill() }) // the program may end just then
+	_ = cmd.Wait()                                                       // the exit code tells enough
+	if p.cmd = nil; !hangs.Stop() {
+		p.t.Fatalf("%s has not ended within %v", filepath.Base(p.Program), Patience)
+	}
+	return cmd.ProcessState.ExitCode()
+}
+
+// Terminate ends the program with SIGTERM, as an operator does, and returns its exit code.
+func (p *Process) Terminate() (code int) {
+	p.t.Helper()
+	p.Signal(syscall.SIGTERM)
+	return p.Wait()
+}
+
+// Signal sends a signal to the program, which must be running.
 func (p *Process) Signal(s os.Signal) {
 	p.t.Helper()
-	if err := p.cmd.Process.Signal(s); err != nil {
-		p.t.Fatal(err)
+	err := os.ErrProcessDone
+	if p.Running() {
+		err = p.cmd.Process.Signal(s)
+	}
+	if err != nil {
+		p.t.Errorf("sending %q to %s: %v", s, filepath.Base(p.Program), err)
 	}
 }
 
@@ -136,15 +172,13 @@ func (p *Process) Counter(file, field string) (n int) {
 		_, err = fmt.Sscan(rest, &n)
 	}
 	if err != nil {
-		p.t.Fatalf("reading %s of %s: %v", field, filepath.Base(p.path), err)
+		p.t.Fatalf("reading %s of %s: %v", field, filepath.Base(p.Program), err)
 	}
 	return n
 }
 
 // Output returns what the program has written in all its starts.
 func (p *Process) Output() string {
-	text, _ := os.ReadFile(p.logFile()) // there is no file before the first start
+	text, _ := os.ReadFile(p.log) // there is no file before the first start
 	return string(text)
 }
-
-func (p *Process) logFile() string { return filepath.Join(p.Dir, "output.log") }

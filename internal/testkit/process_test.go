@@ -2,6 +2,7 @@ package testkit_test
 
 import (
 	"errors"
+	"os"
 	"strings"
 	"testing"
 
@@ -29,5 +30,19 @@ func TestAProcessThatEndsFailsTheWaitAndShowsWhy(t *testing.T) {
 	})
 	if s.end != "fatal: it answers: sh is not running" || !strings.Contains(s.logged, "no such flag") {
 		t.Errorf("the test ends with %q and logs %q", s.end, s.logged)
+	}
+}
+
+func TestAProcessTellsItsExitCodeAndTakesNoSignalAfterItsEnd(t *testing.T) {
+	s := observe(t, func(spy testing.TB) {
+		p := testkit.Start(spy, "/bin/sh", "-c", `trap 'exit 7' TERM; echo up; while :; do sleep 0.01; done`)
+		testkit.Until(spy, "it has started", func() bool { return p.Output() != "" })
+		if code := p.Terminate(); code != 7 || p.Running() {
+			t.Errorf("the exit code is %d, want 7; running: %v", code, p.Running())
+		}
+		p.Signal(os.Interrupt)
+	})
+	if s.end != `error: sending "interrupt" to sh: os: process already finished` {
+		t.Errorf("the test ends with %q", s.end)
 	}
 }
