@@ -22,6 +22,10 @@ func wantShown(t *testing.T, tour string, texts ...string) {
 	}
 }
 
+// signsOfSlowness matches what the load test adds to its report on a slow machine, as under the race
+// detector: the tables of failed and stale answers, and the notes after its last line, which is $1.
+var signsOfSlowness = regexp.MustCompile(`(?m)^  (?:FAILED|STALE) +KIND .*\n(?:.+\n)+\n|^(  99% by time.*\n)(?:.+\n)+`)
+
 // Each step checks its own answers, and reports on stderr if they are wrong.
 func TestTheDemoShowsTheWholeProductInTwoScreensAndStaysUp(t *testing.T) {
 	testkit.Costly(t)
@@ -37,7 +41,7 @@ func TestTheDemoShowsTheWholeProductInTwoScreensAndStaysUp(t *testing.T) {
 	if !regexp.MustCompile(`\nThe dashboard: http://127\.0\.0\.1:\d+/ui/\n$`).MatchString(tour) {
 		t.Errorf("the tour does not end with the dashboard's address:\n%s", tour)
 	}
-	if lines := strings.Count(tour, "\n"); lines > 100 {
+	if lines := strings.Count(signsOfSlowness.ReplaceAllString(tour, "$1"), "\n"); lines > 100 {
 		t.Errorf("the tour has %d lines, more than two screens:\n%s", lines, tour)
 	}
 }
