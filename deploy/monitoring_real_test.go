@@ -54,17 +54,13 @@ func TestAnAlertFiresWhileARegistryIsDead(t *testing.T) {
 	prometheus := filepath.Join(registrytest.Installed(t, "prometheus"), "usr/bin/prometheus")
 	dir, at := t.TempDir(), addresses(t, 4)
 	data, admin, registry, watcher := at[0], at[1], at[2], at[3]
-	node := filepath.Join(dir, "edgecache")
-	if err := testkit.BuildNode(node); err != nil {
-		t.Fatal(err)
-	}
 	endRegistry := serveRegistry(t, registry)
-	running := testkit.Start(t, node, "serve", "--config", write(t, filepath.Join(dir, "edgecache.yaml"), fmt.Sprintf(`http: {listen: %q}
-admin: {listen: %q}
-store: {min_free: 0%%}
+	node := testkit.NewNode(t, testkit.Program(t), data, admin)
+	node.Configure(fmt.Sprintf(`store: {min_free: 0%%}
 cache: {ttl: 1s, recheck: {max: 1s}}
 registries: [{name: versions, type: httpjson, address: "http://%s", path: "/{name}"}]
-`, data, admin, registry)))
+`, registry))
+	node.Start()
 
 	rules, err := os.ReadFile("monitoring/alerts.yaml")
 	if err != nil {
@@ -94,7 +90,7 @@ scrape_configs: [{job_name: edgecache, static_configs: [{targets: [%q]}]}]
 	until("0", "EdgecacheRegistryDown")
 	serveRegistry(t, registry)
 	until("1", "")
-	running.Kill()
+	node.Kill()
 	until("", "EdgecacheDown")
 }
 
@@ -102,18 +98,16 @@ func TestPrometheusScrapesWithTheFolderOfInit(t *testing.T) {
 	t.Parallel()
 	prometheus := filepath.Join(registrytest.Installed(t, "prometheus"), "usr/bin/prometheus")
 	dir, at := t.TempDir(), addresses(t, 5)
-	node := filepath.Join(dir, "edgecache")
-	if err := testkit.BuildNode(node); err != nil {
-		t.Fatal(err)
-	}
+	node := testkit.NewNode(t, testkit.Program(t), at[1], at[0])
 	_, admin, _ := net.SplitHostPort(at[0])
 	port, _ := strconv.Atoi(admin)
-	if out, err := exec.Command(node, "init", "127.0.0.1", "--dir", filepath.Join(dir, "cluster"), "--port", strconv.Itoa(port-1)).CombinedOutput(); err != nil {
+	if out, err := exec.Command(node.Program, "init", "127.0.0.1", "--dir", filepath.Join(dir, "cluster"), "--port", strconv.Itoa(port-1)).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
 	// Only the admin port stays as init has written it, since the ports beside it may be taken.
-	testkit.Start(t, node, "serve", "--config", filepath.Join(dir, "cluster/127.0.0.1/edgecache.yaml"), "--set", "http.listen="+at[1],
-		"--set", "gossip.peer_listen="+at[2], "--set", "gossip.advertise="+at[2], "--set", "gossip.join="+at[2], "--set", "gossip.listen="+at[3])
+	node.Args = []string{"serve", "--config", filepath.Join(dir, "cluster/127.0.0.1/edgecache.yaml"), "--set", "http.listen=" + at[1],
+		"--set", "gossip.peer_listen=" + at[2], "--set", "gossip.advertise=" + at[2], "--set", "gossip.join=" + at[2], "--set", "gossip.listen=" + at[3]}
+	node.Start()
 	job, err := os.ReadFile(filepath.Join(dir, "cluster/operator/prometheus/scrape.yaml"))
 	if err != nil {
 		t.Fatal(err)

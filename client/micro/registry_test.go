@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/micro/go-micro/registry"
@@ -103,9 +102,7 @@ func TestAProcessThatStartsDuringAnOutageIsServed(t *testing.T) {
 	must(t, has(r, "greeter", greeter)())
 	must(t, lists(r, greeter)())
 
-	n.Signal(syscall.SIGTERM)
-	testkit.Until(t, "the node has ended", func() bool { return !n.Running() })
-	n.Kill()
+	n.Terminate()
 	must(t, has(r, "greeter", greeter)())
 	must(t, lists(r, greeter)())
 	if _, err := r.GetService("unknown"); err == nil || errors.Is(err, registry.ErrNotFound) {

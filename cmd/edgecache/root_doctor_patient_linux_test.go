@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/edgecache/edgecache/internal/testkit"
@@ -14,10 +13,7 @@ func TestDoctorAdvisesNobodyToEndAFrozenNode(t *testing.T) {
 	t.Parallel()
 	config, _ := withPorts(t, portsFile+oneFile)
 	node := startProcess(t, "--config", config)
-	if err := node.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
-		t.Fatal(err)
-	}
-	defer node.kill()
+	testkit.Pause(t, node.Pid())
 	_, found := diagnose(t, config)
 	expectFinding(t, found, "node", true, "frozen or overloaded", "ask again")
 	if text := fmt.Sprint(found); strings.Contains(text, "end that process") {

@@ -246,7 +246,7 @@ func TestDoctorTellsWhoUsesTheDataDirectory(t *testing.T) {
 	config, _ := withPorts(t, portsFile+oneFile)
 	other := startProcess(t, "--config", config, "--set", "http.listen=127.0.0.1:0", "--set", "admin.listen=127.0.0.1:0")
 	_, found := diagnose(t, config)
-	expectFinding(t, found, "disk", true, fmt.Sprintf("process %d", other.cmd.Process.Pid), "a node.data_dir of its own")
+	expectFinding(t, found, "disk", true, fmt.Sprintf("process %d", other.Pid()), "a node.data_dir of its own")
 }
 
 func TestDoctorFindsPeersThatAreGoneOrMistaken(t *testing.T) {
@@ -304,7 +304,7 @@ func TestDoctorFindsPeersThatAreGoneOrMistaken(t *testing.T) {
 	_, found = diagnose(t, join(ports["PEER"], fmt.Sprintf(", listen: \"127.0.0.1:%s\"", tcpOnly)))
 	expectFinding(t, found, "peers", false, "answers by TCP and not by UDP", "open UDP port "+tcpOnly)
 
-	one.kill()
+	one.Kill()
 	testkit.Until(t, "a member that does not answer", func() bool {
 		_, body := two.request("GET", two.base+"/v1/members")
 		return strings.Count(body, `"alive"`) == 1

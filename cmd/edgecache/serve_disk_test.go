@@ -6,7 +6,6 @@ import (
 	"errors"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -20,7 +19,7 @@ import (
 // A process is a node that runs in its own process.
 type process struct {
 	*served
-	cmd *exec.Cmd
+	*testkit.Node
 }
 
 // startProcess runs `serve` in a process, until that is killed or the test
@@ -31,28 +30,13 @@ func startProcess(t *testing.T, args ...string) *process {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &process{served: newServed(t), cmd: exec.Command(self, append([]string{"serve"}, args...)...)}
-	p.cmd.Env = append(os.Environ(), asProgram+"=1")
-	p.cmd.Stderr = p.log
-	if err := p.cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(p.kill)
-	p.waitServing()
+	p := &process{newServed(t), testkit.NewNode(t, self, "", "")}
+	p.Args, p.Env, p.Dir = append([]string{"serve"}, args...), append(os.Environ(), asProgram+"=1"), ""
+	p.Detached = true // refuseInChildren ends threads
+	p.Start()
+	p.AwaitServing()
+	p.data, p.base = "http://"+p.Data, "http://"+p.Admin
 	return p
-}
-
-// kill ends the process at once, like kill -9.
-func (p *process) kill() {
-	if p.cmd.ProcessState != nil {
-		return
-	}
-	if err := p.cmd.Process.Kill(); err != nil {
-		p.t.Error(err)
-	}
-	if err := p.cmd.Wait(); err != nil && p.cmd.ProcessState == nil {
-		p.t.Error(err)
-	}
 }
 
 func (s *served) status() (out registry.NodeStatus) {
@@ -102,7 +86,7 @@ func TestAKilledNodeAnswersFromDiskWhileTheRegistryIsDown(t *testing.T) {
 	if status, body := p.post("/v1/invalidate", `{"services":[{"name":"api"}],"mode":"hard"}`); status != 200 {
 		t.Fatalf("invalidate: %d %s", status, body)
 	}
-	p.kill()
+	p.Kill()
 
 	p = startProcess(t, "--config", config)
 	code, out, errs := command(t, p.base, "get", "web", "--output", "json")

@@ -29,7 +29,7 @@ func TestWhatIdleLeavesCostTheirParent(t *testing.T) {
 	config, ports := withPorts(t, portsFile+"gossip: {peer_listen: \"127.0.0.1:PEER\"}\n"+oneFile)
 	p := startProcess(t, "--config", config)
 	const window = 20 * time.Second
-	memoryAlone, shareAlone := idleCost(t, p.cmd.Process.Pid, window/4)
+	memoryAlone, shareAlone := idleCost(t, p.Pid(), window/4)
 	for i := range count {
 		openIdleLeaf(t, fmt.Sprint("leaf-", i), "127.0.0.1:"+ports["PEER"])
 	}
@@ -41,7 +41,7 @@ func TestWhatIdleLeavesCostTheirParent(t *testing.T) {
 		return nil
 	}
 	testkit.Eventually(t, "all leaves", allSynced)
-	memory, share := idleCost(t, p.cmd.Process.Pid, window)
+	memory, share := idleCost(t, p.Pid(), window)
 	if err := allSynced(); err != nil {
 		t.Error(err)
 	}

@@ -40,7 +40,7 @@ func TestTokensAreValidAfterARestartWhileTheIssuerIsDown(t *testing.T) {
 	if status, _ := p.request("GET", p.data+"/v1/services/web"); status != 200 {
 		t.Errorf("the data port, which has no tokens: %d, want 200", status)
 	}
-	p.kill()
+	p.Kill()
 	issuer.Down()
 
 	p = startProcess(t, "--config", config)

@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -34,8 +33,6 @@ type served struct {
 	stop       context.CancelFunc
 	exit       chan int
 }
-
-var servingLine = regexp.MustCompile(`msg=serving .*http=(\S+) admin=(\S+)`)
 
 // startServe runs `serve` until the test ends. The node's data is in a
 // directory of the test, unless the node runs without a configuration.
@@ -68,11 +65,9 @@ func (s *served) waitServing() {
 		}
 	}()
 	testkit.Until(s.t, "serving", func() bool {
-		found := servingLine.FindStringSubmatch(s.log.String())
-		if found != nil {
-			s.data, s.base = "http://"+found[1], "http://"+found[2]
-		}
-		return found != nil
+		data, admin, found := testkit.Serving(s.log.String())
+		s.data, s.base = "http://"+data, "http://"+admin
+		return found
 	})
 }
 

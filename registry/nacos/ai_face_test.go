@@ -34,7 +34,7 @@ func springBlock(t *testing.T, language string) string {
 type ports struct{ HTTP, Nacos string }
 
 // springNode starts the node of that page in front of the Nacos at address. more is a further registry.
-func springNode(t *testing.T, dir, address, more string, sets ...string) (at ports, node *testkit.Process) {
+func springNode(t *testing.T, dir, address, more string, sets ...string) (at ports, node *testkit.Node) {
 	t.Helper()
 	password := filepath.Join(dir, "nacos.password")
 	if err := os.WriteFile(password, []byte(readerPassword), 0o600); err != nil {
@@ -188,7 +188,7 @@ func TestSpringAIAlibabaMovesInAsItsPageSays(t *testing.T) {
 
 	t.Run("after a restart without Nacos and without the proxy", func(t *testing.T) {
 		before := map[int]any{0: said(ai, reads[0]), 1: said(ai, reads[1]), 5: said(ai, reads[5]), 6: said(ai, reads[6])}
-		shutDown(t, node)
+		node.Terminate()
 		dead, err := testkit.FreePortWith(1000)
 		if err != nil {
 			t.Fatal(err)

@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/edgecache/edgecache/internal/testkit"
@@ -23,7 +22,7 @@ type faceLab struct {
 	listen string
 	config string
 	relays []*relay.Relay
-	node   *testkit.Process
+	node   *testkit.Node
 }
 
 const faceToken = "token-of-the-app"
@@ -56,21 +55,14 @@ registries: [{name: nacos, type: nacos, address: %q, group: "*", transport: grpc
 func (l *faceLab) startNode() { l.node = serve(l.t, l.config) }
 
 // serve runs the program until the test ends.
-func serve(t testing.TB, config string, args ...string) *testkit.Process {
+func serve(t testing.TB, config string, args ...string) *testkit.Node {
 	t.Helper()
-	program := filepath.Join(t.TempDir(), "edgecache")
-	if err := testkit.BuildNode(program); err != nil {
-		t.Fatal(err)
-	}
-	p := testkit.Start(t, program, append([]string{"serve", "--config", testkit.Files(t, "edgecache.yaml", config)}, args...)...)
-	testkit.Until(t, "the node serves", func() bool { return strings.Contains(p.Output(), "serving") })
-	return p
-}
-
-func shutDown(t testing.TB, node *testkit.Process) {
-	t.Helper()
-	node.Signal(syscall.SIGTERM)
-	testkit.Until(t, "the node has ended", func() bool { return !node.Running() })
+	n := testkit.NewNode(t, testkit.Program(t), "", "")
+	n.WriteFile(testkit.NodeConfig, config)
+	n.Args = append(n.Args, args...)
+	n.Start()
+	n.AwaitServing()
+	return n
 }
 
 func (l *faceLab) as(user, password string) nacosclient.Properties {
@@ -163,7 +155,7 @@ func TestTheJavaClientUsesANodeInPlaceOfNacos(t *testing.T) {
 
 	t.Log("a client that starts during an outage, and after a restart of the node, logs in and reads")
 	end := l.outage()
-	shutDown(l.t, l.node)
+	l.node.Terminate()
 	l.startNode()
 	late := l.jvm.Naming(t, l.as(reader, readerPassword))
 	l.hasPorts("the answer from disk", func(into any) error { return late.Call(into, "getAllInstances", "orders", l.name) }, 80)

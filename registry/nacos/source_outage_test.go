@@ -40,7 +40,7 @@ func TestNewProcessesStartDuringAnOutage(t *testing.T) {
 	if *allClients {
 		l.node.Kill()
 	} else {
-		shutDown(t, l.node)
+		l.node.Terminate()
 	}
 	l.startNode()
 	for _, language := range languages {
