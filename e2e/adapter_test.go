@@ -9,7 +9,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 
 	"github.com/edgecache/edgecache/internal/testkit"
@@ -148,19 +147,8 @@ func TestAnAdapterPollsOnOneNodeAndAnotherTakesOver(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ports := testkit.Ports(t, 12)
-	var all []*node
-	for i := range 3 {
-		all = append(all, launch(t, program, configure(t, fmt.Sprintf(`node: {name: edge-%d, data_dir: data}
-http: {listen: "127.0.0.1:%s", drain: 0s}
-admin: {listen: "127.0.0.1:%s"}
-gossip: {peer_listen: "127.0.0.1:%s", listen: "127.0.0.1:%s", join: ["127.0.0.1:%s", "127.0.0.1:%s"]}
-registries: [{name: echo, type: wasm, plugin: %q, config: {url: %q}, allow: [%q], poll: 100ms, ttl: 10m, rate: 0}]
-`, i+1, ports[3+i], ports[6+i], ports[i], ports[9+i], ports[0], ports[1], module, p.url, p.url))))
-	}
+	all := startNodes(t, 3, fmt.Sprintf("registries: [{name: echo, type: wasm, plugin: %q, config: {url: %q}, allow: [%q], poll: 100ms, ttl: 10m, rate: 0}]\n", module, p.url, p.url))
 	for _, n := range all {
-		n.serves()
-		n.isSynced()
 		n.has("web", "one")
 	}
 	owner := poller(t, all)
@@ -180,8 +168,7 @@ registries: [{name: echo, type: wasm, plugin: %q, config: {url: %q}, allow: [%q]
 		return nil
 	})
 	begun, _ := p.counts()
-	all[owner].signal(syscall.SIGKILL)
-	all[owner].gone()
+	all[owner].Kill()
 	left := append(append([]*node{}, all[:owner]...), all[owner+1:]...)
 	p.put("web", "three") // while no node polls
 	p.put("new", "one")

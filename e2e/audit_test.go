@@ -48,7 +48,7 @@ func TestTheAuditLogGoesOnAfterAKill(t *testing.T) {
 			}
 			return err
 		})
-		n.kill()
+		n.Kill()
 		clients.Wait()
 		n = n.again()
 	}

@@ -163,7 +163,7 @@ func TestAPageOfAnotherSiteReadsNothing(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			config := configure(t, strings.Replace(loopback, "drain: 0s", "drain: 0s"+c.http, 1)+
 				"registries: [{name: services, type: file, path: services.yaml}]")
-			writeFile(t, strings.TrimSuffix(config, "edgecache.yaml")+"services.yaml", services)
+			testkit.WriteFile(t, strings.TrimSuffix(config, "edgecache.yaml")+"services.yaml", services)
 			n := startAt(t, program, config)
 			target.Store(n)
 			page := open(t, origin+"/", n.data, n.admin)

@@ -16,30 +16,28 @@ const (
 	newKey    = "the key that nobody else has"
 )
 
-// sealedMember writes the configuration of a node that joins others on these
-// ports, and returns its path. Each node has its own file with the key, because
-// a node writes new keys to this file.
-func sealedMember(t *testing.T, name, port, key string, join ...string) string {
+// launchSealed starts a node that has leakedKey. Each node has its own file with the key,
+// because a node writes new keys to this file.
+func launchSealed(t *testing.T, n *testkit.Node) *node {
 	t.Helper()
-	path := configure(t, fmt.Sprintf(`node: {name: %s}
-http: {listen: "127.0.0.1:0", drain: 0s}
-admin: {listen: "127.0.0.1:0"}
-gossip: {peer_listen: "127.0.0.1:%s", join: ["127.0.0.1:%s"], secret_file: ./secret}
-registries:
-  - {name: services, type: file, path: ./services.yaml}
-`, name, port, strings.Join(join, `", "127.0.0.1:`)))
-	writeFile(t, filepath.Join(filepath.Dir(path), "services.yaml"), "services: [{name: web, instances: [{address: 10.0.0.1, port: 80}]}]\n")
-	writeFile(t, filepath.Join(filepath.Dir(path), "secret"), key+"\n")
-	return path
+	n.Configure(`admin: {listen: "127.0.0.1:0"}
+registries: [{name: services, type: file, path: ./services.yaml}]
+`)
+	n.WriteFile("services.yaml", "services: [{name: web, instances: [{address: 10.0.0.1, port: 80}]}]\n")
+	n.WriteFile("secret", leakedKey+"\n")
+	return launchAdded(t, n)
 }
 
-// sealedCluster starts a cluster that uses leakedKey. It returns the nodes and
-// the ports on which they listen for each other.
-func sealedCluster(t *testing.T, size int) (all []*node, ports []string) {
+// sealedCluster starts a cluster that uses leakedKey.
+func sealedCluster(t *testing.T, size int) (c *testkit.Cluster, all []*node) {
 	t.Helper()
-	ports = testkit.Ports(t, size)
-	for i, port := range ports {
-		all = append(all, launch(t, program, sealedMember(t, fmt.Sprintf("edge-%d", i+1), port, leakedKey, ports[:2]...)))
+	c = newCluster(t, program)
+	c.Gossip = object{"secret_file": "./secret"}
+	for range size {
+		c.Add()
+	}
+	for _, n := range c.Nodes {
+		all = append(all, launchSealed(t, n))
 	}
 	for _, n := range all {
 		n.serves()
@@ -48,7 +46,7 @@ func sealedCluster(t *testing.T, size int) (all []*node, ports []string) {
 		n.isSynced()
 		n.counts(size)
 	}
-	return all, ports
+	return c, all
 }
 
 // counts waits until the cluster has this number of members, and all of them
@@ -91,20 +89,21 @@ func (n *node) says(what string) {
 // The steps are those that docs/operate/security.md gives for a leaked key.
 func TestALeakedKeyIsChangedAndWhoCameWithItStaysOut(t *testing.T) {
 	t.Parallel()
-	all, ports := sealedCluster(t, 4)
+	c, all := sealedCluster(t, 4)
 	at, thief := all[0], all[3]
 	files := t.TempDir()
 	key, old := filepath.Join(files, "new"), filepath.Join(files, "old")
-	writeFile(t, key, newKey+"\n")
-	writeFile(t, old, leakedKey+"\n")
+	testkit.WriteFile(t, key, newKey+"\n")
+	testkit.WriteFile(t, old, leakedKey+"\n")
 
 	must(t, "members", "expel", "edge-4", "--address", at.admin)
 	thief.says("expelled from the cluster")
-	stranger := testkit.Ports(t, 1)[0]
-	disguised := startAt(t, program, sealedMember(t, "edge-5", stranger, leakedKey, ports[:3]...))
+	c.Seeds = 3
+	disguised := launchSealed(t, c.Add())
+	disguised.serves()
 	disguised.says("give it a newer key")
 	its := filepath.Join(files, "its")
-	writeFile(t, its, "a key of the one who was expelled\n")
+	testkit.WriteFile(t, its, "a key of the one who was expelled\n")
 	for _, args := range [][]string{{"members", "expel", "edge-1"}, {"keyring", "install", its}} {
 		if code, out, _ := command(t, append(args, "--address", thief.admin)...); code == 0 {
 			t.Errorf("an expelled node does %v: %s", args, out)
@@ -135,7 +134,7 @@ func TestALeakedKeyIsChangedAndWhoCameWithItStaysOut(t *testing.T) {
 	if err := os.RemoveAll(filepath.Join(dir, "data")); err != nil {
 		t.Fatal(err)
 	}
-	writeFile(t, filepath.Join(dir, "secret"), newKey+"\n")
+	testkit.WriteFile(t, filepath.Join(dir, "secret"), newKey+"\n")
 	thief = thief.again()
 	thief.isSynced()
 	at.counts(4)

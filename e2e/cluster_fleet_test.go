@@ -2,6 +2,7 @@ package e2e_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -103,33 +104,30 @@ func newFleet(t *testing.T, o outfit) *fleet {
 	t.Helper()
 	f := &fleet{t: t, drain: o.drain, network: newNetwork(t, o.nodes), client: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 64}}}
 	t.Cleanup(f.client.CloseIdleConnections)
-	t.Cleanup(f.tellTroubles)
 	f.sites = f.network.sites()
+	c := testkit.NewCluster(t, o.binary)
+	c.Gossip = object{"insecure": true}
+	for _, s := range f.sites {
+		n := c.AddAt(s.data, s.admin, s.peer, "")
+		n.Program, n.Advertised = s.wrap(t, o.binary), s.advertise
+	}
+	t.Cleanup(f.tellTroubles) // before the directories with the logs are removed
 	if o.registries == nil {
 		f.versions = newVersions(t, f.network.outside())
 		o.registries = func(*fleet, int) string {
 			return fmt.Sprintf(`registries: [{name: versions, type: httpjson, address: "http://%s", path: "/{name}", rate: 0, retries: 0, timeout: 30s}]`, f.versions.address)
 		}
 	}
-	var join []string
-	for _, s := range f.sites {
-		join = append(join, strconv.Quote(s.advertise))
-	}
-	for i, s := range f.sites {
-		dir := o.dirs[i]
-		if dir == "" {
-			dir = "data"
-		}
-		host, _, _ := net.SplitHostPort(s.admin)
-		config := configure(t, fmt.Sprintf(`node: {name: edge-%d, data_dir: %q}
+	for i, n := range c.Nodes {
+		host, _, _ := net.SplitHostPort(n.Admin)
+		n.Configure(fmt.Sprintf(`node: {name: %s, data_dir: %q}
 http: {listen: %q, drain: %s, timeout: 30s}
 admin: {listen: %q, hosts: [%q], insecure: true}
-gossip: {peer_listen: %q, advertise: %q, join: [%s], insecure: true}
 cache: {ttl: 10m, refresh_ahead: 0%%, recheck: {min: 100ms, max: 500ms}}
 %s
-`, i+1, dir, s.data, o.drain, s.admin, host, s.peer, s.advertise, strings.Join(join, ", "), o.registries(f, i)))
+`, n.Name, cmp.Or(o.dirs[i], "data"), n.Data, o.drain, n.Admin, host, o.registries(f, i)))
 		f.nodes, f.ran = append(f.nodes, nil), append(f.ran, nil)
-		f.launched(i, launch(t, s.wrap(t, o.binary), config))
+		f.launched(i, launchAdded(t, n))
 	}
 	for _, n := range f.nodes {
 		n.serves()
@@ -146,7 +144,7 @@ func (f *fleet) tellTroubles() {
 	}
 	for i, processes := range f.ran {
 		for life, n := range processes {
-			for line := range strings.Lines(n.log.String()) {
+			for line := range strings.Lines(n.Output()) {
 				if !strings.Contains(line, "level=INFO") {
 					f.t.Logf("edge-%d, life %d: %s", i+1, life+1, line)
 				}
@@ -174,8 +172,8 @@ func (f *fleet) synced() error {
 // race, so kill looks for one in the log.
 func (f *fleet) kill(i int) {
 	f.t.Helper()
-	f.nodes[i].kill()
-	if text := f.nodes[i].log.String(); strings.Contains(text, "DATA RACE") {
+	f.nodes[i].Kill()
+	if text := f.nodes[i].Output(); strings.Contains(text, "DATA RACE") {
 		f.t.Errorf("edge-%d: %s", i+1, text)
 	}
 }
@@ -184,19 +182,18 @@ func (f *fleet) kill(i int) {
 func (f *fleet) restart(i int) {
 	f.t.Helper()
 	old := f.nodes[i]
-	f.launched(i, launch(f.t, old.binary, old.config, old.args...))
+	f.launched(i, launch(f.t, old.Program, old.config, old.args...))
 	f.nodes[i].serves()
 }
 
 func (f *fleet) launched(i int, n *node) {
-	n.told = 500 // enough for one of many processes
 	f.nodes[i], f.ran[i] = n, append(f.ran[i], n)
-	f.network.started(i, n.cmd.Process.Pid)
+	f.network.started(i, n.Pid())
 }
 
 // pause stops a node's process without ending it, until goOn is called.
 func (f *fleet) pause(i int) { f.nodes[i].pause() }
-func (f *fleet) goOn(i int)  { f.nodes[i].signal(syscall.SIGCONT) }
+func (f *fleet) goOn(i int)  { f.nodes[i].Signal(syscall.SIGCONT) }
 
 // send sends a request to a node. If body is not nil, it is sent as JSON. The
 // URL is without its scheme.

@@ -85,14 +85,14 @@ func TestANodeRestartsWhileTheMCPRegistryIsDown(t *testing.T) {
 	}
 	s.Stop()
 	for i := range all {
-		all[i].kill()
+		all[i].Kill()
 		all[i] = all[i].again()
 		n := all[i]
 		n.awaits("the whole list", "/v1/services?kind=mcp&limit=1000", func(a *answer) bool { return len(a.Services) == servers })
 		for _, name := range []string{"example/server-0", "example/server-249"} {
 			n.hasVersion(name, "1.0.0")
 		}
-		if lines := strings.Count(n.log.String(), "\n"); lines > 40 {
+		if lines := strings.Count(n.Output(), "\n"); lines > 40 {
 			t.Errorf("%d lines in the log of a node whose registry is down", lines)
 		}
 	}

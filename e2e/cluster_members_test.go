@@ -16,7 +16,7 @@ func TestTheCommandThatANodeWithoutAMajorityPrintsWorks(t *testing.T) {
 	t.Parallel()
 	all := startCluster(t, newLedger(t), 3)
 	for _, n := range all[1:] {
-		n.kill()
+		n.Kill()
 	}
 	for i, n := range all[1:] {
 		if err := os.RemoveAll(n.dataDir()); err != nil {
@@ -26,7 +26,7 @@ func TestTheCommandThatANodeWithoutAMajorityPrintsWorks(t *testing.T) {
 	}
 	var printed []string
 	testkit.Eventually(t, "the log has a command", func() error {
-		if printed = regexp.MustCompile(`without edge-2, edge-3: .* run: edgecache ([^"]+)`).FindStringSubmatch(all[0].log.String()); printed == nil {
+		if printed = regexp.MustCompile(`without edge-2, edge-3: .* run: edgecache ([^"]+)`).FindStringSubmatch(all[0].Output()); printed == nil {
 			return errors.New("not yet")
 		}
 		return nil
@@ -44,14 +44,16 @@ func TestTheCommandThatANodeWithoutAMajorityPrintsWorks(t *testing.T) {
 
 func TestNodesThatAllLeaveOnSIGTERMComeBackAsOneCluster(t *testing.T) {
 	t.Parallel()
-	all := startCluster(t, newLedger(t), 3, "leave_on_terminate: true", "expect: 3")
+	c := newCluster(t, program)
+	c.Gossip = object{"leave_on_terminate": true, "expect": 3}
+	all := startMembers(t, c, 3, newLedger(t).withoutPorts())
 	for _, n := range all {
-		n.signal(syscall.SIGTERM)
+		n.Signal(syscall.SIGTERM)
 	}
 	logs := ""
 	for _, n := range all {
-		n.end()
-		logs += n.log.String()
+		n.Wait()
+		logs += n.Output()
 	}
 	if strings.Count(logs, `msg="left the cluster`) != 2 || !strings.Contains(logs, "this node is the last member") {
 		t.Errorf("two were to leave, and one to stay:\n%s", logs)
@@ -59,8 +61,5 @@ func TestNodesThatAllLeaveOnSIGTERMComeBackAsOneCluster(t *testing.T) {
 	for i, n := range all {
 		all[i] = n.again()
 	}
-	for _, n := range all {
-		n.isSynced()
-		n.sees(len(all))
-	}
+	areInStep(all)
 }

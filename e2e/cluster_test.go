@@ -23,34 +23,48 @@ type confirmation struct {
 }
 
 // startCluster starts a cluster that asks the ledger.
-func startCluster(t *testing.T, l *ledger, n int, gossip ...string) []*node {
+func startCluster(t *testing.T, l *ledger, n int) []*node {
 	t.Helper()
-	return startNodes(t, n, strings.SplitN(l.ledgers(), "admin: {listen: \"127.0.0.1:0\"}\n", 2)[1], gossip...)
+	return startNodes(t, n, l.withoutPorts())
 }
 
-// startNodes starts a cluster whose nodes find each other by the addresses of
-// the first two. rest is the remainder of their configuration, and gossip has further
-// keys of that section.
-func startNodes(t *testing.T, n int, rest string, gossip ...string) []*node {
+// startNodes starts a cluster. rest is the remainder of the nodes' configuration.
+func startNodes(t *testing.T, n int, rest string) []*node {
 	t.Helper()
-	ports := testkit.Ports(t, 4*n)
-	join := fmt.Sprintf(`["127.0.0.1:%s", "127.0.0.1:%s"]`, ports[0], ports[1])
-	var all []*node
-	for i := range n {
-		all = append(all, launch(t, program, configure(t, fmt.Sprintf(`node: {name: edge-%d}
-http: {listen: "127.0.0.1:%s", drain: 0s, timeout: 30s}
-admin: {listen: "127.0.0.1:%s"}
-gossip: {peer_listen: "127.0.0.1:%s", listen: "127.0.0.1:%s", join: %s}
-`, i+1, ports[n+i], ports[2*n+i], ports[i], ports[3*n+i], strings.Join(append([]string{join}, gossip...), ", "))+rest)))
+	return startMembers(t, newCluster(t, program), n, rest)
+}
+
+// newCluster returns a cluster whose members find each other by the addresses of the first two.
+func newCluster(t *testing.T, binary string) *testkit.Cluster {
+	c := testkit.NewCluster(t, binary)
+	c.Seeds = 2
+	return c
+}
+
+// startMembers starts the nodes of a new cluster, and waits until they are in step.
+func startMembers(t *testing.T, c *testkit.Cluster, n int, rest string, args ...string) (all []*node) {
+	t.Helper()
+	for range n {
+		c.Add()
+	}
+	for _, member := range c.Nodes {
+		member.Configure(fmt.Sprintf("http: {listen: %q, drain: 0s, timeout: 30s}\nadmin: {listen: %q}\n", member.Data, member.Admin) + rest)
+		all = append(all, launchAdded(t, member, args...))
 	}
 	for _, n := range all {
 		n.serves()
 	}
-	for _, one := range all {
-		one.isSynced()
-		one.sees(n)
-	}
+	areInStep(all)
 	return all
+}
+
+// areInStep waits until each member is synced, and knows all others.
+func areInStep(members []*node) {
+	for _, n := range members {
+		n.t.Helper()
+		n.isSynced()
+		n.sees(len(members))
+	}
 }
 
 // sees waits until the node knows this number of living members. A node that is
@@ -137,7 +151,7 @@ func TestAClusterAcknowledgesWhatHoldsOnEveryNode(t *testing.T) {
 		undo := func() {}
 		switch round % 4 {
 		case 1:
-			victim.kill()
+			victim.Kill()
 			undo = func() {
 				for i := range all {
 					if all[i] == victim {
@@ -147,7 +161,7 @@ func TestAClusterAcknowledgesWhatHoldsOnEveryNode(t *testing.T) {
 			}
 		case 3:
 			victim.pause()
-			undo = func() { victim.signal(syscall.SIGCONT) }
+			undo = func() { victim.Signal(syscall.SIGCONT) }
 		}
 		newest := l.last()
 		c, a := at.invalidateAll(name)
@@ -176,7 +190,7 @@ func TestOfTwoNodesTheSurvivorServesAndSaysSo(t *testing.T) {
 	testkit.Until(t, "the entry has an owner", func() bool {
 		return strings.Contains(string(survivor.ask(http.MethodGet, "/v1/entries/search", "").body), `"owner":"edge-`)
 	})
-	all[1].kill()
+	all[1].Kill()
 	survivor.awaits("it says that it is unsynced", "/v1/services/"+name, func(a *answer) bool {
 		return a.status == http.StatusOK && a.Stale && a.detail("unsynced")
 	})
@@ -209,13 +223,8 @@ func TestANodeThatIsToldToForgetItselfLeaves(t *testing.T) {
 	if code, _, errs := command(t, "forget", "edge-3", "--address", leaver.admin); code != 0 {
 		t.Fatalf("forget: %d %s", code, errs)
 	}
-	testkit.Eventually(t, "the process ends", func() error {
-		if !leaver.gone() {
-			return errors.New("it runs")
-		}
-		return nil
-	})
-	if text := leaver.log.String(); !strings.Contains(text, "left the cluster") {
+	leaver.Wait()
+	if text := leaver.Output(); !strings.Contains(text, "left the cluster") {
 		t.Errorf("it ended otherwise:\n%s", text)
 	}
 	c, a := all[0].invalidateAll(names(1)[0])

@@ -11,7 +11,7 @@ import (
 func TestAllIsReachedByDefaultWhileAMemberIsDead(t *testing.T) {
 	t.Parallel()
 	all := startCluster(t, newLedger(t), 5)
-	all[4].kill()
+	all[4].Kill()
 	code, out, errs := command(t, "invalidate", "web", "--wait", "all", "--address", all[0].admin)
 	if code != 0 || !strings.Contains(out, "confirmed by 4 of 5 members") || !strings.Contains(out, "fenced: edge-5") {
 		t.Errorf("it ends with %d, %s%s", code, out, errs)

@@ -124,7 +124,7 @@ func TestTheWatchCommandFollowsUntilInterrupted(t *testing.T) {
 	n, path := withFile(t, map[string][]string{"web": {"web-1"}}, "")
 	ctx, cancel := context.WithTimeout(t.Context(), 2*deadline)
 	defer cancel()
-	var out logBuffer
+	var out testkit.Buffer
 	cmd := exec.CommandContext(ctx, program, "watch", "web", "api", "--address", n.admin, "--output", "json")
 	cmd.Stdout, cmd.Stderr = &out, &out
 	if err := cmd.Start(); err != nil {

@@ -15,7 +15,7 @@ func TestTheDashboardOfACluster(t *testing.T) {
 	t.Parallel()
 	const hostile = `<img src=x onerror="document.title='it ran'">`
 	services := filepath.Join(t.TempDir(), "services.yaml")
-	writeFile(t, services, fmt.Sprintf(`services: [{name: web, instances: [{address: 10.0.0.1, port: 80}]},
+	testkit.WriteFile(t, services, fmt.Sprintf(`services: [{name: web, instances: [{address: 10.0.0.1, port: 80}]},
   {name: %q, instances: [{address: 10.0.0.2, port: 80}]}, {name: "invoice\u202Egpj.exe", instances: [{address: 10.0.0.3, port: 80}]}]`, hostile))
 	origin := testkit.NewServer(t, http.NotFoundHandler())
 	t.Cleanup(origin.Close)

@@ -30,8 +30,8 @@ func TestAWallClockThatJumpedAtTheRestartMakesNothingYounger(t *testing.T) {
 		}
 		known, lastIndex = a.AgeMS, a.Index
 		n.invalidates(object{"services": []object{{"name": "r-other"}}}) // this writes the current time to disk as well
-		n.kill()
-		writeFile(t, filepath.Join(filepath.Dir(path), testkit.WallOffset), fmt.Sprint(int64(off/time.Second)))
+		n.Kill()
+		testkit.WriteFile(t, filepath.Join(filepath.Dir(path), testkit.WallOffset), fmt.Sprint(int64(off/time.Second)))
 		n = startAt(t, binary, path)
 		for _, name := range []string{"l0-0", "l0-1"} {
 			a := n.get("/v1/services/" + name)

@@ -119,7 +119,7 @@ func TestADamagedDirectory(t *testing.T) {
 			}
 			n.invalidates(object{"services": []object{{"name": "r1-0"}}, "mode": "hard"})
 			newest := l.last()
-			n.kill()
+			n.Kill()
 			l.down()
 			dir := dirs(t, n.dataDir())[0]
 			damage.do(t, dir)
@@ -138,7 +138,7 @@ func TestADamagedDirectory(t *testing.T) {
 			l.up()
 			goesOn(t, n, l, all, newest)
 			keptAside(t, n, dir)
-			n.kill()
+			n.Kill()
 			l.down()
 			n = n.again()
 			for _, name := range all {
@@ -179,7 +179,7 @@ func keptAside(t *testing.T, n *node, broken string) {
 	if list := dirs(t, n.dataDir()); len(list) < 2 || list[len(list)-1] == broken {
 		t.Errorf("directories: %v, want another one in use than %s", list, broken)
 	}
-	if log := n.log.String(); !strings.Contains(log, filepath.Base(broken)) {
+	if log := n.Output(); !strings.Contains(log, filepath.Base(broken)) {
 		t.Errorf("the log does not name %s:\n%s", filepath.Base(broken), log)
 	}
 }
@@ -259,7 +259,7 @@ func TestADirectoryThatIsDamagedWhileInUse(t *testing.T) {
 			goesOn(t, n, l, few, newest)
 			keptAside(t, n, dir)
 			newest = l.last()
-			n.kill()
+			n.Kill()
 			l.down()
 			n = n.again()
 			for _, name := range few {

@@ -181,7 +181,7 @@ func TestAFullDisk(t *testing.T) {
 	n.invalidates(object{"all": true, "mode": "hard"})
 	n.fills(all)
 
-	n.kill()
+	n.Kill()
 	l.down()
 	n = n.again()
 	for _, name := range all {
@@ -248,7 +248,7 @@ func TestTheStoreKeepsItsBound(t *testing.T) {
 	if held.Entries > bound/size || held.Journal <= invalidations {
 		t.Errorf("%d entries of 64 KiB and %d invalidations are left, of %d: %+v", held.Entries, held.Journal, invalidations+1, *held)
 	}
-	n.kill()
+	n.Kill()
 	l.down()
 	n = n.again()
 	served := func(from, to int) (count int) {

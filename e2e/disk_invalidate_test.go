@@ -51,11 +51,10 @@ func TestAnAcknowledgedInvalidationOutlivesTheProcess(t *testing.T) {
 				inv.body["mode"] = mode
 				newest := l.last()
 				a, err := try(http.MethodPost, n.admin+"/v1/invalidate", text(inv.body))
-				_ = n.cmd.Process.Kill()
+				n.Kill()
 				if err != nil || a.status != http.StatusOK {
 					t.Fatalf("by %s: %v, %v", inv.by, a, err)
 				}
-				<-n.exited
 				l.down()
 
 				n = n.again()

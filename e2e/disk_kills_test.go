@@ -173,14 +173,14 @@ func TestKilledAtRandomMomentsItKeepsWhatItAcknowledged(t *testing.T) {
 		if random.IntN(10) == 0 {
 			how = syscall.SIGTERM
 		}
-		n.signal(how)
-		n.end()
+		n.Signal(how)
+		n.Wait()
 		stop()
 		callers.Wait()
 		for random.IntN(3) == 0 { // some processes are killed before they serve, or just after
-			early := launch(t, n.binary, n.config, n.args...)
+			early := launch(t, n.Program, n.config, n.args...)
 			<-time.After(time.Duration(random.Int64N(int64(500 * time.Millisecond))))
-			early.kill()
+			early.Kill()
 		}
 		down := random.IntN(2) == 0
 		if down {

@@ -21,17 +21,10 @@ import (
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
-// kill ends the node with SIGKILL, as in a crash.
-func (n *node) kill() {
-	n.t.Helper()
-	_ = n.cmd.Process.Kill() // the node may have ended already
-	<-n.exited
-}
-
 // again starts the node again, with the data that it left on disk.
 func (n *node) again() *node {
 	n.t.Helper()
-	return startAt(n.t, n.binary, n.config, n.args...)
+	return startAt(n.t, n.Program, n.config, n.args...)
 }
 
 // dataDir returns the node's data directory, if the configuration does not name
@@ -211,6 +204,9 @@ func (l *ledger) ledgers() string {
 	return loopback + "cache: {ttl: 10m, refresh_ahead: 0%, recheck: {min: 100ms, max: 500ms}}\nregistries:" +
 		fmt.Sprintf(one, "left", l.address, "l") + fmt.Sprintf(one, "right", l.address, "r") + "\n"
 }
+
+// withoutPorts returns the ledger's configuration without that of the node and its ports.
+func (l *ledger) withoutPorts() string { return strings.TrimPrefix(l.ledgers(), loopback) }
 
 // names returns names in four groups, each with this number of names: l0-0,
 // l0-1, …, l1-0, …, r0-0, …, r1-0, …

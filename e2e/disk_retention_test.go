@@ -33,8 +33,8 @@ func TestTheBoundOfARuleChangesDuringAnOutage(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			writeFile(t, n.config, strings.ReplaceAll(string(config), rule, to))
-			n.signal(syscall.SIGHUP)
+			testkit.WriteFile(t, n.config, strings.ReplaceAll(string(config), rule, to))
+			n.Signal(syscall.SIGHUP)
 		}
 		rule = to
 	}
@@ -58,10 +58,10 @@ func TestTheBoundOfARuleChangesDuringAnOutage(t *testing.T) {
 
 	leaf.stop()
 	for _, n := range members {
-		n.kill()
+		n.Kill()
 	}
 	m.client.CloseIdleConnections()
-	leaf.node, m.nodes = launch(t, leaf.binary, leaf.config), m.nodes[2:]
+	leaf.node, m.nodes = launch(t, leaf.Program, leaf.config), m.nodes[2:]
 	leaf.serves()
 	expect(http.StatusOK)
 }

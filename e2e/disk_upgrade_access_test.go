@@ -79,7 +79,7 @@ func TestAPortThatHadTokensUnderAReleaseStaysClosedWithoutThem(t *testing.T) {
 	withEachRelease(t, testkit.Release04, func(t *testing.T, r release) {
 		n := r.start(t, strings.Replace(loopback, "drain: 0s", "drain: 0s, tokens: ["+tokenEntry("last", "")+"]", 1))
 		n.stop()
-		writeFile(t, n.config, loopback)
+		testkit.WriteFile(t, n.config, loopback)
 		if n.upgraded().accepts("") {
 			t.Error("the data port is open")
 		}

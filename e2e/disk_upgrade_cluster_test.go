@@ -12,22 +12,11 @@ import (
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
-// withoutPorts returns the ledger's configuration without that of the node and its ports.
-func (l *ledger) withoutPorts() string { return strings.TrimPrefix(l.ledgers(), loopback) }
-
 // All members stop for the upgrade, since this build forms a cluster only with the last release.
 func TestAMemberCatchesUpFromTheJournalOfEachRelease(t *testing.T) {
 	withEachRelease(t, testkit.Release01, func(t *testing.T, r release) {
-		l, peers := newLedger(t), []string{testkit.Address(t), testkit.Address(t), testkit.Address(t)}
-		var members []*node
-		for i, peer := range peers {
-			members = append(members, r.start(t, strings.Replace(loopback, "edge-1", fmt.Sprint("edge-", i+1), 1)+l.withoutPorts()+
-				fmt.Sprintf("gossip: {peer_listen: %q, listen: %q, join: [%q, %q]}\n", peer, testkit.Address(t), peers[0], peers[1])))
-		}
-		for _, n := range members {
-			n.isSynced()
-			n.sees(len(peers))
-		}
+		l := newLedger(t)
+		members := r.startMembers(t, l.withoutPorts())
 		all, away := names(1), members[2]
 		away.fills(all)
 		away.stop()
@@ -42,7 +31,7 @@ func TestAMemberCatchesUpFromTheJournalOfEachRelease(t *testing.T) {
 		}
 		for _, n := range members {
 			n.isSynced()
-			n.counts(len(peers)) // a member that had lost its id would count twice
+			n.counts(len(members)) // a member that had lost its id would count twice
 		}
 		away = members[2]
 		away.lacks("a name that was invalidated while the member was away", "/v1/services/"+withdrawn)
@@ -61,7 +50,7 @@ gossip: {peer_listen: %q, listen: %q}
 leaves: {tokens: [leaf]}
 `, tokenEntry("leaf", ""), peer, testkit.Address(t)))
 	config := configure(t, loopback+ofLeaf+fmt.Sprintf("parent: {address: [%q], token_file: token}\n", peer))
-	writeFile(t, filepath.Join(filepath.Dir(config), "token"), "leaf-token\n")
+	testkit.WriteFile(t, filepath.Join(filepath.Dir(config), "token"), "leaf-token\n")
 	leaf = r.startAt(t, config)
 	leaf.isSynced()
 	leaf.awaits("the leaf has learned the registries", "/readyz", func(a *answer) bool { return a.status == http.StatusOK })
@@ -182,7 +171,7 @@ func TestALeafKnowsTheHandlersOfEachReleaseWithoutItsParent(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		writeFile(t, leaf.config, strings.Replace(string(config), handler, "", 1))
+		testkit.WriteFile(t, leaf.config, strings.Replace(string(config), handler, "", 1))
 		leaf.again()
 		answers(http.StatusServiceUnavailable)
 	})

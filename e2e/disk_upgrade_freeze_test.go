@@ -18,7 +18,7 @@ import (
 func changingRegistry(t *testing.T) (section string, put func(id string)) {
 	file := testkit.Files(t, "apps.yaml", "")
 	put = func(id string) {
-		writeFile(t, file, fmt.Sprintf("services: [{name: web, instances: [{id: %s, address: 10.0.0.1, port: 80}]}]\n", id))
+		testkit.WriteFile(t, file, fmt.Sprintf("services: [{name: web, instances: [{id: %s, address: 10.0.0.1, port: 80}]}]\n", id))
 	}
 	put("first")
 	return fmt.Sprintf("registries: [{name: apps, type: file, path: %q, warm: all}]\n", file), put
@@ -57,18 +57,7 @@ func TestAFreezeOfEachReleaseGoesOnAlsoOnALeaf(t *testing.T) {
 func TestAFreezeOutlastsARollingUpgradeFromTheLastRelease(t *testing.T) {
 	withEachRelease(t, testkit.LastRelease, func(t *testing.T, r release) {
 		apps, put := changingRegistry(t)
-		peers := []string{testkit.Address(t), testkit.Address(t), testkit.Address(t)}
-		var members []*node
-		for i, peer := range peers {
-			members = append(members, r.start(t, strings.Replace(loopback, "edge-1", fmt.Sprint("edge-", i+1), 1)+apps+
-				fmt.Sprintf("gossip: {peer_listen: %q, listen: %q, join: [%q, %q]}\n", peer, testkit.Address(t), peers[0], peers[1])))
-		}
-		inStep := func() {
-			for _, n := range members {
-				n.isSynced()
-				n.sees(len(peers))
-			}
-		}
+		members := r.startMembers(t, apps)
 		allHave := func(id string) {
 			for _, n := range members {
 				n.has("web", id)
@@ -80,7 +69,6 @@ func TestAFreezeOutlastsARollingUpgradeFromTheLastRelease(t *testing.T) {
 				n.awaits("the freeze has come", "/v1/services/web", func(a *answer) bool { return a.ids() == id && a.detail("frozen") })
 			}
 		}
-		inStep()
 		frozen := "first"
 		allHave(frozen)
 		members[0].obeys("freeze", "--registry", "apps")
@@ -93,7 +81,7 @@ func TestAFreezeOutlastsARollingUpgradeFromTheLastRelease(t *testing.T) {
 			if _, err := os.Stat(filepath.Join(members[i].dataDir(), "freezes")); !os.IsNotExist(err) {
 				t.Errorf("the release's folder is still there: %v", err)
 			}
-			inStep()
+			areInStep(members)
 			areFrozenAt(frozen)
 
 			// The programs take turns, so each command goes from the older to the newer one, and the other way.
@@ -105,7 +93,7 @@ func TestAFreezeOutlastsARollingUpgradeFromTheLastRelease(t *testing.T) {
 		}
 		put("last")
 		for _, n := range members {
-			n.kill()
+			n.Kill()
 		}
 		members[0].upgraded().isFrozenAt(frozen)
 	})

@@ -144,7 +144,7 @@ func TestTheResponsesOfAServerThatLeftUnderAReleaseAreServedInAnOutage(t *testin
 		o.origin.down()
 		for _, servers := range []string{fmt.Sprintf("[%q, %q]", first, second), fmt.Sprintf("[%q]", second)} {
 			n.stop()
-			writeFile(t, n.config, withServers(servers))
+			testkit.WriteFile(t, n.config, withServers(servers))
 			n = n.again()
 		}
 

@@ -43,7 +43,7 @@ func unpacked(t *testing.T, path string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	writeFile(t, module, string(binary))
+	testkit.WriteFile(t, module, string(binary))
 	return module
 }
 
@@ -58,7 +58,7 @@ func TestTheCompiledExamplesOfEachReleasePassTheirFixtures(t *testing.T) {
 			t.Fatal(err)
 		}
 		if !strings.Contains(string(manifest), "hides:") {
-			writeFile(t, canary, string(manifest)+"hides: false\n")
+			testkit.WriteFile(t, canary, string(manifest)+"hides: false\n")
 		}
 		plain, _ := filepath.Glob(examples + "/*/*/*.wasm") // the patterns are valid
 		packed, _ := filepath.Glob(examples + "/*/*/*.wasm.zst")

@@ -49,6 +49,8 @@ func withEachRelease(t *testing.T, first string, test func(*testing.T, release))
 	}
 }
 
+const withoutReserve = "--set=store.min_free=0%"
+
 // start runs the release with a new data directory.
 func (r release) start(t *testing.T, config string) *node {
 	t.Helper()
@@ -57,13 +59,19 @@ func (r release) start(t *testing.T, config string) *node {
 
 func (r release) startAt(t *testing.T, config string) *node {
 	t.Helper()
-	return startAt(t, r.program, config, "--set", "store.min_free=0%")
+	return startAt(t, r.program, config, withoutReserve)
+}
+
+// startMembers runs a cluster of three with the release.
+func (r release) startMembers(t *testing.T, rest string) []*node {
+	t.Helper()
+	return startMembers(t, newCluster(t, r.program), 3, rest, withoutReserve)
 }
 
 // upgraded stops the node unless it has ended, and starts this build with the same files.
 func (n *node) upgraded() *node {
 	n.t.Helper()
-	if !n.gone() {
+	if n.Running() {
 		n.stop()
 	}
 	return startAt(n.t, program, n.config, n.args...)
@@ -92,7 +100,7 @@ func succeeds(t *testing.T, binary string, args ...string) string {
 // obeys gives the node a command of its own program.
 func (n *node) obeys(args ...string) string {
 	n.t.Helper()
-	return succeeds(n.t, n.binary, append(args, "--address", n.admin)...)
+	return succeeds(n.t, n.Program, append(args, "--address", n.admin)...)
 }
 
 // lacks demands that a name has no answer while its registry is down.

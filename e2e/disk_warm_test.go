@@ -38,11 +38,11 @@ func (q question) fromDisk(n *node) *answer {
 func TestWarmAfterTheProcessEnded(t *testing.T) {
 	t.Parallel()
 	for how, end := range map[string]func(n *node){
-		"by SIGKILL": (*node).kill,
+		"by SIGKILL": (*node).Kill,
 		"by SIGTERM": (*node).stop,
 		"by SIGKILL while it stands still": func(n *node) {
 			n.pause()
-			n.kill()
+			n.Kill()
 		},
 	} {
 		t.Run(how, func(t *testing.T) {
@@ -65,7 +65,7 @@ func TestWarmAfterTheProcessEnded(t *testing.T) {
 			if a := n.get("/v1/services/l-never"); a.status != 502 && a.status != 504 {
 				t.Errorf("a name that nobody asked for before: %v", a)
 			}
-			if ready.Ready != true || n.gone() {
+			if ready.Ready != true || !n.Running() {
 				t.Errorf("readyz: %v", ready)
 			}
 
@@ -91,7 +91,7 @@ func TestWarmBeforeARegistryThatHangs(t *testing.T) {
 `, "--set", "http.timeout=10m")
 	n.awaits("web is served", "/v1/services/web", func(a *answer) bool { return a.ids() == "web-1" })
 	n.awaitWritten(1)
-	n.kill()
+	n.Kill()
 	release := u.holdAfter(0)
 	n = n.again()
 	a := n.get("/v1/services/web")
@@ -116,7 +116,7 @@ func TestWarmBeforeARealConsul(t *testing.T) {
 		n.awaits("it is served", fmt.Sprintf("/v1/services/web-%d", i), func(a *answer) bool { return a.ids() == fmt.Sprintf("id-%d", i) && !a.Stale })
 	}
 	n.awaitWritten(services)
-	n.kill()
+	n.Kill()
 	c.Kill()
 	gone := time.Now()
 	n = n.again()
@@ -149,12 +149,12 @@ func TestAPauseAfterARestartCountsAsAge(t *testing.T) {
 	n := start(t, l.ledgers())
 	n.fills([]string{"l0-0", "l0-1"})
 	l.down()
-	n.kill()
+	n.Kill()
 	n = n.again()
 	before := question{l, "l0-0", -1, -1}.fromDisk(n)
 	n.pause()
 	<-time.After(pause)
-	n.signal(syscall.SIGCONT)
+	n.Signal(syscall.SIGCONT)
 	after := question{l, "l0-0", -1, -1}.fromDisk(n)
 	if after.AgeMS < before.AgeMS+pause.Milliseconds() {
 		t.Errorf("age %d ms before and %d ms after a pause of %s", before.AgeMS, after.AgeMS, pause)
@@ -171,18 +171,18 @@ func TestOneDataDirectoryIsForOneProcess(t *testing.T) {
 		if state == "standing still" {
 			n.pause()
 		}
-		second := launch(t, n.binary, n.config)
-		second.end()
-		if said := second.log.String(); second.code != 1 || !strings.Contains(said, "data") || strings.Count(strings.TrimSpace(said), "\n") > 2 {
-			t.Errorf("beside a %s process a second one ended with %d and said\n%s", state, second.code, said)
+		second := launch(t, n.Program, n.config)
+		code := second.Wait()
+		if said := second.Output(); code != 1 || !strings.Contains(said, "data") || strings.Count(strings.TrimSpace(said), "\n") > 2 {
+			t.Errorf("beside a %s process a second one ended with %d and said\n%s", state, code, said)
 		}
 	}
-	n.signal(syscall.SIGCONT)
+	n.Signal(syscall.SIGCONT)
 	if a := n.get("/v1/services/l0-0"); a.status != 200 || a.Stale {
 		t.Errorf("the first process: %v", a)
 	}
 	n.invalidates(object{"services": []object{{"name": "l0-0"}}})
 	n.awaitStored("the first process has its store", func(d *diskState) bool { return d.State == "ok" && d.Error == "" })
-	n.kill()
+	n.Kill()
 	n.again()
 }

@@ -7,6 +7,7 @@
 //
 //   - start (node_test.go) runs a single node, and the methods of node ask it.
 //   - startCluster (cluster_test.go) runs several nodes that know each other.
+//     For another shape, add nodes to a testkit.Cluster, and give them to launchAdded.
 //   - newFleet (cluster_fleet_test.go) runs a cluster whose network can be cut,
 //     and whose nodes can be killed, paused and restarted.
 //   - newDrift (feed_drift_test.go) runs such a cluster in front of a real Redis

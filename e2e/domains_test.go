@@ -104,7 +104,7 @@ func (n *node) keepsItsKeys(others ...*node) {
 	n.t.Helper()
 	shown := ""
 	for _, one := range append(others, n) {
-		shown += one.log.String()
+		shown += one.Output()
 		for _, path := range []string{"/v1/status", "/v1/members", "/metrics"} {
 			shown += string(one.ask(http.MethodGet, path, "").body)
 		}
@@ -176,7 +176,7 @@ func TestACertificateIsRenewedAndItsEndIsReportedWhileTheAuthorityIsDown(t *test
 	}
 
 	ca.Start() // it has forgotten the account
-	n.signal(syscall.SIGHUP)
+	n.Signal(syscall.SIGHUP)
 	door.await(t, shopDomain, "shop", atAnyAge, last)
 }
 
@@ -216,7 +216,7 @@ func (n *node) addSite(door frontDoor, entry string, of frontDoor) {
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	writeFile(n.t, n.config, string(text)+strings.NewReplacer(of.secure, door.secure, of.plain, door.plain).Replace(entry))
+	testkit.WriteFile(n.t, n.config, string(text)+strings.NewReplacer(of.secure, door.secure, of.plain, door.plain).Replace(entry))
 }
 
 func TestThreeMembersBehindOneNameGetCertificatesAlthoughOneIsDownAtFirst(t *testing.T) {
@@ -224,13 +224,13 @@ func TestThreeMembersBehindOneNameGetCertificatesAlthoughOneIsDownAtFirst(t *tes
 	doors := []frontDoor{newFrontDoor(t), newFrontDoor(t), newFrontDoor(t)}
 	ca := acmetest.Start(t, startRoundRobin(t, doors), ninetyDays, shopDomain)
 	members, entry := startNodes(t, 3, sectionOf(ca)+"registries:\n"), doors[0].entry(t, "shop", shopDomain)
-	members[2].kill()
+	members[2].Kill()
 	for i, n := range members {
 		n.addSite(doors[i], entry, doors[0])
 	}
-	members[0].signal(syscall.SIGHUP)
+	members[0].Signal(syscall.SIGHUP)
 	members[0].reports("the authority cannot validate the name", "port 80 of a running member")
-	members[1].signal(syscall.SIGHUP)
+	members[1].Signal(syscall.SIGHUP)
 	members[2] = members[2].again()
 	trust := &tls.Config{RootCAs: ca.Roots()}
 	for i, n := range members {

@@ -228,7 +228,7 @@ func moveFromRedisAndKafka(t *testing.T, jars, broker string) {
 	stop := old.cross()
 	old.sendsMore()
 	killed := slices.Index(nodes, readerOf(t, nodes, "state"))
-	nodes[killed].kill()
+	nodes[killed].Kill()
 	readerOf(t, slices.Delete(slices.Clone(nodes), killed, killed+1), "state")
 	nodes[killed] = nodes[killed].again()
 	nodes[killed].isSynced()
@@ -270,7 +270,7 @@ func readerOf(t *testing.T, nodes []*node, feed string) *node {
 func runExample(t *testing.T, source string, n *node) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "main.go")
-	writeFile(t, path, strings.ReplaceAll(source, "127.0.0.1:7400", n.data))
+	testkit.WriteFile(t, path, strings.ReplaceAll(source, "127.0.0.1:7400", n.data))
 	want := regexp.MustCompile(`// prints: (.*\n)`).FindStringSubmatch(source)[1]
 	if got, err := exec.Command("go", "run", path).CombinedOutput(); err != nil || string(got) != want {
 		t.Fatalf("the example prints %q, %v; want %q", got, err, want)

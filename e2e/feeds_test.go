@@ -41,7 +41,7 @@ func invalidateByATopic(t *testing.T, b *kafkatest.Broker) {
 		t.Fatal(err)
 	}
 	l := newLedger(t)
-	nodes := startNodes(t, 3, strings.SplitN(l.ledgers(), "admin: {listen: \"127.0.0.1:0\"}\n", 2)[1]+
+	nodes := startNodes(t, 3, l.withoutPorts()+
 		fmt.Sprintf("feeds:\n  - {name: events, type: kafka, address: %q, topic: users, key: /id, changes: \"l{key}\"}\n", b.Address))
 	leader := follower(t, nodes)
 	change := func(id int, nodes ...*node) {
@@ -73,7 +73,7 @@ func invalidateByATopic(t *testing.T, b *kafkatest.Broker) {
 	}
 	remembered()
 	change(1, nodes...)
-	leader.kill()
+	leader.Kill()
 	others := slices.DeleteFunc(slices.Clone(nodes), func(n *node) bool { return n == leader })
 	change(2, others...)
 	remembered()
@@ -90,13 +90,13 @@ func invalidateByATopic(t *testing.T, b *kafkatest.Broker) {
 	remembered()
 
 	for _, n := range others {
-		n.kill()
+		n.Kill()
 	}
 	if err := writer.ProduceSync(t.Context(), kgo.StringRecord(`{"id":4}`), kgo.StringRecord("no JSON")).FirstErr(); err != nil {
 		t.Fatal(err)
 	}
 	for i, n := range nodes {
-		nodes[i] = launch(t, n.binary, n.config)
+		nodes[i] = launch(t, n.Program, n.config)
 	}
 	for _, n := range nodes {
 		n.serves()

@@ -18,7 +18,7 @@ import (
 // bytes.
 func (n *node) rss() (bytes int) {
 	n.t.Helper()
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", n.cmd.Process.Pid))
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", n.Pid()))
 	if err != nil {
 		n.t.Skip("no /proc here to read the process's memory from: ", err)
 	}
@@ -136,7 +136,7 @@ func TestGarbageTakesLittleMemory(t *testing.T) {
 	u.set("web", "web-1")
 	chunk := bytes.Repeat([]byte("[1,"), 1<<15)
 	path := t.TempDir() + "/edgecache.yaml"
-	writeFile(t, path, loopback+fmt.Sprintf(`cache: {ttl: 100ms, recheck: {min: 10ms, max: 20ms}}
+	testkit.WriteFile(t, path, loopback+fmt.Sprintf(`cache: {ttl: 100ms, recheck: {min: 10ms, max: 20ms}}
 registries:
   - {name: bad, type: httpjson, address: "%s", path: "/s/{name}", list: /names, timeout: 2s, retries: 0}
 `, u.URL))

@@ -14,7 +14,7 @@ import (
 // wakes returns how often the threads of a process have gone to sleep so far.
 func (n *node) wakes() (sum int) {
 	n.t.Helper()
-	threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", n.cmd.Process.Pid))
+	threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", n.Pid()))
 	if err != nil {
 		n.t.Fatal(err)
 	}
@@ -47,7 +47,7 @@ func TestAnIdleNodeRarelyWakes(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			config := configure(t, loopback+c.more+"registries: [{name: services, type: file, path: ./services.yaml}]\n")
-			writeFile(t, filepath.Join(filepath.Dir(config), "services.yaml"), "services: [{name: web}]\n")
+			testkit.WriteFile(t, filepath.Join(filepath.Dir(config), "services.yaml"), "services: [{name: web}]\n")
 			n := startAt(t, shipped(t), config)
 			const span = 2 * time.Second
 			testkit.Eventually(t, "the node is idle", func() error {

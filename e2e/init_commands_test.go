@@ -52,7 +52,7 @@ func (p *paged) register(instances int) {
 	for i := range instances {
 		text += fmt.Sprintf("      - {address: 10.0.0.%d, port: 80}\n", i+1)
 	}
-	writeFile(p.t, p.services+".new", text)
+	testkit.WriteFile(p.t, p.services+".new", text)
 	if err := os.Rename(p.services+".new", p.services); err != nil {
 		p.t.Fatal(err)
 	}

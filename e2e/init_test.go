@@ -104,7 +104,7 @@ func TestASecureClusterTakesThreeSteps(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		writeFile(t, n.config, strings.NewReplacer("\n\ncli:", said[strings.LastIndex(said, "\n\n"):]+"\ncli:", `- {name: "client"`, "#").Replace(string(text)))
+		testkit.WriteFile(t, n.config, strings.NewReplacer("\n\ncli:", said[strings.LastIndex(said, "\n\n"):]+"\ncli:", `- {name: "client"`, "#").Replace(string(text)))
 		if d.run("reload", "--config", n.config); n == first {
 			d.refuses("accept different tokens", "127.0.0.5")
 		}

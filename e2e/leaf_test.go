@@ -56,7 +56,7 @@ func startChain(t *testing.T) *chain {
 	c.consul.put("/v1/kv/config/colour", object{"is": "green"})
 	leaf := func(name, parent, more string) *node {
 		config := configure(t, fmt.Sprintf("node: {name: %s}\nadmin: {listen: \"127.0.0.1:0\", without_tokens: open}\nparent: {address: [\"127.0.0.1:%s\"], token_file: token}\n%s", name, parent, more))
-		writeFile(t, filepath.Join(filepath.Dir(config), "token"), name+"-token\n")
+		testkit.WriteFile(t, filepath.Join(filepath.Dir(config), "token"), name+"-token\n")
 		return startAt(t, program, config)
 	}
 	c.site = leaf("site", ports[0], fmt.Sprintf("http: {listen: \"127.0.0.1:0\", drain: 0s, tokens: [%s]}\nleaves: {listen: \"127.0.0.1:%s\", tokens: [shop]}\n", tokenEntry("shop", ""), ports[2]))
@@ -98,7 +98,7 @@ registries:
 }
 
 func (c *chain) setValue(round int) {
-	writeFile(c.t, c.values, fmt.Sprintf("services: [{name: user, document: {round: %d}}]\n", round))
+	testkit.WriteFile(c.t, c.values, fmt.Sprintf("services: [{name: user, document: {round: %d}}]\n", round))
 }
 
 func (c *chain) resolve(name string) (answer *dns.Msg) {
@@ -205,7 +205,7 @@ func (c *chain) edit(n *node, change func(string) string) {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	writeFile(c.t, n.config, change(string(text)))
+	testkit.WriteFile(c.t, n.config, change(string(text)))
 	if a := n.ask(http.MethodPost, "/v1/config/reload", ""); a.status/100 != 2 {
 		c.t.Fatal(a)
 	}
@@ -221,7 +221,7 @@ func (c *chain) changesItsParent() {
 	if a := c.shop.ask(http.MethodPost, "/v1/refresh", `{"services": [{"name": "payroll"}]}`); !bytes.Contains(a.body, []byte("payroll")) {
 		c.t.Errorf("a refresh: %v", a)
 	}
-	c.site.kill()
+	c.site.Kill()
 	c.edit(c.shop, func(text string) string {
 		before, after, _ := strings.Cut(text, `address: ["127.0.0.1:`)
 		return before + `address: ["127.0.0.1:` + c.memberPort + after[strings.IndexByte(after, '"'):]
@@ -245,9 +245,9 @@ func (c *chain) changesItsParent() {
 
 func (c *chain) servesItsDiskAlone() {
 	t := c.t
-	c.member.kill()
+	c.member.Kill()
 	cut := time.Now()
-	c.shop.kill()
+	c.shop.Kill()
 	c.shop = c.shop.again()
 	least := time.Since(cut).Milliseconds()
 	if a := c.shop.get("/v1/services/web"); a.status != http.StatusOK || !a.Stale || !a.detail("disk") || a.AgeMS < least {
@@ -262,7 +262,7 @@ func (c *chain) servesItsDiskAlone() {
 				return err
 			}
 			text, err := os.ReadFile(path)
-			if text = append(text, n.log.String()...); bytes.Contains(text, []byte(consulSecret)) || bytes.Contains(text, []byte(c.consul.HTTP)) {
+			if text = append(text, n.Output()...); bytes.Contains(text, []byte(consulSecret)) || bytes.Contains(text, []byte(c.consul.HTTP)) {
 				t.Errorf("%s or the log has Consul's token or address", path)
 			}
 			return err

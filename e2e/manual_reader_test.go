@@ -171,7 +171,7 @@ func (r *reader) openShell(steps []step) {
 	}
 	// When curl writes to a pipe, it also shows its progress, which a reader
 	// does not see on a terminal.
-	writeFile(r.t, filepath.Join(bin, ".curlrc"), "silent\nshow-error\n")
+	testkit.WriteFile(r.t, filepath.Join(bin, ".curlrc"), "silent\nshow-error\n")
 	printed, prints, err := os.Pipe()
 	if err != nil {
 		r.t.Fatal(err)

@@ -188,10 +188,10 @@ func TestTheTutorialsFilterInEachLanguage(t *testing.T) {
 			if out, err := plugin("new", "--lang", lang, "settled"); err != nil {
 				t.Fatalf("%v\n%s", err, out)
 			}
-			writeFile(t, filepath.Join(dir, "settled", source), tutorialSource(t, source))
+			testkit.WriteFile(t, filepath.Join(dir, "settled", source), tutorialSource(t, source))
 			for _, s := range steps {
 				if strings.HasPrefix(s.file, "settled/") && strings.HasSuffix(s.file, ".yaml") {
-					writeFile(t, filepath.Join(dir, s.file), s.text)
+					testkit.WriteFile(t, filepath.Join(dir, s.file), s.text)
 				}
 			}
 			if out, err := plugin("build", "settled"); strings.Contains(out, "is not installed here") || strings.Contains(out, "target may not be installed") {
@@ -215,7 +215,7 @@ func TestTheSocketTutorialsRustBuilds(t *testing.T) {
 	if out, err := exec.Command(shipped(t), "plugin", "new", "--kind", "adapter", "--lang", "rust", "--dir", dir, "roster").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	writeFile(t, filepath.Join(dir, "roster.rs"), tutorialSource(t, "roster.rs"))
+	testkit.WriteFile(t, filepath.Join(dir, "roster.rs"), tutorialSource(t, "roster.rs"))
 	out, err := exec.Command(shipped(t), "plugin", "build", dir).CombinedOutput()
 	if strings.Contains(string(out), "is not installed here") || strings.Contains(string(out), "target may not be installed") {
 		t.Skip(string(out))

@@ -40,7 +40,7 @@ func TestWhatAFormerLoginHasFetchedNeedsTheOriginsConfirmation(t *testing.T) {
 		}
 	}
 	for _, n := range m.nodes { // no node is reloaded
-		writeFile(t, filepath.Join(filepath.Dir(n.config), "token"), narrow)
+		testkit.WriteFile(t, filepath.Join(filepath.Dir(n.config), "token"), narrow)
 	}
 	for _, n := range m.nodes {
 		testkit.Until(t, "the node withholds the entry", func() bool {

@@ -41,9 +41,9 @@ func TestLargeBodies(t *testing.T) {
 	testkit.WithoutRace(t)
 	t.Parallel()
 	d := &depot{mirrored: startMirrors(t, 3, nil, object{"max_body": "64MiB"})}
-	d.link = relay.Start(t, testkit.Address(t), d.peers)
-	d.peers = d.link.Address
-	d.addLeaf()
+	leaf := d.cluster.Add()
+	d.link = relay.Uplink(t, testkit.Address(t), leaf, d.cluster.Nodes[0])
+	d.startLeaf(leaf)
 	// Members share a fetch only if the owner answers in time, so on a busy machine it may take further tries.
 	testkit.Eventually(t, "the origin sends a body once for one member after the other", d.sharesAWholeBody)
 	testkit.Eventually(t, "the origin sends a body once for members that ask while it arrives", d.sharesAGrowingBody)
@@ -156,7 +156,7 @@ func (d *depot) outlivesTheHolder() error {
 	p, holder, other := d.newParcel(), d.nodes[1], d.nodes[2]
 	atHolder, atOther := d.begin(holder, p), d.begin(other, p)
 	shared := p.sentOnce()
-	holder.kill()
+	holder.Kill()
 	p.release()
 	if atHolder() == nil {
 		d.t.Error("a node that was killed has sent the whole body")
@@ -201,7 +201,7 @@ func (d *depot) servesWithoutTheOrigin() {
 	served("without the origin")
 	member.awaitWritten(1)
 	for _, n := range d.nodes {
-		n.kill()
+		n.Kill()
 	}
 	member.node, leaf.node = member.again(), leaf.again()
 	served("by nodes that have started alone")

@@ -39,19 +39,22 @@ func TestALeafThatMayOnlyReadCachesForItsHandlerButCannotMakeItsParentPost(t *te
 	}))
 	t.Cleanup(origin.Close)
 	web := &mirrored{t: t, client: &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 2 * deadline}}
-	peers, atMember, atLeaf := testkit.Address(t), testkit.Address(t), testkit.Address(t)
+	atMember, atLeaf := testkit.Address(t), testkit.Address(t)
 	handlers := []object{{"plugin": testkit.Files(t, "worker.js", cachingWorker), "config": object{"KEY": originsToken}, "bindings": object{"VENDOR": "vendor", "WEB": "services/web"}}}
-	startWith := func(name string, config object, tokens ...object) *node {
-		config["node"], config["store"], config["admin"] = object{"name": name}, object{"min_free": "0%"}, object{"listen": testkit.Address(t), "without_tokens": "open"}
-		config["http"] = object{"listen": testkit.Address(t), "drain": "0s", "tokens": append([]object{}, tokens...)}
-		return start(t, text(config))
+	c := testkit.NewCluster(t, program)
+	member, leaf := c.Add(), c.Add()
+	leaf.Parents = []string{member.Peer}
+	startWith := func(n *testkit.Node, config object, tokens ...object) {
+		config["store"], config["http"] = object{"min_free": "0%"}, object{"tokens": append([]object{}, tokens...)}
+		n.Save(config)
+		launchAdded(t, n).serves()
 	}
-	startWith("member", object{"gossip": object{"peer_listen": peers, "listen": testkit.Address(t)}, "leaves": object{"tokens": []string{"leaf"}}, "registries": []object{
+	startWith(member, object{"gossip": object{"join": []string{}}, "leaves": object{"tokens": []string{"leaf"}}, "registries": []object{
 		{"name": "shop", "type": "http", "address": origin.URL, "listen": atMember, "forward": []string{"*"}, "handlers": handlers},
 		{"name": "vendor", "type": "http", "address": origin.URL, "token": originsToken},
 		{"name": "services", "type": "file", "path": testkit.Files(t, "services.yaml", "services: [{name: web, instances: [{address: 10.0.0.1, port: 80}]}]")},
 	}}, object{"name": "leaf", "sha256": fmt.Sprintf("%x", sha256.Sum256([]byte(operatorsToken))), "scopes": []string{"read"}})
-	startWith("leaf", object{"parent": object{"address": []string{peers}, "token_file": testkit.Files(t, "token", operatorsToken)},
+	startWith(leaf, object{"parent": object{"token_file": testkit.Files(t, "token", operatorsToken)},
 		"mirrors": []object{{"name": "shop", "listen": atLeaf, "handlers": handlers}, {"name": "vendor"}}})
 
 	testkit.Until(t, "the leaf reads its binding", func() bool { return web.read("http://"+atLeaf+"/instances").body == `["10.0.0.1"]` })

@@ -38,8 +38,8 @@ type joining struct {
 	*mirrored
 	key          ed25519.PrivateKey
 	script       string
-	configs      map[*mirrorNode]object
-	calls, count atomic.Int64 // at the origin
+	save         map[*mirrorNode]func(filters ...object) // writes a node's configuration
+	calls, count atomic.Int64                            // at the origin
 }
 
 // TestAJoinInAFleet goes through its steps with one set of processes.
@@ -60,14 +60,14 @@ func TestAWorkerFollowsRedirectsOnlyToWhatItWasGrantedAlsoOnALeaf(t *testing.T) 
 	j := newJoining(t)
 	j.script = j.signedScript(`export default { fetch: (request) => fetch("/moved" + new URL(request.url).search) };`)
 	j.origin.HandleFunc("/moved", func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, r.URL.RawQuery, http.StatusFound) })
-	for _, n := range []*mirrorNode{j.addMember(true), j.addLeaf()} {
+	for _, n := range []*mirrorNode{j.addMember(), j.addLeaf()} {
 		j.willAnswer(n, "shop", "/?http://stock/item", http.StatusOK, "lamp")
 		j.willAnswer(n, "shop", "/?http://"+j.nodes[0].mirrors["stock"]+"/item", http.StatusBadGateway, "has failed") // its port is no grant
 	}
 }
 
 func newJoining(t *testing.T) *joining {
-	j := &joining{mirrored: startMirrors(t, 0, nil), key: ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)), configs: map[*mirrorNode]object{}}
+	j := &joining{mirrored: startMirrors(t, 0, nil), key: ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)), save: map[*mirrorNode]func(...object){}}
 	j.script = j.signedScript(fmt.Sprintf(joinScript, "stock"))
 	j.count.Store(1)
 	j.origin.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
@@ -87,7 +87,7 @@ func newJoining(t *testing.T) *joining {
 func startJoining(t *testing.T) *joining {
 	j := newJoining(t)
 	for range 3 {
-		j.addMember(true)
+		j.addMember()
 	}
 	for range 2 {
 		j.addLeaf()
@@ -99,30 +99,28 @@ func startJoining(t *testing.T) *joining {
 
 func (j *joining) signedScript(text string) (path string) {
 	path = filepath.Join(j.t.TempDir(), "join.js")
-	writeFile(j.t, path, text)
+	testkit.WriteFile(j.t, path, text)
 	if _, err := guest.Sign(path, "", j.key); err != nil {
 		j.t.Fatal(err)
 	}
 	return path
 }
 
-func (j *joining) addMember(handles bool) *mirrorNode {
-	gossip := object{"peer_listen": j.peers, "listen": testkit.Address(j.t)}
-	if j.members++; j.members > 1 {
-		gossip["peer_listen"], gossip["join"] = testkit.Address(j.t), []string{j.peers}
-	}
+func (j *joining) addMember() *mirrorNode {
 	tokens := []object{{"name": "operator", "sha256": fmt.Sprintf("%x", sha256.Sum256([]byte(operatorsToken))), "scopes": []string{"read", "invalidate"}}}
-	return j.start("registries", object{"type": "http", "rate": 0}, handles, object{"gossip": gossip, "leaves": object{"tokens": []string{"operator"}},
-		"http": object{"listen": testkit.Address(j.t), "drain": "0s", "timeout": "30s", "tokens": tokens}})
+	config := object{"leaves": object{"tokens": []string{"operator"}}, "http": object{"timeout": "30s", "tokens": tokens}}
+	if j.members++; j.members == 1 {
+		config["gossip"] = object{"join": []string{}}
+	}
+	return j.start(j.cluster.Add(), "registries", object{"type": "http", "rate": 0}, config)
 }
 
 func (j *joining) addLeaf() *mirrorNode {
-	return j.start("mirrors", nil, true, object{"parent": object{"address": []string{j.peers}, "token_file": "token"},
-		"http": object{"listen": testkit.Address(j.t), "drain": "0s", "timeout": "30s"}})
+	return j.start(j.newLeaf(), "mirrors", nil, object{"http": object{"timeout": "30s"}})
 }
 
-// start adds both mirrors with some keys to a list of the configuration, and starts the node.
-func (j *joining) start(list string, keys object, handles bool, config object) *mirrorNode {
+// start adds both mirrors with some keys to a list of the configuration, and starts the node with the handler.
+func (j *joining) start(process *testkit.Node, list string, keys, config object) *mirrorNode {
 	n := &mirrorNode{mirrors: map[string]string{}}
 	var entries []object
 	for _, name := range []string{"shop", "stock"} {
@@ -130,25 +128,28 @@ func (j *joining) start(list string, keys object, handles bool, config object) *
 		entries = append(entries, object{"name": name, "listen": n.mirrors[name], "address": "http://" + j.origin.address})
 		maps.Copy(entries[len(entries)-1], keys)
 	}
-	maps.Copy(config, object{list: entries, "node": object{"name": fmt.Sprint("node-", len(j.nodes)+1), "data_dir": "data"}, "store": object{"min_free": "0%"},
-		"admin": object{"listen": testkit.Address(j.t), "without_tokens": "open"}, "plugins": object{"trust": []string{guest.PublicText(j.key)}}})
-	j.configs[n] = config
-	path := configure(j.t, j.configOf(n, handles))
-	writeFile(j.t, filepath.Join(filepath.Dir(path), "token"), operatorsToken)
-	n.node, j.nodes = startAt(j.t, program, path), append(j.nodes, n)
+	maps.Copy(config, object{list: entries, "store": object{"min_free": "0%"}, "plugins": object{"trust": []string{guest.PublicText(j.key)}}, "filters": []object{j.handler()}})
+	j.save[n] = func(filters ...object) {
+		if config["filters"] = filters; filters == nil {
+			delete(config, "filters")
+		}
+		process.Save(config)
+	}
+	j.add(n, process, config)
+	n.serves()
 	return n
 }
 
-func (j *joining) configOf(n *mirrorNode, handles bool) string {
-	config := maps.Clone(j.configs[n])
-	if handles {
-		config["filters"] = []object{{"name": "join", "plugin": j.script, "managed": true, "registries": []string{"shop"}, "allow": []string{"stock"}}}
-	}
-	return text(config)
+func (j *joining) handler() object {
+	return object{"name": "join", "plugin": j.script, "managed": true, "registries": []string{"shop"}, "allow": []string{"stock"}}
 }
 
 func (j *joining) reload(n *mirrorNode, handles bool) {
-	writeFile(j.t, n.config, j.configOf(n, handles))
+	if handles {
+		j.save[n](j.handler())
+	} else {
+		j.save[n]()
+	}
 	j.run(n, 0, "", "reload")
 }
 
@@ -245,7 +246,9 @@ func (j *joining) refusesWithoutTheHandler() {
 	})
 	j.reload(member, true)
 	j.willAnswer(member, "shop", "/product", http.StatusOK, `"stock":2`)
-	writeFile(j.t, member.config, strings.Replace(j.configOf(member, true), `"managed":`, `"services": ["product"], "managed":`, 1))
+	narrower := j.handler()
+	narrower["services"] = []string{"product"}
+	j.save[member](narrower)
 	j.run(member, 0, "", "reload", "--force")
 	j.willAnswer(member, "shop", "/item", http.StatusServiceUnavailable, "join")
 	j.reload(member, true)
@@ -266,7 +269,7 @@ func (j *joining) outlastsAnOutage() {
 		n.stop()
 	}
 	for _, n := range j.nodes[:3] {
-		n.kill()
+		n.Kill()
 	}
 	for _, n := range j.nodes[2:] {
 		n.node = n.again()

@@ -53,7 +53,7 @@ func TestEachKindOfResponseOutlastsTheMemberThatFetchedIt(t *testing.T) {
 	m.awaitHomes(t)
 
 	m.origin.down()
-	m.nodes[0].kill()
+	m.nodes[0].Kill()
 	readAll(m.nodes[1])
 	if got := m.read(m.nodes[2].url(passing, "/small"), "X-Org", "b"); got.status < http.StatusInternalServerError {
 		t.Errorf("another tenant gets %v", got)
@@ -119,8 +119,8 @@ func TestForgetWaitsForTheHandOverAndTellsWhatIsLeft(t *testing.T) {
 		}
 		leaver := m.nodes[1]
 		code, out, errs := command(t, "forget", "edge-2", "--address", leaver.admin)
-		if leaver.end(); code != want.code || leaver.code != want.code || !strings.Contains(out+errs, want.says) {
-			t.Errorf("with %d files, the command ends with %d and the node with %d:\n%s%s%s", files, code, leaver.code, out, errs, leaver.log)
+		if ended := leaver.Wait(); code != want.code || ended != want.code || !strings.Contains(out+errs, want.says) {
+			t.Errorf("with %d files, the command ends with %d and the node with %d:\n%s%s%s", files, code, ended, out, errs, leaver.Output())
 		}
 		m.origin.down()
 		for i := 0; i < files && want.code == 0; i++ {

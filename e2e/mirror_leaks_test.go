@@ -267,7 +267,7 @@ func (c *audience) searchOtherPorts() {
 				paths = append(paths, path+url.PathEscape(e.Name)+anyOf(c, "?view=document", "?view=document&kind=response", "?kind=response", ""))
 			}
 		}
-		outputs := map[string]string{"the log": n.log.String()}
+		outputs := map[string]string{"the log": n.Output()}
 		for _, path := range paths {
 			outputs[n.data+path] = c.read(n.data+path, "Authorization", "Bearer "+operatorsToken).body
 			outputs[n.admin+path] = c.read(n.admin + path).body

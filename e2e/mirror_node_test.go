@@ -10,7 +10,6 @@ import (
 	"io"
 	"maps"
 	"net/http"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -47,8 +46,8 @@ type mirrored struct {
 	nodes  []*mirrorNode
 	client *http.Client
 
-	members  int    // the first nodes; the others are leaves
-	peers    string // where the first node takes them
+	cluster  *testkit.Cluster
+	members  int // the first nodes; the others are leaves of the first one
 	settings []object
 }
 
@@ -87,36 +86,41 @@ func startMirrors(t *testing.T, nodes int, sections object, settings ...object) 
 		Transport: transport, Timeout: 2 * deadline, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}}
 	m.origin.up()
 	t.Cleanup(m.origin.down)
-	m.members, m.peers, m.settings = nodes, testkit.Address(t), settings
-	for i := range nodes {
+	m.cluster, m.members, m.settings = testkit.NewCluster(t, program), nodes, settings
+	m.cluster.Seeds, m.cluster.Standalone, m.cluster.Parent = 1, nodes == 1, object{"token_file": "leaf.token"}
+	for range nodes {
 		n := &mirrorNode{mirrors: map[string]string{}}
-		config := m.configuration(fmt.Sprint("edge-", i+1), n)
+		config := m.configuration(n)
 		if maps.Copy(config, sections); nodes > 1 {
-			gossip := object{"peer_listen": m.peers, "listen": testkit.Address(t), "join": []string{m.peers}}
-			if i > 0 {
-				gossip["peer_listen"] = testkit.Address(t)
-			}
-			config["gossip"], config["leaves"] = gossip, object{"tokens": []string{"operator"}}
+			config["leaves"] = object{"tokens": []string{"operator"}}
 		}
-		m.add(n, config)
+		m.add(n, m.cluster.Add(), config)
 	}
 	t.Cleanup(transport.CloseIdleConnections)
 	m.awaitNodes()
 	return m
 }
 
-func (m *mirrored) add(n *mirrorNode, config object) {
-	path := configure(m.t, text(config))
-	writeFile(m.t, filepath.Join(filepath.Dir(path), "token"), originsToken)
-	writeFile(m.t, filepath.Join(filepath.Dir(path), "leaf.token"), operatorsToken)
-	n.node = launch(m.t, program, path)
-	m.nodes = append(m.nodes, n)
+func (m *mirrored) add(n *mirrorNode, process *testkit.Node, config object) {
+	process.Save(config)
+	process.WriteFile("token", originsToken)
+	process.WriteFile("leaf.token", operatorsToken)
+	n.node, m.nodes = launchAdded(m.t, process), append(m.nodes, n)
 }
 
-// addLeaf starts a leaf that has all mirrors of the members.
-func (m *mirrored) addLeaf() {
+// newLeaf adds a leaf of the first member to the cluster.
+func (m *mirrored) newLeaf() *testkit.Node {
+	leaf := m.cluster.Add()
+	leaf.Parents = []string{m.cluster.Nodes[0].Peer}
+	return leaf
+}
+
+func (m *mirrored) addLeaf() { m.startLeaf(m.newLeaf()) }
+
+// startLeaf gives a leaf all mirrors of the members, and starts it.
+func (m *mirrored) startLeaf(leaf *testkit.Node) {
 	n := &mirrorNode{mirrors: map[string]string{}}
-	config := m.configuration("leaf", n)
+	config := m.configuration(n)
 	mirrors := config["registries"].([]object)
 	for _, entry := range mirrors {
 		maps.DeleteFunc(entry, func(key string, _ any) bool {
@@ -124,12 +128,12 @@ func (m *mirrored) addLeaf() {
 		})
 	}
 	delete(config, "registries")
-	config["mirrors"], config["parent"] = mirrors, object{"address": []string{m.peers}, "token_file": "leaf.token"}
-	m.add(n, config)
+	config["mirrors"], config["node"] = mirrors, object{"name": "leaf"}
+	m.add(n, leaf, config)
 	m.awaitNodes()
 }
 
-func (m *mirrored) configuration(name string, n *mirrorNode) object {
+func (m *mirrored) configuration(n *mirrorNode) object {
 	token := func(name, secret string, scopes ...string) object {
 		return object{"name": name, "sha256": fmt.Sprintf("%x", sha256.Sum256([]byte(secret))), "scopes": scopes}
 	}
@@ -151,8 +155,7 @@ func (m *mirrored) configuration(name string, n *mirrorNode) object {
 		}
 		registries = append(registries, entry)
 	}
-	return object{"node": object{"name": name}, "store": object{"min_free": "0%"}, "admin": object{"listen": testkit.Address(m.t), "without_tokens": "open"}, "registries": registries,
-		"http": object{"listen": testkit.Address(m.t), "drain": "0s", "timeout": "30s", "tokens": tokens}}
+	return object{"store": object{"min_free": "0%"}, "http": object{"timeout": "30s", "tokens": tokens}, "registries": registries}
 }
 
 func (m *mirrored) awaitNodes() {
@@ -173,11 +176,11 @@ func (m *mirrored) awaitNodes() {
 // crash kills all nodes, and starts them again.
 func (m *mirrored) crash() {
 	for _, n := range m.nodes {
-		n.kill()
+		n.Kill()
 	}
 	m.client.CloseIdleConnections()
 	for _, n := range m.nodes {
-		n.node = launch(m.t, n.binary, n.config)
+		n.node = launch(m.t, n.Program, n.config)
 	}
 	m.awaitNodes()
 }

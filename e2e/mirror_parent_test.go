@@ -39,9 +39,9 @@ func TestALeafsRequestOutlastsAChangeOfItsParentsMirror(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	writeFile(t, parent.config, strings.ReplaceAll(string(config), "X-Tenant", "X-Zone"))
-	learned := func() int { return strings.Count(leaf.log.String(), "registries learned from the parent") }
+	testkit.WriteFile(t, parent.config, strings.ReplaceAll(string(config), "X-Tenant", "X-Zone"))
+	learned := func() int { return strings.Count(leaf.Output(), "registries learned from the parent") }
 	before := learned()
-	parent.signal(syscall.SIGHUP)
+	parent.Signal(syscall.SIGHUP)
 	testkit.Until(t, "the leaf has the new settings", func() bool { return learned() > before })
 }

@@ -137,11 +137,11 @@ func (m *mirrored) aDeadNodeCatchesUp(t *testing.T) {
 	m.holds(t, "/missed", p)
 	dead := m.nodes[2]
 	dead.awaitWritten(1)
-	dead.kill()
+	dead.Kill()
 	m.client.CloseIdleConnections()
 	p.version.Add(1)
 	m.purge(t, m.nodes[0].url(passing, "/missed"))
-	dead.node = launch(m.t, dead.binary, dead.config)
+	dead.node = launch(m.t, dead.Program, dead.config)
 	var got delivery
 	testkit.Until(t, "the node answers", func() bool {
 		got = m.read(dead.url(passing, "/missed"), "Accept", variants[0])

@@ -23,9 +23,9 @@ func (m *mirrored) withdrawalsReachOtherNames(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	odd.kill()
-	writeFile(t, odd.config, strings.NewReplacer("X-Tenant", "X-Zone", "X-Trace", "X-Span").Replace(string(config)))
-	odd.node = launch(m.t, odd.binary, odd.config)
+	odd.Kill()
+	testkit.WriteFile(t, odd.config, strings.NewReplacer("X-Tenant", "X-Zone", "X-Trace", "X-Span").Replace(string(config)))
+	odd.node = launch(m.t, odd.Program, odd.config)
 	m.awaitNodes()
 
 	var withdrawn atomic.Bool
@@ -109,7 +109,7 @@ func (m *mirrored) aLeafWithoutParentPasses(t *testing.T) {
 	var requests atomic.Int64
 	m.origin.HandleFunc("/orphan", func(http.ResponseWriter, *http.Request) { requests.Add(1) })
 	for _, n := range m.nodes[:m.members] {
-		n.kill()
+		n.Kill()
 	}
 	got := m.read(m.nodes[m.members].url(passing, "/orphan"))
 	if got.status != http.StatusOK || got.header.Get("Cache-Status") != "edgecache; fwd=bypass; detail=parent" || requests.Load() != 1 {

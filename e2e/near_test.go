@@ -23,7 +23,7 @@ func TestNearCacheOutlivesKilledNodes(t *testing.T) {
 		for i := range names {
 			fmt.Fprintf(&text, "  - {name: \"user:%d\", document: {\"round\": %d}}\n", i, round)
 		}
-		writeFile(t, path, text.String())
+		testkit.WriteFile(t, path, text.String())
 	}
 	write(0)
 	ports := testkit.Ports(t, 4)
@@ -54,13 +54,13 @@ func TestNearCacheOutlivesKilledNodes(t *testing.T) {
 	reach("the first values", 0, false)
 	for round := 1; round <= rounds; round++ {
 		killed := round % 2
-		nodes[killed].kill()
+		nodes[killed].Kill()
 		write(round)
 		reach("the new values from the other node", round, false)
 		nodes[killed] = startAt(t, program, configs[killed])
 	}
 	for _, n := range nodes {
-		n.kill()
+		n.Kill()
 	}
 	write(rounds + 1)
 	reach("the old values, as stale, without a node", rounds, true)

@@ -7,50 +7,21 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
-	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
-	"sync"
-	"syscall"
 	"testing"
-	"time"
 
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
-// A node is a process of edgecache that a test has started.
+// A node is one process of edgecache. A restart makes another node, with a log of its own.
 type node struct {
+	*testkit.Node
 	t      *testing.T
-	binary string
 	config string // path of its configuration
 	args   []string
-	cmd    *exec.Cmd
-	log    *logBuffer
-	exited chan struct{} // closed when the process has ended; code is set by then
-	code   int
-	told   int // how many bytes from the end of the log are shown if the test fails
 
 	data, admin string // URLs of its ports
-}
-
-// logBuffer is a buffer that may be read while it is written.
-type logBuffer struct {
-	mu sync.Mutex // protects b
-	b  bytes.Buffer
-}
-
-func (l *logBuffer) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.Write(p)
-}
-
-func (l *logBuffer) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.String()
 }
 
 // loopback is the part of a configuration that gives a node free ports on the
@@ -71,11 +42,9 @@ func start(t *testing.T, config string, args ...string) *node {
 func configure(t *testing.T, config string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "edgecache.yaml")
-	writeFile(t, path, config)
+	testkit.WriteFile(t, path, config)
 	return path
 }
-
-var servingLine = regexp.MustCompile(`msg=serving .*http=(\S+) admin=(\S+)`)
 
 func startAt(t *testing.T, binary, config string, args ...string) *node {
 	t.Helper()
@@ -87,25 +56,25 @@ func startAt(t *testing.T, binary, config string, args ...string) *node {
 // launch starts a node, but does not wait until it serves.
 func launch(t *testing.T, binary, config string, args ...string) *node {
 	t.Helper()
-	n := &node{t: t, binary: binary, config: config, args: args, log: &logBuffer{}, exited: make(chan struct{}), told: 4000}
-	n.cmd = exec.Command(binary, append([]string{"serve", "--config", config}, args...)...)
-	n.cmd.Dir = filepath.Dir(config)
-	n.cmd.Stdout, n.cmd.Stderr = n.log, n.log
-	if err := n.cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	go func() {
-		defer close(n.exited)
-		_ = n.cmd.Wait() // the exit code tells enough
-		n.code = n.cmd.ProcessState.ExitCode()
-	}()
+	n := testkit.NewNode(t, binary, "", "")
+	n.Dir = filepath.Dir(config)
+	return launchNode(t, n, config, args...)
+}
+
+// launchAdded is launch for a node that was added to a cluster, and has its configuration.
+func launchAdded(t *testing.T, n *testkit.Node, args ...string) *node {
+	t.Helper()
+	return launchNode(t, n, filepath.Join(n.Dir, testkit.NodeConfig), args...)
+}
+
+func launchNode(t *testing.T, process *testkit.Node, config string, args ...string) *node {
+	t.Helper()
+	n := &node{Node: process, t: t, config: config, args: args}
+	n.Args, n.Env = append([]string{"serve", "--config", config}, args...), nil // TestMain sets variables for the nodes
+	n.Start()
 	t.Cleanup(func() {
-		if !n.gone() {
+		if n.Running() {
 			n.stop()
-		}
-		if t.Failed() {
-			text := n.log.String()
-			t.Logf("the node's log ends with:\n%s", text[max(0, len(text)-n.told):])
 		}
 	})
 	return n
@@ -114,58 +83,18 @@ func launch(t *testing.T, binary, config string, args ...string) *node {
 // serves waits until the node serves, and reads from its log on which ports.
 func (n *node) serves() {
 	n.t.Helper()
-	testkit.Eventually(n.t, "the node serves", func() error {
-		if n.gone() {
-			n.t.Fatalf("the node ended with %d:\n%s", n.code, n.log)
-		}
-		found := servingLine.FindStringSubmatch(n.log.String())
-		if found == nil {
-			return errors.New("no such line in its log")
-		}
-		n.data, n.admin = "http://"+found[1], "http://"+found[2]
-		return nil
-	})
-}
-
-func (n *node) gone() bool {
-	select {
-	case <-n.exited:
-		return true
-	default:
-		return false
-	}
-}
-
-func (n *node) signal(s syscall.Signal) {
-	n.t.Helper()
-	if err := n.cmd.Process.Signal(s); err != nil {
-		n.t.Errorf("signal %v: %v", s, err)
-	}
+	n.AwaitServing()
+	n.data, n.admin = "http://"+n.Data, "http://"+n.Admin
 }
 
 // pause stops the node until it gets SIGCONT.
-func (n *node) pause() { testkit.Pause(n.t, n.cmd.Process.Pid) }
+func (n *node) pause() { testkit.Pause(n.t, n.Pid()) }
 
-// stop ends the node with SIGTERM, as an operator does. The exit code must be
-// 0.
+// stop terminates the node. The exit code must be 0.
 func (n *node) stop() {
 	n.t.Helper()
-	n.signal(syscall.SIGTERM)
-	n.end()
-	if n.code != 0 {
-		n.t.Errorf("the node ended with %d, want 0; its log:\n%s", n.code, n.log)
-	}
-}
-
-// end waits until the process has ended.
-func (n *node) end() {
-	n.t.Helper()
-	select {
-	case <-n.exited:
-	case <-time.After(deadline):
-		_ = n.cmd.Process.Kill()
-		<-n.exited
-		n.t.Fatal("the node did not end")
+	if code := n.Terminate(); code != 0 {
+		n.t.Errorf("the node ended with %d, want 0; its log:\n%s", code, n.Output())
 	}
 }
 
@@ -310,15 +239,4 @@ func (n *node) metric(line string) (value float64) {
 		}
 	}
 	return value
-}
-
-func writeFile(t *testing.T, path, text string) {
-	t.Helper()
-	next := path + ".next" // the file is renamed at the end, so that nobody reads half of it
-	if err := os.WriteFile(next, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Rename(next, path); err != nil {
-		t.Fatal(err)
-	}
 }

@@ -87,7 +87,7 @@ func TestReloadUnderLoad(t *testing.T) {
 	reloads := map[string]func() *answer{
 		"by signal": func() *answer {
 			before := n.metric(`edgecache_node_reloads_total{result="done"}`) + n.metric(`edgecache_node_reloads_total{result="refused"}`)
-			n.signal(syscall.SIGHUP)
+			n.Signal(syscall.SIGHUP)
 			testkit.Eventually(t, "the signal is heeded", func() error {
 				if n.metric(`edgecache_node_reloads_total{result="done"}`)+n.metric(`edgecache_node_reloads_total{result="refused"}`) == before {
 					return errors.New("no reload counted")
@@ -100,21 +100,21 @@ func TestReloadUnderLoad(t *testing.T) {
 	}
 	for how, reload := range reloads {
 		t.Run(how, func(t *testing.T) {
-			writeFile(t, n.config, both)
+			testkit.WriteFile(t, n.config, both)
 			if a := reload(); a != nil && a.status != 200 {
 				t.Fatalf("reload: %v", a)
 			}
 			n.awaits("the second registry answers", "/v1/services/api", func(a *answer) bool { return a.ids() == "api-2" })
 			l.goOn(t)
 
-			text := n.log.String()
-			writeFile(t, n.config, strings.Replace(both, "ttl: 7s", "tll: 7s, negative_ttl: soon", 1))
+			text := n.Output()
+			testkit.WriteFile(t, n.config, strings.Replace(both, "ttl: 7s", "tll: 7s, negative_ttl: soon", 1))
 			bad := reload()
 			told := func() string {
 				if bad != nil {
 					return string(bad.body)
 				}
-				return strings.TrimPrefix(n.log.String(), text)
+				return strings.TrimPrefix(n.Output(), text)
 			}
 			testkit.Eventually(t, "all mistakes are told", func() error {
 				for _, want := range []string{"tll", "ttl", "soon"} {
@@ -132,8 +132,8 @@ func TestReloadUnderLoad(t *testing.T) {
 			}
 			l.goOn(t)
 
-			text = n.log.String()
-			writeFile(t, n.config, strings.Replace(first, "drain: 0s", "drain: 3s", 1))
+			text = n.Output()
+			testkit.WriteFile(t, n.config, strings.Replace(first, "drain: 0s", "drain: 3s", 1))
 			bad = reload()
 			testkit.Eventually(t, "the key is named", func() error {
 				if !strings.Contains(told(), "http.drain") || !strings.Contains(told(), "restart") {
@@ -148,7 +148,7 @@ func TestReloadUnderLoad(t *testing.T) {
 				t.Errorf("the refused configuration changed something: %v", a)
 			}
 
-			writeFile(t, n.config, first)
+			testkit.WriteFile(t, n.config, first)
 			if a := reload(); a != nil && a.status != 200 {
 				t.Fatalf("reload: %v", a)
 			}
@@ -181,7 +181,7 @@ func TestTerminationUnderLoadFailsNobody(t *testing.T) {
 	})
 	defer l.stop()
 	l.goOn(t)
-	n.signal(syscall.SIGTERM)
+	n.Signal(syscall.SIGTERM)
 	testkit.Eventually(t, "unready", func() error {
 		a, err := try(http.MethodGet, n.data+"/readyz", "")
 		if err != nil {
@@ -196,10 +196,10 @@ func TestTerminationUnderLoadFailsNobody(t *testing.T) {
 	if a := n.get("/v1/services/web"); a.status != 200 {
 		t.Errorf("while it drains: %v", a)
 	}
-	n.end()
+	code := n.Wait()
 	l.end(t)
-	if n.code != 0 {
-		t.Errorf("exit code %d, want 0", n.code)
+	if code != 0 {
+		t.Errorf("exit code %d, want 0", code)
 	}
 	if early.Load() > 0 {
 		t.Errorf("%d requests failed before the node was unready", early.Load())
@@ -223,7 +223,7 @@ func TestAPauseOfTheProcessCountsAsAge(t *testing.T) {
 	n.pause()
 	waiting := n.waiter("/v1/services/web") // the process is stopped when this request arrives
 	<-time.After(pause)
-	n.signal(syscall.SIGCONT)
+	n.Signal(syscall.SIGCONT)
 	for _, a := range []*answer{<-waiting, n.get("/v1/services/web")} {
 		if a.status != 200 || u.count("/s/web") != 1 || a.AgeMS < pause.Milliseconds() {
 			t.Errorf("after the pause: %v with %d calls, want an age of at least %s", a, u.count("/s/web"), pause)

@@ -36,7 +36,7 @@ func TestConsulKilledAndBackWithoutItsCatalog(t *testing.T) {
 	c.register("web", "web-1", 80)
 	c.register("lost", "lost-1", 80)
 	path := filepath.Join(t.TempDir(), "services.yaml")
-	writeFile(t, path, "services: [{name: static, instances: [{id: static-1, address: 10.1.0.1, port: 80}]}]\n")
+	testkit.WriteFile(t, path, "services: [{name: static, instances: [{id: static-1, address: 10.1.0.1, port: 80}]}]\n")
 	config := loopback + quick + fmt.Sprintf(`registries:
   - {name: consul, type: consul, address: ["%s"], timeout: 1s, retries: 0}
   - {name: files, type: file, path: %s}
@@ -79,7 +79,7 @@ func TestConsulKilledAndBackWithoutItsCatalog(t *testing.T) {
 	n.awaits("lost is served unconfirmed", "/v1/services/lost", func(a *answer) bool {
 		return a.status == http.StatusOK && a.Stale && a.detail("empty-unconfirmed")
 	})
-	writeFile(t, n.config, config)
+	testkit.WriteFile(t, n.config, config)
 	if a := n.ask(http.MethodPost, "/v1/config/reload", ""); a.status != http.StatusOK {
 		t.Fatalf("reload: %v", a)
 	}

@@ -79,7 +79,7 @@ func (n *recipeNode) load(t *testing.T, dir string) *recipeRun {
 		}
 		config[section] = merged
 	}
-	writeFile(t, n.config, text(config))
+	testkit.WriteFile(t, n.config, text(config))
 	r.command("reload")
 	return r
 }

@@ -162,7 +162,7 @@ func TestMiddlewareForNetHTTPRunsUnchanged(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	writeFile(t, filepath.Join(built, "edgecache.yaml"), string(config))
+	testkit.WriteFile(t, filepath.Join(built, "edgecache.yaml"), string(config))
 	if out, err := exec.CommandContext(t.Context(), program, "plugin", "build", source, "--output", filepath.Join(built, "middleware.wasm")).CombinedOutput(); err != nil {
 		t.Fatalf("plugin build: %v\n%s", err, out)
 	}

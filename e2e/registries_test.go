@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 func TestThreeRegistriesInOrder(t *testing.T) {
@@ -19,7 +21,7 @@ func TestThreeRegistriesInOrder(t *testing.T) {
 	u.set("part", "part-http")
 	u.set("shared", "shared-http")
 	path := filepath.Join(t.TempDir(), "services.yaml")
-	writeFile(t, path, `services:
+	testkit.WriteFile(t, path, `services:
   - {name: static, instances: [{id: static-file, address: 10.1.0.1, port: 80}]}
   - {name: shared, instances: [{id: shared-file, address: 10.1.0.2, port: 80}]}
 `)

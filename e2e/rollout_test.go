@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
@@ -35,8 +34,8 @@ func signedCopy(t *testing.T, key ed25519.PrivateKey, module, manifest string, l
 	}
 	binary = append(binary, 0, 2, 1, label)
 	path = filepath.Join(t.TempDir(), "m.wasm")
-	writeFile(t, path, string(binary))
-	writeFile(t, strings.TrimSuffix(path, "wasm")+"yaml", string(text))
+	testkit.WriteFile(t, path, string(binary))
+	testkit.WriteFile(t, strings.TrimSuffix(path, "wasm")+"yaml", string(text))
 	if _, err := guest.Sign(path, "", key); err != nil {
 		t.Fatal(err)
 	}
@@ -104,20 +103,11 @@ func TestRolloutsUnderLoadFailNoLookupAndOutliveTheirCoordinator(t *testing.T) {
 	filter1, hash1 := signedCopy(t, key, "hostile/scribble.wasm", "hostile/hostile.yaml", '1')
 	filter2, hash2 := signedCopy(t, key, "hostile/scribble.wasm", "hostile/hostile.yaml", '2')
 	panics, _ := signedCopy(t, key, "hostile/trap-unreachable.wasm", "hostile/hostile.yaml", '3')
-	ports := testkit.Ports(t, 12)
-	var all []*node
-	for i := range 3 {
-		all = append(all, launch(t, program, configure(t, fmt.Sprintf(`node: {name: edge-%d, data_dir: data}
-http: {listen: "127.0.0.1:%s", drain: 0s, timeout: 30s}
-admin: {listen: "127.0.0.1:%s"}
-gossip: {peer_listen: "127.0.0.1:%s", listen: "127.0.0.1:%s", join: ["127.0.0.1:%s", "127.0.0.1:%s"]}
-plugins: {trust: [%q]}
+	all := startNodes(t, 3, fmt.Sprintf(`plugins: {trust: [%q]}
 filters: [{name: f, plugin: %q, managed: true, may: [drop, reorder, deny], on_failure: open}]
 registries: [{name: echo, type: wasm, plugin: %q, managed: true, config: {url: %q}, allow: [%q], ttl: 10m, rate: 0, timeout: 30s}]
-`, i+1, ports[3+i], ports[6+i], ports[i], ports[9+i], ports[0], ports[1], guest.PublicText(key), filter1, adapter1, p.url, p.url))))
-	}
+`, guest.PublicText(key), filter1, adapter1, p.url, p.url))
 	for _, n := range all {
-		n.serves()
 		n.has("web", "one")
 		n.has("db", "one")
 	}
@@ -146,12 +136,12 @@ registries: [{name: echo, type: wasm, plugin: %q, managed: true, config: {url: %
 	}
 	all[1].runs(1, "f", hash2, "rollout")
 	stopFirst()
-	all[0].signal(syscall.SIGKILL)
+	all[0].Kill()
 	if err := deploy.Wait(); deploy.ProcessState.ExitCode() != 4 {
 		t.Errorf("the command that has lost its node: %v", err)
 	}
 	for _, n := range all[1:] {
-		testkit.Until(t, "the hold expires", func() bool { return strings.Contains(n.log.String(), "this node has left it") })
+		testkit.Until(t, "the hold expires", func() bool { return strings.Contains(n.Output(), "this node has left it") })
 	}
 	all[1].runs(2, "f", hash1, "file")
 	plugin(all[1], 0, "away: catches up", "deploy", "f", filter2, "--yes", "--observe", "0")

@@ -125,17 +125,17 @@ feeds:
 	dir := filepath.Dir(config)
 	for file, secret := range map[string]string{"gossip.key": "gossip key", "next.key": "next gossip key", "consul.token": "token file",
 		"adapter.key": "adapter's secret", "bearer": "bearer token"} {
-		writeFile(t, filepath.Join(dir, file), s[secret]+"\n")
+		testkit.WriteFile(t, filepath.Join(dir, file), s[secret]+"\n")
 	}
 	withVariable := site{inside: []string{"env", "EDGECACHE_REGISTRIES_VARIABLE_TOKEN=" + s["token by variable"]}}.wrap(t, program)
 	n := startAt(t, withVariable, config, "--set", "registries.flag.token="+s["token by --set"])
 
-	out := &logBuffer{}
+	out := &testkit.Buffer{}
 	everyRoute(t, n, out)
 	everyCommand(t, n, out)
 	mistakes(t, n, out)
 	n.stop()
-	fmt.Fprintf(out, "log:\n%s", n.log)
+	fmt.Fprintf(out, "log:\n%s", n.Output())
 	audited, err := os.ReadFile(auditOf(n))
 	if err != nil || bytes.Count(audited, []byte("\n")) < 20 {
 		t.Errorf("the audit log has\n%s%v", audited, err)
@@ -267,7 +267,7 @@ func everyCommand(t *testing.T, n *node, out io.Writer) {
 		"load":  {{"--for", "1s", "--rate", "20", "--names", "2"}},
 		"demo":  nil, // runs a node of its own, which has none of these secrets
 	}
-	_, help, _ := commandOf(t, n.binary, "--help")
+	_, help, _ := commandOf(t, n.Program, "--help")
 	_, help, _ = strings.Cut(help, "Set up:") // the first group of commands
 	help, _, _ = strings.Cut(help, "Flags:")
 	listed := commandRow.FindAllStringSubmatch(help, -1)
@@ -283,10 +283,10 @@ func everyCommand(t *testing.T, n *node, out io.Writer) {
 		}
 		for _, args := range all {
 			args = append([]string{name}, args...)
-			if _, usage, _ := commandOf(t, n.binary, name, "--help"); strings.Contains(usage, "--address") || name == "keyring" {
+			if _, usage, _ := commandOf(t, n.Program, name, "--help"); strings.Contains(usage, "--address") || name == "keyring" {
 				args = append(args, client...)
 			}
-			code, stdout, stderr := commandOf(t, n.binary, args...)
+			code, stdout, stderr := commandOf(t, n.Program, args...)
 			if code == 2 {
 				t.Errorf("%v: %s", args, stderr)
 			}
@@ -315,15 +315,15 @@ func mistakes(t *testing.T, n *node, out io.Writer) {
 		if bad == good {
 			t.Fatalf("nothing to change: %q", change[0])
 		}
-		writeFile(t, n.config, bad)
+		testkit.WriteFile(t, n.config, bad)
 		n.tells(t, out, http.MethodPost, "/v1/config/reload", "")
-		code, _, stderr := commandOf(t, n.binary, "check", "--config", n.config)
+		code, _, stderr := commandOf(t, n.Program, "check", "--config", n.config)
 		if code == 0 {
 			t.Errorf("%q for %q is no mistake", change[1], change[0])
 		}
 		fmt.Fprintf(out, "\ncheck with another %q: %s", change[0], stderr)
 	}
-	writeFile(t, n.config, good)
+	testkit.WriteFile(t, n.config, good)
 }
 
 // privateFiles checks that other users of the machine have no access to

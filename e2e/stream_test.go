@@ -210,7 +210,7 @@ func writeServices(t *testing.T, path string, services map[string][]string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	writeFile(t, path, string(text))
+	testkit.WriteFile(t, path, string(text))
 }
 
 func TestAReaderResumesOnItsNodeAndStartsAnewOnAnother(t *testing.T) {

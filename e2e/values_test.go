@@ -41,7 +41,7 @@ http: {listen: "127.0.0.1:0", drain: 0s, timeout: 30s}
 admin: {listen: "127.0.0.1:0", without_tokens: open}
 parent: {address: ["127.0.0.1:%s"], token_file: token}
 `, ports[0]))
-	writeFile(t, filepath.Join(filepath.Dir(config), "token"), "site-token\n")
+	testkit.WriteFile(t, filepath.Join(filepath.Dir(config), "token"), "site-token\n")
 	leaf := startAt(t, program, config)
 	writer, err := client.New(client.Options{Address: member.data, Token: "site-token"})
 	if err != nil {

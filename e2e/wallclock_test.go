@@ -40,7 +40,7 @@ func TestJumpsOfTheWallClockChangeNoAge(t *testing.T) {
 	u := newUpstream(t)
 	u.set("web", "web-1")
 	path := filepath.Join(t.TempDir(), "edgecache.yaml")
-	writeFile(t, path, loopback+`cache: {ttl: 10m, stale_if_error: 30m, negative_ttl: 5m, refresh_ahead: 0%}
+	testkit.WriteFile(t, path, loopback+`cache: {ttl: 10m, stale_if_error: 30m, negative_ttl: 5m, refresh_ahead: 0%}
 registries: [{name: catalog, type: httpjson, address: "`+u.URL+`", path: "/s/{name}"}]
 `)
 	n := startAt(t, binary, path)
@@ -62,7 +62,7 @@ registries: [{name: catalog, type: httpjson, address: "`+u.URL+`", path: "/s/{na
 		signal syscall.Signal
 		off    time.Duration
 	}{{syscall.SIGUSR1, time.Hour}, {syscall.SIGUSR2, 0}, {syscall.SIGUSR2, -time.Hour}} {
-		n.signal(to.signal)
+		n.Signal(to.signal)
 		testkit.Eventually(t, "the clock jumped", func() error {
 			if off := time.Until(wall()); off < to.off-time.Minute || off > to.off+time.Minute {
 				return fmt.Errorf("it is off by %s, want %s", off, to.off)

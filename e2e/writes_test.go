@@ -137,7 +137,7 @@ func TestNoAcknowledgedWriteIsLostWhenNodesAreKilled(t *testing.T) {
 	kills := 0
 	for end := time.Now().Add(*writesFor); kills == 0 || time.Now().Before(end); kills++ {
 		i := kills % len(nodes)
-		if nodes[i].kill(); kills%2 == 1 {
+		if nodes[i].Kill(); kills%2 == 1 {
 			s.progress() // the others go on once it is fenced
 		}
 		nodes[i] = nodes[i].again()

@@ -57,7 +57,7 @@ func drill(t *testing.T, r wrongRegistry, ports []int) {
 	all := func(when string, want []int) {
 		t.Helper()
 		for who, read := range readers {
-			c.nodes[0].Await(fmt.Sprintf("%s has %d instances %s", who, len(want), when), func() error {
+			c.Nodes[0].Await(fmt.Sprintf("%s has %d instances %s", who, len(want), when), func() error {
 				got, err := read()
 				if slices.Sort(got); err == nil && !slices.Equal(slices.Compact(got), want) {
 					err = fmt.Errorf("it has %v, and not %v", got, want)
@@ -78,13 +78,13 @@ func drill(t *testing.T, r wrongRegistry, ports []int) {
 	}
 	all("during the freeze", ports)
 	if r.isConsul {
-		if list, _, err := newClient(t, c.nodes[0].Data).Health().Service("web", "", true, &api.QueryOptions{RequireConsistent: true}); len(list) != 1 {
+		if list, _, err := newClient(t, c.Nodes[0].Data).Health().Service("web", "", true, &api.QueryOptions{RequireConsistent: true}); len(list) != 1 {
 			t.Errorf("a consistent read gets %d instances, %v", len(list), err)
 		}
 	}
-	c.nodes[0].Restart()
+	c.Nodes[0].Restart()
 	all("after kill -9", ports)
-	shellOn(t, c.nodes[1], "edgecache unfreeze --config "+testkit.NodeConfig)
+	shellOn(t, c.Nodes[1], "edgecache unfreeze --config "+testkit.NodeConfig)
 	all("after the freeze", ports[:1])
 }
 
@@ -174,7 +174,7 @@ func shortDepot(t *testing.T, ports []int) wrongRegistry {
 
 // A drilled cluster has three members, and a leaf of the first. Clients ask those two.
 type drilled struct {
-	nodes              []*testkit.Node
+	*testkit.Cluster
 	dns, nacos, mirror string
 }
 
@@ -183,28 +183,27 @@ func startDrilled(t *testing.T, r wrongRegistry) *drilled {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, peers := &drilled{dns: freeAddress(t), nacos: fmt.Sprint("127.0.0.1:", nacos), mirror: freeAddress(t)}, freeAddress(t)
+	c := &drilled{Cluster: testkit.NewCluster(t, binary), dns: freeAddress(t), nacos: fmt.Sprint("127.0.0.1:", nacos), mirror: freeAddress(t)}
+	c.Seeds = 1
 	for i := range 4 {
-		n, ownPeers, mirror := newNode(t).Node, freeAddress(t), freeAddress(t)
-		config := fmt.Sprintf("node: {name: node-%d, data_dir: data}\nstore: {min_free: 0%%}\n", i)
+		n, mirror := c.Add(), freeAddress(t)
+		config := "store: {min_free: 0%}\n"
 		if i == 0 {
-			ownPeers, mirror = peers, c.mirror
+			mirror = c.mirror
 			config += fmt.Sprintf("dns: {listen: %q}\nnacos: {listen: %q}\n", c.dns, c.nacos)
 		}
 		if i == 3 {
-			config += fmt.Sprintf("parent: {address: [%q]}\n", peers)
+			n.Parents = []string{c.Nodes[0].Peer}
 		} else {
-			config += fmt.Sprintf("gossip: {listen: %q, peer_listen: %q, join: [%q]}\n", freeAddress(t), ownPeers, peers) +
-				fmt.Sprintf("registries:\n  - {name: main, %s}\n  - {name: site, type: http, address: \"service://web\", listen: %q}\n", r.config, mirror)
+			config += fmt.Sprintf("registries:\n  - {name: main, %s}\n  - {name: site, type: http, address: \"service://web\", listen: %q}\n", r.config, mirror)
 		}
 		for name, text := range r.files {
 			n.WriteFile(name, text)
 		}
 		n.Configure(config)
 		n.Start()
-		c.nodes = append(c.nodes, n)
 	}
-	for _, n := range c.nodes {
+	for _, n := range c.Nodes {
 		n.AwaitOK("http://" + n.Data + "/readyz?synced=true")
 	}
 	return c
@@ -213,7 +212,7 @@ func startDrilled(t *testing.T, r wrongRegistry) *drilled {
 // awaitRemedy returns the first member whose status has a command. Services that vanish count only after empty.grace.
 func (c *drilled) awaitRemedy(t *testing.T) (member *testkit.Node, remedy string) {
 	testkit.Eventually(t, "status names the command", func() (err error) {
-		for _, member = range c.nodes[:3] {
+		for _, member = range c.Nodes[:3] {
 			status := shellOn(t, member, "edgecache status --config "+testkit.NodeConfig+" || true")
 			if remedy = regexp.MustCompile("edgecache freeze [^`]*").FindString(status); remedy != "" {
 				return nil
@@ -238,8 +237,8 @@ type portReader func() ([]int, error)
 
 func (c *drilled) readers(t *testing.T) map[string]portReader {
 	return map[string]portReader{
-		"Consul's client": watchWithConsul(t, c.nodes[0].Data), "Nacos's client": subscribeWithNacos(t, c.nacos), "DNS": c.resolve, "the mirror": c.balance,
-		"a near cache": openNear(t, c.nodes[0].Data), "a near cache of the leaf": openNear(t, c.nodes[3].Data),
+		"Consul's client": watchWithConsul(t, c.Nodes[0].Data), "Nacos's client": subscribeWithNacos(t, c.nacos), "DNS": c.resolve, "the mirror": c.balance,
+		"a near cache": openNear(t, c.Nodes[0].Data), "a near cache of the leaf": openNear(t, c.Nodes[3].Data),
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"syscall"
 	"testing"
 
 	"github.com/hashicorp/consul/api"
@@ -30,8 +29,7 @@ func TestConsulTemplateStartsWithItsKeysWhileConsulIsDead(t *testing.T) {
 	n := startBefore(t, c, "services: []\n", "kv: [app/]")
 	testkit.Eventually(t, "the node has the prefix", func() error { return answers("http://" + n.Data + "/v1/kv/app/?keys") })
 	c.Kill()
-	n.Signal(syscall.SIGTERM) // after a crash, the newest entries may not be on disk yet
-	testkit.Until(t, "the node has ended", func() bool { return !n.Running() })
+	n.Terminate() // after a crash, the newest entries may not be on disk yet
 	n.restart()
 
 	dir := t.TempDir()

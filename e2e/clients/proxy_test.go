@@ -268,21 +268,17 @@ func outage(t *testing.T, consul *testkit.Consul, nodes []*api.Client) {
 // startProxies starts a cluster of three nodes in front of Consul.
 func startProxies(t *testing.T, consul *testkit.Consul) []*api.Client {
 	t.Helper()
-	ports := testkit.Ports(t, 12)
+	c := testkit.NewCluster(t, binary)
+	c.Seeds = 2
 	var nodes []*api.Client
-	for i := range 3 {
-		n := testkit.NewNode(t, binary, "127.0.0.1:"+ports[i], "127.0.0.1:"+ports[3+i])
-		n.Configure(fmt.Sprintf(`node: {name: edge-%d, data_dir: data}
-gossip: {peer_listen: "127.0.0.1:%s", listen: "127.0.0.1:%s", join: ["127.0.0.1:%s", "127.0.0.1:%s"]}
-consul: {proxy: on}
-registries: [{name: consul, type: consul, address: "http://%s"}]
-`, i+1, ports[6+i], ports[9+i], ports[6], ports[7], consul.HTTP))
+	for _, n := range []*testkit.Node{c.Add(), c.Add(), c.Add()} {
+		n.Configure(fmt.Sprintf("consul: {proxy: on}\nregistries: [{name: consul, type: consul, address: \"http://%s\"}]\n", consul.HTTP))
 		n.Start()
 		nodes = append(nodes, newClient(t, n.Data))
 	}
-	for i := range nodes {
+	for _, n := range c.Nodes {
 		testkit.Until(t, "each node knows all members", func() bool {
-			resp, err := http.Get(fmt.Sprintf("http://127.0.0.1:%s/v1/members", ports[3+i]))
+			resp, err := http.Get("http://" + n.Admin + "/v1/members")
 			if err != nil {
 				return false
 			}

@@ -114,14 +114,14 @@ func startInside(t *testing.T, tools ...string) {
 // own names and schedule, and the connections are a multiple of the number of nodes.
 func (f *fleet) load(nodes []*node, lasts time.Duration, eachSecond func(load.Period)) *load.Result {
 	o := load.Options{
-		Admin: "http://" + f.members[0].admin, Token: clientToken, Seed: 1, Rate: *rate, Invalidations: 1, Probes: 10,
+		Admin: "http://" + f.members[0].Admin, Token: clientToken, Seed: 1, Rate: *rate, Invalidations: 1, Probes: 10,
 		Connections: 3 * (3 + *leaves), For: lasts, Progress: eachSecond,
 	}
 	for i := range names {
 		o.Names = append(o.Names, fmt.Sprint("service-", i))
 	}
 	for _, n := range nodes {
-		o.Nodes = append(o.Nodes, "http://"+n.data)
+		o.Nodes = append(o.Nodes, "http://"+n.Data)
 	}
 	r, err := load.Run(f.t.Context(), o)
 	if err != nil {
@@ -146,7 +146,7 @@ func (f *fleet) print(r *load.Result) {
 	for i, n := range f.leaves {
 		shown, link := r.Propagation.Nodes[i], n.place.delay.Seconds()*1e3
 		p50s, p99s = append(p50s, shown.Latency.P50-link), append(p99s, shown.Latency.P99-link)
-		fmt.Fprintf(table, "%s\t%s\t%v\t%.1f ms\t%.1f ms\t%d\n", n.name, n.group, n.place.delay, p50s[i], p99s[i], shown.Missed)
+		fmt.Fprintf(table, "%s\t%s\t%v\t%.1f ms\t%.1f ms\t%d\n", n.Name, n.group, n.place.delay, p50s[i], p99s[i], shown.Missed)
 	}
 	if err := table.Flush(); err != nil {
 		f.t.Error(err)
@@ -160,7 +160,7 @@ func (f *fleet) print(r *load.Result) {
 func (f *fleet) killLeaves() {
 	r := f.load(f.members, *lasts/2, func(load.Period) {
 		for _, n := range f.leaves {
-			n.process.Kill()
+			n.Kill()
 		}
 		if err := f.inStep(); err != nil {
 			f.t.Errorf("after the leaves were killed: %v", err)

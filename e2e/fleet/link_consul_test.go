@@ -134,7 +134,7 @@ func (f *fleet) fill(nodes []*node, names []string, asks bool) {
 	for _, n := range nodes {
 		for ; n.metric(entries) < len(names); <-time.After(100 * time.Millisecond) {
 			if time.Now().After(deadline) {
-				f.t.Fatalf("%s holds %d of %d names", n.name, n.metric(entries), len(names))
+				f.t.Fatalf("%s holds %d of %d names", n.Name, n.metric(entries), len(names))
 			}
 			if !asks {
 				continue
@@ -182,7 +182,7 @@ func (n *node) hasPort(name string, port int) error {
 	var service struct{ Instances []listener }
 	err := n.manage("/v1/services/"+name, "", &service)
 	if err == nil && !slices.Contains(service.Instances, listener{port}) {
-		err = fmt.Errorf("%s has no instance of %s with the port %d", n.name, name, port)
+		err = fmt.Errorf("%s has no instance of %s with the port %d", n.Name, name, port)
 	}
 	return err
 }

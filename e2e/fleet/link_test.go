@@ -160,8 +160,8 @@ func measureInvalidations(t *testing.T, core *place) {
 	}
 	n := f.addSyncedLeaf(far)
 	measure(n, "on an idle link", 5*time.Second, "")
-	measure(n, "beside a record of 1 MB", 15*time.Second, "http://"+n.admin+"/v1/services/large")
-	n.process.Kill()
+	measure(n, "beside a record of 1 MB", 15*time.Second, "http://"+n.Admin+"/v1/services/large")
+	n.Kill()
 	n = f.addSyncedLeaf(far)
 	measure(n, "beside a mirror's body of 4 MiB", 15*time.Second, "http://"+n.mirror+"/body")
 }

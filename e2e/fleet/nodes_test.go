@@ -11,7 +11,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -35,22 +34,22 @@ type fleet struct {
 	authority       *testkit.Certificate
 	registry        string
 	calls           atomic.Int64 // of the registry
-	peers           []string     // of the members
+	cluster         *testkit.Cluster
 	members, leaves []*node
 	mirror          string // the name of a mirror that the leaves serve; "": none
 }
 
 type node struct {
-	name                              string
-	place                             *place
-	group                             string // of a leaf: how it is connected
-	data, admin, peer, gossip, mirror string
-	process                           *testkit.Process
+	*testkit.Node
+	place  *place
+	group  string // of a leaf: how it is connected
+	mirror string
 }
 
 // newFleet starts the registry.
 func newFleet(t *testing.T, registry http.Handler) *fleet {
-	f := &fleet{t: t, authority: testkit.NewAuthority(t, "fleet")}
+	f := &fleet{t: t, authority: testkit.NewAuthority(t, "fleet"), cluster: testkit.NewCluster(t, *program)}
+	f.cluster.Gossip, f.cluster.Parent = object{"secret_file": "secret", "expect": 3}, object{"token_file": "token", "ca": f.authority.CertFile}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		f.calls.Add(1)
 		registry.ServeHTTP(w, r)
@@ -62,12 +61,10 @@ func newFleet(t *testing.T, registry http.Handler) *fleet {
 
 func (f *fleet) startMembers(core *place, sections func(*node) object) {
 	for i := range 3 {
-		n := f.newNode(fmt.Sprint("member-", i+1), core)
-		f.members, f.peers = append(f.members, n), append(f.peers, n.peer)
+		f.members = append(f.members, f.newNode(fmt.Sprint("member-", i+1), core))
 	}
 	for _, n := range f.members {
 		config := sections(n)
-		config["gossip"] = object{"peer_listen": n.peer, "listen": n.gossip, "join": f.peers, "secret_file": "secret", "expect": 3}
 		config["leaves"] = object{"tls": f.certify(n)}
 		f.start(n, config)
 	}
@@ -77,14 +74,16 @@ func (f *fleet) startMembers(core *place, sections func(*node) object) {
 }
 
 func (f *fleet) newNode(name string, at *place) *node {
-	port := 20000 + 10*(len(f.members)+len(f.leaves)) // the namespaces have no other programs
-	return &node{name: name, place: at, data: fmt.Sprint(at.front, ":", port), admin: fmt.Sprint("127.0.0.1:", port+1),
-		peer: fmt.Sprint(at.host, ":", port+2), gossip: fmt.Sprint(at.host, ":", port+3), mirror: fmt.Sprint("127.0.0.1:", port+4)}
+	port := 20000 + 10*len(f.cluster.Nodes) // the namespaces have no other programs
+	n := f.cluster.AddAt(fmt.Sprint(at.front, ":", port), fmt.Sprint("127.0.0.1:", port+1), fmt.Sprint(at.host, ":", port+2), fmt.Sprint(at.host, ":", port+3))
+	command := slices.Concat(at.enter, []string{n.Program}, n.Args)
+	n.Name, n.Program, n.Args = name, command[0], command[1:]
+	return &node{Node: n, place: at, mirror: fmt.Sprint("127.0.0.1:", port+4)}
 }
 
 // certify returns the section tls of a parent.
 func (f *fleet) certify(n *node) object {
-	c := f.authority.Issue(f.t, n.name, func(c *x509.Certificate) { c.IPAddresses = []net.IP{net.ParseIP(n.place.host)} })
+	c := f.authority.Issue(f.t, n.Name, func(c *x509.Certificate) { c.IPAddresses = []net.IP{net.ParseIP(n.place.host)} })
 	return object{"cert": c.CertFile, "key": c.KeyFile}
 }
 
@@ -93,18 +92,11 @@ func (f *fleet) start(n *node, config object) {
 	for _, token := range []string{clientToken, leafToken} {
 		tokens = append(tokens, object{"name": token[len("a-token-of-the-"):], "sha256": fmt.Sprintf("%x", sha256.Sum256([]byte(token))), "scopes": []string{"read"}})
 	}
-	config["node"], config["store"] = object{"name": n.name, "data_dir": "data"}, object{"min_free": "0%"}
-	config["http"], config["admin"] = object{"listen": n.data, "tokens": tokens}, object{"listen": n.admin, "without_tokens": "open"}
-	text, err := json.Marshal(config)
-	if err != nil {
-		f.t.Fatal(err)
-	}
-	args := slices.Concat(n.place.enter, []string{*program, "serve", "--config", "edgecache.yaml"})
-	n.process = testkit.NewProcess(f.t, args[0], args[1:]...)
-	for name, text := range map[string]string{"edgecache.yaml": string(text), "secret": "the-key-of-this-cluster", "token": leafToken} {
-		testkit.WriteFile(f.t, filepath.Join(n.process.Dir, name), text)
-	}
-	n.process.Start()
+	config["store"], config["http"] = object{"min_free": "0%"}, object{"tokens": tokens}
+	n.Save(config)
+	n.WriteFile("secret", "the-key-of-this-cluster")
+	n.WriteFile("token", leafToken)
+	n.Start()
 }
 
 // addLeaf starts a leaf of the members, or of a site's leaf. The first leaf of a site is
@@ -112,16 +104,19 @@ func (f *fleet) start(n *node, config object) {
 func (f *fleet) addLeaf(at *place, group string, site *node, isParent bool) *node {
 	n := f.newNode(fmt.Sprint("leaf-", len(f.leaves)+1), at)
 	n.group, f.leaves = group, append(f.leaves, n)
-	parents := f.peers
+	parents := f.members
 	if site != nil {
-		parents = []string{site.peer}
+		parents = []*node{site}
 	}
-	config := object{"parent": object{"address": parents, "token_file": "token", "ca": f.authority.CertFile}}
+	for _, parent := range parents {
+		n.Parents = append(n.Parents, parent.Peer)
+	}
+	config := object{}
 	if f.mirror != "" {
 		config["mirrors"] = []object{{"name": f.mirror, "listen": n.mirror}}
 	}
 	if isParent {
-		config["leaves"] = object{"listen": n.peer, "tls": f.certify(n)}
+		config["leaves"] = object{"listen": n.Peer, "tls": f.certify(n)}
 	}
 	f.start(n, config)
 	return n
@@ -152,9 +147,9 @@ func (f *fleet) grow(core *place, leaves int) {
 		return err
 	})
 	for _, row := range view.Leaves {
-		n := f.leaves[slices.IndexFunc(f.leaves, func(n *node) bool { return n.name == row.Name })]
+		n := f.leaves[slices.IndexFunc(f.leaves, func(n *node) bool { return n.Name == row.Name })]
 		if row.Depth == 1 && !strings.HasPrefix(row.Address, n.place.public) {
-			f.t.Fatalf("%s comes from %s, want %s", n.name, row.Address, n.place.public)
+			f.t.Fatalf("%s comes from %s, want %s", n.Name, row.Address, n.place.public)
 		}
 	}
 }
@@ -170,7 +165,7 @@ func (n *node) manage(path, body string, into any) error {
 	if body != "" {
 		method = http.MethodPost
 	}
-	req, err := http.NewRequest(method, "http://"+n.admin+path, strings.NewReader(body))
+	req, err := http.NewRequest(method, "http://"+n.Admin+path, strings.NewReader(body))
 	if err != nil {
 		return err
 	}
@@ -181,14 +176,14 @@ func (n *node) manage(path, body string, into any) error {
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s answers %s with status %d", n.name, path, resp.StatusCode)
+		return fmt.Errorf("%s answers %s with status %d", n.Name, path, resp.StatusCode)
 	}
 	return json.NewDecoder(resp.Body).Decode(into)
 }
 
 // metric returns a counter or a gauge, or 0 while the node does not answer.
 func (n *node) metric(name string) (value int) {
-	resp, err := n.place.client().Get("http://" + n.admin + "/metrics")
+	resp, err := n.place.client().Get("http://" + n.Admin + "/metrics")
 	if err != nil {
 		return 0
 	}
@@ -205,7 +200,7 @@ func (n *node) synced() error {
 	var status registry.NodeStatus
 	err := n.manage("/v1/status", "", &status)
 	if err == nil && !status.Synced {
-		err = fmt.Errorf("%s is not synced, and has the parent %+v", n.name, status.Parent)
+		err = fmt.Errorf("%s is not synced, and has the parent %+v", n.Name, status.Parent)
 	}
 	return err
 }
@@ -219,11 +214,11 @@ func (f *fleet) inStep() error {
 			return err
 		}
 		if len(list.Members) != 3 || slices.ContainsFunc(list.Members, func(m registry.MemberStatus) bool { return m.State != "alive" || !m.Synced }) {
-			return fmt.Errorf("%s has the members %+v", n.name, list.Members)
+			return fmt.Errorf("%s has the members %+v", n.Name, list.Members)
 		}
 		var ready struct{ Degraded []string }
 		if err := n.manage("/readyz", "", &ready); err != nil || len(ready.Degraded) > 0 {
-			return fmt.Errorf("%s reports %q, %v", n.name, ready.Degraded, err)
+			return fmt.Errorf("%s reports %q, %v", n.Name, ready.Degraded, err)
 		}
 	}
 	return nil

@@ -42,23 +42,25 @@ func startRecipe(t testing.TB, program, name, leafScopes string, backends []stri
 		must(t, err)
 		return string(text)
 	}
-	s, peers := &handledSite{t: t}, testkit.Address(t)
+	s, c := &handledSite{t: t}, testkit.NewCluster(t, program)
+	c.Seeds, c.Parent = 1, testkit.Section{"token_file": "leaf.token"}
 	for i := range 3 {
-		n, mirror := testkit.NewNode(t, program, testkit.Address(t), testkit.Address(t)), testkit.Address(t)
+		n, mirror := c.Add(), testkit.Address(t)
 		config := strings.NewReplacer(append(placeholders, "127.0.0.1:8081", mirror)...).Replace(read("edgecache.yaml"))
 		if i < 2 {
-			config += fmt.Sprintf("gossip: {listen: %q, peer_listen: %q, join: [%q]}\nleaves: {tokens: [leaf]}\nhttp: {listen: %q, drain: 0s, tokens: [{name: leaf, sha256: %x, scopes: [%s]}]}\n",
-				testkit.Address(t), []string{peers, testkit.Address(t)}[i], peers, n.Data, sha256.Sum256([]byte(leafToken)), leafScopes)
+			config += fmt.Sprintf("leaves: {tokens: [leaf]}\nhttp: {listen: %q, drain: 0s, tokens: [{name: leaf, sha256: %x, scopes: [%s]}]}\n",
+				n.Data, sha256.Sum256([]byte(leafToken)), leafScopes)
 		} else {
+			n.Parents = []string{c.Nodes[0].Peer}
 			config, _, _ = strings.Cut(config, "\nregistries:")
-			config += fmt.Sprintf("\nparent: {address: [%q], token_file: leaf.token}\nmirrors:\n  - {name: api, listen: %q}\n", peers, mirror)
+			config += fmt.Sprintf("\nmirrors:\n  - {name: api, listen: %q}\n", mirror)
 			for _, backend := range backends {
 				config += fmt.Sprintf("  - {name: %s}\n", backend)
 			}
 		}
 		n.WriteFile(name+".js", read(name+".js"))
 		n.WriteFile("leaf.token", leafToken)
-		n.Configure(config + fmt.Sprintf("node: {name: node-%d, data_dir: data}\nstore: {min_free: 0%%}\n", i))
+		n.Configure(config + "store: {min_free: 0%}\n")
 		n.Start()
 		s.nodes, s.mirrors = append(s.nodes, n), append(s.mirrors, mirror)
 	}

@@ -3,10 +3,8 @@
 package jobs_test
 
 import (
-	"cmp"
 	"fmt"
 	"net"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -96,6 +94,7 @@ func (r *trial) upgrade(commit string, p program) {
 type site struct {
 	trial   *trial
 	program program
+	cluster *testkit.Cluster
 	nodes   []*node      // the members, of which the first fills the cache
 	leaf    *node        // nil: clients read at the members
 	link    *relay.Relay // from the leaf to its parent
@@ -105,15 +104,15 @@ type site struct {
 
 type node struct {
 	*testkit.Node
-	binary                string // a link to the program
-	mirror, peers, gossip string // addresses
+	mirror string // its address
 }
 
 // leafToken differs from the clients' token, so that a guarded mirror cannot live on it.
 const leafToken = "a-token-of-the-leaf-that-is-long-enough"
 
 func newSite(r *trial, p program, members int) *site {
-	s := &site{trial: r, program: p, nowhere: testkit.Address(r.t)}
+	s := &site{trial: r, program: p, cluster: testkit.NewCluster(r.t, p.path), nowhere: testkit.Address(r.t)}
+	s.cluster.Seeds, s.cluster.Standalone, s.cluster.Parent = 1, members == 1, testkit.Section{"token_file": "leaf.token"}
 	for range members {
 		s.nodes = append(s.nodes, s.newNode())
 	}
@@ -121,9 +120,7 @@ func newSite(r *trial, p program, members int) *site {
 }
 
 func (s *site) newNode() *node {
-	t := s.trial.t
-	binary := filepath.Join(t.TempDir(), "edgecache")
-	n := &node{testkit.NewNode(t, binary, testkit.Address(t), testkit.Address(t)), binary, testkit.Address(t), testkit.Address(t), testkit.Address(t)}
+	n := &node{s.cluster.Add(), testkit.Address(s.trial.t)}
 	_, secret, _ := strings.Cut(s.trial.job.login, " ")
 	n.Env = append(n.Env, "INDEX_LOGIN="+secret)
 	n.WriteFile("api.token", secret)
@@ -133,7 +130,8 @@ func (s *site) newNode() *node {
 }
 
 func (s *site) withLeaf() *site {
-	s.leaf, s.link = s.newNode(), relay.Start(s.trial.t, testkit.Address(s.trial.t), s.nodes[0].peers)
+	s.leaf, s.cluster.Standalone = s.newNode(), false
+	s.link = relay.Uplink(s.trial.t, testkit.Address(s.trial.t), s.leaf.Node, s.nodes[0].Node)
 	return s
 }
 
@@ -201,10 +199,10 @@ func (s *site) restart(ahead time.Duration) {
 		n.Kill()
 	}
 	withProcessor(working, func() {
-		for i, n := range s.all() {
-			s.configure(n, i)
+		for _, n := range s.all() {
+			s.configure(n)
 			n.SetClock(jump(ahead))
-			must(s.trial.t, cmp.Or(os.RemoveAll(n.binary), os.Symlink(s.program.path, n.binary)))
+			n.Program = s.program.path
 			n.Start()
 			checkClock(s.trial.t, n.AwaitOK("http://"+n.Admin+"/healthz"), jump(ahead))
 		}
@@ -219,9 +217,9 @@ func (s *site) restart(ahead time.Duration) {
 }
 
 // configure adds to the manual's command only what a test needs: ports, a disk that may be full, and the cluster.
-func (s *site) configure(n *node, number int) {
+func (s *site) configure(n *node) {
 	j := s.trial.job
-	config := fmt.Sprintf("node: {name: edge-%d, data_dir: data}\nlog: {access: %t}\nstore: {min_free: 0%%}\n", number+1, !j.partial)
+	config := fmt.Sprintf("log: {access: %t}\nstore: {min_free: 0%%}\n", !j.partial)
 	var tokens []string
 	allow := func(name, token, scopes string) {
 		tokens = append(tokens, fmt.Sprintf("{name: %s, sha256: %q, scopes: [%s]}", name, digest(token), scopes))
@@ -229,7 +227,7 @@ func (s *site) configure(n *node, number int) {
 	var mirror setup
 	if n == s.leaf {
 		mirror.guarded = j.holder == theNode
-		config += fmt.Sprintf("parent: {address: [%q], token_file: leaf.token}\nmirrors:\n- name: origin\n  listen: %s\n", s.link.Address, n.mirror)
+		config += fmt.Sprintf("mirrors:\n- name: origin\n  listen: %s\n", n.mirror)
 		if j.direct {
 			config += fmt.Sprintf("  address: %q\n", s.trial.origin.url)
 		}
@@ -239,9 +237,6 @@ func (s *site) configure(n *node, number int) {
 	} else {
 		if mirror = s.program.setup(s.trial, n.mirror, s.nowhere); mirror.registries != "" {
 			config += "registries:\n" + mirror.registries
-		}
-		if len(s.all()) > 1 {
-			config += fmt.Sprintf("gossip: {peer_listen: %q, listen: %q, join: [%q]}\n", n.peers, n.gossip, s.nodes[0].peers)
 		}
 		if s.leaf != nil {
 			allow("leaf", leafToken, j.leafScopes())

@@ -101,8 +101,7 @@ func (r *run) spend() {
 	n, registries := r.newNode(), openCrowd(r)
 	tokens := []object{token("reader", readerToken, "*"), token("tenant", tenantToken, "r/s39*", "r/"+longName)}
 	start := func(timeout time.Duration) {
-		n.save(object{"node": object{"name": n.name, "data_dir": "data"}, "store": object{"min_free": "0%"},
-			"http": object{"listen": n.data, "drain": "0s", "timeout": timeout.String(), "tokens": tokens}, "admin": object{"listen": n.admin, "without_tokens": "open"},
+		n.process.Save(object{"store": object{"min_free": "0%"}, "http": object{"timeout": timeout.String(), "tokens": tokens},
 			"dns": object{"listen": n.dns}, "cache": object{"memory": fmt.Sprint(cacheMemory>>20, "MiB")}, "registries": registries})
 		n.start()
 	}

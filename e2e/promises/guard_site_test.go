@@ -98,12 +98,11 @@ func (r *twinRun) guardedSections(n *node, handlers []object, origin *server, ot
 	}
 	sections := object{"registries": append([]object{with(site, object{"type": "http", "address": "http://" + origin.addresses[0]})}, others...)}
 	if r.shape.cluster {
-		n.front = relay.Start(r.t, r.address(), n.peer)
-		sections["gossip"] = object{"peer_listen": n.peer, "advertise": n.advertised(), "listen": n.gossip, "secret_file": "secret",
-			"join": []string{r.nodes[0].advertised()}, "lease": lease.String()}
+		n.front = relay.Front(r.t, r.address(), n.process)
+		sections["gossip"] = object{"lease": lease.String()}
 		sections["leaves"] = object{"tokens": []string{"site"}}
 		// A parent fetches with a key only for a leaf that may write.
-		sections["http"] = object{"listen": n.data, "drain": "0s", "tokens": []object{twinToken("site", siteToken, "read", "write")}}
+		sections["http"] = object{"tokens": []object{twinToken("site", siteToken, "read", "write")}}
 	}
 	return sections
 }

@@ -130,10 +130,10 @@ func (r *homesRun) start() {
 	r.server = serve(r.run, func(*http.Request, map[string]string) any { return http.HandlerFunc(r.servePage) }, nil)
 	fronts := []string{r.address(), r.address(), r.address()}
 	r.startNodes(func(n *node) object {
-		n.front = relay.Start(r.t, fronts[len(r.nodes)-1], n.peer)
+		n.front = relay.Front(r.t, fronts[len(r.nodes)-1], n.process)
 		return object{
 			"registries": []object{{"name": "r", "type": "http", "listen": n.mirror, "address": r.way(0).url()}},
-			"gossip":     object{"peer_listen": n.peer, "advertise": n.advertised(), "listen": n.gossip, "secret_file": "secret", "join": fronts, "expect": len(fronts)},
+			"gossip":     object{"join": fronts, "expect": len(fronts)},
 		}
 	})
 	r.next()

@@ -5,12 +5,10 @@ package promises_test
 import (
 	"fmt"
 	"net/http"
-	"path/filepath"
 	"slices"
 	"time"
 
 	"github.com/edgecache/edgecache/client"
-	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/internal/testkit/relay"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -57,10 +55,12 @@ func (n *node) hang(config object) {
 	secret := branchToken
 	if n == r.nodes[siteIndex] {
 		takes("branch", branchToken, own)
-		secret, config["leaves"].(object)["listen"] = siteToken, n.peer
+		secret, config["leaves"].(object)["listen"] = siteToken, n.process.Peer
 	}
-	testkit.WriteFile(r.t, filepath.Join(n.process.Dir, "token"), secret)
-	config["parent"] = with(n.uplink, object{"token_file": "token"})
+	n.process.WriteFile("token", secret)
+	if n.proxy != nil {
+		config["parent"] = object{"proxy": "http://" + proxyLogin + "@" + n.proxy.Address}
+	}
 	if r.driver.kind == mirrored {
 		config["mirrors"] = []object{{"name": "r", "listen": n.mirror}}
 	}

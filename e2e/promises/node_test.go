@@ -32,8 +32,8 @@ type node struct {
 	name    string
 	process *testkit.Node
 
-	data, admin, dns, nacos, mirror, peer, gossip string       // its addresses
-	front                                         *relay.Relay // before peer; nil: no fault needs one
+	data, admin, dns, nacos, mirror string       // its addresses
+	front                           *relay.Relay // through which the other members reach it; nil: no fault needs one
 
 	old     bool // it runs a release, whose answers are not judged
 	way     int  // to the registry
@@ -46,7 +46,6 @@ type node struct {
 	filter  object // nil: none
 
 	links    []*relay.Relay // of a leaf: to each of its parents
-	uplink   object         // of a leaf: the keys of the section parent that lead to these links
 	proxy    *relay.Relay   // before these links; nil: none
 	deserted bool           // of a leaf: no client reaches it
 	revoked  bool           // the token of its leaves is withdrawn
@@ -73,9 +72,15 @@ func (r *run) add() *node {
 // newNode returns the next node of the shape, which has no configuration yet.
 func (r *run) newNode() *node {
 	i := len(r.nodes)
-	n := &node{run: r, name: fmt.Sprint("edge-", i+1), ttl: r.ttl, watches: true, views: map[string]map[string]stamp{},
+	if i == 0 {
+		r.cluster = testkit.NewCluster(r.t, r.lab.program)
+		r.cluster.Seeds, r.cluster.Standalone = 1, !r.shape.cluster
+		r.cluster.Gossip, r.cluster.Parent = object{"secret_file": "secret"}, object{"token_file": "token"}
+	}
+	p := r.cluster.AddAt(r.address(), r.address(), r.address(), r.address())
+	n := &node{run: r, name: p.Name, process: p, ttl: r.ttl, watches: true, views: map[string]map[string]stamp{},
 		newest: map[string]int{}, ctx: r.ctx, token: readerToken, followed: lastName,
-		data: r.address(), admin: r.address(), dns: r.address(), nacos: r.nacosAddress(), peer: r.address(), gossip: r.address()}
+		data: p.Data, admin: p.Admin, dns: r.address(), nacos: r.nacosAddress()}
 	if r.driver.kind == mirrored {
 		n.mirror = r.address()
 	}
@@ -83,26 +88,17 @@ func (r *run) newNode() *node {
 		r.shape.vary(n, i)
 	}
 	if r.has("tcp") {
-		n.front = relay.Start(r.t, r.address(), n.peer)
+		n.front = relay.Front(r.t, r.address(), p)
 	}
-	program := r.lab.program
 	if n.old {
-		program = r.lab.release(r.t)
+		p.Program = r.lab.release(r.t)
 	}
 	r.nodes = append(r.nodes, n)
-	n.process = testkit.NewNode(r.t, program, n.data, n.admin)
 	n.setKey(clusterKey)
 	return n
 }
 
 func (n *node) setKey(key string) { n.process.WriteFile("secret", key) }
-
-func (n *node) advertised() string {
-	if n.front != nil {
-		return n.front.Address
-	}
-	return n.peer
-}
 
 func token(name, secret string, reads ...string) object {
 	return object{"name": name, "sha256": fmt.Sprintf("%x", sha256.Sum256([]byte(secret))), "scopes": []string{"read"}, "read": reads}
@@ -135,10 +131,10 @@ func (r *run) anonymous() []string {
 // configure writes the node's file.
 func (n *node) configure() {
 	r := n.run
-	port := object{"listen": n.data, "drain": "0s", "timeout": "3s", "tokens": n.tokens(), "anonymous": r.anonymous()}
+	port := object{"timeout": "3s", "tokens": n.tokens(), "anonymous": r.anonymous()}
 	config := object{
-		"node": object{"name": n.name, "data_dir": "data", "ready_after": "2s"}, "store": object{"min_free": "0%"},
-		"http": port, "admin": object{"listen": n.admin, "without_tokens": "open"}, "dns": object{"listen": n.dns}, "nacos": object{"listen": n.nacos},
+		"node": object{"ready_after": "2s"}, "store": object{"min_free": "0%"},
+		"http": port, "dns": object{"listen": n.dns}, "nacos": object{"listen": n.nacos},
 		"cache": object{"ttl": n.ttl.String(), "negative_ttl": "1s", "recheck": object{"min": "250ms", "max": "1s"},
 			"empty": object{"confirm": 2, "grace": "1s"}},
 		"registries": n.registries(),
@@ -157,19 +153,17 @@ func (n *node) configure() {
 		config["feeds"] = []object{with(r.server.feed, object{"name": "changes", "type": r.driver.feed, "registry": "r"})}
 	}
 	if r.shape.cluster {
-		gossip := object{"peer_listen": n.peer, "advertise": n.advertised(), "listen": n.gossip, "secret_file": "secret"}
-		if first := r.nodes[0]; n != first {
-			gossip["join"] = []string{first.advertised()}
+		gossip := object{}
+		if n == r.nodes[0] {
+			gossip["join"] = []string{}
 		}
 		config["gossip"] = gossip
 	}
 	if r.shape.leaves {
 		n.hang(config)
 	}
-	n.save(config)
+	n.process.Save(config)
 }
-
-func (n *node) save(config object) { n.process.WriteFile(testkit.NodeConfig, text(config)) }
 
 func (n *node) start() {
 	n.run.note("%s starts", n.name)

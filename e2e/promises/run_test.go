@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/internal/testkit/relay"
 )
 
@@ -31,6 +32,7 @@ type run struct {
 
 	server  *server
 	relays  map[int][]*relay.Relay // of each way
+	cluster *testkit.Cluster       // nil before the first node
 	nodes   []*node
 	readers sync.WaitGroup
 	closers []func()

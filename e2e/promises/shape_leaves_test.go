@@ -30,13 +30,12 @@ var (
 	})
 	proxiedFleet = newFleet("proxied-leaves", false, func(n *node, _ int) {
 		if n.isLeaf() {
-			n.proxy = relay.StartProxy(n.run.t, n.run.address(), proxyLogin, n.linkAddresses()...)
-			n.uplink["proxy"] = "http://" + proxyLogin + "@" + n.proxy.Address
+			n.proxy = relay.StartProxy(n.run.t, n.run.address(), proxyLogin, n.process.Parents...)
 		}
 	})
 	balancedFleet = newFleet("balanced-leaves", false, func(n *node, i int) {
 		if i == siteIndex {
-			n.uplink["address"] = []string{relay.Start(n.run.t, n.run.address(), n.linkAddresses()...).Address}
+			n.process.Parents = []string{relay.Start(n.run.t, n.run.address(), n.process.Parents...).Address}
 		}
 	})
 )
@@ -44,7 +43,7 @@ var (
 // parentIsOld lets the second member run the release, as the only parent that the first leaf knows.
 func parentIsOld(n *node, i int) {
 	if secondIsOld(n, i); i == siteIndex {
-		n.uplink["address"] = []string{n.links[1].Address}
+		n.process.Parents = []string{n.links[1].Address}
 	}
 }
 
@@ -60,9 +59,8 @@ func newFleet(name string, mixed bool, vary func(n *node, i int)) *shape {
 			parents = r.nodes[siteIndex:]
 		}
 		for _, parent := range parents {
-			n.links = append(n.links, relay.Start(n.run.t, n.run.address(), parent.peer))
+			n.links = append(n.links, relay.Uplink(n.run.t, n.run.address(), n.process, parent.process))
 		}
-		n.uplink = object{"address": n.linkAddresses()}
 		vary(n, i)
 	}}
 }
@@ -70,13 +68,6 @@ func newFleet(name string, mixed bool, vary func(n *node, i int)) *shape {
 func withLeaves(_ *driver, s *shape) bool { return s.leaves }
 
 func withNewLeaves(_ *driver, s *shape) bool { return s.leaves && !s.mixed }
-
-func (n *node) linkAddresses() (all []string) {
-	for _, link := range n.links {
-		all = append(all, link.Address)
-	}
-	return all
-}
 
 // usesProxy demands that no leaf has gone past its proxy, which nothing on the loopback prevents.
 func (r *run) usesProxy() {

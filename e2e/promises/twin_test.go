@@ -102,24 +102,20 @@ func (r *twinRun) conclude() {
 func (r *twinRun) startNodes(sections func(n *node) object) {
 	for range r.shape.nodes {
 		n := r.newNode()
-		port := object{"listen": n.data, "drain": "0s"}
-		config := object{"node": object{"name": n.name, "data_dir": "data"}, "store": object{"min_free": "0%"},
-			"http": port, "admin": object{"listen": n.admin, "without_tokens": "open"}}
+		config := object{"store": object{"min_free": "0%"}}
 		if n.token = ""; r.shape.cluster { // leaves need a token, and with it the port demands one of everybody
 			n.token = readerToken
-			port["tokens"] = []object{twinToken("client", readerToken, "read", "write"), twinToken("site", siteToken, "read", "invalidate")}
+			config["http"] = object{"tokens": []object{twinToken("client", readerToken, "read", "write"), twinToken("site", siteToken, "read", "invalidate")}}
 		}
 		if n.isLeaf() {
 			n.process.WriteFile("token", siteToken)
-			config["parent"] = with(n.uplink, object{"token_file": "token"})
 		} else if r.shortTimers() {
 			config["cache"] = object{"recheck": object{"min": "250ms", "max": r.longestRecheck().String()}, "empty": object{"grace": "1s"}}
 		}
 		if r.shape.cluster && !n.isLeaf() {
-			config["gossip"] = object{"peer_listen": n.peer, "advertise": n.peer, "listen": n.gossip, "secret_file": "secret", "join": []string{r.nodes[0].peer}}
 			config["leaves"] = object{"tokens": []string{"site"}}
 		}
-		n.save(with(config, sections(n)))
+		n.process.Save(with(config, sections(n)))
 		n.start()
 	}
 	r.awaitCluster()

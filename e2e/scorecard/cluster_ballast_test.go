@@ -50,7 +50,7 @@ func (c *cluster) fill(next page, round int, evicts func(*member) bool) (last pa
 			return all[len(all)-1]
 		}
 	}
-	c.t.Fatalf("%s evicts nothing after %d bodies of %d bytes", filling[0].name, mostRounds*round, next.size)
+	c.t.Fatalf("%s evicts nothing after %d bodies of %d bytes", filling[0].Name, mostRounds*round, next.size)
 	return page{}
 }
 
@@ -66,7 +66,7 @@ func (m *member) evictsEntries() bool {
 func (c *cluster) checkBallast(members ...*member) {
 	for _, m := range members {
 		if failed := c.readAll(c.ballast, inTurn, m); len(failed) < len(c.ballast) {
-			c.t.Errorf("%s still serves ballast", m.name)
+			c.t.Errorf("%s still serves ballast", m.Name)
 		}
 	}
 }

@@ -38,7 +38,7 @@ func (c *cluster) playRestarts() {
 	c.settle()
 	idleRate := c.idleRate()
 	restart := func() {
-		c.members[0].terminate()
+		c.members[0].Terminate()
 		c.launchAll(c.members[0])
 	}
 	empty := c.carriedFor(idleRate, restart)
@@ -50,7 +50,7 @@ func (c *cluster) playRestarts() {
 	for _, m := range c.members {
 		received, _ := m.copiedBytes() // its next process counts from 0
 		moved += received
-		m.terminate()
+		m.Terminate()
 		<-time.After(down)
 		c.launchAll(m)
 		c.settle()

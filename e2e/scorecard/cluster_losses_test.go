@@ -22,7 +22,7 @@ func (c *cluster) lostWithout(dead int, known []page, via route) int {
 	}
 	survivors := c.members[dead:]
 	for _, m := range survivors {
-		m.terminate()
+		m.Terminate()
 	}
 	c.launchAll(survivors...)
 	return percentUp(len(c.readAll(known, via, survivors...)), len(known))
@@ -75,7 +75,7 @@ func (c *cluster) playForget() {
 	c.join()
 	c.settle()
 	c.forget(c.members[0])
-	c.members = c.members[1:]
+	c.dropFirst()
 	c.settle()
 	c.figures[lostAfterForget] = c.lostWithout(0, files, inTurn)
 }
@@ -84,10 +84,10 @@ func (c *cluster) playForget() {
 func (c *cluster) forget(m *member) {
 	ctx, cancel := context.WithTimeout(c.t.Context(), 2*testkit.Patience)
 	defer cancel()
-	command := exec.CommandContext(ctx, c.program.path, "forget", m.name, "--address", m.Admin)
+	command := exec.CommandContext(ctx, c.program.path, "forget", m.Name, "--address", m.Admin)
 	command.Env = m.Env
 	if out, err := command.CombinedOutput(); err != nil {
-		c.t.Errorf("edgecache forget %s: %v\n%s", m.name, err, out)
+		c.t.Errorf("edgecache forget %s: %v\n%s", m.Name, err, out)
 	}
-	m.awaitEnd()
+	m.Wait()
 }

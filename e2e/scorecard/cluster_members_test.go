@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -27,6 +26,7 @@ type cluster struct {
 	origin    *pageOrigin
 	server    *httptest.Server
 	originURL string
+	network   *testkit.Cluster // nil before the start
 	members   []*member
 	ballast   []page // some of the newest
 	figures   map[*figure]int
@@ -41,9 +41,9 @@ type cluster struct {
 
 type member struct {
 	*testkit.Node
-	t                                            testing.TB
-	name, zone, mirror, peer, advertised, gossip string
-	link                                         *relay.Relay // nil unless the cluster is metered
+	t            testing.TB
+	zone, mirror string
+	link         *relay.Relay // nil unless the cluster is metered
 }
 
 func newCluster(t testing.TB, p program, size clusterSize) *cluster {
@@ -53,6 +53,8 @@ func newCluster(t testing.TB, p program, size clusterSize) *cluster {
 }
 
 func (c *cluster) start() {
+	c.network = testkit.NewCluster(c.t, c.program.path)
+	c.network.Standalone, c.network.Gossip = c.count == 1, object{"expect": c.count, "leave_on_terminate": c.leaving}
 	for range c.count {
 		c.add()
 	}
@@ -72,49 +74,32 @@ func (c *cluster) launchAll(members ...*member) {
 
 // add returns a new member that has not been started.
 func (c *cluster) add() *member {
-	address := func() string { return testkit.Address(c.t) }
-	m := &member{Node: testkit.NewNode(c.t, c.program.path, address(), address()), t: c.t,
-		name: fmt.Sprint("edge-", len(c.members)), mirror: address(), peer: address(), gossip: address()}
-	m.advertised = m.peer
+	m := &member{Node: c.network.Add(), t: c.t, mirror: testkit.Address(c.t)}
+	m.Name = fmt.Sprint("edge-", len(c.members)) // the readers hash it, so the figures depend on it
 	if c.zones != nil {
 		m.zone = c.zones[len(c.members)]
 	}
 	if c.metered {
-		m.link = relay.Start(c.t, address(), m.peer)
-		m.advertised = m.link.Address
+		m.link = relay.Front(c.t, testkit.Address(c.t), m.Node)
 	}
 	c.members = append(c.members, m)
 	return m
 }
 
+// dropFirst goes on without the first member.
+func (c *cluster) dropFirst() { c.members, c.network.Nodes = c.members[1:], c.network.Nodes[1:] }
+
 func (c *cluster) launch(m *member) {
-	var peers []string
-	for _, other := range c.members {
-		peers = append(peers, other.advertised)
-	}
-	node := object{"name": m.name, "data_dir": "data"}
-	if m.zone != "" {
-		node["zone"] = m.zone
-	}
 	mirror := object{"name": "mirror", "type": "http", "address": c.originURL, "listen": m.mirror}
 	if c.rules != nil {
 		mirror["rules"] = c.rules
 	}
-	config := object{
-		"log":        object{"level": "warn"},
-		"node":       node,
-		"gossip":     object{"peer_listen": m.peer, "advertise": m.advertised, "listen": m.gossip, "join": peers, "expect": c.count, "leave_on_terminate": c.leaving},
-		"registries": []object{mirror},
-	}
-	if c.count == 1 {
-		delete(config, "gossip")
+	config := object{"log": object{"level": "warn"}, "registries": []object{mirror}}
+	if m.zone != "" {
+		config["node"] = object{"zone": m.zone}
 	}
 	maps.Copy(config, c.sections)
-	text := ""
-	for name, section := range config {
-		text += name + ": " + asJSON(section) + "\n"
-	}
-	m.Configure(text)
+	m.Save(config)
 	m.Start()
 }
 
@@ -131,17 +116,6 @@ func (c *cluster) replace(m *member) {
 	must(c.t, os.RemoveAll(filepath.Join(m.Dir, "data")))
 	c.launch(m)
 	m.awaitSynced()
-}
-
-// terminate stops a member cleanly.
-func (m *member) terminate() {
-	m.Signal(syscall.SIGTERM)
-	m.awaitEnd()
-}
-
-func (m *member) awaitEnd() {
-	testkit.Until(m.t, m.name+" has ended", func() bool { return !m.Running() })
-	m.Kill()
 }
 
 // count returns a metric that the member must have.
@@ -174,7 +148,7 @@ func (m *member) passes(condition string) bool {
 }
 
 func (m *member) awaitProbe(condition string) {
-	m.Await(m.name+" is "+condition, func() error {
+	m.Await(m.Name+" is "+condition, func() error {
 		if m.passes(condition) {
 			return nil
 		}

@@ -100,7 +100,7 @@ func (c *cluster) playLeaving() {
 	c.leaving = true
 	c.figures[leftAfterLeaving] = c.replaceAll(func(m *member) {
 		began := time.Now()
-		m.terminate()
+		m.Terminate()
 		c.figures[longestStop] = max(c.figures[longestStop], int(math.Ceil(time.Since(began).Seconds())))
 	})
 }
@@ -108,7 +108,7 @@ func (c *cluster) playLeaving() {
 func (c *cluster) playKills() {
 	c.figures[leftAfterKills] = c.replaceAll(func(m *member) {
 		m.Kill()
-		m.name += "-new"
+		m.Name += "-new"
 	})
 }
 
@@ -196,7 +196,7 @@ func (c *cluster) playPurges() {
 			<-time.After(100 * time.Millisecond)
 		}
 		if sent == most {
-			c.noteWrong("%s still lacks copies after %d invalidations of other URLs", joined.name, sent)
+			c.noteWrong("%s still lacks copies after %d invalidations of other URLs", joined.Name, sent)
 		}
 		c.figures[slowPurges] = slow
 	})

@@ -27,7 +27,7 @@ func inTurn(members []*member, i int, _ page) *member { return members[i%len(mem
 // byHash hashes consistently, and knows nothing of the cluster's own ranking.
 func byHash(members []*member, _ int, p page) *member {
 	score := func(m *member) []byte {
-		sum := sha256.Sum256([]byte(m.name + p.path()))
+		sum := sha256.Sum256([]byte(m.Name + p.path()))
 		return sum[:]
 	}
 	return slices.MaxFunc(members, func(a, b *member) int { return bytes.Compare(score(a), score(b)) })
@@ -88,7 +88,7 @@ func (r *readers) read(m *member, p page, timeout time.Duration) outcome {
 	case p.hasBody(body.Bytes(), version-1):
 		return gotOutdated
 	}
-	r.noteWrong("%s answers %s with %d %.60q", m.name, p.path(), res.StatusCode, body)
+	r.noteWrong("%s answers %s with %d %.60q", m.Name, p.path(), res.StatusCode, body)
 	return gotNothing
 }
 

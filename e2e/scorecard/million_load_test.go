@@ -69,10 +69,10 @@ func (l *load) read(m *member, item int) (status int, err error) {
 	path := folderOf(item) + strconv.Itoa(item)
 	req.SetRequestURI("http://" + m.mirror + path)
 	if err := l.client.Do(req, res); err != nil {
-		return 0, fmt.Errorf("reading %s at %s: %w", path, m.name, err)
+		return 0, fmt.Errorf("reading %s at %s: %w", path, m.Name, err)
 	}
 	if res.StatusCode() == fasthttp.StatusOK && !bytes.Equal(res.Body(), bodyOf([]byte(path))) {
-		return 0, fmt.Errorf("%s answers %s with %.60q", m.name, path, res.Body())
+		return 0, fmt.Errorf("%s answers %s with %.60q", m.Name, path, res.Body())
 	}
 	return res.StatusCode(), nil
 }

@@ -94,9 +94,9 @@ func (s *stock) await(what string, done func() bool) {
 
 func (s *stock) awaitProbes() {
 	for _, m := range s.members {
-		s.await(m.name+" has its copies", func() bool {
+		s.await(m.Name+" has its copies", func() bool {
 			if !m.Running() {
-				s.t.Fatalf("%s has ended", m.name)
+				s.t.Fatalf("%s has ended", m.Name)
 			}
 			return m.passes("copied")
 		})
@@ -107,7 +107,7 @@ func (s *stock) awaitProbes() {
 func (s *stock) end(m *member, signal os.Signal) {
 	s.notePeak(m)
 	m.Signal(signal)
-	s.await(m.name+" has ended", func() bool {
+	s.await(m.Name+" has ended", func() bool {
 		s.notePeak(m)
 		return !m.Running()
 	})
@@ -121,9 +121,9 @@ func (s *stock) awaitMembers() {
 		return
 	}
 	for _, m := range s.members {
-		s.await(m.name+" knows who is alive", func() bool {
+		s.await(m.Name+" knows who is alive", func() bool {
 			if !m.Running() {
-				s.t.Fatalf("%s has ended", m.name)
+				s.t.Fatalf("%s has ended", m.Name)
 			}
 			alive, err := m.Metric(`edgecache_gossip_members{state="alive"}`)
 			return err == nil && int(alive) == len(s.members)
@@ -150,7 +150,7 @@ func (s *stock) die() {
 		s.launch(s.members[0])
 		return
 	}
-	s.members = s.members[1:]
+	s.dropFirst()
 	s.awaitMembers()
 }
 

@@ -28,7 +28,11 @@ type process struct {
 
 // newNode prepares an edgecache with default settings, and these sections in YAML.
 func newNode(t testing.TB, path, sections string) *process {
-	n := testkit.NewNode(t, path, testkit.Address(t), testkit.Address(t))
+	return configured(t, testkit.NewNode(t, path, testkit.Address(t), testkit.Address(t)), sections)
+}
+
+// configured is newNode for a node that exists, such as one of a cluster.
+func configured(t testing.TB, n *testkit.Node, sections string) *process {
 	n.Configure("log: {level: error}\n" + sections)
 	return &process{Process: n.Process, t: t, address: n.Data, admin: n.Admin, setClock: n.SetClock}
 }
@@ -47,8 +51,7 @@ func (p *process) stop(signal os.Signal) {
 	p.memory = max(p.memory, p.Counter("status", "VmHWM")*kib)
 	p.written += p.Counter("io", "write_bytes")
 	p.Signal(signal)
-	testkit.Until(p.t, "the cache has ended", func() bool { return !p.Running() })
-	p.Kill()
+	p.Wait()
 }
 
 // skipTime shuts the cache down, and starts it as if this time had passed.

@@ -120,7 +120,7 @@ func (r *trial) startSource() {
 }
 
 func (r *trial) startNodes(p program) {
-	var relays, peers []string
+	var relays []string
 	for _, address := range r.addresses {
 		link := relay.Start(r.t, testkit.Address(r.t), address)
 		link.Tap(r.tap)
@@ -131,15 +131,13 @@ func (r *trial) startNodes(p program) {
 	if r.warmRate > 0 && p.name != withoutWarmRate {
 		entry["warm_rate"] = r.warmRate
 	}
-	for range r.members {
-		peers = append(peers, testkit.Address(r.t))
-	}
+	c := testkit.NewCluster(r.t, p.path)
+	c.Standalone, c.Gossip = r.members == 0, object{"expect": r.members}
 	for i := range max(1, r.members) {
-		sections := fmt.Sprintf("node: {name: edge-%d, data_dir: data}\nregistries: [%s]\n", i, asJSON(entry))
-		if r.members > 0 {
-			sections += "gossip: " + asJSON(object{"peer_listen": peers[i], "listen": testkit.Address(r.t), "join": peers, "expect": r.members})
-		}
-		n := newNode(r.t, p.path, sections)
+		c.Add().Name = fmt.Sprint("edge-", i)
+	}
+	for _, member := range c.Nodes {
+		n := configured(r.t, member, fmt.Sprintf("registries: [%s]\n", asJSON(entry)))
 		r.nodes, r.ports = append(r.nodes, n), append(r.ports, n.address)
 	}
 	r.launch()

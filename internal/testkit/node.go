@@ -117,7 +117,7 @@ func (n *Node) SetClock(ahead time.Duration) {
 	n.WriteFile(WallOffset, fmt.Sprint(int(ahead.Seconds())))
 }
 
-var servingLine = regexp.MustCompile(`msg=serving .*http=(\S+) admin=(\S+)`)
+var servingLine = regexp.MustCompile(`msg=serving .*http=(\S+) admin=(\S+)\s`)
 
 // Serving returns the addresses of the first start in a node's log, if the node has begun to serve.
 func Serving(log string) (data, admin string, found bool) {
