@@ -211,7 +211,7 @@ func (ls *lists) copyNames(u *upstream, owner promiser, held *namesCopy) *namesC
 	ctx, cancel := context.WithTimeout(u.ctx, listTravels)
 	defer cancel()
 	asked := ls.now()
-	list, asOf, ok := ls.cluster.FetchList(ctx, owner.id, r)
+	list, asOf, ok := ls.opts.Members.FetchList(ctx, owner.id, r)
 	cp := &namesCopy{from: owner, asOf: asOf, confirmed: asked - list.Age, until: asked + list.Watched}
 	switch {
 	case !ok, list.Watched <= 0, !list.Fresh, list.Same && held == nil:

@@ -1,6 +1,7 @@
 package cache
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -65,7 +66,7 @@ func New(o Options) (*Cache, error) {
 	if err != nil {
 		return nil, fmt.Errorf("memory tier: %w", err)
 	}
-	c := &Cache{core: core{opts: o, clock: o.Clock, mem: mem, notices: newNotices(),
+	c := &Cache{core: core{opts: o, cluster: cmp.Or[Cluster](o.Members, o.Parent), clock: o.Clock, mem: mem, notices: newNotices(),
 		flights: map[registry.Key]*flight{}},
 		views: nameViews{clock: o.Clock, seen: map[nameView]nameState{}}}
 	c.times.init()
@@ -106,7 +107,6 @@ func (c *Cache) makeParts() {
 	c.entries = &entries{core: core, disk: c.disk}
 	c.fills = &fills{core: core, disk: c.disk, peers: c.peers, entries: c.entries, refresher: c.refresher, workers: workers.New(&c.wg, c.ctx.Done())}
 	c.lists = &lists{core: core, fills: c.fills}
-	c.lists.cluster, _ = core.opts.Cluster.(listCluster)
 	c.watches = &watches{core: core, peers: c.peers, entries: c.entries, fills: c.fills, lists: c.lists, refresher: c.refresher, unsettled: make(chan struct{}, 1)}
 	c.fence = &fence{core: core, journal: journal, disk: c.disk, peers: c.peers, entries: c.entries, fills: c.fills}
 	c.loads = &loads{core: core, disk: c.disk, fills: c.fills, lists: c.lists}
@@ -143,7 +143,7 @@ func (c *Cache) Open() error {
 	c.wg.Go(c.watches.settle)
 	if c.IsLeaf() {
 		c.wg.Go(func() { c.leaf.renewLists(c.ctx) })
-	} else if c.opts.Cluster != nil {
+	} else if c.opts.Members != nil {
 		c.wg.Go(c.peers.publishChanges)
 		c.wg.Go(c.peers.takeSamples)
 	}
@@ -157,7 +157,7 @@ func (c *Cache) Open() error {
 		if !c.IsLeaf() {
 			c.disk.spawnLocked(c.mirrors.keepTraces)
 		}
-		if c.opts.Cluster != nil && !c.IsLeaf() {
+		if c.opts.Members != nil {
 			c.disk.spawnLocked(c.mirrors.keepUnanswered)
 		}
 		c.order.Unlock()
@@ -186,10 +186,10 @@ func (c *Cache) startFollowing(all []*upstream) {
 		if u.can.WatchList {
 			c.spawn(func() { c.lists.followList(u) })
 		}
-		if u.can.WatchList && c.lists.cluster != nil {
+		if u.can.WatchList && c.opts.Members != nil {
 			c.spawn(func() { c.lists.followPeer(u) })
 		}
-		if u.provesByWatch() && c.lists.cluster != nil {
+		if u.provesByWatch() && c.opts.Members != nil {
 			c.spawn(func() { c.lists.followOwner(u) })
 		}
 	}
@@ -295,11 +295,10 @@ func (c *Cache) makeModes() {
 	c.records = &recordMode{fills: c.fills, seemsDown: (*upstream).seemsDown}
 	c.mirrors = newMirrors(c.fills, c.invalidate)
 	c.leaf = &leaf{fills: c.fills, lists: c.lists, lookupAmong: c.lookupAmong, asking: map[registry.Key]*flight{}}
-	c.leaf.parent, _ = c.opts.Cluster.(parentCluster)
 	c.asParent = &parent{fills: c.fills, lists: c.lists, sweeper: c.sweeper, mirrors: c.mirrors, leaf: c.leaf, loans: loans.New(mostPatience)}
 	c.lookup = c.lookupAmong
 	if c.IsLeaf() {
-		c.lookup, c.fence.onChangeLocked, c.peers.alone = c.leaf.lookup, c.leaf.expectPushLocked, true
+		c.lookup, c.fence.onChangeLocked = c.leaf.lookup, c.leaf.expectPushLocked
 	}
 }
 

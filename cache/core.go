@@ -18,6 +18,7 @@ import (
 // which need the mutex of their type.
 type core struct {
 	opts    Options
+	cluster Cluster // the Members or the Parent of opts; nil: it has neither
 	clock   *registry.Clock
 	mem     *memory
 	subs    *subscription.Hub

@@ -81,7 +81,7 @@ func (f forecast) judgeAll(ctx context.Context, o *coverage.Outage) {
 	if f.disk != nil {
 		f.judgeIn(ctx, tierDisk, o.Open(maxDiskChecks, func(k *coverage.Key) bool { return f.goesOn(tierDisk, k) }))
 	}
-	if f.opts.Cluster != nil && f.u.heir == nil { // a parent would pass a leaf's question on to the source
+	if f.opts.Members != nil { // a parent would pass a leaf's question on to the source
 		f.judgeIn(ctx, tierPeers, o.Open(maxPeerChecks, func(k *coverage.Key) bool { return f.goesOn(tierPeers, k) }))
 	}
 }
@@ -248,7 +248,7 @@ func (f forecast) judgeBorrowed(ctx context.Context, k *coverage.Key) coverage.C
 	}
 	ctx, cancel := context.WithTimeout(ctx, anyCopyTimeout)
 	defer cancel()
-	cp, asOf, ok := f.opts.Cluster.Fetch(ctx, registry.Ask{Key: key, Source: u.fingerprint, Younger: -1, Any: true})
+	cp, asOf, ok := f.opts.Members.Fetch(ctx, registry.Ask{Key: key, Source: u.fingerprint, Younger: -1, Any: true})
 	if !ok || cp.Record == nil {
 		return missing
 	}

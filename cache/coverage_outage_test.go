@@ -65,7 +65,7 @@ func (d *drill) withDisk(s *testStore) {
 func (d *drill) asMembers() {
 	clusters := []*lendingCluster{{}, {}}
 	for _, l := range clusters {
-		l.synced, l.self = true, open(d.t, func(o *cache.Options) { o.Cluster = l }, d.source)
+		l.synced, l.self = true, open(d.t, func(o *cache.Options) { o.Members = l }, d.source)
 		d.nodes = append(d.nodes, l.self)
 	}
 	clusters[0].peer, clusters[1].peer = clusters[1].self, clusters[0].self

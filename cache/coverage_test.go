@@ -127,7 +127,7 @@ func TestTheForecastFollowsAnEvictionHereAndAtAPeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, web := unwatched("r", tagged()), traffic.Request{Name: "web"}
 		cluster := &lendingCluster{recordingCluster: recordingCluster{synced: true}, peer: open(t, nil, r)}
-		cluster.self = open(t, func(o *cache.Options) { o.Cluster = cluster }, r)
+		cluster.self = open(t, func(o *cache.Options) { o.Members = cluster }, r)
 		cluster.peer.Lookup(t.Context(), query("web"))
 		mustForecast(t, cluster.self, web, "24h0m0s")
 		cache.Squeeze(cluster.peer)

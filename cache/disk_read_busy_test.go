@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"iter"
 	"strings"
 	"sync"
 	"testing"
@@ -87,6 +88,10 @@ func TestAbandonedReadsHoldUpNoClient(t *testing.T) {
 // A stallingCluster has a peer that is silent for 2 s before each answer, and whose memory keeps nothing.
 type stallingCluster struct{ lendingCluster }
 
+func (s *stallingCluster) EachCopy(ctx context.Context, a registry.Ask) iter.Seq2[registry.Copy, registry.Position] {
+	return onlyCopy(s.Fetch(ctx, a))
+}
+
 func (s *stallingCluster) Fetch(ctx context.Context, a registry.Ask) (cp registry.Copy, asOf registry.Position, ok bool) {
 	if !a.Any {
 		return cp, 0, false
@@ -101,7 +106,7 @@ func (s *stallingCluster) Fetch(ctx context.Context, a registry.Ask) (cp registr
 func TestABurstInAnOutageWaitsForABusyPeer(t *testing.T) {
 	withBusyDisk(t, func(t *testing.T, peer *cache.Cache, _ *testStore, o *httpOrigin) {
 		cluster := &stallingCluster{lendingCluster{recordingCluster: recordingCluster{synced: true}, peer: peer}}
-		cluster.self = open(t, func(o *cache.Options) { o.Cluster = cluster }, mirrorOf(o))
+		cluster.self = open(t, func(o *cache.Options) { o.Members = cluster }, mirrorOf(o))
 		o.failsWith(errRefused)
 		inBurst(func(name string) {
 			if got := getWithTicket(t.Context(), cluster.self, name); !strings.HasPrefix(got, "one") {

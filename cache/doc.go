@@ -2,8 +2,8 @@
 // records from their registries, keeps the load on the registries within bounds, and
 // applies invalidations.
 //
-// The disk and the cluster are optional. Without a [Store] or a [Cluster] the cache
-// works alone, and without a [Journal] it keeps invalidations in memory.
+// The disk and the cluster are optional. Without a [Store], [Members] or a [Parent] the
+// cache works alone, and without a [Journal] it keeps invalidations in memory.
 //
 // # Terms
 //

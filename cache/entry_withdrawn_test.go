@@ -18,7 +18,7 @@ func noStore() registry.Freshness {
 func TestAnAnswerThatIsNotStoredEndsTheOldOneEverywhere(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, disk, cluster := new(scripted).gives("old", registry.NoWishes), newStore(t), &teller{}
-		c := openOver(t, disk, func(o *cache.Options) { o.Cluster = cluster }, unwatched("r", s))
+		c := openOver(t, disk, func(o *cache.Options) { o.Members = cluster }, unwatched("r", s))
 		defer closeCache(t, c)
 		key := registry.Key{Registry: "r", Name: "web"}
 		wantAnswer(t, c, query("web"), "old")
@@ -69,7 +69,7 @@ func TestWhatWasWithdrawnOnPurposeIsBelievedAtOnceOnAllNodes(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s, cluster := new(scripted).gives("a", registry.NoWishes), &teller{}
-			c := open(t, func(o *cache.Options) { o.Cluster = cluster }, unwatched("r", s))
+			c := open(t, func(o *cache.Options) { o.Members = cluster }, unwatched("r", s))
 			wantAnswer(t, c, query("web"), "a")
 			s.set(withdrawn)
 			for _, told := range []registry.Mode{registry.ModeVerify, registry.ModeNone} {

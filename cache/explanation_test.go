@@ -73,7 +73,7 @@ func TestAnExplanationNamesTheWatchThePeerAndTheRegistrysLimits(t *testing.T) {
 		wantAccounts(t, c, query("web"), "r fresh by watch for 19000ms by watch watch:true")
 
 		owner := &laggingOwner{copy: registry.Copy{Entry: registry.Entry{Key: a.Record.Key, Record: a.Record}, Fresh: true, Age: time.Second, From: "-2"}}
-		c = open(t, func(o *cache.Options) { o.Cluster = owner }, unwatched("r", each("r")))
+		c = open(t, func(o *cache.Options) { o.Members = owner }, unwatched("r", each("r")))
 		wantAccounts(t, c, query("web"), "r fresh by peer-2 for 29000ms by ttl")
 
 		s := new(scripted).gives("a", expiring(5*time.Second, 0))

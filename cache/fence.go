@@ -50,7 +50,7 @@ func (f *fence) apply(inv *registry.Invalidation, from origin) (a registry.Appli
 	position := f.gens.Next()
 	a.Position = uint64(position)
 	f.recent.Add(position, inv, f.now())
-	if f.opts.Cluster != nil && from == originSelf {
+	if f.cluster != nil && from == originSelf {
 		f.peers.history.Reserve(position)
 	} else if from >= originPeer {
 		f.peers.history.Add(position, inv)
@@ -472,7 +472,7 @@ func (es *entries) endsForAllLocked(u *upstream, held *entry, r *reply) bool {
 // tellDeletionLocked logs that r has ended the record of a key, and returns the position of r from
 // now on. The deletion must not cover r itself, so r takes the mode of what has covered it so far.
 func (es *entries) tellDeletionLocked(key registry.Key, r *reply, asOf registry.Position) registry.Position {
-	if es.opts.Cluster == nil {
+	if es.cluster == nil {
 		return asOf
 	}
 	r.mode = max(r.mode, es.gens.WorstModeSince(key, tagsOf(r.rec), asOf))

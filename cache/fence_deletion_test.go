@@ -9,22 +9,15 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/cache/cachetest"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
 
 // A loneOwner is a cluster in which the node owns all names. It counts the deletions that the node tells of.
 type loneOwner struct {
-	cache.Cluster
+	cachetest.Alone
 	deletions atomic.Int32
-}
-
-func (*loneOwner) Synced() bool           { return true }
-func (*loneOwner) Owns(registry.Key) bool { return true }
-func (*loneOwner) Push([]registry.Ask)    {}
-
-func (*loneOwner) Fetch(context.Context, registry.Ask) (registry.Copy, registry.Position, bool) {
-	return registry.Copy{}, 0, false
 }
 
 func (c *loneOwner) Publish(inv *registry.Invalidation, _ bool) {
@@ -53,7 +46,7 @@ func TestOnlyAnAbsenceThatNeedsNoFurtherProofIsToldAsADeletion(t *testing.T) {
 				f, cluster := registrytest.NewFake("r"), &loneOwner{}
 				f.Caps = registry.Capabilities{}
 				f.Put("web", instance("a"))
-				node := open(t, func(o *cache.Options) { o.Cluster = cluster }, unwatched("r", f))
+				node := open(t, func(o *cache.Options) { o.Members = cluster }, unwatched("r", f))
 				node.Lookup(t.Context(), query(c.asked))
 				f.Vanish("web")
 				if c.invalidated != nil {
@@ -75,7 +68,7 @@ func TestWordOfADeletionEndsOnlyARecordFromBeforeIt(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			f := registrytest.NewFake("r")
 			f.Put("web", instance("a"))
-			node := open(t, func(o *cache.Options) { o.Cluster = &loneOwner{} }, unwatched("r", f))
+			node := open(t, func(o *cache.Options) { o.Members = &loneOwner{} }, unwatched("r", f))
 			word := &registry.Invalidation{Origin: 2, Epoch: 1, Seq: 1, Mode: registry.ModeVerify, At: time.Now().UnixMilli(),
 				Selectors: []registry.Selector{{Key: registry.Key{Registry: "r", Name: "web"}}}, Versions: make([]registry.Revision, 1)}
 			time.Sleep(late)
@@ -135,7 +128,7 @@ func TestAValueIsToldAsDeletedUnlessItHasExpired(t *testing.T) {
 			f.PutRecord(&registry.Record{Key: registry.Key{Name: "flag"}, Kind: registry.KindValue, Document: []byte("on"), Wishes: wishes})
 			r := unwatched("r", f)
 			r.Kind = registry.KindValue
-			node, q := open(t, func(o *cache.Options) { o.Cluster = cluster }, r), now("flag")
+			node, q := open(t, func(o *cache.Options) { o.Members = cluster }, r), now("flag")
 			q.Kind = registry.KindValue
 			if _, err := node.Lookup(t.Context(), q); err != nil {
 				t.Fatal(err)

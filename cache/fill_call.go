@@ -114,7 +114,7 @@ func (fs *fills) mayFailOver(ctx context.Context, f *flight, failed *registry.Up
 		return false
 	}
 	_, ok := fs.peers.table().Registry(u.Name).Deputy(fs.peers.ownedKey(u, f.key.Name).Name)
-	return ok && fs.opts.Cluster.Synced()
+	return ok && fs.cluster.Synced()
 }
 
 // askFailoverOwner asks that node. It takes some seconds until the registry counts as lost and

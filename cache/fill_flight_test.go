@@ -166,7 +166,7 @@ func TestMaxAgeNeverJoinsAnOlderFetch(t *testing.T) {
 func TestARegistryIsNotAskedForWhatNobodyWaitsForAnyMore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fake, owner := fill(registrytest.NewFake("r")), &busyOwner{}
-		c := open(t, func(o *cache.Options) { o.Cluster = owner }, unwatched("r", fake))
+		c := open(t, func(o *cache.Options) { o.Members = owner }, unwatched("r", fake))
 		if _, err := c.Lookup(t.Context(), query("web")); err != nil {
 			t.Fatal(err)
 		}

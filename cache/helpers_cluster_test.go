@@ -3,6 +3,8 @@ package cache_test
 import (
 	"context"
 	"fmt"
+	"io"
+	"iter"
 	"log/slog"
 	"math"
 	"slices"
@@ -14,6 +16,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/cache/cachetest"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/internal/model/fault"
@@ -37,6 +40,7 @@ type crew struct {
 
 // A mate is one node of a crew. It is the cache's Cluster.
 type mate struct {
+	cachetest.Alone
 	*cache.Cache
 	crew  *crew
 	id    uint64
@@ -79,7 +83,7 @@ func (c *crew) join(change func(*cache.Registry)) *mate {
 	m.reg = watched("r", m.fake)
 	change(&m.reg)
 	m.Cache = open(c.t, func(o *cache.Options) {
-		o.TTL, o.Cluster, o.Node = time.Hour, m, fmt.Sprint("n", m.id)
+		o.TTL, o.Members, o.Node = time.Hour, m, fmt.Sprint("n", m.id)
 		o.Logger = slog.New(slog.NewTextHandler(&c.log, nil))
 	}, m.reg)
 	c.change(func() { c.mates, m.heard = append(c.mates, m), true })
@@ -194,6 +198,10 @@ func (m *mate) copyFor(to *mate, a registry.Ask) (cp registry.Copy, asOf registr
 	return cp, asOf, ok
 }
 
+func (m *mate) EachCopy(ctx context.Context, a registry.Ask) iter.Seq2[registry.Copy, registry.Position] {
+	return onlyCopy(m.Fetch(ctx, a))
+}
+
 func (m *mate) Fetch(ctx context.Context, a registry.Ask) (cp registry.Copy, asOf registry.Position, ok bool) {
 	w, able := m.Duties().Registry(a.Owner.Registry).Deputy(a.Owner.Name)
 	for _, o := range m.others() {
@@ -253,6 +261,20 @@ func (m *mate) Publish(inv *registry.Invalidation, _ bool) {
 	}
 }
 
+// The cache has methods of these names too.
+
+func (m *mate) Confirmation(inv *registry.Invalidation) registry.Confirmation {
+	return m.Alone.Confirmation(inv)
+}
+
+func (m *mate) Await(ctx context.Context, inv *registry.Invalidation, level registry.Level) (registry.Confirmation, error) {
+	return m.Alone.Await(ctx, inv, level)
+}
+
+func (m *mate) OpenBody(ctx context.Context, from string, key registry.Key, id string, offset int64) (io.ReadCloser, error) {
+	return m.Alone.OpenBody(ctx, from, key, id, offset)
+}
+
 func (m *mate) Push(of []registry.Ask) {
 	for _, o := range m.others() {
 		for _, a := range of {
@@ -261,16 +283,6 @@ func (m *mate) Push(of []registry.Ask) {
 			}
 		}
 	}
-}
-
-func (m *mate) Synced() bool                                             { return true }
-func (m *mate) Copies(context.Context, registry.Ask) []registry.PeerCopy { return nil }
-func (m *mate) Confirmation(*registry.Invalidation) registry.Confirmation {
-	return registry.Confirmation{}
-}
-
-func (m *mate) Await(context.Context, *registry.Invalidation, registry.Level) (registry.Confirmation, error) {
-	return registry.Confirmation{}, nil
 }
 
 // inBothWays runs a test for a registry whose names are watched one by one, and

@@ -14,12 +14,6 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// A submitter is the cluster of a leaf, which passes invalidations on to its parent. That may
-// fail, so it is asked even for [registry.LevelLocal].
-type submitter interface {
-	Submit(inv *registry.Invalidation, position registry.Position)
-}
-
 // Invalidate implements [registry.Sink]. It applies inv, gives it its id, and
 // returns once it is logged. Later lookups on this node get no covered answer
 // that is older than inv as fresh.
@@ -53,17 +47,17 @@ func (c *Cache) invalidate(ctx context.Context, inv *registry.Invalidation) (reg
 		has = c.unlogged
 	}
 	c.confirmations.put(inv, has, began, c.now())
-	if up, ok := c.opts.Cluster.(submitter); ok { // before the history lets go of the position
-		up.Submit(inv, a.PositionTaken())
+	if c.IsLeaf() { // before the history lets go of the position
+		c.opts.Parent.Submit(inv, a.PositionTaken())
 	}
 	c.order.Lock()
 	c.fence.recent.SetID(a.PositionTaken(), inv)
-	if c.opts.Cluster != nil {
+	if c.cluster != nil {
 		c.peers.history.SetID(a.PositionTaken(), inv)
 	}
 	c.order.Unlock()
-	if c.opts.Cluster != nil {
-		c.opts.Cluster.Publish(inv, err == nil)
+	if c.cluster != nil {
+		c.cluster.Publish(inv, err == nil)
 		if err == nil {
 			c.peers.noteSample(inv, began)
 		}
@@ -101,10 +95,10 @@ func (c *Cache) Await(ctx context.Context, id string, level registry.Level) (reg
 	if !ok {
 		return registry.Confirmation{}, fmt.Errorf("invalidation %s: %w", id, registry.ErrNotFound)
 	}
-	if _, leaf := c.opts.Cluster.(submitter); c.opts.Cluster == nil || level == registry.LevelLocal && !leaf {
+	if c.cluster == nil || level == registry.LevelLocal && !c.IsLeaf() {
 		return kept.confirmation(id), nil
 	}
-	conf, err := c.opts.Cluster.Await(ctx, inv, level)
+	conf, err := c.cluster.Await(ctx, inv, level)
 	conf.ID, conf.ElapsedMS = id, milliseconds(c.now()-kept.began)
 	c.confirmations.update(inv, conf)
 	return conf, err
@@ -118,10 +112,10 @@ func (c *Cache) Confirmation(id string) (registry.Confirmation, bool) {
 	if !ok {
 		return registry.Confirmation{}, false
 	}
-	if c.opts.Cluster == nil || kept.members.Members > 1 && len(kept.members.Pending) == 0 {
+	if c.cluster == nil || kept.members.Members > 1 && len(kept.members.Pending) == 0 {
 		return kept.confirmation(id), true
 	}
-	conf := c.opts.Cluster.Confirmation(inv)
+	conf := c.cluster.Confirmation(inv)
 	conf.ID, conf.ElapsedMS = id, kept.elapsedMS
 	return conf, true
 }

@@ -22,12 +22,6 @@ import (
 // empty answers, revisions and TTLs, so the leaf takes its word, and compares it only
 // with its own invalidations.
 
-// A parentCluster is the [Cluster] of a leaf.
-type parentCluster interface {
-	// Ask fails if no parent answers. It waits for as long as the parent sends something.
-	Ask(ctx context.Context, q ask.Question) (ask.Answer, error)
-}
-
 const (
 	// mostPatience bounds how long a parent works on one question.
 	mostPatience = time.Minute
@@ -43,7 +37,6 @@ const (
 // A leaf is the part of a cache that talks to the parent.
 type leaf struct {
 	*fills
-	parent      parentCluster // nil: this node is a member
 	lists       *lists
 	lookupAmong lookupFunc // that of the Cache
 
@@ -256,7 +249,7 @@ func (l *leaf) ask(ctx context.Context, u *upstream, q ask.Question) (ask.Answer
 	call, cancel := context.WithTimeout(ctx, keyPatience)
 	defer cancel()
 	u.health.Count()
-	a, err := l.parent.Ask(call, q)
+	a, err := l.opts.Parent.Ask(call, q)
 	seen := health.Parent{Name: q.Name}
 	switch {
 	case err != nil:
@@ -344,7 +337,7 @@ func (l *leaf) holdsNewer(u *upstream, key registry.Key, r *reply, asOf registry
 }
 
 // IsLeaf reports whether the cache asks a parent instead of registries.
-func (c *Cache) IsLeaf() bool { return c.leaf.parent != nil }
+func (c *Cache) IsLeaf() bool { return c.opts.Parent != nil }
 
 // Time returns the cache time, by which the values of package ask count.
 func (c *Cache) Time() time.Duration { return c.now() }

@@ -170,7 +170,7 @@ func (l *leaf) confirmRun(ctx context.Context, u *upstream, first, last string) 
 	}
 	ctx, cancel := context.WithTimeout(ctx, keyPatience)
 	defer cancel()
-	a, err := l.parent.Ask(ctx, q)
+	a, err := l.opts.Parent.Ask(ctx, q)
 	if confirmed := err == nil && a.Same && !a.Stale; !confirmed {
 		return
 	}

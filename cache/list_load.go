@@ -19,8 +19,7 @@ import (
 // lists load and follow the lists of names that registries have.
 type lists struct {
 	*core
-	fills   *fills
-	cluster listCluster // nil: no cluster, or one whose members share no lists
+	fills *fills
 }
 
 // followList runs the watch of a registry's list until the cache closes or a
@@ -457,13 +456,6 @@ func (ls *lists) askList(u *upstream, call listCall) (r listReply) {
 // the same fingerprint. A peer gives only what the registry has told it, and asks
 // no other node on behalf of a peer, so no question can go round in a circle.
 
-// A listCluster is a [Cluster] whose members give each other lists of names.
-type listCluster interface {
-	// FetchList asks a member. The list's times count from no earlier than the
-	// call, and asOf is as for the copy of a record.
-	FetchList(ctx context.Context, member uint64, r duty.ListRequest) (list duty.List, asOf registry.Position, ok bool)
-}
-
 const (
 	// pollPeerEvery is how often a node asks for a list that it cannot watch.
 	pollPeerEvery = time.Second
@@ -525,7 +517,7 @@ func (ls *lists) loadList(ctx context.Context, u *upstream, caller health.Caller
 // lender returns the peer to ask for a list. A source on this machine answers
 // lookups by itself, and would not know the names of another's list.
 func (ls *lists) lender(u *upstream) (member uint64, ok bool) {
-	if ls.cluster == nil || u.private() || u.can.Replica {
+	if ls.opts.Members == nil || u.private() || u.can.Replica {
 		return 0, false
 	}
 	w, ok := ls.fills.peers.table().Registry(u.Name).Deputy(allNames)
@@ -607,7 +599,7 @@ func (ls *lists) copyList(u *upstream, member uint64, poll bool) bool {
 	}
 	ctx, cancel := context.WithTimeout(u.ctx, u.fillBudget()+listTravels)
 	defer cancel()
-	list, asOf, ok := ls.cluster.FetchList(ctx, member, r)
+	list, asOf, ok := ls.opts.Members.FetchList(ctx, member, r)
 	if list.Same && held != nil {
 		list.Names = held.names
 	} else if list.Same || slices.ContainsFunc(list.Names, func(name string) bool { return u.checkName(name) != nil }) {

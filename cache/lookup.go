@@ -28,7 +28,7 @@ func (c *Cache) Lookup(ctx context.Context, q *registry.Query) (a registry.Answe
 }
 
 // synced reports whether this node has all invalidations that it should have.
-func (c *core) synced() bool { return c.opts.Cluster == nil || c.opts.Cluster.Synced() }
+func (c *core) synced() bool { return c.cluster == nil || c.cluster.Synced() }
 
 // MayLackInvalidations reports whether this node is not synced. It takes no lock.
 func (c *Cache) MayLackInvalidations() bool { return !c.synced() }

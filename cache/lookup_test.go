@@ -69,7 +69,7 @@ func TestStaleHitAllocatesNothing(t *testing.T) {
 
 func TestOnlyAMemberThatHasJustStartedIsWaitedFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := open(t, func(o *cache.Options) { o.Cluster = &cutOff{} })
+		c := open(t, func(o *cache.Options) { o.Members = &cutOff{} })
 		for _, want := range []time.Duration{3 * time.Second, 0} {
 			began := time.Now()
 			if synced := c.AwaitFirstSync(t.Context()); synced || time.Since(began) != want {

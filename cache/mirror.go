@@ -383,8 +383,7 @@ func (ms *mirrors) holdBody(ctx context.Context, u *upstream, rec *registry.Reco
 		return nil, nil //nolint:nilnil // there is nothing to hold
 	}
 	download, err := ms.bodies.Hold(registry.Key{Registry: u.Name, Name: rec.Key.Name}, id)
-	_, reads := ms.opts.Cluster.(bodyCluster)
-	if err == nil || !r.copied || !reads {
+	if err == nil || !r.copied {
 		return download, err
 	}
 	return ms.downloadFromPeer(ctx, u, rec, r)
@@ -569,7 +568,7 @@ func (ms *mirrors) giveOwner(f *flight, h holding, out outcome) {
 	fetched := out.stored && out.firsthand
 	isFirst := !h.known && fetched
 	if isFirst && f.up.shareable(f.key.Name, out.entry) && !ms.peers.owns(f.up, f.key.Name) {
-		ms.opts.Cluster.Push([]registry.Ask{{Key: f.key, Source: f.up.fingerprint, Member: ms.homes.ownerOf(f.key)}})
+		ms.opts.Members.Push([]registry.Ask{{Key: f.key, Source: f.up.fingerprint, Member: ms.homes.ownerOf(f.key)}})
 	}
 }
 

@@ -193,12 +193,6 @@ func (l *httpLookup) serveArriving(now time.Duration, f *found) bool {
 // A node that gets a record from a member or its parent reads the body from there into a download
 // of its own, under the same id. So the origin sends a body once, and it crosses a link once.
 
-// A bodyCluster is a [Cluster] that can read the bodies of other nodes.
-type bodyCluster interface {
-	// OpenBody returns a body of the named node from an offset on. ctx bounds only the call.
-	OpenBody(ctx context.Context, from string, key registry.Key, id string, offset int64) (io.ReadCloser, error)
-}
-
 // A bodySource is the source of a mirror on a member.
 type bodySource interface {
 	// MaxBody returns the length of the longest body that may be stored, or 0 for any.
@@ -300,7 +294,7 @@ const peersPatience = time.Second
 func (ms *mirrors) peersBody(ctx context.Context, f *flight, h holding, r *reply) (other reply, asOf registry.Position, download *bodies.Download) {
 	own := mirror.BodyOf(r.rec)
 	isShort := own.Length >= 0 && own.Length <= bodies.Short
-	isShared := ms.opts.Cluster != nil && r.rec.Wishes.TTL > 0 && !f.alone
+	isShared := !ms.peers.alone && r.rec.Wishes.TTL > 0 && !f.alone
 	if r.copied || isShort || !isShared {
 		return other, 0, nil
 	}
@@ -331,7 +325,7 @@ func (ms *mirrors) peersBody(ctx context.Context, f *flight, h holding, r *reply
 // the cache.
 type transfer struct {
 	*mirrors
-	cluster bodyCluster // nil: no other node has the body
+	holders Cluster // nil: no other node has the body
 	up      *upstream
 	id      string // of the download here
 	rec     *registry.Record
@@ -348,7 +342,7 @@ type transfer struct {
 func (ms *mirrors) newTransfer(ctx context.Context, u *upstream, rec *registry.Record, r *reply, offset int64) *transfer {
 	t := &transfer{mirrors: ms, up: u, id: mirror.BodyOf(rec).ID, rec: rec, from: r.from, at: offset, resumedAt: -1}
 	if r.copied {
-		t.cluster, _ = ms.opts.Cluster.(bodyCluster)
+		t.holders = ms.cluster
 	}
 	t.ctx, t.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	return t
@@ -361,10 +355,10 @@ func (t *transfer) Read(p []byte) (int, error) {
 		return n, err
 	}
 	if stuck := t.at == t.resumedAt; stuck {
-		if t.cluster == nil || t.up.heir != nil {
+		if t.holders == nil || t.up.heir != nil {
 			return n, err
 		}
-		t.cluster = nil // the member has only a beginning, so the origin is next
+		t.holders = nil // the member has only a beginning, so the origin is next
 	}
 	t.resumedAt = t.at
 	if !t.goOn() {
@@ -414,7 +408,7 @@ func (t *transfer) Close() error {
 
 // open asks the other node for the rest. A leaf has nobody else to turn to, and may have to wait for its link.
 func (t *transfer) open(ctx context.Context) (io.ReadCloser, error) {
-	if t.cluster == nil {
+	if t.holders == nil {
 		return nil, bodies.ErrMissing
 	}
 	patience := t.up.silencePatience()
@@ -423,7 +417,7 @@ func (t *transfer) open(ctx context.Context) (io.ReadCloser, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	return t.cluster.OpenBody(ctx, t.from, t.rec.Key, mirror.BodyOf(t.rec).ID, t.at)
+	return t.holders.OpenBody(ctx, t.from, t.rec.Key, mirror.BodyOf(t.rec).ID, t.at)
 }
 
 func (t *transfer) resume(before io.Reader) (io.ReadCloser, error) {

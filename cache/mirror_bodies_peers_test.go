@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"iter"
 	"net/http"
 	"strings"
 	"sync"
@@ -67,6 +68,10 @@ type bodyOwner struct {
 	silent bool // the owner's first answer is lost
 }
 
+func (p *bodyOwner) EachCopy(ctx context.Context, a registry.Ask) iter.Seq2[registry.Copy, registry.Position] {
+	return onlyCopy(p.Fetch(ctx, a))
+}
+
 func (p *bodyOwner) Fetch(ctx context.Context, a registry.Ask) (registry.Copy, registry.Position, bool) {
 	if p.silent && p.asked.Add(1) == 1 {
 		return registry.Copy{}, 0, false
@@ -113,7 +118,7 @@ func withOwner(t *testing.T, own *dripping, silent bool, test func(t *testing.T,
 	synctest.Test(t, func(t *testing.T) {
 		owners, cluster := &dripping{}, &bodyOwner{silent: silent}
 		cluster.other = open(t, nil, owners.mirror())
-		member := open(t, func(o *cache.Options) { o.Cluster = cluster }, own.mirror())
+		member := open(t, func(o *cache.Options) { o.Members = cluster }, own.mirror())
 		reading(t, cluster.other)
 		_, _ = io.WriteString(owners.sent()[0], "first ")
 		test(t, member, cluster.other, owners.sent()[0])

@@ -77,7 +77,7 @@ func (fs *fills) askLedger(u *upstream, key registry.Key, c mirror.Claim) mirror
 	if !fs.peers.owns(u, ledgerName) {
 		ctx, cancel := context.WithTimeout(duty.Patiently(u.ctx), claimTimeout)
 		defer cancel()
-		answer, _, _ := fs.opts.Cluster.Fetch(ctx, registry.Ask{Key: key, Owner: fs.peers.ownedKey(u, ledgerName), Source: u.fingerprint, Younger: -1,
+		answer, _, _ := fs.opts.Members.Fetch(ctx, registry.Ask{Key: key, Owner: fs.peers.ownedKey(u, ledgerName), Source: u.fingerprint, Younger: -1,
 			Headers: mirror.Command{Task: mirror.TaskClaim, Claim: c}.Relayed()})
 		if answer.Failure.Status != 0 {
 			return mirror.Grant(answer.Failure.Status)
@@ -119,7 +119,7 @@ func (fs *fills) anyCopyDiffers(u *upstream, claim registry.Key, size int) bool 
 	if differs := mirror.MayHaveChanged(own.record(), size); differs || fs.peers.alone {
 		return differs
 	}
-	copies := fs.opts.Cluster.Copies(ctx, registry.Ask{Key: key, Source: u.fingerprint, Younger: -1, Any: true, Brief: true})
+	copies := fs.opts.Members.Copies(ctx, registry.Ask{Key: key, Source: u.fingerprint, Younger: -1, Any: true, Brief: true})
 	return slices.ContainsFunc(copies, func(cp registry.PeerCopy) bool { return mirror.MayHaveChanged(cp.Record, size) })
 }
 

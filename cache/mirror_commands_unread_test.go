@@ -140,7 +140,7 @@ func TestABorrowedListStaysUntilAClientHasReadTheNext(t *testing.T) {
 		cluster := &lendingCluster{recordingCluster: recordingCluster{synced: true}, peer: peer.cache, way: 2 * time.Millisecond}
 		r := mirrorOf(peer.origin)
 		r.Rules = listRules{}
-		cluster.self = open(peer.T, func(o *cache.Options) { o.Cluster = cluster }, r)
+		cluster.self = open(peer.T, func(o *cache.Options) { o.Members = cluster }, r)
 		l := listTrial{peer.T, cluster.self, peer.origin}
 
 		l.origin.set(func(s *originState) { s.body, s.takes = "two", 7*time.Second })
@@ -178,7 +178,7 @@ func TestALeafKeepsItsListIfTheParentAnswersLate(t *testing.T) {
 	withMirroredList(t, 0, func(parent listTrial) {
 		link, r := &nearParent{parent: parent.cache}, parent.cache.Bequeath(nil)[0].Registry()
 		r.Rules = listRules{}
-		link.leaf.Store(open(parent.T, func(o *cache.Options) { o.Cluster = link }, r))
+		link.leaf.Store(open(parent.T, func(o *cache.Options) { o.Parent = link }, r))
 		l := listTrial{parent.T, link.leaf.Load(), parent.origin}
 
 		l.expect(page, "one after 1ms")

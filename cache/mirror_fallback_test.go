@@ -2,6 +2,7 @@ package cache_test
 
 import (
 	"context"
+	"iter"
 	"math"
 	"net/http"
 	"testing"
@@ -20,6 +21,19 @@ type lendingCluster struct {
 	deafUntil  time.Time     // what it is asked before then gets no answer
 }
 
+func (l *lendingCluster) EachCopy(ctx context.Context, a registry.Ask) iter.Seq2[registry.Copy, registry.Position] {
+	return onlyCopy(l.Fetch(ctx, a))
+}
+
+// onlyCopy returns the copies of a cluster with one peer.
+func onlyCopy(cp registry.Copy, asOf registry.Position, ok bool) iter.Seq2[registry.Copy, registry.Position] {
+	return func(yield func(registry.Copy, registry.Position) bool) {
+		if ok {
+			yield(cp, asOf)
+		}
+	}
+}
+
 func (l *lendingCluster) Fetch(ctx context.Context, a registry.Ask) (registry.Copy, registry.Position, bool) {
 	if a.Any && time.Now().Before(l.deafUntil) {
 		<-ctx.Done()
@@ -31,15 +45,13 @@ func (l *lendingCluster) Fetch(ctx context.Context, a registry.Ask) (registry.Co
 	return cp, asOf, ok && a.Any
 }
 
-func (*lendingCluster) Publish(*registry.Invalidation, bool) {}
-
 func borrowerOf(t *testing.T, peer *cache.Cache, o *httpOrigin) *cache.Cache {
 	return distantBorrowerOf(t, peer, o, 0)
 }
 
 func distantBorrowerOf(t *testing.T, peer *cache.Cache, o *httpOrigin, way time.Duration) *cache.Cache {
 	cluster := &lendingCluster{recordingCluster: recordingCluster{synced: true}, peer: peer, way: way}
-	cluster.self = open(t, func(o *cache.Options) { o.Cluster = cluster }, mirrorOf(o))
+	cluster.self = open(t, func(o *cache.Options) { o.Members = cluster }, mirrorOf(o))
 	return cluster.self
 }
 
@@ -57,7 +69,7 @@ func TestASearchForACopyThatRanOutOfTimeIsRepeatedWhileTheOriginIsSilent(t *test
 	withMirror(t, 0, func(t *testing.T, peer *cache.Cache, o *httpOrigin) {
 		o.needs(time.Hour)
 		cluster := &lendingCluster{recordingCluster: recordingCluster{synced: true}, peer: peer, deafUntil: time.Now().Add(6 * time.Second)}
-		cluster.self = open(t, func(o *cache.Options) { o.Cluster = cluster }, mirrorOf(o))
+		cluster.self = open(t, func(o *cache.Options) { o.Members = cluster }, mirrorOf(o))
 		mustGet(t, cluster.self, page, "one stale after 15s")
 	})
 }

@@ -27,15 +27,6 @@ import (
 // Each response of a mirror has two homes; package placement has the model. This file follows the members. mirror_homes_offer.go
 // is the holder's side, mirror_homes_take.go the home's, and mirror_homes_offer.go tells a full disk what the cluster knows.
 
-// A homeCluster is a [Cluster] whose members can offer each other responses. Its Fetch and Push heed [registry.Ask.Member].
-type homeCluster interface {
-	dutyCluster
-	// SendParcels returns what [Cache.TakeParcels] returns on a member. It calls pack when it would call [Cache.Copy].
-	SendParcels(ctx context.Context, member uint64, pack func() []byte) ([]byte, error)
-	// Returns reports whether the last word of a member was [duty.Announcement.Returns].
-	Returns(member uint64) bool
-}
-
 const (
 	rosterEvery = 200 * time.Millisecond // how often the members are looked at
 	// A new roster counts once it has lasted for rosterSettles, or for absenceSettles if it lacks a member.
@@ -52,7 +43,6 @@ const (
 // homes keep the responses of this member at their homes. They are nil on any other node.
 type homes struct {
 	*mirrors
-	cluster  homeCluster
 	size     uint64 // see [duty.Announcement]
 	intake   intake
 	notes    placement.Notes
@@ -88,11 +78,10 @@ type homePlan struct {
 }
 
 func newHomes(ms *mirrors) *homes {
-	cluster, ok := ms.opts.Cluster.(homeCluster)
-	if !ok || ms.disk == nil {
+	if ms.opts.Members == nil || ms.disk == nil {
 		return nil
 	}
-	h := &homes{mirrors: ms, cluster: cluster, plan: &homePlan{cancel: func() {}}, homeless: placement.Set{}}
+	h := &homes{mirrors: ms, plan: &homePlan{cancel: func() {}}, homeless: placement.Set{}}
 	h.intake.pace = rate.NewLimiter(intakeRate, intakeBurst)
 	h.intake.small, h.intake.large = make(chan struct{}, smallAtOnce), make(chan struct{}, largeAtOnce)
 	ms.disk.homes, ms.bodies.Judge = h, h.judge
@@ -159,9 +148,9 @@ func (h *homes) run() {
 	away := map[uint64]time.Duration{}
 	for retry.Sleep(h.ctx, rosterEvery) == nil {
 		h.announceDisk()
-		table, now := h.cluster.Duties(), h.now()
+		table, now := h.opts.Members.Duties(), h.now()
 		awaited := h.awaitsReturn(table, away)
-		if table.Roster() != roster || !h.opts.Cluster.Synced() {
+		if table.Roster() != roster || !h.cluster.Synced() {
 			roster, since = table.Roster(), now
 		} else if !awaited && h.resumed.Load() && h.needsPlan(table, now-since) {
 			h.beginPlan(table)
@@ -172,7 +161,7 @@ func (h *homes) run() {
 // announceDisk tells the members what [duty.Announcement] says of copies.
 func (h *homes) announceDisk() {
 	regained, directory := h.regainedRoom(), h.disk.store.Directory()
-	table := h.cluster.Duties()
+	table := h.opts.Members.Duties()
 	h.mu.Lock()
 	if regained {
 		h.progress.Seed = rand.Uint64()
@@ -190,7 +179,7 @@ func (h *homes) announceDisk() {
 	}
 	h.mu.Unlock()
 	crowded, full := h.isCrowded(), h.isFull(-h.bodies.BytesOf(eviction.Sent))
-	h.cluster.Announce(func(a *duty.Announcement) { a.Disk, a.Surveyed, a.Crowded, a.Full = disk, surveyed, crowded, full })
+	h.opts.Members.Announce(func(a *duty.Announcement) { a.Disk, a.Surveyed, a.Crowded, a.Full = disk, surveyed, crowded, full })
 }
 
 // hasHomes reports whether the members keep the entries of u for each other. u may be nil.
@@ -209,7 +198,7 @@ func (h *homes) awaitsReturn(table *duty.Table, away map[uint64]time.Duration) b
 		case !m.KeepsCopies() || m.Self:
 		case table.Keeps(m.ID):
 			delete(away, m.ID)
-		case !missed && h.cluster.Returns(m.ID):
+		case !missed && h.opts.Members.Returns(m.ID):
 			away[m.ID] = h.now()
 			whole += m.PartOfRoster()
 		case missed && h.now()-since < returnWithin:
@@ -320,7 +309,7 @@ func (h *homes) findWhole(u *upstream, key registry.Key) *entry {
 // ownerOf returns the id of the member that owns a response, or 0. h may be nil.
 func (h *homes) ownerOf(key registry.Key) uint64 {
 	if h != nil {
-		if owner, ok := h.cluster.Duties().Registry(key.Registry).Owner(key.Name); ok {
+		if owner, ok := h.opts.Members.Duties().Registry(key.Registry).Owner(key.Name); ok {
 			return owner.ID
 		}
 	}
@@ -384,7 +373,7 @@ func (h *homes) parcelOf(u *upstream, e *entry) placement.Parcel {
 // pack returns a call with offers that were made at a position, some time ago. The home takes their parcels
 // for copies of this moment, so each that has been invalidated or replaced since is left out.
 func (h *homes) pack(offered []offering, offers []placement.Offer, readAt registry.Position, waited time.Duration) []byte {
-	synced := h.opts.Cluster.Synced()
+	synced := h.cluster.Synced()
 	h.order.Lock()
 	for i := range offers {
 		o, e := &offers[i], offered[i].entry
@@ -430,12 +419,12 @@ func (h *homes) ask(ctx context.Context, f *flight, held holding) (r reply, asOf
 	u, name := f.up, f.key.Name
 	lacks := !held.known || held.invalidated == registry.ModeHard && !f.alone
 	wantsOrigin := f.forPeer || f.latest || f.since.Load() > 0 || f.hasTry.Load()
-	if h == nil || !lacks || wantsOrigin || !u.hasHomes() || u.local(name) || !h.opts.Cluster.Synced() {
+	if h == nil || !lacks || wantsOrigin || !u.hasHomes() || u.local(name) || !h.cluster.Synced() {
 		return r, 0, false
 	}
 	ctx, cancel := context.WithTimeout(duty.AtLeisure(ctx, homeReacts), homeTimeout)
 	defer cancel()
-	group := h.cluster.Duties().Registry(u.Name)
+	group := h.opts.Members.Duties().Registry(u.Name)
 	owner, _ := group.Owner(name)
 	for _, home := range group.Homes(name) {
 		if wasAsked := !f.direct && home.Member == owner.Member; home.Self || wasAsked {
@@ -587,7 +576,7 @@ func (h *homes) surveyed() bool {
 	if !h.keepsAny() {
 		return true
 	}
-	table, synced := h.cluster.Duties(), h.opts.Cluster.Synced()
+	table, synced := h.opts.Members.Duties(), h.cluster.Synced()
 	listed := table.Keeps(table.Own().ID)
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -627,7 +616,7 @@ func (c *Cache) IsRedundant(ctx context.Context) bool {
 	mayLack := func(m duty.Member) bool {
 		return m.Said.Size == 0 || m.Said.Crowded || m.Said.Returns && !m.Self
 	}
-	return h.hasHeirs() && c.Homes().WithoutRoom == 0 && !slices.ContainsFunc(h.cluster.Duties().Members(), mayLack)
+	return h.hasHeirs() && c.Homes().WithoutRoom == 0 && !slices.ContainsFunc(h.opts.Members.Duties().Members(), mayLack)
 }
 
 // A member that is not synced for unsyncedPatience gives up handing over, since it cannot learn who the homes are.
@@ -651,7 +640,7 @@ func (c *Cache) HandOver(ctx context.Context) (left int) {
 		if retry.Sleep(ctx, homesPoll) != nil {
 			break
 		}
-		if h.opts.Cluster.Synced() {
+		if h.cluster.Synced() {
 			synced = h.now()
 		}
 	}
@@ -660,7 +649,7 @@ func (c *Cache) HandOver(ctx context.Context) (left int) {
 }
 
 func (h *homes) hasHeirs() bool {
-	return slices.ContainsFunc(h.cluster.Duties().Members(), func(m duty.Member) bool { return !m.Self && m.KeepsCopies() })
+	return slices.ContainsFunc(h.opts.Members.Duties().Members(), func(m duty.Member) bool { return !m.Self && m.KeepsCopies() })
 }
 
 // CountResponses returns how many responses [Cache.HandOver] would look at. It reads the whole disk, unless ctx ends.

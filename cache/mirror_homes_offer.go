@@ -119,7 +119,7 @@ func (h *homes) noteStoredLocked(u *upstream, held *entry, r *reply, out outcome
 	if out.result == "unchanged" && held.mode() == registry.ModeNone && held.confirmed/lag == e.confirmed/lag {
 		return
 	}
-	file, table := mirror.BodyOf(e.rec).ID, h.cluster.Duties()
+	file, table := mirror.BodyOf(e.rec).ID, h.opts.Members.Duties()
 	t := placement.Task{Whole: out.result != "unchanged", Fetched: !r.copied && !r.unchanged && u.shareable(e.key.Name, e)}
 	if r.copied {
 		t.Holder = table.Named(r.from)
@@ -231,7 +231,7 @@ func (h *homes) offer(p *homePlan, l *offerLane, tasks []placement.Task) (progre
 	}
 	ctx, cancel := context.WithTimeout(p.ctx, timeout)
 	defer cancel()
-	replies, err := h.cluster.SendParcels(ctx, l.home, func() []byte { return h.pack(offered, offers, readAt, h.now()-began) })
+	replies, err := h.opts.Members.SendParcels(ctx, l.home, func() []byte { return h.pack(offered, offers, readAt, h.now()-began) })
 	for i, t := range offered {
 		reply := placement.Later
 		if err == nil && len(replies) == len(offered) {
@@ -297,7 +297,7 @@ func roleAmong(homes []duty.Worker, has func(duty.Worker) bool) eviction.Role {
 
 // roleBelow returns the role of this member's copy if a certain other one has the response.
 func (h *homes) roleBelow(key registry.Key, member uint64) eviction.Role {
-	return roleAmong(h.cluster.Duties().Registry(key.Registry).Homes(key.Name), func(m duty.Worker) bool { return m.ID == member })
+	return roleAmong(h.opts.Members.Duties().Registry(key.Registry).Homes(key.Name), func(m duty.Worker) bool { return m.ID == member })
 }
 
 // setRole notes the role that a copy has because of a member. A file that is yet to be written is judged then, see disk.label.
@@ -317,7 +317,7 @@ func (h *homes) judge(tag uint32, f eviction.Facts) eviction.Facts {
 		f.Used = n.Read()
 	}
 	keeps := func(m duty.Member) bool { return uint32(m.ID) == n.Keeper && m.KeepsCopies() }
-	if n.Role != eviction.LastCopy && slices.ContainsFunc(h.cluster.Duties().Members(), keeps) {
+	if n.Role != eviction.LastCopy && slices.ContainsFunc(h.opts.Members.Duties().Members(), keeps) {
 		f.Role = n.Role
 	}
 	return f
@@ -399,7 +399,7 @@ type readsSearch struct {
 
 // tellReads offers the responses that have become much read, if it matters to some disk. A hit cannot, because it takes no lock.
 func (h *homes) tellReads(rest time.Duration) {
-	matters := slices.ContainsFunc(h.cluster.Duties().Members(), func(m duty.Member) bool { return m.Said.Crowded })
+	matters := slices.ContainsFunc(h.opts.Members.Duties().Members(), func(m duty.Member) bool { return m.Said.Crowded })
 	if last := h.lastSearch.Load(); !matters || !h.keepsAny() || last != nil && h.now()-last.ended < rest*time.Duration(last.entries) {
 		return
 	}
@@ -448,7 +448,7 @@ func (h *homes) passesOn(key registry.Key, length int64) bool {
 	if h == nil || length < bodies.LeastFiled {
 		return false
 	}
-	homes := h.cluster.Duties().Registry(key.Registry).Homes(key.Name)
+	homes := h.opts.Members.Duties().Registry(key.Registry).Homes(key.Name)
 	hasDeputy := len(homes) == 2 && homes[0].Self && !homes[1].Said.Full
 	return hasDeputy && h.isFull(length+h.disk.unwrittenBytes())
 }

@@ -59,7 +59,7 @@ func (h *homes) takeCall(ctx context.Context, call homeCall, data []byte) []byte
 
 // takeAll stores all copies before it waits for the disk, so that they share its commits.
 func (h *homes) takeAll(ctx context.Context, call homeCall, offers []placement.Offer) []byte {
-	if roster := h.cluster.Duties().Roster(); h.reviewed.Swap(roster) != roster { // second copies may have become last ones
+	if roster := h.opts.Members.Duties().Roster(); h.reviewed.Swap(roster) != roster { // second copies may have become last ones
 		h.bodies.ReviewAll()
 	}
 	list := make([]taking, len(offers))
@@ -211,7 +211,7 @@ func (t *taking) unpack(ctx context.Context) placement.Reply {
 		return placement.Later
 	}
 	cp := registry.Copy{Entry: *e, Age: t.offer.Age, At: t.read, HeldFor: p.HeldFor, Fresh: p.Fresh, Provisional: p.Provisional}
-	for _, m := range t.cluster.Duties().Members() {
+	for _, m := range t.opts.Members.Duties().Members() {
 		if m.ID == t.from {
 			cp.From = m.Node
 		}
@@ -227,7 +227,7 @@ func (t *taking) borrow(ctx context.Context, need placement.Need) placement.Repl
 	o := t.offer
 	asking, cancel := context.WithTimeout(ctx, promisedWithin)
 	defer cancel()
-	cp, asOf, ok := t.opts.Cluster.Fetch(asking, registry.Ask{Key: o.Key, Source: o.Source, Younger: -1, Any: true, Home: true, Member: t.from, Brief: need == placement.Head})
+	cp, asOf, ok := t.opts.Members.Fetch(asking, registry.Ask{Key: o.Key, Source: o.Source, Younger: -1, Any: true, Home: true, Member: t.from, Brief: need == placement.Head})
 	if !ok {
 		return placement.Later
 	}
@@ -400,7 +400,7 @@ func (t *taking) confirm(file string) {
 	if t.key == t.offer.Key && t.roleBelow(t.key, t.from) != eviction.LastCopy {
 		return
 	}
-	mayReturn := t.notes.Get(placement.Tag(t.key)).Keeper == uint32(t.from) && !t.cluster.Duties().Keeps(t.from)
+	mayReturn := t.notes.Get(placement.Tag(t.key)).Keeper == uint32(t.from) && !t.opts.Members.Duties().Keeps(t.from)
 	if !mayReturn { // otherwise the role is void while the sender is away
 		t.setRole(t.key, file, 0, eviction.LastCopy)
 	}

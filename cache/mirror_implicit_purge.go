@@ -70,7 +70,7 @@ func (ms *mirrors) applyImplicitPurge(ctx context.Context, f *flight, h holding,
 		if w.isNews && refused {
 			w.checkStrangersCopy(redirected)
 		}
-		if ms.opts.Cluster != nil && !local && revoked == nil {
+		if ms.opts.Members != nil && !local && revoked == nil {
 			w.setQuestion(u.naming().Describe(ctx, w.key.Name))
 			w.askMembers()
 		}
@@ -371,22 +371,6 @@ const (
 	maxAskedAtOnce = 64
 )
 
-// A memberCluster is a [Cluster] that tells a member without a copy from one that does not answer.
-type memberCluster interface {
-	Others() []uint64
-	CopiesOf(ctx context.Context, member uint64, a registry.Ask) (list []registry.PeerCopy, answered bool)
-}
-
-// asOneMember makes a memberCluster of any other [Cluster].
-type asOneMember struct{ Cluster }
-
-func (asOneMember) Others() []uint64 { return []uint64{0} }
-
-func (c asOneMember) CopiesOf(ctx context.Context, _ uint64, a registry.Ask) ([]registry.PeerCopy, bool) {
-	list := c.Copies(ctx, a)
-	return list, ctx.Err() == nil
-}
-
 // unanswered has the implicit purges about which members must be asked again.
 type unanswered struct {
 	changed signal // a question is new, or a backlog has ended; to ask a settled one again does no harm
@@ -407,19 +391,11 @@ type backlogKey struct {
 	isNews bool
 }
 
-func (ms *mirrors) members() memberCluster {
-	if cluster, ok := ms.opts.Cluster.(memberCluster); ok {
-		return cluster
-	}
-	return asOneMember{ms.opts.Cluster}
-}
-
 func (w *implicitPurge) askMembers() {
-	cluster := w.members()
-	for _, member := range cluster.Others() {
+	for _, member := range w.opts.Members.Others() {
 		w.spawn(func() {
 			late := time.AfterFunc(unansweredAfter, func() { w.askLater(member) })
-			settled := w.askMember(cluster, member)
+			settled := w.askMember(member)
 			if late.Stop() && !settled {
 				w.askLater(member)
 			}
@@ -430,21 +406,21 @@ func (w *implicitPurge) askMembers() {
 func (w *implicitPurge) askLater(member uint64) {
 	ms := w.mirrors
 	if ms.unanswered.add(member, w) {
-		ms.spawn(func() { ms.unanswered.drain(ms.ctx, ms.members(), member) })
+		ms.spawn(func() { ms.unanswered.drain(ms.ctx, ms.opts.Members, member) })
 	}
 }
 
-func (w *implicitPurge) askAllLater(cluster memberCluster) {
-	for _, member := range cluster.Others() {
+func (w *implicitPurge) askAllLater() {
+	for _, member := range w.opts.Members.Others() {
 		w.askLater(member)
 	}
 }
 
 // askMember purges the older copy that a member names, and reports whether no question to it is left.
-func (w *implicitPurge) askMember(cluster memberCluster, member uint64) (settled bool) {
+func (w *implicitPurge) askMember(member uint64) (settled bool) {
 	ctx, cancel := context.WithTimeout(w.ctx, max(w.up.silencePatience(), peersPatience))
 	defer cancel()
-	copies, settled := cluster.CopiesOf(ctx, member, w.question)
+	copies, settled := w.opts.Members.CopiesOf(ctx, member, w.question)
 	w.turn <- struct{}{}
 	defer func() { <-w.turn }()
 	for _, cp := range copies {
@@ -510,21 +486,21 @@ func (b *backlog) remove(key backlogKey) {
 }
 
 // drain asks a member until its backlog is empty, or it has left the cluster.
-func (all *unanswered) drain(ctx context.Context, cluster memberCluster, member uint64) {
+func (all *unanswered) drain(ctx context.Context, members Members, member uint64) {
 	for atOnce := 1; ctx.Err() == nil; {
 		batch := all.pick(member, atOnce)
 		if len(batch) == 0 {
 			return
 		}
-		stays := slices.Contains(cluster.Others(), member)
+		stays := slices.Contains(members.Others(), member)
 		var asking sync.WaitGroup
 		var progress atomic.Bool
 		for _, w := range batch {
 			asking.Go(func() {
 				if !stays { // it may have given its copy to a home that had answered before
-					w.askAllLater(cluster)
+					w.askAllLater()
 				}
-				if !stays || w.askMember(cluster, member) {
+				if !stays || w.askMember(member) {
 					all.settle(member, w)
 					progress.Store(true)
 				}
@@ -630,7 +606,7 @@ func (all *unanswered) encode(m moment) string {
 
 // restoreUnanswered waits until the node knows its members. It reports false if the cache closes first.
 func (ms *mirrors) restoreUnanswered(text string) bool {
-	for len(ms.members().Others()) == 0 && !ms.synced() {
+	for len(ms.opts.Members.Others()) == 0 && !ms.synced() {
 		if retry.Sleep(ms.ctx, unansweredPause) != nil {
 			return false
 		}

@@ -29,12 +29,6 @@ type pausingCluster struct {
 func (*pausingCluster) Owns(registry.Key) bool { return true }
 func (*pausingCluster) Others() []uint64       { return []uint64{2} }
 
-func (*pausingCluster) Copies(context.Context, registry.Ask) []registry.PeerCopy { return nil }
-
-func (*pausingCluster) Await(context.Context, *registry.Invalidation, registry.Level) (registry.Confirmation, error) {
-	return registry.Confirmation{}, nil
-}
-
 func (p *pausingCluster) Publish(inv *registry.Invalidation, _ bool) {
 	p.published.Add(1)
 	_ = p.peer.Invalidate(context.Background(), &registry.Invalidation{Mode: inv.Mode, Selectors: inv.Selectors}) // the test sees a failure
@@ -113,7 +107,7 @@ func TestAnImplicitPurgeReachesAMemberThatWasAwayAndHasOtherSettings(t *testing.
 				holder := openOver(t, newStore(t), nil, before.mirror())
 				defer closeCache(t, holder)
 				cluster := &pausingCluster{recordingCluster: recordingCluster{synced: true}, peer: holder}
-				disk, joined := newStore(t), func(o *cache.Options) { o.Cluster = cluster }
+				disk, joined := newStore(t), func(o *cache.Options) { o.Members = cluster }
 				witness := openOver(t, disk, joined, after.mirror())
 				defer func() { closeCache(t, witness) }()
 				before.get(t.Context(), holder, "/page", json)
@@ -164,7 +158,7 @@ func TestAnImplicitPurgeForATenantOutlastsACrashWithoutItsSecrets(t *testing.T) 
 
 		cluster := &pausingCluster{recordingCluster: recordingCluster{synced: true}, peer: holder}
 		cluster.away.Store(true)
-		disk, joined := newStore(t), func(o *cache.Options) { o.Cluster = cluster }
+		disk, joined := newStore(t), func(o *cache.Options) { o.Members = cluster }
 		witness := openOver(t, disk, joined, after.mirror())
 		after.get(t.Context(), witness, "/page", json, blue)
 		after.get(t.Context(), witness, "/page?access_token=sesame", json)
@@ -198,7 +192,7 @@ func TestManyImplicitPurgesReachTheDiskAndAReturningMemberWithinASecond(t *testi
 		holder := open(t, nil, before.mirror())
 		cluster := &pausingCluster{recordingCluster: recordingCluster{synced: true}, peer: holder}
 		cluster.frozen.Store(true)
-		disk, joined := newStore(t), func(o *cache.Options) { o.Cluster = cluster }
+		disk, joined := newStore(t), func(o *cache.Options) { o.Members = cluster }
 		witness := openOver(t, disk, joined, after.mirror())
 		for i := range count {
 			after.get(t.Context(), witness, fmt.Sprint("/page/", i), json)

@@ -165,10 +165,13 @@ func (ms *mirrors) heedRevocation(u *upstream, tags []string) {
 
 // passOnRefusals has the other members told, or the parent of a leaf.
 func (ms *mirrors) passOnRefusals(u *upstream, tags []string) {
-	if ms.opts.Cluster == nil {
-		return
+	var others []uint64
+	if ms.opts.Members != nil {
+		others = ms.opts.Members.Others()
+	} else if ms.opts.Parent != nil {
+		others = []uint64{0} // a parent has no id
 	}
-	for _, member := range ms.members().Others() {
+	for _, member := range others {
 		if to := (refusalsFor{member, u.Name}); ms.untold.add(to, tags) {
 			ms.spawn(func() { ms.tellOfRefusals(to) })
 		}
@@ -231,7 +234,7 @@ func (ms *mirrors) tellOfRefusals(to refusalsFor) {
 		if len(tags) == 0 {
 			return
 		}
-		if !ms.sendRefusals(to, strings.Join(tags, " ")) && slices.Contains(ms.members().Others(), to.member) {
+		if !ms.sendRefusals(to, strings.Join(tags, " ")) && slices.Contains(ms.opts.Members.Others(), to.member) {
 			ms.untold.add(to, tags)
 		}
 		if retry.Sleep(ms.ctx, tellPause) != nil {
@@ -245,11 +248,11 @@ func (ms *mirrors) sendRefusals(to refusalsFor, text string) (answered bool) {
 	ctx, cancel := context.WithTimeout(ms.ctx, scanPatience+travelPatience)
 	defer cancel()
 	key := registry.Key{Registry: to.registry, Name: refusedName}
-	if parent, isLeaf := ms.opts.Cluster.(parentCluster); isLeaf {
+	if parent := ms.opts.Parent; parent != nil {
 		_, err := parent.Ask(ctx, ask.Question{Key: key, Timeout: scanPatience, Headers: text})
 		return err == nil
 	}
-	_, answered = ms.members().CopiesOf(ctx, to.member, registry.Ask{Key: key, Younger: -1, Any: true, ImplicitPurge: true, Headers: text})
+	_, answered = ms.opts.Members.CopiesOf(ctx, to.member, registry.Ask{Key: key, Younger: -1, Any: true, ImplicitPurge: true, Headers: text})
 	return answered
 }
 

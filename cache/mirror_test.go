@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"net/http"
 	"slices"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/cache/cachetest"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/mirror"
@@ -555,14 +557,17 @@ func TestOnlyItsClientFetchesAPersonalName(t *testing.T) {
 
 // A recordingCluster owns no name, and notes what it is asked for.
 type recordingCluster struct {
-	cache.Cluster
+	cachetest.Alone
 	synced bool
 	asks   chan string
 }
 
 func (c *recordingCluster) Synced() bool         { return c.synced }
 func (*recordingCluster) Owns(registry.Key) bool { return false }
-func (*recordingCluster) Push([]registry.Ask)    {}
+
+func (c *recordingCluster) EachCopy(ctx context.Context, a registry.Ask) iter.Seq2[registry.Copy, registry.Position] {
+	return onlyCopy(c.Fetch(ctx, a))
+}
 
 func (c *recordingCluster) Fetch(_ context.Context, a registry.Ask) (cp registry.Copy, asOf registry.Position, ok bool) {
 	c.asks <- a.Name
@@ -572,7 +577,7 @@ func (c *recordingCluster) Fetch(_ context.Context, a registry.Ask) (cp registry
 func TestPeersAreAskedOnlyForWhatCanBeShared(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o, peers := newOrigin(0), &recordingCluster{synced: true, asks: make(chan string, 100)}
-		c := open(t, func(o *cache.Options) { o.Cluster = peers }, mirrorOf(o))
+		c := open(t, func(o *cache.Options) { o.Members = peers }, mirrorOf(o))
 		for range 3 {
 			mustGet(t, c, page, "one")
 			mustGet(t, c, personal, "one")
@@ -594,7 +599,7 @@ func TestPeersAreAskedOnlyForWhatCanBeShared(t *testing.T) {
 func TestAnUnsyncedNodeRevalidatesResponses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := newOrigin(time.Hour)
-		c := open(t, func(o *cache.Options) { o.Cluster = &recordingCluster{asks: make(chan string, 100)} }, mirrorOf(o))
+		c := open(t, func(o *cache.Options) { o.Members = &recordingCluster{asks: make(chan string, 100)} }, mirrorOf(o))
 		mustGet(t, c, page, "one")
 		o.has("two")
 		mustGet(t, c, page, "two")
@@ -612,13 +617,11 @@ type catchingUp struct {
 
 func (c *catchingUp) Synced() bool { return c.caughtUp.Load() }
 
-func (*catchingUp) Publish(*registry.Invalidation, bool) {}
-
 func TestAStartingMemberServesNoResponseThatWasPurgedWhileItWasAway(t *testing.T) {
 	for _, purged := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
 			o, cluster := newOrigin(time.Hour), &catchingUp{recordingCluster: recordingCluster{asks: make(chan string, 100)}}
-			c := open(t, func(o *cache.Options) { o.Cluster = cluster }, mirrorOf(o))
+			c := open(t, func(o *cache.Options) { o.Members = cluster }, mirrorOf(o))
 			mustGet(t, c, page, "one")
 			o.failsWith(errRefused)
 			time.AfterFunc(time.Second, func() {

@@ -2,7 +2,6 @@ package cache
 
 import (
 	"context"
-	"iter"
 	"net/http"
 	"slices"
 	"sync"
@@ -216,7 +215,7 @@ func (vs *variants) searchPeers(ctx context.Context, needless <-chan struct{}) {
 	defer enough.Stop()
 	var mu sync.Mutex // protects vs and hasCopy while the peers are asked
 	ask := func(a registry.Ask) {
-		for cp, asOf := range vs.eachCopy(ctx, a) {
+		for cp, asOf := range vs.opts.Members.EachCopy(ctx, a) {
 			mu.Lock()
 			switch isComing := cp.Key.Name == ""; {
 			case isComing && hasCopy:
@@ -336,22 +335,6 @@ func (vs *variants) addCopy(cp registry.Copy, asOf registry.Position) bool {
 	r.evidence.Stale = false // its age tells that, and the mark would count as a failure of the origin
 	vs.found = append(vs.found, storedVariant{rec: r.rec, confirmed: r.confirmedAt(), fit: fit, offer: &offer{vs.up, r, asOf}})
 	return true
-}
-
-// A pollingCluster is a [Cluster] that tells the positions of all peers' copies.
-type pollingCluster interface {
-	EachCopy(ctx context.Context, a registry.Ask) iter.Seq2[registry.Copy, registry.Position]
-}
-
-func (vs *variants) eachCopy(ctx context.Context, a registry.Ask) iter.Seq2[registry.Copy, registry.Position] {
-	if all, ok := vs.opts.Cluster.(pollingCluster); ok {
-		return all.EachCopy(ctx, a)
-	}
-	return func(yield func(registry.Copy, registry.Position) bool) {
-		if cp, asOf, ok := vs.opts.Cluster.Fetch(ctx, a); ok {
-			yield(cp, asOf)
-		}
-	}
 }
 
 // A recalled entry waits to be sent to a peer. A full memory admits no entry that was used only once.

@@ -5,11 +5,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"iter"
 	"log/slog"
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/cache/internal/scratch"
+	"github.com/edgecache/edgecache/internal/model/ask"
+	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -28,7 +32,8 @@ type Options struct {
 	Store      Store             `yaml:"-"` // without a Store and a Journal, entries live in memory only
 	BodyDir    string            `yaml:"-"` // with a Store, large responses become files there; "": they are not stored
 	Journal    Journal           `yaml:"-"` // nil: invalidations live in memory only
-	Cluster    Cluster           `yaml:"-"` // nil: the node has no cluster
+	Members    Members           `yaml:"-"` // nil: the node is no member of a cluster
+	Parent     Parent            `yaml:"-"` // nil: the node is no leaf; a leaf has no Members
 	Unsynced   registry.Unsynced `yaml:"-"` // how a node answers that may lack invalidations; "": serve-stale
 	Clock      *registry.Clock   `yaml:"-"` // nil: a new one
 	Logger     *slog.Logger      `yaml:"-"` // nil: discard
@@ -359,7 +364,7 @@ type Journal interface {
 	Position() registry.Position
 }
 
-// A Cluster connects this node to the others.
+// A Cluster is what a member has of its [Members], and a leaf of its [Parent], alike.
 type Cluster interface {
 	// Publish sends an invalidation that was applied on this node to the
 	// others. durable says whether this node has it on disk.
@@ -374,6 +379,35 @@ type Cluster interface {
 	// Synced reports whether this node has all invalidations that a majority
 	// confirmed more than a few seconds ago.
 	Synced() bool
+	// OpenBody returns a body of the named node from an offset on. ctx bounds only the call.
+	OpenBody(ctx context.Context, from string, key registry.Key, id string, offset int64) (io.ReadCloser, error)
+}
+
+// A Parent connects a leaf to the node that it asks in place of registries.
+type Parent interface {
+	Cluster
+	// Ask fails if no parent answers. It waits for as long as the parent sends something.
+	Ask(ctx context.Context, q ask.Question) (ask.Answer, error)
+	// Submit passes an invalidation on to the parent. That may fail, so Await is called even
+	// for [registry.LevelLocal].
+	Submit(inv *registry.Invalidation, position registry.Position)
+}
+
+// Members connect a member to the others. Fetch and Push heed [registry.Ask.Member].
+type Members interface {
+	Cluster
+
+	// Others returns the ids of the other members.
+	Others() []uint64
+	// Announce changes what this member says that it can do.
+	Announce(change func(*duty.Announcement))
+	// Duties returns who does what, by the announcements. It is nil until that is known.
+	Duties() *duty.Table
+	// Returns reports whether the last word of a member was [duty.Announcement.Returns].
+	Returns(member uint64) bool
+	// AskToWatch asks a member to watch names. Its reply goes to [Cache.Promised].
+	AskToWatch(member uint64, r duty.Request)
+
 	// Owns reports whether this node owns a key. Only the owner asks the
 	// registry for it, and watches it.
 	Owns(k registry.Key) bool
@@ -388,6 +422,16 @@ type Cluster interface {
 	// Push sends this node's copies of these keys to all peers. It does not
 	// wait.
 	Push(of []registry.Ask)
+	// EachCopy is Copies with the position of each copy, as Fetch returns it.
+	EachCopy(ctx context.Context, a registry.Ask) iter.Seq2[registry.Copy, registry.Position]
+	// CopiesOf asks one member, and tells one without a copy from one that does not answer.
+	CopiesOf(ctx context.Context, member uint64, a registry.Ask) (list []registry.PeerCopy, answered bool)
+	// FetchList asks a member for a list of names. The list's times count from no earlier than the
+	// call, and asOf is as for the copy of a record.
+	FetchList(ctx context.Context, member uint64, r duty.ListRequest) (list duty.List, asOf registry.Position, ok bool)
+
+	// SendParcels returns what [Cache.TakeParcels] returns on a member. It calls pack when it would call [Cache.Copy].
+	SendParcels(ctx context.Context, member uint64, pack func() []byte) ([]byte, error)
 }
 
 const defaultTimeout, defaultPatience = 2 * time.Second, 10 * time.Second

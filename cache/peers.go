@@ -17,9 +17,8 @@ import (
 // cluster, this node owns every name and tells nobody.
 type peers struct {
 	*core
-	disk   *disk       // nil: no store
-	duties dutyCluster // nil: no cluster, or one without announcements
-	alone  bool        // no other node shares the work: there is no cluster, or this node is a leaf
+	disk  *disk // nil: no store
+	alone bool  // no other node shares the work: there is no cluster, or this node is a leaf
 	// log gives an invalidation that was applied on this node its id, and
 	// returns once it is durable.
 	log func(ctx context.Context, inv *registry.Invalidation, a registry.Applied, directory uint32) error
@@ -36,9 +35,8 @@ type peers struct {
 }
 
 func newPeers(c *core, d *disk) *peers {
-	duties, _ := c.opts.Cluster.(dutyCluster)
-	return &peers{core: c, disk: d, duties: duties, queued: make(chan struct{}, 1), history: generation.NewHistory(), untold: map[string]untold{},
-		alone: c.opts.Cluster == nil}
+	return &peers{core: c, disk: d, queued: make(chan struct{}, 1), history: generation.NewHistory(), untold: map[string]untold{},
+		alone: c.opts.Members == nil}
 }
 
 // owns reports whether this node owns a name, and so asks the registry for it
@@ -46,14 +44,14 @@ func newPeers(c *core, d *disk) *peers {
 // names. Every node owns what it has a whole copy of, and its own files.
 func (ps *peers) owns(u *upstream, name string) bool {
 	ownsAll := ps.alone || u.can.Replica || u.private()
-	return ownsAll || ps.opts.Cluster.Owns(ps.ownedKey(u, name))
+	return ownsAll || ps.opts.Members.Owns(ps.ownedKey(u, name))
 }
 
 // asksOwner reports whether a fetch of a name goes to another node first. The
 // breaker does not hold up such a fetch, since the owner may reach a registry
 // that this node does not.
 func (ps *peers) asksOwner(u *upstream, name string) bool {
-	return !ps.owns(u, name) && ps.opts.Cluster.Synced()
+	return !ps.owns(u, name) && ps.cluster.Synced()
 }
 
 func (ps *peers) ownedKey(u *upstream, name string) registry.Key {
@@ -174,7 +172,7 @@ const maxAnnounced = 16384
 // changed before. Without a cluster, the same question is about the entry that
 // this node may have on disk.
 func (ps *peers) isNewsLocked(w *watch, held *entry) bool {
-	if w == nil || ps.opts.Cluster == nil && (ps.disk == nil || held != nil) {
+	if w == nil || ps.cluster == nil && (ps.disk == nil || held != nil) {
 		return false
 	}
 	if w.synced.Load() > 0 && held == nil {
@@ -182,7 +180,7 @@ func (ps *peers) isNewsLocked(w *watch, held *entry) bool {
 	}
 	// After an outage, several members poll at once. If each told of all names, it would outdate the others' polls.
 	tellsOfAll := w.synced.Load() == 0 && !w.up.polled
-	if tellsOfAll && ps.opts.Cluster != nil && w.announced < maxAnnounced {
+	if tellsOfAll && ps.cluster != nil && w.announced < maxAnnounced {
 		w.announced++
 		return true
 	}
@@ -291,7 +289,7 @@ func (ps *peers) publishBatch(list []change) {
 		ps.history.SetID(change.position, inv)
 	}
 	ps.order.Unlock()
-	ps.opts.Cluster.Publish(inv, err == nil)
+	ps.cluster.Publish(inv, err == nil)
 	ps.push(keys)
 }
 
@@ -351,29 +349,21 @@ func (ps *peers) tellUntold(u *upstream) {
 	}
 }
 
-// A dutyCluster is a [Cluster] whose members announce what they can do. In any
-// other, a node takes the owner's watch on trust.
-type dutyCluster interface {
-	Announce(change func(*duty.Announcement))
-	Duties() *duty.Table
-	AskToWatch(member uint64, r duty.Request)
-}
-
 // table returns who does what in the cluster. It is nil without one.
 func (ps *peers) table() *duty.Table {
-	if ps.duties == nil {
+	if ps.alone {
 		return nil
 	}
-	return ps.duties.Duties()
+	return ps.opts.Members.Duties()
 }
 
 // announceRegistries tells the other nodes which registries this one has, and
 // what it can do for them.
 func (ps *peers) announceRegistries() {
-	if ps.duties == nil {
+	if ps.alone {
 		return
 	}
-	ps.duties.Announce(func(a *duty.Announcement) {
+	ps.opts.Members.Announce(func(a *duty.Announcement) {
 		a.Registries = nil
 		if ps.disk != nil && ps.disk.homes != nil {
 			a.Size = ps.disk.homes.size
@@ -497,12 +487,12 @@ func (c *Cache) pushChanged(keys []registry.Key) {
 		f, _, _ := c.fills.join(c.ctx, u, key.Name, wanted{direct: true, seen: e})
 		doubted, flights = append(doubted, a), append(flights, f)
 	}
-	c.opts.Cluster.Push(fresh)
+	c.opts.Members.Push(fresh)
 	for i, f := range flights {
 		c.wg.Go(func() {
 			defer c.fills.leave(f)
 			if c.awaitDone(c.ctx, f.done, c.now()+f.up.fillBudget()) {
-				c.opts.Cluster.Push(doubted[i : i+1])
+				c.opts.Members.Push(doubted[i : i+1])
 			}
 		})
 	}
@@ -575,12 +565,12 @@ func (ps *peers) takeSamples() {
 
 func (ps *peers) takeSample(s *sample) {
 	u := ps.ups.Load().byName[s.key.Registry]
-	if u == nil || !ps.opts.Cluster.Synced() {
+	if u == nil || !ps.cluster.Synced() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ps.ctx, sampleFor)
 	defer cancel()
-	copies := ps.opts.Cluster.Copies(ctx, registry.Ask{Key: s.key, Source: u.fingerprint, Younger: -1, Any: true})
+	copies := ps.opts.Members.Copies(ctx, registry.Ask{Key: s.key, Source: u.fingerprint, Younger: -1, Any: true})
 	since := ps.now() - s.at // a fresh answer must be younger than this
 	for _, peer := range copies {
 		switch {

@@ -37,7 +37,7 @@ func TestALookupGetsTheFirstAnswerOfOwnerAndRegistry(t *testing.T) {
 			})
 			q := query("web")
 			q.Timeout = time.Second
-			a, err := open(t, func(o *cache.Options) { o.Cluster = owner }, unwatched("r", f)).Lookup(t.Context(), q)
+			a, err := open(t, func(o *cache.Options) { o.Members = owner }, unwatched("r", f)).Lookup(t.Context(), q)
 			if err != nil || ids(a) != c.want || f.Calls("") != c.calls {
 				t.Errorf("%+v: %s after %d calls", c, describe(a, err), f.Calls(""))
 			}
@@ -53,7 +53,7 @@ func TestOnlyRenewalsAndLeavesGiveTheOwnerMoreTime(t *testing.T) {
 			given <- duty.Leisure(ctx)
 			return registry.Copy{}, 0, false
 		})
-		c := open(t, func(o *cache.Options) { o.Cluster, o.TTL, o.Jitter = owner, 30*time.Second, 0 }, unwatched("r", fill(registrytest.NewFake("r"))))
+		c := open(t, func(o *cache.Options) { o.Members, o.TTL, o.Jitter = owner, 30*time.Second, 0 }, unwatched("r", fill(registrytest.NewFake("r"))))
 		expect := func(after, want time.Duration) {
 			t.Helper()
 			time.Sleep(after)

@@ -4,11 +4,12 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/edgecache/edgecache/cache/cachetest"
 	"github.com/edgecache/edgecache/registry"
 )
 
 func TestChangesThatNobodyTakesAreGathered(t *testing.T) {
-	ps := newPeers(&core{opts: Options{Cluster: struct{ Cluster }{}}}, nil)
+	ps := newPeers(&core{opts: Options{Members: cachetest.Alone{}}, cluster: cachetest.Alone{}}, nil)
 	ps.history.Reserve(5) // an invalidation that is being logged
 	for i := range maxChanges + 1 {
 		ps.queueChangeLocked(registry.Key{Registry: fmt.Sprint("r", i%2), Name: fmt.Sprint("s", i)}, registry.Position(10+i), registry.Revision{})
@@ -26,7 +27,7 @@ func TestChangesThatNobodyTakesAreGathered(t *testing.T) {
 }
 
 func TestWhatAWatchTellsOfThoughNothingChangedHere(t *testing.T) {
-	alone, clustered := &core{}, &core{opts: Options{Cluster: struct{ Cluster }{}}}
+	alone, clustered := &core{}, &core{opts: Options{Members: cachetest.Alone{}}, cluster: cachetest.Alone{}}
 	plain, found := new(entry), new(entry)
 	for _, row := range []struct {
 		name   string

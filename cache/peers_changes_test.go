@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/cache/cachetest"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -16,7 +17,7 @@ import (
 // A teller is a cluster in which this node owns all names. It records what the
 // node tells the others.
 type teller struct {
-	cache.Cluster
+	cachetest.Alone
 	mu   sync.Mutex
 	told []string
 	mode registry.Mode // see strictest
@@ -51,13 +52,6 @@ func (p *teller) strictest() registry.Mode {
 	return mode
 }
 
-func (p *teller) Push([]registry.Ask)    {}
-func (p *teller) Synced() bool           { return true }
-func (p *teller) Owns(registry.Key) bool { return true }
-func (p *teller) Fetch(context.Context, registry.Ask) (registry.Copy, registry.Position, bool) {
-	return registry.Copy{}, 0, false
-}
-
 // A lateWatch reports changes only while nobody holds it back.
 type lateWatch struct {
 	*registrytest.Fake
@@ -78,7 +72,7 @@ func TestTheOthersAreToldOfAChangeThatAFetchFoundFirst(t *testing.T) {
 		w, cluster := &lateWatch{f, make(chan struct{}, 1)}, &teller{}
 		r := watched("r", f)
 		r.Source = w
-		c := open(t, func(o *cache.Options) { o.Cluster = cluster }, r)
+		c := open(t, func(o *cache.Options) { o.Members = cluster }, r)
 		synctest.Wait()
 		c.Lookup(t.Context(), query("web"))
 		cluster.take()
@@ -125,7 +119,7 @@ func TestTheOthersAreToldOfNamesThatThisNodeDoesNotHold(t *testing.T) {
 		f.Put("web", instance("a"))
 		f.Put("db", instance("a"))
 		cluster := &teller{}
-		open(t, func(o *cache.Options) { o.Cluster = cluster }, watched("r", f))
+		open(t, func(o *cache.Options) { o.Members = cluster }, watched("r", f))
 		if told := cluster.take(); told != "[db@2 web@1]" && told != "[web@1 db@2]" {
 			t.Errorf("as its watch began it told %s; want all names with their versions", told)
 		}
@@ -151,7 +145,7 @@ func TestTheOthersBelieveADeliberateDeletionAtOnce(t *testing.T) {
 		f := fill(registrytest.NewFake("r"))
 		f.Put("unheld", instance("a"))
 		cluster := &teller{}
-		c := open(t, func(o *cache.Options) { o.Cluster = cluster }, watched("r", f))
+		c := open(t, func(o *cache.Options) { o.Members = cluster }, watched("r", f))
 		c.Lookup(t.Context(), query("web"))
 		for _, name := range []string{"web", "unheld"} {
 			cluster.strictest()
@@ -172,7 +166,7 @@ func TestTheOthersBelieveADeliberateRemovalOfInstancesThatThisNodeDoesNotHold(t 
 		s, cluster := newRelay(watchesAll), &teller{}
 		r := unwatched("r", s)
 		r.Watch = true
-		c := open(t, func(o *cache.Options) { o.Cluster = cluster }, r)
+		c := open(t, func(o *cache.Options) { o.Members = cluster }, r)
 		s.says("a", registry.Evidence{})
 		c.Lookup(t.Context(), query("web"))
 		s.emits(registry.Event{Kind: registry.EventSynced})

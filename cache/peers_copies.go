@@ -165,11 +165,7 @@ func (c *Cache) FillOrFail(ctx context.Context, a registry.Ask) (ok bool, failur
 		return false, failure
 	}
 	ctx = mirror.WithRelayed(ctx, a.Name, a.Headers)
-	trusted := c.peers.duties == nil // the peer will not ask for a watch
-	if e := c.mem.peek(a.Key); e != nil && trusted {
-		e.countVisit()
-	}
-	f, _, _ := c.fills.join(ctx, u, a.Name, wanted{disk: disk, direct: true, used: trusted, seen: c.unsuitable(a), client: anyPeer, until: c.now() + peerPatience})
+	f, _, _ := c.fills.join(ctx, u, a.Name, wanted{disk: disk, direct: true, seen: c.unsuitable(a), client: anyPeer, until: c.now() + peerPatience})
 	defer c.fills.leave(f)
 	if !f.direct || f.delegated.Load() {
 		return false, failure // that flight asks a peer in turn
@@ -399,7 +395,7 @@ const anyCopyTimeout = 300 * time.Millisecond
 
 // askAny asks all peers for a copy, after the registry could not answer.
 func (ps *peers) askAny(ctx context.Context, f *flight) (r reply, asOf registry.Position, ok bool) {
-	if ps.opts.Cluster == nil || f.up.private() {
+	if ps.alone || f.up.private() {
 		return r, 0, false
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), anyCopyTimeout)
@@ -408,7 +404,7 @@ func (ps *peers) askAny(ctx context.Context, f *flight) (r reply, asOf registry.
 }
 
 func (ps *peers) askPeers(ctx context.Context, u *upstream, a registry.Ask) (r reply, asOf registry.Position, ok bool) {
-	cp, asOf, ok := ps.opts.Cluster.Fetch(ctx, a)
+	cp, asOf, ok := ps.opts.Members.Fetch(ctx, a)
 	if failed := cp.Failure; !ok && u.can.Exact && mirror.IsFailure(failed.Status) {
 		now := ps.now()
 		return reply{asked: now, received: now, err: &registry.UpstreamError{Registry: u.Name, Status: failed.Status, RetryAfter: failed.RetryAfter,

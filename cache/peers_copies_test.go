@@ -3,6 +3,7 @@ package cache_test
 import (
 	"context"
 	"fmt"
+	"iter"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/cache/cachetest"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -34,7 +36,7 @@ func (p *busyOwner) Fetch(ctx context.Context, _ registry.Ask) (registry.Copy, r
 func TestAnOwnerIsAskedAgainWhenAnInvalidationOvertookItsAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fake, owner := fill(registrytest.NewFake("r")), &busyOwner{}
-		c := open(t, func(o *cache.Options) { o.Cluster = owner }, unwatched("r", fake))
+		c := open(t, func(o *cache.Options) { o.Members = owner }, unwatched("r", fake))
 		a, err := c.Lookup(t.Context(), query("web"))
 		if err != nil {
 			t.Fatal(err)
@@ -60,15 +62,9 @@ func TestAnOwnerIsAskedAgainWhenAnInvalidationOvertookItsAnswer(t *testing.T) {
 
 // A laggingOwner has a record, and has not received any invalidation yet.
 type laggingOwner struct {
-	cache.Cluster
+	cachetest.Alone
 	copy registry.Copy
 }
-
-func (p *laggingOwner) Publish(*registry.Invalidation, bool) {}
-
-func (p *laggingOwner) Push([]registry.Ask) {}
-
-func (p *laggingOwner) Synced() bool { return true }
 
 func (p *laggingOwner) Owns(registry.Key) bool { return false }
 
@@ -80,7 +76,7 @@ func TestAnOwnerThatLacksAnInvalidationIsNotBelieved(t *testing.T) {
 	fake := registrytest.NewFake("r")
 	fake.Put("web", instance("old"))
 	owner := &laggingOwner{}
-	c := open(t, func(o *cache.Options) { o.Cluster = owner }, unwatched("r", fake))
+	c := open(t, func(o *cache.Options) { o.Members = owner }, unwatched("r", fake))
 	a, err := c.Lookup(t.Context(), query("web"))
 	if err != nil {
 		t.Fatal(err)
@@ -126,7 +122,7 @@ type outage struct {
 func beginOutage(t *testing.T, names int) *outage {
 	o := &outage{own: registrytest.NewFake("r"), owners: registrytest.NewFake("r"), names: names}
 	o.cluster = &cacheOwner{other: open(t, nil, unwatched("r", o.owners))}
-	o.Cache = open(t, func(opts *cache.Options) { opts.Cluster = o.cluster }, unwatched("r", o.own))
+	o.Cache = open(t, func(opts *cache.Options) { opts.Members = o.cluster }, unwatched("r", o.own))
 	o.change("old")
 	o.lookUp(t)
 	o.own.SetError(failWith(503))
@@ -292,6 +288,10 @@ type lender struct {
 	asOf   registry.Position // up to which the peer has all invalidations
 }
 
+func (l *lender) EachCopy(ctx context.Context, a registry.Ask) iter.Seq2[registry.Copy, registry.Position] {
+	return onlyCopy(l.Fetch(ctx, a))
+}
+
 func (l *lender) Fetch(_ context.Context, a registry.Ask) (registry.Copy, registry.Position, bool) {
 	return registry.Copy{Entry: registry.Entry{Key: a.Key, Record: l.record}, Age: time.Minute}, l.asOf, a.Any && l.record != nil
 }
@@ -301,7 +301,7 @@ func TestAMemberThatMissedAChangeBorrowsItInAnOutage(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			own, others, peer := registrytest.NewFake("r"), registrytest.NewFake("r"), &lender{recordingCluster: recordingCluster{synced: true}}
 			own.Put("web", instance("old"))
-			c := open(t, func(o *cache.Options) { o.Cluster = peer }, unwatched("r", own))
+			c := open(t, func(o *cache.Options) { o.Members = peer }, unwatched("r", own))
 			_, _ = c.Lookup(t.Context(), query("web"))
 			time.Sleep(2 * time.Minute)
 			own.SetError(failWith(503))

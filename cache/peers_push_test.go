@@ -30,7 +30,7 @@ func TestAChangeAfterAnInvalidationIsPushed(t *testing.T) {
 	for _, mode := range []registry.Mode{registry.ModeSoft, registry.ModeVerify, registry.ModeHard} {
 		synctest.Test(t, func(t *testing.T) {
 			f, cluster := fill(each("r")), &pusher{}
-			cluster.cache = open(t, func(o *cache.Options) { o.Cluster, o.RefreshAhead = cluster, 0 }, watched("r", f))
+			cluster.cache = open(t, func(o *cache.Options) { o.Members, o.RefreshAhead = cluster, 0 }, watched("r", f))
 			askedTwice(cluster.cache, "web")
 			synctest.Wait()
 			invalidate(t, cluster.cache, mode, registry.Selector{All: true})

@@ -7,19 +7,17 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/cache/cachetest"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
 
 // An oldPeer is a cluster with one peer, which calls every answer fresh.
 type oldPeer struct {
-	cache.Cluster
+	cachetest.Alone
 	age time.Duration
 }
 
-func (p *oldPeer) Publish(*registry.Invalidation, bool) {}
-func (p *oldPeer) Synced() bool                         { return true }
-func (p *oldPeer) Owns(registry.Key) bool               { return true }
 func (p *oldPeer) Copies(_ context.Context, a registry.Ask) []registry.PeerCopy {
 	cp := registry.Copy{Entry: registry.Entry{Key: a.Key}, Age: p.age, Fresh: true}
 	return []registry.PeerCopy{{Name: "edge-2", Copy: cp}}
@@ -28,7 +26,7 @@ func (p *oldPeer) Copies(_ context.Context, a registry.Ask) []registry.PeerCopy 
 func TestSamplesFindWhoServesOlder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		peer := &oldPeer{}
-		e := open(t, func(o *cache.Options) { o.Cluster = peer }, unwatched("r", registrytest.NewFake("r")))
+		e := open(t, func(o *cache.Options) { o.Members = peer }, unwatched("r", registrytest.NewFake("r")))
 		for _, c := range []struct {
 			age                time.Duration
 			verified, violated uint64

@@ -164,7 +164,7 @@ func (m *recordMode) ask(ctx context.Context, f *flight, h holding) (reply, regi
 	askedPeers := !f.direct
 	givenUp := errors.Is(ctx.Err(), context.Canceled)
 	if r.err != nil && (!h.known || h.mayLackChange && !givenUp) && !isLate(r.err) {
-		askedPeers = m.opts.Cluster != nil
+		askedPeers = m.cluster != nil
 		other, known, ok := m.peers.askAny(ctx, f)
 		noBetter := ok && h.known && m.peers.invalidated(f.key, &other, known)
 		if ok && !noBetter && m.mayBorrow(f.up, f.key, &other, known) {
@@ -332,7 +332,7 @@ func (m *recordMode) answerMissInPause(u *upstream, q *registry.Query, e *entry,
 	if gate != health.Hold && gate != health.TryBehind {
 		return gate, false
 	}
-	peersMayHelp := m.opts.Cluster != nil && (!e.known() || m.peers.asksOwner(u, q.Name))
+	peersMayHelp := m.cluster != nil && (!e.known() || m.peers.asksOwner(u, q.Name))
 	switch {
 	case backsOff && e.failure == nil:
 		f.serveStale(e, v, now, 0)

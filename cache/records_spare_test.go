@@ -118,7 +118,7 @@ func TestWhereNoLookupWaitsTheFirstOneBeginsTheWatch(t *testing.T) {
 			var c *cache.Cache
 			if onLeaf {
 				p := &nearParent{parent: open(t, nil, r)}
-				c = open(t, func(o *cache.Options) { neverWaits(o); o.Cluster = p }, p.parent.Bequeath(nil)[0].Registry())
+				c = open(t, func(o *cache.Options) { neverWaits(o); o.Parent = p }, p.parent.Bequeath(nil)[0].Registry())
 				p.leaf.Store(c)
 			} else {
 				c = open(t, neverWaits, r)

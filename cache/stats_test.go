@@ -24,7 +24,7 @@ func TestANodeThatIsNotSyncedCountsAndShowsWhatClientsGet(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			f := fill(registrytest.NewFake("r"))
-			c := open(t, func(o *cache.Options) { o.Cluster, o.Unsynced = &cutOff{}, policy }, unwatched("r", f))
+			c := open(t, func(o *cache.Options) { o.Members, o.Unsynced = &cutOff{}, policy }, unwatched("r", f))
 			for i := range 3 {
 				if i == 2 {
 					f.SetError(errIO)

@@ -184,10 +184,7 @@ func (r *noticeReader) signal() {
 func (r *noticeReader) Resumed() bool { return r.resumed }
 
 // Synced implements [registry.Notices].
-func (r *noticeReader) Synced() bool {
-	cluster := r.core.opts.Cluster
-	return cluster == nil || cluster.Synced()
-}
+func (r *noticeReader) Synced() bool { return r.core.synced() }
 
 // Wake implements [registry.Notices].
 func (r *noticeReader) Wake() <-chan struct{} { return r.wake }

@@ -48,7 +48,7 @@ func (p *asker) Fetch(_ context.Context, a registry.Ask) (registry.Copy, registr
 // askOf returns the question with which a node with this registry asks for web.
 func askOf(t *testing.T, r cache.Registry) registry.Ask {
 	cluster := &asker{}
-	open(t, func(o *cache.Options) { o.Cluster = cluster }, r).Lookup(t.Context(), query("web"))
+	open(t, func(o *cache.Options) { o.Members = cluster }, r).Lookup(t.Context(), query("web"))
 	return cluster.last
 }
 
@@ -164,7 +164,7 @@ func keepsToItself(t *testing.T, local bool) {
 		f, cluster := fill(registrytest.NewFake("r")), &asker{}
 		r := watched("r", f)
 		f.Caps.Local, r.Private = local, !local
-		c := open(t, func(o *cache.Options) { o.Cluster = cluster }, r)
+		c := open(t, func(o *cache.Options) { o.Members = cluster }, r)
 		synctest.Wait()
 		c.Lookup(t.Context(), query("web"))
 		f.Put("web", instance("edited"))
@@ -190,15 +190,13 @@ func changeBy(member uint64, m registry.Mode) *registry.Invalidation {
 // A besideStranger is a cluster in which member 2 has another registry named r.
 type besideStranger struct{ teller }
 
-func (*besideStranger) Announce(func(*duty.Announcement)) {}
-func (*besideStranger) AskToWatch(uint64, duty.Request)   {}
 func (*besideStranger) Duties() *duty.Table {
 	return duty.Choose([]duty.Member{{ID: 2, Said: &duty.Announcement{Registries: []duty.Duty{{Name: "r", Fingerprint: "other"}}}}})
 }
 
 func TestAChangeInAnotherRegistryOfTheSameNameIsIgnored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := open(t, func(o *cache.Options) { o.Cluster = &besideStranger{} }, watched("r", fill(registrytest.NewFake("r"))))
+		c := open(t, func(o *cache.Options) { o.Members = &besideStranger{} }, watched("r", fill(registrytest.NewFake("r"))))
 		synctest.Wait()
 		c.Lookup(t.Context(), query("web"))
 		c.Hint(changeBy(2, registry.ModeHard))
@@ -216,7 +214,7 @@ func TestAChangeInAnotherRegistryOfTheSameNameIsIgnored(t *testing.T) {
 
 func TestClientsHearNoNameThatOnlyAnotherRegistryOfTheSameNameHas(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := open(t, func(o *cache.Options) { o.Cluster = &besideStranger{} }, unwatched("r", fill(registrytest.NewFake("r"))))
+		c := open(t, func(o *cache.Options) { o.Members = &besideStranger{} }, unwatched("r", fill(registrytest.NewFake("r"))))
 		n := c.Notices(everything())
 		defer n.Close()
 		c.Hint(changeBy(2, registry.ModeSoft))

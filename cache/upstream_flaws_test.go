@@ -203,7 +203,7 @@ func TestFlawsAreForgottenOfNamesThatAnotherNodeOwns(t *testing.T) {
 		odd.Endpoints[0].Address = "a b"
 		f, owner := registrytest.NewFake("r"), &busyOwner{}
 		f.Put("web", instance("a"), odd)
-		c := open(t, func(o *cache.Options) { o.Cluster = owner }, unwatched("r", f))
+		c := open(t, func(o *cache.Options) { o.Members = owner }, unwatched("r", f))
 		a, err := c.Lookup(t.Context(), query("web")) // the owner does not answer
 		if s := c.Registries()[0]; err != nil || s.LeftOut != 1 {
 			t.Fatalf("%s, %+v", describe(a, err), s)
@@ -232,7 +232,7 @@ func TestOnlyTheOwnerGoesOnReportingANameThatFailedOnce(t *testing.T) {
 			f.Put("web", odd)
 			c := open(t, func(o *cache.Options) {
 				if !owns {
-					o.Cluster = &busyOwner{}
+					o.Members = &busyOwner{}
 				}
 			}, unwatched("r", f))
 			if _, err := c.Lookup(t.Context(), query("web")); err == nil || c.Registries()[0].LeftOut != 1 {

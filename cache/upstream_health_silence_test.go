@@ -3,6 +3,7 @@ package cache_test
 import (
 	"context"
 	"fmt"
+	"iter"
 	"strings"
 	"sync"
 	"testing"
@@ -17,6 +18,10 @@ import (
 
 // A fetchingCluster has one peer, which owns everything.
 type fetchingCluster struct{ lendingCluster }
+
+func (c *fetchingCluster) EachCopy(ctx context.Context, a registry.Ask) iter.Seq2[registry.Copy, registry.Position] {
+	return onlyCopy(c.Fetch(ctx, a))
+}
 
 func (c *fetchingCluster) Fetch(ctx context.Context, a registry.Ask) (registry.Copy, registry.Position, bool) {
 	ctx, cancel := context.WithCancel(ctx)
@@ -52,7 +57,7 @@ func TestASilentOriginIsWaitedForOnceAndASlowOneAlways(t *testing.T) {
 			withMirror(t, 10*time.Second, func(t *testing.T, c *cache.Cache, o *httpOrigin) {
 				if viaOwner {
 					cluster := &fetchingCluster{lendingCluster{recordingCluster: recordingCluster{synced: true}, peer: c}}
-					c = open(t, func(o *cache.Options) { o.Cluster = cluster }, mirrorOf(o))
+					c = open(t, func(o *cache.Options) { o.Members = cluster }, mirrorOf(o))
 					cluster.self = c
 				}
 				get := func(i int) string { return response(t.Context(), c, request(fmt.Sprint(i, "#"))) }
@@ -136,7 +141,7 @@ func TestASilentRegistryIsWaitedForOnce(t *testing.T) {
 			var link *nearParent
 			if at == "other member" {
 				cluster := &fetchingCluster{lendingCluster{recordingCluster: recordingCluster{synced: true}, peer: c}}
-				c = open(t, func(o *cache.Options) { forADay(o); o.Cluster = cluster }, unwatched("r", f))
+				c = open(t, func(o *cache.Options) { forADay(o); o.Members = cluster }, unwatched("r", f))
 				cluster.self = c
 			} else if at != "owner" {
 				c, link = leafOf(t, c)

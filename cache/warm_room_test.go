@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/cache/cachetest"
 	"github.com/edgecache/edgecache/internal/model/ask"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
@@ -19,7 +20,7 @@ import (
 // A nearParent is the cluster of a leaf that asks a cache in the same process. Both must have begun
 // at the same time.
 type nearParent struct {
-	cache.Cluster
+	cachetest.Alone
 	parent  *cache.Cache
 	leaf    atomic.Pointer[cache.Cache]
 	cutOff  atomic.Bool
@@ -30,13 +31,11 @@ type nearParent struct {
 
 func leafOf(t *testing.T, parent *cache.Cache) (*cache.Cache, *nearParent) {
 	p := &nearParent{parent: parent}
-	p.leaf.Store(open(t, func(o *cache.Options) { o.Cluster = p }, parent.Bequeath(nil)[0].Registry()))
+	p.leaf.Store(open(t, func(o *cache.Options) { o.Parent = p }, parent.Bequeath(nil)[0].Registry()))
 	return p.leaf.Load(), p
 }
 
-func (p *nearParent) Synced() bool                         { return true }
-func (p *nearParent) Owns(registry.Key) bool               { return false }
-func (p *nearParent) Publish(*registry.Invalidation, bool) {}
+func (*nearParent) Submit(*registry.Invalidation, registry.Position) {}
 
 func (p *nearParent) Ask(ctx context.Context, q ask.Question) (ask.Answer, error) {
 	if time.Sleep(time.Millisecond); p.cutOff.Load() {
@@ -69,7 +68,7 @@ func smallLeaf(t *testing.T, store cache.Store, journal cache.Journal) (*cache.C
 	r := unwatched("r", f)
 	r.WarmAll = true
 	p := &nearParent{parent: open(t, nil, r)}
-	leaf := open(t, func(o *cache.Options) { o.Memory, o.Cluster, o.Store, o.Journal = 1<<20, p, store, journal },
+	leaf := open(t, func(o *cache.Options) { o.Memory, o.Parent, o.Store, o.Journal = 1<<20, p, store, journal },
 		p.parent.Bequeath(nil)[0].Registry())
 	p.leaf.Store(leaf)
 	time.Sleep(5 * time.Second)

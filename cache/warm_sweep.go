@@ -64,7 +64,7 @@ func (s *sweeper) start(u *upstream, atStart bool) {
 // awaitPeers waits until a member is synced, and a moment longer for the announcements of its peers.
 func (s *sweeper) awaitPeers(u *upstream) {
 	end := s.now() + joinPatience
-	for waits := s.opts.Cluster != nil; waits; {
+	for waits := s.cluster != nil; waits; {
 		waits = !s.synced() && s.now() < end
 		if retry.Sleep(u.ctx, leastLookPause) != nil {
 			return
@@ -537,7 +537,7 @@ func (s *sweeper) fetch(ctx context.Context, u *upstream, name string, notBefore
 	u.warm.setTries(&c)
 	renewedHere := out.stored && !out.copied && out.entry.rec != nil
 	if renewedHere && !c.Pinned && s.members(u) > 1 {
-		s.opts.Cluster.Push([]registry.Ask{{Key: out.entry.key, Source: u.fingerprint}})
+		s.opts.Members.Push([]registry.Ask{{Key: out.entry.key, Source: u.fingerprint}})
 	}
 	return out
 }

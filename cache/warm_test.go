@@ -133,7 +133,7 @@ func TestANodeThatOwnsNoNameKeepsAllThroughTheOwner(t *testing.T) {
 		own, owners := registrytest.NewFake("r"), registrytest.NewFake("r")
 		own.Caps = registry.Capabilities{List: true}
 		cluster := &cacheOwner{other: open(t, nil, unwatched("r", owners))}
-		c := open(t, func(o *cache.Options) { o.Cluster = cluster }, warmed(own))
+		c := open(t, func(o *cache.Options) { o.Members = cluster }, warmed(own))
 		time.Sleep(time.Minute)
 		fill(own)
 		fill(owners)

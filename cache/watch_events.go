@@ -359,7 +359,7 @@ func (ws *watches) announce(u *upstream, key registry.Key, held *entry, out outc
 // withdrawLocked has the other nodes told that the registry has withdrawn what
 // they may hold of a key. With verify, that is a deletion. It returns the position of the answer that said so.
 func (ws *watches) withdrawLocked(key registry.Key, tags []string, asOf registry.Position, m registry.Mode) registry.Position {
-	if ws.opts.Cluster == nil {
+	if ws.cluster == nil {
 		return asOf
 	}
 	asOf = ws.takeChangeLocked(key, tags, registry.Revision{}, asOf)

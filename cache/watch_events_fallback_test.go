@@ -149,7 +149,7 @@ func TestAFeedThatNobodyFollowsShortensTheFreshnessOfItsRegistry(t *testing.T) {
 func TestAnOwnersCopyOfTheSameAgeEndsTheFallback(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		owner := &busyOwner{}
-		c := open(t, func(o *cache.Options) { o.TTL, o.RefreshAhead, o.Cluster = time.Hour, 0, owner }, unwatched("r", fill(registrytest.NewFake("r"))))
+		c := open(t, func(o *cache.Options) { o.TTL, o.RefreshAhead, o.Members = time.Hour, 0, owner }, unwatched("r", fill(registrytest.NewFake("r"))))
 		began := time.Now()
 		a, _ := c.Lookup(t.Context(), query("web")) // the owner does not answer
 		owner.answer(func(context.Context) (registry.Copy, registry.Position, bool) {
@@ -168,7 +168,7 @@ func TestAnOwnersCopyOfTheSameAgeEndsTheFallback(t *testing.T) {
 func TestAnOwnersCopyOfTheSameAgeEndsARecheck(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		owner := &busyOwner{}
-		c := open(t, func(o *cache.Options) { o.TTL, o.RefreshAhead, o.Cluster = time.Hour, 0, owner }, unwatched("r", fill(registrytest.NewFake("r"))))
+		c := open(t, func(o *cache.Options) { o.TTL, o.RefreshAhead, o.Members = time.Hour, 0, owner }, unwatched("r", fill(registrytest.NewFake("r"))))
 		_, _ = c.Lookup(t.Context(), query("web")) // the owner does not answer
 		invalidate(t, c, registry.ModeVerify, registry.Selector{All: true})
 		began := time.Now()

@@ -235,7 +235,7 @@ func (ws *watches) settle() {
 				return
 			}
 		}
-		if again := ws.round(); ws.opts.Cluster != nil {
+		if again := ws.round(); ws.cluster != nil {
 			timer.Reset(settleEvery)
 		} else if again < forever {
 			timer.Reset(again)
@@ -290,11 +290,9 @@ func (ws *watches) planFor(u *upstream, g *duty.Group, now time.Duration) (p pla
 		u.movedAt.Store(int64(now))
 	}
 	// A watch that is not synced fails while the registry is not reached, and no event
-	// tells when that begins or ends. Nor does a cluster without duties tell when its owners change.
+	// tells when that begins or ends.
 	reaches := u.reaches()
-	reachChanged := reaches == u.needs.cutOff
-	withoutDuties := ws.opts.Cluster != nil && ws.peers.duties == nil
-	if reachChanged || withoutDuties {
+	if reachChanged := reaches == u.needs.cutOff; reachChanged {
 		u.needs.reopenAll()
 	}
 	for name := range u.needs.open {
@@ -371,10 +369,7 @@ func (ws *watches) settleLocked(u *upstream, g *duty.Group, name string, now tim
 func (ws *watches) awaitOwner(u *upstream, n *need, g *duty.Group, name string, now time.Duration, p *plan) (progress, string) {
 	owner, ok := g.Owner(name)
 	theirs, why := watchFails, ""
-	switch {
-	case ws.peers.duties == nil:
-		theirs = watchWorks
-	case ok:
+	if ok {
 		theirs, why = n.progressOf(owner)
 	}
 	if theirs == watchWorks {
@@ -406,7 +401,7 @@ func (ws *watches) carryOut(u *upstream, p *plan) {
 	}
 	for member, names := range p.ask {
 		for part := range slices.Chunk(names, maxRequested) {
-			ws.peers.duties.AskToWatch(member, duty.Request{Registry: u.Name, Fingerprint: u.fingerprint, Names: part})
+			ws.opts.Members.AskToWatch(member, duty.Request{Registry: u.Name, Fingerprint: u.fingerprint, Names: part})
 		}
 	}
 }

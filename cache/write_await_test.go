@@ -41,7 +41,7 @@ func TestANodeThatIsCutOffWaitsWithOneWrite(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				cluster := &cutCluster{mate: newCrew(t, false, alike).mates[0], without: without}
-				c := open(t, func(o *cache.Options) { o.Cluster = cluster }, cluster.reg)
+				c := open(t, func(o *cache.Options) { o.Members = cluster }, cluster.reg)
 				write := func(timeout, wantWait time.Duration, want error) {
 					t.Helper()
 					inv := &registry.Invalidation{Mode: registry.ModeVerify, Selectors: []registry.Selector{web}}

@@ -21,13 +21,13 @@ const (
 	mostAnswers   = 64                    // to one question; further ones are dropped
 )
 
-// Owns implements cache.Cluster.
+// Owns implements cache.Members.
 func (n *Node) Owns(k registry.Key) bool {
 	owner := n.owner(k)
 	return owner == 0 || owner == n.self()
 }
 
-// Fetch implements cache.Cluster.
+// Fetch implements cache.Members.
 func (n *Node) Fetch(ctx context.Context, a registry.Ask) (cp registry.Copy, began registry.Position, ok bool) {
 	of := protocol.NodeID(a.Member)
 	if of == 0 {
@@ -102,7 +102,7 @@ func (n *Node) begin(q *question, of protocol.NodeID) (done func()) {
 	return func() { n.onDriver(func(d *driver) { delete(d.questions.open, number) }) }
 }
 
-// Copies implements cache.Cluster.
+// Copies implements cache.Members.
 func (n *Node) Copies(ctx context.Context, a registry.Ask) (list []registry.PeerCopy) {
 	for cp := range n.EachCopy(ctx, a) {
 		if cp.Key != (registry.Key{}) {
@@ -174,5 +174,5 @@ func (n *Node) CopiesOf(ctx context.Context, member uint64, a registry.Ask) (lis
 	return list, ended && q.sent && !q.lost
 }
 
-// Push implements cache.Cluster.
+// Push implements cache.Members.
 func (n *Node) Push(asks []registry.Ask) { n.onDriver(func(d *driver) { d.push(asks) }) }

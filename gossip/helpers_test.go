@@ -67,7 +67,7 @@ func (m *member) start() {
 	}
 	m.node.Serve(m.serve)
 	co := cache.Defaults()
-	co.Node, co.Store, co.Journal, co.Clock, co.Cluster = m.name, m.store, m.store, m.store.Clock(), m.node
+	co.Node, co.Store, co.Journal, co.Clock, co.Members = m.name, m.store, m.store, m.store.Clock(), m.node
 	co.Registries = []cache.Registry{{Name: "r", Type: "fake", Kind: registry.KindService, Source: m.fake, Identity: "r", Watch: m.watch, Timeout: testkit.Patience}}
 	if m.cache, err = cache.New(co); err != nil {
 		m.t.Fatal(err)

@@ -17,7 +17,7 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// A Node is this node's part in the cluster. It implements cache.Cluster. What
+// A Node is this node's part in the cluster. It implements cache.Members. What
 // only one goroutine uses is in its [driver].
 type Node struct {
 	opts    Options

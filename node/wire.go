@@ -52,10 +52,10 @@ func (n *Node) cacheOptions(cfg *config.Config, regs []cache.Registry) cache.Opt
 		o.BodyDir = filepath.Join(cfg.Node.DataDir, "bodies")
 	}
 	if n.gossip != nil {
-		o.Cluster, o.Unsynced = n.gossip, cfg.Gossip.Unsynced
+		o.Members, o.Unsynced = n.gossip, cfg.Gossip.Unsynced
 	}
 	if n.copiesUp != nil {
-		o.Cluster, o.Unsynced = leafCluster{n.follower, n.copiesUp}, cfg.Parent.Unsynced
+		o.Parent, o.Unsynced = leafCluster{n.follower, n.copiesUp}, cfg.Parent.Unsynced
 		o.RoundTrip = n.importer.roundTrip
 	}
 	return o

@@ -77,7 +77,7 @@ func (m *member) open() (err error) {
 	}
 	co := cache.Defaults()
 	co.TTL = time.Hour
-	co.Node, co.Store, co.Journal, co.Clock, co.Cluster = m.name, m.store, m.store, m.store.Clock(), m.node
+	co.Node, co.Store, co.Journal, co.Clock, co.Members = m.name, m.store, m.store, m.store.Clock(), m.node
 	co.Registries = []cache.Registry{{Name: registryName, Type: "synthetic", Kind: registry.KindService, Source: registry.SourceFunc(instantly)}}
 	if m.Cache, err = cache.New(co); err != nil {
 		return err

@@ -20,7 +20,7 @@ func (p *process) newKeeper(of *cache.Options) {
 	if !p.node.isLeaf() {
 		o.History = former.New(former.Options{FS: p.node.disk, Dir: "/history", Keep: time.Hour, Room: 1 << 30, Logger: o.Logger})
 		m := callingMember{member{p}}
-		o.Members, of.Cluster, of.Replaced = m, m, o.History.Replaced
+		o.Members, of.Members, of.Replaced = m, m, o.History.Replaced
 	}
 	p.keeper = freeze.New(o)
 	of.Invalidated = p.keeper.Invalidated

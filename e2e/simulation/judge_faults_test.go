@@ -57,7 +57,7 @@ var homeFaults = []fault{
 	{"a late copy undoes a purge", "cache/mirror_homes_take.go",
 		"reply := t.store(ctx, r, asOf)", "if FAULT { asOf = t.position() }; OLD"},
 	{"a copy that waits for its stream outlasts a purge", "cache/mirror_homes.go",
-		"synced := h.opts.Cluster.Synced()", "if FAULT { readAt = h.position() }; OLD"},
+		"synced := h.cluster.Synced()", "if FAULT { readAt = h.position() }; OLD"},
 	{"a new response gets no home", "cache/mirror_homes_offer.go",
 		"lag := placement.Lag(e.windows.Serve)", "if FAULT { return }; OLD"},
 	{"a new member is not filled", "cache/mirror_homes.go",

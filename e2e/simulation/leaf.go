@@ -25,7 +25,7 @@ func (p *process) newParent() *copies.Parent {
 }
 
 // newLeaf returns the cluster as the cache of the leaf sees it.
-func (p *process) newLeaf() cache.Cluster {
+func (p *process) newLeaf() cache.Parent {
 	p.leaf = copies.NewLeaf(copies.LeafOptions{Inherit: p.inherit, Position: p.position})
 	return leafCluster{p.leaf, member{p}}
 }
@@ -69,6 +69,9 @@ type leafCluster struct {
 }
 
 func (l leafCluster) Publish(inv *registry.Invalidation, durable bool) { l.of.Publish(inv, durable) }
+
+// Submit has nothing to do, since Publish reaches the parent.
+func (leafCluster) Submit(*registry.Invalidation, registry.Position) {}
 
 func (l leafCluster) Synced() bool { return l.of.Synced() }
 

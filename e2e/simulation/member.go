@@ -2,12 +2,14 @@ package simulation
 
 import (
 	"context"
+	"io"
 	"iter"
 	"reflect"
 	"slices"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/mirror/bodies"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -138,6 +140,19 @@ func (m member) Copies(ctx context.Context, a registry.Ask) (list []registry.Pee
 	return list
 }
 
+// Others returns one id, under which CopiesOf asks all peers at once.
+func (member) Others() []uint64 { return []uint64{0} }
+
+func (m member) CopiesOf(ctx context.Context, _ uint64, a registry.Ask) ([]registry.PeerCopy, bool) {
+	list := m.Copies(ctx, a)
+	return list, ctx.Err() == nil
+}
+
+// OpenBody fails, since the members exchange no bodies in files.
+func (member) OpenBody(context.Context, string, registry.Key, string, int64) (io.ReadCloser, error) {
+	return nil, bodies.ErrMissing
+}
+
 func (m member) FetchList(ctx context.Context, id uint64, r duty.ListRequest) (duty.List, registry.Position, bool) {
 	type answer struct {
 		list duty.List
@@ -170,10 +185,7 @@ func (m member) FetchList(ctx context.Context, id uint64, r duty.ListRequest) (d
 	}
 }
 
-// A pollingMember gets the copies of all peers, which a choice among the variants of a URL needs.
-type pollingMember struct{ member }
-
-func (m pollingMember) EachCopy(ctx context.Context, a registry.Ask) iter.Seq2[registry.Copy, registry.Position] {
+func (m member) EachCopy(ctx context.Context, a registry.Ask) iter.Seq2[registry.Copy, registry.Position] {
 	return func(yield func(registry.Copy, registry.Position) bool) {
 		m.ask(ctx, a, func(d delivery) bool { return yield(d.copy, d.asOf) })
 	}

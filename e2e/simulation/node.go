@@ -109,11 +109,11 @@ func (w *world) start(n *node) {
 	o.Logger, o.BodyDir = w.logger, n.bodyDir
 	o.Node, o.Store, o.Journal, o.Clock = n.name, slowStore{p.store, n}, p.store, p.store.Clock()
 	if n.isLeaf() {
-		o.Cluster, o.Registries = p.newLeaf(), p.inherited()
+		o.Parent, o.Registries = p.newLeaf(), p.inherited()
 	} else if w.front != nil {
-		o.Cluster, o.Registries = pollingMember{member{p}}, []cache.Registry{p.proxy.registry}
+		o.Members, o.Registries = member{p}, []cache.Registry{p.proxy.registry}
 	} else {
-		o.Cluster, o.Registries = member{p}, []cache.Registry{w.source.configured()}
+		o.Members, o.Registries = member{p}, []cache.Registry{w.source.configured()}
 	}
 	if w.freezes != nil {
 		p.newKeeper(&o)

@@ -105,8 +105,9 @@ type leafCluster struct {
 	unsynced *atomic.Bool
 }
 
-func (leafCluster) Publish(*registry.Invalidation, bool) {}
-func (c leafCluster) Synced() bool                       { return !c.unsynced.Load() }
+func (leafCluster) Submit(*registry.Invalidation, registry.Position) {}
+func (leafCluster) Publish(*registry.Invalidation, bool)             {}
+func (c leafCluster) Synced() bool                                   { return !c.unsynced.Load() }
 func (leafCluster) Confirmation(*registry.Invalidation) registry.Confirmation {
 	return registry.Confirmation{}
 }
@@ -125,7 +126,7 @@ func (n *node) asLeaf() *node {
 		return n.Began(func(_, _ uint64) uint64 { return math.MaxUint64 })
 	}})
 	o := options(n.own)
-	o.Cluster, o.RoundTrip = leafCluster{n.Leaf, &n.unsynced}, func() time.Duration { return time.Duration(n.roundTrip.Load()) }
+	o.Parent, o.RoundTrip = leafCluster{n.Leaf, &n.unsynced}, func() time.Duration { return time.Duration(n.roundTrip.Load()) }
 	return n.open(o)
 }
 

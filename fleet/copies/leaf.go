@@ -297,17 +297,3 @@ func (l *Leaf) deliver(s *session, id uint64, a ask.Answer) {
 		<-s.slots
 	}
 }
-
-// Owns is false, because a leaf asks no registry.
-func (l *Leaf) Owns(registry.Key) bool { return false }
-
-// Fetch finds no copy, because a leaf has no peers.
-func (l *Leaf) Fetch(context.Context, registry.Ask) (registry.Copy, registry.Position, bool) {
-	return registry.Copy{}, 0, false
-}
-
-// Copies finds none, for the same reason.
-func (l *Leaf) Copies(context.Context, registry.Ask) []registry.PeerCopy { return nil }
-
-// Push sends nothing, because a leaf feeds no other node.
-func (l *Leaf) Push([]registry.Ask) {}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -14,9 +15,11 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/cache/cachetest"
 	"github.com/edgecache/edgecache/fleet/lease"
 	"github.com/edgecache/edgecache/fleet/link"
 	"github.com/edgecache/edgecache/gossip/protocol"
+	"github.com/edgecache/edgecache/internal/model/ask"
 	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -137,16 +140,6 @@ func (*journal) Generations(func(registry.Selector, registry.Mode, registry.Posi
 	return nil
 }
 
-// alone is the part of a cluster that is about copies, of which these tests have none.
-type alone struct{}
-
-func (alone) Owns(registry.Key) bool                                   { return true }
-func (alone) Copies(context.Context, registry.Ask) []registry.PeerCopy { return nil }
-func (alone) Push([]registry.Ask)                                      {}
-func (alone) Fetch(context.Context, registry.Ask) (registry.Copy, registry.Position, bool) {
-	return registry.Copy{}, 0, false
-}
-
 type emptySource struct{ registry.Source }
 
 func (emptySource) Can() registry.Capabilities { return registry.Capabilities{} }
@@ -159,10 +152,10 @@ type spy struct {
 	seen []string
 }
 
-func openSpy(t *testing.T, j *journal, cluster cache.Cluster) *spy {
+func openSpy(t *testing.T, j *journal, members cache.Members, parent cache.Parent) *spy {
 	t.Helper()
 	o := cache.Defaults()
-	if o.Cluster = cluster; j != nil {
+	if o.Members, o.Parent = members, parent; j != nil {
 		j.restart()
 		o.Journal = j
 	}
@@ -248,7 +241,7 @@ func (s *spy) send(t *testing.T, mode registry.Mode, selectors ...registry.Selec
 // A member is a cluster of one, until [join].
 type member struct {
 	*lease.Member
-	alone
+	cachetest.Alone
 	id     uint64
 	began  time.Duration
 	peers  atomic.Pointer[[]*member]
@@ -261,7 +254,7 @@ type member struct {
 func openMember(t *testing.T, j *journal, setting time.Duration) *member {
 	t.Helper()
 	m := &member{Member: lease.NewMember(lease.MemberOptions{Lease: setting, Journal: j, Now: clock}), id: j.node, began: clock()}
-	m.cache = openSpy(t, j, m)
+	m.cache = openSpy(t, j, m, nil)
 	m.Open(m.cache, m)
 	var marks []protocol.Mark
 	_ = j.Epochs(func(e registry.EpochState) bool {
@@ -281,8 +274,6 @@ func (m *member) stand() {
 		return protocol.Standing{Synced: true, Alone: true, Lease: protocol.Time(offer), Hold: protocol.Time(hold)}
 	})
 }
-
-func (m *member) Synced() bool { return true }
 
 func (m *member) Publish(inv *registry.Invalidation, _ bool) {
 	r, _ := protocol.ParseRecord(registry.AppendInvalidation(nil, inv))
@@ -344,9 +335,18 @@ func (m *member) Await(ctx context.Context, inv *registry.Invalidation, level re
 
 type leaf struct {
 	*lease.Leaf
-	alone
 	cache *spy
 	stop  func()
+}
+
+// These tests have no copies.
+
+func (*leaf) Ask(context.Context, ask.Question) (ask.Answer, error) {
+	return ask.Answer{}, ask.ErrNoParent
+}
+
+func (*leaf) OpenBody(context.Context, string, registry.Key, string, int64) (io.ReadCloser, error) {
+	return nil, ask.ErrNoParent
 }
 
 // openLeaf opens a leaf. j may be nil.
@@ -357,7 +357,7 @@ func openLeaf(t *testing.T, j *journal) *leaf {
 		o.Journal = j
 	}
 	l := &leaf{Leaf: lease.NewLeaf(o)}
-	l.cache = openSpy(t, j, l)
+	l.cache = openSpy(t, j, nil, l)
 	l.Open(l.cache)
 	l.stop = sync.OnceFunc(func() { l.Close(); l.cache.Close() })
 	t.Cleanup(l.stop)

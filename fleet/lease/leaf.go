@@ -26,7 +26,7 @@ type LeafOptions struct {
 	Now            func() time.Duration // nil: the time since the machine booted
 }
 
-// A Leaf follows its parent. It implements [link.Handler], and the part of cache.Cluster that
+// A Leaf follows its parent. It implements [link.Handler], and the part of cache.Parent that
 // is about invalidations.
 type Leaf struct {
 	opts  LeafOptions

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/cache/cachetest"
 	"github.com/edgecache/edgecache/internal/model/web"
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/mirror/server"
@@ -20,20 +20,12 @@ import (
 
 // silentPeers are a cluster that lends nothing.
 type silentPeers struct {
-	cache.Cluster
+	cachetest.Alone
 	cutOff atomic.Bool
 }
 
-func (p *silentPeers) join(c *config)                                         { c.cluster = p }
-func (p *silentPeers) Synced() bool                                           { return !p.cutOff.Load() }
-func (*silentPeers) Owns(registry.Key) bool                                   { return true }
-func (*silentPeers) Push([]registry.Ask)                                      {}
-func (*silentPeers) Publish(*registry.Invalidation, bool)                     {}
-func (*silentPeers) Copies(context.Context, registry.Ask) []registry.PeerCopy { return nil }
-
-func (*silentPeers) Fetch(context.Context, registry.Ask) (registry.Copy, registry.Position, bool) {
-	return registry.Copy{}, 0, false
-}
+func (p *silentPeers) join(c *config) { c.cluster = p }
+func (p *silentPeers) Synced() bool   { return !p.cutOff.Load() }
 
 func TestAnUnsyncedMemberAdmitsOnlyByWhatTheUpstreamConfirms(t *testing.T) {
 	t.Parallel()

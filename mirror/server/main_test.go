@@ -52,7 +52,7 @@ type config struct {
 	others     []mirror.Options // further mirrors on the port; their addresses are paths of the origin
 	filters    []registry.NamedFilter
 	handlers   []web.Named
-	cluster    cache.Cluster
+	cluster    cache.Members
 	backends   []string                                                 // those of others that have no port
 	registries []cache.Registry                                         // that are no mirrors
 	await      func(ctx context.Context) (registry.Confirmation, error) // stands for the other nodes; nil: there are none
@@ -118,7 +118,7 @@ func start(t testing.TB, origin http.HandlerFunc, changes ...func(*config)) *nod
 		options.Registries, others = append(options.Registries, r), append(others, server.Setup{Options: &o, Upstream: source, Backend: slices.Contains(c.backends, o.Name)})
 	}
 	options.Registries = append(options.Registries, c.registries...)
-	options.Memory, options.Cluster = cmp.Or(c.memory, options.Memory), c.cluster
+	options.Memory, options.Members = cmp.Or(c.memory, options.Memory), c.cluster
 	if c.disk > 0 {
 		dir := t.TempDir()
 		disk := must(store.Open(store.Options{Dir: dir, MaxBytes: c.disk, Patient: true, Stall: testkit.Patience}))

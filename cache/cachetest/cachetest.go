@@ -1,0 +1,62 @@
+// Package cachetest has complete stand-ins for what a cache is wired to. A test embeds one, and
+// replaces the methods that it is about.
+package cachetest
+
+import (
+	"context"
+	"errors"
+	"io"
+	"iter"
+
+	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/mirror/bodies"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// Alone is the cache.Members of a node that is synced, owns all names and has no peer.
+type Alone struct{}
+
+var errNoPeer = errors.New("there is no such member")
+
+func (Alone) Publish(*registry.Invalidation, bool)                     {}
+func (Alone) Synced() bool                                             { return true }
+func (Alone) Owns(registry.Key) bool                                   { return true }
+func (Alone) Others() []uint64                                         { return nil }
+func (Alone) Copies(context.Context, registry.Ask) []registry.PeerCopy { return nil }
+func (Alone) Push([]registry.Ask)                                      {}
+func (Alone) Announce(func(*duty.Announcement))                        {}
+func (Alone) Duties() *duty.Table                                      { return nil }
+func (Alone) AskToWatch(uint64, duty.Request)                          {}
+func (Alone) Returns(uint64) bool                                      { return false }
+
+func (Alone) Await(context.Context, *registry.Invalidation, registry.Level) (registry.Confirmation, error) {
+	return registry.Confirmation{}, nil
+}
+
+func (Alone) Confirmation(*registry.Invalidation) registry.Confirmation {
+	return registry.Confirmation{}
+}
+
+func (Alone) OpenBody(context.Context, string, registry.Key, string, int64) (io.ReadCloser, error) {
+	return nil, bodies.ErrMissing
+}
+
+func (Alone) Fetch(context.Context, registry.Ask) (registry.Copy, registry.Position, bool) {
+	return registry.Copy{}, 0, false
+}
+
+func (Alone) EachCopy(context.Context, registry.Ask) iter.Seq2[registry.Copy, registry.Position] {
+	return func(func(registry.Copy, registry.Position) bool) {}
+}
+
+func (Alone) CopiesOf(context.Context, uint64, registry.Ask) ([]registry.PeerCopy, bool) {
+	return nil, false
+}
+
+func (Alone) FetchList(context.Context, uint64, duty.ListRequest) (duty.List, registry.Position, bool) {
+	return duty.List{}, 0, false
+}
+
+func (Alone) SendParcels(context.Context, uint64, func() []byte) ([]byte, error) {
+	return nil, errNoPeer
+}
