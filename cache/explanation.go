@@ -97,12 +97,6 @@ func (c *Cache) account(u *upstream, name string) registry.Account {
 	return a
 }
 
-// A windowNamer is the source of a mirror. It says to people what has set the TTL of a
-// response, and what its time in an outage; "" stands for the registry's settings.
-type windowNamer interface {
-	WindowSources(rec *registry.Record) (fresh, served string)
-}
-
 // describe fills in what an entry says, and returns its state.
 func (c *Cache) describe(a *registry.Account, u *upstream, e *entry, now time.Duration) freshness.State {
 	v := c.evaluate(u, e, now)
@@ -128,8 +122,8 @@ func (c *Cache) describe(a *registry.Account, u *upstream, e *entry, now time.Du
 		age, by := u.freshness.ServedUpTo(e.windows)
 		a.Served = c.bound(now-v.Age+age, now, by)
 	}
-	if mirror, ok := u.Source.(windowNamer); ok && e.rec != nil {
-		fresh, served := mirror.WindowSources(e.rec)
+	if u.Origin != nil && e.rec != nil {
+		fresh, served := u.Origin.WindowSources(e.rec)
 		if a.Fresh != nil && a.Fresh.By != "unfollowed" && a.Fresh.By != "provisional" {
 			a.Fresh.Source = fresh
 		}

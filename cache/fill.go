@@ -427,7 +427,7 @@ func (fs *fills) holdingLocked(f *flight) (h holding) {
 	h.servable = held.rec != nil && v.Servable()
 	h.fresh = h.servable && v.State == freshness.Fresh
 	h.known = h.known && !held.leftOver(fs.now()) // a peer may have a younger copy
-	judgesItself := f.up.keeper != nil            // which validators still count after a change of its shape
+	judgesItself := f.up.Origin != nil            // which validators still count after a change of its shape
 	if h.have == nil && h.invalidated < registry.ModeHard && (judgesItself || !f.up.reshaped(held)) {
 		h.have = held.confirmable()
 	}

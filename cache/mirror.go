@@ -3,6 +3,7 @@ package cache
 import (
 	"context"
 	"errors"
+	"io"
 	"sync/atomic"
 	"time"
 
@@ -535,8 +536,6 @@ func newMirrors(fs *fills, invalidate invalidateFunc) *mirrors {
 func (ms *mirrors) newMode(u *upstream) *mirrorMode {
 	m := &mirrorMode{mirrors: ms}
 	u.mode, u.mirror = m, m
-	u.keeper, _ = u.Source.(keeper)
-	u.ownRules, _ = u.Source.(Rules)
 	if u.Overrides.RefreshAhead == nil { // an origin expects no request that no client has made
 		u.policy.RefreshAhead = 0
 	}
@@ -600,10 +599,8 @@ func (u *upstream) local(name string) bool {
 
 // hasCredential reports whether a leaf's question has the credential to which its name belongs.
 func (u *upstream) hasCredential(ctx context.Context, q *ask.Question) bool {
-	judge, ok := u.rules().(interface {
-		Proves(ctx context.Context, name string) bool
-	})
-	return ok && judge.Proves(mirror.WithRelayed(ctx, q.Name, q.Headers), q.Name)
+	rules := u.rules()
+	return rules != nil && rules.Proves(mirror.WithRelayed(ctx, q.Name, q.Headers), q.Name)
 }
 
 // needsClient reports whether a name hides a part of its request, so that the node cannot
@@ -614,8 +611,8 @@ func (u *upstream) needsClient(name string) bool {
 
 // naming returns the options by which a mirror names requests. It is nil on a leaf.
 func (u *upstream) naming() *mirror.Options {
-	if source, ok := u.Source.(interface{ Naming() *mirror.Options }); ok {
-		return source.Naming()
+	if u.Origin != nil {
+		return u.Origin.Naming()
 	}
 	return nil
 }
@@ -688,17 +685,38 @@ type Rules interface {
 	WishesOf(rec *registry.Record) registry.Freshness
 	// Disowns reports whether a former login of the node has fetched a response. Each hit calls it.
 	Disowns(rec *registry.Record) bool
+	// Adopted is [mirror.Options.Adopted].
+	Adopted(rec *registry.Record) *registry.Record
+	// Proves is [mirror.Options.Proves].
+	Proves(ctx context.Context, name string) bool
+	// MayBeList is [mirror.Options.MayBeList].
+	MayBeList(name string) bool
 }
 
-// A keeper is a source that knows which of its responses a change of the configuration does not concern.
-type keeper interface {
+// An Origin is the source of a mirror on a member.
+type Origin interface {
+	Rules
+	// Naming returns the options by which the mirror names requests.
+	Naming() *mirror.Options
+	// Keeps reports whether the source would have stored a response as it is, so that no change of
+	// the configuration concerns it.
 	Keeps(rec *registry.Record) bool
+	// WindowSources says to people what has set the TTL of a response, and what its time in an
+	// outage; "" stands for the registry's settings.
+	WindowSources(rec *registry.Record) (fresh, served string)
+	// Grant answers a claim from the ledger of this node.
+	Grant(c mirror.Claim) mirror.Grant
+	// MaxBody returns the length of the longest body that may be stored, or 0 for any.
+	MaxBody() int64
+	// Resume returns the body of a record from an offset on. before has the bytes up to there, or is nil.
+	// The first Read is the last call that needs it.
+	Resume(ctx context.Context, rec *registry.Record, offset int64, before io.Reader) (io.ReadCloser, error)
 }
 
 // rules returns those of a mirror's source, or what a leaf has learned of them, or nil.
 func (u *upstream) rules() Rules {
-	if u.ownRules != nil {
-		return u.ownRules
+	if u.Origin != nil {
+		return u.Origin
 	}
 	return u.Rules
 }
@@ -723,12 +741,8 @@ func (u *upstream) ruled(rec *registry.Record) *registry.Record {
 	if rules == nil || rec == nil {
 		return rec
 	}
-	if heir, ok := rules.(interface {
-		Adopted(rec *registry.Record) *registry.Record
-	}); ok {
-		rec = heir.Adopted(rec)
-	}
-	if u.keeper != nil && u.keeper.Keeps(rec) {
+	rec = rules.Adopted(rec)
+	if u.Origin != nil && u.Origin.Keeps(rec) {
 		return rec
 	}
 	if wishes := rules.WishesOf(rec); wishes != rec.Wishes {

@@ -193,15 +193,6 @@ func (l *httpLookup) serveArriving(now time.Duration, f *found) bool {
 // A node that gets a record from a member or its parent reads the body from there into a download
 // of its own, under the same id. So the origin sends a body once, and it crosses a link once.
 
-// A bodySource is the source of a mirror on a member.
-type bodySource interface {
-	// MaxBody returns the length of the longest body that may be stored, or 0 for any.
-	MaxBody() int64
-	// Resume returns the body of a record from an offset on. before has the bytes up to there, or is nil.
-	// The first Read is the last call that needs it.
-	Resume(ctx context.Context, rec *registry.Record, offset int64, before io.Reader) (io.ReadCloser, error)
-}
-
 // Bodies returns the store of the bodies to which records refer.
 func (c *Cache) Bodies() *bodies.Store { return c.mirrors.bodies }
 
@@ -266,8 +257,8 @@ func (ms *mirrors) downloadFromPeer(ctx context.Context, u *upstream, rec *regis
 		return nil, err
 	}
 	in := bodies.Incoming{Key: key, ID: body.ID, Body: t, Length: body.Length, Timeout: u.Timeout, Fresh: rec.Wishes.TTL > 0}
-	if origin, ok := u.Source.(bodySource); ok {
-		in.Most = origin.MaxBody()
+	if u.Origin != nil {
+		in.Most = u.Origin.MaxBody()
 	}
 	return ms.bodies.Begin(in)
 }
@@ -427,7 +418,7 @@ func (t *transfer) resume(before io.Reader) (io.ReadCloser, error) {
 	}
 	ctx, cancel := context.WithTimeout(t.ctx, t.up.Timeout)
 	defer cancel()
-	if origin, ok := t.up.Source.(bodySource); ok {
+	if origin := t.up.Origin; origin != nil {
 		return origin.Resume(ctx, t.rec, t.at, before)
 	}
 	via, ok := t.up.mirror.route.(parentRoute)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/cache/cachetest"
 	"github.com/edgecache/edgecache/internal/model/ask"
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/mirror/bodies"
@@ -22,6 +23,7 @@ import (
 
 // A dripping origin answers at once, and its bodies are what the test writes.
 type dripping struct {
+	cachetest.Origin
 	most int64
 
 	mu      sync.Mutex
@@ -59,7 +61,7 @@ func (o *dripping) sent() []*io.PipeWriter {
 }
 
 func (o *dripping) mirror() cache.Registry {
-	return cache.Registry{Name: "m", Type: "http", Kind: registry.KindResponse, Source: o, Timeout: 30 * time.Second}
+	return cache.Registry{Name: "m", Type: "http", Kind: registry.KindResponse, Source: o, Origin: o, Timeout: 30 * time.Second}
 }
 
 // A bodyOwner is a cluster whose other member owns all names.

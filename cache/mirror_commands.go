@@ -95,10 +95,8 @@ func (u *upstream) grantToPeer(a registry.Ask) (answer registry.OriginFailure, o
 }
 
 func (u *upstream) grant(c mirror.Claim) mirror.Grant {
-	if ledger, ok := u.Source.(interface {
-		Grant(c mirror.Claim) mirror.Grant
-	}); ok {
-		return ledger.Grant(c)
+	if u.Origin != nil {
+		return u.Origin.Grant(c)
 	}
 	return 0
 }
@@ -179,8 +177,7 @@ func (fs *fills) lostItsReader(f *flight) bool {
 	if f.client == nil || f.client.Purpose != mirror.ToAnswer {
 		return false
 	}
-	rules, ok := f.up.rules().(interface{ MayBeList(name string) bool })
-	if !ok || !rules.MayBeList(f.key.Name) {
+	if rules := f.up.rules(); rules == nil || !rules.MayBeList(f.key.Name) {
 		return false
 	}
 	fs.order.Lock()

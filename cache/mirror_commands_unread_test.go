@@ -6,17 +6,13 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/cache/cachetest"
 	"github.com/edgecache/edgecache/internal/model/ask"
 	"github.com/edgecache/edgecache/mirror"
-	"github.com/edgecache/edgecache/registry"
 )
 
 // listRules say that page is a list, and leave all wishes as they are.
-type listRules struct{}
-
-func (listRules) Disowns(*registry.Record) bool { return false }
-
-func (listRules) WishesOf(rec *registry.Record) registry.Freshness { return rec.Wishes }
+type listRules struct{ cachetest.Origin }
 
 func (listRules) MayBeList(name string) bool { return name == page }
 

@@ -188,7 +188,7 @@ func (t *taking) awaitOwnDownload(ctx context.Context, arriving *entry) bool {
 // mayKeep reports whether this member's own settings allow a body of the offered length.
 func (t *taking) mayKeep() bool {
 	most := max(bodies.Short, t.bodies.Largest(true))
-	if origin, ok := t.up.Source.(bodySource); ok && origin.MaxBody() > 0 {
+	if origin := t.up.Origin; origin != nil && origin.MaxBody() > 0 {
 		most = min(most, origin.MaxBody())
 	}
 	return t.offer.Length <= most

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/cache/cachetest"
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -55,6 +56,7 @@ func (p *pausingCluster) CopiesOf(ctx context.Context, _ uint64, a registry.Ask)
 // A refusingOrigin has JSON, and answers 404 to the names with some text.
 type refusingOrigin struct {
 	*httpOrigin
+	cachetest.Origin
 	options mirror.Options
 	refused string
 }
@@ -77,7 +79,7 @@ func (o *refusingOrigin) Lookup(ctx context.Context, name string, _ *registry.Re
 
 func (o *refusingOrigin) mirror() cache.Registry {
 	r := mirrorOf(o.httpOrigin)
-	r.Source, r.Identity = o, strings.Join(o.options.Vary, " ")
+	r.Source, r.Origin, r.Identity = o, o, strings.Join(o.options.Vary, " ")
 	return r
 }
 

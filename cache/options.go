@@ -248,7 +248,9 @@ type Registry struct {
 	// the registry's watches and fetches go on, and its entries stay as they are.
 	KeepSource bool
 
-	// Rules are those of a mirror whose Source does not implement [Rules], as on a leaf.
+	// Origin is Source again, if that is a mirror's on a member. Otherwise it is nil.
+	Origin Origin
+	// Rules are those of a mirror without an Origin, as on a leaf.
 	Rules Rules
 
 	heir *heir // nil: the registry is not inherited from a parent

@@ -80,6 +80,7 @@ func (u *upstream) unchangedIn(next *upstream) bool {
 	}
 	was, is := u.Registry, next.Registry
 	was.Source, is.Source, was.KeepSource = nil, nil, is.KeepSource
+	was.Origin, is.Origin = nil, nil
 	return u.policy == next.policy && u.can == next.can && reflect.DeepEqual(was, is)
 }
 
@@ -192,7 +193,7 @@ func (c *Cache) install(old, us *upstreams, use func()) (changed []*upstream) {
 		} else {
 			u.identitySince = c.gens.Next()
 			c.lists.keepFormerList(u, was)
-			if u.keeper == nil { // otherwise each entry is judged by itself, see upstream.reshaped
+			if u.Origin == nil { // otherwise each entry is judged by itself, see upstream.reshaped
 				changed = append(changed, u)
 			}
 		}

@@ -6,23 +6,25 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/cache/cachetest"
 	"github.com/edgecache/edgecache/internal/model/ask"
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // boundRule is a rule that sets stale_if_error for all paths.
-type boundRule time.Duration
-
-func (boundRule) Disowns(*registry.Record) bool { return false }
+type boundRule struct {
+	cachetest.Origin
+	bound time.Duration
+}
 
 func (b boundRule) WishesOf(*registry.Record) registry.Freshness {
-	return registry.Freshness{StaleIfError: time.Duration(b)}
+	return registry.Freshness{StaleIfError: b.bound}
 }
 
 // withLowBound returns a mirror after a reload that lets it serve copies for only a second.
 func withLowBound(r cache.Registry) cache.Registry {
-	r.Shape, r.Rules = "low bound", boundRule(time.Second)
+	r.Shape, r.Rules = "low bound", boundRule{bound: time.Second}
 	return r
 }
 

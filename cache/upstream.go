@@ -68,9 +68,6 @@ type upstream struct {
 	// newestWhole is the same for the invalidations that cover all of its names.
 	newestWhole atomicPosition
 
-	ownRules Rules  // those of a mirror's source; nil: it has none
-	keeper   keeper // nil: a change of the shape concerns all entries
-
 	// identitySince is the position at which the registry got its present
 	// identity. Revisions of older records cannot be compared with those of the
 	// registry.
@@ -500,5 +497,5 @@ func (u *upstream) private() bool { return u.Private || u.can.Local && !u.can.Re
 // reshaped reports whether an entry was fetched before the registry got its
 // present shape, and the change concerns it. The entry may be served as stale, but nothing can confirm it.
 func (u *upstream) reshaped(e *entry) bool {
-	return e.asOf < u.identitySince && (u.keeper == nil || e.rec == nil || !u.keeper.Keeps(e.rec))
+	return e.asOf < u.identitySince && (u.Origin == nil || e.rec == nil || !u.Origin.Keeps(e.rec))
 }

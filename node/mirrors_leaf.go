@@ -38,6 +38,14 @@ func (why nowhere) Pass(context.Context, mirror.Passed) (*outbound.Reply, error)
 	return nil, mirror.NotSentError(why)
 }
 
+func (nowhere) Steers(context.Context, *mirror.Options, mirror.Sender) (bool, error) {
+	return false, nil
+}
+
+func (nowhere) Refusal() error { return nil }
+
+func (nowhere) Unmatched() []registry.Unmatched { return nil }
+
 // An inheritedMirror is what a leaf learns of a mirror's options.
 type inheritedMirror struct {
 	Name, Provenance  string

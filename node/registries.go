@@ -171,6 +171,9 @@ func (n *Node) registries(cfg *config.Config, opened sources) (regs []cache.Regi
 		if s, ok := opened[r.Name]; ok {
 			reg.Source, reg.Identity, reg.Scope = s.Adapter, s.identity, s.scope
 			reg.KeepSource = s.Adapter == n.sources[r.Name].Adapter
+			if origin, ok := s.Adapter.(*upstream.Source); ok {
+				reg.Origin = origin
+			}
 		}
 		regs = append(regs, reg)
 	}

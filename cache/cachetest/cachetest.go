@@ -9,6 +9,7 @@ import (
 	"iter"
 
 	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/mirror/bodies"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -59,4 +60,23 @@ func (Alone) FetchList(context.Context, uint64, duty.ListRequest) (duty.List, re
 
 func (Alone) SendParcels(context.Context, uint64, func() []byte) ([]byte, error) {
 	return nil, errNoPeer
+}
+
+// Origin is a cache.Origin without settings: it leaves each response as it is, and keeps none across
+// a change of the configuration.
+type Origin struct{}
+
+func (Origin) WishesOf(rec *registry.Record) registry.Freshness      { return rec.Wishes }
+func (Origin) Adopted(rec *registry.Record) *registry.Record         { return rec }
+func (Origin) Disowns(*registry.Record) bool                         { return false }
+func (Origin) Proves(context.Context, string) bool                   { return false }
+func (Origin) MayBeList(string) bool                                 { return false }
+func (Origin) Naming() *mirror.Options                               { return nil }
+func (Origin) Keeps(*registry.Record) bool                           { return false }
+func (Origin) WindowSources(*registry.Record) (fresh, served string) { return "", "" }
+func (Origin) Grant(mirror.Claim) mirror.Grant                       { return 0 }
+func (Origin) MaxBody() int64                                        { return 0 }
+
+func (Origin) Resume(context.Context, *registry.Record, int64, io.Reader) (io.ReadCloser, error) {
+	return nil, bodies.ErrMissing
 }

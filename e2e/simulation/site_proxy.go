@@ -44,6 +44,7 @@ func (w *world) newProxy() *proxy {
 	x := &proxy{options: *r.Mirror(), http: cfg.HTTP, registry: r.CacheOptions(), listener: make(pipeListener)}
 	x.upstream, err = upstream.NewWithTransport(x.options, w.front.origin)
 	w.must(err)
+	x.registry.Origin = x.upstream
 	x.registry.Source, x.registry.KeepSource, x.registry.Identity = x.upstream, true, x.upstream.Identity()
 	return x
 }

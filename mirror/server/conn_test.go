@@ -39,7 +39,7 @@ func (p pipes) Close() error {
 }
 
 // flood is an origin that reads each upload, and answers without an end.
-type flood struct{}
+type flood struct{ server.Upstream }
 
 func (flood) Pass(_ context.Context, r mirror.Passed) (*outbound.Reply, error) {
 	if _, err := io.Copy(io.Discard, r.Body); err != nil {

@@ -18,10 +18,7 @@ func (s *Server) Refusal() error {
 	if s.ofMembers.Holds(membersRefusalLasts) {
 		return mirror.ErrMembersRefused
 	}
-	if origin, ok := s.setup.Load().upstream.(interface{ Refusal() error }); ok {
-		return origin.Refusal()
-	}
-	return nil
+	return s.setup.Load().upstream.Refusal()
 }
 
 // noteRefusal notes what a response from a leaf's parent says of the members' credential.

@@ -108,13 +108,13 @@ func start(t testing.TB, origin http.HandlerFunc, changes ...func(*config)) *nod
 	}
 	source := must(upstream.New(c.mirror))
 	options := cache.Defaults()
-	options.Registries = []cache.Registry{{Name: "api", Type: "http", Kind: registry.KindResponse, Source: source, Timeout: testkit.Patience}}
+	options.Registries = []cache.Registry{{Name: "api", Type: "http", Kind: registry.KindResponse, Source: source, Origin: source, Timeout: testkit.Patience}}
 	var others []server.Setup
 	for _, o := range c.others {
 		o.Address, o.Listen = n.origin.URL+o.Address, c.mirror.Listen
 		source, r := must(upstream.New(o)), options.Registries[0]
 		t.Cleanup(func() { source.Close() })
-		r.Name, r.Source = o.Name, source
+		r.Name, r.Source, r.Origin = o.Name, source, source
 		options.Registries, others = append(options.Registries, r), append(others, server.Setup{Options: &o, Upstream: source, Backend: slices.Contains(c.backends, o.Name)})
 	}
 	options.Registries = append(options.Registries, c.registries...)

@@ -33,6 +33,12 @@ type Upstream interface {
 	// Pass sends a request with r.Fields to the origin once. The reply has no hop-by-hop headers,
 	// and its body ends with ctx.
 	Pass(ctx context.Context, r mirror.Passed) (*outbound.Reply, error)
+	// Steers reports whether filters send a client's read to other servers than the fetch of its copy.
+	Steers(ctx context.Context, naming *mirror.Options, client mirror.Sender) (bool, error)
+	// Refusal returns an error while the origin refuses the credential of this node.
+	Refusal() error
+	// Unmatched returns the options that no request to the origin has matched.
+	Unmatched() []registry.Unmatched
 }
 
 // A Setup is what a reload may change.
@@ -234,11 +240,7 @@ func (s *Server) Respelled(of registry.Selector) (registry.Selector, bool) {
 // Unmatched returns the options that no request has matched.
 func (s *Server) Unmatched() []registry.Unmatched {
 	now := s.setup.Load()
-	list := now.patterns.Unmatched()
-	if origin, ok := now.upstream.(interface{ Unmatched() []registry.Unmatched }); ok {
-		list = append(list, origin.Unmatched()...)
-	}
-	return list
+	return append(now.patterns.Unmatched(), now.upstream.Unmatched()...)
 }
 
 // start runs a fetch in the background, unless the server is closed.
