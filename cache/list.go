@@ -355,6 +355,7 @@ type revisedLister interface{ ListedRevision() uint32 }
 
 // listedTags are the tags in a registry's list of names.
 type listedTags struct {
+	source tagLister  // nil: the source lists none
 	noting sync.Mutex // lets one list at a time replace newest
 	newest atomic.Pointer[tagSnapshot]
 }
@@ -386,10 +387,7 @@ func tagsDigest(of map[string][]string) (sum uint64) {
 
 // listsTags reports whether the registry's list gives the tags of its services. Without
 // a watch, nothing would tell waiting clients of new tags.
-func (u *upstream) listsTags() bool {
-	_, ok := u.Source.(tagLister)
-	return ok && u.Watch
-}
+func (u *upstream) listsTags() bool { return u.tags.source != nil && u.Watch }
 
 // noteTags takes the tags of a list that the source has just given, and tells the
 // clients that follow the list if they or its revision have changed.
@@ -397,7 +395,7 @@ func (ls *lists) noteTags(u *upstream, confirmed time.Duration) {
 	if !u.listsTags() {
 		return
 	}
-	source := u.Source.(tagLister)
+	source := u.tags.source
 	u.tags.noting.Lock()
 	defer u.tags.noting.Unlock()
 	old := u.tags.newest.Load()

@@ -40,6 +40,7 @@ type upstream struct {
 	ownersWatch ownersWatch
 	tags        listedTags
 	warm        *warmSet
+	writer      registry.Writer // Source again; nil: it takes no writes
 	writes      writeGroups
 	downloads   downloads
 
@@ -94,6 +95,8 @@ func (c *Cache) newUpstream(r Registry, p Policy) *upstream {
 	u.flaws.registry, u.flaws.logger, u.flaws.now = r.Name, c.opts.Logger, c.now
 	if r.Source != nil {
 		u.can, u.polled = r.Source.Can(), shared.OnlyPolls(r.Source)
+		u.writer, _ = r.Source.(registry.Writer)
+		u.tags.source, _ = r.Source.(tagLister)
 	}
 	u.freshness, u.jitterSeed = u.freshnessPolicy(), mixText(mixText(0, c.opts.Node), r.Name)
 	u.digests = digestsOf(&u.Registry)

@@ -93,7 +93,7 @@ func (c *Cache) writeTo(ctx context.Context, u *upstream, q *registry.WriteQuery
 	}
 	ctx, cancel := context.WithTimeout(ctx, u.waitLimit(c.now()))
 	defer cancel()
-	rec, err := u.Source.(registry.Writer).Write(ctx, u.upstreamName(q.Name), &w)
+	rec, err := u.writer.Write(ctx, u.upstreamName(q.Name), &w)
 	c.noteWrite(ctx, u, q.Name, err)
 	return hash(rec), err
 }
@@ -135,14 +135,10 @@ func (u *upstream) holds(q *registry.WriteQuery) bool {
 	if u.merges() {
 		return slices.ContainsFunc(u.parts, func(part *upstream) bool { return part.holds(&registry.WriteQuery{Key: q.Key}) })
 	}
-	w, ok := u.Source.(registry.Writer)
-	return !ok || w.Holds(u.upstreamName(q.Name))
+	return u.writer == nil || u.writer.Holds(u.upstreamName(q.Name))
 }
 
-func (u *upstream) writable() bool {
-	w, ok := u.Source.(registry.Writer)
-	return ok && w.Writable()
-}
+func (u *upstream) writable() bool { return u.writer != nil && u.writer.Writable() }
 
 // WriteStats count the writes by their result.
 type WriteStats struct {
@@ -303,8 +299,7 @@ func (us *upstreams) keysOf(u *upstream, name string) []registry.Selector {
 	keys := []registry.Selector{{Key: registry.Key{Registry: u.Name, Name: name}}}
 	asked := u.upstreamName(name)
 	for _, o := range us.all {
-		w, ok := o.Source.(registry.Writer)
-		if !ok || o.Name == u.Name || !w.Holds(asked) || !w.Shares(u.Source.(registry.Writer)) {
+		if o.writer == nil || o.Name == u.Name || !o.writer.Holds(asked) || !o.writer.Shares(u.writer) {
 			continue
 		}
 		if local, ok := o.localName(asked); ok {
