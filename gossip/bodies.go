@@ -13,11 +13,6 @@ import (
 // kindBodies is the kind of the frames of package transfer. They bypass the driver.
 const kindBodies = 0x78
 
-// holdingBodies is a [Local] whose records may refer to bodies. Closing a body ends a Read.
-type holdingBodies interface {
-	OpenBody(key registry.Key, id string, offset int64) (io.ReadCloser, error)
-}
-
 // OpenBody reads the body to which a copy refers, from the member that has sent the copy. It returns
 // when that member has said that it has the body, and ctx bounds only this wait. Read returns io.EOF
 // only at the end of a whole body. Close may be called during a Read.
@@ -49,11 +44,10 @@ func (d *driver) bodiesOf(name string) (list []*transfer.Mux) {
 // newBodies returns this node's end of the transfers on a stream.
 func (n *Node) newBodies(s *transport.Stream) *transfer.Mux {
 	open := func(r transfer.Request) (io.ReadCloser, error) {
-		local, holds := n.local.(holdingBodies)
-		if !holds || !n.isReady(s) {
+		if !n.isReady(s) {
 			return nil, transfer.ErrNoBody
 		}
-		return local.OpenBody(r.Key, r.ID, r.Offset)
+		return n.local.OpenBody(r.Key, r.ID, r.Offset)
 	}
 	return transfer.New(transfer.Options{Conn: gapless{s}, Kind: kindBodies, Go: n.wg.Go, Open: open})
 }

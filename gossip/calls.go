@@ -150,10 +150,7 @@ func (n *Node) serverOf(kind byte) (serve server, most int) {
 	if kind < kindOffers {
 		return n.calls.serve, mostServed
 	}
-	if local, ok := n.local.(hosting); ok {
-		serve = local.TakeOffers
-	}
-	return serve, mostServed / 2
+	return n.local.TakeOffers, mostServed / 2
 }
 
 // count changes the number of calls that are being served, unless it would be too high.

@@ -143,11 +143,6 @@ func (all *questions) streamEnded(conn protocol.Conn) {
 	}
 }
 
-// recalling is a [Local] whose disk has entries that Copy does not see. It sees a recalled one until ctx ends.
-type recalling interface {
-	Recall(ctx context.Context, a registry.Ask)
-}
-
 // answerPeer answers a peer's question: at once if this node has a suitable
 // copy in memory, and otherwise when the registry has answered, or the disk if any
 // copy will do.
@@ -155,12 +150,11 @@ func (d *driver) answerPeer(l *link, number uint64, a registry.Ask) {
 	if len(l.exchange) >= mostWaiting {
 		return // the peer reads nothing, and gives up after acceptWithin
 	}
-	_, recalls := d.local.(recalling)
-	if diskMayHaveNewer := a.Negotiates() && recalls && d.questions.fills < mostFills; !diskMayHaveNewer {
+	if diskMayHaveNewer := a.Negotiates() && d.questions.fills < mostFills; !diskMayHaveNewer {
 		cp, ok := d.local.Copy(a)
-		onlyFetches := a.ImplicitPurge && cp.Record == nil && recalls // the disk may have a copy, too
+		onlyFetches := a.ImplicitPurge && cp.Record == nil // the disk may have a copy, too
 		if ok && cp.Suits(a) && !onlyFetches {
-			d.sendSoon(l, outgoing{kind: kindCopy, number: number, ask: a, skipsDisk: recalls}) // memory may evict it meanwhile
+			d.sendSoon(l, outgoing{kind: kindCopy, number: number, ask: a, skipsDisk: true}) // memory may evict it meanwhile
 			return
 		}
 	}
@@ -169,11 +163,10 @@ func (d *driver) answerPeer(l *link, number uint64, a registry.Ask) {
 
 // answerLater answers a peer's question after a fetch, or a read from disk.
 func (d *driver) answerLater(l *link, number uint64, a registry.Ask) {
-	disk, recalls := d.local.(recalling)
 	if a.ImplicitPurge && d.questions.fills >= mostFills {
 		return // the peer asks again, unless it hears that there is no copy
 	}
-	helps := a.Any && recalls || !a.Any && d.Synced()
+	helps := a.Any || d.Synced()
 	if !helps || d.questions.fills >= mostFills {
 		d.sendSoon(l, outgoing{frame: appendNone(nil, number)})
 		return
@@ -194,7 +187,7 @@ func (d *driver) answerLater(l *link, number uint64, a registry.Ask) {
 		// A mirror's client, whose question has headers, would take an older copy for the origin's answer.
 		if a.Any {
 			if hasTurn || !a.Negotiates() {
-				disk.Recall(ctx, a)
+				n.local.Recall(ctx, a)
 			}
 		} else if filled, failure := n.fill(ctx, a); failure.Status != 0 {
 			cancel()
@@ -214,15 +207,10 @@ func (d *driver) answerLater(l *link, number uint64, a registry.Ask) {
 	})
 }
 
-// failing is a [Local] that says how an origin has failed.
-type failing interface {
-	FillOrFail(ctx context.Context, a registry.Ask) (bool, registry.OriginFailure)
-}
-
 // fill tells a failure only for the question of a mirror's client. Another one gets the old copy.
 func (n *Node) fill(ctx context.Context, a registry.Ask) (bool, registry.OriginFailure) {
-	if local, ok := n.local.(failing); ok && a.Headers != "" {
-		return local.FillOrFail(ctx, a)
+	if a.Headers != "" {
+		return n.local.FillOrFail(ctx, a)
 	}
 	return n.local.Fill(ctx, a), registry.OriginFailure{}
 }

@@ -162,14 +162,5 @@ func (d *driver) judgeCopy(l *link, peer protocol.NodeID) (began registry.Positi
 	upto := func(origin, epoch uint64) uint64 {
 		return d.core.LoggedBy(peer, protocol.EpochID{Origin: protocol.NodeID(origin), Epoch: epoch})
 	}
-	if local, ok := d.local.(remembering); ok {
-		return local.BeganOn(&l.compared, upto)
-	}
-	return d.local.Began(upto)
-}
-
-// remembering is what a Local may have beyond its interface: a Began that does not
-// compare all epochs for each copy of a stream.
-type remembering interface {
-	BeganOn(memo *uint64, upto func(origin, epoch uint64) uint64) (registry.Position, bool)
+	return d.local.BeganOn(&l.compared, upto)
 }

@@ -17,7 +17,7 @@ type offered struct {
 	position  registry.Position
 }
 
-func (o *offered) Began(func(uint64, uint64) uint64) (registry.Position, bool) {
+func (o *offered) BeganOn(*uint64, func(uint64, uint64) uint64) (registry.Position, bool) {
 	return o.position, true
 }
 

@@ -172,13 +172,10 @@ func (d *driver) sendCopy(l *link, o outgoing) bool {
 	return true
 }
 
-// budgeting is a [Local] that bounds the memory of the responses which wait on one stream.
-type budgeting interface{ MostSending() int }
-
 // roomFor returns behind how many bytes of long copies a record may wait.
 func (d *driver) roomFor(rec *registry.Record) int {
-	if local, ok := d.local.(budgeting); ok && rec.Kind == registry.KindResponse {
-		return min(mostLongBytes, local.MostSending())
+	if rec.Kind == registry.KindResponse {
+		return min(mostLongBytes, d.local.MostSending())
 	}
 	return mostLongBytes
 }

@@ -8,28 +8,6 @@ import (
 // foldAt is how many epochs end before they are folded, see [protocol.Fold].
 const foldAt = 256
 
-// A node reads folds only if its Log, its Local and its Follower have these methods
-// beyond their interfaces. Otherwise it takes a fold for an invalidation.
-type (
-	foldingLog interface {
-		DropEpochs(list []registry.EpochState) error
-	}
-	foldingLocal interface {
-		DropEpochs(list []registry.EpochState)
-	}
-	foldingFollower interface {
-		BeginWith(past protocol.Past)
-		Dropped(past protocol.Past)
-	}
-)
-
-func (n *Node) readsFolds() bool {
-	_, log := n.journal.Log.(foldingLog)
-	_, local := n.local.(foldingLocal)
-	_, follower := n.opts.Follower.(foldingFollower)
-	return log && local && (follower || n.opts.Follower == nil)
-}
-
 // folds returns the folds in a journal that has these marks.
 func (j journal) folds(marks []protocol.Mark) (list []protocol.Record, err error) {
 	for _, m := range marks {
@@ -55,13 +33,13 @@ func (d *driver) drop(e protocol.Drop) {
 	}
 	d.local.Before(folds) // a peer without one of them may lack any record that it stands for
 	list := statesOf(e.Epochs)
-	d.local.(foldingLocal).DropEpochs(list)
-	if f, ok := d.opts.Follower.(foldingFollower); ok {
+	d.local.DropEpochs(list)
+	if f := d.opts.Follower; f != nil {
 		f.Dropped(e.Past)
 	}
 	d.log.Info("gossip: the marks of old starts are folded", "folds", len(folds), "folded", len(e.Past.Folded), "marks", len(e.Past.Marks))
 	d.runAsync(func(n *Node) protocol.Event {
-		if err := n.journal.Log.(foldingLog).DropEpochs(list); err != nil {
+		if err := n.journal.DropEpochs(list); err != nil {
 			n.log.Warn("gossip: folded marks stay on disk until the next fold or start", "err", err)
 		}
 		return nil

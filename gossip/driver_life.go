@@ -26,19 +26,14 @@ func (d *driver) begin() error {
 	d.forgetUnlogged()
 	config := protocol.Config{Self: d.identity, Join: len(d.opts.Join) > 0, Expect: d.opts.Expect, Silent: len(d.opts.Join),
 		Alone: protocol.Time(d.opts.ReadyAfter), Raise: protocol.Time(d.opts.RaiseEvery), Marks: marks, Members: members,
-		Cluster: protocol.NodeID(rand.Uint64() | 1)}
-	if d.readsFolds() {
-		config.FoldAt, config.Folds = foldAt, folds
-	}
+		Cluster: protocol.NodeID(rand.Uint64() | 1), FoldAt: foldAt, Folds: folds}
 	core, instead, lost := d.core.Successor(d.now(), config)
 	d.core = core
 	d.synced.Store(0)
 	d.owners.table.Store(nil)
 	d.members.set(members)
-	if f, ok := d.opts.Follower.(foldingFollower); ok {
-		f.BeginWith(core.Past())
-	} else if d.opts.Follower != nil {
-		d.opts.Follower.Begin(marks)
+	if f := d.opts.Follower; f != nil {
+		f.Begin(core.Past())
 	}
 	d.tellFollower()
 	if lost {

@@ -72,18 +72,17 @@ func (d *driver) receiveDutyFrame(conn protocol.Conn, data []byte) {
 		return
 	}
 	peer, ready := d.core.Peer(conn)
-	local, watches := d.local.(watcher)
 	switch f := frame.(type) {
 	case *duty.Announcement:
 		d.announcements.heard[conn] = f
 		d.owners.noteReturn(uint64(peer), f.Returns)
 	case duty.Request:
-		if l := d.links[conn]; l != nil && ready && watches {
-			d.sendSoon(l, outgoing{frame: appendReply(nil, local.WatchFor(f))})
+		if l := d.links[conn]; l != nil && ready {
+			d.sendSoon(l, outgoing{frame: appendReply(nil, d.local.WatchFor(f))})
 		}
 	case duty.Reply:
-		if ready && watches {
-			local.Promised(uint64(peer), f)
+		if ready {
+			d.local.Promised(uint64(peer), f)
 		}
 	}
 }

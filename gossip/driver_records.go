@@ -55,7 +55,7 @@ func (d *driver) applyRecords(e protocol.Log) {
 func (n *Node) readInvalidation(r protocol.Record) *registry.Invalidation {
 	var mode registry.Mode
 	var selectors []registry.Selector
-	if _, fold := r.Fold(); r.Change == nil && (!fold || !n.readsFolds()) {
+	if _, fold := r.Fold(); r.Change == nil && !fold {
 		inv, err := registry.ParseInvalidation(r.Raw)
 		if err == nil {
 			return inv

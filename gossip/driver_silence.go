@@ -121,7 +121,7 @@ func (d *driver) silenceSaver() func() {
 	d.silence.unsaved = false
 	n := d.Node
 	return func() {
-		if err := n.journal.setNote(silenceName, string(text)); err != nil {
+		if err := n.journal.SetIdentity(silenceName, string(text)); err != nil {
 			n.log.Debug("gossip: the silence of members is not on disk", "err", err)
 		}
 	}

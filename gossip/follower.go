@@ -8,11 +8,13 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// A Follower passes what a member knows on to leaves. All methods but Outwait are called
+// A Follower passes what a member knows on to leaves. All methods but AwaitLeaves are called
 // by one goroutine, and must not wait for the network.
 type Follower interface {
 	// Begin says what the journal has when the node begins a life.
-	Begin(marks []protocol.Mark)
+	Begin(past protocol.Past)
+	// Dropped says what the journal has after a fold.
+	Dropped(past protocol.Past)
 	// Applied brings records that the cache has applied. Some may have come before.
 	Applied(records []protocol.Record)
 	// Raised says that the cache has invalidated everything.
@@ -24,14 +26,8 @@ type Follower interface {
 	Terms(inherited time.Duration) (offer, hold time.Duration)
 	// Stand is called when the standing may have changed. read is valid during the call.
 	Stand(read func() protocol.Standing)
-	// Outwait returns a function that waits until all leases have ended that are based on
-	// what a majority had before the call of Outwait.
-	Outwait() func(context.Context) error
-}
-
-// A confirmingFollower need not wait for the leases of leaves that have confirmed a record.
-type confirmingFollower interface {
-	// AwaitLeaves is like Outwait. Its function also says what took long.
+	// AwaitLeaves is called when a majority has a record. Its function waits until each leaf has
+	// confirmed the record or has no lease from before it, and says what took long.
 	AwaitLeaves(id protocol.RecordID) func(context.Context) (waitedFor string, err error)
 }
 
@@ -48,7 +44,7 @@ func (d *driver) tellFollower() {
 func (d *driver) truncate(e protocol.Truncate) {
 	if f := d.opts.Follower; f != nil {
 		if seq, ok := f.KeepsFrom(e.EpochID); ok && seq < e.Below {
-			if state, _ := d.journal.state(e.EpochID); seq <= state.Start {
+			if state, _ := d.journal.StateOf(e.EpochID); seq <= state.Start {
 				return
 			}
 			e.Below = seq
@@ -63,7 +59,7 @@ func (n *Node) awaitFleet(ctx context.Context, inv *registry.Invalidation) (regi
 	if err != nil {
 		return c.WithoutLeaves(), err
 	}
-	leaves := n.awaitLeaves(recordID(inv))
+	leaves := n.opts.Follower.AwaitLeaves(recordID(inv))
 	if c, err = n.Await(ctx, inv, registry.LevelAll); err == nil {
 		c.WaitedFor, err = leaves(ctx)
 	}
@@ -71,14 +67,6 @@ func (n *Node) awaitFleet(ctx context.Context, inv *registry.Invalidation) (regi
 		c = c.WithoutLeaves()
 	}
 	return c, err
-}
-
-func (n *Node) awaitLeaves(id protocol.RecordID) func(context.Context) (waitedFor string, err error) {
-	if f, ok := n.opts.Follower.(confirmingFollower); ok {
-		return f.AwaitLeaves(id)
-	}
-	leases := n.opts.Follower.Outwait()
-	return func(ctx context.Context) (string, error) { return "", leases(ctx) }
 }
 
 // Contacts returns when the node last heard the other members. If ctx ends first, it returns the

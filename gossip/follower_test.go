@@ -21,13 +21,14 @@ type follower struct {
 	standing protocol.Standing
 }
 
-func (*follower) Begin([]protocol.Mark)                             {}
+func (*follower) Begin(protocol.Past)                               {}
+func (*follower) Dropped(protocol.Past)                             {}
 func (*follower) Raised(protocol.Raise)                             {}
 func (*follower) KeepsFrom(protocol.EpochID) (uint64, bool)         { return 0, false }
 func (f *follower) Terms(time.Duration) (offer, hold time.Duration) { return f.lease, f.lease }
 
-func (*follower) Outwait() func(context.Context) error {
-	return func(context.Context) error { return context.DeadlineExceeded }
+func (*follower) AwaitLeaves(protocol.RecordID) func(context.Context) (string, error) {
+	return func(context.Context) (string, error) { return "", context.DeadlineExceeded }
 }
 
 func (f *follower) Applied(records []protocol.Record) {

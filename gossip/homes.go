@@ -6,15 +6,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/gossip/protocol"
-	"github.com/edgecache/edgecache/registry"
 )
-
-// hosting is a [Local] that keeps the responses of which it is a home.
-type hosting interface {
-	TakeOffers(ctx context.Context, member uint64, offers []byte) []byte
-	// TakeParcels is TakeOffers for offers with copies. These count as fetched at began, and their ages hold for a time at or after read.
-	TakeParcels(ctx context.Context, member uint64, offers []byte, began registry.Position, read time.Time) []byte
-}
 
 // SendParcels is [Node.Call] for offers to the cache of a member, which may bring their copies. They wait behind
 // earlier pushes. When their turn has come, pack must leave out each copy that is invalidated by then. It must not wait.
@@ -43,9 +35,8 @@ func (d *driver) sendParcels(l *link, o outgoing) {
 // serverOfParcels judges the copies of a call that has just come, and returns who answers it, or nil. If they cannot
 // be judged, the home borrows them instead. It first waits for the pushes that came earlier, or it would ask for those again.
 func (d *driver) serverOfParcels(conn protocol.Conn, peer protocol.NodeID, body []byte) server {
-	local, hosts := d.local.(hosting)
-	l := d.links[conn]
-	if !hosts || l == nil || len(body) < 8 {
+	local, l := d.local, d.links[conn]
+	if l == nil || len(body) < 8 {
 		return nil
 	}
 	stamp, now := protocol.Time(binary.BigEndian.Uint64(body)), time.Now()

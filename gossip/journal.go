@@ -26,26 +26,10 @@ func (j journal) members() ([]protocol.Member, error) {
 	return protocol.ParseMembers(kept)
 }
 
-// notes is what a Log may have beyond its interface: texts that it keeps by
-// name. Those of this package begin with a slash.
-type notes interface {
-	Identity(name string) (string, error)
-	SetIdentity(name, text string) error
-}
-
 // note returns the text that is kept under a name, or "".
-func (j journal) note(name string) (text string) {
-	if n, ok := j.Log.(notes); ok {
-		text, _ = n.Identity(name)
-	}
+func (j journal) note(name string) string {
+	text, _ := j.Identity(name)
 	return text
-}
-
-func (j journal) setNote(name, text string) error {
-	if n, ok := j.Log.(notes); ok {
-		return n.SetIdentity(name, text)
-	}
-	return nil
 }
 
 // epochs returns the state of each epoch in the journal.
@@ -74,26 +58,6 @@ func (j journal) marks(states []registry.EpochState) (marks []protocol.Mark, err
 	return marks, nil
 }
 
-// indexed is what a Log may have beyond its interface: a way to one epoch that does
-// not lead through all.
-type indexed interface {
-	StateOf(id registry.EpochID) (registry.EpochState, bool)
-}
-
-// state returns the state of one epoch in the journal.
-func (j journal) state(id protocol.EpochID) (state registry.EpochState, ok bool) {
-	if log, ok := j.Log.(indexed); ok {
-		return log.StateOf(id)
-	}
-	_ = j.Epochs(func(e registry.EpochState) bool {
-		if ok = e.EpochID() == id; ok {
-			state = e
-		}
-		return !ok
-	})
-	return state, ok
-}
-
 // read returns the requested records, as far as the journal has them.
 func (j journal) read(e protocol.Serve) (protocol.Pulled, error) {
 	out := protocol.Pulled{EpochID: e.EpochID, Range: e.Range}
@@ -118,7 +82,7 @@ func (j journal) read(e protocol.Serve) (protocol.Pulled, error) {
 	if err != nil {
 		return out, err
 	}
-	state, _ := j.state(e.EpochID) // the state is empty if the epoch is not known
+	state, _ := j.StateOf(e.EpochID) // the state is empty if the epoch is not known
 	out.Start, out.Hard = max(state.Start, 1), state.Hard
 	return out, nil
 }
@@ -130,7 +94,7 @@ func (j journal) truncate(e protocol.Truncate) protocol.Event {
 		return nil
 	}
 	out := protocol.Truncated{EpochID: e.EpochID, Start: e.Below}
-	if state, ok := j.state(e.EpochID); ok {
+	if state, ok := j.StateOf(e.EpochID); ok {
 		out.Start, out.Hard = state.Start, state.Hard
 	}
 	return out

@@ -5,11 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/edgecache/edgecache/gossip"
 	"github.com/edgecache/edgecache/gossip/protocol"
 	"github.com/edgecache/edgecache/registry"
-	"github.com/edgecache/edgecache/registry/registrytest"
-	"github.com/edgecache/edgecache/store"
 )
 
 var marks = flag.Uint64("marks", 600, "how many starts an old cluster has had")
@@ -39,11 +36,9 @@ func (m *member) epochs() (n uint64) {
 
 func TestANewMemberGetsTheRecordsOfManyStarts(t *testing.T) {
 	t.Parallel()
-	fake := registrytest.NewFake("r")
-	a, b := newMember(t, "a", fake, nil), newMember(t, "b", fake, nil)
-	a.journal = func(s *store.Store) gossip.Log { return unfolding{Store: s} }
-	a.start()
-	a.mustSync(true)
+	all := cluster(t, "a", "witness", "absent")
+	all[2].stop() // or the members would fold the marks
+	a, b := all[0], newMember(t, "b", all[0].fake, nil)
 	a.age()
 	b.options.Join = []string{a.node.Address()}
 	began := time.Now()
@@ -53,10 +48,4 @@ func TestANewMemberGetsTheRecordsOfManyStarts(t *testing.T) {
 	if got := b.epochs(); got < *marks {
 		t.Errorf("the new member has %d epochs", got)
 	}
-}
-
-// An unfolding journal cannot drop epochs, because its field hides that method.
-type unfolding struct {
-	*store.Store
-	DropEpochs struct{}
 }

@@ -11,13 +11,6 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// A lister is a [Local] that gives other nodes its lists of names. CopyList must
-// not wait.
-type lister interface {
-	FillList(ctx context.Context, r duty.ListRequest)
-	CopyList(r duty.ListRequest) (list duty.List, ok bool)
-}
-
 // An arrivingList has the pages that have come in answer to a question. Only the
 // driver uses it, until the question's answers are closed.
 type arrivingList struct {
@@ -31,7 +24,7 @@ type arrivingList struct {
 // A leavingList is the answer to a peer's question. The list is read when the
 // turn of its first page has come.
 type leavingList struct {
-	from    lister
+	from    Local
 	request duty.ListRequest
 	arrived protocol.Time
 	rest    duty.List // without names, no page was sent yet
@@ -114,17 +107,16 @@ func (d *driver) answerList(l *link, number uint64, r duty.ListRequest) {
 	if len(l.exchange) >= mostWaiting {
 		return // the peer reads nothing
 	}
-	local, lists := d.local.(lister)
-	if !lists || d.questions.fills >= mostFills || !d.Synced() {
+	if d.questions.fills >= mostFills || !d.Synced() {
 		d.sendSoon(l, outgoing{frame: appendNone(nil, number)})
 		return
 	}
 	d.questions.fills++
-	n, answer := d.Node, &leavingList{from: local, request: r, arrived: d.now()}
+	n, answer := d.Node, &leavingList{from: d.local, request: r, arrived: d.now()}
 	n.wg.Go(func() {
 		ctx, cancel := context.WithTimeout(n.ctx, fillLimit)
 		defer cancel()
-		local.FillList(ctx, r)
+		n.local.FillList(ctx, r)
 		n.onDriver(func(d *driver) {
 			d.questions.fills--
 			d.sendSoon(l, outgoing{number: number, list: answer})

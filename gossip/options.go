@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/edgecache/edgecache/gossip/internal/keyring"
 	"github.com/edgecache/edgecache/gossip/protocol"
 	"github.com/edgecache/edgecache/gossip/transport"
+	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -67,6 +69,11 @@ type Log interface {
 	Members() []byte
 	SetMembers(members []byte) error
 	Renew(identity bool) error
+	StateOf(id registry.EpochID) (registry.EpochState, bool)
+	DropEpochs(list []registry.EpochState) error
+	// Identity and SetIdentity keep texts by name. The names of this package begin with a slash.
+	Identity(name string) (string, error)
+	SetIdentity(name, text string) error
 }
 
 // Local is the part of the cache that this package uses.
@@ -75,10 +82,32 @@ type Local interface {
 	RaiseAll(m registry.Mode) registry.Applied
 	Hint(inv *registry.Invalidation)
 	Before(list []registry.EpochState)
-	Began(upto func(origin, epoch uint64) uint64) (began registry.Position, ok bool)
+	DropEpochs(list []registry.EpochState)
+
+	// BeganOn returns the position at which a peer's copy counts as fetched. Each stream has a memo.
+	BeganOn(memo *uint64, upto func(origin, epoch uint64) uint64) (began registry.Position, ok bool)
 	Copy(a registry.Ask) (cp registry.Copy, ok bool)
+	// Recall reads an entry from disk, which Copy then sees until ctx ends.
+	Recall(ctx context.Context, a registry.Ask)
 	Fill(ctx context.Context, a registry.Ask) bool
+	// FillOrFail is Fill, and also says how an origin has failed.
+	FillOrFail(ctx context.Context, a registry.Ask) (bool, registry.OriginFailure)
 	Offer(cp registry.Copy, source string, began registry.Position)
+	// MostSending bounds the memory of the responses that wait on one stream.
+	MostSending() int
+	// OpenBody returns a body to which a record refers. Closing it ends a Read.
+	OpenBody(key registry.Key, id string, offset int64) (io.ReadCloser, error)
+
+	// TakeOffers answers a member that offers responses of which this node is a home.
+	TakeOffers(ctx context.Context, member uint64, offers []byte) []byte
+	// TakeParcels is TakeOffers for offers with copies. These count as fetched at began, and their ages hold for a time at or after read.
+	TakeParcels(ctx context.Context, member uint64, offers []byte, began registry.Position, read time.Time) []byte
+
+	FillList(ctx context.Context, r duty.ListRequest)
+	// CopyList, WatchFor and Promised must not wait.
+	CopyList(r duty.ListRequest) (list duty.List, ok bool)
+	WatchFor(r duty.Request) duty.Reply
+	Promised(member uint64, r duty.Reply)
 }
 
 // Defaults returns the default configuration.

@@ -97,10 +97,3 @@ func (n *Node) AskToWatch(member uint64, r duty.Request) {
 		}
 	})
 }
-
-// A watcher is a [Local] that watches names for other nodes, and relies on
-// theirs. Its methods must not wait.
-type watcher interface {
-	WatchFor(r duty.Request) duty.Reply
-	Promised(member uint64, r duty.Reply)
-}

@@ -11,12 +11,6 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// holdingBodies is a [ParentCache] whose records may refer to bodies. Closing a body ends a Read.
-type holdingBodies interface {
-	Referring(*registry.Record) *registry.Record
-	OpenBodyFor(key registry.Key, id string, offset int64, reads *registry.Reads) (io.ReadCloser, error)
-}
-
 // OpenBody reads the body to which an answer refers, from the present parent. It returns when the
 // parent has said that it has the body, and ctx bounds only this wait. Read returns io.EOF only at
 // the end of a whole body. Close may be called during a Read.
@@ -46,10 +40,8 @@ func bodiesUp(conn *link.Conn) *transfer.Mux {
 // bodiesDown returns the parent's end.
 func (p *Parent) bodiesDown(conn *link.Conn) *transfer.Mux {
 	o := conn.Transfers(link.Bodies, link.KindBodies, p.running.Go)
-	if cache, holds := p.opts.Cache.(holdingBodies); holds {
-		o.Open = func(r transfer.Request) (io.ReadCloser, error) {
-			return cache.OpenBodyFor(r.Key, r.ID, r.Offset, conn.Rights().Reads)
-		}
+	o.Open = func(r transfer.Request) (io.ReadCloser, error) {
+		return p.opts.Cache.OpenBodyFor(r.Key, r.ID, r.Offset, conn.Rights().Reads)
 	}
 	return transfer.New(o)
 }

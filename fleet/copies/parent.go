@@ -3,6 +3,7 @@ package copies
 import (
 	"context"
 	"hash/maphash"
+	"io"
 	"sync"
 	"time"
 
@@ -19,6 +20,9 @@ type ParentCache interface {
 	Held(key registry.Key, reads *registry.Reads) (a ask.Answer, may, ok bool)
 	InMemory(registry.Key) *registry.Record
 	Tell(func(ask.News))
+	Referring(*registry.Record) *registry.Record
+	// OpenBodyFor returns a body to which a record refers. Closing it ends a Read.
+	OpenBodyFor(key registry.Key, id string, offset int64, reads *registry.Reads) (io.ReadCloser, error)
 }
 
 // ParentOptions configure a [Parent].

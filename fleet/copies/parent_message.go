@@ -113,9 +113,7 @@ func (c *child) read(j *job) (it item, may bool) {
 		it.answer = j.read()
 	}
 	a := &it.answer
-	if cache, holds := c.parent.opts.Cache.(holdingBodies); holds {
-		a.Record = cache.Referring(a.Record)
-	}
+	a.Record = c.parent.opts.Cache.Referring(a.Record)
 	if a.Confirmed, a.Carried = j.anchor.ToLeaf(a.Confirmed, a.Carried); j.based && isBase(a.Record) {
 		it.difference = c.parent.bases.difference(&c.holds, a.Record, false)
 	}

@@ -261,7 +261,7 @@ func openMember(t *testing.T, j *journal, setting time.Duration) *member {
 		marks = append(marks, protocol.Mark{EpochID: e.EpochID(), Start: e.Start, Hard: e.Start - 1, Logged: protocol.Ranges{{From: 1, To: e.Last}}})
 		return true
 	})
-	m.Begin(marks)
+	m.Begin(protocol.Past{Marks: marks})
 	m.stand()
 	m.stop = sync.OnceFunc(func() { m.Close(); m.cache.Close() })
 	t.Cleanup(m.stop)

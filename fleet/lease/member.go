@@ -110,10 +110,7 @@ func (m *Member) saveTerm(lease time.Duration) {
 }
 
 // Begin implements gossip.Follower.
-func (m *Member) Begin(marks []protocol.Mark) { m.BeginWith(protocol.Past{Marks: marks}) }
-
-// BeginWith is Begin for a journal that may have folds.
-func (m *Member) BeginWith(past protocol.Past) {
+func (m *Member) Begin(past protocol.Past) {
 	gone, kept := readJournal(m.journal, past.Marks)
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -78,15 +78,6 @@ func (m *Member) answer(ctx context.Context, q rollQuestion) *rollAnswer {
 	return &rollAnswer{q.Call, m.core.Tally(m.now(), q.Call), contacts}
 }
 
-// Outwait implements gossip.Follower. Without a record, no leaf can confirm anything.
-func (m *Member) Outwait() func(context.Context) error {
-	wait := m.AwaitLeaves(protocol.RecordID{})
-	return func(ctx context.Context) error {
-		_, err := wait(ctx)
-		return err
-	}
-}
-
 // AwaitLeaves is called when a majority has a record. The function that it returns waits until each
 // leaf has confirmed the record or has no lease from before it, and says what took long, if anything did.
 func (m *Member) AwaitLeaves(id protocol.RecordID) func(context.Context) (waitedFor string, err error) {
