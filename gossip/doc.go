@@ -1,76 +1,66 @@
-// Package gossip joins nodes into a cluster. An invalidation that one node
-// takes reaches all nodes, and each node knows until when it has everything
-// that a majority has confirmed. Package protocol decides what has to be done;
-// read its package comment first. This package does it, with streams, timers,
-// the cache and the disk.
+// Package gossip joins nodes into a cluster. An invalidation that one member
+// takes reaches all, and each knows until when it has everything that a majority
+// has confirmed. Members also share what they fetch, so that a registry is asked once.
 //
-// # Parts
+// # The model
 //
-// Each part has the files that begin with its name.
+// Each member has a log on disk, and a gRPC stream to every other member. A
+// record of the log is an invalidation or a change of the members. There is no
+// leader and no common order: a node numbers its own records within an epoch,
+// which is one life of that node, so the others can tell which ones they lack.
 //
-//   - [Node] is what callers use. Its fields are what the other parts share.
-//   - driver runs the protocol's core, and has everything that only its
-//     goroutine uses.
-//   - dialer opens streams to members, and to the addresses in gossip.join.
-//     Only the latter may lead to nodes that are not members yet.
-//   - union joins another cluster when an operator says so.
-//   - peers says which nodes are at the other ends of streams, and members says
-//     who belongs to the cluster.
-//   - mesh spreads invalidations by memberlist gossip. An invalidation that
-//     arrives on it is a hint: it makes answers stale, but confirms nothing.
-//   - keyring rotates the keys of gossip.secret_file on all members. Members that
-//     have certificates and no such file agree on a key for the mesh over their
-//     streams. Package internal/keyring holds the keys of both kinds.
-//   - copies lets nodes ask each other for records, so that only the owner of a
-//     key asks the registry. Copies wait beside a stream until it has room, and
-//     long ones travel in pieces.
-//   - lists does the same for lists of names, which travel in pages.
-//   - bodies streams the large bodies to which copies of a mirror refer, with
-//     package transfer.
-//   - owners exchanges what the members can do for each other, from which
-//     package duty chooses who owns a name.
-//   - calls carries requests and answers between members, for rollouts of plugins
-//     and for offering responses to their homes. An offer with a copy waits as a push does.
-//   - journal gives the protocol access to the log on disk.
+// The cache applies and logs an invalidation, and then calls [Node.Publish]. The
+// record goes out on the streams. Each receiver applies it to its cache, logs it,
+// and then says so. [Node.Await] counts these confirmations. Memberlist carries the
+// invalidation too, but only as a hint, which makes answers stale and confirms nothing.
+//
+// Once a second, each member asks every other what it has logged, and fetches what it
+// lacks. It is synced while it has all that a majority had a few seconds ago, see
+// [Node.Synced]. So one that is cut off soon knows that it may lack invalidations, and
+// an origin need wait for it no longer than that. If nobody can send a missing record
+// any more, the member invalidates everything in its place.
+//
+// Records of the cache, called copies here, are not logged or replicated. Members
+// announce which registries they reach and watch, and package duty chooses from that
+// one owner for each name. The others ask the owner, see [Node.Fetch]. A copy counts
+// as fetched just before the first invalidation that its sender had not logged, so it
+// cannot undo one. Lists of names, large bodies and the offers of responses to
+// their homes travel on the same streams.
+//
+// # The code
+//
+// Package protocol decides about records, members and being synced. It is a step
+// function without clocks, sockets or disks, and its comment has the argument. This
+// package carries out its effects on the streams of package transport, the cache
+// ([Local]), the disk ([Log]) and the leaves ([Follower]). [Node] is what callers use.
+// The files of a part begin with its name:
+//
+//   - driver runs the protocol, and has all that only its goroutine uses.
+//   - dialer opens streams to members, and to the addresses in gossip.join. Only the
+//     latter may lead to nodes that are not members yet.
+//   - peers says who is at the other ends of streams, and members who belongs to the
+//     cluster. union, leave and expel change that when told to.
+//   - mesh is memberlist, and keyring rotates the keys of gossip.secret_file.
+//   - owners, copies, lists, bodies, homes and calls are what members ask of each other.
+//
+// Other goroutines send the driver events with Node.post, and functions with
+// Node.onDriver. It never waits for them, and for the disk only when a life
+// begins. What takes time runs in a goroutine of its own, which reports back.
+// Each shared type has its own lock, held for a few steps in memory. Only
+// peers.mu and members.mu are held together, in that order.
 //
 // # What a cluster costs
 //
-// Each node has a stream to every other, and asks on each once a second what the
-// peer has. This traffic, not the invalidations, is most of the cost of a large
-// cluster. It cannot be thinned out much: to be synced, a node must hear from a
-// majority every few seconds, and a member that is not asked would count as failed
-// and own no names.
-//
-// With up to 65 nodes, the origin sends a record to all others. In a larger cluster
-// it sends the record to eight, and each node passes it on to eight. That misses
-// about one node in three thousand, which notices the hole within a second.
+// The question of each second, not the invalidations, is most of the cost of a large
+// cluster. It cannot be thinned out much: a member that is not asked would count as
+// failed, and own no names. With up to 65 nodes, the origin sends a record to all
+// others. In a larger cluster, each node passes it on to eight, and the few that this
+// misses notice within a second.
 //
 // Each epoch that has issued a record costs a mark: about 25 bytes on each new
-// stream, and 150 bytes of memory for each peer. All marks must fit into one frame,
-// which holds about 1.3 million. So the members fold the
-// marks of foldAt ended epochs, while all are connected,
-// and keep the last 16 folds. A fold invalidates nothing on a node that has all its
-// records. Any other node invalidates everything for it. A disk
+// stream, and 150 bytes of memory for each peer. So the members fold the marks of
+// foldAt ended epochs into one record while all are connected, and keep the last 16
+// folds. A fold invalidates everything on a node that lacks one of its records. A disk
 // from before the oldest fold makes all members do that once, because they cannot
 // tell its marks from records that they have missed.
-//
-// # Goroutines
-//
-// One goroutine runs the driver. Other goroutines send it events with
-// Node.post, and functions to run with Node.onDriver. The driver never waits
-// for another goroutine, and waits for the disk only when the node begins anew.
-// Work that takes time runs in goroutines of its own, which report back to the
-// driver.
-//
-// There are further goroutines: one redials members, one for each address in
-// gossip.join looks for nodes there, one adds the peers of streams to the mesh,
-// and one watches gossip.secret_file. Each stream has its own goroutines, and
-// so has memberlist. [Node.Close] waits for all of them, except for a probe of
-// memberlist that is under way.
-//
-// # Locks
-//
-// Each type that goroutines share has its own lock. Its holder does only a few
-// steps in memory. Two locks are held together in one place: peers.mu is taken
-// before members.mu.
 package gossip
