@@ -98,6 +98,7 @@ func (c *Cache) makeParts() {
 	if journal == nil {
 		journal = newMemoryJournal()
 	}
+	c.endings.core = core
 	c.refresher = newRefresher(core)
 	if o.Store != nil && o.Journal != nil {
 		c.disk = newDisk(core, c.refresher, o.Store)
@@ -283,7 +284,7 @@ func (c *Cache) chooseMode(u *upstream) {
 		m.route, m.grace = parentRoute{c.leaf}, travelPatience
 	case u.can.Exact:
 		m := c.mirrors.newMode(u)
-		m.route = memberRoute{c.fills, c.mirrors.homes}
+		m.route = memberRoute{c.mirrors, c.mirrors.homes}
 	case fromParent:
 		u.mode, u.list.load = newLeafMode(c.leaf), c.leaf.loadList
 		u.slowHint = ": the parent's answer is still on its way, and this leaf will keep it, so ask again"
@@ -300,13 +301,6 @@ func (c *Cache) makeModes() {
 	if c.IsLeaf() {
 		c.lookup, c.fence.onChangeLocked = c.leaf.lookup, c.leaf.expectPushLocked
 	}
-}
-
-// isMirror reports whether a registry has responses. Clients that follow names hear
-// nothing of those, also if they began before a reload added the mirror.
-func (c *core) isMirror(registryName string) bool {
-	u := c.ups.Load().byName[registryName]
-	return u != nil && u.Kind == registry.KindResponse
 }
 
 // memoryJournal numbers invalidations and keeps nothing. A node without a disk

@@ -12,7 +12,7 @@ import (
 )
 
 var (
-	coreFile = regexp.MustCompile(`^(core|lookup|fill|entry|reply|records|fence|memory|refresher)[._]|^upstream\.go`)
+	coreFile = regexp.MustCompile(`^(lookup|fill|entry|records|memory|refresher)[._]|^(core|core_entries|fence|disk_timeline|upstream|upstream_freshness)\.go`)
 	// modeName matches the names by which code can tell a mirror or a leaf, or reach its state.
 	modeName = regexp.MustCompile(`^(Exact|KindResponse|isMirror|mirrors?|mirrorMode|bodies|heir|inherited|IsLeaf|leaf|leafMode|parent)$`)
 )
@@ -58,7 +58,7 @@ func TestTheCoreDoesNotAskForTheMode(t *testing.T) {
 				}
 				delete(unneeded, fn.Name.Name)
 				if mayAskForTheMode[fn.Name.Name] == "" {
-					t.Errorf("%s: %s uses %s; put that rule into the mode, see mode.go", files.Position(id.Pos()), fn.Name, id)
+					t.Errorf("%s: %s uses %s; put that rule into the mode, see sourceMode", files.Position(id.Pos()), fn.Name, id)
 				}
 			}
 		}

@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/generation"
+	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/cache/internal/subscription"
+	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -98,6 +100,45 @@ func (c *core) awaitDone(ctx context.Context, done <-chan struct{}, until time.D
 	default:
 		return false
 	}
+}
+
+// timeOf returns the time of this process at a cache time.
+func (c *core) timeOf(at time.Duration) time.Time { return time.Now().Add(max(at, -longAgo) - c.now()) }
+
+// synced reports whether this node has all invalidations that it should have.
+func (c *core) synced() bool { return c.cluster == nil || c.cluster.Synced() }
+
+// firstSyncWithin is how long after its start a member may need to catch up with peers that answer.
+const firstSyncWithin = 3 * time.Second
+
+func (c *core) awaitFirstSync(ctx context.Context) bool {
+	for !c.synced() {
+		if c.now() >= firstSyncWithin || retry.Sleep(ctx, settlePause) != nil {
+			return false
+		}
+	}
+	return true
+}
+
+// refuses reports whether this node answers nothing, because it is not synced.
+func (c *core) refuses() bool { return c.opts.Unsynced == registry.UnsyncedRefuse && !c.synced() }
+
+// awaitWatchTurn waits until a watch with this back-off may connect. It returns false if ctx ends first.
+func (c *core) awaitWatchTurn(ctx context.Context, u *upstream, b health.Backoff) bool {
+	for ctx.Err() == nil {
+		recovered, now := u.recoveries.next(), c.now()
+		if pause := u.health.Pause(now, b); pause > 0 {
+			c.awaitDone(ctx, recovered, now+pause)
+			continue
+		}
+		if u.health.Pausing(now) { // the watch comes late, so that a lookup can have the turn
+			c.awaitDone(ctx, recovered, now+u.health.TurnIn(now)+jittered(u.policy.Recheck.Min))
+		}
+		if ctx.Err() == nil && u.health.TakeTurn(c.now()) {
+			return true
+		}
+	}
+	return false
 }
 
 // An atomicPosition is written only under the order lock, and read without it.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"math"
 	"net/http"
-	"slices"
 	"time"
 
 	"github.com/edgecache/edgecache/cache/coverage"
@@ -410,47 +409,6 @@ func (f forecast) find(ctx context.Context, in tier, name string) *entry {
 	return f.mem.peek(key)
 }
 
-// peek returns the entry that a lookup would get from the disk, but puts nothing into memory. It
-// returns nil if there is none, or ctx ends first. d may be nil.
-func (d *disk) peek(ctx context.Context, u *upstream, key registry.Key) *entry {
-	if d == nil || ctx.Err() != nil || d.store.Directory() == 0 {
-		return nil
-	}
-	result := make(chan *entry, 1)
-	d.order.Lock()
-	switch w := d.findLocked(key); {
-	case w != nil:
-		result <- w.entry
-	case d.open && d.seeks.Load() < maxReads:
-		d.seeks.Add(1)
-		d.readers.Go(func() {
-			defer d.seeks.Add(-1)
-			result <- d.readOnly(u, key)
-		})
-	default:
-		result <- nil
-	}
-	d.order.Unlock()
-	select {
-	case e := <-result:
-		return e
-	case <-ctx.Done():
-		return nil
-	}
-}
-
-func (d *disk) readOnly(u *upstream, key registry.Key) *entry {
-	s, err := d.store.Get(key)
-	if err != nil {
-		d.warn("entries not read from disk", err)
-	}
-	if s == nil {
-		return nil
-	}
-	e, _ := d.wouldFind(u, key, s)
-	return e
-}
-
 // judgeRead returns what the read of a mirror would find: a response of its own name, or else the stranger's copy.
 func (f forecast) judgeRead(ctx context.Context, in tier, k *coverage.Key) coverage.Copy {
 	own := coverage.Copy{Cause: coverage.Missing}
@@ -556,15 +514,6 @@ func (c *Cache) Reserves() map[string]*Reserve {
 		}
 	}
 	return all
-}
-
-// goesOnAfter reports whether a lookup asks another registry of the same kind when u is down.
-func (us *upstreams) goesOnAfter(u *upstream) bool {
-	at := slices.Index(us.order, u)
-	if at < 0 || u.FailOnDown || u.Kind == registry.KindResponse {
-		return false
-	}
-	return slices.ContainsFunc(us.order[at+1:], func(next *upstream) bool { return next.Kind == u.Kind })
 }
 
 // PolledFor returns the registries that are polled because nobody follows a feed,

@@ -355,19 +355,6 @@ func (d *disk) compareIdentities() {
 	}
 }
 
-// storedShape returns the shape as the disk has it. A mirror's has a suffix that releases before 0.9 do not write. So their
-// responses, which have no audience, count as those of another shape, and are revalidated before their next hit.
-func (u *upstream) storedShape() string {
-	if u.can.Exact {
-		return u.shape + "+audience"
-	}
-	return u.shape
-}
-
-func (u *upstream) hasStoredShape(stored string) bool {
-	return stored == u.storedShape() || !u.can.Exact && u.hasShape(stored)
-}
-
 // writeIdentities writes the shape of each registry to a directory,
 // unless it has them. That is done before any entry is written there, and again
 // after a reload. Each shape is followed by identitySince.
@@ -523,9 +510,6 @@ func (m moment) at(ms int64) time.Duration {
 	return m.cache - age
 }
 
-// timeOf returns the time of this process at a cache time.
-func (c *core) timeOf(at time.Duration) time.Time { return time.Now().Add(max(at, -longAgo) - c.now()) }
-
 // used returns when the entry was last used in Unix ms, or 0 if that is not
 // known.
 func (m moment) used(e *entry) int64 {
@@ -550,6 +534,11 @@ func (m moment) confirmation(e *entry, confirmedAt time.Duration) registry.Confi
 	verified := m.ms(confirmedAt)
 	return registry.Confirmed{Key: e.key, Index: e.rec.Index, Began: uint64(e.asOf), Verified: verified, Empties: empties(e),
 		Mode: e.mode(), Flags: storedFlags(e), Used: m.used(e), Expires: m.due(e, verified)}
+}
+
+// due returns the Expires of an entry that was confirmed at a time in Unix ms.
+func (m moment) due(e *entry, verified int64) int64 {
+	return min(verified+e.windows.Serve.Milliseconds(), max(verified, m.used(e))+dueAfter.Milliseconds())
 }
 
 func empties(e *entry) uint8 { return uint8(min(e.empties, 255)) }
@@ -605,4 +594,12 @@ func (d *disk) erase() {
 	if err := d.store.Erase(d.ctx); err != nil && d.ctx.Err() == nil {
 		d.warn("deleted entries not erased from the files", err)
 	}
+}
+
+// headroom is [Store.Headroom]. d may be nil.
+func (d *disk) headroom() (limit uint64, tight bool) {
+	if d == nil || d.store.Directory() == 0 {
+		return 0, true
+	}
+	return d.store.Headroom()
 }

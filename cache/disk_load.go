@@ -10,10 +10,12 @@ import (
 
 	"github.com/edgecache/edgecache/cache/internal/placement"
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/mirror/eviction"
 	"github.com/edgecache/edgecache/registry"
 )
+
+// At the start, the disk brings back entries and lists. From then on it keeps the lists, and removes what must
+// not stay.
 
 // loadPatience is how long the first load waits until the entries from disk are
 // in memory.
@@ -359,7 +361,7 @@ func (d *disk) eraseUnheldLocked(u *upstream, key registry.Key) bool {
 	if d.mem.peek(key).record() != nil {
 		return false
 	}
-	if d.noteReplacedLocked(key, nil); !d.enqueueLocked(key, nil, 0) {
+	if d.endings.noteReplacedLocked(key, nil); !d.enqueueLocked(key, nil, 0) {
 		return false
 	}
 	d.supersedeLocked(key)
@@ -377,29 +379,6 @@ const dueAfter = eviction.InUseFor
 
 // review has the store judge all entries by the present settings.
 func (d *disk) review() { d.store.JudgeBy(d.retain) }
-
-// confidential reports whether the record of a name may hold secrets, and so is erased as soon
-// as it is too old to be served.
-func (u *upstream) confidential(name string, rec *registry.Record) bool {
-	switch u.Kind {
-	case registry.KindService, registry.KindAgent, registry.KindMCP, registry.KindTools:
-		return false
-	case registry.KindResponse:
-		return u.personal(name) || mirror.IsConfidential(rec)
-	}
-	return true
-}
-
-// pastBound reports whether the age of an entry is above the bound that is set now.
-func (e *entry) pastBound(now time.Duration) bool { return now-e.confirmedAt() > e.windows.Serve }
-
-// leftOver reports whether an entry is only there because the disk has not needed its space.
-func (e *entry) leftOver(now time.Duration) bool { return e.disk && e.pastBound(now) }
-
-// due returns the Expires of an entry that was confirmed at a time in Unix ms.
-func (m moment) due(e *entry, verified int64) int64 {
-	return min(verified+e.windows.Serve.Milliseconds(), max(verified, m.used(e))+dueAfter.Milliseconds())
-}
 
 // retain is the judge of [Store.JudgeBy].
 func (d *disk) retain(s *registry.Stored) (due int64, erase bool) {
@@ -427,7 +406,7 @@ func (d *disk) retain(s *registry.Stored) (due int64, erase bool) {
 		return due, false
 	case d.findLocked(s.Key) != nil: // that may be only a confirmation, which needs the entry
 		return at.wall + writePause.Milliseconds(), false
-	case d.hasHistory(u) && len(d.endings.queue) > 0: // the history may have yet to read the record
+	case d.endings.hasHistory(u) && len(d.endings.queue) > 0: // the history may have yet to read the record
 		return at.wall + writePause.Milliseconds(), false
 	case held != nil:
 		held.savedIn.Store(0)

@@ -2,7 +2,9 @@ package cache
 
 import (
 	"context"
+	"encoding/binary"
 	"hash/maphash"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -12,6 +14,9 @@ import (
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
+
+// A lookup that finds nothing in memory waits for the disk, usually for at most 25 ms. An entry from there is
+// not fresh until a fetch or a watch confirms it, unless it is a mirror's response or was only evicted.
 
 const (
 	// diskPatience is how long a lookup waits for the disk if it can ask the
@@ -51,6 +56,28 @@ type diskRead struct {
 	// These are set before done is closed.
 	entry  *entry // what is known of the key; nil: nothing, and answer tells why
 	answer diskAnswer
+}
+
+// reserve finds a place for the result of r, and returns the function that writes it there, or nil.
+// That function may hang.
+func (r *diskRead) reserve(directory uint32, s *registry.Stored) (write func()) {
+	if r.keep.ring == nil || s == nil || s.Record.Size() > mostKept {
+		return nil
+	}
+	room := keptRoom.Get().(*[2 * mostKept]byte)
+	b := room[:0]
+	for _, word := range [...]uint64{uint64(r.asOf), uint64(directory), uint64(s.Used), uint64(s.Expires), uint64(s.Flags), s.Record.Hash()} {
+		b = binary.LittleEndian.AppendUint64(b, word)
+	}
+	b = registry.AppendEntry(b, &s.Entry)
+	if r.keep.place = r.keep.ring.Reserve(len(b)); r.keep.place == 0 {
+		keptRoom.Put(room)
+		return nil
+	}
+	return func() {
+		r.keep.ring.Write(r.keep.place, b)
+		keptRoom.Put(room)
+	}
 }
 
 // A diskAnswer tells why a question to the disk brought no entry.
@@ -421,16 +448,6 @@ func (d *disk) entryOfStored(u *upstream, s *registry.Stored, m registry.Mode) *
 	return n
 }
 
-// restoreWindows sets the windows of an entry that was not in memory, and so has
-// missed any reload, and any lapse of a feed.
-func (u *upstream) restoreWindows(n *entry) {
-	if u.lapsedFeed.Load() != nil {
-		n.flags.Or(unfollowed)
-	}
-	u.applyRules(n)
-	u.setWindows(n)
-}
-
 // admitLocked puts n, which comes from the disk or its queue, in the place of held.
 func (d *disk) admitLocked(u *upstream, held, n *entry) {
 	d.noteSpellingLocked(held, n)
@@ -630,4 +647,204 @@ func (l *lacking) removeLocked(k registry.Key) {
 // lacksLocked reports whether the disk surely has no entry of a key. A change may be queued.
 func (d *disk) lacksLocked(k registry.Key) bool {
 	return d.store.Lacks(k) || d.lacking.hasLocked(k)
+}
+
+// Operators and the forecast of an outage look at the disk, and bring nothing into memory.
+
+// peek returns the entry that a lookup would get from the disk, but puts nothing into memory. It
+// returns nil if there is none, or ctx ends first. d may be nil.
+func (d *disk) peek(ctx context.Context, u *upstream, key registry.Key) *entry {
+	if d == nil || ctx.Err() != nil || d.store.Directory() == 0 {
+		return nil
+	}
+	result := make(chan *entry, 1)
+	d.order.Lock()
+	switch w := d.findLocked(key); {
+	case w != nil:
+		result <- w.entry
+	case d.open && d.seeks.Load() < maxReads:
+		d.seeks.Add(1)
+		d.readers.Go(func() {
+			defer d.seeks.Add(-1)
+			result <- d.readOnly(u, key)
+		})
+	default:
+		result <- nil
+	}
+	d.order.Unlock()
+	select {
+	case e := <-result:
+		return e
+	case <-ctx.Done():
+		return nil
+	}
+}
+
+func (d *disk) readOnly(u *upstream, key registry.Key) *entry {
+	s, err := d.store.Get(key)
+	if err != nil {
+		d.warn("entries not read from disk", err)
+	}
+	if s == nil {
+		return nil
+	}
+	e, _ := d.wouldFind(u, key, s)
+	return e
+}
+
+const (
+	// maxScanned bounds how many entries of one registry are read for a page.
+	maxScanned = 20_000
+	// inspectPatience bounds how long a page waits for the disk.
+	inspectPatience = 2 * time.Second
+)
+
+// A diskPage gathers the rows of a page whose entries are only on disk.
+type diskPage struct {
+	d    *disk
+	q    registry.EntriesQuery
+	held []registry.Key // the keys in memory when the walk began, in order
+	last string         // the last name that can be on the page; "": no bound
+	rows []registry.EntryRow
+	upTo string // the last name that was looked at in every registry; "": all were
+}
+
+// rows adds the entries that are only on disk to held, the sorted rows of the
+// entries in memory. If the disk has too many entries to look at for one page,
+// rows ends the page early and returns its last name in more.
+func (d *disk) rows(q registry.EntriesQuery, held []registry.EntryRow, keys []registry.Key) (rows []registry.EntryRow, more string) {
+	p := &diskPage{d: d, q: q, held: keys}
+	if q.Limit > 0 && len(held) > q.Limit {
+		p.last = held[q.Limit].Name
+	}
+	read := make(chan struct{})
+	d.order.Lock()
+	started := d.open && d.store.Directory() != 0 && d.spawnLocked(func() {
+		defer close(read)
+		p.read()
+	})
+	d.order.Unlock()
+	if !started {
+		return held, ""
+	}
+	timer := time.NewTimer(inspectPatience)
+	defer timer.Stop()
+	select {
+	case <-read:
+	case <-timer.C:
+		return held, ""
+	}
+	rows = append(held, p.rows...)
+	sortRows(rows)
+	if p.upTo == "" || q.Limit > 0 && len(rows) > q.Limit && rows[q.Limit].Name <= p.upTo {
+		return rows, ""
+	}
+	n := 0
+	for n < len(rows) && rows[n].Name <= p.upTo {
+		n++
+	}
+	if n == 0 {
+		return rows, ""
+	}
+	return rows[:n], p.upTo
+}
+
+func (p *diskPage) read() {
+	for _, u := range p.d.ups.Load().all {
+		if u.merges() || p.q.Registry != "" && p.q.Registry != u.Name {
+			continue
+		}
+		if err := p.readRegistry(u); err != nil {
+			p.d.warn("entries not read from disk", err)
+		}
+		p.narrow()
+	}
+}
+
+// narrow drops the rows that can no longer be on the page, and lowers last
+// accordingly. So less is read of the next registries.
+func (p *diskPage) narrow() {
+	if p.q.Limit <= 0 || len(p.rows) <= 2*p.q.Limit {
+		return
+	}
+	sortRows(p.rows)
+	p.rows = p.rows[:p.q.Limit+1]
+	if end := p.rows[p.q.Limit].Name; p.last == "" || end < p.last {
+		p.last = end
+	}
+}
+
+// readRegistry reads the entries of one registry, from the first name that can
+// be on the page.
+func (p *diskPage) readRegistry(u *upstream) error {
+	from := max(p.q.Prefix, p.q.After.Name)
+	if from != "" {
+		s, err := p.d.store.Get(registry.Key{Registry: u.Name, Name: from})
+		if err != nil {
+			return err
+		}
+		if s != nil {
+			p.add(u, s)
+		}
+	}
+	scanned, found := 0, 0
+	return p.d.store.Scan(u.Name, from, func(s *registry.Stored) bool {
+		if !strings.HasPrefix(s.Name, p.q.Prefix) || p.last != "" && s.Name > p.last {
+			return false
+		}
+		if p.add(u, s) {
+			found++
+		}
+		scanned++
+		if p.q.Limit > 0 && found > p.q.Limit {
+			return false
+		}
+		if scanned == maxScanned && (p.upTo == "" || s.Name < p.upTo) {
+			p.upTo = s.Name
+		}
+		return scanned < maxScanned && p.d.ctx.Err() == nil
+	})
+}
+
+// add adds the row of an entry if it may be served, and reports whether it did.
+// It leaves out the keys that memory held when the walk began, since the caller
+// has their rows. If the entry has come into memory since then, the row
+// describes the one in memory.
+func (p *diskPage) add(u *upstream, s *registry.Stored) bool {
+	d := p.d
+	key := registry.Key{Registry: u.Name, Name: s.Name}
+	if !after(key, p.q.After) || d.ups.Load().outOfRules(key) {
+		return false
+	}
+	e, inMemory := d.wouldFind(u, key, s)
+	if _, listed := slices.BinarySearchFunc(p.held, key, compareKeys); e == nil || inMemory && listed {
+		return false
+	}
+	row, ok := d.row(u, e, d.now())
+	if !ok || p.q.State != "" && p.q.State != row.State {
+		return false
+	}
+	if !inMemory {
+		row.Tier = "disk"
+	}
+	p.rows = append(p.rows, row)
+	return true
+}
+
+// wouldFind returns the entry that a lookup would get of a stored key, or nil. It puts
+// nothing into memory.
+func (d *disk) wouldFind(u *upstream, key registry.Key, s *registry.Stored) (e *entry, inMemory bool) {
+	d.order.Lock()
+	defer d.order.Unlock()
+	if held := d.mem.peek(key); held.known() {
+		return held, true
+	}
+	mode, _ := d.judgeStoredLocked(u, s, d.gens.Position())
+	if mode == registry.ModeHard {
+		return nil, false
+	}
+	e = d.entryOfStored(u, s, mode)
+	receipt, _ := d.receipts.ofCopyLocked(u, e, s)
+	d.redeemLocked(u, e, receipt)
+	return e, false
 }

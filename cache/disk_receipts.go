@@ -112,20 +112,12 @@ func (rs *receipts) digest(rec *registry.Record, asOf registry.Position) entryDi
 	return entryDigest(word[:])
 }
 
-// undoubted reports whether nothing speaks against an entry.
-func (e *entry) undoubted() bool {
-	return e.staleReasons == &noReasons && e.mode() == registry.ModeNone && e.flags.Load()&unfollowed == 0
-}
-
 func (rs *receipts) receiptOf(e *entry) receipt {
 	if e.undoubted() && e.windows.Fresh > 0 {
 		return receipt{digest: rs.digest(e.rec, e.asOf), confirmed: e.confirmed, ttl: e.windows.Fresh}
 	}
 	return receipt{digest: rs.digest(e.rec, e.asOf), confirmed: rs.disk.now()}
 }
-
-// missesNews reports whether the evicted entries of a registry never come back fresh.
-func (u *upstream) missesNews() bool { return u.watched() || u.can.FoldCase }
 
 // needlessLocked reports whether a copy of e on disk would tell all that a receipt does.
 func (rs *receipts) needlessLocked(k receiptKey, e *entry) bool {
@@ -304,19 +296,15 @@ func (rs *receipts) overtakenLocked(s *registry.Stored) bool {
 	return r.digest != entryDigest{} && r.digest != rs.digest(s.Record, s.AsOf())
 }
 
-// voidReceiptsLocked sees to it that nothing which was fetched from a registry so
-// far comes back fresh after an eviction.
-func (c *core) voidReceiptsLocked(u *upstream) { u.receiptsFrom = c.gens.Next() }
-
 // redeemLocked makes n, which comes from disk and is unpublished, as fresh as its
 // receipt says.
-func (c *core) redeemLocked(u *upstream, n *entry, r receipt) {
+func (d *disk) redeemLocked(u *upstream, n *entry, r receipt) {
 	mayMissNews := u.missesNews() || n.asOf < u.receiptsFrom
-	invalidated := max(n.mode(), c.gens.WorstModeSince(n.key, n.rec.Tags, n.asOf)) > registry.ModeNone
+	invalidated := max(n.mode(), d.gens.WorstModeSince(n.key, n.rec.Tags, n.asOf)) > registry.ModeNone
 	if mayMissNews || invalidated || n.staleReasons != &fromDisk {
 		return
 	}
-	if r.ttl == 0 || c.now()-r.confirmed >= r.ttl {
+	if r.ttl == 0 || d.now()-r.confirmed >= r.ttl {
 		return
 	}
 	n.staleReasons, n.confirmed = &noReasons, r.confirmed
@@ -376,28 +364,6 @@ func (d *disk) ringLocked() *scratch.Ring {
 		d.mem.balance()
 	}
 	return d.kept
-}
-
-// reserve finds a place for the result of r, and returns the function that writes it there, or nil.
-// That function may hang.
-func (r *diskRead) reserve(directory uint32, s *registry.Stored) (write func()) {
-	if r.keep.ring == nil || s == nil || s.Record.Size() > mostKept {
-		return nil
-	}
-	room := keptRoom.Get().(*[2 * mostKept]byte)
-	b := room[:0]
-	for _, word := range [...]uint64{uint64(r.asOf), uint64(directory), uint64(s.Used), uint64(s.Expires), uint64(s.Flags), s.Record.Hash()} {
-		b = binary.LittleEndian.AppendUint64(b, word)
-	}
-	b = registry.AppendEntry(b, &s.Entry)
-	if r.keep.place = r.keep.ring.Reserve(len(b)); r.keep.place == 0 {
-		keptRoom.Put(room)
-		return nil
-	}
-	return func() {
-		r.keep.ring.Write(r.keep.place, b)
-		keptRoom.Put(room)
-	}
 }
 
 // keepLocked notes where the result of r will be.

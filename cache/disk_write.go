@@ -3,6 +3,7 @@ package cache
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -116,7 +117,7 @@ func (d *disk) writeSome() (more bool, err error) {
 	if len(b.writes) == 0 {
 		return false, nil
 	}
-	d.awaitEndings(d.ctx, historyPatience)
+	d.endings.await(d.ctx, historyPatience)
 	err = d.writeBatch(b)
 	d.syncFollowed(b)
 	d.finishBatch(b, err)
@@ -458,12 +459,6 @@ func (d *disk) lacks(e *entry, older time.Duration) bool {
 	return e.flags.Load()&erased == 0 && !e.pastBound(d.now())
 }
 
-// diskLag returns how much older something may be on disk than in memory. With a low
-// bound on ages that is less than most, or a restart in an outage would find it expired.
-func (u *upstream) diskLag(most time.Duration) time.Duration {
-	return min(most, max(u.freshness.Bounded(forever)/8, time.Second))
-}
-
 // unmarked are the invalidations of single keys whose marks may not be on disk
 // yet. An entry that is read from disk may lack these marks. If the tables of
 // generations have forgotten such an invalidation too, only the floor can tell
@@ -572,4 +567,52 @@ func (d *disk) markFailed(directory uint32) error {
 		d.marks.removeLocked(next)
 		d.order.Unlock()
 	}
+}
+
+// tellEndings reads and tells the endings that wait, until there are none.
+func (d *disk) tellEndings() {
+	d.order.Lock()
+	defer d.order.Unlock()
+	for len(d.endings.queue) > 0 {
+		x := d.endings.queue[0]
+		var s *registry.Stored
+		if x.onDisk {
+			d.order.Unlock()
+			s, _ = d.store.Get(x.former.Key) // a freeze reports the names that it lacks
+			d.order.Lock()
+		}
+		if u := d.ups.Load().byName[x.former.Registry]; x.onDisk && u != nil && s != nil && s.Record != nil && s.Record.Kind == u.Kind {
+			marks := d.gens.WideGeneration(s.Key, s.Record.Tags)
+			marks.Raise(registry.ModeHard, x.purgedAt)
+			mode := max(s.Mode, marks.ModeSince(s.AsOf()), d.gens.UnmarkedModeSince(s.AsOf()))
+			x.former = d.servable(u, d.entryOfStored(u, s, mode), mode)
+		}
+		d.endings.tellEndLocked(x)
+		close(x.told)
+		d.endings.queue[0], d.endings.queue = nil, d.endings.queue[1:]
+	}
+	d.endings.queue = nil
+}
+
+// unwritten returns the entries that wait for the disk.
+func (d *disk) unwritten() (list []*entry) {
+	d.order.Lock()
+	defer d.order.Unlock()
+	for _, w := range slices.AppendSeq(slices.Clone(d.queue), maps.Values(d.writing)) {
+		if w.entry != nil {
+			list = append(list, w.entry)
+		}
+	}
+	return list
+}
+
+// onlyConfirmsLocked reports whether the disk need not hear that e has confirmed held.
+// Without a TTL each request does that, and the disk has the entry only for an outage, in
+// which it may count as a little older than it is.
+func (d *disk) onlyConfirmsLocked(held, e *entry) bool {
+	if e.windows.Fresh > 0 || e.savedIn.Load() != d.store.Directory() {
+		return false
+	}
+	savedLately := e.confirmed-time.Duration(e.savedAt.Load()) < min(backfillAge, e.windows.Serve/10)
+	return savedLately && max(d.modeOfLocked(held), e.mode()) == registry.ModeNone
 }

@@ -29,48 +29,9 @@
 //
 // # Parts
 //
-// core.go has what all parts share, and Cache.makeParts gives each part the others that
-// it calls. A part has the files that begin with its name.
-//
-//   - lookup.go answers lookups, and fill.go runs the flights.
-//   - records.go, mirror.go and leaf.go have the modes of sources, and mirrors.go what
-//     the mirrors of a node share.
-//   - entry.go has the facts that an entry stores, and entry_store.go decides what a
-//     registry's reply means for the entry that memory holds.
-//   - memory.go holds the entries. memory_extras.go counts what others keep with
-//     records and beside them against the same limit. memory_retained.go keeps an entry
-//     from eviction until a peer has its copy.
-//   - upstream.go has one registry, and the files named after it have its health and
-//     probes, its watches, its list of names, and the fingerprint that says which nodes
-//     may share its records.
-//   - fence.go applies invalidations, and write.go passes writes on.
-//   - disk.go reads entries from the store and writes them there. In a full memory,
-//     disk_kept.go keeps what was read in a scratch file. The long documents of responses are files,
-//     see disk_documents.go and disk_heads.go.
-//   - peers.go exchanges changes and records with other members, and peers_bodies.go large bodies.
-//   - leaf.go asks a parent instead of the registries, and parent.go answers leaves.
-//     leaf_visible.go decides which selectors a leaf hears of, and leaf_registries.go
-//     what it learns of the registries. leaf_survey.go confirms many names at once, and
-//     leaf_distance.go allows for a long round trip.
-//   - refresher.go fetches entries before they go stale, and warm_sweep.go keeps names that
-//     nobody asks for. Package upkeep decides for both. warm_changes.go renews the names that
-//     a source lists as changed.
-//   - load.go runs the first load, and refreshes that somebody asked for.
-//   - reload.go replaces registries while the cache runs.
-//   - explanation.go says why an entry is fresh or stale, and edition.go when a body
-//     that was made of many answers is outdated.
-//   - frozen.go lays the records of a freeze over the answers, and former.go tells a history of the records that end.
-//   - spellings.go relates the names of a registry that ignores case.
-//
-// The packages below internal know nothing of the cache:
-//
-//   - freshness derives from an entry's facts whether it may be served, and why.
-//   - precedence decides which of two answers about a name wins.
-//   - generation remembers which invalidations cover which fetches.
-//   - health knows whether a source answers, and decides who may call it while it does not.
-//   - ratelimit keeps the calls to a registry within its rate.
-//   - subscription wakes the clients that follow names.
-//   - loans keeps the bodies that leaves may yet ask for.
+// A [Cache] is made of parts, such as fills, fence, disk and peers. Each embeds the one core,
+// which has the memory, the current upstreams and the order lock. Cache.makeParts gives each part
+// the others that it calls. The entry points of Cache lie with the part that does their work.
 //
 // # A lookup
 //
@@ -80,14 +41,11 @@
 // upstream.closedTo.
 //
 // A fresh entry in memory is the answer, and this is a hit. If the entry will soon be
-// stale, a fetch begins in the background.
-//
-// For a stale entry, the cache begins a fetch and waits for it, by default for 50 ms. If
-// the fetch takes longer, the old record is the answer, and the fetch goes on.
+// stale, a fetch begins in the background. For a stale entry, the cache begins a fetch and
+// waits for it, by default for 50 ms. If the fetch takes longer, the old record is the answer.
 //
 // Without an entry that may be served, the cache first checks whether a complete list of
-// names proves that the name does not exist. If not, it waits for the disk, usually for
-// at most 25 ms, and then for a fetch.
+// names proves that the name does not exist. If not, it waits for the disk, and then for a flight.
 //
 // A flight asks the node that owns the key, and the owner asks the registry. Then, under
 // the order lock, the cache decides what the reply means: a new record, a confirmation,
@@ -97,18 +55,18 @@
 //
 // # A miss
 //
-// Cache.chooseMode gives each upstream a [sourceMode]. Cache.lookupOne in lookup.go hands it
-// each lookup that is no hit, and it joins a flight. fills.runFlight in fill.go reads the disk,
-// and has the mode fetch and store. Three more files have the rest:
+// Each upstream has a [sourceMode], which is chosen once. Cache.lookupOne hands it each lookup
+// that is no hit. The mode joins a flight, and fills.runFlight has the mode fetch and store:
 //
-//   - For records, records.go has the mode, fill_call.go asks the owner or the source, and
-//     entry_store.go stores the reply. For the lookups of a list, fill_batch.go may have a download.
-//   - For responses, mirror.go takes the place of records.go.
-//   - On a leaf, records.go or mirror.go still answers the lookup. leaf.go asks the parent,
-//     and leaf_store.go stores the reply.
+//	upstream has             mode                     looks up in       asks in       stores in
+//	records                  recordMode               records.go        fill_call.go  entry_store.go
+//	responses                mirrorMode, memberRoute  mirror_lookup.go  fill_call.go  entry_store.go
+//	records from a parent    leafMode                 records.go        leaf.go       leaf.go
+//	responses from a parent  mirrorMode, parentRoute  mirror_lookup.go  leaf.go       leaf.go
 //
 // A new rule for mirrors or leaves belongs in their files. If shared code must act on it, the
 // mode states a fact of the flight or the reply, such as reply.forOneClient.
+// TestTheCoreDoesNotAskForTheMode lists the exceptions.
 //
 // # Positions and generations
 //
@@ -143,78 +101,8 @@
 // invalidation its id and makes it durable, and the cluster sends it to the other nodes.
 // There, [Cache.Receive] applies it through the fence first, and logs it afterwards.
 //
-// After a hard invalidation, the cache fetches a watched or warm name at once, so that a later
-// outage finds a record. If further hard invalidations overtake each fetch, a lookup gets what
-// the registry had after the lookup began, as stale.
-//
-// The registry may not know of the change yet. An unchanged answer is therefore fresh for one
-// second only, and the cache asks again after 1, 2 and 4 s before it believes that answer.
-//
-// # A change in a registry
-//
-// A watch reports the new record of a name. A changed record takes the next position,
-// because a fetch under way may have read the old content. The cache stores the record
-// and wakes the clients that follow the name. If the record is older by the registry's own
-// revision, the cache keeps its entry as stale and tells the other members, because the
-// registry may have been restored.
-//
-// In a cluster, only the owner of a name watches it. The owner logs the change as a soft
-// invalidation, sends that to all members, and then pushes the new record. A deletion
-// ends the record on all nodes, see fence_deletion.go. If each node
-// has a whole copy of the registry, each owns all names. Changes that no other member would use
-// are told only when one asks for a promise, see peers_untold.go.
-//
-// upstream_watch_needs.go sees to it that some node watches each name that clients come back for,
-// and upstream_fallback.go shortens freshness while nobody follows a watch or a feed. Where each name
-// needs its own watch, the first lookup leaves a spare copy without a TTL, see records_spare.go.
-//
-// # A registry that fails
-//
-// Each source has one health.Monitor, which hears of every call, and says which state the source
-// is in. Start with the comment of that package. upstream_health.go carries out the monitor's plans.
-//
-// A name that has failed backs off as Policy.Recheck says, and so does the whole source once its
-// breaker is open. While clients ask, one of them tries the source in each second, and a success
-// ends the back-offs. A write or a hard invalidation of a name also ends its pause. So does verify,
-// if the registry did not answer at all.
-//
-// A registry with few names may never open its breaker. So while calls fail and none
-// succeeds, the node probes another name or the list. If that fails too, the status and the
-// metric edgecache_registry_up say that the registry is down, until a call succeeds. They
-// also say so if an adapter has only an old copy, or reaches none of its agents or servers.
-//
-// A watch may seem connected while its registry hangs, so the node checks watched registries
-// with lookups. A watch that polls gets no checks, because it fails at its next poll. The watch
-// of a WebAssembly adapter gets them on any node, once it has been silent for 2 s longer than its poll.
-// If that adapter has no lookup, a check reads its last poll, see upstream_polled.go.
-//
-// A watch does not count as working while its registry is down. The list of names then proves
-// no absence until its watch gives a new sign of life. While freshness is shortened, the list
-// proves an absence only for Policy.FallbackTTL after each sign of life. A watch of all names
-// that is still reading its first list counts as working, for as long as a sign of life would
-// keep answers fresh.
-//
-// # A write
-//
-// [Cache.Write] chooses the first registry that the caller's lookup would ask, whose
-// source must be a [registry.Writer]. If the registry has or may have changed, the cache
-// invalidates the name with hard, and waits for all nodes. Writes that end while an
-// invalidation is being logged share the next one. The cache never stores a written value,
-// because only the registry knows which of two crossing writes came last.
-//
-// # Age
-//
-// The age of an answer counts from the start of the fetch that last confirmed it. An answer
-// may be old when it comes, and then its [registry.Evidence] says when the registry
-// confirmed it. The timeline of the registry tells which invalidations came after that. The
-// timeline is on disk, and the marks of keys are read at the start, so a restart changes no
-// such verdict. If an answer is too old, the cache asks once more for the registry's latest
-// state, and then backs off.
-//
-// An entry from the disk is not fresh until a fetch or a watch confirms it, unless it is a
-// mirror's response or was only evicted. Receipts in memory tell which copies on disk are
-// doubtful. Code that changes entries in memory must reach the receipts too: see
-// disk_receipts.go.
+// In a cluster, only the owner of a name watches it. A change that the watch sees reaches the
+// other nodes as an invalidation too, and so does a write.
 //
 // # Locks
 //
@@ -263,4 +151,111 @@
 // TestResolutionFollowsTheTable which registry answers. After a change to invalidations, run
 //
 //	go test ./cache -run NoStaleSet -schedules=100000
+//
+// # Files
+//
+// A type whose methods need several files has them in files that begin with its name.
+//
+// Making and changing a cache:
+//
+//	cache.go               New, Open and Close; the parts and the choice of modes
+//	options.go             options, policies, and the interfaces to the disk and to other nodes
+//	reload.go              replaces registries while the cache runs
+//	core.go                what all parts share: the order lock, positions, cache time
+//	core_entries.go        whether an entry may be served or replaced
+//	core_modes.go          the shared questions that differ for mirrors and leaves
+//
+// One registry:
+//
+//	upstream.go            its names, rate and fingerprint; the set of all upstreams
+//	upstream_freshness.go  the TTLs and windows of its entries
+//	upstream_health.go     back-offs, faults, and records that it left out
+//	upstream_list.go       when its list is fresh, and proves an absence
+//	upstream_watch.go      how it is watched or polled
+//	upstream_warm.go       which names it keeps without a client
+//	upstream_mirror.go     what differs for a mirror
+//	upstream_leaf.go       what a leaf inherits of it and may see
+//
+// Lookups:
+//
+//	lookup.go              chooses the registries, and answers a hit
+//	lookup_merge.go        unites the records of several registries
+//	records.go             a miss or a stale entry of a record
+//	fill.go                flights
+//	fill_call.go           asks the owner or the source; retries, batches, old answers
+//	entry.go               the facts that an entry stores
+//	entry_store.go         replies, and what each makes of the entry
+//	memory.go              holds the entries within the limit
+//	list.go                a registry's names and tags
+//	list_load.go           gets them from the source or a peer
+//	list_names.go          answers a request for names
+//
+// Changes:
+//
+//	invalidate.go          Invalidate, and waiting for other nodes to confirm
+//	fence.go               applies and logs invalidations; the timeline
+//	fence_spellings.go     the same name in another case
+//	write.go               passes writes on
+//	watch.go               runs watches and probes
+//	watch_events.go        applies what a watch reports; shortens freshness without one
+//	watch_needs.go         sees to it that some node watches each name
+//	subscriptions.go       clients and leaves that follow changes
+//	freeze.go              lays frozen records over the answers
+//	endings.go             tells the history of records that end
+//
+// Fetches that no client waits for:
+//
+//	load.go                the first load, and refreshes on request
+//	refresher.go           entries in use, before they go stale
+//	warm.go                the state of warm names and spare copies
+//	warm_sweep.go          renews them
+//
+// The disk:
+//
+//	disk.go                the queue of writes; the identities of registries
+//	disk_write.go          writes batches, and catches up after a full queue
+//	disk_read.go           reads entries, and admits them to memory
+//	disk_load.go           the start; lists; how long entries stay
+//	disk_receipts.go       whether an evicted entry comes back fresh; read it before you change entries in memory
+//	disk_timeline.go       keeps the timelines through a restart
+//	disk_bodies.go         the files of responses
+//
+// Other nodes:
+//
+//	peers.go               owners, and changes between members
+//	peers_copies.go        copies of entries between members
+//	parent.go              answers leaves
+//	leaf.go                asks the parent, and stores its answers
+//	leaf_refresh.go        a leaf's pushes, lists and checks of many names
+//	homes.go               the two members that keep each response
+//	homes_offer.go         offers a response to them
+//	homes_take.go          takes an offer
+//
+// Mirrors:
+//
+//	mirror.go                 fetches and stores responses; commands
+//	mirror_lookup.go          a miss or a stale response, and the fallback in an outage
+//	mirror_variants.go        finds the variants of a URL
+//	mirror_bodies.go          bodies that are still arriving, also from other nodes
+//	mirror_implicit_purge.go  responses that the origin has withdrawn
+//	mirror_revoked.go         refused credentials, secrets in selectors, traces of content
+//
+// Operators:
+//
+//	inspect.go             registries, entries and counters
+//	explanation.go         why an entry is fresh or stale
+//	coverage.go            what an outage would leave, for package coverage
+//
+// The packages below internal know nothing of the cache:
+//
+//	freshness     derives from an entry's facts whether it may be served, and why
+//	precedence    decides which of two answers about a name wins
+//	generation    remembers which invalidations cover which fetches
+//	upkeep        decides what is fetched or watched while no client waits
+//	health        knows whether a source answers, and who may call it while it does not
+//	ratelimit     keeps the calls to a registry within its rate
+//	placement     decides which members keep a response
+//	subscription  wakes the clients that follow names
+//	loans         keeps the bodies that leaves may yet ask for
+//	scratch       keeps the results of reads in a file
 package cache

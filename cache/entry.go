@@ -31,7 +31,7 @@ type entry struct {
 	windows   freshness.Windows // only setWindows writes them
 	relay     *freshness.Relay  // nil: no cache in between has called the answer fresh
 	confirmed time.Duration     // when the last fetch that confirmed the entry began
-	since     time.Duration     // since when the key has had a copy, see memory.go
+	since     time.Duration     // since when the key has had a copy, see core.noteSinceLocked
 	by        *provenance       // of that confirmation
 	watch     *watch            // confirms the entry while it is live; nil: none
 
@@ -469,156 +469,45 @@ func (e *entry) arrival() ask.Arrival {
 	return e.by.arrival
 }
 
-// This file gathers the facts of entries and replies. Package freshness decides what
-// follows from them.
+// pastBound reports whether the age of an entry is above the bound that is set now.
+func (e *entry) pastBound(now time.Duration) bool { return now-e.confirmedAt() > e.windows.Serve }
 
-// freshnessPolicy returns the settings of a registry as package freshness takes them.
-func (u *upstream) freshnessPolicy() freshness.Policy {
-	p, o := &u.policy, &u.Overrides
-	return freshness.Policy{
-		TTL:                  freshness.Setting{Value: p.TTL, Fixed: o.TTL != nil},
-		StaleWhileRevalidate: freshness.Setting{Value: p.StaleWhileRevalidate, Fixed: o.StaleWhileRevalidate != nil},
-		StaleIfError:         freshness.Setting{Value: p.StaleIfError, Fixed: o.StaleIfError != nil},
-		NegativeTTL:          p.NegativeTTL,
-		FallbackTTL:          u.fallbackTTL(),
-		HTTP:                 u.can.Exact,
+// leftOver reports whether an entry is only there because the disk has not needed its space.
+func (e *entry) leftOver(now time.Duration) bool { return e.disk && e.pastBound(now) }
+
+// undoubted reports whether nothing speaks against an entry.
+func (e *entry) undoubted() bool {
+	return e.staleReasons == &noReasons && e.mode() == registry.ModeNone && e.flags.Load()&unfollowed == 0
+}
+
+// endsDoubtOf reports whether e, which has the content of held, lacks what shortens its freshness.
+// An owner that answers from a replica has no younger copy, so held would stay stale without it.
+func (e *entry) endsDoubtOf(held *entry, r *reply) bool {
+	followedAgain := held.flags.Load()&^e.flags.Load()&(unfollowed|spare) != 0
+	settled := held.provisional > 0 && !r.provisional
+	return followedAgain || settled
+}
+
+// withdraws reports whether the record of e says that what its name had before is gone.
+func (e *entry) withdraws() bool {
+	emptied := e.rec.Kind == registry.KindService && len(e.rec.Instances) == 0
+	return emptied || e.negative()
+}
+
+// reusable reports whether the next response may answer more than one request, as far as
+// the one in e tells. e may be nil.
+func (e *entry) reusable() bool {
+	if e.record() == nil {
+		return true
 	}
+	return e.windows.Fresh > 0 && e.flags.Load()&outlasted == 0 && !isMarker(e.rec)
 }
 
-// jitterOf returns the share by which the TTL of a name is shorter. It differs between
-// names and between nodes, but no reload or restart changes it.
-func (u *upstream) jitterOf(name string) float64 {
-	return float64(u.policy.Jitter) * float64(mixText(u.jitterSeed, name)>>11) / (1 << 53)
-}
-
-// basisOf returns the facts from which the windows of an entry follow.
-func (u *upstream) basisOf(e *entry) freshness.Basis {
-	b := freshness.Basis{Relay: e.relay, Jitter: u.jitterOf(e.key.Name),
-		Unfollowed: e.flags.Load()&unfollowed != 0, Provisional: e.provisional > 0, Cutoff: e.cutoff, Spare: e.flags.Load()&spare != 0}
-	if e.rec != nil {
-		b.Directives = &e.rec.Wishes
+// noteOutlasted notes whether the response in e was already stale when it came.
+func (e *entry) noteOutlasted(r *reply) {
+	if r.firsthand && r.received-e.confirmed >= e.windows.Fresh {
+		e.flags.Or(outlasted)
 	}
-	return b
-}
-
-// awaitsFeed reports whether e is a response from disk whose feed is not alive. That may
-// have been so since before the restart, so it counts at once, but only while it lasts.
-func (u *upstream) awaitsFeed(e *entry) bool { return u.can.Exact && e.disk && u.feedDown.Load() }
-
-// presentBasis is basisOf with what only holds for the moment.
-func (u *upstream) presentBasis(e *entry) freshness.Basis {
-	b := u.basisOf(e)
-	b.Unfollowed = b.Unfollowed || u.awaitsFeed(e)
-	return b
-}
-
-// setWindows must follow each change of the basis of e, which must be unpublished.
-func (u *upstream) setWindows(e *entry) { e.windows = u.freshness.Windows(u.basisOf(e)) }
-
-// ttlOf returns the TTL that e has, or would have if it were no spare copy.
-func (u *upstream) ttlOf(e *entry) time.Duration {
-	b := u.basisOf(e)
-	b.Spare = false
-	return u.freshness.Windows(b).Fresh
-}
-
-// basisOfReply returns the basis of a reply that has or confirms rec, which is nil for
-// an absence.
-func (u *upstream) basisOfReply(name string, r *reply, rec *registry.Record) freshness.Basis {
-	b := freshness.Basis{Relay: r.relay(), Jitter: u.jitterOf(name)}
-	switch {
-	case rec == nil:
-	case r.wishes != nil:
-		b.Directives = new(rec.Wishes.Renewed(*r.wishes))
-	default:
-		b.Directives = &rec.Wishes
-	}
-	return b
-}
-
-// factsOf returns the facts of a known entry, with the invalidations that its mark
-// considers.
-func (u *upstream) factsOf(e *entry, now time.Duration) (f freshness.Facts) {
-	u.readFacts(&f, e, now)
-	return f
-}
-
-// readFacts is factsOf without the copy, which would slow a hit.
-func (u *upstream) readFacts(f *freshness.Facts, e *entry, now time.Duration) {
-	f.Windows, f.Invalidated, f.Absent = e.windows, e.mode(), e.rec == nil
-	f.Age = max(now-e.confirmedAt(), 0)
-	f.Failing = e.windows.OnError > 0 && u.failing(e) // only then does it matter
-	if e.watch != nil {
-		f.Watched, f.WatchLeft, f.StaleUpstream = e.confirmedLive(now), e.watch.left(now), e.watch.calledStale.Load()
-	}
-	if e.staleReasons != &noReasons {
-		f.FromDisk, f.Empty, f.Behind = e.disk, e.empties > 0, e.behindSince > 0
-		f.StaleUpstream = f.StaleUpstream || e.calledStale
-		f.Partial = e.partial || e.failure != nil && e.failure.Err == errPartial
-	}
-	if f.Invalidated > registry.ModeNone || f.FromDisk { // a reload invalidates what it reshapes
-		f.Reconfigured = u.reshaped(e)
-	}
-	if u.can.Exact && e.rec != nil {
-		f.Reconfigured, f.MustRevalidate = u.reshaped(e), e.rec.Wishes.StaleIfError == 0
-		if rules := u.rules(); rules != nil && rules.Disowns(e.rec) {
-			f.Reconfigured, f.MustRevalidate = true, true
-		}
-		if u.awaitsFeed(e) {
-			f.Windows = u.freshness.Windows(u.presentBasis(e))
-		}
-	}
-}
-
-// failing reports whether the registry fails, for the name of e or for all.
-func (u *upstream) failing(e *entry) bool { return e.fails > 0 || u.health.Open() }
-
-// evaluate returns the verdict on an entry.
-func (c *core) evaluate(u *upstream, e *entry, now time.Duration) freshness.Verdict {
-	c.updateMark(u, e)
-	if !e.known() {
-		return freshness.Unknown()
-	}
-	var facts freshness.Facts
-	u.readFacts(&facts, e, now)
-	return u.freshness.Evaluate(&facts)
-}
-
-// evaluateLocked is evaluate for a caller that holds the order lock.
-func (c *core) evaluateLocked(u *upstream, e *entry, now time.Duration) freshness.Verdict {
-	if !e.known() {
-		return freshness.Unknown()
-	}
-	return u.freshness.Evaluate(c.factsLocked(u, e, now))
-}
-
-// factsLocked returns the facts of a known entry, with all invalidations.
-func (c *core) factsLocked(u *upstream, e *entry, now time.Duration) *freshness.Facts {
-	facts := u.factsOf(e, now)
-	facts.Invalidated = c.modeOfLocked(e)
-	return &facts
-}
-
-// survivesOutageLocked reports whether the record of e would be served if the registry failed.
-func (c *core) survivesOutageLocked(u *upstream, e *entry, now time.Duration) bool {
-	return e.rec != nil && u.freshness.Evaluate(c.factsLocked(u, e, now).InOutage()).Servable()
-}
-
-// updateMark raises the mark of an entry to the wide invalidations that cover it. It
-// takes the order lock only when it first sees the entry after one of these.
-func (c *core) updateMark(u *upstream, e *entry) {
-	if newest := u.newestWide.Load(); e.markedUpTo.Load() < newest {
-		c.order.Lock()
-		e.raise(c.modeOfLocked(e))
-		c.order.Unlock()
-		e.markedUpTo.Store(newest)
-	}
-}
-
-// modeOfLocked returns the strictest mode of the invalidations that cover an
-// entry, also of those that its mark does not consider yet.
-func (c *core) modeOfLocked(e *entry) registry.Mode {
-	return max(e.mode(), c.gens.ModeSince(e.key, tagsOf(e.rec), e.asOf))
 }
 
 // retryJitter is the share by which a pause before another try may be shorter.

@@ -1,7 +1,7 @@
 package cache
 
 import (
-	"bytes"
+	"context"
 	"errors"
 	"time"
 
@@ -29,7 +29,7 @@ func (es *entries) putLocked(e *entry) { es.replaceLocked(es.mem.peek(e.key), e)
 // in memory.
 func (es *entries) replaceLocked(held, e *entry) {
 	if e.known() {
-		es.noteReplacedLocked(e.key, e.rec)
+		es.endings.noteReplacedLocked(e.key, e.rec)
 	}
 	if u := es.ups.Load().byName[e.key.Registry]; u != nil {
 		u.applyRules(e) // a reload's pass over memory misses an entry that is stored meanwhile, or later
@@ -172,14 +172,6 @@ func (es *entries) storeRecordLocked(u *upstream, key registry.Key, held *entry,
 	return out
 }
 
-// endsDoubtOf reports whether e, which has the content of held, lacks what shortens its freshness.
-// An owner that answers from a replica has no younger copy, so held would stay stale without it.
-func (e *entry) endsDoubtOf(held *entry, r *reply) bool {
-	followedAgain := held.flags.Load()&^e.flags.Load()&(unfollowed|spare) != 0
-	settled := held.provisional > 0 && !r.provisional
-	return followedAgain || settled
-}
-
 // entryOfLocked makes the entry of a reply that has or confirms rec.
 func (es *entries) entryOfLocked(u *upstream, key registry.Key, held *entry, r *reply, rec *registry.Record, asOf registry.Position) *entry {
 	n := &entry{staleReasons: &noReasons, key: key, rec: rec, index: rec.Index, asOf: asOf, size: charge(key, rec),
@@ -202,34 +194,6 @@ func (es *entries) entryOfLocked(u *upstream, key registry.Key, held *entry, r *
 		n.makeSpare(u)
 	}
 	return n
-}
-
-// renewed returns a record that the registry has confirmed, with the wishes that
-// it has now. The record carries them to the disk and to peers.
-func (u *upstream) renewed(rec *registry.Record, said registry.Freshness) *registry.Record {
-	w := u.freshness.Settle(rec.Wishes.Renewed(said))
-	w.NoStore = w.NoStore || said.NoStore
-	if w != rec.Wishes {
-		rec = rec.WithIndex(rec.Index)
-		rec.Wishes = w
-	}
-	return rec
-}
-
-// confirms returns the watch that keeps an answer fresh, or nil. It is the
-// watch that brought the answer, or one that has seen all changes since before
-// the answer was asked for, and has reported the same. rec is nil for an absence.
-// A replica's watch and lookups read one copy, so they cannot differ for long.
-func (u *upstream) confirms(name string, rec *registry.Record, r *reply) *watch {
-	if r.watch != nil {
-		return r.watch
-	}
-	w := u.watchOf(name)
-	gapFree := w != nil && w.confirmsReply(r)
-	if gapFree && (u.can.Replica || w.reports.match(name, rec)) {
-		return w
-	}
-	return nil
 }
 
 // storeAbsenceLocked stores a proof of absence, unless it must be confirmed first. The verdict is
@@ -343,20 +307,6 @@ func (es *entries) mustConfirmLocked(u *upstream, held *entry, now time.Duration
 	return u.doubtsEmpty(held) && es.inGraceLocked(u, held, now)
 }
 
-// doubtsEmpty reports whether Policy.Empty applies to the end of held, which may be nil.
-func (u *upstream) doubtsEmpty(held *entry) bool {
-	return held.record() != nil && len(held.rec.Instances) > 0 && !u.can.PushEmpty
-}
-
-// lostTools reports whether a server that had tools lists none, as a gateway does while it starts.
-func (u *upstream) lostTools(before, rec *registry.Record) bool {
-	if u.Kind != registry.KindTools || before == nil {
-		return false
-	}
-	none := []byte(`"tools":[]}`) // the list ends the document, and a private server has no list
-	return bytes.HasSuffix(rec.Document, none) && !bytes.HasSuffix(before.Document, none)
-}
-
 // inGraceLocked reports whether Policy.Empty keeps held, which has a record, against one more
 // empty answer.
 func (es *entries) inGraceLocked(u *upstream, held *entry, now time.Duration) bool {
@@ -371,16 +321,6 @@ func (es *entries) inGraceLocked(u *upstream, held *entry, now time.Duration) bo
 		return false
 	}
 	return !u.graceOver(held, now)
-}
-
-// graceOver reports whether one more empty answer is the last that Policy.Empty asks for.
-func (u *upstream) graceOver(held *entry, now time.Duration) bool {
-	empty := u.policy.Empty
-	var emptyFor time.Duration
-	if held.empties > 0 {
-		emptyFor = now - held.emptySince
-	}
-	return held.empties+1 >= empty.Confirm && emptyFor >= empty.Grace
 }
 
 // keepLocked keeps held, although the registry gave an empty answer, and counts
@@ -415,11 +355,6 @@ func (es *entries) keepWholeLocked(u *upstream, held *entry, r *reply) outcome {
 	return outcome{entry: n, err: n.failure, result: "failed", stored: true}
 }
 
-// passes reports whether this node must not keep a record.
-func (u *upstream) passes(rec *registry.Record) bool {
-	return rec.Wishes.NoStore && u.Overrides.TTL == nil
-}
-
 // passLocked handles n, an answer that must not be stored. What was known of the
 // name before is outdated by it, here, on disk and on the other nodes. An entry
 // without a record stays, so that followers hear of further changes.
@@ -452,90 +387,104 @@ func (es *entries) passLocked(u *upstream, held, n *entry, r *reply) {
 	}
 }
 
-// This file gathers the facts of entries and replies. Package precedence decides which of them wins.
+// endsForAllLocked reports whether an absence that is about to replace held is a deletion of which
+// the other nodes have yet to hear. They do not wait for Policy.Empty again, so it is not enough
+// that this node had no reason to. held may be nil.
+func (es *entries) endsForAllLocked(u *upstream, held *entry, r *reply) bool {
+	switch {
+	case r.deliberate:
+		return r.watch == nil && !held.absent() // a watch has told of it already
+	case held.record() == nil, r.evidence.Stale, u.reshaped(held), es.modeOfLocked(held) == registry.ModeHard:
+		return false
+	case u.Kind == registry.KindValue: // values expire all the time, and each node knows when
+		return held.rec.Wishes.Expires <= 0 || r.received-held.confirmed < held.rec.Wishes.Expires
+	case !u.doubtsEmpty(held):
+		return true
+	}
+	announced := es.gens.KeyModeSince(held.key, held.asOf) >= registry.ModeVerify
+	return announced || u.graceOver(held, r.received)
+}
 
-// decideLocked compares a reply that considers the invalidations up to asOf with held, which may be
-// nil. have is the record that the registry was asked to confirm.
-func (c *core) decideLocked(u *upstream, key registry.Key, held *entry, r *reply, have *registry.Record, asOf registry.Position) (precedence.Verdict, precedence.Reason) {
-	mine, arriving := c.heldAnswerLocked(u, held), c.arrivingAnswerLocked(key, r, have, asOf)
-	fromMember := r.via == precedence.Owner || r.via == precedence.Peer
-	if fromMember && r.rec != nil && mine.State == precedence.Unknown { // memory may have evicted a newer spare copy
-		kept, _ := u.warm.copyOf(key.Name)
-		if kept.size > 0 && !kept.unsaved && c.opts.Store != nil && kept.confirmed != arriving.Confirmed {
-			mine = precedence.Answer{State: precedence.Record, Via: precedence.Disk, Confirmed: kept.confirmed}
+// tellDeletionLocked logs that r has ended the record of a key, and returns the position of r from
+// now on. The deletion must not cover r itself, so r takes the mode of what has covered it so far.
+func (es *entries) tellDeletionLocked(key registry.Key, r *reply, asOf registry.Position) registry.Position {
+	if es.cluster == nil {
+		return asOf
+	}
+	r.mode = max(r.mode, es.gens.WorstModeSince(key, tagsOf(r.rec), asOf))
+	es.tell(key, nil, asOf, registry.ModeVerify)
+	return es.gens.Position()
+}
+
+// shed takes a spare copy out of a memory that is short, if the disk has it.
+func (es *entries) shed(u *upstream, e *entry) {
+	if !es.mem.hasRoom(0) {
+		es.order.Lock()
+		defer es.order.Unlock()
+		es.shedLocked(u, e, false)
+	}
+}
+
+// makeRoomLocked does so for what has just replaced held. A first copy goes even without a disk.
+func (es *entries) makeRoomLocked(u *upstream, held *entry, out outcome) {
+	if out.stored {
+		es.shedLocked(u, out.entry, held.record() == nil)
+	}
+}
+
+func (es *entries) shedLocked(u *upstream, e *entry, isNew bool) {
+	if es.mem.hasRoom(0) || e.rec == nil || !es.isSpare(u, e, es.now()) {
+		return
+	}
+	awaited := es.flights[e.key] != nil || es.mem.retainsLocked(e.key)
+	if es.mem.peek(e.key) != e || e.unsettled() || awaited {
+		return
+	}
+	var saved, queued bool
+	if d := es.disk; d != nil && d.store.Directory() != 0 {
+		saved, queued = e.savedIn.Load() == d.store.Directory(), d.findLocked(e.key) != nil
+	}
+	switch kept, _ := u.warm.copyOf(e.key.Name); {
+	case saved, queued && !u.warm.diskTight.Load():
+	case !isNew:
+		return
+	case queued && kept.replaces: // it takes no more room than the copy before it
+	default:
+		if queued {
+			es.disk.enqueueLocked(e.key, nil, 0)
+		}
+		u.warm.noteUnsaved(e.key.Name)
+	}
+	es.mem.drop(e.key)
+	es.mem.noteForgotten(e.index)
+}
+
+// recall brings a copy from the disk into memory, so that an answer is compared with it, and
+// returns the entry that memory has then.
+func (es *entries) recall(ctx context.Context, u *upstream, name string) *entry {
+	if u.warm.hasRecord(name) {
+		if e, _ := es.disk.lookup(ctx, u, name, true, es.now()+u.Timeout); e != nil {
+			return e
 		}
 	}
-	return precedence.Decide(mine, arriving)
+	return es.mem.peek(registry.Key{Registry: u.Name, Name: name})
 }
 
-// heldAnswerLocked returns the facts of an entry, which may be nil.
-func (c *core) heldAnswerLocked(u *upstream, e *entry) (a precedence.Answer) {
-	if u == nil || e.record() == nil && !e.denied() { // a reload may have removed the registry
-		return a
+// dropEvictedLocked deletes the copy of a name that is gone, if only the disk has it.
+func (es *entries) dropEvictedLocked(u *upstream, key registry.Key) {
+	if es.disk != nil && u.warm.hasRecord(key.Name) {
+		es.disk.supersedeLocked(key)
+		es.disk.enqueueLocked(key, nil, 0)
 	}
-	a.Mode, a.Confirmed = c.modeOfLocked(e), e.confirmed
-	if e.known() {
-		arrival := e.arrival()
-		a.AsOf, a.Confirmed, a.Turn = e.asOf, e.confirmedAt(), precedence.Turn{Connection: arrival.Connection, Order: arrival.Order}
-	}
-	if e.rec == nil {
-		a.State, a.Usable = precedence.Absent, !u.reshaped(e)
-		return a
-	}
-	now := c.now()
-	a.State, a.Content, a.Partial = precedence.Record, e.rec.Hash(), e.partial
-	a.Usable = !u.reshaped(e) && c.survivesOutageLocked(u, e, now)
-	// A registry that stays behind for so long was reset, and one may have been since a left-over was stored.
-	staysBehind := e.behindSince > 0 && now-e.behindSince >= u.policy.Empty.Grace
-	if !staysBehind && !u.reshaped(e) && !e.leftOver(now) {
-		a.Revision = e.rec.Revision
-	}
-	return a
+	u.warm.forget(key.Name)
 }
 
-// arrivingAnswerLocked returns the facts of a reply.
-func (c *core) arrivingAnswerLocked(key registry.Key, r *reply, have *registry.Record, asOf registry.Position) precedence.Answer {
-	rec := r.record(have)
-	a := precedence.Answer{Via: r.way(), Turn: r.turn, AsOf: asOf, Confirmed: r.confirmedAt(), Partial: r.evidence.Partial, Since: r.since,
-		Firsthand: r.firsthand, Mode: max(r.mode, c.gens.WorstModeSince(key, tagsOf(rec), asOf))}
-	switch {
-	case r.err != nil:
-	case rec == nil:
-		a.State = precedence.Absent
-	case r.unchanged:
-		a.State, a.Revision, a.Content = precedence.Record, rec.Revision, rec.Hash()
-	default:
-		a.State, a.Revision, a.Content = precedence.Record, rec.Revision, r.hash
+// noteKeptLocked notes that e is about to replace held, which may be nil.
+func (es *entries) noteKeptLocked(u *upstream, held, e *entry) {
+	if e.absent() && held.record() == nil {
+		es.dropEvictedLocked(u, e.key)
 	}
-	if a.Via == precedence.Origin { // the order of the requests counts, however old the origin calls its response
-		a.Confirmed = r.asked
-	}
-	return a
-}
-
-// way returns how a reply has come.
-func (r *reply) way() precedence.Via {
-	switch {
-	case r.via != precedence.Source:
-		return r.via
-	case r.watch != nil:
-		return precedence.Watch
-	case r.learned:
-		return precedence.Feed
-	case r.evidence.Relayed && r.aged():
-		return precedence.Relay
-	case r.latest:
-		return precedence.Latest
-	}
-	return precedence.Source
-}
-
-// mayBorrow reports whether a peer's copy may stand in for an answer that the registry has not given.
-func (c *core) mayBorrow(u *upstream, key registry.Key, r *reply, asOf registry.Position) bool {
-	c.order.Lock()
-	defer c.order.Unlock()
-	_, why := c.decideLocked(u, key, c.mem.peek(key), r, nil, asOf)
-	return why != precedence.Purged && why != precedence.Deleted
+	u.warm.note(u, e, es.now())
 }
 
 // A reply is the result of asking a registry, or a peer, for a key.
@@ -683,3 +632,26 @@ func (r *reply) provenance() *provenance {
 
 // fromOwnCopy reports whether the source has answered from a copy that it keeps.
 func (r *reply) fromOwnCopy() bool { return r.age > 0 && !r.evidence.Relayed }
+
+// way returns how a reply has come.
+func (r *reply) way() precedence.Via {
+	switch {
+	case r.via != precedence.Source:
+		return r.via
+	case r.watch != nil:
+		return precedence.Watch
+	case r.learned:
+		return precedence.Feed
+	case r.evidence.Relayed && r.aged():
+		return precedence.Relay
+	case r.latest:
+		return precedence.Latest
+	}
+	return precedence.Source
+}
+
+// repeatsFailureOf reports whether held has noted the outage that has failed a reply. Flights of one
+// name run side by side, see wanted.own, and must not lengthen the back-off once each.
+func (r *reply) repeatsFailureOf(held *entry) bool {
+	return r.via == precedence.Origin && held != nil && held.fails > 0 && held.failedAt > r.asked
+}

@@ -2,6 +2,8 @@ package cache
 
 import (
 	"context"
+	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -69,7 +71,7 @@ func (f *fence) apply(inv *registry.Invalidation, from origin) (a registry.Appli
 			continue
 		}
 		if inv.Mode == registry.ModeHard {
-			f.noteHardLocked(us, s, inv.Automatic)
+			f.endings.noteHardLocked(us, s, inv.Automatic)
 		}
 		if a.Deleted && s.ByKey() {
 			f.deleteLocked(us, s, inv.At, &a)
@@ -259,7 +261,7 @@ func (f *fence) log(ctx context.Context, inv *registry.Invalidation, a registry.
 	ctx, cancel := context.WithTimeout(ctx, appendTimeout)
 	defer cancel()
 	if a.KeyMode(inv.Mode) == registry.ModeHard {
-		f.awaitEndings(ctx, markPatience)
+		f.endings.await(ctx, markPatience)
 	}
 	err := f.journal.Append(ctx, inv, a)
 	f.noteMarked(inv, a, directory, err)
@@ -451,33 +453,21 @@ func (f *fence) markRegistry(name string, old *generation.Table) error {
 // which no journal keeps any more must drop all its entries, and a registry that deletes many names
 // would bring that about for each node that is away for long.
 
-// endsForAllLocked reports whether an absence that is about to replace held is a deletion of which
-// the other nodes have yet to hear. They do not wait for Policy.Empty again, so it is not enough
-// that this node had no reason to. held may be nil.
-func (es *entries) endsForAllLocked(u *upstream, held *entry, r *reply) bool {
-	switch {
-	case r.deliberate:
-		return r.watch == nil && !held.absent() // a watch has told of it already
-	case held.record() == nil, r.evidence.Stale, u.reshaped(held), es.modeOfLocked(held) == registry.ModeHard:
-		return false
-	case u.Kind == registry.KindValue: // values expire all the time, and each node knows when
-		return held.rec.Wishes.Expires <= 0 || r.received-held.confirmed < held.rec.Wishes.Expires
-	case !u.doubtsEmpty(held):
-		return true
+// deleteLocked applies a member's word that it has seen a name deleted at a time in Unix ms. After a
+// partition that word comes late, and an outage must not take a name that was created again. The
+// clocks only spare such a record, which counts as invalidated all the same.
+func (f *fence) deleteLocked(us *upstreams, s registry.Selector, at int64, a *registry.Applied) {
+	held := f.mem.peek(s.Key)
+	before := f.heldAnswerLocked(us.byName[s.Key.Registry], held)
+	f.endings.noteDeletedLocked(s.Key, at)
+	f.raiseKeyLocked(us, s, registry.ModeHard, a)
+	deletion := precedence.Answer{State: precedence.Absent, Via: precedence.Notice, AsOf: a.PositionTaken(), Confirmed: f.now() - time.Since(time.UnixMilli(at))}
+	if verdict, _ := precedence.Decide(before, deletion); verdict == precedence.Keep && at != 0 {
+		n := held.clone()
+		n.asOf = a.PositionTaken()
+		n.mark.Store(uint32(max(before.Mode, registry.ModeVerify)))
+		f.entries.replaceLocked(held, n)
 	}
-	announced := es.gens.KeyModeSince(held.key, held.asOf) >= registry.ModeVerify
-	return announced || u.graceOver(held, r.received)
-}
-
-// tellDeletionLocked logs that r has ended the record of a key, and returns the position of r from
-// now on. The deletion must not cover r itself, so r takes the mode of what has covered it so far.
-func (es *entries) tellDeletionLocked(key registry.Key, r *reply, asOf registry.Position) registry.Position {
-	if es.cluster == nil {
-		return asOf
-	}
-	r.mode = max(r.mode, es.gens.WorstModeSince(key, tagsOf(r.rec), asOf))
-	es.tell(key, nil, asOf, registry.ModeVerify)
-	return es.gens.Position()
 }
 
 // noteDeletionLocked makes a deletion of the change that has just taken its position.
@@ -485,7 +475,7 @@ func (ps *peers) noteDeletionLocked(key registry.Key) {
 	if ps.alone {
 		return
 	}
-	ps.noteDeletedLocked(key, 0)
+	ps.endings.noteDeletedLocked(key, 0)
 	ps.noteModeLocked(registry.ModeVerify)
 	ps.gens.RaiseKey(key, registry.ModeHard, ps.gens.Position())
 	if held := ps.mem.peek(key); held.record() != nil {
@@ -505,23 +495,6 @@ func (ps *peers) tellsOfDeletions(us *upstreams, inv *registry.Invalidation) boo
 	})
 }
 
-// deleteLocked applies a member's word that it has seen a name deleted at a time in Unix ms. After a
-// partition that word comes late, and an outage must not take a name that was created again. The
-// clocks only spare such a record, which counts as invalidated all the same.
-func (f *fence) deleteLocked(us *upstreams, s registry.Selector, at int64, a *registry.Applied) {
-	held := f.mem.peek(s.Key)
-	before := f.heldAnswerLocked(us.byName[s.Key.Registry], held)
-	f.noteDeletedLocked(s.Key, at)
-	f.raiseKeyLocked(us, s, registry.ModeHard, a)
-	deletion := precedence.Answer{State: precedence.Absent, Via: precedence.Notice, AsOf: a.PositionTaken(), Confirmed: f.now() - time.Since(time.UnixMilli(at))}
-	if verdict, _ := precedence.Decide(before, deletion); verdict == precedence.Keep && at != 0 {
-		n := held.clone()
-		n.asOf = a.PositionTaken()
-		n.mark.Store(uint32(max(before.Mode, registry.ModeVerify)))
-		f.entries.replaceLocked(held, n)
-	}
-}
-
 // A hard invalidation ends the copy that an outage would be served from, and each write causes
 // one. So the cache gets a new copy at once, without waiting for a lookup.
 
@@ -539,7 +512,7 @@ func (f *fence) refetchLocked(u *upstream, e *entry) {
 // finds those that come from the list. Finding the other entries would take a walk through all of them.
 func (f *fence) refetchWarmLocked(us *upstreams, u *upstream, s registry.Selector) {
 	if u.heir != nil || u.warmsList() { // a registry's rate is not to be spent on spare copies at each invalidation
-		u.lookSoon()
+		u.warm.lookSoon()
 	}
 	for name := range u.warm.names {
 		if e := f.mem.peek(registry.Key{Registry: u.Name, Name: name}); e != nil && us.covers(s, e.key, tagsOf(e.rec)) {
@@ -548,49 +521,124 @@ func (f *fence) refetchWarmLocked(us *upstreams, u *upstream, s registry.Selecto
 	}
 }
 
-// awaitsNewName reports whether a name without a record is to be fetched at the word of its change. It
-// may have been created, and without a watch the node would learn that only from the next list.
-func (u *upstream) awaitsNewName(name string) bool {
-	return u.warmsList() && !u.can.Watch && u.pins(name) && u.covers(u.Kind, name)
+// Some answers are old when they come, and may be older than an invalidation.
+// The fetch of such an answer began when the registry confirmed it, not when the
+// source was asked. So the cache must know which invalidations came after a given
+// time.
+
+// A timeline has the invalidations of a registry in their order. The order lock
+// protects it.
+type timeline struct {
+	stretches []stretch
+	copy      ownCopy
+	needed    bool   // after a restart, an answer may have to be judged by it
+	changes   uint64 // rises with each change
 }
 
-// wantsCopy reports whether an entry's record is worth replacing before a lookup asks for it.
-// Values are many and are written often, so only one that is to be always fresh is, or one that
-// may have had the change already.
-func (u *upstream) wantsCopy(e *entry, now time.Duration) bool {
-	unused := now - time.Duration(e.used.Load())
-	switch {
-	case e.rec == nil || u.can.Exact:
-		return false
-	case u.Kind == registry.KindValue:
-		return u.pins(e.key.Name) || unused < justRead
+// A stretch stands for one invalidation, or for several in a row.
+type stretch struct {
+	first       registry.Position // of the first of them
+	began, last time.Duration     // cache times of the first and of the last of them
+}
+
+// An ownCopy is the newest state that a source's copy of the whole registry is
+// known to have reached. When the source has read that copy from its disk, it has
+// only the wall clock to tell how old it is. That may have been set meanwhile, so
+// it does not decide what came first.
+type ownCopy struct {
+	stamp     int64 // when the source says that it asked, in Unix ms; 0: nothing is known
+	confirmed time.Duration
+	asOf      registry.Position
+}
+
+// maxStretches bounds a timeline. What is older becomes less exact, and counts
+// as later than it was.
+const maxStretches = 64
+
+func (t *timeline) note(position registry.Position, now time.Duration) {
+	n := len(t.stretches)
+	if n > 0 && t.stretches[n-1].first == position { // another selector of the same invalidation
+		return
 	}
-	return u.keeps(e.key.Name) || u.watched() && unused < u.policy.Idle
-}
-
-// purgedSinceFailure reports whether a hard invalidation of a name has come since a failing
-// registry was last asked. It may stand for a write, and so for a registry that is back. With
-// nothing left to serve, the registry is then asked despite the breaker and the back-off. e may
-// be nil.
-func (c *core) purgedSinceFailure(u *upstream, name string, e *entry) bool {
-	if !u.pauses(e) {
-		return false
+	if n >= maxStretches {
+		t.join(now)
 	}
-	c.order.Lock()
-	defer c.order.Unlock()
-	return c.purgedSinceFailureLocked(u, name, e)
+	t.stretches = append(t.stretches, stretch{position, now, now})
+	t.changes++
 }
 
-func (c *core) purgedSinceFailureLocked(u *upstream, name string, e *entry) bool {
-	failedAt := u.health.Status(c.now()).FailedAt
-	var mode registry.Mode
-	if e == nil {
-		mode = c.gens.ModeSince(registry.Key{Registry: u.Name, Name: name}, nil, 0)
-	} else {
-		mode, failedAt = c.modeOfLocked(e), max(failedAt, e.failedAt)
+// join makes one of the two neighbours that are shortest for their age.
+func (t *timeline) join(now time.Duration) {
+	s, at, smallest := t.stretches, 0, math.Inf(1)
+	for i := range len(s) - 1 {
+		if share := float64(s[i+1].last-s[i].began) / float64(now-s[i+1].last+time.Millisecond); share < smallest {
+			at, smallest = i, share
+		}
 	}
-	return mode == registry.ModeHard && u.invalidations.newest() > failedAt
+	s[at].last = s[at+1].last
+	t.stretches = slices.Delete(s, at+1, at+2)
 }
 
-// pauses reports whether failures may keep the registry from being asked for e, which may be nil.
-func (u *upstream) pauses(e *entry) bool { return u.health.Open() || e != nil && e.fails > 0 }
+// asOf returns the position of what a registry said at a cache time, or newest
+// if no invalidation came after that.
+func (t *timeline) asOf(at time.Duration, newest registry.Position) registry.Position {
+	for _, s := range t.stretches {
+		if s.last >= at {
+			return min(s.first-1, newest)
+		}
+	}
+	return newest
+}
+
+// firstAfter returns the cache time of the first stretch after a position, or 0.
+func (t *timeline) firstAfter(position registry.Position) time.Duration {
+	for _, s := range t.stretches {
+		if s.first > position {
+			return s.began
+		}
+	}
+	return 0
+}
+
+// newest returns the cache time of the newest invalidation, or 0.
+func (t *timeline) newest() time.Duration {
+	if len(t.stretches) == 0 {
+		return 0
+	}
+	return t.stretches[len(t.stretches)-1].last
+}
+
+func (t *timeline) clone() timeline {
+	n := *t
+	n.stretches = slices.Clone(t.stretches)
+	return n
+}
+
+// text returns the form on disk of a timeline that has all invalidations up to a
+// position. Times are Unix ms, and those of invalidations are rounded up.
+func (t *timeline) text(upTo registry.Position, m moment) string {
+	b := fmt.Appendf(nil, "%d %d %d %d", upTo, t.copy.stamp, m.ms(t.copy.confirmed), t.copy.asOf)
+	for _, s := range t.stretches {
+		b = fmt.Appendf(b, "\n%d %d %d", s.first, m.ms(s.began), m.ms(s.last)+2)
+	}
+	return string(b)
+}
+
+// parseTimeline reads what text wrote. Of anything else, it returns an empty
+// timeline.
+func parseTimeline(text string, m moment) (t timeline, upTo registry.Position) {
+	lines := strings.Split(text, "\n")
+	var began, last int64
+	if _, err := fmt.Sscanf(lines[0], "%d %d %d %d", &upTo, &t.copy.stamp, &last, &t.copy.asOf); err != nil {
+		return timeline{}, 0
+	}
+	t.needed, t.copy.confirmed = true, m.at(last)
+	for _, line := range lines[1:] {
+		var first registry.Position
+		if _, err := fmt.Sscanf(line, "%d %d %d", &first, &began, &last); err != nil || first == 0 {
+			return timeline{}, 0
+		}
+		t.stretches = append(t.stretches, stretch{first, m.at(began), m.at(last)})
+	}
+	return t, upTo
+}

@@ -348,7 +348,7 @@ type outcome struct {
 	firsthand bool // the lookup that began the flight gets this response, whatever was invalidated meanwhile
 	fwdStatus int
 
-	// These are not set for a mirror, see records.go.
+	// These are not set for a mirror, see recordMode.purgedInFlightLocked.
 	overtaken *entry // the answer, if a hard invalidation came during the flight
 	timely    bool   // no hard invalidation from before the flight covers entry
 	outrun    bool   // no invalidation covers entry: it has a mode only because the held one stays
@@ -517,9 +517,9 @@ func (fs *fills) voidFlightLocked(key registry.Key, f *flight) {
 	}
 }
 
-func (c *core) isVoided(f *flight) bool {
-	c.order.Lock()
-	defer c.order.Unlock()
+func (fs *fills) isVoided(f *flight) bool {
+	fs.order.Lock()
+	defer fs.order.Unlock()
 	return f.voided
 }
 
@@ -547,24 +547,6 @@ func (fs *fills) arrivingLocked(key registry.Key) *entry {
 		return f.receiving.entry
 	}
 	return nil
-}
-
-// At first a slow registry looks like a dead one, so the node prepares for both. After
-// Registry.Timeout a call is overdue: the breaker counts a failure, and the flight turns to
-// the peers. But the call goes on until Registry.Patience, and its answer counts.
-
-// waitLimit is how long a client waits for a write or a list. It is shorter while the registry fails.
-func (u *upstream) waitLimit(now time.Duration) time.Duration {
-	if u.fails(now) {
-		return u.health.OverdueAfter()
-	}
-	return max(u.health.OverdueAfter(), min(u.Patience, health.ClientPatience))
-}
-
-var errOverdue = errors.New(health.Hangs.Text)
-
-func (u *upstream) unanswered() *registry.UpstreamError {
-	return &registry.UpstreamError{Registry: u.Name, Timeout: true, Err: errOverdue}
 }
 
 // An overdueCall goes on although it has been counted as failed.
@@ -655,4 +637,28 @@ func (f *flight) retryAddsLoad(have *registry.Record, now time.Duration) bool {
 func (f *flight) hangs(now time.Duration) bool {
 	c := f.overdue.Load()
 	return c != nil && !f.ended() && now-c.asked > max(f.up.fillBudget(), health.ClientPatience)
+}
+
+// callOf returns the event of a call that the flight has made.
+func (f *flight) callOf(r *reply) health.Call {
+	c := callOf(f.key.Name, r)
+	c.Timed, c.Needed = !r.spared && !c.FromCopy, f.needed.Load()
+	if r.err != nil {
+		c.Overdue, c.OnlyClient = r.err.Err == errOverdue, f.up.needsClient(c.Name)
+	}
+	return c
+}
+
+// batch is batchOf for a flight. One that needs the registry's latest state is in no batch.
+func (f *flight) batch(ctx context.Context) (began time.Duration, ok bool) {
+	began, ok = batchOf(ctx)
+	return began, ok && !registry.IsReadThrough(ctx) && f.since.Load() == 0
+}
+
+// noteCallerLocked ends the wait for a download if a caller joins who wants only this name.
+func (f *flight) noteCallerLocked(ctx context.Context) {
+	if _, ok := batchOf(ctx); !ok && f.singled != nil && !f.isSingled {
+		f.isSingled = true
+		close(f.singled)
+	}
 }

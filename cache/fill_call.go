@@ -14,6 +14,7 @@ import (
 	"github.com/edgecache/edgecache/cache/internal/precedence"
 	"github.com/edgecache/edgecache/cache/internal/ratelimit"
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/model/duty"
 	shared "github.com/edgecache/edgecache/internal/model/watch"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
@@ -28,6 +29,25 @@ func (fs *fills) sinceInvalidation(ctx context.Context, f *flight, h holding) co
 		return ctx
 	}
 	return fs.readThrough(ctx, f.up, max(time.Duration(f.since.Load()), fs.changedBy(f)))
+}
+
+// changedBy returns a cache time by which a flight's key had changed, if that came after the
+// newest invalidation, and otherwise 0. The timeline lacks the changes that this node has seen
+// itself, but each has voided the flights before it. A polled source has them already.
+func (fs *fills) changedBy(f *flight) time.Duration {
+	if f.up.polled {
+		return 0
+	}
+	fs.order.Lock()
+	defer fs.order.Unlock()
+	var newest registry.Position
+	if s := f.up.invalidations.stretches; len(s) > 0 {
+		newest = s[len(s)-1].first
+	}
+	if fs.gens.ModeSince(f.key, nil, newest) == registry.ModeNone {
+		return 0
+	}
+	return f.started
 }
 
 // An askFunc is fills.askSource, or what a mode has in its place.
@@ -125,6 +145,70 @@ func (fs *fills) askFailoverOwner(ctx context.Context, f *flight, h holding) (r 
 	ctx, cancel := context.WithTimeout(ctx, f.up.Timeout)
 	defer cancel()
 	return fs.peers.askOwner(ctx, f, h)
+}
+
+var errLeftToOwner = errors.New("the member that polls the registry has no fresh answer")
+
+// askPollingOwner is fills.askOwnerOrSource for a polled source. The owner may have to wait for
+// a poll, but one of this node would end no sooner.
+func (fs *fills) askPollingOwner(ctx context.Context, f *flight, h holding) (r reply, asOf registry.Position, copied bool) {
+	needsAnswer := !h.servable || h.invalidated >= registry.ModeVerify
+	for pause := leastPause; fs.peers.awaitOwner(ctx, f.up, f.key.Name); pause *= 2 {
+		var polled bool
+		if needsAnswer && h.forClient {
+			r, asOf, copied, polled = fs.hedgeOwner(ctx, f, h)
+		} else {
+			r, asOf, copied = fs.peers.askOwner(duty.Patiently(ctx), f, h)
+		}
+		if copied || polled {
+			return r, asOf, copied
+		}
+		// A copy has come, so the invalidation that covers it is still on its way to the owner.
+		if !r.copied || pause > mostLeisure || retry.Sleep(ctx, pause) != nil {
+			break
+		}
+	}
+	fs.order.Lock()
+	clientWaits := needsAnswer && f.used
+	fs.order.Unlock()
+	if fs.peers.pollsAtOwner(f.up) && !clientWaits {
+		return reply{asked: fs.now(), err: &registry.UpstreamError{Registry: f.up.Name, Err: errLeftToOwner, Harmless: true}}, f.asOf, false
+	}
+	r, asOf = fs.askSource(ctx, f, h.have)
+	return r, asOf, false
+}
+
+// hedgeOwner asks the owner for a client. The owner itself may hang, so this node polls too if the owner falls
+// silent. A poll may take longer than the client waits, so the question stays open, and the first answer counts.
+func (fs *fills) hedgeOwner(ctx context.Context, f *flight, h holding) (r reply, asOf registry.Position, copied, polled bool) {
+	ctx, end := context.WithCancel(ctx)
+	var hedge sync.WaitGroup
+	var own reply
+	var ownAsOf registry.Position
+	poll := func() {
+		if fs.awaitSilence(ctx, f.up, time.Duration(f.until.Load())) {
+			own, ownAsOf = fs.askSource(ctx, f, h.have)
+			polled = ctx.Err() == nil
+			end()
+		}
+	}
+	r, asOf, copied = fs.peers.askOwner(duty.Hedged(duty.AtLeisure(ctx, mostLeisure), sync.OnceFunc(func() { hedge.Go(poll) })), f, h)
+	end()
+	if hedge.Wait(); polled && !copied {
+		return own, ownAsOf, false, true
+	}
+	return r, asOf, copied, false
+}
+
+// awaitSilence waits while copies come from the member that polls, which is only busy then, but no longer
+// than until a cache time. It returns false if ctx ends first.
+func (fs *fills) awaitSilence(ctx context.Context, u *upstream, until time.Duration) bool {
+	for {
+		left := min(time.Duration(u.ownersWatch.copiedAt.Load())+mostLeisure, until) - fs.now()
+		if left <= 0 || retry.Sleep(ctx, left) != nil {
+			return ctx.Err() == nil
+		}
+	}
 }
 
 // backOffFromPeers makes a reply count as a failure if the peers had no answer, and the source was
@@ -290,16 +374,6 @@ func (fs *fills) noteReply(f *flight, r *reply) {
 	fs.stats.countFill(r)
 }
 
-// callOf returns the event of a call that the flight has made.
-func (f *flight) callOf(r *reply) health.Call {
-	c := callOf(f.key.Name, r)
-	c.Timed, c.Needed = !r.spared && !c.FromCopy, f.needed.Load()
-	if r.err != nil {
-		c.Overdue, c.OnlyClient = r.err.Err == errOverdue, f.up.needsClient(c.Name)
-	}
-	return c
-}
-
 // awaitCall waits for the next turn at the registry's rate, and then asks the
 // breaker. If the breaker is open, it does not wait at all, unless the caller
 // insists. It returns nil if the call may be made, and then the monitor must
@@ -391,12 +465,6 @@ type batchFlight struct {
 func batchOf(ctx context.Context) (began time.Duration, ok bool) {
 	began, ok = ctx.Value(batchKey{}).(time.Duration)
 	return began, ok
-}
-
-// batch is batchOf for a flight. One that needs the registry's latest state is in no batch.
-func (f *flight) batch(ctx context.Context) (began time.Duration, ok bool) {
-	began, ok = batchOf(ctx)
-	return began, ok && !registry.IsReadThrough(ctx) && f.since.Load() == 0
 }
 
 // countBatchCall notes that a flight asks the registry for its name, and begins a download if that pays off.
@@ -492,14 +560,6 @@ func (ds *downloads) since(began time.Duration) *download {
 		return nil
 	}
 	return ds.newest
-}
-
-// noteCallerLocked ends the wait for a download if a caller joins who wants only this name.
-func (f *flight) noteCallerLocked(ctx context.Context) {
-	if _, ok := batchOf(ctx); !ok && f.singled != nil && !f.isSingled {
-		f.isSingled = true
-		close(f.singled)
-	}
 }
 
 // askDownload answers a flight from the download of its batch, if it can. The reply is as old as the download.
@@ -615,32 +675,4 @@ func (fs *fills) assess(f *flight, r *reply, have *registry.Record) (v assessmen
 		v.again, v.useless = true, errors.New("a cache in between answers with an older state than the one that is held")
 	}
 	return v
-}
-
-// keepsItselfYoung reports whether the source renews a copy of this age by itself, as often as it can.
-func (u *upstream) keepsItselfYoung(age time.Duration) bool {
-	return u.can.Replica || u.polled && u.watched() && age <= listInterval
-}
-
-// errUnproven takes the place of an absence that rests on something stale. A
-// parent node leaves out of its lists what it cannot get, and a copy lacks what
-// was added during an outage.
-var errUnproven = errors.New("the name is missing from an old replica, or from a stale or partial answer of a cache in between, so it may exist")
-
-// proves reports whether an absence of this age and TTL counts. The copy of a
-// replica proves one for as long as a list of names would, also after a restart.
-func (u *upstream) proves(r *reply, age, ttl time.Duration) bool {
-	if !u.can.Replica || r.evidence.Stale && r.evidence.Relayed {
-		return !r.evidence.Stale
-	}
-	return age <= max(2*u.can.Interval, listInterval, ttl)
-}
-
-// readThrough returns a context for a call that needs what the registry has
-// since its newest invalidation, and since the given cache time.
-func (c *core) readThrough(ctx context.Context, u *upstream, since time.Duration) context.Context {
-	c.order.Lock()
-	since = max(since, u.invalidations.newest())
-	c.order.Unlock()
-	return registry.ReadThroughSince(ctx, time.Now().Add(since-c.now()))
 }

@@ -3,39 +3,20 @@ package cache
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/cache/internal/ratelimit"
 	"github.com/edgecache/edgecache/internal/base/lowprio"
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
 
-// row describes an entry as a lookup would get it. It returns false if the entry may no longer be
-// served.
-func (c *core) row(u *upstream, e *entry, now time.Duration) (registry.EntryRow, bool) {
-	v := c.evaluate(u, e, now)
-	if !v.Servable() || u.lacksBody(e.rec) {
-		return registry.EntryRow{}, false
-	}
-	if !c.synced() && !e.negative() {
-		v = v.Unsynced()
-	}
-	row := registry.EntryRow{Name: e.key.Name, Registry: e.key.Registry, State: "fresh", Tier: "memory",
-		AgeMS: v.Age.Milliseconds(), TTLMS: v.TTL.Milliseconds(), Index: e.index, Bytes: int(e.size), Hits: e.clientHits()}
-	switch {
-	case e.negative():
-		row.State = "negative"
-	case v.State != freshness.Fresh:
-		row.State = "stale"
-	}
-	return row, true
-}
+// Operators read the state of registries and entries, and the counters.
 
 // Registries describes the registries in config order.
 func (c *Cache) Registries() []registry.RegistryStatus {
@@ -377,163 +358,6 @@ func summaryOf(rec *registry.Record) *registry.RecordSummary {
 	return s
 }
 
-const (
-	// maxScanned bounds how many entries of one registry are read for a page.
-	maxScanned = 20_000
-	// inspectPatience bounds how long a page waits for the disk.
-	inspectPatience = 2 * time.Second
-)
-
-// A diskPage gathers the rows of a page whose entries are only on disk.
-type diskPage struct {
-	d    *disk
-	q    registry.EntriesQuery
-	held []registry.Key // the keys in memory when the walk began, in order
-	last string         // the last name that can be on the page; "": no bound
-	rows []registry.EntryRow
-	upTo string // the last name that was looked at in every registry; "": all were
-}
-
-// rows adds the entries that are only on disk to held, the sorted rows of the
-// entries in memory. If the disk has too many entries to look at for one page,
-// rows ends the page early and returns its last name in more.
-func (d *disk) rows(q registry.EntriesQuery, held []registry.EntryRow, keys []registry.Key) (rows []registry.EntryRow, more string) {
-	p := &diskPage{d: d, q: q, held: keys}
-	if q.Limit > 0 && len(held) > q.Limit {
-		p.last = held[q.Limit].Name
-	}
-	read := make(chan struct{})
-	d.order.Lock()
-	started := d.open && d.store.Directory() != 0 && d.spawnLocked(func() {
-		defer close(read)
-		p.read()
-	})
-	d.order.Unlock()
-	if !started {
-		return held, ""
-	}
-	timer := time.NewTimer(inspectPatience)
-	defer timer.Stop()
-	select {
-	case <-read:
-	case <-timer.C:
-		return held, ""
-	}
-	rows = append(held, p.rows...)
-	sortRows(rows)
-	if p.upTo == "" || q.Limit > 0 && len(rows) > q.Limit && rows[q.Limit].Name <= p.upTo {
-		return rows, ""
-	}
-	n := 0
-	for n < len(rows) && rows[n].Name <= p.upTo {
-		n++
-	}
-	if n == 0 {
-		return rows, ""
-	}
-	return rows[:n], p.upTo
-}
-
-func (p *diskPage) read() {
-	for _, u := range p.d.ups.Load().all {
-		if u.merges() || p.q.Registry != "" && p.q.Registry != u.Name {
-			continue
-		}
-		if err := p.readRegistry(u); err != nil {
-			p.d.warn("entries not read from disk", err)
-		}
-		p.narrow()
-	}
-}
-
-// narrow drops the rows that can no longer be on the page, and lowers last
-// accordingly. So less is read of the next registries.
-func (p *diskPage) narrow() {
-	if p.q.Limit <= 0 || len(p.rows) <= 2*p.q.Limit {
-		return
-	}
-	sortRows(p.rows)
-	p.rows = p.rows[:p.q.Limit+1]
-	if end := p.rows[p.q.Limit].Name; p.last == "" || end < p.last {
-		p.last = end
-	}
-}
-
-// readRegistry reads the entries of one registry, from the first name that can
-// be on the page.
-func (p *diskPage) readRegistry(u *upstream) error {
-	from := max(p.q.Prefix, p.q.After.Name)
-	if from != "" {
-		s, err := p.d.store.Get(registry.Key{Registry: u.Name, Name: from})
-		if err != nil {
-			return err
-		}
-		if s != nil {
-			p.add(u, s)
-		}
-	}
-	scanned, found := 0, 0
-	return p.d.store.Scan(u.Name, from, func(s *registry.Stored) bool {
-		if !strings.HasPrefix(s.Name, p.q.Prefix) || p.last != "" && s.Name > p.last {
-			return false
-		}
-		if p.add(u, s) {
-			found++
-		}
-		scanned++
-		if p.q.Limit > 0 && found > p.q.Limit {
-			return false
-		}
-		if scanned == maxScanned && (p.upTo == "" || s.Name < p.upTo) {
-			p.upTo = s.Name
-		}
-		return scanned < maxScanned && p.d.ctx.Err() == nil
-	})
-}
-
-// add adds the row of an entry if it may be served, and reports whether it did.
-// It leaves out the keys that memory held when the walk began, since the caller
-// has their rows. If the entry has come into memory since then, the row
-// describes the one in memory.
-func (p *diskPage) add(u *upstream, s *registry.Stored) bool {
-	d := p.d
-	key := registry.Key{Registry: u.Name, Name: s.Name}
-	if !after(key, p.q.After) || d.ups.Load().outOfRules(key) {
-		return false
-	}
-	e, inMemory := d.wouldFind(u, key, s)
-	if _, listed := slices.BinarySearchFunc(p.held, key, compareKeys); e == nil || inMemory && listed {
-		return false
-	}
-	row, ok := d.row(u, e, d.now())
-	if !ok || p.q.State != "" && p.q.State != row.State {
-		return false
-	}
-	if !inMemory {
-		row.Tier = "disk"
-	}
-	p.rows = append(p.rows, row)
-	return true
-}
-
-// wouldFind returns the entry that a lookup would get of a stored key, or nil. It puts
-// nothing into memory.
-func (d *disk) wouldFind(u *upstream, key registry.Key, s *registry.Stored) (e *entry, inMemory bool) {
-	d.order.Lock()
-	defer d.order.Unlock()
-	if held := d.mem.peek(key); held.known() {
-		return held, true
-	}
-	mode, _ := d.judgeStoredLocked(u, s, d.gens.Position())
-	if mode == registry.ModeHard {
-		return nil, false
-	}
-	e = d.entryOfStored(u, s, mode)
-	receipt, _ := d.receipts.ofCopyLocked(u, e, s)
-	d.redeemLocked(u, e, receipt)
-	return e, false
-}
-
 // Sample returns up to n of the records in memory whose keys are wanted, sorted by
 // name. They do not count as used. The cache holds no records of a merge, so those of
 // its parts stand for them. It returns no response of a mirror.
@@ -576,4 +400,143 @@ func (c *Cache) AwaitTurn(ctx context.Context, registryName string) (call contex
 func (c *Cache) AllowsStale(registry string) bool {
 	u := c.ups.Load().byName[registry]
 	return u != nil && u.Overrides.StaleIfError != nil && *u.Overrides.StaleIfError > 0 && !u.Overrides.StaleIfErrorImplied
+}
+
+type counters struct {
+	hits, stale, misses, negative, errors atomic.Uint64
+
+	fills, unchanged, fillErrors atomic.Uint64
+	late                         atomic.Uint64
+	invalidations                atomic.Uint64
+	voided                       atomic.Uint64
+	watchEvents                  atomic.Uint64
+	refreshes                    atomic.Uint64
+	copied                       atomic.Uint64
+	verified, violated           atomic.Uint64
+
+	written, confirmed, deleted, dropped, writeErrors atomic.Uint64
+	found, unpacked, absent, refused, skipped, loaded atomic.Uint64
+
+	writes writeCounters
+}
+
+// Stats are totals since New, apart from the fields that say "now" or "newest".
+type Stats struct {
+	Lookups       registry.LookupStatus
+	Fills         uint64 // fetches that ended with an answer
+	Unchanged     uint64 // those fills that confirmed the record that was held
+	FillErrors    uint64 // fetches that failed
+	Late          uint64 // calls that were not made, because their turn at the registry's rate would have come too late
+	Invalidations uint64 // invalidations that were applied
+	Voided        uint64 // flights that an invalidation voided
+	WatchEvents   uint64
+	Refreshes     uint64 // fetches that began in the background
+	Copied        uint64 // copies that peers gave to this node
+	Verified      uint64 // sampled answers of peers that were younger than an invalidation, as they must be
+	Violated      uint64 // sampled answers of peers that were older than an invalidation, but called fresh
+	Flights       int    // flights that are under way now
+	Watches       int    // watches of registries that run now
+	Subscriptions int    // subscriptions that exist now
+	Looked        uint64 // entries that were looked at for lists of entries
+	Position      uint64 // the position of the newest invalidation
+	Persisted     Persisted
+	Writes        WriteStats
+}
+
+// Persisted are the totals of the cache's work with its Store. Without a Store,
+// all are zero.
+type Persisted struct {
+	Pending      int    // changes that wait to be written now
+	PendingBytes uint64 // the size of the entries that wait
+	Written      uint64 // entries that were written whole
+	Confirmed    uint64 // entries whose confirmation alone was written
+	Deleted      uint64
+	Dropped      uint64 // changes that were dropped because too many waited; entries that are still in memory are written later
+	WriteErrors  uint64 // batches that failed
+	Found        uint64 // reads that brought an entry into memory
+	Unpacked     uint64 // entries that came back from the scratch file, without a search in the store
+	Absent       uint64 // reads that found nothing
+	Refused      uint64 // reads that found an entry which may not be served any more
+	Skipped      uint64 // reads that were not made, failed, or took too long for a lookup
+	Loaded       uint64 // entries that were loaded after the restart
+}
+
+// count counts a lookup by what its caller gets.
+func (s *counters) count(a *registry.Answer, err error) {
+	switch {
+	case err == nil && a.Stale:
+		s.stale.Add(1)
+	case err == nil && a.Hit:
+		s.hits.Add(1)
+	case err == nil:
+		s.misses.Add(1)
+	case errors.Is(err, registry.ErrNotFound):
+		s.negative.Add(1)
+	case !errors.Is(err, registry.ErrNoRegistry):
+		s.errors.Add(1)
+	}
+}
+
+// Stats returns the totals.
+func (c *Cache) Stats() Stats {
+	s := Stats{
+		Lookups: c.Lookups(),
+		Fills:   c.stats.fills.Load(), Unchanged: c.stats.unchanged.Load(), FillErrors: c.stats.fillErrors.Load(), Late: c.stats.late.Load(),
+		Invalidations: c.stats.invalidations.Load(), Voided: c.stats.voided.Load(),
+		WatchEvents: c.stats.watchEvents.Load(), Refreshes: c.stats.refreshes.Load(), Copied: c.stats.copied.Load(),
+		Verified: c.stats.verified.Load(), Violated: c.stats.violated.Load(),
+		Subscriptions: c.subs.Count(), Looked: c.walks.looked.Load(), Writes: c.stats.writes.stats(),
+	}
+	c.order.Lock()
+	s.Flights, s.Position = len(c.flights), uint64(c.gens.Position())
+	if c.disk != nil {
+		s.Persisted.Pending, s.Persisted.PendingBytes = len(c.disk.pending), c.disk.bytes
+	}
+	c.order.Unlock()
+	c.stats.persisted(&s.Persisted)
+	for _, u := range c.ups.Load().all {
+		s.Watches += u.watchCount()
+	}
+	return s
+}
+
+func (s *counters) persisted(p *Persisted) {
+	p.Written, p.Confirmed, p.Deleted = s.written.Load(), s.confirmed.Load(), s.deleted.Load()
+	p.Dropped, p.WriteErrors = s.dropped.Load(), s.writeErrors.Load()
+	p.Unpacked = s.unpacked.Load()
+	p.Found, p.Absent, p.Refused, p.Skipped = s.found.Load(), s.absent.Load(), s.refused.Load(), s.skipped.Load()
+	p.Loaded = s.loaded.Load()
+}
+
+// Lookups returns the lookups since New by outcome.
+func (c *Cache) Lookups() registry.LookupStatus {
+	return registry.LookupStatus{Hits: c.stats.hits.Load(), Stale: c.stats.stale.Load(), Misses: c.stats.misses.Load(),
+		Negative: c.stats.negative.Load(), Errors: c.stats.errors.Load()}
+}
+
+// Calls returns how many calls the present registries have got from this node.
+func (c *Cache) Calls() (calls uint64) {
+	for _, u := range c.ups.Load().all {
+		calls += u.health.Report(c.now()).Calls
+	}
+	return calls
+}
+
+// Memory returns the use of the memory budget.
+func (c *Cache) Memory() registry.MemoryStatus {
+	s := c.mem.status()
+	s.Bytes += c.derived.table.WeightedSize()
+	return s
+}
+
+func (s *counters) countFill(r *reply) {
+	switch {
+	case r.err != nil:
+		s.fillErrors.Add(1)
+	case r.unchanged:
+		s.unchanged.Add(1)
+		s.fills.Add(1)
+	default:
+		s.fills.Add(1)
+	}
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/bits"
 	"strings"
 	"time"
 
@@ -112,6 +111,37 @@ func (m *leafMode) storeLocked(u *upstream, f *flight, held *entry, r reply, hav
 	return out
 }
 
+func (m *leafMode) scan(ctx context.Context, u *upstream, q *registry.Query, e *entry, v freshness.Verdict, now, until time.Duration) (f found, ok bool) {
+	ok = m.answerSurvey(ctx, u, q, e, v, now, until, &f) || m.answerGlance(u, q, e, v, &f)
+	return f, ok
+}
+
+// answerSurvey answers a lookup of a leaf's survey from a record that may be served, and reports whether
+// it did. A name that is confirmed in runs does not count as in use, which would have it renewed alone.
+func (m *leafMode) answerSurvey(ctx context.Context, u *upstream, q *registry.Query, e *entry, v freshness.Verdict, now, until time.Duration, f *found) bool {
+	s := surveyOf(ctx)
+	usable := v.Servable() && v.Within(q.MaxAge) && !e.windows.Ended(v.Age)
+	if !usable || s.until == forever {
+		return false
+	}
+	switch inRuns := s.confirmsInRuns(u, e); {
+	case v.State == freshness.Fresh && !inRuns:
+		return false
+	case v.State == freshness.Fresh:
+		f.serve(e, v)
+		f.hit = true
+	case inRuns && !m.leaf.awaitsRuns(u, s):
+		f.serveStale(e, v, now, registry.DetailVerifyTimeout)
+	default:
+		f.atRest = inRuns
+		if !inRuns {
+			e.used.Store(int64(now))
+		}
+		m.answerStale(ctx, u, q, e, v, now, min(until, s.until), f)
+	}
+	return true
+}
+
 // parentRoute is the mirrorRoute of a leaf.
 type parentRoute struct{ *leaf }
 
@@ -158,12 +188,6 @@ func (l *leaf) newExchange(ctx context.Context, f *flight, h holding) exchange {
 	q.Batch, _ = batchOf(ctx)
 	q.Holds, q.Renews = h.servable, h.fresh || q.Warms
 	return exchange{leaf: l, flight: f, q: q, have: h.have}
-}
-
-// question returns the question of a leaf that holds nothing of a key. ctx may have a ticket.
-func (u *upstream) question(ctx context.Context, key registry.Key) ask.Question {
-	return ask.Question{Key: key, Shape: u.heir.Shape, Timeout: u.fillBudget(),
-		Headers: mirror.RelayedToParent(ctx, key.Name), Own: mirror.Recipient(ctx, key.Name)}
 }
 
 func (x *exchange) nextQuestion() ask.Question {
@@ -276,23 +300,6 @@ func unswept(q ask.Question, a *ask.Answer) bool {
 }
 
 var errParentOverrun = errors.New("it was invalidated or reloaded while the parent fetched it")
-
-func (u *upstream) failureOfParent(a *ask.Answer) *registry.UpstreamError {
-	out := &registry.UpstreamError{Registry: u.Name, Status: a.Failure.Status, RetryAfter: a.Failure.RetryIn}
-	switch a.Failure.Cause {
-	case ask.TimedOut:
-		out.Timeout, out.Err = true, fmt.Errorf("the parent %s has got no answer in time", a.From)
-	case ask.Busy:
-		out.Harmless, out.Err = true, fmt.Errorf("%w at the parent %s", registry.ErrRateLimited, a.From)
-	case ask.Overrun:
-		out.Harmless, out.Err = true, errParentOverrun
-	case ask.Unsynced:
-		out.Err = fmt.Errorf("the parent %s is not synced, and refuses to answer", a.From)
-	default:
-		out.Err = fmt.Errorf("the parent %s has no answer; its status, or that of a node above it, has the reason", a.From)
-	}
-	return out
-}
 
 // replyOfParent turns an answer that is no failure into a reply. have is the record
 // that the parent was asked about.
@@ -436,21 +443,6 @@ func (l *leaf) entryOfParentLocked(u *upstream, key registry.Key, held *entry, r
 	return n, out
 }
 
-// renewAt returns when a leaf asks for an entry again. That is later than its parent renews
-// the entry, and on a grid, so that several questions share a frame.
-func (u *upstream) renewAt(e *entry) time.Duration {
-	end, ahead := e.confirmed+e.windows.Fresh, u.ahead(e.windows.Fresh)
-	if e.rec == nil || ahead < time.Millisecond {
-		return end
-	}
-	return onGrid(end-ahead/2, ahead*2/5)
-}
-
-// onGrid makes a time earlier by less than most, so that times which are close become equal.
-func onGrid(t, most time.Duration) time.Duration {
-	return t.Truncate(time.Duration(1) << (bits.Len64(uint64(max(most, 1))) - 1))
-}
-
 // pace decides when the parent is asked again for an entry that is not fresh, or soon will not
 // be. At once it would only give the same answer. e must be unpublished.
 func (e *entry) pace(u *upstream, held *entry, r *reply) {
@@ -486,38 +478,6 @@ func (e *entry) pace(u *upstream, held *entry, r *reply) {
 	default:
 		u.health.Observe(r.received, health.FreshAnswer{Confirmed: r.received})
 	}
-}
-
-// noteRelayed notes whether a leaf's parent has sent a response that only an outage allows it to
-// serve. That ends with a response which the origin has confirmed since.
-func (u *upstream) noteRelayed(r *reply) {
-	a := r.parent
-	inOutage := a.RetryIn > 0 || r.received-r.confirmedAt() > a.Revalidate
-	switch {
-	case !a.Stale:
-		u.health.Observe(r.received, health.FreshAnswer{Confirmed: r.confirmedAt()})
-	case inOutage && !r.lapsed:
-		u.health.Observe(r.received, health.OldAnswer{Relayed: true, Until: r.received + health.Lapse})
-	}
-}
-
-// The waits of a lookup are meant for a registry. On a leaf, the links to a member come on top.
-
-// travel returns the time to allow for the way to a member and back. It is 0 on a member, and
-// on a leaf whose answers would be stale anyway.
-func (c *core) travel() time.Duration {
-	if c.opts.RoundTrip == nil || !c.synced() {
-		return 0
-	}
-	return c.opts.RoundTrip() * 3 / 2
-}
-
-// verifyWait returns how long a lookup waits for the renewal of a stale answer.
-func (c *core) verifyWait(u *upstream) time.Duration {
-	if u.policy.Verify == 0 {
-		return 0
-	}
-	return u.policy.Verify + c.travel()
 }
 
 // askAhead has a far leaf ask all registries for a name at once, if a lookup that asked one after

@@ -15,6 +15,8 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
+// A leaf keeps its entries and lists current with few questions to its parent.
+
 // A request for all services finds thousands of warm names at rest, and a question for each would
 // fill a slow link. So the leaf asks about runs of names that follow each other in the list, with one
 // digest of their records. If the parent has the same records, and all are fresh, it answers with the
@@ -80,14 +82,6 @@ func (l *leaf) awaitsRuns(u *upstream, s survey) bool {
 	return l.now() < s.until && l.synced() && u.policy.Verify > 0
 }
 
-// listersIfAny is listers for a registry that may be nil.
-func (u *upstream) listersIfAny() []*upstream {
-	if u == nil {
-		return nil
-	}
-	return u.listers()
-}
-
 // surveyOf returns the survey that a context belongs to, or one that changes nothing.
 func surveyOf(ctx context.Context) survey {
 	if s, ok := ctx.Value(surveyKey{}).(survey); ok {
@@ -139,24 +133,6 @@ func (l *leaf) roundSince(u *upstream, since time.Duration) chan struct{} {
 	return done
 }
 
-// heldRun returns the entries with the records of the warm names from first to last.
-func (c *core) heldRun(u *upstream, first, last string) (run []*entry) {
-	s := u.list.newest.Load()
-	if s == nil {
-		return nil
-	}
-	from, _ := slices.BinarySearch(s.names, first)
-	for _, name := range s.names[from:] {
-		if name > last {
-			break
-		}
-		if e := c.mem.peek(registry.Key{Registry: u.Name, Name: name}); e.record() != nil && u.keeps(name) {
-			run = append(run, e)
-		}
-	}
-	return run
-}
-
 // confirmRun has the parent confirm a run, unless all of it outlasts the question.
 func (l *leaf) confirmRun(ctx context.Context, u *upstream, first, last string) {
 	run, now, needed := l.heldRun(u, first, last), l.now(), l.travel()+lateAfter
@@ -206,37 +182,6 @@ func (l *leaf) prolongLocked(u *upstream, e *entry, a *ask.Answer) {
 	n.flags.Or(refreshBegun)
 	u.setWindows(n)
 	l.entries.replaceLocked(e, n)
-}
-
-func (m *leafMode) scan(ctx context.Context, u *upstream, q *registry.Query, e *entry, v freshness.Verdict, now, until time.Duration) (f found, ok bool) {
-	ok = m.answerSurvey(ctx, u, q, e, v, now, until, &f) || m.answerGlance(u, q, e, v, &f)
-	return f, ok
-}
-
-// answerSurvey answers a lookup of a leaf's survey from a record that may be served, and reports whether
-// it did. A name that is confirmed in runs does not count as in use, which would have it renewed alone.
-func (m *leafMode) answerSurvey(ctx context.Context, u *upstream, q *registry.Query, e *entry, v freshness.Verdict, now, until time.Duration, f *found) bool {
-	s := surveyOf(ctx)
-	usable := v.Servable() && v.Within(q.MaxAge) && !e.windows.Ended(v.Age)
-	if !usable || s.until == forever {
-		return false
-	}
-	switch inRuns := s.confirmsInRuns(u, e); {
-	case v.State == freshness.Fresh && !inRuns:
-		return false
-	case v.State == freshness.Fresh:
-		f.serve(e, v)
-		f.hit = true
-	case inRuns && !m.leaf.awaitsRuns(u, s):
-		f.serveStale(e, v, now, registry.DetailVerifyTimeout)
-	default:
-		f.atRest = inRuns
-		if !inRuns {
-			e.used.Store(int64(now))
-		}
-		m.answerStale(ctx, u, q, e, v, now, min(until, s.until), f)
-	}
-	return true
 }
 
 // A parent pushes the answers that have changed, and tells of changes for which it has none.
@@ -347,7 +292,7 @@ func (l *leaf) recheck(only *upstream) {
 		l.voidReceiptsLocked(u)
 		l.order.Unlock()
 		l.outdateList(u)
-		u.lookSoon()
+		u.warm.lookSoon()
 	}
 	l.spawn(func() {
 		for e := range l.mem.all() {
@@ -530,55 +475,4 @@ func (l *leaf) renewLists(ctx context.Context) {
 			}
 		}
 	}
-}
-
-// A lookup passes the registries that lack its name before it reaches the one that has it. So that it
-// need not ask the parent for each absence, a leaf's list proves them for as long as the parent would
-// call one fresh, and is renewed ahead while lookups rely on it.
-
-// provesToLeaf returns how much longer the list proves absences to a leaf that gets the names which
-// match patterns.
-func (u *upstream) provesToLeaf(patterns []string, now time.Duration) time.Duration {
-	left := min(u.listedAbsence(now).TTL, u.policy.NegativeTTL)
-	mayLackSpelling := u.can.FoldCase && patterns != nil && !slices.Contains(patterns, "*")
-	if mayLackSpelling || u.provingList(now) == nil || u.restricted() != nil {
-		return 0
-	}
-	return left
-}
-
-func (cp *listCopy) hasProved() bool { return cp != nil && cp.provesUntil != 0 }
-
-// vouchesFor reports whether the parent's word that a list proves absences still holds. cp may be nil.
-func (h *heir) vouchesFor(cp *listCopy, now time.Duration) bool {
-	return cp.hasProved() && now < cp.provesUntil && cp.news == h.news.Load()
-}
-
-// noteMiss notes that a lookup has found no record of a name in memory.
-func (u *upstream) noteMiss(name string, now time.Duration) {
-	if s := u.list.newest.Load(); s != nil && !s.has(name) {
-		u.needProof(now)
-	}
-}
-
-// needProof has a leaf renew its list ahead. One that it does not keep anyway would cross the link
-// with each change.
-func (u *upstream) needProof(now time.Duration) {
-	if u.heir != nil && u.keepsList() {
-		u.heir.missed.Store(int64(max(now, 1)))
-	}
-}
-
-func (u *upstream) needsProof(now time.Duration) bool {
-	at := time.Duration(u.heir.missed.Load())
-	return at != 0 && now-at <= u.policy.TTL
-}
-
-// listRests reports whether a leaf need not ask for a list yet, because its parent tells of changes.
-func (u *upstream) listRests(s *nameSnapshot, now time.Duration) bool {
-	if u.heir == nil || s.copy == nil {
-		return false
-	}
-	sound := s.copy.fresh && s.copy.news == u.heir.news.Load() && u.list.current()
-	return sound && now < s.copy.watchedUntil+u.rest()
 }

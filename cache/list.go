@@ -2,7 +2,7 @@ package cache
 
 import (
 	"cmp"
-	"errors"
+	"context"
 	"maps"
 	"slices"
 	"strings"
@@ -10,14 +10,14 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/cache/internal/health"
+	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/registry"
 )
 
-// This file holds a registry's list of names, and decides when the list is fresh and
-// when it proves that a name does not exist. list_load.go gets the list.
+// The names of a registry are held in a nameList, their tags in listedTags, and those that only the owner
+// watches in an ownersWatch.
 
 // A nameList is the list of names of one registry.
 type nameList struct {
@@ -152,6 +152,19 @@ func (l *nameList) misses(s *nameSnapshot) bool {
 	return m != nil && s.confirmed < m.at && s.has(m.name) == m.gone
 }
 
+// inherit copies what the list of a replaced registry knows.
+func (l *nameList) inherit(old *nameList) {
+	l.newest.Store(old.newest.Load())
+	l.lastConfirmed.Store(old.lastConfirmed.Load())
+	l.lastInvalidation.Store(old.lastInvalidation.Load())
+	l.lastHard.Store(old.lastHard.Load())
+	l.compared.Store(old.compared.Load())
+	l.listedAsOf.Store(old.listedAsOf.Load())
+	old.mu.Lock()
+	l.changedIndex = old.changedIndex
+	old.mu.Unlock()
+}
+
 // A nameSnapshot is one list. It never changes.
 type nameSnapshot struct {
 	partial  bool      // the registry may have further names
@@ -205,145 +218,6 @@ func (s *nameSnapshot) has(name string) bool {
 	return ok
 }
 
-// lists reports whether the registry has a list. A plugin may know that only once it is asked.
-func (u *upstream) lists() bool { return u.can.List && !u.list.declined.Load() }
-
-// listsByWatch reports whether the list is the state of the watch of all names. It then costs
-// nothing on the node that runs the watch, and a download of the whole registry on any other.
-func (u *upstream) listsByWatch() bool {
-	source, ok := u.Source.(interface{ ListsByWatch() bool })
-	return ok && source.ListsByWatch()
-}
-
-// restricted returns why the list may lack names that exist, or nil.
-func (u *upstream) restricted() error {
-	if l, ok := u.Source.(registry.RestrictedLister); ok {
-		return l.Restricted()
-	}
-	return nil
-}
-
-// restriction returns that reason if it is a fault, or "".
-func (u *upstream) restriction() string {
-	if err := u.restricted(); err != nil && !errors.Is(err, registry.ErrWithheld) {
-		return health.Clip(err.Error())
-	}
-	return ""
-}
-
-// noteSighting notes if e is the record of a name that the list lacks.
-func (u *upstream) noteSighting(e *entry) {
-	if !u.can.List || e.rec == nil {
-		return
-	}
-	at := e.confirmedAt()
-	if s := u.list.newest.Load(); s == nil || s.confirmed < at && !s.has(e.key.Name) {
-		u.list.missed.Store(&sighting{name: e.key.Name, at: at})
-	}
-}
-
-// The watch of a list may hang without knowing it. So it stops counting as soon as
-// anything else shows that the registry may have changed unseen.
-
-// listLeft returns how much longer the watch confirms the list, if it gives no
-// further sign of life. A negative time means that it confirms nothing.
-func (u *upstream) listLeft(now time.Duration) time.Duration {
-	l := &u.list
-	if !l.live.Load() || l.doubted.Load() {
-		return -1
-	}
-	return time.Duration(l.heardAt.Load()) + u.proofLasts(l.interval) - now
-}
-
-// provingList returns the list if it is complete and a watch confirms it, be it that of a leaf's
-// member. Otherwise it returns nil.
-func (u *upstream) provingList(now time.Duration) *nameSnapshot {
-	watched := u.heir != nil || u.listLeft(now) >= 0
-	if !watched || !u.list.current() {
-		return nil
-	}
-	switch s := u.list.newest.Load(); {
-	case s == nil || s.partial:
-	case u.heir != nil && u.heir.vouchesFor(s.copy, now), u.heir == nil && s.copy == nil:
-		return s
-	}
-	return nil
-}
-
-// listLacks reports whether such a list lacks a name.
-func (u *upstream) listLacks(name string, now time.Duration) bool {
-	s := u.provingList(now)
-	return s != nil && !s.has(name)
-}
-
-// listedAbsence returns the verdict on an absence that the list proves.
-func (u *upstream) listedAbsence(now time.Duration) freshness.Verdict {
-	if s := u.list.newest.Load(); u.heir != nil && s != nil && s.copy != nil {
-		return freshness.Verdict{Age: max(now-s.confirmed, 0), TTL: max(s.copy.provesUntil-now, 0)}
-	}
-	return freshness.Verdict{Age: max(now-time.Duration(u.list.heardAt.Load()), 0), TTL: max(u.listLeft(now), 0)}
-}
-
-// servableList returns the newest list, or nil if there is none or it is too old.
-func (u *upstream) servableList(now time.Duration) (s *nameSnapshot, age time.Duration, fresh bool) {
-	if s = u.list.newest.Load(); s == nil {
-		return nil, 0, false
-	}
-	age, fresh = u.listAge(s, u.listTTL(), now)
-	if !fresh && age > u.freshness.Windows(freshness.Basis{Directives: &registry.NoWishes}).Serve {
-		return nil, 0, false
-	}
-	return s, age, fresh
-}
-
-// listAge returns how old a list is, and whether it is fresh.
-func (u *upstream) listAge(s *nameSnapshot, ttl, now time.Duration) (time.Duration, bool) {
-	l := &u.list
-	age, watched, sound := max(now-l.confirmedAt(s), 0), u.listLeft(now) >= 0, !s.restored
-	if s.copy != nil {
-		watched, sound = now < s.copy.watchedUntil, s.copy.fresh
-	}
-	if sound && !watched && u.listsByWatch() {
-		if list, ok := u.watchedList(duty.ListRequest{Have: s.digest, Watches: true}, now); ok && list.Same {
-			age, watched = min(age, list.Age), true
-		}
-	}
-	if u.heir != nil && s.copy != nil { // a leaf starts no TTL
-		ttl, sound = -1, sound && s.copy.news == u.heir.news.Load()
-	}
-	inTime := watched || age <= ttl && !l.misses(s)
-	young := inTime && age == u.freshness.Bounded(age)
-	return age, young && sound && l.current()
-}
-
-// listTTL returns how long the registry's list of names is fresh without a watch.
-func (u *upstream) listTTL() time.Duration {
-	l := &u.list
-	unfollowed := u.lapsedFeed.Load() != nil || u.fellBack.Load()
-	watchBroken := l.doubted.Load() || l.lastError.String() != "" && !u.can.Local
-	if unfollowed || watchBroken {
-		return u.freshness.Bounded(min(u.policy.TTL, u.fallbackTTL()))
-	}
-	return u.freshness.Bounded(u.policy.TTL)
-}
-
-// doubtList is called while a registry is down. The watch of its list, or of all
-// names, proves absences again with its next sign of life.
-func (c *core) doubtList(u *upstream) {
-	if w := u.whole.Load(); w != nil {
-		w.reports.doubt()
-	}
-	if !u.can.Local && u.list.live.Load() && !u.list.doubted.Swap(true) {
-		c.recallAbsences(u)
-	}
-}
-
-// recallAbsences tells the caches of clients that the list no longer proves what
-// they were told.
-func (c *core) recallAbsences(u *upstream) {
-	c.notices.add(registry.Notice{Selector: registry.Selector{Key: registry.Key{Registry: u.Name}}})
-}
-
 // A tagLister is a source whose list of names also has the tags of each service's
 // instances. ListedTags returns those of the newest list by name, or nil. Nobody
 // changes the result.
@@ -384,10 +258,6 @@ func tagsDigest(of map[string][]string) (sum uint64) {
 	}
 	return max(sum, duty.NoTags+1)
 }
-
-// listsTags reports whether the registry's list gives the tags of its services. Without
-// a watch, nothing would tell waiting clients of new tags.
-func (u *upstream) listsTags() bool { return u.tags.source != nil && u.Watch }
 
 // noteTags takes the tags of a list that the source has just given, and tells the
 // clients that follow the list if they or its revision have changed.
@@ -450,20 +320,20 @@ func (s *nameSnapshot) peersTags() *tagSnapshot {
 	return s.copy.listed
 }
 
-// tagsIn returns the tags that are as new as s, or nil. s may be nil.
-func (u *upstream) tagsIn(s *nameSnapshot) *tagSnapshot {
+// in returns the tags that are as new as s, or nil. s may be nil.
+func (lt *listedTags) in(s *nameSnapshot) *tagSnapshot {
 	if copied := s.peersTags(); copied != nil || s == nil || s.restored {
 		return copied
 	}
-	if own := u.tags.newest.Load(); own != nil && own.confirmed >= s.confirmed {
+	if own := lt.newest.Load(); own != nil && own.confirmed >= s.confirmed {
 		return own
 	}
 	return nil
 }
 
 // listRevision returns the revision of s, or else the newest known one, or 0.
-func (u *upstream) listRevision(s *nameSnapshot) uint32 {
-	if listed := cmp.Or(s.peersTags(), u.tags.newest.Load()); listed != nil {
+func (lt *listedTags) listRevision(s *nameSnapshot) uint32 {
+	if listed := cmp.Or(s.peersTags(), lt.newest.Load()); listed != nil {
 		return listed.revision
 	}
 	return 0
@@ -485,10 +355,152 @@ func (ls *lists) tagsOf(key registry.Key) (tags []string, index uint64, ok bool)
 	if u == nil {
 		return nil, 0, false
 	}
-	listed := u.tagsIn(u.list.newest.Load())
+	listed := u.tags.in(u.list.newest.Load())
 	if listed == nil {
 		return nil, 0, false
 	}
 	tags, ok = listed.of[key.Name]
 	return tags, listed.index, ok
+}
+
+// Only the owner runs the watch of all names, so the other members copy the names that it has reported.
+// The owner announces each new name as a change. A copy and the changes since then have every name
+// that exists, for as long as the owner keeps its promise to watch.
+
+// An ownersWatch is what a member knows of the watch of all names that another one runs.
+type ownersWatch struct {
+	promise  atomic.Pointer[promiser] // nil: no other member's watch works or starts
+	copiedAt atomic.Int64             // the cache time at which the last copy came that such a watch proves
+
+	mu      sync.RWMutex                 // protects the fields below
+	copy    *namesCopy                   // nil: there is none
+	changed map[string]registry.Position // by names in lower case, their last changes after the copy
+	voided  registry.Position            // a copy from before this position proves nothing
+}
+
+// A namesCopy never changes. Its times are cache time.
+type namesCopy struct {
+	from             promiser
+	folded           []string // sorted, and in lower case for the reason that reports.lack gives
+	digest           string
+	index            uint64 // of its absences
+	asOf             registry.Position
+	confirmed, until time.Duration
+}
+
+// noteInvalidation notes one selector. change says that a watch has seen what it selects.
+func (o *ownersWatch) noteInvalidation(s registry.Selector, change bool, at registry.Position) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	ofOneName := change && s.ByKey()
+	if !ofOneName || o.promise.Load() == nil || len(o.changed) == maxAnnounced {
+		o.changed, o.voided = nil, at
+		return
+	}
+	if o.changed == nil {
+		o.changed = map[string]registry.Position{}
+	}
+	o.changed[strings.Clone(strings.ToLower(s.Key.Name))] = at
+}
+
+// store replaces the copy by cp, which may be nil.
+func (o *ownersWatch) store(cp *namesCopy) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.copy = cp; cp == nil {
+		return
+	}
+	for name, at := range o.changed {
+		if at <= cp.asOf {
+			delete(o.changed, name)
+			o.voided = max(o.voided, at) // the next owner may lack that change
+		}
+	}
+}
+
+// proof returns the copy if it proves absences, and otherwise nil.
+func (o *ownersWatch) proof(now time.Duration) *namesCopy {
+	if o.promise.Load() == nil {
+		return nil
+	}
+	o.mu.RLock()
+	defer o.mu.RUnlock()
+	return o.proofLocked(now)
+}
+
+func (o *ownersWatch) proofLocked(now time.Duration) *namesCopy {
+	cp, promise := o.copy, o.promise.Load()
+	promised := cp != nil && promise != nil && cp.from == *promise
+	if !promised || cp.asOf < o.voided || now > cp.until {
+		return nil
+	}
+	return cp
+}
+
+// followOwner keeps a copy of the owner's names, until the cache closes or a reload replaces the registry.
+func (ls *lists) followOwner(u *upstream) {
+	var held *namesCopy
+	var renewAt time.Duration
+	for o := &u.ownersWatch; retry.Sleep(u.ctx, pollPeerEvery) == nil; {
+		owner, now := o.promise.Load(), ls.now()
+		switch {
+		case owner == nil:
+			held = nil
+		case o.proof(now) != nil && now < renewAt:
+			continue
+		default:
+			cp := ls.copyNames(u, *owner, held)
+			if cp == nil {
+				continue
+			}
+			held, renewAt = cp, now+renewNamesEvery
+		}
+		o.store(held)
+	}
+}
+
+// renewNamesEvery bounds how much older an absence is here than on the owner.
+const renewNamesEvery = 5 * time.Second
+
+// copyNames asks the owner for its names, which it sends only if they differ from those of held.
+// It returns nil if the owner has no proof.
+func (ls *lists) copyNames(u *upstream, owner promiser, held *namesCopy) *namesCopy {
+	r := duty.ListRequest{Registry: u.Name, Fingerprint: u.fingerprint, Held: forever, Younger: forever, Watches: true, Poll: true}
+	if held != nil {
+		r.Have = held.digest
+	}
+	ctx, cancel := context.WithTimeout(u.ctx, listTravels)
+	defer cancel()
+	asked := ls.now()
+	list, asOf, ok := ls.opts.Members.FetchList(ctx, owner.id, r)
+	cp := &namesCopy{from: owner, asOf: asOf, confirmed: asked - list.Age, until: asked + list.Watched}
+	switch {
+	case !ok, list.Watched <= 0, !list.Fresh, list.Same && held == nil:
+		return nil
+	case list.Same:
+		cp.folded, cp.digest, cp.index = held.folded, held.digest, held.index
+	default:
+		cp.folded, cp.digest = make([]string, len(list.Names)), digest(list.Names...)
+		for i, name := range list.Names {
+			cp.folded[i] = strings.ToLower(name)
+		}
+		slices.Sort(cp.folded)
+	}
+	if !list.Same || u.ownersWatch.mayHaveLostName(cp) {
+		cp.index = ls.clock.Next(0)
+	}
+	return cp
+}
+
+// mayHaveLostName reports whether a name may have come and gone between the last copy and cp. Its
+// absence needs an index above that of its record.
+func (o *ownersWatch) mayHaveLostName(cp *namesCopy) bool {
+	o.mu.RLock()
+	defer o.mu.RUnlock()
+	for name := range o.changed {
+		if _, exists := slices.BinarySearch(cp.folded, name); !exists {
+			return true
+		}
+	}
+	return o.copy == nil || o.copy.asOf < o.voided
 }

@@ -16,6 +16,8 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
+// The lists are loaded from their sources or from peers, and followed by watches.
+
 // lists load and follow the lists of names that registries have.
 type lists struct {
 	*core
@@ -121,23 +123,6 @@ func (load *listLoad) overtakenBy(s *nameSnapshot) bool {
 	return load.copy == nil || s.copy == nil
 }
 
-// undoneBy reports whether a peer's list has other names or tags than s and may be older:
-// the registry confirmed it earlier, or the peer lacks an invalidation that came
-// before s.
-func (u *upstream) undoneBy(s *nameSnapshot, names []string, tags *tagSnapshot, confirmed time.Duration, asOf registry.Position) bool {
-	l := &u.list
-	if s == nil || s.restored {
-		return false
-	}
-	held := u.tagsIn(s)
-	bothTagged := tags != nil && held != nil
-	retagged := bothTagged && (tags.digest != held.digest || tags.revision != held.revision)
-	if !retagged && slices.Equal(s.names, names) {
-		return false
-	}
-	return confirmed < l.confirmedAt(s) || asOf < min(l.listedAsOf.Load(), l.lastInvalidation.Load())
-}
-
 // storeList stores a list, and reports whether it believes it. A partial or
 // stale list only adds names to those that are known, because it cannot prove
 // that any is gone. load is nil for a list of the watch. It keeps names.
@@ -213,7 +198,7 @@ func (ls *lists) listChanged(u *upstream, old, n *nameSnapshot) {
 	if old != nil && u.can.FoldCase {
 		ls.recheckSpellings(u, old, n)
 	}
-	u.lookSoon()
+	u.warm.lookSoon()
 	ls.subs.NotifyList(u.Name)
 }
 
@@ -368,6 +353,17 @@ func (ls *lists) loadLatest(u *upstream) error {
 	return errListChanges
 }
 
+// keepFormerList gives u the list of a predecessor with another shape, for the case of an outage.
+func (ls *lists) keepFormerList(u, was *upstream) {
+	old := was.list.newest.Load()
+	if old == nil || !u.can.List || u.Kind != was.Kind {
+		return
+	}
+	s := &nameSnapshot{restored: true, reshaped: true, partial: old.partial, foldCase: u.can.FoldCase, index: old.index, confirmed: was.list.confirmedAt(old)}
+	s.setNames(ls.withoutDeleted(was, old))
+	u.list.newest.Store(s)
+}
+
 var errListChanges = errors.New("the list of names has changed during each attempt to read it")
 
 // A listReply is the result of one call for the list.
@@ -489,6 +485,8 @@ func (cp *listCopy) follows(s *nameSnapshot) bool {
 	return cp.connection != 0 && s.copy.connection == cp.connection
 }
 
+func (cp *listCopy) hasProved() bool { return cp != nil && cp.provesUntil != 0 }
+
 // loadList gets the list from the registry or from a peer, and waits for that
 // until the given cache time.
 func (ls *lists) loadList(ctx context.Context, u *upstream, caller health.Caller, until time.Duration) {
@@ -591,7 +589,7 @@ func (ls *lists) copyList(u *upstream, member uint64, poll bool) bool {
 			r.Younger = min(r.Younger, asked-u.list.missed.Load().at)
 		}
 	}
-	heldTags := u.tagsIn(held)
+	heldTags := u.tags.in(held)
 	if heldTags != nil && heldTags.digest != 0 {
 		r.HaveTags = heldTags.digest
 	} else if u.listsTags() {
@@ -663,30 +661,4 @@ func (c *Cache) CopyList(r duty.ListRequest) (list duty.List, ok bool) {
 	list, ok = u.ownList(r, c.now())
 	noNews := r.Poll && list.Same && !list.Fresh
 	return list, ok && !noNews
-}
-
-// ownList returns the list that the registry has given to this node. One that is
-// too long for a peer counts as none.
-func (u *upstream) ownList(r duty.ListRequest, now time.Duration) (list duty.List, ok bool) {
-	s := u.list.listed()
-	if s == nil || s.copy != nil {
-		return list, false
-	}
-	if !s.fitsPeer() {
-		return list, false
-	}
-	list = duty.List{Same: s.digest == r.Have, Partial: s.partial, Watched: max(u.listLeft(now), 0)}
-	var tags map[string][]string
-	if listed := u.tagsIn(s); r.HaveTags != 0 && listed != nil && listed.digest != 0 {
-		tags, list.TagsDigest, list.Revision = listed.of, listed.digest, listed.revision
-		list.Same = list.Same && listed.digest == r.HaveTags
-	}
-	if !list.Same {
-		list.Names, list.Tags = s.names, tags
-	}
-	list.Age, list.Fresh = u.listAge(s, u.listTTL(), now)
-	if u.list.newest.Load() != s { // the age may be that of the newer list
-		return u.ownList(r, now)
-	}
-	return list, true
 }

@@ -11,9 +11,13 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/health"
+	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
+
+// A load fetches many names at once: the warm ones at the start, or those of a refresh that somebody has asked
+// for.
 
 // keyPatience bounds how long a load waits for one key. That includes the wait
 // for turns at the registry's rate.
@@ -373,12 +377,6 @@ func (l *loads) firstList(ctx context.Context, of string) (all []target) {
 	}
 }
 
-// refreshedBy reports whether a refresh fetches a name that its selector covers. A mirror
-// must be named, because each of its entries is a request to the origin.
-func (u *upstream) refreshedBy(s registry.Selector, name string) bool {
-	return u.Kind != registry.KindResponse || s.Key.Registry == u.Name && !u.needsClient(name)
-}
-
 // refreshTargets yields the keys that the selectors cover, among those that
 // registries list and those that memory holds.
 func (l *loads) refreshTargets(ctx context.Context, selectors []registry.Selector, yield func(target)) {
@@ -426,6 +424,16 @@ func (l *loads) refreshTargets(ctx context.Context, selectors []registry.Selecto
 					yield(target{u, name})
 				}
 			}
+		}
+	}
+}
+
+// awaitFirstPolls waits while the node knows nothing of a polled registry, and its first poll is under way.
+// A lookup would time out meanwhile, so the node is not ready.
+func (l *loads) awaitFirstPolls(ctx context.Context) {
+	for slices.ContainsFunc(l.ups.Load().all, (*upstream).awaitsFirstPoll) {
+		if retry.Sleep(ctx, settlePause) != nil {
+			return
 		}
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
-	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -27,30 +26,12 @@ func (c *Cache) Lookup(ctx context.Context, q *registry.Query) (a registry.Answe
 	return a, err
 }
 
-// synced reports whether this node has all invalidations that it should have.
-func (c *core) synced() bool { return c.cluster == nil || c.cluster.Synced() }
-
 // MayLackInvalidations reports whether this node is not synced. It takes no lock.
 func (c *Cache) MayLackInvalidations() bool { return !c.synced() }
-
-// firstSyncWithin is how long after its start a member may need to catch up with peers that answer.
-const firstSyncWithin = 3 * time.Second
 
 // AwaitFirstSync waits while a member that has just started catches up, and reports whether it is synced.
 // Until then, its disk may have what was purged while it was away.
 func (c *Cache) AwaitFirstSync(ctx context.Context) bool { return c.awaitFirstSync(ctx) }
-
-func (c *core) awaitFirstSync(ctx context.Context) bool {
-	for !c.synced() {
-		if c.now() >= firstSyncWithin || retry.Sleep(ctx, settlePause) != nil {
-			return false
-		}
-	}
-	return true
-}
-
-// refuses reports whether this node answers nothing, because it is not synced.
-func (c *core) refuses() bool { return c.opts.Unsynced == registry.UnsyncedRefuse && !c.synced() }
 
 type lookupFunc func(ctx context.Context, us *upstreams, q *registry.Query) (registry.Answer, error)
 

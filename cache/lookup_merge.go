@@ -9,10 +9,9 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/maypok86/otter/v2"
-
 	"github.com/edgecache/edgecache/internal/base/bounded"
 	"github.com/edgecache/edgecache/registry"
+	"github.com/maypok86/otter/v2"
 )
 
 // lookupMerged answers from a merge: it unites the records of the merge's

@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/internal/model/ask"
 	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/mirror"
@@ -62,30 +61,6 @@ func (r *reply) broken(u *upstream, err error, now time.Duration) reply {
 		err: &registry.UpstreamError{Registry: u.Name, Err: err, NameOnly: true, Harmless: harmless}}
 }
 
-// followBody ends the first step of a flight, and has the second one follow. If the body is there
-// already, or has failed, it takes both at once.
-func (m *mirrorMode) followBody(ctx context.Context, f *flight, h holding, r reply, asOf registry.Position, download *bodies.Download) outcome {
-	if isOver(download) {
-		return m.storeWhenWhole(f, h, r, asOf, download)
-	}
-	if r.unchanged { // it confirms the record of another flight
-		r.rec, r.unchanged = unsealed(h.have), false
-	}
-	download.SetRest(m.restOf(ctx, f.up, &r), f.forPeer)
-	out := m.beginReceiving(f, r, asOf, download)
-	m.giveOwner(f, h, out)
-	if other, known, theirs := m.peersBody(ctx, f, h, &r); theirs != nil {
-		download.Drop()
-		r, asOf, download = other, known, theirs
-		download.SetRest(m.restOf(ctx, f.up, &r), f.forPeer)
-		out = m.beginReceiving(f, r, asOf, download)
-	}
-	if !m.spawn(func() { m.storeWhenWhole(f, h, r, asOf, download) }) {
-		download.Release()
-	}
-	return out
-}
-
 // isOver reports whether a download has nothing more for its readers.
 func isOver(download *bodies.Download) bool {
 	select {
@@ -97,39 +72,9 @@ func isOver(download *bodies.Download) bool {
 	}
 }
 
-// beginReceiving returns what the callers of a flight get while the body arrives.
-func (m *mirrorMode) beginReceiving(f *flight, r reply, asOf registry.Position, download *bodies.Download) (out outcome) {
-	u := f.up
-	if !r.copied {
-		r.rec = unsealed(r.rec) // the reply's own record is sealed when it is stored, while clients read this one
-		r.setKey(u, f.key)
-	}
-	fits := m.hasRoomFor(r.rec)
-	m.shown.note(f.key.Name)
-	m.order.Lock()
-	defer m.order.Unlock()
-	out = m.route.previewLocked(f, m.mem.peek(f.key), &r, asOf)
-	out.stored, out.retries, out.copied, out.firsthand = fits, r.retries, r.copied, r.firsthand
-	stalled := func() bool { return download.Silence() > u.silencePatience() }
-	f.receiving, f.disk = &receiving{out.entry, stalled}, diskUnasked // other flights may write to the disk meanwhile
-	return out
-}
-
 // hasRoomFor reports whether this node can keep the body of a record, as far as its length is known.
 func (ms *mirrors) hasRoomFor(rec *registry.Record) bool {
 	return mirror.BodyOf(rec).Length <= max(bodies.Short, ms.bodies.Largest(true))
-}
-
-// storeWhenWhole takes the second step of a flight.
-func (m *mirrorMode) storeWhenWhole(f *flight, h holding, r reply, asOf registry.Position, download *bodies.Download) outcome {
-	defer download.Release()
-	r = m.awaitBody(m.ctx, f.up, r, h.have, download)
-	out := m.storeReply(f, r, h.have, asOf, m.storeLocked)
-	if m.disk != nil && !out.stored {
-		m.disk.orphanUnless(r.rec, nil)
-	}
-	m.giveOwner(f, h, out)
-	return out
 }
 
 // awaitBody returns what is left to store of a reply when its download is done.
@@ -174,21 +119,6 @@ func (ms *mirrors) loseBody(key registry.Key, id string) {
 
 // refers reports whether the record of an entry refers to a body. e may be nil.
 func refers(e *entry, id string) bool { return id != "" && mirror.BodyOf(e.record()).ID == id }
-
-// serveArriving answers with a fresh response whose body is still arriving, and reports whether there is one.
-func (l *httpLookup) serveArriving(now time.Duration, f *found) bool {
-	e := l.arriving(registry.Key{Registry: l.u.Name, Name: l.q.Name})
-	if e == nil {
-		return false
-	}
-	v := l.evaluate(l.u, e, now)
-	if v.State != freshness.Fresh || !v.Within(l.q.MaxAge) {
-		return false
-	}
-	f.serve(e, v)
-	f.collapsed = true
-	return true
-}
 
 // A node that gets a record from a member or its parent reads the body from there into a download
 // of its own, under the same id. So the origin sends a body once, and it crosses a link once.
@@ -239,12 +169,6 @@ func (c *Cache) OpenBodyFor(key registry.Key, id string, offset int64, reads *re
 		return nil, err
 	}
 	return body, nil
-}
-
-// lacksBody reports whether a record refers to a body that is no whole file here. rec may be nil.
-func (u *upstream) lacksBody(rec *registry.Record) bool {
-	id := mirror.BodyOf(rec).ID
-	return id != "" && u.mirror != nil && !u.mirror.bodies.Has(rec.Key, id)
 }
 
 // downloadFromPeer begins to download the body of rec from the node that has given the reply.

@@ -1,7 +1,6 @@
 package cache
 
 import (
-	"cmp"
 	"context"
 	"encoding/binary"
 	"hash/fnv"
@@ -12,12 +11,11 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/time/rate"
-
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/model/ask"
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/registry"
+	"golang.org/x/time/rate"
 )
 
 // A 401 for a client's credential becomes a hard invalidation of its tag, see [mirror.Options.Revokes]. Anybody
@@ -461,19 +459,6 @@ func (ms *mirrors) noteTraceLocked(u *upstream, e *entry) {
 	if name := mirror.TraceOf(e.rec); name != "" {
 		ms.addTraceLocked(traceHash(u.Name, name))
 	}
-}
-
-// notePurgeLocked follows an invalidation. A hard one ends the trace of its name or URL, and the note of its credential.
-func (u *upstream) notePurgeLocked(s registry.Selector, m registry.Mode) {
-	ms := u.mirror
-	if ms == nil || m != registry.ModeHard {
-		return
-	}
-	if s.Tag != "" {
-		ms.forgetCredentialLocked(u.Name, s.Tag)
-		return
-	}
-	ms.endTraceLocked(u.Name, cmp.Or(s.Key.Name, s.Prefix))
 }
 
 // endTraceLocked reports whether there was a trace.

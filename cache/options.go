@@ -8,6 +8,7 @@ import (
 	"io"
 	"iter"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
@@ -254,6 +255,11 @@ type Registry struct {
 	Rules Rules
 
 	heir *heir // nil: the registry is not inherited from a parent
+}
+
+func (r *Registry) warmFor(merge *Registry) {
+	r.WarmAll = r.WarmAll || merge.WarmAll
+	r.Warm = slices.Concat(r.Warm, merge.Warm)
 }
 
 // A Store keeps entries on disk. Only the cache uses it. A dead store answers

@@ -137,16 +137,6 @@ func (p *parent) askedFor(key registry.Key, reads *registry.Reads) (*upstream, [
 	return u, patterns
 }
 
-// lasts reports whether an entry is fresh, and not about to be renewed. e may be nil.
-func (c *core) lasts(u *upstream, e *entry, now time.Duration) bool {
-	if e == nil {
-		return false
-	}
-	v := c.evaluate(u, e, now)
-	due := e.rec != nil && !e.confirmedLive(now) && v.TTL < u.ahead(e.windows.Fresh)
-	return v.State == freshness.Fresh && !due
-}
-
 // awaitRenewal waits for the fetch that a lookup has begun for an entry. A leaf renews its entries
 // later than it would have to for its own leaves, so there it begins the fetch.
 func (p *parent) awaitRenewal(ctx context.Context, u *upstream, e *entry, until time.Duration) {
@@ -246,7 +236,7 @@ func (p *parent) firsthandLocked(u *upstream, f *found) bool {
 		return false
 	case u.can.Exact: // a later response was made for another request
 		return !f.hit && !f.stale
-	default: // a later write must not fail the leaf's lookup, see records.go
+	default: // a later write must not fail the leaf's lookup, see recordMode.purgedInFlightLocked
 		return max(e.mode(), p.gens.WorstModeSince(e.key, tagsOf(e.rec), e.asOf)) == registry.ModeHard
 	}
 }
@@ -327,7 +317,7 @@ func (p *parent) listForLeaf(u *upstream, q ask.Question, patterns []string) ask
 	if u.heir != nil && s.copy != nil {
 		a.Fresh, a.Carried = max(s.copy.watchedUntil-a.Confirmed, 0), s.copy.carried
 	}
-	a.Revision = u.listRevision(s)
+	a.Revision = u.tags.listRevision(s)
 	if proves > 0 && !a.Stale {
 		a.Serve = age + proves
 	}

@@ -13,6 +13,8 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
+// A member tells the others of the changes that it sees, applies theirs, and knows who owns each name.
+
 // peers tell the other nodes what this one knows, and ask them. Without a
 // cluster, this node owns every name and tells nobody.
 type peers struct {
@@ -77,7 +79,7 @@ func (c *Cache) Receive(list []registry.Received) (log func(ctx context.Context)
 	}
 	return func(ctx context.Context) error {
 		if slices.ContainsFunc(list, func(r registry.Received) bool { return r.Applied.KeyMode(r.Inv.Mode) == registry.ModeHard }) {
-			c.awaitEndings(ctx, markPatience)
+			c.endings.await(ctx, markPatience)
 		}
 		err := c.fence.journal.Records(ctx, list)
 		for i := range list {
@@ -376,9 +378,6 @@ func (ps *peers) announceRegistries() {
 	})
 }
 
-// watched reports whether the registry is to be watched, and can be.
-func (u *upstream) watched() bool { return u.Watch && u.can.Watch }
-
 // dutyOf returns what this node announces about a registry.
 func (ps *peers) dutyOf(u *upstream) duty.Duty {
 	d := duty.Duty{Name: u.Name, Fingerprint: u.fingerprint, Trouble: u.unreached(), Watches: u.watched(), Whole: u.watched() && u.can.WatchAll}
@@ -400,30 +399,6 @@ func (ps *peers) dutyOf(u *upstream) duty.Duty {
 func (ps *peers) ownerReaches(u *upstream, name string) bool {
 	w, ok := ps.table().Registry(u.Name).Owner(ps.ownedKey(u, name).Name)
 	return ok && w.Reaches && ps.asksOwner(u, name)
-}
-
-// leases returns who follows the changes of a name.
-func (ws *watches) leases(u *upstream, name string, now time.Duration) []duty.Lease {
-	list := ws.feeds.of(ws.ups.Load(), u)
-	name = u.watchedName(name)
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	n := u.needs.byName[name]
-	if n == nil {
-		return list
-	}
-	l := duty.Lease{Node: ws.opts.Node}
-	best, trouble := u.watches[name].progress(now)
-	if owner, ok := ws.peers.table().Registry(u.Name).Owner(name); ok && owner.Watches && !ws.peers.owns(u, name) {
-		if theirs, why := n.progressOf(owner); theirs > best || u.watches[name] == nil {
-			best, trouble, l.Node = theirs, why, owner.Node
-		}
-	}
-	if best == watchFails && trouble == "" && l.Node == ws.opts.Node {
-		trouble = u.unreached()
-	}
-	l.Alive, l.Trouble = best == watchWorks, trouble
-	return slices.Insert(list, 0, l)
 }
 
 // Fingerprint returns what is the same on nodes that can stand in for each other
@@ -463,6 +438,50 @@ func (ps *peers) authorOf(inv *registry.Invalidation, from origin) *registry.Aut
 		}
 	}
 	return a
+}
+
+// pollsAtOwner reports whether the source is polled, and another member watches it or is about to.
+func (ps *peers) pollsAtOwner(u *upstream) bool {
+	if !u.polled || !u.watched() || ps.owns(u, allNames) {
+		return false
+	}
+	return u.ownersWatch.promise.Load() != nil || !u.unfollowed(allNames)
+}
+
+// isJoining reports whether the source is polled, and this member has just started. It takes itself
+// for the owner until it is synced, and would download the registry in vain.
+func (ps *peers) isJoining(u *upstream) bool {
+	return u.polled && !ps.alone && ps.now() < firstSyncWithin
+}
+
+// awaitOwner waits until such a member knows the owner, and reports whether that is another one.
+func (ps *peers) awaitOwner(ctx context.Context, u *upstream, name string) bool {
+	if ps.isJoining(u) && !ps.asksOwner(u, name) && ps.awaitFirstSync(ctx) {
+		_ = retry.Sleep(ctx, leastLookPause) // announcements follow the sync; the caller notices the end too
+	}
+	return ps.asksOwner(u, name)
+}
+
+// sameWatchWithin is how far two replies may differ on when one watch began.
+const sameWatchWithin = 500 * time.Millisecond
+
+// watchedAlike returns the registry of a request or reply, or nil unless this node
+// watches it and has the same fingerprint.
+func (ps *peers) watchedAlike(name, fingerprint string) *upstream {
+	u := ps.ups.Load().byName[name]
+	if u == nil || !u.watched() || u.fingerprint != fingerprint || u.private() {
+		return nil
+	}
+	return u
+}
+
+// termLocked returns the term of this node's promises for a registry. Terms
+// grow, also across restarts. The lock is u.mu.
+func (ps *peers) termLocked(u *upstream) uint64 {
+	if u.needs.term == 0 && u.watched() {
+		u.needs.term = ps.clock.Next(0)
+	}
+	return u.needs.term
 }
 
 // pushChanged sends the other nodes the records that have changed. Only fresh

@@ -7,7 +7,6 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/cache/internal/precedence"
 	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/mirror"
@@ -58,22 +57,6 @@ func (c *Cache) wholeCopy(a registry.Ask) (cp registry.Copy, ok bool) {
 // MostSending returns how many bytes of responses may wait to be sent to one peer. Evicting them frees nothing meanwhile.
 func (c *Cache) MostSending() int { return int(c.mem.limit.Load() / 2) }
 
-// copyOf returns the copy of an entry, which may be nil.
-func (c *core) copyOf(u *upstream, e *entry) (cp registry.Copy, ok bool) {
-	if !e.known() || u.reshaped(e) || e.partial { // a copy cannot say that it is partial
-		return cp, false
-	}
-	v := c.evaluate(u, e, c.now())
-	lacksRoom := isMarker(e.rec) && mirror.Why(e.rec) == mirror.ReasonSize // the peer may have more
-	if !v.Servable() || e.mode() == registry.ModeHard || lacksRoom {
-		return cp, false
-	}
-	cp.Entry = registry.Entry{Key: e.key, Record: e.rec, Mode: e.mode(), Empties: empties(e)}
-	cp.Age, cp.HeldFor = v.Age, c.now()-e.since
-	cp.Fresh, cp.Provisional = v.State == freshness.Fresh, e.provisional > 0
-	return cp, true
-}
-
 // copyFor is copyOf for a question. A spare copy that this node has just fetched counts as fresh, or no
 // peer would take it. But a peer that asks for an age wants no copy whose changes nobody has followed.
 func (c *Cache) copyFor(a registry.Ask, u *upstream, e *entry) (cp registry.Copy, ok bool) {
@@ -86,12 +69,6 @@ func (c *Cache) copyFor(a registry.Ask, u *upstream, e *entry) (cp registry.Copy
 		return u.absenceForPeer(a.Key, c.now())
 	}
 	return cp, ok
-}
-
-// justSwept reports whether this node has just got a spare copy from the registry.
-func (u *upstream) justSwept(e *entry, v freshness.Verdict) bool {
-	ownCopy := e.flags.Load()&spare != 0 && e.by != nil && e.by.means != "peer"
-	return ownCopy && v.Reason == freshness.PastTTL && v.Age <= min(u.fallbackTTL(), u.policy.TTL)
 }
 
 // Recall brings the entry of a key from the disk into memory, where [Cache.Copy] finds it until ctx ends.
@@ -257,28 +234,9 @@ func (c *Cache) Offer(cp registry.Copy, source string, asOf registry.Position) {
 	c.watches.announce(u, cp.Key, held, out)
 }
 
-// awaitsLocked reports whether this node holds a key, fetches it, or has a client that
-// follows it. held is its entry, or nil.
-func (c *core) awaitsLocked(key registry.Key, held *entry) bool {
-	return held != nil || c.flights[key] != nil || c.subs.Follows(key)
-}
-
 var errForeign = errors.New("a peer sent a record of another registry or kind")
 
 var errOverkept = errors.New("only the peer's own settings have let it cache the response")
-
-// takes reports whether this node's own settings would let it serve the record of a
-// copy. Each node may set other windows on a registry. failing says that the registry fails.
-func (u *upstream) takes(r *reply, failing bool) bool {
-	facts := u.factsOfCopy(r)
-	facts.Watched, facts.Failing = u.watched() && !failing, failing
-	return !u.passes(r.rec) && u.freshness.Evaluate(&facts).Servable()
-}
-
-// factsOfCopy returns the age of a peer's record, and the windows that it would have here.
-func (u *upstream) factsOfCopy(r *reply) freshness.Facts {
-	return freshness.Facts{Windows: u.freshness.Windows(u.basisOfReply(r.rec.Key.Name, r, r.rec)), Age: r.received - r.confirmedAt()}
-}
 
 // replyFromCopy turns a copy into the reply that the registry gave when it last
 // confirmed the copy.
@@ -363,17 +321,6 @@ func (ps *peers) askOwner(ctx context.Context, f *flight, h holding) (r reply, a
 		}
 	}
 	return r, 0, false
-}
-
-// outlived returns this node's TTL for a copy if the copy is older than that, and
-// otherwise 0. The owner may call it fresh because it has a longer one, or a watch.
-func (u *upstream) outlived(name string, r *reply) time.Duration {
-	basis := u.basisOfReply(name, r, r.rec)
-	basis.Unfollowed = u.unfollowed(name)
-	if ttl := u.freshness.Windows(basis).Fresh; r.received-r.confirmedAt() > ttl {
-		return ttl
-	}
-	return 0
 }
 
 var errFailsOwner = errors.New("the origin fails for the member that owns the URL")

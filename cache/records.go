@@ -9,6 +9,8 @@ import (
 	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/cache/internal/precedence"
+	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/base/silence"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -466,29 +468,31 @@ func (m *recordMode) fetchHangs(u *upstream, key registry.Key) bool {
 	return f != nil && m.now()-f.started >= u.Timeout
 }
 
+// unlessSilent returns the context for a wait from now until the given time. It ends sooner if the
+// registry is silent, and e may be served instead. A value that has expired needs a failure for that.
+func (m *recordMode) unlessSilent(ctx context.Context, u *upstream, e *entry, now, until time.Duration) (_ context.Context, stop func()) {
+	if until-now <= silence.Brief(0) {
+		return ctx, func() {}
+	}
+	meter := &u.health.Silence
+	w := silence.Wait{Began: now, Timeout: max(until-now, silence.DefaultTimeout), Brief: silence.Brief(meter.Usual()) + m.afterParent(u)}
+	waiting, cancel := context.WithCancel(ctx)
+	timer := time.AfterFunc(w.Brief, func() {
+		for pause := meter.Next(m.now(), w); pause > 0; pause = meter.Next(m.now(), w) {
+			if retry.Sleep(waiting, pause) != nil {
+				return
+			}
+		}
+		if v := m.evaluate(u, e, m.now()); v.Servable() && !e.windows.Ended(v.Age) {
+			cancel()
+		}
+	})
+	return waiting, func() { timer.Stop(); cancel() }
+}
+
 // confirmWithin is how long a lookup waits for the confirmation of a spare copy that it may serve
 // meanwhile. The copy may be minutes old, so Policy.Verify would be too short for a far registry.
 const confirmWithin = time.Second
-
-// lacksTTL reports whether e is a spare copy that has no TTL, because nobody would hear of a change.
-// A leaf sees that only by the windows that its parent gives.
-func (u *upstream) lacksTTL(e *entry) bool {
-	return u.hasTTLs && e.rec != nil && e.windows.Fresh == 0
-}
-
-// wake notes a lookup of an entry that may not be fresh. If that was a spare copy, lookups wait for
-// its confirmation from now on.
-func (c *core) wake(u *upstream, q *registry.Query, e *entry, now time.Duration) {
-	rested := u.sparesAll() && u.spares(e.key.Name) && !c.inUse(u, e, now)
-	if rested || u.lacksTTL(e) {
-		e.flags.Or(woken)
-	}
-	e.forgetVisits(u, now)
-	if !q.Tentative { // the same client will ask again at once
-		e.countVisit()
-	}
-	e.used.Store(int64(now))
-}
 
 // confirmWait returns how long they do.
 func (m *recordMode) confirmWait(u *upstream, v freshness.Verdict, now time.Duration) time.Duration {
@@ -501,19 +505,6 @@ func (m *recordMode) confirmWait(u *upstream, v freshness.Verdict, now time.Dura
 		return 0
 	}
 	return max(confirmWithin+m.travel(), m.verifyWait(u))
-}
-
-// answerGlance answers from a spare copy if the node itself only looks through what it holds, and
-// reports whether it did. One such reading must not have every name watched.
-func (c *core) answerGlance(u *upstream, q *registry.Query, e *entry, v freshness.Verdict, f *found) bool {
-	usable := v.Servable() && v.Within(q.MaxAge) && !e.windows.Ended(v.Age)
-	atRest := u.lacksTTL(e) || c.isSpare(u, e, c.now())
-	if !q.OnlyCached || !usable || !atRest {
-		return false
-	}
-	f.serve(e, v)
-	f.hit, f.stale = true, v.State != freshness.Fresh
-	return true
 }
 
 func (m *recordMode) scan(_ context.Context, u *upstream, q *registry.Query, e *entry, v freshness.Verdict, _, _ time.Duration) (f found, ok bool) {
@@ -551,16 +542,6 @@ func (m *recordMode) missUntil(ctx context.Context, u *upstream, q *registry.Que
 	return until
 }
 
-// hasDenied reports whether the registry lacked a name when the node last heard of it, and no
-// invalidation has come since. e is the name's entry, or nil if the list lacks the name.
-func (u *upstream) hasDenied(e *entry) bool {
-	if e.denied() {
-		return e.mode() == registry.ModeNone
-	}
-	s := u.list.newest.Load()
-	return s != nil && !s.partial && !s.reshaped && u.list.current()
-}
-
 // canAnswer reports whether the node has a record of a name in a registry, or will probably get one.
 func (m *recordMode) canAnswer(ctx context.Context, u *upstream, name string, now, until time.Duration) bool {
 	if u.listed(name) && !m.seemsDown(u, now) {
@@ -571,30 +552,6 @@ func (m *recordMode) canAnswer(ctx context.Context, u *upstream, name string, no
 		e, _ = m.disk.lookup(ctx, u, name, false, until)
 	}
 	return e.record() != nil && m.evaluate(u, e, now).Servable()
-}
-
-// besides returns the registries that can answer a lookup while u is down: the other parts of
-// its merge, and the registries after it.
-func (us *upstreams) besides(u *upstream, q *registry.Query) (others []*upstream) {
-	order, _ := us.named(q.Registry, q.Reads) // a reload may have removed it
-	i := slices.IndexFunc(order, func(o *upstream) bool { return o == u || o.has(u) })
-	if i < 0 {
-		return nil
-	}
-	if order = order[i:]; order[0].FailOnDown {
-		order = order[:1]
-	}
-	for _, o := range order {
-		if !o.answers(q) || q.Registry == "" && !o.joins(q.Kind) {
-			continue
-		}
-		for _, part := range o.listers() {
-			if part != u && part.covers("", q.Name) {
-				others = append(others, part)
-			}
-		}
-	}
-	return others
 }
 
 // Each write is a hard invalidation, and a counter or a busy service may change faster than it can

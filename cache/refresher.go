@@ -53,10 +53,14 @@ type dueItem struct {
 // and a scan of all entries CPU time, even for entries that nobody asks for.
 type dueHeap []dueItem
 
-func (h dueHeap) Len() int           { return len(h) }
+func (h dueHeap) Len() int { return len(h) }
+
 func (h dueHeap) Less(i, j int) bool { return h[i].at < h[j].at }
-func (h dueHeap) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
-func (h *dueHeap) Push(x any)        { *h = append(*h, x.(dueItem)) }
+
+func (h dueHeap) Swap(i, j int) { h[i], h[j] = h[j], h[i] }
+
+func (h *dueHeap) Push(x any) { *h = append(*h, x.(dueItem)) }
+
 func (h *dueHeap) Pop() any {
 	old := *h
 	x := old[len(old)-1]
@@ -173,11 +177,6 @@ func (r *refresher) dueAt(u *upstream, e *entry) time.Duration {
 		return e.confirmed + e.windows.Fresh
 	}
 	return e.confirmed + e.windows.Fresh - u.ahead(e.windows.Fresh)
-}
-
-// ahead returns how long before the end of its TTL an entry is renewed.
-func (u *upstream) ahead(ttl time.Duration) time.Duration {
-	return time.Duration(float64(ttl) * float64(u.policy.RefreshAhead))
 }
 
 // run visits the entries that are due, until the cache closes.

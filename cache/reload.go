@@ -4,11 +4,8 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"reflect"
 	"slices"
-	"time"
 
-	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -68,20 +65,6 @@ func (c *Cache) successor(was *upstream, r Registry, p Policy) *upstream {
 	}
 	u.calls = was.calls // The source must outlast the calls of both.
 	return u
-}
-
-// unchangedIn reports whether next has the source and all settings of u.
-func (u *upstream) unchangedIn(next *upstream) bool {
-	if u == next {
-		return true
-	}
-	if next.Source != nil && !next.KeepSource {
-		return false
-	}
-	was, is := u.Registry, next.Registry
-	was.Source, is.Source, was.KeepSource = nil, nil, is.KeepSource
-	was.Origin, is.Origin = nil, nil
-	return u.policy == next.policy && u.can == next.can && reflect.DeepEqual(was, is)
 }
 
 // Replace gives one registry another source, and leaves the others and its
@@ -157,12 +140,6 @@ func (c *Cache) replaceRegistries(old, us *upstreams, use func()) {
 	if c.disk != nil {
 		c.disk.registriesChanged()
 	}
-}
-
-// sameAs reports whether two upstreams ask the same registry, so that their
-// revisions can be compared.
-func (u *upstream) sameAs(o *upstream) bool {
-	return u.shape == o.shape && slices.Equal(u.Of, o.Of)
 }
 
 // install makes the new registries the current ones, and gives them what their
@@ -285,52 +262,4 @@ func (c *Cache) renewWindowsOf(u *upstream, key registry.Key, otherPolicy bool) 
 		held = n
 	}
 	c.refresher.scheduleLocked(u, outcome{entry: held, stored: true})
-}
-
-// inherit copies what the list of a replaced registry knows.
-func (l *nameList) inherit(old *nameList) {
-	l.newest.Store(old.newest.Load())
-	l.lastConfirmed.Store(old.lastConfirmed.Load())
-	l.lastInvalidation.Store(old.lastInvalidation.Load())
-	l.lastHard.Store(old.lastHard.Load())
-	l.compared.Store(old.compared.Load())
-	l.listedAsOf.Store(old.listedAsOf.Load())
-	old.mu.Lock()
-	l.changedIndex = old.changedIndex
-	old.mu.Unlock()
-}
-
-// After a reload has changed a registry's shape, clients wait for its answers, because those
-// that are held may be another registry's. But if the registry seems to be down, those stand in.
-
-// noteWait notes that a client has waited in vain until now.
-func (u *upstream) noteWait(w health.Waited, now time.Duration) {
-	if now-w.Since >= confirmWithin {
-		u.observe(now, w)
-	}
-}
-
-// standsIn reports whether an entry of a former shape is served like any stale one, after a brief wait.
-func (u *upstream) standsIn(e *entry, now time.Duration) bool {
-	if !u.reshaped(e) || e.mode() > registry.ModeSoft {
-		return false
-	}
-	return !e.windows.Ended(now-e.confirmedAt()) && u.seemsDown(now)
-}
-
-// listStandsIn is standsIn for the list of names.
-func (u *upstream) listStandsIn(now time.Duration) bool {
-	s := u.list.newest.Load()
-	return s != nil && s.reshaped && u.seemsDown(now)
-}
-
-// keepFormerList gives u the list of a predecessor with another shape, for the case of an outage.
-func (ls *lists) keepFormerList(u, was *upstream) {
-	old := was.list.newest.Load()
-	if old == nil || !u.can.List || u.Kind != was.Kind {
-		return
-	}
-	s := &nameSnapshot{restored: true, reshaped: true, partial: old.partial, foldCase: u.can.FoldCase, index: old.index, confirmed: was.list.confirmedAt(old)}
-	s.setNames(ls.withoutDeleted(was, old))
-	u.list.newest.Store(s)
 }

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -31,7 +32,7 @@ type upstream struct {
 	freshness   freshness.Policy
 	jitterSeed  uint64
 	can         registry.Capabilities
-	polled      bool         // see watch_events.go
+	polled      bool         // see upstream.pollsHere
 	parts       []*upstream  // of a merge; the earlier ones win
 	self        [1]*upstream // this upstream alone, as the order for a lookup that names it
 	flaws       flaws
@@ -241,6 +242,44 @@ func (u *upstream) localNames(asked []string) []string {
 	return names
 }
 
+func (u *upstream) normal(name string) string {
+	if u.can.FoldCase {
+		return strings.ToLower(name)
+	}
+	return name
+}
+
+// listers returns the registries whose names u has: its parts, or itself.
+func (u *upstream) listers() []*upstream {
+	if u.merges() {
+		return u.parts
+	}
+	return u.self[:]
+}
+
+// holds reports whether the caller's lookup of the value could find it here.
+func (u *upstream) holds(q *registry.WriteQuery) bool {
+	if !u.covers(registry.KindValue, q.Name) || !q.Reads.Allow(u.Name, q.Name) {
+		return false
+	}
+	if u.merges() {
+		return slices.ContainsFunc(u.parts, func(part *upstream) bool { return part.holds(&registry.WriteQuery{Key: q.Key}) })
+	}
+	return u.writer == nil || u.writer.Holds(u.upstreamName(q.Name))
+}
+
+func (u *upstream) writable() bool { return u.writer != nil && u.writer.Writable() }
+
+// hasDenied reports whether the registry lacked a name when the node last heard of it, and no
+// invalidation has come since. e is the name's entry, or nil if the list lacks the name.
+func (u *upstream) hasDenied(e *entry) bool {
+	if e.denied() {
+		return e.mode() == registry.ModeNone
+	}
+	s := u.list.newest.Load()
+	return s != nil && !s.partial && !s.reshaped && u.list.current()
+}
+
 // clientOf returns the client of a query, as the rate limiter tells clients apart.
 func clientOf(q *registry.Query) netip.Addr {
 	if q.Attrs == nil {
@@ -305,6 +344,137 @@ func isLate(err *registry.UpstreamError) bool {
 	return err != nil && errors.Is(err, registry.ErrRateLimited)
 }
 
+// fillBudget bounds the time of one flight's calls to the registry and the
+// pauses between them. It does not include the wait for a turn at the
+// registry's rate.
+func (u *upstream) fillBudget() time.Duration {
+	return max(time.Duration(u.Retries+1)*(u.Timeout+retryPause<<u.Retries), u.health.OverdueAfter())
+}
+
+// pauses reports whether failures may keep the registry from being asked for e, which may be nil.
+func (u *upstream) pauses(e *entry) bool { return u.health.Open() || e != nil && e.fails > 0 }
+
+// check removes from a record what nobody could use. It returns an error if
+// nothing is left.
+func (u *upstream) check(rec *registry.Record) error {
+	if err := rec.Check(); err != nil {
+		return &registry.UpstreamError{Registry: u.Name, NameOnly: true, Err: err}
+	}
+	return nil
+}
+
+var errNoAnswer = errors.New("the adapter returned neither a record nor an error")
+
+// failure turns an error of an adapter into an UpstreamError, which tells the
+// monitor and the caller what kind of failure it was.
+func (u *upstream) failure(call context.Context, err error) *registry.UpstreamError {
+	if err == nil {
+		err = errNoAnswer
+	}
+	out := registry.UpstreamError{Err: err}
+	if up, ok := errors.AsType[*registry.UpstreamError](err); ok {
+		out = *up
+	}
+	out.Registry = u.Name
+	unasked := out.Timeout && out.Harmless // the time ran out while the call waited in the adapter
+	if !unasked && (errors.Is(call.Err(), context.DeadlineExceeded) || errors.Is(err, context.DeadlineExceeded)) {
+		out.Timeout, out.Harmless = true, false
+	}
+	if errors.Is(call.Err(), context.Canceled) {
+		out.Harmless = true // we gave up, not the registry
+	}
+	return &out
+}
+
+// At first a slow registry looks like a dead one, so the node prepares for both. After
+// Registry.Timeout a call is overdue: the breaker counts a failure, and the flight turns to
+// the peers. But the call goes on until Registry.Patience, and its answer counts.
+
+// waitLimit is how long a client waits for a write or a list. It is shorter while the registry fails.
+func (u *upstream) waitLimit(now time.Duration) time.Duration {
+	if u.fails(now) {
+		return u.health.OverdueAfter()
+	}
+	return max(u.health.OverdueAfter(), min(u.Patience, health.ClientPatience))
+}
+
+var errOverdue = errors.New(health.Hangs.Text)
+
+func (u *upstream) unanswered() *registry.UpstreamError {
+	return &registry.UpstreamError{Registry: u.Name, Timeout: true, Err: errOverdue}
+}
+
+// digests identify a registry's configuration. The configuration may hold
+// credentials, so it is never stored or sent itself.
+type digests struct {
+	// shape covers everything that decides which record a name gets. The
+	// registry cannot confirm an entry that was fetched under another shape.
+	shape string
+	// formerShape is what release 0.3 has stored in place of shape. Mostly they are equal.
+	formerShape string
+	// fingerprint also covers what may differ between nodes of the same shape.
+	// Only nodes with the same fingerprint work for each other.
+	fingerprint string
+	// released is what 0.2 has in place of both, and each stored list begins with it. It lacks `ask`
+	// and other options, so it does not prove that two records have the same shape.
+	released string
+}
+
+func digestsOf(r *Registry) digests {
+	ask := r.Ask
+	if ask == "" {
+		ask = nameVariable
+	}
+	names := strings.Join(r.Services, "\n")
+	if names == "" {
+		names = "*"
+	}
+	shapeWith := func(options string) string { return digest(r.Type, r.Identity, string(r.Kind), ask, options) }
+	d := digests{shape: shapeWith(r.Shape), formerShape: shapeWith(cmp.Or(r.FormerShape, r.Shape)), released: digest(r.Type, r.Identity)}
+	d.fingerprint = digest(d.shape, names, r.Scope)
+	return d
+}
+
+// hasShape reports whether what the disk has under a shape is of this configuration.
+func (d *digests) hasShape(stored string) bool { return stored == d.shape || stored == d.formerShape }
+
+func digest(parts ...string) string {
+	sum := sha256.Sum256([]byte(strings.Join(parts, "\x00")))
+	return hex.EncodeToString(sum[:16])
+}
+
+// private reports whether the source is data on this node's machine, such as a
+// file, or depends on such data. Other nodes have their own under the same
+// configuration, so each node reads and watches it itself, and nodes exchange no
+// copies of it.
+func (u *upstream) private() bool { return u.Private || u.can.Local && !u.can.Replica }
+
+// reshaped reports whether an entry was fetched before the registry got its
+// present shape, and the change concerns it. The entry may be served as stale, but nothing can confirm it.
+func (u *upstream) reshaped(e *entry) bool {
+	return e.asOf < u.identitySince && (u.Origin == nil || e.rec == nil || !u.Origin.Keeps(e.rec))
+}
+
+// unchangedIn reports whether next has the source and all settings of u.
+func (u *upstream) unchangedIn(next *upstream) bool {
+	if u == next {
+		return true
+	}
+	if next.Source != nil && !next.KeepSource {
+		return false
+	}
+	was, is := u.Registry, next.Registry
+	was.Source, is.Source, was.KeepSource = nil, nil, is.KeepSource
+	was.Origin, is.Origin = nil, nil
+	return u.policy == next.policy && u.can == next.can && reflect.DeepEqual(was, is)
+}
+
+// sameAs reports whether two upstreams ask the same registry, so that their
+// revisions can be compared.
+func (u *upstream) sameAs(o *upstream) bool {
+	return u.shape == o.shape && slices.Equal(u.Of, o.Of)
+}
+
 // upstreams are the registries of one configuration.
 type upstreams struct {
 	order  []*upstream // the registries that a lookup asks, in this order; the parts of a merge and closed kinds are not among them
@@ -312,6 +482,28 @@ type upstreams struct {
 	byName map[string]*upstream
 
 	inherited bool // they are what a leaf has learned from its parent
+}
+
+// assemble links merges to their parts, and finds out which registries a lookup
+// asks.
+func assemble(all []*upstream) *upstreams {
+	us := &upstreams{all: all, byName: map[string]*upstream{}}
+	merged := map[string]bool{}
+	for _, u := range all {
+		us.byName[u.Name] = u
+		for _, part := range u.Of {
+			merged[part] = true
+		}
+	}
+	for _, u := range all {
+		for _, part := range u.Of {
+			u.parts = append(u.parts, us.byName[part])
+		}
+		if !merged[u.Name] && !u.scope.aside {
+			us.order = append(us.order, u)
+		}
+	}
+	return us
 }
 
 // covers reports whether a selector covers a record with this key and these
@@ -372,36 +564,6 @@ func (us *upstreams) within(registryName string, parts map[string]bool) bool {
 	return false
 }
 
-// assemble links merges to their parts, and finds out which registries a lookup
-// asks.
-func assemble(all []*upstream) *upstreams {
-	us := &upstreams{all: all, byName: map[string]*upstream{}}
-	merged := map[string]bool{}
-	for _, u := range all {
-		us.byName[u.Name] = u
-		for _, part := range u.Of {
-			merged[part] = true
-		}
-	}
-	for _, u := range all {
-		for _, part := range u.Of {
-			u.parts = append(u.parts, us.byName[part])
-		}
-		if !merged[u.Name] && !u.scope.aside {
-			us.order = append(us.order, u)
-		}
-	}
-	return us
-}
-
-// KindOf returns the kind of a registry, or "" if there is none with this name.
-func (c *Cache) KindOf(name string) registry.Kind {
-	if u := c.ups.Load().byName[name]; u != nil {
-		return u.Kind
-	}
-	return ""
-}
-
 // unknown returns the error of a request for a registry that is not configured.
 func (us *upstreams) unknown(name string, may *registry.Reads) error {
 	names := make([]string, 0, len(us.all))
@@ -413,92 +575,103 @@ func (us *upstreams) unknown(name string, may *registry.Reads) error {
 	return fmt.Errorf("%w: %q; there are %s", registry.ErrNoRegistry, name, strings.Join(names, ", "))
 }
 
-// fillBudget bounds the time of one flight's calls to the registry and the
-// pauses between them. It does not include the wait for a turn at the
-// registry's rate.
-func (u *upstream) fillBudget() time.Duration {
-	return max(time.Duration(u.Retries+1)*(u.Timeout+retryPause<<u.Retries), u.health.OverdueAfter())
+// named returns the registry with a name or, for "", all in their order. One that the
+// caller cannot reach is as unknown as one that does not exist.
+func (us *upstreams) named(name string, reads *registry.Reads) ([]*upstream, error) {
+	if name == "" {
+		return us.order, nil
+	}
+	u := us.byName[name]
+	if u == nil || !reads.ReachIn(u.Kind, u.Name) {
+		return nil, us.unknown(name, reads)
+	}
+	return u.self[:], nil
 }
 
-// check removes from a record what nobody could use. It returns an error if
-// nothing is left.
-func (u *upstream) check(rec *registry.Record) error {
-	if err := rec.Check(); err != nil {
-		return &registry.UpstreamError{Registry: u.Name, NameOnly: true, Err: err}
+// listedBy returns the registries whose names q asks for, in their order.
+func (us *upstreams) listedBy(q *registry.NamesQuery) ([]*upstream, error) {
+	order, err := us.named(q.Registry, q.Reads)
+	if err != nil {
+		return nil, err
 	}
-	return nil
+	return slices.DeleteFunc(slices.Clone(order), func(u *upstream) bool {
+		return q.Kind != "" && q.Kind != u.Kind || u.closedTo(q.Kind) || q.Registry == "" && !u.joins(q.Kind) || !q.Reads.Reach(u.Name)
+	}), nil
 }
 
-var errNoAnswer = errors.New("the adapter returned neither a record nor an error")
-
-// failure turns an error of an adapter into an UpstreamError, which tells the
-// monitor and the caller what kind of failure it was.
-func (u *upstream) failure(call context.Context, err error) *registry.UpstreamError {
-	if err == nil {
-		err = errNoAnswer
+// besides returns the registries that can answer a lookup while u is down: the other parts of
+// its merge, and the registries after it.
+func (us *upstreams) besides(u *upstream, q *registry.Query) (others []*upstream) {
+	order, _ := us.named(q.Registry, q.Reads) // a reload may have removed it
+	i := slices.IndexFunc(order, func(o *upstream) bool { return o == u || o.has(u) })
+	if i < 0 {
+		return nil
 	}
-	out := registry.UpstreamError{Err: err}
-	if up, ok := errors.AsType[*registry.UpstreamError](err); ok {
-		out = *up
+	if order = order[i:]; order[0].FailOnDown {
+		order = order[:1]
 	}
-	out.Registry = u.Name
-	unasked := out.Timeout && out.Harmless // the time ran out while the call waited in the adapter
-	if !unasked && (errors.Is(call.Err(), context.DeadlineExceeded) || errors.Is(err, context.DeadlineExceeded)) {
-		out.Timeout, out.Harmless = true, false
+	for _, o := range order {
+		if !o.answers(q) || q.Registry == "" && !o.joins(q.Kind) {
+			continue
+		}
+		for _, part := range o.listers() {
+			if part != u && part.covers("", q.Name) {
+				others = append(others, part)
+			}
+		}
 	}
-	if errors.Is(call.Err(), context.Canceled) {
-		out.Harmless = true // we gave up, not the registry
-	}
-	return &out
+	return others
 }
 
-// digests identify a registry's configuration. The configuration may hold
-// credentials, so it is never stored or sent itself.
-type digests struct {
-	// shape covers everything that decides which record a name gets. The
-	// registry cannot confirm an entry that was fetched under another shape.
-	shape string
-	// formerShape is what release 0.3 has stored in place of shape. Mostly they are equal.
-	formerShape string
-	// fingerprint also covers what may differ between nodes of the same shape.
-	// Only nodes with the same fingerprint work for each other.
-	fingerprint string
-	// released is what 0.2 has in place of both, and each stored list begins with it. It lacks `ask`
-	// and other options, so it does not prove that two records have the same shape.
-	released string
-}
-
-func digestsOf(r *Registry) digests {
-	ask := r.Ask
-	if ask == "" {
-		ask = nameVariable
+// target returns the registry that a write goes to: the first one that a lookup of
+// the value would ask. In any later one, the value could be hidden.
+func (us *upstreams) target(q *registry.WriteQuery) (*upstream, error) {
+	order, err := us.named(q.Registry, q.Reads)
+	if err != nil {
+		return nil, err
 	}
-	names := strings.Join(r.Services, "\n")
-	if names == "" {
-		names = "*"
+	first := slices.IndexFunc(order, func(u *upstream) bool { return u.holds(q) })
+	switch {
+	case first < 0 && q.Reads != nil:
+		return nil, fmt.Errorf("%w: it is outside of the token's rules, or no registry of kind value covers it", registry.ErrMayNotWrite)
+	case first < 0 && q.Registry != "":
+		return nil, fmt.Errorf("%w: registry %s does not cover this name as a value; see its kind, prefix and services", registry.ErrReadOnly, q.Registry)
+	case first < 0:
+		return nil, fmt.Errorf("%w: no registry of kind value covers this name; see their prefix and services", registry.ErrReadOnly)
 	}
-	shapeWith := func(options string) string { return digest(r.Type, r.Identity, string(r.Kind), ask, options) }
-	d := digests{shape: shapeWith(r.Shape), formerShape: shapeWith(cmp.Or(r.FormerShape, r.Shape)), released: digest(r.Type, r.Identity)}
-	d.fingerprint = digest(d.shape, names, r.Scope)
-	return d
+	u := order[first]
+	if !u.writable() {
+		if i := slices.IndexFunc(us.all, func(o *upstream) bool { return o.holds(q) && o.writable() }); i >= 0 {
+			return nil, fmt.Errorf("%w by registry %s, which answers for this name; to write to %s, name that registry", registry.ErrReadOnly, u.Name, us.all[i].Name)
+		}
+		return nil, fmt.Errorf("%w by registry %s; one of type redis with `write: true` expected", registry.ErrReadOnly, u.Name)
+	}
+	if len(q.Registries) > 0 && !slices.Contains(q.Registries, u.Name) {
+		return nil, fmt.Errorf("%w: it is in %s, and the token is limited to the registries %v", registry.ErrMayNotWrite, u.Name, q.Registries)
+	}
+	return u, nil
 }
 
-// hasShape reports whether what the disk has under a shape is of this configuration.
-func (d *digests) hasShape(stored string) bool { return stored == d.shape || stored == d.formerShape }
-
-func digest(parts ...string) string {
-	sum := sha256.Sum256([]byte(strings.Join(parts, "\x00")))
-	return hex.EncodeToString(sum[:16])
+// keysOf returns the keys under which lookups reach a value of u: its own, and those in
+// other registries on the same server.
+func (us *upstreams) keysOf(u *upstream, name string) []registry.Selector {
+	keys := []registry.Selector{{Key: registry.Key{Registry: u.Name, Name: name}}}
+	asked := u.upstreamName(name)
+	for _, o := range us.all {
+		if o.writer == nil || o.Name == u.Name || !o.writer.Holds(asked) || !o.writer.Shares(u.writer) {
+			continue
+		}
+		if local, ok := o.localName(asked); ok {
+			keys = append(keys, registry.Selector{Key: registry.Key{Registry: o.Name, Name: local}})
+		}
+	}
+	return keys
 }
 
-// private reports whether the source is data on this node's machine, such as a
-// file, or depends on such data. Other nodes have their own under the same
-// configuration, so each node reads and watches it itself, and nodes exchange no
-// copies of it.
-func (u *upstream) private() bool { return u.Private || u.can.Local && !u.can.Replica }
-
-// reshaped reports whether an entry was fetched before the registry got its
-// present shape, and the change concerns it. The entry may be served as stale, but nothing can confirm it.
-func (u *upstream) reshaped(e *entry) bool {
-	return e.asOf < u.identitySince && (u.Origin == nil || e.rec == nil || !u.Origin.Keeps(e.rec))
+// KindOf returns the kind of a registry, or "" if there is none with this name.
+func (c *Cache) KindOf(name string) registry.Kind {
+	if u := c.ups.Load().byName[name]; u != nil {
+		return u.Kind
+	}
+	return ""
 }

@@ -3,25 +3,30 @@ package cache
 import (
 	"context"
 	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
 	"net/http"
 	"slices"
-	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/cache/internal/precedence"
-	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/base/silence"
-	"github.com/edgecache/edgecache/internal/model/duty"
-	"github.com/edgecache/edgecache/internal/model/fault"
 	shared "github.com/edgecache/edgecache/internal/model/watch"
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
 
-// Package health decides whether a source answers. This file tells it what happens, and carries
-// out its plans. upstream_health.go has what time alone causes, and upstream_health.go the report.
+// Each source has one health.Monitor, which hears of every call and decides whether the source answers. The
+// upstream tells it what happens, and watches.follow carries out its plans.
+//
+// A name that has failed backs off as Policy.Recheck says, and so does the whole source once its breaker is
+// open. While clients ask, one of them tries the source in each second, and a success ends the back-offs. A
+// write or a hard invalidation of a name also ends its pause. So does verify, if the registry did not answer
+// at all.
 
 // monitor gives a new upstream its monitor.
 func (c *Cache) monitor(u *upstream) {
@@ -140,78 +145,6 @@ func (c *Cache) noteWrite(ctx context.Context, u *upstream, name string, err err
 	}
 }
 
-// follow carries out a plan.
-func (ws *watches) follow(u *upstream, p health.Plan) {
-	ws.logHealth(u, p.Log)
-	if p.Held {
-		ws.mem.changes.Add(1)
-	}
-	if p.DoubtList {
-		ws.doubtList(u)
-	}
-	ws.judgeSilentWatches(u, p.Silent, p.Since)
-	switch {
-	case p.End == health.AllWatches:
-		ws.endWatches(u, func(*watch) bool { return true })
-	case p.End == health.SyncedWatches && u.watching(nil).MayHang():
-		ws.endWatches(u, func(w *watch) bool { return w.synced.Load() > 0 })
-	}
-	if (p.Opened || p.Closed) && (len(ws.ups.Load().order) > 1 || len(u.Of) > 0) { // another registry may answer now
-		ws.subs.NotifyAll()
-	}
-	if p.Closed { // clients may hold older answers, which can be confirmed now
-		u.lookSoon()
-		ws.notices.add(registry.Notice{Selector: registry.Selector{Key: registry.Key{Registry: u.Name}}})
-	}
-	if p.Recovered {
-		u.recoveries.send()
-	}
-	if p.Probe.Kind != 0 {
-		ws.spawn(func() { ws.probe(u, p.Probe) })
-	}
-	if p.Wake {
-		ws.wakeSettler()
-	}
-}
-
-func (c *core) logHealth(u *upstream, n health.News) {
-	log := c.opts.Logger
-	switch {
-	case n.Lost != "":
-		log.Warn("registry lost: other nodes take over if they reach it", "registry", u.Name, "err", n.Lost)
-	case n.Regained:
-		log.Info("registry reached again: this node takes its work back", "registry", u.Name)
-	}
-	switch {
-	case n.Down != "":
-		log.Warn("registry down: clients get only what is cached and may still be served; edgecache status says more", "registry", u.Name, "err", n.Down)
-	case n.Up:
-		log.Info("registry up", "registry", u.Name)
-	case n.PassedFail != "":
-		log.Warn("requests past the cache fail; edgecache status says more", "registry", u.Name, "err", n.PassedFail)
-	case n.PassedRecover:
-		log.Info("requests past the cache are answered again", "registry", u.Name)
-	}
-}
-
-// awaitWatchTurn waits until a watch with this back-off may connect. It returns false if ctx ends first.
-func (c *core) awaitWatchTurn(ctx context.Context, u *upstream, b health.Backoff) bool {
-	for ctx.Err() == nil {
-		recovered, now := u.recoveries.next(), c.now()
-		if pause := u.health.Pause(now, b); pause > 0 {
-			c.awaitDone(ctx, recovered, now+pause)
-			continue
-		}
-		if u.health.Pausing(now) { // the watch comes late, so that a lookup can have the turn
-			c.awaitDone(ctx, recovered, now+u.health.TurnIn(now)+jittered(u.policy.Recheck.Min))
-		}
-		if ctx.Err() == nil && u.health.TakeTurn(c.now()) {
-			return true
-		}
-	}
-	return false
-}
-
 // A broadcast wakes all who wait for it. The zero value is ready for use.
 type broadcast struct{ waiting atomic.Pointer[chan struct{}] }
 
@@ -231,98 +164,22 @@ func (b *broadcast) send() {
 	}
 }
 
-// Package health decides when a source is probed, and what the result means. This file makes the calls.
+// After a reload has changed a registry's shape, clients wait for its answers, because those
+// that are held may be another registry's. But if the registry seems to be down, those stand in.
 
-// watching returns what this node and the members in g, which may be nil, do for the registry.
-func (u *upstream) watching(g *duty.Group) health.Watching {
-	runs := u.watchCount() > 0
-	w := health.Watching{Watched: u.watched(), Unseen: runs && !u.polls() && !u.can.Local,
-		Shared: g.Shared(), PeerHangs: hangsForPeer(g), ExcludesAnyName: u.excludes(health.AnyName)}
-	w.PeerReaches = g != nil && slices.ContainsFunc(g.All, func(peer duty.Worker) bool { return !peer.Self && peer.Reaches })
-	if s, ok := u.Source.(interface{ Pause() time.Duration }); ok && runs && !u.declinesWatch() {
-		w.Polls, w.Pause = true, s.Pause()
+// noteWait notes that a client has waited in vain until now.
+func (u *upstream) noteWait(w health.Waited, now time.Duration) {
+	if now-w.Since >= confirmWithin {
+		u.observe(now, w)
 	}
-	return w
 }
 
-// probe asks the registry, and reports the result.
-func (ws *watches) probe(u *upstream, p health.Probe) {
-	if p.Invent {
-		p.Name = u.inventedName()
+// standsIn reports whether an entry of a former shape is served like any stale one, after a brief wait.
+func (u *upstream) standsIn(e *entry, now time.Duration) bool {
+	if !u.reshaped(e) || e.mode() > registry.ModeSoft {
+		return false
 	}
-	r := reply{asked: ws.now()}
-	switch {
-	case p.Kind == health.Check:
-		r = ws.check(u, p.Name)
-	case p.Name != "" && u.health.Status(r.asked).Lost && ws.peers.ownerReaches(u, p.Name):
-		r = ws.check(u, p.Name) // lookups would share a fetch and wait for it, although the owner has the answer
-	case p.Name != "":
-		out, _, _ := ws.fills.fetchNow(u.ctx, u, p.Name, wanted{direct: true, seen: mustFetch}, r.asked+u.fillBudget())
-		r.err = out.err
-	case u.can.List: // otherwise only a watch has failed, and it tries again by itself
-		r.err = ws.lists.askList(u, listCall{}).err
-	}
-	u.observe(ws.now(), health.Probed{Probe: p, Asked: r.asked, Err: r.err})
-}
-
-// inventedName returns a name that the source does not exclude, so that a check of it makes a call.
-func (u *upstream) inventedName() string {
-	if s, ok := u.Source.(interface{ NameEndingIn(word string) string }); ok && u.excludes(health.AnyName) {
-		return s.NameEndingIn(health.AnyName)
-	}
-	return health.AnyName
-}
-
-// check looks a name up. The answer is not stored.
-func (ws *watches) check(u *upstream, name string) reply {
-	f := &flight{up: u, key: registry.Key{Registry: u.Name, Name: name}}
-	f.until.Store(int64(ws.now() + u.fillBudget()))
-	ws.order.Lock()
-	if ws.retiredLocked(u) {
-		ws.order.Unlock()
-		return reply{err: &registry.UpstreamError{Err: errClosed, Harmless: true}}
-	}
-	have := ws.fills.holdingLocked(f).have
-	u.calls.Add(1)
-	ws.order.Unlock()
-	defer u.calls.Done()
-	ctx := u.ctx
-	if !u.polled { // its last poll will do until the next one is overdue
-		ctx = registry.ReadThrough(ctx)
-	}
-	r := ws.fills.askOnce(ctx, f, have)
-	if strings.HasSuffix(name, health.AnyName) || r.err == nil && !ws.peers.owns(u, name) { // a name that fails concerns the clients of this node too
-		u.flaws.forget(name)
-	}
-	return r
-}
-
-// A registry that stands still for some seconds has lost no watch. Package health decides for how
-// long the watches are kept.
-
-func hangsForPeer(g *duty.Group) bool {
-	return g != nil && slices.ContainsFunc(g.All, func(w duty.Worker) bool { return !w.Self && w.Trouble == health.Hangs.Text })
-}
-
-// stalled reports whether new watches have to wait.
-func (ws *watches) stalled(u *upstream) bool {
-	return !u.health.MayWatch(hangsForPeer(ws.peers.table().Registry(u.Name)))
-}
-
-// judgeSilentWatches handles the watches that have given no sign of life since a cache time.
-func (ws *watches) judgeSilentWatches(u *upstream, v health.Verdict, since time.Duration) {
-	silent := func(w *watch) bool { return w.syncedBefore(since) && w.lastHeard() < since }
-	switch v {
-	case health.Restart:
-		ws.endWatches(u, silent)
-	case health.Doubt, health.Trust:
-		doubted := v == health.Doubt
-		for _, w := range u.watchesWhere(silent) {
-			if w.doubted.Swap(doubted) != doubted {
-				ws.watchChanged(w, !doubted)
-			}
-		}
-	}
+	return !e.windows.Ended(now-e.confirmedAt()) && u.seemsDown(now)
 }
 
 // Package silence says how long a client with a copy waits. Here a call is the whole fetch of a flight,
@@ -367,52 +224,6 @@ func (r *reply) lacksAnswer() bool {
 	return r.via == precedence.Peer || r.parent != nil && r.parent.Stale
 }
 
-// afterParent returns how much longer a leaf waits than its parent, whose copy may be the newer one. It is 0 on a member.
-func (c *core) afterParent(u *upstream) time.Duration {
-	if u.heir == nil {
-		return 0
-	}
-	return lateAfter + c.travel()
-}
-
-// unlessSilent returns the context for a wait from now until the given time. It ends sooner if the
-// registry is silent, and e may be served instead. A value that has expired needs a failure for that.
-func (m *recordMode) unlessSilent(ctx context.Context, u *upstream, e *entry, now, until time.Duration) (_ context.Context, stop func()) {
-	if until-now <= silence.Brief(0) {
-		return ctx, func() {}
-	}
-	meter := &u.health.Silence
-	w := silence.Wait{Began: now, Timeout: max(until-now, silence.DefaultTimeout), Brief: silence.Brief(meter.Usual()) + m.afterParent(u)}
-	waiting, cancel := context.WithCancel(ctx)
-	timer := time.AfterFunc(w.Brief, func() {
-		for pause := meter.Next(m.now(), w); pause > 0; pause = meter.Next(m.now(), w) {
-			if retry.Sleep(waiting, pause) != nil {
-				return
-			}
-		}
-		if v := m.evaluate(u, e, m.now()); v.Servable() && !e.windows.Ended(v.Age) {
-			cancel()
-		}
-	})
-	return waiting, func() { timer.Stop(); cancel() }
-}
-
-// tellOfSilence returns the headers of a search for copies. That goes to all members when the first client
-// has waited in vain, so it spares each of them the same wait.
-func (u *upstream) tellOfSilence(relayed string, now time.Duration) string {
-	if u.health.Silence.Length(now) < silence.DefaultTimeout {
-		return relayed
-	}
-	return mirror.WithSilence(relayed)
-}
-
-// hearOfSilence takes the headers of a peer's search.
-func (u *upstream) hearOfSilence(relayed string, now time.Duration) {
-	if mirror.TellsOfSilence(relayed) {
-		u.health.Silence.Hint(now, silence.DefaultTimeout)
-	}
-}
-
 // Faults returns what is wrong with the registries, in config order.
 func (c *Cache) Faults() (faults []registry.Fault) {
 	now := c.now()
@@ -422,33 +233,197 @@ func (c *Cache) Faults() (faults []registry.Fault) {
 	return faults
 }
 
-// judge adds to the monitor's report what else the node has observed of a registry, and lets package fault judge it.
-func (c *core) judge(u *upstream, s fault.Source) fault.Health {
-	s.Server, s.Unsynced, s.Watch = fault.Server{Noun: "registry", Files: u.Type == "file"}, !c.synced(), u.watchError()
-	s.NotWarm, s.Polled, s.FallbackTTL = u.warm.faults(), u.fallbackReason(), u.fallbackTTL()
-	if u.Kind == registry.KindResponse {
-		s.Server.Noun = "origin"
-	}
-	if list := u.list.newest.Load(); list != nil && len(list.names) > 0 {
-		s.NoServer = u.flaws.unreached(list.names)
-	}
-	if err := u.mirror.refusal(u.Name); err != nil {
-		s.Refusal = fault.Reason{Cause: fault.CauseOf(err), Text: err.Error()}
-	}
-	if err := u.crowded(); err != nil {
-		s.Crowded = err.Error()
-	}
-	if n, shown := u.leftOut(); n > 0 {
-		s.LeftOut, s.FirstFlaw = n, shown[0]
-	}
-	return s.Health()
+// flaws are the parts of a registry's data that cannot be read, by the name
+// that they belong to. The cache leaves them out and serves the rest. Status,
+// log and metrics report them to operators.
+type flaws struct {
+	registry string
+	logger   *slog.Logger
+	now      func() time.Duration // cache time
+
+	any    atomic.Bool // byName is not empty
+	mu     sync.Mutex  // protects byName
+	byName map[string]flaw
 }
 
-// refusal returns an error while the origin of a mirror refuses the credential for all clients.
-// m may be nil.
-func (m *mirrorMode) refusal(name string) error {
-	if m == nil || m.opts.Refusal == nil {
+// A flaw describes what is wrong with the data of a name.
+type flaw struct {
+	failed    bool // a fetch of the name failed, so it may not even exist
+	unreached bool // the server of the name was not reached
+	passing   bool // only a lookup would notice the end of the failure: it ends by itself, or another node watches the name
+	wrong     string
+	more      int           // for how many further names it stands
+	noted     time.Duration // cache time at which it was last seen
+}
+
+// These stand in place of a name, for flaws that concern none.
+const (
+	ofList    = "(the list of names)"
+	ofNames   = "(names in the list)"
+	ofRecords = "(records)"
+)
+
+const (
+	maxFlaws    = 10_000 // the greatest number of names with a flaw; those of further names are not kept
+	loggedFlaws = 20     // the greatest number of names that are logged; one line stands for the others
+	shownFlaws  = 10     // the greatest number of flaws in the status
+)
+
+// note sets what is wrong with a name now, or "" if nothing is. It logs a
+// change.
+func (f *flaws) note(name, wrong string) {
+	if wrong == "" && !f.any.Load() {
+		return
+	}
+	names, changed := f.keep(name, wrong)
+	switch {
+	case !changed || names > loggedFlaws+1:
+	case names == loggedFlaws+1 && wrong != "":
+		f.logger.Warn("registry: further services cannot be read in full; edgecache status counts them", "registry", f.registry)
+	case wrong == "":
+		f.logger.Info("registry: nothing of this service is left out any more", "registry", f.registry, "service", name)
+	default:
+		f.logger.Warn("registry: what cannot be read is left out", "registry", f.registry, "service", name, "error", wrong)
+	}
+}
+
+// keep does that, and returns how many names have a flaw, and whether this one
+// has changed.
+func (f *flaws) keep(name, wrong string) (names int, changed bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	old, known := f.byName[name]
+	switch {
+	case !known && (wrong == "" || len(f.byName) >= maxFlaws):
+		return len(f.byName), false
+	case wrong == "":
+		delete(f.byName, name)
+	case f.byName == nil:
+		f.byName = map[string]flaw{name: {wrong: wrong, noted: f.now()}}
+	default:
+		f.byName[name] = flaw{wrong: wrong, noted: f.now()}
+	}
+	f.any.Store(len(f.byName) > 0)
+	return len(f.byName), old.wrong != wrong
+}
+
+// notedBefore returns the names whose flaws were last seen before a cache time.
+func (f *flaws) notedBefore(at time.Duration) (names []string) {
+	if !f.any.Load() {
 		return nil
 	}
-	return m.opts.Refusal(name)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for name, old := range f.byName {
+		if old.noted < at {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// forget drops what is wrong with a name that this node no longer asks the
+// registry for. It logs nothing, because the name may be as it was.
+func (f *flaws) forget(name string) {
+	if !f.any.Load() {
+		return
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	delete(f.byName, name)
+	f.any.Store(len(f.byName) > 0)
+}
+
+// forgetAbsent drops the failures of names that have turned out not to exist.
+// Nobody fetches these again.
+func (f *flaws) forgetAbsent(absent func(name string) bool) {
+	if !f.any.Load() {
+		return
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	maps.DeleteFunc(f.byName, func(name string, old flaw) bool { return old.failed && absent(name) })
+	f.any.Store(len(f.byName) > 0)
+}
+
+// forgetUnlisted drops the flaws of the names that a watch's whole state lacks. A name that
+// could never be read has no entry, whose deletion would do that.
+func (f *flaws) forgetUnlisted(listed map[string]report) {
+	for _, name := range f.notedBefore(forever) {
+		if _, ok := listed[name]; !ok && name != ofList && name != ofNames {
+			f.forget(name)
+		}
+	}
+}
+
+// noteOddNames sets how many entries of the registry's list cannot be names, and why the first cannot.
+func (f *flaws) noteOddNames(n int, first string) {
+	f.note(ofNames, health.Clip(first))
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if known, ok := f.byName[ofNames]; ok {
+		known.more = max(n-1, 0)
+		f.byName[ofNames] = known
+	}
+}
+
+// noteReply sets the flaws of a name after a fetch. foreign says that another node owns it.
+func (f *flaws) noteReply(name string, r *reply, foreign bool) {
+	switch {
+	case r.err == nil && r.rec != nil:
+		f.note(name, describeFlaws(r.rec.Flaws))
+	case r.err == nil: // the name is gone, or its record was confirmed, which never happens to one with flaws: see registry.Revision.Incomplete
+		f.note(name, "")
+	case r.err != nil && health.IsNameError(r.err):
+		f.note(name, health.ReasonOf(r.err).Text)
+		f.noteFailed(name, r.err, foreign)
+	}
+}
+
+// noteFailed notes that the flaw of a name is a failed fetch, and how it failed.
+func (f *flaws) noteFailed(name string, err *registry.UpstreamError, foreign bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if known, ok := f.byName[name]; ok {
+		known.failed, known.unreached = true, health.NoAnswer(err)
+		known.passing = err.Harmless || foreign && !known.unreached
+		f.byName[name] = known
+	}
+}
+
+// unreached reports whether the server of none of these names was reached.
+func (f *flaws) unreached(names []string) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, name := range names {
+		if !f.byName[name].unreached {
+			return false
+		}
+	}
+	return true
+}
+
+func describeFlaws(list []registry.Flaw) string {
+	switch len(list) {
+	case 0:
+		return ""
+	case 1:
+		return health.Clip(list[0].String())
+	}
+	return health.Clip(fmt.Sprintf("%s (and %d more)", list[0], len(list)-1))
+}
+
+// status returns how many names have a flaw, and the first of these flaws.
+func (f *flaws) status() (names int, shown []string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	now := f.now()
+	maps.DeleteFunc(f.byName, func(_ string, old flaw) bool { return old.passing && now-old.noted > health.Lapse })
+	f.any.Store(len(f.byName) > 0)
+	for name, known := range f.byName {
+		shown = append(shown, name+": "+known.wrong)
+		names += 1 + known.more
+	}
+	slices.Sort(shown)
+	return names, shown[:min(len(shown), shownFlaws)]
 }

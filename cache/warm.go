@@ -1,8 +1,8 @@
 package cache
 
 import (
+	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -13,6 +13,9 @@ import (
 	"github.com/edgecache/edgecache/cache/internal/upkeep"
 	"github.com/edgecache/edgecache/registry"
 )
+
+// Warm names are kept although no client asks for them. These types hold their state, and the queues of the
+// sweeper.
 
 // DefaultWarmRate is the value that a Registry.WarmRate of 0 stands for.
 const DefaultWarmRate = 0.9
@@ -55,82 +58,8 @@ func (w *warmSet) faults() []string {
 	return nil
 }
 
-// warms reports whether the operator has asked for names to be kept.
-func (u *upstream) warms() bool { return !u.merges() && (u.WarmAll || len(u.Warm) > 0) }
-
-// warmsAtStart reports whether the first load fetches them. A leaf is ready without them, because
-// its parent has them.
-func (u *upstream) warmsAtStart() bool { return u.warms() && u.heir == nil }
-
-// warmsList reports whether the registry's list says which names those are.
-func (u *upstream) warmsList() bool { return u.can.List && (u.WarmAll || len(u.warm.patterns) > 0) }
-
-// sparesAll reports whether the other names of the list are kept too, as spare copies.
-func (u *upstream) sparesAll() bool { return u.can.List && u.WarmUpTo > 0 && !u.WarmAll }
-
-// keepsAll reports whether every name of the registry is kept.
-func (u *upstream) keepsAll() bool { return u.WarmAll || u.sparesAll() }
-
-// keepsList reports whether the node needs the list to know which names to keep.
-func (u *upstream) keepsList() bool { return u.warmsList() || u.sparesAll() }
-
-func (u *upstream) roleOf(name string) upkeep.Role {
-	named := u.warm.names[name] || len(u.warm.patterns) > 0 && registry.MatchAny(u.warm.patterns, name)
-	switch {
-	case !named && !u.keepsAll():
-		return upkeep.Unkept
-	case u.heir != nil:
-		return upkeep.Spare
-	case named || u.WarmAll || u.can.Local:
-		return upkeep.Pinned
-	}
-	return upkeep.Spare
-}
-
-func (u *upstream) keeps(name string) bool  { return u.roleOf(name) != upkeep.Unkept }
-func (u *upstream) spares(name string) bool { return u.roleOf(name) == upkeep.Spare }
-func (u *upstream) pins(name string) bool   { return u.roleOf(name) == upkeep.Pinned }
-
-// listed reports whether the option warm or the registry's list has a name, so that no client has invented it.
-func (u *upstream) listed(name string) bool {
-	s := u.list.newest.Load()
-	return u.warm.names[name] || s != nil && s.has(name)
-}
-
-// roleOfEntry is roleOf for an entry that has a record or should have one.
-func (u *upstream) roleOfEntry(e *entry) upkeep.Role {
-	if e.rec == nil && (e.answered() || !u.listed(e.key.Name)) {
-		return upkeep.Unkept
-	}
-	return u.roleOf(e.key.Name)
-}
-
-// renews reports whether an entry is kept fresh although nobody asks for it.
-func (u *upstream) renews(e *entry) bool { return u.roleOfEntry(e) == upkeep.Pinned }
-
-// warmNames returns the names that are to be kept, as far as they are known.
-func (u *upstream) warmNames() []string {
-	names := slices.DeleteFunc(slices.Clone(u.Warm), func(name string) bool { return !u.warm.names[name] })
-	if s := u.list.newest.Load(); s != nil && u.keepsList() {
-		for _, name := range s.names {
-			if u.keeps(name) && !u.warm.names[name] {
-				names = append(names, name)
-			}
-		}
-	}
-	return names
-}
-
 // lookSoon has the sweeper look at the names before that is due.
-func (u *upstream) lookSoon() { u.warm.look.send() }
-
-// lookEvery returns the pause between two looks at the names that are kept.
-func (u *upstream) lookEvery() time.Duration {
-	return min(max(u.policy.TTL/2, leastLookPause), time.Minute)
-}
-
-// rest returns how long the registry's spare copies rest after their TTL.
-func (u *upstream) rest() time.Duration { return upkeep.Rest(u.policy.StaleIfError) }
+func (w *warmSet) lookSoon() { w.look.send() }
 
 type warmingKey struct{}
 
@@ -153,11 +82,6 @@ func withWarmParts(list []Registry) []Registry {
 		}
 	}
 	return list
-}
-
-func (r *Registry) warmFor(merge *Registry) {
-	r.WarmAll = r.WarmAll || merge.WarmAll
-	r.Warm = slices.Concat(r.Warm, merge.Warm)
 }
 
 // never is the cache time of what has not happened.
@@ -357,176 +281,179 @@ func (l *ledger) inherit(old *ledger) {
 	maps.Copy(l.copies, old.copies)
 }
 
-// Spare copies displace nothing that is in use. Above warmFill they only pass through memory
-// on their way to the disk, where an outage finds them.
-const warmFill = 0.9
+// A nameQueue has names that wait to be fetched. One that another node owns goes
+// to the back once. So nodes that load the same names each begin with their own,
+// and then find the others at their owners, instead of all calling the registry.
+type nameQueue struct{ waiting []queuedName }
 
-// hasRoom reports whether a record of this size may be added although nobody asks for it.
-func (m *memory) hasRoom(size uint32) bool {
-	x := &m.extras
-	return float64(x.records.Load()+int64(size)) < warmFill*float64(x.recordShare.Load()-x.ceded.Load())
+type queuedName struct {
+	name     string
+	deferred bool
 }
 
-// headroom is [Store.Headroom]. d may be nil.
-func (d *disk) headroom() (limit uint64, tight bool) {
-	if d == nil || d.store.Directory() == 0 {
-		return 0, true
+func (q *nameQueue) push(name string) { q.waiting = append(q.waiting, queuedName{name: name}) }
+
+// pop returns the next name. foreign reports whether another node owns a name.
+func (q *nameQueue) pop(foreign func(name string) bool) (name string, ok bool) {
+	for len(q.waiting) > 0 {
+		next := q.waiting[0]
+		if q.waiting = q.waiting[1:]; next.deferred || !foreign(next.name) {
+			return next.name, true
+		}
+		q.waiting = append(q.waiting, queuedName{next.name, true})
 	}
-	return d.store.Headroom()
+	q.waiting = nil
+	return "", false
 }
 
-// shed takes a spare copy out of a memory that is short, if the disk has it.
-func (es *entries) shed(u *upstream, e *entry) {
-	if !es.mem.hasRoom(0) {
-		es.order.Lock()
-		defer es.order.Unlock()
-		es.shedLocked(u, e, false)
-	}
-}
+// A signal wakes one goroutine, however often it is sent meanwhile.
+type signal chan struct{}
 
-// makeRoomLocked does so for what has just replaced held. A first copy goes even without a disk.
-func (es *entries) makeRoomLocked(u *upstream, held *entry, out outcome) {
-	if out.stored {
-		es.shedLocked(u, out.entry, held.record() == nil)
-	}
-}
+func newSignal() signal { return make(signal, 1) }
 
-func (es *entries) shedLocked(u *upstream, e *entry, isNew bool) {
-	if es.mem.hasRoom(0) || e.rec == nil || !es.isSpare(u, e, es.now()) {
-		return
-	}
-	awaited := es.flights[e.key] != nil || es.mem.retainsLocked(e.key)
-	if es.mem.peek(e.key) != e || e.unsettled() || awaited {
-		return
-	}
-	var saved, queued bool
-	if d := es.disk; d != nil && d.store.Directory() != 0 {
-		saved, queued = e.savedIn.Load() == d.store.Directory(), d.findLocked(e.key) != nil
-	}
-	switch kept, _ := u.warm.copyOf(e.key.Name); {
-	case saved, queued && !u.warm.diskTight.Load():
-	case !isNew:
-		return
-	case queued && kept.replaces: // it takes no more room than the copy before it
+func (s signal) send() {
+	select {
+	case s <- struct{}{}:
 	default:
-		if queued {
-			es.disk.enqueueLocked(e.key, nil, 0)
+	}
+}
+
+func (s signal) wait(ctx context.Context) {
+	select {
+	case <-s:
+	case <-ctx.Done():
+	}
+}
+
+// urgentNames need not wait for the budget of the sweep.
+type urgentNames struct {
+	wake signal
+
+	mu     sync.Mutex // protects the fields below
+	queue  nameQueue
+	queued map[string]bool
+}
+
+func (q *urgentNames) add(names ...string) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, name := range names {
+		if !q.queued[name] {
+			q.queued[name] = true
+			q.queue.push(name)
+			q.wake.send()
 		}
-		u.warm.noteUnsaved(e.key.Name)
-	}
-	es.mem.drop(e.key)
-	es.mem.noteForgotten(e.index)
-}
-
-// recall brings a copy from the disk into memory, so that an answer is compared with it, and
-// returns the entry that memory has then.
-func (es *entries) recall(ctx context.Context, u *upstream, name string) *entry {
-	if u.warm.hasRecord(name) {
-		if e, _ := es.disk.lookup(ctx, u, name, true, es.now()+u.Timeout); e != nil {
-			return e
-		}
-	}
-	return es.mem.peek(registry.Key{Registry: u.Name, Name: name})
-}
-
-// dropEvictedLocked deletes the copy of a name that is gone, if only the disk has it.
-func (es *entries) dropEvictedLocked(u *upstream, key registry.Key) {
-	if es.disk != nil && u.warm.hasRecord(key.Name) {
-		es.disk.supersedeLocked(key)
-		es.disk.enqueueLocked(key, nil, 0)
-	}
-	u.warm.forget(key.Name)
-}
-
-// noteKeptLocked notes that e is about to replace held, which may be nil.
-func (es *entries) noteKeptLocked(u *upstream, held, e *entry) {
-	if e.absent() && held.record() == nil {
-		es.dropEvictedLocked(u, e.key)
-	}
-	u.warm.note(u, e, es.now())
-}
-
-// A census is what one look has found of the names that are kept.
-type census struct {
-	*sweeper
-	u         *upstream
-	diskLimit uint64
-
-	names, failed int
-	homeless      int // memory has no room for them
-	spare         int
-	oldest        time.Duration // when the oldest spare copy was confirmed
-	bytes         uint64
-	faults        []string
-}
-
-func (s *sweeper) newCensus(u *upstream) *census {
-	limit, tight := s.disk.headroom()
-	u.warm.diskTight.Store(tight)
-	return &census{sweeper: s, u: u, diskLimit: limit, oldest: forever}
-}
-
-func (n *census) add(c *upkeep.Copy, e *entry) {
-	kept, ok := n.u.warm.copyOf(c.Name)
-	n.names++
-	n.bytes += uint64(kept.size)
-	if !ok && c.InVain > 0 {
-		n.failed++
-	}
-	if kept.size == 0 {
-		return
-	}
-	if e == nil && !n.mem.hasRoom(kept.size) {
-		n.homeless++
-	}
-	if c.State != upkeep.Settled {
-		n.spare, n.oldest = n.spare+1, min(n.oldest, kept.confirmed)
 	}
 }
 
-// report keeps the census for the status, and logs a new fault.
-func (n *census) report() {
-	u, tight := n.u, n.u.warm.diskTight.Load()
-	remedy := fmt.Sprintf("these names take %.1f MiB, and share the room with all other entries: raise that key, ", max(float64(n.bytes)/(1<<20), 0.1))
-	if u.heir != nil {
-		remedy += "narrow the leaf's token, or set parent.warm: none"
+// take returns the next name. It counts as queued until done.
+func (q *urgentNames) take(foreign func(name string) bool) (name string, ok bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.queue.pop(foreign)
+}
+
+func (q *urgentNames) len() int {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return len(q.queued)
+}
+
+func (q *urgentNames) done(name string) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	delete(q.queued, name)
+}
+
+// waitingNames wait for that budget. Each look replaces them.
+type waitingNames struct {
+	wake signal
+
+	mu   sync.Mutex // protects list
+	list []upkeep.Copy
+}
+
+func (q *waitingNames) set(list []upkeep.Copy) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.list = list
+	q.wake.send()
+}
+
+func (q *waitingNames) take() (name string, ok bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if len(q.list) == 0 {
+		return "", false
+	}
+	name, q.list = q.list[0].Name, q.list[1:]
+	return name, true
+}
+
+// A leaf loads between so many names of one registry at the same time.
+const leafParallel, mostLeafParallel = 64, 256
+
+// warmSlots bound the fetches that warm a registry. A leaf allows one more after each prompt answer,
+// so that a long link is used, and one fewer after each answer that had to queue, because a client
+// that wants one of these names waits behind them.
+type warmSlots struct {
+	least, most int
+
+	mu           sync.Mutex // protects the fields below
+	freed        sync.Cond
+	taken, limit int
+	wanted       bool // names have waited for a slot since the last reset
+	narrowed     int  // so many further fetches run alone
+}
+
+func newWarmSlots(u *upstream) *warmSlots {
+	least := cmp.Or(u.can.Parallel, perRegistry)
+	if u.Rate > 0 && !u.can.Local { // so that lists and refreshes wait no longer than a second behind them
+		least = min(least, max(int(u.Rate), 1))
+	}
+	s := &warmSlots{least: least, most: least, limit: least}
+	if s.freed.L = &s.mu; u.heir != nil {
+		s.most = mostLeafParallel
+	}
+	return s
+}
+
+func (s *warmSlots) take() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for s.taken >= s.limit || s.narrowed > 0 && s.taken > 0 {
+		s.wanted = true
+		s.freed.Wait()
+	}
+	s.taken++
+	s.narrowed = max(s.narrowed-1, 0)
+}
+
+// narrow is called after a lookup in a shared download. Those wait only for the processor, so
+// many at a time would gain nothing, and would hold up the lookups of clients.
+func (s *warmSlots) narrow() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.narrowed = s.least
+}
+
+// give returns a slot, and reports whether all are free.
+func (s *warmSlots) give(prompt bool) (idle bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if prompt && s.wanted {
+		s.limit = min(s.limit+1, s.most)
 	} else {
-		remedy += "or name fewer in warm"
+		s.limit = max(s.limit-1, s.least)
 	}
-	fault := func(format string, args ...any) { n.faults = append(n.faults, fmt.Sprintf(format, args...)) }
-	const noRoom = "cache.memory has no room for %d of the %d names to keep warm, so %s; %s"
-	switch {
-	case n.homeless == 0:
-	case tight:
-		fault(noRoom, n.homeless, n.names, "they may be missing in an outage", remedy)
-	case u.heir != nil || u.warms():
-		fault(noRoom, n.homeless, n.names, "only the disk has them", remedy)
-	}
-	if tight && n.diskLimit > 0 && n.bytes > n.diskLimit/2 {
-		fault("store.max_bytes has no room for the names to keep warm, so some may be missing after a restart; %s", remedy)
-	}
-	life := u.policy.StaleIfError
-	tooSlow := life > 0 && u.sweepTime(n.spare) > life && n.now()-n.oldest > life
-	if tooSlow && u.heir == nil {
-		fault("some of its %d prefetched entries are older than stale_if_error, because a sweep takes %s: raise warm_rate", n.spare, u.sweepTime(n.spare).Round(time.Second))
-	}
-	known := len(u.warm.faults())
-	u.warm.census.Store(n)
-	if len(n.faults) > known {
-		n.opts.Logger.Warn("not all names are cached for an outage", "registry", u.Name, "reason", n.faults[len(n.faults)-1])
-	}
+	s.taken--
+	s.freed.Signal()
+	return s.taken == 0
 }
 
-// describeWarm adds to a status how far the names are loaded, and how old the spare copies are.
-func (u *upstream) describeWarm(s *registry.RegistryStatus, now time.Duration) {
-	n := u.warm.census.Load()
-	if n == nil {
-		return
-	}
-	if copies, _ := u.warm.counts(); copies < n.names {
-		s.Warming = &registry.WarmingStatus{Done: copies, Names: n.names}
-	}
-	if n.spare > 0 {
-		s.Spare = &registry.SpareStatus{Copies: n.spare, OldestMS: max(now-n.oldest, 0).Milliseconds()}
-	}
+// reset is called when no name waits. The next records may be larger.
+func (s *warmSlots) reset() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.limit, s.wanted = s.least, false
 }

@@ -3,20 +3,24 @@ package cache
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
+	"math"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
 
-	"golang.org/x/sync/semaphore"
-
-	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/cache/internal/ratelimit"
 	"github.com/edgecache/edgecache/cache/internal/upkeep"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/registry"
+	"golang.org/x/sync/semaphore"
 )
+
+// The sweeper fetches and renews the names that nobody asks for, within a budget. Package upkeep decides which
+// are due.
 
 // A sweeper keeps the names that nobody asks for, on members and leaves alike. Each registry has
 // three goroutines: look goes through its names, work does what is to be done at once, and renew
@@ -88,18 +92,6 @@ func (s *sweeper) look(u *upstream) {
 		names := u.warmNames()
 		s.plan(u, names)
 		u.awaitLook(max(leastLookPause, time.Duration(len(names))*lookPerName))
-	}
-}
-
-// awaitLook waits for the next look at the names, and at least for some time.
-func (u *upstream) awaitLook(least time.Duration) {
-	if retry.Sleep(u.ctx, least) != nil {
-		return
-	}
-	select {
-	case <-time.After(u.lookEvery() - least):
-	case <-u.warm.look:
-	case <-u.ctx.Done():
 	}
 }
 
@@ -177,124 +169,13 @@ func (s *sweeper) dropUnlisted(u *upstream, name string) {
 	s.order.Lock()
 	e := s.mem.peek(key)
 	if e.record() == nil {
-		s.noteReplacedLocked(key, nil)
+		s.endings.noteReplacedLocked(key, nil)
 		s.fills.entries.dropEvictedLocked(u, key)
 	}
 	s.order.Unlock()
 	if e.record() != nil && e.due.Load() == 0 && !u.backingOff(e, s.now()) {
 		s.fills.fetchSoon(u, name, mustFetch)
 	}
-}
-
-// The sweep takes minutes or hours to come to a copy, and does not know which ones have changed.
-// If the source can tell, the member that owns the list of names asks it, fetches these, and sends
-// them to the others. That is only a shortcut: the sweep still finds whatever it misses.
-
-// followChanges renews the spare copies that have changed, until the registry is closed.
-func (s *sweeper) followChanges(u *upstream, source registry.ChangeLister) {
-	outdated, failed := map[string]bool{}, false
-	for u.ctx.Err() == nil {
-		next := s.now() + u.lookEvery()
-		if s.fills.peers.owns(u, allNames) && !u.health.Open() {
-			next = s.now() + upkeep.ChangesPause
-			err := s.listChanges(u, source, outdated)
-			if err != nil && !failed && u.ctx.Err() == nil {
-				s.opts.Logger.Info("the registry does not say which names have changed, so only the sweep renews prefetched entries", "registry", u.Name, "err", err)
-			}
-			failed = failed || err != nil
-			s.renewChanged(u, outdated)
-		}
-		_ = retry.Sleep(u.ctx, next-s.now()) // the loop notices the end too
-	}
-}
-
-// listChanges adds the names that have changed to a set. A failure says nothing about the
-// registry's health, because an operator may have blocked only this call.
-func (s *sweeper) listChanges(u *upstream, source registry.ChangeLister, outdated map[string]bool) error {
-	ctx := u.pacingAll(u.ctx, &ratelimit.Ticket{})
-	changed, err := callSource(s.core, u, func() ([]string, error) { return source.ListChanges(ctx) })
-	for _, asked := range changed {
-		if name, ok := u.localName(asked); ok && u.spares(name) {
-			outdated[name] = true
-		}
-	}
-	return err
-}
-
-// renewChanged fetches the names of a set one at a time, and takes them out. It stops when the
-// registry fails, and leaves the rest for the next round.
-func (s *sweeper) renewChanged(u *upstream, outdated map[string]bool) {
-	for _, name := range slices.Sorted(maps.Keys(outdated)) {
-		if u.needed(name) { // its watch has told all members
-			delete(outdated, name)
-			continue
-		}
-		began := s.now()
-		out := s.fetch(u.ctx, u, name, began) // the owner's copy is as old as this one
-		if out.err != nil && !out.err.NameOnly {
-			return
-		}
-		delete(outdated, name)
-		if retry.Sleep(u.ctx, began+u.changeTime()-s.now()) != nil {
-			return
-		}
-	}
-}
-
-// changeTime returns the least time from one fetch of a changed copy to the next.
-func (u *upstream) changeTime() time.Duration { return u.sweepTime(1) / upkeep.ChangesSpeed }
-
-// This file gathers the facts of names that are kept. Package upkeep decides what follows from them.
-
-func (c *core) useOf(u *upstream, e *entry, now time.Duration) upkeep.Use {
-	flags := e.flags.Load()
-	returned := flags&revisited != 0
-	cannotWait := u.policy.Verify == 0 && flags&visited != 0 // a second lookup would not wait for the confirmation of a spare copy
-	return upkeep.Use{Ago: now - time.Duration(e.used.Load()), Followed: c.subs.Follows(e.key),
-		Returned: returned || cannotWait, Regular: returned && u.heir == nil && u.spares(e.key.Name)}
-}
-
-// inUse reports whether an entry is kept fresh for its clients.
-func (c *core) inUse(u *upstream, e *entry, now time.Duration) bool {
-	use := c.useOf(u, e, now)
-	if e.rec == nil || u.policy.RefreshAhead == 0 {
-		return use.Followed
-	}
-	if u.lacksTTL(e) { // its renewal must bring a watch, or the next one would be due at once
-		return use.Watched(u.policy.Idle) && use.Renewed(u.policy.TTL)
-	}
-	return use.Renewed(e.windows.Fresh)
-}
-
-// isSpare reports whether an entry is a spare copy that no client has asked for within Policy.Idle.
-func (c *core) isSpare(u *upstream, e *entry, now time.Duration) bool {
-	return u.spares(e.key.Name) && !c.useOf(u, e, now).Recent(u.policy.Idle)
-}
-
-// worthWatch reports whether the name of an entry is to have a watch, if it needs one of its own.
-func (c *core) worthWatch(u *upstream, e *entry, now time.Duration) bool {
-	return u.renews(e) || c.useOf(u, e, now).Watched(u.policy.Idle)
-}
-
-// doubts reports whether more than its age speaks against a copy. On a leaf, that is also so
-// until the present parent has been asked for it, and so pushes its changes.
-func (u *upstream) doubts(e *entry) bool {
-	unpushed := e.disk || e.cutoff > 0 || e.calledStale
-	awaitsParent := u.heir != nil && (unpushed || e.fails > 0)
-	return awaitsParent || e.mode() > registry.ModeNone
-}
-
-// restsUntil returns when a spare copy is to be renewed.
-func (u *upstream) restsUntil(e *entry) time.Duration {
-	if e.rec == nil {
-		return e.confirmed + u.policy.TTL + u.rest()
-	}
-	w := &e.windows
-	age := w.Fresh + upkeep.Rest(w.Serve)
-	if w.Ends > 0 {
-		age = min(age, w.Ends)
-	}
-	return e.confirmedAt() + age
 }
 
 func (s *sweeper) sweepOf(u *upstream) *upkeep.Sweep {
@@ -430,23 +311,9 @@ func (s *sweeper) work(u *upstream) {
 			idle := slots.give(s.now()-began < s.travel())
 			roomForSpares := evicted && idle && u.spares(name)
 			if left == upkeep.Renew || roomForSpares { // the last look did not know what would be left
-				u.lookSoon()
+				u.warm.lookSoon()
 			}
 		})
-	}
-}
-
-// A throttledSource spends so much processor time on a lookup that spare copies may have to wait.
-type throttledSource interface{ Throttle() time.Duration }
-
-func (u *upstream) awaitThrottle(name string, slots *warmSlots) {
-	source, ok := u.Source.(throttledSource)
-	if !ok || !u.spares(name) {
-		return
-	}
-	if pause := source.Throttle(); pause > 0 {
-		slots.narrow()
-		_ = retry.Sleep(u.ctx, pause) // the fetch notices the end too
 	}
 }
 
@@ -512,12 +379,6 @@ func (s *sweeper) renew(u *upstream) {
 	}
 }
 
-// sweepTime returns how long the budget takes for so many calls.
-func (u *upstream) sweepTime(calls int) time.Duration {
-	seconds := float64(calls) / cmp.Or(u.WarmRate, DefaultWarmRate)
-	return time.Duration(min(seconds, longAgo.Seconds()) * float64(time.Second))
-}
-
 // fetch gets a new copy of a name, and sends a spare one to the other members. Unless notBefore
 // is 0, the registry itself is asked, and no earlier than at that cache time.
 func (s *sweeper) fetch(ctx context.Context, u *upstream, name string, notBefore time.Duration) outcome {
@@ -574,226 +435,293 @@ func (s *sweeper) borrow(u *upstream, name string) {
 	s.watches.announce(u, a.Key, held, out)
 }
 
-// Some registries give only all their names at once, so each lookup of an adapter downloads
-// everything. Its first poll brings the same, so warming waits for that.
+// The sweep takes minutes or hours to come to a copy, and does not know which ones have changed.
+// If the source can tell, the member that owns the list of names asks it, fetches these, and sends
+// them to the others. That is only a shortcut: the sweep still finds whatever it misses.
 
-// polls reports whether the watch of the source makes calls of its own.
-func (u *upstream) polls() bool {
-	p, ok := u.Source.(interface{ Polls() bool })
-	return ok && p.Polls()
+// followChanges renews the spare copies that have changed, until the registry is closed.
+func (s *sweeper) followChanges(u *upstream, source registry.ChangeLister) {
+	outdated, failed := map[string]bool{}, false
+	for u.ctx.Err() == nil {
+		next := s.now() + u.lookEvery()
+		if s.fills.peers.owns(u, allNames) && !u.health.Open() {
+			next = s.now() + upkeep.ChangesPause
+			err := s.listChanges(u, source, outdated)
+			if err != nil && !failed && u.ctx.Err() == nil {
+				s.opts.Logger.Info("the registry does not say which names have changed, so only the sweep renews prefetched entries", "registry", u.Name, "err", err)
+			}
+			failed = failed || err != nil
+			s.renewChanged(u, outdated)
+		}
+		_ = retry.Sleep(u.ctx, next-s.now()) // the loop notices the end too
+	}
 }
 
-// broughtByWatch waits for the first list of a watch of all names, if this node has one, and reports
-// whether a name needs no fetch then. Readiness may wait for a pinned name, so that waits only for a poll.
-func (c *core) broughtByWatch(ctx context.Context, u *upstream, name string) bool {
-	w, waits := u.watchOf(name), u.polls() || u.spares(name)
-	if w == nil || !u.can.WatchAll || !waits {
-		return false
-	}
-	for {
-		state, _ := u.watchOf(name).progress(c.now()) // the owner's promise may end w
-		overdue := c.now()-time.Duration(w.began.Load()) > u.fillBudget()
-		if state != watchStarts || overdue || retry.Sleep(ctx, leastPause) != nil {
-			break
+// listChanges adds the names that have changed to a set. A failure says nothing about the
+// registry's health, because an operator may have blocked only this call.
+func (s *sweeper) listChanges(u *upstream, source registry.ChangeLister, outdated map[string]bool) error {
+	ctx := u.pacingAll(u.ctx, &ratelimit.Ticket{})
+	changed, err := callSource(s.core, u, func() ([]string, error) { return source.ListChanges(ctx) })
+	for _, asked := range changed {
+		if name, ok := u.localName(asked); ok && u.spares(name) {
+			outdated[name] = true
 		}
 	}
-	e, now := c.mem.peek(registry.Key{Registry: u.Name, Name: name}), c.now()
-	return e.record() != nil && e.confirmedLive(now) && c.evaluate(u, e, now).State == freshness.Fresh
+	return err
 }
 
-// awaitFirstPolls waits while the node knows nothing of a polled registry, and its first poll is under way.
-// A lookup would time out meanwhile, so the node is not ready.
-func (c *core) awaitFirstPolls(ctx context.Context) {
-	for slices.ContainsFunc(c.ups.Load().all, (*upstream).awaitsFirstPoll) {
-		if retry.Sleep(ctx, settlePause) != nil {
+// renewChanged fetches the names of a set one at a time, and takes them out. It stops when the
+// registry fails, and leaves the rest for the next round.
+func (s *sweeper) renewChanged(u *upstream, outdated map[string]bool) {
+	for _, name := range slices.Sorted(maps.Keys(outdated)) {
+		if u.needed(name) { // its watch has told all members
+			delete(outdated, name)
+			continue
+		}
+		began := s.now()
+		out := s.fetch(u.ctx, u, name, began) // the owner's copy is as old as this one
+		if out.err != nil && !out.err.NameOnly {
+			return
+		}
+		delete(outdated, name)
+		if retry.Sleep(u.ctx, began+u.changeTime()-s.now()) != nil {
 			return
 		}
 	}
 }
 
-func (u *upstream) awaitsFirstPoll() bool {
-	if !u.polled || u.list.newest.Load() != nil || !u.reaches() {
-		return false
+// A census is what one look has found of the names that are kept.
+type census struct {
+	*sweeper
+	u         *upstream
+	diskLimit uint64
+
+	names, failed int
+	homeless      int // memory has no room for them
+	spare         int
+	oldest        time.Duration // when the oldest spare copy was confirmed
+	bytes         uint64
+	faults        []string
+}
+
+func (s *sweeper) newCensus(u *upstream) *census {
+	limit, tight := s.disk.headroom()
+	u.warm.diskTight.Store(tight)
+	return &census{sweeper: s, u: u, diskLimit: limit, oldest: forever}
+}
+
+func (n *census) add(c *upkeep.Copy, e *entry) {
+	kept, ok := n.u.warm.copyOf(c.Name)
+	n.names++
+	n.bytes += uint64(kept.size)
+	if !ok && c.InVain > 0 {
+		n.failed++
 	}
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	n := u.needs.byName[allNames]
-	return n != nil && !n.followed && !n.short
-}
-
-// A nameQueue has names that wait to be fetched. One that another node owns goes
-// to the back once. So nodes that load the same names each begin with their own,
-// and then find the others at their owners, instead of all calling the registry.
-type nameQueue struct{ waiting []queuedName }
-
-type queuedName struct {
-	name     string
-	deferred bool
-}
-
-func (q *nameQueue) push(name string) { q.waiting = append(q.waiting, queuedName{name: name}) }
-
-// pop returns the next name. foreign reports whether another node owns a name.
-func (q *nameQueue) pop(foreign func(name string) bool) (name string, ok bool) {
-	for len(q.waiting) > 0 {
-		next := q.waiting[0]
-		if q.waiting = q.waiting[1:]; next.deferred || !foreign(next.name) {
-			return next.name, true
-		}
-		q.waiting = append(q.waiting, queuedName{next.name, true})
+	if kept.size == 0 {
+		return
 	}
-	q.waiting = nil
-	return "", false
-}
-
-// A signal wakes one goroutine, however often it is sent meanwhile.
-type signal chan struct{}
-
-func newSignal() signal { return make(signal, 1) }
-
-func (s signal) send() {
-	select {
-	case s <- struct{}{}:
-	default:
+	if e == nil && !n.mem.hasRoom(kept.size) {
+		n.homeless++
+	}
+	if c.State != upkeep.Settled {
+		n.spare, n.oldest = n.spare+1, min(n.oldest, kept.confirmed)
 	}
 }
 
-func (s signal) wait(ctx context.Context) {
-	select {
-	case <-s:
-	case <-ctx.Done():
-	}
-}
-
-// urgentNames need not wait for the budget of the sweep.
-type urgentNames struct {
-	wake signal
-
-	mu     sync.Mutex // protects the fields below
-	queue  nameQueue
-	queued map[string]bool
-}
-
-func (q *urgentNames) add(names ...string) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	for _, name := range names {
-		if !q.queued[name] {
-			q.queued[name] = true
-			q.queue.push(name)
-			q.wake.send()
-		}
-	}
-}
-
-// take returns the next name. It counts as queued until done.
-func (q *urgentNames) take(foreign func(name string) bool) (name string, ok bool) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return q.queue.pop(foreign)
-}
-
-func (q *urgentNames) len() int {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return len(q.queued)
-}
-
-func (q *urgentNames) done(name string) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	delete(q.queued, name)
-}
-
-// waitingNames wait for that budget. Each look replaces them.
-type waitingNames struct {
-	wake signal
-
-	mu   sync.Mutex // protects list
-	list []upkeep.Copy
-}
-
-func (q *waitingNames) set(list []upkeep.Copy) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	q.list = list
-	q.wake.send()
-}
-
-func (q *waitingNames) take() (name string, ok bool) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if len(q.list) == 0 {
-		return "", false
-	}
-	name, q.list = q.list[0].Name, q.list[1:]
-	return name, true
-}
-
-// A leaf loads between so many names of one registry at the same time.
-const leafParallel, mostLeafParallel = 64, 256
-
-// warmSlots bound the fetches that warm a registry. A leaf allows one more after each prompt answer,
-// so that a long link is used, and one fewer after each answer that had to queue, because a client
-// that wants one of these names waits behind them.
-type warmSlots struct {
-	least, most int
-
-	mu           sync.Mutex // protects the fields below
-	freed        sync.Cond
-	taken, limit int
-	wanted       bool // names have waited for a slot since the last reset
-	narrowed     int  // so many further fetches run alone
-}
-
-func newWarmSlots(u *upstream) *warmSlots {
-	least := cmp.Or(u.can.Parallel, perRegistry)
-	if u.Rate > 0 && !u.can.Local { // so that lists and refreshes wait no longer than a second behind them
-		least = min(least, max(int(u.Rate), 1))
-	}
-	s := &warmSlots{least: least, most: least, limit: least}
-	if s.freed.L = &s.mu; u.heir != nil {
-		s.most = mostLeafParallel
-	}
-	return s
-}
-
-func (s *warmSlots) take() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for s.taken >= s.limit || s.narrowed > 0 && s.taken > 0 {
-		s.wanted = true
-		s.freed.Wait()
-	}
-	s.taken++
-	s.narrowed = max(s.narrowed-1, 0)
-}
-
-// narrow is called after a lookup in a shared download. Those wait only for the processor, so
-// many at a time would gain nothing, and would hold up the lookups of clients.
-func (s *warmSlots) narrow() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.narrowed = s.least
-}
-
-// give returns a slot, and reports whether all are free.
-func (s *warmSlots) give(prompt bool) (idle bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if prompt && s.wanted {
-		s.limit = min(s.limit+1, s.most)
+// report keeps the census for the status, and logs a new fault.
+func (n *census) report() {
+	u, tight := n.u, n.u.warm.diskTight.Load()
+	remedy := fmt.Sprintf("these names take %.1f MiB, and share the room with all other entries: raise that key, ", max(float64(n.bytes)/(1<<20), 0.1))
+	if u.heir != nil {
+		remedy += "narrow the leaf's token, or set parent.warm: none"
 	} else {
-		s.limit = max(s.limit-1, s.least)
+		remedy += "or name fewer in warm"
 	}
-	s.taken--
-	s.freed.Signal()
-	return s.taken == 0
+	fault := func(format string, args ...any) { n.faults = append(n.faults, fmt.Sprintf(format, args...)) }
+	const noRoom = "cache.memory has no room for %d of the %d names to keep warm, so %s; %s"
+	switch {
+	case n.homeless == 0:
+	case tight:
+		fault(noRoom, n.homeless, n.names, "they may be missing in an outage", remedy)
+	case u.heir != nil || u.warms():
+		fault(noRoom, n.homeless, n.names, "only the disk has them", remedy)
+	}
+	if tight && n.diskLimit > 0 && n.bytes > n.diskLimit/2 {
+		fault("store.max_bytes has no room for the names to keep warm, so some may be missing after a restart; %s", remedy)
+	}
+	life := u.policy.StaleIfError
+	tooSlow := life > 0 && u.sweepTime(n.spare) > life && n.now()-n.oldest > life
+	if tooSlow && u.heir == nil {
+		fault("some of its %d prefetched entries are older than stale_if_error, because a sweep takes %s: raise warm_rate", n.spare, u.sweepTime(n.spare).Round(time.Second))
+	}
+	known := len(u.warm.faults())
+	u.warm.census.Store(n)
+	if len(n.faults) > known {
+		n.opts.Logger.Warn("not all names are cached for an outage", "registry", u.Name, "reason", n.faults[len(n.faults)-1])
+	}
 }
 
-// reset is called when no name waits. The next records may be larger.
-func (s *warmSlots) reset() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.limit, s.wanted = s.least, false
+// The sweep takes minutes or hours to renew all spare copies, so a collapse of services that nobody uses would go
+// unnoticed for as long. When a service loses or gains most of its healthy instances, the member therefore fetches a
+// random sample of the copies, and estimates from it what the others have lost.
+
+const (
+	// spotCheckEvery is the least pause between two samples. If the sweep rests, one copy is renewed so often.
+	spotCheckEvery = 15 * time.Second
+	// spotCheckPause follows the second whole sample in a row, so that a lasting loss costs fewer calls than the sweep.
+	spotCheckPause = time.Minute
+	spotCheckSize  = 32
+	// A sample ends early once at most a third of it has swung, not counting its first leastSpotCheck copies.
+	leastSpotCheck = 3
+	// lossCounts is for how long the loss that a copy shows is taken for its part in a collapse, so that no estimate adds another.
+	lossCounts = time.Hour
+)
+
+// An estimate is the share of the healthy instances that are gone, among the copies from before a cache time.
+type estimate struct {
+	share  float64
+	before time.Duration
+}
+
+// swings reports whether a service has lost over half of its healthy instances, or has more than doubled them.
+func swings(before, after int) bool { return max(before, after) > 2*min(before, after) }
+
+// keepEstimate keeps the estimate of a registry, until that is closed.
+func (s *sweeper) keepEstimate(u *upstream) {
+	for wasWhole := false; u.ctx.Err() == nil; {
+		isDue := false
+		select {
+		case <-u.warm.swung:
+			isDue = retry.Sleep(u.ctx, time.Second) == nil // the other services may be just about to follow
+		case <-time.After(spotCheckEvery):
+			isDue = s.unseenLoss(u) > 0
+		case <-u.ctx.Done():
+			return
+		}
+		switch {
+		case !s.opts.SpotChecks() || u.health.Open():
+		case isDue:
+			isWhole, pause := s.spotCheck(u), spotCheckEvery
+			if isWhole && wasWhole {
+				pause = spotCheckPause
+			}
+			wasWhole = isWhole
+			_ = retry.Sleep(u.ctx, pause) // the loop notices the end too
+		default:
+			wasWhole = false
+			s.checkOne(u)
+		}
+	}
+}
+
+// checkOne renews one copy, unless the sweep has just done so, or no collapse could spare the services in use.
+func (s *sweeper) checkOne(u *upstream) {
+	if s.now()-time.Duration(u.warm.fetchedAt.Load()) < spotCheckEvery/2 || !s.fills.peers.owns(u, allNames) {
+		return
+	}
+	copies, healthy, ofAll := s.unconfirmed(u, s.now())
+	if len(copies) > 0 && (2*healthy > ofAll || u.warm.estimate.Load() != nil) {
+		s.fetch(u.ctx, u, inRandomOrder(copies)[0].name, s.now())
+	}
+}
+
+// spotCheck replaces the estimate, and reports whether the sample has run to its end.
+func (s *sweeper) spotCheck(u *upstream) (isWhole bool) {
+	began := s.now()
+	copies, _, _ := s.unconfirmed(u, began)
+	var lost, weighed float64
+	var compared, swung int
+	for _, c := range inRandomOrder(copies)[:min(len(copies), spotCheckSize)] {
+		if out := s.fetch(u.ctx, u, c.name, began); out.err != nil && out.err.NameOnly {
+			continue
+		} else if out.err != nil {
+			return false // an outage says nothing about the instances
+		}
+		now, _ := u.warm.copyOf(c.name)
+		if c.healthy > 0 && !c.hasLost {
+			lost, weighed = lost+max(1-float64(now.healthy)/float64(c.healthy), 0), weighed+1
+		}
+		if swings(c.healthy, now.healthy) {
+			swung++
+		}
+		if c.healthy+now.healthy > 0 {
+			compared++
+		}
+		if compared >= leastSpotCheck+3*swung {
+			u.warm.estimate.Store(nil)
+			return false
+		}
+	}
+	// The standard error is taken off, because a false alarm may freeze the registry.
+	var e *estimate
+	if share := lost / weighed; lost > 0 {
+		e = &estimate{share - math.Sqrt(share*(1-share)/weighed), began}
+	}
+	u.warm.estimate.Store(e)
+	return true
+}
+
+type spareCopy struct {
+	name    string
+	healthy int
+	hasLost bool // see lossCounts
+	rank    float64
+}
+
+// unconfirmed returns the copies from before a cache time that nothing keeps fresh, their healthy instances, and those of all copies.
+func (s *sweeper) unconfirmed(u *upstream, before time.Duration) (copies []spareCopy, healthy, ofAll int) {
+	now := s.now()
+	u.warm.mu.Lock()
+	for name, kept := range u.warm.copies {
+		if ofAll += kept.healthy; kept.size > 0 && kept.confirmed < before {
+			copies = append(copies, spareCopy{name: name, healthy: kept.healthy, hasLost: kept.lostAt != 0 && now-kept.lostAt < lossCounts})
+		}
+	}
+	u.warm.mu.Unlock()
+	copies = slices.DeleteFunc(copies, func(kept spareCopy) bool {
+		e := s.mem.peek(registry.Key{Registry: u.Name, Name: kept.name})
+		isFollowed := e != nil && (e.confirmedLive(now) || s.inUse(u, e, now))
+		return isFollowed || !u.spares(kept.name)
+	})
+	for _, kept := range copies {
+		healthy += kept.healthy
+	}
+	return copies, healthy, ofAll
+}
+
+// inRandomOrder gives each healthy instance the same chance to bring its service to the front. The
+// mean of the shares that the first services have lost then estimates the share of all instances.
+func inRandomOrder(copies []spareCopy) []spareCopy {
+	for i := range copies {
+		copies[i].rank = rand.ExpFloat64() / float64(max(copies[i].healthy, 1))
+	}
+	slices.SortFunc(copies, func(a, b spareCopy) int { return cmp.Compare(a.rank, b.rank) })
+	return copies
+}
+
+func (s *sweeper) unseenLoss(u *upstream) int {
+	e := u.warm.estimate.Load()
+	if e == nil {
+		return 0
+	}
+	copies, healthy, _ := s.unconfirmed(u, e.before)
+	for _, kept := range copies {
+		if kept.hasLost {
+			healthy -= kept.healthy
+		}
+	}
+	return int(max(e.share, 0) * float64(healthy))
+}
+
+// Unconfirmed returns how many services of a registry have spare copies, which may be outdated, and
+// how many of the healthy instances in these copies are gone by the last sample.
+func (c *Cache) Unconfirmed(registryName string) (services, lost int) {
+	u := c.ups.Load().byName[registryName]
+	if u == nil || u.seesAll() {
+		return 0, 0
+	}
+	if n := u.warm.census.Load(); n != nil {
+		services = n.spare
+	}
+	return services, c.sweeper.unseenLoss(u)
 }

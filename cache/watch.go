@@ -3,7 +3,6 @@ package cache
 import (
 	"cmp"
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/cache/internal/ratelimit"
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/internal/model/fault"
 	shared "github.com/edgecache/edgecache/internal/model/watch"
 	"github.com/edgecache/edgecache/registry"
@@ -112,6 +112,26 @@ func (w *watch) noteUse(now time.Duration) {
 	}
 }
 
+// provesFor returns how much longer the watch proves absences, if it gives no further sign of life.
+// A negative time means that it proves none.
+func (w *watch) provesFor(now time.Duration) time.Duration {
+	if !w.live(now) || w.calledStale.Load() || w.lastError.String() != "" {
+		return -1
+	}
+	return min(w.left(now), w.lastHeard()+w.up.proofLasts(listInterval)-now)
+}
+
+// confirmsReply reports whether the watch has seen all changes since the
+// registry confirmed a reply. A source's own copy is the one that its watch
+// keeps in step, so it is enough that the watch was gap-free when that was read.
+func (w *watch) confirmsReply(r *reply) bool {
+	if r.evidence.Stale || w.calledStale.Load() {
+		return false
+	}
+	fromOtherCache := r.evidence.Relayed && !w.up.can.Replica
+	return w.syncedBefore(r.asked) && (!fromOtherCache || w.syncedBefore(r.confirmedAt()))
+}
+
 // A watchError is the reason why a watch cannot report all changes: it has
 // failed, or the registry said something about no single name that cannot be
 // read.
@@ -135,85 +155,6 @@ func (e *watchError) reason() fault.Reason {
 }
 
 func (e *watchError) String() string { return e.reason().Text }
-
-const allNames = ""
-
-// declinesWatch reports whether the source has found out that it has nothing to
-// watch with. Its answers then keep their TTL, as without a watch.
-func (u *upstream) declinesWatch() bool {
-	s, ok := u.Source.(interface{ DeclinesWatch() bool })
-	return ok && s.DeclinesWatch()
-}
-
-// watchOf returns the watch that covers a name, or nil.
-func (u *upstream) watchOf(name string) *watch {
-	if !u.can.Watch || !u.Watch {
-		return nil
-	}
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	return u.watches[u.watchedName(name)]
-}
-
-// watchesEach reports whether each name needs a watch of its own.
-func (u *upstream) watchesEach() bool { return u.watched() && !u.can.WatchAll }
-
-// watchedWhole reports whether a watch of this node follows all names.
-func (u *upstream) watchedWhole(now time.Duration) bool {
-	w := u.watchOf(allNames)
-	return w != nil && w.live(now)
-}
-
-func (u *upstream) watchCount() int {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	return len(u.watches)
-}
-
-// watchedName returns the name of the watch that would cover a name.
-func (u *upstream) watchedName(name string) string {
-	if u.can.WatchAll {
-		return allNames
-	}
-	return name
-}
-
-// watchError returns what is wrong with the watches of the registry, if anything. The
-// registry may answer lookups all the same.
-func (u *upstream) watchError() fault.Reason {
-	if why := u.list.lastError.reason(); why.Text != "" {
-		return why
-	}
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	for _, w := range u.watches {
-		if why := w.lastError.reason(); why.Text != "" {
-			return why
-		}
-	}
-	return fault.Reason{}
-}
-
-// A crowdedSource may have more watches than it can run at a time. Crowded says so
-// for operators, or returns nil.
-type crowdedSource interface{ Crowded() error }
-
-func (u *upstream) crowded() error {
-	if s, ok := u.Source.(crowdedSource); ok {
-		return s.Crowded()
-	}
-	return nil
-}
-
-// watchFailed tells the monitor that a watch has ended, and returns the reason.
-func (u *upstream) watchFailed(now time.Duration, err error) *registry.UpstreamError {
-	if err == nil {
-		err = errors.New("the watch ended")
-	}
-	failed := u.failure(u.ctx, err)
-	u.observe(now, health.Call{Err: failed})
-	return failed
-}
 
 // watches follow the changes in registries that can report them, and store what
 // they report.
@@ -317,17 +258,6 @@ func (ws *watches) endWatches(u *upstream, hangs func(*watch) bool) {
 		ws.endWatch(w)
 	}
 	ws.wakeSettler()
-}
-
-func (u *upstream) watchesWhere(match func(*watch) bool) (found []*watch) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	for _, w := range u.watches {
-		if match(w) {
-			found = append(found, w)
-		}
-	}
-	return found
 }
 
 // runWatch runs a watch until ctx ends. If the watch ends before, it starts it
@@ -473,13 +403,156 @@ func (ws *watches) idleCheckEvery() time.Duration {
 	return every
 }
 
-// watchErrorOf returns what is wrong with a watch whose last round rests on e, or
-// nil.
-func (u *upstream) watchErrorOf(e registry.Evidence) *registry.UpstreamError {
-	if !e.Stale {
-		return nil
+// follow carries out a plan.
+func (ws *watches) follow(u *upstream, p health.Plan) {
+	ws.logHealth(u, p.Log)
+	if p.Held {
+		ws.mem.changes.Add(1)
 	}
-	return &registry.UpstreamError{Registry: u.Name, Err: errOldAnswer}
+	if p.DoubtList {
+		ws.doubtList(u)
+	}
+	ws.judgeSilentWatches(u, p.Silent, p.Since)
+	switch {
+	case p.End == health.AllWatches:
+		ws.endWatches(u, func(*watch) bool { return true })
+	case p.End == health.SyncedWatches && u.watching(nil).MayHang():
+		ws.endWatches(u, func(w *watch) bool { return w.synced.Load() > 0 })
+	}
+	if (p.Opened || p.Closed) && (len(ws.ups.Load().order) > 1 || len(u.Of) > 0) { // another registry may answer now
+		ws.subs.NotifyAll()
+	}
+	if p.Closed { // clients may hold older answers, which can be confirmed now
+		u.warm.lookSoon()
+		ws.notices.add(registry.Notice{Selector: registry.Selector{Key: registry.Key{Registry: u.Name}}})
+	}
+	if p.Recovered {
+		u.recoveries.send()
+	}
+	if p.Probe.Kind != 0 {
+		ws.spawn(func() { ws.probe(u, p.Probe) })
+	}
+	if p.Wake {
+		ws.wakeSettler()
+	}
+}
+
+func (ws *watches) logHealth(u *upstream, n health.News) {
+	log := ws.opts.Logger
+	switch {
+	case n.Lost != "":
+		log.Warn("registry lost: other nodes take over if they reach it", "registry", u.Name, "err", n.Lost)
+	case n.Regained:
+		log.Info("registry reached again: this node takes its work back", "registry", u.Name)
+	}
+	switch {
+	case n.Down != "":
+		log.Warn("registry down: clients get only what is cached and may still be served; edgecache status says more", "registry", u.Name, "err", n.Down)
+	case n.Up:
+		log.Info("registry up", "registry", u.Name)
+	case n.PassedFail != "":
+		log.Warn("requests past the cache fail; edgecache status says more", "registry", u.Name, "err", n.PassedFail)
+	case n.PassedRecover:
+		log.Info("requests past the cache are answered again", "registry", u.Name)
+	}
+}
+
+// doubtList is called while a registry is down. The watch of its list, or of all
+// names, proves absences again with its next sign of life.
+func (ws *watches) doubtList(u *upstream) {
+	if w := u.whole.Load(); w != nil {
+		w.reports.doubt()
+	}
+	if !u.can.Local && u.list.live.Load() && !u.list.doubted.Swap(true) {
+		ws.recallAbsences(u)
+	}
+}
+
+// recallAbsences tells the caches of clients that the list no longer proves what
+// they were told.
+func (ws *watches) recallAbsences(u *upstream) {
+	ws.notices.add(registry.Notice{Selector: registry.Selector{Key: registry.Key{Registry: u.Name}}})
+}
+
+// Package health decides when a source is probed, and what the result means. A registry with few names may
+// never open its breaker. So while calls fail and none succeeds, the node probes another name or the list. If
+// that fails too, the registry counts as down until a call succeeds.
+//
+// A watch may seem connected while its registry hangs, so the node checks watched registries with lookups. A
+// watch that polls gets no checks, because it fails at its next poll. That of a WebAssembly adapter gets them
+// on any node, once it has been silent for 2 s longer than its poll. If that adapter has no lookup, a check
+// reads its last poll.
+
+// probe asks the registry, and reports the result.
+func (ws *watches) probe(u *upstream, p health.Probe) {
+	if p.Invent {
+		p.Name = u.inventedName()
+	}
+	r := reply{asked: ws.now()}
+	switch {
+	case p.Kind == health.Check:
+		r = ws.check(u, p.Name)
+	case p.Name != "" && u.health.Status(r.asked).Lost && ws.peers.ownerReaches(u, p.Name):
+		r = ws.check(u, p.Name) // lookups would share a fetch and wait for it, although the owner has the answer
+	case p.Name != "":
+		out, _, _ := ws.fills.fetchNow(u.ctx, u, p.Name, wanted{direct: true, seen: mustFetch}, r.asked+u.fillBudget())
+		r.err = out.err
+	case u.can.List: // otherwise only a watch has failed, and it tries again by itself
+		r.err = ws.lists.askList(u, listCall{}).err
+	}
+	u.observe(ws.now(), health.Probed{Probe: p, Asked: r.asked, Err: r.err})
+}
+
+// check looks a name up. The answer is not stored.
+func (ws *watches) check(u *upstream, name string) reply {
+	f := &flight{up: u, key: registry.Key{Registry: u.Name, Name: name}}
+	f.until.Store(int64(ws.now() + u.fillBudget()))
+	ws.order.Lock()
+	if ws.retiredLocked(u) {
+		ws.order.Unlock()
+		return reply{err: &registry.UpstreamError{Err: errClosed, Harmless: true}}
+	}
+	have := ws.fills.holdingLocked(f).have
+	u.calls.Add(1)
+	ws.order.Unlock()
+	defer u.calls.Done()
+	ctx := u.ctx
+	if !u.polled { // its last poll will do until the next one is overdue
+		ctx = registry.ReadThrough(ctx)
+	}
+	r := ws.fills.askOnce(ctx, f, have)
+	if strings.HasSuffix(name, health.AnyName) || r.err == nil && !ws.peers.owns(u, name) { // a name that fails concerns the clients of this node too
+		u.flaws.forget(name)
+	}
+	return r
+}
+
+// A registry that stands still for some seconds has lost no watch. Package health decides for how
+// long the watches are kept.
+
+func hangsForPeer(g *duty.Group) bool {
+	return g != nil && slices.ContainsFunc(g.All, func(w duty.Worker) bool { return !w.Self && w.Trouble == health.Hangs.Text })
+}
+
+// stalled reports whether new watches have to wait.
+func (ws *watches) stalled(u *upstream) bool {
+	return !u.health.MayWatch(hangsForPeer(ws.peers.table().Registry(u.Name)))
+}
+
+// judgeSilentWatches handles the watches that have given no sign of life since a cache time.
+func (ws *watches) judgeSilentWatches(u *upstream, v health.Verdict, since time.Duration) {
+	silent := func(w *watch) bool { return w.syncedBefore(since) && w.lastHeard() < since }
+	switch v {
+	case health.Restart:
+		ws.endWatches(u, silent)
+	case health.Doubt, health.Trust:
+		doubted := v == health.Doubt
+		for _, w := range u.watchesWhere(silent) {
+			if w.doubted.Swap(doubted) != doubted {
+				ws.watchChanged(w, !doubted)
+			}
+		}
+	}
 }
 
 // reports are what a watch has last said of each name. A sign of life confirms these
@@ -648,10 +721,6 @@ func (c *Cache) Learn(ctx context.Context, inv *registry.Invalidation, records [
 		}
 	}
 	return err
-}
-
-func (u *upstream) learns() bool {
-	return !u.merges() && !u.can.Ordered && u.Kind != registry.KindResponse
 }
 
 // storeLearned stores a record that a feed carried, as of a position before

@@ -7,7 +7,6 @@ import (
 	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/model/duty"
-	"github.com/edgecache/edgecache/registry"
 )
 
 // A node makes sure that somebody watches each name that it holds. The owner
@@ -67,28 +66,6 @@ const (
 	watchStarts
 	watchWorks
 )
-
-// needLocked returns the need of a name, and adds it if it is new. The lock is
-// u.mu.
-func (u *upstream) needLocked(name string) (n *need, added bool) {
-	if n = u.needs.byName[name]; n != nil {
-		return n, false
-	}
-	if u.needs.byName == nil {
-		u.needs.byName = map[string]*need{}
-	}
-	n = &need{}
-	u.needs.byName[name] = n
-	u.needs.reopen(name)
-	return n, true
-}
-
-// needed reports whether this node has a name watched.
-func (u *upstream) needed(name string) bool {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	return u.needs.byName[name] != nil
-}
 
 func (ns *needs) reopen(name string) {
 	if ns.open == nil {
@@ -495,34 +472,4 @@ func (c *Cache) Promised(member uint64, r duty.Reply) {
 	if missed > 0 {
 		c.spawn(func() { c.watches.shortenAll(map[string]bool{u.Name: true}, missed) })
 	}
-}
-
-// sameWatchWithin is how far two replies may differ on when one watch began.
-const sameWatchWithin = 500 * time.Millisecond
-
-// watchedAlike returns the registry of a request or reply, or nil unless this node
-// watches it and has the same fingerprint.
-func (ps *peers) watchedAlike(name, fingerprint string) *upstream {
-	u := ps.ups.Load().byName[name]
-	if u == nil || !u.watched() || u.fingerprint != fingerprint || u.private() {
-		return nil
-	}
-	return u
-}
-
-// mayWatch reports whether a watch of the registry can have this name.
-func (u *upstream) mayWatch(name string) bool {
-	if u.can.WatchAll {
-		return name == allNames
-	}
-	return registry.CheckName(name) == nil && u.covers("", name)
-}
-
-// termLocked returns the term of this node's promises for a registry. Terms
-// grow, also across restarts. The lock is u.mu.
-func (ps *peers) termLocked(u *upstream) uint64 {
-	if u.needs.term == 0 && u.watched() {
-		u.needs.term = ps.clock.Next(0)
-	}
-	return u.needs.term
 }

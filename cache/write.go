@@ -13,6 +13,11 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
+// A write goes to the first registry that the caller's lookup would ask. If that has or may have changed, the
+// cache invalidates the name with hard, and waits for all nodes. Writes that end while an invalidation is
+// being logged share the next one. The cache never stores a written value, because only the registry knows
+// which of two crossing writes came last.
+
 // Write sets or deletes a value in its registry, and returns once no synced node
 // serves the old one, not even in an outage. The new value is not stored here, because
 // only the registry knows which of two crossing writes came last.
@@ -97,48 +102,6 @@ func (c *Cache) writeTo(ctx context.Context, u *upstream, q *registry.WriteQuery
 	c.noteWrite(ctx, u, q.Name, err)
 	return hash(rec), err
 }
-
-// target returns the registry that a write goes to: the first one that a lookup of
-// the value would ask. In any later one, the value could be hidden.
-func (us *upstreams) target(q *registry.WriteQuery) (*upstream, error) {
-	order, err := us.named(q.Registry, q.Reads)
-	if err != nil {
-		return nil, err
-	}
-	first := slices.IndexFunc(order, func(u *upstream) bool { return u.holds(q) })
-	switch {
-	case first < 0 && q.Reads != nil:
-		return nil, fmt.Errorf("%w: it is outside of the token's rules, or no registry of kind value covers it", registry.ErrMayNotWrite)
-	case first < 0 && q.Registry != "":
-		return nil, fmt.Errorf("%w: registry %s does not cover this name as a value; see its kind, prefix and services", registry.ErrReadOnly, q.Registry)
-	case first < 0:
-		return nil, fmt.Errorf("%w: no registry of kind value covers this name; see their prefix and services", registry.ErrReadOnly)
-	}
-	u := order[first]
-	if !u.writable() {
-		if i := slices.IndexFunc(us.all, func(o *upstream) bool { return o.holds(q) && o.writable() }); i >= 0 {
-			return nil, fmt.Errorf("%w by registry %s, which answers for this name; to write to %s, name that registry", registry.ErrReadOnly, u.Name, us.all[i].Name)
-		}
-		return nil, fmt.Errorf("%w by registry %s; one of type redis with `write: true` expected", registry.ErrReadOnly, u.Name)
-	}
-	if len(q.Registries) > 0 && !slices.Contains(q.Registries, u.Name) {
-		return nil, fmt.Errorf("%w: it is in %s, and the token is limited to the registries %v", registry.ErrMayNotWrite, u.Name, q.Registries)
-	}
-	return u, nil
-}
-
-// holds reports whether the caller's lookup of the value could find it here.
-func (u *upstream) holds(q *registry.WriteQuery) bool {
-	if !u.covers(registry.KindValue, q.Name) || !q.Reads.Allow(u.Name, q.Name) {
-		return false
-	}
-	if u.merges() {
-		return slices.ContainsFunc(u.parts, func(part *upstream) bool { return part.holds(&registry.WriteQuery{Key: q.Key}) })
-	}
-	return u.writer == nil || u.writer.Holds(u.upstreamName(q.Name))
-}
-
-func (u *upstream) writable() bool { return u.writer != nil && u.writer.Writable() }
 
 // WriteStats count the writes by their result.
 type WriteStats struct {
@@ -291,22 +254,6 @@ func (gs *writeGroups) close(g *writeGroup) {
 	gs.mu.Lock()
 	defer gs.mu.Unlock()
 	gs.open = gs.open && gs.last != g
-}
-
-// keysOf returns the keys under which lookups reach a value of u: its own, and those in
-// other registries on the same server.
-func (us *upstreams) keysOf(u *upstream, name string) []registry.Selector {
-	keys := []registry.Selector{{Key: registry.Key{Registry: u.Name, Name: name}}}
-	asked := u.upstreamName(name)
-	for _, o := range us.all {
-		if o.writer == nil || o.Name == u.Name || !o.writer.Holds(asked) || !o.writer.Shares(u.writer) {
-			continue
-		}
-		if local, ok := o.localName(asked); ok {
-			keys = append(keys, registry.Selector{Key: registry.Key{Registry: o.Name, Name: local}})
-		}
-	}
-	return keys
 }
 
 // invalidateWritten invalidates a name, and waits for all nodes until the context of

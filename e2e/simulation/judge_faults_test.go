@@ -54,13 +54,13 @@ var simulatedFaults = []fault{
 
 // homeFaults are found by the script for homes.
 var homeFaults = []fault{
-	{"a late copy undoes a purge", "cache/mirror_homes_take.go",
+	{"a late copy undoes a purge", "cache/homes_take.go",
 		"reply := t.store(ctx, r, asOf)", "if FAULT { asOf = t.position() }; OLD"},
-	{"a copy that waits for its stream outlasts a purge", "cache/mirror_homes.go",
+	{"a copy that waits for its stream outlasts a purge", "cache/homes.go",
 		"synced := h.cluster.Synced()", "if FAULT { readAt = h.position() }; OLD"},
-	{"a new response gets no home", "cache/mirror_homes_offer.go",
+	{"a new response gets no home", "cache/homes_offer.go",
 		"lag := placement.Lag(e.windows.Serve)", "if FAULT { return }; OLD"},
-	{"a new member is not filled", "cache/mirror_homes.go",
+	{"a new member is not filled", "cache/homes.go",
 		"case since < p.since", "OLD || FAULT"},
 }
 
@@ -103,9 +103,9 @@ var freezeFaults = []fault{
 	{"a freeze never ends by itself", "node/freeze/keeper.go",
 		"func (k *Keeper) expire() (pause time.Duration) {", "OLD if FAULT { return 0 };"},
 	{"a change is not kept", "cache/entry_store.go",
-		"if e.known() {\n\t\tes.noteReplacedLocked", "if e.known() && !FAULT {\n\t\tes.noteReplacedLocked"},
+		"if e.known() {\n\t\tes.endings.noteReplacedLocked", "if e.known() && !FAULT {\n\t\tes.endings.noteReplacedLocked"},
 	{"a deletion ends the history", "cache/fence.go",
-		"f.noteDeletedLocked(s.Key, at)", "if !FAULT { OLD }"},
+		"f.endings.noteDeletedLocked(s.Key, at)", "if !FAULT { OLD }"},
 	{"a hard invalidation leaves a name frozen", "node/freeze/keeper.go",
 		"k.takeOut(selectors, inv.At, inv.Seq == 0)", "if !FAULT { OLD }"},
 	{"a hard invalidation spares the history", "node/freeze/keeper.go",

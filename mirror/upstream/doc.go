@@ -7,5 +7,5 @@
 //
 // One pure function, [decide] in keeping.go, says whether a response is kept, whether it is reused, and who may get it.
 // fetch_audience.go finds the facts that widen that audience. suspect.go keeps a maintenance page from replacing content,
-// and cache/mirror_commands.go does the same for a list whose files nobody has fetched.
+// and cache/mirror.go does the same for a list whose files nobody has fetched.
 package upstream

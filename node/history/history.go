@@ -5,8 +5,8 @@
 // of each name since then, and for all other names what the cache has now. A change without a former record says
 // that the member did not know the name at that minute.
 //
-// If only the disk has a record that ends, the cache reads it before it writes the next one (cache/freeze.go). Samples of
-// the spare copies show a collapse that no client has seen (cache/warm_checks.go).
+// If only the disk has a record that ends, the cache reads it before it writes the next one (cache/endings.go). Samples of
+// the spare copies show a collapse that no client has seen (cache/warm_sweep.go).
 //
 // A deletion is kept with its time, because another member may have missed it, and still have the record. An
 // operator's hard invalidation is kept too, and voids the earlier records that it covers.

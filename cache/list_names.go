@@ -9,10 +9,11 @@ import (
 	"time"
 
 	"github.com/cespare/xxhash/v2"
-
 	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/registry"
 )
+
+// A client that lists names gets those of all registries that it may read, from their lists or from memory.
 
 // Names implements [registry.Engine].
 func (c *Cache) Names(ctx context.Context, q *registry.NamesQuery) (registry.NamesPage, error) {
@@ -77,38 +78,6 @@ func (c *Cache) Names(ctx context.Context, q *registry.NamesQuery) (registry.Nam
 		page.Rows, page.More = page.Rows[:q.Limit], true
 	}
 	return page, nil
-}
-
-// listers returns the registries whose names u has: its parts, or itself.
-func (u *upstream) listers() []*upstream {
-	if u.merges() {
-		return u.parts
-	}
-	return u.self[:]
-}
-
-// named returns the registry with a name or, for "", all in their order. One that the
-// caller cannot reach is as unknown as one that does not exist.
-func (us *upstreams) named(name string, reads *registry.Reads) ([]*upstream, error) {
-	if name == "" {
-		return us.order, nil
-	}
-	u := us.byName[name]
-	if u == nil || !reads.ReachIn(u.Kind, u.Name) {
-		return nil, us.unknown(name, reads)
-	}
-	return u.self[:], nil
-}
-
-// listedBy returns the registries whose names q asks for, in their order.
-func (us *upstreams) listedBy(q *registry.NamesQuery) ([]*upstream, error) {
-	order, err := us.named(q.Registry, q.Reads)
-	if err != nil {
-		return nil, err
-	}
-	return slices.DeleteFunc(slices.Clone(order), func(u *upstream) bool {
-		return q.Kind != "" && q.Kind != u.Kind || u.closedTo(q.Kind) || q.Registry == "" && !u.joins(q.Kind) || !q.Reads.Reach(u.Name)
-	}), nil
 }
 
 // appendRows appends the names that q asks for. It appends at most one more than
@@ -233,16 +202,29 @@ func (ls *lists) namesInMemory(u *upstream, bounded bool) (names []string, oldes
 	return u.oneSpellingEach(names), oldest
 }
 
-// noteNamesChanged notes that a name appeared or vanished in a registry that
-// cannot list its names.
-func (c *core) noteNamesChanged(u *upstream) {
-	if u.Kind == registry.KindResponse {
-		return
+// recheckSpellings does for other spellings what listChanged does for the names as
+// the registry lists them. It covers those that clients follow, too, because a name
+// that the list lacked has no entry.
+func (ls *lists) recheckSpellings(u *upstream, old, n *nameSnapshot) {
+	var others []string
+	for _, name := range slices.Concat(old.names, n.names) {
+		if old.has(name) != n.has(name) {
+			ls.order.Lock()
+			others = append(others, ls.otherSpellingsLocked(u, name)...)
+			ls.order.Unlock()
+		}
 	}
-	u.list.mu.Lock()
-	u.list.changedIndex = c.clock.Next(0)
-	u.list.mu.Unlock()
-	c.subs.NotifyList(u.Name)
+	for _, name := range ls.subs.Names() {
+		_, was := slices.BinarySearch(old.names, name)
+		_, is := slices.BinarySearch(n.names, name)
+		if !was && !is && old.has(name) != n.has(name) {
+			others = append(others, name)
+		}
+	}
+	slices.Sort(others)
+	for _, name := range slices.Compact(others) {
+		ls.recheckName(u, name, !n.has(name))
+	}
 }
 
 // nameViews give lists an index of their own for callers who may read only some
@@ -336,4 +318,28 @@ func (c *Cache) KnownNames() iter.Seq2[registry.Key, bool] {
 			}
 		}
 	}
+}
+
+// Respelled reports whether a key is only another spelling of a name that its
+// registry lists. Such a key is no service of its own.
+func (c *Cache) Respelled(key registry.Key) bool {
+	u := c.ups.Load().byName[key.Registry]
+	if u == nil {
+		return false
+	}
+	parts, listed := u.parts, false
+	if !u.merges() {
+		parts = []*upstream{u}
+	}
+	for _, part := range parts {
+		list := part.list.newest.Load()
+		if list == nil {
+			return false
+		}
+		if _, exactly := slices.BinarySearch(list.names, key.Name); exactly {
+			return false
+		}
+		listed = listed || list.has(key.Name)
+	}
+	return listed
 }

@@ -7,15 +7,16 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/time/rate"
-
 	"github.com/edgecache/edgecache/cache/internal/placement"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/mirror/bodies"
 	"github.com/edgecache/edgecache/mirror/eviction"
 	"github.com/edgecache/edgecache/registry"
+	"golang.org/x/time/rate"
 )
+
+// A home decides on each offer, and gets and stores the copies that it takes.
 
 // TakeOffers borrows from a member those of its offers that this one lacks and has room for. It returns the replies
 // once the copies are on disk, or nil if the member is to try again.

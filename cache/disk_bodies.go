@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/cache/internal/placement"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/mirror"
@@ -15,6 +14,9 @@ import (
 	"github.com/edgecache/edgecache/mirror/eviction"
 	"github.com/edgecache/edgecache/registry"
 )
+
+// The disk keeps the bodies of responses in files beside the store, and removes those that no record refers
+// to.
 
 const (
 	// The files of bodies are swept after a change in memory, but not more often than bodiesSoon allows,
@@ -370,14 +372,6 @@ func (d *disk) keepHeadLocked(r *diskRead, directory uint32, filed *registry.Sto
 	m.balance()
 }
 
-func (m *memory) dropHeadLocked(k registry.Key) {
-	if h := m.heads.byKey[k]; h != nil {
-		delete(m.heads.byKey, k)
-		m.heads.bytes -= h.size()
-		m.extras.release(&m.extras.charged, h.rec, uint32(h.size()))
-	}
-}
-
 // useHead returns the entry of a head, and the id of its file, or nil if the disk must be read. d may be nil.
 func (d *disk) useHead(u *upstream, name string) (*entry, string) {
 	if d == nil {
@@ -404,25 +398,6 @@ func (d *disk) useHead(u *upstream, name string) (*entry, string) {
 	}
 	e.rec = h.rec
 	return e, h.id
-}
-
-// serveHead answers the first glance of a mirror's server from a fresh head, and reports whether it has.
-func (l *httpLookup) serveHead(now time.Duration, f *found) bool {
-	if l.held != nil || !l.q.Tentative {
-		return false
-	}
-	e, id := l.fills.disk.useHead(l.u, l.q.Name)
-	if e == nil {
-		return false
-	}
-	v := l.evaluate(l.u, e, now)
-	if v.State != freshness.Fresh || !v.Within(l.q.MaxAge) || !l.bodies.IsReady(id) {
-		return false
-	}
-	l.fills.disk.stats.found.Add(1)
-	f.serve(e, v)
-	f.hit = true
-	return true
 }
 
 // spellingsOf returns each [mirror.Spelling] that the disk has of a URL, or nil if the disk has not
@@ -544,10 +519,4 @@ func (d *disk) withdrawLocked(k registry.Key, w *withdrawal) {
 		d.beginReadLocked(r)
 	}
 	r.superseded, r.withdrawn = true, w
-}
-
-// withdraws reports whether the record of e says that what its name had before is gone.
-func (e *entry) withdraws() bool {
-	emptied := e.rec.Kind == registry.KindService && len(e.rec.Instances) == 0
-	return emptied || e.negative()
 }

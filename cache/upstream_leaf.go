@@ -4,15 +4,22 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/bits"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/health"
+	"github.com/edgecache/edgecache/internal/model/ask"
 	"github.com/edgecache/edgecache/internal/model/confine"
 	"github.com/edgecache/edgecache/internal/model/consulkv"
+	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
+
+// A leaf inherits its registries from its parent, as far as its token may read them. Its upstreams then ask
+// the parent in place of a source.
 
 // Inherited is what a leaf knows of a registry of its parent: no address, no credential, and
 // no name that its token may not read. Its JSON is on the wire and on disk.
@@ -89,6 +96,11 @@ func (h *heir) ListedTags() map[string][]string {
 }
 
 func (h *heir) ListedRevision() uint32 { return h.revision.Load() }
+
+// vouchesFor reports whether the parent's word that a list proves absences still holds. cp may be nil.
+func (h *heir) vouchesFor(cp *listCopy, now time.Duration) bool {
+	return cp.hasProved() && now < cp.provesUntil && cp.news == h.news.Load()
+}
 
 // Covers reports whether the leaf may know of a name in the registry.
 func (in *Inherited) Covers(name string) bool { return matchEach(in.Within, name) }
@@ -302,4 +314,107 @@ func (c *Cache) Confine(selectors []registry.Selector, reads *registry.Reads) ([
 // Tellable returns the selectors of a peer's invalidation of which leaves may hear, as clients may.
 func (c *Cache) Tellable(inv *registry.Invalidation) []registry.Selector {
 	return c.peers.tellable(c.ups.Load(), inv)
+}
+
+// question returns the question of a leaf that holds nothing of a key. ctx may have a ticket.
+func (u *upstream) question(ctx context.Context, key registry.Key) ask.Question {
+	return ask.Question{Key: key, Shape: u.heir.Shape, Timeout: u.fillBudget(),
+		Headers: mirror.RelayedToParent(ctx, key.Name), Own: mirror.Recipient(ctx, key.Name)}
+}
+
+func (u *upstream) failureOfParent(a *ask.Answer) *registry.UpstreamError {
+	out := &registry.UpstreamError{Registry: u.Name, Status: a.Failure.Status, RetryAfter: a.Failure.RetryIn}
+	switch a.Failure.Cause {
+	case ask.TimedOut:
+		out.Timeout, out.Err = true, fmt.Errorf("the parent %s has got no answer in time", a.From)
+	case ask.Busy:
+		out.Harmless, out.Err = true, fmt.Errorf("%w at the parent %s", registry.ErrRateLimited, a.From)
+	case ask.Overrun:
+		out.Harmless, out.Err = true, errParentOverrun
+	case ask.Unsynced:
+		out.Err = fmt.Errorf("the parent %s is not synced, and refuses to answer", a.From)
+	default:
+		out.Err = fmt.Errorf("the parent %s has no answer; its status, or that of a node above it, has the reason", a.From)
+	}
+	return out
+}
+
+// renewAt returns when a leaf asks for an entry again. That is later than its parent renews
+// the entry, and on a grid, so that several questions share a frame.
+func (u *upstream) renewAt(e *entry) time.Duration {
+	end, ahead := e.confirmed+e.windows.Fresh, u.ahead(e.windows.Fresh)
+	if e.rec == nil || ahead < time.Millisecond {
+		return end
+	}
+	return onGrid(end-ahead/2, ahead*2/5)
+}
+
+// onGrid makes a time earlier by less than most, so that times which are close become equal.
+func onGrid(t, most time.Duration) time.Duration {
+	return t.Truncate(time.Duration(1) << (bits.Len64(uint64(max(most, 1))) - 1))
+}
+
+// noteRelayed notes whether a leaf's parent has sent a response that only an outage allows it to
+// serve. That ends with a response which the origin has confirmed since.
+func (u *upstream) noteRelayed(r *reply) {
+	a := r.parent
+	inOutage := a.RetryIn > 0 || r.received-r.confirmedAt() > a.Revalidate
+	switch {
+	case !a.Stale:
+		u.health.Observe(r.received, health.FreshAnswer{Confirmed: r.confirmedAt()})
+	case inOutage && !r.lapsed:
+		u.health.Observe(r.received, health.OldAnswer{Relayed: true, Until: r.received + health.Lapse})
+	}
+}
+
+// listersIfAny is listers for a registry that may be nil.
+func (u *upstream) listersIfAny() []*upstream {
+	if u == nil {
+		return nil
+	}
+	return u.listers()
+}
+
+// A lookup passes the registries that lack its name before it reaches the one that has it. So that it
+// need not ask the parent for each absence, a leaf's list proves them for as long as the parent would
+// call one fresh, and is renewed ahead while lookups rely on it.
+
+// provesToLeaf returns how much longer the list proves absences to a leaf that gets the names which
+// match patterns.
+func (u *upstream) provesToLeaf(patterns []string, now time.Duration) time.Duration {
+	left := min(u.listedAbsence(now).TTL, u.policy.NegativeTTL)
+	mayLackSpelling := u.can.FoldCase && patterns != nil && !slices.Contains(patterns, "*")
+	if mayLackSpelling || u.provingList(now) == nil || u.restricted() != nil {
+		return 0
+	}
+	return left
+}
+
+// noteMiss notes that a lookup has found no record of a name in memory.
+func (u *upstream) noteMiss(name string, now time.Duration) {
+	if s := u.list.newest.Load(); s != nil && !s.has(name) {
+		u.needProof(now)
+	}
+}
+
+// needProof has a leaf renew its list ahead. One that it does not keep anyway would cross the link
+// with each change.
+func (u *upstream) needProof(now time.Duration) {
+	if u.heir != nil && u.keepsList() {
+		u.heir.missed.Store(int64(max(now, 1)))
+	}
+}
+
+func (u *upstream) needsProof(now time.Duration) bool {
+	at := time.Duration(u.heir.missed.Load())
+	return at != 0 && now-at <= u.policy.TTL
+}
+
+// listRests reports whether a leaf need not ask for a list yet, because its parent tells of changes.
+func (u *upstream) listRests(s *nameSnapshot, now time.Duration) bool {
+	if u.heir == nil || s.copy == nil {
+		return false
+	}
+	sound := s.copy.fresh && s.copy.news == u.heir.news.Load() && u.list.current()
+	return sound && now < s.copy.watchedUntil+u.rest()
 }

@@ -2,6 +2,7 @@ package cache
 
 import (
 	"context"
+	"errors"
 	"hash/maphash"
 	"slices"
 	"strings"
@@ -15,6 +16,318 @@ import (
 	"github.com/edgecache/edgecache/mirror/variant"
 	"github.com/edgecache/edgecache/registry"
 )
+
+// A request for a response that is no hit goes to the disk, then to a flight, and at last to any copy that
+// fits.
+
+// An httpLookup is a lookup of a response that was no hit.
+type httpLookup struct {
+	*mirrorMode
+	u     *upstream
+	q     *registry.Query
+	until time.Duration
+	disk  diskAnswer
+
+	held    *entry            // nil: none
+	verdict freshness.Verdict // on held, as of the last call of reevaluate
+
+	try      bool          // it has got a try for its copy, see [health.Try]
+	flight   *flight       // the last one that it has joined; nil: none
+	joined   bool          // another lookup has begun that one
+	compared time.Duration // for how long its own comparison holds; 0: it has made none
+}
+
+// answer serves what is held, or fetches. Without a copy to serve, neither a back-off nor the breaker
+// keeps it from asking, so that a client is never worse off than without the cache.
+func (l *httpLookup) answer(ctx context.Context, f *found) {
+	u, q := l.u, l.q
+	if !l.held.known() && !q.OnlyMemory {
+		detour := l.readDisk(ctx, q.OnlyCached || u.health.Open())
+		if detour {
+			defer l.fills.disk.endDetour()
+		}
+	}
+	now, purpose := l.reevaluate(), mirror.PurposeOf(ctx, q.Name)
+	wantsCopy := purpose == mirror.ToFallBack || purpose == mirror.ToFallBackIfDown
+	switch task := mirror.TicketIn(ctx, q.Name).Fields().Command().Task; {
+	case purpose == mirror.ToFallBackIfDown && (u.heir != nil || !u.seemsDown(now)): // a leaf may only lack its parent
+		f.notCached(u, q)
+	case wantsCopy && (u.heir == nil || mirror.VisitOf(ctx, q.Name) != mirror.Visit{}): // otherwise a leaf gets the members' copies by a fetch
+		if !l.fallBack(ctx, registry.DetailSIE, f) {
+			f.notCached(u, q)
+		}
+	case task == mirror.TaskCopy && u.heir == nil && l.fallBack(ctx, registry.DetailSIE, f):
+	case task.Reports(), task == mirror.TaskCopy && u.heir == nil: // even "none" is an answer for a leaf, and no failure
+		l.answerFromFlight(ctx, now, f)
+	case l.verdict.State == freshness.Fresh && l.young():
+		l.serveHeld(now, 0, f)
+	case l.serveArriving(now, f):
+	case q.OnlyCached && (l.verdict.Servable() || q.Tentative && l.onlyRevalidates()) && l.young():
+		l.serveHeld(now, 0, f)
+	case q.OnlyCached:
+		f.notCached(u, q)
+	case l.serveFreshVariant(ctx, f):
+	case purpose == mirror.ToLook:
+		f.notCached(u, q)
+	case purpose == mirror.ToPrefetch:
+		l.fetchSoon(ctx)
+		f.notCached(u, q)
+	case l.serveInPause(ctx, now, f):
+	case l.verdict.State == freshness.Stale && l.young() && (!q.Private || l.held.rec.Wishes.StaleWhileRevalidate > 0):
+		l.fetchSoon(ctx)
+		l.serveHeld(now, registry.DetailSWR, f)
+	default:
+		l.answerFromFlight(ctx, now, f)
+	}
+}
+
+// fetchSoon begins a flight with the headers in ctx, unless one is under way.
+func (l *httpLookup) fetchSoon(ctx context.Context) {
+	w := wanted{seen: l.held, private: l.q.Private, try: l.try}
+	if l.q.MaxAge == 0 && mirror.PurposeOf(ctx, l.q.Name) == mirror.ToPrefetch { // the fresh copy of an owner or a parent will not do
+		w.notBefore = max(l.now(), 1)
+	}
+	renewal, _, _ := l.fills.join(ctx, l.u, l.q.Name, w)
+	l.fills.leave(renewal)
+}
+
+// readDisk reports whether the lookup makes a detour, see disk.lookupResponse. A patient one makes none.
+func (l *httpLookup) readDisk(ctx context.Context, patient bool) (detour bool) {
+	var got *entry
+	if patient {
+		got, l.disk = l.fills.disk.lookupFor(ctx, l.u, l.q, true, l.until)
+	} else {
+		got, l.disk, detour = l.fills.disk.lookupResponse(ctx, l.u, l.q, l.until)
+	}
+	if got != nil {
+		l.held, l.disk = got, diskUnasked // memory may lose it again
+	}
+	return detour
+}
+
+// reevaluate finds the newest entry and its state, and returns the time.
+func (l *httpLookup) reevaluate() time.Duration {
+	now := l.now()
+	if e := l.mem.peek(registry.Key{Registry: l.u.Name, Name: l.q.Name}); e != nil && (e.known() || l.held == nil) {
+		l.held = e
+	}
+	l.verdict = freshness.Unknown()
+	if l.held != nil {
+		l.verdict = l.evaluate(l.u, l.held, now)
+	}
+	return now
+}
+
+// onlyRevalidates reports whether the entry is for no outage. A caller that will ask again still learns from it how its URL varies.
+func (l *httpLookup) onlyRevalidates() bool {
+	return l.held.record() != nil && mirror.AudienceOf(l.held.rec).IsNobody() && l.held.mode() < registry.ModeHard
+}
+
+func (l *httpLookup) young() bool { return l.verdict.Within(l.q.MaxAge) }
+
+func (l *httpLookup) serveHeld(now time.Duration, d registry.Details, f *found) {
+	if comesAgain := l.q.Tentative && l.verdict.State != freshness.Fresh; !comesAgain {
+		l.held.countHit(now)
+	}
+	f.serve(l.held, l.verdict)
+	f.hit, f.details = true, f.details|d
+}
+
+// answerFromFlight answers from a flight, or with the copy if the origin fails.
+//
+// Another lookup's flight may have read what a write has replaced since, or a ticket that
+// works only once. So its result counts only if it would be a hit now. If not, the lookup
+// begins a flight of its own.
+func (l *httpLookup) answerFromFlight(ctx context.Context, now time.Duration, f *found) {
+	w := wanted{disk: l.disk, seen: l.held, client: clientOf(l.q), until: l.until, private: l.q.Private, insists: true, try: l.try}
+	if l.q.MaxAge >= 0 {
+		w.notBefore = max(now-l.q.MaxAge, 1)
+	}
+	switch {
+	case l.verdict.Servable() && !l.young():
+		f.fwd = registry.ForwardRequest
+	case l.held != nil && l.held.rec != nil:
+		f.fwd = registry.ForwardStale
+	}
+	l.until += l.grace
+	// One flight is enough to find out whether a silent origin is back.
+	probes := l.verdict.Servable() && l.originHangs()
+	w.hidden = mirror.TicketIn(ctx, l.q.Name).Fields().Command().Task != mirror.TaskFetch // it brings others no response
+	w.own = w.hidden || (l.q.MaxAge == 0 || !l.held.reusable()) && !probes
+	for {
+		flight, joined, fits := l.fills.join(ctx, l.u, l.q.Name, w)
+		if joined && l.now()-flight.started >= mirror.LeastFallbackTimeout && l.giveUp(flight) {
+			l.fills.leave(flight)
+			continue
+		}
+		l.flight, l.joined = flight, joined
+		ended := l.await(ctx, flight, f)
+		l.fills.leave(flight)
+		switch {
+		case !ended:
+			if joined {
+				l.bypass(ctx, flight)
+			}
+			return
+		case flight.out.err != nil && !l.mustInsist(flight):
+			f.fwdStatus = flight.out.err.Status
+			if !l.fallBack(ctx, registry.DetailSIE, f) {
+				f.fail(flight.out.err, flight.out.err.RetryAfter)
+			}
+			return
+		case fits && l.parentFellBack(ctx, flight) && l.fallBack(ctx, registry.DetailSIE, f):
+			return
+		case fits && l.serveFetched(flight.out, joined, f):
+			f.collapsed = joined
+			return
+		case joined && !w.own: // the wait for another lookup's flight does not count against the origin
+			l.until += l.now() - now
+		case l.now() >= l.until:
+			f.fail(&registry.UpstreamError{Registry: l.u.Name, Err: errOverrun}, 0)
+			return
+		}
+		w.own, w.until = true, l.until
+		l.reevaluate()
+	}
+}
+
+// parentFellBack reports whether a leaf's parent has sent a visitor a copy that is only for an outage. The stranger's may outrank that.
+func (l *httpLookup) parentFellBack(ctx context.Context, ended *flight) bool {
+	e := ended.out.entry
+	if l.u.heir == nil || e == nil || !e.calledStale {
+		return false
+	}
+	return l.now()-e.confirmed > e.windows.Revalidate && mirror.VisitOf(ctx, l.q.Name).TakesStrangers
+}
+
+// mustInsist reports whether the breaker has refused a failed flight, which a peer or the node
+// itself began, and there is no copy to serve instead.
+func (l *httpLookup) mustInsist(failed *flight) bool {
+	return !failed.insists && errors.Is(failed.out.err, health.ErrPaused) && !l.verdict.Servable()
+}
+
+// await reports whether a flight has ended in time. If not, it has answered, with a copy if there
+// is one, and the flight goes on. Once the head of its response has come, the origin has all of its timeout.
+func (l *httpLookup) await(ctx context.Context, flight *flight, f *found) (ended bool) {
+	var best *registry.Record // the copy that sets the patience; nil: there was no search yet
+	step, mayServe := l.u.silencePatience(), true
+	due := func(now time.Duration) time.Duration {
+		if !mayServe || flight.client.Answered() {
+			return forever
+		}
+		return now + l.u.health.Silence.Next(now, l.waitFor(flight, best))
+	}
+	for next := flight.started + step; !l.fills.await(ctx, flight, min(next, due(l.now()), l.until)); {
+		now := l.reevaluate()
+		over := ctx.Err() != nil || now >= l.until
+		if now >= next {
+			next = now + step
+		}
+		hangs := now-flight.started >= min(step, mirror.LeastFallbackTimeout+l.grace) && l.originHangs()
+		hopeless := over || hangs || now-flight.started >= l.u.Timeout
+		if !hopeless && now < due(now) {
+			continue
+		}
+		copies, cutShort := l.copies(ctx)
+		if flight.ended() {
+			break
+		}
+		next = l.now() + step
+		switch {
+		case len(copies) > 0:
+			best, mayServe = copies[0].rec, true
+		case !cutShort: // otherwise the search is repeated
+			mayServe = false
+		}
+		if now = l.now(); hopeless || now >= due(now) {
+			if l.serveFirst(ctx, copies, registry.DetailSIE|registry.DetailVerifyTimeout, f) {
+				if !flight.client.Answered() {
+					l.u.noteWait(health.Waited{Since: flight.started, Direct: flight.direct && l.u.heir == nil}, now)
+				}
+				return false
+			}
+			if len(copies) > 0 { // none of them could be had
+				mayServe = false
+			}
+		}
+		if over {
+			f.fail(l.u.tooSlow(), 0)
+			return false
+		}
+	}
+	return true
+}
+
+// serveFetched answers from the result of a flight, and reports whether it may. joined says
+// that another lookup has begun the flight.
+func (l *httpLookup) serveFetched(out outcome, joined bool, f *found) bool {
+	e := out.entry
+	if !e.known() {
+		return false
+	}
+	now := l.now()
+	v := l.evaluate(l.u, e, now)
+	switch mode := e.mode(); {
+	case joined && (v.State != freshness.Fresh || out.copied && l.u.heir == nil && !v.Within(l.q.MaxAge)):
+		return false
+	case out.firsthand: // or steady writes would make the lookup ask again and again
+		v.State = freshness.Fresh
+	case mode == registry.ModeHard:
+		return false
+	case out.current && mode == registry.ModeNone && !e.calledStale:
+		v.State = freshness.Fresh // for this lookup, however short the TTL is
+	case !v.Servable() && out.copied && !out.current:
+		f.fail(&registry.UpstreamError{Registry: l.u.Name, Err: errOverkept}, 0)
+		return true
+	}
+	e.countMiss(now)
+	f.serve(e, v)
+	f.stored, f.fwdStatus = out.stored, out.fwdStatus
+	if out.firsthand && out.outrun {
+		f.details &^= registry.DetailInvalidated
+	}
+	if out.copied {
+		f.details |= registry.DetailPeer
+	}
+	if e.calledStale {
+		f.details |= registry.DetailSIE
+	}
+	return true
+}
+
+// serveArriving answers with a fresh response whose body is still arriving, and reports whether there is one.
+func (l *httpLookup) serveArriving(now time.Duration, f *found) bool {
+	e := l.arriving(registry.Key{Registry: l.u.Name, Name: l.q.Name})
+	if e == nil {
+		return false
+	}
+	v := l.evaluate(l.u, e, now)
+	if v.State != freshness.Fresh || !v.Within(l.q.MaxAge) {
+		return false
+	}
+	f.serve(e, v)
+	f.collapsed = true
+	return true
+}
+
+// serveHead answers the first glance of a mirror's server from a fresh head, and reports whether it has.
+func (l *httpLookup) serveHead(now time.Duration, f *found) bool {
+	if l.held != nil || !l.q.Tentative {
+		return false
+	}
+	e, id := l.fills.disk.useHead(l.u, l.q.Name)
+	if e == nil {
+		return false
+	}
+	v := l.evaluate(l.u, e, now)
+	if v.State != freshness.Fresh || !v.Within(l.q.MaxAge) || !l.bodies.IsReady(id) {
+		return false
+	}
+	l.fills.disk.stats.found.Add(1)
+	f.serve(e, v)
+	f.hit = true
+	return true
+}
 
 // A request that the origin does not answer gets the newest fitting copy in the cluster. Every
 // kind of failure comes here.

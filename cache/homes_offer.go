@@ -16,6 +16,8 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
+// A member that holds a response offers it to its homes.
+
 const (
 	// queueBytes bounds the memory of all queues. A survey leaves half of it to new responses.
 	queueBytes = 16 << 20
@@ -42,71 +44,10 @@ type laneKey struct {
 	large, second bool
 }
 
-func (p *homePlan) queued() (n int) {
-	for _, l := range p.lanes {
-		n += l.Len()
-	}
-	return n
-}
-
-func (p *homePlan) bytes() (n int) {
-	for _, l := range p.lanes {
-		n += l.Bytes()
-	}
-	return n
-}
-
-func (p *homePlan) hasUpTo(ticket uint64) bool {
-	for _, l := range p.lanes {
-		if l.HasUpTo(ticket) {
-			return true
-		}
-	}
-	return false
-}
-
-func (p *homePlan) waits(key registry.Key) bool {
-	for _, l := range p.lanes {
-		if l.Waits(key) {
-			return true
-		}
-	}
-	return false
-}
-
-// add queues a task for the next home of its name after some member, and reports whether there is one. 0 stands for none.
-// A member that leaves goes on to the others.
-func (p *homePlan) add(t placement.Task, large bool, after uint64) bool {
-	most := 2
-	if after != 0 && !p.table.Keeps(p.table.Own().ID) {
-		most = len(p.table.Members())
-	}
-	ranking := p.table.Registry(t.Registry).Ranking(t.Name, most)
-	passed := slices.IndexFunc(ranking, func(m duty.Worker) bool { return m.ID == after })
-	for _, home := range ranking[passed+1:] {
-		if !home.Self {
-			l := p.lanes[laneKey{home.ID, large, ranking[0].Self && (large || t.Size >= bodies.LeastFiled)}]
-			t.Whole = t.Whole && t.Holder != home.ID
-			l.Add(t)
-			l.wake.send()
-			return true
-		}
-	}
-	return false
-}
-
 // isLarge reports whether the body of a record travels apart from it. The record may be one of the disk.
 func isLarge(rec *registry.Record) bool {
 	body := mirror.BodyOf(rec)
 	return body.ID != "" && !bodies.IsFiled(body.Length)
-}
-
-// travels reports whether a record, which may be nil, is one for the homes.
-func (u *upstream) travels(rec *registry.Record) bool {
-	if !u.hasHomes() || rec == nil || staysInMemory(rec) {
-		return false
-	}
-	return !rec.Wishes.NoStore && !u.local(rec.Key.Name) && !mirror.IsPut(rec.Key.Name)
 }
 
 // noteStoredLocked follows each reply that a member has stored in place of held. h may be nil.
@@ -280,8 +221,8 @@ func (h *homes) heed(p *homePlan, l *offerLane, o offering, reply placement.Repl
 	return true
 }
 
-// Package eviction says what leaves a full disk first. This file gives it the facts of the cluster: which copies
-// another member has, and which responses are read elsewhere.
+// Package eviction says what leaves a full disk first. The homes give it the facts of the cluster: which
+// copies another member has, and which responses are read elsewhere.
 
 // roleAmong returns the role of this member's copy if one of its homes that fits a condition has the response.
 func roleAmong(homes []duty.Worker, has func(duty.Worker) bool) eviction.Role {

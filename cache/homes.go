@@ -13,8 +13,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/time/rate"
-
 	"github.com/edgecache/edgecache/cache/internal/placement"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/model/duty"
@@ -22,10 +20,11 @@ import (
 	"github.com/edgecache/edgecache/mirror/bodies"
 	"github.com/edgecache/edgecache/mirror/eviction"
 	"github.com/edgecache/edgecache/registry"
+	"golang.org/x/time/rate"
 )
 
-// Each response of a mirror has two homes; package placement has the model. This file follows the members. mirror_homes_offer.go
-// is the holder's side, mirror_homes_take.go the home's, and mirror_homes_offer.go tells a full disk what the cluster knows.
+// Each response of a mirror has two homes, and package placement has the model. The homes follow the members,
+// survey the disk when those change, and lend their copies. None of that asks the origin.
 
 const (
 	rosterEvery = 200 * time.Millisecond // how often the members are looked at
@@ -75,6 +74,59 @@ type homePlan struct {
 	surveyed   bool
 	overflowed bool // a response has found no room in the queues, so another survey is due
 	gaveUp     bool // a home has put a response off for too long, so another survey is due some time
+}
+
+func (p *homePlan) queued() (n int) {
+	for _, l := range p.lanes {
+		n += l.Len()
+	}
+	return n
+}
+
+func (p *homePlan) bytes() (n int) {
+	for _, l := range p.lanes {
+		n += l.Bytes()
+	}
+	return n
+}
+
+func (p *homePlan) hasUpTo(ticket uint64) bool {
+	for _, l := range p.lanes {
+		if l.HasUpTo(ticket) {
+			return true
+		}
+	}
+	return false
+}
+
+func (p *homePlan) waits(key registry.Key) bool {
+	for _, l := range p.lanes {
+		if l.Waits(key) {
+			return true
+		}
+	}
+	return false
+}
+
+// add queues a task for the next home of its name after some member, and reports whether there is one. 0 stands for none.
+// A member that leaves goes on to the others.
+func (p *homePlan) add(t placement.Task, large bool, after uint64) bool {
+	most := 2
+	if after != 0 && !p.table.Keeps(p.table.Own().ID) {
+		most = len(p.table.Members())
+	}
+	ranking := p.table.Registry(t.Registry).Ranking(t.Name, most)
+	passed := slices.IndexFunc(ranking, func(m duty.Worker) bool { return m.ID == after })
+	for _, home := range ranking[passed+1:] {
+		if !home.Self {
+			l := p.lanes[laneKey{home.ID, large, ranking[0].Self && (large || t.Size >= bodies.LeastFiled)}]
+			t.Whole = t.Whole && t.Holder != home.ID
+			l.Add(t)
+			l.wake.send()
+			return true
+		}
+	}
+	return false
 }
 
 func newHomes(ms *mirrors) *homes {
@@ -182,9 +234,6 @@ func (h *homes) announceDisk() {
 	h.opts.Members.Announce(func(a *duty.Announcement) { a.Disk, a.Surveyed, a.Crowded, a.Full = disk, surveyed, crowded, full })
 }
 
-// hasHomes reports whether the members keep the entries of u for each other. u may be nil.
-func (u *upstream) hasHomes() bool { return u != nil && u.mirror != nil && !u.private() }
-
 func (h *homes) keepsAny() bool { return slices.ContainsFunc(h.ups.Load().all, (*upstream).hasHomes) }
 
 // awaitsReturn reports whether a roster differs from that of the plan only by members that restart. Their offers wait
@@ -269,8 +318,6 @@ func (h *homes) beginPlan(table *duty.Table) {
 	h.disk.spawnLocked(func() { h.survey(p) })
 }
 
-// This file finds, describes and lends the copies of homes. None of that asks the origin.
-
 // find returns the newest entry of a key, or nil, and leaves memory as it is. An entry from the disk may refer to its
 // document. It waits for the disk without limit.
 func (h *homes) find(u *upstream, key registry.Key) *entry {
@@ -353,14 +400,6 @@ func (h *homes) describe(u *upstream, e *entry) (_ *placement.Offer, file string
 	}, body.ID
 }
 
-// copyForHome is copyOf for an entry that another member may keep for long. u and e may be nil.
-func (ms *mirrors) copyForHome(u *upstream, e *entry) (cp registry.Copy, ok bool) {
-	if !u.travels(e.record()) || ms.mayHaveAppeared(e) {
-		return cp, false
-	}
-	return ms.copyOf(u, e)
-}
-
 // parcelOf returns the parcel of an entry that has its body, or none.
 func (h *homes) parcelOf(u *upstream, e *entry) placement.Parcel {
 	cp, ok := h.copyForHome(u, e)
@@ -385,29 +424,6 @@ func (h *homes) pack(offered []offering, offers []placement.Offer, readAt regist
 	}
 	h.order.Unlock()
 	return placement.AppendOffers(nil, offers)
-}
-
-// copyAtHome answers a question with [registry.Ask.Home].
-func (ms *mirrors) copyAtHome(u *upstream, a registry.Ask) (registry.Copy, bool) {
-	e := ms.recalledFor(a)
-	if e == nil {
-		e = ms.mem.peek(a.Key)
-	}
-	return ms.copyForHome(u, e)
-}
-
-// recallAtHome reads from the disk what copyAtHome needs. A full memory does not get it.
-func (ms *mirrors) recallAtHome(ctx context.Context, u *upstream, a registry.Ask) {
-	position := ms.position()
-	var e *entry
-	if forAHome := a.Any && ms.homes != nil; forAHome { // that is no use of the response
-		e = ms.homes.findWhole(u, a.Key)
-	} else {
-		e, _ = ms.disk.await(ctx, u, a.Name, true, ms.now()+u.Timeout, true)
-	}
-	if e.record() != nil {
-		ms.keepRecalled(ctx, a, e, position)
-	}
 }
 
 // A miss gives a home homeReacts to answer, and homeTimeout once that has begun to read its disk. That is
@@ -515,20 +531,6 @@ func (h *homes) walk(ctx context.Context, rest time.Duration, visit func(key reg
 	}
 	return nil
 }
-
-// unwritten returns the entries that wait for the disk.
-func (d *disk) unwritten() (list []*entry) {
-	d.order.Lock()
-	defer d.order.Unlock()
-	for _, w := range slices.AppendSeq(slices.Clone(d.queue), maps.Values(d.writing)) {
-		if w.entry != nil {
-			list = append(list, w.entry)
-		}
-	}
-	return list
-}
-
-// This file has what operators ask of the homes: how far they are, and a wait for them.
 
 // HomeStats say how far the responses of mirrors have reached their homes.
 type HomeStats struct {
