@@ -23,7 +23,7 @@ var breaks = []struct {
 	twin, symptom                string // the case that must fail, and a pattern for what it reports
 }{
 	{"a mirror drops If-Match from writes", "mirror/server/pass.go",
-		"Reads: c.queries()}", `if !r.reads() { delete(whole.Header, "If-Match") }`,
+		"Reads: c.queries()}", `if !r.reads() { whole.Fields.Del("If-Match") }`,
 		"twin/http-transitions/one", `"If-Match".*\s+directly: 412 .*\s+through edge-1: 200 `},
 	{"an origin that is back waits out the back-off", "cache/internal/health/admit.go",
 		"takeTryLocked(now time.Duration, b Backoff) Gate {", "return Hold",
