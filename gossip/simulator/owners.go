@@ -75,7 +75,7 @@ func (n *node) group() (*duty.Group, map[uint64]*node) {
 	}
 	add(n, n.disk.id, n.registry.said)
 	for _, end := range n.inOrder() {
-		if id, ready := n.core.Peer(end.number); ready {
+		if id, ready := n.core.Peer(end.number); ready && end.heard != nil {
 			add(end.peer.from, id, end.heard)
 		}
 	}
