@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -72,7 +72,7 @@ func TestAReserveKnowsWhetherLookupsGoOn(t *testing.T) {
 				t.Errorf("%s: %+v", name, got)
 			}
 		}
-		c.SetFeeds([]duty.Lease{{Feed: "dead", Registry: "last"}, {Feed: "alive", Alive: true}})
+		c.SetFeeds([]ownership.Lease{{Feed: "dead", Registry: "last"}, {Feed: "alive", Alive: true}})
 		if polled, ttl := c.PolledFor("dead"); !slices.Equal(polled, []string{"last"}) || ttl != 5*time.Second {
 			t.Errorf("%q are polled every %s", polled, ttl)
 		}

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -114,7 +114,7 @@ func TestEvictedEntryIsNotFreshIfAnythingSpeaksAgainstIt(t *testing.T) {
 			c.Replace(watched("r", next))
 		}},
 		"a feed that nobody follows": {do: func(c *crowded) {
-			c.SetFeeds([]duty.Lease{{Feed: "topic", Registry: "r"}})
+			c.SetFeeds([]ownership.Lease{{Feed: "topic", Registry: "r"}})
 			time.Sleep(time.Minute)
 		}},
 		"a peer's newer copy": {do: func(c *crowded) {

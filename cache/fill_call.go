@@ -14,7 +14,7 @@ import (
 	"github.com/edgecache/edgecache/cache/internal/precedence"
 	"github.com/edgecache/edgecache/cache/internal/ratelimit"
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	shared "github.com/edgecache/edgecache/internal/model/watch"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
@@ -158,7 +158,7 @@ func (fs *fills) askPollingOwner(ctx context.Context, f *flight, h holding) (r r
 		if needsAnswer && h.forClient {
 			r, asOf, copied, polled = fs.hedgeOwner(ctx, f, h)
 		} else {
-			r, asOf, copied = fs.peers.askOwner(duty.Patiently(ctx), f, h)
+			r, asOf, copied = fs.peers.askOwner(ownership.Patiently(ctx), f, h)
 		}
 		if copied || polled {
 			return r, asOf, copied
@@ -192,7 +192,7 @@ func (fs *fills) hedgeOwner(ctx context.Context, f *flight, h holding) (r reply,
 			end()
 		}
 	}
-	r, asOf, copied = fs.peers.askOwner(duty.Hedged(duty.AtLeisure(ctx, mostLeisure), sync.OnceFunc(func() { hedge.Go(poll) })), f, h)
+	r, asOf, copied = fs.peers.askOwner(ownership.Hedged(ownership.AtLeisure(ctx, mostLeisure), sync.OnceFunc(func() { hedge.Go(poll) })), f, h)
 	end()
 	if hedge.Wait(); polled && !copied {
 		return own, ownAsOf, false, true

@@ -18,8 +18,8 @@ import (
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/cache/cachetest"
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/internal/model/fault"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
@@ -46,8 +46,8 @@ type mate struct {
 	id    uint64
 	fake  *registrytest.Fake
 	reg   cache.Registry
-	said  *duty.Announcement
-	table *duty.Table
+	said  *ownership.Announcement
+	table *ownership.Table
 	heard bool
 
 	behind   bool // the others lack every invalidation that this node has applied
@@ -73,7 +73,7 @@ func newCrew(t *testing.T, whole bool, changes ...func(*cache.Registry)) *crew {
 func alike(*cache.Registry) {}
 
 func (c *crew) join(change func(*cache.Registry)) *mate {
-	m := &mate{crew: c, id: uint64(len(c.mates) + 1), fake: registrytest.NewFake("r"), said: &duty.Announcement{}}
+	m := &mate{crew: c, id: uint64(len(c.mates) + 1), fake: registrytest.NewFake("r"), said: &ownership.Announcement{}}
 	m.fake.Caps = registry.Capabilities{Watch: true, WatchAll: c.whole, PushEmpty: true}
 	for _, id := range c.ids {
 		for _, name := range crewNames {
@@ -98,13 +98,13 @@ func (c *crew) change(do func()) {
 		return
 	}
 	for _, self := range c.mates {
-		var members []duty.Member
+		var members []ownership.Member
 		for _, m := range c.mates {
 			if m == self || m.heard && self.heard {
-				members = append(members, duty.Member{ID: m.id, Node: fmt.Sprint("n", m.id), Self: m == self, Synced: true, Said: m.said})
+				members = append(members, ownership.Member{ID: m.id, Node: fmt.Sprint("n", m.id), Self: m == self, Synced: true, Said: m.said})
 			}
 		}
-		self.table = duty.Choose(members)
+		self.table = ownership.Choose(members)
 	}
 }
 
@@ -162,7 +162,7 @@ func (m *mate) others() (list []*mate) {
 	return list
 }
 
-func (m *mate) Announce(change func(*duty.Announcement)) {
+func (m *mate) Announce(change func(*ownership.Announcement)) {
 	m.announcing.Lock()
 	defer m.announcing.Unlock()
 	next := *m.said
@@ -170,13 +170,13 @@ func (m *mate) Announce(change func(*duty.Announcement)) {
 	m.crew.change(func() { m.said = &next })
 }
 
-func (m *mate) Duties() *duty.Table {
+func (m *mate) Ownership() *ownership.Table {
 	m.crew.mu.Lock()
 	defer m.crew.mu.Unlock()
 	return m.table
 }
 
-func (m *mate) AskToWatch(member uint64, r duty.Request) {
+func (m *mate) AskToWatch(member uint64, r ownership.Request) {
 	for _, o := range m.others() {
 		if o.id == member {
 			m.Promised(member, o.WatchFor(r))
@@ -185,7 +185,7 @@ func (m *mate) AskToWatch(member uint64, r duty.Request) {
 }
 
 func (m *mate) Owns(k registry.Key) bool {
-	w, ok := m.Duties().Registry(k.Registry).Owner(k.Name)
+	w, ok := m.Ownership().Registry(k.Registry).Owner(k.Name)
 	return !ok || w.Self
 }
 
@@ -203,7 +203,7 @@ func (m *mate) EachCopy(ctx context.Context, a registry.Ask) iter.Seq2[registry.
 }
 
 func (m *mate) Fetch(ctx context.Context, a registry.Ask) (cp registry.Copy, asOf registry.Position, ok bool) {
-	w, able := m.Duties().Registry(a.Owner.Registry).Deputy(a.Owner.Name)
+	w, able := m.Ownership().Registry(a.Owner.Registry).Deputy(a.Owner.Name)
 	for _, o := range m.others() {
 		if cp, asOf, ok := o.copyFor(m, a); ok && a.Any && (!a.OwnerOnly || able && o.id == w.ID) {
 			return cp, asOf, true
@@ -227,8 +227,8 @@ func (m *mate) Fetch(ctx context.Context, a registry.Ask) (cp registry.Copy, asO
 // reactsInTime waits for the node's lag, as far as a question with this context does.
 func (m *mate) reactsInTime(ctx context.Context) bool {
 	lag := time.Duration(m.lag.Load())
-	if leisure := duty.Leisure(ctx); lag > leisure && !duty.IsPatient(ctx) {
-		if retry.Sleep(ctx, leisure) != nil || !duty.Hedge(ctx) {
+	if leisure := ownership.Leisure(ctx); lag > leisure && !ownership.IsPatient(ctx) {
+		if retry.Sleep(ctx, leisure) != nil || !ownership.Hedge(ctx) {
 			return false
 		}
 		lag -= leisure
@@ -236,7 +236,7 @@ func (m *mate) reactsInTime(ctx context.Context) bool {
 	return lag == 0 || retry.Sleep(ctx, lag) == nil
 }
 
-func (m *mate) FetchList(ctx context.Context, member uint64, r duty.ListRequest) (list duty.List, asOf registry.Position, ok bool) {
+func (m *mate) FetchList(ctx context.Context, member uint64, r ownership.ListRequest) (list ownership.List, asOf registry.Position, ok bool) {
 	m.crew.mu.Lock()
 	m.listAsks++
 	m.crew.mu.Unlock()

@@ -15,7 +15,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache/internal/placement"
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/mirror/bodies"
 	"github.com/edgecache/edgecache/mirror/eviction"
@@ -42,7 +42,7 @@ const (
 // homes keep the responses of this member at their homes. They are nil on any other node.
 type homes struct {
 	*mirrors
-	size     uint64 // see [duty.Announcement]
+	size     uint64 // see [ownership.Announcement]
 	intake   intake
 	notes    placement.Notes
 	leaving  atomic.Bool
@@ -61,7 +61,7 @@ type homes struct {
 
 // A homePlan is the work under one roster. It begins with a survey, which offers what this member has not offered under it yet.
 type homePlan struct {
-	table  *duty.Table // nil: none has counted yet
+	table  *ownership.Table // nil: none has counted yet
 	began  time.Duration
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -116,7 +116,7 @@ func (p *homePlan) add(t placement.Task, large bool, after uint64) bool {
 		most = len(p.table.Members())
 	}
 	ranking := p.table.Registry(t.Registry).Ranking(t.Name, most)
-	passed := slices.IndexFunc(ranking, func(m duty.Worker) bool { return m.ID == after })
+	passed := slices.IndexFunc(ranking, func(m ownership.Worker) bool { return m.ID == after })
 	for _, home := range ranking[passed+1:] {
 		if !home.Self {
 			l := p.lanes[laneKey{home.ID, large, ranking[0].Self && (large || t.Size >= bodies.LeastFiled)}]
@@ -200,7 +200,7 @@ func (h *homes) run() {
 	away := map[uint64]time.Duration{}
 	for retry.Sleep(h.ctx, rosterEvery) == nil {
 		h.announceDisk()
-		table, now := h.opts.Members.Duties(), h.now()
+		table, now := h.opts.Members.Ownership(), h.now()
 		awaited := h.awaitsReturn(table, away)
 		if table.Roster() != roster || !h.cluster.Synced() {
 			roster, since = table.Roster(), now
@@ -210,10 +210,10 @@ func (h *homes) run() {
 	}
 }
 
-// announceDisk tells the members what [duty.Announcement] says of copies.
+// announceDisk tells the members what [ownership.Announcement] says of copies.
 func (h *homes) announceDisk() {
 	regained, directory := h.regainedRoom(), h.disk.store.Directory()
-	table := h.opts.Members.Duties()
+	table := h.opts.Members.Ownership()
 	h.mu.Lock()
 	if regained {
 		h.progress.Seed = rand.Uint64()
@@ -231,14 +231,14 @@ func (h *homes) announceDisk() {
 	}
 	h.mu.Unlock()
 	crowded, full := h.isCrowded(), h.isFull(-h.bodies.BytesOf(eviction.Sent))
-	h.opts.Members.Announce(func(a *duty.Announcement) { a.Disk, a.Surveyed, a.Crowded, a.Full = disk, surveyed, crowded, full })
+	h.opts.Members.Announce(func(a *ownership.Announcement) { a.Disk, a.Surveyed, a.Crowded, a.Full = disk, surveyed, crowded, full })
 }
 
 func (h *homes) keepsAny() bool { return slices.ContainsFunc(h.ups.Load().all, (*upstream).hasHomes) }
 
 // awaitsReturn reports whether a roster differs from that of the plan only by members that restart. Their offers wait
 // in the queues meanwhile. away has since when each is missed, and is the caller's to keep.
-func (h *homes) awaitsReturn(table *duty.Table, away map[uint64]time.Duration) bool {
+func (h *homes) awaitsReturn(table *ownership.Table, away map[uint64]time.Duration) bool {
 	planned := h.plan.table // only this goroutine replaces the plan
 	whole := table.Roster()
 	for _, m := range planned.Members() {
@@ -259,12 +259,12 @@ func (h *homes) awaitsReturn(table *duty.Table, away map[uint64]time.Duration) b
 }
 
 // needsPlan reports whether a survey is due under a table whose roster has lasted for some time.
-func (h *homes) needsPlan(table *duty.Table, lasted time.Duration) bool {
+func (h *homes) needsPlan(table *ownership.Table, lasted time.Duration) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	p := h.plan
-	isAbsent := func(was duty.Member) bool {
-		return was.KeepsCopies() && !slices.ContainsFunc(table.Members(), func(m duty.Member) bool { return m.ID == was.ID && m.Synced })
+	isAbsent := func(was ownership.Member) bool {
+		return was.KeepsCopies() && !slices.ContainsFunc(table.Members(), func(m ownership.Member) bool { return m.ID == was.ID && m.Synced })
 	}
 	stillJoins := p.table == nil && len(h.progress.Marks) > 0 // it does not hear all that it knew
 	switch {
@@ -280,7 +280,7 @@ func (h *homes) needsPlan(table *duty.Table, lasted time.Duration) bool {
 }
 
 // beginPlan replaces the plan. The new one begins with the responses that may have no second copy yet.
-func (h *homes) beginPlan(table *duty.Table) {
+func (h *homes) beginPlan(table *ownership.Table) {
 	p := &homePlan{table: table, began: h.now(), lanes: map[laneKey]*offerLane{}, unplaced: math.MaxInt64}
 	p.ctx, p.cancel = context.WithCancel(h.ctx)
 	for _, m := range table.Members() {
@@ -356,7 +356,7 @@ func (h *homes) findWhole(u *upstream, key registry.Key) *entry {
 // ownerOf returns the id of the member that owns a response, or 0. h may be nil.
 func (h *homes) ownerOf(key registry.Key) uint64 {
 	if h != nil {
-		if owner, ok := h.opts.Members.Duties().Registry(key.Registry).Owner(key.Name); ok {
+		if owner, ok := h.opts.Members.Ownership().Registry(key.Registry).Owner(key.Name); ok {
 			return owner.ID
 		}
 	}
@@ -438,9 +438,9 @@ func (h *homes) ask(ctx context.Context, f *flight, held holding) (r reply, asOf
 	if h == nil || !lacks || wantsOrigin || !u.hasHomes() || u.local(name) || !h.cluster.Synced() {
 		return r, 0, false
 	}
-	ctx, cancel := context.WithTimeout(duty.AtLeisure(ctx, homeReacts), homeTimeout)
+	ctx, cancel := context.WithTimeout(ownership.AtLeisure(ctx, homeReacts), homeTimeout)
 	defer cancel()
-	group := h.opts.Members.Duties().Registry(u.Name)
+	group := h.opts.Members.Ownership().Registry(u.Name)
 	owner, _ := group.Owner(name)
 	for _, home := range group.Homes(name) {
 		if wasAsked := !f.direct && home.Member == owner.Member; home.Self || wasAsked {
@@ -468,7 +468,7 @@ func (h *homes) survey(p *homePlan) {
 		switch {
 		case since < p.since:
 			if homes := p.table.Registry(key.Registry).Homes(key.Name); len(homes) > 0 {
-				h.setRole(key, mirror.BodyOf(rec).ID, homes[0].ID, roleAmong(homes, func(duty.Worker) bool { return true }))
+				h.setRole(key, mirror.BodyOf(rec).ID, homes[0].ID, roleAmong(homes, func(ownership.Worker) bool { return true }))
 			}
 		case p.ctx.Err() == nil && h.poll(p.ctx, hasRoom):
 			h.mu.Lock()
@@ -578,7 +578,7 @@ func (h *homes) surveyed() bool {
 	if !h.keepsAny() {
 		return true
 	}
-	table, synced := h.opts.Members.Duties(), h.cluster.Synced()
+	table, synced := h.opts.Members.Ownership(), h.cluster.Synced()
 	listed := table.Keeps(table.Own().ID)
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -615,10 +615,10 @@ func (c *Cache) IsRedundant(ctx context.Context) bool {
 	if h == nil || h.leaving.Load() || !c.AwaitHomes(ctx) {
 		return false
 	}
-	mayLack := func(m duty.Member) bool {
+	mayLack := func(m ownership.Member) bool {
 		return m.Said.Size == 0 || m.Said.Crowded || m.Said.Returns && !m.Self
 	}
-	return h.hasHeirs() && c.Homes().WithoutRoom == 0 && !slices.ContainsFunc(h.opts.Members.Duties().Members(), mayLack)
+	return h.hasHeirs() && c.Homes().WithoutRoom == 0 && !slices.ContainsFunc(h.opts.Members.Ownership().Members(), mayLack)
 }
 
 // A member that is not synced for unsyncedPatience gives up handing over, since it cannot learn who the homes are.
@@ -651,7 +651,7 @@ func (c *Cache) HandOver(ctx context.Context) (left int) {
 }
 
 func (h *homes) hasHeirs() bool {
-	return slices.ContainsFunc(h.opts.Members.Duties().Members(), func(m duty.Member) bool { return !m.Self && m.KeepsCopies() })
+	return slices.ContainsFunc(h.opts.Members.Ownership().Members(), func(m ownership.Member) bool { return !m.Self && m.KeepsCopies() })
 }
 
 // CountResponses returns how many responses [Cache.HandOver] would look at. It reads the whole disk, unless ctx ends.

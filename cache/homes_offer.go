@@ -9,7 +9,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache/internal/placement"
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/mirror/bodies"
 	"github.com/edgecache/edgecache/mirror/eviction"
@@ -60,7 +60,7 @@ func (h *homes) noteStoredLocked(u *upstream, held *entry, r *reply, out outcome
 	if out.result == "unchanged" && held.mode() == registry.ModeNone && held.confirmed/lag == e.confirmed/lag {
 		return
 	}
-	file, table := mirror.BodyOf(e.rec).ID, h.opts.Members.Duties()
+	file, table := mirror.BodyOf(e.rec).ID, h.opts.Members.Ownership()
 	t := placement.Task{Whole: out.result != "unchanged", Fetched: !r.copied && !r.unchanged && u.shareable(e.key.Name, e)}
 	if r.copied {
 		t.Holder = table.Named(r.from)
@@ -225,8 +225,8 @@ func (h *homes) heed(p *homePlan, l *offerLane, o offering, reply placement.Repl
 // copies another member has, and which responses are read elsewhere.
 
 // roleAmong returns the role of this member's copy if one of its homes that fits a condition has the response.
-func roleAmong(homes []duty.Worker, has func(duty.Worker) bool) eviction.Role {
-	own := slices.IndexFunc(homes, func(m duty.Worker) bool { return m.Self })
+func roleAmong(homes []ownership.Worker, has func(ownership.Worker) bool) eviction.Role {
+	own := slices.IndexFunc(homes, func(m ownership.Worker) bool { return m.Self })
 	switch other := slices.IndexFunc(homes, has); {
 	case other < 0 || own >= 0 && own <= other:
 		return eviction.LastCopy
@@ -238,7 +238,7 @@ func roleAmong(homes []duty.Worker, has func(duty.Worker) bool) eviction.Role {
 
 // roleBelow returns the role of this member's copy if a certain other one has the response.
 func (h *homes) roleBelow(key registry.Key, member uint64) eviction.Role {
-	return roleAmong(h.opts.Members.Duties().Registry(key.Registry).Homes(key.Name), func(m duty.Worker) bool { return m.ID == member })
+	return roleAmong(h.opts.Members.Ownership().Registry(key.Registry).Homes(key.Name), func(m ownership.Worker) bool { return m.ID == member })
 }
 
 // setRole notes the role that a copy has because of a member. A file that is yet to be written is judged then, see disk.label.
@@ -257,8 +257,8 @@ func (h *homes) judge(tag uint32, f eviction.Facts) eviction.Facts {
 	if f.MuchRead = f.MuchRead || n.MuchRead && time.Since(n.Read()) < eviction.MuchReadFor; n.Read().After(f.Used) {
 		f.Used = n.Read()
 	}
-	keeps := func(m duty.Member) bool { return uint32(m.ID) == n.Keeper && m.KeepsCopies() }
-	if n.Role != eviction.LastCopy && slices.ContainsFunc(h.opts.Members.Duties().Members(), keeps) {
+	keeps := func(m ownership.Member) bool { return uint32(m.ID) == n.Keeper && m.KeepsCopies() }
+	if n.Role != eviction.LastCopy && slices.ContainsFunc(h.opts.Members.Ownership().Members(), keeps) {
 		f.Role = n.Role
 	}
 	return f
@@ -321,7 +321,7 @@ func (h *homes) addUse(o *placement.Offer, e *entry) {
 	o.Idle, o.MuchRead = time.Since(facts.Used), facts.MuchRead
 }
 
-// isCrowded is [duty.Announcement.Crowded]. That holds until the members offer all their responses again.
+// isCrowded is [ownership.Announcement.Crowded]. That holds until the members offer all their responses again.
 func (h *homes) isCrowded() bool {
 	if h.bodies.WasCrowded() {
 		h.noteLackOfRoom()
@@ -340,7 +340,7 @@ type readsSearch struct {
 
 // tellReads offers the responses that have become much read, if it matters to some disk. A hit cannot, because it takes no lock.
 func (h *homes) tellReads(rest time.Duration) {
-	matters := slices.ContainsFunc(h.opts.Members.Duties().Members(), func(m duty.Member) bool { return m.Said.Crowded })
+	matters := slices.ContainsFunc(h.opts.Members.Ownership().Members(), func(m ownership.Member) bool { return m.Said.Crowded })
 	if last := h.lastSearch.Load(); !matters || !h.keepsAny() || last != nil && h.now()-last.ended < rest*time.Duration(last.entries) {
 		return
 	}
@@ -389,7 +389,7 @@ func (h *homes) passesOn(key registry.Key, length int64) bool {
 	if h == nil || length < bodies.LeastFiled {
 		return false
 	}
-	homes := h.opts.Members.Duties().Registry(key.Registry).Homes(key.Name)
+	homes := h.opts.Members.Ownership().Registry(key.Registry).Homes(key.Name)
 	hasDeputy := len(homes) == 2 && homes[0].Self && !homes[1].Said.Full
 	return hasDeputy && h.isFull(length+h.disk.unwrittenBytes())
 }

@@ -60,7 +60,7 @@ func (h *homes) takeCall(ctx context.Context, call homeCall, data []byte) []byte
 
 // takeAll stores all copies before it waits for the disk, so that they share its commits.
 func (h *homes) takeAll(ctx context.Context, call homeCall, offers []placement.Offer) []byte {
-	if roster := h.opts.Members.Duties().Roster(); h.reviewed.Swap(roster) != roster { // second copies may have become last ones
+	if roster := h.opts.Members.Ownership().Roster(); h.reviewed.Swap(roster) != roster { // second copies may have become last ones
 		h.bodies.ReviewAll()
 	}
 	list := make([]taking, len(offers))
@@ -212,7 +212,7 @@ func (t *taking) unpack(ctx context.Context) placement.Reply {
 		return placement.Later
 	}
 	cp := registry.Copy{Entry: *e, Age: t.offer.Age, At: t.read, HeldFor: p.HeldFor, Fresh: p.Fresh, Provisional: p.Provisional}
-	for _, m := range t.opts.Members.Duties().Members() {
+	for _, m := range t.opts.Members.Ownership().Members() {
 		if m.ID == t.from {
 			cp.From = m.Node
 		}
@@ -401,7 +401,7 @@ func (t *taking) confirm(file string) {
 	if t.key == t.offer.Key && t.roleBelow(t.key, t.from) != eviction.LastCopy {
 		return
 	}
-	mayReturn := t.notes.Get(placement.Tag(t.key)).Keeper == uint32(t.from) && !t.opts.Members.Duties().Keeps(t.from)
+	mayReturn := t.notes.Get(placement.Tag(t.key)).Keeper == uint32(t.from) && !t.opts.Members.Ownership().Keeps(t.from)
 	if !mayReturn { // otherwise the role is void while the sender is away
 		t.setRole(t.key, file, 0, eviction.LastCopy)
 	}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -196,7 +196,7 @@ func newNameSet(sorted []string) nameSet {
 }
 
 func (s *nameSet) fitsPeer() bool {
-	return len(s.names) <= duty.MostListNames && s.bytes <= duty.MostListBytes
+	return len(s.names) <= ownership.MostListNames && s.bytes <= ownership.MostListBytes
 }
 
 func (s *nameSnapshot) setNames(names []string) {
@@ -239,7 +239,7 @@ type tagSnapshot struct {
 	of        map[string][]string
 	revision  uint32
 	index     uint64 // of the last change of the tags or the revision
-	digest    uint64 // as in duty.List
+	digest    uint64 // as in ownership.List
 	confirmed time.Duration
 }
 
@@ -247,8 +247,8 @@ type tagSnapshot struct {
 func tagsDigest(of map[string][]string) (sum uint64) {
 	all := 0
 	for name, tags := range of {
-		size := duty.TagBytes(tags)
-		if all += size; size > duty.MostTagBytes || all > duty.MostListBytes {
+		size := ownership.TagBytes(tags)
+		if all += size; size > ownership.MostTagBytes || all > ownership.MostListBytes {
 			return 0
 		}
 		sum += listDigest([]string{name}, of)
@@ -256,7 +256,7 @@ func tagsDigest(of map[string][]string) (sum uint64) {
 	if len(of) == 0 {
 		return 0
 	}
-	return max(sum, duty.NoTags+1)
+	return max(sum, ownership.NoTags+1)
 }
 
 // noteTags takes the tags of a list that the source has just given, and tells the
@@ -298,7 +298,7 @@ func (ls *lists) tagsChanged(u *upstream) {
 
 // copiedTags returns the tags of a peer's list, or nil if it has none. held are those
 // that the question has named, and the result is held unless something has changed.
-func (ls *lists) copiedTags(list *duty.List, held *tagSnapshot) *tagSnapshot {
+func (ls *lists) copiedTags(list *ownership.List, held *tagSnapshot) *tagSnapshot {
 	if list.TagsDigest == 0 || list.Same && held == nil {
 		return nil
 	}
@@ -465,7 +465,7 @@ const renewNamesEvery = 5 * time.Second
 // copyNames asks the owner for its names, which it sends only if they differ from those of held.
 // It returns nil if the owner has no proof.
 func (ls *lists) copyNames(u *upstream, owner promiser, held *namesCopy) *namesCopy {
-	r := duty.ListRequest{Registry: u.Name, Fingerprint: u.fingerprint, Held: forever, Younger: forever, Watches: true, Poll: true}
+	r := ownership.ListRequest{Registry: u.Name, Fingerprint: u.fingerprint, Held: forever, Younger: forever, Watches: true, Poll: true}
 	if held != nil {
 		r.Have = held.digest
 	}

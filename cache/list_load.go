@@ -10,7 +10,7 @@ import (
 	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/cache/internal/ratelimit"
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	shared "github.com/edgecache/edgecache/internal/model/watch"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
@@ -580,7 +580,7 @@ func (ls *lists) followPeer(u *upstream) {
 // copyList asks a member for the list, and reports whether it stored the answer.
 func (ls *lists) copyList(u *upstream, member uint64, poll bool) bool {
 	asked, held := ls.now(), u.list.newest.Load()
-	r := duty.ListRequest{Registry: u.Name, Fingerprint: u.fingerprint, Held: forever, Younger: u.listTTL() / 2,
+	r := ownership.ListRequest{Registry: u.Name, Fingerprint: u.fingerprint, Held: forever, Younger: u.listTTL() / 2,
 		Watches: u.Watch && (u.can.WatchList || u.listsByWatch()), Poll: poll}
 	if held != nil {
 		r.Have = held.digest
@@ -593,7 +593,7 @@ func (ls *lists) copyList(u *upstream, member uint64, poll bool) bool {
 	if heldTags != nil && heldTags.digest != 0 {
 		r.HaveTags = heldTags.digest
 	} else if u.listsTags() {
-		r.HaveTags = duty.NoTags
+		r.HaveTags = ownership.NoTags
 	}
 	ctx, cancel := context.WithTimeout(u.ctx, u.fillBudget()+listTravels)
 	defer cancel()
@@ -615,7 +615,7 @@ func (ls *lists) copyList(u *upstream, member uint64, poll bool) bool {
 
 // listFor returns the registry whose list a peer asks for, or nil if this node
 // does not share it with that peer, or does not reach it.
-func (ls *lists) listFor(r duty.ListRequest) *upstream {
+func (ls *lists) listFor(r ownership.ListRequest) *upstream {
 	u := ls.ups.Load().byName[r.Registry]
 	if u == nil || u.fingerprint != r.Fingerprint {
 		return nil
@@ -629,7 +629,7 @@ func (ls *lists) listFor(r duty.ListRequest) *upstream {
 
 // FillList loads a list from the registry, unless this node has one that suits a
 // peer's request.
-func (c *Cache) FillList(ctx context.Context, r duty.ListRequest) {
+func (c *Cache) FillList(ctx context.Context, r ownership.ListRequest) {
 	u := c.lists.listFor(r)
 	if u == nil {
 		return
@@ -650,7 +650,7 @@ func (c *Cache) FillList(ctx context.Context, r duty.ListRequest) {
 
 // CopyList returns this node's list of a registry, for a peer. It does not wait.
 // ok is false if there is none, or nothing that a poll could learn from it.
-func (c *Cache) CopyList(r duty.ListRequest) (list duty.List, ok bool) {
+func (c *Cache) CopyList(r ownership.ListRequest) (list ownership.List, ok bool) {
 	u := c.lists.listFor(r)
 	if u == nil {
 		return list, false

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -119,7 +119,7 @@ func TestAListDoesNotComeFromAPeerThatDiffers(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		cut.mustList("secret", "lacks it, stale")
 		for _, m := range c.mates {
-			if _, ok := peer.CopyList(duty.ListRequest{Registry: "r", Fingerprint: m.Fingerprint("r")}); ok != (m == peer) {
+			if _, ok := peer.CopyList(ownership.ListRequest{Registry: "r", Fingerprint: m.Fingerprint("r")}); ok != (m == peer) {
 				t.Errorf("for the fingerprint of node %d, the peer gives a list: %t", m.id, ok)
 			}
 		}
@@ -184,7 +184,7 @@ func TestNodesWithoutTheRegistryDoNotAskEachOtherForLists(t *testing.T) {
 		time.Sleep(time.Minute)
 		for _, m := range c.mates {
 			m.mustList("a", "has it, stale")
-			if _, ok := m.CopyList(duty.ListRequest{Registry: "r", Fingerprint: m.Fingerprint("r")}); ok {
+			if _, ok := m.CopyList(ownership.ListRequest{Registry: "r", Fingerprint: m.Fingerprint("r")}); ok {
 				t.Errorf("node %d gives a list", m.id)
 			}
 		}

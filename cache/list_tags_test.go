@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -61,7 +61,7 @@ func TestAPeersListHasTheTags(t *testing.T) {
 			t.Errorf("the index went from %d to %d with the change, and to %d without one", first, second, third)
 		}
 
-		r := duty.ListRequest{Registry: "r", Fingerprint: peer.Fingerprint("r")}
+		r := ownership.ListRequest{Registry: "r", Fingerprint: peer.Fingerprint("r")}
 		if list, ok := peer.CopyList(r); !ok || list.Tags != nil || list.TagsDigest != 0 {
 			t.Errorf("an older node gets %+v, %t", list, ok)
 		}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -65,7 +65,7 @@ func TestAListProvesAbsencesOnlyBrieflyWhileFreshnessIsShortened(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := listed()
 		c := open(t, hourly, watched("r", f))
-		c.SetFeeds([]duty.Lease{{Feed: "topic", Registry: "r"}})
+		c.SetFeeds([]ownership.Lease{{Feed: "topic", Registry: "r"}})
 		time.Sleep(time.Second)
 		notices := c.Notices(everything())
 		defer notices.Close()

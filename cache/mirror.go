@@ -12,7 +12,7 @@ import (
 	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/cache/internal/precedence"
 	"github.com/edgecache/edgecache/internal/model/ask"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/mirror/bodies"
 	"github.com/edgecache/edgecache/mirror/variant"
@@ -460,7 +460,7 @@ func (ms *mirrors) answerClaim(u *upstream, key registry.Key, e mirror.Command) 
 
 func (ms *mirrors) askLedger(u *upstream, key registry.Key, c mirror.Claim) mirror.Grant {
 	if !ms.peers.owns(u, ledgerName) {
-		ctx, cancel := context.WithTimeout(duty.Patiently(u.ctx), claimTimeout)
+		ctx, cancel := context.WithTimeout(ownership.Patiently(u.ctx), claimTimeout)
 		defer cancel()
 		answer, _, _ := ms.opts.Members.Fetch(ctx, registry.Ask{Key: key, Owner: ms.peers.ownedKey(u, ledgerName), Source: u.fingerprint, Younger: -1,
 			Headers: mirror.Command{Task: mirror.TaskClaim, Claim: c}.Relayed()})

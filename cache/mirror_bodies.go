@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/model/ask"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/mirror/bodies"
 	"github.com/edgecache/edgecache/registry"
@@ -213,7 +213,7 @@ func (ms *mirrors) peersBody(ctx context.Context, f *flight, h holding, r *reply
 	if r.copied || isShort || !isShared {
 		return other, 0, nil
 	}
-	asking, cancel := context.WithTimeout(duty.Patiently(ctx), peersPatience)
+	asking, cancel := context.WithTimeout(ownership.Patiently(ctx), peersPatience)
 	defer cancel()
 	a := registry.Ask{Key: f.key, Owner: ms.peers.ownedKey(f.up, f.key.Name), Source: f.up.fingerprint, Younger: -1}
 	var ok bool

@@ -11,7 +11,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/internal/model/ask"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -167,7 +167,7 @@ func TestOnlyLookupsOfItsKindSeeAMirror(t *testing.T) {
 
 func TestResponsesAreRevalidatedSoonWhileTheirFeedIsDown(t *testing.T) {
 	withMirror(t, time.Hour, func(t *testing.T, c *cache.Cache, o *httpOrigin) {
-		c.SetFeeds([]duty.Lease{{Feed: "f", Registry: "m"}})
+		c.SetFeeds([]ownership.Lease{{Feed: "f", Registry: "m"}})
 		time.Sleep(time.Minute)
 		o.has("two")
 		mustGet(t, c, page, "two")
@@ -223,7 +223,7 @@ func TestAResponseFromDiskIsFreshOnlyOnceItsFeedIsAlive(t *testing.T) {
 		q := request(page)
 		q.OnlyCached = true
 		for _, alive := range []bool{false, true} {
-			c.SetFeeds([]duty.Lease{{Feed: "f", Registry: "m", Alive: alive}})
+			c.SetFeeds([]ownership.Lease{{Feed: "f", Registry: "m", Alive: alive}})
 			if a, err := c.Lookup(t.Context(), q); err != nil || a.Stale == alive {
 				t.Errorf("the feed is alive: %t; the response is stale: %t, %v", alive, a.Stale, err)
 			}

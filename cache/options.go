@@ -14,7 +14,7 @@ import (
 	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/cache/internal/scratch"
 	"github.com/edgecache/edgecache/internal/model/ask"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -408,13 +408,13 @@ type Members interface {
 	// Others returns the ids of the other members.
 	Others() []uint64
 	// Announce changes what this member says that it can do.
-	Announce(change func(*duty.Announcement))
-	// Duties returns who does what, by the announcements. It is nil until that is known.
-	Duties() *duty.Table
-	// Returns reports whether the last word of a member was [duty.Announcement.Returns].
+	Announce(change func(*ownership.Announcement))
+	// Ownership returns who does what, by the announcements. It is nil until that is known.
+	Ownership() *ownership.Table
+	// Returns reports whether the last word of a member was [ownership.Announcement.Returns].
 	Returns(member uint64) bool
 	// AskToWatch asks a member to watch names. Its reply goes to [Cache.Promised].
-	AskToWatch(member uint64, r duty.Request)
+	AskToWatch(member uint64, r ownership.Request)
 
 	// Owns reports whether this node owns a key. Only the owner asks the
 	// registry for it, and watches it.
@@ -436,7 +436,7 @@ type Members interface {
 	CopiesOf(ctx context.Context, member uint64, a registry.Ask) (list []registry.PeerCopy, answered bool)
 	// FetchList asks a member for a list of names. The list's times count from no earlier than the
 	// call, and asOf is as for the copy of a record.
-	FetchList(ctx context.Context, member uint64, r duty.ListRequest) (list duty.List, asOf registry.Position, ok bool)
+	FetchList(ctx context.Context, member uint64, r ownership.ListRequest) (list ownership.List, asOf registry.Position, ok bool)
 
 	// SendParcels returns what [Cache.TakeParcels] returns on a member. It calls pack when it would call [Cache.Copy].
 	SendParcels(ctx context.Context, member uint64, pack func() []byte) ([]byte, error)

@@ -11,7 +11,7 @@ import (
 	"github.com/edgecache/edgecache/cache/internal/loans"
 	"github.com/edgecache/edgecache/cache/internal/upkeep"
 	"github.com/edgecache/edgecache/internal/model/ask"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/mirror/bodies"
 	"github.com/edgecache/edgecache/registry"
@@ -89,7 +89,7 @@ func (c *Cache) Prepare(ctx context.Context, q ask.Question, reads *registry.Rea
 	}
 	if wait {
 		var handOver func()
-		ctx, handOver = mirror.WithRelayedFor(duty.AtLeisure(ctx, mostLeisure), q.Name, q.Headers, q.Own)
+		ctx, handOver = mirror.WithRelayedFor(ownership.AtLeisure(ctx, mostLeisure), q.Name, q.Headers, q.Own)
 		defer handOver()
 		mirror.ImplyManifest(ctx, q.Name, u.naming(), c.mirrors.shown.of, func(name string) *registry.Record { return c.asParent.validRecord(u, name) })
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache/internal/generation"
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -352,11 +352,11 @@ func (ps *peers) tellUntold(u *upstream) {
 }
 
 // table returns who does what in the cluster. It is nil without one.
-func (ps *peers) table() *duty.Table {
+func (ps *peers) table() *ownership.Table {
 	if ps.alone {
 		return nil
 	}
-	return ps.opts.Members.Duties()
+	return ps.opts.Members.Ownership()
 }
 
 // announceRegistries tells the other nodes which registries this one has, and
@@ -365,22 +365,22 @@ func (ps *peers) announceRegistries() {
 	if ps.alone {
 		return
 	}
-	ps.opts.Members.Announce(func(a *duty.Announcement) {
+	ps.opts.Members.Announce(func(a *ownership.Announcement) {
 		a.Registries = nil
 		if ps.disk != nil && ps.disk.homes != nil {
 			a.Size = ps.disk.homes.size
 		}
 		for _, u := range ps.ups.Load().all {
 			if !u.merges() {
-				a.Registries = append(a.Registries, ps.dutyOf(u))
+				a.Registries = append(a.Registries, ps.capabilityOf(u))
 			}
 		}
 	})
 }
 
-// dutyOf returns what this node announces about a registry.
-func (ps *peers) dutyOf(u *upstream) duty.Duty {
-	d := duty.Duty{Name: u.Name, Fingerprint: u.fingerprint, Trouble: u.unreached(), Watches: u.watched(), Whole: u.watched() && u.can.WatchAll}
+// capabilityOf returns what this node announces about a registry.
+func (ps *peers) capabilityOf(u *upstream) ownership.Capability {
+	d := ownership.Capability{Name: u.Name, Fingerprint: u.fingerprint, Trouble: u.unreached(), Watches: u.watched(), Whole: u.watched() && u.can.WatchAll}
 	d.Reaches, d.HasHomes = d.Trouble == "", u.hasHomes()
 	u.mu.Lock()
 	defer u.mu.Unlock()

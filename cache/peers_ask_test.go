@@ -9,7 +9,7 @@ import (
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/model/ask"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -50,7 +50,7 @@ func TestOnlyRenewalsAndLeavesGiveTheOwnerMoreTime(t *testing.T) {
 		given := make(chan time.Duration, 16)
 		owner := &busyOwner{}
 		owner.answer(func(ctx context.Context) (registry.Copy, registry.Position, bool) {
-			given <- duty.Leisure(ctx)
+			given <- ownership.Leisure(ctx)
 			return registry.Copy{}, 0, false
 		})
 		c := open(t, func(o *cache.Options) { o.Members, o.TTL, o.Jitter = owner, 30*time.Second, 0 }, unwatched("r", fill(registrytest.NewFake("r"))))

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/precedence"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -291,13 +291,13 @@ func (ps *peers) askOwner(ctx context.Context, f *flight, h holding) (r reply, a
 	}
 	switch {
 	case needy:
-		ctx = duty.Patiently(ctx)
+		ctx = ownership.Patiently(ctx)
 	case h.fresh && f.since.Load() == 0:
-		ctx = duty.AtLeisure(ctx, min(h.left/2, mostLeisure))
+		ctx = ownership.AtLeisure(ctx, min(h.left/2, mostLeisure))
 	case f.up.can.Exact && wantsFetch: // an owner that is only busy would ask the origin as well
-		ctx = duty.AtLeisure(ctx, mostLeisure)
+		ctx = ownership.AtLeisure(ctx, mostLeisure)
 	case f.up.can.Exact:
-		ctx = duty.AtLeisure(ctx, homeReacts)
+		ctx = ownership.AtLeisure(ctx, homeReacts)
 	}
 	ctx, cancel := context.WithTimeout(ctx, f.up.fillBudget())
 	defer cancel()

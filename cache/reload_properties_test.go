@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -46,7 +46,7 @@ type life struct {
 	cache  *cache.Cache
 	r      cache.Registry
 	policy cache.Policy
-	feeds  []duty.Lease
+	feeds  []ownership.Lease
 	fake   *registrytest.Fake
 	origin *httpOrigin
 	varied *varied
@@ -119,7 +119,7 @@ func (l *life) step() {
 	case 4:
 		invalidate(l.t, l.cache, oneOf(l, registry.ModeSoft, registry.ModeVerify, registry.ModeHard), registry.Selector{Key: registry.Key{Registry: "r", Name: name}})
 	case 5:
-		l.feeds = []duty.Lease{{Feed: "f", Registry: "r", Alive: oneOf(l, true, false)}}
+		l.feeds = []ownership.Lease{{Feed: "f", Registry: "r", Alive: oneOf(l, true, false)}}
 		l.cache.SetFeeds(l.feeds)
 	case 6:
 		l.varyAnswers()

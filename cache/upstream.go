@@ -18,7 +18,7 @@ import (
 	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/cache/internal/ratelimit"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	shared "github.com/edgecache/edgecache/internal/model/watch"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
@@ -60,9 +60,9 @@ type upstream struct {
 	recoveries broadcast         // back-offs have ended
 	movedAt    atomic.Int64      // the cache time at which the owners of its names last changed
 
-	lapsedFeed atomic.Pointer[duty.Lease] // a feed of the registry that nobody follows; nil: there is none
-	feedDown   atomic.Bool                // one of its feeds is not alive, if only for a moment
-	fellBack   atomic.Bool                // freshness is shortened, at least for some names
+	lapsedFeed atomic.Pointer[ownership.Lease] // a feed of the registry that nobody follows; nil: there is none
+	feedDown   atomic.Bool                     // one of its feeds is not alive, if only for a moment
+	fellBack   atomic.Bool                     // freshness is shortened, at least for some names
 
 	// newestWide is the position of the newest wide invalidation that may cover
 	// an entry of this registry. It is written under the order lock.

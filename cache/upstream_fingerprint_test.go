@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -190,8 +190,8 @@ func changeBy(member uint64, m registry.Mode) *registry.Invalidation {
 // A besideStranger is a cluster in which member 2 has another registry named r.
 type besideStranger struct{ teller }
 
-func (*besideStranger) Duties() *duty.Table {
-	return duty.Choose([]duty.Member{{ID: 2, Said: &duty.Announcement{Registries: []duty.Duty{{Name: "r", Fingerprint: "other"}}}}})
+func (*besideStranger) Ownership() *ownership.Table {
+	return ownership.Choose([]ownership.Member{{ID: 2, Said: &ownership.Announcement{Registries: []ownership.Capability{{Name: "r", Fingerprint: "other"}}}}})
 }
 
 func TestAChangeInAnotherRegistryOfTheSameNameIsIgnored(t *testing.T) {

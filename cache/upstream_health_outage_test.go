@@ -331,7 +331,7 @@ func TestEachMemberTriesOnceASecondAndAllRecover(t *testing.T) {
 		}
 		use(2 * time.Second)
 		for _, m := range c.mates {
-			if got := m.answers(asked); got != "2" || !m.Duties().Registry("r").All[m.id-1].Reaches {
+			if got := m.answers(asked); got != "2" || !m.Ownership().Registry("r").All[m.id-1].Reaches {
 				t.Errorf("member %d answers %s, and says %q", m.id, got, m.degraded())
 			}
 		}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/cache/internal/health"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -76,7 +76,7 @@ func (u *upstream) listAge(s *nameSnapshot, ttl, now time.Duration) (time.Durati
 		watched, sound = now < s.copy.watchedUntil, s.copy.fresh
 	}
 	if sound && !watched && u.listsByWatch() {
-		if list, ok := u.watchedList(duty.ListRequest{Have: s.digest, Watches: true}, now); ok && list.Same {
+		if list, ok := u.watchedList(ownership.ListRequest{Have: s.digest, Watches: true}, now); ok && list.Same {
 			age, watched = min(age, list.Age), true
 		}
 	}
@@ -101,7 +101,7 @@ func (u *upstream) listTTL() time.Duration {
 
 // ownList returns the list that the registry has given to this node. One that is
 // too long for a peer counts as none.
-func (u *upstream) ownList(r duty.ListRequest, now time.Duration) (list duty.List, ok bool) {
+func (u *upstream) ownList(r ownership.ListRequest, now time.Duration) (list ownership.List, ok bool) {
 	s := u.list.listed()
 	if s == nil || s.copy != nil {
 		return list, false
@@ -109,7 +109,7 @@ func (u *upstream) ownList(r duty.ListRequest, now time.Duration) (list duty.Lis
 	if !s.fitsPeer() {
 		return list, false
 	}
-	list = duty.List{Same: s.digest == r.Have, Partial: s.partial, Watched: max(u.listLeft(now), 0)}
+	list = ownership.List{Same: s.digest == r.Have, Partial: s.partial, Watched: max(u.listLeft(now), 0)}
 	var tags map[string][]string
 	if listed := u.tags.in(s); r.HaveTags != 0 && listed != nil && listed.digest != 0 {
 		tags, list.TagsDigest, list.Revision = listed.of, listed.digest, listed.revision
@@ -249,12 +249,12 @@ func (u *upstream) ownerLacks(name string, now time.Duration) bool {
 }
 
 // watchedList returns the names of this node's watch for a peer that relies on it, if they prove absences.
-func (u *upstream) watchedList(r duty.ListRequest, now time.Duration) (list duty.List, ok bool) {
+func (u *upstream) watchedList(r ownership.ListRequest, now time.Duration) (list ownership.List, ok bool) {
 	w := u.whole.Load()
 	if w == nil || !r.Watches || u.restricted() != nil {
 		return list, false
 	}
-	list = duty.List{Fresh: true, Age: max(now-w.lastHeard(), 0), Watched: w.provesFor(now)} // first, since the next sign of life may come with a name
+	list = ownership.List{Fresh: true, Age: max(now-w.lastHeard(), 0), Watched: w.provesFor(now)} // first, since the next sign of life may come with a name
 	set := w.reports.names(u.list.lastInvalidation.Load())
 	if list.Watched <= 0 || set == nil || !set.fitsPeer() {
 		return list, false
@@ -266,7 +266,7 @@ func (u *upstream) watchedList(r duty.ListRequest, now time.Duration) (list duty
 }
 
 // wantsOnlyProof reports whether a request is one of copyNames, for which no other list will do.
-func (u *upstream) wantsOnlyProof(r duty.ListRequest) bool { return r.Poll && u.provesByWatch() }
+func (u *upstream) wantsOnlyProof(r ownership.ListRequest) bool { return r.Poll && u.provesByWatch() }
 
 // The watch of a list may hang without knowing it. So it stops counting as soon as anything else shows that
 // the registry may have changed unseen. After the registry was down, the list proves no absence until its

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/health"
-	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/internal/model/fault"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -151,11 +151,11 @@ func (u *upstream) needed(name string) bool {
 }
 
 // watching returns what this node and the members in g, which may be nil, do for the registry.
-func (u *upstream) watching(g *duty.Group) health.Watching {
+func (u *upstream) watching(g *ownership.Group) health.Watching {
 	runs := u.watchCount() > 0
 	w := health.Watching{Watched: u.watched(), Unseen: runs && !u.polls() && !u.can.Local,
 		Shared: g.Shared(), PeerHangs: hangsForPeer(g), ExcludesAnyName: u.excludes(health.AnyName)}
-	w.PeerReaches = g != nil && slices.ContainsFunc(g.All, func(peer duty.Worker) bool { return !peer.Self && peer.Reaches })
+	w.PeerReaches = g != nil && slices.ContainsFunc(g.All, func(peer ownership.Worker) bool { return !peer.Self && peer.Reaches })
 	if s, ok := u.Source.(interface{ Pause() time.Duration }); ok && runs && !u.declinesWatch() {
 		w.Polls, w.Pause = true, s.Pause()
 	}
@@ -254,7 +254,7 @@ func (u *upstream) pollsHere(now time.Duration) bool {
 
 // tellOfHang tells the source if the registry hangs for a member in g, which may be nil. A member that has
 // never polled cannot know how slow the registry is, and would wait a minute on a dead connection.
-func (u *upstream) tellOfHang(g *duty.Group) {
+func (u *upstream) tellOfHang(g *ownership.Group) {
 	if s, ok := u.Source.(interface{ HangsForPeer() }); ok && hangsForPeer(g) {
 		s.HangsForPeer()
 	}

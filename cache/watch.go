@@ -13,8 +13,8 @@ import (
 	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/cache/internal/ratelimit"
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/internal/model/fault"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	shared "github.com/edgecache/edgecache/internal/model/watch"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -530,8 +530,8 @@ func (ws *watches) check(u *upstream, name string) reply {
 // A registry that stands still for some seconds has lost no watch. Package health decides for how
 // long the watches are kept.
 
-func hangsForPeer(g *duty.Group) bool {
-	return g != nil && slices.ContainsFunc(g.All, func(w duty.Worker) bool { return !w.Self && w.Trouble == health.Hangs.Text })
+func hangsForPeer(g *ownership.Group) bool {
+	return g != nil && slices.ContainsFunc(g.All, func(w ownership.Worker) bool { return !w.Self && w.Trouble == health.Hangs.Text })
 }
 
 // stalled reports whether new watches have to wait.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/cache/internal/precedence"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -429,14 +429,14 @@ func (ws *watches) shortenEntry(u *upstream, key registry.Key, before time.Durat
 // feedLeases say who follows the feeds of this node.
 type feedLeases struct {
 	mu     sync.Mutex // protects the fields below
-	list   []duty.Lease
+	list   []ownership.Lease
 	lapsed map[string]time.Duration // by the names of feeds: the cache time since which their leases are not alive
 }
 
 // SetFeeds tells the cache who follows the feeds. The freshness of a registry is
 // shortened while the lease of one of its feeds is not alive. The list belongs
 // to the cache.
-func (c *Cache) SetFeeds(list []duty.Lease) {
+func (c *Cache) SetFeeds(list []ownership.Lease) {
 	fl := &c.watches.feeds
 	fl.mu.Lock()
 	lapsed := map[string]time.Duration{}
@@ -454,18 +454,18 @@ func (c *Cache) SetFeeds(list []duty.Lease) {
 // noteDownLocked notes in each registry whether one of its feeds is not alive.
 func (fl *feedLeases) noteDownLocked(us *upstreams) {
 	for _, u := range us.all {
-		u.feedDown.Store(slices.ContainsFunc(fl.list, func(l duty.Lease) bool { return !l.Alive && concerns(&l, us, u) }))
+		u.feedDown.Store(slices.ContainsFunc(fl.list, func(l ownership.Lease) bool { return !l.Alive && concerns(&l, us, u) }))
 	}
 }
 
 // of returns the leases of the feeds that are about a registry.
-func (fl *feedLeases) of(us *upstreams, u *upstream) []duty.Lease {
+func (fl *feedLeases) of(us *upstreams, u *upstream) []ownership.Lease {
 	fl.mu.Lock()
 	defer fl.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(fl.list), func(l duty.Lease) bool { return !concerns(&l, us, u) })
+	return slices.DeleteFunc(slices.Clone(fl.list), func(l ownership.Lease) bool { return !concerns(&l, us, u) })
 }
 
-func concerns(l *duty.Lease, us *upstreams, u *upstream) bool {
+func concerns(l *ownership.Lease, us *upstreams, u *upstream) bool {
 	return us.selects(registry.Selector{Key: registry.Key{Registry: l.Registry}}, u)
 }
 
@@ -476,7 +476,7 @@ func (ws *watches) judgeFeeds(us *upstreams, now time.Duration) (lost map[string
 	fl.mu.Lock()
 	defer fl.mu.Unlock()
 	fl.noteDownLocked(us) // a reload may have replaced them
-	var overdue []*duty.Lease
+	var overdue []*ownership.Lease
 	for i := range fl.list {
 		if since, ok := fl.lapsed[fl.list[i].Feed]; ok && now-since >= followWithin {
 			overdue = append(overdue, &fl.list[i])
@@ -486,7 +486,7 @@ func (ws *watches) judgeFeeds(us *upstreams, now time.Duration) (lost map[string
 	}
 	lost = map[string]bool{}
 	for _, u := range us.all {
-		i := slices.IndexFunc(overdue, func(l *duty.Lease) bool { return concerns(l, us, u) })
+		i := slices.IndexFunc(overdue, func(l *ownership.Lease) bool { return concerns(l, us, u) })
 		if i < 0 || u.merges() {
 			u.lapsedFeed.Store(nil)
 		} else if u.lapsedFeed.Swap(overdue[i]) == nil {
@@ -497,7 +497,7 @@ func (ws *watches) judgeFeeds(us *upstreams, now time.Duration) (lost map[string
 }
 
 // leases returns who follows the changes of a name.
-func (ws *watches) leases(u *upstream, name string, now time.Duration) []duty.Lease {
+func (ws *watches) leases(u *upstream, name string, now time.Duration) []ownership.Lease {
 	list := ws.feeds.of(ws.ups.Load(), u)
 	name = u.watchedName(name)
 	u.mu.Lock()
@@ -506,7 +506,7 @@ func (ws *watches) leases(u *upstream, name string, now time.Duration) []duty.Le
 	if n == nil {
 		return list
 	}
-	l := duty.Lease{Node: ws.opts.Node}
+	l := ownership.Lease{Node: ws.opts.Node}
 	best, trouble := u.watches[name].progress(now)
 	if owner, ok := ws.peers.table().Registry(u.Name).Owner(name); ok && owner.Watches && !ws.peers.owns(u, name) {
 		if theirs, why := n.progressOf(owner); theirs > best || u.watches[name] == nil {

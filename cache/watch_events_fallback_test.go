@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
-	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/internal/model/fault"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -118,7 +118,7 @@ func TestAFeedThatNobodyFollowsShortensTheFreshnessOfItsRegistry(t *testing.T) {
 			return a.TTL
 		}
 		follow := func(alive bool, lasts time.Duration) {
-			c.SetFeeds([]duty.Lease{{Feed: "topic", Registry: "fed", Alive: alive}})
+			c.SetFeeds([]ownership.Lease{{Feed: "topic", Registry: "fed", Alive: alive}})
 			time.Sleep(lasts)
 		}
 		ttl("fed", "web")
@@ -156,7 +156,7 @@ func TestAnOwnersCopyOfTheSameAgeEndsTheFallback(t *testing.T) {
 			return registry.Copy{Entry: registry.Entry{Key: a.Record.Key, Record: a.Record}, Age: time.Since(began), Fresh: true}, 1 << 40, true
 		})
 		for _, alive := range []bool{false, true} {
-			c.SetFeeds([]duty.Lease{{Feed: "topic", Registry: "r", Alive: alive}})
+			c.SetFeeds([]ownership.Lease{{Feed: "topic", Registry: "r", Alive: alive}})
 			time.Sleep(time.Minute)
 		}
 		if a, err := c.Lookup(t.Context(), query("web")); err != nil || a.Stale {

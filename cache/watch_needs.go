@@ -6,7 +6,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 )
 
 // A node makes sure that somebody watches each name that it holds. The owner
@@ -33,7 +33,7 @@ type needs struct {
 	short  int                 // how many of them have short set
 	able   []promiser          // the possible owners when the needs were last looked at
 	cutOff bool                // this node did not reach the registry when the needs were last looked at
-	term   uint64              // see duty.Duty; 0: this node has broken a promise, and must announce a new term
+	term   uint64              // see ownership.Capability; 0: this node has broken a promise, and must announce a new term
 }
 
 // A promiser is a member during one of its terms.
@@ -111,8 +111,8 @@ func (ns *needs) revoke(n *need, now time.Duration) {
 
 // noteAble opens all needs if the possible owners, or their terms, have changed.
 // It reports whether the owners have.
-func (ns *needs) noteAble(g *duty.Group) (others bool) {
-	var able []duty.Worker
+func (ns *needs) noteAble(g *ownership.Group) (others bool) {
+	var able []ownership.Worker
 	if g != nil {
 		able = g.Able
 	}
@@ -140,7 +140,7 @@ func (ns *needs) noteAble(g *duty.Group) (others bool) {
 // progressOf returns how far the owner's watch of the name is, as far as this
 // node knows. A reply may be faster than the announcement of its term. A node
 // that has given up watching announces no term, and all its promises are void.
-func (n *need) progressOf(owner duty.Worker) (p progress, trouble string) {
+func (n *need) progressOf(owner ownership.Worker) (p progress, trouble string) {
 	replyHolds := owner.Watches && n.by.id == owner.ID && n.by.term >= owner.Term
 	switch {
 	case replyHolds && (owner.Reaches || n.reply == watchWorks):
@@ -260,7 +260,7 @@ func (ws *watches) round() (again time.Duration) {
 }
 
 // planFor settles the open needs of a registry, and reports whether any are left.
-func (ws *watches) planFor(u *upstream, g *duty.Group, now time.Duration) (p plan, open bool) {
+func (ws *watches) planFor(u *upstream, g *ownership.Group, now time.Duration) (p plan, open bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.needs.noteAble(g) {
@@ -289,7 +289,7 @@ func (ws *watches) planFor(u *upstream, g *duty.Group, now time.Duration) (p pla
 
 // settleLocked decides who watches a name, and reports whether that is final
 // until something changes. The lock is u.mu.
-func (ws *watches) settleLocked(u *upstream, g *duty.Group, name string, now time.Duration, p *plan) (final bool) {
+func (ws *watches) settleLocked(u *upstream, g *ownership.Group, name string, now time.Duration, p *plan) (final bool) {
 	n, w := u.needs.byName[name], u.watches[name]
 	own, trouble := w.progress(now)
 	if w == nil || own != watchFails {
@@ -343,7 +343,7 @@ func (ws *watches) settleLocked(u *upstream, g *duty.Group, name string, now tim
 
 // awaitOwner returns how far the owner's watch of a name is, and plans to ask
 // for it unless it works.
-func (ws *watches) awaitOwner(u *upstream, n *need, g *duty.Group, name string, now time.Duration, p *plan) (progress, string) {
+func (ws *watches) awaitOwner(u *upstream, n *need, g *ownership.Group, name string, now time.Duration, p *plan) (progress, string) {
 	owner, ok := g.Owner(name)
 	theirs, why := watchFails, ""
 	if ok {
@@ -378,7 +378,7 @@ func (ws *watches) carryOut(u *upstream, p *plan) {
 	}
 	for member, names := range p.ask {
 		for part := range slices.Chunk(names, maxRequested) {
-			ws.opts.Members.AskToWatch(member, duty.Request{Registry: u.Name, Fingerprint: u.fingerprint, Names: part})
+			ws.opts.Members.AskToWatch(member, ownership.Request{Registry: u.Name, Fingerprint: u.fingerprint, Names: part})
 		}
 	}
 }
@@ -400,8 +400,8 @@ func (ws *watches) watchChanged(w *watch, works bool) {
 // WatchFor watches names for a peer, whether or not this node holds them, and
 // says how far their watches are. It does not wait for the registry. It promises
 // only names that this node owns, so that two nodes never rely on each other.
-func (c *Cache) WatchFor(r duty.Request) duty.Reply {
-	reply := duty.Reply{Registry: r.Registry, Fingerprint: r.Fingerprint}
+func (c *Cache) WatchFor(r ownership.Request) ownership.Reply {
+	reply := ownership.Reply{Registry: r.Registry, Fingerprint: r.Fingerprint}
 	u := c.peers.watchedAlike(r.Registry, r.Fingerprint)
 	if u == nil {
 		return reply
@@ -416,7 +416,7 @@ func (c *Cache) WatchFor(r duty.Request) duty.Reply {
 		}
 		n, _ := u.needLocked(name)
 		n.promisedAt = now
-		promise := duty.Promise{Name: name}
+		promise := ownership.Promise{Name: name}
 		if w := u.watches[name]; w == nil {
 			start = append(start, name)
 		} else if p, trouble := w.progress(now); p == watchWorks {
@@ -436,7 +436,7 @@ func (c *Cache) WatchFor(r duty.Request) duty.Reply {
 }
 
 // Promised notes a member's reply to this node's request to watch names.
-func (c *Cache) Promised(member uint64, r duty.Reply) {
+func (c *Cache) Promised(member uint64, r ownership.Reply) {
 	u := c.peers.watchedAlike(r.Registry, r.Fingerprint)
 	if u == nil {
 		return

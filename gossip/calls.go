@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/edgecache/edgecache/gossip/protocol"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 )
 
 // The frames of calls, which exist since minor version 6. They carry the messages of
@@ -61,11 +61,11 @@ func (n *Node) Serve(answer func(ctx context.Context, from uint64, request []byt
 }
 
 // Peers returns the other members, also those that are away.
-func (n *Node) Peers() (list []duty.Peer) {
+func (n *Node) Peers() (list []ownership.Peer) {
 	self := n.self()
 	for _, m := range n.members.staying() {
 		if m.ID != self {
-			list = append(list, duty.Peer{ID: uint64(m.ID), Name: m.Name, Connected: n.peers.connectedTo(m.ID)})
+			list = append(list, ownership.Peer{ID: uint64(m.ID), Name: m.Name, Connected: n.peers.connectedTo(m.ID)})
 		}
 	}
 	return list

@@ -7,7 +7,7 @@ import (
 
 	"github.com/edgecache/edgecache/gossip/protocol"
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -57,10 +57,10 @@ func (n *Node) Fetch(ctx context.Context, a registry.Ask) (cp registry.Copy, beg
 func (n *Node) fetchFrom(ctx context.Context, of protocol.NodeID, a registry.Ask) (cp registry.Copy, began registry.Position, ok, again bool) {
 	q := questionFor(a)
 	defer n.begin(q, of)()
-	accept := time.NewTimer(max(acceptWithin, duty.Leisure(ctx)))
+	accept := time.NewTimer(max(acceptWithin, ownership.Leisure(ctx)))
 	defer accept.Stop()
 	late := accept.C
-	if a.Any || duty.IsPatient(ctx) {
+	if a.Any || ownership.IsPatient(ctx) {
 		late = nil
 	}
 	for {
@@ -77,7 +77,7 @@ func (n *Node) fetchFrom(ctx context.Context, of protocol.NodeID, a registry.Ask
 				return answer.current(n.now), answer.began, true, false
 			}
 		case <-late:
-			if !duty.Hedge(ctx) {
+			if !ownership.Hedge(ctx) {
 				return cp, 0, false, false
 			}
 		case <-ctx.Done():

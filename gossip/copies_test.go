@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/gossip"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
@@ -160,7 +160,7 @@ func TestAHedgedQuestionWaitsForAnOwnerThatIsLate(t *testing.T) {
 	a := registry.Ask{Key: key, Owner: key, Source: m.cache.Fingerprint("r"), Younger: -1}
 	testkit.Until(t, "a copy after the question was called late", func() bool {
 		late := false
-		_, _, ok := m.node.Fetch(duty.Hedged(t.Context(), func() { late = true }), a)
+		_, _, ok := m.node.Fetch(ownership.Hedged(t.Context(), func() { late = true }), a)
 		return ok && late
 	})
 }

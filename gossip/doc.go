@@ -21,7 +21,7 @@
 // any more, the member invalidates everything in its place.
 //
 // Records of the cache, called copies here, are not logged or replicated. Members
-// announce which registries they reach and watch, and package duty chooses from that
+// announce which registries they reach and watch, and package ownership chooses from that
 // one owner for each name. The others ask the owner, see [Node.Fetch]. A copy counts
 // as fetched just before the first invalidation that its sender had not logged, so it
 // cannot undo one. Lists of names, large bodies and the offers of responses to

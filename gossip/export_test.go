@@ -23,7 +23,7 @@ func (n *Node) Met() int { return n.mesh.Load().others() }
 
 // Owners returns how many nodes may own keys.
 func Owners(n *Node) (count int) {
-	for _, m := range n.Duties().Members() {
+	for _, m := range n.Ownership().Members() {
 		if m.Synced {
 			count++
 		}

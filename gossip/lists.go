@@ -7,14 +7,14 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/gossip/protocol"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // An arrivingList has the pages that have come in answer to a question. Only the
 // driver uses it, until the question's answers are closed.
 type arrivingList struct {
-	duty.List
+	ownership.List
 	began        registry.Position // see judgeCopy
 	bytes        int
 	tagBytes     int
@@ -25,14 +25,14 @@ type arrivingList struct {
 // turn of its first page has come.
 type leavingList struct {
 	from    Local
-	request duty.ListRequest
+	request ownership.ListRequest
 	arrived protocol.Time
-	rest    duty.List // without names, no page was sent yet
+	rest    ownership.List // without names, no page was sent yet
 }
 
 // FetchList asks a member for its list of a registry's names. The list's times
 // count from no earlier than the call. began is as in [Node.Fetch].
-func (n *Node) FetchList(ctx context.Context, member uint64, r duty.ListRequest) (list duty.List, began registry.Position, ok bool) {
+func (n *Node) FetchList(ctx context.Context, member uint64, r ownership.ListRequest) (list ownership.List, began registry.Position, ok bool) {
 	q := &question{list: &arrivingList{}, frame: func(number uint64) []byte { return appendListAsk(nil, number, r) }}
 	defer n.begin(q, protocol.NodeID(member))()
 	for {
@@ -90,11 +90,11 @@ func (d *driver) receivePage(l *link, peer protocol.NodeID, f *listFrame) error 
 	}
 	for _, name := range f.page.Names {
 		a.bytes += len(name)
-		a.tagBytes += duty.TagBytes(f.page.Tags[name])
+		a.tagBytes += ownership.TagBytes(f.page.Tags[name])
 	}
-	if len(a.Names) > duty.MostListNames || max(a.bytes, a.tagBytes) > duty.MostListBytes {
+	if len(a.Names) > ownership.MostListNames || max(a.bytes, a.tagBytes) > ownership.MostListBytes {
 		d.questions.answered(f.number, l.conn)
-		return fmt.Errorf("a list of more than %d names or %d bytes", duty.MostListNames, duty.MostListBytes)
+		return fmt.Errorf("a list of more than %d names or %d bytes", ownership.MostListNames, ownership.MostListBytes)
 	}
 	if a.whole = wanted && !f.more; a.whole || !wanted {
 		d.questions.answered(f.number, l.conn)
@@ -103,7 +103,7 @@ func (d *driver) receivePage(l *link, peer protocol.NodeID, f *listFrame) error 
 }
 
 // answerList answers a peer's question, after a load if the list needs one.
-func (d *driver) answerList(l *link, number uint64, r duty.ListRequest) {
+func (d *driver) answerList(l *link, number uint64, r ownership.ListRequest) {
 	if len(l.exchange) >= mostWaiting {
 		return // the peer reads nothing
 	}

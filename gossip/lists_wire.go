@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/internal/netio/wire"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -40,8 +40,8 @@ func aboutLists(data []byte) bool {
 type listFrame struct {
 	kind    byte
 	number  uint64
-	request duty.ListRequest
-	page    duty.List
+	request ownership.ListRequest
+	page    ownership.List
 	more    bool // further pages follow
 }
 
@@ -49,7 +49,7 @@ func appendDuration(dst []byte, d time.Duration) []byte {
 	return binary.AppendUvarint(dst, uint64(min(max(d, 0), longest)))
 }
 
-func appendListAsk(dst []byte, number uint64, r duty.ListRequest) []byte {
+func appendListAsk(dst []byte, number uint64, r ownership.ListRequest) []byte {
 	dst = append(binary.AppendUvarint(append(dst, kindListAsk), number), packBits(r.Watches, r.Poll))
 	dst = appendDuration(appendDuration(dst, r.Held), r.Younger)
 	dst = wire.AppendText(appendPair(dst, r.Registry, r.Fingerprint), r.Have)
@@ -61,10 +61,10 @@ func appendListAsk(dst []byte, number uint64, r duty.ListRequest) []byte {
 
 // appendListPage appends a page with the first names of a list, and returns the
 // other names.
-func appendListPage(dst []byte, number uint64, l duty.List) (frame []byte, rest []string) {
+func appendListPage(dst []byte, number uint64, l ownership.List) (frame []byte, rest []string) {
 	n := 0
 	for size := 0; n < len(l.Names) && size < pieceBytes; n++ {
-		size += 1 + len(l.Names[n]) + duty.TagBytes(l.Tags[l.Names[n]])
+		size += 1 + len(l.Names[n]) + ownership.TagBytes(l.Tags[l.Names[n]])
 	}
 	tagged := l.TagsDigest != 0
 	dst = append(binary.AppendUvarint(append(dst, kindListPage), number), packBits(n < len(l.Names), l.Same, l.Partial, l.Fresh, tagged))
@@ -76,7 +76,7 @@ func appendListPage(dst []byte, number uint64, l duty.List) (frame []byte, rest 
 	return dst, l.Names[n:]
 }
 
-func appendListTags(dst []byte, l *duty.List, names []string) []byte {
+func appendListTags(dst []byte, l *ownership.List, names []string) []byte {
 	dst = binary.AppendUvarint(binary.AppendUvarint(dst, l.TagsDigest), uint64(l.Revision))
 	for _, name := range names {
 		tags, known := l.Tags[name]
@@ -87,7 +87,7 @@ func appendListTags(dst []byte, l *duty.List, names []string) []byte {
 	return dst
 }
 
-func readListTags(r *wire.Reader, page *duty.List) {
+func readListTags(r *wire.Reader, page *ownership.List) {
 	page.TagsDigest, page.Revision, page.Tags = r.Uvarint(), uint32(r.Uvarint()), map[string][]string{}
 	for _, name := range page.Names {
 		if r.Byte() != 0 {

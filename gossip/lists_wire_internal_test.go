@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/gossip/protocol"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/registry"
 )
 
 func TestAQuestionForAListSurvivesTheWire(t *testing.T) {
-	r := duty.ListRequest{Registry: "r", Fingerprint: "f", Have: "h", Held: time.Hour, Younger: time.Second, Poll: true}
+	r := ownership.ListRequest{Registry: "r", Fingerprint: "f", Have: "h", Held: time.Hour, Younger: time.Second, Poll: true}
 	data := appendListAsk(nil, 7, r)
 	if f, err := parseListFrame(data); err != nil || f.request != r {
 		t.Errorf("without tags: got %+v, %v", f, err)
@@ -34,7 +34,7 @@ func TestAQuestionForAListSurvivesTheWire(t *testing.T) {
 }
 
 func TestAListTravelsInPages(t *testing.T) {
-	list := duty.List{Fresh: true, Age: time.Second, Watched: time.Minute}
+	list := ownership.List{Fresh: true, Age: time.Second, Watched: time.Minute}
 	for i := range 20_000 {
 		list.Names = append(list.Names, fmt.Sprint("service-", i))
 	}
@@ -52,19 +52,19 @@ func TestAListTravelsInPages(t *testing.T) {
 	if !slices.Equal(got, list.Names) {
 		t.Errorf("%d names came, want the %d that were sent", len(got), len(list.Names))
 	}
-	data, _ := appendListPage(nil, 7, duty.List{Names: []string{strings.Repeat("x", registry.MaxKeyName+1)}})
+	data, _ := appendListPage(nil, 7, ownership.List{Names: []string{strings.Repeat("x", registry.MaxKeyName+1)}})
 	if _, err := parseListFrame(data); err == nil {
 		t.Error("a name that is too long was taken")
 	}
 }
 
 func TestTagsTravelWithTheirNames(t *testing.T) {
-	list := duty.List{Names: []string{"bare", "unknown"}, Tags: map[string][]string{"bare": nil}, TagsDigest: 1 << 63, Revision: 9}
+	list := ownership.List{Names: []string{"bare", "unknown"}, Tags: map[string][]string{"bare": nil}, TagsDigest: 1 << 63, Revision: 9}
 	for i := range 1000 {
 		name := fmt.Sprint("service-", i)
 		list.Names, list.Tags[name] = append(list.Names, name), []string{"", strings.Repeat(name, 50)}
 	}
-	d, got := &driver{}, &arrivingList{begun: true, List: duty.List{Tags: map[string][]string{}}}
+	d, got := &driver{}, &arrivingList{begun: true, List: ownership.List{Tags: map[string][]string{}}}
 	d.questions.open = map[uint64]*question{7: {conns: map[protocol.Conn]protocol.NodeID{0: 2}, answers: make(chan copyAnswer), list: got}}
 	for rest := list; len(rest.Names) > 0; {
 		var data []byte
@@ -84,9 +84,9 @@ func TestTagsTravelWithTheirNames(t *testing.T) {
 
 func TestAListThatIsTooLongIsGivenUp(t *testing.T) {
 	d := &driver{}
-	q := &question{conns: map[protocol.Conn]protocol.NodeID{0: 2}, answers: make(chan copyAnswer), list: &arrivingList{begun: true, bytes: duty.MostListBytes}}
+	q := &question{conns: map[protocol.Conn]protocol.NodeID{0: 2}, answers: make(chan copyAnswer), list: &arrivingList{begun: true, bytes: ownership.MostListBytes}}
 	d.questions.open = map[uint64]*question{7: q}
-	err := d.receivePage(&link{}, 1, &listFrame{number: 7, page: duty.List{Names: []string{"a"}}})
+	err := d.receivePage(&link{}, 1, &listFrame{number: 7, page: ownership.List{Names: []string{"a"}}})
 	if err == nil || q.list.whole || len(d.questions.open) > 0 {
 		t.Errorf("whole: %t, %d open questions, %v", q.list.whole, len(d.questions.open), err)
 	}

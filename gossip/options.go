@@ -13,7 +13,7 @@ import (
 	"github.com/edgecache/edgecache/gossip/internal/keyring"
 	"github.com/edgecache/edgecache/gossip/protocol"
 	"github.com/edgecache/edgecache/gossip/transport"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -103,11 +103,11 @@ type Local interface {
 	// TakeParcels is TakeOffers for offers with copies. These count as fetched at began, and their ages hold for a time at or after read.
 	TakeParcels(ctx context.Context, member uint64, offers []byte, began registry.Position, read time.Time) []byte
 
-	FillList(ctx context.Context, r duty.ListRequest)
+	FillList(ctx context.Context, r ownership.ListRequest)
 	// CopyList, WatchFor and Promised must not wait.
-	CopyList(r duty.ListRequest) (list duty.List, ok bool)
-	WatchFor(r duty.Request) duty.Reply
-	Promised(member uint64, r duty.Reply)
+	CopyList(r ownership.ListRequest) (list ownership.List, ok bool)
+	WatchFor(r ownership.Request) ownership.Reply
+	Promised(member uint64, r ownership.Reply)
 }
 
 // Defaults returns the default configuration.

@@ -5,16 +5,16 @@ import (
 	"sync/atomic"
 
 	"github.com/edgecache/edgecache/gossip/protocol"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // owners has what this node announces, and what follows from the announcements
 // of all members.
 type owners struct {
-	table atomic.Pointer[duty.Table]        // only the driver sets it
-	own   atomic.Pointer[duty.Announcement] // nil: nothing was announced yet
-	mu    sync.Mutex                        // held while own is replaced
+	table atomic.Pointer[ownership.Table]        // only the driver sets it
+	own   atomic.Pointer[ownership.Announcement] // nil: nothing was announced yet
+	mu    sync.Mutex                             // held while own is replaced
 
 	returning sync.Map // has the ids for which [Node.Returns] holds
 }
@@ -36,7 +36,7 @@ func (o *owners) noteReturn(member uint64, returns bool) {
 // Announce changes what this node says about itself. change gets a copy of the
 // present announcement, and may replace its lists, but not their elements. It
 // must not wait. The members hear of the result within 100 ms.
-func (n *Node) Announce(change func(*duty.Announcement)) {
+func (n *Node) Announce(change func(*ownership.Announcement)) {
 	n.owners.mu.Lock()
 	defer n.owners.mu.Unlock()
 	was := n.announced()
@@ -46,22 +46,22 @@ func (n *Node) Announce(change func(*duty.Announcement)) {
 	}
 }
 
-var nothingAnnounced = new(duty.Announcement)
+var nothingAnnounced = new(ownership.Announcement)
 
-func (n *Node) announced() *duty.Announcement {
+func (n *Node) announced() *ownership.Announcement {
 	if a := n.owners.own.Load(); a != nil {
 		return a
 	}
 	return nothingAnnounced
 }
 
-// Duties returns who fetches, watches and follows what, and what the members
+// Ownership returns who fetches, watches and follows what, and what the members
 // have announced. It takes no lock.
-func (n *Node) Duties() *duty.Table { return n.owners.table.Load() }
+func (n *Node) Ownership() *ownership.Table { return n.owners.table.Load() }
 
 // owner returns the node that owns a key, or 0 if there is none.
 func (n *Node) owner(k registry.Key) protocol.NodeID {
-	t := n.Duties()
+	t := n.Ownership()
 	g := t.Registry(k.Registry)
 	if g == nil {
 		return protocol.NodeID(t.OwnerAmongAll(k.Registry, k.Name))
@@ -79,7 +79,7 @@ func (n *Node) peerToAsk(k registry.Key) protocol.NodeID {
 	if owner != n.self() {
 		return owner
 	}
-	if w, ok := n.Duties().Registry(k.Registry).Deputy(k.Name); ok {
+	if w, ok := n.Ownership().Registry(k.Registry).Deputy(k.Name); ok {
 		return protocol.NodeID(w.ID)
 	}
 	return 0
@@ -87,7 +87,7 @@ func (n *Node) peerToAsk(k registry.Key) protocol.NodeID {
 
 // AskToWatch asks a member to watch some names. It does not wait for the reply,
 // and the request may be lost.
-func (n *Node) AskToWatch(member uint64, r duty.Request) {
+func (n *Node) AskToWatch(member uint64, r ownership.Request) {
 	frame := appendRequest(nil, r)
 	n.onDriver(func(d *driver) {
 		for conn, l := range d.links {

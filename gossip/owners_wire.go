@@ -4,18 +4,18 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/internal/netio/wire"
 )
 
-// The binary form of the frames about duties.
+// The binary form of the frames about ownership.
 // The first byte is the kind. Numbers are varints. Strings and lists are
 // preceded by their length.
 //
-//	announcement = bits (1 draining, 2 new shapes, 4 starting, 8 crowded, 16 returns, 32 full, 64 hashed URLs), list of duties (registries), list of duties (feeds), list of plugins,
+//	announcement = bits (1 draining, 2 new shapes, 4 starting, 8 crowded, 16 returns, 32 full, 64 hashed URLs), list of capabilities (registries), list of capabilities (feeds), list of plugins,
 //	               list of texts (certificates that end),
 //	               list of texts (mirrors that it serves), disk, surveyed, size
-//	duty         = name, fingerprint, bits (1 reaches, 2 watches, 4 whole, 8 follows, 16 has homes), term, trouble
+//	capability   = name, fingerprint, bits (1 reaches, 2 watches, 4 whole, 8 follows, 16 has homes), term, trouble
 //	plugin       = name, fingerprint
 //	request      = registry, fingerprint, list of names
 //	reply        = registry, fingerprint, term, list of promises
@@ -27,19 +27,19 @@ const (
 	kindRequest
 	kindReply
 
-	kindDutiesEnd
+	kindOwnershipEnd
 )
 
 // The fewest bytes that an element of a list can take.
 const (
-	leastDuty    = 5
-	leastPlugin  = 2
-	leastPromise = 3
+	leastCapability = 5
+	leastPlugin     = 2
+	leastPromise    = 3
 )
 
-// aboutDuties reports whether a frame is of one of the kinds above.
-func aboutDuties(data []byte) bool {
-	return len(data) > 0 && data[0] >= kindAnnouncement && data[0] < kindDutiesEnd
+// aboutOwnership reports whether a frame is of one of the kinds above.
+func aboutOwnership(data []byte) bool {
+	return len(data) > 0 && data[0] >= kindAnnouncement && data[0] < kindOwnershipEnd
 }
 
 // packBits returns a byte whose lowest bit is the first argument.
@@ -77,51 +77,51 @@ func appendPair(dst []byte, a, b string) []byte { return wire.AppendText(wire.Ap
 
 func readText(r *wire.Reader) string { return r.Text(r.Left()) }
 
-func appendAnnouncement(dst []byte, a *duty.Announcement) []byte {
+func appendAnnouncement(dst []byte, a *ownership.Announcement) []byte {
 	dst = append(dst, kindAnnouncement, packBits(a.Draining, a.NewShapes, a.Starting, a.Crowded, a.Returns, a.Full, a.HashedURLs))
-	dst = appendList(appendList(dst, a.Registries, appendDuty), a.Feeds, appendDuty)
-	dst = appendList(dst, a.Plugins, func(dst []byte, p duty.Plugin) []byte { return appendPair(dst, p.Name, p.Fingerprint) })
+	dst = appendList(appendList(dst, a.Registries, appendCapability), a.Feeds, appendCapability)
+	dst = appendList(dst, a.Plugins, func(dst []byte, p ownership.Plugin) []byte { return appendPair(dst, p.Name, p.Fingerprint) })
 	dst = appendList(appendList(dst, a.Certificates, wire.AppendText), a.Serves, wire.AppendText)
 	dst = binary.AppendUvarint(binary.AppendUvarint(dst, a.Disk), a.Surveyed)
 	return binary.AppendUvarint(dst, a.Size)
 }
 
-func appendDuty(dst []byte, d duty.Duty) []byte {
+func appendCapability(dst []byte, d ownership.Capability) []byte {
 	dst = append(appendPair(dst, d.Name, d.Fingerprint), packBits(d.Reaches, d.Watches, d.Whole, d.Follows, d.HasHomes))
 	return wire.AppendText(binary.AppendUvarint(dst, d.Term), d.Trouble)
 }
 
-func readDuty(r *wire.Reader) duty.Duty {
-	d := duty.Duty{Name: readText(r), Fingerprint: readText(r)}
+func readCapability(r *wire.Reader) ownership.Capability {
+	d := ownership.Capability{Name: readText(r), Fingerprint: readText(r)}
 	unpackBits(r.Byte(), &d.Reaches, &d.Watches, &d.Whole, &d.Follows, &d.HasHomes)
 	d.Term, d.Trouble = r.Uvarint(), readText(r)
 	return d
 }
 
-func appendRequest(dst []byte, r duty.Request) []byte {
+func appendRequest(dst []byte, r ownership.Request) []byte {
 	return appendList(appendPair(append(dst, kindRequest), r.Registry, r.Fingerprint), r.Names, wire.AppendText)
 }
 
-func appendReply(dst []byte, r duty.Reply) []byte {
+func appendReply(dst []byte, r ownership.Reply) []byte {
 	dst = binary.AppendUvarint(appendPair(append(dst, kindReply), r.Registry, r.Fingerprint), r.Term)
-	return appendList(dst, r.Promises, func(dst []byte, p duty.Promise) []byte {
+	return appendList(dst, r.Promises, func(dst []byte, p ownership.Promise) []byte {
 		return wire.AppendText(binary.AppendUvarint(wire.AppendText(dst, p.Name), uint64(max(p.For, 0))), p.Trouble)
 	})
 }
 
-// parseDutyFrame reads a frame of any of these kinds. It returns a
-// *duty.Announcement, a duty.Request or a duty.Reply, which does not refer to
+// parseOwnershipFrame reads a frame of any of these kinds. It returns a
+// *ownership.Announcement, a ownership.Request or a ownership.Reply, which does not refer to
 // data.
-func parseDutyFrame(data []byte) (frame any, err error) {
+func parseOwnershipFrame(data []byte) (frame any, err error) {
 	r := wire.Read(data)
 	kind := r.Byte()
 	switch kind {
 	case kindAnnouncement:
-		a := &duty.Announcement{}
+		a := &ownership.Announcement{}
 		unpackBits(r.Byte(), &a.Draining, &a.NewShapes, &a.Starting, &a.Crowded, &a.Returns, &a.Full, &a.HashedURLs)
-		a.Registries, a.Feeds = readList(&r, "registries", leastDuty, readDuty), readList(&r, "feeds", leastDuty, readDuty)
-		a.Plugins = readList(&r, "plugins", leastPlugin, func(r *wire.Reader) duty.Plugin {
-			return duty.Plugin{Name: readText(r), Fingerprint: readText(r)}
+		a.Registries, a.Feeds = readList(&r, "registries", leastCapability, readCapability), readList(&r, "feeds", leastCapability, readCapability)
+		a.Plugins = readList(&r, "plugins", leastPlugin, func(r *wire.Reader) ownership.Plugin {
+			return ownership.Plugin{Name: readText(r), Fingerprint: readText(r)}
 		})
 		if r.Left() > 0 {
 			a.Certificates = readList(&r, "certificates", 1, readText)
@@ -135,11 +135,11 @@ func parseDutyFrame(data []byte) (frame any, err error) {
 		}
 		frame = a
 	case kindRequest:
-		frame = duty.Request{Registry: readText(&r), Fingerprint: readText(&r), Names: readList(&r, "names", 1, readText)}
+		frame = ownership.Request{Registry: readText(&r), Fingerprint: readText(&r), Names: readList(&r, "names", 1, readText)}
 	case kindReply:
-		frame = duty.Reply{Registry: readText(&r), Fingerprint: readText(&r), Term: r.Uvarint(),
-			Promises: readList(&r, "promises", leastPromise, func(r *wire.Reader) duty.Promise {
-				return duty.Promise{Name: readText(r), For: readDuration(r), Trouble: readText(r)}
+		frame = ownership.Reply{Registry: readText(&r), Fingerprint: readText(&r), Term: r.Uvarint(),
+			Promises: readList(&r, "promises", leastPromise, func(r *wire.Reader) ownership.Promise {
+				return ownership.Promise{Name: readText(r), For: readDuration(r), Trouble: readText(r)}
 			})}
 	}
 	if r.Err != nil {

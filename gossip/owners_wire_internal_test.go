@@ -5,52 +5,52 @@ import (
 	"testing"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 )
 
-func appendDutyFrame(frame any) []byte {
+func appendOwnershipFrame(frame any) []byte {
 	switch f := frame.(type) {
-	case *duty.Announcement:
+	case *ownership.Announcement:
 		return appendAnnouncement(nil, f)
-	case duty.Request:
+	case ownership.Request:
 		return appendRequest(nil, f)
 	}
-	return appendReply(nil, frame.(duty.Reply))
+	return appendReply(nil, frame.(ownership.Reply))
 }
 
-var dutyFrames = []any{
-	&duty.Announcement{Draining: true, Starting: true, Disk: 5, Surveyed: 6, Size: 7, Crowded: true, Returns: true, Full: true,
-		Registries: []duty.Duty{{Name: "r", Fingerprint: "f", Reaches: true, Whole: true, Term: 1 << 50}, {Watches: true, HasHomes: true}},
-		Feeds:      []duty.Duty{{Name: "topic", Follows: true, Trouble: "late"}}, Plugins: []duty.Plugin{{Name: "p", Fingerprint: "g"}}},
-	duty.Request{Registry: "r", Fingerprint: "f", Names: []string{"", "web"}},
-	duty.Reply{Registry: "r", Fingerprint: "f", Term: 7, Promises: []duty.Promise{{For: time.Second}, {Name: "web", Trouble: "refused"}}},
+var ownershipFrames = []any{
+	&ownership.Announcement{Draining: true, Starting: true, Disk: 5, Surveyed: 6, Size: 7, Crowded: true, Returns: true, Full: true,
+		Registries: []ownership.Capability{{Name: "r", Fingerprint: "f", Reaches: true, Whole: true, Term: 1 << 50}, {Watches: true, HasHomes: true}},
+		Feeds:      []ownership.Capability{{Name: "topic", Follows: true, Trouble: "late"}}, Plugins: []ownership.Plugin{{Name: "p", Fingerprint: "g"}}},
+	ownership.Request{Registry: "r", Fingerprint: "f", Names: []string{"", "web"}},
+	ownership.Reply{Registry: "r", Fingerprint: "f", Term: 7, Promises: []ownership.Promise{{For: time.Second}, {Name: "web", Trouble: "refused"}}},
 }
 
-func TestFramesAboutDutiesAreReadAsWritten(t *testing.T) {
-	for _, want := range dutyFrames {
-		data := appendDutyFrame(want)
-		if got, err := parseDutyFrame(append(data, "a newer field"...)); err != nil || !reflect.DeepEqual(got, want) {
+func TestFramesAboutOwnershipAreReadAsWritten(t *testing.T) {
+	for _, want := range ownershipFrames {
+		data := appendOwnershipFrame(want)
+		if got, err := parseOwnershipFrame(append(data, "a newer field"...)); err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("%+v, %v; want %+v", got, err, want)
 		}
 		for n := range data {
-			got, err := parseDutyFrame(data[:n])
-			if _, released := got.(*duty.Announcement); err == nil && !(released && (n == len(data)-5 || n == len(data)-4 || n == len(data)-1)) { // it ends before the certificates, the mirrors or the size
+			got, err := parseOwnershipFrame(data[:n])
+			if _, released := got.(*ownership.Announcement); err == nil && !(released && (n == len(data)-5 || n == len(data)-4 || n == len(data)-1)) { // it ends before the certificates, the mirrors or the size
 				t.Errorf("%d of %d bytes are read as %+v", n, len(data), got)
 			}
 		}
 	}
 }
 
-func FuzzParseDutyFrame(f *testing.F) {
-	for _, frame := range dutyFrames {
-		f.Add(appendDutyFrame(frame))
+func FuzzParseOwnershipFrame(f *testing.F) {
+	for _, frame := range ownershipFrames {
+		f.Add(appendOwnershipFrame(frame))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
-		frame, err := parseDutyFrame(data)
-		if err != nil || !aboutDuties(data) {
+		frame, err := parseOwnershipFrame(data)
+		if err != nil || !aboutOwnership(data) {
 			return
 		}
-		if again, err := parseDutyFrame(appendDutyFrame(frame)); err != nil || !reflect.DeepEqual(again, frame) {
+		if again, err := parseOwnershipFrame(appendOwnershipFrame(frame)); err != nil || !reflect.DeepEqual(again, frame) {
 			t.Errorf("%+v becomes %+v, %v", frame, again, err)
 		}
 	})

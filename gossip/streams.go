@@ -58,8 +58,8 @@ func (n *Node) received(s *transport.Stream, data []byte) {
 		n.onDriver(func(d *driver) { d.receiveListFrame(from.conn, data) })
 		return
 	}
-	if aboutDuties(data) {
-		n.onDriver(func(d *driver) { d.receiveDutyFrame(from.conn, data) })
+	if aboutOwnership(data) {
+		n.onDriver(func(d *driver) { d.receiveOwnershipFrame(from.conn, data) })
 		return
 	}
 	if len(data) > 0 && data[0] == kindAgreedKey {

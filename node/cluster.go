@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/gossip"
-	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/internal/model/fault"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/node/config"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -49,13 +49,13 @@ func (n *Node) Members() []registry.MemberStatus {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), membersLimit)
 	defer cancel()
-	heard := n.gossip.Duties().Members()
+	heard := n.gossip.Ownership().Members()
 	return withDuties(withFindings(n.gossip.Members(ctx), n.findings(heard)), heard)
 }
 
 // announce changes what the node tells the other members about itself, if there
 // are any.
-func (n *Node) announce(change func(*duty.Announcement)) {
+func (n *Node) announce(change func(*ownership.Announcement)) {
 	if n.gossip != nil {
 		n.gossip.Announce(change)
 	}

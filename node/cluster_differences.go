@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/gossip/protocol"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/node/config"
 	"github.com/edgecache/edgecache/plugins/filter"
@@ -17,30 +17,30 @@ import (
 // and merges. The caller holds n.reloading, or the node does not run yet.
 func (n *Node) announcePlugins() {
 	list, served := n.pluginFingerprints(), n.servedMirrors()
-	n.announce(func(a *duty.Announcement) { a.Plugins, a.Serves = list, served })
+	n.announce(func(a *ownership.Announcement) { a.Plugins, a.Serves = list, served })
 }
 
-func (n *Node) pluginFingerprints() (list []duty.Plugin) {
+func (n *Node) pluginFingerprints() (list []ownership.Plugin) {
 	for _, p := range n.plugins.Status() {
 		options := ""
 		if i := slices.IndexFunc(n.config.Filters, func(f filter.Options) bool { return f.Name == p.Name }); i >= 0 && p.Kind != guest.KindAdapter {
 			options = config.FilterDigest(n.config.Filters[i])
 		}
-		list = append(list, duty.Plugin{Name: "plugin " + p.Name, Fingerprint: outbound.Identity(p.SHA256, options)})
+		list = append(list, ownership.Plugin{Name: "plugin " + p.Name, Fingerprint: outbound.Identity(p.SHA256, options)})
 	}
 	for _, r := range n.registries(n.config, n.sources) {
 		if r.Type == "merge" {
-			list = append(list, duty.Plugin{Name: "registry " + r.Name, Fingerprint: outbound.Identity(r.Kind, r.Services, r.Shape)})
+			list = append(list, ownership.Plugin{Name: "registry " + r.Name, Fingerprint: outbound.Identity(r.Kind, r.Services, r.Shape)})
 		}
 	}
 	return append(list, handlerFingerprints(n.plugins.Handlers(), n.config.MirrorNames())...)
 }
 
 // findings returns, by the ID of a member, what it cannot reach and where it differs from the others.
-func (n *Node) findings(heard []duty.Member) map[string]string {
-	found, ofDuties := map[string]string{}, duty.Findings(heard)
+func (n *Node) findings(heard []ownership.Member) map[string]string {
+	found, announced := map[string]string{}, ownership.Findings(heard)
 	for _, m := range heard {
-		text, member := ofDuties[m.ID], m.ID
+		text, member := announced[m.ID], m.ID
 		if m.Self {
 			member = 0
 		}

@@ -4,15 +4,15 @@ import (
 	"slices"
 
 	"github.com/edgecache/edgecache/gossip/protocol"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // withDuties adds to each member that is heard the registries, feeds and ending certificates
 // that it has announced.
-func withDuties(list []registry.MemberStatus, heard []duty.Member) []registry.MemberStatus {
-	said, own := map[string]*duty.Announcement{}, new(duty.Announcement)
+func withDuties(list []registry.MemberStatus, heard []ownership.Member) []registry.MemberStatus {
+	said, own := map[string]*ownership.Announcement{}, new(ownership.Announcement)
 	for _, m := range heard {
 		if said[protocol.NodeID(m.ID).String()] = m.Said; m.Self {
 			own = m.Said
@@ -29,9 +29,9 @@ func withDuties(list []registry.MemberStatus, heard []duty.Member) []registry.Me
 	return list
 }
 
-func describeDuties(theirs, own []duty.Duty) (list []registry.MemberDuty) {
+func describeDuties(theirs, own []ownership.Capability) (list []registry.MemberDuty) {
 	for _, d := range theirs {
-		shared := slices.ContainsFunc(own, func(o duty.Duty) bool { return o.Name == d.Name && o.Fingerprint == d.Fingerprint })
+		shared := slices.ContainsFunc(own, func(o ownership.Capability) bool { return o.Name == d.Name && o.Fingerprint == d.Fingerprint })
 		list = append(list, registry.MemberDuty{
 			Name: d.Name, Reaches: d.Reaches, Follows: d.Watches || d.Follows, Shared: shared, Trouble: outbound.Redact(d.Trouble),
 		})

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 )
 
 // A node of 0.8 would overlook an invalidation that has the digests of a URL. So a node sends
@@ -30,7 +30,7 @@ func (n *Node) mayHashURLs() bool {
 		return true
 	}
 	heard := &n.hashedURLs.understood
-	for _, m := range n.gossip.Duties().Members() {
+	for _, m := range n.gossip.Ownership().Members() {
 		heard.Store(m.ID, m.Said.HashedURLs)
 	}
 	others := n.gossip.Others()
@@ -53,7 +53,7 @@ func (n *Node) followHashedURLs() {
 	running.Go(func() {
 		for told := n.mayHashURLs(); ctx.Err() == nil; _ = retry.Sleep(ctx, hashedURLsEvery) {
 			understood := !n.hasOlderLeaves()
-			n.announce(func(a *duty.Announcement) { a.HashedURLs = understood })
+			n.announce(func(a *ownership.Announcement) { a.HashedURLs = understood })
 			if may := n.mayHashURLs(); may != told {
 				told = may
 				n.tellLeaves()

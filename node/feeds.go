@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
-	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/internal/model/fault"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/node/config"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/feed"
@@ -37,15 +37,15 @@ type followedFeed struct {
 	follower *feed.Follower
 
 	// These are what the follower has last reported. feeds.reporting protects them.
-	own   duty.Duty
-	lease duty.Lease
+	own   ownership.Capability
+	lease ownership.Lease
 }
 
 // feeds are the feeds that a node follows: the topics in the configuration, and
 // registries that tell which of their names change.
 type feeds struct {
 	// tell gets what all followers have last reported.
-	tell func(own []duty.Duty, leases []duty.Lease)
+	tell func(own []ownership.Capability, leases []ownership.Lease)
 
 	mu        sync.Mutex      // held while followers start and end
 	reporting sync.Mutex      // held while tell runs
@@ -64,7 +64,7 @@ func (fs *feeds) replace(by []openFeed) {
 			continue
 		}
 		next = append(next, &followedFeed{openFeed: o,
-			own: duty.Duty{Name: o.Name, Fingerprint: o.Fingerprint, Reaches: true}, lease: duty.Lease{Feed: o.Name, Registry: o.Registry}})
+			own: ownership.Capability{Name: o.Name, Fingerprint: o.Fingerprint, Reaches: true}, lease: ownership.Lease{Feed: o.Name, Registry: o.Registry}})
 	}
 	for _, f := range fs.list {
 		if !slices.Contains(next, f) {
@@ -74,7 +74,7 @@ func (fs *feeds) replace(by []openFeed) {
 	fs.report(func() { fs.list = next })
 	for _, f := range next {
 		if f.follower == nil {
-			f.Report = func(own duty.Duty, l duty.Lease) { fs.report(func() { f.own, f.lease = own, l }) }
+			f.Report = func(own ownership.Capability, l ownership.Lease) { fs.report(func() { f.own, f.lease = own, l }) }
 			f.follower = feed.Start(f.Options)
 		}
 	}
@@ -95,7 +95,7 @@ func (fs *feeds) report(change func()) {
 	fs.reporting.Lock()
 	defer fs.reporting.Unlock()
 	change()
-	own, leases := make([]duty.Duty, len(fs.list)), make([]duty.Lease, len(fs.list))
+	own, leases := make([]ownership.Capability, len(fs.list)), make([]ownership.Lease, len(fs.list))
 	for i, f := range fs.list {
 		own[i], leases[i] = f.own, f.lease
 	}
@@ -104,8 +104,8 @@ func (fs *feeds) report(change func()) {
 
 // tellOfFeeds tells the other members what this node can read, and the cache who
 // reads for it.
-func (n *Node) tellOfFeeds(own []duty.Duty, leases []duty.Lease) {
-	n.announce(func(a *duty.Announcement) { a.Feeds = own })
+func (n *Node) tellOfFeeds(own []ownership.Capability, leases []ownership.Lease) {
+	n.announce(func(a *ownership.Announcement) { a.Feeds = own })
 	n.cache.SetFeeds(leases)
 }
 
@@ -222,7 +222,7 @@ func (n *Node) feed(o feed.Options) feed.Options {
 		o.Cache = heardFeed{n.cache, o.Name, n}
 	}
 	if n.gossip != nil {
-		o.Spread, o.Duties = n.spread, n.gossip.Duties
+		o.Spread, o.Ownership = n.spread, n.gossip.Ownership
 	}
 	return o
 }

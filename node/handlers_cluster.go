@@ -17,7 +17,7 @@ import (
 	"github.com/edgecache/edgecache/gossip/protocol"
 	"github.com/edgecache/edgecache/internal/base/durable"
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/internal/model/web"
 	"github.com/edgecache/edgecache/node/config"
 	"github.com/edgecache/edgecache/registry"
@@ -44,12 +44,12 @@ const (
 )
 
 // handlerFingerprints returns what a member announces of its handlers.
-func handlerFingerprints(handlers []web.Named, mirrors []string) (list []duty.Plugin) {
+func handlerFingerprints(handlers []web.Named, mirrors []string) (list []ownership.Plugin) {
 	for _, h := range handlers {
 		globs, _ := json.Marshal(slices.Sorted(slices.Values(orAll(h.Services)))) // strings cannot fail
 		for _, mirror := range mirrors {
 			if registry.MatchAny(h.Registries, mirror) {
-				list = append(list, duty.Plugin{Name: announcedHandler + h.Name + announcedMirror + mirror, Fingerprint: string(globs)})
+				list = append(list, ownership.Plugin{Name: announcedHandler + h.Name + announcedMirror + mirror, Fingerprint: string(globs)})
 			}
 		}
 	}
@@ -59,7 +59,7 @@ func handlerFingerprints(handlers []web.Named, mirrors []string) (list []duty.Pl
 // handlerChains has a member's handlers for each mirror, in their order.
 type handlerChains map[string][]neededHandler
 
-func announcedChains(said *duty.Announcement) handlerChains {
+func announcedChains(said *ownership.Announcement) handlerChains {
 	chains := handlerChains{}
 	for _, p := range said.Plugins {
 		text, isHandler := strings.CutPrefix(p.Name, announcedHandler)
@@ -74,7 +74,7 @@ func announcedChains(said *duty.Announcement) handlerChains {
 
 // chainsOf returns the chains of this node, as the other members will see them.
 func chainsOf(handlers []web.Named, cfg *config.Config) handlerChains {
-	return announcedChains(&duty.Announcement{Plugins: handlerFingerprints(handlers, cfg.MirrorNames())})
+	return announcedChains(&ownership.Announcement{Plugins: handlerFingerprints(handlers, cfg.MirrorNames())})
 }
 
 // facts returns all that other members may be held to.
@@ -134,7 +134,7 @@ func (f handlerFact) votes(members ...handlerChains) (count int) {
 
 // isWitness reports whether another member can show that the cluster has given up a fact. A node
 // that has only just come, while the members with the handler are down, cannot.
-func (f handlerFact) isWitness(m duty.Member) bool {
+func (f handlerFact) isWitness(m ownership.Member) bool {
 	return !m.Self && (m.Synced || slices.Contains(m.Said.Serves, f.Mirror))
 }
 
@@ -158,7 +158,7 @@ func (f handlerFact) addTo(chain []neededHandler) []neededHandler {
 
 // lackedFacts returns the sorted facts that must hold for this member and do not: those of more than half
 // of the members, and those that it lacked before, until it hears a witness and they hold for no member that it hears.
-func lackedFacts(members []duty.Member, before []handlerFact) []handlerFact {
+func lackedFacts(members []ownership.Member, before []handlerFact) []handlerFact {
 	var own handlerChains
 	var peers []handlerChains
 	for _, m := range members {
@@ -245,8 +245,8 @@ func (n *Node) savePeerHandlers(lacked []handlerFact) {
 
 // hearsCluster reports whether this member is synced, and has the announcement of each member that answers.
 // Being synced is not enough, because announcements follow a moment later.
-func (n *Node) hearsCluster(ctx context.Context, heard []duty.Member) bool {
-	if !slices.ContainsFunc(heard, func(m duty.Member) bool { return m.Self && m.Synced }) {
+func (n *Node) hearsCluster(ctx context.Context, heard []ownership.Member) bool {
+	if !slices.ContainsFunc(heard, func(m ownership.Member) bool { return m.Self && m.Synced }) {
 		return false
 	}
 	members := n.gossip.Members(ctx)
@@ -258,17 +258,17 @@ func (n *Node) hearsCluster(ctx context.Context, heard []duty.Member) bool {
 	return len(members) > 0
 }
 
-func indexOfMember(heard []duty.Member, id string) int {
-	return slices.IndexFunc(heard, func(m duty.Member) bool { return protocol.NodeID(m.ID).String() == id })
+func indexOfMember(heard []ownership.Member, id string) int {
+	return slices.IndexFunc(heard, func(m ownership.Member) bool { return protocol.NodeID(m.ID).String() == id })
 }
 
 // compareHandlers brings the needs of the mirrors in step with what the members have announced.
-func (n *Node) compareHandlers(heard []duty.Member) (lacked []handlerFact) {
+func (n *Node) compareHandlers(heard []ownership.Member) (lacked []handlerFact) {
 	n.reloading.Lock()
 	defer n.reloading.Unlock()
 	// The member's own announcement follows a reload a moment later, so it may still name a handler that has gone.
-	own := duty.Member{Self: true, Said: &duty.Announcement{Plugins: handlerFingerprints(n.plugins.Handlers(), n.config.MirrorNames())}}
-	members := append(slices.DeleteFunc(slices.Clone(heard), func(m duty.Member) bool { return m.Self }), own)
+	own := ownership.Member{Self: true, Said: &ownership.Announcement{Plugins: handlerFingerprints(n.plugins.Handlers(), n.config.MirrorNames())}}
+	members := append(slices.DeleteFunc(slices.Clone(heard), func(m ownership.Member) bool { return m.Self }), own)
 	former := &n.reloads.former
 	dropped := former.dropped
 	former.handlerMemory = former.after(announcedChains(own.Said), n.handlerVote)
@@ -304,7 +304,7 @@ func (n *Node) followPeerHandlers() {
 	lacked := n.peerHandlers // only look changes it
 	patient := true          // a majority knows the handlers better than one member that vouches
 	look := func(ctx context.Context) {
-		if heard := n.gossip.Duties().Members(); !isUnheard(lacked) || n.hearsCluster(ctx, heard) {
+		if heard := n.gossip.Ownership().Members(); !isUnheard(lacked) || n.hearsCluster(ctx, heard) {
 			lacked = n.compareHandlers(heard)
 		} else if !patient {
 			n.followVouching(heard)

@@ -8,14 +8,14 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/fleet/link"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/internal/model/web"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // membersWith takes words like login:a/*+b,join, of which the first is this member. A dash has no
 // handler.
-func membersWith(words string) (members []duty.Member) {
+func membersWith(words string) (members []ownership.Member) {
 	for i, word := range strings.Fields(words) {
 		var handlers []web.Named
 		for entry := range strings.SplitSeq(word, ",") {
@@ -23,8 +23,8 @@ func membersWith(words string) (members []duty.Member) {
 				handlers = append(handlers, web.Named{Name: name, Services: strings.FieldsFunc(globs, func(r rune) bool { return r == '+' })})
 			}
 		}
-		m := duty.Member{Self: i == 0, Synced: true}
-		m.Said = &duty.Announcement{Registries: []duty.Duty{{Name: "api"}}, Plugins: append(handlerFingerprints(handlers, []string{"api"}), duty.Plugin{Name: "plugin zone"})}
+		m := ownership.Member{Self: i == 0, Synced: true}
+		m.Said = &ownership.Announcement{Registries: []ownership.Capability{{Name: "api"}}, Plugins: append(handlerFingerprints(handlers, []string{"api"}), ownership.Plugin{Name: "plugin zone"})}
 		members = append(members, m)
 	}
 	return members

@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 
 	"github.com/edgecache/edgecache/internal/base/durable"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/internal/model/web"
 )
 
@@ -47,7 +47,7 @@ func (m handlerMemory) after(own handlerChains, vote func() *handlerVote) handle
 // A handlerVote is what a node knows of the other members. It is nil while the node is not synced,
 // because the node may not even know all members then.
 type handlerVote struct {
-	peers  []duty.Member
+	peers  []ownership.Member
 	silent int
 }
 
@@ -62,7 +62,7 @@ func (v *handlerVote) givesUp(f handlerFact) bool {
 		switch {
 		case announcedChains(m.Said).holds(f):
 			with++
-		case slices.ContainsFunc(m.Said.Registries, func(d duty.Duty) bool { return d.Name == f.Mirror }):
+		case slices.ContainsFunc(m.Said.Registries, func(d ownership.Capability) bool { return d.Name == f.Mirror }):
 			without++
 		}
 	}
@@ -77,7 +77,7 @@ func (n *Node) handlerVote() *handlerVote {
 	if n.gossip == nil || !n.gossip.Synced() {
 		return nil
 	}
-	heard, members := n.gossip.Duties().Members(), n.gossip.Members(context.Background())
+	heard, members := n.gossip.Ownership().Members(), n.gossip.Members(context.Background())
 	if len(members) == 0 { // the node is closing
 		return nil
 	}

@@ -3,7 +3,7 @@ package node
 import (
 	"slices"
 
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 )
 
 // A new member that finds no majority cannot count the handlers of its cluster. It then takes the word of an
@@ -27,7 +27,7 @@ func (n *Node) servedMirrors() (names []string) {
 
 // afterVouching adds what a new member hears to the facts that it lacks, and to the mirrors that were
 // vouched for. Both last when their source falls silent, so an outage neither opens nor closes a mirror.
-func afterVouching(heard []duty.Member, own handlerChains, lacked []handlerFact, vouched []string) ([]handlerFact, []string) {
+func afterVouching(heard []ownership.Member, own handlerChains, lacked []handlerFact, vouched []string) ([]handlerFact, []string) {
 	lacked, vouched = slices.Clone(lacked), slices.Clone(vouched)
 	for _, m := range heard {
 		if !m.Self {
@@ -41,7 +41,7 @@ func afterVouching(heard []duty.Member, own handlerChains, lacked []handlerFact,
 }
 
 // followVouching is [Node.compareHandlers] for a new member that is not synced.
-func (n *Node) followVouching(heard []duty.Member) {
+func (n *Node) followVouching(heard []ownership.Member) {
 	n.reloading.Lock()
 	defer n.reloading.Unlock()
 	lacked, vouched := afterVouching(heard, chainsOf(n.plugins.Handlers(), n.config), n.peerHandlers, n.vouched)

@@ -58,8 +58,8 @@ func TestANewMemberWithoutAMajorityRefusesOnlyForAGuard(t *testing.T) {
 
 			n := openFleetNode(t, "new", memberOf(origin.URL, anyPort, second))
 			if survivor == "lacks a guard" {
-				testkit.Until(t, "the announcement", func() bool { return len(n.gossip.Duties().Members()) == 2 })
-				n.followVouching(n.gossip.Duties().Members())
+				testkit.Until(t, "the announcement", func() bool { return len(n.gossip.Ownership().Members()) == 2 })
+				n.followVouching(n.gossip.Ownership().Members())
 				n.mustAnswer(t, "503 this member is new", read)
 				old.mustAnswer(t, "503 "+refusal, read)
 				return

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -77,7 +77,7 @@ func (n *Node) isRedundant(ctx context.Context) bool {
 
 // concludeHandOver reports the result. If the hand-over was cut short, left lacks the responses that the cache has not looked at.
 func (n *Node) concludeHandOver(left int) (err error) {
-	hasHeirs := slices.ContainsFunc(n.gossip.Duties().Members(), func(m duty.Member) bool { return !m.Self && m.KeepsCopies() })
+	hasHeirs := slices.ContainsFunc(n.gossip.Ownership().Members(), func(m ownership.Member) bool { return !m.Self && m.KeepsCopies() })
 	homes, all := n.cache.Homes(), int(n.handedOver.responses.Load())
 	switch {
 	case !hasHeirs && all == 0: // as when all members are stopped together

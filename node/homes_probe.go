@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 )
 
 // Kubernetes has one probe for two questions: may this pod get clients, and may a rolling update stop
@@ -30,7 +30,7 @@ func (n *Node) copiedOnce(ready bool) bool {
 	if !w.over && ready {
 		w.over = !n.isHome() || n.endsCopiesWait()
 	}
-	n.announce(func(a *duty.Announcement) { a.Starting = !w.over })
+	n.announce(func(a *ownership.Announcement) { a.Starting = !w.over })
 	return w.over
 }
 
@@ -41,7 +41,7 @@ func (n *Node) endsCopiesWait() bool {
 			f.alive++
 		}
 	}
-	f.heard, f.settled = n.gossip.Duties().Members(), n.copied()
+	f.heard, f.settled = n.gossip.Ownership().Members(), n.copied()
 	over, early := f.endsWait()
 	if early != "" {
 		n.log.Info("ready before the copies have settled", "because", early, "queued", n.cache.Homes().Queued)
@@ -54,7 +54,7 @@ type startFacts struct {
 	uptime          time.Duration
 	synced, settled bool
 	alive           int
-	heard           []duty.Member
+	heard           []ownership.Member
 }
 
 // endsWait also says why, if the wait ends without the copies.

@@ -6,16 +6,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 func TestAMemberWaitsForItsCopiesOnlyWhileOthersServe(t *testing.T) {
-	serving, starting, draining := &duty.Announcement{}, &duty.Announcement{Starting: true}, &duty.Announcement{Draining: true}
-	with := func(others ...*duty.Announcement) []duty.Member {
-		all := []duty.Member{{Self: true, Said: serving}}
+	serving, starting, draining := &ownership.Announcement{}, &ownership.Announcement{Starting: true}, &ownership.Announcement{Draining: true}
+	with := func(others ...*ownership.Announcement) []ownership.Member {
+		all := []ownership.Member{{Self: true, Said: serving}}
 		for _, said := range others {
-			all = append(all, duty.Member{Said: said})
+			all = append(all, ownership.Member{Said: said})
 		}
 		return all
 	}
@@ -44,7 +44,7 @@ func TestTheWaitForCopiesIsAnnouncedAndNeverBeginsAgain(t *testing.T) {
 	t.Parallel()
 	first, second := openTwoHomes(t, originOf(t, "red"))
 	hearsOfAStart := func() bool {
-		return slices.ContainsFunc(first.gossip.Duties().Members(), func(m duty.Member) bool { return m.Said.Starting })
+		return slices.ContainsFunc(first.gossip.Ownership().Members(), func(m ownership.Member) bool { return m.Said.Starting })
 	}
 	probe := func(target string, header ...string) bool {
 		got, _ := exchange(second.Addrs().HTTP, "GET "+target, header...)

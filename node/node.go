@@ -22,7 +22,7 @@ import (
 	"github.com/edgecache/edgecache/http/consul"
 	"github.com/edgecache/edgecache/http/nacos"
 	"github.com/edgecache/edgecache/http/oidc"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/model/unmatched"
 	"github.com/edgecache/edgecache/mirror/server"
@@ -297,7 +297,7 @@ func (n *Node) Open() error {
 	n.openRollouts()
 	n.followHashedURLs()
 	if n.gossip != nil {
-		n.announce(func(a *duty.Announcement) { a.NewShapes = true })
+		n.announce(func(a *ownership.Announcement) { a.NewShapes = true })
 		if err := n.gossip.Open(n.cache); err != nil {
 			return err
 		}

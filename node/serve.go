@@ -17,7 +17,7 @@ import (
 	"github.com/coreos/go-systemd/v22/daemon"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/node/config"
 )
 
@@ -76,7 +76,7 @@ func Serve(ctx context.Context, o Options, hangups <-chan os.Signal) error {
 // takes as long as it needs, unless signalled has ended.
 func (n *Node) drain(signalled context.Context) error {
 	n.draining.Store(true)
-	n.announce(func(a *duty.Announcement) { a.Draining, a.Returns = true, !n.left.Load() })
+	n.announce(func(a *ownership.Announcement) { a.Draining, a.Returns = true, !n.left.Load() })
 	if n.nacos != nil {
 		n.nacos.Drain()
 	}

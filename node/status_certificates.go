@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/internal/model/fault"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/internal/netio/certs"
 )
 
@@ -57,5 +57,5 @@ func (n *Node) lookAtCertificates(now time.Time) {
 	}
 	e.logged = logged
 	e.faults.Store(&faults)
-	n.announce(func(a *duty.Announcement) { a.Certificates = fault.Texts(n.certificateFaults()) })
+	n.announce(func(a *ownership.Announcement) { a.Certificates = fault.Texts(n.certificateFaults()) })
 }

@@ -8,7 +8,7 @@ import (
 	"io"
 	"iter"
 
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/mirror/bodies"
 	"github.com/edgecache/edgecache/registry"
@@ -25,9 +25,9 @@ func (Alone) Owns(registry.Key) bool                                   { return 
 func (Alone) Others() []uint64                                         { return nil }
 func (Alone) Copies(context.Context, registry.Ask) []registry.PeerCopy { return nil }
 func (Alone) Push([]registry.Ask)                                      {}
-func (Alone) Announce(func(*duty.Announcement))                        {}
-func (Alone) Duties() *duty.Table                                      { return nil }
-func (Alone) AskToWatch(uint64, duty.Request)                          {}
+func (Alone) Announce(func(*ownership.Announcement))                   {}
+func (Alone) Ownership() *ownership.Table                              { return nil }
+func (Alone) AskToWatch(uint64, ownership.Request)                     {}
 func (Alone) Returns(uint64) bool                                      { return false }
 
 func (Alone) Await(context.Context, *registry.Invalidation, registry.Level) (registry.Confirmation, error) {
@@ -54,8 +54,8 @@ func (Alone) CopiesOf(context.Context, uint64, registry.Ask) ([]registry.PeerCop
 	return nil, false
 }
 
-func (Alone) FetchList(context.Context, uint64, duty.ListRequest) (duty.List, registry.Position, bool) {
-	return duty.List{}, 0, false
+func (Alone) FetchList(context.Context, uint64, ownership.ListRequest) (ownership.List, registry.Position, bool) {
+	return ownership.List{}, 0, false
 }
 
 func (Alone) SendParcels(context.Context, uint64, func() []byte) ([]byte, error) {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/node/freeze"
 	former "github.com/edgecache/edgecache/node/history"
 	"github.com/edgecache/edgecache/registry"
@@ -36,13 +36,13 @@ func (p *process) openKeeper() {
 // A callingMember can call the keepers of other members, and waits for invalidations.
 type callingMember struct{ member }
 
-func (m callingMember) Peers() (list []duty.Peer) {
+func (m callingMember) Peers() (list []ownership.Peer) {
 	m.net.mu.Lock()
 	defer m.net.mu.Unlock()
 	reached := m.net.peersLocked(m.process)
 	for _, n := range m.net.members {
 		if n != m.node {
-			list = append(list, duty.Peer{ID: n.id, Name: n.name, Connected: slices.Contains(reached, n.running)})
+			list = append(list, ownership.Peer{ID: n.id, Name: n.name, Connected: slices.Contains(reached, n.running)})
 		}
 	}
 	return list

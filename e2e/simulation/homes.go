@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -130,7 +130,7 @@ func (s *homesScript) replace() {
 func (s *homesScript) restartBriefly() {
 	s.settle()
 	away := s.member()
-	member{away.running}.Announce(func(a *duty.Announcement) { a.Returns = true })
+	member{away.running}.Announce(func(a *ownership.Announcement) { a.Returns = true })
 	s.halt(away)
 	s.pass(pick(s.rng, []time.Duration{0, 10 * time.Second, time.Minute}))
 	s.some(6, func() {

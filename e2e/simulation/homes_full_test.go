@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/mirror/eviction"
 	"github.com/edgecache/edgecache/registry"
@@ -100,7 +100,7 @@ func (d disks) wantCopies(least int, names []string) {
 }
 
 func (d disks) restartCleanly(n *node, down time.Duration, meanwhile func()) {
-	member{n.running}.Announce(func(a *duty.Announcement) { a.Returns = true })
+	member{n.running}.Announce(func(a *ownership.Announcement) { a.Returns = true })
 	d.stop(n, nil)
 	d.pass(down)
 	meanwhile()
@@ -232,7 +232,7 @@ func TestAMemberThatReturnsGetsWhatItHasMissed(t *testing.T) {
 				d.pass(time.Second)
 			})
 			for _, name := range missed {
-				for _, home := range (member{away.running}).Duties().Registry(sourceName).Homes(name) {
+				for _, home := range (member{away.running}).Ownership().Registry(sourceName).Homes(name) {
 					if home.Self && !slices.Contains(d.holders(name), away) {
 						d.t.Errorf("after %s, it lacks %s", down, name)
 					}

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/mirror/bodies"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -16,7 +16,7 @@ import (
 // A member is the cluster as the cache of a member sees it. It exchanges copies as package gossip does.
 type member struct{ *process }
 
-func (m member) Announce(change func(*duty.Announcement)) {
+func (m member) Announce(change func(*ownership.Announcement)) {
 	m.announcing.Lock()
 	defer m.announcing.Unlock()
 	next := *m.said
@@ -30,18 +30,18 @@ func (m member) Announce(change func(*duty.Announcement)) {
 	m.net.chooseLocked()
 }
 
-func (m member) Duties() *duty.Table {
+func (m member) Ownership() *ownership.Table {
 	m.net.mu.Lock()
 	defer m.net.mu.Unlock()
 	return m.table
 }
 
 func (m member) Owns(k registry.Key) bool {
-	owner, ok := m.Duties().Registry(k.Registry).Owner(k.Name)
+	owner, ok := m.Ownership().Registry(k.Registry).Owner(k.Name)
 	return !ok || owner.Self
 }
 
-func (m member) AskToWatch(id uint64, r duty.Request) {
+func (m member) AskToWatch(id uint64, r ownership.Request) {
 	for _, peer := range m.net.peers(m.process) {
 		if peer.node.id == id {
 			m.send(peer, func() {
@@ -94,7 +94,7 @@ func (p *process) answer(to *process, a registry.Ask, deliver func(delivery)) {
 
 // ask yields the copies of the owner or of all peers as they arrive.
 func (m member) ask(ctx context.Context, a registry.Ask, yield func(delivery) bool) {
-	group := m.Duties().Registry(a.Owner.Registry)
+	group := m.Ownership().Registry(a.Owner.Registry)
 	owner, hasOwner := group.Owner(a.Owner.Name)
 	if hasOwner && owner.Self {
 		owner, hasOwner = group.Deputy(a.Owner.Name)
@@ -153,16 +153,16 @@ func (member) OpenBody(context.Context, string, registry.Key, string, int64) (io
 	return nil, bodies.ErrMissing
 }
 
-func (m member) FetchList(ctx context.Context, id uint64, r duty.ListRequest) (duty.List, registry.Position, bool) {
+func (m member) FetchList(ctx context.Context, id uint64, r ownership.ListRequest) (ownership.List, registry.Position, bool) {
 	type answer struct {
-		list duty.List
+		list ownership.List
 		asOf registry.Position
 		ok   bool
 	}
 	peers, answers := m.net.peers(m.process), make(chan answer, 1)
 	at := slices.IndexFunc(peers, func(p *process) bool { return p.node.id == id })
 	if at < 0 {
-		return duty.List{}, 0, false
+		return ownership.List{}, 0, false
 	}
 	peer := peers[at]
 	m.send(peer, func() {
@@ -181,7 +181,7 @@ func (m member) FetchList(ctx context.Context, id uint64, r duty.ListRequest) (d
 	case a := <-answers:
 		return a.list, a.asOf, a.ok
 	case <-ctx.Done():
-		return duty.List{}, 0, false
+		return ownership.List{}, 0, false
 	}
 }
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -112,11 +112,11 @@ func (net *network) maySyncLocked(p *process) bool {
 // chooseLocked gives each member its table of who owns what.
 func (net *network) chooseLocked() {
 	for _, p := range net.runningLocked() {
-		var members []duty.Member
+		var members []ownership.Member
 		for _, m := range append(net.peersLocked(p), p) {
-			members = append(members, duty.Member{ID: m.node.id, Node: m.node.name, Zone: m.node.zone, Self: m == p, Synced: m.synced, Said: m.said})
+			members = append(members, ownership.Member{ID: m.node.id, Node: m.node.name, Zone: m.node.zone, Self: m == p, Synced: m.synced, Said: m.said})
 		}
-		p.table = duty.Choose(members)
+		p.table = ownership.Choose(members)
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/fleet/copies"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/node/freeze"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/store"
@@ -88,13 +88,13 @@ type process struct {
 	// The network's lock protects the fields below.
 	log    log
 	synced bool
-	said   *duty.Announcement
-	table  *duty.Table
+	said   *ownership.Announcement
+	table  *ownership.Table
 }
 
 // start starts a node, which has no links yet.
 func (w *world) start(n *node) {
-	p := &process{world: w, node: n, inbox: make(chan message, 1<<12), said: &duty.Announcement{}}
+	p := &process{world: w, node: n, inbox: make(chan message, 1<<12), said: &ownership.Announcement{}}
 	p.ctx, p.end = context.WithCancel(context.Background())
 	so := store.Defaults()
 	so.Dir, so.FS, so.MaxBytes = "/data", n.disk, cmp.Or(n.size, so.MaxBytes)

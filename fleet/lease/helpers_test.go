@@ -20,7 +20,7 @@ import (
 	"github.com/edgecache/edgecache/fleet/link"
 	"github.com/edgecache/edgecache/gossip/protocol"
 	"github.com/edgecache/edgecache/internal/model/ask"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -295,9 +295,9 @@ func join(members ...*member) {
 	}
 }
 
-func (m *member) Peers() (list []duty.Peer) {
+func (m *member) Peers() (list []ownership.Peer) {
 	for _, p := range m.others() {
-		list = append(list, duty.Peer{ID: p.id, Name: fmt.Sprint("core-", p.id), Connected: true})
+		list = append(list, ownership.Peer{ID: p.id, Name: fmt.Sprint("core-", p.id), Connected: true})
 	}
 	return list
 }

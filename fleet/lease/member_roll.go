@@ -13,7 +13,7 @@ import (
 	"github.com/edgecache/edgecache/gossip/callkind"
 	"github.com/edgecache/edgecache/gossip/protocol"
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 )
 
 const (
@@ -33,7 +33,7 @@ const (
 
 // A Cluster has the other members.
 type Cluster interface {
-	Peers() []duty.Peer
+	Peers() []ownership.Peer
 	Call(ctx context.Context, member uint64, request []byte) ([]byte, error)
 	Contacts(ctx context.Context) protocol.Contacts
 }
@@ -162,7 +162,7 @@ func (w *rollWait) poll(ctx context.Context) {
 }
 
 // ask returns the answers that have come, by member.
-func (w *rollWait) ask(ctx context.Context, peers []duty.Peer) map[uint64]*rollAnswer {
+func (w *rollWait) ask(ctx context.Context, peers []ownership.Peer) map[uint64]*rollAnswer {
 	own := w.answer(ctx, rollQuestion{w.record, w.calls[0]})
 	if own == nil {
 		return nil
@@ -197,7 +197,7 @@ func (w *rollWait) ask(ctx context.Context, peers []duty.Peer) map[uint64]*rollA
 	return answers
 }
 
-func nameOf(peers []duty.Peer, id protocol.NodeID) string {
+func nameOf(peers []ownership.Peer, id protocol.NodeID) string {
 	for _, p := range peers {
 		if p.ID == uint64(id) {
 			return p.Name

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/fleet/link"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/internal/netio/access"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
@@ -32,9 +32,9 @@ type parent struct {
 
 func (p *parent) Synced() bool { return !p.unsynced.Load() }
 
-func (p *parent) Peers() (list []duty.Peer) {
+func (p *parent) Peers() (list []ownership.Peer) {
 	for id := range p.peers.Range {
-		list = append(list, duty.Peer{ID: id.(uint64), Name: fmt.Sprint("member-", id), Connected: true})
+		list = append(list, ownership.Peer{ID: id.(uint64), Name: fmt.Sprint("member-", id), Connected: true})
 	}
 	return list
 }

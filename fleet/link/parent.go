@@ -23,7 +23,7 @@ import (
 	"github.com/edgecache/edgecache/fleet/roster"
 	"github.com/edgecache/edgecache/gossip/callkind"
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/internal/netio/access"
 	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/registry"
@@ -37,7 +37,7 @@ const (
 
 // Members are the other members of a parent's cluster.
 type Members interface {
-	Peers() []duty.Peer
+	Peers() []ownership.Peer
 	Call(ctx context.Context, member uint64, request []byte) ([]byte, error)
 	Synced() bool
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/fleet/roster"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -103,7 +103,7 @@ func (all *bookCopies) lost() []roster.Entry {
 }
 
 // rowsOf returns the lost leaves of members that hang.
-func (all *bookCopies) rowsOf(members []duty.Peer) (rows []registry.LostLeaf) {
+func (all *bookCopies) rowsOf(members []ownership.Peer) (rows []registry.LostLeaf) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	for _, m := range members {

@@ -11,7 +11,7 @@ import (
 	"github.com/edgecache/edgecache/fleet/roster"
 	"github.com/edgecache/edgecache/gossip/callkind"
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -63,7 +63,7 @@ func (p *Parent) answerRoster(call rosterCall) rosterAnswer {
 }
 
 // askRosters returns the answers of this node, which comes first, and of the other members that are connected.
-func (p *Parent) askRosters(ctx context.Context, call rosterCall) (answers []rosterAnswer, silent []duty.Peer) {
+func (p *Parent) askRosters(ctx context.Context, call rosterCall) (answers []rosterAnswer, silent []ownership.Peer) {
 	answers = []rosterAnswer{p.answerRoster(call)}
 	if p.setup.Above != nil {
 		return answers, nil

@@ -8,12 +8,12 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/fleet/roster"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // addAbsent adds the lost, the awaited and the refused leaves in the members' answers to a fleet.
-func (p *Parent) addAbsent(ctx context.Context, f *registry.Fleet, q *registry.FleetQuery, answers []rosterAnswer, silent []duty.Peer) {
+func (p *Parent) addAbsent(ctx context.Context, f *registry.Fleet, q *registry.FleetQuery, answers []rosterAnswer, silent []ownership.Peer) {
 	var lost, awaited []registry.LostLeaf
 	var refused []roster.Refusal
 	for _, a := range answers {
@@ -101,7 +101,7 @@ var plainName = regexp.MustCompile(`^\w[\w.-]*$`)
 
 // wordFor returns what names a lost leaf in the command forget, which takes the names of members first.
 func (p *Parent) wordFor(l *registry.LostLeaf) string {
-	isMember := l.Name == p.setup.Name || slices.ContainsFunc(p.setup.Members.Peers(), func(m duty.Peer) bool { return m.Name == l.Name })
+	isMember := l.Name == p.setup.Name || slices.ContainsFunc(p.setup.Members.Peers(), func(m ownership.Peer) bool { return m.Name == l.Name })
 	if isMember || !plainName.MatchString(l.Name) {
 		return l.ID
 	}

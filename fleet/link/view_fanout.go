@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/gossip/callkind"
-	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/internal/model/fault"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -267,7 +267,7 @@ func (p *Parent) View(ctx context.Context, q registry.FleetQuery, members []regi
 }
 
 // fanOutToMembers returns a page of the connected leaves, and the totals below each member. It does not ask the silent ones.
-func (p *Parent) fanOutToMembers(ctx context.Context, q registry.FleetQuery, silent []duty.Peer) (all *page, below map[string]registry.FleetTotals) {
+func (p *Parent) fanOutToMembers(ctx context.Context, q registry.FleetQuery, silent []ownership.Peer) (all *page, below map[string]registry.FleetTotals) {
 	ctx, cancel := context.WithTimeout(ctx, viewLimit)
 	defer cancel()
 	var (
@@ -287,7 +287,7 @@ func (p *Parent) fanOutToMembers(ctx context.Context, q registry.FleetQuery, sil
 	down := question{q, viewLimit - askLimit}
 	if p.setup.Above == nil {
 		for _, m := range p.setup.Members.Peers() {
-			if isSilent := func(other duty.Peer) bool { return other.ID == m.ID }; !slices.ContainsFunc(silent, isSilent) {
+			if isSilent := func(other ownership.Peer) bool { return other.ID == m.ID }; !slices.ContainsFunc(silent, isSilent) {
 				asked.Go(func() { take(m.Name, p.askMember(ctx, m.ID, down)) })
 			}
 		}

@@ -12,10 +12,10 @@ import (
 )
 
 // With only these imports, the core cannot read a clock, wait or race. Package
-// registry has the names and modes, package wire reads bytes, and duty is pure too.
+// registry has the names and modes, package wire reads bytes, and ownership is pure too.
 var mayImport = []string{"bytes", "cmp", "crypto/sha256", "encoding/binary", "errors", "fmt", "maps", "slices", "strings",
 	"github.com/edgecache/edgecache/internal/netio/wire", "github.com/edgecache/edgecache/registry",
-	"github.com/edgecache/edgecache/internal/model/duty"}
+	"github.com/edgecache/edgecache/internal/model/ownership"}
 
 func TestCoreIsAStepFunction(t *testing.T) {
 	entries, err := os.ReadDir(".")

@@ -3,7 +3,7 @@ package protocol
 import (
 	"slices"
 
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 )
 
 // With at most directPeers streams, the origin sends its records on all of
@@ -59,4 +59,4 @@ func (c *Core) receivers(records []Record, but *peer) []*peer {
 
 // Mix spreads the differences between numbers over all bits. It is the last
 // step of MurmurHash3.
-func Mix(x uint64) uint64 { return duty.Mix(x) }
+func Mix(x uint64) uint64 { return ownership.Mix(x) }

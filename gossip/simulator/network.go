@@ -2,7 +2,7 @@ package simulator
 
 import (
 	"github.com/edgecache/edgecache/gossip/protocol"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 )
 
 // A link is one direction of the connection between two nodes.
@@ -32,10 +32,10 @@ type stream struct {
 	from        *node // the end that sends on it
 	life        int   // the life of from in which the stream began
 	peer        *stream
-	line        []func()           // what is under way, in order
-	planned     int                // how many arrivals are scheduled; each delivers what is then first in line
-	last        protocol.Time      // when the last of them is due
-	told, heard *duty.Announcement // the last ones sent and received at this end
+	line        []func()                // what is under way, in order
+	planned     int                     // how many arrivals are scheduled; each delivers what is then first in line
+	last        protocol.Time           // when the last of them is due
+	told, heard *ownership.Announcement // the last ones sent and received at this end
 	closed      bool
 	stuck       bool // nothing that is sent from now on will arrive
 	lost        bool // nothing that is under way will arrive

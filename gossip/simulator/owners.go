@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/edgecache/edgecache/gossip/protocol"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 )
 
 const (
@@ -20,7 +20,7 @@ type access struct {
 	lost      bool
 	changedAt protocol.Time // when lost last changed
 	noticedAt protocol.Time // from when on the node knows of that
-	said      *duty.Announcement
+	said      *ownership.Announcement
 }
 
 // cutRegistry takes the registry from a node, or gives it back. A cut may outlast
@@ -43,7 +43,7 @@ func (n *node) announce() {
 	reaches := !a.lost || s.Break == BreakReachUntold
 	if a.said == nil || s.now >= a.noticedAt && a.said.Registries[0].Reaches != reaches {
 		fingerprint := fmt.Sprint(a.other && s.Break != BreakOneFingerprint)
-		a.said = &duty.Announcement{Registries: []duty.Duty{{Name: registryName, Fingerprint: fingerprint, Reaches: reaches}}}
+		a.said = &ownership.Announcement{Registries: []ownership.Capability{{Name: registryName, Fingerprint: fingerprint, Reaches: reaches}}}
 	}
 	said := a.said
 	for _, end := range n.streams {
@@ -54,7 +54,7 @@ func (n *node) announce() {
 	}
 }
 
-func (n *node) tell(said *duty.Announcement) {
+func (n *node) tell(said *ownership.Announcement) {
 	for _, end := range n.inOrder() {
 		if _, ready := n.core.Peer(end.number); ready && end.told != said && len(end.line) < mostStuck {
 			end.told = said
@@ -65,12 +65,12 @@ func (n *node) tell(said *duty.Announcement) {
 
 // group returns the members among which a node chooses owners, and their
 // processes by id.
-func (n *node) group() (*duty.Group, map[uint64]*node) {
+func (n *node) group() (*ownership.Group, map[uint64]*node) {
 	workers := n.core.Workers()
-	var members []duty.Member
+	var members []ownership.Member
 	nodes := map[uint64]*node{}
-	add := func(o *node, id protocol.NodeID, said *duty.Announcement) {
-		members = append(members, duty.Member{ID: uint64(id), Self: o == n, Synced: slices.Contains(workers, id), Said: said})
+	add := func(o *node, id protocol.NodeID, said *ownership.Announcement) {
+		members = append(members, ownership.Member{ID: uint64(id), Self: o == n, Synced: slices.Contains(workers, id), Said: said})
 		nodes[uint64(id)] = o
 	}
 	add(n, n.disk.id, n.registry.said)
@@ -79,7 +79,7 @@ func (n *node) group() (*duty.Group, map[uint64]*node) {
 			add(end.peer.from, id, end.heard)
 		}
 	}
-	return duty.Choose(members).Registry(registryName), nodes
+	return ownership.Choose(members).Registry(registryName), nodes
 }
 
 // auditOwners regularly checks the owners, in runs in which nothing excuses a

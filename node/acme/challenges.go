@@ -10,7 +10,7 @@ import (
 
 	"github.com/edgecache/edgecache/gossip/callkind"
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 )
 
 const (
@@ -25,7 +25,7 @@ const (
 // A Cluster reaches the other members.
 type Cluster interface {
 	Synced() bool
-	Peers() []duty.Peer
+	Peers() []ownership.Peer
 	Call(ctx context.Context, member uint64, request []byte) ([]byte, error)
 }
 
@@ -68,7 +68,7 @@ type challenges struct {
 // awaitMembers gives a node that has just started the time to meet those whom it must tell.
 func (c *challenges) awaitMembers(ctx context.Context) {
 	met := func() bool {
-		return c.cluster.Synced() && !slices.ContainsFunc(c.cluster.Peers(), func(p duty.Peer) bool { return !p.Connected })
+		return c.cluster.Synced() && !slices.ContainsFunc(c.cluster.Peers(), func(p ownership.Peer) bool { return !p.Connected })
 	}
 	for c.cluster != nil && !met() && time.Since(c.started) < joinLimit && retry.Sleep(ctx, lookAgain) == nil {
 	}

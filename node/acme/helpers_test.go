@@ -13,8 +13,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/internal/model/fault"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
@@ -146,12 +146,12 @@ type member struct {
 
 func (m member) Synced() bool { return true }
 
-func (m member) Peers() (peers []duty.Peer) {
+func (m member) Peers() (peers []ownership.Peer) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for id, answer := range m.answers {
 		if uint64(id) != m.id {
-			peers = append(peers, duty.Peer{ID: uint64(id), Connected: answer != nil})
+			peers = append(peers, ownership.Peer{ID: uint64(id), Connected: answer != nil})
 		}
 	}
 	return peers

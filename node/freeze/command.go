@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -202,7 +202,7 @@ func (k *Keeper) gather(ctx context.Context, scope registry.FreezeScope, at time
 	defer cancel()
 	asked, replies := request{Step: stepHistory, Scope: scope, At: at, Deletions: true, Fingerprint: k.cache.Fingerprint(scope.Registry)}, make(chan []reply, 1)
 	go func() {
-		replies <- each(k.peers(), func(p duty.Peer) (answer, error) { return k.members.call(ctx, workWithin, p, asked) })
+		replies <- each(k.peers(), func(p ownership.Peer) (answer, error) { return k.members.call(ctx, workWithin, p, asked) })
 	}()
 	began := time.Now()
 	own, since, err := k.own(scope, at)
@@ -233,7 +233,7 @@ func (k *Keeper) gather(ctx context.Context, scope registry.FreezeScope, at time
 	return nil, refuse("the history begins at %s; that minute or a later one expected, or no time for now", since.UTC().Format(MinuteLayout))
 }
 
-func (k *Keeper) peers() []duty.Peer {
+func (k *Keeper) peers() []ownership.Peer {
 	if k.Members == nil {
 		return nil
 	}
@@ -330,7 +330,7 @@ func (k *Keeper) confirm(ctx context.Context, id uint64, level registry.Level, r
 }
 
 // tally notes in a report how far each member is with a command.
-func (k *Keeper) tally(id uint64, peers []duty.Peer, fenced []string, report *registry.FreezeReport) {
+func (k *Keeper) tally(id uint64, peers []ownership.Peer, fenced []string, report *registry.FreezeReport) {
 	report.Confirmed, report.Fenced, report.Pending = []string{k.Node}, nil, nil
 	for _, p := range peers {
 		switch {
@@ -351,7 +351,7 @@ const markAfter = 3 * time.Second
 func (k *Keeper) mark(id uint64) string {
 	ctx, cancel := context.WithTimeout(k.ctx, markAfter)
 	defer cancel()
-	isFetching := func(p duty.Peer) bool { return p.Connected && !k.members.follows(p, id) }
+	isFetching := func(p ownership.Peer) bool { return p.Connected && !k.members.follows(p, id) }
 	for slices.ContainsFunc(k.peers(), isFetching) && retry.Sleep(ctx, confirmEvery) == nil {
 	}
 	invalidation, _ := k.cache.Mark(k.ctx, strconv.FormatUint(id, 10)) // one that is not on this disk still reaches the others
@@ -362,11 +362,11 @@ func (k *Keeper) mark(id uint64) string {
 const leavesWithin = 2 * time.Second
 
 // awaitLeaves counts the leaves of all members, until these follow the command.
-func (k *Keeper) awaitLeaves(ctx context.Context, peers []duty.Peer, level registry.Level, report *registry.FreezeReport) {
-	peers = slices.DeleteFunc(slices.Clone(peers), func(p duty.Peer) bool { return !slices.Contains(report.Confirmed, p.Name) })
+func (k *Keeper) awaitLeaves(ctx context.Context, peers []ownership.Peer, level registry.Level, report *registry.FreezeReport) {
+	peers = slices.DeleteFunc(slices.Clone(peers), func(p ownership.Peer) bool { return !slices.Contains(report.Confirmed, p.Name) })
 	for began := time.Now(); ; {
 		all := k.parent.count()
-		for _, got := range each(peers, func(p duty.Peer) (answer, error) {
+		for _, got := range each(peers, func(p ownership.Peer) (answer, error) {
 			return k.members.call(k.ctx, askWithin, p, request{Step: stepLeaves})
 		}) {
 			all.add(got.Leaves)

@@ -13,13 +13,13 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/gossip/callkind"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // Members are the other members of a cluster.
 type Members interface {
-	Peers() []duty.Peer
+	Peers() []ownership.Peer
 	Call(ctx context.Context, member uint64, request []byte) ([]byte, error)
 	Synced() bool
 }
@@ -120,7 +120,7 @@ func (m *members) run() {
 func (m *members) askAll() bool {
 	peers := m.Members.Peers()
 	heard, isWhole := 1, true
-	for _, got := range each(peers, func(p duty.Peer) (answer, error) { return m.call(m.ctx, askWithin, p, request{Step: stepState}) }) {
+	for _, got := range each(peers, func(p ownership.Peer) (answer, error) { return m.call(m.ctx, askWithin, p, request{Step: stepState}) }) {
 		if got.err == nil {
 			got.err = m.adoptFrom(got.peer, got.data)
 			isWhole = isWhole && got.err == nil
@@ -132,7 +132,7 @@ func (m *members) askAll() bool {
 	return isWhole && 2*heard > len(peers)+1
 }
 
-func (m *members) adoptFrom(p duty.Peer, text []byte) error {
+func (m *members) adoptFrom(p ownership.Peer, text []byte) error {
 	return m.adopt(text, false, func(id uint64) ([]byte, error) {
 		a, err := m.call(m.ctx, workWithin, p, request{Step: stepSnapshot, ID: id})
 		return a.data, err
@@ -158,7 +158,7 @@ func (m *members) tellAll() (isOpen bool) {
 }
 
 // tell returns once a member has this one's state on its disk, and serves by it. After a failure, the next round tries again.
-func (m *members) tell(p duty.Peer, v version) {
+func (m *members) tell(p ownership.Peer, v version) {
 	_, err := m.call(m.ctx, workWithin, p, request{Step: stepTell, Digest: v.Digest})
 	m.talk.Lock()
 	defer m.talk.Unlock()
@@ -170,7 +170,7 @@ func (m *members) tell(p duty.Peer, v version) {
 }
 
 // follows reports whether a member has confirmed a command of this one.
-func (m *members) follows(p duty.Peer, command uint64) bool {
+func (m *members) follows(p ownership.Peer, command uint64) bool {
 	m.talk.Lock()
 	defer m.talk.Unlock()
 	return m.agreed[p.ID].newest >= command
@@ -178,12 +178,12 @@ func (m *members) follows(p duty.Peer, command uint64) bool {
 
 type reply struct {
 	answer
-	peer duty.Peer
+	peer ownership.Peer
 	err  error
 }
 
 // each asks all members at once.
-func each(peers []duty.Peer, ask func(duty.Peer) (answer, error)) []reply {
+func each(peers []ownership.Peer, ask func(ownership.Peer) (answer, error)) []reply {
 	replies := make([]reply, len(peers))
 	var asking sync.WaitGroup
 	for i, p := range peers {
@@ -197,7 +197,7 @@ func each(peers []duty.Peer, ask func(duty.Peer) (answer, error)) []reply {
 }
 
 // call returns an answer with all its data. The limit is for each piece.
-func (m *members) call(ctx context.Context, limit time.Duration, p duty.Peer, r request) (answer, error) {
+func (m *members) call(ctx context.Context, limit time.Duration, p ownership.Peer, r request) (answer, error) {
 	a, err := m.callOnce(ctx, limit, p, r)
 	for err == nil && len(a.data) < a.Size {
 		var next answer
@@ -207,7 +207,7 @@ func (m *members) call(ctx context.Context, limit time.Duration, p duty.Peer, r 
 	return a, err
 }
 
-func (m *members) callOnce(ctx context.Context, limit time.Duration, p duty.Peer, r request) (a answer, err error) {
+func (m *members) callOnce(ctx context.Context, limit time.Duration, p ownership.Peer, r request) (a answer, err error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	text, _ := json.Marshal(r) // its types cannot fail
@@ -251,7 +251,7 @@ func (m *members) serve(ctx context.Context, from uint64, r request) (a answer, 
 	switch r.Step {
 	case stepTell:
 		if r.Digest != m.current().Digest {
-			teller := duty.Peer{ID: from}
+			teller := ownership.Peer{ID: from}
 			if a, err = m.call(ctx, askWithin, teller, request{Step: stepState}); err == nil {
 				err = m.adoptFrom(teller, a.data)
 			}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/node/freeze"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -22,8 +22,10 @@ type partner struct {
 	pieces atomic.Int64 // the large answers that it has given
 }
 
-func (*partner) Peers() []duty.Peer { return []duty.Peer{{ID: 1, Name: "two", Connected: true}} }
-func (*partner) Synced() bool       { return true }
+func (*partner) Peers() []ownership.Peer {
+	return []ownership.Peer{{ID: 1, Name: "two", Connected: true}}
+}
+func (*partner) Synced() bool { return true }
 
 func (p *partner) Call(ctx context.Context, _ uint64, request []byte) ([]byte, error) {
 	answer := p.Answer(ctx, 1, request)

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 )
 
 const (
@@ -84,7 +84,7 @@ type described struct {
 }
 
 // compare renews the findings, and logs the new ones.
-func (k *Keeper) compare(peers []duty.Peer) {
+func (k *Keeper) compare(peers []ownership.Peer) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	s := k.now.Load()
@@ -120,9 +120,9 @@ func findings(r record, members []described) map[uint64]string {
 	for i := range members {
 		members[i].prints = r.current(members[i].prints)
 	}
-	var compared []duty.Member
+	var compared []ownership.Member
 	for _, m := range members {
-		said := &duty.Announcement{}
+		said := &ownership.Announcement{}
 		for _, key := range slices.Sorted(maps.Keys(m.prints)) {
 			section, name, _ := strings.Cut(key, " ")
 			p := m.prints[key]
@@ -130,12 +130,12 @@ func findings(r record, members []described) map[uint64]string {
 				p.ID = ""
 			}
 			if name != m.node && !strings.HasSuffix(name, "-"+m.node) {
-				said.Plugins = append(said.Plugins, duty.Plugin{Name: "token " + name + " of " + section + ".tokens", Fingerprint: string(p.ID) + p.Rights})
+				said.Plugins = append(said.Plugins, ownership.Plugin{Name: "token " + name + " of " + section + ".tokens", Fingerprint: string(p.ID) + p.Rights})
 			}
 		}
-		compared = append(compared, duty.Member{ID: m.id, Node: m.node, Said: said})
+		compared = append(compared, ownership.Member{ID: m.id, Node: m.node, Said: said})
 	}
-	return duty.Findings(compared)
+	return ownership.Findings(compared)
 }
 
 // eachHasItsOwn reports whether no two members have the same secret for a token of the admin

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/gossip/callkind"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -125,7 +125,7 @@ func (k *Keeper) addLeaves(m *message, token string, differs bool) {
 }
 
 // exchange gives a member the node's record, and takes the member's.
-func (k *Keeper) exchange(ctx context.Context, with duty.Peer, about string) (message, error) {
+func (k *Keeper) exchange(ctx context.Context, with ownership.Peer, about string) (message, error) {
 	ctx, cancel := context.WithTimeout(ctx, callLimit)
 	defer cancel()
 	call := k.message(k.now.Load())
@@ -150,7 +150,7 @@ func (k *Keeper) spread(ctx context.Context) {
 		if len(peers) == 0 && k.options.Members.Synced() { // it is the only member
 			k.trust()
 		}
-		peers = slices.DeleteFunc(peers, func(p duty.Peer) bool { return !p.Connected })
+		peers = slices.DeleteFunc(peers, func(p ownership.Peer) bool { return !p.Connected })
 		for p, h := range k.due(peers) {
 			calls.Go(func() { k.inform(ctx, p, h) })
 		}
@@ -165,10 +165,10 @@ func (k *Keeper) spread(ctx context.Context) {
 }
 
 // due forgets the members that are gone, and returns those that need a call.
-func (k *Keeper) due(connected []duty.Peer) map[duty.Peer]*heard {
+func (k *Keeper) due(connected []ownership.Peer) map[ownership.Peer]*heard {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	s, staying, due := k.now.Load(), map[uint64]*heard{}, map[duty.Peer]*heard{}
+	s, staying, due := k.now.Load(), map[uint64]*heard{}, map[ownership.Peer]*heard{}
 	for _, p := range connected {
 		h := k.heardLocked(p.ID)
 		staying[p.ID] = h
@@ -180,7 +180,7 @@ func (k *Keeper) due(connected []duty.Peer) map[duty.Peer]*heard {
 	return due
 }
 
-func (k *Keeper) inform(ctx context.Context, p duty.Peer, h *heard) {
+func (k *Keeper) inform(ctx context.Context, p ownership.Peer, h *heard) {
 	_, err := k.exchange(ctx, p, "")
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -78,10 +78,10 @@ func pass(d time.Duration) {
 
 func (m *member) Synced() bool { return true }
 
-func (m *member) Peers() (list []duty.Peer) {
+func (m *member) Peers() (list []ownership.Peer) {
 	for _, other := range m.cluster.members.Range {
 		if o := other.(*member); o.name != m.name {
-			list = append(list, duty.Peer{ID: uint64(o.name[0]), Name: o.name, Connected: !o.down})
+			list = append(list, ownership.Peer{ID: uint64(o.name[0]), Name: o.name, Connected: !o.down})
 		}
 	}
 	return list

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/durable"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -37,7 +37,7 @@ type Token struct {
 
 // Members are the other members of a node's cluster.
 type Members interface {
-	Peers() []duty.Peer
+	Peers() []ownership.Peer
 	Call(ctx context.Context, member uint64, request []byte) ([]byte, error)
 	Synced() bool
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/plugins/artifact"
 )
 
@@ -47,7 +47,7 @@ func (m *Member) follow() {
 		}
 		plugins = slices.DeleteFunc(plugins, func(p Plugin) bool { return !p.Managed })
 		peers, was := m.reachable(), asked
-		var due []duty.Peer
+		var due []ownership.Peer
 		asked = map[uint64]bool{}
 		for i, p := range peers {
 			if asked[p.ID] = was[p.ID]; !was[p.ID] || len(plugins) > 0 && i == turn%len(peers) {
@@ -80,8 +80,8 @@ func (m *Member) lookSoon() {
 	}
 }
 
-func (m *Member) reachable() []duty.Peer {
-	return slices.DeleteFunc(m.peers(), func(p duty.Peer) bool { return !p.Connected })
+func (m *Member) reachable() []ownership.Peer {
+	return slices.DeleteFunc(m.peers(), func(p ownership.Peer) bool { return !p.Connected })
 }
 
 func (m *Member) allWanted() map[string]wanted {
@@ -95,9 +95,9 @@ func (m *Member) allWanted() map[string]wanted {
 }
 
 // askWanted learns the wanted versions from peers, and returns those that have answered.
-func (m *Member) askWanted(peers []duty.Peer) (answered []duty.Peer) {
+func (m *Member) askWanted(peers []ownership.Peer) (answered []ownership.Peer) {
 	errs := make([]error, len(peers))
-	each(peers, func(i int, p duty.Peer) {
+	each(peers, func(i int, p ownership.Peer) {
 		var a answer
 		a, errs[i] = m.call(m.ctx, p.ID, briefLimit, request{Step: stepWanted})
 		for name, w := range a.Wanted {
@@ -257,7 +257,7 @@ func (m *Member) fetch(ctx context.Context, v version, first uint64) error {
 		return m.put(f)
 	}
 	peers := m.reachable()
-	if i := slices.IndexFunc(peers, func(p duty.Peer) bool { return p.ID == first }); i > 0 {
+	if i := slices.IndexFunc(peers, func(p ownership.Peer) bool { return p.ID == first }); i > 0 {
 		peers[0], peers[i] = peers[i], peers[0]
 	}
 	err := errors.New("none is connected")

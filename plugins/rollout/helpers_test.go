@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/plugins/rollout"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -118,12 +118,12 @@ func (n *node) kill() {
 	n.dir = disk
 }
 
-func (n *node) Peers() (list []duty.Peer) {
+func (n *node) Peers() (list []ownership.Peer) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, p := range n.nodes {
 		if p != n && !n.alone {
-			list = append(list, duty.Peer{ID: p.id, Name: p.name, Connected: !p.down && !n.down})
+			list = append(list, ownership.Peer{ID: p.id, Name: p.name, Connected: !p.down && !n.down})
 		}
 	}
 	return list

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 )
 
 // holdFor is how long a hold lasts without word from the coordinator.
@@ -16,7 +16,7 @@ const holdFor = 10 * time.Second
 // protects the fields that change.
 type hold struct {
 	rollout     string
-	coordinator duty.Peer
+	coordinator ownership.Peer
 	ctx         context.Context // ends with the hold
 	release     context.CancelFunc
 	expiry      *time.Timer
@@ -42,7 +42,7 @@ func (m *Member) begin(from uint64, r *request) (answer, error) {
 	case h != nil:
 		return answer{}, busy(r.Plugin, h.coordinator.Name)
 	}
-	h := &hold{rollout: r.Rollout, coordinator: duty.Peer{ID: from, Name: r.By}, expiry: time.NewTimer(holdFor)}
+	h := &hold{rollout: r.Rollout, coordinator: ownership.Peer{ID: from, Name: r.By}, expiry: time.NewTimer(holdFor)}
 	h.ctx, h.release = context.WithCancel(m.ctx)
 	m.holds[r.Plugin] = h
 	m.wg.Go(func() { m.expire(r.Plugin, h) })

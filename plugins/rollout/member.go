@@ -11,13 +11,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // A Cluster carries calls to other members, whose [Member.Serve] answers them.
 type Cluster interface {
-	Peers() []duty.Peer
+	Peers() []ownership.Peer
 	Synced() bool
 	Call(ctx context.Context, member uint64, request []byte) ([]byte, error)
 }
@@ -194,7 +194,7 @@ func (m *Member) spawn(f func()) bool {
 	return true
 }
 
-func (m *Member) peers() []duty.Peer {
+func (m *Member) peers() []ownership.Peer {
 	if m.cluster == nil {
 		return nil
 	}

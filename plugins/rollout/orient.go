@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 )
 
 // A node that starts is unsure of the wanted versions, since it may have missed a rollout.
@@ -19,7 +19,7 @@ func (m *Member) orient(answered map[uint64]bool) {
 	defer m.lookSoon()
 	defer m.beSure()
 	for giveUp := time.Now().Add(max(m.options.ReadyAfter, lostAfter)); len(m.host.Plugins()) > 0 && time.Now().Before(giveUp); {
-		for _, p := range m.askWanted(slices.DeleteFunc(m.reachable(), func(p duty.Peer) bool { return answered[p.ID] })) {
+		for _, p := range m.askWanted(slices.DeleteFunc(m.reachable(), func(p ownership.Peer) bool { return answered[p.ID] })) {
 			answered[p.ID] = true
 		}
 		peers := m.peers()
@@ -34,7 +34,7 @@ func (m *Member) orient(answered map[uint64]bool) {
 
 // heardEnough reports whether all connected peers have answered, and are a majority with this
 // node. One of those has then taken part in the last rollout.
-func (m *Member) heardEnough(peers []duty.Peer, answered map[uint64]bool) bool {
+func (m *Member) heardEnough(peers []ownership.Peer, answered map[uint64]bool) bool {
 	if len(peers) == 0 {
 		return m.cluster.Synced() && len(m.peers()) == 0 // It may just have entered a cluster.
 	}

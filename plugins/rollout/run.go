@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/watchdog"
-	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/internal/model/loss"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -39,7 +39,7 @@ type run struct {
 
 // A part is a member in a run.
 type part struct {
-	duty.Peer
+	ownership.Peer
 	blame
 	holds   bool                  // it may have granted the hold
 	scripts bool                  // its release runs them

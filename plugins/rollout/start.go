@@ -9,16 +9,16 @@ import (
 	"slices"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/internal/model/loss"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/plugins/artifact"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // members returns all members by name, this one included.
-func (m *Member) members() []duty.Peer {
-	list := append(m.peers(), duty.Peer{ID: self, Name: m.options.Node, Connected: true})
-	slices.SortStableFunc(list, func(a, b duty.Peer) int { return cmp.Compare(a.Name, b.Name) })
+func (m *Member) members() []ownership.Peer {
+	list := append(m.peers(), ownership.Peer{ID: self, Name: m.options.Node, Connected: true})
+	slices.SortStableFunc(list, func(a, b ownership.Peer) int { return cmp.Compare(a.Name, b.Name) })
 	return list
 }
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -13,7 +13,7 @@ import (
 func (m *Member) Versions(ctx context.Context) []registry.PluginVersion {
 	members := m.members()
 	lists := make([][]registry.PluginVersion, len(members))
-	each(members, func(i int, p duty.Peer) {
+	each(members, func(i int, p ownership.Peer) {
 		a, err := m.call(ctx, p.ID, briefLimit, request{Step: stepVersions})
 		if lists[i] = a.Versions; err != nil {
 			lists[i] = []registry.PluginVersion{{Node: p.Name, Error: err.Error()}}

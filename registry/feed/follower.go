@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/model/duty"
 	"github.com/edgecache/edgecache/internal/model/fault"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -31,14 +31,14 @@ type Options struct {
 	Feed     registry.Feed
 	Cache    Learner
 
-	// Duties returns what the members of the cluster have announced, from which
+	// Ownership returns what the members of the cluster have announced, from which
 	// the reader is chosen. nil: Leads decides.
-	Duties      func() *duty.Table
+	Ownership   func() *ownership.Table
 	Node        string // the name of this node
 	Fingerprint string // nodes with the same one read the feed for each other
 	// Report is called when what this node has to announce changes, or who follows
 	// the feed. nil: nobody is told, and no lease runs out.
-	Report func(own duty.Duty, l duty.Lease)
+	Report func(own ownership.Capability, l ownership.Lease)
 
 	// Leads reports whether this node follows the feed for the cluster. nil: it
 	// does.
@@ -73,14 +73,14 @@ type Follower struct {
 
 	mu      sync.Mutex // protects the fields below
 	leading bool
-	own     duty.Duty     // as it was last reported
-	lease   duty.Lease    // likewise
-	renewed time.Time     // when reading began or last got on; zero: this node does not read
-	heard   time.Time     // the last sign of life; zero: none since the feed was last followed
-	delay   time.Duration // how old the last change was when it was applied
-	err     error         // why the feed cannot be followed; nil: it can
-	last    string        // the name in the last change
-	trouble error         // what does not work while the feed is followed; nil: everything works
+	own     ownership.Capability // as it was last reported
+	lease   ownership.Lease      // likewise
+	renewed time.Time            // when reading began or last got on; zero: this node does not read
+	heard   time.Time            // the last sign of life; zero: none since the feed was last followed
+	delay   time.Duration        // how old the last change was when it was applied
+	err     error                // why the feed cannot be followed; nil: it can
+	last    string               // the name in the last change
+	trouble error                // what does not work while the feed is followed; nil: everything works
 }
 
 // Start begins to follow a feed.

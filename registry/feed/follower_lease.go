@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/internal/stall"
@@ -60,19 +60,21 @@ type role struct {
 	chosen  bool // it is the one that should read
 	spare   bool // it need not read even if it does so already
 	deputy  bool // it is next in line after a reader whose server is silent
-	starved bool // see [duty.Member]
-	reader  duty.Worker
-	other   duty.Worker // another node that follows the feed; the zero value: none does
+	starved bool // see [ownership.Member]
+	reader  ownership.Worker
+	other   ownership.Worker // another node that follows the feed; the zero value: none does
 }
 
-func isOverdue(d *duty.Duty) bool { return d.Follows && d.Trouble == stall.ErrOverdue.Error() }
+func isOverdue(d *ownership.Capability) bool {
+	return d.Follows && d.Trouble == stall.ErrOverdue.Error()
+}
 
 func (f *Follower) role() (r role) {
-	if f.o.Duties == nil {
+	if f.o.Ownership == nil {
 		leads := f.o.Leads == nil || f.o.Leads()
 		return role{chosen: leads, spare: !leads}
 	}
-	t := f.o.Duties()
+	t := f.o.Ownership()
 	g := t.Feed(f.o.Name)
 	if t == nil {
 		return role{chosen: true}
@@ -82,16 +84,16 @@ func (f *Follower) role() (r role) {
 	}
 	reader, ok := g.Reader()
 	r.reader, r.chosen = reader, !ok || reader.Self
-	r.starved = slices.ContainsFunc(t.Members(), func(m duty.Member) bool { return m.Self && m.Starved })
+	r.starved = slices.ContainsFunc(t.Members(), func(m ownership.Member) bool { return m.Self && m.Starved })
 	for _, w := range g.All {
-		noneInTime := r.other.Member == nil || isOverdue(r.other.Duty)
-		readsInTime := w.ID == reader.ID && !isOverdue(w.Duty)
+		noneInTime := r.other.Member == nil || isOverdue(r.other.Capability)
+		readsInTime := w.ID == reader.ID && !isOverdue(w.Capability)
 		preferred := noneInTime || readsInTime
 		if !w.Self && w.Follows && preferred {
 			r.other = w
 		}
 	}
-	if !r.chosen && isOverdue(reader.Duty) {
+	if !r.chosen && isOverdue(reader.Capability) {
 		next, ok := g.NextReader(reader)
 		r.deputy = ok && next.Self
 	}
@@ -151,7 +153,7 @@ func (f *Follower) run(ctx context.Context) {
 // onTrial reports whether this node has lost the feed, and has to show that it
 // can read it before the others choose it again.
 func (f *Follower) onTrial() (lost bool) {
-	f.note(func() { lost = f.err != nil && f.o.Duties != nil })
+	f.note(func() { lost = f.err != nil && f.o.Ownership != nil })
 	return lost
 }
 
@@ -221,7 +223,7 @@ func (f *Follower) follow(ctx context.Context) error {
 			costly.Store(true)
 		}
 		remember, err := f.apply(ctx, b)
-		return remember && (f.o.Duties == nil || f.o.Duties().KeepsPlace(f.o.Name)), err
+		return remember && (f.o.Ownership == nil || f.o.Ownership().KeepsPlace(f.o.Name)), err
 	})
 	if errors.Is(context.Cause(ctx), errDeposed) {
 		return errDeposed
@@ -240,7 +242,7 @@ func (f *Follower) judge() role {
 	if !f.renewed.IsZero() && f.err == nil && time.Since(f.renewed) > leaseFor {
 		f.loseLocked(errStuck)
 	}
-	own := duty.Duty{Name: f.o.Name, Fingerprint: f.o.Fingerprint, Reaches: f.err == nil, Follows: !f.heard.IsZero()}
+	own := ownership.Capability{Name: f.o.Name, Fingerprint: f.o.Fingerprint, Reaches: f.err == nil, Follows: !f.heard.IsZero()}
 	if err := cmp.Or(f.err, f.trouble); err != nil {
 		text := outbound.Describe(err)
 		own.Trouble = strings.ToValidUTF8(text[:min(len(text), longestTrouble)], "")
@@ -259,14 +261,14 @@ func (f *Follower) judge() role {
 }
 
 // leaseOf returns who follows the feed for this node.
-func (f *Follower) leaseOf(own duty.Duty, r role) duty.Lease {
+func (f *Follower) leaseOf(own ownership.Capability, r role) ownership.Lease {
 	node, d := f.o.Node, own
 	switch {
 	case own.Follows && (!isOverdue(&own) || r.other.Member == nil):
 	case r.other.Member != nil:
-		node, d = r.other.Node, *r.other.Duty
+		node, d = r.other.Node, *r.other.Capability
 	case !r.chosen && r.reader.Member != nil && r.reader.Reaches:
-		node, d = r.reader.Node, *r.reader.Duty
+		node, d = r.reader.Node, *r.reader.Capability
 	}
-	return duty.Lease{Feed: f.o.Name, Registry: f.o.Registry, Node: node, Alive: d.Follows && d.Trouble == "", Trouble: d.Trouble}
+	return ownership.Lease{Feed: f.o.Name, Registry: f.o.Registry, Node: node, Alive: d.Follows && d.Trouble == "", Trouble: d.Trouble}
 }

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/feed"
 	"github.com/edgecache/edgecache/registry/internal/stall"
@@ -37,8 +37,8 @@ type way struct {
 	calls      int // of Follow
 	applied    int // batches
 	remembers  bool
-	said       duty.Duty
-	lease      duty.Lease
+	said       ownership.Capability
+	lease      ownership.Lease
 }
 
 func (r *readers) with(do func()) {
@@ -78,21 +78,21 @@ func startReaders(t *testing.T) *readers { return startReadersOf(t, registry.Bat
 func startReadersOf(t *testing.T, first registry.Batch) *readers {
 	r := &readers{first: first}
 	for range 3 {
-		r.ways = append(r.ways, &way{readers: r, said: duty.Duty{Name: "f", Reaches: true}})
+		r.ways = append(r.ways, &way{readers: r, said: ownership.Capability{Name: "f", Reaches: true}})
 	}
 	for _, self := range r.ways {
-		table := func() *duty.Table {
+		table := func() *ownership.Table {
 			r.mu.Lock()
 			defer r.mu.Unlock()
-			var members []duty.Member
+			var members []ownership.Member
 			for i, w := range r.ways {
-				members = append(members, duty.Member{ID: uint64(i + 1), Node: fmt.Sprint("n", i), Self: w == self,
-					Synced: w == self || !w.unheard, Starved: w.starved, Said: &duty.Announcement{Feeds: []duty.Duty{w.said}}})
+				members = append(members, ownership.Member{ID: uint64(i + 1), Node: fmt.Sprint("n", i), Self: w == self,
+					Synced: w == self || !w.unheard, Starved: w.starved, Said: &ownership.Announcement{Feeds: []ownership.Capability{w.said}}})
 			}
-			return duty.Choose(members)
+			return ownership.Choose(members)
 		}
-		f := feed.Start(feed.Options{Name: "f", Feed: self, Cache: &learner{}, Synced: yes, Duties: table,
-			Report: func(own duty.Duty, l duty.Lease) { r.with(func() { self.said, self.lease = own, l }) }})
+		f := feed.Start(feed.Options{Name: "f", Feed: self, Cache: &learner{}, Synced: yes, Ownership: table,
+			Report: func(own ownership.Capability, l ownership.Lease) { r.with(func() { self.said, self.lease = own, l }) }})
 		t.Cleanup(f.Close)
 		r.followers = append(r.followers, f)
 	}

@@ -1,4 +1,4 @@
-package duty_test
+package ownership_test
 
 import (
 	"slices"
@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 )
 
 func TestTheHomesAreTheOwnerAndItsSuccessor(t *testing.T) {
@@ -15,14 +15,14 @@ func TestTheHomesAreTheOwnerAndItsSuccessor(t *testing.T) {
 		for _, m := range list {
 			m.Said.Disk = 1
 		}
-		table := duty.Choose(list)
+		table := ownership.Choose(list)
 		homes, roster := table.Registry("r").Homes(name), table.Roster()
 		if owner, _ := table.Registry("r").Owner(name); len(homes) != 2 || homes[0].ID != owner.ID {
 			t.Fatalf("%s has the homes %+v and the owner %d", name, homes, owner.ID)
 		}
 		homes[0].Said.Disk = 0 // as a member does that leaves
 		homes[1].Reaches = false
-		table = duty.Choose(list)
+		table = ownership.Choose(list)
 		if after := table.Registry("r").Homes(name); after[0].ID != homes[1].ID || after[1].ID == homes[0].ID || table.Roster() == roster {
 			t.Fatalf("%s had the homes %d and %d, and has %d and %d", name, homes[0].ID, homes[1].ID, after[0].ID, after[1].ID)
 		}
@@ -30,13 +30,13 @@ func TestTheHomesAreTheOwnerAndItsSuccessor(t *testing.T) {
 }
 
 // withDisks returns members that have these sizes and zones.
-func withDisks(sizes []uint64, zones string) *duty.Group {
-	var list []duty.Member
+func withDisks(sizes []uint64, zones string) *ownership.Group {
+	var list []ownership.Member
 	for i, size := range sizes {
-		said := &duty.Announcement{Disk: 1, Size: size, Registries: []duty.Duty{{Name: "r", Reaches: true, HasHomes: true}}}
-		list = append(list, duty.Member{ID: uint64(i + 1), Self: i == 0, Synced: true, Zone: strings.TrimSpace(zones[i : i+1]), Said: said})
+		said := &ownership.Announcement{Disk: 1, Size: size, Registries: []ownership.Capability{{Name: "r", Reaches: true, HasHomes: true}}}
+		list = append(list, ownership.Member{ID: uint64(i + 1), Self: i == 0, Synced: true, Zone: strings.TrimSpace(zones[i : i+1]), Said: said})
 	}
-	return duty.Choose(list).Registry("r")
+	return ownership.Choose(list).Registry("r")
 }
 
 func TestHomesFollowTheSizesOfTheDisks(t *testing.T) {
@@ -68,14 +68,14 @@ func TestTwoHomesLieInTwoZones(t *testing.T) {
 // Sizes and zones move nothing between like members, and count only if all members have a disk.
 func TestLikeMembersAndThoseBesideOneWithoutADiskRankByTheirIDs(t *testing.T) {
 	released := withDisks([]uint64{0, 0, 0, 0}, "    ")
-	for name, g := range map[string]*duty.Group{
+	for name, g := range map[string]*ownership.Group{
 		"like":     withDisks([]uint64{5, 5, 5, 5}, "    "),
 		"one zone": withDisks([]uint64{5, 5, 5, 5}, "aaaa"),
 		"mixed":    withDisks([]uint64{1, 9, 0, 5}, "aabb"),
 	} {
 		for i := range 1000 {
 			got, want := g.Ranking(strconv.Itoa(i), 9), released.Ranking(strconv.Itoa(i), 9)
-			if len(got) != 4 || !slices.EqualFunc(got, want, func(a, b duty.Worker) bool { return a.ID == b.ID }) {
+			if len(got) != 4 || !slices.EqualFunc(got, want, func(a, b ownership.Worker) bool { return a.ID == b.ID }) {
 				t.Fatalf("%s members rank otherwise for %d", name, i)
 			}
 		}

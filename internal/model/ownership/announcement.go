@@ -1,4 +1,4 @@
-package duty
+package ownership
 
 import (
 	"slices"
@@ -8,8 +8,8 @@ import (
 // An Announcement is what a member says about itself. Nobody changes one that
 // others may see.
 type Announcement struct {
-	Registries []Duty // without merges
-	Feeds      []Duty
+	Registries []Capability // without merges
+	Feeds      []Capability
 	Plugins    []Plugin // plugins, filters and whatever else should be the same on all nodes
 	Draining   bool     // the node is about to stop, so others should take its work
 	Starting   bool     // its readiness probe has kept clients away since its start
@@ -34,8 +34,8 @@ type Announcement struct {
 	HashedURLs bool
 }
 
-// A Duty is a registry or a feed of a member.
-type Duty struct {
+// A Capability says what a member can do for one of its registries or feeds.
+type Capability struct {
 	Name string
 	// Fingerprint is the same on nodes that can stand in for each other.
 	Fingerprint string

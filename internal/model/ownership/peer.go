@@ -1,4 +1,4 @@
-package duty
+package ownership
 
 // A Peer is another member of the cluster, as one who calls it sees it.
 type Peer struct {

@@ -1,4 +1,4 @@
-package duty
+package ownership
 
 import (
 	"cmp"
@@ -124,7 +124,7 @@ func joinSome(list []string, separator string) string {
 func (t *Table) Differs(member uint64, registry, fingerprint string) bool {
 	for _, m := range t.Members() {
 		if m.ID == member {
-			return slices.ContainsFunc(m.Said.Registries, func(d Duty) bool { return d.Name == registry && d.Fingerprint != fingerprint })
+			return slices.ContainsFunc(m.Said.Registries, func(d Capability) bool { return d.Name == registry && d.Fingerprint != fingerprint })
 		}
 	}
 	return false

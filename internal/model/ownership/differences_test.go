@@ -1,23 +1,23 @@
-package duty_test
+package ownership_test
 
 import (
 	"maps"
 	"strings"
 	"testing"
 
-	"github.com/edgecache/edgecache/internal/model/duty"
+	"github.com/edgecache/edgecache/internal/model/ownership"
 )
 
 // configured returns members a, b, c and so on with the ids 1, 2, 3. Each text has
 // the registries of one member as NAME=FINGERPRINT, with ! before those that it
 // cannot reach.
-func configured(texts ...string) (members []duty.Member) {
+func configured(texts ...string) (members []ownership.Member) {
 	for i, text := range texts {
-		m := duty.Member{ID: uint64(i + 1), Node: string(rune('a' + i)), Said: &duty.Announcement{}}
+		m := ownership.Member{ID: uint64(i + 1), Node: string(rune('a' + i)), Said: &ownership.Announcement{}}
 		for field := range strings.FieldsSeq(text) {
 			field, cut := strings.CutPrefix(field, "!")
 			name, fingerprint, _ := strings.Cut(field, "=")
-			m.Said.Registries = append(m.Said.Registries, duty.Duty{Name: name, Fingerprint: fingerprint, Reaches: !cut})
+			m.Said.Registries = append(m.Said.Registries, ownership.Capability{Name: name, Fingerprint: fingerprint, Reaches: !cut})
 		}
 		members = append(members, m)
 	}
@@ -37,7 +37,7 @@ func TestFindingsNameTheMembersThatDiffer(t *testing.T) {
 		{[]string{"r=1 s=1", "r=1 s=1", "s=1 r=1"}, map[uint64]string{3: "the order of registries, feeds or filters differs from a, b"}},
 		{[]string{"r=2", "r=1", "r=1", "r=1", "r=1", "r=1", "r=1"}, map[uint64]string{1: "registry r differs from b, c, d, e, and 2 more"}},
 	} {
-		if got := duty.Findings(configured(c.members...)); !maps.Equal(got, c.want) {
+		if got := ownership.Findings(configured(c.members...)); !maps.Equal(got, c.want) {
 			t.Errorf("%q: %v, want %v", c.members, got, c.want)
 		}
 	}

@@ -1,4 +1,4 @@
-package duty
+package ownership
 
 import "slices"
 
@@ -13,8 +13,8 @@ type Table struct {
 // A Group is the members that have a registry or a feed with the same
 // fingerprint as this node.
 type Group struct {
-	Own Duty     // what this node announced
-	All []Worker // the synced ones, in the order of the members
+	Own Capability // what this node announced
+	All []Worker   // the synced ones, in the order of the members
 	// Able are those of All that are best able to do the work. Each name has its
 	// owner among them.
 	Able []Worker
@@ -26,27 +26,27 @@ type Group struct {
 // A Worker is a member with what it announced about one registry or feed.
 type Worker struct {
 	*Member
-	*Duty
+	*Capability
 }
 
 // Choose returns the table of the member that has Self set.
 func Choose(members []Member) *Table {
 	t := &Table{members: members}
-	t.registries = t.group(func(a *Announcement) []Duty { return a.Registries })
-	t.feeds = t.group(func(a *Announcement) []Duty { return a.Feeds })
+	t.registries = t.group(func(a *Announcement) []Capability { return a.Registries })
+	t.feeds = t.group(func(a *Announcement) []Capability { return a.Feeds })
 	return t
 }
 
-func (t *Table) group(duties func(*Announcement) []Duty) map[string]*Group {
+func (t *Table) group(capabilities func(*Announcement) []Capability) map[string]*Group {
 	groups := map[string]*Group{}
 	if i := slices.IndexFunc(t.members, func(m Member) bool { return m.Self }); i >= 0 {
-		for _, own := range duties(t.members[i].Said) {
+		for _, own := range capabilities(t.members[i].Said) {
 			groups[own.Name] = &Group{Own: own}
 		}
 	}
 	for i := range t.members {
 		m := &t.members[i]
-		list := duties(m.Said)
+		list := capabilities(m.Said)
 		for j := range list {
 			if g := groups[list[j].Name]; g != nil {
 				g.add(Worker{m, &list[j]})
@@ -208,12 +208,12 @@ func (t *Table) KeepsPlace(feed string) bool {
 	for i := range t.Members() {
 		m := &t.members[i]
 		if m.Synced {
-			if j := slices.IndexFunc(m.Said.Feeds, func(d Duty) bool { return d.Name == feed }); j >= 0 {
+			if j := slices.IndexFunc(m.Said.Feeds, func(d Capability) bool { return d.Name == feed }); j >= 0 {
 				readers = append(readers, Worker{m, &m.Said.Feeds[j]})
 			}
 		}
 	}
-	keeper, ok := (&Group{Own: Duty{Name: feed}, Able: ablest(readers)}).Reader()
+	keeper, ok := (&Group{Own: Capability{Name: feed}, Able: ablest(readers)}).Reader()
 	return !ok || keeper.Self
 }
 

@@ -1,4 +1,4 @@
-// Package duty decides which node fetches, watches and follows for the others.
+// Package ownership decides which node fetches, watches and follows for the others.
 //
 // Each member of a cluster announces what it has and what it can do: an
 // [Announcement]. [Choose] turns the announcements into a [Table], which says
@@ -9,5 +9,5 @@
 // cut. So nobody takes the table's word that a name is watched. A node that
 // holds a name sends its owner a [Request], and relies on the owner only after
 // the [Reply]. That promise is a lease: it ends when the owner announces another
-// [Duty.Term], or is no longer heard.
-package duty
+// [Capability.Term], or is no longer heard.
+package ownership
