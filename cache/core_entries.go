@@ -131,7 +131,7 @@ func (c *core) broughtByWatch(ctx context.Context, u *upstream, name string) boo
 		return false
 	}
 	for {
-		state, _ := u.watchOf(name).progress(c.now()) // the owner's promise may end w
+		state, _ := u.watchOf(name).progress(c.now()) // the owner's watch lease may end w
 		overdue := c.now()-time.Duration(w.began.Load()) > u.fillBudget()
 		if state != watchStarts || overdue || retry.Sleep(ctx, leastPause) != nil {
 			break

@@ -179,7 +179,7 @@ func (m *mate) Ownership() *ownership.Table {
 func (m *mate) AskToWatch(member uint64, r ownership.Request) {
 	for _, o := range m.others() {
 		if o.id == member {
-			m.Promised(member, o.WatchFor(r))
+			m.NoteWatchLeases(member, o.WatchFor(r))
 		}
 	}
 }

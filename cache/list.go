@@ -365,12 +365,12 @@ func (ls *lists) tagsOf(key registry.Key) (tags []string, index uint64, ok bool)
 
 // Only the owner runs the watch of all names, so the other members copy the names that it has reported.
 // The owner announces each new name as a change. A copy and the changes since then have every name
-// that exists, for as long as the owner keeps its promise to watch.
+// that exists, for as long as the owner keeps up its watch lease.
 
 // An ownersWatch is what a member knows of the watch of all names that another one runs.
 type ownersWatch struct {
-	promise  atomic.Pointer[promiser] // nil: no other member's watch works or starts
-	copiedAt atomic.Int64             // the cache time at which the last copy came that such a watch proves
+	lease    atomic.Pointer[grantor] // nil: no other member's watch works or starts
+	copiedAt atomic.Int64            // the cache time at which the last copy came that such a watch proves
 
 	mu      sync.RWMutex                 // protects the fields below
 	copy    *namesCopy                   // nil: there is none
@@ -380,7 +380,7 @@ type ownersWatch struct {
 
 // A namesCopy never changes. Its times are cache time.
 type namesCopy struct {
-	from             promiser
+	from             grantor
 	folded           []string // sorted, and in lower case for the reason that reports.lack gives
 	digest           string
 	index            uint64 // of its absences
@@ -393,7 +393,7 @@ func (o *ownersWatch) noteInvalidation(s registry.Selector, change bool, at regi
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	ofOneName := change && s.ByKey()
-	if !ofOneName || o.promise.Load() == nil || len(o.changed) == maxAnnounced {
+	if !ofOneName || o.lease.Load() == nil || len(o.changed) == maxAnnounced {
 		o.changed, o.voided = nil, at
 		return
 	}
@@ -420,7 +420,7 @@ func (o *ownersWatch) store(cp *namesCopy) {
 
 // proof returns the copy if it proves absences, and otherwise nil.
 func (o *ownersWatch) proof(now time.Duration) *namesCopy {
-	if o.promise.Load() == nil {
+	if o.lease.Load() == nil {
 		return nil
 	}
 	o.mu.RLock()
@@ -429,9 +429,9 @@ func (o *ownersWatch) proof(now time.Duration) *namesCopy {
 }
 
 func (o *ownersWatch) proofLocked(now time.Duration) *namesCopy {
-	cp, promise := o.copy, o.promise.Load()
-	promised := cp != nil && promise != nil && cp.from == *promise
-	if !promised || cp.asOf < o.voided || now > cp.until {
+	cp, lease := o.copy, o.lease.Load()
+	leased := cp != nil && lease != nil && cp.from == *lease
+	if !leased || cp.asOf < o.voided || now > cp.until {
 		return nil
 	}
 	return cp
@@ -442,7 +442,7 @@ func (ls *lists) followOwner(u *upstream) {
 	var held *namesCopy
 	var renewAt time.Duration
 	for o := &u.ownersWatch; retry.Sleep(u.ctx, pollPeerEvery) == nil; {
-		owner, now := o.promise.Load(), ls.now()
+		owner, now := o.lease.Load(), ls.now()
 		switch {
 		case owner == nil:
 			held = nil
@@ -464,7 +464,7 @@ const renewNamesEvery = 5 * time.Second
 
 // copyNames asks the owner for its names, which it sends only if they differ from those of held.
 // It returns nil if the owner has no proof.
-func (ls *lists) copyNames(u *upstream, owner promiser, held *namesCopy) *namesCopy {
+func (ls *lists) copyNames(u *upstream, owner grantor, held *namesCopy) *namesCopy {
 	r := ownership.ListRequest{Registry: u.Name, Fingerprint: u.fingerprint, Held: forever, Younger: forever, Watches: true, Poll: true}
 	if held != nil {
 		r.Have = held.digest

@@ -215,7 +215,7 @@ func (ls *lists) recheckName(u *upstream, name string, gone bool) {
 		ls.fills.disk.noteUnlistedLocked(u, name)
 	}
 	contradicted := held != nil && (held.rec != nil) == gone
-	announced := u.ownersWatch.promise.Load() != nil && u.listsByWatch() // to the owner, an echo would be news
+	announced := u.ownersWatch.lease.Load() != nil && u.listsByWatch() // to the owner, an echo would be news
 	if (contradicted || ls.flights[key] != nil) && !announced {
 		ls.fills.noteChangeLocked(key, registry.Revision{})
 	}

@@ -413,7 +413,7 @@ type Members interface {
 	Ownership() *ownership.Table
 	// Returns reports whether the last word of a member was [ownership.Announcement.Returns].
 	Returns(member uint64) bool
-	// AskToWatch asks a member to watch names. Its reply goes to [Cache.Promised].
+	// AskToWatch asks a member to watch names. Its reply goes to [Cache.NoteWatchLeases].
 	AskToWatch(member uint64, r ownership.Request)
 
 	// Owns reports whether this node owns a key. Only the owner asks the

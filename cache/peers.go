@@ -164,7 +164,7 @@ func (ps *peers) noteModeLocked(m registry.Mode) {
 }
 
 // maxAnnounced bounds the names of which the other nodes are told when a watch
-// begins. The nodes shorten the freshness of the rest, see [Cache.Promised].
+// begins. The nodes shorten the freshness of the rest, see [Cache.NoteWatchLeases].
 const maxAnnounced = 16384
 
 // isNewsLocked reports whether the other nodes must be told what a watch says
@@ -298,7 +298,7 @@ func (ps *peers) publishBatch(list []change) {
 // A node keeps the changes that it sees to itself while no other member would use
 // them. But a member may come back, or get the same fingerprint by a reload, and end its
 // own watch before that has seen them. So they are told when a member next asks for a
-// promise. Only that request shows that the member would not take them for foreign.
+// watch lease. Only that request shows that the member would not take them for foreign.
 
 // untold has the newest revision of each name of one registry whose change was not
 // told. If there are too many, it has only allNames.
@@ -313,7 +313,7 @@ func (ps *peers) watchesAlone(registryName string) bool {
 }
 
 // withholdLocked keeps a change for later, and reports whether it did. It ends the
-// promise to watch the name, so that whoever relies on that asks again.
+// name's watch lease, so that whoever relies on that asks again.
 func (ps *peers) withholdLocked(key registry.Key, seen registry.Revision) bool {
 	if !ps.watchesAlone(key.Registry) {
 		return false
@@ -445,7 +445,7 @@ func (ps *peers) pollsAtOwner(u *upstream) bool {
 	if !u.polled || !u.watched() || ps.owns(u, allNames) {
 		return false
 	}
-	return u.ownersWatch.promise.Load() != nil || !u.unfollowed(allNames)
+	return u.ownersWatch.lease.Load() != nil || !u.unfollowed(allNames)
 }
 
 // isJoining reports whether the source is polled, and this member has just started. It takes itself
@@ -475,7 +475,7 @@ func (ps *peers) watchedAlike(name, fingerprint string) *upstream {
 	return u
 }
 
-// termLocked returns the term of this node's promises for a registry. Terms
+// termLocked returns the term of the watch leases that this node grants for a registry. Terms
 // grow, also across restarts. The lock is u.mu.
 func (ps *peers) termLocked(u *upstream) uint64 {
 	if u.needs.term == 0 && u.watched() {

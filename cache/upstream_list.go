@@ -235,7 +235,7 @@ func (u *upstream) ownersAbsence(age time.Duration) *freshness.Relay {
 // ownerLacks reports whether the owner's watch proves that a name does not exist.
 func (u *upstream) ownerLacks(name string, now time.Duration) bool {
 	o := &u.ownersWatch
-	if o.promise.Load() == nil {
+	if o.lease.Load() == nil {
 		return false
 	}
 	o.mu.RLock()

@@ -265,7 +265,7 @@ func (ws *watches) endWatches(u *upstream, hangs func(*watch) bool) {
 func (ws *watches) runWatch(ctx context.Context, w *watch) {
 	u := w.up
 	if ws.peers.isJoining(u) && ws.peers.awaitOwner(ctx, u, allNames) {
-		_ = retry.Sleep(ctx, promiseWithin) // the owner's promise ends this watch
+		_ = retry.Sleep(ctx, leaseWithin) // the owner's watch lease ends this watch
 	}
 	if d := ws.entries.disk; d != nil && ws.opts.Replaced != nil && u.Kind == registry.KindService {
 		ws.awaitDone(ctx, d.loaded, historyPatience) // or the history would have each record of the first list read from the disk
@@ -344,18 +344,18 @@ func (ws *watches) endIdleWatches() {
 }
 
 // dropIdleNeeds forgets the names that neither this node nor a peer needs. An
-// old promise is revoked first: a peer that still needs it asks again at once.
+// old lease is revoked first: a peer that still needs it asks again at once.
 func (ws *watches) dropIdleNeeds(u *upstream, now time.Duration) {
 	var idle []string
 	var ended []*watch
 	u.mu.Lock()
 	for name, n := range u.needs.byName {
-		promisedLately := n.promisedAt != 0 && now-n.promisedAt < u.policy.Idle
+		leasedLately := n.leasedAt != 0 && now-n.leasedAt < u.policy.Idle
 		switch {
-		case name == allNames || promisedLately || !ws.isIdle(u, name, now):
-		case n.promisedAt != 0:
+		case name == allNames || leasedLately || !ws.isIdle(u, name, now):
+		case n.leasedAt != 0:
 			u.needs.revoke(n, now)
-		case n.revokedAt == 0 || now-n.revokedAt >= promiseWithin:
+		case n.revokedAt == 0 || now-n.revokedAt >= leaseWithin:
 			u.needs.drop(name)
 			if idle = append(idle, name); u.watches[name] != nil {
 				ended = append(ended, u.watches[name])

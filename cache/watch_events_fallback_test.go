@@ -59,7 +59,7 @@ func (quietWatches) Watch(ctx context.Context, _ registry.Revision, _ []string, 
 }
 
 // No event tells of the end of such a watch.
-func TestAPromiseEndsWhenTheOwnerOfAQuietWatchLosesTheRegistry(t *testing.T) {
+func TestAWatchLeaseEndsWhenTheOwnerOfAQuietWatchLosesTheRegistry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		quiet := func(r *cache.Registry) { r.Source = quietWatches{r.Source.(*registrytest.Fake)} }
 		c := newCrew(t, false, quiet, quiet, quiet)

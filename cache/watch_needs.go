@@ -10,14 +10,14 @@ import (
 )
 
 // A node makes sure that somebody watches each name that it holds. The owner
-// does, once it has promised to. Until then a watch that runs here goes on, so a
-// hand-over has no gap. If no promise comes, the node watches the name itself,
+// does, once it has granted a watch lease. Until then a watch that runs here goes on, so a
+// hand-over has no gap. If no lease comes, the node watches the name itself,
 // and if that fails too, it shortens the name's freshness.
 
 const (
-	// promiseWithin is how long a node waits for the owner before it watches a
+	// leaseWithin is how long a node waits for the owner before it watches a
 	// name itself.
-	promiseWithin = 2 * time.Second
+	leaseWithin = 2 * time.Second
 	// followWithin is how long nobody may follow a name before its freshness is
 	// shortened. A new connection or a hand-over takes less.
 	followWithin = 3 * time.Second
@@ -31,25 +31,25 @@ type needs struct {
 	byName map[string]*need    // "": all names
 	open   map[string]struct{} // those that have to be looked at again
 	short  int                 // how many of them have short set
-	able   []promiser          // the possible owners when the needs were last looked at
+	able   []grantor           // the possible owners when the needs were last looked at
 	cutOff bool                // this node did not reach the registry when the needs were last looked at
-	term   uint64              // see ownership.Capability; 0: this node has broken a promise, and must announce a new term
+	term   uint64              // see ownership.Capability; 0: this node has revoked a watch lease, and must announce a new term
 }
 
-// A promiser is a member during one of its terms.
-type promiser struct{ id, term uint64 }
+// A grantor of watch leases is a member during one of its terms.
+type grantor struct{ id, term uint64 }
 
 // A need is one name that must be watched. Times are cache time.
 type need struct {
-	promisedAt time.Duration // when this node last promised a peer to watch the name; 0: no promise holds
-	relied     bool          // a peer was told that the watch works or starts; one that was told otherwise asks again anyway
-	revokedAt  time.Duration // when the last promise ended; 0: there was none
+	leasedAt  time.Duration // when this node last granted a peer a watch lease for the name; 0: no lease holds
+	relied    bool          // a peer was told that the watch works or starts; one that was told otherwise asks again anyway
+	revokedAt time.Duration // when the last lease ended; 0: there was none
 
-	by       promiser      // who has last replied to this node's request
+	by       grantor       // who has last replied to this node's request
 	reply    progress      // what it replied
 	refusal  string        // why its watch fails
 	began    time.Duration // when its watch began
-	waiting  time.Duration // since when this node waits for a promise; 0: it does not
+	waiting  time.Duration // since when this node waits for a lease; 0: it does not
 	nextAsk  time.Duration
 	lapsed   time.Duration // since when nobody follows the name; 0: somebody does
 	trouble  string        // why nobody does
@@ -98,13 +98,13 @@ func (ns *needs) setShort(n *need, short bool) (changed bool) {
 	return changed
 }
 
-// revoke ends this node's promise to watch a name. The new term makes the peers
+// revoke ends the watch lease that this node has granted for a name. The new term makes the peers
 // ask again for all that they need.
 func (ns *needs) revoke(n *need, now time.Duration) {
-	if n.promisedAt == 0 {
+	if n.leasedAt == 0 {
 		return
 	}
-	if n.promisedAt, n.revokedAt = 0, now; n.relied {
+	if n.leasedAt, n.revokedAt = 0, now; n.relied {
 		n.relied, ns.term = false, 0
 	}
 }
@@ -128,7 +128,7 @@ func (ns *needs) noteAble(g *ownership.Group) (others bool) {
 	}
 	ns.able = ns.able[:0]
 	for _, w := range able {
-		ns.able = append(ns.able, promiser{w.ID, w.Term})
+		ns.able = append(ns.able, grantor{w.ID, w.Term})
 	}
 	for name, n := range ns.byName {
 		n.nextAsk = 0
@@ -139,7 +139,7 @@ func (ns *needs) noteAble(g *ownership.Group) (others bool) {
 
 // progressOf returns how far the owner's watch of the name is, as far as this
 // node knows. A reply may be faster than the announcement of its term. A node
-// that has given up watching announces no term, and all its promises are void.
+// that has given up watching announces no term, and all its leases are void.
 func (n *need) progressOf(owner ownership.Worker) (p progress, trouble string) {
 	replyHolds := owner.Watches && n.by.id == owner.ID && n.by.term >= owner.Term
 	switch {
@@ -197,7 +197,7 @@ func (ws *watches) wakeSettler() {
 	}
 }
 
-// settle keeps watches, promises and shortened freshness in step with what this
+// settle keeps watches, leases and shortened freshness in step with what this
 // node and the others can do, until the cache closes.
 func (ws *watches) settle() {
 	timer := time.NewTimer(settleEvery)
@@ -301,7 +301,7 @@ func (ws *watches) settleLocked(u *upstream, g *ownership.Group, name string, no
 		u.needs.revoke(n, now)
 	}
 	best, watchHere := own, true
-	var promise *promiser
+	var lease *grantor
 	if final = ws.peers.owns(u, name); final {
 		n.waiting = 0
 	} else {
@@ -311,10 +311,10 @@ func (ws *watches) settleLocked(u *upstream, g *ownership.Group, name string, no
 			trouble = why
 		}
 		if theirs != watchFails && n.by.id != 0 {
-			promise = new(n.by)
+			lease = new(n.by)
 		}
 		final = theirs == watchWorks
-		watchHere = !final && now-n.waiting >= promiseWithin && u.health.MayStandIn(now)
+		watchHere = !final && now-n.waiting >= leaseWithin && u.health.MayStandIn(now)
 		// Two first polls would each announce all names, and so outdate each other.
 		bothStart := u.polled && own == watchStarts && theirs == watchStarts
 		// A failing watch of all names goes on, to show when this node can own
@@ -326,7 +326,7 @@ func (ws *watches) settleLocked(u *upstream, g *ownership.Group, name string, no
 		}
 	}
 	if name == allNames {
-		u.ownersWatch.promise.Store(promise)
+		u.ownersWatch.lease.Store(lease)
 	}
 	if watchHere && w == nil {
 		p.start = append(p.start, name)
@@ -398,8 +398,8 @@ func (ws *watches) watchChanged(w *watch, works bool) {
 }
 
 // WatchFor watches names for a peer, whether or not this node holds them, and
-// says how far their watches are. It does not wait for the registry. It promises
-// only names that this node owns, so that two nodes never rely on each other.
+// says how far their watches are. It does not wait for the registry. It grants leases
+// only for names that this node owns, so that two nodes never rely on each other.
 func (c *Cache) WatchFor(r ownership.Request) ownership.Reply {
 	reply := ownership.Reply{Registry: r.Registry, Fingerprint: r.Fingerprint}
 	u := c.peers.watchedAlike(r.Registry, r.Fingerprint)
@@ -415,40 +415,40 @@ func (c *Cache) WatchFor(r ownership.Request) ownership.Reply {
 			continue
 		}
 		n, _ := u.needLocked(name)
-		n.promisedAt = now
-		promise := ownership.Promise{Name: name}
+		n.leasedAt = now
+		lease := ownership.WatchLease{Name: name}
 		if w := u.watches[name]; w == nil {
 			start = append(start, name)
 		} else if p, trouble := w.progress(now); p == watchWorks {
-			promise.For = max(now-time.Duration(w.began.Load()), 1)
+			lease.For = max(now-time.Duration(w.began.Load()), 1)
 		} else {
-			promise.Trouble = trouble
+			lease.Trouble = trouble
 		}
-		n.relied = n.relied || promise.Trouble == ""
-		reply.Promises = append(reply.Promises, promise)
+		n.relied = n.relied || lease.Trouble == ""
+		reply.WatchLeases = append(reply.WatchLeases, lease)
 	}
 	u.mu.Unlock()
-	c.peers.tellUntold(u) // after the promises, which a later change that is withheld ends
+	c.peers.tellUntold(u) // after the leases, which a later change that is withheld ends
 	for _, name := range start {
 		c.watches.startWatch(u, name)
 	}
 	return reply
 }
 
-// Promised notes a member's reply to this node's request to watch names.
-func (c *Cache) Promised(member uint64, r ownership.Reply) {
+// NoteWatchLeases notes a member's reply to this node's request to watch names.
+func (c *Cache) NoteWatchLeases(member uint64, r ownership.Reply) {
 	u := c.peers.watchedAlike(r.Registry, r.Fingerprint)
 	if u == nil {
 		return
 	}
 	now, missed := c.now(), time.Duration(0)
 	u.mu.Lock()
-	for _, p := range r.Promises {
+	for _, p := range r.WatchLeases {
 		n := u.needs.byName[p.Name]
 		if n == nil {
 			continue
 		}
-		n.by, n.refusal = promiser{member, r.Term}, health.Clip(p.Trouble)
+		n.by, n.refusal = grantor{member, r.Term}, health.Clip(p.Trouble)
 		switch {
 		case p.Trouble != "":
 			n.reply = watchFails

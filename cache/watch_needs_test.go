@@ -180,7 +180,7 @@ func (refusedWatch) Watch(context.Context, registry.Revision, []string, func(reg
 	return &registry.UpstreamError{Status: 400, Err: errors.New("no watches here")}
 }
 
-func TestThePromiseOfANodeEndsWhenItGivesUpWatching(t *testing.T) {
+func TestTheWatchLeaseOfANodeEndsWhenItGivesUpWatching(t *testing.T) {
 	inBothWays(t, func(t *testing.T, whole bool) {
 		c := newCrew(t, whole, alike, alike)
 		quitter := c.anOwner()

@@ -82,7 +82,7 @@ func (d *driver) receiveOwnershipFrame(conn protocol.Conn, data []byte) {
 		}
 	case ownership.Reply:
 		if ready {
-			d.local.Promised(uint64(peer), f)
+			d.local.NoteWatchLeases(uint64(peer), f)
 		}
 	}
 }

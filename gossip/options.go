@@ -107,7 +107,7 @@ type Local interface {
 	// CopyList, WatchFor and Promised must not wait.
 	CopyList(r ownership.ListRequest) (list ownership.List, ok bool)
 	WatchFor(r ownership.Request) ownership.Reply
-	Promised(member uint64, r ownership.Reply)
+	NoteWatchLeases(member uint64, r ownership.Reply)
 }
 
 // Defaults returns the default configuration.

@@ -18,8 +18,8 @@ import (
 //	capability   = name, fingerprint, bits (1 reaches, 2 watches, 4 whole, 8 follows, 16 has homes), term, trouble
 //	plugin       = name, fingerprint
 //	request      = registry, fingerprint, list of names
-//	reply        = registry, fingerprint, term, list of promises
-//	promise      = name, for (ns), trouble
+//	reply        = registry, fingerprint, term, list of watch leases
+//	watch lease  = name, for (ns), trouble
 //
 // A newer version may add bits, and fields at the end of a frame.
 const (
@@ -34,7 +34,7 @@ const (
 const (
 	leastCapability = 5
 	leastPlugin     = 2
-	leastPromise    = 3
+	leastWatchLease = 3
 )
 
 // aboutOwnership reports whether a frame is of one of the kinds above.
@@ -104,7 +104,7 @@ func appendRequest(dst []byte, r ownership.Request) []byte {
 
 func appendReply(dst []byte, r ownership.Reply) []byte {
 	dst = binary.AppendUvarint(appendPair(append(dst, kindReply), r.Registry, r.Fingerprint), r.Term)
-	return appendList(dst, r.Promises, func(dst []byte, p ownership.Promise) []byte {
+	return appendList(dst, r.WatchLeases, func(dst []byte, p ownership.WatchLease) []byte {
 		return wire.AppendText(binary.AppendUvarint(wire.AppendText(dst, p.Name), uint64(max(p.For, 0))), p.Trouble)
 	})
 }
@@ -138,8 +138,8 @@ func parseOwnershipFrame(data []byte) (frame any, err error) {
 		frame = ownership.Request{Registry: readText(&r), Fingerprint: readText(&r), Names: readList(&r, "names", 1, readText)}
 	case kindReply:
 		frame = ownership.Reply{Registry: readText(&r), Fingerprint: readText(&r), Term: r.Uvarint(),
-			Promises: readList(&r, "promises", leastPromise, func(r *wire.Reader) ownership.Promise {
-				return ownership.Promise{Name: readText(r), For: readDuration(r), Trouble: readText(r)}
+			WatchLeases: readList(&r, "watch leases", leastWatchLease, func(r *wire.Reader) ownership.WatchLease {
+				return ownership.WatchLease{Name: readText(r), For: readDuration(r), Trouble: readText(r)}
 			})}
 	}
 	if r.Err != nil {

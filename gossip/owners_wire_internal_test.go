@@ -23,7 +23,7 @@ var ownershipFrames = []any{
 		Registries: []ownership.Capability{{Name: "r", Fingerprint: "f", Reaches: true, Whole: true, Term: 1 << 50}, {Watches: true, HasHomes: true}},
 		Feeds:      []ownership.Capability{{Name: "topic", Follows: true, Trouble: "late"}}, Plugins: []ownership.Plugin{{Name: "p", Fingerprint: "g"}}},
 	ownership.Request{Registry: "r", Fingerprint: "f", Names: []string{"", "web"}},
-	ownership.Reply{Registry: "r", Fingerprint: "f", Term: 7, Promises: []ownership.Promise{{For: time.Second}, {Name: "web", Trouble: "refused"}}},
+	ownership.Reply{Registry: "r", Fingerprint: "f", Term: 7, WatchLeases: []ownership.WatchLease{{For: time.Second}, {Name: "web", Trouble: "refused"}}},
 }
 
 func TestFramesAboutOwnershipAreReadAsWritten(t *testing.T) {

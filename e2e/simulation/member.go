@@ -46,7 +46,7 @@ func (m member) AskToWatch(id uint64, r ownership.Request) {
 		if peer.node.id == id {
 			m.send(peer, func() {
 				reply := peer.WatchFor(r)
-				peer.send(m.process, func() { m.Promised(id, reply) })
+				peer.send(m.process, func() { m.NoteWatchLeases(id, reply) })
 			})
 		}
 	}

@@ -48,7 +48,7 @@ type Capability struct {
 
 	HasHomes bool // of a registry: the members keep its responses for each other
 
-	// Term is another number whenever the node's promises to watch names of the
+	// Term is another number whenever the node's watch leases for names of the
 	// registry have ended.
 	Term uint64
 
@@ -89,12 +89,12 @@ type Request struct {
 // A Reply answers a Request. It leaves out the names that the node does not own.
 type Reply struct {
 	Registry, Fingerprint string
-	Term                  uint64 // the promises hold as long as the node announces this term
-	Promises              []Promise
+	Term                  uint64 // the leases hold as long as the node announces this term
+	WatchLeases           []WatchLease
 }
 
-// A Promise says that a name is watched, or why its watch fails.
-type Promise struct {
+// A WatchLease says that a name is watched, or why its watch fails.
+type WatchLease struct {
 	Name    string
 	For     time.Duration // how long ago the watch began; 0: it is still starting, or fails
 	Trouble string        // why the watch fails; "": it does not

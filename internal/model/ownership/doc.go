@@ -8,6 +8,6 @@
 // Nodes may disagree for a moment, or for as long as a part of the network is
 // cut. So nobody takes the table's word that a name is watched. A node that
 // holds a name sends its owner a [Request], and relies on the owner only after
-// the [Reply]. That promise is a lease: it ends when the owner announces another
+// the [Reply], which grants a [WatchLease]. That ends when the owner announces another
 // [Capability.Term], or is no longer heard.
 package ownership
