@@ -66,7 +66,7 @@ func (d *downloadable) Download(ctx context.Context) (registry.SourceFunc, error
 // batch begins a batch, and returns the function that looks up some of its names, which must have an instance.
 func (d *downloadable) batch(t *testing.T, c *cache.Cache) func(keys []registry.Key, want string) registry.Answer {
 	time.Sleep(time.Millisecond)
-	ctx := c.Survey(t.Context(), d.keys, time.Now(), time.Minute)
+	ctx := c.PrepareBatch(t.Context(), d.keys, time.Now(), time.Minute)
 	return func(keys []registry.Key, want string) (a registry.Answer) {
 		t.Helper()
 		for _, key := range keys {
@@ -152,7 +152,7 @@ func awaitingDownload(t *testing.T) (*downloadable, *cache.Cache, func()) {
 		return ctx.Err()
 	}
 	c := resting(t, d)
-	ctx := c.Survey(t.Context(), d.keys, time.Now(), time.Minute)
+	ctx := c.PrepareBatch(t.Context(), d.keys, time.Now(), time.Minute)
 	for _, key := range d.keys {
 		_, _ = c.Lookup(ctx, &registry.Query{Registry: "r", Name: key.Name, MaxAge: -1, Aside: true, Timeout: 2 * time.Millisecond}) // most time out
 	}

@@ -24,15 +24,15 @@ import (
 )
 
 // Each response of a mirror has two homes, and package placement has the model. The homes follow the members,
-// survey the disk when those change, and lend their copies. None of that asks the origin.
+// rebalance the disk when those change, and lend their copies. None of that asks the origin.
 
 const (
 	rosterEvery = 200 * time.Millisecond // how often the members are looked at
 	// A new roster counts once it has lasted for rosterSettles, or for absenceSettles if it lacks a member.
 	// A member that has stopped cleanly keeps its place for returnWithin, so that a restart moves no copies.
 	rosterSettles, absenceSettles, returnWithin = time.Second, 5 * time.Second, 45 * time.Second
-	// surveyAgain is the least time between two surveys that no change of the members has caused.
-	surveyAgain = 10 * time.Minute
+	// rebalanceAgain is the least time between two rebalances that no change of the members has caused.
+	rebalanceAgain = 10 * time.Minute
 	// homesPoll is how often a caller looks whether the copies for which it waits have moved.
 	homesPoll = 20 * time.Millisecond
 	// progressName is the name of the [placement.Progress] among the identities of registries, whose names have no slash.
@@ -59,7 +59,7 @@ type homes struct {
 	homeless placement.Set // a home has declined these
 }
 
-// A homePlan is the work under one roster. It begins with a survey, which offers what this member has not offered under it yet.
+// A homePlan is the work under one roster. It begins with a rebalance, which offers what this member has not offered under it yet.
 type homePlan struct {
 	table  *ownership.Table // nil: none has counted yet
 	began  time.Duration
@@ -69,11 +69,11 @@ type homePlan struct {
 	lanes      map[laneKey]*offerLane
 	since      int64 // the mark of the roster when the plan began
 	unplaced   int64 // the least [placement.Task.Since] of the tasks that have failed
-	found      int   // by the survey
+	found      int   // by the rebalance
 	logged     bool  // the log has told of its start
-	surveyed   bool
-	overflowed bool // a response has found no room in the queues, so another survey is due
-	gaveUp     bool // a home has put a response off for too long, so another survey is due some time
+	rebalanced bool
+	overflowed bool // a response has found no room in the queues, so another rebalance is due
+	gaveUp     bool // a home has put a response off for too long, so another rebalance is due some time
 }
 
 func (p *homePlan) queued() (n int) {
@@ -177,7 +177,7 @@ func (h *homes) stop() {
 // markLocked notes how far the plan has come.
 func (h *homes) markLocked() {
 	p := h.plan
-	if !p.surveyed {
+	if !p.rebalanced {
 		return
 	}
 	before := min(p.unplaced, h.disk.store.Now()-markSlack)
@@ -218,7 +218,7 @@ func (h *homes) announceDisk() {
 	if regained {
 		h.progress.Seed = rand.Uint64()
 	}
-	var disk, surveyed uint64
+	var disk, rebalanced uint64
 	for _, u := range h.ups.Load().all {
 		if u.hasHomes() && directory != 0 && h.resumed.Load() && !h.leaving.Load() {
 			sum := fnv.New64a()
@@ -226,12 +226,14 @@ func (h *homes) announceDisk() {
 			disk += sum.Sum64()
 		}
 	}
-	if h.plan.surveyed && disk != 0 {
-		surveyed = h.plan.table.Roster()
+	if h.plan.rebalanced && disk != 0 {
+		rebalanced = h.plan.table.Roster()
 	}
 	h.mu.Unlock()
 	crowded, full := h.isCrowded(), h.isFull(-h.bodies.BytesOf(eviction.Sent))
-	h.opts.Members.Announce(func(a *ownership.Announcement) { a.Disk, a.Surveyed, a.Crowded, a.Full = disk, surveyed, crowded, full })
+	h.opts.Members.Announce(func(a *ownership.Announcement) {
+		a.Disk, a.Rebalanced, a.Crowded, a.Full = disk, rebalanced, crowded, full
+	})
 }
 
 func (h *homes) keepsAny() bool { return slices.ContainsFunc(h.ups.Load().all, (*upstream).hasHomes) }
@@ -258,7 +260,7 @@ func (h *homes) awaitsReturn(table *ownership.Table, away map[uint64]time.Durati
 	return whole != table.Roster() && whole == planned.Roster()
 }
 
-// needsPlan reports whether a survey is due under a table whose roster has lasted for some time.
+// needsPlan reports whether a rebalance is due under a table whose roster has lasted for some time.
 func (h *homes) needsPlan(table *ownership.Table, lasted time.Duration) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -269,8 +271,8 @@ func (h *homes) needsPlan(table *ownership.Table, lasted time.Duration) bool {
 	stillJoins := p.table == nil && len(h.progress.Marks) > 0 // it does not hear all that it knew
 	switch {
 	case table.Roster() == p.table.Roster():
-		soon, late := p.overflowed && p.queued() == 0, (p.overflowed || p.gaveUp) && h.now()-p.began >= surveyAgain
-		return p.surveyed && (soon || late)
+		soon, late := p.overflowed && p.queued() == 0, (p.overflowed || p.gaveUp) && h.now()-p.began >= rebalanceAgain
+		return p.rebalanced && (soon || late)
 	case h.leaving.Load(), p.table == nil && h.progress.Before(table.Roster()) != 0:
 		return true
 	case stillJoins || slices.ContainsFunc(p.table.Members(), isAbsent):
@@ -315,7 +317,7 @@ func (h *homes) beginPlan(table *ownership.Table) {
 	for _, l := range p.lanes {
 		h.disk.spawnLocked(func() { h.runLane(p, l) })
 	}
-	h.disk.spawnLocked(func() { h.survey(p) })
+	h.disk.spawnLocked(func() { h.rebalance(p) })
 }
 
 // find returns the newest entry of a key, or nil, and leaves memory as it is. An entry from the disk may refer to its
@@ -455,14 +457,14 @@ func (h *homes) ask(ctx context.Context, f *flight, held holding) (r reply, asOf
 }
 
 const (
-	// A survey rests for surveyRest times as long as it has read.
-	surveyRest = 3
+	// A rebalance rests for rebalanceRest times as long as it has read.
+	rebalanceRest = 3
 	// markSlack is the ms by which the times of one entry may differ between memory and the disk.
 	markSlack = 500
 )
 
-// survey offers all that this member holds. What it has offered under this roster before only gets its role back.
-func (h *homes) survey(p *homePlan) {
+// rebalance offers all that this member holds. What it has offered under this roster before only gets its role back.
+func (h *homes) rebalance(p *homePlan) {
 	hasRoom := func() bool { return p.bytes() < queueBytes/2 }
 	visit := func(key registry.Key, rec *registry.Record, since int64) {
 		switch {
@@ -477,7 +479,7 @@ func (h *homes) survey(p *homePlan) {
 			h.addLocked(p, placement.Task{Key: key, Cold: !h.isMuchRead(h.mem.peek(key)), Since: since}, rec)
 		}
 	}
-	for len(p.lanes) > 0 && h.walk(p.ctx, surveyRest, visit) != nil {
+	for len(p.lanes) > 0 && h.walk(p.ctx, rebalanceRest, visit) != nil {
 		if retry.Sleep(p.ctx, writePause) != nil {
 			return
 		}
@@ -486,7 +488,7 @@ func (h *homes) survey(p *homePlan) {
 		return
 	}
 	h.mu.Lock()
-	p.surveyed = true
+	p.rebalanced = true
 	withoutRoom := len(h.homeless)
 	h.mu.Unlock()
 	if p.logged {
@@ -558,7 +560,7 @@ func (c *Cache) Homes() HomeStats {
 	}
 	h.mu.Unlock()
 	s.Crowded = h.isCrowded()
-	s.Settled = s.Queued == 0 && h.surveyed()
+	s.Settled = s.Queued == 0 && h.rebalanced()
 	return s
 }
 
@@ -570,11 +572,11 @@ func (c *Cache) AwaitHomes(ctx context.Context) bool {
 		return true
 	}
 	h.tellReads(readsRestForProbe)
-	return h.surveyed() && h.awaitQueued(ctx) && h.surveyed()
+	return h.rebalanced() && h.awaitQueued(ctx) && h.rebalanced()
 }
 
-// surveyed reports whether the surveys under the present roster have ended. A member that leaves only needs its own.
-func (h *homes) surveyed() bool {
+// rebalanced reports whether the rebalances under the present roster have ended. A member that leaves only needs its own.
+func (h *homes) rebalanced() bool {
 	if !h.keepsAny() {
 		return true
 	}
@@ -582,11 +584,11 @@ func (h *homes) surveyed() bool {
 	listed := table.Keeps(table.Own().ID)
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	own := h.plan.surveyed && !h.plan.overflowed && h.plan.table.Roster() == table.Roster()
+	own := h.plan.rebalanced && !h.plan.overflowed && h.plan.table.Roster() == table.Roster()
 	if h.leaving.Load() {
 		return own && !listed
 	}
-	return own && synced && listed && table.Surveyed()
+	return own && synced && listed && table.Rebalanced()
 }
 
 // awaitQueued waits for the responses that are queued by now, and reports whether ctx has left time for that.

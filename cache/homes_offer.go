@@ -19,7 +19,7 @@ import (
 // A member that holds a response offers it to its homes.
 
 const (
-	// queueBytes bounds the memory of all queues. A survey leaves half of it to new responses.
+	// queueBytes bounds the memory of all queues. A rebalance leaves half of it to new responses.
 	queueBytes = 16 << 20
 	// offerGather lets the responses of a burst share a call, and bounds how often one that keeps changing is sent.
 	offerGather = 50 * time.Millisecond

@@ -112,14 +112,14 @@ func (m *leafMode) storeLocked(u *upstream, f *flight, held *entry, r reply, hav
 }
 
 func (m *leafMode) scan(ctx context.Context, u *upstream, q *registry.Query, e *entry, v freshness.Verdict, now, until time.Duration) (f found, ok bool) {
-	ok = m.answerSurvey(ctx, u, q, e, v, now, until, &f) || m.answerGlance(u, q, e, v, &f)
+	ok = m.answerInBatch(ctx, u, q, e, v, now, until, &f) || m.answerGlance(u, q, e, v, &f)
 	return f, ok
 }
 
-// answerSurvey answers a lookup of a leaf's survey from a record that may be served, and reports whether
+// answerInBatch answers a lookup of a leaf's batch revalidation from a record that may be served, and reports whether
 // it did. A name that is confirmed in runs does not count as in use, which would have it renewed alone.
-func (m *leafMode) answerSurvey(ctx context.Context, u *upstream, q *registry.Query, e *entry, v freshness.Verdict, now, until time.Duration, f *found) bool {
-	s := surveyOf(ctx)
+func (m *leafMode) answerInBatch(ctx context.Context, u *upstream, q *registry.Query, e *entry, v freshness.Verdict, now, until time.Duration, f *found) bool {
+	s := revalidationOf(ctx)
 	usable := v.Servable() && v.Within(q.MaxAge) && !e.windows.Ended(v.Age)
 	if !usable || s.until == forever {
 		return false

@@ -25,31 +25,31 @@ import (
 const (
 	// runLength is how many names share a question, and so how many one difference costs.
 	runLength = 128
-	// leastSurvey is the number of keys below which a request asks for each.
-	leastSurvey = 8
+	// leastRevalidated is the number of keys below which a request asks for each.
+	leastRevalidated = 8
 )
 
-// A survey is a request for many names.
-type survey struct {
+// A batchRevalidation is the state of a request for many names.
+type batchRevalidation struct {
 	until time.Duration // from then on, it waits for the renewal of nothing that may be served
 	many  bool          // it has so many keys that it gets warm ones confirmed in runs
 }
 
-type surveyKey struct{}
+type revalidationKey struct{}
 
-// Survey prepares for a page of the keys that a request looks up, and returns the context for these
+// PrepareBatch prepares for a page of the keys that a request looks up, and returns the context for these
 // lookups and for its lists. All its pages are one batch. On a leaf, they together wait for renewals
 // no longer than patience.
-func (c *Cache) Survey(ctx context.Context, keys []registry.Key, began time.Time, patience time.Duration) context.Context {
+func (c *Cache) PrepareBatch(ctx context.Context, keys []registry.Key, began time.Time, patience time.Duration) context.Context {
 	elapsed := time.Since(began)
 	start := c.now() - elapsed // rather too late than too early
-	if len(keys) >= leastSurvey {
+	if len(keys) >= leastRevalidated {
 		ctx = inBatch(ctx, start)
 	}
 	if !c.IsLeaf() {
 		return ctx
 	}
-	s := survey{until: start + patience, many: len(keys) >= leastSurvey}
+	s := batchRevalidation{until: start + patience, many: len(keys) >= leastRevalidated}
 	us, rounds := c.ups.Load(), map[*upstream]chan struct{}{}
 	var single, inRuns []registry.Key
 	for _, key := range keys {
@@ -74,24 +74,24 @@ func (c *Cache) Survey(ctx context.Context, keys []registry.Key, began time.Time
 		}
 	}
 	c.prefetch(ctx, slices.DeleteFunc(inRuns, func(key registry.Key) bool { return !c.leaf.awaitsRuns(us.byName[key.Registry], s) }))
-	return context.WithValue(ctx, surveyKey{}, s)
+	return context.WithValue(ctx, revalidationKey{}, s)
 }
 
-// awaitsRuns reports whether a survey still waits for the confirmation of names at rest.
-func (l *leaf) awaitsRuns(u *upstream, s survey) bool {
+// awaitsRuns reports whether a batch revalidation still waits for the confirmation of names at rest.
+func (l *leaf) awaitsRuns(u *upstream, s batchRevalidation) bool {
 	return l.now() < s.until && l.synced() && u.policy.Verify > 0
 }
 
-// surveyOf returns the survey that a context belongs to, or one that changes nothing.
-func surveyOf(ctx context.Context) survey {
-	if s, ok := ctx.Value(surveyKey{}).(survey); ok {
+// revalidationOf returns the batch revalidation that a context belongs to, or one that changes nothing.
+func revalidationOf(ctx context.Context) batchRevalidation {
+	if s, ok := ctx.Value(revalidationKey{}).(batchRevalidation); ok {
 		return s
 	}
-	return survey{until: forever}
+	return batchRevalidation{until: forever}
 }
 
-// confirmsInRuns reports whether the survey leaves an entry at rest. e may be nil.
-func (s survey) confirmsInRuns(u *upstream, e *entry) bool {
+// confirmsInRuns reports whether the batch revalidation leaves an entry at rest. e may be nil.
+func (s batchRevalidation) confirmsInRuns(u *upstream, e *entry) bool {
 	if !s.many || e.record() == nil {
 		return false
 	}
@@ -99,8 +99,8 @@ func (s survey) confirmsInRuns(u *upstream, e *entry) bool {
 	return list != nil && len(list.names) > runLength && u.keeps(e.key.Name)
 }
 
-// A surveyRound is the last confirmation of all runs of a registry.
-type surveyRound struct {
+// A revalidationRound is the last confirmation of all runs of a registry.
+type revalidationRound struct {
 	mu    sync.Mutex // protects the fields below
 	done  chan struct{}
 	ended time.Duration // forever: it has not

@@ -122,7 +122,7 @@ func (ls *lists) namesOf(ctx context.Context, u *upstream, page *registry.NamesP
 		ls.loadList(ctx, u, health.Client, min(until, ls.now()+u.waitLimit(asked)+ls.travel()))
 		s, age, fresh = u.servableList(ls.now())
 	} else if s != nil && !fresh && !u.list.awaitsWrite(written) {
-		ls.loadList(ctx, u, health.Client, min(until, surveyOf(ctx).until, ls.now()+ls.verifyWait(u)))
+		ls.loadList(ctx, u, health.Client, min(until, revalidationOf(ctx).until, ls.now()+ls.verifyWait(u)))
 		s, age, fresh = u.servableList(ls.now())
 	}
 	if s == nil {
@@ -130,7 +130,7 @@ func (ls *lists) namesOf(ctx context.Context, u *upstream, page *registry.NamesP
 		s, age, fresh = u.servableList(ls.now())
 	}
 	if s != nil && !fresh && u.list.awaitsWrite(written) {
-		ls.awaitWrite(ctx, u, written, min(until, surveyOf(ctx).until, asked+u.waitLimit(ls.now())+ls.travel()))
+		ls.awaitWrite(ctx, u, written, min(until, revalidationOf(ctx).until, asked+u.waitLimit(ls.now())+ls.travel()))
 		s, age, fresh = u.servableList(ls.now())
 	}
 	unusable := s == nil || s.partial && len(s.names) == 0

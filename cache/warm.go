@@ -31,7 +31,7 @@ type warmSet struct {
 	look      signal // the next look at the names is due
 	census    atomic.Pointer[census]
 	diskTight atomic.Bool // at the last look, there was no disk with room
-	round     surveyRound
+	round     revalidationRound
 	fetchedAt atomic.Int64             // the cache time of the sweeper's last fetch
 	estimate  atomic.Pointer[estimate] // nil: the last sample has shown no loss
 }

@@ -14,7 +14,7 @@ import (
 //
 //	announcement = bits (1 draining, 2 new shapes, 4 starting, 8 crowded, 16 returns, 32 full, 64 hashed URLs), list of capabilities (registries), list of capabilities (feeds), list of plugins,
 //	               list of texts (certificates that end),
-//	               list of texts (mirrors that it serves), disk, surveyed, size
+//	               list of texts (mirrors that it serves), disk, rebalanced, size
 //	capability   = name, fingerprint, bits (1 reaches, 2 watches, 4 whole, 8 follows, 16 has homes), term, trouble
 //	plugin       = name, fingerprint
 //	request      = registry, fingerprint, list of names
@@ -82,7 +82,7 @@ func appendAnnouncement(dst []byte, a *ownership.Announcement) []byte {
 	dst = appendList(appendList(dst, a.Registries, appendCapability), a.Feeds, appendCapability)
 	dst = appendList(dst, a.Plugins, func(dst []byte, p ownership.Plugin) []byte { return appendPair(dst, p.Name, p.Fingerprint) })
 	dst = appendList(appendList(dst, a.Certificates, wire.AppendText), a.Serves, wire.AppendText)
-	dst = binary.AppendUvarint(binary.AppendUvarint(dst, a.Disk), a.Surveyed)
+	dst = binary.AppendUvarint(binary.AppendUvarint(dst, a.Disk), a.Rebalanced)
 	return binary.AppendUvarint(dst, a.Size)
 }
 
@@ -128,7 +128,7 @@ func parseOwnershipFrame(data []byte) (frame any, err error) {
 		}
 		if r.Left() > 0 {
 			a.Serves = readList(&r, "mirrors", 1, readText)
-			a.Disk, a.Surveyed = r.Uvarint(), r.Uvarint()
+			a.Disk, a.Rebalanced = r.Uvarint(), r.Uvarint()
 		}
 		if r.Left() > 0 {
 			a.Size = r.Uvarint()

@@ -31,9 +31,9 @@ type Control interface {
 	Peek(key registry.Key) *registry.Record
 	// Absence returns what a lookup would give if no registry had the name.
 	Absence(q *registry.Query) (registry.Answer, error)
-	// Survey returns the context for the lookups of one page of keys. On a leaf, all pages
+	// PrepareBatch returns the context for the lookups of one page of keys. On a leaf, all pages
 	// of a request together wait for renewals no longer than patience.
-	Survey(ctx context.Context, keys []registry.Key, began time.Time, patience time.Duration) context.Context
+	PrepareBatch(ctx context.Context, keys []registry.Key, began time.Time, patience time.Duration) context.Context
 	// Notices returns what may have changed of all that to follows.
 	Notices(to registry.Subscribe) registry.Notices
 

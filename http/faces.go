@@ -240,7 +240,7 @@ func (c *call) surveying(ctx context.Context, keys []registry.Key) context.Conte
 	if c.firstPageAt.IsZero() {
 		c.firstPageAt = time.Now()
 	}
-	return s.deps.Control.Survey(ctx, keys, c.firstPageAt, s.timeout-s.timeout/10)
+	return s.deps.Control.PrepareBatch(ctx, keys, c.firstPageAt, s.timeout-s.timeout/10)
 }
 
 var errPanicked = problem.Internal.Because("the error is in the log")

@@ -36,7 +36,7 @@ func TestALeafTellsItsParentOfABatch(t *testing.T) {
 		r.Source = source
 		leaf := orphan(t)
 		leaf.connect(member(t, nil, r))
-		ctx := leaf.Survey(t.Context(), make([]registry.Key, len(names)), time.Now(), time.Minute)
+		ctx := leaf.PrepareBatch(t.Context(), make([]registry.Key, len(names)), time.Now(), time.Minute)
 		for _, name := range names {
 			if _, err := leaf.Lookup(ctx, &registry.Query{Name: name, MaxAge: -1, Aside: true}); err != nil {
 				t.Fatal(err)

@@ -280,8 +280,8 @@ func TestAFarLeafsListProvesAbsencesWhileTheMembersDoes(t *testing.T) {
 	})
 }
 
-// survey looks up the names in pages, as a request for all services does, and returns the stale ones.
-func (n *node) survey(names []string) (stale []string) {
+// lookUpAll looks up the names in pages, as a request for all services does, and returns the stale ones.
+func (n *node) lookUpAll(names []string) (stale []string) {
 	n.t.Helper()
 	began := time.Now()
 	for page := range slices.Chunk(names, 100) {
@@ -289,7 +289,7 @@ func (n *node) survey(names []string) (stale []string) {
 		for _, name := range page {
 			keys = append(keys, registry.Key{Registry: "r", Name: name})
 		}
-		ctx := n.Survey(context.Background(), keys, began, 5*time.Second)
+		ctx := n.PrepareBatch(context.Background(), keys, began, 5*time.Second)
 		for _, name := range page {
 			a, err := n.Lookup(ctx, &registry.Query{Registry: "r", Name: name, MaxAge: -1, Timeout: 5 * time.Second, Aside: true})
 			if err != nil {
@@ -317,7 +317,7 @@ func TestAFarLeafHasItsWarmNamesConfirmedInRuns(t *testing.T) {
 			readable := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name[4] != '1' && name[4] != '2' })
 			pass(90 * time.Second)
 			before := len(site.frames.got())
-			if stale := leaf.survey(readable); len(stale) > 0 {
+			if stale := leaf.lookUpAll(readable); len(stale) > 0 {
 				t.Errorf("%d are stale", len(stale))
 			}
 			for _, name := range readable {
@@ -333,7 +333,7 @@ func TestAFarLeafHasItsWarmNamesConfirmedInRuns(t *testing.T) {
 			pass(3 * time.Minute)
 			site.line.Stall(true)
 			pass(40 * time.Second)
-			if stale := site.survey(names); len(stale) != len(names) {
+			if stale := site.lookUpAll(names); len(stale) != len(names) {
 				t.Errorf("only %d are stale without a parent", len(stale))
 			}
 		})
@@ -349,17 +349,17 @@ func TestARunConfirmsNoNameThatTheParentDoubts(t *testing.T) {
 		pass(90 * time.Second)
 		f.Put("svc-7", instance("b"))
 		m.invalidate(registry.ModeHard, "svc-7") // the leaf does not hear of it
-		if stale := leaf.survey(names); len(stale) > 0 {
+		if stale := leaf.lookUpAll(names); len(stale) > 0 {
 			t.Errorf("%d are stale", len(stale))
 		}
 		leaf.says("b", "svc-7", onlyCached)
 
 		pass(time.Minute)
-		leaf.survey(names)
+		leaf.lookUpAll(names)
 		before := len(leaf.frames.got())
 		pass(time.Minute)
 		if sent := len(leaf.frames.got()) - before; sent > 2000 {
-			t.Errorf("%d bytes of renewals after a survey", sent)
+			t.Errorf("%d bytes of renewals after a batch revalidation", sent)
 		}
 	})
 }

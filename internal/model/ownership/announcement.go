@@ -20,8 +20,8 @@ type Announcement struct {
 
 	// Disk is another number whenever the node may lack responses that it was offered as their home. 0: it is no home.
 	Disk uint64
-	// Surveyed is the [Table.Roster] under which the node has offered all its responses to their homes.
-	Surveyed uint64
+	// Rebalanced is the [Table.Roster] under which the node has offered all its responses to their homes.
+	Rebalanced uint64
 	// Size is the most bytes that its store may have. 0: it has no disk.
 	Size uint64
 	// Crowded says that its disk has given up or declined a response in use, so that some may have only one copy.
@@ -63,7 +63,7 @@ type Plugin struct{ Name, Fingerprint string }
 func (a *Announcement) Equal(b *Announcement) bool {
 	sameState := a.Draining == b.Draining && a.Starting == b.Starting && a.NewShapes == b.NewShapes && slices.Equal(a.Certificates, b.Certificates)
 	sameParts := slices.Equal(a.Registries, b.Registries) && slices.Equal(a.Feeds, b.Feeds) && slices.Equal(a.Plugins, b.Plugins)
-	sameMirrors := slices.Equal(a.Serves, b.Serves) && a.Disk == b.Disk && a.Surveyed == b.Surveyed
+	sameMirrors := slices.Equal(a.Serves, b.Serves) && a.Disk == b.Disk && a.Rebalanced == b.Rebalanced
 	sameDisk := a.Size == b.Size && a.Crowded == b.Crowded && a.Full == b.Full && a.Returns == b.Returns
 	return sameState && a.HashedURLs == b.HashedURLs && sameParts && sameMirrors && sameDisk
 }

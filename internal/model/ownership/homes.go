@@ -65,8 +65,8 @@ func (t *Table) Keeps(id uint64) bool {
 	return slices.ContainsFunc(t.Members(), func(m Member) bool { return m.ID == id && m.KeepsCopies() })
 }
 
-// Surveyed reports whether all members that keep copies have offered theirs under the present roster.
-func (t *Table) Surveyed() bool {
+// Rebalanced reports whether all members that keep copies have offered theirs under the present roster.
+func (t *Table) Rebalanced() bool {
 	roster := t.Roster()
-	return !slices.ContainsFunc(t.Members(), func(m Member) bool { return m.KeepsCopies() && m.Said.Surveyed != roster })
+	return !slices.ContainsFunc(t.Members(), func(m Member) bool { return m.KeepsCopies() && m.Said.Rebalanced != roster })
 }
