@@ -165,8 +165,8 @@ func (c *Cache) Open() error {
 		c.wg.Go(c.disk.backfill)
 	}
 	c.startFollowing(c.ups.Load().all)
-	if c.mirrors.homes != nil {
-		c.wg.Go(c.mirrors.homes.run)
+	if c.mirrors.replicator != nil {
+		c.wg.Go(c.mirrors.replicator.run)
 	}
 	c.startKeeping(c.ups.Load().all, true)
 	c.loads.first()
@@ -284,7 +284,7 @@ func (c *Cache) chooseMode(u *upstream) {
 		m.route, m.grace = parentRoute{c.leaf}, travelPatience
 	case u.can.Exact:
 		m := c.mirrors.newMode(u)
-		m.route = memberRoute{c.mirrors, c.mirrors.homes}
+		m.route = memberRoute{c.mirrors, c.mirrors.replicator}
 	case fromParent:
 		u.mode, u.list.load = newLeafMode(c.leaf), c.leaf.loadList
 		u.slowHint = ": the parent's answer is still on its way, and this leaf will keep it, so ask again"

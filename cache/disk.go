@@ -32,10 +32,10 @@ type disk struct {
 	responseReads chan struct{} // a semaphore, see maxResponseReads
 	detours       chan struct{} // a semaphore, see maxDetours
 
-	refresher *refresher
-	store     Store
-	bodies    *bodies.Store // the files beside the store
-	homes     *homes        // nil: this node is no member
+	refresher  *refresher
+	store      Store
+	bodies     *bodies.Store // the files beside the store
+	replicator *replicator   // nil: this node is no member
 
 	wake    chan struct{}  // holds one value: there is something to write
 	drained chan struct{}  // holds one value: changes were dropped or evicted, and now there is room
@@ -268,7 +268,7 @@ func (d *disk) close() {
 			<-d.done
 		}
 		d.running.Wait()
-		d.homes.stop()
+		d.replicator.stop()
 	}()
 	timer := time.NewTimer(3 * lastWrites)
 	defer timer.Stop()

@@ -165,7 +165,7 @@ func (d *disk) needsBody(key registry.Key, id string) (needed, soonOver bool) {
 
 // writeBatch writes the files of a batch, and then its records.
 func (d *disk) writeBatch(b *batch) error {
-	b.put = slices.DeleteFunc(b.put, d.homes.staysInMemory)
+	b.put = slices.DeleteFunc(b.put, d.replicator.staysInMemory)
 	var replaced, added []string // files
 	toPut := b.put
 	for _, w := range b.writes {

@@ -395,7 +395,7 @@ func (d *disk) retain(s *registry.Stored) (due int64, erase bool) {
 		e = held
 	}
 	verified := at.ms(e.confirmedAt())
-	due = d.homes.due(e, at, at.due(e, verified))
+	due = d.replicator.due(e, at, at.due(e, verified))
 	if left := verified + e.windows.Serve.Milliseconds() - at.wall; u.confidential(s.Name, s.Record) && left < dueAfter.Milliseconds() {
 		due, erase = at.wall+left, left <= 0
 	}
@@ -436,7 +436,7 @@ func (d *disk) saveUseLocked(e *entry, s *registry.Stored) {
 		if w := d.pending[e.key]; w != nil {
 			w.onDisk = true
 		}
-		d.homes.queue(placement.Task{}, e) // its homes may not be read themselves
+		d.replicator.queue(placement.Task{}, e) // its replicas may not be read themselves
 	}
 }
 

@@ -222,14 +222,14 @@
 //
 // Other nodes:
 //
-//	peers.go         owners, and changes between members
-//	peers_copies.go  copies of entries between members
-//	parent.go        answers leaves
-//	leaf.go          asks the parent, and stores its answers
-//	leaf_refresh.go  a leaf's pushes, lists and checks of many names
-//	homes.go         the two members that keep each response
-//	homes_offer.go   offers a response to them
-//	homes_take.go    takes an offer
+//	peers.go             owners, and changes between members
+//	peers_copies.go      copies of entries between members
+//	parent.go            answers leaves
+//	leaf.go              asks the parent, and stores its answers
+//	leaf_refresh.go      a leaf's pushes, lists and checks of many names
+//	replicator.go        the two members that keep each response
+//	replicator_offer.go  offers a response to them
+//	replicator_take.go   takes an offer
 //
 // Mirrors:
 //

@@ -512,7 +512,7 @@ type reply struct {
 	mode       registry.Mode // the strictest invalidation that covers it although its position does not show that, such as one on the peer
 
 	heldFor time.Duration // only if copied: for how long the peer has had a copy
-	idle    time.Duration // only if copied to a home: for how long nobody has used the response
+	idle    time.Duration // only if copied to a replica: for how long nobody has used the response
 	before  *entry        // what the node had of the key when the fetch began; nil: nothing
 
 	from        string // only if copied: the name of the peer

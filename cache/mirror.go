@@ -27,7 +27,7 @@ import (
 type mirrors struct {
 	*fills
 	bodies     *bodies.Store
-	homes      *homes // nil: this node is no member, or has no store
+	replicator *replicator // nil: this node is no member, or has no store
 	shown      shownHeaders
 	invalidate invalidateFunc
 	hashesURLs func() bool // see [Cache.HashURLsWhile]
@@ -56,7 +56,7 @@ func newMirrors(fs *fills, invalidate invalidateFunc) *mirrors {
 	if fs.disk != nil {
 		fs.disk.bodies = ms.bodies
 	}
-	ms.homes = newHomes(ms)
+	ms.replicator = newReplicator(ms)
 	return ms
 }
 
@@ -92,7 +92,7 @@ func (ms *mirrors) giveOwner(f *flight, h holding, out outcome) {
 	fetched := out.stored && out.firsthand
 	isFirst := !h.known && fetched
 	if isFirst && f.up.shareable(f.key.Name, out.entry) && !ms.peers.owns(f.up, f.key.Name) {
-		ms.opts.Members.Push([]registry.Ask{{Key: f.key, Source: f.up.fingerprint, Member: ms.homes.ownerOf(f.key)}})
+		ms.opts.Members.Push([]registry.Ask{{Key: f.key, Source: f.up.fingerprint, Member: ms.replicator.ownerOf(f.key)}})
 	}
 }
 
@@ -104,7 +104,7 @@ func (ms *mirrors) storeCopyLocked(u *upstream, key registry.Key, held *entry, r
 	}
 	ms.refresher.scheduleLocked(u, out)
 	ms.entries.makeRoomLocked(u, held, out)
-	ms.homes.noteStoredLocked(u, held, &r, out)
+	ms.replicator.noteStoredLocked(u, held, &r, out)
 	return out
 }
 
@@ -187,7 +187,7 @@ func (m *mirrorMode) fetch(ctx context.Context, f *flight, h holding) (r reply, 
 		r, asOf = m.route.fetch(ctx, f, h)
 	}
 	if r.copied && r.rec != nil && f.offer == nil { // see also httpLookup.borrow
-		r.surplus = m.homes.lacksRoomFor(r.rec)
+		r.surplus = m.replicator.lacksRoomFor(r.rec)
 	}
 	download, err := m.holdBody(ctx, f.up, r.record(h.have), &r)
 	if err != nil && f.offer == nil {
@@ -323,10 +323,10 @@ func (m *mirrorMode) storeWhenWhole(f *flight, h holding, r reply, asOf registry
 	return out
 }
 
-// memberRoute leads to the origin, or to the owner or the homes of a name.
+// memberRoute leads to the origin, or to the owner or the replicas of a name.
 type memberRoute struct {
 	*mirrors
-	homes *homes
+	replicator *replicator
 }
 
 // fetch borrows no copy if that fails, because each lookup chooses its own, see httpLookup.fallBack.
@@ -336,7 +336,7 @@ func (via memberRoute) fetch(ctx context.Context, f *flight, h holding) (reply, 
 	}
 	ctx = via.sinceInvalidation(ctx, f, h)
 	r, asOf, _ := via.askOwnerOrSource(ctx, f, h, func(ctx context.Context, f *flight, have *registry.Record) (reply, registry.Position) {
-		if r, asOf, ok := via.homes.ask(ctx, f, h); ok {
+		if r, asOf, ok := via.replicator.ask(ctx, f, h); ok {
 			return r, asOf
 		}
 		return via.askSource(ctx, f, have)
@@ -369,7 +369,7 @@ func (via memberRoute) previewLocked(f *flight, held *entry, r *reply, asOf regi
 func (via memberRoute) storeLocked(u *upstream, f *flight, held *entry, r reply, have *registry.Record, asOf registry.Position) outcome {
 	out := via.entries.storeLocked(u, f.key, held, r, have, asOf)
 	r.replaces = have != nil
-	via.homes.noteStoredLocked(u, held, &r, out)
+	via.replicator.noteStoredLocked(u, held, &r, out)
 	return out
 }
 

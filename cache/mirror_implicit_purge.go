@@ -497,7 +497,7 @@ func (all *unanswered) drain(ctx context.Context, members Members, member uint64
 		var progress atomic.Bool
 		for _, w := range batch {
 			asking.Go(func() {
-				if !stays { // it may have given its copy to a home that had answered before
+				if !stays { // it may have given its copy to a replica that had answered before
 					w.askAllLater()
 				}
 				if !stays || w.askMember(member) {

@@ -445,7 +445,7 @@ func (l *httpLookup) borrow(ctx context.Context, v storedVariant) *entry {
 	if held := l.mem.peek(v.rec.Key).record(); held != nil && v.rec.Key.Name != vs.strangers && request.IsForOthers(held) {
 		v.offer.reply.forOneClient = true
 	}
-	v.offer.reply.surplus = l.homes.lacksRoomFor(v.rec)
+	v.offer.reply.surplus = l.replicator.lacksRoomFor(v.rec)
 	l.stats.copied.Add(1)
 	taking, _, _ := l.fills.join(ctx, l.u, v.rec.Key.Name, wanted{direct: true, own: true, seen: mustFetch, offer: v.offer})
 	defer l.fills.leave(taking)

@@ -410,29 +410,29 @@ func (ms *mirrors) copyOfVariant(u *upstream, a registry.Ask) (cp registry.Copy,
 	return cp, a.Younger < 0 || cp.Age < a.Younger
 }
 
-// copyForHome is copyOf for an entry that another member may keep for long. u and e may be nil.
-func (ms *mirrors) copyForHome(u *upstream, e *entry) (cp registry.Copy, ok bool) {
+// copyForReplica is copyOf for an entry that another member may keep for long. u and e may be nil.
+func (ms *mirrors) copyForReplica(u *upstream, e *entry) (cp registry.Copy, ok bool) {
 	if !u.travels(e.record()) || ms.mayHaveAppeared(e) {
 		return cp, false
 	}
 	return ms.copyOf(u, e)
 }
 
-// copyAtHome answers a question with [registry.Ask.Home].
-func (ms *mirrors) copyAtHome(u *upstream, a registry.Ask) (registry.Copy, bool) {
+// copyAtReplica answers a question with [registry.Ask.Replica].
+func (ms *mirrors) copyAtReplica(u *upstream, a registry.Ask) (registry.Copy, bool) {
 	e := ms.recalledFor(a)
 	if e == nil {
 		e = ms.mem.peek(a.Key)
 	}
-	return ms.copyForHome(u, e)
+	return ms.copyForReplica(u, e)
 }
 
-// recallAtHome reads from the disk what copyAtHome needs. A full memory does not get it.
-func (ms *mirrors) recallAtHome(ctx context.Context, u *upstream, a registry.Ask) {
+// recallAtReplica reads from the disk what copyAtReplica needs. A full memory does not get it.
+func (ms *mirrors) recallAtReplica(ctx context.Context, u *upstream, a registry.Ask) {
 	position := ms.position()
 	var e *entry
-	if forAHome := a.Any && ms.homes != nil; forAHome { // that is no use of the response
-		e = ms.homes.findWhole(u, a.Key)
+	if forAReplica := a.Any && ms.replicator != nil; forAReplica { // that is no use of the response
+		e = ms.replicator.findWhole(u, a.Key)
 	} else {
 		e, _ = ms.disk.await(ctx, u, a.Name, true, ms.now()+u.Timeout, true)
 	}

@@ -367,8 +367,8 @@ func (ps *peers) announceRegistries() {
 	}
 	ps.opts.Members.Announce(func(a *ownership.Announcement) {
 		a.Registries = nil
-		if ps.disk != nil && ps.disk.homes != nil {
-			a.Size = ps.disk.homes.size
+		if ps.disk != nil && ps.disk.replicator != nil {
+			a.Size = ps.disk.replicator.size
 		}
 		for _, u := range ps.ups.Load().all {
 			if !u.merges() {
@@ -381,7 +381,7 @@ func (ps *peers) announceRegistries() {
 // capabilityOf returns what this node announces about a registry.
 func (ps *peers) capabilityOf(u *upstream) ownership.Capability {
 	d := ownership.Capability{Name: u.Name, Fingerprint: u.fingerprint, Trouble: u.unreached(), Watches: u.watched(), Whole: u.watched() && u.can.WatchAll}
-	d.Reaches, d.HasHomes = d.Trouble == "", u.hasHomes()
+	d.Reaches, d.Replicated = d.Trouble == "", u.isReplicated()
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	d.Term = ps.termLocked(u)

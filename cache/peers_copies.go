@@ -36,8 +36,8 @@ func (c *Cache) wholeCopy(a registry.Ask) (cp registry.Copy, ok bool) {
 	if u == nil {
 		return cp, false
 	}
-	if a.Home {
-		return c.mirrors.copyAtHome(u, a)
+	if a.Replica {
+		return c.mirrors.copyAtReplica(u, a)
 	}
 	if a.Negotiates() {
 		return c.mirrors.copyOfVariant(u, a)
@@ -79,8 +79,8 @@ func (c *Cache) Recall(ctx context.Context, a registry.Ask) {
 	case a.ImplicitPurge:
 		c.mirrors.recallToPurge(ctx, a)
 	case u == nil:
-	case a.Home:
-		c.mirrors.recallAtHome(ctx, u, a)
+	case a.Replica:
+		c.mirrors.recallAtReplica(ctx, u, a)
 	case a.Negotiates():
 		c.mirrors.recallVariant(ctx, u, a)
 	default:
@@ -123,7 +123,7 @@ func (c *Cache) FillOrFail(ctx context.Context, a registry.Ask) (ok bool, failur
 	if u == nil || c.ctx.Err() != nil {
 		return false, failure
 	}
-	if a.Home {
+	if a.Replica {
 		c.Recall(ctx, a)
 		return true, failure
 	}
@@ -131,7 +131,7 @@ func (c *Cache) FillOrFail(ctx context.Context, a registry.Ask) (ok bool, failur
 		return false, grant
 	}
 	c.retain(ctx, a.Key)
-	held, disk := c.disk.lookup(ctx, u, a.Name, u.can.Exact, c.now()+homeTimeout)
+	held, disk := c.disk.lookup(ctx, u, a.Name, u.can.Exact, c.now()+replicaTimeout)
 	if cp, ok := c.copyFor(a, u, held); ok && cp.Fresh && cp.Suits(a) {
 		return true, failure
 	}
@@ -206,7 +206,7 @@ func (c *Cache) Offer(cp registry.Copy, source string, asOf registry.Position) {
 	if u.can.Exact && mirror.Displaces(r.rec, c.mem.peek(cp.Key).record()) { // without a request, neither has another name
 		return
 	}
-	owned := u.can.Exact && c.peers.owns(u, cp.Key.Name) && !c.mirrors.homes.passesOn(cp.Key, lengthOf(r.rec))
+	owned := u.can.Exact && c.peers.owns(u, cp.Key.Name) && !c.mirrors.replicator.passesOn(cp.Key, lengthOf(r.rec))
 	if u.lacksBody(r.rec) {
 		if owned && c.mirrors.hasRoomFor(r.rec) {
 			c.mirrors.takeOffer(u, cp.Key.Name, &offer{u, r, asOf})
@@ -297,7 +297,7 @@ func (ps *peers) askOwner(ctx context.Context, f *flight, h holding) (r reply, a
 	case f.up.can.Exact && wantsFetch: // an owner that is only busy would ask the origin as well
 		ctx = ownership.AtLeisure(ctx, mostLeisure)
 	case f.up.can.Exact:
-		ctx = ownership.AtLeisure(ctx, homeReacts)
+		ctx = ownership.AtLeisure(ctx, replicaReacts)
 	}
 	ctx, cancel := context.WithTimeout(ctx, f.up.fillBudget())
 	defer cancel()

@@ -92,12 +92,12 @@ func (u *upstream) lacksBody(rec *registry.Record) bool {
 	return id != "" && u.mirror != nil && !u.mirror.bodies.Has(rec.Key, id)
 }
 
-// hasHomes reports whether the members keep the entries of u for each other. u may be nil.
-func (u *upstream) hasHomes() bool { return u != nil && u.mirror != nil && !u.private() }
+// isReplicated reports whether the members keep the entries of u for each other. u may be nil.
+func (u *upstream) isReplicated() bool { return u != nil && u.mirror != nil && !u.private() }
 
-// travels reports whether a record, which may be nil, is one for the homes.
+// travels reports whether a record, which may be nil, is one for the replicas.
 func (u *upstream) travels(rec *registry.Record) bool {
-	if !u.hasHomes() || rec == nil || staysInMemory(rec) {
+	if !u.isReplicated() || rec == nil || staysInMemory(rec) {
 		return false
 	}
 	return !rec.Wishes.NoStore && !u.local(rec.Key.Name) && !mirror.IsPut(rec.Key.Name)

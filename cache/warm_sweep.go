@@ -497,7 +497,7 @@ type census struct {
 	diskLimit uint64
 
 	names, failed int
-	homeless      int // memory has no room for them
+	withoutRoom   int // memory has no room for them
 	spare         int
 	oldest        time.Duration // when the oldest spare copy was confirmed
 	bytes         uint64
@@ -521,7 +521,7 @@ func (n *census) add(c *upkeep.Copy, e *entry) {
 		return
 	}
 	if e == nil && !n.mem.hasRoom(kept.size) {
-		n.homeless++
+		n.withoutRoom++
 	}
 	if c.State != upkeep.Settled {
 		n.spare, n.oldest = n.spare+1, min(n.oldest, kept.confirmed)
@@ -540,11 +540,11 @@ func (n *census) report() {
 	fault := func(format string, args ...any) { n.faults = append(n.faults, fmt.Sprintf(format, args...)) }
 	const noRoom = "cache.memory has no room for %d of the %d names to keep warm, so %s; %s"
 	switch {
-	case n.homeless == 0:
+	case n.withoutRoom == 0:
 	case tight:
-		fault(noRoom, n.homeless, n.names, "they may be missing in an outage", remedy)
+		fault(noRoom, n.withoutRoom, n.names, "they may be missing in an outage", remedy)
 	case u.heir != nil || u.warms():
-		fault(noRoom, n.homeless, n.names, "only the disk has them", remedy)
+		fault(noRoom, n.withoutRoom, n.names, "only the disk has them", remedy)
 	}
 	if tight && n.diskLimit > 0 && n.bytes > n.diskLimit/2 {
 		fault("store.max_bytes has no room for the names to keep warm, so some may be missing after a restart; %s", remedy)

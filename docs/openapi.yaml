@@ -3296,14 +3296,14 @@ components:
             problem: {type: string}
         copies:
           type: object
-          description: The responses that move to their homes, the two members that keep each. Only a member with a mirror has this.
+          description: The responses that move to their replicas, the two members that keep each. Only a member with a mirror has this.
           required: [settled, queued, without_room, received, received_bytes]
           additionalProperties: false
           properties:
             settled: {type: boolean, description: "Nothing is queued, and the member has compared its disk with all live members."}
-            queued: {type: integer, minimum: 0, description: Responses that this member has yet to offer to their homes.}
-            without_room: {type: integer, minimum: 0, description: Responses that a home has declined for lack of room. They are not queued.}
-            received: {type: integer, minimum: 0, description: Responses that this member has received as their home since its start.}
+            queued: {type: integer, minimum: 0, description: Responses that this member has yet to offer to their replicas.}
+            without_room: {type: integer, minimum: 0, description: Responses that a replica has declined for lack of room. They are not queued.}
+            received: {type: integer, minimum: 0, description: Responses that this member has received as their replica since its start.}
             received_bytes: {type: integer, minimum: 0}
             crowded: {type: boolean, description: "The member has evicted or declined copies of responses in use, so some may have only one."}
             hand_over:
@@ -4075,7 +4075,7 @@ components:
         degraded: {$ref: "#/components/schemas/Strings"}
         faults: {$ref: "#/components/schemas/Faults"}
         copied: {type: boolean, description: "Only if the request asks for the copies: false while the node waits for them."}
-        copies_queued: {type: integer, description: "Only while copied is false: the responses that this member has yet to offer to their homes."}
+        copies_queued: {type: integer, description: "Only while copied is false: the responses that this member has yet to offer to their replicas."}
       example: {ready: true, degraded: [registry consul down 12m, unsynced]}
     McpEntry:
       type: object

@@ -37,7 +37,7 @@ func TestEachNodeServesTheNewestFittingCopyOfTheCluster(t *testing.T) {
 		fmt.Fprint(w, tenant)
 	})
 	for i, tenant := range []string{"a", "b", "stranger"} {
-		m.awaitHomes(t) // so that no other tenant's copy arrives during the fetch
+		m.awaitReplicas(t) // so that no other tenant's copy arrives during the fetch
 		m.read(m.nodes[i].url(passing, "/varied"), "X-Trace", tenant)
 	}
 	m.origin.down()

@@ -16,7 +16,7 @@ import (
 //
 //	call  = kind, number (8 bytes), request
 //	reply = kind, number (8 bytes), answer; an empty answer says that the node is busy
-//	offers = as call, for the cache; only 0.8 sends them, to a home whose size it has not heard
+//	offers = as call, for the cache; only 0.8 sends them, to a replica whose size it has not heard
 //	parcels = kind, number (8 bytes), read (8 bytes; as of a copy), offers with copies
 const (
 	kindCall = 0x68 + iota

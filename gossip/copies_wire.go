@@ -17,7 +17,7 @@ import (
 //
 //	ask     = number, bits (1 any), younger (ns, plus one; 0: any age), source, registry, name;
 //	          from minor 8 on: bit 2 (implicit purge), and the headers of a request to a mirror;
-//	          from minor 9 on: bit 4 (brief); from minor 10 on: bit 8 (home)
+//	          from minor 9 on: bit 4 (brief); from minor 10 on: bit 8 (replica)
 //	filling = number
 //	none    = number; from minor 9 on: the origin's status and pause (ns), if that has failed
 //	copy    = number, bits (2 fresh, 4 provisional), age (ns), source, registry, name, entry;
@@ -53,7 +53,7 @@ const (
 	bitAny           = 1
 	bitImplicitPurge = 2
 	bitBrief         = 4
-	bitHome          = 8
+	bitReplica       = 8
 	bitFresh         = 2
 	bitProvisional   = 4
 	bitProved        = 8
@@ -86,8 +86,8 @@ func appendAsk(dst []byte, number uint64, a registry.Ask) []byte {
 	if a.Brief {
 		bits |= bitBrief
 	}
-	if a.Home {
-		bits |= bitHome
+	if a.Replica {
+		bits |= bitReplica
 	}
 	dst = binary.AppendUvarint(append(dst, bits), uint64(max(a.Younger, -1)+1))
 	return wire.AppendText(appendKey(dst, a.Source, a.Key), a.Headers)
@@ -155,7 +155,7 @@ func parseCopyFrame(data []byte) (f copyFrame, err error) {
 	case kindAsk:
 		bits := r.Byte()
 		f.ask.Any, f.ask.ImplicitPurge, f.ask.Brief = bits&bitAny != 0, bits&bitImplicitPurge != 0, bits&bitBrief != 0
-		f.ask.Home, f.ask.Younger = bits&bitHome != 0, readDuration(&r)-1
+		f.ask.Replica, f.ask.Younger = bits&bitReplica != 0, readDuration(&r)-1
 		if f.ask.Source, f.ask.Key = readKey(&r); r.Left() > 0 {
 			f.ask.Headers = r.Text(r.Left())
 		}

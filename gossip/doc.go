@@ -25,7 +25,7 @@
 // one owner for each name. The others ask the owner, see [Node.Fetch]. A copy counts
 // as fetched just before the first invalidation that its sender had not logged, so it
 // cannot undo one. Lists of names, large bodies and the offers of responses to
-// their homes travel on the same streams.
+// their replicas travel on the same streams.
 //
 // # The code
 //
@@ -41,7 +41,7 @@
 //   - peers says who is at the other ends of streams, and members who belongs to the
 //     cluster. union, leave and expel change that when told to.
 //   - mesh is memberlist, and keyring rotates the keys of gossip.secret_file.
-//   - owners, copies, lists, bodies, homes and calls are what members ask of each other.
+//   - owners, copies, lists, bodies, replicas and calls are what members ask of each other.
 //
 // Other goroutines send the driver events with Node.post, and functions with
 // Node.onDriver. It never waits for them, and for the disk only when a life

@@ -98,7 +98,7 @@ type Local interface {
 	// OpenBody returns a body to which a record refers. Closing it ends a Read.
 	OpenBody(key registry.Key, id string, offset int64) (io.ReadCloser, error)
 
-	// TakeOffers answers a member that offers responses of which this node is a home.
+	// TakeOffers answers a member that offers responses of which this node is a replica.
 	TakeOffers(ctx context.Context, member uint64, offers []byte) []byte
 	// TakeParcels is TakeOffers for offers with copies. These count as fetched at began, and their ages hold for a time at or after read.
 	TakeParcels(ctx context.Context, member uint64, offers []byte, began registry.Position, read time.Time) []byte

@@ -15,7 +15,7 @@ import (
 //	announcement = bits (1 draining, 2 new shapes, 4 starting, 8 crowded, 16 returns, 32 full, 64 hashed URLs), list of capabilities (registries), list of capabilities (feeds), list of plugins,
 //	               list of texts (certificates that end),
 //	               list of texts (mirrors that it serves), disk, rebalanced, size
-//	capability   = name, fingerprint, bits (1 reaches, 2 watches, 4 whole, 8 follows, 16 has homes), term, trouble
+//	capability   = name, fingerprint, bits (1 reaches, 2 watches, 4 whole, 8 follows, 16 replicated), term, trouble
 //	plugin       = name, fingerprint
 //	request      = registry, fingerprint, list of names
 //	reply        = registry, fingerprint, term, list of watch leases
@@ -87,13 +87,13 @@ func appendAnnouncement(dst []byte, a *ownership.Announcement) []byte {
 }
 
 func appendCapability(dst []byte, d ownership.Capability) []byte {
-	dst = append(appendPair(dst, d.Name, d.Fingerprint), packBits(d.Reaches, d.Watches, d.Whole, d.Follows, d.HasHomes))
+	dst = append(appendPair(dst, d.Name, d.Fingerprint), packBits(d.Reaches, d.Watches, d.Whole, d.Follows, d.Replicated))
 	return wire.AppendText(binary.AppendUvarint(dst, d.Term), d.Trouble)
 }
 
 func readCapability(r *wire.Reader) ownership.Capability {
 	d := ownership.Capability{Name: readText(r), Fingerprint: readText(r)}
-	unpackBits(r.Byte(), &d.Reaches, &d.Watches, &d.Whole, &d.Follows, &d.HasHomes)
+	unpackBits(r.Byte(), &d.Reaches, &d.Watches, &d.Whole, &d.Follows, &d.Replicated)
 	d.Term, d.Trouble = r.Uvarint(), readText(r)
 	return d
 }

@@ -20,7 +20,7 @@ func appendOwnershipFrame(frame any) []byte {
 
 var ownershipFrames = []any{
 	&ownership.Announcement{Draining: true, Starting: true, Disk: 5, Rebalanced: 6, Size: 7, Crowded: true, Returns: true, Full: true,
-		Registries: []ownership.Capability{{Name: "r", Fingerprint: "f", Reaches: true, Whole: true, Term: 1 << 50}, {Watches: true, HasHomes: true}},
+		Registries: []ownership.Capability{{Name: "r", Fingerprint: "f", Reaches: true, Whole: true, Term: 1 << 50}, {Watches: true, Replicated: true}},
 		Feeds:      []ownership.Capability{{Name: "topic", Follows: true, Trouble: "late"}}, Plugins: []ownership.Plugin{{Name: "p", Fingerprint: "g"}}},
 	ownership.Request{Registry: "r", Fingerprint: "f", Names: []string{"", "web"}},
 	ownership.Reply{Registry: "r", Fingerprint: "f", Term: 7, WatchLeases: []ownership.WatchLease{{For: time.Second}, {Name: "web", Trouble: "refused"}}},

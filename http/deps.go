@@ -45,7 +45,7 @@ type Deps struct {
 	Freezes       Freezes                         // nil: the node has none
 	// Copied reports whether no response has to move to or from this member; nil: none has.
 	Copied func() bool
-	// CopiesQueued returns how many responses this member has yet to offer to their homes; nil: that is unknown.
+	// CopiesQueued returns how many responses this member has yet to offer to their replicas; nil: that is unknown.
 	CopiesQueued func() int
 	// CopiedOnce reports whether the member's wait for copies after its start is over, and then
 	// stays true. It is told whether the node is otherwise ready. nil: there is no such wait.

@@ -37,23 +37,23 @@ type emit func(value float64, labels ...string)
 
 // A snapshot has the state of all packages at one scrape.
 type snapshot struct {
-	node       *Node
-	cache      cache.Stats
-	homes      cache.HomeStats
-	memory     registry.MemoryStatus
-	store      *storeSnapshot // nil: the node has no disk
-	members    []registry.MemberStatus
-	mesh       gossip.MeshStats
-	registries []registry.RegistryStatus
-	coverage   []registry.Coverage
-	feeds      []registry.FeedStatus
-	plugins    []registry.PluginStatus
-	http       httpd.Stats
-	dns        dns.Stats
-	nacos      nacos.Stats
-	mirrors    map[string]server.Stats
-	ready      bool
-	faults     []registry.Fault
+	node        *Node
+	cache       cache.Stats
+	replication cache.ReplicationStats
+	memory      registry.MemoryStatus
+	store       *storeSnapshot // nil: the node has no disk
+	members     []registry.MemberStatus
+	mesh        gossip.MeshStats
+	registries  []registry.RegistryStatus
+	coverage    []registry.Coverage
+	feeds       []registry.FeedStatus
+	plugins     []registry.PluginStatus
+	http        httpd.Stats
+	dns         dns.Stats
+	nacos       nacos.Stats
+	mirrors     map[string]server.Stats
+	ready       bool
+	faults      []registry.Fault
 }
 
 const (
@@ -231,7 +231,7 @@ func (m *metrics) Describe(out chan<- *prometheus.Desc) {
 // Collect implements prometheus.Collector.
 func (m *metrics) Collect(out chan<- prometheus.Metric) {
 	s := &snapshot{
-		node: m.node, cache: m.node.cache.Stats(), homes: m.node.cache.Homes(), memory: m.node.cache.Memory(),
+		node: m.node, cache: m.node.cache.Stats(), replication: m.node.cache.Replication(), memory: m.node.cache.Memory(),
 		members: m.node.Members(), mesh: m.node.mesh(), registries: m.node.cache.Registries(), feeds: m.node.feeds.status(), plugins: m.node.plugins.Status(), http: m.node.server.Stats(),
 	}
 	s.ready, s.faults = m.node.ready()

@@ -7,10 +7,10 @@ var memberStates = []string{"alive", "suspect", "failed", "left", "expelled"}
 // reports itself as the only member.
 func gossipFamilies() []family {
 	return []family{
-		one("edgecache_cluster_copies_queued", gauge, "Responses that this member has yet to offer to their homes.", func(s *snapshot) float64 { return float64(s.homes.Queued) }),
-		one("edgecache_cluster_copies_without_room", gauge, "Responses that a home has declined for lack of room; they are not queued.", func(s *snapshot) float64 { return float64(s.homes.WithoutRoom) }),
-		one("edgecache_cluster_home_copies_total", counter, "Responses that this member has received as their home.", func(s *snapshot) float64 { return float64(s.homes.Copied) }),
-		one("edgecache_cluster_home_copy_bytes_total", counter, "Bytes that this member has received as a home.", func(s *snapshot) float64 { return float64(s.homes.CopiedBytes) }),
+		one("edgecache_cluster_copies_queued", gauge, "Responses that this member has yet to offer to their replicas.", func(s *snapshot) float64 { return float64(s.replication.Queued) }),
+		one("edgecache_cluster_copies_without_room", gauge, "Responses that a replica has declined for lack of room; they are not queued.", func(s *snapshot) float64 { return float64(s.replication.WithoutRoom) }),
+		one("edgecache_cluster_home_copies_total", counter, "Responses that this member has received as their replica.", func(s *snapshot) float64 { return float64(s.replication.Copied) }),
+		one("edgecache_cluster_home_copy_bytes_total", counter, "Bytes that this member has received as a replica.", func(s *snapshot) float64 { return float64(s.replication.CopiedBytes) }),
 		{"edgecache_gossip_synced", gauge, "1 while the node is synced, or is a single node.", nil, func(s *snapshot, e emit) {
 			e(truth(s.node.synced()))
 		}},

@@ -92,7 +92,7 @@ func (n *Node) deps() httpd.Deps {
 		Freezes:       n.freezes,
 		Ready:         n.ready,
 		Copied:        n.copied,
-		CopiesQueued:  func() int { return n.cache.Homes().Queued },
+		CopiesQueued:  func() int { return n.cache.Replication().Queued },
 		CopiedOnce:    n.copiedOnce,
 		Reload:        n.reload,
 		ForceReload:   func(ctx context.Context) error { return n.reloadAll(ctx, true) },

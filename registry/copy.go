@@ -59,8 +59,8 @@ type Ask struct {
 	// OwnerOnly, with Any, says that only the owner need be asked. It is not sent.
 	OwnerOnly bool
 
-	// Home asks for the response that a member has under this very name, in memory or on disk. The member fetches nothing.
-	Home bool
+	// Replica asks for the response that a member has under this very name, in memory or on disk. The member fetches nothing.
+	Replica bool
 	// Member, unless it is 0, is the only one that is asked, or that gets a push. It is not sent.
 	Member uint64
 }

@@ -39,12 +39,12 @@ type NodeStatus struct {
 }
 
 // CopiesStatus says how far a member has come in bringing the responses of its mirrors to
-// their homes, the two members that keep each of them.
+// their replicas, the two members that keep each of them.
 type CopiesStatus struct {
 	Settled       bool   `json:"settled"`      // nothing is queued, and it has compared its disk with all live members
-	Queued        int    `json:"queued"`       // responses that it has yet to offer to their homes
-	WithoutRoom   int    `json:"without_room"` // responses that a home has declined for lack of room; they are not queued
-	Received      uint64 `json:"received"`     // as their home, since its start
+	Queued        int    `json:"queued"`       // responses that it has yet to offer to their replicas
+	WithoutRoom   int    `json:"without_room"` // responses that a replica has declined for lack of room; they are not queued
+	Received      uint64 `json:"received"`     // as their replica, since its start
 	ReceivedBytes uint64 `json:"received_bytes"`
 	Crowded       bool   `json:"crowded,omitempty"` // it has evicted or declined copies of responses in use, so some may have only one
 

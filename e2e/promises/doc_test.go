@@ -24,7 +24,7 @@
 //
 // Twin runs (twin_test.go) need no history. They send generated operations to a source
 // directly and through nodes, and twin_promise_test.go compares the two answers. guard_test.go
-// uses their nodes for guards, bindings and the keys that scripts choose, homes_test.go for
+// uses their nodes for guards, bindings and the keys that scripts choose, replicas_test.go for
 // purges that race with the copies between members, streams_test.go for HTTP/2 and the relay, and
 // freeze_test.go for freezes on full disks and through restarts.
 package promises

@@ -31,9 +31,9 @@ var breaks = []struct {
 	{"a write to Consul leaves the old answer for an outage", "http/forward.go",
 		"Replaced(changed []registry.Selector) {", "c.Invalidate(changed); return",
 		"twin/consul-transitions/one", `directly: no answer.*\s+through edge-1: 200 `},
-	{"a home takes a late copy for a new one", "cache/homes_take.go",
+	{"a replica takes a late copy for a new one", "cache/replicator_take.go",
 		"r reply, asOf registry.Position) placement.Reply {", "asOf = t.gens.Position()",
-		"homes/races/members", `edge-\d serves /.*, which was read at`},
+		"replication/races/members", `edge-\d serves /.*, which was read at`},
 }
 
 // overlayOfBreaks returns a file for `go build -overlay`.

@@ -62,7 +62,7 @@ func twinCases() (cases []scenario) {
 			}
 		}
 	}
-	return append(cases, homes)
+	return append(cases, replication)
 }
 
 // A twinRun is the case of a twin while it runs. Any goroutine may compare.

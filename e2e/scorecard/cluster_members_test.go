@@ -159,20 +159,20 @@ func (m *member) awaitProbe(condition string) {
 
 func (m *member) awaitSynced() { m.awaitProbe("synced") }
 
-// copiedBytes returns what a member has received as a home, and whether its program has homes.
-func (m *member) copiedBytes() (bytes int, hasHomes bool) {
+// copiedBytes returns what a member has received as a replica, and whether its program replicates.
+func (m *member) copiedBytes() (bytes int, replicates bool) {
 	value, err := m.Metric("edgecache_cluster_home_copy_bytes_total")
 	return int(value), err == nil
 }
 
-// A program without homes has no probe for them, and gets these pauses instead.
+// A program without replication has no probe for them, and gets these pauses instead.
 const (
 	pauseAfterReads       = 3 * time.Second
 	pauseAfterReplacement = 12 * time.Second
 )
 
 func awaitCopies(pause time.Duration, members ...*member) {
-	if _, hasHomes := members[0].copiedBytes(); !hasHomes {
+	if _, replicates := members[0].copiedBytes(); !replicates {
 		<-time.After(pause)
 		return
 	}

@@ -186,8 +186,8 @@ func (c *cluster) playPurges() {
 	c.settle()
 	withProcessor(func() {
 		joined := c.join()
-		_, hasHomes := joined.copiedBytes()
-		moving := func() bool { return hasHomes && !joined.passes("copied") }
+		_, replicates := joined.copiedBytes()
+		moving := func() bool { return replicates && !joined.passes("copied") }
 		slow, sent := 0, 0
 		for ; sent < fewest || sent < most && moving(); sent++ {
 			if !c.purgesWithinASecond(c.members[sent%c.count], fmt.Sprint("/other/", sent)) {

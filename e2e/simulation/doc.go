@@ -5,7 +5,7 @@
 // changes and deletes names, invalidates them, evicts entries, slows disks, kills nodes, cuts
 // links and stops the source, while clients look the names up. A judge knows what the source really
 // had, and checks each answer against the rules in judge.go. The faults in judge_faults_test.go show
-// that it finds wrong ones. A second script, in homes.go, replaces members while the responses of a mirror move.
+// that it finds wrong ones. A second script, in replicas.go, replaces members while the responses of a mirror move.
 // A third, in site_script.go, has visitors read a web site through each node's real mirror, and holds
 // the answers to the rules in site_model.go. A fourth, in freeze_script.go, lets freezes race with all of that, under
 // the rules in freeze_model.go. A fifth, in audience_script.go, puts an origin that tells its clients apart behind

@@ -52,15 +52,15 @@ var simulatedFaults = []fault{
 		"passedOn := arriving.Via == Parent", "OLD && !FAULT"},
 }
 
-// homeFaults are found by the script for homes.
-var homeFaults = []fault{
-	{"a late copy undoes a purge", "cache/homes_take.go",
+// replicationFaults are found by the script for replication.
+var replicationFaults = []fault{
+	{"a late copy undoes a purge", "cache/replicator_take.go",
 		"reply := t.store(ctx, r, asOf)", "if FAULT { asOf = t.position() }; OLD"},
-	{"a copy that waits for its stream outlasts a purge", "cache/homes.go",
-		"synced := h.cluster.Synced()", "if FAULT { readAt = h.position() }; OLD"},
-	{"a new response gets no home", "cache/homes_offer.go",
+	{"a copy that waits for its stream outlasts a purge", "cache/replicator.go",
+		"synced := rp.cluster.Synced()", "if FAULT { readAt = rp.position() }; OLD"},
+	{"a new response gets no replica", "cache/replicator_offer.go",
 		"lag := placement.Lag(e.windows.Serve)", "if FAULT { return }; OLD"},
-	{"a new member is not filled", "cache/homes.go",
+	{"a new member is not filled", "cache/replicator.go",
 		"case since < p.since", "OLD || FAULT"},
 }
 
@@ -159,7 +159,7 @@ const faultVariable = "PLANTED_FAULT"
 // overlayOfFaults returns a file for `go test -overlay`.
 func overlayOfFaults(t *testing.T) string {
 	sources := map[string]string{}
-	for _, f := range slices.Concat(simulatedFaults, homeFaults, siteFaults, freezeFaults, tabledFaults) {
+	for _, f := range slices.Concat(simulatedFaults, replicationFaults, siteFaults, freezeFaults, tabledFaults) {
 		path := testkit.InRepository(t, f.file)
 		original, err := os.ReadFile(path)
 		if err != nil {
@@ -199,7 +199,7 @@ func TestPlantedFaultsAreFound(t *testing.T) {
 	overlay := overlayOfFaults(t)
 	// A run ends at its first wrong answer, so only a fault that is missed costs all seeds.
 	demand(t, overlay, ".", simulatedFaults, `(?s)(seed \d+).*?The last answer is wrong`, "-test.run=^TestNoNodeGivesAWrongAnswer$", "-seeds=280")
-	demand(t, overlay, ".", homeFaults, `(?s)(seed \d+).*?The last answer is wrong`, "-test.run=^TestAClusterLosesNothingWithOneMember$", "-seeds=280")
+	demand(t, overlay, ".", replicationFaults, `(?s)(seed \d+).*?The last answer is wrong`, "-test.run=^TestAClusterLosesNothingWithOneMember$", "-seeds=280")
 	demand(t, overlay, ".", siteFaults, `(?s)FAIL: (\w+/\S+).*?The last answer is wrong`, "-test.run=^TestASite", "-seeds=1000")
 	demand(t, overlay, ".", freezeFaults, `(?s)(seed \d+).*?The last answer is wrong`, "-test.run=^TestAllSyncedNodesFollowEachFreeze$", "-seeds=280")
 	demand(t, overlay, testkit.InRepository(t, filepath.Dir(decide)), tabledFaults, `: (.*): got verdict`, "-test.run=^TestDecide$")

@@ -195,13 +195,13 @@ func (m member) SendParcels(ctx context.Context, id uint64, pack func() []byte) 
 	time.Sleep(4 * latency)                // behind earlier pushes
 	logged, read := m.logged(), time.Now() // as in sendCopy
 	offers := pack()
-	return m.call(ctx, id, func(home *process) []byte {
+	return m.call(ctx, id, func(replica *process) []byte {
 		m.offers.Add(1)
 		m.sent.Add(int64(len(offers)))
-		if began, known := home.Began(logged.upto); known {
-			return home.TakeParcels(home.ctx, m.node.id, offers, began, read)
+		if began, known := replica.Began(logged.upto); known {
+			return replica.TakeParcels(replica.ctx, m.node.id, offers, began, read)
 		}
-		return home.TakeOffers(home.ctx, m.node.id, offers)
+		return replica.TakeOffers(replica.ctx, m.node.id, offers)
 	})
 }
 

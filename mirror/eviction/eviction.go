@@ -11,7 +11,7 @@ const (
 	InUseFor = 24 * time.Hour
 	// MuchReads is the number of reads from which a response is much read. Chance alone brings one or two.
 	MuchReads = 3
-	// MuchReadFor is how long it stays that without a further read. Its homes hear of reads about once an hour.
+	// MuchReadFor is how long it stays that without a further read. Its replicas hear of reads about once an hour.
 	MuchReadFor = 3 * time.Hour
 )
 
@@ -30,9 +30,9 @@ type Role uint8
 // The roles of a copy.
 const (
 	LastCopy   Role = iota // no member of higher rank is known to have the response
-	SecondCopy             // the first home has it, and this member is the second
-	ExtraCopy              // a home has it, and this member is none
-	SentCopy               // it was sent to a home, which has yet to confirm that
+	SecondCopy             // the first replica has it, and this member is the second
+	ExtraCopy              // a replica has it, and this member is none
+	SentCopy               // it was sent to a replica, which has yet to confirm that
 )
 
 // A Tier is a group of copies with the same priority.

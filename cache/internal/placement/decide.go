@@ -2,10 +2,10 @@ package placement
 
 import "time"
 
-// A Need is what a home wants of an offered response.
+// A Need is what a replica wants of an offered response.
 type Need uint8
 
-// The needs of a home.
+// The needs of a replica.
 const (
 	Nothing Need = iota // its own copy is as good
 	Head                // it has the body, but the other copy has a newer head, or was confirmed much later
@@ -13,7 +13,7 @@ const (
 	Purge // its own copy must be purged first, or its leaves would never hear of the implicit purge
 )
 
-// Decide compares an offer with the home's own copy, which may be nil. lag is from [Lag].
+// Decide compares an offer with the replica's own copy, which may be nil. lag is from [Lag].
 func Decide(own *Offer, offered Offer, lag time.Duration) Need {
 	switch {
 	case own == nil:
@@ -30,10 +30,10 @@ func Decide(own *Offer, offered Offer, lag time.Duration) Need {
 	return Nothing
 }
 
-// AreVariants reports whether two responses of one name are for different clients, so that a home needs both.
+// AreVariants reports whether two responses of one name are for different clients, so that a replica needs both.
 func AreVariants(a, b Offer) bool { return a.Vary == b.Vary && a.Selection != b.Selection }
 
-// Lag returns how often the homes hear that the origin has confirmed a response which may be served
+// Lag returns how often the replicas hear that the origin has confirmed a response which may be served
 // up to a certain age. Without a TTL each request confirms it.
 func Lag(servedUpTo time.Duration) time.Duration {
 	return min(max(servedUpTo/8, time.Second), time.Hour)

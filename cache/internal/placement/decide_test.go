@@ -12,7 +12,7 @@ func TestDecide(t *testing.T) {
 		offered Offer
 		want    Need
 	}{
-		"the home has nothing":             {nil, Offer{Age: 9 * lag}, Whole},
+		"the replica has nothing":          {nil, Offer{Age: 9 * lag}, Whole},
 		"it has an older version":          {&Offer{Content: "a", Age: 2}, Offer{Content: "b", Age: 1}, Whole},
 		"it has a newer one":               {&Offer{Content: "a", Age: 1}, Offer{Content: "b", Age: 2}, Nothing},
 		"its newer one is invalidated":     {&Offer{Content: "a", Age: 1, Invalidated: true}, Offer{Content: "b", Age: 2}, Nothing},

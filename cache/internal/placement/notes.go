@@ -22,7 +22,7 @@ type Note struct {
 // Read returns when some member last read the response, as far as this one has been told.
 func (n Note) Read() time.Time { return time.Unix(int64(n.read), 0) }
 
-// Hear adds news of a read, and reports whether the other home should have that too. own is the last use on this member.
+// Hear adds news of a read, and reports whether the other replica should have that too. own is the last use on this member.
 func (n *Note) Hear(read time.Time, muchRead bool, own time.Time) (news bool) {
 	const leastNews = 30 * time.Minute // reads are told once an hour
 	later := read.Sub(n.Read()) > leastNews

@@ -42,13 +42,13 @@ type Parcel struct {
 // ShortBody is the length up to which a body may travel in a Parcel.
 const ShortBody = 64 << 10
 
-// A Reply is what a home says to an offer. The replies to a list of offers are a byte each.
+// A Reply is what a replica says to an offer. The replies to a list of offers are a byte each.
 type Reply byte
 
 // A newer version may add replies, which count as Later.
 const (
 	Later    Reply = iota // the copy could not be had just now
-	Kept                  // the home has that response or a newer one
+	Kept                  // the replica has that response or a newer one
 	Declined              // it has no room, or may not keep the response
 	Send                  // it wants the Parcel
 )

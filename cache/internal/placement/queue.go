@@ -7,30 +7,30 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// A Task is a response that waits to be offered to one home.
+// A Task is a response that waits to be offered to one replica.
 type Task struct {
 	registry.Key
 	Ticket uint64        // rises with each task, so that a caller can wait for the earlier ones
 	Cold   bool          // it is neither new nor much read
-	PutOff time.Duration // when the home first said Later; 0: it has not
+	PutOff time.Duration // when the replica first said Later; 0: it has not
 
 	Since int64 // no later than the last use or confirmation that the disk has, in Unix ms; see [Progress]
 	Size  int   // of the record
-	Whole bool  // the home probably lacks it, so it travels with the offer if it is short
+	Whole bool  // the replica probably lacks it, so it travels with the offer if it is short
 
 	Holder uint64 // a member that has lent it, or gets it by a push; 0: none
 
 	// Fetched says that a miss has just brought the response, and that all may reuse it. Members will look for it at
-	// the first home, so that makes room for it as for a fetch of its own.
+	// the first replica, so that makes room for it as for a fetch of its own.
 	Fetched bool
-	// Last says that no member of higher rank than the home keeps the response. A home of 0.7 makes room only then.
+	// Last says that no member of higher rank than the replica keeps the response. A replica of 0.7 makes room only then.
 	Last bool
 }
 
 func (t Task) bytes() int { return 160 + len(t.Name) }
 
 // callBytes bounds about how long a call is, because invalidations wait behind it. bodyBytes bounds
-// what the home may have to borrow for it, because all replies wait for that.
+// what the replica may have to borrow for it, because all replies wait for that.
 const callBytes, bodyBytes = 256 << 10, 4 << 20
 
 // sent returns about how many bytes the offer of a task has.
@@ -42,7 +42,7 @@ func (t Task) sent() int {
 	return n
 }
 
-// A Queue has the tasks for one home, the cold ones last. The zero value is empty.
+// A Queue has the tasks for one replica, the cold ones last. The zero value is empty.
 type Queue struct {
 	warm, cold []Task
 	waiting    map[registry.Key]struct{}

@@ -18,9 +18,9 @@ type Announcement struct {
 	Certificates []string // those that end soon, for operators
 	Serves       []string // the mirrors for which it knows its cluster to need no handler but those in Plugins
 
-	// Disk is another number whenever the node may lack responses that it was offered as their home. 0: it is no home.
+	// Disk is another number whenever the node may lack responses that it was offered as their replica. 0: it is no replica.
 	Disk uint64
-	// Rebalanced is the [Table.Roster] under which the node has offered all its responses to their homes.
+	// Rebalanced is the [Table.Roster] under which the node has offered all its responses to their replicas.
 	Rebalanced uint64
 	// Size is the most bytes that its store may have. 0: it has no disk.
 	Size uint64
@@ -46,7 +46,7 @@ type Capability struct {
 	Watches bool // of a registry: the node is configured to watch it, and its type can
 	Whole   bool // of a registry: one watch covers all names, so one node owns them all
 
-	HasHomes bool // of a registry: the members keep its responses for each other
+	Replicated bool // of a registry: the members keep its responses for each other
 
 	// Term is another number whenever the node's watch leases for names of the
 	// registry have ended.

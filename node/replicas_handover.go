@@ -44,10 +44,10 @@ func (n *Node) handOverStatus(done int) *registry.HandOverStatus {
 	return s
 }
 
-// beginHandOver gives the responses of a member that is about to leave to their next homes, in the
+// beginHandOver gives the responses of a member that is about to leave to their next replicas, in the
 // background and until ctx ends. Call finish once the mirrors answer no more requests.
 func (n *Node) beginHandOver(ctx context.Context) (finish func() error) {
-	if !n.isHome() {
+	if !n.isReplica() {
 		return func() error { return nil }
 	}
 	closed, result := make(chan struct{}), make(chan error, 1)
@@ -78,7 +78,7 @@ func (n *Node) isRedundant(ctx context.Context) bool {
 // concludeHandOver reports the result. If the hand-over was cut short, left lacks the responses that the cache has not looked at.
 func (n *Node) concludeHandOver(left int) (err error) {
 	hasHeirs := slices.ContainsFunc(n.gossip.Ownership().Members(), func(m ownership.Member) bool { return !m.Self && m.KeepsCopies() })
-	homes, all := n.cache.Homes(), int(n.handedOver.responses.Load())
+	replication, all := n.cache.Replication(), int(n.handedOver.responses.Load())
 	switch {
 	case !hasHeirs && all == 0: // as when all members are stopped together
 		left = 0
@@ -86,10 +86,10 @@ func (n *Node) concludeHandOver(left int) (err error) {
 	case !hasHeirs:
 		left = all
 		err = fmt.Errorf("%w: %d, because no other member can take them", ErrLeftBehind, left)
-	case !homes.Settled && all > 0:
-		left = max(left, all-homes.HandedOver)
+	case !replication.Settled && all > 0:
+		left = max(left, all-replication.HandedOver)
 		err = fmt.Errorf("%w: up to %d, because a signal or the loss of the cluster has ended the hand-over; start this node and remove it again", ErrLeftBehind, left)
-	case !homes.Settled:
+	case !replication.Settled:
 		err = fmt.Errorf("%w: the hand-over has ended early, and those that no other member has are lost to the cluster; "+
 			"edgecache forget waits until all have moved, and a longer http.drain gives a signal more time", ErrLeftBehind)
 	case left > 0:
@@ -99,7 +99,7 @@ func (n *Node) concludeHandOver(left int) (err error) {
 	}
 	if err != nil {
 		left = max(left, 1)
-		n.log.Warn("some responses have not been handed over", "left", left, "timed_out", hasHeirs && !homes.Settled)
+		n.log.Warn("some responses have not been handed over", "left", left, "timed_out", hasHeirs && !replication.Settled)
 	}
 	n.handedOver.left.Store(&left)
 	for began := time.Now(); n.left.Load() && !n.handedOver.told.Load() && time.Since(began) < resultWait; {

@@ -22,9 +22,9 @@ import (
 	"github.com/edgecache/edgecache/internal/testkit/relay"
 )
 
-// homes has no leaf, because a leaf is no home.
-var homes = scenario{
-	driver: &driver{name: "homes/races", kind: mirrored, twin: playHomes, defaultTimers: true},
+// replication has no leaf, because a leaf is no replica.
+var replication = scenario{
+	driver: &driver{name: "replication/races", kind: mirrored, twin: playReplication, defaultTimers: true},
 	shape:  &shape{name: "members", nodes: 3, cluster: true},
 }
 
@@ -59,7 +59,7 @@ var endings = []ending{
 	{"forbidden", http.StatusForbidden, ""},
 }
 
-// A racedPage is read at one member, and ends at any member while it may be on the way to its homes.
+// A racedPage is read at one member, and ends at any member while it may be on the way to its replicas.
 type racedPage struct {
 	ending
 	path           string // also its tag
@@ -92,15 +92,15 @@ func memberFaults() []memberFault {
 	}
 }
 
-type homesRun struct {
+type replicationRun struct {
 	*twinRun
 	statuses sync.Map // by path, of the pages that have ended
 	pages    []*racedPage
 }
 
-// playHomes demands that no copy brings back what was purged or withdrawn, and that all else outlasts the loss of a member.
-func playHomes(tr *twinRun) {
-	r := &homesRun{twinRun: tr}
+// playReplication demands that no copy brings back what was purged or withdrawn, and that all else outlasts the loss of a member.
+func playReplication(tr *twinRun) {
+	r := &replicationRun{twinRun: tr}
 	r.start()
 	for _, f := range rounds(tr, memberFaults()) {
 		victim, from := pick(r.random, r.nodes...), len(r.pages)
@@ -126,7 +126,7 @@ func playHomes(tr *twinRun) {
 	}
 }
 
-func (r *homesRun) start() {
+func (r *replicationRun) start() {
 	r.server = serve(r.run, func(*http.Request, map[string]string) any { return http.HandlerFunc(r.servePage) }, nil)
 	fronts := []string{r.address(), r.address(), r.address()}
 	r.startNodes(func(n *node) object {
@@ -139,7 +139,7 @@ func (r *homesRun) start() {
 	r.next()
 }
 
-func (r *homesRun) servePage(w http.ResponseWriter, req *http.Request) {
+func (r *replicationRun) servePage(w http.ResponseWriter, req *http.Request) {
 	path := req.URL.Path
 	if status, ended := r.statuses.Load(path); ended {
 		http.Error(w, "a later answer", status.(int))
@@ -161,13 +161,13 @@ func (r *homesRun) servePage(w http.ResponseWriter, req *http.Request) {
 	_, _ = io.WriteString(w, body) // the member may be gone
 }
 
-func (r *homesRun) delayPeers(d time.Duration) {
+func (r *replicationRun) delayPeers(d time.Duration) {
 	for _, n := range r.nodes {
 		n.front.Slow(0, d)
 	}
 }
 
-func (r *homesRun) awaitCopies() {
+func (r *replicationRun) awaitCopies() {
 	r.awaitCluster()
 	for _, n := range r.nodes {
 		r.await(recovers, n.name+" has its copies", func() error { return n.manage(http.MethodGet, "/readyz?copied=true", nil, nil) })
@@ -176,7 +176,7 @@ func (r *homesRun) awaitCopies() {
 
 // race reads new pages and ends them, while something happens to the victim. What only the victim
 // knows may be lost, so it is told of no end, and is not the reader of a page that must stay.
-func (r *homesRun) race(victim *node, readers []*node, happen func(*node)) {
+func (r *replicationRun) race(victim *node, readers []*node, happen func(*node)) {
 	var clients sync.WaitGroup
 	defer clients.Wait()
 	moment := func() time.Duration { return time.Duration(r.random.Int64N(int64(raceWindow))) }
@@ -193,7 +193,7 @@ func (r *homesRun) race(victim *node, readers []*node, happen func(*node)) {
 	happen(victim)
 }
 
-func (r *homesRun) readAndEnd(p *racedPage) (counts bool) {
+func (r *replicationRun) readAndEnd(p *racedPage) (counts bool) {
 	if retry.Sleep(r.ctx, p.readAt) != nil {
 		return false
 	}
@@ -231,7 +231,7 @@ func (p *racedPage) get(n *node, cacheControl string, timeout time.Duration) (st
 }
 
 // outage asks each running member for the pages while the origin is dead.
-func (r *homesRun) outage(pages []*racedPage) {
+func (r *replicationRun) outage(pages []*racedPage) {
 	// A member that is synced may lack the purges of the last four seconds, and one that was away is
 	// asked about removed pages within some seconds.
 	for began := now(); now()-began < handover+min(r.stalledSince(began), *patience); {

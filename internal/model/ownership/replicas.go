@@ -2,11 +2,11 @@ package ownership
 
 import "slices"
 
-// KeepsCopies reports whether a member can be a home.
+// KeepsCopies reports whether a member can be a replica.
 func (m *Member) KeepsCopies() bool { return m.Synced && m.Said.Disk != 0 }
 
-// Homes returns the two members that are to keep the response of a name on their disks, or as many as there are.
-func (g *Group) Homes(name string) []Worker { return g.Ranking(name, 2) }
+// Replicas returns the two members that are to keep the response of a name on their disks, or as many as there are.
+func (g *Group) Replicas(name string) []Worker { return g.Ranking(name, 2) }
 
 // Ranking returns up to so many members that keep copies, in the order in which they take the response of a name.
 //
@@ -37,7 +37,7 @@ func (g *Group) Ranking(name string, most int) []Worker {
 // ranksByDisks reports whether sizes and zones count in a group. A member without a disk has no size,
 // and all must choose alike, also those of 0.8.
 func (g *Group) ranksByDisks() bool {
-	return g.Own.HasHomes && !slices.ContainsFunc(g.All, func(w Worker) bool { return w.Said.Size == 0 })
+	return g.Own.Replicated && !slices.ContainsFunc(g.All, func(w Worker) bool { return w.Said.Size == 0 })
 }
 
 // ByDisks reports the same. g may be nil.

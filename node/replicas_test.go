@@ -9,7 +9,7 @@ import (
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
-func openTwoHomes(t *testing.T, origin string) (first, second fleetNode) {
+func openTwoReplicas(t *testing.T, origin string) (first, second fleetNode) {
 	t.Helper()
 	address := testkit.Address(t)
 	open := func(name, listen string) fleetNode {

@@ -16,21 +16,21 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// A home decides on each offer, and gets and stores the copies that it takes.
+// A replica decides on each offer, and gets and stores the copies that it takes.
 
 // TakeOffers borrows from a member those of its offers that this one lacks and has room for. It returns the replies
 // once the copies are on disk, or nil if the member is to try again.
 func (c *Cache) TakeOffers(ctx context.Context, member uint64, data []byte) []byte {
-	return c.mirrors.homes.takeCall(ctx, homeCall{from: member}, data)
+	return c.mirrors.replicator.takeCall(ctx, offerCall{from: member}, data)
 }
 
 // TakeParcels is [Cache.TakeOffers] for offers that may bring their copies. began is as for [Cache.Offer], and read as [registry.Copy.At].
 func (c *Cache) TakeParcels(ctx context.Context, member uint64, data []byte, began registry.Position, read time.Time) []byte {
-	return c.mirrors.homes.takeCall(ctx, homeCall{from: member, hasParcels: true, asOf: began, read: read}, data)
+	return c.mirrors.replicator.takeCall(ctx, offerCall{from: member, hasParcels: true, asOf: began, read: read}, data)
 }
 
-// A homeCall is what the offers of one call have in common.
-type homeCall struct {
+// A offerCall is what the offers of one call have in common.
+type offerCall struct {
 	from       uint64
 	hasParcels bool
 	asOf       registry.Position
@@ -38,18 +38,18 @@ type homeCall struct {
 }
 
 // takeCall may be called on nil.
-func (h *homes) takeCall(ctx context.Context, call homeCall, data []byte) []byte {
+func (rp *replicator) takeCall(ctx context.Context, call offerCall, data []byte) []byte {
 	offers, err := placement.ParseOffers(data)
-	if h == nil || err != nil || h.leaving.Load() || h.unanswered.awaits(call.from) { // that member may have what the origin has withdrawn
+	if rp == nil || err != nil || rp.leaving.Load() || rp.unanswered.awaits(call.from) { // that member may have what the origin has withdrawn
 		return nil
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(h.ctx, cancel)()
+	defer context.AfterFunc(rp.ctx, cancel)()
 	replies := make(chan []byte, 1)
-	h.order.Lock()
-	h.disk.spawnLocked(func() { replies <- h.takeAll(ctx, call, offers) })
-	h.order.Unlock()
+	rp.order.Lock()
+	rp.disk.spawnLocked(func() { replies <- rp.takeAll(ctx, call, offers) })
+	rp.order.Unlock()
 	select {
 	case list := <-replies:
 		return list
@@ -59,14 +59,14 @@ func (h *homes) takeCall(ctx context.Context, call homeCall, data []byte) []byte
 }
 
 // takeAll stores all copies before it waits for the disk, so that they share its commits.
-func (h *homes) takeAll(ctx context.Context, call homeCall, offers []placement.Offer) []byte {
-	if roster := h.opts.Members.Ownership().Roster(); h.reviewed.Swap(roster) != roster { // second copies may have become last ones
-		h.bodies.ReviewAll()
+func (rp *replicator) takeAll(ctx context.Context, call offerCall, offers []placement.Offer) []byte {
+	if roster := rp.opts.Members.Ownership().Roster(); rp.reviewed.Swap(roster) != roster { // second copies may have become last ones
+		rp.bodies.ReviewAll()
 	}
 	list := make([]taking, len(offers))
 	var borrowing sync.WaitGroup
 	for i := range list {
-		list[i] = taking{homes: h, homeCall: call, offer: &offers[i], key: offers[i].Key}
+		list[i] = taking{replicator: rp, offerCall: call, offer: &offers[i], key: offers[i].Key}
 		list[i].begin(ctx, &borrowing)
 	}
 	borrowing.Wait()
@@ -81,10 +81,10 @@ func (h *homes) takeAll(ctx context.Context, call homeCall, offers []placement.O
 	return replies
 }
 
-// A taking is a home's work on one offer.
+// A taking is a replica's work on one offer.
 type taking struct {
-	*homes
-	homeCall
+	*replicator
+	offerCall
 	offer *placement.Offer
 	key   registry.Key // under which this member keeps the response
 	up    *upstream
@@ -126,7 +126,7 @@ func (t *taking) begin(ctx context.Context, borrowing *sync.WaitGroup) {
 func (t *taking) decide(ctx context.Context) (placement.Need, placement.Reply) {
 	o := t.offer
 	t.up = t.peers.sameRegistry(registry.Ask{Key: o.Key, Source: o.Source})
-	if !t.up.hasHomes() {
+	if !t.up.isReplicated() {
 		return placement.Nothing, placement.Declined
 	}
 	if arriving := t.offering(t.key); arriving != nil && !t.awaitOwnDownload(ctx, arriving) {
@@ -179,7 +179,7 @@ func (t *taking) hasRoom() bool {
 // awaitOwnDownload keeps a long download from using up the patience of the sender. It reports whether that has ended.
 func (t *taking) awaitOwnDownload(ctx context.Context, arriving *entry) bool {
 	for t.offer.Length > bodies.Short && t.offering(t.key) == arriving {
-		if retry.Sleep(ctx, homesPoll) != nil {
+		if retry.Sleep(ctx, replicaPoll) != nil {
 			break
 		}
 	}
@@ -228,7 +228,7 @@ func (t *taking) borrow(ctx context.Context, need placement.Need) placement.Repl
 	o := t.offer
 	asking, cancel := context.WithTimeout(ctx, promisedWithin)
 	defer cancel()
-	cp, asOf, ok := t.opts.Members.Fetch(asking, registry.Ask{Key: o.Key, Source: o.Source, Younger: -1, Any: true, Home: true, Member: t.from, Brief: need == placement.Head})
+	cp, asOf, ok := t.opts.Members.Fetch(asking, registry.Ask{Key: o.Key, Source: o.Source, Younger: -1, Any: true, Replica: true, Member: t.from, Brief: need == placement.Head})
 	if !ok {
 		return placement.Later
 	}
@@ -257,7 +257,7 @@ func (t *taking) keep(ctx context.Context, cp registry.Copy, asOf registry.Posit
 		defer download.Release()
 		r = t.awaitBody(ctx, u, r, nil, download)
 	}
-	if t.key != o.Key { // the sender lacks this name, and so is no better home for it
+	if t.key != o.Key { // the sender lacks this name, and so is no better replica for it
 		r.from = ""
 	}
 	reply := t.store(ctx, r, asOf)
@@ -365,7 +365,7 @@ func (t *taking) awaitDisk(ctx context.Context) placement.Reply {
 		return d.findLocked(t.key)
 	}
 	for w := queued(); w != nil && queued() == w; {
-		if retry.Sleep(ctx, homesPoll) != nil {
+		if retry.Sleep(ctx, replicaPoll) != nil {
 			return placement.Later
 		}
 	}
@@ -395,7 +395,7 @@ func (t *taking) onDisk() (file string, ok bool) {
 	return mirror.BodyOf(s.Record).ID, true
 }
 
-// confirm makes the copy a last one, unless the sender is the better home. This one then tells the other home of new reads.
+// confirm makes the copy a last one, unless the sender is the better replica. This one then tells the other replica of new reads.
 // An offer lowers no role, because its sender may have the response only in memory. Only the reply Kept speaks of a disk.
 func (t *taking) confirm(file string) {
 	if t.key == t.offer.Key && t.roleBelow(t.key, t.from) != eviction.LastCopy {
@@ -411,7 +411,7 @@ func (t *taking) confirm(file string) {
 }
 
 const (
-	// A home receives intakeRate bytes a second. A copy counts as at least leastPaced, for the work that it is.
+	// A replica receives intakeRate bytes a second. A copy counts as at least leastPaced, for the work that it is.
 	intakeRate, intakeBurst, leastPaced = 32 << 20, bodies.Short, 4 << 10
 	// It works on so many copies at once. A small one is in memory meanwhile.
 	smallAtOnce, largeAtOnce = 4, 2
@@ -419,7 +419,7 @@ const (
 	headBytes = 1 << 10
 )
 
-// An intake bounds the rate and the memory of the copies that a home receives.
+// An intake bounds the rate and the memory of the copies that a replica receives.
 type intake struct {
 	pace          *rate.Limiter
 	small, large  chan struct{} // semaphores
@@ -428,29 +428,29 @@ type intake struct {
 	mu         sync.Mutex // protects the fields below
 	lacked     bool       // a copy has found no room
 	lackedAt   time.Duration
-	lackedWith int64 // see homes.idleRoom
+	lackedWith int64 // see replicator.idleRoom
 }
 
 // idleRoom returns the bytes that are free, or have copies which nobody needs.
-func (h *homes) idleRoom() int64 { return h.bodies.RoomFor(eviction.Extra, time.Now()) }
+func (rp *replicator) idleRoom() int64 { return rp.bodies.RoomFor(eviction.Extra, time.Now()) }
 
-func (h *homes) noteLackOfRoom() {
-	in, room := &h.intake, max(h.idleRoom(), 0)
-	h.crowded.Store(true)
+func (rp *replicator) noteLackOfRoom() {
+	in, room := &rp.intake, max(rp.idleRoom(), 0)
+	rp.crowded.Store(true)
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	in.lacked, in.lackedAt, in.lackedWith = true, h.now(), room
+	in.lacked, in.lackedAt, in.lackedWith = true, rp.now(), room
 }
 
 // roomSettles is how long there must be room before the members are asked for the copies that have found none.
 const roomSettles = 30 * time.Second
 
 // regainedRoom reports once that a twentieth of the disk has become idle since a copy last found no room, or lost it.
-func (h *homes) regainedRoom() bool {
-	in := &h.intake
+func (rp *replicator) regainedRoom() bool {
+	in := &rp.intake
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	if !in.lacked || h.now()-in.lackedAt < roomSettles || h.idleRoom()-in.lackedWith <= h.bodies.Room()/20 {
+	if !in.lacked || rp.now()-in.lackedAt < roomSettles || rp.idleRoom()-in.lackedWith <= rp.bodies.Room()/20 {
 		return false
 	}
 	in.lacked = false

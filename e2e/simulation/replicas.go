@@ -13,19 +13,19 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// A homesScript lets purges race with the copies of a mirror's responses, while disks are full and members
+// A replicationScript lets purges race with the copies of a mirror's responses, while disks are full and members
 // come and go. Beside the judge's rules, it demands that a cluster which calls itself settled
 //
 //   - has asked the origin for no copy, and makes no further offer, and
 //   - serves each response that it has seen, without the origin and any one member.
-type homesScript struct {
+type replicationScript struct {
 	script
 	seen   map[string]bool // a member has served the name since its last purge
 	lastID uint64
 }
 
-// RunHomes runs the script of a seed for the homes of responses, on three or five members.
-func RunHomes(t *testing.T, seed uint64) {
+// RunReplication runs the script of a seed for the replication of responses, on three or five members.
+func RunReplication(t *testing.T, seed uint64) {
 	synctest.Test(t, func(t *testing.T) {
 		var urls []string
 		for i := range 24 {
@@ -34,21 +34,21 @@ func RunHomes(t *testing.T, seed uint64) {
 		members := 3 + 2*(seed%2)
 		w := newWorld(t, mirrored, members, urls)
 		defer w.close()
-		s := homesScript{script: script{world: w, rng: rand.New(rand.NewPCG(seed, 1))}, seen: map[string]bool{}, lastID: members}
+		s := replicationScript{script: script{world: w, rng: rand.New(rand.NewPCG(seed, 1))}, seen: map[string]bool{}, lastID: members}
 		for _, name := range urls {
 			s.put(name)
 		}
 		for range rounds {
 			s.round()
 			if story := w.judge.verdict(); story != "" || t.Failed() {
-				t.Errorf("seed %d, homes:\n%s", seed, story)
+				t.Errorf("seed %d, replicas:\n%s", seed, story)
 				return
 			}
 		}
 	})
 }
 
-func (s *homesScript) round() {
+func (s *replicationScript) round() {
 	s.mend()
 	s.pass(time.Minute) // the nodes probe an origin that has failed
 	full := s.member()
@@ -75,14 +75,14 @@ func (s *homesScript) round() {
 }
 
 // member returns one that runs.
-func (s *homesScript) member() *node { return pick(s.rng, s.alive()) }
+func (s *replicationScript) member() *node { return pick(s.rng, s.alive()) }
 
-func (s *homesScript) alive() []*node {
+func (s *replicationScript) alive() []*node {
 	return slices.DeleteFunc(slices.Clone(s.net.members), func(n *node) bool { return n.running == nil })
 }
 
 // read has a member fetch a new version, and may purge that while it travels.
-func (s *homesScript) read() {
+func (s *replicationScript) read() {
 	s.put(s.name)
 	s.ask(s.member(), s.name, 0)
 	s.pass(time.Duration(s.rng.IntN(30)) * latency)
@@ -92,14 +92,14 @@ func (s *homesScript) read() {
 	}
 }
 
-func (s *homesScript) purge() {
+func (s *replicationScript) purge() {
 	s.put(s.name)
 	s.invalidateWith(s.member(), registry.ModeHard, s.chance(30))
 	s.seen[s.name] = false
 }
 
 // replace gives the place of a member to one with an empty disk, and purges while that is filled.
-func (s *homesScript) replace() {
+func (s *replicationScript) replace() {
 	s.settle()
 	at := s.rng.IntN(len(s.net.members))
 	old := s.net.members[at]
@@ -127,7 +127,7 @@ func (s *homesScript) replace() {
 }
 
 // restartBriefly has a member miss some responses and purges. It may be back before the others give its place away, or not.
-func (s *homesScript) restartBriefly() {
+func (s *replicationScript) restartBriefly() {
 	s.settle()
 	away := s.member()
 	member{away.running}.Announce(func(a *ownership.Announcement) { a.Returns = true })
@@ -142,10 +142,10 @@ func (s *homesScript) restartBriefly() {
 }
 
 // settle waits as an operator does.
-func (s *homesScript) settle() {
+func (s *replicationScript) settle() {
 	s.pass(10 * latency)
 	calls := s.source.fetches.Load()
-	unsettled := func(n *node) bool { return !n.running.Homes().Settled }
+	unsettled := func(n *node) bool { return !n.running.Replication().Settled }
 	for began := time.Now(); slices.ContainsFunc(s.net.members, unsettled); s.pass(100 * time.Millisecond) {
 		if time.Since(began) > time.Minute {
 			s.t.Error("the copies do not come to rest")
@@ -158,7 +158,7 @@ func (s *homesScript) settle() {
 }
 
 // readInOutage asks one member for what must be there, so that the loans make few further copies. It asks all for what was purged.
-func (s *homesScript) readInOutage() {
+func (s *replicationScript) readInOutage() {
 	alive := s.alive()
 	for _, name := range s.judge.names {
 		asked := alive

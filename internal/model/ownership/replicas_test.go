@@ -9,22 +9,22 @@ import (
 	"github.com/edgecache/edgecache/internal/model/ownership"
 )
 
-func TestTheHomesAreTheOwnerAndItsSuccessor(t *testing.T) {
+func TestTheReplicasAreTheOwnerAndItsSuccessor(t *testing.T) {
 	for i := range 100 {
 		name, list := strconv.Itoa(i), members()
 		for _, m := range list {
 			m.Said.Disk = 1
 		}
 		table := ownership.Choose(list)
-		homes, roster := table.Registry("r").Homes(name), table.Roster()
-		if owner, _ := table.Registry("r").Owner(name); len(homes) != 2 || homes[0].ID != owner.ID {
-			t.Fatalf("%s has the homes %+v and the owner %d", name, homes, owner.ID)
+		replicas, roster := table.Registry("r").Replicas(name), table.Roster()
+		if owner, _ := table.Registry("r").Owner(name); len(replicas) != 2 || replicas[0].ID != owner.ID {
+			t.Fatalf("%s has the replicas %+v and the owner %d", name, replicas, owner.ID)
 		}
-		homes[0].Said.Disk = 0 // as a member does that leaves
-		homes[1].Reaches = false
+		replicas[0].Said.Disk = 0 // as a member does that leaves
+		replicas[1].Reaches = false
 		table = ownership.Choose(list)
-		if after := table.Registry("r").Homes(name); after[0].ID != homes[1].ID || after[1].ID == homes[0].ID || table.Roster() == roster {
-			t.Fatalf("%s had the homes %d and %d, and has %d and %d", name, homes[0].ID, homes[1].ID, after[0].ID, after[1].ID)
+		if after := table.Registry("r").Replicas(name); after[0].ID != replicas[1].ID || after[1].ID == replicas[0].ID || table.Roster() == roster {
+			t.Fatalf("%s had the replicas %d and %d, and has %d and %d", name, replicas[0].ID, replicas[1].ID, after[0].ID, after[1].ID)
 		}
 	}
 }
@@ -33,34 +33,34 @@ func TestTheHomesAreTheOwnerAndItsSuccessor(t *testing.T) {
 func withDisks(sizes []uint64, zones string) *ownership.Group {
 	var list []ownership.Member
 	for i, size := range sizes {
-		said := &ownership.Announcement{Disk: 1, Size: size, Registries: []ownership.Capability{{Name: "r", Reaches: true, HasHomes: true}}}
+		said := &ownership.Announcement{Disk: 1, Size: size, Registries: []ownership.Capability{{Name: "r", Reaches: true, Replicated: true}}}
 		list = append(list, ownership.Member{ID: uint64(i + 1), Self: i == 0, Synced: true, Zone: strings.TrimSpace(zones[i : i+1]), Said: said})
 	}
 	return ownership.Choose(list).Registry("r")
 }
 
-func TestHomesFollowTheSizesOfTheDisks(t *testing.T) {
+func TestReplicasFollowTheSizesOfTheDisks(t *testing.T) {
 	g, firsts := withDisks([]uint64{1, 3, 6}, "   "), map[uint64]int{}
 	for i := range 10_000 {
 		name := strconv.Itoa(i)
-		first := g.Homes(name)[0]
+		first := g.Replicas(name)[0]
 		if owner, _ := g.Owner(name); owner.ID != first.ID {
-			t.Fatalf("%s has the first home %d and the owner %d", name, first.ID, owner.ID)
+			t.Fatalf("%s has the first replica %d and the owner %d", name, first.ID, owner.ID)
 		}
 		firsts[first.Said.Size]++
 	}
 	for _, size := range []uint64{1, 3, 6} {
 		if off := firsts[size] - 1000*int(size); off < -150 || off > 150 {
-			t.Errorf("first homes by size: %v", firsts)
+			t.Errorf("first replicas by size: %v", firsts)
 		}
 	}
 }
 
-func TestTwoHomesLieInTwoZones(t *testing.T) {
+func TestTwoReplicasLieInTwoZones(t *testing.T) {
 	g := withDisks([]uint64{5, 5, 5, 5, 5}, "aabbc")
 	for i := range 1000 {
-		if homes := g.Homes(strconv.Itoa(i)); homes[0].Zone == homes[1].Zone {
-			t.Fatalf("both homes of %d are in zone %s", i, homes[0].Zone)
+		if replicas := g.Replicas(strconv.Itoa(i)); replicas[0].Zone == replicas[1].Zone {
+			t.Fatalf("both replicas of %d are in zone %s", i, replicas[0].Zone)
 		}
 	}
 }

@@ -28,7 +28,7 @@ func (n *Node) copiedOnce(ready bool) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if !w.over && ready {
-		w.over = !n.isHome() || n.endsCopiesWait()
+		w.over = !n.isReplica() || n.endsCopiesWait()
 	}
 	n.announce(func(a *ownership.Announcement) { a.Starting = !w.over })
 	return w.over
@@ -44,7 +44,7 @@ func (n *Node) endsCopiesWait() bool {
 	f.heard, f.settled = n.gossip.Ownership().Members(), n.copied()
 	over, early := f.endsWait()
 	if early != "" {
-		n.log.Info("ready before the copies have settled", "because", early, "queued", n.cache.Homes().Queued)
+		n.log.Info("ready before the copies have settled", "because", early, "queued", n.cache.Replication().Queued)
 	}
 	return over
 }

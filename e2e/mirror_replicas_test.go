@@ -10,12 +10,12 @@ import (
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
-// awaitHomes waits until no copy is on its way between the members.
-func (m *mirrored) awaitHomes(t *testing.T) {
+// awaitReplicas waits until no copy is on its way between the members.
+func (m *mirrored) awaitReplicas(t *testing.T) {
 	t.Helper()
-	for range 2 { // the first home passes a copy on to the second
+	for range 2 { // the first replica passes a copy on to the second
 		for _, n := range m.nodes[:m.members] {
-			testkit.Until(t, "the copies are at their homes", func() bool {
+			testkit.Until(t, "the copies are at their replicas", func() bool {
 				a, err := try(http.MethodGet, n.admin+"/readyz?copied=true", "")
 				return err == nil && a.status == http.StatusOK
 			})
@@ -50,7 +50,7 @@ func TestEachKindOfResponseOutlastsTheMemberThatFetchedIt(t *testing.T) {
 	serves(m.nodes[1], "/varied", "b", "X-Trace", "b")
 	serves(m.nodes[2], "/varied", "c", "X-Trace", "c")
 	readAll(m.nodes[0])
-	m.awaitHomes(t)
+	m.awaitReplicas(t)
 
 	m.origin.down()
 	m.nodes[0].Kill()
@@ -60,13 +60,13 @@ func TestEachKindOfResponseOutlastsTheMemberThatFetchedIt(t *testing.T) {
 	}
 }
 
-func TestATenantsRefusalSparesTheCopyThatAHomeHasForAnother(t *testing.T) {
+func TestATenantsRefusalSparesTheCopyThatAReplicaHasForAnother(t *testing.T) {
 	testkit.WithoutRace(t)
 	t.Parallel()
-	m := startMirrors(t, 2, nil) // so both are homes of each response
+	m := startMirrors(t, 2, nil) // so both are replicas of each response
 	fill := func(target string) {
 		m.read(m.nodes[0].url(passing, target), "X-Trace", "a")
-		testkit.Until(t, "the home has the copy", func() bool { return m.held(m.nodes[1], target, "X-Trace", "a") == http.StatusOK })
+		testkit.Until(t, "the replica has the copy", func() bool { return m.held(m.nodes[1], target, "X-Trace", "a") == http.StatusOK })
 	}
 	arrived, release, done := make(chan struct{}, 8), make(chan struct{}), make(chan struct{})
 	m.origin.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
@@ -80,7 +80,7 @@ func TestATenantsRefusalSparesTheCopyThatAHomeHasForAnother(t *testing.T) {
 		}
 		fmt.Fprint(w, tenant)
 	})
-	m.awaitHomes(t)
+	m.awaitReplicas(t)
 	fill("/before")
 	m.read(m.nodes[1].url(passing, "/before"), "X-Trace", "stranger")
 	go func() {
@@ -91,7 +91,7 @@ func TestATenantsRefusalSparesTheCopyThatAHomeHasForAnother(t *testing.T) {
 	fill("/during")
 	close(release)
 	<-done
-	m.awaitHomes(t)
+	m.awaitReplicas(t)
 	m.origin.down()
 	for _, target := range []string{"/before", "/during"} {
 		for _, n := range m.nodes {
@@ -115,7 +115,7 @@ func TestForgetWaitsForTheHandOverAndTellsWhatIsLeft(t *testing.T) {
 		})
 		for i := range files {
 			m.read(m.nodes[i%2].url(passing, fmt.Sprint("/", i)))
-			m.awaitHomes(t)
+			m.awaitReplicas(t)
 		}
 		leaver := m.nodes[1]
 		code, out, errs := command(t, "forget", "edge-2", "--address", leaver.admin)

@@ -24,7 +24,7 @@ const (
 
 // A disks is a cluster whose responses are files, and whose disks have room for few of them.
 type disks struct {
-	*homesScript
+	*replicationScript
 	t *testing.T
 }
 
@@ -40,7 +40,7 @@ func withDisks(t *testing.T, members uint64, prepare func(*node), test func(disk
 				prepare(n)
 			}
 		}
-		d := disks{&homesScript{script: script{world: w, rng: rand.New(rand.NewPCG(1, 1))}}, t}
+		d := disks{&replicationScript{script: script{world: w, rng: rand.New(rand.NewPCG(1, 1))}}, t}
 		for _, n := range w.net.members {
 			d.start(n)
 		}
@@ -73,7 +73,7 @@ func (d disks) get(n *node, name string) {
 
 func (d disks) settle() {
 	d.pass(2 * time.Second) // for news of reads
-	d.homesScript.settle()
+	d.replicationScript.settle()
 }
 
 // holders returns the running members whose disks have a response.
@@ -194,7 +194,7 @@ func TestEachResponseIsInTwoZones(t *testing.T) {
 	})
 }
 
-func TestABodyGoesOnlyToItsHomes(t *testing.T) {
+func TestABodyGoesOnlyToItsReplicas(t *testing.T) {
 	withDisks(t, 9, roomy, func(d disks) {
 		files := d.fetch("file", 45, 1)
 		d.wantCopies(2, files)
@@ -232,8 +232,8 @@ func TestAMemberThatReturnsGetsWhatItHasMissed(t *testing.T) {
 				d.pass(time.Second)
 			})
 			for _, name := range missed {
-				for _, home := range (member{away.running}).Ownership().Registry(sourceName).Homes(name) {
-					if home.Self && !slices.Contains(d.holders(name), away) {
+				for _, replica := range (member{away.running}).Ownership().Registry(sourceName).Replicas(name) {
+					if replica.Self && !slices.Contains(d.holders(name), away) {
 						d.t.Errorf("after %s, it lacks %s", down, name)
 					}
 				}

@@ -16,13 +16,13 @@ func TestEachMemberLogsWhenCopyingBeginsAndEnds(t *testing.T) {
 		w := newWorld(t, mirrored, 3, names)
 		defer w.close()
 		w.logger = slog.New(slog.NewTextHandler(&logged, nil))
-		s := homesScript{script: script{world: w, rng: rand.New(rand.NewPCG(1, 1))}}
+		s := replicationScript{script: script{world: w, rng: rand.New(rand.NewPCG(1, 1))}}
 		s.mend()
 		s.settle()
 		before := len(logged.String())
 		s.halt(s.member())
 		s.pass(settling)
-		for _, line := range []string{"copying responses to their homes", "has copied its responses"} {
+		for _, line := range []string{"copying responses to their replicas", "has copied its responses"} {
 			if text := logged.String()[before:]; strings.Count(text, line) != 2 {
 				t.Errorf("want %q once from each of two members:\n%s", line, text)
 			}

@@ -7,5 +7,5 @@ import (
 )
 
 func TestAClusterLosesNothingWithOneMember(t *testing.T) {
-	eachSeed(t, max(*seeds/len(simulation.Kinds), 1), simulation.RunHomes)
+	eachSeed(t, max(*seeds/len(simulation.Kinds), 1), simulation.RunReplication)
 }

@@ -42,7 +42,7 @@ func TestAMemberWaitsForItsCopiesOnlyWhileOthersServe(t *testing.T) {
 
 func TestTheWaitForCopiesIsAnnouncedAndNeverBeginsAgain(t *testing.T) {
 	t.Parallel()
-	first, second := openTwoHomes(t, originOf(t, "red"))
+	first, second := openTwoReplicas(t, originOf(t, "red"))
 	hearsOfAStart := func() bool {
 		return slices.ContainsFunc(first.gossip.Ownership().Members(), func(m ownership.Member) bool { return m.Said.Starting })
 	}
