@@ -12,7 +12,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/cache/internal/generation"
-	"github.com/edgecache/edgecache/cache/internal/loans"
+	"github.com/edgecache/edgecache/cache/internal/pins"
 	"github.com/edgecache/edgecache/cache/internal/subscription"
 	"github.com/edgecache/edgecache/internal/base/boottime"
 	"github.com/edgecache/edgecache/internal/base/workers"
@@ -296,7 +296,7 @@ func (c *Cache) makeModes() {
 	c.records = &recordMode{fills: c.fills, seemsDown: (*upstream).seemsDown}
 	c.mirrors = newMirrors(c.fills, c.invalidate)
 	c.leaf = &leaf{fills: c.fills, lists: c.lists, lookupAmong: c.lookupAmong, asking: map[registry.Key]*flight{}}
-	c.asParent = &parent{fills: c.fills, lists: c.lists, sweeper: c.sweeper, mirrors: c.mirrors, leaf: c.leaf, loans: loans.New(mostPatience)}
+	c.asParent = &parent{fills: c.fills, lists: c.lists, sweeper: c.sweeper, mirrors: c.mirrors, leaf: c.leaf, pins: pins.New(mostPatience)}
 	c.lookup = c.lookupAmong
 	if c.IsLeaf() {
 		c.lookup, c.fence.onChangeLocked = c.leaf.lookup, c.leaf.expectPushLocked

@@ -256,6 +256,6 @@
 //	ratelimit     keeps the calls to a registry within its rate
 //	placement     decides which members keep a response
 //	subscription  wakes the clients that follow names
-//	loans         keeps the bodies that leaves may yet ask for
+//	pins          keeps the bodies that leaves may yet ask for
 //	scratch       keeps the results of reads in a file
 package cache

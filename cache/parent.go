@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
-	"github.com/edgecache/edgecache/cache/internal/loans"
+	"github.com/edgecache/edgecache/cache/internal/pins"
 	"github.com/edgecache/edgecache/cache/internal/upkeep"
 	"github.com/edgecache/edgecache/internal/model/ask"
 	"github.com/edgecache/edgecache/internal/model/ownership"
@@ -28,7 +28,7 @@ type parent struct {
 	sweeper *sweeper
 	mirrors *mirrors
 	leaf    *leaf
-	loans   *loans.Table
+	pins    *pins.Table
 }
 
 // Tell sets the function that hears of changes without an invalidation. It is called with locks
@@ -347,8 +347,8 @@ func (p *parent) listForLeaf(u *upstream, q ask.Question, patterns []string) ask
 const (
 	// leastReferred is the length from which a body is worth the round trip that asks for it.
 	leastReferred = 16 << 10
-	// Loans may keep a quarter of Options.Memory, or leastLent bytes if that is more.
-	leastLent = 16 << 20
+	// Pins may keep a quarter of Options.Memory, or leastPinned bytes if that is more.
+	leastPinned = 16 << 20
 )
 
 // documentID returns the id by which leaves read the body in a record, or "" if they get it with the
@@ -364,17 +364,17 @@ func documentID(rec *registry.Record) string {
 // Referring returns a record as a leaf gets it that can read bodies. rec may be nil.
 func (c *Cache) Referring(rec *registry.Record) *registry.Record {
 	id := documentID(rec)
-	if id == "" || !c.asParent.lend(id, rec) && c.InMemory(rec.Key) != rec {
+	if id == "" || !c.asParent.pin(id, rec) && c.InMemory(rec.Key) != rec {
 		return rec
 	}
 	return referTo(id, rec)
 }
 
-func (p *parent) lend(id string, rec *registry.Record) bool {
-	return p.loans.Lend(id, rec, max(int(p.mem.limit.Load()/4), leastLent))
+func (p *parent) pin(id string, rec *registry.Record) bool {
+	return p.pins.Pin(id, rec, max(int(p.mem.limit.Load()/4), leastPinned))
 }
 
-// releaseDocument makes what a lookup has found refer to its body, which becomes a loan or else a file.
+// releaseDocument makes what a lookup has found refer to its body, which is pinned or else becomes a file.
 // The answers to a burst wait for the link, and would all keep bodies for which memory has no room.
 func (p *parent) releaseDocument(q ask.Question, f *found) {
 	rec := f.entry.record()
@@ -385,7 +385,7 @@ func (p *parent) releaseDocument(q ask.Question, f *found) {
 		return
 	}
 	id := documentID(rec)
-	if id != "" && (p.lend(id, rec) || p.mirrors.bodies.Park(q.Key, id, rec.Document, mostPatience)) {
+	if id != "" && (p.pin(id, rec) || p.mirrors.bodies.Park(q.Key, id, rec.Document, mostPatience)) {
 		f.entry, f.rec = f.entry.clone(), referTo(id, rec)
 		f.entry.rec = f.rec
 	}
@@ -407,7 +407,7 @@ func withHeldDocument(rec, held *registry.Record) *registry.Record {
 
 // openDocument returns a body to which [Cache.Referring] has referred, or nil.
 func (p *parent) openDocument(key registry.Key, id string, offset int64) io.ReadCloser {
-	rec := p.loans.Collect(id)
+	rec := p.pins.Collect(id)
 	if rec == nil {
 		if rec = p.mem.peek(key).record(); rec == nil || documentID(rec) != id {
 			return nil

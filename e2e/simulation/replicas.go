@@ -157,7 +157,7 @@ func (s *replicationScript) settle() {
 	}
 }
 
-// readInOutage asks one member for what must be there, so that the loans make few further copies. It asks all for what was purged.
+// readInOutage asks one member for what must be there, so that the peer fetches make few further copies. It asks all for what was purged.
 func (s *replicationScript) readInOutage() {
 	alive := s.alive()
 	for _, name := range s.judge.names {

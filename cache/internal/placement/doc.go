@@ -4,7 +4,7 @@
 // The two members that rank highest for a name are its replicas. A member that holds a response offers it
 // to one other: to the first replica, or to the second if it is the first itself or the first has declined.
 // An offer describes the response, and a new, short one travels with it. The replica decides with [Decide], and
-// borrows any other copy as it would for a client. Either way, the rules for loans keep a late copy from undoing an invalidation.
+// borrows any other copy as it would for a client. Either way, the rules for peer fetches keep a late copy from undoing an invalidation.
 //
 //	holder ── offer ──► first replica ── offer ──► second replica
 //
