@@ -269,8 +269,8 @@ func (c *core) arrivingAnswerLocked(key registry.Key, r *reply, have *registry.R
 	return a
 }
 
-// mayBorrow reports whether a peer's copy may stand in for an answer that the registry has not given.
-func (c *core) mayBorrow(u *upstream, key registry.Key, r *reply, asOf registry.Position) bool {
+// mayUsePeerCopy reports whether a peer's copy may stand in for an answer that the registry has not given.
+func (c *core) mayUsePeerCopy(u *upstream, key registry.Key, r *reply, asOf registry.Position) bool {
 	c.order.Lock()
 	defer c.order.Unlock()
 	_, why := c.decideLocked(u, key, c.mem.peek(key), r, nil, asOf)

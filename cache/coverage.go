@@ -229,7 +229,7 @@ func (f forecast) judgeList() coverage.Copy {
 func (f forecast) judgeRecord(ctx context.Context, in tier, k *coverage.Key) coverage.Copy {
 	u := f.u
 	if in == tierPeers {
-		return f.judgeBorrowed(ctx, k)
+		return f.judgePeerCopy(ctx, k)
 	}
 	found := f.judgeEntry(f.find(ctx, in, k.Name), k.MaxAge)
 	absent := k.WasAbsent() || !u.covers("", k.Name) || u.lacks(k.Name, f.now())
@@ -239,7 +239,7 @@ func (f forecast) judgeRecord(ctx context.Context, in tier, k *coverage.Key) cov
 	return found
 }
 
-func (f forecast) judgeBorrowed(ctx context.Context, k *coverage.Key) coverage.Copy {
+func (f forecast) judgePeerCopy(ctx context.Context, k *coverage.Key) coverage.Copy {
 	u, key := f.u, registry.Key{Registry: f.u.Name, Name: k.Name}
 	missing := coverage.Copy{Cause: coverage.Missing}
 	if u.private() {
@@ -253,7 +253,7 @@ func (f forecast) judgeBorrowed(ctx context.Context, k *coverage.Key) coverage.C
 	}
 	r := f.peers.replyFromCopy(u, cp)
 	r.via = precedence.Peer
-	if r.err != nil || !f.mayBorrow(u, key, &r, asOf) {
+	if r.err != nil || !f.mayUsePeerCopy(u, key, &r, asOf) {
 		return missing
 	}
 	return f.judgeCopy(&r, k.MaxAge)

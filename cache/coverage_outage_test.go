@@ -63,7 +63,7 @@ func (d *drill) withDisk(s *testStore) {
 }
 
 func (d *drill) asMembers() {
-	clusters := []*lendingCluster{{}, {}}
+	clusters := []*onePeerCluster{{}, {}}
 	for _, l := range clusters {
 		l.synced, l.self = true, open(d.t, func(o *cache.Options) { o.Members = l }, d.source)
 		d.nodes = append(d.nodes, l.self)

@@ -72,7 +72,7 @@ func TestTheForecastOfAResponseIsWhatTheOutageGives(t *testing.T) {
 		"a hard purge":    {do: purge(registry.ModeHard), forecast: "purged", got: "error"},
 		"a higher bound":  {do: bound(time.Hour), forecast: "59m0s", got: "one stale"},
 		"a lower bound":   {do: bound(time.Second), forecast: "too_old", got: "error"},
-		"at a peer":       {do: borrowerOf, forecast: "24h0m0s", got: "one stale"},
+		"at a peer":       {do: peerOf, forecast: "24h0m0s", got: "one stale"},
 		"private":         {do: becomes(func(s *originState) { s.body = "" }), forecast: "private", got: "pass"},
 		"withdrawn":       {do: becomes(func(s *originState) { s.body, s.status = "gone", http.StatusNotFound }), forecast: "absent", got: "gone stale"},
 		"a ticket":        {do: becomes(func(s *originState) { s.body, s.wishes, s.only = "two", registry.Freshness{}, mirror.ForOneRequest }), forecast: "ticket", got: "error"},
@@ -126,7 +126,7 @@ func TestTheForecastReadsTheDiskAndLeavesMemoryAlone(t *testing.T) {
 func TestTheForecastFollowsAnEvictionHereAndAtAPeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, web := unwatched("r", tagged()), traffic.Request{Name: "web"}
-		cluster := &lendingCluster{recordingCluster: recordingCluster{synced: true}, peer: open(t, nil, r)}
+		cluster := &onePeerCluster{recordingCluster: recordingCluster{synced: true}, peer: open(t, nil, r)}
 		cluster.self = open(t, func(o *cache.Options) { o.Members = cluster }, r)
 		cluster.peer.Lookup(t.Context(), query("web"))
 		mustForecast(t, cluster.self, web, "24h0m0s")

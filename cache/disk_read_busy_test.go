@@ -86,7 +86,7 @@ func TestAbandonedReadsHoldUpNoClient(t *testing.T) {
 }
 
 // A stallingCluster has a peer that is silent for 2 s before each answer, and whose memory keeps nothing.
-type stallingCluster struct{ lendingCluster }
+type stallingCluster struct{ onePeerCluster }
 
 func (s *stallingCluster) EachCopy(ctx context.Context, a registry.Ask) iter.Seq2[registry.Copy, registry.Position] {
 	return onlyCopy(s.Fetch(ctx, a))
@@ -99,13 +99,13 @@ func (s *stallingCluster) Fetch(ctx context.Context, a registry.Ask) (cp registr
 	s.peer.Recall(ctx, a)
 	time.Sleep(2 * time.Second)
 	cache.Squeeze(s.peer)
-	cp, asOf, ok = s.lendingCluster.Fetch(ctx, a)
+	cp, asOf, ok = s.onePeerCluster.Fetch(ctx, a)
 	return cp, asOf, ok && ctx.Err() == nil
 }
 
 func TestABurstInAnOutageWaitsForABusyPeer(t *testing.T) {
 	withBusyDisk(t, func(t *testing.T, peer *cache.Cache, _ *testStore, o *httpOrigin) {
-		cluster := &stallingCluster{lendingCluster{recordingCluster: recordingCluster{synced: true}, peer: peer}}
+		cluster := &stallingCluster{onePeerCluster{recordingCluster: recordingCluster{synced: true}, peer: peer}}
 		cluster.self = open(t, func(o *cache.Options) { o.Members = cluster }, mirrorOf(o))
 		o.failsWith(errRefused)
 		inBurst(func(name string) {

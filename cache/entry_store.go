@@ -534,7 +534,7 @@ type reply struct {
 	forOneClient bool // only of a response: it must not replace the copy that other clients need
 	unread       bool // only of a response: see fills.bringsUnreadList
 	replaces     bool // this node has a record of the name, perhaps only on disk
-	surplus      bool // it was borrowed for a client, and would displace a better copy on disk
+	surplus      bool // it was fetched from a peer for a client, and would displace a better copy on disk
 
 	parent  *ask.Answer // what the parent of this leaf has said; nil: no parent has
 	pushed  bool        // only of a parent: this leaf has not asked for it

@@ -400,7 +400,7 @@ func (l *leaf) storeFromParentLocked(u *upstream, key registry.Key, held *entry,
 	}
 	switch {
 	case a.Stale && u.can.Exact && mirror.Displaces(n.rec, held.record()) && l.heldAnswerLocked(u, held).Usable:
-		// In an outage, the parent sends the client's variant under any name. Other clients need held, as in httpLookup.borrow.
+		// In an outage, the parent sends the client's variant under any name. Other clients need held, as in httpLookup.fetchFromPeer.
 	case n.rec != nil && u.passes(n.rec):
 		r.copied = false // no peer will announce that the old record is withdrawn
 		l.entries.passLocked(u, held, n, &r)

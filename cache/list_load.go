@@ -512,9 +512,9 @@ func (ls *lists) loadList(ctx context.Context, u *upstream, caller health.Caller
 	}
 }
 
-// lender returns the peer to ask for a list. A source on this machine answers
+// peerToAsk returns the peer to ask for a list. A source on this machine answers
 // lookups by itself, and would not know the names of another's list.
-func (ls *lists) lender(u *upstream) (member uint64, ok bool) {
+func (ls *lists) peerToAsk(u *upstream) (member uint64, ok bool) {
 	if ls.opts.Members == nil || u.private() || u.can.Replica {
 		return 0, false
 	}
@@ -528,7 +528,7 @@ func (ls *lists) lender(u *upstream) (member uint64, ok bool) {
 // awaitCopy asks a peer for the list, unless that is under way, and waits until
 // the given cache time. It returns false if no copy is to be expected.
 func (ls *lists) awaitCopy(ctx context.Context, u *upstream, until time.Duration) bool {
-	member, ok := ls.lender(u)
+	member, ok := ls.peerToAsk(u)
 	if !ok {
 		return false
 	}
@@ -571,7 +571,7 @@ func (ls *lists) followPeer(u *upstream) {
 		if s := u.list.newest.Load(); u.reaches() && (s == nil || s.copy == nil) {
 			continue
 		}
-		if member, ok := ls.lender(u); ok {
+		if member, ok := ls.peerToAsk(u); ok {
 			ls.copyList(u, member, true)
 		}
 	}

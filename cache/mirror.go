@@ -32,8 +32,8 @@ type mirrors struct {
 	invalidate invalidateFunc
 	hashesURLs func() bool // see [Cache.HashURLsWhile]
 
-	borrowing  chan struct{} // see maxBorrowing
-	borrowedAt atomic.Int64  // when a peer last sent a variant
+	peerFetches   chan struct{} // see maxPeerFetches
+	peerFetchedAt atomic.Int64  // when a peer last sent a variant
 
 	unanswered  unanswered
 	untold      untoldRefusals
@@ -47,7 +47,7 @@ type mirrors struct {
 type invalidateFunc func(ctx context.Context, inv *registry.Invalidation) (registry.Position, error)
 
 func newMirrors(fs *fills, invalidate invalidateFunc) *mirrors {
-	ms := &mirrors{fills: fs, invalidate: invalidate, borrowing: make(chan struct{}, maxBorrowing), recalled: map[registry.Ask]recalled{}}
+	ms := &mirrors{fills: fs, invalidate: invalidate, peerFetches: make(chan struct{}, maxPeerFetches), recalled: map[registry.Ask]recalled{}}
 	ms.unanswered.changed, ms.unanswered.byMember = newSignal(), map[uint64]*backlog{}
 	ms.untold.tags, ms.credentials = map[refusalsFor]map[string]struct{}{}, map[string]*heldCredentials{}
 	ms.traces.hashes = map[uint64]struct{}{}
@@ -186,7 +186,7 @@ func (m *mirrorMode) fetch(ctx context.Context, f *flight, h holding) (r reply, 
 	} else {
 		r, asOf = m.route.fetch(ctx, f, h)
 	}
-	if r.copied && r.rec != nil && f.offer == nil { // see also httpLookup.borrow
+	if r.copied && r.rec != nil && f.offer == nil { // see also httpLookup.fetchFromPeer
 		r.surplus = m.replicator.lacksRoomFor(r.rec)
 	}
 	download, err := m.holdBody(ctx, f.up, r.record(h.have), &r)
@@ -329,7 +329,7 @@ type memberRoute struct {
 	replicator *replicator
 }
 
-// fetch borrows no copy if that fails, because each lookup chooses its own, see httpLookup.fallBack.
+// fetch asks no peer for a copy if that fails, because each lookup chooses its own, see httpLookup.fallBack.
 func (via memberRoute) fetch(ctx context.Context, f *flight, h holding) (reply, registry.Position) {
 	if task := f.client.Fields().Command().Task; task != mirror.TaskFetch {
 		return via.replyToCommand(f, task), f.asOf

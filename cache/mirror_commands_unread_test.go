@@ -130,10 +130,10 @@ func TestAListThatHungIsCurrentAfterATryForWhichNobodyWaits(t *testing.T) {
 	})
 }
 
-func TestABorrowedListStaysUntilAClientHasReadTheNext(t *testing.T) {
+func TestAListFromAPeerStaysUntilAClientHasReadTheNext(t *testing.T) {
 	withMirroredList(t, 0, func(peer listTrial) {
 		peer.expect(page, "one")
-		cluster := &lendingCluster{recordingCluster: recordingCluster{synced: true}, peer: peer.cache, way: 2 * time.Millisecond}
+		cluster := &onePeerCluster{recordingCluster: recordingCluster{synced: true}, peer: peer.cache, way: 2 * time.Millisecond}
 		r := mirrorOf(peer.origin)
 		r.Rules = listRules{}
 		cluster.self = open(peer.T, func(o *cache.Options) { o.Members = cluster }, r)

@@ -410,7 +410,7 @@ func (l *httpLookup) serveFirst(ctx context.Context, ranked []storedVariant, d r
 	for _, v := range ranked {
 		e := v.entry
 		if e == nil {
-			e = l.borrow(ctx, v)
+			e = l.fetchFromPeer(ctx, v)
 		}
 		if e.record() == nil {
 			continue
@@ -435,8 +435,8 @@ func (l *httpLookup) serveFirst(ctx context.Context, ranked []storedVariant, d r
 	return false
 }
 
-// borrow stores a peer's copy, and returns its entry, or nil. The body may still be arriving.
-func (l *httpLookup) borrow(ctx context.Context, v storedVariant) *entry {
+// fetchFromPeer stores a peer's copy, and returns its entry, or nil. The body may still be arriving.
+func (l *httpLookup) fetchFromPeer(ctx context.Context, v storedVariant) *entry {
 	if l.flight != nil {
 		v.offer.asOf = min(v.offer.asOf, l.flight.asOf) // so that the origin's late answer replaces the copy
 	}

@@ -13,15 +13,15 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// A lendingCluster has one peer, which owns nothing and has all invalidations.
-type lendingCluster struct {
+// A onePeerCluster has one peer, which owns nothing and has all invalidations.
+type onePeerCluster struct {
 	recordingCluster
 	self, peer *cache.Cache
 	way        time.Duration // which it adds to the age of a copy
 	deafUntil  time.Time     // what it is asked before then gets no answer
 }
 
-func (l *lendingCluster) EachCopy(ctx context.Context, a registry.Ask) iter.Seq2[registry.Copy, registry.Position] {
+func (l *onePeerCluster) EachCopy(ctx context.Context, a registry.Ask) iter.Seq2[registry.Copy, registry.Position] {
 	return onlyCopy(l.Fetch(ctx, a))
 }
 
@@ -34,7 +34,7 @@ func onlyCopy(cp registry.Copy, asOf registry.Position, ok bool) iter.Seq2[regis
 	}
 }
 
-func (l *lendingCluster) Fetch(ctx context.Context, a registry.Ask) (registry.Copy, registry.Position, bool) {
+func (l *onePeerCluster) Fetch(ctx context.Context, a registry.Ask) (registry.Copy, registry.Position, bool) {
 	if a.Any && time.Now().Before(l.deafUntil) {
 		<-ctx.Done()
 		return registry.Copy{}, 0, false
@@ -45,12 +45,12 @@ func (l *lendingCluster) Fetch(ctx context.Context, a registry.Ask) (registry.Co
 	return cp, asOf, ok && a.Any
 }
 
-func borrowerOf(t *testing.T, peer *cache.Cache, o *httpOrigin) *cache.Cache {
-	return distantBorrowerOf(t, peer, o, 0)
+func peerOf(t *testing.T, peer *cache.Cache, o *httpOrigin) *cache.Cache {
+	return distantPeerOf(t, peer, o, 0)
 }
 
-func distantBorrowerOf(t *testing.T, peer *cache.Cache, o *httpOrigin, way time.Duration) *cache.Cache {
-	cluster := &lendingCluster{recordingCluster: recordingCluster{synced: true}, peer: peer, way: way}
+func distantPeerOf(t *testing.T, peer *cache.Cache, o *httpOrigin, way time.Duration) *cache.Cache {
+	cluster := &onePeerCluster{recordingCluster: recordingCluster{synced: true}, peer: peer, way: way}
 	cluster.self = open(t, func(o *cache.Options) { o.Members = cluster }, mirrorOf(o))
 	return cluster.self
 }
@@ -60,7 +60,7 @@ func TestAPeersCopyIsServedOnlyIfTheOriginIsSilent(t *testing.T) {
 		withMirror(t, 0, func(t *testing.T, peer *cache.Cache, o *httpOrigin) {
 			o.has("two")
 			o.needs(takes)
-			mustGet(t, borrowerOf(t, peer, o), page, want)
+			mustGet(t, peerOf(t, peer, o), page, want)
 		})
 	}
 }
@@ -68,7 +68,7 @@ func TestAPeersCopyIsServedOnlyIfTheOriginIsSilent(t *testing.T) {
 func TestASearchForACopyThatRanOutOfTimeIsRepeatedWhileTheOriginIsSilent(t *testing.T) {
 	withMirror(t, 0, func(t *testing.T, peer *cache.Cache, o *httpOrigin) {
 		o.needs(time.Hour)
-		cluster := &lendingCluster{recordingCluster: recordingCluster{synced: true}, peer: peer, deafUntil: time.Now().Add(6 * time.Second)}
+		cluster := &onePeerCluster{recordingCluster: recordingCluster{synced: true}, peer: peer, deafUntil: time.Now().Add(6 * time.Second)}
 		cluster.self = open(t, func(o *cache.Options) { o.Members = cluster }, mirrorOf(o))
 		mustGet(t, cluster.self, page, "one stale after 15s")
 	})
@@ -139,9 +139,9 @@ func TestAnOfferInAnotherLanguageLeavesTheCopy(t *testing.T) {
 	})
 }
 
-func TestAfterAWriteOnlyANewerCopyIsBorrowed(t *testing.T) {
+func TestAfterAWriteOnlyANewerCopyIsFetchedFromAPeer(t *testing.T) {
 	withMirror(t, 0, func(t *testing.T, peer *cache.Cache, o *httpOrigin) {
-		c := borrowerOf(t, peer, o)
+		c := peerOf(t, peer, o)
 		mustGet(t, c, page, "one")
 		o.failsWith(errRefused)
 		invalidate(t, c, registry.ModeHard, pageURL)
@@ -159,7 +159,7 @@ func TestAPeersCopyWinsIfItIsNewerByMoreThanItsWay(t *testing.T) {
 	for _, name := range []string{page, mirror.Abbreviated("/a//b?q=1")[1:] + "#"} {
 		for newerBy, want := range map[time.Duration]string{way - 1: "one stale", way + 1: "two stale"} {
 			withMirror(t, 0, func(t *testing.T, peer *cache.Cache, o *httpOrigin) {
-				c := distantBorrowerOf(t, peer, o, way)
+				c := distantPeerOf(t, peer, o, way)
 				getWithTicket(t.Context(), c, name)
 				time.Sleep(newerBy)
 				o.has("two")

@@ -226,7 +226,7 @@ func (vs *variants) searchPeers(ctx context.Context, needless <-chan struct{}) {
 				enough.Reset(promisedWithin)
 			case vs.addCopy(cp, asOf):
 				hasCopy = true
-				vs.borrowedAt.Store(int64(vs.now()))
+				vs.peerFetchedAt.Store(int64(vs.now()))
 				enough.Reset(betterCopyWithin)
 			}
 			mu.Unlock()
@@ -297,9 +297,9 @@ func (vs *variants) searchParent(ctx context.Context, ownToo bool, until time.Du
 	}
 }
 
-// maxBorrowing bounds the requests without a copy that ask the peers at once. In a burst, all their
+// maxPeerFetches bounds the requests without a copy that ask the peers at once. In a burst, all their
 // copies would come too late, or leave a peer's memory before they are sent.
-const maxBorrowing = 8
+const maxPeerFetches = 8
 
 // promisedWithin is how long a request without a copy waits for a peer's next word.
 const promisedWithin = 2 * mirror.LeastFallbackTimeout
@@ -308,15 +308,15 @@ const promisedWithin = 2 * mirror.LeastFallbackTimeout
 func (vs *variants) awaitTurn(ctx context.Context, needless <-chan struct{}) (done func()) {
 	for began := vs.now(); ctx.Err() == nil; {
 		select {
-		case vs.borrowing <- struct{}{}:
-			return func() { <-vs.borrowing }
+		case vs.peerFetches <- struct{}{}:
+			return func() { <-vs.peerFetches }
 		case <-time.After(variantTimeout):
 		case <-needless:
 			return func() {}
 		case <-ctx.Done():
 		}
-		now, borrowed := vs.now(), time.Duration(vs.borrowedAt.Load())
-		if now-max(borrowed, began) > promisedWithin || now-began > vs.up.Timeout {
+		now, peerFetched := vs.now(), time.Duration(vs.peerFetchedAt.Load())
+		if now-max(peerFetched, began) > promisedWithin || now-began > vs.up.Timeout {
 			break
 		}
 	}
@@ -330,7 +330,7 @@ func (vs *variants) addCopy(cp registry.Copy, asOf registry.Position) bool {
 	}
 	r := vs.peers.replyFromCopy(vs.up, cp)
 	fit := vs.request.Fit(cp.Record)
-	usable := r.err == nil && vs.up.takes(&r, true) && vs.mayBorrow(vs.up, cp.Key, &r, asOf)
+	usable := r.err == nil && vs.up.takes(&r, true) && vs.mayUsePeerCopy(vs.up, cp.Key, &r, asOf)
 	if !usable || fit == variant.FitNone {
 		return false
 	}

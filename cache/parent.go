@@ -195,8 +195,8 @@ func (p *parent) answerLeaf(u *upstream, q ask.Question, f *found) ask.Answer {
 	held := p.mem.peek(q.Key)
 	firsthand := p.firsthandLocked(u, f)
 	isVariant := e != nil && e.key != q.Key
-	isBorrowed := u.can.Exact && f.hit && f.details&registry.DetailPeer != 0 // memory may not have it yet
-	replaced := held.known() && held.supersedes(e) && !isBorrowed
+	isFromPeer := u.can.Exact && f.hit && f.details&registry.DetailPeer != 0 // memory may not have it yet
+	replaced := held.known() && held.supersedes(e) && !isFromPeer
 	if replaced && !firsthand && !isVariant {
 		e = held
 		e.raise(p.modeOfLocked(e))

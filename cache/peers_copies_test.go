@@ -281,25 +281,25 @@ func TestACopyAgesWhileItWaitsForTheCache(t *testing.T) {
 	})
 }
 
-// A lender is a cluster whose only peer has an old record, and owns nothing.
-type lender struct {
+// An oldPeerCluster is a cluster whose only peer has an old record, and owns nothing.
+type oldPeerCluster struct {
 	recordingCluster
 	record *registry.Record
 	asOf   registry.Position // up to which the peer has all invalidations
 }
 
-func (l *lender) EachCopy(ctx context.Context, a registry.Ask) iter.Seq2[registry.Copy, registry.Position] {
+func (l *oldPeerCluster) EachCopy(ctx context.Context, a registry.Ask) iter.Seq2[registry.Copy, registry.Position] {
 	return onlyCopy(l.Fetch(ctx, a))
 }
 
-func (l *lender) Fetch(_ context.Context, a registry.Ask) (registry.Copy, registry.Position, bool) {
+func (l *oldPeerCluster) Fetch(_ context.Context, a registry.Ask) (registry.Copy, registry.Position, bool) {
 	return registry.Copy{Entry: registry.Entry{Key: a.Key, Record: l.record}, Age: time.Minute}, l.asOf, a.Any && l.record != nil
 }
 
-func TestAMemberThatMissedAChangeBorrowsItInAnOutage(t *testing.T) {
+func TestAMemberThatMissedAChangeFetchesItFromAPeerInAnOutage(t *testing.T) {
 	for peerHasIt, want := range map[bool]string{true: "new", false: "old"} {
 		synctest.Test(t, func(t *testing.T) {
-			own, others, peer := registrytest.NewFake("r"), registrytest.NewFake("r"), &lender{recordingCluster: recordingCluster{synced: true}}
+			own, others, peer := registrytest.NewFake("r"), registrytest.NewFake("r"), &oldPeerCluster{recordingCluster: recordingCluster{synced: true}}
 			own.Put("web", instance("old"))
 			c := open(t, func(o *cache.Options) { o.Members = peer }, unwatched("r", own))
 			_, _ = c.Lookup(t.Context(), query("web"))

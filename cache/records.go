@@ -169,7 +169,7 @@ func (m *recordMode) ask(ctx context.Context, f *flight, h holding) (reply, regi
 		askedPeers = m.cluster != nil
 		other, known, ok := m.peers.askAny(ctx, f)
 		noBetter := ok && h.known && m.peers.invalidated(f.key, &other, known)
-		if ok && !noBetter && m.mayBorrow(f.up, f.key, &other, known) {
+		if ok && !noBetter && m.mayUsePeerCopy(f.up, f.key, &other, known) {
 			r, asOf = other, known
 		}
 	}
@@ -186,7 +186,7 @@ func (m *recordMode) failOver(ctx context.Context, f *flight, h holding) (r repl
 	}
 	// What is held must not be served, so a stale copy is better than an error.
 	r, asOf, ok = m.peers.askAny(ctx, f)
-	return r, asOf, ok && m.mayBorrow(f.up, f.key, &r, asOf)
+	return r, asOf, ok && m.mayUsePeerCopy(f.up, f.key, &r, asOf)
 }
 
 func (*recordMode) callAdapter(ctx context.Context, f *flight, have *registry.Record) (*registry.Record, error) {

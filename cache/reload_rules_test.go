@@ -45,7 +45,7 @@ func getWithTicket(ctx context.Context, c *cache.Cache, name string) string {
 func TestAMemberAmidAReloadPassesOnNoFormerBound(t *testing.T) {
 	withMirror(t, 0, func(t *testing.T, member *cache.Cache, o *httpOrigin) {
 		o.failsWith(errRefused)
-		peer := borrowerOf(t, member, o)
+		peer := peerOf(t, member, o)
 		time.Sleep(time.Minute)
 		beginReload(t, peer, withLowBound(mirrorOf(o)))
 		beginReload(t, member, withLowBound(mirrorOf(o)))

@@ -68,7 +68,7 @@ func (rp *replicator) noteStoredLocked(u *upstream, held *entry, r *reply, out o
 		t.Holder = rp.ownerOf(e.key)
 	}
 	role := rp.roleBelow(e.key, t.Holder)
-	// A new version keeps the role of a last copy. Its lender may have it only in memory, on a disk that is too full
+	// A new version keeps the role of a last copy. Its sender may have it only in memory, on a disk that is too full
 	// to keep it for long, or as an extra copy because of this one.
 	tag := placement.Tag(e.key)
 	inMemory := held.record() != nil && held.mode() != registry.ModeHard
@@ -402,8 +402,8 @@ func lengthOf(rec *registry.Record) int64 {
 	return max(mirror.BodyOf(rec).Length, int64(len(rec.Document)))
 }
 
-// lacksRoomFor reports whether a further copy of a record would displace a better one on disk. One that is borrowed for a client then
-// yields whatever the lender's rank, or the reads of an outage would replace last copies with second ones. rp may be nil.
+// lacksRoomFor reports whether a further copy of a record would displace a better one on disk. One that is fetched from a peer for a client then
+// yields whatever that peer's rank, or the reads of an outage would replace last copies with second ones. rp may be nil.
 func (rp *replicator) lacksRoomFor(rec *registry.Record) bool {
 	return rp != nil && rp.roomFor(lengthOf(rec), eviction.Extra, time.Now()) < lengthOf(rec)+headBytes
 }

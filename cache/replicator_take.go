@@ -18,7 +18,7 @@ import (
 
 // A replica decides on each offer, and gets and stores the copies that it takes.
 
-// TakeOffers borrows from a member those of its offers that this one lacks and has room for. It returns the replies
+// TakeOffers fetches from a member those of its offers that this one lacks and has room for. It returns the replies
 // once the copies are on disk, or nil if the member is to try again.
 func (c *Cache) TakeOffers(ctx context.Context, member uint64, data []byte) []byte {
 	return c.mirrors.replicator.takeCall(ctx, offerCall{from: member}, data)
@@ -64,12 +64,12 @@ func (rp *replicator) takeAll(ctx context.Context, call offerCall, offers []plac
 		rp.bodies.ReviewAll()
 	}
 	list := make([]taking, len(offers))
-	var borrowing sync.WaitGroup
+	var peerFetches sync.WaitGroup
 	for i := range list {
 		list[i] = taking{replicator: rp, offerCall: call, offer: &offers[i], key: offers[i].Key}
-		list[i].begin(ctx, &borrowing)
+		list[i].begin(ctx, &peerFetches)
 	}
-	borrowing.Wait()
+	peerFetches.Wait()
 	replies := make([]byte, len(list))
 	for i := range list {
 		t := &list[i]
@@ -95,8 +95,8 @@ type taking struct {
 	news   bool   // see [placement.Note.Hear]
 }
 
-// begin sets the reply, or has one of borrowing set it.
-func (t *taking) begin(ctx context.Context, borrowing *sync.WaitGroup) {
+// begin sets the reply, or has one of peerFetches set it.
+func (t *taking) begin(ctx context.Context, peerFetches *sync.WaitGroup) {
 	var need placement.Need
 	switch need, t.reply = t.decide(ctx); {
 	case need == placement.Nothing:
@@ -114,8 +114,8 @@ func (t *taking) begin(ctx context.Context, borrowing *sync.WaitGroup) {
 	}
 	select {
 	case turns <- struct{}{}:
-		borrowing.Go(func() {
-			t.reply = t.borrow(ctx, need)
+		peerFetches.Go(func() {
+			t.reply = t.fetchFromPeer(ctx, need)
 			<-turns
 		})
 	case <-ctx.Done():
@@ -220,8 +220,8 @@ func (t *taking) unpack(ctx context.Context) placement.Reply {
 	return t.keep(ctx, cp, t.asOf, placement.Whole)
 }
 
-// borrow gets the copy, or only its head, and stores it.
-func (t *taking) borrow(ctx context.Context, need placement.Need) placement.Reply {
+// fetchFromPeer gets the copy, or only its head, and stores it.
+func (t *taking) fetchFromPeer(ctx context.Context, need placement.Need) placement.Reply {
 	if !t.awaitTurn(ctx, need) {
 		return placement.Later
 	}

@@ -17,7 +17,7 @@ import (
 )
 
 // A fetchingCluster has one peer, which owns everything.
-type fetchingCluster struct{ lendingCluster }
+type fetchingCluster struct{ onePeerCluster }
 
 func (c *fetchingCluster) EachCopy(ctx context.Context, a registry.Ask) iter.Seq2[registry.Copy, registry.Position] {
 	return onlyCopy(c.Fetch(ctx, a))
@@ -56,7 +56,7 @@ func TestASilentOriginIsWaitedForOnceAndASlowOneAlways(t *testing.T) {
 		for usual, takes := range map[time.Duration]time.Duration{0: time.Hour, 6 * time.Second: 6 * time.Second} {
 			withMirror(t, 10*time.Second, func(t *testing.T, c *cache.Cache, o *httpOrigin) {
 				if viaOwner {
-					cluster := &fetchingCluster{lendingCluster{recordingCluster: recordingCluster{synced: true}, peer: c}}
+					cluster := &fetchingCluster{onePeerCluster{recordingCluster: recordingCluster{synced: true}, peer: c}}
 					c = open(t, func(o *cache.Options) { o.Members = cluster }, mirrorOf(o))
 					cluster.self = c
 				}
@@ -99,7 +99,7 @@ func TestAURLThatHangsMakesASlowOneStaleOnlyOnce(t *testing.T) {
 func TestAMemberHearsOfTheSilenceThatAPeerHasWaitedFor(t *testing.T) {
 	withMirror(t, 0, func(t *testing.T, peer *cache.Cache, o *httpOrigin) {
 		o.needs(time.Hour)
-		getWithTicket(t.Context(), borrowerOf(t, peer, o), page)
+		getWithTicket(t.Context(), peerOf(t, peer, o), page)
 		mustGet(t, peer, page, "one stale after 1.5s")
 	})
 }
@@ -140,7 +140,7 @@ func TestASilentRegistryIsWaitedForOnce(t *testing.T) {
 			c := open(t, forADay, unwatched("r", f))
 			var link *nearParent
 			if at == "other member" {
-				cluster := &fetchingCluster{lendingCluster{recordingCluster: recordingCluster{synced: true}, peer: c}}
+				cluster := &fetchingCluster{onePeerCluster{recordingCluster: recordingCluster{synced: true}, peer: c}}
 				c = open(t, func(o *cache.Options) { forADay(o); o.Members = cluster }, unwatched("r", f))
 				cluster.self = c
 			} else if at != "owner" {

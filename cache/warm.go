@@ -234,7 +234,7 @@ func (l *ledger) triesOfLocked(name string) upkeep.Tries {
 	if t, ok := l.tries[name]; ok {
 		return t
 	}
-	return upkeep.Tries{Fetched: never, Borrowed: never}
+	return upkeep.Tries{Fetched: never, PeerFetched: never}
 }
 
 func (l *ledger) setTries(c *upkeep.Copy) {

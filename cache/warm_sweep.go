@@ -126,7 +126,7 @@ func (s *sweeper) plan(u *upstream, names []string) {
 	sweep, now := s.sweepOf(u), s.now()
 	for i := range copies {
 		switch sweep.Next(&copies[i], now) {
-		case upkeep.Borrow, upkeep.Fetch:
+		case upkeep.PeerFetch, upkeep.Fetch:
 			urgent = append(urgent, copies[i].Name)
 		case upkeep.Renew:
 			waiting = append(waiting, copies[i])
@@ -327,8 +327,8 @@ func (s *sweeper) keep(ctx context.Context, u *upstream, name string) (step upke
 		return upkeep.Fetch, s.fetch(ctx, u, name, 0)
 	}
 	step = s.next(u, name)
-	if step == upkeep.Borrow {
-		s.borrow(u, name)
+	if step == upkeep.PeerFetch {
+		s.fetchFromPeer(u, name)
 		step = s.next(u, name)
 	}
 	if step == upkeep.Fetch {
@@ -403,10 +403,10 @@ func (s *sweeper) fetch(ctx context.Context, u *upstream, name string, notBefore
 	return out
 }
 
-// borrow takes the owner's copy of a name or, if this node has none, that of any member.
-func (s *sweeper) borrow(u *upstream, name string) {
+// fetchFromPeer takes the owner's copy of a name or, if this node has none, that of any member.
+func (s *sweeper) fetchFromPeer(u *upstream, name string) {
 	c, _ := s.copyOf(u, name)
-	c.Borrowed = s.now()
+	c.PeerFetched = s.now()
 	u.warm.setTries(&c)
 	a := registry.Ask{Key: registry.Key{Registry: u.Name, Name: name}, Source: u.fingerprint, Younger: -1, Any: true,
 		Owner: s.fills.peers.ownedKey(u, name), OwnerOnly: c.State != upkeep.Missing}

@@ -194,5 +194,5 @@ func (m *mirrored) withdrawalsLast(t *testing.T) {
 		t.Error(err)
 	}
 	download()
-	testkit.Until(t, "a peer lends the copy from its disk", func() bool { return m.read(m.nodes[2].url(passing, "/lent")).body == lent.body("") })
+	testkit.Until(t, "a peer sends the copy from its disk", func() bool { return m.read(m.nodes[2].url(passing, "/lent")).body == lent.body("") })
 }

@@ -33,7 +33,7 @@ func (d *driver) sendParcels(l *link, o outgoing) {
 }
 
 // serverOfParcels judges the copies of a call that has just come, and returns who answers it, or nil. If they cannot
-// be judged, the replica borrows them instead. It first waits for the pushes that came earlier, or it would ask for those again.
+// be judged, the replica fetches them instead. It first waits for the pushes that came earlier, or it would ask for those again.
 func (d *driver) serverOfParcels(conn protocol.Conn, peer protocol.NodeID, body []byte) server {
 	local, l := d.local, d.links[conn]
 	if l == nil || len(body) < 8 {

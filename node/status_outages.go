@@ -53,7 +53,7 @@ func (n *Node) registryOutage(s *registry.NodeStatus, r *registry.RegistryStatus
 	f := faults[0]
 	o := registry.Outage{Of: "registry", Name: r.Name, Reasons: fault.Texts(faults), Remedy: outageRemedy(f, s.Parent != nil)}
 	uncached, otherRequests := "Names that are not cached", "Writes and all other requests fail."
-	if n.gossip != nil { // members lend each other their copies
+	if n.gossip != nil { // members fetch copies from each other
 		uncached, otherRequests = "Names that no member has cached", "Writes fail, and so do other requests unless another member has cached the response."
 	}
 	subject, others := "registry "+r.Name, uncached+" fail."

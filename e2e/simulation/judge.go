@@ -209,7 +209,7 @@ func (j *judge) mustKnow(n *node, name string) {
 	j.noteLocked(name, n, "%s must know that %s is deleted", n.name, name)
 }
 
-// mustHave notes that a node has a record of a name, or can borrow one.
+// mustHave notes that a node has a record of a name, or can fetch one from a peer.
 func (j *judge) mustHave(n *node, name string) {
 	j.mu.Lock()
 	defer j.mu.Unlock()

@@ -12,7 +12,7 @@ type Note struct {
 	Keeper uint32        // the low bits of the id of a member that has the response
 	Role   eviction.Role // holds while that member keeps copies
 
-	// Unwritten says that the copy was borrowed for a client, and would displace a better one on disk.
+	// Unwritten says that the copy was fetched from a peer for a client, and would displace a better one on disk.
 	Unwritten bool
 
 	MuchRead bool

@@ -18,7 +18,7 @@ type Task struct {
 	Size  int   // of the record
 	Whole bool  // the replica probably lacks it, so it travels with the offer if it is short
 
-	Holder uint64 // a member that has lent it, or gets it by a push; 0: none
+	Holder uint64 // a member that has sent it, or gets it by a push; 0: none
 
 	// Fetched says that a miss has just brought the response, and that all may reuse it. Members will look for it at
 	// the first replica, so that makes room for it as for a fetch of its own.
@@ -30,7 +30,7 @@ type Task struct {
 func (t Task) bytes() int { return 160 + len(t.Name) }
 
 // callBytes bounds about how long a call is, because invalidations wait behind it. bodyBytes bounds
-// what the replica may have to borrow for it, because all replies wait for that.
+// what the replica may have to fetch from the sender for it, because all replies wait for that.
 const callBytes, bodyBytes = 256 << 10, 4 << 20
 
 // sent returns about how many bytes the offer of a task has.

@@ -58,9 +58,9 @@ type Copy struct {
 
 // Tries are what a sweep has done for a name.
 type Tries struct {
-	Fetched, Borrowed time.Duration // when it last did so
-	InVain            int           // how many fetches in a row have left it worse than Held
-	Wanted            bool          // a client has got an error for the lack of a copy
+	Fetched, PeerFetched time.Duration // when it last did so
+	InVain               int           // how many fetches in a row have left it worse than Held
+	Wanted               bool          // a client has got an error for the lack of a copy
 }
 
 // A Sweep describes the registry whose copies are kept.
@@ -73,13 +73,13 @@ type Sweep struct {
 	Rest      time.Duration // see [Rest]; at least Look
 }
 
-// Next returns None, Borrow, Fetch or Renew.
+// Next returns None, PeerFetch, Fetch or Renew.
 func (s *Sweep) Next(c *Copy, now time.Duration) Step {
 	switch {
 	case c.State == Settled, c.State == Held && now < c.Due:
 		return None
-	case s.borrows(c) && now >= c.Borrowed+s.askEvery():
-		return Borrow
+	case s.asksPeers(c) && now >= c.PeerFetched+s.askEvery():
+		return PeerFetch
 	case now < c.Fetched+s.pause(c):
 		return None
 	case s.Leaf && s.awaitsParentsSweep(c):
@@ -103,7 +103,7 @@ func (s *Sweep) awaitsParentsSweep(c *Copy) bool {
 	return s.Spares > 0 && c.State == Missing && c.InVain > 0
 }
 
-func (s *Sweep) borrows(c *Copy) bool {
+func (s *Sweep) asksPeers(c *Copy) bool {
 	if !s.Peers || c.Pinned || c.State == Changed {
 		return false
 	}

@@ -25,9 +25,9 @@ func TestTheNextStepOfASweep(t *testing.T) {
 		"pinned":                     {member, Copy{State: Missing, Pinned: true}, Fetch},
 		"changed":                    {member, Copy{State: Changed, Foreign: true}, Fetch},
 		"doubted with all others":    {alone, Copy{State: Doubted, Due: now + 1}, Renew},
-		"a peer may have it":         {member, Copy{State: Missing}, Borrow},
-		"the owner's turn":           {member, Copy{State: Held, Foreign: true, Due: now, Tries: Tries{Borrowed: now}}, None},
-		"the owner does not sweep":   {member, Copy{State: Held, Foreign: true, Tries: Tries{Borrowed: now}}, Renew},
+		"a peer may have it":         {member, Copy{State: Missing}, PeerFetch},
+		"the owner's turn":           {member, Copy{State: Held, Foreign: true, Due: now, Tries: Tries{PeerFetched: now}}, None},
+		"the owner does not sweep":   {member, Copy{State: Held, Foreign: true, Tries: Tries{PeerFetched: now}}, Renew},
 		"a leaf has no budget":       {leaf, Copy{State: Missing}, Fetch},
 		"the parent's copy is old":   {leaf, Copy{State: Held, Tries: Tries{Fetched: now - 3*time.Minute}}, None},
 	} {

@@ -53,12 +53,12 @@ type Step uint8
 
 // Only Renew is paid from the budget of a sweep.
 const (
-	None   Step = iota
-	Wait        // look again later
-	Queue       // leave it to the sweep, which keeps out of the clients' way
-	Borrow      // take the copy of another member, which asks no registry for that
-	Fetch       // ask the owner, the parent or the registry now
-	Renew       // fetch it when the budget allows
+	None      Step = iota
+	Wait           // look again later
+	Queue          // leave it to the sweep, which keeps out of the clients' way
+	PeerFetch      // take the copy of another member, which asks no registry for that
+	Fetch          // ask the owner, the parent or the registry now
+	Renew          // fetch it when the budget allows
 )
 
 // An Entry describes what memory holds of a name when its TTL is about to end.
