@@ -102,7 +102,7 @@ func (c *Cache) makeParts() {
 	c.refresher = newRefresher(core)
 	if o.Store != nil && o.Journal != nil {
 		c.disk = newDisk(core, c.refresher, o.Store)
-		c.receipts = newReceipts(c.disk, journal.Position())
+		c.ghosts = newGhosts(c.disk, journal.Position())
 	}
 	c.peers = newPeers(core, c.disk)
 	c.entries = &entries{core: core, disk: c.disk}
@@ -125,7 +125,7 @@ func (c *Cache) setRegistries(us *upstreams, o *Options) {
 	derives := len(us.order) > 1 || len(us.order) != len(us.all)
 	c.disk.dropAllKeptLocked() // the entries of a removed registry leave the disk without being queued
 	c.mem.resize(o.Memory, o.NegativeShare, c.derived.enable(derives, o.Memory))
-	c.receipts.fitLocked()
+	c.ghosts.fitLocked()
 	us.inherited = c.IsLeaf()
 	c.ups.Store(us)
 	c.disk.doubtBodies()

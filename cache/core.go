@@ -42,7 +42,7 @@ type core struct {
 
 	spellings spellings
 	endings   endings
-	receipts  *receipts // nil: there is no disk
+	ghosts    *ghosts // nil: there is no disk
 
 	ctx  context.Context // ends with Close
 	stop context.CancelFunc

@@ -165,9 +165,9 @@ func (c *core) purgedSinceFailureLocked(u *upstream, name string, e *entry) bool
 	return mode == registry.ModeHard && u.invalidations.newest() > failedAt
 }
 
-// voidReceiptsLocked sees to it that nothing which was fetched from a registry so
+// voidGhostsLocked sees to it that nothing which was fetched from a registry so
 // far comes back fresh after an eviction.
-func (c *core) voidReceiptsLocked(u *upstream) { u.receiptsFrom = c.gens.Next() }
+func (c *core) voidGhostsLocked(u *upstream) { u.ghostsFrom = c.gens.Next() }
 
 // wake notes a lookup of an entry that may not be fresh. If that was a spare copy, lookups wait for
 // its confirmation from now on.

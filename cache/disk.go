@@ -70,7 +70,7 @@ type disk struct {
 	known      []string                   // names of the registries of which the disk may have entries
 	marks      unmarked
 	lacking    lacking
-	kept       *scratch.Ring // see disk_receipts.go; nil: no read is kept
+	kept       *scratch.Ring // see disk_ghosts.go; nil: no read is kept
 	doorkeeper doorkeeper
 
 	unlisted map[registry.Key]time.Duration // since when a list lacks each key, see disk_load.go
@@ -101,7 +101,7 @@ func newDisk(c *core, r *refresher, s Store) *disk {
 // So names that somebody invents do not reach the disk. A response with status 404
 // does, because clients such as `go get` need it during an outage.
 func (d *disk) queueWriteLocked(held, e *entry) {
-	defer d.receipts.noteLocked(held, e)
+	defer d.ghosts.noteLocked(held, e)
 	if e.known() {
 		d.supersedeLocked(e.key)
 	}
@@ -161,7 +161,7 @@ func (d *disk) enqueueLocked(k registry.Key, e *entry, confirmedAt time.Duration
 	d.lacking.removeLocked(k)
 	d.dropKeptLocked(k)
 	if e != nil && e.disk {
-		d.receipts.noteRewriteLocked(e)
+		d.ghosts.noteRewriteLocked(e)
 	}
 	if d.store.Directory() == 0 {
 		return true // the next directory begins empty

@@ -326,7 +326,7 @@ func (d *disk) finishReadLocked(r *diskRead, directory uint32, s *registry.Store
 	if s == nil {
 		d.stats.absent.Add(1)
 		d.lacking.addLocked(r.key)
-		d.receipts.noteNoCopyLocked(r.key)
+		d.ghosts.noteNoCopyLocked(r.key)
 		d.noteSearchedLocked(held)
 		return nil
 	}
@@ -390,19 +390,19 @@ func (d *disk) judgeStoredLocked(u *upstream, s *registry.Stored, asOf registry.
 }
 
 // restoreLocked makes the entry that memory would have of s. If memory holds a
-// failure of the key, the new entry carries that too. The receipts decide
+// failure of the key, the new entry carries that too. The ghost entries decide
 // whether it is fresh before a fetch or a watch confirms it.
 func (d *disk) restoreLocked(u *upstream, held *entry, s *registry.Stored, m registry.Mode, directory uint32) *entry {
 	n := d.entryOfStored(u, s, m)
 	if n.rec != s.Record { // it has other wishes now
 		directory = 0
 	}
-	receipt, newest := d.receipts.ofCopyLocked(u, n, s)
+	ghost, newest := d.ghosts.ofCopyLocked(u, n, s)
 	switch {
 	case newest:
 	case u.Kind == registry.KindResponse:
-		// A mirror's clients see no index. But a response needs no receipt to be fresh.
-		if d.receipts.overtakenLocked(s) {
+		// A mirror's clients see no index. But a response needs no ghost entry to be fresh.
+		if d.ghosts.overtakenLocked(s) {
 			n.raise(registry.ModeSoft)
 		}
 	case n.index <= d.mem.unsaved.Load():
@@ -410,11 +410,11 @@ func (d *disk) restoreLocked(u *upstream, held *entry, s *registry.Stored, m reg
 		// The index that clients see must not fall, so this record gets a new one.
 		n.index = d.clock.Next(n.rec.Hash())
 		n.rec, directory = n.rec.WithIndex(n.index), 0
-		d.receipts.noteLocked(held, n)
+		d.ghosts.noteLocked(held, n)
 	}
 	n.noteSaved(directory, n.confirmed)
 	n.takeFailure(held)
-	d.redeemLocked(u, n, receipt)
+	d.applyGhostLocked(u, n, ghost)
 	if directory == 0 || storedFlags(n) != s.Flags {
 		d.enqueueLocked(n.key, n, n.confirmed)
 	}
@@ -460,7 +460,7 @@ func (d *disk) admitLocked(u *upstream, held, n *entry) {
 
 // putBackLocked puts an entry back into memory that was evicted before it was
 // written. It returns nil if the key is to be deleted, or the entry may not be
-// served. The receipts decide whether it is fresh.
+// served. The ghost entries decide whether it is fresh.
 func (d *disk) putBackLocked(w *write) *entry {
 	e := w.entry
 	u := d.ups.Load().byName[w.key.Registry]
@@ -480,10 +480,10 @@ func (d *disk) putBackLocked(w *write) *entry {
 		n.noteSaved(e.savedIn.Load(), time.Duration(e.savedAt.Load()))
 	}
 	d.stats.found.Add(1)
-	receipt, _ := d.receipts.findLocked(u, n, n.confirmed, e.undoubted())
+	ghost, _ := d.ghosts.findLocked(u, n, n.confirmed, e.undoubted())
 	held := d.mem.peek(w.key)
 	n.takeFailure(held)
-	d.redeemLocked(u, n, receipt)
+	d.applyGhostLocked(u, n, ghost)
 	d.admitLocked(u, held, n)
 	if storedFlags(n) != storedFlags(e) {
 		d.enqueueLocked(n.key, n, n.confirmed)
@@ -844,7 +844,7 @@ func (d *disk) wouldFind(u *upstream, key registry.Key, s *registry.Stored) (e *
 		return nil, false
 	}
 	e = d.entryOfStored(u, s, mode)
-	receipt, _ := d.receipts.ofCopyLocked(u, e, s)
-	d.redeemLocked(u, e, receipt)
+	ghost, _ := d.ghosts.ofCopyLocked(u, e, s)
+	d.applyGhostLocked(u, e, ghost)
 	return e, false
 }

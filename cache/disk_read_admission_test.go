@@ -21,7 +21,7 @@ func TestFullMemoryAdmitsOnlyWhatIsAskedForAgainOrMayNeedRenewal(t *testing.T) {
 		"an explanation":  {after: func(c *cache.Cache, q *registry.Query) { c.Explain(q, "") }, admitted: true},
 		"a bound on age":  {before: func(_ *cache.Cache, q *registry.Query) { q.MaxAge = time.Hour }, admitted: true},
 		"a follower":      {before: func(c *cache.Cache, q *registry.Query) { c.Subscribe(registry.Subscribe{Names: []string{q.Name}}) }, admitted: true},
-		"a stale entry":   {before: func(c *cache.Cache, _ *registry.Query) { cache.VoidReceipts(c) }, admitted: true},
+		"a stale entry":   {before: func(c *cache.Cache, _ *registry.Query) { cache.VoidGhosts(c) }, admitted: true},
 		"the end of its TTL": {before: func(c *cache.Cache, q *registry.Query) {
 			rows, _ := c.Entries(registry.EntriesQuery{Limit: tightNames})
 			for _, row := range rows {

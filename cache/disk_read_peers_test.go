@@ -41,7 +41,7 @@ func TestOwnerGivesAPeerAnEvictedEntryThatSuitsIt(t *testing.T) {
 		"a bound that it misses": {younger: time.Second, calls: 1},
 		"its TTL has ended":      {-1, func(*crowded) { time.Sleep(time.Hour) }, 1},
 		"an invalidation":        {-1, func(c *crowded) { invalidate(c.t, c.Cache, registry.ModeSoft, web) }, 1},
-		"void receipts":          {-1, func(c *crowded) { cache.VoidReceipts(c.Cache) }, 1},
+		"void ghost entries":     {-1, func(c *crowded) { cache.VoidGhosts(c.Cache) }, 1},
 		"a disk that hangs":      {-1, func(c *crowded) { c.t.Cleanup(c.store.stop("get")) }, 1},
 	} {
 		withEvicted(t, name, test.calls, func(t *testing.T, c *crowded) {
@@ -75,7 +75,7 @@ func TestFlightEndsWithAFreshEntryFromDiskIfAllCallersTakeIt(t *testing.T) {
 		"any fresh entry":           {},
 		"a caller demands a fetch":  {must: true, calls: 1},
 		"a later caller demands it": {meanwhile: func(c *crowded) { cache.FetchSoon(c.Cache, evictedKey, true) }, calls: 1},
-		"void receipts":             {meanwhile: func(c *crowded) { cache.VoidReceipts(c.Cache) }, calls: 1},
+		"void ghost entries":        {meanwhile: func(c *crowded) { cache.VoidGhosts(c.Cache) }, calls: 1},
 	} {
 		withEvicted(t, name, test.calls, func(t *testing.T, c *crowded) {
 			release := c.store.stop("get")

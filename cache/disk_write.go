@@ -156,7 +156,7 @@ func (d *disk) takeBatch(directory uint32) (b *batch, more bool) {
 		d.writeOver, d.writeBegan = make(chan struct{}), d.now()
 	}
 	at := d.moment()
-	d.receipts.noteMomentLocked(at)
+	d.ghosts.noteMomentLocked(at)
 	n, size, most := 0, uint64(0), min(d.store.BatchBytes(), batchBytes)
 	for n < len(d.queue) && n < batchKeys {
 		if n > 0 && size+d.queue[n].bytes > most {
@@ -225,7 +225,7 @@ func (d *disk) finishBatch(b *batch, err error) {
 		}
 		next := d.pending[w.key]
 		if next == nil {
-			d.receipts.settleLocked(w, err == nil)
+			d.ghosts.settleLocked(w, err == nil)
 		}
 		switch {
 		case err != nil && w.entry == nil && next == nil:

@@ -216,7 +216,7 @@
 //	disk_write.go     writes batches, and catches up after a full queue
 //	disk_read.go      reads entries, and admits them to memory
 //	disk_load.go      the start; lists; how long entries stay
-//	disk_receipts.go  whether an evicted entry comes back fresh; read it before you change entries in memory
+//	disk_ghosts.go    whether an evicted entry comes back fresh; read it before you change entries in memory
 //	disk_timeline.go  keeps the timelines through a restart
 //	disk_bodies.go    the files of responses
 //

@@ -377,7 +377,7 @@ func (es *entries) passLocked(u *upstream, held, n *entry, r *reply) {
 	if had && es.disk != nil {
 		es.disk.outdateLocked(n.key, held.rec, n.index)
 	}
-	es.receipts.noteLocked(held, left)
+	es.ghosts.noteLocked(held, left)
 	es.mem.putLocked(held, left)
 	if held != nil && held.index != n.index {
 		es.subs.Notify(n.key)

@@ -33,7 +33,7 @@ func shelved(t *testing.T) (*cache.Cache, *testStore) {
 	}
 	time.Sleep(100 * time.Millisecond) // until all are written
 	cache.Squeeze(c)
-	cache.VoidReceipts(c)
+	cache.VoidGhosts(c)
 	for i := 0; i < 50; i += 3 {
 		q := query(fmt.Sprintf("n%02d", i))
 		q.OnlyCached, q.Registry = true, "r"

@@ -248,7 +248,7 @@ func (c *Cache) Heard(n ask.News) {
 // doubtName makes what is held of a key stale, because the parent has seen a change.
 func (l *leaf) doubtName(u *upstream, key registry.Key) {
 	l.order.Lock()
-	l.receipts.doubtLocked(key)
+	l.ghosts.doubtLocked(key)
 	if l.flights[key] != nil { // it may have got its answer already
 		l.noteChangeLocked(key, registry.Revision{})
 	}
@@ -289,7 +289,7 @@ func (l *leaf) recheck(only *upstream) {
 		u.movedAt.Store(int64(l.now()) + 1)
 		u.observe(l.now(), health.NewParent{})
 		l.order.Lock()
-		l.voidReceiptsLocked(u)
+		l.voidGhostsLocked(u)
 		l.order.Unlock()
 		l.outdateList(u)
 		u.warm.lookSoon()

@@ -209,7 +209,7 @@ func (ls *lists) recheckName(u *upstream, name string, gone bool) {
 	ls.order.Lock()
 	held := ls.mem.peek(key)
 	if held == nil {
-		ls.receipts.doubtLocked(key)
+		ls.ghosts.doubtLocked(key)
 	}
 	if gone {
 		ls.fills.disk.noteUnlistedLocked(u, name)

@@ -399,7 +399,7 @@ func (l *loads) refreshTargets(ctx context.Context, selectors []registry.Selecto
 	l.order.Lock()
 	for _, u := range us.all {
 		if slices.ContainsFunc(selectors, func(s registry.Selector) bool { return !s.ByKey() && us.selects(s, u) }) {
-			l.voidReceiptsLocked(u)
+			l.voidGhostsLocked(u)
 		}
 	}
 	l.order.Unlock()

@@ -217,7 +217,7 @@ func (c *Cache) Offer(cp registry.Copy, source string, asOf registry.Position) {
 	held := c.mem.peek(cp.Key)
 	wanted := owned || u.keeps(cp.Key.Name) || c.awaitsLocked(cp.Key, held)
 	if c.retiredLocked(u) || !wanted {
-		c.receipts.doubtLocked(cp.Key)
+		c.ghosts.doubtLocked(cp.Key)
 		gone := r.absent && cp.Fresh && c.gens.WorstModeSince(cp.Key, nil, asOf) == registry.ModeNone
 		if gone && !wanted && c.disk != nil {
 			c.disk.withdrawLocked(cp.Key, &withdrawal{certain: true})

@@ -155,7 +155,7 @@ func (c *Cache) install(old, us *upstreams, use func()) (changed []*upstream) {
 		if was == nil || was == u {
 			continue
 		}
-		c.voidReceiptsLocked(u)
+		c.voidGhostsLocked(u)
 		u.newestWide.Store(was.newestWide.Load())
 		u.newestWhole.Store(was.newestWhole.Load())
 		u.invalidations = was.invalidations.clone()

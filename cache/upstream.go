@@ -77,7 +77,7 @@ type upstream struct {
 
 	// The order lock protects these two.
 	invalidations timeline          // those that concern the registry
-	receiptsFrom  registry.Position // receipts of fetches below this position make nothing fresh
+	ghostsFrom    registry.Position // ghost entries of fetches below this position make nothing fresh
 
 	calls *sync.WaitGroup // the flights and writes that use the source; only added to under the order lock, while the upstream is current
 

@@ -389,7 +389,7 @@ func (ws *watches) shortenAll(registries map[string]bool, before time.Duration) 
 	us, shortened := ws.ups.Load(), map[string]bool{}
 	for _, u := range us.all {
 		if registries[u.Name] {
-			ws.voidReceiptsLocked(u)
+			ws.voidGhostsLocked(u)
 		}
 	}
 	ws.order.Unlock()

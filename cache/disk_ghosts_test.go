@@ -32,7 +32,7 @@ func newCrowded(t *testing.T, can registry.Capabilities) *crowded {
 	c.Cache = openOver(t, c.store, func(o *cache.Options) { o.TTL, o.Jitter = time.Hour, 0.5 }, c.list...)
 	t.Cleanup(func() { closeCache(t, c.Cache) })
 	c.fake.Put("first", instance("a"))
-	time.Sleep(time.Second) // the first entries of a process need receipts
+	time.Sleep(time.Second) // the first entries of a process need ghost entries
 	c.fetch("first")
 	c.evict()
 	return c
@@ -138,7 +138,7 @@ func TestEvictedEntryIsNotFreshIfAnythingSpeaksAgainstIt(t *testing.T) {
 					test.do(c)
 				}
 				synctest.Wait()
-				for range 2 { // what came back stale must not get a receipt
+				for range 2 { // what came back stale must not get a ghost entry
 					c.evict()
 					if a, err := cached(c.Cache, "web"); err != nil || !a.Stale || a.Details&registry.DetailDisk == 0 {
 						t.Errorf("%s, want it stale and from disk", describe(a, err))
@@ -172,7 +172,7 @@ func freshOf(c *cache.Cache, names int) map[string]int {
 	return fresh
 }
 
-const tightMemory, tightNames = 1 << 20, 5000 // twice as many names as receipts fit
+const tightMemory, tightNames = 1 << 20, 5000 // twice as many names as ghost entries fit
 
 func openSmall(t *testing.T, store *testStore) *cache.Cache {
 	c := openOver(t, store, func(o *cache.Options) { o.Memory, o.TTL = tightMemory, time.Hour }, unwatched("r", registrytest.NewFake("r")))
@@ -188,8 +188,8 @@ func TestAnyNumberOfEvictedEntriesComesBackFresh(t *testing.T) {
 		for i := range tightNames {
 			_, _ = c.Lookup(t.Context(), query(fmt.Sprint("invented", i)))
 		}
-		if fresh, receipts := freshOf(c, tightNames), cache.Receipts(c); fresh["a"] != tightNames || receipts != 0 {
-			t.Errorf("fresh: %v, with %d receipts; want %d with none", fresh, receipts, tightNames)
+		if fresh, ghosts := freshOf(c, tightNames), cache.Ghosts(c); fresh["a"] != tightNames || ghosts != 0 {
+			t.Errorf("fresh: %v, with %d ghost entries; want %d with none", fresh, ghosts, tightNames)
 		}
 	})
 }
@@ -212,7 +212,7 @@ func (s *changingSource) Lookup(ctx context.Context, name string, have *registry
 	return s.madeSource.Lookup(ctx, name, have)
 }
 
-func TestOlderCopyIsNotFreshOnceItsReceiptHasFoundNoRoom(t *testing.T) {
+func TestOlderCopyIsNotFreshOnceItsGhostEntryHasFoundNoRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := newStore(t)
 		source := &changingSource{madeSource: madeSource{}}
@@ -232,8 +232,8 @@ func TestOlderCopyIsNotFreshOnceItsReceiptHasFoundNoRoom(t *testing.T) {
 		fetchAll("new")
 		time.Sleep(time.Minute) // each batch fails
 		cache.Squeeze(c)
-		if left := c.Memory().Bytes; left > tightMemory/4 || cache.Receipts(c) != tightMemory/8/56 {
-			t.Errorf("%d receipts and the index of kept reads take %d bytes, want an eighth of the memory each", cache.Receipts(c), left)
+		if left := c.Memory().Bytes; left > tightMemory/4 || cache.Ghosts(c) != tightMemory/8/56 {
+			t.Errorf("%d ghost entries and the index of kept reads take %d bytes, want an eighth of the memory each", cache.Ghosts(c), left)
 		}
 		if fresh := freshOf(c, tightNames); fresh["old"] > 0 {
 			t.Errorf("fresh: %v, want none of the old ones", fresh)
@@ -241,8 +241,8 @@ func TestOlderCopyIsNotFreshOnceItsReceiptHasFoundNoRoom(t *testing.T) {
 		store.breakDown("write", nil)
 		time.Sleep(time.Minute)
 		fetchAll("newest")
-		if fresh, receipts := freshOf(c, tightNames), cache.Receipts(c); fresh["newest"] != tightNames || receipts != 0 {
-			t.Errorf("after the repair: %v, with %d receipts; want %d with none", fresh, receipts, tightNames)
+		if fresh, ghosts := freshOf(c, tightNames), cache.Ghosts(c); fresh["newest"] != tightNames || ghosts != 0 {
+			t.Errorf("after the repair: %v, with %d ghost entries; want %d with none", fresh, ghosts, tightNames)
 		}
 	})
 }

@@ -14,50 +14,50 @@ import (
 
 // An evicted entry comes back as it would be if it had stayed. As a rule, its copy on disk
 // tells all that this takes: it is the last entry that memory held, nothing spoke against it,
-// and its TTL follows from the policy. Each exception has a receipt, which outlives the entry
-// in memory. So a copy without a receipt is believed, if it is from this run of the process.
+// and its TTL follows from the policy. Each exception has a ghost entry, which outlives the entry
+// in memory. So a copy without a ghost entry is believed, if it is from this run of the process.
 //
 // Whatever is done to the entries in memory must therefore reach the evicted ones:
 //
 //   - Each entry that is stored goes to noteLocked, and each write that ends to settleLocked.
 //   - Invalidations raise generations, with which the entry is compared.
 //   - News of a name that is ignored because memory lacks the name goes to doubtLocked.
-//   - A walk over the entries of a registry begins with voidReceiptsLocked.
+//   - A walk over the entries of a registry begins with voidGhostsLocked.
 //
 // Watches end with the eviction of their entry, or pass over names that are not
 // held, and an invalidation finds the other spellings of a name only in memory. So
 // the entries of such registries never come back fresh.
 
-// A receipt describes the last entry that memory held of a key.
-type receipt struct {
+// A ghost describes the last entry that memory held of a key.
+type ghost struct {
 	digest  entryDigest // zero: no copy on disk is that entry
 	written bool        // the disk has that entry, and no other
-	// confirmed is that of the entry. Without a ttl, it is when the receipt was made.
+	// confirmed is that of the entry. Without a ttl, it is when the ghost entry was made.
 	confirmed time.Duration
 	ttl       time.Duration // 0: something spoke against the entry
 }
 
-// An entryDigest leaves a byte of its word to the receipt.
+// An entryDigest leaves a byte of its word to the ghost entry.
 type entryDigest [7]byte
 
 const (
-	receiptBytes = 56 // in a map, on average
-	receiptsPart = 8  // receipts take at most this part of the memory
-	// If there is no room, the oldest of so many receipts goes.
-	receiptsSampled = 8
+	ghostBytes = 56 // in a map, on average
+	ghostsPart = 8  // ghost entries take at most this part of the memory
+	// If there is no room, the oldest of so many ghost entries goes.
+	ghostsSampled = 8
 	// The store's clock stands still while the machine sleeps. If it has lost more than this,
 	// the ages on disk count anew.
 	mostClockLag = 100 * time.Millisecond
 )
 
-// receipts are protected by the order lock.
-type receipts struct {
+// ghosts are protected by the order lock.
+type ghosts struct {
 	disk  *disk
 	seed  maphash.Seed
-	byKey map[receiptKey]receipt
+	byKey map[ghostKey]ghost
 
-	// A copy without a receipt is believed only if it was fetched from the position first on, and
-	// confirmed after the floor of its registry. A floor stands in for the receipts that found no room.
+	// A copy without a ghost entry is believed only if it was fetched from the position first on, and
+	// confirmed after the floor of its registry. A floor stands in for the ghost entries that found no room.
 	first  registry.Position
 	floors [math.MaxUint8 + 1]time.Duration
 	// origin is the latest time of the store's clock at cache time 0 that a write has assumed.
@@ -65,45 +65,45 @@ type receipts struct {
 	origin time.Duration
 }
 
-// A receiptKey is a hash of the registry in the low byte, and of the whole key in the others. The
+// A ghostKey is a hash of the registry in the low byte, and of the whole key in the others. The
 // seed is secret, so nobody can make two keys collide.
-type receiptKey uint64
+type ghostKey uint64
 
-func (k receiptKey) floor() uint8 { return uint8(k) }
+func (k ghostKey) floor() uint8 { return uint8(k) }
 
-func (rs *receipts) keyOf(k registry.Key) receiptKey {
-	return receiptKey(maphash.Comparable(rs.seed, k)<<8 | maphash.String(rs.seed, k.Registry)&math.MaxUint8)
+func (gs *ghosts) keyOf(k registry.Key) ghostKey {
+	return ghostKey(maphash.Comparable(gs.seed, k)<<8 | maphash.String(gs.seed, k.Registry)&math.MaxUint8)
 }
 
-func newReceipts(d *disk, first registry.Position) *receipts {
-	rs := &receipts{disk: d, seed: maphash.MakeSeed(), byKey: map[receiptKey]receipt{}, first: first}
+func newGhosts(d *disk, first registry.Position) *ghosts {
+	gs := &ghosts{disk: d, seed: maphash.MakeSeed(), byKey: map[ghostKey]ghost{}, first: first}
 	at := d.moment()
-	rs.origin = at.origin()
-	rs.raiseFloorsLocked(at.cache)
-	return rs
+	gs.origin = at.origin()
+	gs.raiseFloorsLocked(at.cache)
+	return gs
 }
 
-func (rs *receipts) raiseFloorsLocked(now time.Duration) {
-	for i := range rs.floors {
-		rs.floors[i] = max(rs.floors[i], now)
+func (gs *ghosts) raiseFloorsLocked(now time.Duration) {
+	for i := range gs.floors {
+		gs.floors[i] = max(gs.floors[i], now)
 	}
 }
 
 // noteMomentLocked must get each moment by which entries are converted for the disk.
-func (rs *receipts) noteMomentLocked(at moment) {
+func (gs *ghosts) noteMomentLocked(at moment) {
 	switch origin := at.origin(); {
-	case origin > rs.origin:
-		rs.origin = origin
-	case origin < rs.origin-mostClockLag:
-		rs.origin = origin
-		rs.raiseFloorsLocked(at.cache)
+	case origin > gs.origin:
+		gs.origin = origin
+	case origin < gs.origin-mostClockLag:
+		gs.origin = origin
+		gs.raiseFloorsLocked(at.cache)
 	}
 }
 
 // digest identifies the record of an entry, and the position of its fetch. It is never zero.
-func (rs *receipts) digest(rec *registry.Record, asOf registry.Position) entryDigest {
+func (gs *ghosts) digest(rec *registry.Record, asOf registry.Position) entryDigest {
 	var word [8]byte
-	binary.LittleEndian.PutUint64(word[:], 1|maphash.Comparable(rs.seed, struct {
+	binary.LittleEndian.PutUint64(word[:], 1|maphash.Comparable(gs.seed, struct {
 		index, content uint64
 		asOf           registry.Position
 		wishes         registry.Freshness
@@ -112,16 +112,16 @@ func (rs *receipts) digest(rec *registry.Record, asOf registry.Position) entryDi
 	return entryDigest(word[:])
 }
 
-func (rs *receipts) receiptOf(e *entry) receipt {
+func (gs *ghosts) ghostOf(e *entry) ghost {
 	if e.undoubted() && e.windows.Fresh > 0 {
-		return receipt{digest: rs.digest(e.rec, e.asOf), confirmed: e.confirmed, ttl: e.windows.Fresh}
+		return ghost{digest: gs.digest(e.rec, e.asOf), confirmed: e.confirmed, ttl: e.windows.Fresh}
 	}
-	return receipt{digest: rs.digest(e.rec, e.asOf), confirmed: rs.disk.now()}
+	return ghost{digest: gs.digest(e.rec, e.asOf), confirmed: gs.disk.now()}
 }
 
-// needlessLocked reports whether a copy of e on disk would tell all that a receipt does.
-func (rs *receipts) needlessLocked(k receiptKey, e *entry) bool {
-	u := rs.disk.ups.Load().byName[e.key.Registry]
+// needlessLocked reports whether a copy of e on disk would tell all that a ghost entry does.
+func (gs *ghosts) needlessLocked(k ghostKey, e *entry) bool {
+	u := gs.disk.ups.Load().byName[e.key.Registry]
 	if u == nil || u.heir != nil { // a leaf has the windows of its parent
 		return false
 	}
@@ -129,108 +129,108 @@ func (rs *receipts) needlessLocked(k receiptKey, e *entry) bool {
 		return true
 	}
 	byPolicy := e.relay == nil && e.flags.Load()&spare == 0
-	return byPolicy && e.undoubted() && rs.believesLocked(k, e.asOf, e.confirmed-mostClockLag)
+	return byPolicy && e.undoubted() && gs.believesLocked(k, e.asOf, e.confirmed-mostClockLag)
 }
 
-func (rs *receipts) believesLocked(k receiptKey, asOf registry.Position, confirmed time.Duration) bool {
-	return asOf >= rs.first && confirmed > rs.floors[k.floor()]
+func (gs *ghosts) believesLocked(k ghostKey, asOf registry.Position, confirmed time.Duration) bool {
+	return asOf >= gs.first && confirmed > gs.floors[k.floor()]
 }
 
-// noteLocked notes that e replaces held, which may be nil. It must follow the queueing of e. rs may be nil.
-func (rs *receipts) noteLocked(held, e *entry) {
-	if rs == nil {
+// noteLocked notes that e replaces held, which may be nil. It must follow the queueing of e. gs may be nil.
+func (gs *ghosts) noteLocked(held, e *entry) {
+	if gs == nil {
 		return
 	}
 	copied := func(e *entry) bool { return e.rec != nil && !isMarker(e.rec) }
 	if !copied(e) {
 		if held == nil || copied(held) {
-			rs.doubtLocked(e.key)
+			gs.doubtLocked(e.key)
 		}
 		return
 	}
-	k := rs.keyOf(e.key)
-	if w := rs.disk.pending[e.key]; w != nil && w.entry == e && rs.needlessLocked(k, e) {
-		rs.deleteLocked(k)
+	k := gs.keyOf(e.key)
+	if w := gs.disk.pending[e.key]; w != nil && w.entry == e && gs.needlessLocked(k, e) {
+		gs.deleteLocked(k)
 	} else {
-		rs.putLocked(k, rs.receiptOf(e))
+		gs.putLocked(k, gs.ghostOf(e))
 	}
 }
 
-// doubtLocked keeps all copies of a key so far from coming back fresh. rs may be nil.
-func (rs *receipts) doubtLocked(key registry.Key) {
-	if rs == nil {
+// doubtLocked keeps all copies of a key so far from coming back fresh. gs may be nil.
+func (gs *ghosts) doubtLocked(key registry.Key) {
+	if gs == nil {
 		return
 	}
-	// Names that somebody invents must not crowd out other receipts.
-	if !rs.disk.lacksLocked(key) || !rs.noteNoCopyLocked(key) {
-		rs.putLocked(rs.keyOf(key), receipt{confirmed: rs.disk.now()})
+	// Names that somebody invents must not crowd out other ghost entries.
+	if !gs.disk.lacksLocked(key) || !gs.noteNoCopyLocked(key) {
+		gs.putLocked(gs.keyOf(key), ghost{confirmed: gs.disk.now()})
 	}
 }
 
 // noteNoCopyLocked notes that the store has nothing of a key. It reports whether that ends all
 // doubts, because no other copy is left that may be read or written.
-func (rs *receipts) noteNoCopyLocked(key registry.Key) bool {
-	d := rs.disk
+func (gs *ghosts) noteNoCopyLocked(key registry.Key) bool {
+	d := gs.disk
 	if d.findLocked(key) != nil || d.readsByKey[key] != nil || d.mem.peek(key).record() != nil {
 		return false
 	}
 	d.dropKeptLocked(key) // the store may have evicted the entry since
-	rs.deleteLocked(rs.keyOf(key))
+	gs.deleteLocked(gs.keyOf(key))
 	return true
 }
 
 // noteRewriteLocked notes that an entry is queued which came back stale. Its age is not exact,
 // so its next copy might be above the floor.
-func (rs *receipts) noteRewriteLocked(e *entry) {
-	k := rs.keyOf(e.key)
-	if _, ok := rs.byKey[k]; !ok && e.asOf >= rs.first && !rs.needlessLocked(k, e) {
-		rs.putLocked(k, receipt{confirmed: rs.disk.now()})
+func (gs *ghosts) noteRewriteLocked(e *entry) {
+	k := gs.keyOf(e.key)
+	if _, ok := gs.byKey[k]; !ok && e.asOf >= gs.first && !gs.needlessLocked(k, e) {
+		gs.putLocked(k, ghost{confirmed: gs.disk.now()})
 	}
 }
 
 // settleLocked notes the end of a write after which no other change of the key waits.
-func (rs *receipts) settleLocked(w *write, written bool) {
-	if written && len(rs.byKey) == 0 {
+func (gs *ghosts) settleLocked(w *write, written bool) {
+	if written && len(gs.byKey) == 0 {
 		return
 	}
-	k, e := rs.keyOf(w.key), w.entry
-	r, ok := rs.byKey[k]
+	k, e := gs.keyOf(w.key), w.entry
+	r, ok := gs.byKey[k]
 	switch {
 	case !written && !ok && e == nil:
-		rs.doubtLocked(w.key)
+		gs.doubtLocked(w.key)
 	case !written && !ok:
-		rs.putLocked(k, rs.receiptOf(e))
+		gs.putLocked(k, gs.ghostOf(e))
 	case !written || !ok:
 	case e == nil:
-		rs.noteNoCopyLocked(w.key)
+		gs.noteNoCopyLocked(w.key)
 	default:
-		own := rs.receiptOf(e)
+		own := gs.ghostOf(e)
 		endsAlike := r.ttl == own.ttl && (r.ttl == 0 || r.confirmed == own.confirmed)
 		same := r.digest == own.digest && endsAlike
-		if r.written = true; same && rs.needlessLocked(k, e) {
-			rs.deleteLocked(k)
+		if r.written = true; same && gs.needlessLocked(k, e) {
+			gs.deleteLocked(k)
 		} else if same {
-			rs.byKey[k] = r
+			gs.byKey[k] = r
 		}
 	}
 }
 
-func (rs *receipts) putLocked(k receiptKey, r receipt) {
-	before := len(rs.byKey)
-	rs.byKey[k] = r
-	if len(rs.byKey) > rs.most() {
-		rs.evictLocked()
+func (gs *ghosts) putLocked(k ghostKey, r ghost) {
+	before := len(gs.byKey)
+	gs.byKey[k] = r
+	if len(gs.byKey) > gs.most() {
+		gs.evictLocked()
 	}
-	rs.chargeLocked(before)
+	gs.chargeLocked(before)
 }
 
-func (rs *receipts) most() int { return int(rs.disk.mem.limit.Load() / receiptsPart / receiptBytes) }
+func (gs *ghosts) most() int { return int(gs.disk.mem.limit.Load() / ghostsPart / ghostBytes) }
 
-// evictLocked drops a receipt, and raises a floor above all copies that it may have spoken against.
-func (rs *receipts) evictLocked() {
-	var victim receiptKey
-	now, oldest, sampled := rs.disk.now(), time.Duration(math.MaxInt64), 0
-	for k, r := range rs.byKey {
+// evictLocked drops a ghost entry, and raises a floor above all copies that it may have spoken against.
+func (gs *ghosts) evictLocked() {
+	var victim ghostKey
+	now, oldest, sampled := gs.disk.now(), time.Duration(math.MaxInt64), 0
+	for k, r := range gs.byKey {
 		made := now
 		if r.ttl == 0 || r.written {
 			made = r.confirmed
@@ -238,68 +238,68 @@ func (rs *receipts) evictLocked() {
 		if made < oldest {
 			victim, oldest = k, made
 		}
-		if sampled++; sampled == receiptsSampled {
+		if sampled++; sampled == ghostsSampled {
 			break
 		}
 	}
-	delete(rs.byKey, victim)
-	rs.floors[victim.floor()] = max(rs.floors[victim.floor()], oldest)
+	delete(gs.byKey, victim)
+	gs.floors[victim.floor()] = max(gs.floors[victim.floor()], oldest)
 }
 
-func (rs *receipts) deleteLocked(k receiptKey) {
-	before := len(rs.byKey)
-	delete(rs.byKey, k)
-	rs.chargeLocked(before)
+func (gs *ghosts) deleteLocked(k ghostKey) {
+	before := len(gs.byKey)
+	delete(gs.byKey, k)
+	gs.chargeLocked(before)
 }
 
-// fitLocked drops all receipts if they are too many for a smaller memory. rs may be nil.
-func (rs *receipts) fitLocked() {
-	if rs == nil || len(rs.byKey) <= rs.most() {
+// fitLocked drops all ghost entries if they are too many for a smaller memory. gs may be nil.
+func (gs *ghosts) fitLocked() {
+	if gs == nil || len(gs.byKey) <= gs.most() {
 		return
 	}
-	before := len(rs.byKey)
-	rs.byKey = map[receiptKey]receipt{}
-	rs.raiseFloorsLocked(rs.disk.now())
-	rs.chargeLocked(before)
-	rs.disk.mem.balance()
+	before := len(gs.byKey)
+	gs.byKey = map[ghostKey]ghost{}
+	gs.raiseFloorsLocked(gs.disk.now())
+	gs.chargeLocked(before)
+	gs.disk.mem.balance()
 }
 
-// chargeLocked counts the receipts, of which there were so many before.
-func (rs *receipts) chargeLocked(before int) {
-	rs.disk.mem.extras.charged.Add(int64(len(rs.byKey)-before) * receiptBytes)
+// chargeLocked counts the ghost entries, of which there were so many before.
+func (gs *ghosts) chargeLocked(before int) {
+	gs.disk.mem.extras.charged.Add(int64(len(gs.byKey)-before) * ghostBytes)
 }
 
-// ofCopyLocked returns the receipt that holds for n, which was made of s. newest reports that
-// n is the last entry that memory held of its key. Otherwise the receipt is zero.
-func (rs *receipts) ofCopyLocked(u *upstream, n *entry, s *registry.Stored) (r receipt, newest bool) {
-	confirmed := time.Duration(s.Verified)*time.Millisecond - rs.origin
-	return rs.findLocked(u, n, confirmed, confirmed <= rs.disk.now() && rs.disk.findLocked(n.key) == nil)
+// ofCopyLocked returns the ghost entry that holds for n, which was made of s. newest reports that
+// n is the last entry that memory held of its key. Otherwise the ghost entry is zero.
+func (gs *ghosts) ofCopyLocked(u *upstream, n *entry, s *registry.Stored) (r ghost, newest bool) {
+	confirmed := time.Duration(s.Verified)*time.Millisecond - gs.origin
+	return gs.findLocked(u, n, confirmed, confirmed <= gs.disk.now() && gs.disk.findLocked(n.key) == nil)
 }
 
 // findLocked is ofCopyLocked for an entry that was confirmed at a cache time. Unless believed is
-// set, only a receipt counts.
-func (rs *receipts) findLocked(u *upstream, n *entry, confirmed time.Duration, believed bool) (r receipt, newest bool) {
-	k := rs.keyOf(n.key)
-	needsReceipt := !believed || u.heir != nil
-	switch r, ok := rs.byKey[k]; {
-	case ok && r.digest == rs.digest(n.rec, n.asOf):
+// set, only a ghost entry counts.
+func (gs *ghosts) findLocked(u *upstream, n *entry, confirmed time.Duration, believed bool) (r ghost, newest bool) {
+	k := gs.keyOf(n.key)
+	needsGhost := !believed || u.heir != nil
+	switch r, ok := gs.byKey[k]; {
+	case ok && r.digest == gs.digest(n.rec, n.asOf):
 		return r, true
-	case ok || needsReceipt || !rs.believesLocked(k, n.asOf, confirmed):
-		return receipt{}, false
+	case ok || needsGhost || !gs.believesLocked(k, n.asOf, confirmed):
+		return ghost{}, false
 	}
-	return receipt{confirmed: confirmed, ttl: n.windows.Fresh}, true
+	return ghost{confirmed: confirmed, ttl: n.windows.Fresh}, true
 }
 
 // overtakenLocked reports whether memory is known to have held a later entry than s.
-func (rs *receipts) overtakenLocked(s *registry.Stored) bool {
-	r := rs.byKey[rs.keyOf(s.Key)]
-	return r.digest != entryDigest{} && r.digest != rs.digest(s.Record, s.AsOf())
+func (gs *ghosts) overtakenLocked(s *registry.Stored) bool {
+	r := gs.byKey[gs.keyOf(s.Key)]
+	return r.digest != entryDigest{} && r.digest != gs.digest(s.Record, s.AsOf())
 }
 
-// redeemLocked makes n, which comes from disk and is unpublished, as fresh as its
-// receipt says.
-func (d *disk) redeemLocked(u *upstream, n *entry, r receipt) {
-	mayMissNews := u.missesNews() || n.asOf < u.receiptsFrom
+// applyGhostLocked makes n, which comes from disk and is unpublished, as fresh as its
+// ghost entry says.
+func (d *disk) applyGhostLocked(u *upstream, n *entry, r ghost) {
+	mayMissNews := u.missesNews() || n.asOf < u.ghostsFrom
 	invalidated := max(n.mode(), d.gens.WorstModeSince(n.key, n.rec.Tags, n.asOf)) > registry.ModeNone
 	if mayMissNews || invalidated || n.staleReasons != &fromDisk {
 		return
