@@ -165,7 +165,7 @@ func (c *Cache) install(old, us *upstreams, use func()) (changed []*upstream) {
 		if was.sameAs(u) {
 			u.identitySince = was.identitySince
 			u.list.inherit(&was.list)
-			u.warm.inherit(&was.warm.ledger)
+			u.warm.inherit(&was.warm.prefetchIndex)
 			u.heir.inherit(was.heir, c.now())
 		} else {
 			u.identitySince = c.gens.Next()

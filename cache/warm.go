@@ -25,7 +25,7 @@ type warmSet struct {
 	names    map[string]bool // of the option warm
 	patterns []string        // likewise
 
-	ledger
+	prefetchIndex
 	urgent    urgentNames
 	waiting   waitingNames
 	look      signal // the next look at the names is due
@@ -38,8 +38,8 @@ type warmSet struct {
 
 func newWarmSet(r *Registry) *warmSet {
 	w := &warmSet{names: map[string]bool{}, look: newSignal(),
-		ledger: ledger{swung: newSignal(), copies: map[string]keptCopy{}, tries: map[string]upkeep.Tries{}},
-		urgent: urgentNames{wake: newSignal(), queued: map[string]bool{}}, waiting: waitingNames{wake: newSignal()}}
+		prefetchIndex: prefetchIndex{swung: newSignal(), copies: map[string]keptCopy{}, tries: map[string]upkeep.Tries{}},
+		urgent:        urgentNames{wake: newSignal(), queued: map[string]bool{}}, waiting: waitingNames{wake: newSignal()}}
 	for _, name := range r.Warm {
 		if strings.ContainsAny(name, "*?") && r.Source != nil && r.Source.Can().List {
 			w.patterns = append(w.patterns, name)
@@ -90,9 +90,9 @@ const never = -longAgo
 // unusedSince tells a copy on disk that no client has ever used, which the disk dates to 1970.
 const unusedSince = longAgo / 10
 
-// A ledger describes the copies of the names that a node keeps, so that none is fetched again
+// A prefetchIndex describes the copies of the names that a node keeps, so that none is fetched again
 // only because memory lacks it. Its lock is taken after all others.
-type ledger struct {
+type prefetchIndex struct {
 	swung signal // a copy has lost or gained most of its healthy instances
 
 	mu     sync.Mutex // protects the fields below
@@ -118,18 +118,18 @@ type keptCopy struct {
 }
 
 // note describes an entry of a name that is kept.
-func (l *ledger) note(u *upstream, e *entry, now time.Duration) {
+func (ix *prefetchIndex) note(u *upstream, e *entry, now time.Duration) {
 	if !e.answered() { // the disk may still have a copy
 		return
 	}
 	listed := u.listed(e.key.Name)
 	if e.rec == nil && !listed {
-		l.forget(e.key.Name)
+		ix.forget(e.key.Name)
 		return
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	old, known := l.copies[e.key.Name]
+	ix.mu.Lock()
+	defer ix.mu.Unlock()
+	old, known := ix.copies[e.key.Name]
 	c := keptCopy{tags: old.tags, asOf: e.asOf, confirmed: e.confirmedAt(), due: u.restsUntil(e), soundAt: now,
 		replaces: old.size > 0 && !old.unsaved, changed: old.changed && e.mode() > registry.ModeNone}
 	if e.rec != nil {
@@ -139,7 +139,7 @@ func (l *ledger) note(u *upstream, e *entry, now time.Duration) {
 		c.healthy = e.rec.Healthy()
 	}
 	if old.size > 0 && swings(old.healthy, c.healthy) {
-		l.swung.send()
+		ix.swung.send()
 	}
 	if c.healthy == old.healthy {
 		c.lostAt = old.lostAt
@@ -166,119 +166,119 @@ func (l *ledger) note(u *upstream, e *entry, now time.Duration) {
 			c.tags[i] = strings.Clone(tags[i]) // it may be a part of the whole record
 		}
 	}
-	l.copies[e.key.Name] = c
+	ix.copies[e.key.Name] = c
 }
 
-func (l *ledger) copyOf(name string) (keptCopy, bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	c, ok := l.copies[name]
+func (ix *prefetchIndex) copyOf(name string) (keptCopy, bool) {
+	ix.mu.Lock()
+	defer ix.mu.Unlock()
+	c, ok := ix.copies[name]
 	return c, ok
 }
 
 // hasRecord reports whether the last entry of a name had a record.
-func (l *ledger) hasRecord(name string) bool {
-	c, _ := l.copyOf(name)
+func (ix *prefetchIndex) hasRecord(name string) bool {
+	c, _ := ix.copyOf(name)
 	return c.size > 0
 }
 
 // noteChanged notes word of a change to a name, which also ends its back-off.
-func (l *ledger) noteChanged(name string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if c, ok := l.copies[name]; ok {
+func (ix *prefetchIndex) noteChanged(name string) {
+	ix.mu.Lock()
+	defer ix.mu.Unlock()
+	if c, ok := ix.copies[name]; ok {
 		c.changed = true
-		l.copies[name] = c
+		ix.copies[name] = c
 	}
-	delete(l.tries, name)
+	delete(ix.tries, name)
 }
 
 // noteUnsaved notes that the disk lacks some names or, without any, that it may lack each.
-func (l *ledger) noteUnsaved(names ...string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+func (ix *prefetchIndex) noteUnsaved(names ...string) {
+	ix.mu.Lock()
+	defer ix.mu.Unlock()
 	if names == nil {
-		names = slices.Collect(maps.Keys(l.copies))
+		names = slices.Collect(maps.Keys(ix.copies))
 	}
 	for _, name := range names {
-		if c, ok := l.copies[name]; ok {
+		if c, ok := ix.copies[name]; ok {
 			c.unsaved = true
-			l.copies[name] = c
+			ix.copies[name] = c
 		}
 	}
 }
 
-func (l *ledger) forget(name string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	delete(l.copies, name)
+func (ix *prefetchIndex) forget(name string) {
+	ix.mu.Lock()
+	defer ix.mu.Unlock()
+	delete(ix.copies, name)
 }
 
-func (l *ledger) triesOf(name string) upkeep.Tries {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.triesOfLocked(name)
+func (ix *prefetchIndex) triesOf(name string) upkeep.Tries {
+	ix.mu.Lock()
+	defer ix.mu.Unlock()
+	return ix.triesOfLocked(name)
 }
 
 // noteWanted has the sweep load a name before the others.
-func (l *ledger) noteWanted(name string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if t := l.triesOfLocked(name); !t.Wanted {
+func (ix *prefetchIndex) noteWanted(name string) {
+	ix.mu.Lock()
+	defer ix.mu.Unlock()
+	if t := ix.triesOfLocked(name); !t.Wanted {
 		t.Wanted = true
-		l.tries[strings.Clone(name)] = t
+		ix.tries[strings.Clone(name)] = t
 	}
 }
 
-func (l *ledger) triesOfLocked(name string) upkeep.Tries {
-	if t, ok := l.tries[name]; ok {
+func (ix *prefetchIndex) triesOfLocked(name string) upkeep.Tries {
+	if t, ok := ix.tries[name]; ok {
 		return t
 	}
 	return upkeep.Tries{Fetched: never, PeerFetched: never}
 }
 
-func (l *ledger) setTries(c *upkeep.Copy) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+func (ix *prefetchIndex) setTries(c *upkeep.Copy) {
+	ix.mu.Lock()
+	defer ix.mu.Unlock()
 	if c.State == upkeep.Missing && c.InVain == 1 {
-		l.failed++
+		ix.failed++
 	}
-	l.tries[c.Name] = c.Tries
+	ix.tries[c.Name] = c.Tries
 }
 
 // counts returns how many names have a copy, and how many lack one despite a fetch.
-func (l *ledger) counts() (copies, failed int) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return len(l.copies), l.failed
+func (ix *prefetchIndex) counts() (copies, failed int) {
+	ix.mu.Lock()
+	defer ix.mu.Unlock()
+	return len(ix.copies), ix.failed
 }
 
 // prune forgets the names that are not listed, and sets the count of those that have failed. A name
 // that has left the list stays until its record is gone. prune returns those that left before a time.
-func (l *ledger) prune(listed func(name string) bool, failed int, now, before time.Duration) (left []string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for name, c := range l.copies {
+func (ix *prefetchIndex) prune(listed func(name string) bool, failed int, now, before time.Duration) (left []string) {
+	ix.mu.Lock()
+	defer ix.mu.Unlock()
+	for name, c := range ix.copies {
 		switch {
 		case listed(name):
 			c.listedAt = now
-			l.copies[name] = c
+			ix.copies[name] = c
 		case c.size == 0 || c.listedAt == never:
-			delete(l.copies, name)
+			delete(ix.copies, name)
 		case c.listedAt < before:
 			left = append(left, name)
 		}
 	}
-	maps.DeleteFunc(l.tries, func(name string, _ upkeep.Tries) bool { return !listed(name) })
-	l.failed = failed
+	maps.DeleteFunc(ix.tries, func(name string, _ upkeep.Tries) bool { return !listed(name) })
+	ix.failed = failed
 	return left
 }
 
 // inherit copies what a replaced registry had.
-func (l *ledger) inherit(old *ledger) {
+func (ix *prefetchIndex) inherit(old *prefetchIndex) {
 	old.mu.Lock()
 	defer old.mu.Unlock()
-	maps.Copy(l.copies, old.copies)
+	maps.Copy(ix.copies, old.copies)
 }
 
 // A nameQueue has names that wait to be fetched. One that another node owns goes
