@@ -26,9 +26,9 @@ var mayAskForTheMode = map[string]string{
 	"awaitsFeed":        "it states a fact for package freshness, in each hit",
 	"negative":          "it goes by the record, which knows no source",
 	"putLocked":         "it goes by the record, which knows no source",
-	"dueAt":             "the upkeep of a leaf differs in one case",
-	"wantsCopy":         "the upkeep of a mirror differs in one case",
-	"refetchWarmLocked": "the upkeep of a leaf differs in one case",
+	"dueAt":             "the refresh policy of a leaf differs in one case",
+	"wantsCopy":         "the refresh policy of a mirror differs in one case",
+	"refetchWarmLocked": "the refresh policy of a leaf differs in one case",
 	"notifyFollowers":   "it skips a search that would find nothing",
 }
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
-	"github.com/edgecache/edgecache/cache/internal/upkeep"
+	"github.com/edgecache/edgecache/cache/internal/refreshpolicy"
 	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/registry"
@@ -78,13 +78,13 @@ func (c *core) formerShapeLocked(u *upstream) bool {
 	return u.can.Exact && next != nil && !next.sameAs(u)
 }
 
-// Package upkeep decides which names are kept fresh or watched, from the facts that are gathered here.
+// Package refreshpolicy decides which names are kept fresh or watched, from the facts that are gathered here.
 
-func (c *core) useOf(u *upstream, e *entry, now time.Duration) upkeep.Use {
+func (c *core) useOf(u *upstream, e *entry, now time.Duration) refreshpolicy.Use {
 	flags := e.flags.Load()
 	returned := flags&revisited != 0
 	cannotWait := u.policy.Verify == 0 && flags&visited != 0 // a second lookup would not wait for the confirmation of a spare copy
-	return upkeep.Use{Ago: now - time.Duration(e.used.Load()), Followed: c.subs.Follows(e.key),
+	return refreshpolicy.Use{Ago: now - time.Duration(e.used.Load()), Followed: c.subs.Follows(e.key),
 		Returned: returned || cannotWait, Regular: returned && u.heir == nil && u.spares(e.key.Name)}
 }
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/edgecache/edgecache/cache/internal/upkeep"
+	"github.com/edgecache/edgecache/cache/internal/refreshpolicy"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -427,7 +427,7 @@ func (d *disk) queueWriteAgain(e *entry) bool {
 func (d *disk) lagOf(u *upstream, e *entry) time.Duration {
 	lag := u.diskLag(backfillAge)
 	if e.watch != nil && u.keeps(e.key.Name) && !d.inUseAt(e.key, e, d.now()) {
-		return max(lag, upkeep.Rest(e.windows.Serve))
+		return max(lag, refreshpolicy.Rest(e.windows.Serve))
 	}
 	return lag
 }
@@ -440,7 +440,7 @@ func (d *disk) leftToBackfillLocked(held, e *entry) bool {
 	if u == nil || !u.keeps(e.key.Name) || mayBeEvicted {
 		return false
 	}
-	lasts := e.windows.Ends == 0 && upkeep.Rest(e.windows.Serve) > 2*backfillAge
+	lasts := e.windows.Ends == 0 && refreshpolicy.Rest(e.windows.Serve) > 2*backfillAge
 	plain := held.staleReasons == &noReasons && e.empties == 0 && max(d.modeOfLocked(held), e.mode()) == registry.ModeNone
 	return lasts && plain && e.savedIn.Load() == d.store.Directory()
 }

@@ -13,7 +13,7 @@
 //     unites the records of others.
 //   - A flight is one fetch of one key, shared by all callers that want the key.
 //   - A spare copy is an entry that no client uses, which is kept for an outage. It is
-//     renewed now and then, and its next lookup confirms it. See package upkeep.
+//     renewed now and then, and its next lookup confirms it. See package refreshpolicy.
 //   - The patience of a registry is how long a fetch may last, although it counts as
 //     failed from its timeout on. That of a mirror's entry is how long a client waits for
 //     the origin before it gets the entry.
@@ -248,14 +248,14 @@
 //
 // The packages below internal know nothing of the cache:
 //
-//	freshness     derives from an entry's facts whether it may be served, and why
-//	precedence    decides which of two answers about a name wins
-//	generation    remembers which invalidations cover which fetches
-//	upkeep        decides what is fetched or watched while no client waits
-//	health        knows whether a source answers, and who may call it while it does not
-//	ratelimit     keeps the calls to a registry within its rate
-//	placement     decides which members keep a response
-//	subscription  wakes the clients that follow names
-//	pins          keeps the bodies that leaves may yet ask for
-//	scratch       keeps the results of reads in a file
+//	freshness      derives from an entry's facts whether it may be served, and why
+//	precedence     decides which of two answers about a name wins
+//	generation     remembers which invalidations cover which fetches
+//	refreshpolicy  decides what is fetched or watched while no client waits
+//	health         knows whether a source answers, and who may call it while it does not
+//	ratelimit      keeps the calls to a registry within its rate
+//	placement      decides which members keep a response
+//	subscription   wakes the clients that follow names
+//	pins           keeps the bodies that leaves may yet ask for
+//	scratch        keeps the results of reads in a file
 package cache

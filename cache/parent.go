@@ -9,7 +9,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/cache/internal/pins"
-	"github.com/edgecache/edgecache/cache/internal/upkeep"
+	"github.com/edgecache/edgecache/cache/internal/refreshpolicy"
 	"github.com/edgecache/edgecache/internal/model/ask"
 	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/mirror"
@@ -449,16 +449,16 @@ func (p *parent) prepareSpare(ctx context.Context, u *upstream, q ask.Question, 
 }
 
 // fetchesForLeaf reports whether a leaf has to get more than the copy that this node has.
-func (p *parent) fetchesForLeaf(u *upstream, cp *upkeep.Copy, q ask.Question) bool {
+func (p *parent) fetchesForLeaf(u *upstream, cp *refreshpolicy.Copy, q ask.Question) bool {
 	switch {
 	case q.Spare && u.heir == nil:
-		return cp.State == upkeep.Changed || p.sweeper.sweepOf(u).LoadsAtOnce(cp)
-	case cp.State == upkeep.Held:
+		return cp.State == refreshpolicy.Changed || p.sweeper.sweepOf(u).LoadsAtOnce(cp)
+	case cp.State == refreshpolicy.Held:
 		askedLately := q.Spare && p.now() < cp.Fetched+u.rest()/2
 		swept := q.Spare && u.sparesAll() // the members' copy may be no younger
 		return p.now() >= cp.Due-u.rest()/2 && !askedLately && !swept
 	}
-	return cp.State != upkeep.Settled
+	return cp.State != refreshpolicy.Settled
 }
 
 // rests reports whether an entry is stale only because it is a spare copy. A leaf sees that by its

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/health"
-	"github.com/edgecache/edgecache/cache/internal/upkeep"
+	"github.com/edgecache/edgecache/cache/internal/refreshpolicy"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -239,17 +239,17 @@ func (r *refresher) admit(u *upstream, item dueItem, now time.Duration) health.G
 		return health.Hold
 	}
 	step := r.describe(u, e, now).Next()
-	if step == upkeep.None || !u.shareable(item.key.Name, e) {
+	if step == refreshpolicy.None || !u.shareable(item.key.Name, e) {
 		e.due.Store(0)
 		return health.Hold
 	}
-	if step == upkeep.Wait {
+	if step == refreshpolicy.Wait {
 		r.putLocked(e, now+max(e.windows.Fresh, e.watch.interval()))
 		return health.Hold
 	}
 	request := health.Request{Caller: health.Node, Name: item.key.Name, Backoff: u.backoffOf(e)}
 	request.ViaOwner = u.health.Pausing(now) && r.asksOwner(u, item.key.Name)
-	if step == upkeep.Fetch && r.subs.Follows(item.key) {
+	if step == refreshpolicy.Fetch && r.subs.Follows(item.key) {
 		request.Caller = health.Client
 	}
 	gate := u.health.Admit(now, request)
@@ -258,7 +258,7 @@ func (r *refresher) admit(u *upstream, item dueItem, now time.Duration) health.G
 		r.putLocked(e, now+min(u.health.RetryIn(now, request.Backoff), u.policy.Recheck.Min))
 	case gate == health.Hold:
 		r.putLocked(e, now+max(u.health.TurnIn(now), jittered(u.policy.Recheck.Min)))
-	case step == upkeep.Fetch:
+	case step == refreshpolicy.Fetch:
 		e.due.Store(0)
 		return gate
 	default:
@@ -269,10 +269,10 @@ func (r *refresher) admit(u *upstream, item dueItem, now time.Duration) health.G
 	return health.Hold
 }
 
-func (r *refresher) describe(u *upstream, e *entry, now time.Duration) upkeep.Entry {
+func (r *refresher) describe(u *upstream, e *entry, now time.Duration) refreshpolicy.Entry {
 	role := u.roleOfEntry(e)
-	needsCopy := e.mode() == registry.ModeHard && role == upkeep.Unkept && u.wantsCopy(e, now)
-	return upkeep.Entry{Role: role, InUse: needsCopy || r.inUse(u, e, now), Doubted: u.doubts(e),
+	needsCopy := e.mode() == registry.ModeHard && role == refreshpolicy.Unkept && u.wantsCopy(e, now)
+	return refreshpolicy.Entry{Role: role, InUse: needsCopy || r.inUse(u, e, now), Doubted: u.doubts(e),
 		Unsettled: e.unsettled() && now-e.confirmedAt() <= e.windows.Serve, // later there is no old record to protect
 		Watched:   e.watch != nil && e.watch.live(now) && e.mode() == registry.ModeNone}
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/edgecache/edgecache/cache/internal/upkeep"
+	"github.com/edgecache/edgecache/cache/internal/refreshpolicy"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -31,24 +31,24 @@ func (u *upstream) keepsAll() bool { return u.WarmAll || u.sparesAll() }
 // keepsList reports whether the node needs the list to know which names to keep.
 func (u *upstream) keepsList() bool { return u.warmsList() || u.sparesAll() }
 
-func (u *upstream) roleOf(name string) upkeep.Role {
+func (u *upstream) roleOf(name string) refreshpolicy.Role {
 	named := u.warm.names[name] || len(u.warm.patterns) > 0 && registry.MatchAny(u.warm.patterns, name)
 	switch {
 	case !named && !u.keepsAll():
-		return upkeep.Unkept
+		return refreshpolicy.Unkept
 	case u.heir != nil:
-		return upkeep.Spare
+		return refreshpolicy.Spare
 	case named || u.WarmAll || u.can.Local:
-		return upkeep.Pinned
+		return refreshpolicy.Pinned
 	}
-	return upkeep.Spare
+	return refreshpolicy.Spare
 }
 
-func (u *upstream) keeps(name string) bool { return u.roleOf(name) != upkeep.Unkept }
+func (u *upstream) keeps(name string) bool { return u.roleOf(name) != refreshpolicy.Unkept }
 
-func (u *upstream) spares(name string) bool { return u.roleOf(name) == upkeep.Spare }
+func (u *upstream) spares(name string) bool { return u.roleOf(name) == refreshpolicy.Spare }
 
-func (u *upstream) pins(name string) bool { return u.roleOf(name) == upkeep.Pinned }
+func (u *upstream) pins(name string) bool { return u.roleOf(name) == refreshpolicy.Pinned }
 
 // listed reports whether the option warm or the registry's list has a name, so that no client has invented it.
 func (u *upstream) listed(name string) bool {
@@ -57,15 +57,15 @@ func (u *upstream) listed(name string) bool {
 }
 
 // roleOfEntry is roleOf for an entry that has a record or should have one.
-func (u *upstream) roleOfEntry(e *entry) upkeep.Role {
+func (u *upstream) roleOfEntry(e *entry) refreshpolicy.Role {
 	if e.rec == nil && (e.answered() || !u.listed(e.key.Name)) {
-		return upkeep.Unkept
+		return refreshpolicy.Unkept
 	}
 	return u.roleOf(e.key.Name)
 }
 
 // renews reports whether an entry is kept fresh although nobody asks for it.
-func (u *upstream) renews(e *entry) bool { return u.roleOfEntry(e) == upkeep.Pinned }
+func (u *upstream) renews(e *entry) bool { return u.roleOfEntry(e) == refreshpolicy.Pinned }
 
 // warmNames returns the names that are to be kept, as far as they are known.
 func (u *upstream) warmNames() []string {
@@ -86,7 +86,7 @@ func (u *upstream) lookEvery() time.Duration {
 }
 
 // rest returns how long the registry's spare copies rest after their TTL.
-func (u *upstream) rest() time.Duration { return upkeep.Rest(u.policy.StaleIfError) }
+func (u *upstream) rest() time.Duration { return refreshpolicy.Rest(u.policy.StaleIfError) }
 
 // awaitLook waits for the next look at the names, and at least for some time.
 func (u *upstream) awaitLook(least time.Duration) {
@@ -106,7 +106,7 @@ func (u *upstream) restsUntil(e *entry) time.Duration {
 		return e.confirmed + u.policy.TTL + u.rest()
 	}
 	w := &e.windows
-	age := w.Fresh + upkeep.Rest(w.Serve)
+	age := w.Fresh + refreshpolicy.Rest(w.Serve)
 	if w.Ends > 0 {
 		age = min(age, w.Ends)
 	}
@@ -128,7 +128,7 @@ func (u *upstream) sweepTime(calls int) time.Duration {
 }
 
 // changeTime returns the least time from one fetch of a changed copy to the next.
-func (u *upstream) changeTime() time.Duration { return u.sweepTime(1) / upkeep.ChangesSpeed }
+func (u *upstream) changeTime() time.Duration { return u.sweepTime(1) / refreshpolicy.ChangesSpeed }
 
 // A throttledSource spends so much processor time on a lookup that spare copies may have to wait.
 type throttledSource interface{ Throttle() time.Duration }

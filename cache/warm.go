@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/edgecache/edgecache/cache/internal/upkeep"
+	"github.com/edgecache/edgecache/cache/internal/refreshpolicy"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -38,7 +38,7 @@ type warmSet struct {
 
 func newWarmSet(r *Registry) *warmSet {
 	w := &warmSet{names: map[string]bool{}, look: newSignal(),
-		prefetchIndex: prefetchIndex{swung: newSignal(), copies: map[string]keptCopy{}, tries: map[string]upkeep.Tries{}},
+		prefetchIndex: prefetchIndex{swung: newSignal(), copies: map[string]keptCopy{}, tries: map[string]refreshpolicy.Tries{}},
 		urgent:        urgentNames{wake: newSignal(), queued: map[string]bool{}}, waiting: waitingNames{wake: newSignal()}}
 	for _, name := range r.Warm {
 		if strings.ContainsAny(name, "*?") && r.Source != nil && r.Source.Can().List {
@@ -97,7 +97,7 @@ type prefetchIndex struct {
 
 	mu     sync.Mutex // protects the fields below
 	copies map[string]keptCopy
-	tries  map[string]upkeep.Tries
+	tries  map[string]refreshpolicy.Tries
 	failed int // how many names have no copy despite a fetch
 }
 
@@ -214,7 +214,7 @@ func (ix *prefetchIndex) forget(name string) {
 	delete(ix.copies, name)
 }
 
-func (ix *prefetchIndex) triesOf(name string) upkeep.Tries {
+func (ix *prefetchIndex) triesOf(name string) refreshpolicy.Tries {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
 	return ix.triesOfLocked(name)
@@ -230,17 +230,17 @@ func (ix *prefetchIndex) noteWanted(name string) {
 	}
 }
 
-func (ix *prefetchIndex) triesOfLocked(name string) upkeep.Tries {
+func (ix *prefetchIndex) triesOfLocked(name string) refreshpolicy.Tries {
 	if t, ok := ix.tries[name]; ok {
 		return t
 	}
-	return upkeep.Tries{Fetched: never, PeerFetched: never}
+	return refreshpolicy.Tries{Fetched: never, PeerFetched: never}
 }
 
-func (ix *prefetchIndex) setTries(c *upkeep.Copy) {
+func (ix *prefetchIndex) setTries(c *refreshpolicy.Copy) {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
-	if c.State == upkeep.Missing && c.InVain == 1 {
+	if c.State == refreshpolicy.Missing && c.InVain == 1 {
 		ix.failed++
 	}
 	ix.tries[c.Name] = c.Tries
@@ -269,7 +269,7 @@ func (ix *prefetchIndex) prune(listed func(name string) bool, failed int, now, b
 			left = append(left, name)
 		}
 	}
-	maps.DeleteFunc(ix.tries, func(name string, _ upkeep.Tries) bool { return !listed(name) })
+	maps.DeleteFunc(ix.tries, func(name string, _ refreshpolicy.Tries) bool { return !listed(name) })
 	ix.failed = failed
 	return left
 }
@@ -370,10 +370,10 @@ type waitingNames struct {
 	wake signal
 
 	mu   sync.Mutex // protects list
-	list []upkeep.Copy
+	list []refreshpolicy.Copy
 }
 
-func (q *waitingNames) set(list []upkeep.Copy) {
+func (q *waitingNames) set(list []refreshpolicy.Copy) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.list = list

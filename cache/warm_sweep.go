@@ -13,13 +13,13 @@ import (
 
 	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/cache/internal/ratelimit"
-	"github.com/edgecache/edgecache/cache/internal/upkeep"
+	"github.com/edgecache/edgecache/cache/internal/refreshpolicy"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/registry"
 	"golang.org/x/sync/semaphore"
 )
 
-// The sweeper fetches and renews the names that nobody asks for, within a budget. Package upkeep decides which
+// The sweeper fetches and renews the names that nobody asks for, within a budget. Package refreshpolicy decides which
 // are due.
 
 // A sweeper keeps the names that nobody asks for, on members and leaves alike. Each registry has
@@ -83,10 +83,10 @@ func (s *sweeper) look(u *upstream) {
 		if wantsList && !s.listFollowed(u) {
 			s.lists.loadList(u.ctx, u, health.Node, s.now()+u.fillBudget())
 			if list := u.list.newest.Load(); list != nil {
-				inVain, nextList = 0, s.now()+upkeep.ListPause(len(list.names))
+				inVain, nextList = 0, s.now()+refreshpolicy.ListPause(len(list.names))
 			} else {
 				inVain++
-				nextList = s.now() + retry.Backoff{Min: u.lookEvery(), Max: upkeep.LongestListPause}.After(inVain)
+				nextList = s.now() + retry.Backoff{Min: u.lookEvery(), Max: refreshpolicy.LongestListPause}.After(inVain)
 			}
 		}
 		names := u.warmNames()
@@ -108,15 +108,15 @@ func (s *sweeper) listFollowed(u *upstream) bool {
 
 // plan hands each name that needs something to work or to renew.
 func (s *sweeper) plan(u *upstream, names []string) {
-	var waiting []upkeep.Copy
+	var waiting []refreshpolicy.Copy
 	var urgent []string
 	count := s.newCensus(u)
-	copies := make([]upkeep.Copy, 0, len(names))
+	copies := make([]refreshpolicy.Copy, 0, len(names))
 	for _, name := range names {
 		c, e := s.copyOf(u, name)
 		count.add(&c, e)
 		s.attend(u, &c, e)
-		if c.State != upkeep.Settled {
+		if c.State != refreshpolicy.Settled {
 			copies = append(copies, c)
 		}
 	}
@@ -126,9 +126,9 @@ func (s *sweeper) plan(u *upstream, names []string) {
 	sweep, now := s.sweepOf(u), s.now()
 	for i := range copies {
 		switch sweep.Next(&copies[i], now) {
-		case upkeep.PeerFetch, upkeep.Fetch:
+		case refreshpolicy.PeerFetch, refreshpolicy.Fetch:
 			urgent = append(urgent, copies[i].Name)
-		case upkeep.Renew:
+		case refreshpolicy.Renew:
 			waiting = append(waiting, copies[i])
 		}
 	}
@@ -139,7 +139,7 @@ func (s *sweeper) plan(u *upstream, names []string) {
 }
 
 // attend sees to it that what is to be kept fresh is, and that a spare copy makes room. e may be nil.
-func (s *sweeper) attend(u *upstream, c *upkeep.Copy, e *entry) {
+func (s *sweeper) attend(u *upstream, c *refreshpolicy.Copy, e *entry) {
 	switch {
 	case e == nil:
 		if c.Pinned && u.watchesEach() && !s.watches.isIdle(u, c.Name, s.now()) {
@@ -178,9 +178,9 @@ func (s *sweeper) dropUnlisted(u *upstream, name string) {
 	}
 }
 
-func (s *sweeper) sweepOf(u *upstream) *upkeep.Sweep {
+func (s *sweeper) sweepOf(u *upstream) *refreshpolicy.Sweep {
 	copies, failed := u.warm.counts()
-	sweep := &upkeep.Sweep{Leaf: u.heir != nil, Peers: s.members(u) > 1, Allowance: u.WarmUpTo - copies - failed,
+	sweep := &refreshpolicy.Sweep{Leaf: u.heir != nil, Peers: s.members(u) > 1, Allowance: u.WarmUpTo - copies - failed,
 		Look: u.lookEvery(), Rest: max(u.rest(), u.lookEvery())}
 	if list := u.list.newest.Load(); list != nil && u.sparesAll() {
 		sweep.Spares = len(list.names)
@@ -197,8 +197,8 @@ func (s *sweeper) members(u *upstream) int {
 }
 
 // copyOf describes a name that is kept, and returns its entry in memory, if there is one.
-func (s *sweeper) copyOf(u *upstream, name string) (upkeep.Copy, *entry) {
-	c := upkeep.Copy{Name: name, Pinned: u.pins(name), Foreign: s.fills.peers.asksOwner(u, name), Tries: u.warm.triesOf(name)}
+func (s *sweeper) copyOf(u *upstream, name string) (refreshpolicy.Copy, *entry) {
+	c := refreshpolicy.Copy{Name: name, Pinned: u.pins(name), Foreign: s.fills.peers.asksOwner(u, name), Tries: u.warm.triesOf(name)}
 	if c.Fetched < max(u.health.ClosedAt(), time.Duration(u.movedAt.Load())) {
 		c.InVain = 0
 	}
@@ -213,55 +213,55 @@ func (s *sweeper) copyOf(u *upstream, name string) (upkeep.Copy, *entry) {
 		u.warm.note(u, e, s.now())
 		c.State, c.Due = s.stateOfLocked(u, e), u.restsUntil(e)
 	}
-	if c.State == upkeep.Missing {
+	if c.State == refreshpolicy.Missing {
 		c.Due = never
 		u.warm.forget(name)
 	}
 	return c, e
 }
 
-func (s *sweeper) stateOfLocked(u *upstream, e *entry) upkeep.State {
+func (s *sweeper) stateOfLocked(u *upstream, e *entry) refreshpolicy.State {
 	name, now := e.key.Name, s.now()
 	kept, _ := u.warm.copyOf(name)
 	keptFresh := u.pins(name) || s.inUse(u, e, now)
 	switch {
 	case u.pins(name) && e.rec == nil && e.answered():
 		if now-e.confirmed < u.policy.TTL || u.lacks(name, now) || u.watchedWhole(now) {
-			return upkeep.Settled
+			return refreshpolicy.Settled
 		}
-		return upkeep.Changed
+		return refreshpolicy.Changed
 	case keptFresh && (e.fails > 0 || e.mode() == registry.ModeNone): // the refresher backs off
-		return upkeep.Settled
+		return refreshpolicy.Settled
 	case keptFresh, kept.changed:
-		return upkeep.Changed
+		return refreshpolicy.Changed
 	case !e.answered(), e.mode() == registry.ModeHard, u.reshaped(e):
-		return upkeep.Missing
+		return refreshpolicy.Missing
 	case u.doubts(e):
-		return upkeep.Doubted
+		return refreshpolicy.Doubted
 	case e.confirmedLive(now):
-		return upkeep.Settled
+		return refreshpolicy.Settled
 	}
-	return upkeep.Held
+	return refreshpolicy.Held
 }
 
-func (s *sweeper) stateOfEvictedLocked(u *upstream, key registry.Key) (state upkeep.State, due time.Duration) {
+func (s *sweeper) stateOfEvictedLocked(u *upstream, key registry.Key) (state refreshpolicy.State, due time.Duration) {
 	kept, ok := u.warm.copyOf(key.Name)
 	mode := s.gens.ModeSince(key, kept.tags, kept.asOf)
 	lost := kept.size > 0 && (kept.unsaved || s.disk == nil)
 	fits := s.mem.hasRoom(kept.size)
 	switch {
 	case !ok, u.pins(key.Name) && fits:
-		return upkeep.Missing, 0
+		return refreshpolicy.Missing, 0
 	case lost && !fits && u.warm.diskTight.Load():
-		return upkeep.Settled, 0
+		return refreshpolicy.Settled, 0
 	case kept.changed:
-		return upkeep.Changed, kept.due
+		return refreshpolicy.Changed, kept.due
 	case lost, mode == registry.ModeHard:
-		return upkeep.Missing, 0
+		return refreshpolicy.Missing, 0
 	case mode > registry.ModeNone, u.heir != nil && kept.soundAt < time.Duration(u.movedAt.Load()):
-		return upkeep.Doubted, kept.due
+		return refreshpolicy.Doubted, kept.due
 	}
-	return upkeep.Held, kept.due
+	return refreshpolicy.Held, kept.due
 }
 
 // passingPart is the part of the memory that copies from disk may take while they are renewed.
@@ -310,7 +310,7 @@ func (s *sweeper) work(u *upstream) {
 			bytes.Release(size)
 			idle := slots.give(s.now()-began < s.travel())
 			roomForSpares := evicted && idle && u.spares(name)
-			if left == upkeep.Renew || roomForSpares { // the last look did not know what would be left
+			if left == refreshpolicy.Renew || roomForSpares { // the last look did not know what would be left
 				u.warm.lookSoon()
 			}
 		})
@@ -319,25 +319,25 @@ func (s *sweeper) work(u *upstream) {
 
 // keep does what a name needs at once, and returns its last step. A name may have waited for long,
 // so the step is chosen anew.
-func (s *sweeper) keep(ctx context.Context, u *upstream, name string) (step upkeep.Step, out outcome) {
+func (s *sweeper) keep(ctx context.Context, u *upstream, name string) (step refreshpolicy.Step, out outcome) {
 	if s.broughtByWatch(u.ctx, u, name) {
-		return upkeep.None, out
+		return refreshpolicy.None, out
 	}
 	if u.pins(name) {
-		return upkeep.Fetch, s.fetch(ctx, u, name, 0)
+		return refreshpolicy.Fetch, s.fetch(ctx, u, name, 0)
 	}
 	step = s.next(u, name)
-	if step == upkeep.PeerFetch {
+	if step == refreshpolicy.PeerFetch {
 		s.fetchFromPeer(u, name)
 		step = s.next(u, name)
 	}
-	if step == upkeep.Fetch {
+	if step == refreshpolicy.Fetch {
 		out = s.fetch(ctx, u, name, 0)
 	}
 	return step, out
 }
 
-func (s *sweeper) next(u *upstream, name string) upkeep.Step {
+func (s *sweeper) next(u *upstream, name string) refreshpolicy.Step {
 	c, _ := s.copyOf(u, name)
 	return s.sweepOf(u).Next(&c, s.now())
 }
@@ -357,14 +357,14 @@ func (s *sweeper) renew(u *upstream) {
 		}
 		paused := u.health.TurnIn(s.now()) > 0 && !s.fills.peers.ownerReaches(u, name)
 		whole, _ := u.watchOf(allNames).progress(s.now()) // its first list will bring the name
-		if paused || whole == watchStarts || s.next(u, name) != upkeep.Renew {
+		if paused || whole == watchStarts || s.next(u, name) != refreshpolicy.Renew {
 			continue
 		}
 		slots.take()
 		u.awaitThrottle(name, slots)
 		price, onLeaf := u.sweepTime(s.members(u)), u.heir != nil
 		if onLeaf {
-			price = upkeep.AskPerName
+			price = refreshpolicy.AskPerName
 		}
 		turn, refund := context.WithTimeout(u.ctx, price)
 		fetches.Go(func() {
@@ -383,7 +383,7 @@ func (s *sweeper) renew(u *upstream) {
 // is 0, the registry itself is asked, and no earlier than at that cache time.
 func (s *sweeper) fetch(ctx context.Context, u *upstream, name string, notBefore time.Duration) outcome {
 	before, seen := s.copyOf(u, name)
-	if before.State != upkeep.Missing { // it may have changed since the download of a batch
+	if before.State != refreshpolicy.Missing { // it may have changed since the download of a batch
 		ctx = u.ctx
 	}
 	began := s.now()
@@ -392,7 +392,7 @@ func (s *sweeper) fetch(ctx context.Context, u *upstream, name string, notBefore
 	out, _, _ := s.fills.fetchNow(warming(ctx), u, name, wanted{seen: seen, notBefore: notBefore, spare: u.heir != nil}, began+keyPatience)
 	c, _ := s.copyOf(u, name)
 	c.Fetched, c.InVain = began, 0
-	if c.State > upkeep.Held {
+	if c.State > refreshpolicy.Held {
 		c.InVain = before.InVain + 1
 	}
 	u.warm.setTries(&c)
@@ -409,7 +409,7 @@ func (s *sweeper) fetchFromPeer(u *upstream, name string) {
 	c.PeerFetched = s.now()
 	u.warm.setTries(&c)
 	a := registry.Ask{Key: registry.Key{Registry: u.Name, Name: name}, Source: u.fingerprint, Younger: -1, Any: true,
-		Owner: s.fills.peers.ownedKey(u, name), OwnerOnly: c.State != upkeep.Missing}
+		Owner: s.fills.peers.ownedKey(u, name), OwnerOnly: c.State != refreshpolicy.Missing}
 	ctx, cancel := context.WithTimeout(u.ctx, u.Timeout)
 	defer cancel()
 	r, asOf, ok := s.fills.peers.askPeers(ctx, u, a)
@@ -445,7 +445,7 @@ func (s *sweeper) followChanges(u *upstream, source registry.ChangeLister) {
 	for u.ctx.Err() == nil {
 		next := s.now() + u.lookEvery()
 		if s.fills.peers.owns(u, allNames) && !u.health.Open() {
-			next = s.now() + upkeep.ChangesPause
+			next = s.now() + refreshpolicy.ChangesPause
 			err := s.listChanges(u, source, outdated)
 			if err != nil && !failed && u.ctx.Err() == nil {
 				s.opts.Logger.Info("the registry does not say which names have changed, so only the sweep renews prefetched entries", "registry", u.Name, "err", err)
@@ -510,7 +510,7 @@ func (s *sweeper) newCensus(u *upstream) *census {
 	return &census{sweeper: s, u: u, diskLimit: limit, oldest: forever}
 }
 
-func (n *census) add(c *upkeep.Copy, e *entry) {
+func (n *census) add(c *refreshpolicy.Copy, e *entry) {
 	kept, ok := n.u.warm.copyOf(c.Name)
 	n.names++
 	n.bytes += uint64(kept.size)
@@ -523,7 +523,7 @@ func (n *census) add(c *upkeep.Copy, e *entry) {
 	if e == nil && !n.mem.hasRoom(kept.size) {
 		n.withoutRoom++
 	}
-	if c.State != upkeep.Settled {
+	if c.State != refreshpolicy.Settled {
 		n.spare, n.oldest = n.spare+1, min(n.oldest, kept.confirmed)
 	}
 }

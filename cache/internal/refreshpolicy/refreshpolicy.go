@@ -1,4 +1,4 @@
-// Package upkeep decides what a node fetches or watches while no client waits.
+// Package refreshpolicy decides what a node fetches or watches while no client waits.
 //
 // A name in use is kept fresh. Any other name that the node keeps is a spare copy, which is
 // there for an outage: a [Sweep] renews it now and then, and its first lookup confirms it.
@@ -9,7 +9,7 @@
 // first lookup leaves a spare copy, and the second one confirms that and begins the watch.
 //
 // The package has no clock, lock or goroutine. Times count from any fixed moment.
-package upkeep
+package refreshpolicy
 
 import "time"
 
