@@ -274,10 +274,10 @@ func (c *Cache) chooseMode(u *upstream) {
 	u.mode, u.list.load, u.refreshed = c.records, c.lists.runListLoad, true
 	u.hasTTLs = !u.can.Exact
 	u.scope = nameScope{patterns: [][]string{u.Services}, anyName: u.can.AnyKey, aside: u.Kind.Closed()}
-	if u.heir != nil {
-		u.scope.patterns, u.scope.aside = u.heir.Within, u.scope.aside || u.heir.Aside
+	if u.parentSource != nil {
+		u.scope.patterns, u.scope.aside = u.parentSource.Within, u.scope.aside || u.parentSource.Aside
 	}
-	fromParent := u.heir != nil && c.IsLeaf()
+	fromParent := u.parentSource != nil && c.IsLeaf()
 	switch {
 	case u.can.Exact && fromParent:
 		m := c.mirrors.newMode(u)

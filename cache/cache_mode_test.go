@@ -14,7 +14,7 @@ import (
 var (
 	coreFile = regexp.MustCompile(`^(lookup|fill|entry|records|memory|refresher)[._]|^(core|core_entries|fence|disk_timeline|upstream|upstream_freshness)\.go`)
 	// modeName matches the names by which code can tell a mirror or a leaf, or reach its state.
-	modeName = regexp.MustCompile(`^(Exact|KindResponse|isMirror|mirrors?|mirrorMode|bodies|heir|inherited|IsLeaf|leaf|leafMode|parent)$`)
+	modeName = regexp.MustCompile(`^(Exact|KindResponse|isMirror|mirrors?|mirrorMode|bodies|parentSource|inherited|IsLeaf|leaf|leafMode|parent)$`)
 )
 
 // mayAskForTheMode has the functions of the core that no step of sourceMode would make simpler.

@@ -85,7 +85,7 @@ func (c *core) useOf(u *upstream, e *entry, now time.Duration) refreshpolicy.Use
 	returned := flags&revisited != 0
 	cannotWait := u.policy.Verify == 0 && flags&visited != 0 // a second lookup would not wait for the confirmation of a spare copy
 	return refreshpolicy.Use{Ago: now - time.Duration(e.used.Load()), Followed: c.subs.Follows(e.key),
-		Returned: returned || cannotWait, Regular: returned && u.heir == nil && u.spares(e.key.Name)}
+		Returned: returned || cannotWait, Regular: returned && u.parentSource == nil && u.spares(e.key.Name)}
 }
 
 // inUse reports whether an entry is kept fresh for its clients.
@@ -131,7 +131,7 @@ func (c *core) verifyWait(u *upstream) time.Duration {
 
 // afterParent returns how much longer a leaf waits than its parent, whose copy may be the newer one. It is 0 on a member.
 func (c *core) afterParent(u *upstream) time.Duration {
-	if u.heir == nil {
+	if u.parentSource == nil {
 		return 0
 	}
 	return lateAfter + c.travel()

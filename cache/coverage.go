@@ -62,7 +62,7 @@ func (c *Cache) Coverage(ctx context.Context, sample func(source string) traffic
 			}
 		}
 		outage := coverage.LookBack(u.Name, time.Now(), own, others)
-		outage.OfLeaf, outage.Real = u.heir != nil, u.heir == nil && !u.merges() && !u.reaches()
+		outage.OfLeaf, outage.Real = u.parentSource != nil, u.parentSource == nil && !u.merges() && !u.reaches()
 		f := forecast{core: &c.core, disk: c.disk, peers: c.peers, mirrors: c.mirrors, u: u, naming: naming(u.Name), moment: c.times.at(outage.Moment)}
 		outage.Mirror = f.naming
 		f.judgeAll(ctx, outage)
@@ -163,7 +163,7 @@ func (f forecast) settingsForNames() traffic.Settings {
 	switch {
 	case f.lacksRoom():
 		return traffic.Memory
-	case u.heir != nil: // the cause may lie with any node above
+	case u.parentSource != nil: // the cause may lie with any node above
 		return 0
 	case !u.keepsAll():
 		return traffic.WarmAuto

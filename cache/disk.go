@@ -425,7 +425,7 @@ func (d *disk) deleteGoneRegistries() {
 	deleted := false
 	for _, name := range known {
 		if u := d.ups.Load().byName[name]; u != nil {
-			if u.Kind == registry.KindKeys || u.heir != nil && len(u.heir.Within) > 0 {
+			if u.Kind == registry.KindKeys || u.parentSource != nil && len(u.parentSource.Within) > 0 {
 				some, err := d.deleteUncovered(u)
 				if deleted = deleted || some; err != nil {
 					d.warn("entries that the node may no longer hold not deleted from disk", err)

@@ -122,7 +122,7 @@ func (gs *ghosts) ghostOf(e *entry) ghost {
 // needlessLocked reports whether a copy of e on disk would tell all that a ghost entry does.
 func (gs *ghosts) needlessLocked(k ghostKey, e *entry) bool {
 	u := gs.disk.ups.Load().byName[e.key.Registry]
-	if u == nil || u.heir != nil { // a leaf has the windows of its parent
+	if u == nil || u.parentSource != nil { // a leaf has the windows of its parent
 		return false
 	}
 	if u.missesNews() {
@@ -280,7 +280,7 @@ func (gs *ghosts) ofCopyLocked(u *upstream, n *entry, s *registry.Stored) (r gho
 // set, only a ghost entry counts.
 func (gs *ghosts) findLocked(u *upstream, n *entry, confirmed time.Duration, believed bool) (r ghost, newest bool) {
 	k := gs.keyOf(n.key)
-	needsGhost := !believed || u.heir != nil
+	needsGhost := !believed || u.parentSource != nil
 	switch r, ok := gs.byKey[k]; {
 	case ok && r.digest == gs.digest(n.rec, n.asOf):
 		return r, true
@@ -309,7 +309,7 @@ func (d *disk) applyGhostLocked(u *upstream, n *entry, r ghost) {
 	}
 	n.staleReasons, n.confirmed = &noReasons, r.confirmed
 	if n.windows.Fresh != r.ttl { // a parent or another cache in between had set it
-		n.relay = freshness.Restore(n.windows, r.ttl, u.heir != nil)
+		n.relay = freshness.Restore(n.windows, r.ttl, u.parentSource != nil)
 		u.setWindows(n)
 	}
 }

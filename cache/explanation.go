@@ -84,7 +84,7 @@ func (c *Cache) account(u *upstream, name string) registry.Account {
 		_, v := u.provenAbsence(now)
 		a = registry.Account{Registry: u.Name, State: "absent", Confirmed: c.witness(&byList, now-v.Age, now),
 			Fresh: c.bound(now+v.TTL, now, "watch"), Followers: []registry.Follower{}}
-		if u.heir == nil {
+		if u.parentSource == nil {
 			a.Followers = append(a.Followers, registry.Follower{Kind: "watch", Node: c.opts.Node, Self: true, Live: true})
 		}
 	case a.Error == "" && st != freshness.Fresh && r.NextTurn >= 0:

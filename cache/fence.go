@@ -511,7 +511,7 @@ func (f *fence) refetchLocked(u *upstream, e *entry) {
 // refetchWarmLocked does so for the names of the option warm that a wide selector covers. The sweeper
 // finds those that come from the list. Finding the other entries would take a walk through all of them.
 func (f *fence) refetchWarmLocked(us *upstreams, u *upstream, s registry.Selector) {
-	if u.heir != nil || u.warmsList() { // a registry's rate is not to be spent on spare copies at each invalidation
+	if u.parentSource != nil || u.warmsList() { // a registry's rate is not to be spent on spare copies at each invalidation
 		u.warm.lookSoon()
 	}
 	for name := range u.warm.names {

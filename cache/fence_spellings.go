@@ -19,7 +19,7 @@ func (f *fence) raiseSpellingsLocked(us *upstreams, s registry.Selector, m regis
 		if !s.ByKey() || !us.selects(s, u) {
 			continue
 		}
-		if u.heir != nil && u.Kind == registry.KindResponse && m == registry.ModeHard && mirror.MayBeRenamed(s.Key.Name) {
+		if u.parentSource != nil && u.Kind == registry.KindResponse && m == registry.ModeHard && mirror.MayBeRenamed(s.Key.Name) {
 			url, _, _ := strings.Cut(s.Key.Name, "#")
 			f.raiseWideLocked(us, registry.Selector{Key: registry.Key{Registry: u.Name}, Prefix: url + "#"}, m, a)
 		}

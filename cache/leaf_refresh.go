@@ -190,7 +190,7 @@ func (l *leaf) prolongLocked(u *upstream, e *entry, a *ask.Answer) {
 // warm, is fetching it, or has a client that follows it.
 func (c *Cache) Pushed(a ask.Answer) {
 	u := c.ups.Load().byName[a.Registry]
-	if !u.mayHold(a.Name) || u.heir == nil || u.heir.Shape != a.Shape {
+	if !u.mayHold(a.Name) || u.parentSource == nil || u.parentSource.Shape != a.Shape {
 		return
 	}
 	a.Confirmed = min(a.Confirmed, c.now())
@@ -235,7 +235,7 @@ func (c *Cache) Heard(n ask.News) {
 	switch {
 	case n.Registry == "":
 		c.leaf.recheck(nil)
-	case u == nil || u.heir == nil || u.merges():
+	case u == nil || u.parentSource == nil || u.merges():
 	case n.List:
 		c.leaf.outdateList(u)
 	case n.Name == "":
@@ -281,7 +281,7 @@ func (l *leaf) expectPushLocked(key registry.Key) {
 // and may not push what this node holds. Entries stay fresh for a moment then.
 func (l *leaf) recheck(only *upstream) {
 	us := l.ups.Load()
-	concerns := func(u *upstream) bool { return u.heir != nil && (only == nil || u == only) }
+	concerns := func(u *upstream) bool { return u.parentSource != nil && (only == nil || u == only) }
 	for _, u := range us.all {
 		if !concerns(u) || u.merges() {
 			continue
@@ -382,13 +382,13 @@ func (l *leaf) loadList(u *upstream, done chan struct{}, _ listCall) {
 	defer close(done)
 	list := &u.list
 	for {
-		news := u.heir.news.Load()
+		news := u.parentSource.news.Load()
 		pause := l.askParentForList(u, news)
 		list.mu.Lock()
 		if list.aged = pause > 0; list.aged {
 			list.nextTry = l.now() + pause
 		}
-		again := u.heir.news.Load() != news && u.ctx.Err() == nil
+		again := u.parentSource.news.Load() != news && u.ctx.Err() == nil
 		if !again {
 			list.loading = nil
 		}
@@ -402,7 +402,7 @@ func (l *leaf) loadList(u *upstream, done chan struct{}, _ listCall) {
 // askParentForList asks once. If it brings no fresh list, it returns the pause before the next try.
 func (l *leaf) askParentForList(u *upstream, news uint64) (pause time.Duration) {
 	held := u.list.newest.Load()
-	q := ask.Question{Shape: u.heir.Shape, Holds: held != nil, Timeout: min(u.fillBudget(), mostPatience)}
+	q := ask.Question{Shape: u.parentSource.Shape, Holds: held != nil, Timeout: min(u.fillBudget(), mostPatience)}
 	q.Registry = u.Name
 	if held != nil && held.copy != nil {
 		q.Have = held.copy.digest
@@ -420,8 +420,8 @@ func (l *leaf) askParentForList(u *upstream, news uint64) (pause time.Duration) 
 		a.Names, a.Tags = held.copy.names, held.copy.tags
 	}
 	cp.names, cp.tags, cp.digest = a.Names, a.Tags, listDigest(a.Names, a.Tags)
-	u.heir.tags.Store(&a.Tags)
-	u.heir.revision.Store(a.Revision)
+	u.parentSource.tags.Store(&a.Tags)
+	u.parentSource.revision.Store(a.Revision)
 	l.lists.noteTags(u, a.Confirmed)
 	load := &listLoad{before: held, partial: a.Partial, stale: a.Stale, copy: cp}
 	l.lists.storeList(u, slices.Clone(a.Names), load, a.Confirmed, a.AsOf)
@@ -438,7 +438,7 @@ func (l *leaf) askParentForList(u *upstream, news uint64) (pause time.Duration) 
 
 // outdateList notes that the parent has another list, or may have. A list that is in use or kept is loaded at once.
 func (l *leaf) outdateList(u *upstream) {
-	u.heir.news.Add(1)
+	u.parentSource.news.Add(1)
 	u.list.mu.Lock()
 	u.list.aged = false
 	u.list.mu.Unlock()
@@ -451,7 +451,7 @@ func (l *leaf) outdateList(u *upstream) {
 }
 
 func (l *leaf) listedWithin(u *upstream, d time.Duration) bool {
-	at := time.Duration(u.heir.listed.Load())
+	at := time.Duration(u.parentSource.listed.Load())
 	return at != 0 && l.now()-at <= d
 }
 
@@ -461,10 +461,10 @@ func (l *leaf) renewLists(ctx context.Context) {
 	for retry.Sleep(ctx, every) == nil {
 		for _, u := range l.ups.Load().all {
 			s := u.list.newest.Load()
-			if u.heir == nil || s == nil {
+			if u.parentSource == nil || s == nil {
 				continue
 			}
-			outdated := s.copy == nil || !s.copy.fresh || s.copy.news != u.heir.news.Load()
+			outdated := s.copy == nil || !s.copy.fresh || s.copy.news != u.parentSource.news.Load()
 			soon := l.now() + max(ahead, l.travel()+every)
 			forLists := l.listedWithin(u, u.policy.TTL) && (outdated || s.copy.watchedUntil < soon)
 			forAbsences := u.needsProof(l.now()) && s.copy.hasProved() && s.copy.provesUntil < soon

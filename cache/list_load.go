@@ -271,7 +271,7 @@ func (ls *lists) loadFromSource(ctx context.Context, u *upstream, caller health.
 		done = make(chan struct{})
 		l.loading, l.askedAsOf, l.askedAt = done, lastHard, now
 	}
-	if u.heir == nil { // a list that hangs must not hold up each caller for its whole minute
+	if u.parentSource == nil { // a list that hangs must not hold up each caller for its whole minute
 		until = min(until, l.askedAt+u.fillBudget()+u.Timeout)
 	}
 	l.mu.Unlock()
@@ -469,7 +469,7 @@ type listCopy struct {
 
 	// The fields below are those of a leaf.
 	connection  uint64        // on which the list came
-	news        uint64        // heir.news before it was asked for
+	news        uint64        // parentSource.news before it was asked for
 	carried     time.Duration // as in the parent's answer
 	provesUntil time.Duration // up to this cache time, it proves absences; 0: it never did
 	names       []string

@@ -109,8 +109,8 @@ func (ls *lists) namesOf(ctx context.Context, u *upstream, page *registry.NamesP
 		names, _ = ls.namesInMemory(u, q.Bounded)
 		return names, len(names) > 0
 	}
-	if u.heir != nil {
-		u.heir.listed.Store(int64(max(ls.now(), 1)))
+	if u.parentSource != nil {
+		u.parentSource.listed.Store(int64(max(ls.now(), 1)))
 	}
 	asked, written := ls.now(), u.list.lastHard.Load()
 	s, age, fresh := u.servableList(asked)

@@ -169,7 +169,7 @@ func (*mirrorMode) admitLocked(ctx context.Context, f *flight, w wanted, held *e
 	u, name := f.up, f.key.Name
 	hasHeaders := w.private || mirror.HasTicket(ctx, name)
 	switch {
-	case u.personal(name) && !w.private && w.offer == nil, u.local(name) && u.heir != nil:
+	case u.personal(name) && !w.private && w.offer == nil, u.local(name) && u.parentSource != nil:
 		return errPersonal
 	case w.offer == nil && u.needsClient(name) && !hasHeaders:
 		return errNoHeaders
@@ -413,7 +413,7 @@ const (
 // Claim asks whether the stranger of a web site may fetch a name. ctx has the ticket with the command, for the
 // name of [mirror.ClaimName]. Only a leaf needs a flight for that, because it has no other way to its parent.
 func (c *Cache) Claim(ctx context.Context, q *registry.Query) mirror.Grant {
-	if u := c.ups.Load().byName[q.Registry]; u != nil && u.heir == nil {
+	if u := c.ups.Load().byName[q.Registry]; u != nil && u.parentSource == nil {
 		return c.mirrors.answerClaim(u, registry.Key{Registry: u.Name, Name: q.Name}, mirror.TicketIn(ctx, q.Name).Fields().Command())
 	}
 	a, err := c.Lookup(ctx, q)

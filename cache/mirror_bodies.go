@@ -270,7 +270,7 @@ func (t *transfer) Read(p []byte) (int, error) {
 		return n, err
 	}
 	if stuck := t.at == t.resumedAt; stuck {
-		if t.holders == nil || t.up.heir != nil {
+		if t.holders == nil || t.up.parentSource != nil {
 			return n, err
 		}
 		t.holders = nil // the member has only a beginning, so the origin is next
@@ -284,7 +284,7 @@ func (t *transfer) Read(p []byte) (int, error) {
 
 // goOn replaces a body that has broken off, and reports whether it could.
 func (t *transfer) goOn() bool {
-	if t.up.heir == nil && t.bodies.IsUnread(t.id) { // a mere copy is not worth a request to the origin
+	if t.up.parentSource == nil && t.bodies.IsUnread(t.id) { // a mere copy is not worth a request to the origin
 		return false
 	}
 	var before io.Reader
@@ -327,7 +327,7 @@ func (t *transfer) open(ctx context.Context) (io.ReadCloser, error) {
 		return nil, bodies.ErrMissing
 	}
 	patience := t.up.silencePatience()
-	if t.up.heir != nil {
+	if t.up.parentSource != nil {
 		patience = t.up.Timeout
 	}
 	ctx, cancel := context.WithTimeout(ctx, patience)

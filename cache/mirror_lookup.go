@@ -50,14 +50,14 @@ func (l *httpLookup) answer(ctx context.Context, f *found) {
 	now, purpose := l.reevaluate(), mirror.PurposeOf(ctx, q.Name)
 	wantsCopy := purpose == mirror.ToFallBack || purpose == mirror.ToFallBackIfDown
 	switch task := mirror.TicketIn(ctx, q.Name).Fields().Command().Task; {
-	case purpose == mirror.ToFallBackIfDown && (u.heir != nil || !u.seemsDown(now)): // a leaf may only lack its parent
+	case purpose == mirror.ToFallBackIfDown && (u.parentSource != nil || !u.seemsDown(now)): // a leaf may only lack its parent
 		f.notCached(u, q)
-	case wantsCopy && (u.heir == nil || mirror.VisitOf(ctx, q.Name) != mirror.Visit{}): // otherwise a leaf gets the members' copies by a fetch
+	case wantsCopy && (u.parentSource == nil || mirror.VisitOf(ctx, q.Name) != mirror.Visit{}): // otherwise a leaf gets the members' copies by a fetch
 		if !l.fallBack(ctx, registry.DetailSIE, f) {
 			f.notCached(u, q)
 		}
-	case task == mirror.TaskCopy && u.heir == nil && l.fallBack(ctx, registry.DetailSIE, f):
-	case task.Reports(), task == mirror.TaskCopy && u.heir == nil: // even "none" is an answer for a leaf, and no failure
+	case task == mirror.TaskCopy && u.parentSource == nil && l.fallBack(ctx, registry.DetailSIE, f):
+	case task.Reports(), task == mirror.TaskCopy && u.parentSource == nil: // even "none" is an answer for a leaf, and no failure
 		l.answerFromFlight(ctx, now, f)
 	case l.verdict.State == freshness.Fresh && l.young():
 		l.serveHeld(now, 0, f)
@@ -194,7 +194,7 @@ func (l *httpLookup) answerFromFlight(ctx context.Context, now time.Duration, f 
 // parentFellBack reports whether a leaf's parent has sent a visitor a copy that is only for an outage. The stranger's may outrank that.
 func (l *httpLookup) parentFellBack(ctx context.Context, ended *flight) bool {
 	e := ended.out.entry
-	if l.u.heir == nil || e == nil || !e.calledStale {
+	if l.u.parentSource == nil || e == nil || !e.calledStale {
 		return false
 	}
 	return l.now()-e.confirmed > e.windows.Revalidate && mirror.VisitOf(ctx, l.q.Name).TakesStrangers
@@ -242,7 +242,7 @@ func (l *httpLookup) await(ctx context.Context, flight *flight, f *found) (ended
 		if now = l.now(); hopeless || now >= due(now) {
 			if l.serveFirst(ctx, copies, registry.DetailSIE|registry.DetailVerifyTimeout, f) {
 				if !flight.client.Answered() {
-					l.u.noteWait(health.Waited{Since: flight.started, Direct: flight.direct && l.u.heir == nil}, now)
+					l.u.noteWait(health.Waited{Since: flight.started, Direct: flight.direct && l.u.parentSource == nil}, now)
 				}
 				return false
 			}
@@ -268,7 +268,7 @@ func (l *httpLookup) serveFetched(out outcome, joined bool, f *found) bool {
 	now := l.now()
 	v := l.evaluate(l.u, e, now)
 	switch mode := e.mode(); {
-	case joined && (v.State != freshness.Fresh || out.copied && l.u.heir == nil && !v.Within(l.q.MaxAge)):
+	case joined && (v.State != freshness.Fresh || out.copied && l.u.parentSource == nil && !v.Within(l.q.MaxAge)):
 		return false
 	case out.firsthand: // or steady writes would make the lookup ask again and again
 		v.State = freshness.Fresh
@@ -362,7 +362,7 @@ func (l *httpLookup) copies(ctx context.Context) (ranked []storedVariant, cutSho
 	if l.flight != nil && !l.flight.ended() {
 		fetched = l.flight.done
 	}
-	if l.u.heir != nil {
+	if l.u.parentSource != nil {
 		// Another's flight brings only a copy that fits its headers.
 		lacksOwn := l.joined && len(vs.ranked()) == 0 && mirror.HasTicket(ctx, l.q.Name)
 		vs.searchParent(ctx, lacksOwn || l.flight == nil && vs.visit != (mirror.Visit{}), l.until, fetched)
@@ -536,7 +536,7 @@ func (l *httpLookup) tryBehind(ctx context.Context) {
 // have been lost, and would hold up the URL for the whole timeout. On a leaf, only the link is slow,
 // because a parent does not wait that long.
 func (l *httpLookup) mayBeLost(f *flight) bool {
-	return l.verdict.Servable() && !f.client.Answered() && l.u.heir == nil
+	return l.verdict.Servable() && !f.client.Answered() && l.u.parentSource == nil
 }
 
 // giveUp makes room for a new flight if the origin has come back since f began, and reports whether it

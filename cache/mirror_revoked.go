@@ -156,7 +156,7 @@ func (c *Cache) Revoke(registryName, tag string) {
 
 // heedRevocation takes the tags of a credential that a fetch has seen refused. The parent of a leaf has seen that too.
 func (ms *mirrors) heedRevocation(u *upstream, tags []string) {
-	if !ms.endCredentials(u, tags, true) && u.heir == nil {
+	if !ms.endCredentials(u, tags, true) && u.parentSource == nil {
 		ms.passOnRefusals(u, tags)
 	}
 }
@@ -453,7 +453,7 @@ func (ms *mirrors) addTraceLocked(hash uint64) {
 
 // noteTraceLocked notes an entry that is about to get into memory.
 func (ms *mirrors) noteTraceLocked(u *upstream, e *entry) {
-	if u.heir != nil || e.rec == nil || e.mode() == registry.ModeHard {
+	if u.parentSource != nil || e.rec == nil || e.mode() == registry.ModeHard {
 		return
 	}
 	if name := mirror.TraceOf(e.rec); name != "" {

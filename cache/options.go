@@ -254,7 +254,7 @@ type Registry struct {
 	// Rules are those of a mirror without an Origin, as on a leaf.
 	Rules Rules
 
-	heir *heir // nil: the registry is not inherited from a parent
+	parentSource *parentSource // nil: the registry is not inherited from a parent
 }
 
 func (r *Registry) warmFor(merge *Registry) {

@@ -146,7 +146,7 @@ func (p *parent) awaitRenewal(ctx context.Context, u *upstream, e *entry, until 
 	if u.health.Hangs(e.backoff()) { // the leaf's next question brings a try, and waiting would hold that up
 		return
 	}
-	if now := p.now(); u.heir != nil && e.nextTry <= now && p.mem.peek(e.key) == e {
+	if now := p.now(); u.parentSource != nil && e.nextTry <= now && p.mem.peek(e.key) == e {
 		p.fetchSoon(u, e.key.Name, e)
 	}
 	p.order.Lock()
@@ -314,7 +314,7 @@ func (p *parent) listForLeaf(u *upstream, q ask.Question, patterns []string) ask
 	}
 	a.Confirmed, a.Stale, a.Partial = now-age, !fresh || !p.synced(), s.partial
 	a.Fresh = max(ttl, age+min(u.listLeft(now), u.fallbackTTL()))
-	if u.heir != nil && s.copy != nil {
+	if u.parentSource != nil && s.copy != nil {
 		a.Fresh, a.Carried = max(s.copy.watchedUntil-a.Confirmed, 0), s.copy.carried
 	}
 	a.Revision = u.tags.listRevision(s)
@@ -435,7 +435,7 @@ func (p *parent) prepareSpare(ctx context.Context, u *upstream, q ask.Question, 
 	}
 	f := &found{class: classFound}
 	if fetches {
-		out, _, _ := p.fetchNow(ctx, u, q.Name, wanted{seen: e, spare: q.Spare && u.heir != nil}, until)
+		out, _, _ := p.fetchNow(ctx, u, q.Name, wanted{seen: e, spare: q.Spare && u.parentSource != nil}, until)
 		if out.entry.known() {
 			e = out.entry
 		}
@@ -451,7 +451,7 @@ func (p *parent) prepareSpare(ctx context.Context, u *upstream, q ask.Question, 
 // fetchesForLeaf reports whether a leaf has to get more than the copy that this node has.
 func (p *parent) fetchesForLeaf(u *upstream, cp *refreshpolicy.Copy, q ask.Question) bool {
 	switch {
-	case q.Spare && u.heir == nil:
+	case q.Spare && u.parentSource == nil:
 		return cp.State == refreshpolicy.Changed || p.sweeper.sweepOf(u).LoadsAtOnce(cp)
 	case cp.State == refreshpolicy.Held:
 		askedLately := q.Spare && p.now() < cp.Fetched+u.rest()/2
@@ -474,7 +474,7 @@ func (p *parent) rests(u *upstream, e *entry, v freshness.Verdict, now time.Dura
 
 // prepareRun is Prepare for a run, see leaf_refresh.go. It causes no call to a registry.
 func (p *parent) prepareRun(ctx context.Context, u *upstream, q ask.Question, patterns []string) func() ask.Answer {
-	if u.heir != nil {
+	if u.parentSource != nil {
 		p.leaf.confirmRun(ctx, u, q.Name, q.Through)
 	}
 	return func() ask.Answer {
@@ -485,7 +485,7 @@ func (p *parent) prepareRun(ctx context.Context, u *upstream, q ask.Question, pa
 			if !registry.MatchAny(patterns, e.key.Name) {
 				continue
 			}
-			if u.heir == nil { // a client of the leaf reads it
+			if u.parentSource == nil { // a client of the leaf reads it
 				e.countMiss(p.now())
 			}
 			a := p.answerLeaf(u, ask.Question{Key: e.key}, &found{class: classFound})

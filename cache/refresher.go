@@ -171,7 +171,7 @@ func (r *refresher) dueAt(u *upstream, e *entry) time.Duration {
 		return e.confirmed + max(e.windows.Fresh, e.watch.interval())
 	case e.nextTry > 0: // it was old when it came, see paceOld
 		return e.nextTry
-	case u.heir != nil:
+	case u.parentSource != nil:
 		return u.renewAt(e)
 	case e.rec == nil:
 		return e.confirmed + e.windows.Fresh

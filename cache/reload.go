@@ -166,7 +166,7 @@ func (c *Cache) install(old, us *upstreams, use func()) (changed []*upstream) {
 			u.identitySince = was.identitySince
 			u.list.inherit(&was.list)
 			u.warm.inherit(&was.warm.prefetchIndex)
-			u.heir.inherit(was.heir, c.now())
+			u.parentSource.inherit(was.parentSource, c.now())
 		} else {
 			u.identitySince = c.gens.Next()
 			c.lists.keepFormerList(u, was)
@@ -249,7 +249,7 @@ func (c *Cache) renewWindowsOf(u *upstream, key registry.Key, otherPolicy bool) 
 		return
 	}
 	n := held.clone()
-	if otherPolicy && u.heir != nil { // the parent's windows are outdated, but only the parent begins a TTL
+	if otherPolicy && u.parentSource != nil { // the parent's windows are outdated, but only the parent begins a TTL
 		n.ownReasons()
 		n.relay, n.cutoff = nil, max(held.windows.Fresh, 1)
 	}

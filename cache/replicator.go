@@ -622,7 +622,7 @@ func (c *Cache) IsRedundant(ctx context.Context) bool {
 	mayLack := func(m ownership.Member) bool {
 		return m.Said.Size == 0 || m.Said.Crowded || m.Said.Returns && !m.Self
 	}
-	return rp.hasHeirs() && c.Replication().WithoutRoom == 0 && !slices.ContainsFunc(rp.opts.Members.Ownership().Members(), mayLack)
+	return rp.hasSuccessors() && c.Replication().WithoutRoom == 0 && !slices.ContainsFunc(rp.opts.Members.Ownership().Members(), mayLack)
 }
 
 // A member that is not synced for unsyncedPatience gives up handing over, since it cannot learn who the replicas are.
@@ -642,7 +642,7 @@ func (c *Cache) HandOver(ctx context.Context) (left int) {
 		defer cancel()
 		return c.AwaitReplicas(look)
 	}
-	for synced := rp.now(); rp.hasHeirs() && rp.now()-synced < unsyncedPatience && !isDone(); {
+	for synced := rp.now(); rp.hasSuccessors() && rp.now()-synced < unsyncedPatience && !isDone(); {
 		if retry.Sleep(ctx, replicaPoll) != nil {
 			break
 		}
@@ -654,7 +654,7 @@ func (c *Cache) HandOver(ctx context.Context) (left int) {
 	return s.Queued + s.WithoutRoom
 }
 
-func (rp *replicator) hasHeirs() bool {
+func (rp *replicator) hasSuccessors() bool {
 	return slices.ContainsFunc(rp.opts.Members.Ownership().Members(), func(m ownership.Member) bool { return !m.Self && m.KeepsCopies() })
 }
 

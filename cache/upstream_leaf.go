@@ -43,8 +43,8 @@ type Inherited struct {
 	Overrides  Overrides
 }
 
-// An heir takes the place of the source on a leaf.
-type heir struct {
+// A parentSource takes the place of the source on a leaf.
+type parentSource struct {
 	Inherited
 	tags     atomic.Pointer[map[string][]string] // of the newest list
 	revision atomic.Uint32                       // of the same list
@@ -55,51 +55,51 @@ type heir struct {
 
 // Registry returns the registry for the cache of a leaf.
 func (in Inherited) Registry() Registry {
-	h := &heir{Inherited: in}
-	r := Registry{Name: in.Name, Type: in.Type, Kind: in.Kind, Of: in.Of, Shape: in.Shape, heir: h, Watch: true, WarmWatched: in.Kind != registry.KindResponse,
+	source := &parentSource{Inherited: in}
+	r := Registry{Name: in.Name, Type: in.Type, Kind: in.Kind, Of: in.Of, Shape: in.Shape, parentSource: source, Watch: true, WarmWatched: in.Kind != registry.KindResponse,
 		WarmAll: in.WarmAll, WarmUpTo: in.WarmUpTo, Warm: in.Warm,
 		Timeout: in.Timeout, Retries: in.Retries, FailOnDown: in.FailOnDown, Overrides: in.Overrides}
 	if len(in.Of) == 0 {
-		r.Source = h
+		r.Source = source
 	}
 	return r
 }
 
 // inherit copies what belongs to the list of a replaced registry. Either may be nil.
-func (h *heir) inherit(old *heir, now time.Duration) {
-	if h == nil || old == nil {
+func (p *parentSource) inherit(old *parentSource, now time.Duration) {
+	if p == nil || old == nil {
 		return
 	}
-	h.news.Store(old.news.Load())
-	h.listed.Store(old.listed.Load())
-	if !slices.EqualFunc(h.Within, old.Within, slices.Equal) { // the list is loaded again, so that the disk has no other names
-		h.news.Add(1)
-		h.listed.Store(int64(now))
+	p.news.Store(old.news.Load())
+	p.listed.Store(old.listed.Load())
+	if !slices.EqualFunc(p.Within, old.Within, slices.Equal) { // the list is loaded again, so that the disk has no other names
+		p.news.Add(1)
+		p.listed.Store(int64(now))
 	}
 }
 
 // Lookup serves a cache that was given an inherited registry, but no parent.
-func (h *heir) Lookup(context.Context, string, *registry.Record) (*registry.Record, error) {
+func (p *parentSource) Lookup(context.Context, string, *registry.Record) (*registry.Record, error) {
 	return nil, errors.New("only a parent has its records, and this node has none")
 }
 
-func (h *heir) Can() registry.Capabilities {
-	return registry.Capabilities{List: h.Lists, FoldCase: h.FoldCase, AnyKey: h.AnyKey, PushEmpty: true,
-		Exact: h.Kind == registry.KindResponse, Parallel: leafParallel}
+func (p *parentSource) Can() registry.Capabilities {
+	return registry.Capabilities{List: p.Lists, FoldCase: p.FoldCase, AnyKey: p.AnyKey, PushEmpty: true,
+		Exact: p.Kind == registry.KindResponse, Parallel: leafParallel}
 }
 
-func (h *heir) ListedTags() map[string][]string {
-	if tags := h.tags.Load(); tags != nil {
+func (p *parentSource) ListedTags() map[string][]string {
+	if tags := p.tags.Load(); tags != nil {
 		return *tags
 	}
 	return nil
 }
 
-func (h *heir) ListedRevision() uint32 { return h.revision.Load() }
+func (p *parentSource) ListedRevision() uint32 { return p.revision.Load() }
 
 // vouchesFor reports whether the parent's word that a list proves absences still holds. cp may be nil.
-func (h *heir) vouchesFor(cp *listCopy, now time.Duration) bool {
-	return cp.hasProved() && now < cp.provesUntil && cp.news == h.news.Load()
+func (p *parentSource) vouchesFor(cp *listCopy, now time.Duration) bool {
+	return cp.hasProved() && now < cp.provesUntil && cp.news == p.news.Load()
 }
 
 // Covers reports whether the leaf may know of a name in the registry.
@@ -114,8 +114,8 @@ func (us *upstreams) unlearned() bool { return len(us.all) == 0 && us.inherited 
 
 // shapeForLeaves is short, so that it is of little use for guessing what it was made of.
 func (u *upstream) shapeForLeaves() string {
-	if u.heir != nil {
-		return u.heir.Shape
+	if u.parentSource != nil {
+		return u.parentSource.Shape
 	}
 	return u.shape[:8]
 }
@@ -132,8 +132,8 @@ func (c *Cache) Bequeath(reads *registry.Reads) []Inherited {
 		in := Inherited{Name: u.Name, Type: u.Type, Kind: u.Kind, Shape: u.shapeForLeaves(), Of: u.Of, Lists: u.can.List,
 			FoldCase: u.can.FoldCase, AnyKey: u.can.AnyKey, FailOnDown: u.FailOnDown, Timeout: u.Timeout, Retries: u.Retries, Overrides: u.Overrides}
 		within := [][]string{u.Services}
-		if u.heir != nil {
-			within, in.Aside = append(slices.Clone(u.heir.Within), u.Services), u.heir.Aside
+		if u.parentSource != nil {
+			within, in.Aside = append(slices.Clone(u.parentSource.Within), u.Services), u.parentSource.Aside
 		}
 		for _, list := range append(within, patterns) {
 			if len(list) > 0 && !slices.Contains(list, "*") {
@@ -189,8 +189,8 @@ func (us *upstreams) readablePatterns(u *upstream, reads *registry.Reads) (patte
 	}
 	if u.Kind == registry.KindKeys {
 		names := u.Services
-		if u.heir != nil && len(u.heir.Within) > 0 {
-			names = u.heir.Within[0]
+		if u.parentSource != nil && len(u.parentSource.Within) > 0 {
+			names = u.parentSource.Within[0]
 		}
 		for _, name := range names {
 			if u.covers("", name) && reads.AllowKeysBelow(u.Name, consulkv.Prefix(name)) {
@@ -318,7 +318,7 @@ func (c *Cache) Tellable(inv *registry.Invalidation) []registry.Selector {
 
 // question returns the question of a leaf that holds nothing of a key. ctx may have a ticket.
 func (u *upstream) question(ctx context.Context, key registry.Key) ask.Question {
-	return ask.Question{Key: key, Shape: u.heir.Shape, Timeout: u.fillBudget(),
+	return ask.Question{Key: key, Shape: u.parentSource.Shape, Timeout: u.fillBudget(),
 		Headers: mirror.RelayedToParent(ctx, key.Name), Own: mirror.Recipient(ctx, key.Name)}
 }
 
@@ -400,21 +400,21 @@ func (u *upstream) noteMiss(name string, now time.Duration) {
 // needProof has a leaf renew its list ahead. One that it does not keep anyway would cross the link
 // with each change.
 func (u *upstream) needProof(now time.Duration) {
-	if u.heir != nil && u.keepsList() {
-		u.heir.missed.Store(int64(max(now, 1)))
+	if u.parentSource != nil && u.keepsList() {
+		u.parentSource.missed.Store(int64(max(now, 1)))
 	}
 }
 
 func (u *upstream) needsProof(now time.Duration) bool {
-	at := time.Duration(u.heir.missed.Load())
+	at := time.Duration(u.parentSource.missed.Load())
 	return at != 0 && now-at <= u.policy.TTL
 }
 
 // listRests reports whether a leaf need not ask for a list yet, because its parent tells of changes.
 func (u *upstream) listRests(s *nameSnapshot, now time.Duration) bool {
-	if u.heir == nil || s.copy == nil {
+	if u.parentSource == nil || s.copy == nil {
 		return false
 	}
-	sound := s.copy.fresh && s.copy.news == u.heir.news.Load() && u.list.current()
+	sound := s.copy.fresh && s.copy.news == u.parentSource.news.Load() && u.list.current()
 	return sound && now < s.copy.watchedUntil+u.rest()
 }

@@ -80,8 +80,8 @@ func (u *upstream) listAge(s *nameSnapshot, ttl, now time.Duration) (time.Durati
 			age, watched = min(age, list.Age), true
 		}
 	}
-	if u.heir != nil && s.copy != nil { // a leaf starts no TTL
-		ttl, sound = -1, sound && s.copy.news == u.heir.news.Load()
+	if u.parentSource != nil && s.copy != nil { // a leaf starts no TTL
+		ttl, sound = -1, sound && s.copy.news == u.parentSource.news.Load()
 	}
 	inTime := watched || age <= ttl && !l.misses(s)
 	young := inTime && age == u.freshness.Bounded(age)
@@ -286,13 +286,13 @@ func (u *upstream) listLeft(now time.Duration) time.Duration {
 // provingList returns the list if it is complete and a watch confirms it, be it that of a leaf's
 // member. Otherwise it returns nil.
 func (u *upstream) provingList(now time.Duration) *nameSnapshot {
-	watched := u.heir != nil || u.listLeft(now) >= 0
+	watched := u.parentSource != nil || u.listLeft(now) >= 0
 	if !watched || !u.list.current() {
 		return nil
 	}
 	switch s := u.list.newest.Load(); {
 	case s == nil || s.partial:
-	case u.heir != nil && u.heir.vouchesFor(s.copy, now), u.heir == nil && s.copy == nil:
+	case u.parentSource != nil && u.parentSource.vouchesFor(s.copy, now), u.parentSource == nil && s.copy == nil:
 		return s
 	}
 	return nil
@@ -306,7 +306,7 @@ func (u *upstream) listLacks(name string, now time.Duration) bool {
 
 // listedAbsence returns the verdict on an absence that the list proves.
 func (u *upstream) listedAbsence(now time.Duration) freshness.Verdict {
-	if s := u.list.newest.Load(); u.heir != nil && s != nil && s.copy != nil {
+	if s := u.list.newest.Load(); u.parentSource != nil && s != nil && s.copy != nil {
 		return freshness.Verdict{Age: max(now-s.confirmed, 0), TTL: max(s.copy.provesUntil-now, 0)}
 	}
 	return freshness.Verdict{Age: max(now-time.Duration(u.list.heardAt.Load()), 0), TTL: max(u.listLeft(now), 0)}

@@ -17,7 +17,7 @@ func (u *upstream) warms() bool { return !u.merges() && (u.WarmAll || len(u.Warm
 
 // warmsAtStart reports whether the first load fetches them. A leaf is ready without them, because
 // its parent has them.
-func (u *upstream) warmsAtStart() bool { return u.warms() && u.heir == nil }
+func (u *upstream) warmsAtStart() bool { return u.warms() && u.parentSource == nil }
 
 // warmsList reports whether the registry's list says which names those are.
 func (u *upstream) warmsList() bool { return u.can.List && (u.WarmAll || len(u.warm.patterns) > 0) }
@@ -36,7 +36,7 @@ func (u *upstream) roleOf(name string) refreshpolicy.Role {
 	switch {
 	case !named && !u.keepsAll():
 		return refreshpolicy.Unkept
-	case u.heir != nil:
+	case u.parentSource != nil:
 		return refreshpolicy.Spare
 	case named || u.WarmAll || u.can.Local:
 		return refreshpolicy.Pinned
@@ -117,7 +117,7 @@ func (u *upstream) restsUntil(e *entry) time.Duration {
 // until the present parent has been asked for it, and so pushes its changes.
 func (u *upstream) doubts(e *entry) bool {
 	unpushed := e.disk || e.cutoff > 0 || e.calledStale
-	awaitsParent := u.heir != nil && (unpushed || e.fails > 0)
+	awaitsParent := u.parentSource != nil && (unpushed || e.fails > 0)
 	return awaitsParent || e.mode() > registry.ModeNone
 }
 

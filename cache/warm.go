@@ -412,7 +412,7 @@ func newWarmSlots(u *upstream) *warmSlots {
 		least = min(least, max(int(u.Rate), 1))
 	}
 	s := &warmSlots{least: least, most: least, limit: least}
-	if s.freed.L = &s.mu; u.heir != nil {
+	if s.freed.L = &s.mu; u.parentSource != nil {
 		s.most = mostLeafParallel
 	}
 	return s

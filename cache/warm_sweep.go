@@ -47,7 +47,7 @@ func (s *sweeper) start(u *upstream, atStart bool) {
 		if atStart && s.disk != nil {
 			s.disk.waitLoaded()
 		}
-		if u.sparesAll() && u.heir == nil && !u.can.Local {
+		if u.sparesAll() && u.parentSource == nil && !u.can.Local {
 			s.awaitPeers(u)
 			if source, ok := u.Source.(registry.ChangeLister); ok {
 				s.spawn(func() { s.followChanges(u, source) })
@@ -180,7 +180,7 @@ func (s *sweeper) dropUnlisted(u *upstream, name string) {
 
 func (s *sweeper) sweepOf(u *upstream) *refreshpolicy.Sweep {
 	copies, failed := u.warm.counts()
-	sweep := &refreshpolicy.Sweep{Leaf: u.heir != nil, Peers: s.members(u) > 1, Allowance: u.WarmUpTo - copies - failed,
+	sweep := &refreshpolicy.Sweep{Leaf: u.parentSource != nil, Peers: s.members(u) > 1, Allowance: u.WarmUpTo - copies - failed,
 		Look: u.lookEvery(), Rest: max(u.rest(), u.lookEvery())}
 	if list := u.list.newest.Load(); list != nil && u.sparesAll() {
 		sweep.Spares = len(list.names)
@@ -258,7 +258,7 @@ func (s *sweeper) stateOfEvictedLocked(u *upstream, key registry.Key) (state ref
 		return refreshpolicy.Changed, kept.due
 	case lost, mode == registry.ModeHard:
 		return refreshpolicy.Missing, 0
-	case mode > registry.ModeNone, u.heir != nil && kept.soundAt < time.Duration(u.movedAt.Load()):
+	case mode > registry.ModeNone, u.parentSource != nil && kept.soundAt < time.Duration(u.movedAt.Load()):
 		return refreshpolicy.Doubted, kept.due
 	}
 	return refreshpolicy.Held, kept.due
@@ -362,7 +362,7 @@ func (s *sweeper) renew(u *upstream) {
 		}
 		slots.take()
 		u.awaitThrottle(name, slots)
-		price, onLeaf := u.sweepTime(s.members(u)), u.heir != nil
+		price, onLeaf := u.sweepTime(s.members(u)), u.parentSource != nil
 		if onLeaf {
 			price = refreshpolicy.AskPerName
 		}
@@ -389,7 +389,7 @@ func (s *sweeper) fetch(ctx context.Context, u *upstream, name string, notBefore
 	began := s.now()
 	u.warm.fetchedAt.Store(int64(began))
 	s.fills.entries.recall(ctx, u, name)
-	out, _, _ := s.fills.fetchNow(warming(ctx), u, name, wanted{seen: seen, notBefore: notBefore, spare: u.heir != nil}, began+keyPatience)
+	out, _, _ := s.fills.fetchNow(warming(ctx), u, name, wanted{seen: seen, notBefore: notBefore, spare: u.parentSource != nil}, began+keyPatience)
 	c, _ := s.copyOf(u, name)
 	c.Fetched, c.InVain = began, 0
 	if c.State > refreshpolicy.Held {
@@ -532,7 +532,7 @@ func (n *census) add(c *refreshpolicy.Copy, e *entry) {
 func (n *census) report() {
 	u, tight := n.u, n.u.warm.diskTight.Load()
 	remedy := fmt.Sprintf("these names take %.1f MiB, and share the room with all other entries: raise that key, ", max(float64(n.bytes)/(1<<20), 0.1))
-	if u.heir != nil {
+	if u.parentSource != nil {
 		remedy += "narrow the leaf's token, or set parent.warm: none"
 	} else {
 		remedy += "or name fewer in warm"
@@ -543,7 +543,7 @@ func (n *census) report() {
 	case n.withoutRoom == 0:
 	case tight:
 		fault(noRoom, n.withoutRoom, n.names, "they may be missing in an outage", remedy)
-	case u.heir != nil || u.warms():
+	case u.parentSource != nil || u.warms():
 		fault(noRoom, n.withoutRoom, n.names, "only the disk has them", remedy)
 	}
 	if tight && n.diskLimit > 0 && n.bytes > n.diskLimit/2 {
@@ -551,7 +551,7 @@ func (n *census) report() {
 	}
 	life := u.policy.StaleIfError
 	tooSlow := life > 0 && u.sweepTime(n.spare) > life && n.now()-n.oldest > life
-	if tooSlow && u.heir == nil {
+	if tooSlow && u.parentSource == nil {
 		fault("some of its %d prefetched entries are older than stale_if_error, because a sweep takes %s: raise warm_rate", n.spare, u.sweepTime(n.spare).Round(time.Second))
 	}
 	known := len(u.warm.faults())

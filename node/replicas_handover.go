@@ -77,13 +77,13 @@ func (n *Node) isRedundant(ctx context.Context) bool {
 
 // concludeHandOver reports the result. If the hand-over was cut short, left lacks the responses that the cache has not looked at.
 func (n *Node) concludeHandOver(left int) (err error) {
-	hasHeirs := slices.ContainsFunc(n.gossip.Ownership().Members(), func(m ownership.Member) bool { return !m.Self && m.KeepsCopies() })
+	hasSuccessors := slices.ContainsFunc(n.gossip.Ownership().Members(), func(m ownership.Member) bool { return !m.Self && m.KeepsCopies() })
 	replication, all := n.cache.Replication(), int(n.handedOver.responses.Load())
 	switch {
-	case !hasHeirs && all == 0: // as when all members are stopped together
+	case !hasSuccessors && all == 0: // as when all members are stopped together
 		left = 0
 		n.log.Info("no other member can take this node's responses")
-	case !hasHeirs:
+	case !hasSuccessors:
 		left = all
 		err = fmt.Errorf("%w: %d, because no other member can take them", ErrLeftBehind, left)
 	case !replication.Settled && all > 0:
@@ -99,7 +99,7 @@ func (n *Node) concludeHandOver(left int) (err error) {
 	}
 	if err != nil {
 		left = max(left, 1)
-		n.log.Warn("some responses have not been handed over", "left", left, "timed_out", hasHeirs && !replication.Settled)
+		n.log.Warn("some responses have not been handed over", "left", left, "timed_out", hasSuccessors && !replication.Settled)
 	}
 	n.handedOver.left.Store(&left)
 	for began := time.Now(); n.left.Load() && !n.handedOver.told.Load() && time.Since(began) < resultWait; {
