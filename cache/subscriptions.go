@@ -279,24 +279,24 @@ func (r *noticeReader) Close() {
 	delete(ns.readers, r)
 }
 
-// editionLasts is the longest time for which an edition stays the same. It bounds
+// versionLasts is the longest time for which a version stays the same. It bounds
 // what no event tells, such as the end of a pause between two tries, or the
 // machine's sleep.
-const editionLasts = 500 * time.Millisecond
+const versionLasts = 500 * time.Millisecond
 
-// Edition returns a number that changes when any answer or list may have changed,
+// Version returns a number that changes when any answer or list may have changed,
 // or gone stale before the end of its TTL. While it is the same, what was made of
 // many fresh answers needs no new lookups. It takes no lock.
-func (c *Cache) Edition() uint64 {
+func (c *Cache) Version() uint64 {
 	now := c.now()
-	edition := c.mem.changes.Load()
-	mix := func(v uint64) { edition = edition*0x9e3779b97f4a7c15 + v }
+	version := c.mem.changes.Load()
+	mix := func(v uint64) { version = version*0x9e3779b97f4a7c15 + v }
 	flag := func(set bool) {
 		if mix(0); set {
-			edition++
+			version++
 		}
 	}
-	mix(uint64(now / editionLasts))
+	mix(uint64(now / versionLasts))
 	flag(c.synced())
 	for _, u := range c.ups.Load().all {
 		flag(u.health.Open())
@@ -307,7 +307,7 @@ func (c *Cache) Edition() uint64 {
 			flag(s.partial)
 		}
 	}
-	return edition
+	return version
 }
 
 // MemoryLimit returns how many bytes the cache may hold.

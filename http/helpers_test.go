@@ -24,7 +24,7 @@ import (
 type memoryEngine struct {
 	*cache.Cache
 	reloads atomic.Int32 // of the list
-	edition atomic.Uint64
+	version atomic.Uint64
 
 	mu      sync.Mutex // protects the fields below
 	clock   *registry.Clock
@@ -49,8 +49,8 @@ func newMemoryEngine() *memoryEngine {
 
 func (e *memoryEngine) NextIndex() uint64 { return e.clock.Next(0) }
 
-// Edition changes with each call, so that each view shows what the test has set.
-func (e *memoryEngine) Edition() uint64 { return e.edition.Add(1) }
+// Version changes with each call, so that each view shows what the test has set.
+func (e *memoryEngine) Version() uint64 { return e.version.Add(1) }
 
 // set stores a service with one instance in each zone.
 func (e *memoryEngine) set(name string, zones ...string) {

@@ -196,7 +196,7 @@ func contractFilters() []registry.NamedFilter {
 // was called.
 type contractControl struct {
 	http.Control
-	edition atomic.Uint64
+	version atomic.Uint64
 
 	mu   sync.Mutex // protects the fields below
 	invs []*registry.Invalidation
@@ -258,8 +258,8 @@ func (f *contractControl) last() *registry.Invalidation {
 // NextIndex is below contractIndex, as if the filters were older than all records.
 func (f *contractControl) NextIndex() uint64 { return 4096 }
 
-// Edition changes with each call, so that no row gets the view of an earlier one.
-func (f *contractControl) Edition() uint64 { return f.edition.Add(1) }
+// Version changes with each call, so that no row gets the view of an earlier one.
+func (f *contractControl) Version() uint64 { return f.version.Add(1) }
 
 func (f *contractControl) AwaitWrite(ctx context.Context, id string) (registry.Confirmation, error) {
 	return f.Await(ctx, id, registry.LevelAll)

@@ -46,7 +46,7 @@ type survey struct {
 
 	began   time.Time
 	fresh   time.Duration // for how long the fresh records stay so
-	edition uint64
+	version uint64
 }
 
 type surveyed struct {
@@ -65,29 +65,29 @@ func (f *finder) surveyFor(c *call) (*survey, error) {
 	if len(c.port.server.filters()) > 0 {
 		return f.survey(c)
 	}
-	audience, edition := c.Audience().Key, f.engine.Edition()
+	audience, version := c.Audience().Key, f.engine.Version()
 	f.mu.Lock()
 	v := f.surveys[audience]
 	f.mu.Unlock()
-	if v != nil && v.holds(edition) {
+	if v != nil && v.holds(version) {
 		return v, nil
 	}
 	v, err := f.survey(c)
 	if err != nil {
 		return nil, err
 	}
-	v.edition = edition
+	v.version = version
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	maps.DeleteFunc(f.surveys, func(_ string, old *survey) bool { return !old.holds(edition) })
+	maps.DeleteFunc(f.surveys, func(_ string, old *survey) bool { return !old.holds(version) })
 	if len(f.surveys) < mostSurveys {
 		f.surveys[audience] = v
 	}
 	return v, nil
 }
 
-func (v *survey) holds(edition uint64) bool {
-	return v.edition == edition && time.Since(v.began) < v.fresh
+func (v *survey) holds(version uint64) bool {
+	return v.version == version && time.Since(v.began) < v.fresh
 }
 
 // names returns the sorted names of the records, which the caller may all read.

@@ -17,9 +17,9 @@ import (
 // An Engine is what views need from the cache.
 type Engine interface {
 	registry.Charger
-	// Edition returns a number that changes when any answer may have changed or gone
+	// Version returns a number that changes when any answer may have changed or gone
 	// stale before the end of its TTL.
-	Edition() uint64
+	Version() uint64
 	// ListedTags returns the tags that a registry's list of names gives a service,
 	// and an index that moves with them and with the list's revision. They are as old
 	// as that list.
@@ -72,7 +72,7 @@ const (
 // Views keep the bodies that are made of many services. A request costs one of
 // three things:
 //
-//   - nothing, while all parts are fresh and the engine's edition is the same,
+//   - nothing, while all parts are fresh and the engine's version is the same,
 //   - a survey, which looks up each service and finds that none has changed,
 //   - a survey and a build.
 //
@@ -111,7 +111,7 @@ type viewState struct {
 	began   time.Time
 	fresh   time.Duration
 	left    time.Duration
-	edition uint64
+	version uint64
 }
 
 // NewViews returns the views of a server.
@@ -155,7 +155,7 @@ func (vs *Views) get(c Call, q *ViewQuery, a *Audience) (View, error) {
 
 // holds reports whether a survey would find the same again.
 func (vs *Views) holds(s *viewState) bool {
-	return s.fresh > 0 && time.Since(s.began) < s.fresh && vs.engine.Edition() == s.edition
+	return s.fresh > 0 && time.Since(s.began) < s.fresh && vs.engine.Version() == s.version
 }
 
 // expired reports whether a part has become too old since the survey began.
@@ -182,11 +182,11 @@ type surveyed struct {
 	walk
 	err     error
 	began   time.Time
-	edition uint64
+	version uint64
 }
 
 func surveyOf(w walk) *surveyed {
-	s := &surveyed{walk: w, began: time.Now(), edition: w.engine.Edition()}
+	s := &surveyed{walk: w, began: time.Now(), version: w.engine.Version()}
 	s.err = s.run()
 	return s
 }
@@ -201,7 +201,7 @@ func (s *surveyed) overtakenBy(last *viewState) bool {
 // have left.
 func (vs *Views) update(start walk, found *surveyed, last *viewState, leastIndex uint64) (*viewState, error) {
 	next, w := *last, found.walk
-	if next.began, next.edition, next.err = found.began, found.edition, found.err; next.err != nil {
+	if next.began, next.version, next.err = found.began, found.version, found.err; next.err != nil {
 		next.fresh = 0
 		return &next, nil
 	}

@@ -96,13 +96,13 @@ func TestAViewIsBuiltOnceForEachChange(t *testing.T) {
 	}
 }
 
-// A countingEngine counts lookups, and its edition changes only when the test says so.
+// A countingEngine counts lookups, and its version changes only when the test says so.
 type countingEngine struct {
 	*cache.Cache
-	lookups, edition atomic.Uint64
+	lookups, version atomic.Uint64
 }
 
-func (e *countingEngine) Edition() uint64 { return e.edition.Load() }
+func (e *countingEngine) Version() uint64 { return e.version.Load() }
 
 func (e *countingEngine) Lookup(ctx context.Context, q *registry.Query) (registry.Answer, error) {
 	e.lookups.Add(1)
@@ -121,7 +121,7 @@ func (c viewingCall) Audience() face.Audience {
 	return a
 }
 
-func TestOnlyAFreshViewOfTheSameEditionNeedsNoLookups(t *testing.T) {
+func TestOnlyAFreshViewOfTheSameVersionNeedsNoLookups(t *testing.T) {
 	var answerer *registry.Answerer
 	engine := new(countingEngine)
 	views := face.NewViews(engine)
@@ -143,7 +143,7 @@ func TestOnlyAFreshViewOfTheSameEditionNeedsNoLookups(t *testing.T) {
 	askTwice(false, 2)
 	n.Break(registry.KindService, errors.New("down"))
 	invalidate(n, registry.ModeVerify, registry.Selector{All: true})
-	engine.edition.Add(1)
+	engine.version.Add(1)
 	askTwice(true, 4)
 }
 

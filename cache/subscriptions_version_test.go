@@ -9,10 +9,10 @@ import (
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
 
-func TestTheEditionChangesWithWhatMayChangeAnAnswer(t *testing.T) {
+func TestTheVersionChangesWithWhatMayChangeAnAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := open(t, nil, unwatched("r", fill(registrytest.NewFake("r"))))
-		lookup := func() { _, _ = c.Lookup(t.Context(), query("web")) } // the edition shows what it did
+		lookup := func() { _, _ = c.Lookup(t.Context(), query("web")) } // the version shows what it did
 		for _, step := range []struct {
 			what    string
 			do      func()
@@ -26,9 +26,9 @@ func TestTheEditionChangesWithWhatMayChangeAnAnswer(t *testing.T) {
 			{"a second", func() { <-time.After(time.Second) }, true},
 		} {
 			synctest.Wait()
-			before := c.Edition()
-			if step.do(); (c.Edition() != before) != step.changes {
-				t.Errorf("%s changes the edition: %t expected", step.what, step.changes)
+			before := c.Version()
+			if step.do(); (c.Version() != before) != step.changes {
+				t.Errorf("%s changes the version: %t expected", step.what, step.changes)
 			}
 		}
 	})
