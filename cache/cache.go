@@ -281,7 +281,7 @@ func (c *Cache) chooseMode(u *upstream) {
 	switch {
 	case u.can.Exact && fromParent:
 		m := c.mirrors.newMode(u)
-		m.route, m.grace = parentRoute{c.leaf}, travelPatience
+		m.route, m.grace = parentRoute{c.leaf}, travelTimeout
 	case u.can.Exact:
 		m := c.mirrors.newMode(u)
 		m.route = memberRoute{c.mirrors, c.mirrors.replicator}
@@ -296,7 +296,7 @@ func (c *Cache) makeModes() {
 	c.records = &recordMode{fills: c.fills, seemsDown: (*upstream).seemsDown}
 	c.mirrors = newMirrors(c.fills, c.invalidate)
 	c.leaf = &leaf{fills: c.fills, lists: c.lists, lookupAmong: c.lookupAmong, asking: map[registry.Key]*flight{}}
-	c.asParent = &parent{fills: c.fills, lists: c.lists, sweeper: c.sweeper, mirrors: c.mirrors, leaf: c.leaf, pins: pins.New(mostPatience)}
+	c.asParent = &parent{fills: c.fills, lists: c.lists, sweeper: c.sweeper, mirrors: c.mirrors, leaf: c.leaf, pins: pins.New(maxQuestionTimeout)}
 	c.lookup = c.lookupAmong
 	if c.IsLeaf() {
 		c.lookup, c.fence.onChangeLocked = c.leaf.lookup, c.leaf.expectPushLocked

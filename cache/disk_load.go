@@ -17,9 +17,9 @@ import (
 // At the start, the disk brings back entries and lists. From then on it keeps the lists, and removes what must
 // not stay.
 
-// loadPatience is how long the first load waits until the entries from disk are
+// loadTimeout is how long the first load waits until the entries from disk are
 // in memory.
-const loadPatience = 30 * time.Second
+const loadTimeout = 30 * time.Second
 
 // loadFill is the part of the memory budget that is filled from disk.
 const loadFill = 0.95
@@ -187,9 +187,9 @@ func (l *diskLoad) addOneLocked(s *registry.Stored) *entry {
 }
 
 // waitLoaded waits until the entries from before the restart are in memory, and
-// reports whether they are. It gives up after loadPatience.
+// reports whether they are. It gives up after loadTimeout.
 func (d *disk) waitLoaded() bool {
-	return d.awaitDone(d.ctx, d.loaded, d.now()+loadPatience)
+	return d.awaitDone(d.ctx, d.loaded, d.now()+loadTimeout)
 }
 
 // isLoaded reports whether these entries are in memory now.

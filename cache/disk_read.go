@@ -19,9 +19,9 @@ import (
 // not fresh until a fetch or a watch confirms it, unless it is a mirror's response or was only evicted.
 
 const (
-	// diskPatience is how long a lookup waits for the disk if it can ask the
+	// diskTimeout is how long a lookup waits for the disk if it can ask the
 	// registry instead.
-	diskPatience = 25 * time.Millisecond
+	diskTimeout = 25 * time.Millisecond
 	// At most maxReads keys are read at the same time, and maxWaiting more wait
 	// for that. If no read has ended for readHangs, further reads do not wait
 	// but fail at once.
@@ -92,7 +92,7 @@ const (
 // lookup returns an entry for a key of which memory knows nothing. It reads the
 // entry from disk and puts it into memory, or finds the one that came into
 // memory meanwhile. It waits until the given cache time. If patient is not set,
-// it also gives up once the read has taken diskPatience.
+// it also gives up once the read has taken diskTimeout.
 func (d *disk) lookup(ctx context.Context, u *upstream, name string, patient bool, until time.Duration) (*entry, diskAnswer) {
 	return d.await(ctx, u, name, patient, until, false)
 }
@@ -108,7 +108,7 @@ func (d *disk) await(ctx context.Context, u *upstream, name string, patient bool
 		return e, answer
 	}
 	if !patient {
-		until = min(until, r.started+diskPatience)
+		until = min(until, r.started+diskTimeout)
 	}
 	d.awaitDone(ctx, r.done, until)
 	return d.resultOf(r)
@@ -255,7 +255,7 @@ func (d *disk) read(r *diskRead) (keep func()) {
 func (d *disk) dropAbandoned(r *diskRead) bool {
 	d.order.Lock()
 	defer d.order.Unlock()
-	if d.now() <= r.until+diskPatience || r.withdrawn != nil {
+	if d.now() <= r.until+diskTimeout || r.withdrawn != nil {
 		return false
 	}
 	delete(d.readsByKey, r.key)
@@ -508,7 +508,7 @@ func (d *disk) lookupResponse(ctx context.Context, u *upstream, q *registry.Quer
 		return nil, diskUnasked, false
 	}
 	began := d.now()
-	until = min(until, began+max(diskPatience, min(busyTimeout, u.Timeout/4)))
+	until = min(until, began+max(diskTimeout, min(busyTimeout, u.Timeout/4)))
 	r, e, answer := d.startLookup(u, q.Name, until, takesAnyFresh(q))
 	if r == nil {
 		return e, answer, false
@@ -551,7 +551,7 @@ func (d *disk) endDetour() { <-d.detours }
 func (d *disk) hangsAt(r *diskRead) time.Duration {
 	d.order.Lock()
 	defer d.order.Unlock()
-	return max(r.started+diskPatience, d.lastTimely+busyGap)
+	return max(r.started+diskTimeout, d.lastTimely+busyGap)
 }
 
 // A full memory would soon evict an entry that is rarely asked for, and to admit it costs as much as
@@ -610,7 +610,7 @@ func (d *disk) admitLeft(u *upstream, name string) {
 	left := *slot == hash
 	d.order.Unlock()
 	if left {
-		d.lookup(d.ctx, u, name, false, d.now()+diskPatience)
+		d.lookup(d.ctx, u, name, false, d.now()+diskTimeout)
 	}
 }
 
@@ -695,8 +695,8 @@ func (d *disk) readOnly(u *upstream, key registry.Key) *entry {
 const (
 	// maxScanned bounds how many entries of one registry are read for a page.
 	maxScanned = 20_000
-	// inspectPatience bounds how long a page waits for the disk.
-	inspectPatience = 2 * time.Second
+	// inspectTimeout bounds how long a page waits for the disk.
+	inspectTimeout = 2 * time.Second
 )
 
 // A diskPage gathers the rows of a page whose entries are only on disk.
@@ -727,7 +727,7 @@ func (d *disk) rows(q registry.EntriesQuery, held []registry.EntryRow, keys []re
 	if !started {
 		return held, ""
 	}
-	timer := time.NewTimer(inspectPatience)
+	timer := time.NewTimer(inspectTimeout)
 	defer timer.Stop()
 	select {
 	case <-read:

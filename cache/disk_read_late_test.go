@@ -12,7 +12,7 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-func TestDiskThatHangsCostsALookupItsPatience(t *testing.T) {
+func TestDiskThatHangsCostsALookupItsTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := tagged()
 		s, start := onDisk(t, f, nil)

@@ -117,7 +117,7 @@ func (d *disk) writeSome() (more bool, err error) {
 	if len(b.writes) == 0 {
 		return false, nil
 	}
-	d.endings.await(d.ctx, historyPatience)
+	d.endings.await(d.ctx, historyTimeout)
 	err = d.writeBatch(b)
 	d.syncFollowed(b)
 	d.finishBatch(b, err)

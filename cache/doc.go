@@ -14,8 +14,8 @@
 //   - A flight is one fetch of one key, shared by all callers that want the key.
 //   - A spare copy is an entry that no client uses, which is kept for an outage. It is
 //     renewed now and then, and its next lookup confirms it. See package refreshpolicy.
-//   - The patience of a registry is how long a fetch may last, although it counts as
-//     failed from its timeout on. That of a mirror's entry is how long a client waits for
+//   - The hard timeout of a registry is how long a fetch may last, although it counts as
+//     failed from its timeout on. The fallback timeout of a mirror's entry is how long a client waits for
 //     the origin before it gets the entry.
 //   - The wishes of a registry are the TTL and the stale windows that it asks for with a
 //     record, see [registry.Freshness]. The policy decides what becomes of them.

@@ -29,9 +29,9 @@ type ending struct {
 	told         chan struct{}
 }
 
-// historyPatience is how long a write to the disk waits until the records that it replaces have been read.
-// An invalidation has a client, so it waits only for markPatience.
-const historyPatience, markPatience = 5 * time.Second, time.Second
+// historyTimeout is how long a write to the disk waits until the records that it replaces have been read.
+// An invalidation has a client, so it waits only for markTimeout.
+const historyTimeout, markTimeout = 5 * time.Second, time.Second
 
 // noteReplacedLocked tells the history that a service gets another record or, if next is nil, none.
 func (en *endings) noteReplacedLocked(key registry.Key, next *registry.Record) {
@@ -135,7 +135,7 @@ func (en *endings) tellEndLocked(x *ending) {
 }
 
 // await waits until the history has heard of all records that have ended so far, and reports whether it has.
-func (en *endings) await(ctx context.Context, patience time.Duration) bool {
+func (en *endings) await(ctx context.Context, timeout time.Duration) bool {
 	if en.opts.Replaced == nil {
 		return true
 	}
@@ -145,5 +145,5 @@ func (en *endings) await(ctx context.Context, patience time.Duration) bool {
 		last = en.queue[n-1]
 	}
 	en.order.Unlock()
-	return last == nil || en.awaitDone(ctx, last.told, en.now()+patience)
+	return last == nil || en.awaitDone(ctx, last.told, en.now()+timeout)
 }

@@ -261,7 +261,7 @@ func (f *fence) log(ctx context.Context, inv *registry.Invalidation, a registry.
 	ctx, cancel := context.WithTimeout(ctx, appendTimeout)
 	defer cancel()
 	if a.KeyMode(inv.Mode) == registry.ModeHard {
-		f.endings.await(ctx, markPatience)
+		f.endings.await(ctx, markTimeout)
 	}
 	err := f.journal.Append(ctx, inv, a)
 	f.noteMarked(inv, a, directory, err)

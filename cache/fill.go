@@ -202,7 +202,7 @@ func (fs *fills) readDisk(ctx context.Context, f *flight, h holding) (_ holding,
 	if h.known || f.disk != diskUnasked {
 		return h, false
 	}
-	got, disk := fs.disk.lookup(ctx, f.up, f.key.Name, false, fs.now()+diskPatience)
+	got, disk := fs.disk.lookup(ctx, f.up, f.key.Name, false, fs.now()+diskTimeout)
 	fs.order.Lock()
 	defer fs.order.Unlock()
 	if got == nil {
@@ -614,7 +614,7 @@ func (fs *fills) awaitOverdue(ctx context.Context, f *flight, h holding, r reply
 func (fs *fills) getsTry(f *flight, now time.Duration) bool {
 	u := f.up
 	failedBefore := fs.mem.peek(f.key).backoff().Failures > 0 || u.health.Status(now).State == health.Down
-	hangs := failedBefore || now-f.overdue.Load().asked > health.ClientPatience
+	hangs := failedBefore || now-f.overdue.Load().asked > health.ClientTimeout
 	if !hangs || !f.rejoined.Load() || !u.health.TakeTry(now, health.Backoff{}).Tries() {
 		return false
 	}
@@ -636,7 +636,7 @@ func (f *flight) retryAddsLoad(have *registry.Record, now time.Duration) bool {
 // hangs reports whether the flight has waited so long that further callers are not kept waiting.
 func (f *flight) hangs(now time.Duration) bool {
 	c := f.overdue.Load()
-	return c != nil && !f.ended() && now-c.asked > max(f.up.fillBudget(), health.ClientPatience)
+	return c != nil && !f.ended() && now-c.asked > max(f.up.fillBudget(), health.ClientTimeout)
 }
 
 // callOf returns the event of a call that the flight has made.

@@ -271,8 +271,8 @@ func (fs *fills) askOnce(ctx context.Context, f *flight, have *registry.Record) 
 	if r.err != nil {
 		return r
 	}
-	if f.overdue.Load() == nil && u.health.OverdueAfter() < u.Patience { // the default for records; a mirror has no patience
-		return fs.callPatiently(ctx, f, have)
+	if f.overdue.Load() == nil && u.health.OverdueAfter() < u.HardTimeout { // the default for records; a mirror has no hard timeout
+		return fs.callUntilOverdue(ctx, f, have)
 	}
 	r = fs.call(ctx, f, have, u.health.OverdueAfter())
 	fs.noteReply(f, &r)
@@ -292,8 +292,8 @@ func (fs *fills) awaitCallOf(ctx context.Context, f *flight) *registry.UpstreamE
 	return fs.awaitCall(ctx, f.up, &f.ticket, passes, func() time.Duration { return time.Duration(f.until.Load()) - fs.now() })
 }
 
-// callPatiently is call, but returns a timeout when the call is overdue.
-func (fs *fills) callPatiently(ctx context.Context, f *flight, have *registry.Record) reply {
+// callUntilOverdue is call, but returns a timeout when the call is overdue.
+func (fs *fills) callUntilOverdue(ctx context.Context, f *flight, have *registry.Record) reply {
 	u, c := f.up, &overdueCall{asked: fs.now(), done: make(chan struct{})}
 	call, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	if u.health.Status(c.asked).Failures == 0 { // otherwise the only server that works may be a slow one
@@ -301,7 +301,7 @@ func (fs *fills) callPatiently(ctx context.Context, f *flight, have *registry.Re
 	}
 	fs.workers.Go(func() {
 		defer close(c.done)
-		c.reply = fs.call(call, f, have, u.Patience)
+		c.reply = fs.call(call, f, have, u.HardTimeout)
 	})
 	for due := c.asked + u.health.OverdueAfter(); fs.now() < due; due = c.asked + u.health.OverdueAfter() {
 		if fs.awaitDone(ctx, c.done, due) || fs.now() < due { // it has ended, or nobody waits any more

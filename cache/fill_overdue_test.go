@@ -77,7 +77,7 @@ func TestOneLostCallIsRepeatedWhileItsClientWaits(t *testing.T) {
 	})
 }
 
-func TestPatienceDoesNotDelayTheStepToTheNextServer(t *testing.T) {
+func TestTheHardTimeoutDoesNotDelayTheStepToTheNextServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fakes, servers := []*registrytest.Fake{tagged(), tagged()}, outbound.NewServers(2)
 		defer fakes[0].Hold()()

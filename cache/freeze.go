@@ -452,7 +452,7 @@ func (c *Cache) Records(scope registry.FreezeScope, visit func(*registry.Entry))
 			return nil
 		})
 	}
-	if err == nil && !c.endings.await(c.ctx, historyPatience) {
+	if err == nil && !c.endings.await(c.ctx, historyTimeout) {
 		err = errEndingsWait
 	}
 	return err

@@ -22,10 +22,10 @@ import (
 // with its own invalidations.
 
 const (
-	// mostPatience bounds how long a parent works on one question.
-	mostPatience = time.Minute
-	// travelPatience is the time that a mirror's client gives a question and its answer besides.
-	travelPatience = 5 * time.Second
+	// maxQuestionTimeout bounds how long a parent works on one question.
+	maxQuestionTimeout = time.Minute
+	// travelTimeout is the time that a mirror's client gives a question and its answer besides.
+	travelTimeout = 5 * time.Second
 	// lateAfter is how long a question may take, besides its round trip, before it counts as late.
 	lateAfter = time.Second
 	// A parent may lack an invalidation of its leaf for a moment. The leaf asks again after
@@ -201,7 +201,7 @@ func (x *exchange) nextQuestion() ask.Question {
 		q.Renews, q.Warms = false, false
 	}
 	q.Have = recordDigest(x.have)
-	q.Timeout = min(max(time.Duration(f.until.Load())-x.now(), f.up.fillBudget()), mostPatience)
+	q.Timeout = min(max(time.Duration(f.until.Load())-x.now(), f.up.fillBudget()), maxQuestionTimeout)
 	return *q
 }
 
@@ -270,7 +270,7 @@ func (l *leaf) endTurn(f *flight) {
 
 // ask asks the parent once. The answer is also returned if it is a failure.
 func (l *leaf) ask(ctx context.Context, u *upstream, q ask.Question) (ask.Answer, *registry.UpstreamError) {
-	call, cancel := context.WithTimeout(ctx, keyPatience)
+	call, cancel := context.WithTimeout(ctx, keyTimeout)
 	defer cancel()
 	u.health.Count()
 	a, err := l.opts.Parent.Ask(call, q)

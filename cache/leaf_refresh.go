@@ -39,8 +39,8 @@ type revalidationKey struct{}
 
 // PrepareBatch prepares for a page of the keys that a request looks up, and returns the context for these
 // lookups and for its lists. All its pages are one batch. On a leaf, they together wait for renewals
-// no longer than patience.
-func (c *Cache) PrepareBatch(ctx context.Context, keys []registry.Key, began time.Time, patience time.Duration) context.Context {
+// no longer than timeout.
+func (c *Cache) PrepareBatch(ctx context.Context, keys []registry.Key, began time.Time, timeout time.Duration) context.Context {
 	elapsed := time.Since(began)
 	start := c.now() - elapsed // rather too late than too early
 	if len(keys) >= leastRevalidated {
@@ -49,7 +49,7 @@ func (c *Cache) PrepareBatch(ctx context.Context, keys []registry.Key, began tim
 	if !c.IsLeaf() {
 		return ctx
 	}
-	s := batchRevalidation{until: start + patience, many: len(keys) >= leastRevalidated}
+	s := batchRevalidation{until: start + timeout, many: len(keys) >= leastRevalidated}
 	us, rounds := c.ups.Load(), map[*upstream]chan struct{}{}
 	var single, inRuns []registry.Key
 	for _, key := range keys {
@@ -144,7 +144,7 @@ func (l *leaf) confirmRun(ctx context.Context, u *upstream, first, last string) 
 	for _, e := range run {
 		q.Have = mixRecord(q.Have, e.rec)
 	}
-	ctx, cancel := context.WithTimeout(ctx, keyPatience)
+	ctx, cancel := context.WithTimeout(ctx, keyTimeout)
 	defer cancel()
 	a, err := l.opts.Parent.Ask(ctx, q)
 	if confirmed := err == nil && a.Same && !a.Stale; !confirmed {
@@ -402,7 +402,7 @@ func (l *leaf) loadList(u *upstream, done chan struct{}, _ listCall) {
 // askParentForList asks once. If it brings no fresh list, it returns the pause before the next try.
 func (l *leaf) askParentForList(u *upstream, news uint64) (pause time.Duration) {
 	held := u.list.newest.Load()
-	q := ask.Question{Shape: u.parentSource.Shape, Holds: held != nil, Timeout: min(u.fillBudget(), mostPatience)}
+	q := ask.Question{Shape: u.parentSource.Shape, Holds: held != nil, Timeout: min(u.fillBudget(), maxQuestionTimeout)}
 	q.Registry = u.Name
 	if held != nil && held.copy != nil {
 		q.Have = held.copy.digest

@@ -19,9 +19,9 @@ import (
 // A load fetches many names at once: the warm ones at the start, or those of a refresh that somebody has asked
 // for.
 
-// keyPatience bounds how long a load waits for one key. That includes the wait
+// keyTimeout bounds how long a load waits for one key. That includes the wait
 // for turns at the registry's rate.
-const keyPatience = time.Hour
+const keyTimeout = time.Hour
 
 // leafReadyAfter bounds the first load of a leaf, whose link may be slow or down.
 const leafReadyAfter = 2 * time.Second
@@ -205,7 +205,7 @@ func (l *loads) refreshNow(ctx context.Context, u *upstream, name string, since 
 		seen = nil
 	}
 	if since != 0 || !l.broughtByWatch(ctx, u, name) {
-		out, _, ended = l.fills.fetchNow(ctx, u, name, wanted{notBefore: since, direct: since != 0, seen: seen}, began+keyPatience)
+		out, _, ended = l.fills.fetchNow(ctx, u, name, wanted{notBefore: since, direct: since != 0, seen: seen}, began+keyTimeout)
 	}
 	item.ElapsedMS = milliseconds(l.now() - began)
 	if since != 0 { // an old copy serves lookups, but does not tell an operator that nothing has changed

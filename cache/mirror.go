@@ -68,7 +68,7 @@ func (ms *mirrors) newMode(u *upstream) *mirrorMode {
 		u.policy.RefreshAhead = 0
 	}
 	u.refreshed = u.policy.RefreshAhead > 0
-	u.Patience = 0         // a lookup with a copy stops waiting by itself, see httpLookup.await
+	u.HardTimeout = 0      // a lookup with a copy stops waiting by itself, see httpLookup.await
 	u.scope.anyName = true // a mirror checks its own paths
 	return m
 }
@@ -306,7 +306,7 @@ func (m *mirrorMode) beginReceiving(f *flight, r reply, asOf registry.Position, 
 	defer m.order.Unlock()
 	out = m.route.previewLocked(f, m.mem.peek(f.key), &r, asOf)
 	out.stored, out.retries, out.copied, out.firsthand = fits, r.retries, r.copied, r.firsthand
-	stalled := func() bool { return download.Silence() > u.silencePatience() }
+	stalled := func() bool { return download.Silence() > u.silenceTimeout() }
 	f.receiving, f.disk = &receiving{out.entry, stalled}, diskUnasked // other flights may write to the disk meanwhile
 	return out
 }

@@ -201,8 +201,8 @@ func (ms *mirrors) takeOffer(u *upstream, name string, o *offer) {
 	ms.leave(f)
 }
 
-// peersPatience is how long a large response waits to hear whether a member has another.
-const peersPatience = time.Second
+// peersTimeout is how long a large response waits to hear whether a member has another.
+const peersTimeout = time.Second
 
 // peersBody returns another member's fresh copy of a response that may be large, and a hold on its body, if
 // that can stand for the body of r. So members that have all sent a request do not all go on reading.
@@ -213,7 +213,7 @@ func (ms *mirrors) peersBody(ctx context.Context, f *flight, h holding, r *reply
 	if r.copied || isShort || !isShared {
 		return other, 0, nil
 	}
-	asking, cancel := context.WithTimeout(ownership.Patiently(ctx), peersPatience)
+	asking, cancel := context.WithTimeout(ownership.Patiently(ctx), peersTimeout)
 	defer cancel()
 	a := registry.Ask{Key: f.key, Owner: ms.peers.ownedKey(f.up, f.key.Name), Source: f.up.fingerprint, Younger: -1}
 	var ok bool
@@ -326,11 +326,11 @@ func (t *transfer) open(ctx context.Context) (io.ReadCloser, error) {
 	if t.holders == nil {
 		return nil, bodies.ErrMissing
 	}
-	patience := t.up.silencePatience()
+	timeout := t.up.silenceTimeout()
 	if t.up.parentSource != nil {
-		patience = t.up.Timeout
+		timeout = t.up.Timeout
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	return t.holders.OpenBody(ctx, t.from, t.rec.Key, mirror.BodyOf(t.rec).ID, t.at)
 }

@@ -82,7 +82,7 @@ func (ms *mirrors) applyImplicitPurge(ctx context.Context, f *flight, h holding,
 func (ms *mirrors) heldRecord(ctx context.Context, f *flight, h holding) *registry.Record {
 	held := ms.mem.peek(f.key)
 	if !held.known() && f.disk != diskNothing {
-		held, _ = ms.disk.lookup(ctx, f.up, f.key.Name, true, ms.now()+f.up.silencePatience())
+		held, _ = ms.disk.lookup(ctx, f.up, f.key.Name, true, ms.now()+f.up.silenceTimeout())
 	}
 	if !held.known() {
 		return h.have
@@ -180,7 +180,7 @@ func (w *implicitPurge) checkStrangersCopy(redirected bool) {
 // purgeVariants invalidates this node's older copies that the request would get in an outage, in any language.
 func (w *implicitPurge) purgeVariants() {
 	vs := w.variants
-	vs.searchDisk(w.ctx, w.now()+w.up.silencePatience())
+	vs.searchDisk(w.ctx, w.now()+w.up.silenceTimeout())
 	vs.searchMemory()
 	remains := false
 	for _, v := range vs.found {
@@ -418,7 +418,7 @@ func (w *implicitPurge) askAllLater() {
 
 // askMember purges the older copy that a member names, and reports whether no question to it is left.
 func (w *implicitPurge) askMember(member uint64) (settled bool) {
-	ctx, cancel := context.WithTimeout(w.ctx, max(w.up.silencePatience(), peersPatience))
+	ctx, cancel := context.WithTimeout(w.ctx, max(w.up.silenceTimeout(), peersTimeout))
 	defer cancel()
 	copies, settled := w.opts.Members.CopiesOf(ctx, member, w.question)
 	w.turn <- struct{}{}

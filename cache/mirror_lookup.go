@@ -209,8 +209,8 @@ func (l *httpLookup) mustInsist(failed *flight) bool {
 // await reports whether a flight has ended in time. If not, it has answered, with a copy if there
 // is one, and the flight goes on. Once the head of its response has come, the origin has all of its timeout.
 func (l *httpLookup) await(ctx context.Context, flight *flight, f *found) (ended bool) {
-	var best *registry.Record // the copy that sets the patience; nil: there was no search yet
-	step, mayServe := l.u.silencePatience(), true
+	var best *registry.Record // the copy that sets the fallback timeout; nil: there was no search yet
+	step, mayServe := l.u.silenceTimeout(), true
 	due := func(now time.Duration) time.Duration {
 		if !mayServe || flight.client.Answered() {
 			return forever
@@ -350,7 +350,7 @@ func (l *httpLookup) copies(ctx context.Context) (ranked []storedVariant, cutSho
 	vs := l.fallbacksOf(ctx, l.u, l.q.Name)
 	vs.add(l.held)
 	vs.searchMemory()
-	diskTime := l.u.silencePatience()
+	diskTime := l.u.silenceTimeout()
 	if ranked = vs.ranked(); len(ranked) > 0 {
 		if l.comparedLately(l.memoOf(ranked[0].entry), now) {
 			return ranked, false
@@ -378,12 +378,12 @@ func (l *httpLookup) copies(ctx context.Context) (ranked []storedVariant, cutSho
 
 // waitFor returns the wait for a flight, after which the client gets a copy. That is nil before it was searched for.
 func (l *httpLookup) waitFor(f *flight, best *registry.Record) silence.Wait {
-	patience, usual := mirror.LeastFallbackTimeout, time.Duration(0)
+	timeout, usual := mirror.LeastFallbackTimeout, time.Duration(0)
 	if best != nil {
-		patience, usual = mirror.FallbackTimeout(best), mirror.UsualDuration(best)
+		timeout, usual = mirror.FallbackTimeout(best), mirror.UsualDuration(best)
 	}
 	more := l.afterParent(l.u)
-	return silence.Wait{Began: f.started, Timeout: patience + min(more, l.grace), Brief: silence.Brief(usual) + more}
+	return silence.Wait{Began: f.started, Timeout: timeout + min(more, l.grace), Brief: silence.Brief(usual) + more}
 }
 
 // A comparison is a search of the disk and the peers for a newer variant, whose result holds for a time.
@@ -449,7 +449,7 @@ func (l *httpLookup) fetchFromPeer(ctx context.Context, v storedVariant) *entry 
 	l.stats.copied.Add(1)
 	taking, _, _ := l.fills.join(ctx, l.u, v.rec.Key.Name, wanted{direct: true, own: true, seen: mustFetch, offer: v.offer})
 	defer l.fills.leave(taking)
-	if !l.fills.await(ctx, taking, l.now()+variantTimeout+l.u.silencePatience()) || taking.out.err != nil {
+	if !l.fills.await(ctx, taking, l.now()+variantTimeout+l.u.silenceTimeout()) || taking.out.err != nil {
 		return nil
 	}
 	if e := taking.out.entry; e.record() != nil && request.Fit(e.rec) > variant.FitNone {
@@ -471,7 +471,7 @@ func (l *httpLookup) serveFreshVariant(ctx context.Context, f *found) bool {
 	vs.searchArriving() // first, because a download that ends meanwhile is in memory then
 	vs.searchMemory()
 	if len(vs.found) == 0 {
-		vs.searchDisk(ctx, l.now()+diskPatience)
+		vs.searchDisk(ctx, l.now()+diskTimeout)
 	}
 	ranked, now := vs.ranked(), l.now()
 	if len(ranked) == 0 || ranked[0].use != variant.AsHit {

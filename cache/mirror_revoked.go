@@ -29,8 +29,8 @@ const (
 	maxToldAtOnce = 256
 	tellPause     = 250 * time.Millisecond
 	maxUntold     = 1 << 16
-	// scanPatience is how long a 401 waits until the node knows the credentials on its disk.
-	scanPatience = time.Second
+	// scanTimeout is how long a 401 waits until the node knows the credentials on its disk.
+	scanTimeout = time.Second
 	// leastCredentials is how many credentials are noted at least between two scans.
 	leastCredentials = 1 << 18
 )
@@ -199,7 +199,7 @@ func (ms *mirrors) endCredentials(u *upstream, tags []string, together bool) boo
 		return true
 	}
 	scanned := ms.scanCredentials(u)
-	if to := (refusalsFor{ownScan, u.Name}); !ms.awaitDone(ms.ctx, scanned, ms.now()+scanPatience) && ms.untold.add(to, tags) {
+	if to := (refusalsFor{ownScan, u.Name}); !ms.awaitDone(ms.ctx, scanned, ms.now()+scanTimeout) && ms.untold.add(to, tags) {
 		ms.spawn(func() {
 			for ms.awaitDone(ms.ctx, scanned, forever) {
 				left := ms.untold.take(to, maxUntold)
@@ -243,11 +243,11 @@ func (ms *mirrors) tellOfRefusals(to refusalsFor) {
 
 // sendRefusals reports whether the member, or the parent of a leaf, has answered.
 func (ms *mirrors) sendRefusals(to refusalsFor, text string) (answered bool) {
-	ctx, cancel := context.WithTimeout(ms.ctx, scanPatience+travelPatience)
+	ctx, cancel := context.WithTimeout(ms.ctx, scanTimeout+travelTimeout)
 	defer cancel()
 	key := registry.Key{Registry: to.registry, Name: refusedName}
 	if parent := ms.opts.Parent; parent != nil {
-		_, err := parent.Ask(ctx, ask.Question{Key: key, Timeout: scanPatience, Headers: text})
+		_, err := parent.Ask(ctx, ask.Question{Key: key, Timeout: scanTimeout, Headers: text})
 		return err == nil
 	}
 	_, answered = ms.opts.Members.CopiesOf(ctx, to.member, registry.Ask{Key: key, Younger: -1, Any: true, ImplicitPurge: true, Headers: text})

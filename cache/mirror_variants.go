@@ -208,12 +208,12 @@ func (vs *variants) searchPeers(ctx context.Context, needless <-chan struct{}) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), u.Timeout+maxLookup)
 	defer cancel()
 	go cancelOn(ctx, needless, cancel)
-	patience := betterCopyWithin
+	timeout := betterCopyWithin
 	if !hasCopy {
 		defer vs.awaitTurn(client, needless)()
-		patience = min(promisedWithin, max(u.Timeout, variantTimeout))
+		timeout = min(promisedWithin, max(u.Timeout, variantTimeout))
 	}
-	enough := time.AfterFunc(patience, cancel)
+	enough := time.AfterFunc(timeout, cancel)
 	defer enough.Stop()
 	var mu sync.Mutex // protects vs and hasCopy while the peers are asked
 	ask := func(a registry.Ask) {
@@ -348,13 +348,13 @@ type recalled struct {
 
 // recallVariant reads from the disk what copyOfVariant needs.
 func (ms *mirrors) recallVariant(ctx context.Context, u *upstream, a registry.Ask) {
-	patience, position := u.Timeout, ms.position()
+	timeout, position := u.Timeout, ms.position()
 	vs := ms.variantsOf(mirror.WithRelayed(ctx, a.Name, a.Headers), u, a.Name)
 	vs.searchMemory()
 	if len(vs.found) > 0 { // that copy must be in time if the disk hangs
-		patience = variantTimeout / 2
+		timeout = variantTimeout / 2
 	}
-	vs.searchDisk(ctx, ms.now()+patience)
+	vs.searchDisk(ctx, ms.now()+timeout)
 	if ranked := vs.ranked(); len(ranked) > 0 {
 		ms.keepRecalled(ctx, a, ranked[0].entry, position)
 	}

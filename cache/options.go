@@ -234,7 +234,7 @@ type Registry struct {
 	WarmRate    float64         // warm_rate: the calls a second with which the cluster loads and renews spare copies; 0: DefaultWarmRate
 	Watch       bool            // follow changes, if the source can
 	Timeout     time.Duration   // of one call; 0: 2 s
-	Patience    time.Duration   // how long a lookup goes on after it has counted as timed out, from its start; 0: 10 s if Timeout is 0, else not at all
+	HardTimeout time.Duration   // how long a lookup goes on after it has counted as timed out, from its start; 0: 10 s if Timeout is 0, else not at all
 	Retries     int             // how often a fetch repeats a failed call, at most
 	Rate        float64         // how many calls a second are allowed; 0: any number
 	FailOnDown  bool            // on_down: fail; a lookup ends here if the registry is down
@@ -442,7 +442,7 @@ type Members interface {
 	SendParcels(ctx context.Context, member uint64, pack func() []byte) ([]byte, error)
 }
 
-const defaultTimeout, defaultPatience = 2 * time.Second, 10 * time.Second
+const defaultTimeout, defaultHardTimeout = 2 * time.Second, 10 * time.Second
 
 func (o Options) withDefaults() Options {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))

@@ -64,7 +64,7 @@ func (c *Cache) Prepare(ctx context.Context, q ask.Question, reads *registry.Rea
 		return nil
 	}
 	now := c.now()
-	until := now + min(q.Timeout, mostPatience)
+	until := now + min(q.Timeout, maxQuestionTimeout)
 	if q.Batch != 0 {
 		ctx = inBatch(ctx, q.Batch)
 	}
@@ -283,7 +283,7 @@ func failureOf(f *found) *ask.Failure {
 
 // prepareList is Prepare for the list of a registry.
 func (p *parent) prepareList(ctx context.Context, u *upstream, q ask.Question, patterns []string) func() ask.Answer {
-	until := p.now() + min(q.Timeout, mostPatience)
+	until := p.now() + min(q.Timeout, maxQuestionTimeout)
 	if q.Proof {
 		u.needProof(p.now())
 	}
@@ -385,7 +385,7 @@ func (p *parent) releaseDocument(q ask.Question, f *found) {
 		return
 	}
 	id := documentID(rec)
-	if id != "" && (p.pin(id, rec) || p.mirrors.bodies.Park(q.Key, id, rec.Document, mostPatience)) {
+	if id != "" && (p.pin(id, rec) || p.mirrors.bodies.Park(q.Key, id, rec.Document, maxQuestionTimeout)) {
 		f.entry, f.rec = f.entry.clone(), referTo(id, rec)
 		f.entry.rec = f.rec
 	}

@@ -79,7 +79,7 @@ func (c *Cache) Receive(list []registry.Received) (log func(ctx context.Context)
 	}
 	return func(ctx context.Context) error {
 		if slices.ContainsFunc(list, func(r registry.Received) bool { return r.Applied.KeyMode(r.Inv.Mode) == registry.ModeHard }) {
-			c.endings.await(ctx, markPatience)
+			c.endings.await(ctx, markTimeout)
 		}
 		err := c.fence.journal.Records(ctx, list)
 		for i := range list {

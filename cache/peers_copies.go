@@ -104,11 +104,11 @@ func (ps *peers) sameRegistry(a registry.Ask) *upstream {
 
 // anyPeer is the client, in the queue for calls to a registry, that stands for
 // the clients of all other nodes. If its turn here would come later than after
-// peerPatience, the peer asks the registry itself. No real client equals it,
+// peerTimeout, the peer asks the registry itself. No real client equals it,
 // because ratelimit.ClientOf clears the last 64 bits of an address.
 var anyPeer = netip.IPv6LinkLocalAllNodes()
 
-const peerPatience = 50 * time.Millisecond
+const peerTimeout = 50 * time.Millisecond
 
 // Fill fetches a key from the registry for a peer, unless the disk has a copy that suits the peer.
 // It returns false if the fetch fails, or if ctx ends first. Until ctx ends, the entry is not evicted.
@@ -142,7 +142,7 @@ func (c *Cache) FillOrFail(ctx context.Context, a registry.Ask) (ok bool, failur
 		return false, failure
 	}
 	ctx = mirror.WithRelayed(ctx, a.Name, a.Headers)
-	f, _, _ := c.fills.join(ctx, u, a.Name, wanted{disk: disk, direct: true, seen: c.unsuitable(a), client: anyPeer, until: c.now() + peerPatience})
+	f, _, _ := c.fills.join(ctx, u, a.Name, wanted{disk: disk, direct: true, seen: c.unsuitable(a), client: anyPeer, until: c.now() + peerTimeout})
 	defer c.fills.leave(f)
 	if !f.direct || f.delegated.Load() {
 		return false, failure // that flight asks a peer in turn

@@ -134,7 +134,7 @@ func (*recordMode) admitLocked(context.Context, *flight, wanted, *entry) error {
 
 // fetch is ask, but takes the answer of an overdue call if nothing else comes first.
 func (m *recordMode) fetch(ctx context.Context, f *flight, h holding) (reply, registry.Position) {
-	if f.up.Patience <= f.up.Timeout {
+	if f.up.HardTimeout <= f.up.Timeout {
 		return m.ask(ctx, f, h)
 	}
 	meanwhile, cancel := context.WithCancel(ctx)
@@ -527,7 +527,7 @@ func (m *recordMode) missUntil(ctx context.Context, u *upstream, q *registry.Que
 		return until
 	}
 	denied := q.MaxAge < 0 && u.hasDenied(e)
-	outlastsClients := u.polled && u.health.Silence.Length(now) >= health.ClientPatience
+	outlastsClients := u.polled && u.health.Silence.Length(now) >= health.ClientTimeout
 	wait := m.verifyWait(u)
 	switch {
 	case u.fails(now), outlastsClients, denied && m.seemsDown(u, now):

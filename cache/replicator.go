@@ -625,8 +625,8 @@ func (c *Cache) IsRedundant(ctx context.Context) bool {
 	return rp.hasSuccessors() && c.Replication().WithoutRoom == 0 && !slices.ContainsFunc(rp.opts.Members.Ownership().Members(), mayLack)
 }
 
-// A member that is not synced for unsyncedPatience gives up handing over, since it cannot learn who the replicas are.
-const unsyncedPatience = 30 * time.Second
+// A member that is not synced for unsyncedTimeout gives up handing over, since it cannot learn who the replicas are.
+const unsyncedTimeout = 30 * time.Second
 
 // HandOver ends this member's role as a replica, and offers its responses to the replicas that they have then, until
 // ctx ends. It returns how many are left, as far as it has looked.
@@ -642,7 +642,7 @@ func (c *Cache) HandOver(ctx context.Context) (left int) {
 		defer cancel()
 		return c.AwaitReplicas(look)
 	}
-	for synced := rp.now(); rp.hasSuccessors() && rp.now()-synced < unsyncedPatience && !isDone(); {
+	for synced := rp.now(); rp.hasSuccessors() && rp.now()-synced < unsyncedTimeout && !isDone(); {
 		if retry.Sleep(ctx, replicaPoll) != nil {
 			break
 		}

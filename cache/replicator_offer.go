@@ -23,8 +23,8 @@ const (
 	queueBytes = 16 << 20
 	// offerGather lets the responses of a burst share a call, and bounds how often one that keeps changing is sent.
 	offerGather = 50 * time.Millisecond
-	// If a replica says Later, a response is offered again for offerPatience. A call that has ended no task is followed by offerPause.
-	offerPatience, offerPause = 10 * time.Second, 500 * time.Millisecond
+	// If a replica says Later, a response is offered again for offerRetryTimeout. A call that has ended no task is followed by offerPause.
+	offerRetryTimeout, offerPause = 10 * time.Second, 500 * time.Millisecond
 	// A call may take offerTimeout, and the time for its bodies at slowestLink bytes a second.
 	offerTimeout, slowestLink = time.Minute, 256 << 10
 	// parcelBytes bounds the parcels of one call, in case the responses have grown since they were queued.
@@ -204,7 +204,7 @@ func (rp *replicator) heed(p *replicaPlan, l *offerLane, o offering, reply place
 		t.Whole, t.Cold, t.PutOff = true, false, 0
 		l.Add(t)
 		return true
-	case t.PutOff == 0 || rp.now()-t.PutOff < offerPatience:
+	case t.PutOff == 0 || rp.now()-t.PutOff < offerRetryTimeout:
 		l.Add(t)
 		return false
 	default:

@@ -176,7 +176,7 @@ func (t *taking) hasRoom() bool {
 	return false
 }
 
-// awaitOwnDownload keeps a long download from using up the patience of the sender. It reports whether that has ended.
+// awaitOwnDownload keeps a long download from outlasting the sender's timeout. It reports whether that has ended.
 func (t *taking) awaitOwnDownload(ctx context.Context, arriving *entry) bool {
 	for t.offer.Length > bodies.Short && t.offering(t.key) == arriving {
 		if retry.Sleep(ctx, replicaPoll) != nil {

@@ -102,17 +102,17 @@ func (c *Cache) newUpstream(r Registry, p Policy) *upstream {
 	u.freshness, u.jitterSeed = u.freshnessPolicy(), mixText(mixText(0, c.opts.Node), r.Name)
 	u.digests = digestsOf(&u.Registry)
 	if u.Timeout <= 0 {
-		u.Timeout, u.Patience = defaultTimeout, cmp.Or(u.Patience, defaultPatience)
+		u.Timeout, u.HardTimeout = defaultTimeout, cmp.Or(u.HardTimeout, defaultHardTimeout)
 	}
 	c.chooseMode(u)
 	u.ctx, u.stop = context.WithCancel(c.ctx)
 	perSecond := r.Rate
 	if u.can.Local { // calls cost nobody else anything, so they need no limit
 		perSecond, u.policy.Recheck.Max = 0, u.policy.Recheck.Min
-		u.Patience = 0
+		u.HardTimeout = 0
 	}
 	if u.polled {
-		u.Patience = 0
+		u.HardTimeout = 0
 	}
 	u.list.interval = max(listInterval, 2*u.can.Interval)
 	u.limiter = ratelimit.New(perSecond)
@@ -388,14 +388,14 @@ func (u *upstream) failure(call context.Context, err error) *registry.UpstreamEr
 
 // At first a slow registry looks like a dead one, so the node prepares for both. After
 // Registry.Timeout a call is overdue: the breaker counts a failure, and the flight turns to
-// the peers. But the call goes on until Registry.Patience, and its answer counts.
+// the peers. But the call goes on until Registry.HardTimeout, and its answer counts.
 
 // waitLimit is how long a client waits for a write or a list. It is shorter while the registry fails.
 func (u *upstream) waitLimit(now time.Duration) time.Duration {
 	if u.fails(now) {
 		return u.health.OverdueAfter()
 	}
-	return max(u.health.OverdueAfter(), min(u.Patience, health.ClientPatience))
+	return max(u.health.OverdueAfter(), min(u.HardTimeout, health.ClientTimeout))
 }
 
 var errOverdue = errors.New(health.Hangs.Text)

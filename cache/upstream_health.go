@@ -30,7 +30,7 @@ import (
 
 // monitor gives a new upstream its monitor.
 func (c *Cache) monitor(u *upstream) {
-	o := health.Options{Name: u.Name, Can: u.can, OnLeaf: u.parentSource != nil, Recheck: u.policy.Recheck.backoff(), Timeout: u.Timeout, Patience: u.Patience}
+	o := health.Options{Name: u.Name, Can: u.can, OnLeaf: u.parentSource != nil, Recheck: u.policy.Recheck.backoff(), Timeout: u.Timeout, HardTimeout: u.HardTimeout}
 	if u.polled {
 		o.Timeout, o.ProbeTimeout = shared.PolledTime, shared.PolledTime
 	}

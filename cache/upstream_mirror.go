@@ -83,8 +83,8 @@ func (u *upstream) confidential(name string, rec *registry.Record) bool {
 	return true
 }
 
-// silencePatience is [health.SilencePatience] for the timeout of u.
-func (u *upstream) silencePatience() time.Duration { return health.SilencePatience(u.Timeout) }
+// silenceTimeout is [health.SilenceTimeout] for the timeout of u.
+func (u *upstream) silenceTimeout() time.Duration { return health.SilenceTimeout(u.Timeout) }
 
 // lacksBody reports whether a record refers to a body that is no whole file here. rec may be nil.
 func (u *upstream) lacksBody(rec *registry.Record) bool {

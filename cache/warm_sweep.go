@@ -37,8 +37,8 @@ type sweeper struct {
 const (
 	// leastLookPause, and lookPerName for a long list, keep many changes from causing as many looks.
 	leastLookPause, lookPerName = 250 * time.Millisecond, 200 * time.Microsecond
-	// joinPatience is how long a member waits for its peers before it loads names without them.
-	joinPatience = 10 * time.Second
+	// joinTimeout is how long a member waits for its peers before it loads names without them.
+	joinTimeout = 10 * time.Second
 )
 
 // start begins to keep the names of a registry. atStart says that the node has just started.
@@ -67,7 +67,7 @@ func (s *sweeper) start(u *upstream, atStart bool) {
 
 // awaitPeers waits until a member is synced, and a moment longer for the announcements of its peers.
 func (s *sweeper) awaitPeers(u *upstream) {
-	end := s.now() + joinPatience
+	end := s.now() + joinTimeout
 	for waits := s.cluster != nil; waits; {
 		waits = !s.synced() && s.now() < end
 		if retry.Sleep(u.ctx, leastLookPause) != nil {
@@ -389,7 +389,7 @@ func (s *sweeper) fetch(ctx context.Context, u *upstream, name string, notBefore
 	began := s.now()
 	u.warm.fetchedAt.Store(int64(began))
 	s.fills.entries.recall(ctx, u, name)
-	out, _, _ := s.fills.fetchNow(warming(ctx), u, name, wanted{seen: seen, notBefore: notBefore, spare: u.parentSource != nil}, began+keyPatience)
+	out, _, _ := s.fills.fetchNow(warming(ctx), u, name, wanted{seen: seen, notBefore: notBefore, spare: u.parentSource != nil}, began+keyTimeout)
 	c, _ := s.copyOf(u, name)
 	c.Fetched, c.InVain = began, 0
 	if c.State > refreshpolicy.Held {

@@ -268,7 +268,7 @@ func (ws *watches) runWatch(ctx context.Context, w *watch) {
 		_ = retry.Sleep(ctx, leaseWithin) // the owner's watch lease ends this watch
 	}
 	if d := ws.entries.disk; d != nil && ws.opts.Replaced != nil && u.Kind == registry.KindService {
-		ws.awaitDone(ctx, d.loaded, historyPatience) // or the history would have each record of the first list read from the disk
+		ws.awaitDone(ctx, d.loaded, historyTimeout) // or the history would have each record of the first list read from the disk
 	}
 	var backoff health.Backoff
 	for ws.awaitWatchTurn(ctx, u, backoff) {

@@ -32,8 +32,8 @@ type Control interface {
 	// Absence returns what a lookup would give if no registry had the name.
 	Absence(q *registry.Query) (registry.Answer, error)
 	// PrepareBatch returns the context for the lookups of one page of keys. On a leaf, all pages
-	// of a request together wait for renewals no longer than patience.
-	PrepareBatch(ctx context.Context, keys []registry.Key, began time.Time, patience time.Duration) context.Context
+	// of a request together wait for renewals no longer than timeout.
+	PrepareBatch(ctx context.Context, keys []registry.Key, began time.Time, timeout time.Duration) context.Context
 	// Notices returns what may have changed of all that to follows.
 	Notices(to registry.Subscribe) registry.Notices
 

@@ -8,7 +8,7 @@ import (
 type paceKey struct{}
 
 // Pacing returns a context for a call of a source, in which [Pace] calls pace.
-func Pacing(ctx context.Context, pace func(ctx context.Context, patience time.Duration)) context.Context {
+func Pacing(ctx context.Context, pace func(ctx context.Context, timeout time.Duration)) context.Context {
 	return context.WithValue(ctx, paceKey{}, pace)
 }
 
@@ -16,10 +16,10 @@ func Pacing(ctx context.Context, pace func(ctx context.Context, patience time.Du
 // counts a lookup or a list as one request, so a source calls Pace only before further
 // ones, and before those of a watch.
 //
-// Pace returns when the request's turn has come, after patience, or when ctx ends. A
+// Pace returns when the request's turn has come, after timeout, or when ctx ends. A
 // request that goes ahead of its turn still uses it up, so that later ones wait longer.
-func Pace(ctx context.Context, patience time.Duration) {
+func Pace(ctx context.Context, timeout time.Duration) {
 	if pace, ok := ctx.Value(paceKey{}).(func(context.Context, time.Duration)); ok {
-		pace(ctx, patience)
+		pace(ctx, timeout)
 	}
 }

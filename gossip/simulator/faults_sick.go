@@ -19,7 +19,7 @@ func (s *sim) sicken(n *node, length protocol.Time) bool {
 		return false
 	}
 	if s.onlySickness() && s.chance(30) {
-		length += 35 * protocol.Second // longer than any patience of the protocol
+		length += 35 * protocol.Second // longer than any timeout of the protocol
 	}
 	kind, share := s.rng.IntN(4), []float64{50, 100}[s.rng.IntN(2)]
 	s.trace("%s is sick, kind %d, with %.0f %% of the others", n.name, kind, share)

@@ -75,7 +75,7 @@ func (t *Transport) run(ctx context.Context, address string, opened chan<- error
 	defer t.remove(s)
 	stop := context.AfterFunc(ctx, func() { s.fail(context.Cause(ctx)) })
 	defer stop()
-	late := time.AfterFunc(patience, func() { s.fail(errNoHello) })
+	late := time.AfterFunc(setupTimeout, func() { s.fail(errNoHello) })
 	defer late.Stop()
 	desc := &service.Streams[0]
 	if s.link, err = client.NewStream(life, desc, method); err != nil {
@@ -129,7 +129,7 @@ func (t *Transport) connect(ctx context.Context, address string) (net.Conn, erro
 	defer cancel()
 	defer context.AfterFunc(t.ctx, cancel)()
 	dialer := net.Dialer{
-		Timeout: patience,
+		Timeout: setupTimeout,
 		Control: func(_, resolved string, _ syscall.RawConn) error { return t.options.permits(resolved) },
 	}
 	conn, err := dialer.DialContext(ctx, "tcp", address)
@@ -160,6 +160,6 @@ func newClient(raw, conn net.Conn) (*grpc.ClientConn, error) {
 	)
 }
 
-var errNoHello = fmt.Errorf("%w: no hello within %v", ErrStranger, patience)
+var errNoHello = fmt.Errorf("%w: no hello within %v", ErrStranger, setupTimeout)
 
 var errSlow = errors.New("closed before the peer took all that was sent")

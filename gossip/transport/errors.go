@@ -58,7 +58,7 @@ func explain(err error) error {
 	case strings.Contains(text, "tls: "):
 		return fmt.Errorf("%w: %w", ErrStranger, err)
 	case errors.Is(err, os.ErrDeadlineExceeded) || errors.As(err, &timeout) && timeout.Timeout():
-		return fmt.Errorf("%w: no handshake within %v", ErrStranger, patience)
+		return fmt.Errorf("%w: no handshake within %v", ErrStranger, setupTimeout)
 	case errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF):
 		return fmt.Errorf("%w: it closed the connection in the handshake", ErrStranger)
 	}

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// guestPatience is the limit for the first bytes. A guest may be far away, behind a proxy that is near.
-const guestPatience = 10 * time.Second
+// guestTimeout is the limit for the first bytes. A guest may be far away, behind a proxy that is near.
+const guestTimeout = 10 * time.Second
 
 // errMute is no refusal, because the health check of a balancer for guests ends that way.
 var errMute = errors.New("the client has sent nothing")

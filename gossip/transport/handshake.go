@@ -89,7 +89,7 @@ func (t *Transport) handshake(ctx context.Context, raw net.Conn, dialed bool) (*
 	if dialed {
 		return conn, raw.SetDeadline(time.Time{})
 	}
-	return conn, raw.SetDeadline(time.Now().Add(patience)) // gRPC removes this deadline after its own greeting
+	return conn, raw.SetDeadline(time.Now().Add(setupTimeout)) // gRPC removes this deadline after its own greeting
 }
 
 func (t *Transport) welcome(raw net.Conn, dialed bool) (*proven, error) {
@@ -97,7 +97,7 @@ func (t *Transport) welcome(raw net.Conn, dialed bool) (*proven, error) {
 		return nil, err
 	}
 	if guests := t.options.Guests; !dialed && guests.Serve != nil {
-		raw.SetDeadline(time.Now().Add(max(t.handshakeLimit, guestPatience)))
+		raw.SetDeadline(time.Now().Add(max(t.handshakeLimit, guestTimeout)))
 		replay, guest := asksFor(raw, guests.Protocol)
 		switch {
 		case guest:

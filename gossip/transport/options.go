@@ -26,7 +26,7 @@ const (
 	maxQueueBytes = 16 << 20
 	packBytes     = 64 << 10 // small frames are sent together, up to this size
 
-	patience = 3 * time.Second // the limit for a connection, for its handshake and for a hello
+	setupTimeout = 3 * time.Second // the limit for a connection, for its handshake and for a hello
 
 	// pingAfter is how long a connection may be silent before gRPC pings it. gRPC allows
 	// no shorter time on a dialed one, and a shorter one would end the streams of a starved peer.

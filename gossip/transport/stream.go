@@ -192,7 +192,7 @@ func (s *Stream) open() error {
 	if len(s.said) > maxHello {
 		return fmt.Errorf("the hello of this node has %d bytes: at most %d", len(s.said), maxHello)
 	}
-	late := time.AfterFunc(patience, func() { s.fail(errNoHello) })
+	late := time.AfterFunc(setupTimeout, func() { s.fail(errNoHello) })
 	defer late.Stop()
 	// If this fails, RecvMsg returns an error that says why.
 	s.link.SendMsg(&[][]byte{s.said})

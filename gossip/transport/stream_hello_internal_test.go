@@ -49,7 +49,7 @@ func TestNoHello(t *testing.T) {
 		t.Fatal("the other's hello:", err)
 	}
 	if err := link.RecvMsg(&frames); err == nil || ctx.Err() != nil {
-		t.Errorf("without a hello: %v, want an error within %v", err, patience)
+		t.Errorf("without a hello: %v, want an error within %v", err, setupTimeout)
 	}
 	mute.SetReadDeadline(time.Now().Add(testkit.Patience))
 	if _, err := io.Copy(io.Discard, mute); err != nil && strings.Contains(err.Error(), "timeout") {

@@ -25,7 +25,7 @@ type Transport struct {
 	ctx            context.Context // ends with Close
 	stop           context.CancelFunc
 	handshakes     atomic.Int64  // under way on accepted connections
-	handshakeLimit time.Duration // patience, unless a test needs a handshake that does not end
+	handshakeLimit time.Duration // setupTimeout, unless a test needs a handshake that does not end
 
 	mu      sync.Mutex // protects the fields below
 	closed  bool
@@ -50,7 +50,7 @@ func New(o Options) (*Transport, error) {
 	t := &Transport{
 		options:        o,
 		certificates:   certificates,
-		handshakeLimit: patience,
+		handshakeLimit: setupTimeout,
 		streams:        map[*Stream]struct{}{},
 		refused:        map[string]time.Time{},
 		opening:        map[string]int{},
@@ -95,7 +95,7 @@ func (t *Transport) Open() error {
 		grpc.MaxConcurrentStreams(1),
 		grpc.ConnectionTimeout(t.handshakeLimit+time.Second), // longer than the handshake's own limit, which says why it ends
 		grpc.KeepaliveParams(keepalive.ServerParameters{
-			MaxConnectionIdle: patience, // for connections without a stream
+			MaxConnectionIdle: setupTimeout, // for connections without a stream
 			Time:              pingAfter,
 			Timeout:           2 * time.Second,
 		}),

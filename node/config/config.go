@@ -130,7 +130,7 @@ func (c *Config) complete(m *strictyaml.Mistakes) {
 		inherit(m, at+".empty", o.Empty, &c.Cache.Empty)
 		// Mirrors have rules of their own. Each name of tools is another server, whose timeout must not count against all.
 		if r := &c.Registries[i]; !m.IsGiven(at+".timeout") && r.Type != "http" && r.Type != "tools" {
-			r.Patience = max(leastPatience, c.HTTP.Timeout)
+			r.HardTimeout = max(leastHardTimeout, c.HTTP.Timeout)
 		}
 	}
 	c.HTTP.Issued, c.Admin.Issued = c.OIDC.claimsOn(portHTTP), c.OIDC.claimsOn(portAdmin)

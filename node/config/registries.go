@@ -43,7 +43,7 @@ type Registry struct {
 
 	Options any `yaml:"-"` // a pointer to the Options of the type; nil if there is no such type
 
-	Patience time.Duration `yaml:"-"` // see [cache.Registry]; 0 if timeout is set, which then ends each call
+	HardTimeout time.Duration `yaml:"-"` // see [cache.Registry]; 0 if timeout is set, which then ends each call
 
 	Unchecked bool `yaml:"-"` // its plugin is not downloaded; see [Config.WithoutDownloads]
 }
@@ -162,11 +162,11 @@ func (r *Registry) Validate() error {
 	return errors.Join(errs...)
 }
 
-// leastPatience is how long a call may go on if nobody has set a timeout, unless clients wait longer.
-const leastPatience = 10 * time.Second
+// leastHardTimeout is how long a call may go on if nobody has set a timeout, unless clients wait longer.
+const leastHardTimeout = 10 * time.Second
 
 // CallLimit returns the longest time that the adapter has for one call.
-func (r *Registry) CallLimit() time.Duration { return max(r.Timeout, r.Patience) }
+func (r *Registry) CallLimit() time.Duration { return max(r.Timeout, r.HardTimeout) }
 
 // AddressKey returns the key that says where the registry is, as --set takes it.
 // If the entry sets none, it returns the key of the entry itself.
@@ -210,7 +210,7 @@ const autoWarmNames = 1000
 func (r *Registry) CacheOptions() cache.Registry {
 	reg := cache.Registry{
 		Name: r.Name, Type: r.Type, Kind: r.Kind, Services: r.Services, Ask: r.Ask, Shape: r.Shape(), FormerShape: r.FormerShape(),
-		Watch: r.Watch, Timeout: r.Timeout, Patience: r.Patience, Retries: r.Retries, Rate: float64(r.Rate), WarmRate: float64(r.WarmRate),
+		Watch: r.Watch, Timeout: r.Timeout, HardTimeout: r.HardTimeout, Retries: r.Retries, Rate: float64(r.Rate), WarmRate: float64(r.WarmRate),
 		FailOnDown: r.OnDown == "fail", Overrides: r.Overrides,
 	}
 	switch r.warmMode() {

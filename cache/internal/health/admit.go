@@ -74,9 +74,9 @@ func (m *Monitor) takeTryLocked(now time.Duration, b Backoff) Gate {
 	}
 	// A try of a source that hangs keeps its client waiting. That is worth it only for a rare
 	// client, which would otherwise never get a current answer.
-	wait := ClientPatience
+	wait := ClientTimeout
 	if m.opts.Can.Exact {
-		wait = SilencePatience(m.opts.Timeout)
+		wait = SilenceTimeout(m.opts.Timeout)
 	}
 	rare := now-m.triedAt >= 3*wait
 	m.triedAt, m.nextTry = now, max(m.nextTry+m.opts.Recheck.Min, now+m.tryGap())

@@ -266,7 +266,7 @@ func (m *Monitor) endStreakLocked(now, heard time.Duration, p *Plan) {
 	if open && now < m.throttle.Load() {
 		return
 	}
-	if now-m.answeredAt >= min(m.opts.Timeout/2, ClientPatience) {
+	if now-m.answeredAt >= min(m.opts.Timeout/2, ClientTimeout) {
 		m.resumedAt = now
 	}
 	m.breaker.answered(now, m.streak.failures > 0)

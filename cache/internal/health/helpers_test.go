@@ -32,7 +32,7 @@ type source struct {
 }
 
 func newSource() *source {
-	o := health.Options{Name: "r", Recheck: retry.Backoff{Min: s, Max: 8 * s}, Timeout: 2 * s, Patience: 10 * s}
+	o := health.Options{Name: "r", Recheck: retry.Backoff{Min: s, Max: 8 * s}, Timeout: 2 * s, HardTimeout: 10 * s}
 	return &source{health.New(o), time.Minute}
 }
 

@@ -14,12 +14,12 @@ import (
 
 // Options describe a source.
 type Options struct {
-	Name     string
-	Can      registry.Capabilities // Exact stands for a mirror's origin
-	OnLeaf   bool                  // the node asks its parent
-	Recheck  retry.Backoff         // the pauses after failures; Min is also the time between two tries
-	Timeout  time.Duration         // after which a call counts as failed
-	Patience time.Duration         // for how long such a call goes on, from its start
+	Name        string
+	Can         registry.Capabilities // Exact stands for a mirror's origin
+	OnLeaf      bool                  // the node asks its parent
+	Recheck     retry.Backoff         // the pauses after failures; Min is also the time between two tries
+	Timeout     time.Duration         // after which a call counts as failed
+	HardTimeout time.Duration         // for how long such a call goes on, from its start
 
 	ProbeTimeout time.Duration // for how long probes may bring no answer; 0: a few seconds
 }

@@ -85,7 +85,7 @@ func (m *Monitor) noteRequestLocked(now time.Duration, err *registry.UpstreamErr
 // noteWaitLocked tells of a silent origin as soon as clients get copies for it, which is long before
 // its calls time out. A client that gives up early shows nothing.
 func (m *Monitor) noteWaitLocked(now time.Duration, w Waited) {
-	if w.Direct && max(now-w.Since, m.Silence.Length(now)) >= ClientPatience {
+	if w.Direct && max(now-w.Since, m.Silence.Length(now)) >= ClientTimeout {
 		m.notes.request.add(now, Lapse, 0, fault.Reason{Cause: fault.Timeout, Text: "a client has waited in vain"})
 	}
 }

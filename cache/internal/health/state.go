@@ -42,7 +42,7 @@ func (m *Monitor) Status(now time.Duration) Status {
 }
 
 func (m *Monitor) stateLocked(now time.Duration) State {
-	clientsStillWait := m.overdue > 0 && m.streak.timedOut && now-m.streak.began < ClientPatience-m.opts.Timeout
+	clientsStillWait := m.overdue > 0 && m.streak.timedOut && now-m.streak.began < ClientTimeout-m.opts.Timeout
 	probesHang := m.probes.doubted >= m.answeredAt && m.probesOverdueLocked(now)
 	switch {
 	case m.open.Load() && clientsStillWait:
@@ -107,17 +107,17 @@ func (m *Monitor) Open() bool { return m.open.Load() }
 // ClosedAt returns when the breaker last closed, or -1 if it never has. It takes no lock.
 func (m *Monitor) ClosedAt() time.Duration { return m.closedAt.Load() }
 
-// ClientPatience is how long the node assumes that a client waits, as the default of http.timeout does.
-const ClientPatience = 5 * time.Second
+// ClientTimeout is how long the node assumes that a client waits, as the default of http.timeout does.
+const ClientTimeout = 5 * time.Second
 
 // OverdueAfter returns the timeout, or more for a source that is known to be slow. It takes no lock.
 func (m *Monitor) OverdueAfter() time.Duration {
-	return max(m.opts.Timeout, min(2*m.peak.Load(), m.opts.Patience))
+	return max(m.opts.Timeout, min(2*m.peak.Load(), m.opts.HardTimeout))
 }
 
-// SilencePatience returns how long a fetch from an origin that hangs may take before lookups get
+// SilenceTimeout returns how long a fetch from an origin that hangs may take before lookups get
 // the copy. An origin that is back mostly answers within that time.
-func SilencePatience(timeout time.Duration) time.Duration { return max(timeout/10, time.Millisecond) }
+func SilenceTimeout(timeout time.Duration) time.Duration { return max(timeout/10, time.Millisecond) }
 
 // Hangs reports whether a call for a name with this back-off would probably time out: the last one
 // did, or those of several other names. A timeout during an outage of the whole source counts only
