@@ -30,7 +30,7 @@ func (c *core) judge(u *upstream, s fault.Source) fault.Health {
 		s.Server.Noun = "origin"
 	}
 	if list := u.list.newest.Load(); list != nil && len(list.names) > 0 {
-		s.NoServer = u.flaws.unreached(list.names)
+		s.NoServer = u.dataErrors.unreached(list.names)
 	}
 	if err := u.mirror.refusal(u.Name); err != nil {
 		s.Refusal = fault.Reason{Cause: fault.CauseOf(err), Text: err.Error()}
@@ -39,7 +39,7 @@ func (c *core) judge(u *upstream, s fault.Source) fault.Health {
 		s.Crowded = err.Error()
 	}
 	if n, shown := u.leftOut(); n > 0 {
-		s.LeftOut, s.FirstFlaw = n, shown[0]
+		s.LeftOut, s.FirstDataError = n, shown[0]
 	}
 	return s.Health()
 }

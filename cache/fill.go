@@ -251,8 +251,8 @@ func (fs *fills) storeReply(f *flight, r reply, have *registry.Record, asOf regi
 	}
 	fs.order.Unlock()
 	watchIsNewer := held.record() != nil && held.by == &byWatch && held.confirmed > r.asked
-	if watchIsNewer && held.watch != nil { // or a flaw that it has seen mended would stay until the next change
-		u.flaws.note(f.key.Name, describeFlaws(held.rec.Flaws))
+	if watchIsNewer && held.watch != nil { // or a data error that it has seen mended would stay until the next change
+		u.dataErrors.note(f.key.Name, describeDataErrors(held.rec.DataErrors))
 	}
 	fs.announce(u, f.key, held, out)
 	return out

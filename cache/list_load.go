@@ -48,7 +48,7 @@ func (ls *lists) followList(u *upstream) {
 			if names == nil && u.list.loadedBy(r.confirmedAt()) {
 				names = last
 			}
-			u.flaws.note(ofList, u.restriction())
+			u.dataErrors.note(ofList, u.restriction())
 			ls.noteTags(u, r.confirmedAt())
 			if names != nil {
 				last = slices.Clone(names)
@@ -57,7 +57,7 @@ func (ls *lists) followList(u *upstream) {
 			u.list.heardAt.Store(int64(r.confirmedAt()))
 			u.list.keepConfirmation()
 			if u.restricted() == nil {
-				u.flaws.forgetAbsent(func(name string) bool { return u.listLacks(name, now) })
+				u.dataErrors.forgetAbsent(func(name string) bool { return u.listLacks(name, now) })
 			}
 			asOf = ls.position()
 		}
@@ -443,7 +443,7 @@ func (ls *lists) askList(u *upstream, call listCall) (r listReply) {
 	case err != nil:
 		r.err = u.failure(ctx, err)
 	}
-	u.flaws.note(ofList, lacks)
+	u.dataErrors.note(ofList, lacks)
 	u.observe(r.received, callOf("", &r.reply))
 	return r
 }

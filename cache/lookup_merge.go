@@ -62,7 +62,7 @@ func (c *Cache) lookupMerged(ctx context.Context, u *upstream, q *registry.Query
 	case isDown:
 		*f = down
 	default:
-		u.flaws.note(q.Name, "")
+		u.dataErrors.note(q.Name, "")
 		*f = absent
 		f.class, f.hit = classAbsent, f.hit || f.fwdStatus == 0
 		f.details |= registry.DetailNegative
@@ -106,7 +106,7 @@ func unite(key registry.Key, kind registry.Kind, parts []*registry.Record) *regi
 // uniteInstances gives out the instances of the parts. Their ids get the name of
 // their part as a prefix. Of those with the same address and port, the earliest
 // wins. If there are more than a record may have, the last ones are left out and
-// noted as a flaw.
+// noted as a data error.
 func uniteInstances(out *registry.Record, parts []*registry.Record) {
 	type place struct {
 		address string
@@ -139,7 +139,7 @@ func uniteInstances(out *registry.Record, parts []*registry.Record) {
 		}
 	}
 	if tooMany > 0 {
-		out.Flaws = []registry.Flaw{{Where: "instances", Err: fmt.Errorf("the last %d: a service has %d at most, also in a merge", tooMany, registry.MaxInstances)}}
+		out.DataErrors = []registry.DataError{{Where: "instances", Err: fmt.Errorf("the last %d: a service has %d at most, also in a merge", tooMany, registry.MaxInstances)}}
 	}
 }
 
@@ -304,7 +304,7 @@ func (d *derivedTable) mergeAnew(u *upstream, name string, parts []*registry.Rec
 			return old, otter.CancelOp
 		}
 		rec := unite(key, u.Kind, parts)
-		made, leftOut = true, describeFlaws(rec.Flaws)
+		made, leftOut = true, describeDataErrors(rec.DataErrors)
 		if h := rec.ContentHash(); exists && old.rec != nil && old.rec.Hash() == h {
 			rec.Seal(old.index)
 		} else {
@@ -317,7 +317,7 @@ func (d *derivedTable) mergeAnew(u *upstream, name string, parts []*registry.Rec
 		return d.charged(key, n), otter.WriteOp
 	})
 	if made {
-		u.flaws.note(name, leftOut)
+		u.dataErrors.note(name, leftOut)
 	}
 	return v.rec
 }

@@ -215,7 +215,7 @@ func (m *mirrorMode) callAdapter(ctx context.Context, f *flight, have *registry.
 	return rec, err
 }
 
-// noteResult notes no flaw: a URL may hold a secret, and one that fails says nothing of the origin's data.
+// noteResult notes no data error: a URL may hold a secret, and one that fails says nothing of the origin's data.
 func (*mirrorMode) noteResult(_ *flight, r *reply) { r.firsthand = r.err == nil }
 
 func (m *mirrorMode) store(ctx context.Context, f *flight, h holding, r reply, asOf registry.Position) outcome {

@@ -229,7 +229,7 @@ func (c *Cache) Offer(cp registry.Copy, source string, asOf registry.Position) {
 	c.order.Unlock()
 	c.stats.copied.Add(1)
 	if !c.peers.owns(u, cp.Key.Name) {
-		u.flaws.forget(cp.Key.Name) // the owner reports the flaws of this name
+		u.dataErrors.forget(cp.Key.Name) // the owner reports the data errors of this name
 	}
 	c.watches.announce(u, cp.Key, held, out)
 }

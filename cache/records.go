@@ -161,7 +161,7 @@ func (m *recordMode) ask(ctx context.Context, f *flight, h holding) (reply, regi
 		}
 	}
 	if copied {
-		f.up.flaws.forget(f.key.Name) // the owner reports the flaws of this name
+		f.up.dataErrors.forget(f.key.Name) // the owner reports the data errors of this name
 	}
 	askedPeers := !f.direct
 	givenUp := errors.Is(ctx.Err(), context.Canceled)
@@ -194,7 +194,7 @@ func (*recordMode) callAdapter(ctx context.Context, f *flight, have *registry.Re
 }
 
 func (m *recordMode) noteResult(f *flight, r *reply) {
-	f.up.flaws.noteReply(f.key.Name, r, r.err != nil && !m.peers.owns(f.up, f.key.Name))
+	f.up.dataErrors.noteReply(f.key.Name, r, r.err != nil && !m.peers.owns(f.up, f.key.Name))
 }
 
 func (m *recordMode) store(_ context.Context, f *flight, h holding, r reply, asOf registry.Position) outcome {

@@ -35,7 +35,7 @@ type upstream struct {
 	polled      bool         // see upstream.pollsHere
 	parts       []*upstream  // of a merge; the earlier ones win
 	self        [1]*upstream // this upstream alone, as the order for a lookup that names it
-	flaws       flaws
+	dataErrors  dataErrors
 	list        nameList
 	whole       atomic.Pointer[watch] // the last watch that has reported all names, if it provesByWatch
 	ownersWatch ownersWatch
@@ -93,7 +93,7 @@ type upstream struct {
 func (c *Cache) newUpstream(r Registry, p Policy) *upstream {
 	u := &upstream{Registry: r, policy: r.Overrides.over(p), calls: new(sync.WaitGroup), watches: map[string]*watch{}}
 	u.self[0] = u
-	u.flaws.registry, u.flaws.logger, u.flaws.now = r.Name, c.opts.Logger, c.now
+	u.dataErrors.registry, u.dataErrors.logger, u.dataErrors.now = r.Name, c.opts.Logger, c.now
 	if r.Source != nil {
 		u.can, u.polled = r.Source.Can(), shared.OnlyPolls(r.Source)
 		u.writer, _ = r.Source.(registry.Writer)
@@ -226,7 +226,7 @@ func (u *upstream) localName(asked string) (name string, ok bool) {
 }
 
 // localNames converts the names in a registry's list to those of lookups. It
-// leaves out those that cannot be names, and notes the first of them as a flaw.
+// leaves out those that cannot be names, and notes the first of them as a data error.
 func (u *upstream) localNames(asked []string) []string {
 	names, odd, first := make([]string, 0, len(asked)), 0, ""
 	for _, a := range asked {
@@ -238,7 +238,7 @@ func (u *upstream) localNames(asked []string) []string {
 			}
 		}
 	}
-	u.flaws.noteOddNames(odd, first)
+	u.dataErrors.noteOddNames(odd, first)
 	return names
 }
 

@@ -233,21 +233,21 @@ func (c *Cache) Faults() (faults []registry.Fault) {
 	return faults
 }
 
-// flaws are the parts of a registry's data that cannot be read, by the name
+// dataErrors are the parts of a registry's data that cannot be read, by the name
 // that they belong to. The cache leaves them out and serves the rest. Status,
 // log and metrics report them to operators.
-type flaws struct {
+type dataErrors struct {
 	registry string
 	logger   *slog.Logger
 	now      func() time.Duration // cache time
 
 	any    atomic.Bool // byName is not empty
 	mu     sync.Mutex  // protects byName
-	byName map[string]flaw
+	byName map[string]dataError
 }
 
-// A flaw describes what is wrong with the data of a name.
-type flaw struct {
+// A dataError describes what is wrong with the data of a name.
+type dataError struct {
 	failed    bool // a fetch of the name failed, so it may not even exist
 	unreached bool // the server of the name was not reached
 	passing   bool // only a lookup would notice the end of the failure: it ends by itself, or another node watches the name
@@ -256,7 +256,7 @@ type flaw struct {
 	noted     time.Duration // cache time at which it was last seen
 }
 
-// These stand in place of a name, for flaws that concern none.
+// These stand in place of a name, for data errors that concern none.
 const (
 	ofList    = "(the list of names)"
 	ofNames   = "(names in the list)"
@@ -264,57 +264,57 @@ const (
 )
 
 const (
-	maxFlaws    = 10_000 // the greatest number of names with a flaw; those of further names are not kept
-	loggedFlaws = 20     // the greatest number of names that are logged; one line stands for the others
-	shownFlaws  = 10     // the greatest number of flaws in the status
+	maxDataErrors    = 10_000 // the greatest number of names with a data error; those of further names are not kept
+	loggedDataErrors = 20     // the greatest number of names that are logged; one line stands for the others
+	shownDataErrors  = 10     // the greatest number of data errors in the status
 )
 
 // note sets what is wrong with a name now, or "" if nothing is. It logs a
 // change.
-func (f *flaws) note(name, wrong string) {
-	if wrong == "" && !f.any.Load() {
+func (d *dataErrors) note(name, wrong string) {
+	if wrong == "" && !d.any.Load() {
 		return
 	}
-	names, changed := f.keep(name, wrong)
+	names, changed := d.keep(name, wrong)
 	switch {
-	case !changed || names > loggedFlaws+1:
-	case names == loggedFlaws+1 && wrong != "":
-		f.logger.Warn("registry: further services cannot be read in full; edgecache status counts them", "registry", f.registry)
+	case !changed || names > loggedDataErrors+1:
+	case names == loggedDataErrors+1 && wrong != "":
+		d.logger.Warn("registry: further services cannot be read in full; edgecache status counts them", "registry", d.registry)
 	case wrong == "":
-		f.logger.Info("registry: nothing of this service is left out any more", "registry", f.registry, "service", name)
+		d.logger.Info("registry: nothing of this service is left out any more", "registry", d.registry, "service", name)
 	default:
-		f.logger.Warn("registry: what cannot be read is left out", "registry", f.registry, "service", name, "error", wrong)
+		d.logger.Warn("registry: what cannot be read is left out", "registry", d.registry, "service", name, "error", wrong)
 	}
 }
 
-// keep does that, and returns how many names have a flaw, and whether this one
+// keep does that, and returns how many names have a data error, and whether this one
 // has changed.
-func (f *flaws) keep(name, wrong string) (names int, changed bool) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	old, known := f.byName[name]
+func (d *dataErrors) keep(name, wrong string) (names int, changed bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	old, known := d.byName[name]
 	switch {
-	case !known && (wrong == "" || len(f.byName) >= maxFlaws):
-		return len(f.byName), false
+	case !known && (wrong == "" || len(d.byName) >= maxDataErrors):
+		return len(d.byName), false
 	case wrong == "":
-		delete(f.byName, name)
-	case f.byName == nil:
-		f.byName = map[string]flaw{name: {wrong: wrong, noted: f.now()}}
+		delete(d.byName, name)
+	case d.byName == nil:
+		d.byName = map[string]dataError{name: {wrong: wrong, noted: d.now()}}
 	default:
-		f.byName[name] = flaw{wrong: wrong, noted: f.now()}
+		d.byName[name] = dataError{wrong: wrong, noted: d.now()}
 	}
-	f.any.Store(len(f.byName) > 0)
-	return len(f.byName), old.wrong != wrong
+	d.any.Store(len(d.byName) > 0)
+	return len(d.byName), old.wrong != wrong
 }
 
-// notedBefore returns the names whose flaws were last seen before a cache time.
-func (f *flaws) notedBefore(at time.Duration) (names []string) {
-	if !f.any.Load() {
+// notedBefore returns the names whose data errors were last seen before a cache time.
+func (d *dataErrors) notedBefore(at time.Duration) (names []string) {
+	if !d.any.Load() {
 		return nil
 	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	for name, old := range f.byName {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for name, old := range d.byName {
 		if old.noted < at {
 			names = append(names, name)
 		}
@@ -324,86 +324,86 @@ func (f *flaws) notedBefore(at time.Duration) (names []string) {
 
 // forget drops what is wrong with a name that this node no longer asks the
 // registry for. It logs nothing, because the name may be as it was.
-func (f *flaws) forget(name string) {
-	if !f.any.Load() {
+func (d *dataErrors) forget(name string) {
+	if !d.any.Load() {
 		return
 	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	delete(f.byName, name)
-	f.any.Store(len(f.byName) > 0)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	delete(d.byName, name)
+	d.any.Store(len(d.byName) > 0)
 }
 
 // forgetAbsent drops the failures of names that have turned out not to exist.
 // Nobody fetches these again.
-func (f *flaws) forgetAbsent(absent func(name string) bool) {
-	if !f.any.Load() {
+func (d *dataErrors) forgetAbsent(absent func(name string) bool) {
+	if !d.any.Load() {
 		return
 	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	maps.DeleteFunc(f.byName, func(name string, old flaw) bool { return old.failed && absent(name) })
-	f.any.Store(len(f.byName) > 0)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	maps.DeleteFunc(d.byName, func(name string, old dataError) bool { return old.failed && absent(name) })
+	d.any.Store(len(d.byName) > 0)
 }
 
-// forgetUnlisted drops the flaws of the names that a watch's whole state lacks. A name that
+// forgetUnlisted drops the data errors of the names that a watch's whole state lacks. A name that
 // could never be read has no entry, whose deletion would do that.
-func (f *flaws) forgetUnlisted(listed map[string]report) {
-	for _, name := range f.notedBefore(forever) {
+func (d *dataErrors) forgetUnlisted(listed map[string]report) {
+	for _, name := range d.notedBefore(forever) {
 		if _, ok := listed[name]; !ok && name != ofList && name != ofNames {
-			f.forget(name)
+			d.forget(name)
 		}
 	}
 }
 
 // noteOddNames sets how many entries of the registry's list cannot be names, and why the first cannot.
-func (f *flaws) noteOddNames(n int, first string) {
-	f.note(ofNames, health.Clip(first))
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if known, ok := f.byName[ofNames]; ok {
+func (d *dataErrors) noteOddNames(n int, first string) {
+	d.note(ofNames, health.Clip(first))
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if known, ok := d.byName[ofNames]; ok {
 		known.more = max(n-1, 0)
-		f.byName[ofNames] = known
+		d.byName[ofNames] = known
 	}
 }
 
-// noteReply sets the flaws of a name after a fetch. foreign says that another node owns it.
-func (f *flaws) noteReply(name string, r *reply, foreign bool) {
+// noteReply sets the data errors of a name after a fetch. foreign says that another node owns it.
+func (d *dataErrors) noteReply(name string, r *reply, foreign bool) {
 	switch {
 	case r.err == nil && r.rec != nil:
-		f.note(name, describeFlaws(r.rec.Flaws))
-	case r.err == nil: // the name is gone, or its record was confirmed, which never happens to one with flaws: see registry.Revision.Incomplete
-		f.note(name, "")
+		d.note(name, describeDataErrors(r.rec.DataErrors))
+	case r.err == nil: // the name is gone, or its record was confirmed, which never happens to one with data errors: see registry.Revision.Incomplete
+		d.note(name, "")
 	case r.err != nil && health.IsNameError(r.err):
-		f.note(name, health.ReasonOf(r.err).Text)
-		f.noteFailed(name, r.err, foreign)
+		d.note(name, health.ReasonOf(r.err).Text)
+		d.noteFailed(name, r.err, foreign)
 	}
 }
 
-// noteFailed notes that the flaw of a name is a failed fetch, and how it failed.
-func (f *flaws) noteFailed(name string, err *registry.UpstreamError, foreign bool) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if known, ok := f.byName[name]; ok {
+// noteFailed notes that the data error of a name is a failed fetch, and how it failed.
+func (d *dataErrors) noteFailed(name string, err *registry.UpstreamError, foreign bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if known, ok := d.byName[name]; ok {
 		known.failed, known.unreached = true, health.NoAnswer(err)
 		known.passing = err.Harmless || foreign && !known.unreached
-		f.byName[name] = known
+		d.byName[name] = known
 	}
 }
 
 // unreached reports whether the server of none of these names was reached.
-func (f *flaws) unreached(names []string) bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
+func (d *dataErrors) unreached(names []string) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	for _, name := range names {
-		if !f.byName[name].unreached {
+		if !d.byName[name].unreached {
 			return false
 		}
 	}
 	return true
 }
 
-func describeFlaws(list []registry.Flaw) string {
+func describeDataErrors(list []registry.DataError) string {
 	switch len(list) {
 	case 0:
 		return ""
@@ -413,17 +413,17 @@ func describeFlaws(list []registry.Flaw) string {
 	return health.Clip(fmt.Sprintf("%s (and %d more)", list[0], len(list)-1))
 }
 
-// status returns how many names have a flaw, and the first of these flaws.
-func (f *flaws) status() (names int, shown []string) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	now := f.now()
-	maps.DeleteFunc(f.byName, func(_ string, old flaw) bool { return old.passing && now-old.noted > health.Lapse })
-	f.any.Store(len(f.byName) > 0)
-	for name, known := range f.byName {
+// status returns how many names have a data error, and the first of these data errors.
+func (d *dataErrors) status() (names int, shown []string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	now := d.now()
+	maps.DeleteFunc(d.byName, func(_ string, old dataError) bool { return old.passing && now-old.noted > health.Lapse })
+	d.any.Store(len(d.byName) > 0)
+	for name, known := range d.byName {
 		shown = append(shown, name+": "+known.wrong)
 		names += 1 + known.more
 	}
 	slices.Sort(shown)
-	return names, shown[:min(len(shown), shownFlaws)]
+	return names, shown[:min(len(shown), shownDataErrors)]
 }

@@ -215,14 +215,14 @@ type omitter interface {
 	LeftOut() (records int, first error)
 }
 
-// leftOut is like [flaws.status], but includes what the source leaves out.
+// leftOut is like [dataErrors.status], but includes what the source leaves out.
 func (u *upstream) leftOut() (n int, shown []string) {
 	list := u.list.newest.Load()
 	if list != nil && list.copy != nil && u.watchOf(allNames) == nil {
-		u.flaws.forget(ofNames) // a peer reads the list, so only that peer would see it mended
-		return u.flaws.status()
+		u.dataErrors.forget(ofNames) // a peer reads the list, so only that peer would see it mended
+		return u.dataErrors.status()
 	}
-	n, shown = u.flaws.status()
+	n, shown = u.dataErrors.status()
 	if source, ok := u.Source.(omitter); ok {
 		if records, first := source.LeftOut(); first != nil {
 			kinds := strings.SplitN(first.Error(), "\n", max(records, 1))
@@ -232,7 +232,7 @@ func (u *upstream) leftOut() (n int, shown []string) {
 			n, shown = n+records, append(kinds, shown...)
 		}
 	}
-	return n, shown[:min(len(shown), shownFlaws)]
+	return n, shown[:min(len(shown), shownDataErrors)]
 }
 
 // A polled source has no call for one name, like an adapter without a lookup. Its lookups read its last poll,

@@ -67,7 +67,7 @@ func (s watchedHeld) Lookup(ctx context.Context, name string, have *registry.Rec
 	return s.calls.Lookup(ctx, name, have)
 }
 
-func TestALateFetchBringsBackNoFlawThatTheWatchHasSeenMended(t *testing.T) {
+func TestALateFetchBringsBackNoDataErrorThatTheWatchHasSeenMended(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := watchedHeld{fill(registrytest.NewFake("r")), make(heldSource, 8)}
 		r := spared(s.Fake, 10)

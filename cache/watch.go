@@ -332,13 +332,13 @@ func (ws *watches) withUse(ctx context.Context, w *watch) context.Context {
 }
 
 // endIdleWatches ends the watches of names that nobody has asked for in
-// Policy.Idle, and forgets the flaws of such names.
+// Policy.Idle, and forgets the data errors of such names.
 func (ws *watches) endIdleWatches() {
 	for retry.Sleep(ws.ctx, ws.idleCheckEvery()) == nil {
 		now := ws.now()
 		for _, u := range ws.ups.Load().all {
 			ws.dropIdleNeeds(u, now)
-			ws.forgetIdleFlaws(u, now)
+			ws.forgetIdleDataErrors(u, now)
 		}
 	}
 }
@@ -371,15 +371,15 @@ func (ws *watches) dropIdleNeeds(u *upstream, now time.Duration) {
 	}
 }
 
-// forgetIdleFlaws forgets the flaws of names that nobody asks for and no watch
+// forgetIdleDataErrors forgets the data errors of names that nobody asks for and no watch
 // follows. This node would not notice when they are mended.
-func (ws *watches) forgetIdleFlaws(u *upstream, now time.Duration) {
+func (ws *watches) forgetIdleDataErrors(u *upstream, now time.Duration) {
 	if u.merges() {
-		return // a merge has the flaws of what its parts hold
+		return // a merge has the data errors of what its parts hold
 	}
-	for _, name := range u.flaws.notedBefore(now - u.policy.Idle) {
+	for _, name := range u.dataErrors.notedBefore(now - u.policy.Idle) {
 		if name != ofNames && u.watchOf(name) == nil && ws.isIdle(u, name, now) {
-			u.flaws.forget(name)
+			u.dataErrors.forget(name)
 		}
 	}
 }
@@ -522,7 +522,7 @@ func (ws *watches) check(u *upstream, name string) reply {
 	}
 	r := ws.fills.askOnce(ctx, f, have)
 	if strings.HasSuffix(name, health.AnyName) || r.err == nil && !ws.peers.owns(u, name) { // a name that fails concerns the clients of this node too
-		u.flaws.forget(name)
+		u.dataErrors.forget(name)
 	}
 	return r
 }

@@ -130,7 +130,7 @@ func (ws *watches) endList(w *watch, r reply, asOf registry.Position, deliberate
 			ws.storeDelete(w.name, deliberate, r, asOf)
 		}
 	default:
-		u.flaws.forgetUnlisted(seen)
+		u.dataErrors.forgetUnlisted(seen)
 		for e := range ws.mem.all() {
 			if _, ok := seen[e.key.Name]; !ok && e.key.Registry == u.Name && e.rec != nil {
 				ws.storeDelete(e.key.Name, deliberate, r, asOf)
@@ -156,8 +156,8 @@ func (ws *watches) storeUpsert(u *upstream, name string, r reply, asOf registry.
 		return
 	}
 	key := registry.Key{Registry: u.Name, Name: name}
-	u.flaws.note(name, describeFlaws(rec.Flaws))
-	defer u.flaws.note(name, describeFlaws(rec.Flaws)) // a fetch of the former record may end before this one is stored
+	u.dataErrors.note(name, describeDataErrors(rec.DataErrors))
+	defer u.dataErrors.note(name, describeDataErrors(rec.DataErrors)) // a fetch of the former record may end before this one is stored
 	r.seal(u, key)
 	if w != nil {
 		w.reports.note(name, report{r.hash, rec.Revision.Order})
@@ -254,7 +254,7 @@ func (ws *watches) storeUnreadable(u *upstream, name string, err error) {
 	if up, ok := errors.AsType[*registry.UpstreamError](err); ok {
 		err = up.Err
 	}
-	u.flaws.note(name, health.Clip(err.Error()))
+	u.dataErrors.note(name, health.Clip(err.Error()))
 	ws.order.Lock()
 	defer ws.order.Unlock()
 	held := ws.mem.peek(registry.Key{Registry: u.Name, Name: name})
@@ -273,7 +273,7 @@ func (ws *watches) storeUnreadable(u *upstream, name string, err error) {
 func (ws *watches) storeDelete(name string, deliberate bool, r reply, asOf registry.Position) {
 	w, u := r.watch, r.watch.up
 	key := registry.Key{Registry: u.Name, Name: name}
-	u.flaws.note(name, "")
+	u.dataErrors.note(name, "")
 	ws.order.Lock()
 	held := ws.mem.peek(key)
 	if ws.retiredLocked(u) {

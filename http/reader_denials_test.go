@@ -111,7 +111,7 @@ func TestAListLoadsOnlyTheRecordsThatMayShowANameToBeDenied(t *testing.T) {
 func TestAListLacksANameWhoseRecordCannotBeJudged(t *testing.T) {
 	n := openDenying(t, "web")
 	n.Set(registry.KindService, "unread", func() *registry.Record {
-		return &registry.Record{Wishes: registry.NoWishes, Flaws: []registry.Flaw{{Err: errors.New("unreadable")}}}
+		return &registry.Record{Wishes: registry.NoWishes, DataErrors: []registry.DataError{{Err: errors.New("unreadable")}}}
 	})
 	page := get(t, n.addr, "/v1/services?kind=service", withKey).json(t)
 	if got := fmt.Sprint(page["services"]); strings.Contains(got, "unread") || !strings.Contains(got, "web") || page["complete"] != false {

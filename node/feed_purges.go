@@ -42,7 +42,7 @@ func (f purgeFeed) Follow(ctx context.Context, apply func(registry.Batch) (bool,
 			messages[i].Key = []byte(c.Selector.Key.Name)
 		}
 		mapped := f.mapper.Batch(messages)
-		b.Changes, b.Skipped, b.Flaw = mapped.Changes, b.Skipped+mapped.Skipped, cmp.Or(b.Flaw, mapped.Flaw)
+		b.Changes, b.Skipped, b.DataError = mapped.Changes, b.Skipped+mapped.Skipped, cmp.Or(b.DataError, mapped.DataError)
 		return apply(b)
 	})
 }

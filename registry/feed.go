@@ -34,12 +34,12 @@ type Batch struct {
 	// Lost says that the feed cannot tell what has changed since it was last
 	// followed, for example because messages were deleted before anybody read
 	// them. So everything that it is about may have changed.
-	Lost    bool
-	Hard    bool // with Lost: what was known before is outdated, as after a flush, see Change.Hard
-	First   bool // with Lost: nobody has followed the feed before, so nothing has gone wrong
-	Changes []Change
-	Skipped int   // how many messages were left out because nobody can tell what they mean
-	Flaw    error // why the first of them was, or why something is lost
+	Lost      bool
+	Hard      bool // with Lost: what was known before is outdated, as after a flush, see Change.Hard
+	First     bool // with Lost: nobody has followed the feed before, so nothing has gone wrong
+	Changes   []Change
+	Skipped   int   // how many messages were left out because nobody can tell what they mean
+	DataError error // why the first of them was, or why something is lost
 
 	// Trouble says what does not work while the rest of the feed goes on, such as
 	// one of several topics. It holds until the next batch.

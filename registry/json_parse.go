@@ -39,7 +39,7 @@ func ParseRecord(data []byte) (*Record, error) { return ParseRecordOf("", data) 
 func ParseRecordOf(name string, data []byte) (*Record, error) { return recordOf(name, data, false) }
 
 // ReadRecord is [ParseRecordOf] for answers of registries. It leaves out an
-// instance that cannot be read, and adds it to the record's flaws. It returns
+// instance that cannot be read, and adds it to the record's data errors. It returns
 // an error if no instance is left.
 func ReadRecord(name string, data []byte) (*Record, error) { return recordOf(name, data, true) }
 
@@ -68,7 +68,7 @@ func ParseRecords(data []byte) ([]*Record, error) {
 // An Unread is a service in a list that cannot be read.
 type Unread struct {
 	Name string // "" if even the name cannot be read
-	Flaw
+	DataError
 }
 
 // ReadRecords is [ParseRecords] for answers of registries. It returns services
@@ -108,7 +108,7 @@ func (p *parser) records() ([]*Record, error) {
 	at := map[string]int{}
 	err := p.array(func(i int) error {
 		start := p.pos
-		flaw, err := p.part(func() error {
+		dataError, err := p.part(func() error {
 			r, err := p.record()
 			if err != nil {
 				return err
@@ -120,8 +120,8 @@ func (p *parser) records() ([]*Record, error) {
 			list = append(list, r)
 			return nil
 		})
-		if flaw != nil {
-			p.unread = append(p.unread, Unread{nameIn(p.data[start:p.pos]), *flaw})
+		if dataError != nil {
+			p.unread = append(p.unread, Unread{nameIn(p.data[start:p.pos]), *dataError})
 		}
 		return err
 	})
@@ -183,8 +183,8 @@ func (p *parser) record() (*Record, error) {
 	if err == nil && r.Key.Name == "" {
 		err = p.errorf("name expected")
 	}
-	if r.Flaws, p.flaws = p.flaws, nil; err == nil && len(r.Flaws) > 0 && len(r.Instances) == 0 {
-		err = allFlawed(r.Flaws) // this error begins with a path of its own
+	if r.DataErrors, p.dataErrors = p.dataErrors, nil; err == nil && len(r.DataErrors) > 0 && len(r.Instances) == 0 {
+		err = noInstanceError(r.DataErrors) // this error begins with a path of its own
 	}
 	if err != nil {
 		return nil, err
@@ -216,7 +216,7 @@ func (p *parser) instances() ([]Instance, error) {
 		if i >= MaxInstances {
 			return p.errorf("more than %d instances", MaxInstances)
 		}
-		flaw, err := p.part(func() error {
+		dataError, err := p.part(func() error {
 			in, err := p.instance()
 			if err != nil {
 				return err
@@ -230,8 +230,8 @@ func (p *parser) instances() ([]Instance, error) {
 			list = append(list, in)
 			return nil
 		})
-		if flaw != nil {
-			p.flaws = append(p.flaws, *flaw)
+		if dataError != nil {
+			p.dataErrors = append(p.dataErrors, *dataError)
 		}
 		return err
 	})

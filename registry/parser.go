@@ -16,15 +16,15 @@ import (
 // A parser walks through JSON whose syntax has been checked already, and tracks
 // the path of the current value.
 type parser struct {
-	data   []byte
-	text   string // a copy of data, which the strings alias; "": each string is a copy of its own
-	pos    int
-	path   []byte
-	name   string // the name of a record that may leave it out; "": the record must have one
-	lax    bool   // leave out what cannot be read, and note it below
-	flaws  []Flaw // of the record that is being read
-	unread []Unread
-	ways   []Endpoint // spare memory for the next endpoints
+	data       []byte
+	text       string // a copy of data, which the strings alias; "": each string is a copy of its own
+	pos        int
+	path       []byte
+	name       string      // the name of a record that may leave it out; "": the record must have one
+	lax        bool        // leave out what cannot be read, and note it below
+	dataErrors []DataError // of the record that is being read
+	unread     []Unread
+	ways       []Endpoint // spare memory for the next endpoints
 }
 
 // newParser checks the syntax of data, and returns a parser at its top value.
@@ -341,25 +341,25 @@ func (p *parser) numberOf(text string) (float64, error) {
 }
 
 // part reads an element of a list. If a lax parser cannot read the element, it
-// returns a flaw, and goes on at the next element.
-func (p *parser) part(read func() error) (*Flaw, error) {
+// returns a data error, and goes on at the next element.
+func (p *parser) part(read func() error) (*DataError, error) {
 	start, path := p.pos, len(p.path)
 	err := read()
 	if err == nil || !p.lax {
 		return nil, err
 	}
-	flaw := flawOf(err, string(p.path[:path]))
+	dataError := dataErrorOf(err, string(p.path[:path]))
 	p.pos, p.path = start, p.path[:path]
 	p.raw()
-	return &flaw, nil
+	return &dataError, nil
 }
 
-// flawOf splits an error into a path and a reason. The error begins with the
+// dataErrorOf splits an error into a path and a reason. The error begins with the
 // path of a value, which lies at or below the given path.
-func flawOf(err error, path string) Flaw {
+func dataErrorOf(err error, path string) DataError {
 	text := err.Error()
 	if where, rest, ok := strings.Cut(text, ": "); ok && strings.HasPrefix(where, path) && !strings.ContainsAny(where, " \"") {
-		return Flaw{where, errors.New(rest)}
+		return DataError{where, errors.New(rest)}
 	}
-	return Flaw{path, err}
+	return DataError{path, err}
 }

@@ -76,8 +76,10 @@ func (p *parser) time() (int64, error) {
 	return 0, err
 }
 
-// note adds a flaw that costs only the current value.
-func (p *parser) note(err error) { p.flaws = append(p.flaws, flawOf(err, string(p.path))) }
+// note adds a data error that costs only the current value.
+func (p *parser) note(err error) {
+	p.dataErrors = append(p.dataErrors, dataErrorOf(err, string(p.path)))
+}
 
 // timeLayouts are RFC 3339 and the forms of date, databases and Go that are as
 // certain, because they have a zone. Seconds may have a fraction in each.

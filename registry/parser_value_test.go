@@ -34,7 +34,7 @@ func TestATimeThatCannotBeReadCostsOnlyItself(t *testing.T) {
 			if err == nil {
 				err = rec.Check()
 			}
-			if err != nil || len(rec.Instances) != 1 || len(rec.Flaws) != 1 || !strings.HasPrefix(rec.Flaws[0].String(), field+": ") {
+			if err != nil || len(rec.Instances) != 1 || len(rec.DataErrors) != 1 || !strings.HasPrefix(rec.DataErrors[0].String(), field+": ") {
 				t.Errorf("%s %s: %+v, %v", field, value, rec, err)
 			}
 		}

@@ -10,18 +10,18 @@ import (
 // record and the engine seals it. From then on it is immutable, and must be
 // passed by pointer only.
 type Record struct {
-	Key       Key
-	Kind      Kind // the kind of its registry; the engine sets it before Seal
-	Revision  Revision
-	Index     uint64     // tells when the content last changed, see [Clock]; Seal sets it
-	Instances []Instance // in the registry's order; if it is empty, the service exists and has no instances
-	Versions  []Version  // newest first; nil if the registry has no versions
-	Metadata  Metadata
-	Document  []byte   // the registry's own bytes, unchanged; nil if not kept
-	MediaType string   // of Document
-	Tags      []string // surrogate keys: an invalidation may name one
-	Wishes    Freshness
-	Flaws     []Flaw // parts that were left out, for operators; Seal drops them
+	Key        Key
+	Kind       Kind // the kind of its registry; the engine sets it before Seal
+	Revision   Revision
+	Index      uint64     // tells when the content last changed, see [Clock]; Seal sets it
+	Instances  []Instance // in the registry's order; if it is empty, the service exists and has no instances
+	Versions   []Version  // newest first; nil if the registry has no versions
+	Metadata   Metadata
+	Document   []byte   // the registry's own bytes, unchanged; nil if not kept
+	MediaType  string   // of Document
+	Tags       []string // surrogate keys: an invalidation may name one
+	Wishes     Freshness
+	DataErrors []DataError // parts that were left out, for operators; Seal drops them
 
 	// Deliberate says of a record without instances that somebody removed them
 	// or turned them off. The engine believes that at once, see [ErrDeleted].
@@ -155,7 +155,7 @@ func (r *Record) SealHashed(index, hash uint64) {
 
 // seal needs a record that shares its lists of instances and versions with nobody.
 func (r *Record) seal(hash uint64) {
-	r.hash, r.Flaws = hash, nil
+	r.hash, r.DataErrors = hash, nil
 	r.compact()
 	r.servable, r.ranked = true, false
 	for i := range r.Instances {

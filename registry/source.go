@@ -26,7 +26,7 @@ import (
 // The record's Key.Name is the requested name. The engine sets Key.Registry.
 //
 // If a part of an answer cannot be read, the source leaves out the smallest
-// unit that contains it (an instance, a service, a file), adds a [Flaw] to the
+// unit that contains it (an instance, a service, a file), adds a [DataError] to the
 // record, and returns the rest. Only if nothing of the name can be read, it
 // returns an error with NameOnly set. An answer that is broken as a whole,
 // because it is cut short or not JSON, counts as an outage.

@@ -133,7 +133,7 @@ func TestTheLastGoodRecordIsKept(t *testing.T) {
 				t.Errorf("entries %+v", rows)
 			}
 			regs := c.Registries()
-			// If only one name fails, the reason is among the registry's flaws.
+			// If only one name fails, the reason is among the registry's data errors.
 			if seen := regs[0].LastError + string(regs[0].Flaws); !strings.Contains(seen, "plugin echo, ec_lookup: ") || !strings.Contains(seen, row.text) {
 				t.Errorf("the registry tells %q; %s expected", seen, row.text)
 			}

@@ -86,7 +86,7 @@ func TestVersionsOfRecords(t *testing.T) {
 		if rec, err = a.Lookup(t.Context(), "web", rec); err != nil {
 			t.Fatal(err)
 		}
-		if err := rec.Check(); err != nil || len(rec.Flaws) != 1 || asked != "" {
+		if err := rec.Check(); err != nil || len(rec.DataErrors) != 1 || asked != "" {
 			t.Errorf("%+v, %v; asked with %q", rec, err, asked)
 		}
 	}

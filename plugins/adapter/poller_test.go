@@ -301,9 +301,9 @@ func TestAPollThatRunsOutOfTimeDoesNotEndTheOutage(t *testing.T) {
 func TestEachKindOfOmissionIsNamed(t *testing.T) {
 	p := &pagedRegistry{pages: 1, takes: time.Second, beside: `, {"name": null}, {"name": "s0", "instances": [{"address": "10.0.0.2"}]}`}
 	p.run(t, 10*time.Second, func(t *testing.T) {
-		flaws := p.cache.Registries()[0].Flaws.List()
-		if len(flaws) != 2 || !strings.Contains(flaws[0], "name is empty") || !strings.Contains(flaws[1], "several records") {
-			t.Errorf("the status has %q", flaws)
+		dataErrors := p.cache.Registries()[0].Flaws.List()
+		if len(dataErrors) != 2 || !strings.Contains(dataErrors[0], "name is empty") || !strings.Contains(dataErrors[1], "several records") {
+			t.Errorf("the status has %q", dataErrors)
 		}
 	})
 }

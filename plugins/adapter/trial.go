@@ -161,8 +161,8 @@ func (i *instance) try(ctx context.Context, c *Case) (out Outcome, err error) {
 	if c.Lookup != "" {
 		out.Record, err = i.lookUp(ctx, c.Lookup, have)
 		out.deliberate = errors.Is(err, registry.ErrDeleted) || err == nil && out.Record.Deliberate
-		if err == nil && len(out.Record.Flaws) > 0 { // a node would leave out the flawed part, but the plugin's author must hear of it
-			out.Record, err = nil, guest.Fail("output", errors.New(out.Record.Flaws[0].String()))
+		if err == nil && len(out.Record.DataErrors) > 0 { // a node would leave out the unreadable part, but the plugin's author must hear of it
+			out.Record, err = nil, guest.Fail("output", errors.New(out.Record.DataErrors[0].String()))
 		}
 	} else if out.Names, err = i.listAll(ctx); err == nil {
 		if _, first := i.gen.leftOut(); first != nil && i.list != nil {
@@ -190,9 +190,9 @@ func (e emits) String() string {
 	return fmt.Sprintf("%d: %s", len(e), strings.Join(list, ", "))
 }
 
-// flaw returns what a node would leave out of a poll or a commit. The author must hear of it, as
+// dataError returns what a node would leave out of a poll or a commit. The author must hear of it, as
 // for lookups. A repeated name is only logged, because a plugin may replay a history.
-func (i *instance) flaw(c *call, whole bool) error {
+func (i *instance) dataError(c *call, whole bool) error {
 	if err := c.nameless.First(); err != nil {
 		return guest.Fail("output", err)
 	}
@@ -200,8 +200,8 @@ func (i *instance) flaw(c *call, whole bool) error {
 		switch {
 		case e.err != nil:
 			return guest.Fail("output", e.err)
-		case e.rec != nil && len(e.rec.Flaws) > 0:
-			return guest.Fail("output", fmt.Errorf("emit of %s: %s", e.name, e.rec.Flaws[0]))
+		case e.rec != nil && len(e.rec.DataErrors) > 0:
+			return guest.Fail("output", fmt.Errorf("emit of %s: %s", e.name, e.rec.DataErrors[0]))
 		}
 	}
 	return i.gen.admit(c, whole, nil)
@@ -237,7 +237,7 @@ func (t *Trial) poll(ctx context.Context, cursor string) (out Outcome, err error
 	case c.unanswered() != nil && (len(c.emits) == 0 || c.recalled):
 		return out, c.unanswered()
 	}
-	if err := i.flaw(c, c.lists(cursor == "")); err != nil {
+	if err := i.dataError(c, c.lists(cursor == "")); err != nil {
 		return out, err
 	}
 	out.deliberate = c.deliberate

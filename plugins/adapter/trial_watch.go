@@ -123,7 +123,7 @@ func (w *trialWatch) passOn(whole bool) error {
 	if err := c.unanswered(); err != nil && whole {
 		return err
 	}
-	if err := w.instance.flaw(c, whole); err != nil {
+	if err := w.instance.dataError(c, whole); err != nil {
 		return err
 	}
 	w.commits = append(w.commits, committed{whole, c.deliberate, time.Duration(w.instance.Program.Now()-w.began) * time.Millisecond, c.emits})

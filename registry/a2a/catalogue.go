@@ -33,10 +33,12 @@ type entry struct {
 // parseCatalogue returns the agents and catalogues that a catalogue names. It
 // reads both AI catalogues and ARD manifests, whose entries agree in what
 // matters here. An entry may be a whole catalogue, whose entries then take its
-// place. Entries that cannot be read are flaws.
-func parseCatalogue(data []byte) ([]entry, []registry.Flaw, error) { return parseNested(data, "", 0) }
+// place. Entries that cannot be read are data errors.
+func parseCatalogue(data []byte) ([]entry, []registry.DataError, error) {
+	return parseNested(data, "", 0)
+}
 
-func parseNested(data []byte, within string, depth int) (entries []entry, flaws []registry.Flaw, err error) {
+func parseNested(data []byte, within string, depth int) (entries []entry, dataErrors []registry.DataError, err error) {
 	var catalogue struct {
 		Entries *[]json.RawMessage `json:"entries"`
 	}
@@ -48,18 +50,18 @@ func parseNested(data []byte, within string, depth int) (entries []entry, flaws 
 	}
 	for i, raw := range *catalogue.Entries {
 		e := entry{where: fmt.Sprintf("%sentries[%d]", within, i)}
-		inner, innerFlaws, err := e.read(raw, depth)
+		inner, innerDataErrors, err := e.read(raw, depth)
 		if err != nil {
-			flaws = append(flaws, registry.Flaw{Where: e.where, Err: err})
+			dataErrors = append(dataErrors, registry.DataError{Where: e.where, Err: err})
 		}
-		entries, flaws = append(entries, inner...), append(flaws, innerFlaws...)
+		entries, dataErrors = append(entries, inner...), append(dataErrors, innerDataErrors...)
 	}
-	return entries, flaws, nil
+	return entries, dataErrors, nil
 }
 
 // read reads the JSON of an entry. It returns the entry itself, those of the
 // catalogue in it, or nothing if it is something else than these.
-func (e *entry) read(raw []byte, depth int) ([]entry, []registry.Flaw, error) {
+func (e *entry) read(raw []byte, depth int) ([]entry, []registry.DataError, error) {
 	if err := json.Unmarshal(raw, e); err != nil {
 		return nil, nil, err
 	}

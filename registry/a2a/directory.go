@@ -38,7 +38,7 @@ type listing struct {
 
 const maxLeftOut = 5
 
-func (l *listing) leaveOut(where place, f registry.Flaw) {
+func (l *listing) leaveOut(where place, f registry.DataError) {
 	if l.number++; l.number <= maxLeftOut {
 		l.leftOut = append(l.leftOut, fmt.Errorf("%s: %s", where.shown(), f))
 	}

@@ -38,7 +38,7 @@ type document struct {
 	etag, date string
 	size       int64
 	entries    []entry
-	flaws      []registry.Flaw
+	dataErrors []registry.DataError
 }
 
 // absent reports whether the newest answer was that there is nothing.
@@ -101,7 +101,7 @@ func (w *walk) read(ctx context.Context, level [][]place) [][]*document {
 				continue
 			}
 			if len(w.reached) == maxCatalogues {
-				w.leaveOut(at, registry.Flaw{Err: fmt.Errorf("there are more than %d catalogues", maxCatalogues)})
+				w.leaveOut(at, registry.DataError{Err: fmt.Errorf("there are more than %d catalogues", maxCatalogues)})
 				return found
 			}
 			d := w.source.directory.documents[key]
@@ -148,12 +148,12 @@ func (w *walk) ask(ctx context.Context, d *document) {
 	case err != nil:
 		d.err = w.source.ofOne(d.at, err)
 	default:
-		entries, flaws, err := parseCatalogue(textfile.Decode(resp.Body))
+		entries, dataErrors, err := parseCatalogue(textfile.Decode(resp.Body))
 		if err != nil {
 			d.err = w.source.ofOne(d.at, fmt.Errorf("%s: %w", d.at.shown(), err))
 			break
 		}
-		d.entries, d.flaws, d.size = entries, flaws, int64(len(resp.Body))
+		d.entries, d.dataErrors, d.size = entries, dataErrors, int64(len(resp.Body))
 		d.etag, d.date, d.base = resp.ETag, changedAt(resp), resp.URL
 	}
 	if d.err == nil {
@@ -161,7 +161,7 @@ func (w *walk) ask(ctx context.Context, d *document) {
 	}
 	if w.size.Add(d.size) > maxAll {
 		d.err = w.source.ofOne(d.at, fmt.Errorf("%s: all catalogues together are larger than %s", d.at.shown(), registry.Size(maxAll)))
-		d.entries, d.flaws, d.size, d.etag, d.date = nil, nil, 0, "", ""
+		d.entries, d.dataErrors, d.size, d.etag, d.date = nil, nil, 0, "", ""
 	}
 }
 
@@ -179,7 +179,7 @@ func (w *walk) present(documents []*document, depth int) []*document {
 		case current && d.absent():
 			continue
 		case depth > 0 && d.entries == nil && (denied || d.absent()): // the catalogue that names it is wrong
-			w.leaveOut(d.at, registry.Flaw{Err: d.err})
+			w.leaveOut(d.at, registry.DataError{Err: d.err})
 			continue
 		case d.err != nil:
 			w.missing = append(w.missing, d.err)
@@ -191,7 +191,7 @@ func (w *walk) present(documents []*document, depth int) []*document {
 
 // add adds the agents of a catalogue, and returns the catalogues that it names.
 func (w *walk) add(d *document, depth int) (nested [][]place) {
-	for _, f := range d.flaws {
+	for _, f := range d.dataErrors {
 		w.leaveOut(d.at, f)
 	}
 	from := w.sighting(d)
@@ -212,7 +212,7 @@ func (w *walk) add(d *document, depth int) (nested [][]place) {
 			}
 		}
 		if err != nil {
-			w.leaveOut(d.at, registry.Flaw{Where: e.where, Err: err})
+			w.leaveOut(d.at, registry.DataError{Where: e.where, Err: err})
 		}
 	}
 	return nested

@@ -10,22 +10,22 @@ import (
 )
 
 const (
-	maxFlaws    = 20    // the most that are noted of one card
-	maxElements = 1_000 // the most that are read of one list
+	maxDataErrors = 20    // the most that are noted of one card
+	maxElements   = 1_000 // the most that are read of one list
 )
 
 // An object is a JSON object of a card. Its methods return the zero value for a
 // member that is absent or null, and also for one of another type, which they
-// note as a flaw.
+// note as a data error.
 type object struct {
-	members map[string]json.RawMessage
-	where   string // the path to the object, with a dot at its end; "" for the card
-	flaws   *[]registry.Flaw
+	members    map[string]json.RawMessage
+	where      string // the path to the object, with a dot at its end; "" for the card
+	dataErrors *[]registry.DataError
 }
 
-func (o object) flaw(member string, err error) {
-	if len(*o.flaws) < maxFlaws {
-		*o.flaws = append(*o.flaws, registry.Flaw{Where: o.where + member, Err: err})
+func (o object) dataError(member string, err error) {
+	if len(*o.dataErrors) < maxDataErrors {
+		*o.dataErrors = append(*o.dataErrors, registry.DataError{Where: o.where + member, Err: err})
 	}
 }
 
@@ -35,7 +35,7 @@ func (o object) read(member, expected string, to any) {
 		return
 	}
 	if err := json.Unmarshal(raw, to); err != nil { // null is no error, and changes nothing
-		o.flaw(member, fmt.Errorf("%s expected, found %s", expected, short(raw)))
+		o.dataError(member, fmt.Errorf("%s expected, found %s", expected, short(raw)))
 	}
 }
 
@@ -46,7 +46,7 @@ func (o object) text(member string) string {
 }
 
 func (o object) object(member string) object {
-	inner := object{where: o.where + member + ".", flaws: o.flaws}
+	inner := object{where: o.where + member + ".", dataErrors: o.dataErrors}
 	o.read(member, "an object", &inner.members)
 	return inner
 }
@@ -56,13 +56,13 @@ func (o object) objects(member string) []object {
 	var list []json.RawMessage
 	o.read(member, "a list", &list)
 	if len(list) > maxElements {
-		o.flaw(member, fmt.Errorf("%d elements; only the first %d are read", len(list), maxElements))
+		o.dataError(member, fmt.Errorf("%d elements; only the first %d are read", len(list), maxElements))
 		list = list[:maxElements]
 	}
 	objects := make([]object, len(list))
 	for i, raw := range list {
 		at := fmt.Sprintf("%s[%d]", member, i)
-		element := object{members: map[string]json.RawMessage{at: raw}, where: o.where, flaws: o.flaws}
+		element := object{members: map[string]json.RawMessage{at: raw}, where: o.where, dataErrors: o.dataErrors}
 		objects[i] = element.object(at)
 	}
 	return objects

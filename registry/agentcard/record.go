@@ -31,21 +31,21 @@ const (
 
 // Record returns the record of an agent under the given name. Its instances are
 // the agent's interfaces, the preferred one first. Its document is the card
-// itself, whose bytes it aliases. Parts that cannot be read become flaws of the
+// itself, whose bytes it aliases. Parts that cannot be read become data errors of the
 // record. An error says why the bytes are no agent card at all.
 func Record(name string, card []byte) (*registry.Record, error) {
 	r := &registry.Record{Key: registry.Key{Name: name}, Document: card, MediaType: MediaType, Wishes: registry.NoWishes}
-	c := object{flaws: &r.Flaws}
+	c := object{dataErrors: &r.DataErrors}
 	if err := json.Unmarshal(card, &c.members); err != nil {
 		return nil, fmt.Errorf("no agent card: a JSON object expected: %w", err)
 	}
 	interfaces := c.interfaces()
-	unread := len(r.Flaws) > 0
+	unread := len(r.DataErrors) > 0
 	version := c.text("version")
 	for at, i := range interfaces {
 		in, err := i.instance(at, version)
 		if err != nil {
-			i.in.flaw("url", err)
+			i.in.dataError("url", err)
 			continue
 		}
 		r.Instances = append(r.Instances, in)
@@ -55,7 +55,7 @@ func Record(name string, card []byte) (*registry.Record, error) {
 		return nil, errors.New("no agent card: it has neither a name nor an interface")
 	}
 	if len(interfaces) == 0 && !unread {
-		r.Flaws = nil // with flaws it would count as an agent whose interfaces cannot be read
+		r.DataErrors = nil // with data errors it would count as an agent whose interfaces cannot be read
 	}
 	if version != "" {
 		r.Versions = []registry.Version{{

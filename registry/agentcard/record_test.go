@@ -73,8 +73,8 @@ func TestACardOfEachVersionBecomesARecord(t *testing.T) {
 		if got := fmt.Sprint(r.Metadata); got != row.metadata {
 			t.Errorf("metadata of %s:\n%s, want\n%s", row.card, got, row.metadata)
 		}
-		if err := r.Check(); err != nil || len(r.Flaws) > 0 {
-			t.Errorf("%s: %v, %v", row.card, err, r.Flaws)
+		if err := r.Check(); err != nil || len(r.DataErrors) > 0 {
+			t.Errorf("%s: %v, %v", row.card, err, r.DataErrors)
 		}
 		if string(r.Document) != row.card {
 			t.Errorf("the document differs from the card: %s", r.Document)
@@ -95,18 +95,18 @@ func TestAnInterfaceThatCannotBeReadCostsItselfAlone(t *testing.T) {
 	if got, want := lines(r), "jsonrpc-1 http://a.test/ jsonrpc false 1 []\n"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
-	var flaws []string
-	for _, f := range r.Flaws {
-		flaws = append(flaws, f.String())
+	var dataErrors []string
+	for _, f := range r.DataErrors {
+		dataErrors = append(dataErrors, f.String())
 	}
 	want := []string{
 		`supportedInterfaces[3]: an object expected, found 9`, `supportedInterfaces[0].url: "/a2a": an absolute URL expected`,
 		`supportedInterfaces[2].url: missing`, `supportedInterfaces[3].url: missing`, `skills[1]: an object expected, found "b"`, `name: a text expected, found 7`,
 	}
-	slices.Sort(flaws)
+	slices.Sort(dataErrors)
 	slices.Sort(want)
-	if !slices.Equal(flaws, want) {
-		t.Errorf("flaws:\n%s\nwant\n%s", strings.Join(flaws, "\n"), strings.Join(want, "\n"))
+	if !slices.Equal(dataErrors, want) {
+		t.Errorf("data errors:\n%s\nwant\n%s", strings.Join(dataErrors, "\n"), strings.Join(want, "\n"))
 	}
 }
 
@@ -120,8 +120,8 @@ func TestWhatIsNoCardIsAnError(t *testing.T) {
 
 func TestAHugeCardHasBounds(t *testing.T) {
 	r := record(t, `{"name":"a","supportedInterfaces":[{}`+strings.Repeat(`,{"url":"http://a.test/"}`, 20_000)+`]}`)
-	if len(r.Instances) != 999 || len(r.Flaws) != 2 {
-		t.Errorf("%d instances, %v", len(r.Instances), r.Flaws)
+	if len(r.Instances) != 999 || len(r.DataErrors) != 2 {
+		t.Errorf("%d instances, %v", len(r.Instances), r.DataErrors)
 	}
 }
 

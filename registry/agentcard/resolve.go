@@ -32,7 +32,7 @@ var urlMember = regexp.MustCompile(`("url"\s*:\s*)("(?:[^"\\]|\\.)*")`)
 // resolved returns the card with absolute URLs of interfaces, and all other bytes
 // as they are.
 func resolved(card []byte, at *url.URL) []byte {
-	c := object{flaws: new([]registry.Flaw)}
+	c := object{dataErrors: new([]registry.DataError)}
 	if json.Unmarshal(card, &c.members) != nil {
 		return card
 	}

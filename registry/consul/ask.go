@@ -208,7 +208,7 @@ func (s *Source) answer(r read, resp *fetch.Response, err error, epoch uint64, s
 		return nil, &registry.UpstreamError{Registry: s.options.Name, Status: up.Status, Err: fmt.Errorf("%w, so it is not Consul's API", up.Err)}
 	case failed && up.Status == http.StatusInternalServerError && failedBeyond(up.Err.Error()):
 		outage := *up
-		outage.Status = http.StatusBadGateway // with 500, it would count as a flaw of this name
+		outage.Status = http.StatusBadGateway // with 500, it would count as a data error of this name
 		return nil, &outage
 	case err != nil:
 		return nil, err

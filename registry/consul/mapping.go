@@ -14,25 +14,25 @@ import (
 )
 
 // parseHealth makes a record of a body of /v1/health/service. It leaves out
-// instances, and parts of them, that cannot be read, and lists them as flaws of
+// instances, and parts of them, that cannot be read, and lists them as data errors of
 // the record. It returns an error if the body as a whole is broken, and an
 // [unreadableError] if there are instances but none can be read. Spans refer to
 // the body.
 func parseHealth(body []byte, name string) (*registry.Record, error) {
 	rec := &registry.Record{Key: registry.Key{Name: name}, Wishes: registry.NoWishes}
 	err := jsonarray.Each(body, func(i int, at registry.Span, e *element, wrong error) {
-		in, flaws, err := registry.Instance{}, []registry.Flaw(nil), wrong
+		in, dataErrors, err := registry.Instance{}, []registry.DataError(nil), wrong
 		if err == nil {
-			in, flaws, err = e.instance(name)
+			in, dataErrors, err = e.instance(name)
 		}
 		if err != nil {
-			flaws = []registry.Flaw{{Err: err}}
+			dataErrors = []registry.DataError{{Err: err}}
 		} else {
 			in.Raw = at
 			rec.Instances = append(rec.Instances, in)
 		}
-		for _, f := range flaws {
-			rec.Flaws = append(rec.Flaws, registry.Flaw{Where: e.where(i, f.Where), Err: f.Err})
+		for _, f := range dataErrors {
+			rec.DataErrors = append(rec.DataErrors, registry.DataError{Where: e.where(i, f.Where), Err: f.Err})
 		}
 	})
 	if err != nil {
@@ -88,7 +88,7 @@ func distinguish(instances []registry.Instance) {
 }
 
 // instance returns the instance, and the parts that were left out of it.
-func (e *element) instance(name string) (registry.Instance, []registry.Flaw, error) {
+func (e *element) instance(name string) (registry.Instance, []registry.DataError, error) {
 	var none registry.Instance
 	n, s := e.Node, e.Service
 	switch {
@@ -103,7 +103,7 @@ func (e *element) instance(name string) (registry.Instance, []registry.Flaw, err
 	case !strings.EqualFold(s.Service, name): // Consul's names ignore case
 		return none, nil, fmt.Errorf("field Service.Service: %q expected, found %q", name, s.Service)
 	}
-	var left flaws
+	var left dataErrors
 	endpoints, err := s.endpoints(n, &left)
 	if err != nil {
 		return none, nil, err
@@ -117,11 +117,11 @@ func (e *element) instance(name string) (registry.Instance, []registry.Flaw, err
 	}, left, nil
 }
 
-// flaws are the parts that were left out of an instance.
-type flaws []registry.Flaw
+// dataErrors are the parts that were left out of an instance.
+type dataErrors []registry.DataError
 
-func (f *flaws) add(err error, where string, args ...any) {
-	*f = append(*f, registry.Flaw{Where: fmt.Sprintf(where, args...), Err: err})
+func (f *dataErrors) add(err error, where string, args ...any) {
+	*f = append(*f, registry.DataError{Where: fmt.Sprintf(where, args...), Err: err})
 }
 
 // place returns the region and the zone. They come from the locality of the
@@ -141,7 +141,7 @@ func (e *element) place() (region, zone string) {
 
 // weight returns the weight in hundredths. An instance that is critical or in
 // maintenance has the weight that it will have afterwards.
-func (s *service) weight(h registry.Health, left *flaws) uint32 {
+func (s *service) weight(h registry.Health, left *dataErrors) uint32 {
 	if s.Weights == nil {
 		return registry.DefaultWeight
 	}
@@ -165,7 +165,7 @@ var severity = map[registry.Health]int{
 // worst returns the health of an instance with these checks. Without checks
 // Consul counts it as passing. If the status of a check cannot be read, the
 // health is unknown, unless another check is worse.
-func worst(checks []check, left *flaws) registry.Health {
+func worst(checks []check, left *dataErrors) registry.Health {
 	health := registry.HealthPassing
 	for _, c := range checks {
 		h, err := registry.ParseHealth(c.Status)
@@ -186,7 +186,7 @@ func worst(checks []check, left *flaws) registry.Health {
 // endpoints returns the main endpoint, the other ports, and the tagged
 // addresses with their names. It returns an error if none at the service's own
 // address can be read.
-func (s *service) endpoints(n *node, left *flaws) ([]registry.Endpoint, error) {
+func (s *service) endpoints(n *node, left *dataErrors) ([]registry.Endpoint, error) {
 	list, err := s.ports(cmp.Or(s.Address, n.Address), left)
 	if err != nil {
 		return nil, err
@@ -204,7 +204,7 @@ func (s *service) endpoints(n *node, left *flaws) ([]registry.Endpoint, error) {
 }
 
 // ports returns the endpoints at the service's own address.
-func (s *service) ports(address string, left *flaws) ([]registry.Endpoint, error) {
+func (s *service) ports(address string, left *dataErrors) ([]registry.Endpoint, error) {
 	list := make([]registry.Endpoint, 0, 1+len(s.Ports)+len(s.TaggedAddresses))
 	var first error // why the instance is useless if no endpoint is left
 	switch {
@@ -259,7 +259,7 @@ func endpoint(name, address string, port int) (registry.Endpoint, error) {
 		Endpoints: []registry.Endpoint{{Name: name, Address: address, Port: uint16(port)}},
 	}}}
 	if one.Check() != nil {
-		return registry.Endpoint{}, one.Flaws[0].Err
+		return registry.Endpoint{}, one.DataErrors[0].Err
 	}
 	return one.Instances[0].Endpoints[0], nil
 }

@@ -34,8 +34,8 @@ func TestOddInstancesInRealConsulCostThemselvesAlone(t *testing.T) {
 		if want := map[bool]int{true: 2, false: 1}[stays]; len(rec.Instances) != want {
 			t.Errorf("%s: %d instances expected, found %+v", name, want, rec.Instances)
 		}
-		if want := map[bool]int{true: 0, false: 1}[name == "brackets"]; len(rec.Flaws) != want {
-			t.Errorf("%s: flaws %q", name, fmt.Sprint(rec.Flaws))
+		if want := map[bool]int{true: 0, false: 1}[name == "brackets"]; len(rec.DataErrors) != want {
+			t.Errorf("%s: data errors %q", name, fmt.Sprint(rec.DataErrors))
 		}
 		if i := len(rec.Instances) - 1; name == "brackets" && rec.Instances[0].Main().Address != "2001:db8::1" && rec.Instances[i].Main().Address != "2001:db8::1" {
 			t.Errorf("brackets are left: %+v", rec.Instances)

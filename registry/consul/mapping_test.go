@@ -63,8 +63,8 @@ func swap(old, with string) string { return strings.Replace(odd, old, with, 1) }
 func service(more string) string { return swap(`"Port":81`, `"Port":81,`+more) }
 
 var oddParts = []struct {
-	what, element, flaw string
-	want                string // the instance; "": it is left out
+	what, element, dataError string
+	want                     string // the instance; "": it is left out
 }{
 	{"large port", swap("81", "808080"), `instance "odd": field Service.Port: a port from 0 to 65535 expected, found 808080`, ""},
 	{"negative port", swap("81", "-1"), `instance "odd": field Service.Port: a port from 0 to 65535 expected, found -1`, ""},
@@ -99,8 +99,8 @@ func TestOddPartsAreLeftOutAlone(t *testing.T) {
 			t.Errorf("%s: %v", c.what, err)
 			continue
 		}
-		if got := fmt.Sprint(rec.Flaws); (c.flaw == "") != (got == "[]") || len(rec.Flaws) > 1 || !strings.Contains(got, c.flaw) {
-			t.Errorf("%s: flaws %s, expected one with %q", c.what, got, c.flaw)
+		if got := fmt.Sprint(rec.DataErrors); (c.dataError == "") != (got == "[]") || len(rec.DataErrors) > 1 || !strings.Contains(got, c.dataError) {
+			t.Errorf("%s: data errors %s, expected one with %q", c.what, got, c.dataError)
 		}
 		var got string
 		for _, in := range rec.Instances[1:] {

@@ -39,9 +39,9 @@ type layout struct {
 
 // An announcement is what one value says about a service.
 type announcement struct {
-	service   string // "": that of the key's directory
-	instances []registry.Instance
-	flaws     []registry.Flaw // parts that cannot be read
+	service    string // "": that of the key's directory
+	instances  []registry.Instance
+	dataErrors []registry.DataError // parts that cannot be read
 }
 
 func same(name string) string { return name }

@@ -48,7 +48,7 @@ func readGoMicro(id string, value []byte) (announcement, error) {
 	for _, node := range service.Nodes {
 		e, err := endpointOf(node.Address)
 		if err != nil {
-			a.flaws = append(a.flaws, registry.Flaw{Where: fmt.Sprintf("node %q", short(node.ID)), Err: err})
+			a.dataErrors = append(a.dataErrors, registry.DataError{Where: fmt.Sprintf("node %q", short(node.ID)), Err: err})
 			continue
 		}
 		if e.Port == 0 {

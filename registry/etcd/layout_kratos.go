@@ -26,8 +26,8 @@ func readKratos(id string, value []byte) (announcement, error) {
 		return announcement{}, err
 	}
 	var a announcement
-	flaw := func(err error) {
-		a.flaws = append(a.flaws, registry.Flaw{Where: fmt.Sprintf("instance %q", short(id)), Err: err})
+	dataError := func(err error) {
+		a.dataErrors = append(a.dataErrors, registry.DataError{Where: fmt.Sprintf("instance %q", short(id)), Err: err})
 	}
 	in := registry.Instance{ID: id, Version: said.Version, Weight: registry.DefaultWeight, Metadata: registry.MetadataOf(said.Metadata)}
 	if said.ID != "" {
@@ -39,22 +39,22 @@ func readKratos(id string, value []byte) (announcement, error) {
 			in.Weight, err = weightOf(weight, kratosWeight)
 		}
 		if err != nil {
-			flaw(fmt.Errorf("weight %q: a whole number expected", short(text)))
+			dataError(fmt.Errorf("weight %q: a whole number expected", short(text)))
 			in.Weight = registry.DefaultWeight
 		}
 	}
 	for _, text := range said.Endpoints {
 		e, err := endpointOfURL(text)
 		if err != nil {
-			flaw(err)
+			dataError(err)
 			continue
 		}
 		in.Endpoints = append(in.Endpoints, e)
 	}
 	if len(in.Endpoints) > 0 {
 		a.instances = []registry.Instance{in}
-	} else if len(a.flaws) == 0 {
-		flaw(errNoAddress)
+	} else if len(a.dataErrors) == 0 {
+		dataError(errNoAddress)
 	}
 	return a, nil
 }

@@ -53,8 +53,8 @@ func TestEachLayoutIsRead(t *testing.T) {
 		if err == nil {
 			err = rec.Check()
 		}
-		if err != nil || len(rec.Flaws) > 0 {
-			t.Errorf("%s: %v, flaws %q", test.Key, err, rec.Flaws)
+		if err != nil || len(rec.DataErrors) > 0 {
+			t.Errorf("%s: %v, data errors %q", test.Key, err, rec.DataErrors)
 			continue
 		}
 		want, err := registry.ReadRecord("", fmt.Appendf(nil, `{"name": %q, "instances": [%s]}`, test.Name, test.Instance))
@@ -141,17 +141,17 @@ func TestWhatCannotBeReadCostsItselfAlone(t *testing.T) {
 	if got := describe(rec, err); got != "a=10.0.0.1:80" {
 		t.Fatal(got)
 	}
-	flaws := fmt.Sprint(rec.Flaws)
+	dataErrors := fmt.Sprint(rec.DataErrors)
 	for _, want := range []string{
 		"key /micro/registry/web/garbage: unexpected end of JSON input", `address "10.0.0.1:http": a port from 0 to 65535 expected`,
 		`it is about the service "other"`, "key /micro/registry/web/huge: ",
 	} {
-		if !strings.Contains(flaws, want) {
-			t.Errorf("%q is not among the flaws %s", want, flaws)
+		if !strings.Contains(dataErrors, want) {
+			t.Errorf("%q is not among the data errors %s", want, dataErrors)
 		}
 	}
-	if len(rec.Flaws) != 4 || len(flaws) > 1000 {
-		t.Errorf("%d flaws in %d bytes, want 4 short ones", len(rec.Flaws), len(flaws))
+	if len(rec.DataErrors) != 4 || len(dataErrors) > 1000 {
+		t.Errorf("%d data errors in %d bytes, want 4 short ones", len(rec.DataErrors), len(dataErrors))
 	}
 	names, err := source.List(t.Context())
 	if got := fmt.Sprint(sorted(names)); err != nil || got != "[/micro/registry/note web web2]" {

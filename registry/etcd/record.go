@@ -58,7 +58,7 @@ func (s *Source) record(name string, d *directory) *registry.Record {
 	rec := &registry.Record{Key: registry.Key{Name: name}, Revision: d.revision, Wishes: registry.NoWishes}
 	rec.Revision.Token += s.layout.edition
 	if len(d.document) > maxDocument {
-		rec.Flaws = []registry.Flaw{{Err: fmt.Errorf("its values have %d bytes; at most %d expected", len(d.document), maxDocument)}}
+		rec.DataErrors = []registry.DataError{{Err: fmt.Errorf("its values have %d bytes; at most %d expected", len(d.document), maxDocument)}}
 		return rec
 	}
 	if s.options.Documents {
@@ -72,10 +72,10 @@ func (s *Source) record(name string, d *directory) *registry.Record {
 			err = fmt.Errorf("it is about the service %q, whose keys are elsewhere", short(said.service))
 		}
 		if err != nil {
-			rec.Flaws = append(rec.Flaws, registry.Flaw{Where: "key " + short(strings.TrimSuffix(s.layout.prefix+d.path+"/"+p.id, "/")), Err: err})
+			rec.DataErrors = append(rec.DataErrors, registry.DataError{Where: "key " + short(strings.TrimSuffix(s.layout.prefix+d.path+"/"+p.id, "/")), Err: err})
 			continue
 		}
-		rec.Flaws = append(rec.Flaws, said.flaws...)
+		rec.DataErrors = append(rec.DataErrors, said.dataErrors...)
 		for _, in := range said.instances {
 			if s.options.Documents {
 				in.Raw = at
@@ -85,7 +85,7 @@ func (s *Source) record(name string, d *directory) *registry.Record {
 	}
 	rec.Instances = withoutRepeats(rec.Instances)
 	if found := len(rec.Instances); found > registry.MaxInstances {
-		rec.Instances, rec.Flaws = nil, []registry.Flaw{{Err: fmt.Errorf("it has %d instances; at most %d expected", found, registry.MaxInstances)}}
+		rec.Instances, rec.DataErrors = nil, []registry.DataError{{Err: fmt.Errorf("it has %d instances; at most %d expected", found, registry.MaxInstances)}}
 	}
 	return rec
 }

@@ -19,7 +19,7 @@ func BenchmarkBatch(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		if batch := mapper.Batch(messages); len(batch.Changes) != len(messages) {
-			b.Fatal(batch.Flaw)
+			b.Fatal(batch.DataError)
 		}
 	}
 }

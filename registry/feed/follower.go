@@ -114,7 +114,7 @@ func (f *Follower) apply(ctx context.Context, b registry.Batch) (remember bool, 
 		return false, err
 	}
 	if b.Skipped > 0 && f.skipped.Add(uint64(b.Skipped)) == uint64(b.Skipped) {
-		f.o.Logger.Warn("message skipped; the metrics count further ones", "feed", f.o.Name, "err", b.Flaw)
+		f.o.Logger.Warn("message skipped; the metrics count further ones", "feed", f.o.Name, "err", b.DataError)
 	}
 	f.changes.Add(uint64(len(b.Changes)))
 	f.batches.Add(1)
@@ -129,8 +129,8 @@ func (f *Follower) noteLoss(b registry.Batch) {
 		return
 	}
 	f.lost.Add(1)
-	if b.Flaw != nil {
-		log = log.With("err", b.Flaw)
+	if b.DataError != nil {
+		log = log.With("err", b.DataError)
 	}
 	log.Warn("changes may have been missed, so everything is invalidated")
 }
@@ -151,7 +151,7 @@ func (f *Follower) noteBatch(b registry.Batch) {
 		f.o.Logger.Info("feed is back", "feed", f.o.Name)
 	}
 	if b.Trouble != nil && (f.trouble == nil || b.Trouble.Error() != f.trouble.Error()) {
-		f.o.Logger.Warn("a part of the feed does not work", "feed", f.o.Name, "err", errors.Join(b.Trouble, b.Flaw))
+		f.o.Logger.Warn("a part of the feed does not work", "feed", f.o.Name, "err", errors.Join(b.Trouble, b.DataError))
 	}
 	f.heard, f.renewed, f.err, f.trouble = time.Now(), time.Now(), nil, b.Trouble
 	if n := len(b.Changes); n > 0 {

@@ -131,8 +131,8 @@ func (m *Mapper) Batch(messages []Message) registry.Batch {
 		before := len(b.Changes)
 		var err error
 		if b.Changes, err = m.appendChanges(b.Changes, &messages[i]); err != nil {
-			if b.Skipped++; b.Flaw == nil {
-				b.Flaw = err
+			if b.Skipped++; b.DataError == nil {
+				b.DataError = err
 			}
 		}
 		if len(b.Changes) > before {

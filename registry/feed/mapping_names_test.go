@@ -30,8 +30,8 @@ func said(t *testing.T, m feed.Mapping, messages ...feed.Message) string {
 			words = append(words, c.Selector.Key.Name)
 		}
 	}
-	if b.Flaw != nil {
-		words = append(words, fmt.Sprintf("(%d skipped: %v)", b.Skipped, b.Flaw))
+	if b.DataError != nil {
+		words = append(words, fmt.Sprintf("(%d skipped: %v)", b.Skipped, b.DataError))
 	}
 	return strings.Join(words, " ")
 }
@@ -93,7 +93,7 @@ func TestAMessageSelectsWhatTheMappingSays(t *testing.T) {
 	for _, c := range []struct {
 		selects, changes, key string
 		want                  []registry.Selector
-		flaw                  string
+		dataError             string
 	}{
 		{"url", "/users/{key}", "a%2Fb?v=1", []registry.Selector{{Prefix: "users/a%2Fb?v=1#"}, {Prefix: "users/a%252Fb%3Fv=1#"}, {Prefix: "users/a%252Fb%3Fv%3D1#"}}, ""},
 		{"url", "/users/{key}", "a/b c", []registry.Selector{{Prefix: "users/a%2Fb%20c#"}, {Prefix: "users/a/b%20c#"}}, ""},
@@ -118,8 +118,8 @@ func TestAMessageSelectsWhatTheMappingSays(t *testing.T) {
 		for _, change := range b.Changes {
 			got = append(got, change.Selector)
 		}
-		if !slices.Equal(got, c.want) || (b.Flaw == nil) != (c.flaw == "") || !strings.Contains(fmt.Sprint(b.Flaw), c.flaw) {
-			t.Errorf("%s %s of %.20s: got %+v and %v, want %+v and %q", c.selects, c.changes, c.key, got, b.Flaw, c.want, c.flaw)
+		if !slices.Equal(got, c.want) || (b.DataError == nil) != (c.dataError == "") || !strings.Contains(fmt.Sprint(b.DataError), c.dataError) {
+			t.Errorf("%s %s of %.20s: got %+v and %v, want %+v and %q", c.selects, c.changes, c.key, got, b.DataError, c.want, c.dataError)
 		}
 	}
 	for _, m := range []feed.Mapping{{Selects: "urls"}, {Selects: "tag", Value: "body"}} {

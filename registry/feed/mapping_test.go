@@ -126,7 +126,7 @@ func TestUnreadableMessagesAreCounted(t *testing.T) {
 		t.Fatal(err)
 	}
 	b := mapper.Batch([]feed.Message{{Value: []byte("{")}, {Value: []byte(`{"op":"u","after":{"id":1}}`)}, {Value: []byte("[]")}})
-	if len(b.Changes) != 1 || b.Skipped != 2 || b.Flaw == nil || b.Flaw.Error() != "action: /op: the body is not JSON" {
+	if len(b.Changes) != 1 || b.Skipped != 2 || b.DataError == nil || b.DataError.Error() != "action: /op: the body is not JSON" {
 		t.Errorf("got %+v", b)
 	}
 }

@@ -30,7 +30,7 @@ type checked struct {
 	understood bool      // some message was
 	skipped    int       // since the last one that was understood
 	since      time.Time // when the first of these came
-	flaw       error     // why that one was skipped
+	dataError  error     // why that one was skipped
 	troubled   bool
 }
 
@@ -52,20 +52,20 @@ func (c *checked) Follow(ctx context.Context, apply func(registry.Batch) (bool, 
 func (c *checked) check(b registry.Batch) registry.Batch {
 	if len(b.Changes) > 0 {
 		if c.troubled {
-			b.Lost, b.Flaw = true, fmt.Errorf("%d messages in a row were skipped: %w", c.skipped, c.flaw)
+			b.Lost, b.DataError = true, fmt.Errorf("%d messages in a row were skipped: %w", c.skipped, c.dataError)
 		}
 		c.understood, c.skipped, c.troubled = true, 0, false
 		return b
 	}
 	if c.skipped == 0 {
-		c.since, c.flaw = time.Now(), b.Flaw
+		c.since, c.dataError = time.Now(), b.DataError
 	}
 	c.skipped += b.Skipped
 	c.troubled = c.skipped > 0 && !c.understood || c.skipped >= mostSkipped && time.Since(c.since) >= skippedFor
 	if c.troubled {
 		b.Trouble = errors.Join(b.Trouble, errSkipped)
-		if b.Flaw == nil {
-			b.Flaw = c.flaw
+		if b.DataError == nil {
+			b.DataError = c.dataError
 		}
 	}
 	return b

@@ -17,7 +17,7 @@ func TestATopicThatSkipsEverythingSaysSo(t *testing.T) {
 		f := feed.Start(feed.Options{Name: "users", Mode: registry.ModeVerify, Feed: feed.Topic(from), Cache: &learner{}, Leads: yes, Synced: yes})
 		defer f.Close()
 		good := registry.Batch{Changes: []registry.Change{changed("a", "")}}
-		odd := func(n int) registry.Batch { return registry.Batch{Skipped: n, Flaw: errors.New("key: secret")} }
+		odd := func(n int) registry.Batch { return registry.Batch{Skipped: n, DataError: errors.New("key: secret")} }
 		for _, step := range []struct {
 			what    string
 			batches []registry.Batch

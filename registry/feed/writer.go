@@ -72,7 +72,7 @@ func (w *Writer) Write(ctx context.Context, messages []Message, publish func(con
 		switch {
 		case outcome == TooOld:
 			b.Skipped++
-			b.Flaw = cmp.Or(b.Flaw, fmt.Errorf("the write of %q: %w", clipped(writes[i].Name), errTooOld))
+			b.DataError = cmp.Or(b.DataError, fmt.Errorf("the write of %q: %w", clipped(writes[i].Name), errTooOld))
 		case outcome == Current && w.writing.Results.Topic != "":
 			if len(current) == 0 || from[i] != from[i-1] || outcomes[i-1] != Current { // a message may delete several names
 				results = append(results, w.resultOf(from[i], writes[i]))
@@ -86,7 +86,7 @@ func (w *Writer) Write(ctx context.Context, messages []Message, publish func(con
 	err = publish(ctx, results)
 	if skipped, ok := errors.AsType[*SkippedResults](err); ok {
 		b.Skipped += skipped.Count
-		b.Flaw = cmp.Or(b.Flaw, err)
+		b.DataError = cmp.Or(b.DataError, err)
 	} else if err != nil {
 		return b, fmt.Errorf("messages wait, since their results cannot be published: %w", err)
 	}
@@ -149,7 +149,7 @@ func (w *Writer) plan(messages []Message) (b registry.Batch, writes []Write, fro
 		changes, list, err := w.read(msg)
 		if err != nil {
 			b.Skipped++
-			b.Flaw = cmp.Or(b.Flaw, fmt.Errorf("partition %d, offset %d: %w", msg.Partition, msg.Offset, err))
+			b.DataError = cmp.Or(b.DataError, fmt.Errorf("partition %d, offset %d: %w", msg.Partition, msg.Offset, err))
 			continue
 		}
 		if b.Changes = append(b.Changes, changes...); len(changes) > 0 {

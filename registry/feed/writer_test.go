@@ -54,7 +54,7 @@ func (w written) String() string {
 		}
 	}
 	if w.Skipped > 0 {
-		list = append(list, w.Flaw.Error())
+		list = append(list, w.DataError.Error())
 	}
 	return strings.Join(list, "; ")
 }
@@ -135,7 +135,7 @@ func TestTheTimeOfAWriteKeepsEveryNanosecond(t *testing.T) {
 	} {
 		got := writeAll(t, nil, bodies(`{"op":1,"k":"a","t":`+text+`}`)...)
 		if want := feed.NewStamp(time.Unix(1700000000, nanoseconds), 0, 0); len(got.writes) != 1 || got.writes[0].Stamp != want {
-			t.Errorf("%s: got %+v, %v; want %s", text, got.writes, got.Flaw, want)
+			t.Errorf("%s: got %+v, %v; want %s", text, got.writes, got.DataError, want)
 		}
 	}
 }
@@ -208,7 +208,7 @@ func TestASkippedResultIsReported(t *testing.T) {
 	b, err := w.Write(t.Context(), bodies(`{"op":1,"k":"a","t":1}`), func(_ context.Context, results []feed.Result) error {
 		return &feed.SkippedResults{Count: 1, First: results[0].Of, Err: errors.New("too large")}
 	}, feed.Debts{})
-	if err != nil || b.Skipped != 1 || !strings.Contains(fmt.Sprint(b.Flaw), "too large") {
+	if err != nil || b.Skipped != 1 || !strings.Contains(fmt.Sprint(b.DataError), "too large") {
 		t.Errorf("%+v, %v", b, err)
 	}
 }

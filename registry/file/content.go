@@ -54,8 +54,8 @@ func readContent(f found, o *Options, before *content) *content {
 		c.names = c.parsed.services()
 	}
 	lostAll := before != nil && len(before.names) > 0 && len(c.names) == 0
-	if flaw := c.firstFlaw(); lostAll && flaw != nil { // a changed format must not pass for a removal
-		return before.failed(f, fmt.Errorf("%s: %w; no record has a usable name", f.path, flaw))
+	if dataError := c.firstDataError(); lostAll && dataError != nil { // a changed format must not pass for a removal
+		return before.failed(f, fmt.Errorf("%s: %w; no record has a usable name", f.path, dataError))
 	}
 	switch {
 	case before == nil || !before.read || before.info == nil || !os.SameFile(before.info, f.info):
@@ -95,7 +95,7 @@ func (c *content) nameGroups(service string) {
 		}
 		err := registry.CheckName(service)
 		if err != nil {
-			c.flaws = append(c.flaws, registry.Flaw{Err: fmt.Errorf("no label names the service, nor can the file: %w", err)})
+			c.dataErrors = append(c.dataErrors, registry.DataError{Err: fmt.Errorf("no label names the service, nor can the file: %w", err)})
 		}
 		return err != nil
 	})
@@ -122,13 +122,13 @@ func (p *parsed) services() []string {
 	return slices.Compact(names)
 }
 
-// firstFlaw returns why a service or a group of a file is left out, or nil if none is.
-func (p *parsed) firstFlaw() error {
+// firstDataError returns why a service or a group of a file is left out, or nil if none is.
+func (p *parsed) firstDataError() error {
 	switch {
 	case len(p.unread) > 0:
 		return p.unread[0].Err
-	case len(p.flaws) > 0:
-		return p.flaws[0].Err
+	case len(p.dataErrors) > 0:
+		return p.dataErrors[0].Err
 	}
 	return nil
 }

@@ -26,8 +26,8 @@ func Parse(data []byte, format string) ([]*registry.Record, error) {
 		}
 		records = append(records, s.records[name])
 	}
-	if len(s.flaws) > 0 {
-		return records, s.flaws[0].Err
+	if len(s.dataErrors) > 0 {
+		return records, s.dataErrors[0].Err
 	}
 	return records, nil
 }

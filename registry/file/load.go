@@ -186,11 +186,11 @@ func (s *Source) logChange(old, next *state) {
 			s.o.Logger.Info("file registry changed", "registry", s.o.Name, "changed", changed, "gone", gone)
 		}
 	}
-	var before []registry.Flaw
+	var before []registry.DataError
 	if old != nil && old.snapshot != nil {
-		before = old.snapshot.flaws
+		before = old.snapshot.dataErrors
 	}
-	if now := next.snapshot.flaws; fmt.Sprint(now) != fmt.Sprint(before) {
+	if now := next.snapshot.dataErrors; fmt.Sprint(now) != fmt.Sprint(before) {
 		if len(now) == 0 {
 			s.o.Logger.Info("file registry: everything can be read again", "registry", s.o.Name)
 			return

@@ -18,10 +18,10 @@ var errEmpty = errors.New("the file is empty; write services: [] if no services 
 // A parsed is the content of one file: either records in edgecache's own form,
 // or target groups.
 type parsed struct {
-	records []*registry.Record
-	unread  []registry.Unread // services of which nothing can be read
-	groups  []targets.Group
-	flaws   []registry.Flaw // flaws that belong to no single service
+	records    []*registry.Record
+	unread     []registry.Unread // services of which nothing can be read
+	groups     []targets.Group
+	dataErrors []registry.DataError // data errors that belong to no single service
 }
 
 // parse reads the text of one file. It returns an error only if the whole file
@@ -60,7 +60,7 @@ func parse(text []byte, format string) (p parsed, err error) {
 		format = detect(data)
 	}
 	if format == FormatPrometheus {
-		p.groups, p.flaws, err = targets.Read(data)
+		p.groups, p.dataErrors, err = targets.Read(data)
 	} else {
 		p.records, p.unread, err = registry.ReadRecords(data)
 	}
@@ -71,22 +71,22 @@ func parse(text []byte, format string) (p parsed, err error) {
 	return p, nil
 }
 
-// locate adds the position in the file to each flaw.
+// locate adds the position in the file to each data error.
 func (p *parsed) locate(locate func(error) error) {
-	of := func(flaws []registry.Flaw) {
-		for i, f := range flaws {
-			flaws[i] = registry.Flaw{Err: locate(errors.New(f.String()))}
+	of := func(dataErrors []registry.DataError) {
+		for i, f := range dataErrors {
+			dataErrors[i] = registry.DataError{Err: locate(errors.New(f.String()))}
 		}
 	}
-	of(p.flaws)
+	of(p.dataErrors)
 	for i := range p.groups {
-		of(p.groups[i].Flaws)
+		of(p.groups[i].DataErrors)
 	}
 	for _, rec := range p.records {
-		of(rec.Flaws)
+		of(rec.DataErrors)
 	}
 	for i, u := range p.unread {
-		p.unread[i].Flaw = registry.Flaw{Err: locate(errors.New(u.String()))}
+		p.unread[i].DataError = registry.DataError{Err: locate(errors.New(u.String()))}
 	}
 }
 

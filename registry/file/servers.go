@@ -77,7 +77,7 @@ func recordsOf(servers []mcpconfig.Server) (p parsed) {
 			versions[e.Name] = append(versions[e.Name], e)
 			continue
 		}
-		u := registry.Unread{Flaw: registry.Flaw{Err: fmt.Errorf("server %.80q: %w", s.Name, err)}}
+		u := registry.Unread{DataError: registry.DataError{Err: fmt.Errorf("server %.80q: %w", s.Name, err)}}
 		if registry.CheckName(s.Name) == nil {
 			u.Name = s.Name
 		}

@@ -17,13 +17,13 @@ import (
 
 // A snapshot is the combined content of all files. It is never changed.
 type snapshot struct {
-	records map[string]*registry.Record
-	unread  map[string]error // services that exist, but cannot be read
-	names   []string         // names of both, sorted
-	unknown error            // set if a file could never be read; any name may be in it
-	flaws   []registry.Flaw  // of all files
-	other   error            // the errors of broken files that have had no service
-	until   time.Time        // from then on the snapshot must be made again, even if no file changes; zero: never
+	records    map[string]*registry.Record
+	unread     map[string]error     // services that exist, but cannot be read
+	names      []string             // names of both, sorted
+	unknown    error                // set if a file could never be read; any name may be in it
+	dataErrors []registry.DataError // of all files
+	other      error                // the errors of broken files that have had no service
+	until      time.Time            // from then on the snapshot must be made again, even if no file changes; zero: never
 
 	unknowns, others []error // what unknown and other are made of
 	nameless         []error // of the records that are left out, and have no usable name
@@ -52,8 +52,8 @@ func combine(contents []*content, documents bool) *snapshot {
 			s.doubt(name, fmt.Errorf("service %q is in %s and in %s; a name may be in one file only", name, first, file))
 			return
 		}
-		for _, f := range rec.Flaws {
-			s.flaws = append(s.flaws, registry.Flaw{Where: file, Err: f.Err})
+		for _, f := range rec.DataErrors {
+			s.dataErrors = append(s.dataErrors, registry.DataError{Where: file, Err: f.Err})
 		}
 		from[name], s.records[name] = file, rec
 	}
@@ -72,7 +72,7 @@ func combine(contents []*content, documents bool) *snapshot {
 		for _, u := range c.unread {
 			s.doubt(u.Name, fmt.Errorf("%s: %w", c.path, u.Err))
 		}
-		for _, f := range c.flaws {
+		for _, f := range c.dataErrors {
 			s.doubt("", fmt.Errorf("%s: %w", c.path, f.Err))
 		}
 	}
@@ -95,7 +95,7 @@ func combine(contents []*content, documents bool) *snapshot {
 // doubt notes that a service cannot be read. The name is "" if that is
 // unreadable, too.
 func (s *snapshot) doubt(name string, err error) {
-	s.flaws = append(s.flaws, registry.Flaw{Err: err})
+	s.dataErrors = append(s.dataErrors, registry.DataError{Err: err})
 	if name == "" {
 		s.nameless = append(s.nameless, err)
 	} else if s.unread[name] == nil {
@@ -104,7 +104,7 @@ func (s *snapshot) doubt(name string, err error) {
 }
 
 func (s *snapshot) broken(c *content) {
-	s.flaws = append(s.flaws, registry.Flaw{Err: c.err})
+	s.dataErrors = append(s.dataErrors, registry.DataError{Err: c.err})
 	if len(c.names) == 0 {
 		s.others = append(s.others, c.err)
 	}
@@ -142,20 +142,20 @@ func (s *snapshot) equal(other *snapshot) bool {
 	same := func(a, b error) bool { return a.Error() == b.Error() }
 	return maps.EqualFunc(s.records, other.records, func(a, b *registry.Record) bool { return a.Revision == b.Revision }) &&
 		maps.EqualFunc(s.unread, other.unread, same) && (s.unknown == nil) == (other.unknown == nil) &&
-		fmt.Sprint(s.flaws) == fmt.Sprint(other.flaws) && s.until.Equal(other.until)
+		fmt.Sprint(s.dataErrors) == fmt.Sprint(other.dataErrors) && s.until.Equal(other.until)
 }
 
 // token returns a hash of a record's content, for its revision, with its wishes
-// and flaws. The content does not show the flaws, because it lacks the parts
+// and data errors. The content does not show the data errors, because it lacks the parts
 // that cannot be read.
 func token(rec *registry.Record) string {
 	token := fmt.Sprintf("%016x", rec.ContentHash())
 	if rec.Wishes != registry.NoWishes {
 		token += fmt.Sprintf(" %v", rec.Wishes)
 	}
-	if len(rec.Flaws) > 0 {
+	if len(rec.DataErrors) > 0 {
 		h := fnv.New64a()
-		fmt.Fprint(h, rec.Flaws)
+		fmt.Fprint(h, rec.DataErrors)
 		token += fmt.Sprintf(" %016x", h.Sum64())
 	}
 	return token
@@ -196,7 +196,7 @@ func (s service) record(document bool) *registry.Record {
 	var raws []json.RawMessage
 	for _, g := range s {
 		raws = append(raws, g.Raw)
-		rec.Flaws = append(rec.Flaws, g.Flaws...)
+		rec.DataErrors = append(rec.DataErrors, g.DataErrors...)
 		labels := maps.Clone(g.Labels)
 		delete(labels, g.Label)
 		metadata := registry.MetadataOf(labels)

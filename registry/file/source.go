@@ -229,7 +229,7 @@ func clone(rec *registry.Record) *registry.Record {
 	out := &registry.Record{
 		Key: rec.Key, Revision: rec.Revision, Instances: slices.Clone(rec.Instances), Versions: slices.Clone(rec.Versions),
 		Metadata: slices.Clone(rec.Metadata), Document: rec.Document, MediaType: rec.MediaType,
-		Tags: slices.Clone(rec.Tags), Wishes: rec.Wishes, Flaws: slices.Clone(rec.Flaws),
+		Tags: slices.Clone(rec.Tags), Wishes: rec.Wishes, DataErrors: slices.Clone(rec.DataErrors),
 	}
 	for i := range out.Instances {
 		in := &out.Instances[i]

@@ -73,7 +73,7 @@ func allEqual(parts []json.RawMessage) bool {
 }
 
 // part adds the instances of one part to the record. An instance that cannot be
-// read becomes a flaw.
+// read becomes a data error.
 func (m *mapping) part(name string, part json.RawMessage, rec *registry.Record) error {
 	if m.nameSaid && jsonfields.KindOf(part) == '{' {
 		raw, err := m.itemName.Raw(part)
@@ -93,7 +93,7 @@ func (m *mapping) part(name string, part json.RawMessage, rec *registry.Record) 
 		if in, err := m.fields.Instance(raw); err == nil {
 			rec.Instances = append(rec.Instances, in)
 		} else {
-			rec.Flaws = append(rec.Flaws, jsonfields.Flaw(fmt.Sprintf("instances[%d]", i), err))
+			rec.DataErrors = append(rec.DataErrors, jsonfields.DataError(fmt.Sprintf("instances[%d]", i), err))
 		}
 		i++
 		return nil

@@ -85,8 +85,8 @@ func TestBadFieldsAreNamed(t *testing.T) {
 		{`{"i":"one","a":"h"}`, `instance "one": its id is taken by an earlier one`},
 	} {
 		rec := found(t, mapped(t, `{"list":[{"i":"one","a":"h0"},`+row.instance+`]}`, nil), "web")
-		if len(rec.Instances) != 1 || rec.Instances[0].ID != "one" || len(rec.Flaws) != 1 || !strings.Contains(rec.Flaws[0].String(), row.want) {
-			t.Errorf("%s: instances %v, flaws %q; want the other one, and %q", row.instance, rec.Instances, rec.Flaws, row.want)
+		if len(rec.Instances) != 1 || rec.Instances[0].ID != "one" || len(rec.DataErrors) != 1 || !strings.Contains(rec.DataErrors[0].String(), row.want) {
+			t.Errorf("%s: instances %v, data errors %q; want the other one, and %q", row.instance, rec.Instances, rec.DataErrors, row.want)
 		}
 	}
 }

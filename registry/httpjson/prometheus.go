@@ -12,13 +12,13 @@ import (
 // instances. The group's labels become their metadata. A target that an earlier
 // group had is left out.
 func targetGroups(part json.RawMessage, rec *registry.Record, seen map[string]bool) error {
-	groups, flaws, err := targets.Read(part)
+	groups, dataErrors, err := targets.Read(part)
 	if err != nil {
 		return fmt.Errorf("target group: %w", err)
 	}
-	rec.Flaws = append(rec.Flaws, flaws...)
+	rec.DataErrors = append(rec.DataErrors, dataErrors...)
 	for _, group := range groups {
-		rec.Flaws = append(rec.Flaws, group.Flaws...)
+		rec.DataErrors = append(rec.DataErrors, group.DataErrors...)
 		metadata := registry.MetadataOf(group.Labels)
 		for _, target := range group.Targets {
 			if seen[target.Text] {

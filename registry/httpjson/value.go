@@ -41,7 +41,7 @@ func (s *Source) recordOrValue(name string, parts []json.RawMessage, document []
 // servable reports whether the engine would accept the record, and leaves it as it
 // is.
 func servable(rec *registry.Record) bool {
-	trial := registry.Record{Instances: slices.Clone(rec.Instances), Flaws: slices.Clone(rec.Flaws)}
+	trial := registry.Record{Instances: slices.Clone(rec.Instances), DataErrors: slices.Clone(rec.DataErrors)}
 	return trial.Check() == nil
 }
 

@@ -50,16 +50,16 @@ func (e *fieldError) Error() string { return e.field + ": " + e.err.Error() }
 
 func (e *fieldError) Unwrap() error { return e.err }
 
-// Flaw returns the flaw for an instance that [Mapping.Instance] cannot read. where
+// DataError returns the data error for an instance that [Mapping.Instance] cannot read. where
 // is the place of the instance.
-func Flaw(where string, err error) registry.Flaw {
+func DataError(where string, err error) registry.DataError {
 	if field, ok := errors.AsType[*fieldError](err); ok {
 		where, err = where+"."+field.field, field.err
 		if field.at != nil {
 			where += fmt.Sprintf(" (%s)", field.at)
 		}
 	}
-	return registry.Flaw{Where: where, Err: err}
+	return registry.DataError{Where: where, Err: err}
 }
 
 // A reader reads the fields of one instance, and keeps the first error.

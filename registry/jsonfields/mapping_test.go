@@ -30,8 +30,8 @@ func TestABadFieldIsNamed(t *testing.T) {
 	if err == nil {
 		t.Fatal("the port http is accepted")
 	}
-	if got, want := jsonfields.Flaw("key x", err).String(), `key x.port (/b/p): "http": a whole number from 0 to 65535 expected`; got != want {
-		t.Errorf("flaw %q, want %q", got, want)
+	if got, want := jsonfields.DataError("key x", err).String(), `key x.port (/b/p): "http": a whole number from 0 to 65535 expected`; got != want {
+		t.Errorf("data error %q, want %q", got, want)
 	}
 }
 

@@ -89,8 +89,8 @@ func (st *state) record(name string, documents bool) (*registry.Record, error) {
 			b.add(s, &s.Endpoints[i])
 		}
 	}
-	if len(b.rec.Instances) == 0 && len(b.rec.Flaws) > 0 {
-		return nil, fmt.Errorf("%s; nothing else is left", b.rec.Flaws[0])
+	if len(b.rec.Instances) == 0 && len(b.rec.DataErrors) > 0 {
+		return nil, fmt.Errorf("%s; nothing else is left", b.rec.DataErrors[0])
 	}
 	slices.SortFunc(b.rec.Instances, func(x, y registry.Instance) int { return strings.Compare(x.ID, y.ID) })
 	b.rec.Metadata = st.metadata(b.protocols)
@@ -153,7 +153,7 @@ func (st *state) metadata(protocols map[string]string) registry.Metadata {
 
 func (b *builder) note(where string, err error) {
 	if err != nil {
-		b.rec.Flaws = append(b.rec.Flaws, registry.Flaw{Where: where, Err: err})
+		b.rec.DataErrors = append(b.rec.DataErrors, registry.DataError{Where: where, Err: err})
 	}
 }
 

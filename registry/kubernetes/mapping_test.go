@@ -102,8 +102,8 @@ func TestEachKindOfEndpointIsMapped(t *testing.T) {
 			if err == nil {
 				err = rec.Check()
 			}
-			if err != nil || len(rec.Flaws) > 0 {
-				t.Fatal(err, rec.Flaws)
+			if err != nil || len(rec.DataErrors) > 0 {
+				t.Fatal(err, rec.DataErrors)
 			}
 			if got := describe(rec); got != row.want {
 				t.Errorf("got\n%s\nwant\n%s", got, row.want)
@@ -114,7 +114,7 @@ func TestEachKindOfEndpointIsMapped(t *testing.T) {
 
 func TestWhatCannotBeReadCostsItselfAlone(t *testing.T) {
 	const good = `{"addresses":["10.0.0.1"]}`
-	for _, row := range []struct{ name, slice, want, flaw string }{
+	for _, row := range []struct{ name, slice, want, dataError string }{
 		{"an endpoint", `"ports":[{"port":80}],"endpoints":[` + good + `,{"addresses":7}]`, "10.0.0.1 passing =tcp 10.0.0.1:80", "EndpointSlice default/s0: endpoints[1]"},
 		{"an endpoint without address", `"ports":[{"port":80}],"endpoints":[` + good + `,{}]`, "10.0.0.1 passing =tcp 10.0.0.1:80", "no address"},
 		{"a port", `"ports":[{"port":80},{"name":"big","port":70000}],"endpoints":[` + good + `]`, "10.0.0.1 passing =tcp 10.0.0.1:80", `port "big": a number from 0 to 65535 expected`},
@@ -124,8 +124,8 @@ func TestWhatCannotBeReadCostsItselfAlone(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got := describe(rec); got != row.want || len(rec.Flaws) != 1 || !strings.Contains(rec.Flaws[0].String(), row.flaw) {
-				t.Errorf("got\n%s\nwith the flaws %q; want\n%s\nand %q", got, rec.Flaws, row.want, row.flaw)
+			if got := describe(rec); got != row.want || len(rec.DataErrors) != 1 || !strings.Contains(rec.DataErrors[0].String(), row.dataError) {
+				t.Errorf("got\n%s\nwith the data errors %q; want\n%s\nand %q", got, rec.DataErrors, row.want, row.dataError)
 			}
 		})
 	}

@@ -22,7 +22,7 @@ import (
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
 
-// The suite expects flaws where a remote of an MCP server gives none, so it runs
+// The suite expects data errors where a remote of an MCP server gives none, so it runs
 // against agents only.
 func TestACatalogOfAgentsConforms(t *testing.T) {
 	registrytest.Run(t, registrytest.Harness{AnyName: true, Concurrent: true, OwnIDs: true, Alive: time.Second, Open: openAgents})

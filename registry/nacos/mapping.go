@@ -39,7 +39,7 @@ type unreadableError struct{ error }
 func (e *unreadableError) Unwrap() error { return e.error }
 
 // parse makes a record of a state. It leaves out instances, and parts of them,
-// that cannot be read, and lists them as flaws. It returns an error if the state
+// that cannot be read, and lists them as data errors. It returns an error if the state
 // as a whole is broken, and an [unreadableError] if there are instances but none
 // can be read.
 func parse(st state, name string) (*registry.Record, error) {
@@ -54,11 +54,11 @@ func parse(st state, name string) (*registry.Record, error) {
 		var in registry.Instance
 		if wrong == nil {
 			in, wrong = h.instance(func(part string, err error) {
-				rec.Flaws = append(rec.Flaws, registry.Flaw{Where: where + ": " + part, Err: err})
+				rec.DataErrors = append(rec.DataErrors, registry.DataError{Where: where + ": " + part, Err: err})
 			})
 		}
 		if wrong != nil {
-			rec.Flaws = append(rec.Flaws, registry.Flaw{Where: where, Err: wrong})
+			rec.DataErrors = append(rec.DataErrors, registry.DataError{Where: where, Err: wrong})
 			return
 		}
 		in.Raw = at
@@ -100,8 +100,8 @@ func (h *host) id() string {
 
 func (h *host) inDefaultCluster() bool { return h.ClusterName == "" || h.ClusterName == "DEFAULT" }
 
-// instance returns the instance. It calls flaw for each part that it leaves out.
-func (h *host) instance(flaw func(part string, err error)) (registry.Instance, error) {
+// instance returns the instance. It calls dataError for each part that it leaves out.
+func (h *host) instance(dataError func(part string, err error)) (registry.Instance, error) {
 	switch {
 	case h.IP == "":
 		return registry.Instance{}, errors.New("field ip is missing")
@@ -110,7 +110,7 @@ func (h *host) instance(flaw func(part string, err error)) (registry.Instance, e
 	}
 	weight, err := h.weight()
 	if err != nil {
-		flaw("weight", err)
+		dataError("weight", err)
 	}
 	region, zone := h.place()
 	return registry.Instance{

@@ -34,7 +34,7 @@ func TestTheMappingOfInstances(t *testing.T) {
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			rec, err := nacos.Parse([]byte("[" + row.host + "]"))
-			if err != nil || len(rec.Instances) != 1 || len(rec.Flaws) != 0 {
+			if err != nil || len(rec.Instances) != 1 || len(rec.DataErrors) != 0 {
 				t.Fatalf("got %+v, %v", rec, err)
 			}
 			got := rec.Instances[0]
@@ -71,12 +71,12 @@ func TestAnOddPartCostsItselfAlone(t *testing.T) {
 		"hosts[2]: field ip is missing",
 	}
 	for i, text := range want {
-		if i >= len(rec.Flaws) || rec.Flaws[i].String() != text {
-			t.Errorf("got the flaws %q, want %q at %d", rec.Flaws, text, i)
+		if i >= len(rec.DataErrors) || rec.DataErrors[i].String() != text {
+			t.Errorf("got the data errors %q, want %q at %d", rec.DataErrors, text, i)
 		}
 	}
-	if len(rec.Flaws) != 5 {
-		t.Errorf("got %d flaws, want 5", len(rec.Flaws))
+	if len(rec.DataErrors) != 5 {
+		t.Errorf("got %d data errors, want 5", len(rec.DataErrors))
 	}
 }
 

@@ -150,13 +150,13 @@ func (r *recorder) names() (names []string, lost int) {
 }
 
 // skipped returns how many keys were left out, and why the first was.
-func (r *recorder) skipped() (n int, flaw error) {
+func (r *recorder) skipped() (n int, dataError error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, b := range r.batches {
-		n, flaw = n+b.Skipped, cmp.Or(flaw, b.Flaw)
+		n, dataError = n+b.Skipped, cmp.Or(dataError, b.DataError)
 	}
-	return n, flaw
+	return n, dataError
 }
 
 func record(t testing.TB, src *redis.Source) *recorder {
@@ -185,8 +185,8 @@ func TestAllKeysAreReportedThatAreShortEnoughForAName(t *testing.T) {
 	if want := []string{"team:1", "user:a//b", "user:admin:1", "user:last", "user:␛00", "user:␛ff"}; !slices.Equal(names, want) {
 		t.Errorf("reported %q, want %q", names, want)
 	}
-	if skipped, flaw := r.skipped(); skipped != 1 || flaw == nil {
-		t.Errorf("%d keys were skipped because of %v; want 1 and the reason", skipped, flaw)
+	if skipped, dataError := r.skipped(); skipped != 1 || dataError == nil {
+		t.Errorf("%d keys were skipped because of %v; want 1 and the reason", skipped, dataError)
 	}
 }
 

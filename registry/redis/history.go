@@ -123,7 +123,7 @@ func (said history) token(s server, hash string) string {
 // data set of then, or says nothing of histories, somebody has deleted the key.
 func (h *histories) lost(s server, token string) time.Duration {
 	said := h.note(s)
-	had, rest, _ := strings.Cut(token[strings.LastIndexByte(token, ' ')+1:], "-") // the engine marks records with flaws
+	had, rest, _ := strings.Cut(token[strings.LastIndexByte(token, ' ')+1:], "-") // the engine marks records with data errors
 	_, run, _ := strings.Cut(rest, "-")
 	if s.history == "" || had == "" || had == s.history || had == s.earlier {
 		return 0

@@ -15,11 +15,11 @@ import (
 type inbox struct {
 	wake chan struct{} // holds one value when there is something to take
 
-	mu      sync.Mutex // protects the fields below
-	lost    bool       // everything may have changed
-	keys    map[string]struct{}
-	skipped int   // keys that are empty, or too long for a name
-	flaw    error // why, of the first of them
+	mu        sync.Mutex // protects the fields below
+	lost      bool       // everything may have changed
+	keys      map[string]struct{}
+	skipped   int   // keys that are empty, or too long for a name
+	dataError error // why, of the first of them
 }
 
 // mostKeys bounds the inbox. If more keys change at once, everything counts as
@@ -48,7 +48,7 @@ func (in *inbox) add(keys []rueidis.RedisMessage) {
 		switch {
 		case err != nil:
 			in.skipped++
-			in.flaw = cmp.Or(in.flaw, fmt.Errorf("key %.80q: %w", key, err))
+			in.dataError = cmp.Or(in.dataError, fmt.Errorf("key %.80q: %w", key, err))
 		case len(in.keys) >= mostKeys:
 			in.lost = true
 		default:
@@ -66,10 +66,10 @@ func (in *inbox) add(keys []rueidis.RedisMessage) {
 func (in *inbox) take() registry.Batch {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	b := registry.Batch{Lost: in.lost, Changes: make([]registry.Change, 0, len(in.keys)), Skipped: in.skipped, Flaw: in.flaw}
+	b := registry.Batch{Lost: in.lost, Changes: make([]registry.Change, 0, len(in.keys)), Skipped: in.skipped, DataError: in.dataError}
 	for key := range in.keys {
 		b.Changes = append(b.Changes, registry.Change{Selector: registry.Selector{Key: registry.Key{Name: key}}})
 	}
-	in.lost, in.keys, in.skipped, in.flaw = false, map[string]struct{}{}, 0, nil
+	in.lost, in.keys, in.skipped, in.dataError = false, map[string]struct{}{}, 0, nil
 	return b
 }

@@ -100,8 +100,8 @@ func TestTheKeysOfTheOrderAreNoNames(t *testing.T) {
 	}
 	listed, err := src.List(t.Context())
 	names, _ := r.names()
-	if skipped, flaw := r.skipped(); err != nil || len(listed) != 2 || len(names) != 2 || skipped > 0 {
-		t.Errorf("listed %q, %v; reported %q; skipped %d: %v", listed, err, names, skipped, flaw)
+	if skipped, dataError := r.skipped(); err != nil || len(listed) != 2 || len(names) != 2 || skipped > 0 {
+		t.Errorf("listed %q, %v; reported %q; skipped %d: %v", listed, err, names, skipped, dataError)
 	}
 }
 

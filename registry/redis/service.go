@@ -70,19 +70,19 @@ func gather(name string, list []element) (*registry.Record, error) {
 	for i, e := range list {
 		if len(rec.Instances) == registry.MaxInstances {
 			err := fmt.Errorf("a service has at most %d instances, so the last %d are left out", registry.MaxInstances, len(list)-i)
-			rec.Flaws = append(rec.Flaws, registry.Flaw{Where: e.where, Err: err})
+			rec.DataErrors = append(rec.DataErrors, registry.DataError{Where: e.where, Err: err})
 			break
 		}
 		in, err := e.instance()
 		if err != nil {
-			rec.Flaws = append(rec.Flaws, registry.Flaw{Where: e.where, Err: err})
+			rec.DataErrors = append(rec.DataErrors, registry.DataError{Where: e.where, Err: err})
 		}
 		if in != nil {
 			rec.Instances = append(rec.Instances, *in)
 		}
 	}
-	if len(rec.Instances) == 0 && len(rec.Flaws) > 0 {
-		return nil, fmt.Errorf("%s; no instance can be read", rec.Flaws[0])
+	if len(rec.Instances) == 0 && len(rec.DataErrors) > 0 {
+		return nil, fmt.Errorf("%s; no instance can be read", rec.DataErrors[0])
 	}
 	return rec, nil
 }
@@ -105,16 +105,16 @@ func (e element) instance() (*registry.Instance, error) {
 		return nil, errors.New("it begins like JSON, and is none")
 	}
 	data := []byte(`{"instances":[` + text + `]}`)
-	rec, flaw := registry.ParseRecordOf("x", data)
-	if flaw != nil {
-		_, reason, _ := strings.Cut(flaw.Error(), "instances[0]")
-		flaw = errors.New(strings.TrimLeft(reason, ".: "))
+	rec, dataError := registry.ParseRecordOf("x", data)
+	if dataError != nil {
+		_, reason, _ := strings.Cut(dataError.Error(), "instances[0]")
+		dataError = errors.New(strings.TrimLeft(reason, ".: "))
 		var err error
 		if rec, err = registry.ReadRecord("x", data); err != nil {
-			return nil, flaw
+			return nil, dataError
 		}
 	}
 	in := &rec.Instances[0]
 	in.ID = cmp.Or(e.id, in.ID)
-	return in, flaw
+	return in, dataError
 }

@@ -9,14 +9,14 @@ import (
 	"github.com/edgecache/edgecache/registry/redis"
 )
 
-// summary returns the instances of a record as id=address:port, and its flaws.
+// summary returns the instances of a record as id=address:port, and its data errors.
 func summary(rec *registry.Record) string {
 	var words []string
 	for _, in := range rec.Instances {
 		e := in.Main()
 		words = append(words, fmt.Sprintf("%s=%s:%d", in.ID, e.Address, e.Port))
 	}
-	for _, f := range rec.Flaws {
+	for _, f := range rec.DataErrors {
 		words = append(words, "["+f.String()+"]")
 	}
 	return strings.Join(words, " ")
@@ -97,14 +97,14 @@ func FuzzInstances(f *testing.F) {
 
 func TestAWrongTimeDoesNotCostAnInstanceOfAHash(t *testing.T) {
 	rec, err := redis.Instances(`{"address": "10.0.0.1", "registered": "today"}`, true)
-	if err != nil || len(rec.Instances) != 1 || len(rec.Flaws) != 1 || !strings.Contains(rec.Flaws[0].String(), `registered: "today"`) {
+	if err != nil || len(rec.Instances) != 1 || len(rec.DataErrors) != 1 || !strings.Contains(rec.DataErrors[0].String(), `registered: "today"`) {
 		t.Errorf("%+v, %v", rec, err)
 	}
 }
 
-func TestAllInstancesAboveTheLimitAreOneFlaw(t *testing.T) {
+func TestAllInstancesAboveTheLimitAreOneDataError(t *testing.T) {
 	rec, err := redis.Instances("["+strings.Repeat(`"h",`, registry.MaxInstances+2)+`"h"]`, false)
-	if err != nil || len(rec.Instances) != registry.MaxInstances || len(rec.Flaws) != 1 || !strings.Contains(rec.Flaws[0].String(), "the last 3") {
+	if err != nil || len(rec.Instances) != registry.MaxInstances || len(rec.DataErrors) != 1 || !strings.Contains(rec.DataErrors[0].String(), "the last 3") {
 		t.Errorf("%.200v", err)
 	}
 }

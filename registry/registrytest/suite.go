@@ -31,7 +31,7 @@ type Harness struct {
 	// that Put gives.
 	OwnIDs bool
 	// Documents says that a record of the upstream is useful without any
-	// instance. An instance that nobody can connect to is then no flaw, and the
+	// instance. An instance that nobody can connect to is then no data error, and the
 	// suite skips the subtests that expect one.
 	Documents bool
 	// AnyName says that the upstream takes names which [registry.CheckName] refuses.

@@ -74,8 +74,8 @@ func FuzzParse(f *testing.F) {
 		if !bytes.Equal(before, raw) || len(rec.Versions) != 2 || !bytes.Equal(rec.Versions[0].Document, raw) || !rec.Metadata.Sorted() {
 			t.Fatalf("record %+v", rec)
 		}
-		if err := rec.Check(); err != nil || len(rec.Flaws) > 0 {
-			t.Fatalf("a record with flaws: %v, %v", err, rec.Flaws)
+		if err := rec.Check(); err != nil || len(rec.DataErrors) > 0 {
+			t.Fatalf("a record with data errors: %v, %v", err, rec.DataErrors)
 		}
 		rec.Seal(1)
 	})

@@ -128,10 +128,10 @@ func (e *Element) describe(rec *registry.Record) {
 			rec.Instances = append(rec.Instances, in)
 		}
 	}
-	// Nobody can connect to what Check leaves out. That is no flaw of the
+	// Nobody can connect to what Check leaves out. That is no data error of the
 	// server: a remote may be meant for clients that know more of it.
 	_ = rec.Check()
-	rec.Revision, rec.Flaws = registry.Revision{}, nil
+	rec.Revision, rec.DataErrors = registry.Revision{}, nil
 }
 
 // instance returns the instance for the remote at a position. ok is false if

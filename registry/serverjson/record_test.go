@@ -110,8 +110,8 @@ func TestRemotesThatNobodyCanReachGiveNoInstance(t *testing.T) {
 		{"sse", "https://x.example/a b"}, {"streamable_http", "https://x.example"}, {"sse", "http://[::1]:99/y"}, {"sse", ""},
 	}}
 	rec := serverjson.Record("a/b", []serverjson.Element{e})
-	if len(rec.Instances) != 1 || rec.Instances[0].ID != "sse-6" || rec.Instances[0].Main().Port != 99 || len(rec.Flaws) > 0 {
-		t.Errorf("instances %+v, flaws %v; want the one at position 6, and no flaw", rec.Instances, rec.Flaws)
+	if len(rec.Instances) != 1 || rec.Instances[0].ID != "sse-6" || rec.Instances[0].Main().Port != 99 || len(rec.DataErrors) > 0 {
+		t.Errorf("instances %+v, data errors %v; want the one at position 6, and no data error", rec.Instances, rec.DataErrors)
 	}
 	e.Remotes = e.Remotes[:6]
 	if rec = serverjson.Record("a/b", []serverjson.Element{e}); len(rec.Instances) != 0 || rec.Check() != nil {

@@ -26,12 +26,12 @@ const schemeLabel = "__scheme__"
 
 // A Group is one target group.
 type Group struct {
-	Service string            // "": no label names it
-	Label   string            // the label that names the service
-	Labels  map[string]string // without empty ones
-	Targets []Target
-	Raw     json.RawMessage
-	Flaws   []registry.Flaw // targets that cannot be read
+	Service    string            // "": no label names it
+	Label      string            // the label that names the service
+	Labels     map[string]string // without empty ones
+	Targets    []Target
+	Raw        json.RawMessage
+	DataErrors []registry.DataError // targets that cannot be read
 }
 
 // A Target is one address of a group.
@@ -41,9 +41,9 @@ type Target struct {
 }
 
 // Read reads a list of target groups, or a single one. It leaves out a group
-// that cannot be read, and returns a flaw for it. It returns an error only if
+// that cannot be read, and returns a data error for it. It returns an error only if
 // the whole list cannot be read.
-func Read(data []byte) (groups []Group, flaws []registry.Flaw, err error) {
+func Read(data []byte) (groups []Group, dataErrors []registry.DataError, err error) {
 	var raws []json.RawMessage
 	switch trimmed := strings.TrimLeft(string(data[:min(len(data), 64)]), " \t\r\n"); {
 	case strings.HasPrefix(trimmed, "{"):
@@ -57,12 +57,12 @@ func Read(data []byte) (groups []Group, flaws []registry.Flaw, err error) {
 	for i, raw := range raws {
 		g, err := readGroup(raw, fmt.Sprintf("[%d]", i))
 		if err != nil {
-			flaws = append(flaws, registry.Flaw{Where: fmt.Sprintf("[%d]", i), Err: err})
+			dataErrors = append(dataErrors, registry.DataError{Where: fmt.Sprintf("[%d]", i), Err: err})
 			continue
 		}
 		groups = append(groups, g)
 	}
-	return groups, flaws, nil
+	return groups, dataErrors, nil
 }
 
 func readGroup(raw json.RawMessage, where string) (Group, error) {
@@ -147,7 +147,7 @@ func (g *Group) readTargets(data json.RawMessage, where string) error {
 			endpoint, err = Endpoint(target)
 		}
 		if err != nil {
-			g.Flaws = append(g.Flaws, registry.Flaw{Where: fmt.Sprintf("%s.targets[%d]", where, i), Err: err})
+			g.DataErrors = append(g.DataErrors, registry.DataError{Where: fmt.Sprintf("%s.targets[%d]", where, i), Err: err})
 			continue
 		}
 		if scheme := g.Labels[schemeLabel]; scheme != "" && endpoint.URL == "" {

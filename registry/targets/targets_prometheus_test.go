@@ -43,14 +43,14 @@ func ours(text []byte) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	groups, flaws, err := targets.Read(data)
-	if err != nil || len(flaws) > 0 {
-		return nil, fmt.Errorf("%v, flaws %v", err, flaws)
+	groups, dataErrors, err := targets.Read(data)
+	if err != nil || len(dataErrors) > 0 {
+		return nil, fmt.Errorf("%v, data errors %v", err, dataErrors)
 	}
 	var out []string
 	for _, g := range groups {
-		if len(g.Flaws) > 0 {
-			return nil, fmt.Errorf("flaws %v", g.Flaws)
+		if len(g.DataErrors) > 0 {
+			return nil, fmt.Errorf("data errors %v", g.DataErrors)
 		}
 		var said []string
 		for _, target := range g.Targets {

@@ -10,10 +10,10 @@ import (
 	"github.com/edgecache/edgecache/registry/targets"
 )
 
-// tell writes groups and flaws as lines.
+// tell writes groups and data errors as lines.
 func tell(t *testing.T, text string) []string {
 	t.Helper()
-	groups, flaws, err := targets.Read([]byte(text))
+	groups, dataErrors, err := targets.Read([]byte(text))
 	if err != nil {
 		t.Fatalf("%s: %v", text, err)
 	}
@@ -28,9 +28,9 @@ func tell(t *testing.T, text string) []string {
 			line += fmt.Sprintf(" %s=%s", name, g.Labels[name])
 		}
 		lines = append(lines, line)
-		flaws = append(flaws, g.Flaws...)
+		dataErrors = append(dataErrors, g.DataErrors...)
 	}
-	for _, f := range flaws {
+	for _, f := range dataErrors {
 		lines = append(lines, f.String())
 	}
 	return lines

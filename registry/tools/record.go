@@ -17,10 +17,10 @@ const maxPages = 1000
 
 // A listing is what a server says of its tools.
 type listing struct {
-	tools   []json.RawMessage
-	flaws   []registry.Flaw
-	ttl     time.Duration // the shortest that a page asks for
-	private bool
+	tools      []json.RawMessage
+	dataErrors []registry.DataError
+	ttl        time.Duration // the shortest that a page asks for
+	private    bool
 }
 
 // codeInvalidParams is the error of JSON-RPC with which a server refuses a cursor.
@@ -77,7 +77,7 @@ func (l *listing) endsBefore(p *page) bool {
 func (l *listing) add(p *page) {
 	for _, raw := range p.Tools {
 		if err := checkTool(raw); err != nil {
-			l.flaws = append(l.flaws, registry.Flaw{Where: fmt.Sprintf("tools[%d]", len(l.tools)+len(l.flaws)), Err: err})
+			l.dataErrors = append(l.dataErrors, registry.DataError{Where: fmt.Sprintf("tools[%d]", len(l.tools)+len(l.dataErrors)), Err: err})
 			continue
 		}
 		l.tools = append(l.tools, raw)
@@ -103,7 +103,7 @@ func (t *talk) record(ctx context.Context, name string) (*registry.Record, error
 	}
 	if h.Private = (h.Private || l.private) && !t.shares; h.Private {
 		h = hello{Transport: h.Transport, Private: true}
-		l.tools, l.flaws = nil, nil
+		l.tools, l.dataErrors = nil, nil
 	}
 	h.Description, h.Instructions = t.withoutEcho(h.Description), t.withoutEcho(h.Instructions)
 	doc, err := document(h, l.tools)
@@ -111,7 +111,7 @@ func (t *talk) record(ctx context.Context, name string) (*registry.Record, error
 		return nil, err
 	}
 	rec := &registry.Record{
-		Key: registry.Key{Name: name}, Document: doc, MediaType: typeJSON, Wishes: registry.NoWishes, Flaws: l.flaws,
+		Key: registry.Key{Name: name}, Document: doc, MediaType: typeJSON, Wishes: registry.NoWishes, DataErrors: l.dataErrors,
 		Instances: []registry.Instance{{
 			ID: h.Transport, Version: h.Version, Weight: registry.DefaultWeight,
 			Endpoints: []registry.Endpoint{{Protocol: h.Transport, URL: t.shownURL()}},

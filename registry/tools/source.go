@@ -80,7 +80,7 @@ func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record)
 		return nil, s.failed(ctx, err)
 	}
 	registry.Attest(ctx, to.evidence)
-	if have != nil && !have.Revision.Incomplete() && len(rec.Flaws) == 0 && bytes.Equal(have.Document, rec.Document) &&
+	if have != nil && !have.Revision.Incomplete() && len(rec.DataErrors) == 0 && bytes.Equal(have.Document, rec.Document) &&
 		slices.EqualFunc(have.Instances, rec.Instances, sameURL) { // the server may have moved
 		return nil, &registry.NotModified{Wishes: rec.Wishes}
 	}

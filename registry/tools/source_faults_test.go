@@ -103,8 +103,8 @@ func TestOddToolCostsItselfAlone(t *testing.T) {
 	if got := names(read(t, rec)); got != "a c" {
 		t.Errorf("tools %q", got)
 	}
-	if len(rec.Flaws) != 2 || rec.Flaws[0].Where != "tools[1]" || rec.Flaws[1].Where != "tools[2]" {
-		t.Errorf("flaws %v", rec.Flaws)
+	if len(rec.DataErrors) != 2 || rec.DataErrors[0].Where != "tools[1]" || rec.DataErrors[1].Where != "tools[2]" {
+		t.Errorf("data errors %v", rec.DataErrors)
 	}
 }
 

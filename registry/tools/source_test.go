@@ -138,8 +138,8 @@ func TestEachTransportGivesTheTools(t *testing.T) {
 				if e := rec.Instances[0].Main(); e.URL != url || e.Protocol != d.Server.Transport {
 					t.Errorf("endpoint %+v", e)
 				}
-				if err := rec.Check(); err != nil || len(rec.Flaws) > 0 {
-					t.Errorf("Check: %v %v", err, rec.Flaws)
+				if err := rec.Check(); err != nil || len(rec.DataErrors) > 0 {
+					t.Errorf("Check: %v %v", err, rec.DataErrors)
 				}
 			}
 		})

@@ -75,11 +75,11 @@ func describe(r *registry.Record) string {
 	for i := range r.Instances {
 		all = append(all, r.Instances[i].Main().Address)
 	}
-	return fmt.Sprint(all) + strings.Repeat("!", len(r.Flaws))
+	return fmt.Sprint(all) + strings.Repeat("!", len(r.DataErrors))
 }
 
 // follow runs a watch until the test ends. The result waits until the watch shows these
-// names, as in "db=unreadable web=[10.0.0.1]!" with a ! for each flaw. It then expects
+// names, as in "db=unreadable web=[10.0.0.1]!" with a ! for each data error. It then expects
 // the same of a list and of lookups.
 func follow(t *testing.T, a *adapter.Adapter) (shows func(want string)) {
 	var mu sync.Mutex

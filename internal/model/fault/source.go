@@ -43,12 +43,12 @@ type Source struct {
 
 	ParentFails bool // the parent has had no answer for the last questions
 
-	NotWarm     []string      // why an outage may not find all names
-	Crowded     string        // why the adapter cannot follow all names
-	Polled      string        // why answers are fresh only for FallbackTTL
-	FallbackTTL time.Duration // only with Polled
-	LeftOut     int           // the number of names of which something cannot be read
-	FirstFlaw   string
+	NotWarm        []string      // why an outage may not find all names
+	Crowded        string        // why the adapter cannot follow all names
+	Polled         string        // why answers are fresh only for FallbackTTL
+	FallbackTTL    time.Duration // only with Polled
+	LeftOut        int           // the number of names of which something cannot be read
+	FirstDataError string
 }
 
 // A Health is what all views show of a source.
@@ -74,7 +74,7 @@ func (s *Source) Health() Health {
 	case s.OnLeaf && s.Unsynced:
 		h.LastError = "this leaf is not synced with a parent"
 	case why.isSet() || s.LeftOut > 0 || s.Polled != "":
-		h.LastError = cmp.Or(why.Text, s.FirstFlaw, s.Polled)
+		h.LastError = cmp.Or(why.Text, s.FirstDataError, s.Polled)
 	default:
 		h.State, h.LastError = "up", s.Last.Text
 	}
@@ -142,9 +142,9 @@ func (s *Source) faults(kind Kind, why Reason) (list []Fault) {
 	}
 	switch {
 	case s.LeftOut == 1:
-		add(LeftOut, "what cannot be read is left out: "+s.FirstFlaw)
+		add(LeftOut, "what cannot be read is left out: "+s.FirstDataError)
 	case s.LeftOut > 1:
-		add(LeftOut, fmt.Sprintf("%d names cannot be read, wholly or in part; the first: %s", s.LeftOut, s.FirstFlaw))
+		add(LeftOut, fmt.Sprintf("%d names cannot be read, wholly or in part; the first: %s", s.LeftOut, s.FirstDataError))
 	}
 	return list
 }

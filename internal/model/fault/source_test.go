@@ -33,7 +33,7 @@ func TestTheStateAndTheFaultsOfASource(t *testing.T) {
 		"refused, and a 500":   {source: fault.Source{Refusal: refused, Status: 500}, state: "degraded", kinds: kinds{fault.OriginFailing, fault.RegistryRefuses}, remedy: "look"},
 		"stale from a cache":   {source: fault.Source{Stale: true, Relayed: true}, state: "degraded", kinds: kinds{fault.RegistryDegraded}},
 		"stale from its copy":  {source: fault.Source{Stale: true}, state: "down", kinds: kinds{fault.RegistryDown}},
-		"a flaw":               {source: fault.Source{LeftOut: 1, FirstFlaw: "x"}, state: "degraded", kinds: kinds{fault.LeftOut}},
+		"a data error":         {source: fault.Source{LeftOut: 1, FirstDataError: "x"}, state: "degraded", kinds: kinds{fault.LeftOut}},
 		"no room to keep warm": {source: fault.Source{NotWarm: []string{"x"}}, state: "up", kinds: kinds{fault.NotAllWarm}},
 	} {
 		h := tc.source.Health()

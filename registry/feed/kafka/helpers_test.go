@@ -83,15 +83,15 @@ type reader struct {
 	stop func() error // returns why the feed ended
 	done chan struct{}
 
-	mu      sync.Mutex // protects the fields below
-	names   []string   // of the changes; ! is a batch with Lost
-	skipped int
-	flaw    string
-	trouble string
-	cause   fault.Cause // of the last trouble, by its type alone
-	alive   int
-	refuse  error // what apply returns
-	forget  bool  // apply returns that the place must not be remembered
+	mu        sync.Mutex // protects the fields below
+	names     []string   // of the changes; ! is a batch with Lost
+	skipped   int
+	dataError string
+	trouble   string
+	cause     fault.Cause // of the last trouble, by its type alone
+	alive     int
+	refuse    error // what apply returns
+	forget    bool  // apply returns that the place must not be remembered
 }
 
 func follow(t *testing.T, b *kafkatest.Broker, o kafka.Options) *reader {
@@ -161,8 +161,8 @@ func (r *reader) apply(b registry.Batch) (remember bool, err error) {
 	if r.trouble = ""; b.Trouble != nil {
 		r.trouble, r.cause = b.Trouble.Error(), fault.CauseOf(testkit.Wordless(b.Trouble))
 	}
-	if b.Flaw != nil {
-		r.flaw = b.Flaw.Error()
+	if b.DataError != nil {
+		r.dataError = b.DataError.Error()
 	}
 	return !r.forget, nil
 }
@@ -172,7 +172,7 @@ func (r *reader) await(t *testing.T, what string, is func(*reader) bool) {
 	t.Helper()
 	for end := time.Now().Add(patience); ; time.Sleep(5 * time.Millisecond) {
 		r.mu.Lock()
-		ok, said := is(r), fmt.Sprintf("%.300s, skipped %d, flaw %q, trouble %q", strings.Join(r.names, " "), r.skipped, r.flaw, r.trouble)
+		ok, said := is(r), fmt.Sprintf("%.300s, skipped %d, data error %q, trouble %q", strings.Join(r.names, " "), r.skipped, r.dataError, r.trouble)
 		r.mu.Unlock()
 		if ok {
 			return

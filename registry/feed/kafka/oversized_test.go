@@ -55,8 +55,8 @@ func TestLargeMessages(t *testing.T) {
 			return slices.Contains(r.names, "!") && distinct(r.names) == 3 && r.skipped == 0
 		})
 		// Both may come in one batch, which tells of the first, or in two.
-		if !tooLarge.MatchString(few.flaw) {
-			t.Errorf("got %q", few.flaw)
+		if !tooLarge.MatchString(few.dataError) {
+			t.Errorf("got %q", few.dataError)
 		}
 		lag(t, writer, name, 0)
 	})

@@ -55,7 +55,7 @@ type session struct {
 
 // follow reads messages until the session ends.
 func (s *session) follow(ctx context.Context) error {
-	if err := s.apply(registry.Batch{Lost: s.lost != nil, First: s.first, Flaw: s.lost}, nil); err != nil {
+	if err := s.apply(registry.Batch{Lost: s.lost != nil, First: s.first, DataError: s.lost}, nil); err != nil {
 		return err
 	}
 	client, err := s.f.consumer(s.places)
@@ -118,7 +118,7 @@ func (s *session) read(ctx context.Context, polled kgo.Fetches) error {
 		s.mu.Unlock()
 	}
 	if y.lost != nil {
-		if err := s.apply(registry.Batch{Lost: true, Flaw: y.lost}, nil); err != nil {
+		if err := s.apply(registry.Batch{Lost: true, DataError: y.lost}, nil); err != nil {
 			return err
 		}
 	}

@@ -72,8 +72,8 @@ func TestMessagesThatNobodyReadAreReportedOnce(t *testing.T) {
 				c.lose(t, writer, name)
 				r = follow(t, b, o)
 				r.reads(t, c.want...)
-				if want := strings.ReplaceAll("topic TOPIC, partition 0: "+c.why, "TOPIC", name); r.flaw != want {
-					t.Errorf("got %q, want %q", r.flaw, want)
+				if want := strings.ReplaceAll("topic TOPIC, partition 0: "+c.why, "TOPIC", name); r.dataError != want {
+					t.Errorf("got %q, want %q", r.dataError, want)
 				}
 				r.lives(t)
 				lag(t, writer, name, 0)
@@ -130,8 +130,8 @@ func TestWhereAFeedBeginsForTheFirstTime(t *testing.T) {
 		newest.lives(t)
 		write(t, writer, name, "c")
 		newest.reads(t, "!", "c")
-		if want := fmt.Sprintf("topic %s, partition 0: group edgecache-%[1]s has committed no offset", name); newest.flaw != want {
-			t.Errorf("got %q, want %q", newest.flaw, want)
+		if want := fmt.Sprintf("topic %s, partition 0: group edgecache-%[1]s has committed no offset", name); newest.dataError != want {
+			t.Errorf("got %q, want %q", newest.dataError, want)
 		}
 	})
 }

@@ -64,9 +64,9 @@ func TestMessagesThatCannotBeRead(t *testing.T) {
 		name, writer := topic(t, b, 1)
 		r := begin(t, b, kafka.Options{Topic: registry.Strings{name}, MaxBytes: 1 << 20})
 		for _, bad := range []struct {
-			record *kgo.Record
-			flaw   string
-			reads  []string
+			record    *kgo.Record
+			dataError string
+			reads     []string
 		}{
 			{&kgo.Record{Value: []byte("no key")}, "key: key: there is nothing", []string{"next"}},
 			{&kgo.Record{Key: []byte("zeros"), Value: make([]byte, 20<<20)}, "larger than max_bytes after decompression", []string{"next", "!", "next"}},
@@ -74,7 +74,7 @@ func TestMessagesThatCannotBeRead(t *testing.T) {
 			bad.record.Topic = name
 			send(t, writer, bad.record)
 			write(t, writer, name, "next")
-			r.await(t, bad.flaw, func(r *reader) bool { return r.skipped == 1 && strings.Contains(r.flaw, bad.flaw) })
+			r.await(t, bad.dataError, func(r *reader) bool { return r.skipped == 1 && strings.Contains(r.dataError, bad.dataError) })
 			r.reads(t, bad.reads...)
 		}
 		lag(t, writer, name, 0)

@@ -105,7 +105,7 @@ func (r *reader) open() error {
 func (r *reader) begin(info *jetstream.StreamInfo) error {
 	now := place{Created: info.Created.UTC().Format(time.RFC3339Nano), Sequence: info.State.LastSeq}
 	lost := r.feed.at.lost(now, info.State.FirstSeq)
-	if err := r.tell(registry.Batch{Lost: lost != nil, First: r.feed.at == place{}, Flaw: lost}); err != nil {
+	if err := r.tell(registry.Batch{Lost: lost != nil, First: r.feed.at == place{}, DataError: lost}); err != nil {
 		return err
 	}
 	if lost != nil {

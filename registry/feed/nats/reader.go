@@ -143,7 +143,7 @@ func (r *reader) take(list []jetstream.Msg) error {
 	}
 	b := r.feed.o.Mapper.Batch(messages)
 	if gap && r.whole && !r.keepsNewest {
-		b.Lost, b.Flaw = true, fmt.Errorf("messages after %d: %w", r.feed.at.Sequence, errDeleted)
+		b.Lost, b.DataError = true, fmt.Errorf("messages after %d: %w", r.feed.at.Sequence, errDeleted)
 	}
 	if err := r.tell(b); err != nil {
 		return err
@@ -165,7 +165,7 @@ func (r *reader) look() error {
 	}
 	if r.gap && !r.whole && !r.keepsNewest && info.State.FirstSeq > r.read+1 {
 		lost := fmt.Errorf("messages %d to %d: %w", r.read+1, info.State.FirstSeq-1, errDeleted)
-		if err := r.tell(registry.Batch{Lost: true, Flaw: lost}); err != nil {
+		if err := r.tell(registry.Batch{Lost: true, DataError: lost}); err != nil {
 			return err
 		}
 	}

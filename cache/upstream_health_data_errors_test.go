@@ -133,7 +133,7 @@ func TestAnOddInstanceIsLeftOutAndTold(t *testing.T) {
 	})
 }
 
-func TestFlawsAreKnownAgainAfterARestart(t *testing.T) {
+func TestDataErrorsAreKnownAgainAfterARestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := registrytest.NewFake("r")
 		odd := instance("b")
@@ -174,7 +174,7 @@ func TestAConfirmationEndsWhatWasWrongWithAName(t *testing.T) {
 	})
 }
 
-func TestFlawsAreKnownAsLongAsSomebodyAsksForTheName(t *testing.T) {
+func TestDataErrorsAreKnownAsLongAsSomebodyAsksForTheName(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		odd := instance("b")
 		odd.Endpoints[0].Address = "a b"
@@ -197,7 +197,7 @@ func TestFlawsAreKnownAsLongAsSomebodyAsksForTheName(t *testing.T) {
 	})
 }
 
-func TestFlawsAreForgottenOfNamesThatAnotherNodeOwns(t *testing.T) {
+func TestDataErrorsAreForgottenOfNamesThatAnotherNodeOwns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		odd := instance("b")
 		odd.Endpoints[0].Address = "a b"
@@ -434,7 +434,7 @@ func TestAListThatHidesNamesProvesNothingAndSaysSo(t *testing.T) {
 	})
 }
 
-func TestAFlawEndsWithANameThatVanishesBetweenTwoWatches(t *testing.T) {
+func TestADataErrorEndsWithANameThatVanishesBetweenTwoWatches(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		odd := instance("b")
 		odd.Endpoints[0].Address = "a b"
@@ -450,7 +450,7 @@ func TestAFlawEndsWithANameThatVanishesBetweenTwoWatches(t *testing.T) {
 		before := c.Registries()[0].LeftOut
 		time.Sleep(5 * time.Second)
 		if after := c.Registries()[0].LeftOut; before != 1 || after != 0 {
-			t.Errorf("names with flaws: %d, then %d", before, after)
+			t.Errorf("names with data errors: %d, then %d", before, after)
 		}
 	})
 }

@@ -26,12 +26,12 @@ func checkOddInstance(c *checker) {
 		if rec, err = c.lookup("web", nil); err == nil {
 			err = rec.Check() // as the engine does
 		}
-		return err == nil && len(rec.Flaws) == 1 && c.holds(rec, instance(1, 8001))
+		return err == nil && len(rec.DataErrors) == 1 && c.holds(rec, instance(1, 8001))
 	}, func() string {
 		if err != nil {
 			return err.Error()
 		}
-		return fmt.Sprintf("%s, flaws %q", c.describe(rec), rec.Flaws)
+		return fmt.Sprintf("%s, data errors %q", c.describe(rec), rec.DataErrors)
 	})
 	c.found("db", nil, instance(3, 5432))
 }

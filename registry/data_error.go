@@ -7,30 +7,30 @@ import (
 	"strings"
 )
 
-// A Flaw is a part of a registry's answer that cannot be read. Only this part
+// A DataError is a part of a registry's answer that cannot be read. Only this part
 // is left out; the rest is served.
-type Flaw struct {
+type DataError struct {
 	Where string // for example "instances[3]" or "web.yaml: services[0]"; "": the whole answer
 	Err   error
 }
 
-func (f Flaw) String() string {
+func (f DataError) String() string {
 	if f.Where == "" {
 		return f.Err.Error()
 	}
 	return f.Where + ": " + f.Err.Error()
 }
 
-// allFlawed returns the error for a record of which no instance can be read. To
+// noInstanceError returns the error for a record of which no instance can be read. To
 // answer with an empty list would say something else: that the service has
 // none.
-func allFlawed(flaws []Flaw) error {
-	return fmt.Errorf("%s; no instance can be read", flaws[0])
+func noInstanceError(dataErrors []DataError) error {
+	return fmt.Errorf("%s; no instance can be read", dataErrors[0])
 }
 
 // Check brings the record's endpoints into the form in which they are served.
 // It leaves out instances that nobody could connect to or whose id is taken,
-// and notes a flaw for each. It marks the revision of a record with flaws. It
+// and notes a data error for each. It marks the revision of a record with data errors. It
 // returns an error if the record had instances and none is left. Call it before sealing a record of a registry.
 func (r *Record) Check() error {
 	seen := make(map[string]struct{}, len(r.Instances))
@@ -40,16 +40,16 @@ func (r *Record) Check() error {
 			err = errors.New("its id is taken by an earlier one")
 		}
 		if err != nil {
-			r.Flaws = append(r.Flaws, Flaw{fmt.Sprintf("instance %q", in.ID), err})
+			r.DataErrors = append(r.DataErrors, DataError{fmt.Sprintf("instance %q", in.ID), err})
 			return true
 		}
 		seen[in.ID] = struct{}{}
 		return false
 	})
-	if len(r.Instances) == 0 && len(r.Flaws) > 0 {
-		return allFlawed(r.Flaws)
+	if len(r.Instances) == 0 && len(r.DataErrors) > 0 {
+		return noInstanceError(r.DataErrors)
 	}
-	if len(r.Flaws) > 0 && !r.Revision.Incomplete() {
+	if len(r.DataErrors) > 0 && !r.Revision.Incomplete() {
 		r.Revision.Token = incomplete + r.Revision.Token
 	}
 	return nil
@@ -57,9 +57,9 @@ func (r *Record) Check() error {
 
 const incomplete = "incomplete "
 
-// Incomplete reports whether the record of this revision has flaws. Check marks
+// Incomplete reports whether the record of this revision has data errors. Check marks
 // the token, so that no source takes the record for unchanged: a sealed record
-// no longer has its flaws, so the source must send them again.
+// no longer has its data errors, so the source must send them again.
 func (r Revision) Incomplete() bool { return strings.HasPrefix(r.Token, incomplete) }
 
 func (in *Instance) check() error {

@@ -182,7 +182,7 @@ func TestFilesAreFoundByAnyEndingAndDepth(t *testing.T) {
 	p.until(t, "a:80 c:80 d:80")
 }
 
-func TestFlawsAloneAreAChange(t *testing.T) {
+func TestDataErrorsAloneAreAChange(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	s := source(t, dir)
@@ -190,7 +190,7 @@ func TestFlawsAloneAreAChange(t *testing.T) {
 	have := map[string]*registry.Record{}
 	for i, row := range []struct {
 		instance, target string // beside the one that can be read
-		flaws            int
+		dataErrors       int
 	}{
 		{"", "", 0},
 		{", {address: '10.0.9.3,10.0.9.4', port: 80}", ", '10.0.9.3:808080'", 1},
@@ -204,8 +204,8 @@ func TestFlawsAloneAreAChange(t *testing.T) {
 		}
 		for _, name := range []string{"db", "web"} {
 			rec, err := s.Lookup(t.Context(), name, have[name])
-			if err != nil || len(rec.Instances) != 1 || len(rec.Flaws) != row.flaws {
-				t.Fatalf("%s%s: %+v, %v; want one instance and %d flaws", name, row.instance, rec, err, row.flaws)
+			if err != nil || len(rec.Instances) != 1 || len(rec.DataErrors) != row.dataErrors {
+				t.Fatalf("%s%s: %+v, %v; want one instance and %d data errors", name, row.instance, rec, err, row.dataErrors)
 			}
 			have[name] = rec
 			p.tells(t, name+":80", i+1)

@@ -45,12 +45,12 @@ func TestWhatCannotBeReadCostsItselfAlone(t *testing.T) {
 	var told []string
 	for _, rec := range list {
 		told = append(told, fmt.Sprintf("%s has %d", rec.Key.Name, len(rec.Instances)))
-		for _, f := range rec.Flaws {
+		for _, f := range rec.DataErrors {
 			told = append(told, f.String())
 		}
 	}
 	for _, u := range unread {
-		told = append(told, fmt.Sprintf("not %q: %s", u.Name, u.Flaw))
+		told = append(told, fmt.Sprintf("not %q: %s", u.Name, u.DataError))
 	}
 	want := []string{
 		"a has 1",
@@ -67,7 +67,7 @@ func TestWhatCannotBeReadCostsItselfAlone(t *testing.T) {
 	if !slices.Equal(told, want) {
 		t.Errorf("told\n%s\nwant\n%s", strings.Join(told, "\n"), strings.Join(want, "\n"))
 	}
-	if rec, err := registry.ReadRecord("web", []byte(`{"instances":[{"address":"h","port":80},{"port":81}]}`)); err != nil || len(rec.Instances) != 1 || len(rec.Flaws) != 1 {
+	if rec, err := registry.ReadRecord("web", []byte(`{"instances":[{"address":"h","port":80},{"port":81}]}`)); err != nil || len(rec.Instances) != 1 || len(rec.DataErrors) != 1 {
 		t.Errorf("read alone: %+v, %v", rec, err)
 	}
 }
@@ -84,12 +84,12 @@ func TestARecordIsCheckedBeforeItIsSealed(t *testing.T) {
 	if len(rec.Instances) != 1 || rec.Instances[0].Main() != (registry.Endpoint{Address: "::1", Port: 80, Protocol: "grpc"}) {
 		t.Errorf("instances %+v", rec.Instances)
 	}
-	if got := fmt.Sprint(rec.Flaws); got != `[instance "a": address "10.0.0.1\n10.0.0.9": a host name or an IP address expected, and nothing else instance "c": address or url expected]` {
-		t.Errorf("flaws %s", got)
+	if got := fmt.Sprint(rec.DataErrors); got != `[instance "a": address "10.0.0.1\n10.0.0.9": a host name or an IP address expected, and nothing else instance "c": address or url expected]` {
+		t.Errorf("data errors %s", got)
 	}
 	rec.Seal(1)
-	if len(rec.Flaws) != 0 {
-		t.Errorf("sealed with %v", rec.Flaws)
+	if len(rec.DataErrors) != 0 {
+		t.Errorf("sealed with %v", rec.DataErrors)
 	}
 	rec = &registry.Record{Instances: []registry.Instance{{ID: "a"}}}
 	if err := rec.Check(); err == nil || !strings.Contains(err.Error(), "no instance can be read") {
