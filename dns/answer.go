@@ -47,14 +47,14 @@ type client struct {
 	addr netip.Addr
 	zone func(netip.Addr) string
 
-	hurried bool // other queries wait for this goroutine
+	nonBlocking bool // other queries wait for this goroutine
 }
 
 func (c *client) Header(string) (string, bool) { return "", false }
 func (c *client) Query(string) (string, bool)  { return "", false }
 func (c *client) ClientIP() netip.Addr         { return c.addr }
 func (c *client) ClientToken() string          { return "" }
-func (c *client) Hurried() bool                { return c.hurried }
+func (c *client) NonBlocking() bool            { return c.nonBlocking }
 
 func (c *client) ClientZone() string {
 	if c.zone == nil {
@@ -88,7 +88,7 @@ func (w *worker) answer(dst, query []byte, from netip.Addr, limit int, patient b
 			reply, what = w.r.finish(codeFailure), answered
 		}
 	}()
-	w.patient, w.client.hurried = patient, !patient
+	w.patient, w.client.nonBlocking = patient, !patient
 	w.request = traffic.Request{}
 	if reply, what = w.dispatch(dst, query, from, limit); what != answered {
 		reply = dst

@@ -119,15 +119,15 @@ func TestAMachineShowsWhatTheFiltersKeepOfIt(t *testing.T) {
 
 func TestAFilterThatTakesLongIsNotAskedByTheListener(t *testing.T) {
 	slow := registry.FilterFunc(func(a registry.Attrs, _ *registry.Record, _ *registry.Selection) error {
-		if a.(registry.HurriedAttrs).Hurried() {
+		if a.(registry.NonBlockingAttrs).NonBlocking() {
 			return registry.ErrFilterFailed
 		}
 		return nil
 	})
-	var hurried atomic.Int32
+	var nonBlocking atomic.Int32
 	counted := registry.FilterFunc(func(a registry.Attrs, _ *registry.Record, _ *registry.Selection) error {
-		if a.(registry.HurriedAttrs).Hurried() {
-			hurried.Add(1)
+		if a.(registry.NonBlockingAttrs).NonBlocking() {
+			nonBlocking.Add(1)
 		}
 		return nil
 	})
@@ -141,7 +141,7 @@ func TestAFilterThatTakesLongIsNotAskedByTheListener(t *testing.T) {
 		n.expect(t, "web.service.consul", miekg.TypeA, "10.0.0.1")
 		n.expect(t, "host-a.node.consul", miekg.TypeA, "10.0.0.1")
 	}
-	if hurried.Load() == 0 {
-		t.Error("the listener does not say that it is in a hurry")
+	if nonBlocking.Load() == 0 {
+		t.Error("the listener does not say that it must not block")
 	}
 }

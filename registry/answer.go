@@ -296,7 +296,7 @@ func (r *Result) filter(filters []NamedFilter, attrs Attrs, withoutPreferences b
 			}
 		case errors.Is(err, ErrDenied):
 			return err
-		case idle && !isHurried(attrs):
+		case idle && !isNonBlocking(attrs):
 			r.Filters = append(r.Filters, FilterOutcome{f.Name, "skipped"})
 		case f.FailClosed, errors.Is(err, ErrFilterFailed):
 			return &LookupError{Name: r.Record.Key.Name, Err: errors.Join(ErrFilterFailed, err)}

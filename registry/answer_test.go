@@ -114,9 +114,9 @@ func TestFilterThatFailsClosedIsTheAnswer(t *testing.T) {
 	}
 }
 
-type hurried struct{ attrs }
+type nonBlocking struct{ attrs }
 
-func (hurried) Hurried() bool { return true }
+func (nonBlocking) NonBlocking() bool { return true }
 
 func TestWithoutInstancesOnlyFiltersThatMayDenyDecide(t *testing.T) {
 	pick := registry.NamedFilter{Name: "pick", Filter: registry.FilterFunc(fails), NeverDenies: true, FailClosed: true, Varies: "X-User"}
@@ -136,7 +136,7 @@ func TestWithoutInstancesOnlyFiltersThatMayDenyDecide(t *testing.T) {
 		{name: "alone", filters: []registry.NamedFilter{pick}},
 		{name: "before a gate for other names", filters: []registry.NamedFilter{pick, elsewhere}},
 		{name: "before a gate", filters: []registry.NamedFilter{pick, gate}, want: registry.ErrDenied, asked: true},
-		{name: "in a hurry", filters: []registry.NamedFilter{pick, gate}, attrs: hurried{}, want: registry.ErrFilterFailed, asked: true},
+		{name: "non-blocking", filters: []registry.NamedFilter{pick, gate}, attrs: nonBlocking{}, want: registry.ErrFilterFailed, asked: true},
 		{name: "never final", filters: []registry.NamedFilter{script, gate}, want: registry.ErrDenied},
 		{name: "final", filters: []registry.NamedFilter{bypass, gate}, asked: true},
 		{name: "before a gate that fails", filters: []registry.NamedFilter{script, broken}, want: registry.ErrFilterFailed},

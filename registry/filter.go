@@ -57,12 +57,12 @@ type ZoneAttrs interface {
 	NetworkZone() string
 }
 
-// HurriedAttrs are Attrs of a request that a goroutine answers for which other clients
-// wait. While Hurried returns true, a filter that would take long returns an error that
+// NonBlockingAttrs are Attrs of a request that a goroutine answers for which other clients
+// wait. While NonBlocking returns true, a filter that would take long returns an error that
 // matches [ErrFilterFailed] instead. The caller then asks again on another goroutine.
-type HurriedAttrs interface {
+type NonBlockingAttrs interface {
 	Attrs
-	Hurried() bool
+	NonBlocking() bool
 }
 
 // ErrFinal is returned by a filter that has done its work and wants no later
@@ -108,9 +108,9 @@ type NamedFilter struct {
 	OnlyPrefers bool // what it drops is no secret, so documents keep that
 }
 
-func isHurried(attrs Attrs) bool {
-	a, ok := attrs.(HurriedAttrs)
-	return ok && a.Hurried()
+func isNonBlocking(attrs Attrs) bool {
+	a, ok := attrs.(NonBlockingAttrs)
+	return ok && a.NonBlocking()
 }
 
 // covers reports whether the filter applies to the record.

@@ -19,7 +19,7 @@ import (
 type past struct {
 	answered  atomic.Int64  // when the guest last answered one, to a second
 	key       atomic.Uint64 // a part of that question's key
-	slowUntil atomic.Int64  // until then, hurried callers do not ask
+	slowUntil atomic.Int64  // until then, non-blocking callers do not ask
 }
 
 // A witness is a record about which the guest has given a verdict.
@@ -59,12 +59,12 @@ func (g *generation) blame(q *question, f *guest.Failure, b *breaker) error {
 	case f == errLeft:
 		b.abstained(q.trial)
 		return f
-	case isHurried(q.attrs): // the caller asks again when it can wait
-		if f != errHurried {
+	case isNonBlocking(q.attrs): // the caller asks again when it can wait
+		if f != errWouldBlock {
 			g.noteSlow(q.entry)
 		}
 		b.abstained(q.trial)
-		return errHurried
+		return errWouldBlock
 	}
 	if g.doubt(q, f); isBusy(f) || isOverrun(f) {
 		noteSlowSurvey(q)

@@ -66,7 +66,7 @@ func (g *generation) consult(q *question) error {
 	if err != nil {
 		return err
 	}
-	if err = g.answer(i, q); err != error(guest.ErrGaveWay) || isHurried(q.attrs) { //nolint:errorlint // a call returns it as it is
+	if err = g.answer(i, q); err != error(guest.ErrGaveWay) || isNonBlocking(q.attrs) { //nolint:errorlint // a call returns it as it is
 		return err
 	}
 	noteSlowSurvey(q)
@@ -86,7 +86,7 @@ func (g *generation) consult(q *question) error {
 func (g *generation) answer(i *instance, q *question) error {
 	i.asker = q.attrs
 	verdict, n, err := g.call(i, q)
-	if err != nil && !isHurried(q.attrs) {
+	if err != nil && !isNonBlocking(q.attrs) {
 		if fresh := g.afresh(i, err); fresh != nil {
 			i = fresh
 			verdict, n, err = g.call(i, q)
@@ -154,7 +154,7 @@ func (g *generation) lastWords(err error, q *question) error {
 	f, ok := err.(*guest.Failure) //nolint:errorlint // a call returns it as it is
 	hadLess := q.doc == nil && g.Module.Manifest.Limits.Fuel < guest.MostFuel
 	ranOut := ok && f.Kind == "fuel"
-	if !ranOut || !hadLess || isHurried(q.attrs) {
+	if !ranOut || !hadLess || isNonBlocking(q.attrs) {
 		return err
 	}
 	i, failed := g.instantiate()

@@ -15,13 +15,13 @@ const (
 	leastSlow = 5 * time.Millisecond
 	mostSlow  = 100 * time.Millisecond
 
-	hurriedWork = time.Millisecond // how long a caller that serves many clients waits for a call
-	hurriedRest = 10 * time.Second // for how long such callers then leave a record to others
+	nonBlockingWork = time.Millisecond // how long a caller that serves many clients waits for a call
+	nonBlockingRest = 10 * time.Second // for how long such callers then leave a record to others
 )
 
 var (
-	errBusy    = guest.Fail("busy", fmt.Errorf("all its instances were busy for %s", guest.MostWait))
-	errHurried = refusal(guest.Fail("busy", errors.New("the caller cannot wait")))
+	errBusy       = guest.Fail("busy", fmt.Errorf("all its instances were busy for %s", guest.MostWait))
+	errWouldBlock = refusal(guest.Fail("busy", errors.New("the caller cannot wait")))
 )
 
 // A queue has the requests that wait for an instance. Slow calls may keep only half of
@@ -65,23 +65,23 @@ func (w *queue) enter(places chan struct{}, limit *time.Timer, q *question) erro
 	}
 }
 
-func isHurried(attrs registry.Attrs) bool {
-	a, ok := attrs.(registry.HurriedAttrs)
-	return ok && a.Hurried()
+func isNonBlocking(attrs registry.Attrs) bool {
+	a, ok := attrs.(registry.NonBlockingAttrs)
+	return ok && a.NonBlocking()
 }
 
 // take returns an instance for a question. While all are busy, it waits.
 func (g *generation) take(q *question) (*instance, error) {
-	if until := q.entry.past.slowUntil.Load(); until != 0 && isHurried(q.attrs) && g.clock.now() < until {
-		return nil, errHurried
+	if until := q.entry.past.slowUntil.Load(); until != 0 && isNonBlocking(q.attrs) && g.clock.now() < until {
+		return nil, errWouldBlock
 	}
 	if g.queue.waiting.Load() == 0 {
 		if i := g.pool.take(); i != nil {
 			return i, nil
 		}
 	}
-	if isHurried(q.attrs) {
-		return nil, errHurried
+	if isNonBlocking(q.attrs) {
+		return nil, errWouldBlock
 	}
 	return g.await(q)
 }
@@ -153,8 +153,8 @@ func (i *instance) givesWay(worked time.Duration) bool {
 	switch {
 	case i.asker == nil:
 		return false
-	case isHurried(i.asker):
-		return worked >= hurriedWork
+	case isNonBlocking(i.asker):
+		return worked >= nonBlockingWork
 	case worked < min(max(2*time.Duration(w.usual.Load()), leastSlow), mostSlow):
 		return false
 	case i.gen.closed.Load(), hasEnded(i.asker):
@@ -183,11 +183,11 @@ func (i *instance) dismiss() {
 func (g *generation) noteWork(e *entryFrame, worked time.Duration) {
 	usual := g.queue.usual.Load()
 	g.queue.usual.Store(max(int64(worked), usual-usual/16))
-	if worked >= hurriedWork {
+	if worked >= nonBlockingWork {
 		g.noteSlow(e)
 	}
 }
 
 func (g *generation) noteSlow(e *entryFrame) {
-	e.past.slowUntil.Store(g.clock.now() + hurriedRest.Milliseconds())
+	e.past.slowUntil.Store(g.clock.now() + nonBlockingRest.Milliseconds())
 }

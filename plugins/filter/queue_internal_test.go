@@ -74,17 +74,17 @@ func TestSlowCallsLeaveHalfOfThePool(t *testing.T) {
 	}
 }
 
-type hurried struct{ zoned }
+type nonBlocking struct{ zoned }
 
-func (hurried) Hurried() bool { return true }
+func (nonBlocking) NonBlocking() bool { return true }
 
 func TestACallerThatServesManyIsNotHeldUp(t *testing.T) {
 	g, rec := newTouchy(t, 1), named("a", 3)
-	if err := g.passFrom(hurried{"a"}, rec); err != nil {
+	if err := g.passFrom(nonBlocking{"a"}, rec); err != nil {
 		t.Fatal(err)
 	}
 	for _, why := range []string{"its call is long", "the record has had a long call"} {
-		if err := g.passFrom(hurried{"loop"}, rec); !errors.Is(err, errHurried) || g.Stats.Called() != 2 {
+		if err := g.passFrom(nonBlocking{"loop"}, rec); !errors.Is(err, errWouldBlock) || g.Stats.Called() != 2 {
 			t.Errorf("%s: %v after %d calls", why, err, g.Stats.Called())
 		}
 	}
