@@ -46,9 +46,9 @@ func TestAReserveEndsWhenLookupsBeginToFail(t *testing.T) {
 
 func TestAValueThatHasExpiredAtItsRegistryIsNotTooOld(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		wishes := registry.NoWishes
-		wishes.Expires = 10 * time.Second
-		s := new(scripted).gives("a", wishes)
+		directives := registry.NoWishes
+		directives.Expires = 10 * time.Second
+		s := new(scripted).gives("a", directives)
 		c := open(t, nil, unwatched("r", s))
 		wantAnswer(t, c, query("web"), "a")
 		s.errs(errRefused)

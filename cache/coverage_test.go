@@ -68,16 +68,18 @@ func TestTheForecastOfAResponseIsWhatTheOutageGives(t *testing.T) {
 		do            step
 		forecast, got string
 	}{
-		"a soft purge":    {do: purge(registry.ModeSoft), forecast: "2m0s", got: "one stale"},
-		"a hard purge":    {do: purge(registry.ModeHard), forecast: "purged", got: "error"},
-		"a higher bound":  {do: bound(time.Hour), forecast: "59m0s", got: "one stale"},
-		"a lower bound":   {do: bound(time.Second), forecast: "too_old", got: "error"},
-		"at a peer":       {do: peerOf, forecast: "24h0m0s", got: "one stale"},
-		"private":         {do: becomes(func(s *originState) { s.body = "" }), forecast: "private", got: "pass"},
-		"withdrawn":       {do: becomes(func(s *originState) { s.body, s.status = "gone", http.StatusNotFound }), forecast: "absent", got: "gone stale"},
-		"a ticket":        {do: becomes(func(s *originState) { s.body, s.wishes, s.only = "two", registry.Freshness{}, mirror.ForOneRequest }), forecast: "ticket", got: "error"},
-		"of a site":       {do: becomes(func(s *originState) { s.body, s.wishes, s.only = "two", registry.Freshness{}, mirror.ForRevalidation }), forecast: "unshared", got: "error"},
-		"must revalidate": {do: becomes(func(s *originState) { s.body, s.wishes.StaleIfError = "two", 0 }), forecast: "forbidden", got: "error"},
+		"a soft purge":   {do: purge(registry.ModeSoft), forecast: "2m0s", got: "one stale"},
+		"a hard purge":   {do: purge(registry.ModeHard), forecast: "purged", got: "error"},
+		"a higher bound": {do: bound(time.Hour), forecast: "59m0s", got: "one stale"},
+		"a lower bound":  {do: bound(time.Second), forecast: "too_old", got: "error"},
+		"at a peer":      {do: peerOf, forecast: "24h0m0s", got: "one stale"},
+		"private":        {do: becomes(func(s *originState) { s.body = "" }), forecast: "private", got: "pass"},
+		"withdrawn":      {do: becomes(func(s *originState) { s.body, s.status = "gone", http.StatusNotFound }), forecast: "absent", got: "gone stale"},
+		"a ticket":       {do: becomes(func(s *originState) { s.body, s.directives, s.only = "two", registry.Freshness{}, mirror.ForOneRequest }), forecast: "ticket", got: "error"},
+		"of a site": {do: becomes(func(s *originState) {
+			s.body, s.directives, s.only = "two", registry.Freshness{}, mirror.ForRevalidation
+		}), forecast: "unshared", got: "error"},
+		"must revalidate": {do: becomes(func(s *originState) { s.body, s.directives.StaleIfError = "two", 0 }), forecast: "forbidden", got: "error"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withMirror(t, 0, func(t *testing.T, c *cache.Cache, o *httpOrigin) {

@@ -393,7 +393,7 @@ func (d *disk) useHead(u *upstream, name string) (*entry, string) {
 		return nil, ""
 	}
 	e := d.entryOfStored(u, h.stored, registry.ModeNone)
-	if e.rec != h.stored.Record { // it has other wishes now
+	if e.rec != h.stored.Record { // it has other cache directives now
 		return nil, ""
 	}
 	e.rec = h.rec
@@ -446,7 +446,7 @@ func (d *disk) seekSpellings(url registry.Key) (spellings []string) {
 	return spellings
 }
 
-// maxSelections bounds the work for one withdrawal, because clients can invent languages.
+// maxSelections bounds the work for one implicit purge, because clients can invent languages.
 const maxSelections = 256
 
 func (d *disk) seekSelections(registryName string, spellings []string) (list []string) {

@@ -106,7 +106,7 @@ func (gs *ghosts) digest(rec *registry.Record, asOf registry.Position) entryDige
 	binary.LittleEndian.PutUint64(word[:], 1|maphash.Comparable(gs.seed, struct {
 		index, content uint64
 		asOf           registry.Position
-		wishes         registry.Freshness
+		directives     registry.Freshness
 		revision       registry.Revision
 	}{rec.Index, rec.Hash(), asOf, rec.Wishes, rec.Revision}))
 	return entryDigest(word[:])

@@ -394,7 +394,7 @@ func (d *disk) judgeStoredLocked(u *upstream, s *registry.Stored, asOf registry.
 // whether it is fresh before a fetch or a watch confirms it.
 func (d *disk) restoreLocked(u *upstream, held *entry, s *registry.Stored, m registry.Mode, directory uint32) *entry {
 	n := d.entryOfStored(u, s, m)
-	if n.rec != s.Record { // it has other wishes now
+	if n.rec != s.Record { // it has other cache directives now
 		directory = 0
 	}
 	ghost, newest := d.ghosts.ofCopyLocked(u, n, s)

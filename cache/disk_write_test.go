@@ -105,9 +105,9 @@ func TestRecordThatMayNotBeStoredIsNotWritten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStore(t)
 		f := registrytest.NewFake("r")
-		wishes := registry.NoWishes
-		wishes.NoStore = true
-		f.PutRecord(&registry.Record{Key: registry.Key{Name: "private"}, Instances: []registry.Instance{instance("a")}, Wishes: wishes})
+		directives := registry.NoWishes
+		directives.NoStore = true
+		f.PutRecord(&registry.Record{Key: registry.Key{Name: "private"}, Instances: []registry.Instance{instance("a")}, Wishes: directives})
 		minute := time.Minute
 		r := unwatched("r", f)
 		r.Overrides.TTL = &minute // kept in memory all the same

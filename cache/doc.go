@@ -17,7 +17,7 @@
 //   - The hard timeout of a registry is how long a fetch may last, although it counts as
 //     failed from its timeout on. The fallback timeout of a mirror's entry is how long a client waits for
 //     the origin before it gets the entry.
-//   - The wishes of a registry are the TTL and the stale windows that it asks for with a
+//   - The cache directives of a registry are the TTL and the stale windows that it asks for with a
 //     record, see [registry.Freshness]. The policy decides what becomes of them.
 //   - A selector names what an invalidation is about. It is a single key, or it is
 //     wide: a tag, a prefix, a registry, or everything.

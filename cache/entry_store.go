@@ -126,8 +126,8 @@ func (es *entries) indexedLocked(held *entry, r reply) *registry.Record {
 // storeRecordLocked carries out the verdict on a sealed record.
 func (es *entries) storeRecordLocked(u *upstream, key registry.Key, held *entry, r reply, rec *registry.Record, asOf registry.Position,
 	verdict precedence.Verdict, why precedence.Reason) outcome {
-	if r.wishes != nil {
-		rec = u.renewed(rec, *r.wishes)
+	if r.directives != nil {
+		rec = u.renewed(rec, *r.directives)
 	}
 	n := es.entryOfLocked(u, key, held, &r, rec, asOf)
 	out := outcome{entry: n, result: "changed", fwdStatus: 200}
@@ -496,7 +496,7 @@ type reply struct {
 	excluded   bool                // only if absent: the registry cannot have the name, and was not asked
 	watch      *watch              // the watch that brought the reply; nil: a fetch did
 	unchanged  bool                // the registry confirmed the record that it was asked about
-	wishes     *registry.Freshness // only if unchanged: the freshness that the registry asks for from now on; nil: the same as before
+	directives *registry.Freshness // only if unchanged: the freshness that the registry asks for from now on; nil: the same as before
 	err        *registry.UpstreamError
 	noNewer    *registry.UpstreamError // why the answer is from the source's copy, although a newer one was asked for
 	asked      time.Duration           // when the call began

@@ -123,9 +123,9 @@ func TestAValueIsToldAsDeletedUnlessItHasExpired(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			f, cluster := registrytest.NewFake("r"), &loneOwner{}
 			f.Caps = registry.Capabilities{}
-			wishes := registry.NoWishes
-			wishes.Expires = expires
-			f.PutRecord(&registry.Record{Key: registry.Key{Name: "flag"}, Kind: registry.KindValue, Document: []byte("on"), Wishes: wishes})
+			directives := registry.NoWishes
+			directives.Expires = expires
+			f.PutRecord(&registry.Record{Key: registry.Key{Name: "flag"}, Kind: registry.KindValue, Document: []byte("on"), Wishes: directives})
 			r := unwatched("r", f)
 			r.Kind = registry.KindValue
 			node, q := open(t, func(o *cache.Options) { o.Members = cluster }, r), now("flag")

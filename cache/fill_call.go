@@ -338,7 +338,7 @@ func (fs *fills) call(ctx context.Context, f *flight, have *registry.Record, lim
 	case errors.Is(err, registry.ErrNotModified) && have != nil:
 		r.unchanged = true
 		if said, ok := errors.AsType[*registry.NotModified](err); ok {
-			r.wishes = &said.Wishes
+			r.directives = &said.Wishes
 		}
 	case errors.Is(err, registry.ErrNotFound):
 		r.absent, r.deliberate = true, errors.Is(err, registry.ErrDeleted)

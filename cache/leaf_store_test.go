@@ -73,7 +73,7 @@ func TestAStaleAnswerInAnotherLanguageLeavesTheLeafsCopy(t *testing.T) {
 				header := http.Header{"Vary": {"Accept-Language"}}
 				mirror.MarkSelection(header, mirror.SelectionOf(header["Vary"], mirror.Fields{{Name: "Accept-Language", Value: language}}))
 				rec := new(mirror.Options).NewRecord(page, http.StatusOK, header, []byte(language), 0)
-				rec.Key, rec.Kind, rec.Wishes = a.Key, registry.KindResponse, o.wishes
+				rec.Key, rec.Kind, rec.Wishes = a.Key, registry.KindResponse, o.directives
 				rec.Seal(parent.NextIndex())
 				a.Record, a.Same = rec, false
 			}))

@@ -437,7 +437,7 @@ func (ms *mirrors) replyToCommand(f *flight, task mirror.Task) reply {
 	return reply{rec: marker, asked: now, received: now, firsthand: true}
 }
 
-// forgetReport follows heedWithdrawal. A report is stored only if it is certain, so that it outranks a
+// forgetReport follows applyImplicitPurge. A report is stored only if it is certain, so that it outranks a
 // fetch that is under way. Any other has been checked with the origin, and what it ends has been purged.
 func forgetReport(f *flight, r *reply) {
 	fields := f.client.Fields()

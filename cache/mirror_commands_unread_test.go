@@ -11,7 +11,7 @@ import (
 	"github.com/edgecache/edgecache/mirror"
 )
 
-// listRules say that page is a list, and leave all wishes as they are.
+// listRules say that page is a list, and leave all cache directives as they are.
 type listRules struct{ cachetest.Origin }
 
 func (listRules) MayBeList(name string) bool { return name == page }
@@ -84,7 +84,7 @@ func TestOtherLateAnswersReplaceTheCopy(t *testing.T) {
 
 func TestAListThatIsRevalidatedInTheBackgroundIsReplaced(t *testing.T) {
 	withMirroredList(t, 0, func(l listTrial) {
-		l.origin.set(func(s *originState) { s.wishes.StaleWhileRevalidate = time.Hour })
+		l.origin.set(func(s *originState) { s.directives.StaleWhileRevalidate = time.Hour })
 		l.expect(page, "one")
 		l.origin.set(func(s *originState) { s.body, s.takes = "two", time.Second })
 		l.expect(page, "one stale")

@@ -16,8 +16,8 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// An origin withdraws a response when it no longer gives it to everybody, see
-// [mirror.ImpliesPurge]. That is an implicit purge. It becomes a hard invalidation, so that it reaches the other
+// An implicit purge happens when an origin no longer gives a response to everybody, see
+// [mirror.ImpliesPurge]. It becomes a hard invalidation, so that it reaches the other
 // variants, the other nodes and the disks. A request for which no member has a copy or a trace causes
 // none, or each invented URL would cost every node an fsync, and a client that asks for a
 // format which the origin lacks would cost the others their copies.

@@ -125,7 +125,7 @@ func TestAnOfferInAnotherLanguageLeavesTheCopy(t *testing.T) {
 			header := http.Header{"Vary": {"Accept-Language"}}
 			mirror.MarkSelection(header, mirror.SelectionOf(header["Vary"], mirror.Fields{{Name: "Accept-Language", Value: language}}))
 			rec := new(mirror.Options).NewRecord(page, http.StatusOK, header, []byte(body), 0)
-			rec.Key.Registry, rec.Kind, rec.Wishes = "m", registry.KindResponse, o.wishes
+			rec.Key.Registry, rec.Kind, rec.Wishes = "m", registry.KindResponse, o.directives
 			rec.Seal(c.NextIndex())
 			asOf, _ := c.Began(everythingLogged)
 			c.Offer(registry.Copy{Entry: registry.Entry{Key: rec.Key, Record: rec}, Fresh: true}, c.Fingerprint("m"), asOf)

@@ -31,12 +31,12 @@ type httpOrigin struct {
 }
 
 type originState struct {
-	body   string // "": a marker
-	status int    // 0: 200
-	wishes registry.Freshness
-	err    error
-	takes  time.Duration
-	only   mirror.Audience // "": the record has none
+	body       string // "": a marker
+	status     int    // 0: 200
+	directives registry.Freshness
+	err        error
+	takes      time.Duration
+	only       mirror.Audience // "": the record has none
 }
 
 type ticketKey struct{}
@@ -45,7 +45,7 @@ type ticketKey struct{}
 const privatePage = "me#"
 
 func newOrigin(ttl time.Duration) *httpOrigin {
-	return &httpOrigin{originState: originState{body: "one", wishes: registry.Freshness{TTL: ttl, StaleIfError: registry.Unsaid}}}
+	return &httpOrigin{originState: originState{body: "one", directives: registry.Freshness{TTL: ttl, StaleIfError: registry.Unsaid}}}
 }
 
 func (*httpOrigin) Can() registry.Capabilities { return registry.Capabilities{Exact: true} }
@@ -64,7 +64,7 @@ func (o *httpOrigin) Lookup(ctx context.Context, name string, have *registry.Rec
 		return nil, s.err
 	case s.body == "":
 		return mirror.HitForPass(name, mirror.ReasonPrivate), nil
-	case have != nil && s.wishes.TTL == 0 && string(have.Document) == s.body:
+	case have != nil && s.directives.TTL == 0 && string(have.Document) == s.body:
 		return nil, registry.ErrNotModified
 	}
 	header := http.Header{}
@@ -76,7 +76,7 @@ func (o *httpOrigin) Lookup(ctx context.Context, name string, have *registry.Rec
 		new(mirror.Options).MarkAudience(header, s.only, nil)
 	}
 	rec := new(mirror.Options).NewRecord(name, cmp.Or(s.status, http.StatusOK), header, []byte(s.body), 0)
-	rec.Wishes = s.wishes
+	rec.Wishes = s.directives
 	return rec, nil
 }
 
@@ -210,7 +210,7 @@ func TestTheTTLOfAResponseHasNoBounds(t *testing.T) {
 func TestAnOriginCanForbidTheCopyAndAllowStaleResponses(t *testing.T) {
 	withMirror(t, 0, func(t *testing.T, c *cache.Cache, o *httpOrigin) {
 		o.set(func(s *originState) {
-			s.body, s.wishes = "two", registry.Freshness{TTL: time.Minute, StaleWhileRevalidate: time.Minute}
+			s.body, s.directives = "two", registry.Freshness{TTL: time.Minute, StaleWhileRevalidate: time.Minute}
 		})
 		mustGet(t, c, page, "two")
 		o.has("three")
@@ -522,7 +522,7 @@ func TestAWriteDuringALookupCostsItNoSecondFetch(t *testing.T) {
 
 func TestATicketReachesOnlyTheFlightThatItsLookupBegan(t *testing.T) {
 	withMirror(t, time.Minute, func(t *testing.T, c *cache.Cache, o *httpOrigin) {
-		o.set(func(s *originState) { s.takes, s.wishes.StaleWhileRevalidate = time.Second, time.Hour })
+		o.set(func(s *originState) { s.takes, s.directives.StaleWhileRevalidate = time.Second, time.Hour })
 		together(t, c, "other#", " of A", " of B", " of C")()
 		mustBeAsked(t, o, "other# of A")
 		time.Sleep(2 * time.Minute)
@@ -534,7 +534,7 @@ func TestATicketReachesOnlyTheFlightThatItsLookupBegan(t *testing.T) {
 func TestOnlyItsClientFetchesAPersonalName(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := newOrigin(time.Minute)
-		o.wishes.StaleWhileRevalidate = time.Hour
+		o.directives.StaleWhileRevalidate = time.Hour
 		r := mirrorOf(o)
 		r.Overrides.RefreshAhead = new(registry.Share(0.5))
 		c := open(t, nil, r)

@@ -223,17 +223,17 @@ func TestANodeTakesNoCopyThatOnlyThePeersTTLHasKept(t *testing.T) {
 	hour := time.Hour
 	brief := registry.NoWishes
 	brief.TTL = time.Minute
-	for _, wishes := range []registry.Freshness{noStore(), brief} {
+	for _, directives := range []registry.Freshness{noStore(), brief} {
 		synctest.Test(t, func(t *testing.T) {
-			s := new(scripted).gives("old", wishes)
+			s := new(scripted).gives("old", directives)
 			crew := newCrew(t, false,
 				func(r *cache.Registry) { *r = unwatched("r", s); r.Overrides.TTL = &hour },
 				func(r *cache.Registry) { *r = unwatched("r", s) })
 			crew.mates[0].answers(asked)
-			s.gives("new", wishes)
+			s.gives("new", directives)
 			time.Sleep(2 * time.Minute)
 			if got := crew.mates[1].answers(asked); !strings.HasPrefix(got, "new") || strings.Contains(got, "old") {
-				t.Errorf("with %+v, the node without a ttl answers %q", wishes, got)
+				t.Errorf("with %+v, the node without a ttl answers %q", directives, got)
 			}
 		})
 	}

@@ -21,9 +21,9 @@ type varied struct {
 	registry.Source
 	can registry.Capabilities
 
-	mu       sync.Mutex // protects the fields below
-	wishes   registry.Freshness
-	evidence registry.Evidence
+	mu         sync.Mutex // protects the fields below
+	directives registry.Freshness
+	evidence   registry.Evidence
 }
 
 func (s *varied) Can() registry.Capabilities { return s.can }
@@ -33,7 +33,7 @@ func (s *varied) Lookup(ctx context.Context, name string, _ *registry.Record) (*
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if registry.Attest(ctx, s.evidence); rec != nil {
-		rec.Wishes = s.wishes
+		rec.Wishes = s.directives
 	}
 	return rec, err
 }
@@ -81,7 +81,7 @@ func forLives(t *testing.T, check func(*life)) {
 			for i := range uint64(25) {
 				synctest.Test(t, func(t *testing.T) {
 					l := &life{t: t, random: rand.New(rand.NewPCG(seed, i)), store: newStore(t), fake: registrytest.NewFake("r"),
-						origin: newOrigin(0), varied: &varied{wishes: registry.NoWishes}, policy: cache.Defaults().Policy}
+						origin: newOrigin(0), varied: &varied{directives: registry.NoWishes}, policy: cache.Defaults().Policy}
 					l.r = unwatched("r", l.fake)
 					setUp(l)
 					l.policy.TTL = oneOf(l, 10*time.Second, 10*time.Minute)
@@ -137,7 +137,7 @@ func (l *life) varyAnswers() {
 	kept.Until = time.Now().Add(time.Hour)
 	l.varied.mu.Lock()
 	defer l.varied.mu.Unlock()
-	l.varied.wishes = registry.Freshness{TTL: window(), StaleWhileRevalidate: window(), StaleIfError: window()}
+	l.varied.directives = registry.Freshness{TTL: window(), StaleWhileRevalidate: window(), StaleIfError: window()}
 	l.varied.evidence = oneOf(l, registry.Evidence{}, registry.Evidence{}, relayed(time.Minute), kept, partialAnswer())
 }
 

@@ -18,7 +18,7 @@ type boundRule struct {
 	bound time.Duration
 }
 
-func (b boundRule) WishesOf(*registry.Record) registry.Freshness {
+func (b boundRule) DirectivesOf(*registry.Record) registry.Freshness {
 	return registry.Freshness{StaleIfError: b.bound}
 }
 

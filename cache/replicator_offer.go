@@ -368,7 +368,7 @@ func (rp *replicator) keepTellingReads() {
 	}
 }
 
-// roomFor returns the bytes that there are for bodies of some length, if they displace only what is worth less than a
+// roomFor returns the bytes that there are for bodies of some length, if they displace only what has a lower eviction priority than a
 // copy of a tier. Entries that have their half of the disk displace only each other, and the worst goes first anyway.
 func (rp *replicator) roomFor(length int64, tier eviction.Tier, used time.Time) int64 {
 	if amongEntries := length < bodies.LeastFiled && rp.bodies.Room() <= int64(rp.size/2); amongEntries || rp.size == 0 {

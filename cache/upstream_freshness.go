@@ -69,8 +69,8 @@ func (u *upstream) basisOfReply(name string, r *reply, rec *registry.Record) fre
 	b := freshness.Basis{Relay: r.relay(), Jitter: u.jitterOf(name)}
 	switch {
 	case rec == nil:
-	case r.wishes != nil:
-		b.Directives = new(rec.Wishes.Renewed(*r.wishes))
+	case r.directives != nil:
+		b.Directives = new(rec.Wishes.Renewed(*r.directives))
 	default:
 		b.Directives = &rec.Wishes
 	}
@@ -166,7 +166,7 @@ func (u *upstream) horizon(now time.Duration) time.Duration {
 // missesNews reports whether the evicted entries of a registry never come back fresh.
 func (u *upstream) missesNews() bool { return u.watched() || u.can.FoldCase }
 
-// renewed returns a record that the registry has confirmed, with the wishes that
+// renewed returns a record that the registry has confirmed, with the cache directives that
 // it has now. The record carries them to the disk and to peers.
 func (u *upstream) renewed(rec *registry.Record, said registry.Freshness) *registry.Record {
 	w := u.freshness.Settle(rec.Wishes.Renewed(said))

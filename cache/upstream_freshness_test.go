@@ -44,7 +44,7 @@ func (s *scripted) Lookup(context.Context, string, *registry.Record) (*registry.
 	return s.answer()
 }
 
-// expiring returns the wishes of a value that ends, and that may be served for
+// expiring returns the cache directives of a value that ends, and that may be served for
 // grace after that while its registry fails.
 func expiring(end, grace time.Duration) registry.Freshness {
 	w := registry.NoWishes
@@ -144,7 +144,7 @@ func TestASlowRegistryThatAllowsNoStaleAnswerStillAnswers(t *testing.T) {
 	})
 }
 
-func TestTheWishesOfAConfirmationStay(t *testing.T) {
+func TestTheCacheDirectivesOfAConfirmationStay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := new(scripted).gives("a", expiring(time.Minute, 0))
 		c := open(t, nil, generous(s))

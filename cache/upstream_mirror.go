@@ -133,8 +133,8 @@ func (u *upstream) notePurgeLocked(s registry.Selector, m registry.Mode) {
 
 // Rules are the settings of a mirror that set the windows of its responses.
 type Rules interface {
-	// WishesOf returns the wishes that a response would have if it were fetched under these rules.
-	WishesOf(rec *registry.Record) registry.Freshness
+	// DirectivesOf returns the cache directives that a response would have if it were fetched under these rules.
+	DirectivesOf(rec *registry.Record) registry.Freshness
 	// Disowns reports whether a former login of the node has fetched a response. Each hit calls it.
 	Disowns(rec *registry.Record) bool
 	// Adopted is [mirror.Options.Adopted].
@@ -153,7 +153,7 @@ func (u *upstream) rules() Rules {
 	return u.Rules
 }
 
-// applyRules gives a response from before a change of the rules the wishes that follow from
+// applyRules gives a response from before a change of the rules the cache directives that follow from
 // the present ones. Its record carries them to peers and leaves. e must be unpublished.
 func (u *upstream) applyRules(e *entry) (changed bool) {
 	if !u.reshaped(e) {
@@ -167,7 +167,7 @@ func (u *upstream) applyRules(e *entry) (changed bool) {
 	return changed
 }
 
-// ruled returns a record with the provenance and the wishes that the present rules give it. rec may be nil.
+// ruled returns a record with the provenance and the cache directives that the present rules give it. rec may be nil.
 func (u *upstream) ruled(rec *registry.Record) *registry.Record {
 	rules := u.rules()
 	if rules == nil || rec == nil {
@@ -177,15 +177,15 @@ func (u *upstream) ruled(rec *registry.Record) *registry.Record {
 	if u.Origin != nil && u.Origin.Keeps(rec) {
 		return rec
 	}
-	if wishes := rules.WishesOf(rec); wishes != rec.Wishes {
+	if directives := rules.DirectivesOf(rec); directives != rec.Wishes {
 		rec = rec.WithIndex(rec.Index)
-		rec.Wishes = wishes
+		rec.Wishes = directives
 	}
 	return rec
 }
 
 // forOtherNodes returns an entry as a peer or a leaf may get it. A reload may not have visited it
-// yet, and the other node would keep the former wishes for good. e may be nil.
+// yet, and the other node would keep the former cache directives for good. e may be nil.
 func (u *upstream) forOtherNodes(e *entry) *entry {
 	if e != nil && u.reshaped(e) {
 		if n := e.clone(); u.applyRules(n) {

@@ -66,7 +66,7 @@ func (Alone) SendParcels(context.Context, uint64, func() []byte) ([]byte, error)
 // a change of the configuration.
 type Origin struct{}
 
-func (Origin) WishesOf(rec *registry.Record) registry.Freshness      { return rec.Wishes }
+func (Origin) DirectivesOf(rec *registry.Record) registry.Freshness  { return rec.Wishes }
 func (Origin) Adopted(rec *registry.Record) *registry.Record         { return rec }
 func (Origin) Disowns(*registry.Record) bool                         { return false }
 func (Origin) Proves(context.Context, string) bool                   { return false }

@@ -12,7 +12,7 @@ func TestALastCopyEndsWithItsRuleWhileTheIdentityStays(t *testing.T) {
 	r := newRig(t, func(o *mirror.Options) { o.Rules = []mirror.Rule{{Path: "*", Content: mirror.ContentFile}} })
 	r.answer(200, "Cache-Control: max-age=60|Set-Cookie: s=1", "a")
 	got := r.lookup("a#", "", nil)
-	if got.head.Status != 200 || r.WishesOf(got.rec).TTL != 0 {
+	if got.head.Status != 200 || r.DirectivesOf(got.rec).TTL != 0 {
 		t.Fatalf("%+v, %v", got.rec, got.err)
 	}
 	o := r.options

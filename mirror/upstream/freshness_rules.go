@@ -16,8 +16,8 @@ type Rules struct {
 	Logins  mirror.Logins
 }
 
-// WishesOf returns the windows that a stored response would have got under these options.
-func (r Rules) WishesOf(rec *registry.Record) registry.Freshness {
+// DirectivesOf returns the windows that a stored response would have got under these options.
+func (r Rules) DirectivesOf(rec *registry.Record) registry.Freshness {
 	head := r.Options.Head(rec)
 	if head.Status == 0 || head.Audience.IsNobody() {
 		return rec.Wishes
@@ -49,9 +49,9 @@ func (r Rules) WishesOf(rec *registry.Record) registry.Freshness {
 	return v.windows
 }
 
-// WishesOf is [Rules.WishesOf], for the cache.
-func (s *Source) WishesOf(rec *registry.Record) registry.Freshness {
-	return Rules{Options: &s.options}.WishesOf(rec)
+// DirectivesOf is [Rules.DirectivesOf], for the cache.
+func (s *Source) DirectivesOf(rec *registry.Record) registry.Freshness {
+	return Rules{Options: &s.options}.DirectivesOf(rec)
 }
 
 // Proves is [mirror.Options.Proves], for the cache.

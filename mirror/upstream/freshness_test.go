@@ -95,11 +95,11 @@ func TestAPrivateCopyEndsWithTheSettingThatHadItStored(t *testing.T) {
 	r := newRig(t, func(o *mirror.Options) { withLogin(o); o.StorePrivate = true })
 	r.answer(200, "Cache-Control: private, max-age=60", "mine")
 	rec := r.lookup("me#", "", nil).rec
-	if got := r.WishesOf(rec); got.TTL != time.Minute {
+	if got := r.DirectivesOf(rec); got.TTL != time.Minute {
 		t.Errorf("with the setting: %+v", got)
 	}
 	r.options.StorePrivate = false
-	if got := (upstream.Rules{Options: &r.options}).WishesOf(rec); got != (registry.Freshness{}) {
+	if got := (upstream.Rules{Options: &r.options}).DirectivesOf(rec); got != (registry.Freshness{}) {
 		t.Errorf("without it: %+v", got)
 	}
 }

@@ -18,7 +18,7 @@ const (
 	NeedyClient               // a client without a copy
 )
 
-// A Request is the wish to call the source.
+// A Request asks for permission to call the source.
 type Request struct {
 	Caller   Caller
 	Name     string
