@@ -138,6 +138,6 @@ func (n *Node) move(host netip.Addr) {
 	n.address.chosen.Store(&host)
 	n.log.Info("gossip: peers reach this node", "at", n.reachedAt(), "instead_of", was)
 	n.post(protocol.Moved{Address: n.reachedAt()})
-	n.reopenMesh()
+	n.reopenMemberlist()
 	n.peers.closeStreams()
 }

@@ -94,9 +94,9 @@ func dialPause(missing time.Duration, eager bool) time.Duration {
 	return pauses.After(int(missing / slowerEvery))
 }
 
-// gossips reports whether the mesh has the node at an address as alive.
+// gossips reports whether memberlist has the node at an address as alive.
 func (d *dialer) gossips(address string) bool {
-	m := d.mesh.Load()
+	m := d.memberlist.Load()
 	return m != nil && slices.ContainsFunc(m.nodes(), func(h protocol.Hello) bool { return h.Address == address })
 }
 
@@ -126,7 +126,7 @@ func (d *dialer) dial(ctx context.Context, address string) {
 }
 
 // addresses returns the addresses of the members, including the new ones that
-// only the mesh knows, and of the nodes that peers have introduced.
+// only memberlist knows, and of the nodes that peers have introduced.
 func (d *dialer) addresses() []string {
 	self := d.self()
 	seen := map[string]bool{}
@@ -147,7 +147,7 @@ func (d *dialer) addresses() []string {
 			add(c.Address)
 		}
 	}
-	if m := d.mesh.Load(); m != nil {
+	if m := d.memberlist.Load(); m != nil {
 		for _, h := range m.nodes() {
 			if h.Node != self && !d.refusals.has(h.Node) {
 				add(h.Address)

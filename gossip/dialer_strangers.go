@@ -33,7 +33,7 @@ type meeting struct {
 	id          protocol.NodeID
 	name        string
 	address     string // the one that it gives
-	gossip      string // the address of its mesh
+	gossip      string // the address of its memberlist
 	why         protocol.Reason
 	first, last time.Time
 	logged      bool
@@ -83,7 +83,7 @@ func (s *strangers) at(address string) bool {
 	return ok && time.Since(m.last) < strangerFor
 }
 
-// gossipingAt returns the stranger whose mesh was recently at an address.
+// gossipingAt returns the stranger whose memberlist was recently at an address.
 func (s *strangers) gossipingAt(address string) (id protocol.NodeID, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -25,7 +25,7 @@ func TestAStrangerAtTheAddressOfADeadMemberStaysAStranger(t *testing.T) {
 	b[1].options.PeerListen, b[1].options.Listen = a[1].node.Address(), a[1].node.GossipAddress()
 	a[1].stop()
 	b[1].start()
-	if _, err := a[0].node.JoinMesh(b[1].node.GossipAddress()); err != nil {
+	if _, err := a[0].node.JoinMemberlist(b[1].node.GossipAddress()); err != nil {
 		t.Log("the address is shunned already:", err)
 	}
 	testkit.Eventually(t, "the stranger and the loss of the majority are logged", func() error {

@@ -40,7 +40,7 @@
 //     latter may lead to nodes that are not members yet.
 //   - peers says who is at the other ends of streams, and members who belongs to the
 //     cluster. union, leave and expel change that when told to.
-//   - mesh is memberlist, and keyring rotates the keys of gossip.secret_file.
+//   - memberlist runs that library, and keyring rotates the keys of gossip.secret_file.
 //   - owners, copies, lists, bodies, replicas and calls are what members ask of each other.
 //
 // Other goroutines send the driver events with Node.post, and functions with

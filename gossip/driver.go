@@ -135,7 +135,7 @@ func (d *driver) do(e protocol.Effect) {
 	case protocol.Close:
 		d.closeStream(e)
 	case protocol.Gossip:
-		if m := d.mesh.Load(); m != nil {
+		if m := d.memberlist.Load(); m != nil {
 			m.broadcast(e.Record)
 		}
 	case protocol.Log:

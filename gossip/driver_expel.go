@@ -59,7 +59,7 @@ const expelledText = "this node was expelled from the cluster and gets nothing f
 
 const expelledRemedy = "to let it join again, stop it, remove its data_dir, write the key that the members use now into its gossip.secret_file (without one, give it a new gossip.tls.key and certificate), and start it"
 
-// noteExpelled logs that this node was expelled, and closes its mesh.
+// noteExpelled logs that this node was expelled, and closes its memberlist.
 func (d *driver) noteExpelled() {
 	expelled := d.members.expelled(d.self())
 	if expelled == d.expelled {
@@ -69,7 +69,7 @@ func (d *driver) noteExpelled() {
 		return
 	}
 	d.log.Error("gossip: " + expelledText)
-	if m := d.mesh.Load(); m != nil {
+	if m := d.memberlist.Load(); m != nil {
 		d.wg.Go(func() {
 			if err := m.close(); err != nil {
 				d.log.Warn("gossip: gossip.listen could not be closed", "err", err)

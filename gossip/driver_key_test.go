@@ -53,7 +53,7 @@ func TestMembersWithCertificatesGossipUnderAKeyOfTheirOwn(t *testing.T) {
 	}, "edge-1", "edge-2", "edge-3")
 	key := agree(t, all...)
 	if _, err := stranger(t, "", nil).Join([]string{all[0].node.GossipAddress()}); err == nil {
-		t.Error("the mesh talks without encryption")
+		t.Error("memberlist talks without encryption")
 	}
 	if _, err := all[0].node.Keyring(t.Context()); err == nil || !strings.Contains(err.Error(), "by themselves") {
 		t.Errorf("keyring list: %v", err)

@@ -112,7 +112,7 @@ func (d *driver) beginAnew() {
 		d.log.Error("gossip: this node cannot rejoin the cluster", "err", err)
 		return
 	}
-	if m := d.mesh.Load(); m != nil {
+	if m := d.memberlist.Load(); m != nil {
 		d.wg.Go(m.announce)
 	}
 	d.awaitAgain()

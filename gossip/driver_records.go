@@ -66,7 +66,7 @@ func (n *Node) readInvalidation(r protocol.Record) *registry.Invalidation {
 	return &registry.Invalidation{Origin: uint64(r.ID.Origin), Epoch: r.ID.Epoch, Seq: r.ID.Seq, Mode: mode, Selectors: selectors}
 }
 
-// applyHint applies an invalidation that arrived on the mesh, if it is new.
+// applyHint applies an invalidation that arrived through memberlist, if it is new.
 // Whoever has the key may have forged it. So it only makes answers stale: it is
 // not logged or confirmed until it arrives on a stream, too.
 func (d *driver) applyHint(inv *registry.Invalidation, id protocol.RecordID) {

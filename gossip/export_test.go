@@ -7,19 +7,19 @@ import (
 )
 
 // CutStreams closes all streams of the node and lets it open no others. Its
-// mesh goes on.
+// memberlist goes on.
 func (n *Node) CutStreams() {
 	n.streamsCut.Store(true)
 	n.peers.closeStreams()
 }
 
-// MessageOf returns the message that the mesh sends for a record.
+// MessageOf returns the message that memberlist sends for a record.
 func (n *Node) MessageOf(r protocol.Record) []byte {
 	return appendMessage(nil, r, longestSent-len(n.opts.Label))
 }
 
-// Met returns how many other nodes the mesh knows.
-func (n *Node) Met() int { return n.mesh.Load().others() }
+// Met returns how many other nodes memberlist knows.
+func (n *Node) Met() int { return n.memberlist.Load().others() }
 
 // Owners returns how many nodes may own keys.
 func Owners(n *Node) (count int) {
@@ -73,14 +73,14 @@ func Ready(n *Node) (ready, streams int) {
 	return ready, streams
 }
 
-// AgreedKeys returns the keys that open packets of the node's mesh, the one in
+// AgreedKeys returns the keys that open packets of the node's memberlist, the one in
 // use first.
 func (n *Node) AgreedKeys() [][]byte { return n.agreed.Memberlist().GetKeys() }
 
-// JoinMesh makes the node's mesh exchange its state with the one at an address,
+// JoinMemberlist makes the node's memberlist exchange its state with the one at an address,
 // as it does with a member whose death it has not noticed.
-func (n *Node) JoinMesh(address string) (int, error) {
-	return n.mesh.Load().list.Join([]string{address})
+func (n *Node) JoinMemberlist(address string) (int, error) {
+	return n.memberlist.Load().list.Join([]string{address})
 }
 
 // Silence returns for how long a member counts as silent.

@@ -182,7 +182,7 @@ func secretFile(t testing.TB, keys ...string) string {
 	return path
 }
 
-// meets waits until a node's mesh knows a number of other nodes.
+// meets waits until a node's memberlist knows a number of other nodes.
 func (m *member) meets(others int) {
 	m.t.Helper()
 	testkit.Eventually(m.t, m.name+" meets the others", func() error {

@@ -26,14 +26,14 @@ type Node struct {
 	start   time.Time
 	journal journal
 
-	transport   *transport.Transport
-	mesh        atomic.Pointer[mesh] // nil: there is none
-	meshChange  sync.Mutex           // held while the mesh is closed or replaced
-	address     address
-	keys        *keyring.Ring
-	keyringAsks keyringAsks
-	calls       calls
-	agreed      *keyring.Agreed // nil: the mesh has the keys of keys, or none
+	transport        *transport.Transport
+	memberlist       atomic.Pointer[memberlistNode] // nil: there is none
+	memberlistChange sync.Mutex                     // held while memberlist is closed or replaced
+	address          address
+	keys             *keyring.Ring
+	keyringAsks      keyringAsks
+	calls            calls
+	agreed           *keyring.Agreed // nil: memberlist has the keys of keys, or none
 
 	hellos  atomic.Uint64 // how many this node has said
 	events  chan driverEvent
@@ -60,7 +60,7 @@ type Node struct {
 
 	driven     atomic.Bool // the driver has been started
 	isolated   atomic.Bool // the node talks to nobody, see Isolate
-	streamsCut atomic.Bool // the node has no streams, but still has its mesh; for tests
+	streamsCut atomic.Bool // the node has no streams, but still has its memberlist; for tests
 
 	ctx  context.Context
 	stop context.CancelFunc
@@ -115,7 +115,7 @@ func (n *Node) Open(local Local) error {
 	if err := d.begin(); err != nil {
 		return err
 	}
-	if err := n.startMesh(); err != nil {
+	if err := n.startMemberlist(); err != nil {
 		return fmt.Errorf("gossip.listen: %w", err)
 	}
 	n.wg.Go(d.drive)
@@ -134,7 +134,7 @@ func (n *Node) Close() error {
 		<-n.ctx.Done()
 	}
 	n.stop()
-	err := n.closeMesh()
+	err := n.closeMemberlist()
 	if n.transport != nil {
 		err = errors.Join(err, n.transport.Close())
 	}

@@ -22,7 +22,7 @@ import (
 type Options struct {
 	PeerListen string            `yaml:"peer_listen"` // host:port at which the node listens for streams
 	Advertise  string            `yaml:"advertise"`   // host:port at which others reach PeerListen; "": see chooseHost
-	Listen     string            `yaml:"listen"`      // host:port of the mesh, UDP and TCP; "": there is none
+	Listen     string            `yaml:"listen"`      // host:port of memberlist, UDP and TCP; "": there is none
 	Join       []string          `yaml:"join"`        // host:port of peers; a host is looked up again at each try, and may have several addresses
 	Label      string            `yaml:"label"`       // nodes with another label are ignored
 	SecretFile string            `yaml:"secret_file"` // has one key a line, the one in use first
@@ -116,7 +116,7 @@ func Defaults() Options {
 }
 
 // WithListeners returns o with defaults for the listeners that it does not
-// name. On loopback the mesh gets any free port, since peers are told which one
+// name. On loopback memberlist gets any free port, since peers are told which one
 // it is.
 func (o Options) WithListeners() Options {
 	o.PeerListen = cmp.Or(o.PeerListen, ":7402")
@@ -134,7 +134,7 @@ func (o Options) WithListeners() Options {
 // protected reports whether the node may listen beyond the loopback.
 func (o Options) protected() bool { return o.SecretFile != "" || o.TLS != (TLS{}) || o.Insecure }
 
-// AgreesOnKey reports whether the members agree on the key of the mesh over
+// AgreesOnKey reports whether the members agree on the key of memberlist over
 // their streams, because they have certificates and no secret_file.
 func (o Options) AgreesOnKey() bool { return o.SecretFile == "" && o.TLS != (TLS{}) }
 

@@ -30,12 +30,12 @@ func (o Options) Probe(ctx context.Context, addresses []string) ([]error, error)
 	return errs, nil
 }
 
-// ProbeMesh finds out whether the mesh of another node answers, first by TCP and
-// then by UDP. It does not join the mesh. It fails if the members agree on
+// ProbeMemberlist finds out whether another node's memberlist answers, first by TCP and
+// then by UDP. It does not become a member. It fails if the members agree on
 // their key, because only they have it.
-func (o Options) ProbeMesh(ctx context.Context, address string) (tcp, udp bool, err error) {
+func (o Options) ProbeMemberlist(ctx context.Context, address string) (tcp, udp bool, err error) {
 	if o.AgreesOnKey() {
-		return false, false, errors.New("only members have the key of the mesh")
+		return false, false, errors.New("only members have the key of memberlist")
 	}
 	keys, err := keyring.Peek(o.SecretFile, o.KeptKeys)
 	if err != nil {
@@ -52,7 +52,7 @@ func (o Options) ProbeMesh(ctx context.Context, address string) (tcp, udp bool, 
 	c := memberlist.DefaultLANConfig()
 	c.Name, c.Label, c.Keyring = "probe", o.Label, keys.Memberlist()
 	c.BindAddr, c.BindPort = local.IP.String(), 0 // the answer goes to the address that the question names
-	c.ProbeTimeout, c.Logger = meshTimeout, log.New(io.Discard, "", 0)
+	c.ProbeTimeout, c.Logger = memberlistTimeout, log.New(io.Discard, "", 0)
 	c.Alive = nobodyAlive{}
 	list, err := memberlist.Create(c)
 	if err != nil {

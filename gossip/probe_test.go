@@ -31,8 +31,8 @@ func TestAProbeTellsWhetherANodeWouldBeLetInAndJoinsNothing(t *testing.T) {
 	}
 	defer tcpOnly.Close()
 	for address, want := range map[string][2]bool{member.node.GossipAddress(): {true, true}, tcpOnly.Addr().String(): {true, false}} {
-		if tcp, udp, err := o.ProbeMesh(t.Context(), address); err != nil || [2]bool{tcp, udp} != want {
-			t.Errorf("the mesh at %s: TCP %t, UDP %t, %v", address, tcp, udp, err)
+		if tcp, udp, err := o.ProbeMemberlist(t.Context(), address); err != nil || [2]bool{tcp, udp} != want {
+			t.Errorf("memberlist at %s: TCP %t, UDP %t, %v", address, tcp, udp, err)
 		}
 	}
 	if states := member.states(); len(states) != 1 {
@@ -47,7 +47,7 @@ func TestAProbeDoesNotAnnounceItself(t *testing.T) {
 	list := stranger(t, "", nil)
 	o := gossip.Defaults()
 	for range 5 {
-		if _, udp, err := o.ProbeMesh(t.Context(), list.LocalNode().Address()); err != nil || !udp {
+		if _, udp, err := o.ProbeMemberlist(t.Context(), list.LocalNode().Address()); err != nil || !udp {
 			t.Fatalf("UDP %t, %v", udp, err)
 		}
 	}

@@ -44,11 +44,11 @@ func (n *Node) Members(ctx context.Context) []registry.MemberStatus {
 	return nil
 }
 
-// allHellos returns the last hello of each node, and says which nodes the mesh
+// allHellos returns the last hello of each node, and says which nodes memberlist
 // has as alive.
 func (n *Node) allHellos() (hellos map[protocol.NodeID]protocol.Hello, alive map[protocol.NodeID]bool) {
 	hellos, alive = map[protocol.NodeID]protocol.Hello{}, map[protocol.NodeID]bool{}
-	if m := n.mesh.Load(); m != nil {
+	if m := n.memberlist.Load(); m != nil {
 		for _, h := range m.nodes() {
 			hellos[h.Node], alive[h.Node] = h, true
 		}
@@ -60,7 +60,7 @@ func (n *Node) allHellos() (hellos map[protocol.NodeID]protocol.Hello, alive map
 }
 
 // stateOf describes what a member is doing, in one word. A member is suspect if
-// it does not answer on streams but the mesh still has it as alive.
+// it does not answer on streams but memberlist still has it as alive.
 func stateOf(v protocol.MemberView, alive bool) string {
 	s := v.State()
 	if s == "failed" && alive {

@@ -17,7 +17,7 @@ func TestStatesOfMembers(t *testing.T) {
 		{protocol.MemberView{Member: protocol.Member{Out: true}}, true, "left"},
 	} {
 		if got := stateOf(c.view, c.alive); got != c.want {
-			t.Errorf("%+v, alive in the mesh %t: %s, want %s", c.view, c.alive, got, c.want)
+			t.Errorf("%+v, alive in memberlist %t: %s, want %s", c.view, c.alive, got, c.want)
 		}
 	}
 }

@@ -74,13 +74,13 @@ func (n *Node) synced() bool {
 // that. The node must be in a cluster.
 func (n *Node) Isolate(on bool) { n.gossip.Isolate(on) }
 
-// mesh returns the counts of gossip messages that came or went outside of
+// memberlist returns the counts of gossip messages that came or went outside of
 // streams.
-func (n *Node) mesh() gossip.MeshStats {
+func (n *Node) memberlist() gossip.MemberlistStats {
 	if n.gossip == nil {
-		return gossip.MeshStats{}
+		return gossip.MemberlistStats{}
 	}
-	return n.gossip.Mesh()
+	return n.gossip.Memberlist()
 }
 
 // forget removes a dead member from the cluster, or else a lost leaf, by its name or id. If

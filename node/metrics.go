@@ -43,7 +43,7 @@ type snapshot struct {
 	memory      registry.MemoryStatus
 	store       *storeSnapshot // nil: the node has no disk
 	members     []registry.MemberStatus
-	mesh        gossip.MeshStats
+	memberlist  gossip.MemberlistStats
 	registries  []registry.RegistryStatus
 	coverage    []registry.Coverage
 	feeds       []registry.FeedStatus
@@ -232,7 +232,7 @@ func (m *metrics) Describe(out chan<- *prometheus.Desc) {
 func (m *metrics) Collect(out chan<- prometheus.Metric) {
 	s := &snapshot{
 		node: m.node, cache: m.node.cache.Stats(), replication: m.node.cache.Replication(), memory: m.node.cache.Memory(),
-		members: m.node.Members(), mesh: m.node.mesh(), registries: m.node.cache.Registries(), feeds: m.node.feeds.status(), plugins: m.node.plugins.Status(), http: m.node.server.Stats(),
+		members: m.node.Members(), memberlist: m.node.memberlist(), registries: m.node.cache.Registries(), feeds: m.node.feeds.status(), plugins: m.node.plugins.Status(), http: m.node.server.Stats(),
 	}
 	s.ready, s.faults = m.node.ready()
 	s.coverage = m.node.Coverage()

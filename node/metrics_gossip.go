@@ -35,7 +35,7 @@ func gossipFamilies() []family {
 			e(float64(most))
 		}},
 		{"edgecache_gossip_messages_total", counter, "memberlist messages: `received`, `bad` (unreadable or forged), `dropped` (queue full), `refused` (another key or label).", []string{"outcome"}, func(s *snapshot, e emit) {
-			m := s.mesh
+			m := s.memberlist
 			e(float64(m.Received-m.Bad), "received")
 			e(float64(m.Bad), "bad")
 			e(float64(m.Dropped), "dropped")

@@ -20,7 +20,7 @@ type Hello struct {
 	Address      string
 
 	// The following fields exist since minor version 1.
-	Gossip  string // host:port of the node's mesh, see package gossip; "": it has none
+	Gossip  string // host:port of the node's memberlist, see package gossip; "": it has none
 	Zone    string
 	Version string // the version of the node's program
 

@@ -14,7 +14,7 @@ import (
 	"github.com/edgecache/edgecache/gossip/protocol"
 )
 
-// A DrawnKey is a key for the mesh that some node drew. Of two keys with the
+// A DrawnKey is a key for memberlist that some node drew. Of two keys with the
 // same Expelled, the one that was drawn first wins. So a node that starts takes
 // over the cluster's key. A wrong clock only changes which key wins.
 type DrawnKey struct {
@@ -54,8 +54,8 @@ func ParseDrawnKey(data []byte) (k DrawnKey, ok bool) {
 	return k, true
 }
 
-// Agreed is the key of the mesh in a cluster that has certificates and no
-// secret_file. Each node draws a key when it starts, so its mesh is never
+// Agreed is the key of memberlist in a cluster that has certificates and no
+// secret_file. Each node draws a key when it starts, so its memberlist is never
 // unencrypted. Members tell each other their keys on streams, and all keep the
 // one that wins. The key is never written to disk.
 type Agreed struct {

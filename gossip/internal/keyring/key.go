@@ -23,16 +23,16 @@ const (
 	maxKey = 1 << 10
 )
 
-const meshKeyText = "edgecache gossip v1"
+const memberlistKeyText = "edgecache gossip v1"
 
 // byteOrderMark is what some editors write at the beginning of a file.
 const byteOrderMark = "\uFEFF"
 
-// MeshKey derives a key of the length that memberlist's cipher needs from a
+// MemberlistKey derives a key of the length that memberlist's cipher needs from a
 // line of the file.
-func MeshKey(line []byte) []byte {
+func MemberlistKey(line []byte) []byte {
 	h := hmac.New(sha256.New, line)
-	h.Write([]byte(meshKeyText))
+	h.Write([]byte(memberlistKeyText))
 	return h.Sum(nil)
 }
 

@@ -87,7 +87,7 @@ func read(path string, log *slog.Logger) (*Ring, error) {
 		return k, nil
 	}
 	k.lastRead, _ = os.Stat(path)
-	k.ring, err = memberlist.NewKeyring(nil, MeshKey(keys[0]))
+	k.ring, err = memberlist.NewKeyring(nil, MemberlistKey(keys[0]))
 	if err != nil {
 		return nil, err
 	}
@@ -126,11 +126,11 @@ func (k *Ring) useLocked(keys [][]byte) error {
 	k.mu.Lock()
 	k.keys = keys
 	k.mu.Unlock()
-	mesh := make([][]byte, len(keys))
+	derived := make([][]byte, len(keys))
 	for i, key := range keys {
-		mesh[i] = MeshKey(key)
+		derived[i] = MemberlistKey(key)
 	}
-	return setKeys(k.ring, mesh)
+	return setKeys(k.ring, derived)
 }
 
 // setKeys makes keys those of memberlist's ring, with the first one in use.

@@ -37,7 +37,7 @@ func (p *patient) lookAtPeers(ctx context.Context, n *doctor.Notes) {
 	for i, err := range errs {
 		if err == nil {
 			n.Saw("%s accepts this node as a member", others[i])
-			p.lookAtMesh(ctx, n, o, others[i])
+			p.lookAtMemberlist(ctx, n, o, others[i])
 			continue
 		}
 		if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" {
@@ -64,10 +64,10 @@ func (p *patient) hasEndedCertificate() bool {
 	return slices.ContainsFunc(new(certs.Watch).Endings(files, "", time.Now()), func(e certs.Ending) bool { return e.IsOver })
 }
 
-// lookAtMesh finds out whether UDP reaches the gossip port of a peer. Nodes usually
+// lookAtMemberlist finds out whether UDP reaches the gossip port of a peer. Nodes usually
 // have the same port in gossip.listen, and if TCP reaches nobody there, this one
 // does not.
-func (p *patient) lookAtMesh(ctx context.Context, n *doctor.Notes, o gossip.Options, peer string) {
+func (p *patient) lookAtMemberlist(ctx context.Context, n *doctor.Notes, o gossip.Options, peer string) {
 	host, _, err := net.SplitHostPort(peer)
 	_, port, listenErr := net.SplitHostPort(o.Listen)
 	if err != nil || listenErr != nil || port == "0" {
@@ -77,7 +77,7 @@ func (p *patient) lookAtMesh(ctx context.Context, n *doctor.Notes, o gossip.Opti
 	if address == o.Listen && p.running != nil { // the nodes share a machine, and this one would answer
 		return
 	}
-	switch tcp, udp, err := o.ProbeMesh(ctx, address); {
+	switch tcp, udp, err := o.ProbeMemberlist(ctx, address); {
 	case err != nil || !tcp:
 	case udp:
 		n.Saw("%s answers by TCP and UDP", address)

@@ -8,10 +8,10 @@ import (
 	"sync/atomic"
 )
 
-// A meshLog passes on what memberlist logs. Only the first warning of each kind
+// A memberlistLog passes on what memberlist logs. Only the first warning of each kind
 // stays a warning, and the others are logged for debugging. So strangers cannot
 // fill the log.
-type meshLog struct {
+type memberlistLog struct {
 	log     *slog.Logger
 	refused *atomic.Uint64
 	dropped *atomic.Uint64
@@ -20,16 +20,16 @@ type meshLog struct {
 	told map[string]bool
 }
 
-var meshLevels = map[string]slog.Level{
+var memberlistLevels = map[string]slog.Level{
 	"[DEBUG]": slog.LevelDebug, "[INFO]": slog.LevelDebug, "[WARN]": slog.LevelWarn, "[ERR]": slog.LevelWarn, "[ERROR]": slog.LevelWarn,
 }
 
 const mostTold = 256
 
 // Write logs one line.
-func (l *meshLog) Write(line []byte) (int, error) {
+func (l *memberlistLog) Write(line []byte) (int, error) {
 	word, text, _ := strings.Cut(strings.TrimSpace(string(line)), " ")
-	level, ok := meshLevels[word]
+	level, ok := memberlistLevels[word]
 	if !ok {
 		level, text = slog.LevelWarn, word+" "+text
 	}
@@ -58,7 +58,7 @@ var harmless = []string{"Got ping for unexpected node", "Failed to send", "Faile
 
 // count counts messages that memberlist has refused or dropped. Memberlist
 // reports them only in its log.
-func (l *meshLog) count(text string) {
+func (l *memberlistLog) count(text string) {
 	if strings.HasPrefix(text, queueFull) {
 		l.dropped.Add(1)
 		return
@@ -74,7 +74,7 @@ func (l *meshLog) count(text string) {
 }
 
 // again reports whether a warning of the same kind was logged before.
-func (l *meshLog) again(text string) bool {
+func (l *memberlistLog) again(text string) bool {
 	kind := text
 	if i := strings.IndexAny(text, ":'\"(0123456789"); i > 0 {
 		kind = strings.TrimRight(text[:i], "abcdef") // a node's name is hexadecimal

@@ -8,7 +8,7 @@ import (
 )
 
 func TestTheQueueIsBounded(t *testing.T) {
-	m := &mesh{node: &Node{}, alive: map[string]protocol.Hello{}}
+	m := &memberlistNode{node: &Node{}, alive: map[string]protocol.Hello{}}
 	m.queue.RetransmitMult, m.queue.NumNodes = retransmits, func() int { return 2 }
 	spread := func(seq uint64) {
 		m.broadcast(invalidationOf(t, protocol.RecordID{EpochID: protocol.EpochID{Origin: 7, Epoch: 9}, Seq: seq}, registry.Selector{Tag: "edge"}))

@@ -17,7 +17,7 @@ var errTLS = errors.New("it speaks TLS")
 // TLS, Read tells that end that this is the wrong port.
 type accepted struct {
 	net.Conn
-	sockets *meshSockets
+	sockets *memberlistSockets
 	read    bool
 }
 
@@ -36,10 +36,10 @@ func (c *accepted) Read(b []byte) (int, error) {
 }
 
 // StreamCh returns the accepted connections, as memberlist expects.
-func (w *meshSockets) StreamCh() <-chan net.Conn { return w.accepted }
+func (w *memberlistSockets) StreamCh() <-chan net.Conn { return w.accepted }
 
 // accept passes on connections until Shutdown.
-func (w *meshSockets) accept() {
+func (w *memberlistSockets) accept() {
 	for {
 		select {
 		case conn := <-w.NetTransport.StreamCh():

@@ -13,9 +13,9 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// meshSockets are the sockets that memberlist uses. They can be cut off, as if
+// memberlistSockets are the sockets that memberlist uses. They can be cut off, as if
 // somebody pulled the cable.
-type meshSockets struct {
+type memberlistSockets struct {
 	*memberlist.NetTransport
 	ip    net.IP // where it listens
 	cut   *atomic.Bool
@@ -27,17 +27,17 @@ type meshSockets struct {
 	accepting sync.WaitGroup
 
 	mu     sync.Mutex // protects dialed
-	dialed map[*meshConn]struct{}
+	dialed map[*memberlistConn]struct{}
 }
 
-// A meshConn is a connection that this node dialed. Shutdown closes it if it is
+// A memberlistConn is a connection that this node dialed. Shutdown closes it if it is
 // still open.
-type meshConn struct {
+type memberlistConn struct {
 	net.Conn
-	sockets *meshSockets
+	sockets *memberlistSockets
 }
 
-func (c *meshConn) Close() error {
+func (c *memberlistConn) Close() error {
 	c.sockets.mu.Lock()
 	delete(c.sockets.dialed, c)
 	c.sockets.mu.Unlock()
@@ -46,9 +46,9 @@ func (c *meshConn) Close() error {
 
 var errIsolated = errors.New("isolated")
 
-// listenMesh opens the sockets. If the system chooses the port, it may take
+// listenMemberlist opens the sockets. If the system chooses the port, it may take
 // several tries to find one that is free for both UDP and TCP.
-func listenMesh(address string, logger *log.Logger) (*meshSockets, error) {
+func listenMemberlist(address string, logger *log.Logger) (*memberlistSockets, error) {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
 		return nil, err
@@ -69,7 +69,7 @@ func listenMesh(address string, logger *log.Logger) (*meshSockets, error) {
 	for range tries {
 		sockets, err = memberlist.NewNetTransport(&memberlist.NetTransportConfig{BindAddrs: []string{ip.String()}, BindPort: int(number), Logger: logger})
 		if err == nil {
-			w := &meshSockets{NetTransport: sockets, ip: ip, dialed: map[*meshConn]struct{}{}, accepted: make(chan net.Conn), ended: make(chan struct{})}
+			w := &memberlistSockets{NetTransport: sockets, ip: ip, dialed: map[*memberlistConn]struct{}{}, accepted: make(chan net.Conn), ended: make(chan struct{})}
 			w.accepting.Go(w.accept)
 			return w, nil
 		}
@@ -91,22 +91,22 @@ func listenIP(host string) (net.IP, error) {
 	return l.Addr().(*net.TCPAddr).IP, nil // covers IPv6 and IPv4 if the machine has both
 }
 
-func (w *meshSockets) WriteTo(b []byte, address string) (time.Time, error) {
+func (w *memberlistSockets) WriteTo(b []byte, address string) (time.Time, error) {
 	return w.WriteToAddress(b, memberlist.Address{Addr: address})
 }
 
-func (w *meshSockets) WriteToAddress(b []byte, a memberlist.Address) (time.Time, error) {
+func (w *memberlistSockets) WriteToAddress(b []byte, a memberlist.Address) (time.Time, error) {
 	if w.cut.Load() || w.shuns(a.Addr) {
 		return time.Now(), nil
 	}
 	return w.NetTransport.WriteToAddress(b, a)
 }
 
-func (w *meshSockets) DialTimeout(address string, timeout time.Duration) (net.Conn, error) {
+func (w *memberlistSockets) DialTimeout(address string, timeout time.Duration) (net.Conn, error) {
 	return w.DialAddressTimeout(memberlist.Address{Addr: address}, timeout)
 }
 
-func (w *meshSockets) DialAddressTimeout(a memberlist.Address, timeout time.Duration) (net.Conn, error) {
+func (w *memberlistSockets) DialAddressTimeout(a memberlist.Address, timeout time.Duration) (net.Conn, error) {
 	if w.cut.Load() || w.shuns(a.Addr) {
 		return nil, errIsolated
 	}
@@ -114,7 +114,7 @@ func (w *meshSockets) DialAddressTimeout(a memberlist.Address, timeout time.Dura
 	if err != nil {
 		return nil, err
 	}
-	c := &meshConn{conn, w}
+	c := &memberlistConn{conn, w}
 	w.mu.Lock()
 	w.dialed[c] = struct{}{}
 	w.mu.Unlock()
@@ -123,7 +123,7 @@ func (w *meshSockets) DialAddressTimeout(a memberlist.Address, timeout time.Dura
 
 // Shutdown also closes connections, so that nobody waits for answers on them
 // any longer.
-func (w *meshSockets) Shutdown() error {
+func (w *memberlistSockets) Shutdown() error {
 	w.mu.Lock()
 	for c := range w.dialed {
 		_ = c.Conn.Close() // its user closes it again

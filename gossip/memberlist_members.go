@@ -16,7 +16,7 @@ var (
 // refuses strangers: memberlist goes on sending to the address of a dead node,
 // where a node of another cluster may listen by now. joinPeers adds a new
 // member once the streams have let it in.
-func (m *mesh) NotifyAlive(n *memberlist.Node) error {
+func (m *memberlistNode) NotifyAlive(n *memberlist.Node) error {
 	switch h, err := parseMeta(n.Meta); {
 	case n.Name == m.name:
 	case err != nil || !m.node.members.has(h.Node):
@@ -28,8 +28,8 @@ func (m *mesh) NotifyAlive(n *memberlist.Node) error {
 }
 
 // shuns reports whether an address belongs to an expelled node or a stranger.
-// The mesh sends nothing there, so that memberlist finds the node dead.
-func (m *mesh) shuns(address string) bool {
+// The node sends nothing there, so that memberlist finds the node dead.
+func (m *memberlistNode) shuns(address string) bool {
 	if id, ok := m.node.strangers.gossipingAt(address); ok && !m.node.members.has(id) {
 		return true
 	}

@@ -11,7 +11,7 @@ var errOwnRecord = errors.New("it claims to be this node's own")
 
 // NotifyMsg implements memberlist.Delegate. It must not block, and must not
 // keep msg.
-func (m *mesh) NotifyMsg(msg []byte) {
+func (m *memberlistNode) NotifyMsg(msg []byte) {
 	if m.node.isolated.Load() {
 		return
 	}
@@ -39,13 +39,13 @@ func (m *mesh) NotifyMsg(msg []byte) {
 	}
 }
 
-// judgeHint decides whether to accept a record that arrived on the mesh, to
+// judgeHint decides whether to accept a record that arrived through memberlist, to
 // refuse it with an error, or to ignore it. A record is ignored if its kind is
 // not known, if it came before, or if its origin is not a member, because
 // anybody could claim to be such a node. An accepted record is only a hint, see
 // [driver.applyHint]. The protocol judges the record again when it arrives on a
 // stream.
-func (m *mesh) judgeHint(id protocol.RecordID) (accepted bool, err error) {
+func (m *memberlistNode) judgeHint(id protocol.RecordID) (accepted bool, err error) {
 	switch {
 	case id.Seq == 0:
 		return false, nil

@@ -58,7 +58,7 @@ func TestGossipOfALongRecordIsItsID(t *testing.T) {
 		return nil
 	})
 	testkit.Eventually(t, "edge-2 was told", func() error {
-		if s := all[1].node.Mesh(); s.Received == 0 || s.Bad > 0 {
+		if s := all[1].node.Memberlist(); s.Received == 0 || s.Bad > 0 {
 			return fmt.Errorf("%+v", s)
 		}
 		return nil
@@ -69,17 +69,17 @@ func TestGossipRefusesStrangers(t *testing.T) {
 	t.Parallel()
 	m := sealedCluster(t, "edge-1")[0]
 	at := m.node.GossipAddress()
-	right := keyring.MeshKey([]byte(firstKey))
+	right := keyring.MemberlistKey([]byte(firstKey))
 	for name, s := range map[string]*memberlist.Memberlist{
-		"another key": stranger(t, sealed, keyring.MeshKey([]byte(secondKey))), "no key": stranger(t, sealed, nil),
+		"another key": stranger(t, sealed, keyring.MemberlistKey([]byte(secondKey))), "no key": stranger(t, sealed, nil),
 		"another label": stranger(t, "another label", right), "no label": stranger(t, "", right),
 	} {
-		before := m.node.Mesh().Refused
+		before := m.node.Memberlist().Refused
 		if _, err := s.Join([]string{at}); err == nil {
 			t.Errorf("%s: joined", name)
 		}
 		testkit.Eventually(t, name+" is counted", func() error {
-			if m.node.Mesh().Refused == before {
+			if m.node.Memberlist().Refused == before {
 				return errors.New("not yet")
 			}
 			return nil
@@ -104,7 +104,7 @@ func TestGarbageIsCountedAndIgnored(t *testing.T) {
 		}
 	}
 	testkit.Eventually(t, "garbage is counted", func() error {
-		if s := m.node.Mesh(); s.Refused == 0 || s.Received != 0 {
+		if s := m.node.Memberlist(); s.Refused == 0 || s.Received != 0 {
 			return fmt.Errorf("%+v", s)
 		}
 		return nil

@@ -21,15 +21,15 @@ import (
 
 type memberBroadcast = memberlist.Broadcast
 
-// A mesh is this node's part in memberlist: a second path for invalidations, a
+// A memberlistNode is this node's part in memberlist: a second path for invalidations, a
 // failure detector beside the heartbeats on streams, and an address book. Nothing
 // depends on what it says. Only streams decide who is a member and what is
 // confirmed.
-type mesh struct {
+type memberlistNode struct {
 	node *Node
 	log  *slog.Logger
 	list *memberlist.Memberlist
-	name string // this node's name in memberlist, see openMesh
+	name string // this node's name in memberlist, see openMemberlist
 	at   string // the host:port at which others reach it
 
 	queue      memberlist.TransmitLimitedQueue
@@ -45,47 +45,47 @@ type mesh struct {
 	alive map[string]protocol.Hello // the other nodes, by their names in memberlist
 }
 
-// A MeshStats counts the messages of the mesh since the start.
-type MeshStats struct {
+// A MemberlistStats counts the messages of memberlist since the start.
+type MemberlistStats struct {
 	Received uint64 // messages
 	Bad      uint64 // messages that could not be read, or were forged
 	Refused  uint64 // packets and connections with another key or label, or of another protocol
 	Dropped  uint64 // messages that found a full queue
 }
 
-// The mesh works at shorter intervals than memberlist's defaults. That costs
+// Memberlist runs at shorter intervals than its defaults. That costs
 // little, because it sends nothing while nothing is queued.
 const (
-	gossipEvery   = 50 * time.Millisecond
-	gossipNodes   = 4
-	retransmits   = 8 // times the logarithm of the number of nodes
-	packetBytes   = 1400
-	probeEvery    = time.Second
-	probeTimeout  = 500 * time.Millisecond
-	pushPullEvery = 30 * time.Second
-	meshTimeout   = 2 * time.Second // of a connection
-	leaveTimeout  = 200 * time.Millisecond
+	gossipEvery       = 50 * time.Millisecond
+	gossipNodes       = 4
+	retransmits       = 8 // times the logarithm of the number of nodes
+	packetBytes       = 1400
+	probeEvery        = time.Second
+	probeTimeout      = 500 * time.Millisecond
+	pushPullEvery     = 30 * time.Second
+	memberlistTimeout = 2 * time.Second // of a connection
+	leaveTimeout      = 200 * time.Millisecond
 )
 
-// startMesh starts the mesh, if the node is to have one.
-func (n *Node) startMesh() error {
+// startMemberlist starts memberlist, if the node is to run it.
+func (n *Node) startMemberlist() error {
 	if n.opts.Listen == "" {
 		return nil
 	}
-	m, err := n.openMesh(n.opts.Listen)
+	m, err := n.openMemberlist(n.opts.Listen)
 	if err != nil {
 		return err
 	}
-	n.mesh.Store(m)
+	n.memberlist.Store(m)
 	n.wg.Go(m.joinPeers)
 	return nil
 }
 
-// openMesh opens the sockets of the mesh and joins memberlist.
-func (n *Node) openMesh(address string) (*mesh, error) {
-	m := &mesh{node: n, log: n.log, alive: map[string]protocol.Hello{}}
-	logger := log.New(&meshLog{log: n.log, refused: &m.refused, dropped: &m.dropped}, "", 0)
-	sockets, err := listenMesh(address, logger)
+// openMemberlist opens the sockets and joins memberlist.
+func (n *Node) openMemberlist(address string) (*memberlistNode, error) {
+	m := &memberlistNode{node: n, log: n.log, alive: map[string]protocol.Hello{}}
+	logger := log.New(&memberlistLog{log: n.log, refused: &m.refused, dropped: &m.dropped}, "", 0)
+	sockets, err := listenMemberlist(address, logger)
 	if err != nil {
 		return nil, err
 	}
@@ -93,7 +93,7 @@ func (n *Node) openMesh(address string) (*mesh, error) {
 	h := n.hello()
 	c := memberlist.DefaultLANConfig()
 	c.Transport, c.Logger, c.Label = sockets, logger, n.opts.Label
-	c.AdvertiseAddr, c.AdvertisePort = n.meshHost(sockets), sockets.GetAutoBindPort()
+	c.AdvertiseAddr, c.AdvertisePort = n.memberlistHost(sockets), sockets.GetAutoBindPort()
 	m.at = net.JoinHostPort(c.AdvertiseAddr, strconv.Itoa(c.AdvertisePort))
 	// The name contains the epoch and the address, so that a node which has moved,
 	// or runs on a copied disk, does not collide with another one in memberlist.
@@ -104,7 +104,7 @@ func (n *Node) openMesh(address string) (*mesh, error) {
 	}
 	c.Delegate, c.Events, c.Alive = m, m, m
 	c.GossipInterval, c.GossipNodes, c.RetransmitMult = gossipEvery, gossipNodes, retransmits
-	c.ProbeInterval, c.ProbeTimeout, c.PushPullInterval, c.TCPTimeout = probeEvery, probeTimeout, pushPullEvery, meshTimeout
+	c.ProbeInterval, c.ProbeTimeout, c.PushPullInterval, c.TCPTimeout = probeEvery, probeTimeout, pushPullEvery, memberlistTimeout
 	c.GossipToTheDeadTime = 0 // the address may be a stranger's by now, and joinPeers finds a member that is back
 	c.UDPBufferSize, c.EnableCompression = packetBytes, false
 	m.queue.RetransmitMult = retransmits
@@ -115,33 +115,33 @@ func (n *Node) openMesh(address string) (*mesh, error) {
 	return m, nil
 }
 
-// reopenMesh replaces the mesh after the node's address has changed, because
+// reopenMemberlist restarts memberlist after the node's address has changed, because
 // memberlist keeps the address with which it began.
-func (n *Node) reopenMesh() {
-	n.meshChange.Lock()
-	defer n.meshChange.Unlock()
-	old := n.mesh.Load()
+func (n *Node) reopenMemberlist() {
+	n.memberlistChange.Lock()
+	defer n.memberlistChange.Unlock()
+	old := n.memberlist.Load()
 	if old == nil || n.ctx.Err() != nil {
 		return
 	}
-	n.mesh.Store(nil)
-	if err := errors.Join(old.close(), n.startMesh()); err != nil {
+	n.memberlist.Store(nil)
+	if err := errors.Join(old.close(), n.startMemberlist()); err != nil {
 		n.log.Warn("gossip: gossip.listen cannot be used: this node works with its streams alone", "err", err)
 	}
 }
 
-func (n *Node) closeMesh() error {
-	n.meshChange.Lock()
-	defer n.meshChange.Unlock()
-	if m := n.mesh.Load(); m != nil {
+func (n *Node) closeMemberlist() error {
+	n.memberlistChange.Lock()
+	defer n.memberlistChange.Unlock()
+	if m := n.memberlist.Load(); m != nil {
 		return m.close()
 	}
 	return nil
 }
 
-// close ends the mesh. It tells the other nodes first, so that they do not have
+// close leaves memberlist. It tells the other nodes first, so that they do not have
 // to find out.
-func (m *mesh) close() (err error) {
+func (m *memberlistNode) close() (err error) {
 	m.ended.Do(func() {
 		if err := m.list.Leave(leaveTimeout); err != nil {
 			m.log.Debug("gossip: the others are not told in time that this node ends", "err", err)
@@ -152,14 +152,14 @@ func (m *mesh) close() (err error) {
 }
 
 // announce tells the other nodes that this node has another id or epoch.
-func (m *mesh) announce() {
-	if err := m.list.UpdateNode(meshTimeout); err != nil {
+func (m *memberlistNode) announce() {
+	if err := m.list.UpdateNode(memberlistTimeout); err != nil {
 		m.log.Debug("gossip: not told in time that this node began anew", "err", err)
 	}
 }
 
-// meshHost returns the IP address at which peers reach this node's mesh.
-func (n *Node) meshHost(sockets *meshSockets) string {
+// memberlistHost returns the IP address at which peers reach this node's memberlist.
+func (n *Node) memberlistHost(sockets *memberlistSockets) string {
 	own := withHost(&net.TCPAddr{IP: sockets.ip, Port: 1}, n.address.host())
 	at := cmp.Or(n.opts.Advertise, own)
 	host, _, _ := net.SplitHostPort(at)
@@ -172,7 +172,7 @@ func (n *Node) meshHost(sockets *meshSockets) string {
 }
 
 // NotifyJoin implements memberlist.EventDelegate.
-func (m *mesh) NotifyJoin(n *memberlist.Node) {
+func (m *memberlistNode) NotifyJoin(n *memberlist.Node) {
 	h, err := parseMeta(n.Meta)
 	if err != nil || n.Name == m.name {
 		return
@@ -184,48 +184,48 @@ func (m *mesh) NotifyJoin(n *memberlist.Node) {
 }
 
 // NotifyUpdate implements memberlist.EventDelegate.
-func (m *mesh) NotifyUpdate(n *memberlist.Node) { m.NotifyJoin(n) }
+func (m *memberlistNode) NotifyUpdate(n *memberlist.Node) { m.NotifyJoin(n) }
 
 // NotifyLeave implements memberlist.EventDelegate.
-func (m *mesh) NotifyLeave(n *memberlist.Node) {
+func (m *memberlistNode) NotifyLeave(n *memberlist.Node) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	delete(m.alive, n.Name)
 }
 
-func (m *mesh) others() int {
+func (m *memberlistNode) others() int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return len(m.alive)
 }
 
-func (m *mesh) alone() bool { return m.others() == 0 }
+func (m *memberlistNode) alone() bool { return m.others() == 0 }
 
 // nodes returns what the other live nodes say of themselves.
-func (m *mesh) nodes() []protocol.Hello {
+func (m *memberlistNode) nodes() []protocol.Hello {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return slices.Collect(maps.Values(m.alive))
 }
 
 // GetBroadcasts implements memberlist.Delegate.
-func (m *mesh) GetBroadcasts(overhead, limit int) [][]byte {
+func (m *memberlistNode) GetBroadcasts(overhead, limit int) [][]byte {
 	return m.queue.GetBroadcasts(overhead, limit)
 }
 
 // NodeMeta implements memberlist.Delegate.
-func (m *mesh) NodeMeta(limit int) []byte { return appendMeta(nil, m.node.hello(), limit) }
+func (m *memberlistNode) NodeMeta(limit int) []byte { return appendMeta(nil, m.node.hello(), limit) }
 
-// LocalState implements memberlist.Delegate. The mesh exchanges no state, since
+// LocalState implements memberlist.Delegate. The nodes exchange no state, since
 // streams do that.
-func (m *mesh) LocalState(bool) []byte { return nil }
+func (m *memberlistNode) LocalState(bool) []byte { return nil }
 
 // MergeRemoteState implements memberlist.Delegate.
-func (m *mesh) MergeRemoteState([]byte, bool) {}
+func (m *memberlistNode) MergeRemoteState([]byte, bool) {}
 
 // broadcast sends an invalidation to some peers. It may get lost, which does no
 // harm, because streams carry it, too.
-func (m *mesh) broadcast(r protocol.Record) {
+func (m *memberlistNode) broadcast(r protocol.Record) {
 	if r.Change != nil || m.alone() {
 		return
 	}
@@ -236,18 +236,18 @@ func (m *mesh) broadcast(r protocol.Record) {
 	m.queue.QueueBroadcast(message(appendMessage(nil, r, longestSent-len(m.node.opts.Label))))
 }
 
-// Mesh returns the counters of the mesh.
-func (n *Node) Mesh() MeshStats {
-	m := n.mesh.Load()
+// Memberlist returns the counters of memberlist.
+func (n *Node) Memberlist() MemberlistStats {
+	m := n.memberlist.Load()
 	if m == nil {
-		return MeshStats{}
+		return MemberlistStats{}
 	}
-	return MeshStats{Received: m.received.Load(), Bad: m.bad.Load(), Refused: m.refused.Load(), Dropped: m.dropped.Load()}
+	return MemberlistStats{Received: m.received.Load(), Bad: m.bad.Load(), Refused: m.refused.Load(), Dropped: m.dropped.Load()}
 }
 
-// GossipAddress returns the host:port of the mesh, or "" if there is none.
+// GossipAddress returns the host:port of memberlist, or "" if there is none.
 func (n *Node) GossipAddress() string {
-	if m := n.mesh.Load(); m != nil {
+	if m := n.memberlist.Load(); m != nil {
 		return m.at
 	}
 	return ""

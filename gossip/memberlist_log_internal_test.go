@@ -12,7 +12,7 @@ import (
 func TestWarningsOfStrangersAreLoggedOnceAndCounted(t *testing.T) {
 	var text strings.Builder
 	var refused, dropped atomic.Uint64
-	l := &meshLog{log: slog.New(slog.NewTextHandler(&text, nil)), refused: &refused, dropped: &dropped}
+	l := &memberlistLog{log: slog.New(slog.NewTextHandler(&text, nil)), refused: &refused, dropped: &dropped}
 	for _, line := range []string{
 		"[ERR] memberlist: Decrypt packet failed: no key from=10.0.0.1:1\n", "[ERR] memberlist: Decrypt packet failed: no key from=10.0.0.2:2\n",
 		"[WARN] handler queue full, dropping message (8) from=10.0.0.1:1\n",
@@ -30,7 +30,7 @@ func TestWarningsOfStrangersAreLoggedOnceAndCounted(t *testing.T) {
 	}
 }
 
-// meshLog.count has nothing but these texts to go by. Most of them need a failing
+// memberlistLog.count has nothing but these texts to go by. Most of them need a failing
 // network, so the test looks for them among the formats that the program contains.
 func TestMemberlistBeginsItsWarningsWithKnownWords(t *testing.T) {
 	path, err := os.Executable()

@@ -13,14 +13,14 @@ import (
 )
 
 // On a stream, a record that claims to be the receiver's own, and that the
-// receiver never issued, means that the machine was copied. On the mesh it
+// receiver never issued, means that the machine was copied. Through memberlist it
 // means nothing, because anybody with the key can forge it.
 func TestForgedMessagesChangeNothing(t *testing.T) {
 	t.Parallel()
 	all := sealedCluster(t, "edge-1", "edge-2")
 	victim := all[1]
 	victim.meets(1)
-	forger := stranger(t, sealed, keyring.MeshKey([]byte(firstKey)))
+	forger := stranger(t, sealed, keyring.MemberlistKey([]byte(firstKey)))
 	if _, err := forger.Join([]string{victim.node.GossipAddress()}); err != nil {
 		t.Fatal(err)
 	}
@@ -50,7 +50,7 @@ func TestForgedMessagesChangeNothing(t *testing.T) {
 		}
 	}
 	testkit.Eventually(t, "forged messages are counted", func() error {
-		if s := victim.node.Mesh(); s.Bad != 3 || s.Received < 5 {
+		if s := victim.node.Memberlist(); s.Bad != 3 || s.Received < 5 {
 			return fmt.Errorf("%+v", s)
 		}
 		return nil

@@ -16,20 +16,20 @@ const (
 	joinTries = 3               // after so many failures in a row, the port counts as closed
 )
 
-// A joinTry is the last try to reach the mesh at an address.
+// A joinTry is the last try to reach memberlist at an address.
 type joinTry struct {
 	at     time.Time
 	failed int // tries in a row
 }
 
-// joinPeers adds connected members to the mesh if the mesh does not know
-// them. It ends when the node is closed, or has another mesh.
-func (m *mesh) joinPeers() {
+// joinPeers adds connected members to memberlist if it does not know
+// them. It ends when the node is closed, or has restarted memberlist.
+func (m *memberlistNode) joinPeers() {
 	n := m.node
 	tick := time.NewTicker(joinEvery)
 	defer tick.Stop()
 	tried := map[string]joinTry{}
-	for n.mesh.Load() == m {
+	for n.memberlist.Load() == m {
 		for _, h := range n.peers.connected() {
 			if n.isolated.Load() || n.ctx.Err() != nil {
 				break
@@ -44,13 +44,13 @@ func (m *mesh) joinPeers() {
 	}
 }
 
-func (m *mesh) join(h protocol.Hello, tried map[string]joinTry) {
+func (m *memberlistNode) join(h protocol.Hello, tried map[string]joinTry) {
 	n := m.node
 	if h.Node == n.self() || !n.members.stays(h.Node) || n.agreed != nil && !n.agreed.IsSharedBy(h.Node) || m.knows(h) {
 		return
 	}
 	if _, err := netip.ParseAddrPort(h.Gossip); err != nil {
-		return // the peer has no mesh
+		return // the peer does not run memberlist
 	}
 	last := tried[h.Gossip]
 	if time.Since(last.at) < joinAgain {
@@ -69,9 +69,9 @@ func (m *mesh) join(h protocol.Hello, tried map[string]joinTry) {
 	}
 }
 
-// knows reports whether the mesh has a peer as alive, at the address that the
+// knows reports whether memberlist has a peer as alive, at the address that the
 // peer gives.
-func (m *mesh) knows(h protocol.Hello) bool {
+func (m *memberlistNode) knows(h protocol.Hello) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, other := range m.alive {
@@ -83,7 +83,7 @@ func (m *mesh) knows(h protocol.Hello) bool {
 }
 
 // mistaken logs that a node has taken this port for the port of streams.
-func (m *mesh) mistaken(by net.Addr) {
+func (m *memberlistNode) mistaken(by net.Addr) {
 	level := slog.LevelWarn
 	if m.misled.Swap(true) {
 		level = slog.LevelDebug // the node tries again and again
