@@ -59,8 +59,8 @@
 //
 // Each epoch that has issued a record costs a mark: about 25 bytes on each new
 // stream, and 150 bytes of memory for each peer. So the members fold the marks of
-// foldAt ended epochs into one record while all are connected, and keep the last 16
-// folds. A fold invalidates everything on a node that lacks one of its records. A disk
-// from before the oldest fold makes all members do that once, because they cannot
+// checkpointAt ended epochs into one checkpoint while all are connected, and keep the last 16
+// checkpoints. A checkpoint invalidates everything on a node that lacks one of its records. A disk
+// from before the oldest checkpoint makes all members do that once, because they cannot
 // tell its marks from records that they have missed.
 package gossip

@@ -13,7 +13,7 @@ func (d *driver) begin() error {
 	if err != nil {
 		return fmt.Errorf("gossip: journal: %w", err)
 	}
-	folds, err := d.journal.folds(marks)
+	checkpoints, err := d.journal.checkpoints(marks)
 	if err != nil {
 		return fmt.Errorf("gossip: journal: %w", err)
 	}
@@ -26,7 +26,7 @@ func (d *driver) begin() error {
 	d.forgetUnlogged()
 	config := protocol.Config{Self: d.identity, Join: len(d.opts.Join) > 0, Expect: d.opts.Expect, Silent: len(d.opts.Join),
 		Alone: protocol.Time(d.opts.ReadyAfter), Raise: protocol.Time(d.opts.RaiseEvery), Marks: marks, Members: members,
-		Cluster: protocol.NodeID(rand.Uint64() | 1), FoldAt: foldAt, Folds: folds}
+		Cluster: protocol.NodeID(rand.Uint64() | 1), CheckpointAt: checkpointAt, Checkpoints: checkpoints}
 	core, instead, lost := d.core.Successor(d.now(), config)
 	d.core = core
 	d.synced.Store(0)

@@ -50,12 +50,12 @@ func (d *driver) applyRecords(e protocol.Log) {
 }
 
 // readInvalidation returns the invalidation in a record. For a member's change or
-// a fold, it returns one that covers nothing. For a record that cannot be read, it
+// a checkpoint, it returns one that covers nothing. For a record that cannot be read, it
 // returns one that covers everything.
 func (n *Node) readInvalidation(r protocol.Record) *registry.Invalidation {
 	var mode registry.Mode
 	var selectors []registry.Selector
-	if _, fold := r.Fold(); r.Change == nil && !fold {
+	if _, checkpoint := r.Checkpoint(); r.Change == nil && !checkpoint {
 		inv, err := registry.ParseInvalidation(r.Raw)
 		if err == nil {
 			return inv

@@ -13,7 +13,7 @@ import (
 type Follower interface {
 	// Begin says what the journal has when the node begins a life.
 	Begin(past protocol.Past)
-	// Dropped says what the journal has after a fold.
+	// Dropped says what the journal has after a checkpoint.
 	Dropped(past protocol.Past)
 	// Applied brings records that the cache has applied. Some may have come before.
 	Applied(records []protocol.Record)

@@ -9,9 +9,9 @@ import (
 // directory: a node with an empty disk is another member.
 type NodeID uint64
 
-// FoldOrigin is the origin of the records that stand for whole epochs, and belong to
+// CheckpointOrigin is the origin of the records that stand for whole epochs, and belong to
 // no node. A full journal must not delete them.
-const FoldOrigin NodeID = 0xf01d
+const CheckpointOrigin NodeID = 0xf01d
 
 func (id NodeID) String() string { return fmt.Sprintf("%x", uint64(id)) }
 

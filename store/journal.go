@@ -108,7 +108,7 @@ func (j *journal) makeRoom(r *round, more uint64) error {
 	for j.records > goal {
 		var oldest *epochState
 		for _, e := range j.epochs {
-			if e.Count > 0 && e.EpochID().Origin != registry.FoldOrigin && (oldest == nil || e.oldest < oldest.oldest) {
+			if e.Count > 0 && e.EpochID().Origin != registry.CheckpointOrigin && (oldest == nil || e.oldest < oldest.oldest) {
 				oldest = e
 			}
 		}

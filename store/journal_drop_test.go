@@ -34,16 +34,16 @@ func TestAnEpochIsDroppedUnlessItGoesOn(t *testing.T) {
 	}
 }
 
-func TestAFullJournalKeepsItsFolds(t *testing.T) {
+func TestAFullJournalKeepsItsCheckpoints(t *testing.T) {
 	t.Parallel()
 	o := memOptions(vfs.NewMem())
 	o.Records = 4
 	s := mustOpen(t, o)
-	logFrom(t, s, registry.FoldOrigin, 1)
+	logFrom(t, s, registry.CheckpointOrigin, 1)
 	for seq := range uint64(20) {
 		logFrom(t, s, 1, seq+1)
 	}
-	if fold, _ := s.StateOf(epochID(uint64(registry.FoldOrigin), 5)); fold.Count != 1 || s.Status().Journal > 4 {
+	if checkpoint, _ := s.StateOf(epochID(uint64(registry.CheckpointOrigin), 5)); checkpoint.Count != 1 || s.Status().Journal > 4 {
 		t.Errorf("the journal has %v", epochsOf(t, s))
 	}
 }

@@ -17,7 +17,7 @@ const mostRecord = 2 << 20
 // nothing, and an invalidation that is too long covers everything.
 func forLeaves(r protocol.Record) protocol.Record {
 	var inv *registry.Invalidation
-	switch _, fold := r.Fold(); {
+	switch _, fold := r.Checkpoint(); {
 	case r.Change != nil, fold:
 		inv = bare(r, registry.ModeSoft)
 	case len(r.Raw) > mostRecord:

@@ -49,11 +49,11 @@ type Config struct {
 	// dropped; 0: 32.
 	KeepRows int
 
-	// FoldAt is how many ended epochs make a [Fold]. With 0, the node takes folds for
+	// CheckpointAt is how many ended epochs make a [Checkpoint]. With 0, the node takes checkpoints for
 	// invalidations, and no peer makes one.
-	FoldAt    int
-	KeepFolds int      // older folds are folded in turn; 0: 16
-	Folds     []Record // those in the journal
+	CheckpointAt    int
+	KeepCheckpoints int      // older checkpoints are folded in turn; 0: 16
+	Checkpoints     []Record // those in the journal
 
 	// Applied has the records that earlier cores in this process applied, and
 	// that Marks lack. Successor sets it.
@@ -75,7 +75,7 @@ type Core struct {
 	withAside   map[EpochID]*epoch
 	lastChanged *epoch // the end of the list that noteChange keeps
 	changes     uint64 // the number of the last change of any epoch
-	folds       folds
+	checkpoints checkpoints
 
 	members        map[NodeID]Member
 	partings       partings // members that are out, and may not know it
@@ -142,11 +142,11 @@ func New(now Time, config Config) *Core {
 	if c.config.KeepRows == 0 {
 		c.config.KeepRows = keptRows
 	}
-	if c.config.KeepFolds == 0 {
-		c.config.KeepFolds = keptFolds
+	if c.config.KeepCheckpoints == 0 {
+		c.config.KeepCheckpoints = keptCheckpoints
 	}
 	c.issued = c.own.logged.Max()
-	c.beginFolds()
+	c.beginCheckpoints()
 	for _, m := range config.Members {
 		if c.members[m.ID] = m; m.Out && m.ID != config.Self.Node && !m.Key {
 			c.beginParting(m.ID, false) // the disk does not say how long ago it went out
@@ -261,7 +261,7 @@ func (c *Core) afterStep() {
 	if c.ended {
 		return
 	}
-	c.writeFolds()
+	c.writeCheckpoints()
 	c.tellDropped()
 	c.continueExpelling()
 	c.closeExpelled()

@@ -25,17 +25,17 @@
 // A hint says outside of the streams that a record exists. It proves nothing,
 // so it starts a pull and never leads to a raise.
 //
-// # Folds
+// # Checkpoints
 //
 // A mark says what a node has logged of an epoch, so each start adds one. When
 // many epochs have ended and every member has all their records, one member makes a
-// fold: a record that names them. A node that lacks any of those records raises
-// everything when it gets the fold. So whoever has the fold needs none of them,
-// and a node that has logged it drops their marks and shows the fold's instead.
+// checkpoint: a record that names them. A node that lacks any of those records raises
+// everything when it gets the checkpoint. So whoever has the checkpoint needs none of them,
+// and a node that has logged it drops their marks and shows the checkpoint's instead.
 //
-// Folds travel as other records do, and nobody has to agree on them. While a node
-// keeps a fold, it ignores the marks that the fold names, which an old disk may
-// bring back. Old folds are folded in turn. A still older disk brings marks that
+// Checkpoints travel as other records do, and nobody has to agree on them. While a node
+// keeps a checkpoint, it ignores the marks that the checkpoint names, which an old disk may
+// bring back. Old checkpoints are folded in turn. A still older disk brings marks that
 // look new, which costs a raise and breaks no promise.
 //
 // # Synced
@@ -123,7 +123,7 @@
 // # Files
 //
 // Events and effects are in event.go, and [Core.Step] is in core.go. The other
-// files begin with the name of their part: record (how records travel), fold, peer
+// files begin with the name of their part: record (how records travel), checkpoint, peer
 // (streams), member (entering, leaving, expelling), synced, confirm and tally
 // (who has confirmed what), fence and goodbye (absent members), starved (nodes that
 // lack the processor), wire (the binary form of frames).

@@ -12,7 +12,7 @@ type epoch struct {
 	newest      uint64      // the greatest sequence of have that may belong to a hard invalidation
 	logged      Ranges      // on this node's disk, or everything was raised in their place
 	have        Ranges      // logged, or applied and not yet on disk
-	folded      uint64      // a logged fold stands for the records up to this one
+	folded      uint64      // a logged checkpoint stands for the records up to this one
 	aside       Ranges      // no peer can send them, so they are no holes until one shows them
 	lost        Ranges      // those of aside in whose place everything was raised
 	asideAt     Time        // when aside last grew
@@ -50,7 +50,7 @@ func (c *Core) epoch(id EpochID) *epoch {
 	if e == nil {
 		e = &epoch{EpochID: id, start: 1}
 		c.epochs[id] = e
-		if a, ok := c.folds.named[id]; ok {
+		if a, ok := c.checkpoints.named[id]; ok {
 			e.noteFolded(a)
 		}
 	}
@@ -62,7 +62,7 @@ func (c *Core) had(id EpochID) (have Ranges) {
 	if e := c.epochs[id]; e != nil {
 		return e.have
 	}
-	have.Add(1, c.folds.named[id].Upto)
+	have.Add(1, c.checkpoints.named[id].Upto)
 	return have
 }
 
@@ -82,7 +82,7 @@ func (e *epoch) noteFolded(a Adoption) {
 	e.cachedMark = nil
 }
 
-// isFolded reports whether a fold is shown in place of the epoch's mark.
+// isFolded reports whether a checkpoint is shown in place of the epoch's mark.
 func (e *epoch) isFolded() bool { return e.folded > 0 && e.logged.Max() == e.folded }
 
 // noteExists notes that sequences up to seq exist.

@@ -166,7 +166,7 @@ type (
 
 	// Log applies records at once and then writes them to disk, together with
 	// the members if there are any. The caller reports Logged when that is
-	// done. With [Config.FoldAt], a [Fold] invalidates nothing.
+	// done. With [Config.CheckpointAt], a [Checkpoint] invalidates nothing.
 	Log struct {
 		Records []Record
 		Members []Member
@@ -215,8 +215,8 @@ type (
 	}
 
 	// Drop deletes epochs from the journal, with their marks, unless it has records
-	// above Upto. Logged folds stand for them. From now on, a peer's copy is valid
-	// only if the peer has logged the folds among the marks of Past.
+	// above Upto. Logged checkpoints stand for them. From now on, a peer's copy is valid
+	// only if the peer has logged the checkpoints among the marks of Past.
 	Drop struct {
 		Epochs []Adoption
 		Past   Past
@@ -246,7 +246,7 @@ type (
 )
 
 // An Adoption says that everything was raised in place of an epoch's records up
-// to Upto, or that a [Fold] stands for them.
+// to Upto, or that a [Checkpoint] stands for them.
 type Adoption struct {
 	EpochID
 	Upto uint64

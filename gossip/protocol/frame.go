@@ -38,17 +38,17 @@ type Records struct{ Records []Record }
 
 // A State shows what the sender has logged, and proves that it is alive.
 type State struct {
-	Heartbeat uint64 // the nonce, which rises with each heartbeat; 0: the sender expects no answer
-	Echo      uint64 // the newest heartbeat that the sender got from the receiver
-	Full      bool   // the first state on this stream, or after an overflow: Marks are complete
-	Entered   bool   // the sender counts itself among the members
-	Unsynced  bool   // the sender says that it is not synced
-	Leaving   bool   // the sender is leaving the cluster, or waits for its turn to do so
-	Frozen    bool   // the sender takes no more records, because it is leaving
-	Folds     bool   // the sender reads folds
-	Marks     []Mark // those that changed since the last state on this stream
-	Members   []Member
-	Terms     Terms // zero: the sender has no leaves
+	Heartbeat   uint64 // the nonce, which rises with each heartbeat; 0: the sender expects no answer
+	Echo        uint64 // the newest heartbeat that the sender got from the receiver
+	Full        bool   // the first state on this stream, or after an overflow: Marks are complete
+	Entered     bool   // the sender counts itself among the members
+	Unsynced    bool   // the sender says that it is not synced
+	Leaving     bool   // the sender is leaving the cluster, or waits for its turn to do so
+	Frozen      bool   // the sender takes no more records, because it is leaving
+	Checkpoints bool   // the sender reads checkpoints
+	Marks       []Mark // those that changed since the last state on this stream
+	Members     []Member
+	Terms       Terms // zero: the sender has no leaves
 }
 
 // A Pull requests records of an epoch.

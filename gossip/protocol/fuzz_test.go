@@ -36,14 +36,14 @@ func FuzzFrame(f *testing.F) {
 	})
 }
 
-func FuzzFold(f *testing.F) {
-	read := func(rest []byte) (protocol.Fold, bool) {
+func FuzzCheckpoint(f *testing.F) {
+	read := func(rest []byte) (protocol.Checkpoint, bool) {
 		hash := sha256.Sum256(rest)
-		id := protocol.EpochID{Origin: registry.FoldOrigin, Epoch: binary.BigEndian.Uint64(hash[:])}
-		return protocol.Record{ID: protocol.RecordID{EpochID: id, Seq: 1}, Raw: append([]byte{0x80, 25: 0}, rest...)}.Fold()
+		id := protocol.EpochID{Origin: registry.CheckpointOrigin, Epoch: binary.BigEndian.Uint64(hash[:])}
+		return protocol.Record{ID: protocol.RecordID{EpochID: id, Seq: 1}, Raw: append([]byte{0x80, 25: 0}, rest...)}.Checkpoint()
 	}
 	golden := []byte{2, 8: 3, 9: 1, 17: 4, 25: 5, 26: 7, 27: 6}
-	want := protocol.Fold{Number: 2, Sum: 3, Epochs: []protocol.Adoption{{EpochID: protocol.EpochID{Origin: 4, Epoch: 5}, Upto: 7, Hard: 6}}}
+	want := protocol.Checkpoint{Number: 2, Sum: 3, Epochs: []protocol.Adoption{{EpochID: protocol.EpochID{Origin: 4, Epoch: 5}, Upto: 7, Hard: 6}}}
 	if got, ok := read(golden); !ok || !reflect.DeepEqual(got, want) {
 		f.Fatalf("read %+v, %t; want %+v", got, ok, want)
 	}
@@ -55,7 +55,7 @@ func FuzzFold(f *testing.F) {
 		}
 		for _, a := range got.Epochs {
 			if ok && (a.Upto == 0 || a.Upto+1 == 0) {
-				t.Errorf("a fold has %+v", a)
+				t.Errorf("a checkpoint has %+v", a)
 			}
 		}
 	})

@@ -62,7 +62,7 @@ func (c *Core) sendState(p *peer, ask bool) {
 	}
 	s := State{Echo: p.echo, Full: !p.sentFull, Entered: c.entry.done, Unsynced: c.synced == 0,
 		Leaving: c.leave.underWay(), Frozen: c.leave.frozen(), Marks: c.marks(p.sentChanges)}
-	s.Terms, s.Folds = c.terms, c.readsFolds()
+	s.Terms, s.Checkpoints = c.terms, c.readsCheckpoints()
 	if ask {
 		c.lastHeartbeat++
 		s.Heartbeat, p.askedAt = c.lastHeartbeat, c.now

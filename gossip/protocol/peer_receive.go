@@ -118,7 +118,7 @@ func (c *Core) receiveState(p *peer, s State) {
 		m.In = true
 		c.mergeMember(m)
 	}
-	n.readsFolds = s.Folds
+	n.readsCheckpoints = s.Checkpoints
 	if s.Heartbeat != 0 {
 		c.noteHeartbeat(p)
 	}

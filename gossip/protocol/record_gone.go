@@ -72,7 +72,7 @@ func (c *Core) truncate() {
 	c.raiseFloor()
 	withRecords := map[EpochID]*epoch{}
 	for e := c.lastChanged; e != nil; e = e.older {
-		if e.logged.Upto() >= e.start && e.Origin != registry.FoldOrigin {
+		if e.logged.Upto() >= e.start && e.Origin != registry.CheckpointOrigin {
 			withRecords[e.EpochID] = e
 		}
 	}

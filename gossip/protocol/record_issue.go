@@ -46,7 +46,7 @@ func (c *Core) noteLogged(ids []RecordID) {
 			c.checkHoles(e)
 		}
 		c.noteChange(e)
-		c.noteFoldLogged(id.EpochID)
+		c.noteCheckpointLogged(id.EpochID)
 		if p := c.streams[id.Origin]; p != nil && !slices.Contains(waiting, p) {
 			waiting = append(waiting, p)
 		}

@@ -60,7 +60,7 @@ func (c *Core) acceptRecords(records []Record) (news []Record) {
 		}
 	}
 	news = inSequence(news)
-	others := c.acceptFolds(news)
+	others := c.acceptCheckpoints(news)
 	if c.ended {
 		return nil
 	}

@@ -108,13 +108,13 @@ func (c *Core) offer(p *peer, e *epoch, hole Range) (Range, bool) {
 
 // answerPull has the journal answer a pull, or calls folded records truncated. The
 // journal forgets their epoch, and a node that was shown its mark may ask for them
-// before it has the fold.
+// before it has the checkpoint.
 func (c *Core) answerPull(p *peer, f Pull) {
-	if !c.isNamedByFold(f.EpochID, Ranges{{f.From, f.From}}) {
+	if !c.isNamedByCheckpoint(f.EpochID, Ranges{{f.From, f.From}}) {
 		c.do(Serve{Conn: p.conn, EpochID: f.EpochID, Range: f.Range, Most: pullMost})
 		return
 	}
-	a := c.folds.named[f.EpochID]
+	a := c.checkpoints.named[f.EpochID]
 	c.do(Send{p.conn, Pulled{EpochID: f.EpochID, Range: Range{f.From, min(f.To, a.Upto)}, Start: a.Upto + 1, Hard: a.Hard}})
 }
 

@@ -15,7 +15,7 @@ import (
 //	          from minor 1 on: gossip, zone, version; from minor 4 on: number
 //	frame   = kind (1 byte), then one of
 //	records = list of records
-//	state   = bits (1 full, 2 entered, 4 newest, 8 unsynced, 16 leaving, 32 frozen, 128 folds),
+//	state   = bits (1 full, 2 entered, 4 newest, 8 unsynced, 16 leaving, 32 frozen, 128 checkpoints),
 //	          heartbeat, echo, list of marks, list of members, newest of each mark;
 //	          with bit 64: offer and hold of the lease, in nanoseconds
 //	pull    = origin, epoch, range
@@ -57,7 +57,7 @@ const (
 	bitLeaving
 	bitFrozen
 	bitTerms
-	bitFolds
+	bitCheckpoints
 )
 
 // numbersHellos is the first minor version whose hellos have a number.
@@ -190,7 +190,7 @@ func ParseFrame(data []byte) (Frame, error) {
 
 func appendState(dst []byte, s State) []byte {
 	dst = append(dst, bit(bitFull, s.Full)|bit(bitEntered, s.Entered)|bitNewest|bit(bitUnsynced, s.Unsynced)|
-		bit(bitLeaving, s.Leaving)|bit(bitFrozen, s.Frozen)|bit(bitTerms, s.Terms != Terms{})|bit(bitFolds, s.Folds))
+		bit(bitLeaving, s.Leaving)|bit(bitFrozen, s.Frozen)|bit(bitTerms, s.Terms != Terms{})|bit(bitCheckpoints, s.Checkpoints))
 	dst = binary.AppendUvarint(dst, s.Heartbeat)
 	dst = binary.AppendUvarint(dst, s.Echo)
 	dst = binary.AppendUvarint(dst, uint64(len(s.Marks)))
@@ -213,7 +213,7 @@ func appendState(dst []byte, s State) []byte {
 func (d *decoder) state() State {
 	bits := d.Byte()
 	s := State{Full: bits&bitFull != 0, Entered: bits&bitEntered != 0, Unsynced: bits&bitUnsynced != 0,
-		Leaving: bits&bitLeaving != 0, Frozen: bits&bitFrozen != 0, Folds: bits&bitFolds != 0, Heartbeat: d.Uvarint(), Echo: d.Uvarint()}
+		Leaving: bits&bitLeaving != 0, Frozen: bits&bitFrozen != 0, Checkpoints: bits&bitCheckpoints != 0, Heartbeat: d.Uvarint(), Echo: d.Uvarint()}
 	if n := d.Count("marks", leastMark); n > 0 {
 		s.Marks = make([]Mark, n)
 	}

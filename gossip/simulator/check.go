@@ -122,8 +122,8 @@ func (s *sim) doubtful(confirmed []protocol.NodeID) bool {
 }
 
 func (n *node) onDisk(id protocol.RecordID) bool {
-	return n.disk.has(id) || slices.ContainsFunc(n.foldsOnDisk(), func(fold protocol.EpochID) bool {
-		return id.Seq <= n.s.folded[fold][id.EpochID]
+	return n.disk.has(id) || slices.ContainsFunc(n.checkpointsOnDisk(), func(checkpoint protocol.EpochID) bool {
+		return id.Seq <= n.s.folded[checkpoint][id.EpochID]
 	})
 }
 

@@ -103,8 +103,8 @@ func (s *sim) boot(n *node) {
 	n.pending, n.confirms, n.gaveUp = nil, map[uint64]*ack{}, map[uint64]bool{}
 	n.cache = newCache()
 	n.cache.applied.start(n.disk)
-	for _, fold := range n.foldsOnDisk() {
-		n.noteReplaced(fold, 0)
+	for _, checkpoint := range n.checkpointsOnDisk() {
+		n.noteReplaced(checkpoint, 0)
 	}
 	n.core = nil // the core of the last process
 	n.begin()

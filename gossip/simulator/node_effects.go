@@ -227,8 +227,8 @@ func (n *node) renew(e protocol.Renew) {
 
 // apply applies a record to the cache.
 func (n *node) apply(r protocol.Record) {
-	if n.s.noteFold(r); n.s.folded[r.ID.EpochID] != nil {
-		n.applyFold(r)
+	if n.s.noteCheckpoint(r); n.s.folded[r.ID.EpochID] != nil {
+		n.applyCheckpoint(r)
 	} else if r.Change == nil {
 		n.cache.hint(r)
 	}

@@ -54,7 +54,7 @@ func (n *node) begin() {
 	n.cache.before(n.disk)
 	n.knownMembers = n.disk.members
 	config := protocol.Config{Self: n.hello(), Join: true, Alone: n.s.alone(), KeepRows: 1, Expect: n.expects(),
-		Marks: n.disk.marks(), Members: slices.Clone(n.disk.members), FoldAt: foldAt, KeepFolds: keptFolds, Folds: n.disk.folds()}
+		Marks: n.disk.marks(), Members: slices.Clone(n.disk.members), CheckpointAt: checkpointAt, KeepCheckpoints: keptCheckpoints, Checkpoints: n.disk.checkpoints()}
 	if !n.older {
 		config.Cluster = protocol.NodeID(protocol.Mix(n.epoch))
 	}

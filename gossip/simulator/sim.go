@@ -94,7 +94,7 @@ type sim struct {
 	acks     []*ack
 	tokens   uint64
 	written  map[protocol.RecordID][]byte                     // the bytes of each record, as issued
-	folded   map[protocol.EpochID]map[protocol.EpochID]uint64 // see noteFold
+	folded   map[protocol.EpochID]map[protocol.EpochID]uint64 // see noteCheckpoint
 	frames   uint64
 	oldUntil protocol.Time     // until then, the registry may give old answers
 	keys     []protocol.NodeID // those that are in use, the newest last

@@ -24,7 +24,7 @@ func TestSeedsThatFoundBugs(t *testing.T) {
 		{"a node that replaced a silent namesake took it out of the members at once, though others still heard it", 4186554415621068977, 4},
 		{"a node issued an invalidation that all gave up, and then took older records of its peers as fresh", 8500360, 2},
 		{"a full journal let go of a sequence that had never come, as if it had not been hard", 1373, 2},
-		{"an older node was shown marks just before their fold, and asked for the dropped records for ever", 5101327470189994926, 2},
+		{"an older node was shown marks just before their checkpoint, and asked for the dropped records for ever", 5101327470189994926, 2},
 	} {
 		t.Run(row.bug, func(t *testing.T) {
 			t.Parallel()

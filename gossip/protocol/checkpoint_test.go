@@ -29,12 +29,12 @@ func (c *cluster) cutOff(n *node) {
 	c.stop(n)
 }
 
-func (c *cluster) restart(old *node, foldAt int) *node {
+func (c *cluster) restart(old *node, checkpointAt int) *node {
 	c.cutOff(old)
 	config := protocol.Config{Self: protocol.Hello{Epoch: old.self.Epoch + 1}, Members: old.core.Members(),
-		Marks: old.core.Past().Marks, FoldAt: foldAt, KeepFolds: 3}
+		Marks: old.core.Past().Marks, CheckpointAt: checkpointAt, KeepCheckpoints: 3}
 	for _, m := range config.Marks {
-		config.Folds = append(config.Folds, old.journal[protocol.RecordID{EpochID: m.EpochID, Seq: 1}])
+		config.Checkpoints = append(config.Checkpoints, old.journal[protocol.RecordID{EpochID: m.EpochID, Seq: 1}])
 	}
 	n := c.start(old.self.Node, config)
 	n.journal, n.effects = old.journal, old.effects
@@ -78,7 +78,7 @@ func TestMarksDoNotGrowWithRestarts(t *testing.T) {
 		nodes[i%2] = c.live(nodes[i%2], 1)
 	}
 	mustNot[protocol.Raise](t, nodes...)
-	c.connectAll(c.start(4, protocol.Config{Join: true, Alone: protocol.Forever, FoldAt: 1}))
+	c.connectAll(c.start(4, protocol.Config{Join: true, Alone: protocol.Forever, CheckpointAt: 1}))
 	c.run(3 * second)
 	mustBeSynced(t, c.nodes...)
 	mustNot[protocol.Renew](t, c.nodes...)
@@ -89,7 +89,7 @@ func TestMarksDoNotGrowWithRestarts(t *testing.T) {
 	}
 	for _, n := range c.nodes {
 		if p := n.core.Past(); len(p.Marks) != 4 || len(p.Folded) != 6 || sumOf(p) != all {
-			t.Errorf("node %s has %+v with the sum %d; want three folds, one entry and %d", n.self.Node, p, sumOf(p), all)
+			t.Errorf("node %s has %+v with the sum %d; want three checkpoints, one entry and %d", n.self.Node, p, sumOf(p), all)
 		}
 	}
 }
@@ -107,7 +107,7 @@ func TestNothingIsFoldedWhileAMemberIsDeadOrOlder(t *testing.T) {
 	}
 }
 
-func TestAForgottenMemberComesBackAfterFolds(t *testing.T) {
+func TestAForgottenMemberComesBackAfterCheckpoints(t *testing.T) {
 	for _, starts := range []int{0, 1, 10} {
 		c, nodes := folding(t, 3)
 		a, b, away := nodes[0], nodes[1], nodes[2]
@@ -141,13 +141,13 @@ func TestAForgottenMemberComesBackAfterFolds(t *testing.T) {
 	}
 }
 
-func TestAFoldIsLoggedAfterTheRaiseInItsPlace(t *testing.T) {
+func TestACheckpointIsLoggedAfterTheRaiseInItsPlace(t *testing.T) {
 	c, nodes := folding(t, 1)
 	id := nodes[0].next()
 	inv := registry.Invalidation{Origin: 1, Epoch: id.Epoch, Seq: id.Seq, Mode: registry.ModeHard}
 	nodes[0].write(protocol.Record{ID: id, Raw: registry.AppendInvalidation(nil, &inv)})
 	c.live(nodes[0], 1)
-	n := c.start(2, protocol.Config{Join: true, Alone: protocol.Forever, FoldAt: 1})
+	n := c.start(2, protocol.Config{Join: true, Alone: protocol.Forever, CheckpointAt: 1})
 	n.holds = true
 	c.connectAll(n)
 	c.run(second)
@@ -158,9 +158,9 @@ func TestAFoldIsLoggedAfterTheRaiseInItsPlace(t *testing.T) {
 	n.release()
 	c.run(2 * second)
 	mustBeSynced(t, n)
-	fold, _ := last[protocol.Log](n)
-	if read, err := registry.ParseInvalidation(fold.Records[0].Raw); err != nil || read.Mode != registry.ModeHard || !read.Selectors[0].All {
-		t.Errorf("an older node reads the fold as %+v, %v", read, err)
+	checkpoint, _ := last[protocol.Log](n)
+	if read, err := registry.ParseInvalidation(checkpoint.Records[0].Raw); err != nil || read.Mode != registry.ModeHard || !read.Selectors[0].All {
+		t.Errorf("an older node reads the checkpoint as %+v, %v", read, err)
 	}
 }
 
@@ -180,7 +180,7 @@ func TestAnOlderNodeThatWasForgottenMakesNoMemberBeginAnew(t *testing.T) {
 	mustNot[protocol.Renew](t, b)
 }
 
-func TestAnOlderNodeEntersThatWasShownMarksJustBeforeTheirFold(t *testing.T) {
+func TestAnOlderNodeEntersThatWasShownMarksJustBeforeTheirCheckpoint(t *testing.T) {
 	c, nodes := folding(t, 2)
 	a, b := nodes[0], nodes[1]
 	id := a.next()

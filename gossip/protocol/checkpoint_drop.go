@@ -9,22 +9,22 @@ import (
 
 // A Past has all records that a node has applied, in three parts that do not overlap.
 type Past struct {
-	Sum    uint64     // as in [Fold]
-	Folded []Adoption // the epochs that folds name
+	Sum    uint64     // as in [Checkpoint]
+	Folded []Adoption // the epochs that checkpoints name
 	Marks  []Mark     // the others; here, Logged also has what is not on disk yet
 }
 
 // Past returns the records that the caller has been told to apply, or found in its journal.
 func (c *Core) Past() Past {
-	past := Past{Sum: c.folds.last().Sum}
-	for id, a := range c.folds.named {
+	past := Past{Sum: c.checkpoints.last().Sum}
+	for id, a := range c.checkpoints.named {
 		if !c.hasMark(id) {
 			past.Folded = append(past.Folded, a)
 		}
 	}
 	slices.SortFunc(past.Folded, byEpoch)
 	for _, e := range inOrder(c.epochs) {
-		waits := slices.ContainsFunc(c.folds.waiting, func(w waitingFold) bool { return w.ID.EpochID == e.EpochID })
+		waits := slices.ContainsFunc(c.checkpoints.waiting, func(w waitingCheckpoint) bool { return w.ID.EpochID == e.EpochID })
 		if c.hasMark(e.EpochID) && !waits {
 			past.Marks = append(past.Marks, Mark{EpochID: e.EpochID, Start: e.start, Hard: e.hard, Logged: e.have.Clone(), Newest: e.newest})
 		}
@@ -32,37 +32,37 @@ func (c *Core) Past() Past {
 	return past
 }
 
-// hasMark reports whether this node has a record of an epoch that no fold stands for.
+// hasMark reports whether this node has a record of an epoch that no checkpoint stands for.
 func (c *Core) hasMark(id EpochID) bool {
 	e := c.epochs[id]
 	return e != nil && e.have.Max() > e.folded
 }
 
-// beginFolds takes over the folds in the journal. The last process may have ended
+// beginCheckpoints takes over the checkpoints in the journal. The last process may have ended
 // before it had dropped what they name.
-func (c *Core) beginFolds() {
-	c.folds.logged, c.folds.coming = map[EpochID]Fold{}, map[EpochID]Fold{}
-	for _, r := range c.config.Folds {
-		if f, ok := r.Fold(); ok && c.readsFolds() {
-			c.folds.logged[r.ID.EpochID] = f
+func (c *Core) beginCheckpoints() {
+	c.checkpoints.logged, c.checkpoints.coming = map[EpochID]Checkpoint{}, map[EpochID]Checkpoint{}
+	for _, r := range c.config.Checkpoints {
+		if f, ok := r.Checkpoint(); ok && c.readsCheckpoints() {
+			c.checkpoints.logged[r.ID.EpochID] = f
 		}
 	}
-	c.config.Marks, c.config.Folds = nil, nil
+	c.config.Marks, c.config.Checkpoints = nil, nil
 	c.dropFolded()
 }
 
-// noteFoldLogged drops what a record stands for, if it is a fold.
-func (c *Core) noteFoldLogged(id EpochID) {
-	if f, ok := c.folds.coming[id]; ok {
-		delete(c.folds.coming, id)
-		c.folds.logged[id] = f
+// noteCheckpointLogged drops what a record stands for, if it is a checkpoint.
+func (c *Core) noteCheckpointLogged(id EpochID) {
+	if f, ok := c.checkpoints.coming[id]; ok {
+		delete(c.checkpoints.coming, id)
+		c.checkpoints.logged[id] = f
 		c.dropFolded()
 	}
 }
 
-// dropFolded drops the marks that logged folds stand for, and the folds among them.
+// dropFolded drops the marks that logged checkpoints stand for, and the checkpoints among them.
 func (c *Core) dropFolded() {
-	fs := &c.folds
+	fs := &c.checkpoints
 	fs.named = namedBy(fs.logged)
 	for id, e := range c.epochs {
 		if a, ok := fs.named[id]; ok && e != c.own {
@@ -70,7 +70,7 @@ func (c *Core) dropFolded() {
 		}
 	}
 	for _, n := range c.nodes {
-		maps.DeleteFunc(n.shown, func(id EpochID, m Mark) bool { return c.isNamedByFold(id, m.Logged) })
+		maps.DeleteFunc(n.shown, func(id EpochID, m Mark) bool { return c.isNamedByCheckpoint(id, m.Logged) })
 		maps.DeleteFunc(n.mayLack, func(id EpochID, _ bool) bool { return len(n.shown[id].Logged) == 0 })
 		n.shown, n.mayLag, n.lagAsOf = shrunk(n.shown), nil, 0
 		c.dropFromGoal(n.goal)
@@ -81,7 +81,7 @@ func (c *Core) dropFolded() {
 	}
 	fs.undone = append(fs.undone, slices.SortedFunc(maps.Values(fs.named), byEpoch)...)
 	fs.undone = slices.DeleteFunc(fs.undone, func(a Adoption) bool { return a.EpochID == c.own.EpochID })
-	maps.DeleteFunc(fs.logged, func(id EpochID, _ Fold) bool { return fs.named[id].Upto > 0 })
+	maps.DeleteFunc(fs.logged, func(id EpochID, _ Checkpoint) bool { return fs.named[id].Upto > 0 })
 	fs.named, c.epochs = namedBy(fs.logged), shrunk(c.epochs)
 }
 
@@ -102,14 +102,14 @@ func (c *Core) dropEpoch(e *epoch, a Adoption) {
 
 func (c *Core) dropFromGoal(g *goal) {
 	if g != nil {
-		maps.DeleteFunc(g.lack, c.isNamedByFold)
+		maps.DeleteFunc(g.lack, c.isNamedByCheckpoint)
 	}
 }
 
-// isNamedByFold reports whether a logged fold stands for all of these records. A
+// isNamedByCheckpoint reports whether a logged checkpoint stands for all of these records. A
 // node goes on counting those of its own epoch.
-func (c *Core) isNamedByFold(id EpochID, records Ranges) bool {
-	a, ok := c.folds.named[id]
+func (c *Core) isNamedByCheckpoint(id EpochID, records Ranges) bool {
+	a, ok := c.checkpoints.named[id]
 	return ok && records.Max() <= a.Upto && id != c.own.EpochID
 }
 
@@ -118,21 +118,21 @@ func shrunk[V any](m map[EpochID]V) map[EpochID]V { return maps.Collect(maps.All
 
 // tellDropped tells the caller what dropFolded has dropped.
 func (c *Core) tellDropped() {
-	if len(c.folds.undone) > 0 {
-		c.do(Drop{Epochs: c.folds.undone, Past: c.Past()})
-		c.folds.undone = nil
+	if len(c.checkpoints.undone) > 0 {
+		c.do(Drop{Epochs: c.checkpoints.undone, Past: c.Past()})
+		c.checkpoints.undone = nil
 	}
 }
 
 // forgetDropped forgets the marks that a node's full state no longer has, if the
-// state has a fold that this node has yet to log. That fold may stand for them,
+// state has a checkpoint that this node has yet to log. That checkpoint may stand for them,
 // and this node cannot reach the other one without it.
 func (c *Core) forgetDropped(n *node, marks []Mark) {
-	isNewFold := func(m Mark) bool {
-		_, logged := c.folds.logged[m.EpochID]
-		return m.Origin == registry.FoldOrigin && !logged && !c.isNamedByFold(m.EpochID, m.Logged)
+	isNewCheckpoint := func(m Mark) bool {
+		_, logged := c.checkpoints.logged[m.EpochID]
+		return m.Origin == registry.CheckpointOrigin && !logged && !c.isNamedByCheckpoint(m.EpochID, m.Logged)
 	}
-	if !c.readsFolds() || !slices.ContainsFunc(marks, isNewFold) {
+	if !c.readsCheckpoints() || !slices.ContainsFunc(marks, isNewCheckpoint) {
 		return
 	}
 	stays := map[EpochID]bool{}
@@ -149,8 +149,8 @@ func (c *Core) forgetDropped(n *node, marks []Mark) {
 }
 
 // missesDropped reports whether a peer may take this node's disk for restored only
-// because marks were dropped. A member that reads no folds would have prevented the fold.
+// because marks were dropped. A member that reads no checkpoints would have prevented the checkpoint.
 func (c *Core) missesDropped(p *peer) bool {
 	m, listed := c.members[p.hello.Node]
-	return len(c.folds.logged) > 0 && (p.node == nil || !p.node.readsFolds) && (!listed || m.Out)
+	return len(c.checkpoints.logged) > 0 && (p.node == nil || !p.node.readsCheckpoints) && (!listed || m.Out)
 }

@@ -2,30 +2,30 @@ package simulator
 
 import "github.com/edgecache/edgecache/gossip/protocol"
 
-// Nodes fold as soon as they can, and keep few folds, so that a short run has disks
-// that are older than all folds.
+// Nodes fold as soon as they can, and keep few checkpoints, so that a short run has disks
+// that are older than all checkpoints.
 const (
-	foldAt    = 1
-	keptFolds = 3
+	checkpointAt    = 1
+	keptCheckpoints = 3
 )
 
-// folds returns the folds in a journal.
-func (d *disk) folds() (list []protocol.Record) {
+// checkpoints returns the checkpoints in a journal.
+func (d *disk) checkpoints() (list []protocol.Record) {
 	for _, k := range d.epochs {
-		if _, ok := k.records[1].Fold(); ok {
+		if _, ok := k.records[1].Checkpoint(); ok {
 			list = append(list, k.records[1])
 		}
 	}
 	return list
 }
 
-// noteFold notes which records a fold stands for, also through older folds.
-func (s *sim) noteFold(r protocol.Record) {
-	f, ok := r.Fold()
+// noteCheckpoint notes which records a checkpoint stands for, also through older checkpoints.
+func (s *sim) noteCheckpoint(r protocol.Record) {
+	f, ok := r.Checkpoint()
 	if !ok || s.folded[r.ID.EpochID] != nil {
 		return
 	}
-	s.trace("fold %s: %+v", r.ID, f)
+	s.trace("checkpoint %s: %+v", r.ID, f)
 	s.result.Faults["folded"]++
 	all := map[protocol.EpochID]uint64{}
 	for _, a := range f.Epochs {
@@ -37,25 +37,25 @@ func (s *sim) noteFold(r protocol.Record) {
 	s.written[r.ID], s.folded[r.ID.EpochID] = r.Raw, all
 }
 
-// applyFold applies a fold. The node must have all that the fold stands for.
-func (n *node) applyFold(r protocol.Record) {
+// applyCheckpoint applies a checkpoint. The node must have all that the checkpoint stands for.
+func (n *node) applyCheckpoint(r protocol.Record) {
 	for id, upto := range n.s.folded[r.ID.EpochID] {
 		if last := (protocol.RecordID{EpochID: id, Seq: upto}); !n.has(last) {
-			n.s.violated("%s logs the fold %s without all that it stands for", n.name, r.ID)
+			n.s.violated("%s logs the checkpoint %s without all that it stands for", n.name, r.ID)
 			return
 		}
 	}
 }
 
-// noteReplaced notes that a node has nothing from before the records of a fold.
-func (n *node) noteReplaced(fold protocol.EpochID, position uint64) {
-	for id, upto := range n.s.folded[fold] {
+// noteReplaced notes that a node has nothing from before the records of a checkpoint.
+func (n *node) noteReplaced(checkpoint protocol.EpochID, position uint64) {
+	for id, upto := range n.s.folded[checkpoint] {
 		n.cache.applied.raised[id] = append(n.cache.applied.raised[id], raised{upto, position})
 	}
 }
 
-// foldsOnDisk returns the folds that a node has logged or adopted.
-func (n *node) foldsOnDisk() (list []protocol.EpochID) {
+// checkpointsOnDisk returns the checkpoints that a node has logged or adopted.
+func (n *node) checkpointsOnDisk() (list []protocol.EpochID) {
 	for id := range n.s.folded {
 		if n.disk.has(protocol.RecordID{EpochID: id, Seq: 1}) {
 			list = append(list, id)
@@ -83,7 +83,7 @@ func (n *node) drop(e protocol.Drop) {
 }
 
 // checkFolded checks, after the end of all faults, that no journal has more than the
-// running epochs and the folds. Other faults may leave holes, which keep their marks.
+// running epochs and the checkpoints. Other faults may leave holes, which keep their marks.
 func (s *sim) checkFolded() {
 	if s.Faults&^(Kills|Pauses|Partitions|Joins|Terminations|PeerCopies|OldAnswers|Clocks) != 0 {
 		return
@@ -95,7 +95,7 @@ func (s *sim) checkFolded() {
 				marks++
 			}
 		}
-		if !n.gone && marks > s.upNodes()+2*keptFolds { // two members may fold at once
+		if !n.gone && marks > s.upNodes()+2*keptCheckpoints { // two members may fold at once
 			s.violated("%s has %d marks long after the last start", n.name, marks)
 		}
 	}

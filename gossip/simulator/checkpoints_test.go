@@ -10,9 +10,9 @@ import (
 
 // Members fold only while all are connected, which is rare among all faults. These runs
 // have few kinds, and faults of the registry leave pauses between the others.
-func TestSeedsWithManyFolds(t *testing.T) {
+func TestSeedsWithManyCheckpoints(t *testing.T) {
 	const always = simulator.Kills | simulator.Terminations | simulator.PeerCopies | simulator.OldAnswers | simulator.Clocks
-	folds, runs := 0, max(*seeds/4, 4)
+	checkpoints, runs := 0, max(*seeds/4, 4)
 	for i := range uint64(runs) {
 		o := simulator.Options{Seed: *seed + i, Length: 60 * protocol.Second}
 		rng := rand.New(rand.NewPCG(o.Seed, 0))
@@ -21,11 +21,11 @@ func TestSeedsWithManyFolds(t *testing.T) {
 			o.Trace = t.Logf
 		}
 		r := simulator.Run(o)
-		if folds += r.Faults["folded"]; len(r.Violations) > 0 {
+		if checkpoints += r.Faults["folded"]; len(r.Violations) > 0 {
 			t.Errorf("-seed=%d, %d nodes, faults %d: %s", o.Seed, o.Nodes, o.Faults, r.Violations[0])
 		}
 	}
-	if t.Logf("%d runs, %d folds", runs, folds); folds == 0 {
+	if t.Logf("%d runs, %d checkpoints", runs, checkpoints); checkpoints == 0 {
 		t.Error("nothing was folded")
 	}
 }

@@ -7,39 +7,39 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// The binary form of a fold.
+// The binary form of a checkpoint.
 //
-//	fold   = a record of version 0x80 and sequence 1 whose rest is number, sum (8 bytes),
-//	         list of folded
-//	folded = origin, epoch, last sequence, last one that may be hard
+//	checkpoint = a record of version 0x80 and sequence 1 whose rest is number, sum (8 bytes),
+//	             list of folded
+//	folded     = origin, epoch, last sequence, last one that may be hard
 //
-// Its origin is [registry.FoldOrigin], and its epoch is a hash of the rest. Its mode
-// is the strictest that it stands for. A node that reads no folds
+// Its origin is [registry.CheckpointOrigin], and its epoch is a hash of the rest. Its mode
+// is the strictest that it stands for. A node that reads no checkpoints
 // invalidates everything in that mode, and passes the record on.
 const (
-	foldVersion = 0x80
-	leastFolded = 2*8 + 2
+	checkpointVersion = 0x80
+	leastFolded       = 2*8 + 2
 )
 
-func (f Fold) record() Record {
+func (cp Checkpoint) record() Record {
 	mode := ModeVerify
-	rest := binary.BigEndian.AppendUint64(binary.AppendUvarint(nil, f.Number), f.Sum)
-	rest = binary.AppendUvarint(rest, uint64(len(f.Epochs)))
-	for _, a := range f.Epochs {
+	rest := binary.BigEndian.AppendUint64(binary.AppendUvarint(nil, cp.Number), cp.Sum)
+	rest = binary.AppendUvarint(rest, uint64(len(cp.Epochs)))
+	for _, a := range cp.Epochs {
 		rest = binary.AppendUvarint(binary.AppendUvarint(appendEpochID(rest, a.EpochID), a.Upto), a.Hard)
 		if a.Hard > 0 {
 			mode = ModeHard
 		}
 	}
-	id := RecordID{EpochID{Origin: registry.FoldOrigin, Epoch: hash(rest)}, 1}
-	raw := binary.BigEndian.AppendUint64(appendEpochID([]byte{foldVersion}, id.EpochID), id.Seq)
+	id := RecordID{EpochID{Origin: registry.CheckpointOrigin, Epoch: hash(rest)}, 1}
+	raw := binary.BigEndian.AppendUint64(appendEpochID([]byte{checkpointVersion}, id.EpochID), id.Seq)
 	return Record{ID: id, Raw: append(append(raw, byte(mode)), rest...)}
 }
 
-// Fold returns the fold in a record. A fold that cannot be read is none: it is an
+// Checkpoint returns the checkpoint in a record. A checkpoint that cannot be read is none: it is an
 // invalidation of everything.
-func (r Record) Fold() (f Fold, ok bool) {
-	if r.ID.Origin != registry.FoldOrigin || r.ID.Seq != 1 || r.Change != nil || len(r.Raw) < recordHeader || r.Raw[0] != foldVersion {
+func (r Record) Checkpoint() (f Checkpoint, ok bool) {
+	if r.ID.Origin != registry.CheckpointOrigin || r.ID.Seq != 1 || r.Change != nil || len(r.Raw) < recordHeader || r.Raw[0] != checkpointVersion {
 		return f, false
 	}
 	rest := r.Raw[recordHeader:]

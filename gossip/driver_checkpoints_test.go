@@ -39,12 +39,12 @@ func TestTheMarksOfManyStartsAreFolded(t *testing.T) {
 			}
 		})
 		if _, ok := m.cache.Began(func(origin, _ uint64) uint64 {
-			if registry.NodeID(origin) == registry.FoldOrigin {
+			if registry.NodeID(origin) == registry.CheckpointOrigin {
 				return 0
 			}
 			return 1 << 60
 		}); ok {
-			t.Errorf("%s takes copies from a node without the fold", m.name)
+			t.Errorf("%s takes copies from a node without the checkpoint", m.name)
 		}
 	}
 	all = append(all, c)
